@@ -187,7 +187,7 @@ func TestPathsThatCannotBe(t *testing.T) {
 	for want, p := range map[string]Path{
 		"loss 1.5": {Loss: 1.5}, "duplicate NaN": {Duplicate: math.NaN()}, "reorder -1": {Reorder: -1},
 		"delay": {Delay: -1}, "jitter": {Delay: 1, Jitter: 2}, "rate": {Rate: -1}, "a rate too": {Queue: 9},
-		"at least 1": {Loss: 0.1, Burst: 0.5}, "a loss too": {Burst: 3}, "longer bursts": {Loss: 0.9, Burst: 2},
+		"at least 1": {Loss: 0.1, Burst: 0.5}, "a loss rate above 0": {Burst: 3}, "longer bursts": {Loss: 0.9, Burst: 2},
 		"reordering": {ReorderBy: -1}, "largest datagram": {MaxDatagram: -1}, "more than 24h": {Rate: 1, Queue: 1 << 40},
 	} {
 		if _, err := p.withDefaults(); err == nil || !strings.Contains(err.Error(), want) {

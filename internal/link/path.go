@@ -61,7 +61,7 @@ func (p Path) withDefaults() (Path, error) {
 	case p.Burst != 0 && !(p.Burst >= 1): // refuses NaN too
 		return p, fmt.Errorf("burst of %v datagrams: want at least 1", p.Burst)
 	case p.Burst != 0 && p.Loss == 0:
-		return p, fmt.Errorf("burst of %v datagrams: want a loss too", p.Burst)
+		return p, fmt.Errorf("burst of %v datagrams: want a loss rate above 0 too", p.Burst)
 	case p.Burst != 0 && p.Loss > mostLoss:
 		return p, fmt.Errorf("loss %v in bursts of %v datagrams: want at most %.3g, or longer bursts",
 			p.Loss, p.Burst, mostLoss)

@@ -73,8 +73,8 @@ func (p *Pairs) cellsLeft() []int {
 	return left
 }
 
-// nextIn returns the next trial of the current pair in a cell, or false if there is none. If the trials of the pair take turns,
-// the first one has the others in Others.
+// nextIn returns the next trial of the current pair in a cell, or false if there is none. In some cells the trials of all
+// arms run at the same time, and publish alternately. Then t.Others holds the trials to start together with t.
 func (p *Pairs) nextIn(cell int) (t Trial, more bool) {
 	var left []Trial
 	for _, name := range p.Order(cell, p.pair) {

@@ -74,7 +74,7 @@ func NewReceiver(cfg ReceiverConfig) (*Receiver, error) {
 		return nil, fmt.Errorf("filler of %d bytes for payloads of %d", cfg.Filler.Len(), cfg.PayloadLen)
 	}
 	if cfg.Filler != nil && len(cfg.Mixed) > 0 {
-		return nil, errors.New("a filler for one length, and fillers for several")
+		return nil, errors.New("both Filler and Mixed are set: want only one of them")
 	}
 	return &Receiver{
 		cfg:           cfg,

@@ -166,7 +166,7 @@ func (t *Tracer) forgetHalf() {
 type TraceResult struct {
 	// Halvings is how often the Tracer forgot every second message.
 	Halvings uint32 `json:"halvings"`
-	// Lost counts events that did not fit even after 32 halvings.
+	// Lost counts events that were dropped because the Tracer's buffer was full and could not be thinned out any more.
 	Lost uint64 `json:"lost"`
 	// Packed holds the events, 25 bytes each: id of the message, subscription, time (8 bytes each, big-endian) and
 	// point. JoinTraces reads it.

@@ -69,6 +69,46 @@ func TestReportOfBrokers(t *testing.T) {
 	}
 }
 
+// A system that stores messages is slower than one that does not. Only matrix ab once said so beside the ratio.
+func TestUnequalPromises(t *testing.T) {
+	root := filepath.Join(t.TempDir(), "results")
+	session := func(day int, acks ...string) string {
+		s := comparedSession{
+			day: day, trials: 5, build: buildOf("a", false), speed: usual, names: []string{"system=nats", "system=jetstream"},
+			cases: []workload.Case{{System: workload.SystemNATS, Payload: 256}, {System: workload.SystemJetStream, Payload: 256}},
+			edit: func(r *runrecord.Record, cell, _ int) {
+				r.Promise = &runrecord.Promise{Ack: acks[cell], SlowReader: runrecord.SlowCutOff}
+			},
+		}
+		return s.write(t, root)
+	}
+	equal, unequal := session(1, runrecord.AckSynced, runrecord.AckSynced), session(2, runrecord.AckReceived, runrecord.AckStored)
+	charts := t.TempDir()
+	for _, tt := range []struct {
+		args []string
+		code int
+		says string
+	}{
+		{[]string{"compare", equal, "--by", "system"}, 0, "against system=nats\n"},
+		{[]string{"compare", unequal, "--by", "system"}, 2, "unequal promises: system=nats promises: ack received"},
+		{[]string{"compare", equal, unequal}, 2, "add --unequal"},
+		{[]string{"compare", unequal, "--by", "system", "--unequal", "--charts", charts}, 0, "against system=nats, between UNEQUAL promises\n"},
+		{[]string{"compare", unequal, "--by", "system", "--unequal", "--format", "csv"}, 0, "system=jetstream promises: ack stored"},
+		{[]string{"explain", equal, unequal}, 0, "UNEQUAL"},
+	} {
+		var out strings.Builder
+		if code := run(tt.args, &out, &out); code != tt.code || !strings.Contains(out.String(), tt.says) {
+			t.Errorf("%q: exit code %d, want %d and %q:\n%s", tt.args, code, tt.code, tt.says, &out)
+		}
+	}
+	if index, err := os.ReadFile(filepath.Join(charts, "index.md")); err != nil || !strings.Contains(string(index), "UNEQUAL") {
+		t.Errorf("no chart has the warning in its title: %v\n%s", err, index)
+	}
+	if _, page := reportOn(t, equal, unequal); !strings.Contains(page, "between UNEQUAL promises</h1>") {
+		t.Error("the headline of the report has no warning")
+	}
+}
+
 // A report about a search begins with its result.
 func TestReportOfACapacity(t *testing.T) {
 	root, id := brokersSession(t)

@@ -24,6 +24,7 @@ func runCompare(args []string, stdout io.Writer, say func(string, ...any)) error
 	f.StringVar(&by, "by", "", "compare the levels of this `FACTOR` within one session")
 	f.StringVar(&against, "against", "", "with --by: compare with this level (default: first of the grid)")
 	f.StringVar(&charts, "charts", "", "also draw the comparison, as SVG files, in this `DIR`")
+	unequal := f.Bool("unequal", false, "compare systems that promise different things for a message")
 	f.StringVar(&results, "results", "results", "directory that holds the sessions")
 	const about = "analysis compare BASE HEAD [HEAD…] compares each head with the base, cell by cell: the ratio of\n" +
 		"medians with its interval, the clearest differences first. BASE and HEAD are sessions (see analysis\n" +
@@ -59,6 +60,11 @@ func runCompare(args []string, stdout io.Writer, say func(string, ...any)) error
 	}
 	if err != nil {
 		return err
+	}
+	for _, c := range report.Comparisons {
+		if c.Unequal != "" && !*unequal {
+			return cli.Usagef("add --unequal to compare them all the same", "unequal promises: %s", c.Unequal)
+		}
 	}
 	if charts != "" {
 		if err := drawComparisons(charts, report, say); err != nil {

@@ -25,7 +25,7 @@ func drawComparisons(dir string, r *compare.Report, say load.Say) error {
 // and the interval of the ratio. A cell holds the trials of one case.
 func forestOf(c *compare.Comparison) *chart.Forest {
 	f := &chart.Forest{
-		Title: comparisonTitle(c), Caption: howCompared(c), Notes: comparisonNotes(c), Shape: loadShape(c),
+		Title: c.Headline(comparisonTitle(c)), Caption: howCompared(c), Notes: comparisonNotes(c), Shape: loadShape(c),
 		Base: sideName(&c.Base), BaseSource: sideSource(&c.Base),
 		Head: sideName(&c.Head), Source: sideSource(&c.Head),
 	}

@@ -77,9 +77,7 @@ func limitOf(c *runrecord.Capacity) report.Limit {
 		Rate:     rateText(c.MsgsPerSec, "none"),
 		Interval: rateText(c.Low, "?") + " to " + rateText(c.High, "?"),
 	}
-	if c.SystemPromise != nil {
-		l.Promise = c.SystemPromise.String()
-	}
+	l.Promise = c.SystemPromise.String()
 	if c.Beyond != nil {
 		l.Beyond = *c.Beyond
 	}

@@ -40,6 +40,7 @@ func (x *sessionReport) page(say load.Say) (p *report.Page, css string, err erro
 		return nil, "", err
 	}
 	x.addExplanation(p, say) // it may replace the verdict, so the title comes later
+	x.warnOfPromises(p)
 	p.Title = p.Verdict + " · " + filepath.Base(first.Dir)
 	css, err = addCharts(p, pictures, say)
 	if err != nil {

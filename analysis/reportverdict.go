@@ -46,6 +46,20 @@ func (x *sessionReport) addVerdict(p *report.Page, pictures []chart.Picture, say
 	return nil
 }
 
+// warnOfPromises adds a warning to the verdict if the compared systems promise different things for a message.
+func (x *sessionReport) warnOfPromises(p *report.Page) {
+	differences := ""
+	for _, c := range x.comparisons {
+		if c.Unequal != "" {
+			differences += c.Unequal + ". "
+		}
+	}
+	if differences != "" {
+		p.Verdict += runrecord.BetweenUnequal
+		p.Trust = differences + p.Trust
+	}
+}
+
 // addABVerdict tells the result of a session that measured several versions in turns. The gate of the session judges them. If
 // that fails, for example because the session has no gate, the page only compares the versions.
 func (x *sessionReport) addABVerdict(p *report.Page, say load.Say) error {

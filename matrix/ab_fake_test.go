@@ -3,6 +3,7 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"hash/fnv"
 	"os"
@@ -87,6 +88,16 @@ func fakePair(args []string) int {
 	case does["refuse"]:
 		fmt.Fprintln(os.Stderr, "latencydemo: --broker-set: unknown key\nlatencydemo: hint: another")
 		return 2
+	case *dryRun && c.System != workload.SystemFelix:
+		plan := runrecord.Plan{
+			Schema: runrecord.PlanSchema, Case: runrecord.Case{Key: c.Key(), Case: c},
+			Promise: &runrecord.Promise{Ack: runrecord.AckReceived, SlowReader: runrecord.SlowCutOff, TLS: true},
+		}
+		if c.System == workload.SystemJetStream {
+			plan.Promise.Ack = runrecord.AckStored
+		}
+		_ = json.NewEncoder(os.Stdout).Encode(plan)
+		return 0
 	case *dryRun:
 		fmt.Printf("case       %s\nlossless   yes\n", c.Key())
 		fmt.Print("broker     subscriber_queue_policy = block  (policy lossless)\nbroker     log_capacity = 1024  (default)\n" +

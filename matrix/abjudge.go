@@ -41,21 +41,19 @@ func (x *experiment) decideArms(look int) {
 	names := armNames(x.arms)
 	cells, err := verdict.Rounds(x.records(), names, x.armFactors()...)
 	if err != nil {
-		v := verdict.BrokenArms(x.spec, names, err.Error())
-		x.result = gate.ManyArms{ArmsVerdict: &v}
+		x.result = x.description.ArmsWithNotes(verdict.BrokenArms(x.spec, names, err.Error()))
 		return
 	}
 	if look >= 0 {
 		if v := verdict.JudgeArms(x.spec, names, cells, look); v.Outcome != verdict.Continue {
-			x.result = gate.ManyArms{ArmsVerdict: &v}
+			x.result = x.description.ArmsWithNotes(v)
 		}
 		return
 	}
 	for i, name := range names {
 		for _, other := range names[:i] {
 			if reasons, broken := x.cannotCompare(cells, other, name); broken {
-				v := verdict.BrokenArms(x.spec, names, reasons...)
-				x.result = gate.ManyArms{ArmsVerdict: &v}
+				x.result = x.description.ArmsWithNotes(verdict.BrokenArms(x.spec, names, reasons...))
 				return
 			}
 		}

@@ -4,6 +4,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"testing"
 
 	"felix/internal/gate"
+	"felix/internal/session"
 	"felix/internal/verdict"
 )
 
@@ -21,6 +23,7 @@ func TestABArms(t *testing.T) {
 		return []string{"--arm", first, "--arm", second, "--arm", third}
 	}
 	fixed := arms("before:", "fix:env.ARM=head", "reverted")
+	systems := arms("a:system=nats", "b:system=redis", "c:system=jetstream")
 	for _, tt := range []struct {
 		why, fake string
 		args      []string
@@ -35,6 +38,10 @@ func TestABArms(t *testing.T) {
 		{"the first is the one to beat", "head:fast", arms("fix:env.ARM=head", "before:", "reverted:"), 1, []string{"FAIL: an arm is worse than fix"}},
 		{"an arm that loses messages", "head:lose", arms("before:", "reverted:", "fix:env.ARM=head"), 1, []string{"fix against before: invalid only in head"}},
 		{"an arm that crashes", "head:crash", fixed, 2, []string{"CANNOT JUDGE", "fix against before", "dropped"}},
+		{"unequal promises", "none", systems, 2, []string{"unequal promises: a promises: ack received", "c promises: ack stored", "add --unequal"}},
+		{"unequal promises on purpose", "none", append(slices.Clone(systems), "--unequal"), 0, []string{
+			"rounds of a, b, c, between UNEQUAL promises: a promises: ack received, slow readers: cut off; c promises: ack stored",
+		}},
 		{"two arms", "none", fixed[:4], 2, []string{"--arm is given 2 times: want three or more"}},
 		{"a name twice", "none", arms("a:", "b:env.ARM=head", "a:"), 2, []string{"--arm a is given twice"}},
 		{"no name", "none", arms(":env.ARM=head", "b:", "c:"), 2, []string{"want NAME:k=v"}},
@@ -58,7 +65,7 @@ func TestABArms(t *testing.T) {
 				args = append(args, "--looks", "10")
 			}
 			if !slices.Contains(tt.args, "--base") {
-				args = append(args, "--bin", executable(t))
+				args = append(args, "--bin", executableWithSystems(t))
 			}
 			code, stdout, stderr := b.ab("ab", args...)
 			text := stdout
@@ -90,6 +97,18 @@ func TestABArms(t *testing.T) {
 			}
 		})
 	}
+}
+
+// executableWithSystems returns a link to the test binary. A second link stands for the latencydemo that drives other systems.
+func executableWithSystems(t *testing.T) string {
+	t.Helper()
+	plain := filepath.Join(t.TempDir(), session.BenchFile)
+	second := session.WithSystems(plain)
+	err := errors.Join(os.Mkdir(filepath.Dir(second), 0o755), os.Symlink(executable(t), plain), os.Symlink(executable(t), second))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return plain
 }
 
 // In each round every arm runs once, back to back. On average, all arms have the same place in a round.

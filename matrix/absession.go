@@ -3,13 +3,13 @@ package main
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"felix/internal/cli"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/session"
-	"felix/internal/workload"
 )
 
 // prepareSession sets up the session, which runs the trials of all arms and records them in its directory. An arm is one of
@@ -142,33 +142,25 @@ func (x *experiment) askPlans(a *arm) error {
 // checkPromises refuses arms that promise different things for a message, for example that it is on disk. With --unequal they
 // are allowed, and the result says how they differ. It is "" if they do not.
 func (x *experiment) checkPromises() (difference string, err error) {
-	base := x.arms[0]
+	var differences []string // one for each arm that differs from the first
 	for _, a := range x.arms[1:] {
-		for i := range a.Plans {
-			b, h := &base.Plans[i], &a.Plans[i]
-			if b.Case.System == workload.SystemFelix && h.Case.System == workload.SystemFelix {
-				continue // both measure this repository's broker, and the user knows how their settings differ
+		for cell := range a.Plans {
+			if d := runrecord.UnequalPromises(x.arms[0].promise(cell), a.promise(cell)); d != "" {
+				differences = append(differences, d)
+				break
 			}
-			basePromise, promise := promiseText(b.Promise), promiseText(h.Promise)
-			if promise == basePromise {
-				continue
-			}
-			difference = fmt.Sprintf("%s promises: %s; %s promises: %s", base.Name, basePromise, a.Name, promise)
-			if !x.opts.unequal {
-				return "", cli.Usagef("add --unequal to compare them all the same, or choose settings with equal promises",
-					"unequal promises: %s", difference)
-			}
-			return difference, nil
 		}
 	}
-	return "", nil
+	if len(differences) > 0 && !x.opts.unequal {
+		return "", cli.Usagef("add --unequal to compare them all the same, or choose settings with equal promises",
+			"unequal promises: %s", differences[0])
+	}
+	return strings.Join(differences, ". "), nil
 }
 
-func promiseText(p *runrecord.Promise) string {
-	if p == nil {
-		return "nothing"
-	}
-	return p.String()
+func (a *arm) promise(cell int) runrecord.SidePromise {
+	plan := &a.Plans[cell]
+	return runrecord.SidePromise{Side: a.Name, System: plan.Case.System, Text: plan.Promise.String()}
 }
 
 // sessionGrid lists the cells (benchmark cases) of all arms, each once. Arms with different settings run different cells.

@@ -124,9 +124,7 @@ func (g *Grouper) newCell(r *runrecord.Record, groupKey string, config map[strin
 		Env: maps.Clone(r.Env), Lossless: r.Lossless, Perturbed: slices.Clone(r.Perturbed), Config: config,
 		Reasons: map[string]int{}, Throughput: r.Case.MeasuresRate(),
 	}
-	if r.Promise != nil {
-		c.Promise = r.Promise.String()
-	}
+	c.Promise = r.Promise.String()
 	return c
 }
 

@@ -43,6 +43,16 @@ func (t *Trials) differences() []Difference {
 	return out
 }
 
+// unequalPromises says how the promises of the two systems differ, or returns "". base and head are the names of the sides.
+func (t *Trials) unequalPromises(base, head string) string {
+	if len(t.Base) == 0 || len(t.Head) == 0 {
+		return ""
+	}
+	return runrecord.UnequalPromises(
+		runrecord.SidePromise{Side: base, System: t.Base[0].Case.System, Text: t.Base[0].Promise.String()},
+		runrecord.SidePromise{Side: head, System: t.Head[0].Case.System, Text: t.Head[0].Promise.String()})
+}
+
 type fact struct{ kind, name string }
 
 type facts map[fact]string // values of what is known

@@ -42,8 +42,9 @@ type Cell struct {
 	Paired     bool         `json:"paired"`
 	BaseTrials int          `json:"base_trials"`
 	HeadTrials int          `json:"head_trials"`
-	Throughput bool         `json:"throughput"`  // the results are rates, not latencies
-	Facts      []Difference `json:"differences"` // settings, builds and machines that differ
+	Throughput bool         `json:"throughput"`        // the results are rates, not latencies
+	Facts      []Difference `json:"differences"`       // settings, builds and machines that differ
+	Unequal    string       `json:"unequal,omitempty"` // how the systems differ in what they promise for a message
 	Effects    []Effect     `json:"effects"`
 	Invalid    *Invalid     `json:"invalid"` // null if both sides have about as many invalid trials
 	// Where holds the places to which the effect belongs, the most likely first. It is empty if nothing is certain.

@@ -15,6 +15,7 @@ func (t *Trials) explain(c *Cell, cells int) {
 	if len(t.Head) > 0 {
 		_, c.unit = workOf(t.Head[0])
 	}
+	c.Unequal = t.unequalPromises(c.Base, c.Head)
 	c.Code = code(t.BaseProfiles, t.HeadProfiles)
 	effect := c.mainEffect()
 	stages := t.stages(effect)

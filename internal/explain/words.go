@@ -26,7 +26,7 @@ func (x *Explanation) Words() []Paragraph {
 	}
 	c := &x.Cells[0]
 	all := []Paragraph{
-		{"compared", []string{fmt.Sprintf("%s with %s: %s, %s", c.Head, c.Base, c.Name, c.trialsText())}},
+		{"compared", c.comparedSentences()},
 		{"invalid", c.invalidSentences()},
 		{"effect", c.effectSentences()},
 		{"differs", firstFew(c.Facts, (*Difference).sentence)},
@@ -55,6 +55,14 @@ func (x *Explanation) Words() []Paragraph {
 
 // Explained reports whether anything is certain.
 func (c *Cell) Explained() bool { return c.Certain() || len(c.Where) > 0 || c.Invalid != nil }
+
+func (c *Cell) comparedSentences() []string {
+	compared := fmt.Sprintf("%s with %s: %s, %s", c.Head, c.Base, c.Name, c.trialsText())
+	if c.Unequal != "" {
+		return []string{compared + runrecord.BetweenUnequal, c.Unequal}
+	}
+	return []string{compared}
+}
 
 func (c *Cell) trialsText() string {
 	if c.Paired {

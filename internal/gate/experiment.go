@@ -47,7 +47,7 @@ const (
 // Values of Experiment.Bench. Each arm has a latencydemo, the program that puts load on a broker and measures it.
 const (
 	BenchOwn  = "own"  // each arm is measured by its own latencydemo
-	BenchHead = "head" // that of head measures all arms
+	BenchHead = "head" // head's latencydemo measures all arms
 )
 
 // Plan holds the remaining settings that decide how a session runs.
@@ -131,11 +131,9 @@ func (x *Experiment) judgeArms(spec verdict.Spec, records []*runrecord.Record) M
 	names := x.armNames()
 	cells, err := verdict.Rounds(records, names, x.ArmFactors...)
 	if err != nil {
-		v := verdict.BrokenArms(spec, names, err.Error())
-		return ManyArms{&v}
+		return x.ArmsWithNotes(verdict.BrokenArms(spec, names, err.Error()))
 	}
-	v := verdict.GateArms(spec, names, cells)
-	return ManyArms{&v}
+	return x.ArmsWithNotes(verdict.GateArms(spec, names, cells))
 }
 
 func (x *Experiment) armNames() []string {
@@ -170,7 +168,7 @@ func (x *Experiment) SameCode() bool {
 	return baseCode != nil && headCode != nil && *baseCode == *headCode
 }
 
-// WithNotes makes a verdict on base and head a result, with notes on how they were measured.
+// WithNotes adds to a verdict what its reader must know about how base and head were measured.
 func (x *Experiment) WithNotes(v verdict.Verdict) TwoArms {
 	v.Unequal = x.Unequal
 	if x.Bench == BenchHead {
@@ -182,4 +180,10 @@ func (x *Experiment) WithNotes(v verdict.Verdict) TwoArms {
 		}
 	}
 	return TwoArms{&v}
+}
+
+// ArmsWithNotes adds to a verdict on three or more arms how their promises differ.
+func (x *Experiment) ArmsWithNotes(v verdict.ArmsVerdict) ManyArms {
+	v.Unequal = x.Unequal
+	return ManyArms{&v}
 }

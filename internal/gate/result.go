@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"felix/internal/runrecord"
 	"felix/internal/verdict"
 )
 
@@ -27,11 +28,15 @@ type Result interface {
 type TwoArms struct{ *verdict.Verdict }
 
 func (t TwoArms) Headline() string {
-	text := outcomeText(t.Outcome, "a regression") + lookText(t.Look, t.Looks, t.Pairs, "pairs")
-	if t.Unequal != "" {
-		text += ", between UNEQUAL promises: " + t.Unequal
+	return outcomeText(t.Outcome, "a regression") + lookText(t.Look, t.Looks, t.Pairs, "pairs") + unequalText(t.Unequal)
+}
+
+// unequalText returns the end of a headline: how the promises of the compared systems differ, or "" if they are equal.
+func unequalText(difference string) string {
+	if difference == "" {
+		return ""
 	}
-	return text
+	return runrecord.BetweenUnequal + ": " + difference
 }
 
 func (t TwoArms) Why() (verdict.Outcome, []string) { return t.Outcome, t.Reasons }
@@ -83,7 +88,7 @@ func (a ManyArms) Headline() string {
 		reference = a.Arms[0]
 	}
 	return outcomeText(a.Outcome, "an arm is worse than "+reference) +
-		lookText(a.Look, a.Looks, a.Pairs, "rounds of "+strings.Join(a.Arms, ", "))
+		lookText(a.Look, a.Looks, a.Pairs, "rounds of "+strings.Join(a.Arms, ", ")) + unequalText(a.Unequal)
 }
 
 func (a ManyArms) Why() (verdict.Outcome, []string) { return a.Outcome, a.Reasons }

@@ -1,6 +1,12 @@
 package runrecord
 
-import "strings"
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"felix/internal/workload"
+)
 
 // Promise is what a system promises for the messages of a case. Figures of two systems can only be compared if their
 // promises are equal. Every text is one of the constants below.
@@ -34,8 +40,11 @@ const (
 	BatchMany = "many" // each message travels by itself
 )
 
-// String returns the promise in a few words.
-func (p Promise) String() string {
+// String returns the promise in a few words, or "" if p is nil.
+func (p *Promise) String() string {
+	if p == nil {
+		return ""
+	}
 	words := []string{"ack " + p.Ack, "slow readers: " + p.SlowReader}
 	if p.Batch == BatchMany {
 		words = append(words, "each message of a batch by itself")
@@ -44,4 +53,24 @@ func (p Promise) String() string {
 		words = append(words, "no TLS")
 	}
 	return strings.Join(words, ", ")
+}
+
+// BetweenUnequal is appended to the headline of every result that compares unequal promises.
+const BetweenUnequal = ", between UNEQUAL promises"
+
+// SidePromise is what one side of a comparison promises.
+type SidePromise struct {
+	Side   string // its name, such as "base"
+	System workload.System
+	Text   string // from Promise.String
+}
+
+// UnequalPromises returns a sentence with the promises of both sides, or "" if their figures may be compared. Two sides that
+// both measure Felix may always be compared, because the user has chosen the settings in which they differ.
+func UnequalPromises(base, head SidePromise) string {
+	bothFelix := base.System == workload.SystemFelix && head.System == workload.SystemFelix
+	if bothFelix || base.Text == head.Text {
+		return ""
+	}
+	return fmt.Sprintf("%s promises: %s; %s promises: %s", base.Side, cmp.Or(base.Text, "nothing"), head.Side, cmp.Or(head.Text, "nothing"))
 }

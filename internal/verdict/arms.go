@@ -22,6 +22,7 @@ type ArmsVerdict struct {
 	Tests        int            `json:"tests"` // metrics x cells x comparisons x 2 directions
 	Level        float64        `json:"level"`
 	Inconclusive OnInconclusive `json:"on_inconclusive"`
+	Unequal      string         `json:"unequal,omitempty"`
 }
 
 // ExitCode returns the exit code of the outcome. For an inconclusive one, OnInconclusive decides.

@@ -9,6 +9,7 @@ package compare
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"felix/internal/cells"
 	"felix/internal/runrecord"
@@ -32,6 +33,32 @@ type Comparison struct {
 	Rows        []Row // certain findings first, and large differences before small ones
 	Missing     []Missing
 	Shared      string // factors that all cells share, as "payload=4096 batch=64"; left out of the rows' cell names
+	// Unequal says how the systems differ in what they promise for a message; "" if they do not. It is in Differences too.
+	Unequal string
+}
+
+// notePromises sets Unequal from the first case in which the promises differ.
+func (c *Comparison) notePromises(matched []Matched) {
+	for _, m := range matched {
+		if m.Base.N == 0 || m.Head.N == 0 {
+			continue // there is no ratio, and trials that crashed have recorded no promise
+		}
+		c.Unequal = runrecord.UnequalPromises(
+			runrecord.SidePromise{Side: c.Base.Label, System: m.Base.Case.System, Text: m.Base.Promise},
+			runrecord.SidePromise{Side: c.Head.Label, System: m.Head.Case.System, Text: m.Head.Promise})
+		if c.Unequal != "" {
+			c.Differences = slices.Insert(c.Differences, 0, c.Unequal)
+			return
+		}
+	}
+}
+
+// Headline returns a title for the comparison. It appends a warning to text if the promises are unequal.
+func (c *Comparison) Headline(text string) string {
+	if c.Unequal != "" {
+		return text + runrecord.BetweenUnequal
+	}
+	return text
 }
 
 // Paired reports whether trials were compared in pairs.
@@ -96,6 +123,7 @@ func Sessions(base, head Side) (*Comparison, error) {
 	for _, m := range matched {
 		c.Rows = append(c.Rows, m.compareUnpaired()...)
 	}
+	c.notePromises(matched)
 	c.sortRows()
 	c.shortenNames()
 	return c, nil

@@ -50,7 +50,8 @@ func fieldsOf(c *Comparison, r *Row) []field {
 		{"p_more_slow", numberOrNil(r.SlowP)},
 	}
 	fields = append(fields, sideFields("base_", &r.Base)...)
-	return append(fields, sideFields("head_", &r.Head)...)
+	fields = append(fields, sideFields("head_", &r.Head)...)
+	return append(fields, field{"unequal_promises", textOrNil(c.Unequal)})
 }
 
 func sideFields(prefix string, s *SideResult) []field {

@@ -75,6 +75,7 @@ func compareLevel(session Side, groups []*group, level string, o LevelOptions) *
 		c.Differences = append(c.Differences, "with "+o.Factor+" go other factors: "+strings.Join(others, ", "))
 	}
 	c.Differences = append(c.Differences, differences(matched)...)
+	c.notePromises(matched)
 	c.sortRows()
 	c.shortenNames()
 	return c

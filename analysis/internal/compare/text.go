@@ -47,7 +47,7 @@ func (r *Report) write(p *page) {
 }
 
 func (c *Comparison) write(p *page) {
-	p.title(c.Head.Label + " against " + c.Base.Label)
+	p.title(c.Headline(c.Head.Label + " against " + c.Base.Label))
 	if c.Paired() { // both sides are parts of one session
 		p.item("session", describe(&c.Base))
 	} else {

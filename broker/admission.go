@@ -4,7 +4,7 @@ import "time"
 
 // A budget limits the bytes of the publishes that one connection, or one tenant, has in the broker.
 // A publish must fit into both budgets. Its bytes count from when its frame was read until it has
-// been offered to all subscriptions. The ingress, which admits publishes, has the lock for this.
+// been offered to all subscriptions. The ingress admits publishes, and its lock guards all budgets.
 //
 // A publish that finds no room waits in a line. Later publishes that fit may overtake the line, but
 // they must not make the first in the line wait longer. So the budget checks whether the first
@@ -18,7 +18,7 @@ type budget struct {
 
 	line        chain[admissionWait]
 	overtaking  int64  // the held bytes that overtook the first in the line
-	firstNumber uint64 // number of the first in the line, from 1; each new first gets another
+	firstNumber uint64 // identifies the first in the line; rises by 1 whenever another becomes first
 }
 
 // sharedBytes limits the bytes of all tenants together.
@@ -33,14 +33,14 @@ type sharedBytes struct {
 // mayTake reports whether a publish that is not in the line may take n bytes now.
 func (b *budget) mayTake(n int64) bool { return b.fits(b.held, n) && b.mayOvertake() }
 
-// mayOvertake reports whether publishes that fit may overtake the line. They may not if the first
-// in it waits only for those that overtook it.
+// mayOvertake reports whether publishes that fit may overtake the line. Overtaking stops when it
+// is the only reason why the first in the line still waits.
 func (b *budget) mayOvertake() bool {
 	first := b.line.first()
 	return first == nil || !b.fits(b.held-b.overtaking, first.bytes())
 }
 
-// fits reports whether n more bytes would fit if the budget held only held bytes. A publish that is
+// fits reports whether the budget has room for n bytes on top of held bytes. A publish that is
 // larger than the whole budget fits when nothing else is held.
 func (b *budget) fits(held, n int64) bool {
 	if b.shared == nil {
@@ -48,7 +48,8 @@ func (b *budget) fits(held, n int64) bool {
 	}
 	s := b.shared
 	lentToOthers := s.lent - s.division.borrowed(b.held)
-	return s.division.fits(held, n, lentToOthers+s.division.borrowed(held))
+	lentToAll := lentToOthers + s.division.borrowed(held)
+	return s.division.fits(held, n, lentToAll)
 }
 
 // take holds n bytes. The caller has checked that they fit. The result is for release: the number

@@ -9,7 +9,7 @@ import (
 	"felix/internal/verdict"
 )
 
-// Finding is what is certain about a quantity.
+// Finding says whether a quantity differs between base and head.
 type Finding string
 
 const (
@@ -26,7 +26,7 @@ type Change struct {
 	Name string `json:"name"`
 	At   string `json:"at"` // what it describes: a process, a stage, a connection; "" for the whole
 	Unit string `json:"unit"`
-	N    int    `json:"n"`    // pairs; without pairs the trials of the smaller side
+	N    int    `json:"n"`    // number of pairs; if the trials are unpaired, those of the side that has fewer
 	Base Number `json:"base"` // median
 	Head Number `json:"head"`
 
@@ -42,8 +42,8 @@ type Change struct {
 
 	quantity quantity
 	same     bool // the finding will be Same
-	// clear is the difference in units of its own uncertainty. The direct effect of a cause is more regular than what
-	// follows from it, so it has the highest value.
+	// clear is the difference in units of its own uncertainty. It ranks the changes: a quantity that the cause
+	// changes directly varies less between trials than its side effects do.
 	clear float64
 }
 
@@ -65,16 +65,16 @@ func compare(q quantity, s *sample) Change {
 		return c
 	}
 	logs := s.logs()
-	ratio, ratios := logs.shift() // logarithms
-	c.Ratio, c.RatioLow, c.RatioHigh = Number(math.Exp(ratio)), Number(math.Exp(ratios.Low)), Number(math.Exp(ratios.High))
+	logRatio, logInterval := logs.shift()
+	c.Ratio, c.RatioLow, c.RatioHigh = Number(math.Exp(logRatio)), Number(math.Exp(logInterval.Low)), Number(math.Exp(logInterval.High))
 	c.P = Number(logs.test(0).TwoSided)
 	c.same = logs.same(math.Log1p(sameWithin)) || q.least > 0 && s.same(q.least)
-	c.clear = clearness(ratio, ratios)
+	c.clear = clearness(logRatio, logInterval)
 	return c
 }
 
 // clearness returns an estimate divided by half the width of its interval. A count can be the same in every trial, and its
-// interval has no width. So the half counts as at least a ten-thousandth.
+// interval has no width. To avoid a division by zero, the divisor is at least 0.0001.
 func clearness(estimate float64, iv stat.Interval) float64 {
 	if x := math.Abs(estimate) / max((iv.High-iv.Low)/2, 1e-4); known(x) {
 		return x
@@ -104,7 +104,7 @@ func setFindings(all []Change, alpha float64) {
 // worse reports whether the change goes in the direction that costs time.
 func (c *Change) worse() bool { return float64(c.quantity.costs)*float64(c.Delta) > 0 }
 
-// quantities compares everything that the records tell, beside their results. The order is that of the records.
+// quantities compares the counters of the records, such as CPU times and packets, in the order in which they first appear.
 func (t *Trials) quantities() []Change {
 	values := map[quantity]map[*runrecord.Record]float64{}
 	var order []quantity

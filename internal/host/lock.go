@@ -181,7 +181,7 @@ func writeHolder(f *os.File) {
 	}
 }
 
-// commandLine returns the command line about as it was typed, without the program's directory.
+// commandLine returns the command line on one line, without the program's directory.
 func commandLine(args []string) string {
 	if len(args) == 0 {
 		return ""

@@ -28,7 +28,7 @@ func CellColumns() []Column { return descriptions(cellColumns) }
 
 var cellColumns = slices.Concat(
 	[]column[cell]{
-		text("cell_id", "identifies the case, build, host and settings; the same for all readers with one version of analysis",
+		text("cell_id", "identifies the case, build, host and settings; may change with the version of analysis",
 			func(c cell) string { return c.ID }),
 		text("cell", "name of the case in the grids of the sessions, joined by semicolons", func(c cell) string { return joined(c.origin.names) }),
 		text("session_ids", "sessions of its runs, joined by semicolons", func(c cell) string { return joined(c.origin.sessions) }),
@@ -74,8 +74,8 @@ var cellColumns = slices.Concat(
 	[]column[cell]{
 		integer("slow_trials", "trials", "trials in a slow mode, more than 1.5 times slower than the fastest tenth",
 			func(c cell) int { return c.SlowModes.K }),
-		integer("slow_of", "trials", "that have the main figure", func(c cell) int { return c.SlowModes.N }),
-		number("slow_share", "share", "of slow trials", func(c cell) float64 { return c.SlowModes.Share }),
+		integer("slow_of", "trials", "trials that were checked for a slow mode", func(c cell) int { return c.SlowModes.N }),
+		number("slow_share", "share", "slow_trials divided by slow_of", func(c cell) float64 { return c.SlowModes.Share }),
 		number("slow_share_low", "share", "exact 95 % interval (Clopper-Pearson)", func(c cell) float64 { return c.SlowModes.Low }),
 		number("slow_share_high", "share", "exact 95 % interval (Clopper-Pearson)", func(c cell) float64 { return c.SlowModes.High }),
 		text("latency_kind", "what the percentiles measure: latency, or queueing_delay, which is mostly time in queues",
@@ -102,7 +102,7 @@ func figureColumns(name, unit, what string) []column[*cells.Figure] {
 		number(name+"_median", unit, "of the trials", func(f *cells.Figure) float64 { return f.Median }),
 		number(name+"_low", unit, "interval of the median, by order statistics", func(f *cells.Figure) float64 { return f.Low }),
 		number(name+"_high", unit, "interval of the median, by order statistics", func(f *cells.Figure) float64 { return f.High }),
-		number(name+"_coverage", "share", "of that interval: 0.95 or more; less where n is too small for it, and it is the range",
+		number(name+"_coverage", "share", "confidence of that interval; below 0.95 the interval is only the range of the trials",
 			func(f *cells.Figure) float64 { return f.Coverage }),
 		number(name+"_worst", unit, "the slowest or costliest trial", func(f *cells.Figure) float64 { return f.Worst }),
 		number(name+"_spread", "ratio", "90th over 10th percentile", func(f *cells.Figure) float64 { return f.Spread }),

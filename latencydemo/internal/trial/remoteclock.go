@@ -13,7 +13,7 @@ import (
 // clock with those of the others, before the run and after it.
 
 const (
-	// clockQuestions is how often a clock is asked for one comparison, which takes some 10 ms. The quickest answer counts.
+	// clockQuestions is the number of round trips in one comparison, about 10 ms in all. Only the fastest is used.
 	clockQuestions = 200
 	// pingEvery is how often rank 0 asks each clock between the two comparisons, so that the other ranks know that rank
 	// 0 is alive.
@@ -27,13 +27,13 @@ type remoteClock struct {
 	now    func() int64 // the clock of rank 0
 	mu     sync.Mutex   // guards conn: only one question at a time
 	conn   *cluster.Conn
-	before cluster.Offset  // the difference to now before the run
+	before cluster.Offset  // this clock minus that of rank 0, measured before the run
 	after  *cluster.Offset // the same after the run; nil: not compared
 	pings  sync.WaitGroup
 	quit   chan struct{} // ends the pings
 }
 
-// watchClock begins to ping the rank that answers for its clock on conn. The caller must call stop.
+// watchClock begins to ping the rank at the other end of conn. The caller must call stop.
 func watchClock(conn *cluster.Conn, clock *measure.Clock) *remoteClock {
 	c := &remoteClock{conn: conn, now: clock.Now, quit: make(chan struct{})}
 	c.pings.Go(func() {
@@ -45,7 +45,7 @@ func watchClock(conn *cluster.Conn, clock *measure.Clock) *remoteClock {
 				return
 			case <-tick.C:
 				if _, err := c.compare(1); err != nil {
-					return // the rank is gone, and its other connections tell so too
+					return // the rank is gone; the trial notices that on the rank's other connections
 				}
 			}
 		}
@@ -108,7 +108,7 @@ func (r *ranks) clockError(a, b string) (ns int64, known bool) {
 	}
 	for _, c := range []*remoteClock{from, to} {
 		if c == nil {
-			continue // the others are compared with it
+			continue // the clock of rank 0 is the reference, so it has no error
 		}
 		one, known := c.maxError()
 		if !known {

@@ -99,32 +99,22 @@ func printInfo(c command, stdout, stderr io.Writer) int {
 }
 
 // watchSignals returns a context that ends at the first SIGTERM or SIGINT, and a channel that is
-// closed at the second.
+// closed at the second. Two signals in quick succession, as the command timeout sends them, count as one.
 func watchSignals(ctx context.Context, stderr io.Writer) (_ context.Context, stopAtOnce <-chan struct{}, release func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	signals := make(chan os.Signal, 2)
-	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
-	second, quit, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(done)
-		select {
-		case sig := <-signals:
+	second := make(chan struct{})
+	stop := cli.WatchSignals(func(request int, sig os.Signal) {
+		switch request {
+		case 1:
 			say(stderr, "%v: draining (send it again to stop at once)", sig)
 			cancel()
-		case <-quit:
-			return
-		}
-		select {
-		case sig := <-signals:
+		case 2:
 			say(stderr, "%v: stopping at once", sig)
 			close(second)
-		case <-quit:
 		}
-	}()
+	}, syscall.SIGTERM, syscall.SIGINT)
 	return ctx, second, func() {
-		signal.Stop(signals)
-		close(quit)
-		<-done
+		stop()
 		cancel()
 	}
 }

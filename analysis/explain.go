@@ -132,14 +132,26 @@ func explainTwo(results, baseName, headName string, say load.Say) (*explain.Expl
 	}
 	var cases []explain.Trials
 	for _, m := range compare.Match(base, head) {
-		cases = append(cases, explain.Trials{
+		t := explain.Trials{
 			Name: m.Name, Case: m.Base.Case, Base: usedRecords(m.Base, baseRecords), Head: usedRecords(m.Head, headRecords),
-		})
+			TakeProfiles: []string{
+				profileCommand(m.Base, "5", "results/before") + " # with the build of " + baseName,
+				profileCommand(m.Head, "5", "results/after") + " # with the build of " + headName,
+				"analysis explain results/before results/after",
+			},
+		}
+		t.BaseProfiles, t.HeadProfiles = explain.ReadProfiles(base.Session, t.Base, say), explain.ReadProfiles(head.Session, t.Head, say)
+		cases = append(cases, t)
 	}
 	if len(cases) == 0 {
 		return nil, cli.Usagef(explainHint, "%s and %s have no case in common", baseName, headName)
 	}
 	return explain.Explain(baseName, headName, cases), nil
+}
+
+// profileCommand returns the command that measures the case of a cell with CPU profiles, into the session in dir.
+func profileCommand(c *cells.Cell, trials, dir string) string {
+	return runrecord.Rerun(append(c.Case.Args(), "--pprof", "cpu", "--repeat", trials, "--session", dir))
 }
 
 // readWholeSide reads a single run, or one build or arm of a session. It also returns the whole records, by run id.
@@ -196,6 +208,9 @@ func explainSlow(results, name string, say load.Say) (*explain.Explanation, erro
 			}
 		}
 		if len(t.Head) > 0 {
+			t.BaseProfiles = explain.ReadProfiles(session.Session, t.Base, say)
+			t.HeadProfiles = explain.ReadProfiles(session.Session, t.Head, say)
+			t.TakeProfiles = []string{profileCommand(c, "30", "results/profiled"), "analysis explain --slow results/profiled"}
 			cases = append(cases, t)
 		}
 	}

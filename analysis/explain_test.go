@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -74,6 +75,9 @@ func TestExplain(t *testing.T) {
 		{old.SessionID + "@base " + latest.SessionID + "@base", 0, "n=12 and 12 trials"},
 		{sampleID(1, 1) + " " + sampleID(2, 2), 0, "n=1 and 1 trials"},
 		{"--slow results/old", 0, "where      network in takes"},
+		{"results/new", 0, "next       matrix ab --explain --resume results/new"},
+		{"results/old@head results/new@head", 0, "--pprof cpu --repeat 5 --session results/after # with the build of results/new@head"},
+		{"--slow results/old", 0, "analysis explain --slow results/profiled"},
 		{"--format md", 0, "- **where** broker ingress"},
 		{"--format json", 0, `"schema": "felix.explain/1"`},
 		{"results/old results/new", 2, "has 2 different builds or arms"},
@@ -90,6 +94,28 @@ func TestExplain(t *testing.T) {
 		}
 		if code != tt.code || !strings.Contains(got, tt.want) {
 			t.Errorf("explain %s: exit code %d, want %d with %q in:\n%s%s", tt.args, code, tt.code, tt.want, stdout.String(), stderr.String())
+		}
+	}
+}
+
+// Profiles of two sessions must be used, like those of an A/B. A function that only has a new name is no new cost.
+func TestExplainNamesFunctionsOfSessions(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for i, function := range []string{"felix/broker.before", "felix/broker.after"} {
+		s := explainedSession(t, []string{"old", "new"}[i], i+1, float64(20*i))
+		for run := 1; run <= 26; run++ {
+			dir := s.RunDir(sampleID(i+1, run))
+			if err := os.MkdirAll(dir, 0o755); err != nil {
+				t.Fatal(err)
+			}
+			writeCPU(t, filepath.Join(dir, "broker.cpu.pprof"), function, 100)
+		}
+	}
+	var out bytes.Buffer
+	run([]string{"explain", "--format", "md", "results/old@head", "results/new@head"}, &out, &out)
+	for _, want := range []string{"moved from felix/broker.before", "go tool pprof -peek"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("want %q in:\n%s", want, &out)
 		}
 	}
 }

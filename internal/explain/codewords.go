@@ -66,7 +66,10 @@ func (x *Explanation) next(c *Cell) []string {
 	if c.Code == nil && c.Paired && x.Profile != "" {
 		return []string{x.Profile}
 	}
-	if c.Code == nil || len(c.Code.Functions) == 0 {
+	if c.Code == nil {
+		return c.TakeProfiles
+	}
+	if len(c.Code.Functions) == 0 {
 		return nil
 	}
 	if f := &c.Code.Functions[0]; f.Name != "" && f.file != "" {

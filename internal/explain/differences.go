@@ -48,9 +48,7 @@ func (t *Trials) unequalPromises(base, head string) string {
 	if len(t.Base) == 0 || len(t.Head) == 0 {
 		return ""
 	}
-	return runrecord.UnequalPromises(
-		runrecord.SidePromise{Side: base, System: t.Base[0].Case.System, Text: t.Base[0].Promise.String()},
-		runrecord.SidePromise{Side: head, System: t.Head[0].Case.System, Text: t.Head[0].Promise.String()})
+	return runrecord.UnequalPromises(t.Base[0].PromiseAs(base), t.Head[0].PromiseAs(head))
 }
 
 type fact struct{ kind, name string }

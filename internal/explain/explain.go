@@ -1,5 +1,5 @@
 // Package explain says why one side of a comparison is slower than the other. It takes the records of both sides, and
-// returns what changed, where, and what did not. It reads no files and prints nothing by itself.
+// returns what changed, where, and what did not. Only ReadProfiles reads files.
 //
 // It names a place only if that is certain. A place is a stage on the way of a message, a connection, a queue or a process.
 // First it tests whether the results differ at all. Only then does it look for the place, and last for everything else that
@@ -58,6 +58,8 @@ type Cell struct {
 	Same  []Change `json:"same"`    // what certainly did not
 	Open  []Change `json:"unclear"` // what would need more trials
 
+	TakeProfiles []string `json:"take_profiles,omitempty"` // as in Trials
+
 	fanout float64 // subscribers of each message
 	unit   string  // what the CPU time of functions is related to: "delivery" or "MB"
 }
@@ -86,7 +88,7 @@ func Explain(base, head string, cases []Trials) *Explanation {
 		x.Cells = append(x.Cells, Cell{
 			Name: t.Name, Base: cmp.Or(t.BaseName, base), Head: cmp.Or(t.HeadName, head), Invalid: t.invalid(),
 			Paired: t.Paired, BaseTrials: len(t.Base), HeadTrials: len(t.Head), Throughput: t.Case.MeasuresRate(),
-			Facts: t.differences(), Effects: t.effects(alphaEffect / float64(results)),
+			TakeProfiles: t.TakeProfiles, Facts: t.differences(), Effects: t.effects(alphaEffect / float64(results)),
 		})
 	}
 	findEffects(x.Cells)

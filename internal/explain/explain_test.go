@@ -185,6 +185,7 @@ func (m machine) throughput(change func(*runrecord.Record)) *runrecord.Record {
 	r.Processes = []runrecord.Process{{Name: "clients", UserNs: m.vary(1.5e9, 0.05), SystemNs: m.vary(4e8, 0.05)},
 		{Name: "broker", UserNs: m.vary(1.5e9, 0.05), SystemNs: m.vary(4e8, 0.05)}}
 	r.Checkpoints = []runrecord.Checkpoint{{Name: "ingress admission", BlockedNs: m.vary(1e6, 0.1)}, {Name: "subscriber queue", BlockedNs: m.vary(1e6, 0.1)}}
+	r.Processes[0].AllocBytes = m.vary(2e7, 0.01)
 	change(r)
 	cpu := 0.0
 	for _, p := range r.Processes {
@@ -238,6 +239,11 @@ func TestCauseOfLowerRate(t *testing.T) {
 		{"a slow subscriber", "subscriber queue: waiting because it is full", func(r *runrecord.Record) {
 			r.Checkpoints[0].BlockedNs = m.vary(1.2e9, 0.001) // the ingress waits for this queue, and varies less
 			r.Checkpoints[1].BlockedNs = m.vary(1.2e9, 0.1)
+		}},
+		{"full queues take memory", "subscriber queue: waiting because it is full", func(r *runrecord.Record) {
+			r.Checkpoints[1].BlockedNs = m.vary(1e9, 0.1)
+			*r.CostNs *= 2 // the same work takes twice as long, so the processors are half as busy
+			*r.Processes[0].AllocBytes *= 3
 		}},
 		{"a busy broker", "broker: CPU time", func(r *runrecord.Record) { dearer(&r.Processes[1], 2) }},
 	} {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path"
 	"strings"
 
@@ -11,9 +12,23 @@ import (
 	"felix/internal/runrecord"
 )
 
-// ReadProfiles reads the CPU profiles of a trial. dir holds the files beside its record, and name is the path of dir, for
-// people. A trial without profiles has none, and no error.
-func ReadProfiles(dir fs.FS, name string, r *runrecord.Record) (profiles []Profile, err error) {
+// ReadProfiles reads the CPU profiles of those trials of a session that have some. It reports a trial whose profiles cannot be
+// read through say, and leaves it out.
+func ReadProfiles(s *runrecord.Session, trials []*runrecord.Record, say func(format string, args ...any)) []Profile {
+	var all []Profile
+	for _, r := range trials {
+		profiles, err := readTrialProfiles(s.RunDir(r.RunID), r)
+		if err != nil {
+			say("left out: %v", err)
+		}
+		all = append(all, profiles...)
+	}
+	return all
+}
+
+// readTrialProfiles reads the CPU profiles of a trial from the directory with this name.
+func readTrialProfiles(name string, r *runrecord.Record) (profiles []Profile, err error) {
+	dir := os.DirFS(name)
 	files, err := fs.Glob(dir, "*"+cputime.Suffix)
 	if err != nil {
 		return nil, err

@@ -41,6 +41,7 @@ const (
 // These names of quantities and places are also looked up elsewhere.
 const (
 	cpuTime       = "CPU time"
+	allocations   = "allocations"
 	busyCPUs      = "busy processors"
 	fullTime      = "waiting because it is full"
 	writeTime     = "time in writes"
@@ -139,10 +140,10 @@ func (t *trialReader) readProcess(p *runrecord.Process) {
 		unit: "us " + t.each, kind: Work, costs: 1})
 	t.add(value(p.SystemNs)/1e3/t.work, quantity{name: "CPU time in the kernel",
 		topic: "CPU time", unit: "us " + t.each, kind: Work, costs: 1})
-	t.add(value(p.Allocs)/t.work, quantity{name: "allocations",
+	t.add(value(p.Allocs)/t.work, quantity{name: allocations,
 		unit: t.each, kind: Work, costs: 1})
 	t.add(value(p.AllocBytes)/t.work, quantity{name: "allocated memory",
-		topic: "allocations", unit: "B " + t.each, kind: Work, costs: 1})
+		topic: allocations, unit: "B " + t.each, kind: Work, costs: 1})
 	t.add(value(p.GCPauseNs)/1e6/t.seconds, quantity{name: "pauses for garbage collection",
 		topic: "garbage collection", unit: "ms/s", kind: Work, costs: 1, least: 1})
 	t.add(value(p.VoluntarySwitches)/t.work, quantity{name: "context switches because it waited",

@@ -17,8 +17,9 @@ type Trials struct {
 	BaseInvalid, HeadInvalid []*runrecord.Record
 	BaseEnded, HeadEnded     int    // number of trials that ended, valid or not
 	BaseName, HeadName       string // of the sides; "" means the names that Explain gets
-	// The profiles are of further trials, because profiling distorts all other figures of a trial.
+	// In an A/B, the profiles are of further trials, because profiling distorts all other figures of a trial.
 	BaseProfiles, HeadProfiles []Profile
+	TakeProfiles               []string // commands that take profiles of this case, if the trials are not those of an A/B
 	// Failed are the metrics that an earlier test has already found to be worse. They need no further test.
 	Failed []runrecord.Metric
 	// OnlyHeadInvalid is set if an earlier test has already found that trials are invalid in head and not in base.

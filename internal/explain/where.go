@@ -127,7 +127,11 @@ func (t *Trials) stages(effect *Effect) []Change {
 
 // causes returns the changes that can explain a change of a rate or of its cost, the most likely first.
 func causes(effect *Effect, certain []Change) []Change {
-	out := slices.DeleteFunc(certain, func(c Change) bool { return !c.explains(effect) })
+	idle := comesFromIdling(effect, certain)
+	out := slices.DeleteFunc(certain, func(c Change) bool {
+		// Allocations cost CPU time, so they cannot make processors idle. Then they only follow from queues that fill.
+		return !c.explains(effect) || idle && c.quantity.about() == allocations
+	})
 	slices.SortStableFunc(out, func(a, b Change) int {
 		if order := cmp.Compare(a.rank(), b.rank()); order != 0 {
 			return order
@@ -143,6 +147,16 @@ func causes(effect *Effect, certain []Change) []Change {
 		return byClearness(a, b)
 	})
 	return out
+}
+
+// comesFromIdling reports whether a rate changed mostly because the processors were idle for more, or less, of the time. A rate
+// is the number of busy processors divided by the CPU time of a byte. So the logarithms of the two changes add up to the effect.
+func comesFromIdling(effect *Effect, certain []Change) bool {
+	i := slices.IndexFunc(certain, func(c Change) bool { return c.quantity.name == busyCPUs })
+	if i < 0 || effect.Finding != Moved || !effect.Metric.HigherIsBetter() {
+		return false
+	}
+	return math.Log(float64(certain[i].Ratio))/math.Log(float64(effect.Ratio)) > 0.5
 }
 
 // explains reports whether the change can be a cause of the effect.

@@ -2,7 +2,6 @@ package gate
 
 import (
 	"fmt"
-	"os"
 	"slices"
 
 	"felix/internal/explain"
@@ -116,12 +115,7 @@ func addProfiles(
 		if i < 0 || r.Arm == nil || !r.Valid {
 			continue
 		}
-		dir := s.RunDir(r.RunID)
-		profiles, err := explain.ReadProfiles(os.DirFS(dir), dir, r)
-		if err != nil {
-			say("left out: %v", err)
-			continue
-		}
+		profiles := explain.ReadProfiles(s, []*runrecord.Record{r}, say)
 		switch *r.Arm {
 		case base:
 			trials[i].BaseProfiles = append(trials[i].BaseProfiles, profiles...)

@@ -47,6 +47,30 @@ func TestServerIsAskedToEnd(t *testing.T) {
 	}
 }
 
+// A command with {cert} is driven over TLS. If its server fails, the record must have more than the last line of the output.
+func TestServerThatFails(t *testing.T) {
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "fail now")
+	command := fmt.Sprintf(`cd {dir} || exit
+'%s' serve {host}:{port} {cert} {key} >/dev/null 2>&1 &
+until [ -e '%s' ]; do sleep 0.02; done
+echo the cause; echo goodbye; exit 3`, self, file)
+	r := runServed(t, command, trial.Sizes{Duration: 30 * time.Second}, func(p trial.Progress) {
+		if p.Phase == trial.PhaseMeasure {
+			if err := os.WriteFile(file, nil, 0o644); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	said := fmt.Sprint(r.Reasons, r.Warnings)
+	if r.Valid || !r.Promise.TLS || !strings.Contains(said, "exit code 3: goodbye") || !strings.Contains(said, "the cause") {
+		t.Errorf("valid: %v, promise: %v, reasons and warnings: %s", r.Valid, r.Promise, said)
+	}
+}
+
 // runServed runs a trial whose server is started by a command.
 func runServed(t *testing.T, command string, sizes trial.Sizes, progress func(trial.Progress)) *runrecord.Record {
 	t.Helper()

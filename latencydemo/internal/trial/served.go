@@ -1,7 +1,6 @@
 package trial
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -231,19 +230,24 @@ func (s *serverProcess) waitUntilReady(ctx context.Context, a *access) error {
 
 // startFailed prints the last lines of the server's output, and returns an error with the text.
 func (s *serverProcess) startFailed(text string) error {
-	const most = 20
-	lines := bytes.Split(bytes.TrimSpace(s.output.Bytes()), []byte("\n"))
-	if len(lines) > most {
-		lines = append([][]byte{[]byte("…")}, lines[len(lines)-most:]...)
-	}
-	fmt.Fprintf(os.Stderr, "output of the server:\n%s\n", bytes.Join(lines, []byte("\n")))
+	fmt.Fprintf(os.Stderr, "output of the server:\n%s\n", strings.Join(s.lastLines(), "\n"))
 	return usageError("see what the server printed; it must listen on 127.0.0.1 at the port that it is given", "%s", text)
+}
+
+// lastLines returns the end of what the server has printed: at least one line, which may be empty.
+func (s *serverProcess) lastLines() []string {
+	const most = 20
+	lines := strings.Split(strings.TrimSpace(strings.ToValidUTF8(string(s.output.Bytes()), "?")), "\n")
+	if len(lines) > most {
+		return append([]string{"…"}, lines[len(lines)-most:]...)
+	}
+	return lines
 }
 
 // howEnded says how the server ended, and what it printed last.
 func (s *serverProcess) howEnded() string {
 	text := cmp.Or(subprocess.SignalName(s.cmd.ProcessState), fmt.Sprintf("exit code %d", s.cmd.ProcessState.ExitCode()))
-	lines := strings.Split(strings.TrimSpace(strings.ToValidUTF8(string(s.output.Bytes()), "?")), "\n")
+	lines := s.lastLines()
 	if last := lines[len(lines)-1]; last != "" {
 		text += ": " + last
 	}
@@ -256,6 +260,12 @@ func (s *serverProcess) stop(ctx context.Context) (*roleResult, error) {
 	if s.cmd != nil {
 		if s.target != nil { // then clients could try to connect
 			r, err = s.runningServer.stop(ctx)
+		}
+		select {
+		case <-s.exited: // by itself, so its output may tell why
+			r = cmp.Or(r, &roleResult{})
+			r.Warn = append(r.Warn, "the last lines that the server printed: "+strings.Join(s.lastLines(), " | "))
+		default:
 		}
 		subprocess.EndGroup(s.cmd.Process)
 		select {

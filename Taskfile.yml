@@ -84,10 +84,10 @@ tasks:
 
   perf:bisect:
     desc: 'Finds the commit that made something worse: -- GOOD BAD; exit codes 0 found, 2, 3'
-    deps: [build:matrix]
+    deps: [build:measure]
     interactive: true
     cmds:
-      - .bin/matrix bisect {{.CLI_ARGS}}
+      - scripts/measure bisect {{.CLI_ARGS}}
 
   perf:aa:
     desc: 'Measures this checkout against itself: false fails and noise; with -- --canary 20% the gate should fail'
@@ -138,11 +138,6 @@ tasks:
       - scripts/pgo
 
   # This does not build latencydemo, because matrix builds one for each session.
-  build:matrix:
-    internal: true
-    cmds:
-      - scripts/build ./matrix
-
   build:measure:
     internal: true
     cmds:

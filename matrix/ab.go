@@ -63,7 +63,7 @@ const (
 func abCommand(args []string, aa bool, stdout, stderr io.Writer) int {
 	o, err := parseAB(args, aa)
 	if errors.Is(err, pflag.ErrHelp) {
-		fmt.Fprint(stdout, abHelp(aa))
+		fmt.Fprint(stdout, abHelp(aa, slices.Contains(args, helpAllFlag)))
 		return exitOK
 	}
 	if err != nil {

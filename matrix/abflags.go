@@ -112,7 +112,7 @@ func newABFlags(o *abOptions) *pflag.FlagSet {
 	return f
 }
 
-func abHelp(aa bool) string {
+func abHelp(aa, all bool) string {
 	text := `matrix ab measures two builds, or two settings of one build, in pairs. Then it judges whether head
 is worse than base.
 
@@ -142,12 +142,13 @@ or env.NAME. Separate several settings by commas. With --arm, every two variants
 the first one is the baseline.
 `
 	}
-	return text + newABFlags(&abOptions{aa: aa}).FlagUsages() + settings + `
+	return text + groupedFlags(newABFlags(&abOptions{aa: aa}), all) + settings + `
 With --bench own, each build measures itself. With --bench head, the latencydemo of head measures
 the brokerd of every build. Use it if the measuring code has changed.
 
 Each pair is one trial of each build or setting, in balanced random order. If a case publishes one
-message at a time, both run at the same time and take turns. The first pair of every cell is discarded.
+message at a time, both run at the same time and take turns. The first pair of every cell is
+discarded.
 exit codes: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive
 `
 }

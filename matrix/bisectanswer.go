@@ -80,5 +80,8 @@ func (b *bisection) explain(suspects []string) error {
 	if err != nil {
 		return err
 	}
+	if err := writeSessionFile(b.opts.sessionFile, x.Dir); err != nil { // of all sessions, this one is worth a report
+		return err
+	}
 	return x.explainVerdict(x.result)
 }

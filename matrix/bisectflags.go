@@ -9,11 +9,11 @@ import (
 // bisectFlags are the flags of matrix ab that matrix bisect has too.
 var bisectFlags = []string{
 	"bench", "allow-unknown", "gate", "noise-floor", "grid", "only", "timeout", "cooldown", "sentinel",
-	"results", "session-dir", "resume", "markdown", "no-explain", "no-wait", "dry-run",
+	"results", "session-dir", "session-file", "resume", "markdown", "no-explain", "no-wait", "dry-run",
 }
 
 // resumedBisectFlags are the flags that can be given with --resume. The bisection keeps all others.
-var resumedBisectFlags = []string{"resume", "timeout", "cooldown", "sentinel", "markdown", "no-explain", "no-wait", "dry-run"}
+var resumedBisectFlags = []string{"resume", "session-file", "timeout", "cooldown", "sentinel", "markdown", "no-explain", "no-wait", "dry-run"}
 
 func newBisectFlags(o *abOptions) *pflag.FlagSet {
 	f := pflag.NewFlagSet("matrix bisect", pflag.ContinueOnError)
@@ -37,7 +37,7 @@ It first measures BAD (default: HEAD) against GOOD in pairs, as matrix ab does. 
 measures the commits between them, each only until it is certain on which side that commit is. A
 commit that does not build or cannot be judged is left out. Then the answer may be a range of
 commits. In the end it measures the commit that was found against its parent, and says what became
-slower.
+slower. For the commits of another repository, see docs/gate-your-broker.md.
 
 ` + newBisectFlags(&abOptions{}).FlagUsages() + `
 exit codes: 0 a commit or a range was found; 2 wrong flags, or nothing can be measured; 3 BAD is not

@@ -78,13 +78,13 @@ func newRunFlags(o *runOptions) *pflag.FlagSet {
 	return f
 }
 
-func runHelp() string {
+func runHelp(all bool) string {
 	return `matrix run runs every cell of a grid, several trials each, and ends with a table.
 
 usage: matrix run --grid NAME|FILE [flags]
        matrix run --resume [--session-dir DIR] [flags]
 
-` + newRunFlags(&runOptions{}).FlagUsages() + `
+` + groupedFlags(newRunFlags(&runOptions{}), all) + `
 The first Ctrl-C finishes and records the running trial, and prints how to resume. The second one
 stops at once.
 --resume repeats interrupted trials, and failed ones that have retries left. All records are kept.
@@ -195,6 +195,9 @@ func (o *runOptions) checkTogether() error {
 
 // parseFlags parses the arguments of any matrix command. If a flag is unknown, the error suggests the most similar one.
 func parseFlags(f *pflag.FlagSet, args []string, command string) error {
+	if slices.Contains(args, helpAllFlag) {
+		return pflag.ErrHelp
+	}
 	err := f.Parse(args)
 	if err == nil || errors.Is(err, pflag.ErrHelp) {
 		return err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -19,7 +20,7 @@ import (
 func runCommand(args []string, stdout, stderr io.Writer) int {
 	o, err := parseRun(args)
 	if errors.Is(err, pflag.ErrHelp) {
-		fmt.Fprint(stdout, runHelp())
+		fmt.Fprint(stdout, runHelp(slices.Contains(args, helpAllFlag)))
 		return exitOK
 	}
 	if err != nil {

@@ -362,7 +362,11 @@ func (c *readmeChecker) program(name string, args []string) {
 		c.t.Fatalf("%s %s: %v\n%s", name, helpFlag, err, help)
 	}
 	if len(args) > 0 && !strings.HasPrefix(args[0], "-") { // a subcommand, which has its own flags
-		sub, err := exec.CommandContext(c.t.Context(), bin, args[0], "--help").CombinedOutput()
+		subHelpFlag := "--help"
+		if pkg == "./matrix" {
+			subHelpFlag = "--help-all"
+		}
+		sub, err := exec.CommandContext(c.t.Context(), bin, args[0], subHelpFlag).CombinedOutput()
 		if err != nil {
 			c.t.Errorf("%s %s --help: %v\n%s", name, args[0], err, sub)
 		}

@@ -57,7 +57,7 @@ func TestReportOfBrokers(t *testing.T) {
 	root, id := brokersSession(t)
 	_, text := reportOn(t, "--results", root, id)
 	for _, want := range []string{
-		"CPU s/GB", "broker MB", "lost", "promise", ">37<", ">21<", "ack received",
+		"CPU s/GB", "broker MB", "lost", "promise", ">37<", ">21<", "ack received", "redis promises: ack received",
 		"Highest rates", ">56.8k<", "56.8k to ?", "Up to these rates, the p99 latency is at most 5ms.", ">none<", ">ack received, slow readers: cut off<", "All cases: payload=256.",
 	} {
 		if !strings.Contains(text, want) {

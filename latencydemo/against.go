@@ -47,6 +47,9 @@ func (x *comparison) run(stop cli.Stops) int {
 	}
 	summary := summarize(c, x.probe, pairs)
 	printPaired(x.text, c, x.probe, summary, o.verbose)
+	page := cli.NewPage(x.text)
+	printPromise(page, c.System, x.plan.Describe().Promise.String())
+	fmt.Fprint(x.text, page.String())
 	if summary.Pairs < o.pairs {
 		code = exitInvalid
 	}

@@ -12,6 +12,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/runrecord"
 	"felix/internal/session"
+	"felix/internal/workload"
 )
 
 // report saves and prints the highest rate at which the system kept the promise. It returns the exit code.
@@ -37,7 +38,7 @@ func (s *capacitySearch) report(stdout io.Writer) int {
 	if s.o.jsonToStdout() {
 		page = &prefixWriter{w: s.stderr}
 	}
-	printCapacity(page, result)
+	printCapacity(page, s.o.workload.System, result)
 	if !result.Exact {
 		s.Say("the search is not finished; " + s.ResumeHint())
 	}
@@ -109,7 +110,7 @@ func saveCapacity(c *runrecord.Capacity) error {
 }
 
 // printCapacity prints the result for people.
-func printCapacity(w io.Writer, c *runrecord.Capacity) {
+func printCapacity(w io.Writer, system workload.System, c *runrecord.Capacity) {
 	rate := func(v *float64) string {
 		if v == nil { // lower or higher than all rates that were tried
 			return "?"
@@ -130,6 +131,7 @@ func printCapacity(w io.Writer, c *runrecord.Capacity) {
 	if c.Disturbed > 0 {
 		p.Toned(cli.Doubtful, "noise", "%d of %d trials broke the promise on a busy machine, and count less", c.Disturbed, c.Trials)
 	}
+	printPromise(p, system, c.SystemPromise.String())
 	p.Line("case", "%s", c.Case)
 	fmt.Fprint(w, p.String())
 }

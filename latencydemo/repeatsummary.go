@@ -97,6 +97,7 @@ func printStatistics(w io.Writer, trials []*runrecord.Record, all bool) {
 		if c := &found[i]; c.Main.N > 0 {
 			u := cells.UnitOf(c.Main.Metric.Unit(), c.Main.Median)
 			p.Verdict(cli.Good, "valid", u.Number(c.Main.Median)+" "+u.Name, "%s", medianText(c))
+			printPromise(p, c.Case.System, c.Promise)
 		}
 	}
 	switch invalid := len(trials) - len(valid); {

@@ -65,9 +65,7 @@ func (s *summary) verdict() {
 	if !s.run.Valid && figure != "" {
 		s.Line("do not use", "%s   %s", figure, text)
 	}
-	if p := s.run.Promise; p != nil && s.run.Case.System != workload.SystemFelix {
-		s.Line("promise", "%s: %s", s.run.Case.System, p)
-	}
+	printPromise(s.Page, s.run.Case.System, s.run.Promise.String())
 	if len(s.run.Perturbed) > 0 {
 		s.Toned(cli.Doubtful, "perturbed", "by %s: do not compare this run with others", strings.Join(s.run.Perturbed, ", "))
 	}
@@ -269,4 +267,11 @@ func plural(n int64, one, many string) string {
 		return "1 " + one
 	}
 	return fmt.Sprintf("%d %s", n, many)
+}
+
+// printPromise adds what the system promises for a message, unless the system is Felix or the promise is unknown.
+func printPromise(p *cli.Page, system workload.System, promise string) {
+	if promise != "" && system != workload.SystemFelix {
+		p.Line("promise", "%s: %s", system, promise)
+	}
 }

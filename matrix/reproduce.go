@@ -240,7 +240,7 @@ func (r *reproduction) printAnswer(w io.Writer) (code int) {
 		low, high := r.claimed.Range()
 		text += fmt.Sprintf(" between %.3f and %.3f", low, high)
 	}
-	fmt.Fprintf(w, "%s (exit code %d)\n\n", text, code)
+	fmt.Fprintf(w, "%s%s (exit code %d)\n\n", text, runrecord.UnequalWarning(r.claimed.Unequal), code)
 	table := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	if r.claimed.Base != nil {
 		base, head := r.claimed.Base.Name, r.claimed.Head.Name

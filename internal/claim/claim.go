@@ -35,6 +35,9 @@ type Claim struct {
 	Ratio    *float64  `json:"ratio"`    // head / base, estimated by Hodges and Lehmann; null without a base
 	Interval []float64 `json:"interval"` // 95 % interval of the ratio, or else of the median; null if n is too small
 
+	// Unequal says how the two systems differ in what they promise for a message; "" if they do not.
+	Unequal string `json:"unequal,omitempty"`
+
 	Head Side  `json:"head"`
 	Base *Side `json:"base"` // null if nothing was compared
 
@@ -221,7 +224,8 @@ func (c *Claim) String() string {
 	if c.Base == nil {
 		return text + " " + c.Figure()
 	}
-	return fmt.Sprintf("%s %s / %s %s, %s", text, c.Head.Name, c.Base.Name, c.Figure(), strings.Join(c.Medians(), " / "))
+	return fmt.Sprintf("%s %s / %s %s, %s", text, c.Head.Name, c.Base.Name, c.Figure(), strings.Join(c.Medians(), " / ")) +
+		runrecord.UnequalWarning(c.Unequal)
 }
 
 // Medians returns the medians of head and, if there is one, base. Both have the same unit.

@@ -151,6 +151,25 @@ func TestBetweenArms(t *testing.T) {
 	}
 }
 
+// A claim must keep the warning of its comparison. And reproducing it must not measure the stock server in place of a user's own.
+func TestOtherSystems(t *testing.T) {
+	records, x := arms()
+	for _, r := range records {
+		r.Case.System, r.Promise = workload.SystemJetStream, &runrecord.Promise{Ack: runrecord.AckSynced}
+		if *r.Arm == "fix" {
+			r.Promise.Ack = runrecord.AckStored
+		}
+	}
+	choice := claim.Choice{Words: []string{"fanout=10"}, Arms: "fix/before"}
+	if c := claimed(t, records, x, choice); !strings.Contains(c.String(), "UNEQUAL promises: before promises: ack synced") {
+		t.Errorf("no warning in %s", c)
+	}
+	x.Arms[0].Serve = "./server --port {port}"
+	if _, err := claim.New(records, x, choice); err == nil || !strings.Contains(err.Error(), "another repository") {
+		t.Errorf("a claim about a server of another repository: %v, want it refused", err)
+	}
+}
+
 func TestSingleRuns(t *testing.T) {
 	var records []*runrecord.Record
 	for i := range 7 {

@@ -74,6 +74,10 @@ func comparisons(records []*runrecord.Record, experiment *gate.Experiment, arms 
 			return nil, errors.New("the session was measured with --bench head, which a claim cannot repeat: " +
 				"measure it with --bench own")
 		}
+		if slices.ContainsFunc(experiment.Arms, func(a gate.Arm) bool { return a.Serve != "" }) {
+			return nil, errors.New("the session measured the servers of another repository, which a claim cannot repeat: " +
+				"share its report instead")
+		}
 		return betweenArms(records, experiment, arms)
 	}
 	if arms != "" {
@@ -219,6 +223,9 @@ func (c *comparison) claim(m runrecord.Metric) (*Claim, error) {
 			return nil, err
 		}
 		out.Base = &base
+		if first.Base.Case.Probe == workload.ProbeNone { // a probe is only a yardstick, and promises nothing
+			out.Unequal = runrecord.UnequalPromises(first.Base.PromiseAs(c.base), first.Head.PromiseAs(c.head))
+		}
 	}
 	for _, p := range valid {
 		if math.IsNaN(value(m, p.Head)) || p.Base != nil && math.IsNaN(value(m, p.Base)) {

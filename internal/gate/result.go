@@ -28,15 +28,7 @@ type Result interface {
 type TwoArms struct{ *verdict.Verdict }
 
 func (t TwoArms) Headline() string {
-	return outcomeText(t.Outcome, "a regression") + lookText(t.Look, t.Looks, t.Pairs, "pairs") + unequalText(t.Unequal)
-}
-
-// unequalText returns the end of a headline: how the promises of the compared systems differ, or "" if they are equal.
-func unequalText(difference string) string {
-	if difference == "" {
-		return ""
-	}
-	return runrecord.BetweenUnequal + ": " + difference
+	return outcomeText(t.Outcome, "a regression") + lookText(t.Look, t.Looks, t.Pairs, "pairs") + runrecord.UnequalWarning(t.Unequal)
 }
 
 func (t TwoArms) Why() (verdict.Outcome, []string) { return t.Outcome, t.Reasons }
@@ -88,7 +80,7 @@ func (a ManyArms) Headline() string {
 		reference = a.Arms[0]
 	}
 	return outcomeText(a.Outcome, "an arm is worse than "+reference) +
-		lookText(a.Look, a.Looks, a.Pairs, "rounds of "+strings.Join(a.Arms, ", ")) + unequalText(a.Unequal)
+		lookText(a.Look, a.Looks, a.Pairs, "rounds of "+strings.Join(a.Arms, ", ")) + runrecord.UnequalWarning(a.Unequal)
 }
 
 func (a ManyArms) Why() (verdict.Outcome, []string) { return a.Outcome, a.Reasons }

@@ -58,11 +58,24 @@ func (p *Promise) String() string {
 // BetweenUnequal is appended to the headline of every result that compares unequal promises.
 const BetweenUnequal = ", between UNEQUAL promises"
 
+// UnequalWarning returns the end of a headline with the result of UnequalPromises, or "" if that is "".
+func UnequalWarning(difference string) string {
+	if difference == "" {
+		return ""
+	}
+	return BetweenUnequal + ": " + difference
+}
+
 // SidePromise is what one side of a comparison promises.
 type SidePromise struct {
 	Side   string // its name, such as "base"
 	System workload.System
 	Text   string // from Promise.String
+}
+
+// PromiseAs returns the promise of the trial as that of the named side.
+func (r *Record) PromiseAs(side string) SidePromise {
+	return SidePromise{Side: side, System: r.Case.System, Text: r.Promise.String()}
 }
 
 // UnequalPromises returns a sentence with the promises of both sides, or "" if their figures may be compared. Two sides that

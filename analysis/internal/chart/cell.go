@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -161,4 +162,22 @@ func buildOf(c *cells.Cell) string {
 		}
 	}
 	return ""
+}
+
+// promiseNotes returns a note for each system, with what it promises for a message. Pictures of Felix alone need none.
+func promiseNotes(list []cell) []string {
+	if !slices.ContainsFunc(list, func(c cell) bool { return c.Case.System != workload.SystemFelix }) {
+		return nil
+	}
+	promises := map[workload.System][]string{} // a system can promise something else in each case
+	for _, c := range list {
+		if system := c.Case.System; c.Promise != "" && !slices.Contains(promises[system], c.Promise) {
+			promises[system] = append(promises[system], c.Promise)
+		}
+	}
+	var notes []string
+	for _, system := range slices.Sorted(maps.Keys(promises)) {
+		notes = append(notes, fmt.Sprintf("%v promises: %s.", system, strings.Join(promises[system], "; in other cases: ")))
+	}
+	return notes
 }

@@ -79,6 +79,7 @@ func (s *sorter) overview(g *gallery) {
 	if len(ranges) > 0 {
 		f.Title = capitalised(strings.Join(ranges, "; "))
 	}
+	f.Notes = append(f.Notes, promiseNotes(s.cells)...)
 	g.add("overview", f.Title, f)
 }
 
@@ -196,6 +197,7 @@ func (g *gallery) distribution(list []cell, varies []string, source string) {
 	onlyArms := slices.Equal(varies, []string{armFactor})
 	f := &Distribution{
 		Title: tailTitle(list, onlyArms), Caption: list[0].text(varies...), Source: source, Shape: sharedShape(list),
+		Notes: promiseNotes(list),
 	}
 	names := namesOf(list)
 	for i, c := range list {
@@ -253,7 +255,7 @@ func (s *sorter) againstFactor(g *gallery) {
 			first := alike.cells[0]
 			f := &Levels{
 				Title: kind.measure + ", against " + s.x, Caption: alike.caption, Source: first.source, Shape: first.shape,
-				Measure: strings.ToLower(kind.measure), Unit: kind.unit, Factor: s.x, XUnit: s.xUnit(),
+				Measure: strings.ToLower(kind.measure), Unit: kind.unit, Factor: s.x, XUnit: s.xUnit(), Notes: promiseNotes(alike.cells),
 			}
 			levels := map[float64]bool{}
 			for _, c := range alike.cells {

@@ -222,6 +222,7 @@ func (s *sorter) loads(g *gallery) {
 	for _, alike := range s.groups(isOpen, form, rateFactor) {
 		first := alike.cells[0]
 		f := &Load{Caption: alike.caption, Source: first.source, Shape: Shape{first.shape.Queueing, "open loops"}}
+		f.Notes = promiseNotes(alike.cells)
 		rates := map[float64]bool{}
 		offered, delivered := 0.0, 0.0 // the highest ones
 		for _, c := range alike.cells {

@@ -46,10 +46,22 @@ func AnswerQuestions(questions []workload.Question, session Side, pairOf map[str
 			a.Text = "Too few cases have a valid trial."
 		} else {
 			a.setTrend(LevelOptions{Factor: q.Factor, PairOf: pairOf})
+			a.Text += runrecord.UnequalWarning(a.unequalPromises())
 		}
 		answers = append(answers, a)
 	}
 	return answers
+}
+
+// unequalPromises names a level whose system promises something else than that of the first level, or returns "".
+func (a *Answer) unequalPromises() string {
+	first := promiseOf(a.Levels[0].Name, a.Levels[0].cell)
+	for _, level := range a.Levels[1:] {
+		if difference := runrecord.UnequalPromises(first, promiseOf(level.Name, level.cell)); difference != "" {
+			return difference
+		}
+	}
+	return ""
 }
 
 // setTrend sets the trend and the text.

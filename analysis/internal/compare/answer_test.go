@@ -52,5 +52,10 @@ func TestAnswerQuestions(t *testing.T) {
 		if n := len(got[0].Levels); n != len(tt.rates) {
 			t.Errorf("%s: %d levels, want %d", tt.name, n, len(tt.rates))
 		}
+		s.Cells[0].Case.System, s.Cells[0].Promise = workload.SystemJetStream, "ack stored"
+		text := compare.AnswerQuestions([]workload.Question{q}, s, block)[0].Text
+		if compared := len(tt.rates) > 1; strings.Contains(text, "UNEQUAL") != compared {
+			t.Errorf("%s, with unequal promises: %s", tt.name, text)
+		}
 	}
 }

@@ -43,14 +43,16 @@ func (c *Comparison) notePromises(matched []Matched) {
 		if m.Base.N == 0 || m.Head.N == 0 {
 			continue // there is no ratio, and trials that crashed have recorded no promise
 		}
-		c.Unequal = runrecord.UnequalPromises(
-			runrecord.SidePromise{Side: c.Base.Label, System: m.Base.Case.System, Text: m.Base.Promise},
-			runrecord.SidePromise{Side: c.Head.Label, System: m.Head.Case.System, Text: m.Head.Promise})
+		c.Unequal = runrecord.UnequalPromises(promiseOf(c.Base.Label, m.Base), promiseOf(c.Head.Label, m.Head))
 		if c.Unequal != "" {
 			c.Differences = slices.Insert(c.Differences, 0, c.Unequal)
 			return
 		}
 	}
+}
+
+func promiseOf(side string, c *cells.Cell) runrecord.SidePromise {
+	return runrecord.SidePromise{Side: side, System: c.Case.System, Text: c.Promise}
 }
 
 // Headline returns a title for the comparison. It appends a warning to text if the promises are unequal.

@@ -170,7 +170,9 @@ func versionText(id build.Identity) string {
 // would be compared.
 func (o *options) printDryRun(w io.Writer, plan *trial.Plan, probe workload.Case) {
 	if o.jsonToStdout() {
-		_ = json.NewEncoder(w).Encode(plan.Describe()) // Main checks whether stdout could be written
+		described := plan.Describe()
+		described.Warnings = plan.Warnings
+		_ = json.NewEncoder(w).Encode(described) // Main checks whether stdout could be written
 		return
 	}
 	var b strings.Builder // for one write: if the reader has left, as head does, a second one ends the program by SIGPIPE

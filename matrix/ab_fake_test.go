@@ -52,6 +52,12 @@ func fakePair(args []string) int {
 		fmt.Fprintln(os.Stderr, "latencydemo:", err)
 		return 2
 	}
+	if f.Arg(0) == "calibrate" { // trusted from 1 ms on, which is more than the p50 of a fake trial
+		if os.WriteFile(*out, []byte(`{"schema":"felix.calibration/1","ok":true,"lowest_latency_ns":1000000}`), 0o644) != nil {
+			return 1
+		}
+		return 0
+	}
 	c, err := c.Resolve()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "latencydemo:", err)
@@ -88,6 +94,9 @@ func fakePair(args []string) int {
 	case does["refuse"]:
 		fmt.Fprintln(os.Stderr, "latencydemo: --broker-set: unknown key\nlatencydemo: hint: another")
 		return 2
+	case *dryRun && does["link"]:
+		_ = json.NewEncoder(os.Stdout).Encode(runrecord.Plan{Schema: runrecord.PlanSchema, Warnings: []string{"the window is too small"}})
+		return 0
 	case *dryRun && c.System != workload.SystemFelix:
 		plan := runrecord.Plan{
 			Schema: runrecord.PlanSchema, Case: runrecord.Case{Key: c.Key(), Case: c},
@@ -150,6 +159,9 @@ func fakePair(args []string) int {
 		Build: runrecord.Build{Source: "none", Optimized: true, Go: "go1.26"},
 		Host:  runrecord.Host{Fingerprint: "one", Noise: &runrecord.Noise{Grade: "quiet"}},
 	}
+	if does["link"] {
+		r.Warnings = []string{runrecord.SlowLinkWarning}
+	}
 	if does["elsewhere"] {
 		r.Host.Fingerprint = "another"
 	}
@@ -165,6 +177,9 @@ func fakePair(args []string) int {
 	}
 	bytes, msgs := 400e6/worse, 100e3/worse
 	r.Rates.DeliveredBytesPerSec, r.Rates.DeliveredMsgsPerSec = &bytes, &msgs
+	if c.Ramp > 0 {
+		r.Rates.CapacityMsgsPerSec = &msgs
+	}
 	user, system := int64(2e9*worse), int64(0)
 	r.Processes = []runrecord.Process{{UserNs: &user, SystemNs: &system}}
 	if does["lose"] {

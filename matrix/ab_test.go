@@ -426,3 +426,15 @@ func TestABBuildsCommits(t *testing.T) {
 	b.dir = shallow
 	says(2, "shallow clone", "--base", "first")
 }
+
+// The gate must fail if head follows only half of the rate.
+func TestABJudgesCapacity(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=head:slow")
+	code, stdout, stderr := b.ab("ab", "--gate", b.gateFile(""), "--grid", "ci-capacity", "--only", "fanout=1",
+		"--bin", executable(t), "--head-set", "env.ARM=head", "--no-explain")
+	if code != exitFailed {
+		t.Fatalf("exit code %d, want %d:\n%s%s", code, exitFailed, stdout, stderr)
+	}
+	wantMatch(t, stdout, `capacity_msgs_per_sec\s+head/base\s+0\.[45]`)
+}

@@ -104,6 +104,7 @@ func (x *experiment) createSession() error {
 	if err != nil {
 		return err
 	}
+	x.SayWarnings()
 	x.description = &gate.Experiment{
 		Kind: x.opts.kind(), Gate: x.gate.Name, Spec: x.spec, Seed: x.opts.seed,
 		ArmFactors: x.armFactors(), Canary: x.opts.slowBy, Bench: x.opts.bench, Unequal: difference,

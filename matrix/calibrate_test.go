@@ -26,3 +26,20 @@ func TestRunCalibrate(t *testing.T) {
 		wantMatch(t, stdout, `range: latency too low or rate too high`)
 	}
 }
+
+// What makes the figures doubtful once stayed in the records: matrix ab --calibrate marked nothing, and nobody saw the warnings
+// about a link.
+func TestDoubtsReachTheUser(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=all:link")
+	_, stdout, stderr := b.ab("ab", "--gate", b.gateFile(""), "--bin", executable(t), "--head-set", "env.ARM=head", "--calibrate")
+	wantMatch(t, stdout, `\d+ trials had a latency too low or a rate too high`)
+	wantMatch(t, stdout, `\d+ trials overloaded the emulated link`)
+	_, table, stderrOfGrid := b.run("--grid", b.grid(1, 64), "--bin", executable(t))
+	wantMatch(t, table, `link: the emulated link was overloaded`)
+	for _, said := range []string{stderr, stderrOfGrid} {
+		if n := strings.Count(said, "the window is too small"); n != 1 {
+			t.Errorf("the warning of the plans was printed %d times, want once:\n%s", n, said)
+		}
+	}
+}

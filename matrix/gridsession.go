@@ -217,6 +217,7 @@ func (r *runner) createSession() error {
 	if err := a.Describe(r.Stop.Soft); err != nil {
 		return gridUsageError(err)
 	}
+	r.SayWarnings()
 	if err := saveGrid(r.Dir, r.grid); err != nil {
 		return err
 	}

@@ -84,6 +84,7 @@ type Trial struct {
 	Superseded     bool // noisy, and repeated on a quiet machine; not part of the figures
 	Slow           bool // much slower than the fastest trials of the cell; see stat.SlowModes
 	Uncalibrated   bool // latency too low or rate too high for the bench, according to the session's calibration
+	SlowLink       bool // the emulated link could not keep up
 
 	Values runrecord.Values
 	// DroppedShare has, for each of DropPlaces, the share of the expected deliveries that was dropped there. It is NaN if
@@ -134,6 +135,7 @@ const (
 	CaveatInterrupted Mark = "interrupted"
 	CaveatSizes       Mark = "sizes" // the cell mixes trials of different sizes (--total, --duration, …)
 	CaveatRange       Mark = "range" // a trial is Uncalibrated
+	CaveatLink        Mark = "link"  // a trial has SlowLink
 )
 
 // MainOf returns the main figure of any trial, even of one that is not part of the cell's figures. It is NaN if unknown.

@@ -210,7 +210,7 @@ func sizesOf(c *runrecord.Case) sizes {
 func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 	t := Trial{
 		RunID: r.RunID, Session: g.intern(orEmpty(r.SessionID)), Number: -1, Outcome: outcome(r),
-		SizeGrade: workload.Grade(g.intern(r.SizeGrade)), Uncalibrated: r.Uncalibrated,
+		SizeGrade: workload.Grade(g.intern(r.SizeGrade)), Uncalibrated: r.Uncalibrated, SlowLink: r.LinkWasSlow(),
 		Values: r.Values(), DroppedShare: droppedShare(&r.Counts), DeliveredShare: math.NaN(), BrokerBytes: math.NaN(),
 		Lost: r.Counts.Lost,
 	}

@@ -100,7 +100,7 @@ func (c *Cell) markSlowTrials() {
 
 // setMarks decides whether the cell may be published. Each mark forbids it. Caveats only go along with the figure.
 func (c *Cell) setMarks(mixedSizes bool) {
-	var undersized, capped, unknownNoise, uncalibrated bool
+	var undersized, capped, unknownNoise, uncalibrated, slowLink bool
 	for i := range c.Trials {
 		t := &c.Trials[i]
 		if !t.Used() {
@@ -110,6 +110,7 @@ func (c *Cell) setMarks(mixedSizes bool) {
 		capped = capped || t.SizeGrade == workload.GradeCapped
 		unknownNoise = unknownNoise || t.Noise == ""
 		uncalibrated = uncalibrated || t.Uncalibrated
+		slowLink = slowLink || t.SlowLink
 	}
 	steady := c.Main.Spread < MaxSpread // false for NaN, so that an unknown spread gets the mark too
 	build := &c.Build
@@ -132,6 +133,7 @@ func (c *Cell) setMarks(mixedSizes bool) {
 		markIf{CaveatInterrupted, c.Interrupted > 0},
 		markIf{CaveatSizes, mixedSizes},
 		markIf{CaveatRange, uncalibrated},
+		markIf{CaveatLink, slowLink},
 	)
 	c.Publishable = len(c.Marks) == 0
 }

@@ -108,6 +108,7 @@ var caveatTexts = []struct {
 	{CaveatInterrupted, "interrupted: the user stopped some trials"},
 	{CaveatSizes, "sizes: the trials differ in --total, --duration or another size"},
 	{CaveatRange, "range: latency too low or rate too high for the bench, according to its calibration"},
+	{CaveatLink, "link: the emulated link was overloaded, so it delayed or dropped more than --link says"},
 }
 
 // explainCaveats explains each of the caveats once, in the order of caveatTexts.

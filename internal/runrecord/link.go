@@ -1,5 +1,10 @@
 package runrecord
 
+import (
+	"slices"
+	"strings"
+)
+
 // LinkProcess is the name of the process that carries the network of --link. The CPU time of this process is neither a
 // cost of the system nor noise.
 const LinkProcess = "link"
@@ -19,4 +24,12 @@ type LinkDirection struct {
 	MaxQueueBytes int64  `json:"max_queue_bytes"`
 	DelayNs       *int64 `json:"delay_ns"` // mean time that a datagram spent in the link
 	LateNs        *int64 `json:"late_ns"`  // mean time by which datagrams left later than --link asks
+}
+
+// SlowLinkWarning begins the warnings of a trial whose emulated link had too little processor time.
+const SlowLinkWarning = "the link could not keep up"
+
+// LinkWasSlow reports whether the emulated link delayed or dropped more than it was told to.
+func (r *Record) LinkWasSlow() bool {
+	return slices.ContainsFunc(r.Warnings, func(w string) bool { return strings.HasPrefix(w, SlowLinkWarning) })
 }

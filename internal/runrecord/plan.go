@@ -10,4 +10,6 @@ type Plan struct {
 	Lossless Lossless `json:"lossless"`
 	Promise  *Promise `json:"promise"`
 	Config   Config   `json:"config"` // without sockets, which only the run opens
+	// Warnings are about the case, such as a receive window that is too small for the link. Only --dry-run sets them.
+	Warnings []string `json:"warnings,omitempty"`
 }

@@ -84,7 +84,7 @@ type Record struct {
 	Trimmed     []string     `json:"trimmed"` // data left out to keep the record small, and where it is stored
 	Files       []File       `json:"files"`   // files beside the records, with their digests
 
-	// Uncalibrated is set by SessionReader: the session has a calibration, and it does not cover the trial.
+	// Uncalibrated is not stored. It means that the session has a calibration, and it does not cover the trial.
 	Uncalibrated bool `json:"-"`
 }
 

@@ -45,6 +45,21 @@ func (a *Arm) Describe(ctx context.Context) error {
 	return a.Grid.Lint(func(c *workload.Cell) (string, error) { return effective[c.Key()], nil })
 }
 
+// SayWarnings tells the user what the plans of the arms warn of. It says each warning once, for the first cell that has it.
+func (s *Session) SayWarnings() {
+	said := map[string]bool{}
+	for _, a := range s.Arms {
+		for cell := range a.Plans {
+			for _, warning := range a.Plans[cell].Warnings {
+				if !said[warning] {
+					said[warning] = true
+					s.Say("warning: " + strings.TrimSpace(a.Name+" "+a.Grid.Cells[cell].Name) + ": " + warning)
+				}
+			}
+		}
+	}
+}
+
 // plan returns what the arm's latencydemo would run for a cell.
 func (a *Arm) plan(ctx context.Context, c *workload.Cell) (runrecord.Plan, error) {
 	args := append(a.flags(c, 1), "--dry-run")

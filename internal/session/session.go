@@ -37,8 +37,9 @@ type Session struct {
 	Done      []Done              // the trials that count, in order
 	Sentinels []*runrecord.Record // the readings of the machine's speed beside the trials
 
-	order  int   // number of the last record, from 1
-	failed error // ends Run
+	calibration *runrecord.Calibration // nil if the session has none
+	order       int                    // number of the last record, from 1
+	failed      error                  // ends Run
 }
 
 // Design decides which trial comes next. The answer depends only on the trials that have run, so a resumed session
@@ -53,6 +54,7 @@ func (s *Session) Run(d Design) error {
 	if s.Calibrate {
 		s.FailOn(s.calibrate())
 	}
+	s.calibration, _ = runrecord.ReadCalibration(s.Session) // whoever reads the records reports a damaged file
 	for s.failed == nil && s.Stop.Soft.Err() == nil {
 		t, more := d.Next(s.Done)
 		if !more || s.failed != nil { // Next may have called FailOn

@@ -137,6 +137,7 @@ func (s *Session) save(t *endedTrial, speed sentinelReading, together int) error
 	if err := runrecord.Append(s.recordsFile(), r); err != nil {
 		return err
 	}
+	r.Uncalibrated = s.calibration != nil && !s.calibration.Covers(r)
 	d := Done{Trial: t.Trial, Record: r.Summary(), Took: t.Took / time.Duration(together)} // its share of the time
 	s.addDone(d)
 	if OutcomeOf(r).measured() {

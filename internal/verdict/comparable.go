@@ -146,7 +146,7 @@ func benchDiffers(trials []armTrial) string {
 
 // trialNotes returns what a reader should know about the trials, such as a noisy machine. It does not affect the outcome.
 func trialNotes(trials []armTrial) []string {
-	unknownHost, unknownBench, noisy, undersized := 0, 0, 0, 0
+	var unknownHost, unknownBench, noisy, undersized, uncalibrated, slowLink int
 	profiled := newByArm()
 	for _, t := range trials {
 		if t.Host.Fingerprint == "" {
@@ -161,6 +161,12 @@ func trialNotes(trials []armTrial) []string {
 		if g := workload.Grade(t.SizeGrade); g == workload.GradeUndersized || g == workload.GradeBufferAbsorbed {
 			undersized++
 		}
+		if t.Uncalibrated {
+			uncalibrated++
+		}
+		if t.LinkWasSlow() {
+			slowLink++
+		}
 		profiled[t.arm][strconv.FormatBool(t.Build.PGO)] = true
 	}
 	var notes []string
@@ -172,6 +178,8 @@ func trialNotes(trials []armTrial) []string {
 		{unknownBench, "do not name the measuring code"},
 		{noisy, "ran while other programs used the machine"},
 		{undersized, "were too short for a rate: they show how fast buffers fill"},
+		{uncalibrated, "had a latency too low or a rate too high for the bench, according to its calibration"},
+		{slowLink, "overloaded the emulated link, so it delayed or dropped more than --link says"},
 	} {
 		if note.n > 0 {
 			notes = append(notes, fmt.Sprintf("%d of %d trials %s", note.n, len(trials), note.text))

@@ -129,7 +129,7 @@ func (t *trial) recordLink(r *runrecord.Record) {
 	t.warnOfLateLink("the broker", r.Link.Up)
 	t.warnOfLateLink("the clients", r.Link.Down)
 	if n := t.unreadByLink() + stats.Unread; n > 0 { // the first is for QUIC, the second for TCP
-		t.warn("the link could not keep up: the kernel dropped %d datagrams before the link could read them", n)
+		t.warn(runrecord.SlowLinkWarning+": the kernel dropped %d datagrams before the link could read them", n)
 	}
 }
 
@@ -149,7 +149,7 @@ func linkDirection(c link.Counts) runrecord.LinkDirection {
 func (t *trial) warnOfLateLink(receiver string, d runrecord.LinkDirection) {
 	limit := max(500*time.Microsecond, time.Duration(0.1*float64(t.Case.Link.RTT/2))) // 10 % of the delay of one direction
 	if late := time.Duration(orZero(d.LateNs)); late > limit {
-		t.warn("the link could not keep up: on average it sent datagrams to %s %v too late, so delays are longer than --link says",
+		t.warn(runrecord.SlowLinkWarning+": on average it sent datagrams to %s %v too late, so delays are longer than --link says",
 			receiver, late.Round(10*time.Microsecond))
 	}
 }

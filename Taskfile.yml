@@ -132,6 +132,14 @@ tasks:
     cmds:
       - scripts/build ./analysis
 
+  pictures:
+    desc: Measures and draws the README's pictures of a distribution and of overload again, in three minutes
+    deps: [build:measure]
+    interactive: true
+    cmds:
+      - scripts/measure run --grid docs/pictures/pictures.yml --session-dir results/pictures {{.CLI_ARGS}}
+      - cp results/pictures/charts/distribution.svg results/pictures/charts/overload.svg docs/pictures/
+
   pgo:
     desc: Takes anew the CPU profiles that latencydemo and brokerd are optimized by, in a minute or two
     cmds:

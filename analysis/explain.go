@@ -3,6 +3,9 @@ package main
 import (
 	"fmt"
 	"io"
+	"maps"
+	"slices"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -14,6 +17,7 @@ import (
 	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
+	"felix/internal/workload"
 )
 
 const explainHint = "run analysis explain [A] [B]; each can be a run, a session, a commit, or SESSION@ARM"
@@ -134,11 +138,13 @@ func explainTwo(results, baseName, headName string, say load.Say) (*explain.Expl
 	for _, m := range compare.Match(base, head) {
 		t := explain.Trials{
 			Name: m.Name, Case: m.Base.Case, Base: usedRecords(m.Base, baseRecords), Head: usedRecords(m.Head, headRecords),
-			TakeProfiles: []string{
+		}
+		if canProfile(m.Base) && canProfile(m.Head) {
+			t.TakeProfiles = []string{
 				profileCommand(m.Base, "5", "results/before") + " # with the build of " + baseName,
 				profileCommand(m.Head, "5", "results/after") + " # with the build of " + headName,
 				"analysis explain results/before results/after",
-			},
+			}
 		}
 		t.BaseProfiles, t.HeadProfiles = explain.ReadProfiles(base.Session, t.Base, say), explain.ReadProfiles(head.Session, t.Head, say)
 		cases = append(cases, t)
@@ -151,7 +157,30 @@ func explainTwo(results, baseName, headName string, say load.Say) (*explain.Expl
 
 // profileCommand returns the command that measures the case of a cell with CPU profiles, into the session in dir.
 func profileCommand(c *cells.Cell, trials, dir string) string {
-	return runrecord.Rerun(append(c.Case.Args(), "--pprof", "cpu", "--repeat", trials, "--session", dir))
+	var words []string
+	if len(c.Env) > 0 {
+		words = append(words, "env")
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Env)) {
+		words = append(words, name+"="+c.Env[name])
+	}
+	words = append(append(words, "latencydemo"), c.Case.Args()...)
+	if total := c.Case.Total; total != nil {
+		words = append(words, "--total", fmt.Sprint(*total))
+	}
+	if ns := c.Case.DurationNs; ns != nil {
+		words = append(words, "--duration", time.Duration(*ns).String())
+	}
+	if warmup := c.Case.Warmup; warmup != nil {
+		words = append(words, "--warmup", fmt.Sprint(*warmup))
+	}
+	return runrecord.ShellLine(append(words, "--pprof", "cpu", "--repeat", trials, "--session", dir))
+}
+
+// canProfile reports whether latencydemo can profile the broker of a cell: it must be ours, and latencydemo must start it.
+func canProfile(c *cells.Cell) bool {
+	startsBroker := c.Case.Topology != workload.TopologyExternal && c.Case.Topology != workload.TopologyCluster
+	return c.Case.System == workload.SystemFelix && startsBroker
 }
 
 // readWholeSide reads a single run, or one build or arm of a session. It also returns the whole records, by run id.
@@ -210,7 +239,9 @@ func explainSlow(results, name string, say load.Say) (*explain.Explanation, erro
 		if len(t.Head) > 0 {
 			t.BaseProfiles = explain.ReadProfiles(session.Session, t.Base, say)
 			t.HeadProfiles = explain.ReadProfiles(session.Session, t.Head, say)
-			t.TakeProfiles = []string{profileCommand(c, "30", "results/profiled"), "analysis explain --slow results/profiled"}
+			if canProfile(c) {
+				t.TakeProfiles = []string{profileCommand(c, "30", "results/profiled"), "analysis explain --slow results/profiled"}
+			}
 			cases = append(cases, t)
 		}
 	}

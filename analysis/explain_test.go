@@ -31,7 +31,7 @@ func explainedSession(t *testing.T, name string, number int, extra float64) *run
 	for pair := range 13 {
 		for i, arm := range []string{"base", "head"} {
 			r := sample{session: s.SessionID, id: sampleID(number, 1+2*pair+i), trial: pair + 1, build: sampleBuild(sampleTree, false), speed: 1, messages: 1500}.record(rng)
-			r.Arm, r.Pair = &arm, &pair
+			r.Arm, r.Pair, r.Env = &arm, &pair, map[string]string{"GOGC": "50"}
 			stages := map[string]float64{"network in": 40 + 5*rng.Float64(), "broker ingress": 1 + rng.Float64()/10, "network out": 50 + 5*rng.Float64()}
 			if arm == "head" {
 				stages["broker ingress"] += extra
@@ -78,6 +78,7 @@ func TestExplain(t *testing.T) {
 		{"results/new", 0, "next       matrix ab --explain --resume results/new"},
 		{"results/old@head results/new@head", 0, "--pprof cpu --repeat 5 --session results/after # with the build of results/new@head"},
 		{"--slow results/old", 0, "analysis explain --slow results/profiled"},
+		{"--slow results/old", 0, "next       env GOGC=50 latencydemo "},
 		{"--format md", 0, "- **where** broker ingress"},
 		{"--format json", 0, `"schema": "felix.explain/1"`},
 		{"results/old results/new", 2, "has 2 different builds or arms"},

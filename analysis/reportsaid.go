@@ -62,6 +62,9 @@ func (x *sessionReport) addAnswers(p *report.Page, say load.Say) {
 	for _, a := range all {
 		p.Explanation.Parts = append(p.Explanation.Parts, report.Part{Label: a.Question.Text, Lines: []string{sentence(a.Text)}})
 		if consequence := a.Question.Answers[a.Trend]; consequence != "" && a.Trend != workload.Unclear {
+			if a.Unequal != "" {
+				consequence += runrecord.BetweenUnequal
+			}
 			consequences = append(consequences, sentence(consequence))
 		}
 	}

@@ -18,6 +18,7 @@ type Answer struct {
 	Levels   []AnswerLevel // levels of the factor that have a valid trial, in the order of the grid
 	Trend    workload.Trend
 	Text     string // one sentence: the trend with figures, and what the grid concludes from it
+	Unequal  string // how the systems of the levels differ in their promises; "" if they do not
 }
 
 // AnswerLevel is the result at one level of the factor.
@@ -46,7 +47,8 @@ func AnswerQuestions(questions []workload.Question, session Side, pairOf map[str
 			a.Text = "Too few cases have a valid trial."
 		} else {
 			a.setTrend(LevelOptions{Factor: q.Factor, PairOf: pairOf})
-			a.Text += runrecord.UnequalWarning(a.unequalPromises())
+			a.Unequal = a.unequalPromises()
+			a.Text += runrecord.UnequalWarning(a.Unequal)
 		}
 		answers = append(answers, a)
 	}

@@ -41,7 +41,7 @@ type Comparison struct {
 func (c *Comparison) notePromises(matched []Matched) {
 	for _, m := range matched {
 		if m.Base.N == 0 || m.Head.N == 0 {
-			continue // there is no ratio, and trials that crashed have recorded no promise
+			continue // there is no ratio
 		}
 		c.Unequal = runrecord.UnequalPromises(promiseOf(c.Base.Label, m.Base), promiseOf(c.Head.Label, m.Head))
 		if c.Unequal != "" {

@@ -129,7 +129,7 @@ func printCapacity(w io.Writer, system workload.System, c *runrecord.Capacity) {
 		p.Line("beyond that", "%s", *c.Beyond)
 	}
 	if c.Disturbed > 0 {
-		p.Toned(cli.Doubtful, "noise", "%d of %d trials broke the promise on a busy machine, and count less", c.Disturbed, c.Trials)
+		p.Toned(cli.Doubtful, "noise", "%d of %d trials exceeded the limit on a busy machine, and count less", c.Disturbed, c.Trials)
 	}
 	printPromise(p, system, c.SystemPromise.String())
 	p.Line("case", "%s", c.Case)

@@ -161,7 +161,7 @@ func parseAB(args []string, aa bool) (*abOptions, error) {
 	if err := parseFlags(f, args, command); err != nil {
 		return nil, err
 	}
-	help := command + " --help lists the flags"
+	help := command + " --help-all lists the flags"
 	for i, word := range f.Args() { // matrix ab BASE HEAD
 		switch {
 		case i == 0 && !aa && o.base == "":

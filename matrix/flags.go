@@ -174,7 +174,7 @@ func (o *runOptions) checkTogether() error {
 	o.flags.Visit(func(f *pflag.Flag) { // only flags that the user gave
 		empty := f.Value.String() == "" || f.Name == "launch" && strings.TrimSpace(o.launch) == ""
 		if empty && err == nil {
-			err = cli.Usagef("matrix run --help lists the flags", "--%s is empty", f.Name)
+			err = cli.Usagef("matrix run --help-all lists the flags", "--%s is empty", f.Name)
 		}
 	})
 	if err != nil || o.launch == "" {
@@ -204,7 +204,7 @@ func parseFlags(f *pflag.FlagSet, args []string, command string) error {
 	}
 	var known []string
 	f.VisitAll(func(fl *pflag.Flag) { known = append(known, fl.Name) })
-	hint := command + " --help lists the flags"
+	hint := command + " --help-all lists the flags"
 	for _, arg := range args { // the error does not say which flag was wrong, so look for the first unknown one
 		name, isFlag := strings.CutPrefix(arg, "--")
 		name, _, _ = strings.Cut(name, "=") // --name=value

@@ -129,7 +129,7 @@ func (t *Trials) stages(effect *Effect) []Change {
 func causes(effect *Effect, certain []Change) []Change {
 	idle := comesFromIdling(effect, certain)
 	out := slices.DeleteFunc(certain, func(c Change) bool {
-		// Allocations cost CPU time, so they cannot make processors idle. Then they only follow from queues that fill.
+		// Allocations cost CPU time, so they cannot make processors idle. Beside idle processors, they come from full queues.
 		return !c.explains(effect) || idle && c.quantity.about() == allocations
 	})
 	slices.SortStableFunc(out, func(a, b Change) int {

@@ -58,7 +58,7 @@ func (p *Promise) String() string {
 // BetweenUnequal is appended to the headline of every result that compares unequal promises.
 const BetweenUnequal = ", between UNEQUAL promises"
 
-// UnequalWarning returns the end of a headline with the result of UnequalPromises, or "" if that is "".
+// UnequalWarning turns the result of UnequalPromises into a warning to append to a headline. Equal promises give "".
 func UnequalWarning(difference string) string {
 	if difference == "" {
 		return ""

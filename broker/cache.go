@@ -187,7 +187,10 @@ func (s *clientStream) cacheGet(m wire.CacheGet) error {
 	}
 	value := cache.get(cacheKey{m.Scope, m.Key})
 	if size := base64.StdEncoding.EncodedLen(len(value)); size > smallBody {
-		s.takeBytes(size) // a large reply counts against Config.UnfinishedMaxBytes until it is written
+		// A large reply counts against Config.UnfinishedMaxBytes until it is written.
+		if err := s.takeBytes(size); err != nil {
+			return err
+		}
 	}
 	s.replies.add(wire.CacheValue{Scope: m.Scope, Key: m.Key, Value: value, RequestID: m.RequestID})
 	if m.RequestID == nil {

@@ -282,7 +282,9 @@ func (s *clientStream) readMessage(h wire.Header) (wire.Message, error) {
 		// become a quarter shorter, but each also needs a slice header.
 		const sliceHeader = 24
 		commas := bytes.Count(body, []byte{','}) // one between any two payloads
-		s.takeBytes(max(h.Length, h.Length/4*3+sliceHeader*commas))
+		if err := s.takeBytes(max(h.Length, h.Length/4*3+sliceHeader*commas)); err != nil {
+			return nil, err
+		}
 	}
 	m, err := wire.ParseMessage(body)
 	if err != nil && !errors.Is(err, wire.ErrUnknownType) {

@@ -28,6 +28,8 @@ type conn struct {
 	readers group // goroutines of client streams
 	writers group // goroutines of subscriptions
 
+	readersEnded chan struct{} // closed when the connection and all its readers have ended
+
 	publishBudget budget                // limits the bytes of its publishes; the ingress's lock guards it
 	reads         transport.WakeupMeter // counts the Reads of all client streams
 
@@ -62,6 +64,7 @@ func newConn(b *Broker, q *transport.Conn) *conn {
 		gone:   q.Context().Done(),
 		rtt:    func() time.Duration { return q.ConnectionStats().SmoothedRTT },
 
+		readersEnded:  make(chan struct{}),
 		publishBudget: budget{max: b.cfg.PubConnInflightBytes},
 
 		host:      transport.HostOf(q.RemoteAddr()),
@@ -85,6 +88,7 @@ func (c *conn) serve() {
 	c.acceptBidi()
 	<-uniEnded
 	<-c.readers.close()
+	close(c.readersEnded)
 	<-c.writers.close()
 }
 

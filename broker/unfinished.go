@@ -3,6 +3,7 @@ package broker
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"felix/internal/transport"
 )
@@ -37,7 +38,9 @@ func (s *clientStream) readBatch(n int) (*batch, error) {
 	pool := &s.conn.broker.pool
 	size := min(n, firstPart)
 	if n > smallBody {
-		s.takeBytes(size)
+		if err := s.takeBytes(size); err != nil {
+			return nil, err
+		}
 	}
 	b := pool.get(size)
 	have := 0
@@ -51,7 +54,10 @@ func (s *clientStream) readBatch(n int) (*batch, error) {
 		}
 		have = size
 		size = min(n, partGrowth*size)
-		s.takeBytes(size)
+		if err := s.takeBytes(size); err != nil {
+			b.release()
+			return nil, err
+		}
 		larger := pool.get(size)
 		copy(larger.body(size), b.body(have))
 		b.release()
@@ -60,13 +66,47 @@ func (s *clientStream) readBatch(n int) (*batch, error) {
 	}
 }
 
-// takeBytes counts n bytes that the stream uses, until returnBytes or the end of the request. If
-// the limit is exceeded, takeBytes closes a connection, possibly its own.
-func (s *clientStream) takeBytes(n int) {
+// takeBytes counts n bytes that the stream is about to allocate, until returnBytes or the end of
+// the request. If the limit is exceeded, takeBytes closes a connection, possibly its own.
+//
+// Closing takes time, and the connection's streams run on meanwhile. They get errGone and must not
+// allocate.
+func (s *clientStream) takeBytes(n int) error {
 	s.held += int64(n)
 	s.conn.unfinished.Add(int64(n))
 	if b := s.conn.broker; b.unfinished.Add(int64(n)) > b.cfg.UnfinishedMaxBytes {
 		b.closeGreediest()
+		s.conn.awaitClosing()
+	}
+	if s.conn.overLimit.Load() {
+		return errGone
+	}
+	return nil
+}
+
+// maxClosingWait limits the wait in awaitClosing. Closing usually takes milliseconds.
+const maxClosingWait = 5 * time.Second
+
+// awaitClosing waits until the tenant's connections that are being closed have freed their memory.
+// Otherwise a tenant could fill the limit once more with each further connection.
+func (c *conn) awaitClosing() {
+	var closing []*conn
+	c.broker.mu.Lock()
+	for other := range c.broker.open {
+		if other.overLimit.Load() && other.unfinished.Load() > 0 && other.tenantName() == c.tenantName() {
+			closing = append(closing, other)
+		}
+	}
+	c.broker.mu.Unlock()
+	expired := time.After(maxClosingWait)
+	for _, other := range closing {
+		select {
+		case <-other.readersEnded:
+		case <-c.gone:
+			return
+		case <-expired:
+			return
+		}
 	}
 }
 

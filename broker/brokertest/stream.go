@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"testing"
 	"time"
 
@@ -188,7 +189,7 @@ func (s *Stream) Next() any {
 // Want fails the test unless the next reply equals want.
 func (s *Stream) Want(want any) {
 	s.TB.Helper()
-	if got := s.Next(); got != want {
+	if got := s.Next(); !reflect.DeepEqual(got, want) {
 		s.TB.Fatalf("got reply %#v, want %#v", got, want)
 	}
 }

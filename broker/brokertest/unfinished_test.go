@@ -3,6 +3,7 @@ package brokertest
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"runtime"
 	"strings"
 	"testing"
@@ -271,4 +272,55 @@ func wantClosed(t *testing.T, c *transport.Conn, code transport.ApplicationError
 	if err := context.Cause(c.Context()); !errors.As(err, &ae) || !ae.Remote || ae.ErrorCode != code || ae.ErrorMessage != message {
 		t.Errorf("closed by %v, want code %d: %s", err, code, message)
 	}
+}
+
+// slowLog is a log that takes a second for each line.
+type slowLog struct{}
+
+func (slowLog) Write(line []byte) (int, error) {
+	time.Sleep(time.Second)
+	return len(line), nil
+}
+
+// TestUnfinishedBudgetWhileClosing checks that UnfinishedMaxBytes holds while the greediest
+// connection is being closed. On a busy machine that takes long; here a slow log delays it.
+func TestUnfinishedBudgetWhileClosing(t *testing.T) {
+	cfg := broker.Config{
+		UnfinishedMaxBytes: 16 * mib, MaxFrameBytes: 4 * mib, Caches: []wire.Scope{Demo}, Verifier: anyTenant{},
+		Logger: slog.New(slog.NewTextHandler(slowLog{}, &slog.HandlerOptions{Level: slog.LevelWarn})),
+	}
+	run(t, "replies", cfg, func(t *testing.T, n *Net) {
+		id := uint64(1)
+		value := make([]byte, 2*mib) // five replies with it fit into the limit
+		open := func(c *transport.Conn, count int) (streams []*Stream) {
+			for range count {
+				streams = append(streams, n.ControlAs(c, Tenant, "good"))
+			}
+			return streams
+		}
+		ask := func(streams []*Stream) (allocated uint64) {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			for _, s := range streams {
+				s.Message(wire.CacheGet{Scope: Demo, Key: "k", RequestID: &id})
+			}
+			time.Sleep(200 * time.Millisecond)
+			runtime.ReadMemStats(&after)
+			return after.TotalAlloc - before.TotalAlloc
+		}
+		greedy := n.DialConfig(narrow)
+		unread, second := open(greedy, 20), open(n.Dial(), 1)
+		second[0].Message(wire.CachePut{Scope: Demo, Key: "k", Value: value, RequestID: &id})
+		second[0].Want(wire.CacheOK{RequestID: id})
+
+		ask(unread[:6])
+		if took := ask(unread[6:]); took > 2*mib {
+			t.Errorf("the connection that is being closed took %d MiB more", took/mib)
+		}
+		if took := ask(second); took > 2*mib {
+			t.Errorf("the tenant's second connection took %d MiB before the first had freed any", took/mib)
+		}
+		second[0].Want(wire.CacheValue{Scope: Demo, Key: "k", Value: value, RequestID: &id})
+		wantClosed(t, greedy, transport.CodeLimit, "max bytes of unfinished frames exceeded")
+	})
 }

@@ -44,7 +44,7 @@ var attacks = []attack{
 	{"handshakes", "first packets from ever new ports, and nothing more", halfHandshakes},
 	{"connections", "up to 1,000 connections that stay", manyConnections},
 	{"resets", "streams that are reset in the middle of a frame", resetFrames},
-	{"replies", "a value of 8 MiB from the cache, asked for on 200 streams that nobody reads", unreadReplies},
+	{"replies", "a value of 8 MiB from the cache, asked for on 8 x 200 streams that nobody reads", unreadReplies},
 	{"replays", "subscriptions from the earliest message on that nobody reads, each of another ring", unreadReplays},
 	{"cache", "values of 1 MiB for ever new keys of the cache", cacheFlood},
 	{"json", "JSON batches of four million empty messages", emptyMessagesJSON},
@@ -384,12 +384,20 @@ func unreadReplies(ctx context.Context, a *attacker) error {
 	// connection may send.
 	requests := wire.AppendMessage(nil, wire.Auth{TenantID: hostile.Tenant, Token: a.token})
 	requests = wire.AppendMessage(requests, wire.CacheGet{Scope: cache, Key: "k", RequestID: &id})
-	for range 200 {
-		s, err := c.OpenStreamSync(ctx)
-		if err == nil {
-			_, err = s.Write(requests)
+	conns := make([]*quic.Conn, 8)
+	for i := range conns {
+		if conns[i], err = a.dial(ctx, nil); err != nil {
+			return err
 		}
-		a.count(err)
+	}
+	for _, c := range conns {
+		for range 200 {
+			s, err := c.OpenStreamSync(ctx)
+			if err == nil {
+				_, err = s.Write(requests)
+			}
+			a.count(err)
+		}
 	}
 	return nil
 }

@@ -61,6 +61,10 @@ func (w *witness) conns(c *claims) {
 		case "subscriber":
 			received += x.BytesReceived
 			c.claim(x.WriteBlockedNs == nil, "subscriber %s writes", x.ID)
+		case "broker":
+			if x.Peer != nil && byID[*x.Peer].Role == "subscriber" {
+				c.claim(num(x.WriteBlockedNs) > 0, "the broker spent %v ns in writes to %s", num(x.WriteBlockedNs), *x.Peer)
+			}
 		}
 	}
 	payload := int64(w.plan.Case.MessageBytes())

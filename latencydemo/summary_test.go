@@ -12,7 +12,7 @@ import (
 // The user may ask for a lossless run, but a running broker may be set to drop messages. The summary must say so.
 func TestPolicyLine(t *testing.T) {
 	for _, tt := range []struct {
-		policy   workload.Policy
+		policy   workload.LossPolicy
 		lossless runrecord.Lossless
 		want     string
 	}{

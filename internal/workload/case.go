@@ -36,7 +36,7 @@ type Case struct {
 	Sharding          Sharding          `json:"sharding"`              // zero = hash_stream
 	SubConns          int               `json:"sub_conns"`             // 0 = fanout x streams
 	Encoding          Encoding          `json:"encoding"`              // of publishes and acks; zero = binary
-	Policy            Policy            `json:"policy"`                // zero = lossless
+	Policy            LossPolicy        `json:"policy"`                // zero = lossless
 	Topology          Topology          `json:"topology"`              // zero = processes
 	Link              Link              `json:"link,omitzero"`         // network between clients and broker; zero = none
 	Procs             Procs             `json:"procs,omitempty"`       // GOMAXPROCS of every process; 0 = auto

@@ -50,13 +50,13 @@ const (
 	EncodingJSON
 )
 
-// Policy chooses the broker's queue policies, which decide what it does when a subscriber is too slow.
-type Policy int
+// LossPolicy chooses the broker's queue policies, which decide what it does when a subscriber is too slow.
+type LossPolicy int
 
 // PolicyLossless makes publishers wait, so no message is lost. Queues are small, so that they cannot hold a whole
 // run. PolicyProduction keeps the broker's defaults, which drop messages and count them.
 const (
-	PolicyLossless Policy = iota
+	PolicyLossless LossPolicy = iota
 	PolicyProduction
 )
 
@@ -113,44 +113,44 @@ func parseEnum[T ~int](v *T, s string, texts []string) error {
 	return fmt.Errorf("%q: want one of %s", s, strings.Join(texts, ", "))
 }
 
-func (v Load) String() string     { return enumText(v, loadTexts) }
-func (v Acks) String() string     { return enumText(v, acksTexts) }
-func (v Sharding) String() string { return enumText(v, shardingTexts) }
-func (v Encoding) String() string { return enumText(v, encodingTexts) }
-func (v Policy) String() string   { return enumText(v, policyTexts) }
-func (v Topology) String() string { return enumText(v, topologyTexts) }
-func (v Arrival) String() string  { return enumText(v, arrivalTexts) }
+func (v Load) String() string       { return enumText(v, loadTexts) }
+func (v Acks) String() string       { return enumText(v, acksTexts) }
+func (v Sharding) String() string   { return enumText(v, shardingTexts) }
+func (v Encoding) String() string   { return enumText(v, encodingTexts) }
+func (v LossPolicy) String() string { return enumText(v, policyTexts) }
+func (v Topology) String() string   { return enumText(v, topologyTexts) }
+func (v Arrival) String() string    { return enumText(v, arrivalTexts) }
 
 // Set parses the name of a level.
-func (v *Load) Set(s string) error     { return parseEnum(v, s, loadTexts) }
-func (v *Acks) Set(s string) error     { return parseEnum(v, s, acksTexts) }
-func (v *Sharding) Set(s string) error { return parseEnum(v, s, shardingTexts) }
-func (v *Encoding) Set(s string) error { return parseEnum(v, s, encodingTexts) }
-func (v *Policy) Set(s string) error   { return parseEnum(v, s, policyTexts) }
-func (v *Topology) Set(s string) error { return parseEnum(v, s, topologyTexts) }
-func (v *Arrival) Set(s string) error  { return parseEnum(v, s, arrivalTexts) }
+func (v *Load) Set(s string) error       { return parseEnum(v, s, loadTexts) }
+func (v *Acks) Set(s string) error       { return parseEnum(v, s, acksTexts) }
+func (v *Sharding) Set(s string) error   { return parseEnum(v, s, shardingTexts) }
+func (v *Encoding) Set(s string) error   { return parseEnum(v, s, encodingTexts) }
+func (v *LossPolicy) Set(s string) error { return parseEnum(v, s, policyTexts) }
+func (v *Topology) Set(s string) error   { return parseEnum(v, s, topologyTexts) }
+func (v *Arrival) Set(s string) error    { return parseEnum(v, s, arrivalTexts) }
 
 // Type returns the valid names, for the flag's help.
-func (v Load) Type() string     { return strings.Join(loadTexts, "|") }
-func (v Acks) Type() string     { return strings.Join(acksTexts, "|") }
-func (v Sharding) Type() string { return strings.Join(shardingTexts, "|") }
-func (v Encoding) Type() string { return strings.Join(encodingTexts, "|") }
-func (v Policy) Type() string   { return strings.Join(policyTexts, "|") }
-func (v Topology) Type() string { return strings.Join(topologyTexts, "|") }
-func (v Arrival) Type() string  { return strings.Join(arrivalTexts, "|") }
+func (v Load) Type() string       { return strings.Join(loadTexts, "|") }
+func (v Acks) Type() string       { return strings.Join(acksTexts, "|") }
+func (v Sharding) Type() string   { return strings.Join(shardingTexts, "|") }
+func (v Encoding) Type() string   { return strings.Join(encodingTexts, "|") }
+func (v LossPolicy) Type() string { return strings.Join(policyTexts, "|") }
+func (v Topology) Type() string   { return strings.Join(topologyTexts, "|") }
+func (v Arrival) Type() string    { return strings.Join(arrivalTexts, "|") }
 
-func (v Load) MarshalText() ([]byte, error)     { return []byte(v.String()), nil }
-func (v Acks) MarshalText() ([]byte, error)     { return []byte(v.String()), nil }
-func (v Sharding) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
-func (v Encoding) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
-func (v Policy) MarshalText() ([]byte, error)   { return []byte(v.String()), nil }
-func (v Topology) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
-func (v Arrival) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
+func (v Load) MarshalText() ([]byte, error)       { return []byte(v.String()), nil }
+func (v Acks) MarshalText() ([]byte, error)       { return []byte(v.String()), nil }
+func (v Sharding) MarshalText() ([]byte, error)   { return []byte(v.String()), nil }
+func (v Encoding) MarshalText() ([]byte, error)   { return []byte(v.String()), nil }
+func (v LossPolicy) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
+func (v Topology) MarshalText() ([]byte, error)   { return []byte(v.String()), nil }
+func (v Arrival) MarshalText() ([]byte, error)    { return []byte(v.String()), nil }
 
-func (v *Load) UnmarshalText(b []byte) error     { return v.Set(string(b)) }
-func (v *Acks) UnmarshalText(b []byte) error     { return v.Set(string(b)) }
-func (v *Sharding) UnmarshalText(b []byte) error { return v.Set(string(b)) }
-func (v *Encoding) UnmarshalText(b []byte) error { return v.Set(string(b)) }
-func (v *Policy) UnmarshalText(b []byte) error   { return v.Set(string(b)) }
-func (v *Topology) UnmarshalText(b []byte) error { return v.Set(string(b)) }
-func (v *Arrival) UnmarshalText(b []byte) error  { return v.Set(string(b)) }
+func (v *Load) UnmarshalText(b []byte) error       { return v.Set(string(b)) }
+func (v *Acks) UnmarshalText(b []byte) error       { return v.Set(string(b)) }
+func (v *Sharding) UnmarshalText(b []byte) error   { return v.Set(string(b)) }
+func (v *Encoding) UnmarshalText(b []byte) error   { return v.Set(string(b)) }
+func (v *LossPolicy) UnmarshalText(b []byte) error { return v.Set(string(b)) }
+func (v *Topology) UnmarshalText(b []byte) error   { return v.Set(string(b)) }
+func (v *Arrival) UnmarshalText(b []byte) error    { return v.Set(string(b)) }

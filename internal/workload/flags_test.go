@@ -45,7 +45,7 @@ func TestFlagsMeanTheCase(t *testing.T) {
 			Arrival: workload.Arrival(pick(0, 0, 1)), Acks: workload.Acks(r.IntN(4)), Inflight: pick(0, 0, 1, 8), Publishers: pick(0, 1, 4),
 			Streams: pick(0, 1, 2), PubConns: pick(0, 1, 2), PubStreamsPerConn: pick(0, 1, 2), Sharding: workload.Sharding(r.IntN(2)), SubConns: pick(0, 1),
 			Overload: r.IntN(4) == 0, Awake: workload.Awake(r.IntN(3)),
-			Encoding: workload.Encoding(r.IntN(2)), Policy: workload.Policy(r.IntN(2)), Topology: workload.Topology(r.IntN(3)), Profile: []string{"", "balanced", "high_memory"}[r.IntN(3)],
+			Encoding: workload.Encoding(r.IntN(2)), Policy: workload.LossPolicy(r.IntN(2)), Topology: workload.Topology(r.IntN(3)), Profile: []string{"", "balanced", "high_memory"}[r.IntN(3)],
 		}
 		if r.IntN(2) == 0 {
 			c.BrokerSet, c.TransportSet = map[string]string{"log_capacity": "9", "subscriber_queue_policy": "block"}, map[string]string{"packet_size": "1280"}

@@ -16,8 +16,8 @@ const DefaultIntervalNs = 100_000_000
 // maxIntervals bounds a series: one hour at 100 ms. Intervals without messages are left out and do not count.
 const maxIntervals = 36_000
 
-// series is what receiverSeries and senderSeries have in common. An interval is packed when the next one begins.
-type series struct {
+// packedIntervals is what receiverSeries and senderSeries have in common. An interval is packed when the next one begins.
+type packedIntervals struct {
 	length     int64 // of an interval, ns
 	number     int64 // of the current interval
 	end        int64 // when the current interval ends; 0: none has begun
@@ -27,7 +27,7 @@ type series struct {
 }
 
 // begin makes the interval that contains now the current one. The last interval that fits never ends.
-func (s *series) begin(now int64) {
+func (s *packedIntervals) begin(now int64) {
 	s.begun++
 	s.number = max(now, 0) / s.length
 	s.end = (s.number + 1) * s.length
@@ -37,7 +37,7 @@ func (s *series) begin(now int64) {
 }
 
 // packNumber packs the number of the current interval, minus the previous one.
-func (s *series) packNumber() {
+func (s *packedIntervals) packNumber() {
 	s.packed = binary.AppendUvarint(s.packed, uint64(s.number-s.lastPacked))
 	s.lastPacked = s.number
 }
@@ -47,7 +47,7 @@ func (s *series) packNumber() {
 // and how many buckets of the histogram follow. For each bucket there are its number (minus the previous one) and its
 // count.
 type receiverSeries struct {
-	series
+	packedIntervals
 	messages      uint64
 	bytes         uint64
 	missing       int64 // how many messages were missing at the last delivery
@@ -58,9 +58,9 @@ type receiverSeries struct {
 
 func newReceiverSeries(length int64) *receiverSeries {
 	return &receiverSeries{
-		series: series{length: length, packed: make([]byte, 0, 4096)},
-		low:    binCount,
-		high:   -1,
+		packedIntervals: packedIntervals{length: length, packed: make([]byte, 0, 4096)},
+		low:             binCount,
+		high:            -1,
 	}
 }
 
@@ -114,7 +114,7 @@ func (s *receiverSeries) flush() {
 // its number (minus the previous one), and how many streams follow. For each stream there are its number (minus the
 // previous one), messages and bytes.
 type senderSeries struct {
-	series
+	packedIntervals
 	byStream []volume
 	touched  []uint16 // streams with messages in the current interval
 }
@@ -124,9 +124,9 @@ type volume struct{ messages, bytes uint64 }
 
 func newSenderSeries(length int64, streams int) *senderSeries {
 	return &senderSeries{
-		series:   series{length: length, packed: make([]byte, 0, 1024)},
-		byStream: make([]volume, streams),
-		touched:  make([]uint16, 0, streams),
+		packedIntervals: packedIntervals{length: length, packed: make([]byte, 0, 1024)},
+		byStream:        make([]volume, streams),
+		touched:         make([]uint16, 0, streams),
 	}
 }
 

@@ -94,7 +94,7 @@ func Find(name workload.System) System { return registered[name] }
 
 // Configure returns the value of every setting, by name: of those that the system lists, and of the further ones in more.
 // chosen has the values that the user has set. The others get their default, which depends on the policy.
-func Configure(s System, policy workload.Policy, chosen map[string]string, more ...Setting) (map[string]string, error) {
+func Configure(s System, policy workload.LossPolicy, chosen map[string]string, more ...Setting) (map[string]string, error) {
 	values := map[string]string{}
 	var names []string
 	for _, setting := range slices.Concat(s.Settings(), more) {

@@ -15,10 +15,10 @@ import (
 
 // otherSystem is another messaging system, such as NATS, that a trial measures in place of Felix, our own.
 type otherSystem struct {
-	system       system.System     // knows how to start the server and how to connect clients
-	trial        system.Trial      // what system needs to know: the load, and the value of each setting
-	promise      runrecord.Promise // what the system guarantees for the messages of this trial
-	limitsPolicy workload.Policy   // decides the server's default limits: PolicyLossless raises some
+	system       system.System       // knows how to start the server and how to connect clients
+	trial        system.Trial        // what system needs to know: the load, and the value of each setting
+	promise      runrecord.Promise   // what the system guarantees for the messages of this trial
+	limitsPolicy workload.LossPolicy // decides the server's default limits: PolicyLossless raises some
 }
 
 // tlsSetting is a setting that all other systems have. Felix always uses TLS.

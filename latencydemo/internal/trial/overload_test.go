@@ -52,7 +52,7 @@ func accounted(t *testing.T, r *runrecord.Record) {
 
 // A burst must publish its number of messages at once. Each of them must arrive or be counted as dropped.
 func TestBurstIsAccountedFor(t *testing.T) {
-	for _, policy := range []workload.Policy{workload.PolicyLossless, workload.PolicyProduction} {
+	for _, policy := range []workload.LossPolicy{workload.PolicyLossless, workload.PolicyProduction} {
 		t.Run(policy.String(), func(t *testing.T) {
 			s := small(workload.Case{Payload: 1024, Burst: 400, Publishers: 2, Fanout: 2, Policy: policy, Overload: true})
 			s.Sizes.Total = 0

@@ -3,6 +3,7 @@ package workload
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -193,7 +194,7 @@ func (c *Cell) Key() string {
 	return key
 }
 
-// set sets one factor of the cell to a level. The factor must exist. The error does not contain its name.
+// set sets one factor of the cell to a level. The error does not contain the factor's name.
 func (c *Cell) set(factor, level string) error {
 	if f := findFactor(factor); f != nil { // a property of the case, such as payload
 		return f.value(&c.Case).Set(level)
@@ -201,7 +202,10 @@ func (c *Cell) set(factor, level string) error {
 	if section, key := settingFactor(factor); section != nil { // such as broker.log_capacity; Levels.check has checked it
 		return section.SettingsOf(&c.Case).Set(key + "=" + level)
 	}
-	c.Varied = append(c.Varied, factor) // one of SizeFactors, which now becomes part of Key
+	if !slices.Contains(SizeFactors, factor) {
+		return errors.New("no such factor")
+	}
+	c.Varied = append(c.Varied, factor) // it now becomes part of Key
 	return c.Sizes.set(factor, level)
 }
 

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -26,62 +27,70 @@ type Sizes struct {
 	TraceEvery      *int64         `json:"trace_every,omitempty"`       // follow one message in so many; 0 = none, nil = auto
 }
 
-// Args returns the flags of latencydemo for these sizes. It leaves out those at their default.
-func (z Sizes) Args() []string {
-	var f []string
-	add := func(name, value string) { f = append(f, "--"+name, value) }
-	if z.Total > 0 {
-		add("total", strconv.FormatInt(z.Total, 10))
-	}
-	if z.Duration > 0 {
-		add("duration", z.Duration.String())
-	}
-	if z.Warmup != nil {
-		add("warmup", strconv.FormatInt(*z.Warmup, 10))
-	}
-	if z.SendWindow > 0 {
-		add("send-window", strconv.FormatInt(z.SendWindow, 10))
-	}
-	if z.MaxDeliveries > 0 {
-		add("max-deliveries", strconv.FormatInt(z.MaxDeliveries, 10))
-	}
-	if z.AllowUndersized {
-		f = append(f, "--allow-undersized")
-	}
-	if z.IdleTimeout > 0 {
-		add("idle-timeout", z.IdleTimeout.String())
-	}
-	if z.Seed != nil {
-		add("seed", strconv.FormatUint(*z.Seed, 10))
-	}
-	if z.ConnStats != nil {
-		add("conn-stats", z.ConnStats.String())
-	}
-	if z.TraceEvery != nil {
-		add("trace-every", strconv.FormatInt(*z.TraceEvery, 10))
-	}
-	return f
+// A size describes a field of Sizes. Its row in Sizes.table drives the key in grid files, the key of a cell, and the flag with
+// which a trial is started.
+type size struct {
+	key    string // the flag has hyphens instead of underscores
+	factor bool   // a grid can vary it between its cells
+	auto   bool   // "auto" stands for its default
+	field  sizeField
 }
 
-// SizeFactors are the sizes that a grid can also vary between its cells, like the properties of a case.
-var SizeFactors = []string{"total", "duration", "conn_stats", "trace_every"}
+// table lists the fields of z.
+func (z *Sizes) table() []size {
+	return []size{
+		{key: "total", factor: true, auto: true, field: plainField(&z.Total, atLeast(1, parseNumber))},
+		{key: "duration", factor: true, field: plainField(&z.Duration, atLeast(1, parseDuration))},
+		{key: "warmup", auto: true, field: pointerField(&z.Warmup, atLeast(0, parseNumber))},
+		{key: "send_window", field: plainField(&z.SendWindow, parseSendWindow)},
+		{key: "max_deliveries", field: plainField(&z.MaxDeliveries, atLeast(1, parseNumber))},
+		{key: "allow_undersized", field: plainField(&z.AllowUndersized, parseBool)},
+		{key: "idle_timeout", field: plainField(&z.IdleTimeout, atLeast(1, parseDuration))},
+		{key: "seed", field: pointerField(&z.Seed, parseSeed)},
+		{key: "conn_stats", factor: true, field: pointerField(&z.ConnStats, atLeast(0, parseDuration))},
+		{key: "trace_every", factor: true, auto: true, field: pointerField(&z.TraceEvery, atLeast(0, parseNumber))},
+	}
+}
+
+// SizeFactors are the sizes that a grid can also vary between its cells, like the properties of a case. sizeKeys are all keys
+// of `sizes:` in a grid file.
+var SizeFactors, sizeKeys = listSizes()
+
+func listSizes() (factors, keys []string) {
+	for _, s := range new(Sizes).table() {
+		keys = append(keys, s.key)
+		if s.factor {
+			factors = append(factors, s.key)
+		}
+	}
+	return factors, keys
+}
+
+// row returns the row for one of sizeKeys.
+func (z *Sizes) row(key string) size { return z.table()[slices.Index(sizeKeys, key)] }
+
+// Args returns the flags of latencydemo for these sizes. It leaves out those at their default.
+func (z Sizes) Args() []string {
+	var args []string
+	for _, s := range z.table() {
+		switch flag := "--" + withHyphens(s.key); s.field.text {
+		case "":
+		case "true": // such a flag takes no value
+			args = append(args, flag)
+		default:
+			args = append(args, flag, s.field.text)
+		}
+	}
+	return args
+}
 
 // level returns the value of one of SizeFactors as a grid spells it, or "" if it is not set.
 func (z Sizes) level(factor string) string {
-	flags := z.Args() // each of these factors is a flag followed by its value
-	if i := slices.Index(flags, "--"+withHyphens(factor)); i >= 0 {
-		return flags[i+1]
-	}
-	if factor == "total" || factor == "trace_every" {
+	s := z.row(factor)
+	if s.auto && s.field.text == "" {
 		return "auto"
 	}
-	return ""
-}
-
-// sizeKeys are the keys of `sizes:` in a grid file. Sizes.set has a case for each.
-var sizeKeys = []string{
-	"total", "duration", "warmup", "send_window", "max_deliveries", "allow_undersized", "idle_timeout", "seed", "conn_stats",
-	"trace_every",
+	return s.field.text
 }
 
 // sizes parses `sizes:` in a grid file. z has the values for keys that are missing there.
@@ -102,50 +111,68 @@ func (d document) sizes(n *yaml.Node, z Sizes) (Sizes, error) {
 	return z, nil
 }
 
-// set parses the value of one key.
-func (z *Sizes) set(key, s string) error {
-	var err error
-	switch key {
-	case "total":
-		z.Total = 0
-		if s != "auto" {
-			z.Total, err = parseNumber(s, 1)
-		}
-	case "warmup":
-		z.Warmup, err = numberOrAuto(s)
-	case "trace_every":
-		z.TraceEvery, err = numberOrAuto(s)
-	case "max_deliveries":
-		z.MaxDeliveries, err = parseNumber(s, 1)
-	case "seed":
-		z.Seed = new(uint64)
-		*z.Seed, err = strconv.ParseUint(s, 10, 64)
-	case "send_window":
-		z.SendWindow, err = settings.ParseSize(s)
-		if err == nil && z.SendWindow < 1<<20 { // latencydemo refuses less, too
-			err = errors.New("want at least 1MiB")
-		}
-	case "allow_undersized":
-		z.AllowUndersized = s == "true"
-		if !z.AllowUndersized && s != "false" {
-			err = errors.New("want true or false")
-		}
-	case "duration":
-		z.Duration, err = parseDuration(s, 1)
-	case "idle_timeout":
-		z.IdleTimeout, err = parseDuration(s, 1)
-	case "conn_stats":
-		z.ConnStats = new(time.Duration)
-		*z.ConnStats, err = parseDuration(s, 0)
+// set parses the value for one of sizeKeys.
+func (z *Sizes) set(key, text string) error {
+	s := z.row(key)
+	if s.auto && text == "auto" {
+		s.field.reset()
+		return nil
 	}
-	return err
+	return s.field.set(text)
 }
 
-// numberOrAuto parses a plain decimal number, or "auto" as nil.
-func numberOrAuto(s string) (*int64, error) {
-	if s == "auto" {
-		return nil, nil
-	}
-	n, err := parseNumber(s, 0)
-	return &n, err
+// sizeField gives access to a field of Sizes, whatever its type.
+type sizeField struct {
+	text  string // the value; "" at the default
+	set   func(text string) error
+	reset func() // sets the default
 }
+
+// plainField is for a field whose default is the zero value.
+func plainField[T comparable](p *T, parse func(string) (T, error)) sizeField {
+	var zero T
+	f := sizeField{reset: func() { *p = zero }}
+	f.set = func(text string) (err error) {
+		*p, err = parse(text)
+		return err
+	}
+	if *p != zero {
+		f.text = fmt.Sprint(*p)
+	}
+	return f
+}
+
+// pointerField is for a field whose default is nil, because 0 has a meaning of its own.
+func pointerField[T any](p **T, parse func(string) (T, error)) sizeField {
+	f := sizeField{reset: func() { *p = nil }}
+	f.set = func(text string) error {
+		v, err := parse(text)
+		*p = &v
+		return err
+	}
+	if *p != nil {
+		f.text = fmt.Sprint(**p)
+	}
+	return f
+}
+
+// atLeast returns a parser that refuses values below least.
+func atLeast[T any](least T, parse func(text string, least T) (T, error)) func(string) (T, error) {
+	return func(text string) (T, error) { return parse(text, least) }
+}
+
+func parseSendWindow(text string) (int64, error) {
+	n, err := settings.ParseSize(text)
+	if err == nil && n < 1<<20 { // latencydemo refuses less, too
+		err = errors.New("want at least 1MiB")
+	}
+	return n, err
+}
+
+func parseBool(text string) (bool, error) {
+	var on toggle
+	err := on.Set(text)
+	return bool(on), err
+}
+
+func parseSeed(text string) (uint64, error) { return strconv.ParseUint(text, 10, 64) }

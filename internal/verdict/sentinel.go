@@ -64,10 +64,16 @@ type probeReadings struct {
 
 // sentinelReadings collects the readings over the valid pairs of all cells (benchmark cases), because all ran on one
 // machine. missing is the number of pairs without any complete reading.
+//
+// It leaves out pairs whose trials ran at the same time. They share one reading, and its ratio of 1 would hide a change that
+// the other pairs show.
 func sentinelReadings(cells []examinedCell) (all []*probeReadings, missing, pairs int) {
 	byProbe := map[string]*probeReadings{}
 	for i := range cells {
 		for _, p := range cells[i].validPairs {
+			if p.Base.Together != nil && p.Head.Together != nil {
+				continue
+			}
 			pairs++
 			complete := false
 			for _, v := range p.Sentinels {

@@ -191,6 +191,7 @@ func FuzzParsers(f *testing.F) {
 	f.Add([]byte(snmp))
 	f.Add([]byte(sockets))
 	f.Add([]byte("cpu  1 2 3 4 5 6 7 8 9 10\ncpu0 1\n"))
+	f.Add([]byte("cpu  773953 0 15675 969929002278 0 19636 0 0\n")) // more nanoseconds than an int64 holds
 	f.Add([]byte("# CONFIG_IRQ_TIME_ACCOUNTING is not set\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		parseCPUInfo(b)
@@ -211,7 +212,7 @@ func FuzzParsers(f *testing.F) {
 		}
 		if c, ok := parseStat(b); ok {
 			n := Noise{}.withTimes(c, true)
-			if !(*n.OthersCPU >= 0 && *n.OthersCPU <= 1) && c.total() > 0 {
+			if n.Unavailable == "" && !(*n.OthersCPU >= 0 && *n.OthersCPU <= 1) {
 				t.Errorf("others %v of %+v", *n.OthersCPU, c)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"runtime"
 	"strconv"
@@ -152,18 +153,24 @@ func (s *Sampler) Stop() Noise {
 		n.Unavailable = s.err.Error()
 		return n
 	}
-	d := s.after.sub(s.before)
-	watched := time.Duration(d.total()) * cpuTick / time.Duration(max(s.after.cpus, 1))
-	if watched < minNoiseTime {
-		n.Unavailable = fmt.Sprintf("measured for only %v, but CPU times have steps of %v", watched, cpuTick)
-		return n
+	n = n.withTimes(s.after.sub(s.before), s.irqCharged)
+	if n.Unavailable == "" {
+		n.StealPeak = &s.stealPeak
 	}
-	n.StealPeak = &s.stealPeak
-	return n.withTimes(d, s.irqCharged)
+	return n
 }
 
 // withTimes returns n with all that follows from d, the CPU times of the whole watch.
 func (n Noise) withTimes(d cpuTimes, irqCharged bool) Noise {
+	if d.total() > uint64(math.MaxInt64/cpuTick) {
+		n.Unavailable = "the CPU times in /proc/stat jumped by centuries"
+		return n
+	}
+	watched := time.Duration(d.total()) * cpuTick / time.Duration(max(d.cpus, 1))
+	if watched < minNoiseTime {
+		n.Unavailable = fmt.Sprintf("measured for only %v, but CPU times have steps of %v", watched, cpuTick)
+		return n
+	}
 	total := float64(d.total())
 	busy := d.user + d.system
 	if irqCharged {

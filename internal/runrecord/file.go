@@ -1,7 +1,6 @@
 package runrecord
 
 import (
-	"bufio"
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
@@ -97,51 +96,7 @@ func Read(r io.Reader, name string, each func(*Record) error, bad func(*SyntaxEr
 
 // readNumbered reads like Read, and also passes the number of each record's line, from 1.
 func readNumbered(r io.Reader, name string, each func(line int, r *Record) error, bad func(*SyntaxError)) error {
-	br := bufio.NewReaderSize(r, 64<<10)
-	for n := 1; ; n++ {
-		line, tooLong, readErr := readLine(br) // the last line can come together with an error
-		if n == 1 {
-			line = bytes.TrimPrefix(line, []byte(byteOrderMark))
-		}
-		line = bytes.TrimSpace(line)
-		switch {
-		case tooLong:
-			reportBad(bad, name, n, errLongLine)
-		case len(line) > 0:
-			record, err := Parse(line)
-			if err != nil {
-				reportBad(bad, name, n, err)
-			} else if err := each(n, record); err != nil {
-				return err
-			}
-		}
-		if errors.Is(readErr, io.EOF) {
-			return nil
-		}
-		if readErr != nil {
-			return fmt.Errorf("read %s: %w", name, readErr)
-		}
-	}
-}
-
-func reportBad(bad func(*SyntaxError), name string, line int, err error) {
-	if bad != nil {
-		bad(&SyntaxError{Name: name, Line: line, Err: err})
-	}
-}
-
-// readLine reads to the end of the line, even if the line is too long. Then it returns only a part of the line.
-func readLine(br *bufio.Reader) (line []byte, tooLong bool, err error) {
-	for {
-		part, err := br.ReadSlice('\n')
-		if !tooLong {
-			line = append(line, part...)
-			tooLong = len(line) > maxLine
-		}
-		if !errors.Is(err, bufio.ErrBufferFull) {
-			return line, tooLong, err
-		}
-	}
+	return readLines(r, name, func(_ int, text []byte) (*Record, error) { return Parse(text) }, each, bad)
 }
 
 // Parse decodes one line. It fails if the line has another schema.

@@ -16,14 +16,20 @@ import (
 // enough to keep the memory in use within a few MiB.
 const chunkBytes = 256 << 10
 
-// ReadSummaries reads records faster than Read, for files of gigabytes. It decodes on all cores and skips the large
-// members, such as Subscribers and Conns: see summary. On 2 cores it takes a third of the time of Read. It reports the
-// same lines as bad, except that it misses wrong types in the skipped members.
-//
-// It calls each and bad on the caller's goroutine, in the order of the lines, which count from 1. The caller may keep
-// the records. The maps in Config are shared between records and must not be changed. All goroutines have ended when
-// ReadSummaries returns.
+// ReadSummaries reads records faster than Read, for files of gigabytes. It skips the large members, such as Subscribers and
+// Conns: see summary. It reports the same lines as bad, except that it misses wrong types in the skipped members. The maps in
+// Config are shared between records and must not be changed.
 func ReadSummaries(r io.Reader, name string, each func(line int, r *Record) error, bad func(*SyntaxError)) error {
+	configs := &configCache{known: map[string]Config{}}
+	return readLines(r, name, func(_ int, text []byte) (*Record, error) { return parseSummary(text, configs) }, each, bad)
+}
+
+// lineParser decodes the line with this number. It returns nil for a line that is not wanted.
+type lineParser func(line int, text []byte) (*Record, error)
+
+// readLines decodes lines on all cores. It calls each and bad on the caller's goroutine, in the order of the lines, which count
+// from 1. The caller may keep the records. All goroutines have ended when it returns.
+func readLines(r io.Reader, name string, parse lineParser, each func(line int, r *Record) error, bad func(*SyntaxError)) error {
 	workers := runtime.GOMAXPROCS(0)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -35,8 +41,7 @@ func ReadSummaries(r io.Reader, name string, each func(line int, r *Record) erro
 	work := make(chan *chunk)
 	inOrder := make(chan *chunk, 2*workers)
 	free := make(chan []byte, 3*workers+2) // text buffers to use again, with room for those of all chunks
-	configs := &configCache{known: map[string]Config{}}
-	var readErr error // set before inOrder is closed
+	var readErr error                      // set before inOrder is closed
 	running.Go(func() {
 		defer close(inOrder)
 		defer close(work)
@@ -45,7 +50,7 @@ func ReadSummaries(r io.Reader, name string, each func(line int, r *Record) erro
 	for range workers {
 		running.Go(func() {
 			for c := range work {
-				c.decode(configs)
+				c.decode(parse)
 			}
 		})
 	}
@@ -53,8 +58,8 @@ func ReadSummaries(r io.Reader, name string, each func(line int, r *Record) erro
 		<-c.decoded
 		for i, line := range c.lines {
 			switch {
-			case line.err != nil:
-				reportBad(bad, name, c.first+i, line.err)
+			case line.err != nil && bad != nil:
+				bad(&SyntaxError{Name: name, Line: c.first + i, Err: line.err})
 			case line.record != nil:
 				if err := each(c.first+i, line.record); err != nil {
 					return err
@@ -143,7 +148,7 @@ func (c *chunk) appendLine(br *bufio.Reader) error {
 }
 
 // decode decodes all lines of the chunk.
-func (c *chunk) decode(configs *configCache) {
+func (c *chunk) decode(parse lineParser) {
 	defer close(c.decoded)
 	for i := range c.lines {
 		line := &c.lines[i]
@@ -155,7 +160,7 @@ func (c *chunk) decode(configs *configCache) {
 			text = bytes.TrimPrefix(text, []byte(byteOrderMark))
 		}
 		if text = bytes.TrimSpace(text); len(text) > 0 {
-			line.record, line.err = parseSummary(text, configs)
+			line.record, line.err = parse(c.first+i, text)
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/pflag"
 
@@ -28,10 +27,7 @@ type options struct {
 	sizes    trial.Sizes   // how much of it, and for how long
 	serve    trial.Serve   // how to start a server that the user wants to measure
 
-	// readSizes copies these into sizes.
-	total, warmup, traceEvery countOrAuto
-	sendWindow                byteSize
-	connStats                 time.Duration
+	givenSizes workload.Sizes // readSizes copies them into sizes
 
 	pprof    trial.Profiles
 	diagnose bool
@@ -171,48 +167,18 @@ func lookupEnv(environ []string, name string) (value string, ok bool) {
 	return value, ok
 }
 
-// readSizes checks the flags that say how much to measure, and completes o.sizes.
+// readSizes completes o.sizes, and checks the flags of a canary.
 func (o *options) readSizes() error {
-	sizes := &o.sizes
-	if o.flags.Changed("canary-rate") && sizes.Canary.Rate <= 0 {
-		return usageError("leave it out for no limit", "--canary-rate %v: want messages per second, more than 0", sizes.Canary.Rate)
-	}
-	for _, d := range []struct {
-		flag  string
-		value time.Duration
-	}{
-		{"duration", sizes.Duration},
-		{"idle-timeout", sizes.IdleTimeout},
-		{"canary-delay", sizes.Canary.Delay},
-		{"canary-pause", sizes.Canary.Pause},
-	} {
-		if o.flags.Changed(d.flag) && d.value <= 0 {
-			return usageError("write a duration as 500ms, 10s or 2m", "--%s %v: want more than 0", d.flag, d.value)
-		}
-	}
-	if sizes.MaxDeliveries < 1 {
-		return usageError("leave it out for the default, 3,000,000", "--max-deliveries %d: want at least 1", sizes.MaxDeliveries)
-	}
-	if o.connStats < 0 {
-		return usageError("use --conn-stats 0 for statistics only at the end of the run",
-			"--conn-stats %v: want 0 or more", o.connStats)
-	}
-	if o.total.isNumber && o.total.n < 1 {
-		return usageError("use --total auto to measure enough for a valid run", "--total %d: want auto or at least 1", o.total.n)
-	}
-	if o.flags.Changed("send-window") && o.sendWindow < 1<<20 {
-		return usageError("leave it out for the default, 64MiB", "--send-window %d: want at least 1MiB", o.sendWindow)
-	}
-
-	// Auto is 0 for some fields, and -1 for Warmup, which may be 0.
-	sizes.Total, sizes.Warmup, sizes.TraceEvery = o.total.or(0), o.warmup.or(-1), o.traceEvery.or(0)
-	sizes.SendWindow, sizes.ConnStats = int64(o.sendWindow), o.connStats
-	// A 0 of the user means none. Here that is -1, because 0 is the default.
-	if o.traceEvery.isNumber && o.traceEvery.n == 0 {
-		sizes.TraceEvery = -1
-	}
-	if o.connStats == 0 {
-		sizes.ConnStats = -1
+	o.sizes.Take(o.givenSizes)
+	canary := o.sizes.Canary
+	const hint = "leave it out to run at full speed"
+	switch {
+	case o.flags.Changed("canary-rate") && canary.Rate <= 0:
+		return usageError(hint, "--canary-rate %v: want messages per second, more than 0", canary.Rate)
+	case o.flags.Changed("canary-delay") && canary.Delay <= 0:
+		return usageError(hint, "--canary-delay %v: want more than 0", canary.Delay)
+	case o.flags.Changed("canary-pause") && canary.Pause <= 0:
+		return usageError(hint, "--canary-pause %v: want more than 0", canary.Pause)
 	}
 	return nil
 }
@@ -243,27 +209,15 @@ func newFlags(o *options) *pflag.FlagSet {
 	f.SetOutput(io.Discard)
 
 	addCaseFlags(f, &o.workload)
+	addFlags(f, o.givenSizes.Vars())
 
-	sizes := &o.sizes
-	f.Var(&o.total, "total", "messages to measure; auto: enough for a valid run")
-	f.DurationVar(&sizes.Duration, "duration", 0, "time to measure, as 10s or 1m; --total can end it earlier")
-	f.Var(&o.warmup, "warmup", "messages before the measurement; auto: until connections have settled")
-	f.Var(&o.sendWindow, "send-window", "receive window of the broker's connections; 64MiB by default")
-	f.Int64Var(&sizes.MaxDeliveries, "max-deliveries", workload.DefaultMaxDeliveries,
-		"with --total auto: stop after this many deliveries")
-	f.BoolVar(&sizes.AllowUndersized, "allow-undersized", false, "warn instead of failing when a throughput run is too small")
-	f.DurationVar(&sizes.IdleTimeout, "idle-timeout", trial.DefaultIdleTimeout,
-		"end the run after this time without a delivery")
-	f.Uint64Var(&sizes.Seed, "seed", 1, "seed of the payload bytes and of Poisson arrivals")
-	f.DurationVar(&o.connStats, "conn-stats", 250*time.Millisecond, "interval of connection statistics; 0 = only at the end")
-	f.Var(&o.traceEvery, "trace-every", "follow one message in N through its stages; 0 = none")
 	f.Var(&o.pprof, "pprof", "profile every process; marks the run as perturbed")
 	f.BoolVar(&o.diagnose, "diagnose", false, "tell what held each sender back; marks the run as perturbed")
 	// Only matrix ab uses the next four. A canary slows the trial on purpose, to test whether the comparison notices it.
-	f.Var(&sizes.Turn, "turn", "publish in turn with other trials that run at the same time")
-	f.DurationVar(&sizes.Canary.Delay, "canary-delay", 0, "wait after the stamp of every publish (latency cases)")
-	f.DurationVar(&sizes.Canary.Pause, "canary-pause", 0, "wait before the stamp of every publish (latency cases)")
-	f.Float64Var(&sizes.Canary.Rate, "canary-rate", 0, "most messages/s of all publishers (throughput cases)")
+	f.Var(&o.sizes.Turn, "turn", "publish in turn with other trials that run at the same time")
+	f.DurationVar(&o.sizes.Canary.Delay, "canary-delay", 0, "wait after the stamp of every publish (latency cases)")
+	f.DurationVar(&o.sizes.Canary.Pause, "canary-pause", 0, "wait before the stamp of every publish (latency cases)")
+	f.Float64Var(&o.sizes.Canary.Rate, "canary-rate", 0, "most messages/s of all publishers (throughput cases)")
 	for _, name := range []string{"turn", "canary-delay", "canary-pause", "canary-rate"} {
 		f.Lookup(name).Hidden = true
 	}
@@ -299,7 +253,11 @@ func newFlags(o *options) *pflag.FlagSet {
 // addCaseFlags declares the flags that describe a case, and sets c to the case without flags.
 func addCaseFlags(f *pflag.FlagSet, c *workload.Case) {
 	*c = workload.NewCase()
-	for _, v := range c.Vars() {
+	addFlags(f, c.Vars())
+}
+
+func addFlags(f *pflag.FlagSet, flags []workload.Flag) {
+	for _, v := range flags {
 		f.Var(v.Value, v.Name, v.Help)
 		if v.Value.Type() == "bool" {
 			f.Lookup(v.Name).NoOptDefVal = "true" // the flag needs no value
@@ -349,60 +307,3 @@ func (o *options) spec(args []string, stderr io.Writer) trial.Spec {
 		Cluster: o.cluster,
 	}
 }
-
-// countOrAuto is the value of a flag that takes a number of messages or "auto". The zero value means auto.
-type countOrAuto struct {
-	n        int64
-	isNumber bool
-}
-
-// or returns the number, or the given one for auto.
-func (c *countOrAuto) or(auto int64) int64 {
-	if c.isNumber {
-		return c.n
-	}
-	return auto
-}
-
-func (c *countOrAuto) String() string {
-	if c.isNumber {
-		return strconv.FormatInt(c.n, 10)
-	}
-	return "auto"
-}
-
-func (c *countOrAuto) Set(s string) error {
-	if s == "auto" {
-		*c = countOrAuto{}
-		return nil
-	}
-	n, err := strconv.ParseInt(s, 10, 64)
-	if err != nil || n < 0 {
-		return fmt.Errorf("%q: want auto or a number of messages", s)
-	}
-	*c = countOrAuto{n: n, isNumber: true}
-	return nil
-}
-
-func (c *countOrAuto) Type() string { return "auto|N" }
-
-// byteSize is the value of a flag in bytes. The user may add a unit, as in 64MiB.
-type byteSize int64
-
-func (b *byteSize) String() string {
-	if *b == 0 {
-		return ""
-	}
-	return settings.FormatSize(int64(*b))
-}
-
-func (b *byteSize) Set(s string) error {
-	n, err := settings.ParseSize(s)
-	if err != nil {
-		return err
-	}
-	*b = byteSize(n)
-	return nil
-}
-
-func (b *byteSize) Type() string { return "bytes" }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"felix/internal/cells"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 	"felix/internal/verdict"
@@ -99,8 +100,8 @@ func comparedFigures(c, probe workload.Case) []figure {
 	wire := figure{name: "wire", unit: "B/s", read: wireRate, format: "%.1f", scale: 1e-6, shown: "MB/s"}
 	perGB, perMB := "s/GB"+ofWire, "per MB"+ofWire
 	costs := []figure{
-		{name: "CPU user", unit: "ns/B", read: userNs, per: bytes, format: "%.3g", scale: 1, shown: perGB},
-		{name: "CPU system", unit: "ns/B", read: systemNs, per: bytes, format: "%.3g", scale: 1, shown: perGB},
+		{name: "CPU user", unit: "ns/B", read: (*runrecord.Record).UserNs, per: bytes, format: "%.3g", scale: 1, shown: perGB},
+		{name: "CPU system", unit: "ns/B", read: (*runrecord.Record).SystemNs, per: bytes, format: "%.3g", scale: 1, shown: perGB},
 		{name: "switches", unit: "1/B", read: switches, per: bytes, format: "%.3g", scale: 1e6, shown: perMB},
 		{name: "wake-ups", unit: "1/B", read: wakeups, per: bytes, format: "%.3g", scale: 1e6, shown: perMB},
 	}
@@ -136,17 +137,10 @@ func wireBytes(r *runrecord.Record) float64 {
 	return math.NaN()
 }
 
-func userNs(r *runrecord.Record) float64 {
-	return sumOf(r, func(p *runrecord.Process) *int64 { return p.UserNs })
-}
-
-func systemNs(r *runrecord.Record) float64 {
-	return sumOf(r, func(p *runrecord.Process) *int64 { return p.SystemNs })
-}
-
 func switches(r *runrecord.Record) float64 {
-	return sumOf(r, func(p *runrecord.Process) *int64 { return p.VoluntarySwitches }) +
-		sumOf(r, func(p *runrecord.Process) *int64 { return p.InvoluntarySwitches })
+	voluntary := r.SumOfProcesses(func(p *runrecord.Process) *int64 { return p.VoluntarySwitches })
+	involuntary := r.SumOfProcesses(func(p *runrecord.Process) *int64 { return p.InvoluntarySwitches })
+	return optional.OrNaN(voluntary) + optional.OrNaN(involuntary)
 }
 
 func wakeups(r *runrecord.Record) float64 {
@@ -158,14 +152,6 @@ func wakeups(r *runrecord.Record) float64 {
 		n += float64(w.Count)
 	}
 	return n
-}
-
-// sumOf adds up a value of all processes. It returns NaN if any process lacks the value.
-func sumOf(r *runrecord.Record, of func(*runrecord.Process) *int64) float64 {
-	if sum := r.SumOfProcesses(of); sum != nil {
-		return float64(*sum)
-	}
-	return math.NaN()
 }
 
 func orNaN(v *float64) float64 {

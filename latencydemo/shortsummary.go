@@ -256,7 +256,7 @@ func (s *summary) briefCost() {
 		s.Line("cost", "%.1f CPU s per GB delivered", perGB)
 		return
 	}
-	cpuNs := userNs(s.run) + systemNs(s.run)
+	cpuNs := s.run.UserNs() + s.run.SystemNs()
 	if n := float64(s.run.Counts.Delivered); n > 0 && !math.IsNaN(cpuNs) {
 		s.Line("cost", "%.1f us CPU a delivery", cpuNs/1e3/n)
 	}

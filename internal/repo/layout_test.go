@@ -43,11 +43,15 @@ type packageRule struct {
 	later   bool     // not written yet, so it may be missing
 }
 
+// forAll are small packages without imports of this module. Every package may import them.
+var forAll = []string{"internal/optional"}
+
 // packageRules has a rule for each package. docs/architecture.md must have a row for each of them. Tests may import any
 // package that is not on a higher floor.
 var packageRules = []packageRule{
 	{path: "internal/repo", floor: ground},
 
+	{path: "internal/optional", floor: ground},
 	{path: "internal/wire", floor: ground},
 	{path: "internal/transport", floor: ground, quic: true},
 	{path: "internal/settings", floor: ground},
@@ -282,7 +286,7 @@ func TestImports(t *testing.T) {
 func checkImport(t *testing.T, rule packageRule, from, imported string) {
 	t.Helper()
 	if below, ours := strings.CutPrefix(imported, module+"/"); ours {
-		if !slices.ContainsFunc(rule.imports, func(allowed string) bool { return covers(allowed, below) }) {
+		if !slices.ContainsFunc(slices.Concat(rule.imports, forAll), func(allowed string) bool { return covers(allowed, below) }) {
 			t.Errorf("%s imports %s; it may import %q", from, below, rule.imports)
 		}
 		return

@@ -3,6 +3,7 @@ package runrecord
 import (
 	"math"
 
+	"felix/internal/optional"
 	"felix/internal/workload"
 )
 
@@ -64,7 +65,7 @@ func (m Metric) Value(r *Record) float64 {
 	case CapacityMsgsPerSec:
 		return orNaN(r.Rates.CapacityMsgsPerSec)
 	case CPUSecondsPerGB:
-		return cpuPerGB(r)
+		return (r.UserNs() + r.SystemNs()) / r.DeliveredBytes() // ns per byte equal seconds per 10^9 bytes
 	case P50:
 		return orNaN(latency.P50Ns)
 	case P90:
@@ -160,10 +161,14 @@ func (c *Case) Label(m Metric) string {
 	return m.Label()
 }
 
-func cpuPerGB(r *Record) float64 {
-	user := r.SumOfProcesses(func(p *Process) *int64 { return p.UserNs })
-	system := r.SumOfProcesses(func(p *Process) *int64 { return p.SystemNs })
-	return (orNaN(user) + orNaN(system)) / r.DeliveredBytes() // ns per byte equal seconds per 10^9 bytes
+// UserNs returns the CPU time of all processes outside the kernel, or NaN if it is unknown.
+func (r *Record) UserNs() float64 {
+	return optional.OrNaN(r.SumOfProcesses(func(p *Process) *int64 { return p.UserNs }))
+}
+
+// SystemNs returns the CPU time of all processes in the kernel, or NaN if it is unknown.
+func (r *Record) SystemNs() float64 {
+	return optional.OrNaN(r.SumOfProcesses(func(p *Process) *int64 { return p.SystemNs }))
 }
 
 // DeliveredBytes returns how many payload bytes were delivered, or NaN if there were none.

@@ -154,7 +154,7 @@ func (c Case) Key() string {
 	return strings.Join(words, " ")
 }
 
-// Flag is a flag of latencydemo that sets a factor, or the settings of a section.
+// Flag is a flag of latencydemo that sets a factor, a size, or the settings of a section.
 type Flag struct {
 	Name, Help string
 	Value      Value

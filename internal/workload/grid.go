@@ -206,7 +206,7 @@ func (c *Cell) set(factor, level string) error {
 		return errors.New("no such factor")
 	}
 	c.Varied = append(c.Varied, factor) // it now becomes part of Key
-	return c.Sizes.set(factor, level)
+	return c.Sizes.row(factor).Set(level)
 }
 
 // level returns the level of a factor, or "" if it is not set.

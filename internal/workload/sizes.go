@@ -1,6 +1,7 @@
 package workload
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -27,33 +28,76 @@ type Sizes struct {
 	TraceEvery      *int64         `json:"trace_every,omitempty"`       // follow one message in so many; 0 = none, nil = auto
 }
 
-// A size describes a field of Sizes. Its row in Sizes.table drives the key in grid files, the key of a cell, and the flag with
-// which a trial is started.
+// Defaults of sizes.
+const (
+	DefaultIdleTimeout = 5 * time.Second
+	DefaultSeed        = 1
+	DefaultConnStats   = 250 * time.Millisecond
+)
+
+// size describes one field of Sizes. Grid files and the flags of latencydemo both set the field through it, so they accept the
+// same values.
 type size struct {
-	key    string // the flag has hyphens instead of underscores
-	factor bool   // a grid can vary it between its cells
-	auto   bool   // "auto" stands for its default
-	field  sizeField
+	key       string // in grid files; the flag has hyphens instead of underscores
+	help      string // of the flag
+	takes     string // the kind of value, for the help
+	byDefault string // what applies if the field is not set
+	factor    bool   // a grid may try several values of it
+	field     sizeField
 }
 
 // table lists the fields of z.
 func (z *Sizes) table() []size {
 	return []size{
-		{key: "total", factor: true, auto: true, field: plainField(&z.Total, atLeast(1, parseNumber))},
-		{key: "duration", factor: true, field: plainField(&z.Duration, atLeast(1, parseDuration))},
-		{key: "warmup", auto: true, field: pointerField(&z.Warmup, atLeast(0, parseNumber))},
-		{key: "send_window", field: plainField(&z.SendWindow, parseSendWindow)},
-		{key: "max_deliveries", field: plainField(&z.MaxDeliveries, atLeast(1, parseNumber))},
-		{key: "allow_undersized", field: plainField(&z.AllowUndersized, parseBool)},
-		{key: "idle_timeout", field: plainField(&z.IdleTimeout, atLeast(1, parseDuration))},
-		{key: "seed", field: pointerField(&z.Seed, parseSeed)},
-		{key: "conn_stats", factor: true, field: pointerField(&z.ConnStats, atLeast(0, parseDuration))},
-		{key: "trace_every", factor: true, auto: true, field: pointerField(&z.TraceEvery, atLeast(0, parseNumber))},
+		{key: "total", help: "messages to measure; auto: enough for a valid run", factor: true,
+			takes: "auto|N", byDefault: "auto", field: plainField(&z.Total, atLeast(1, parseNumber))},
+		{key: "duration", help: "time to measure, as 10s or 1m; --total can end it earlier", factor: true,
+			takes: "duration", field: plainField(&z.Duration, atLeast(1, parseDuration))},
+		{key: "warmup", help: "messages before the measurement; auto: until connections have settled",
+			takes: "auto|N", byDefault: "auto", field: pointerField(&z.Warmup, atLeast(0, parseNumber))},
+		{key: "send_window", help: "receive window of the broker's connections; 64MiB by default",
+			takes: "bytes", field: plainField(&z.SendWindow, parseSendWindow)},
+		{key: "max_deliveries", help: "with --total auto: stop after this many deliveries",
+			takes: "int", byDefault: fmt.Sprint(DefaultMaxDeliveries), field: plainField(&z.MaxDeliveries, atLeast(1, parseNumber))},
+		{key: "allow_undersized", help: "warn instead of failing when a throughput run is too small",
+			takes: "bool", field: plainField(&z.AllowUndersized, parseBool)},
+		{key: "idle_timeout", help: "end the run after this time without a delivery",
+			takes: "duration", byDefault: DefaultIdleTimeout.String(), field: plainField(&z.IdleTimeout, atLeast(1, parseDuration))},
+		{key: "seed", help: "seed of the payload bytes and of Poisson arrivals",
+			takes: "uint", byDefault: fmt.Sprint(DefaultSeed), field: pointerField(&z.Seed, parseSeed)},
+		{key: "conn_stats", help: "interval of connection statistics; 0 = only at the end", factor: true,
+			takes: "duration", byDefault: DefaultConnStats.String(), field: pointerField(&z.ConnStats, atLeast(0, parseDuration))},
+		{key: "trace_every", help: "follow one message in N through its stages; 0 = none", factor: true,
+			takes: "auto|N", byDefault: "auto", field: pointerField(&z.TraceEvery, atLeast(0, parseNumber))},
 	}
 }
 
-// SizeFactors are the sizes that a grid can also vary between its cells, like the properties of a case. sizeKeys are all keys
-// of `sizes:` in a grid file.
+// Vars returns the flags that set these sizes.
+func (z *Sizes) Vars() []Flag {
+	var flags []Flag
+	for _, s := range z.table() {
+		flags = append(flags, Flag{withHyphens(s.key), s.help, s})
+	}
+	return flags
+}
+
+func (s size) String() string { return cmp.Or(s.field.text(), s.byDefault) }
+func (s size) Type() string   { return s.takes }
+
+func (s size) Set(text string) error {
+	if s.byDefault != "auto" {
+		return s.field.set(text)
+	}
+	if text == "auto" {
+		s.field.reset()
+	} else if err := s.field.set(text); err != nil {
+		return fmt.Errorf("%w, or auto", err)
+	}
+	return nil
+}
+
+// sizeKeys are the names of all sizes. A grid gives most sizes one value, under `sizes:`. For SizeFactors it may also list several
+// values, and then runs each of them.
 var SizeFactors, sizeKeys = listSizes()
 
 func listSizes() (factors, keys []string) {
@@ -73,12 +117,12 @@ func (z *Sizes) row(key string) size { return z.table()[slices.Index(sizeKeys, k
 func (z Sizes) Args() []string {
 	var args []string
 	for _, s := range z.table() {
-		switch flag := "--" + withHyphens(s.key); s.field.text {
+		switch flag := "--" + withHyphens(s.key); s.field.text() {
 		case "":
 		case "true": // such a flag takes no value
 			args = append(args, flag)
 		default:
-			args = append(args, flag, s.field.text)
+			args = append(args, flag, s.field.text())
 		}
 	}
 	return args
@@ -87,10 +131,10 @@ func (z Sizes) Args() []string {
 // level returns the value of one of SizeFactors as a grid spells it, or "" if it is not set.
 func (z Sizes) level(factor string) string {
 	s := z.row(factor)
-	if s.auto && s.field.text == "" {
-		return "auto"
+	if s.byDefault == "auto" {
+		return s.String()
 	}
-	return s.field.text
+	return s.field.text()
 }
 
 // sizes parses `sizes:` in a grid file. z has the values for keys that are missing there.
@@ -104,26 +148,16 @@ func (d document) sizes(n *yaml.Node, z Sizes) (Sizes, error) {
 		if err != nil {
 			return z, err
 		}
-		if err := z.set(e.key, text); err != nil {
+		if err := z.row(e.key).Set(text); err != nil {
 			return z, d.refuse(e.value, "", "%s %q: %v", e.key, text, err)
 		}
 	}
 	return z, nil
 }
 
-// set parses the value for one of sizeKeys.
-func (z *Sizes) set(key, text string) error {
-	s := z.row(key)
-	if s.auto && text == "auto" {
-		s.field.reset()
-		return nil
-	}
-	return s.field.set(text)
-}
-
 // sizeField gives access to a field of Sizes, whatever its type.
 type sizeField struct {
-	text  string // the value; "" at the default
+	text  func() string // "" if the field is not set
 	set   func(text string) error
 	reset func() // sets the default
 }
@@ -136,8 +170,11 @@ func plainField[T comparable](p *T, parse func(string) (T, error)) sizeField {
 		*p, err = parse(text)
 		return err
 	}
-	if *p != zero {
-		f.text = fmt.Sprint(*p)
+	f.text = func() string {
+		if *p == zero {
+			return ""
+		}
+		return fmt.Sprint(*p)
 	}
 	return f
 }
@@ -150,8 +187,11 @@ func pointerField[T any](p **T, parse func(string) (T, error)) sizeField {
 		*p = &v
 		return err
 	}
-	if *p != nil {
-		f.text = fmt.Sprint(**p)
+	f.text = func() string {
+		if *p == nil {
+			return ""
+		}
+		return fmt.Sprint(**p)
 	}
 	return f
 }
@@ -163,7 +203,7 @@ func atLeast[T any](least T, parse func(text string, least T) (T, error)) func(s
 
 func parseSendWindow(text string) (int64, error) {
 	n, err := settings.ParseSize(text)
-	if err == nil && n < 1<<20 { // latencydemo refuses less, too
+	if err == nil && n < 1<<20 {
 		err = errors.New("want at least 1MiB")
 	}
 	return n, err

@@ -55,6 +55,9 @@ func parseNumber(s string, least int64) (int64, error) {
 
 func parseDuration(s string, least time.Duration) (time.Duration, error) {
 	d, err := time.ParseDuration(s)
+	if err == nil && d == 0 && least > 0 {
+		return 0, errors.New("want a duration of more than 0")
+	}
 	if err != nil || d < least || strings.HasPrefix(s, "+") {
 		return 0, errors.New("want a duration, as 500ms, 10s or 2m")
 	}

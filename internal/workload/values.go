@@ -2,7 +2,6 @@ package workload
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -30,12 +29,11 @@ func (v integer) String() string {
 }
 
 func (v integer) Set(s string) error {
-	n, err := strconv.Atoi(s)
-	if err != nil || n < v.least || strconv.Itoa(n) != s {
-		return fmt.Errorf("want a whole number, at least %d", v.least)
+	n, err := parseNumber(s, int64(v.least))
+	if err == nil {
+		*v.field = int(n)
 	}
-	*v.field = n
-	return nil
+	return err
 }
 
 func (v integer) Type() string { return "int" }

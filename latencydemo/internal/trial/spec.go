@@ -23,6 +23,7 @@ import (
 
 	"felix/broker/service"
 	"felix/internal/cli"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/settings"
 	"felix/internal/transport"
@@ -58,7 +59,7 @@ type Sizes struct {
 	SendWindow      int64         // the broker's receive window in bytes; 0 = as configured, or 64 MiB if that is unknown
 	MaxDeliveries   int64         // ends a measurement without other limits; 0 = 3,000,000
 	AllowUndersized bool          // only warn if a throughput run is too small
-	IdleTimeout     time.Duration // longest wait without a delivery; 0 = DefaultIdleTimeout
+	IdleTimeout     time.Duration // longest wait without a delivery; 0 = 5 s
 	Seed            uint64        // of payloads and random arrival times
 	ConnStats       time.Duration // sampling interval of connection statistics; 0 = 250 ms, < 0 = only at the end
 	TraceEvery      int64         // trace one of so many messages; 0 = by the case, < 0 = none
@@ -66,8 +67,19 @@ type Sizes struct {
 	Turn            Turn          // when to publish, if other trials run at the same time; zero = always
 }
 
-// DefaultIdleTimeout applies if Sizes has no IdleTimeout.
-const DefaultIdleTimeout = 5 * time.Second
+// Take sets all but Canary and Turn from sizes as a user gives them. There, nil means the default and 0 means none.
+func (z *Sizes) Take(given workload.Sizes) {
+	z.Total, z.Duration, z.SendWindow = given.Total, given.Duration, given.SendWindow
+	z.MaxDeliveries, z.AllowUndersized, z.IdleTimeout = given.MaxDeliveries, given.AllowUndersized, given.IdleTimeout
+	z.Warmup = optional.Or(given.Warmup, -1)
+	z.Seed = optional.Or(given.Seed, workload.DefaultSeed)
+	if given.ConnStats != nil {
+		z.ConnStats = cmp.Or(*given.ConnStats, -1)
+	}
+	if given.TraceEvery != nil {
+		z.TraceEvery = cmp.Or(*given.TraceEvery, -1)
+	}
+}
 
 // External names a broker that is already running.
 type External struct {
@@ -120,9 +132,9 @@ func (s Spec) Resolve() (*Plan, error) {
 	if s.Sizes.TraceEvery > 0 && (c.Probe != workload.ProbeNone || c.System != workload.SystemFelix) {
 		return nil, usageError("leave --trace-every out", "--trace-every %d: only Felix reports its stages", s.Sizes.TraceEvery)
 	}
-	s.Sizes.IdleTimeout = cmp.Or(s.Sizes.IdleTimeout, DefaultIdleTimeout)
+	s.Sizes.IdleTimeout = cmp.Or(s.Sizes.IdleTimeout, workload.DefaultIdleTimeout)
 	s.Sizes.MaxDeliveries = cmp.Or(s.Sizes.MaxDeliveries, workload.DefaultMaxDeliveries)
-	s.Sizes.ConnStats = cmp.Or(s.Sizes.ConnStats, 250*time.Millisecond)
+	s.Sizes.ConnStats = cmp.Or(s.Sizes.ConnStats, workload.DefaultConnStats)
 	if s.Stderr == nil {
 		s.Stderr = io.Discard
 	}

@@ -402,14 +402,22 @@ func unreadReplies(ctx context.Context, a *attacker) error {
 	return nil
 }
 
+// unreadReplays opens a connection for each subscription. On a shared one, unread messages would fill the window, and the
+// answer to the next request could not arrive.
 func unreadReplays(ctx context.Context, a *attacker) error {
 	batch := [][]byte{make([]byte, 4<<20)}
-	return a.each(ctx, 32, nil, func(_ *quic.Conn, s *quic.Stream) error {
-		if err := a.publish(ctx, 16, batch); err != nil { // as much as a replay ring keeps
+	for range 32 {
+		err := a.each(ctx, 1, nil, func(_ *quic.Conn, s *quic.Stream) error {
+			if err := a.publish(ctx, 16, batch); err != nil { // as much as a replay ring keeps
+				return err
+			}
+			return subscribe(s, wire.StartEarliest)
+		})
+		if err != nil {
 			return err
 		}
-		return subscribe(s, wire.StartEarliest)
-	})
+	}
+	return nil
 }
 
 func cacheFlood(ctx context.Context, a *attacker) error {

@@ -16,7 +16,7 @@ var DropPlaces = [4]string{"ingress (3, 4)", "subscriber queue (5)", "writer (6)
 
 // writeOverload writes a table of the cells that overload the system on purpose. A row shows what was offered, what arrived,
 // where the rest was dropped, and how late the deliveries were. The last column tells how the case differs from the others.
-func (s *section) writeOverload(p *page, varying []factor) {
+func (s *section) writeOverload(p *Page, varying []factor) {
 	columns := []column{
 		{head: "offered", text: offeredText},
 		{head: "delivered", text: func(c *Cell) string { return medianText(c.Rate, c.N) }},
@@ -40,8 +40,8 @@ func (s *section) writeOverload(p *page, varying []factor) {
 		column{head: "n", text: func(c *Cell) string { return strconv.Itoa(c.N) }},
 		column{head: "inv", text: func(c *Cell) string { return strconv.Itoa(c.Invalid + c.Failed) }},
 		column{head: "case", left: true, text: func(c *Cell) string { return overloadName(c, varying) }})
-	p.table(s.table(nil, columns))
-	p.paragraph("  ", "offered, delivered: deliveries/s to all subscribers. "+
+	p.Table(s.table(nil, columns))
+	p.Paragraph("  ", "offered, delivered: deliveries/s to all subscribers. "+
 		"arrived, and the places that dropped the rest: share of the expected deliveries, with the number of the checkpoint. "+
 		"p50, p99: of the deliveries that arrived.")
 }

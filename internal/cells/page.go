@@ -17,44 +17,45 @@ const (
 // Width is the longest line of a text table, in characters.
 const Width = 140
 
-// page collects headings, lines and tables in one of the two formats.
-type page struct {
+// Page collects headings, lines and tables in one of the two formats.
+type Page struct {
 	strings.Builder
-	format Format
+	Format Format
 }
 
-// blank ends a part of the page with one blank line. At the top of the page, or after a blank line, it does nothing.
-func (p *page) blank() {
+// Blank ends a part of the page with one blank line. At the top of the page, or after a blank line, it does nothing.
+func (p *Page) Blank() {
 	if p.Len() > 0 && !strings.HasSuffix(p.String(), "\n\n") {
 		p.WriteByte('\n')
 	}
 }
 
-func (p *page) title(text string) {
-	p.blank()
-	if p.format == Markdown {
+// Title starts a section.
+func (p *Page) Title(text string) {
+	p.Blank()
+	if p.Format == Markdown {
 		p.WriteString("### " + Escape(Clean(text)) + "\n\n")
 		return
 	}
-	p.paragraph("", text)
+	p.Paragraph("", text)
 }
 
 // line writes one line, however long it is.
-func (p *page) line(format string, args ...any) {
+func (p *Page) line(format string, args ...any) {
 	text := Clean(fmt.Sprintf(format, args...))
-	if p.format == Markdown {
+	if p.Format == Markdown {
 		text = Escape(text) + "  " // two spaces at the end break the line
 	}
 	p.WriteString(text + "\n")
 }
 
-// paragraph writes a text that may be wrapped at each space.
-func (p *page) paragraph(indent, text string) { p.list(indent, strings.Fields(text), " ") }
+// Paragraph writes a text that may be wrapped at each space.
+func (p *Page) Paragraph(indent, text string) { p.list(indent, strings.Fields(text), " ") }
 
 // list writes a label and then the items. In a text page, an item that would exceed Width begins a new line, below the first
 // item. In Markdown, all items are on one line.
-func (p *page) list(label string, items []string, separator string) {
-	if p.format == Markdown {
+func (p *Page) list(label string, items []string, separator string) {
+	if p.Format == Markdown {
 		p.line("%s%s", strings.TrimLeft(label, " "), strings.Join(items, separator))
 		return
 	}
@@ -75,58 +76,64 @@ func (p *page) list(label string, items []string, separator string) {
 	p.WriteString(strings.TrimRight(line, " ") + "\n")
 }
 
-// textTable holds the texts of a table.
-type textTable struct {
-	heads []string
-	left  []bool // which columns are aligned left; columns of numbers are aligned right
-	rows  [][]string
+// TextTable holds the texts of a table.
+type TextTable struct {
+	Heads []string
+	Left  []bool // which columns are aligned left; columns of numbers are aligned right
+	Rows  [][]string
+	Tight bool // in Markdown, the line below the headings has no spaces
 }
 
 const columnGap = "  "
 
-func (p *page) table(t textTable) {
-	for _, row := range t.rows {
+// Table writes a table. In a text page, a long text in the last column continues on the next line.
+func (p *Page) Table(t TextTable) {
+	for _, row := range t.Rows {
 		for i := range row {
 			row[i] = Clean(row[i]) // before the widths are computed
 		}
 	}
-	if p.format == Markdown {
+	if p.Format == Markdown {
 		p.markdownTable(t)
 		return
 	}
 	widths := t.columnWidths()
 	last := len(widths) - 1
-	for _, row := range append([][]string{t.heads}, t.rows...) {
+	for _, row := range append([][]string{t.Heads}, t.Rows...) {
 		var line strings.Builder
 		for i, text := range row[:last] {
 			padding := strings.Repeat(" ", widths[i]-utf8.RuneCountInString(text))
-			if t.left[i] {
+			if t.Left[i] {
 				line.WriteString(text + padding + columnGap)
 			} else {
 				line.WriteString(padding + text + columnGap)
 			}
 		}
-		p.paragraph(line.String(), row[last]) // the last column may be wrapped
+		p.Paragraph(line.String(), row[last]) // the last column may be wrapped
 	}
 }
 
-func (p *page) markdownTable(t textTable) {
-	alignments := make([]string, len(t.heads))
-	for i, left := range t.left {
-		alignments[i] = "---:"
+func (p *Page) markdownTable(t TextTable) {
+	rule := "|"
+	for _, left := range t.Left {
 		if left {
-			alignments[i] = "---"
+			rule += " --- |"
+		} else {
+			rule += " ---: |"
 		}
 	}
-	p.markdownRow(t.heads)
-	p.markdownRow(alignments)
-	for _, row := range t.rows {
+	if t.Tight {
+		rule = strings.ReplaceAll(rule, " ", "")
+	}
+	p.markdownRow(t.Heads)
+	p.WriteString(rule + "\n")
+	for _, row := range t.Rows {
 		p.markdownRow(row)
 	}
 	p.WriteString("\n")
 }
 
-func (p *page) markdownRow(texts []string) {
+func (p *Page) markdownRow(texts []string) {
 	p.WriteString("|")
 	for _, text := range texts {
 		p.WriteString(" " + Escape(text) + " |")
@@ -134,9 +141,9 @@ func (p *page) markdownRow(texts []string) {
 	p.WriteString("\n")
 }
 
-// fits reports whether the table can be printed as text in Width. The last column needs little room, because it can be wrapped.
-func (t textTable) fits() bool {
-	const roomForLast = 24
+// Fits reports whether the table can be printed as text in Width. The last column can be wrapped, so it needs at most
+// roomForLast characters.
+func (t TextTable) Fits(roomForLast int) bool {
 	widths := t.columnWidths()
 	last := len(widths) - 1
 	width := min(widths[last], roomForLast)
@@ -146,12 +153,12 @@ func (t textTable) fits() bool {
 	return width <= Width
 }
 
-func (t textTable) columnWidths() []int {
-	widths := make([]int, len(t.heads))
-	for i, head := range t.heads {
+func (t TextTable) columnWidths() []int {
+	widths := make([]int, len(t.Heads))
+	for i, head := range t.Heads {
 		widths[i] = utf8.RuneCountInString(head)
 	}
-	for _, row := range t.rows {
+	for _, row := range t.Rows {
 		for i, text := range row {
 			widths[i] = max(widths[i], utf8.RuneCountInString(text))
 		}

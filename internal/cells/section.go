@@ -68,7 +68,7 @@ func kindOf(c *Cell) sectionKind {
 // write writes the title, the table and its notes. Varying are the factors in which the cells of the whole Table differ, such
 // as payload. The value of a factor is its level. Factors that the cells of this section share go into its title, unless they
 // have their usual level. The others become columns.
-func (s *section) write(p *page, varying []factor) {
+func (s *section) write(p *Page, varying []factor) {
 	shared, columns := sharedAndVarying(s.cells, varying)
 	title := sectionTitles[s.kind]
 	first := &s.cells[0]
@@ -76,7 +76,7 @@ func (s *section) write(p *page, varying []factor) {
 	if len(shared) > 0 {
 		title += " (" + levelsOf(first, shared) + ")"
 	}
-	p.title(title)
+	p.Title(title)
 	if s.kind == overloadSection {
 		s.writeOverload(p, columns)
 		return
@@ -85,10 +85,10 @@ func (s *section) write(p *page, varying []factor) {
 	if s.inNames != nil {
 		columns, notes = s.useNames(columns)
 	}
-	table, more := s.fit(p.format, columns)
-	p.table(table)
+	table, more := s.fit(p.Format, columns)
+	p.Table(table)
 	for _, note := range append(notes, more...) {
-		p.paragraph("  ", note)
+		p.Paragraph("  ", note)
 	}
 }
 
@@ -133,32 +133,33 @@ func (s *section) useNames(varying []factor) (columns []factor, notes []string) 
 
 // fit returns the table of the section. It shrinks a text table in steps, until its lines fit into Width. Notes tell what the
 // steps removed from the table.
-func (s *section) fit(format Format, factors []factor) (t textTable, notes []string) {
+func (s *section) fit(format Format, factors []factor) (t TextTable, notes []string) {
+	const roomForLast = 24
 	figures := s.figures()
 	t = s.table(factors, figures)
-	if format == Markdown || t.fits() {
+	if format == Markdown || t.Fits(roomForLast) {
 		return t, nil
 	}
 	narrow, notes := s.moveDetermined(factors)
-	if t = s.table(narrow, figures); t.fits() {
+	if t = s.table(narrow, figures); t.Fits(roomForLast) {
 		return t, notes
 	}
 	narrow, letters := s.useLetters(narrow)
 	notes = append(notes, letters...)
-	if t = s.table(narrow, figures); t.fits() {
+	if t = s.table(narrow, figures); t.Fits(roomForLast) {
 		return t, notes
 	}
 	figures = slices.DeleteFunc(figures, func(c column) bool { return c.spare })
-	if t = s.table(narrow, figures); t.fits() {
+	if t = s.table(narrow, figures); t.Fits(roomForLast) {
 		return t, notes
 	}
 	// The last step numbers the rows. One note for each row has all its factors, and replaces the other notes.
 	t = s.table(nil, figures)
-	t.heads = slices.Insert(t.heads, 0, "cell")
-	t.left = slices.Insert(t.left, 0, false)
+	t.Heads = slices.Insert(t.Heads, 0, "cell")
+	t.Left = slices.Insert(t.Left, 0, false)
 	notes = nil
-	for i := range t.rows {
-		t.rows[i] = slices.Insert(t.rows[i], 0, strconv.Itoa(i+1))
+	for i := range t.Rows {
+		t.Rows[i] = slices.Insert(t.Rows[i], 0, strconv.Itoa(i+1))
 		notes = append(notes, fmt.Sprintf("%d: %s", i+1, levelsOf(&s.cells[i], factors)))
 	}
 	return t, notes
@@ -273,15 +274,15 @@ func (s *section) figures() []column {
 }
 
 // table returns a table with one row for each cell.
-func (s *section) table(factors []factor, figures []column) textTable {
-	var t textTable
+func (s *section) table(factors []factor, figures []column) TextTable {
+	var t TextTable
 	for _, f := range factors {
-		t.heads = append(t.heads, f.title())
-		t.left = append(t.left, !s.isNumeric(f))
+		t.Heads = append(t.Heads, f.title())
+		t.Left = append(t.Left, !s.isNumeric(f))
 	}
 	for _, figure := range figures {
-		t.heads = append(t.heads, figure.head)
-		t.left = append(t.left, figure.left)
+		t.Heads = append(t.Heads, figure.head)
+		t.Left = append(t.Left, figure.left)
 	}
 	for i := range s.cells {
 		var row []string
@@ -291,7 +292,7 @@ func (s *section) table(factors []factor, figures []column) textTable {
 		for _, figure := range figures {
 			row = append(row, figure.text(&s.cells[i]))
 		}
-		t.rows = append(t.rows, row)
+		t.Rows = append(t.Rows, row)
 	}
 	return t
 }

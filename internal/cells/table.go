@@ -28,7 +28,7 @@ func WriteTable(w io.Writer, cells []Cell, f Format) error {
 
 // Write writes the table. Without cells it writes that nothing was measured.
 func (t Table) Write(w io.Writer) error {
-	p := page{format: t.Format}
+	p := Page{Format: t.Format}
 	if len(t.Cells) == 0 {
 		p.line("no cells: nothing was measured")
 	} else {
@@ -38,7 +38,7 @@ func (t Table) Write(w io.Writer) error {
 	return err
 }
 
-func (t Table) writeCells(p *page) {
+func (t Table) writeCells(p *Page) {
 	// A factor is a property in which cells can differ, such as the payload or the commit. Its value is its level.
 	factors := slices.Concat(caseFactors(t.Cells), otherFactors(t.Cells))
 	factors = append(factors, configFactors(t.Cells, factors)...)
@@ -46,14 +46,14 @@ func (t Table) writeCells(p *page) {
 	caveats := commonCaveats(t.Cells)
 	ceilings := Ceilings(t.Cells) // the best possible figures; nil if no probe measured them
 
-	p.paragraph("", Quotable(t.Cells))
+	p.Paragraph("", Quotable(t.Cells))
 	t.head(p, shared, caveats)
 	inNames := gridFactors(t.Cells, t.Names)
 	for _, s := range sections(t.Cells) {
 		s.inNames, s.commonCaveats, s.ceilings = inNames, caveats, ceilings
 		s.write(p, varying)
 	}
-	p.blank()
+	p.Blank()
 	onlyOverloads := !slices.ContainsFunc(t.Cells, func(c Cell) bool { return !c.Case.Overload })
 	if !onlyOverloads { // the section with overloads explains its own columns
 		t.explainColumns(p, caveats, ceilings != nil)
@@ -63,7 +63,7 @@ func (t Table) writeCells(p *page) {
 }
 
 // head writes what all cells have in common. It leaves out usual levels.
-func (t Table) head(p *page, shared []factor, caveats []Mark) {
+func (t Table) head(p *Page, shared []factor, caveats []Mark) {
 	var ofCase, others []string
 	for _, f := range shared {
 		level := f.levelOf(&t.Cells[0])
@@ -123,7 +123,7 @@ func explainCaveats(caveats []Mark) []string {
 }
 
 // explainColumns explains the columns, and the caveats that only some rows have. The common caveats stand above the table.
-func (t Table) explainColumns(p *page, common []Mark, hasCeilings bool) {
+func (t Table) explainColumns(p *Page, common []Mark, hasCeilings bool) {
 	p.list("", []string{
 		"[ ]: 95 % interval of the median.", "slowest: the worst trial.", "spread: 90th / 10th percentile.",
 		"n: valid trials; inv: invalid or failed trials; noisy: valid trials while other programs used the machine.",
@@ -133,7 +133,7 @@ func (t Table) explainColumns(p *page, common []Mark, hasCeilings bool) {
 		"publishable: yes if n >= 5, all trials are valid, none is noisy, and spread < 1.5; otherwise the reasons.",
 	}, " ")
 	if hasCeilings {
-		p.paragraph("", ceilingLegend)
+		p.Paragraph("", ceilingLegend)
 	}
 	if MeasuresOtherSystems(t.Cells) {
 		p.line("broker MB: most memory of the broker's process, a median. " +
@@ -160,7 +160,7 @@ func (t Table) explainColumns(p *page, common []Mark, hasCeilings bool) {
 
 // explainStars explains the star behind an interval. A cell with few trials has no 95 % interval. It shows the range of all its
 // trials instead, which holds the median with a lower confidence.
-func (t Table) explainStars(p *page) {
+func (t Table) explainStars(p *Page) {
 	confidences := map[int]float64{} // by number of trials
 	for i := range t.Cells {
 		if f := t.Cells[i].Main; f.Coverage < Confidence {
@@ -181,7 +181,7 @@ func (t Table) explainStars(p *page) {
 }
 
 // listInvalidTrials lists why trials are not part of the figures, the most frequent reason first.
-func (t Table) listInvalidTrials(p *page) {
+func (t Table) listInvalidTrials(p *Page) {
 	trials := map[string]int{} // by reason
 	interrupted := 0
 	for i := range t.Cells {
@@ -205,7 +205,7 @@ func (t Table) listInvalidTrials(p *page) {
 }
 
 // listMissingCells lists the cells of the grid that have no trials, so that an incomplete matrix does not look complete.
-func (t Table) listMissingCells(p *page) {
+func (t Table) listMissingCells(p *Page) {
 	present := map[string]bool{}
 	for i := range t.Cells {
 		present[t.Cells[i].Key] = true

@@ -18,36 +18,29 @@ type Report struct {
 }
 
 // WriteText writes the report for a terminal. Lines have at most 140 characters, unless a word is longer.
-func (r *Report) WriteText(w io.Writer) error {
-	p := &page{}
-	r.write(p)
-	_, err := io.WriteString(w, p.String())
-	return err
-}
+func (r *Report) WriteText(w io.Writer) error { return r.write(w, cells.Text) }
 
 // WriteMarkdown writes the report for a web page or a CI summary.
-func (r *Report) WriteMarkdown(w io.Writer) error {
-	p := &page{markdown: true}
-	r.write(p)
-	_, err := io.WriteString(w, p.String())
-	return err
-}
+func (r *Report) WriteMarkdown(w io.Writer) error { return r.write(w, cells.Markdown) }
 
-func (r *Report) write(p *page) {
+func (r *Report) write(w io.Writer, format cells.Format) error {
+	p := &page{cells.Page{Format: format}}
 	for _, c := range r.Comparisons {
 		c.write(p)
 	}
 	if len(r.Best) > 0 {
-		p.title("best level")
+		p.Title("best level")
 		for _, sentence := range r.Best {
-			p.paragraph(sentence)
+			p.prose(sentence)
 		}
 	}
 	r.writeLegend(p)
+	_, err := io.WriteString(w, p.String())
+	return err
 }
 
 func (c *Comparison) write(p *page) {
-	p.title(c.Headline(c.Head.Label + " against " + c.Base.Label))
+	p.Title(c.Headline(c.Head.Label + " against " + c.Base.Label))
 	if c.Paired() { // both sides are parts of one session
 		p.item("session", describe(&c.Base))
 	} else {
@@ -60,9 +53,9 @@ func (c *Comparison) write(p *page) {
 	if c.Shared != "" {
 		p.item("cells", c.Shared)
 	}
-	p.blankLine()
-	p.paragraph(c.How())
-	p.blankLine()
+	p.Blank()
+	p.prose(c.How())
+	p.Blank()
 	if len(c.Rows) > 0 {
 		c.writeTable(p)
 	}
@@ -125,30 +118,32 @@ func (c *Comparison) writeTable(p *page) {
 	if c.Paired() {
 		count = "pairs"
 	}
-	t := table{
-		heads: []string{"cell", "metric", "base", "head", "unit", "head/base [95 %]", "finding",
+	t := cells.TextTable{
+		Heads: []string{"cell", "metric", "base", "head", "unit", "head/base [95 %]", "finding",
 			count, "p", "slow base head", "remarks"},
-		left: []bool{true, true, false, false, true, true, true, false, false, true, true},
+		Tight: true,
+		Left:  []bool{true, true, false, false, true, true, true, false, false, true, true},
 	}
 	var names []string
 	for i := range c.Rows {
 		r := &c.Rows[i]
 		names = append(names, r.Cell)
 		base, head, unit := r.medians()
-		t.rows = append(t.rows, []string{
+		t.Rows = append(t.Rows, []string{
 			r.Cell, r.Label, base, head, unit, r.ratioText(), string(r.Finding),
 			r.countText(c.Paired()), cells.PValue(r.P), r.slowText(), r.remarks(),
 		})
 	}
-	if p.markdown || t.fits() {
-		p.table(t)
+	const roomForRemarks = 16
+	if p.Format == cells.Markdown || t.Fits(roomForRemarks) {
+		p.Table(t)
 		return
 	}
 	names = distinct(names)
-	for i := range t.rows {
-		t.rows[i][0] = strconv.Itoa(slices.Index(names, c.Rows[i].Cell) + 1)
+	for i := range t.Rows {
+		t.Rows[i][0] = strconv.Itoa(slices.Index(names, c.Rows[i].Cell) + 1)
 	}
-	p.table(t)
+	p.Table(t)
 	for i, name := range names {
 		p.item("cell "+strconv.Itoa(i+1), name)
 	}
@@ -186,16 +181,16 @@ func (r *Report) writeLegend(p *page) {
 	if slowBesideBase {
 		slow += ", in head of both sides; p: Fisher's test for more slow trials in head, from 8 trials a side"
 	}
-	p.blankLine()
-	p.paragraph(figures + slow + ". " +
+	p.Blank()
+	p.prose(figures + slow + ". " +
 		"Order: rows whose interval excludes 1 first, the clearest difference on top; then by the ratio. " +
 		"delivered: higher is better; CPU, p50, p99: lower is better.")
 	if hasStar {
-		p.paragraph("*: too few trials for a 95 % interval, which needs five on each side, or six pairs.")
+		p.prose("*: too few trials for a 95 % interval, which needs five on each side, or six pairs.")
 	}
 	if withFinding > 1 {
 		byChance := (1 - cells.Confidence) * float64(withFinding)
-		p.paragraph(fmt.Sprintf("%d of %d rows exclude 1. If nothing had changed, about %.1f would still do so by chance.",
+		p.prose(fmt.Sprintf("%d of %d rows exclude 1. If nothing had changed, about %.1f would still do so by chance.",
 			excludeOne, withFinding, byChance))
 	}
 }

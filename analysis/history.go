@@ -193,7 +193,7 @@ func trendOf(s *history.Series) *chart.Trend {
 	newest := &s.Points[len(s.Points)-1]
 	t := &chart.Trend{
 		Title: s.Label() + " through " + count(len(s.Points), "session"), Caption: s.Cell, Measure: s.Label(), HigherIs: "worse",
-		Source: chart.SourceOf(filepath.Base(newest.Session.Dir), &newest.Build, s.HostName), Shape: chart.ShapeOf(&s.Case.Case),
+		Source: chart.SourceOf(filepath.Base(newest.Session.Dir), &newest.Build, newest.HostName), Shape: chart.ShapeOf(&newest.Case.Case),
 		Notes: []string{"A change can come from the machine. To be sure, compare the builds with matrix ab."},
 	}
 	switch unit := s.Metric.Unit(); unit {
@@ -216,7 +216,7 @@ func trendOf(s *history.Series) *chart.Trend {
 		if c := p.Build.Commit; c != nil {
 			label += " " + (*c)[:min(7, len(*c))]
 		}
-		value := chart.Value{Figure: p.Figure, Invalid: p.Invalid, Doubtful: len(p.Marks) > 0}
+		value := chart.Value{Figure: p.Figure, Invalid: p.Invalid + p.Failed, Doubtful: len(p.Marks) > 0}
 		t.Points = append(t.Points, chart.TrendPoint{Label: label, Value: value})
 	}
 	for _, c := range s.Changes {

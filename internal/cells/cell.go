@@ -6,6 +6,7 @@
 package cells
 
 import (
+	"fmt"
 	"math"
 
 	"felix/internal/runrecord"
@@ -137,6 +138,9 @@ const (
 	CaveatRange       Mark = "range" // a trial is Uncalibrated
 	CaveatLink        Mark = "link"  // a trial has SlowLink
 )
+
+// CaseID returns a text that is the same for all cells of one case, whatever their build, host and settings.
+func (c *Cell) CaseID() string { return fmt.Sprintf("%q %q %d", c.Kind, c.Key, c.Case.SendWindow) }
 
 // MainOf returns the main figure of any trial, even of one that is not part of the cell's figures. It is NaN if unknown.
 func (c *Cell) MainOf(t *Trial) float64 { return t.Values.Of(c.Case.ComparedMetrics()[0]) }

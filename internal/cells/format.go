@@ -163,20 +163,24 @@ func trialsText(f Figure, validTrials int) string {
 func (c *Cell) verdictText(common []Mark) string {
 	text := "yes"
 	if !c.Publishable {
-		text = "no: " + joinMarks(c.Marks, nil)
+		text = "no: " + JoinMarks(c.Marks, " ")
 	}
-	if caveats := joinMarks(c.Caveats, common); caveats != "" {
+	if caveats := JoinMarks(c.ownCaveats(common), " "); caveats != "" {
 		text += " (" + caveats + ")"
 	}
 	return text
 }
 
-func joinMarks(marks, except []Mark) string {
+// JoinMarks prints marks in their short form, with a separator between them.
+func JoinMarks(marks []Mark, separator string) string {
 	var words []string
 	for _, m := range marks {
-		if !slices.Contains(except, m) {
-			words = append(words, string(m))
-		}
+		words = append(words, string(m))
 	}
-	return strings.Join(words, " ")
+	return strings.Join(words, separator)
+}
+
+// ownCaveats returns the caveats of the cell, except for the common ones.
+func (c *Cell) ownCaveats(common []Mark) []Mark {
+	return slices.DeleteFunc(slices.Clone(c.Caveats), func(m Mark) bool { return slices.Contains(common, m) })
 }

@@ -143,11 +143,7 @@ func (t Table) explainColumns(p *Page, common []Mark, hasCeilings bool) {
 	var ofSome []Mark
 	superseded := 0
 	for i := range t.Cells {
-		for _, m := range t.Cells[i].Caveats {
-			if !slices.Contains(common, m) {
-				ofSome = append(ofSome, m)
-			}
-		}
+		ofSome = append(ofSome, t.Cells[i].ownCaveats(common)...)
 		superseded += t.Cells[i].Superseded
 	}
 	if len(ofSome) > 0 {

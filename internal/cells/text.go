@@ -1,8 +1,6 @@
 package cells
 
 import (
-	"fmt"
-	"strconv"
 	"strings"
 	"unicode"
 )
@@ -24,15 +22,4 @@ func Escape(text string) string {
 		"&", "&amp;", "<", "&lt;",
 		"|", `\|`, "*", `\*`, "_", `\_`, "[", `\[`, "]", `\]`, "`", "\\`",
 	).Replace(text)
-}
-
-// CSVText returns a value as the text of a CSV field: a number with all its digits, and "" for nil.
-func CSVText(value any) string {
-	switch value := value.(type) {
-	case nil:
-		return ""
-	case float64:
-		return strconv.FormatFloat(value, 'g', -1, 64)
-	}
-	return fmt.Sprint(value)
 }

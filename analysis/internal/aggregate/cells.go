@@ -56,8 +56,8 @@ var cellColumns = slices.Concat(
 			func(c cell) string { return joined(counted(c.Reasons)) }),
 		boolean("publishable", "whether n >= 5, all trials are valid, none is noisy, spread < 1.5, and marks is empty",
 			func(c cell) bool { return c.Publishable }),
-		text("marks", "reasons not to publish the figures, joined by semicolons", func(c cell) string { return joined(markTexts(c.Marks)) }),
-		text("caveats", "remarks to publish with the figures, joined by semicolons", func(c cell) string { return joined(markTexts(c.Caveats)) }),
+		text("marks", "reasons not to publish the figures, joined by semicolons", func(c cell) string { return cells.JoinMarks(c.Marks, "; ") }),
+		text("caveats", "remarks to publish with the figures, joined by semicolons", func(c cell) string { return cells.JoinMarks(c.Caveats, "; ") }),
 		maybeNumber("of_relay", "ratio",
 			"main figure divided by that of the relay probe with the same payload, batch, fanout and topology in the same session; "+
 				"latencies are divided by half the round trip of the echo-relay",
@@ -114,14 +114,6 @@ func counted(reasons map[string]int) []string {
 	var list []string
 	for _, reason := range slices.Sorted(maps.Keys(reasons)) {
 		list = append(list, fmt.Sprintf("%d x %s", reasons[reason], reason))
-	}
-	return list
-}
-
-func markTexts(marks []cells.Mark) []string {
-	list := make([]string, len(marks))
-	for i, m := range marks {
-		list[i] = string(m)
 	}
 	return list
 }

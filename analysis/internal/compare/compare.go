@@ -88,13 +88,10 @@ type Row struct {
 
 // SideResult is what the cell of one side measured, for the metric of the row.
 type SideResult struct {
-	CellID                              string
-	Figure                              cells.Figure
-	Valid, Invalid, Failed, Interrupted int          // trials
-	Noisy, Superseded                   int          // trials on a busy machine: those that count, and those that were repeated
-	Slow, SlowOf                        int          // slow trials, and all of which they are a part; see countSlow
-	Marks, Caveats                      []cells.Mark // doubts about the figures
-	values                              []float64    // of the valid trials
+	*cells.Cell
+	Figure       cells.Figure
+	Slow, SlowOf int       // Slow of SlowOf trials were slow; see countSlow
+	values       []float64 // of the valid trials
 }
 
 // Finding sums up a row for the reader. It is not a verdict.
@@ -111,8 +108,9 @@ const (
 
 // Missing is a cell without exactly one partner on the other side.
 type Missing struct {
-	Cell, Key string
-	Why       string
+	Cell string `json:"cell"`
+	Key  string `json:"key"`
+	Why  string `json:"why"`
 }
 
 // Sessions compares two sessions cell by cell. It returns an error if they have no cell in common.
@@ -162,10 +160,7 @@ func (m *Matched) newRows() []Row {
 }
 
 func resultOf(c *cells.Cell, m runrecord.Metric) SideResult {
-	return SideResult{
-		CellID: c.ID, Figure: c.Figure(m), values: c.Values(m), Marks: c.Marks, Caveats: c.Caveats,
-		Valid: c.N, Invalid: c.Invalid, Failed: c.Failed, Interrupted: c.Interrupted, Noisy: c.Noisy, Superseded: c.Superseded,
-	}
+	return SideResult{Cell: c, Figure: c.Figure(m), values: c.Values(m)}
 }
 
 // countSlow counts the slow trials of each side: those much slower than the fastest ones of their side. With againstBase, a

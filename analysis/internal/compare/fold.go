@@ -15,7 +15,7 @@ func Fold(list []cells.Cell) []cells.Cell {
 	out := slices.Clone(list)
 	for i := range out {
 		if hasResult(&out[i]) {
-			k := out[i].Arm + "\x00" + caseKey(&out[i])
+			k := out[i].Arm + "\x00" + out[i].CaseID()
 			measured[k] = append(measured[k], i)
 		}
 	}
@@ -25,7 +25,7 @@ func Fold(list []cells.Cell) []cells.Cell {
 		if hasResult(c) {
 			continue
 		}
-		if at := measured[c.Arm+"\x00"+caseKey(c)]; len(at) == 1 {
+		if at := measured[c.Arm+"\x00"+c.CaseID()]; len(at) == 1 {
 			into := &out[at[0]]
 			into.Failed += c.Failed
 			into.Interrupted += c.Interrupted

@@ -3,7 +3,6 @@ package compare
 import (
 	"encoding/json"
 	"slices"
-	"strconv"
 	"strings"
 
 	"felix/internal/cells"
@@ -56,29 +55,24 @@ func match(base, head Side) (matched []Matched, missing []Missing) {
 		}
 	}
 	for i := range head.Cells {
-		if c := &head.Cells[i]; basesByCase[caseKey(c)] == nil {
+		if c := &head.Cells[i]; basesByCase[c.CaseID()] == nil {
 			miss(c, "not in "+base.Label)
 		}
 	}
 	return matched, missing
 }
 
-// byCase groups cells by their caseKey. It also returns the keys, in the order in which they first appear.
+// byCase groups cells by their CaseID. It also returns the keys, in the order in which they first appear.
 func byCase(all []cells.Cell) (groups map[string][]*cells.Cell, keys []string) {
 	groups = map[string][]*cells.Cell{}
 	for i := range all {
-		key := caseKey(&all[i])
+		key := all[i].CaseID()
 		if groups[key] == nil {
 			keys = append(keys, key)
 		}
 		groups[key] = append(groups[key], &all[i])
 	}
 	return groups, keys
-}
-
-// caseKey returns a text that is the same for all cells of one case.
-func caseKey(c *cells.Cell) string {
-	return strings.Join([]string{c.Kind, c.Key, strconv.FormatInt(c.Case.SendWindow, 10)}, "\x00")
 }
 
 // settingsKey returns a text that is the same for all cells with the same settings, environment and instruments, such as a

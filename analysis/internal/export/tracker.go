@@ -50,10 +50,7 @@ func (s *Set) Tracker() (bigger, smaller []TrackerEntry) {
 func remarks(c *cells.Cell, col column, n int) string {
 	text := fmt.Sprintf("n=%d", n)
 	if !c.Publishable {
-		text += "\nnot publishable:"
-		for _, mark := range c.Marks { // the reasons, in a word each
-			text += " " + string(mark)
-		}
+		text += "\nnot publishable: " + cells.JoinMarks(c.Marks, " ")
 	}
 	if col.kind == workload.KindQueueingDelay {
 		text += "\n" + latencyName(c)

@@ -5,11 +5,9 @@ package history
 
 import (
 	"cmp"
-	"maps"
+	"fmt"
 	"math"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"felix/internal/cells"
@@ -42,26 +40,18 @@ type Report struct {
 // Series is one metric of one cell over time. Builds and settings may differ between its points. Everything else, such
 // as the host, is the same.
 type Series struct {
-	Cell     string // name in the newest session that names the cell
-	Key      string // of the case; see cells.Cell
-	Kind     string // "case"; or "raw", "relay" or "echo" if a stand-in for the broker was measured
-	Host     string // fingerprint of the machine
-	HostName string // processor, cores and kernel
-	Metric   runrecord.Metric
-	Case     runrecord.Case
-	Points   []Point // oldest first; sessions without the cell have no point
-	Changes  []Change
+	Cell    string // name in the newest session that names the cell
+	Metric  runrecord.Metric
+	Points  []Point // oldest first; sessions without the cell have no point
+	Changes []Change
 }
 
 // Point is the result of one session.
 type Point struct {
-	Session     *runrecord.Session
-	Build       runrecord.Build
-	Figure      cells.Figure // N is 0 if no trial has the metric
-	Invalid     int          // trials that failed, or were invalid
-	Marks       []cells.Mark // reasons against publishing the figure
+	Session *runrecord.Session
+	*cells.Cell
+	Figure      cells.Figure // of the metric of the series; its median is NaN if no trial has the metric
 	NewSettings bool         // whether settings differ from those of the previous point
-	CellID      string
 }
 
 // Change is a place where the medians move to another level.
@@ -102,15 +92,12 @@ func Build(sessions []SessionCells, level float64) *Report {
 				seriesKey := key + "\x00" + string(m)
 				series := byKey[seriesKey]
 				if series == nil {
-					series = &Series{Key: c.Key, Kind: c.Kind, Host: c.Host, HostName: c.HostName, Metric: m, Case: c.Case}
+					series = &Series{Metric: m}
 					byKey[seriesKey] = series
 					all = append(all, series)
 				}
 				series.Cell = cmp.Or(s.Names[c.Key], series.Cell, c.Key)
-				series.Points = append(series.Points, Point{
-					Session: s.Session, Build: c.Build, Figure: c.Figure(m), Invalid: c.Invalid + c.Failed, Marks: c.Marks,
-					NewSettings: newSettings, CellID: c.ID,
-				})
+				series.Points = append(series.Points, Point{Session: s.Session, Cell: c, Figure: c.Figure(m), NewSettings: newSettings})
 			}
 		}
 	}
@@ -130,11 +117,7 @@ func Build(sessions []SessionCells, level float64) *Report {
 
 // cellKey joins everything that must be the same in two sessions, so that their cells belong to one series.
 func cellKey(c *cells.Cell) string {
-	words := []string{c.Kind, c.Key, strconv.FormatInt(c.Case.SendWindow, 10), c.Host, string(c.Lossless)}
-	for _, k := range slices.Sorted(maps.Keys(c.Env)) {
-		words = append(words, k+"="+c.Env[k])
-	}
-	return strings.Join(words, "\x00")
+	return fmt.Sprintf("%q %q %q %q", c.CaseID(), c.Host, c.Lossless, c.Env) // fmt sorts the keys of a map
 }
 
 // sameSettings compares only settings that both have, so that a setting of a newer version is not a difference.
@@ -151,7 +134,7 @@ func sameSettings(a, b map[string]string) bool {
 func (s *Series) findChanges(level float64) {
 	logs := make([]float64, len(s.Points))
 	for i := range s.Points {
-		logs[i] = math.Log(s.Points[i].median()) // stat.Changes leaves out NaN and infinities
+		logs[i] = math.Log(s.Points[i].Figure.Median) // stat.Changes leaves out NaN and infinities
 	}
 	found := stat.Changes(logs, level)
 	previous := 0 // where the level before the change begins
@@ -172,20 +155,12 @@ func (s *Series) findChanges(level float64) {
 func medianOf(points []Point) float64 {
 	var medians []float64
 	for i := range points {
-		if v := points[i].median(); v > 0 && !math.IsInf(v, 0) {
+		if v := points[i].Figure.Median; v > 0 && !math.IsInf(v, 0) {
 			medians = append(medians, v)
 		}
 	}
 	return stat.Median(medians)
 }
 
-// median returns the median of the session's trials, or NaN if none has the metric.
-func (p *Point) median() float64 {
-	if p.Figure.N == 0 {
-		return math.NaN()
-	}
-	return p.Figure.Median
-}
-
 // Label returns the metric's name for people.
-func (s *Series) Label() string { return s.Case.Label(s.Metric) }
+func (s *Series) Label() string { return s.Points[0].Case.Label(s.Metric) }

@@ -1,8 +1,6 @@
 package history
 
 import (
-	"encoding/csv"
-	"encoding/json"
 	"fmt"
 	"io"
 	"math"
@@ -11,6 +9,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"felix/analysis/internal/flat"
 	"felix/internal/cells"
 	"felix/internal/runrecord"
 )
@@ -84,7 +83,7 @@ func (r *Report) rows() [][]string {
 		s := &r.Series[i]
 		var measured []*Point // the points with a median
 		for k := range s.Points {
-			if !math.IsNaN(s.Points[k].median()) {
+			if !math.IsNaN(s.Points[k].Figure.Median) {
 				measured = append(measured, &s.Points[k])
 			}
 		}
@@ -141,37 +140,24 @@ func commitText(b *runrecord.Build) string {
 	return text
 }
 
-// field is a column in CSV and a member of a point in JSON. A nil value is unknown. It is empty in CSV and null in JSON.
-type field struct {
-	name  string
-	value any
-}
-
 // fieldsOf returns the fields of a point, in the order of the columns. Change is the change that begins there, or nil.
 // Other programs read the fields. So never rename one, and add new ones at the end.
-func fieldsOf(s *Series, p *Point, change *Change) []field {
-	var commit, dirty, marks, changeRatio, changeP, changeWorse any
+func fieldsOf(s *Series, p *Point, change *Change) flat.Row {
+	var commit, dirty, changeRatio, changeP, changeWorse any
 	if p.Build.Commit != nil {
 		commit = *p.Build.Commit
 	}
 	if p.Build.Dirty != nil {
 		dirty = *p.Build.Dirty
 	}
-	if len(p.Marks) > 0 {
-		var words []string
-		for _, m := range p.Marks {
-			words = append(words, string(m))
-		}
-		marks = strings.Join(words, "; ")
-	}
 	if change != nil {
-		changeRatio, changeP, changeWorse = numberOrNil(change.Ratio), numberOrNil(change.P), change.Worse
+		changeRatio, changeP, changeWorse = flat.Number(change.Ratio), flat.Number(change.P), change.Worse
 	}
-	return []field{
+	return flat.Row{
 		{"cell", s.Cell},
-		{"key", s.Key},
-		{"kind", s.Kind},
-		{"host", s.Host},
+		{"key", p.Key},
+		{"kind", p.Kind},
+		{"host", p.Host},
 		{"metric", string(s.Metric)},
 		{"unit", s.Metric.Unit()},
 		{"better", s.Metric.Better()},
@@ -180,13 +166,13 @@ func fieldsOf(s *Series, p *Point, change *Change) []field {
 		{"started_at", p.Session.StartedAt.UTC().Format("2006-01-02T15:04:05Z")},
 		{"commit", commit},
 		{"dirty", dirty},
-		{"cell_id", p.CellID},
+		{"cell_id", p.ID},
 		{"n", p.Figure.N},
-		{"invalid", p.Invalid},
-		{"median", numberOrNil(p.median())},
-		{"low", numberOrNil(p.Figure.Low)},
-		{"high", numberOrNil(p.Figure.High)},
-		{"marks", marks},
+		{"invalid", p.Invalid + p.Failed},
+		{"median", flat.Number(p.Figure.Median)},
+		{"low", flat.Number(p.Figure.Low)},
+		{"high", flat.Number(p.Figure.High)},
+		{"marks", flat.Text(cells.JoinMarks(p.Marks, "; "))},
 		{"settings_differ", p.NewSettings},
 		{"change_ratio", changeRatio},
 		{"change_p", changeP},
@@ -204,66 +190,33 @@ func (s *Series) changeAt(i int) *Change {
 	return nil
 }
 
-// numberOrNil rounds a figure to nine digits. Further digits are not significant, and differ between processors.
-func numberOrNil(v float64) any {
-	if math.IsNaN(v) || math.IsInf(v, 0) {
-		return nil
-	}
-	v, err := strconv.ParseFloat(strconv.FormatFloat(v, 'g', 9, 64), 64)
-	if err != nil {
-		return nil // unreachable: the text was just formatted
-	}
-	return v
-}
-
 // WriteCSV writes one line per point, after a line of column names. The points of a series are in order, oldest first.
 func (r *Report) WriteCSV(w io.Writer) error {
-	out := csv.NewWriter(w)
-	var line []string
-	for _, f := range fieldsOf(&Series{}, &Point{Session: &runrecord.Session{}}, nil) { // the names are the same for every point
-		line = append(line, f.name)
-	}
-	if err := out.Write(line); err != nil {
-		return err
-	}
+	empty := &Point{Session: &runrecord.Session{}, Cell: &cells.Cell{}}
+	header := fieldsOf(&Series{}, empty, nil) // the names are the same for every point
+	return flat.WriteCSV(w, header, r.points())
+}
+
+// points returns a row for each point of each series. The list is never nil.
+func (r *Report) points() []flat.Row {
+	rows := []flat.Row{}
 	for k := range r.Series {
 		s := &r.Series[k]
 		for i := range s.Points {
-			for j, f := range fieldsOf(s, &s.Points[i], s.changeAt(i)) {
-				line[j] = cells.CSVText(f.value)
-			}
-			if err := out.Write(line); err != nil {
-				return err
-			}
+			rows = append(rows, fieldsOf(s, &s.Points[i], s.changeAt(i)))
 		}
 	}
-	out.Flush()
-	return out.Error()
+	return rows
 }
 
 // WriteJSON writes the history as one JSON document.
 func (r *Report) WriteJSON(w io.Writer) error {
 	doc := struct {
-		Schema   string           `json:"schema"`
-		Sessions int              `json:"sessions"`
-		Level    float64          `json:"level"`
-		Caveat   string           `json:"caveat"`
-		Points   []map[string]any `json:"points"`
-	}{Schema, r.Sessions, r.Level, caveat, []map[string]any{}}
-	for k := range r.Series {
-		s := &r.Series[k]
-		for i := range s.Points {
-			point := map[string]any{}
-			for _, f := range fieldsOf(s, &s.Points[i], s.changeAt(i)) {
-				point[f.name] = f.value
-			}
-			doc.Points = append(doc.Points, point)
-		}
-	}
-	b, err := json.MarshalIndent(doc, "", " ")
-	if err != nil {
-		return err
-	}
-	_, err = w.Write(append(b, '\n'))
-	return err
+		Schema   string     `json:"schema"`
+		Sessions int        `json:"sessions"`
+		Level    float64    `json:"level"`
+		Caveat   string     `json:"caveat"`
+		Points   []flat.Row `json:"points"`
+	}{Schema, r.Sessions, r.Level, caveat, r.points()}
+	return flat.WriteJSON(w, doc)
 }

@@ -1,0 +1,78 @@
+// Package flat writes rows of named values for other programs, as CSV or as JSON.
+package flat
+
+import (
+	"encoding/csv"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math"
+	"strconv"
+)
+
+// Row is a line in CSV and an object in JSON. A nil value is unknown. It is empty in CSV and null in JSON.
+type Row []struct {
+	Name  string
+	Value any
+}
+
+// MarshalJSON writes the row as an object, with its names in alphabetical order.
+func (r Row) MarshalJSON() ([]byte, error) {
+	object := map[string]any{}
+	for _, field := range r {
+		object[field.Name] = field.Value
+	}
+	return json.Marshal(object)
+}
+
+// Text returns s as a value. An empty text is unknown.
+func Text(s string) any {
+	if s == "" {
+		return nil
+	}
+	return s
+}
+
+// Number rounds v to nine digits. Further digits are not significant, and differ between processors. NaN and infinities are
+// unknown.
+func Number(v float64) any {
+	v, err := strconv.ParseFloat(strconv.FormatFloat(v, 'g', 9, 64), 64)
+	if err != nil || math.IsNaN(v) || math.IsInf(v, 0) {
+		return nil
+	}
+	return v
+}
+
+// WriteCSV writes a line with the names of header, and then a line with the values of each row.
+func WriteCSV(w io.Writer, header Row, rows []Row) error {
+	var names []string
+	for _, field := range header {
+		names = append(names, field.Name)
+	}
+	lines := [][]string{names}
+	for _, row := range rows {
+		line := make([]string, len(row))
+		for i, field := range row {
+			line[i] = csvText(field.Value)
+		}
+		lines = append(lines, line)
+	}
+	return csv.NewWriter(w).WriteAll(lines)
+}
+
+func csvText(value any) string {
+	switch value := value.(type) {
+	case nil:
+		return ""
+	case float64:
+		return strconv.FormatFloat(value, 'g', -1, 64)
+	}
+	return fmt.Sprint(value)
+}
+
+// WriteJSON writes an indented document.
+func WriteJSON(w io.Writer, document any) error {
+	e := json.NewEncoder(w)
+	e.SetIndent("", " ")
+	return e.Encode(document)
+}

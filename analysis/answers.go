@@ -43,11 +43,11 @@ func answerGrid(results, name string, say load.Say) (answers, error) {
 	if len(grid.Questions) == 0 {
 		return nil, nil
 	}
-	session, pairOf, err := readSide(name, found, say)
+	session, err := readSide(name, found, say)
 	if err != nil {
 		return nil, err
 	}
-	return compare.AnswerQuestions(grid.Questions, session, pairOf), nil
+	return compare.AnswerQuestions(grid.Questions, session), nil
 }
 
 // WriteText writes each question with its answer, and the results from which the answer follows.

@@ -125,18 +125,14 @@ const armFactor = "arm"
 // compareLevels compares the levels of one factor within a session, such as its payload sizes. Against is the level with which the
 // others are compared. If it is "", this is the first one.
 func compareLevels(results, name, factor, against string, say load.Say) (*compare.Report, error) {
-	found, err := findSession(results, name, say)
-	if err != nil {
-		return nil, err
-	}
-	session, pairOf, err := readSide(name, found, say)
+	session, err := readNamed(results, name, say)
 	if err != nil {
 		return nil, err
 	}
 	if states := compare.States(session.Cells); factor != armFactor && len(states) > 1 {
 		return nil, severalStatesError(name, session.Session, states)
 	}
-	comparisons, best, err := compare.Levels(session, compare.LevelOptions{Factor: factor, Against: against, PairOf: pairOf})
+	comparisons, best, err := compare.Levels(session, factor, against)
 	if err != nil {
 		return nil, &cli.UsageError{Err: err, Hint: "see the factors in analysis compare --help"}
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cmp"
+
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/load"
 	"felix/internal/cells"
@@ -203,14 +205,7 @@ func readWholeSide(results, name string, say load.Say) (compare.Side, map[string
 
 // explainSlow compares the slow trials of each case with the fast ones. If name is "", it takes the latest grid session.
 func explainSlow(results, name string, say load.Say) (*explain.Explanation, error) {
-	if name == "" {
-		name = runrecord.Latest
-	}
-	found, err := findSession(results, name, say)
-	if err != nil {
-		return nil, err
-	}
-	session, _, err := readSide(name, found, say)
+	session, err := readNamed(results, cmp.Or(name, runrecord.Latest), say)
 	if err != nil {
 		return nil, err
 	}

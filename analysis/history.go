@@ -49,9 +49,9 @@ func runHistory(args []string, stdout io.Writer, say func(string, ...any)) error
 	if err != nil {
 		return err
 	}
-	var measured []history.SessionCells
+	var measured []compare.Side
 	for _, s := range sessions {
-		trials, err := readCells(s, say)
+		trials, err := readCells(cells.NewGrouper(), s, func(*load.Record) {}, say)
 		if errors.Is(err, errNoRecord) { // the other sessions may have records
 			say("left out %s: %v", filepath.Base(s.Dir), err)
 			continue
@@ -161,22 +161,6 @@ func sessionsOfGrid(sessions []*runrecord.Session, grid string) ([]*runrecord.Se
 			strings.Join(grids, ", "))
 	}
 	return slices.DeleteFunc(sessions, func(s *runrecord.Session) bool { return s.Grid == nil || s.Grid.Name != grid }), nil
-}
-
-// readCells reads the trials of a session, and groups them into cells: one for each case, build and machine.
-func readCells(s *runrecord.Session, say load.Say) (history.SessionCells, error) {
-	g := cells.NewGrouper()
-	sessions := []*runrecord.Session{s}
-	err := readSessions(sessions, func(r *load.Record) error {
-		g.Add(r.Record)
-		return nil
-	}, say)
-	if err != nil {
-		return history.SessionCells{}, err
-	}
-	all := compare.Fold(g.Cells()) // a trial that crashed goes to the cell of its case
-	sortCells(all, sessions)
-	return history.SessionCells{Session: s, Cells: all, Names: gridNames(sessions)}, nil
 }
 
 // drawHistory draws one chart for each series, which is one metric of one cell over time.

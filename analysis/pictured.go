@@ -18,8 +18,7 @@ import (
 
 // loadedSession is a session, which is a series of benchmark trials, with all that charts and reports need of it.
 type loadedSession struct {
-	compare.Side                // the session, and its trials grouped into cells: one per case, build and machine
-	pairOf       map[string]int // by run id; trials with the same number are compared as a pair
+	compare.Side // the session, and its trials grouped into cells: one per case, build and machine
 	runs         []sessionRun
 }
 
@@ -37,7 +36,7 @@ func loadSession(n load.Found, say load.Say) (*loadedSession, error) {
 	g.KeepHistograms = true
 	s := &loadedSession{}
 	var err error
-	s.Side, s.pairOf, err = readSideInto(g, filepath.Base(n.Session.Dir), n, func(r *load.Record) {
+	s.Side, err = readSideInto(g, filepath.Base(n.Session.Dir), n, func(r *load.Record) {
 		name := cmp.Or(r.Cell, r.Case.Key)
 		if r.Arm != nil { // the side of a comparison
 			name += " " + *r.Arm
@@ -93,7 +92,7 @@ func (s *loadedSession) chartData(words []string, say load.Say) (chart.SessionDa
 
 // compareArms compares the arms of an A/B session, which are the builds or settings that it measured in turns.
 func (s *loadedSession) compareArms(say load.Say) []*compare.Comparison {
-	comparisons, _, err := compare.Levels(s.Side, compare.LevelOptions{Factor: armFactor, PairOf: s.pairOf})
+	comparisons, _, err := compare.Levels(s.Side, armFactor, "")
 	if err != nil {
 		say("not compared: %v", err)
 	}

@@ -26,14 +26,19 @@ func findSession(results, name string, say load.Say) (load.Found, error) {
 	return found, err
 }
 
-// readOneState finds and reads a session. It returns an error if the session has several states, and the user did not choose
-// one by SESSION@STATE. A state is a build, or an arm: one of the sides of an A/B session.
-func readOneState(results, name string, say load.Say) (compare.Side, error) {
+// readNamed finds a session by its name and reads it, as readSide does.
+func readNamed(results, name string, say load.Say) (compare.Side, error) {
 	found, err := findSession(results, name, say)
 	if err != nil {
 		return compare.Side{}, err
 	}
-	side, _, err := readSide(name, found, say)
+	return readSide(name, found, say)
+}
+
+// readOneState finds and reads a session. It returns an error if the session has several states, and the user did not choose
+// one by SESSION@STATE. A state is a build, or an arm: one of the sides of an A/B session.
+func readOneState(results, name string, say load.Say) (compare.Side, error) {
+	side, err := readNamed(results, name, say)
 	if err != nil {
 		return compare.Side{}, err
 	}
@@ -45,47 +50,48 @@ func readOneState(results, name string, say load.Say) (compare.Side, error) {
 
 // readSide reads the trials of a session for a comparison, and groups them into cells: one per case, build and machine. If
 // the user chose a state, it returns only the cells of this state.
-//
-// PairOf has a number for each trial, by run id. Trials with the same number ran close together, and are compared as a pair.
-func readSide(label string, found load.Found, say load.Say) (side compare.Side, pairOf map[string]int, err error) {
-	side, pairOf, err = readSideInto(cells.NewGrouper(), label, found, func(*load.Record) {}, say)
+func readSide(label string, found load.Found, say load.Say) (compare.Side, error) {
+	side, err := readSideInto(cells.NewGrouper(), label, found, func(*load.Record) {}, say)
 	if err == nil && len(side.Cells) == 0 {
 		err = cli.Usagef("matrix ab --resume DIR goes on with a session", "%s has no trial that counts", label)
 	}
-	return side, pairOf, err
+	return side, err
 }
 
 // readSideInto is readSide with a grouper of the caller, which decides whether histograms are kept. It passes each trial that
 // counts to each. It returns no error if there is none.
 func readSideInto(
 	g *cells.Grouper, label string, found load.Found, each func(*load.Record), say load.Say,
-) (side compare.Side, pairOf map[string]int, err error) {
-	pairOf = map[string]int{}
-	sessions := []*runrecord.Session{found.Session}
-	err = readSessions(sessions, func(r *load.Record) error {
-		switch {
-		case r.Pair != nil:
-			pairOf[r.RunID] = *r.Pair
-		case r.Trial != nil: // a grid runs trial 1 of every case, then trial 2 and so on
-			pairOf[r.RunID] = *r.Trial
+) (compare.Side, error) {
+	side, err := readCells(g, found.Session, each, say)
+	if err != nil {
+		return side, fmt.Errorf("%s: %w", label, err)
+	}
+	side.Label = label
+	if found.State != "" {
+		side.Cells, err = cellsOfState(label, side.Cells, found.State)
+		if err != nil {
+			return side, err
 		}
+	}
+	sayFigures(side.Cells, say)
+	return side, nil
+}
+
+// readCells reads the trials of a session, passes them to each, and groups them into cells. The side has no label yet.
+func readCells(g *cells.Grouper, s *runrecord.Session, each func(*load.Record), say load.Say) (compare.Side, error) {
+	sessions := []*runrecord.Session{s}
+	err := readSessions(sessions, func(r *load.Record) error {
 		each(r)
 		g.Add(r.Record)
 		return nil
 	}, say)
 	if err != nil {
-		return side, nil, fmt.Errorf("%s: %w", label, err)
+		return compare.Side{}, err
 	}
 	all := compare.Fold(g.Cells()) // a trial that crashed goes to the cell of its case
 	sortCells(all, sessions)
-	if found.State != "" {
-		all, err = cellsOfState(label, all, found.State)
-		if err != nil {
-			return side, nil, err
-		}
-	}
-	sayFigures(all, say)
-	return compare.Side{Label: label, Session: found.Session, Cells: all, Names: gridNames(sessions)}, pairOf, nil
+	return compare.Side{Session: s, Cells: all, Names: gridNames(sessions)}, nil
 }
 
 // cellsOfState returns the cells of the state that the user named: by its arm, or by the beginning of a commit or digest.

@@ -78,6 +78,7 @@ type Figure struct {
 type Trial struct {
 	RunID, Session string
 	Number         int // number of the trial in its session; -1 if unknown
+	Pair           int // trials with the same Pair ran close together, and are compared with each other; -1 if unknown
 	Outcome        Outcome
 	Valid          bool   // Outcome == Valid
 	Noise          string // quiet | noisy | contaminated; "" if unknown

@@ -222,6 +222,10 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 	if r.Trial != nil {
 		t.Number = *r.Trial
 	}
+	t.Pair = t.Number // a grid runs trial 1 of every case, then trial 2 and so on
+	if r.Pair != nil {
+		t.Pair = *r.Pair
+	}
 	if r.Host.Noise != nil {
 		t.Noise = g.intern(r.Host.Noise.Grade)
 	}

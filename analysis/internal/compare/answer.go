@@ -29,8 +29,8 @@ type AnswerLevel struct {
 }
 
 // AnswerQuestions answers the questions of a grid from the trials of its session. The speed of the machine changes with time.
-// So trials are compared in pairs: those with the same number in pairOf, which is by run id.
-func AnswerQuestions(questions []workload.Question, session Side, pairOf map[string]int) []Answer {
+// So trials are compared in pairs.
+func AnswerQuestions(questions []workload.Question, session Side) []Answer {
 	var answers []Answer
 	for _, q := range questions {
 		a := Answer{Question: q, Trend: workload.Unclear}
@@ -46,7 +46,7 @@ func AnswerQuestions(questions []workload.Question, session Side, pairOf map[str
 		if len(a.Levels) < 2 {
 			a.Text = "Too few cases have a valid trial."
 		} else {
-			a.setTrend(LevelOptions{Factor: q.Factor, PairOf: pairOf})
+			a.setTrend()
 			a.Unequal = a.unequalPromises()
 			a.Text += runrecord.UnequalWarning(a.Unequal)
 		}
@@ -67,7 +67,7 @@ func (a *Answer) unequalPromises() string {
 }
 
 // setTrend sets the trend and the text.
-func (a *Answer) setTrend(o LevelOptions) {
+func (a *Answer) setTrend() {
 	first, last := &a.Levels[0], &a.Levels[len(a.Levels)-1]
 	highest, lowest := first, first
 	for i := range a.Levels {
@@ -80,23 +80,23 @@ func (a *Answer) setTrend(o LevelOptions) {
 		}
 	}
 	metric := first.cell.Case.Label(a.Metric)
-	pairs := compareMain(first, last, o).Pairs
+	pairs := compareMain(first, last).Pairs
 	switch {
-	case a.isFlat(o):
+	case a.isFlat():
 		a.Trend = workload.Flat
 		a.Text = fmt.Sprintf("%s stays within %s from %s to %s", metric, change(lowest, highest), a.describe(first), a.describe(last))
-	case surelyHigher(highest, first, o) && surelyHigher(highest, last, o):
+	case surelyHigher(highest, first) && surelyHigher(highest, last):
 		a.Trend = workload.Peaks
 		a.Text = fmt.Sprintf("%s is highest at %s: %s more than at %s, and %s more than at %s", metric, a.describe(highest),
 			change(first, highest), a.describe(first), change(last, highest), a.describe(last))
-	case surelyHigher(first, lowest, o) && surelyHigher(last, lowest, o):
+	case surelyHigher(first, lowest) && surelyHigher(last, lowest):
 		a.Trend = workload.Dips
 		a.Text = fmt.Sprintf("%s is lowest at %s: %s less than at %s, and %s less than at %s", metric, a.describe(lowest),
 			change(first, lowest), a.describe(first), change(last, lowest), a.describe(last))
-	case surelyHigher(last, first, o):
+	case surelyHigher(last, first):
 		a.Trend = workload.Rises
 		a.Text = fmt.Sprintf("%s rises by %s from %s to %s", metric, change(first, last), a.describe(first), a.describe(last))
-	case surelyHigher(first, last, o):
+	case surelyHigher(first, last):
 		a.Trend = workload.Falls
 		a.Text = fmt.Sprintf("%s falls by %s from %s to %s", metric, change(first, last), a.describe(first), a.describe(last))
 	default:
@@ -114,11 +114,11 @@ func (a *Answer) setTrend(o LevelOptions) {
 const flatPercent = 10
 
 // isFlat reports whether the figures of all levels are certainly nearly the same.
-func (a *Answer) isFlat(o LevelOptions) bool {
+func (a *Answer) isFlat() bool {
 	const most = 1 + flatPercent/100.0
 	for i := range a.Levels {
 		for k := range i {
-			r := compareMain(&a.Levels[k], &a.Levels[i], o)
+			r := compareMain(&a.Levels[k], &a.Levels[i])
 			if !r.Enough || r.Interval.Low < 1/most || r.Interval.High > most {
 				return false
 			}
@@ -128,15 +128,15 @@ func (a *Answer) isFlat(o LevelOptions) bool {
 }
 
 // surelyHigher reports whether the figure of a is certainly higher than that of b.
-func surelyHigher(a, b *AnswerLevel, o LevelOptions) bool {
-	r := compareMain(b, a, o)
+func surelyHigher(a, b *AnswerLevel) bool {
+	r := compareMain(b, a)
 	return r.Enough && r.Interval.Low > 1
 }
 
 // compareMain compares the main metric of two levels in pairs of trials.
-func compareMain(base, head *AnswerLevel, o LevelOptions) Row {
+func compareMain(base, head *AnswerLevel) Row {
 	m := Matched{Base: base.cell, Head: head.cell}
-	return m.compareInPairs(o)[0]
+	return m.compareInPairs("")[0] // the factor only matters for the count of slow trials
 }
 
 // change returns by how much the median changes between two levels, as "52 %".

@@ -38,14 +38,14 @@ func TestAnswerQuestions(t *testing.T) {
 		{"one trial", map[int][]float64{1: {100}, 2: {200}, 4: {300}}, workload.Unclear, "(n=1)"},
 		{"nothing valid", map[int][]float64{1: around(100)}, workload.Unclear, "Too few cases"},
 	} {
-		s, block := levels(tt.rates)
+		s := levels(tt.rates)
 		q := workload.Question{Text: "Does it?", Factor: "publishers", Levels: []string{"1", "2", "4"}, Answers: answers}
 		for _, publishers := range []int{1, 2, 4} {
 			c := flood(1).Case.Case
 			c.Publishers = publishers
 			q.Keys = append(q.Keys, c.Key())
 		}
-		got := compare.AnswerQuestions([]workload.Question{q}, s, block)
+		got := compare.AnswerQuestions([]workload.Question{q}, s)
 		if len(got) != 1 || got[0].Trend != tt.want || !strings.Contains(got[0].Text, tt.says) {
 			t.Errorf("%s: %+v, want %s and %q", tt.name, got, tt.want, tt.says)
 		}
@@ -53,7 +53,7 @@ func TestAnswerQuestions(t *testing.T) {
 			t.Errorf("%s: %d levels, want %d", tt.name, n, len(tt.rates))
 		}
 		s.Cells[0].Case.System, s.Cells[0].Promise = workload.SystemJetStream, "ack stored"
-		text := compare.AnswerQuestions([]workload.Question{q}, s, block)[0].Text
+		text := compare.AnswerQuestions([]workload.Question{q}, s)[0].Text
 		if compared := len(tt.rates) > 1; strings.Contains(text, "UNEQUAL") != compared {
 			t.Errorf("%s, with unequal promises: %s", tt.name, text)
 		}

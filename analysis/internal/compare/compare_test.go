@@ -220,19 +220,15 @@ func TestFold(t *testing.T) {
 
 // levels returns a session whose cells differ in their number of publishers. Rates holds the rate of each trial, by
 // publishers.
-func levels(rates map[int][]float64, edits ...func(*runrecord.Record)) (compare.Side, map[string]int) {
+func levels(rates map[int][]float64, edits ...func(*runrecord.Record)) compare.Side {
 	var all []*runrecord.Record
-	block := map[string]int{}
 	for _, p := range []int{1, 2, 4} {
-		for i, r := range floods(rates[p], append([]func(*runrecord.Record){func(r *runrecord.Record) {
+		all = append(all, floods(rates[p], append([]func(*runrecord.Record){func(r *runrecord.Record) {
 			r.Case.Publishers = p
 			r.Case.Key = r.Case.Case.Key()
-		}}, edits...)...) {
-			block[r.RunID] = i
-			all = append(all, r)
-		}
+		}}, edits...)...)...)
 	}
-	return side("", all), block
+	return side("", all)
 }
 
 // A drift that affects all trials of a block must cancel out in pairs.
@@ -242,8 +238,8 @@ func TestByPairs(t *testing.T) {
 		drift := 100 * math.Pow(1.3, float64(i))
 		one, two = append(one, drift), append(two, drift*(0.95+0.001*float64(i)))
 	}
-	s, block := levels(map[int][]float64{1: one, 2: two})
-	c, _, err := compare.Levels(s, compare.LevelOptions{Factor: "publishers", PairOf: block})
+	s := levels(map[int][]float64{1: one, 2: two})
+	c, _, err := compare.Levels(s, "publishers", "")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -255,12 +251,13 @@ func TestByPairs(t *testing.T) {
 	for i := range s.Cells {
 		s.Cells[i].Trials[i].Valid = false
 	}
-	c, _, err = compare.Levels(s, compare.LevelOptions{Factor: "publishers", PairOf: block})
+	c, _, err = compare.Levels(s, "publishers", "")
 	if r := c[0].Rows[0]; err != nil || r.Pairs != 6 || r.DroppedPairs != 2 {
 		t.Errorf("%d pairs, %d dropped, %v; want 6 and 2", r.Pairs, r.DroppedPairs, err)
 	}
-	// Without block numbers there are no pairs.
-	c, _, err = compare.Levels(s, compare.LevelOptions{Factor: "publishers"})
+	// Without trial numbers there are no pairs.
+	s = levels(map[int][]float64{1: one, 2: two}, func(r *runrecord.Record) { r.Trial = nil })
+	c, _, err = compare.Levels(s, "publishers", "")
 	if r := c[0].Rows[0]; err != nil || r.Pairs != 0 || r.Finding != compare.NoRatio || r.Why != "no trial is in a pair" {
 		t.Errorf("%d pairs, %s, %s, %v", r.Pairs, r.Finding, r.Why, err)
 	}
@@ -287,8 +284,8 @@ func TestBest(t *testing.T) {
 		{"a peak", map[int][]float64{1: up(1), 2: peak, 4: up(1)}, "no best publishers of X: 2 has the best median delivered, but is not surely better than 1 (n=8 pairs)"},
 		{"not told from its neighbour", map[int][]float64{1: up(1), 2: up(1.1), 4: up(1.1)}, "but is not surely better than"},
 	} {
-		s, block := levels(tt.rates)
-		_, best, err := compare.Levels(s, compare.LevelOptions{Factor: "publishers", PairOf: block})
+		s := levels(tt.rates)
+		_, best, err := compare.Levels(s, "publishers", "")
 		if err != nil || len(best) != 1 {
 			t.Fatalf("%s: %q, %v", tt.name, best, err)
 		}
@@ -346,20 +343,18 @@ func TestByArmOfSettings(t *testing.T) {
 		}
 	}
 	var all []*runrecord.Record
-	block := map[string]int{}
 	for _, payload := range []int{1000, 2000} {
 		for i := range 7 {
 			for _, a := range []struct {
 				name, capacity string
 				rate           float64
 			}{{"base", "1", 100}, {"head", "2", 90}} {
-				r := flood(a.rate*float64(1+i), func(r *runrecord.Record) { r.Case.Payload = payload }, arm(a.name, a.capacity))
-				block[r.RunID] = i
+				r := flood(a.rate*float64(1+i), func(r *runrecord.Record) { r.Case.Payload, r.Pair = payload, &i }, arm(a.name, a.capacity))
 				all = append(all, r)
 			}
 		}
 	}
-	c, _, err := compare.Levels(side("", all), compare.LevelOptions{Factor: "arm", PairOf: block})
+	c, _, err := compare.Levels(side("", all), "arm", "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,39 +13,31 @@ import (
 	"felix/internal/runrecord"
 )
 
-// LevelOptions tells Levels what to compare.
-type LevelOptions struct {
-	Factor  string // the property whose levels are compared, such as "payload" with the levels 256 and 4096
-	Against string // level with which the others are compared; "" means the level of the first cell
-	// PairOf has a number for each trial, by run id. Two trials with the same number are compared as a pair. It is the number of
-	// the trial's pair, or of its pass over all cells. Trials without a number are in no pair.
-	PairOf map[string]int
-}
-
-// Levels compares the levels of a factor within one session. It compares every level with the reference level, o.Against, in
-// pairs of trials. Best holds a sentence on the best level, for each group of cells that differ only in the factor.
-func Levels(session Side, o LevelOptions) (comparisons []*Comparison, best []string, err error) {
-	groups, levels := groupCells(session, o.Factor)
+// Levels compares the levels of a factor within one session, such as the payloads 256 and 4096. It compares every level with the
+// reference level, against, in pairs of trials. If against is "", the reference is the level of the first cell. Best holds a
+// sentence on the best level, for each group of cells that differ only in the factor.
+func Levels(session Side, factor, against string) (comparisons []*Comparison, best []string, err error) {
+	groups, levels := groupCells(session, factor)
 	if len(levels) < 2 {
 		others := varyingFactors(session)
 		if len(others) == 0 {
-			return nil, nil, fmt.Errorf("%s does not vary in this session, nor does any other factor", o.Factor)
+			return nil, nil, fmt.Errorf("%s does not vary in this session, nor does any other factor", factor)
 		}
-		return nil, nil, fmt.Errorf("%s does not vary in this session: want one of %s", o.Factor, strings.Join(others, ", "))
+		return nil, nil, fmt.Errorf("%s does not vary in this session: want one of %s", factor, strings.Join(others, ", "))
 	}
-	if o.Against == "" {
-		o.Against = levels[0]
+	if against == "" {
+		against = levels[0]
 	}
-	if !slices.Contains(levels, o.Against) {
-		return nil, nil, fmt.Errorf("no cell has %s=%s: there is %s", o.Factor, o.Against, strings.Join(levels, ", "))
+	if !slices.Contains(levels, against) {
+		return nil, nil, fmt.Errorf("no cell has %s=%s: there is %s", factor, against, strings.Join(levels, ", "))
 	}
 	for _, level := range levels {
-		if level != o.Against {
-			comparisons = append(comparisons, compareLevel(session, groups, level, o))
+		if level != against {
+			comparisons = append(comparisons, compareLevel(session, groups, level, factor, against))
 		}
 	}
 	for _, g := range groups {
-		if sentence := g.bestLevel(levels, o); sentence != "" {
+		if sentence := g.bestLevel(levels, factor, against); sentence != "" {
 			best = append(best, sentence)
 		}
 	}
@@ -53,26 +45,26 @@ func Levels(session Side, o LevelOptions) (comparisons []*Comparison, best []str
 }
 
 // compareLevel compares one level with the reference level, in every group that has both.
-func compareLevel(session Side, groups []*group, level string, o LevelOptions) *Comparison {
-	c := &Comparison{Factor: o.Factor, Base: session, Head: session}
-	c.Base.Label, c.Head.Label = o.Factor+"="+o.Against, o.Factor+"="+level
+func compareLevel(session Side, groups []*group, level, factor, against string) *Comparison {
+	c := &Comparison{Factor: factor, Base: session, Head: session}
+	c.Base.Label, c.Head.Label = factor+"="+against, factor+"="+level
 	var matched []Matched
 	for _, g := range groups {
-		base, head := g.cells[o.Against], g.cells[level]
+		base, head := g.cells[against], g.cells[level]
 		switch {
 		case base == nil && head == nil: // the group has only other levels
 		case base == nil:
-			c.Missing = append(c.Missing, Missing{g.name, head.Key, g.whyMissing(o.Against, c.Base.Label)})
+			c.Missing = append(c.Missing, Missing{g.name, head.Key, g.whyMissing(against, c.Base.Label)})
 		case head == nil:
 			c.Missing = append(c.Missing, Missing{g.name, base.Key, g.whyMissing(level, c.Head.Label)})
 		default:
 			m := Matched{g.name, base, head}
 			matched = append(matched, m)
-			c.Rows = append(c.Rows, m.compareInPairs(o)...)
+			c.Rows = append(c.Rows, m.compareInPairs(factor)...)
 		}
 	}
-	if others := otherFactors(matched, o.Factor); len(others) > 0 { // the difference may come from them
-		c.Differences = append(c.Differences, "with "+o.Factor+" go other factors: "+strings.Join(others, ", "))
+	if others := otherFactors(matched, factor); len(others) > 0 { // the difference may come from them
+		c.Differences = append(c.Differences, "with "+factor+" go other factors: "+strings.Join(others, ", "))
 	}
 	c.Differences = append(c.Differences, differences(matched)...)
 	c.notePromises(matched)
@@ -145,7 +137,7 @@ func groupKey(c *cells.Cell, name, factor string) string {
 // bestLevel returns a sentence that names the level with the best median of the main metric. It calls that level the best only
 // if pairs show it to be better than the neighbouring levels and the reference. Otherwise the best of many levels would often
 // be best by luck. The result is "" if there are fewer than two levels to choose from, or no median.
-func (g *group) bestLevel(levels []string, o LevelOptions) string {
+func (g *group) bestLevel(levels []string, factor, against string) string {
 	levels = slices.DeleteFunc(slices.Clone(levels), func(l string) bool { return g.cells[l] == nil })
 	if len(levels) < 2 {
 		return ""
@@ -163,8 +155,8 @@ func (g *group) bestLevel(levels []string, o LevelOptions) string {
 	if top+1 < len(levels) {
 		rivals = append(rivals, levels[top+1])
 	}
-	if g.cells[o.Against] != nil && o.Against != levels[top] && !slices.Contains(rivals, o.Against) {
-		rivals = append(rivals, o.Against)
+	if g.cells[against] != nil && against != levels[top] && !slices.Contains(rivals, against) {
+		rivals = append(rivals, against)
 	}
 	label := first.Case.Label(first.Main.Metric)
 	ofGroup := ""
@@ -173,12 +165,12 @@ func (g *group) bestLevel(levels []string, o LevelOptions) string {
 	}
 	for _, rival := range rivals {
 		m := Matched{Base: g.cells[rival], Head: g.cells[levels[top]]}
-		if main := m.compareInPairs(o)[0]; main.Finding != Better {
+		if main := m.compareInPairs(factor)[0]; main.Finding != Better {
 			return fmt.Sprintf("no best %s%s: %s has the best median %s, but is not surely better than %s (n=%d pairs)",
-				o.Factor, ofGroup, levels[top], label, rival, main.Pairs)
+				factor, ofGroup, levels[top], label, rival, main.Pairs)
 		}
 	}
-	return fmt.Sprintf("best %s%s: %s, by %s; surely better than %s", o.Factor, ofGroup, levels[top], label,
+	return fmt.Sprintf("best %s%s: %s, by %s; surely better than %s", factor, ofGroup, levels[top], label,
 		strings.Join(rivals, " and "))
 }
 

@@ -1,6 +1,6 @@
-// Package history follows cells over many sessions. For each cell and metric it lists the medians in the order of the
-// sessions, and finds the places where they change. It gives no verdict, because the machine may have changed between
-// the sessions.
+// Package history follows cells over many sessions. A cell holds the trials of one case on one build and machine. For each
+// cell and metric the package lists the medians in the order of the sessions, and finds the places where they change. It
+// gives no verdict, because the machine may have changed between the sessions.
 package history
 
 import (
@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/analysis/internal/compare"
 	"felix/internal/cells"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
@@ -18,13 +19,6 @@ import (
 // DefaultLevel is the default significance level of a change. A series needs about a dozen sessions before a change can
 // reach it.
 const DefaultLevel = 0.01
-
-// SessionCells is one session with its results. A cell holds the trials of one benchmark case on one build and machine.
-type SessionCells struct {
-	Session *runrecord.Session
-	Cells   []cells.Cell
-	Names   map[string]string // readable names of the cells, by Cell.Key; others are named by their key
-}
 
 // Report holds the history of all cells and metrics.
 type Report struct {
@@ -64,9 +58,9 @@ type Change struct {
 }
 
 // Build creates the report for the sessions, which may be in any order. Level is the significance level of the changes.
-func Build(sessions []SessionCells, level float64) *Report {
+func Build(sessions []compare.Side, level float64) *Report {
 	sessions = slices.Clone(sessions)
-	slices.SortStableFunc(sessions, func(a, b SessionCells) int {
+	slices.SortStableFunc(sessions, func(a, b compare.Side) int {
 		return cmp.Or(a.Session.StartedAt.Compare(b.Session.StartedAt), cmp.Compare(a.Session.SessionID, b.Session.SessionID))
 	})
 	r := &Report{Sessions: len(sessions), Level: level, MinPoints: stat.ShortestChange(level)}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/analysis/internal/compare"
 	"felix/analysis/internal/history"
 	"felix/internal/cells"
 	"felix/internal/runrecord"
@@ -25,7 +26,7 @@ func ptr[T any](v T) *T { return &v }
 
 // session returns the session of day n, with one latency cell and one throughput cell of three trials each. If a figure
 // is NaN, all trials of its cell are invalid.
-func session(t *testing.T, n int, p50, bytesPerSec float64, rng *rand.Rand) history.SessionCells {
+func session(t *testing.T, n int, p50, bytesPerSec float64, rng *rand.Rand) compare.Side {
 	t.Helper()
 	s := &runrecord.Session{
 		SessionID: fmt.Sprintf("01a20000-%04d-7000-8000-000000000000", n), Kind: runrecord.SessionKindGrid, Dir: fmt.Sprintf("results/s%02d", n),
@@ -59,7 +60,7 @@ func session(t *testing.T, n int, p50, bytesPerSec float64, rng *rand.Rand) hist
 			records = append(records, r)
 		}
 	}
-	return history.SessionCells{Session: s, Cells: cells.Group(records), Names: map[string]string{records[0].Case.Key: "latency 256 B"}}
+	return compare.Side{Session: s, Cells: cells.Group(records), Names: map[string]string{records[0].Case.Key: "latency 256 B"}}
 }
 
 // report returns a history of 20 sessions. The latency cell is 12 % slower from session 10 on, and the throughput cell
@@ -67,7 +68,7 @@ func session(t *testing.T, n int, p50, bytesPerSec float64, rng *rand.Rand) hist
 func report(t *testing.T) *history.Report {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(7, 7))
-	var sessions []history.SessionCells
+	var sessions []compare.Side
 	for n := range 20 {
 		p50, rate := 180e3*math.Exp(0.01*rng.NormFloat64()), 250e6*math.Exp(0.01*rng.NormFloat64())
 		if n >= 10 {
@@ -112,7 +113,7 @@ func TestHistoryFindsTheStep(t *testing.T) {
 func TestHistoryDirections(t *testing.T) {
 	rng := rand.New(rand.NewPCG(8, 8))
 	build := func(n int, step float64) *history.Report {
-		var sessions []history.SessionCells
+		var sessions []compare.Side
 		for i := range n {
 			rate := 250e6 * math.Exp(0.01*rng.NormFloat64())
 			if i >= n/2 {

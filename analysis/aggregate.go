@@ -16,12 +16,12 @@ import (
 func runAggregate(args []string, stdout io.Writer, say func(string, ...any)) error {
 	var src source // which sessions to read
 	var runsPath, cellsPath string
-	var format aggregate.Format
+	format := newFormatFlag("csv", "json")
 	var describeColumns bool
 	f := pflag.NewFlagSet("aggregate", pflag.ContinueOnError)
 	f.StringVar(&runsPath, "runs", "", "write a table with one row per run to this `FILE`; - means stdout")
 	f.StringVar(&cellsPath, "cells", "", "write a table with one row per cell to this `FILE`; - means stdout")
-	f.Var(&format, "format", "format of both files")
+	f.Var(format, "format", "format of both files")
 	src.addFlags(f)
 	f.BoolVar(&describeColumns, "columns", false, "only print a description of every column, as Markdown")
 	const about = "analysis aggregate writes tables of runs and cells for other programs. Later versions may add\n" +
@@ -38,28 +38,18 @@ func runAggregate(args []string, stdout io.Writer, say func(string, ...any)) err
 	case sameFile(runsPath, cellsPath): // such as "-" for both
 		return cli.Usagef(hint, "--runs and --cells name the same file")
 	}
-	return writeTables(src, runsPath, cellsPath, format, stdout, say)
+	return writeTables(src, runsPath, cellsPath, aggregate.Format(format.word), stdout, say)
 }
 
 // writeTables reads the records once, and writes the tables whose path is not "". A file gets its name only when it is complete.
 func writeTables(src source, runsPath, cellsPath string, format aggregate.Format, stdout io.Writer, say load.Say) error {
-	runsFile, err := openOutput(runsPath, stdout)
+	runsFile, cellsFile, err := openBoth(runsPath, cellsPath, stdout)
 	if err != nil {
 		return err
 	}
 	defer runsFile.discard() // does nothing after keep
-	cellsFile, err := openOutput(cellsPath, stdout)
-	if err != nil {
-		return err
-	}
 	defer cellsFile.discard()
-	if runsFile != nil && cellsFile != nil { // if the reader of one stops early, the other must still be completed
-		runsFile.ignoreEPIPE, cellsFile.ignoreEPIPE = true, true
-	}
-	w, err := aggregate.NewWriter(writerOrNil(runsFile), writerOrNil(cellsFile), format)
-	if err != nil {
-		return err
-	}
+	w := aggregate.NewWriter(writerOrNil(runsFile), writerOrNil(cellsFile), format)
 	sessions, err := src.read(w.Add, say)
 	if err != nil {
 		return err

@@ -197,15 +197,9 @@ func copySession(s *runrecord.Session, dir string, say func(string, ...any)) err
 }
 
 // shortened returns what a claim needs of a record, and what tells whether the trial can be trusted. Don't use r afterwards: it
-// shares histograms and settings with the result, and loses them.
+// shares its settings with the result, and loses those at their default.
 func shortened(r *runrecord.Record) *runrecord.Record {
-	short := r.Summary() // without time lines and connections
-	l := &short.Latency
-	for _, d := range []*runrecord.Distribution{l.EndToEnd, l.Network, l.PublishDelay, l.AckRTT} {
-		if d != nil {
-			d.HDR = nil // the histogram
-		}
-	}
+	short := withoutHistograms(r.Summary()) // a summary has no time lines and connections
 	for _, section := range []map[string]runrecord.Setting{short.Config.Broker, short.Config.Client, short.Config.Transport} {
 		maps.DeleteFunc(section, func(_ string, s runrecord.Setting) bool { return s.From == "default" })
 	}

@@ -96,11 +96,7 @@ func explainSession(results, name string, say load.Say) (explanation, error) {
 // explainArms compares the two arms of an A/B session: the builds or settings that it measured in pairs of trials. If name is "",
 // it takes the newest such session.
 func explainArms(results, name string, say load.Say) (*explain.Explanation, error) {
-	s, err := findABSession(results, name)
-	if err != nil {
-		return nil, &cli.UsageError{Err: err, Hint: explainHint}
-	}
-	experiment, err := gate.ReadExperiment(s.Dir)
+	s, experiment, err := findABSession(results, name)
 	if err != nil {
 		return nil, &cli.UsageError{Err: err, Hint: explainHint}
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"io"
 	"io/fs"
@@ -12,6 +11,7 @@ import (
 
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/export"
+	"felix/analysis/internal/flat"
 	"felix/analysis/internal/load"
 	"felix/internal/cells"
 	"felix/internal/cli"
@@ -50,19 +50,12 @@ func runExport(args []string, stdout io.Writer, say func(string, ...any)) error 
 // write reads the records once, and writes all formats that are wanted. The files bench and hlog get their names only when all
 // formats are complete.
 func (to *exportPaths) write(src source, stdout io.Writer, say load.Say) error {
-	bench, err := openOutput(to.bench, stdout)
+	bench, hlog, err := openBoth(to.bench, to.hlog, stdout)
 	if err != nil {
 		return err
 	}
 	defer bench.discard()
-	hlog, err := openOutput(to.hlog, stdout)
-	if err != nil {
-		return err
-	}
 	defer hlog.discard()
-	if bench != nil && hlog != nil { // if the reader of one stops early, the other must still be completed
-		bench.ignoreEPIPE, hlog.ignoreEPIPE = true, true
-	}
 	set, err := to.readSet(src, say)
 	if err != nil {
 		return err
@@ -135,23 +128,15 @@ func writeHGRMs(dir string, set *export.Set, say load.Say) (written int, err err
 		return 0, err
 	}
 	for i, name := range set.FileNames() { // one for each cell
-		o, err := openOutput(filepath.Join(dir, name+".hgrm"), nil)
-		if err != nil {
+		err := writeOutput(filepath.Join(dir, name+".hgrm"), nil, func(w io.Writer) error { return set.WriteHGRM(w, i) })
+		switch {
+		case err == nil:
+			written++
+		case errors.As(err, new(*fs.PathError)):
 			return written, err
-		}
-		if err := set.WriteHGRM(o, i); err != nil {
-			o.discard()
-			var writeError *fs.PathError // any other error is about the histogram
-			if errors.As(err, &writeError) {
-				return written, err
-			}
+		default: // the histogram is missing or damaged
 			say("left out: %s: %v", name, err)
-			continue
 		}
-		if err := o.keep(); err != nil {
-			return written, err
-		}
-		written++
 	}
 	say("%s: %s", dir, count(written, ".hgrm file"))
 	return written, nil
@@ -183,19 +168,7 @@ func writeTracker(path string, figures []export.TrackerEntry, say load.Say) erro
 		}
 		return nil
 	}
-	text, err := json.MarshalIndent(figures, "", " ")
-	if err != nil {
-		return err
-	}
-	o, err := openOutput(path, nil)
-	if err != nil {
-		return err
-	}
-	defer o.discard() // does nothing after keep
-	if _, err := o.Write(append(text, '\n')); err != nil {
-		return err
-	}
-	if err := o.keep(); err != nil {
+	if err := writeOutput(path, nil, func(w io.Writer) error { return flat.WriteJSON(w, figures) }); err != nil {
 		return err
 	}
 	say("%s: %s", path, count(len(figures), "figure"))

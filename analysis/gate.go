@@ -68,11 +68,7 @@ func runGate(args []string, stdout io.Writer, say func(string, ...any)) error {
 
 // judge judges a session by the gate in gateFile, or by the gate with which it was measured if gateFile is "".
 func judge(results, name, gateFile string, say func(string, ...any)) (gate.Result, error) {
-	s, err := findABSession(results, name)
-	if err != nil {
-		return nil, &cli.UsageError{Err: err, Hint: gateHint}
-	}
-	experiment, err := gate.ReadExperiment(s.Dir) // describes the arms and the gate
+	s, experiment, err := findABSession(results, name)
 	if err != nil {
 		return nil, &cli.UsageError{Err: err, Hint: gateHint}
 	}
@@ -97,16 +93,21 @@ func judge(results, name, gateFile string, say func(string, ...any)) (gate.Resul
 	return gate.Judge(experiment, spec, records), nil
 }
 
-// findABSession returns the session that the user named. If name is "", it returns the newest session of matrix ab. The commands
-// matrix aa and matrix reproduce write sessions of the same kind, but these judge no change.
-func findABSession(results, name string) (*runrecord.Session, error) {
-	if name != "" { // the caller finds out whether it is an A/B session
+// findABSession returns the session that the user named, and its experiment, which describes the arms and the gate. If name is
+// "", it takes the newest session of matrix ab. The commands matrix aa and matrix reproduce write sessions of the same kind, but
+// these judge no change.
+func findABSession(results, name string) (*runrecord.Session, *gate.Experiment, error) {
+	if name != "" {
 		s, _, err := runrecord.FindSession(results, name)
-		return s, err
+		if err != nil {
+			return nil, nil, err
+		}
+		experiment, err := gate.ReadExperiment(s.Dir)
+		return s, experiment, err
 	}
 	all, _, err := runrecord.Sessions(results)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for _, s := range all { // newest first
 		if s.Kind != runrecord.SessionKindAB {
@@ -114,12 +115,12 @@ func findABSession(results, name string) (*runrecord.Session, error) {
 		}
 		experiment, err := gate.ReadExperiment(s.Dir)
 		if err != nil {
-			return s, nil // the caller reads it again and reports the error
+			return nil, nil, err
 		}
 		reproduced := experiment.Gate == "claim" // the name that matrix reproduce gives its gate
 		if experiment.Kind == gate.KindAB && !reproduced {
-			return s, nil
+			return s, experiment, nil
 		}
 	}
-	return nil, fmt.Errorf("no session of matrix ab in %s", results)
+	return nil, nil, fmt.Errorf("no session of matrix ab in %s", results)
 }

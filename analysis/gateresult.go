@@ -68,15 +68,11 @@ func writeJUnit(w io.Writer, r gate.Result) error {
 		}
 		suite.add(t.class, string(t.metric.Metric), outcome, onInconclusive, t.metric.String())
 	}
-	if _, err := io.WriteString(w, xml.Header); err != nil {
+	text, err := xml.MarshalIndent(&suite, "", "  ")
+	if err != nil {
 		return err
 	}
-	e := xml.NewEncoder(w)
-	e.Indent("", "  ")
-	if err := e.Encode(&suite); err != nil {
-		return err
-	}
-	_, err := io.WriteString(w, "\n")
+	_, err = fmt.Fprintf(w, "%s%s\n", xml.Header, text)
 	return err
 }
 
@@ -102,7 +98,6 @@ type junitCase struct {
 
 type junitText struct {
 	Message string `xml:"message,attr"`
-	Text    string `xml:",chardata"`
 }
 
 // add adds a test with the given outcome. For an inconclusive one, the gate's setting onInconclusive decides whether the test

@@ -46,6 +46,34 @@ func openOutput(path string, stdout io.Writer) (*output, error) {
 	return o, nil
 }
 
+// openBoth opens two outputs. If the reader of one stops early, the other is still completed.
+func openBoth(pathA, pathB string, stdout io.Writer) (a, b *output, err error) {
+	if a, err = openOutput(pathA, stdout); err != nil {
+		return nil, nil, err
+	}
+	if b, err = openOutput(pathB, stdout); err != nil {
+		a.discard()
+		return nil, nil, err
+	}
+	if a != nil && b != nil {
+		a.ignoreEPIPE, b.ignoreEPIPE = true, true
+	}
+	return a, b, nil
+}
+
+// writeOutput opens an output and lets write fill it. It keeps the file only if write succeeds.
+func writeOutput(path string, stdout io.Writer, write func(io.Writer) error) error {
+	o, err := openOutput(path, stdout)
+	if err != nil {
+		return err
+	}
+	defer o.discard()
+	if err := write(o); err != nil {
+		return err
+	}
+	return o.keep()
+}
+
 // sameFile reports whether two paths name the same file. The file need not exist yet, but its directory must.
 func sameFile(a, b string) bool {
 	aDir, aErr := os.Stat(filepath.Dir(a))

@@ -9,6 +9,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"maps"
+
 	"felix/analysis/internal/chart"
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/load"
@@ -40,15 +42,7 @@ func runReport(args []string, stdout io.Writer, say func(string, ...any)) error 
 		return err
 	}
 	path := cmp.Or(out, filepath.Join(x.sessions[0].Session.Dir, "report.html"))
-	to, err := openOutput(path, stdout)
-	if err != nil {
-		return err
-	}
-	defer to.discard()
-	if err := page.Write(to, colors); err != nil {
-		return err
-	}
-	if err := to.keep(); err != nil {
+	if err := writeOutput(path, stdout, func(w io.Writer) error { return page.Write(w, colors) }); err != nil {
 		return err
 	}
 	if path != "-" {
@@ -136,9 +130,7 @@ func (x *sessionReport) chartData(say load.Say) (chart.SessionData, error) {
 		}
 		all.Cells = append(all.Cells, data.Cells...)
 		all.Stages = append(all.Stages, data.Stages...)
-		for key, name := range data.Names {
-			all.Names[key] = name
-		}
+		maps.Copy(all.Names, data.Names)
 	}
 	for _, c := range x.comparisons {
 		all.Comparisons = append(all.Comparisons, forestOf(c))

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io"
 
 	"github.com/spf13/pflag"
@@ -13,10 +12,10 @@ import (
 // runTable runs the command analysis table. Say prints remarks on stderr.
 func runTable(args []string, stdout io.Writer, say func(string, ...any)) error {
 	var src source
-	var format tableFormat
+	format := newFormatFlag("text", "md")
 	f := pflag.NewFlagSet("table", pflag.ContinueOnError)
 	src.addFlags(f)
-	f.Var(&format, "format", "format: text for a terminal, or Markdown")
+	f.Var(format, "format", "format: text for a terminal, or Markdown")
 	const about = "analysis table prints the cells of a session: medians with intervals, the slowest trial, spread,\n" +
 		"slow modes, and whether a figure may be published. Name a session with latest (the newest one of a\n" +
 		"grid), its id, its directory's name, the beginning of either, or its path."
@@ -34,29 +33,9 @@ func runTable(args []string, stdout io.Writer, say func(string, ...any)) error {
 	all := trials.Cells()
 	sortCells(all, sessions)
 	sayFigures(all, say)
-	return cells.Table{Cells: all, Format: format.Format, Names: gridNames(sessions)}.Write(stdout)
-}
-
-// tableFormat is the value of the flag --format. It implements pflag.Value.
-type tableFormat struct{ cells.Format }
-
-func (f *tableFormat) String() string {
-	if f.Format == cells.Markdown {
-		return "md"
+	table := cells.Table{Cells: all, Names: gridNames(sessions)}
+	if format.word == "md" {
+		table.Format = cells.Markdown
 	}
-	return "text"
+	return table.Write(stdout)
 }
-
-func (f *tableFormat) Set(s string) error {
-	switch s {
-	case "text":
-		f.Format = cells.Text
-	case "md":
-		f.Format = cells.Markdown
-	default:
-		return fmt.Errorf("%q: want one of text, md", s)
-	}
-	return nil
-}
-
-func (f *tableFormat) Type() string { return "text|md" }

@@ -25,21 +25,16 @@ type Writer struct {
 }
 
 // NewWriter returns a Writer for the format. RunsTo or cellsTo may be nil to leave out that table.
-func NewWriter(runsTo, cellsTo io.Writer, format Format) (*Writer, error) {
+func NewWriter(runsTo, cellsTo io.Writer, format Format) *Writer {
 	w := &Writer{grouper: cells.NewGrouper(), origins: map[string]*origin{}}
 	w.grouper.KeepHistograms = cellsTo != nil // only the cells table shows them
-	var err error
 	if runsTo != nil {
-		if w.runsTable, err = newTable(runsTo, format, "runs", runColumns); err != nil {
-			return nil, err
-		}
+		w.runsTable = newTable(runsTo, format, "runs", runColumns)
 	}
 	if cellsTo != nil {
-		if w.cellsTable, err = newTable(cellsTo, format, "cells", cellColumns); err != nil {
-			return nil, err
-		}
+		w.cellsTable = newTable(cellsTo, format, "cells", cellColumns)
 	}
-	return w, nil
+	return w
 }
 
 // Add writes the record's row in the runs table, and adds the record to its cell.

@@ -8,38 +8,19 @@ import (
 	"io"
 	"math"
 	"strconv"
-	"strings"
 )
 
 // Format is the output format of a table.
-type Format int
+type Format string
 
 // CSV starts with a line of column names and follows RFC 4180, except that lines end with LF. JSON is one document,
 // {"schema", "runs" or "cells": [object, …]}, with one object per line.
 const (
-	CSV Format = iota
-	JSON
+	CSV  Format = "csv"
+	JSON Format = "json"
 )
 
-var formatTexts = []string{"csv", "json"}
-
-func (f Format) String() string { return formatTexts[f] }
-
-// Set parses a format. With String and Type, it implements pflag.Value.
-func (f *Format) Set(s string) error {
-	for i, t := range formatTexts {
-		if s == t {
-			*f = Format(i)
-			return nil
-		}
-	}
-	return fmt.Errorf("%q: want one of %s", s, strings.Join(formatTexts, ", "))
-}
-
-// Type returns the choices, for the flag's usage text.
-func (f Format) Type() string { return strings.Join(formatTexts, "|") }
-
-// table writes rows as they arrive.
+// table writes rows as they arrive. Its buffer keeps the first write error, which writeRow and close return.
 type table[Row any] struct {
 	columns []column[Row]
 	format  Format
@@ -51,17 +32,18 @@ type table[Row any] struct {
 }
 
 // newTable returns a table and writes its beginning. The name is "runs" or "cells".
-func newTable[Row any](w io.Writer, format Format, name string, columns []column[Row]) (*table[Row], error) {
+func newTable[Row any](w io.Writer, format Format, name string, columns []column[Row]) *table[Row] {
 	t := &table[Row]{columns: columns, format: format, w: bufio.NewWriterSize(w, 64<<10), fields: make([]string, len(columns))}
 	if format == JSON {
-		_, err := fmt.Fprintf(t.w, "{\"schema\":%q,%q:[", schemaOf(name), name)
-		return t, err
+		fmt.Fprintf(t.w, "{\"schema\":%q,%q:[", schemaOf(name), name)
+		return t
 	}
 	t.csv = csv.NewWriter(t.w)
 	for i, c := range columns {
 		t.fields[i] = c.Name
 	}
-	return t, t.csv.Write(t.fields)
+	_ = t.csv.Write(t.fields) // the buffer keeps the error
+	return t
 }
 
 func (t *table[Row]) writeRow(r Row) error {
@@ -104,14 +86,9 @@ func (t *table[Row]) writeObject(r Row) error {
 // close writes the end of the table. It does not close the underlying writer.
 func (t *table[Row]) close() error {
 	if t.format == JSON {
-		if _, err := t.w.WriteString("\n]}\n"); err != nil {
-			return err
-		}
+		fmt.Fprint(t.w, "\n]}\n")
 	} else {
 		t.csv.Flush()
-		if err := t.csv.Error(); err != nil {
-			return err
-		}
 	}
 	return t.w.Flush()
 }

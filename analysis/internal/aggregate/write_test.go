@@ -22,10 +22,7 @@ func write(t *testing.T, format Format) string {
 		{Column{"value", "text", "", ""}, func(v any) any { return v }},
 		{Column{"beside", "text", "", ""}, func(any) any { return "x" }},
 	}
-	table, err := newTable(&b, format, "runs", columns)
-	if err != nil {
-		t.Fatal(err)
-	}
+	table := newTable(&b, format, "runs", columns)
 	for _, v := range odd {
 		if err := table.writeRow(v); err != nil {
 			t.Fatal(err)

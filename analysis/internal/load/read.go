@@ -2,7 +2,6 @@ package load
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 
 	"felix/internal/runrecord"
@@ -15,9 +14,6 @@ type Record struct {
 	Line    int    // line in the session's records, from 1
 	Cell    string // name of the record's case in the session's grid; "" if it has none
 }
-
-// Where returns the file and line of the record, for messages.
-func (r *Record) Where() string { return fmt.Sprintf("%s:%d", r.Session.RecordsPath(), r.Line) }
 
 // Tally counts what Read has read and skipped.
 type Tally = runrecord.SessionTally

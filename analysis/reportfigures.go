@@ -86,7 +86,7 @@ func figureOf(what string, f cells.Figure) report.Figure {
 		}
 		interval = fmt.Sprintf("%s %s to %s, n=%d", kind, u.Number(f.Low), u.Number(f.High), f.N)
 	}
-	return report.Figure{What: what, Value: u.Number(f.Median) + " " + withSymbols(u.Name), Interval: interval}
+	return report.Figure{What: what, Value: withUnit(f.Metric, f.Median), Interval: interval}
 }
 
 // overloadFigures returns the highest rate that arrived, the case that lost most messages, and the slowest tail.

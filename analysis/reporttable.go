@@ -149,27 +149,19 @@ func figureValue(f cells.Figure) report.Value {
 	if f.N == 0 {
 		return noValue
 	}
-	u := cells.UnitOf(f.Metric.Unit(), f.Median)
-	v := report.Value{Text: u.Number(f.Median) + " " + withSymbols(u.Name), Sort: strconv.FormatFloat(f.Median, 'g', 6, 64)}
-	if !math.IsNaN(f.Low) {
-		v.Extra = fmt.Sprintf("[%s, %s]", u.Number(f.Low), u.Number(f.High))
-		if f.Coverage < cells.Confidence {
-			v.Extra += "*"
-		}
-	}
-	return v
+	return report.Value{Text: withUnit(f.Metric, f.Median), Extra: f.IntervalText(), Sort: strconv.FormatFloat(f.Median, 'g', 6, 64)}
 }
 
 // trialsOf lists the trials of a cell.
 func trialsOf(c *cells.Cell) (list []report.Trial) {
 	for i := range c.Trials {
 		t := &c.Trials[i]
-		row := report.Trial{Run: t.RunID, Name: fmt.Sprintf("trial %d", t.Number), Main: trialText(t, c.Main.Metric)}
+		row := report.Trial{Run: t.RunID, Name: fmt.Sprintf("trial %d", t.Number), Main: withUnit(c.Main.Metric, t.Values.Of(c.Main.Metric))}
 		if t.Number < 0 { // it has no number, so the end of its id names it
 			row.Name = "run …" + t.RunID[max(0, len(t.RunID)-8):]
 		}
 		if !c.Throughput {
-			row.Tail = "p99 " + trialText(t, runrecord.P99)
+			row.Tail = "p99 " + withUnit(runrecord.P99, t.Values.Of(runrecord.P99))
 		}
 		var notes []string
 		if !t.Valid {
@@ -190,9 +182,8 @@ func trialsOf(c *cells.Cell) (list []report.Trial) {
 	return list
 }
 
-// trialText returns one figure of a trial with its unit.
-func trialText(t *cells.Trial, m runrecord.Metric) string {
-	value := t.Values.Of(m)
+// withUnit prints a value of a metric with its unit.
+func withUnit(m runrecord.Metric, value float64) string {
 	u := cells.UnitOf(m.Unit(), value)
 	return u.Number(value) + " " + withSymbols(u.Name)
 }

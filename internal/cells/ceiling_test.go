@@ -51,7 +51,7 @@ func TestCeilings(t *testing.T) {
 		t.Error("a share without a probe")
 	}
 	var b bytes.Buffer
-	if err := cells.WriteTable(&b, cs, cells.Text); err != nil {
+	if err := (cells.Table{Cells: cs}).Write(&b); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"of relay", "63%", "ceiling", "same payload, batch, fanout and topology"} {
@@ -60,7 +60,7 @@ func TestCeilings(t *testing.T) {
 		}
 	}
 	b.Reset()
-	if err := cells.WriteTable(&b, cs[:1], cells.Text); err != nil || strings.Contains(b.String(), "relay") {
+	if err := (cells.Table{Cells: cs[:1]}).Write(&b); err != nil || strings.Contains(b.String(), "relay") {
 		t.Errorf("a table without probes speaks of one (%v):\n%s", err, b.String())
 	}
 }

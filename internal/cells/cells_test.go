@@ -239,9 +239,9 @@ func TestGroupIgnoresARunReadTwice(t *testing.T) {
 	g := cells.NewGrouper()
 	r := record(flood, 480)
 	g.Add(r)
-	g.Add(r)
-	if cs := g.Cells(); cs[0].N != 1 || g.Duplicates() != 1 {
-		t.Errorf("n %d, %d duplicates; want 1 and 1", cs[0].N, g.Duplicates())
+	id := g.Add(r)
+	if cs := g.Cells(); cs[0].N != 1 || id != "" {
+		t.Errorf("n %d, second id %q; want 1 and none", cs[0].N, id)
 	}
 	none := record(flood, 480, func(r *runrecord.Record) { r.RunID = "" })
 	g.Add(none)

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"cmp"
+
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -17,13 +19,6 @@ type factor struct {
 	levelOf func(*Cell) string
 	ofCase  bool   // describes the case, as the names of a grid's cells do; the others describe how it was measured
 	usual   string // the level that is not worth mentioning when all cells have it
-}
-
-func (f factor) title() string {
-	if f.head != "" {
-		return f.head
-	}
-	return f.name
 }
 
 // shortHeads are the column headings of factors with long names.
@@ -56,7 +51,7 @@ func caseFactors(cells []Cell) []factor {
 		levelOf: func(c *Cell) string { return strconv.FormatInt(c.Case.SendWindow, 10) },
 	})
 	for _, size := range workload.SizeFactors {
-		factors = append(factors, factor{name: size, usual: "-", levelOf: func(c *Cell) string { return levelInName(c.Key, size) }})
+		factors = append(factors, factor{name: size, usual: "-", levelOf: func(c *Cell) string { return LevelInName(c.Key, size) }})
 	}
 	for _, section := range workload.Sections { // settings, such as those of the broker
 		settings := func(c *Cell) map[string]string { return *section.SettingsOf(&c.Case.Case) }
@@ -120,8 +115,8 @@ func otherFactors(cells []Cell) []factor {
 	return factors
 }
 
-// buildMode names the unusual compiler options of a build, as "race+coverage", or returns "plain".
-func buildMode(b *runrecord.Build) string {
+// DistortingFlags names the compiler options of a build that distort its figures: race, coverage and unoptimized.
+func DistortingFlags(b *runrecord.Build) []string {
 	var options []string
 	if b.Race {
 		options = append(options, "race")
@@ -132,13 +127,16 @@ func buildMode(b *runrecord.Build) string {
 	if !b.Optimized {
 		options = append(options, "unoptimized")
 	}
+	return options
+}
+
+// buildMode names the unusual compiler options of a build, as "race+coverage", or returns "plain".
+func buildMode(b *runrecord.Build) string {
+	options := DistortingFlags(b)
 	if b.PGO {
 		options = append(options, "pgo")
 	}
-	if len(options) == 0 {
-		return "plain"
-	}
-	return strings.Join(options, "+")
+	return cmp.Or(strings.Join(options, "+"), "plain")
 }
 
 // gridFactors returns the factors in the names that a grid gives its cells, such as "payload=256 preset=P1_hash". The names
@@ -156,15 +154,15 @@ func gridFactors(cells []Cell, names map[string]string) []factor {
 				return nil // the name does not consist of factors
 			}
 			if !slices.ContainsFunc(factors, func(f factor) bool { return f.name == k }) {
-				factors = append(factors, factor{name: k, levelOf: func(c *Cell) string { return levelInName(names[c.Key], k) }})
+				factors = append(factors, factor{name: k, levelOf: func(c *Cell) string { return LevelInName(names[c.Key], k) }})
 			}
 		}
 	}
 	return factors
 }
 
-// levelInName returns the level of a factor in a cell's key or grid name, or "-".
-func levelInName(name, factorName string) string {
+// LevelInName returns the level of a factor in a cell's key or grid name, or "-".
+func LevelInName(name, factorName string) string {
 	for _, word := range strings.Fields(name) {
 		if level, ok := strings.CutPrefix(word, factorName+"="); ok {
 			return level
@@ -180,11 +178,7 @@ func configFactors(cells []Cell, known []factor) []factor {
 	differ := map[string]bool{}     // names of settings
 	for i := range cells {
 		c := &cells[i]
-		levels := make([]string, len(known))
-		for k, f := range known {
-			levels[k] = f.levelOf(c)
-		}
-		key := strings.Join(levels, "\x00")
+		key := levelsOf(c, known)
 		first := firstWith[key]
 		if first == nil {
 			firstWith[key] = c

@@ -124,11 +124,16 @@ func (f Figure) String() string {
 		return "n/a"
 	}
 	u := unitOfFigure(f)
-	text := u.Number(f.Median) + " " + u.Name
+	return strings.TrimSpace(u.Number(f.Median) + " " + u.Name + " " + f.IntervalText())
+}
+
+// IntervalText returns the interval of String alone, or "" for a single trial.
+func (f Figure) IntervalText() string {
 	if math.IsNaN(f.Low) {
-		return text // a single trial has no interval
+		return ""
 	}
-	text += fmt.Sprintf(" [%s, %s]", u.Number(f.Low), u.Number(f.High))
+	u := unitOfFigure(f)
+	text := fmt.Sprintf("[%s, %s]", u.Number(f.Low), u.Number(f.High))
 	if f.Coverage < Confidence {
 		text += "*"
 	}

@@ -21,10 +21,9 @@ type Grouper struct {
 	// before the first Add.
 	KeepHistograms bool
 
-	groups     map[string]*group   // by groupKey
-	order      []*group            // as they first appeared
-	seen       map[string]struct{} // run ids
-	duplicates int
+	groups map[string]*group   // by groupKey
+	order  []*group            // as they first appeared
+	seen   map[string]struct{} // run ids
 
 	// What many trials have in common is kept once.
 	texts     map[string]string            // see intern
@@ -61,12 +60,11 @@ func Group(records []*runrecord.Record) []Cell {
 	return g.Cells()
 }
 
-// Add adds a record to its cell and returns the cell's ID. It ignores a run that was added before, counts it in
-// Duplicates and returns "". So overlapping files don't count a trial twice.
+// Add adds a record to its cell and returns the cell's ID. It ignores a run that was added before, and returns "".
+// So overlapping files don't count a trial twice.
 func (g *Grouper) Add(r *runrecord.Record) (id string) {
 	if r.RunID != "" {
 		if _, again := g.seen[r.RunID]; again {
-			g.duplicates++
 			return ""
 		}
 		g.seen[r.RunID] = struct{}{}
@@ -92,9 +90,6 @@ func (g *Grouper) Add(r *runrecord.Record) (id string) {
 	return target.cell.ID
 }
 
-// Duplicates returns how many records Add ignored because their run had been added before.
-func (g *Grouper) Duplicates() int { return g.duplicates }
-
 // Cells returns the cells with their figures, in the order in which they first appeared. More records may be added
 // afterwards, which does not change the returned cells.
 func (g *Grouper) Cells() []Cell {
@@ -118,14 +113,12 @@ func (g *Grouper) newCell(r *runrecord.Record, groupKey string, config map[strin
 		g.hostNames[r.Host.Fingerprint] = hostName
 	}
 	id := sha256.Sum256([]byte(groupKey))
-	c := Cell{
+	return Cell{
 		ID: hex.EncodeToString(id[:6]), Key: r.Case.Key, Kind: r.Kind, Arm: orEmpty(r.Arm), Case: r.Case, Build: r.Build,
 		Host: r.Host.Fingerprint, HostName: hostName,
 		Env: maps.Clone(r.Env), Lossless: r.Lossless, Perturbed: slices.Clone(r.Perturbed), Config: config,
-		Reasons: map[string]int{}, Throughput: r.Case.MeasuresRate(),
+		Reasons: map[string]int{}, Throughput: r.Case.MeasuresRate(), Promise: r.Promise.String(),
 	}
-	c.Promise = r.Promise.String()
-	return c
 }
 
 // groupKey joins everything that separates one cell from another.
@@ -190,10 +183,6 @@ func valueText(v any) string {
 		return strconv.FormatBool(v)
 	case float64:
 		return strconv.FormatFloat(v, 'f', -1, 64)
-	case int:
-		return strconv.Itoa(v)
-	case int64:
-		return strconv.FormatInt(v, 10)
 	}
 	b, err := json.Marshal(v)
 	if err != nil {

@@ -123,7 +123,7 @@ func (c *Cell) setMarks(mixedSizes bool) {
 		markIf{MarkMissing, c.Main.N < c.N},
 		markIf{MarkUndersized, undersized},
 		markIf{MarkPerturbed, len(c.Perturbed) > 0},
-		markIf{MarkBuild, build.Race || build.Coverage || !build.Optimized},
+		markIf{MarkBuild, len(DistortingFlags(build)) > 0},
 	)
 	c.Caveats = marksThatApply(
 		markIf{CaveatCapped, capped},

@@ -58,3 +58,15 @@ func isDefault(word string) bool {
 func countDistinct(names []string) int {
 	return len(slices.Compact(slices.Sorted(slices.Values(names))))
 }
+
+// Qualify adds to a name of the cell that a probe was measured, and which instruments, such as a profiler, slowed the trials down.
+func (c *Cell) Qualify(name string) string {
+	isProbe := c.Kind != "" && c.Kind != "case" // a minimal stand-in for the broker was measured
+	if isProbe && !strings.Contains(name, "probe=") {
+		name = "probe=" + c.Kind + " " + name
+	}
+	if len(c.Perturbed) > 0 {
+		name += " perturbed=" + strings.ReplaceAll(strings.Join(c.Perturbed, "+"), " ", "_")
+	}
+	return name
+}

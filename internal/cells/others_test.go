@@ -28,7 +28,7 @@ func TestTableOfSystems(t *testing.T) {
 		latency(nats, 100), latency(nats, 100, invalid("cut short"), func(r *runrecord.Record) { r.Counts.ExpectedUnknown = true }),
 	}
 	var b strings.Builder
-	if err := cells.WriteTable(&b, cells.Group(all), cells.Text); err != nil {
+	if err := (cells.Table{Cells: cells.Group(all)}).Write(&b); err != nil {
 		t.Fatal(err)
 	}
 	want := map[string][]string{"felix": {"34", "0"}, "redis": {"12", "77"}, "nats": {"-", "?"}, "mqtt": {"-", "-"}}
@@ -65,7 +65,7 @@ func TestLongPromisesBecomeLetters(t *testing.T) {
 		}
 	}
 	var b strings.Builder
-	if err := cells.WriteTable(&b, cells.Group(all), cells.Text); err != nil {
+	if err := (cells.Table{Cells: cells.Group(all)}).Write(&b); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"promise A: ack received, slow readers: publishers wait", "promise B: ack stored, slow readers: publishers wait", "system", "fanout"} {

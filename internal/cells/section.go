@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"cmp"
+
 	"felix/internal/workload"
 )
 
@@ -220,7 +222,7 @@ func (s *section) useLetters(factors []factor) (out []factor, notes []string) {
 	return out, notes
 }
 
-// column is a column with a figure of the cells.
+// column shows a factor or a figure of the cells.
 type column struct {
 	head  string
 	left  bool // aligned left
@@ -275,22 +277,20 @@ func (s *section) figures() []column {
 
 // table returns a table with one row for each cell.
 func (s *section) table(factors []factor, figures []column) TextTable {
-	var t TextTable
+	var columns []column
 	for _, f := range factors {
-		t.Heads = append(t.Heads, f.title())
-		t.Left = append(t.Left, !s.isNumeric(f))
+		columns = append(columns, column{head: cmp.Or(f.head, f.name), left: !s.isNumeric(f), text: f.levelOf})
 	}
-	for _, figure := range figures {
-		t.Heads = append(t.Heads, figure.head)
-		t.Left = append(t.Left, figure.left)
+	columns = append(columns, figures...)
+	var t TextTable
+	for _, c := range columns {
+		t.Heads = append(t.Heads, c.head)
+		t.Left = append(t.Left, c.left)
 	}
 	for i := range s.cells {
 		var row []string
-		for _, f := range factors {
-			row = append(row, f.levelOf(&s.cells[i]))
-		}
-		for _, figure := range figures {
-			row = append(row, figure.text(&s.cells[i]))
+		for _, c := range columns {
+			row = append(row, c.text(&s.cells[i]))
 		}
 		t.Rows = append(t.Rows, row)
 	}

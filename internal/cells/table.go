@@ -21,11 +21,6 @@ type Table struct {
 	Names map[string]string
 }
 
-// WriteTable writes the cells as a table without grid names.
-func WriteTable(w io.Writer, cells []Cell, f Format) error {
-	return Table{Cells: cells, Format: f}.Write(w)
-}
-
 // Write writes the table. Without cells it writes that nothing was measured.
 func (t Table) Write(w io.Writer) error {
 	p := Page{Format: t.Format}

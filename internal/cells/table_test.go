@@ -204,7 +204,7 @@ func (full) Write([]byte) (int, error) { return 0, errFull }
 
 func TestTableWriteError(t *testing.T) {
 	for _, records := range [][]*runrecord.Record{nil, floods(480)} {
-		if err := cells.WriteTable(full{}, cells.Group(records), cells.Text); !errors.Is(err, errFull) {
+		if err := (cells.Table{Cells: cells.Group(records)}).Write(full{}); !errors.Is(err, errFull) {
 			t.Errorf("%d records: %v, want the error of the writer", len(records), err)
 		}
 	}

@@ -3,6 +3,7 @@ package aggregate
 import (
 	"slices"
 
+	"felix/internal/cells"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -77,21 +78,8 @@ var buildColumns = []column[*runrecord.Build]{
 	text("go", "version of the toolchain", func(b *runrecord.Build) string { return b.Go }),
 	text("quic_go", "version of the QUIC library", func(b *runrecord.Build) string { return orEmpty(b.QuicGo) }),
 	boolean("pgo", "whether the compiler used a CPU profile; false in old records", func(b *runrecord.Build) bool { return b.PGO }),
-	text("build_flags", "build flags that distort the figures: race, coverage, unoptimized; joined by semicolons", distortingFlags),
-}
-
-func distortingFlags(b *runrecord.Build) string {
-	var flags []string
-	if b.Race {
-		flags = append(flags, "race")
-	}
-	if b.Coverage {
-		flags = append(flags, "coverage")
-	}
-	if !b.Optimized {
-		flags = append(flags, "unoptimized")
-	}
-	return joined(flags)
+	text("build_flags", "build flags that distort the figures: race, coverage, unoptimized; joined by semicolons",
+		func(b *runrecord.Build) string { return joined(cells.DistortingFlags(b)) }),
 }
 
 // distributionColumns describe the distribution of one kind of latency. A percentile is unknown if fewer than 10 samples lie

@@ -202,6 +202,7 @@ func countBelow(limit float64, values []float64) int {
 
 // setFinding sets the finding that follows from the interval. WhyNotJudged is "" if the row may be judged.
 func (r *Row) setFinding(whyNotJudged string) {
+	higher, lower := r.Interval.Low > 1, r.Interval.High < 1 // whether head is certainly higher or lower than base
 	switch {
 	case math.IsNaN(r.Ratio):
 		r.Finding, r.Why = NoRatio, r.whyNoRatio()
@@ -209,16 +210,10 @@ func (r *Row) setFinding(whyNotJudged string) {
 		r.Finding, r.Why = NotJudged, whyNotJudged
 	case !r.Enough:
 		r.Finding = Few
-	case r.Interval.Low > 1: // head is higher
-		r.Finding = Worse
-		if r.Metric.HigherIsBetter() {
-			r.Finding = Better
-		}
-	case r.Interval.High < 1: // head is lower
+	case higher && r.Metric.HigherIsBetter(), lower && !r.Metric.HigherIsBetter():
 		r.Finding = Better
-		if r.Metric.HigherIsBetter() {
-			r.Finding = Worse
-		}
+	case higher, lower:
+		r.Finding = Worse
 	default:
 		r.Finding = Unclear
 	}

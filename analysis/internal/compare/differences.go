@@ -146,17 +146,7 @@ func (m *Matched) whyNotJudged() string {
 
 // distortingFlags names the build flags that distort figures, as "race+coverage". It returns "" if there are none.
 func distortingFlags(c *cells.Cell) string {
-	var flags []string
-	if c.Build.Race {
-		flags = append(flags, "race")
-	}
-	if c.Build.Coverage {
-		flags = append(flags, "coverage")
-	}
-	if !c.Build.Optimized {
-		flags = append(flags, "unoptimized")
-	}
-	return strings.Join(flags, "+")
+	return strings.Join(cells.DistortingFlags(&c.Build), "+")
 }
 
 func orUnknown(s *string) string {

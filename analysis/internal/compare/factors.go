@@ -25,7 +25,7 @@ func (s Side) levelOf(c *cells.Cell, factor string) (level string, ok bool) {
 	if factor == armFactor {
 		return c.Arm, c.Arm != ""
 	}
-	if level, ok := levelInName(s.Names[c.Key], factor); ok {
+	if level := cells.LevelInName(s.Names[c.Key], factor); level != "-" {
 		return level, true
 	}
 	if section, key, ok := strings.Cut(factor, "."); ok {
@@ -129,7 +129,7 @@ func armFactors(s Side) []string {
 		shared := false
 		for i := range s.Cells {
 			c := &s.Cells[i]
-			level, _ := levelInName(s.nameOf(c), factor) // "" if the name lacks the factor
+			level := cells.LevelInName(s.nameOf(c), factor)
 			if arm, seen := armAt[level]; seen && arm != c.Arm {
 				shared = true
 			}

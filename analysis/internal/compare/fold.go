@@ -11,46 +11,37 @@ import (
 // settings, so it ends up in a cell of its own. Without Fold, a session that crashes would look like one with fewer
 // trials. If several cells could be the right one, Fold leaves the trials where they are.
 func Fold(list []cells.Cell) []cells.Cell {
-	measured := map[string][]int{}
+	type armCase struct{ arm, caseID string }
+	measured := map[armCase][]*cells.Cell{}
+	sameCase := func(c *cells.Cell) []*cells.Cell { return measured[armCase{c.Arm, c.CaseID()}] }
+	folds := func(c cells.Cell) bool { return !hasResult(&c) && len(sameCase(&c)) == 1 }
 	out := slices.Clone(list)
 	for i := range out {
-		if hasResult(&out[i]) {
-			k := out[i].Arm + "\x00" + out[i].CaseID()
-			measured[k] = append(measured[k], i)
+		if c := &out[i]; hasResult(c) {
+			measured[armCase{c.Arm, c.CaseID()}] = append(sameCase(c), c)
 		}
 	}
-	folded := map[int]bool{}
-	for i := range out {
-		c := &out[i]
-		if hasResult(c) {
-			continue
-		}
-		if at := measured[c.Arm+"\x00"+c.CaseID()]; len(at) == 1 {
-			into := &out[at[0]]
-			into.Failed += c.Failed
-			into.Interrupted += c.Interrupted
-			into.Trials = append(slices.Clone(into.Trials), c.Trials...)
-			into.Reasons = maps.Clone(into.Reasons)
-			if into.Reasons == nil {
-				into.Reasons = map[string]int{}
-			}
-			for reason, n := range c.Reasons {
-				into.Reasons[reason] += n
-			}
-			if c.Failed > 0 && !slices.Contains(into.Marks, cells.MarkFailed) {
-				into.Marks = append(slices.Clone(into.Marks), cells.MarkFailed)
-				into.Publishable = false
-			}
-			folded[i] = true
+	for _, c := range list {
+		if folds(c) {
+			addTrials(sameCase(&c)[0], &c)
 		}
 	}
-	var kept []cells.Cell
-	for i := range out {
-		if !folded[i] {
-			kept = append(kept, out[i])
-		}
+	return slices.DeleteFunc(out, folds)
+}
+
+// addTrials adds the trials of a cell without any result to another cell. It copies the lists and maps that it changes.
+func addTrials(into, from *cells.Cell) {
+	into.Failed += from.Failed
+	into.Interrupted += from.Interrupted
+	into.Trials = slices.Concat(into.Trials, from.Trials)
+	into.Reasons = maps.Clone(into.Reasons)
+	for reason, n := range from.Reasons {
+		into.Reasons[reason] += n
 	}
-	return kept
+	if from.Failed > 0 && !slices.Contains(into.Marks, cells.MarkFailed) {
+		into.Marks = append(slices.Clone(into.Marks), cells.MarkFailed)
+		into.Publishable = false
+	}
 }
 
 // hasResult reports whether any trial of the cell ran to its end.

@@ -129,7 +129,7 @@ func groupKey(c *cells.Cell, name, factor string) string {
 	if factor != armFactor { // arms may differ in environment variables
 		env := maps.Clone(c.Env)
 		delete(env, factor)
-		parts = append(parts, c.Arm, mapKey(env))
+		parts = append(parts, c.Arm, fmt.Sprintf("%q", env))
 	}
 	return strings.Join(parts, "\x00")
 }

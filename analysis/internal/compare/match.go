@@ -1,9 +1,8 @@
 package compare
 
 import (
-	"encoding/json"
+	"fmt"
 	"slices"
-	"strings"
 
 	"felix/internal/cells"
 )
@@ -78,14 +77,5 @@ func byCase(all []cells.Cell) (groups map[string][]*cells.Cell, keys []string) {
 // settingsKey returns a text that is the same for all cells with the same settings, environment and instruments, such as a
 // profiler.
 func settingsKey(c *cells.Cell) string {
-	return strings.Join([]string{strings.Join(c.Perturbed, "+"), mapKey(c.Env), string(c.Lossless), mapKey(c.Config)}, "\x00")
-}
-
-// mapKey returns a text that is the same for equal maps.
-func mapKey(m map[string]string) string {
-	text, err := json.Marshal(m) // sorts the keys
-	if err != nil {
-		return "" // unreachable: a map of strings can always be encoded
-	}
-	return string(text)
+	return fmt.Sprintf("%q %q %q %q", c.Perturbed, c.Env, c.Lossless, c.Config) // fmt sorts the keys of a map
 }

@@ -17,27 +17,11 @@ func commonName(c *cells.Cell, base, head Side) string {
 	if inBase != "" && inHead != "" && inBase != inHead {
 		name = c.Key
 	}
-	if c.Kind != "" && c.Kind != "case" && !strings.Contains(name, "probe=") {
-		name = "probe=" + c.Kind + " " + name
-	}
-	if len(c.Perturbed) > 0 { // by instruments, such as a profiler
-		name += " perturbed=" + strings.ReplaceAll(strings.Join(c.Perturbed, "+"), " ", "_")
-	}
-	return name
+	return c.Qualify(name)
 }
 
 // nameOf returns the name of one of the side's cells.
 func (s Side) nameOf(c *cells.Cell) string { return commonName(c, s, s) }
-
-// levelInName returns the level that a name gives for the factor. Ok is false if the name lacks the factor.
-func levelInName(name, factor string) (level string, ok bool) {
-	for _, word := range strings.Fields(name) {
-		if level, ok := strings.CutPrefix(word, factor+"="); ok {
-			return level, true
-		}
-	}
-	return "", false
-}
 
 // withoutFactors removes the words of the given factors from a name.
 func withoutFactors(name string, factors []string) string {

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
 
 	"felix/internal/cells"
@@ -33,7 +34,7 @@ func (s *Set) WriteBench(w io.Writer) (lines int, err error) {
 			source = text
 			fmt.Fprintln(b, text)
 		}
-		benchName := "BenchmarkFelix/" + escapeNumber(oneWord(names[i], "/"))
+		benchName := "BenchmarkFelix/" + finalNumber.ReplaceAllString(oneWord(names[i], "/"), "${0}_")
 		for j := range c.Trials {
 			t := &c.Trials[j]
 			if !t.Used() { // it is not valid, or was repeated
@@ -75,15 +76,6 @@ func benchFigures(c *cells.Cell, t *cells.Trial) string {
 	return text
 }
 
-// escapeNumber appends "_" to a name that ends in "-NUMBER". Otherwise benchstat would take the number for GOMAXPROCS, and hide
-// it.
-func escapeNumber(name string) string {
-	i := len(name)
-	for i > 0 && name[i-1] >= '0' && name[i-1] <= '9' {
-		i--
-	}
-	if i > 0 && i < len(name) && name[i-1] == '-' {
-		return name + "_"
-	}
-	return name
-}
+// finalNumber matches "-NUMBER" at the end of a name. Benchstat would take the number for GOMAXPROCS and hide it, so such a name
+// gets a "_" at its end.
+var finalNumber = regexp.MustCompile(`-[0-9]+$`)

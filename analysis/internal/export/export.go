@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"cmp"
+
 	"felix/internal/cells"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -92,21 +94,11 @@ func (s *Set) names() []string {
 
 // caseName names what a cell measures. Cells of different builds or settings can have the same name.
 func (s *Set) caseName(c *cells.Cell) string {
-	name := s.Names[c.Key]
-	if name == "" {
-		name = c.Key
-	}
-	isProbe := c.Kind != "" && c.Kind != "case" // a minimal stand-in for the broker was measured
-	if isProbe && !strings.Contains(name, "probe=") {
-		name = "probe=" + c.Kind + " " + name
-	}
+	name := cmp.Or(s.Names[c.Key], c.Key)
 	if c.Arm != "" { // the side of a comparison
 		name += " arm=" + c.Arm
 	}
-	if len(c.Perturbed) > 0 { // by instruments such as a profiler
-		name += " perturbed=" + strings.ReplaceAll(strings.Join(c.Perturbed, "+"), " ", "_")
-	}
-	return name
+	return c.Qualify(name)
 }
 
 // tellApart appends textOf(cell) to each name that several cells share, if that text differs between them.

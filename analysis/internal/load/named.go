@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"cmp"
+
 	"felix/internal/runrecord"
 )
 
@@ -74,22 +76,19 @@ func Find(root, name string, say Say) (Found, error) {
 // findSession finds a session by its own name, with or without @STATE.
 func findSession(root, name string, say Say) (Found, error) {
 	s, broken, err := runrecord.FindSession(root, name)
-	if err == nil {
-		sayBroken(say, broken)
-		return Found{Session: s}, nil
-	}
+	state := ""
 	at := strings.LastIndexByte(name, '@')
 	hasState := at > 0 && at < len(name)-1
 	notFound := errors.Is(err, runrecord.ErrNoSession) || errors.Is(err, fs.ErrNotExist) // a path gives ErrNotExist
-	if !hasState || !notFound {
-		return Found{}, err
+	if hasState && notFound {
+		state = name[at+1:]
+		s, broken, err = runrecord.FindSession(root, name[:at])
 	}
-	s, broken, err = runrecord.FindSession(root, name[:at])
 	if err != nil {
 		return Found{}, err
 	}
 	sayBroken(say, broken)
-	return Found{Session: s, State: name[at+1:]}, nil
+	return Found{Session: s, State: state}, nil
 }
 
 // An abbreviated id must have at least 7 digits. Shorter ones are more likely ordinary words.
@@ -154,7 +153,7 @@ func statesOf(s *runrecord.Session) []sourceState {
 		}
 		return nil
 	}
-	silent := func(string, ...any) {}                 // who uses the session reads it again, and hears the remarks then
+	silent := func(string, ...any) {}                 // the caller reads the chosen session again, and prints the remarks then
 	_, _ = Read([]*runrecord.Session{s}, add, silent) // returns only errors of add, which has none
 	return states
 }
@@ -173,13 +172,7 @@ func stateOf(s *runrecord.Session, b *runrecord.Build, arm *string) sourceState 
 
 // name returns what selects the state within its session, as in SESSION@STATE.
 func (s sourceState) name() string {
-	switch {
-	case s.arm != "":
-		return s.arm
-	case s.tree != "":
-		return s.tree
-	}
-	return s.commit
+	return cmp.Or(s.arm, s.tree, s.commit)
 }
 
 // String describes the state, and begins with its name for the command line.

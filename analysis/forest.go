@@ -25,9 +25,11 @@ func drawComparisons(dir string, r *compare.Report, say load.Say) error {
 // and the interval of the ratio. A cell holds the trials of one case.
 func forestOf(c *compare.Comparison) *chart.Forest {
 	f := &chart.Forest{
-		Title: c.Headline(comparisonTitle(c)), Caption: howCompared(c), Notes: comparisonNotes(c), Shape: loadShape(c),
-		Base: sideName(&c.Base), BaseSource: sideSource(&c.Base),
-		Head: sideName(&c.Head), Source: sideSource(&c.Head),
+		About: chart.About{
+			Title: c.Headline(comparisonTitle(c)), Caption: howCompared(c), Notes: comparisonNotes(c), Shape: loadShape(c),
+			Source: sideSource(&c.Head),
+		},
+		Base: sideName(&c.Base), BaseSource: sideSource(&c.Base), Head: sideName(&c.Head),
 	}
 	for i := range c.Rows {
 		r := &c.Rows[i]

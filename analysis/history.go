@@ -176,9 +176,13 @@ func drawHistory(dir string, r *history.Report, say load.Say) error {
 func trendOf(s *history.Series) *chart.Trend {
 	newest := &s.Points[len(s.Points)-1]
 	t := &chart.Trend{
-		Title: s.Label() + " through " + count(len(s.Points), "session"), Caption: s.Cell, Measure: s.Label(), HigherIs: "worse",
-		Source: chart.SourceOf(filepath.Base(newest.Session.Dir), &newest.Build, newest.HostName), Shape: chart.ShapeOf(&newest.Case.Case),
-		Notes: []string{"A change can come from the machine. To be sure, compare the builds with matrix ab."},
+		About: chart.About{
+			Title: s.Label() + " through " + count(len(s.Points), "session"), Caption: s.Cell,
+			Source: chart.SourceOf(filepath.Base(newest.Session.Dir), &newest.Build, newest.HostName),
+			Shape:  chart.ShapeOf(&newest.Case.Case),
+			Notes:  []string{"A change can come from the machine. To be sure, compare the builds with matrix ab."},
+		},
+		Measure: s.Label(),
 	}
 	switch unit := s.Metric.Unit(); unit {
 	case "ns":
@@ -190,9 +194,6 @@ func trendOf(s *history.Series) *chart.Trend {
 	default: // a plain number, whose unit is named only in the text
 		t.Unit = chart.Count
 		t.Measure += " " + unit
-	}
-	if s.Metric.HigherIsBetter() {
-		t.HigherIs = "better"
 	}
 	for i := range s.Points {
 		p := &s.Points[i]

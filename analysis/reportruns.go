@@ -79,7 +79,7 @@ func runOverTime(name string, t *chart.Timeline) report.Run {
 			run.End = max(run.End, seconds)
 		}
 		for _, l := range from.Lines {
-			line := report.Line{Name: l.Name}
+			line := report.Line{Name: cmp.Or(l.Name, from.Name)}
 			for _, point := range l.Points {
 				var y *float64 // nil if the value is unknown, or has no place on a logarithmic axis
 				if v := rounded(point[1]); !math.IsNaN(v) && !math.IsInf(v, 0) && (v > 0 || !from.Log) {

@@ -13,14 +13,10 @@ import (
 // Bars draws what a whole consists of: the time of a message, or what became of all messages. Each row has a bar, with its
 // parts side by side.
 type Bars struct {
-	Title   string
-	Caption string
-	Source  string
-	Shape   Shape // how the load was generated
-	Unit    Unit  // Nanoseconds, or Percent
-	Rows    []BarRow
-	N       string // number of trials or messages behind a row
-	Notes   []string
+	About
+	Unit Unit // Nanoseconds, or Percent
+	Rows []BarRow
+	N    string // number of trials or messages behind a row
 }
 
 // BarRow is one bar.
@@ -68,7 +64,7 @@ func (f *Bars) frame(width vg.Length) (frame, string) {
 		return frame{}, "no bar has a length"
 	}
 	rows := layoutRows(texts, width)
-	fr := frame{title: f.Title, caption: f.Caption, source: f.Source, height: rows.size(), n: f.N, notes: f.Notes}
+	fr := frame{height: rows.size(), n: f.N}
 	// The caveat describes the load. With times, it also says whether they are latencies, and is emphasised if they are not.
 	fr.caveat = f.Shape.Load
 	if f.Unit == Nanoseconds {

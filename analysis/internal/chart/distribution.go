@@ -16,12 +16,8 @@ import (
 // Distribution draws complete latency distributions. The percentile axis counts nines: 90 %, 99 %, 99.9 % and 99.99 %
 // are equally far apart. The time axis is logarithmic.
 type Distribution struct {
-	Title   string
-	Caption string
-	Source  string
-	Shape   Shape // how the load was generated
-	Curves  []Curve
-	Notes   []string
+	About
+	Curves []Curve
 }
 
 // Curve is the distribution of all messages of some trials together.
@@ -60,7 +56,7 @@ func (f *Distribution) frame(width vg.Length) (frame, string) {
 	if len(f.Curves) > MostLines {
 		return frame{}, fmt.Sprintf("%d curves, more than the %d that can be told apart", len(f.Curves), MostLines)
 	}
-	fr := frame{title: f.Title, caption: f.Caption, source: f.Source, height: 330}
+	fr := frame{height: 330}
 	fr.caveat, fr.strongCaveat = f.Shape.caveat(withTimes)
 	var times []float64
 	longest, zeros := 1.0, false
@@ -109,7 +105,6 @@ func (f *Distribution) frame(width vg.Length) (frame, string) {
 	if clipped := clippedBelow(f.Curves, y); clipped != "" {
 		fr.notes = append(fr.notes, clipped)
 	}
-	fr.notes = append(fr.notes, f.Notes...)
 	fr.n = fmt.Sprintf("n = messages of %s a curve", countOf(most, "valid trial"))
 	if fewest != most {
 		fr.n = fmt.Sprintf("n = messages of %d to %s a curve", fewest, countOf(most, "valid trial"))

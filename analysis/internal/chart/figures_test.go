@@ -49,13 +49,18 @@ var payloads = []float64{0, 256, 1024, 4096, 16384, 65536, 1 << 20}
 func figures() map[string]chart.Figure {
 	latency := func(source string, shape chart.Shape, lines ...chart.Line) *chart.Levels {
 		return &chart.Levels{
-			Title: "Latency percentiles against payload", Caption: "batch=1 fanout=10 preset=P1_hash", Source: source, Shape: shape,
+			About: chart.About{
+				Title: "Latency percentiles against payload", Caption: "batch=1 fanout=10 preset=P1_hash", Source: source,
+				Shape: shape,
+			},
 			Unit: chart.Nanoseconds, Factor: "payload", XUnit: chart.Bytes, Lines: lines,
 		}
 	}
 	rates := func(unit chart.Unit, lines ...chart.Line) *chart.Levels {
 		return &chart.Levels{
-			Title: "Messages delivered against payload", Caption: "fanout=1 preset=P1_hash", Source: dirty, Shape: flood,
+			About: chart.About{
+				Title: "Messages delivered against payload", Caption: "fanout=1 preset=P1_hash", Source: dirty, Shape: flood,
+			},
 			Measure: "delivered, all subscribers", Unit: unit, Factor: "payload", XUnit: chart.Bytes, Lines: lines,
 		}
 	}
@@ -100,28 +105,29 @@ func figures() map[string]chart.Figure {
 		"rate":       rates(chart.MsgsPerSec, many(8, payloads)...),
 		"throughput": throughput(),
 		"distribution": &chart.Distribution{
-			Title: "Whole latency distribution", Caption: "payload=256 batch=1 fanout=1", Source: source, Shape: single,
+			About:  chart.About{Title: "Whole latency distribution", Caption: "payload=256 batch=1 fanout=1", Source: source, Shape: single},
 			Curves: []chart.Curve{curve("preset=P1_hash", 5, 1_000_000, 40e3), curve("preset=P4_rr", 5, 50_000, 90e3), curve("preset=P8_rr", 3, 800, 55e3), {Name: "preset=P16"}},
 		},
 		"distribution-one-point": &chart.Distribution{
-			Title: "Whole latency distribution", Caption: "payload=256 batch=1 fanout=1", Source: dirty, Shape: flood,
+			About:  chart.About{Title: "Whole latency distribution", Caption: "payload=256 batch=1 fanout=1", Source: dirty, Shape: flood},
 			Curves: []chart.Curve{{Name: "preset=P1_hash", Trials: 1, N: 1, MaxNs: 52e3, Steps: []chart.Step{{Quantile: 1, Ns: 52e3}}}},
 		},
 		"distribution-decades": &chart.Distribution{
-			Title: "Whole latency distribution", Caption: "payload=256 batch=1 fanout=1", Source: dirty, Shape: flood,
+			About: chart.About{Title: "Whole latency distribution", Caption: "payload=256 batch=1 fanout=1", Source: dirty, Shape: flood},
 			Curves: []chart.Curve{{Name: "zero first", Trials: 2, N: 100_000_000, MaxNs: 8e12, Steps: []chart.Step{
 				{Quantile: 0.1, Ns: 0}, {Quantile: 0.3, Ns: 100}, {Quantile: 0.5, Ns: 1e4}, {Quantile: 0.9, Ns: 1e6}, {Quantile: 0.999, Ns: 3e9}, {Quantile: 1, Ns: 8e12}}}},
 		},
 		"trials": trialRows(),
-		"trials-one": oneTrialRow(chart.TrialPanel{Shape: single, Measure: "Latency, median", Unit: chart.Nanoseconds, HigherIs: "worse"},
+		"trials-one": oneTrialRow(chart.TrialPanel{Shape: single, Measure: "Latency, median", Unit: chart.Nanoseconds},
 			&cells.Cell{Main: between(51e3, 51e3, 51e3, 1).Figure, Trials: []cells.Trial{trial(51e3)}, Marks: []cells.Mark{cells.MarkFew}}),
-		"trials-invalid": oneTrialRow(chart.TrialPanel{Shape: flood, Measure: "Delivered", Unit: chart.BytesPerSec, HigherIs: "better"},
+		"trials-invalid": oneTrialRow(chart.TrialPanel{Shape: flood, Measure: "Delivered", Unit: chart.BytesPerSec},
 			&cells.Cell{Main: absent(nan, 0, 0).Figure, Invalid: 3, Trials: []cells.Trial{invalid(51e6), invalid(49e6), failed()}, Marks: []cells.Mark{cells.MarkInvalid}}),
 		"stages":        stages(45e3, 60e3, 190e3),
 		"stages-shares": stages(45e3, 900e3),
 		"timeline":      timeline(),
 		"timeline-poor": &chart.Timeline{
-			Title: "A run over time", Caption: "payload=0 batch=1", Source: source, Shape: single, Trial: "trial 0, INVALID: nothing was delivered", Unit: chart.MsgsPerSec,
+			About: chart.About{Title: "A run over time", Caption: "payload=0 batch=1", Source: source, Shape: single},
+			Trial: "trial 0, INVALID: nothing was delivered", Unit: chart.MsgsPerSec,
 			Intervals: []chart.Interval{{Interval: runrecord.Interval{AtNs: 1e8, Published: 100, P50Ns: ptr(int64(4e5))}}, {Interval: runrecord.Interval{AtNs: 2e8}}},
 		},
 		"overload":       plateau(false, 5),
@@ -132,7 +138,8 @@ func figures() map[string]chart.Figure {
 		"ledger-unknown": ledger([]int64{1_234_567, -1, -1, -1, -1, -1, -1, 2_469_133}, []int64{-1, -1, -1, 0, -1, 1}),
 		"forest":         forest(),
 		"forest-decades": &chart.Forest{
-			Title: "Comparison", Caption: "unpaired: sessions share no drift control", Source: dirty, BaseSource: source, Base: "base", Head: "head", Shape: flood,
+			About:      chart.About{Title: "Comparison", Caption: "unpaired: sessions share no drift control", Source: dirty, Shape: flood},
+			BaseSource: source, Base: "base", Head: "head",
 			Rows: []chart.ForestRow{
 				{Cell: "payload=256", Metric: "delivered bytes/s", HigherIsBetter: true, Ratio: 0.002, Low: 0.001, High: 0.01, N: 5},
 				{Cell: "payload=1024", Metric: "delivered bytes/s", HigherIsBetter: true, Ratio: 1.4, Low: 0.7, High: 120, N: 5},
@@ -144,8 +151,11 @@ func figures() map[string]chart.Figure {
 	}
 	trend := func(points []chart.TrendPoint, changes ...chart.TrendChange) *chart.Trend {
 		return &chart.Trend{
-			Title: "p99 through 24 sessions", Caption: "payload=256 batch=1 fanout=1", Source: dirty, Shape: single, Measure: "p99", Unit: chart.Nanoseconds,
-			HigherIs: "worse", Points: points, Changes: changes, Notes: []string{"Sessions share no drift control: a change can be the machine's own; matrix ab decides."},
+			About: chart.About{
+				Title: "p99 through 24 sessions", Caption: "payload=256 batch=1 fanout=1", Source: dirty, Shape: single,
+				Notes: []string{"Sessions share no drift control: a change can be the machine's own; matrix ab decides."},
+			},
+			Measure: "p99", Unit: chart.Nanoseconds, Points: points, Changes: changes,
 		}
 	}
 	var nights, odd []chart.TrendPoint
@@ -172,7 +182,11 @@ func figures() map[string]chart.Figure {
 // higher rates the system drops messages, and the latency stays at the length of its queues.
 func plateau(curve bool, rates int) *chart.Load {
 	f := &chart.Load{
-		Title: "Overload plateau", Caption: "payload=1024 batch=16 slow=*:20MB", Source: dirty, Shape: chart.Shape{Load: "open loops"}, Curve: curve,
+		About: chart.About{
+			Title: "Overload plateau", Caption: "payload=1024 batch=16 slow=*:20MB", Source: dirty,
+			Shape: chart.Shape{Load: "open loops"},
+		},
+		Curve: curve,
 	}
 	for i := range rates {
 		offered := 2000 * math.Pow(2.6, float64(i))
@@ -219,8 +233,12 @@ func throughput() *chart.Levels {
 		}
 	}
 	return &chart.Levels{
-		Title: "Delivered MB/s against payload", Caption: "fanout=1 preset=P1_hash", Source: dirty, Shape: flood, Measure: "delivered, all subscribers",
-		Unit: chart.BytesPerSec, Factor: "payload", XUnit: chart.Bytes, Lines: lines, Notes: []string{"payload=0 has no bytes but the bench's own stamp and is left out."},
+		About: chart.About{
+			Title: "Delivered MB/s against payload", Caption: "fanout=1 preset=P1_hash", Source: dirty, Shape: flood,
+			Notes: []string{"payload=0 has no bytes but the bench's own stamp and is left out."},
+		},
+		Measure: "delivered, all subscribers", Unit: chart.BytesPerSec, Factor: "payload", XUnit: chart.Bytes,
+		Lines: lines,
 	}
 }
 
@@ -259,12 +277,18 @@ func failed() cells.Trial {
 
 func oneTrialRow(p chart.TrialPanel, c *cells.Cell) *chart.Trials {
 	p.Rows = []chart.TrialRow{{Name: "payload=256", Cell: c}}
-	return &chart.Trials{Title: "Every trial", Source: source, Panels: []chart.TrialPanel{p}}
+	return &chart.Trials{
+		About:  chart.About{Title: "Every trial", Source: source},
+		Panels: []chart.TrialPanel{p},
+	}
 }
 
 // stages returns bars of the stages of runs whose messages take the given times in all.
 func stages(total ...float64) *chart.Bars {
-	f := &chart.Bars{Title: "Network out takes 51 % of the latency", Caption: "batch=1", Source: source, Shape: single, Unit: chart.Nanoseconds, N: "n = traced deliveries of 1 trial a row"}
+	f := &chart.Bars{
+		About: chart.About{Title: "Network out takes 51 % of the latency", Caption: "batch=1", Source: source, Shape: single},
+		Unit:  chart.Nanoseconds, N: "n = traced deliveries of 1 trial a row",
+	}
 	for i, ns := range total {
 		r := chart.BarRow{Name: fmt.Sprintf("fanout=%d", i+1), Text: fmt.Sprintf("%.0f µs  n=1.11 k", ns/1e3)}
 		for k, name := range []string{"client queue", "client write", "network in", "broker ingress", "broker queue", "broker write", "network out", "hand-over"} {
@@ -277,7 +301,7 @@ func stages(total ...float64) *chart.Bars {
 
 // trialRows returns a panel of latencies and one of rates, with all sorts of trials.
 func trialRows() *chart.Trials {
-	latency := chart.TrialPanel{Shape: single, Measure: "Latency, median", Unit: chart.Nanoseconds, HigherIs: "worse"}
+	latency := chart.TrialPanel{Shape: single, Measure: "Latency, median", Unit: chart.Nanoseconds}
 	for i := range 2 {
 		base := 90e3 * float64(i+1)
 		c := &cells.Cell{Main: of(base, 0.1, 5).Figure, P99: of(4*base, 0.2, 5).Figure}
@@ -286,7 +310,7 @@ func trialRows() *chart.Trials {
 		}
 		latency.Rows = append(latency.Rows, chart.TrialRow{Name: fmt.Sprintf("fanout=%d", i+1), Cell: c})
 	}
-	f := chart.TrialPanel{Shape: flood, Measure: "Delivered to all subscribers", Unit: chart.BytesPerSec, HigherIs: "better"}
+	f := chart.TrialPanel{Shape: flood, Measure: "Delivered to all subscribers", Unit: chart.BytesPerSec}
 	for i := range 9 {
 		base := 80e6 * float64(i+2)
 		name := fmt.Sprintf("batch=%d preset=P%d_hash", 1<<i, i+1)
@@ -321,14 +345,19 @@ func trialRows() *chart.Trials {
 		f.Rows = append(f.Rows, chart.TrialRow{Name: name, Cell: c})
 	}
 	return &chart.Trials{
-		Title: "Latency 90 µs to 180 µs; delivered 160 MB/s to 800 MB/s", Caption: "payload=4096 fanout=10", Source: dirty,
+		About: chart.About{
+			Title: "Latency 90 µs to 180 µs; delivered 160 MB/s to 800 MB/s", Caption: "payload=4096 fanout=10",
+			Source: dirty,
+		},
 		Panels: []chart.TrialPanel{latency, f},
 	}
 }
 
 func timeline() *chart.Timeline {
 	f := &chart.Timeline{
-		Title: "A run over time", Caption: "payload=4096 batch=64 fanout=10 preset=P1_hash", Source: dirty, Shape: flood,
+		About: chart.About{
+			Title: "A run over time", Caption: "payload=4096 batch=64 fanout=10 preset=P1_hash", Source: dirty, Shape: flood,
+		},
 		Trial: "trial 3, valid", Unit: chart.BytesPerSec, Conn: "broker/7 → 127.0.0.1:40123",
 	}
 	for i := range 82 {
@@ -368,7 +397,10 @@ func ledger(counts, losses []int64) *chart.Flow {
 		}
 		return &n
 	}
-	f := &chart.Flow{Title: "Where the messages went", Caption: "payload=4096 batch=64 fanout=2", Source: source, Shape: flood, Trial: "trial 0, valid"}
+	f := &chart.Flow{
+		About: chart.About{Title: "Where the messages went", Caption: "payload=4096 batch=64 fanout=2", Source: source, Shape: flood},
+		Trial: "trial 0, valid",
+	}
 	for i, name := range []string{"offered", "written", "received", "accepted", "published", "queued", "sent", "delivered"} {
 		s := chart.Station{Name: name, Count: known(counts[i]), Whole: counts[0], Unit: "messages"}
 		if i > 4 {
@@ -390,8 +422,8 @@ func ledger(counts, losses []int64) *chart.Flow {
 
 func forest() *chart.Forest {
 	f := &chart.Forest{
-		Title: "f71a96e against 0941600", Caption: "paired, order balanced, 20 pairs", Source: dirty, BaseSource: source, Base: "base", Head: "head",
-		Shape: single,
+		About:      chart.About{Title: "f71a96e against 0941600", Caption: "paired, order balanced, 20 pairs", Source: dirty, Shape: single},
+		BaseSource: source, Base: "base", Head: "head",
 	}
 	for i := range 4 {
 		cell := fmt.Sprintf("payload=%d batch=1 fanout=%d", 256<<(2*i), i+1)

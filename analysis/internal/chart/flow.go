@@ -13,14 +13,10 @@ import (
 // Flow draws where the messages of one run went. Each station on their path has a bar, which hangs from a common line.
 // Losses branch off downwards between the stations, with the name of the checkpoint that dropped them.
 type Flow struct {
-	Title    string
-	Caption  string
-	Source   string
-	Shape    Shape  // how the load was generated
+	About
 	Trial    string // describes the run: "trial 3, valid"
 	Stations []Station
 	Losses   []Loss
-	Notes    []string
 }
 
 // Station is one place on the path.
@@ -68,7 +64,6 @@ func (f *Flow) frame(_ vg.Length) (frame, string) {
 		return frame{}, "not one message was sent"
 	}
 	fr := frame{
-		title: f.Title, caption: f.Caption, source: f.Source,
 		height: countsRoom + fullBar + unitsRoom, draw: f.draw, n: "n = 1 trial",
 	}
 	fr.caveat, fr.strongCaveat = f.Shape.caveat(withoutTimes)
@@ -97,7 +92,6 @@ func (f *Flow) frame(_ vg.Length) (frame, string) {
 	if len(uncounted) > 0 {
 		fr.notes = append(fr.notes, "Not counted in this run: "+joinAnd(uncounted)+".")
 	}
-	fr.notes = append(fr.notes, f.Notes...)
 	return fr, ""
 }
 

@@ -14,14 +14,10 @@ import (
 // Forest compares two arms, which are two versions of the code or of its settings. Each row shows for one cell and one
 // metric the ratio head / base with its interval.
 type Forest struct {
-	Title      string
-	Caption    string // kind of comparison: "paired, 20 pairs"; "unpaired sessions share no drift control"
-	Source     string // of the head
+	About      // its Source is that of the head; its Caption tells the kind of comparison
 	BaseSource string
 	Base, Head string // names of the arms
-	Shape      Shape  // how the load was generated
 	Rows       []ForestRow
-	Notes      []string
 }
 
 // ForestRow is one metric of one cell.
@@ -70,7 +66,6 @@ func (f *Forest) frame(width vg.Length) (frame, string) {
 	}
 	rows := layoutRows(texts, width)
 	fr := frame{
-		title: f.Title, caption: f.Caption, source: f.Source,
 		height: rows.size(), draw: func(c draw.Canvas) { f.draw(c, rows) },
 	}
 	fr.caveat, fr.strongCaveat = f.Shape.caveat(withoutTimes)
@@ -94,7 +89,6 @@ func (f *Forest) frame(width vg.Length) (frame, string) {
 	if f.clips() {
 		fr.notes = append(fr.notes, "Arrows: clipped at the edge of the axis; the numbers stand on the right.")
 	}
-	fr.notes = append(fr.notes, f.Notes...)
 	fr.n = fmt.Sprintf("n = %d a row", most)
 	if fewest != most {
 		fr.n = fmt.Sprintf("n = %d to %d a row", fewest, most)

@@ -4,21 +4,19 @@ import (
 	"image/color"
 	"strings"
 
+	"slices"
+
 	"gonum.org/v1/plot"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// frame is a picture: a plot, with its title, explanations, legend and source around it.
+// frame is the plot of a figure, with the legend and the texts that explain it.
 type frame struct {
-	width        vg.Length
-	title        string
-	caption      string // explains the marks
 	caveat       string // how to read the figures for this kind of load
 	strongCaveat bool   // whether to emphasise the caveat
 	legend       []legendItem
 	notes        []string
-	source       string
 	n            string            // number of trials or messages behind the figures
 	height       vg.Length         // of the plot
 	draw         func(draw.Canvas) // draws the plot
@@ -52,23 +50,30 @@ func (b block) size() vg.Length {
 	return vg.Length(len(b.lines))*b.words.lineHeight() + b.after
 }
 
-// laidOut is a frame with its text broken into lines, so that its height is known.
+// laidOut is a figure with its text broken into lines, so that its height is known.
 type laidOut struct {
 	frame
+	About
+	width        vg.Length
 	above, below []block // texts above and below the plot
 	legendRows   [][]legendItem
 }
 
-func (f frame) layout() *laidOut {
-	inner := f.width - 2*margin
+// layOut lays out a figure for a width, with source below it. If there is nothing to draw, it returns an *EmptyError.
+func layOut(figure Figure, width vg.Length, source string) (*laidOut, error) {
+	f, empty := figure.frame(width)
+	if empty != "" {
+		return nil, &EmptyError{empty}
+	}
+	inner := width - 2*margin
 	caveatStyle := caveatWords
 	if f.strongCaveat {
 		caveatStyle = strongWords
 	}
-	l := &laidOut{frame: f}
+	l := &laidOut{frame: f, About: figure.about(), width: width}
 	l.above = []block{
-		{titleWords, titleWords.wrap(f.title, inner), 1},
-		{captionWords, captionWords.wrap(f.caption, inner), 1},
+		{titleWords, titleWords.wrap(l.Title, inner), 1},
+		{captionWords, captionWords.wrap(l.Caption, inner), 1},
 		{caveatStyle, caveatStyle.wrap(f.caveat, inner), 3},
 	}
 	var row []legendItem
@@ -84,12 +89,12 @@ func (f frame) layout() *laidOut {
 	if len(row) > 0 {
 		l.legendRows = append(l.legendRows, row)
 	}
-	for _, note := range f.notes {
+	for _, note := range slices.Concat(f.notes, l.Notes) {
 		l.below = append(l.below, block{noteWords, noteWords.wrap(note, inner), 0})
 	}
-	source := strings.TrimPrefix(f.source+" · "+f.n, " · ") // a picture in a page has no source
+	source = strings.TrimPrefix(source+" · "+f.n, " · ") // a picture in a page has no source
 	l.below = append(l.below, block{smallWords.in(black), smallWords.wrap(source, inner), 0})
-	return l
+	return l, nil
 }
 
 // markWidth returns the width of the mark on the left of the text.

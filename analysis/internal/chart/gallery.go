@@ -16,18 +16,17 @@ import (
 
 // figureKind is a kind of main figure of a cell. Each kind needs an axis of its own.
 type figureKind struct {
-	measure  string // heading of its panel
-	short    string // the measure in a title
-	unit     Unit
-	higherIs string // "better" or "worse"
+	measure string // heading of its panel
+	short   string // the measure in a title
+	unit    Unit
 }
 
 var (
-	latencies      = figureKind{"Latency, median", "latency", Nanoseconds, "worse"}
-	queueingDelays = figureKind{"Queueing delay, median", "queueing delay", Nanoseconds, "worse"}
-	capacities     = figureKind{"Capacity", "capacity", MsgsPerSec, "better"}
-	byteRates      = figureKind{"Delivered to all subscribers", "delivered", BytesPerSec, "better"}
-	messageRates   = figureKind{"Delivered to all subscribers", "delivered", MsgsPerSec, "better"} // of messages without a payload
+	latencies      = figureKind{"Latency, median", "latency", Nanoseconds}
+	queueingDelays = figureKind{"Queueing delay, median", "queueing delay", Nanoseconds}
+	capacities     = figureKind{"Capacity", "capacity", MsgsPerSec}
+	byteRates      = figureKind{"Delivered to all subscribers", "delivered", BytesPerSec}
+	messageRates   = figureKind{"Delivered to all subscribers", "delivered", MsgsPerSec} // of messages without a payload
 
 	figureKinds = []figureKind{latencies, queueingDelays, capacities, byteRates, messageRates} // in the order of their panels
 )
@@ -51,7 +50,7 @@ func (s *sorter) overview(g *gallery) {
 	if len(s.cells) == 0 {
 		return
 	}
-	f := &Trials{Title: "Every trial", Caption: quotableText(s.cells), Source: s.source()}
+	f := &Trials{About: About{Title: "Every trial", Caption: quotableText(s.cells), Source: s.source()}}
 	if shared := s.cells[0].text(s.varies...); shared != "" && len(s.cells) > 1 {
 		f.Caption += " All cells: " + shared + "."
 	}
@@ -66,7 +65,7 @@ func (s *sorter) overview(g *gallery) {
 				kind.measure, MostRows, len(list)))
 			list = spreadOut(list, MostRows)
 		}
-		p := TrialPanel{Shape: sharedShape(list), Measure: kind.measure, Unit: kind.unit, HigherIs: kind.higherIs}
+		p := TrialPanel{Shape: sharedShape(list), Measure: kind.measure, Unit: kind.unit}
 		names := namesOf(list)
 		for i, c := range list {
 			p.Rows = append(p.Rows, TrialRow{Name: names[i], Cell: c.Cell, Ceiling: c.ceiling})
@@ -80,7 +79,7 @@ func (s *sorter) overview(g *gallery) {
 		f.Title = capitalised(strings.Join(ranges, "; "))
 	}
 	f.Notes = append(f.Notes, promiseNotes(s.cells)...)
-	g.add("overview", f.Title, f)
+	g.add("overview", f)
 }
 
 // namesOf returns names that tell the cells apart.
@@ -195,10 +194,10 @@ func (s *sorter) distributions(g *gallery) {
 // distribution adds one picture with a curve for each cell. Varies names the factors in which the cells differ.
 func (g *gallery) distribution(list []cell, varies []string, source string) {
 	onlyArms := slices.Equal(varies, []string{armFactor})
-	f := &Distribution{
+	f := &Distribution{About: About{
 		Title: tailTitle(list, onlyArms), Caption: list[0].text(varies...), Source: source, Shape: sharedShape(list),
 		Notes: promiseNotes(list),
-	}
+	}}
 	names := namesOf(list)
 	for i, c := range list {
 		if onlyArms {
@@ -212,7 +211,7 @@ func (g *gallery) distribution(list []cell, varies []string, source string) {
 			f.Curves = append(f.Curves, *curve)
 		}
 	}
-	g.add("distribution", f.Title, f)
+	g.add("distribution", f)
 }
 
 // tailTitle tells how fast 99 of 100 messages arrive: in each arm, or in the fastest and the slowest cell.
@@ -254,8 +253,11 @@ func (s *sorter) againstFactor(g *gallery) {
 		for _, alike := range s.groups(ofKind, func(c cell) string { return fmt.Sprint(c.shape) }, s.x, lineFactor) {
 			first := alike.cells[0]
 			f := &Levels{
-				Title: kind.measure + ", against " + s.x, Caption: alike.caption, Source: first.source, Shape: first.shape,
-				Measure: strings.ToLower(kind.measure), Unit: kind.unit, Factor: s.x, XUnit: s.xUnit(), Notes: promiseNotes(alike.cells),
+				About: About{
+					Title: kind.measure + ", against " + s.x, Caption: alike.caption, Source: first.source, Shape: first.shape,
+					Notes: promiseNotes(alike.cells),
+				},
+				Measure: strings.ToLower(kind.measure), Unit: kind.unit, Factor: s.x, XUnit: s.xUnit(),
 			}
 			levels := map[float64]bool{}
 			for _, c := range alike.cells {
@@ -270,7 +272,7 @@ func (s *sorter) againstFactor(g *gallery) {
 				continue
 			}
 			if kind.unit != Nanoseconds {
-				g.add("rate", f.Title, f)
+				g.add("rate", f)
 				continue
 			}
 			if len(f.Lines) == 1 { // there is room for a second line
@@ -279,7 +281,7 @@ func (s *sorter) againstFactor(g *gallery) {
 					f.addPoint("p99", s.xOf(c), valueOf(c.Cell, c.P99))
 				}
 			}
-			g.add("latency", f.Title, f)
+			g.add("latency", f)
 		}
 	}
 }

@@ -49,19 +49,17 @@ var (
 // Draw returns the figure as an SVG element for the page, and adds its styles to the sheet. The element has no border. It
 // does not name the session, because the page does. If there is nothing to draw, Draw returns an *EmptyError.
 func (s *Sheet) Draw(f Figure, width vg.Length) (string, error) {
-	fr, empty := f.frame(width)
-	if empty != "" {
-		return "", &EmptyError{empty}
+	l, err := layOut(f, width, "")
+	if err != nil {
+		return "", err
 	}
-	fr.width, fr.source = width, ""
-	l := fr.layout()
 	svg, err := l.svg()
 	if err != nil {
-		return "", fmt.Errorf("draw %q: %w", fr.title, err)
+		return "", fmt.Errorf("draw %q: %w", l.Title, err)
 	}
 	// The view box leaves out the margins, because the page has its own. Labels at the ends of an axis may stand in them.
 	head := fmt.Sprintf(`<svg viewBox="%v %v %.1f %.1f" role="img" aria-label="%s">`, margin.Points(), margin.Points(),
-		(width - 2*margin).Points(), (l.size() - 2*margin).Points(), escaped(fr.title))
+		(width - 2*margin).Points(), (l.size() - 2*margin).Points(), escaped(l.Title))
 	svg = svgPreamble.ReplaceAll(svg, []byte(head))
 	svg = svgBackground.ReplaceAll(svg, []byte("$1")) // before the sheet takes the styles of what is left
 	svg = svgCoordinates.ReplaceAllFunc(svg, func(attribute []byte) []byte {

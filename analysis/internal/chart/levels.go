@@ -16,16 +16,12 @@ import (
 // Levels draws a measure, such as latency, against a factor, such as payload. The levels are the values that the factor had.
 // Both axes are logarithmic. A line is interrupted where a value is missing.
 type Levels struct {
-	Title   string
-	Caption string // what all points have in common
-	Source  string // session, commit and host
-	Shape   Shape  // how the load was generated
+	About
 	Measure string // label of the y axis: "delivered"; "" is the time from publish to delivery, as Shape names it
 	Unit    Unit   // of the measure
 	Factor  string // label of the x axis: "payload"
 	XUnit   Unit
 	Lines   []Line
-	Notes   []string
 }
 
 // Line is one line of Levels. Levels that only other lines have are marked as not measured.
@@ -84,7 +80,7 @@ func (f *Levels) frame(width vg.Length) (frame, string) {
 	p.Y.Tick.Marker = plot.ConstantTicks(l.y.ticks(f.Unit.tick, 11))
 	p.Add(grid(p), onPlot(l.drawAbsent), onPlot(l.drawLines))
 
-	fr := frame{title: f.Title, caption: f.Caption, source: f.Source, height: l.y.height(), draw: p.Draw}
+	fr := frame{height: l.y.height(), draw: p.Draw}
 	fr.caveat, fr.strongCaveat = f.Shape.caveat(f.Unit == Nanoseconds)
 	var values, counted []Value
 	for i, line := range f.Lines {
@@ -100,7 +96,7 @@ func (f *Levels) frame(width vg.Length) (frame, string) {
 		}
 	}
 	fr.n = trialsText(counted, "a point")
-	fr.notes = slices.Concat(explainMarks(values), clippedNote(l.clipped()), f.Notes)
+	fr.notes = slices.Concat(explainMarks(values), clippedNote(l.clipped()))
 	return fr, ""
 }
 

@@ -18,18 +18,14 @@ import (
 // offered and the delivered rate. The plateau is for rates that may be too high for the system. It shows delivered rate,
 // latency and drops against the offered rate.
 type Load struct {
-	Title   string
-	Caption string
-	Source  string        // session, commit and host
-	Shape   Shape         // how the load was generated
-	Curve   bool          // true for a load curve, false for a plateau
-	Cells   []*cells.Cell // open loops that differ only in their rate
-	Notes   []string
+	About
+	Curve bool          // true for a load curve, false for a plateau
+	Cells []*cells.Cell // open loops that differ only in their rate
 }
 
 // loadPanel is one plot of the picture, with its own x axis.
 type loadPanel struct {
-	panel  // the points of its lines are those that the y axis must cover
+	Panel  // the points of its lines are those that the y axis must cover
 	xLabel string
 	points [][]loadPoint // what is drawn, by line
 }
@@ -55,7 +51,6 @@ func (f *Load) frame(width vg.Length) (frame, string) {
 	panels := slices.DeleteFunc(f.panels(), func(p loadPanel) bool { return !p.known() })
 	const xAxis = 24 // height of the axis that each panel has
 	fr := frame{
-		title: f.Title, caption: f.Caption, source: f.Source,
 		height: vg.Length(len(panels)) * (panelHeight + xAxis - shortHead + headRoom(plainPanels(panels), width-2*margin)),
 		draw:   func(c draw.Canvas) { drawLoad(c, panels) },
 	}
@@ -69,7 +64,6 @@ func (f *Load) frame(width vg.Length) (frame, string) {
 	if slices.ContainsFunc(values, func(v Value) bool { return v.Doubtful }) {
 		fr.notes = append(fr.notes, "Hollow: not publishable (too few trials, noise or spread).")
 	}
-	fr.notes = append(fr.notes, f.Notes...)
 	return fr, ""
 }
 
@@ -94,10 +88,10 @@ func (f *Load) panels() []loadPanel {
 		asked.N = 1 // what was offered is known, even if no trial was valid
 		offered = append(offered, loadPoint{c.Case.Rate, asked})
 	}
-	throughput := loadPanel{panel: panel{name: "delivered to all subscribers", unit: MsgsPerSec, log: true}}
+	throughput := loadPanel{Panel: Panel{Name: "delivered to all subscribers", Unit: MsgsPerSec, Log: true}}
 	throughput.addLine("delivered", delivered)
 	throughput.addLine("offered", offered)
-	drops := loadPanel{panel: panel{name: "dropped", unit: Percent}, xLabel: offeredLabel}
+	drops := loadPanel{Panel: Panel{Name: "dropped", Unit: Percent}, xLabel: offeredLabel}
 	for place, name := range cells.DropPlaces {
 		var points []loadPoint
 		dropped := false
@@ -110,8 +104,8 @@ func (f *Load) panels() []loadPanel {
 			drops.addLine(name, points)
 		}
 	}
-	if len(drops.lines) == 1 { // a single line has no key
-		drops.name += " at the " + drops.lines[0].name
+	if len(drops.Lines) == 1 { // a single line has no key
+		drops.Name += " at the " + drops.Lines[0].Name
 	}
 	return []loadPanel{throughput, f.latencyPanel("", "", offeredRates), drops} // drops labels the rates for all
 }
@@ -123,7 +117,7 @@ func (f *Load) latencyPanel(against, xLabel string, rates []float64) loadPanel {
 		p99 = append(p99, loadPoint{rates[i], valueOf(c, c.P99)})
 		p50 = append(p50, loadPoint{rates[i], valueOf(c, c.P50)})
 	}
-	p := loadPanel{panel: panel{name: f.Shape.quantity() + against, unit: Nanoseconds, log: true}, xLabel: xLabel}
+	p := loadPanel{Panel: Panel{Name: f.Shape.quantity() + against, Unit: Nanoseconds, Log: true}, xLabel: xLabel}
 	p.addLine("p99", p99)
 	p.addLine("p50", p50)
 	return p
@@ -133,19 +127,19 @@ func (f *Load) latencyPanel(against, xLabel string, rates []float64) loadPanel {
 func (p *loadPanel) addLine(name string, points []loadPoint) {
 	slices.SortStableFunc(points, func(a, b loadPoint) int { return cmp.Compare(a.rate, b.rate) })
 	p.points = append(p.points, points)
-	line := panelLine{name: name}
+	line := PanelLine{Name: name}
 	for _, pt := range points {
 		if v := pt.value; p.hasPlace(v) {
-			line.pts = append(line.pts, [2]float64{pt.rate, v.Median}, [2]float64{pt.rate, v.Low}, [2]float64{pt.rate, v.High})
+			line.Points = append(line.Points, [2]float64{pt.rate, v.Median}, [2]float64{pt.rate, v.Low}, [2]float64{pt.rate, v.High})
 		}
 	}
-	p.lines = append(p.lines, line)
+	p.Lines = append(p.Lines, line)
 }
 
 // hasPlace reports whether the y axis has a place for a value. Zero has one only on a linear axis.
 func (p *loadPanel) hasPlace(v Value) bool {
 	a := v.absence()
-	return a == present || a == isZero && !p.log
+	return a == present || a == isZero && !p.Log
 }
 
 // xScale returns an x axis that covers all points.
@@ -160,9 +154,9 @@ func (p *loadPanel) xScale() scale {
 }
 
 // plainPanels returns the panels without their x axes.
-func plainPanels(panels []loadPanel) (out []panel) {
+func plainPanels(panels []loadPanel) (out []Panel) {
 	for _, p := range panels {
-		out = append(out, p.panel)
+		out = append(out, p.Panel)
 	}
 	return out
 }
@@ -221,7 +215,7 @@ func (s *sorter) loads(g *gallery) {
 	form := func(c cell) string { return fmt.Sprint(c.Case.Overload, c.shape.Queueing) } // the same for all cells of a picture
 	for _, alike := range s.groups(isOpen, form, rateFactor) {
 		first := alike.cells[0]
-		f := &Load{Caption: alike.caption, Source: first.source, Shape: Shape{first.shape.Queueing, "open loops"}}
+		f := &Load{About: About{Caption: alike.caption, Source: first.source, Shape: Shape{first.shape.Queueing, "open loops"}}}
 		f.Notes = promiseNotes(alike.cells)
 		rates := map[float64]bool{}
 		offered, delivered := 0.0, 0.0 // the highest ones
@@ -237,10 +231,10 @@ func (s *sorter) loads(g *gallery) {
 		case len(rates) < leastLevels: // the overview shows as much
 		case first.Case.Overload:
 			f.Title = fmt.Sprintf("Offered up to %s, delivered at most %s", MsgsPerSec.text(offered), MsgsPerSec.text(delivered))
-			g.add("overload", f.Title, f)
+			g.add("overload", f)
 		default:
 			f.Title, f.Curve = "Load curve: latency against offered and delivered rate", true
-			g.add("load", f.Title, f)
+			g.add("load", f)
 		}
 	}
 }

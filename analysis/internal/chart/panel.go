@@ -9,40 +9,41 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// panel is one of several plots that lie below each other in a picture. Its heading names its lines.
-type panel struct {
-	name   string
-	unit   Unit // of the y axis
-	log    bool // whether the y axis is logarithmic; a linear one starts at 0
+// Panel is one of several plots that lie below each other in a picture. Its heading names its lines.
+type Panel struct {
+	Name   string
+	Unit   Unit // of the y axis
+	Log    bool // whether the y axis is logarithmic; a linear one starts at 0
 	zoomed bool // whether the linear y axis shows only the range of the values
-	steps  bool // whether each value holds until the next one
-	lines  []panelLine
+	Steps  bool // whether each value holds until the next one
+	Lines  []PanelLine
 }
 
-type panelLine struct {
-	name string       // stands in the heading if the panel has several lines
-	pts  [][2]float64 // x and y; NaN interrupts the line
-	area bool         // whether to fill the area below the line
+// PanelLine is one line of a Panel.
+type PanelLine struct {
+	Name   string       // stands in the heading if the panel has several lines
+	Points [][2]float64 // x and y; NaN interrupts the line
+	area   bool         // whether to fill the area below the line
 }
 
 // onAxis reports whether the y axis has a place for v.
-func (p panel) onAxis(v float64) bool {
-	return !math.IsNaN(v) && !math.IsInf(v, 0) && (v > 0 || !p.log)
+func (p Panel) onAxis(v float64) bool {
+	return !math.IsNaN(v) && !math.IsInf(v, 0) && (v > 0 || !p.Log)
 }
 
 // known reports whether the panel has any value to show.
-func (p panel) known() bool { return slices.ContainsFunc(p.lines, p.knows) }
+func (p Panel) known() bool { return slices.ContainsFunc(p.Lines, p.knows) }
 
 // knows reports whether a line of the panel has any value to show.
-func (p panel) knows(l panelLine) bool {
-	return slices.ContainsFunc(l.pts, func(pt [2]float64) bool { return p.onAxis(pt[1]) })
+func (p Panel) knows(l PanelLine) bool {
+	return slices.ContainsFunc(l.Points, func(pt [2]float64) bool { return p.onAxis(pt[1]) })
 }
 
 // values returns the y values of all lines.
-func (p panel) values() []float64 {
+func (p Panel) values() []float64 {
 	var ys []float64
-	for _, l := range p.lines {
-		for _, pt := range l.pts {
+	for _, l := range p.Lines {
+		for _, pt := range l.Points {
 			ys = append(ys, pt[1])
 		}
 	}
@@ -50,8 +51,8 @@ func (p panel) values() []float64 {
 }
 
 // scale returns the y axis.
-func (p panel) scale() scale {
-	if p.log {
+func (p Panel) scale() scale {
+	if p.Log {
 		return logScale(p.values(), 0, 1)
 	}
 	s := linearScale(p.values(), 0, 1)
@@ -75,24 +76,24 @@ func (p panel) scale() scale {
 }
 
 // tick returns the text of a value beside the y axis, or "" if the value needs none.
-func (p panel) tick(v float64) string {
+func (p Panel) tick(v float64) string {
 	switch {
-	case p.unit == Bytes && (math.Abs(v) < 1e3 || p.zoomed):
+	case p.Unit == Bytes && (math.Abs(v) < 1e3 || p.zoomed):
 		return allDigits(int64(math.Round(v))) + " B"
-	case p.unit == Bytes:
+	case p.Unit == Bytes:
 		return withPrefix(v) + "B" // "12.5 kB"
-	case p.unit == Count && v != math.Trunc(v): // there are no half packets
+	case p.Unit == Count && v != math.Trunc(v): // there are no half packets
 		return ""
 	}
-	return p.unit.tick(v)
+	return p.Unit.tick(v)
 }
 
 // draw draws the lines on the data area.
-func (p panel) draw(c draw.Canvas, x, y scale) {
+func (p Panel) draw(c draw.Canvas, x, y scale) {
 	if y.low < 0 { // a line marks 0
 		c.StrokeLine2(draw.LineStyle{Color: light, Width: 0.8}, c.Min.X, c.Y(y.at(0)), c.Max.X, c.Y(y.at(0)))
 	}
-	for i, l := range p.lines {
+	for i, l := range p.Lines {
 		st := styleOf(i)
 		for _, run := range p.runs(l, c, x, y) {
 			if l.area && len(run) > 1 {
@@ -109,17 +110,17 @@ func (p panel) draw(c draw.Canvas, x, y scale) {
 }
 
 // runs returns the points of a line, as they lie on the canvas. A new run begins after each gap.
-func (p panel) runs(l panelLine, c draw.Canvas, x, y scale) [][]vg.Point {
+func (p Panel) runs(l PanelLine, c draw.Canvas, x, y scale) [][]vg.Point {
 	var runs [][]vg.Point
 	var run []vg.Point
-	for _, pt := range l.pts {
+	for _, pt := range l.Points {
 		if !p.onAxis(pt[1]) || pt[0] < x.low {
 			runs = append(runs, run)
 			run = nil
 			continue
 		}
 		at := vg.Point{X: c.X(min(x.at(pt[0]), 1)), Y: c.Y(min(max(y.at(pt[1]), 0), 1))}
-		if p.steps && len(run) > 0 { // the value before holds until here
+		if p.Steps && len(run) > 0 { // the value before holds until here
 			run = append(run, vg.Point{X: at.X, Y: run[len(run)-1].Y})
 		}
 		if x.at(pt[0]) > 1 { // beyond the end of the axis
@@ -145,18 +146,18 @@ type headPart struct {
 }
 
 // heading returns the parts of the heading, in as many lines as they need.
-func (p panel) heading(width vg.Length) (lines [][]headPart) {
+func (p Panel) heading(width vg.Length) (lines [][]headPart) {
 	unit := "(" + p.axis() + ")"
 	parts := []headPart{
-		{boldWords.width(p.name) + 5, func(c draw.Canvas, x, y vg.Length) { boldWords.draw(c, x, y, left, p.name) }},
+		{boldWords.width(p.Name) + 5, func(c draw.Canvas, x, y vg.Length) { boldWords.draw(c, x, y, left, p.Name) }},
 		{smallWords.width(unit) + 14, func(c draw.Canvas, x, y vg.Length) { smallWords.draw(c, x, y, left, unit) }},
 	}
-	if len(p.lines) > 1 {
-		for i, l := range p.lines {
+	if len(p.Lines) > 1 {
+		for i, l := range p.Lines {
 			if !p.knows(l) { // such as a p99 of too few samples
 				continue
 			}
-			item := legendItem{text: l.name, style: styleOf(i).line(1.5)}
+			item := legendItem{text: l.Name, style: styleOf(i).line(1.5)}
 			parts = append(parts, headPart{item.width() + legendGap, item.draw})
 		}
 	}
@@ -172,22 +173,22 @@ func (p panel) heading(width vg.Length) (lines [][]headPart) {
 }
 
 // axis describes the unit and the scale of the y axis.
-func (p panel) axis() string {
+func (p Panel) axis() string {
 	how := "linear scale"
 	switch {
-	case p.log:
+	case p.Log:
 		how = "log scale"
 	case p.zoomed:
 		how = "linear scale, not from 0"
 	}
-	if p.unit == Count {
+	if p.Unit == Count {
 		how = "packets, " + how
 	}
-	return p.unit.axis(how)
+	return p.Unit.axis(how)
 }
 
 // headRoom returns the height of the highest heading.
-func headRoom(panels []panel, width vg.Length) vg.Length {
+func headRoom(panels []Panel, width vg.Length) vg.Length {
 	most := 1 // lines
 	for _, p := range panels {
 		most = max(most, len(p.heading(width-yAxisRoom)))
@@ -196,7 +197,7 @@ func headRoom(panels []panel, width vg.Length) vg.Length {
 }
 
 // drawPanels draws the plots of the panels below each other, with their headings.
-func drawPanels(c draw.Canvas, panels []panel, plots []*plot.Plot) {
+func drawPanels(c draw.Canvas, panels []Panel, plots []*plot.Plot) {
 	rows := make([][]*plot.Plot, len(plots)) // each has one plot
 	for i, p := range plots {
 		rows[i] = []*plot.Plot{p}
@@ -210,7 +211,7 @@ func drawPanels(c draw.Canvas, panels []panel, plots []*plot.Plot) {
 }
 
 // drawHeading draws the heading above the panel's data area.
-func (p panel) drawHeading(c, data draw.Canvas) {
+func (p Panel) drawHeading(c, data draw.Canvas) {
 	lines := p.heading(c.Max.X - c.Min.X - yAxisRoom)
 	y := data.Max.Y + 4.5 + vg.Length(len(lines)-1)*headLine
 	for _, line := range lines {

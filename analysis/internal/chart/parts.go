@@ -57,9 +57,12 @@ func (g *gallery) stages(runs []RunStages) {
 	}
 	shown = shown[:min(len(shown), MostRows)]
 	f := &Bars{
-		Unit: Nanoseconds, Source: shown[0].source, Shape: shown[0].shape, N: "n = traced deliveries of 1 trial a row",
-		Notes: []string{"Bars: mean time from when a message was intended to be sent until it was received. " +
-			"A network stage includes the time until its reader wakes up."},
+		About: About{
+			Source: shown[0].source, Shape: shown[0].shape,
+			Notes: []string{"Bars: mean time from when a message was intended to be sent until it was received. " +
+				"A network stage includes the time until its reader wakes up."},
+		},
+		Unit: Nanoseconds, N: "n = traced deliveries of 1 trial a row",
 	}
 	var names []string
 	for _, r := range shown {
@@ -73,7 +76,7 @@ func (g *gallery) stages(runs []RunStages) {
 	}
 	f.nameRows(names)
 	f.Title = cmp.Or(changedStage(shown), largestStage(f.Rows, what))
-	g.add("stages", f.Title, f)
+	g.add("stages", f)
 }
 
 // nameRows names the rows. What all names share goes into the caption.
@@ -162,9 +165,11 @@ func (s *sorter) outcomes(g *gallery) {
 		return
 	}
 	f := &Bars{
-		Title: "Every message arrived", Source: s.source(), Shape: Shape{Load: "overload on purpose"},
+		About: About{
+			Title: "Every message arrived", Source: s.source(), Shape: Shape{Load: "overload on purpose"},
+			Notes: []string{"The numbers are those of the checkpoints. p99: 99 of 100 messages that arrived took no longer."},
+		},
 		Unit: Percent, N: "median of the valid trials",
-		Notes: []string{"The numbers are those of the checkpoints. p99: 99 of 100 messages that arrived took no longer."},
 	}
 	if len(lossy) > 0 {
 		f.Title = fmt.Sprintf("Messages were dropped in %d of %d scenarios", len(lossy), len(all))
@@ -178,7 +183,7 @@ func (s *sorter) outcomes(g *gallery) {
 		names = append(names, c.text())
 	}
 	f.nameRows(names)
-	g.add("outcomes", f.Title, f)
+	g.add("outcomes", f)
 }
 
 // Names of the parts of an outcome. Their colours depend on them.

@@ -25,9 +25,9 @@ func (r Run) Drawable() bool { return len(r.Timeline.Intervals) > 0 || len(r.Flo
 
 // addTo adds the time line to the gallery, and the flow if messages were lost.
 func (r Run) addTo(g *gallery) {
-	g.add("timeline", r.Timeline.Title, &r.Timeline)
+	g.add("timeline", &r.Timeline)
 	if len(r.Flow.lost()) > 0 {
-		g.add("ledger", r.Flow.Title, &r.Flow)
+		g.add("ledger", &r.Flow)
 	}
 }
 
@@ -37,11 +37,13 @@ func (r Run) addTo(g *gallery) {
 // If files is nil or lacks a file, the pictures lack the backlog or the busiest connection. The error reports files that
 // cannot be read. The run is still returned, without their data.
 func FromRecord(session, name string, r *runrecord.Record, files fs.FS) (Run, error) {
-	source, shape, trial := SourceOf(session, &r.Build, r.Host.String()), ShapeOf(&r.Case.Case), trialText(r)
+	about := About{Caption: name, Source: SourceOf(session, &r.Build, r.Host.String()), Shape: ShapeOf(&r.Case.Case)}
+	trial := trialText(r)
 	run := Run{
-		Timeline: Timeline{Title: "A run over time", Caption: name, Source: source, Shape: shape, Trial: trial, Unit: BytesPerSec},
-		Flow:     Flow{Title: "Where a run's messages went", Caption: name, Source: source, Shape: shape, Trial: trial},
+		Timeline: Timeline{About: about, Trial: trial, Unit: BytesPerSec},
+		Flow:     Flow{About: about, Trial: trial},
 	}
+	run.Timeline.Title, run.Flow.Title = "A run over time", "Where a run's messages went"
 	run.Flow.setPath(r)
 	if c := &r.Counts; c.Lost > 0 && !c.ExpectedUnknown {
 		run.Flow.Title = fmt.Sprintf("%s of %s deliveries were lost", allDigits(c.Lost), allDigits(c.Expected))

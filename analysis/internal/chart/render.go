@@ -20,7 +20,19 @@ import (
 type Figure interface {
 	// frame lays out the picture for a width. If there is nothing to draw, it returns an empty frame and the reason.
 	frame(width vg.Length) (frame, string)
+	about() About
 }
+
+// About holds the texts that every figure has around its plot.
+type About struct {
+	Title   string
+	Caption string   // what all parts of the picture have in common
+	Source  string   // session, commit and host
+	Shape   Shape    // how the load was generated
+	Notes   []string // follow the notes that explain the marks
+}
+
+func (a About) about() About { return a }
 
 // EmptyError is returned for a figure that has nothing to draw.
 type EmptyError struct{ Reason string }
@@ -30,15 +42,12 @@ func (e *EmptyError) Error() string { return "nothing to draw: " + e.Reason }
 // Render draws the figure in the width of a README. It returns a file for each format, in the same order. The same figure
 // always gives the same bytes. If there is nothing to draw, Render returns an *EmptyError.
 func Render(f Figure, formats ...Format) ([][]byte, error) {
-	fr, empty := f.frame(Wide)
-	if empty != "" {
-		return nil, &EmptyError{empty}
+	l, err := layOut(f, Wide, f.about().Source)
+	if err != nil {
+		return nil, err
 	}
-	fr.width = Wide
-	l := fr.layout()
 	out := make([][]byte, len(formats))
 	for i, format := range formats {
-		var err error
 		switch format {
 		case SVG:
 			out[i], err = l.svg()
@@ -48,7 +57,7 @@ func Render(f Figure, formats ...Format) ([][]byte, error) {
 			err = fmt.Errorf("picture format %q: want svg or png", format)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("draw %q: %w", fr.title, err)
+			return nil, fmt.Errorf("draw %q: %w", l.Title, err)
 		}
 	}
 	return out, nil
@@ -89,7 +98,7 @@ func (l *laidOut) svg() ([]byte, error) {
 	if _, err := canvas.WriteTo(&b); err != nil {
 		return nil, err
 	}
-	return portable(b.Bytes(), l.title, l.caption+". "+l.caveat+". "+l.source), nil
+	return portable(b.Bytes(), l.Title, l.Caption+". "+l.caveat+". "+l.Source), nil
 }
 
 // webFonts names the font of the layout, and others with the same widths. They replace layoutFont.

@@ -9,7 +9,8 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"felix/internal/cells"
 )
@@ -48,20 +49,15 @@ func Session(dir string, in SessionData, formats ...Format) ([]File, []Skipped, 
 		err   error
 	}
 	results := make([]result, len(pictures))
-	next := make(chan int) // index of the next picture to draw
-	var workers sync.WaitGroup
-	for range min(runtime.GOMAXPROCS(0), len(pictures)) {
-		workers.Go(func() {
-			for i := range next {
-				results[i].files, results[i].err = pictures[i].write(dir, formats)
-			}
+	var drawing errgroup.Group
+	drawing.SetLimit(runtime.GOMAXPROCS(0))
+	for i := range pictures {
+		drawing.Go(func() error {
+			results[i].files, results[i].err = pictures[i].write(dir, formats)
+			return nil
 		})
 	}
-	for i := range pictures {
-		next <- i
-	}
-	close(next)
-	workers.Wait()
+	_ = drawing.Wait() // the errors are in results
 	var files []File
 	for i, r := range results {
 		var empty *EmptyError
@@ -86,8 +82,6 @@ func Session(dir string, in SessionData, formats ...Format) ([]File, []Skipped, 
 type File struct {
 	Name    string // in the output directory
 	Title   string
-	Kind    string // see Picture
-	Format  Format
 	Bytes   int
 	picture string // Picture.Name
 }
@@ -135,7 +129,7 @@ func (p Picture) write(dir string, formats []Format) ([]File, error) {
 		if err := os.WriteFile(filepath.Join(dir, name), drawn[i], 0o666); err != nil {
 			return nil, fmt.Errorf("picture: %w", err)
 		}
-		files = append(files, File{name, p.Title, p.Kind, format, len(drawn[i]), p.Name})
+		files = append(files, File{name, p.Title, len(drawn[i]), p.Name})
 	}
 	return files, nil
 }
@@ -146,7 +140,7 @@ func PicturesOf(in SessionData) ([]Picture, []Skipped) {
 	g := &gallery{byKind: map[string]int{}}
 	for _, f := range in.Comparisons {
 		for _, page := range f.pages() {
-			g.add("comparison", page.Title, page)
+			g.add("comparison", page)
 		}
 	}
 	if len(in.Cells) > 0 {
@@ -156,7 +150,7 @@ func PicturesOf(in SessionData) ([]Picture, []Skipped) {
 		r.addTo(g)
 	}
 	for _, f := range in.Trends {
-		g.add("trend", f.Title, f)
+		g.add("trend", f)
 	}
 	return g.pictures, g.skipped
 }
@@ -172,7 +166,8 @@ type gallery struct {
 const mostOfKind = 12
 
 // add adds a picture. Its name is its kind, with a number from the second one on.
-func (g *gallery) add(kind, title string, f Figure) {
+func (g *gallery) add(kind string, f Figure) {
+	title := f.about().Title
 	g.byKind[kind]++
 	n := g.byKind[kind]
 	if n > mostOfKind {

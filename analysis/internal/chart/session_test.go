@@ -54,7 +54,7 @@ func TestSession(t *testing.T) {
 	if run, ok := chart.StagesOf("s", "payload=256", traced); ok {
 		in.Stages = append(in.Stages, run)
 	}
-	in.Comparisons = []*chart.Forest{forest(), {Title: "Nothing", Base: "a", Head: "b"}}
+	in.Comparisons = []*chart.Forest{forest(), {About: chart.About{Title: "Nothing"}, Base: "a", Head: "b"}}
 	for len(in.Comparisons[0].Rows) <= chart.MostRows {
 		in.Comparisons[0].Rows = append(in.Comparisons[0].Rows, forest().Rows...)
 	}

@@ -86,11 +86,8 @@ func (s *sorter) xOf(c cell) float64 {
 }
 
 func (s *sorter) xUnit() Unit {
-	switch s.x {
-	case payloadFactor:
+	if s.x == payloadFactor {
 		return Bytes
-	case rateFactor:
-		return MsgsPerSec
 	}
 	return Count
 }

@@ -1,7 +1,6 @@
 package chart
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -18,14 +17,10 @@ import (
 // busiest connection (congestion window, round trip, MTU, loss). The axis begins at the end of the warm-up, when the run
 // starts to measure.
 type Timeline struct {
-	Title   string
-	Caption string
-	Source  string // session, commit and host
-	Shape   Shape  // how the load was generated
-	Trial   string // describes the run: "trial 3, valid"
-	Unit    Unit   // unit of the rates: BytesPerSec, or MsgsPerSec at payload 0
-	Conn    string // name of the busiest connection; "" if unknown
-	Notes   []string
+	About
+	Trial string // describes the run: "trial 3, valid"
+	Unit  Unit   // unit of the rates: BytesPerSec, or MsgsPerSec at payload 0
+	Conn  string // name of the busiest connection; "" if unknown
 
 	Intervals []Interval   // one after the other, from the end of the warm-up on
 	Samples   []ConnSample // of the busiest connection; the first one is from the end of the warm-up
@@ -48,17 +43,17 @@ type ConnSample struct {
 }
 
 func (f *Timeline) frame(width vg.Length) (frame, string) {
-	var shown []panel
+	var shown []Panel
 	var constant, missing []string // panels that are only named in a note
 	for _, p := range f.panels() {
 		value, same := p.constant()
 		switch {
 		case same:
-			constant = append(constant, p.name+" "+p.tick(value))
+			constant = append(constant, p.Name+" "+p.tick(value))
 		case p.known():
 			shown = append(shown, p)
 		default:
-			missing = append(missing, p.name)
+			missing = append(missing, p.Name)
 		}
 	}
 	if len(shown) == 0 {
@@ -70,7 +65,7 @@ func (f *Timeline) frame(width vg.Length) (frame, string) {
 	}
 	const timeAxis = 30 // height of the axis below the lowest panel
 	fr := frame{
-		title: f.Title, caption: f.Caption, source: f.Source, n: "n = 1 trial",
+		n:      "n = 1 trial",
 		height: vg.Length(len(shown))*(panelHeight-shortHead+headRoom(shown, width-2*margin)) + timeAxis,
 		draw:   func(c draw.Canvas) { drawOverTime(c, shown, end) },
 	}
@@ -93,12 +88,11 @@ func (f *Timeline) frame(width vg.Length) (frame, string) {
 	if f.lossFell() {
 		fr.notes = append(fr.notes, "Loss below 0: packets that were counted as lost arrived after all.")
 	}
-	fr.notes = append(fr.notes, f.Notes...)
 	return fr, ""
 }
 
 // panels returns all panels, also those without values.
-func (f *Timeline) panels() []panel {
+func (f *Timeline) panels() []Panel {
 	var delivered, published, p99, p50, backlog [][2]float64 // time and value
 	var start int64
 	for _, i := range f.Intervals {
@@ -126,20 +120,20 @@ func (f *Timeline) panels() []panel {
 	if n := len(lost); n > 0 { // the last loss holds until the last sample
 		lost = append(lost, [2]float64{f.seconds(f.Samples[n]), lost[n-1][1]})
 	}
-	return []panel{
-		{name: "rate", unit: f.Unit, lines: []panelLine{
-			{name: "delivered (all subscribers)", pts: delivered}, {name: "published", pts: published},
+	return []Panel{
+		{Name: "rate", Unit: f.Unit, Lines: []PanelLine{
+			{Name: "delivered (all subscribers)", Points: delivered}, {Name: "published", Points: published},
 		}},
-		{name: f.Shape.quantity(), unit: Nanoseconds, log: true, lines: []panelLine{
-			{name: "p99", pts: p99}, {name: "p50", pts: p50},
+		{Name: f.Shape.quantity(), Unit: Nanoseconds, Log: true, Lines: []PanelLine{
+			{Name: "p99", Points: p99}, {Name: "p50", Points: p50},
 		}},
-		{name: "backlog of the slowest subscriber", unit: Bytes, lines: []panelLine{{area: true, pts: backlog}}},
-		{name: "congestion window", unit: Bytes, lines: []panelLine{{pts: window}}},
-		{name: "round trip", unit: Nanoseconds, log: true, lines: []panelLine{
-			{name: "smoothed", pts: smoothed}, {name: "minimum", pts: minimum},
+		{Name: "backlog of the slowest subscriber", Unit: Bytes, Lines: []PanelLine{{area: true, Points: backlog}}},
+		{Name: "congestion window", Unit: Bytes, Lines: []PanelLine{{Points: window}}},
+		{Name: "round trip", Unit: Nanoseconds, Log: true, Lines: []PanelLine{
+			{Name: "smoothed", Points: smoothed}, {Name: "minimum", Points: minimum},
 		}},
-		{name: "MTU", unit: Bytes, steps: true, zoomed: true, lines: []panelLine{{pts: mtu}}},
-		{name: "packets lost between samples", unit: Count, steps: true, lines: []panelLine{{area: true, pts: lost}}},
+		{Name: "MTU", Unit: Bytes, Steps: true, zoomed: true, Lines: []PanelLine{{Points: mtu}}},
+		{Name: "packets lost between samples", Unit: Count, Steps: true, Lines: []PanelLine{{area: true, Points: lost}}},
 	}
 }
 
@@ -182,16 +176,16 @@ func (f *Timeline) lossFell() bool {
 }
 
 // constant reports whether a panel of steps, such as the MTU, has the same value all the time, and returns it.
-func (p panel) constant() (value float64, ok bool) {
+func (p Panel) constant() (value float64, ok bool) {
 	values := slices.DeleteFunc(p.values(), math.IsNaN)
-	if !p.steps || len(values) == 0 || slices.Min(values) != slices.Max(values) {
+	if !p.Steps || len(values) == 0 || slices.Min(values) != slices.Max(values) {
 		return 0, false
 	}
 	return values[0], true
 }
 
 // drawOverTime draws the panels with a common time axis, which ends after the given number of seconds.
-func drawOverTime(c draw.Canvas, panels []panel, end float64) {
+func drawOverTime(c draw.Canvas, panels []Panel, end float64) {
 	x := scale{low: 0, high: end, to: 1}
 	var plots []*plot.Plot
 	for i, pn := range panels {
@@ -213,33 +207,11 @@ func drawOverTime(c draw.Canvas, panels []panel, end float64) {
 	drawPanels(c, panels, plots)
 }
 
-// TimePanel holds the lines of a run that share an axis, for pages that draw them themselves.
-type TimePanel struct {
-	Name  string
-	Unit  Unit
-	Log   bool // logarithmic axis
-	Steps bool // each value holds until the next one
-	Lines []TimeLine
-}
-
-// TimeLine is a line of points: seconds since the first measured message, and a value. All lines of a panel have the same
-// times. Unknown values are NaN.
-type TimeLine struct {
-	Name   string
-	Points [][2]float64
-}
-
-// Panels returns the lines of the run. It leaves out what was not recorded, and what never changed.
-func (f *Timeline) Panels() (out []TimePanel) {
-	for _, p := range f.panels() {
-		if _, same := p.constant(); same || !p.known() {
-			continue
-		}
-		t := TimePanel{Name: p.name, Unit: p.unit, Log: p.log, Steps: p.steps}
-		for _, l := range p.lines {
-			t.Lines = append(t.Lines, TimeLine{cmp.Or(l.name, p.name), l.pts})
-		}
-		out = append(out, t)
-	}
-	return out
+// Panels returns the panels of the run, for pages that draw them themselves. It leaves out what was not recorded, and what never
+// changed. All lines of a panel have the same x values: seconds since the first measured message.
+func (f *Timeline) Panels() []Panel {
+	return slices.DeleteFunc(f.panels(), func(p Panel) bool {
+		_, same := p.constant()
+		return same || !p.known()
+	})
 }

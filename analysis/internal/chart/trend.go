@@ -15,16 +15,11 @@ import (
 // Trend draws how the result of one benchmark case developed over many sessions, from oldest to newest. A vertical line
 // marks each change, and horizontal lines show the levels before and after it. The y axis is logarithmic.
 type Trend struct {
-	Title    string
-	Caption  string
-	Source   string // of the newest session
-	Shape    Shape  // how the load was generated
-	Measure  string // such as "delivered" or "p99"
-	Unit     Unit
-	HigherIs string // "better" or "worse"
-	Points   []TrendPoint
-	Changes  []TrendChange
-	Notes    []string
+	About          // its Source is that of the newest session
+	Measure string // such as "delivered" or "p99"
+	Unit    Unit
+	Points  []TrendPoint
+	Changes []TrendChange
 }
 
 // TrendPoint is the result of one session.
@@ -62,9 +57,9 @@ func (f *Trend) frame(width vg.Length) (frame, string) {
 	}
 	rows := min(missing, 1) // below the plot, for drawAbsent
 	t := trendPlot{Trend: f, y: newValueAxis(values, rows), dataWidth: width - 140}
-	measure := f.Measure
-	if f.HigherIs != "" {
-		measure += ", higher is " + f.HigherIs
+	measure := f.Measure + ", higher is worse"
+	if f.Unit.higherIsBetter() {
+		measure = f.Measure + ", higher is better"
 	}
 	p := axes()
 	p.X.Label.Text = axisLabel(width, "sessions, oldest first, evenly spaced (not to the scale of time)", "sessions, oldest first")
@@ -73,7 +68,7 @@ func (f *Trend) frame(width vg.Length) (frame, string) {
 	p.Y.Tick.Marker = plot.ConstantTicks(t.y.ticks(f.Unit.tick, 11))
 	p.Add(grid(p), onPlot(t.drawAbsent), onPlot(t.drawChanges), onPlot(t.drawPoints))
 	fr := frame{
-		title: f.Title, caption: f.Caption, source: f.Source, height: t.y.height(), draw: p.Draw,
+		height: t.y.height(), draw: p.Draw,
 		n: trialsText(values, "a session"),
 	}
 	fr.caveat, fr.strongCaveat = f.Shape.caveat(f.Unit == Nanoseconds)
@@ -84,7 +79,7 @@ func (f *Trend) frame(width vg.Length) (frame, string) {
 			legendItem{text: "change for the worse", style: changeLine(true)},
 			legendItem{text: "for the better", style: changeLine(false)})
 	}
-	fr.notes = slices.Concat(explainMarks(values), clippedNote(t.clipped()), f.Notes)
+	fr.notes = slices.Concat(explainMarks(values), clippedNote(t.clipped()))
 	return fr, ""
 }
 

@@ -18,20 +18,16 @@ import (
 // cell has a row, in which the trials lie from top to bottom in the order they ran. Beside the dots stand the median with
 // its interval and the share of slow trials. Each kind of figure, such as latency, has a panel with an axis of its own.
 type Trials struct {
-	Title   string
-	Caption string
-	Source  string // session, commit and host
-	Panels  []TrialPanel
-	Notes   []string
+	About  // without a Shape, because each panel has its own
+	Panels []TrialPanel
 }
 
 // TrialPanel holds the cells with one kind of figure.
 type TrialPanel struct {
-	Shape    Shape  // how the load was generated
-	Measure  string // such as "delivered" or "p50"
-	Unit     Unit
-	HigherIs string // "better" or "worse"
-	Rows     []TrialRow
+	Shape   Shape  // how the load was generated
+	Measure string // such as "delivered" or "p50"
+	Unit    Unit
+	Rows    []TrialRow
 }
 
 // MostRows is the most rows in one panel.
@@ -89,7 +85,7 @@ func kindOf(t *cells.Trial) trialKind {
 }
 
 func (f *Trials) frame(width vg.Length) (frame, string) {
-	fr := frame{title: f.Title, caption: f.Caption, source: f.Source}
+	var fr frame
 	var plots []trialPlot
 	var values []Value
 	var kinds [numTrialKinds]bool // which ones the legend must explain
@@ -133,7 +129,6 @@ func (f *Trials) frame(width vg.Length) (frame, string) {
 	if without > 0 {
 		fr.notes = append(fr.notes, "Left of the axis: trials without a value (×) or with the value 0, and their number.")
 	}
-	fr.notes = append(fr.notes, f.Notes...)
 	fr.draw = func(c draw.Canvas) { drawTrials(c, plots) }
 	return fr, ""
 }
@@ -210,7 +205,7 @@ func (p *TrialPanel) drawHead(c draw.Canvas, x, y vg.Length) {
 	boldWords.draw(c, x, y, left, p.Measure)
 	x += boldWords.width(p.Measure) + 5
 	text := "lower is better"
-	if p.HigherIs == "better" {
+	if p.Unit.higherIsBetter() {
 		text = "higher is better"
 	}
 	style, caveat := smallWords, p.Shape.Load

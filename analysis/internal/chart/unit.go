@@ -3,7 +3,6 @@ package chart
 import (
 	"math"
 	"strconv"
-	"strings"
 )
 
 // Unit is the unit of the numbers on an axis. It decides how they are printed.
@@ -14,10 +13,12 @@ const (
 	BytesPerSec
 	MsgsPerSec
 	Bytes
-	Seconds
 	Count
 	Percent // of the expected deliveries
 )
+
+// higherIsBetter is true for rates. All other figures are times or costs.
+func (u Unit) higherIsBetter() bool { return u == BytesPerSec || u == MsgsPerSec }
 
 // axis returns what the label of an axis says in brackets: its unit and scale, such as "MB/s, log scale".
 func (u Unit) axis(scale string) string {
@@ -28,8 +29,6 @@ func (u Unit) axis(scale string) string {
 		return "MB/s, " + scale
 	case MsgsPerSec:
 		return "msg/s, " + scale
-	case Seconds:
-		return "s, " + scale
 	}
 	return "% of the expected deliveries, " + scale
 }
@@ -50,18 +49,12 @@ func (u Unit) tick(v float64) string {
 // text returns the text of a single value, with its unit.
 func (u Unit) text(v float64) string {
 	switch u {
-	case Nanoseconds:
-		return duration(v)
 	case BytesPerSec:
-		return number(v/1e6) + " MB/s"
+		return u.tick(v) + " MB/s"
 	case MsgsPerSec:
-		return withPrefix(v) + " msg/s"
-	case Bytes:
-		return sizeText(v)
-	case Seconds:
-		return number(v) + " s"
+		return u.tick(v) + " msg/s"
 	}
-	return withPrefix(v)
+	return u.tick(v)
 }
 
 // number prints whole numbers from 100 on, and otherwise three significant digits. Only numbers from 10 million on, and
@@ -122,16 +115,8 @@ func sizeText(v float64) string {
 // allDigits prints a count with all digits, in groups of three: 1,234,567.
 func allDigits(n int64) string {
 	s := strconv.FormatInt(n, 10)
-	sign := ""
-	if strings.HasPrefix(s, "-") {
-		sign, s = "-", s[1:]
+	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
+		s = s[:i] + "," + s[i:]
 	}
-	var b strings.Builder
-	for i, d := range s {
-		if i > 0 && (len(s)-i)%3 == 0 {
-			b.WriteByte(',')
-		}
-		b.WriteRune(d)
-	}
-	return sign + b.String()
+	return s
 }

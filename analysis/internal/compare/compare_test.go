@@ -365,3 +365,21 @@ func TestByArmOfSettings(t *testing.T) {
 		t.Errorf("differences %q", d)
 	}
 }
+
+// The package had its own list of the sections of settings, which lacked those of other systems. So it claimed that such a
+// setting "does not vary in this session".
+func TestBySettingOfAnotherSystem(t *testing.T) {
+	qos := func(level string) func(*runrecord.Record) {
+		return func(r *runrecord.Record) {
+			r.Case.SystemSet = map[string]string{"qos": level}
+			r.Case.Key = r.Case.Case.Key()
+		}
+	}
+	c, _, err := compare.Levels(side("", floods(fast, qos("0")), floods(slowly, qos("1"))), "system.qos", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := c[0].Rows[0].Finding; got != compare.Worse {
+		t.Errorf("finding %q, want worse", got)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/workload"
 )
 
 // armFactor is the factor whose levels are the arms of a session: the builds or settings that took turns in it.
@@ -18,7 +19,7 @@ const armFactor = "arm"
 // no such factor. The name of a factor is looked up in this order:
 //   - armFactor
 //   - a word in the name that the grid gives the cell, such as preset
-//   - a setting, as broker.KEY, client.KEY or transport.KEY
+//   - a setting, as broker.KEY, client.KEY, transport.KEY or system.KEY
 //   - a property of the benchmark case, such as payload
 //   - an environment variable, in capital letters
 func (s Side) levelOf(c *cells.Cell, factor string) (level string, ok bool) {
@@ -28,14 +29,10 @@ func (s Side) levelOf(c *cells.Cell, factor string) (level string, ok bool) {
 	if level := cells.LevelInName(s.Names[c.Key], factor); level != "-" {
 		return level, true
 	}
-	if section, key, ok := strings.Cut(factor, "."); ok {
-		switch section {
-		case "broker":
-			return cmp.Or(c.Case.BrokerSet[key], "default"), true
-		case "client":
-			return cmp.Or(c.Case.ClientSet[key], "default"), true
-		case "transport":
-			return cmp.Or(c.Case.TransportSet[key], "default"), true
+	for _, section := range workload.Sections {
+		if key, ok := strings.CutPrefix(factor, section.Name+"."); ok {
+			settings := *section.SettingsOf(&c.Case.Case)
+			return cmp.Or(settings[key], "default"), true
 		}
 	}
 	if level, ok := caseFactors(c)[factor]; ok {
@@ -83,14 +80,10 @@ func varyingFactors(s Side) []string {
 	lookedUp := []string{armFactor}
 	for i := range s.Cells {
 		c := &s.Cells[i]
-		for key := range c.Case.BrokerSet {
-			lookedUp = append(lookedUp, "broker."+key)
-		}
-		for key := range c.Case.ClientSet {
-			lookedUp = append(lookedUp, "client."+key)
-		}
-		for key := range c.Case.TransportSet {
-			lookedUp = append(lookedUp, "transport."+key)
+		for _, section := range workload.Sections {
+			for key := range *section.SettingsOf(&c.Case.Case) {
+				lookedUp = append(lookedUp, section.Name+"."+key)
+			}
 		}
 		lookedUp = slices.AppendSeq(lookedUp, maps.Keys(c.Env))
 	}

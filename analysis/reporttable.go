@@ -156,7 +156,7 @@ func figureValue(f cells.Figure) report.Value {
 func trialsOf(c *cells.Cell) (list []report.Trial) {
 	for i := range c.Trials {
 		t := &c.Trials[i]
-		row := report.Trial{Run: t.RunID, Name: fmt.Sprintf("trial %d", t.Number), Main: withUnit(c.Main.Metric, t.Values.Of(c.Main.Metric))}
+		row := report.Trial{Run: t.RunID, Name: fmt.Sprintf("trial %d", t.Number), Main: withUnit(c.Main.Metric, c.MainOf(t))}
 		if t.Number < 0 { // it has no number, so the end of its id names it
 			row.Name = "run …" + t.RunID[max(0, len(t.RunID)-8):]
 		}

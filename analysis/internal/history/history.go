@@ -91,7 +91,8 @@ func Build(sessions []compare.Side, level float64) *Report {
 					all = append(all, series)
 				}
 				series.Cell = cmp.Or(s.Names[c.Key], series.Cell, c.Key)
-				series.Points = append(series.Points, Point{Session: s.Session, Cell: c, Figure: c.Figure(m), NewSettings: newSettings})
+				point := Point{Session: s.Session, Cell: c, Figure: c.Figure(m), NewSettings: newSettings}
+				series.Points = append(series.Points, point)
 			}
 		}
 	}

@@ -4,11 +4,11 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
-	"runtime/metrics"
 	"strings"
 	"time"
 
 	"felix/broker"
+	"felix/internal/host"
 	"felix/internal/settings"
 	"felix/internal/transport"
 )
@@ -76,24 +76,16 @@ func processNow() Process {
 	var m runtime.MemStats
 	// Stops all goroutines for some 20 us. That is harmless, because /stats is seldom read.
 	runtime.ReadMemStats(&m)
-	p := Process{
+	used := host.ReadUsage()
+	return Process{
 		Pid: os.Getpid(), Goroutines: runtime.NumGoroutine(), GOMAXPROCS: runtime.GOMAXPROCS(0),
+		UserNs: used.UserNs, SystemNs: used.SystemNs, MaxRSSBytes: used.MaxRSSBytes,
+		VoluntarySwitches: used.VoluntarySwitches, InvoluntarySwitches: used.InvoluntarySwitches,
 		GCCycles: m.NumGC, GCPauseNs: m.PauseTotalNs,
 		Allocs: m.Mallocs, AllocBytes: m.TotalAlloc, HeapBytes: m.HeapAlloc,
-		MutexWaitNs:      mutexWaitNs(),
+		MutexWaitNs:      used.MutexWaitNs,
 		MemoryLimitBytes: debug.SetMemoryLimit(-1), // -1 only reads the limit
 	}
-	p.readUsage()
-	return p
-}
-
-func mutexWaitNs() int64 {
-	wait := []metrics.Sample{{Name: "/sync/mutex/wait/total:seconds"}}
-	metrics.Read(wait)
-	if wait[0].Value.Kind() != metrics.KindFloat64 { // this version of Go does not have it
-		return 0
-	}
-	return int64(wait[0].Value.Float64() * 1e9)
 }
 
 // Machine returns an identifier of the running kernel. Processes with the same identifier share a

@@ -78,7 +78,7 @@ var packageRules = []packageRule{
 	{path: "broker", floor: system, quic: true, imports: []string{"internal/wire", "internal/transport"}},
 	{path: "client", floor: system, quic: true, imports: []string{"internal/wire", "internal/transport"}},
 	{path: "broker/service", floor: system, quic: true,
-		imports: []string{"broker", "internal/transport", "internal/settings", "internal/wire", "internal/cli"}},
+		imports: []string{"broker", "internal/transport", "internal/settings", "internal/wire", "internal/cli", "internal/host"}},
 	// Only brokerd may import it, so that nothing else links the Prometheus client.
 	{path: "broker/metrics", floor: system, quic: true, imports: []string{"broker", "broker/service", "internal/transport"}},
 	{path: "latencydemo/internal/probe", floor: system, quic: true, imports: []string{"internal/wire", "internal/transport"}},

@@ -92,7 +92,7 @@ func (s *subscription) makePlace(e queued) place {
 	switch {
 	case !hasShare:
 		return placeInQueue
-	case o.frames.n < o.depth:
+	case o.frames.Len() < o.depth:
 		return placeInNewFrame
 	// Under PolicyBlock nothing is dropped. And the subscription was promised its whole replay, so
 	// nothing is dropped until the feeder has emptied the queue for the first time.

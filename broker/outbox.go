@@ -1,6 +1,10 @@
 package broker
 
-import "time"
+import (
+	"time"
+
+	"felix/internal/fifo"
+)
 
 // An outbox has the frames that wait for the writer of one subscription. The feeder fills it with
 // batches from the subscriber queue. In the statistics the outbox is checkpoint 6. The
@@ -13,9 +17,9 @@ type outbox struct {
 	depth  int // limit for frames
 	policy Policy
 
-	frames  fifo[frame]
-	entries fifo[queued] // the batches of all frames, in order
-	msgs    uint64       // messages in all frames
+	frames  fifo.Queue[frame]
+	entries fifo.Queue[queued] // the batches of all frames, in order
+	msgs    uint64             // messages in all frames
 
 	// The next fields describe the open frame, if open is set.
 	open       bool
@@ -49,31 +53,31 @@ func (f frame) memoryBytes() int64 { return f.held + int64(f.entries)*batchMemor
 
 // push adds a new frame with the batch e. size is how many bytes will be written for it.
 func (o *outbox) push(e queued, size int) {
-	o.frames.push(frame{entries: 1, msgs: e.msgs(), size: size, held: e.frameBytes()})
-	o.entries.push(e)
+	o.frames.Push(frame{entries: 1, msgs: e.msgs(), size: size, held: e.frameBytes()})
+	o.entries.Push(e)
 	o.msgs += e.msgs()
-	o.highFrames = max(o.highFrames, o.frames.n)
+	o.highFrames = max(o.highFrames, o.frames.Len())
 }
 
 // join adds the batch e to the open frame, which grows by size bytes.
 func (o *outbox) join(e queued, size int) {
-	last := o.frames.back()
+	last := o.frames.Back()
 	last.entries++
 	last.msgs += e.msgs()
 	last.size += size
 	last.held += e.frameBytes()
-	o.entries.push(e)
+	o.entries.Push(e)
 	o.msgs += e.msgs()
 }
 
 // pop removes the oldest frame and appends its batches to dst.
 func (o *outbox) pop(dst []queued) (frame, []queued) {
-	f := o.frames.pop()
+	f := o.frames.Pop()
 	for range f.entries {
-		dst = append(dst, o.entries.pop())
+		dst = append(dst, o.entries.Pop())
 	}
 	o.msgs -= f.msgs
-	if o.frames.n == 0 { // the open frame was the newest, so it is gone too
+	if o.frames.Len() == 0 { // the open frame was the newest, so it is gone too
 		o.open = false
 	}
 	return f, dst

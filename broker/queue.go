@@ -3,6 +3,8 @@ package broker
 import (
 	"sync/atomic"
 	"time"
+
+	"felix/internal/fifo"
 )
 
 // A queue is the subscriber queue of one subscription: published batches that the feeder has not
@@ -20,7 +22,7 @@ type queue struct {
 	// replay has the batches from the replay ring, which are sent first. No batches are added to it
 	// later, so capacity and maxBytes do not apply.
 	replay []queued
-	items  fifo[*batch]
+	items  fifo.Queue[*batch]
 	bytes  int64  // size of items
 	msgs   uint64 // messages in replay, items and blocked
 
@@ -34,7 +36,7 @@ type queue struct {
 	published, replayed, dropped uint64
 	admitted                     uint64 // have entered the queue
 	blockedFor                   time.Duration
-	highItems                    int   // the highest value of items.n
+	highItems                    int   // the highest value of items.Len()
 	highBytes                    int64 // the highest value of bytes
 }
 
@@ -154,15 +156,15 @@ func (s *subscription) admitBlocked() {
 func (s *subscription) replaceOldest(b *batch) bool {
 	q := &s.queue
 	// What items hold in the total budget. A replay is never dropped.
-	droppable := q.bytes + int64(q.items.n)*batchMemory
+	droppable := q.bytes + int64(q.items.Len())*batchMemory
 	if !s.memory.wouldTake(b.memoryBytes(), droppable) {
 		return false
 	}
 	for !s.tryPush(b) {
-		if q.items.n == 0 {
+		if q.items.Len() == 0 {
 			return false
 		}
-		s.countDrop(*q.items.front(), b) // before pop, because it checks whether the queue has room
+		s.countDrop(*q.items.Front(), b) // before pop, because it checks whether the queue has room
 		old := q.pop()
 		s.returnMemory(old.memoryBytes())
 		old.release()
@@ -204,24 +206,24 @@ func (s *subscription) startReplay(entries []queued) (from uint64) {
 // room reports whether the queue's own limits admit a frame of size bytes. A frame larger than
 // maxBytes fits when the queue is empty.
 func (q *queue) room(size int64) bool {
-	return q.items.n < q.capacity && (q.bytes+size <= q.maxBytes || q.bytes == 0)
+	return q.items.Len() < q.capacity && (q.bytes+size <= q.maxBytes || q.bytes == 0)
 }
 
 // push adds a batch. The caller has taken the batch's memoryBytes from the total budget.
 func (q *queue) push(b *batch) {
 	b.retain()
-	q.items.push(b)
+	q.items.Push(b)
 	q.bytes += b.frameBytes()
 	q.msgs += uint64(b.count)
 	q.admitted += uint64(b.count)
-	q.highItems = max(q.highItems, q.items.n)
+	q.highItems = max(q.highItems, q.items.Len())
 	q.highBytes = max(q.highBytes, q.bytes)
 }
 
 // pop removes the oldest batch. Its reference and its bytes in the total budget are then the
 // caller's to return.
 func (q *queue) pop() *batch {
-	b := q.items.pop()
+	b := q.items.Pop()
 	q.bytes -= b.frameBytes()
 	q.msgs -= uint64(b.count)
 	return b
@@ -232,8 +234,8 @@ func (q *queue) front() (e queued, ok bool) {
 	switch {
 	case len(q.replay) > 0:
 		return q.replay[0], true
-	case q.items.n > 0:
-		return queued{*q.items.front(), 0}, true
+	case q.items.Len() > 0:
+		return queued{*q.items.Front(), 0}, true
 	}
 	return queued{}, false
 }
@@ -251,7 +253,7 @@ func (q *queue) takeFront() {
 }
 
 // empty reports whether no message waits here, not even in a blocked batch.
-func (q *queue) empty() bool { return q.items.n == 0 && len(q.replay) == 0 && q.blocked == nil }
+func (q *queue) empty() bool { return q.items.Len() == 0 && len(q.replay) == 0 && q.blocked == nil }
 
 // block makes a batch wait for room and adds the queue to w.
 func (q *queue) block(b *batch, w *waiter) {

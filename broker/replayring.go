@@ -1,6 +1,10 @@
 package broker
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"felix/internal/fifo"
+)
 
 // A ring keeps the newest batches of one stream, so that new subscriptions can begin with earlier
 // messages. Two limits apply at once: the number of payloads (messages), and the memory of the
@@ -9,18 +13,18 @@ type ring struct {
 	capacity int   // limit for payloads
 	maxBytes int64 // limit for bytes
 
-	batches fifo[*batch] // the ring has one reference to each
-	next    uint64       // offset that the next payload will get
-	bytes   atomic.Int64 // memory of the batches' buffers; other streams read it without the lock
+	batches fifo.Queue[*batch] // the ring has one reference to each
+	next    uint64             // offset that the next payload will get
+	bytes   atomic.Int64       // memory of the batches' buffers; other streams read it without the lock
 }
 
 // first returns the oldest offset that can be replayed. It may be inside the oldest batch, because
 // the ring keeps whole batches but replays at most capacity payloads.
 func (r *ring) first() uint64 {
-	if r.batches.n == 0 {
+	if r.batches.Len() == 0 {
 		return r.next
 	}
-	first := (*r.batches.front()).baseOffset
+	first := (*r.batches.Front()).baseOffset
 	if c := uint64(r.capacity); r.next-first > c {
 		first = r.next - c
 	}
@@ -31,11 +35,11 @@ func (r *ring) first() uint64 {
 // hold. A batch larger than maxBytes leaves the ring empty.
 func (r *ring) append(b *batch) {
 	b.retain()
-	r.batches.push(b)
+	r.batches.Push(b)
 	r.next = b.nextOffset()
 	r.bytes.Add(b.bufferBytes())
-	for r.batches.n > 0 {
-		oldest := *r.batches.front()
+	for r.batches.Len() > 0 {
+		oldest := *r.batches.Front()
 		newer := r.next - oldest.nextOffset() // payloads in the other batches
 		if newer < uint64(r.capacity) && r.bytes.Load() <= r.maxBytes {
 			return
@@ -46,10 +50,10 @@ func (r *ring) append(b *batch) {
 
 // evict drops the oldest batch and returns the size of its buffer, or 0 if the ring is empty.
 func (r *ring) evict() int64 {
-	if r.batches.n == 0 {
+	if r.batches.Len() == 0 {
 		return 0
 	}
-	b := r.batches.pop()
+	b := r.batches.Pop()
 	kept := b.bufferBytes()
 	r.bytes.Add(-kept)
 	b.release()
@@ -60,8 +64,8 @@ func (r *ring) evict() int64 {
 // inside its batch. offset must be between r.first() and r.next.
 func (r *ring) from(offset uint64) []queued {
 	var out []queued
-	for i := range r.batches.n {
-		b := *r.batches.at(i)
+	for i := range r.batches.Len() {
+		b := *r.batches.At(i)
 		if b.nextOffset() <= offset {
 			continue
 		}
@@ -77,7 +81,7 @@ func (r *ring) from(offset uint64) []queued {
 
 // clear drops all batches.
 func (r *ring) clear() {
-	for r.batches.n > 0 {
+	for r.batches.Len() > 0 {
 		r.evict()
 	}
 }

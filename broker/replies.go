@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"felix/internal/fifo"
 	"felix/internal/wire"
 )
 
@@ -27,9 +28,9 @@ type replies struct {
 	changed sync.Cond // L is mu; signals each change that drain or flush may wait for
 	spare   []byte    // an empty buffer for out, to save allocations
 
-	pending       fifo[pendingReply] // replies that are not in out yet
-	firstSeq      uint64             // sequence number of the first one in pending
-	completeBytes int                // memory of the complete ones in pending
+	pending       fifo.Queue[pendingReply] // replies that are not in out yet
+	firstSeq      uint64                   // sequence number of the first one in pending
+	completeBytes int                      // memory of the complete ones in pending
 
 	readerWrites bool // the reader will call flush before it waits for anything
 	writing      bool // some goroutine is in write
@@ -108,13 +109,13 @@ func (r *replies) add(m wire.Message) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.pending.n == 0 {
+	if r.pending.Len() == 0 {
 		r.out = wire.AppendMessage(r.out, m)
 		return
 	}
 	encoded := wire.AppendMessage(nil, m)
 	r.completeBytes += len(encoded)
-	r.pending.push(pendingReply{message: encoded, complete: true, size: len(encoded)})
+	r.pending.Push(pendingReply{message: encoded, complete: true, size: len(encoded)})
 }
 
 // answerPublish adds the reply to a publish whose outcome is known. err is "" if it succeeded.
@@ -132,8 +133,8 @@ func (r *replies) answerPublish(ack ackRequest, err string) {
 func (r *replies) reserve(ack ackRequest) (seq uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.pending.push(pendingReply{ack: ack})
-	return r.firstSeq + uint64(r.pending.n-1)
+	r.pending.Push(pendingReply{ack: ack})
+	return r.firstSeq + uint64(r.pending.Len()-1)
 }
 
 // complete sets the outcome of a reserved reply: err is "" if the publish succeeded. It does
@@ -159,7 +160,7 @@ func (r *replies) find(seq uint64) *pendingReply {
 	if seq < r.firstSeq {
 		return nil
 	}
-	return r.pending.at(int(seq - r.firstSeq))
+	return r.pending.At(int(seq - r.firstSeq))
 }
 
 // A deferredAck stands for a reserved reply, which is sent after the fan-out of its publish. The
@@ -179,8 +180,8 @@ func (a deferredAck) complete(err string) {
 // sendComplete moves complete replies from pending to out, up to the first incomplete one. If the
 // reader will not write them soon, it starts a goroutine to do so.
 func (r *replies) sendComplete() {
-	for r.pending.n > 0 && r.pending.front().complete {
-		p := r.pending.pop()
+	for r.pending.Len() > 0 && r.pending.Front().complete {
+		p := r.pending.Pop()
 		r.firstSeq++
 		r.completeBytes -= p.size
 		r.out = append(r.out, p.message...)
@@ -301,7 +302,7 @@ func (r *replies) drain() (had bool, err error) {
 	defer r.mu.Unlock()
 	r.readerWrites = true
 	// When r is closed, drain waits only for a Write that has already begun.
-	for r.writing || !r.closed && (r.pending.n > 0 || len(r.out) > 0) {
+	for r.writing || !r.closed && (r.pending.Len() > 0 || len(r.out) > 0) {
 		had = true
 		if len(r.out) > 0 && !r.writing && !r.closed {
 			r.write()
@@ -363,8 +364,8 @@ func (r *replies) expire() {
 		return
 	}
 	now := time.Now()
-	for i := range r.pending.n {
-		p := r.pending.at(i)
+	for i := range r.pending.Len() {
+		p := r.pending.At(i)
 		if p.complete {
 			continue
 		}

@@ -156,7 +156,7 @@ func (s *stream) stats() StreamStats {
 		NextOffset:    s.ring.next,
 		FirstOffset:   s.ring.first(),
 		RingBytes:     s.ring.bytes.Load(),
-		RingBatches:   s.ring.batches.n,
+		RingBatches:   s.ring.batches.Len(),
 		Subscriptions: len(s.subs),
 	}
 }

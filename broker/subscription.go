@@ -175,19 +175,19 @@ func (s *subscription) end() {
 		e.release()
 	}
 	q.replay, q.msgs = nil, 0
-	for q.items.n > 0 {
-		b := q.items.pop()
+	for q.items.Len() > 0 {
+		b := q.items.Pop()
 		q.bytes -= b.frameBytes()
 		s.returnMemory(b.memoryBytes())
 		b.release()
 	}
-	for o.frames.n > 0 {
-		f := o.frames.pop()
+	for o.frames.Len() > 0 {
+		f := o.frames.Pop()
 		s.egress -= f.held
 		s.returnMemory(f.memoryBytes())
 	}
-	for o.entries.n > 0 {
-		o.entries.pop().release()
+	for o.entries.Len() > 0 {
+		o.entries.Pop().release()
 	}
 	o.msgs, o.open = 0, false
 	s.endStall()
@@ -223,7 +223,7 @@ func (s *subscription) stats() SubscriptionStats {
 		Published: q.published, Replayed: q.replayed, Written: s.written,
 		DroppedQueue: q.dropped, DroppedWriter: o.dropped, DiscardedClosed: s.discarded,
 		Queued: q.msgs, QueuedWriter: o.msgs + s.group.msgs,
-		QueuedBytes: q.bytes, EgressHeldBytes: s.egress, LaneQueueLen: o.frames.n,
+		QueuedBytes: q.bytes, EgressHeldBytes: s.egress, LaneQueueLen: o.frames.Len(),
 		HighWaterItems: q.highItems, HighWaterBytes: q.highBytes,
 		WriterHighWaterFrames: o.highFrames, WriterHighWaterBytes: s.egressHigh,
 		BlockedNs: int64(q.blockedFor), WriterBlockedNs: o.blocked.SumNs,

@@ -67,7 +67,7 @@ func (s *subscription) awaitGroup() bool {
 		s.idle = true
 		s.work.Wait()
 		s.idle = false
-		s.wakes.Record(uint64(len(s.group.entries)+s.outbox.entries.n), uint64(s.egress))
+		s.wakes.Record(uint64(len(s.group.entries)+s.outbox.entries.Len()), uint64(s.egress))
 	}
 }
 
@@ -97,7 +97,7 @@ func (s *subscription) nextStep() writerStep {
 			s.mu.Lock()
 		case len(s.group.entries) > 0:
 			return stepWrite
-		case s.draining && s.queue.empty() && s.outbox.frames.n == 0:
+		case s.draining && s.queue.empty() && s.outbox.frames.Len() == 0:
 			return stepEnd
 		case s.wakeOthers: // unlock wakes the subscriptions that wait for memory
 			s.unlock()
@@ -116,8 +116,8 @@ func (s *subscription) nextStep() writerStep {
 // bytes is written alone.
 func (s *subscription) fillGroup() {
 	g, size := &s.group, 0
-	for s.outbox.frames.n > 0 {
-		f := *s.outbox.frames.front()
+	for s.outbox.frames.Len() > 0 {
+		f := *s.outbox.frames.Front()
 		if size > 0 && (f.size >= joinBelow || size+f.size > maxJoin) {
 			return
 		}
@@ -172,7 +172,7 @@ const (
 // startWriting has the outbox written. If the writer is idle, startWriting writes a single small
 // frame inline, and otherwise wakes the writer. The caller holds the lock.
 func (s *subscription) startWriting() {
-	if !s.idle || s.outbox.frames.n == 0 || s.writeInline() {
+	if !s.idle || s.outbox.frames.Len() == 0 || s.writeInline() {
 		return
 	}
 	s.idle = false
@@ -182,7 +182,7 @@ func (s *subscription) startWriting() {
 // writeInline writes a single small frame while the writer is idle. If it returns false, the writer
 // must write the frame, which may already be in the group.
 func (s *subscription) writeInline() bool {
-	if s.outbox.frames.n != 1 || s.outbox.frames.front().size > maxInlineFrame {
+	if s.outbox.frames.Len() != 1 || s.outbox.frames.Front().size > maxInlineFrame {
 		return false
 	}
 	if s.outbox.stalled || s.draining {

@@ -47,7 +47,7 @@ func (w *worker) handleReadError(err error) {
 		return
 	}
 	w.mu.Lock()
-	missing := w.outstanding.n
+	missing := w.outstanding.Len()
 	inOrder := w.sentAll && missing == 0 && w.err == nil
 	if inOrder {
 		w.noAckRead = w.noAckSent
@@ -66,15 +66,15 @@ func (w *worker) resolveOldest(r reply) error {
 	// before this ack has resolved.
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	a := w.outstanding.front()
-	if a == nil {
+	if w.outstanding.Len() == 0 {
 		return fmt.Errorf("ack of request %d while none is outstanding", r.requestID)
 	}
+	a := *w.outstanding.Front()
 	if a.requestID != r.requestID {
 		return fmt.Errorf("ack of request %d while %d is the oldest outstanding",
 			r.requestID, a.requestID)
 	}
-	w.outstanding.pop()
+	w.outstanding.Pop()
 	w.noAckRead = a.noAckBefore // the broker reads in order, so it has read all batches before a
 	w.publisher.admission.release(a.budgetBytes)
 	now := time.Now()
@@ -86,9 +86,8 @@ func (w *worker) resolveOldest(r reply) error {
 		a.resolve(nil, now)
 	}
 	// Calls of Flush that waited for this batch are done now.
-	for m := w.outstanding.front(); m != nil && m.flushMarker; m = w.outstanding.front() {
-		w.outstanding.pop()
-		m.resolve(nil, now)
+	for w.outstanding.Len() > 0 && (*w.outstanding.Front()).flushMarker {
+		w.outstanding.Pop().resolve(nil, now)
 	}
 	return nil
 }
@@ -139,7 +138,7 @@ func parseReply(h wire.Header, body []byte) (reply, error) {
 // There is one timer for all batches, which checks the oldest one when it fires. The alternative, a
 // read deadline that every ack moves, would cost each ack two locks and a wake-up of the reader.
 func (w *worker) setAckTimer(d time.Duration) {
-	if w.ackTimerSet || w.err != nil || w.outstanding.n == 0 {
+	if w.ackTimerSet || w.err != nil || w.outstanding.Len() == 0 {
 		return
 	}
 	w.ackTimerSet = true
@@ -152,11 +151,11 @@ func (w *worker) checkAckTimeout() {
 	timeout := w.publisher.cfg.AckTimeout
 	w.mu.Lock()
 	w.ackTimerSet = false
-	a := w.outstanding.front() // never a Flush: it is removed together with the ack before it
-	if a == nil || w.err != nil {
+	if w.outstanding.Len() == 0 || w.err != nil {
 		w.mu.Unlock()
 		return
 	}
+	a := *w.outstanding.Front() // never a Flush: it is removed together with the ack before it
 	left := timeout
 	if !a.sentAt.IsZero() { // zero means that Write has not returned, and the ack is not late yet
 		left -= time.Since(a.sentAt)
@@ -166,7 +165,7 @@ func (w *worker) checkAckTimeout() {
 		w.mu.Unlock()
 		return
 	}
-	n := w.outstanding.n
+	n := w.outstanding.Len()
 	w.mu.Unlock()
 	w.fail(CauseTimeout, fmt.Errorf("no ack of request %d within %v (%d outstanding)",
 		a.requestID, timeout, n))

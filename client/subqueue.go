@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"felix/internal/fifo"
 	"felix/internal/wire"
 )
 
@@ -14,11 +15,10 @@ import (
 // It has no lock of its own. Subscription.mu guards it together with Subscription.stats, so that
 // the counts of messages always add up.
 type frameQueue struct {
-	dropOld bool          // PolicyDropOld; false: PolicyDropNew
-	frames  []queuedFrame // a ring
-	oldest  int           // index in frames
-	length  int           // frames queued
-	endErr  error         // why no more frames will arrive; nil while the stream is open
+	dropOld  bool // PolicyDropOld; false: PolicyDropNew
+	capacity int  // in frames
+	frames   fifo.Queue[queuedFrame]
+	endErr   error // why no more frames will arrive; nil while the stream is open
 
 	// changed holds one token after a change, which wakes a waiting Next. It needs no lock.
 	changed chan struct{}
@@ -33,28 +33,14 @@ type queuedFrame struct {
 
 func newFrameQueue(capacity int, dropOld bool) *frameQueue {
 	return &frameQueue{
-		dropOld: dropOld,
-		frames:  make([]queuedFrame, capacity),
-		changed: make(chan struct{}, 1),
+		dropOld:  dropOld,
+		capacity: capacity,
+		frames:   fifo.WithRoom[queuedFrame](capacity),
+		changed:  make(chan struct{}, 1),
 	}
 }
 
-func (q *frameQueue) full() bool { return q.length == len(q.frames) }
-
-// push appends a frame. The queue must not be full.
-func (q *frameQueue) push(f queuedFrame) {
-	q.frames[(q.oldest+q.length)%len(q.frames)] = f
-	q.length++
-}
-
-// pop removes and returns the oldest frame. The queue must not be empty.
-func (q *frameQueue) pop() queuedFrame {
-	f := q.frames[q.oldest]
-	q.frames[q.oldest] = queuedFrame{}
-	q.oldest = (q.oldest + 1) % len(q.frames)
-	q.length--
-	return f
-}
+func (q *frameQueue) full() bool { return q.frames.Len() == q.capacity }
 
 // wakeNext wakes Next if it waits. It never blocks.
 func (q *frameQueue) wakeNext() {
@@ -98,7 +84,7 @@ func (s *Subscription) enqueue(header wire.Header, body []byte, ev Events) {
 	s.mu.Lock()
 	s.stats.countFrame(ev)
 	if q.full() && q.dropOld {
-		oldest := q.pop()
+		oldest := q.frames.Pop()
 		putBuffer(oldest.body)
 		s.stats.QueuedMsgs -= oldest.messages
 		s.countDropped(oldest.messages)
@@ -109,9 +95,9 @@ func (s *Subscription) enqueue(header wire.Header, body []byte, ev Events) {
 		// The copy is made under the lock. It is short, and Next takes the lock only once a frame.
 		kept := getBuffer(len(body))
 		kept.b = append(kept.b, body...)
-		q.push(queuedFrame{header, kept, messages})
+		q.frames.Push(queuedFrame{header, kept, messages})
 		s.stats.QueuedMsgs += messages
-		s.stats.QueueHighWater = max(s.stats.QueueHighWater, q.length)
+		s.stats.QueueHighWater = max(s.stats.QueueHighWater, q.frames.Len())
 	}
 	s.mu.Unlock()
 	q.wakeNext()
@@ -162,10 +148,10 @@ func (s *Subscription) nextQueued(ctx context.Context) (Events, error) {
 func (s *Subscription) dequeue() (f queuedFrame, ok bool, endErr error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.queue.length == 0 {
+	if s.queue.frames.Len() == 0 {
 		return queuedFrame{}, false, s.queue.endErr
 	}
-	f = s.queue.pop()
+	f = s.queue.frames.Pop()
 	s.stats.QueuedMsgs -= f.messages
 	s.stats.DeliveredMsgs += f.messages
 	return f, true, nil
@@ -175,8 +161,8 @@ func (s *Subscription) dequeue() (f queuedFrame, ok bool, endErr error) {
 // discarded.
 func (s *Subscription) discardQueue() {
 	s.mu.Lock()
-	for s.queue.length > 0 {
-		f := s.queue.pop()
+	for s.queue.frames.Len() > 0 {
+		f := s.queue.frames.Pop()
 		putBuffer(f.body)
 		s.stats.QueuedMsgs -= f.messages
 		s.stats.DiscardedMsgs += f.messages

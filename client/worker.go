@@ -11,6 +11,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
+	"felix/internal/fifo"
 	"felix/internal/transport"
 	"felix/internal/wire"
 )
@@ -52,9 +53,9 @@ type worker struct {
 	wakeupBatches uint64 // written since writeLoop last waited for a batch
 	wakeupBytes   uint64
 
-	mu          sync.Mutex   // guards the fields up to lost
-	outstanding ackFIFO      // requests that wait for an ack, including those being written
-	err         *WorkerError // why the worker ended; nil before that
+	mu          sync.Mutex       // guards the fields up to lost
+	outstanding fifo.Queue[*Ack] // requests that wait for an ack, including those being written
+	err         *WorkerError     // why the worker ended; nil before that
 	// sentAll is true when every accepted batch is written and the client's half of the stream is
 	// about to close. Only then may the broker end its half.
 	sentAll     bool
@@ -78,8 +79,9 @@ func newWorker(p *Publisher, index int, s *authStream) *worker {
 	w := &worker{
 		publisher: p, index: index,
 		stream: s.stream, flags: s.flags, in: s.in,
-		queue: make(chan *Ack, p.cfg.PublishQueueDepth),
-		ended: make(chan struct{}),
+		queue:       make(chan *Ack, p.cfg.PublishQueueDepth),
+		ended:       make(chan struct{}),
+		outstanding: fifo.WithRoom[*Ack](64), // grows; the byte budget limits its length
 	}
 	w.in.measure(&w.ackWakeups)
 	w.ackTimer = time.AfterFunc(time.Hour, w.checkAckTimeout)
@@ -169,8 +171,8 @@ func (w *worker) passMarker(marker *Ack) {
 		marker.resolve(err, time.Now())
 		return
 	}
-	if w.outstanding.n > 0 {
-		w.outstanding.push(marker)
+	if w.outstanding.Len() > 0 {
+		w.outstanding.Push(marker)
 		w.mu.Unlock()
 		return
 	}
@@ -223,7 +225,7 @@ func (w *worker) write(frames []byte) {
 	for _, a := range w.group {
 		if a.wantsAck {
 			a.noAckBefore = w.noAckSent
-			w.outstanding.push(a) // now, because the ack can arrive before Write returns
+			w.outstanding.Push(a) // now, because the ack can arrive before Write returns
 		} else {
 			w.noAckSent.add(a)
 		}
@@ -321,7 +323,8 @@ func (w *worker) fail(cause FailCause, err error) {
 	w.err = workerErr
 	w.ackTimer.Stop()
 	var waiting []*Ack
-	for a := w.outstanding.pop(); a != nil; a = w.outstanding.pop() {
+	for w.outstanding.Len() > 0 {
+		a := w.outstanding.Pop()
 		waiting = append(waiting, a)
 		if !a.flushMarker {
 			w.lost.add(a)

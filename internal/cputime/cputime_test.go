@@ -29,7 +29,7 @@ var stacks = []struct {
 	{"runtime.casgstatus;runtime.reentersyscall;runtime.entersyscall;syscall.Syscall;internal/poll.(*FD).ReadMsg", cputime.Sockets, "the runtime's way into a system call is part of it"},
 	{"github.com/quic-go/quic-go.(*Conn).run", cputime.QUIC, "plain"},
 	{"internal/sync.(*Mutex).Lock,sync.(*Mutex).Lock;github.com/quic-go/quic-go.(*SendStream).Write;felix/client.(*worker).run", cputime.QUIC, "a lock belongs to whoever takes it"},
-	{"slices.SortFunc[go.shape.[]felix/internal/wire.Message];felix/broker.(*stream).publish", cputime.Broker, "type arguments are no package"},
+	{"slices.SortFunc[go.shape.[]felix/internal/wire.Message];felix/internal/fifo.(*Queue[go.shape.int]).Push;felix/broker.(*stream).publish", cputime.Broker, "type arguments are no package; a queue counts for its user"},
 	{"runtime.mapaccess1_fast64;felix/broker/service.(*Service).lookup", cputime.Broker, "a map belongs to whoever asks it"},
 	{"felix/client.(*Publisher).Publish;felix/latencydemo/internal/trial.(*publishers).run", cputime.Client, "innermost first"},
 	{"felix/internal/transport.(*gate).wait", cputime.Transport, "plain"},

@@ -52,6 +52,7 @@ var packageRules = []packageRule{
 	{path: "internal/repo", floor: ground},
 
 	{path: "internal/optional", floor: ground},
+	{path: "internal/fifo", floor: ground},
 	{path: "internal/wire", floor: ground},
 	{path: "internal/transport", floor: ground, quic: true},
 	{path: "internal/settings", floor: ground},
@@ -75,8 +76,8 @@ var packageRules = []packageRule{
 		"internal/cells", "internal/cputime", "internal/runrecord", "internal/stat", "internal/verdict", "internal/workload"}},
 	{path: "presets", floor: ground, imports: []string{"internal/workload", "internal/settings"}},
 
-	{path: "broker", floor: system, quic: true, imports: []string{"internal/wire", "internal/transport"}},
-	{path: "client", floor: system, quic: true, imports: []string{"internal/wire", "internal/transport"}},
+	{path: "broker", floor: system, quic: true, imports: []string{"internal/fifo", "internal/wire", "internal/transport"}},
+	{path: "client", floor: system, quic: true, imports: []string{"internal/fifo", "internal/wire", "internal/transport"}},
 	{path: "broker/service", floor: system, quic: true,
 		imports: []string{"broker", "internal/transport", "internal/settings", "internal/wire", "internal/cli", "internal/host"}},
 	// Only brokerd may import it, so that nothing else links the Prometheus client.
@@ -166,7 +167,7 @@ var sourceRules = []struct {
 	why      string
 }{
 	{
-		packages: []string{"broker", "client"},
+		packages: []string{"broker", "client", "internal/fifo"},
 		imports:  []string{"flag", "log", "os/exec", "os/signal", "path/filepath", "embed", "testing"},
 		uses: []string{"os.*", "fmt.Print", "fmt.Printf", "fmt.Println",
 			"slog.Default", "slog.SetDefault", "slog.Debug", "slog.Info", "slog.Warn", "slog.Error", "slog.Log"},

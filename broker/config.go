@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"math"
@@ -153,8 +154,41 @@ const (
 // Resolve returns the configuration with its defaults filled in, or an error that names the first
 // invalid field. Resolving the result again changes nothing.
 func (c Config) Resolve() (Config, error) {
-	c.setDefaults()
-	if err := c.check(); err != nil {
+	c.MaxFrameBytes = cmp.Or(c.MaxFrameBytes, wire.DefaultMaxFrameBytes)
+	c.EventBatchMaxDelay = cmp.Or(c.EventBatchMaxDelay, 250*time.Microsecond)
+	c.AuthTimeout = cmp.Or(c.AuthTimeout, 10*time.Second)
+	c.FrameTimeout = cmp.Or(c.FrameTimeout, 20*time.Second)
+	if c.Verifier == nil {
+		c.Verifier = refuseAll{}
+	}
+	if c.Logger == nil {
+		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	err := cmp.Or( // the first error
+		resolveLimit(&c.EventBatchMaxEvents, 64, "event batch max events"),
+		resolveLimit(&c.EventBatchMaxBytes, 64<<10, "event batch max bytes"),
+		resolveLimit(&c.SubscriberQueueCapacity, 512, "subscriber queue capacity"),
+		resolveLimit(&c.SubscriberQueueMaxBytes, 64<<20, "subscriber queue max bytes"),
+		resolveLimit(&c.PubConnInflightBytes, 16<<20, "publish inflight bytes per connection"),
+		resolveLimit(&c.PubInflightBytes, 64<<20, "publish inflight bytes"),
+		resolveLimit(&c.PubQueueDepth, 64, "publish queue depth"),
+		resolveLimit(&c.PubWorkers, 4, "publish workers"),
+		resolveLimit(&c.PublishQueueWait, 2*time.Second, "publish queue wait"),
+		resolveLimit(&c.AckWait, 2*time.Second, "ack wait"),
+		resolveLimit(&c.SubscriberQueueMaxBytesTotal, 512<<20, "subscriber queue max bytes total"),
+		resolveLimit(&c.SubscriberLaneQueueDepth, 64, "subscriber lane queue depth"),
+		resolveLimit(&c.SubscriberEgressMaxBytes, 256<<20, "subscriber egress max bytes"),
+		resolveLimit(&c.MaxSubscriptionsPerConn, 4096, "max subscriptions per connection"),
+		resolveLimit(&c.MaxConns, 16384, "max connections"),
+		resolveLimit(&c.MaxConnsPerAddr, 4096, "max connections per address"),
+		resolveLimit(&c.AuthFailuresPerAddr, 100, "auth failures per address"),
+		resolveLimit(&c.UnfinishedMaxBytes, 512<<20, "unfinished max bytes"),
+		resolveLimit(&c.LogCapacity, 1024, "log capacity"),
+		resolveLimit(&c.RingMaxBytes, 64<<20, "ring max bytes"),
+		resolveLimit(&c.RingMaxBytesTotal, 256<<20, "ring max bytes total"),
+		c.check(),
+	)
+	if err != nil {
 		return c, err
 	}
 	// One client can need twice MaxFrameBytes: for a JSON frame and the message decoded from it.
@@ -162,81 +196,19 @@ func (c Config) Resolve() (Config, error) {
 	return c, nil
 }
 
-func (c *Config) setDefaults() {
-	setDefault(&c.MaxFrameBytes, wire.DefaultMaxFrameBytes)
-	setDefault(&c.EventBatchMaxEvents, 64)
-	setDefault(&c.EventBatchMaxBytes, 64<<10)
-	setDefault(&c.EventBatchMaxDelay, 250*time.Microsecond)
-	setDefault(&c.PubConnInflightBytes, 16<<20)
-	setDefault(&c.PubInflightBytes, 64<<20)
-	setDefault(&c.PubQueueDepth, 64)
-	setDefault(&c.PubWorkers, 4)
-	setDefault(&c.PublishQueueWait, 2*time.Second)
-	setDefault(&c.AckWait, 2*time.Second)
-	setDefault(&c.SubscriberQueueCapacity, 512)
-	setDefault(&c.SubscriberQueueMaxBytes, 64<<20)
-	setDefault(&c.SubscriberQueueMaxBytesTotal, 512<<20)
-	setDefault(&c.SubscriberLaneQueueDepth, 64)
-	setDefault(&c.SubscriberEgressMaxBytes, 256<<20)
-	setDefault(&c.MaxSubscriptionsPerConn, 4096)
-	setDefault(&c.MaxConns, 16384)
-	setDefault(&c.MaxConnsPerAddr, 4096)
-	setDefault(&c.AuthTimeout, 10*time.Second)
-	setDefault(&c.AuthFailuresPerAddr, 100)
-	setDefault(&c.FrameTimeout, 20*time.Second)
-	setDefault(&c.UnfinishedMaxBytes, 512<<20)
-	setDefault(&c.LogCapacity, 1024)
-	setDefault(&c.RingMaxBytes, 64<<20)
-	setDefault(&c.RingMaxBytesTotal, 256<<20)
-	if c.Verifier == nil {
-		c.Verifier = refuseAll{}
+// resolveLimit sets a limit that is zero to its default. It returns an error if the limit is negative.
+func resolveLimit[T ~int | ~int64](limit *T, byDefault T, name string) error {
+	*limit = cmp.Or(*limit, byDefault)
+	if *limit < 1 {
+		return fmt.Errorf("%s %d: want at least 1", name, *limit)
 	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	return nil
 }
 
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
-}
-
-// check returns an error that names the first invalid field. The defaults must be filled in.
+// check checks the fields that have rules of their own. Their defaults must be filled in.
 func (c *Config) check() error {
 	if c.MaxFrameBytes < minFrameBytes || c.MaxFrameBytes > maxFrameBytes {
 		return fmt.Errorf("max frame of %d bytes: want %d to %d", c.MaxFrameBytes, minFrameBytes, maxFrameBytes)
-	}
-	for _, f := range []struct {
-		name  string
-		value int64
-	}{
-		{"event batch max events", int64(c.EventBatchMaxEvents)},
-		{"event batch max bytes", int64(c.EventBatchMaxBytes)},
-		{"subscriber queue capacity", int64(c.SubscriberQueueCapacity)},
-		{"subscriber queue max bytes", c.SubscriberQueueMaxBytes},
-		{"publish inflight bytes per connection", c.PubConnInflightBytes},
-		{"publish inflight bytes", c.PubInflightBytes},
-		{"publish queue depth", int64(c.PubQueueDepth)},
-		{"publish workers", int64(c.PubWorkers)},
-		{"publish queue wait", int64(c.PublishQueueWait)},
-		{"ack wait", int64(c.AckWait)},
-		{"subscriber queue max bytes total", c.SubscriberQueueMaxBytesTotal},
-		{"subscriber lane queue depth", int64(c.SubscriberLaneQueueDepth)},
-		{"subscriber egress max bytes", c.SubscriberEgressMaxBytes},
-		{"max subscriptions per connection", int64(c.MaxSubscriptionsPerConn)},
-		{"max connections", int64(c.MaxConns)},
-		{"max connections per address", int64(c.MaxConnsPerAddr)},
-		{"auth failures per address", int64(c.AuthFailuresPerAddr)},
-		{"unfinished max bytes", c.UnfinishedMaxBytes},
-		{"log capacity", int64(c.LogCapacity)},
-		{"ring max bytes", c.RingMaxBytes},
-		{"ring max bytes total", c.RingMaxBytesTotal},
-	} {
-		if f.value < 1 {
-			return fmt.Errorf("%s %d: want at least 1", f.name, f.value)
-		}
 	}
 	for _, f := range []struct {
 		name  string

@@ -25,16 +25,6 @@ import (
 	"felix/internal/wire"
 )
 
-const (
-	defaultPublishConnPool       = 4
-	defaultPublishStreamsPerConn = 2
-	defaultPublishQueueDepth     = 64
-	defaultPublishInflightBytes  = 4 << 20
-	defaultEventConnPool         = 8
-	defaultSubQueueCapacity      = 256
-	defaultAckTimeout            = 30 * time.Second
-)
-
 // Config says how to reach a broker and sets the limits of a Client. Addr, Tenant and Token are
 // required. Every other field may be zero and then has a default.
 type Config struct {
@@ -93,13 +83,13 @@ type Config struct {
 
 // resolve fills in the defaults and returns an error for every invalid field.
 func (c Config) resolve() (Config, error) {
-	c.PublishConnPool = cmp.Or(c.PublishConnPool, defaultPublishConnPool)
-	c.PublishStreamsPerConn = cmp.Or(c.PublishStreamsPerConn, defaultPublishStreamsPerConn)
-	c.PublishQueueDepth = cmp.Or(c.PublishQueueDepth, defaultPublishQueueDepth)
-	c.PublishInflightBytes = cmp.Or(c.PublishInflightBytes, defaultPublishInflightBytes)
-	c.EventConnPool = cmp.Or(c.EventConnPool, defaultEventConnPool)
-	c.SubQueueCapacity = cmp.Or(c.SubQueueCapacity, defaultSubQueueCapacity)
-	c.AckTimeout = cmp.Or(c.AckTimeout, defaultAckTimeout)
+	c.PublishConnPool = cmp.Or(c.PublishConnPool, 4)
+	c.PublishStreamsPerConn = cmp.Or(c.PublishStreamsPerConn, 2)
+	c.PublishQueueDepth = cmp.Or(c.PublishQueueDepth, 64)
+	c.PublishInflightBytes = cmp.Or(c.PublishInflightBytes, 4<<20)
+	c.EventConnPool = cmp.Or(c.EventConnPool, 8)
+	c.SubQueueCapacity = cmp.Or(c.SubQueueCapacity, 256)
+	c.AckTimeout = cmp.Or(c.AckTimeout, 30*time.Second)
 	c.MaxFrameBytes = cmp.Or(c.MaxFrameBytes, wire.DefaultMaxFrameBytes)
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

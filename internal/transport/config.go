@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net"
@@ -97,17 +98,6 @@ type Config struct {
 }
 
 const (
-	defaultConnRecvWindow       = 64 << 20
-	defaultStreamRecvWindow     = 16 << 20
-	defaultUDPBuffer            = 8 << 20
-	defaultProgressTimeout      = 10 * time.Second
-	defaultIdleTimeout          = 30 * time.Second
-	defaultKeepAlive            = 10 * time.Second
-	defaultIncomingStreams      = 4096
-	defaultHandshakeTimeout     = 5 * time.Second
-	defaultMaxHandshakes        = 2048
-	defaultUnverifiedHandshakes = 1000
-
 	// quic-go accepts packets from 1,200 bytes (the minimum of RFC 9000) to 1,452 (its buffer size).
 	// Connections start with 1,200, because every path that carries QUIC carries packets of that size.
 	// quic-go's own default of 1,280 fails in many tunnels, which carry 1,252. In return, path MTU
@@ -126,30 +116,23 @@ const (
 // Resolve returns the configuration with all defaults filled in, or an error that names the invalid
 // field. Resolving a resolved configuration does not change it.
 func (c Config) Resolve() (Config, error) {
-	setDefault(&c.ConnRecvWindow, defaultConnRecvWindow)
-	setDefault(&c.StreamRecvWindow, defaultStreamRecvWindow)
-	setDefault(&c.UDPSendBuffer, defaultUDPBuffer)
-	setDefault(&c.UDPRecvBuffer, defaultUDPBuffer)
-	setDefault(&c.PacketSize, minPacketSize)
-	setDefault(&c.IdleTimeout, defaultIdleTimeout)
-	setDefault(&c.KeepAlive, defaultKeepAlive)
-	setDefault(&c.MaxIncomingStreams, defaultIncomingStreams)
-	setDefault(&c.MaxIncomingUniStreams, defaultIncomingStreams)
-	setDefault(&c.HandshakeTimeout, defaultHandshakeTimeout)
-	setDefault(&c.ProgressTimeout, defaultProgressTimeout)
-	setDefault(&c.MaxHandshakes, defaultMaxHandshakes)
-	setDefault(&c.UnverifiedHandshakes, defaultUnverifiedHandshakes)
+	c.ConnRecvWindow = cmp.Or(c.ConnRecvWindow, 64<<20)
+	c.StreamRecvWindow = cmp.Or(c.StreamRecvWindow, 16<<20)
+	c.UDPSendBuffer = cmp.Or(c.UDPSendBuffer, 8<<20)
+	c.UDPRecvBuffer = cmp.Or(c.UDPRecvBuffer, 8<<20)
+	c.PacketSize = cmp.Or(c.PacketSize, minPacketSize)
+	c.IdleTimeout = cmp.Or(c.IdleTimeout, 30*time.Second)
+	c.KeepAlive = cmp.Or(c.KeepAlive, 10*time.Second)
+	c.MaxIncomingStreams = cmp.Or(c.MaxIncomingStreams, 4096)
+	c.MaxIncomingUniStreams = cmp.Or(c.MaxIncomingUniStreams, 4096)
+	c.HandshakeTimeout = cmp.Or(c.HandshakeTimeout, 5*time.Second)
+	c.ProgressTimeout = cmp.Or(c.ProgressTimeout, 10*time.Second)
+	c.MaxHandshakes = cmp.Or(c.MaxHandshakes, 2048)
+	c.UnverifiedHandshakes = cmp.Or(c.UnverifiedHandshakes, 1000)
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	return c, c.check()
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
 }
 
 func (c Config) check() error {

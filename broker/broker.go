@@ -173,10 +173,10 @@ func (b *Broker) startConn(client *transport.Conn) {
 		defer b.serving.done()
 		b.cfg.Logger.Debug("connection", "remote", c.remote)
 		if oldest != nil {
-			oldest.closeOverLimit(&refusal{code: transport.CodeLimit, message: why})
+			oldest.closeOverLimit(transport.CodeLimit, why)
 		}
 		c.serve()
-		c.close(transport.CodeDone, "") // it has ended, but the transport may still be cleaning up
+		c.quic.Close(transport.CodeDone, "") // it has ended, but the transport may still be cleaning up
 		b.removeConn(c)
 	}()
 }
@@ -298,7 +298,7 @@ func (b *Broker) Close() error {
 	b.abandonPublishes()
 	var closing sync.WaitGroup
 	for _, c := range b.openConns() {
-		closing.Go(func() { c.close(transport.CodeShutdown, errShuttingDown.Error()) })
+		closing.Go(func() { c.quic.Close(transport.CodeShutdown, errShuttingDown.Error()) })
 	}
 	closing.Wait()
 	<-allServed

@@ -59,8 +59,8 @@ func newClientStream(c *conn, recv receiver, send *quic.Stream) *clientStream {
 	}
 	s.in = frameReader{src: recv, maxBytes: min(authFrameBytes, cfg.MaxFrameBytes), wakeups: &c.reads, beforeRead: s.replies.flush}
 	if cfg.AckOnCommit && send != nil {
-		// Other goroutines add replies too. They need not write them while this stream's goroutine
-		// attends to it.
+		// Other goroutines add replies too. This stream's goroutine writes them, except while it
+		// waits.
 		s.replies.ackOnCommit, s.replies.readerWrites = true, true
 		s.in.afterRead = s.replies.takeOver
 	}
@@ -112,7 +112,7 @@ func (s *clientStream) authenticate() error {
 		return &refusal{code: transport.CodeAuth, message: "auth failed"}
 	}
 	if why := s.conn.broker.connLimits.admit(s.conn, grant.Tenant()); why != "" {
-		s.conn.closeOverLimit(&refusal{code: transport.CodeLimit, message: why})
+		s.conn.closeOverLimit(transport.CodeLimit, why)
 		return errGone
 	}
 	s.grant = grant
@@ -171,7 +171,7 @@ func (s *clientStream) handleAuthFailure(tenant string, err error) {
 	select {
 	case <-time.After(failureDelay):
 		if s.conn.tenant.Load() == nil {
-			s.conn.closeOverLimit(&refusal{code: transport.CodeAuth, message: "max failed authentications per address exceeded"})
+			s.conn.closeOverLimit(transport.CodeAuth, "max failed authentications per address exceeded")
 		}
 	case <-s.conn.gone:
 	case <-b.stopping.Done():
@@ -330,9 +330,8 @@ func (s *clientStream) subscribe(m wire.Subscribe) error {
 	sub, err := s.conn.subscribe(st, m.SubscriptionID, m.Start, s.offsets)
 	if err != nil {
 		b.subscribesRefused.Add(1)
-		var cursor *cursorError
-		if errors.As(err, &cursor) {
-			s.replies.add(wire.SubscribeCursorError{Reason: cursor.reason, Requested: cursor.requested, Available: cursor.available})
+		if cursor, ok := errors.AsType[*cursorError](err); ok {
+			s.replies.add(wire.SubscribeCursorError(*cursor))
 		} else {
 			s.replies.add(wire.Error{Message: err.Error()})
 		}

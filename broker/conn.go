@@ -80,13 +80,10 @@ func newConn(b *Broker, q *transport.Conn) *conn {
 // serve accepts and serves streams until the connection has ended, and then waits for all
 // goroutines.
 func (c *conn) serve() {
-	uniEnded := make(chan struct{})
-	go func() {
-		defer close(uniEnded)
-		c.acceptUni()
-	}()
+	var uni sync.WaitGroup
+	uni.Go(c.acceptUni)
 	c.acceptBidi()
-	<-uniEnded
+	uni.Wait()
 	<-c.readers.close()
 	close(c.readersEnded)
 	<-c.writers.close()
@@ -158,12 +155,12 @@ func (c *conn) tenantName() string {
 
 // closeOverLimit closes the connection because of a limit, with an error message for the client and
 // a warning in the log.
-func (c *conn) closeOverLimit(r *refusal) {
+func (c *conn) closeOverLimit(code transport.ApplicationErrorCode, message string) {
 	if c.overLimit.Swap(true) {
 		return
 	}
-	c.broker.warn(r.message, "remote", c.remote, "tenant", c.tenantName())
-	c.quic.CloseWithError(r.code, r.message)
+	c.broker.warn(message, "remote", c.remote, "tenant", c.tenantName())
+	c.quic.CloseWithError(code, message)
 }
 
 func (c *conn) addStream(s *clientStream) {
@@ -354,9 +351,4 @@ func (c *conn) unsubscribe(sub *subscription) {
 	for _, other := range waiting {
 		other.runFeeder() // makes it try again
 	}
-}
-
-// close closes the connection at once. serve then returns.
-func (c *conn) close(code transport.ApplicationErrorCode, msg string) {
-	c.quic.Close(code, msg)
 }

@@ -102,7 +102,7 @@ func (s *stream) subscribe(sub *subscription, start *wire.Start) error {
 	if offset < s.ring.next {
 		from := sub.startReplay(s.ring.from(offset))
 		if from > offset && start.Kind == wire.StartOffset {
-			return &cursorError{wire.CursorTooOld, offset, from}
+			return &cursorError{Reason: wire.CursorTooOld, Requested: offset, Available: from}
 		}
 	}
 	s.subs = append(slices.Clip(s.subs), sub) // because of Clip, append makes a new slice
@@ -129,9 +129,9 @@ func (s *stream) position(start *wire.Start) (uint64, error) {
 	case start.Kind == wire.StartEarliest:
 		return first, nil
 	case start.Offset < first:
-		return 0, &cursorError{wire.CursorTooOld, start.Offset, first}
+		return 0, &cursorError{Reason: wire.CursorTooOld, Requested: start.Offset, Available: first}
 	case start.Offset > next:
-		return 0, &cursorError{wire.CursorInFuture, start.Offset, next}
+		return 0, &cursorError{Reason: wire.CursorInFuture, Requested: start.Offset, Available: next}
 	}
 	return start.Offset, nil
 }
@@ -161,11 +161,8 @@ func (s *stream) stats() StreamStats {
 	}
 }
 
-// A cursorError says that a subscription cannot begin at the requested offset. available is the
-// nearest offset where it can.
-type cursorError struct {
-	reason               string // wire.CursorTooOld or wire.CursorInFuture
-	requested, available uint64
-}
+// A cursorError says that a subscription cannot begin at the requested offset. The client gets it
+// as its reply.
+type cursorError wire.SubscribeCursorError
 
-func (e *cursorError) Error() string { return "start position is " + e.reason }
+func (e *cursorError) Error() string { return "start position is " + e.Reason }

@@ -174,13 +174,12 @@ func (s *subscription) end() {
 		s.returnMemory(e.memoryBytes())
 		e.release()
 	}
-	q.replay, q.msgs = nil, 0
 	for q.items.Len() > 0 {
-		b := q.items.Pop()
-		q.bytes -= b.frameBytes()
+		b := q.pop()
 		s.returnMemory(b.memoryBytes())
 		b.release()
 	}
+	q.replay, q.msgs = nil, 0
 	for o.frames.Len() > 0 {
 		f := o.frames.Pop()
 		s.egress -= f.held

@@ -15,9 +15,12 @@ import (
 // When the limit is exceeded, the broker looks for the tenant that uses most, and closes that
 // tenant's largest connection. So a client that uses little is never in danger.
 //
-// The broker does not make streams wait instead. It would have to stop reading them, and their
-// unread data would use up the flow-control credit that all streams of a connection share. Then the
-// client could not finish the very frames that use the memory.
+// The stream that exceeded the limit then waits in awaitClosing, for 5 s at most, until the closed
+// connections of its own tenant have freed their memory.
+//
+// Streams never wait for memory that open connections use. The broker would have to stop reading
+// the waiting streams, and their unread data would use up the flow-control credit that all streams
+// of a connection share. Then the client could not finish the very frames that use the memory.
 
 const (
 	// smallBody is the size of the largest body that is not counted. The memory for such a body is
@@ -149,5 +152,5 @@ func (b *Broker) closeGreediest() {
 			cmp.Compare(x.unfinished.Load(), y.unfinished.Load()),
 		)
 	})
-	greediest.closeOverLimit(&refusal{code: transport.CodeLimit, message: "max bytes of unfinished frames exceeded"})
+	greediest.closeOverLimit(transport.CodeLimit, "max bytes of unfinished frames exceeded")
 }

@@ -38,7 +38,7 @@ func (b *Broker) watch() {
 		}
 		for _, c := range b.connLimits.agePending(interval, b.cfg.AuthTimeout) {
 			why := "not authenticated within " + b.cfg.AuthTimeout.String()
-			c.closeOverLimit(&refusal{code: transport.CodeAuth, message: why})
+			c.closeOverLimit(transport.CodeAuth, why)
 		}
 		for _, c := range b.openConns() {
 			c.endSlowStreams(interval)

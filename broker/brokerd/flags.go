@@ -11,6 +11,7 @@ import (
 
 	"felix/broker/service"
 	"felix/internal/cli"
+	"felix/internal/settings"
 )
 
 const usage = `Usage: brokerd [flags]
@@ -88,7 +89,7 @@ func flagHint(fs *pflag.FlagSet, err error) string {
 	if errors.As(err, &unknown) {
 		var names []string
 		fs.VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
-		if near := service.Nearest(unknown.GetSpecifiedName(), names); near != "" {
+		if near := settings.Nearest(unknown.GetSpecifiedName(), names); near != "" {
 			return fmt.Sprintf("did you mean --%s?", near)
 		}
 	}

@@ -46,21 +46,11 @@ func startAdmin(ctx context.Context, addr string, h http.Handler, log *slog.Logg
 const adminGrace = 2 * time.Second
 
 // stop stops the server. Requests that are being answered may finish, until adminGrace is over or
-// hurry is closed.
-func (a *admin) stop(hurry <-chan struct{}) error {
-	ctx, cancel := context.WithTimeout(context.Background(), adminGrace)
+// ctx ends.
+func (a *admin) stop(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, adminGrace)
 	defer cancel()
-	finished := make(chan struct{})
-	go func() {
-		defer close(finished)
-		_ = a.server.Shutdown(ctx) // Close, below, ends the connections that remain
-	}()
-	select {
-	case <-finished:
-	case <-hurry:
-		cancel()
-		<-finished
-	}
+	_ = a.server.Shutdown(ctx) // Close ends the connections that remain
 	err := a.server.Close()
 	if failure := <-a.served; !errors.Is(failure, http.ErrServerClosed) {
 		err = errors.Join(err, failure)

@@ -179,7 +179,11 @@ func NewDevCredentials(now time.Time, ttl time.Duration, scopes ...wire.Scope) (
 		return nil, err
 	}
 	c := &DevCredentials{JWKS: map[string][]byte{}, Tokens: map[string]string{}}
-	for _, tenant := range tenants(scopes) {
+	for _, scope := range scopes {
+		tenant := scope.Tenant
+		if c.Tokens[tenant] != "" {
+			continue
+		}
 		perms := []string{
 			"stream.publish:stream:" + tenant + "/*", "stream.subscribe:stream:" + tenant + "/*",
 			"cache.read:cache:" + tenant + "/*", "cache.write:cache:" + tenant + "/*",
@@ -191,17 +195,6 @@ func NewDevCredentials(now time.Time, ttl time.Duration, scopes ...wire.Scope) (
 		c.JWKS[tenant], c.Tokens[tenant] = doc, token
 	}
 	return c, nil
-}
-
-// tenants returns the tenants of the scopes in order, without duplicates.
-func tenants(scopes []wire.Scope) []string {
-	var out []string
-	for _, s := range scopes {
-		if !slices.Contains(out, s.Tenant) {
-			out = append(out, s.Tenant)
-		}
-	}
-	return out
 }
 
 // Command returns the latencydemo command line that measures the broker, quoted for a POSIX shell.

@@ -2,8 +2,8 @@ package service
 
 import (
 	"fmt"
-	"os"
 	"runtime/debug"
+	"sync"
 	"time"
 
 	"felix/internal/transport"
@@ -120,46 +120,30 @@ func (s *Service) memoryInUse(l *transport.Listener) MemoryUse {
 	return m
 }
 
-// memoryLimit adapts the memory limit of the Go process to the number of clients.
-type memoryLimit struct {
-	former int64         // the limit that stop restores
-	quit   chan struct{} // closed by stop
-	done   chan struct{} // closed when follow returns
-}
-
-// startMemoryLimit sets the memory limit to the result of limit, and again every memoryEvery. If
-// the user has set a limit with GOMEMLIMIT, it does nothing and returns nil.
-func startMemoryLimit(limit func() int64) *memoryLimit {
-	if os.Getenv("GOMEMLIMIT") != "" {
-		return nil
-	}
-	former := debug.SetMemoryLimit(limit())
-	m := &memoryLimit{former: former, quit: make(chan struct{}), done: make(chan struct{})}
-	go m.follow(limit)
-	return m
-}
-
 // memoryEvery is how often the memory limit is adapted. Until then it may be too low. That costs
 // some garbage collection, but never makes an allocation fail.
 const memoryEvery = time.Second
 
-func (m *memoryLimit) follow(limit func() int64) {
-	defer close(m.done)
-	tick := time.NewTicker(memoryEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			debug.SetMemoryLimit(limit())
-		case <-m.quit:
-			debug.SetMemoryLimit(m.former)
-			return
+// startMemoryLimit sets the memory limit of the Go process to the result of limit, and again every
+// memoryEvery. restore ends this and sets the former limit.
+func startMemoryLimit(limit func() int64) (restore func()) {
+	former := debug.SetMemoryLimit(limit())
+	quit := make(chan struct{})
+	var adapting sync.WaitGroup
+	adapting.Go(func() {
+		tick := time.Tick(memoryEvery)
+		for {
+			select {
+			case <-tick:
+				debug.SetMemoryLimit(limit())
+			case <-quit:
+				return
+			}
 		}
+	})
+	return func() {
+		close(quit)
+		adapting.Wait()
+		debug.SetMemoryLimit(former)
 	}
-}
-
-// stop restores the former limit.
-func (m *memoryLimit) stop() {
-	close(m.quit)
-	<-m.done
 }

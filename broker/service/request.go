@@ -84,6 +84,3 @@ func Hint(err error) string {
 	}
 	return ""
 }
-
-// Nearest is settings.Nearest, for commands that need nothing else from that package.
-func Nearest(word string, candidates []string) string { return settings.Nearest(word, candidates) }

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"sync"
 )
 
 // Run runs a broker from start to stop. It starts the broker, calls ready once unless that is nil,
@@ -28,21 +29,18 @@ func Run(ctx context.Context, o Options, ready func(*Service, Ready), hard <-cha
 	}
 
 	drainCtx, cancel := context.WithCancel(context.Background())
-	stopped := make(chan struct{})
-	watcherDone := make(chan struct{})
-	go func() {
-		defer close(watcherDone)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
 		select {
 		case <-hard:
 			cancel()
-		case <-stopped:
+		case <-drainCtx.Done():
 		}
-	}()
+	})
 	// Read before Stop, because Stop itself ends the serving, and that is not a failure.
 	failure := s.Err()
 	report, err := s.Stop(drainCtx)
-	close(stopped)
-	<-watcherDone
 	cancel()
+	watcher.Wait()
 	return report, errors.Join(failure, err)
 }

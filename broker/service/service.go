@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,11 +28,11 @@ type Service struct {
 	credentials atomic.Pointer[credentials] // for new connections
 	reload      sync.Mutex                  // held by Reload, which replaces the credentials
 
-	mu       sync.Mutex
-	started  bool // Start has succeeded, or Stop was called: Start fails from now on
-	listener *transport.Listener
-	admin    *admin
-	memory   *memoryLimit // nil without Options.LimitMemory
+	mu           sync.Mutex
+	started      bool // Start has succeeded, or Stop was called: Start fails from now on
+	listener     *transport.Listener
+	admin        *admin
+	restoreLimit func() // nil unless the service has set the memory limit
 
 	ready    atomic.Bool   // the answer of /ready: true from Start until Stop begins
 	served   chan struct{} // closed when the broker no longer serves
@@ -134,8 +135,8 @@ func (s *Service) Start(ctx context.Context) (Ready, error) {
 		return Ready{}, errors.Join(err, l.Close())
 	}
 	s.started, s.listener, s.admin = true, l, a
-	if s.opts.LimitMemory {
-		s.memory = startMemoryLimit(func() int64 { return s.memoryInUse(l).Sum() })
+	if s.opts.LimitMemory && os.Getenv("GOMEMLIMIT") == "" {
+		s.restoreLimit = startMemoryLimit(func() int64 { return s.memoryInUse(l).Sum() })
 	}
 	s.ready.Store(true) // before the goroutine, which takes it back when serving ends
 	go func() {
@@ -226,11 +227,11 @@ func (s *Service) stop() (Report, error) {
 	if e := s.listener.Close(); e != nil && !errors.Is(e, net.ErrClosed) {
 		err = errors.Join(err, e)
 	}
-	if s.memory != nil {
-		s.memory.stop()
+	if s.restoreLimit != nil {
+		s.restoreLimit()
 	}
 	// The admin HTTP stops last, so that /stats can be read during the drain.
-	err = errors.Join(err, s.admin.stop(s.draining.Done()))
+	err = errors.Join(err, s.admin.stop(s.draining))
 	r.Took = time.Since(began)
 	return r, err
 }

@@ -122,7 +122,7 @@ var packageRules = []packageRule{
 		"internal/cells", "internal/gate", "internal/runrecord", "internal/stat", "internal/verdict", "internal/workload"}},
 
 	{path: "broker/brokerd", floor: mains, quic: true, imports: []string{
-		"broker/metrics", "broker/service", "internal/cli", "internal/build", "internal/host"}},
+		"broker/metrics", "broker/service", "internal/cli", "internal/build", "internal/host", "internal/settings"}},
 	{path: "latencydemo", floor: mains, quic: true, imports: []string{
 		"latencydemo/internal/trial", "latencydemo/internal/cluster", "latencydemo/internal/system", "internal/settings", "internal/workload", "internal/runrecord", "internal/stat",
 		"internal/host", "internal/cli", "internal/build", "internal/session", "internal/verdict", "internal/cells",

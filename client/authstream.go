@@ -17,6 +17,7 @@ import (
 // authStream is a bidirectional QUIC stream that the broker has authenticated. Each stream needs
 // that, not only each connection.
 type authStream struct {
+	conn   *transport.Conn
 	stream *quic.Stream
 	in     *frameReader
 	flags  wire.Flags // the binary frames that the broker can decode
@@ -28,21 +29,21 @@ const authTimeout = 5 * time.Second
 
 // dialConn opens a connection and authenticates its first stream. role labels the connection in the
 // statistics, unless Config.Transport sets another label.
-func (c *Client) dialConn(ctx context.Context, role string) (*transport.Conn, *authStream, error) {
+func (c *Client) dialConn(ctx context.Context, role string) (*authStream, error) {
 	tc := c.cfg.Transport
 	if tc.Role == "" {
 		tc.Role = role
 	}
 	conn, err := transport.Dial(ctx, c.cfg.Addr, c.cfg.TLS, tc)
 	if err != nil {
-		return nil, nil, dialError(err)
+		return nil, dialError(err)
 	}
 	s, err := c.openStream(ctx, conn)
 	if err != nil {
 		conn.Close(transport.CodeDone, "")
-		return nil, nil, fmt.Errorf("%s: %w", c.cfg.Addr, err)
+		return nil, fmt.Errorf("%s: %w", c.cfg.Addr, err)
 	}
-	return conn, s, nil
+	return s, nil
 }
 
 // dialError adds ErrUnreachable, ErrCertificate or ErrHandshake to an error of transport.Dial,
@@ -71,8 +72,8 @@ func (c *Client) openStream(ctx context.Context, conn *transport.Conn) (*authStr
 	if err != nil {
 		return nil, c.openError(ctx, err)
 	}
-	s, err := c.authenticate(ctx, stream)
-	if err != nil {
+	s := &authStream{conn: conn, stream: stream, in: newFrameReader(stream, replyBuffer, c.cfg.MaxFrameBytes)}
+	if err := c.authenticate(ctx, s); err != nil {
 		abandon(stream)
 		return nil, c.openError(ctx, err)
 	}
@@ -98,10 +99,7 @@ func (c *Client) openError(ctx context.Context, err error) error {
 			return &LimitError{closed.ErrorMessage}
 		}
 	}
-	if isConnectionError(err) {
-		return &lostError{err}
-	}
-	return err
+	return markLost(err)
 }
 
 // refused returns the error for a token that the broker did not accept.
@@ -110,12 +108,11 @@ func (c *Client) refused(message string) *AuthError {
 	return &AuthError{Tenant: c.cfg.Tenant, Message: message, Expired: expired}
 }
 
-func (c *Client) authenticate(ctx context.Context, stream *quic.Stream) (*authStream, error) {
-	s := &authStream{stream: stream, in: newFrameReader(stream, replyBuffer, c.cfg.MaxFrameBytes)}
-	known := wire.KnownFlags
-	m, err := s.ask(ctx, wire.Auth{TenantID: c.cfg.Tenant, Token: c.cfg.Token, ClientFlags: &known})
+// authenticate sends the token on a new stream, and sets s.flags from the answer.
+func (c *Client) authenticate(ctx context.Context, s *authStream) error {
+	m, err := s.ask(ctx, wire.Auth{TenantID: c.cfg.Tenant, Token: c.cfg.Token, ClientFlags: new(wire.KnownFlags)})
 	if err != nil {
-		return nil, fmt.Errorf("auth: %w", err)
+		return fmt.Errorf("auth: %w", err)
 	}
 	switch m := m.(type) {
 	case wire.AuthOK:
@@ -123,11 +120,11 @@ func (c *Client) authenticate(ctx context.Context, stream *quic.Stream) (*authSt
 	case wire.OK: // an older broker, which ignores ClientFlags
 		s.flags = wire.OriginalV1Flags
 	case wire.Error:
-		return nil, c.refused(m.Message)
+		return c.refused(m.Message)
 	default:
-		return nil, fmt.Errorf("auth: unexpected answer %q", m.Type())
+		return fmt.Errorf("auth: unexpected answer %q", m.Type())
 	}
-	return s, nil
+	return nil
 }
 
 // ask sends a message and returns the broker's answer. It fails when ctx is done.

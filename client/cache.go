@@ -79,10 +79,7 @@ func (c *Client) cacheRequest(ctx context.Context, newRequest func(id uint64) wi
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	if isConnectionError(err) {
-		err = &lostError{err}
-	}
-	return nil, c.orClosed(err)
+	return nil, c.orClosed(markLost(err))
 }
 
 // answersCacheRequest reports whether the answer has the type and the id that fit the request.

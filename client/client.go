@@ -18,8 +18,8 @@ type Client struct {
 	events *eventPool // connections for subscriptions and cache requests
 
 	mu         sync.Mutex
-	closing    bool       // Close has begun
-	spare      *spareConn // the connection that Dial opened, until something uses it
+	closing    bool        // Close has begun
+	spare      *authStream // on the connection that Dial opened, until something uses it
 	publishers map[*Publisher]struct{}
 
 	closeOnce sync.Once
@@ -27,12 +27,6 @@ type Client struct {
 }
 
 var errClientClosed = fmt.Errorf("client: %w", net.ErrClosed)
-
-// spareConn is an unused connection with one authenticated stream.
-type spareConn struct {
-	conn   *transport.Conn
-	stream *authStream
-}
 
 // Dial opens and authenticates one connection. So a wrong address, certificate or token fails here,
 // with ErrUnreachable, ErrCertificate, ErrHandshake or ErrAuth.
@@ -49,24 +43,23 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	}
 	c := &Client{cfg: cfg, publishers: map[*Publisher]struct{}{}}
 	c.events = newEventPool(c)
-	conn, stream, err := c.dialConn(ctx, "client")
+	c.spare, err = c.dialConn(ctx, "client")
 	if err != nil {
 		return nil, err
 	}
-	c.spare = &spareConn{conn, stream}
 	return c, nil
 }
 
-// takeConn returns the connection that Dial opened if it is unused and still alive. Otherwise it
-// opens a new one.
-func (c *Client) takeConn(ctx context.Context, role string) (*transport.Conn, *authStream, error) {
+// takeConn returns the first stream of a connection. It takes the connection that Dial opened if
+// that is unused and still alive. Otherwise it opens a new one.
+func (c *Client) takeConn(ctx context.Context, role string) (*authStream, error) {
 	c.mu.Lock()
 	s := c.spare
 	c.spare = nil
 	c.mu.Unlock()
 	if s != nil {
 		if s.conn.Context().Err() == nil {
-			return s.conn, s.stream, nil
+			return s, nil
 		}
 		s.conn.Close(transport.CodeDone, "") // the connection is dead; Close frees its socket
 	}

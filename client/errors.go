@@ -172,6 +172,14 @@ func (e *lostError) Is(target error) bool {
 
 func (e *lostError) As(target any) bool { return errors.As(e.cause, target) }
 
+// markLost makes err match ErrConnectionLost if the whole connection has ended.
+func markLost(err error) error {
+	if isConnectionError(err) {
+		return &lostError{err}
+	}
+	return err
+}
+
 // isConnectionError reports whether err means that the whole connection has ended.
 func isConnectionError(err error) bool {
 	return errors.As(err, new(*quic.ApplicationError)) || errors.As(err, new(*quic.TransportError)) ||

@@ -61,9 +61,9 @@ type subscribeResult struct {
 	err    error
 }
 
-func newEventConn(c *Client, conn *transport.Conn, control *authStream) *eventConn {
+func newEventConn(c *Client, control *authStream) *eventConn {
 	e := &eventConn{
-		client: c, quicConn: conn, control: control,
+		client: c, quicConn: control.conn, control: control,
 		controlLock: make(chan struct{}, 1), cacheLock: make(chan struct{}, 1),
 		earlyStreams: map[uint64]*eventStream{}, awaitingStream: map[uint64]*subscribeRequest{},
 	}
@@ -141,9 +141,7 @@ func (e *eventConn) exchange(m wire.Subscribe) {
 		e.refuse(&CursorError{Reason: a.Reason, Requested: a.Requested, Available: a.Available})
 		return // the broker continues to read the control stream
 	case nil: // err says why there is no answer
-		if isConnectionError(err) {
-			err = &lostError{err}
-		}
+		err = markLost(err)
 	default:
 		err = unexpectedAnswer(answer)
 	}

@@ -71,11 +71,11 @@ func (p *eventPool) connIn(ctx context.Context, slot *eventSlot) (*eventConn, er
 		old.close()
 		slot.conn = nil
 	}
-	conn, control, err := p.client.takeConn(ctx, "subscriber")
+	control, err := p.client.takeConn(ctx, "subscriber")
 	if err != nil {
 		return nil, err
 	}
-	e := newEventConn(p.client, conn, control)
+	e := newEventConn(p.client, control)
 	if !p.addConn(e) {
 		e.close()
 		return nil, errClientClosed

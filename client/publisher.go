@@ -67,14 +67,14 @@ func (c *Client) openPublisher(ctx context.Context) (*Publisher, error) {
 	for i := range conns {
 		connStreams := streams[i*perConn : (i+1)*perConn]
 		g.Go(func() error {
-			conn, first, err := c.takeConn(gctx, "publisher")
+			first, err := c.takeConn(gctx, "publisher")
 			if err != nil {
 				return err
 			}
-			conns[i], connStreams[0] = conn, first
+			conns[i], connStreams[0] = first.conn, first
 			for j := 1; j < perConn; j++ {
 				g.Go(func() error {
-					s, err := c.openStream(gctx, conn)
+					s, err := c.openStream(gctx, first.conn)
 					connStreams[j] = s
 					return err
 				})

@@ -238,10 +238,8 @@ func (s *Subscription) streamError(err error) error {
 			return net.ErrClosed
 		}
 		return &ResetError{SubscriptionID: s.id, Scope: s.scope, Code: uint64(reset.ErrorCode)}
-	case isConnectionError(err):
-		return fmt.Errorf("subscription %d of %s: %w", s.id, s.scope, &lostError{err})
 	}
-	return fmt.Errorf("subscription %d of %s: %w", s.id, s.scope, err)
+	return fmt.Errorf("subscription %d of %s: %w", s.id, s.scope, markLost(err))
 }
 
 // Close ends the subscription and discards the messages that Next has not returned. A blocked Next

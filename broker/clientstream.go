@@ -215,10 +215,10 @@ func headerError(err error) error {
 
 // execute reads the body of a frame and executes the request in it.
 func (s *clientStream) execute(h wire.Header) error {
-	switch kind, _ := h.Flags.Kind(); kind {
-	case wire.KindPublish, wire.KindPublishAcked:
+	switch h.Flags {
+	case wire.FlagPublish, wire.FlagPublish | wire.FlagAcked:
 		return s.publishBinary(h)
-	case wire.KindJSON:
+	case 0: // a JSON message
 		return s.executeMessage(h)
 	}
 	// The flags are unknown, or only a broker sends such frames.

@@ -1,7 +1,7 @@
 // Package wire encodes and decodes Felix frames: header, batches, acks and JSON messages. It only
 // converts bytes: it uses no sockets, clocks or goroutines and keeps no state.
 //
-// A frame is a 12-byte header and a body. [Flags.Kind] tells the kind of the body. Each kind has an
+// A frame is a 12-byte header and a body. The [Flags] tell the kind of the body. Each kind has an
 // Append function, which writes a whole frame, and a Parse function, which reads only the body:
 //
 //	JSON message   AppendMessage       ParseMessage

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -16,14 +17,14 @@ import (
 )
 
 // addBodies adds the bodies of some samples as seeds, complete and cut short. keep selects them.
-func addBodies(f *testing.F, keep func(wire.Kind) bool) {
+func addBodies(f *testing.F, keep ...wire.Flags) {
 	for _, v := range samples {
 		frame := encode(f, v)
 		h, err := wire.ParseHeader(frame, 0)
 		if err != nil {
 			f.Fatal(err)
 		}
-		if kind, _ := h.Flags.Kind(); keep(kind) {
+		if slices.Contains(keep, h.Flags) {
 			body := frame[wire.HeaderLen:]
 			f.Add(uint16(h.Flags), body)
 			f.Add(uint16(h.Flags), body[:len(body)/2])
@@ -33,14 +34,14 @@ func addBodies(f *testing.F, keep func(wire.Kind) bool) {
 
 // checkError checks that the error has the right class. Invalid flags are reported before errors in
 // the body.
-func checkError(t *testing.T, flags wire.Flags, err error) {
+func checkError(t *testing.T, valid []wire.Flags, flags wire.Flags, err error) {
 	t.Helper()
-	_, bad := flags.Kind()
-	if !errors.Is(err, wire.ErrMalformed) && !errors.Is(err, wire.ErrUnsupportedFlags) {
-		t.Fatalf("error %v is neither ErrMalformed nor ErrUnsupportedFlags", err)
+	want := wire.ErrUnsupportedFlags
+	if slices.Contains(valid, flags) {
+		want = wire.ErrMalformed
 	}
-	if bad != nil && !errors.Is(err, wire.ErrUnsupportedFlags) {
-		t.Fatalf("flags %v: error %v, want ErrUnsupportedFlags", flags, err)
+	if !errors.Is(err, want) {
+		t.Fatalf("flags %v: error %v, want %v", flags, err, want)
 	}
 }
 
@@ -68,7 +69,7 @@ func FuzzReadFrame(f *testing.F) {
 }
 
 func FuzzPublishBatch(f *testing.F) {
-	addBodies(f, func(k wire.Kind) bool { return k == wire.KindPublish || k == wire.KindPublishAcked })
+	addBodies(f, publishFlags...)
 	f.Add(uint16(1), []byte(names+"\xff\xff\xff\xff\x00\x00\x00\x00"))
 	f.Fuzz(func(t *testing.T, bits uint16, body []byte) {
 		flags := wire.Flags(bits)
@@ -85,7 +86,7 @@ func FuzzPublishBatch(f *testing.F) {
 			t.Fatalf("flags %v, body of %d bytes: acked %v, id %d", flags, len(body), h.Acked, h.RequestID)
 		}
 		if err != nil {
-			checkError(t, flags, err)
+			checkError(t, publishFlags, flags, err)
 			return
 		}
 		frame := b.Append(nil)
@@ -109,13 +110,13 @@ func FuzzPublishBatch(f *testing.F) {
 }
 
 func FuzzEventBatch(f *testing.F) {
-	addBodies(f, func(k wire.Kind) bool { return k == wire.KindEventShared || k == wire.KindEventPerSubscriber })
+	addBodies(f, eventFlags...)
 	f.Add(uint16(4), []byte("\xff\xff\xff\xff\x00\x00\x00\x00"))
 	f.Fuzz(func(t *testing.T, bits uint16, body []byte) {
 		flags := wire.Flags(bits)
 		b, err := wire.ParseEventBatch(flags, body, make([][]byte, 2))
 		if err != nil {
-			checkError(t, flags, err)
+			checkError(t, eventFlags, flags, err)
 			return
 		}
 		frame := b.Append(nil)
@@ -132,11 +133,11 @@ func FuzzEventBatch(f *testing.F) {
 }
 
 func FuzzPublishAck(f *testing.F) {
-	addBodies(f, func(k wire.Kind) bool { return k == wire.KindPublishAck })
+	addBodies(f, wire.FlagPublishAck)
 	f.Fuzz(func(t *testing.T, _ uint16, body []byte) {
 		a, err := wire.ParsePublishAck(body)
 		if err != nil {
-			checkError(t, wire.FlagPublishAck, err)
+			checkError(t, []wire.Flags{wire.FlagPublishAck}, wire.FlagPublishAck, err)
 			return
 		}
 		if got := a.Append(nil); !bytes.Equal(got[wire.HeaderLen:], body) {

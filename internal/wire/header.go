@@ -36,7 +36,7 @@ func (h Header) Put(dst []byte) { h.Append(dst[:0:HeaderLen]) }
 
 // ParseHeader reads the header at the start of src. maxFrameBytes limits the length of the body; if
 // it is 0 or less, the limit is DefaultMaxFrameBytes. The error matches ErrShort, ErrMagic,
-// ErrVersion or ErrFrameTooLarge. ParseHeader does not check the flags: see Flags.Kind.
+// ErrVersion or ErrFrameTooLarge. ParseHeader does not check the flags.
 func ParseHeader(src []byte, maxFrameBytes int) (Header, error) {
 	if len(src) < HeaderLen {
 		return Header{}, fmt.Errorf("frame header of %d bytes: %w", len(src), ErrShort)

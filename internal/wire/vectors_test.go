@@ -45,19 +45,15 @@ func decode(frame []byte) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	kind, err := h.Flags.Kind()
-	if err != nil {
-		return nil, err
-	}
-	switch kind {
-	case wire.KindPublish, wire.KindPublishAcked:
+	switch h.Flags {
+	case 0:
+		return value(wire.ParseMessage(body))
+	case wire.FlagPublish, wire.FlagPublish | wire.FlagAcked:
 		return value(wire.ParsePublishBatch(h.Flags, body))
-	case wire.KindEventPerSubscriber, wire.KindEventShared:
-		return value(wire.ParseEventBatch(h.Flags, body, nil))
-	case wire.KindPublishAck:
+	case wire.FlagPublishAck:
 		return value(wire.ParsePublishAck(body))
 	}
-	return value(wire.ParseMessage(body))
+	return value(wire.ParseEventBatch(h.Flags, body, nil)) // refuses all other flags
 }
 
 func value[T any](v T, err error) (any, error) { return v, err }

@@ -125,15 +125,13 @@ func (d *decoder) optAckMode(f field) *AckMode {
 	if d.err != nil {
 		return nil
 	}
-	// Search the names here, which needs no copy of the text. ParseAckMode needs one for its error.
 	for i, name := range ackModeNames {
 		if string(text) == name {
 			m := AckMode(i)
 			return &m
 		}
 	}
-	_, err := ParseAckMode(string(text))
-	d.fail(f, fmt.Errorf("%w: %w", ErrValue, err))
+	d.fail(f, fmt.Errorf("%w: ack mode %.64q: want none, per_message or per_batch", ErrValue, string(text)))
 	return nil
 }
 

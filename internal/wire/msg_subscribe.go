@@ -76,25 +76,6 @@ func (k StartKind) String() string {
 	return fmt.Sprintf("startkind(%d)", uint8(k))
 }
 
-// MarshalText returns the text of String. It fails if the kind is unknown.
-func (k StartKind) MarshalText() ([]byte, error) {
-	if int(k) >= len(startKindNames) {
-		return nil, fmt.Errorf("start %d: want latest, earliest or offset", uint8(k))
-	}
-	return []byte(k.String()), nil
-}
-
-// UnmarshalText parses the text of String. The error lists the valid names.
-func (k *StartKind) UnmarshalText(text []byte) error {
-	for i, name := range startKindNames {
-		if string(text) == name {
-			*k = StartKind(i)
-			return nil
-		}
-	}
-	return fmt.Errorf("start %.64q: want latest, earliest or offset", text)
-}
-
 // Type returns "subscribe".
 func (Subscribe) Type() string { return typeSubscribe }
 

@@ -38,15 +38,13 @@ func TestParseScope(t *testing.T) {
 func TestTexts(t *testing.T) {
 	type texts struct {
 		Scope, None wire.Scope
-		Ack         wire.AckMode
-		Start       wire.StartKind
 	}
-	want := texts{Scope: demo, Ack: wire.AckPerBatch, Start: wire.StartEarliest}
+	want := texts{Scope: demo}
 	text, err := json.Marshal(want)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := `{"Scope":"t1/default/demo","None":"","Ack":"per_batch","Start":"earliest"}`; string(text) != want {
+	if want := `{"Scope":"t1/default/demo","None":""}`; string(text) != want {
 		t.Errorf("JSON %s, want %s", text, want)
 	}
 	var got texts
@@ -54,19 +52,11 @@ func TestTexts(t *testing.T) {
 		t.Errorf("read back as %+v, %v; want %+v", got, err, want)
 	}
 	for _, tt := range []struct{ text, want string }{
-		{`{"Ack":"all"}`, `ack mode "all": want none, per_message or per_batch`},
-		{`{"Start":"now"}`, `start "now": want latest, earliest or offset`},
 		{`{"Scope":"demo"}`, `scope "demo": want TENANT/NAMESPACE/STREAM, such as t1/default/demo`},
 	} {
 		if err := json.Unmarshal([]byte(tt.text), &got); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: error %v, want %s", tt.text, err, tt.want)
 		}
-	}
-	if _, err := wire.AckMode(3).MarshalText(); err == nil {
-		t.Error("ack mode 3 has a text, want an error")
-	}
-	if _, err := wire.StartKind(3).MarshalText(); err == nil {
-		t.Error("start kind 3 has a text, want an error")
 	}
 	if got, want := (wire.Start{Kind: wire.StartOffset, Offset: 41}).String(), "offset 41"; got != want {
 		t.Errorf("start = %q, want %q", got, want)

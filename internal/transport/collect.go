@@ -14,7 +14,7 @@ func (c *Conn) Stats() ConnStats {
 		At:              time.Now(),
 		ID:              c.id,
 		Pair:            c.pair,
-		Role:            c.role,
+		Role:            c.cfg.Role,
 		Local:           c.LocalAddr().String(),
 		Remote:          c.RemoteAddr().String(),
 		CwndBytes:       int64(q.CongestionWindow),
@@ -58,13 +58,13 @@ func (c *Conn) addSocketStats(s *ConnStats) {
 		}
 		return
 	}
-	s.DatagramsSent = pointer(c.peer.datagramsSent.Load())
-	s.SendCalls = pointer(c.peer.sendCalls.Load())
+	s.DatagramsSent = new(c.peer.datagramsSent.Load())
+	s.SendCalls = new(c.peer.sendCalls.Load())
 	s.SendErrors = c.peer.sendErrors()
-	s.Sending = pointer(c.peer.sending.snapshot())
+	s.Sending = new(c.peer.sending.snapshot())
 	if receiveCounted { // not on every system
-		s.DatagramsReceived = pointer(c.peer.received.Load())
-		s.BytesHandedOver = pointer(c.peer.receivedBytes.Load())
+		s.DatagramsReceived = new(c.peer.received.Load())
+		s.BytesHandedOver = new(c.peer.receivedBytes.Load())
 	}
 	if mtu := c.peer.mtu(); mtu > 0 {
 		s.MTUBytes = &mtu
@@ -74,5 +74,3 @@ func (c *Conn) addSocketStats(s *ConnStats) {
 		s.Unavailable = reasons
 	}
 }
-
-func pointer[T any](v T) *T { return &v }

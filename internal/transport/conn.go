@@ -19,7 +19,6 @@ type Conn struct {
 
 	id       string
 	pair     string // see pairName
-	role     string
 	cfg      Config
 	remote   netip.AddrPort // the peer's address when the connection began
 	sock     *socket
@@ -43,7 +42,6 @@ func newConn(qc *quic.Conn, sock *socket, p *peer, cfg Config, forget func(*Conn
 		Conn:    qc,
 		id:      fmt.Sprintf("c%d", connNumber.Add(1)),
 		pair:    pairName(qc),
-		role:    cfg.Role,
 		cfg:     cfg,
 		remote:  addrPort(qc.RemoteAddr()),
 		sock:    sock,
@@ -62,7 +60,7 @@ func newConn(qc *quic.Conn, sock *socket, p *peer, cfg Config, forget func(*Conn
 	if cfg.Monitor != nil {
 		c.timeline = cfg.Monitor.open(c)
 	}
-	cfg.Logger.Debug("connection opened", "conn", c.id, "role", c.role, "local", qc.LocalAddr(), "remote", qc.RemoteAddr())
+	cfg.Logger.Debug("connection opened", "conn", c.id, "role", c.cfg.Role, "local", qc.LocalAddr(), "remote", qc.RemoteAddr())
 	go c.watch()
 	return c
 }
@@ -110,7 +108,7 @@ func (c *Conn) watch() {
 	if c.timeline != nil {
 		c.cfg.Monitor.close(c.timeline, c.Stats(), c.SocketInfo())
 	}
-	c.cfg.Logger.Debug("connection closed", "conn", c.id, "role", c.role, "reason", reason)
+	c.cfg.Logger.Debug("connection closed", "conn", c.id, "role", c.cfg.Role, "reason", reason)
 	if c.peer != nil {
 		c.sock.udp.peers.unregister(c.remote, c.peer, c)
 	}
@@ -118,7 +116,7 @@ func (c *Conn) watch() {
 		c.forget(c)
 		return
 	}
-	linger(c.lingerTime())
+	time.Sleep(c.lingerTime())
 	c.closeErr = c.release()
 }
 
@@ -178,12 +176,6 @@ func (c *Conn) lingerTime() time.Duration {
 	s := c.ConnectionStats()
 	probeTimeout := s.SmoothedRTT + max(4*s.MeanDeviation, time.Millisecond)
 	return min(3*probeTimeout, maxLinger)
-}
-
-func linger(d time.Duration) {
-	if d > 0 {
-		<-time.After(d)
-	}
 }
 
 // pairName returns a name that both ends of the connection can compute and that no other connection

@@ -278,5 +278,5 @@ func (d *diagnosis) result() *Held {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.countTime(time.Now())
-	return pointer(d.held)
+	return new(d.held)
 }

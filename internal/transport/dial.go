@@ -76,7 +76,7 @@ func socketFor(remote *net.UDPAddr, cfg Config) (sock *socket, opened bool, rele
 	if err != nil {
 		return nil, false, nil, err
 	}
-	sock, err = openSocket("udp", local, cfg)
+	sock, err = openSocket(local, cfg)
 	return sock, true, sock.close, err
 }
 

@@ -16,12 +16,12 @@ type ApplicationErrorCode = quic.ApplicationErrorCode
 
 // The codes that Felix uses.
 const (
-	CodeDone     ApplicationErrorCode = 0 // finished without an error
-	CodeProtocol ApplicationErrorCode = 1 // the peer violated the protocol
-	CodeAuth     ApplicationErrorCode = 2 // the peer is not authenticated or has no permission
-	CodeLimit    ApplicationErrorCode = 3 // a limit was exceeded
-	CodeShutdown ApplicationErrorCode = 4 // this end is shutting down
-	// CodeNoProgress, in watchdog.go, is 5.
+	CodeDone       ApplicationErrorCode = 0 // finished without an error
+	CodeProtocol   ApplicationErrorCode = 1 // the peer violated the protocol
+	CodeAuth       ApplicationErrorCode = 2 // the peer is not authenticated or has no permission
+	CodeLimit      ApplicationErrorCode = 3 // a limit was exceeded
+	CodeShutdown   ApplicationErrorCode = 4 // this end is shutting down
+	CodeNoProgress ApplicationErrorCode = 5 // full packets do not arrive; see IsNoProgress
 )
 
 var (
@@ -38,12 +38,9 @@ var errDialTimeout = errors.New("handshake timeout")
 
 // dialError explains in one line why a handshake failed. answered is true if any packet came back.
 func dialError(addr string, err error, cfg Config, answered bool) error {
-	var (
-		idle      *quic.IdleTimeoutError
-		handshake *quic.HandshakeTimeoutError
-	)
 	switch {
-	case errors.Is(err, errDialTimeout), errors.As(err, &idle), errors.As(err, &handshake):
+	case errors.Is(err, errDialTimeout),
+		errors.As(err, new(*quic.IdleTimeoutError)), errors.As(err, new(*quic.HandshakeTimeoutError)):
 		if answered {
 			return fmt.Errorf("dial %s: %w: the handshake did not complete within %v",
 				addr, ErrNoAnswer, cfg.HandshakeTimeout)

@@ -10,11 +10,7 @@ import (
 
 // enableGRO lets the kernel merge datagrams from the same sender. It needs Linux 5.0.
 func enableGRO(raw syscall.RawConn) error {
-	var err error
-	if cerr := raw.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), unix.IPPROTO_UDP, unix.UDP_GRO, 1) }); cerr != nil {
-		return cerr
-	}
-	if err != nil {
+	if err := setOption(raw, unix.IPPROTO_UDP, unix.UDP_GRO, 1); err != nil {
 		return fmt.Errorf("UDP_GRO: %w", err)
 	}
 	return nil

@@ -5,7 +5,9 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -37,7 +39,7 @@ func Listen(addr string, tlsConf *tls.Config, cfg Config) (*Listener, error) {
 	if err := checkTLS(tlsConf); err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", addr, err)
 	}
-	sock, err := openSocket("udp", addr, cfg)
+	sock, err := openSocket(addr, cfg)
 	if err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", addr, err)
 	}
@@ -102,10 +104,7 @@ func (l *Listener) Accept(ctx context.Context) (*Conn, error) {
 		_ = qc.CloseWithError(CodeShutdown, "shutting down") // no caller gets this connection
 		return nil, fmt.Errorf("accept: %w", net.ErrClosed)
 	}
-	var p *peer // has the socket's counts for this client; nil if the socket does not count
-	if l.sock.udp != nil {
-		p = l.sock.udp.peers.register(addrPort(qc.RemoteAddr()))
-	}
+	p := l.sock.registerPeer(qc.RemoteAddr())
 	c := newConn(qc, l.sock, p, l.cfg, l.forget, nil)
 	l.conns[c] = struct{}{}
 	return c, nil
@@ -153,10 +152,7 @@ func (l *Listener) Close() error {
 func (l *Listener) close() error {
 	l.mu.Lock()
 	l.closed = true
-	open := make([]*Conn, 0, len(l.conns))
-	for c := range l.conns {
-		open = append(open, c)
-	}
+	open := slices.Collect(maps.Keys(l.conns))
 	l.mu.Unlock() // a connection that closes needs the lock in forget
 
 	err := l.quic.Close()
@@ -167,7 +163,7 @@ func (l *Listener) close() error {
 		_ = c.Close(CodeShutdown, "shutting down") // cannot fail: only a dialled connection closes a socket
 		stay = max(stay, c.lingerTime())
 	}
-	linger(stay)
+	time.Sleep(stay)
 	return errors.Join(err, l.sock.close())
 }
 

@@ -22,8 +22,6 @@ type Monitor struct {
 	forgotten    uint64            // timelines removed from ended
 	endedTotals  map[string]Totals // by role; includes forgotten connections
 
-	warnings      []string // each text once, oldest first
-	knownWarnings map[string]struct{}
 }
 
 const (
@@ -39,27 +37,20 @@ func NewMonitor(interval time.Duration) *Monitor {
 		interval = defaultSampleInterval
 	}
 	return &Monitor{
-		interval:      max(interval, 0),
-		live:          make(map[*timeline]struct{}),
-		endedTotals:   make(map[string]Totals),
-		knownWarnings: make(map[string]struct{}),
+		interval:    max(interval, 0),
+		live:        make(map[*timeline]struct{}),
+		endedTotals: make(map[string]Totals),
 	}
 }
 
-// open starts the timeline of a connection, and collects the warnings of its socket.
+// open starts the timeline of a connection.
 func (m *Monitor) open(c *Conn) *timeline {
-	t := &timeline{conn: c, interval: m.interval, began: time.Now(), socket: c.SocketInfo()}
+	t := &timeline{conn: c, interval: m.interval, began: time.Now()}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.seq++
 	t.seq = m.seq
 	m.live[t] = struct{}{}
-	for _, w := range t.socket.Warnings {
-		if _, known := m.knownWarnings[w]; !known {
-			m.knownWarnings[w] = struct{}{}
-			m.warnings = append(m.warnings, w)
-		}
-	}
 	return t
 }
 
@@ -104,7 +95,7 @@ func (m *Monitor) Mark() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for t := range m.live {
-		t.marked, t.socketMarked = pointer(t.conn.Stats()), pointer(t.conn.SocketInfo())
+		t.marked, t.socketMarked = new(t.conn.Stats()), new(t.conn.SocketInfo())
 	}
 	for _, t := range m.ended {
 		t.marked, t.socketMarked = &t.final, &t.socket
@@ -131,7 +122,7 @@ func (m *Monitor) timelines(withSamples bool) []Timeline {
 		}
 		line := Timeline{Interval: t.interval, Socket: socket, Final: final}
 		if t.marked != nil {
-			line.Marked, line.SocketMarked = pointer(*t.marked), pointer(*t.socketMarked)
+			line.Marked, line.SocketMarked = new(*t.marked), new(*t.socketMarked)
 		}
 		if withSamples {
 			line.Samples = make([]ConnStats, len(t.samples))
@@ -142,13 +133,6 @@ func (m *Monitor) timelines(withSamples bool) []Timeline {
 		out = append(out, line)
 	}
 	return out
-}
-
-// Warnings returns the warnings of all sockets so far, each text once.
-func (m *Monitor) Warnings() []string {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return slices.Clone(m.warnings)
 }
 
 // Forgotten returns how many ended connections are missing in Timelines.

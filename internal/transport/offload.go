@@ -17,17 +17,13 @@ const (
 	OffloadOff
 )
 
-// The choices of OffloadAuto, with the measurements behind them.
+// on reports whether the offload should be used. OffloadAuto means on, because of these measurements:
 //   - GSO: without it the throughput is half.
 //   - GRO: it saves a third of the CPU time for each gigabyte. Single messages did not get measurably
 //     slower in 8 pairs of runs (ratio of the p50: 0.995 [0.981, 1.010]).
-const (
-	autoGSO = OffloadOn
-	autoGRO = OffloadOn
-	// Ratio of joined to single send calls, for batches of 64 messages of 4 KiB, n=10: throughput
-	// 1.028 [1.009, 1.049], CPU time 0.969 [0.960, 0.977].
-	autoGSOMerge = OffloadOn
-)
+//   - GSOMerge: for batches of 64 messages of 4 KiB, the ratio of joined to single send calls is
+//     1.028 [1.009, 1.049] in throughput and 0.969 [0.960, 0.977] in CPU time, n=10.
+func (o Offload) on() bool { return o != OffloadOff }
 
 var offloadTexts = []string{"auto", "on", "off"}
 
@@ -44,12 +40,4 @@ func ParseOffload(s string) (Offload, error) {
 		return Offload(i), nil
 	}
 	return OffloadAuto, fmt.Errorf("%q: want one of %s", s, strings.Join(offloadTexts, ", "))
-}
-
-// on reports whether the offload should be used. auto is the choice for OffloadAuto.
-func (o Offload) on(auto Offload) bool {
-	if o == OffloadAuto {
-		o = auto
-	}
-	return o == OffloadOn
 }

@@ -12,7 +12,7 @@ func (s *socket) setOffloads(cfg Config) {
 // setGSO sets up segmentation offload (GSO: one send call carries several packets) and the merging
 // of such calls.
 func (s *socket) setGSO(cfg Config) {
-	wanted := cfg.GSO.on(autoGSO)
+	wanted := cfg.GSO.on()
 	if !wanted {
 		s.udp.hideGSO = true // quic-go uses GSO wherever it finds it
 	}
@@ -26,7 +26,7 @@ func (s *socket) setGSO(cfg Config) {
 	if cfg.GSO == OffloadOn && !active {
 		s.warn("gso", why)
 	}
-	if active && cfg.GSOMerge.on(autoGSOMerge) {
+	if active && cfg.GSOMerge.on() {
 		// Each remote address gets a merger, which joins send calls.
 		s.udp.peers.newMerger = s.udp.newMerger
 	} else if cfg.GSOMerge == OffloadOn {
@@ -36,12 +36,12 @@ func (s *socket) setGSO(cfg Config) {
 
 // setGRO sets up receive offload: one system call reads several packets.
 func (s *socket) setGRO(cfg Config) {
-	s.gro = pointer(false)
-	if !cfg.GRO.on(autoGRO) {
+	s.gro = new(false)
+	if !cfg.GRO.on() {
 		return
 	}
 	if err := enableGRO(s.raw); err == nil {
-		s.gro = pointer(true)
+		s.gro = new(true)
 		s.udp.gro = newGROReader(s.udp.batch) // splits what the kernel now merges
 	} else if cfg.GRO == OffloadOn {
 		s.warn("gro", err.Error())

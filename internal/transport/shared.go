@@ -26,7 +26,7 @@ func (s *SharedSocket) acquire(remote *net.UDPAddr, cfg Config) (sock *socket, f
 		return nil, false, err
 	}
 	if s.sock == nil {
-		if s.sock, err = openSocket("udp", local, cfg); err != nil {
+		if s.sock, err = openSocket(local, cfg); err != nil {
 			return nil, false, err
 		}
 		s.sock.shared, s.sock.sharedAddr, first = true, local, true

@@ -17,7 +17,7 @@ type socket struct {
 	quic   *quic.Transport
 	conn   net.PacketConn
 	udp    *countedConn    // conn with counters; nil if conn is not a UDP socket, as in simulations
-	raw    syscall.RawConn // access to the socket's options; nil if counted is nil
+	raw    syscall.RawConn // access to the socket's options; nil if udp is nil
 	shared bool            // several connections may use it
 
 	// Not changed after openSocket.
@@ -40,12 +40,12 @@ type socket struct {
 
 // openSocket opens a packet connection at the local address. It sets buffers and offloads before
 // quic-go uses the socket.
-func openSocket(network, addr string, cfg Config) (*socket, error) {
+func openSocket(addr string, cfg Config) (*socket, error) {
 	open := cfg.ListenPacket
 	if open == nil {
 		open = net.ListenPacket
 	}
-	conn, err := open(network, addr)
+	conn, err := open("udp", addr)
 	if err != nil {
 		return nil, fmt.Errorf("open udp socket: %w", err)
 	}
@@ -103,9 +103,9 @@ func missingSocketStats(why string) map[string]string {
 	}
 }
 
-// registerPeer must be called before remote is dialled. It returns the counts of the datagrams to
-// and from remote, or nil if the socket has no counters.
-func (s *socket) registerPeer(remote *net.UDPAddr) *peer {
+// registerPeer must be called before remote is dialled, or when it is accepted. It returns the counts
+// of the datagrams to and from remote, or nil if the socket has no counters.
+func (s *socket) registerPeer(remote net.Addr) *peer {
 	if s.udp == nil {
 		return nil
 	}
@@ -161,7 +161,7 @@ func (s *socket) info(gso *bool) SocketInfo {
 		info.RecvGateBytes, info.Gate = g.limit, g.stats()
 	}
 	if receiveCounted {
-		info.Reads = pointer(s.udp.reads.Snapshot())
+		info.Reads = new(s.udp.reads.Snapshot())
 	}
 	return info
 }

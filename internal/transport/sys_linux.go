@@ -49,7 +49,7 @@ func (d bufferDirection) limitName() string {
 // not known. Unless it will, why is the reason, or "" if the kernel does not support it.
 func probeGSO(raw syscall.RawConn) (gso *bool, why string) {
 	if off, err := strconv.ParseBool(os.Getenv("QUIC_GO_DISABLE_GSO")); err == nil && off {
-		return pointer(false), "QUIC_GO_DISABLE_GSO is set"
+		return new(false), "QUIC_GO_DISABLE_GSO is set"
 	}
 	var uname unix.Utsname
 	if err := unix.Uname(&uname); err != nil {
@@ -58,10 +58,10 @@ func probeGSO(raw syscall.RawConn) (gso *bool, why string) {
 	// quic-go does not use it before Linux 5.
 	major, _, _ := strings.Cut(unix.ByteSliceToString(uname.Release[:]), ".")
 	if n, err := strconv.Atoi(major); err != nil || n < 5 {
-		return pointer(false), ""
+		return new(false), ""
 	}
 	_, err := getOption(raw, unix.IPPROTO_UDP, unix.UDP_SEGMENT)
-	return pointer(err == nil), ""
+	return new(err == nil), ""
 }
 
 // segmentSize returns the size of the datagrams in a send call (UDP_SEGMENT) from its control

@@ -34,7 +34,7 @@ type timeline struct {
 	marked       *ConnStats
 	socketMarked *SocketInfo
 	final        ConnStats  // set when the connection ends
-	socket       SocketInfo // set when it begins and when it ends
+	socket       SocketInfo // set when the connection ends
 }
 
 const maxSamples = 2048
@@ -62,7 +62,6 @@ func (t *timeline) withLastCounts(s ConnStats) ConnStats {
 	}
 	last := t.lastCounts
 	s.DatagramsSent, s.SendCalls, s.SendErrors = last.DatagramsSent, last.SendCalls, last.SendErrors
-	s.DatagramsReceived, s.BytesHandedOver = last.DatagramsReceived, last.BytesHandedOver
 	return s
 }
 
@@ -120,13 +119,13 @@ func (t *timeline) expand(c sample, final ConnStats) ConnStats {
 		SharedSocket: final.SharedSocket, Unavailable: final.Unavailable,
 	}
 	if c.mtu > 0 {
-		s.MTUBytes = pointer(int(c.mtu))
+		s.MTUBytes = new(int(c.mtu))
 	}
 	if c.sentKnown {
-		s.DatagramsSent, s.SendCalls = pointer(c.datagramsSent), pointer(c.sendCalls)
+		s.DatagramsSent, s.SendCalls = new(c.datagramsSent), new(c.sendCalls)
 	}
 	if c.receivedKnown {
-		s.DatagramsReceived, s.BytesHandedOver = pointer(c.datagramsReceived), pointer(c.bytesHandedOver)
+		s.DatagramsReceived, s.BytesHandedOver = new(c.datagramsReceived), new(c.bytesHandedOver)
 	}
 	return s
 }

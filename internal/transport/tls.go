@@ -13,7 +13,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"math/big"
 	"net"
 	"strings"
 	"time"
@@ -146,17 +145,12 @@ func DevelopmentCertificate(now time.Time, more ...net.IP) (certPEM, keyPEM []by
 	if err != nil {
 		return nil, nil, fmt.Errorf("make development key: %w", err)
 	}
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-	if err != nil {
-		return nil, nil, fmt.Errorf("make development certificate: %w", err)
-	}
-	template := &x509.Certificate{
-		SerialNumber: serial,
-		Subject:      pkix.Name{CommonName: "felix development"},
-		NotBefore:    now.Add(-time.Hour),
-		NotAfter:     now.Add(developmentValidity),
-		KeyUsage:     x509.KeyUsageDigitalSignature,
-		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+	template := &x509.Certificate{ // CreateCertificate chooses a random serial number
+		Subject:     pkix.Name{CommonName: "felix development"},
+		NotBefore:   now.Add(-time.Hour),
+		NotAfter:    now.Add(developmentValidity),
+		KeyUsage:    x509.KeyUsageDigitalSignature,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 		// Not a certificate authority: other TLS libraries do not accept one as a server
 		// certificate. It also means that a stolen key cannot sign other certificates.
 		BasicConstraintsValid: true,

@@ -7,9 +7,8 @@ type Totals struct {
 	Conns                                     uint64 // connections begun
 	Open                                      uint64 // connections still open
 	PacketsSent, PacketsReceived, PacketsLost uint64
-	BytesSent, BytesReceived, BytesLost       uint64
+	BytesSent, BytesReceived                  uint64
 	DatagramsSent, SendCalls, SendErrors      uint64 // 0 if the sockets have no counts
-	DatagramsReceived, BytesHandedOver        uint64
 }
 
 func (t *Totals) add(s ConnStats) {
@@ -22,17 +21,12 @@ func (t *Totals) add(s ConnStats) {
 	t.PacketsLost += s.PacketsLost
 	t.BytesSent += s.BytesSent
 	t.BytesReceived += s.BytesReceived
-	t.BytesLost += s.BytesLost
 	for _, n := range s.SendErrors {
 		t.SendErrors += n
 	}
 	if s.DatagramsSent != nil {
 		t.DatagramsSent += *s.DatagramsSent
 		t.SendCalls += *s.SendCalls
-	}
-	if s.DatagramsReceived != nil {
-		t.DatagramsReceived += *s.DatagramsReceived
-		t.BytesHandedOver += *s.BytesHandedOver
 	}
 }
 
@@ -43,9 +37,9 @@ func (m *Monitor) Totals() map[string]Totals {
 	defer m.mu.Unlock()
 	sums := maps.Clone(m.endedTotals)
 	for t := range m.live {
-		role := sums[t.conn.role]
+		role := sums[t.conn.cfg.Role]
 		role.add(t.withLastCounts(t.conn.Stats()))
-		sums[t.conn.role] = role
+		sums[t.conn.cfg.Role] = role
 	}
 	return sums
 }

@@ -130,9 +130,6 @@ func (c Config) watched(sock *socket) bool {
 	return !c.DisableMTUDiscovery || c.PacketSize > minPacketSize
 }
 
-// CodeNoProgress is the code with which a connection is closed after its watchdog has reacted.
-const CodeNoProgress ApplicationErrorCode = 5
-
 func (c *Conn) closeForNoProgress() {
 	mtu := c.cfg.PacketSize
 	if c.peer != nil {
@@ -141,7 +138,7 @@ func (c *Conn) closeForNoProgress() {
 	text := fmt.Sprintf("no progress for %v: the peer answers, but full packets (%d bytes) "+
 		"do not seem to reach it (MTU black hole?); "+
 		"dial again with packet_size 1200 and mtu_discovery false", c.cfg.ProgressTimeout, mtu)
-	c.cfg.Logger.Warn("connection closed: "+text, "conn", c.id, "role", c.role)
+	c.cfg.Logger.Warn("connection closed: "+text, "conn", c.id, "role", c.cfg.Role)
 	_ = c.CloseWithError(CodeNoProgress, text) // an error means that the connection has ended already
 }
 

@@ -12,25 +12,23 @@ import (
 
 // Affinity returns the processors that this process may run on, in ascending order. It reads them from the calling
 // thread.
-func Affinity() ([]int, error) {
-	var set unix.CPUSet
-	if err := unix.SchedGetaffinity(0, &set); err != nil {
-		return nil, fmt.Errorf("sched_getaffinity: %w", err)
-	}
-	return cpusOf(&set), nil
-}
+func Affinity() ([]int, error) { return affinityOf(0) }
 
 // maxCPUs is one more than the highest number of a processor. A unix.CPUSet has a bit for each, in machine words.
 const maxCPUs = len(unix.CPUSet{}) * strconv.IntSize
 
-func cpusOf(set *unix.CPUSet) []int {
+func affinityOf(pid int) ([]int, error) {
+	var set unix.CPUSet
+	if err := unix.SchedGetaffinity(pid, &set); err != nil {
+		return nil, fmt.Errorf("sched_getaffinity: %w", err)
+	}
 	var cpus []int
 	for n := range maxCPUs {
 		if set.IsSet(n) {
 			cpus = append(cpus, n)
 		}
 	}
-	return cpus
+	return cpus, nil
 }
 
 // SetAffinity makes every thread of this process run on the given processors only, which must be in ascending order.
@@ -70,11 +68,11 @@ func SetAffinityOf(pid int, cpus []int) error {
 		}
 	}
 	// The kernel ignores processors that it does not have. It returns an error only if none is left.
-	var allowed unix.CPUSet
-	if err := unix.SchedGetaffinity(pid, &allowed); err != nil {
-		return fmt.Errorf("sched_getaffinity: %w", err)
+	got, err := affinityOf(pid)
+	if err != nil {
+		return err
 	}
-	if got := cpusOf(&allowed); !slices.Equal(got, cpus) {
+	if !slices.Equal(got, cpus) {
 		return fmt.Errorf("processors %v: the process may use only %v", cpus, got)
 	}
 	return nil
@@ -84,8 +82,5 @@ func SetAffinityOf(pid int, cpus []int) error {
 func pin(cpu int) error {
 	var set unix.CPUSet
 	set.Set(cpu)
-	if err := unix.SchedSetaffinity(0, &set); err != nil {
-		return fmt.Errorf("sched_setaffinity: %w", err)
-	}
-	return nil
+	return os.NewSyscallError("sched_setaffinity", unix.SchedSetaffinity(0, &set))
 }

@@ -78,6 +78,9 @@ func orEmpty(s *string) string {
 	return *s
 }
 
+// onlyLinux is the reason why most values are missing on other systems.
+const onlyLinux = "known only on Linux"
+
 // setUnavailable records why a fact is null. name is its JSON name.
 func (i *Info) setUnavailable(name, reason string) { i.Unavailable[name] = reason }
 
@@ -207,6 +210,7 @@ func errorText(err error) string { return strings.ReplaceAll(err.Error(), "open 
 
 // parseCPUInfo parses /proc/cpuinfo. It returns the first model name, and whether the flags of a CPU include "hypervisor".
 func parseCPUInfo(b []byte) (model string, hypervisor bool) {
+	var implementer, part string
 	for line := range strings.Lines(string(b)) {
 		key, value, ok := strings.Cut(line, ":")
 		if !ok {
@@ -218,32 +222,18 @@ func parseCPUInfo(b []byte) (model string, hypervisor bool) {
 			if model == "" {
 				model = value
 			}
+		case "CPU implementer":
+			implementer = value
+		case "CPU part":
+			part = value
 		case "flags":
 			hypervisor = hypervisor || slices.Contains(strings.Fields(value), "hypervisor")
 		}
 	}
-	if model == "" {
-		model = armModel(b)
+	if model == "" && implementer != "" && part != "" { // arm64 shows no model name
+		model = "arm implementer " + implementer + " part " + part
 	}
 	return model, hypervisor
-}
-
-// armModel names a CPU by its implementer and part, because arm64 shows no model name.
-func armModel(b []byte) string {
-	var implementer, part string
-	for line := range strings.Lines(string(b)) {
-		key, value, _ := strings.Cut(line, ":")
-		switch strings.TrimSpace(key) {
-		case "CPU implementer":
-			implementer = strings.TrimSpace(value)
-		case "CPU part":
-			part = strings.TrimSpace(value)
-		}
-	}
-	if implementer == "" || part == "" {
-		return ""
-	}
-	return "arm implementer " + implementer + " part " + part
 }
 
 // parseKiB returns the value of a line "key:   123 kB", in bytes.

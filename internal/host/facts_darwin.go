@@ -6,8 +6,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const onlyLinux = "known only on Linux"
-
 func (i *Info) read(fs.FS) {
 	i.Kernel = i.sysctl("kernel", "kern.osrelease")
 	i.CPU = i.sysctl("cpu", "machdep.cpu.brand_string")

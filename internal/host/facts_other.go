@@ -4,8 +4,6 @@ package host
 
 import "io/fs"
 
-const onlyLinux = "known only on Linux"
-
 func (i *Info) read(fs.FS) {
 	for _, name := range []string{
 		"kernel", "cpu", "memory_bytes", "virtualised", "virtualisation", "cpu_quota_cores",

@@ -12,13 +12,7 @@ import (
 
 func notifyContinued(c chan<- os.Signal) { signal.Notify(c, unix.SIGCONT) }
 
-func cpuTime() time.Duration {
-	var r unix.Rusage
-	if err := unix.Getrusage(unix.RUSAGE_SELF, &r); err != nil {
-		return 0 // cannot happen: both arguments are valid
-	}
-	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
-}
+func cpuTime() time.Duration { return time.Duration(cpuNs(unix.RUSAGE_SELF)) }
 
 func bootClock() time.Duration {
 	var now unix.Timespec

@@ -48,13 +48,10 @@ func Lock(ctx context.Context, wait bool, say func(string)) (release func(), err
 		return nil, err
 	}
 	writeHolder(f)
-	var once sync.Once
-	return func() {
-		once.Do(func() {
-			_ = f.Truncate(0) // the lock has no holder now; this fails if another user owns the file
-			_ = f.Close()     // releases the lock too
-		})
-	}, nil
+	return sync.OnceFunc(func() {
+		_ = f.Truncate(0) // the lock has no holder now; this fails if another user owns the file
+		_ = f.Close()     // releases the lock too
+	}), nil
 }
 
 // acquire returns the locked file. It tries again until it has the lock. If wait is false, it tries only until it knows

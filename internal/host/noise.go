@@ -74,7 +74,7 @@ type Sampler struct {
 // StartNoise starts to watch the machine. Stop must be called, because it ends a goroutine.
 func StartNoise() *Sampler {
 	if runtime.GOOS != "linux" {
-		return &Sampler{err: errors.New("known only on Linux")}
+		return &Sampler{err: errors.New(onlyLinux)}
 	}
 	return startNoise(os.DirFS("/"))
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"net/netip"
 	"os"
 	"path"
@@ -21,29 +20,13 @@ import (
 // "tcp". SocketOwner fails for an address of another machine, for a process whose open files it may not read, and on
 // systems other than Linux. It looks at the open files of every process, which takes some milliseconds.
 func SocketOwner(network string, addr netip.AddrPort) (pid int, err error) {
-	switch {
-	case runtime.GOOS != "linux":
-		return 0, errors.New("known only on Linux")
-	case !onThisMachine(addr.Addr()):
+	if runtime.GOOS != "linux" {
+		return 0, errors.New(onlyLinux)
+	}
+	if _, err := InterfaceOf(addr.Addr()); err != nil && !addr.Addr().IsLoopback() {
 		return 0, fmt.Errorf("%s is not an address of this machine", addr.Addr())
 	}
 	return socketOwner(os.DirFS("/"), network, addr)
-}
-
-func onThisMachine(ip netip.Addr) bool {
-	if ip.IsLoopback() {
-		return true
-	}
-	addrs, err := net.InterfaceAddrs()
-	if err != nil {
-		return false
-	}
-	for _, a := range addrs {
-		if n, ok := a.(*net.IPNet); ok && n.IP.Equal(ip.AsSlice()) {
-			return true
-		}
-	}
-	return false
 }
 
 // forwarders are programs that listen at a container's port outside the container, and pass its packets on.
@@ -150,7 +133,7 @@ func parseSocketAddr(s string) (netip.AddrPort, error) {
 // memory. The other fields stay nil or 0, because only the process itself knows them.
 func UsageOf(pid int) (Usage, error) {
 	if runtime.GOOS != "linux" {
-		return Usage{}, errors.New("known only on Linux")
+		return Usage{}, errors.New(onlyLinux)
 	}
 	return usageOf(os.DirFS("/"), pid)
 }
@@ -173,12 +156,15 @@ func usageOf(root fs.FS, pid int) (Usage, error) {
 		return Usage{}, fmt.Errorf("/%s/stat has an unknown format: %w", dir, err)
 	}
 	userNs, systemNs := userTicks*int64(cpuTick), systemTicks*int64(cpuTick)
-	u := Usage{UserNs: &userNs, SystemNs: &systemNs}
-	if b, err := fs.ReadFile(root, dir+"/status"); err == nil {
-		if n, ok := parseKiB(b, "VmHWM"); ok { // the most memory that it ever had
-			peak := int64(n)
-			u.MaxRSSBytes = &peak
-		}
+	return Usage{UserNs: &userNs, SystemNs: &systemNs, MaxRSSBytes: peakMemory(root, dir)}, nil
+}
+
+// peakMemory returns the most resident memory that a process ever had, in bytes, or nil if that is unknown. process is
+// its directory in /proc.
+func peakMemory(root fs.FS, process string) *int64 {
+	status, _ := fs.ReadFile(root, process+"/status") // empty after an error
+	if n, ok := parseKiB(status, "VmHWM"); ok {
+		return new(int64(n))
 	}
-	return u, nil
+	return nil
 }

@@ -1,11 +1,11 @@
 package host
 
 import (
+	"cmp"
 	"io/fs"
 	"maps"
 	"os"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -26,15 +26,15 @@ type UDP struct {
 	Unavailable string `json:"unavailable,omitempty"`
 }
 
-// ReadUDP reads the counters, and the drops of the given local ports. Without ports it reads the drops of all.
-func ReadUDP(ports ...int) UDP {
+// ReadUDP reads the counters, and the drops of all local ports.
+func ReadUDP() UDP {
 	if runtime.GOOS != "linux" {
-		return UDP{Unavailable: "known only on Linux"}
+		return UDP{Unavailable: onlyLinux}
 	}
-	return readUDP(os.DirFS("/"), ports)
+	return readUDP(os.DirFS("/"))
 }
 
-func readUDP(root fs.FS, ports []int) UDP {
+func readUDP(root fs.FS) UDP {
 	b, err := fs.ReadFile(root, "proc/net/snmp")
 	if err != nil {
 		return UDP{Unavailable: errorText(err)}
@@ -64,9 +64,6 @@ func readUDP(root fs.FS, ports []int) UDP {
 			continue // without IPv6 the second file is missing
 		}
 		for port, n := range parseDrops(b) {
-			if len(ports) > 0 && !slices.Contains(ports, port) {
-				continue
-			}
 			if u.Drops == nil {
 				u.Drops = map[int]uint64{}
 			}
@@ -94,10 +91,7 @@ func (u UDP) Sub(before UDP) UDP {
 		RcvbufErrors: subCounter(u.RcvbufErrors, before.RcvbufErrors),
 		SndbufErrors: subCounter(u.SndbufErrors, before.SndbufErrors),
 		Drops:        maps.Clone(u.Drops),
-		Unavailable:  u.Unavailable,
-	}
-	if d.Unavailable == "" {
-		d.Unavailable = before.Unavailable
+		Unavailable:  cmp.Or(u.Unavailable, before.Unavailable),
 	}
 	for port, n := range d.Drops {
 		if was := before.Drops[port]; was <= n { // otherwise a new socket has the port now, and all its drops are new
@@ -171,19 +165,15 @@ func parseDrops(b []byte) map[int]uint64 {
 		if len(f) < 13 {
 			continue // not a socket
 		}
-		colon := strings.LastIndexByte(f[1], ':') // before the port
-		if colon < 0 {
-			continue // the heading
-		}
-		port, err := strconv.ParseUint(f[1][colon+1:], 16, 16)
+		local, err := parseSocketAddr(f[1])
 		if err != nil {
-			continue
+			continue // the heading
 		}
 		drops, err := strconv.ParseUint(f[len(f)-1], 10, 64)
 		if err != nil {
 			continue
 		}
-		out[int(port)] += drops
+		out[int(local.Port())] += drops
 	}
 	return out
 }

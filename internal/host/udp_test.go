@@ -35,12 +35,9 @@ func TestUDPCounters(t *testing.T) {
 		"proc/net/udp6":  sockets6,
 	})
 	want := UDP{InDatagrams: n(111), OutDatagrams: n(90), InErrors: n(5), RcvbufErrors: n(5), SndbufErrors: n(2), Drops: map[int]uint64{5000: 13, 5001: 8}}
-	got := readUDP(root, nil)
+	got := readUDP(root)
 	if d := cmp.Diff(want, got); d != "" {
 		t.Error(d)
-	}
-	if d := cmp.Diff(map[int]uint64{5001: 8}, readUDP(root, []int{5001, 9}).Drops); d != "" {
-		t.Errorf("one port: %s", d)
 	}
 
 	before := UDP{InDatagrams: n(11), OutDatagrams: n(91), InErrors: nil, RcvbufErrors: n(5), SndbufErrors: n(0), Drops: map[int]uint64{5000: 3, 7: 1}}
@@ -57,7 +54,7 @@ func TestUDPUnavailable(t *testing.T) {
 		"short line":   {"proc/net/snmp": "Udp: a b\nUdp: 1\n"},
 		"not a number": {"proc/net/snmp": "Udp: InDatagrams\nUdp: x\n"},
 	} {
-		u := readUDP(files(root), nil)
+		u := readUDP(files(root))
 		if u.Unavailable == "" || u.InDatagrams != nil {
 			t.Errorf("%s: %+v, want nulls and a reason", name, u)
 		}
@@ -80,7 +77,7 @@ func TestUDPOfThisMachine(t *testing.T) {
 	}
 	defer conn.Close()
 	port := conn.LocalAddr().(*net.UDPAddr).Port
-	before := ReadUDP(port)
+	before := ReadUDP()
 	if before.Unavailable != "" {
 		t.Skip(before.Unavailable)
 	}
@@ -93,7 +90,7 @@ func TestUDPOfThisMachine(t *testing.T) {
 	if _, _, err := conn.ReadFrom(make([]byte, 9)); err != nil {
 		t.Fatal(err)
 	}
-	if d := ReadUDP(port).Sub(before); *d.OutDatagrams < 1 || *d.InDatagrams < 1 {
+	if d := ReadUDP().Sub(before); *d.OutDatagrams < 1 || *d.InDatagrams < 1 {
 		t.Errorf("one datagram later: out %d, in %d", *d.OutDatagrams, *d.InDatagrams)
 	}
 }

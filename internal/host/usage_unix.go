@@ -12,22 +12,19 @@ func (u *Usage) readRusage() {
 		u.Unavailable = map[string]string{"user_ns": "getrusage: " + err.Error()}
 		return
 	}
-	user, system := r.Utime.Nano(), r.Stime.Nano()
-	voluntary, involuntary := int64(r.Nvcsw), int64(r.Nivcsw)
-	u.UserNs, u.SystemNs = &user, &system
-	u.VoluntarySwitches, u.InvoluntarySwitches = &voluntary, &involuntary
-	peak := peakRSS(r)
-	u.MaxRSSBytes = &peak
+	u.UserNs, u.SystemNs = new(r.Utime.Nano()), new(r.Stime.Nano())
+	u.VoluntarySwitches, u.InvoluntarySwitches = new(int64(r.Nvcsw)), new(int64(r.Nivcsw))
+	u.MaxRSSBytes = new(peakRSS(r))
 }
 
 // FamilyCPUNs returns the CPU time, in ns, of this process and of all processes that it started and that have ended. It
 // includes what those started in turn. It returns 0 if that is unknown.
-func FamilyCPUNs() (ns int64) {
-	for _, who := range []int{unix.RUSAGE_SELF, unix.RUSAGE_CHILDREN} {
-		var r unix.Rusage
-		if unix.Getrusage(who, &r) == nil {
-			ns += r.Utime.Nano() + r.Stime.Nano()
-		}
+func FamilyCPUNs() int64 { return cpuNs(unix.RUSAGE_SELF) + cpuNs(unix.RUSAGE_CHILDREN) }
+
+func cpuNs(who int) int64 {
+	var r unix.Rusage
+	if err := unix.Getrusage(who, &r); err != nil {
+		return 0 // cannot happen: both arguments are valid
 	}
-	return ns
+	return r.Utime.Nano() + r.Stime.Nano()
 }

@@ -29,7 +29,7 @@ func TestAlmostLosslessWarnsAtStart(t *testing.T) {
 			layers.Overrides = append(layers.Overrides, settings.Set{Section: "broker", Key: k, Value: v})
 		}
 		var b settings.Broker
-		if err := settings.Load(&b, layers); err != nil {
+		if _, err := settings.LoadAll(layers, &b); err != nil {
 			t.Fatal(err)
 		}
 		s, err := service.New(service.Options{Broker: &b})

@@ -78,7 +78,7 @@ func TestEveryKeyReachesItsConfig(t *testing.T) {
 func TestFanoutBatchOfOneIsSingleEvent(t *testing.T) {
 	for value, want := range map[string]bool{"0": true, "1": true, "2": false, "64": false} {
 		var b settings.Broker
-		if err := settings.Load(&b, settings.Layers{Sets: []string{"fanout_batch_size=" + value}}); err != nil {
+		if _, err := settings.LoadAll(settings.Layers{Sets: []string{"fanout_batch_size=" + value}}, &b); err != nil {
 			t.Fatal(err)
 		}
 		c, err := brokerConfig(&b)
@@ -102,7 +102,7 @@ func TestZeroIsNone(t *testing.T) {
 func TestHandshakeSettings(t *testing.T) {
 	for value, want := range map[string]int{"0": -1, "7": 7} {
 		var b settings.Broker
-		if err := settings.Load(&b, settings.Layers{Sets: []string{"max_handshakes=5", "unverified_handshakes_per_s=" + value}}); err != nil {
+		if _, err := settings.LoadAll(settings.Layers{Sets: []string{"max_handshakes=5", "unverified_handshakes_per_s=" + value}}, &b); err != nil {
 			t.Fatal(err)
 		}
 		s, err := New(Options{Broker: &b})

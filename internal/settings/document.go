@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"reflect"
 	"slices"
 )
 
@@ -37,21 +38,8 @@ func (r *Resolved) addSection(t *table, values map[string]Origin) {
 }
 
 // Marshal returns the settings as JSON, including secrets, to pass them to a child process:
-// {section: {key: {"value": …, "from": …}}}. Without arguments it writes all sections.
-func (r *Resolved) Marshal(sections ...string) ([]byte, error) {
-	if len(sections) == 0 {
-		return json.Marshal(r.withSecrets)
-	}
-	some := map[string]Document{}
-	for _, section := range sections {
-		d, ok := r.withSecrets[section]
-		if !ok {
-			return nil, fmt.Errorf("settings section %q: not loaded", section)
-		}
-		some[section] = d
-	}
-	return json.Marshal(some)
-}
+// {section: {key: {"value": …, "from": …}}}.
+func (r *Resolved) Marshal() ([]byte, error) { return json.Marshal(r.withSecrets) }
 
 // Unmarshal fills the targets from the output of Marshal. It is as strict as LoadAll. The data must
 // contain exactly the sections and keys of the targets, and every value must have the right type
@@ -113,7 +101,7 @@ func (k *Key) fromJSON(v any) (any, error) {
 			return v, nil
 		}
 	case string:
-		if !k.isInt() && !k.isBool() && !k.isList() && !k.isMap() {
+		if k.goType.Kind() == reflect.String {
 			return k.checkString(v)
 		}
 	case []any:

@@ -1,21 +1,30 @@
 package settings
 
-import "strings"
+import (
+	"maps"
+	"slices"
+	"strings"
+)
 
 // readEnviron reads the FELIX_* variables from entries of the form "NAME=value". If a name occurs
 // twice, the last one counts.
 func (ld *loader) readEnviron(environ []string) error {
+	keyOf := map[string]string{} // by variable; of all sections, not only those of the targets
+	for _, k := range Keys() {
+		keyOf[k.Env] = k.Name
+	}
 	for _, kv := range environ {
 		name, value, _ := strings.Cut(kv, "=")
 		if !strings.HasPrefix(name, "FELIX_") || name == ConfigEnv {
 			continue
 		}
-		if sentence := refusedEnv(name); sentence != "" {
+		if sentence := whyRefused(name, name); sentence != "" {
 			return &Error{Where: "environment", What: sentence, Hint: "unset " + name}
 		}
-		key, known := keyOfEnv(name)
+		key, known := keyOf[name]
 		if !known {
-			return unknownError("environment", "variable", name, Nearest(name, envNames()))
+			names := append(slices.Collect(maps.Keys(keyOf)), ConfigEnv)
+			return unknownError("environment", "variable", name, Nearest(name, names))
 		}
 		from := "env " + name
 		parse := func(k *Key) (any, error) { return k.parseText(value) }
@@ -24,27 +33,4 @@ func (ld *loader) readEnviron(environ []string) error {
 		}
 	}
 	return nil
-}
-
-// keyOfEnv returns the key that belongs to a variable. It searches all tables, not only those of
-// the targets.
-func keyOfEnv(name string) (key string, known bool) {
-	for _, t := range tables() {
-		for _, k := range t.keys {
-			if k.Env == name {
-				return k.Name, true
-			}
-		}
-	}
-	return "", false
-}
-
-func envNames() []string {
-	names := []string{ConfigEnv}
-	for _, t := range tables() {
-		for _, k := range t.keys {
-			names = append(names, k.Env)
-		}
-	}
-	return names
 }

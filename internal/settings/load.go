@@ -40,12 +40,6 @@ type Origin struct {
 	From  string `json:"from"`
 }
 
-// Load is like LoadAll for a single target, without the origins.
-func Load(target any, l Layers) error {
-	_, err := LoadAll(l, target)
-	return err
-}
-
 // Defaults fills the targets with the default values.
 func Defaults(targets ...any) (*Resolved, error) { return LoadAll(Layers{}, targets...) }
 

@@ -99,7 +99,7 @@ func (ld *loader) put(section, key, from, where string, parse func(*Key) (any, e
 // unknownKey returns the error for a key that put did not find. It says where the key belongs, or
 // suggests a similar one.
 func (ld *loader) unknownKey(where, section, key string) error {
-	if sentence := refusedKey(key); sentence != "" {
+	if sentence := whyRefused(key, "FELIX_"+strings.ToUpper(key)); sentence != "" {
 		return &Error{Where: where, What: sentence, Hint: "leave " + key + " out"}
 	}
 	var sections, keys []string // that were possible

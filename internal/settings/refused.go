@@ -2,7 +2,6 @@ package settings
 
 import (
 	"fmt"
-	"strings"
 )
 
 // refused lists settings of the original Felix that cannot exist on quic-go, with the nearest
@@ -25,17 +24,11 @@ var refused = map[string]string{
 	"FELIX_PUBLISH_CHUNK_BYTES":        "frames are not split; the nearest setting is publish_inflight_bytes",
 }
 
-func refusedEnv(name string) string {
-	if what, ok := refused[name]; ok {
+// whyRefused returns why the setting of a variable is refused, or "" if it is not. name is what the
+// user wrote: the variable or its key.
+func whyRefused(name, variable string) string {
+	if what, ok := refused[variable]; ok {
 		return fmt.Sprintf("%s is not supported with quic-go: %s", name, what)
-	}
-	return ""
-}
-
-// refusedKey is like refusedEnv for the name in YAML and flags.
-func refusedKey(key string) string {
-	if what, ok := refused["FELIX_"+strings.ToUpper(key)]; ok {
-		return fmt.Sprintf("%s is not supported with quic-go: %s", key, what)
 	}
 	return ""
 }

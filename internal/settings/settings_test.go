@@ -300,7 +300,7 @@ func TestEnvironmentIsShared(t *testing.T) {
 func TestZeroBelowTheBound(t *testing.T) {
 	for _, text := range []string{"0", "5000"} {
 		var tr settings.Transport
-		if err := settings.Load(&tr, settings.Layers{Sets: []string{"idle_timeout_ms=" + text}}); err != nil || fmt.Sprint(tr.IdleTimeout) != text {
+		if _, err := settings.LoadAll(settings.Layers{Sets: []string{"idle_timeout_ms=" + text}}, &tr); err != nil || fmt.Sprint(tr.IdleTimeout) != text {
 			t.Errorf("idle_timeout_ms=%s: %d, %v", text, tr.IdleTimeout, err)
 		}
 	}
@@ -336,7 +336,7 @@ func TestSecretsStayOutOfTheRecord(t *testing.T) {
 	if strings.Contains(string(record), token) || r.Sections["client"]["auth_token"].Value != "(set)" {
 		t.Errorf("the record shows the token: %s", record)
 	}
-	child, err := r.Marshal("client")
+	child, err := r.Marshal()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -379,9 +379,6 @@ func TestDocumentIsStrict(t *testing.T) {
 				t.Error("taken")
 			}
 		})
-	}
-	if _, err := r.Marshal("transport"); err == nil {
-		t.Error("a section that was not loaded was marshalled")
 	}
 }
 

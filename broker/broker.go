@@ -143,13 +143,15 @@ func (b *Broker) Serve(ctx context.Context, l *transport.Listener) error {
 			}
 			return nil
 		}
+		if err == nil {
+			b.startConn(client) // even if ctx has ended, because nobody else can accept it any more
+		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		if err != nil {
 			return fmt.Errorf("accept: %w", err)
 		}
-		b.startConn(client)
 	}
 }
 

@@ -21,7 +21,6 @@ type Monitor struct {
 	endedSamples int               // samples in ended
 	forgotten    uint64            // timelines removed from ended
 	endedTotals  map[string]Totals // by role; includes forgotten connections
-
 }
 
 const (

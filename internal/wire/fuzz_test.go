@@ -16,7 +16,7 @@ import (
 	"felix/internal/wire"
 )
 
-// addBodies adds the bodies of some samples as seeds, complete and cut short. keep selects them.
+// addBodies adds the bodies of some samples as seeds, complete and cut short. keep has their flags.
 func addBodies(f *testing.F, keep ...wire.Flags) {
 	for _, v := range samples {
 		frame := encode(f, v)

@@ -162,7 +162,7 @@ func (b *bisection) search() (code int, err error) {
 		}
 		next := slices.IndexFunc(suspects[:len(suspects)-1], func(commit string) bool { return !b.skipped(commit) })
 		if next < 0 {
-			return exitOK, b.answer(suspects)
+			return exitOK, b.answer()
 		}
 		b.say("%d commits left; next: %s", len(suspects), session.CommitTitle(suspects[next]))
 		if err := b.measureStep(suspects[next]); err != nil {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -38,11 +39,12 @@ func TestBisect(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		broken []int
-		want   []string // commits in the answer
+		want   []string // commits in the answer, the oldest first
 	}{
 		{"every commit builds", nil, []string{"c7"}},
 		{"a commit elsewhere does not build", []int{5}, []string{"c7"}},
-		{"the culprit and a neighbour do not build", []int{6, 7}, []string{"c6", "c7", "c8"}},
+		// The answer once began with c6, which splits the range best.
+		{"the culprit and its neighbours do not build", []int{5, 6, 7}, []string{"c5", "c6", "c7", "c8"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
@@ -59,6 +61,12 @@ func TestBisect(t *testing.T) {
 				if named := strings.Contains(answer+"\n", r.git("rev-parse", "--short=12", tag)+" "+tag+"\n"); named != wanted {
 					t.Errorf("the answer names %s: %v, want %v", tag, named, wanted)
 				}
+			}
+			byPlace := func(a, b string) int {
+				return strings.Index(answer+"\n", " "+a+"\n") - strings.Index(answer+"\n", " "+b+"\n")
+			}
+			if !slices.IsSortedFunc(tt.want, byPlace) {
+				t.Errorf("the commits are out of order, want %v", tt.want)
 			}
 			if code != 0 || !strings.HasPrefix(answer, "FOUND: ") || t.Failed() {
 				t.Errorf("exit code %d:\n%s%s", code, stdout, stderr)

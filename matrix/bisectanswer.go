@@ -11,7 +11,11 @@ import (
 
 // answer prints which commit caused the regression, and then what that commit made slower. If more than one suspect is left,
 // all but the last could not be judged.
-func (b *bisection) answer(suspects []string) error {
+func (b *bisection) answer() error {
+	suspects, err := session.SuspectsInOrder(b.lastBad(), b.knownGood())
+	if err != nil {
+		return err
+	}
 	if err := b.printAnswer(suspects); err != nil || b.opts.noExplain {
 		return err
 	}

@@ -41,7 +41,16 @@ func CommitRange(good, bad string) (goodID, badID string, err error) {
 // It leaves out commits that are based on no good one, such as those of an older branch, because they cannot be compared with
 // it. The merge of the branch stands for them.
 func Suspects(bad string, good []string) ([]string, error) {
-	out, err := git(slices.Concat([]string{"rev-list", "--bisect-all", "--ancestry-path", bad, "--not"}, good)...)
+	return listSuspects(bad, good, "--bisect-all")
+}
+
+// SuspectsInOrder returns the same commits as Suspects, each after its parents.
+func SuspectsInOrder(bad string, good []string) ([]string, error) {
+	return listSuspects(bad, good, "--topo-order", "--reverse")
+}
+
+func listSuspects(bad string, good []string, orderFlags ...string) ([]string, error) {
+	out, err := git(slices.Concat([]string{"rev-list", "--ancestry-path"}, orderFlags, []string{bad, "--not"}, good)...)
 	if err != nil {
 		return nil, err
 	}

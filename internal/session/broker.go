@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -156,9 +155,6 @@ var unknownSetting = regexp.MustCompile(`unknown setting "([^"]+)"`)
 // tryBroker starts and stops an arm's broker with the settings of a cell. If the broker does not know a setting that allow
 // lists, tryBroker returns the name of the setting. Any other unknown setting is an error.
 func (s *Session) tryBroker(ctx context.Context, a *Arm, cell brokerCell, allow []string) (unknown string, err error) {
-	// The kernel kills the broker when this thread ends: see subprocess.OwnGroup.
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
 	dir := s.brokerDir(a)
 	defer func() { _ = os.RemoveAll(dir) }() // if this fails, the first trial deletes it
 	b, err := startBroker(ctx, a.Broker.Binary, dir, cell.yaml(a.Broker.Without), cell.streams, a.Environ())
@@ -200,9 +196,6 @@ func (s *Session) brokerDir(a *Arm) string {
 // runTrial starts the broker, runs the trial's process p and stops the broker. If the broker fails, the trial still gets a
 // record, so the error is nil, and Ending.Broker says what happened.
 func (b *Broker) runTrial(s *Session, t Trial, p *Process) (*Ending, error) {
-	// The kernel kills the broker when this thread ends: see subprocess.OwnGroup.
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
 	dir := s.brokerDir(t.Arm)
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, fmt.Errorf("remove the files of an unfinished trial: %w", err)
@@ -220,7 +213,6 @@ func (b *Broker) runTrial(s *Session, t Trial, p *Process) (*Ending, error) {
 	running, err := startBroker(s.Stop.Soft, b.Binary, dir, cell.yaml(b.Without), cell.streams, env)
 	var failed *startError
 	if errors.As(err, &failed) {
-		_ = os.RemoveAll(dir) // if this fails, the next trial deletes it
 		return &Ending{StartedAt: began, Took: time.Since(began), ExitCode: -1, BrokerFailure: failed.Error(),
 			NoRecord: errors.New("the trial did not start"), Output: failed.printed}, nil
 	}

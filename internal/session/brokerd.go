@@ -1,10 +1,8 @@
 package session
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,10 +19,10 @@ import (
 type brokerd struct {
 	endpoints
 	cmd         *exec.Cmd
-	dir         string           // its files: settings, certificate and token
-	printed     *subprocess.Tail // the last 64 KiB of its output
-	exited      chan struct{}    // closed when the process has ended and its output was read
-	stopTimeout time.Duration    // how long stop waits before it kills the broker
+	dir         string // its files: settings, certificate and token
+	printed     *brokerOutput
+	exited      <-chan struct{} // closed when the process has ended and its output was read
+	stopTimeout time.Duration   // how long stop waits before it kills the broker
 }
 
 // endpoints says where a broker listens.
@@ -40,8 +38,7 @@ const (
 	defaultStopTimeout = 10 * time.Second
 )
 
-// startBroker starts a broker on free ports and waits until it listens. It creates dir for the broker's files. Call stop on the
-// same thread: the kernel kills the broker when the thread that started it ends.
+// startBroker starts a broker on free ports and waits until it listens. It creates dir for the broker's files.
 //
 // A *startError means that the broker ran, but did not get as far as listening. After any error no process is left.
 func startBroker(ctx context.Context, binary, dir string, settings []byte, streams []string, env []string) (*brokerd, error) {
@@ -56,45 +53,34 @@ func startBroker(ctx context.Context, binary, dir string, settings []byte, strea
 	for _, s := range streams {
 		args = append(args, "--stream", s)
 	}
-	b := &brokerd{
-		cmd: exec.Command(binary, args...), dir: dir, printed: &subprocess.Tail{}, exited: make(chan struct{}),
-		stopTimeout: defaultStopTimeout,
-	}
-	ready := &readyFinder{found: make(chan endpoints, 1)}
-	output, err := subprocess.NewDrain(io.MultiWriter(b.printed, ready))
+	printed := &brokerOutput{ready: make(chan endpoints, 1)}
+	cmd := exec.Command(binary, args...)
+	cmd.Env, cmd.Stdout, cmd.Stderr = withoutFelix(env), printed, printed
+	exited, err := subprocess.Start(cmd)
 	if err != nil {
 		return nil, fmt.Errorf("start a broker: %w", err)
 	}
-	b.cmd.Env, b.cmd.SysProcAttr = withoutFelix(env), subprocess.OwnGroup()
-	b.cmd.Stdout, b.cmd.Stderr = output.WriteEnd, output.WriteEnd
-	err = b.cmd.Start()
-	_ = output.WriteEnd.Close() // the broker has its own copy of this end, or did not start
-	if err != nil {
-		output.End(0)
-		return nil, fmt.Errorf("start a broker: %w", err)
-	}
-	go func() {
-		defer close(b.exited)
-		_ = b.cmd.Wait() // ProcessState says how it ended
-		subprocess.KillGroup(b.cmd.Process)
-		output.End(outputGrace)
-	}()
-	timeout := time.NewTimer(startTimeout)
-	defer timeout.Stop()
+	b := &brokerd{cmd: cmd, dir: dir, printed: printed, exited: exited, stopTimeout: defaultStopTimeout}
 	reason := ""
 	select {
-	case b.endpoints = <-ready.found:
+	case b.endpoints = <-printed.ready:
 		return b, nil
-	case <-b.exited:
-		return nil, &startError{"its broker ended before it listened (" + b.exitStatus() + ")", b.printed.Bytes()}
-	case <-timeout.C:
+	case <-exited:
+		reason = "its broker ended before it listened (" + b.exitStatus() + ")"
+	case <-time.After(startTimeout):
 		reason = fmt.Sprintf("its broker did not listen within %v: killed", startTimeout)
 	case <-ctx.Done():
 		reason = "its broker was stopped before it listened"
 	}
+	b.cleanUp()
+	return nil, &startError{reason, printed.Bytes()}
+}
+
+// cleanUp kills what is left of the broker's process group, and removes the broker's files.
+func (b *brokerd) cleanUp() {
 	subprocess.KillGroup(b.cmd.Process)
 	<-b.exited
-	return nil, &startError{reason, b.printed.Bytes()}
+	_ = os.RemoveAll(b.dir) // if this fails, the next trial deletes them
 }
 
 // withoutFelix removes the FELIX_* variables. They are settings, and the broker gets its settings from a file.
@@ -106,24 +92,18 @@ func withoutFelix(env []string) []string {
 // The broker may have died before, may have to be killed, or may fail to drain. If quit closes, stop kills the broker at
 // once, and that counts as nothing wrong.
 func (b *brokerd) stop(quit <-chan struct{}) (wrong string) {
-	defer func() { _ = os.RemoveAll(b.dir) }() // if this fails, the next trial deletes them
+	defer b.cleanUp()
 	select {
 	case <-b.exited:
 		return "its broker died during the trial (" + b.exitStatus() + ")"
 	default:
 	}
 	_ = b.cmd.Process.Signal(syscall.SIGTERM) // fails if it has just ended, which the select below notices
-	timeout := time.NewTimer(b.stopTimeout)
-	defer timeout.Stop()
 	select {
 	case <-b.exited:
-	case <-timeout.C:
-		subprocess.KillGroup(b.cmd.Process)
-		<-b.exited
+	case <-time.After(b.stopTimeout):
 		return fmt.Sprintf("its broker did not end within %v of SIGTERM: killed", b.stopTimeout)
 	case <-quit:
-		subprocess.KillGroup(b.cmd.Process)
-		<-b.exited
 		return ""
 	}
 	// Exit code 1 means that the broker could not deliver everything. This is normal, because the subscribers have left.
@@ -165,31 +145,22 @@ func lastMessage(printed []byte) string {
 	return ""
 }
 
-// readyFinder is a writer that looks for the line that brokerd prints when it is ready.
-type readyFinder struct {
-	line  []byte         // the beginning of the current line
-	found chan endpoints // gets one value, from the line
-	done  bool           // the line was found
+// brokerOutput keeps the end of what brokerd prints, and looks for the line that says that brokerd is ready.
+type brokerOutput struct {
+	subprocess.Tail
+	ready chan endpoints // gets one value, from that line
+	found bool
 }
 
-// listening matches the line that brokerd prints when it is ready.
-var listening = regexp.MustCompile(`^brokerd: listening on (\S+), admin (\S+)$`)
+var listening = regexp.MustCompile(`(?m)^brokerd: listening on (\S+), admin (\S+)\r*\n`)
 
-func (r *readyFinder) Write(p []byte) (int, error) {
-	n := len(p)
-	for !r.done && len(p) > 0 {
-		part, rest, ended := bytes.Cut(p, []byte("\n"))
-		if len(r.line)+len(part) <= 4096 { // the line that it looks for is much shorter
-			r.line = append(r.line, part...)
+func (o *brokerOutput) Write(p []byte) (int, error) {
+	n, err := o.Tail.Write(p)
+	if !o.found {
+		if m := listening.FindSubmatch(o.Bytes()); m != nil {
+			o.ready <- endpoints{addr: string(m[1]), admin: string(m[2])}
+			o.found = true
 		}
-		if ended {
-			if m := listening.FindSubmatch(bytes.TrimRight(r.line, "\r")); m != nil {
-				r.found <- endpoints{addr: string(m[1]), admin: string(m[2])}
-				r.done = true
-			}
-			r.line = r.line[:0]
-		}
-		p = rest
 	}
-	return n, nil
+	return n, err
 }

@@ -71,7 +71,7 @@ func TestBrokerStoppedBeforeItListens(t *testing.T) {
 	}
 }
 
-// The kernel kills a broker when the thread that started it ends. So tryBroker must keep its thread, even if the Go runtime
+// The kernel kills a broker when the thread that started it ends. So that thread must stay, even if the Go runtime
 // ends all idle threads meanwhile.
 func TestTriedBrokerKeepsItsThread(t *testing.T) {
 	binary := fakeBroker(t, "sleep 0.1; exit 0")

@@ -17,6 +17,7 @@ import (
 	"felix/internal/build"
 	"felix/internal/cli"
 	"felix/internal/runrecord"
+	"felix/internal/subprocess"
 	"felix/internal/workload"
 )
 
@@ -161,7 +162,7 @@ func ask(ctx context.Context, binary string, env []string, args ...string) (stdo
 	defer cancel()
 	var outText, errText strings.Builder
 	cmd := exec.CommandContext(ctx, binary, args...)
-	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = env, os.TempDir(), &outText, &errText, outputGrace
+	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = env, os.TempDir(), &outText, &errText, subprocess.OutputGrace
 	err = cmd.Run()
 	return outText.String(), errText.String(), err
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -58,47 +57,25 @@ func (e *Ending) Describe(timeout time.Duration) string {
 	return fmt.Sprintf("exit code %d", e.ExitCode)
 }
 
-// outputGrace is how long to wait for the output of an ended process. The whole group of the process is killed, so only a
-// process that left the group can still hold the pipes open.
-const outputGrace = time.Second
-
 // Run starts the process in a group of its own and waits for its end. When stop.Soft ends, the process gets one signal and
 // drains: it publishes no more and waits for the messages on their way. At the timeout, or when stop.Hard ends, the whole group
 // is killed. The error means that the process could not be started.
 func (p Process) Run(stop cli.Stops) (*Ending, error) {
-	// The kernel kills the child when this thread ends: see subprocess.OwnGroup.
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-
-	cmd := p.command()
-	cmd.Env, cmd.SysProcAttr = p.Env, subprocess.OwnGroup()
 	var last lastLine // of stdout: the record
 	var printed subprocess.Tail
-	pipes, err := p.connect(cmd, &last, &printed)
-	if err != nil {
-		return nil, fmt.Errorf("start a trial: %w", err)
+	cmd := p.command()
+	cmd.Env, cmd.Stdout, cmd.Stderr = p.Env, io.MultiWriter(&last, &printed), p.Stderr
+	if p.Stderr == nil {
+		cmd.Stderr = &printed
 	}
 	e := &Ending{StartedAt: time.Now()}
-	err = cmd.Start()
-	for _, d := range pipes {
-		_ = d.WriteEnd.Close() // the child has its own copies of these ends, or did not start
-	}
+	exited, err := subprocess.Start(cmd)
 	if err != nil {
-		for _, d := range pipes {
-			d.End(0)
-		}
 		return nil, fmt.Errorf("start a trial: %w", err)
 	}
-	exited := make(chan struct{})
-	go func() {
-		_ = cmd.Wait() // ProcessState says how it ended
-		close(exited)
-	}()
-	p.waitOrKill(stop, cmd.Process, exited, e)
-	subprocess.KillGroup(cmd.Process) // processes that it left behind
-	for _, d := range pipes {
-		d.End(outputGrace)
-	}
+	p.wait(stop, cmd.Process, exited, e)
+	subprocess.KillGroup(cmd.Process) // even if it has ended, because it may have left processes behind
+	<-exited
 	e.Took = time.Since(e.StartedAt)
 	e.ExitCode, e.Signal = cmd.ProcessState.ExitCode(), subprocess.SignalName(cmd.ProcessState)
 	e.Output = printed.Bytes()
@@ -119,31 +96,6 @@ func (p Process) command() *exec.Cmd {
 	return cmd
 }
 
-// connect gives the process pipes for its output. stdout goes to last and printed. stderr goes to p.Stderr, or to printed.
-func (p Process) connect(cmd *exec.Cmd, last *lastLine, printed *subprocess.Tail) ([]*subprocess.Drain, error) {
-	stdout, err := subprocess.NewDrain(io.MultiWriter(last, printed))
-	if err != nil {
-		return nil, err
-	}
-	cmd.Stdout = stdout.WriteEnd
-	if file, isFile := p.Stderr.(*os.File); isFile {
-		cmd.Stderr = file // without a pipe, because it may be a terminal
-		return []*subprocess.Drain{stdout}, nil
-	}
-	to := p.Stderr
-	if to == nil {
-		to = printed
-	}
-	stderr, err := subprocess.NewDrain(to)
-	if err != nil {
-		_ = stdout.WriteEnd.Close() // nothing was written
-		stdout.End(0)
-		return nil, err
-	}
-	cmd.Stderr = stderr.WriteEnd
-	return []*subprocess.Drain{stdout, stderr}, nil
-}
-
 // softSignal asks the process to drain. srun passes SIGTERM on to all machines. A single SIGINT only makes it print the
 // state of the job.
 func (p Process) softSignal() os.Signal {
@@ -153,20 +105,17 @@ func (p Process) softSignal() os.Signal {
 	return os.Interrupt
 }
 
-// waitOrKill waits until the process has exited. It kills the group at the timeout, when the user quits, and when the broker is
-// lost. It notes the first two in e.
-func (p Process) waitOrKill(stop cli.Stops, process *os.Process, exited <-chan struct{}, e *Ending) {
+// wait returns when the process has exited or must be killed: at the timeout, when the user quits, or when the broker is lost.
+// It sets e.TimedOut and e.Quit.
+func (p Process) wait(stop cli.Stops, process *os.Process, exited <-chan struct{}, e *Ending) {
 	var timeout <-chan time.Time
 	if p.Timeout > 0 {
-		timer := time.NewTimer(p.Timeout)
-		defer timer.Stop()
-		timeout = timer.C
+		timeout = time.After(p.Timeout)
 	}
 	soft := stop.Soft.Done()
 	for {
 		select {
 		case <-exited:
-			return
 		case <-soft:
 			soft = nil                         // one signal is enough
 			_ = process.Signal(p.softSignal()) // fails if it has just ended
@@ -177,8 +126,6 @@ func (p Process) waitOrKill(stop cli.Stops, process *os.Process, exited <-chan s
 			e.Quit = true
 		case <-p.Lost:
 		}
-		subprocess.KillGroup(process)
-		<-exited
 		return
 	}
 }

@@ -64,7 +64,7 @@ func (r Repo) Build(ctx context.Context, commit, dir string) (runrecord.Build, e
 	defer runtime.UnlockOSThread()
 	cmd := exec.CommandContext(ctx, "sh", "-c", r.Command)
 	cmd.Dir, cmd.Env = dir, build.CleanEnv(os.Environ())
-	cmd.SysProcAttr, cmd.WaitDelay = subprocess.OwnGroup(), outputGrace
+	cmd.SysProcAttr, cmd.WaitDelay = subprocess.OwnGroup(), subprocess.OutputGrace
 	cmd.Cancel = func() error {
 		subprocess.KillGroup(cmd.Process)
 		return nil

@@ -204,11 +204,16 @@ func (a *arm) text() string {
 	if a.commit != "" {
 		from = "server of commit " + a.commit[:12]
 	}
-	words := append([]string{from}, a.settings...)
+	return strings.Join(append([]string{from}, a.allSettings()...), " ")
+}
+
+// allSettings returns the arm's settings and environment variables as the user writes them.
+func (a *arm) allSettings() []string {
+	all := slices.Clone(a.settings)
 	for _, e := range a.Env {
-		words = append(words, "env."+e)
+		all = append(all, "env."+e)
 	}
-	return strings.Join(words, " ")
+	return all
 }
 
 var armName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)

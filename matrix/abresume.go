@@ -96,18 +96,15 @@ func (x *experiment) reopenSession() error {
 // storedArm returns the arm as ab.json stores it. restoreArm does the reverse.
 func (x *experiment) storedArm(a *arm) gate.Arm {
 	stored := gate.Arm{
-		Name: a.Name, From: a.source.String(), Set: slices.Clone(a.settings),
-		Build: a.Build, Binary: x.relative(a.Binary), Grid: a.fullGrid,
-	}
-	for _, e := range a.Env {
-		stored.Set = append(stored.Set, "env."+e)
+		Name: a.Name, From: a.source.String(), Set: a.allSettings(),
+		Build: a.Build, BenchBuild: a.BenchBuild, Binary: x.relative(a.Binary), Grid: a.fullGrid,
 	}
 	if s := a.Server; s != nil { // with --repo, the arms are servers of another repository
-		stored.From, stored.BenchBuild = "commit "+a.commit, &s.Bench
+		stored.From = "commit " + a.commit
 		stored.Serve, stored.ServeDir = s.Command, x.relative(s.Dir)
 	}
 	if b := a.Broker; b != nil { // with --bench head, one latencydemo measures the broker of each arm
-		stored.Broker, stored.BenchBuild, stored.Without = x.relative(b.Binary), &b.Bench, b.Without
+		stored.Broker, stored.Without = x.relative(b.Binary), b.Without
 	}
 	return stored
 }
@@ -131,8 +128,9 @@ func restoreArm(dir string, stored *gate.Arm, bench string) (*arm, error) {
 	if err != nil {
 		return nil, err
 	}
+	absolute := func(path string) string { return filepath.Join(root, filepath.FromSlash(path)) }
 	a := &arm{source: session.Source{Said: stored.From}, fullGrid: stored.Grid}
-	a.Name, a.Build, a.Binary = stored.Name, stored.Build, filepath.Join(root, filepath.FromSlash(stored.Binary))
+	a.Arm = session.Arm{Name: stored.Name, Binary: absolute(stored.Binary), Build: stored.Build, BenchBuild: stored.BenchBuild}
 	for _, setting := range stored.Set {
 		if env, ok := strings.CutPrefix(setting, "env."); ok {
 			a.Env = append(a.Env, env)
@@ -146,18 +144,12 @@ func restoreArm(dir string, stored *gate.Arm, bench string) (*arm, error) {
 	switch {
 	case stored.Serve != "" && stored.BenchBuild != nil:
 		a.commit = strings.TrimPrefix(stored.From, "commit ")
-		a.Server = &session.Server{
-			Command: stored.Serve, Dir: filepath.Join(root, filepath.FromSlash(stored.ServeDir)),
-			Build: stored.Build, Bench: *stored.BenchBuild,
-		}
+		a.Server = &session.Server{Command: stored.Serve, Dir: absolute(stored.ServeDir)}
 	case bench != gate.BenchHead: // latencydemo starts the broker itself
 	case stored.BenchBuild == nil || stored.Broker == "":
 		return nil, cli.Usagef("start a new session", "--resume %s: the session has no broker for %s", dir, stored.Name)
 	default:
-		a.Broker = &session.Broker{
-			Binary: filepath.Join(root, filepath.FromSlash(stored.Broker)),
-			Build:  stored.Build, Bench: *stored.BenchBuild, Without: stored.Without,
-		}
+		a.Broker = &session.Broker{Binary: absolute(stored.Broker), Without: stored.Without}
 	}
 	return a, nil
 }

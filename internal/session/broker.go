@@ -28,22 +28,17 @@ import (
 // brokerd, because the defaults are part of what is compared.
 type Broker struct {
 	Binary  string
-	Build   runrecord.Build
-	Bench   runrecord.Build // the latencydemo that measures it
-	Without []string        // settings that are left out because this brokerd does not know them
+	Without []string // settings that are left out because this brokerd does not know them
 
 	cells []brokerCell // by cell (case) of the arm's grid
 }
 
 // brokerCell holds what brokerd is told for the trials of one cell.
 type brokerCell struct {
-	settings []setting
+	settings map[string]string
 	streams  []string
 	window   string // receive window of a connection, if not the default; latencydemo cannot see it and must be told
 }
-
-// setting is one line of brokerd's settings file.
-type setting struct{ key, value string }
 
 // Prepare finds out which settings an arm's broker needs for each cell. It takes them from the arm's plans, which say how
 // latencydemo would set a broker of its own. It starts the broker once with each set of settings, so that an unknown
@@ -91,7 +86,6 @@ const (
 
 // brokerCellOf returns the settings that latencydemo would give to a broker of its own, according to a plan.
 func brokerCellOf(plan *runrecord.Plan, c *workload.Cell) brokerCell {
-	var out brokerCell
 	set := map[string]string{}
 	for _, section := range []map[string]runrecord.Setting{plan.Config.Broker, plan.Config.Transport} {
 		for key, s := range section {
@@ -105,14 +99,11 @@ func brokerCellOf(plan *runrecord.Plan, c *workload.Cell) brokerCell {
 			}
 		}
 	}
-	out.window = set["conn_recv_window"]
+	out := brokerCell{settings: set, window: set["conn_recv_window"]}
 	if n := c.Sizes.SendWindow; n > 0 {
 		out.window = "" // latencydemo gets it from the cell's flags already
 		set["conn_recv_window"] = strconv.FormatInt(n, 10)
 		set["stream_recv_window"] = strconv.FormatInt(max(1, n/4), 10) // as latencydemo divides it
-	}
-	for _, key := range slices.Sorted(maps.Keys(set)) {
-		out.settings = append(out.settings, setting{key, set[key]})
 	}
 	for i := range c.Case.Streams {
 		name := benchTenant + "/" + benchNamespace + "/" + benchStream
@@ -141,9 +132,9 @@ func scalar(v any) (text string, ok bool) {
 func (c *brokerCell) yaml(without []string) []byte {
 	var b bytes.Buffer
 	b.WriteString("# The settings that latencydemo gives to a broker that it starts.\n")
-	for _, s := range c.settings {
-		if !slices.Contains(without, s.key) {
-			fmt.Fprintf(&b, "%s: %s\n", s.key, s.value)
+	for _, key := range slices.Sorted(maps.Keys(c.settings)) {
+		if !slices.Contains(without, key) {
+			fmt.Fprintf(&b, "%s: %s\n", key, c.settings[key])
 		}
 	}
 	return b.Bytes()
@@ -194,7 +185,7 @@ func (s *Session) brokerDir(a *Arm) string {
 }
 
 // runTrial starts the broker, runs the trial's process p and stops the broker. If the broker fails, the trial still gets a
-// record, so the error is nil, and Ending.Broker says what happened.
+// record, so the error is nil, and Ending.BrokerFailure says what happened.
 func (b *Broker) runTrial(s *Session, t Trial, p *Process) (*Ending, error) {
 	dir := s.brokerDir(t.Arm)
 	if err := os.RemoveAll(dir); err != nil {
@@ -251,14 +242,4 @@ func Measured(broker, bench runrecord.Build) runrecord.Build {
 	broker.Coverage = broker.Coverage || bench.Coverage
 	broker.Optimized = broker.Optimized && bench.Optimized
 	return broker
-}
-
-// setBuilds writes into a record how the broker and latencydemo were built. If latencydemo made the record (byBench), the
-// record holds its build already.
-func setBuilds(r *runrecord.Record, broker, bench runrecord.Build, byBench bool) {
-	if byBench {
-		bench = r.Build
-	}
-	head := "head" // the arm whose latencydemo measures all arms
-	r.Bench, r.BenchBuild, r.Build = &head, &bench, Measured(broker, bench)
 }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -101,14 +102,11 @@ func (s *Session) readSentinels() (err error) {
 
 // checkBinaries returns an error if the arm's binaries have changed since the session began.
 func (a *Arm) checkBinaries() error {
-	if a.Server != nil {
-		return checkSHA256(a.Binary, a.Server.Bench.BinarySHA256)
-	}
+	err := checkSHA256(a.Binary, cmp.Or(a.BenchBuild, &a.Build).BinarySHA256)
 	if a.Broker != nil {
-		return errors.Join(checkSHA256(a.Binary, a.Broker.Bench.BinarySHA256),
-			checkSHA256(a.Broker.Binary, a.Broker.Build.BinarySHA256))
+		err = errors.Join(err, checkSHA256(a.Broker.Binary, a.Build.BinarySHA256))
 	}
-	return checkSHA256(a.Binary, a.Build.BinarySHA256)
+	return err
 }
 
 func checkSHA256(file string, want *string) error {

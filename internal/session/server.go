@@ -17,13 +17,9 @@ import (
 // Server is somebody else's server, built from a commit of its repository. A comparison has one for each commit. One
 // latencydemo, which knows the protocol, starts and measures all of them.
 type Server struct {
-	Command string          // starts the server; see latencydemo --serve
-	Dir     string          // where it was built: a clone of the repository, at the commit
-	Build   runrecord.Build // of the server
-	Bench   runrecord.Build // of latencydemo
+	Command string // starts the server; see latencydemo --serve
+	Dir     string // where it was built: a clone of the repository, at the commit
 }
-
-func (s *Server) flags() []string { return []string{"--serve", s.Command, "--serve-dir", s.Dir} }
 
 // Repo is somebody else's repository, and the shell command that builds a server in it.
 type Repo struct{ Dir, Command string }
@@ -76,6 +72,5 @@ func (r Repo) Build(ctx context.Context, commit, dir string) (runrecord.Build, e
 		return runrecord.Build{}, cli.Usagef("choose a commit that builds, or correct --build",
 			"commit %s does not build with %q: %w: %s", shortCommit(commit), r.Command, err, lastLines(string(out), 12))
 	}
-	dirty := false
-	return runrecord.Build{Commit: &commit, Dirty: &dirty, TreeDigest: &tree, Source: "git", Optimized: true}, nil
+	return runrecord.Build{Commit: &commit, Dirty: new(false), TreeDigest: &tree, Source: "git", Optimized: true}, nil
 }

@@ -105,10 +105,11 @@ func (s *Session) addDone(d Done) {
 // Arm is a binary with its environment and the cases that it runs, which are the cells of a grid. A comparison has several
 // arms, such as the old and the new version of the broker.
 type Arm struct {
-	Name       string          // "" if nothing is compared
-	Binary     string          // latencydemo, as an absolute path
-	Build      runrecord.Build // of what is measured
-	Env        []string        // NAME=value, besides this process's environment
+	Name       string           // "" if nothing is compared
+	Binary     string           // latencydemo, as an absolute path
+	Build      runrecord.Build  // of what is measured: Binary, Broker or Server
+	BenchBuild *runrecord.Build // of Binary, if the arm has a Broker or a Server; otherwise nil
+	Env        []string         // NAME=value, besides this process's environment
 	Grid       *workload.Grid
 	Plans      []runrecord.Plan // by cell: what the binary says that it would run
 	Flags      [][]string       // by cell: further flags of its trials; may be nil

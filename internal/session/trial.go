@@ -61,7 +61,7 @@ func (s *Session) runProcess(t Trial, moreFlags ...string) (endedTrial, error) {
 		args = append(args, t.Arm.Flags[t.Cell]...)
 	}
 	if t.Arm.Server != nil {
-		args = append(args, t.Arm.Server.flags()...)
+		args = append(args, "--serve", t.Arm.Server.Command, "--serve-dir", t.Arm.Server.Dir)
 	}
 	p := Process{
 		Binary: t.Arm.Binary, Launch: s.Launch, Args: args, Out: s.inFlight(t.Arm), Env: t.Arm.Environ(), Timeout: s.timeout(c),
@@ -128,8 +128,7 @@ func (s *Session) save(t *endedTrial, speed sentinelReading, together int) error
 		s.Sentinels = append(s.Sentinels, reading)
 	}
 	s.order++
-	order := s.order
-	r.Order = &order
+	r.Order = new(s.order)
 	if together > 1 { // a single trial measures the noise itself
 		r.Together, r.Host.Noise = &together, t.noise
 	}
@@ -151,8 +150,7 @@ func (s *Session) save(t *endedTrial, speed sentinelReading, together int) error
 
 // label writes into a record to which session, trial, arm and pair it belongs.
 func (s *Session) label(r *runrecord.Record, t Trial) {
-	trial := t.Slot.Trial
-	r.SessionID, r.Trial = &s.SessionID, &trial
+	r.SessionID, r.Trial = &s.SessionID, new(t.Slot.Trial)
 	if name, pair := t.Arm.Name, t.Pair; name != "" {
 		r.Arm, r.Pair = &name, &pair
 	}
@@ -163,7 +161,7 @@ func (s *Session) label(r *runrecord.Record, t Trial) {
 // full.
 func (s *Session) recordOf(t *endedTrial) (*runrecord.Record, error) {
 	c := &t.Arm.Grid.Cells[t.Cell]
-	r, byBench := t.Record, true // byBench: latencydemo made the record
+	r := t.Record
 	ending := t.Describe(t.process.Timeout)
 	stopped := t.Quit || s.Stop.Soft.Err() != nil && !t.TimedOut // by the user
 	switch {
@@ -173,19 +171,21 @@ func (s *Session) recordOf(t *endedTrial) (*runrecord.Record, error) {
 		if err := s.fullDiskError(t.Ending); err != nil {
 			return nil, err
 		}
-		r, byBench = s.substitute(t, fmt.Sprintf("%s: %s", ending, t.NoRecord)), false
+		r = s.substitute(t, fmt.Sprintf("%s: %s", ending, t.NoRecord))
 	case r.Case.Key != c.Case.Key():
-		r, byBench = s.substitute(t, fmt.Sprintf("%s: latencydemo recorded another case: %s", ending, r.Case.Key)), false
+		r = s.substitute(t, fmt.Sprintf("%s: latencydemo recorded another case: %s", ending, r.Case.Key))
 	case t.TimedOut, t.BrokerFailure != "", r.Valid && t.ExitCode != 0:
 		text := "after its record: " + ending
 		r.Valid, r.Error = false, &text
 		r.Reasons = append(r.Reasons, text)
 	}
 	r.Case.Key = c.Key() // latencydemo does not know which sizes the grid varies
-	if broker := t.Arm.Broker; broker != nil {
-		setBuilds(r, broker.Build, broker.Bench, byBench)
-	} else if server := t.Arm.Server; server != nil {
-		setBuilds(r, server.Build, server.Bench, byBench)
+	if bench := t.Arm.BenchBuild; bench != nil {
+		if r == t.Record { // latencydemo has recorded its own build
+			bench = new(r.Build)
+		}
+		r.Bench = new("head") // the arm whose latencydemo measures all arms
+		r.BenchBuild, r.Build = bench, Measured(t.Arm.Build, *bench)
 	}
 	return r, nil
 }

@@ -96,6 +96,11 @@ func binarySHA256() (string, error) {
 	if runtime.GOOS == "linux" {
 		name = "/proc/self/exe" // the program that runs, even if the path has a newer build by now
 	}
+	return FileSHA256(name)
+}
+
+// FileSHA256 returns the SHA-256 of a file, in hex.
+func FileSHA256(name string) (string, error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return "", err

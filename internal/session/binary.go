@@ -2,8 +2,6 @@ package session
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -112,12 +110,12 @@ func (s Source) Provide(ctx context.Context, arm, dir string, say func(string), 
 	builds := map[string]runrecord.Build{}
 	for _, command := range commands {
 		file := filepath.Join(dir, command)
-		sum, err := fileSHA256(file)
+		sum, err := build.FileSHA256(file)
 		if err != nil {
 			return nil, err
 		}
 		b := identityOf(ctx, command, file, sum, say)
-		if code, err := fileSHA256(file + anonymousSuffix); err == nil {
+		if code, err := build.FileSHA256(file + anonymousSuffix); err == nil {
 			b.CodeSHA256 = &code
 			_ = os.Remove(file + anonymousSuffix) // at worst, it takes some space
 		}
@@ -267,17 +265,4 @@ func refuseDistorting(arm, command string, b runrecord.Build) error {
 		return nil
 	}
 	return cli.Usagef("build it without that option", "%s: %s is built with %s, which distorts what is measured", arm, command, option)
-}
-
-func fileSHA256(name string) (string, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	h := sha256.New()
-	if _, err := io.Copy(h, f); err != nil {
-		return "", fmt.Errorf("%s: %w", name, err)
-	}
-	return hex.EncodeToString(h.Sum(nil)), nil
 }

@@ -19,8 +19,8 @@ type Blocks struct {
 	// block begins, or no further round. It may be nil.
 	HasTime func(next []Slot, repeats bool) bool
 
-	tally   tally
-	counted int    // how many trials tally includes
+	results map[Slot]slotResult
+	counted int    // how many trials results includes
 	queue   []Slot // slots left in the current block or round of repeats
 	block   int    // number of the current block, from 1
 	began   bool   // whether any block has begun
@@ -80,7 +80,7 @@ func (b *Blocks) nextRepeats() bool {
 	var noisy []Slot
 	for t := 1; t <= b.Trials; t++ {
 		for c := range b.Arm.Grid.Cells {
-			if s := (Slot{c, t}); b.tally.needsRepeat(s, b.RepeatNoisy) {
+			if s := (Slot{c, t}); b.results[s].noisy() && b.results[s].repeats < b.RepeatNoisy {
 				noisy = append(noisy, s)
 			}
 		}
@@ -122,25 +122,22 @@ func cellOrder(listed bool, seed uint64, block, cells int) []int {
 
 // Count adds the trials that are new in done to the results, which the methods below read. done holds all trials so far.
 func (b *Blocks) Count(done []Done) {
+	if b.results == nil {
+		b.results = map[Slot]slotResult{}
+	}
 	for _, d := range done[b.counted:] {
-		b.tally.add(d)
+		b.results[d.Slot] = b.results[d.Slot].with(OutcomeOf(d.Record))
 	}
 	b.counted = len(done)
 }
 
 // Filled reports whether a slot needs no further attempt. Either it was measured, valid or not, or all its attempts failed.
 func (b *Blocks) Filled(s Slot) bool {
-	state := b.tally.slots[s]
-	return state != nil && (state.measured > 0 || state.failed > b.Retries)
+	return b.results[s].measured > 0 || b.results[s].failed > b.Retries
 }
 
 // Attempt returns the number of the slot's next attempt, from 1.
-func (b *Blocks) Attempt(s Slot) int {
-	if state := b.tally.slots[s]; state != nil {
-		return state.failed + state.measured + 1
-	}
-	return 1
-}
+func (b *Blocks) Attempt(s Slot) int { return b.results[s].failed + b.results[s].measured + 1 }
 
 // Totals holds the number of slots by result. A noisy slot is also valid or invalid, so it is counted twice.
 type Totals struct{ Valid, Invalid, Failed, Noisy int }
@@ -148,65 +145,50 @@ type Totals struct{ Valid, Invalid, Failed, Noisy int }
 // Totals returns the number of slots by result, the number of attempts, and how many attempts failed. It ignores
 // interrupted trials.
 func (b *Blocks) Totals() (t Totals, attempts, failed int) {
-	for s, state := range b.tally.slots {
+	for s, r := range b.results {
 		switch {
-		case state.measured > 0 && state.valid:
-			t.Valid++
-		case state.measured > 0:
+		case r.invalid:
 			t.Invalid++
+		case r.measured > 0:
+			t.Valid++
 		case b.Filled(s):
 			t.Failed++
 		}
-		if state.measured > 0 && !state.quiet {
+		if r.noisy() {
 			t.Noisy++
 		}
+		attempts += r.measured + r.failed
+		failed += r.failed
 	}
-	return t, b.tally.attempts, b.tally.failed
+	return t, attempts, failed
 }
 
-// tally holds the results of all slots.
-type tally struct {
-	slots            map[Slot]*slotState
-	attempts, failed int
-}
-
-type slotState struct {
+// slotResult sums up the attempts at a slot.
+type slotResult struct {
 	measured int  // trials that ran to their end, valid or not
 	failed   int  // trials that crashed, hung or left no record
 	repeats  int  // attempts after the first measured one
-	valid    bool // all measured trials were
+	invalid  bool // at least one measured trial was invalid
 	quiet    bool // at least one measured trial was not noisy
 }
 
-func (t *tally) add(d Done) {
-	o := OutcomeOf(d.Record)
+// with returns the result after one more attempt.
+func (r slotResult) with(o Outcome) slotResult {
 	if o.Interrupted {
-		return
+		return r
 	}
-	if t.slots == nil {
-		t.slots = map[Slot]*slotState{}
-	}
-	state := t.slots[d.Slot]
-	if state == nil {
-		state = &slotState{}
-		t.slots[d.Slot] = state
-	}
-	t.attempts++
-	if state.measured > 0 {
-		state.repeats++
+	if r.measured > 0 {
+		r.repeats++
 	}
 	if o.Failed {
-		state.failed++
-		t.failed++
-		return
+		r.failed++
+		return r
 	}
-	state.valid = o.Valid && (state.measured == 0 || state.valid)
-	state.measured++
-	state.quiet = state.quiet || !o.Noisy
+	r.measured++
+	r.invalid = r.invalid || !o.Valid
+	r.quiet = r.quiet || !o.Noisy
+	return r
 }
 
-// needsRepeat reports whether all measured trials of a slot were noisy and another repeat is allowed.
-func (t *tally) needsRepeat(s Slot, mostRepeats int) bool {
-	state := t.slots[s]
-	return state != nil && state.measured > 0 && !state.quiet && state.repeats < mostRepeats
-}
+// noisy reports whether the slot was measured, but only in noisy trials.
+func (r slotResult) noisy() bool { return r.measured > 0 && !r.quiet }

@@ -74,10 +74,7 @@ func CommitTitle(id string) string {
 
 // Parent returns the first parent of a commit, or "" if it has none.
 func Parent(id string) string {
-	parent, err := git("rev-parse", "--verify", "--quiet", id+"^1")
-	if err != nil {
-		return ""
-	}
+	parent, _ := git("rev-parse", "--verify", "--quiet", id+"^1") // prints nothing if it fails
 	return parent
 }
 

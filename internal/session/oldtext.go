@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"regexp"
 	"strconv"
 	"strings"
@@ -49,7 +50,8 @@ func oldPlan(text string, c *workload.Cell) runrecord.Plan {
 	sizes := &c.Sizes
 	p := runrecord.Plan{
 		Case: runrecord.Case{
-			Key: c.Key(), Case: c.Case, SendWindow: sizes.SendWindow, MaxDeliveries: sizes.MaxDeliveries,
+			Key: c.Key(), Case: c.Case, SendWindow: sizes.SendWindow,
+			MaxDeliveries: cmp.Or(sizes.MaxDeliveries, workload.DefaultMaxDeliveries),
 			IdleTimeoutNs: int64(sizes.IdleTimeout), Warmup: sizes.Warmup,
 		},
 		Config: runrecord.Config{
@@ -72,11 +74,7 @@ func oldPlan(text string, c *workload.Cell) runrecord.Plan {
 		p.Case.Total = &sizes.Total
 	}
 	if sizes.Duration > 0 {
-		ns := int64(sizes.Duration)
-		p.Case.DurationNs = &ns
-	}
-	if p.Case.MaxDeliveries == 0 {
-		p.Case.MaxDeliveries = workload.DefaultMaxDeliveries
+		p.Case.DurationNs = new(int64(sizes.Duration))
 	}
 	if text, ok := p.Config.Transport["conn_recv_window"].Value.(string); ok && p.Case.SendWindow == 0 {
 		if n, err := strconv.ParseInt(text, 10, 64); err == nil {

@@ -23,12 +23,10 @@ type Pairs struct {
 	// After is called when all cells have completed the pair. If it returns false, the session ends. It may be nil.
 	After func(pair int) bool
 
-	orders  [][][]string      // by cell and pair: the names of the arms as they run
-	ended   map[armTrial]bool // the trials that ran to their end
-	counted int               // how many trials the map includes
-	pair    int               // the current one
-	cells   []int             // those that still need the current pair, in order
-	began   bool              // whether cells is set for the current pair
+	ended map[armTrial]bool // the trials that ran to their end
+	pair  int               // the current one
+	cells []int             // those that still need the current pair, in order
+	began bool              // whether cells is set for the current pair
 }
 
 type armTrial struct {
@@ -47,8 +45,8 @@ func (p *Pairs) Next(done []Done) (t Trial, more bool) {
 			}
 			p.began = true
 		}
-		for _, cell := range p.cells {
-			if t, more := p.nextIn(cell); more {
+		for ; len(p.cells) > 0; p.cells = p.cells[1:] {
+			if t, more := p.nextIn(p.cells[0]); more {
 				return t, true
 			}
 		}
@@ -95,16 +93,11 @@ func (p *Pairs) nextIn(cell int) (t Trial, more bool) {
 
 // Order returns the names of the arms in the order in which they run in one pair of a cell.
 func (p *Pairs) Order(cell, pair int) []string {
-	if p.orders == nil {
-		var names []string
-		for _, a := range p.Arms {
-			names = append(names, a.Name)
-		}
-		for i := range p.Arms[0].Grid.Cells {
-			p.orders = append(p.orders, verdict.Orders(names, p.Pairs+1, p.Seed+uint64(i)))
-		}
+	var names []string
+	for _, a := range p.Arms {
+		names = append(names, a.Name)
 	}
-	return p.orders[cell][pair]
+	return verdict.Orders(names, pair+1, p.Seed+uint64(cell))[pair]
 }
 
 // isComplete reports whether all arms have run their trial of a pair.
@@ -134,13 +127,10 @@ func (p *Pairs) OfIncompletePairs(done []Done) []Done {
 }
 
 func (p *Pairs) count(done []Done) {
-	if p.ended == nil || p.counted > len(done) { // trials were removed from done, so count again
-		p.ended, p.counted = map[armTrial]bool{}, 0
-	}
-	for _, d := range done[p.counted:] {
+	p.ended = map[armTrial]bool{}
+	for _, d := range done {
 		if !d.Record.Interrupted {
 			p.ended[armTrial{d.Arm.Name, d.Cell, d.Pair}] = true
 		}
 	}
-	p.counted = len(done)
 }

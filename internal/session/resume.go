@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"felix/internal/build"
 	"felix/internal/cli"
 	"felix/internal/host"
 	"felix/internal/runrecord"
@@ -59,7 +60,7 @@ func (s *Session) ReadDone(superseded []string) error {
 		}
 		t, err := s.trialOf(r)
 		if err == nil {
-			s.addDone(Done{Trial: t, Record: r})
+			s.Done = append(s.Done, Done{Trial: t, Record: r})
 			return nil
 		}
 		err = fmt.Errorf("%s:%d: record %s belongs to no planned trial: %w", s.recordsFile(), line, r.RunID, err)
@@ -113,7 +114,7 @@ func checkSHA256(file string, want *string) error {
 	if want == nil {
 		return cli.Usagef("start a new session", "session.json does not name the binary of the session")
 	}
-	sum, err := fileSHA256(file)
+	sum, err := build.FileSHA256(file)
 	if err != nil {
 		return cli.Usagef("start a new session", "the session's binary: %w", err)
 	}

@@ -1,11 +1,10 @@
 package session
 
 import (
-	"errors"
-	"fmt"
 	"hash/crc32"
 	"net"
 	"runtime"
+	"sync"
 	"time"
 
 	"felix/internal/runrecord"
@@ -76,27 +75,21 @@ func probeLoopback(d time.Duration) (bytesPerSec float64, err error) {
 	listen := func() (*net.UDPConn, error) { return net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)}) }
 	server, err := listen()
 	if err != nil {
-		return 0, fmt.Errorf("sentinel: %w", err)
+		return 0, err
 	}
+	var echoing sync.WaitGroup
+	echoing.Go(func() { echo(server) })
+	defer echoing.Wait()
+	defer server.Close() // ends echo
 	client, err := listen()
 	if err != nil {
-		return 0, errors.Join(fmt.Errorf("sentinel: %w", err), server.Close())
+		return 0, err
 	}
+	defer client.Close()
 	deadline := time.Now().Add(d + 2*time.Second) // if a datagram is lost, its reader must not wait for ever
-	for _, c := range []*net.UDPConn{server, client} {
-		if err := c.SetDeadline(deadline); err != nil {
-			return 0, errors.Join(fmt.Errorf("sentinel: %w", err), server.Close(), client.Close())
-		}
+	if err := client.SetDeadline(deadline); err != nil {
+		return 0, err
 	}
-	echoEnded := make(chan struct{})
-	go func() {
-		defer close(echoEnded)
-		echo(server)
-	}()
-	defer func() {
-		_, _ = server.Close(), client.Close()
-		<-echoEnded
-	}()
 	to := server.LocalAddr().(*net.UDPAddr).AddrPort()
 	buf := make([]byte, 2048)
 	bytes := 0
@@ -107,7 +100,7 @@ func probeLoopback(d time.Duration) (bytesPerSec float64, err error) {
 			_, _, err = client.ReadFromUDPAddrPort(buf)
 		}
 		if err != nil {
-			return 0, fmt.Errorf("sentinel: %w", err)
+			return 0, err
 		}
 		bytes += 2 * n // there and back
 	}
@@ -142,7 +135,7 @@ func (s sentinelReading) record(c runrecord.Case, host runrecord.Host) *runrecor
 		r.Rates.DeliveredBytesPerSec = &s.loopback
 	}
 	if s.err != nil {
-		text := s.err.Error()
+		text := "sentinel: " + s.err.Error()
 		r.Error, r.Reasons = &text, []string{text}
 	}
 	return r

@@ -3,6 +3,7 @@
 package session
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
@@ -91,17 +92,6 @@ type Done struct {
 	Took   time.Duration // 0 for trials that were read back
 }
 
-// addDone adds a trial to s.Done. Its arm keeps the record, unless the trial failed or was interrupted.
-func (s *Session) addDone(d Done) {
-	s.Done = append(s.Done, d)
-	if OutcomeOf(d.Record).measured() {
-		if d.Arm.measured == nil {
-			d.Arm.measured = map[int]*runrecord.Record{}
-		}
-		d.Arm.measured[d.Cell] = d.Record
-	}
-}
-
 // Arm is a binary with its environment and the cases that it runs, which are the cells of a grid. A comparison has several
 // arms, such as the old and the new version of the broker.
 type Arm struct {
@@ -121,9 +111,8 @@ type Arm struct {
 	// has all cells from the start. With AtRate, Plans begins with one plan, which stands for all cells.
 	AtRate func(rate float64) workload.Cell
 
-	known    map[string]bool           // the flags that the binary was asked about, and whether it knows them
-	cells    map[string]int            // index in the grid, by the case's key; nil = findCell must make it again
-	measured map[int]*runrecord.Record // by cell: the latest record of a trial, which has more details than Plans
+	known map[string]bool // the flags that the binary was asked about, and whether it knows them
+	cells map[string]int  // index in the grid, by the case's key; nil = findCell must make it again
 }
 
 // Environ returns the environment of the arm's trials. It tells latencydemo that this process holds the machine's lock.
@@ -157,10 +146,7 @@ func (a *Arm) findOrAddCell(rate float64) int {
 
 // recordsFile returns the path of the file for the records.
 func (s *Session) recordsFile() string {
-	if s.File != "" {
-		return filepath.Join(s.Dir, s.File)
-	}
-	return s.RecordsPath()
+	return filepath.Join(s.Dir, cmp.Or(s.File, runrecord.RecordsFile))
 }
 
 // ResumeHint says how to go on with the session.

@@ -138,7 +138,7 @@ func (s *Session) save(t *endedTrial, speed sentinelReading, together int) error
 	}
 	r.Uncalibrated = s.calibration != nil && !s.calibration.Covers(r)
 	d := Done{Trial: t.Trial, Record: r.Summary(), Took: t.Took / time.Duration(together)} // its share of the time
-	s.addDone(d)
+	s.Done = append(s.Done, d)
 	if OutcomeOf(r).measured() {
 		s.Model.Observe(&t.Arm.Grid.Cells[t.Cell], d.Took)
 	}
@@ -206,7 +206,11 @@ func (s *Session) substitute(t *endedTrial, wrong string) *runrecord.Record {
 	r.Kind, r.Latency.Kind, r.Latency.Inflight = c.Case.Kind(), c.Case.LatencyKind(), c.Case.Inflight
 	plan := &t.Arm.Plans[t.Cell] // what latencydemo said that it would run
 	r.Case, r.Lossless, r.Promise, r.Config = plan.Case, plan.Lossless, plan.Promise, plan.Config
-	if known := t.Arm.measured[t.Cell]; known != nil { // the record of another trial has more details
+	for _, d := range s.Done { // a measured trial of the same case has more details; the latest one stays
+		known := d.Record
+		if d.Arm != t.Arm || d.Cell != t.Cell || !OutcomeOf(known).measured() {
+			continue
+		}
 		r.Case, r.Lossless, r.Build = known.Case, known.Lossless, known.Build
 		if len(known.Config.Broker) > 0 { // a summary may lack it
 			r.Config = known.Config

@@ -23,7 +23,7 @@ func (x *experiment) tellAA() (int, error) {
 	} else {
 		r = verdict.AA(x.spec, cells)
 	}
-	if err := x.writeJSON("verdict.json", &r); err != nil {
+	if err := writeJSON(x.Dir, "verdict.json", &r); err != nil {
 		return 0, err
 	}
 	w := x.stdout

@@ -1,13 +1,10 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"time"
-
-	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
 	"felix/internal/gate"
@@ -25,6 +22,7 @@ import (
 // pairs that its file lists, which are called looks.
 type experiment struct {
 	*session.Session // runs the trials and records them
+	*console
 
 	opts   *abOptions
 	arms   []*arm          // base and head, or three or more
@@ -45,10 +43,6 @@ type experiment struct {
 	// enough replaces the gate in matrix reproduce and in most steps of matrix bisect. After each pair, it reports whether the
 	// pairs suffice. These commands describe what they do themselves, so the plan and the single pairs are not printed.
 	enough func(pair int) bool
-
-	stop           cli.Stops // ends when the user presses Ctrl-C; prepareSession hands it to the session
-	stdout, stderr io.Writer
-	live           *cli.Live // on stderr
 }
 
 const exitCannotJudge = 2 // the arms cannot be compared; the other exit codes come from the verdict
@@ -59,67 +53,47 @@ const (
 	exitBisectAbort = 128 // end, because a wrong flag would make every commit look bad
 )
 
-// abCommand runs matrix ab, or matrix aa if aa is set, and returns the exit code.
-func abCommand(args []string, aa bool, stdout, stderr io.Writer) int {
-	o, err := parseAB(args, aa)
-	if errors.Is(err, pflag.ErrHelp) {
-		fmt.Fprint(stdout, abHelp(aa, slices.Contains(args, helpAllFlag)))
-		return exitOK
-	}
-	if err != nil {
-		code := cannotJudge(stderr, err)
-		if slices.Contains(args, "--bisect-exit") { // o.bisectExit is not known after an error
-			code = exitBisectAbort
+// abCommand returns the command matrix ab or matrix aa.
+func abCommand(name string) command {
+	aa := name == gate.KindAA
+	run := func(c *console, args []string) (int, error) {
+		o, err := parseAB(args, aa)
+		if err != nil && slices.Contains(args, "--bisect-exit") { // o.bisectExit is not known after an error
+			return exitBisectAbort, err
 		}
-		return code
+		if err != nil {
+			return 0, err
+		}
+		code, err := runExperiment(c, o)
+		decided := err == nil && (code == exitOK || code == exitFailed) // pass or fail
+		if o.bisectExit && !decided {
+			code = exitBisectSkip
+		}
+		return code, err
 	}
-	code := runExperiment(o, stdout, stderr)
-	decided := code == exitOK || code == exitFailed // pass or fail
-	if o.bisectExit && !decided {
-		return exitBisectSkip
-	}
-	return code
+	return command{name: name, run: run, help: func(all bool) string { return abHelp(aa, all) }, judges: true}
 }
 
 // runExperiment measures the arms and judges them, or only prints the plan if --dry-run is given. It returns the exit code.
-func runExperiment(o *abOptions, stdout, stderr io.Writer) int {
-	prepare := prepareAB
-	if o.resume != "" {
-		prepare = resumeAB
-	}
-	x, err := prepare(o, time.Now())
+func runExperiment(c *console, o *abOptions) (int, error) {
+	x, err := prepareAB(c, o)
 	if err != nil {
-		return cannotJudge(stderr, err)
+		return 0, err
 	}
-	x.stdout, x.stderr, x.live = stdout, stderr, cli.NewLive(stderr)
 	if o.dryRun {
 		x.prepareSession()
 		if x.resumed { // the plan says how many pairs are recorded already
 			if err := x.ReadDone(x.description.Superseded); err != nil {
-				return cannotJudge(stderr, err)
+				return 0, err
 			}
 		}
-		x.writePlan(stdout)
-		return exitOK
+		x.writePlan(c.stdout)
+		return exitOK, nil
 	}
-	stop, release := watchStops(x.say)
+	release := c.watchStops()
 	defer release()
-	x.stop = stop
-	x.prepareSession()
-	code, err := x.measureAndJudge()
-	if err != nil {
-		return cannotJudge(stderr, err)
-	}
-	return code
+	return x.measureAndJudge()
 }
-
-// cannotJudge prints why nothing can be judged and returns exit code 2. Exit code 1 would mean a regression.
-func cannotJudge(stderr io.Writer, err error) int {
-	fail(stderr, err)
-	return exitCannotJudge
-}
-
-func (x *experiment) say(text string) { x.live.Println("matrix: " + text) }
 
 // sayAndNote tells the user something, and adds it to the notes of the session.
 func (x *experiment) sayAndNote(text string) {
@@ -127,9 +101,12 @@ func (x *experiment) sayAndNote(text string) {
 	x.Notes = append(x.Notes, text)
 }
 
-// prepareAB reads the gate's file and plans the experiment that the flags describe. It builds and writes nothing.
-func prepareAB(o *abOptions, now time.Time) (*experiment, error) {
-	g, err := loadGate(o.gate, now)
+// prepareAB plans the experiment that the flags describe, or restores the one that --resume names. It builds and writes nothing.
+func prepareAB(c *console, o *abOptions) (*experiment, error) {
+	if o.resume != "" {
+		return resumeAB(c, o)
+	}
+	g, err := loadGate(o.gate, time.Now())
 	if err != nil {
 		return nil, cli.Usagef("see the example presets/gate.yml", "%w", err)
 	}
@@ -137,7 +114,7 @@ func prepareAB(o *abOptions, now time.Time) (*experiment, error) {
 		g.Grids = o.grids
 	}
 	g.Only = append(slices.Clone(g.Only), o.only...)
-	x := &experiment{opts: o, gate: g, spec: g.Spec, model: presets.Model()}
+	x := &experiment{console: c, opts: o, gate: g, spec: g.Spec, model: presets.Model()}
 	if err := x.setRules(); err != nil {
 		return nil, err
 	}

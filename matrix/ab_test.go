@@ -221,12 +221,12 @@ func TestABBudget(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x, err := prepareAB(o, time.Now())
+	var said bytes.Buffer
+	c := &console{stdout: &said, stderr: &said, live: cli.NewLive(&said), stop: cli.Stops{Soft: t.Context(), Hard: t.Context()}}
+	x, err := prepareAB(c, o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var said bytes.Buffer
-	x.stdout, x.stderr, x.live, x.stop = &said, &said, cli.NewLive(&said), cli.Stops{Soft: t.Context(), Hard: t.Context()}
 	x.prepareSession()
 	if err := x.createSession(); err != nil {
 		t.Fatal(err)

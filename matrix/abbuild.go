@@ -75,7 +75,7 @@ func (x *experiment) buildServers(root string, bench runrecord.Build) error {
 			continue
 		}
 		a.Server = &session.Server{Command: x.opts.serve, Dir: filepath.Join(root, a.Name, session.ServerDir)}
-		x.say(fmt.Sprintf("building %s: commit %s of %s", a.Name, a.commit[:12], x.opts.repo))
+		x.sayf("building %s: commit %s of %s", a.Name, a.commit[:12], x.opts.repo)
 		build, err := repo.Build(x.Stop.Soft, a.commit, a.Server.Dir)
 		if err != nil {
 			return fmt.Errorf("%s: %w", a.Name, err)

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"io"
-	"math/rand/v2"
-	"slices"
+	"cmp"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -15,12 +13,12 @@ import (
 
 // abOptions holds the flags of matrix ab and matrix aa as the user gave them. newABFlags says what each one means.
 type abOptions struct {
+	commonOptions
 	aa               bool // matrix aa, which measures a build against itself
 	base, head       string
 	baseSet, headSet []string
-	bin              string
 	gate             string
-	grids, only      []string
+	grids            []string
 	looks            []int
 	pairs            int
 	arms             []string
@@ -29,18 +27,8 @@ type abOptions struct {
 	noiseFloor       string
 	resume           string
 	canary           string
-	budget           time.Duration
-	timeout          time.Duration
-	cooldown         time.Duration
 	sentinel         time.Duration
-	seed             uint64
-	sessionDir       string
-	sessionFile      string
-	results          string
 	markdown         string
-	calibrate        bool
-	noWait           bool
-	dryRun           bool
 	bisectExit       bool
 	explain          bool
 	noExplain        bool
@@ -48,8 +36,6 @@ type abOptions struct {
 	repoFlags
 
 	slowBy float64 // --canary as a fraction: 0.2 for 20%
-	flags  *pflag.FlagSet
-	args   []string
 }
 
 // kind returns the name of the command that judges the pairs: ab or aa.
@@ -61,10 +47,7 @@ func (o *abOptions) kind() string {
 }
 
 func newABFlags(o *abOptions) *pflag.FlagSet {
-	f := pflag.NewFlagSet("matrix "+o.kind(), pflag.ContinueOnError)
-	f.SortFlags = false
-	f.Usage = func() {} // abCommand prints errors and the help itself
-	f.SetOutput(io.Discard)
+	f := newFlagSet("matrix " + o.kind())
 	if o.aa {
 		f.StringVar(&o.base, "base", "", "commit or latencydemo binary to measure (default: this checkout)")
 		f.IntVar(&o.pairs, "pairs", 0, "pairs to run; more pairs test the gate repeatedly (default: once)")
@@ -108,7 +91,6 @@ func newABFlags(o *abOptions) *pflag.FlagSet {
 	f.BoolVar(&o.noWait, "no-wait", false, "fail if another measurement is running, instead of waiting for it")
 	f.BoolVar(&o.dryRun, "dry-run", false, "print the plan, but build and run nothing")
 	f.BoolVar(&o.bisectExit, "bisect-exit", false, "exit with 125 instead of 2 or 3, for git bisect run")
-	o.flags = f
 	return f
 }
 
@@ -155,13 +137,12 @@ exit codes: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive
 
 // parseAB reads the flags. It refuses unknown flags, other arguments and flags that contradict each other.
 func parseAB(args []string, aa bool) (*abOptions, error) {
-	o := &abOptions{aa: aa, args: args}
+	o := &abOptions{aa: aa}
 	f := newABFlags(o)
-	command := "matrix " + o.kind()
-	if err := parseFlags(f, args, command); err != nil {
+	if err := o.parse(f, args); err != nil {
 		return nil, err
 	}
-	help := command + " --help-all lists the flags"
+	help := f.Name() + " --help-all lists the flags"
 	for i, word := range f.Args() { // matrix ab BASE HEAD
 		switch {
 		case i == 0 && !aa && o.base == "":
@@ -172,7 +153,7 @@ func parseAB(args []string, aa bool) (*abOptions, error) {
 			return nil, cli.Usagef("flags start with --; "+help, "unexpected argument %q", word)
 		}
 	}
-	if err := o.checkValues(help); err != nil {
+	if err := cmp.Or(o.checkDurations(), o.checkNotEmpty()); err != nil {
 		return nil, err
 	}
 	if o.explain && o.noExplain {
@@ -213,40 +194,14 @@ func parseAB(args []string, aa bool) (*abOptions, error) {
 			return nil, err
 		}
 	}
-	if !f.Changed("seed") {
-		o.seed = rand.Uint64N(1 << 32) // a short number, because people type it
-	}
 	return o, nil
-}
-
-// checkValues refuses flags with an empty value, and durations that are too short.
-func (o *abOptions) checkValues(hint string) error {
-	for _, d := range []struct {
-		name   string
-		v      time.Duration
-		zeroOK bool
-	}{
-		{"timeout", o.timeout, false}, {"budget", o.budget, false},
-		{"cooldown", o.cooldown, true}, {"sentinel", o.sentinel, true},
-	} {
-		if err := checkDuration(o.flags, d.name, d.v, d.zeroOK); err != nil {
-			return err
-		}
-	}
-	var err error
-	o.flags.Visit(func(f *pflag.Flag) {
-		if err == nil && f.Value.String() == "" {
-			err = cli.Usagef(hint, "--%s is empty", f.Name)
-		}
-	})
-	return err
 }
 
 // setCanary makes head the same build as base, but slower by the share that --canary names.
 func (o *abOptions) setCanary() error {
 	share, err := parseShare(o.canary)
 	if err != nil {
-		return cli.Usagef("write it as --canary 20%", "--canary %w", err)
+		return err
 	}
 	otherBuild := o.head != "" || o.base != "" && !o.aa // matrix aa allows --base, which names its only build
 	if otherBuild || len(o.baseSet)+len(o.headSet) > 0 {
@@ -297,15 +252,11 @@ var resumeFlags = []string{
 
 // checkResume refuses flags that would change a resumed session.
 func (o *abOptions) checkResume() error {
-	var err error
-	o.flags.Visit(func(fl *pflag.Flag) {
-		if err == nil && !slices.Contains(resumeFlags, fl.Name) {
-			err = cli.Usagef("leave --"+fl.Name+" out",
-				"--%s cannot be used with --resume: the session keeps its settings", fl.Name)
-		}
-	})
-	if err == nil && o.flags.NArg() > 0 {
-		err = cli.Usagef("give only the directory of the session", "unexpected argument %q with --resume", o.flags.Arg(0))
+	if name := firstFlagOutside(o.flags, resumeFlags); name != "" {
+		return cli.Usagef("leave --"+name+" out", "--%s cannot be used with --resume: the session keeps its settings", name)
 	}
-	return err
+	if o.flags.NArg() > 0 {
+		return cli.Usagef("give only the directory of the session", "unexpected argument %q with --resume", o.flags.Arg(0))
+	}
+	return nil
 }

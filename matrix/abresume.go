@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,7 +15,7 @@ import (
 
 // resumeAB restores a stopped experiment from its session, which is the directory that --resume names. Its file ab.json
 // describes the arms (the compared builds with their settings) and the gate that judges them. The records are read later.
-func resumeAB(o *abOptions, now time.Time) (*experiment, error) {
+func resumeAB(c *console, o *abOptions) (*experiment, error) {
 	const hint = "find the session with matrix sessions list, or leave --resume out to start a new one"
 	s, err := runrecord.ReadSession(o.resume)
 	if err != nil {
@@ -36,12 +35,12 @@ func resumeAB(o *abOptions, now time.Time) (*experiment, error) {
 	o.sessionDir, o.seed, o.bench, o.slowBy = s.Dir, stored.Seed, stored.Bench, stored.Canary
 	o.cooldown, o.sentinel = time.Duration(stored.Plan.CooldownNs), time.Duration(stored.Plan.SentinelNs)
 	x := &experiment{
-		Session: &session.Session{Session: s}, resumed: true, description: stored, opts: o,
+		Session: &session.Session{Session: s}, resumed: true, description: stored, console: c, opts: o,
 		gate: &gate.Gate{Name: stored.Gate, Why: stored.Plan.Why, Spec: stored.Spec}, spec: stored.Spec,
 		pairs: stored.Plan.Pairs, model: presets.Model(),
 	}
 	if len(x.spec.Waivers) > 0 { // some may have expired since
-		x.spec.Now = now
+		x.spec.Now = time.Now()
 	}
 	for i := range stored.Arms {
 		a, err := restoreArm(s.Dir, &stored.Arms[i], stored.Bench)
@@ -73,8 +72,8 @@ func (x *experiment) reopenSession() error {
 	incomplete := x.design.OfIncompletePairs(x.Done)
 	for _, d := range incomplete {
 		x.description.Superseded = append(x.description.Superseded, d.Record.RunID)
-		x.say(fmt.Sprintf("pair %d of %s was interrupted and is run again: trial %s of %s no longer counts", d.Pair,
-			d.Arm.Grid.Cells[d.Cell].Name, d.Record.RunID, d.Arm.Name))
+		x.sayf("pair %d of %s was interrupted and is run again: trial %s of %s no longer counts", d.Pair,
+			d.Arm.Grid.Cells[d.Cell].Name, d.Record.RunID, d.Arm.Name)
 	}
 	if len(incomplete) > 0 {
 		x.Done = slices.DeleteFunc(x.Done, func(d session.Done) bool {

@@ -112,7 +112,7 @@ func (x *experiment) pairEnded(pair int) (more bool) {
 		return false
 	}
 	if look := slices.Index(x.spec.Looks, pair); look >= 0 { // a look is a number of pairs after which the gate judges
-		x.say(fmt.Sprintf("look %d of %d, %d pairs: not decided yet", look+1, len(x.spec.Looks), pair))
+		x.sayf("look %d of %d, %d pairs: not decided yet", look+1, len(x.spec.Looks), pair)
 	}
 	return true
 }
@@ -171,7 +171,7 @@ func trialSummary(r *runrecord.Record) string {
 
 // reportVerdict stores the verdict, prints it and returns its exit code.
 func (x *experiment) reportVerdict(v gate.Result) (int, error) {
-	if err := x.writeJSON("verdict.json", v); err != nil {
+	if err := writeJSON(x.Dir, "verdict.json", v); err != nil {
 		return 0, err
 	}
 	if err := v.WriteText(x.stdout); err != nil {
@@ -190,10 +190,10 @@ func (x *experiment) reportVerdict(v gate.Result) (int, error) {
 	}
 	if x.mustExplain(v) {
 		if err := x.explainVerdict(v); err != nil {
-			x.say(fmt.Sprintf("no explanation: %v", err)) // the verdict stands without it
+			x.sayf("no explanation: %v", err) // the verdict stands without it
 		}
 	}
-	x.say(fmt.Sprintf("to judge the records again: analysis gate %s", x.Dir))
+	x.sayf("to judge the records again: analysis gate %s", x.Dir)
 	return v.ExitCode(), nil
 }
 
@@ -220,11 +220,11 @@ func appendMarkdown(file string, write func(io.Writer) error) error {
 	return errors.Join(write(f), f.Close())
 }
 
-// writeJSON writes a verdict, or its explanation, into a file of the session's directory.
-func (x *experiment) writeJSON(name string, v any) error {
+// writeJSON writes a value into a file of a directory, indented for people.
+func writeJSON(dir, name string, v any) error {
 	text, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
-		return fmt.Errorf("save the verdict: %w", err)
+		return fmt.Errorf("write %s: %w", name, err)
 	}
-	return os.WriteFile(filepath.Join(x.Dir, name), append(text, '\n'), 0o644)
+	return os.WriteFile(filepath.Join(dir, name), append(text, '\n'), 0o644)
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -19,7 +18,10 @@ func (x *experiment) prepareSession() {
 	if x.resumed {
 		stored = x.Session.Session
 	} else {
-		stored = x.newSession()
+		stored = x.opts.newSession(runrecord.SessionKindAB, x.opts.kind(), x.opts.kind())
+		if x.opts.bench == gate.BenchHead {
+			stored.Bench = &x.opts.bench
+		}
 	}
 	x.Session = &session.Session{
 		Session: stored, ResumeCommand: "matrix " + x.opts.kind() + " --resume " + cli.Quote(stored.Dir),
@@ -38,28 +40,10 @@ func (x *experiment) prepareSession() {
 	}
 }
 
-// newSession returns the content of session.json for a new session.
-func (x *experiment) newSession() *runrecord.Session {
-	now := time.Now().UTC()
-	id := runrecord.NewSessionID()
-	dir := x.opts.sessionDir
-	if dir == "" {
-		dir = filepath.Join(x.opts.results, runrecord.SessionDirName(now, x.opts.kind(), id))
-	}
-	order, seed := orderRandom, x.opts.seed
-	s := &runrecord.Session{
-		SessionID: id, Kind: runrecord.SessionKindAB, StartedAt: now, Dir: dir, Order: &order, Seed: &seed,
-		Command: append([]string{"matrix", x.opts.kind()}, x.opts.args...),
-	}
-	if x.opts.bench == gate.BenchHead {
-		s.Bench = &x.opts.bench
-	}
-	return s
-}
-
 // openSession locks the session's directory and the machine. Then it creates the session, or reopens the one that --resume
 // names.
 func (x *experiment) openSession() (release func(), err error) {
+	x.prepareSession()
 	createOrReopen := x.createSession
 	if x.resumed {
 		createOrReopen = x.reopenSession
@@ -118,7 +102,7 @@ func (x *experiment) createSession() error {
 	if err := x.description.Write(x.Dir); err != nil {
 		return err
 	}
-	x.Grid = x.sessionGrid()
+	x.Grid = sessionGrid("gate", x.gate.Why, x.Arms)
 	return x.Begin(x.head().Build)
 }
 
@@ -162,20 +146,4 @@ func (x *experiment) checkPromises() (difference string, err error) {
 func (a *arm) promise(cell int) runrecord.SidePromise {
 	plan := &a.Plans[cell]
 	return runrecord.SidePromise{Side: a.Name, System: plan.Case.System, Text: plan.Promise.String()}
-}
-
-// sessionGrid lists the cells (benchmark cases) of all arms, each once. Arms with different settings run different cells.
-func (x *experiment) sessionGrid() *runrecord.SessionGrid {
-	grid := &runrecord.SessionGrid{Name: "gate", Digest: x.arms[0].Grid.Digest, Why: x.gate.Why}
-	seen := map[string]bool{}
-	for _, a := range x.arms {
-		for i := range a.Grid.Cells {
-			c := &a.Grid.Cells[i]
-			if key := c.Key(); !seen[key] {
-				seen[key] = true
-				grid.Cells = append(grid.Cells, runrecord.SessionCell{Name: c.Name, Key: key})
-			}
-		}
-	}
-	return grid
 }

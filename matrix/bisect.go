@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"math"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -30,28 +28,23 @@ import (
 // so a stopped bisection can continue.
 type bisection struct {
 	bisectState
-	opts           *abOptions // matrix ab has all these flags too
-	dir            string     // holds the state and the sessions of the steps
-	stop           cli.Stops  // ends when the user presses Ctrl-C
-	suspectCount   int        // number of commits that may have caused the regression
-	stdout, stderr io.Writer
+	*console
+	opts         *abOptions // matrix ab has all these flags too
+	dir          string     // holds the state and the sessions of the steps
+	suspectCount int        // number of commits that may have caused the regression
 }
 
 // exitNotFound is the exit code of matrix bisect if the bad commit is not certainly worse, or if the user interrupted it.
 const exitNotFound = 3
 
-func bisectCommand(args []string, stdout, stderr io.Writer) int {
-	o := &abOptions{args: args}
+func bisectCommand(c *console, args []string) (int, error) {
+	o := &abOptions{}
 	f := newBisectFlags(o)
-	err := parseFlags(f, args, "matrix bisect")
-	if errors.Is(err, pflag.ErrHelp) {
-		fmt.Fprint(stdout, bisectHelp())
-		return exitOK
-	}
+	err := o.parse(f, args)
 	if err != nil {
-		return cannotJudge(stderr, err)
+		return 0, err
 	}
-	b := &bisection{opts: o, stdout: stdout, stderr: stderr}
+	b := &bisection{console: c, opts: o}
 	if o.resume != "" {
 		err = b.resume(f)
 	} else {
@@ -60,24 +53,12 @@ func bisectCommand(args []string, stdout, stderr io.Writer) int {
 	if err == nil {
 		err = b.writePlan()
 	}
-	if err != nil {
-		return cannotJudge(stderr, err)
+	if err != nil || o.dryRun {
+		return exitOK, err
 	}
-	if o.dryRun {
-		return exitOK
-	}
-	stop, release := watchStops(func(text string) { b.say("%s", text) })
+	release := c.watchStops()
 	defer release()
-	b.stop = stop
-	code, err := b.search()
-	if err != nil {
-		return cannotJudge(stderr, err)
-	}
-	return code
-}
-
-func (b *bisection) say(format string, args ...any) {
-	fmt.Fprintf(b.stderr, "matrix: "+format+"\n", args...)
+	return b.search()
 }
 
 // begin reads the good and the bad commit from the arguments, and chooses the directory.
@@ -95,10 +76,7 @@ func (b *bisection) begin(f *pflag.FlagSet) (err error) {
 		return err
 	}
 	b.StartedAt, b.Args = time.Now().UTC(), b.opts.args
-	b.dir = b.opts.sessionDir
-	if b.dir == "" {
-		b.dir = filepath.Join(b.opts.results, runrecord.SessionDirName(b.StartedAt, "bisect", runrecord.NewSessionID()))
-	}
+	b.dir = b.opts.newDir(b.StartedAt, "bisect", runrecord.NewSessionID())
 	if _, err := os.Stat(filepath.Join(b.dir, bisectFile)); err == nil {
 		return cli.Usagef("continue it with --resume "+b.dir+", or give another directory",
 			"--session-dir %s: the directory already holds a bisection", b.dir)
@@ -108,12 +86,7 @@ func (b *bisection) begin(f *pflag.FlagSet) (err error) {
 
 // resume reads the state of the bisection that --resume names. The flags of its first command apply again.
 func (b *bisection) resume(f *pflag.FlagSet) error {
-	refused := ""
-	f.Visit(func(fl *pflag.Flag) {
-		if !slices.Contains(resumedBisectFlags, fl.Name) {
-			refused = fl.Name
-		}
-	})
+	refused := firstFlagOutside(f, resumedBisectFlags)
 	if f.NArg() > 0 || refused != "" {
 		return cli.Usagef("give only the directory",
 			"--resume cannot be used with %s: the bisection keeps its settings", cmp.Or(f.Arg(0), "--"+refused))
@@ -123,8 +96,8 @@ func (b *bisection) resume(f *pflag.FlagSet) error {
 		return cli.Usagef("name the directory that matrix bisect has printed", "--resume: %w", err)
 	}
 	args := slices.Concat(b.Args, b.opts.args) // of a flag that is given twice, the second value counts
-	b.opts = &abOptions{args: args}
-	return parseFlags(newBisectFlags(b.opts), args, "matrix bisect")
+	b.opts = &abOptions{}
+	return b.opts.parse(newBisectFlags(b.opts), args)
 }
 
 // writePlan counts the commits that may have caused the regression, and prints about how many of them will be measured.
@@ -164,7 +137,7 @@ func (b *bisection) search() (code int, err error) {
 		if next < 0 {
 			return exitOK, b.answer()
 		}
-		b.say("%d commits left; next: %s", len(suspects), session.CommitTitle(suspects[next]))
+		b.sayf("%d commits left; next: %s", len(suspects), session.CommitTitle(suspects[next]))
 		if err := b.measureStep(suspects[next]); err != nil {
 			return 0, err
 		}
@@ -179,7 +152,7 @@ func (b *bisection) stopped() bool {
 	if b.stop.Soft.Err() == nil {
 		return false
 	}
-	b.say("resume with: matrix bisect --resume %s", cli.Quote(b.dir))
+	b.sayf("resume with: matrix bisect --resume %s", cli.Quote(b.dir))
 	return true
 }
 
@@ -211,7 +184,7 @@ func (b *bisection) findRegression() (found bool, err error) {
 		return false, nil
 	}
 	b.Regression = &regression
-	b.say("found: %s", regression.String())
+	b.sayf("found: %s", regression.String())
 	return true, b.saveState()
 }
 
@@ -237,7 +210,7 @@ func (b *bisection) measureStep(commit string) error {
 		step.Why = fmt.Sprintf("not certain after %d pairs: %s", x.pairs, step.Seen)
 	}
 	b.Steps = append(b.Steps, step)
-	b.say("%s", step.String())
+	b.say(step.String())
 	return b.saveState()
 }
 
@@ -272,7 +245,6 @@ func (b *bisection) goodBuild() string {
 
 // measure runs the pairs of a comparison. Then x.result says how it ended.
 func (b *bisection) measure(x *experiment) error {
-	x.prepareSession()
 	release, err := x.openSession()
 	if err != nil {
 		return err
@@ -285,20 +257,13 @@ func (b *bisection) measure(x *experiment) error {
 // exists already, the comparison continues it.
 func (b *bisection) compare(name, base, head string) (*experiment, error) {
 	o := *b.opts
-	o.base, o.head, o.seed = base, head, rand.Uint64N(1<<32)
+	o.base, o.head, o.seed = base, head, newSeed()
 	o.sessionDir = filepath.Join(b.dir, name)
-	o.resume, o.markdown = "", "" // these flags are for the bisection
-	prepare := prepareAB
+	o.resume = "" // the flag names the bisection
 	if _, err := os.Stat(filepath.Join(o.sessionDir, runrecord.ExperimentFile)); err == nil {
-		o.resume, prepare = o.sessionDir, resumeAB
+		o.resume = o.sessionDir
 	}
-	x, err := prepare(&o, time.Now())
-	if err != nil {
-		return nil, err
-	}
-	x.stop, x.stderr, x.live = b.stop, b.stderr, cli.NewLive(b.stderr)
-	x.stdout = io.Discard // only the answer of the bisection is printed there
-	return x, nil
+	return prepareAB(b.console, &o)
 }
 
 // compareCell is compare for the cell of the regression alone. looks are the numbers of pairs after which it is judged. It

@@ -20,7 +20,7 @@ func (b *bisection) answer() error {
 		return err
 	}
 	if err := b.explain(suspects); err != nil {
-		b.say("no explanation: %v", err) // the answer stands without it
+		b.sayf("no explanation: %v", err) // the answer stands without it
 	}
 	return nil
 }
@@ -63,14 +63,11 @@ func (b *bisection) explain(suspects []string) error {
 	if err != nil {
 		return err
 	}
-	x.prepareSession()
 	x.enough = func(int) bool { return false } // all planned pairs run
-	x.stdout, x.opts.markdown = b.stdout, b.opts.markdown
-	b.say("measuring what became slower, in %d pairs", explainedPairs)
+	b.sayf("measuring what became slower, in %d pairs", explainedPairs)
 	release, err := x.openSession()
-	var unfit unfitError
-	if errors.As(err, &unfit) {
-		b.say("no explanation, because the commit before does not run: %v", err)
+	if _, unfit := errors.AsType[unfitError](err); unfit {
+		b.sayf("no explanation, because the commit before does not run: %v", err)
 		return nil
 	}
 	if err != nil {

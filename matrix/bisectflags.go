@@ -1,8 +1,6 @@
 package main
 
 import (
-	"io"
-
 	"github.com/spf13/pflag"
 )
 
@@ -16,10 +14,7 @@ var bisectFlags = []string{
 var resumedBisectFlags = []string{"resume", "session-file", "timeout", "cooldown", "sentinel", "markdown", "no-explain", "no-wait", "dry-run"}
 
 func newBisectFlags(o *abOptions) *pflag.FlagSet {
-	f := pflag.NewFlagSet("matrix bisect", pflag.ContinueOnError)
-	f.SortFlags = false
-	f.Usage = func() {} // bisectCommand prints errors and the help itself
-	f.SetOutput(io.Discard)
+	f := newFlagSet("matrix bisect")
 	all := newABFlags(o)
 	for _, name := range bisectFlags {
 		f.AddFlag(all.Lookup(name))
@@ -27,7 +22,7 @@ func newBisectFlags(o *abOptions) *pflag.FlagSet {
 	return f
 }
 
-func bisectHelp() string {
+func bisectHelp(bool) string {
 	return `matrix bisect finds the commit that made something worse.
 
 usage: matrix bisect GOOD [BAD] [flags]

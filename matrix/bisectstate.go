@@ -64,11 +64,7 @@ func (b *bisection) loadState() error {
 
 func (b *bisection) saveState() error {
 	b.Schema = bisectSchema
-	text, err := json.MarshalIndent(b.bisectState, "", "  ")
-	if err != nil {
-		return fmt.Errorf("write %s: %w", bisectFile, err)
-	}
-	return os.WriteFile(filepath.Join(b.dir, bisectFile), append(text, '\n'), 0o644)
+	return writeJSON(b.dir, bisectFile, b.bisectState)
 }
 
 // knownGood returns the good commit that the user named, and then those that were found to be good.

@@ -61,7 +61,7 @@ func canaryFlags(base *runrecord.Record, share float64) (headFlags, baseFlags []
 	return []string{"--canary-delay", wait}, []string{"--canary-pause", wait}, nil
 }
 
-// parseShare reads a share such as 20% or 0.2 and returns it as a fraction.
+// parseShare reads the value of --canary, such as 20% or 0.2, and returns it as a fraction.
 func parseShare(text string) (float64, error) {
 	number, percent := strings.CutSuffix(text, "%")
 	x, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
@@ -69,7 +69,7 @@ func parseShare(text string) (float64, error) {
 		x /= 100
 	}
 	if err != nil || !(x > 0 && x <= 10) { // refuses NaN too
-		return 0, fmt.Errorf("%q: want a share such as 20%%", text)
+		return 0, cli.Usagef("write it as --canary 20%", "--canary %q: want a share such as 20%%", text)
 	}
 	return x, nil
 }

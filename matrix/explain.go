@@ -20,8 +20,7 @@ import (
 // measured. So explainVerdict takes them in further trials, which are never judged.
 func (x *experiment) explainVerdict(v gate.Result) error {
 	base, head := x.armsToExplain(v)
-	say := func(format string, args ...any) { x.say(fmt.Sprintf(format, args...)) }
-	explanation, err := gate.Explain(x.Session.Session, base, head, say)
+	explanation, err := gate.Explain(x.Session.Session, base, head, x.sayf)
 	if err != nil {
 		return err
 	}
@@ -33,11 +32,11 @@ func (x *experiment) explainVerdict(v gate.Result) error {
 		if err := x.profileCell(cells[0].Name, base, head); err != nil {
 			return err
 		}
-		if explanation, err = gate.Explain(x.Session.Session, base, head, say); err != nil { // now with the profiles
+		if explanation, err = gate.Explain(x.Session.Session, base, head, x.sayf); err != nil { // now with the profiles
 			return err
 		}
 	}
-	if err := x.writeJSON("explanation.json", explanation); err != nil {
+	if err := writeJSON(x.Dir, "explanation.json", explanation); err != nil {
 		return err
 	}
 	fmt.Fprintln(x.stdout)
@@ -120,7 +119,7 @@ func (x *experiment) profileCell(name, base, head string) error {
 			"explain", cli.Bar(done, 24), t.Pair+1, profiledPairs, t.Arm.Name))
 	}
 	if design.CompletePairs(s.Done) < profiledPairs {
-		x.say(fmt.Sprintf("taking CPU profiles of %s, in about %s", cells[cell].Name, about(x.profilingTime(cell))))
+		x.sayf("taking CPU profiles of %s, in about %s", cells[cell].Name, about(x.profilingTime(cell)))
 	}
 	err := s.Run(design)
 	x.live.Show("")

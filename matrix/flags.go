@@ -1,18 +1,12 @@
 package main
 
 import (
-	"errors"
-	"fmt"
-	"io"
-	"math/rand/v2"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
-	"felix/internal/settings"
 )
 
 // The values of --order.
@@ -23,36 +17,20 @@ const (
 
 // runOptions holds the flags of matrix run as the user gave them. newRunFlags says what each one means.
 type runOptions struct {
+	commonOptions
 	grid        string
-	set, only   []string
+	set         []string
 	trials      int
-	sessionDir  string
-	results     string
 	resume      bool
 	order       string
-	seed        uint64
-	timeout     time.Duration // 0: four times the estimated time, and at least 2 minutes
-	cooldown    time.Duration
 	waitQuiet   time.Duration
-	budget      time.Duration // 0: no limit
 	retries     int
 	repeatNoisy int
-	calibrate   bool
-	noWait      bool
-	dryRun      bool
-	bin         string
 	launch      string
-	sessionFile string
-
-	flags *pflag.FlagSet // tells which flags were given
-	args  []string       // the command line, for session.json
 }
 
 func newRunFlags(o *runOptions) *pflag.FlagSet {
-	f := pflag.NewFlagSet("matrix run", pflag.ContinueOnError)
-	f.SortFlags = false
-	f.Usage = func() {} // runCommand prints errors and the help itself
-	f.SetOutput(io.Discard)
+	f := newFlagSet("matrix run")
 	f.StringVar(&o.grid, "grid", "", "built-in grid, or YAML file, that lists the cases to measure")
 	f.StringArrayVar(&o.set, "set", nil, "set `FACTOR=LEVELS` in the whole grid, as payload=0,256; repeatable")
 	f.StringArrayVar(&o.only, "only", nil, "measure only the cells with `FACTOR=LEVELS`; repeatable")
@@ -74,7 +52,6 @@ func newRunFlags(o *runOptions) *pflag.FlagSet {
 	f.BoolVar(&o.dryRun, "dry-run", false, "print the cells and the estimated duration, but run nothing")
 	f.StringVar(&o.launch, "launch", "", "`COMMAND` that starts trials on several machines, as 'srun -N2 -n2'")
 	f.StringVar(&o.bin, "bin", "", "latencydemo binary to use (default: built from this checkout)")
-	o.flags = f
 	return f
 }
 
@@ -93,9 +70,9 @@ stops at once.
 
 // parseRun reads the flags of matrix run. It refuses unknown flags, wrong values and flags that contradict each other.
 func parseRun(args []string) (*runOptions, error) {
-	o := &runOptions{args: args}
+	o := &runOptions{}
 	f := newRunFlags(o)
-	if err := parseFlags(f, args, "matrix run"); err != nil {
+	if err := o.parse(f, args); err != nil {
 		return nil, err
 	}
 	if f.NArg() > 0 {
@@ -112,9 +89,6 @@ func parseRun(args []string) (*runOptions, error) {
 	if err := o.checkTogether(); err != nil {
 		return nil, err
 	}
-	if !f.Changed("seed") {
-		o.seed = rand.Uint64N(1 << 32) // a short number, because people type it
-	}
 	return o, nil
 }
 
@@ -130,31 +104,7 @@ func (o *runOptions) checkValues() error {
 			return cli.Usagef("leave the flag out for the default", "--%s %d: want at least %d", n.name, n.value, n.least)
 		}
 	}
-	for _, d := range []struct {
-		name   string
-		value  time.Duration
-		zeroOK bool
-	}{
-		{"timeout", o.timeout, false}, {"budget", o.budget, false},
-		{"cooldown", o.cooldown, true}, {"wait-quiet", o.waitQuiet, true},
-	} {
-		if err := checkDuration(o.flags, d.name, d.value, d.zeroOK); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkDuration refuses a duration that is too short, if the user gave it.
-func checkDuration(f *pflag.FlagSet, name string, d time.Duration, zeroOK bool) error {
-	want := "more than 0"
-	if zeroOK {
-		want = "at least 0"
-	}
-	if f.Changed(name) && (d < 0 || d == 0 && !zeroOK) {
-		return cli.Usagef("write a duration as 500ms, 10s or 2h", "--%s %v: want %s", name, d, want)
-	}
-	return nil
+	return o.checkDurations()
 }
 
 // checkTogether refuses flags that are missing, empty or contradict each other.
@@ -170,14 +120,8 @@ func (o *runOptions) checkTogether() error {
 	case o.resume && o.dryRun && o.sessionDir == "":
 		return cli.Usagef("add --session-dir DIR", "--resume with --dry-run needs --session-dir")
 	}
-	var err error
-	o.flags.Visit(func(f *pflag.Flag) { // only flags that the user gave
-		empty := f.Value.String() == "" || f.Name == "launch" && strings.TrimSpace(o.launch) == ""
-		if empty && err == nil {
-			err = cli.Usagef("matrix run --help-all lists the flags", "--%s is empty", f.Name)
-		}
-	})
-	if err != nil || o.launch == "" {
+	o.launch = strings.TrimSpace(o.launch) // so that a blank command counts as empty
+	if err := o.checkNotEmpty(); err != nil || o.launch == "" {
 		return err
 	}
 	for _, f := range []struct {
@@ -191,30 +135,4 @@ func (o *runOptions) checkTogether() error {
 		}
 	}
 	return nil
-}
-
-// parseFlags parses the arguments of any matrix command. If a flag is unknown, the error suggests the most similar one.
-func parseFlags(f *pflag.FlagSet, args []string, command string) error {
-	if slices.Contains(args, helpAllFlag) {
-		return pflag.ErrHelp
-	}
-	err := f.Parse(args)
-	if err == nil || errors.Is(err, pflag.ErrHelp) {
-		return err
-	}
-	var known []string
-	f.VisitAll(func(fl *pflag.Flag) { known = append(known, fl.Name) })
-	hint := command + " --help-all lists the flags"
-	for _, arg := range args { // the error does not say which flag was wrong, so look for the first unknown one
-		name, isFlag := strings.CutPrefix(arg, "--")
-		name, _, _ = strings.Cut(name, "=") // --name=value
-		if !isFlag || name == "" || slices.Contains(known, name) {
-			continue
-		}
-		if near := settings.Nearest(name, known); near != "" {
-			hint = fmt.Sprintf("did you mean --%s?", near)
-		}
-		break
-	}
-	return cli.Usagef(hint, "%w", err)
 }

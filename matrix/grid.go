@@ -3,7 +3,6 @@ package main
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,6 +11,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/runrecord"
+	"felix/internal/session"
 	"felix/internal/settings"
 	"felix/internal/workload"
 	"felix/presets"
@@ -103,20 +103,8 @@ func hasOtherSystems(g *workload.Grid) bool {
 	return slices.ContainsFunc(g.Cells, func(c workload.Cell) bool { return c.Case.System != workload.SystemFelix })
 }
 
-// saveGrid writes a copy of the grid into the directory with the records (the session). --resume reads the copy, because the
-// grid itself may have changed since.
-func saveGrid(dir string, g *workload.Grid) error {
-	text, err := json.MarshalIndent(g, "", "  ")
-	if err != nil {
-		return fmt.Errorf("save the grid: %w", err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, runrecord.GridFile), append(text, '\n'), 0o644); err != nil {
-		return fmt.Errorf("save the grid: %w", err)
-	}
-	return nil
-}
-
-// readSavedGrid reads the copy that saveGrid wrote. digest is that of the grid when the session began, and must still be right.
+// readSavedGrid reads the session's copy of the grid. --resume needs the copy, because the grid itself may have changed since.
+// digest is that of the grid when the session began, and must still be right.
 func readSavedGrid(dir, digest string) (*workload.Grid, error) {
 	name := filepath.Join(dir, runrecord.GridFile)
 	text, err := os.ReadFile(name)
@@ -135,3 +123,18 @@ func readSavedGrid(dir, digest string) (*workload.Grid, error) {
 
 // shortDigest returns the first digits of a digest or commit, which are enough to tell it from others.
 func shortDigest(d string) string { return d[:min(len(d), 12)] }
+
+// sessionGrid lists the cells of all arms for session.json, each once. Arms with different settings run different cells.
+func sessionGrid(name, why string, arms []*session.Arm) *runrecord.SessionGrid {
+	grid := &runrecord.SessionGrid{Name: name, Digest: arms[0].Grid.Digest, Why: why}
+	seen := map[string]bool{}
+	for _, a := range arms {
+		for _, c := range a.Grid.Cells {
+			if key := c.Key(); !seen[key] {
+				seen[key] = true
+				grid.Cells = append(grid.Cells, runrecord.SessionCell{Name: c.Name, Key: key})
+			}
+		}
+	}
+	return grid
+}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"os"
@@ -17,7 +18,7 @@ import (
 
 // prepareRun plans a new session of matrix run, or finds the one that --resume continues. A session is a directory with the
 // records of trials. Its grid lists the measured benchmark cases, which are called cells. prepareRun writes nothing.
-func prepareRun(o *runOptions) (*runner, error) {
+func prepareRun(c *console, o *runOptions) (*runner, error) {
 	var g *workload.Grid
 	if o.grid != "" { // with --resume, it can be left out
 		var err error
@@ -26,7 +27,7 @@ func prepareRun(o *runOptions) (*runner, error) {
 		}
 	}
 	if o.resume {
-		return prepareResumed(o, g)
+		return prepareResumed(c, o, g)
 	}
 	source, err := session.FileSource("--bin", o.bin)
 	if err != nil {
@@ -37,39 +38,19 @@ func prepareRun(o *runOptions) (*runner, error) {
 			return nil, err
 		}
 	}
-	r := newRunner(o, newSession(o, g), g)
+	s := o.newSession(runrecord.SessionKindGrid, "run", g.Name)
+	s.Trials, s.Launch = new(cmp.Or(o.trials, g.Trials)), strings.Fields(o.launch)
+	if o.order == orderListed {
+		s.Order, s.Seed = &o.order, nil
+	}
+	r := newRunner(c, o, s, g)
 	r.source = source
 	r.source.Systems = hasOtherSystems(g)
 	return r, nil
 }
 
-// newSession returns the content of session.json for a new session.
-func newSession(o *runOptions, g *workload.Grid) *runrecord.Session {
-	now := time.Now().UTC()
-	id := runrecord.NewSessionID()
-	dir := o.sessionDir
-	if dir == "" {
-		dir = filepath.Join(o.results, runrecord.SessionDirName(now, g.Name, id))
-	}
-	s := &runrecord.Session{
-		SessionID: id, Kind: runrecord.SessionKindGrid, StartedAt: now, Dir: dir,
-		Grid:   &runrecord.SessionGrid{Name: g.Name, Digest: g.Digest, Why: g.Why, Cells: []runrecord.SessionCell{}},
-		Trials: &g.Trials, Order: &o.order, Launch: strings.Fields(o.launch), Command: append([]string{"matrix", "run"}, o.args...),
-	}
-	for i := range g.Cells {
-		s.Grid.Cells = append(s.Grid.Cells, runrecord.SessionCell{Name: g.Cells[i].Name, Key: g.Cells[i].Key()})
-	}
-	if o.trials > 0 {
-		s.Trials = &o.trials
-	}
-	if o.order == orderRandom {
-		s.Seed = &o.seed
-	}
-	return s
-}
-
 // prepareResumed finds the session to resume and checks that it agrees with the flags. g is nil if the user named no grid.
-func prepareResumed(o *runOptions, g *workload.Grid) (*runner, error) {
+func prepareResumed(c *console, o *runOptions, g *workload.Grid) (*runner, error) {
 	s, err := findSession(o, g)
 	if err != nil {
 		return nil, err
@@ -96,7 +77,7 @@ func prepareResumed(o *runOptions, g *workload.Grid) (*runner, error) {
 	if err := changeSession(s, o); err != nil {
 		return nil, err
 	}
-	r := newRunner(o, s, g)
+	r := newRunner(c, o, s, g)
 	r.resumed = true
 	r.Arms[0].Build.BinarySHA256 = s.BinarySHA256 // reopenSession refuses a binary that has changed
 	r.Arms[0].Binary, err = benchIn(s.Dir)
@@ -168,14 +149,14 @@ func changeSession(s *runrecord.Session, o *runOptions) error {
 }
 
 // newRunner returns the runner of a new or a resumed session.
-func newRunner(o *runOptions, s *runrecord.Session, g *workload.Grid) *runner {
+func newRunner(c *console, o *runOptions, s *runrecord.Session, g *workload.Grid) *runner {
 	// An arm is a latencydemo with its cells. Only matrix ab has several.
 	a := &session.Arm{Grid: g, Build: s.Build}
 	if len(s.Launch) > 0 && os.Getenv(session.TokenEnv) == "" {
 		// The processes of a trial run on several machines. They accept each other only with a common secret.
 		a.Env = []string{session.TokenEnv + "=" + rand.Text()}
 	}
-	r := &runner{opts: o, grid: g}
+	r := &runner{console: c, opts: o, grid: g}
 	r.Session = &session.Session{
 		Session: s, Arms: []*session.Arm{a}, ResumeCommand: "matrix run --resume --session-dir " + cli.Quote(s.Dir),
 		Model: presets.Model(), Timeout: o.timeout, Cooldown: o.cooldown, WaitQuiet: o.waitQuiet, Calibrate: o.calibrate,
@@ -208,19 +189,15 @@ func (r *runner) createSession() error {
 	}
 	if changed := session.SameAwake(r.Stop.Soft, a); changed {
 		r.say("this latencydemo is older and cannot keep processors awake: awake=off")
-		stored := r.Session.Grid // in session.json, where the digest and the keys depend on that setting
-		stored.Digest = workload.Digest(r.grid.Cells)
-		for i := range r.grid.Cells {
-			stored.Cells[i].Key = r.grid.Cells[i].Key()
-		}
 	}
 	if err := a.Describe(r.Stop.Soft); err != nil {
 		return gridUsageError(err)
 	}
 	r.SayWarnings()
-	if err := saveGrid(r.Dir, r.grid); err != nil {
+	if err := writeJSON(r.Dir, runrecord.GridFile, r.grid); err != nil {
 		return err
 	}
+	r.Grid = sessionGrid(r.grid.Name, r.grid.Why, r.Arms)
 	return r.Begin(a.Build)
 }
 

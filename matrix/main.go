@@ -10,12 +10,17 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
+	"github.com/spf13/pflag"
+
 	"felix/internal/cli"
+	"felix/internal/gate"
 	"felix/internal/settings"
 )
 
@@ -58,65 +63,100 @@ exit codes of reproduce: 0 reproduced; 1 not reproduced; 2 no claim; 3 cannot be
 // never 0.
 func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	out := cli.NewOutput(stdout) // remembers failed writes
-	code := dispatch(args, stdin, out, stderr)
-	err := out.Err()
-	if err == nil || code != exitOK {
+	cmd, err := findCommand(args)
+	code := exitOK
+	if err == nil {
+		code, err = cmd.run(&console{stdin: stdin, stdout: out, stderr: stderr, live: cli.NewLive(stderr)}, args[1:])
+	}
+	if errors.Is(err, pflag.ErrHelp) {
+		fmt.Fprint(out, cmd.help(slices.Contains(args, helpAllFlag)))
+		code, err = exitOK, nil
+	}
+	if err == nil && code == exitOK && out.Err() != nil {
+		err = fmt.Errorf("write to stdout: %w", out.Err())
+	}
+	if err == nil {
 		return code
 	}
-	err = fmt.Errorf("write to stdout: %w", err)
-	switch args[0] { // there is one, or dispatch would have failed
-	case "ab", "aa", "bisect", "reproduce": // exit code 1 would be an answer, such as a regression
-		return cannotJudge(stderr, err)
-	}
-	return fail(stderr, err)
-}
-
-// commandNames is for error messages. A new command also belongs into helpText, dispatch and, if exit code 1 is one of its
-// answers, into Main.
-const commandNames = "run, ab, aa, bisect, reproduce or sessions"
-
-// dispatch runs the command that the first argument names.
-func dispatch(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	if len(args) == 0 {
-		return fail(stderr, cli.Usagef("matrix --help shows the commands", "no command given: want %s", commandNames))
-	}
-	switch args[0] {
-	case "run":
-		return runCommand(args[1:], stdout, stderr)
-	case "ab", "aa":
-		return abCommand(args[1:], args[0] == "aa", stdout, stderr)
-	case "bisect":
-		return bisectCommand(args[1:], stdout, stderr)
-	case "reproduce":
-		return reproduceCommand(args[1:], stdout, stderr)
-	case "sessions":
-		return sessionsCommand(args[1:], stdin, stdout, stderr)
-	case "help", "-h", "--help":
-		fmt.Fprintf(stdout, "%s\nflags of run:\n%s\nflags of sessions:\n%s", helpText,
-			newRunFlags(&runOptions{}).FlagUsages(), newSessionsFlags(&sessionsOptions{}).FlagUsages())
-		return exitOK
-	}
-	hint := "matrix --help shows the commands"
-	known := []string{"run", "ab", "aa", "bisect", "reproduce", "sessions", "help"}
-	if near := settings.Nearest(strings.TrimLeft(args[0], "-"), known); near != "" {
-		hint = "did you mean " + near + "?"
-	}
-	return fail(stderr, cli.Usagef(hint, "unknown command %q: want %s", args[0], commandNames))
-}
-
-// fail prints an error and its hint, one line each. It returns exit code 2 for a mistake of the user, and 1 for all others.
-func fail(stderr io.Writer, err error) int {
-	if cli.PrintError(stderr, "matrix", err) {
+	isUsage := cli.PrintError(stderr, "matrix", err)
+	switch {
+	case code == exitBisectSkip || code == exitBisectAbort:
+		return code
+	case cmd.judges:
+		return exitCannotJudge
+	case isUsage:
 		return exitUsage
 	}
 	return exitFailed
 }
 
+// command is what the first argument of matrix names. A new command also belongs into helpText.
+type command struct {
+	name string
+	// run returns the exit code, or an error for Main to print. The error pflag.ErrHelp asks for the help.
+	run    func(c *console, args []string) (code int, err error)
+	help   func(all bool) string // all: with the rare flags
+	judges bool                  // exit code 1 is an answer, such as a regression, so an error must not cause it
+}
+
+var commands = []command{
+	{name: "run", run: runCommand, help: runHelp},
+	abCommand(gate.KindAB),
+	abCommand(gate.KindAA),
+	{name: "bisect", run: bisectCommand, help: bisectHelp, judges: true},
+	{name: "reproduce", run: reproduceCommand, help: reproduceHelp, judges: true},
+	{name: "sessions", run: sessionsCommand, help: sessionsHelp},
+	{name: "help", run: helpCommand},
+}
+
+// findCommand returns the command that the first argument names.
+func findCommand(args []string) (command, error) {
+	const want = "run, ab, aa, bisect, reproduce or sessions"
+	hint := "matrix --help shows the commands"
+	if len(args) == 0 {
+		return command{}, cli.Usagef(hint, "no command given: want %s", want)
+	}
+	name := args[0]
+	if name == "-h" || name == "--help" {
+		name = "help"
+	}
+	var known []string
+	for _, c := range commands {
+		if c.name == name {
+			return c, nil
+		}
+		known = append(known, c.name)
+	}
+	if near := settings.Nearest(strings.TrimLeft(name, "-"), known); near != "" {
+		hint = "did you mean " + near + "?"
+	}
+	return command{}, cli.Usagef(hint, "unknown command %q: want %s", name, want)
+}
+
+func helpCommand(c *console, _ []string) (int, error) {
+	fmt.Fprintf(c.stdout, "%s\nflags of run:\n%s\nflags of sessions:\n%s", helpText,
+		newRunFlags(&runOptions{}).FlagUsages(), newSessionsFlags(&sessionsOptions{}).FlagUsages())
+	return exitOK, nil
+}
+
+// console connects a command with its user.
+type console struct {
+	stdin          io.Reader
+	stdout, stderr io.Writer
+	live           *cli.Live // on stderr
+	stop           cli.Stops // set by watchStops
+}
+
+// say prints a line for the user. Several goroutines may call it.
+func (c *console) say(text string) { c.live.Println("matrix: " + text) }
+
+func (c *console) sayf(format string, args ...any) { c.say(fmt.Sprintf(format, args...)) }
+
 // watchStops lets the user stop the command with Ctrl-C. The first one cancels the context stop.Soft: the running trial
-// is finished, and say tells the user so. The second one cancels stop.Hard: the running trial is killed. release ends the
-// watching.
-func watchStops(say func(string)) (stop cli.Stops, release func()) {
-	return cli.WatchStops(func() {
-		say("interrupted: stopping after the running trial; press Ctrl-C again to stop at once")
+// is finished. The second one cancels stop.Hard: the running trial is killed. release ends the watching.
+func (c *console) watchStops() (release func()) {
+	c.stop, release = cli.WatchStops(func() {
+		c.say("interrupted: stopping after the running trial; press Ctrl-C again to stop at once")
 	})
+	return release
 }

@@ -19,7 +19,7 @@ func TestBudgetDropsTrialsEvenly(t *testing.T) {
 	}
 	planOf := func(budget time.Duration) *plan {
 		order := orderRandom
-		return newPlan(newRunner(&runOptions{cooldown: time.Second, budget: budget}, &runrecord.Session{Trials: &g.Trials, Order: &order}, g))
+		return newPlan(newRunner(&console{}, &runOptions{commonOptions: commonOptions{cooldown: time.Second, budget: budget}}, &runrecord.Session{Trials: &g.Trials, Order: &order}, g))
 	}
 	one := planOf(0).duration() / 5
 	for _, tt := range []struct {

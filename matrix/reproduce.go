@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -41,51 +39,45 @@ type reproduction struct {
 const exitNotReproducible = 3
 
 // reproduceCommand runs matrix reproduce and returns the exit code.
-func reproduceCommand(args []string, stdout, stderr io.Writer) int {
-	o := &abOptions{args: args}
+func reproduceCommand(c *console, args []string) (int, error) {
+	o := &abOptions{}
 	f := newReproduceFlags(o)
-	err := parseFlags(f, args, "matrix reproduce")
-	if errors.Is(err, pflag.ErrHelp) {
-		fmt.Fprint(stdout, reproduceHelp())
-		return exitOK
-	}
+	err := o.parse(f, args)
 	if err != nil {
-		return cannotJudge(stderr, err)
+		return 0, err
 	}
 	if f.NArg() != 1 {
-		return cannotJudge(stderr,
-			cli.Usagef("matrix reproduce --help shows how to call it", "want one claim, not %d words", f.NArg()))
+		return 0, cli.Usagef("matrix reproduce --help shows how to call it", "want one claim, not %d words", f.NArg())
 	}
 	if o.canary != "" {
 		if o.slowBy, err = parseShare(o.canary); err != nil {
-			return cannotJudge(stderr, cli.Usagef("write it as --canary 20%", "--canary %w", err))
+			return 0, err
 		}
 	}
 	claimed, err := claim.Read(f.Arg(0))
 	if err != nil {
-		return cannotJudge(stderr, cli.Usagef("analysis claim writes such a file", "%w", err))
+		return 0, cli.Usagef("analysis claim writes such a file", "%w", err)
 	}
 	r := &reproduction{claimed: claimed}
-	if r.obstacle, err = r.prepare(o, stdout, stderr); err != nil {
-		return cannotJudge(stderr, err)
+	if r.obstacle, err = r.prepare(c, o); err != nil {
+		return 0, err
 	}
-	fmt.Fprintf(stderr, "claim      %s\n", claimed)
+	fmt.Fprintf(c.stderr, "claim      %s\n", claimed)
 	if o.dryRun {
-		return exitOK
+		return exitOK, nil
 	}
 	if r.obstacle == "" {
-		stop, release := watchStops(r.x.say)
+		release := c.watchStops()
 		defer release()
-		r.x.stop = stop
 		if err := r.measure(); err != nil {
-			return cannotJudge(stderr, err)
+			return 0, err
 		}
 	}
-	return r.printAnswer(stdout)
+	return r.printAnswer(c.stdout), nil
 }
 
 // prepare plans the pairs, and prints the plan. If the claim can never be judged on this machine, it only returns the obstacle.
-func (r *reproduction) prepare(o *abOptions, stdout, stderr io.Writer) (obstacle string, err error) {
+func (r *reproduction) prepare(c *console, o *abOptions) (obstacle string, err error) {
 	if r.claimed.Base == nil {
 		return "it is an absolute figure, which depends on the machine; latencydemo --against compares a case with its relay", nil
 	}
@@ -96,14 +88,11 @@ func (r *reproduction) prepare(o *abOptions, stdout, stderr io.Writer) (obstacle
 	if err != nil || obstacle != "" {
 		return obstacle, err
 	}
-	o.seed = rand.Uint64N(1 << 32)
 	o.unequal = true // the claim says what it compares
-	if o.sessionDir == "" {
-		o.sessionDir = filepath.Join(o.results, runrecord.SessionDirName(time.Now(), "reproduce", runrecord.NewSessionID()))
-	}
+	o.sessionDir = o.newDir(time.Now(), "reproduce", runrecord.NewSessionID())
 	most := claim.Looks[len(claim.Looks)-1] // the claim is judged after these numbers of pairs
 	x := &experiment{
-		opts: o, model: presets.Model(), pairs: most, stdout: stdout, stderr: stderr, live: cli.NewLive(stderr),
+		opts: o, model: presets.Model(), pairs: most, console: c,
 		arms: []*arm{claimArm(verdict.Base, r.claimed.Base, base), claimArm(verdict.Head, &r.claimed.Head, head)},
 		gate: &gate.Gate{Name: "claim", Why: "Whether a claim can be reproduced: " + r.claimed.String()},
 	}
@@ -115,7 +104,7 @@ func (r *reproduction) prepare(o *abOptions, stdout, stderr io.Writer) (obstacle
 	}
 	x.enough = r.judge // in place of the gate
 	r.x = x
-	fmt.Fprintf(stderr, "build      %s\npairs      %d to %d: at most %s\n", head, claim.Looks[0], most, about(x.timeFor(most)))
+	fmt.Fprintf(c.stderr, "build      %s\npairs      %d to %d: at most %s\n", head, claim.Looks[0], most, about(x.timeFor(most)))
 	return "", session.CheckVacant(o.sessionDir)
 }
 
@@ -172,10 +161,8 @@ func claimArm(name string, side *claim.Side, source session.Source) *arm {
 // measure runs pairs until judge has seen enough. Then answer or obstacle is set.
 func (r *reproduction) measure() error {
 	x := r.x
-	x.prepareSession()
 	release, err := x.openSession()
-	var unfit unfitError // for example, a build does not know a setting
-	if errors.As(err, &unfit) {
+	if _, unfit := errors.AsType[unfitError](err); unfit { // for example, a build does not know a setting
 		r.obstacle = textWithHint(err)
 		return nil
 	}
@@ -220,7 +207,7 @@ func (r *reproduction) judge(pair int) (enough bool) {
 	}
 	r.answer = r.claimed.Judge(measured)
 	if r.answer == claim.Undecided {
-		r.x.say(fmt.Sprintf("%d pairs: %s, not decided yet", pair, measured.Figure()))
+		r.x.sayf("%d pairs: %s, not decided yet", pair, measured.Figure())
 	}
 	return r.answer != claim.Undecided
 }
@@ -274,10 +261,7 @@ func buildName(b *runrecord.Build) string {
 var reproduceFlags = []string{"timeout", "cooldown", "results", "session-dir", "canary", "no-wait", "dry-run"}
 
 func newReproduceFlags(o *abOptions) *pflag.FlagSet {
-	f := pflag.NewFlagSet("matrix reproduce", pflag.ContinueOnError)
-	f.SortFlags = false
-	f.Usage = func() {} // reproduceCommand prints errors and the help itself
-	f.SetOutput(io.Discard)
+	f := newFlagSet("matrix reproduce")
 	f.StringVar(&o.bin, "build", "", "commit or latencydemo binary to measure (default: this checkout)")
 	all := newABFlags(o)
 	for _, name := range reproduceFlags {
@@ -286,7 +270,7 @@ func newReproduceFlags(o *abOptions) *pflag.FlagSet {
 	return f
 }
 
-func reproduceHelp() string {
+func reproduceHelp(bool) string {
 	return fmt.Sprintf(`matrix reproduce measures a claim again, on this machine.
 
 usage: matrix reproduce CLAIM.json [flags]

@@ -3,12 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"slices"
 	"time"
-
-	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
 	"felix/internal/session"
@@ -17,39 +13,28 @@ import (
 
 // runCommand runs matrix run. It measures every cell of a grid in several trials and then prints a table. A grid is a list of
 // benchmark cases, which are called cells. The result is the exit code.
-func runCommand(args []string, stdout, stderr io.Writer) int {
+func runCommand(c *console, args []string) (int, error) {
 	o, err := parseRun(args)
-	if errors.Is(err, pflag.ErrHelp) {
-		fmt.Fprint(stdout, runHelp(slices.Contains(args, helpAllFlag)))
-		return exitOK
-	}
 	if err != nil {
-		return fail(stderr, err)
+		return 0, err
 	}
-	r, err := prepareRun(o)
+	r, err := prepareRun(c, o)
 	if err != nil {
-		return fail(stderr, err)
+		return 0, err
 	}
-	r.stdout, r.stderr, r.live = stdout, stderr, cli.NewLive(stderr)
 	if o.dryRun {
-		if err := r.dryRun(); err != nil {
-			return fail(stderr, err)
-		}
-		return exitOK
+		return exitOK, r.dryRun()
 	}
-	stop, release := watchStops(r.say)
+	release := c.watchStops()
 	defer release()
-	r.Stop = stop
-	code, err := r.run()
-	if err != nil {
-		return fail(stderr, err)
-	}
-	return code
+	r.Stop = c.stop
+	return r.run()
 }
 
 // runner is one call of matrix run.
 type runner struct {
 	*session.Session // runs the trials and records them in a directory
+	*console
 
 	opts    *runOptions
 	grid    *workload.Grid  // the cells to measure; Session.Grid only lists their names
@@ -61,13 +46,7 @@ type runner struct {
 	plan             *plan     // the trials that were left at the start
 	progress         *progress
 	repeatsAnnounced bool // the user knows that noisy trials are repeated
-
-	stdout, stderr io.Writer
-	live           *cli.Live // on stderr
 }
-
-// say prints a line for the user. Several goroutines may call it.
-func (r *runner) say(text string) { r.live.Println("matrix: " + text) }
 
 // dryRun prints the plan. For a resumed session it prints only what is left to run.
 func (r *runner) dryRun() error {
@@ -159,7 +138,7 @@ func (r *runner) announceRepeats(noisy []session.Slot, enoughTime bool) {
 		r.addNote(text)
 	}
 	if !enoughTime {
-		r.say(fmt.Sprintf("budget %v: no time is left to repeat %d noisy trials", r.opts.budget, len(noisy)))
+		r.sayf("budget %v: no time is left to repeat %d noisy trials", r.opts.budget, len(noisy))
 		return
 	}
 	r.progress.add(noisy)
@@ -182,8 +161,8 @@ func (r *runner) trialEnded(d session.Done) {
 	complete := r.design.Filled(d.Slot) // it was measured, or no attempt is left
 	r.progress.finish(d, complete)
 	if !complete && session.OutcomeOf(d.Record).Failed && r.Stop.Soft.Err() == nil {
-		r.say(fmt.Sprintf("%s, trial %d: trying again, attempt %d of %d",
-			r.grid.Cells[d.Cell].Name, d.Slot.Trial, r.design.Attempt(d.Slot), r.opts.retries+1))
+		r.sayf("%s, trial %d: trying again, attempt %d of %d",
+			r.grid.Cells[d.Cell].Name, d.Slot.Trial, r.design.Attempt(d.Slot), r.opts.retries+1)
 	}
 }
 

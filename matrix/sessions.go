@@ -24,16 +24,12 @@ import (
 
 // sessionsCommand runs matrix sessions, which lists, shows or removes sessions. A session is a directory with the records of
 // trials. The result is the exit code.
-func sessionsCommand(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+func sessionsCommand(c *console, args []string) (int, error) {
 	o := &sessionsOptions{}
 	f := newSessionsFlags(o)
-	err := parseFlags(f, args, "matrix sessions")
-	if errors.Is(err, pflag.ErrHelp) {
-		fmt.Fprint(stdout, sessionsHelp())
-		return exitOK
-	}
+	err := parseFlags(f, args)
 	if err != nil {
-		return fail(stderr, err)
+		return 0, err
 	}
 	const help = "matrix sessions --help shows the commands"
 	command := f.Arg(0) // "" if there is none
@@ -45,11 +41,11 @@ func sessionsCommand(args []string, stdin io.Reader, stdout, stderr io.Writer) i
 	case f.Changed("yes") && command != "remove":
 		err = cli.Usagef("leave --yes out", "--yes works only with remove")
 	case command == "list" && len(ids) == 0:
-		err = listSessions(o, stdout, stderr)
+		err = listSessions(o, c.stdout, c.stderr)
 	case command == "show" && len(ids) == 1:
-		err = showSession(o, ids[0], stdout, stderr)
+		err = showSession(o, ids[0], c.stdout, c.stderr)
 	case command == "remove" && len(ids) > 0:
-		err = removeSessions(o, ids, stdin, stdout)
+		err = removeSessions(o, ids, c.stdin, c.stdout)
 	case command == "list" || command == "show" || command == "remove": // with too many ids, or too few
 		err = cli.Usagef(help, "sessions %s: wrong number of ids: %d", command, len(ids))
 	case command == "":
@@ -61,10 +57,7 @@ func sessionsCommand(args []string, stdin io.Reader, stdout, stderr io.Writer) i
 		}
 		err = cli.Usagef(hint, "sessions %s: want list, show or remove", command)
 	}
-	if err != nil {
-		return fail(stderr, err)
-	}
-	return exitOK
+	return exitOK, err
 }
 
 // sessionsOptions holds the flags of matrix sessions.
@@ -74,16 +67,13 @@ type sessionsOptions struct {
 }
 
 func newSessionsFlags(o *sessionsOptions) *pflag.FlagSet {
-	f := pflag.NewFlagSet("matrix sessions", pflag.ContinueOnError)
-	f.SortFlags = false
-	f.Usage = func() {} // sessionsCommand prints errors and the help itself
-	f.SetOutput(io.Discard)
+	f := newFlagSet("matrix sessions")
 	f.StringVar(&o.results, "results", "results", "directory that holds the sessions")
 	f.BoolVar(&o.yes, "yes", false, "remove without asking")
 	return f
 }
 
-func sessionsHelp() string {
+func sessionsHelp(bool) string {
 	return `matrix sessions lists, shows and removes sessions.
 
 usage: matrix sessions list [--results DIR]

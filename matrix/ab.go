@@ -263,7 +263,5 @@ func (x *experiment) writePlan(w io.Writer) {
 	if x.opts.budget > 0 {
 		fmt.Fprintf(w, "budget     %v: the result is inconclusive if the gate cannot decide by then\n", x.opts.budget)
 	}
-	if need, err := s.MinPairs(x.tests); err == nil {
-		fmt.Fprintf(w, "at least   %d valid pairs are needed to find a regression\n", need)
-	}
+	fmt.Fprintf(w, "at least   %d valid pairs are needed to find a regression\n", s.MinPairs(x.tests))
 }

@@ -168,14 +168,6 @@ func (a *arm) findCell(key string) int {
 	return slices.IndexFunc(a.Grid.Cells, func(c workload.Cell) bool { return c.Key() == key })
 }
 
-func armNames(arms []*arm) []string {
-	var names []string
-	for _, a := range arms {
-		names = append(names, a.Name)
-	}
-	return names
-}
-
 // armFactors returns the sorted names of the settings in which the arms differ. The key of a cell lists its settings, as in
 // "payload=256 batch=1".
 func (x *experiment) armFactors() []string {

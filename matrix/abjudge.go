@@ -1,11 +1,9 @@
 package main
 
 import (
-	"fmt"
 	"slices"
 
 	"felix/internal/cli"
-	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
 )
@@ -38,7 +36,7 @@ func (x *experiment) decide(pair int) {
 
 // decideArms is decide for three or more arms. Every two of them are compared.
 func (x *experiment) decideArms(look int) {
-	names := armNames(x.arms)
+	names := x.description.ArmNames()
 	cells, err := verdict.Rounds(x.records(), names, x.armFactors()...)
 	if err != nil {
 		x.result = x.description.ArmsWithNotes(verdict.BrokenArms(x.spec, names, err.Error()))
@@ -48,36 +46,10 @@ func (x *experiment) decideArms(look int) {
 		if v := verdict.JudgeArms(x.spec, names, cells, look); v.Outcome != verdict.Continue {
 			x.result = x.description.ArmsWithNotes(v)
 		}
-		return
-	}
-	for i, name := range names {
-		for _, other := range names[:i] {
-			if reasons, broken := x.cannotCompare(cells, other, name); broken {
-				x.result = x.description.ArmsWithNotes(verdict.BrokenArms(x.spec, names, reasons...))
-				return
-			}
-		}
+	} else if v, decided := verdict.EarlyArms(x.spec, names, cells); decided {
+		x.result = x.description.ArmsWithNotes(v)
 	}
 }
-
-// cannotCompare reports whether two arms cannot be compared, even with more pairs, and why.
-func (x *experiment) cannotCompare(cells []verdict.ArmCell, first, second string) (reasons []string, broken bool) {
-	var two []verdict.Cell
-	for i := range cells {
-		two = append(two, cells[i].Between(first, second))
-	}
-	v, decided := verdict.Early(x.spec, two)
-	if !decided || v.Outcome != verdict.CannotJudge {
-		return nil, false
-	}
-	for _, reason := range v.Reasons {
-		reasons = append(reasons, fmt.Sprintf("%s against %s: %s", second, first, reason))
-	}
-	return reasons, true
-}
-
-// judgeAll judges all recorded pairs from the start, look by look. Unlike decide, it always has a result.
-func (x *experiment) judgeAll() gate.Result { return gate.Judge(x.description, x.spec, x.records()) }
 
 // records returns what the verdict is based on: the trials, and the speed checks of the machine beside them (Sentinels).
 func (x *experiment) records() []*runrecord.Record {

@@ -69,7 +69,7 @@ func (x *experiment) measure() error {
 	if x.result != nil || x.opts.aa {
 		return nil
 	}
-	result := x.judgeAll()
+	result := gate.Judge(x.description, x.spec, x.records())                   // unlike decide, it always has a result
 	if two, ok := result.(gate.TwoArms); ok && two.TooEarly && x.budgetSpent { // only the budget was too short for a verdict
 		two.Outcome = verdict.Inconclusive
 		result = two

@@ -63,7 +63,7 @@ func (x *experiment) explainsFailures() bool {
 
 // armsToExplain returns base and head. If there are more arms, it returns the first one and one that is worse.
 func (x *experiment) armsToExplain(v gate.Result) (base, head string) {
-	names := armNames(x.arms)
+	names := x.description.ArmNames()
 	if arms, ok := v.(gate.ManyArms); ok {
 		for _, c := range arms.Comparisons {
 			if c.A == names[0] && c.Verdict.Outcome == verdict.Fail {

@@ -92,10 +92,7 @@ func comparisons(records []*runrecord.Record, experiment *gate.Experiment, arms 
 
 // betweenArms returns the comparisons of matrix ab.
 func betweenArms(records []*runrecord.Record, experiment *gate.Experiment, arms string) ([]comparison, error) {
-	var names []string
-	for _, a := range experiment.Arms {
-		names = append(names, a.Name)
-	}
+	names := experiment.ArmNames()
 	head, base := verdict.Head, verdict.Base
 	if arms != "" {
 		head, base, _ = strings.Cut(arms, "/")

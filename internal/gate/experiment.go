@@ -128,7 +128,7 @@ func Judge(x *Experiment, spec verdict.Spec, records []*runrecord.Record) Result
 
 // judgeArms compares three or more arms, each with each.
 func (x *Experiment) judgeArms(spec verdict.Spec, records []*runrecord.Record) ManyArms {
-	names := x.armNames()
+	names := x.ArmNames()
 	cells, err := verdict.Rounds(records, names, x.ArmFactors...)
 	if err != nil {
 		return x.ArmsWithNotes(verdict.BrokenArms(spec, names, err.Error()))
@@ -136,7 +136,8 @@ func (x *Experiment) judgeArms(spec verdict.Spec, records []*runrecord.Record) M
 	return x.ArmsWithNotes(verdict.GateArms(spec, names, cells))
 }
 
-func (x *Experiment) armNames() []string {
+// ArmNames returns the names of the arms, in their order.
+func (x *Experiment) ArmNames() []string {
 	names := make([]string, len(x.Arms))
 	for i := range x.Arms {
 		names[i] = x.Arms[i].Name
@@ -146,9 +147,6 @@ func (x *Experiment) armNames() []string {
 
 // Counted returns the records without the superseded ones.
 func (x *Experiment) Counted(records []*runrecord.Record) []*runrecord.Record {
-	if len(x.Superseded) == 0 {
-		return records
-	}
 	superseded := func(r *runrecord.Record) bool { return slices.Contains(x.Superseded, r.RunID) }
 	return slices.DeleteFunc(slices.Clone(records), superseded)
 }

@@ -21,7 +21,7 @@ func Explain(s *runrecord.Session, base, head string, say func(format string, ar
 	if err != nil {
 		return nil, err
 	}
-	names := x.armNames()
+	names := x.ArmNames()
 	for _, name := range []string{base, head} {
 		if !slices.Contains(names, name) {
 			return nil, fmt.Errorf("%s has no arm %q: want two of %v", s.Dir, name, names)

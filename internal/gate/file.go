@@ -167,11 +167,9 @@ func (f *file) spec(now time.Time) (verdict.Spec, error) {
 		s.Metrics = append(s.Metrics, runrecord.Metric(m))
 	}
 	if f.Inconclusive != "" {
-		onInconclusive, err := verdict.ParseOnInconclusive(f.Inconclusive)
-		if err != nil {
+		if err := s.Inconclusive.UnmarshalText([]byte(f.Inconclusive)); err != nil {
 			return s, err
 		}
-		s.Inconclusive = onInconclusive
 	}
 	for i, w := range f.Waivers {
 		expiry, err := time.Parse(time.DateOnly, w.Expiry)

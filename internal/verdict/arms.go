@@ -61,11 +61,7 @@ func (f Finding) String() string { return textOf(findingTexts, int(f)) }
 
 func (f Finding) MarshalText() ([]byte, error) { return []byte(f.String()), nil }
 
-func (f *Finding) UnmarshalText(text []byte) error {
-	i, err := parse("finding", findingTexts, string(text))
-	*f = Finding(i)
-	return err
-}
+func (f *Finding) UnmarshalText(text []byte) error { return parse(f, "finding", findingTexts, text) }
 
 // JudgeArms compares every two of the arms at one look: after Spec.Looks[look] rounds. In a round, each arm has one trial.
 //
@@ -149,6 +145,26 @@ func GateArms(spec Spec, arms []string, cells []ArmCell) ArmsVerdict {
 	return v
 }
 
+// EarlyArms reports whether two of the arms cannot be compared, even with more rounds, and returns that verdict.
+func EarlyArms(spec Spec, arms []string, cells []ArmCell) (v ArmsVerdict, decided bool) {
+	for i, b := range arms {
+		for _, a := range arms[:i] {
+			if two, decided := Early(spec, between(cells, a, b)); decided && two.Outcome == CannotJudge {
+				return BrokenArms(spec, arms, against(a, b, two.Reasons)...), true
+			}
+		}
+	}
+	return v, false
+}
+
+// against begins each reason with the names of the compared arms.
+func against(a, b string, reasons []string) (named []string) {
+	for _, reason := range reasons {
+		named = append(named, fmt.Sprintf("%s against %s: %s", b, a, reason))
+	}
+	return named
+}
+
 // BrokenArms returns the verdict CannotJudge, with the reasons, for input that cannot be compared.
 func BrokenArms(spec Spec, arms []string, reasons ...string) ArmsVerdict {
 	_, v, _ := newArmsVerdict(spec, arms) // an error is in v.Reasons
@@ -195,9 +211,7 @@ func (v *ArmsVerdict) compareAll(s *Spec, cells []ArmCell) {
 			c.test(s, between(cells, a, b))
 			// If a has failed before it was tested, its trials are invalid. Then the outcome is fail in any case.
 			if c.Verdict.Outcome == CannotJudge && !v.hasFailed(a) {
-				for _, reason := range c.Verdict.Reasons {
-					v.cannotJudge(fmt.Sprintf("%s against %s: %s", b, a, reason))
-				}
+				v.cannotJudge(against(a, b, c.Verdict.Reasons)...)
 			}
 			v.Comparisons = append(v.Comparisons, c)
 		}
@@ -268,7 +282,7 @@ func (v *ArmsVerdict) correctPValues(s *Spec) error {
 	if v.Tests == 0 {
 		return nil // no comparison was tested
 	}
-	if err := s.checkFeasible(v.Tests); err != nil {
+	if err := s.CheckFeasible(v.Tests); err != nil {
 		return err
 	}
 	corrected := stat.Holm(raw)
@@ -285,7 +299,6 @@ func (v *ArmsVerdict) setOutcome() {
 	undecided, failed, untested := false, false, false
 	for i := range v.Comparisons {
 		c := &v.Comparisons[i]
-		against := fmt.Sprintf("%s against %s: ", c.B, c.A)
 		switch c.Verdict.Outcome {
 		case CannotJudge: // the trials of A are invalid, so A has failed already
 			continue
@@ -297,15 +310,13 @@ func (v *ArmsVerdict) setOutcome() {
 				m := &c.Metrics[k]
 				undecided = undecided || m.Finding == Undecided
 				if last && m.Finding == Undecided {
-					v.Reasons = append(v.Reasons, fmt.Sprintf("%s%s: undecided (smallest change that the gate can find %s)",
-						against, m.Result.String(), percent3(float64(m.Result.MDE))))
+					v.Reasons = append(v.Reasons, fmt.Sprintf("%s against %s: %s: undecided (smallest change that the gate can find %s)",
+						c.B, c.A, m.Result.String(), percent3(float64(m.Result.MDE))))
 				}
 			}
 		}
 		failed = failed || c.A == v.Arms[0] && c.Verdict.Outcome == Fail
-		for _, reason := range c.Verdict.Reasons {
-			v.Reasons = append(v.Reasons, against+reason)
-		}
+		v.Reasons = append(v.Reasons, against(c.A, c.B, c.Verdict.Reasons)...)
 	}
 	switch {
 	case untested:

@@ -95,7 +95,6 @@ func (g *simulated) fill(w *world, rng *rand.Rand, seed uint64) {
 		orders := verdict.Orders([]string{verdict.Base, verdict.Head}, len(c.Pairs), seed+uint64(k))
 		for i := range c.Pairs {
 			p := &c.Pairs[i]
-			p.Order = orders[i][0] + " " + orders[i][1]
 			for place, arm := range orders[i] {
 				at := w.drift*float64(2*i+place)/float64(2*len(c.Pairs)) + w.second*float64(place)
 				r, side, d := p.Base, 0, [2]float64{at + noise(), at + noise()}

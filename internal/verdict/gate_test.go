@@ -334,15 +334,16 @@ func TestFeasible(t *testing.T) {
 		{verdict.Spec{Looks: []int{1}, Alpha: 0.5}, 2, 2, false},
 		{verdict.Spec{Alpha: 1e-300}, 1, 999, false},
 	} {
-		need, err := tt.spec.MinPairs(tt.m)
+		spec, err := tt.spec.Resolve()
+		need := spec.MinPairs(tt.m)
 		if err != nil || need != tt.need {
 			t.Errorf("%+v: MinPairs(%d) = %d, %v, want %d", tt.spec, tt.m, need, err, tt.need)
 		}
-		if err := tt.spec.CheckFeasible(tt.m); (err == nil) != tt.ok {
+		if err := spec.CheckFeasible(tt.m); (err == nil) != tt.ok {
 			t.Errorf("%+v: CheckFeasible(%d) = %v, want ok %v", tt.spec, tt.m, err, tt.ok)
 		}
 	}
-	if err := (verdict.Spec{}).CheckFeasible(0); err == nil {
+	if err := (&verdict.Spec{}).CheckFeasible(0); err == nil {
 		t.Error("no tests are feasible")
 	}
 	if m, err := (verdict.Spec{}).Tests([]runrecord.Case{throughputCase, latencyCase}); m != 4 || err != nil {
@@ -355,16 +356,18 @@ func TestFeasible(t *testing.T) {
 
 func TestTexts(t *testing.T) {
 	for _, o := range []verdict.Outcome{verdict.CannotJudge, verdict.Pass, verdict.Fail, verdict.Inconclusive, verdict.Continue} {
-		if back, err := verdict.ParseOutcome(o.String()); back != o || err != nil {
+		var back verdict.Outcome
+		if err := back.UnmarshalText([]byte(o.String())); back != o || err != nil {
 			t.Errorf("%v read back %v, %v", o, back, err)
 		}
 	}
 	for _, p := range []verdict.OnInconclusive{verdict.Neutral, verdict.FailInconclusive, verdict.PassInconclusive} {
-		if back, err := verdict.ParseOnInconclusive(p.String()); back != p || err != nil {
+		var back verdict.OnInconclusive
+		if err := back.UnmarshalText([]byte(p.String())); back != p || err != nil {
 			t.Errorf("%v read back %v, %v", p, back, err)
 		}
 	}
-	_, err := verdict.ParseOnInconclusive("maybe")
+	err := new(verdict.OnInconclusive).UnmarshalText([]byte("maybe"))
 	if want := `on_inconclusive "maybe": want neutral, fail or pass`; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}

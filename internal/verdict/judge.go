@@ -90,7 +90,7 @@ func (v *Verdict) examineCells(s *Spec, cells []Cell, planned int) (examined []e
 		}
 		v.Tests += len(examined[i].gated)
 	}
-	if err := s.checkFeasible(v.Tests); err != nil {
+	if err := s.CheckFeasible(v.Tests); err != nil {
 		v.cannotJudge(err.Error())
 		return nil, true
 	}
@@ -214,7 +214,7 @@ func (v *Verdict) explainSentinels() {
 
 // rejectTooFewPairs ends the last look if a metric has so few pairs left that it could never fail.
 func (v *Verdict) rejectTooFewPairs(s *Spec) (decided bool) {
-	need := s.minPairs(v.Tests)
+	need := s.MinPairs(v.Tests)
 	for i := range v.Metrics {
 		if r := &v.Metrics[i]; r.N < need {
 			v.cannotJudge(fmt.Sprintf("%s: %d valid pairs are too few to find a regression: want at least %d",

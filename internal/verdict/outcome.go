@@ -44,15 +44,7 @@ func (o Outcome) String() string { return textOf(outcomeTexts, int(o)) }
 
 func (o Outcome) MarshalText() ([]byte, error) { return []byte(o.String()), nil }
 
-func ParseOutcome(s string) (Outcome, error) {
-	i, err := parse("outcome", outcomeTexts, s)
-	return Outcome(i), err
-}
-
-func (o *Outcome) UnmarshalText(text []byte) (err error) {
-	*o, err = ParseOutcome(string(text))
-	return err
-}
+func (o *Outcome) UnmarshalText(text []byte) error { return parse(o, "outcome", outcomeTexts, text) }
 
 // OnInconclusive decides the exit code of an inconclusive gate.
 type OnInconclusive uint8
@@ -69,14 +61,8 @@ func (p OnInconclusive) String() string { return textOf(onInconclusiveTexts, int
 
 func (p OnInconclusive) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
-func ParseOnInconclusive(s string) (OnInconclusive, error) {
-	i, err := parse("on_inconclusive", onInconclusiveTexts, s)
-	return OnInconclusive(i), err
-}
-
-func (p *OnInconclusive) UnmarshalText(text []byte) (err error) {
-	*p, err = ParseOnInconclusive(string(text))
-	return err
+func (p *OnInconclusive) UnmarshalText(text []byte) error {
+	return parse(p, "on_inconclusive", onInconclusiveTexts, text)
 }
 
 // ExitCode returns the exit code of the outcome. For an inconclusive one, p decides.
@@ -98,12 +84,14 @@ func textOf(texts []string, i int) string {
 	return fmt.Sprintf("%d?", i)
 }
 
-// parse returns the index of s in texts. The error names the valid texts, and what they are for.
-func parse(what string, texts []string, s string) (int, error) {
-	if i := slices.Index(texts, s); i >= 0 {
-		return i, nil
+// parse sets value to the index of text in texts. The error names the valid texts, and what they are for.
+func parse[T ~uint8](value *T, what string, texts []string, text []byte) error {
+	i := slices.Index(texts, string(text))
+	if i < 0 {
+		return fmt.Errorf("%s %q: want %s", what, text, oneOf(texts))
 	}
-	return 0, fmt.Errorf("%s %q: want %s", what, s, oneOf(texts))
+	*value = T(i)
+	return nil
 }
 
 // oneOf joins choices for a message: "a, b or c".

@@ -21,7 +21,6 @@ const (
 // Pair is one trial of each arm. They ran back to back, so that the machine was in the same state.
 type Pair struct {
 	Index     int               `json:"index"`     // from 0
-	Order     string            `json:"order"`     // "base head" or "head base"; "" if a trial is missing
 	Discarded bool              `json:"discarded"` // true for pair 0, which only warms up the machine
 	Base      *runrecord.Record `json:"base"`      // nil if the trial is missing
 	Head      *runrecord.Record `json:"head"`
@@ -38,8 +37,6 @@ type Cell struct {
 // Round is a Pair for any number of arms.
 type Round struct {
 	Index     int
-	Order     []string // arms in the order in which they ran
-	Discarded bool
 	Trials    map[string]*runrecord.Record  // by arm
 	Sentinels map[string]map[string]float64 // by arm and name
 }
@@ -61,15 +58,8 @@ type ArmCell struct {
 // A record that is read twice counts once. If an interrupted trial was run again, only the new one counts. Pairs fails
 // if there are no records, if a record has no pair or an unknown arm, and if an arm has two trials in a pair.
 func Pairs(records []*runrecord.Record, armFactors ...string) ([]Cell, error) {
-	armCells, err := Rounds(records, []string{Base, Head}, armFactors...)
-	if err != nil {
-		return nil, err
-	}
-	cells := make([]Cell, 0, len(armCells))
-	for i := range armCells {
-		cells = append(cells, armCells[i].Between(Base, Head))
-	}
-	return cells, nil
+	cells, err := Rounds(records, []string{Base, Head}, armFactors...)
+	return between(cells, Base, Head), err
 }
 
 // Rounds groups records as Pairs does, but for two or more arms with any names.
@@ -105,9 +95,6 @@ func Rounds(records []*runrecord.Record, arms []string, armFactors ...string) ([
 	out := make([]ArmCell, 0, len(cells))
 	for _, c := range cells {
 		slices.SortFunc(c.Rounds, func(a, b Round) int { return cmp.Compare(a.Index, b.Index) })
-		for i := range c.Rounds {
-			c.Rounds[i].setOrder()
-		}
 		c.setCase(arms)
 		out = append(out, *c)
 	}
@@ -134,7 +121,7 @@ func (c *ArmCell) round(index int) *Round {
 	if i < 0 {
 		i = len(c.Rounds)
 		c.Rounds = append(c.Rounds, Round{
-			Index: index, Discarded: index == 0,
+			Index:  index,
 			Trials: map[string]*runrecord.Record{}, Sentinels: map[string]map[string]float64{},
 		})
 	}
@@ -158,21 +145,6 @@ func (round *Round) add(r *runrecord.Record) error {
 	return nil
 }
 
-// setOrder sorts the arms by their place in the session or, if the records lack it, by their start times.
-func (round *Round) setOrder() {
-	for arm := range round.Trials {
-		round.Order = append(round.Order, arm)
-	}
-	slices.SortFunc(round.Order, func(a, b string) int {
-		ra, rb := round.Trials[a], round.Trials[b]
-		byOrder := 0
-		if ra.Order != nil && rb.Order != nil {
-			byOrder = cmp.Compare(*ra.Order, *rb.Order)
-		}
-		return cmp.Or(byOrder, ra.StartedAt.Compare(rb.StartedAt), cmp.Compare(a, b))
-	})
-}
-
 // setCase takes the case from the first arm that has a trial.
 func (c *ArmCell) setCase(arms []string) {
 	for _, arm := range arms {
@@ -190,13 +162,7 @@ func (c *ArmCell) Between(base, head string) Cell {
 	out := Cell{Name: c.Name, Case: c.Case}
 	for i := range c.Rounds {
 		round := &c.Rounds[i]
-		p := Pair{Index: round.Index, Discarded: round.Discarded, Base: round.Trials[base], Head: round.Trials[head]}
-		if p.Base != nil && p.Head != nil {
-			p.Order = Base + " " + Head
-			if slices.Index(round.Order, head) < slices.Index(round.Order, base) {
-				p.Order = Head + " " + Base
-			}
-		}
+		p := Pair{Index: round.Index, Discarded: round.Index == 0, Base: round.Trials[base], Head: round.Trials[head]}
 		for _, name := range []string{"cpu", "loopback"} {
 			s := Sentinel{Name: name, Base: round.Sentinels[base][name], Head: round.Sentinels[head][name]}
 			if s.Base > 0 || s.Head > 0 {

@@ -50,7 +50,7 @@ func TestPairs(t *testing.T) {
 			t.Fatalf("%s: %d pairs, want 13", c.Name, len(c.Pairs))
 		}
 		for i, p := range c.Pairs {
-			if p.Index != i || p.Discarded != (i == 0) || p.Order != "base head" || p.Base == nil || *p.Base.Arm != verdict.Base || *p.Head.Arm != verdict.Head ||
+			if p.Index != i || p.Discarded != (i == 0) || p.Base == nil || *p.Base.Arm != verdict.Base || *p.Head.Arm != verdict.Head ||
 				len(p.Sentinels) != 2 || p.Sentinels[0] != (verdict.Sentinel{Name: "cpu", Base: 1000, Head: 1000}) {
 				t.Fatalf("%s: pair %d: %+v", c.Name, i, p)
 			}

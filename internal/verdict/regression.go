@@ -80,7 +80,7 @@ func StepLooks(commits int) (looks []int, level float64) {
 }
 
 // Side tells whether a commit has a regression.
-type Side int
+type Side uint8
 
 const (
 	SideUnknown Side = iota // too few pairs to say
@@ -94,12 +94,7 @@ func (s Side) String() string { return textOf(sideTexts, int(s)) }
 
 func (s Side) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText parses the text of a side.
-func (s *Side) UnmarshalText(text []byte) error {
-	i, err := parse("side", sideTexts, string(text))
-	*s = Side(i)
-	return err
-}
+func (s *Side) UnmarshalText(text []byte) error { return parse(s, "side", sideTexts, text) }
 
 // SideOf tells whether head has the regression, from pairs of the good commit (base) and head. The side is wrong with a
 // probability of at most level. seen says in a few words what the pairs show.

@@ -40,13 +40,10 @@ const (
 	DefaultMaxDropped = 0.20
 )
 
-// DefaultLooks returns the default of Spec.Looks.
-func DefaultLooks() []int { return []int{12, 20, 30} }
-
 // Resolve returns the spec with all defaults filled in, or an error if a value is invalid.
 func (s Spec) Resolve() (Spec, error) {
 	if len(s.Looks) == 0 {
-		s.Looks = DefaultLooks()
+		s.Looks = []int{12, 20, 30}
 	}
 	for i, n := range s.Looks {
 		if n < 1 || i > 0 && n <= s.Looks[i-1] {
@@ -93,19 +90,10 @@ func (s Spec) Resolve() (Spec, error) {
 // level returns the significance level of one look. The looks share Alpha, because each can raise a false alarm.
 func (s *Spec) level() float64 { return s.Alpha / float64(len(s.Looks)) }
 
-// MinPairs returns the fewest pairs at which a look can fail if the gate makes this many tests. It returns an error if the
-// spec is invalid.
-func (s Spec) MinPairs(tests int) (int, error) {
-	s, err := s.Resolve()
-	if err != nil {
-		return 0, err
-	}
-	return s.minPairs(tests), nil
-}
-
-// minPairs is MinPairs for a spec that Resolve has returned. The smallest p-value that n pairs can give is 2^-n. The
-// correction for several tests multiplies it by up to their number.
-func (s *Spec) minPairs(tests int) int {
+// MinPairs returns the fewest pairs at which a look can fail if the gate makes this many tests. The spec must come from Resolve.
+//
+// The smallest p-value that n pairs can give is 2^-n. The correction for several tests multiplies it by up to their number.
+func (s *Spec) MinPairs(tests int) int {
 	const most = 1074 // 2^-1074 is the smallest float64 above 0
 	n := 1
 	for n < most && math.Ldexp(1, -n)*float64(max(1, tests)) > s.level() {
@@ -114,23 +102,14 @@ func (s *Spec) minPairs(tests int) int {
 	return n
 }
 
-// CheckFeasible checks, before anything runs, whether a gate with this many tests can ever fail. If it cannot, the error
-// says how many pairs the last look needs.
-func (s Spec) CheckFeasible(tests int) error {
-	s, err := s.Resolve()
-	if err != nil {
-		return err
-	}
-	return s.checkFeasible(tests)
-}
-
-// checkFeasible is CheckFeasible for a spec that Resolve has returned.
-func (s *Spec) checkFeasible(tests int) error {
+// CheckFeasible checks whether a gate with this many tests can ever fail. If it cannot, the error says how many pairs the last
+// look needs. The spec must come from Resolve.
+func (s *Spec) CheckFeasible(tests int) error {
 	if tests < 1 {
 		return errors.New("nothing to judge: no metric")
 	}
 	last := s.Looks[len(s.Looks)-1]
-	if need := s.minPairs(tests); last < need {
+	if need := s.MinPairs(tests); last < need {
 		return fmt.Errorf("too few pairs to find a regression: the last look needs %d, but has %d (alpha %v, %d looks, %d tests)",
 			need, last, s.Alpha, len(s.Looks), tests)
 	}

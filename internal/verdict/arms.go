@@ -241,24 +241,13 @@ func (c *Comparison) test(s *Spec, cells []Cell) {
 		return
 	}
 	v.Outcome = Continue
-	sentinels, decided := v.testSentinels(s, examined) // fixed probes, which show whether the machine changed
-	for i := range sentinels {
-		sentinels[i].fillSentinel(&v.Sentinels[i])
-	}
-	if decided {
-		v.explainSentinels()
+	if v.testSentinels(s, examined) { // fixed probes, which show whether the machine changed
 		return
 	}
-	for i := range examined {
-		v.Modes = append(v.Modes, s.compareSlowTrials(&examined[i]))
-	}
-	for _, x := range shownValues(examined) {
-		v.Shown = append(v.Shown, x.untestedResult())
-	}
+	v.addModesAndShown(s, examined)
 	for i := range values {
 		x := &values[i]
-		m := ArmMetric{Result: x.untestedResult()}
-		s.testMetric(x, &m.Result)
+		m := ArmMetric{Result: s.testMetric(x)}
 		// A change below 0 is an improvement, so the margins are negative here.
 		m.pBetterRaw = Number(stat.SignedRank(x.changes, -math.Log1p(m.Result.FailMargin)).Less)
 		m.PMore = Number(stat.SignedRank(x.changes, -math.Log1p(m.Result.PassMargin)).Greater)

@@ -25,9 +25,7 @@ func Gate(spec Spec, cells []Cell) Verdict {
 		return v.cannotJudge(fmt.Sprintf("too few pairs: %d, but the first look needs %d", pairs, spec.Looks[0]))
 	}
 	for look := range looks {
-		// Only the last look may be shown although it is undecided. The others need no figures for people.
-		brief := look < looks-1
-		if v = judgeAt(spec, cells, look, brief); v.Outcome != Continue {
+		if v = Judge(spec, cells, look); v.Outcome != Continue {
 			return v
 		}
 	}

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"felix/internal/runrecord"
@@ -20,10 +21,7 @@ import (
 //  5. If a sentinel moved, the machine changed, and the outcome is inconclusive. Sentinels are fixed probes that measure
 //     the machine beside each trial.
 //  6. Then the metrics and the slow modes decide. A slow mode is a group of trials that are much slower than the others.
-func Judge(spec Spec, cells []Cell, look int) Verdict { return judgeAt(spec, cells, look, false) }
-
-// judgeAt is Judge. If brief is true, a verdict Continue lacks the figures that only people read. This saves time.
-func judgeAt(spec Spec, cells []Cell, look int, brief bool) Verdict {
+func Judge(spec Spec, cells []Cell, look int) Verdict {
 	spec, v, err := newVerdict(spec)
 	if err != nil {
 		return v
@@ -44,7 +42,7 @@ func judgeAt(spec Spec, cells []Cell, look int, brief bool) Verdict {
 		}
 	}
 	v.Look, v.Pairs = look+1, planned
-	v.judgeMetrics(&spec, examined, brief)
+	v.judgeMetrics(&spec, examined)
 	return v
 }
 
@@ -123,8 +121,8 @@ func (v *Verdict) checkComparable(s *Spec, examined []examinedCell) (decided boo
 	return false
 }
 
-// judgeMetrics makes the last two checks of Judge, and sets the outcome. For brief, see judgeAt.
-func (v *Verdict) judgeMetrics(s *Spec, examined []examinedCell, brief bool) {
+// judgeMetrics makes the last two checks of Judge, and sets the outcome.
+func (v *Verdict) judgeMetrics(s *Spec, examined []examinedCell) {
 	values, notes, errs := s.gatedValues(examined)
 	v.Notes = append(v.Notes, notes...)
 	if len(errs) > 0 {
@@ -132,34 +130,30 @@ func (v *Verdict) judgeMetrics(s *Spec, examined []examinedCell, brief bool) {
 		return
 	}
 	v.testMetrics(s, values)
-	sentinels, decided := v.testSentinels(s, examined)
-	for i := range examined {
-		v.Modes = append(v.Modes, s.compareSlowTrials(&examined[i]))
-	}
+	v.addModesAndShown(s, examined)
 	last := v.Look == v.Looks
-	if !decided && last {
-		decided = v.rejectTooFewPairs(s)
-	}
-	if !decided {
-		v.setOutcomes(last)
-	}
-	if brief && v.Outcome == Continue {
+	if v.testSentinels(s, examined) || last && v.rejectTooFewPairs(s) {
 		return
 	}
-	for i := range values {
-		values[i].fillFigures(&v.Metrics[i])
-		s.setMDE(&v.Metrics[i], v.Tests)
-	}
-	for i := range sentinels {
-		sentinels[i].fillSentinel(&v.Sentinels[i])
-	}
-	for _, x := range shownValues(examined) {
-		v.Shown = append(v.Shown, x.untestedResult())
-	}
-	if decided {
-		v.explainSentinels()
-	} else if v.Outcome != Continue {
+	v.setOutcomes(last)
+	if v.Outcome != Continue {
 		v.finish(s)
+	}
+}
+
+// addModesAndShown adds the slow modes, and the metrics that are printed but not judged.
+func (v *Verdict) addModesAndShown(s *Spec, examined []examinedCell) {
+	for i := range examined {
+		e := &examined[i]
+		v.Modes = append(v.Modes, s.compareSlowTrials(e))
+		for _, m := range runrecord.Metrics() {
+			if slices.Contains(e.gated, m) || !meaningful(m, &e.cell.Case) {
+				continue
+			}
+			if values := valuesOf(e, m); len(values.changes) > 0 {
+				v.Shown = append(v.Shown, values.untestedResult())
+			}
+		}
 	}
 }
 
@@ -168,8 +162,8 @@ func (v *Verdict) testMetrics(s *Spec, values []pairedValues) {
 	v.Tests = len(values)
 	raw := make([]float64, len(values))
 	for i := range values {
-		r := values[i].emptyResult()
-		s.testMetric(&values[i], &r)
+		r := s.testMetric(&values[i])
+		s.setMDE(&r, v.Tests)
 		raw[i] = float64(r.PWorseRaw)
 		v.Metrics = append(v.Metrics, r)
 	}
@@ -180,36 +174,29 @@ func (v *Verdict) testMetrics(s *Spec, values []pairedValues) {
 
 // testSentinels tests whether the machine changed. If decided is true, the verdict is final, because a sentinel moved or
 // because too many readings are missing.
-func (v *Verdict) testSentinels(s *Spec, examined []examinedCell) (readings []*probeReadings, decided bool) {
+func (v *Verdict) testSentinels(s *Spec, examined []examinedCell) (decided bool) {
 	readings, missing, pairs := sentinelReadings(examined)
-	moved := false
-	for _, x := range readings {
-		r := s.testSentinel(x)
+	for _, probe := range slices.Sorted(maps.Keys(readings)) {
+		r := s.testSentinel(probe, readings[probe])
 		v.Sentinels = append(v.Sentinels, r)
-		moved = moved || r.Moved
+		if r.Moved {
+			v.Outcome, decided = Inconclusive, true
+			v.Reasons = append(v.Reasons, r.String())
+		}
 	}
-	if moved {
-		v.Outcome = Inconclusive // explainSentinels adds the reasons, when their figures are known
-		return readings, true
+	if decided {
+		return true
 	}
 	if s.exceedsMaxDropped(missing, pairs) {
 		text := fmt.Sprintf("%d of %d pairs have no speed check of the machine, so a change of the machine would go unnoticed",
 			missing, pairs)
 		if !s.SentinelOptional {
 			v.cannotJudge(text)
-			return readings, true
+			return true
 		}
 		v.Notes = append(v.Notes, text)
 	}
-	return readings, false
-}
-
-func (v *Verdict) explainSentinels() {
-	for i := range v.Sentinels {
-		if r := &v.Sentinels[i]; r.Moved {
-			v.Reasons = append(v.Reasons, r.String())
-		}
-	}
+	return false
 }
 
 // rejectTooFewPairs ends the last look if a metric has so few pairs left that it could never fail.

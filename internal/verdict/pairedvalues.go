@@ -90,44 +90,16 @@ func (s *Spec) gatedValues(cells []examinedCell) (all []pairedValues, notes, err
 	return all, notes, errs
 }
 
-// shownValues reads the metrics that are printed but not judged.
-func shownValues(cells []examinedCell) []pairedValues {
-	var all []pairedValues
-	for i := range cells {
-		for _, m := range runrecord.Metrics() {
-			if slices.Contains(cells[i].gated, m) || !meaningful(m, &cells[i].cell.Case) {
-				continue
-			}
-			if values := valuesOf(&cells[i], m); len(values.changes) > 0 {
-				all = append(all, values)
-			}
-		}
-	}
-	return all
-}
-
-// emptyResult returns a result in which only the names and the number of pairs are known.
-func (s *pairedValues) emptyResult() MetricResult {
-	u := unknown
-	return MetricResult{
-		Cell: s.cell, Metric: s.metric, Unit: s.metric.Unit(), N: len(s.changes), BaseMedian: u, HeadMedian: u,
-		Ratio: u, Low: u, High: u, Coverage: u, Worse: u, SD: u, MDE: u, PWorse: u, PWorseRaw: u, PLess: u,
-	}
-}
-
 // untestedResult returns a result with figures, but without p-values.
 func (s *pairedValues) untestedResult() MetricResult {
-	r := s.emptyResult()
-	s.fillFigures(&r)
-	return r
-}
-
-// fillFigures fills the medians, the spread and the ratio with its interval.
-func (s *pairedValues) fillFigures(r *MetricResult) {
-	r.BaseMedian, r.HeadMedian = Number(stat.Median(s.base)), Number(stat.Median(s.head))
-	r.SD = Number(stat.StandardDeviation(s.changes))
+	r := MetricResult{
+		Cell: s.cell, Metric: s.metric, Unit: s.metric.Unit(), N: len(s.changes),
+		BaseMedian: Number(stat.Median(s.base)), HeadMedian: Number(stat.Median(s.head)),
+		SD: Number(stat.StandardDeviation(s.changes)), MDE: unknown, PWorse: unknown, PWorseRaw: unknown, PLess: unknown,
+	}
 	r.Ratio, r.Low, r.High, r.Coverage = s.ratio()
 	r.Worse = Number(math.Pow(float64(r.Ratio), s.sign) - 1)
+	return r
 }
 
 // intervalLevel is the confidence level of printed intervals. They do not affect the outcome.
@@ -142,8 +114,9 @@ func (s *pairedValues) ratio() (r, low, high, coverage Number) {
 	return Number(ratio), Number(iv.Low), Number(iv.High), Number(iv.Coverage)
 }
 
-// testMetric sets the margins and p-values of a metric. The caller must then correct PWorseRaw for the number of tests.
-func (s *Spec) testMetric(x *pairedValues, r *MetricResult) {
+// testMetric returns a result with margins and p-values. The caller must then correct PWorseRaw for the number of tests.
+func (s *Spec) testMetric(x *pairedValues) MetricResult {
+	r := x.untestedResult()
 	// A noise floor raises only the fail margin, so that it never makes passing easier.
 	r.FailMargin, r.PassMargin = max(s.FailMargin, s.NoiseFloor.At(x.cell, x.metric)), s.PassMargin
 	if w := s.waiver(x.cell, x.metric); w != nil {
@@ -156,6 +129,7 @@ func (s *Spec) testMetric(x *pairedValues, r *MetricResult) {
 	}
 	r.PWorseRaw = x.pWorse(r.FailMargin)
 	r.PLess = x.pLess(r.PassMargin)
+	return r
 }
 
 // pWorse returns the p-value of "head is worse by more than the margin". A margin of 0.05 is 5 %.

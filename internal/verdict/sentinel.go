@@ -3,8 +3,6 @@ package verdict
 import (
 	"fmt"
 	"math"
-	"slices"
-	"strings"
 
 	"felix/internal/runrecord"
 	"felix/internal/stat"
@@ -56,19 +54,13 @@ func (r *SentinelResult) String() string {
 		bracket(r.Low, r.High), r.N)
 }
 
-// probeReadings holds the readings of one probe.
-type probeReadings struct {
-	probe  string
-	values pairedValues
-}
-
 // sentinelReadings collects the readings over the valid pairs of all cells (benchmark cases), because all ran on one
 // machine. missing is the number of pairs without any complete reading.
 //
 // It leaves out pairs whose trials ran at the same time. They share one reading, and its ratio of 1 would hide a change that
 // the other pairs show.
-func sentinelReadings(cells []examinedCell) (all []*probeReadings, missing, pairs int) {
-	byProbe := map[string]*probeReadings{}
+func sentinelReadings(cells []examinedCell) (byProbe map[string]*pairedValues, missing, pairs int) {
+	byProbe = map[string]*pairedValues{}
 	for i := range cells {
 		for _, p := range cells[i].validPairs {
 			if p.Base.Together != nil && p.Head.Together != nil {
@@ -81,38 +73,29 @@ func sentinelReadings(cells []examinedCell) (all []*probeReadings, missing, pair
 					continue
 				}
 				complete = true
-				r := byProbe[v.Name]
-				if r == nil {
-					r = &probeReadings{v.Name, pairedValues{sign: -1}} // -1: a higher rate is better
-					byProbe[v.Name] = r
-					all = append(all, r)
+				if byProbe[v.Name] == nil {
+					byProbe[v.Name] = &pairedValues{sign: -1} // -1: a higher rate is better
 				}
-				r.values.add(v.Base, v.Head)
+				byProbe[v.Name].add(v.Base, v.Head)
 			}
 			if !complete {
 				missing++
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b *probeReadings) int { return strings.Compare(a.probe, b.probe) })
-	return all, missing, pairs
+	return byProbe, missing, pairs
 }
 
 // testSentinel tests both directions, because a machine that became faster beside head also distorts the comparison.
-func (s *Spec) testSentinel(p *probeReadings) SentinelResult {
-	changes := p.values.changes // logarithms; positive if the machine was slower beside head
+func (s *Spec) testSentinel(probe string, readings *pairedValues) SentinelResult {
+	changes := readings.changes // logarithms; positive if the machine was slower beside head
 	margin := math.Log1p(s.FailMargin)
 	r := SentinelResult{
-		Name: p.probe, N: len(changes), Ratio: unknown, Low: unknown, High: unknown, SD: unknown,
+		Name: probe, N: len(changes), SD: Number(stat.StandardDeviation(changes)),
 		PSlower: Number(stat.SignedRank(changes, margin).Greater),
 		PFaster: Number(stat.SignedRank(changes, -margin).Less),
 	}
+	r.Ratio, r.Low, r.High, _ = readings.ratio()
 	r.Moved = min(float64(r.PSlower), float64(r.PFaster)) <= s.level() // up to this level, a p-value is certain enough
 	return r
-}
-
-// fillSentinel fills the figures that only people read.
-func (p *probeReadings) fillSentinel(r *SentinelResult) {
-	r.SD = Number(stat.StandardDeviation(p.values.changes))
-	r.Ratio, r.Low, r.High, _ = p.values.ratio()
 }

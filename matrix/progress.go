@@ -18,8 +18,8 @@ type progress struct {
 	plan *plan
 	live *cli.Live // the line that changes
 
-	quit    chan struct{} // closed to end redraw
-	stopped chan struct{} // closed when redraw has ended
+	quit      chan struct{} // closed to end redraw
+	redrawing sync.WaitGroup
 
 	left []session.Slot // the trials that are still to do, the running one first
 
@@ -34,11 +34,13 @@ type progress struct {
 func newProgress(r *runner) *progress {
 	p := &progress{
 		plan: r.plan, live: r.live, left: r.plan.slots(), done: r.plan.recorded,
-		quit: make(chan struct{}), stopped: make(chan struct{}),
+		quit: make(chan struct{}),
 	}
 	p.total = p.done + len(p.left)
 	p.estimateEnd()
-	go p.redraw()
+	if p.live.Shown() {
+		p.redrawing.Go(p.redraw)
+	}
 	return p
 }
 
@@ -47,10 +49,6 @@ const redrawInterval = time.Second
 
 // redraw keeps the changing line up to date until close is called.
 func (p *progress) redraw() {
-	defer close(p.stopped)
-	if !p.live.Shown() {
-		return
-	}
 	tick := time.NewTicker(redrawInterval)
 	defer tick.Stop()
 	for {
@@ -67,7 +65,7 @@ func (p *progress) redraw() {
 // close removes the changing line.
 func (p *progress) close() {
 	close(p.quit)
-	<-p.stopped
+	p.redrawing.Wait()
 }
 
 // text returns the changing line.
@@ -102,14 +100,6 @@ func (p *progress) start(s session.Slot) {
 
 // finish shows the result of a trial. If complete is false, the same trial will be tried again.
 func (p *progress) finish(d session.Done, complete bool) {
-	line := p.count(d, complete)
-	if !p.live.Shown() || !d.Record.Valid {
-		p.live.Println("matrix: " + line)
-	}
-}
-
-// count adds a trial to those that are done, if it is complete. It returns the lasting line about the trial.
-func (p *progress) count(d session.Done, complete bool) (line string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if complete && len(p.left) > 0 {
@@ -119,9 +109,11 @@ func (p *progress) count(d session.Done, complete bool) (line string) {
 	p.estimateEnd()
 	p.last = mainResults(d.Record)
 	digits := len(fmt.Sprint(p.total))
-	line = fmt.Sprintf("[%*d/%d] %s trial %d: %s", digits, p.done, p.total,
+	line := fmt.Sprintf("[%*d/%d] %s trial %d: %s", digits, p.done, p.total,
 		p.plan.grid.Cells[d.Cell].Name, d.Slot.Trial, describeResult(d.Record))
-	return line + fmt.Sprintf(" (%.1f s; eta %s)", d.Took.Seconds(), p.timeLeft())
+	if !p.live.Shown() || !d.Record.Valid {
+		p.live.Println(fmt.Sprintf("matrix: %s (%.1f s; eta %s)", line, d.Took.Seconds(), p.timeLeft()))
+	}
 }
 
 // add adds trials that will be repeated.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -141,16 +142,14 @@ func countLines(file string) string {
 	}
 	defer f.Close()
 	n := 0
-	r := bufio.NewReaderSize(f, 256<<10)
+	buf := make([]byte, 256<<10)
 	for {
-		part, err := r.ReadSlice('\n')
-		if len(part) > 0 && part[len(part)-1] == '\n' {
-			n++
-		}
+		read, err := f.Read(buf)
+		n += bytes.Count(buf[:read], []byte("\n"))
 		switch {
 		case errors.Is(err, io.EOF):
 			return fmt.Sprint(n)
-		case err != nil && !errors.Is(err, bufio.ErrBufferFull): // a line longer than the buffer comes in parts
+		case err != nil:
 			return "?"
 		}
 	}

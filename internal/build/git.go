@@ -1,7 +1,6 @@
 package build
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -46,19 +45,14 @@ func openCheckout(dir string) (checkout, error) {
 
 // moduleOf returns the module path in a go.mod file.
 func moduleOf(file string) (string, error) {
-	f, err := os.Open(file)
+	text, err := os.ReadFile(file)
 	if err != nil {
 		return "", err
 	}
-	defer f.Close()
-	lines := bufio.NewScanner(f)
-	for lines.Scan() {
-		if fields := strings.Fields(lines.Text()); len(fields) >= 2 && fields[0] == "module" {
+	for line := range strings.Lines(string(text)) {
+		if fields := strings.Fields(line); len(fields) >= 2 && fields[0] == "module" {
 			return strings.Trim(fields[1], `"`), nil
 		}
-	}
-	if err := lines.Err(); err != nil {
-		return "", err
 	}
 	return "", errors.New("no module line")
 }

@@ -5,9 +5,7 @@ package claim
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"math"
 	"os"
 	"path/filepath"
@@ -75,7 +73,7 @@ func Read(file string) (*Claim, error) {
 
 // Parse decodes a claim. It refuses unknown fields, and figures that do not follow from the values of the trials.
 func Parse(text []byte) (*Claim, error) {
-	// The schema comes first, because claims of another schema can have other fields.
+	// The schema comes first, because claims of another schema can have other fields. Unmarshal also refuses a second claim.
 	var version struct {
 		Schema string `json:"schema"`
 	}
@@ -90,9 +88,6 @@ func Parse(text []byte) (*Claim, error) {
 	d.DisallowUnknownFields()
 	if err := d.Decode(&c); err != nil {
 		return nil, err
-	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("more than one claim")
 	}
 	return &c, c.check()
 }

@@ -1,7 +1,7 @@
 package explain
 
 import (
-	"errors"
+	"bytes"
 	"fmt"
 	"io/fs"
 	"os"
@@ -36,19 +36,14 @@ func readTrialProfiles(name string, r *runrecord.Record) (profiles []Profile, er
 	work, _ := workOf(r)
 	for _, file := range files {
 		p := Profile{Process: strings.TrimSuffix(file, cputime.Suffix), File: path.Join(name, file), Work: work}
-		if p.Costs, err = readCosts(dir, file); err != nil {
+		content, err := fs.ReadFile(dir, file)
+		if err == nil {
+			p.Costs, err = cputime.ReadCosts(bytes.NewReader(content))
+		}
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", p.File, err)
 		}
 		profiles = append(profiles, p)
 	}
 	return profiles, nil
-}
-
-func readCosts(dir fs.FS, file string) (costs cputime.Costs, err error) {
-	f, err := dir.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	return cputime.ReadCosts(f)
 }

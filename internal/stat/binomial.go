@@ -32,7 +32,7 @@ func ClopperPearson(k, n int, level float64) Share {
 	}
 	s.Share = float64(k) / float64(n)
 	// If the true share were Low, a count of k or more would have only the probability tail. If it were High, the same
-	// would hold for a count of k or less. BinomialTail is the incomplete beta function, so its inverse finds both.
+	// would hold for a count of k or less. Both are incomplete beta functions, so the inverse finds them.
 	tail := (1 - level) / 2
 	if k > 0 {
 		s.Low = mathext.InvRegIncBeta(float64(k), float64(n-k+1), tail)
@@ -56,21 +56,4 @@ func BinomialCDF(k, n int, p float64) float64 {
 		return 1
 	}
 	return mathext.RegIncBeta(float64(n-k), float64(k+1), 1-p) // Abramowitz and Stegun, 26.5.24
-}
-
-// BinomialTail returns the probability of at least k successes in n trials that each succeed with probability p. This
-// is the p-value of the one-sided binomial test. It is NaN if n is negative or p is outside 0 to 1.
-//
-// It does not subtract BinomialCDF from 1, because rounding would then wipe out small results.
-func BinomialTail(k, n int, p float64) float64 {
-	if n < 0 || !(p >= 0 && p <= 1) { // true for a p of NaN too
-		return math.NaN()
-	}
-	switch {
-	case k <= 0:
-		return 1
-	case k > n:
-		return 0
-	}
-	return mathext.RegIncBeta(float64(k), float64(n-k+1), p)
 }

@@ -56,8 +56,8 @@ func TestClopperPearsonInverts(t *testing.T) {
 		for k := range intervals {
 			s := stat.ClopperPearson(k, n, 0.95)
 			intervals[k] = s
-			if k > 0 && !same(stat.BinomialTail(k, n, s.Low), 0.025, 1e-7) {
-				t.Fatalf("%d of %d: P(X >= k) at the lower limit is %v", k, n, stat.BinomialTail(k, n, s.Low))
+			if k > 0 && !same(1-stat.BinomialCDF(k-1, n, s.Low), 0.025, 1e-7) {
+				t.Fatalf("%d of %d: P(X >= k) at the lower limit is %v", k, n, 1-stat.BinomialCDF(k-1, n, s.Low))
 			}
 			if k < n && !same(stat.BinomialCDF(k, n, s.High), 0.025, 1e-7) {
 				t.Fatalf("%d of %d: P(X <= k) at the upper limit is %v", k, n, stat.BinomialCDF(k, n, s.High))
@@ -88,13 +88,10 @@ func TestBinomialExact(t *testing.T) {
 			if got := stat.BinomialCDF(k, n, 0.5); !same(got, want, 1e-12) {
 				t.Errorf("P(Bin(%d, 1/2) <= %d) = %v, want %v", n, k, got, want)
 			}
-			if got := stat.BinomialTail(k+1, n, 0.5); !same(got, 1-want, 1e-12) {
-				t.Errorf("P(Bin(%d, 1/2) > %d) = %v, want %v", n, k, got, 1-want)
-			}
 		}
 	}
 	// The expected values are R's 1 - pbinom(6, 10, 0.3) and pbinom(2, 20, 0.05).
-	if got := stat.BinomialTail(7, 10, 0.3); !same(got, 0.0105920784, 1e-10) {
+	if got := 1 - stat.BinomialCDF(6, 10, 0.3); !same(got, 0.0105920784, 1e-10) {
 		t.Errorf("P(Bin(10, 0.3) >= 7) = %v", got)
 	}
 	if got := stat.BinomialCDF(2, 20, 0.05); !same(got, 0.924516326, 1e-9) {
@@ -104,18 +101,15 @@ func TestBinomialExact(t *testing.T) {
 
 func TestBinomialDegenerate(t *testing.T) {
 	for _, tt := range []struct {
-		k, n           int
-		p, below, tail float64
+		k, n     int
+		p, below float64
 	}{
-		{0, 0, 0.5, 1, 1}, {1, 0, 0.5, 1, 0}, {-1, 3, 0.5, 0, 1}, {4, 3, 0.5, 1, 0},
-		{0, 3, 0, 1, 1}, {1, 3, 0, 1, 0}, {2, 3, 1, 0, 1}, {3, 3, 1, 1, 1},
-		{1, -1, 0.5, nan, nan}, {1, 3, nan, nan, nan}, {1, 3, 1.5, nan, nan}, {1, 3, -0.1, nan, nan},
+		{0, 0, 0.5, 1}, {1, 0, 0.5, 1}, {-1, 3, 0.5, 0}, {4, 3, 0.5, 1},
+		{0, 3, 0, 1}, {1, 3, 0, 1}, {2, 3, 1, 0}, {3, 3, 1, 1},
+		{1, -1, 0.5, nan}, {1, 3, nan, nan}, {1, 3, 1.5, nan}, {1, 3, -0.1, nan},
 	} {
 		if got := stat.BinomialCDF(tt.k, tt.n, tt.p); !same(got, tt.below, 1e-15) {
 			t.Errorf("BinomialCDF(%d, %d, %v) = %v, want %v", tt.k, tt.n, tt.p, got, tt.below)
-		}
-		if got := stat.BinomialTail(tt.k, tt.n, tt.p); !same(got, tt.tail, 1e-15) {
-			t.Errorf("BinomialTail(%d, %d, %v) = %v, want %v", tt.k, tt.n, tt.p, got, tt.tail)
 		}
 	}
 }

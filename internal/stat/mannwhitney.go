@@ -45,23 +45,8 @@ func smallestRankSum(n int) float64 { return float64(n) * float64(n+1) / 2 }
 // choice of n of the ranks is equally likely to be this sample. A p-value is the share of choices whose sum is at least
 // as extreme as the observed one.
 func mannWhitneyExact(ranks []float64, n int, u float64) Test {
-	// Tied values share a mean rank, which can end in .5. Doubled ranks are whole numbers, and so are their sums.
-	observed := int(2 * (u + smallestRankSum(n)))
-	doubled := make([]int, len(ranks))
-	for i, r := range ranks {
-		doubled[i] = int(2 * r)
-	}
-	less, greater, all := 0.0, 0.0, 0.0
-	for sum, count := range choiceSums(doubled, n) {
-		all += count
-		if sum <= observed {
-			less += count
-		}
-		if sum >= observed {
-			greater += count
-		}
-	}
-	return newTest(u, len(ranks), less/all, greater/all, true)
+	less, greater := exactTails(choiceSums(doubled(ranks), n), u+smallestRankSum(n))
+	return newTest(u, len(ranks), less, greater, true)
 }
 
 // choiceSums returns, at index s, how many choices of n of the weights sum to s.

@@ -73,12 +73,7 @@ func quantileSorted(s []float64, p float64) float64 {
 
 // sorted returns a copy of xs in ascending order, without the NaNs.
 func sorted(xs []float64) []float64 {
-	s := make([]float64, 0, len(xs))
-	for _, x := range xs {
-		if !math.IsNaN(x) {
-			s = append(s, x)
-		}
-	}
+	s := slices.DeleteFunc(slices.Clone(xs), math.IsNaN)
 	slices.Sort(s)
 	return s
 }

@@ -47,11 +47,7 @@ func shiftRank(na, nb int, level float64) (k int, coverage float64) {
 	for i := range ranks {
 		ranks[i] = i + 1
 	}
-	n := min(na, nb)                           // U has the same distribution for both sides
-	counts := choiceSums(ranks, n)[n*(n+1)/2:] // by U, which is the rank sum less the smallest possible one
-	all := 0.0
-	for _, count := range counts {
-		all += count
-	}
-	return intervalRankExact(counts[:na*nb+1], all, level) // U is at most na*nb
+	n := min(na, nb)                                                 // U has the same distribution for both sides
+	counts := choiceSums(ranks, n)[n*(n+1)/2:]                       // by U, which is the rank sum less the smallest possible one
+	return intervalRankExact(counts[:na*nb+1], sumOf(counts), level) // U is at most na*nb
 }

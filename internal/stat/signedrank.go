@@ -43,24 +43,8 @@ func SignedRank(ds []float64, shift float64) Test {
 // below. Then all 2^n subsets of the ranks are equally likely to be the ones above, and a p-value is the share of
 // subsets whose sum is at least as extreme as w.
 func signedRankExact(ranks []float64, w float64) Test {
-	// Tied values share a mean rank, which can end in .5. Doubled ranks are whole numbers, and so are their sums.
-	n := len(ranks)
-	doubled := make([]int, n)
-	for i, r := range ranks {
-		doubled[i] = int(2 * r)
-	}
-	observed := int(2 * w)
-	atMost, atLeast := 0.0, 0.0
-	for sum, count := range subsetSums(doubled) {
-		if sum <= observed {
-			atMost += count
-		}
-		if sum >= observed {
-			atLeast += count
-		}
-	}
-	subsets := math.Ldexp(1, n)
-	return newTest(w, n, atMost/subsets, atLeast/subsets, true)
+	less, greater := exactTails(subsetSums(doubled(ranks)), w)
+	return newTest(w, len(ranks), less, greater, true)
 }
 
 // signedRankNormal approximates the p-values of w.

@@ -23,6 +23,31 @@ func newTest(statistic float64, n int, less, greater float64, exact bool) Test {
 	return Test{Statistic: statistic, N: n, Less: less, Greater: greater, TwoSided: min(1, 2*min(less, greater)), Exact: exact}
 }
 
+// doubled returns twice each rank. Tied values share a mean rank, which can end in .5. Doubled ranks are whole numbers, and so
+// are their sums.
+func doubled(ranks []float64) []int {
+	out := make([]int, len(ranks))
+	for i, r := range ranks {
+		out[i] = int(2 * r)
+	}
+	return out
+}
+
+// exactTails returns the probabilities of a rank sum of at most, and of at least, the observed one. counts[s] is the number of
+// equally likely cases whose doubled ranks sum to s.
+func exactTails(counts []float64, rankSum float64) (atMost, atLeast float64) {
+	observed := int(2 * rankSum)
+	all := sumOf(counts)
+	return sumOf(counts[:observed+1]) / all, sumOf(counts[observed:]) / all
+}
+
+func sumOf(xs []float64) (sum float64) {
+	for _, x := range xs {
+		sum += x
+	}
+	return sum
+}
+
 // normalTest returns the p-values of a statistic that is about normal. The statistic moves in steps of 1, so half a
 // step corrects for continuity.
 func normalTest(statistic, mean, variance float64, n int) Test {

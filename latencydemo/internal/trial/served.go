@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"felix/internal/subprocess"
@@ -170,7 +171,7 @@ func (s *serverProcess) start(how Serve, doc *brokerDoc, a *access) (err error) 
 	return nil
 }
 
-// startCmd starts cmd. It closes exited when the server has ended.
+// startCmd starts cmd. It closes exited when the server has ended and its output is read.
 func (s *serverProcess) startCmd() error {
 	started := make(chan error)
 	go func() {
@@ -254,6 +255,11 @@ func (s *serverProcess) howEnded() string {
 	return text
 }
 
+// hasEnded reports whether the server's process is gone. exited closes later if a child of the server keeps the output open.
+func (s *serverProcess) hasEnded() bool {
+	return errors.Is(s.cmd.Process.Signal(syscall.Signal(0)), os.ErrProcessDone) // signal 0 has no effect on the process
+}
+
 func (s *serverProcess) stop(ctx context.Context) (*roleResult, error) {
 	var r *roleResult
 	var err error
@@ -261,11 +267,10 @@ func (s *serverProcess) stop(ctx context.Context) (*roleResult, error) {
 		if s.target != nil { // then clients could try to connect
 			r, err = s.runningServer.stop(ctx)
 		}
-		select {
-		case <-s.exited: // by itself, so its output may tell why
+		if s.hasEnded() { // by itself, so its output may tell why
+			<-s.exited // takes at most WaitDelay
 			r = cmp.Or(r, &roleResult{})
 			r.Warn = append(r.Warn, "the last lines that the server printed: "+strings.Join(s.lastLines(), " | "))
-		default:
 		}
 		subprocess.EndGroup(s.cmd.Process)
 		select {

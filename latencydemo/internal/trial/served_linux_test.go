@@ -4,7 +4,9 @@ import (
 	"errors"
 	"net"
 	"os"
+	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -36,5 +38,21 @@ func TestServerWithoutDescriptors(t *testing.T) {
 	}
 	if !errors.Is(err, unix.EMFILE) {
 		t.Errorf("error %v, want too many open files", err)
+	}
+}
+
+// A child of a crashed server can keep the output open. The trial may stop the server before that output ends. Earlier, the
+// server then seemed to be running, and its last lines were lost.
+func TestLastLinesOfAServerWithAChild(t *testing.T) {
+	s := &serverProcess{runningServer: runningServer{otherSystem: &otherSystem{}}, exited: make(chan struct{})}
+	if err := s.start(Serve{Command: "sleep 60 & echo the cause; exit 3"}, &brokerDoc{Host: "127.0.0.1"}, &access{}); err != nil {
+		t.Fatal(err)
+	}
+	for unix.Kill(s.cmd.Process.Pid, 0) == nil { // until the server is gone
+		time.Sleep(time.Millisecond)
+	}
+	r, err := s.stop(t.Context())
+	if err != nil || r == nil || !strings.Contains(strings.Join(r.Warn, "\n"), "the cause") {
+		t.Errorf("stop = %+v, %v; want a warning with the last lines", r, err)
 	}
 }

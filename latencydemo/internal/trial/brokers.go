@@ -67,7 +67,7 @@ func (t *trial) startBroker(ctx context.Context) (brokerSide, *access, error) {
 		return nil, nil, fmt.Errorf("broker: %w", err)
 	}
 	a.Addr = t.dialAddr(ready.Addr)
-	return remoteBroker{c}, a, nil
+	return c, a, nil
 }
 
 // findExternalBroker reads the admin page of a running broker, if it is known. The page shows the broker's settings, which tell

@@ -242,31 +242,24 @@ func (c *child) kill() {
 	<-c.gone
 }
 
-// remotePublishers are the publishers in another process.
-type remotePublishers struct{ *child }
+// A child can stand for any side. Only publishers answer warmup, measure and end. Only a broker or a relay answers counters.
 
-func (r remotePublishers) warmup(ctx context.Context) (*published, error) {
-	d, err := r.ask(ctx, wordWarmup)
+func (c *child) warmup(ctx context.Context) (*published, error) {
+	d, err := c.ask(ctx, wordWarmup)
 	return d.Published, err
 }
 
-func (r remotePublishers) measure(ctx context.Context) (*published, error) {
-	d, err := r.ask(ctx, wordMeasure)
+func (c *child) measure(ctx context.Context) (*published, error) {
+	d, err := c.ask(ctx, wordMeasure)
 	if ctx.Err() != nil {
 		return d.Published, nil // the trial itself has cut it short
 	}
 	return d.Published, err
 }
 
-func (r remotePublishers) end() { _ = r.say(wordEnd) } // an error means that the role has ended already
+func (c *child) end() { _ = c.say(wordEnd) } // an error means that the role has ended already
 
-// remoteSubscribers are the subscribers in another process.
-type remoteSubscribers struct{ *child }
-
-// remoteBroker is a broker or a relay in another process.
-type remoteBroker struct{ *child }
-
-func (r remoteBroker) counters(ctx context.Context) (*serverCounts, error) {
-	d, err := r.ask(ctx, wordCounters)
+func (c *child) counters(ctx context.Context) (*serverCounts, error) {
+	d, err := c.ask(ctx, wordCounters)
 	return d.Counters, err
 }

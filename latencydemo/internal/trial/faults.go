@@ -42,17 +42,10 @@ func (t *trial) awaitLostProcess() bool {
 // children returns the other processes of the trial that have started.
 func (t *trial) children() []*child {
 	var all []*child
-	if b, ok := t.broker.(remoteBroker); ok {
-		all = append(all, b.child)
-	}
-	if s, ok := t.subs.(remoteSubscribers); ok {
-		all = append(all, s.child)
-	}
-	if p, ok := t.pubs.(remotePublishers); ok {
-		all = append(all, p.child)
-	}
-	if l, ok := t.link.(*child); ok {
-		all = append(all, l)
+	for _, s := range []side{t.broker, t.subs, t.pubs, t.link} {
+		if c, ok := s.(*child); ok {
+			all = append(all, c)
+		}
 	}
 	return append(all, t.ranks.children()...)
 }

@@ -71,11 +71,8 @@ func (t *trial) startLinkProcess(ctx context.Context, server string) (*readyLine
 	return ready, nil
 }
 
-// linkWorker is the link inside its own process. The trial sends it commands, which are called words.
-type linkWorker struct {
-	simulatedNetwork
-	proc *process
-}
+// linkWorker is the link inside its own process.
+type linkWorker struct{ simulatedNetwork }
 
 // simulatedNetwork is a *link.Link over QUIC, or a *link.Device over TCP.
 type simulatedNetwork interface {
@@ -85,7 +82,7 @@ type simulatedNetwork interface {
 }
 
 // openLink opens the link, and returns the addresses for clients and server.
-func (r *role) openLink() (worker, *readyLine, error) {
+func (r *role) openLink() (side, *readyLine, error) {
 	l := r.plan.Case.Link // each direction has half of the round trip; Loss is in percent
 	path := link.Path{Delay: l.RTT / 2, Jitter: l.Jitter, Rate: l.BytesPerSec(), Queue: l.QueueBytes(), Loss: l.Loss / 100}
 	if r.plan.overQUIC() {
@@ -93,26 +90,19 @@ func (r *role) openLink() (worker, *readyLine, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		return linkWorker{n, r.proc}, &readyLine{Addr: n.Addr()}, nil
+		return linkWorker{n}, &readyLine{Addr: n.Addr()}, nil
 	}
 	n, err := link.OpenDevice(path, path, r.plan.Sizes.Seed)
 	if err != nil {
 		return nil, nil, err
 	}
-	return linkWorker{n, r.proc}, &readyLine{Addr: n.Far().String(), Listen: n.Near().String()}, nil
+	return linkWorker{n}, &readyLine{Addr: n.Far().String(), Listen: n.Near().String()}, nil
 }
 
-// answer handles the only word for a link: at the mark, the warm-up is over and all counts start again.
-func (p linkWorker) answer(_ context.Context, word string, _ int64) doneLine {
-	if word != wordMark {
-		return doneOf(word, nil, errUnknownWord)
-	}
-	p.proc.mark()
+func (p linkWorker) mark(context.Context, int64) error {
 	p.Reset()
-	return doneOf(word, nil, nil)
+	return nil
 }
-
-func (p linkWorker) progress() *roleProgress { return nil }
 
 func (p linkWorker) stop(context.Context) (*roleResult, error) {
 	stats := p.Stats()

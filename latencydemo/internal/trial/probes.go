@@ -54,7 +54,7 @@ func (t *trial) startProbe(ctx context.Context) (brokerSide, *access, error) {
 		return nil, nil, fmt.Errorf("relay: %w", err)
 	}
 	a.Addr = t.dialAddr(ready.Addr)
-	return remoteBroker{c}, a, nil
+	return c, a, nil
 }
 
 // noRelay takes the place of the relay in a one-hop probe.

@@ -114,32 +114,25 @@ func forward(conn *cluster.Conn, process roleProcess) {
 // machineKeeper is what the rank itself does: it looks after its machine.
 type machineKeeper struct {
 	plan    *Plan
-	proc    *process
+	machine *machineWatch
 	release func() // lets other measurements run; nil if another rank has reserved the machine
 }
 
-// answer handles a command, which is called a word. alone is 1 if no other rank is on this machine.
-func (k *machineKeeper) answer(ctx context.Context, word string, alone int64) doneLine {
-	switch word {
-	case wordReserve:
-		release, err := host.Lock(ctx, true, func(text string) { fmt.Fprintf(k.plan.Stderr, "latencydemo: %s\n", text) })
-		if err != nil {
-			return doneOf(word, nil, err)
-		}
-		k.release = release
-		k.proc.machine.prepare(k.plan, alone == 1)
-	case wordMark: // the warm-up is over
-		k.proc.mark()
-	default:
-		return doneOf(word, nil, errUnknownWord)
+// reserve keeps other measurements off the machine, and prepares it. alone says that no other rank is on this machine.
+func (k *machineKeeper) reserve(ctx context.Context, alone bool) error {
+	release, err := host.Lock(ctx, true, func(text string) { fmt.Fprintf(k.plan.Stderr, "latencydemo: %s\n", text) })
+	if err != nil {
+		return err
 	}
-	return doneOf(word, nil, nil)
+	k.release = release
+	k.machine.prepare(k.plan, alone)
+	return nil
 }
 
-func (k *machineKeeper) progress() *roleProgress { return nil }
+func (k *machineKeeper) mark(context.Context, int64) error { return nil } // process.mark has marked the machine
 
 func (k *machineKeeper) stop(context.Context) (*roleResult, error) {
-	k.proc.machine.awake.stop()
+	k.machine.awake.stop()
 	if k.release != nil {
 		k.release()
 	}

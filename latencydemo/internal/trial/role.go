@@ -2,7 +2,6 @@ package trial
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -151,7 +150,7 @@ const aliveEvery = 250 * time.Millisecond
 
 // answerWords answers words and reports progress, until the runner sends the word stop or is gone. It returns how long closing
 // may take then.
-func (r *role) answerWords(ctx context.Context, w worker, words <-chan string) (patience time.Duration, err error) {
+func (r *role) answerWords(ctx context.Context, w side, words <-chan string) (patience time.Duration, err error) {
 	// At the end, running work is cancelled and awaited, because its goroutines write what the result reads.
 	workCtx, cancelWork := context.WithCancel(ctx)
 	var running sync.WaitGroup
@@ -170,28 +169,19 @@ func (r *role) answerWords(ctx context.Context, w worker, words <-chan string) (
 			if err != nil {
 				return 0, err
 			}
-			switch name {
-			case wordStop:
+			if name == wordStop {
 				r.stopped = true
 				return time.Duration(number) * time.Millisecond, nil
-			case wordFreeze: // all workers do the same
-				running.Go(func() {
-					r.proc.freeze()
-					r.print(line{Done: &doneLine{Word: name}})
-				})
-			default:
-				running.Go(func() {
-					if d := w.answer(workCtx, name, number); d.Word != "" {
-						r.print(line{Done: &d})
-					}
-				})
 			}
+			running.Go(func() { r.answer(workCtx, w, name, number) })
 		case <-tick.C:
-			now := w.progress()
-			if now == nil && time.Since(printed) < aliveEvery {
+			var now roleProgress // an empty one says only that the role is alive
+			if clients, ok := w.(clientSide); ok {
+				now = clients.progress()
+			} else if time.Since(printed) < aliveEvery {
 				continue
 			}
-			r.print(line{Progress: cmp.Or(now, &roleProgress{})}) // an empty one says only that the role is alive
+			r.print(line{Progress: &now})
 			printed = time.Now()
 		case <-ctx.Done():
 			return orphanPatience, nil
@@ -200,7 +190,7 @@ func (r *role) answerWords(ctx context.Context, w worker, words <-chan string) (
 }
 
 // finish closes the worker and prints its result.
-func (r *role) finish(ctx context.Context, w worker, patience time.Duration) error {
+func (r *role) finish(ctx context.Context, w side, patience time.Duration) error {
 	usage := r.proc.result() // before closing, whose cost does not count
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
 	defer cancel()

@@ -68,7 +68,7 @@ type trial struct {
 	externalConfig map[string]settings.Document // from the admin page of an external broker; nil without a page
 
 	broker  brokerSide
-	subs    subscriberSide
+	subs    clientSide
 	pubs    publisherSide
 	link    side       // simulates a slow network; nil: the case has none
 	tcpLink *readyLine // the addresses of a link over TCP; nil for other cases
@@ -103,14 +103,14 @@ type side interface {
 	stop(ctx context.Context) (*roleResult, error)
 }
 
-type subscriberSide interface {
+// clientSide is the publishers or the subscribers.
+type clientSide interface {
 	side
 	progress() roleProgress
 }
 
 type publisherSide interface {
-	side
-	progress() roleProgress
+	clientSide
 	warmup(ctx context.Context) (*published, error)
 	measure(ctx context.Context) (*published, error)
 	end() // makes warmup or measure return after the current batches
@@ -173,7 +173,7 @@ func (t *trial) startSubscribers(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("subscribers: %w", err)
 		}
-		t.subs = remoteSubscribers{c}
+		t.subs = c
 		return t.dialSubscribers(ctx, ready.Addr)
 	}
 	if t.runnerName() == "clients" {
@@ -204,7 +204,7 @@ func (t *trial) startPublishers(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("publishers: %w", err)
 		}
-		t.pubs = remotePublishers{c}
+		t.pubs = c
 		return nil
 	}
 	if t.runnerName() == "publisher" {

@@ -82,7 +82,7 @@ func (t *trial) startOtherSystem(ctx context.Context) (brokerSide, *access, erro
 		return nil, nil, err
 	}
 	a.Addr = ready.Addr
-	return remoteBroker{c}, a, nil
+	return c, a, nil
 }
 
 // serverProcess is a server that this process has started.

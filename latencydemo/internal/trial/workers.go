@@ -9,18 +9,11 @@ import (
 	"felix/internal/runrecord"
 )
 
-// worker does the work of one process of a trial, as a broker, a relay, a link, publishers or subscribers. The process that
-// leads the trial sends commands to it, which are called words.
-type worker interface {
-	// answer handles a word, with the number that it carries, and may block for long. Calls overlap: end arrives while
-	// measure is running. An empty result is not sent.
-	answer(ctx context.Context, word string, number int64) doneLine
-	progress() *roleProgress // nil: it has none to report
-	stop(ctx context.Context) (*roleResult, error)
-}
+// A process that plays a role runs one side of the trial, its worker: a broker, a relay, a link, publishers or subscribers.
+// The runner sends it commands, which are called words. Each word calls a method of the worker.
 
 // openWorker starts the worker that belongs to the name of the role, and returns where clients reach it.
-func (r *role) openWorker(ctx context.Context) (worker, *readyLine, error) {
+func (r *role) openWorker(ctx context.Context) (side, *readyLine, error) {
 	switch r.name {
 	case "broker":
 		if r.plan.otherSystem != nil {
@@ -28,19 +21,19 @@ func (r *role) openWorker(ctx context.Context) (worker, *readyLine, error) {
 			if err != nil {
 				return nil, nil, err
 			}
-			return serverWorker{s}, &readyLine{Addr: s.target.Addr}, nil
+			return s, &readyLine{Addr: s.target.Addr}, nil
 		}
 		b, err := openBroker(ctx, r.plan, *r.doc.Broker, r.doc.Tag, r.proc.clock, true) // true: alone in this process
 		if err != nil {
 			return nil, nil, err
 		}
-		return brokerWorker{b, r.proc}, &readyLine{Addr: b.addr()}, nil
+		return b, &readyLine{Addr: b.addr()}, nil
 	case "relay":
 		relay, err := openRelay(r.plan, *r.doc.Broker)
 		if err != nil {
 			return nil, nil, err
 		}
-		return relayWorker{relay, r.proc}, &readyLine{Addr: relay.relay.Addr()}, nil
+		return relay, &readyLine{Addr: relay.relay.Addr()}, nil
 	case runrecord.LinkProcess:
 		return r.openLink()
 	case "publisher":
@@ -48,133 +41,53 @@ func (r *role) openWorker(ctx context.Context) (worker, *readyLine, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		return publisherWorker{s, r.proc}, &readyLine{}, nil
+		return s, &readyLine{}, nil
 	case "subscriber":
 		s, err := openSubscribers(ctx, r.plan, r.doc.Access, r.doc.Tag, r.proc.clock)
 		if err != nil {
 			return nil, nil, err
 		}
-		return subscriberWorker{s, r.proc}, &readyLine{Addr: s.addr()}, nil
+		return s, &readyLine{Addr: s.addr()}, nil
 	}
 	if r.doc.Rank { // in a trial on several machines, this process only looks after its machine
 		r.proc.machine = &machineWatch{result: machineResult{Facts: host.Facts()}}
-		return &machineKeeper{plan: r.plan, proc: r.proc}, &readyLine{}, nil
+		return &machineKeeper{plan: r.plan, machine: r.proc.machine}, &readyLine{}, nil
 	}
 	return nil, nil, fmt.Errorf("role %q: want broker, relay, link, publisher or subscriber", r.name)
 }
 
-// doneOf returns the answer to a word. p is nil, unless the word was to publish.
-func doneOf(word string, p *published, err error) doneLine {
-	d := doneLine{Word: word, Published: p}
+// answer does what a word asks for, and prints the answer. number is the number that the word carries. answer may block for
+// long, and calls overlap: end arrives while measure is running.
+func (r *role) answer(ctx context.Context, worker side, word string, number int64) {
+	pubs, isPublisher := worker.(publisherSide)
+	broker, isBroker := worker.(brokerSide)
+	keeper, isKeeper := worker.(*machineKeeper)
+	done := doneLine{Word: word}
+	var err error
+	switch {
+	case word == wordMark:
+		if _, isServer := worker.(*serverProcess); !isServer { // a server's own process is measured in place of this one
+			r.proc.mark()
+		}
+		err = worker.mark(ctx, number)
+	case word == wordFreeze:
+		r.proc.freeze()
+	case word == wordWarmup && isPublisher:
+		done.Published, err = pubs.warmup(ctx)
+	case word == wordMeasure && isPublisher:
+		done.Published, err = pubs.measure(ctx)
+	case word == wordEnd && isPublisher:
+		pubs.end()
+		return // the answer to warmup or measure follows
+	case word == wordCounters && isBroker:
+		done.Counters, err = broker.counters(ctx)
+	case word == wordReserve && isKeeper:
+		err = keeper.reserve(ctx, number == 1)
+	default:
+		err = errors.New("unknown word")
+	}
 	if err != nil {
-		d.Error = err.Error()
+		done.Error = err.Error()
 	}
-	return d
+	r.print(line{Done: &done})
 }
-
-var errUnknownWord = errors.New("unknown word")
-
-// The word mark says that the warm-up is over. Then the publishers begin to count, and proc begins to measure this process. The
-// other workers do the same.
-type publisherWorker struct {
-	*publishers
-	proc *process
-}
-
-func (p publisherWorker) answer(ctx context.Context, word string, at int64) doneLine {
-	switch word {
-	case wordWarmup:
-		n, err := p.warmup(ctx)
-		return doneOf(word, n, err)
-	case wordMark:
-		p.proc.mark()
-		return doneOf(word, nil, p.mark(ctx, at))
-	case wordMeasure:
-		n, err := p.measure(ctx)
-		return doneOf(word, n, err)
-	case wordEnd:
-		p.end()
-		return doneLine{} // the answer to measure follows
-	}
-	return doneOf(word, nil, errUnknownWord)
-}
-
-func (p publisherWorker) progress() *roleProgress {
-	now := p.publishers.progress()
-	return &now
-}
-
-type subscriberWorker struct {
-	*subscribers
-	proc *process
-}
-
-func (p subscriberWorker) answer(ctx context.Context, word string, at int64) doneLine {
-	if word != wordMark {
-		return doneOf(word, nil, errUnknownWord)
-	}
-	p.proc.mark()
-	return doneOf(word, nil, p.mark(ctx, at))
-}
-
-func (p subscriberWorker) progress() *roleProgress {
-	now := p.subscribers.progress()
-	return &now
-}
-
-type brokerWorker struct {
-	*localBroker
-	proc *process
-}
-
-func (p brokerWorker) answer(ctx context.Context, word string, at int64) doneLine {
-	switch word {
-	case wordMark:
-		p.proc.mark()
-		return doneOf(word, nil, p.mark(ctx, at))
-	case wordCounters:
-		stats, err := p.counters(ctx)
-		d := doneOf(word, nil, err)
-		d.Counters = stats
-		return d
-	}
-	return doneOf(word, nil, errUnknownWord)
-}
-
-func (p brokerWorker) progress() *roleProgress { return nil }
-
-// serverWorker is the server of another system, in a process of its own. That one is measured, not this one.
-type serverWorker struct{ *serverProcess }
-
-func (p serverWorker) answer(ctx context.Context, word string, at int64) doneLine {
-	switch word {
-	case wordMark:
-		return doneOf(word, nil, p.mark(ctx, at))
-	case wordCounters:
-		counts, err := p.counters(ctx)
-		d := doneOf(word, nil, err)
-		d.Counters = counts
-		return d
-	}
-	return doneOf(word, nil, errUnknownWord)
-}
-
-func (p serverWorker) progress() *roleProgress { return nil }
-
-type relayWorker struct {
-	*localRelay
-	proc *process
-}
-
-func (p relayWorker) answer(ctx context.Context, word string, at int64) doneLine {
-	switch word {
-	case wordMark:
-		p.proc.mark()
-		return doneOf(word, nil, p.mark(ctx, at))
-	case wordCounters: // a relay has none
-		return doneOf(word, nil, nil)
-	}
-	return doneOf(word, nil, errUnknownWord)
-}
-
-func (p relayWorker) progress() *roleProgress { return nil }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 
 	"felix/internal/host"
 )
@@ -16,15 +15,14 @@ import (
 // median p50 of single messages was 183 us with processors that halt, 156 us with the kernel's help and 149 us with busy
 // loops. Throughput was lower with busy loops only.
 type awake struct {
-	how    string    // for the record: "kernel", "busy loops", or "" for neither
-	kernel io.Closer // ends the kernel's help; nil without it
-	loops  *exec.Cmd // the process with busy loops; nil without one
-	stdin  io.Closer // ends the loops
+	how    string        // for the record: "kernel", "busy loops", or "" for neither
+	kernel io.Closer     // ends the kernel's help; nil without it
+	loops  *localProcess // the process with busy loops; nil without one
 }
 
 // start keeps the processors awake until stop. In a trial on several machines, each runs this program at least once, as a rank.
 // alone says that no other rank is on this machine.
-func (a *awake) start(binary string, alone bool) error {
+func (a *awake) start(alone bool) error {
 	kernel, refused := host.AskForAwake()
 	if refused == nil {
 		a.how, a.kernel = "kernel", kernel
@@ -38,36 +36,21 @@ func (a *awake) start(binary string, alone bool) error {
 	if quota := host.Facts().CPUQuotaCores; quota != nil {
 		return fmt.Errorf("%w; busy loops would use up this process's limit of %.1f processors", refused, *quota)
 	}
-	return a.startLoops(binary)
+	return a.startLoops()
 }
 
 // awakeRole is the argument with which this program runs playAwake.
 const awakeRole = "awake"
 
-func (a *awake) startLoops(binary string) error {
-	if binary == "" {
-		var err error
-		if binary, err = os.Executable(); err != nil {
-			return err
-		}
-	}
-	cmd := exec.Command(binary, roleArg, awakeRole)
-	cmd.Stderr = os.Stderr
-	stdin, err := cmd.StdinPipe()
+func (a *awake) startLoops() error {
+	loops, err := startLocalRole(awakeRole, os.Stderr)
 	if err != nil {
 		return err
 	}
-	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		return err
+	if _, err := bufio.NewReader(loops).ReadByte(); err != nil { // the process prints a line when the loops run
+		return errors.Join(fmt.Errorf("start busy loops: %w", err), loops.Close(), loops.Wait())
 	}
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	if _, err := bufio.NewReader(stdout).ReadByte(); err != nil { // the process prints a line when the loops run
-		return errors.Join(fmt.Errorf("start busy loops: %w", err), stdin.Close(), cmd.Wait())
-	}
-	a.how, a.loops, a.stdin = "busy loops", cmd, stdin
+	a.how, a.loops = "busy loops", loops
 	return nil
 }
 
@@ -76,7 +59,7 @@ func (a *awake) cpuNs() int64 {
 	if a.loops == nil {
 		return 0
 	}
-	usage, _ := host.UsageOf(a.loops.Process.Pid) // fails only after stop
+	usage, _ := host.UsageOf(a.loops.cmd.Process.Pid) // fails only after stop
 	return usage.CPUNs()
 }
 
@@ -86,7 +69,7 @@ func (a *awake) stop() {
 		_ = a.kernel.Close() // has no data to lose
 	}
 	if a.loops != nil {
-		_ = a.stdin.Close()
+		_ = a.loops.Close()
 		_ = a.loops.Wait() // it has nothing to report
 	}
 }

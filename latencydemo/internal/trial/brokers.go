@@ -41,9 +41,6 @@ func (t *trial) startBroker(ctx context.Context) (brokerSide, *access, error) {
 		a.Tokens = creds.Tokens
 	}
 	doc := brokerDoc{CertPEM: certPEM, KeyPEM: keyPEM, JWKS: creds.JWKS}
-	if t.BrokerTransport != t.Transport { // --send-window changes the broker's end only
-		doc.ConnRecvWindow, doc.StreamRecvWindow = t.BrokerTransport.ConnRecvWindow, t.BrokerTransport.StreamRecvWindow
-	}
 	if t.Case.Topology == workload.TopologyInprocess {
 		b, err := openBroker(ctx, t.Plan, doc, t.tag, t.proc.clock, false)
 		if err != nil {
@@ -52,17 +49,7 @@ func (t *trial) startBroker(ctx context.Context) (brokerSide, *access, error) {
 		a.Addr = b.addr()
 		return b, a, nil
 	}
-	settings, err := t.Settings.Marshal()
-	if err != nil {
-		return nil, nil, err
-	}
-	sizes := t.Sizes
-	if !t.brokerTraced() {
-		sizes.TraceEvery = -1 // trace nothing
-	}
-	c, ready, err := startChild(ctx, t.Plan, "broker", roleDoc{
-		Case: t.Case, Sizes: sizes, Settings: settings, Broker: &doc, Tag: t.tag,
-	})
+	c, ready, err := t.startChild(ctx, "broker", roleDoc{Broker: &doc})
 	if err != nil {
 		return nil, nil, fmt.Errorf("broker: %w", err)
 	}
@@ -123,10 +110,7 @@ func openBroker(
 	if tracer != nil {
 		trace = brokerTrace{tracer, clock}
 	}
-	brokerSettings, transportSettings := p.Broker, p.Transport
-	if doc.ConnRecvWindow > 0 {
-		transportSettings.ConnRecvWindow, transportSettings.StreamRecvWindow = doc.ConnRecvWindow, doc.StreamRecvWindow
-	}
+	brokerSettings, transportSettings := p.Broker, p.BrokerTransport()
 	svc, err := service.New(service.Options{
 		Broker: &brokerSettings, Transport: &transportSettings, Config: p.Settings.Sections,
 		CertPEM: doc.CertPEM, KeyPEM: doc.KeyPEM, JWKS: doc.JWKS, LimitMemory: ownProcess, Trace: trace,

@@ -48,18 +48,26 @@ const roleArg = "role"
 // childStart bounds how long a role may take to become ready.
 const childStart = 15 * time.Second
 
-// startChild starts a process for a role and waits until it is ready. doc tells the role what to do.
-func startChild(ctx context.Context, p *Plan, name string, doc roleDoc) (*child, *readyLine, error) {
-	process, err := p.startRole(name)
+// startChild starts a process for a role and waits until it is ready. doc has what only this role needs to know.
+// startChild adds what all roles share.
+func (t *trial) startChild(ctx context.Context, name string, doc roleDoc) (*child, *readyLine, error) {
+	var err error
+	if doc.Settings, err = t.Settings.Marshal(); err != nil {
+		return nil, nil, err
+	}
+	doc.Case, doc.Sizes, doc.Tag, doc.Profile = t.Case, t.Sizes, t.tag, t.profiling
+	if name == "broker" && !t.brokerTraced() {
+		doc.Sizes.TraceEvery = -1 // trace nothing
+	}
+	if t.ranks != nil {
+		doc.Sharing, doc.ClockAheadNs = t.ranks.rolesOnSameCPUs(name), t.ranks.clockAhead(name)
+	}
+	process, err := t.startRole(name)
 	if err != nil {
 		return nil, nil, err
 	}
-	doc.Profile = p.profiling
-	if p.ranks != nil {
-		doc.Sharing, doc.ClockAheadNs = p.ranks.rolesOnSameCPUs(name), p.ranks.clockAhead(name)
-	}
 	c := &child{
-		name: name, host: p.ranks.remoteHost(name), process: process, gone: make(chan struct{}),
+		name: name, host: t.ranks.remoteHost(name), process: process, gone: make(chan struct{}),
 		ready: make(chan line, 1), answers: make(chan doneLine, 8), unawaited: map[string]int{},
 	}
 	go c.readLines()

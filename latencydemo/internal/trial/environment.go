@@ -62,14 +62,14 @@ func (t *trial) configRecord() runrecord.Config {
 		}
 	}
 	// --send-window changes the receive windows at the broker's end alone, so these have keys of their own.
-	if t.BrokerTransport != t.Transport {
+	if listening := t.BrokerTransport(); listening != t.Transport {
 		end := "broker"
 		if t.Case.Probe != workload.ProbeNone {
 			end = "listening end"
 		}
 		const from = "flag --send-window"
-		c.Transport["conn_recv_window ("+end+")"] = runrecord.Setting{Value: t.BrokerTransport.ConnRecvWindow, From: from}
-		c.Transport["stream_recv_window ("+end+")"] = runrecord.Setting{Value: t.BrokerTransport.StreamRecvWindow, From: from}
+		c.Transport["conn_recv_window ("+end+")"] = runrecord.Setting{Value: listening.ConnRecvWindow, From: from}
+		c.Transport["stream_recv_window ("+end+")"] = runrecord.Setting{Value: listening.StreamRecvWindow, From: from}
 	}
 	return c
 }

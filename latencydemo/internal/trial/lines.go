@@ -40,9 +40,6 @@ type brokerDoc struct {
 	KeyPEM  []byte            `json:"key_pem"`
 	JWKS    map[string][]byte `json:"jwks"`
 	Host    string            `json:"host,omitempty"` // address at which a probe listens; "" = as in the settings
-	// Windows in bytes that --send-window sets on the listening end alone; 0 = as in the settings.
-	ConnRecvWindow   int64 `json:"conn_recv_window"`
-	StreamRecvWindow int64 `json:"stream_recv_window"`
 }
 
 // access is how a client reaches the broker.
@@ -86,7 +83,6 @@ type line struct {
 type readyLine struct {
 	Addr   string `json:"addr,omitempty"`   // where clients connect; without a port if Listen is set
 	Listen string `json:"listen,omitempty"` // where the server behind a simulated link must listen, without a port; only over TCP
-	Pid    int    `json:"pid"`
 }
 
 type doneLine struct {
@@ -104,9 +100,8 @@ type errorLine struct {
 // published counts what the publishers of one process handed to the client in the warm-up or in the measurement. Refused
 // messages do not count.
 type published struct {
-	Counts     [][]int64 `json:"counts"`          // [publisher][stream] messages
-	StreamsUse []int     `json:"streams_use"`     // how many QUIC streams each connection has used
-	Ended      string    `json:"ended,omitempty"` // why publishing ended early: "interrupted" or "deadline"
+	Counts     [][]int64 `json:"counts"`      // [publisher][stream] messages
+	StreamsUse []int     `json:"streams_use"` // how many QUIC streams each connection has used
 }
 
 // perStream returns the messages of each stream, summed over the publishers.
@@ -162,7 +157,6 @@ type receiverResult struct {
 	Subscription uint64             `json:"subscription"`
 	LocalAddr    string             `json:"local_addr"`
 	Counts       subscriptionCounts `json:"counts"` // since the mark
-	Err          string             `json:"err,omitempty"`
 }
 
 type processResult struct {

@@ -58,12 +58,7 @@ func (t *trial) routeThroughLink(ctx context.Context) error {
 
 // startLinkProcess starts the process of the link. server is the address to which a link over QUIC forwards; "" for TCP.
 func (t *trial) startLinkProcess(ctx context.Context, server string) (*readyLine, error) {
-	settingsText, err := t.Settings.Marshal()
-	if err != nil {
-		return nil, err
-	}
-	doc := roleDoc{Case: t.Case, Sizes: t.Sizes, Settings: settingsText, Access: &access{Addr: server}}
-	c, ready, err := startChild(ctx, t.Plan, runrecord.LinkProcess, doc)
+	c, ready, err := t.startChild(ctx, runrecord.LinkProcess, roleDoc{Access: &access{Addr: server}})
 	if err != nil {
 		return nil, fmt.Errorf("link: %w", err)
 	}

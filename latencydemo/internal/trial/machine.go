@@ -38,7 +38,7 @@ func (m *machineWatch) prepare(p *Plan, alone bool) {
 	// processor, the kernel let messages wait for up to 4 ms, and the p99 of single messages was 1.5 ms in place of 0.4.
 	firstOrOnly := p.Sizes.Turn.Number <= 1
 	if p.Case.Awake == workload.AwakeOn && firstOrOnly {
-		if err := m.awake.start(p.Binary, alone); err != nil {
+		if err := m.awake.start(alone); err != nil {
 			m.result.Warn = append(m.result.Warn,
 				fmt.Sprintf("idle processors may halt, so latencies can include their wake-up time: %v", err))
 		}

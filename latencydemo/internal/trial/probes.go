@@ -29,9 +29,6 @@ func (t *trial) startProbe(ctx context.Context) (brokerSide, *access, error) {
 	if t.tcpLink != nil { // a simulated network, which has an address for the listening end
 		doc.Host = t.tcpLink.Listen
 	}
-	if t.BrokerTransport != t.Transport { // --send-window changes the receiving end only
-		doc.ConnRecvWindow, doc.StreamRecvWindow = t.BrokerTransport.ConnRecvWindow, t.BrokerTransport.StreamRecvWindow
-	}
 	a := &access{CAPEM: certPEM, Scopes: t.scopes()}
 	if t.oneHop() {
 		a.Listen = &doc // for the subscribers
@@ -45,11 +42,7 @@ func (t *trial) startProbe(ctx context.Context) (brokerSide, *access, error) {
 		a.Addr = r.relay.Addr()
 		return r, a, nil
 	}
-	settings, err := t.Settings.Marshal()
-	if err != nil {
-		return nil, nil, err
-	}
-	c, ready, err := startChild(ctx, t.Plan, "relay", roleDoc{Case: t.Case, Sizes: t.Sizes, Settings: settings, Broker: &doc})
+	c, ready, err := t.startChild(ctx, "relay", roleDoc{Broker: &doc})
 	if err != nil {
 		return nil, nil, fmt.Errorf("relay: %w", err)
 	}
@@ -119,10 +112,7 @@ func (p *Plan) listenConfig(doc *brokerDoc, role string, monitor *transport.Moni
 	if err != nil {
 		return probe.Config{}, err
 	}
-	tr := p.Transport
-	if doc.ConnRecvWindow > 0 {
-		tr.ConnRecvWindow, tr.StreamRecvWindow = doc.ConnRecvWindow, doc.StreamRecvWindow
-	}
+	tr := p.BrokerTransport()
 	addr := p.Broker.QUICBind
 	if doc.Host != "" {
 		addr = net.JoinHostPort(doc.Host, "0")

@@ -236,9 +236,7 @@ func (t *trial) startProfiles() error {
 	if err != nil {
 		return fmt.Errorf("directory for profiles: %w", err)
 	}
-	plan := *t.Plan // a copy, because several trials may share a plan
-	plan.profiling = &profileDoc{Profiles: t.Pprof, Dir: dir}
-	t.Plan = &plan
+	t.profiling = &profileDoc{Profiles: t.Pprof, Dir: dir}
 	if !t.Case.Topology.HasClientProcesses() { // otherwise this process carries no load
 		t.proc.profiler = newProfiler(t.proc.name, t.profiling)
 	}

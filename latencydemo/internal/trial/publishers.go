@@ -128,7 +128,6 @@ func (s *publishers) run(ctx context.Context, phase measure.Phase, lim limit) (*
 		}
 	}
 	if ctx.Err() != nil { // errs only follow from that
-		done.Ended = cause(ctx.Err())
 		return done, nil
 	}
 	for i, err := range errs {

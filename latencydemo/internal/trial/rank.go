@@ -31,7 +31,7 @@ func Join(ctx context.Context, p *Plan) error {
 	}()
 	rank := p.Cluster.Rank
 	for _, name := range p.Cluster.Layout.processes(rank) { // such as "publisher"
-		process, err := p.startRole(name)
+		process, err := startLocalRole(name, p.Stderr)
 		if err != nil {
 			return err
 		}

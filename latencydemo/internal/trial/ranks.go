@@ -41,7 +41,7 @@ func (t *trial) meetRanks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	plan := *t.Plan // a copy, because several trials may share a plan, but not its ranks
+	plan := *t.Plan // a copy, because several trials may share a plan, and this one may change TraceEvery
 	t.Plan = &plan
 	t.ranks = &ranks{Cluster: t.Cluster, self: mine, conns: map[string]*cluster.Conn{}}
 	for rank := 1; rank < len(t.Cluster.Layout); rank++ {
@@ -58,7 +58,7 @@ func (t *trial) meetRanks(ctx context.Context) error {
 		}
 		t.Sizes.TraceEvery = -1 // trace nothing
 	}
-	return t.ranks.reserve(ctx, t.Plan)
+	return t.reserveRanks(ctx)
 }
 
 // awaitAll returns when every other rank has opened all its connections.
@@ -127,19 +127,16 @@ func (r *ranks) checkHello(h cluster.Hello) error {
 	return nil
 }
 
-// reserve compares the clocks, and gives each rank its task. It keeps other measurements off the other machines, and keeps
+// reserveRanks compares the clocks, and gives each rank its task. It keeps other measurements off the other machines, and keeps
 // their processors awake if the case asks for it. One rank does so for all ranks on its machine.
-func (r *ranks) reserve(ctx context.Context, p *Plan) error {
-	settings, err := p.Settings.Marshal()
-	if err != nil {
-		return err
-	}
+func (t *trial) reserveRanks(ctx context.Context) error {
+	r := t.ranks
 	reserved := map[string]bool{r.self.Host.Hardware(): true} // rank 0 has its own machine already
 	for _, m := range r.others {
 		if err := m.clock.compareBefore(); err != nil {
 			return fmt.Errorf("%s on %s: %w", rankName(m.rank), m.host.Name, err)
 		}
-		c, _, err := startChild(ctx, p, rankName(m.rank), roleDoc{Case: p.Case, Sizes: p.Sizes, Settings: settings, Rank: true})
+		c, _, err := t.startChild(ctx, rankName(m.rank), roleDoc{Rank: true})
 		if err != nil {
 			return err
 		}

@@ -187,12 +187,12 @@ func (p *Plan) brokerConnWindow() int64 {
 		}
 		return workload.DefaultSendWindow
 	}
-	return p.BrokerTransport.ConnRecvWindow
+	return p.BrokerTransport().ConnRecvWindow
 }
 
 func (p *Plan) brokerStreamWindow() int64 {
 	if p.External != nil || !p.overQUIC() {
 		return p.brokerConnWindow() / 4 // as with the default settings
 	}
-	return p.BrokerTransport.StreamRecvWindow
+	return p.BrokerTransport().StreamRecvWindow
 }

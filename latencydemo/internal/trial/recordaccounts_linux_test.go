@@ -147,8 +147,8 @@ func (w *witness) rates(c *claims) {
 		c.claim(num(x.SteadyBytesPerSec) > 0.2*num(x.DeliveredBytesPerSec) && num(x.SteadyBytesPerSec) < 5*num(x.DeliveredBytesPerSec), "steady %v B/s of %v B/s", num(x.SteadyBytesPerSec), num(x.DeliveredBytesPerSec))
 	}
 
-	stream := int64(w.plan.BrokerTransport.StreamRecvWindow)
-	window := int64(w.plan.Case.TenantCount()*w.plan.Case.PubConns) * min(stream, w.plan.BrokerTransport.ConnRecvWindow)
+	stream := int64(w.plan.BrokerTransport().StreamRecvWindow)
+	window := int64(w.plan.Case.TenantCount()*w.plan.Case.PubConns) * min(stream, w.plan.BrokerTransport().ConnRecvWindow)
 	c.claim(x.SendWindowBytes == window, "send window %d, want %d", x.SendWindowBytes, window)
 	// The path holds at least the window of the publishers, that of the subscribers, and the buffer of every socket.
 	least := float64(window)

@@ -87,7 +87,6 @@ func (r *role) play(ctx context.Context, stdin io.Reader) error {
 	if err != nil {
 		return r.refuse(err)
 	}
-	ready.Pid = os.Getpid()
 	r.print(line{Ready: ready})
 	patience, err := r.answerWords(ctx, w, words)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 
 	"felix/latencydemo/internal/cluster"
@@ -25,21 +26,22 @@ type roleProcess interface {
 
 // startRole starts this program again, to play a role. If the role belongs to another machine, its process runs there already,
 // and startRole returns that one.
-func (p *Plan) startRole(name string) (roleProcess, error) {
-	if conn := p.ranks.connTo(name); conn != nil {
+func (t *trial) startRole(name string) (roleProcess, error) {
+	if conn := t.ranks.connTo(name); conn != nil {
 		return remoteProcess{conn}, nil
 	}
-	binary := p.Binary
-	if binary == "" {
-		var err error
-		if binary, err = os.Executable(); err != nil {
-			return nil, fmt.Errorf("find the binary that runs the %s: %w", name, err)
-		}
+	return startLocalRole(name, t.Stderr)
+}
+
+func startLocalRole(name string, stderr io.Writer) (*localProcess, error) {
+	binary, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("find the binary that runs the %s: %w", name, err)
 	}
 	cmd := exec.Command(binary, roleArg, name)
-	cmd.Stderr = p.Stderr
+	cmd.Stderr = stderr
 	// The runner has already applied the FELIX_* variables to the settings that it sends. They must not apply twice.
-	cmd.Env = withoutFelixVariables(os.Environ())
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "FELIX_") })
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -51,17 +53,7 @@ func (p *Plan) startRole(name string) (roleProcess, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start the %s: %w", name, err)
 	}
-	return localProcess{stdout, stdin, cmd}, nil
-}
-
-func withoutFelixVariables(environ []string) []string {
-	var out []string
-	for _, kv := range environ {
-		if !strings.HasPrefix(kv, "FELIX_") {
-			out = append(out, kv)
-		}
-	}
-	return out
+	return &localProcess{stdout, stdin, cmd}, nil
 }
 
 // localProcess is a process that this one has started. It exits when its stdin closes. So it cannot outlive a runner

@@ -65,6 +65,9 @@ type trial struct {
 	proc   *process // this process: its clock, and what it costs
 	access *access  // how clients reach the broker
 
+	profiling *profileDoc // nil: nothing is profiled
+	ranks     *ranks      // nil: the trial runs on this machine alone
+
 	externalConfig map[string]settings.Document // from the admin page of an external broker; nil without a page
 
 	broker  brokerSide
@@ -169,7 +172,7 @@ func (t *trial) setUp(ctx context.Context) (err error) {
 
 func (t *trial) startSubscribers(ctx context.Context) error {
 	if !t.clientsHere() {
-		c, ready, err := startChild(ctx, t.Plan, "subscriber", t.clientDoc())
+		c, ready, err := t.startChild(ctx, "subscriber", roleDoc{Access: t.access})
 		if err != nil {
 			return fmt.Errorf("subscribers: %w", err)
 		}
@@ -200,7 +203,7 @@ func (t *trial) dialSubscribers(ctx context.Context, addr string) error {
 
 func (t *trial) startPublishers(ctx context.Context) error {
 	if t.Case.Topology.HasClientProcesses() { // each role has a process of its own
-		c, _, err := startChild(ctx, t.Plan, "publisher", t.clientDoc())
+		c, _, err := t.startChild(ctx, "publisher", roleDoc{Access: t.access})
 		if err != nil {
 			return fmt.Errorf("publishers: %w", err)
 		}
@@ -221,15 +224,6 @@ func (t *trial) startPublishers(ctx context.Context) error {
 		return b.afterConnect(ctx, slices.Concat(t.subs.(*subscribers).monitor.Finals(), pubs.monitor.Finals()))
 	}
 	return nil
-}
-
-// clientDoc tells another process how to run the publishers or the subscribers.
-func (t *trial) clientDoc() roleDoc {
-	doc, err := t.Settings.Marshal()
-	if err != nil {
-		panic(fmt.Sprintf("settings that were loaded do not encode: %v", err))
-	}
-	return roleDoc{Case: t.Case, Sizes: t.Sizes, Settings: doc, Access: t.access, Tag: t.tag}
 }
 
 // runPhases measures after a warm-up. A failure becomes a reason in the record, and ends the run early.

@@ -71,13 +71,7 @@ func (t *trial) startOtherSystem(ctx context.Context) (brokerSide, *access, erro
 		return nil, nil, fmt.Errorf("make the server's certificate: %w", err)
 	}
 	a.CAPEM = doc.CertPEM
-	settings, err := t.Settings.Marshal()
-	if err != nil {
-		return nil, nil, err
-	}
-	c, ready, err := startChild(ctx, t.Plan, "broker", roleDoc{
-		Case: t.Case, Sizes: t.Sizes, Settings: settings, Access: a, Broker: doc, Serve: t.Serve,
-	})
+	c, ready, err := t.startChild(ctx, "broker", roleDoc{Access: a, Broker: doc, Serve: t.Serve})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -46,12 +46,17 @@ func (p *Plan) loadSettings() error {
 	if p.Settings, err = settings.LoadAll(l, &p.Broker, &p.Client, &p.Transport); err != nil {
 		return settingsUsage(err)
 	}
-	p.BrokerTransport = p.Transport
-	if p.Sizes.SendWindow > 0 && p.External == nil {
-		p.BrokerTransport.ConnRecvWindow = p.Sizes.SendWindow
-		p.BrokerTransport.StreamRecvWindow = max(1, p.Sizes.SendWindow/4) // the same share as by default
-	}
 	return nil
+}
+
+// BrokerTransport returns the transport settings of the listening end. --send-window changes the windows of that end only.
+func (p *Plan) BrokerTransport() settings.Transport {
+	s := p.Transport
+	if p.Sizes.SendWindow > 0 && p.External == nil {
+		s.ConnRecvWindow = p.Sizes.SendWindow
+		s.StreamRecvWindow = max(1, p.Sizes.SendWindow/4) // the same share as by default
+	}
+	return s
 }
 
 // caseLayers returns the settings that follow from the policy and the profile of the case. The profile overrides the policy,

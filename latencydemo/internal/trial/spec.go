@@ -42,7 +42,6 @@ type Spec struct {
 	YAML      []byte           // content of the settings file
 	YAMLName  string
 	Environ   []string  // FELIX_* settings
-	Binary    string    // the binary that runs the roles; "" = this executable
 	Args      []string  // what the user typed, for the record
 	Stderr    io.Writer // receives the warnings of the roles; nil = discard
 	Progress  func(Progress)
@@ -97,16 +96,13 @@ type External struct {
 // Plan is a Spec with every setting decided.
 type Plan struct {
 	Spec
-	Settings        *settings.Resolved
-	Broker          settings.Broker
-	Client          settings.Client
-	Transport       settings.Transport // of the clients
-	BrokerTransport settings.Transport // like Transport, except for what --send-window sets
-	Lossless        runrecord.Lossless // whether messages may be dropped
-	Warnings        []string
-	otherSystem     *otherSystem // nil for Felix and for probes
-	profiling       *profileDoc  // set while a trial runs; nil: nothing is profiled
-	ranks           *ranks       // set while a trial runs; nil: it runs on this machine alone
+	Settings    *settings.Resolved
+	Broker      settings.Broker
+	Client      settings.Client
+	Transport   settings.Transport // of the clients
+	Lossless    runrecord.Lossless // whether messages may be dropped
+	Warnings    []string
+	otherSystem *otherSystem // nil for Felix and for probes
 }
 
 // Resolve checks the spec and decides every setting. Its errors are of type *cli.UsageError.

@@ -188,9 +188,6 @@ func (s *subscribers) stop(ctx context.Context) (*roleResult, error) {
 		counts.Wakeups.Sub(sub.warmupWakeups)
 		id, localAddr := sub.names()
 		res := receiverResult{ReceiverResult: sub.receiver.Result(), Subscription: id, LocalAddr: localAddr, Counts: counts}
-		if err := sub.err.Load(); err != nil {
-			res.Err = (*err).Error()
-		}
 		r.Receivers = append(r.Receivers, res)
 	}
 	r.Traces = s.tracer.Result()

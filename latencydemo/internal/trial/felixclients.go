@@ -110,12 +110,10 @@ func publishError(err error) error {
 	if err == nil {
 		return nil
 	}
-	var refused *client.PublishError
-	var worker *client.WorkerError
-	switch {
-	case errors.As(err, &refused):
+	if refused, ok := errors.AsType[*client.PublishError](err); ok {
 		return &system.PublishError{Cause: refused.Message, Refused: true, Err: err}
-	case errors.As(err, &worker):
+	}
+	if worker, ok := errors.AsType[*client.WorkerError](err); ok {
 		return &system.PublishError{Cause: string(worker.Cause), Err: err}
 	}
 	return err
@@ -180,35 +178,21 @@ func dialAll(
 	if len(tenants) == 0 {
 		tenants = []string{a.Tenant}
 	}
-	shared := new(transport.SharedSocket) // one socket for all clients, if the settings ask for it
+	// All clients get the same Transport. So they share one socket, if the settings ask for it.
+	cfg, err := p.clientConfig(a, role, monitor, trace)
+	if err != nil {
+		return nil, err
+	}
 	var clients []*client.Client
 	for _, tenant := range tenants {
-		c, err := dial(ctx, p, a, role, tenant, monitor, trace, shared)
+		cfg.Tenant, cfg.Token = tenant, cmp.Or(a.Tokens[tenant], a.Token)
+		c, err := client.Dial(ctx, cfg)
 		if err != nil {
 			return nil, errors.Join(err, closeAll(ctx, clients))
 		}
 		clients = append(clients, c)
 	}
 	return clients, nil
-}
-
-func dial(
-	ctx context.Context, p *Plan, a *access, role, tenant string, monitor *transport.Monitor, trace client.Trace,
-	shared *transport.SharedSocket,
-) (*client.Client, error) {
-	tlsConf, err := transport.ClientTLS(transport.ClientTLSOptions{ServerName: a.ServerName, CAPEM: a.CAPEM, PinSHA256: a.PinSHA256})
-	if err != nil {
-		return nil, err
-	}
-	token := cmp.Or(a.Tokens[tenant], a.Token)
-	cfg, err := p.clientConfig(a.Addr, tlsConf, tenant, token, role, monitor, trace)
-	if err != nil {
-		return nil, err
-	}
-	if cfg.Transport.Shared != nil { // the settings ask for a shared socket
-		cfg.Transport.Shared = shared
-	}
-	return client.Dial(ctx, cfg)
 }
 
 func closeAll(ctx context.Context, clients []*client.Client) error {

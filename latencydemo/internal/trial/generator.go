@@ -205,23 +205,17 @@ func (g *generator) settleOldest(ctx context.Context) bool {
 	err := o.ack.Wait(ctx)
 	g.pending.pop()
 	if err != nil {
-		return g.settleFailed(ctx, o, err)
+		if failed, ok := errors.AsType[*system.PublishError](err); ok && failed.Refused {
+			g.sender.Refused(o.batch, failed.Cause)
+			return true
+		}
+		g.sender.Failed(o.batch, cause(err))
+		return ctx.Err() == nil
 	}
 	if o.wantsAck {
 		g.sender.Acked(o.batch, g.clock.At(o.ack.At()))
 	}
 	return true
-}
-
-// settleFailed is a function of its own so that the variable failed is allocated only after an error.
-func (g *generator) settleFailed(ctx context.Context, o outstanding, err error) bool {
-	var failed *system.PublishError
-	if errors.As(err, &failed) && failed.Refused {
-		g.sender.Refused(o.batch, failed.Cause)
-		return true
-	}
-	g.sender.Failed(o.batch, cause(err))
-	return ctx.Err() == nil
 }
 
 // sleepUntil waits until the clock shows at, or until stop is set. It returns false if ctx is done.

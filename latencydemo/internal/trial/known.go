@@ -108,8 +108,7 @@ func (sim *simulation) PublishFunc(
 		return nil, ctx.Err()
 	}
 	b.at, b.ack = at, nil
-	b.resize(sizes)
-	fill(b.payloads)
+	b.payloads = b.buffer.Make(sizes, fill)
 	if acks == workload.AcksNone {
 		s.queue <- b // never blocks: the queue has room for all batches of the stream
 		return system.Accepted, nil
@@ -123,23 +122,8 @@ func (sim *simulation) PublishFunc(
 type simulatedBatch struct {
 	at       time.Time // when PublishFunc was called
 	payloads [][]byte  // parts of buffer
-	buffer   []byte
+	buffer   system.Batch
 	ack      *simulatedAck // nil if the publisher wants none
-}
-
-// resize makes room for payloads of these sizes.
-func (b *simulatedBatch) resize(sizes []int) {
-	total := 0
-	for _, n := range sizes {
-		total += n
-	}
-	b.buffer = slices.Grow(b.buffer[:0], total)[:total]
-	b.payloads = b.payloads[:0]
-	for rest := b.buffer; len(b.payloads) < len(sizes); {
-		n := sizes[len(b.payloads)]
-		b.payloads = append(b.payloads, rest[:n:n])
-		rest = rest[n:]
-	}
 }
 
 type simulatedAck struct {

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"crypto/tls"
 	"encoding/json"
 
 	"felix/internal/host"
@@ -55,6 +56,10 @@ type access struct {
 	Scopes     []wire.Scope      `json:"scopes"`
 	Listen     *brokerDoc        `json:"listen,omitempty"` // one-hop probes only: what the subscribers listen with
 	simulation *simulation       // runs in this process, in place of the broker; nil = none
+}
+
+func (a *access) clientTLS() (*tls.Config, error) {
+	return transport.ClientTLS(transport.ClientTLSOptions{ServerName: a.ServerName, CAPEM: a.CAPEM, PinSHA256: a.PinSHA256})
 }
 
 // The words. Some carry a number.

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"felix/internal/runrecord"
-	"felix/internal/transport"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/system"
 )
@@ -116,7 +115,7 @@ func (o *otherSystem) server(a *access) (*system.Server, error) {
 		return s, nil
 	}
 	var err error
-	s.TLS, err = transport.ClientTLS(transport.ClientTLSOptions{ServerName: a.ServerName, CAPEM: a.CAPEM, PinSHA256: a.PinSHA256})
+	s.TLS, err = a.clientTLS()
 	return s, err
 }
 
@@ -126,10 +125,7 @@ func (o *otherSystem) connectPublishers(ctx context.Context, a *access) (system.
 		return nil, err
 	}
 	pubs, err := o.system.Publishers(ctx, &o.trial, s)
-	if err != nil {
-		return nil, o.connectError(a, err)
-	}
-	return pubs, nil
+	return pubs, o.connectError(a, err)
 }
 
 func (o *otherSystem) connectSubscribers(ctx context.Context, a *access) (system.Subscribers, error) {
@@ -138,13 +134,14 @@ func (o *otherSystem) connectSubscribers(ctx context.Context, a *access) (system
 		return nil, err
 	}
 	subs, err := o.system.Subscribers(ctx, &o.trial, s)
-	if err != nil {
-		return nil, o.connectError(a, err)
-	}
-	return subs, nil
+	return subs, o.connectError(a, err)
 }
 
+// connectError adds advice to err, unless it is nil.
 func (o *otherSystem) connectError(a *access, err error) error {
+	if err == nil {
+		return nil
+	}
 	return usageError("check --broker HOST:PORT; --tls-ca FILE has the certificate to trust, "+
 		"--token FILE has PASSWORD or USER:PASSWORD, and --system-set tls=off turns TLS off",
 		"connect to %s at %s: %w", o.trial.Case.System, a.Addr, err)

@@ -38,12 +38,15 @@ func place(c *workload.Case, process string, sharing int) (before placement, err
 	return before, nil
 }
 
-func (t *trial) placeSelf(process string) (err error) {
-	t.placedBefore, err = place(&t.Case, process, 0)
+// placeRunnerIf calls place for this process, if it has the given name.
+func (t *trial) placeRunnerIf(name string) (err error) {
+	if t.runnerName() == name {
+		t.placedBefore, err = place(&t.Case, name, 0)
+	}
 	return err
 }
 
-// restorePlacement undoes placeSelf, so that the next trial in this process starts like this one.
+// restorePlacement undoes placeRunnerIf, so that the next trial in this process starts like this one.
 func (t *trial) restorePlacement() {
 	if t.placedBefore.cpus != nil {
 		if err := host.SetAffinity(t.placedBefore.cpus); err != nil {

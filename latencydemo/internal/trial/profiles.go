@@ -100,12 +100,12 @@ type profileDoc struct {
 // profiler takes the profiles of this process. A nil profiler takes none. Its methods must not be called
 // concurrently.
 type profiler struct {
-	process string
-	doc     profileDoc
-	running bool     // from mark to end
-	cpu     *os.File // open while the profile is taken
-	trace   *os.File // the same
-	errs    []error
+	process  string
+	doc      profileDoc
+	running  bool     // from mark to end
+	cpu      *os.File // open while the profile is taken
+	trace    *os.File // the same
+	failures []string
 }
 
 // newProfiler starts the heap profile, which must begin with the process. It returns nil for a nil doc.
@@ -125,7 +125,7 @@ func (p *profiler) wants(profile Profile) bool { return slices.Contains(p.doc.Pr
 // keepError keeps err for the warnings, if it is an error. The trial goes on without the profile.
 func (p *profiler) keepError(profile Profile, err error) {
 	if err != nil {
-		p.errs = append(p.errs, fmt.Errorf("%s profile of %s: %w", profile, p.process, err))
+		p.failures = append(p.failures, fmt.Sprintf("%s profile of %s: %v", profile, p.process, err))
 	}
 }
 
@@ -220,11 +220,7 @@ func (p *profiler) warnings() []string {
 	if p == nil {
 		return nil
 	}
-	var texts []string
-	for _, err := range p.errs {
-		texts = append(texts, err.Error())
-	}
-	return texts
+	return p.failures
 }
 
 // startProfiles creates the directory in which all processes of the trial leave their profiles, and prepares those of this one.

@@ -110,22 +110,14 @@ func (r *ranks) clockError(a, b string) (ns int64, known bool) {
 		if c == nil {
 			continue // the clock of rank 0 is the reference, so it has no error
 		}
-		one, known := c.maxError()
-		if !known {
+		if c.after == nil {
 			return 0, false
 		}
-		ns += one
+		// A process corrects its times by the first comparison. What remains is half of a round trip, plus what the clocks
+		// have drifted apart since.
+		ns += max(c.before.BoundNs, c.after.BoundNs) + abs(c.after.Ns-c.before.Ns)
 	}
 	return ns, true
-}
-
-// maxError returns how much a time of this clock can be wrong. Its process corrects times by the first comparison. What remains
-// is half of a round trip, plus what the clocks have drifted apart since.
-func (c *remoteClock) maxError() (ns int64, known bool) {
-	if c.after == nil {
-		return 0, false
-	}
-	return max(c.before.BoundNs, c.after.BoundNs) + abs(c.after.Ns-c.before.Ns), true
 }
 
 func (c *remoteClock) stop() {

@@ -150,10 +150,8 @@ const (
 func (t *trial) setUp(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	if t.runnerName() == "all" { // broker and clients run in this process
-		if err := t.placeSelf("all"); err != nil {
-			return err
-		}
+	if err := t.placeRunnerIf("all"); err != nil { // broker and clients run in this process
+		return err
 	}
 	if err := t.startTCPLink(ctx); err != nil {
 		return err
@@ -179,10 +177,8 @@ func (t *trial) startSubscribers(ctx context.Context) error {
 		t.subs = c
 		return t.dialSubscribers(ctx, ready.Addr)
 	}
-	if t.runnerName() == "clients" {
-		if err := t.placeSelf("clients"); err != nil {
-			return err
-		}
+	if err := t.placeRunnerIf("clients"); err != nil {
+		return err
 	}
 	subs, err := openSubscribers(ctx, t.Plan, t.access, t.tag, t.proc.clock)
 	if err != nil {
@@ -210,10 +206,8 @@ func (t *trial) startPublishers(ctx context.Context) error {
 		t.pubs = c
 		return nil
 	}
-	if t.runnerName() == "publisher" {
-		if err := t.placeSelf("publisher"); err != nil {
-			return err
-		}
+	if err := t.placeRunnerIf("publisher"); err != nil {
+		return err
 	}
 	pubs, err := openPublishers(ctx, t.Plan, t.access, t.tag, t.proc.clock)
 	if err != nil {
@@ -319,21 +313,13 @@ func (t *trial) publishPhase(
 func (t *trial) tearDown() {
 	t.proc.freeze()        // as freezeAll does, which only a full run reaches
 	t.abortIfProcessLost() // one may have ended since the drain
-	if t.pubs != nil {
-		t.results.pubs = t.stopSide("publishers", t.pubs)
+	t.results.pubs = t.stopSide("publishers", t.pubs)
+	t.results.subs = t.stopSide("subscribers", t.subs)
+	t.results.broker = t.stopSide("broker", t.broker)
+	if r := t.results.broker; r != nil {
+		t.results.counters = r.Server
 	}
-	if t.subs != nil {
-		t.results.subs = t.stopSide("subscribers", t.subs)
-	}
-	if t.broker != nil {
-		t.results.broker = t.stopSide("broker", t.broker)
-		if r := t.results.broker; r != nil {
-			t.results.counters = r.Server
-		}
-	}
-	if t.link != nil {
-		t.results.link = t.stopSide("link", t.link)
-	}
+	t.results.link = t.stopSide("link", t.link)
 	if t.ranks != nil {
 		for _, m := range t.ranks.others {
 			if m.child != nil {
@@ -344,8 +330,11 @@ func (t *trial) tearDown() {
 	}
 }
 
-// stopSide returns the result of a side, nil if it left none.
+// stopSide returns the result of a side, nil if it left none or was never started.
 func (t *trial) stopSide(name string, s side) *roleResult {
+	if s == nil {
+		return nil
+	}
 	timeout := closeTimeout
 	if t.aborted {
 		timeout = endGrace

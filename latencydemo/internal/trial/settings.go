@@ -1,7 +1,6 @@
 package trial
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"strconv"
@@ -156,12 +155,14 @@ func settingsUsage(err error) error {
 	return &cli.UsageError{Err: err, Hint: "latencydemo --dry-run lists every key with its FELIX_* variable"}
 }
 
-// clientConfig returns the configuration of the client for one role.
-func (p *Plan) clientConfig(
-	addr string, tlsConf *tls.Config, tenant, token, role string, monitor *transport.Monitor, trace client.Trace,
-) (client.Config, error) {
+// clientConfig returns the configuration of the clients for one role, without tenant and token.
+func (p *Plan) clientConfig(a *access, role string, monitor *transport.Monitor, trace client.Trace) (client.Config, error) {
+	tlsConf, err := a.clientTLS()
+	if err != nil {
+		return client.Config{}, err
+	}
 	cfg := client.Config{
-		Addr: addr, TLS: tlsConf, Tenant: tenant, Token: token,
+		Addr: a.Addr, TLS: tlsConf,
 		PublishConnPool: p.Client.PublishConnPool, PublishStreamsPerConn: p.Client.PublishStreamsPerConn,
 		PublishQueueDepth: p.Client.PublishQueueDepth, PublishInflightBytes: p.Client.PublishInflightBytes,
 		EventConnPool: p.Client.EventConnPool, SubQueueCapacity: p.Client.ClientSubQueueCapacity,
@@ -174,7 +175,6 @@ func (p *Plan) clientConfig(
 	if p.Case.Encoding == workload.EncodingJSON {
 		cfg.Encoding = client.EncodingJSON
 	}
-	var err error
 	cfg.SubQueuePolicy, err = client.ParsePolicy(p.Client.ClientSubQueuePolicy)
 	return cfg, err
 }

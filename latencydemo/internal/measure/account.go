@@ -147,8 +147,7 @@ func accountOf(r ReceiverResult, senders []SenderResult, reported Reported) Subs
 		LateWarmup:    r.LateWarmup,
 	}
 	if reported.Ingress != nil {
-		n := reported.Ingress[r.Stream]
-		a.Dropped.Ingress = &n
+		a.Dropped.Ingress = new(reported.Ingress[r.Stream])
 	}
 	if n, known := reported.Discarded[r.ID]; known {
 		a.Discarded = &n

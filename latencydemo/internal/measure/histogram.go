@@ -130,8 +130,7 @@ func (h *Histogram) perMille(p int64) *int64 {
 	// The library multiplies the percentile with n and rounds to the nearest rank. A quarter below the wanted rank is
 	// rounded up to it, whatever the error of the floating-point numbers.
 	percent := (float64(rank) - 0.25) / float64(n) * 100
-	v := min(h.buckets.ValueAtPercentile(percent), max(h.max, 0)) // the top of a bucket can lie above the maximum
-	return &v
+	return new(min(h.buckets.ValueAtPercentile(percent), max(h.max, 0))) // the top of a bucket can lie above the maximum
 }
 
 // percentileRank returns the nearest rank of p/1000 among n samples, counted from 1, and whether enough samples lie

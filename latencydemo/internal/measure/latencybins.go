@@ -59,8 +59,7 @@ func (b latencyBins) perMille(p int64) *int64 {
 	var seen uint64
 	for bin := range binCount {
 		if seen += b[bin]; seen >= uint64(rank) {
-			v := binValue(bin)
-			return &v
+			return new(binValue(bin))
 		}
 	}
 	return nil

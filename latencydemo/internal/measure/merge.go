@@ -173,8 +173,7 @@ func perSecond(amount float64, ns int64) *float64 {
 	if ns <= 0 {
 		return nil
 	}
-	v := amount * 1e9 / float64(ns)
-	return &v
+	return new(amount * 1e9 / float64(ns))
 }
 
 // Disagreement returns a warning if the delivered, steady and last-half rates differ by more than 10 %, otherwise "". The

@@ -127,8 +127,7 @@ func perMilleOf(sorted []int64, p int64) *int64 {
 	if !ok {
 		return nil
 	}
-	v := sorted[rank-1]
-	return &v
+	return new(sorted[rank-1])
 }
 
 // medianRange returns the 99 % confidence interval of the median of all messages. sorted has the latencies of the traced

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"net"
 	"net/netip"
 	"slices"
@@ -34,8 +35,7 @@ func (t *trial) recordConnections(r *runrecord.Record) {
 		e.record.LinkDropped = t.linkDropped(e)
 		e.record.WriteBlockedNs = t.writeBlocked(e, ends)
 		if e.peer != nil {
-			id := e.peer.record.ID
-			e.record.Peer = &id
+			e.record.Peer = new(e.peer.record.ID)
 		}
 	}
 	// The busiest connection comes first, to represent the run. An average would hide its state behind idle
@@ -64,6 +64,9 @@ type connEnd struct {
 
 	peerDropped *int64 // what droppedByPeer returns for this end
 }
+
+// atMark returns the counts at the end of the warm-up. They are all zero if this end was not marked.
+func (e *connEnd) atMark() *transport.ConnStats { return cmp.Or(e.Marked, &transport.ConnStats{}) }
 
 // ends returns all ends of connections that the processes of the trial have reported.
 func (t *trial) ends() []*connEnd {
@@ -128,11 +131,7 @@ func sameSocket(a, b string) bool {
 // connRecord returns the record of one end. Its counts are those since the mark, which is the moment at which the warm-up ended
 // and the measurement began.
 func connRecord(e *connEnd) runrecord.Conn {
-	f := e.Final
-	was := transport.ConnStats{}
-	if e.Marked != nil {
-		was = *e.Marked
-	}
+	f, was := e.Final, e.atMark()
 	c := runrecord.Conn{
 		ID: e.process + "/" + f.ID, Process: e.process, Role: f.Role, Local: f.Local, Remote: f.Remote,
 		MTUBytes: f.MTUBytes, CwndBytes: f.CwndBytes,
@@ -179,8 +178,7 @@ func (t *trial) writeBlocked(e *connEnd, all []*connEnd) *int64 {
 		ns := t.results.counters.writeNsTo(e.Final.Remote) - t.warmupCounters.writeNsTo(e.Final.Remote)
 		return &ns
 	case e.Final.Role == "publisher" && onlyConn && t.results.pubs.Publisher != nil:
-		ns := t.results.pubs.Publisher.BlockedWriteNs
-		return &ns
+		return new(t.results.pubs.Publisher.BlockedWriteNs)
 	}
 	return nil
 }
@@ -222,12 +220,9 @@ func (t *trial) explainLosses(ends []*connEnd) {
 // full. These are the packets read from the socket, minus those that the connection handled. It returns nil if the socket does
 // not count.
 func droppedByPeer(e *connEnd) *int64 {
-	peer, atMark := e.peer.Final, transport.ConnStats{}
+	peer, atMark := e.peer.Final, e.peer.atMark()
 	if peer.DatagramsReceived == nil {
 		return nil
-	}
-	if e.peer.Marked != nil {
-		atMark = *e.peer.Marked
 	}
 	read := *increasePtr(peer.DatagramsReceived, atMark.DatagramsReceived)
 	handled := increase(peer.PacketsReceived, atMark.PacketsReceived)
@@ -258,8 +253,7 @@ func (t *trial) lostBy(e *connEnd, lossyConns int) *runrecord.LostBy {
 	kernel := min(e.lostBeforePeer(), dropped)
 	by.Kernel = &kernel
 	if e.peerDropped != nil {
-		path := e.lostBeforePeer() - kernel
-		by.Path = &path
+		by.Path = new(e.lostBeforePeer() - kernel)
 	}
 	return by
 }
@@ -339,7 +333,6 @@ func (t *trial) wireBytes(r *runrecord.Record, ends []*connEnd) {
 	}
 	r.Rates.WireBytesSent = &n
 	if r.Rates.WindowNs > 0 {
-		perSec := float64(n) / (float64(r.Rates.WindowNs) / 1e9)
-		r.Rates.WireBytesPerSec = &perSec
+		r.Rates.WireBytesPerSec = new(float64(n) / (float64(r.Rates.WindowNs) / 1e9))
 	}
 }

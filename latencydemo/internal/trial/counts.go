@@ -141,6 +141,5 @@ func minus(now, was *int64) *int64 {
 	if now == nil || was == nil {
 		return nil
 	}
-	n := *now - *was
-	return &n
+	return new(*now - *was)
 }

@@ -1,7 +1,6 @@
 package trial
 
 import (
-	"encoding/json"
 	"sync"
 
 	"felix/internal/build"
@@ -30,15 +29,8 @@ func (t *trial) recordBuildAndHost(r *runrecord.Record) {
 	if !id.Optimized {
 		r.Perturbed = append(r.Perturbed, "not optimized")
 	}
-	facts := host.Facts()
-	r.Host.Fingerprint = t.ranks.fingerprint(facts.Fingerprint)
-	r.Host.Facts, _ = json.Marshal(facts) // cannot fail: plain data
-	here := t.thisMachine()
-	t.warnings = append(t.warnings, here.Warn...)
-	r.Host.WakeNs = here.WakeNs
-	if here.AwakeBy != "" {
-		r.Host.AwakeBy = &here.AwakeBy
-	}
+	r.Host = t.hostRecord(host.Facts(), t.thisMachine())
+	r.Host.Fingerprint = t.ranks.fingerprint(r.Host.Fingerprint)
 }
 
 // identify returns the identity of this binary. It hashes the binary and calls git, so it does that only once.

@@ -8,10 +8,7 @@ import (
 
 // countsOf takes what a trial needs from the statistics of a Felix broker. scopes are the streams of the trial.
 func countsOf(s *broker.Stats, scopes []wire.Scope) *serverCounts {
-	count := func(n uint64) *int64 {
-		signed := int64(n)
-		return &signed
-	}
+	count := func(n uint64) *int64 { return new(int64(n)) }
 	c := &serverCounts{
 		Flow: runrecord.Flow{
 			Received: count(s.Flow.ReceivedMsgs), Accepted: count(s.Flow.AcceptedMsgs), Published: count(s.Flow.PublishedMsgs),

@@ -162,13 +162,11 @@ func (t *trial) linkDropped(e *connEnd) *int64 {
 	}
 	byClient := t.results.link.Link.Dropped
 	if dropped, ok := byClient[addrOf(e)]; ok { // this end is the client
-		n := int64(dropped.Up)
-		return &n
+		return new(int64(dropped.Up))
 	}
 	if e.peer != nil {
 		if dropped, ok := byClient[addrOf(e.peer)]; ok {
-			n := int64(dropped.Down)
-			return &n
+			return new(int64(dropped.Down))
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"fmt"
 
 	"felix/latencydemo/internal/measure"
@@ -44,10 +45,7 @@ func (t *trial) reportedDrops(receivers []receiverResult) measure.Reported {
 		drops := measure.SubscriberDrops{Client: &byClient}
 		remote := t.seenByBroker(r.LocalAddr)
 		if now := t.results.counters.subscription(r.Subscription, remote); now != nil {
-			was := brokerSubscription{}
-			if before := t.warmupCounters.subscription(r.Subscription, remote); before != nil {
-				was = *before
-			}
+			was := cmp.Or(t.warmupCounters.subscription(r.Subscription, remote), &brokerSubscription{})
 			queue, writer := now.DroppedQueue-was.DroppedQueue, now.DroppedWriter-was.DroppedWriter
 			drops.Subscriber, drops.Writer = &queue, &writer
 			all.Discarded[r.ID] = now.Discarded - was.Discarded

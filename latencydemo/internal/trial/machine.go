@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/netip"
 
@@ -49,8 +50,7 @@ func (m *machineWatch) prepare(p *Plan, alone bool) {
 		return // unknown, or only one
 	}
 	if d, err := host.WakeTime([2]int{cpus[0], cpus[1]}); err == nil {
-		ns := d.Nanoseconds()
-		m.result.WakeNs = &ns
+		m.result.WakeNs = new(d.Nanoseconds())
 	}
 }
 
@@ -83,6 +83,17 @@ func (m *machineWatch) resultIfAny() *machineResult {
 
 // thisMachine returns what the trial has learned about the machine of this process.
 func (t *trial) thisMachine() *machineResult { return &t.proc.machine.result }
+
+// hostRecord returns the record of a machine, without its noise. It also passes on the machine's warnings.
+func (t *trial) hostRecord(facts host.Info, m *machineResult) runrecord.Host {
+	t.warnings = append(t.warnings, m.Warn...)
+	h := runrecord.Host{Fingerprint: facts.Fingerprint, WakeNs: m.WakeNs}
+	h.Facts, _ = json.Marshal(facts) // cannot fail: plain data
+	if m.AwakeBy != "" {
+		h.AwakeBy = &m.AwakeBy
+	}
+	return h
+}
 
 // udpRecord returns nil if the system does not count all that the record holds.
 func udpRecord(d host.UDP) *runrecord.UDP {

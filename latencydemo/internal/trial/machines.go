@@ -3,7 +3,6 @@ package trial
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -46,12 +45,7 @@ func (t *trial) machineRecord(h cluster.Host, process string) runrecord.Machine 
 	if result == nil {
 		return m
 	}
-	t.warnings = append(t.warnings, result.Warn...)
-	m.Fingerprint, m.WakeNs = result.Facts.Fingerprint, result.WakeNs
-	m.Facts, _ = json.Marshal(result.Facts) // cannot fail: plain data
-	if result.AwakeBy != "" {
-		m.AwakeBy = &result.AwakeBy
-	}
+	m.Host = t.hostRecord(result.Facts, result)
 	if t.reachedMeasuring() {
 		m.UDP = udpRecord(result.UDP)
 		m.Noise = t.noiseOf(h.Name, result.Noise.Without(t.cpuNsOn(h)))

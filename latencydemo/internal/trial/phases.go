@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -314,10 +315,7 @@ func (t *trial) missingWereDropped(idle *idleWatch, subs []subscriberProgress, p
 
 // droppedInPhase returns how many deliveries the broker dropped in this phase. now has its counts since its start.
 func (t *trial) droppedInPhase(now *serverCounts) int64 {
-	before := t.warmupCounters
-	if before == nil { // in the warm-up, or if the counts were unknown
-		before = &serverCounts{}
-	}
+	before := cmp.Or(t.warmupCounters, &serverCounts{}) // zero in the warm-up, or if the counts were unknown
 	n := int64(now.Dropped - before.Dropped)
 	for _, dropped := range now.ingressDropsSince(before) {
 		n += int64(dropped) * int64(t.Case.Fanout) // the broker dropped these before it copied them for each subscriber

@@ -57,12 +57,10 @@ func (p *process) freeze() {
 	p.machine.freeze()
 	p.gomaxprocs = runtime.GOMAXPROCS(0)
 	if cpus, err := host.Affinity(); err == nil {
-		text := workload.FormatCPUs(cpus)
-		p.cpus = &text
+		p.cpus = new(workload.FormatCPUs(cpus))
 	}
 	if slack, err := host.TimerSlack(); err == nil {
-		ns := slack.Nanoseconds()
-		p.timerSlack = &ns
+		p.timerSlack = new(slack.Nanoseconds())
 	}
 	if p.gapWatch != nil {
 		p.gaps = p.gapLines(p.gapWatch.Stop())

@@ -162,8 +162,7 @@ func (s *publishers) progress() roleProgress {
 func (s *publishers) stop(ctx context.Context) (*roleResult, error) {
 	r := &roleResult{}
 	if now := s.counts(); now != nil {
-		counts := now.since(s.atMark)
-		r.Publisher = &counts
+		r.Publisher = new(now.since(s.atMark))
 	}
 	r.Conns = s.monitor.Timelines()
 	r.Warn = closeWarning("publishers", s.system.Close(ctx))
@@ -181,8 +180,7 @@ func (s *publishers) counts() *publisherCounts {
 	if !ok {
 		return nil
 	}
-	counts := counting.counts()
-	return &counts
+	return new(counting.counts())
 }
 
 // streamsInUse returns how many QUIC streams each connection has used, without unused connections.

@@ -55,8 +55,7 @@ func (t *trial) recordCapacity(r *runrecord.Record, series []measure.Interval) {
 		return
 	}
 	t.judgeRamp(series[last+1:])
-	rate := t.Case.RateAt(whenTooLate(&series[last], &series[last+1]))
-	r.Rates.CapacityMsgsPerSec = &rate
+	r.Rates.CapacityMsgsPerSec = new(t.Case.RateAt(whenTooLate(&series[last], &series[last+1])))
 }
 
 // onTime reports whether the system followed the ramp in an interval.

@@ -52,8 +52,7 @@ func (t *trial) recordRates(r *runrecord.Record, m measure.Merged, l measure.Led
 		r.Rates.OfferedMsgsPerSec = &t.Case.Rate
 	}
 	if l.Expected > 0 && !l.ExpectedUnknown {
-		share := float64(l.Delivered) / float64(l.Expected)
-		r.Rates.DeliveredGoodputShare = &share
+		r.Rates.DeliveredGoodputShare = new(float64(l.Delivered) / float64(l.Expected))
 	}
 	if t.Case.MeasuresThroughput() {
 		if text := m.Rates.Disagreement(); text != "" {

@@ -57,13 +57,11 @@ func (t *trial) record() (*runrecord.Record, *measure.Merged) {
 	cutOffBySystem := t.clientCutOff && t.reachedMeasuring() // what a system does to its clients is a result, not a failure
 	failed := t.aborted && !cutOffBySystem
 	if t.interrupted || failed || t.suspended || t.endSignal != "" { // the run did not go as asked
-		text := strings.Join(r.Reasons, "; ")
-		r.Error = &text
+		r.Error = new(strings.Join(r.Reasons, "; "))
 	}
 	r.DurationNs = int64(time.Since(t.started))
 	if t.reachedMeasuring() && t.drainEnd > t.measureStart {
-		ns := t.drainEnd - t.measureStart // the time in which the processes were measured
-		r.CostNs = &ns
+		r.CostNs = new(t.drainEnd - t.measureStart) // the time in which the processes were measured
 	}
 	return r, merged
 }
@@ -159,8 +157,7 @@ func signedPtr(v *uint64) *int64 {
 	if v == nil {
 		return nil
 	}
-	n := int64(*v)
-	return &n
+	return new(int64(*v))
 }
 
 func droppedRecord(d measure.Dropped) runrecord.Dropped {
@@ -174,8 +171,7 @@ func droppedRecord(d measure.Dropped) runrecord.Dropped {
 func (t *trial) flowRecord(m measure.Merged) runrecord.Flow {
 	f := runrecord.Flow{Offered: int64(m.Offered), Delivered: int64(m.Delivered)}
 	if p := t.results.pubs; p != nil && p.Publisher != nil {
-		written := int64(p.Publisher.Written)
-		f.Written = &written
+		f.Written = new(int64(p.Publisher.Written))
 	}
 	if b := t.results.broker; b != nil && b.Relay != nil { // a relay took the place of the broker
 		received, sent := int64(b.Relay.ReceivedMsgs), int64(b.Relay.SentMsgs)
@@ -273,8 +269,7 @@ func (t *trial) caseRecord() runrecord.Case {
 		c.Total = &sizes.Total
 	}
 	if sizes.Duration > 0 {
-		ns := int64(sizes.Duration)
-		c.DurationNs = &ns
+		c.DurationNs = new(int64(sizes.Duration))
 	}
 	if sizes.Warmup >= 0 {
 		c.Warmup = &sizes.Warmup

@@ -16,8 +16,8 @@ func recordSending(e *connEnd, measuredNs int64) {
 		return
 	}
 	sent := *e.Final.Sending
-	if e.Marked != nil && e.Marked.Sending != nil {
-		sent.Sub(*e.Marked.Sending)
+	if was := e.atMark().Sending; was != nil {
+		sent.Sub(*was)
 	}
 	callsNs, congestions := int64(sent.CallsNs), int64(sent.CongestionEvents)
 	e.record.SendCallsNs, e.record.CongestionEvents = &callsNs, &congestions
@@ -30,8 +30,7 @@ func recordSending(e *connEnd, measuredNs int64) {
 		// Little's law: the bytes in a queue are the rate times the wait. A round trip beyond the shortest one is waiting.
 		waitNs := max(0, float64(rtt)-float64(e.record.RTTMinNs))
 		bytesPerNs := float64(sent.Bytes) / float64(measuredNs)
-		queue := int64(math.Round(bytesPerNs * waitNs))
-		e.record.StandingQueueBytes = &queue
+		e.record.StandingQueueBytes = new(int64(math.Round(bytesPerNs * waitNs)))
 	}
 }
 
@@ -41,8 +40,8 @@ func heldRecord(e *connEnd) *runrecord.Held {
 		return nil
 	}
 	h := *e.Final.Held
-	if e.Marked != nil && e.Marked.Held != nil {
-		h = h.Since(*e.Marked.Held)
+	if was := e.atMark().Held; was != nil {
+		h = h.Since(*was)
 	}
 	return &runrecord.Held{
 		NothingToSendNs: int64(h.NothingToSend), CongestionNs: int64(h.Congestion), ConnCreditNs: int64(h.ConnCredit),

@@ -195,8 +195,7 @@ func rounded(v *float64) *int64 {
 	if v == nil {
 		return nil
 	}
-	n := int64(math.Round(*v))
-	return &n
+	return new(int64(math.Round(*v)))
 }
 
 // journeyLine is one traced delivery as JSON.

@@ -64,6 +64,5 @@ func plus(sum *int64, n *uint64) *int64 {
 	if sum == nil || n == nil {
 		return nil
 	}
-	total := *sum + int64(*n)
-	return &total
+	return new(*sum + int64(*n))
 }

@@ -14,7 +14,7 @@ func BenchmarkReceiver(b *testing.B) {
 		b.Run(fmt.Sprint(payload), func(b *testing.B) {
 			const batch = 64
 			s, r := newSender(b, 0, 1, payload), newReceiver(b, "a", 0, 1, payload)
-			s.Mark(start)
+			s.Mark()
 			buffers := payloads(batch, payload)
 			now := start
 			b.ReportAllocs()
@@ -33,7 +33,7 @@ func BenchmarkReceiver(b *testing.B) {
 func BenchmarkSender(b *testing.B) {
 	const batch = 64
 	s := newSender(b, 0, 1, 256)
-	s.Mark(start)
+	s.Mark()
 	buffers := payloads(batch, 256)
 	now := start
 	b.ReportAllocs()

@@ -16,12 +16,6 @@ type Merged struct {
 
 	Delivered      uint64 `json:"delivered"` // each message once per subscriber
 	DeliveredBytes uint64 `json:"delivered_bytes"`
-	Duplicate      uint64 `json:"duplicate"`
-	Reordered      uint64 `json:"reordered"`
-	Foreign        uint64 `json:"foreign"` // of another run or stream
-	Corrupt        uint64 `json:"corrupt"`
-	Ambiguous      uint64 `json:"ambiguous"`   // late or duplicate, nobody knows which
-	LateWarmup     uint64 `json:"late_warmup"` // warm-up messages that arrived after the warm-up
 
 	// The histograms of all processes are merged, never averaged. None of them is nil.
 	EndToEnd     *Histogram `json:"end_to_end"`    // from when a message was due until it was received
@@ -90,12 +84,6 @@ func (m *Merged) addSender(s SenderResult) error {
 func (m *Merged) addReceiver(r ReceiverResult) error {
 	m.Delivered += r.Delivered
 	m.DeliveredBytes += r.DeliveredBytes
-	m.Duplicate += r.Duplicate
-	m.Reordered += r.Reordered
-	m.Foreign += r.Foreign
-	m.Corrupt += r.Corrupt
-	m.Ambiguous += r.Ambiguous
-	m.LateWarmup += r.LateWarmup
 	m.Window.LastDeliveryAt = max(m.Window.LastDeliveryAt, r.LastAt)
 	if err := m.EndToEnd.Merge(r.EndToEnd); err != nil {
 		return err

@@ -22,7 +22,7 @@ type flow struct {
 func (f flow) play(t *testing.T) ([]measure.SenderResult, []measure.ReceiverResult) {
 	t.Helper()
 	s := newSender(t, 0, 1, f.payload)
-	s.Mark(start)
+	s.Mark()
 	var receivers []*measure.Receiver
 	for k := range f.deliver {
 		receivers = append(receivers, newReceiver(t, string(rune('a'+k)), 0, 1, f.payload))
@@ -160,7 +160,7 @@ func TestLostMessagesAreNoBacklog(t *testing.T) {
 		{"late", true, 1000 * 100},
 	} {
 		s := newSender(t, 0, 1, 100)
-		s.Mark(start)
+		s.Mark()
 		r := newReceiver(t, "a", 0, 1, 100)
 		var held [][]byte
 		at := start
@@ -251,7 +251,7 @@ func ptr(n uint64) *uint64 { return &n }
 func TestAccount(t *testing.T) {
 	// 100 messages were offered. Those with the numbers 10 to 19 were refused.
 	s := newSender(t, 0, 1, 0)
-	s.Mark(start)
+	s.Mark()
 	all := payloads(100, 0)
 	for i := 0; i < 100; i += 10 {
 		b := s.Stamp(0, all[i:i+10], start, start)
@@ -329,7 +329,7 @@ func TestAccount(t *testing.T) {
 // 5 unaccounted messages at one subscriber and -5 at another are two faults. They must not cancel out.
 func TestUnaccountedDoesNotCancel(t *testing.T) {
 	s := newSender(t, 0, 1, 0)
-	s.Mark(start)
+	s.Mark()
 	b := payloads(10, 0)
 	s.Published(s.Stamp(0, b, start, start), start)
 	x, y := newReceiver(t, "x", 0, 1, 0), newReceiver(t, "y", 0, 1, 0)

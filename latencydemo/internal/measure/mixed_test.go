@@ -13,12 +13,12 @@ func TestMixedSizesAreCountedAsTheyAre(t *testing.T) {
 	s := newSender(t, 0, 1, mean)
 	r, err := measure.NewReceiver(measure.ReceiverConfig{
 		ID: "0.0", Tag: tag, Publishers: 1, OrderPromised: true, PayloadLen: mean,
-		Mixed: []*measure.Filler{measure.NewFiller(1, small), measure.NewFiller(1, large)},
+		Fillers: []*measure.Filler{measure.NewFiller(1, small), measure.NewFiller(1, large)},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Mark(start)
+	s.Mark()
 	r.Mark(start)
 	publish := func(size, n int, at int64) (measure.Batch, [][]byte) {
 		batch := payloads(n, size)
@@ -65,8 +65,8 @@ func TestMixedSizesAreCountedAsTheyAre(t *testing.T) {
 	damaged := payloads(1, large)[0]
 	copy(damaged, second[0][:measure.StampLen])
 	damaged[large-1] ^= 1
-	r.Record(odd, at)
-	r.Record(damaged, at)
+	r.RecordBatch([][]byte{odd}, at)
+	r.RecordBatch([][]byte{damaged}, at)
 	if got := r.Result(); got.Corrupt != 2 {
 		t.Errorf("%d corrupt, want 2", got.Corrupt)
 	}

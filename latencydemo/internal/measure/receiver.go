@@ -20,35 +20,28 @@ type ReceiverConfig struct {
 	// PayloadLen is the length of every message in bytes, or the mean length if they differ. 0 means StampLen, which is
 	// also the least.
 	PayloadLen int
-	// Filler is the expected content after the stamps. If it is nil, only lengths are checked.
-	Filler *Filler
-	// Mixed replaces Filler if a run has messages of several lengths. It has one filler for each length.
-	Mixed []*Filler
-	// IntervalNs is the length of the intervals in which deliveries are counted; 0 means 100 ms.
-	IntervalNs int64
+	// Fillers has the expected content for each length of message. If it is empty, only PayloadLen is checked.
+	Fillers []*Filler
 	// Tracer, if not nil, records when traced messages arrive here. Subscription is the id that it records with them.
 	Tracer       *Tracer
 	Subscription uint64
 }
 
-// Receiver records what one subscription of one stream receives. Only one goroutine may call Record, RecordBatch and
+// Receiver records what one subscription of one stream receives. Only one goroutine may call RecordBatch and
 // Result. Any goroutine may call Mark, Progress and Heads.
 type Receiver struct {
 	cfg ReceiverConfig
 
 	// Counters of the recording goroutine. ReceiverResult explains those without a comment.
 	seqs       []seqSet // which measured messages arrived, by publisher
-	warmup     []uint64 // warm-up messages, by publisher
-	warmupAll  uint64
+	warmup     uint64   // messages of the warm-up
 	delivered  uint64
 	bytes      uint64 // payload bytes of the delivered messages
 	missing    int64  // measured messages that a later one has overtaken, and that have not arrived since
 	foreign    uint64
 	corrupt    uint64
 	lateWarmup uint64
-	firstAt    int64
 	lastAt     int64
-	seenAt     int64 // time of the last message of this run, warm-up included
 	endToEnd   *Histogram
 	network    *Histogram
 	series     *receiverSeries
@@ -56,7 +49,7 @@ type Receiver struct {
 	markAt atomic.Int64 // when the measure phase began; 0: not yet
 
 	// Copies of some counters, for Progress and Heads.
-	progressWarmup, progressMeasured, progressBytes, progressLast atomic.Int64
+	progressWarmup, progressMeasured, progressBytes atomic.Int64
 
 	progressHeads []atomic.Uint64 // by publisher
 }
@@ -64,25 +57,21 @@ type Receiver struct {
 // NewReceiver returns a Receiver that has recorded nothing yet.
 func NewReceiver(cfg ReceiverConfig) (*Receiver, error) {
 	var err error
-	if cfg.PayloadLen, cfg.IntervalNs, err = checkLengths(cfg.PayloadLen, cfg.IntervalNs); err != nil {
+	if cfg.PayloadLen, err = checkPayloadLen(cfg.PayloadLen); err != nil {
 		return nil, err
 	}
 	if cfg.Publishers < 1 || cfg.Publishers > math.MaxUint16+1 {
 		return nil, fmt.Errorf("%d publishers: want 1 to %d", cfg.Publishers, math.MaxUint16+1)
 	}
-	if cfg.Filler != nil && cfg.Filler.Len() != cfg.PayloadLen {
-		return nil, fmt.Errorf("filler of %d bytes for payloads of %d", cfg.Filler.Len(), cfg.PayloadLen)
-	}
-	if cfg.Filler != nil && len(cfg.Mixed) > 0 {
-		return nil, errors.New("both Filler and Mixed are set: want only one of them")
+	if len(cfg.Fillers) == 1 && cfg.Fillers[0].Len() != cfg.PayloadLen {
+		return nil, fmt.Errorf("filler of %d bytes for payloads of %d", cfg.Fillers[0].Len(), cfg.PayloadLen)
 	}
 	return &Receiver{
 		cfg:           cfg,
 		seqs:          make([]seqSet, cfg.Publishers),
-		warmup:        make([]uint64, cfg.Publishers),
 		endToEnd:      NewHistogram(),
 		network:       NewHistogram(),
-		series:        newReceiverSeries(cfg.IntervalNs),
+		series:        newReceiverSeries(),
 		progressHeads: make([]atomic.Uint64, cfg.Publishers),
 	}, nil
 }
@@ -91,14 +80,8 @@ func NewReceiver(cfg ReceiverConfig) (*Receiver, error) {
 // recognised by its stamp. So none is missed if another process was marked first.
 func (r *Receiver) Mark(now int64) { r.markAt.Store(now) }
 
-// Record counts one message that the application received at now.
-func (r *Receiver) Record(payload []byte, now int64) {
-	r.record(payload, now)
-	r.storeProgress()
-}
-
-// RecordBatch counts messages that the application received together at now. It costs less than Record for each
-// message: the atomic stores that report progress would be a third of the cost, and happen once per batch here.
+// RecordBatch counts messages that the application received together at now. It reports progress once per batch. For
+// each message, the atomic stores would be a third of the cost.
 func (r *Receiver) RecordBatch(payloads [][]byte, now int64) {
 	for _, p := range payloads {
 		r.record(p, now)
@@ -121,11 +104,9 @@ func (r *Receiver) record(payload []byte, now int64) {
 		r.corrupt++
 		return
 	}
-	r.seenAt = now
 
 	if s.Phase == PhaseWarmup {
-		r.warmup[s.Publisher]++
-		r.warmupAll++
+		r.warmup++
 		if mark := r.markAt.Load(); mark != 0 && now >= mark {
 			r.lateWarmup++
 		}
@@ -141,9 +122,6 @@ func (r *Receiver) record(payload []byte, now int64) {
 		r.missing += int64(set.missing()) - int64(before)
 	}
 
-	if r.delivered == 0 {
-		r.firstAt = now
-	}
 	r.delivered++
 	r.bytes += uint64(len(payload))
 	r.lastAt = now
@@ -157,10 +135,10 @@ func (r *Receiver) record(payload []byte, now int64) {
 
 // intact reports whether a payload has the length and the filler of a message of this run.
 func (r *Receiver) intact(payload []byte) bool {
-	if len(r.cfg.Mixed) == 0 {
-		return len(payload) == r.cfg.PayloadLen && (r.cfg.Filler == nil || r.cfg.Filler.Check(payload))
+	if len(r.cfg.Fillers) == 0 {
+		return len(payload) == r.cfg.PayloadLen
 	}
-	for _, f := range r.cfg.Mixed {
+	for _, f := range r.cfg.Fillers {
 		if len(payload) == f.Len() {
 			return f.Check(payload)
 		}
@@ -171,15 +149,12 @@ func (r *Receiver) intact(payload []byte) bool {
 // storeProgress copies the counters that Progress and Heads show to other goroutines. It stores only those that have
 // changed, because an atomic store costs ten times as much as a load.
 func (r *Receiver) storeProgress() {
-	if n := int64(r.warmupAll); r.progressWarmup.Load() != n {
+	if n := int64(r.warmup); r.progressWarmup.Load() != n {
 		r.progressWarmup.Store(n)
 	}
 	if n := int64(r.delivered); r.progressMeasured.Load() != n {
 		r.progressMeasured.Store(n)
 		r.progressBytes.Store(int64(r.bytes))
-	}
-	if r.progressLast.Load() != r.seenAt {
-		r.progressLast.Store(r.seenAt)
 	}
 	for p := range r.seqs {
 		if head := r.seqs[p].head; r.progressHeads[p].Load() != head {
@@ -194,7 +169,6 @@ func (r *Receiver) Progress() Progress {
 		Warmup:   r.progressWarmup.Load(),
 		Measured: r.progressMeasured.Load(),
 		Bytes:    r.progressBytes.Load(),
-		LastAt:   r.progressLast.Load(),
 	}
 }
 
@@ -214,8 +188,6 @@ type ReceiverResult struct {
 	Stream        uint16 `json:"stream"`
 	OrderPromised bool   `json:"order_promised"`
 	PayloadLen    int    `json:"payload_len"`
-	IntervalNs    int64  `json:"interval_ns"`
-	MarkAt        int64  `json:"mark_at"` // when the measure phase began
 
 	Delivered      uint64 `json:"delivered"` // measured messages, each once
 	DeliveredBytes uint64 `json:"delivered_bytes"`
@@ -227,12 +199,9 @@ type ReceiverResult struct {
 	// do not count as delivered.
 	Ambiguous uint64 `json:"ambiguous"`
 
-	Warmup            uint64   `json:"warmup"`
-	WarmupByPublisher []uint64 `json:"warmup_by_publisher"`
-	LateWarmup        uint64   `json:"late_warmup"` // warm-up messages that arrived after MarkAt
+	LateWarmup uint64 `json:"late_warmup"` // warm-up messages that arrived after the mark
 
-	FirstAt int64 `json:"first_at"` // time of the first measured delivery; 0: none
-	LastAt  int64 `json:"last_at"`
+	LastAt int64 `json:"last_at"` // time of the last measured delivery; 0: none
 
 	EndToEnd *Histogram `json:"end_to_end"` // received - intended
 	Network  *Histogram `json:"network"`    // received - sent
@@ -246,7 +215,6 @@ type ReceiverResult struct {
 type Received struct {
 	Publisher uint16     `json:"publisher"`
 	Head      uint64     `json:"head"` // the highest sequence number that arrived, plus 1
-	Delivered uint64     `json:"delivered"`
 	Gaps      []SeqRange `json:"gaps,omitempty"`
 	// Untracked counts the missing messages that Gaps does not list, because it has at most 1,024 ranges.
 	Untracked uint64 `json:"untracked,omitempty"`
@@ -256,24 +224,19 @@ type Received struct {
 func (r *Receiver) Result() ReceiverResult {
 	r.series.flush()
 	res := ReceiverResult{
-		ID:                r.cfg.ID,
-		Stream:            r.cfg.Stream,
-		OrderPromised:     r.cfg.OrderPromised,
-		PayloadLen:        r.cfg.PayloadLen,
-		IntervalNs:        r.cfg.IntervalNs,
-		MarkAt:            r.markAt.Load(),
-		Delivered:         r.delivered,
-		DeliveredBytes:    r.bytes,
-		Foreign:           r.foreign,
-		Corrupt:           r.corrupt,
-		Warmup:            r.warmupAll,
-		WarmupByPublisher: slices.Clone(r.warmup),
-		LateWarmup:        r.lateWarmup,
-		FirstAt:           r.firstAt,
-		LastAt:            r.lastAt,
-		EndToEnd:          r.endToEnd,
-		Network:           r.network,
-		Series:            r.series.packed,
+		ID:             r.cfg.ID,
+		Stream:         r.cfg.Stream,
+		OrderPromised:  r.cfg.OrderPromised,
+		PayloadLen:     r.cfg.PayloadLen,
+		Delivered:      r.delivered,
+		DeliveredBytes: r.bytes,
+		Foreign:        r.foreign,
+		Corrupt:        r.corrupt,
+		LateWarmup:     r.lateWarmup,
+		LastAt:         r.lastAt,
+		EndToEnd:       r.endToEnd,
+		Network:        r.network,
+		Series:         r.series.packed,
 	}
 	for p := range r.seqs {
 		set := &r.seqs[p]
@@ -287,7 +250,6 @@ func (r *Receiver) Result() ReceiverResult {
 		res.Publishers = append(res.Publishers, Received{
 			Publisher: uint16(p),
 			Head:      set.head,
-			Delivered: set.delivered,
 			Gaps:      slices.Clone(gaps),
 			Untracked: set.missing() - rangesLen(gaps),
 		})

@@ -31,7 +31,7 @@ func newReceiver(t testing.TB, id string, stream uint16, publishers, payload int
 	t.Helper()
 	r, err := measure.NewReceiver(measure.ReceiverConfig{
 		ID: id, Tag: tag, Stream: stream, Publishers: publishers, OrderPromised: true,
-		PayloadLen: payload, Filler: measure.NewFiller(1, payload),
+		PayloadLen: payload, Fillers: []*measure.Filler{measure.NewFiller(1, payload)},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -66,16 +66,15 @@ func cross[T any](t testing.TB, v T) T {
 
 func TestConfigsAreChecked(t *testing.T) {
 	for _, c := range []measure.SenderConfig{
-		{Streams: 0}, {Streams: 65_537}, {Streams: 1, PayloadLen: 5}, {Streams: 1, PayloadLen: -1}, {Streams: 1, IntervalNs: -1},
+		{Streams: 0}, {Streams: 65_537}, {Streams: 1, PayloadLen: 5}, {Streams: 1, PayloadLen: -1},
 	} {
 		if _, err := measure.NewSender(c); err == nil {
 			t.Errorf("NewSender(%+v) succeeds", c)
 		}
 	}
 	for _, c := range []measure.ReceiverConfig{
-		{Publishers: 0}, {Publishers: 65_537}, {Publishers: 1, PayloadLen: 31}, {Publishers: 1, IntervalNs: -1},
-		{Publishers: 1, PayloadLen: 64, Filler: measure.NewFiller(1, 65)},
-		{Publishers: 1, PayloadLen: 64, Filler: measure.NewFiller(1, 64), Mixed: []*measure.Filler{measure.NewFiller(1, 65)}},
+		{Publishers: 0}, {Publishers: 65_537}, {Publishers: 1, PayloadLen: 31},
+		{Publishers: 1, PayloadLen: 64, Fillers: []*measure.Filler{measure.NewFiller(1, 65)}},
 	} {
 		if _, err := measure.NewReceiver(c); err == nil {
 			t.Errorf("NewReceiver(%+v) succeeds", c)
@@ -115,28 +114,30 @@ func TestReceiverSortsMessages(t *testing.T) {
 		{"empty", nil, func(r *measure.ReceiverResult) *uint64 { return &r.Corrupt }},
 		{"damaged", damaged, func(r *measure.ReceiverResult) *uint64 { return &r.Corrupt }},
 		{"of no phase", phaseless, func(r *measure.ReceiverResult) *uint64 { return &r.Corrupt }},
-		{"warm-up", with(func(s *measure.Stamp) { s.Phase = measure.PhaseWarmup }), func(r *measure.ReceiverResult) *uint64 { return &r.Warmup }},
+		{"warm-up", with(func(s *measure.Stamp) { s.Phase = measure.PhaseWarmup }), nil}, // only Progress counts it
 	} {
 		want := r.Result()
-		*step.count(&want)++
-		r.Record(step.payload, start+ms)
+		if step.count != nil {
+			*step.count(&want)++
+		}
+		r.RecordBatch([][]byte{step.payload}, start+ms)
 		got := r.Result()
 		for _, x := range []*measure.ReceiverResult{&got, &want} { // these fields follow from the counters
-			x.DeliveredBytes, x.Publishers, x.WarmupByPublisher, x.Series = 0, nil, nil, nil
-			x.EndToEnd, x.Network, x.FirstAt, x.LastAt = nil, nil, 0, 0
+			x.DeliveredBytes, x.Publishers, x.Series = 0, nil, nil
+			x.EndToEnd, x.Network, x.LastAt = nil, nil, 0
 		}
 		if d := cmp.Diff(want, got); d != "" {
 			t.Errorf("%s: %s", step.what, d)
 		}
 	}
 	res := r.Result()
-	if d := cmp.Diff([]measure.Received{{Publisher: 1, Head: 3, Delivered: 2, Gaps: []measure.SeqRange{{First: 1, Last: 1}}}}, res.Publishers); d != "" {
+	if d := cmp.Diff([]measure.Received{{Publisher: 1, Head: 3, Gaps: []measure.SeqRange{{First: 1, Last: 1}}}}, res.Publishers); d != "" {
 		t.Error(d)
 	}
 	if res.EndToEnd.N() != 2 || res.Network.N() != 2 {
 		t.Errorf("%d and %d latencies, want those of the 2 deliveries", res.EndToEnd.N(), res.Network.N())
 	}
-	if p := r.Progress(); p != (measure.Progress{Warmup: 1, Measured: 2, Bytes: 2 * payload, LastAt: start + ms}) {
+	if p := r.Progress(); p != (measure.Progress{Warmup: 1, Measured: 2, Bytes: 2 * payload}) {
 		t.Errorf("Progress = %+v", p)
 	}
 }
@@ -150,7 +151,7 @@ func TestPhasesAreToldByStamps(t *testing.T) {
 	b := s.Stamp(0, batch, start, start)
 	s.Published(b, start)
 	r.RecordBatch(batch[:2], start+ms)
-	s.Mark(start + 2*ms)
+	s.Mark()
 	measured := payloads(2, 0)
 	m := s.Stamp(0, measured, start+3*ms, start+4*ms)
 	if m.FirstSeq != 0 || m.Phase != measure.PhaseMeasure {
@@ -163,14 +164,14 @@ func TestPhasesAreToldByStamps(t *testing.T) {
 	r.RecordBatch(measured[1:], start+9*ms)
 
 	got := r.Result()
-	if got.Warmup != 3 || got.LateWarmup != 1 || got.Delivered != 2 || got.FirstAt != start+6*ms || got.LastAt != start+9*ms {
+	if r.Progress().Warmup != 3 || got.LateWarmup != 1 || got.Delivered != 2 || got.LastAt != start+9*ms {
 		t.Errorf("result = %+v", got)
 	}
 	sent := s.Result()
-	if sent.Warmup != 3 || sent.Published != 2 || sent.FirstAt != start+4*ms || sent.LastAt != start+5*ms {
+	if sent.Published != 2 || sent.FirstAt != start+4*ms || sent.LastAt != start+5*ms {
 		t.Errorf("sender's result = %+v", sent)
 	}
-	if p := s.Progress(); p != (measure.Progress{Warmup: 3, Measured: 2, Bytes: 64, LastAt: start + 5*ms}) {
+	if p := s.Progress(); p != (measure.Progress{Measured: 2, Bytes: 64}) {
 		t.Errorf("sender's Progress = %+v", p)
 	}
 	if e := s.Expected(measure.PhaseWarmup); e[0] != 3 {
@@ -189,7 +190,7 @@ func TestPhasesAreToldByStamps(t *testing.T) {
 
 func TestSenderExcludesWhatFailed(t *testing.T) {
 	s := newSender(t, 3, 2, 0)
-	s.Mark(start)
+	s.Mark()
 	buffers := payloads(4, 0)
 	batches := make([]measure.Batch, 5)
 	for i := range batches {
@@ -227,7 +228,7 @@ func TestSenderExcludesWhatFailed(t *testing.T) {
 
 func TestCausesAreBounded(t *testing.T) {
 	s := newSender(t, 0, 1, 0)
-	s.Mark(start)
+	s.Mark()
 	buffers := payloads(1, 0)
 	const n = 500
 	for i := range n {
@@ -261,7 +262,7 @@ func TestRecordPathsDoNotAllocate(t *testing.T) {
 	const payload, batch = 256, 64
 	s := newSender(t, 0, 1, payload)
 	r := newReceiver(t, "s", 0, 1, payload)
-	s.Mark(start)
+	s.Mark()
 	buffers := payloads(batch, payload)
 	now := start
 	allocs := testing.AllocsPerRun(2000, func() { // 20 s, 200 intervals
@@ -270,7 +271,7 @@ func TestRecordPathsDoNotAllocate(t *testing.T) {
 		s.Acked(b, now+ms)
 		now += 10 * ms
 		r.RecordBatch(buffers, now)
-		r.Record(buffers[0], now) // duplicate
+		r.RecordBatch([][]byte{buffers[0]}, now) // duplicate
 		_, _ = s.Progress(), r.Progress()
 	})
 	if allocs != 0 {
@@ -295,7 +296,7 @@ func TestTrialAgainstModel(t *testing.T) {
 		var publishedAll uint64
 		for p := range senders {
 			senders[p] = newSender(t, uint16(p), streams, payload)
-			senders[p].Mark(start)
+			senders[p].Mark()
 			for i := range 60 {
 				k := key{p, uint16(r.IntN(streams))}
 				buffers := payloads(1+r.IntN(4), payload)
@@ -349,7 +350,7 @@ func TestTrialAgainstModel(t *testing.T) {
 				}
 				r.Shuffle(len(arriving), func(i, j int) { arriving[i], arriving[j] = arriving[j], arriving[i] })
 				for i, b := range arriving {
-					rec.Record(b, start+100*ms+int64(i)*ms)
+					rec.RecordBatch([][]byte{b}, start+100*ms+int64(i)*ms)
 				}
 				rr = append(rr, cross(t, rec.Result()))
 			}
@@ -358,9 +359,10 @@ func TestTrialAgainstModel(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if m.Published != publishedAll || m.Delivered != wantDelivered || m.Duplicate != wantDuplicate || uint64(m.EndToEnd.N()) != wantDelivered {
+		l := measure.Account(sr, rr, measure.Reported{})
+		if m.Published != publishedAll || m.Delivered != wantDelivered || l.Duplicate != wantDuplicate || uint64(m.EndToEnd.N()) != wantDelivered {
 			t.Errorf("seed %d: published %d delivered %d duplicate %d samples %d, want %d %d %d", seed,
-				m.Published, m.Delivered, m.Duplicate, m.EndToEnd.N(), publishedAll, wantDelivered, wantDuplicate)
+				m.Published, m.Delivered, l.Duplicate, m.EndToEnd.N(), publishedAll, wantDelivered, wantDuplicate)
 		}
 		var delivered uint64
 		for _, iv := range m.Intervals {
@@ -369,7 +371,6 @@ func TestTrialAgainstModel(t *testing.T) {
 		if delivered != wantDelivered {
 			t.Errorf("seed %d: intervals hold %d deliveries, want %d", seed, delivered, wantDelivered)
 		}
-		l := measure.Account(sr, rr, measure.Reported{})
 		if l.Expected != publishedAll*fanout || l.Lost != int64(l.Expected)-int64(wantDelivered) || l.Unaccounted != l.Lost || l.Unexpected != 0 {
 			t.Errorf("seed %d: ledger %+v", seed, l)
 		}

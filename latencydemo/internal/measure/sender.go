@@ -16,9 +16,6 @@ type SenderConfig struct {
 	// PayloadLen is the length of a message in bytes, or the mean length if they differ. 0 means StampLen, which is also
 	// the least. Bytes are counted by the real lengths.
 	PayloadLen int
-	// IntervalNs is the length of the intervals in which messages are counted; 0 means 100 ms. All senders and receivers
-	// of a run need the same length.
-	IntervalNs int64
 }
 
 // Sender records what one publisher does. Only the publishing goroutine may call Stamp, Reserve, Published and Unsent.
@@ -29,7 +26,6 @@ type Sender struct {
 
 	// used only by the publishing goroutine
 	phase         Phase
-	markAt        int64                      // when the measure phase began; 0: not yet
 	nextSeq       [PhaseMeasure + 1][]uint64 // the next sequence number, by Phase (1 or 2), then by stream
 	offeredBytes  int64                      // payload bytes of all measured messages
 	accepted      uint64                     // measured messages that the client accepted
@@ -46,13 +42,13 @@ type Sender struct {
 	rtt     *Histogram
 
 	// copies of some counters, for Progress
-	progressWarmup, progressMeasured, progressBytes, progressLast atomic.Int64
+	progressMeasured, progressBytes atomic.Int64
 }
 
 // NewSender returns a Sender in the warm-up phase.
 func NewSender(cfg SenderConfig) (*Sender, error) {
 	var err error
-	if cfg.PayloadLen, cfg.IntervalNs, err = checkLengths(cfg.PayloadLen, cfg.IntervalNs); err != nil {
+	if cfg.PayloadLen, err = checkPayloadLen(cfg.PayloadLen); err != nil {
 		return nil, err
 	}
 	if cfg.Streams < 1 || cfg.Streams > math.MaxUint16+1 {
@@ -66,33 +62,25 @@ func NewSender(cfg SenderConfig) (*Sender, error) {
 		failed:  newExclusions(cfg.Streams),
 		delay:   NewHistogram(),
 		rtt:     NewHistogram(),
-		series:  newSenderSeries(cfg.IntervalNs, cfg.Streams),
+		series:  newSenderSeries(cfg.Streams),
 	}
 	s.nextSeq[PhaseWarmup] = make([]uint64, cfg.Streams)
 	s.nextSeq[PhaseMeasure] = make([]uint64, cfg.Streams)
 	return s, nil
 }
 
-// checkLengths checks the two lengths that Senders and Receivers share. It returns them, with the default for a 0.
-func checkLengths(payloadLen int, intervalNs int64) (int, int64, error) {
-	payloadLen = PayloadLen(payloadLen)
-	if payloadLen < StampLen {
-		return 0, 0, fmt.Errorf("payload of %d bytes: want 0 or at least %d, for the stamp", payloadLen, StampLen)
+// checkPayloadLen returns the length of a message, which is StampLen for a 0. It refuses a length below StampLen.
+func checkPayloadLen(n int) (int, error) {
+	if n = PayloadLen(n); n < StampLen {
+		return 0, fmt.Errorf("payload of %d bytes: want 0 or at least %d, for the stamp", n, StampLen)
 	}
-	if intervalNs == 0 {
-		intervalNs = DefaultIntervalNs
-	}
-	if intervalNs < 0 {
-		return 0, 0, fmt.Errorf("interval of %d ns: want at least 1", intervalNs)
-	}
-	return payloadLen, intervalNs, nil
+	return n, nil
 }
 
 // Mark begins the measure phase: messages stamped from now on count, and their sequence numbers start at 0 again.
 // Only the publishing goroutine may call it, or any other while nothing is published.
-func (s *Sender) Mark(now int64) {
+func (s *Sender) Mark() {
 	s.phase = PhaseMeasure
-	s.markAt = now
 }
 
 // Batch identifies the messages of one publish call.
@@ -168,12 +156,7 @@ func (s *Sender) takeSeqs(stream uint16, count int, bytes, intended, sent int64)
 
 // Published records that the client accepted b at now.
 func (s *Sender) Published(b Batch, now int64) {
-	if b.Count <= 0 { // the stream was out of range
-		return
-	}
-	if b.Phase == PhaseWarmup {
-		s.progressWarmup.Add(int64(b.Count))
-		s.progressLast.Store(now)
+	if b.Count <= 0 || b.Phase == PhaseWarmup { // Count is 0 if the stream was out of range
 		return
 	}
 	if s.accepted == 0 {
@@ -186,7 +169,6 @@ func (s *Sender) Published(b Batch, now int64) {
 	s.series.record(now, b.Stream, uint64(b.Count), uint64(b.Bytes))
 	s.progressMeasured.Store(int64(s.accepted))
 	s.progressBytes.Store(s.acceptedBytes)
-	s.progressLast.Store(now)
 }
 
 // Unsent records that the client did not accept b. Its messages count as failed, and no subscriber is expected to get
@@ -211,19 +193,16 @@ func (s *Sender) Failed(b Batch, cause string) { s.failed.add(b, cause) }
 // Progress returns what was published so far. Messages that failed later still count.
 func (s *Sender) Progress() Progress {
 	return Progress{
-		Warmup:   s.progressWarmup.Load(),
 		Measured: s.progressMeasured.Load(),
 		Bytes:    s.progressBytes.Load(),
-		LastAt:   s.progressLast.Load(),
 	}
 }
 
 // Progress is how far a Sender or a Receiver has come.
 type Progress struct {
-	Warmup   int64 // messages
+	Warmup   int64 // messages; only a Receiver counts them
 	Measured int64 // messages; a Receiver counts a duplicate only once
 	Bytes    int64 // of payload, measured messages only
-	LastAt   int64 // time of the last counted message, on the machine's monotonic clock; 0: none
 }
 
 // Expected returns, for each stream, how many messages of the phase every subscriber should receive.
@@ -244,15 +223,12 @@ func (s *Sender) Expected(phase Phase) []uint64 {
 type SenderResult struct {
 	Publisher  uint16 `json:"publisher"`
 	PayloadLen int    `json:"payload_len"`
-	IntervalNs int64  `json:"interval_ns"`
-	MarkAt     int64  `json:"mark_at"` // when the measure phase began
 
 	// Offered counts the stamped messages. Published = Offered - Refused - Failed.
 	Offered   uint64            `json:"offered"`
 	Published uint64            `json:"published"`
 	Refused   map[string]uint64 `json:"refused"` // negative acks, messages by cause
 	Failed    map[string]uint64 `json:"failed"`  // send errors, messages by cause
-	Warmup    uint64            `json:"warmup"`  // warm-up messages, without those that were refused or failed
 	// PublishedBytes is the payload bytes of the published messages, by their real lengths.
 	PublishedBytes uint64 `json:"published_bytes"`
 
@@ -290,8 +266,6 @@ func (s *Sender) Result() SenderResult {
 	r := SenderResult{
 		Publisher:    s.cfg.Publisher,
 		PayloadLen:   s.cfg.PayloadLen,
-		IntervalNs:   s.cfg.IntervalNs,
-		MarkAt:       s.markAt,
 		Refused:      maps.Clone(s.refused.causes),
 		Failed:       maps.Clone(s.failed.causes),
 		FirstAt:      s.firstAt,
@@ -304,9 +278,6 @@ func (s *Sender) Result() SenderResult {
 	}
 	for cause, n := range s.unsent.causes {
 		addCause(r.Failed, cause, n)
-	}
-	for _, n := range s.Expected(PhaseWarmup) {
-		r.Warmup += n
 	}
 	for stream, offered := range s.nextSeq[PhaseMeasure] {
 		if offered == 0 {

@@ -8,29 +8,31 @@ import (
 )
 
 // A series counts the messages of one Sender or Receiver per interval. In every process, interval k covers
-// [k x length, (k+1) x length) on the machine's monotonic clock. So Merge can add up the intervals with the same number.
+// [k x 100 ms, (k+1) x 100 ms) on the machine's monotonic clock. So Merge can add up the intervals with the same number.
 
-// DefaultIntervalNs is the length of an interval unless the config sets another: 100 ms.
-const DefaultIntervalNs = 100_000_000
+// intervalNs is the length of an interval: 100 ms.
+const intervalNs = 100_000_000
 
 // maxIntervals bounds a series: one hour at 100 ms. Intervals without messages are left out and do not count.
 const maxIntervals = 36_000
 
-// packedIntervals is what receiverSeries and senderSeries have in common. An interval is packed when the next one begins.
+// packedIntervals stores the finished intervals of a series, and knows which interval is the current one. To pack an
+// interval means to append its counts to a byte slice, as varints, which saves memory. A series packs the current interval
+// when the first message of a later interval arrives.
 type packedIntervals struct {
-	length     int64 // of an interval, ns
-	number     int64 // of the current interval
-	end        int64 // when the current interval ends; 0: none has begun
-	begun      int   // how many intervals have begun
-	packed     []byte
-	lastPacked int64 // number of the last interval in packed
+	number     int64  // of the current interval
+	end        int64  // when the current interval ends; 0 before the first interval
+	begun      int    // how many intervals have begun
+	packed     []byte // the finished intervals
+	lastPacked int64  // number of the last interval in packed
 }
 
-// begin makes the interval that contains now the current one. The last interval that fits never ends.
+// begin makes the interval that contains now the current one. When the series has maxIntervals, its last interval
+// counts all further messages.
 func (s *packedIntervals) begin(now int64) {
 	s.begun++
-	s.number = max(now, 0) / s.length
-	s.end = (s.number + 1) * s.length
+	s.number = max(now, 0) / intervalNs
+	s.end = (s.number + 1) * intervalNs
 	if s.begun >= maxIntervals {
 		s.end = math.MaxInt64
 	}
@@ -56,9 +58,9 @@ type receiverSeries struct {
 	low, high     int // the lowest and highest bucket in use
 }
 
-func newReceiverSeries(length int64) *receiverSeries {
+func newReceiverSeries() *receiverSeries {
 	return &receiverSeries{
-		packedIntervals: packedIntervals{length: length, packed: make([]byte, 0, 4096)},
+		packedIntervals: packedIntervals{packed: make([]byte, 0, 4096)},
 		low:             binCount,
 		high:            -1,
 	}
@@ -122,9 +124,9 @@ type senderSeries struct {
 // volume is what was published to one stream in one interval.
 type volume struct{ messages, bytes uint64 }
 
-func newSenderSeries(length int64, streams int) *senderSeries {
+func newSenderSeries(streams int) *senderSeries {
 	return &senderSeries{
-		packedIntervals: packedIntervals{length: length, packed: make([]byte, 0, 1024)},
+		packedIntervals: packedIntervals{packed: make([]byte, 0, 1024)},
 		byStream:        make([]volume, streams),
 		touched:         make([]uint16, 0, streams),
 	}
@@ -216,9 +218,9 @@ func (v *varints) nextSigned() int64 {
 }
 
 // nextNumber reads the number of an interval, which is packed as the difference from the previous one.
-func (v *varints) nextNumber(previous, length int64) int64 {
+func (v *varints) nextNumber(previous int64) int64 {
 	diff := v.next()
-	highest := math.MaxInt64/length - 1 // the end of this interval still fits into an int64
+	const highest = math.MaxInt64/intervalNs - 1 // the end of this interval still fits into an int64
 	if diff > uint64(highest) || previous > highest-int64(diff) {
 		v.bad = true
 		return previous
@@ -226,15 +228,12 @@ func (v *varints) nextNumber(previous, length int64) int64 {
 	return previous + int64(diff)
 }
 
-func parseReceiverSeries(packed []byte, length int64) ([]receiverInterval, error) {
-	if length <= 0 {
-		return nil, errSeries
-	}
+func parseReceiverSeries(packed []byte) ([]receiverInterval, error) {
 	v := varints{b: packed}
 	var intervals []receiverInterval
 	var number, missing int64
 	for len(v.b) > 0 {
-		number = v.nextNumber(number, length)
+		number = v.nextNumber(number)
 		i := receiverInterval{number: number, messages: v.next(), bytes: v.next()}
 		missing += v.nextSigned()
 		i.missing = missing
@@ -259,15 +258,12 @@ func parseReceiverSeries(packed []byte, length int64) ([]receiverInterval, error
 	return intervals, nil
 }
 
-func parseSenderSeries(packed []byte, length int64) ([]senderInterval, error) {
-	if length <= 0 {
-		return nil, errSeries
-	}
+func parseSenderSeries(packed []byte) ([]senderInterval, error) {
 	v := varints{b: packed}
 	var intervals []senderInterval
 	var number int64
 	for len(v.b) > 0 {
-		number = v.nextNumber(number, length)
+		number = v.nextNumber(number)
 		streams := v.next()
 		if streams > math.MaxUint16+1 || len(intervals) >= maxIntervals {
 			return nil, errSeries

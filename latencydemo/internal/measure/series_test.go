@@ -28,13 +28,13 @@ func TestBinsAreWithinTwoPercent(t *testing.T) {
 }
 
 func TestSeriesIsBounded(t *testing.T) {
-	s := newReceiverSeries(10)
+	s := newReceiverSeries()
 	const n = maxIntervals + 500
 	for i := range int64(n) {
-		s.record(i*10, 5, 0, 100)
+		s.record(i*intervalNs, 5, 0, 100)
 	}
 	s.flush()
-	cells, err := parseReceiverSeries(s.packed, 10)
+	cells, err := parseReceiverSeries(s.packed)
 	if err != nil || len(cells) != maxIntervals {
 		t.Fatalf("%d intervals, %v, want %d", len(cells), err, maxIntervals)
 	}
@@ -42,12 +42,12 @@ func TestSeriesIsBounded(t *testing.T) {
 		t.Errorf("the last interval holds %d messages, want the rest, 501", got)
 	}
 
-	p := newSenderSeries(10, 1)
+	p := newSenderSeries(1)
 	for i := range int64(n) {
-		p.record(i*10, 0, 1, 100)
+		p.record(i*intervalNs, 0, 1, 100)
 	}
 	p.flush()
-	sent, err := parseSenderSeries(p.packed, 10)
+	sent, err := parseSenderSeries(p.packed)
 	if err != nil || len(sent) != maxIntervals || sent[len(sent)-1].byStream[0].messages != 501 {
 		t.Errorf("sender: %d intervals, %v", len(sent), err)
 	}
@@ -55,8 +55,8 @@ func TestSeriesIsBounded(t *testing.T) {
 
 func TestSeriesRoundTrip(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 5))
-	s := newReceiverSeries(100)
-	p := newSenderSeries(100, 5)
+	s := newReceiverSeries()
+	p := newSenderSeries(5)
 	type cell struct {
 		got     uint64
 		bytes   uint64
@@ -66,11 +66,11 @@ func TestSeriesRoundTrip(t *testing.T) {
 	want := map[int64]*cell{}
 	at := int64(1 << 50)
 	for range 5000 {
-		at += r.Int64N(90) * r.Int64N(3)
-		c := want[at/100]
+		at += r.Int64N(intervalNs*9/10) * r.Int64N(3)
+		c := want[at/intervalNs]
 		if c == nil {
 			c = &cell{}
-			want[at/100] = c
+			want[at/intervalNs] = c
 		}
 		if r.IntN(2) == 0 {
 			skipped, bytes := r.Int64N(50), r.Uint64N(5000)
@@ -86,7 +86,7 @@ func TestSeriesRoundTrip(t *testing.T) {
 	}
 	s.flush()
 	p.flush()
-	got, err := parseReceiverSeries(s.packed, 100)
+	got, err := parseReceiverSeries(s.packed)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +101,7 @@ func TestSeriesRoundTrip(t *testing.T) {
 		}
 		w.got = 0
 	}
-	sent, err := parseSenderSeries(p.packed, 100)
+	sent, err := parseSenderSeries(p.packed)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,22 +121,22 @@ func TestSeriesRoundTrip(t *testing.T) {
 }
 
 func FuzzParseSeries(f *testing.F) {
-	s := newReceiverSeries(10)
-	p := newSenderSeries(10, 3)
+	s := newReceiverSeries()
+	p := newSenderSeries(3)
 	for i := range int64(40) {
-		s.record(i*7, i*i, i%5, uint64(i))
-		p.record(i*7, uint16(i%3), 2, 9)
+		s.record(i*intervalNs*7/10, i*i, i%5, uint64(i))
+		p.record(i*intervalNs*7/10, uint16(i%3), 2, 9)
 	}
 	s.flush()
 	p.flush()
-	f.Add(s.packed, int64(10))
-	f.Add(p.packed, int64(10))
-	f.Add([]byte{0xff}, int64(100))
-	f.Fuzz(func(t *testing.T, b []byte, length int64) {
+	f.Add(s.packed)
+	f.Add(p.packed)
+	f.Add([]byte{0xff})
+	f.Fuzz(func(t *testing.T, b []byte) {
 		// No input may cause a panic, neither here nor in Merge.
 		shape := PayloadLen(0)
-		sender := SenderResult{PayloadLen: shape, IntervalNs: length, Series: b}
-		receiver := ReceiverResult{PayloadLen: shape, IntervalNs: length, Series: b}
+		sender := SenderResult{PayloadLen: shape, Series: b}
+		receiver := ReceiverResult{PayloadLen: shape, Series: b}
 		_, _ = Merge([]SenderResult{sender}, nil)
 		_, _ = Merge(nil, []ReceiverResult{receiver})
 	})

@@ -47,7 +47,7 @@ func (p *path) carry(seq uint64, queued map[uint64]int64) {
 	for sub, wait := range queued {
 		out := p.broker.at(seq, sub, at-10+wait, measure.PointBrokerWrite, measure.PointBrokerWritten)
 		out = p.subs.at(seq, sub, out, measure.PointArrived)
-		p.recv[sub].Record(msg, out)
+		p.recv[sub].RecordBatch([][]byte{msg}, out)
 	}
 }
 
@@ -131,7 +131,7 @@ func TestAWriteEndsBeforeItsFrameArrives(t *testing.T) {
 	p.broker.Event(0, measure.PointBrokerWrite, 1, start+60)
 	p.broker.Event(0, measure.PointBrokerWritten, 1, start+700)
 	p.subs.Event(0, measure.PointArrived, 1, start+90)
-	p.recv[1].Record(msg, start+100)
+	p.recv[1].RecordBatch([][]byte{msg}, start+100)
 	j := p.join(t)[0]
 	var got []int64
 	for _, s := range measure.Stages(false, true) {
@@ -196,7 +196,7 @@ func TestTracesThatDoNotAddUpAreDoubted(t *testing.T) {
 		at = p.broker.at(seq, 1, at, measure.PointBrokerWrite)
 		p.broker.Event(seq, measure.PointBrokerWritten, 1, at-10)
 		p.subs.Event(seq, measure.PointArrived, 1, at-30)
-		p.recv[1].Record(msg, at-30)
+		p.recv[1].RecordBatch([][]byte{msg}, at-30)
 	}
 	sum := measure.SummariseStages(measure.Stages(false, true), p.join(t))
 	if d := sum.Doubts(all(30)); len(d) != 1 || !strings.Contains(d[0], "do not rely on the stages") {

@@ -10,9 +10,8 @@ import (
 // timeline adds up what all senders and receivers of a trial counted. Its slices have one element for each interval,
 // from the first to the last one in which anything happened.
 type timeline struct {
-	length     int64  // of an interval, ns
-	first      int64  // number of the first interval: interval k begins at k x length on the machine's monotonic clock
-	payloadLen uint64 // mean length of a message
+	first      int64  // number of the first interval: interval k begins at k x intervalNs on the machine's monotonic clock
+	payloadLen int    // mean length of a message
 	window     Window // from the first publish to the last delivery
 
 	published      []uint64 // messages
@@ -34,9 +33,9 @@ func newTimeline(senders []SenderResult, receivers []ReceiverResult, w Window) (
 	first, last := int64(math.MaxInt64), int64(-1) // numbers of intervals
 	sent := make([][]senderInterval, len(senders))
 	for i, s := range senders {
-		err := t.setLengths(s.PayloadLen, s.IntervalNs)
+		err := t.setPayloadLen(s.PayloadLen)
 		if err == nil {
-			sent[i], err = parseSenderSeries(s.Series, s.IntervalNs)
+			sent[i], err = parseSenderSeries(s.Series)
 		}
 		if err != nil {
 			return t, fmt.Errorf("publisher %d: %w", s.Publisher, err)
@@ -47,9 +46,9 @@ func newTimeline(senders []SenderResult, receivers []ReceiverResult, w Window) (
 	}
 	received := make([][]receiverInterval, len(receivers))
 	for i, r := range receivers {
-		err := t.setLengths(r.PayloadLen, r.IntervalNs)
+		err := t.setPayloadLen(r.PayloadLen)
 		if err == nil {
-			received[i], err = parseReceiverSeries(r.Series, r.IntervalNs)
+			received[i], err = parseReceiverSeries(r.Series)
 		}
 		if err != nil {
 			return t, fmt.Errorf("subscriber %s: %w", r.ID, err)
@@ -78,18 +77,15 @@ func newTimeline(senders []SenderResult, receivers []ReceiverResult, w Window) (
 	return t, nil
 }
 
-// setLengths takes the lengths of payloads and intervals from the first result. Those of all others must be the same.
-func (t *timeline) setLengths(payloadLen int, interval int64) error {
-	if payloadLen < StampLen || interval <= 0 {
-		return fmt.Errorf("payload of %d bytes, interval of %d ns: %w", payloadLen, interval, errSeries)
+// setPayloadLen takes the length of payloads from the first result. All other results must have the same length.
+func (t *timeline) setPayloadLen(n int) error {
+	if n < StampLen {
+		return fmt.Errorf("payload of %d bytes: %w", n, errSeries)
 	}
-	if t.length == 0 {
-		t.payloadLen, t.length = uint64(payloadLen), interval
+	if t.payloadLen != 0 && t.payloadLen != n {
+		return fmt.Errorf("payloads of %d and %d bytes: %w", t.payloadLen, n, ErrMismatch)
 	}
-	if t.payloadLen != uint64(payloadLen) || t.length != interval {
-		return fmt.Errorf("payloads of %d and %d bytes, intervals of %d and %d ns: %w",
-			t.payloadLen, payloadLen, t.length, interval, ErrMismatch)
-	}
+	t.payloadLen = n
 	return nil
 }
 
@@ -178,7 +174,7 @@ func (t *timeline) settledBytes(intervals []receiverInterval) []int64 {
 	return settled
 }
 
-func (t *timeline) intervalStart(i int) int64 { return (t.first + int64(i)) * t.length }
+func (t *timeline) intervalStart(i int) int64 { return (t.first + int64(i)) * intervalNs }
 func (t *timeline) intervalEnd(i int) int64   { return t.intervalStart(i + 1) }
 
 // deliveredBetween returns the bytes delivered in (from, to], within the window. It assumes that the bytes of an interval

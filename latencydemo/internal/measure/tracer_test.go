@@ -90,7 +90,7 @@ func TestTracerKeepsTheWholeRunInABoundedBuffer(t *testing.T) {
 		at := start + int64(seq)
 		p := stamped(measure.Stamp{Tag: tag, Phase: measure.PhaseMeasure, Seq: seq, Intended: at, Sent: at})
 		tr.SampleSent(p)
-		r.Record(p, at+5)
+		r.RecordBatch([][]byte{p}, at+5)
 	}
 	pub := cross(t, tr.Result())
 	if n := len(pub.Packed) / 25; n > events || n < events/3 {
@@ -191,7 +191,7 @@ func BenchmarkReceiverTracing(b *testing.B) {
 	for _, every := range []uint64{0, 256, 1} {
 		b.Run(fmt.Sprintf("every=%d", every), func(b *testing.B) {
 			const batch, payload = 64, 256
-			cfg := measure.ReceiverConfig{ID: "a", Tag: tag, Publishers: 1, PayloadLen: payload, Filler: measure.NewFiller(1, payload)}
+			cfg := measure.ReceiverConfig{ID: "a", Tag: tag, Publishers: 1, PayloadLen: payload, Fillers: []*measure.Filler{measure.NewFiller(1, payload)}}
 			if every > 0 {
 				cfg.Tracer = newTracer(b, every, 32<<10)
 			}
@@ -200,7 +200,7 @@ func BenchmarkReceiverTracing(b *testing.B) {
 				b.Fatal(err)
 			}
 			s := newSender(b, 0, 1, payload)
-			s.Mark(start)
+			s.Mark()
 			buffers := payloads(batch, payload)
 			now := start
 			b.ReportAllocs()

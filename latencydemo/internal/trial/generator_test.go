@@ -75,8 +75,8 @@ func TestGeneratorDoesNotAllocate(t *testing.T) {
 // written or not.
 func TestGeneratorCountsWhatIsRefused(t *testing.T) {
 	for _, made := range []bool{false, true} {
-		g, sender, clock := newFlood(t, 256, 4, &taker{fail: 3, made: made})
-		sender.Mark(clock.Now())
+		g, sender, _ := newFlood(t, 256, 4, &taker{fail: 3, made: made})
+		sender.Mark()
 		if err := g.run(t.Context(), measure.PhaseMeasure, limit{maxMessages: 400, endAt: 1 << 62}); err == nil {
 			t.Errorf("made %v: no error", made)
 		}

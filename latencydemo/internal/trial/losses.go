@@ -85,15 +85,15 @@ func (t *trial) receiverResults() []receiverResult {
 		stream := i / t.Case.Fanout // each stream has Fanout subscribers
 		res := receiverResult{ReceiverResult: measure.ReceiverResult{
 			ID: fmt.Sprintf("%d.%d", stream, i%t.Case.Fanout), Stream: uint16(stream),
-			PayloadLen: t.Case.MessageBytes(), IntervalNs: measure.DefaultIntervalNs,
-			EndToEnd: measure.NewHistogram(), Network: measure.NewHistogram(),
+			PayloadLen: t.Case.MessageBytes(),
+			EndToEnd:   measure.NewHistogram(), Network: measure.NewHistogram(),
 		}}
 		if i < len(t.lastSubs) {
 			last := t.lastSubs[i]
 			res.Delivered, res.DeliveredBytes = uint64(last.Measured), uint64(last.Bytes)
 			for p, next := range last.Next { // publisher p's next sequence number; gaps before it are unknown, so assume none
 				if next > 0 {
-					got := measure.Received{Publisher: uint16(p), Head: uint64(next), Delivered: uint64(next)}
+					got := measure.Received{Publisher: uint16(p), Head: uint64(next)}
 					res.Publishers = append(res.Publishers, got)
 				}
 			}
@@ -122,7 +122,7 @@ func (t *trial) senderResults(receivers []receiverResult) []measure.SenderResult
 	var out []measure.SenderResult
 	for p, streams := range heads {
 		sender := measure.SenderResult{
-			Publisher: uint16(p), PayloadLen: t.Case.MessageBytes(), IntervalNs: measure.DefaultIntervalNs,
+			Publisher: uint16(p), PayloadLen: t.Case.MessageBytes(),
 			PublishDelay: measure.NewHistogram(), AckRTT: measure.NewHistogram(),
 		}
 		for stream, n := range streams {

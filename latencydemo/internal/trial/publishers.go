@@ -79,9 +79,9 @@ func (s *publishers) warmup(ctx context.Context) (*published, error) {
 }
 
 // mark ends the warm-up. The results leave out what senders, clients and connections have counted until then.
-func (s *publishers) mark(_ context.Context, at int64) error {
+func (s *publishers) mark(context.Context, int64) error {
 	for _, g := range s.generators {
-		g.sender.Mark(at)
+		g.sender.Mark()
 		g.blocked = 0
 	}
 	if counts := s.counts(); counts != nil {

@@ -108,7 +108,7 @@ func (c simulated) publish(t *testing.T, publisher *client.Client, clock *measur
 	if err != nil {
 		t.Fatal(err)
 	}
-	sender.Mark(clock.Now())
+	sender.Mark()
 	payloads := make([][]byte, c.batch)
 	for i := range payloads {
 		payloads[i] = make([]byte, measure.StampLen)
@@ -196,7 +196,7 @@ func TestARunWithoutADeclaredStageIsInvalid(t *testing.T) {
 	pub.Event(id, measure.PointClientWrite, 0, 1010)
 	pub.Event(id, measure.PointClientWritten, 0, 1020)
 	sub.Event(id, measure.PointArrived, 1, 1100)
-	recv.Record(msg, 1110)
+	recv.RecordBatch([][]byte{msg}, 1110)
 	tr := &trial{Plan: p, results: results{
 		pubs: &roleResult{Traces: pub.Result()}, broker: &roleResult{},
 		subs: &roleResult{Traces: sub.Result(), Receivers: []receiverResult{{Subscription: 1}}},

@@ -57,7 +57,10 @@ func openSubscribers(ctx context.Context, p *Plan, a *access, tag uint32, clock 
 			err = errors.Join(err, s.system.Close(ctx))
 		}
 	}()
-	filler, mixed := expectedContent(p)
+	var fillers []*measure.Filler // what the messages must contain
+	for _, size := range p.Case.PayloadSizes() {
+		fillers = append(fillers, measure.NewFiller(p.Sizes.Seed, size))
+	}
 	for stream := range p.Case.AllStreams() {
 		for i := range p.Case.Fanout {
 			sub, err := s.system.Subscribe(ctx, stream, i)
@@ -68,7 +71,7 @@ func openSubscribers(ctx context.Context, p *Plan, a *access, tag uint32, clock 
 			id, _ := one.names()
 			one.receiver, err = measure.NewReceiver(measure.ReceiverConfig{
 				ID: fmt.Sprintf("%d.%d", stream, i), Tag: tag, Stream: uint16(stream), Publishers: p.Case.AllPublishers(),
-				OrderPromised: p.Case.OrderPromised(), PayloadLen: p.Case.MessageBytes(), Filler: filler, Mixed: mixed,
+				OrderPromised: p.Case.OrderPromised(), PayloadLen: p.Case.MessageBytes(), Fillers: fillers,
 				Tracer: s.tracer, Subscription: id,
 			})
 			if err != nil {
@@ -81,18 +84,6 @@ func openSubscribers(ctx context.Context, p *Plan, a *access, tag uint32, clock 
 		s.wg.Go(func() { sub.receive(reads, clock) })
 	}
 	return s, nil
-}
-
-// expectedContent returns what the messages must contain: one filler if all have the same size, otherwise one for each size.
-func expectedContent(p *Plan) (filler *measure.Filler, mixed []*measure.Filler) {
-	var all []*measure.Filler
-	for _, size := range p.Case.PayloadSizes() {
-		all = append(all, measure.NewFiller(p.Sizes.Seed, size))
-	}
-	if len(all) == 1 {
-		return all[0], nil
-	}
-	return nil, all
 }
 
 // receive records every message until the subscription ends. The clock is read once per frame, right after the frame

@@ -19,12 +19,10 @@ import (
 // Histogram counts durations. The zero value is not usable: call NewHistogram. Only one goroutine at a time may use a
 // Histogram.
 //
-// Its JSON form is {"n", "max_ns", "below", "above", "hdr"}. Decoding gives an equal Histogram.
+// Its JSON form is {"n", "max_ns", "hdr"}. Decoding gives an equal Histogram.
 type Histogram struct {
 	buckets *hdr.Histogram
 	max     int64 // exact, unlike the buckets
-	below   int64 // negative durations, which were recorded as 0
-	above   int64 // durations above 1 h, which were recorded as 1 h
 }
 
 // Every histogram covers 1 ns to 1 h with 3 significant digits, so that a value is exact to 0.1 %. That takes 1,024
@@ -40,8 +38,7 @@ func NewHistogram() *Histogram {
 	return &Histogram{buckets: hdr.New(histogramLowestNs, histogramHighestNs, histogramDigits)}
 }
 
-// Record counts one duration. A negative duration counts as 0, and one above 1 h as 1 h. Clamped returns how many of
-// each there were.
+// Record counts one duration. A negative duration counts as 0, and one above 1 h as 1 h.
 func (h *Histogram) Record(ns int64) { h.RecordN(ns, 1) }
 
 // RecordN counts n messages with the same duration. It does nothing if n <= 0.
@@ -49,26 +46,14 @@ func (h *Histogram) RecordN(ns, n int64) {
 	if n <= 0 {
 		return
 	}
-	if ns > h.max {
-		h.max = ns
-	}
-	if ns < 0 {
-		ns = 0
-		h.below += n
-	} else if ns > histogramHighestNs {
-		ns = histogramHighestNs
-		h.above += n
-	}
+	h.max = max(h.max, ns)
+	ns = min(max(ns, 0), histogramHighestNs)
 	// ns is in range now. So the call fails only if the total passes 2^63.
 	_ = h.buckets.RecordValues(ns, n)
 }
 
 // N returns how many durations were recorded.
 func (h *Histogram) N() int64 { return h.buckets.TotalCount() }
-
-// Clamped returns how many durations were negative, and how many were above 1 h. Both mean that a clock or a stamp is
-// wrong.
-func (h *Histogram) Clamped() (below, above int64) { return h.below, h.above }
 
 // Merge adds the counts of other. If the total would pass 2^63, it fails after adding a part of them.
 func (h *Histogram) Merge(other *Histogram) error {
@@ -79,43 +64,21 @@ func (h *Histogram) Merge(other *Histogram) error {
 		return fmt.Errorf("merge histograms: %d samples do not fit", dropped)
 	}
 	h.max = max(h.max, other.max)
-	h.below += other.below
-	h.above += other.above
 	return nil
 }
 
-// Summary describes a histogram by a few numbers. A percentile is null unless at least 10 samples lie beyond it: p50
-// needs 20 samples, p90 100, p99 1,000 and p999 10,000. Without samples, maximum and mean are null.
-type Summary struct {
-	N      int64    `json:"n"`
-	P50Ns  *int64   `json:"p50_ns"`
-	P90Ns  *int64   `json:"p90_ns"`
-	P99Ns  *int64   `json:"p99_ns"`
-	P999Ns *int64   `json:"p999_ns"`
-	MaxNs  *int64   `json:"max_ns"`
-	MeanNs *float64 `json:"mean_ns"`
-	// Below and Above count the durations that were clamped: those below 0, and those above 1 h.
-	Below int64 `json:"below"`
-	Above int64 `json:"above"`
-	// HDR is the text that Encode returns, or "" if it was left out.
-	HDR string `json:"hdr,omitempty"`
-}
-
-// Summary returns the summary of h, without HDR.
-func (h *Histogram) Summary() Summary {
-	n := h.N()
-	s := Summary{
-		N:      n,
+// Summary describes h by a few numbers, without HDR. A percentile is nil unless at least 10 samples lie beyond it: p50
+// needs 20 samples, p90 100, p99 1,000 and p999 10,000. Without samples, the maximum is nil.
+func (h *Histogram) Summary() runrecord.Distribution {
+	s := runrecord.Distribution{
+		N:      h.N(),
 		P50Ns:  h.perMille(500),
 		P90Ns:  h.perMille(900),
 		P99Ns:  h.perMille(990),
 		P999Ns: h.perMille(999),
-		Below:  h.below,
-		Above:  h.above,
 	}
-	if n > 0 {
-		longest, mean := h.max, h.buckets.Mean()
-		s.MaxNs, s.MeanNs = &longest, &mean
+	if s.N > 0 {
+		s.MaxNs = new(h.max)
 	}
 	return s
 }
@@ -157,8 +120,7 @@ func (h *Histogram) Encode() (string, error) {
 // ErrHistogramGeometry means that a text holds a histogram with another range or precision.
 var ErrHistogramGeometry = errors.New("histogram has another range or precision")
 
-// Decode reads a text that Encode returned. Such a text lacks the clamped durations, and its maximum is only as exact
-// as a bucket. The JSON form keeps both.
+// Decode reads a text that Encode returned. Its maximum is only as exact as a bucket. The JSON form has the exact maximum.
 func Decode(text string) (*Histogram, error) {
 	if err := checkGeometry(text); err != nil {
 		return nil, fmt.Errorf("decode histogram: %w", err)
@@ -206,8 +168,6 @@ func checkGeometry(text string) error {
 type histogramJSON struct {
 	N     int64  `json:"n"`
 	MaxNs int64  `json:"max_ns"`
-	Below int64  `json:"below"`
-	Above int64  `json:"above"`
 	HDR   string `json:"hdr"`
 }
 
@@ -217,7 +177,7 @@ func (h *Histogram) MarshalJSON() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(histogramJSON{N: h.N(), MaxNs: h.max, Below: h.below, Above: h.above, HDR: text})
+	return json.Marshal(histogramJSON{N: h.N(), MaxNs: h.max, HDR: text})
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -233,6 +193,6 @@ func (h *Histogram) UnmarshalJSON(b []byte) error {
 	if d.N() != j.N {
 		return fmt.Errorf("decode histogram: %d samples, but n says %d", d.N(), j.N)
 	}
-	*h = Histogram{buckets: d.buckets, max: j.MaxNs, below: j.Below, above: j.Above}
+	*h = Histogram{buckets: d.buckets, max: j.MaxNs}
 	return nil
 }

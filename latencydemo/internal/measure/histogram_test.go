@@ -55,20 +55,17 @@ func TestPercentilesAreWithinATenthOfAPercent(t *testing.T) {
 	}
 }
 
-func TestHistogramClampsAndSays(t *testing.T) {
+func TestHistogramClamps(t *testing.T) {
 	h := measure.NewHistogram()
 	h.Record(-5)
 	h.RecordN(int64(2*time.Hour), 3)
 	h.RecordN(7, 0)
 	h.RecordN(7, -1)
-	if below, above := h.Clamped(); below != 1 || above != 3 {
-		t.Errorf("Clamped = %d, %d, want 1, 3", below, above)
-	}
 	s := h.Summary()
 	if s.N != 4 || *s.MaxNs != int64(2*time.Hour) {
 		t.Errorf("n = %d, max = %d, want 4 and the true maximum", s.N, *s.MaxNs)
 	}
-	if e := measure.NewHistogram().Summary(); e.MaxNs != nil || e.MeanNs != nil || e.P50Ns != nil {
+	if e := measure.NewHistogram().Summary(); e.MaxNs != nil || e.P50Ns != nil {
 		t.Errorf("empty Summary = %+v, want nulls", e)
 	}
 }

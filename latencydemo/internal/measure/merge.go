@@ -4,28 +4,30 @@ import (
 	"fmt"
 	"math"
 	"strings"
+
+	"felix/internal/runrecord"
 )
 
 // Merged is what all senders and receivers of a trial recorded together, without the warm-up. A message for three
 // subscribers counts as three deliveries.
 type Merged struct {
-	Offered   uint64            `json:"offered"`   // all messages, also those refused or failed
-	Published uint64            `json:"published"` // Offered - Refused - Failed
-	Refused   map[string]uint64 `json:"refused"`   // negative acks, messages by cause
-	Failed    map[string]uint64 `json:"failed"`    // send errors, messages by cause
+	Offered   uint64           // all messages, also those refused or failed
+	Published uint64           // Offered - Refused - Failed
+	Refused   map[string]int64 // negative acks, messages by cause
+	Failed    map[string]int64 // send errors, messages by cause
 
-	Delivered      uint64 `json:"delivered"` // each message once per subscriber
-	DeliveredBytes uint64 `json:"delivered_bytes"`
+	Delivered      uint64 // each message once per subscriber
+	DeliveredBytes uint64
 
 	// The histograms of all processes are merged, never averaged. None of them is nil.
-	EndToEnd     *Histogram `json:"end_to_end"`    // from when a message was due until it was received
-	Network      *Histogram `json:"network"`       // from when it was sent until it was received
-	PublishDelay *Histogram `json:"publish_delay"` // from when it was due until it was sent
-	AckRTT       *Histogram `json:"ack_rtt"`       // from when it was sent until its ack arrived
+	EndToEnd     *Histogram // from when a message was due until it was received
+	Network      *Histogram // from when it was sent until it was received
+	PublishDelay *Histogram // from when it was due until it was sent
+	AckRTT       *Histogram // from when it was sent until its ack arrived
 
-	Window    Window     `json:"window"`
-	Rates     Rates      `json:"rates"`
-	Intervals []Interval `json:"intervals"`
+	Window    Window
+	Rates     runrecord.Rates // only those that setRates computes
+	Intervals []Interval
 
 	timeline timeline // Intervals in full detail, for Series
 }
@@ -34,8 +36,8 @@ type Merged struct {
 // to different trials.
 func Merge(senders []SenderResult, receivers []ReceiverResult) (Merged, error) {
 	m := Merged{
-		Refused:      map[string]uint64{},
-		Failed:       map[string]uint64{},
+		Refused:      map[string]int64{},
+		Failed:       map[string]int64{},
 		EndToEnd:     NewHistogram(),
 		Network:      NewHistogram(),
 		PublishDelay: NewHistogram(),
@@ -65,12 +67,12 @@ func (m *Merged) addSender(s SenderResult) error {
 	m.Offered += s.Offered
 	m.Published += s.Published
 	for cause, n := range s.Refused {
-		m.Refused[cause] += n
+		m.Refused[cause] += int64(n)
 	}
 	for cause, n := range s.Failed {
-		m.Failed[cause] += n
+		m.Failed[cause] += int64(n)
 	}
-	m.Rates.RunBytes += s.PublishedBytes
+	m.Rates.RunBytes += int64(s.PublishedBytes)
 	if s.FirstAt != 0 && (m.Window.FirstPublishAt == 0 || s.FirstAt < m.Window.FirstPublishAt) {
 		m.Window.FirstPublishAt = s.FirstAt
 	}
@@ -94,9 +96,9 @@ func (m *Merged) addReceiver(r ReceiverResult) error {
 // Window is the time over which throughput is computed, on the machine's monotonic clock. A 0 means that nothing was
 // published or delivered.
 type Window struct {
-	FirstPublishAt int64 `json:"first_publish_at"` // sent time of the first measured message
-	LastPublishAt  int64 `json:"last_publish_at"`  // when the client had accepted the last one
-	LastDeliveryAt int64 `json:"last_delivery_at"`
+	FirstPublishAt int64 // sent time of the first measured message
+	LastPublishAt  int64 // when the client had accepted the last one
+	LastDeliveryAt int64
 }
 
 // DurationNs returns the time from the first publish to the last delivery, 0 if nothing was delivered.
@@ -107,30 +109,11 @@ func (w Window) DurationNs() int64 {
 	return max(0, w.LastDeliveryAt-w.FirstPublishAt)
 }
 
-// Rates are what the trial achieved. A rate is null if there was no time or no message to compute it from.
-type Rates struct {
-	// The published rates cover the time from the first to the last publish. The delivered rates cover the whole Window,
-	// for all subscribers together.
-	PublishedMsgsPerSec  *float64 `json:"published_msgs_per_sec"`
-	PublishedBytesPerSec *float64 `json:"published_bytes_per_sec"`
-	DeliveredMsgsPerSec  *float64 `json:"delivered_msgs_per_sec"`
-	DeliveredBytesPerSec *float64 `json:"delivered_bytes_per_sec"`
-	// SteadyBytesPerSec is the delivered rate from when the backlog stops growing until the publishers stop. It
-	// covers whole intervals, at least three.
-	SteadyBytesPerSec *float64 `json:"steady_bytes_per_sec"`
-	// LastHalfBytesPerSec is the delivered rate in the second half of the Window.
-	LastHalfBytesPerSec *float64 `json:"last_half_bytes_per_sec"`
-	// DrainShare is the time from the last publish to the last delivery, as a share of the Window.
-	DrainShare *float64 `json:"drain_share"`
-	// PeakBacklogBytes is the largest backlog at the end of an interval. The backlog is how many published bytes the
-	// slowest subscriber of a stream has yet to receive, summed over the streams. Messages that are known to be lost
-	// do not count.
-	PeakBacklogBytes int64 `json:"peak_backlog_bytes"`
-	// RunBytes is the payload bytes published, counted once whatever the fanout.
-	RunBytes uint64 `json:"run_bytes"`
-}
-
-// setRates computes Rates from the counts, the Window and the timeline. RunBytes is already set.
+// setRates computes Rates from the counts, the Window and the timeline. RunBytes is already set. A rate stays nil if there
+// was no time or no message to compute it from.
+//
+// The published rates cover the time from the first to the last publish. The delivered rates cover the whole Window, for all
+// subscribers together. The peak of the backlog is the largest Interval.BacklogBytes.
 func (m *Merged) setRates() {
 	r, w := &m.Rates, m.Window
 	if w.FirstPublishAt != 0 {
@@ -138,7 +121,8 @@ func (m *Merged) setRates() {
 		r.PublishedMsgsPerSec = perSecond(float64(m.Published), publishing)
 		r.PublishedBytesPerSec = perSecond(float64(r.RunBytes), publishing)
 	}
-	if duration := w.DurationNs(); duration > 0 {
+	r.WindowNs = w.DurationNs()
+	if duration := r.WindowNs; duration > 0 {
 		r.DeliveredMsgsPerSec = perSecond(float64(m.Delivered), duration)
 		r.DeliveredBytesPerSec = perSecond(float64(m.DeliveredBytes), duration)
 		middle := w.FirstPublishAt + duration/2
@@ -166,14 +150,14 @@ func perSecond(amount float64, ns int64) *float64 {
 
 // Disagreement returns a warning if the delivered, steady and last-half rates differ by more than 10 %, otherwise "". The
 // flow of such a run was not steady, and a single rate hides that.
-func (r Rates) Disagreement() string {
+func (m *Merged) Disagreement() string {
 	rates := []struct {
 		name        string
 		bytesPerSec *float64
 	}{
-		{"delivered", r.DeliveredBytesPerSec},
-		{"steady", r.SteadyBytesPerSec},
-		{"last half", r.LastHalfBytesPerSec},
+		{"delivered", m.Rates.DeliveredBytesPerSec},
+		{"steady", m.Rates.SteadyBytesPerSec},
+		{"last half", m.Rates.LastHalfBytesPerSec},
 	}
 	var known []string
 	lowest, highest := math.Inf(1), 0.0
@@ -201,7 +185,8 @@ type Interval struct {
 	// Percentiles of EndToEnd for the interval's deliveries, exact to 1.6 %; null if fewer than 10 samples lie beyond.
 	P50Ns *int64 `json:"p50_ns"`
 	P99Ns *int64 `json:"p99_ns"`
-	// BacklogBytes is the backlog at the end of the interval. Rates.PeakBacklogBytes says what counts.
+	// BacklogBytes is how many published bytes the slowest subscriber of a stream has yet to receive at the end of the
+	// interval, summed over the streams. Messages that are known to be lost do not count.
 	BacklogBytes int64 `json:"backlog_bytes"`
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"felix/internal/runrecord"
 	"felix/latencydemo/internal/measure"
 )
 
@@ -76,7 +77,7 @@ func TestSteadyFlow(t *testing.T) {
 		if *m.Rates.DrainShare != 0 || m.Rates.PeakBacklogBytes != 0 || m.Rates.RunBytes != 300_000 {
 			t.Errorf("drain %v, backlog %d, run bytes %d, want 0, 0, 300000", *m.Rates.DrainShare, m.Rates.PeakBacklogBytes, m.Rates.RunBytes)
 		}
-		if text := m.Rates.Disagreement(); text != "" {
+		if text := m.Disagreement(); text != "" {
 			t.Errorf("offset %d: %s", offset, text)
 		}
 		for _, iv := range m.Intervals {
@@ -112,7 +113,7 @@ func TestAbsorbedFlow(t *testing.T) {
 	if m.Rates.SteadyBytesPerSec != nil {
 		t.Errorf("steady = %v, but the backlog never stopped growing", *m.Rates.SteadyBytesPerSec)
 	}
-	if m.Rates.Disagreement() == "" {
+	if m.Disagreement() == "" {
 		t.Error("headline and last half agree")
 	}
 }
@@ -246,7 +247,7 @@ func TestMergeRefusesStrangers(t *testing.T) {
 	}
 }
 
-func ptr(n uint64) *uint64 { return &n }
+func ptr(n int64) *int64 { return &n }
 
 func TestAccount(t *testing.T) {
 	// 100 messages were offered. Those with the numbers 10 to 19 were refused.
@@ -262,8 +263,8 @@ func TestAccount(t *testing.T) {
 	}
 	senders := []measure.SenderResult{s.Result()}
 	due := append(append([][]byte{}, all[:10]...), all[20:]...)
-	missing := func(first, last uint64) []measure.Range {
-		return []measure.Range{{FirstSeq: first, LastSeq: last}}
+	missing := func(first, last uint64) []runrecord.Missing {
+		return []runrecord.Missing{{FirstSeq: first, LastSeq: last}}
 	}
 	for _, tt := range []struct {
 		name     string
@@ -272,8 +273,8 @@ func TestAccount(t *testing.T) {
 		lossless bool
 
 		lost, unaccounted int64
-		unexpected        uint64
-		missing           []measure.Range
+		unexpected        int64
+		missing           []runrecord.Missing
 		faults            int
 	}{
 		{name: "all arrived", arrived: due, lossless: true},
@@ -282,23 +283,23 @@ func TestAccount(t *testing.T) {
 			name: "dropped at named checkpoints", arrived: due[:80], lost: 10, missing: missing(90, 99),
 			reported: measure.Reported{
 				Ingress:     map[uint16]uint64{0: 1},
-				Subscribers: map[string]measure.SubscriberDrops{"a": {Subscriber: ptr(2), Writer: ptr(3), Client: ptr(0)}},
+				Subscribers: map[string]runrecord.Dropped{"a": {Subscriber: ptr(2), Writer: ptr(3), Client: ptr(0)}},
 				Discarded:   map[string]uint64{"a": 4},
 			},
 		},
 		{
 			name: "explained, but it was to be lossless", arrived: due[:80], lost: 10, missing: missing(90, 99), lossless: true, faults: 1,
-			reported: measure.Reported{Subscribers: map[string]measure.SubscriberDrops{"a": {Subscriber: ptr(10)}}},
+			reported: measure.Reported{Subscribers: map[string]runrecord.Dropped{"a": {Subscriber: ptr(10)}}},
 		},
 		{
 			name: "more drops than missing", arrived: due[:80], lost: 10, unaccounted: -5, missing: missing(90, 99), faults: 1,
-			reported: measure.Reported{Subscribers: map[string]measure.SubscriberDrops{"a": {Subscriber: ptr(15)}}},
+			reported: measure.Reported{Subscribers: map[string]runrecord.Dropped{"a": {Subscriber: ptr(15)}}},
 		},
 		{
 			// 10 messages got lost, and 10 refused ones arrived anyway. The sums agree, but the run is wrong.
 			name: "refused messages hide lost ones", arrived: all[:90], unexpected: 10, missing: missing(90, 99), faults: 1,
 		},
-		{name: "the subscriber died", lost: 90, unaccounted: 90, missing: []measure.Range{{FirstSeq: 0, LastSeq: 9}, {FirstSeq: 20, LastSeq: 99}}, faults: 1},
+		{name: "the subscriber died", lost: 90, unaccounted: 90, missing: []runrecord.Missing{{FirstSeq: 0, LastSeq: 9}, {FirstSeq: 20, LastSeq: 99}}, faults: 1},
 		{name: "a duplicate", arrived: append(append([][]byte{}, due...), due[3]), faults: 1},
 		{name: "order broken", arrived: append(append([][]byte{}, due[1:]...), due[0]), faults: 1},
 		{name: "foreign and corrupt", arrived: append(append([][]byte{}, due...), make([]byte, 32), []byte("x")), faults: 2},
@@ -320,7 +321,7 @@ func TestAccount(t *testing.T) {
 		if l.Lost != a.Lost || l.Unaccounted != a.Unaccounted || l.Expected != a.Expected {
 			t.Errorf("%s: totals %+v differ from the only subscriber's", tt.name, l)
 		}
-		if tt.reported.Subscribers == nil && (l.Dropped.Subscriber != nil || l.Dropped.Ingress != nil || l.Discarded != nil) {
+		if tt.reported.Subscribers == nil && (l.Dropped.Subscriber != nil || l.Dropped.Ingress != nil || l.DiscardedOnClose != nil) {
 			t.Errorf("%s: drops that nobody reported are %+v, want null", tt.name, l.Dropped)
 		}
 	}
@@ -336,7 +337,7 @@ func TestUnaccountedDoesNotCancel(t *testing.T) {
 	x.RecordBatch(b[:5], start)
 	y.RecordBatch(b, start)
 	l := measure.Account([]measure.SenderResult{s.Result()}, []measure.ReceiverResult{x.Result(), y.Result()}, measure.Reported{
-		Subscribers: map[string]measure.SubscriberDrops{"y": {Subscriber: ptr(5)}},
+		Subscribers: map[string]runrecord.Dropped{"y": {Subscriber: ptr(5)}},
 	})
 	if l.Unaccounted != 0 || len(l.Faults(false)) != 2 {
 		t.Errorf("unaccounted %d, faults %q, want 0 and two", l.Unaccounted, l.Faults(false))

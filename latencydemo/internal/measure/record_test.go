@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"felix/internal/runrecord"
 	"felix/latencydemo/internal/measure"
 )
 
@@ -322,13 +323,13 @@ func TestTrialAgainstModel(t *testing.T) {
 			sr = append(sr, cross(t, s.Result()))
 		}
 		var rr []measure.ReceiverResult
-		wantMissing := map[string]map[measure.Range]bool{}
+		wantMissing := map[string]map[runrecord.Missing]bool{}
 		var wantDelivered, wantDuplicate uint64
 		for stream := range uint16(streams) {
 			for f := range fanout {
 				id := fmt.Sprintf("%d.%d", stream, f)
 				rec := newReceiver(t, id, stream, publishers, payload)
-				wantMissing[id] = map[measure.Range]bool{}
+				wantMissing[id] = map[runrecord.Missing]bool{}
 				var arriving [][]byte
 				for p := range publishers {
 					k := key{p, stream}
@@ -337,7 +338,7 @@ func TestTrialAgainstModel(t *testing.T) {
 							continue
 						}
 						if r.IntN(8) == 0 {
-							wantMissing[id][measure.Range{Publisher: uint16(p), Stream: stream, FirstSeq: uint64(seq), LastSeq: uint64(seq)}] = true
+							wantMissing[id][runrecord.Missing{Publisher: p, Stream: int(stream), FirstSeq: uint64(seq), LastSeq: uint64(seq)}] = true
 							continue
 						}
 						wantDelivered++
@@ -360,7 +361,7 @@ func TestTrialAgainstModel(t *testing.T) {
 			t.Fatal(err)
 		}
 		l := measure.Account(sr, rr, measure.Reported{})
-		if m.Published != publishedAll || m.Delivered != wantDelivered || l.Duplicate != wantDuplicate || uint64(m.EndToEnd.N()) != wantDelivered {
+		if m.Published != publishedAll || m.Delivered != wantDelivered || l.Duplicate != int64(wantDuplicate) || uint64(m.EndToEnd.N()) != wantDelivered {
 			t.Errorf("seed %d: published %d delivered %d duplicate %d samples %d, want %d %d %d", seed,
 				m.Published, m.Delivered, l.Duplicate, m.EndToEnd.N(), publishedAll, wantDelivered, wantDuplicate)
 		}
@@ -371,14 +372,14 @@ func TestTrialAgainstModel(t *testing.T) {
 		if delivered != wantDelivered {
 			t.Errorf("seed %d: intervals hold %d deliveries, want %d", seed, delivered, wantDelivered)
 		}
-		if l.Expected != publishedAll*fanout || l.Lost != int64(l.Expected)-int64(wantDelivered) || l.Unaccounted != l.Lost || l.Unexpected != 0 {
+		if l.Expected != int64(publishedAll*fanout) || l.Lost != l.Expected-int64(wantDelivered) || l.Unaccounted != l.Lost || l.Unexpected != 0 {
 			t.Errorf("seed %d: ledger %+v", seed, l)
 		}
 		for _, a := range l.Subscribers {
-			got := map[measure.Range]bool{}
+			got := map[runrecord.Missing]bool{}
 			for _, g := range a.Missing {
 				for seq := g.FirstSeq; seq <= g.LastSeq; seq++ {
-					got[measure.Range{Publisher: g.Publisher, Stream: g.Stream, FirstSeq: seq, LastSeq: seq}] = true
+					got[runrecord.Missing{Publisher: g.Publisher, Stream: g.Stream, FirstSeq: seq, LastSeq: seq}] = true
 				}
 			}
 			if d := cmp.Diff(wantMissing[a.ID], got); d != "" {

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"felix/internal/runrecord"
 )
 
 // Stage is the part of a message's path between two points, such as from when the broker has read the message until it
@@ -40,7 +42,7 @@ func Stages(openLoop, ownBroker bool) []Stage {
 
 // StageSummary summarises the journeys of a run. A journey is the path of one traced message to one subscriber.
 type StageSummary struct {
-	Stages     []StageTimes
+	Stages     []runrecord.Stage
 	Messages   int // traced messages that reached at least one subscriber
 	Deliveries int // journeys: a message for three subscribers counts three times
 	Whole      int // deliveries for which every stage is known
@@ -50,15 +52,6 @@ type StageSummary struct {
 	P50Ns                     *int64 // median of EndToEnd over all Deliveries
 
 	medianLow, medianHigh int64 // between these lies the median of all messages, judging by the traced ones
-}
-
-// StageTimes summarises one stage over all journeys that have it.
-type StageTimes struct {
-	Name   string
-	N      int64    // journeys
-	MeanNs *float64 // nil if N is 0
-	P50Ns  *int64   // a percentile is nil unless at least 10 journeys lie beyond it
-	P99Ns  *int64
 }
 
 // SummariseStages summarises journeys. They must be sorted by message, as JoinTraces returns them.
@@ -102,9 +95,9 @@ func SummariseStages(stages []Stage, journeys []Journey) StageSummary {
 }
 
 // stageTimes summarises the times of one stage, and sorts them.
-func stageTimes(name string, times []int64) StageTimes {
+func stageTimes(name string, times []int64) runrecord.Stage {
 	if len(times) == 0 {
-		return StageTimes{Name: name}
+		return runrecord.Stage{Name: name}
 	}
 	slices.Sort(times)
 	sum := 0.0
@@ -112,10 +105,10 @@ func stageTimes(name string, times []int64) StageTimes {
 		sum += float64(ns)
 	}
 	mean := sum / float64(len(times))
-	return StageTimes{
+	return runrecord.Stage{
 		Name:   name,
 		N:      int64(len(times)),
-		MeanNs: &mean,
+		MeanNs: new(int64(math.Round(mean))),
 		P50Ns:  perMilleOf(times, 500),
 		P99Ns:  perMilleOf(times, 990),
 	}

@@ -202,7 +202,7 @@ const minSteadyIntervals = 3
 // steady returns from when to when the flow was steady. The steady time begins when the backlog stops growing, and ends
 // when the publishers stop. It consists of whole intervals. ok is false if they are too few. runBytes is how much was
 // published in all.
-func (t *timeline) steady(runBytes uint64) (from, to int64, ok bool) {
+func (t *timeline) steady(runBytes int64) (from, to int64, ok bool) {
 	last := -1 // the last whole interval of publishing
 	for i := range t.published {
 		if t.intervalEnd(i) <= t.window.LastPublishAt {
@@ -213,7 +213,7 @@ func (t *timeline) steady(runBytes uint64) (from, to int64, ok bool) {
 		return 0, 0, false
 	}
 	peak := slices.Max(t.backlog[:last+1])
-	noise := max(peak/10, int64(runBytes/100)) // growth that does not count
+	noise := max(peak/10, runBytes/100) // growth that does not count
 	first := last
 	var peakAfter int64 // the largest backlog after interval i
 	for i := last; i >= 0; i-- {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"felix/internal/runrecord"
 	"felix/latencydemo/internal/measure"
 )
 
@@ -22,12 +23,10 @@ func (t *trial) ledger(
 		return l
 	}
 	// So compare again, and count what each subscriber misses as its drops.
-	drops.Subscribers = map[string]measure.SubscriberDrops{}
+	drops.Subscribers = map[string]runrecord.Dropped{}
 	for _, a := range l.Subscribers {
-		missing := uint64(a.Unaccounted)
-		ofSubscriber := a.Dropped.SubscriberDrops
-		ofSubscriber.Subscriber = &missing
-		drops.Subscribers[a.ID] = ofSubscriber
+		a.Dropped.Subscriber = new(a.Unaccounted)
+		drops.Subscribers[a.ID] = a.Dropped
 	}
 	return measure.Account(senders, receivers, drops)
 }
@@ -36,18 +35,17 @@ func (t *trial) ledger(
 // broker copies it for each subscriber (Ingress), in the broker's queues for a subscriber (Subscriber, Writer), or by the
 // client. It is discarded if the broker still holds it when the subscription ends.
 func (t *trial) reportedDrops(receivers []receiverResult) measure.Reported {
-	all := measure.Reported{Subscribers: map[string]measure.SubscriberDrops{}, Discarded: map[string]uint64{}}
+	all := measure.Reported{Subscribers: map[string]runrecord.Dropped{}, Discarded: map[string]uint64{}}
 	if now, was := t.results.counters, t.warmupCounters; now != nil && was != nil {
 		all.Ingress = now.ingressDropsSince(was)
 	}
 	for _, r := range receivers {
-		byClient := r.Counts.Dropped
-		drops := measure.SubscriberDrops{Client: &byClient}
+		drops := runrecord.Dropped{Client: new(int64(r.Counts.Dropped))}
 		remote := t.seenByBroker(r.LocalAddr)
 		if now := t.results.counters.subscription(r.Subscription, remote); now != nil {
 			was := cmp.Or(t.warmupCounters.subscription(r.Subscription, remote), &brokerSubscription{})
-			queue, writer := now.DroppedQueue-was.DroppedQueue, now.DroppedWriter-was.DroppedWriter
-			drops.Subscriber, drops.Writer = &queue, &writer
+			drops.Subscriber = new(int64(now.DroppedQueue - was.DroppedQueue))
+			drops.Writer = new(int64(now.DroppedWriter - was.DroppedWriter))
 			all.Discarded[r.ID] = now.Discarded - was.Discarded
 		}
 		all.Subscribers[r.ID] = drops

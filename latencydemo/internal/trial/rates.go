@@ -16,19 +16,8 @@ const minRateDeliveries = 10
 // recordRates records the rates of the run, and judges whether the run was large enough for them.
 func (t *trial) recordRates(r *runrecord.Record, m measure.Merged, l measure.Ledger) {
 	sizing := t.sizing()
-	r.Rates = runrecord.Rates{
-		WindowNs:             m.Window.DurationNs(),
-		PublishedMsgsPerSec:  m.Rates.PublishedMsgsPerSec,
-		PublishedBytesPerSec: m.Rates.PublishedBytesPerSec,
-		DeliveredMsgsPerSec:  m.Rates.DeliveredMsgsPerSec,
-		DeliveredBytesPerSec: m.Rates.DeliveredBytesPerSec,
-		SteadyBytesPerSec:    m.Rates.SteadyBytesPerSec,
-		LastHalfBytesPerSec:  m.Rates.LastHalfBytesPerSec,
-		DrainShare:           m.Rates.DrainShare,
-		PeakBacklogBytes:     m.Rates.PeakBacklogBytes,
-		RunBytes:             int64(m.Rates.RunBytes),
-		SendWindowBytes:      sizing.WindowBytes,
-	}
+	r.Rates = m.Rates
+	r.Rates.SendWindowBytes = sizing.WindowBytes
 	if buffers := t.buffersOnPath(sizing.WindowBytes); buffers != nil {
 		n := buffers.total()
 		r.Rates.AbsorptionBytes = &n
@@ -55,7 +44,7 @@ func (t *trial) recordRates(r *runrecord.Record, m measure.Merged, l measure.Led
 		r.Rates.DeliveredGoodputShare = new(float64(l.Delivered) / float64(l.Expected))
 	}
 	if t.Case.MeasuresThroughput() {
-		if text := m.Rates.Disagreement(); text != "" {
+		if text := m.Disagreement(); text != "" {
 			t.warn("%s", text)
 		}
 		t.judgeSize(r, sizing, int64(m.Offered))

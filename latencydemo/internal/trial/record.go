@@ -89,7 +89,7 @@ func (t *trial) recordMeasurements(r *runrecord.Record) *measure.Merged {
 	r.Counts = countsRecord(merged, ledger)
 	r.Flow = t.flowRecord(merged)
 	r.Subscribers = t.subscriberRecords(ledger)
-	r.Tenants = t.tenantRecords(senders, received, ledger)
+	r.Tenants = t.tenantRecords(senders, ledger)
 	t.recordRates(r, merged, ledger)
 	t.recordLatency(r, merged)
 	recordIntervals(r, merged.Series(maxIntervals))
@@ -131,40 +131,12 @@ func (t *trial) warnAboutFigures(r *runrecord.Record, w measure.Window) {
 }
 
 func countsRecord(m measure.Merged, l measure.Ledger) runrecord.Counts {
-	if l.ExpectedUnknown {
-		l.Expected, l.Lost, l.Unaccounted = 0, 0, 0 // the JSON has null for them, which reads as 0
+	c := l.Counts
+	c.Published, c.Refused, c.Failed = int64(m.Offered), m.Refused, m.Failed
+	if c.ExpectedUnknown {
+		c.Expected, c.Lost, c.Unaccounted = 0, 0, 0 // the JSON has null for them, which reads as 0
 	}
-	return runrecord.Counts{
-		ExpectedUnknown: l.ExpectedUnknown,
-
-		Published: int64(m.Offered), Refused: signed(m.Refused), Failed: signed(m.Failed),
-		Expected: int64(l.Expected), Delivered: int64(l.Delivered), Dropped: droppedRecord(l.Dropped),
-		DiscardedOnClose: signedPtr(l.Discarded), Lost: l.Lost, Unaccounted: l.Unaccounted,
-		Duplicate: int64(l.Duplicate), Reordered: int64(l.Reordered), Foreign: int64(l.Foreign),
-		Corrupt: int64(l.Corrupt), LateWarmup: int64(l.LateWarmup),
-	}
-}
-
-func signed(m map[string]uint64) map[string]int64 {
-	out := map[string]int64{}
-	for k, v := range m {
-		out[k] = int64(v)
-	}
-	return out
-}
-
-func signedPtr(v *uint64) *int64 {
-	if v == nil {
-		return nil
-	}
-	return new(int64(*v))
-}
-
-func droppedRecord(d measure.Dropped) runrecord.Dropped {
-	return runrecord.Dropped{
-		Ingress: signedPtr(d.Ingress), Subscriber: signedPtr(d.Subscriber),
-		Writer: signedPtr(d.Writer), Client: signedPtr(d.Client),
-	}
+	return c
 }
 
 // flowRecord returns how many messages got how far on their way, without the warm-up.
@@ -196,22 +168,14 @@ func (t *trial) subscriberRecords(l measure.Ledger) []runrecord.Subscriber {
 		if l.ExpectedUnknown { // the record has lower bounds: at least what was delivered was expected
 			a.Expected, a.Lost, a.Unaccounted = max(a.Expected, a.Delivered), max(0, a.Lost), max(0, a.Unaccounted)
 		}
-		s := runrecord.Subscriber{
-			ID: a.ID, Stream: int(a.Stream), Expected: int64(a.Expected), Delivered: int64(a.Delivered), Lost: a.Lost,
-			Duplicate: int64(a.Duplicate), Dropped: droppedRecord(a.Dropped), Unaccounted: a.Unaccounted,
-			P50Ns: a.P50Ns, P99Ns: a.P99Ns, Missing: []runrecord.Missing{},
+		if more := len(a.Missing) - maxMissing; more > 0 {
+			t.warn("subscriber %s: the record leaves out %d more ranges of missing messages", a.ID, more)
+			a.Missing = a.Missing[:maxMissing]
 		}
-		for i, m := range a.Missing {
-			if i == maxMissing {
-				t.warn("subscriber %s: the record leaves out %d more ranges of missing messages", a.ID,
-					len(a.Missing)-maxMissing)
-				break
-			}
-			s.Missing = append(s.Missing, runrecord.Missing{
-				Publisher: int(m.Publisher), Stream: int(m.Stream), FirstSeq: m.FirstSeq, LastSeq: m.LastSeq,
-			})
+		if a.Missing == nil {
+			a.Missing = []runrecord.Missing{} // so that the JSON has a list
 		}
-		out = append(out, s)
+		out = append(out, a.Subscriber)
 	}
 	return out
 }
@@ -231,12 +195,11 @@ func distribution(h *measure.Histogram) *runrecord.Distribution {
 	if h == nil || h.N() == 0 {
 		return nil
 	}
-	s := h.Summary()
-	d := &runrecord.Distribution{N: s.N, P50Ns: s.P50Ns, P90Ns: s.P90Ns, P99Ns: s.P99Ns, P999Ns: s.P999Ns, MaxNs: s.MaxNs}
+	d := h.Summary()
 	if text, err := h.Encode(); err == nil {
 		d.HDR = &text
 	}
-	return d
+	return &d
 }
 
 // Failed returns the record of a trial whose process left none.

@@ -30,13 +30,13 @@ type witness struct {
 	took          time.Duration
 	build         runrecord.Build
 	facts         host.Info
-	loads         []string                      // load averages of the machine, before and after
-	before, after host.Usage                    // of this process
-	slack         time.Duration                 // timer slack of this process, which children inherit
-	cpus          string                        // processors that this process may use
-	lines         map[string]transport.Timeline // of the connections, by the record's ids
-	whole         runrecord.Latency             // including histograms for which the record may have no room
-	histograms    map[string]measure.Summary    // summaries of the histograms in whole, by their text
+	loads         []string                          // load averages of the machine, before and after
+	before, after host.Usage                        // of this process
+	slack         time.Duration                     // timer slack of this process, which children inherit
+	cpus          string                            // processors that this process may use
+	lines         map[string]transport.Timeline     // of the connections, by the record's ids
+	whole         runrecord.Latency                 // including histograms for which the record may have no room
+	histograms    map[string]runrecord.Distribution // summaries of the histograms in whole, by their text
 }
 
 // identityOfBuild returns the identity of the test binary. It hashes the binary and asks git, which takes a moment.
@@ -55,7 +55,7 @@ func identityOfBuild(t *testing.T) (b runrecord.Build) {
 // observe runs the spec and collects what the other sources say.
 func observe(t *testing.T, run recordedRun) *witness {
 	t.Helper()
-	w := &witness{recordedRun: run, plan: resolve(t, run.spec), facts: host.Facts(), lines: map[string]transport.Timeline{}, histograms: map[string]measure.Summary{}}
+	w := &witness{recordedRun: run, plan: resolve(t, run.spec), facts: host.Facts(), lines: map[string]transport.Timeline{}, histograms: map[string]runrecord.Distribution{}}
 	w.slack, _ = host.TimerSlack()
 	cpus, err := host.Affinity()
 	if err != nil {

@@ -163,16 +163,15 @@ func (t *trial) recordStages(r *runrecord.Record, merged *measure.Merged) {
 	journeys, finalEvery, lost := measure.JoinTraces(uint64(every), traces...) // a journey is the way to one subscriber
 	t.journeys = journeys
 	sum := measure.SummariseStages(t.stages(), journeys)
-	for _, s := range sum.Stages {
-		r.Stages = append(r.Stages, runrecord.Stage{Name: s.Name, N: s.N, MeanNs: rounded(s.MeanNs), P50Ns: s.P50Ns, P99Ns: s.P99Ns})
-	}
+	r.Stages = sum.Stages
 	doubts := sum.Doubts(merged.EndToEnd)
 	r.Traces = &runrecord.Traces{
 		Every: int64(finalEvery), Messages: int64(sum.Messages), Deliveries: int64(sum.Deliveries), Whole: int64(sum.Whole),
 		P50EndToEndNs: sum.P50Ns, Reconciled: sum.Whole > 0 && len(doubts) == 0,
 	}
 	if sum.Whole > 0 {
-		r.Traces.MeanEndToEndNs, r.Traces.MeanSumNs = rounded(&sum.MeanEndToEndNs), rounded(&sum.MeanSumNs)
+		r.Traces.MeanEndToEndNs = new(int64(math.Round(sum.MeanEndToEndNs)))
+		r.Traces.MeanSumNs = new(int64(math.Round(sum.MeanSumNs)))
 	}
 	t.warnings = append(t.warnings, doubts...)
 	for _, name := range sum.Missing() {
@@ -189,13 +188,6 @@ func (t *trial) recordStages(r *runrecord.Record, merged *measure.Merged) {
 // stages returns the stages that can be known in this trial.
 func (t *trial) stages() []measure.Stage {
 	return measure.Stages(t.Case.Load == workload.LoadOpen, t.brokerTraced())
-}
-
-func rounded(v *float64) *int64 {
-	if v == nil {
-		return nil
-	}
-	return new(int64(math.Round(*v)))
 }
 
 // journeyLine is one traced delivery as JSON.

@@ -117,15 +117,7 @@ func newJetStreamConn(conn *nats.Conn, batch int) (*jetStreamConn, error) {
 func (c *jetStreamConn) enter(ctx context.Context, n int) error {
 	c.entering.Lock()
 	defer c.entering.Unlock()
-	for entered := range n {
-		if err := c.window.Enter(ctx); err != nil {
-			for range entered {
-				c.window.Leave()
-			}
-			return err
-		}
-	}
-	return nil
+	return c.window.Enter(ctx, n)
 }
 
 // publish sends a message. answer gets the outcome.
@@ -153,7 +145,7 @@ func (c *jetStreamConn) resolve(m *nats.Msg, err error) {
 		err = &system.PublishError{Cause: err.Error(), Refused: errors.As(err, &refusal), Err: err}
 	}
 	answer.Resolve(err)
-	c.window.Leave()
+	c.window.Leave(1)
 }
 
 type jetStreamPublisher struct {

@@ -49,31 +49,32 @@ func (a *Answer) Wait(ctx context.Context) error {
 // Window limits how many messages may wait for their outcome. Its capacity is the limit: make(Window, 4000).
 type Window chan struct{}
 
-// Enter waits until there is room for another message, or ctx is done.
-func (w Window) Enter(ctx context.Context) error {
-	select {
-	case w <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
+// Enter waits until there is room for n more messages. If ctx ends first, Enter takes no room. Only one goroutine at a time
+// may enter: two that each hold a part of the room could wait for each other.
+func (w Window) Enter(ctx context.Context, n int) error {
+	for entered := range n {
+		select {
+		case w <- struct{}{}:
+		case <-ctx.Done():
+			w.Leave(entered)
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// Leave makes room for n more messages.
+func (w Window) Leave(n int) {
+	for range n {
+		<-w
 	}
 }
 
-// Leave makes room for another message.
-func (w Window) Leave() { <-w }
-
 // Drain waits until the outcome of every message is known. Nobody else enters meanwhile.
 func (w Window) Drain(ctx context.Context) error {
-	entered := 0
-	defer func() {
-		for range entered {
-			w.Leave()
-		}
-	}()
-	for ; entered < cap(w); entered++ { // there is room for all of these only when every message has left
-		if err := w.Enter(ctx); err != nil {
-			return err
-		}
+	if err := w.Enter(ctx, cap(w)); err != nil { // the whole room is free only when every message has left
+		return err
 	}
+	w.Leave(cap(w))
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/cputime"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -51,7 +52,7 @@ func runCPU(args []string, stdout io.Writer, say func(string, ...any)) error {
 		}
 	}
 	report.Runs = len(runDirs)
-	say("read %s of %s", count(len(files), "profile"), count(len(runDirs), "run"))
+	say("read %s of %s", phrase.Count(len(files), "profile"), phrase.Count(len(runDirs), "run"))
 	if perGB {
 		for _, dir := range runDirs {
 			published, err := publishedBytes(dir)

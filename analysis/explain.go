@@ -17,6 +17,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/explain"
 	"felix/internal/gate"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 	"felix/internal/workload"
@@ -172,7 +173,7 @@ func profileCommand(c *cells.Cell, trials, dir string) string {
 	if warmup := c.Case.Warmup; warmup != nil {
 		words = append(words, "--warmup", fmt.Sprint(*warmup))
 	}
-	return runrecord.ShellLine(append(words, "--pprof", "cpu", "--repeat", trials, "--session", dir))
+	return phrase.Shell(append(words, "--pprof", "cpu", "--repeat", trials, "--session", dir)...)
 }
 
 // canProfile reports whether latencydemo can profile the broker of a cell: it must be ours, and latencydemo must start it.

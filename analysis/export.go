@@ -15,6 +15,7 @@ import (
 	"felix/analysis/internal/load"
 	"felix/internal/cells"
 	"felix/internal/cli"
+	"felix/internal/phrase"
 )
 
 // exportPaths holds the path for each format. It is "" if the format is not wanted.
@@ -67,7 +68,7 @@ func (to *exportPaths) write(src source, stdout io.Writer, say load.Say) error {
 			return err
 		}
 		written += n
-		say("%s: %s", bench.path, count(n, "trial"))
+		say("%s: %s", bench.path, phrase.Count(n, "trial"))
 	}
 	if hlog != nil {
 		n, damaged, err := set.WriteHLog(hlog)
@@ -78,7 +79,7 @@ func (to *exportPaths) write(src source, stdout io.Writer, say load.Say) error {
 			say("left out of %s: %s", hlog.path, d)
 		}
 		written += n
-		say("%s: %s", hlog.path, count(n, "histogram"))
+		say("%s: %s", hlog.path, phrase.Count(n, "histogram"))
 	}
 	if to.hgrm != "" {
 		n, err := writeHGRMs(to.hgrm, set, say)
@@ -138,7 +139,7 @@ func writeHGRMs(dir string, set *export.Set, say load.Say) (written int, err err
 			say("left out: %s: %v", name, err)
 		}
 	}
-	say("%s: %s", dir, count(written, ".hgrm file"))
+	say("%s: %s", dir, phrase.Count(written, ".hgrm file"))
 	return written, nil
 }
 
@@ -171,6 +172,6 @@ func writeTracker(path string, figures []export.TrackerEntry, say load.Say) erro
 	if err := writeOutput(path, nil, func(w io.Writer) error { return flat.WriteJSON(w, figures) }); err != nil {
 		return err
 	}
-	say("%s: %s", path, count(len(figures), "figure"))
+	say("%s: %s", path, phrase.Count(len(figures), "figure"))
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/load"
 	"felix/internal/cells"
+	"felix/internal/phrase"
 )
 
 // drawComparisons draws each comparison of the report as a forest plot, in a file below dir.
@@ -107,7 +108,7 @@ func comparisonNotes(c *compare.Comparison) []string {
 		notes = append(notes, m.Cell+": "+m.Why+".")
 	}
 	if more := len(c.Missing) - mostMissing; more > 0 {
-		notes = append(notes, count(more, "more cell")+" on one side only.")
+		notes = append(notes, phrase.Count(more, "more cell")+" on one side only.")
 	}
 	return notes
 }

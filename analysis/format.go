@@ -52,11 +52,3 @@ func writeReport(w io.Writer, format *formatFlag, r formattedReport) error {
 	}
 	return r.WriteText(w)
 }
-
-// count returns a number with its noun, as "3 files".
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}

@@ -15,6 +15,7 @@ import (
 	"felix/analysis/internal/load"
 	"felix/internal/cells"
 	"felix/internal/cli"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -93,7 +94,7 @@ func historySessions(results string, names []string, grid string, last int, say 
 	}
 	slices.SortStableFunc(sessions, func(a, b *runrecord.Session) int { return a.StartedAt.Compare(b.StartedAt) })
 	if last > 0 && len(sessions) > last {
-		say("left out the oldest %s", count(len(sessions)-last, "session"))
+		say("left out the oldest %s", phrase.Count(len(sessions)-last, "session"))
 		sessions = sessions[len(sessions)-last:]
 	}
 	if len(sessions) == 0 {
@@ -119,7 +120,7 @@ func allGridSessions(results string, say load.Say) ([]*runrecord.Session, error)
 		}
 	}
 	if others := len(all) - len(sessions); others > 0 {
-		say("left out %s that measured no grid", count(others, "session"))
+		say("left out %s that measured no grid", phrase.Count(others, "session"))
 	}
 	return sessions, nil
 }
@@ -177,7 +178,7 @@ func trendOf(s *history.Series) *chart.Trend {
 	newest := &s.Points[len(s.Points)-1]
 	t := &chart.Trend{
 		About: chart.About{
-			Title: s.Label() + " through " + count(len(s.Points), "session"), Caption: s.Cell,
+			Title: s.Label() + " through " + phrase.Count(len(s.Points), "session"), Caption: s.Cell,
 			Source: chart.SourceOf(filepath.Base(newest.Session.Dir), &newest.Build, newest.HostName),
 			Shape:  chart.ShapeOf(&newest.Case.Case),
 			Notes:  []string{"A change can come from the machine. To be sure, compare the builds with matrix ab."},

@@ -9,6 +9,7 @@ import (
 
 	"felix/analysis/internal/report"
 	"felix/internal/cells"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -41,7 +42,9 @@ func (x *sessionReport) addLimits(p *report.Page) error {
 	if err != nil || len(all) == 0 {
 		return err
 	}
-	slices.SortStableFunc(all, func(a, b *runrecord.Capacity) int { return cmp.Compare(rateOrZero(b), rateOrZero(a)) })
+	slices.SortStableFunc(all, func(a, b *runrecord.Capacity) int {
+		return cmp.Compare(optional.OrZero(b.MsgsPerSec), optional.OrZero(a.MsgsPerSec))
+	})
 	var cases []string
 	for _, c := range all {
 		l := limitOf(c)
@@ -58,13 +61,6 @@ func (x *sessionReport) addLimits(p *report.Page) error {
 	return nil
 }
 
-func rateOrZero(c *runrecord.Capacity) float64 {
-	if c.MsgsPerSec == nil {
-		return 0
-	}
-	return *c.MsgsPerSec
-}
-
 // latencyLimit says when a search took the latency for low enough, as "p99 latency is at most 5ms".
 func latencyLimit(c *runrecord.Capacity) string {
 	return fmt.Sprintf("%s is at most %v", metricWords(c.Metric), time.Duration(c.MostNs))
@@ -78,9 +74,7 @@ func limitOf(c *runrecord.Capacity) report.Limit {
 		Interval: rateText(c.Low, "?") + " to " + rateText(c.High, "?"),
 	}
 	l.Promise = c.SystemPromise.String()
-	if c.Beyond != nil {
-		l.Beyond = *c.Beyond
-	}
+	l.Beyond = optional.OrZero(c.Beyond)
 	return l
 }
 

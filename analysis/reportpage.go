@@ -14,6 +14,8 @@ import (
 	"felix/analysis/internal/load"
 	"felix/analysis/internal/report"
 	"felix/internal/cells"
+	"felix/internal/optional"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -116,7 +118,7 @@ func (x *sessionReport) addFacts(p *report.Page) error {
 	}
 	add("Machine", x.ofAllCells(func(c *cells.Cell) string { return c.HostName }))
 	add("Commit", x.ofAllCells(commitText))
-	add("Built with", x.ofAllCells(func(c *cells.Cell) string { return c.Build.Go + ", quic-go " + textOrNone(c.Build.QuicGo) }))
+	add("Built with", x.ofAllCells(func(c *cells.Cell) string { return c.Build.Go + ", quic-go " + optional.OrZero(c.Build.QuicGo) }))
 	add("Environment", x.ofAllCells(func(c *cells.Cell) string {
 		var variables []string
 		for _, name := range slices.Sorted(maps.Keys(c.Env)) {
@@ -135,7 +137,7 @@ func (x *sessionReport) addFacts(p *report.Page) error {
 	var commands []string
 	for _, s := range x.sessions {
 		if len(s.Session.Command) > 0 {
-			commands = append(commands, runrecord.ShellLine(s.Session.Command))
+			commands = append(commands, phrase.Shell(s.Session.Command...))
 		}
 	}
 	p.Command = strings.TrimSpace(strings.Join(commands, "\n"))
@@ -155,22 +157,14 @@ func (x *sessionReport) ofAllCells(textOf func(*cells.Cell) string) string {
 
 // commitText returns the commit that a cell measured. If builds are compared, their names come first, as "head: 4f2c1a9e".
 func commitText(c *cells.Cell) string {
-	commit := textOrNone(c.Build.Commit)
-	if commit != "" && c.Build.Dirty != nil && *c.Build.Dirty {
+	commit := optional.OrZero(c.Build.Commit)
+	if commit != "" && optional.OrZero(c.Build.Dirty) {
 		commit += " with uncommitted changes"
 	}
 	if c.Arm == "" {
 		return commit
 	}
 	return strings.TrimSpace(c.Arm + ": " + commit)
-}
-
-// textOrNone returns "" for a text that was not recorded.
-func textOrNone(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }
 
 // settings returns the settings that the user chose, as "broker.KEY=VALUE ...", from the records of typical runs.

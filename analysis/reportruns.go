@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"felix/analysis/internal/load"
 	"felix/analysis/internal/report"
 	"felix/internal/cells"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -82,7 +82,7 @@ func runOverTime(name string, t *chart.Timeline) report.Run {
 			line := report.Line{Name: cmp.Or(l.Name, from.Name)}
 			for _, point := range l.Points {
 				var y *float64 // nil if the value is unknown, or has no place on a logarithmic axis
-				if v := rounded(point[1]); !math.IsNaN(v) && !math.IsInf(v, 0) && (v > 0 || !from.Log) {
+				if v := rounded(point[1]); optional.Finite(v) && (v > 0 || !from.Log) {
 					y = &v
 				}
 				line.Y = append(line.Y, y)

@@ -11,6 +11,7 @@ import (
 	"felix/internal/cells"
 	"felix/internal/cli"
 	"felix/internal/gate"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -75,7 +76,7 @@ func readSessions(sessions []*runrecord.Session, each func(*load.Record) error, 
 		return err
 	}
 	if warmUps > 0 {
-		say("left out %s of the first pair, which only warms up the machine", count(warmUps, "trial"))
+		say("left out %s of the first pair, which only warms up the machine", phrase.Count(warmUps, "trial"))
 	}
 	if tally.Records == 0 {
 		return errNoRecord

@@ -135,24 +135,24 @@ func completePairs(done []session.Done) (pairs []verdict.Pair) {
 func (o *options) readAgainst() error {
 	switch {
 	case o.against == workload.ProbeNone && o.flags.Changed("against"):
-		return usageError("name a probe, as in --against relay --pairs 10",
+		return cli.Usagef("name a probe, as in --against relay --pairs 10",
 			"--against none: want raw, relay, echo or echo-relay")
 	case o.against == workload.ProbeNone && o.flags.Changed("pairs"):
-		return usageError("name the probe, as --against relay, or repeat the case alone with --repeat N",
+		return cli.Usagef("name the probe, as --against relay, or repeat the case alone with --repeat N",
 			"--pairs %d needs --against", o.pairs)
 	case o.against == workload.ProbeNone:
 		return nil
 	case o.workload.Probe != workload.ProbeNone:
-		return usageError(fmt.Sprintf("leave out the words probe %s", o.workload.Probe),
+		return cli.Usagef(fmt.Sprintf("leave out the words probe %s", o.workload.Probe),
 			"--against %s cannot be used with probe %s: it compares a case with a probe", o.against, o.workload.Probe)
 	case o.pairs < 1:
-		return usageError("add --pairs 10, or more for a narrower interval",
+		return cli.Usagef("add --pairs 10, or more for a narrower interval",
 			"--against %s needs --pairs, at least 1", o.against)
 	case o.diagnose:
-		return usageError("diagnose the case in a run of its own",
+		return cli.Usagef("diagnose the case in a run of its own",
 			"--diagnose cannot be used with --against %s: it would slow the case alone", o.against)
 	case o.repeat > 1:
-		return usageError("set the number of trials with --pairs",
+		return cli.Usagef("set the number of trials with --pairs",
 			"--repeat %d cannot be used with --against %s", o.repeat, o.against)
 	}
 	o.againstTransport = o.workload.Transport     // --transport is about the probe
@@ -166,15 +166,15 @@ func probeFor(c workload.Case, probe workload.Probe, transport workload.Transpor
 	hint := "use --against relay for a throughput case, and --against echo-relay for a latency case"
 	switch {
 	case c.Ramp > 0:
-		return c, usageError("measure the probe with --ramp too, in a run of its own", "--against cannot be used with --ramp")
+		return c, cli.Usagef("measure the probe with --ramp too, in a run of its own", "--against cannot be used with --ramp")
 	case probe.Echo() && c.LatencyKind() != workload.KindLatency:
-		return c, usageError(hint,
+		return c, cli.Usagef(hint,
 			"--against %s needs a latency case, but load %s with batch %d measures queueing delay",
 			probe, c.Load, c.Batch)
 	case !probe.Echo() && !c.MeasuresThroughput() && c.Load != workload.LoadOpen:
-		return c, usageError(hint, "--against %s: the case waits for acks, but this probe sends none", probe)
+		return c, cli.Usagef(hint, "--against %s: the case waits for acks, but this probe sends none", probe)
 	case probe.Hops() == 1 && transport != workload.TransportQUIC:
-		return c, usageError("use --against relay, or leave --transport out",
+		return c, cli.Usagef("use --against relay, or leave --transport out",
 			"--against %s compares bytes on the wire, which cannot be counted over %s", probe, transport)
 	}
 	p := c
@@ -199,7 +199,7 @@ func probeFor(c workload.Case, probe workload.Probe, transport workload.Transpor
 	}
 	p, err := p.Resolve()
 	if err != nil {
-		return p, usageError(hint, "--against %s: %w", probe, err)
+		return p, cli.Usagef(hint, "--against %s: %w", probe, err)
 	}
 	return p, nil
 }

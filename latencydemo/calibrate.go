@@ -15,6 +15,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/host"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
@@ -125,7 +126,7 @@ func (c *calibration) check(planned plannedCheck) error {
 		return fmt.Errorf("%s: nothing was measured: %s", planned.name, strings.Join(r.Reasons, "; "))
 	}
 	result := runrecord.CalibrationCheck{
-		Name: planned.name, Unit: planned.unit, Truth: truth, Read: finite(read),
+		Name: planned.name, Unit: planned.unit, Truth: truth, Read: optional.Number(read),
 		Tolerance: max(planned.tolerance*truth, planned.leastTolerance), N: r.Counts.Delivered,
 	}
 	result.OK = math.Abs(read-truth) <= result.Tolerance // false for NaN
@@ -194,7 +195,7 @@ func (c *calibration) cpuNsPerMessage(batch int) (*float64, error) {
 		return nil, err
 	}
 	nsPerByte := runrecord.CPUSecondsPerGB.Value(r) // s/GB is the same as ns/byte
-	return finite(nsPerByte * float64(r.Case.Payload)), nil
+	return optional.Number(nsPerByte * float64(r.Case.Payload)), nil
 }
 
 // trial runs one trial with a simulated broker, whose right result is known.
@@ -213,7 +214,7 @@ func (c *calibration) trial(w workload.Case, sizes trial.Sizes, broker *trial.Si
 	}
 	r := out.Record
 	// The result describes the host as it was in the noisiest trial, when other programs took the most CPU time.
-	if n, most := r.Host.Noise, c.Host.Noise; most == nil || n != nil && orNaN(n.OthersCPU) > orNaN(most.OthersCPU) {
+	if n, most := r.Host.Noise, c.Host.Noise; most == nil || n != nil && optional.OrNaN(n.OthersCPU) > optional.OrNaN(most.OthersCPU) {
 		c.Host = r.Host
 	}
 	c.Build = r.Build
@@ -254,7 +255,7 @@ this machine. It takes about 15 s.
 exit codes: 0 every check passed; 1 a check failed, or the calibration was interrupted; 2 usage
 `, nil
 	} else if err != nil {
-		return "", usageError("latencydemo calibrate --help lists the flags", "%w", err)
+		return "", cli.Usagef("latencydemo calibrate --help lists the flags", "%w", err)
 	}
 	words := f.Args()
 	if c.options.jsonOut == "-" && len(words) == 1 { // pflag takes an optional value only after "="
@@ -264,7 +265,7 @@ exit codes: 0 every check passed; 1 a check failed, or the calibration was inter
 		c.options.outDir, c.out = filepath.Dir(c.out), filepath.Base(c.out)
 	}
 	if len(words) > 0 {
-		return "", usageError("latencydemo calibrate --help lists the flags", "unexpected argument %q", words[0])
+		return "", cli.Usagef("latencydemo calibrate --help lists the flags", "unexpected argument %q", words[0])
 	}
 	return "", nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/settings"
@@ -112,21 +113,21 @@ func parseCapacity(args []string) (*capacitySearch, error) {
 		return nil, err
 	}
 	if f.NArg() > 0 {
-		return nil, usageError("latencydemo capacity --help lists the flags", "unexpected argument %q", f.Arg(0))
+		return nil, cli.Usagef("latencydemo capacity --help lists the flags", "unexpected argument %q", f.Arg(0))
 	}
 	for _, name := range []string{"rate", "ramp", "load", "burst", "tenants", "overload"} {
 		if f.Changed(name) {
-			return nil, usageError("leave the flag out", "--%s: the search chooses the load itself", name)
+			return nil, cli.Usagef("leave the flag out", "--%s: the search chooses the load itself", name)
 		}
 	}
 	if f.Changed("payload") && f.Changed("payload-mix") {
-		return nil, usageError("leave one of them out", "--payload cannot be used with --payload-mix")
+		return nil, cli.Usagef("leave one of them out", "--payload cannot be used with --payload-mix")
 	}
 	if s.budget <= 0 {
-		return nil, usageError("2m is the default", "--budget %v: want more than 0", s.budget)
+		return nil, cli.Usagef("2m is the default", "--budget %v: want more than 0", s.budget)
 	}
 	if s.o.workload.Topology == workload.TopologyExternal {
-		return nil, usageError("leave --topology out", "--topology external: a search starts its own brokers")
+		return nil, cli.Usagef("leave --topology out", "--topology external: a search starts its own brokers")
 	}
 	if s.resumeDir != "" {
 		if err := s.readOldSession(f); err != nil {
@@ -146,15 +147,15 @@ func (s *capacitySearch) readOldSession(f *pflag.FlagSet) error {
 		}
 	})
 	if refused != "" {
-		return usageError("leave the flag out", "--%s cannot be used with --resume, which continues the same search", refused)
+		return cli.Usagef("leave the flag out", "--%s cannot be used with --resume, which continues the same search", refused)
 	}
 	const hint = "give the directory that the search printed"
 	old, err := runrecord.ReadSession(s.resumeDir)
 	if err != nil {
-		return usageError(hint, "--resume: %w", err)
+		return cli.Usagef(hint, "--resume: %w", err)
 	}
 	if old.Kind != runrecord.SessionKindCapacity || len(old.Command) < 2 {
-		return usageError(hint, "--resume %s: want a session of kind capacity, not %s", s.resumeDir, old.Kind)
+		return cli.Usagef(hint, "--resume %s: want a session of kind capacity, not %s", s.resumeDir, old.Kind)
 	}
 	first, err := parseCapacity(old.Command[2:]) // the flags after "latencydemo capacity"
 	if err != nil {
@@ -175,7 +176,7 @@ const (
 // prepare resolves the case, and sets up the session and the search. It writes nothing.
 func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer) (err error) {
 	if s.o.layers, err = settings.LayersFor("", os.Environ(), nil); err != nil {
-		return usageError("the variable must name a YAML file of settings", "%w", err)
+		return cli.Usagef("the variable must name a YAML file of settings", "%w", err)
 	}
 	lowest := s.promise.messagesNeeded() / longestTrial.Seconds()
 	first := max(firstRate, lowest)
@@ -193,7 +194,7 @@ func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer
 		return err
 	}
 	s.Arms, s.Stop, s.Model, s.Ended = []*session.Arm{arm}, stop, presets.Model(), s.trialEnded
-	s.ResumeCommand = "latencydemo capacity --resume " + cli.Quote(s.Dir)
+	s.ResumeCommand = "latencydemo capacity --resume " + phrase.Shell(s.Dir)
 	s.stderr, s.live = stderr, cli.NewLive(stderr)
 	s.Say = func(text string) { s.live.Println("latencydemo: " + text) }
 	s.rates = &session.Capacity{

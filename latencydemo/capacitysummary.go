@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/workload"
@@ -21,7 +22,7 @@ func (s *capacitySearch) report(stdout io.Writer) int {
 	found := s.rates.Found(s.Done)
 	if found.Trials == 0 {
 		if stop.Err() == nil {
-			return fail(s.stderr, usageError("a trial takes some seconds", "--budget %v: no trial fits", s.budget))
+			return fail(s.stderr, cli.Usagef("a trial takes some seconds", "--budget %v: no trial fits", s.budget))
 		}
 		return fail(s.stderr, stop.Err())
 	}
@@ -122,7 +123,7 @@ func printCapacity(w io.Writer, system workload.System, c *runrecord.Capacity) {
 		p.Toned(cli.Bad, "capacity", "no trial kept the promise, n=%d", c.Trials)
 	} else {
 		p.Verdict(cli.Good, "capacity", rate(c.MsgsPerSec)+" messages/s", "95 %% interval [%s, %s], n=%s",
-			rate(c.Low), rate(c.High), plural(int64(c.Trials), "trial", "trials"))
+			rate(c.Low), rate(c.High), phrase.Count(c.Trials, "trial"))
 	}
 	p.Line("limit", "%s at most %v, and no message lost or refused", c.Metric.Label(), time.Duration(c.MostNs))
 	if c.Beyond != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"felix/internal/cli"
 	"felix/internal/session"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/cluster"
@@ -51,7 +52,7 @@ func (o *options) readCluster(getenv func(string) string) error {
 	if o.workload.Topology != workload.TopologyCluster {
 		for _, name := range []string{"coordinator", "rank", "size", "roles", "host", "join-timeout"} {
 			if o.flags.Changed(name) {
-				return usageError("write it as: latencydemo cluster --"+name+" …", "--%s needs the word cluster", name)
+				return cli.Usagef("write it as: latencydemo cluster --"+name+" …", "--%s needs the word cluster", name)
 			}
 		}
 		return nil
@@ -66,7 +67,7 @@ func (o *options) readCluster(getenv func(string) string) error {
 		refused = "pprof"
 	}
 	if refused != "" {
-		return usageError("leave it out; matrix run --launch repeats trials on several machines",
+		return cli.Usagef("leave it out; matrix run --launch repeats trials on several machines",
 			"--%s cannot be used on several machines", refused)
 	}
 	if o.dryRun {
@@ -94,7 +95,7 @@ func (o *options) readCluster(getenv func(string) string) error {
 func (c *clusterFlags) setDefaults(rankGiven bool, getenv func(string) string) error {
 	slurm, inSlurm, err := cluster.FromSlurm(getenv)
 	if err != nil {
-		return usageError("give --coordinator, --rank and --size", "%w", err)
+		return cli.Usagef("give --coordinator, --rank and --size", "%w", err)
 	}
 	if inSlurm {
 		if !rankGiven {
@@ -112,7 +113,7 @@ func (c *clusterFlags) setDefaults(rankGiven bool, getenv func(string) string) e
 	}
 	if c.host == "" {
 		if c.host, err = os.Hostname(); err != nil {
-			return usageError("give --host NAME", "name of this machine: %w", err)
+			return cli.Usagef("give --host NAME", "name of this machine: %w", err)
 		}
 	}
 	return nil
@@ -124,21 +125,21 @@ func (c *clusterFlags) check() error {
 	port, _ := strconv.Atoi(portText) // 0 if it is no number
 	const highest = 65534             // because some brokers listen on the next port
 	if err != nil || host == "" || port < 1 || port > highest {
-		return usageError("give the name of rank 0's machine, as the others reach it, and a free port: --coordinator n1:"+slurmPort,
+		return cli.Usagef("give the name of rank 0's machine, as the others reach it, and a free port: --coordinator n1:"+slurmPort,
 			"--coordinator %q: want HOST:PORT", c.coordinator)
 	}
 	if c.size < 2 {
-		return usageError("start 2 processes or more: --size 2", "--size %d: want at least 2", c.size)
+		return cli.Usagef("start 2 processes or more: --size 2", "--size %d: want at least 2", c.size)
 	}
 	if c.rank < 0 || c.rank >= c.size {
-		return usageError("number the processes from 0", "--rank %d with --size %d: want 0 to %d", c.rank, c.size, c.size-1)
+		return cli.Usagef("number the processes from 0", "--rank %d with --size %d: want 0 to %d", c.rank, c.size, c.size-1)
 	}
 	if len(c.roles) != c.size {
-		return usageError("name the roles of each rank: --roles broker,pub+sub",
+		return cli.Usagef("name the roles of each rank: --roles broker,pub+sub",
 			"--size %d with %d roles: %s", c.size, len(c.roles), c.roles)
 	}
 	if c.joinTimeout <= 0 {
-		return usageError("2m is the default", "--join-timeout %v: want more than 0", c.joinTimeout)
+		return cli.Usagef("2m is the default", "--join-timeout %v: want more than 0", c.joinTimeout)
 	}
 	return nil
 }
@@ -151,16 +152,16 @@ func (o *options) clusterToken(getenv func(string) string) (cluster.Token, error
 	if o.tokenFile != "" {
 		b, err := os.ReadFile(o.tokenFile)
 		if err != nil {
-			return "", usageError(hint, "--token: %w", err)
+			return "", cli.Usagef(hint, "--token: %w", err)
 		}
 		text, from = string(b), "--token "+o.tokenFile
 	}
 	if strings.TrimSpace(text) == "" {
-		return "", usageError(hint, "the ranks need a token: give --token FILE, or set %s", session.TokenEnv)
+		return "", cli.Usagef(hint, "the ranks need a token: give --token FILE, or set %s", session.TokenEnv)
 	}
 	token, err := cluster.ParseToken(text)
 	if err != nil {
-		return "", usageError(hint, "%s: %w", from, err)
+		return "", cli.Usagef(hint, "%s: %w", from, err)
 	}
 	return token, nil
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 
+	"felix/internal/cli"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
 )
@@ -21,30 +22,30 @@ func (o *options) readExternal(environ []string) error {
 			// On several machines, --token has the secret that they share.
 			allowed := name == "token" && o.workload.Topology == workload.TopologyCluster
 			if o.flags.Changed(name) && !allowed {
-				return usageError("add --topology external, or leave --"+name+" out", "--%s needs --topology external", name)
+				return cli.Usagef("add --topology external, or leave --"+name+" out", "--%s needs --topology external", name)
 			}
 		}
 		return nil
 	}
 	if o.broker == "" {
-		return usageError("start a broker with: go run ./broker/brokerd --dev DIR",
+		return cli.Usagef("start a broker with: go run ./broker/brokerd --dev DIR",
 			"--topology external needs --broker HOST:PORT")
 	}
 	x := &trial.External{
 		Addr: o.broker, Tenant: o.tenant, Namespace: o.namespace, Stream: o.stream, PinSHA256: o.tlsPin, ServerName: o.serverName,
 	}
 	if o.tlsCA != "" && o.tlsPin != "" {
-		return usageError("leave one of them out", "--tls-ca cannot be used with --tls-pin")
+		return cli.Usagef("leave one of them out", "--tls-ca cannot be used with --tls-pin")
 	}
 	if o.tlsCA != "" {
 		pem, err := os.ReadFile(o.tlsCA)
 		if err != nil {
-			return usageError("give the broker's certificate; brokerd --dev DIR writes it to DIR/cert.pem", "--tls-ca: %w", err)
+			return cli.Usagef("give the broker's certificate; brokerd --dev DIR writes it to DIR/cert.pem", "--tls-ca: %w", err)
 		}
 		x.CAPEM = pem
 	}
 	if o.workload.System != workload.SystemFelix && o.admin != "" {
-		return usageError("leave it out", "--broker-admin: only Felix has an admin page")
+		return cli.Usagef("leave it out", "--broker-admin: only Felix has an admin page")
 	}
 	// A flag wins over its environment variable.
 	if tenant, ok := lookupEnv(environ, "FELIX_AUTH_TENANT"); ok && !o.flags.Changed("tenant") {
@@ -55,17 +56,17 @@ func (o *options) readExternal(environ []string) error {
 	if o.tokenFile != "" {
 		text, err := os.ReadFile(o.tokenFile)
 		if err != nil {
-			return usageError(tokenHint, "--token: %w", err)
+			return cli.Usagef(tokenHint, "--token: %w", err)
 		}
 		x.Token = strings.TrimSpace(string(text))
 	}
 	if x.Token == "" && o.workload.System == workload.SystemFelix {
-		return usageError(tokenHint, "--topology external needs --token FILE")
+		return cli.Usagef(tokenHint, "--topology external needs --token FILE")
 	}
 	if o.admin != "" {
 		u, err := url.Parse(o.admin)
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-			return usageError("use the URL that brokerd prints when it starts",
+			return cli.Usagef("use the URL that brokerd prints when it starts",
 				"--broker-admin %q: want a URL such as http://127.0.0.1:8080", o.admin)
 		}
 		x.Admin = u

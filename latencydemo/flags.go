@@ -71,10 +71,10 @@ func parseFlags(args, environ []string) (*options, error) {
 		return nil, err
 	}
 	if f.Changed("json") && o.jsonOut == "" {
-		return nil, usageError("give a file, or - for stdout", "--json is empty")
+		return nil, cli.Usagef("give a file, or - for stdout", "--json is empty")
 	}
 	if o.dryRun && f.Changed("json") && !o.jsonToStdout() {
-		return nil, usageError("use --json - to print the plan as JSON",
+		return nil, cli.Usagef("use --json - to print the plan as JSON",
 			"--json %s cannot be used with --dry-run, which makes no record", o.jsonOut)
 	}
 	if err := o.checkRepeat(); err != nil {
@@ -84,7 +84,7 @@ func parseFlags(args, environ []string) (*options, error) {
 		return nil, err
 	}
 	if f.Changed("payload-mix") && f.Changed("payload") {
-		return nil, usageError("leave one of them out", "--payload cannot be used with --payload-mix")
+		return nil, cli.Usagef("leave one of them out", "--payload cannot be used with --payload-mix")
 	}
 	if err := o.readAgainst(); err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func parseFlags(args, environ []string) (*options, error) {
 	}
 	var err error
 	if o.layers, err = settings.LayersFor(o.config, environ, nil); err != nil {
-		return nil, usageError("give a YAML file of settings with --config", "%w", err)
+		return nil, cli.Usagef("give a YAML file of settings with --config", "%w", err)
 	}
 	return o, nil
 }
@@ -116,7 +116,7 @@ func (o *options) readWords(words []string) error {
 	)
 	if len(words) > 0 && words[0] == clusterWord {
 		if o.flags.Changed("topology") && o.workload.Topology != workload.TopologyCluster {
-			return usageError("leave --topology out", "--topology %s cannot be used on several machines", o.workload.Topology)
+			return cli.Usagef("leave --topology out", "--topology %s cannot be used on several machines", o.workload.Topology)
 		}
 		o.workload.Topology, words = workload.TopologyCluster, words[1:]
 	}
@@ -124,14 +124,14 @@ func (o *options) readWords(words []string) error {
 	case len(words) == 0:
 		return nil
 	case words[0] != workload.ProbeWord:
-		return usageError(flagsHint, "unexpected argument %q", words[0])
+		return cli.Usagef(flagsHint, "unexpected argument %q", words[0])
 	case len(words) == 1:
-		return usageError(probeHint, "probe needs a name: raw, relay, echo or echo-relay")
+		return cli.Usagef(probeHint, "probe needs a name: raw, relay, echo or echo-relay")
 	case len(words) > 2:
-		return usageError(flagsHint, "unexpected argument %q", words[2])
+		return cli.Usagef(flagsHint, "unexpected argument %q", words[2])
 	}
 	if err := o.workload.Probe.Set(words[1]); err != nil || o.workload.Probe == workload.ProbeNone {
-		return usageError(probeHint, "probe %q: want raw, relay, echo or echo-relay", words[1])
+		return cli.Usagef(probeHint, "probe %q: want raw, relay, echo or echo-relay", words[1])
 	}
 	return nil
 }
@@ -140,9 +140,9 @@ func (o *options) readWords(words []string) error {
 func (o *options) checkRepeat() error {
 	switch {
 	case o.repeat < 1:
-		return usageError("leave it out for one trial", "--repeat %d: want at least 1", o.repeat)
+		return cli.Usagef("leave it out for one trial", "--repeat %d: want at least 1", o.repeat)
 	case o.sameProcess && o.repeat == 1:
-		return usageError("add --repeat N, or leave --same-process out", "--same-process needs --repeat 2 or more")
+		return cli.Usagef("add --repeat N, or leave --same-process out", "--same-process needs --repeat 2 or more")
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func (o *options) checkRepeat() error {
 func (o *options) readLockHeld(environ []string) error {
 	o.lockHeld, _ = lookupEnv(environ, host.LockHeldEnv)
 	if o.lockHeld != "" && o.lockHeld != host.LockHeld {
-		return usageError("unset this variable: only matrix and latencydemo may set it, for the processes that they start",
+		return cli.Usagef("unset this variable: only matrix and latencydemo may set it, for the processes that they start",
 			"%s=%q: want %q", host.LockHeldEnv, o.lockHeld, host.LockHeld)
 	}
 	return nil
@@ -174,11 +174,11 @@ func (o *options) readSizes() error {
 	const hint = "leave it out to run at full speed"
 	switch {
 	case o.flags.Changed("canary-rate") && canary.Rate <= 0:
-		return usageError(hint, "--canary-rate %v: want messages per second, more than 0", canary.Rate)
+		return cli.Usagef(hint, "--canary-rate %v: want messages per second, more than 0", canary.Rate)
 	case o.flags.Changed("canary-delay") && canary.Delay <= 0:
-		return usageError(hint, "--canary-delay %v: want more than 0", canary.Delay)
+		return cli.Usagef(hint, "--canary-delay %v: want more than 0", canary.Delay)
 	case o.flags.Changed("canary-pause") && canary.Pause <= 0:
-		return usageError(hint, "--canary-pause %v: want more than 0", canary.Pause)
+		return cli.Usagef(hint, "--canary-pause %v: want more than 0", canary.Pause)
 	}
 	return nil
 }
@@ -190,13 +190,13 @@ func (o *options) checkPprof() error {
 	case len(o.pprof) == 0:
 		return nil
 	case o.against != workload.ProbeNone:
-		return usageError("profile the case and the probe in runs of their own",
+		return cli.Usagef("profile the case and the probe in runs of their own",
 			"--pprof %s cannot be used with --against %s: profiling would distort the ratios", &o.pprof, o.against)
 	case o.sameProcess && slices.ContainsFunc(o.pprof, trial.Profile.Accumulates):
-		return usageError("leave --same-process out, or use only cpu and trace",
+		return cli.Usagef("leave --same-process out, or use only cpu and trace",
 			"--pprof %s with --same-process: heap, block and mutex profiles would include earlier trials", &o.pprof)
 	case o.outDir == "" && o.session == "":
-		return usageError("add --session DIR or --out DIR", "--pprof %s needs a directory for its files", &o.pprof)
+		return cli.Usagef("add --session DIR or --out DIR", "--pprof %s needs a directory for its files", &o.pprof)
 	}
 	return nil
 }
@@ -275,7 +275,7 @@ func parseArgs(f *pflag.FlagSet, args []string) error {
 		cause := strings.TrimPrefix(bad.Unwrap().Error(), strconv.Quote(bad.GetValue())+": ")
 		err = fmt.Errorf("--%s %s: %s", bad.GetFlag().Name, bad.GetValue(), cause)
 	}
-	return usageError(flagHint(f, args), "%w", err)
+	return cli.Usagef(flagHint(f, args), "%w", err)
 }
 
 // flagHint returns a hint for a parse error. For an unknown flag it names the most similar known one.
@@ -292,11 +292,6 @@ func flagHint(f *pflag.FlagSet, args []string) string {
 		}
 	}
 	return "latencydemo --help-all lists the flags and their values"
-}
-
-// usageError returns an error about a wrong flag, argument or setting. The hint says what the user can do.
-func usageError(hint, format string, args ...any) error {
-	return cli.Usagef(hint, format, args...)
 }
 
 // spec returns the trial that the flags describe. Its record has args as the command line.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"syscall"
 
+	"felix/internal/cli"
 	"felix/internal/host"
 	"felix/internal/session"
 	"felix/internal/workload"
@@ -35,7 +36,7 @@ func restartWithClients(ctx context.Context, c workload.Case, stderr io.Writer) 
 		}
 	}
 	if _, err := os.Stat(program); err != nil {
-		return usageError("run it in a checkout, which builds them, or: go build -tags systems -o "+program+" ./latencydemo",
+		return cli.Usagef("run it in a checkout, which builds them, or: go build -tags systems -o "+program+" ./latencydemo",
 			"--system %s: this latencydemo was built without the clients of other systems", c.System)
 	}
 	err = syscall.Exec(program, os.Args, os.Environ())

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/build"
+	"felix/internal/optional"
 	"felix/internal/settings"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
@@ -147,14 +148,8 @@ func flagLine(f *pflag.Flag) string {
 
 // versionText identifies the build. Tree is a digest of all source files, and bench one of those that do the measuring.
 func versionText(id build.Identity) string {
-	orUnknown := func(s *string) string {
-		if s == nil {
-			return "unknown"
-		}
-		return *s
-	}
 	dirty := ""
-	if id.Dirty != nil && *id.Dirty {
+	if optional.OrZero(id.Dirty) {
 		dirty = " DIRTY"
 	}
 	compiler := id.Go
@@ -162,8 +157,8 @@ func versionText(id build.Identity) string {
 		compiler += ", pgo"
 	}
 	return fmt.Sprintf("latencydemo  commit %s%s  tree %s  bench %s  binary %s  (%s; %s, quic-go %s)",
-		orUnknown(id.Commit), dirty, orUnknown(id.TreeDigest), orUnknown(id.BenchDigest), orUnknown(id.BinarySHA256),
-		id.Source, compiler, orUnknown(id.QuicGo))
+		optional.Text(id.Commit), dirty, optional.Text(id.TreeDigest), optional.Text(id.BenchDigest), optional.Text(id.BinarySHA256),
+		id.Source, compiler, optional.Text(id.QuicGo))
 }
 
 // printDryRun prints what would be measured. With --against, it also prints the probe: the minimal system with which the case

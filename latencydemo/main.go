@@ -215,9 +215,9 @@ func (o *options) lock(ctx context.Context, stderr io.Writer) (release func(), e
 	case err == nil || ctx.Err() != nil:
 		return release, err
 	case errors.Is(err, host.ErrLocked):
-		return nil, usageError("leave --no-wait out to wait until the other measurement ends", "%w", err)
+		return nil, cli.Usagef("leave --no-wait out to wait until the other measurement ends", "%w", err)
 	}
-	return nil, usageError("set TMPDIR to a writable directory", "%w", err)
+	return nil, cli.Usagef("set TMPDIR to a writable directory", "%w", err)
 }
 
 // fail prints the error and its hint, one line each. It returns exitUsage for a *cli.UsageError, and exitInvalid for others.

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"felix/internal/cli"
 	"felix/internal/runrecord"
 	"felix/latencydemo/internal/trial"
 )
@@ -21,7 +22,7 @@ func (o *options) prepareOutputs() error {
 			continue
 		}
 		if err := os.MkdirAll(d.dir, 0o755); err != nil {
-			return usageError("give a writable directory", "--%s: %w", d.flag, err)
+			return cli.Usagef("give a writable directory", "--%s: %w", d.flag, err)
 		}
 	}
 	if o.session != "" {
@@ -32,7 +33,7 @@ func (o *options) prepareOutputs() error {
 	if o.jsonOut != "" && !o.jsonToStdout() {
 		f, err := os.OpenFile(o.jsonOut, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 		if err != nil {
-			return usageError("give a writable file, or - for stdout", "--json: %w", err)
+			return cli.Usagef("give a writable file, or - for stdout", "--json: %w", err)
 		}
 		return f.Close()
 	}
@@ -69,7 +70,7 @@ func (o *options) write(out *trial.Outcome, stdout io.Writer) error {
 	errs = append(errs, o.writeJSON(rec, stdout))
 	for _, err := range errs {
 		if err != nil {
-			return usageError("not all results were stored: free disk space or choose another place, then run again", "%w", err)
+			return cli.Usagef("not all results were stored: free disk space or choose another place, then run again", "%w", err)
 		}
 	}
 	return nil

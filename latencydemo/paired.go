@@ -40,7 +40,7 @@ func (f figure) compare(pairs []verdict.Pair) runrecord.PairedMetric {
 	for _, p := range pairs {
 		caseValue, probeValue := f.values(p)
 		log := math.Log(caseValue / probeValue)
-		if math.IsNaN(log) || math.IsInf(log, 0) { // a value is unknown or 0
+		if !optional.Finite(log) { // a value is unknown or 0
 			continue
 		}
 		logs, ofCase, ofProbe = append(logs, log), append(ofCase, caseValue), append(ofProbe, probeValue)
@@ -50,16 +50,16 @@ func (f figure) compare(pairs []verdict.Pair) runrecord.PairedMetric {
 		return m
 	}
 	ratio, iv, _ := stat.PairedRatio(logs, cells.Confidence)
-	m.Ratio, m.Low, m.High, m.Coverage = finite(ratio), finite(iv.Low), finite(iv.High), finite(iv.Coverage)
-	m.Case, m.Probe = finite(stat.Median(ofCase)), finite(stat.Median(ofProbe))
-	m.CaseSpread, m.ProbeSpread = finite(stat.Spread(ofCase)), finite(stat.Spread(ofProbe))
+	m.Ratio, m.Low, m.High, m.Coverage = optional.Number(ratio), optional.Number(iv.Low), optional.Number(iv.High), optional.Number(iv.Coverage)
+	m.Case, m.Probe = optional.Number(stat.Median(ofCase)), optional.Number(stat.Median(ofProbe))
+	m.CaseSpread, m.ProbeSpread = optional.Number(stat.Spread(ofCase)), optional.Number(stat.Spread(ofProbe))
 	return m
 }
 
 // mainRatio compares the most important figure in a single pair. It is nil if the figure is unknown.
 func mainRatio(c, probe workload.Case, p verdict.Pair) *float64 {
 	ofCase, ofProbe := comparedFigures(c, probe)[0].values(p)
-	return finite(ofCase / ofProbe)
+	return optional.Number(ofCase / ofProbe)
 }
 
 // figure is a quantity that is compared, such as the median latency.
@@ -128,7 +128,7 @@ func payloadRate(r *runrecord.Record) float64 {
 	return runrecord.DeliveredBytesPerSec.Value(r)
 }
 
-func wireRate(r *runrecord.Record) float64 { return orNaN(r.Rates.WireBytesPerSec) }
+func wireRate(r *runrecord.Record) float64 { return optional.OrNaN(r.Rates.WireBytesPerSec) }
 
 func wireBytes(r *runrecord.Record) float64 {
 	if n := r.Rates.WireBytesSent; n != nil && *n > 0 {
@@ -152,19 +152,4 @@ func wakeups(r *runrecord.Record) float64 {
 		n += float64(w.Count)
 	}
 	return n
-}
-
-func orNaN(v *float64) float64 {
-	if v == nil {
-		return math.NaN()
-	}
-	return *v
-}
-
-// finite returns nil for a value that JSON cannot express.
-func finite(v float64) *float64 {
-	if math.IsNaN(v) || math.IsInf(v, 0) {
-		return nil
-	}
-	return &v
 }

@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/cells"
 	"felix/internal/cli"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -26,7 +27,7 @@ func printPaired(w io.Writer, c, probe workload.Case, s *runrecord.Paired, all b
 	if first := &s.Metrics[0]; first.N > 0 {
 		ratio := percent(*first.Ratio) + " of " + probe.Probe.String() + intervalText(first)
 		p.Verdict(cli.Good, "valid", ratio, "%s: %s, n=%s",
-			figures[0].name, figures[0].mediansText(probe, first), plural(int64(first.N), "pair", "pairs"))
+			figures[0].name, figures[0].mediansText(probe, first), phrase.Count(first.N, "pair"))
 	}
 	if invalid > 0 { // the figures come from the other pairs, so they stay valid
 		p.Toned(cli.Doubtful, "INVALID", "%d of %d pairs: the case was invalid in %d, only %s in %d",

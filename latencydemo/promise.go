@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -107,9 +108,9 @@ func (p *promise) causeOf(r *runrecord.Record) (text string, checkpoint int) {
 	// A full queue makes messages wait in the queues before it. So the last full one is the cause.
 	for _, k := range slices.Backward(r.Checkpoints) {
 		switch {
-		case orZero(k.Dropped)+orZero(k.Rejected) > 0:
+		case optional.OrZero(k.Dropped)+optional.OrZero(k.Rejected) > 0:
 			return fmt.Sprintf("the %s (%d) drops messages", k.Name, k.Number), k.Number
-		case orZero(k.BlockedNs) > r.Rates.WindowNs/100: // full for more than 1 % of the time
+		case optional.OrZero(k.BlockedNs) > r.Rates.WindowNs/100: // full for more than 1 % of the time
 			return fmt.Sprintf("the %s (%d) fills", k.Name, k.Number), k.Number
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"felix/internal/cli"
 	"felix/internal/runrecord"
 )
 
@@ -18,17 +19,17 @@ func checkSession(dir string) error {
 	s, err := runrecord.ReadSession(dir)
 	if err == nil {
 		if s.Kind != runrecord.SessionKindSingle { // the trials of other kinds are planned
-			return usageError(hint+" of single runs",
+			return cli.Usagef(hint+" of single runs",
 				"--session %s: it belongs to a %s session, which more trials would spoil", dir, s.Kind)
 		}
 		return nil
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
-		return usageError(hint, "--session: %w", err)
+		return cli.Usagef(hint, "--session: %w", err)
 	}
 	// No session yet. Records without one are of unknown origin.
 	if st, err := os.Stat(filepath.Join(dir, runrecord.RecordsFile)); err == nil && st.Size() > 0 {
-		return usageError(hint, "--session %s: the directory has %s but no %s", dir, runrecord.RecordsFile,
+		return cli.Usagef(hint, "--session %s: the directory has %s but no %s", dir, runrecord.RecordsFile,
 			runrecord.SessionFile)
 	}
 	return nil

@@ -10,6 +10,8 @@ import (
 	"felix/internal/cells"
 	"felix/internal/cli"
 	"felix/internal/host"
+	"felix/internal/optional"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -82,24 +84,24 @@ func (s *summary) mainFigure() (figure, text string) {
 		return fmt.Sprintf("%d of %d", r.Counts.Delivered, r.Counts.Expected), "deliveries of a burst arrived"
 	case c.Ramp > 0:
 		if r.Rates.CapacityMsgsPerSec == nil {
-			return "no capacity", "of " + plural(r.Counts.Delivered, "delivery", "deliveries")
+			return "no capacity", "of " + phrase.Plural(r.Counts.Delivered, "delivery", "deliveries")
 		}
 		return thousands(*r.Rates.CapacityMsgsPerSec) + " messages/s", "is the highest rate that the system followed"
 	case c.MeasuresThroughput():
 		return s.throughputFigure()
 	case latency != nil && latency.P50Ns != nil:
-		return duration(*latency.P50Ns), "median " + name + " of " + plural(latency.N, "message", "messages")
+		return duration(*latency.P50Ns), "median " + name + " of " + phrase.Count(latency.N, "message")
 	}
-	return "no median", "of only " + plural(r.Counts.Delivered, "delivery", "deliveries")
+	return "no median", "of only " + phrase.Plural(r.Counts.Delivered, "delivery", "deliveries")
 }
 
 func (s *summary) throughputFigure() (figure, text string) {
 	x := &s.run.Rates
 	if x.DeliveredMsgsPerSec == nil || x.DeliveredBytesPerSec == nil {
-		return "no rate", "of only " + plural(s.run.Counts.Delivered, "delivery", "deliveries")
+		return "no rate", "of only " + phrase.Plural(s.run.Counts.Delivered, "delivery", "deliveries")
 	}
 	messages := thousands(*x.DeliveredMsgsPerSec) + " msg/s"
-	text = "delivered to " + plural(int64(len(s.run.Subscribers)), "subscriber", "subscribers")
+	text = "delivered to " + phrase.Count(len(s.run.Subscribers), "subscriber")
 	if workload.Grade(s.run.SizeGrade) == workload.GradeCapped { // ended by --max-deliveries
 		text += "   [capped]"
 	}
@@ -211,7 +213,7 @@ func (s *summary) briefWaits() {
 		if p.Number == 1 && s.run.Case.Load == workload.LoadFlood { // in a flood, the publishers always wait there
 			continue
 		}
-		if ns := orZero(p.BlockedNs); ns > s.run.Rates.WindowNs/100 {
+		if ns := optional.OrZero(p.BlockedNs); ns > s.run.Rates.WindowNs/100 {
 			parts = append(parts, fmt.Sprintf("%s (%d) %s", p.Name, p.Number, duration(ns)))
 		}
 	}
@@ -228,19 +230,21 @@ func (s *summary) briefStages() {
 	}
 	var total int64
 	for _, stage := range s.run.Stages {
-		total += orZero(stage.MeanNs)
+		total += optional.OrZero(stage.MeanNs)
 	}
 	if total == 0 {
 		return
 	}
 	slowestFirst := slices.Clone(s.run.Stages)
-	slices.SortStableFunc(slowestFirst, func(a, b runrecord.Stage) int { return cmp.Compare(orZero(b.MeanNs), orZero(a.MeanNs)) })
+	slices.SortStableFunc(slowestFirst, func(a, b runrecord.Stage) int {
+		return cmp.Compare(optional.OrZero(b.MeanNs), optional.OrZero(a.MeanNs))
+	})
 	share := func(ns int64) string { return fmt.Sprintf("%.0f %%", 100*float64(ns)/float64(total)) }
 	const most = 3
 	var parts []string
 	rest := total
 	for _, stage := range slowestFirst[:min(most, len(slowestFirst))] {
-		if ns := orZero(stage.MeanNs); ns*20 >= total { // at least 5 %
+		if ns := optional.OrZero(stage.MeanNs); ns*20 >= total { // at least 5 %
 			parts = append(parts, stage.Name+" "+share(ns))
 			rest -= ns
 		}
@@ -260,13 +264,6 @@ func (s *summary) briefCost() {
 	if n := float64(s.run.Counts.Delivered); n > 0 && !math.IsNaN(cpuNs) {
 		s.Line("cost", "%.1f us CPU a delivery", cpuNs/1e3/n)
 	}
-}
-
-func plural(n int64, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }
 
 // printPromise adds what the system promises for a message, unless the system is Felix or the promise is unknown.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -22,10 +23,10 @@ func (s *summary) stages() {
 	s.Line("stages", "where the %s goes: mean %s of %d traced deliveries, 1 of %d messages%s", what, fine(t.MeanEndToEndNs), t.Deliveries, t.Every, reconciledText(t))
 	var total int64
 	for _, st := range s.run.Stages {
-		total += orZero(st.MeanNs)
+		total += optional.OrZero(st.MeanNs)
 	}
 	for _, st := range s.run.Stages {
-		share := 100 * float64(orZero(st.MeanNs)) / float64(max(1, total))
+		share := 100 * float64(optional.OrZero(st.MeanNs)) / float64(max(1, total))
 		p99 := fmt.Sprintf("n/a (n=%d)", st.N)
 		if st.P99Ns != nil {
 			p99 = fine(st.P99Ns)

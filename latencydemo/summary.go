@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -278,7 +279,7 @@ func (s *summary) link() {
 
 func (s *summary) linkDirection(label, direction string, d *runrecord.LinkDirection) {
 	s.Line(label, "%s  %d datagrams, %s  mean delay %s  dropped %d at random, %d by the full queue (most %s)",
-		direction, d.Datagrams, workload.MB(d.Bytes), duration(orZero(d.DelayNs)),
+		direction, d.Datagrams, workload.MB(d.Bytes), duration(optional.OrZero(d.DelayNs)),
 		d.DroppedLoss, d.DroppedQueue, workload.MB(d.MaxQueueBytes))
 }
 
@@ -301,7 +302,7 @@ func (s *summary) cost() {
 		ns := *p.UserNs + *p.SystemNs
 		cpuNs += ns
 		if p.VoluntarySwitches != nil {
-			switches += *p.VoluntarySwitches + orZero(p.InvoluntarySwitches)
+			switches += *p.VoluntarySwitches + optional.OrZero(p.InvoluntarySwitches)
 		}
 		text := fmt.Sprintf("%s %.2f s", p.Name, float64(ns)/1e9)
 		if p.MaxRSSBytes != nil {
@@ -316,7 +317,7 @@ func (s *summary) cost() {
 		parts = append(parts, name+" ?")
 	}
 	busy := ""
-	if measured := orZero(s.run.CostNs); measured > 0 { // how long the CPU time was counted
+	if measured := optional.OrZero(s.run.CostNs); measured > 0 { // how long the CPU time was counted
 		busy = fmt.Sprintf("   %.2f cores busy for %.2f s", float64(cpuNs)/float64(measured), float64(measured)/1e9)
 	}
 	s.Line("cost", "CPU %s%s", strings.Join(parts, "   "), busy)
@@ -384,13 +385,6 @@ func countText(n *int64) string {
 		return "?"
 	}
 	return fmt.Sprint(*n)
-}
-
-func orZero(n *int64) int64 {
-	if n == nil {
-		return 0
-	}
-	return *n
 }
 
 func sum(counts map[string]int64) int64 {

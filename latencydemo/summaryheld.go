@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -53,7 +54,7 @@ func heldText(c *runrecord.Conn) string {
 			parts = append(parts, fmt.Sprintf("%s %.0f %%", x.name, 100*float64(x.ns)/float64(total)))
 		}
 	}
-	if n := orZero(c.CongestionEvents); n > 0 {
+	if n := optional.OrZero(c.CongestionEvents); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d congestion events", n))
 	}
 	if h.Timeouts > 0 {
@@ -79,11 +80,11 @@ func (s *summary) busiest() {
 	}
 	s.Line("busiest", "%s %s: mtu %s  cwnd %d kB  rtt %s (min %s)  lost %s",
 		c.Process, c.Role, mtu, cwnd/1000, duration(rtt), duration(c.RTTMinNs), packetLossText(c))
-	if c.DatagramsSent == nil || orZero(c.SendCalls) == 0 {
+	if c.DatagramsSent == nil || optional.OrZero(c.SendCalls) == 0 {
 		return // not counted
 	}
 	queue := ""
-	if n := orZero(c.StandingQueueBytes); n >= 10_000 { // less is only a few packets
+	if n := optional.OrZero(c.StandingQueueBytes); n >= 10_000 { // less is only a few packets
 		queue = fmt.Sprintf("   %d kB queued on the way", n/1000)
 	}
 	s.Line("", "%s in %d datagrams, %.1f a send call%s", workload.MB(c.BytesSent), *c.DatagramsSent,

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/settings"
 )
@@ -35,7 +36,7 @@ func (s *summary) checkpointsMatter() bool {
 		return true
 	}
 	for _, p := range s.run.Checkpoints {
-		if orZero(p.Dropped) != 0 || orZero(p.Rejected) != 0 || orZero(p.BlockedNs) > s.run.Rates.WindowNs/100 {
+		if optional.OrZero(p.Dropped) != 0 || optional.OrZero(p.Rejected) != 0 || optional.OrZero(p.BlockedNs) > s.run.Rates.WindowNs/100 {
 			return true
 		}
 	}
@@ -92,11 +93,11 @@ func sizeText(n *int64) string {
 func (s *summary) waited() {
 	longestFirst := slices.Clone(s.run.Checkpoints)
 	slices.SortStableFunc(longestFirst, func(a, b runrecord.Checkpoint) int {
-		return cmp.Compare(orZero(b.BlockedNs), orZero(a.BlockedNs))
+		return cmp.Compare(optional.OrZero(b.BlockedNs), optional.OrZero(a.BlockedNs))
 	})
 	var parts []string
 	for _, p := range longestFirst {
-		if ns := orZero(p.BlockedNs); ns > 0 {
+		if ns := optional.OrZero(p.BlockedNs); ns > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s %s", p.Number, p.Name, duration(ns)))
 		}
 	}
@@ -127,7 +128,7 @@ func (s *summary) through() {
 		{"at ingress (3, 4)", c.Dropped.Ingress}, {"at the subscriber queue (5)", c.Dropped.Subscriber},
 		{"at the writer (6)", c.Dropped.Writer}, {"at the client (7)", c.Dropped.Client}, {"on close", c.DiscardedOnClose},
 	} {
-		if n := orZero(place.count); n != 0 {
+		if n := optional.OrZero(place.count); n != 0 {
 			places = append(places, fmt.Sprintf("%d %s", n, place.name))
 			dropped += n
 		}

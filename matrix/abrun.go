@@ -12,6 +12,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/gate"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/verdict"
@@ -204,7 +205,7 @@ func (x *experiment) sameCommit() string {
 		return ""
 	}
 	base, head := &x.arms[0].Build, &x.head().Build
-	headChanged := head.Dirty != nil && *head.Dirty
+	headChanged := optional.OrZero(head.Dirty)
 	if headChanged || base.Commit == nil || head.Commit == nil || *base.Commit != *head.Commit {
 		return ""
 	}

@@ -7,6 +7,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/gate"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 )
@@ -24,7 +25,7 @@ func (x *experiment) prepareSession() {
 		}
 	}
 	x.Session = &session.Session{
-		Session: stored, ResumeCommand: "matrix " + x.opts.kind() + " --resume " + cli.Quote(stored.Dir),
+		Session: stored, ResumeCommand: "matrix " + x.opts.kind() + " --resume " + phrase.Shell(stored.Dir),
 		Stop: x.stop, Say: x.say, Started: x.showTrial, Ended: x.trialEnded,
 		Model: x.model, Timeout: x.opts.timeout, Cooldown: x.opts.cooldown,
 		Sentinel: x.opts.sentinel, Calibrate: x.opts.calibrate,

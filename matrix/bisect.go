@@ -15,6 +15,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/gate"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/verdict"
@@ -152,7 +153,7 @@ func (b *bisection) stopped() bool {
 	if b.stop.Soft.Err() == nil {
 		return false
 	}
-	b.sayf("resume with: matrix bisect --resume %s", cli.Quote(b.dir))
+	b.sayf("resume with: matrix bisect --resume %s", phrase.Shell(b.dir))
 	return true
 }
 

@@ -121,9 +121,6 @@ func readSavedGrid(dir, digest string) (*workload.Grid, error) {
 	return &g, nil
 }
 
-// shortDigest returns the first digits of a digest or commit, which are enough to tell it from others.
-func shortDigest(d string) string { return d[:min(len(d), 12)] }
-
 // sessionGrid lists the cells of all arms for session.json, each once. Arms with different settings run different cells.
 func sessionGrid(name, why string, arms []*session.Arm) *runrecord.SessionGrid {
 	grid := &runrecord.SessionGrid{Name: name, Digest: arms[0].Grid.Digest, Why: why}

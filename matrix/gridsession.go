@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/workload"
@@ -65,7 +66,7 @@ func prepareResumed(c *console, o *runOptions, g *workload.Grid) (*runner, error
 	if g != nil && g.Digest != s.Grid.Digest {
 		return nil, cli.Usagef("leave --grid, --set and --only out to resume with the session's own grid, or start a new session",
 			"session %s measures another grid: %s (%s), not %s (%s)",
-			s.Dir, s.Grid.Name, shortDigest(s.Grid.Digest), g.Name, shortDigest(g.Digest))
+			s.Dir, s.Grid.Name, phrase.ShortHash(s.Grid.Digest), g.Name, phrase.ShortHash(g.Digest))
 	}
 	saved, err := readSavedGrid(s.Dir, s.Grid.Digest)
 	if err != nil && g == nil {
@@ -118,7 +119,7 @@ func newestOf(results string, g *workload.Grid) (*runrecord.Session, error) {
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("no session of grid %s (%s) in %s", g.Name, shortDigest(g.Digest), results)
+	return nil, fmt.Errorf("no session of grid %s (%s) in %s", g.Name, phrase.ShortHash(g.Digest), results)
 }
 
 // changeSession applies the flags to a session that is resumed. They may change the number of trials and the launch command,
@@ -158,7 +159,7 @@ func newRunner(c *console, o *runOptions, s *runrecord.Session, g *workload.Grid
 	}
 	r := &runner{console: c, opts: o, grid: g}
 	r.Session = &session.Session{
-		Session: s, Arms: []*session.Arm{a}, ResumeCommand: "matrix run --resume --session-dir " + cli.Quote(s.Dir),
+		Session: s, Arms: []*session.Arm{a}, ResumeCommand: "matrix run --resume --session-dir " + phrase.Shell(s.Dir),
 		Model: presets.Model(), Timeout: o.timeout, Cooldown: o.cooldown, WaitQuiet: o.waitQuiet, Calibrate: o.calibrate,
 		Say: r.say, Started: func(t session.Trial) { r.progress.start(t.Slot) }, Ended: r.trialEnded,
 	}

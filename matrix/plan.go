@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/phrase"
 	"felix/internal/session"
 	"felix/internal/workload"
 )
@@ -78,7 +79,7 @@ func (p *plan) countBlocksFrom(trial int) int {
 // write prints the plan: every cell, and how long all of it should take.
 func (p *plan) write(w io.Writer) {
 	g := p.grid
-	fmt.Fprintf(w, "grid       %s (%s)\n", g.Name, shortDigest(g.Digest))
+	fmt.Fprintf(w, "grid       %s (%s)\n", g.Name, phrase.ShortHash(g.Digest))
 	if g.Why != "" {
 		fmt.Fprintf(w, "why        %s\n", strings.Join(strings.Fields(g.Why), " "))
 	}

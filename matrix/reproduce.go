@@ -16,6 +16,8 @@ import (
 	"felix/internal/cli"
 	"felix/internal/gate"
 	"felix/internal/host"
+	"felix/internal/optional"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/verdict"
@@ -250,8 +252,8 @@ func buildName(b *runrecord.Build) string {
 	if b.Commit == nil {
 		return "unknown"
 	}
-	name := shortDigest(*b.Commit)
-	if b.Dirty != nil && *b.Dirty {
+	name := phrase.ShortHash(*b.Commit)
+	if optional.OrZero(b.Dirty) {
 		name += " with changes"
 	}
 	return name

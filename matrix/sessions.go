@@ -18,6 +18,8 @@ import (
 
 	"felix/internal/cells"
 	"felix/internal/cli"
+	"felix/internal/optional"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/settings"
@@ -189,7 +191,7 @@ func showSession(o *sessionsOptions, id string, stdout, stderr io.Writer) error 
 		printLine(stdout, "ended", "not yet: it is running, or was killed")
 	}
 	if s.Grid != nil {
-		printLine(stdout, "grid", "%s (%s), %d cells", s.Grid.Name, shortDigest(s.Grid.Digest), len(s.Grid.Cells))
+		printLine(stdout, "grid", "%s (%s), %d cells", s.Grid.Name, phrase.ShortHash(s.Grid.Digest), len(s.Grid.Cells))
 	}
 	if s.Order != nil {
 		order := *s.Order
@@ -254,18 +256,11 @@ func printOutcomes(s *runrecord.Session, stdout, stderr io.Writer) error {
 
 // buildText names the commit of a build, and the digests of the whole source tree and of the measuring code in it.
 func buildText(b *runrecord.Build) string {
-	text := "commit " + shortOrUnknown(b.Commit)
-	if b.Dirty != nil && *b.Dirty { // built with uncommitted changes
+	text := "commit " + phrase.ShortHash(optional.Or(b.Commit, "unknown"))
+	if optional.OrZero(b.Dirty) { // built with uncommitted changes
 		text += " DIRTY"
 	}
-	return text + " tree " + shortOrUnknown(b.TreeDigest) + " bench " + shortOrUnknown(b.BenchDigest)
-}
-
-func shortOrUnknown(digest *string) string {
-	if digest == nil {
-		return "unknown"
-	}
-	return shortDigest(*digest)
+	return text + " tree " + phrase.ShortHash(optional.Or(b.TreeDigest, "unknown")) + " bench " + phrase.ShortHash(optional.Or(b.BenchDigest, "unknown"))
 }
 
 // writeTable prints a table of the session's results. A row is a cell: all trials of one benchmark case. Records that cannot be

@@ -15,11 +15,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"felix/broker"
-	"felix/internal/cli"
+	"felix/internal/phrase"
 	"felix/internal/settings"
 	"felix/internal/transport"
 	"felix/internal/wire"
@@ -199,13 +198,9 @@ func NewDevCredentials(now time.Time, ttl time.Duration, scopes ...wire.Scope) (
 
 // Command returns the latencydemo command line that measures the broker, quoted for a POSIX shell.
 func (d *Dev) Command(r Ready) string {
-	words := []string{"latencydemo", "--topology", "external", "--broker", reachable(r.Addr),
+	return phrase.Shell("latencydemo", "--topology", "external", "--broker", reachable(r.Addr),
 		"--tenant", d.Stream.Tenant, "--namespace", d.Stream.Namespace, "--stream", d.Stream.Stream,
-		"--token", filepath.Join(d.Dir, "token"), "--tls-ca", filepath.Join(d.Dir, "cert.pem"), "--broker-admin", r.AdminURL}
-	for i := range words {
-		words[i] = cli.Quote(words[i])
-	}
-	return strings.Join(words, " ")
+		"--token", filepath.Join(d.Dir, "token"), "--tls-ca", filepath.Join(d.Dir, "cert.pem"), "--broker-admin", r.AdminURL)
 }
 
 // reachable replaces an unspecified address such as 0.0.0.0, which clients cannot dial, by

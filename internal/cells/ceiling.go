@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 	"felix/internal/workload"
@@ -60,7 +61,7 @@ func ceilingOf(c *Cell, all []Cell) Ceiling {
 		return Ceiling{math.NaN(), "-"}
 	}
 	share := shareOfProbe(c, probe)
-	if math.IsNaN(share) || math.IsInf(share, 0) {
+	if !optional.Finite(share) {
 		return Ceiling{math.NaN(), "n/a"}
 	}
 	return Ceiling{share, fmt.Sprintf("%.0f%%", 100*share)}
@@ -97,7 +98,7 @@ func settingsInCommon(c, probe *Cell) int {
 		c.Case.PubConns == probe.Case.PubConns, c.Case.SubConns == probe.Case.SubConns,
 		c.Case.Inflight == probe.Case.Inflight, c.Case.Rate == probe.Case.Rate,
 		c.Case.Profile == probe.Case.Profile, c.Case.SendWindow == probe.Case.SendWindow,
-		c.Arm == probe.Arm, orEmpty(c.Build.BinarySHA256) == orEmpty(probe.Build.BinarySHA256),
+		c.Arm == probe.Arm, optional.OrZero(c.Build.BinarySHA256) == optional.OrZero(probe.Build.BinarySHA256),
 	} {
 		if same {
 			score += 100

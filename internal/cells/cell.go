@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 	"felix/internal/workload"
@@ -155,7 +156,7 @@ func (t *Trial) Used() bool { return t.Valid && !t.Superseded }
 // Value returns the metric of a trial that is part of the figures. Ok is false if it is not, or if it lacks the metric.
 func (t *Trial) Value(m runrecord.Metric) (value float64, ok bool) {
 	value = t.Values.Of(m)
-	return value, t.Used() && !math.IsNaN(value) && !math.IsInf(value, 0)
+	return value, t.Used() && optional.Finite(value)
 }
 
 // Dropped returns the share of the expected deliveries that was dropped, at all places with a known count together.

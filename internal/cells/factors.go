@@ -8,6 +8,7 @@ import (
 
 	"cmp"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -30,9 +31,9 @@ func caseFactors(cells []Cell) []factor {
 	defaults := workload.NewCase()
 	for i := range workload.Factors {
 		w := &workload.Factors[i]
-		f := factor{name: w.Name, head: shortHeads[w.Name], levelOf: func(c *Cell) string { return orDash(w.Level(&c.Case.Case)) }}
+		f := factor{name: w.Name, head: shortHeads[w.Name], levelOf: func(c *Cell) string { return cmp.Or(w.Level(&c.Case.Case), "-") }}
 		if !w.Main { // main factors are always worth mentioning
-			f.usual = orDash(w.Default(&defaults))
+			f.usual = cmp.Or(w.Default(&defaults), "-")
 		}
 		if w.Name == "sub_conns" {
 			// By default each subscriber has its own connection. The number of subscribers would hide that cells share this.
@@ -77,9 +78,9 @@ func otherFactors(cells []Cell) []factor {
 			}
 			return c.Kind
 		}},
-		{name: "arm", usual: "-", levelOf: func(c *Cell) string { return orDash(c.Arm) }},
+		{name: "arm", usual: "-", levelOf: func(c *Cell) string { return cmp.Or(c.Arm, "-") }},
 		{name: "commit", levelOf: func(c *Cell) string {
-			if c.Build.Dirty != nil && *c.Build.Dirty {
+			if optional.OrZero(c.Build.Dirty) {
 				return shortened(c.Build.Commit, 9) + "-DIRTY"
 			}
 			return shortened(c.Build.Commit, 9)
@@ -91,7 +92,7 @@ func otherFactors(cells []Cell) []factor {
 		{name: "built", usual: "plain", levelOf: func(c *Cell) string { return buildMode(&c.Build) }},
 		{name: "host", levelOf: func(c *Cell) string {
 			if c.HostName == c.Host {
-				return orDash(c.Host)
+				return cmp.Or(c.Host, "-")
 			}
 			return c.HostName + " (" + shortened(&c.Host, 6) + ")"
 		}},
@@ -99,15 +100,15 @@ func otherFactors(cells []Cell) []factor {
 			if otherSystems {
 				return "-" // the promise tells more
 			}
-			return orDash(string(c.Lossless))
+			return cmp.Or(string(c.Lossless), "-")
 		}},
 		{name: "promise", usual: "-", levelOf: func(c *Cell) string {
 			if !otherSystems {
 				return "-" // cells of Felix are told apart by their factors
 			}
-			return orDash(c.Promise)
+			return cmp.Or(c.Promise, "-")
 		}},
-		{name: "perturbed", usual: "-", levelOf: func(c *Cell) string { return orDash(strings.Join(c.Perturbed, "+")) }},
+		{name: "perturbed", usual: "-", levelOf: func(c *Cell) string { return cmp.Or(strings.Join(c.Perturbed, "+"), "-") }},
 	}
 	for _, k := range unionOfKeys(cells, func(c *Cell) map[string]string { return c.Env }) {
 		factors = append(factors, factor{name: k, usual: "unset", levelOf: func(c *Cell) string { return orElse(c.Env, k, "unset") }})
@@ -186,7 +187,7 @@ func configFactors(cells []Cell, known []factor) []factor {
 		}
 		for _, config := range []map[string]string{first.Config, c.Config} {
 			for k := range config {
-				if orDash(c.Config[k]) != orDash(first.Config[k]) {
+				if cmp.Or(c.Config[k], "-") != cmp.Or(first.Config[k], "-") {
 					differ[k] = true
 				}
 			}
@@ -251,13 +252,6 @@ func orElse(m map[string]string, key, absent string) string {
 		return `""`
 	}
 	return value
-}
-
-func orDash(text string) string {
-	if text == "" {
-		return "-"
-	}
-	return text
 }
 
 // shortened returns the first n characters of a digest, or "?" if the digest is unknown.

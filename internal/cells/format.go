@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"felix/internal/optional"
 	"felix/internal/stat"
 )
 
@@ -43,7 +44,7 @@ func unitOfFigure(f Figure) Unit { return UnitOf(f.Metric.Unit(), f.Median) }
 
 // Number prints one value without its unit, with three or four digits. It prints "n/a" for NaN and infinities.
 func (u Unit) Number(v float64) string {
-	if math.IsNaN(v) || math.IsInf(v, 0) {
+	if !optional.Finite(v) {
 		return "n/a"
 	}
 	v /= u.divisor
@@ -62,7 +63,7 @@ func (u Unit) Number(v float64) string {
 // Ratio prints a ratio with enough digits to show a difference of 0.1 %.
 func Ratio(v float64) string {
 	switch {
-	case math.IsNaN(v) || math.IsInf(v, 0):
+	case !optional.Finite(v):
 		return "n/a"
 	case v >= 0.1 && v < 10:
 		return strconv.FormatFloat(v, 'f', 3, 64)
@@ -141,7 +142,7 @@ func (f Figure) IntervalText() string {
 }
 
 func spreadText(v float64) string {
-	if math.IsNaN(v) || math.IsInf(v, 0) {
+	if !optional.Finite(v) {
 		return "n/a"
 	}
 	return strconv.FormatFloat(v, 'f', 2, 64)

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -114,7 +115,7 @@ func (g *Grouper) newCell(r *runrecord.Record, groupKey string, config map[strin
 	}
 	id := sha256.Sum256([]byte(groupKey))
 	return Cell{
-		ID: hex.EncodeToString(id[:6]), Key: r.Case.Key, Kind: r.Kind, Arm: orEmpty(r.Arm), Case: r.Case, Build: r.Build,
+		ID: hex.EncodeToString(id[:6]), Key: r.Case.Key, Kind: r.Kind, Arm: optional.OrZero(r.Arm), Case: r.Case, Build: r.Build,
 		Host: r.Host.Fingerprint, HostName: hostName,
 		Env: maps.Clone(r.Env), Lossless: r.Lossless, Perturbed: slices.Clone(r.Perturbed), Config: config,
 		Reasons: map[string]int{}, Throughput: r.Case.MeasuresRate(), Promise: r.Promise.String(),
@@ -131,12 +132,12 @@ func groupKey(r *runrecord.Record, configDigest uint64) string {
 		}
 	}
 	build := &r.Build
-	add(r.Kind, orEmpty(r.Arm), r.Case.Key, strconv.FormatInt(r.Case.SendWindow, 10), r.Host.Fingerprint, string(r.Lossless),
-		orEmpty(build.Commit), orEmpty(build.TreeDigest), orEmpty(build.BinarySHA256), orEmpty(build.QuicGo), build.Go,
-		strconv.FormatBool(build.Dirty != nil && *build.Dirty), strconv.FormatBool(build.Race),
+	add(r.Kind, optional.OrZero(r.Arm), r.Case.Key, strconv.FormatInt(r.Case.SendWindow, 10), r.Host.Fingerprint, string(r.Lossless),
+		optional.OrZero(build.Commit), optional.OrZero(build.TreeDigest), optional.OrZero(build.BinarySHA256), optional.OrZero(build.QuicGo), build.Go,
+		strconv.FormatBool(optional.OrZero(build.Dirty)), strconv.FormatBool(build.Race),
 		strconv.FormatBool(build.Optimized), strconv.FormatBool(build.Coverage), strconv.FormatUint(configDigest, 16))
 	if r.BenchBuild != nil { // another binary than the measured one drove the trial
-		add("bench", orEmpty(r.Bench), orEmpty(r.BenchBuild.BinarySHA256), orEmpty(r.BenchBuild.TreeDigest))
+		add("bench", optional.OrZero(r.Bench), optional.OrZero(r.BenchBuild.BinarySHA256), optional.OrZero(r.BenchBuild.TreeDigest))
 	}
 	for _, k := range slices.Sorted(maps.Keys(r.Env)) {
 		add(k, r.Env[k])
@@ -192,34 +193,25 @@ func valueText(v any) string {
 }
 
 func sizesOf(c *runrecord.Case) sizes {
-	return sizes{orMinusOne(c.Total), orMinusOne(c.DurationNs), orMinusOne(c.Warmup), c.MaxDeliveries}
+	return sizes{optional.Or(c.Total, -1), optional.Or(c.DurationNs, -1), optional.Or(c.Warmup, -1), c.MaxDeliveries}
 }
 
 // newTrial takes from a record what is kept of it.
 func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 	t := Trial{
-		RunID: r.RunID, Session: g.intern(orEmpty(r.SessionID)), Number: -1, Outcome: outcome(r),
+		RunID: r.RunID, Session: g.intern(optional.OrZero(r.SessionID)), Number: optional.Or(r.Trial, -1), Outcome: outcome(r),
 		SizeGrade: workload.Grade(g.intern(r.SizeGrade)), Uncalibrated: r.Uncalibrated, SlowLink: r.LinkWasSlow(),
-		Values: r.Values(), DroppedShare: droppedShare(&r.Counts), DeliveredShare: math.NaN(), BrokerBytes: math.NaN(),
-		Lost: r.Counts.Lost,
+		Values: r.Values(), DroppedShare: droppedShare(&r.Counts), BrokerBytes: math.NaN(),
+		DeliveredShare: optional.OrNaN(r.Rates.DeliveredGoodputShare), Lost: r.Counts.Lost,
 	}
 	t.Valid = t.Outcome == Valid
 	// A trial that somebody stopped must not make the losses of the whole cell unknown.
 	t.LostUnknown = r.Counts.ExpectedUnknown && !r.Interrupted
 	// A trial that failed before it published had nothing to lose.
 	t.CouldLose = r.Error == nil || r.Counts.Published > 0 || r.Counts.ExpectedUnknown
-	if r.Trial != nil {
-		t.Number = *r.Trial
-	}
-	t.Pair = t.Number // a grid runs trial 1 of every case, then trial 2 and so on
-	if r.Pair != nil {
-		t.Pair = *r.Pair
-	}
+	t.Pair = optional.Or(r.Pair, t.Number) // a grid runs trial 1 of every case, then trial 2 and so on
 	if r.Host.Noise != nil {
 		t.Noise = g.intern(r.Host.Noise.Grade)
-	}
-	if share := r.Rates.DeliveredGoodputShare; share != nil {
-		t.DeliveredShare = *share
 	}
 	for _, p := range r.Processes {
 		if p.Name == "broker" && p.MaxRSSBytes != nil {
@@ -291,18 +283,4 @@ func (g *Grouper) intern(text string) string {
 	}
 	g.texts[text] = text
 	return text
-}
-
-func orEmpty(text *string) string {
-	if text == nil {
-		return ""
-	}
-	return *text
-}
-
-func orMinusOne(n *int64) int64 {
-	if n == nil {
-		return -1
-	}
-	return *n
 }

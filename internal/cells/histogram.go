@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -74,5 +75,5 @@ func histogramOf(d *runrecord.Distribution) *trialHistogram {
 	if err != nil {
 		packed = nil // merger.add rejects it, so EndToEnd returns an error
 	}
-	return &trialHistogram{packed: packed, maxNs: orMinusOne(d.MaxNs)}
+	return &trialHistogram{packed: packed, maxNs: optional.Or(d.MaxNs, -1)}
 }

@@ -1,6 +1,7 @@
 package cells
 
 import (
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 	"felix/internal/workload"
@@ -127,7 +128,7 @@ func (c *Cell) setMarks(mixedSizes bool) {
 	)
 	c.Caveats = marksThatApply(
 		markIf{CaveatCapped, capped},
-		markIf{CaveatDirty, build.Dirty != nil && *build.Dirty},
+		markIf{CaveatDirty, optional.OrZero(build.Dirty)},
 		markIf{CaveatNoBuild, build.TreeDigest == nil},
 		markIf{CaveatNoise, unknownNoise},
 		markIf{CaveatInterrupted, c.Interrupted > 0},

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"felix/internal/phrase"
 )
 
 // Table prints cells, one row each: the median with its interval, the slowest trial, the spread, the numbers of trials
@@ -188,7 +190,7 @@ func (t Table) listInvalidTrials(p *Page) {
 		reasons[i] = fmt.Sprintf("%d x %s", trials[reason], reason)
 	}
 	if len(reasons) > 0 {
-		p.list("not valid: ", firstFew(reasons), "; ")
+		p.list("not valid: ", phrase.FirstFew(reasons, mostListed), "; ")
 	}
 	if interrupted > 0 {
 		p.line("interrupted by the user: %d, not in the figures", interrupted)
@@ -209,15 +211,9 @@ func (t Table) listMissingCells(p *Page) {
 	}
 	if len(missing) > 0 {
 		slices.Sort(missing)
-		p.list(fmt.Sprintf("missing:   %d of the grid's cells have no trial: ", len(missing)), firstFew(missing), "; ")
+		p.list(fmt.Sprintf("missing:   %d of the grid's cells have no trial: ", len(missing)), phrase.FirstFew(missing, mostListed), "; ")
 	}
 }
 
-// firstFew shortens a long list, and adds how many texts it left out.
-func firstFew(texts []string) []string {
-	const most = 12
-	if len(texts) <= most {
-		return texts
-	}
-	return append(texts[:most:most], fmt.Sprintf("and %d more", len(texts)-most))
-}
+// mostListed limits the length of a list above a table.
+const mostListed = 12

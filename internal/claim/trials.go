@@ -10,6 +10,7 @@ import (
 
 	"felix/internal/cells"
 	"felix/internal/gate"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
 	"felix/internal/workload"
@@ -292,9 +293,7 @@ func (c *comparison) sizes(side string, r *runrecord.Record) workload.Sizes {
 	}
 	// Without the experiment's grid, the sizes must be derived from what the trial did.
 	sizes := workload.Sizes{Warmup: r.Case.Warmup, AllowUndersized: r.SizeGrade == string(workload.GradeUndersized)}
-	if r.Case.Total != nil {
-		sizes.Total = *r.Case.Total
-	}
+	sizes.Total = optional.OrZero(r.Case.Total)
 	if r.Case.DurationNs != nil {
 		sizes.Duration = time.Duration(*r.Case.DurationNs)
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 	"felix/internal/verdict"
@@ -76,7 +77,7 @@ func compare(q quantity, s *sample) Change {
 // clearness returns an estimate divided by half the width of its interval. A count can be the same in every trial, and its
 // interval has no width. To avoid a division by zero, the divisor is at least 0.0001.
 func clearness(estimate float64, iv stat.Interval) float64 {
-	if x := math.Abs(estimate) / max((iv.High-iv.Low)/2, 1e-4); known(x) {
+	if x := math.Abs(estimate) / max((iv.High-iv.Low)/2, 1e-4); optional.Finite(x) {
 		return x
 	}
 	return 0

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -41,20 +42,20 @@ func directions(r *runrecord.Record) []direction {
 func (d *direction) add(c *runrecord.Conn) {
 	d.bytes += float64(c.BytesSent)
 	d.packets += float64(c.PacketsSent)
-	d.datagrams += value(c.DatagramsSent)
-	d.sendCalls += value(c.SendCalls)
+	d.datagrams += optional.OrNaN(c.DatagramsSent)
+	d.sendCalls += optional.OrNaN(c.SendCalls)
 	lost := cmp.Or(c.LostBy, &runrecord.LostBy{})
-	d.lostInKernel += value(lost.Kernel)
-	d.lostInOwnQueue += value(lost.OwnQueue)
-	d.lostOnPath += value(lost.Path)
-	d.congestions += value(c.CongestionEvents)
-	d.sendCallsNs += value(c.SendCallsNs)
-	d.queued += value(c.StandingQueueBytes)
+	d.lostInKernel += optional.OrNaN(lost.Kernel)
+	d.lostInOwnQueue += optional.OrNaN(lost.OwnQueue)
+	d.lostOnPath += optional.OrNaN(lost.Path)
+	d.congestions += optional.OrNaN(c.CongestionEvents)
+	d.sendCallsNs += optional.OrNaN(c.SendCallsNs)
+	d.queued += optional.OrNaN(c.StandingQueueBytes)
 	if sent := float64(c.BytesSent); sent > d.busiest {
-		d.busiest, d.mtu, d.writeNs = sent, value(c.MTUBytes), value(c.WriteBlockedNs)
+		d.busiest, d.mtu, d.writeNs = sent, optional.OrNaN(c.MTUBytes), optional.OrNaN(c.WriteBlockedNs)
 		d.cwnd, d.rttNs = float64(c.CwndBytes), float64(c.RTTSmoothedNs)
 		if c.CwndMeanBytes != nil && c.RTTMeanNs != nil { // older records have only the values at the end
-			d.cwnd, d.rttNs = value(c.CwndMeanBytes), value(c.RTTMeanNs)
+			d.cwnd, d.rttNs = optional.OrNaN(c.CwndMeanBytes), optional.OrNaN(c.RTTMeanNs)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"strings"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -59,7 +60,7 @@ type reading struct {
 // readings returns all that the record tells, beside its results. Unknown values are left out.
 func readings(r *runrecord.Record) []reading {
 	work, unit := workOf(r)
-	t := trialReader{seconds: value(r.CostNs) / 1e9, work: work, each: "a " + unit}
+	t := trialReader{seconds: optional.OrNaN(r.CostNs) / 1e9, work: work, each: "a " + unit}
 	if !(t.seconds > 0) { // also if CostNs is unknown, because then it is NaN
 		t.seconds = float64(r.Rates.WindowNs) / 1e9
 	}
@@ -94,14 +95,6 @@ func workOf(r *runrecord.Record) (work float64, unit string) {
 	return float64(r.Counts.Delivered), "delivery"
 }
 
-// value returns a figure of a record, or NaN if it is unknown.
-func value[T int | int64 | float64](v *T) float64 {
-	if v == nil {
-		return math.NaN()
-	}
-	return float64(*v)
-}
-
 // trialReader collects the readings of one trial.
 type trialReader struct {
 	seconds  float64 // duration of the measurement
@@ -113,7 +106,7 @@ type trialReader struct {
 
 // add adds a reading, unless the value is unknown.
 func (t *trialReader) add(v float64, q quantity) {
-	if known(v) {
+	if optional.Finite(v) {
 		q.at = t.at
 		t.readings = append(t.readings, reading{q, v})
 	}
@@ -122,39 +115,37 @@ func (t *trialReader) add(v float64, q quantity) {
 func (t *trialReader) readMachine(r *runrecord.Record) {
 	const topic = "the rest of the machine"
 	if n := r.Host.Noise; n != nil {
-		t.add(100*value(n.OthersCPU), quantity{name: "processor time that other programs used",
+		t.add(100*optional.OrNaN(n.OthersCPU), quantity{name: "processor time that other programs used",
 			topic: topic, unit: "%", kind: Machine, costs: 1, least: 5})
-		t.add(100*value(n.Steal), quantity{name: "processor time that other virtual machines took",
+		t.add(100*optional.OrNaN(n.Steal), quantity{name: "processor time that other virtual machines took",
 			topic: topic, unit: "%", kind: Machine, costs: 1, least: 2})
 	}
-	user := r.SumOfProcesses(func(p *runrecord.Process) *int64 { return p.UserNs })
-	system := r.SumOfProcesses(func(p *runrecord.Process) *int64 { return p.SystemNs })
-	t.add((value(user)+value(system))/1e9/t.seconds, quantity{name: busyCPUs,
+	t.add((r.UserNs()+r.SystemNs())/1e9/t.seconds, quantity{name: busyCPUs,
 		kind: Waiting, costs: -1})
-	t.add(value(r.Host.WakeNs)/1e3, quantity{name: "time to wake a thread",
+	t.add(optional.OrNaN(r.Host.WakeNs)/1e3, quantity{name: "time to wake a thread",
 		topic: topic, unit: "us", kind: Machine, costs: 1, least: 10})
 }
 
 func (t *trialReader) readProcess(p *runrecord.Process) {
-	t.add((value(p.UserNs)+value(p.SystemNs))/1e3/t.work, quantity{name: cpuTime,
+	t.add((optional.OrNaN(p.UserNs)+optional.OrNaN(p.SystemNs))/1e3/t.work, quantity{name: cpuTime,
 		unit: "us " + t.each, kind: Work, costs: 1})
-	t.add(value(p.SystemNs)/1e3/t.work, quantity{name: "CPU time in the kernel",
+	t.add(optional.OrNaN(p.SystemNs)/1e3/t.work, quantity{name: "CPU time in the kernel",
 		topic: "CPU time", unit: "us " + t.each, kind: Work, costs: 1})
-	t.add(value(p.Allocs)/t.work, quantity{name: allocations,
+	t.add(optional.OrNaN(p.Allocs)/t.work, quantity{name: allocations,
 		unit: t.each, kind: Work, costs: 1})
-	t.add(value(p.AllocBytes)/t.work, quantity{name: "allocated memory",
+	t.add(optional.OrNaN(p.AllocBytes)/t.work, quantity{name: "allocated memory",
 		topic: allocations, unit: "B " + t.each, kind: Work, costs: 1})
-	t.add(value(p.GCPauseNs)/1e6/t.seconds, quantity{name: "pauses for garbage collection",
+	t.add(optional.OrNaN(p.GCPauseNs)/1e6/t.seconds, quantity{name: "pauses for garbage collection",
 		topic: "garbage collection", unit: "ms/s", kind: Work, costs: 1, least: 1})
-	t.add(value(p.VoluntarySwitches)/t.work, quantity{name: "context switches because it waited",
+	t.add(optional.OrNaN(p.VoluntarySwitches)/t.work, quantity{name: "context switches because it waited",
 		topic: "context switches", unit: t.each, kind: Waiting, costs: 1})
-	t.add(value(p.InvoluntarySwitches)/t.work, quantity{name: "context switches because another program ran",
+	t.add(optional.OrNaN(p.InvoluntarySwitches)/t.work, quantity{name: "context switches because another program ran",
 		topic: "context switches", unit: t.each, kind: Waiting, costs: 1, least: 0.05})
-	t.add(value(p.SchedLatencyP99Ns)/1e3, quantity{name: "p99 of the wait of a goroutine for a processor",
+	t.add(optional.OrNaN(p.SchedLatencyP99Ns)/1e3, quantity{name: "p99 of the wait of a goroutine for a processor",
 		topic: "waits for a processor", unit: "us", kind: Waiting, costs: 1, least: 20})
-	t.add(value(p.MutexWaitNs)/1e6/t.seconds, quantity{name: "waiting for locks",
+	t.add(optional.OrNaN(p.MutexWaitNs)/1e6/t.seconds, quantity{name: "waiting for locks",
 		topic: "locks", unit: "ms/s", kind: Waiting, costs: 1, least: 10})
-	t.add(value(p.MaxRSSBytes)/1e6, quantity{name: "peak memory",
+	t.add(optional.OrNaN(p.MaxRSSBytes)/1e6, quantity{name: "peak memory",
 		topic: "memory", unit: "MB", kind: Standing, least: 5})
 }
 
@@ -189,14 +180,14 @@ func (t *trialReader) readDirection(d *direction) {
 }
 
 func (t *trialReader) readQueue(c *runrecord.Checkpoint) {
-	t.add(value(c.Dropped)/t.work, quantity{name: "messages dropped",
+	t.add(optional.OrNaN(c.Dropped)/t.work, quantity{name: "messages dropped",
 		topic: "losses", unit: t.each, kind: Loss, costs: 1, least: 0.001})
-	t.add(value(c.Rejected)/t.work, quantity{name: "messages refused",
+	t.add(optional.OrNaN(c.Rejected)/t.work, quantity{name: "messages refused",
 		topic: "losses", unit: t.each, kind: Loss, costs: 1, least: 0.001})
-	t.add(100*value(c.BlockedNs)/1e9/t.seconds, quantity{name: fullTime,
+	t.add(100*optional.OrNaN(c.BlockedNs)/1e9/t.seconds, quantity{name: fullTime,
 		topic: "queues", unit: "% of the time", kind: Waiting, costs: 1, least: 3})
 	// A queue can have a limit of items, one of bytes, or both. The fuller one counts.
-	level, ofBytes := value(c.HighWater)/value(c.BoundItems), value(c.HighWaterBytes)/value(c.BoundBytes)
+	level, ofBytes := optional.OrNaN(c.HighWater)/optional.OrNaN(c.BoundItems), optional.OrNaN(c.HighWaterBytes)/optional.OrNaN(c.BoundBytes)
 	if math.IsNaN(level) || ofBytes > level {
 		level = ofBytes
 	}
@@ -210,13 +201,13 @@ func (t *trialReader) readWakeups(w *runrecord.Wakeup) {
 	// A reader takes what has arrived meanwhile, so what it gets at once also depends on how fast everybody is. What a writer
 	// sends at once is decided by its code.
 	if strings.Contains(w.Place, "read") {
-		t.add(value(w.BytesPerWakeup), quantity{name: "bytes at once",
+		t.add(optional.OrNaN(w.BytesPerWakeup), quantity{name: "bytes at once",
 			topic: topic, unit: "B", kind: Waiting, costs: -1})
 		return
 	}
 	// Larger writes save nothing. A writer that always has work never sleeps, and writes the whole run at once.
 	const largeWrite = 64 << 10
-	t.add(min(value(w.BytesPerWakeup), largeWrite), quantity{name: "bytes at once",
+	t.add(min(optional.OrNaN(w.BytesPerWakeup), largeWrite), quantity{name: "bytes at once",
 		topic: topic, unit: "B", kind: Writing, costs: -1})
 	if w.ItemsHist != nil {
 		t.add(100*float64(w.ItemsHist.Of(1))/float64(w.Count), quantity{name: "wake-ups for a single item",

@@ -20,8 +20,6 @@ type sample struct {
 	paired     bool // both sides have as many values, and those with the same index belong together
 }
 
-func known(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }
-
 // n returns the number of pairs, or the number of values on the smaller side.
 func (s *sample) n() int { return min(len(s.base), len(s.head)) }
 

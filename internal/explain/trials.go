@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
 )
@@ -62,19 +63,19 @@ func (t *Trials) values(of func(*runrecord.Record) float64) *sample {
 	s := &sample{paired: t.Paired}
 	if t.Paired {
 		for i := range t.Base {
-			if base, head := of(t.Base[i]), of(t.Head[i]); known(base) && known(head) {
+			if base, head := of(t.Base[i]), of(t.Head[i]); optional.Finite(base) && optional.Finite(head) {
 				s.base, s.head = append(s.base, base), append(s.head, head)
 			}
 		}
 		return s
 	}
 	for _, r := range t.Base {
-		if v := of(r); known(v) {
+		if v := of(r); optional.Finite(v) {
 			s.base = append(s.base, v)
 		}
 	}
 	for _, r := range t.Head {
-		if v := of(r); known(v) {
+		if v := of(r); optional.Finite(v) {
 			s.head = append(s.head, v)
 		}
 	}

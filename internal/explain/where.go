@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -114,9 +115,9 @@ func (t *Trials) stages(effect *Effect) []Change {
 			case i < 0:
 				return math.NaN()
 			case ofP99:
-				return value(r.Stages[i].P99Ns) / 1e3
+				return optional.OrNaN(r.Stages[i].P99Ns) / 1e3
 			}
-			return value(r.Stages[i].P50Ns) / 1e3
+			return optional.OrNaN(r.Stages[i].P50Ns) / 1e3
 		})
 		if s.n() > 0 {
 			out = append(out, compare(quantity{name: stageTime, at: name, unit: "us", kind: Waiting, costs: 1, least: least}, s))
@@ -170,7 +171,7 @@ func (c *Change) explains(effect *Effect) bool {
 	if c.worse() != effect.worse() {
 		return false
 	}
-	if !known(float64(c.Ratio)) || !known(float64(effect.Ratio)) {
+	if !optional.Finite(float64(c.Ratio)) || !optional.Finite(float64(effect.Ratio)) {
 		return true
 	}
 	// The change must be as large as the effect: twice as many packets can make a system at most twice as slow.

@@ -1,12 +1,14 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -102,7 +104,7 @@ func (c *Cell) effectSentences() []string {
 		case Same:
 			same = append(same, e.Name+" "+change)
 		default:
-			if known(float64(e.Detectable)) {
+			if optional.Finite(float64(e.Detectable)) {
 				change += fmt.Sprintf(" (a change of %.0f %% would have been found)", 100*e.Detectable)
 			}
 			unclear = append(unclear, e.Name+" "+change)
@@ -123,7 +125,7 @@ func (c *Cell) effectSentences() []string {
 
 // relativeChange returns the change with its interval and the medians, as "12 % higher [10, 14]: 200 -> 224 us".
 func (c *Change) relativeChange() string {
-	if !known(float64(c.Ratio)) {
+	if !optional.Finite(float64(c.Ratio)) {
 		return c.medians()
 	}
 	sign, word := 1.0, "higher"
@@ -134,7 +136,7 @@ func (c *Change) relativeChange() string {
 	}
 	percent := func(ratio Number) string { return fmt.Sprintf("%.3g", sign*100*(float64(ratio)-1)) }
 	text := fmt.Sprintf("%s %% %s", percent(c.Ratio), word)
-	if known(float64(low)) {
+	if optional.Finite(float64(low)) {
 		text += fmt.Sprintf(" [%s, %s]", percent(low), percent(high))
 	}
 	return text + ": " + c.medians()
@@ -278,14 +280,7 @@ func (c *Cell) summary() string {
 }
 
 func (d *Difference) sentence() string {
-	return fmt.Sprintf("%s %s: %s -> %s", d.Kind, d.Name, orNone(d.Base), orNone(d.Head))
-}
-
-func orNone(text string) string {
-	if text == "" {
-		return "none"
-	}
-	return text
+	return fmt.Sprintf("%s %s: %s -> %s", d.Kind, d.Name, cmp.Or(d.Base, "none"), cmp.Or(d.Head, "none"))
 }
 
 // firstFew describes the first of many things, and counts the rest. So the explanation fits on a screen.

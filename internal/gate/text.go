@@ -2,6 +2,7 @@ package gate
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"strings"
@@ -103,19 +104,12 @@ func remarks(v *verdict.Verdict) []string {
 			continue
 		}
 		out = append(out, fmt.Sprintf("dropped    %s: %d of %d pairs; base: %s; head: %s",
-			d.Cell, d.Dropped, d.Pairs, orNone(d.Base.String()), orNone(d.Head.String())))
+			d.Cell, d.Dropped, d.Pairs, cmp.Or(d.Base.String(), "none"), cmp.Or(d.Head.String(), "none")))
 	}
 	for _, n := range v.Notes {
 		out = append(out, "note       "+n)
 	}
 	return out
-}
-
-func orNone(s string) string {
-	if s == "" {
-		return "none"
-	}
-	return s
 }
 
 func numberText(n verdict.Number, format string) string {

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"felix/internal/optional"
 )
 
 // Info describes the machine. If a field is null, Unavailable gives the reason under the field's JSON name.
@@ -66,16 +68,9 @@ func (i *Info) fingerprint() string {
 	if i.MemoryBytes != nil {
 		memorySteps = (*i.MemoryBytes + memoryStep/2) / memoryStep
 	}
-	text := fmt.Sprintf("%s\n%s\n%s\n%s\n%d\n%d\n", i.OS, i.Arch, orEmpty(i.Kernel), orEmpty(i.CPU), i.Cores, memorySteps)
+	text := fmt.Sprintf("%s\n%s\n%s\n%s\n%d\n%d\n", i.OS, i.Arch, optional.OrZero(i.Kernel), optional.OrZero(i.CPU), i.Cores, memorySteps)
 	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:6])
-}
-
-func orEmpty(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }
 
 // onlyLinux is the reason why most values are missing on other systems.

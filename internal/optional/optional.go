@@ -2,7 +2,10 @@
 // unknown. In arithmetic it is NaN, because then every result that depends on it is NaN too.
 package optional
 
-import "math"
+import (
+	"cmp"
+	"math"
+)
 
 // Or returns the value, or otherwise if it is unknown.
 func Or[T any](p *T, otherwise T) T {
@@ -17,6 +20,9 @@ func OrZero[T any](p *T) T {
 	var zero T
 	return Or(p, zero)
 }
+
+// Text returns the text for people, or "unknown" if it is unknown or empty.
+func Text(p *string) string { return cmp.Or(OrZero(p), "unknown") }
 
 // OrNaN returns the value for arithmetic.
 func OrNaN[T int | int64 | float64](p *T) float64 {

@@ -1,6 +1,10 @@
 package runrecord
 
-import "time"
+import (
+	"time"
+
+	"felix/internal/optional"
+)
 
 // CalibrationSchema is the format version of the calibrations that this code writes.
 const CalibrationSchema = "felix.calibration/1"
@@ -43,7 +47,7 @@ func ReadCalibration(s *Session) (*Calibration, error) {
 // Covers reports whether the bench can be trusted with a trial: its open loop is not too fast, and its median latency
 // is not too low.
 func (c *Calibration) Covers(r *Record) bool {
-	return c.OK && !(r.Case.Rate > orNaN(c.HighestMsgsPerSec)) && !(P50.Value(r) < orNaN(c.LowestLatencyNs))
+	return c.OK && !(r.Case.Rate > optional.OrNaN(c.HighestMsgsPerSec)) && !(P50.Value(r) < optional.OrNaN(c.LowestLatencyNs))
 }
 
 // Encode returns the calibration as one line of JSON, with its newline.

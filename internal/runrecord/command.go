@@ -1,6 +1,10 @@
 package runrecord
 
-import "strings"
+import (
+	"strings"
+
+	"felix/internal/phrase"
+)
 
 // MeasuredEnv returns the variables that can change what is measured, as records keep them.
 func MeasuredEnv(environ []string) map[string]string {
@@ -17,16 +21,4 @@ func MeasuredEnv(environ []string) map[string]string {
 }
 
 // Rerun returns a shell line that runs latencydemo with args.
-func Rerun(args []string) string { return ShellLine(append([]string{"latencydemo"}, args...)) }
-
-// ShellLine returns the words as a line for a shell, in quotes where they need some.
-func ShellLine(args []string) string {
-	var words []string
-	for _, a := range args {
-		if a == "" || strings.Trim(a, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_=+.,:/@%") != "" {
-			a = "'" + strings.ReplaceAll(a, "'", `'\''`) + "'"
-		}
-		words = append(words, a)
-	}
-	return strings.Join(words, " ")
-}
+func Rerun(args []string) string { return phrase.Shell(append([]string{"latencydemo"}, args...)...) }

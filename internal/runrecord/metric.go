@@ -59,23 +59,23 @@ func (m Metric) Value(r *Record) float64 {
 	}
 	switch m {
 	case DeliveredBytesPerSec:
-		return orNaN(r.Rates.DeliveredBytesPerSec)
+		return optional.OrNaN(r.Rates.DeliveredBytesPerSec)
 	case DeliveredMsgsPerSec:
-		return orNaN(r.Rates.DeliveredMsgsPerSec)
+		return optional.OrNaN(r.Rates.DeliveredMsgsPerSec)
 	case CapacityMsgsPerSec:
-		return orNaN(r.Rates.CapacityMsgsPerSec)
+		return optional.OrNaN(r.Rates.CapacityMsgsPerSec)
 	case CPUSecondsPerGB:
 		return (r.UserNs() + r.SystemNs()) / r.DeliveredBytes() // ns per byte equal seconds per 10^9 bytes
 	case P50:
-		return orNaN(latency.P50Ns)
+		return optional.OrNaN(latency.P50Ns)
 	case P90:
-		return orNaN(latency.P90Ns)
+		return optional.OrNaN(latency.P90Ns)
 	case P99:
-		return orNaN(latency.P99Ns)
+		return optional.OrNaN(latency.P99Ns)
 	case P999:
-		return orNaN(latency.P999Ns)
+		return optional.OrNaN(latency.P999Ns)
 	case MaxLatency:
-		return orNaN(latency.MaxNs)
+		return optional.OrNaN(latency.MaxNs)
 	}
 	return math.NaN()
 }
@@ -201,11 +201,4 @@ func (r *Record) SumOfProcesses(value func(*Process) *int64) *int64 {
 		sum += *n
 	}
 	return &sum
-}
-
-func orNaN[T int64 | float64](v *T) float64 {
-	if v == nil {
-		return math.NaN()
-	}
-	return float64(*v)
 }

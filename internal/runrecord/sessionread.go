@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"felix/internal/phrase"
+
 	"github.com/google/uuid"
 )
 
@@ -113,24 +115,17 @@ func (rd *SessionReader) sayTally(path string, t SessionTally) {
 	}
 	var skipped []string
 	if t.Bad > 0 {
-		skipped = append(skipped, plural(t.Bad, "line skipped", "lines skipped"))
+		skipped = append(skipped, phrase.Plural(t.Bad, "line skipped", "lines skipped"))
 	}
 	if t.OtherSessions > 0 {
-		skipped = append(skipped, plural(t.OtherSessions, "record of other sessions left out", "records of other sessions left out"))
+		skipped = append(skipped, phrase.Plural(t.OtherSessions, "record of other sessions left out", "records of other sessions left out"))
 	}
 	if t.Duplicates > 0 {
-		skipped = append(skipped, plural(t.Duplicates, "repeated record left out", "repeated records left out"))
+		skipped = append(skipped, phrase.Plural(t.Duplicates, "repeated record left out", "repeated records left out"))
 	}
 	if len(skipped) > 0 {
-		rd.say("%s: %s, %s", path, plural(t.Records, "record read", "records read"), strings.Join(skipped, ", "))
+		rd.say("%s: %s, %s", path, phrase.Plural(t.Records, "record read", "records read"), strings.Join(skipped, ", "))
 	}
-}
-
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }
 
 // remember stores a run id, and reports whether it was stored before. An empty id tells nothing and is never stored.

@@ -12,6 +12,7 @@ import (
 
 	"felix/internal/build"
 	"felix/internal/cli"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -31,9 +32,9 @@ func (s Source) String() string {
 	case s.Said != "":
 		return s.Said
 	case s.Commit != "" && strings.HasPrefix(s.Commit, s.Typed):
-		return "commit " + shortCommit(s.Commit)
+		return "commit " + phrase.ShortHash(s.Commit)
 	case s.Commit != "":
-		return fmt.Sprintf("commit %s (%s)", shortCommit(s.Commit), s.Typed)
+		return fmt.Sprintf("commit %s (%s)", phrase.ShortHash(s.Commit), s.Typed)
 	case s.File != "":
 		return "binary " + s.File
 	}

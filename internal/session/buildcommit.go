@@ -10,6 +10,7 @@ import (
 
 	"felix/internal/build"
 	"felix/internal/cli"
+	"felix/internal/phrase"
 )
 
 // buildCommit builds commands, such as latencydemo, from s.Commit and writes them into dir. They are for one arm (side) of a
@@ -34,9 +35,9 @@ func (s Source) buildCommit(ctx context.Context, arm, dir string, commands []str
 		}
 		if command == BrokerFile { // added later than latencydemo
 			return cli.Usagef("compare with a later commit, or use --bench own",
-				"%s: commit %s has no brokerd, which --bench head needs", arm, shortCommit(s.Commit))
+				"%s: commit %s has no brokerd, which --bench head needs", arm, phrase.ShortHash(s.Commit))
 		}
-		return cli.Usagef("compare with a later commit", "%s: commit %s has no %s", arm, shortCommit(s.Commit), command)
+		return cli.Usagef("compare with a later commit", "%s: commit %s has no %s", arm, phrase.ShortHash(s.Commit), command)
 	}
 	ldflags, err := build.LDFlags(tree)
 	if err != nil {

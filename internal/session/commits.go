@@ -9,6 +9,7 @@ import (
 
 	"felix/internal/build"
 	"felix/internal/cli"
+	"felix/internal/phrase"
 )
 
 // CommitRange returns the full ids of the good and the bad commit from which a bisection begins. It is an error if good is not
@@ -29,7 +30,7 @@ func CommitRange(good, bad string) (goodID, badID string, err error) {
 	case common == badID:
 		return "", "", cli.Usagef("write the good commit first: matrix bisect "+bad+" "+good, "%s is older than %s", bad, good)
 	case common != goodID:
-		return "", "", cli.Usagef("begin at the last common commit, "+shortCommit(common),
+		return "", "", cli.Usagef("begin at the last common commit, "+phrase.ShortHash(common),
 			"%s is not an ancestor of %s", good, bad)
 	}
 	return goodID, badID, nil
@@ -67,9 +68,9 @@ func listSuspects(bad string, good []string, orderFlags ...string) ([]string, er
 func CommitTitle(id string) string {
 	title, err := git("show", "--no-patch", "--format=%s", id)
 	if err != nil {
-		return shortCommit(id)
+		return phrase.ShortHash(id)
 	}
-	return shortCommit(id) + " " + title
+	return phrase.ShortHash(id) + " " + title
 }
 
 // Parent returns the first parent of a commit, or "" if it has none.
@@ -105,9 +106,6 @@ func findCommit(ref string) (string, error) {
 	return "", cli.Usagef("give a branch, a tag, a commit or the path of a latencydemo; git fetch gets missing commits",
 		"no such commit")
 }
-
-// shortCommit shortens the id of a commit for people.
-func shortCommit(id string) string { return id[:min(len(id), 12)] }
 
 // git runs git in the working directory and returns what it prints. The error is git's own message.
 func git(args ...string) (string, error) { return gitIn("", args...) }

@@ -10,6 +10,7 @@ import (
 
 	"felix/internal/build"
 	"felix/internal/cli"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/subprocess"
 )
@@ -48,7 +49,7 @@ func (r Repo) Build(ctx context.Context, commit, dir string) (runrecord.Build, e
 		return runrecord.Build{}, fmt.Errorf("clone %s: %w", r.Dir, err)
 	}
 	if _, err := gitIn(dir, "checkout", "--quiet", "--detach", commit); err != nil {
-		return runrecord.Build{}, fmt.Errorf("check out %s: %w", shortCommit(commit), err)
+		return runrecord.Build{}, fmt.Errorf("check out %s: %w", phrase.ShortHash(commit), err)
 	}
 	tree, err := gitIn(dir, "rev-parse", commit+"^{tree}")
 	if err != nil {
@@ -70,7 +71,7 @@ func (r Repo) Build(ctx context.Context, commit, dir string) (runrecord.Build, e
 			return runrecord.Build{}, ctx.Err()
 		}
 		return runrecord.Build{}, cli.Usagef("choose a commit that builds, or correct --build",
-			"commit %s does not build with %q: %w: %s", shortCommit(commit), r.Command, err, lastLines(string(out), 12))
+			"commit %s does not build with %q: %w: %s", phrase.ShortHash(commit), r.Command, err, lastLines(string(out), 12))
 	}
 	return runrecord.Build{Commit: &commit, Dirty: new(false), TreeDigest: &tree, Source: "git", Optimized: true}, nil
 }

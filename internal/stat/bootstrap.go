@@ -4,6 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+
+	"felix/internal/optional"
 )
 
 const (
@@ -30,7 +32,7 @@ func RatioOfMedians(base, head []float64, level float64) (ratio float64, iv Inte
 		return math.NaN(), noInterval(), false
 	}
 	ratio = quantileSorted(head, 50) / quantileSorted(base, 50)
-	if math.IsNaN(ratio) || math.IsInf(ratio, 0) {
+	if !optional.Finite(ratio) {
 		return math.NaN(), noInterval(), false
 	}
 	if min(len(base), len(head)) < 2 {

@@ -4,6 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+
+	"felix/internal/optional"
 )
 
 const (
@@ -36,7 +38,7 @@ func Changes(series []float64, alpha float64) []Change {
 	var xs []float64 // the finite values
 	var index []int  // where they are in series
 	for i, x := range series {
-		if !math.IsNaN(x) && !math.IsInf(x, 0) {
+		if optional.Finite(x) {
 			xs, index = append(xs, x), append(index, i)
 		}
 	}

@@ -1,6 +1,6 @@
 package stat
 
-import "math"
+import "felix/internal/optional"
 
 // SlowFactor is how far below the 90th percentile a rate must lie to count as slow.
 const SlowFactor = 1.5
@@ -39,7 +39,7 @@ func SlowLimits(base, head []float64) (ofBase, ofHead float64) {
 func finite(xs []float64) []float64 {
 	out := make([]float64, 0, len(xs))
 	for _, x := range xs {
-		if !math.IsNaN(x) && !math.IsInf(x, 0) {
+		if optional.Finite(x) {
 			out = append(out, x)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -105,7 +106,7 @@ type Number float64
 
 // MarshalJSON writes null for NaN and infinities.
 func (n Number) MarshalJSON() ([]byte, error) {
-	if math.IsNaN(float64(n)) || math.IsInf(float64(n), 0) {
+	if !optional.Finite(float64(n)) {
 		return []byte("null"), nil
 	}
 	return json.Marshal(float64(n))

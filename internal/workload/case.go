@@ -9,8 +9,9 @@ package workload
 
 import (
 	"fmt"
-	"math"
 	"time"
+
+	"felix/internal/optional"
 )
 
 // Case is one benchmark case. Each field is a factor: a property that users can set by a flag of latencydemo. The tables
@@ -84,7 +85,7 @@ func (c Case) Resolve() (Case, error) {
 	if err := c.checkPayload(); err != nil {
 		return c, err
 	}
-	if math.IsNaN(c.Rate) || math.IsInf(c.Rate, 0) || c.Rate < 0 {
+	if !optional.Finite(c.Rate) || c.Rate < 0 {
 		return c, fmt.Errorf("--rate %v: want messages per second, more than 0", c.Rate)
 	}
 	// The system and the probe can decide the load and the acks. So they come before the defaults of both.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"felix/internal/cells"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -88,7 +89,7 @@ var cellColumns = slices.Concat(
 			if c.endToEnd == nil {
 				return ""
 			}
-			return orEmpty(c.endToEnd.HDR)
+			return optional.OrZero(c.endToEnd.HDR)
 		}),
 		text("config", "every effective setting, as broker.KEY=VALUE, joined by semicolons",
 			func(c cell) string { return joined(assignments("", c.Config)) }),

@@ -8,9 +8,10 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math"
 	"slices"
 	"strings"
+
+	"felix/internal/optional"
 )
 
 // Column describes a column of a table. Unknown values are empty in CSV and null in JSON, never 0.
@@ -105,7 +106,7 @@ func maybeNumber[Row any](name, unit, doc string, get func(Row) *float64) column
 
 // finite returns nil for NaN and infinity. JSON has neither, and nobody should average such values.
 func finite(v float64) any {
-	if math.IsNaN(v) || math.IsInf(v, 0) {
+	if !optional.Finite(v) {
 		return nil
 	}
 	return v
@@ -124,14 +125,6 @@ func partColumns[Row, Part any](columns []column[*Part], part func(Row) *Part) [
 		}}
 	}
 	return list
-}
-
-// orEmpty returns "" for an unknown text.
-func orEmpty(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }
 
 // joined returns a list as the text of one field.

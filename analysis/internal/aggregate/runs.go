@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"felix/analysis/internal/load"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -27,7 +28,7 @@ var runColumns = slices.Concat(
 		text("cell", "name of the case in the session's grid", func(r run) string { return r.Cell }),
 		text("kind", "case, or a probe: raw, relay, echo", func(r run) string { return r.Kind }),
 		maybeInteger("trial", "", "number of the trial within its cell", func(r run) *int { return r.Trial }),
-		text("arm", "base, head or the name of another arm, in a session of matrix ab", func(r run) string { return orEmpty(r.Arm) }),
+		text("arm", "base, head or the name of another arm, in a session of matrix ab", func(r run) string { return optional.OrZero(r.Arm) }),
 		maybeInteger("pair", "", "number of the pair, in a session of matrix ab; the trials of a pair ran close together",
 			func(r run) *int { return r.Pair }),
 		maybeInteger("order", "", "number of the trial within the session", func(r run) *int { return r.Order }),
@@ -54,7 +55,7 @@ var runColumns = slices.Concat(
 var verdictColumns = []column[run]{
 	boolean("valid", "whether the run can be trusted", func(r run) bool { return r.Valid }),
 	text("reasons", "why it is not valid, joined by semicolons", func(r run) string { return joined(r.Reasons) }),
-	text("error", "why it left no result", func(r run) string { return orEmpty(r.Error) }),
+	text("error", "why it left no result", func(r run) string { return optional.OrZero(r.Error) }),
 	boolean("interrupted", "whether the user stopped the run", func(r run) bool { return r.Interrupted }),
 	integer("warnings", "", "how many", func(r run) int { return len(r.Warnings) }),
 	text("perturbed", "instruments that disturbed the run, joined by semicolons", func(r run) string { return joined(r.Perturbed) }),

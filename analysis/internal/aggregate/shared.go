@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"felix/internal/cells"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -70,13 +71,13 @@ func specialConditions(c *runrecord.Case) string {
 
 // buildColumns identify the measured build.
 var buildColumns = []column[*runrecord.Build]{
-	text("commit", "commit that was built", func(b *runrecord.Build) string { return orEmpty(b.Commit) }),
+	text("commit", "commit that was built", func(b *runrecord.Build) string { return optional.OrZero(b.Commit) }),
 	maybeBoolean("dirty", "whether the working tree had uncommitted changes", func(b *runrecord.Build) *bool { return b.Dirty }),
-	text("tree_digest", "git's id of the working tree", func(b *runrecord.Build) string { return orEmpty(b.TreeDigest) }),
-	text("bench_digest", "digest of the measuring code", func(b *runrecord.Build) string { return orEmpty(b.BenchDigest) }),
-	text("binary_sha256", "of the binary that ran", func(b *runrecord.Build) string { return orEmpty(b.BinarySHA256) }),
+	text("tree_digest", "git's id of the working tree", func(b *runrecord.Build) string { return optional.OrZero(b.TreeDigest) }),
+	text("bench_digest", "digest of the measuring code", func(b *runrecord.Build) string { return optional.OrZero(b.BenchDigest) }),
+	text("binary_sha256", "of the binary that ran", func(b *runrecord.Build) string { return optional.OrZero(b.BinarySHA256) }),
 	text("go", "version of the toolchain", func(b *runrecord.Build) string { return b.Go }),
-	text("quic_go", "version of the QUIC library", func(b *runrecord.Build) string { return orEmpty(b.QuicGo) }),
+	text("quic_go", "version of the QUIC library", func(b *runrecord.Build) string { return optional.OrZero(b.QuicGo) }),
 	boolean("pgo", "whether the compiler used a CPU profile; false in old records", func(b *runrecord.Build) bool { return b.PGO }),
 	text("build_flags", "build flags that distort the figures: race, coverage, unoptimized; joined by semicolons",
 		func(b *runrecord.Build) string { return joined(cells.DistortingFlags(b)) }),

@@ -10,6 +10,7 @@ import (
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -191,7 +192,7 @@ func curveOf(name string, trials int, d *runrecord.Distribution) (*Curve, error)
 	if err != nil {
 		return nil, fmt.Errorf("histogram of %s: %w", name, err)
 	}
-	c := &Curve{Name: name, Trials: trials, N: h.TotalCount(), MaxNs: orNaN(d.MaxNs)}
+	c := &Curve{Name: name, Trials: trials, N: h.TotalCount(), MaxNs: optional.OrNaN(d.MaxNs)}
 	var below int64 // messages up to the current bar
 	last := math.Inf(-1)
 	for _, bar := range h.Distribution() {

@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/optional"
+
 	"gonum.org/v1/plot"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
@@ -28,7 +30,7 @@ type PanelLine struct {
 
 // onAxis reports whether the y axis has a place for v.
 func (p Panel) onAxis(v float64) bool {
-	return !math.IsNaN(v) && !math.IsInf(v, 0) && (v > 0 || !p.Log)
+	return optional.Finite(v) && (v > 0 || !p.Log)
 }
 
 // known reports whether the panel has any value to show.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -27,9 +28,7 @@ type RunStages struct {
 func StagesOf(session, name string, r *runrecord.Record) (RunStages, bool) {
 	s := RunStages{name: name, cell: r.Case.Key, shape: ShapeOf(&r.Case.Case)}
 	s.source = SourceOf(session, &r.Build, r.Host.String())
-	if r.Arm != nil {
-		s.arm = *r.Arm
-	}
+	s.arm = optional.OrZero(r.Arm)
 	total := 0.0
 	for _, stage := range r.Stages {
 		p := BarPart{Name: stage.Name}

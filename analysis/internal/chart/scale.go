@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/optional"
+
 	"gonum.org/v1/plot"
 )
 
@@ -88,7 +90,7 @@ const linearSpace = 1.08
 func linearScale(values []float64, from, to float64) scale {
 	high := 0.0
 	for _, v := range values {
-		if !math.IsNaN(v) && !math.IsInf(v, 0) {
+		if optional.Finite(v) {
 			high = max(high, v)
 		}
 	}

@@ -1,9 +1,11 @@
 package chart
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -14,19 +16,12 @@ import (
 func SourceOf(session string, b *runrecord.Build, host string) string {
 	commit := "unknown"
 	if b.Commit != nil {
-		commit = short(orUnknown(*b.Commit), 12)
+		commit = short(cmp.Or(*b.Commit, "unknown"), 12)
 	}
-	if b.Dirty != nil && *b.Dirty { // built with changes that are in no commit
+	if optional.OrZero(b.Dirty) { // built with changes that are in no commit
 		commit += " (DIRTY)"
 	}
-	return fmt.Sprintf("session %s · commit %s · host %s", orUnknown(session), commit, short(orUnknown(host), 20))
-}
-
-func orUnknown(s string) string {
-	if s == "" {
-		return "unknown"
-	}
-	return s
+	return fmt.Sprintf("session %s · commit %s · host %s", cmp.Or(session, "unknown"), commit, short(cmp.Or(host, "unknown"), 20))
 }
 
 // short shortens hexadecimal digests. It leaves texts with spaces or dashes whole, because they are names.

@@ -10,6 +10,7 @@ import (
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -101,9 +102,9 @@ func (f *Timeline) panels() []Panel {
 		start = i.AtNs
 		delivered = append(delivered, [2]float64{middle, f.rate(i.Delivered, i.DeliveredBytes, seconds)})
 		published = append(published, [2]float64{middle, f.rate(i.Published, i.PublishedBytes, seconds)})
-		p99 = append(p99, [2]float64{middle, orNaN(i.P99Ns)})
-		p50 = append(p50, [2]float64{middle, orNaN(i.P50Ns)})
-		backlog = append(backlog, [2]float64{middle, orNaN(i.BacklogBytes)})
+		p99 = append(p99, [2]float64{middle, optional.OrNaN(i.P99Ns)})
+		p50 = append(p50, [2]float64{middle, optional.OrNaN(i.P50Ns)})
+		backlog = append(backlog, [2]float64{middle, optional.OrNaN(i.BacklogBytes)})
 	}
 	var window, smoothed, minimum, mtu, lost [][2]float64
 	for i, s := range f.Samples {
@@ -111,7 +112,7 @@ func (f *Timeline) panels() []Panel {
 		window = append(window, [2]float64{at, float64(s.CwndBytes)})
 		smoothed = append(smoothed, [2]float64{at, float64(s.RTTSmoothedNs)})
 		minimum = append(minimum, [2]float64{at, float64(s.RTTMinNs)})
-		mtu = append(mtu, [2]float64{at, orNaN(s.MTUBytes)})
+		mtu = append(mtu, [2]float64{at, optional.OrNaN(s.MTUBytes)})
 		if i > 0 {
 			before := f.Samples[i-1]
 			lost = append(lost, [2]float64{f.seconds(before), float64(s.PacketsLost - before.PacketsLost)})

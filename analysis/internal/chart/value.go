@@ -163,14 +163,6 @@ func countOf(n int, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// orNaN returns NaN for an unknown number.
-func orNaN(v *int64) float64 {
-	if v == nil {
-		return math.NaN()
-	}
-	return float64(*v)
-}
-
 const (
 	bodyHeight = vg.Length(300) // height of a plot with its axes
 	absentRow  = vg.Length(11)  // height of a row of marks for missing values

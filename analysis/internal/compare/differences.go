@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/optional"
+	"felix/internal/phrase"
 )
 
 // attribute is something that can differ between two cells of one case, apart from their figures.
@@ -31,13 +33,13 @@ var attributes = []attribute{
 		return "without"
 	}},
 	{"bench digest differs", "the measuring code changed, which can explain a difference", func(c *cells.Cell) string {
-		digest := orUnknown(c.Build.BenchDigest)
+		digest := optional.Text(c.Build.BenchDigest)
 		return digest[:min(len(digest), 12)]
 	}},
 	{"instruments differ", "perturbed figures are not judged",
 		func(c *cells.Cell) string { return cmp.Or(strings.Join(c.Perturbed, "+"), "none") }},
 	{"Go differs", "", func(c *cells.Cell) string { return cmp.Or(c.Build.Go, "unknown") }},
-	{"quic-go differs", "", func(c *cells.Cell) string { return orUnknown(c.Build.QuicGo) }},
+	{"quic-go differs", "", func(c *cells.Cell) string { return optional.Text(c.Build.QuicGo) }},
 	{"losslessness differs", "one side may drop messages that the other must deliver",
 		func(c *cells.Cell) string { return cmp.Or(string(c.Lossless), "unknown") }},
 	{"sizes differ", "", func(c *cells.Cell) string {
@@ -61,7 +63,7 @@ func differences(matched []Matched) []string {
 		if len(changes) == 0 {
 			continue
 		}
-		sentence := a.title + ": " + joinFirst(distinct(changes), "; ")
+		sentence := a.title + ": " + joinFirst(phrase.Distinct(changes), "; ")
 		if len(changes) < len(matched) {
 			sentence += fmt.Sprintf(" (%d of %d cells)", len(changes), len(matched))
 		}
@@ -149,13 +151,6 @@ func distortingFlags(c *cells.Cell) string {
 	return strings.Join(cells.DistortingFlags(&c.Build), "+")
 }
 
-func orUnknown(s *string) string {
-	if s == nil || *s == "" {
-		return "unknown"
-	}
-	return *s
-}
-
 func orAuto(size *int64) string {
 	if size == nil {
 		return "auto"
@@ -163,22 +158,7 @@ func orAuto(size *int64) string {
 	return strconv.FormatInt(*size, 10)
 }
 
-// distinct removes repetitions. The first of equal texts stays.
-func distinct(texts []string) []string {
-	var out []string
-	for _, text := range texts {
-		if !slices.Contains(out, text) {
-			out = append(out, text)
-		}
-	}
-	return out
-}
-
 // joinFirst joins the first eight entries of a list, and counts the rest.
 func joinFirst(list []string, separator string) string {
-	const most = 8
-	if len(list) > most {
-		list = append(slices.Clone(list[:most]), fmt.Sprintf("and %d more", len(list)-most))
-	}
-	return strings.Join(list, separator)
+	return strings.Join(phrase.FirstFew(list, 8), separator)
 }

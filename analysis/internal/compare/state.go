@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/optional"
 )
 
 // State identifies what a cell measured: a state of the source code, or one arm of a session that compares several builds or
@@ -46,16 +47,9 @@ func (s State) Matches(word string) bool {
 // StateOf returns the state that the cell measured.
 func StateOf(c *cells.Cell) State {
 	return State{
-		Commit: orEmpty(c.Build.Commit), Tree: orEmpty(c.Build.TreeDigest), Binary: orEmpty(c.Build.BinarySHA256),
-		Dirty: c.Build.Dirty != nil && *c.Build.Dirty, Arm: c.Arm,
+		Commit: optional.OrZero(c.Build.Commit), Tree: optional.OrZero(c.Build.TreeDigest), Binary: optional.OrZero(c.Build.BinarySHA256),
+		Dirty: optional.OrZero(c.Build.Dirty), Arm: c.Arm,
 	}
-}
-
-func orEmpty(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }
 
 // States returns the State of each cell, in order of appearance and without repetitions. It skips cells without any

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/optional"
+	"felix/internal/phrase"
 )
 
 // Report is the output of the command analysis compare: several comparisons with the same base.
@@ -95,17 +97,17 @@ func describe(s *Side) string {
 		source := StateOf(c)
 		source.Arm = "" // the title names it
 		sources = append(sources, source.String())
-		hosts = append(hosts, "host "+orUnknown(&c.HostName))
+		hosts = append(hosts, "host "+optional.Text(&c.HostName))
 		if c.Build.Go != "" {
 			goVersions = append(goVersions, c.Build.Go)
 		}
-		quicVersions = append(quicVersions, "quic-go "+orUnknown(c.Build.QuicGo))
+		quicVersions = append(quicVersions, "quic-go "+optional.Text(c.Build.QuicGo))
 		valid += c.N
 		trials += len(c.Trials)
 	}
 	for _, values := range [][]string{sources, hosts, goVersions, quicVersions} {
 		if len(values) > 0 {
-			parts = append(parts, joinFirst(distinct(values), " and "))
+			parts = append(parts, joinFirst(phrase.Distinct(values), " and "))
 		}
 	}
 	parts = append(parts, fmt.Sprintf("n=%d valid of %d trials in %d cells", valid, trials, len(s.Cells)))
@@ -139,7 +141,7 @@ func (c *Comparison) writeTable(p *page) {
 		p.Table(t)
 		return
 	}
-	names = distinct(names)
+	names = phrase.Distinct(names)
 	for i := range t.Rows {
 		t.Rows[i][0] = strconv.Itoa(slices.Index(names, c.Rows[i].Cell) + 1)
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"felix/internal/cells"
+	"felix/internal/optional"
 )
 
 // WriteBench writes the Go benchmark format (golang.org/design/14313-benchmark-format). It writes one line per trial,
@@ -22,11 +23,11 @@ func (s *Set) WriteBench(w io.Writer) (lines int, err error) {
 	var host, toolchain, source string // the last lines of these kinds, which hold until the next one
 	for i := range s.Cells {
 		c := &s.Cells[i]
-		if text := "host: " + orUnknown(&c.Host); text != host {
+		if text := "host: " + optional.Text(&c.Host); text != host {
 			host = text
 			fmt.Fprintln(b, text)
 		}
-		if text := "go: " + orUnknown(&c.Build.Go) + "\nquic-go: " + orUnknown(c.Build.QuicGo); text != toolchain {
+		if text := "go: " + optional.Text(&c.Build.Go) + "\nquic-go: " + optional.Text(c.Build.QuicGo); text != toolchain {
 			toolchain = text
 			fmt.Fprintln(b, text)
 		}

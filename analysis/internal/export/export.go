@@ -11,6 +11,7 @@ import (
 	"cmp"
 
 	"felix/internal/cells"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -142,15 +143,8 @@ func oneWord(name, separator string) string {
 // sourceText names the measured source code by its commit and the digest of its files.
 func sourceText(c *cells.Cell) string {
 	dirty := ""
-	if c.Build.Dirty != nil && *c.Build.Dirty { // the source had changes that are in no commit
+	if optional.OrZero(c.Build.Dirty) { // the source had changes that are in no commit
 		dirty = "-DIRTY"
 	}
-	return fmt.Sprintf("commit %s%s tree %s", orUnknown(c.Build.Commit), dirty, orUnknown(c.Build.TreeDigest))
-}
-
-func orUnknown(v *string) string {
-	if v == nil || *v == "" {
-		return "unknown"
-	}
-	return *v
+	return fmt.Sprintf("commit %s%s tree %s", optional.Text(c.Build.Commit), dirty, optional.Text(c.Build.TreeDigest))
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"felix/internal/cells"
+	"felix/internal/optional"
 	"felix/internal/workload"
 )
 
@@ -26,14 +27,14 @@ func (s *Set) Tracker() (bigger, smaller []TrackerEntry) {
 		c := &s.Cells[i]
 		for _, col := range columnsOf(c) {
 			figure := c.Figure(col.metric)
-			if figure.N == 0 || !finite(figure.Median) {
+			if figure.N == 0 || !optional.Finite(figure.Median) {
 				continue // no valid trial has this metric
 			}
 			entry := TrackerEntry{
 				Name: names[i] + " " + col.trackerName, Unit: col.trackerUnit,
 				Value: sixDigits(figure.Median / col.trackerScale), Extra: remarks(c, col, figure.N),
 			}
-			if finite(figure.Low) && finite(figure.High) { // the confidence interval is known
+			if optional.Finite(figure.Low) && optional.Finite(figure.High) { // the confidence interval is known
 				entry.Range = fmt.Sprintf("[%g, %g]", sixDigits(figure.Low/col.trackerScale), sixDigits(figure.High/col.trackerScale))
 			}
 			if col.metric.HigherIsBetter() {
@@ -55,12 +56,12 @@ func remarks(c *cells.Cell, col column, n int) string {
 	if col.kind == workload.KindQueueingDelay {
 		text += "\n" + latencyName(c)
 	}
-	return text + "\n" + sourceText(c) + "\nhost " + orUnknown(&c.Host)
+	return text + "\n" + sourceText(c) + "\nhost " + optional.Text(&c.Host)
 }
 
 // sixDigits rounds to six significant digits, because trackers print all digits they get.
 func sixDigits(v float64) float64 {
-	if v == 0 || !finite(v) { // they have no logarithm
+	if v == 0 || !optional.Finite(v) { // they have no logarithm
 		return v
 	}
 	scale := math.Pow(10, 5-math.Floor(math.Log10(math.Abs(v))))
@@ -69,5 +70,3 @@ func sixDigits(v float64) float64 {
 	}
 	return math.Round(v) // a value with six or more digits before the point only loses its fraction
 }
-
-func finite(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }

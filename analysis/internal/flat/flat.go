@@ -6,8 +6,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math"
 	"strconv"
+
+	"felix/internal/optional"
 )
 
 // Row is a line in CSV and an object in JSON. A nil value is unknown. It is empty in CSV and null in JSON.
@@ -37,7 +38,7 @@ func Text(s string) any {
 // unknown.
 func Number(v float64) any {
 	v, err := strconv.ParseFloat(strconv.FormatFloat(v, 'g', 9, 64), 64)
-	if err != nil || math.IsNaN(v) || math.IsInf(v, 0) {
+	if err != nil || !optional.Finite(v) {
 		return nil
 	}
 	return v

@@ -11,6 +11,8 @@ import (
 
 	"felix/analysis/internal/flat"
 	"felix/internal/cells"
+	"felix/internal/optional"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -58,7 +60,7 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 func (r *Report) about() string {
 	from, to := r.From.UTC().Format("2006-01-02 15:04"), r.To.UTC().Format("2006-01-02 15:04 UTC")
 	text := fmt.Sprintf("%s from %s to %s, %d series; change points by E-divisive on the medians, permutation p at most %v",
-		count(r.Sessions, "session"), from, to, len(r.Series), r.Level)
+		phrase.Count(r.Sessions, "session"), from, to, len(r.Series), r.Level)
 	if r.Hosts > 1 {
 		text += fmt.Sprintf("; %d hosts, each with its own series", r.Hosts)
 	}
@@ -66,14 +68,6 @@ func (r *Report) about() string {
 		text += fmt.Sprintf("; left out %d cells that instruments disturbed", r.Disturbed)
 	}
 	return text
-}
-
-// count returns a number with its noun, as "3 sessions".
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 // rows returns the table for people, with its heading: a line per series and, below it, a line per further change.
@@ -134,7 +128,7 @@ func commitText(b *runrecord.Build) string {
 		return "unknown"
 	}
 	text := (*b.Commit)[:min(9, len(*b.Commit))]
-	if b.Dirty != nil && *b.Dirty { // the source had changes that are in no commit
+	if optional.OrZero(b.Dirty) { // the source had changes that are in no commit
 		text += "-DIRTY"
 	}
 	return text

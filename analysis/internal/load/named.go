@@ -14,6 +14,8 @@ import (
 
 	"cmp"
 
+	"felix/internal/optional"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -53,7 +55,7 @@ func Find(root, name string, say Say) (Found, error) {
 		if commit = commitNamed(name); commit == "" {
 			return Found{}, fmt.Errorf("%w; git does not know a commit of this name either", err)
 		}
-		say("%s is commit %s", name, beginning(commit))
+		say("%s is commit %s", name, phrase.ShortHash(commit))
 	}
 	states, findErr := statesOfCommit(root, commit, say)
 	switch {
@@ -62,7 +64,7 @@ func Find(root, name string, say Say) (Found, error) {
 	case len(states) == 0 && isCommitID:
 		return Found{}, fmt.Errorf("%w; no session measured a commit of this name either", err)
 	case len(states) == 0:
-		return Found{}, fmt.Errorf("%w: none in %s measured commit %s (%s)", runrecord.ErrNoSession, root, beginning(commit), name)
+		return Found{}, fmt.Errorf("%w: none in %s measured commit %s (%s)", runrecord.ErrNoSession, root, phrase.ShortHash(commit), name)
 	case len(states) > 1:
 		several := &SeveralError{Commit: commit}
 		for _, s := range states {
@@ -160,13 +162,9 @@ func statesOf(s *runrecord.Session) []sourceState {
 
 // stateOf needs a build with a known commit.
 func stateOf(s *runrecord.Session, b *runrecord.Build, arm *string) sourceState {
-	state := sourceState{session: s, commit: *b.Commit, dirty: b.Dirty != nil && *b.Dirty}
-	if b.TreeDigest != nil {
-		state.tree = *b.TreeDigest
-	}
-	if arm != nil {
-		state.arm = *arm
-	}
+	state := sourceState{session: s, commit: *b.Commit, dirty: optional.OrZero(b.Dirty)}
+	state.tree = optional.OrZero(b.TreeDigest)
+	state.arm = optional.OrZero(arm)
 	return state
 }
 
@@ -179,7 +177,7 @@ func (s sourceState) name() string {
 func (s sourceState) String() string {
 	name := s.name()
 	if s.arm == "" { // it is a digest
-		name = beginning(name)
+		name = phrase.ShortHash(name)
 	}
 	commit := s.commit[:min(len(s.commit), 9)]
 	if s.dirty {
@@ -187,6 +185,3 @@ func (s sourceState) String() string {
 	}
 	return fmt.Sprintf("%s@%s (%s, commit %s)", runrecord.ShortID(s.session.SessionID), name, filepath.Base(s.session.Dir), commit)
 }
-
-// beginning returns as much of a commit id or digest as people need to recognise it.
-func beginning(id string) string { return id[:min(len(id), 12)] }

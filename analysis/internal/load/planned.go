@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -63,5 +64,5 @@ func firstCases(names []string) string {
 	if len(names) <= most {
 		return strings.Join(names, "; ")
 	}
-	return fmt.Sprintf("%s; and %s", strings.Join(names[:most], "; "), count(len(names)-most, "more cell"))
+	return fmt.Sprintf("%s; and %s", strings.Join(names[:most], "; "), phrase.Count(len(names)-most, "more cell"))
 }

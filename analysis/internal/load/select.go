@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -40,7 +41,7 @@ func Select(root, given string, say Say) ([]*runrecord.Session, error) {
 	}
 	sayBroken(say, broken)
 	if others := otherSessions(root, chosen); len(others) > 0 {
-		say("left out %s of %s: %s", count(len(others), "other session"), root, firstNames(others))
+		say("left out %s of %s: %s", phrase.Count(len(others), "other session"), root, firstNames(others))
 	}
 	return []*runrecord.Session{chosen}, nil
 }
@@ -91,9 +92,9 @@ func Describe(s *runrecord.Session) string {
 	var b strings.Builder
 	b.WriteString(filepath.Base(s.Dir))
 	if s.Grid != nil {
-		fmt.Fprintf(&b, ": grid %s, %s", s.Grid.Name, count(len(s.Grid.Cells), "cell"))
+		fmt.Fprintf(&b, ": grid %s, %s", s.Grid.Name, phrase.Count(len(s.Grid.Cells), "cell"))
 		if s.Trials != nil {
-			fmt.Fprintf(&b, " x %s", count(*s.Trials, "trial"))
+			fmt.Fprintf(&b, " x %s", phrase.Count(*s.Trials, "trial"))
 		}
 	} else {
 		fmt.Fprintf(&b, ": kind %s", s.Kind)
@@ -103,12 +104,4 @@ func Describe(s *runrecord.Session) string {
 		b.WriteString(", not ended")
 	}
 	return b.String()
-}
-
-// count returns a number with its noun, as "3 cells".
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

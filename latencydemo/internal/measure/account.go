@@ -3,6 +3,7 @@ package measure
 import (
 	"fmt"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -121,8 +122,8 @@ func accountOf(r ReceiverResult, senders []SenderResult, reported Reported) Subs
 		exact = exact && p.Untracked == 0
 	}
 	a.Lost = a.Expected - a.Delivered
-	dropped := value(a.Dropped.Ingress) + value(a.Dropped.Subscriber) + value(a.Dropped.Writer) + value(a.Dropped.Client)
-	a.Unaccounted = a.Lost - dropped - value(a.Discarded)
+	dropped := optional.OrZero(a.Dropped.Ingress) + optional.OrZero(a.Dropped.Subscriber) + optional.OrZero(a.Dropped.Writer) + optional.OrZero(a.Dropped.Client)
+	a.Unaccounted = a.Lost - dropped - optional.OrZero(a.Discarded)
 	if !exact {
 		a.Unexpected = max(0, -a.Lost) // at least so many
 		return a
@@ -168,13 +169,6 @@ func (l Ledger) Faults(lossless bool) []string {
 	return out
 }
 
-func value(p *int64) int64 {
-	if p == nil {
-		return 0
-	}
-	return *p
-}
-
 // knownSum adds up numbers. The sum is unknown if one of them is, or if there are none.
 type knownSum struct {
 	sum     int64
@@ -185,7 +179,7 @@ type knownSum struct {
 func (k *knownSum) add(n *int64) {
 	k.any = true
 	k.unknown = k.unknown || n == nil
-	k.sum += value(n)
+	k.sum += optional.OrZero(n)
 }
 
 func (k *knownSum) total() *int64 {

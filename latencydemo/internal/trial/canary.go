@@ -3,9 +3,10 @@ package trial
 import (
 	"context"
 	"fmt"
-	"math"
 	"time"
 
+	"felix/internal/cli"
+	"felix/internal/optional"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
 )
@@ -28,15 +29,15 @@ func (y Canary) check(c *workload.Case) error {
 	const hint = "use matrix ab --canary, which chooses the flag that fits the case"
 	switch {
 	case y.Delay < 0 || y.Delay > time.Second:
-		return usageError(hint, "--canary-delay %v: want more than 0 and at most 1s", y.Delay)
+		return cli.Usagef(hint, "--canary-delay %v: want more than 0 and at most 1s", y.Delay)
 	case y.Pause < 0 || y.Pause > time.Second:
-		return usageError(hint, "--canary-pause %v: want more than 0 and at most 1s", y.Pause)
-	case y.Rate < 0 || math.IsNaN(y.Rate) || math.IsInf(y.Rate, 0):
-		return usageError(hint, "--canary-rate %v: want messages per second, more than 0", y.Rate)
+		return cli.Usagef(hint, "--canary-pause %v: want more than 0 and at most 1s", y.Pause)
+	case y.Rate < 0 || !optional.Finite(y.Rate):
+		return cli.Usagef(hint, "--canary-rate %v: want messages per second, more than 0", y.Rate)
 	case y.Delay+y.Pause > 0 && c.MeasuresRate():
-		return usageError(hint, "--canary-delay and --canary-pause cannot slow a throughput case: use --canary-rate")
+		return cli.Usagef(hint, "--canary-delay and --canary-pause cannot slow a throughput case: use --canary-rate")
 	case y.Rate > 0 && !c.MeasuresRate():
-		return usageError(hint, "--canary-rate cannot slow a latency case: use --canary-delay")
+		return cli.Usagef(hint, "--canary-rate cannot slow a latency case: use --canary-delay")
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 )
@@ -231,7 +232,9 @@ func droppedByPeer(e *connEnd) *int64 {
 }
 
 // lostBeforePeer returns how many packets of this end were lost, without those that droppedByPeer counts.
-func (e *connEnd) lostBeforePeer() int64 { return max(0, e.record.PacketsLost) - orZero(e.peerDropped) }
+func (e *connEnd) lostBeforePeer() int64 {
+	return max(0, e.record.PacketsLost) - optional.OrZero(e.peerDropped)
+}
 
 // maxDatagram is the most bytes that the kernel joins into one datagram.
 const maxDatagram = 64 << 10
@@ -268,13 +271,6 @@ func (t *trial) droppedByKernel(e *connEnd) (n int64, known bool) {
 	}
 	drops, known := machine.UDP.Drops[int(addr.Port())]
 	return int64(drops), known
-}
-
-func orZero(p *int64) int64 {
-	if p == nil {
-		return 0
-	}
-	return *p
 }
 
 // warnOfConn warns if a connection did not work as it should.

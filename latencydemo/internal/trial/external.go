@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"felix/broker/service"
+	"felix/internal/cli"
 	"felix/internal/host"
 	"felix/internal/transport"
 	"felix/internal/wire"
@@ -54,7 +55,7 @@ func (b *externalBroker) afterConnect(ctx context.Context, ours []transport.Time
 			}
 		}
 		if listed < len(ours) {
-			return usageError("give the admin address that this broker printed at its start, or leave --broker-admin out",
+			return cli.Usagef("give the admin address that this broker printed at its start, or leave --broker-admin out",
 				"--broker-admin %s belongs to another broker: it lists %d of our %d connections to %s", b.admin, listed, len(ours), addr)
 		}
 		if page.Machine != "" {
@@ -164,6 +165,6 @@ func (b *externalBroker) fetch(ctx context.Context) (*service.Document, error) {
 }
 
 func adminError(err error) error {
-	return usageError("give --broker-admin the URL that brokerd prints when it starts, http://127.0.0.1:8080 by default",
+	return cli.Usagef("give --broker-admin the URL that brokerd prints when it starts, http://127.0.0.1:8080 by default",
 		"read the broker's admin page: %w", err)
 }

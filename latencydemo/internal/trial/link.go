@@ -8,7 +8,9 @@ import (
 	"net/netip"
 	"time"
 
+	"felix/internal/cli"
 	"felix/internal/link"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/settings"
 	"felix/internal/workload"
@@ -133,7 +135,7 @@ func linkDirection(c link.Counts) runrecord.LinkDirection {
 // warnOfLateLink warns if a busy machine made the link send datagrams much later than it should.
 func (t *trial) warnOfLateLink(receiver string, d runrecord.LinkDirection) {
 	limit := max(500*time.Microsecond, time.Duration(0.1*float64(t.Case.Link.RTT/2))) // 10 % of the delay of one direction
-	if late := time.Duration(orZero(d.LateNs)); late > limit {
+	if late := time.Duration(optional.OrZero(d.LateNs)); late > limit {
 		t.warn(runrecord.SlowLinkWarning+": on average it sent datagrams to %s %v too late, so delays are longer than --link says",
 			receiver, late.Round(10*time.Microsecond))
 	}
@@ -185,12 +187,12 @@ func (p *Plan) checkLink() error {
 	}
 	if x := p.External; x != nil {
 		if a, err := net.ResolveTCPAddr("tcp", x.Addr); err != nil || !a.IP.IsLoopback() {
-			return usageError("leave --link out, or measure a server on this machine",
+			return cli.Usagef("leave --link out, or measure a server on this machine",
 				"--link %s over %s: the server at %s must run on this machine, at a loopback address", p.Case.Link, p.Case.Transport, x.Addr)
 		}
 	}
 	if err := link.CheckDevice(); err != nil {
-		return usageError("run it as root on Linux, or leave --link or --transport out",
+		return cli.Usagef("run it as root on Linux, or leave --link or --transport out",
 			"--link %s over %s: only a network device can delay TCP: %w", p.Case.Link, p.Case.Transport, err)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"strings"
 
+	"felix/internal/cli"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/system"
@@ -47,19 +48,19 @@ func (p *Plan) checkServe() error {
 	command := p.Serve.Command
 	switch {
 	case command == "" && p.Serve.Dir != "":
-		return usageError("add --serve COMMAND", "--serve-dir needs --serve")
+		return cli.Usagef("add --serve COMMAND", "--serve-dir needs --serve")
 	case command == "":
 		return nil
 	case p.Case.System == workload.SystemFelix:
-		return usageError("add --system NAME for the protocol that the server speaks",
+		return cli.Usagef("add --system NAME for the protocol that the server speaks",
 			"--serve needs --system: Felix starts its own broker")
 	case p.External != nil:
-		return usageError("leave one of them out", "--serve cannot be used with --topology external")
+		return cli.Usagef("leave one of them out", "--serve cannot be used with --topology external")
 	case !strings.Contains(command, "{port}"):
-		return usageError("write it as: --serve './server --port {port}'",
+		return cli.Usagef("write it as: --serve './server --port {port}'",
 			"--serve %q: the server must listen at {port}", command)
 	case p.Serve.withoutTLS() && p.Case.SystemSet[tlsSetting.Name] == "on":
-		return usageError("write {cert} and {key} where the command names the files",
+		return cli.Usagef("write {cert} and {key} where the command names the files",
 			"--system-set tls=on: --serve %q takes no certificate", command)
 	}
 	return nil
@@ -76,16 +77,16 @@ func findOtherSystem(c *workload.Case, usersServer bool) (*otherSystem, error) {
 		o.limitsPolicy = workload.PolicyProduction // the trial cannot raise the limits of this server
 	}
 	if o.system == nil {
-		return nil, usageError("build it with: go build -tags systems ./latencydemo",
+		return nil, cli.Usagef("build it with: go build -tags systems ./latencydemo",
 			"--system %s: this latencydemo was built without the clients of other systems", c.System)
 	}
 	var err error
 	if o.trial.Set, err = system.Configure(o.system, o.limitsPolicy, c.SystemSet, tlsSetting); err != nil {
-		return nil, usageError("latencydemo --dry-run --system NAME lists the settings of a system", "--system-set: %w", err)
+		return nil, cli.Usagef("latencydemo --dry-run --system NAME lists the settings of a system", "--system-set: %w", err)
 	}
 	o.trial.TLS = o.trial.Set[tlsSetting.Name] == "on"
 	if o.promise, err = o.system.Promise(&o.trial); err != nil { // depends on the settings above
-		return nil, usageError("docs/other-systems.md says what each system can do", "--system %s: %w", c.System, err)
+		return nil, cli.Usagef("docs/other-systems.md says what each system can do", "--system %s: %w", c.System, err)
 	}
 	o.promise.TLS = o.trial.TLS
 	return o, nil
@@ -142,7 +143,7 @@ func (o *otherSystem) connectError(a *access, err error) error {
 	if err == nil {
 		return nil
 	}
-	return usageError("check --broker HOST:PORT; --tls-ca FILE has the certificate to trust, "+
+	return cli.Usagef("check --broker HOST:PORT; --tls-ca FILE has the certificate to trust, "+
 		"--token FILE has PASSWORD or USER:PASSWORD, and --system-set tls=off turns TLS off",
 		"connect to %s at %s: %w", o.trial.Case.System, a.Addr, err)
 }

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"slices"
 
+	"felix/internal/cli"
 	"felix/internal/host"
 	"felix/internal/workload"
 )
@@ -29,7 +30,7 @@ func place(c *workload.Case, process string, sharing int) (before placement, err
 			err = host.SetAffinity(want.cpus)
 		}
 		if err != nil {
-			return placement{}, usageError(cpusHint, "--cpus %s for the %s: %w", c.CPUs, process, err)
+			return placement{}, cli.Usagef(cpusHint, "--cpus %s for the %s: %w", c.CPUs, process, err)
 		}
 	}
 	if want.procs > 0 {
@@ -114,12 +115,12 @@ func checkPlacement(c *workload.Case) error {
 	}
 	allowed, err := host.Affinity()
 	if err != nil {
-		return usageError(cpusHint, "--cpus %s: %w", c.CPUs, err)
+		return cli.Usagef(cpusHint, "--cpus %s: %w", c.CPUs, err)
 	}
 	for _, role := range []workload.Role{workload.RoleBroker, workload.RolePublisher, workload.RoleSubscriber} {
 		for _, n := range c.CPUs.Of(role) {
 			if !slices.Contains(allowed, n) {
-				return usageError(cpusHint, "--cpus %s: this process may not use processor %d, only %s", c.CPUs, n,
+				return cli.Usagef(cpusHint, "--cpus %s: this process may not use processor %d, only %s", c.CPUs, n,
 					workload.FormatCPUs(allowed))
 			}
 		}

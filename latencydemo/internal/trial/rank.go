@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"felix/internal/cli"
 	"felix/internal/host"
 	"felix/latencydemo/internal/cluster"
 	"felix/latencydemo/internal/measure"
@@ -75,12 +76,12 @@ func (p *Plan) dialRank0(ctx context.Context) (map[string]*cluster.Conn, error) 
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		case errors.Is(err, cluster.ErrToken):
-			return nil, usageError("give all ranks the same token", "%s: %w", rankName(c.Rank), err)
+			return nil, cli.Usagef("give all ranks the same token", "%s: %w", rankName(c.Rank), err)
 		case errors.As(err, new(*cluster.RefusedError)):
-			return nil, usageError("start the same command on every machine, and change only --rank", "%w", err)
+			return nil, cli.Usagef("start the same command on every machine, and change only --rank", "%w", err)
 		}
 		_, port := c.coordinatorAddr()
-		return nil, usageError(fmt.Sprintf("start rank 0, and let its machine accept TCP and UDP on port %s", port), "%w", err)
+		return nil, cli.Usagef(fmt.Sprintf("start rank 0, and let its machine accept TCP and UDP on port %s", port), "%w", err)
 	}
 	return conns, nil
 }

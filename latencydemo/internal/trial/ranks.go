@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"felix/internal/cli"
 	"felix/latencydemo/internal/cluster"
 	"felix/latencydemo/internal/measure"
 )
@@ -66,7 +67,7 @@ func (r *ranks) awaitAll(ctx context.Context, clock *measure.Clock) error {
 	_, port := r.coordinatorAddr()
 	l, err := cluster.Listen(":"+port, r.Token, r.checkHello)
 	if err != nil {
-		return usageError("give --coordinator another port", "--coordinator %s: %w", r.Coordinator, err)
+		return cli.Usagef("give --coordinator another port", "--coordinator %s: %w", r.Coordinator, err)
 	}
 	defer l.Close()
 	for {

@@ -2,12 +2,12 @@ package trial
 
 import (
 	"os"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/google/uuid"
 
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
@@ -52,7 +52,7 @@ func (t *trial) record() (*runrecord.Record, *measure.Merged) {
 			t.warnings = append(t.warnings, side.Warn...)
 		}
 	}
-	r.Reasons, r.Warnings = distinct(t.reasons), distinct(t.warnings)
+	r.Reasons, r.Warnings = phrase.Distinct(t.reasons), phrase.Distinct(t.warnings)
 	r.Valid = len(r.Reasons) == 0
 	cutOffBySystem := t.clientCutOff && t.reachedMeasuring() // what a system does to its clients is a result, not a failure
 	failed := t.aborted && !cutOffBySystem
@@ -238,15 +238,4 @@ func (t *trial) caseRecord() runrecord.Case {
 		c.Warmup = &sizes.Warmup
 	}
 	return c
-}
-
-// distinct returns each text once. It never returns nil, so that the JSON has a list.
-func distinct(texts []string) []string {
-	out := []string{}
-	for _, s := range texts {
-		if !slices.Contains(out, s) {
-			out = append(out, s)
-		}
-	}
-	return out
 }

@@ -19,6 +19,7 @@ import (
 	"syscall"
 	"time"
 
+	"felix/internal/cli"
 	"felix/internal/subprocess"
 	"felix/internal/transport"
 	"felix/latencydemo/internal/system"
@@ -140,7 +141,7 @@ func (s *serverProcess) start(how Serve, doc *brokerDoc, a *access) (err error) 
 	}
 	program, err := findProgram(c.Args[0])
 	if err != nil {
-		return usageError(c.Install, "--system %s: %w", s.trial.Case.System, err)
+		return cli.Usagef(c.Install, "--system %s: %w", s.trial.Case.System, err)
 	}
 	s.cmd = exec.Command(program, c.Args[1:]...)
 	s.cmd.Dir = s.dir
@@ -226,7 +227,7 @@ func (s *serverProcess) waitUntilReady(ctx context.Context, a *access) error {
 // startFailed prints the last lines of the server's output, and returns an error with the text.
 func (s *serverProcess) startFailed(text string) error {
 	fmt.Fprintf(os.Stderr, "output of the server:\n%s\n", strings.Join(s.lastLines(), "\n"))
-	return usageError("see what the server printed; it must listen on 127.0.0.1 at the port that it is given", "%s", text)
+	return cli.Usagef("see what the server printed; it must listen on 127.0.0.1 at the port that it is given", "%s", text)
 }
 
 // lastLines returns the end of what the server has printed: at least one line, which may be empty.

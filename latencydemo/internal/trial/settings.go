@@ -21,7 +21,7 @@ import (
 func (p *Plan) loadSettings() error {
 	profile, err := presets.LookupProfile(p.Case.Profile)
 	if err != nil {
-		return usageError("choose a profile from presets/profiles.yml", "--profile: %w", err)
+		return cli.Usagef("choose a profile from presets/profiles.yml", "--profile: %w", err)
 	}
 	l := settings.Layers{Presets: caseLayers(&p.Case, &profile), YAML: p.YAML, YAMLName: p.YAMLName, Environ: p.Environ}
 	for _, set := range []struct {
@@ -113,9 +113,9 @@ func (p *Plan) checkReserved(loaded *settings.Resolved) error {
 			continue
 		}
 		if flag == "" {
-			return usageError("leave it out", "setting %s (%s) cannot be changed for a trial", key, from)
+			return cli.Usagef("leave it out", "setting %s (%s) cannot be changed for a trial", key, from)
 		}
-		return usageError("use "+flag+", or leave it out", "setting %s (%s): latencydemo sets it with %s", key, from, flag)
+		return cli.Usagef("use "+flag+", or leave it out", "setting %s (%s): latencydemo sets it with %s", key, from, flag)
 	}
 	return nil
 }

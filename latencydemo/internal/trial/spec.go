@@ -109,7 +109,7 @@ type Plan struct {
 func (s Spec) Resolve() (*Plan, error) {
 	c, err := s.Case.Resolve()
 	if err != nil {
-		return nil, usageError("latencydemo --help-all lists the flags and their values", "%w", err)
+		return nil, cli.Usagef("latencydemo --help-all lists the flags and their values", "%w", err)
 	}
 	s.Case = c
 	if err := s.Sizes.Canary.check(&c); err != nil {
@@ -119,14 +119,14 @@ func (s Spec) Resolve() (*Plan, error) {
 		return nil, err
 	}
 	if c.Burst > 0 && (s.Sizes.Total > 0 || s.Sizes.Duration > 0) {
-		return nil, usageError("leave --total and --duration out", "--burst %d cannot be used with --total or --duration",
+		return nil, cli.Usagef("leave --total and --duration out", "--burst %d cannot be used with --total or --duration",
 			c.Burst)
 	}
 	if err := checkPlacement(&c); err != nil {
 		return nil, err
 	}
 	if s.Sizes.TraceEvery > 0 && (c.Probe != workload.ProbeNone || c.System != workload.SystemFelix) {
-		return nil, usageError("leave --trace-every out", "--trace-every %d: only Felix reports its stages", s.Sizes.TraceEvery)
+		return nil, cli.Usagef("leave --trace-every out", "--trace-every %d: only Felix reports its stages", s.Sizes.TraceEvery)
 	}
 	s.Sizes.IdleTimeout = cmp.Or(s.Sizes.IdleTimeout, workload.DefaultIdleTimeout)
 	s.Sizes.MaxDeliveries = cmp.Or(s.Sizes.MaxDeliveries, workload.DefaultMaxDeliveries)
@@ -145,7 +145,7 @@ func (s Spec) Resolve() (*Plan, error) {
 		return nil, err
 	}
 	if p.Diagnose && !p.overQUIC() {
-		return nil, usageError("leave it out", "--diagnose: this run does not use QUIC")
+		return nil, cli.Usagef("leave it out", "--diagnose: this run does not use QUIC")
 	}
 	if err := p.loadSettings(); err != nil {
 		return nil, err
@@ -182,22 +182,22 @@ func (p *Plan) inflightWarning() string {
 func (p *Plan) checkExternal() error {
 	if p.Case.Topology != workload.TopologyExternal {
 		if p.External != nil {
-			return usageError("add --topology external, or leave --broker out", "--broker needs --topology external")
+			return cli.Usagef("add --topology external, or leave --broker out", "--broker needs --topology external")
 		}
 		return nil
 	}
 	if p.External == nil || p.External.Addr == "" {
-		return usageError("start a broker with: go run ./broker/brokerd --dev DIR",
+		return cli.Usagef("start a broker with: go run ./broker/brokerd --dev DIR",
 			"--topology external needs --broker HOST:PORT")
 	}
 	if len(p.Case.BrokerSet) > 0 {
-		return usageError("start the broker with brokerd --set KEY=VALUE instead",
+		return cli.Usagef("start the broker with brokerd --set KEY=VALUE instead",
 			"--broker-set cannot change a broker that is already running")
 	}
 	x := p.External
 	trust := transport.ClientTLSOptions{ServerName: x.ServerName, CAPEM: x.CAPEM, PinSHA256: x.PinSHA256}
 	if _, err := transport.ClientTLS(trust); err != nil {
-		return usageError("give --tls-ca a PEM file with a certificate, or --tls-pin the 64 hex digits of its SHA-256",
+		return cli.Usagef("give --tls-ca a PEM file with a certificate, or --tls-pin the 64 hex digits of its SHA-256",
 			"certificate to trust: %w", err)
 	}
 	if p.otherSystem != nil {
@@ -205,7 +205,7 @@ func (p *Plan) checkExternal() error {
 	}
 	for _, s := range p.scopes() {
 		if _, err := wire.ParseScope(s.String()); err != nil {
-			return usageError("give --tenant, --namespace and --stream as they are registered on the broker", "scope %s: %w", s, err)
+			return cli.Usagef("give --tenant, --namespace and --stream as they are registered on the broker", "scope %s: %w", s, err)
 		}
 	}
 	return nil
@@ -236,5 +236,3 @@ func (p *Plan) scopes() []wire.Scope {
 	}
 	return scopes
 }
-
-func usageError(hint, format string, args ...any) error { return cli.Usagef(hint, format, args...) }

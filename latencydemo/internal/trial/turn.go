@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/cli"
 	"felix/internal/workload"
 )
 
@@ -51,7 +52,7 @@ func (t Turn) wait(ctx context.Context, g *generator) bool {
 // when its turn is over.
 func (t Turn) check(c *workload.Case) error {
 	if t.Of > 0 && !c.CanTakeTurns() {
-		return usageError("leave --turn out", "--turn %s needs a closed loop of single messages", &t)
+		return cli.Usagef("leave --turn out", "--turn %s needs a closed loop of single messages", &t)
 	}
 	return nil
 }

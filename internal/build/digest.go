@@ -18,7 +18,9 @@ import (
 // difference between their results.
 var benchPackages = []string{
 	"internal/alarm",
+	"internal/fifo",
 	"internal/host",
+	"internal/optional",
 	"internal/runrecord",
 	"internal/stat",
 	"internal/verdict",

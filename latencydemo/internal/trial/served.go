@@ -87,14 +87,14 @@ type serverProcess struct {
 	dir      string    // its files
 	lifeline io.Closer // a pipe that ends with this process; nil without a shell that watches it
 	output   subprocess.Tail
-	exited   chan struct{}
+	exited   <-chan struct{}
 }
 
 // startServerProcess starts a server and waits until a client can connect. It calls lost when the server ends.
 func startServerProcess(
 	ctx context.Context, o *otherSystem, how Serve, doc *brokerDoc, a access, lost func(error),
 ) (*serverProcess, error) {
-	s := &serverProcess{runningServer: runningServer{otherSystem: o}, exited: make(chan struct{})}
+	s := &serverProcess{runningServer: runningServer{otherSystem: o}}
 	err := s.start(how, doc, &a)
 	if err == nil {
 		err = s.waitUntilReady(ctx, &a)
@@ -155,32 +155,14 @@ func (s *serverProcess) start(how Serve, doc *brokerDoc, a *access) (err error) 
 		defer r.Close() // the shell has its own copy
 		s.cmd.ExtraFiles, s.lifeline = []*os.File{r}, w
 	}
-	s.cmd.Stdout, s.cmd.Stderr, s.cmd.SysProcAttr = &s.output, &s.output, subprocess.OwnGroup()
-	s.cmd.WaitDelay = time.Second // a child of the server may hold its output open
+	s.cmd.Stdout, s.cmd.Stderr = &s.output, &s.output
 	// A server in Go gets as many processors as our own broker would.
 	s.cmd.Env = append(os.Environ(), "GOMAXPROCS="+strconv.Itoa(runtime.GOMAXPROCS(0)))
-	if err := s.startCmd(); err != nil {
+	if s.exited, err = subprocess.Start(s.cmd); err != nil {
 		s.cmd = nil
 		return fmt.Errorf("start the server: %w", err)
 	}
 	return nil
-}
-
-// startCmd starts cmd. It closes exited when the server has ended and its output is read.
-func (s *serverProcess) startCmd() error {
-	started := make(chan error)
-	go func() {
-		// The kernel kills the server when the thread that started it ends.
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		err := s.cmd.Start()
-		started <- err
-		if err == nil {
-			_ = s.cmd.Wait() // ProcessState says how it ended
-			close(s.exited)
-		}
-	}()
-	return <-started
 }
 
 // shellCommand fills in the placeholders of the user's command, and lets a shell run it.

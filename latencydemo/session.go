@@ -7,7 +7,9 @@ import (
 	"path/filepath"
 
 	"felix/internal/cli"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
+	"felix/internal/session"
 )
 
 // A session is a directory with the records of trials that belong together. --session adds the trials of this command to one.
@@ -38,20 +40,17 @@ func checkSession(dir string) error {
 // lastTrial returns the highest number of a trial in the session in dir, or 0. The next --repeat counts on from there, because
 // two trials with the same number are taken for two attempts at one.
 func lastTrial(dir string) (last int, err error) {
-	f, err := os.Open(filepath.Join(dir, runrecord.RecordsFile))
+	s, err := runrecord.ReadSession(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, nil
 	}
 	if err != nil {
 		return 0, err
 	}
-	defer func() { _ = f.Close() }()
-	err = runrecord.ReadSummaries(f, f.Name(), func(_ int, r *runrecord.Record) error {
-		if r.Trial != nil {
-			last = max(last, *r.Trial)
-		}
+	err = session.ReadRecords(s, func(_ int, r *runrecord.Record) error {
+		last = max(last, optional.OrZero(r.Trial))
 		return nil
-	}, nil)
+	}, func(string) {}) // whoever analyses the session reports damaged lines
 	return last, err
 }
 

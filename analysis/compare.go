@@ -33,7 +33,8 @@ func runCompare(args []string, stdout io.Writer, say func(string, ...any)) error
 		"\n" +
 		"analysis compare [SESSION] --by FACTOR compares the levels of a factor within one session, by\n" +
 		"default the latest. FACTOR is a flag that describes the case, such as payload, or broker.KEY,\n" +
-		"client.KEY, transport.KEY, an environment variable, a word in the names of the grid's cells, or arm.\n" +
+		"client.KEY, transport.KEY, system.KEY, an environment variable, a word in the names of the grid's\n" +
+		"cells, or arm.\n" +
 		"\n" +
 		"The exit code does not depend on the differences."
 	if done, err := parseFlags(f, args, about, stdout); done || err != nil {

@@ -1,8 +1,6 @@
 package aggregate
 
 import (
-	"slices"
-
 	"felix/internal/cells"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
@@ -46,7 +44,11 @@ var caseColumns = []column[*runrecord.Case]{
 	text("profile", "named set of settings", func(c *runrecord.Case) string { return c.Profile }),
 	text("lab", "special conditions: burst, payload_mix, tenants, stall, slow and overload, as NAME=LEVEL, joined by semicolons", specialConditions),
 	text("settings", "settings that differ from the profile, as broker.KEY=VALUE, joined by semicolons", func(c *runrecord.Case) string {
-		return joined(slices.Concat(assignments("broker.", c.BrokerSet), assignments("client.", c.ClientSet), assignments("transport.", c.TransportSet)))
+		var all []string
+		for _, s := range workload.Sections {
+			all = append(all, assignments(s.Name+".", *s.SettingsOf(&c.Case))...)
+		}
+		return joined(all)
 	}),
 	text("measures", "throughput, capacity or latency: what the main figure of the case is", func(c *runrecord.Case) string {
 		switch {

@@ -5,8 +5,11 @@ import (
 	"encoding/json"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"felix/internal/runrecord"
 )
 
 // odd holds values that a table must write without damage.
@@ -95,5 +98,14 @@ func TestColumnsAreDocumented(t *testing.T) {
 				t.Errorf("%s: column %s is in %q", table, c.Name, c.Unit)
 			}
 		}
+	}
+}
+
+func TestSettingsColumn(t *testing.T) {
+	var c runrecord.Case
+	c.BrokerSet, c.SystemSet = map[string]string{"log_capacity": "7"}, map[string]string{"qos": "1"}
+	i := slices.IndexFunc(caseColumns, func(c column[*runrecord.Case]) bool { return c.Name == "settings" })
+	if got, want := caseColumns[i].value(&c), "broker.log_capacity=7; system.qos=1"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

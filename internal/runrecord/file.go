@@ -96,7 +96,7 @@ func Read(r io.Reader, name string, each func(*Record) error, bad func(*SyntaxEr
 
 // readNumbered reads like Read, and also passes the number of each record's line, from 1.
 func readNumbered(r io.Reader, name string, each func(line int, r *Record) error, bad func(*SyntaxError)) error {
-	return readLines(r, name, func(_ int, text []byte) (*Record, error) { return Parse(text) }, each, bad)
+	return readLines(r, name, Parse, each, bad)
 }
 
 // Parse decodes one line. It fails if the line has another schema.

@@ -21,11 +21,11 @@ const chunkBytes = 256 << 10
 // Config are shared between records and must not be changed.
 func ReadSummaries(r io.Reader, name string, each func(line int, r *Record) error, bad func(*SyntaxError)) error {
 	configs := &configCache{known: map[string]Config{}}
-	return readLines(r, name, func(_ int, text []byte) (*Record, error) { return parseSummary(text, configs) }, each, bad)
+	return readLines(r, name, func(text []byte) (*Record, error) { return parseSummary(text, configs) }, each, bad)
 }
 
-// lineParser decodes the line with this number. It returns nil for a line that is not wanted.
-type lineParser func(line int, text []byte) (*Record, error)
+// lineParser decodes one line, as Parse does.
+type lineParser func(text []byte) (*Record, error)
 
 // readLines decodes lines on all cores. It calls each and bad on the caller's goroutine, in the order of the lines, which count
 // from 1. The caller may keep the records. All goroutines have ended when it returns.
@@ -160,7 +160,7 @@ func (c *chunk) decode(parse lineParser) {
 			text = bytes.TrimPrefix(text, []byte(byteOrderMark))
 		}
 		if text = bytes.TrimSpace(text); len(text) > 0 {
-			line.record, line.err = parse(c.first+i, text)
+			line.record, line.err = parse(text)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 // readYAML takes over the settings of a YAML document, which has lines of key: value. data may be
 // empty. Errors call the document name. from returns the origin that users see for a line's values.
 func (ld *loader) readYAML(data []byte, name string, from func(line int) string) error {
-	root, err := yamlRoot(data, name)
+	root, err := YAMLRoot(data, name, "write settings as lines of key: value")
 	if err != nil || root == nil {
 		return err
 	}
@@ -50,9 +50,9 @@ func (ld *loader) readYAML(data []byte, name string, from func(line int) string)
 
 func yamlPlace(name string, line int) string { return fmt.Sprintf("%s:%d", name, line) }
 
-// yamlRoot returns the content of the only YAML document in data. It is nil if data is empty or
-// contains only comments.
-func yamlRoot(data []byte, name string) (*yaml.Node, error) {
+// YAMLRoot returns the content of the only YAML document in data. It is nil if data is empty or
+// contains only comments. Errors are an *Error with the name; that for bad syntax has the hint.
+func YAMLRoot(data []byte, name, hint string) (*yaml.Node, error) {
 	dec := yaml.NewDecoder(bytes.NewReader(data))
 	var doc, second yaml.Node
 	err := dec.Decode(&doc)
@@ -60,15 +60,15 @@ func yamlRoot(data []byte, name string) (*yaml.Node, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, syntaxError(name, err)
+		return nil, syntaxError(name, hint, err)
 	}
 	err = dec.Decode(&second)
 	if err == nil {
 		return nil, &Error{Where: yamlPlace(name, second.Line), What: "the file has more than one YAML document",
-			Hint: "write all settings in one document, without ---"}
+			Hint: "write everything in one document, without ---"}
 	}
 	if !errors.Is(err, io.EOF) {
-		return nil, syntaxError(name, err)
+		return nil, syntaxError(name, hint, err)
 	}
 	if doc.Kind != yaml.DocumentNode || len(doc.Content) != 1 {
 		return nil, nil
@@ -83,13 +83,12 @@ func yamlRoot(data []byte, name string) (*yaml.Node, error) {
 var yamlLine = regexp.MustCompile(`^yaml: line (\d+): `)
 
 // syntaxError converts an error of the YAML library, which may begin with a line number.
-func syntaxError(name string, err error) error {
+func syntaxError(name, hint string, err error) error {
 	where, what := name, err.Error()
 	if m := yamlLine.FindStringSubmatch(what); m != nil {
 		where, what = name+":"+m[1], what[len(m[0]):]
 	}
-	return &Error{Where: where, What: "not YAML: " + strings.TrimPrefix(what, "yaml: "),
-		Hint: "write settings as lines of key: value"}
+	return &Error{Where: where, What: "not YAML: " + strings.TrimPrefix(what, "yaml: "), Hint: hint}
 }
 
 // parseNode converts a YAML value to the checked value of the setting. It guesses nothing: yes for

@@ -194,7 +194,7 @@ func TestGridErrors(t *testing.T) {
 		{"a size's bound", "why: w\nsizes: {send_window: 1KiB}\nblocks: [{}]", []string{"g.yml:2:", "send_window", "1MiB"}},
 		{"an alias", "why: w\nblocks:\n  - base: &b {payload: 64}\n  - base: *b", []string{"g.yml:4:", "base"}},
 		{"no YAML", "why: w\n\tblocks: [", []string{"g.yml:", "not YAML"}},
-		{"two documents", "why: w\nblocks: [{}]\n---\nwhy: v", []string{"g.yml:3:", "second"}},
+		{"two documents", "why: w\nblocks: [{}]\n---\nwhy: v", []string{"g.yml:3:", "more than one YAML document"}},
 		{"nothing", "# only talk", []string{"g.yml", "empty"}},
 		{"no mapping", "- 1", []string{"g.yml:1:", "mapping"}},
 		{"an answer to nothing", "why: w\nblocks:\n  - why: q\n    base: {payload: 64}\n    answers: {flat: f}", []string{"g.yml:3:", "varies 0 factors"}},

@@ -1,11 +1,7 @@
 package workload
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"io"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -28,33 +24,11 @@ const exampleHint = "see the example grids in presets/"
 
 // root returns the content of the only YAML document in data.
 func (d document) root(data []byte) (*yaml.Node, error) {
-	dec := yaml.NewDecoder(bytes.NewReader(data))
-	var doc, second yaml.Node
-	if err := dec.Decode(&doc); errors.Is(err, io.EOF) {
-		return nil, &settings.Error{Where: d.name, What: "the file is empty", Hint: exampleHint}
-	} else if err != nil {
-		return nil, d.notYAML(err)
+	root, err := settings.YAMLRoot(data, d.name, exampleHint)
+	if err == nil && root == nil {
+		err = &settings.Error{Where: d.name, What: "the file is empty", Hint: exampleHint}
 	}
-	if err := dec.Decode(&second); err == nil {
-		return nil, d.refuse(&second, "move the second document to a file of its own",
-			"want one YAML document, not a second one")
-	} else if !errors.Is(err, io.EOF) {
-		return nil, d.notYAML(err)
-	}
-	if doc.Kind != yaml.DocumentNode || len(doc.Content) != 1 {
-		return nil, &settings.Error{Where: d.name, What: "the file is empty", Hint: exampleHint}
-	}
-	return doc.Content[0], nil
-}
-
-var yamlLine = regexp.MustCompile(`^yaml: line (\d+): `) // begins most errors of the parser
-
-func (d document) notYAML(err error) error {
-	where, what := d.name, err.Error()
-	if m := yamlLine.FindStringSubmatch(what); m != nil {
-		where, what = d.name+":"+m[1], what[len(m[0]):]
-	}
-	return &settings.Error{Where: where, What: "not YAML: " + strings.TrimPrefix(what, "yaml: "), Hint: exampleHint}
+	return root, err
 }
 
 // entry is one key of a mapping with its value.

@@ -175,7 +175,7 @@ const (
 
 // prepare resolves the case, and sets up the session and the search. It writes nothing.
 func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer) (err error) {
-	if s.o.layers, err = settings.LayersFor("", os.Environ(), nil); err != nil {
+	if s.o.layers, err = settings.LayersFor("", os.Environ()); err != nil {
 		return cli.Usagef("the variable must name a YAML file of settings", "%w", err)
 	}
 	lowest := s.promise.messagesNeeded() / longestTrial.Seconds()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
@@ -59,8 +60,8 @@ func (s *capacitySearch) result(found session.CapacityFound) (*runrecord.Capacit
 	result := &runrecord.Capacity{
 		Schema: runrecord.CapacitySchema, SessionID: s.SessionID, Dir: s.Dir, Case: c.Key(),
 		Metric: s.promise.metric, MostNs: int64(s.promise.most),
-		MsgsPerSec: nilIfZero(found.Rate), Low: nilIfZero(found.Low), High: nilIfZero(found.High), Exact: found.Exact,
-		Trials: found.Trials, Disturbed: found.Disturbed,
+		MsgsPerSec: optional.NonZero(found.Rate), Low: optional.NonZero(found.Low), High: optional.NonZero(found.High),
+		Exact: found.Exact, Trials: found.Trials, Disturbed: found.Disturbed,
 	}
 	var broken []*runrecord.Record // trials above the found rate that broke the promise
 	ignore := func(string, ...any) {}
@@ -86,19 +87,9 @@ func (s *capacitySearch) result(found session.CapacityFound) (*runrecord.Capacit
 		if result.Beyond != nil && times[cause] <= times[*result.Beyond] {
 			continue
 		}
-		result.Beyond, result.Checkpoint = &cause, nil
-		if checkpoint > 0 { // a full queue is the cause
-			result.Checkpoint = &checkpoint
-		}
+		result.Beyond, result.Checkpoint = &cause, optional.NonZero(checkpoint)
 	}
 	return result, nil
-}
-
-func nilIfZero(rate float64) *float64 {
-	if rate == 0 {
-		return nil
-	}
-	return &rate
 }
 
 // saveCapacity writes the result into the directory of its session, where the session's report looks for it.

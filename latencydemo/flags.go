@@ -102,7 +102,7 @@ func parseFlags(args, environ []string) (*options, error) {
 		return nil, err
 	}
 	var err error
-	if o.layers, err = settings.LayersFor(o.config, environ, nil); err != nil {
+	if o.layers, err = settings.LayersFor(o.config, environ); err != nil {
 		return nil, cli.Usagef("give a YAML file of settings with --config", "%w", err)
 	}
 	return o, nil

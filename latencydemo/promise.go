@@ -60,7 +60,7 @@ func (p *promise) measuredText(r *runrecord.Record) string {
 // broken returns how a trial broke the promise, or "" if it kept the promise.
 func (p *promise) broken(r *runrecord.Record) string {
 	c := &r.Counts
-	refused := sum(c.Refused) + sum(c.Failed)
+	refused := runrecord.OfAllCauses(c.Refused) + runrecord.OfAllCauses(c.Failed)
 	missed := missedRate(r)
 	switch {
 	case !r.Valid:

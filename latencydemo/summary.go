@@ -215,7 +215,7 @@ func (s *summary) ledger() {
 	if c.ExpectedUnknown { // the run was cut short
 		text = fmt.Sprintf("expected unknown, delivered %d", c.Delivered)
 	}
-	if n := sum(c.Refused) + sum(c.Failed); n > 0 {
+	if n := runrecord.OfAllCauses(c.Refused) + runrecord.OfAllCauses(c.Failed); n > 0 {
 		text += fmt.Sprintf("; %d of %d published messages were refused or not confirmed, so they are not expected",
 			n, c.Published)
 	}
@@ -240,7 +240,7 @@ func (s *summary) notRight() {
 		name  string
 		count int64
 	}{
-		{"refused", sum(c.Refused)}, {"failed", sum(c.Failed)}, {"duplicate", c.Duplicate},
+		{"refused", runrecord.OfAllCauses(c.Refused)}, {"failed", runrecord.OfAllCauses(c.Failed)}, {"duplicate", c.Duplicate},
 		{"reordered", c.Reordered}, {"foreign", c.Foreign}, {"corrupt", c.Corrupt},
 	} {
 		if x.count != 0 {
@@ -385,12 +385,4 @@ func countText(n *int64) string {
 		return "?"
 	}
 	return fmt.Sprint(*n)
-}
-
-func sum(counts map[string]int64) int64 {
-	var total int64
-	for _, n := range counts {
-		total += n
-	}
-	return total
 }

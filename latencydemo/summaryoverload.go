@@ -115,7 +115,7 @@ func (s *summary) through() {
 	}
 	text := fmt.Sprintf("%d expected", c.Expected)
 	if s.run.Case.Fanout > 1 {
-		accepted := c.Published - sum(c.Refused) - sum(c.Failed)
+		accepted := c.Published - runrecord.OfAllCauses(c.Refused) - runrecord.OfAllCauses(c.Failed)
 		text += fmt.Sprintf(" (each of %d messages once per subscriber of its stream)", accepted)
 	}
 	text += fmt.Sprintf(", %d delivered", c.Delivered)

@@ -26,7 +26,7 @@ const DefaultDevStream = "t1/default/latency"
 // makes and writes the credentials; otherwise the *Dev is nil. An error that the user can correct
 // is a *settings.Error.
 func (r Request) Options() (Options, *Dev, error) {
-	layers, err := settings.LayersFor(r.Config, r.Environ, nil)
+	layers, err := settings.LayersFor(r.Config, r.Environ)
 	if err != nil {
 		return Options{}, nil, err
 	}

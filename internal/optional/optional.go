@@ -21,6 +21,15 @@ func OrZero[T any](p *T) T {
 	return Or(p, zero)
 }
 
+// NonZero returns v for a record, or nil if v is 0 or "".
+func NonZero[T comparable](v T) *T {
+	var zero T
+	if v == zero {
+		return nil
+	}
+	return &v
+}
+
 // Text returns the text for people, or "unknown" if it is unknown or empty.
 func Text(p *string) string { return cmp.Or(OrZero(p), "unknown") }
 

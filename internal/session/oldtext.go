@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"felix/internal/build"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -70,9 +71,7 @@ func oldPlan(text string, c *workload.Cell) runrecord.Plan {
 	if sizes.Seed != nil {
 		p.Case.Seed = *sizes.Seed
 	}
-	if sizes.Total > 0 {
-		p.Case.Total = &sizes.Total
-	}
+	p.Case.Total = optional.NonZero(sizes.Total)
 	if sizes.Duration > 0 {
 		p.Case.DurationNs = new(int64(sizes.Duration))
 	}

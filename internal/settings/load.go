@@ -97,8 +97,8 @@ const ConfigEnv = "FELIX_BROKER_CONFIG"
 
 // LayersFor returns Layers with the user's YAML file. That is file, if a flag named one, otherwise
 // the file that ConfigEnv names. If neither is set, there is no YAML. A missing file is an error.
-func LayersFor(file string, environ, sets []string) (Layers, error) {
-	l := Layers{Environ: environ, Sets: sets}
+func LayersFor(file string, environ []string) (Layers, error) {
+	l := Layers{Environ: environ}
 	where := "" // in an error
 	if file == "" {
 		for _, kv := range environ {

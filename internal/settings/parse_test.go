@@ -58,7 +58,7 @@ func TestLayersFor(t *testing.T) {
 		{name: "missing file of the flag", flag: missing, err: "none.yaml"},
 		{name: "missing file of the environment", environ: []string{"FELIX_BROKER_CONFIG=" + missing}, err: "FELIX_BROKER_CONFIG"},
 	} {
-		l, err := settings.LayersFor(tt.flag, tt.environ, nil)
+		l, err := settings.LayersFor(tt.flag, tt.environ)
 		if tt.err != "" {
 			if err == nil || !strings.Contains(err.Error(), tt.err) {
 				t.Errorf("%s: error %v, want one that says %q", tt.name, err, tt.err)

@@ -79,8 +79,8 @@ var sizeColumns = []column[run]{
 // knows how many deliveries to expect.
 var countColumns = []column[run]{
 	integer("published", "messages", "in the measure phase", func(r run) int64 { return r.Counts.Published }),
-	integer("refused", "messages", "negative acks, all causes", func(r run) int64 { return sum(r.Counts.Refused) }),
-	integer("failed", "messages", "send errors, all causes", func(r run) int64 { return sum(r.Counts.Failed) }),
+	integer("refused", "messages", "negative acks, all causes", func(r run) int64 { return runrecord.OfAllCauses(r.Counts.Refused) }),
+	integer("failed", "messages", "send errors, all causes", func(r run) int64 { return runrecord.OfAllCauses(r.Counts.Failed) }),
 	maybeInteger("expected", "deliveries", "accepted messages times subscribers", func(r run) *int64 { return r.Counts.Known(r.Counts.Expected) }),
 	integer("delivered", "deliveries", "messages delivered, each counted once", func(r run) int64 { return r.Counts.Delivered }),
 	maybeInteger("dropped_ingress", "deliveries", "dropped by the broker's ingress", func(r run) *int64 { return r.Counts.Dropped.Ingress }),
@@ -171,15 +171,6 @@ func noise(r run) runrecord.Noise {
 		return runrecord.Noise{}
 	}
 	return *r.Host.Noise
-}
-
-// sum adds up the numbers of all causes.
-func sum(byCause map[string]int64) int64 {
-	var n int64
-	for _, v := range byCause {
-		n += v
-	}
-	return n
 }
 
 // gridName returns "" for a session without a grid.

@@ -254,7 +254,7 @@ func (f *Flow) setPath(r *runrecord.Record) {
 			s.Whole, s.Unit = c.Expected, "deliveries"
 		}
 	}
-	failed, refused := total(c.Failed), total(c.Refused)
+	failed, refused := runrecord.OfAllCauses(c.Failed), runrecord.OfAllCauses(c.Refused)
 	f.Losses = []Loss{
 		{Name: "failed to send", After: offered, Count: &failed, Whole: flow.Offered, Bad: true},
 		{Name: "refused", After: received, Count: &refused, Whole: flow.Offered},
@@ -266,12 +266,4 @@ func (f *Flow) setPath(r *runrecord.Record) {
 		{Name: "UNACCOUNTED", After: sent, Count: c.Known(c.Unaccounted), Whole: c.Expected, Bad: true},
 	}
 	f.Notes = []string{"Losses are counted in deliveries; refused and failed ones in messages."}
-}
-
-func total(byCause map[string]int64) int64 {
-	var n int64
-	for _, v := range byCause {
-		n += v
-	}
-	return n
 }

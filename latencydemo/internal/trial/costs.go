@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"felix/internal/host"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 )
@@ -79,9 +80,7 @@ func processRecord(p processResult) runrecord.Process {
 		Name: p.Name, CPUs: p.CPUs, TimerSlackNs: p.TimerSlack, UserNs: u.UserNs, SystemNs: u.SystemNs,
 		VoluntarySwitches: u.VoluntarySwitches, InvoluntarySwitches: u.InvoluntarySwitches, MaxRSSBytes: u.MaxRSSBytes,
 	}
-	if p.Pid != 0 {
-		r.Pid = &p.Pid
-	}
+	r.Pid = optional.NonZero(p.Pid)
 	if p.FromOutside { // not one of our own processes, so nobody knows what its Go runtime did
 		return r
 	}

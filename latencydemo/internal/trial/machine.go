@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"felix/internal/host"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -89,9 +90,7 @@ func (t *trial) hostRecord(facts host.Info, m *machineResult) runrecord.Host {
 	t.warnings = append(t.warnings, m.Warn...)
 	h := runrecord.Host{Fingerprint: facts.Fingerprint, WakeNs: m.WakeNs}
 	h.Facts, _ = json.Marshal(facts) // cannot fail: plain data
-	if m.AwakeBy != "" {
-		h.AwakeBy = &m.AwakeBy
-	}
+	h.AwakeBy = optional.NonZero(m.AwakeBy)
 	return h
 }
 

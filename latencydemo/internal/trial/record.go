@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -228,9 +229,7 @@ func (t *trial) caseRecord() runrecord.Case {
 		IdleTimeoutNs: int64(sizes.IdleTimeout), Seed: sizes.Seed,
 	}
 	// What the user has not chosen stays null.
-	if sizes.Total > 0 {
-		c.Total = &sizes.Total
-	}
+	c.Total = optional.NonZero(sizes.Total)
 	if sizes.Duration > 0 {
 		c.DurationNs = new(int64(sizes.Duration))
 	}

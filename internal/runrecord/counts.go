@@ -1,6 +1,10 @@
 package runrecord
 
-import "encoding/json"
+import (
+	"encoding/json"
+
+	"felix/internal/optional"
+)
 
 // plainCounts is Counts without its JSON methods, which would call themselves.
 type plainCounts Counts
@@ -29,15 +33,7 @@ func (c *Counts) UnmarshalJSON(text []byte) error {
 		return err
 	}
 	c.ExpectedUnknown = n.Expected == nil
-	for _, m := range []struct {
-		to   *int64
-		from *int64
-	}{{&c.Expected, n.Expected}, {&c.Lost, n.Lost}, {&c.Unaccounted, n.Unaccounted}} {
-		*m.to = 0
-		if m.from != nil {
-			*m.to = *m.from
-		}
-	}
+	c.Expected, c.Lost, c.Unaccounted = optional.OrZero(n.Expected), optional.OrZero(n.Lost), optional.OrZero(n.Unaccounted)
 	return nil
 }
 
@@ -47,4 +43,13 @@ func (c Counts) Known(n int64) *int64 {
 		return nil
 	}
 	return &n
+}
+
+// OfAllCauses adds up counts by cause, such as Refused and Failed.
+func OfAllCauses(byCause map[string]int64) int64 {
+	var total int64
+	for _, n := range byCause {
+		total += n
+	}
+	return total
 }

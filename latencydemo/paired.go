@@ -50,7 +50,8 @@ func (f figure) compare(pairs []verdict.Pair) runrecord.PairedMetric {
 		return m
 	}
 	ratio, iv, _ := stat.PairedRatio(logs, cells.Confidence)
-	m.Ratio, m.Low, m.High, m.Coverage = optional.Number(ratio), optional.Number(iv.Low), optional.Number(iv.High), optional.Number(iv.Coverage)
+	m.Ratio = optional.Number(ratio)
+	m.Low, m.High, m.Coverage = optional.Number(iv.Low), optional.Number(iv.High), optional.Number(iv.Coverage)
 	m.Case, m.Probe = optional.Number(stat.Median(ofCase)), optional.Number(stat.Median(ofProbe))
 	m.CaseSpread, m.ProbeSpread = optional.Number(stat.Spread(ofCase)), optional.Number(stat.Spread(ofProbe))
 	return m

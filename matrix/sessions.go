@@ -256,11 +256,11 @@ func printOutcomes(s *runrecord.Session, stdout, stderr io.Writer) error {
 
 // buildText names the commit of a build, and the digests of the whole source tree and of the measuring code in it.
 func buildText(b *runrecord.Build) string {
-	text := "commit " + phrase.ShortHash(optional.Or(b.Commit, "unknown"))
+	text := "commit " + phrase.ShortHash(optional.Text(b.Commit))
 	if optional.OrZero(b.Dirty) { // built with uncommitted changes
 		text += " DIRTY"
 	}
-	return text + " tree " + phrase.ShortHash(optional.Or(b.TreeDigest, "unknown")) + " bench " + phrase.ShortHash(optional.Or(b.BenchDigest, "unknown"))
+	return text + " tree " + phrase.ShortHash(optional.Text(b.TreeDigest)) + " bench " + phrase.ShortHash(optional.Text(b.BenchDigest))
 }
 
 // writeTable prints a table of the session's results. A row is a cell: all trials of one benchmark case. Records that cannot be

@@ -133,7 +133,8 @@ func groupKey(r *runrecord.Record, configDigest uint64) string {
 	}
 	build := &r.Build
 	add(r.Kind, optional.OrZero(r.Arm), r.Case.Key, strconv.FormatInt(r.Case.SendWindow, 10), r.Host.Fingerprint, string(r.Lossless),
-		optional.OrZero(build.Commit), optional.OrZero(build.TreeDigest), optional.OrZero(build.BinarySHA256), optional.OrZero(build.QuicGo), build.Go,
+		optional.OrZero(build.Commit), optional.OrZero(build.TreeDigest), optional.OrZero(build.BinarySHA256),
+		optional.OrZero(build.QuicGo), build.Go,
 		strconv.FormatBool(optional.OrZero(build.Dirty)), strconv.FormatBool(build.Race),
 		strconv.FormatBool(build.Optimized), strconv.FormatBool(build.Coverage), strconv.FormatUint(configDigest, 16))
 	if r.BenchBuild != nil { // another binary than the measured one drove the trial

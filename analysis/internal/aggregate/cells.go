@@ -57,8 +57,10 @@ var cellColumns = slices.Concat(
 			func(c cell) string { return joined(counted(c.Reasons)) }),
 		boolean("publishable", "whether n >= 5, all trials are valid, none is noisy, spread < 1.5, and marks is empty",
 			func(c cell) bool { return c.Publishable }),
-		text("marks", "reasons not to publish the figures, joined by semicolons", func(c cell) string { return cells.JoinMarks(c.Marks, "; ") }),
-		text("caveats", "remarks to publish with the figures, joined by semicolons", func(c cell) string { return cells.JoinMarks(c.Caveats, "; ") }),
+		text("marks", "reasons not to publish the figures, joined by semicolons",
+			func(c cell) string { return cells.JoinMarks(c.Marks, "; ") }),
+		text("caveats", "remarks to publish with the figures, joined by semicolons",
+			func(c cell) string { return cells.JoinMarks(c.Caveats, "; ") }),
 		maybeNumber("of_relay", "ratio",
 			"main figure divided by that of the relay probe with the same payload, batch, fanout and topology in the same session; "+
 				"latencies are divided by half the round trip of the echo-relay",

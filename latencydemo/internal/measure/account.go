@@ -122,7 +122,8 @@ func accountOf(r ReceiverResult, senders []SenderResult, reported Reported) Subs
 		exact = exact && p.Untracked == 0
 	}
 	a.Lost = a.Expected - a.Delivered
-	dropped := optional.OrZero(a.Dropped.Ingress) + optional.OrZero(a.Dropped.Subscriber) + optional.OrZero(a.Dropped.Writer) + optional.OrZero(a.Dropped.Client)
+	dropped := optional.OrZero(a.Dropped.Ingress) + optional.OrZero(a.Dropped.Subscriber) +
+		optional.OrZero(a.Dropped.Writer) + optional.OrZero(a.Dropped.Client)
 	a.Unaccounted = a.Lost - dropped - optional.OrZero(a.Discarded)
 	if !exact {
 		a.Unexpected = max(0, -a.Lost) // at least so many

@@ -18,7 +18,6 @@ import (
 // difference between their results.
 var benchPackages = []string{
 	"internal/alarm",
-	"internal/fifo",
 	"internal/host",
 	"internal/optional",
 	"internal/runrecord",

@@ -127,7 +127,7 @@ var packageGroups = []struct {
 	{"net", Sockets}, {"golang.org/x/net", Sockets},
 	{"github.com/quic-go", QUIC},
 	{"felix/broker", Broker}, {"felix/client", Client}, {"felix/internal/transport", Transport}, {"felix/internal/wire", Wire},
-	{"felix/internal/fifo", ""}, // counts for its caller
+	{"felix/internal/fifo", ""}, // counts for its caller, the broker or the client
 	{"felix", Bench},
 }
 

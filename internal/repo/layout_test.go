@@ -99,7 +99,7 @@ var packageRules = []packageRule{
 	// The only package that uses both broker and client. It needs wire for the types that both use, and broker for its
 	// counters.
 	{path: "latencydemo/internal/trial", floor: assembly, quic: true, imports: []string{
-		"internal/subprocess", "internal/fifo", "internal/alarm", "internal/link",
+		"internal/subprocess", "internal/alarm", "internal/link",
 		"broker", "broker/service", "client", "internal/transport", "internal/wire", "internal/settings",
 		"latencydemo/internal/cluster", "latencydemo/internal/measure", "latencydemo/internal/probe", "latencydemo/internal/system", "internal/host", "internal/runrecord", "internal/workload", "internal/build",
 		"internal/cli", "presets"}},

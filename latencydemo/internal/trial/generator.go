@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"felix/internal/alarm"
-	"felix/internal/fifo"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/system"
@@ -30,8 +29,8 @@ type generator struct {
 
 	shapes  []batchShape // one for each message size of the case
 	current currentBatch
-	fill    func([][]byte)          // the method write; kept here because a method value would be one allocation a batch
-	pending fifo.Queue[outstanding] // publishes whose outcome is not known yet
+	fill    func([][]byte) // the method write; kept here because a method value would be one allocation a batch
+	pending fifo           // publishes whose outcome is not known yet
 
 	alarm *alarm.Alarm // for sleepUntil; each phase opens a new one
 
@@ -90,7 +89,7 @@ func newGenerator(
 // ctx bounds the waiting too.
 func (g *generator) run(ctx context.Context, phase measure.Phase, lim limit) error {
 	err := g.publish(ctx, g.caseIn(phase), lim)
-	for g.pending.Len() > 0 {
+	for g.pending.len() > 0 {
 		g.settleOldest(ctx)
 	}
 	return err
@@ -139,7 +138,7 @@ func (g *generator) publish(ctx context.Context, c workload.Case, lim limit) err
 				return nil // stopped before the batch was due
 			}
 		}
-		for c.Load == workload.LoadClosed && g.pending.Len() >= g.plan.Inflight {
+		for c.Load == workload.LoadClosed && g.pending.len() >= g.plan.Inflight {
 			if !g.settleOldest(ctx) {
 				return ctx.Err()
 			}
@@ -163,7 +162,7 @@ func (g *generator) publish(ctx context.Context, c workload.Case, lim limit) err
 		}
 		last = sent
 		published += int64(len(sizes))
-		for g.pending.Len() > 0 && !g.pending.Front().ack.At().IsZero() { // its outcome is known, so this does not wait
+		for g.pending.len() > 0 && !g.pending.front().ack.At().IsZero() { // its outcome is known, so this does not wait
 			g.settleOldest(ctx)
 		}
 	}
@@ -186,7 +185,7 @@ func (g *generator) send(ctx context.Context, sizes []int, acks workload.Acks) e
 	if took := now - b.sent; took > blockedCall {
 		g.blocked += took
 	}
-	g.pending.Push(outstanding{ack, b.stamped, acks != workload.AcksNone})
+	g.pending.push(outstanding{ack, b.stamped, acks != workload.AcksNone})
 	return nil
 }
 
@@ -202,8 +201,9 @@ func (g *generator) write(payloads [][]byte) {
 // settleOldest waits for the outcome of the oldest pending publish and records it. It returns false if ctx ended the wait.
 // That publish then counts as failed.
 func (g *generator) settleOldest(ctx context.Context) bool {
-	o := g.pending.Pop()
+	o := *g.pending.front() // a copy, because pop clears the original
 	err := o.ack.Wait(ctx)
+	g.pending.pop()
 	if err != nil {
 		if failed, ok := errors.AsType[*system.PublishError](err); ok && failed.Refused {
 			g.sender.Refused(o.batch, failed.Cause)
@@ -259,4 +259,31 @@ type outstanding struct {
 	ack      system.Ack
 	batch    measure.Batch
 	wantsAck bool
+}
+
+// fifo is a queue of pending publishes. It reuses its array, so that a steady flood does not allocate.
+// It is not the queue of broker and client: whoever tunes that one must not change the code that measures it.
+type fifo struct {
+	items []outstanding
+	head  int
+}
+
+func (f *fifo) len() int            { return len(f.items) - f.head }
+func (f *fifo) front() *outstanding { return &f.items[f.head] }
+
+func (f *fifo) push(o outstanding) {
+	if f.head > 0 && len(f.items) == cap(f.items) {
+		n := copy(f.items, f.items[f.head:])
+		clear(f.items[n:])
+		f.items, f.head = f.items[:n], 0
+	}
+	f.items = append(f.items, o)
+}
+
+func (f *fifo) pop() {
+	f.items[f.head] = outstanding{}
+	f.head++
+	if f.head == len(f.items) {
+		f.items, f.head = f.items[:0], 0
+	}
 }

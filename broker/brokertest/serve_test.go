@@ -41,6 +41,7 @@ func TestServeKeepsWhatItHasAccepted(t *testing.T) {
 		if err := b.Serve(ended, l); !errors.Is(err, context.Canceled) {
 			t.Fatalf("Serve = %v, want context.Canceled", err)
 		}
+		time.Sleep(time.Millisecond) // the handshake needs a processor too
 	}
 	if got := b.Stats().Connections; got != 1 {
 		t.Errorf("the broker serves %d connections, want 1", got)

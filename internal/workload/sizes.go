@@ -210,9 +210,17 @@ func parseSendWindow(text string) (int64, error) {
 }
 
 func parseBool(text string) (bool, error) {
-	var on toggle
-	err := on.Set(text)
-	return bool(on), err
+	on, err := strconv.ParseBool(text)
+	if err != nil {
+		return false, errors.New("want true or false")
+	}
+	return on, nil
 }
 
-func parseSeed(text string) (uint64, error) { return strconv.ParseUint(text, 10, 64) }
+func parseSeed(text string) (uint64, error) {
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil || strconv.FormatUint(n, 10) != text { // 010 could mean 8 or 10
+		return 0, errors.New("want a whole number, at least 0")
+	}
+	return n, nil
+}

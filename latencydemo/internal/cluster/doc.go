@@ -18,8 +18,9 @@ type Hello struct {
 	Part string `json:"part"` // what this connection is for
 	Host Host   `json:"host"`
 	// Task names what the rank was started for, and Build the program. Rank 0 compares them with its own.
-	Task  string `json:"task"`
-	Build string `json:"build"`
+	Task   string `json:"task"`
+	Build  string `json:"build"`
+	Commit string `json:"commit"` // of the program; "" if unknown
 }
 
 // Host says where a rank runs.

@@ -12,6 +12,7 @@ import (
 
 	"felix/broker/service"
 	"felix/internal/host"
+	"felix/internal/optional"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/cluster"
 )
@@ -80,6 +81,7 @@ func (p *Plan) hello() (cluster.Hello, error) {
 	h := cluster.Hello{
 		Rank: c.Rank, Host: cluster.Host{Name: c.Host, Machine: service.Machine()},
 		Task: hex.EncodeToString(digest[:]), Build: runtime.GOOS + "/" + runtime.GOARCH,
+		Commit: optional.OrZero(identify().Commit),
 	}
 	if cpus, err := host.Affinity(); err == nil {
 		h.Host.CPUs = workload.FormatCPUs(cpus)

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"felix/internal/cli"
+	"felix/internal/phrase"
 	"felix/latencydemo/internal/cluster"
 	"felix/latencydemo/internal/measure"
 )
@@ -118,6 +119,9 @@ func (r *ranks) checkHello(h cluster.Hello) error {
 		return fmt.Errorf("--rank %d: want 1 to %d", h.Rank, len(r.Layout)-1)
 	case h.Build != r.self.Build && itsPlatform == myPlatform: // another platform needs another build
 		return fmt.Errorf("rank %d runs another build of latencydemo", h.Rank)
+	case h.Commit != r.self.Commit && h.Commit != "" && r.self.Commit != "":
+		return fmt.Errorf("rank %d runs commit %s of latencydemo, not %s",
+			h.Rank, phrase.ShortHash(h.Commit), phrase.ShortHash(r.self.Commit))
 	case h.Task != r.self.Task || !slices.Contains(r.connNames(h.Rank), h.Part):
 		return fmt.Errorf("rank %d has other flags or settings: start all ranks with the same ones, "+
 			"and change only --rank", h.Rank)

@@ -21,3 +21,16 @@ func TestSecondProcessOfARank(t *testing.T) {
 		t.Errorf("the second process got %v", err)
 	}
 }
+
+// Another platform needs another binary. It must still have the same commit, or the ranks may misunderstand each other.
+func TestRankOfAnotherPlatform(t *testing.T) {
+	r := &ranks{Cluster: &Cluster{Layout: LayoutFor(2)}, others: []*member{{rank: 1}}, conns: map[string]*cluster.Conn{}}
+	h := cluster.Hello{Rank: 1, Part: rankName(1), Host: cluster.Host{Name: "alpha"}}
+	r.self.Build, r.self.Commit, h.Build = "linux/amd64 01", "abc", "linux/arm64 02"
+	for commit, admitted := range map[string]bool{"abc": true, "": true, "def": false} {
+		h.Commit = commit
+		if err := r.checkHello(h); (err == nil) != admitted {
+			t.Errorf("commit %q: error %v", commit, err)
+		}
+	}
+}

@@ -62,8 +62,9 @@ type Flow struct {
 	// RejectedMsgs counts messages that were refused: their stream does not exist, the client has
 	// no permission, or they were acked and found no room at checkpoint 3 or 4.
 	RejectedMsgs uint64 `json:"rejected_msgs"`
-	// IngressDroppedMsgs counts unacked messages that found no room at checkpoint 3 or 4, and
-	// messages whose connection ended while they waited there. Stats.Ingress has them by reason.
+	// IngressDroppedMsgs counts messages that the broker dropped before they reached their stream.
+	// Either its publish queues were full and the publisher had asked for no ack, or the connection
+	// ended while they waited for room. Stats.Ingress has them by reason.
 	IngressDroppedMsgs uint64 `json:"ingress_dropped_msgs"`
 	PublishedMsgs      uint64 `json:"published_msgs"` // messages that were given an offset
 	QueuedMsgs         uint64 `json:"queued_msgs"`    // deliveries that entered a subscriber queue

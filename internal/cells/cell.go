@@ -15,12 +15,6 @@ import (
 	"felix/internal/workload"
 )
 
-// A cell needs at least MinTrials valid trials and a spread below MaxSpread to be published. The marks name all conditions.
-const (
-	MinTrials = 5
-	MaxSpread = 1.5 // of the main figure: its 90th percentile over its 10th
-)
-
 // Confidence is the level of all intervals.
 const Confidence = 0.95
 
@@ -111,34 +105,6 @@ const (
 	Invalid     Outcome = "invalid"
 	Failed      Outcome = "failed"
 	Interrupted Outcome = "interrupted"
-)
-
-// Mark is a short remark on a cell's quality, as the table prints it.
-type Mark string
-
-// These marks forbid publishing.
-const (
-	MarkFew        Mark = "n<5" // fewer than MinTrials
-	MarkInvalid    Mark = "invalid"
-	MarkFailed     Mark = "failed"
-	MarkNoisy      Mark = "noisy"
-	MarkSpread     Mark = "spread"     // a spread of MaxSpread or more, or unknown
-	MarkMissing    Mark = "missing"    // a valid trial lacks the main figure
-	MarkUndersized Mark = "undersized" // too short for a rate: it shows how fast buffers fill
-	MarkPerturbed  Mark = "perturbed"  // something slowed the trials down, such as a profiler
-	MarkBuild      Mark = "build"      // built with -race, with coverage or without optimisation
-)
-
-// These caveats don't forbid publishing. They are printed with the figure.
-const (
-	CaveatCapped      Mark = "capped" // a trial reached the limit on deliveries before its planned end
-	CaveatDirty       Mark = "dirty"  // the source had changes that are in no commit
-	CaveatNoBuild     Mark = "build?" // the measured source is unknown
-	CaveatNoise       Mark = "noise?" // the noise of the machine is unknown
-	CaveatInterrupted Mark = "interrupted"
-	CaveatSizes       Mark = "sizes" // the cell mixes trials of different sizes (--total, --duration, …)
-	CaveatRange       Mark = "range" // a trial is Uncalibrated
-	CaveatLink        Mark = "link"  // a trial has SlowLink
 )
 
 // CaseID returns a text that is the same for all cells of one case, whatever their build, host and settings.

@@ -164,7 +164,8 @@ func (c *comparison) pair(index int) *verdict.Pair {
 	return &c.pairs[i]
 }
 
-// singleTrials returns the cases of trials without a partner. It takes the same trials as the tables of analysis.
+// singleTrials groups trials that were not measured in pairs by what they measured. Each group becomes a comparison that has
+// only a head, and so gives an absolute figure. It takes the same trials as the tables of analysis.
 func singleTrials(records []*runrecord.Record) ([]comparison, error) {
 	byID := map[string]*runrecord.Record{}
 	for _, r := range records {

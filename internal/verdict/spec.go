@@ -102,8 +102,8 @@ func (s *Spec) MinPairs(tests int) int {
 	return n
 }
 
-// CheckFeasible checks whether a gate with this many tests can ever fail. If it cannot, the error says how many pairs the last
-// look needs. The spec must come from Resolve.
+// CheckFeasible returns an error if the gate measures too few pairs to ever prove a regression. The error says how many it needs.
+// tests is the number of figures that the gate judges: more figures need more pairs. The spec must come from Resolve.
 func (s *Spec) CheckFeasible(tests int) error {
 	if tests < 1 {
 		return errors.New("nothing to judge: no metric")

@@ -1,10 +1,8 @@
 package cells
 
 import (
-	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
-	"felix/internal/workload"
 )
 
 // summarise computes the counts, figures and marks of the cell from its trials. MixedSizes tells that some of them ran with
@@ -97,60 +95,4 @@ func (c *Cell) markSlowTrials() {
 		x, ok := t.Value(c.Main.Metric)
 		t.Slow = ok && c.Main.Metric.Speed(x) < limit
 	}
-}
-
-// setMarks decides whether the cell may be published. Each mark forbids it. Caveats only go along with the figure.
-func (c *Cell) setMarks(mixedSizes bool) {
-	var undersized, capped, unknownNoise, uncalibrated, slowLink bool
-	for i := range c.Trials {
-		t := &c.Trials[i]
-		if !t.Used() {
-			continue
-		}
-		undersized = undersized || t.SizeGrade == workload.GradeUndersized || t.SizeGrade == workload.GradeBufferAbsorbed
-		capped = capped || t.SizeGrade == workload.GradeCapped
-		unknownNoise = unknownNoise || t.Noise == ""
-		uncalibrated = uncalibrated || t.Uncalibrated
-		slowLink = slowLink || t.SlowLink
-	}
-	steady := c.Main.Spread < MaxSpread // false for NaN, so that an unknown spread gets the mark too
-	build := &c.Build
-	c.Marks = marksThatApply(
-		markIf{MarkFew, c.N < MinTrials},
-		markIf{MarkInvalid, c.Invalid > 0},
-		markIf{MarkFailed, c.Failed > 0},
-		markIf{MarkNoisy, c.Noisy > 0},
-		markIf{MarkSpread, c.Main.N >= 2 && !steady}, // a single trial has no spread
-		markIf{MarkMissing, c.Main.N < c.N},
-		markIf{MarkUndersized, undersized},
-		markIf{MarkPerturbed, len(c.Perturbed) > 0},
-		markIf{MarkBuild, len(DistortingFlags(build)) > 0},
-	)
-	c.Caveats = marksThatApply(
-		markIf{CaveatCapped, capped},
-		markIf{CaveatDirty, optional.OrZero(build.Dirty)},
-		markIf{CaveatNoBuild, build.TreeDigest == nil},
-		markIf{CaveatNoise, unknownNoise},
-		markIf{CaveatInterrupted, c.Interrupted > 0},
-		markIf{CaveatSizes, mixedSizes},
-		markIf{CaveatRange, uncalibrated},
-		markIf{CaveatLink, slowLink},
-	)
-	c.Publishable = len(c.Marks) == 0
-}
-
-// markIf is a mark that a cell gets if a condition is true.
-type markIf struct {
-	mark      Mark
-	condition bool
-}
-
-func marksThatApply(list ...markIf) []Mark {
-	var out []Mark
-	for _, m := range list {
-		if m.condition {
-			out = append(out, m.mark)
-		}
-	}
-	return out
 }

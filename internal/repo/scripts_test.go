@@ -31,7 +31,6 @@ func TestScriptsCISteps(t *testing.T) {
 		"tidy":     "go mod tidy -diff",
 		"format":   "scripts/gofmt",
 		"vet":      "go vet ./...",
-		"cross":    "scripts/cross",
 		"lint":     ".bin/golangci-lint run ./...",
 		"stats":    "scripts/tool benchstat",   // without benchstat, a test of the exports is skipped
 		"nats":     "scripts/tool nats-server", // without the servers, tests of other systems are skipped

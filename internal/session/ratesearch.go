@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"felix/internal/host"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -30,7 +31,7 @@ type CapacityFound struct {
 	Low, High float64 // the 95 % interval of the limit; 0 = lower or higher than all rates that were tried
 	Exact     bool    // the interval is at most 5 % wide, so the search ends
 	Trials    int     // without interrupted ones
-	Disturbed int     // trials that broke the promise while other programs used much of the machine
+	Disturbed int     // trials that broke the promise while others used much of the machine, or made it pause
 
 	next float64 // rate of the next trial
 }
@@ -73,7 +74,7 @@ func (c *Capacity) Found(done []Done) CapacityFound {
 		kept := c.Kept(r)
 		if kept {
 			keptRates = append(keptRates, r.Case.Rate)
-		} else if r.Host.Noise != nil && r.Host.Noise.Grade == string(host.Contaminated) {
+		} else if disturbed(r) {
 			f.Disturbed++
 		}
 		c.learn(p, r, kept)
@@ -118,22 +119,34 @@ const (
 	caughtUpAbove   = 0.3 // broken, but the messages caught up afterwards
 )
 
+// Steal is the share of time in which the host of a virtual machine ran other machines. It comes in pauses, and near the
+// limit one pause breaks the promise. A pause of 100 ms on one of two processors is a steal of only 3 % in a trial of 1.5 s.
+const (
+	brokenPerSteal = 20   // each percent of steal breaks 20 % of the trials near the limit
+	stealOfPause   = 0.02 // from this steal on, a trial is reported as disturbed
+)
+
 // learn updates p, the probabilities of the limits, with the result of a trial.
 func (c *Capacity) learn(p []float64, r *runrecord.Record, kept bool) {
+	others, steal := noiseOf(r)
 	// How likely this result is for a trial below the limit, and for one above it.
-	below, above := 1-brokenByOthers(r), keptAbove
+	below, above := 1-brokenBelow, keptAbove
 	enough := r.Case.Rate // if the limit is at least this, the trial counts as below it
 	if !kept {
 		const caughtUp, hardlyHigher = 1.05, 1.03 // factors between two rates
-		below, above = 1-below, 1-above
+		below, above = min(brokenBelow+others+steal, mostBrokenBelow), 1-keptAbove
 		arrived := arrivalRate(r)
-		if arrived > r.Case.Rate*caughtUp {
+		// A pause of either the broker's processor or the clients' stops the messages, so steal counts twice.
+		couldCarry := arrived * (hardlyHigher + others + 2*steal)
+		switch {
+		case arrived > r.Case.Rate*caughtUp:
 			// The messages arrived faster than they were published, so they caught up after a pause. The system can carry
 			// the rate, and something else has broken the promise, probably another program.
 			above = caughtUpAbove
-		} else if arrived > 0 {
-			// The system carried no more than this. So the limit is hardly higher, apart from what other programs took.
-			enough = min(enough, arrived*(hardlyHigher+brokenByOthers(r)-brokenBelow))
+		case arrived > 0 && couldCarry < r.Case.Rate:
+			enough = couldCarry // even on a quiet machine, the system would have fallen behind
+		default: // a pause alone may have broken the promise
+			below = min(brokenBelow+others+brokenPerSteal*steal, mostBrokenBelow)
 		}
 	}
 	for i := range p {
@@ -149,18 +162,18 @@ func (c *Capacity) learn(p []float64, r *runrecord.Record, kept bool) {
 	}
 }
 
-// brokenByOthers returns how likely a trial below the limit breaks the promise. The more of the machine other programs used,
-// the likelier it is.
-func brokenByOthers(r *runrecord.Record) float64 {
-	likely := brokenBelow
+// noiseOf returns the shares of the machine that other programs and other virtual machines used in a trial; 0 if unknown.
+func noiseOf(r *runrecord.Record) (others, steal float64) {
 	if n := r.Host.Noise; n != nil {
-		for _, share := range []*float64{n.OthersCPU, n.Steal} {
-			if share != nil {
-				likely += *share
-			}
-		}
+		return optional.OrZero(n.OthersCPU), optional.OrZero(n.Steal)
 	}
-	return min(likely, mostBrokenBelow)
+	return 0, 0
+}
+
+// disturbed reports whether others used much of the machine during a trial, or made it pause.
+func disturbed(r *runrecord.Record) bool {
+	_, steal := noiseOf(r)
+	return steal >= stealOfPause || r.Host.Noise != nil && r.Host.Noise.Grade == string(host.Contaminated)
 }
 
 // arrivalRate returns the highest rate at which the messages of a trial arrived for a longer time, in messages/s of all

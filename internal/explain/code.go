@@ -16,6 +16,8 @@ type Code struct {
 	Functions []Function `json:"functions"` // that certainly changed, the largest change first
 	// Detectable is the smallest change of a function that is usually found.
 	Detectable Number `json:"detectable"`
+	// Unprofiled are the processes about whose functions nothing is known, such as the server of another project.
+	Unprofiled []string `json:"unprofiled,omitempty"`
 }
 
 // Function is a function whose CPU time changed.
@@ -71,6 +73,20 @@ func code(base, head []Profile) *Code {
 	c.link()
 	c.Detectable = detectable(both)
 	return c
+}
+
+// unprofiled returns the processes that lack a profile on either side.
+func (t *Trials) unprofiled() (names []string) {
+	if len(t.Head) == 0 {
+		return nil
+	}
+	for _, process := range t.Head[0].Processes {
+		isOfProcess := func(p Profile) bool { return p.Process == process.Name }
+		if !slices.ContainsFunc(t.BaseProfiles, isOfProcess) || !slices.ContainsFunc(t.HeadProfiles, isOfProcess) {
+			names = append(names, process.Name)
+		}
+	}
+	return names
 }
 
 // runs returns how many trials the profiles come from. Each trial has one profile of each process.

@@ -17,13 +17,19 @@ func (c *Cell) codeSentences() []string {
 	}
 	unit := cmp.Or(c.unit, "delivery")
 	trials := fmt.Sprintf("n=%d and %d profiled trials", c.Code.BaseRuns, c.Code.HeadRuns)
-	if len(c.Code.Functions) == 0 {
-		return []string{fmt.Sprintf("no function changed for certain; %s us a %s would have been found (%s)",
-			digits(float64(c.Code.Detectable)), unit, trials)}
+	var lines []string
+	where := ""
+	for _, process := range c.Code.Unprofiled {
+		lines = append(lines, "no profile of the process "+process+", so its functions are unknown")
+		where = " in the other processes"
 	}
-	lines := firstFew(c.Code.Functions, func(f *Function) string { return f.sentence(unit) })
-	lines[0] += "; " + trials
-	return lines
+	if len(c.Code.Functions) == 0 {
+		return append(lines, fmt.Sprintf("no function%s changed for certain; %s us a %s would have been found (%s)",
+			where, digits(float64(c.Code.Detectable)), unit, trials))
+	}
+	changed := firstFew(c.Code.Functions, func(f *Function) string { return f.sentence(unit) })
+	changed[0] += "; " + trials
+	return append(changed, lines...)
 }
 
 // sentence describes the change of the function. unit is what the time is related to: a delivery or a MB.

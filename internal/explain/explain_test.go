@@ -306,6 +306,23 @@ func TestProcessProfiledOnOneSide(t *testing.T) {
 	}
 }
 
+// The server of another project cannot be profiled. It had become slower, and the explanation said that no function had changed.
+func TestServerWithoutProfile(t *testing.T) {
+	m := newMachine(9)
+	all := pairs(20, func() *runrecord.Record { return m.latency(nil) }, func() *runrecord.Record { return m.latency(nil) })
+	all.Failed = []runrecord.Metric{runrecord.P50}
+	cost := &cputime.Cost{Spent: cputime.Spent{Samples: 100, CPU: time.Second}}
+	all.BaseProfiles = []explain.Profile{{Process: "clients", Work: 1000, Costs: cputime.Costs{{Function: "f"}: cost}}}
+	all.HeadProfiles = all.BaseProfiles
+	var text bytes.Buffer
+	if err := explain.Explain("base", "head", []explain.Trials{all}).WriteText(&text); err != nil {
+		t.Fatal(err)
+	}
+	if want := "no profile of the process broker"; !strings.Contains(text.String(), want) {
+		t.Errorf("no %q in\n%s", want, &text)
+	}
+}
+
 // A setting of the machine that differs must be named, also if only one of several sysctls does.
 func TestMachinesDiffer(t *testing.T) {
 	m := newMachine(8)

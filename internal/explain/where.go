@@ -17,7 +17,9 @@ func (t *Trials) explain(c *Cell, cells int) {
 		_, c.unit = workOf(t.Head[0])
 	}
 	c.Unequal = t.unequalPromises(c.Base, c.Head)
-	c.Code = code(t.BaseProfiles, t.HeadProfiles)
+	if c.Code = code(t.BaseProfiles, t.HeadProfiles); c.Code != nil {
+		c.Code.Unprofiled = t.unprofiled()
+	}
 	effect := c.mainEffect()
 	stages := t.stages(effect)
 	others := t.quantities()     // CPU times, packets, queues and so on

@@ -9,8 +9,9 @@ import (
 )
 
 // output is a file that gets its name only when it is complete. So a killed process or a full disk never leaves half a
-// table that looks complete. Pipes, devices and stdout ("-") are written directly. A nil *output means that no output is
-// wanted. keep and discard accept it.
+// table that looks complete. Symbolic links, pipes, devices and stdout ("-") are written directly.
+//
+// If the user wants no output, the *output is nil. Its methods keep and discard then do nothing.
 type output struct {
 	path      string
 	stdout    io.Writer
@@ -29,9 +30,9 @@ func openOutput(path string, stdout io.Writer) (*output, error) {
 		return &output{path: "stdout", stdout: stdout}, nil
 	}
 	o := &output{path: path}
-	info, err := os.Stat(path)
-	if err == nil && !info.Mode().IsRegular() { // a pipe or a device, which must not be replaced
-		o.file, err = os.OpenFile(path, os.O_WRONLY, 0)
+	info, err := os.Lstat(path)
+	if err == nil && !info.Mode().IsRegular() { // a link, a pipe or a device, which must not be replaced
+		o.file, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
 	} else {
 		o.temporary = true
 		o.file, err = os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.tmp")

@@ -138,3 +138,26 @@ func self(t *testing.T, root string, args ...string) (*exec.Cmd, *bytes.Buffer) 
 	cmd.Stderr = stderr
 	return cmd, stderr
 }
+
+// An output that was a symbolic link was replaced by a file, and its target stayed as it was. /dev/stdout is such a link, so
+// "--cells /dev/stdout >file" failed, or replaced /dev/stdout if root typed it.
+func TestOutputThroughLink(t *testing.T) {
+	root := filepath.Join(t.TempDir(), "results")
+	writeSamples(t, root)
+	target, link := filepath.Join(t.TempDir(), "cells.csv"), filepath.Join(t.TempDir(), "latest.csv")
+	if err := os.WriteFile(target, bytes.Repeat([]byte("old table\n"), 100_000), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(target, link); err != nil {
+		t.Fatal(err)
+	}
+	if cmd, stderr := self(t, root, "aggregate", "--cells", link); cmd.Run() != nil {
+		t.Fatal(stderr)
+	}
+	if _, err := os.Readlink(link); err != nil {
+		t.Errorf("the link is gone: %v", err)
+	}
+	if text, err := os.ReadFile(target); err != nil || len(text) == 0 || bytes.Contains(text, []byte("old table")) {
+		t.Errorf("the target begins with %.40q, %v; want only the new table", text, err)
+	}
+}

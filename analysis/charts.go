@@ -18,7 +18,7 @@ import (
 
 // The flag --run selects single runs, which are then drawn over time. Its values are ids of runs, or these words.
 const (
-	runsTelling = "telling" // a few runs that tell most
+	runsTelling = "telling" // a typical run of the highest rate, and runs that were slow or lost messages
 	runsMedian  = "median"  // the most typical run of each cell, which holds the runs of one case
 	runsSlowest = "slowest" // the slowest run of each cell
 	runsNone    = "none"

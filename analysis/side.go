@@ -58,12 +58,12 @@ func readSide(label string, found load.Found, say load.Say) (compare.Side, error
 	return side, err
 }
 
-// readSideInto is readSide with a grouper of the caller, which decides whether histograms are kept. It passes each trial that
-// counts to each. It returns no error if there is none.
+// readSideInto is readSide for callers that need more than the cells. Their grouper may keep histograms, and visit is called
+// with the record of every trial. A session without trials is no error here.
 func readSideInto(
-	g *cells.Grouper, label string, found load.Found, each func(*load.Record), say load.Say,
+	g *cells.Grouper, label string, found load.Found, visit func(*load.Record), say load.Say,
 ) (compare.Side, error) {
-	side, err := readCells(g, found.Session, each, say)
+	side, err := readCells(g, found.Session, visit, say)
 	if err != nil {
 		return side, fmt.Errorf("%s: %w", label, err)
 	}
@@ -78,11 +78,11 @@ func readSideInto(
 	return side, nil
 }
 
-// readCells reads the trials of a session, passes them to each, and groups them into cells. The side has no label yet.
-func readCells(g *cells.Grouper, s *runrecord.Session, each func(*load.Record), say load.Say) (compare.Side, error) {
+// readCells reads the trials of a session, groups them into cells, and calls visit with each record. The side has no label yet.
+func readCells(g *cells.Grouper, s *runrecord.Session, visit func(*load.Record), say load.Say) (compare.Side, error) {
 	sessions := []*runrecord.Session{s}
 	err := readSessions(sessions, func(r *load.Record) error {
-		each(r)
+		visit(r)
 		g.Add(r.Record)
 		return nil
 	}, say)

@@ -31,7 +31,7 @@ type Broker struct {
 	PublishQueueWait  int   `key:"publish_queue_wait_timeout_ms" env:"FELIX_PUBLISH_QUEUE_WAIT_MS" default:"2000" unit:"ms" min:"1" max:"3600000" help:"checkpoints 3 and 4 together: how long an acked publish may wait for room (with ack_on_commit)"`
 	PubInflightBytes  int64 `key:"pub_inflight_bytes" env:"FELIX_BROKER_PUBLISH_INFLIGHT_BYTES" default:"64MiB" unit:"bytes" min:"1" help:"checkpoint 3: bytes admitted over all connections; each tenant has a share"`
 	PubConnInflight   int64 `key:"pub_conn_inflight_bytes" env:"FELIX_BROKER_PUBLISH_CONN_INFLIGHT_BYTES" default:"16MiB" unit:"bytes" min:"1" help:"checkpoint 3: bytes admitted per connection"`
-	PubQueueDepth     int   `key:"pub_queue_depth" env:"FELIX_BROKER_PUB_QUEUE_DEPTH" default:"64" unit:"publishes" min:"1" max:"1048576" help:"checkpoint 4: publishes that each tenant can always queue; the limit for all is this x pub_workers_per_conn"`
+	PubQueueDepth     int   `key:"pub_queue_depth" env:"FELIX_BROKER_PUB_QUEUE_DEPTH" default:"64" unit:"publishes" min:"1" max:"1048576" help:"checkpoint 4: publishes that each tenant can always queue; all tenants together can queue pub_workers_per_conn times as many"`
 	PubWorkersPerConn int   `key:"pub_workers_per_conn" env:"FELIX_BROKER_PUB_WORKERS_PER_CONN" default:"4" unit:"executors" min:"1" max:"1024" help:"executors that process publishes, for all connections together"`
 	CoreShards        int   `key:"core_shards" env:"FELIX_CORE_SHARDS" default:"0" unit:"shards" min:"0" max:"1024" help:"threads, each pinned to a CPU, that run publishes and feeders; 0: none"`
 

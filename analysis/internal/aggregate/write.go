@@ -13,10 +13,11 @@ import (
 // Format is the output format of a table.
 type Format string
 
-// CSV starts with a line of column names and follows RFC 4180, except that lines end with LF. JSON is one document,
-// {"schema", "runs" or "cells": [object, …]}, with one object per line.
 const (
-	CSV  Format = "csv"
+	// CSV starts with a line of column names. It follows RFC 4180, except that lines end with LF.
+	CSV Format = "csv"
+	// JSON is one object with two keys. "schema" names the layout. The other key, "runs" or "cells", holds the list of rows.
+	// Each row is an object on a line of its own.
 	JSON Format = "json"
 )
 

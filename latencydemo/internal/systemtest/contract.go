@@ -30,8 +30,11 @@ func Contract(t *testing.T, name workload.System) {
 		c.Fanout = 3
 		r := Run(t, c, nil)
 		mustBeComplete(t, r)
-		if r.Latency.EndToEnd == nil || r.Latency.AckRTT == nil || r.Promise == nil || r.Promise.Ack == runrecord.AckNone {
-			t.Errorf("latency %+v, promise %+v: want both latencies, and a promise to answer every publish", r.Latency, r.Promise)
+		if r.Latency.EndToEnd == nil || r.Latency.AckRTT == nil {
+			t.Errorf("latency %+v: want that of the messages and that of the acks", r.Latency)
+		}
+		if r.Promise == nil || r.Promise.Ack == runrecord.AckNone {
+			t.Errorf("promise %+v: want a promise to answer every publish", r.Promise)
 		}
 		if _, has := r.Config.System["tls"]; !has {
 			t.Errorf("settings %v: want those of the system", r.Config.System)

@@ -35,6 +35,9 @@ const (
 	ProfiledFile   = "profiled.jsonl"  // trials with CPU profiles, which explain a verdict and are no part of it
 )
 
+// HistogramsFile lies in the directory of a run. It holds its Latency with all histograms, also those that the record lacks.
+const HistogramsFile = "histograms.json"
+
 // Session is a series of trials, which are single measurements, in one directory. The directory holds session.json, the
 // records of the trials, and larger files of single trials.
 type Session struct {

@@ -1,8 +1,11 @@
 package load
 
 import (
+	"encoding/json"
 	"errors"
 	"io/fs"
+	"os"
+	"path/filepath"
 
 	"felix/internal/runrecord"
 )
@@ -33,6 +36,9 @@ func Read(sessions []*runrecord.Session, each func(*Record) error, say Say) (Tal
 		}
 		var refused error // error of each, which ends Read; other errors end only the file
 		t, err := reader.Summaries(s, s.RecordsPath(), func(line int, r *runrecord.Record) error {
+			if err := restoreHistogram(s, r); err != nil {
+				say("run %s: %v: distributions leave this trial out", r.RunID, err)
+			}
 			refused = each(&Record{Record: r, Session: s, Line: line, Cell: cells[r.Case.Key]})
 			return refused
 		})
@@ -50,4 +56,29 @@ func Read(sessions []*runrecord.Session, each func(*Record) error, say Say) (Tal
 		}
 	}
 	return total, nil
+}
+
+// restoreHistogram puts the histogram of the end-to-end latency back into a record that was too large to keep it. This matters
+// because the largest histograms are those with the slowest messages. Sessions that were copied without their files stay as
+// they are.
+func restoreHistogram(s *runrecord.Session, r *runrecord.Record) error {
+	d := r.Latency.EndToEnd
+	if d == nil || d.N == 0 || d.HDR != nil {
+		return nil
+	}
+	text, err := os.ReadFile(filepath.Join(s.RunDir(r.RunID), runrecord.HistogramsFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	var whole runrecord.Latency
+	if err := json.Unmarshal(text, &whole); err != nil {
+		return err
+	}
+	if whole.EndToEnd != nil {
+		d.HDR = whole.EndToEnd.HDR
+	}
+	return nil
 }

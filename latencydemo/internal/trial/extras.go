@@ -22,8 +22,8 @@ type Outcome struct {
 const (
 	connsFile      = "connections.jsonl" // the whole time line of every connection
 	intervalsFile  = "intervals.json"    // the whole series of intervals
-	histogramsFile = "histograms.json"   // of every latency
-	tracesFile     = "traces.jsonl"      // every traced delivery
+	histogramsFile = runrecord.HistogramsFile
+	tracesFile     = "traces.jsonl" // every traced delivery
 )
 
 // connLine is a line of connsFile. It describes one end of a connection.

@@ -2,39 +2,37 @@ package broker
 
 import "time"
 
-// A budget limits the bytes of the publishes that one connection, or one tenant, has in the broker.
-// A publish must fit into both budgets. Its bytes count from when its frame was read until it has
-// been offered to all subscriptions. The ingress admits publishes, and its lock guards all budgets.
+// A budget caps the bytes of in-flight publishes for one connection or one tenant, so that no client
+// can fill the broker's memory. A publish must fit into both budgets. It is in flight from when its
+// frame is read until it has been offered to all subscriptions. All budgets are guarded by ingress.mu.
 //
-// A publish that finds no room waits in a line. Later publishes that fit may overtake the line, but
-// they must not make the first in the line wait longer. So the budget checks whether the first
-// would fit if all overtaking publishes were gone. If it would, no more may overtake. A large
-// publish therefore never starves, and a publish that waits for a stalled stream does not hold up
-// smaller ones.
+// A publish that does not fit waits in a line. Later publishes that do fit may overtake the line, so
+// a publish that waits for a stalled stream does not hold up smaller ones. Overtaking stops as soon
+// as the head of the line would fit without the overtaking bytes, so a large publish never starves.
 type budget struct {
-	max    int64        // the limit of a connection's budget
-	shared *sharedBytes // the limit of a tenant's budget; nil for a connection
-	held   int64
+	max    int64        // limit in bytes; used only for a connection
+	shared *sharedBytes // the limit shared by all tenants; nil for a connection
+	held   int64        // bytes in flight
 
-	line        chain[admissionWait]
-	overtaking  int64  // the held bytes that overtook the first in the line
-	firstNumber uint64 // identifies the first in the line; rises by 1 whenever another becomes first
+	line       chain[admissionWait] // waiting publishes, oldest first
+	overtaking int64                // the part of held that overtook the current head of the line
+	headID     uint64               // identifies the current head of the line; incremented when the head changes
 }
 
 // sharedBytes limits the bytes of all tenants together.
 type sharedBytes struct {
 	max      int64
-	division       // how the tenants share max: each has a share, and borrows what it holds beyond it
-	lent     int64 // borrowed bytes of all tenants
+	division       // splits max into a share per tenant and a common pool to borrow from
+	lent     int64 // bytes that all tenants hold beyond their shares
 	held     int64
-	high     int64 // the highest value of held so far
+	high     int64 // high-water mark of held
 }
 
 // mayTake reports whether a publish that is not in the line may take n bytes now.
 func (b *budget) mayTake(n int64) bool { return b.fits(b.held, n) && b.mayOvertake() }
 
-// mayOvertake reports whether publishes that fit may overtake the line. Overtaking stops when it
-// is the only reason why the first in the line still waits.
+// mayOvertake reports whether publishes that fit may overtake the line. It returns false if only
+// the overtaking bytes keep the head of the line waiting.
 func (b *budget) mayOvertake() bool {
 	first := b.line.first()
 	return first == nil || !b.fits(b.held-b.overtaking, first.bytes())
@@ -52,21 +50,22 @@ func (b *budget) fits(held, n int64) bool {
 	return s.division.fits(held, n, lentToAll)
 }
 
-// take holds n bytes. The caller has checked that they fit. The result is for release: the number
-// of the first in the line, which these bytes overtook, or 0 if the line is empty.
+// take adds n bytes to the budget. The caller has checked that they fit. take returns the headID of the
+// publish that the bytes overtook, or 0 if the line is empty. The caller must pass this value to release.
 func (b *budget) take(n int64) (overtook uint64) {
 	b.addHeld(n)
 	if b.line.n == 0 {
 		return 0
 	}
 	b.overtaking += n
-	return b.firstNumber
+	return b.headID
 }
 
-// release gives back n bytes. overtook is the result of take or grantNext for them.
+// release removes n bytes from the budget. overtook is the value that take or grantNext returned
+// for those bytes.
 func (b *budget) release(n int64, overtook uint64) {
 	b.addHeld(-n)
-	if b.line.n > 0 && overtook == b.firstNumber { // the one they overtook is still first
+	if b.line.n > 0 && overtook == b.headID { // the overtaken publish is still the head of the line
 		b.overtaking -= n
 	}
 }
@@ -88,7 +87,7 @@ func (b *budget) joinLine(a *admissionWait) {
 	b.line.pushBack(a, &a.link)
 }
 
-// leaveLine removes a from the line.
+// leaveLine removes a waiting publish from the line.
 func (b *budget) leaveLine(a *admissionWait) {
 	wasFirst := b.line.first() == a
 	a.link.unlink()
@@ -97,15 +96,15 @@ func (b *budget) leaveLine(a *admissionWait) {
 	}
 }
 
-// changeFirst notes that another publish is the first in the line, or none. Only those that
-// overtake it from now on count.
+// changeFirst records that the head of the line has changed. Nothing has overtaken the new head yet.
 func (b *budget) changeFirst() {
-	b.firstNumber++
+	b.headID++
 	b.overtaking = 0
 }
 
-// grantNext takes the bytes for a waiting publish that now fits, the first one if possible, and
-// removes it from the line. It returns nil if none may go on. overtook is for release, as in take.
+// grantNext finds a waiting publish that now fits, preferring the head of the line. It takes the
+// publish's bytes and removes the publish from the line. It returns nil if no publish can proceed.
+// The caller must pass overtook to release.
 func (b *budget) grantNext() (a *admissionWait, overtook uint64) {
 	first := b.line.first()
 	if first == nil {
@@ -113,7 +112,7 @@ func (b *budget) grantNext() (a *admissionWait, overtook uint64) {
 	}
 	if b.fits(b.held, first.bytes()) {
 		b.leaveLine(first)
-		b.addHeld(first.bytes()) // not take, because the first one overtakes nobody
+		b.addHeld(first.bytes()) // bypass take: the head of the line overtakes nothing
 		return first, 0
 	}
 	if !b.mayOvertake() {
@@ -128,16 +127,16 @@ func (b *budget) grantNext() (a *admissionWait, overtook uint64) {
 	return nil, 0
 }
 
-// An admissionWait is the wait of a client stream whose last publish found no room. Nothing more is
-// read from the stream meanwhile. The ingress's lock guards all fields but admitted.
+// An admissionWait is the state of a client stream whose latest publish is waiting for room. The broker
+// stops reading the stream during the wait. All fields except admitted are guarded by ingress.mu.
 type admissionWait struct {
-	link  link[admissionWait] // in the line of the limit that it waits for
-	batch *batch              // the publish
+	link  link[admissionWait] // entry in the line for limit
+	batch *batch              // the waiting publish
 	lane  *lane               // the queue of the publish's stream
-	limit reason              // what it waits for; reasonNone: it does not wait
+	limit reason              // the limit that is full; reasonNone if no publish is waiting
 	began time.Time           // start of the whole wait
 	since time.Time           // start of the wait for limit
-	// admitted receives a value when the publish was admitted. Its capacity is 1.
+	// admitted receives a value when the publish is admitted. Its capacity is 1.
 	admitted chan struct{}
 }
 
@@ -151,7 +150,7 @@ const (
 	reasonNone      reason = iota // all limits had room
 	reasonConnBytes               // the budget of the connection
 	reasonBytes                   // the budget of the tenant
-	reasonItems                   // the places in the queue
+	reasonItems                   // the number of queued publishes
 	numReasons
 )
 
@@ -177,12 +176,12 @@ var enqueueNames = [...]string{
 	enqueueDrop: "drop", enqueueFail: "fail", enqueueWait: "wait", enqueueBackpressure: "backpressure",
 }
 
-// enqueuePolicy returns the policy for a publish. acked says that the client wants a reply to it.
+// enqueuePolicy returns the policy for a publish. acked is true if the client asked for a reply.
 func (c *Config) enqueuePolicy(acked bool) enqueuePolicy {
 	switch {
 	case c.PubIngressWait:
 		return enqueueBackpressure
-	case !acked: // no reply could tell the client about an error
+	case !acked: // there is no reply that could carry an error
 		return enqueueDrop
 	case c.AckOnCommit:
 		return enqueueWait

@@ -14,21 +14,22 @@ import (
 	"felix/internal/wire"
 )
 
-// Verifier checks whether a token is valid for a tenant. The broker calls Verify once for each QUIC
-// stream, from several goroutines at once. It logs the error and never shows it to the client.
+// A Verifier authenticates clients: it checks that a token is valid for a tenant and returns what
+// the token allows. The broker calls Verify once per QUIC stream, so Verify must be safe for
+// concurrent use. Errors are logged but never shown to the client.
 type Verifier interface {
 	Verify(tenant, token string) (*Grant, error)
 }
 
-// refuseAll is the Verifier of a broker whose Config has none.
+// refuseAll is the default Verifier. It rejects every token.
 type refuseAll struct{}
 
 func (refuseAll) Verify(string, string) (*Grant, error) {
 	return nil, errors.New("the broker has no keys")
 }
 
-// Grant is what a token allows within one tenant. It applies to the QUIC stream that the token
-// authenticated, and stays valid there after the token has expired.
+// A Grant holds the permissions of a token within one tenant. It applies to the QUIC stream that
+// the token authenticated, and remains valid for that stream even after the token expires.
 type Grant struct {
 	tenant string
 	perms  []string
@@ -54,7 +55,8 @@ const (
 	ActionCacheWrite
 )
 
-// actionPrefixes are what permissions for each action begin with. The path follows.
+// actionPrefixes maps each action to the prefix of its permissions. The rest of a permission is the
+// path TENANT/NAMESPACE/STREAM.
 var actionPrefixes = [...]string{
 	ActionPublish:    "stream.publish:stream:",
 	ActionSubscribe:  "stream.subscribe:stream:",
@@ -99,7 +101,7 @@ func matchPath(pattern string, scope wire.Scope) bool {
 const (
 	tokenIssuer   = "felix-auth"
 	tokenAudience = "felix-broker"
-	tokenLeeway   = 60 * time.Second // by how much the clocks of issuer and broker may differ
+	tokenLeeway   = 60 * time.Second // tolerated clock skew between issuer and broker
 )
 
 // claims is the payload of a Felix token.
@@ -109,14 +111,15 @@ type claims struct {
 	Perms    []string `json:"perms"`
 }
 
-// Keyring is a Verifier for EdDSA tokens. It has the public keys of each tenant.
+// Keyring is a Verifier for EdDSA tokens. It holds the public keys of each tenant.
 type Keyring struct {
 	keys   map[string]map[string]ed25519.PublicKey // by tenant, then by key id
 	parser *jwt.Parser
 }
 
-// NewKeyring makes a Keyring of one JWKS document (RFC 7517) for each tenant. It ignores keys other
-// than Ed25519 signature keys. It fails if a document has no such key, or two with the same id (kid).
+// NewKeyring builds a Keyring from one JWKS document (RFC 7517) per tenant; jwks is keyed by
+// tenant. Only Ed25519 signature keys are used. NewKeyring fails if a document has no such key, or
+// has two keys with the same id (kid).
 func NewKeyring(jwks map[string][]byte) (*Keyring, error) {
 	k := &Keyring{
 		keys: make(map[string]map[string]ed25519.PublicKey, len(jwks)),
@@ -173,7 +176,7 @@ func (k *Keyring) Verify(tenant, token string) (*Grant, error) {
 	return NewGrant(tenant, c.Perms), nil
 }
 
-// jwk is one key of a JWKS document. JWKS writes the fields in this order.
+// jwk is one key of a JWKS document. The function JWKS emits the fields in this order.
 type jwk struct {
 	Kty string `json:"kty"`
 	Crv string `json:"crv"`
@@ -193,9 +196,9 @@ func parseJWKS(doc []byte) (map[string]ed25519.PublicKey, error) {
 	}
 	keys := make(map[string]ed25519.PublicKey)
 	for _, j := range set.Keys {
-		ed25519Key := j.Kty == "OKP" && j.Crv == "Ed25519" && (j.Alg == "" || j.Alg == "EdDSA")
+		isEd25519 := j.Kty == "OKP" && j.Crv == "Ed25519" && (j.Alg == "" || j.Alg == "EdDSA")
 		forSignatures := j.Use == "" || j.Use == "sig"
-		if !ed25519Key || !forSignatures {
+		if !isEd25519 || !forSignatures {
 			continue
 		}
 		if j.Kid == "" {
@@ -232,12 +235,13 @@ func JWKS(pub ed25519.PublicKey, kid string) ([]byte, error) {
 	}}})
 }
 
-// MintToken returns a signed token for a tenant. It is valid from now on, for ttl.
+// MintToken returns a signed token that grants perms to a tenant. The token is issued at now and
+// expires after ttl.
 func MintToken(key ed25519.PrivateKey, kid, tenant string, perms []string, now time.Time, ttl time.Duration) (string, error) {
 	if len(key) != ed25519.PrivateKeySize {
 		return "", fmt.Errorf("private key of %d bytes: want %d", len(key), ed25519.PrivateKeySize)
 	}
-	// A map, because jwt.RegisteredClaims would write aud as a list, and the protocol wants a string.
+	// Use a map, because jwt.RegisteredClaims would write aud as a list, and the protocol wants a string.
 	t := jwt.NewWithClaims(jwt.SigningMethodEdDSA, jwt.MapClaims{
 		"iss":   tokenIssuer,
 		"aud":   tokenAudience,

@@ -9,12 +9,14 @@ import (
 	"felix/internal/wire"
 )
 
-// A batch is one published batch of messages, in a pooled buffer with a reference count. The
-// publish frame is read into the buffer, and every subscriber is written from it. A batch never
-// changes after seal, so reading it needs no lock.
+// A batch holds the messages of one publish in a pooled, reference-counted buffer, so that all
+// subscribers can share a single copy. The publish frame is read into the buffer, and the event
+// frames for subscribers are written from it. The messages are immutable after seal and can be read
+// without a lock.
 //
-// Publish frames, and the event frames for subscribers, end with the same tail: the number of
-// payloads, and then each payload behind its length. These numbers have 4 bytes.
+// Sharing the buffer works because both kinds of frame end with the same tail:
+//
+//	count | length 1 | payload 1 | length 2 | payload 2 | ...
 type batch struct {
 	pool *batchPool
 	refs atomic.Int32
@@ -23,40 +25,46 @@ type batch struct {
 	tail        []byte // a slice of buf
 	tailStart   int    // the index of tail in buf
 	count       int    // number of payloads
-	payloadSize int    // bytes of all payloads, without their lengths
+	payloadSize int    // total payload bytes, excluding the length prefixes
 
 	// Set by seal.
-	frame      []byte // a complete event frame: header, perhaps an offset, and tail; a slice of buf
-	hasOffset  bool   // frame has baseOffset
-	baseOffset uint64 // offset of the first payload: its number in the stream
+	frame      []byte // complete event frame (header, optional offset, tail); a slice of buf
+	hasOffset  bool   // whether frame includes baseOffset
+	baseOffset uint64 // sequence number of the first payload in its stream
 
-	// ingress is the state of the publish from its admission until it has been offered to all
-	// subscriptions. It is part of the batch so that a publish allocates nothing. The ingress's
-	// lock guards it.
+	// ingress is the state of the publish from its admission until it has been offered to all subscriptions.
+	// It is embedded in the batch to avoid an allocation per publish. Guarded by the broker's ingress.mu.
 	ingress struct {
-		held         int64   // bytes that it takes from the next two budgets
-		conn, tenant *budget // of its connection and its tenant
+		held         int64   // bytes charged to each of the two budgets
+		conn, tenant *budget // byte budgets of the publisher's connection and tenant
 		// The results of budget.take, for budget.release.
 		connOvertook, tenantOvertook uint64
 
-		slot  slotState      // whether it has a place in the queue of publishes
-		link  link[batch]    // in the lane of its stream, which is a part of that queue
-		waits *admissionWait // the wait of its reader for a place, if it waits
-		ack   deferredAck    // the ack to send after the fan-out
+		slot  slotState      // whether the batch holds a slot in the publish queue
+		link  link[batch]    // entry in the lane, the publish queue of the batch's stream
+		waits *admissionWait // set if the publisher had to wait for a slot
+		ack   deferredAck    // sent once all subscriptions have been offered the batch
 	}
 
-	traced bool   // followed by Config.Trace
-	trace  uint64 // the id that Config.Trace gave it
+	traced bool   // whether Config.Trace sampled this batch
+	trace  uint64 // id assigned by Config.Trace
 }
+
+// Sizes of the integer fields of an event frame.
+const (
+	offsetBytes = 8 // the base offset
+	countBytes  = 4 // the number of payloads
+	lengthBytes = 4 // the length prefix of each payload
+)
 
 // eventHeadBytes is the length of the longest event frame head: a frame header and a base offset.
 // A buffer begins with this much room, so that seal can write the head in front of any tail.
-const eventHeadBytes = wire.HeaderLen + 8
+const eventHeadBytes = wire.HeaderLen + offsetBytes
 
 // body returns the part of the buffer for a publish frame's body of n bytes.
 func (b *batch) body(n int) []byte { return b.buf[eventHeadBytes : eventHeadBytes+n] }
 
-// setTail says that the last tailLen bytes of the body, which has bodyLen bytes, are the tail.
+// setTail marks the last tailLen bytes of a body of bodyLen bytes as the tail.
 func (b *batch) setTail(bodyLen, tailLen, count, payloadSize int) {
 	end := eventHeadBytes + bodyLen
 	b.tailStart = end - tailLen
@@ -64,9 +72,9 @@ func (b *batch) setTail(bodyLen, tailLen, count, payloadSize int) {
 	b.count, b.payloadSize = count, payloadSize
 }
 
-// seal sets the offset of the first payload and completes the event frame, with or without that
-// offset. Its head overwrites what the publish frame had in front of the tail, which is no longer
-// needed. Subscribers that need the other form get a separate head and then the tail.
+// seal turns the publish frame into an event frame in place. It writes the event head, with or
+// without baseOffset, over the bytes in front of the tail, which are no longer needed. Subscribers
+// that need the other form are sent a separate head followed by the tail.
 func (b *batch) seal(baseOffset uint64, hasOffset bool) {
 	b.baseOffset, b.hasOffset = baseOffset, hasOffset
 	start := b.tailStart - wire.EventHeaderLen(hasOffset)
@@ -74,40 +82,41 @@ func (b *batch) seal(baseOffset uint64, hasOffset bool) {
 	b.frame = b.buf[start : b.tailStart+len(b.tail)]
 }
 
-// Each limit of the broker counts a batch by one of the next four sizes.
+// The broker's limits measure a batch in four ways: frameBytes, memoryBytes, bodyBytes and bufferBytes.
 
-// frameBytes is for subscriber queues: the size of the event frame, without an offset.
+// frameBytes returns the size of the event frame without an offset. Subscriber queues count this size.
 func (b *batch) frameBytes() int64 { return int64(wire.HeaderLen + len(b.tail)) }
 
-// batchMemory is what a batch of tiny messages occupies besides its event frame, rounded up: the
-// smallest buffer and the batch itself.
+// batchMemory is the memory overhead of a batch of tiny messages, rounded up: the smallest buffer
+// plus the batch struct.
 const batchMemory = 1024
 
-// memoryBytes is for the memory limit of all subscriptions together. Without batchMemory, unread
-// messages of a few bytes could occupy thirty times the limit.
+// memoryBytes returns the size charged to the memory limit shared by all subscriptions. Without
+// batchMemory, unread messages of a few bytes could occupy thirty times the limit.
 func (b *batch) memoryBytes() int64 { return b.frameBytes() + batchMemory }
 
-// bodyBytes is for the admission of the publish: the size of its frame's body.
+// bodyBytes returns the size of the publish frame's body. Admission counts this size.
 func (b *batch) bodyBytes() int64 { return int64(b.tailStart - eventHeadBytes + len(b.tail)) }
 
-// bufferBytes is for the memory limit of the replay ring. It is the size of the whole buffer, which
-// can be larger than the frame in it.
+// bufferBytes returns the size of the whole buffer, which can exceed the frame in it. The replay
+// ring counts this size.
 func (b *batch) bufferBytes() int64 { return int64(cap(b.buf)) }
 
-// itemsFrom skips the first n payloads and returns the others, with their lengths and their number.
+// itemsFrom skips the first n payloads. It returns the remaining payloads, each with its length
+// prefix, and their count.
 func (b *batch) itemsFrom(n int) (items []byte, count int) {
-	items = b.tail[4:] // without the number of payloads
+	items = b.tail[countBytes:]
 	for range n {
 		length := binary.BigEndian.Uint32(items)
-		items = items[4+length:]
+		items = items[lengthBytes+length:]
 	}
 	return items, b.count - n
 }
 
-// firstPayload must not be called if the batch is empty.
+// firstPayload returns the first payload. The batch must not be empty.
 func (b *batch) firstPayload() []byte {
-	length := binary.BigEndian.Uint32(b.tail[4:])
-	return b.tail[8 : 8+length]
+	length := binary.BigEndian.Uint32(b.tail[countBytes:])
+	return b.tail[countBytes+lengthBytes:][:length]
 }
 
 // nextOffset returns the offset of the next batch's first payload.
@@ -121,7 +130,7 @@ func (b *batch) release() {
 	case n == 0:
 		b.pool.put(b)
 	case n < 0:
-		// The buffer may already be in use for another batch. Going on could mix up messages.
+		// The buffer may already be in use for another batch. Continuing could mix up messages.
 		panic("broker: batch released twice")
 	}
 }
@@ -136,9 +145,10 @@ type batchPool struct {
 // is at most 25 % larger than needed. For example, 64 payloads of 4 KiB with their headers need a
 // little more than 256 KiB, and get 320. With plain powers of two they would get 512.
 const (
-	minClassBits = 9
-	maxClassBits = 31
-	numClasses   = (maxClassBits-minClassBits)*4 + 1
+	minClassBits  = 9
+	maxClassBits  = 31
+	stepsPerPower = 4
+	numClasses    = (maxClassBits-minClassBits)*stepsPerPower + 1
 )
 
 // sizeClass returns the smallest class with buffers of at least n bytes, and the size of its
@@ -149,12 +159,12 @@ func sizeClass(n int) (class, size int) {
 	}
 	exponent := bits.Len(uint(n-1)) - 1
 	power := 1 << exponent // the largest power of two below n
-	step := power / 4
+	step := power / stepsPerPower
 	steps := (n - power + step - 1) / step // from power up to n, rounded up: 1 to 4
-	return (exponent-minClassBits)*4 + steps, power + steps*step
+	return (exponent-minClassBits)*stepsPerPower + steps, power + steps*step
 }
 
-// get returns a batch with room for a body of n bytes and one reference, the caller's.
+// get returns a batch with room for a body of n bytes. The caller owns the only reference.
 func (p *batchPool) get(n int) *batch {
 	p.live.Add(1)
 	class, size := sizeClass(eventHeadBytes + n)

@@ -15,27 +15,26 @@ import (
 	"felix/internal/wire"
 )
 
-// Broker accepts QUIC connections and passes published messages to subscriptions. Make one with
-// New, give it listeners with Serve, end it with Shutdown or Close.
+// Broker accepts QUIC connections and passes published messages to subscriptions. Create a Broker
+// with New, call Serve for each listener, and stop it with Shutdown or Close.
 type Broker struct {
 	cfg       Config
 	startedAt time.Time
 
-	// Never changed after New, so reading them needs no lock.
+	// Immutable after New; read without a lock.
 	streams    map[wire.Scope]*stream
-	streamList []*stream    // the same streams, by id
+	streamList []*stream    // all streams, indexed by id
 	tenants    []*tenantUse // tenants that have a stream
 
-	ingress  *ingress // queues the publishes and fans them out
-	shards   []*shard // see Config.CoreShards; never changed after the first Serve
+	ingress  *ingress // queues publishes and fans them out to the subscriptions
+	shards   []*shard // fan-out threads (Config.CoreShards); immutable after the first Serve
 	cache    *cache
-	warnings warnings // logs what clients do wrong
+	warnings warnings // rate-limited log of client errors
 
 	connLimits *connLimits              // decides which connections may stay open
 	verifier   atomic.Pointer[Verifier] // for new connections
-	// verifying holds one value for each token that is being verified. Its capacity is half of the
-	// processors, because a signature takes some 100 us of CPU: the other half stays free for
-	// clients that have authenticated.
+	// verifying is a semaphore that limits concurrent token verification to half of the processors. Checking
+	// a signature takes about 100 us of CPU, and the other half must stay free for authenticated clients.
 	verifying chan struct{}
 
 	// Memory that all clients share.
@@ -50,20 +49,20 @@ type Broker struct {
 	subscribesAccepted atomic.Uint64
 	subscribesRefused  atomic.Uint64
 
-	stopping  context.Context // ends when Shutdown or Close begins
+	stopping  context.Context // cancelled when Shutdown or Close begins
 	beginStop context.CancelFunc
 	serving   group                    // goroutines that serve connections
 	onStep    atomic.Pointer[stepHook] // set by tests
 
-	mu         sync.Mutex
+	mu         sync.Mutex    // guards the fields below
 	closed     bool          // Shutdown or Close has begun: no new connections are accepted
-	watchEnded chan struct{} // closed when the goroutine of startWatch has ended; nil: never started
+	watchEnded chan struct{} // closed when the watch goroutine exits; nil if it never started
 	open       map[*conn]struct{}
 	liveSubs   map[*subscription]struct{}
-	liveSubIDs map[uint64]int           // how many have this id: clients may choose the same
+	liveSubIDs map[uint64]int           // live subscriptions per id; clients may choose equal ids
 	lastSubID  uint64                   // the last id that nextSubscriptionID has returned
-	endedSubs  chain[endedSubscription] // the latest ones, oldest first
-	past       totals                   // of connections and subscriptions that have ended
+	endedSubs  chain[endedSubscription] // recently ended subscriptions, oldest first
+	past       totals                   // counters of ended connections and subscriptions
 	discarded  uint64                   // deliveries that were discarded since Shutdown or Close began
 }
 
@@ -106,15 +105,14 @@ func New(cfg Config) (*Broker, error) {
 	return b, nil
 }
 
-// SetVerifier replaces Config.Verifier for new connections. Open connections keep the Verifier that
-// they began with, also for new streams.
+// SetVerifier replaces Config.Verifier for new connections. Open connections keep their original
+// Verifier, even for streams that they open later.
 func (b *Broker) SetVerifier(v Verifier) { b.verifier.Store(&v) }
 
 // Config returns the configuration with its defaults filled in.
 func (b *Broker) Config() Config { return b.cfg }
 
-// ErrClosed is the cause with which Shutdown and Close end Serve's wait for connections. No method
-// returns it.
+// ErrClosed is the context cause with which Shutdown and Close interrupt Serve. No method returns it.
 var ErrClosed = errors.New("broker is closed")
 
 // Serve accepts connections from l until Shutdown or Close, and then returns nil. If ctx ends or l
@@ -128,7 +126,7 @@ func (b *Broker) Serve(ctx context.Context, l *transport.Listener) error {
 	defer unhook()
 	b.mu.Lock()
 	if !b.closed {
-		b.startShards() // these do nothing if another Serve has called them
+		b.startShards() // both calls are no-ops after the first Serve
 		b.startWatch()
 	}
 	b.mu.Unlock()
@@ -155,7 +153,7 @@ func (b *Broker) Serve(ctx context.Context, l *transport.Listener) error {
 	}
 }
 
-// startConn starts a goroutine that serves a new connection. It returns quickly, because QUIC
+// startConn starts a goroutine that serves a new connection. It must return quickly, because QUIC
 // queues only 32 new connections for Accept and refuses the rest.
 func (b *Broker) startConn(client *transport.Conn) {
 	c := newConn(b, client)
@@ -169,7 +167,7 @@ func (b *Broker) startConn(client *transport.Conn) {
 		client.Close(transport.CodeShutdown, errShuttingDown.Error())
 		return
 	}
-	// If too many connections have not authenticated, the oldest of them must make room.
+	// If too many connections have not authenticated, the oldest is closed to make room.
 	oldest, why := b.connLimits.add(c)
 	go func() {
 		defer b.serving.done()
@@ -178,7 +176,7 @@ func (b *Broker) startConn(client *transport.Conn) {
 			oldest.closeOverLimit(transport.CodeLimit, why)
 		}
 		c.serve()
-		c.quic.Close(transport.CodeDone, "") // it has ended, but the transport may still be cleaning up
+		c.quic.Close(transport.CodeDone, "") // the connection has ended, but the transport may still be cleaning up
 		b.removeConn(c)
 	}()
 }
@@ -193,13 +191,13 @@ func (b *Broker) removeConn(c *conn) {
 	b.cfg.Logger.Debug("connection ended", "remote", c.remote)
 }
 
-// Shutdown ends the broker in order. It accepts nothing new, fans out the publishes that were read,
-// writes the queue of every subscription and finishes its stream. Then it gives the clients up to a
-// second to read, and closes all connections with transport.CodeShutdown. If ctx leaves too little
-// time, Shutdown discards what is left and returns the error of ctx.
+// Shutdown stops the broker gracefully. It stops accepting connections and requests, fans out the
+// publishes already read, and flushes and finishes the stream of every subscription. It then gives
+// clients up to a second to read, and closes all connections with transport.CodeShutdown. If ctx
+// leaves too little time, Shutdown discards the remaining messages and returns the context's error.
 //
-// discarded is the number of messages that a subscription should have got and did not: messages in
-// its queues or in an unfinished write, and accepted publishes that were not fanned out.
+// discarded counts the lost deliveries: messages in a subscription's queues or in an unfinished
+// write, and messages of accepted publishes that were not fanned out.
 func (b *Broker) Shutdown(ctx context.Context) (discarded uint64, err error) {
 	b.beginStop()
 	b.mu.Lock()
@@ -221,23 +219,27 @@ func (b *Broker) openConns() []*conn {
 	return slices.Collect(maps.Keys(b.open))
 }
 
-// shutdownLinger is how long Shutdown keeps connections open after it has written everything.
-// Closing a connection discards what its peer has received and not read yet, and QUIC does not tell
-// when the peer has read all. The wait ends early when the peers close their connections.
+// shutdownLinger is how long Shutdown keeps connections open after it has written everything. Closing
+// a connection discards data that the peer has received but not yet read, and QUIC does not report
+// when the peer has read everything. The wait ends early if the peers close their connections.
 const shutdownLinger = time.Second
 
-// drain does the work of Shutdown up to the point where the connections can be closed.
+// maxFlushReserve caps the part of Shutdown's deadline that is reserved for flushing subscriptions.
+const maxFlushReserve = 2 * time.Second
+
+// drain finishes the pending publishes and flushes the subscriptions, so that Shutdown can close
+// the connections without losing messages.
 func (b *Broker) drain(ctx context.Context, open []*conn) error {
 	// Stop all connections before waiting for any: a publish of one connection may be blocked by a
 	// subscription of another.
 	for _, c := range open {
 		c.stopReading()
 	}
-	// A client that takes no acks, or a subscriber that does not read, can hold a publish up until
-	// the end. So the last quarter of the time, or 2 s if that is less, is for the subscriptions.
+	// A client that reads no acks, or a subscriber that does not read, can block a publish until the
+	// deadline. Reserve the last quarter of the time, up to maxFlushReserve, for the subscriptions.
 	publishCtx := ctx
-	if end, limited := ctx.Deadline(); limited {
-		reserved := min(2*time.Second, time.Until(end)/4)
+	if end, hasDeadline := ctx.Deadline(); hasDeadline {
+		reserved := min(maxFlushReserve, time.Until(end)/4)
 		var cancel context.CancelFunc
 		publishCtx, cancel = context.WithDeadline(ctx, end.Add(-reserved))
 		defer cancel()
@@ -247,7 +249,7 @@ func (b *Broker) drain(ctx context.Context, open []*conn) error {
 		b.abandonPublishes()
 	}
 	for _, c := range open {
-		c.drainSubscriptions() // all of them must begin before the next loop waits for any
+		c.drainSubscriptions() // start all before the next loop waits for any
 	}
 	for _, c := range open {
 		if err := await(ctx, c.drainSubscriptions()); err != nil {
@@ -258,7 +260,7 @@ func (b *Broker) drain(ctx context.Context, open []*conn) error {
 	defer cancel()
 	for _, c := range open {
 		if await(linger, c.gone) != nil {
-			break // the time is over, for the others too
+			break // the linger time is up for all connections
 		}
 	}
 	return publishErr
@@ -289,7 +291,7 @@ func await(ctx context.Context, done <-chan struct{}) error {
 	}
 }
 
-// Close closes all connections at once, with transport.CodeShutdown, and waits until all their
+// Close closes all connections immediately, with transport.CodeShutdown, and waits until all their
 // goroutines have ended. It discards queued messages and counts them.
 func (b *Broker) Close() error {
 	b.beginStop()
@@ -354,8 +356,7 @@ func (b *Broker) addSubscription(s *subscription) {
 	b.liveSubIDs[s.id]++
 }
 
-// countDiscarded counts the deliveries of an accepted publish that is not fanned out because the
-// broker stops.
+// countDiscarded counts the deliveries lost when an accepted publish is abandoned during shutdown.
 func (b *Broker) countDiscarded(deliveries uint64) {
 	b.mu.Lock()
 	b.discarded += deliveries

@@ -7,7 +7,7 @@ import (
 	"felix/internal/transport"
 )
 
-// Stats returns a snapshot of the statistics. It takes the lock of each subscription for a moment.
+// Stats returns a snapshot of the broker's statistics. It briefly locks each subscription in turn.
 func (b *Broker) Stats() Stats {
 	st := Stats{
 		StartedAt:          b.startedAt,
@@ -31,7 +31,7 @@ func (b *Broker) Stats() Stats {
 		st.Tenants = append(st.Tenants, t.stats())
 	}
 
-	// Checkpoints are the numbered places that limit messages; see the package comment.
+	// Checkpoints are the numbered queues where a message can wait or be dropped.
 	queue := total.queue
 	queue.Number, queue.Name, queue.Policy = 5, "subscriber queue", b.cfg.SubscriberQueuePolicy.String()
 	queue.Bound, queue.BoundBytes = int64(b.cfg.SubscriberQueueCapacity), b.cfg.SubscriberQueueMaxBytes
@@ -39,8 +39,8 @@ func (b *Broker) Stats() Stats {
 	writer.Number, writer.Name, writer.Policy = 6, "writer queue", b.cfg.SubscriberLaneQueuePolicy.String()
 	writer.Bound, writer.BoundBytes = int64(b.cfg.SubscriberLaneQueueDepth), b.cfg.SubscriberEgressMaxBytes
 
-	// A message passes the loops and checkpoints in this order. fillStats has those of the
-	// ingress, and needs st.Streams and st.Tenants.
+	// Wakeups and Checkpoints are listed in the order in which a message passes them. fillStats
+	// adds the ingress entries, and needs st.Streams and st.Tenants to be filled in.
 	st.Wakeups = []Loop{{"stream_read", total.reads}}
 	st.Checkpoints = append(b.ingress.fillStats(&st, b.streamList), queue, writer)
 	st.Wakeups = append(st.Wakeups, Loop{"feeder_step", total.steps}, Loop{"writer_wake", total.wakes}, Loop{"writer_write", total.writes})
@@ -48,8 +48,8 @@ func (b *Broker) Stats() Stats {
 	return st
 }
 
-// fillClientStats sets the connections and subscriptions of st. It returns their totals, including
-// those that have ended.
+// fillClientStats fills in the connection and subscription fields of st. It returns the totals over
+// all connections and subscriptions, live or ended.
 func (b *Broker) fillClientStats(st *Stats) totals {
 	b.mu.Lock()
 	total := b.past
@@ -60,8 +60,8 @@ func (b *Broker) fillClientStats(st *Stats) totals {
 			st.Subscribers++
 		}
 	}
-	// The lock is held over both lists, so that a subscription that ends now is in exactly one of
-	// them.
+	// Hold the lock across both lists, so that a subscription that is ending right now appears in
+	// exactly one of them and is counted once.
 	st.Subscriptions = make([]SubscriptionStats, 0, b.endedSubs.n+len(b.liveSubs))
 	for l := b.endedSubs.head; l != nil; l = l.next {
 		st.Subscriptions = append(st.Subscriptions, l.owner.stats)
@@ -81,16 +81,20 @@ func (b *Broker) fillClientStats(st *Stats) totals {
 
 // totals sums the counts of connections and subscriptions.
 type totals struct {
-	flow          Flow       // only QueuedMsgs, SentMsgs and BytesOut
-	queue, writer Checkpoint // 5 and 6, without their names and limits
+	flow          Flow       // only QueuedMsgs, SentMsgs and BytesOut are set
+	queue, writer Checkpoint // subscriber queue and writer queue; names and limits are not set
 	writerBlocked WaitHistogram
-	// How often these woke up: readers of client streams, feeders and writers. See Stats.Wakeups.
-	reads, steps, wakes, writes transport.Wakeups
+
+	// Activity of the broker's loops, for Stats.Wakeups.
+	reads  transport.Wakeups // reads from client streams
+	steps  transport.Wakeups // feeder steps, which move batches from a subscriber queue to its writer queue
+	wakes  transport.Wakeups // wake-ups of the writer goroutines
+	writes transport.Wakeups // writes to subscribers
 }
 
 func (t *totals) addConn(c *conn) { t.reads.Add(c.reads.Snapshot()) }
 
-// addSubscription adds the counts of a subscription and returns its statistics.
+// addSubscription adds the counters of s to t and returns the statistics of s.
 func (t *totals) addSubscription(s *subscription) SubscriptionStats {
 	s.mu.Lock()
 	defer s.mu.Unlock()

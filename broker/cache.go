@@ -11,25 +11,26 @@ import (
 
 const (
 	// cacheMaxBytes limits the memory of all caches together: keys, values and cacheEntryBytes for
-	// each entry. When it is exceeded, the broker drops the least recently used entry of the tenant
-	// that uses most. So no tenant can empty the caches of another.
+	// each entry. Above the limit, the broker evicts the least recently used entry of the tenant
+	// that uses the most memory, so no tenant can empty another tenant's caches.
 	cacheMaxBytes   = 64 << 20
-	cacheEntryBytes = 384 // estimate for a list element, a map entry and four strings
-	// cacheMaxTTL is 100 years in milliseconds. 300 would overflow time.Duration.
-	cacheMaxTTL = 100 * 365 * 24 * 3600 * 1000
+	cacheEntryBytes = 384 // estimated overhead per entry: a list element, a map entry and four strings
+	// cacheMaxTTLMs caps an entry's time to live at 100 years. 300 years would overflow time.Duration.
+	cacheMaxTTLMs = 100 * 365 * 24 * 3600 * 1000
 )
 
-// cache has the entries of all registered caches. The name of a cache is a wire.Scope.
+// cache is the in-memory key-value store behind cache_put and cache_get requests. It holds the
+// entries of all caches in Config.Caches, each of which is named by a wire.Scope.
 type cache struct {
-	tenants map[wire.Scope]*tenantCache // the tenant of each registered cache; never changed
+	tenants map[wire.Scope]*tenantCache // the tenant of each registered cache; immutable
 
 	mu      sync.Mutex
 	entries map[cacheKey]*list.Element // the elements of tenantCache.recent
 	bytes   int
-	swept   time.Time // when dropExpired last looked at all entries
+	swept   time.Time // time of the last scan by dropExpired
 }
 
-// tenantCache has the entries of one tenant, from all its caches.
+// tenantCache holds the entries of one tenant, from all its caches.
 type tenantCache struct {
 	recent list.List // of *cacheEntry, the most recently used first
 	bytes  int
@@ -43,7 +44,7 @@ type cacheKey struct {
 type cacheEntry struct {
 	cacheKey
 	value   []byte
-	expires time.Time // zero: the entry never expires
+	expires time.Time // zero if the entry never expires
 }
 
 func (e *cacheEntry) bytes() int { return len(e.key) + len(e.value) + cacheEntryBytes }
@@ -69,15 +70,15 @@ func (c *cache) registered(scope wire.Scope) bool { return c.tenants[scope] != n
 // put stores a value, which must not be nil, in a registered cache. The value expires after ttl
 // milliseconds, or never if ttl is nil.
 //
-// put returns false if the value was not stored, because it is too large: alone, or next to what
-// other tenants use. In the second case the key has lost its old value too.
+// put returns false if the value is too large to store, either for cacheMaxBytes itself or for the
+// space that other tenants leave. In the second case the key's old value is lost too.
 func (c *cache) put(k cacheKey, value []byte, ttl *uint64) bool {
 	e := &cacheEntry{cacheKey: k, value: value}
 	if e.bytes() > cacheMaxBytes {
 		return false
 	}
 	if ttl != nil {
-		e.expires = time.Now().Add(time.Duration(min(*ttl, cacheMaxTTL)) * time.Millisecond)
+		e.expires = time.Now().Add(time.Duration(min(*ttl, cacheMaxTTLMs)) * time.Millisecond)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,29 +98,29 @@ func (c *cache) put(k cacheKey, value []byte, ttl *uint64) bool {
 	return c.entries[k] != nil // the loop may have removed the new entry itself
 }
 
-// dropExpired looks at every entry and removes the expired ones, at most once a second. It keeps
-// added: put would report it as too large, although it only has a ttl of 0.
-func (c *cache) dropExpired(added *cacheEntry) {
+// dropExpired scans all entries and removes the expired ones, at most once per second. It spares
+// justAdded even if its TTL is 0, because put would otherwise report that entry as too large.
+func (c *cache) dropExpired(justAdded *cacheEntry) {
 	now := time.Now()
 	if now.Sub(c.swept) < time.Second {
 		return
 	}
 	c.swept = now
 	for _, el := range c.entries {
-		if e := el.Value.(*cacheEntry); e != added && e.expired(now) {
+		if e := el.Value.(*cacheEntry); e != justAdded && e.expired(now) {
 			c.remove(el)
 		}
 	}
 }
 
-// largestTenant returns the tenant that uses most memory.
-func (c *cache) largestTenant() (most *tenantCache) {
+// largestTenant returns the tenant that uses the most memory.
+func (c *cache) largestTenant() (largest *tenantCache) {
 	for _, t := range c.tenants {
-		if most == nil || t.bytes > most.bytes {
-			most = t
+		if largest == nil || t.bytes > largest.bytes {
+			largest = t
 		}
 	}
-	return most
+	return largest
 }
 
 // get returns a value, or nil if there is none. The caller must not change the bytes.
@@ -148,8 +149,8 @@ func (c *cache) remove(el *list.Element) {
 	c.bytes -= e.bytes()
 }
 
-// cachePut executes a cache_put request. A request without an id is the last one of its stream, so
-// errFinished ends the stream after the reply.
+// cachePut executes a cache_put request. A request without an id must be the last on its stream, so
+// cachePut returns errFinished to end the stream after the reply.
 func (s *clientStream) cachePut(m wire.CachePut) error {
 	if r := s.allowed(ActionCacheWrite, m.Scope); r != nil {
 		return r

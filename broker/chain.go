@@ -1,8 +1,8 @@
 package broker
 
-// A chain is a doubly linked list whose links are fields of its elements. So adding an element
-// allocates nothing, and an element can be removed without searching for it. The zero value is an
-// empty chain. The lock that guards a chain must guard its links too.
+// A chain is an intrusive doubly linked list: each element embeds its own link. Adding an element
+// therefore allocates nothing, and removing one takes constant time. The zero value is an empty
+// chain. The lock that guards a chain must also guard its links.
 type chain[T any] struct {
 	head, tail *link[T]
 	n          int // number of elements
@@ -13,7 +13,7 @@ type chain[T any] struct {
 type link[T any] struct {
 	owner      *T // the element that this link is a field of
 	prev, next *link[T]
-	in         *chain[T] // nil: the link is in no chain
+	in         *chain[T] // the chain that holds the link, or nil
 }
 
 // first returns the element at the front, or nil if the chain is empty.
@@ -24,7 +24,7 @@ func (c *chain[T]) first() *T {
 	return c.head.owner
 }
 
-// pushBack adds owner at the end. l must be a field of owner that is in no chain.
+// pushBack adds owner at the end. l must be an unlinked field of owner.
 func (c *chain[T]) pushBack(owner *T, l *link[T]) {
 	*l = link[T]{owner: owner, prev: c.tail, in: c}
 	if c.tail == nil {
@@ -36,7 +36,7 @@ func (c *chain[T]) pushBack(owner *T, l *link[T]) {
 	c.n++
 }
 
-// pushFront adds owner at the front. l must be a field of owner that is in no chain.
+// pushFront adds owner at the front. l must be an unlinked field of owner.
 func (c *chain[T]) pushFront(owner *T, l *link[T]) {
 	*l = link[T]{owner: owner, next: c.head, in: c}
 	if c.head == nil {
@@ -48,7 +48,7 @@ func (c *chain[T]) pushFront(owner *T, l *link[T]) {
 	c.n++
 }
 
-// unlink removes the element from the chain that l is in. It does nothing if l is in no chain.
+// unlink removes l from its chain. It does nothing if l is not in a chain.
 func (l *link[T]) unlink() {
 	c := l.in
 	if c == nil {

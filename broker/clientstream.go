@@ -15,12 +15,13 @@ import (
 	"felix/internal/wire"
 )
 
-// A clientStream is one QUIC stream that a client opened: a control or publish stream, or a
-// publish-only stream, which has no way to reply.
+// A clientStream serves the requests on one QUIC stream that a client opened: authentication first,
+// then publishes, subscribes and cache requests. A unidirectional stream is publish-only, because
+// the broker cannot reply on it.
 //
-// One goroutine reads the requests, executes them and writes the replies. So a publish and its ack
-// need no other goroutine when the broker is idle. While more requests are buffered, their replies
-// are collected for one write.
+// One goroutine reads the requests, executes them and writes the replies, so an idle broker handles
+// a publish and its ack without switching goroutines. While more requests are buffered, replies are
+// collected into a single write.
 type clientStream struct {
 	conn *conn
 	recv receiver
@@ -31,14 +32,14 @@ type clientStream struct {
 	scratch []byte // buffer for small JSON bodies
 	held    int64  // bytes that count against Config.UnfinishedMaxBytes; see takeBytes
 
-	watched frameWatch              // how fast the client sends a frame; only Broker.watch uses it
+	watched frameWatch              // detects stalled frames; used only by Broker.watch
 	tooSlow atomic.Pointer[refusal] // set when Broker.watch ends the stream of a slow client
 
 	grant   *Grant // what the client's token allows; nil before authentication
 	offsets bool   // the client wants event frames with base offsets
 
-	routes    map[wire.Scope]*stream // streams that the client may publish to, added when first used
-	admission admissionWait          // the wait of a publish for which the broker has no room yet
+	routes    map[wire.Scope]*stream // cache of the streams that the client may publish to
+	admission admissionWait          // state of a publish that is waiting for room
 }
 
 // receiver is the receiving side of a QUIC stream, bidirectional or unidirectional.
@@ -55,19 +56,20 @@ func newClientStream(c *conn, recv receiver, send *quic.Stream) *clientStream {
 	s.replies.ackWait = cfg.AckWait
 	s.replies.changed.L = &s.replies.mu
 	if send != nil {
-		s.replies.send = send // only then, because an interface with a nil *quic.Stream is not nil
+		s.replies.send = send // an interface holding a nil *quic.Stream would not be nil
 	}
 	s.in = frameReader{src: recv, maxBytes: min(authFrameBytes, cfg.MaxFrameBytes), wakeups: &c.reads, beforeRead: s.replies.flush}
 	if cfg.AckOnCommit && send != nil {
-		// Other goroutines add replies too. This stream's goroutine writes them, except while it
-		// waits.
+		// The fan-out completes acks from other goroutines. This stream's goroutine still writes
+		// the replies, except while it is blocked.
 		s.replies.ackOnCommit, s.replies.readerWrites = true, true
 		s.in.afterRead = s.replies.takeOver
 	}
 	return s
 }
 
-// serve runs the stream until it ends. It is counted in conn.readers and conn.authSlots already.
+// serve runs the stream until it ends. The caller has already added the stream to conn.readers and
+// acquired a slot in conn.authSlots; serve releases both.
 func (s *clientStream) serve() {
 	defer s.conn.readers.done()
 	defer s.conn.removeStream(s)
@@ -92,11 +94,10 @@ func (s *clientStream) serve() {
 }
 
 const (
-	// authTimeout limits the time from the start of a stream until its auth frame has been read
-	// whole.
+	// authTimeout limits the time from the start of a stream until its auth frame has been read completely.
 	authTimeout = 5 * time.Second
-	// authFrameBytes limits a frame before authentication. It has room for a token with many
-	// permissions, but strangers cannot make the broker hold megabytes.
+	// authFrameBytes limits a frame before authentication. It leaves room for a token with many
+	// permissions, but stops unauthenticated clients from making the broker hold megabytes.
 	authFrameBytes = 32 << 10
 )
 
@@ -125,8 +126,7 @@ func (s *clientStream) authenticate() error {
 	return nil
 }
 
-// readAuth reads the auth message. If something else comes, or nothing in time, the authentication
-// has failed.
+// readAuth reads the auth message. Any other frame, or a timeout, counts as a failed authentication.
 func (s *clientStream) readAuth() (wire.Auth, error) {
 	var m wire.Message
 	h, err := s.in.header()
@@ -138,7 +138,7 @@ func (s *clientStream) readAuth() (wire.Auth, error) {
 	auth, isAuth := m.(wire.Auth)
 	var problem error
 	switch {
-	case errors.Is(err, os.ErrDeadlineExceeded) && !s.conn.isDraining(): // draining sets a deadline too
+	case errors.Is(err, os.ErrDeadlineExceeded) && !s.conn.isDraining(): // shutdown also expires the deadline
 		problem = errors.New("no auth frame in time")
 	case err != nil && !errors.Is(err, wire.ErrUnknownType):
 		return wire.Auth{}, err
@@ -151,13 +151,13 @@ func (s *clientStream) readAuth() (wire.Auth, error) {
 	return wire.Auth{}, &refusal{code: transport.CodeAuth, message: "auth required"}
 }
 
-// failureDelay is how long the answer to a failed authentication is delayed, if the client's address
-// has too many of them.
+// failureDelay delays the reply to a failed authentication once the client's address has exceeded
+// Config.AuthFailuresPerAddr.
 const failureDelay = time.Second
 
-// handleAuthFailure counts and logs a refused authentication. If the client's address has too many
-// of them, handleAuthFailure waits for failureDelay, which delays the answer. Then it closes the
-// connection, unless the connection has already authenticated on some stream.
+// handleAuthFailure counts and logs a refused authentication. If the client's address has failed
+// too often, handleAuthFailure sleeps for failureDelay and then closes the connection, unless
+// another stream of the connection has authenticated.
 //
 // Clients with valid tokens are not slowed down, even if they share the address with an attacker.
 // Streams that have authenticated stay open, even if their token has expired since.
@@ -188,11 +188,11 @@ func (s *clientStream) serveRequests() error {
 		if err := s.execute(h); err != nil {
 			return err
 		}
-		// s.in writes the replies before it waits for more requests. Until then they are collected,
-		// unless they become too many.
+		// Replies normally accumulate until s.in flushes them before its next Read. Flush early if
+		// too many have accumulated.
 		if s.replies.full() {
 			err := s.replies.flush()
-			s.replies.takeOver() // this goroutine does not wait now, as it usually does after flush
+			s.replies.takeOver() // flush assumes that the reader blocks next, but it keeps running
 			if err != nil {
 				return err
 			}
@@ -201,8 +201,8 @@ func (s *clientStream) serveRequests() error {
 	}
 }
 
-// headerError turns an invalid header into a violation: the broker cannot find the next frame
-// behind it. It returns other errors unchanged.
+// headerError turns an invalid header into a violation: after such a header the broker cannot find
+// the next frame. Other errors are returned unchanged.
 func headerError(err error) error {
 	switch {
 	case errors.Is(err, wire.ErrFrameTooLarge):
@@ -293,7 +293,7 @@ func (s *clientStream) readMessage(h wire.Header) (wire.Message, error) {
 	return m, err
 }
 
-// allowed returns nil if the client may do the action on the scope, and otherwise the refusal.
+// allowed returns nil if the client may perform the action on the scope, and a refusal otherwise.
 func (s *clientStream) allowed(action Action, scope wire.Scope) *refusal {
 	switch {
 	case scope.Tenant != s.grant.Tenant():
@@ -308,16 +308,16 @@ func streamNotFound(scope wire.Scope) string {
 	return "stream not found: tenant=" + scope.Tenant + " namespace=" + scope.Namespace + " stream=" + scope.Stream
 }
 
-// subscribe executes a subscribe request. The subscription begins to send messages only when QUIC
-// has the `subscribed` reply.
+// subscribe executes a subscribe request. The subscription starts sending only after the
+// `subscribed` reply has been handed to QUIC.
 func (s *clientStream) subscribe(m wire.Subscribe) error {
 	b := s.conn.broker
 	if r := s.allowed(ActionSubscribe, m.Scope); r != nil {
 		b.subscribesRefused.Add(1)
 		return r
 	}
-	// Write all earlier replies first. Some may have to wait for a fan-out, and a subscription that
-	// existed meanwhile would fill its queue.
+	// Write all earlier replies first. They may have to wait for a fan-out, and the new
+	// subscription's queue would fill up during that wait.
 	if _, err := s.replies.drain(); err != nil {
 		return err
 	}
@@ -343,11 +343,11 @@ func (s *clientStream) subscribe(m wire.Subscribe) error {
 	if err != nil {
 		sub.close()
 	}
-	s.conn.startSubscription(sub) // also after close: this starts the goroutine that removes the subscription
+	s.conn.startSubscription(sub) // even after close, because this is what removes the subscription
 	return err
 }
 
-// These errors end a stream while the client and the connection could go on.
+// These errors end one stream but leave the connection open.
 type (
 	// A refusal ends the stream after an error message, or after a publish_error if request is set.
 	// A publish-only stream has no replies, so its client sees only the code.
@@ -378,8 +378,8 @@ var (
 
 func protocolError(err error) error { return &violation{transport.CodeProtocol, err} }
 
-// end writes the outstanding replies and then ends both directions of the stream, in the way that
-// cause demands.
+// end writes the outstanding replies and closes both directions of the stream. cause decides
+// whether the stream is finished normally, refused with a message, or reset.
 func (s *clientStream) end(cause error) {
 	if slow := s.tooSlow.Load(); slow != nil && errors.Is(cause, os.ErrDeadlineExceeded) {
 		s.conn.broker.warn("stream ended", "remote", s.conn.remote, "tenant", s.conn.tenantName(), "cause", slow.message)
@@ -404,11 +404,11 @@ func (s *clientStream) end(cause error) {
 		s.logReset(cause)
 		s.reset(transport.CodeProtocol)
 	case errors.Is(cause, os.ErrDeadlineExceeded):
-		// The broker shuts down. The sending side stays open until the connection closes, because
-		// ending it would tell the client that we read everything.
+		// The broker is shutting down. The sending side stays open until the connection closes,
+		// because ending it would tell the client that we read everything.
 		_, _ = s.replies.drain() // there is nobody to report an error to
 		s.recv.CancelRead(quic.StreamErrorCode(transport.CodeShutdown))
-	default: // the client takes no replies, or the connection has ended
+	default: // the client stopped reading replies, or the connection has ended
 		s.reset(transport.CodeDone)
 	}
 }
@@ -449,9 +449,9 @@ func (s *clientStream) reset(code transport.ApplicationErrorCode) {
 	if s.send == nil {
 		return
 	}
-	if had, err := s.replies.drain(); had && err == nil {
+	if hadReplies, err := s.replies.drain(); hadReplies && err == nil {
 		// A reset makes the client discard received data that it has not read. The requests before
-		// the invalid one were good, so their replies get some time to be read.
+		// the invalid one were good, so give the client time to read their replies.
 		select {
 		case <-time.After(resetLinger):
 		case <-s.conn.gone:

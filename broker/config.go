@@ -11,20 +11,20 @@ import (
 	"felix/internal/wire"
 )
 
-// Config has the settings of a broker. The zero value is valid, but has no streams, and without a
+// Config holds the settings of a broker. The zero value is valid, but has no streams, and without a
 // Verifier the broker refuses every client.
 //
-// Many fields limit a checkpoint: a numbered place where messages can wait or be dropped. A publish
-// passes 3 and 4 before its fan-out, in which every subscription of the stream is offered the
-// messages. Then they pass 5 and 6, which each subscription has for itself. Numbers 1, 2 and 7 are
-// in the client.
+// Many fields bound a checkpoint: a numbered place where messages can wait or be dropped. A publish
+// passes checkpoints 3 (bytes in flight) and 4 (publish queue). It is then fanned out, that is,
+// offered to every subscription of its stream. Each subscription has its own checkpoints 5
+// (subscriber queue) and 6 (writer queue). Checkpoints 1, 2 and 7 are in the client.
 type Config struct {
 	// MaxFrameBytes limits the body of every frame, sent or received. If zero, 16 MiB.
 	MaxFrameBytes int
 
 	// EventBatchMaxEvents and EventBatchMaxBytes limit how many waiting batches are joined into one
-	// event frame. A single published batch is never split, so it may exceed them. If zero, 64
-	// events and 65,536 bytes.
+	// event frame. A single published batch is never split, so it may exceed both limits. If zero,
+	// 64 events and 65,536 bytes.
 	EventBatchMaxEvents, EventBatchMaxBytes int
 	// SingleEvent sends every event in a frame of its own, for lower latency.
 	// SubscriberLaneQueueDepth then counts published batches.
@@ -32,56 +32,54 @@ type Config struct {
 
 	// EventBatchMaxDelay limits how long an event frame may wait for more events, counted from its
 	// first batch. Frames wait only while the subscription's writer is busy. If zero, 250 us. If
-	// negative, a frame has only events that were available at once.
+	// negative, frames never wait and contain only the events that are already queued.
 	EventBatchMaxDelay time.Duration
 
-	// PubConnInflightBytes and PubInflightBytes limit the bytes of publishes that were read and are
-	// not fanned out yet (checkpoint 3): of each connection, and of all. A publish that is larger
-	// than the limit goes through when no other is held. If zero, 16 MiB and 64 MiB.
+	// PubConnInflightBytes and PubInflightBytes limit the bytes of publishes that have been read
+	// but not yet fanned out (checkpoint 3), per connection and in total. A publish larger than the
+	// limit is admitted when no other publish is in flight. If zero, 16 MiB and 64 MiB.
 	PubConnInflightBytes, PubInflightBytes int64
-	// PubQueueDepth is how many publishes of each tenant can always be queued (checkpoint 4). In
-	// all, PubQueueDepth x PubWorkers can be queued, or PubQueueDepth x tenants if that is more. If
-	// zero, 64.
+	// PubQueueDepth is the number of publish queue slots reserved for each tenant (checkpoint 4).
+	// The total number of slots is PubQueueDepth x max(PubWorkers, number of tenants). If zero, 64.
 	PubQueueDepth int
-	// PubWorkers is how many publishes are fanned out at the same time, each of a different stream.
-	// If zero, 4.
+	// PubWorkers is the maximum number of concurrent fan-outs, each for a different stream. If zero, 4.
 	PubWorkers int
 	// PubIngressWait makes a publish wait when it finds no room at checkpoint 3 or 4. The broker
-	// reads nothing more from its QUIC stream meanwhile. If false, unacked publishes are dropped
-	// and acked ones get an error; see also AckOnCommit.
+	// stops reading the publisher's QUIC stream during the wait. If false, unacked publishes are
+	// dropped and acked ones get an error; see also AckOnCommit.
 	PubIngressWait bool
 	// AckOnCommit sends the ack after the fan-out. Otherwise the ack is sent when the publish has
-	// passed checkpoints 3 and 4. With AckOnCommit an acked publish that finds no room there waits
-	// for up to PublishQueueWait.
+	// passed checkpoints 3 and 4. With AckOnCommit an acked publish that finds no room waits for up
+	// to PublishQueueWait.
 	AckOnCommit bool
-	// PublishQueueWait limits the wait at both checkpoints together. With AckOnCommit, AckWait
-	// limits the time from the admission of a publish to its ack. After that the client gets an
+	// PublishQueueWait limits the total wait at checkpoints 3 and 4. With AckOnCommit, AckWait
+	// limits the time from the admission of a publish to its ack. After AckWait the client gets an
 	// error, although the publish will still be fanned out. If zero, 2 s each.
 	PublishQueueWait, AckWait time.Duration
 	// CoreShards is the number of shards. A shard is a goroutine with a thread of its own, on Linux
-	// pinned to a CPU, that fans out all publishes of its streams, one at a time. Each shard has an
-	// equal part of PubQueueDepth x PubWorkers. If zero, there are no shards, and PubWorkers
-	// goroutines do this work.
+	// pinned to a CPU, that fans out all publishes of its streams, one at a time. The PubQueueDepth
+	// x PubWorkers queue slots are divided equally among the shards. If zero, there are no shards,
+	// and PubWorkers goroutines do the fan-out.
 	CoreShards int
 
 	// SubscriberQueueCapacity limits the queue of each subscription, in published batches
 	// (checkpoint 5). If zero, 512.
 	SubscriberQueueCapacity int
-	// SubscriberQueueMaxBytes limits the same queue in bytes of event frames. A larger batch goes
-	// through when the queue is empty. If zero, 64 MiB.
+	// SubscriberQueueMaxBytes limits the subscriber queue in bytes of event frames. A larger batch
+	// is admitted when the queue is empty. If zero, 64 MiB.
 	SubscriberQueueMaxBytes int64
-	// SubscriberQueuePolicy says what happens when that queue is full. The zero value drops the new
-	// batch.
+	// SubscriberQueuePolicy says what happens when the subscriber queue is full. The zero value
+	// drops the new batch.
 	SubscriberQueuePolicy Policy
 
-	// SubscriberQueueMaxBytesTotal limits the memory that all subscriptions together hold, from
-	// checkpoint 5 until they are written. Replayed messages count too. If zero, 512 MiB.
+	// SubscriberQueueMaxBytesTotal limits the memory that all subscriptions together hold, for
+	// messages from checkpoint 5 until the write. Replayed messages count too. If zero, 512 MiB.
 	SubscriberQueueMaxBytesTotal int64
 
 	// SubscriberLaneQueueDepth limits the writer's queue of each subscription, in frames
-	// (checkpoint 6). If zero, 64. SubscriberLaneQueuePolicy says what happens when that queue is
-	// full. The zero value drops the new batch. Nothing is dropped here until a new subscription
-	// has caught up with its replay.
+	// (checkpoint 6). If zero, 64. SubscriberLaneQueuePolicy says what happens when the writer's
+	// queue is full. The zero value drops the new batch. Nothing is dropped here until a new
+	// subscription has caught up with its replay.
 	SubscriberLaneQueueDepth  int
 	SubscriberLaneQueuePolicy Policy
 	// SubscriberEgressMaxBytes limits the bytes of a connection that have left its subscriptions'
@@ -97,32 +95,34 @@ type Config struct {
 	// the tenants that own a stream or a cache. MaxConnsPerAddr limits the authenticated
 	// connections of one tenant from one address (IPv6: from one /64).
 	//
-	// Connections that have not authenticated are counted separately, with the same two limits.
-	// When there are too many, the oldest is closed. If zero, 16,384 and 4,096.
+	// Connections that have not authenticated are counted separately against both limits. When such
+	// connections exceed a limit, the oldest is closed. If zero, 16,384 and 4,096.
 	MaxConns, MaxConnsPerAddr int
 	// AuthTimeout is how long a new connection may take to authenticate one of its streams. If
 	// zero, 10 s.
 	AuthTimeout time.Duration
-	// AuthFailuresPerAddr is how many authentications from one address may fail within a minute.
+	// AuthFailuresPerAddr is the number of failed authentications tolerated per address per minute.
 	// The answer to each further failure is delayed by 1 s, and its connection is closed unless it
 	// has already authenticated on some stream. If zero, 100.
 	AuthFailuresPerAddr int
-	// FrameTimeout is how long a client may pause in the middle of a frame. On average a frame must
-	// also come at 16 KiB/s or more. Time in which the broker does not read the client's streams is
-	// not counted. If zero, 20 s. It should be longer than transport.Config.ProgressTimeout, after
-	// which a path that no longer carries full-size packets is noticed. Otherwise such a client is
-	// told that it sent too slowly.
+	// FrameTimeout is how long a client may pause in the middle of a frame. A frame must also
+	// arrive at an average of at least 16 KiB/s. Time during which the broker is not reading the
+	// client's streams does not count. If zero, 20 s.
+	//
+	// FrameTimeout should exceed transport.Config.ProgressTimeout, the time needed to detect a path
+	// that no longer carries full-size packets. Otherwise a client on such a path is wrongly told
+	// that it sent too slowly.
 	FrameTimeout time.Duration
 	// UnfinishedMaxBytes limits the bytes of all frames that are being read or wait for checkpoint
-	// 3, and of large replies that are not written yet. When it is exceeded, the broker looks for
-	// the tenant that holds most, and closes that tenant's largest connection. If zero, 512 MiB.
-	// The minimum is two frames of MaxFrameBytes.
+	// 3, and of large replies that are not written yet. When the limit is exceeded, the broker
+	// closes the largest connection of the tenant that holds the most bytes. If zero, 512 MiB. The
+	// minimum is two frames of MaxFrameBytes.
 	UnfinishedMaxBytes int64
 
 	// LogCapacity limits the messages that each stream keeps for replay. If zero, 1,024.
 	LogCapacity int
-	// RingMaxBytes limits the memory that each stream uses for replay, and RingMaxBytesTotal that
-	// of all streams. Whole batch buffers are counted, even if only one message of them is kept. If
+	// RingMaxBytes and RingMaxBytesTotal limit the memory used for replay, per stream and in total.
+	// A batch's whole buffer counts, even if only one of its messages can still be replayed. If
 	// zero, 64 MiB and 256 MiB.
 	RingMaxBytes, RingMaxBytesTotal int64
 
@@ -133,8 +133,7 @@ type Config struct {
 
 	// Verifier checks the tokens of clients. If nil, every client is refused.
 	Verifier Verifier
-	// Trace receives the times of single batches on their way through the broker. If nil, none are
-	// recorded.
+	// Trace receives timestamps of sampled batches as they pass through the broker. If nil, tracing is off.
 	Trace Trace
 	// Logger receives warnings about refused clients, and debug messages. If nil, nothing is
 	// logged.
@@ -142,7 +141,7 @@ type Config struct {
 }
 
 const (
-	// minFrameBytes has room for an auth frame with a token.
+	// minFrameBytes leaves room for an auth frame with a token.
 	minFrameBytes = 4 << 10
 	maxFrameBytes = 1 << 30
 	maxCoreShards = 1024
@@ -197,15 +196,15 @@ func (c Config) Resolve() (Config, error) {
 }
 
 // resolveLimit sets a limit that is zero to its default. It returns an error if the limit is negative.
-func resolveLimit[T ~int | ~int64](limit *T, byDefault T, name string) error {
-	*limit = cmp.Or(*limit, byDefault)
+func resolveLimit[T ~int | ~int64](limit *T, defaultValue T, name string) error {
+	*limit = cmp.Or(*limit, defaultValue)
 	if *limit < 1 {
 		return fmt.Errorf("%s %d: want at least 1", name, *limit)
 	}
 	return nil
 }
 
-// check checks the fields that have rules of their own. Their defaults must be filled in.
+// check validates the fields that need more than resolveLimit. Defaults must already be filled in.
 func (c *Config) check() error {
 	if c.MaxFrameBytes < minFrameBytes || c.MaxFrameBytes > maxFrameBytes {
 		return fmt.Errorf("max frame of %d bytes: want %d to %d", c.MaxFrameBytes, minFrameBytes, maxFrameBytes)
@@ -241,8 +240,8 @@ func (c *Config) check() error {
 	return nil
 }
 
-// checkScope returns an error unless a permission can name the scope as tenant/namespace/stream,
-// and its parts fit the length fields of a publish frame, which have 16 bits.
+// checkScope checks that a permission can name the scope as tenant/namespace/stream, and that each
+// part fits the 16-bit length fields of a publish frame.
 func checkScope(s wire.Scope) error {
 	for _, part := range []string{s.Tenant, s.Namespace, s.Stream} {
 		if part == "" || strings.Contains(part, "/") {
@@ -268,23 +267,25 @@ func (c *Config) tenants() []string {
 	return out
 }
 
-// IngressBytesCeiling returns the most bytes that all publishes together can hold at checkpoint 3.
-// This is PubInflightBytes, or more if a tenant's share of it is smaller than MaxFrameBytes. A
-// tenant that holds nothing may exceed its share by a single frame.
+// IngressBytesCeiling returns the maximum number of bytes that all publishes together can hold at
+// checkpoint 3. This is normally PubInflightBytes. It is higher if a tenant's share is smaller than
+// MaxFrameBytes, because a tenant that holds nothing may exceed its share by one frame.
 func (c *Config) IngressBytesCeiling() int64 { return c.ceiling(c.PubInflightBytes) }
 
-// SubscriberBytesCeiling returns the most bytes that all subscriptions together can hold, from
-// checkpoint 5 until they are written. This is SubscriberQueueMaxBytesTotal, or more for the reason
-// given at IngressBytesCeiling.
+// SubscriberBytesCeiling returns the maximum number of bytes that all subscriptions together can
+// hold, from checkpoint 5 until they are written. This is SubscriberQueueMaxBytesTotal, or more for
+// the reason given at IngressBytesCeiling.
 func (c *Config) SubscriberBytesCeiling() int64 { return c.ceiling(c.SubscriberQueueMaxBytesTotal) }
 
+// ceiling returns total plus the bytes by which each tenant can exceed its share with one frame of
+// MaxFrameBytes.
 func (c *Config) ceiling(total int64) int64 {
 	tenants := len(c.tenants())
-	beyondShare := divide(total, tenants).borrowed(int64(c.MaxFrameBytes)) // of the largest frame
+	beyondShare := divide(total, tenants).borrowed(int64(c.MaxFrameBytes))
 	return total + int64(max(1, tenants))*beyondShare
 }
 
-// CacheBytesCeiling returns the most bytes that all caches together can hold.
+// CacheBytesCeiling returns the maximum number of bytes that all caches together can hold.
 func (c *Config) CacheBytesCeiling() int64 {
 	if len(c.Caches) == 0 {
 		return 0
@@ -292,8 +293,8 @@ func (c *Config) CacheBytesCeiling() int64 {
 	return cacheMaxBytes
 }
 
-// joinBytes limits the payloads that are joined into one event frame, with their lengths. It is
-// EventBatchMaxBytes, or less if the frame would exceed MaxFrameBytes.
+// joinBytes returns the maximum size of the payloads joined into one event frame, including their
+// length prefixes. It is EventBatchMaxBytes, or less if the frame would exceed MaxFrameBytes.
 func (c *Config) joinBytes() int {
 	return min(c.EventBatchMaxBytes, c.MaxFrameBytes-eventHeadBytes)
 }

@@ -21,25 +21,25 @@ type conn struct {
 	broker *Broker
 	quic   *transport.Conn
 	remote string               // the client's address and port
-	verify Verifier             // the broker's when the connection began
+	verify Verifier             // the broker's Verifier at the time the connection was accepted
 	gone   <-chan struct{}      // closed when the connection has ended
-	rtt    func() time.Duration // the smoothed round trip; costs about ten atomic loads
+	rtt    func() time.Duration // smoothed round-trip time; costs about ten atomic loads
 
 	readers group // goroutines of client streams
 	writers group // goroutines of subscriptions
 
 	readersEnded chan struct{} // closed when the connection and all its readers have ended
 
-	publishBudget budget                // limits the bytes of its publishes; the ingress's lock guards it
+	publishBudget budget                // limits in-flight publish bytes; guarded by ingress.mu
 	reads         transport.WakeupMeter // counts the Reads of all client streams
 
 	host   netip.Prefix           // the client's address as connLimits counts it
 	tenant atomic.Pointer[string] // set when the first stream has authenticated; nil before
-	// A connection is pending until then. The lock of connLimits guards the next two lines.
+	// A connection is pending until tenant is set. The links and the age are guarded by connLimits.mu.
 	pendingLink, hostPendingLink link[conn]
 	pendingFor                   time.Duration
 
-	// Two semaphores: a channel has one value for each stream or token that is being handled.
+	// Semaphores that limit the cost of authentication.
 	authSlots chan struct{} // streams that are authenticating, maxAuthenticating at most
 	verifying chan struct{} // tokens that are being verified, one at most
 
@@ -48,7 +48,7 @@ type conn struct {
 	overLimit        atomic.Bool  // the broker is closing the connection; see closeOverLimit
 
 	mu       sync.Mutex
-	draining bool                       // streams must not read any more
+	draining bool                       // the broker is shutting down; streams must stop reading
 	streams  map[*clientStream]struct{} // client streams that are being served
 	subs     map[uint64]*subscription   // live subscriptions by id; nil for a reserved id
 
@@ -110,7 +110,7 @@ func (c *conn) acceptUni() {
 }
 
 // maxAuthenticating limits how many streams of a connection may authenticate at the same time. The
-// next stream is accepted when one of them is done, which takes authTimeout at most.
+// next stream is accepted when one of them finishes or reaches authTimeout.
 const maxAuthenticating = 16
 
 // startStream starts the goroutine of a client stream. If maxAuthenticating streams are authenticating,
@@ -118,7 +118,7 @@ const maxAuthenticating = 16
 // false if the connection has ended.
 func (c *conn) startStream(recv receiver, send *quic.Stream) bool {
 	select {
-	case c.authSlots <- struct{}{}: // clientStream.serve takes the value out again
+	case c.authSlots <- struct{}{}: // released by clientStream.serve
 	case <-c.gone:
 		return false
 	}
@@ -126,7 +126,7 @@ func (c *conn) startStream(recv receiver, send *quic.Stream) bool {
 		go newClientStream(c, recv, send).serve()
 		return true
 	}
-	// stopReading has closed the group, because the broker shuts down.
+	// stopReading has closed the group, because the broker is shutting down.
 	<-c.authSlots
 	recv.CancelRead(quic.StreamErrorCode(transport.CodeShutdown))
 	if send != nil {
@@ -135,8 +135,8 @@ func (c *conn) startStream(recv receiver, send *quic.Stream) bool {
 	return true
 }
 
-// verifyToken verifies a token. It handles one token of a connection at a time, so that a client
-// with many tokens takes only one of the places in Broker.verifying.
+// verifyToken verifies a token. Each connection verifies one token at a time, so that a client with
+// many tokens occupies only one slot of Broker.verifying.
 func (c *conn) verifyToken(auth wire.Auth) (*Grant, error) {
 	c.verifying <- struct{}{}
 	defer func() { <-c.verifying }()
@@ -186,7 +186,7 @@ func (c *conn) isDraining() bool {
 	return c.draining
 }
 
-// longAgo is a deadline in the past: it ends a Read at once.
+// longAgo is a deadline in the past, used to interrupt a Read.
 var longAgo = time.Unix(1, 0)
 
 // setReadDeadline sets the read deadline of a stream. It does nothing once stopReading has been
@@ -199,8 +199,8 @@ func (c *conn) setReadDeadline(s *clientStream, t time.Time) {
 	}
 }
 
-// stopReading ends the reading of all streams. Frames that are already buffered are still executed.
-// The returned channel is closed when all stream goroutines have ended.
+// stopReading stops all client streams from reading. Frames that are already buffered are still
+// executed. The returned channel is closed when all stream goroutines have ended.
 func (c *conn) stopReading() <-chan struct{} {
 	c.mu.Lock()
 	c.draining = true
@@ -211,8 +211,8 @@ func (c *conn) stopReading() <-chan struct{} {
 	return c.readers.close()
 }
 
-// drainSubscriptions makes every subscription write its queues and end its stream. The returned
-// channel is closed when all have done so.
+// drainSubscriptions makes every subscription flush its queues and finish its QUIC stream. The
+// returned channel is closed when all have done so.
 func (c *conn) drainSubscriptions() <-chan struct{} {
 	c.mu.Lock()
 	for _, sub := range c.subs {
@@ -235,7 +235,7 @@ var (
 // open. subscribe does not block.
 func (c *conn) subscribe(st *stream, chosenID *uint64, start *wire.Start, offsets bool) (*subscription, error) {
 	if err := st.checkStart(start); err != nil {
-		return nil, err // checked again below, but here it saves opening a QUIC stream
+		return nil, err // st.subscribe checks again; failing early avoids opening a QUIC stream
 	}
 	id, err := c.reserveID(chosenID)
 	if err != nil {
@@ -249,7 +249,7 @@ func (c *conn) subscribe(st *stream, chosenID *uint64, start *wire.Start, offset
 		}
 		return nil, fmt.Errorf("open event stream: %w", err)
 	}
-	// This does not block: a new stream has credit for the few bytes.
+	// This does not block: a new stream has enough flow-control credit for the hello.
 	if _, err := send.Write(wire.AppendMessage(nil, wire.EventStreamHello{SubscriptionID: id})); err != nil {
 		c.releaseID(id)
 		send.CancelWrite(quic.StreamErrorCode(transport.CodeProtocol))
@@ -275,7 +275,7 @@ func (c *conn) subscribe(st *stream, chosenID *uint64, start *wire.Start, offset
 // reply.
 func (c *conn) startSubscription(sub *subscription) {
 	if !c.writers.add() {
-		// The broker shuts down, and has already ended the subscriptions.
+		// The broker is shutting down and has already ended the subscriptions.
 		sub.close()
 		sub.finish()
 		return
@@ -287,8 +287,8 @@ func (c *conn) startSubscription(sub *subscription) {
 	}()
 }
 
-// reserveID reserves an id for a new subscription: the one that the client chose, or else a new one
-// that no live subscription of this broker has.
+// reserveID reserves an id for a new subscription. If chosen is nil, it picks an id that no live
+// subscription of this broker has.
 func (c *conn) reserveID(chosen *uint64) (uint64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -315,8 +315,8 @@ func (c *conn) reserveID(chosen *uint64) (uint64, error) {
 	return id, nil
 }
 
-// unusedID returns an id that no live subscription of this broker has, and that is not reserved
-// here. The caller holds the lock.
+// unusedID returns an id that no live subscription of this broker has, and that is not reserved on
+// this connection. The caller must hold c.mu.
 func (c *conn) unusedID() uint64 {
 	for {
 		id := c.broker.nextSubscriptionID()
@@ -333,8 +333,8 @@ func (c *conn) releaseID(id uint64) {
 	c.mu.Unlock()
 }
 
-// unsubscribe removes an ended subscription. The egress shares of the others grow, so those that
-// wait for room in their share may go on.
+// unsubscribe removes an ended subscription. The remaining subscriptions get a larger share of the
+// egress budget, so unsubscribe resumes any that were waiting for room in their share.
 func (c *conn) unsubscribe(sub *subscription) {
 	c.mu.Lock()
 	if c.subs[sub.id] == sub {
@@ -349,6 +349,6 @@ func (c *conn) unsubscribe(sub *subscription) {
 	}
 	c.mu.Unlock()
 	for _, other := range waiting {
-		other.runFeeder() // makes it try again
+		other.runFeeder() // retry with the larger share
 	}
 }

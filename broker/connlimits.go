@@ -6,21 +6,22 @@ import (
 	"time"
 )
 
-// connLimits decides which connections may stay open.
+// connLimits caps the number of connections, so that no single address or tenant can lock the other
+// clients out.
 //
 // A connection is pending until one of its streams has authenticated. Pending connections are
-// limited by address and in all. When there are too many, the oldest is closed. So a flood of them
-// neither keeps clients out nor takes the places of authenticated connections.
+// limited per address and in total, and the oldest is closed when a limit is reached. A flood of
+// pending connections therefore neither blocks new clients nor displaces authenticated ones.
 //
-// An authenticated connection counts for its address together with its tenant, so tenants behind
-// one address do not take each other's places. Half of MaxConns is reserved in equal shares for the
-// tenants. Any tenant may borrow from the other half.
+// Authenticated connections are limited per address and tenant, so tenants behind one address do
+// not compete. Half of MaxConns is reserved in equal shares for the tenants. Any tenant may borrow
+// from the other half.
 type connLimits struct {
 	max         int // Config.MaxConns
 	maxPerAddr  int // Config.MaxConnsPerAddr
 	maxFailures int // Config.AuthFailuresPerAddr
-	share       int // connections that each tenant can always have
-	lendable    int // connections beyond all shares, for any tenant
+	share       int // connections reserved for each tenant
+	lendable    int // unreserved connections, which any tenant may borrow
 
 	mu      sync.Mutex
 	hosts   map[netip.Prefix]*host
@@ -34,8 +35,8 @@ type host struct {
 	open          int            // connections, including those that are being closed
 	pending       chain[conn]    // oldest first, linked by conn.hostPendingLink
 	authenticated map[string]int // number of connections by tenant
-	failures      int            // refused authentications in the failureWindow that began at since
-	since         time.Time
+	failures      int            // failed authentications in the current failureWindow
+	windowStart   time.Time      // start of the current failureWindow
 }
 
 // failureWindow is the period in which failed authentications are counted.
@@ -59,8 +60,8 @@ func newConnLimits(cfg *Config) *connLimits {
 	return l
 }
 
-// add adds a new connection, which is pending. If there are too many pending ones, it returns the
-// oldest, for the caller to close, and the reason. Otherwise oldest is nil.
+// add registers a new, pending connection. If that exceeds a limit, add returns the oldest pending
+// connection, which the caller must close, and the reason. Otherwise oldest is nil.
 func (l *connLimits) add(c *conn) (oldest *conn, why string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -84,15 +85,15 @@ func (l *connLimits) add(c *conn) (oldest *conn, why string) {
 	return oldest, why
 }
 
-// unlinkPending removes a connection from the lists of pending ones, if it is still there. The
-// caller holds the lock of connLimits.
+// unlinkPending removes c from both pending lists, if it is in them. The caller must hold connLimits.mu.
 func (c *conn) unlinkPending() {
 	c.pendingLink.unlink()
 	c.hostPendingLink.unlink()
 }
 
-// admit is called when a stream of the connection has authenticated. The first time, it counts the
-// connection for the tenant. If there is no place, it returns the reason, and otherwise "".
+// admit moves a pending connection to the tenant's count after one of its streams has
+// authenticated. It returns "" on success, or the reason for refusing the connection. Calls for
+// later streams of an admitted connection do nothing.
 func (l *connLimits) admit(c *conn, tenant string) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -100,7 +101,7 @@ func (l *connLimits) admit(c *conn, tenant string) string {
 		return "" // another stream has authenticated before, so the connection is counted
 	}
 	if c.pendingLink.in == nil {
-		return "max connections exceeded" // add has chosen this one to be closed
+		return "max connections exceeded" // add has already evicted this connection
 	}
 	h := l.hosts[c.host]
 	if h.authenticated[tenant] >= l.maxPerAddr {
@@ -140,7 +141,7 @@ func (l *connLimits) remove(c *conn) {
 		if h.authenticated[*tenant]--; h.authenticated[*tenant] == 0 {
 			delete(h.authenticated, *tenant)
 		}
-		// The tenant gives back a borrowed place first, whichever of its connections has ended.
+		// The tenant returns a borrowed slot first, whichever of its connections has ended.
 		if l.beyondShare(*tenant, l.tenants[*tenant]) {
 			l.lent--
 		}
@@ -153,29 +154,29 @@ func (l *connLimits) remove(c *conn) {
 	}
 }
 
-// countAuthFailure counts a refused authentication. It returns true if the address of c has too many
-// of them.
+// countAuthFailure counts a failed authentication and reports whether the address of c has exceeded
+// maxFailures.
 func (l *connLimits) countAuthFailure(c *conn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	h, now := l.hosts[c.host], time.Now()
-	if now.Sub(h.since) >= failureWindow {
-		h.failures, h.since = 0, now
+	if now.Sub(h.windowStart) >= failureWindow {
+		h.failures, h.windowStart = 0, now
 	}
 	h.failures++
 	return h.failures > l.maxFailures
 }
 
-// agePending adds elapsed to the age of every pending connection, and returns those that are older
-// than timeout. It also forgets idle hosts.
-func (l *connLimits) agePending(elapsed, timeout time.Duration) (late []*conn) {
+// agePending adds elapsed to the age of every pending connection, and returns the connections that
+// are older than timeout. It also forgets idle hosts.
+func (l *connLimits) agePending(elapsed, timeout time.Duration) (expired []*conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for p := l.pending.head; p != nil; p = p.next {
 		c := p.owner
 		c.pendingFor += elapsed
 		if c.pendingFor > timeout {
-			late = append(late, c)
+			expired = append(expired, c)
 		}
 	}
 	for key, h := range l.hosts {
@@ -183,10 +184,10 @@ func (l *connLimits) agePending(elapsed, timeout time.Duration) (late []*conn) {
 			delete(l.hosts, key)
 		}
 	}
-	return late
+	return expired
 }
 
 // idle reports whether the host can be forgotten: it has no connections and no recent failures.
 func (h *host) idle() bool {
-	return h.open == 0 && time.Since(h.since) >= failureWindow
+	return h.open == 0 && time.Since(h.windowStart) >= failureWindow
 }

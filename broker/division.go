@@ -1,19 +1,19 @@
 package broker
 
-// A division says how the tenants share one byte budget. Half of the budget is divided into equal
-// shares, one for each tenant. Only that tenant can use its share. The other half is common: a
-// tenant that needs more than its share borrows there. So a greedy tenant cannot take the shares of
-// the others, and a tenant whose neighbours are idle can use more than half of the budget.
+// A division splits one byte budget among tenants, so that a greedy tenant cannot starve the
+// others. Half of the budget is reserved in equal shares, one per tenant. The other half is a
+// common pool, from which a tenant borrows once its share is full. For example, 64 MiB for four
+// tenants gives shares of 8 MiB and a pool of 32 MiB, so one tenant can hold up to 40 MiB.
 //
 // A tenant that holds nothing may take one batch of any size. Otherwise a batch larger than the
-// share would wait for others to return what they borrowed, perhaps for ever.
+// share could wait for ever for other tenants to return borrowed bytes.
 type division struct {
-	share  int64 // bytes that each tenant has for itself
+	share  int64 // bytes reserved for each tenant
 	common int64 // bytes that any tenant may borrow
 }
 
-// divide divides total bytes among the tenants. A single tenant gets all of them as its share,
-// because nobody else needs the common half.
+// divide divides total bytes among the tenants. A single tenant gets the whole budget as its share,
+// because it needs no common pool.
 func divide(total int64, tenants int) division {
 	if tenants <= 1 {
 		return division{share: total}
@@ -22,17 +22,16 @@ func divide(total int64, tenants int) division {
 	return division{share: share, common: total - share*int64(tenants)}
 }
 
-// borrowed returns how many bytes a tenant that holds held bytes has borrowed: those beyond its
-// share.
+// borrowed returns the part of held that exceeds a tenant's share.
 func (d division) borrowed(held int64) int64 { return max(0, held-d.share) }
 
-// fits reports whether a tenant that holds held bytes may take size more. lent is how many bytes
-// all tenants have borrowed.
+// fits reports whether a tenant may add size bytes to its held bytes. lent is the total borrowed by
+// all tenants.
 func (d division) fits(held, size, lent int64) bool {
 	if held <= 0 {
 		return true
 	}
-	more := d.borrowed(held+size) - d.borrowed(held) // of the size bytes, those to borrow
-	// A tenant may use its own share even if single large batches have taken lent beyond common.
-	return more == 0 || lent+more <= d.common
+	toBorrow := d.borrowed(held+size) - d.borrowed(held)
+	// A tenant may use its own share even if oversized batches have overdrawn the common pool.
+	return toBorrow == 0 || lent+toBorrow <= d.common
 }

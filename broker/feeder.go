@@ -6,21 +6,24 @@ import (
 	"felix/internal/wire"
 )
 
-// The feeder of a subscription moves published batches from the subscriber queue (checkpoint 5) to
-// the outbox (checkpoint 6), the queue of the subscription's writer. On the way it joins small
-// batches into one event frame. The feeder is not a goroutine. It runs in steps, whenever there are
-// new batches or new room.
+// The feeder of a subscription moves published batches from the subscriber queue to the outbox, the
+// queue of frames for the subscription's writer. On the way it joins small batches into one event
+// frame, so that they share a header and a write. The newest frame is "open" while it can still take
+// more batches.
+//
+// The feeder is not a goroutine. It runs one step at a time, whenever a batch arrives or room becomes
+// free. In the statistics, the subscriber queue is checkpoint 5 and the outbox is checkpoint 6.
 
 // feederStep moves batches until the queue is empty or the outbox has no room, and starts writing
-// them. It never blocks. Most callers use runFeeder, which runs the step on the stream's shard if
-// there are shards.
+// them. It never blocks. Most callers use runFeeder, which runs the step on the stream's shard (its
+// dedicated thread) if shards are configured.
 func (s *subscription) feederStep() {
 	s.mu.Lock()
 	s.feed()
 	s.unlock()
 }
 
-// feed does the work of feederStep; the caller holds the lock.
+// feed implements feederStep. The caller must hold s.mu.
 func (s *subscription) feed() {
 	if s.ended {
 		return
@@ -31,7 +34,7 @@ func (s *subscription) feed() {
 	}
 	var batches, bytes uint64
 	for {
-		s.admitBlocked() // a blocked publish gets the room that the last round has made
+		s.admitBlocked() // the previous iteration may have made room for a blocked publish
 		e, ok := s.queue.front()
 		if !ok {
 			s.catchingUp = false
@@ -74,10 +77,10 @@ func (s *subscription) feed() {
 type place int
 
 const (
-	placeInQueue     place = iota // it stays in the subscriber queue, because there is no room
-	placeInOpenFrame              // into the newest frame, which may still get more batches
-	placeInNewFrame
-	placeNowhere // it is dropped
+	placeInQueue     place = iota // no room: the batch stays in the subscriber queue
+	placeInOpenFrame              // the batch joins the open frame
+	placeInNewFrame               // the batch starts a new frame
+	placeNowhere                  // the batch is dropped
 )
 
 // makePlace decides where the batch e goes. Under PolicyDropOld it drops the oldest frame if that is
@@ -94,8 +97,8 @@ func (s *subscription) makePlace(e queued) place {
 		return placeInQueue
 	case o.frames.Len() < o.depth:
 		return placeInNewFrame
-	// Under PolicyBlock nothing is dropped. And the subscription was promised its whole replay, so
-	// nothing is dropped until the feeder has emptied the queue for the first time.
+	// PolicyBlock never drops. No policy drops while the subscription is catching up (until the
+	// feeder first empties the queue), because the client was promised its whole replay.
 	case s.catchingUp || o.policy == PolicyBlock:
 		return placeInQueue
 	case o.policy == PolicyDropNew:
@@ -105,14 +108,15 @@ func (s *subscription) makePlace(e queued) place {
 	return placeInNewFrame
 }
 
-// requestShare reports whether the subscription may hold size more bytes in its share of the
-// connection's egress bytes. If not, the connection runs a feeder step when the share has grown.
+// requestShare reports whether size more bytes fit into the subscription's share of the
+// connection's egress budget, which limits unwritten bytes. If they do not, the connection reruns
+// the feeder when the share grows.
 func (s *subscription) requestShare(size int64) bool {
 	budget := &s.conn.egress
 	if budget.fits(s.egress, size) {
 		return true
 	}
-	// Set before checking again. Otherwise a share that grows between the two checks would be
+	// Set the flag, then check again. Otherwise a share that grows between the two checks would be
 	// missed.
 	s.wantsShare.Store(true)
 	if !budget.fits(s.egress, size) {
@@ -130,7 +134,7 @@ func (s *subscription) fitsOpenFrame(e queued) bool {
 	}
 	items := e.itemBytes()
 	if items >= joinBelow {
-		return false // so large that it is written directly from its own buffer
+		return false // a large batch is written directly from its own buffer
 	}
 	if o.openEvents+int(e.msgs()) > s.maxEvents || o.openBytes+items > s.maxBytes {
 		return false
@@ -138,9 +142,10 @@ func (s *subscription) fitsOpenFrame(e queued) bool {
 	if s.offsets && e.start() != o.openNext {
 		return false // the frame has only one base offset, so its messages must be consecutive
 	}
-	return o.openUntil == 0 || s.now() < o.openUntil // 0: the frame was begun in this step
+	return o.openUntil == 0 || s.now() < o.openUntil // openUntil is 0 if the frame was begun in this step
 }
 
+// joinOpenFrame adds the batch e to the open frame. The caller has checked fitsOpenFrame.
 func (s *subscription) joinOpenFrame(e queued) {
 	o := &s.outbox
 	items := e.itemBytes()
@@ -159,16 +164,16 @@ func (s *subscription) beginFrame(e queued) {
 	if s.singleEvent { // each event is sent in a frame of its own
 		heads = events
 	}
-	const countBytes = 4 // the number of payloads, behind the header
-	size := heads*(wire.EventHeaderLen(s.offsets)+countBytes) + items
+	headBytes := wire.EventHeaderLen(s.offsets) + countBytes
+	size := heads*headBytes + items
 	o.push(e, size)
 	o.open = !s.singleEvent && items < joinBelow && events < s.maxEvents
 	o.openEvents, o.openBytes, o.openUntil = events, items, 0
 	o.openNext = e.nextOffset()
 }
 
-// setOpenUntil sets until when more batches may be added to the open frame. If EventBatchMaxDelay
-// is negative, it closes the frame now.
+// setOpenUntil sets the deadline for adding batches to the open frame. If EventBatchMaxDelay is
+// negative, it closes the frame now.
 func (s *subscription) setOpenUntil() {
 	if s.maxDelay <= 0 {
 		s.outbox.open = false
@@ -177,8 +182,8 @@ func (s *subscription) setOpenUntil() {
 	s.outbox.openUntil = s.now() + s.maxDelay
 }
 
-// dropOldest drops the oldest frame in the outbox. A frame that is being written is not there any
-// more.
+// dropOldest drops the oldest frame in the outbox. Frames that are being written have already left
+// the outbox and are not affected.
 func (s *subscription) dropOldest() {
 	var f frame
 	f, s.evicted = s.outbox.pop(s.evicted[:0])
@@ -191,7 +196,7 @@ func (s *subscription) dropOldest() {
 	s.returnMemory(f.memoryBytes())
 }
 
-// beginStall notes that the feeder stopped although the queue is not empty.
+// beginStall starts timing a stall: batches are queued, but the feeder has no room for them.
 func (s *subscription) beginStall() {
 	if o := &s.outbox; !o.stalled {
 		o.stalled, o.stalledSince = true, time.Now()

@@ -10,34 +10,34 @@ import (
 	"felix/internal/wire"
 )
 
-// frameReader reads frames from a QUIC stream. One Read returns all small frames that have arrived
-// and fit the buffer. Most of a large body is read directly to its destination: only the part that
-// arrived together with the header is copied.
+// frameReader reads frames from a QUIC stream with few Read calls and little copying. Small frames
+// are buffered, so one Read can fetch many of them. A large body is read directly into its
+// destination, except for the part that arrived with the header.
 type frameReader struct {
 	src      io.Reader
-	maxBytes int                    // limit for a frame's body
+	maxBytes int                    // maximum size of a frame's body
 	wakeups  *transport.WakeupMeter // counts the Reads from all streams of the connection
 	// beforeRead is called before every Read. It writes outstanding replies, because the Read may
 	// block.
 	beforeRead func() error
 	afterRead  func() // called after every Read; may be nil
-	// progress tells Broker.watch whether the client goes on sending the frame that it has begun.
+	// progress lets Broker.watch detect a client that stalls in the middle of a frame.
 	progress progress
 
-	buf      []byte                 // smallReadBuffer at first, largeReadBuffer after a Read has filled it
-	r, w     int                    // buf[r:w] has been read and not used yet
-	filled   bool                   // the last Read filled buf
-	large    *[largeReadBuffer]byte // the array behind a large buf, for the pool
-	laterErr error                  // came together with data; returned when the data is used up
+	buf        []byte                 // smallReadBuffer at first, largeReadBuffer after a Read has filled it
+	r, w       int                    // buf[r:w] is buffered but not yet consumed
+	filled     bool                   // the last Read filled buf
+	large      *[largeReadBuffer]byte // pooled backing array of buf; nil while buf is small
+	pendingErr error                  // error that a Read returned along with data; reported by the next read
 
-	frameNumber uint64 // of the present frame; the first is 1
-	inBody      bool   // the header of the present frame is used up, and its body is being read
+	frameNumber uint64 // number of the current frame, starting at 1
+	inBody      bool   // the body of the current frame is being read
 
-	// The last Read is counted before the next one. Only then is it known how many frames began in
-	// it.
-	uncounted  bool
-	readBytes  int    // bytes of the last Read
-	readFrames uint64 // headers used since the last Read
+	// Statistics of the last Read. They are recorded just before the next Read, because only then
+	// is the number of frames known.
+	uncounted  bool   // the last Read has not been recorded in wakeups yet
+	readBytes  int    // bytes returned by the last Read
+	readFrames uint64 // headers consumed since the last Read
 }
 
 const (
@@ -78,14 +78,14 @@ func (f *frameReader) body(dst []byte) error {
 			return nil
 		}
 		var err error
-		if 2*len(dst) >= len(f.buf) { // so much is missing that dst is better than the buffer
+		if 2*len(dst) >= len(f.buf) { // the rest is at least half a buffer: read directly into dst
 			n, err = f.read(dst)
 			dst = dst[n:]
 			if len(dst) == 0 {
 				f.keepError(err)
 				return nil
 			}
-		} else { // the same Read can bring the next frames too
+		} else { // use the buffer, so that the Read can fetch the following frames too
 			err = f.fill(len(dst))
 		}
 		if err != nil {
@@ -111,7 +111,7 @@ func (f *frameReader) discard(n int) error {
 	}
 }
 
-// unexpectedEOF replaces io.EOF, because the stream has ended inside a frame.
+// unexpectedEOF converts io.EOF to io.ErrUnexpectedEOF, for a stream that ends inside a frame.
 func unexpectedEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
@@ -119,8 +119,7 @@ func unexpectedEOF(err error) error {
 	return err
 }
 
-// fill reads until n bytes are buffered. n must not exceed smallReadBuffer, or len(buf) if that is
-// more.
+// fill reads until n bytes are buffered. n must not exceed max(smallReadBuffer, len(f.buf)).
 func (f *frameReader) fill(n int) error {
 	for f.w-f.r < n {
 		f.makeRoom()
@@ -137,16 +136,16 @@ func (f *frameReader) fill(n int) error {
 	return nil
 }
 
-// keepError keeps an error that came together with the requested data, for the next read. It ignores
-// an expired deadline, because the deadline may be moved until then.
+// keepError saves an error that arrived along with the requested data, so that the next read returns
+// it. A deadline error is not saved, because the deadline may be extended before the next read.
 func (f *frameReader) keepError(err error) {
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
-		f.laterErr = err
+		f.pendingErr = err
 	}
 }
 
-// makeRoom moves unused data to the front of the buffer. It changes to a large buffer if a Read has
-// filled the small one. Idle streams and control streams never need that.
+// makeRoom moves unconsumed data to the front of the buffer. It switches to a large buffer once a
+// Read has filled the small one, so idle streams and control streams stay small.
 func (f *frameReader) makeRoom() {
 	switch {
 	case f.buf == nil:
@@ -163,21 +162,21 @@ func (f *frameReader) makeRoom() {
 
 // read is the only method that calls src.Read, and so the only one that may block.
 func (f *frameReader) read(dst []byte) (int, error) {
-	if f.laterErr != nil {
-		return 0, f.laterErr
+	if f.pendingErr != nil {
+		return 0, f.pendingErr
 	}
 	if err := f.beforeRead(); err != nil {
 		return 0, err
 	}
 	f.countRead()
-	midFrame := f.inBody || f.w > f.r // only then must the client go on sending
+	midFrame := f.inBody || f.w > f.r // a client may be idle between frames, but not inside one
 	if midFrame {
 		f.progress.frame.Store(f.frameNumber)
 	}
 	n, err := f.src.Read(dst)
 	if midFrame {
 		f.progress.bytes.Add(uint64(n))
-		f.progress.frame.Store(0) // the reader waits for no frame now
+		f.progress.frame.Store(0) // no longer waiting for the client
 	}
 	if f.afterRead != nil {
 		f.afterRead()
@@ -186,7 +185,7 @@ func (f *frameReader) read(dst []byte) (int, error) {
 	return n, err
 }
 
-// countRead counts the last Read and the frames that began in it, unless it is counted already.
+// countRead records the last Read, and the number of frames that began in it, exactly once.
 func (f *frameReader) countRead() {
 	if f.uncounted {
 		f.wakeups.Record(f.readFrames, uint64(f.readBytes))

@@ -2,13 +2,13 @@ package broker
 
 import "sync"
 
-// A group counts goroutines, as a sync.WaitGroup does, but it can be closed. After that no
-// goroutine can join, so it is safe to call add and close at the same time.
+// A group is like a sync.WaitGroup that can be closed to new goroutines. Shutdown needs this: add
+// and close may be called concurrently, and add fails once the group is closed.
 type group struct {
 	mu     sync.Mutex
-	n      int
+	n      int // running goroutines
 	closed bool
-	idle   chan struct{} // made by close; closed when n is 0
+	idle   chan struct{} // created by the close method; closed once n reaches 0
 }
 
 // add counts one more goroutine. It returns false if the group is closed.
@@ -22,6 +22,7 @@ func (g *group) add() bool {
 	return true
 }
 
+// done marks the end of a goroutine for which add returned true.
 func (g *group) done() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -7,29 +7,30 @@ import (
 	"felix/internal/transport"
 )
 
-// An ingress admits publishes and has them executed. To execute a publish means to call
-// stream.publish for it, which offers its batch to every subscription of the stream.
+// An ingress applies backpressure to publishers and schedules their publishes. It admits a publish,
+// queues it, and executes it: stream.publish offers the batch to every subscription of the stream.
 //
-// A publish is admitted if the limits have room: for the bytes of all publishes (checkpoint 3) and
-// for their number in the queue (checkpoint 4). Then it is put into the lane of its stream. The
-// publishes of a lane are executed one at a time, by an executor: the goroutine that has read the
-// publish, a goroutine started on demand, or a shard, which is a permanent goroutine with a thread
-// of its own. A publish is parked, without an executor, while a subscriber's queue has no room.
+// A publish is admitted if the byte budgets have room (checkpoint 3 in the statistics) and the
+// queue has a free slot (checkpoint 4). It then joins its stream's lane, a FIFO queue whose
+// publishes are executed one at a time. The executor is the reader (the goroutine that read the
+// publish from the client), a goroutine started on demand, or a shard (a permanent goroutine with
+// its own thread). While a full subscriber queue blocks a publish, the publish is parked and
+// occupies no executor.
 //
-// One lock guards everything here. A publish takes it twice, for some 100 ns: to be admitted, and
-// after the execution. With a lock for each part, a publish would need several of them at once, to
-// check bytes and items together and to wake waiting publishes in order.
+// A single mutex guards all ingress state. A publish takes it twice, for about 100 ns: on admission
+// and after execution. Finer locks would have to be held together anyway, to check bytes and slots
+// atomically and to wake waiting publishes in order.
 type ingress struct {
 	cfg    *Config
-	queues []*workQueue // they have the lanes; one for each shard, or a single one without shards
+	queues []*workQueue // hold the lanes; one per shard, or a single queue without shards
 
 	mu        sync.Mutex
-	all       sharedBytes     // the bytes of all publishes
+	all       sharedBytes     // in-flight bytes of all tenants
 	pending   int             // publishes that are admitted and not finished
-	executors int             // executor goroutines that were started on demand and have not ended
+	executors int             // live on-demand executor goroutines
 	emptied   []chan struct{} // see whenEmpty
 	counts    ingressCounts
-	tenants   map[string]*tenantIngress // never changed after the last addLane
+	tenants   map[string]*tenantIngress // immutable after the last addLane
 }
 
 func newIngress(cfg *Config) *ingress {
@@ -46,8 +47,8 @@ func newIngress(cfg *Config) *ingress {
 	return in
 }
 
-// shardFor returns the index of the work queue for a stream. With shards this is also the shard
-// that runs the feeder steps of the stream's subscriptions.
+// shardFor returns the index of the work queue for a stream. With shards, it is also the index of
+// the shard that feeds the stream's subscriptions.
 func (in *ingress) shardFor(stream uint64) int { return int(stream % uint64(len(in.queues))) }
 
 // addLane sets up the lane of a stream. It must not be called after the first publish.
@@ -57,8 +58,8 @@ func (in *ingress) addLane(l *lane, stream uint64, tenantName string, execute fu
 	l.wait.ready = func() { in.finishParked(l) }
 }
 
-// tenantOf returns what a tenant has in a work queue. If the tenant is new there, tenantOf adds it
-// and divides the limits again.
+// tenantOf returns the tenant's state in q. If the tenant is new to q, tenantOf adds it and
+// recomputes every tenant's share of the limits.
 func (in *ingress) tenantOf(q *workQueue, name string) *tenantLanes {
 	for _, t := range q.tenants {
 		if t.name == name {
@@ -73,15 +74,15 @@ func (in *ingress) tenantOf(q *workQueue, name string) *tenantLanes {
 	}
 	t := &tenantLanes{name: name, counts: &overall.tenantCounts, bytes: &overall.bytes}
 	q.tenants = append(q.tenants, t)
-	// Each tenant has slotsPerTenant places of the queue for itself. Any tenant may borrow the rest.
-	total := in.cfg.PubQueueDepth * in.cfg.PubWorkers       // places of all queues
-	places := (total + len(in.queues) - 1) / len(in.queues) // of this one, rounded up
-	q.lendable = max(0, places-q.slotsPerTenant*len(q.tenants))
+	// slotsPerTenant slots are reserved for each tenant. Any tenant may borrow the rest.
+	totalSlots := in.cfg.PubQueueDepth * in.cfg.PubWorkers
+	slotsPerQueue := (totalSlots + len(in.queues) - 1) / len(in.queues) // rounded up
+	q.lendable = max(0, slotsPerQueue-q.slotsPerTenant*len(q.tenants))
 	return t
 }
 
-// submit offers a publish to the limits. The caller has set held, conn and ack of b.ingress. There
-// are three results:
+// submit tries to admit a publish. The caller must have set b.ingress.held, conn and ack. There are
+// three possible results:
 //
 //	reasonNone, false  admitted: the caller's reference to b now belongs to the ingress
 //	a reason, true     no room yet: wait for a.admitted, or call giveUp
@@ -95,8 +96,8 @@ func (in *ingress) submit(b *batch, l *lane, policy enqueuePolicy, a *admissionW
 	p.tenant, p.slot, p.waits = l.tenant.bytes, slotNone, nil
 	in.mu.Lock()
 	why = in.obstacle(b, l)
-	// If only the queue is full, this goroutine makes room there by executing what is ready.
-	for others := 0; why == reasonItems && others < maxOthers && in.executeOther(q); others++ {
+	// If only the queue is full, free a slot by executing ready publishes of other readers.
+	for helped := 0; why == reasonItems && helped < maxHelpedPublishes && in.executeOther(q); helped++ {
 		why = in.obstacle(b, l)
 	}
 	if why != reasonNone {
@@ -114,10 +115,10 @@ func (in *ingress) submit(b *batch, l *lane, policy enqueuePolicy, a *admissionW
 	p.tenantOvertook = p.tenant.take(p.held)
 	in.countAccepted(b)
 	switch {
-	case !q.executesNow(l): // it waits in the queue
+	case !q.executesNow(l): // the publish must queue
 		p.slot = slotHeld
 		q.takeSlot(l.tenant)
-	case q.shard != nil: // the idle shard takes it next, so it needs no place in the queue
+	case q.shard != nil: // the idle shard takes the publish next, so no slot is needed
 		p.slot = slotDirect
 		q.direct++
 	default: // this goroutine is the executor
@@ -142,7 +143,7 @@ func (in *ingress) obstacle(b *batch, l *lane) reason {
 		return reasonConnBytes
 	case !l.tenant.bytes.mayTake(p.held):
 		return reasonBytes
-	case !l.queue.executesNow(l) && !l.queue.hasSlotFor(l.tenant): // executed at once, it needs no place
+	case !l.queue.executesNow(l) && !l.queue.hasSlotFor(l.tenant): // immediate execution needs no slot
 		return reasonItems
 	}
 	return reasonNone
@@ -155,8 +156,8 @@ func (in *ingress) executeInline(l *lane, b *batch) {
 	q := l.queue
 	in.mu.Lock()
 	ack := in.afterExecute(l, parked)
-	if q.numReady > q.starting { // publishes are ready that no executor was started for
-		in.startExecutor(q) // it takes over this place in q.running, and the reader can read on
+	if q.numReady > q.starting { // some ready lanes have no executor
+		in.startExecutor(q) // the new goroutine inherits our count in q.running; the reader goes back to reading
 	} else {
 		q.running--
 	}
@@ -164,14 +165,15 @@ func (in *ingress) executeInline(l *lane, b *batch) {
 	ack.complete("")
 }
 
-// maxOthers limits how many publishes of other readers a reader executes before its own.
-const maxOthers = 16
+// maxHelpedPublishes limits how many publishes of other readers a reader executes before its own.
+const maxHelpedPublishes = 16
 
-// executeOther executes one ready publish of another reader, to make room in the queue for the
-// caller's own. Otherwise the caller's publish would be dropped or wait only because the executor
-// that was started has not got a processor yet. executeOther returns false if no publish is ready,
-// or if enough of them are being executed. The caller holds the lock, but it is released during the
-// execution.
+// executeOther executes one ready publish of another reader, to free a slot for the caller's own
+// publish. Without this help, the caller's publish could be dropped or delayed merely because an
+// executor goroutine has not been scheduled yet.
+//
+// executeOther returns false if no publish is ready, q has a shard, or all executors are busy. The
+// caller must hold in.mu, which is released during the execution.
 func (in *ingress) executeOther(q *workQueue) bool {
 	if q.shard != nil || q.running == q.permits {
 		return false
@@ -188,11 +190,12 @@ func (in *ingress) executeOther(q *workQueue) bool {
 	return true
 }
 
-// ensureExecutor makes sure that somebody executes the ready publishes. It does nothing if as many
-// executors as allowed are at work, because the last of them does not stop before nothing is ready.
+// ensureExecutor wakes or starts an executor for the ready publishes of q, if one is needed. It
+// does nothing if the maximum number of executors is running, because the last executor does not
+// stop while a publish is ready.
 func (in *ingress) ensureExecutor(q *workQueue) {
 	switch {
-	case q.numReady <= q.starting: // executors that have just been started will take them
+	case q.numReady <= q.starting: // enough executors are already starting
 	case q.shard != nil:
 		q.shard.wake()
 	case q.running < q.permits:
@@ -212,7 +215,7 @@ func (in *ingress) startExecutor(q *workQueue) {
 func (in *ingress) runExecutor(q *workQueue) {
 	in.mu.Lock()
 	q.starting--
-	in.counts.executorRuns.Record(0, 0) // AddItem counts what it finds
+	in.counts.executorRuns.Record(0, 0) // count the wake-up; AddItem adds its publishes
 	var found transport.WakeupWork
 	var ack deferredAck
 	for {
@@ -234,12 +237,12 @@ func (in *ingress) runExecutor(q *workQueue) {
 	ack.complete("")
 }
 
-// shardStep executes one publish on a shard. It returns false if none is ready. woken says that the
-// shard has slept since the last shardStep, or begins.
+// shardStep executes one publish on a shard. It returns false if none is ready. woken is true for
+// the first call after the shard starts or wakes up.
 func (in *ingress) shardStep(q *workQueue, woken bool) (worked bool) {
 	in.mu.Lock()
 	if woken {
-		in.counts.executorRuns.Record(0, 0) // AddItem counts what it finds
+		in.counts.executorRuns.Record(0, 0) // count the wake-up; AddItem adds its publishes
 		q.found = transport.WakeupWork{}
 	}
 	l, b := in.takeNext(q)
@@ -260,8 +263,8 @@ func (in *ingress) shardStep(q *workQueue, woken bool) (worked bool) {
 	return true
 }
 
-// takeNext removes the next batch from the queue and returns it with its lane, or nil if no batch is
-// ready. If the batch had a place in the queue, a waiting publish gets it.
+// takeNext removes the next batch from the queue and returns it with its lane, or nil if no batch
+// is ready. If the batch held a slot, the slot goes to a waiting publish.
 func (in *ingress) takeNext(q *workQueue) (*lane, *batch) {
 	l, b := q.pick()
 	if l == nil {
@@ -273,17 +276,16 @@ func (in *ingress) takeNext(q *workQueue) (*lane, *batch) {
 		in.grantSlots(q, l.tenant)
 	case slotDirect:
 		q.direct--
-	case slotNone: // its turn comes before a place is free, so its reader need not wait any more
-		q.inSlotLines--
+	case slotNone: // picked while still waiting for a slot, so admit it without one
+		q.slotWaiters--
 		b.ingress.waits.link.unlink()
 		in.admit(b.ingress.waits)
 	}
 	return l, b
 }
 
-// afterExecute updates the lane after its publish was executed. A parked publish stays the lane's
-// current one. Otherwise the publish is finished. Then the caller must release the lock and
-// complete the ack that is returned, if there is one.
+// afterExecute updates the lane after its publish was executed. A parked publish remains l.current;
+// any other publish is finished. The caller must complete the returned ack after releasing in.mu.
 func (in *ingress) afterExecute(l *lane, parked bool) deferredAck {
 	if parked && !l.unblocked {
 		l.state, l.parkedAt = laneParked, time.Now()
@@ -293,8 +295,8 @@ func (in *ingress) afterExecute(l *lane, parked bool) deferredAck {
 	return in.finishPublish(l)
 }
 
-// finishParked is called when no subscriber blocks the lane's publish any more. The caller holds the
-// lock of a subscription.
+// finishParked finishes the lane's parked publish once no subscriber blocks it. It is called with a
+// subscription's lock held.
 func (in *ingress) finishParked(l *lane) {
 	in.mu.Lock()
 	if l.state != laneParked {
@@ -309,8 +311,8 @@ func (in *ingress) finishParked(l *lane) {
 	ack.complete("")
 }
 
-// finishPublish returns what the lane's executed publish held, and admits waiting publishes that now
-// fit. The result is the ack that the caller must send.
+// finishPublish releases the bytes and the batch of l.current, and admits waiting publishes that
+// now fit. It returns the ack that the caller must send.
 func (in *ingress) finishPublish(l *lane) deferredAck {
 	b, ack := l.current, l.current.ingress.ack
 	l.current = nil
@@ -326,7 +328,7 @@ func (in *ingress) finishPublish(l *lane) deferredAck {
 	return ack
 }
 
-// signalIfEmpty closes the channels of whenEmpty if their condition is met.
+// signalIfEmpty closes the channels returned by whenEmpty if no publish or executor is left.
 func (in *ingress) signalIfEmpty() {
 	if in.pending > 0 || in.executors > 0 {
 		return
@@ -344,6 +346,6 @@ func (in *ingress) whenEmpty() <-chan struct{} {
 	defer in.mu.Unlock()
 	c := make(chan struct{})
 	in.emptied = append(in.emptied, c)
-	in.signalIfEmpty() // perhaps it is empty now
+	in.signalIfEmpty() // the ingress may already be empty
 	return c
 }

@@ -100,7 +100,7 @@ func (b *bench) wantEmpty(t *testing.T, conns ...*budget) {
 		}
 	}
 	for i, q := range b.queues {
-		if q.slotsInUse+q.lent+q.numReady+q.running+q.starting+q.direct+q.inSlotLines+q.active.n != 0 {
+		if q.slotsInUse+q.lent+q.numReady+q.running+q.starting+q.direct+q.slotWaiters+q.active.n != 0 {
 			t.Errorf("queue %d: %+v", i, q)
 		}
 		for _, tn := range q.tenants {
@@ -164,8 +164,8 @@ func TestInline(t *testing.T) {
 			t.Fatalf("publish %d: reason %d, %d executed", i, why, ran)
 		}
 	}
-	if b.counts.inlineRuns.Count != 100 || b.queues[0].mostSlotsInUse != 0 {
-		t.Errorf("%d in line, high water %d", b.counts.inlineRuns.Count, b.queues[0].mostSlotsInUse)
+	if b.counts.inlineRuns.Count != 100 || b.queues[0].peakSlotsInUse != 0 {
+		t.Errorf("%d in line, high water %d", b.counts.inlineRuns.Count, b.queues[0].peakSlotsInUse)
 	}
 	b.wantEmpty(t, conn)
 }

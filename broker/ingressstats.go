@@ -7,27 +7,27 @@ import (
 	"felix/internal/transport"
 )
 
-// IngressStats are the statistics of the two places where a publish needs room before it is
-// admitted: checkpoint 3 limits the bytes of publishes, and checkpoint 4 their number in the queue.
-// They are a snapshot under one lock, together with the ingress counts of Flow and StreamStats.
+// IngressStats shows how often, and for how long, publishes found no room in the broker. A publish
+// must pass two limits, called checkpoints: checkpoint 3 limits the bytes in flight, and checkpoint
+// 4 the number of queued publishes. All fields are read under one lock, together with the ingress
+// counters of Flow and StreamStats.
 type IngressStats struct {
 	// Counts are the messages that found no room, by checkpoint, reason and tenant. Entries with
 	// only zeros are left out.
 	Counts []IngressCount `json:"counts"`
-	// Waiting is how many publishes wait for room now. WaitedPublishes counts the waits that have
-	// ended, and WaitNs and WaitHist have their times.
-	Waiting         int           `json:"waiting"`
-	WaitedPublishes uint64        `json:"waited_publishes"`
-	WaitNs          int64         `json:"wait_ns"`
-	WaitHist        WaitHistogram `json:"wait_hist"`
+
+	Waiting         int           `json:"waiting"`          // publishes currently waiting for room
+	WaitedPublishes uint64        `json:"waited_publishes"` // number of completed waits
+	WaitNs          int64         `json:"wait_ns"`          // total duration of the completed waits
+	WaitHist        WaitHistogram `json:"wait_hist"`        // durations of the completed waits
 	// QueueDepth is how many publishes are queued at checkpoint 4, and HeldBytes how many bytes are
 	// held at checkpoint 3. Both are 0 when nothing is being published.
 	QueueDepth int   `json:"queue_depth"`
 	HeldBytes  int64 `json:"held_bytes"`
-	// ConnHighWaterBytes is the most bytes that one connection has held at checkpoint 3.
+	// ConnHighWaterBytes is the peak number of bytes that any one connection has held at checkpoint 3.
 	ConnHighWaterBytes int64 `json:"conn_high_water_bytes"`
-	// Blocked3 and Blocked4 are the times that publishes waited at these checkpoints. Blocked5 has
-	// the times that admitted publishes waited for room in subscriber queues.
+	// Blocked3 and Blocked4 are the waiting times at checkpoints 3 and 4. Blocked5 is the time that
+	// admitted publishes waited for room in subscriber queues (checkpoint 5).
 	Blocked3 WaitHistogram `json:"blocked_3"`
 	Blocked4 WaitHistogram `json:"blocked_4"`
 	Blocked5 WaitHistogram `json:"blocked_5"`
@@ -44,7 +44,7 @@ type IngressCount struct {
 	RejectedMsgs uint64 `json:"rejected_msgs"` // acked messages that were answered "overloaded"
 }
 
-// ingressCounts are the counters of the ingress, whose lock guards them. A message counts as
+// ingressCounts holds the counters of the ingress, guarded by ingress.mu. A message counts as
 // received when the ingress has admitted, rejected or dropped it, so at any time
 //
 //	received = accepted + rejected + dropped
@@ -52,23 +52,23 @@ type ingressCounts struct {
 	received, accepted, rejected, dropped uint64
 	bytesIn                               uint64 // payload bytes
 
-	waiting int              // publishes that wait for room now
-	waits   WaitHistogram    // whole waits that have ended
-	blocked [5]WaitHistogram // the parts of these waits by checkpoint; only 3 and 4 are used
+	waiting int              // publishes currently waiting for room
+	waits   WaitHistogram    // completed waits, from start to end
+	blocked [5]WaitHistogram // time spent at each checkpoint; only indexes 3 and 4 are used
 	parked  WaitHistogram    // waits of admitted publishes for room in subscriber queues
 
-	inlineRuns   transport.Wakeups // publishes that a reader executed itself
+	inlineRuns   transport.Wakeups // publishes fanned out directly by a client stream's goroutine
 	executorRuns transport.Wakeups // wake-ups of shards and of goroutines started on demand
-	connHigh     int64             // the most bytes that one connection has held
+	connHigh     int64             // peak bytes held by any one connection
 }
 
-// tenantCounts are the messages of one tenant that found no room, by the limit that had none.
+// tenantCounts counts one tenant's messages that found no room, indexed by the limit that was full.
 type tenantCounts struct {
 	dropped, rejected [numReasons]uint64
-	gone              [numReasons]uint64 // the connection ended while they waited
+	gone              [numReasons]uint64 // the connection ended while the messages waited
 }
 
-// checkpoint returns the number of the checkpoint that has the limit. Both byte limits are at 3.
+// checkpoint returns the checkpoint that the limit belongs to. Both byte limits belong to checkpoint 3.
 func (r reason) checkpoint() int {
 	if r == reasonItems {
 		return 4
@@ -81,10 +81,11 @@ var reasonNames = [numReasons]string{reasonConnBytes: "conn_bytes", reasonBytes:
 // A tenantIngress is the state of one tenant over all work queues.
 type tenantIngress struct {
 	tenantCounts
-	bytes budget // limits the bytes of its publishes
+	bytes budget // limits the tenant's in-flight bytes
 }
 
-// The caller of this method and of the next three holds the lock.
+// countReceived counts a batch as received. Like countAccepted, countRefused and countLost, it
+// requires in.mu to be held.
 func (in *ingress) countReceived(b *batch) {
 	in.counts.received += uint64(b.count)
 	in.counts.bytesIn += uint64(b.payloadSize)
@@ -99,8 +100,7 @@ func (in *ingress) countAccepted(b *batch) {
 	in.pending++
 }
 
-// countRefused counts a batch that found no room, as dropped if drop is set, and otherwise as
-// rejected.
+// countRefused counts a batch that found no room: as dropped if drop is true, otherwise as rejected.
 func (in *ingress) countRefused(b *batch, l *lane, why reason, drop bool) {
 	in.countReceived(b)
 	n := uint64(b.count)
@@ -163,7 +163,7 @@ func (in *ingress) fillStats(st *Stats, streams []*stream) (checkpoints []Checkp
 	for _, q := range in.queues {
 		s.QueueDepth += q.slotsInUse
 		queue.Bound = max(queue.Bound, int64(q.totalSlots()))
-		queue.HighWater = max(queue.HighWater, int64(q.mostSlotsInUse))
+		queue.HighWater = max(queue.HighWater, int64(q.peakSlotsInUse))
 	}
 	s.Counts = in.refusedMessages()
 	for _, n := range s.Counts {
@@ -174,7 +174,7 @@ func (in *ingress) fillStats(st *Stats, streams []*stream) (checkpoints []Checkp
 		}
 	}
 	admission.Policy = in.cfg.enqueuePolicyText()
-	queue.Policy = admission.Policy // one policy covers both
+	queue.Policy = admission.Policy // both checkpoints share one policy
 	st.Wakeups = append(st.Wakeups, Loop{"publish_inline", c.inlineRuns}, Loop{"publish_executor", c.executorRuns})
 	return []Checkpoint{admission, queue}
 }

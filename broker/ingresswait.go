@@ -2,18 +2,20 @@ package broker
 
 import "time"
 
-// This file has the waits of publishes that found no room in submit.
+// This file implements backpressure: a publish that finds no room in ingress.submit waits until
+// other publishes release what it needs.
 //
-// A publish can wait at three limits: first for the connection's bytes, then for the tenant's
-// bytes, then for a place (slot) in the queue. It keeps what it has while it waits for the next. All
-// publishes go through the limits in this order, so they cannot wait for each other in a circle.
+// A publish acquires three resources in order: bytes of the connection's budget, bytes of the
+// tenant's budget, and a slot in the publish queue. It keeps each resource while it waits for the
+// next. All publishes use this order, so they cannot deadlock.
 //
-// A publish that waits for a place is already in the lane of its stream. If its turn to be executed
-// comes before a place is free, it is admitted too.
+// A publish that waits for a slot is already in its lane (the queue of its stream). If an executor
+// reaches the publish before a slot is free, the publish is admitted without a slot.
 //
-// An admissionWait has the state of one wait. All functions but giveUp need the ingress's lock.
+// An admissionWait holds the state of one wait. Every function except giveUp requires in.mu to be held.
 
-// startWait begins the wait of a batch. The caller has found that a limit has no room for it.
+// startWait begins the wait of a batch for which some limit had no room. It performs the first
+// step: it takes the connection's bytes, or joins the line for them.
 func (in *ingress) startWait(a *admissionWait, b *batch, l *lane) {
 	a.batch, a.lane = b, l
 	a.began = time.Now()
@@ -29,8 +31,8 @@ func (in *ingress) startWait(a *admissionWait, b *batch, l *lane) {
 	in.takeTenantBytes(a)
 }
 
-// takeTenantBytes is the second step, for a publish that has the connection's bytes. It takes the
-// tenant's bytes and goes on to the third step, or makes the publish wait.
+// takeTenantBytes is the second step. It takes the tenant's bytes and continues with enqueue, or
+// joins the line for those bytes.
 func (in *ingress) takeTenantBytes(a *admissionWait) {
 	p := &a.batch.ingress
 	if !p.tenant.mayTake(p.held) {
@@ -42,8 +44,8 @@ func (in *ingress) takeTenantBytes(a *admissionWait) {
 	in.enqueue(a)
 }
 
-// enqueue is the third step. It puts a publish that has its bytes into its lane. If a place is free,
-// the publish is admitted now, and otherwise it waits for one.
+// enqueue is the third step. It adds the publish to its lane. The publish is admitted if a slot is
+// free, and otherwise waits for a slot.
 func (in *ingress) enqueue(a *admissionWait) {
 	b, l := a.batch, a.lane
 	q := l.queue
@@ -55,14 +57,14 @@ func (in *ingress) enqueue(a *admissionWait) {
 		b.ingress.waits = a
 		in.setLimit(a, reasonItems)
 		l.tenant.slotLine.pushBack(a, &a.link)
-		q.inSlotLines++
+		q.slotWaiters++
 	}
 	q.push(l, b)
 	in.ensureExecutor(q)
 }
 
-// setLimit notes which limit the publish waits for now, and records the wait for the one before, if
-// any.
+// setLimit sets the limit that the publish waits for, and records the time spent at the previous
+// limit, if any.
 func (in *ingress) setLimit(a *admissionWait, limit reason) {
 	if a.limit != reasonNone {
 		now := time.Now()
@@ -72,13 +74,14 @@ func (in *ingress) setLimit(a *admissionWait, limit reason) {
 	a.limit = limit
 }
 
-// admit ends the wait of a publish that may go on, and tells its reader.
+// admit ends a successful wait and wakes the goroutine that submitted the publish.
 func (in *ingress) admit(a *admissionWait) {
 	in.countAccepted(a.batch)
 	in.endWait(a)
 	a.admitted <- struct{}{}
 }
 
+// endWait records the duration of a wait and resets a for the next publish.
 func (in *ingress) endWait(a *admissionWait) {
 	now := time.Now()
 	in.counts.blocked[a.limit.checkpoint()].add(now.Sub(a.since))
@@ -87,30 +90,32 @@ func (in *ingress) endWait(a *admissionWait) {
 	a.limit, a.batch, a.lane = reasonNone, nil, nil
 }
 
-// grantSlots gives free places to waiting publishes, first to those of t, which has freed one.
+// grantSlots gives free slots to waiting publishes. Tenant t has just freed a slot and is served first.
 func (in *ingress) grantSlots(q *workQueue, t *tenantLanes) {
-	if q.inSlotLines == 0 {
+	if q.slotWaiters == 0 {
 		return
 	}
 	in.grantSlotsOf(q, t)
-	for _, other := range q.tenants { // the place may be one that any tenant can borrow
+	for _, other := range q.tenants { // the freed slot may be one that any tenant can borrow
 		in.grantSlotsOf(q, other)
 	}
 }
 
+// grantSlotsOf admits the waiting publishes of tenant t, oldest first, while slots are available.
 func (in *ingress) grantSlotsOf(q *workQueue, t *tenantLanes) {
 	for t.slotLine.n > 0 && q.hasSlotFor(t) {
 		a := t.slotLine.first()
 		a.link.unlink()
-		q.inSlotLines--
+		q.slotWaiters--
 		q.takeSlot(t)
 		a.batch.ingress.slot, a.batch.ingress.waits = slotHeld, nil
 		in.admit(a)
 	}
 }
 
-// returnTenantBytes returns the tenant's bytes of a batch. Then it lets waiting publishes go on that
-// now fit: those of the same tenant first, and those of others if some of the bytes were borrowed.
+// returnTenantBytes releases a batch's bytes from its tenant's budget and resumes the waiting
+// publishes that now fit. The batch's own tenant goes first. Other tenants are resumed only if some
+// of the bytes were borrowed from the common pool.
 func (in *ingress) returnTenantBytes(b *batch) {
 	p := &b.ingress
 	lentBefore := in.all.lent // bytes that all tenants have borrowed
@@ -124,8 +129,7 @@ func (in *ingress) returnTenantBytes(b *batch) {
 	}
 }
 
-// resumeTenantLine sends the publishes that wait for the tenant's bytes, and now fit, on to the next
-// limit.
+// resumeTenantLine advances the publishes that now fit the tenant's budget to the third step.
 func (in *ingress) resumeTenantLine(t *budget) {
 	for a, overtook := t.grantNext(); a != nil; a, overtook = t.grantNext() {
 		a.batch.ingress.tenantOvertook = overtook
@@ -133,9 +137,9 @@ func (in *ingress) resumeTenantLine(t *budget) {
 	}
 }
 
-// returnConnBytes returns the connection's bytes of a batch, and lets waiting publishes go on that
-// now fit. It also removes the batch's references to the connection. A replay ring may keep the
-// batch for hours, and the connection with its unread data would stay in memory as long.
+// returnConnBytes releases a batch's bytes from its connection's budget and resumes the waiting
+// publishes that now fit. It also clears the batch's references to the connection. The batch may be
+// kept for replay for hours, and must not pin the connection and its unread data in memory.
 func (in *ingress) returnConnBytes(b *batch) {
 	p := &b.ingress
 	c := p.conn
@@ -144,7 +148,7 @@ func (in *ingress) returnConnBytes(b *batch) {
 	in.resumeConnLine(c)
 }
 
-// resumeConnLine does for a connection what resumeTenantLine does for a tenant.
+// resumeConnLine advances the publishes that now fit the connection's budget to the second step.
 func (in *ingress) resumeConnLine(c *budget) {
 	for a, overtook := c.grantNext(); a != nil; a, overtook = c.grantNext() {
 		a.batch.ingress.connOvertook = overtook
@@ -152,17 +156,17 @@ func (in *ingress) resumeConnLine(c *budget) {
 	}
 }
 
-// giveUp ends a wait because the connection is gone or, if gone is false, the time is up. It returns
-// the limit that the publish waited for, and the batch is the caller's again. If the publish was
-// admitted just before, giveUp returns reasonNone, and the batch stays with the ingress.
-func (in *ingress) giveUp(a *admissionWait, gone bool) reason {
+// giveUp cancels a wait, because the connection has ended (connGone) or the wait has timed out. It
+// returns the limit that the publish was waiting for, and the caller owns the batch again. If the
+// publish has been admitted in the meantime, giveUp returns reasonNone and the ingress keeps the batch.
+func (in *ingress) giveUp(a *admissionWait, connGone bool) reason {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	why, b, l := a.limit, a.batch, a.lane
-	// The publish returns what it has, and others that waited behind it may go on.
+	// Release whatever the publish has acquired, and resume the publishes behind it.
 	switch why {
 	case reasonNone:
-		<-a.admitted // otherwise the next publish that waits would take this value for its own
+		<-a.admitted // consume the signal, or the next wait would end prematurely
 		return reasonNone
 	case reasonConnBytes:
 		b.ingress.conn.leaveLine(a)
@@ -173,13 +177,13 @@ func (in *ingress) giveUp(a *admissionWait, gone bool) reason {
 		in.returnConnBytes(b)
 	case reasonItems:
 		a.link.unlink()
-		l.queue.inSlotLines--
+		l.queue.slotWaiters--
 		l.queue.withdraw(l, b)
 		in.returnTenantBytes(b)
 		in.returnConnBytes(b)
 	}
 	in.endWait(a)
-	if gone {
+	if connGone {
 		in.countLost(b, l, why)
 	} else {
 		in.countRefused(b, l, why, false) // as rejected

@@ -6,36 +6,37 @@ import (
 	"felix/internal/transport"
 )
 
-// A workQueue holds published batches of messages until an executor takes them. The executor offers
-// a batch to all subscriptions of its stream. Each stream has a queue of its own in the workQueue,
-// a lane. Tenants take turns, so a tenant with many batches does not hold up the others.
+// A workQueue schedules published batches fairly, so that a busy tenant cannot hold up the others. Each
+// stream has its own FIFO queue, called a lane, and tenants take turns. An executor is a goroutine that
+// picks the next batch and executes it, that is, offers it to all subscriptions of its stream.
 //
-// Slots limit how many batches may queue. If none is free, a new batch is refused, or it is queued
-// without a slot and its client must wait until it gets one or is executed. A batch that an
-// executor takes at once needs no slot. In the statistics this limit is checkpoint 4.
+// Each queued batch normally holds a slot, which bounds the queue (checkpoint 4 in the statistics).
+// If no slot is free, the batch is either refused or queued without a slot. In the second case its
+// client waits until the batch gets a slot or is executed. A batch that is executed immediately
+// needs no slot.
 //
-// The ingress (ingress.go) fills the queue and starts the executors. Its lock guards everything in
-// this file.
+// The ingress (ingress.go) fills the queue and starts the executors. ingress.mu guards everything
+// in this file.
 type workQueue struct {
 	tenants  []*tenantLanes
-	active   chain[tenantLanes] // tenants with a ready lane; the first one has its turn
+	active   chain[tenantLanes] // tenants with a ready lane; it is the first tenant's turn
 	numReady int                // ready lanes of all tenants
 
-	slotsPerTenant int // each tenant has so many that nobody else can use
-	lendable       int // further slots, which any tenant may borrow
-	lent           int // borrowed slots
-	slotsInUse     int // with the borrowed ones
-	mostSlotsInUse int // the highest value of slotsInUse so far
-	inSlotLines    int // batches of all tenants that wait for a slot
+	slotsPerTenant int // slots reserved for each tenant
+	lendable       int // unreserved slots, which any tenant may borrow
+	lent           int // slots currently borrowed
+	slotsInUse     int // reserved and borrowed slots in use
+	peakSlotsInUse int // high-water mark of slotsInUse
+	slotWaiters    int // batches of all tenants that wait for a slot
 
 	// The executors. Only the ingress starts them and changes these fields.
-	shard    *shard               // the only executor, permanent; nil: they are started on demand
-	permits  int                  // how many executors may be at work
-	running  int                  // executors at work or just started
-	starting int                  // those of them that have not looked for a batch yet
+	shard    *shard               // the only, permanent executor; nil if executors start on demand
+	permits  int                  // maximum number of concurrent executors
+	running  int                  // executors that are working or starting
+	starting int                  // started executors that have not looked for a batch yet
 	direct   int                  // queued batches with slotDirect
-	found    transport.WakeupWork // for the statistics: what the shard has found since it was woken
-	// executor is the body of an executor goroutine. It is kept because "go f(q)" would allocate.
+	found    transport.WakeupWork // statistics: work done since the shard last woke up
+	// executor is the body of an executor goroutine. It is stored because "go f(q)" would allocate.
 	executor func()
 }
 
@@ -50,8 +51,8 @@ type lane struct {
 	execute func(b *batch, w *waiter) (parked bool)
 	wait    waiter
 
-	link    link[lane]   // in tenant.readyLanes
-	batches chain[batch] // the queued ones
+	link    link[lane]   // entry in tenant.readyLanes
+	batches chain[batch] // queued batches, oldest first
 	state   laneState
 
 	current   *batch // the batch that is being executed or is parked
@@ -70,44 +71,44 @@ const (
 	laneParked                   // a batch waits for room in subscriber queues, without an executor
 )
 
-// tenantLanes are the lanes of one tenant in a workQueue, with its turn and its slots.
+// tenantLanes holds the lanes, slots and scheduling state of one tenant in a workQueue.
 //
-// The turns follow deficit round robin: in each turn a tenant may have bytesPerTurn executed, plus
-// what it has left over from earlier turns.
+// Tenants are scheduled by deficit round robin: each turn adds bytesPerTurn to a tenant's
+// allowance, and unused allowance carries over to the next turn.
 type tenantLanes struct {
 	name string
 	// Shared with the same tenant in other queues.
 	counts *tenantCounts
-	bytes  *budget // limits the bytes of its batches
+	bytes  *budget // limits the tenant's in-flight bytes
 
-	link       link[tenantLanes] // in workQueue.active, while a lane is ready
+	link       link[tenantLanes] // entry in workQueue.active while a lane is ready
 	readyLanes chain[lane]
-	backlog    int   // batches queued in all its lanes
-	bytesLeft  int64 // bytes that it may still have executed in this turn
-	turnPaused bool  // no lane is ready; when one is, the tenant goes on with its turn
+	backlog    int   // batches queued in all lanes of the tenant
+	bytesLeft  int64 // remaining allowance in this turn
+	turnPaused bool  // the turn was interrupted because no lane was ready; it resumes when one is
 
-	slots    int                  // slots that its batches hold
+	slots    int                  // slots held by the tenant's batches
 	slotLine chain[admissionWait] // the clients whose batches wait for a slot
 }
 
-// bytesPerTurn is how many bytes a tenant may have executed in one turn. It is a compromise: long
-// turns mean fewer changes between tenants, but a tenant with one small batch may have to wait for
-// 64 KiB of each other tenant.
+// bytesPerTurn is a tenant's allowance per turn. It is a compromise: longer turns mean fewer
+// switches between tenants, but a tenant with one small batch may already have to wait for 64 KiB
+// from every other tenant.
 const bytesPerTurn = 64 << 10
 
 // A slotState says whether a batch holds a slot.
 type slotState uint8
 
 const (
-	slotNone   slotState = iota // no: its client waits for one, or the batch is executed at once
-	slotHeld                    // yes
-	slotDirect                  // no: it needs none, because an idle shard takes it next
+	slotNone   slotState = iota // no slot: the client is waiting for one, or the batch is executed immediately
+	slotHeld                    // the batch holds a slot
+	slotDirect                  // no slot needed, because an idle shard takes the batch next
 )
 
 // push adds a batch to its lane.
 func (q *workQueue) push(l *lane, b *batch) {
 	t := l.tenant
-	if t.backlog == 0 { // an idle tenant does not keep what it had left over
+	if t.backlog == 0 { // allowance does not carry over an idle period
 		t.bytesLeft, t.turnPaused = bytesPerTurn, false
 	}
 	t.backlog++
@@ -120,7 +121,7 @@ func (q *workQueue) push(l *lane, b *batch) {
 // pick removes the next batch from its lane, for the caller to execute. Tenants take turns by
 // bytes, and the lanes of a tenant take turns batch by batch. pick returns nil if no lane is ready.
 func (q *workQueue) pick() (*lane, *batch) {
-	passed := 0 // tenants in a row whose next batch was too large for their turn
+	skipped := 0 // consecutive tenants whose next batch exceeded their allowance
 	for q.active.n > 0 {
 		t := q.active.first()
 		l := t.readyLanes.first()
@@ -132,12 +133,12 @@ func (q *workQueue) pick() (*lane, *batch) {
 			l.state, l.current = laneRunning, b
 			return l, b
 		}
-		if passed == q.active.n { // all of them
+		if skipped == q.active.n { // a full round without progress
 			q.skipTurns()
-			passed = 0
+			skipped = 0
 		}
-		passed++
-		// The next tenant has its turn. This one keeps what it has left, and gets more for its next turn.
+		skipped++
+		// End the turn: top up the tenant's allowance and move the tenant to the back.
 		t.bytesLeft += bytesPerTurn
 		t.link.unlink()
 		q.active.pushBack(t, &t.link)
@@ -145,11 +146,10 @@ func (q *workQueue) pick() (*lane, *batch) {
 	return nil, nil
 }
 
-// skipTurns gives every active tenant the bytes of several turns at once. It is called when no
-// tenant could use its turn, because the next batches are all too large. Turn by turn, a batch of
-// 16 MiB would take 256 rounds.
+// skipTurns fast-forwards over the rounds in which no tenant's next batch would fit its allowance.
+// Without it, a batch of 16 MiB would take 256 rounds of pick's loop.
 func (q *workQueue) skipTurns() {
-	turns := int64(-1) // the smallest need of any tenant; -1: not known yet
+	turns := int64(-1) // fewest turns that any tenant needs; -1 until the first tenant is seen
 	for at := q.active.head; at != nil; at = at.next {
 		t := at.owner
 		missing := t.readyLanes.first().batches.first().ingress.held - t.bytesLeft
@@ -185,21 +185,21 @@ func (q *workQueue) makeReady(l *lane) {
 	q.numReady++
 	switch {
 	case t.link.in != nil: // the tenant is active already
-	case t.turnPaused: // it goes on with its turn
+	case t.turnPaused: // resume the interrupted turn
 		q.active.pushFront(t, &t.link)
 	default:
 		q.active.pushBack(t, &t.link)
 	}
 }
 
-// makeUnready removes a lane from the ready ones. The caller sets its new state.
+// makeUnready removes a lane from its tenant's ready list. The caller sets the lane's new state.
 func (q *workQueue) makeUnready(l *lane) {
 	t := l.tenant
 	l.link.unlink()
 	q.numReady--
 	if t.readyLanes.n == 0 {
-		hasTurn := q.active.first() == t        // not always, if a batch was withdrawn
-		t.turnPaused = hasTurn && t.backlog > 0 // the other batches are in lanes that are running or parked
+		hasTurn := q.active.first() == t        // can be false when called from withdraw
+		t.turnPaused = hasTurn && t.backlog > 0 // any backlog is in running or parked lanes
 		t.link.unlink()
 	}
 }
@@ -210,7 +210,7 @@ func (q *workQueue) executesNow(l *lane) bool {
 	return l.state == laneIdle && q.numReady == 0 && q.running+q.direct < q.permits
 }
 
-// totalSlots returns the number of slots.
+// totalSlots returns the number of slots, reserved and unreserved.
 func (q *workQueue) totalSlots() int { return q.slotsPerTenant*len(q.tenants) + q.lendable }
 
 // hasSlotFor reports whether there is a slot for a batch of the tenant.
@@ -220,18 +220,18 @@ func (q *workQueue) hasSlotFor(t *tenantLanes) bool {
 
 // takeSlot takes a slot for a batch of the tenant. The caller has checked that there is one.
 func (q *workQueue) takeSlot(t *tenantLanes) {
-	if t.slots >= q.slotsPerTenant { // its own are all in use, so this one is borrowed
+	if t.slots >= q.slotsPerTenant { // the reserved slots are all in use, so borrow one
 		q.lent++
 	}
 	t.slots++
 	q.slotsInUse++
-	q.mostSlotsInUse = max(q.mostSlotsInUse, q.slotsInUse)
+	q.peakSlotsInUse = max(q.peakSlotsInUse, q.slotsInUse)
 }
 
 func (q *workQueue) freeSlot(t *tenantLanes) {
 	t.slots--
 	q.slotsInUse--
-	if t.slots >= q.slotsPerTenant { // it was a borrowed one
+	if t.slots >= q.slotsPerTenant { // the freed slot was borrowed
 		q.lent--
 	}
 }

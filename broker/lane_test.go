@@ -159,8 +159,8 @@ func TestGuaranteedDepth(t *testing.T) {
 			}
 		}
 		q := b.queues[0]
-		if want := max(tt.depth*tt.workers, tt.depth*tt.tenants); q.totalSlots() != want || q.mostSlotsInUse > want {
-			t.Errorf("%+v: bound %d, high water %d, want %d", tt, q.totalSlots(), q.mostSlotsInUse, want)
+		if want := max(tt.depth*tt.workers, tt.depth*tt.tenants); q.totalSlots() != want || q.peakSlotsInUse > want {
+			t.Errorf("%+v: bound %d, high water %d, want %d", tt, q.totalSlots(), q.peakSlotsInUse, want)
 		}
 		b.wantEmpty(t, conn)
 	}

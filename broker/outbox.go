@@ -6,15 +6,15 @@ import (
 	"felix/internal/fifo"
 )
 
-// An outbox has the frames that wait for the writer of one subscription. The feeder fills it with
-// batches from the subscriber queue. In the statistics the outbox is checkpoint 6. The
-// subscription's lock guards it.
+// An outbox is the queue of frames waiting to be written to one subscriber. The feeder (feeder.go)
+// fills it with batches from the subscriber queue, and the writer (writer.go) empties it. The
+// statistics call it checkpoint 6. It is guarded by subscription.mu.
 //
-// The newest frame may be open. Then the feeder may still add batches to it, for EventBatchMaxDelay
-// at most, while the writer is busy with earlier frames. A free writer takes an open frame at once.
+// While the writer is busy, the newest frame may stay open for up to EventBatchMaxDelay, so that
+// the feeder can add more batches to it. An idle writer takes an open frame immediately.
 type outbox struct {
-	// Never changed.
-	depth  int // limit for frames
+	// Immutable.
+	depth  int // maximum number of frames
 	policy Policy
 
 	frames  fifo.Queue[frame]
@@ -23,24 +23,24 @@ type outbox struct {
 
 	// The next fields describe the open frame, if open is set.
 	open       bool
-	openEvents int           // messages
-	openBytes  int           // bytes of the payloads with their lengths
+	openEvents int           // number of messages
+	openBytes  int           // payload bytes, including length prefixes
 	openNext   uint64        // the offset that the next batch must have
-	openUntil  time.Duration // when it is closed, in the time of subscription.now; 0: not set yet
+	openUntil  time.Duration // deadline for adding batches, on the clock of subscription.now; 0 until set
 
-	// stalled says that the feeder has stopped although the subscriber queue is not empty: the
-	// subscription has too many unwritten bytes, or the outbox is full and nothing may be dropped.
-	// The writer runs the feeder again after it has made room.
+	// stalled is set while batches are queued but the feeder cannot move them. Either the
+	// subscription has too many unwritten bytes, or the outbox is full and may not drop. The writer
+	// reruns the feeder after making room.
 	stalled      bool
 	stalledSince time.Time
 
-	dropped    uint64        // messages
+	dropped    uint64        // messages dropped because the outbox was full
 	blocked    WaitHistogram // how long the feeder was stalled
-	highFrames int           // the most frames so far
+	highFrames int           // high-water mark of frames.Len()
 }
 
-// A frame has the batches that are sent as one event frame. With Config.SingleEvent it has one
-// batch, and each message of the batch is sent in an event frame of its own.
+// A frame describes consecutive batches that are sent as one event frame. With Config.SingleEvent
+// it has one batch, and each message of the batch is sent in an event frame of its own.
 type frame struct {
 	entries int // number of batches
 	msgs    uint64
@@ -48,7 +48,7 @@ type frame struct {
 	held    int64 // bytes that count against the subscription's share of SubscriberEgressMaxBytes
 }
 
-// memoryBytes returns what the frame holds of SubscriberQueueMaxBytesTotal.
+// memoryBytes returns the bytes that the frame counts against SubscriberQueueMaxBytesTotal.
 func (f frame) memoryBytes() int64 { return f.held + int64(f.entries)*batchMemory }
 
 // push adds a new frame with the batch e. size is how many bytes will be written for it.

@@ -2,14 +2,14 @@ package broker
 
 import "fmt"
 
-// Policy says what happens when a subscriber's queue (checkpoint 5) or the writer's queue
-// (checkpoint 6) is full.
+// A Policy says what happens to a new batch when a subscriber is too slow and one of its two queues
+// is full: the subscriber queue, or the writer's queue that follows it.
 type Policy uint8
 
 const (
 	PolicyDropNew Policy = iota // the new batch is dropped for this subscriber
 	PolicyDropOld               // the oldest batches are dropped until the new one fits
-	PolicyBlock                 // the new batch waits for room; at checkpoint 5 this also blocks the publishers of the stream
+	PolicyBlock                 // the new batch waits for room; a full subscriber queue also blocks the stream's publishers
 )
 
 var policyNames = [...]string{PolicyDropNew: "drop_new", PolicyDropOld: "drop_old", PolicyBlock: "block"}
@@ -30,7 +30,7 @@ func (p Policy) MarshalText() ([]byte, error) {
 	return []byte(policyNames[p]), nil
 }
 
-// UnmarshalText sets p by ParsePolicy.
+// UnmarshalText parses a policy name; see ParsePolicy.
 func (p *Policy) UnmarshalText(text []byte) error {
 	v, err := ParsePolicy(string(text))
 	if err == nil {

@@ -6,31 +6,31 @@ import (
 	"time"
 )
 
-// minFrameRate is the lowest average rate at which a client may send a frame, in bytes a second. At
-// this rate a frame of 16 MiB takes 17 minutes. The limit stops clients that send a byte now and
-// then to keep a frame unfinished.
+// minFrameRate is the minimum average rate, in bytes per second, at which a client must send a
+// frame. It stops a client from keeping a frame unfinished by trickling a byte now and then. At
+// this rate a frame of 16 MiB takes 17 minutes.
 const minFrameRate = 16 << 10
 
-// progress tells whether a client goes on sending a frame that it has begun. The reader of the
-// client stream updates it at each Read for the rest of a frame.
+// progress shows how a partly received frame is advancing. The goroutine that reads the client
+// stream updates it around each Read inside a frame, and Broker.watch samples it.
 type progress struct {
-	frame atomic.Uint64 // number of the frame that the reader waits for; 0: it waits for none
-	bytes atomic.Uint64 // bytes received in such waits, over all frames
+	frame atomic.Uint64 // number of the frame being waited for, or 0 if none
+	bytes atomic.Uint64 // total bytes returned by Reads inside a frame
 }
 
-// A frameWatch is what Broker.watch has noted about a client stream, which it checks in regular
-// intervals. The time between two checks counts only if the reader waited for the same frame at
-// both. So a client may be idle between frames, and a publish may wait for room, for any time.
+// A frameWatch detects a client that stalls in the middle of a frame. Broker.watch checks each client
+// stream periodically. The time between two checks counts only if the reader was waiting for the same frame
+// at both. A client may therefore be idle between frames, and a publish may wait for room, indefinitely.
 type frameWatch struct {
 	frame    uint64        // progress.frame at the last check
 	bytes    uint64        // progress.bytes at the last check
-	quiet    time.Duration // time since the last byte came
+	quiet    time.Duration // time since the last byte arrived
 	waited   time.Duration // time spent waiting for this frame
-	received uint64        // bytes received in that time
+	received uint64        // bytes received during waited
 }
 
-// look compares the progress with that at the last check, which was elapsed ago. It returns why the
-// client's stream must end, or "".
+// look performs one check; elapsed is the time since the previous check. If the client is too slow,
+// look returns the reason for ending its stream. Otherwise it returns "".
 func (w *frameWatch) look(p *progress, elapsed, timeout time.Duration) string {
 	frame, bytes := p.frame.Load(), p.bytes.Load()
 	if frame == 0 || frame != w.frame {

@@ -8,7 +8,8 @@ import (
 	"felix/internal/wire"
 )
 
-// publishBinary executes a binary publish frame: it reads the body and publishes the batch in it.
+// publishBinary handles a binary publish frame. It reads the body into a pooled batch, finds the
+// target stream and publishes the batch.
 func (s *clientStream) publishBinary(h wire.Header) error {
 	b, err := s.readBatch(h.Length)
 	if err != nil {
@@ -43,8 +44,8 @@ func (s *clientStream) publishBinary(h wire.Header) error {
 	return s.publish(st, b, ack)
 }
 
-// publishJSON executes a publish or publish_batch message. The client gets an ack unless mode says
-// "none". mode and id are nil if the message does not have them.
+// publishJSON executes a publish or publish_batch message. The client gets an ack unless mode is
+// "none". mode and id are nil if the message omits them.
 func (s *clientStream) publishJSON(scope wire.Scope, payloads [][]byte, id *uint64, mode *wire.AckMode) error {
 	var ack ackRequest
 	if s.send != nil && (mode == nil || *mode != wire.AckNone) {
@@ -83,8 +84,8 @@ func (s *clientStream) publishJSON(scope wire.Scope, payloads [][]byte, id *uint
 	return s.publish(st, b, ack)
 }
 
-// findStream returns the stream of this name, and remembers it for the next publish. The error is a
-// *refusal if the client may not publish to it, and a plain one if there is no such stream.
+// findStream returns the stream named by scope and caches it in s.routes. The error is a *refusal
+// if the client lacks permission, and a plain error if the stream does not exist.
 func (s *clientStream) findStream(scope wire.Scope) (*stream, error) {
 	if refused := s.allowed(ActionPublish, scope); refused != nil {
 		return nil, refused
@@ -110,10 +111,10 @@ func (s *clientStream) refuseInvalid(ack ackRequest, err error) error {
 	return nil
 }
 
-// publish submits a batch to the ingress, which admits it if the limits have room, and then offers
-// it to all subscriptions. Without room, publish waits if the policy says so. The client gets its
-// reply when the batch is admitted or refused. With AckOnCommit, an admitted batch is answered only
-// when it has been offered.
+// publish submits a batch to the ingress, which queues it and then offers it to all subscriptions.
+// If the ingress has no room, the enqueue policy decides whether the batch waits, is refused or is
+// dropped. The client gets its reply as soon as the batch is admitted or refused. With AckOnCommit,
+// the ack of an admitted batch is deferred until all subscriptions have been offered the batch.
 //
 // publish takes over the caller's reference to the batch.
 func (s *clientStream) publish(st *stream, b *batch, ack ackRequest) error {
@@ -124,47 +125,47 @@ func (s *clientStream) publish(st *stream, b *batch, ack ackRequest) error {
 	}
 	s.conn.broker.traceRead(b)
 	in := s.conn.broker.ingress
-	var deferred deferredAck // zero: the client gets its reply at once, or wants none
+	var deferred deferredAck // stays zero if the reply is immediate or not wanted
 	if s.replies.ackOnCommit && ack.form != noAck {
 		deferred = deferredAck{&s.replies, s.replies.reserve(ack)}
 	}
 	b.ingress.held, b.ingress.conn, b.ingress.ack = b.bodyBytes(), &s.conn.publishBudget, deferred
 	policy := in.cfg.enqueuePolicy(ack.form != noAck)
-	// full is the limit that has no room, or reasonNone if the batch is admitted.
-	full, waits := in.submit(b, &st.lane, policy, &s.admission)
-	if waits {
+	// fullLimit is the limit that has no room, or reasonNone if the batch is admitted.
+	fullLimit, mustWait := in.submit(b, &st.lane, policy, &s.admission)
+	if mustWait {
 		var err error
-		if full, err = s.awaitAdmission(policy); err != nil {
+		if fullLimit, err = s.awaitAdmission(policy); err != nil {
 			b.release()
 			return err
 		}
 	}
 	switch {
-	case full == reasonNone && deferred.to != nil:
+	case fullLimit == reasonNone && deferred.to != nil:
 		s.replies.startAckWait(deferred.seq) // the ingress sends the ack
-	case full == reasonNone:
+	case fullLimit == reasonNone:
 		s.replies.answerPublish(ack, "")
 	default:
 		b.release()
 		if deferred.to != nil {
-			deferred.complete(full.message())
+			deferred.complete(fullLimit.message())
 		} else {
-			s.replies.answerPublish(ack, full.message())
+			s.replies.answerPublish(ack, fullLimit.message())
 		}
 	}
 	return nil
 }
 
-// awaitAdmission waits until the submitted publish is admitted, and then returns reasonNone. If the
-// time of the policy is over before that, it returns the limit that had no room. If the connection
-// has ended, it returns errGone. In both cases the batch is the caller's again.
-func (s *clientStream) awaitAdmission(policy enqueuePolicy) (full reason, err error) {
-	s.replies.handOver() // others write the replies to earlier requests meanwhile
+// awaitAdmission waits until the submitted publish is admitted, and then returns reasonNone. On a
+// timeout it returns the limit that had no room. If the connection ends, it returns errGone. In
+// both cases the caller owns the batch again.
+func (s *clientStream) awaitAdmission(policy enqueuePolicy) (fullLimit reason, err error) {
+	s.replies.handOver() // do not hold back earlier replies during the wait
 	defer s.replies.takeOver()
 	s.conn.waitingPublishes.Add(1)
 	defer s.conn.waitingPublishes.Add(-1)
 	in := s.conn.broker.ingress
-	var expired <-chan time.Time // nil: no time limit
+	var expired <-chan time.Time // nil if there is no timeout
 	if policy == enqueueWait {
 		timer := time.NewTimer(in.cfg.PublishQueueWait)
 		defer timer.Stop()
@@ -178,9 +179,9 @@ func (s *clientStream) awaitAdmission(policy enqueuePolicy) (full reason, err er
 		gone = true
 	case <-expired:
 	}
-	full = in.giveUp(&s.admission, gone)
-	if gone && full != reasonNone { // not if the publish was admitted just before
-		return full, errGone
+	fullLimit = in.giveUp(&s.admission, gone)
+	if gone && fullLimit != reasonNone { // reasonNone means that the publish was admitted just in time
+		return fullLimit, errGone
 	}
-	return full, nil
+	return fullLimit, nil
 }

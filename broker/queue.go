@@ -7,41 +7,41 @@ import (
 	"felix/internal/fifo"
 )
 
-// A queue is the subscriber queue of one subscription: published batches that the feeder has not
-// passed on to the writer yet. In the statistics it is checkpoint 5. The subscription's lock guards
-// it.
+// A queue buffers published batches for one subscription, so that a slow subscriber need not hold up
+// the publisher. Batches stay here until the feeder (feeder.go) passes them to the subscription's
+// writer. The statistics call the queue checkpoint 5. It is guarded by subscription.mu.
 //
 // The batches also count against the total budget, SubscriberQueueMaxBytesTotal, which all
-// subscriptions share. subscription.memory is the tenant's part of it.
+// subscriptions share. subscription.memory is the tenant's part of that budget.
 type queue struct {
-	// Never changed.
-	capacity int   // limit for batches
-	maxBytes int64 // limit for the bytes of their event frames
+	// Immutable.
+	capacity int   // maximum number of batches
+	maxBytes int64 // maximum total size of the batches' event frames
 	policy   Policy
 
-	// replay has the batches from the replay ring, which are sent first. No batches are added to it
-	// later, so capacity and maxBytes do not apply.
+	// replay holds the older batches that the subscriber asked for, which are sent first. It never
+	// grows, so capacity and maxBytes do not apply to it.
 	replay []queued
 	items  fifo.Queue[*batch]
-	bytes  int64  // size of items
+	bytes  int64  // total frame size of items
 	msgs   uint64 // messages in replay, items and blocked
 
-	// Under PolicyBlock: the batch that waits for room. There is at most one, because a stream
-	// publishes one batch at a time.
+	// blocked is the batch that is waiting for room under PolicyBlock, or nil. There is at most
+	// one, because a stream publishes one batch at a time.
 	blocked      *batch
-	blockedOn    *waiter // its publish
+	blockedOn    *waiter // notified when the wait ends
 	blockedSince time.Time
 
 	// Statistics since the subscription began. The first four count messages.
 	published, replayed, dropped uint64
-	admitted                     uint64 // have entered the queue
+	admitted                     uint64 // messages that entered the queue
 	blockedFor                   time.Duration
-	highItems                    int   // the highest value of items.Len()
-	highBytes                    int64 // the highest value of bytes
+	highItems                    int   // high-water mark of items.Len()
+	highBytes                    int64 // high-water mark of bytes
 }
 
-// queued is a batch in a subscription's queues, without its first skip payloads. Only a replay can
-// begin inside a batch; otherwise skip is 0.
+// queued is a queue entry: a batch minus its first skip payloads. skip is 0 except when a replay
+// begins in the middle of a batch.
 type queued struct {
 	*batch
 	skip int
@@ -57,13 +57,13 @@ func (e queued) payloadBytes() int {
 		return e.payloadSize
 	}
 	items, count := e.itemsFrom(e.skip)
-	return len(items) - 4*count // each payload has a length of 4 bytes in front
+	return len(items) - lengthBytes*count
 }
 
-// itemBytes returns the size of the payloads in an event frame, with their lengths.
+// itemBytes returns the size of the payloads in an event frame, including their length prefixes.
 func (e queued) itemBytes() int {
 	if e.skip == 0 {
-		return len(e.tail) - 4 // without the number of payloads
+		return len(e.tail) - countBytes
 	}
 	items, _ := e.itemsFrom(e.skip)
 	return len(items)
@@ -71,8 +71,8 @@ func (e queued) itemBytes() int {
 
 // A waiter lets one publish wait for all subscriber queues that have no room for it.
 type waiter struct {
-	// pending is the number of these queues, plus 1 until stream.publish has offered the batch to
-	// all subscriptions. So it cannot reach 0 before that.
+	// pending counts the queues that block the publish. stream.publish adds 1 while it is still
+	// offering the batch, so that pending cannot reach 0 too early.
 	pending atomic.Int32
 	// ready is called when the last queue stops blocking the publish after all offers were made. It
 	// is called at most once. The caller holds the lock of that queue, so ready must not block and
@@ -80,18 +80,18 @@ type waiter struct {
 	ready func()
 }
 
-// done subtracts one queue. The caller holds the queue's lock.
+// done records that one queue no longer blocks the publish. The caller holds that queue's lock.
 func (w *waiter) done() {
 	if w.pending.Add(-1) == 0 {
 		w.ready()
 	}
 }
 
-// offer adds the batch to the subscriber queue, or does what the policy says if it is full. Then it
-// runs the feeder. It never blocks.
+// offer adds the batch to the subscriber queue, or applies the policy if the queue is full, and
+// then runs the feeder. offer never blocks.
 //
-// Under PolicyBlock, w waits for a batch that has no room, until the batch has entered the queue or
-// the subscription has ended. The caller keeps its reference to the batch.
+// Under PolicyBlock, a batch that does not fit keeps w pending until the batch enters the queue or
+// the subscription ends. The caller keeps its reference to the batch.
 func (s *subscription) offer(b *batch, w *waiter) {
 	s.mu.Lock()
 	defer s.unlock()
@@ -100,7 +100,7 @@ func (s *subscription) offer(b *batch, w *waiter) {
 	}
 	q := &s.queue
 	q.published += uint64(b.count)
-	if s.draining { // the broker shuts down, and this publish was late
+	if s.draining { // the broker is shutting down and the publish came too late
 		s.discarded += uint64(b.count)
 		return
 	}
@@ -125,9 +125,9 @@ func (s *subscription) tryPush(b *batch) bool {
 	return true
 }
 
-// countDrop counts a batch that is dropped because there is no room for the new one. It may be the
-// new one itself. If the queue has room for the new one, the total budget has none. Then the drop
-// counts for the tenant's budget too.
+// countDrop counts a batch that is dropped because newBatch does not fit. dropped may be newBatch
+// itself. If the queue has room for newBatch, the total budget must have caused the drop, so it is
+// also counted in the tenant's budgetDrops.
 func (s *subscription) countDrop(dropped, newBatch *batch) {
 	n := uint64(dropped.count)
 	s.queue.dropped += n
@@ -146,16 +146,16 @@ func (s *subscription) admitBlocked() {
 	if size := b.frameBytes(); q.room(size) && s.memory.takeOrWait(s, b.memoryBytes()) {
 		q.push(b)
 		q.unblock()
-		s.wakeOthers = true // subscriptions that waited behind this one may go on
+		s.wakeOthers = true // subscriptions that waited behind this one may proceed
 	}
 }
 
 // replaceOldest drops the oldest batches until b fits, and adds b. It returns false if b does not
-// fit even then. It drops nothing if that would not help, because other subscriptions hold too many
-// bytes.
+// fit even then. It drops nothing if other subscriptions hold so much of the total budget that
+// dropping would not help.
 func (s *subscription) replaceOldest(b *batch) bool {
 	q := &s.queue
-	// What items hold in the total budget. A replay is never dropped.
+	// Dropping can free only the bytes of q.items, because replayed batches are never dropped.
 	droppable := q.bytes + int64(q.items.Len())*batchMemory
 	if !s.memory.wouldTake(b.memoryBytes(), droppable) {
 		return false
@@ -164,7 +164,7 @@ func (s *subscription) replaceOldest(b *batch) bool {
 		if q.items.Len() == 0 {
 			return false
 		}
-		s.countDrop(*q.items.Front(), b) // before pop, because it checks whether the queue has room
+		s.countDrop(*q.items.Front(), b) // before pop, because countDrop checks whether the queue has room
 		old := q.pop()
 		s.returnMemory(old.memoryBytes())
 		old.release()
@@ -172,14 +172,16 @@ func (s *subscription) replaceOldest(b *batch) bool {
 	return true
 }
 
-// startReplay sets the batches to replay and returns the offset of the first one. It takes the
-// newest entries that fit the tenant's part of the total budget, because they may stay in memory
-// long after the ring has dropped them. It takes over the references to all entries. The caller
-// calls it at most once, before the first offer, with at least one entry.
+// startReplay queues entries for replay and returns the offset at which the subscription starts.
+// Replayed batches can stay in memory long after the stream's replay ring has dropped them, so only
+// the newest entries that fit the tenant's part of the total budget are kept.
+//
+// startReplay takes over the references to all entries. It must be called at most once, before the
+// first offer, with at least one entry.
 func (s *subscription) startReplay(entries []queued) (from uint64) {
 	s.mu.Lock()
 	defer s.unlock()
-	first := len(entries) // index of the first entry that fits with all later ones
+	first := len(entries) // entries[first:] are the entries that fit
 	for first > 0 && s.memory.take(entries[first-1].memoryBytes()) {
 		first--
 	}
@@ -220,8 +222,7 @@ func (q *queue) push(b *batch) {
 	q.highBytes = max(q.highBytes, q.bytes)
 }
 
-// pop removes the oldest batch. Its reference and its bytes in the total budget are then the
-// caller's to return.
+// pop removes the oldest batch. The caller must release the batch and return its bytes to the total budget.
 func (q *queue) pop() *batch {
 	b := q.items.Pop()
 	q.bytes -= b.frameBytes()
@@ -240,8 +241,8 @@ func (q *queue) front() (e queued, ok bool) {
 	return queued{}, false
 }
 
-// takeFront removes the batch that front has returned. Its reference and its bytes in the total
-// budget are then the caller's to return.
+// takeFront removes the batch that front has returned. The caller must release the batch and return
+// its bytes to the total budget.
 func (q *queue) takeFront() {
 	if len(q.replay) == 0 {
 		q.pop()
@@ -255,7 +256,7 @@ func (q *queue) takeFront() {
 // empty reports whether no message waits here, not even in a blocked batch.
 func (q *queue) empty() bool { return q.items.Len() == 0 && len(q.replay) == 0 && q.blocked == nil }
 
-// block makes a batch wait for room and adds the queue to w.
+// block makes a batch wait for room, and keeps w pending until unblock.
 func (q *queue) block(b *batch, w *waiter) {
 	b.retain()
 	q.blocked, q.blockedOn, q.blockedSince = b, w, time.Now()
@@ -263,7 +264,7 @@ func (q *queue) block(b *batch, w *waiter) {
 	w.pending.Add(1)
 }
 
-// unblock ends the wait of the blocked batch and subtracts the queue from its waiter.
+// unblock ends the wait of the blocked batch and notifies its waiter.
 func (q *queue) unblock() {
 	q.msgs -= uint64(q.blocked.count)
 	q.blocked.release()

@@ -7,13 +7,13 @@ import (
 )
 
 // A ring keeps the newest batches of one stream, so that new subscriptions can begin with earlier
-// messages. Two limits apply at once: the number of payloads (messages), and the memory of the
-// batches. The stream's lock guards the ring.
+// messages. It is bounded both by the number of payloads (messages) and by memory. An offset is a
+// payload's sequence number in the stream. The ring is guarded by stream.mu.
 type ring struct {
-	capacity int   // limit for payloads
-	maxBytes int64 // limit for bytes
+	capacity int   // maximum number of payloads that can be replayed
+	maxBytes int64 // maximum memory of the batches' buffers
 
-	batches fifo.Queue[*batch] // the ring has one reference to each
+	batches fifo.Queue[*batch] // oldest first; the ring holds one reference to each batch
 	next    uint64             // offset that the next payload will get
 	bytes   atomic.Int64       // memory of the batches' buffers; other streams read it without the lock
 }
@@ -40,8 +40,8 @@ func (r *ring) append(b *batch) {
 	r.bytes.Add(b.bufferBytes())
 	for r.batches.Len() > 0 {
 		oldest := *r.batches.Front()
-		newer := r.next - oldest.nextOffset() // payloads in the other batches
-		if newer < uint64(r.capacity) && r.bytes.Load() <= r.maxBytes {
+		newerPayloads := r.next - oldest.nextOffset() // payloads that would remain without oldest
+		if newerPayloads < uint64(r.capacity) && r.bytes.Load() <= r.maxBytes {
 			return
 		}
 		r.evict()
@@ -54,14 +54,14 @@ func (r *ring) evict() int64 {
 		return 0
 	}
 	b := r.batches.Pop()
-	kept := b.bufferBytes()
-	r.bytes.Add(-kept)
+	freed := b.bufferBytes()
+	r.bytes.Add(-freed)
 	b.release()
-	return kept
+	return freed
 }
 
-// from returns the batches from an offset on, with a new reference to each. The first one may begin
-// inside its batch. offset must be between r.first() and r.next.
+// from returns the batches to replay from offset on, with a new reference to each. The first entry
+// may start in the middle of its batch. offset must be between r.first() and r.next.
 func (r *ring) from(offset uint64) []queued {
 	var out []queued
 	for i := range r.batches.Len() {

@@ -11,32 +11,32 @@ import (
 
 // replies collects the replies to a client and writes them in the order of the requests.
 //
-// By default every reply is known when its request has been executed. Then only the reader uses
-// replies, the goroutine that reads and executes the requests.
+// By default a reply is known as soon as its request has been executed. The only user is then the
+// reader: the goroutine that reads and executes the requests.
 //
-// With Config.AckOnCommit the reply to a publish is known only after its fan-out. The goroutine
-// that does the fan-out must not wait for the client to read. So it leaves the writing to the
-// reader, if the reader will write soon. Otherwise it starts a goroutine that writes until nothing
-// is left.
+// With Config.AckOnCommit, the reply to a publish is known only after its fan-out to the
+// subscriptions, which may happen in another goroutine. That goroutine must not block on a slow
+// client. It leaves the write to the reader if the reader is about to flush, and otherwise starts a
+// goroutine that writes until nothing is left.
 type replies struct {
 	send        replyWriter // nil on a publish-only stream
 	out         []byte      // encoded replies that can be written now
 	ackOnCommit bool        // if false, the fields below are not used, and out needs no lock
 
-	ackWait time.Duration // limit for the time from the admission of a publish to its ack
+	ackWait time.Duration // timeout from the admission of a publish to its ack
 	mu      sync.Mutex
 	changed sync.Cond // L is mu; signals each change that drain or flush may wait for
 	spare   []byte    // an empty buffer for out, to save allocations
 
 	pending       fifo.Queue[pendingReply] // replies that are not in out yet
-	firstSeq      uint64                   // sequence number of the first one in pending
-	completeBytes int                      // memory of the complete ones in pending
+	firstSeq      uint64                   // sequence number of the first reply in pending
+	completeBytes int                      // memory used by the complete replies in pending
 
-	readerWrites bool // the reader will call flush before it waits for anything
-	writing      bool // some goroutine is in write
-	closed       bool // nothing can be written any more
-	timer        *time.Timer
-	timing       bool // timer is running
+	readerWrites bool        // the reader will call flush before it waits for anything
+	writing      bool        // some goroutine is in write
+	closed       bool        // nothing can be written any more
+	timer        *time.Timer // calls expire
+	timerRunning bool
 }
 
 // replyWriter is the sending half of a QUIC stream.
@@ -46,11 +46,11 @@ type replyWriter interface {
 }
 
 const (
-	// flushBytes is how many bytes of replies are collected before they are written even though
-	// more requests are waiting.
+	// flushBytes is the amount of collected replies that triggers a write even though more requests
+	// are buffered.
 	flushBytes = 16 << 10
-	// maxUnwritten is how many bytes of replies may wait for the client or for earlier replies.
-	// Above it the broker reads no more requests from the stream.
+	// maxUnwritten is how many bytes of replies may wait for the client or for earlier replies. At
+	// this limit the broker reads no more requests from the stream.
 	maxUnwritten = 64 << 10
 	// maxKeptBuffer is the largest buffer that is kept for further replies.
 	maxKeptBuffer = 64 << 10
@@ -89,13 +89,13 @@ func (a ackRequest) append(dst []byte, err string) []byte {
 type pendingReply struct {
 	ack      ackRequest
 	message  []byte    // an encoded message, instead of ack
-	complete bool      // only earlier replies are missing
+	complete bool      // the outcome is known; the reply waits only for earlier replies
 	err      string    // why the publish failed; "" if it did not
-	size     int       // its part of replies.completeBytes
-	deadline time.Time // when the client gets an error instead; zero: the publish is not admitted yet
+	size     int       // bytes counted in replies.completeBytes
+	deadline time.Time // when the ack times out; zero until the publish is admitted
 }
 
-// pendingReplyBytes is about the memory of a complete pendingReply without its error.
+// pendingReplyBytes approximates the memory of a complete pendingReply, excluding its error text.
 const pendingReplyBytes = 64
 
 // add adds a message to the replies.
@@ -129,7 +129,7 @@ func (r *replies) answerPublish(ack ackRequest, err string) {
 	}
 }
 
-// reserve adds a reply whose outcome is not known yet. Its sequence number is for complete.
+// reserve adds a reply whose outcome is not known yet. Pass the returned sequence number to complete.
 func (r *replies) reserve(ack ackRequest) (seq uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -155,7 +155,7 @@ func (r *replies) complete(seq uint64, err string) {
 	r.completeBytes += p.size
 }
 
-// find returns the reply with this sequence number, or nil if it is in out already.
+// find returns the reply with this sequence number, or nil if it has already moved to r.out.
 func (r *replies) find(seq uint64) *pendingReply {
 	if seq < r.firstSeq {
 		return nil
@@ -177,8 +177,8 @@ func (a deferredAck) complete(err string) {
 	}
 }
 
-// sendComplete moves complete replies from pending to out, up to the first incomplete one. If the
-// reader will not write them soon, it starts a goroutine to do so.
+// sendComplete moves complete replies from r.pending to r.out, stopping at the first incomplete
+// reply. If the reader will not write them soon, it starts a goroutine to do so.
 func (r *replies) sendComplete() {
 	for r.pending.Len() > 0 && r.pending.Front().complete {
 		p := r.pending.Pop()
@@ -198,7 +198,7 @@ func (r *replies) sendComplete() {
 	r.changed.Broadcast()
 }
 
-// write writes out until it is empty. The caller holds mu; write releases it during each Write.
+// write writes r.out until it is empty. The caller holds mu; write releases it during each Write.
 func (r *replies) write() {
 	r.writing = true
 	for len(r.out) > 0 && !r.closed {
@@ -214,7 +214,7 @@ func (r *replies) write() {
 	r.changed.Broadcast()
 }
 
-// reusable returns the buffer without its content, or nil if it is too large to be kept.
+// reusable returns buf emptied for reuse, or nil if buf is too large to keep.
 func reusable(buf []byte) []byte {
 	if cap(buf) > maxKeptBuffer {
 		return nil
@@ -247,14 +247,14 @@ func (r *replies) flush() error {
 		case len(r.out)+r.completeBytes >= maxUnwritten:
 			r.changed.Wait()
 		default:
-			r.readerWrites = false // because it waits from now on
+			r.readerWrites = false // the reader is about to block
 			return nil
 		}
 	}
 	return errReply
 }
 
-// writeUnlocked writes out if ackOnCommit is false.
+// writeUnlocked writes r.out without locking. It may be used only if ackOnCommit is false.
 func (r *replies) writeUnlocked() error {
 	if len(r.out) == 0 {
 		return nil
@@ -267,9 +267,9 @@ func (r *replies) writeUnlocked() error {
 	return nil
 }
 
-// handOver is called before the reader waits for something other than requests. It never blocks. It
-// writes the replies only if QUIC takes them at once; with AckOnCommit another goroutine writes
-// them.
+// handOver sends the collected replies without blocking. The reader calls it before it waits for
+// something other than a request. With AckOnCommit another goroutine writes the replies. Otherwise
+// they are written only if QUIC accepts them immediately.
 func (r *replies) handOver() {
 	if !r.ackOnCommit {
 		if len(r.out) > 0 && r.send.TryWriteAll(r.out) == nil {
@@ -283,7 +283,8 @@ func (r *replies) handOver() {
 	r.sendComplete()
 }
 
-// takeOver is called when the reader has stopped waiting. It will call flush before it waits again.
+// takeOver makes the reader responsible for writing again after a wait. The reader must call flush
+// or handOver before its next wait.
 func (r *replies) takeOver() {
 	if !r.ackOnCommit {
 		return
@@ -293,8 +294,9 @@ func (r *replies) takeOver() {
 	r.mu.Unlock()
 }
 
-// drain waits until every reply is complete and written. had reports whether there was any.
-func (r *replies) drain() (had bool, err error) {
+// drain waits until every reply is complete and written. hadReplies reports whether any reply was
+// outstanding.
+func (r *replies) drain() (hadReplies bool, err error) {
 	if !r.ackOnCommit {
 		return len(r.out) > 0, r.writeUnlocked()
 	}
@@ -303,7 +305,7 @@ func (r *replies) drain() (had bool, err error) {
 	r.readerWrites = true
 	// When r is closed, drain waits only for a Write that has already begun.
 	for r.writing || !r.closed && (r.pending.Len() > 0 || len(r.out) > 0) {
-		had = true
+		hadReplies = true
 		if len(r.out) > 0 && !r.writing && !r.closed {
 			r.write()
 		} else {
@@ -311,9 +313,9 @@ func (r *replies) drain() (had bool, err error) {
 		}
 	}
 	if r.closed {
-		return had, errReply
+		return hadReplies, errReply
 	}
-	return had, nil
+	return hadReplies, nil
 }
 
 // close stops all writing: further replies are discarded. It does not block.
@@ -330,7 +332,7 @@ func (r *replies) close() {
 	r.changed.Broadcast()
 }
 
-// startAckWait starts the time limit for a reserved reply, because its publish has been admitted.
+// startAckWait starts the ack timeout for a reserved reply whose publish has just been admitted.
 func (r *replies) startAckWait(seq uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -339,14 +341,14 @@ func (r *replies) startAckWait(seq uint64) {
 		return
 	}
 	p.deadline = time.Now().Add(r.ackWait)
-	if !r.timing {
+	if !r.timerRunning {
 		r.expireAfter(r.ackWait)
 	}
 }
 
 // expireAfter makes the timer call expire after d.
 func (r *replies) expireAfter(d time.Duration) {
-	r.timing = true
+	r.timerRunning = true
 	if r.timer == nil {
 		r.timer = time.AfterFunc(d, r.expire)
 		return
@@ -359,7 +361,7 @@ func (r *replies) expireAfter(d time.Duration) {
 func (r *replies) expire() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.timing = false
+	r.timerRunning = false
 	if r.closed {
 		return
 	}

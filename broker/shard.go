@@ -6,17 +6,17 @@ import (
 	"sync/atomic"
 )
 
-// A shard is one goroutine with a thread of its own. It offers the publishes of its streams to
-// their subscriptions. It also runs the feeder steps of these subscriptions. Such a step moves
-// messages from the subscription's queue to its writer.
+// A shard is a goroutine with a dedicated thread that does the delivery work for a fixed set of
+// streams (see Config.CoreShards). It offers each publish to the stream's subscriptions. It also runs
+// those subscriptions' feeder steps, which move messages from a subscription's queue to its writer.
 //
-// One goroutine does both, because waking a goroutine that is locked to another thread takes 34 to
-// 75 us. Nothing on a shard may block. So a publish that must wait for room is put aside, and other
-// goroutines do those writes to QUIC that may block.
+// One goroutine does both jobs, because waking a goroutine that is locked to another thread takes
+// 34 to 75 us. A shard must never block: a publish that has to wait for room is set aside, and QUIC
+// writes that may block are left to other goroutines.
 type shard struct {
 	index  int
 	broker *Broker
-	queue  *workQueue // the publishes of its streams
+	queue  *workQueue // queued publishes of the shard's streams
 
 	wakeup chan struct{} // holds a value if the shard must look for work before it sleeps
 	quit   chan struct{} // closed by stopShards
@@ -25,18 +25,18 @@ type shard struct {
 
 	mu     sync.Mutex
 	due    []*subscription            // subscriptions that need a feeder step
-	isDue  map[*subscription]struct{} // the same ones, so that none is added twice
-	anyDue atomic.Bool                // whether due has any; read without the lock
+	isDue  map[*subscription]struct{} // the elements of due, to avoid duplicates
+	anyDue atomic.Bool                // whether due is non-empty; read without the lock
 }
 
-// startShards starts Config.CoreShards shards, unless they run already. The caller holds the
-// broker's lock.
+// startShards starts Config.CoreShards shards, unless they are already running. The caller holds
+// the broker's lock.
 func (b *Broker) startShards() {
 	if b.cfg.CoreShards == 0 || b.shards != nil {
 		return
 	}
 	cpus := allowedCPUs()
-	for i, q := range b.ingress.queues { // there is one for each shard
+	for i, q := range b.ingress.queues { // one queue per shard
 		s := &shard{
 			index: i, broker: b, queue: q,
 			wakeup: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{}),
@@ -63,6 +63,8 @@ func (b *Broker) stopShards() {
 	}
 }
 
+// run is the shard's goroutine. It alternates between feeder steps and publishes, and sleeps when
+// it has neither.
 func (s *shard) run(cpus []int) {
 	defer close(s.done)
 	// The goroutine never unlocks its thread. So the thread ends with the goroutine, and no other
@@ -94,23 +96,23 @@ func (s *shard) run(cpus []int) {
 	}
 }
 
-// takeDue removes and returns the subscriptions that need a feeder step. last is the result of the
-// last call, which is reused.
-func (s *shard) takeDue(last []*subscription) []*subscription {
+// takeDue removes and returns the subscriptions that need a feeder step. spare is the result of the
+// previous call, whose memory is reused.
+func (s *shard) takeDue(spare []*subscription) []*subscription {
 	if !s.anyDue.Load() {
-		return last[:0]
+		return spare[:0]
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	due := s.due
-	s.due = last[:0]
+	s.due = spare[:0]
 	s.anyDue.Store(false)
 	clear(s.isDue)
 	return due
 }
 
-// requestStep makes the shard run a feeder step of the subscription. It does nothing if that was
-// requested already.
+// requestStep makes the shard run a feeder step of the subscription. Repeated requests before the
+// step runs are merged.
 func (s *shard) requestStep(sub *subscription) {
 	s.mu.Lock()
 	if _, already := s.isDue[sub]; !already {
@@ -122,7 +124,7 @@ func (s *shard) requestStep(sub *subscription) {
 	s.wake()
 }
 
-// wake makes the shard look for work, now or after its present step. It does not block.
+// wake makes the shard look for work, now or after its current step. It does not block.
 func (s *shard) wake() {
 	select {
 	case s.wakeup <- struct{}{}:

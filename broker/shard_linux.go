@@ -8,7 +8,7 @@ import (
 )
 
 // allowedCPUs returns the CPUs that the calling thread may run on, in ascending order. It returns
-// nil if the system does not tell.
+// nil if the affinity mask cannot be read.
 func allowedCPUs() []int {
 	var set unix.CPUSet
 	if err := unix.SchedGetaffinity(0, &set); err != nil {
@@ -23,8 +23,8 @@ func allowedCPUs() []int {
 	return cpus
 }
 
-// pin binds the calling thread to one of the CPUs: the first shard to the first CPU and so on. If
-// there are more shards than CPUs, several shards share one.
+// pin binds the calling thread, which runs the shard (fan-out worker) with the given index, to one
+// of cpus. Shards are assigned round robin, so they share CPUs if there are more shards than CPUs.
 func pin(cpus []int, shard int) error {
 	if len(cpus) == 0 {
 		return errors.New("the CPUs of the process are not known")

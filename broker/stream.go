@@ -7,24 +7,23 @@ import (
 	"felix/internal/wire"
 )
 
-// A stream is a configured stream of messages, not a QUIC stream. It numbers the messages with
-// offsets, keeps the newest ones for replay, and offers each batch to all subscriptions.
+// A stream is a named sequence of messages (a topic), not a QUIC stream. It gives each message an offset
+// (a sequence number), keeps the newest messages for replay, and offers each batch to all subscriptions.
 type stream struct {
 	id     uint64 // index in Broker.streamList
 	scope  wire.Scope
 	broker *Broker
 	tenant *tenantUse
-	lane   lane // queues the publishes; publish is called for one at a time
+	lane   lane // queue of pending publishes; serialises the calls to publish
 
 	mu   sync.Mutex // never held during a wait
 	ring ring       // the messages for replay, and the next offset
-	// subs is replaced by a new slice at each change, so publish can go through it without the
-	// lock.
+	// subs is copy-on-write, so that publish can iterate over it without holding the lock.
 	subs              []*subscription
-	offsetSubs        int    // subscriptions whose event frames must have the offset of their first message
-	published         uint64 // messages
+	offsetSubs        int    // number of subs that want offsets in their event frames
+	published         uint64 // number of messages published
 	abandoned         bool   // set by abandon: nothing more is published
-	subsWhenAbandoned int
+	subsWhenAbandoned int    // len(subs) when abandon was first called
 }
 
 func newStream(b *Broker, id uint64, scope wire.Scope, t *tenantUse) *stream {
@@ -42,8 +41,8 @@ func newStream(b *Broker, id uint64, scope wire.Scope, t *tenantUse) *stream {
 // publish gives the batch its offsets, keeps it for replay and offers it to all subscriptions. It
 // never blocks. The caller keeps its reference to the batch.
 //
-// If publish returns true, the publish is parked: under PolicyBlock at least one subscription has
-// no room. w.ready is called when no subscription blocks it any more.
+// publish returns true if the batch is parked: at least one subscription with PolicyBlock has no
+// room for it. w.ready is then called once no subscription blocks the batch.
 func (s *stream) publish(b *batch, w *waiter) (parked bool) {
 	s.mu.Lock()
 	if s.abandoned {
@@ -54,8 +53,8 @@ func (s *stream) publish(b *batch, w *waiter) (parked bool) {
 		b.ingress.ack.complete(errShuttingDown.Error())
 		return false
 	}
-	// The batch's buffer gets one of two frame forms: with an offset or without. Subscriptions that
-	// want the other form need a second write or a copy, so the majority decides.
+	// The batch's buffer can hold the event frame in only one form, with or without an offset.
+	// Subscriptions that want the other form need a second write or a copy, so the majority decides.
 	withOffset := 2*s.offsetSubs >= len(s.subs)
 	b.seal(s.ring.next, withOffset)
 	before := s.ring.bytes.Load()
@@ -67,8 +66,8 @@ func (s *stream) publish(b *batch, w *waiter) (parked bool) {
 	s.broker.shrinkRings(s)
 
 	s.broker.traceFanout(b)
-	// w.pending counts the subscriptions that have no room. They may find some at any time, but
-	// w.ready must not be called before all have been offered the batch. So the count begins at 1.
+	// w.pending counts the subscriptions that have no room. They can unblock at any time, so start
+	// at 1 to keep w.ready from being called before every subscription has been offered the batch.
 	w.pending.Store(1)
 	for _, sub := range subs {
 		sub.offer(b, w)
@@ -76,8 +75,8 @@ func (s *stream) publish(b *batch, w *waiter) (parked bool) {
 	return w.pending.Add(-1) > 0
 }
 
-// abandon makes publish discard all further batches. They count as lost for each subscription that
-// the stream has now.
+// abandon makes publish discard all further batches. Each discarded message counts as lost once per
+// current subscription.
 func (s *stream) abandon() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -86,12 +85,12 @@ func (s *stream) abandon() {
 	}
 }
 
-// subscribe adds the subscription to the stream at a start position. It gets the messages in the
-// ring from that position on, and then all that are published later.
+// subscribe adds the subscription to the stream at a start position. The subscription first
+// receives the retained messages from that position on, and then all new messages.
 //
-// The replay may be shortened if the tenant has too few bytes left for it. Then "earliest" starts
-// later, and a start offset is refused as too old. The error is a *cursorError; the caller must
-// close the subscription.
+// The replay may be shortened if it does not fit the tenant's memory budget. In that case
+// "earliest" starts later, and an explicit offset is refused as too old. Any error is a
+// *cursorError, after which the caller must close the subscription.
 func (s *stream) subscribe(sub *subscription, start *wire.Start) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,7 +104,7 @@ func (s *stream) subscribe(sub *subscription, start *wire.Start) error {
 			return &cursorError{Reason: wire.CursorTooOld, Requested: offset, Available: from}
 		}
 	}
-	s.subs = append(slices.Clip(s.subs), sub) // because of Clip, append makes a new slice
+	s.subs = append(slices.Clip(s.subs), sub) // Clip forces append to copy
 	if sub.offsets {
 		s.offsetSubs++
 	}
@@ -120,7 +119,8 @@ func (s *stream) checkStart(start *wire.Start) error {
 	return err
 }
 
-// position returns the offset of a start position. nil means the latest. The caller holds the lock.
+// position returns the offset of a start position. A nil start means the latest position. The
+// caller must hold s.mu.
 func (s *stream) position(start *wire.Start) (uint64, error) {
 	first, next := s.ring.first(), s.ring.next
 	switch {
@@ -161,8 +161,8 @@ func (s *stream) stats() StreamStats {
 	}
 }
 
-// A cursorError says that a subscription cannot begin at the requested offset. The client gets it
-// as its reply.
+// A cursorError says that a subscription cannot begin at the requested offset. It is sent to the
+// client as the reply.
 type cursorError wire.SubscribeCursorError
 
 func (e *cursorError) Error() string { return "start position is " + e.Reason }

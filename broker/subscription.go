@@ -13,22 +13,24 @@ import (
 
 // A subscription sends the messages of one stream to one client, on a QUIC stream of its own.
 //
-// Published batches enter the queue. The feeder joins small ones into frames and moves them to the
-// outbox. The writer takes frames from there and writes them as a group. In the statistics, the
-// queue is checkpoint 5 and the outbox checkpoint 6. One lock guards all of this. So a batch on an
-// idle stream takes one lock, and at any time
+// A published batch passes three stages. It first enters the queue. The feeder (feeder.go) joins
+// small batches into frames and moves them to the outbox. The writer (writer.go) takes a group of
+// frames from the outbox and writes them together. The statistics call the queue checkpoint 5 and
+// the outbox checkpoint 6.
 //
-//	published = written + dropped at 5 and 6 + discarded + in queue, outbox and group
+// One mutex guards all stages, so a batch on an idle stream takes only one lock, and at any time
+//
+//	published = written + dropped + discarded + (messages in queue, outbox and group)
 //
 // The writer goroutine starts after the `subscribed` reply. It ends when the client stops the QUIC
 // stream, when the connection ends, or when the broker shuts down and everything is written.
 type subscription struct {
-	// Never changed.
+	// Immutable.
 	id      uint64
 	conn    *conn
 	stream  *stream
 	send    sink        // the QUIC stream
-	memory  *totalShare // limits what all subscriptions to the tenant's streams hold
+	memory  *totalShare // memory budget shared by the tenant's subscriptions
 	offsets bool        // the client wants event frames with the offset of their first message
 	// Limits for one event frame; see Config.
 	singleEvent         bool
@@ -41,35 +43,37 @@ type subscription struct {
 	feeding    bool // the feeder may run: set after the `subscribed` reply
 	draining   bool // no new messages are accepted; the writer ends when all are written
 	ended      bool // nothing more is written
-	catchingUp bool // the feeder has not emptied the queue even once, so the outbox drops nothing
+	catchingUp bool // the feeder has not yet emptied the queue, so the outbox drops nothing
 	idle       bool // the writer waits for work and has not been woken
-	wakeOthers bool // memory was returned for which other subscriptions may wait; see unlock
+	wakeOthers bool // other subscriptions may be waiting for memory just released; see unlock
 
 	queue  queue
 	outbox outbox
 	group  writeGroup
 
-	// egress is the size of outbox and group. It is limited to an equal share of
-	// Config.SubscriberEgressMaxBytes, which all subscriptions of the connection divide.
+	// egress is the number of bytes in outbox and group. It is limited to the subscription's share
+	// of the connection's Config.SubscriberEgressMaxBytes.
 	egress     int64
-	egressHigh int64       // the highest value of egress
-	wantsShare atomic.Bool // the feeder must run when the share grows, because it was full
+	egressHigh int64       // high-water mark of egress
+	wantsShare atomic.Bool // the share is full; rerun the feeder when it grows
 
 	recentlySent recentBytes // bytes written in the last round trip
 	inlineBytes  int         // bytes that writeInline has written since the last Write
 
-	written, discarded uint64        // messages
+	written, discarded uint64        // message counts
 	writtenBytes       uint64        // payload bytes
 	writeTime          time.Duration // time spent in Write
 
-	steps, wakes, writes transport.Wakeups // feeder steps, wake-ups of the writer, its writes
+	steps  transport.Wakeups // feeder steps
+	wakes  transport.Wakeups // wake-ups of the writer goroutine
+	writes transport.Wakeups // successful writes
 
-	// Reused buffers: head is used by the writer goroutine, the others under the lock.
+	// Scratch buffers. head belongs to the writer goroutine; the others are guarded by mu.
 	evicted      []queued
 	inlineBuffer []byte
-	head         [eventHeadBytes + 4]byte
+	head         [eventHeadBytes + countBytes]byte
 
-	stopWatch func() bool   // ends watch; false if the QUIC stream has ended before
+	stopWatch func() bool   // cancels watch; returns false if the QUIC stream has already ended
 	watchDone chan struct{} // closed when watch has closed the subscription
 }
 
@@ -91,8 +95,8 @@ func newSubscription(c *conn, st *stream, id uint64, send sink, offsets bool) *s
 	return s
 }
 
-// watch makes the subscription end as soon as its QUIC stream ends, not only at the next write. The
-// client may stop the stream, or the connection may end.
+// watch closes the subscription as soon as the client stops the QUIC stream or the connection ends.
+// Otherwise only the next write would notice.
 func (s *subscription) watch() {
 	s.stopWatch = context.AfterFunc(s.send.Context(), func() {
 		s.close()
@@ -100,8 +104,8 @@ func (s *subscription) watch() {
 	})
 }
 
-// unlock releases the lock. If memory was returned meanwhile, it then runs the feeders of the
-// subscriptions that wait for it. They take locks of their own, so this one must be free.
+// unlock releases s.mu and then, if wakeOthers is set, runs the feeders of the subscriptions that
+// are waiting for memory. Those feeders take their own locks, so s.mu must be released first.
 func (s *subscription) unlock() {
 	wake := s.wakeOthers
 	s.wakeOthers = false
@@ -111,14 +115,15 @@ func (s *subscription) unlock() {
 	}
 }
 
-// returnMemory returns what the subscription held of the memory limit. The caller holds the lock.
+// returnMemory returns size bytes to the shared memory budget. The caller must hold s.mu and
+// release it with unlock.
 func (s *subscription) returnMemory(size int64) {
 	if size > 0 && s.memory.give(size) {
 		s.wakeOthers = true
 	}
 }
 
-// now returns the time since the broker started. It takes half as long as time.Now.
+// now returns the time since the broker started. It costs half as much as time.Now.
 func (s *subscription) now() time.Duration { return time.Since(s.conn.broker.startedAt) }
 
 // startFeeding lets the feeder run. The `subscribed` reply must have been written. The caller
@@ -130,8 +135,8 @@ func (s *subscription) startFeeding() {
 	s.runFeeder()
 }
 
-// runFeeder runs a feeder step: on the shard of the stream if there are shards, and otherwise at
-// once in the calling goroutine.
+// runFeeder runs a feeder step. With Config.CoreShards the step is handed to the stream's dedicated
+// thread; otherwise it runs in the calling goroutine.
 func (s *subscription) runFeeder() {
 	b := s.stream.broker
 	if b.shards == nil {
@@ -156,8 +161,8 @@ func (s *subscription) close() {
 	s.unlock()
 }
 
-// end does the work of close; the caller holds the lock. It leaves the group alone, because a write
-// may be using it. endWrite empties it when the write has ended.
+// end implements close. The caller must hold s.mu. end does not touch s.group, which a write may
+// still be using; endWrite empties the group afterwards.
 func (s *subscription) end() {
 	if s.ended {
 		return
@@ -167,7 +172,7 @@ func (s *subscription) end() {
 	s.discarded += q.msgs + o.msgs // counted first, because unblock subtracts from q.msgs
 	if q.blocked != nil {
 		s.memory.cancel(s)
-		s.wakeOthers = true // subscriptions that waited behind this one may go on
+		s.wakeOthers = true // subscriptions that waited behind this one may proceed
 		q.unblock()
 	}
 	for _, e := range q.replay {
@@ -194,8 +199,8 @@ func (s *subscription) end() {
 	s.work.Signal()
 }
 
-// finish ends the QUIC stream, in order if everything was written and otherwise with a reset. Then
-// it removes the subscription. The broker keeps its statistics.
+// finish closes the QUIC stream if everything was written, and resets it otherwise. It then
+// unregisters the subscription. The broker keeps the subscription's statistics.
 func (s *subscription) finish() {
 	if !s.stopWatch() {
 		<-s.watchDone

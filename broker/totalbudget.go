@@ -6,44 +6,43 @@ import (
 	"sync/atomic"
 )
 
-// A totalBudget limits the bytes that all subscriptions together hold, from checkpoint 5 until they
-// are written or dropped. Each tenant has a reserved share; see division.
+// A totalBudget caps the memory that all subscriptions together hold for undelivered messages. A
+// batch counts from when it enters a subscriber queue until it is written or dropped. Each tenant
+// has a reserved share and can borrow from a common pool; see division.
 //
-// Only batches that are blocked under PolicyBlock wait for room. After bytes were returned, wake
-// runs the feeder of each subscription whose batch would fit now.
+// A batch waits for room only under PolicyBlock. After bytes are returned, wake retries each
+// waiting batch that would now fit, by running its subscription's feeder.
 //
-// Waiting batches are served in order, but a batch that fits may overtake one that does not. So a
-// large batch for a client that reads nothing does not stop the others. When the batches that
-// overtook the first one of a tenant add up to all that the tenant can hold, no further batch of
-// that tenant overtakes it. Tenants do not wait in line behind each other: they only wait until
-// others return borrowed bytes.
+// Each tenant's waiting batches are served in order, except that a batch that fits may overtake one
+// that does not. A large batch for a stalled client therefore does not block the others. To prevent
+// starvation, overtaking stops once the overtaking batches add up to the maximum that a tenant can
+// hold. Tenants do not queue behind each other; they only wait for borrowed bytes to be returned.
 type totalBudget struct {
 	division
-	shares []*totalShare // one for each tenant; never changed
+	shares []*totalShare // one per tenant; immutable
 
 	waiters atomic.Int32 // length of waiting, so that wake needs no lock while nobody waits
 	mu      sync.Mutex   // no other lock is taken while this one is held
-	lent    atomic.Int64 // borrowed bytes of the common part; grows only while mu is held
+	lent    atomic.Int64 // bytes borrowed from the common pool; grows only while mu is held
 	waiting []totalWait  // oldest first, each subscription at most once
 	waking  bool         // a goroutine is in wake
-	again   bool         // that goroutine must check once more
+	recheck bool         // the goroutine in wake must make another pass
 }
 
-// A totalShare is the part of one tenant in a totalBudget. While the tenant stays within its share
-// and none of its batches waits, taking and returning bytes needs no lock and changes only this
-// tenant's counters.
+// A totalShare is one tenant's account in a totalBudget. While the tenant stays within its share and none
+// of its batches waits, taking and returning bytes needs no lock and changes only this tenant's counters.
 type totalShare struct {
-	budget *totalBudget // never changed
+	budget *totalBudget // immutable
 
 	held    atomic.Int64
 	waiters atomic.Int32 // waiting subscriptions of this tenant
 
-	// The budget's lock guards these.
-	passed int64 // bytes of batches that overtook the tenant's first waiting one
-	// Used only within runnable: the bytes that the tenant will hold, and whether an earlier batch
-	// of it waits.
-	expected     int64
-	earlierWaits bool
+	// The remaining fields are guarded by budget.mu.
+	overtakingBytes int64 // bytes of batches that overtook the tenant's oldest waiting batch
+
+	// Scratch state of runnable.
+	expected     int64 // bytes that the tenant will hold once the chosen batches have taken theirs
+	earlierWaits bool  // an earlier batch of this tenant is waiting
 }
 
 // A totalWait is a subscription whose blocked batch waits for size bytes.
@@ -52,9 +51,9 @@ type totalWait struct {
 	size int64
 }
 
-// newTotalBudget divides max bytes among the tenants.
-func newTotalBudget(max int64, tenants int) *totalBudget {
-	t := &totalBudget{division: divide(max, tenants)}
+// newTotalBudget divides maxBytes among the tenants.
+func newTotalBudget(maxBytes int64, tenants int) *totalBudget {
+	t := &totalBudget{division: divide(maxBytes, tenants)}
 	for range tenants {
 		t.shares = append(t.shares, &totalShare{budget: t})
 	}
@@ -69,28 +68,28 @@ func (t *totalBudget) held() (sum int64) {
 	return sum
 }
 
-// take takes size bytes. It returns false if there is no room now.
+// take reserves size bytes without waiting, and reports whether it succeeded.
 func (s *totalShare) take(size int64) bool {
 	switch {
 	case s.waiters.Load() == 0 && s.takeOwn(size):
 		return true
 	case !s.wouldTake(size, 0):
-		return false // checked without the lock, because a dropping subscription comes here often
+		return false // lock-free, because a subscription that is dropping batches fails here often
 	}
 	t := s.budget
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	overtakes := s.waiters.Load() > 0
-	if (overtakes && s.passed >= t.most()) || !s.grab(size) {
+	if (overtakes && s.overtakingBytes >= t.most()) || !s.grab(size) {
 		return false
 	}
 	if overtakes {
-		s.passed += size
+		s.overtakingBytes += size
 	}
 	return true
 }
 
-// most returns how many bytes one tenant can hold.
+// most returns the maximum number of bytes that one tenant can hold.
 func (t *totalBudget) most() int64 { return t.share + t.common }
 
 // takeOwn takes size bytes if they fit the tenant's share. It never borrows.
@@ -106,8 +105,8 @@ func (s *totalShare) takeOwn(size int64) bool {
 	}
 }
 
-// grab takes size bytes if they fit, and borrows if necessary. The caller holds the lock, so nobody
-// else can borrow meanwhile.
+// grab takes size bytes if they fit, and borrows if necessary. The caller must hold budget.mu,
+// which keeps other tenants from borrowing concurrently.
 func (s *totalShare) grab(size int64) bool {
 	t := s.budget
 	for {
@@ -115,12 +114,12 @@ func (s *totalShare) grab(size int64) bool {
 		if !t.fits(held, size, t.lent.Load()) {
 			return false
 		}
-		more := t.borrowed(held+size) - t.borrowed(held)
-		t.lent.Add(more)
+		toBorrow := t.borrowed(held+size) - t.borrowed(held)
+		t.lent.Add(toBorrow)
 		if s.held.CompareAndSwap(held, held+size) {
 			return true
 		}
-		t.lent.Add(-more) // no wake can have missed these bytes, because it needs the lock
+		t.lent.Add(-toBorrow) // undo; wake needs the lock, so it cannot have seen the inflated value
 	}
 }
 
@@ -135,23 +134,23 @@ func (s *totalShare) takeOrWait(sub *subscription, size int64) bool {
 	if i < 0 {
 		i = len(t.waiting)
 		t.waiting = append(t.waiting, totalWait{sub, size})
-		// Counted before grab is tried, so that bytes which are returned from now on lead to a
-		// wake.
+		// Register as a waiter before trying grab, so that any bytes returned from now on trigger a
+		// wake and the wake-up cannot be lost.
 		t.count(s, 1)
 	}
 	overtakes := t.first(s) != i
-	if (overtakes && s.passed >= t.most()) || !s.grab(size) {
+	if (overtakes && s.overtakingBytes >= t.most()) || !s.grab(size) {
 		return false
 	}
 	t.remove(i)
 	if overtakes {
-		s.passed += size
+		s.overtakingBytes += size
 	}
 	return true
 }
 
 // cancel ends the wait of a subscription, if there is one. The caller must then call wake, because
-// others may have waited behind it.
+// other subscriptions may be waiting behind this one.
 func (s *totalShare) cancel(sub *subscription) {
 	if s.waiters.Load() == 0 {
 		return
@@ -164,6 +163,7 @@ func (s *totalShare) cancel(sub *subscription) {
 	}
 }
 
+// index returns the position of sub in t.waiting, or -1.
 func (t *totalBudget) index(sub *subscription) int {
 	return slices.IndexFunc(t.waiting, func(w totalWait) bool { return w.sub == sub })
 }
@@ -173,10 +173,12 @@ func (t *totalBudget) first(s *totalShare) int {
 	return slices.IndexFunc(t.waiting, func(w totalWait) bool { return w.sub.memory == s })
 }
 
+// remove deletes t.waiting[i]. If that was the tenant's oldest waiter, the overtaking count
+// restarts.
 func (t *totalBudget) remove(i int) {
 	s := t.waiting[i].sub.memory
 	if t.first(s) == i {
-		s.passed = 0
+		s.overtakingBytes = 0
 	}
 	t.waiting = slices.Delete(t.waiting, i, i+1)
 	t.count(s, -1)
@@ -188,13 +190,13 @@ func (t *totalBudget) count(s *totalShare, n int32) {
 	s.waiters.Add(n)
 }
 
-// wouldTake reports whether size bytes would fit after the tenant has returned own bytes. The
-// answer may be outdated at once if others take or return bytes.
-func (s *totalShare) wouldTake(size, own int64) bool {
+// wouldTake reports whether size bytes would fit if the tenant first returned freedBytes. It takes
+// no lock, so the answer may be stale.
+func (s *totalShare) wouldTake(size, freedBytes int64) bool {
 	t := s.budget
-	now := s.held.Load()
-	held := now - own
-	return t.fits(held, size, t.lent.Load()-t.borrowed(now)+t.borrowed(held))
+	heldNow := s.held.Load()
+	heldAfter := heldNow - freedBytes
+	return t.fits(heldAfter, size, t.lent.Load()-t.borrowed(heldNow)+t.borrowed(heldAfter))
 }
 
 // give returns size bytes to the budget. If it returns true, a subscription may be waiting for
@@ -202,15 +204,15 @@ func (s *totalShare) wouldTake(size, own int64) bool {
 func (s *totalShare) give(size int64) bool {
 	t := s.budget
 	held := s.held.Add(-size)
-	back := t.borrowed(held+size) - t.borrowed(held)
-	if back > 0 {
-		t.lent.Add(-back)
+	repaid := t.borrowed(held+size) - t.borrowed(held)
+	if repaid > 0 {
+		t.lent.Add(-repaid)
 	}
-	return back > 0 || s.waiters.Load() > 0
+	return repaid > 0 || s.waiters.Load() > 0
 }
 
-// wake runs the feeder of each waiting subscription that would find room. Such a step may
-// return bytes and call wake again. The inner call then only makes the outer one check once more.
+// wake runs the feeder of each waiting subscription that would find room. A feeder may itself
+// return bytes and call wake. Such a nested call only asks the outer call for another pass.
 func (t *totalBudget) wake() {
 	if t.waiters.Load() == 0 {
 		return
@@ -218,12 +220,12 @@ func (t *totalBudget) wake() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.waking {
-		t.again = true
+		t.recheck = true
 		return
 	}
 	t.waking = true
-	for t.again = true; t.again; {
-		t.again = false
+	for t.recheck = true; t.recheck; {
+		t.recheck = false
 		next := t.runnable()
 		t.mu.Unlock()
 		for _, sub := range next {
@@ -234,8 +236,8 @@ func (t *totalBudget) wake() {
 	t.waking = false
 }
 
-// runnable returns the waiting subscriptions that would find room now, assuming that those before
-// them take theirs.
+// runnable returns the waiting subscriptions that would find room now, assuming that each earlier
+// subscription in the result takes its bytes first.
 func (t *totalBudget) runnable() []*subscription {
 	for _, s := range t.shares {
 		s.expected, s.earlierWaits = s.held.Load(), false
@@ -244,7 +246,7 @@ func (t *totalBudget) runnable() []*subscription {
 	lent := t.lent.Load()
 	for _, w := range t.waiting {
 		s := w.sub.memory
-		if s.earlierWaits && s.passed >= t.most() {
+		if s.earlierWaits && s.overtakingBytes >= t.most() {
 			continue // the tenant's first waiting batch must not be overtaken any more
 		}
 		s.earlierWaits = true

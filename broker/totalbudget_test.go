@@ -158,7 +158,7 @@ func TestTotalOrder(t *testing.T) {
 	pumpTest(small)
 	offer(stuck, testBatch(&b.pool, 1, 1, 7000), &w[0])
 	offer(large, testBatch(&b.pool, 1, 1, 20_000), &w[1])
-	b.tenants[0].subscribers.passed = 10_000
+	b.tenants[0].subscribers.overtakingBytes = 10_000
 	offer(small, testBatch(&b.pool, 100, 1, 500), &w[2])
 	if w[1].pending.Load() != 1 || w[2].pending.Load() != 1 {
 		t.Fatal("they do not wait")

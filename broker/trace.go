@@ -2,8 +2,8 @@ package broker
 
 import "time"
 
-// Trace receives the times of single published batches on their way through the broker. Its methods
-// are called by several goroutines at once, partly with locks held, and must not block.
+// Trace receives timestamps of sampled batches as they pass through the broker, to show where latency
+// arises. Its methods are called concurrently, sometimes with locks held, and must not block.
 type Trace interface {
 	// Sample decides whether to trace a batch, and returns an id for it. The broker calls it once
 	// for each batch, with the first payload. Sample must not keep or change the payload.
@@ -13,7 +13,7 @@ type Trace interface {
 	Event(id uint64, stage Stage, subscription uint64, at time.Time)
 }
 
-// Stage is a point in a batch's way through the broker.
+// A Stage is a point on a batch's path through the broker.
 type Stage uint8
 
 // The stages in the order in which a batch reaches them.
@@ -21,18 +21,18 @@ const (
 	StageRead    Stage = iota + 1 // the batch was read, and the client may publish to its stream
 	StageFanout                   // the batch will now be offered to all subscriptions of the stream
 	StageWrite                    // a write of the batch to a subscription's QUIC stream begins
-	StageWritten                  // this write has returned
+	StageWritten                  // the write has returned
 )
 
 // traceRead asks Config.Trace whether to trace a batch that was just read. The batch must not be
 // empty.
-func (b *Broker) traceRead(read *batch) {
+func (b *Broker) traceRead(incoming *batch) {
 	if b.cfg.Trace == nil {
 		return
 	}
-	read.trace, read.traced = b.cfg.Trace.Sample(read.firstPayload())
-	if read.traced {
-		b.cfg.Trace.Event(read.trace, StageRead, 0, time.Now())
+	incoming.trace, incoming.traced = b.cfg.Trace.Sample(incoming.firstPayload())
+	if incoming.traced {
+		b.cfg.Trace.Event(incoming.trace, StageRead, 0, time.Now())
 	}
 }
 
@@ -43,9 +43,8 @@ func (b *Broker) traceFanout(published *batch) {
 	}
 }
 
-// groupTraced reports whether one of the batches in s.group is traced. The group is what the
-// subscription writes to QUIC at once. Only the goroutine that writes it may call groupTraced and
-// traceWrite.
+// groupTraced reports whether any batch in s.group, the batches of the current QUIC write, is
+// traced. Only the goroutine that performs the write may call groupTraced and traceWrite.
 func (s *subscription) groupTraced() bool {
 	if s.conn.broker.cfg.Trace == nil {
 		return false

@@ -8,12 +8,12 @@ import (
 	"felix/internal/transport"
 )
 
-// Config.UnfinishedMaxBytes limits the memory that client streams use for unfinished work. A frame
-// counts from its first bytes until its request is done, which includes the wait of a publish for
-// room. A large reply counts until it is written.
+// This file enforces Config.UnfinishedMaxBytes, which stops clients from exhausting memory with
+// half-sent frames or unread replies. A frame counts from its first bytes until its request is
+// done, including any time that a publish waits for room. A large reply counts until it is written.
 //
-// When the limit is exceeded, the broker looks for the tenant that uses most, and closes that
-// tenant's largest connection. So a client that uses little is never in danger.
+// When the limit is exceeded, the broker closes the largest connection of the tenant that uses the
+// most memory. A client that uses little is therefore never affected.
 //
 // The stream that exceeded the limit then waits in awaitClosing, for 5 s at most, until the closed
 // connections of its own tenant have freed their memory.
@@ -23,23 +23,23 @@ import (
 // of a connection share. Then the client could not finish the very frames that use the memory.
 
 const (
-	// smallBody is the size of the largest body that is not counted. The memory for such a body is
-	// part of the fixed cost of a stream; see service.MemoryUse.
+	// smallBody is the largest body size that is exempt from the limit. Such a body is part of the
+	// fixed memory cost of a stream; see service.MemoryUse.
 	smallBody = largeReadBuffer
-	// firstPart limits the memory that is allocated for a frame when only its header has come. A
-	// batch of 64 payloads of 4 KiB fits, so it is never copied to a larger buffer.
-	firstPart = 512 << 10
-	// partGrowth is the factor by which the buffer grows each time the client has filled it. So at
+	// maxInitialBuffer limits the memory that is allocated for a frame when only its header has
+	// arrived. A batch of 64 payloads of 4 KiB fits, so it is never copied to a larger buffer.
+	maxInitialBuffer = 512 << 10
+	// bufferGrowth is the factor by which the buffer grows each time the client has filled it. So at
 	// most an eighth of a large frame is copied, and the client has sent at least an eighth of the
 	// memory that the broker uses for the frame.
-	partGrowth = 8
+	bufferGrowth = 8
 )
 
 // readBatch reads a body of n bytes into a new batch. It allocates memory step by step as the data
 // arrives.
 func (s *clientStream) readBatch(n int) (*batch, error) {
 	pool := &s.conn.broker.pool
-	size := min(n, firstPart)
+	size := min(n, maxInitialBuffer)
 	if n > smallBody {
 		if err := s.takeBytes(size); err != nil {
 			return nil, err
@@ -56,7 +56,7 @@ func (s *clientStream) readBatch(n int) (*batch, error) {
 			return b, nil
 		}
 		have = size
-		size = min(n, partGrowth*size)
+		size = min(n, bufferGrowth*size)
 		if err := s.takeBytes(size); err != nil {
 			b.release()
 			return nil, err
@@ -69,11 +69,12 @@ func (s *clientStream) readBatch(n int) (*batch, error) {
 	}
 }
 
-// takeBytes counts n bytes that the stream is about to allocate, until returnBytes or the end of
-// the request. If the limit is exceeded, takeBytes closes a connection, possibly its own.
+// takeBytes charges n bytes that the stream is about to allocate against the limit, until
+// returnBytes is called or the request ends. If the limit is exceeded, takeBytes closes a
+// connection, possibly the stream's own.
 //
-// Closing takes time, and the connection's streams run on meanwhile. They get errGone and must not
-// allocate.
+// Closing a connection takes time, during which its streams keep running. For those streams
+// takeBytes returns errGone, and the caller must not allocate.
 func (s *clientStream) takeBytes(n int) error {
 	s.held += int64(n)
 	s.conn.unfinished.Add(int64(n))
@@ -91,7 +92,7 @@ func (s *clientStream) takeBytes(n int) error {
 const maxClosingWait = 5 * time.Second
 
 // awaitClosing waits until the tenant's connections that are being closed have freed their memory.
-// Otherwise a tenant could fill the limit once more with each further connection.
+// Otherwise a tenant could exceed the limit again with every new connection.
 func (c *conn) awaitClosing() {
 	var closing []*conn
 	c.broker.mu.Lock()
@@ -127,9 +128,9 @@ func (s *clientStream) returnAllBytes() {
 	}
 }
 
-// closeGreediest closes the connection that uses most bytes, among those of the tenant that uses
-// most. Connections that are already being closed do not count. If the others are within the limit,
-// closeGreediest does nothing.
+// closeGreediest finds the tenant that holds the most bytes and closes that tenant's largest
+// connection. Connections that are already being closed are ignored. If the remaining connections
+// are within the limit, closeGreediest does nothing.
 func (b *Broker) closeGreediest() {
 	var total int64
 	byTenant := make(map[string]int64)

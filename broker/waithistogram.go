@@ -2,11 +2,12 @@ package broker
 
 import "time"
 
-// WaitHistogram counts waits by their length. Counts[i] has the waits of at most WaitBounds()[i]
-// that do not fit an earlier element. The last element has those that are longer than every bound.
+// WaitHistogram is a histogram of waiting times, with one bucket per power of ten from 10 us to 10
+// s. Counts[i] is the number of waits longer than the previous bound and no longer than
+// WaitBounds()[i]. The last bucket counts the waits that exceed every bound.
 type WaitHistogram struct {
 	Counts [len(waitBounds) + 1]uint64 `json:"counts"`
-	SumNs  int64                       `json:"sum_ns"`
+	SumNs  int64                       `json:"sum_ns"` // total duration of all waits
 }
 
 var waitBounds = [...]time.Duration{

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// warnings logs what clients do wrong. Refused clients could fill the log, so it logs only the
-// first warnings with the same text, and then one line that tells how many more there were.
+// warnings is a rate-limited log for client errors, so that misbehaving clients cannot flood the
+// broker's log. For each message text it logs the first maxLoggedPerPeriod warnings of a period,
+// and then one summary line with the number of suppressed warnings.
 type warnings struct {
 	log *slog.Logger
 
@@ -17,20 +18,21 @@ type warnings struct {
 	periods map[string]*warningPeriod // by text
 }
 
-// A warningPeriod begins with a warning whose text was not logged lately.
+// A warningPeriod counts the warnings with one text during periodDuration, starting at the first
+// such warning.
 type warningPeriod struct {
-	logged   int   // warnings that were logged
-	unlogged int   // warnings that were only counted
-	last     []any // arguments of the last warning that was only counted
-	timer    *time.Timer
+	logged     int         // warnings that were logged
+	suppressed int         // warnings that were only counted
+	lastArgs   []any       // arguments of the last suppressed warning
+	timer      *time.Timer // calls endPeriod
 }
 
 const (
-	maxLogged      = 10 // warnings with the same text in a period
-	periodDuration = 10 * time.Second
+	maxLoggedPerPeriod = 10 // per message text
+	periodDuration     = 10 * time.Second
 )
 
-// warn logs a warning about a client, or only counts it if there were too many with this text. text
+// warn logs a warning about a client, unless the rate limit for its text has been reached. text
 // must be one of a few fixed strings; details belong in args.
 func (b *Broker) warn(text string, args ...any) { b.warnings.add(text, args) }
 
@@ -45,16 +47,16 @@ func (w *warnings) add(text string, args []any) {
 		p = &warningPeriod{timer: time.AfterFunc(periodDuration, func() { w.endPeriod(text) })}
 		w.periods[text] = p
 	}
-	if p.logged < maxLogged {
+	if p.logged < maxLoggedPerPeriod {
 		p.logged++
 		w.log.Warn(text, args...)
 		return
 	}
-	p.unlogged++
-	p.last = args
+	p.suppressed++
+	p.lastArgs = args
 }
 
-// endPeriod ends the period of a text and logs how many warnings were only counted.
+// endPeriod ends the period of a text and logs the number of suppressed warnings, if any.
 func (w *warnings) endPeriod(text string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -64,8 +66,8 @@ func (w *warnings) endPeriod(text string) {
 	}
 	delete(w.periods, text)
 	p.timer.Stop()
-	if p.unlogged > 0 {
-		w.log.Warn(text, append([]any{"repeated", p.unlogged, "within", periodDuration}, p.last...)...)
+	if p.suppressed > 0 {
+		w.log.Warn(text, append([]any{"repeated", p.suppressed, "within", periodDuration}, p.lastArgs...)...)
 	}
 }
 

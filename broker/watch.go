@@ -6,12 +6,13 @@ import (
 	"felix/internal/transport"
 )
 
-// startWatch starts the goroutine that ends clients which keep the broker waiting: connections that
-// do not authenticate and frames that are not finished. One goroutine for all needs no timer for
-// each stream. It ends when Shutdown or Close begins. The caller holds b.mu.
+// startWatch starts the watchdog goroutine, which enforces two timeouts: AuthTimeout for
+// connections that do not authenticate, and FrameTimeout for clients that stall in the middle of a
+// frame. A single polling goroutine avoids a timer per stream. It exits when Shutdown or Close
+// begins. The caller must hold b.mu.
 func (b *Broker) startWatch() {
 	if b.watchEnded != nil {
-		return // it was started for another listener
+		return // already started for another listener
 	}
 	b.watchEnded = make(chan struct{})
 	go func() {
@@ -20,13 +21,13 @@ func (b *Broker) startWatch() {
 	}()
 }
 
-// checksPerTimeout is how often watch checks during the shorter of its two timeouts. So it notices
-// a timeout late by an eighth of that time at most.
+// checksPerTimeout is the number of checks during the shorter of the two timeouts. A timeout is
+// therefore detected at most an eighth of that period late.
 const checksPerTimeout = 8
 
 func (b *Broker) watch() {
-	// Each check counts as one interval, even if the last one was long ago. Otherwise clients would
-	// be blamed for the time in which the broker itself was suspended.
+	// Each check counts as one interval, however much time has really passed. Otherwise clients
+	// would be blamed for the time in which the broker itself was suspended.
 	interval := min(b.cfg.FrameTimeout, b.cfg.AuthTimeout) / checksPerTimeout
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
@@ -46,8 +47,8 @@ func (b *Broker) watch() {
 	}
 }
 
-// endSlowStreams ends the streams whose client has begun a frame and does not go on sending it.
-// elapsed is the time since the last call.
+// endSlowStreams ends the streams whose client has stalled in the middle of a frame. elapsed is the
+// time since the last call.
 func (c *conn) endSlowStreams(elapsed time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -55,16 +56,16 @@ func (c *conn) endSlowStreams(elapsed time.Duration) {
 		// While a publish waits for room, its stream is not read. All streams of the connection
 		// share the flow-control credit, so the client may be unable to send on the others too.
 		for s := range c.streams {
-			s.watched = frameWatch{} // forgets the time so far
+			s.watched = frameWatch{} // restart the timeout
 		}
 		return
 	}
 	for s := range c.streams {
 		why := s.watched.look(&s.in.progress, elapsed, c.broker.cfg.FrameTimeout)
-		if why == "" || c.draining { // draining has ended the reading already
+		if why == "" || c.draining { // shutdown has already stopped the readers
 			continue
 		}
-		// An expired deadline ends the reader, which then looks at tooSlow. So tooSlow comes first.
+		// Set tooSlow first: the expired deadline wakes the reader, which then reads tooSlow.
 		s.tooSlow.Store(&refusal{code: transport.CodeLimit, message: why})
 		s.recv.SetReadDeadline(longAgo)
 	}

@@ -11,9 +11,10 @@ import (
 	"felix/internal/wire"
 )
 
-// The feeder of a subscription joins published batches into event frames and puts them into the
-// outbox. The writer is a goroutine that writes them to the client's QUIC stream, several small
-// ones at once. A single small frame does not wake the writer: the feeder writes it "inline".
+// This file writes a subscription's messages to the client's QUIC stream. The feeder (feeder.go)
+// joins published batches into event frames and queues them in the outbox. The writer goroutine
+// takes frames from the outbox and combines small frames into one write. To save a goroutine
+// wake-up, the feeder writes a single small frame itself ("inline") if the writer is idle.
 
 const (
 	// Batches of at least joinBelow bytes are written directly from their buffers. QUIC's Write
@@ -24,8 +25,7 @@ const (
 	maxJoin   = 64 << 10
 )
 
-// A writeGroup has the frames that are being written together. It is empty when nothing is being
-// written.
+// A writeGroup holds the frames that are being written together. It is empty when nothing is being written.
 type writeGroup struct {
 	frames  []frame
 	entries []queued // the batches of all frames, in order
@@ -40,12 +40,12 @@ func (s *subscription) writeLoop() {
 		s.unlock()
 		began := time.Now()
 		wrote, err := s.write()
-		took := time.Since(began)
+		elapsed := time.Since(began)
 		if err == nil && s.groupTraced() {
-			s.traceWrite(began, began.Add(took))
+			s.traceWrite(began, began.Add(elapsed))
 		}
 		s.mu.Lock()
-		s.writeTime += took
+		s.writeTime += elapsed
 		s.recentlySent.add(wrote, s.now())
 		s.inlineBytes = 0
 		s.endWrite(err == nil)
@@ -80,9 +80,9 @@ const (
 	stepEnd                     // the subscription has ended, or everything is written
 )
 
-// nextStep fills the group for the next write. The last write has made room, which the feeder and
-// other subscriptions may wait for. nextStep lets them go on before the next write begins, because
-// that write may take long. It releases the lock for them.
+// nextStep fills the group and decides what the writer does next. The previous write has freed room
+// that the feeder or other subscriptions may be waiting for. The next write may block for a long
+// time, so nextStep resumes them first, releasing s.mu while it does.
 func (s *subscription) nextStep() writerStep {
 	ranFeeder := false
 	for !s.ended {
@@ -106,7 +106,7 @@ func (s *subscription) nextStep() writerStep {
 			return stepWait
 		}
 	}
-	if len(s.group.entries) > 0 { // writeInline could not write it, and then the subscription ended
+	if len(s.group.entries) > 0 { // writeInline could not write the group, and then the subscription ended
 		s.endWrite(false)
 	}
 	return stepEnd
@@ -158,19 +158,20 @@ func (s *subscription) endWrite(ok bool) {
 }
 
 const (
-	// A frame of at most maxInlineFrame bytes fits one or two packets. It is written inline if less
-	// than maxInlineRecent bytes were written to the stream within the last round trip. With more
-	// data on the way, TryWriteAll is slower than Write.
+	// A frame of at most maxInlineFrame bytes fits in one or two packets. Such a frame is written
+	// inline if fewer than maxInlineRecent bytes were written to the stream during the last round
+	// trip. With more data in flight, TryWriteAll is slower than Write.
 	maxInlineFrame  = 1200
 	maxInlineRecent = 4 << 10
 	// After maxInlineBytes bytes without a Write, the next frame goes through Write, which waits
-	// until quic-go has sent them. TryWriteAll never waits, so a client that acknowledges nothing
-	// could otherwise make quic-go keep as much as its windows allow.
+	// until quic-go has sent the data. TryWriteAll never waits, so a client that acknowledges
+	// nothing could otherwise make quic-go buffer as much as the flow-control windows allow.
 	maxInlineBytes = 64 << 10
 )
 
-// startWriting has the outbox written. If the writer is idle, startWriting writes a single small
-// frame inline, and otherwise wakes the writer. The caller holds the lock.
+// startWriting makes sure that the frames in the outbox get written. If the writer is idle,
+// startWriting either writes a single small frame inline or wakes the writer. A busy writer will
+// find the frames itself. The caller holds the lock.
 func (s *subscription) startWriting() {
 	if !s.idle || s.outbox.frames.Len() == 0 || s.writeInline() {
 		return
@@ -220,7 +221,7 @@ func (s *subscription) writeInline() bool {
 	return true
 }
 
-// write writes the group and returns when QUIC has taken all of it. It needs no lock, because no
+// write writes the group and returns when QUIC has accepted all of it. It needs no lock, because no
 // other goroutine changes the group while the writer is busy.
 func (s *subscription) write() (int, error) {
 	g := &s.group
@@ -285,7 +286,7 @@ func (s *subscription) writeSingleEvents(e queued) (wrote int, err error) {
 	return wrote, nil
 }
 
-// writeBoth writes head and then items. So large payloads need not be copied behind their head.
+// writeBoth writes head and then items. Two writes avoid copying large payloads.
 func (s *subscription) writeBoth(head, items []byte) (int, error) {
 	n, err := s.send.Write(head)
 	if err != nil {
@@ -295,15 +296,21 @@ func (s *subscription) writeBoth(head, items []byte) (int, error) {
 	return n + m, err
 }
 
+const (
+	joinBufferSlack     = 4 << 10 // writeSingleEvents can exceed maxJoin by the head of a frame
+	maxPooledJoinBuffer = 4 * maxJoin
+)
+
+// joinBuffers holds the buffers in which small frames are combined into one write.
 var joinBuffers = sync.Pool{New: func() any {
-	b := make([]byte, 0, maxJoin+4<<10) // writeSingleEvents can exceed maxJoin by the head of a frame
+	b := make([]byte, 0, maxJoin+joinBufferSlack)
 	return &b
 }}
 
 // putJoinBuffer returns a buffer to the pool, unless a very large frame has made it grow. Such
 // frames are possible with a large Config.EventBatchMaxBytes.
 func putJoinBuffer(buf *[]byte) {
-	if cap(*buf) <= 4*maxJoin {
+	if cap(*buf) <= maxPooledJoinBuffer {
 		joinBuffers.Put(buf)
 	}
 }
@@ -322,7 +329,7 @@ func (s *subscription) appendFrame(dst []byte, entries []queued) []byte {
 		return dst
 	}
 	headStart := len(dst)
-	dst = s.appendHead(dst, 0, 0, offset) // reserves the room; overwritten below
+	dst = s.appendHead(dst, 0, 0, offset) // placeholder, overwritten below
 	itemsStart, total := len(dst), 0
 	for _, e := range entries {
 		items, count := e.itemsFrom(e.skip)
@@ -333,15 +340,15 @@ func (s *subscription) appendFrame(dst []byte, entries []queued) []byte {
 	return dst
 }
 
-// appendHead appends what an event frame has in front of its payloads. size is their total length
-// and count their number.
+// appendHead appends the part of an event frame that precedes the payloads. size is the total
+// length of the payloads, including their length prefixes, and count is their number.
 func (s *subscription) appendHead(dst []byte, size, count int, offset uint64) []byte {
-	dst = wire.AppendEventHeader(dst, 4+size, s.offsets, offset) // 4 bytes for count
+	dst = wire.AppendEventHeader(dst, countBytes+size, s.offsets, offset)
 	return binary.BigEndian.AppendUint32(dst, uint32(count))
 }
 
-// firstItem returns the first payload of items, with the 4 bytes in front that hold its length.
-func firstItem(items []byte) []byte { return items[:4+binary.BigEndian.Uint32(items)] }
+// firstItem returns the first payload of items, including its length prefix.
+func firstItem(items []byte) []byte { return items[:lengthBytes+binary.BigEndian.Uint32(items)] }
 
 // sink is the QUIC stream that a subscription writes to: a *quic.SendStream, or a fake in tests.
 type sink interface {

@@ -6,13 +6,14 @@ import (
 	"time"
 )
 
-// Ack is the outcome of one Publish. It resolves exactly once:
+// Ack is the pending outcome of one call of Publish, which sends one batch of messages. An Ack resolves
+// exactly once:
 //   - with acks: when the broker's ack arrives;
 //   - without acks: when the batch has been written to QUIC;
-//   - in both cases: when the batch's worker ends before that.
+//   - in both cases: as soon as the worker that sends the batch fails.
 //
-// The caller may keep an Ack for as long as it likes. A kept one holds about 1 KiB (see ackSlab),
-// but no payload.
+// The caller may keep an Ack indefinitely. A retained Ack keeps about 1 KiB alive (see ackSlab), but no
+// payload.
 type Ack struct {
 	mu         sync.Mutex
 	resolved   bool
@@ -23,16 +24,15 @@ type Ack struct {
 	// The fields below belong to the worker that sends the batch. They are unused once the Ack has
 	// resolved.
 	frame       *buffer // the encoded frame; nil after the write
-	requestID   uint64  // names the batch in the broker's ack; 0 without acks
+	requestID   uint64  // identifies the batch in the broker's ack; 0 without acks
 	budgetBytes int64   // bytes taken from Config.PublishInflightBytes
-	messages    uint64
-	wantsAck    bool // the broker will send an ack
-	flushMarker bool // sent by Flush: has no frame, and resolves when all batches before it have
-	traced      bool
-	traceID     uint64 // id for Config.Trace, if traced
-	// noAckBefore counts the batches without acks that were written to the same stream ahead of
-	// this one. The broker reads in order, so the ack of this batch proves that it has read those
-	// too.
+	messages    uint64  // number of messages in the batch
+	wantsAck    bool    // the broker will send an ack
+	flushMarker bool    // queued by Flush; has no frame and resolves after all earlier batches
+	traced      bool    // Config.Trace follows this batch
+	traceID     uint64  // id for Config.Trace, if traced
+	// noAckBefore counts the batches without acks that were written to the QUIC stream before this
+	// batch. The broker reads in order, so this batch's ack also confirms those earlier batches.
 	noAckBefore tally
 	sentAt      time.Time // when Write returned; zero until then; guarded by worker.mu
 }
@@ -76,7 +76,7 @@ func (a *Ack) Err() error {
 	return a.err
 }
 
-// At returns when the Ack resolved, or the zero time before that.
+// At returns the time at which the Ack resolved, or the zero time if it is unresolved.
 func (a *Ack) At() time.Time {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -105,22 +105,23 @@ func (t *tally) add(a *Ack)         { t.batches++; t.messages += a.messages }
 func (t tally) minus(u tally) tally { return tally{t.batches - u.batches, t.messages - u.messages} }
 func (t tally) plus(u tally) tally  { return tally{t.batches + u.batches, t.messages + u.messages} }
 
-// ackSlab creates Acks, slabAcks at a time. An Ack cannot be pooled, because the caller decides how
-// long it lives. Allocated one by one, Acks would be the only allocations of Publish.
+// ackSlab allocates Acks in blocks of slabAcks, to amortise what would otherwise be the only allocation
+// in Publish. Acks cannot be pooled, because the caller decides how long they live.
 type ackSlab struct {
-	mu   sync.Mutex
-	rest []Ack // not handed out yet
+	mu     sync.Mutex
+	unused []Ack // remainder of the current block
 }
 
 const slabAcks = 8
 
+// next returns a new, zeroed Ack.
 func (s *ackSlab) next() *Ack {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.rest) == 0 {
-		s.rest = make([]Ack, slabAcks)
+	if len(s.unused) == 0 {
+		s.unused = make([]Ack, slabAcks)
 	}
-	a := &s.rest[0]
-	s.rest = s.rest[1:]
+	a := &s.unused[0]
+	s.unused = s.unused[1:]
 	return a
 }

@@ -9,8 +9,9 @@ import (
 	"felix/internal/wire"
 )
 
-// readLoop reads the broker's acks, which arrive on the same stream on which the worker sends its
-// batches. It returns when the broker ends its half of the stream or the worker fails.
+// readLoop reads the broker's acknowledgements (acks) and resolves the published batches that they
+// answer. The acks arrive on the bidirectional QUIC stream to which the worker writes its batches.
+// readLoop returns when the broker closes its half of the stream or the worker fails.
 func (w *worker) readLoop() {
 	for {
 		h, body, err := w.in.next()
@@ -38,32 +39,32 @@ func (w *worker) readLoop() {
 	}
 }
 
-// handleReadError ends the worker, unless the broker has ended its half of the stream in order. It
-// may do that only after the client has ended the other half and received every ack. Then the
-// broker has read everything, and also the batches without acks.
+// handleReadError fails the worker unless err marks a clean shutdown. A shutdown is clean if the broker
+// closes its half of the stream after the client has closed the other half and received every ack. In
+// that case the broker has read every batch, including the batches sent without acks.
 func (w *worker) handleReadError(err error) {
 	if !errors.Is(err, io.EOF) {
 		w.failStream(fmt.Errorf("read ack: %w", err))
 		return
 	}
 	w.mu.Lock()
-	missing := w.outstanding.Len()
-	inOrder := w.sentAll && missing == 0 && w.err == nil
-	if inOrder {
+	missingAcks := w.outstanding.Len()
+	cleanShutdown := w.sentAll && missingAcks == 0 && w.err == nil
+	if cleanShutdown {
 		w.noAckRead = w.noAckSent
 	}
 	w.mu.Unlock()
-	if !inOrder {
-		w.fail(CauseBroker, fmt.Errorf("the broker ended the publish stream before it sent %d acks", missing))
+	if !cleanShutdown {
+		w.fail(CauseBroker, fmt.Errorf("the broker ended the publish stream before it sent %d acks", missingAcks))
 	}
 }
 
-// resolveOldest resolves the oldest outstanding batch with the reply. Acks arrive in the order of
-// their requests. An error means that the reply belongs to another request, so no later ack can be
-// trusted.
+// resolveOldest resolves the oldest outstanding batch with r. Acks must arrive in request order, so
+// resolveOldest returns an error if r answers any other request. After such an error no later ack can
+// be trusted.
 func (w *worker) resolveOldest(r reply) error {
-	// The lock is kept until the end. Otherwise a Flush that finds nothing outstanding could return
-	// before this ack has resolved.
+	// Hold the lock until the batch has resolved. Otherwise a Flush could find nothing outstanding and
+	// return too early.
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.outstanding.Len() == 0 {
@@ -75,7 +76,7 @@ func (w *worker) resolveOldest(r reply) error {
 			r.requestID, a.requestID)
 	}
 	w.outstanding.Pop()
-	w.noAckRead = a.noAckBefore // the broker reads in order, so it has read all batches before a
+	w.noAckRead = a.noAckBefore // the broker reads in order, so it has read all earlier batches
 	w.publisher.admission.release(a.budgetBytes)
 	now := time.Now()
 	if r.refused {
@@ -85,7 +86,7 @@ func (w *worker) resolveOldest(r reply) error {
 		w.acked.add(a)
 		a.resolve(nil, now)
 	}
-	// Calls of Flush that waited for this batch are done now.
+	// Wake the calls of Flush that were waiting for this batch.
 	for w.outstanding.Len() > 0 && (*w.outstanding.Front()).flushMarker {
 		w.outstanding.Pop().resolve(nil, now)
 	}
@@ -126,17 +127,17 @@ func parseReply(h wire.Header, body []byte) (reply, error) {
 			endsStream: m.Message == wire.MessageTenantMismatch || m.Message == wire.MessageForbidden,
 		}, nil
 	case wire.Error:
-		// It names no request id, so it ends the worker, not one publish.
+		// The message has no request id, so it fails the whole worker rather than one publish.
 		return reply{}, &BrokerError{m.Message}
 	}
 	return reply{}, fmt.Errorf("%q message on a publish stream", m.Type())
 }
 
-// setAckTimer starts the worker's timer, unless it is running already or no batch waits for an ack.
-// The caller holds w.mu.
+// setAckTimer schedules checkAckTimeout to run after d. It does nothing if the timer is already
+// running, the worker has failed or no batch is waiting for an ack. The caller must hold w.mu.
 //
-// There is one timer for all batches, which checks the oldest one when it fires. The alternative, a
-// read deadline that every ack moves, would cost each ack two locks and a wake-up of the reader.
+// All batches share one timer, which checks the oldest batch when it fires. The alternative, a read
+// deadline that is moved for every ack, would cost two locks and a wake-up of the reader per ack.
 func (w *worker) setAckTimer(d time.Duration) {
 	if w.ackTimerSet || w.err != nil || w.outstanding.Len() == 0 {
 		return
@@ -145,8 +146,8 @@ func (w *worker) setAckTimer(d time.Duration) {
 	w.ackTimer.Reset(d)
 }
 
-// checkAckTimeout is called by the timer. It ends the worker if the oldest batch has waited for
-// AckTimeout since it was written. Otherwise it sets the timer to the moment when that will be so.
+// checkAckTimeout runs when the ack timer fires. It fails the worker if the oldest batch was written at
+// least AckTimeout ago. Otherwise it resets the timer to that batch's deadline.
 func (w *worker) checkAckTimeout() {
 	timeout := w.publisher.cfg.AckTimeout
 	w.mu.Lock()
@@ -155,18 +156,18 @@ func (w *worker) checkAckTimeout() {
 		w.mu.Unlock()
 		return
 	}
-	a := *w.outstanding.Front() // never a Flush: it is removed together with the ack before it
-	left := timeout
-	if !a.sentAt.IsZero() { // zero means that Write has not returned, and the ack is not late yet
-		left -= time.Since(a.sentAt)
+	oldest := *w.outstanding.Front() // never a flush marker: markers are popped with the preceding batch
+	remaining := timeout
+	if !oldest.sentAt.IsZero() { // zero means that Write has not returned, and the ack is not late yet
+		remaining -= time.Since(oldest.sentAt)
 	}
-	if left > 0 {
-		w.setAckTimer(left)
+	if remaining > 0 {
+		w.setAckTimer(remaining)
 		w.mu.Unlock()
 		return
 	}
 	n := w.outstanding.Len()
 	w.mu.Unlock()
 	w.fail(CauseTimeout, fmt.Errorf("no ack of request %d within %v (%d outstanding)",
-		a.requestID, timeout, n))
+		oldest.requestID, timeout, n))
 }

@@ -7,14 +7,16 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// admission is the publisher's byte budget: checkpoint 1 in docs/backpressure.md. It also keeps the
-// highest number of bytes held at one time.
+// admission bounds the memory of a Publisher: each batch acquires its size in bytes from a fixed budget
+// before it is encoded, and releases the bytes when it is finished. The budget is checkpoint 1 in
+// docs/backpressure.md.
 type admission struct {
-	budget *semaphore.Weighted
-	held   atomic.Int64
-	high   atomic.Int64
+	budget    *semaphore.Weighted
+	held      atomic.Int64 // bytes currently acquired
+	highWater atomic.Int64 // maximum of held so far
 }
 
+// tryAcquire acquires n bytes without blocking and reports whether it succeeded.
 func (a *admission) tryAcquire(n int64) bool {
 	ok := a.budget.TryAcquire(n)
 	if ok {
@@ -23,6 +25,7 @@ func (a *admission) tryAcquire(n int64) bool {
 	return ok
 }
 
+// acquire acquires n bytes, blocking until they are available or ctx is done.
 func (a *admission) acquire(ctx context.Context, n int64) error {
 	err := a.budget.Acquire(ctx, n)
 	if err == nil {
@@ -31,16 +34,19 @@ func (a *admission) acquire(ctx context.Context, n int64) error {
 	return err
 }
 
+// take records n newly acquired bytes in the statistics.
 func (a *admission) take(n int64) {
-	raise(&a.high, a.held.Add(n))
+	raise(&a.highWater, a.held.Add(n))
 }
 
+// release returns n bytes to the budget.
 func (a *admission) release(n int64) {
 	a.held.Add(-n) // before Release: otherwise the next caller could add its bytes first, and held would exceed the budget
 	a.budget.Release(n)
 }
 
-// raise sets high to v if v is larger. Usually it is not, and the call costs one atomic load.
+// raise atomically sets high to max(high, v). In the common case v is not larger, and the call costs
+// one atomic load.
 func raise(high *atomic.Int64, v int64) {
 	for old := high.Load(); v > old && !high.CompareAndSwap(old, v); old = high.Load() {
 	}

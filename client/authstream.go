@@ -14,17 +14,17 @@ import (
 	"felix/internal/wire"
 )
 
-// authStream is a bidirectional QUIC stream that the broker has authenticated. Each stream needs
-// that, not only each connection.
+// authStream is a bidirectional QUIC stream that the broker has authenticated. The protocol
+// authenticates every stream separately, not just the connection.
 type authStream struct {
 	conn   *transport.Conn
 	stream *quic.Stream
 	in     *frameReader
-	flags  wire.Flags // the binary frames that the broker can decode
+	flags  wire.Flags // the binary frame types that the broker supports
 }
 
-// authTimeout limits opening and authenticating one stream. Normally that takes one round trip and
-// a signature check.
+// authTimeout is the maximum time for opening and authenticating one stream, which normally takes one
+// round trip and a signature check.
 const authTimeout = 5 * time.Second
 
 // dialConn opens a connection and authenticates its first stream. role labels the connection in the
@@ -46,17 +46,17 @@ func (c *Client) dialConn(ctx context.Context, role string) (*authStream, error)
 	return s, nil
 }
 
-// dialError adds ErrUnreachable, ErrCertificate or ErrHandshake to an error of transport.Dial,
-// unless the caller has cancelled the call.
+// dialError classifies an error from transport.Dial as ErrUnreachable, ErrCertificate or ErrHandshake.
+// A cancellation by the caller is returned unchanged.
 func dialError(err error) error {
-	var te *quic.TransportError
+	var transportErr *quic.TransportError
 	kind := ErrUnreachable
 	switch {
 	case errors.Is(err, context.Canceled):
 		return err
 	case errors.Is(err, transport.ErrUntrusted):
 		kind = ErrCertificate
-	case errors.As(err, &te) && te.ErrorCode.IsCryptoError(),
+	case errors.As(err, &transportErr) && transportErr.ErrorCode.IsCryptoError(),
 		errors.As(err, new(*quic.ApplicationError)), errors.As(err, new(*quic.VersionNegotiationError)):
 		kind = ErrHandshake
 	}
@@ -80,23 +80,23 @@ func (c *Client) openStream(ctx context.Context, conn *transport.Conn) (*authStr
 	return s, nil
 }
 
-// openError converts an error of openStream into one of this package's errors. If ctx has ended,
-// that is the reason for err.
+// openError converts a failure in openStream into one of this package's errors. If ctx is done, its
+// cause takes precedence, because err is then only a consequence.
 func (c *Client) openError(ctx context.Context, err error) error {
 	cause := context.Cause(ctx)
-	if errors.Is(cause, context.DeadlineExceeded) { // the caller's: authTimeout has its own cause
+	if errors.Is(cause, context.DeadlineExceeded) { // the caller's deadline; authTimeout sets a different cause
 		return &kindError{ErrUnreachable, fmt.Errorf("no answer to auth: %w", cause)}
 	}
 	if cause != nil {
 		return cause
 	}
-	var closed *quic.ApplicationError
-	if errors.As(err, &closed) && closed.Remote {
-		switch closed.ErrorCode {
+	var closeErr *quic.ApplicationError
+	if errors.As(err, &closeErr) && closeErr.Remote {
+		switch closeErr.ErrorCode {
 		case transport.CodeAuth:
-			return c.refused(cmp.Or(closed.ErrorMessage, "connection closed"))
+			return c.refused(cmp.Or(closeErr.ErrorMessage, "connection closed"))
 		case transport.CodeLimit:
-			return &LimitError{closed.ErrorMessage}
+			return &LimitError{closeErr.ErrorMessage}
 		}
 	}
 	return markLost(err)
@@ -147,8 +147,8 @@ func (s *authStream) ask(ctx context.Context, m wire.Message) (wire.Message, err
 	return wire.ParseMessage(body)
 }
 
-// unexpectedAnswer returns the error for an answer that does not fit the request. It is a
-// *BrokerError if the broker has refused the request.
+// unexpectedAnswer returns the error for an answer that does not match the request. If the answer is a
+// refusal by the broker, the error is a *BrokerError.
 func unexpectedAnswer(m wire.Message) error {
 	if refusal, ok := m.(wire.Error); ok {
 		return &BrokerError{refusal.Message}
@@ -156,14 +156,15 @@ func unexpectedAnswer(m wire.Message) error {
 	return fmt.Errorf("answered with %q", m.Type())
 }
 
-// abandon cancels both directions of a stream. Data that is still under way is lost.
+// abandon cancels both directions of a stream. Data still in flight is lost.
 func abandon(s *quic.Stream) {
 	s.CancelRead(quic.StreamErrorCode(transport.CodeDone))
 	s.CancelWrite(quic.StreamErrorCode(transport.CodeDone))
 }
 
-// interrupt makes blocked reads or writes fail when ctx is done, by setting their deadline to now.
-// The caller must call stop when it no longer needs that. stop also clears the deadline.
+// interrupt makes blocked reads or writes fail when ctx is done, by setting their deadline to the
+// current time. The caller must call stop afterwards, which stops watching ctx and clears any deadline
+// that was set.
 func interrupt(ctx context.Context, setDeadline func(time.Time) error) (stop func()) {
 	deadlineSet := make(chan struct{})
 	unwatch := context.AfterFunc(ctx, func() {
@@ -171,7 +172,7 @@ func interrupt(ctx context.Context, setDeadline func(time.Time) error) (stop fun
 		close(deadlineSet)
 	})
 	return func() {
-		if !unwatch() { // too late: the function runs already, or has run
+		if !unwatch() { // the callback has already started: wait for it, then undo its deadline
 			<-deadlineSet
 			_ = setDeadline(time.Time{})
 		}

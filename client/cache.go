@@ -8,8 +8,8 @@ import (
 	"felix/internal/wire"
 )
 
-// CachePut stores a value in the cache that scope.Stream names. The value expires after ttl,
-// rounded up to milliseconds. If ttl is 0, it never expires.
+// CachePut stores value under key in one of the broker's key-value caches. scope.Stream is the name of
+// the cache. The value expires after ttl, rounded up to milliseconds, or never if ttl is 0.
 //
 // CachePut blocks until the broker answers or ctx is done. A Client sends one cache request at a
 // time. If the broker refuses the request, the error is a *BrokerError.
@@ -32,8 +32,8 @@ func (c *Client) CachePut(ctx context.Context, scope wire.Scope, key string, val
 	return nil
 }
 
-// CacheGet returns the value of a key. It returns false if the key does not exist or has expired.
-// It blocks like CachePut.
+// CacheGet returns the value stored under key. The boolean is false if the key does not exist or has
+// expired. CacheGet blocks like CachePut.
 func (c *Client) CacheGet(ctx context.Context, scope wire.Scope, key string) ([]byte, bool, error) {
 	answer, err := c.cacheRequest(ctx, func(id uint64) wire.Message {
 		return wire.CacheGet{Scope: scope, Key: key, RequestID: &id}
@@ -48,41 +48,41 @@ func (c *Client) CacheGet(ctx context.Context, scope wire.Scope, key string) ([]
 // cacheRequest sends one request and returns the broker's answer: a CacheOK for a CachePut, and a
 // CacheValue for a CacheGet. newRequest returns the request with the given id.
 func (c *Client) cacheRequest(ctx context.Context, newRequest func(id uint64) wire.Message) (wire.Message, error) {
-	e, err := c.events.firstConn(ctx) // cache requests share a connection with subscriptions
+	conn, err := c.events.firstConn(ctx) // cache requests share a connection with subscriptions
 	if err != nil {
 		return nil, err
 	}
 	select {
-	case e.cacheLock <- struct{}{}:
+	case conn.cacheLock <- struct{}{}:
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	defer func() { <-e.cacheLock }()
-	if e.cacheStream == nil {
-		if e.cacheStream, err = c.openStream(ctx, e.quicConn); err != nil {
+	defer func() { <-conn.cacheLock }()
+	if conn.cacheStream == nil {
+		if conn.cacheStream, err = c.openStream(ctx, conn.quicConn); err != nil {
 			return nil, err
 		}
 	}
-	e.cacheID++
-	request := newRequest(e.cacheID)
-	answer, err := e.cacheStream.ask(ctx, request)
+	conn.cacheID++
+	request := newRequest(conn.cacheID)
+	answer, err := conn.cacheStream.ask(ctx, request)
 	if err == nil {
-		if answersCacheRequest(answer, request, e.cacheID) {
+		if answersCacheRequest(answer, request, conn.cacheID) {
 			return answer, nil
 		}
 		err = unexpectedAnswer(answer)
 	}
-	// The answer may still arrive, or the broker may be closing the stream. So the next request gets
-	// a new stream.
-	abandon(e.cacheStream.stream)
-	e.cacheStream = nil
+	// Discard the stream: a late answer may still arrive on it, or the broker may be closing it. The
+	// next request opens a new stream.
+	abandon(conn.cacheStream.stream)
+	conn.cacheStream = nil
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	return nil, c.orClosed(markLost(err))
 }
 
-// answersCacheRequest reports whether the answer has the type and the id that fit the request.
+// answersCacheRequest reports whether answer has the right type for request and carries the given id.
 func answersCacheRequest(answer, request wire.Message, id uint64) bool {
 	switch a := answer.(type) {
 	case wire.CacheOK:

@@ -12,15 +12,16 @@ import (
 	"felix/internal/transport"
 )
 
-// Client talks to one broker as one tenant. Its methods may be called from several goroutines.
+// Client publishes to and subscribes from one broker, on behalf of one tenant. It is safe for
+// concurrent use.
 type Client struct {
 	cfg    Config
 	events *eventPool // connections for subscriptions and cache requests
 
 	mu         sync.Mutex
-	closing    bool        // Close has begun
-	spare      *authStream // on the connection that Dial opened, until something uses it
-	publishers map[*Publisher]struct{}
+	closing    bool                    // Close has begun
+	spare      *authStream             // first stream of the connection that Dial opened; nil once taken
+	publishers map[*Publisher]struct{} // open publishers, which Close must close
 
 	closeOnce sync.Once
 	closeErr  error
@@ -28,11 +29,12 @@ type Client struct {
 
 var errClientClosed = fmt.Errorf("client: %w", net.ErrClosed)
 
-// Dial opens and authenticates one connection. So a wrong address, certificate or token fails here,
-// with ErrUnreachable, ErrCertificate, ErrHandshake or ErrAuth.
+// Dial connects to the broker and returns a Client. It opens and authenticates one connection
+// immediately, so that a wrong address, certificate or token is reported early, as ErrUnreachable,
+// ErrCertificate, ErrHandshake or ErrAuth.
 //
-// The first Publisher or the first subscription uses this connection. Further connections open when
-// they are needed.
+// The first Publisher or the first subscription reuses this connection. Further connections are opened
+// on demand.
 //
 // Without a deadline in ctx, Dial takes at most the transport's handshake timeout plus 5 s for the
 // authentication.
@@ -50,8 +52,9 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	return c, nil
 }
 
-// takeConn returns the first stream of a connection. It takes the connection that Dial opened if
-// that is unused and still alive. Otherwise it opens a new one.
+// takeConn provides a connection for the caller's exclusive use and returns its first authenticated
+// stream. It hands out the connection that Dial opened if that connection is unused and still alive,
+// and dials a new one otherwise. role, such as "publisher", labels a new connection in the statistics.
 func (c *Client) takeConn(ctx context.Context, role string) (*authStream, error) {
 	c.mu.Lock()
 	s := c.spare
@@ -66,10 +69,9 @@ func (c *Client) takeConn(ctx context.Context, role string) (*authStream, error)
 	return c.dialConn(ctx, role)
 }
 
-// Close closes the publishers (see Publisher.Close, which gets ctx), the subscriptions and the
-// connections. It returns the errors of the publishers: what they could not confirm. When Close
-// returns, all goroutines of the Client have ended. A second call waits for the first and returns
-// the same error.
+// Close closes all publishers, subscriptions and connections, and waits for the Client's goroutines to
+// exit. It passes ctx to each Publisher.Close and returns their joined errors, which count the batches
+// that the broker did not confirm. A second call waits for the first and returns the same error.
 func (c *Client) Close(ctx context.Context) error {
 	c.closeOnce.Do(func() {
 		c.mu.Lock()
@@ -94,13 +96,15 @@ func (c *Client) Close(ctx context.Context) error {
 	return c.closeErr
 }
 
+// closed reports whether Close has been called.
 func (c *Client) closed() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.closing
 }
 
-// orClosed returns err, or errClientClosed if the Client is closed: then err is only a consequence.
+// orClosed returns errClientClosed if Close has been called, and err otherwise. After Close, err is
+// only a symptom of the shutdown.
 func (c *Client) orClosed(err error) error {
 	if c.closed() {
 		return errClientClosed

@@ -1,14 +1,14 @@
 // Package client publishes to a Felix broker and subscribes from it over QUIC.
 //
-// A Client talks to one broker as one tenant. It opens two kinds of things:
+// A Client talks to one broker on behalf of one tenant. It opens publishers and subscriptions:
 //   - A Publisher is a pool of connections and QUIC streams. It sends batches without waiting for
 //     the acknowledgements (acks) of earlier ones, up to a limit in bytes. Publish copies the
 //     payloads; PublishFunc lets the caller write them straight into the frame.
 //   - A Subscription receives the messages of one logical stream, a wire.Scope. The application
 //     reads them with Next.
 //
-// Every queue is bounded. Its policy says what happens when it is full, and Stats counts what was
-// dropped, refused or failed.
+// Every queue is bounded and has a policy for when it is full. The Stats methods count the messages
+// that were dropped, refused or failed.
 //
 // The package reads no flags, environment variables or files. It logs only to Config.Logger.
 package client
@@ -25,8 +25,8 @@ import (
 	"felix/internal/wire"
 )
 
-// Config says how to reach a broker and sets the limits of a Client. Addr, Tenant and Token are
-// required. Every other field may be zero and then has a default.
+// Config specifies how to reach a broker and sets the limits of a Client. Addr, Tenant and Token are
+// required. For every other field, the zero value selects a default.
 type Config struct {
 	// Addr is the broker's UDP address, host:port.
 	Addr string
@@ -37,23 +37,24 @@ type Config struct {
 	// Tenant and Token authenticate every stream that the client opens.
 	Tenant, Token string
 
-	// PublishConnPool is the number of connections of a Publisher, and PublishStreamsPerConn the
-	// number of QUIC streams on each. Every one has a worker: a queue, a goroutine that writes and
-	// one that reads acks. If zero, 4 connections with 2 streams each.
-	PublishConnPool, PublishStreamsPerConn int
+	// PublishConnPool is the number of connections per Publisher. If zero, 4.
+	PublishConnPool int
+	// PublishStreamsPerConn is the number of QUIC streams per publish connection. If zero, 2. Each
+	// stream has a worker: a queue, a goroutine that writes batches and a goroutine that reads acks.
+	PublishStreamsPerConn int
 	// PublishQueueDepth is the capacity of each worker's queue, in batches. If zero, 64. When the
 	// queue is full, Publish blocks.
 	PublishQueueDepth int
-	// PublishInflightBytes limits the encoded bytes that a Publisher holds over all its workers.
-	// When the limit is reached, Publish blocks. A batch counts until its ack arrives or, without
-	// acks, until it is written. If zero, 4 MiB. A batch larger than the limit is sent when nothing
-	// else is held.
+	// PublishInflightBytes is the maximum number of encoded bytes that a Publisher holds across all its
+	// workers. If zero, 4 MiB. When the limit is reached, Publish blocks. A batch counts towards the
+	// limit until its ack arrives or, without acks, until it is written. A batch larger than the limit
+	// is sent once no other batch is held.
 	PublishInflightBytes int64
 	// PublishSharding decides which worker sends a batch. Zero is ShardHashStream.
 	PublishSharding Sharding
 
-	// EventConnPool is the number of connections for subscriptions, which use them in turn. If
-	// zero, 8. Each connection opens when it is first needed.
+	// EventConnPool is the number of connections for subscriptions, which are assigned to them
+	// round-robin. If zero, 8. Each connection is opened on first use.
 	EventConnPool int
 	// SubQueueCapacity is the capacity of a subscription's queue, in frames. If zero, 256.
 	// PolicyBlock has no queue.
@@ -62,26 +63,26 @@ type Config struct {
 	// PolicyDropNew.
 	SubQueuePolicy Policy
 
-	// AckTimeout is how long a publish may wait for its ack after it was written. Then its worker
-	// ends with CauseTimeout. If zero, 30 s.
+	// AckTimeout is the maximum time between writing a batch and receiving its ack. If it is exceeded,
+	// the batch's worker ends with CauseTimeout. If zero, 30 s.
 	AckTimeout time.Duration
 	// Encoding is the format of publishes. Zero is EncodingBinary.
 	Encoding Encoding
-	// MaxFrameBytes limits the body of a frame, sent or received. If zero, 16 MiB.
+	// MaxFrameBytes is the maximum size of a frame body, sent or received. If zero, 16 MiB.
 	MaxFrameBytes int
 
-	// Transport configures every connection. If its Role is empty, connections for publishers get
-	// the role "publisher" and those for subscriptions "subscriber". The connection that Dial opens
-	// gets "client", whoever uses it later. So set Role if a Client only publishes or only
+	// Transport configures every connection. Transport.Role labels the connections in statistics. If
+	// Role is empty, the label is "publisher" or "subscriber", except that the connection opened by
+	// Dial is always labelled "client". Set Role for a uniform label if a Client only publishes or only
 	// subscribes.
 	Transport transport.Config
-	// Trace follows single batches through the client. If nil, tracing is off.
+	// Trace follows individual batches through the client. If nil, tracing is off.
 	Trace Trace
 	// Logger receives warnings about failures that no call can return. If nil, they are discarded.
 	Logger *slog.Logger
 }
 
-// resolve fills in the defaults and returns an error for every invalid field.
+// resolve returns a copy of c with the defaults filled in. The error lists every invalid field.
 func (c Config) resolve() (Config, error) {
 	c.PublishConnPool = cmp.Or(c.PublishConnPool, 4)
 	c.PublishStreamsPerConn = cmp.Or(c.PublishStreamsPerConn, 2)

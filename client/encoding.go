@@ -8,19 +8,22 @@ import (
 	"felix/internal/wire"
 )
 
-// publishFrame is a publish frame that is still to be encoded, as binary or as JSON. Publish sets
-// payloads. PublishFunc sets payloadSizes instead, and then encode sets payloads.
+// publishFrame is a batch of messages about to be encoded as one frame, in binary or JSON.
+//
+// Publish supplies the payloads. PublishFunc supplies only their sizes; encode then reserves the memory
+// and lets the caller's fill function write the payloads.
 type publishFrame struct {
 	scope        wire.Scope
-	payloads     [][]byte
-	payloadSizes []int
+	payloads     [][]byte // set by Publish, or by encode for PublishFunc
+	payloadSizes []int    // non-nil only for PublishFunc
 	ackMode      wire.AckMode
-	json         bool
+	json         bool // encode as JSON instead of binary
 }
 
 func (f *publishFrame) messages() int { return max(len(f.payloads), len(f.payloadSizes)) }
 
-// payloadBytes returns the size of all payloads. It must be called before encode.
+// payloadBytes returns the total size of the payloads. It must be called before encode, which would
+// make it count the payloads of PublishFunc twice.
 func (f *publishFrame) payloadBytes() int {
 	sum := 0
 	for _, p := range f.payloads {
@@ -40,17 +43,17 @@ func (f *publishFrame) frameBytes() int {
 		return b.FrameLen()
 	}
 	const (
-		fieldBytes   = 200 // at most, for the field names, the request id and the ack mode
-		escapedByte  = 6   // \u00XX: the longest form of one byte of a name
-		payloadExtra = 3   // quotes and a comma
+		maxFieldBytes   = 200 // upper bound for the field names, the request id and the ack mode
+		maxEscapeBytes  = 6   // worst case for one byte of a name: \u00XX
+		payloadOverhead = 3   // quotes and a comma
 	)
 	nameBytes := len(f.scope.Tenant) + len(f.scope.Namespace) + len(f.scope.Stream)
-	size := wire.HeaderLen + fieldBytes + escapedByte*nameBytes
+	size := wire.HeaderLen + maxFieldBytes + maxEscapeBytes*nameBytes
 	for _, p := range f.payloads {
-		size += base64.StdEncoding.EncodedLen(len(p)) + payloadExtra
+		size += base64.StdEncoding.EncodedLen(len(p)) + payloadOverhead
 	}
 	for _, n := range f.payloadSizes {
-		size += base64.StdEncoding.EncodedLen(n) + payloadExtra
+		size += base64.StdEncoding.EncodedLen(n) + payloadOverhead
 	}
 	return size
 }
@@ -64,7 +67,7 @@ func (f *publishFrame) check(maxFrameBytes int) error {
 		b := f.binary(0)
 		return b.Check(maxFrameBytes)
 	}
-	// Checked first, because the sum of wrong sizes could overflow.
+	// Check the individual sizes first, because the sum of invalid sizes could overflow.
 	if err := wire.CheckPayloadSizes(f.payloadSizes, maxFrameBytes); err != nil {
 		return err
 	}
@@ -97,8 +100,8 @@ func (f *publishFrame) encode(buf *buffer, requestID uint64, fill func([][]byte)
 	}
 }
 
-// appendPayloads appends the payloads in tail, the end of an encoded frame, to dst. They point into
-// tail.
+// appendPayloads appends to dst the payloads in tail, the final section of an encoded frame. The
+// appended slices alias tail.
 func appendPayloads(dst [][]byte, tail []byte) [][]byte {
 	for p := range wire.TailPayloads(tail) {
 		dst = append(dst, p)
@@ -106,7 +109,7 @@ func appendPayloads(dst [][]byte, tail []byte) [][]byte {
 	return dst
 }
 
-// binary returns the frame for package wire, which does the binary encoding.
+// binary converts f to a wire.PublishBatch, which implements the binary encoding.
 func (f *publishFrame) binary(requestID uint64) wire.PublishBatch {
 	return wire.PublishBatch{
 		Acked: f.ackMode != wire.AckNone, AckMode: f.ackMode, RequestID: requestID,
@@ -114,9 +117,10 @@ func (f *publishFrame) binary(requestID uint64) wire.PublishBatch {
 	}
 }
 
-// appendJSON is a separate function so that only JSON moves its variables to the heap.
+// appendJSON appends the JSON form of the frame to dst. It is separate from encode so that its
+// variables escape to the heap only when JSON is used.
 func (f *publishFrame) appendJSON(dst []byte, id uint64) []byte {
-	// Always send the ack mode: the broker takes a missing one as acked.
+	// Always send the ack mode: if it is missing, the broker assumes that an ack is wanted.
 	ack := f.ackMode
 	var requestID *uint64
 	if ack != wire.AckNone {
@@ -130,8 +134,8 @@ func (f *publishFrame) appendJSON(dst []byte, id uint64) []byte {
 	return wire.AppendMessage(dst, m)
 }
 
-// useJSON reports whether a batch must be sent as JSON. That is so if Config wants it, or if the
-// broker does not know the binary frame that the batch needs.
+// useJSON reports whether a batch must be sent as JSON, either because Config.Encoding says so or
+// because the broker does not support the required binary frame.
 func (w *worker) useJSON(acked bool) bool {
 	need := wire.FlagPublish
 	if acked {

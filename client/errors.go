@@ -12,30 +12,30 @@ import (
 	"felix/internal/wire"
 )
 
-// Errors of Dial, NewPublisher and Subscribe, for use with errors.Is. The returned error also wraps
-// the cause.
+// Errors returned by Dial, NewPublisher and Subscribe. Test for them with errors.Is: the returned error
+// also wraps the underlying cause.
 var (
-	// ErrUnreachable: no answer came from the address in time.
+	// ErrUnreachable means that the address did not answer in time.
 	ErrUnreachable = errors.New("broker unreachable")
-	// ErrCertificate: the broker's certificate is not trusted or belongs to another name.
+	// ErrCertificate means that the broker's certificate is not trusted or belongs to another name.
 	ErrCertificate = errors.New("broker's certificate not trusted")
-	// ErrHandshake: the peer answered but refused the QUIC or TLS handshake.
+	// ErrHandshake means that the peer answered but refused the QUIC or TLS handshake.
 	ErrHandshake = errors.New("handshake refused by the peer")
-	// ErrAuth: the broker did not accept the tenant and token. The error is an *AuthError.
+	// ErrAuth means that the broker rejected the tenant and token. The error is an *AuthError.
 	ErrAuth = errors.New("authentication failed")
-	// ErrLimit: the broker has reached a limit on its clients, in all or from this address. The
-	// error is a *LimitError.
+	// ErrLimit means that the broker has reached a limit on its clients, either in total or per
+	// address. The error is a *LimitError.
 	ErrLimit = errors.New("refused by a limit of the broker")
-	// ErrConnectionLost: an established connection has ended, but not by Close.
+	// ErrConnectionLost means that an established connection ended without a call of Close.
 	ErrConnectionLost = errors.New("connection lost")
 )
 
-// AuthError says that the broker did not accept the tenant and token. It matches ErrAuth.
+// AuthError reports that the broker did not accept the tenant and token. It matches ErrAuth.
 type AuthError struct {
 	Tenant  string
 	Message string // as the broker sent it
-	// Expired is when the token expired, by this machine's clock. It is zero if the token has not
-	// expired. The broker does not tell why it refused a token, so this is only the likely reason.
+	// Expired is the token's expiry time if that time has passed on the local clock, and zero
+	// otherwise. The broker does not say why it rejected a token, so expiry is only the likely reason.
 	Expired time.Time
 }
 
@@ -50,7 +50,7 @@ func (e *AuthError) Error() string {
 // Is makes errors.Is(err, ErrAuth) true.
 func (e *AuthError) Is(target error) bool { return target == ErrAuth }
 
-// LimitError says that the broker refused a connection because of a limit. It matches ErrLimit.
+// LimitError reports that the broker refused a connection because of a limit. It matches ErrLimit.
 type LimitError struct {
 	Message string // as the broker sent it; names the limit
 }
@@ -60,12 +60,12 @@ func (e *LimitError) Error() string { return fmt.Sprintf("%v: %s", ErrLimit, e.M
 // Is makes errors.Is(err, ErrLimit) true.
 func (e *LimitError) Is(target error) bool { return target == ErrLimit }
 
-// BrokerError is the text of an `error` message with which the broker answered a request.
+// BrokerError reports that the broker answered a request with an `error` message.
 type BrokerError struct{ Message string }
 
 func (e *BrokerError) Error() string { return e.Message }
 
-// CursorError says that the broker cannot start a subscription at the requested offset.
+// CursorError reports that the broker cannot start a subscription at the requested offset.
 type CursorError struct {
 	Reason    string // "too_old" or "in_future"
 	Requested uint64 // the offset in the request
@@ -76,33 +76,33 @@ func (e *CursorError) Error() string {
 	return fmt.Sprintf("start offset %d is %s: available is %d", e.Requested, e.Reason, e.Available)
 }
 
-// PublishError says that the broker refused one publish. After some refusals of a JSON publish the
-// broker also ends the worker, with CauseBroker.
+// PublishError reports that the broker refused one publish. After some refusals of a JSON publish, the
+// worker that sent it also ends, with CauseBroker.
 type PublishError struct{ Message string }
 
 func (e *PublishError) Error() string { return "publish refused: " + e.Message }
 
-// FailCause is the reason why a publish worker ended. Each worker sends the batches of one QUIC
-// stream. PublisherStats.Failed uses the reason as key.
+// FailCause is the reason why a publish worker ended. A worker sends a Publisher's batches over one
+// QUIC stream. The causes are the keys of PublisherStats.Failed.
 type FailCause string
 
 const (
-	// CauseTimeout: an ack did not come within Config.AckTimeout.
+	// CauseTimeout means that an ack did not arrive within Config.AckTimeout.
 	CauseTimeout FailCause = "ack_timeout"
-	// CauseDecode: the broker sent something that is not an ack.
+	// CauseDecode means that the broker sent something that is not an ack.
 	CauseDecode FailCause = "ack_decode"
-	// CauseOrder: an ack did not belong to the oldest outstanding request.
+	// CauseOrder means that an ack did not belong to the oldest outstanding request.
 	CauseOrder FailCause = "ack_order"
-	// CauseBroker: the broker sent an `error`, reset the stream or ended it too early.
+	// CauseBroker means that the broker sent an `error`, reset the stream or ended it too early.
 	CauseBroker FailCause = "broker_ended"
-	// CauseConnection: the connection was lost.
+	// CauseConnection means that the connection was lost.
 	CauseConnection FailCause = "connection_lost"
-	// CauseClosed: the context of Close ended before the worker had finished.
+	// CauseClosed means that the context passed to Close was done before the worker had finished.
 	CauseClosed FailCause = "closed"
 )
 
-// WorkerError says why a publish worker ended. All batches that were queued there or waited for an
-// ack fail with this error, and so does every later Publish to that worker.
+// WorkerError reports why a publish worker ended. All of the worker's queued and unacknowledged batches
+// fail with this error, as does every later Publish to that worker.
 type WorkerError struct {
 	Worker int // index in the Publisher's pool
 	Cause  FailCause
@@ -115,9 +115,9 @@ func (e *WorkerError) Error() string {
 
 func (e *WorkerError) Unwrap() error { return e.Err }
 
-// UnconfirmedError is returned by Publisher.Close. It counts the batches whose fate is unknown:
-// Publish accepted them, but no ack or refusal came. A batch without acks counts if the broker is
-// not known to have read it.
+// UnconfirmedError is returned by Publisher.Close. It counts the batches whose outcome is unknown:
+// Publish accepted them, but the broker neither acked nor refused them. A batch sent without acks is
+// counted unless the broker is known to have read it.
 type UnconfirmedError struct {
 	Batches, Messages uint64
 	Cause             error // the first known reason; never nil
@@ -129,7 +129,7 @@ func (e *UnconfirmedError) Error() string {
 
 func (e *UnconfirmedError) Unwrap() error { return e.Cause }
 
-// ResetError says that the broker reset a subscription's event stream, which ends the subscription.
+// ResetError reports that the broker reset a subscription's event stream, which ends the subscription.
 type ResetError struct {
 	SubscriptionID uint64
 	Scope          wire.Scope
@@ -141,6 +141,7 @@ func (e *ResetError) Error() string {
 		e.SubscriptionID, e.Scope, codeName(e.Code))
 }
 
+// codeName describes an application error code for use in error messages.
 func codeName(code uint64) string {
 	switch code {
 	case uint64(transport.CodeDone):
@@ -157,8 +158,9 @@ func codeName(code uint64) string {
 	return fmt.Sprintf("code %d", code)
 }
 
-// lostError wraps an error of quic-go as ErrConnectionLost. It has no Unwrap, so that it can hide a
-// net.ErrClosed inside: in this package that means that the program itself called Close.
+// lostError makes a quic-go error match ErrConnectionLost. It deliberately has no Unwrap method, in
+// order to hide any net.ErrClosed in the cause: this package reserves net.ErrClosed for the case that
+// the application itself called Close.
 type lostError struct{ cause error }
 
 func (e *lostError) Error() string { return fmt.Sprintf("%v: %v", ErrConnectionLost, e.cause) }

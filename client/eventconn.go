@@ -12,45 +12,47 @@ import (
 	"felix/internal/wire"
 )
 
-// eventConn is one connection for subscriptions. It has a control stream for subscribe requests,
-// one at a time, and one event stream for each subscription, which the broker opens.
+// eventConn is a QUIC connection that carries subscriptions. The client sends subscribe requests on a
+// control stream, one at a time. For each subscription the broker opens an event stream, on which it
+// delivers the messages.
 //
-// The broker answers a request on the control stream, with the id of the subscription. The event
-// stream names the same id in its first frame, the hello. Either can arrive first, and then waits
-// in a map for the other.
+// The broker answers a request on the control stream with a subscription id. The first frame of the
+// event stream, the hello, carries the same id. The answer and the hello can arrive in either order:
+// earlyStreams and awaitingStream hold whichever comes first until the other arrives.
 type eventConn struct {
 	client    *Client
 	quicConn  *transport.Conn
 	loops     sync.WaitGroup // the goroutines acceptLoop, receive and exchange
 	closeOnce sync.Once
 
-	// controlLock guards control: sending to it locks, receiving unlocks. Unlike a mutex, it can be
-	// awaited together with a context.
+	// controlLock guards control: a send locks, a receive unlocks. Unlike a mutex, a channel lets a
+	// waiter give up when its context is done.
 	controlLock chan struct{}
-	control     *authStream // nil: the next subscribe opens a new one
+	control     *authStream // nil after an error, until subscribe opens a new control stream
 
-	cacheLock   chan struct{} // guards the next two in the same way
+	cacheLock   chan struct{} // guards cacheStream and cacheID; used like controlLock
 	cacheStream *authStream   // for the Client's cache requests; opened when first needed
 	cacheID     uint64        // id of the last cache request
 
 	mu             sync.Mutex
-	request        *subscribeRequest            // waits for the broker's answer; nil: none
-	earlyStreams   map[uint64]*eventStream      // arrived while request waits; by subscription id
-	awaitingStream map[uint64]*subscribeRequest // answered, but without an event stream yet; by id
-	// helloLost is true if an event stream has ended before its hello was read. Any request may wait
-	// for that stream, so from then on the waits are limited.
+	request        *subscribeRequest            // the request awaiting the broker's answer, or nil
+	earlyStreams   map[uint64]*eventStream      // streams that arrived before the answer, by subscription id
+	awaitingStream map[uint64]*subscribeRequest // answered requests still without a stream, by subscription id
+	// helloLost is set once an event stream fails before its hello is read. There is no telling which
+	// request that stream belonged to, so from then on every wait for a stream has a timeout.
 	helloLost bool
 	lost      error // why the connection has ended; nil while it is open
 }
 
 // eventStream is an event stream whose hello has been read.
 type eventStream struct {
-	id     uint64 // of the subscription
+	id     uint64 // subscription id
 	stream *quic.ReceiveStream
 	in     *frameReader
 }
 
-// subscribeRequest is one call of subscribe that has not returned, or whose caller gave up.
+// subscribeRequest is a pending subscribe request. It outlives the call of subscribe if the caller
+// gives up.
 type subscribeRequest struct {
 	result    chan subscribeResult // capacity 1, so that sending never blocks
 	abandoned bool                 // the caller gave up; guarded by eventConn.mu
@@ -104,32 +106,31 @@ func (e *eventConn) subscribe(ctx context.Context, m wire.Subscribe) (*eventStre
 		return nil, err
 	}
 	e.request = r
-	// Start the goroutine under the lock. While lost is nil, acceptLoop still runs, so close cannot
-	// have finished waiting.
+	// Start the goroutine while holding the lock: as long as e.lost is nil, acceptLoop is running, so
+	// e.loops.Wait in close cannot have returned.
 	e.loops.Go(func() { e.exchange(m) })
 	e.mu.Unlock()
 
 	select {
-	case got := <-r.result:
-		return got.stream, got.err
+	case result := <-r.result:
+		return result.stream, result.err
 	case <-ctx.Done():
 	}
 	e.mu.Lock()
 	r.abandoned = true
 	e.mu.Unlock()
 	select {
-	case got := <-r.result: // the result came at the same moment
-		if got.stream != nil {
-			got.stream.cancel()
+	case result := <-r.result: // the result raced with the cancellation
+		if result.stream != nil {
+			result.stream.cancel()
 		}
 	default:
 	}
 	return nil, ctx.Err()
 }
 
-// exchange sends a subscribe request, reads the answer and unlocks controlLock. It waits for the
-// answer even if the caller of subscribe has given up. So the next request never gets the answer of
-// an earlier one.
+// exchange sends a subscribe request, reads the answer and unlocks controlLock. It waits for the answer
+// even if the caller of subscribe has given up, so that the next request cannot receive a stale answer.
 func (e *eventConn) exchange(m wire.Subscribe) {
 	defer func() { <-e.controlLock }()
 	answer, err := e.control.ask(context.Background(), m)
@@ -152,8 +153,8 @@ func (e *eventConn) exchange(m wire.Subscribe) {
 	e.refuse(err)
 }
 
-// confirm handles a positive answer. If the event stream is here already, the request succeeds.
-// Otherwise it waits for the stream.
+// confirm handles the broker's acceptance of the pending request. The request succeeds if its event
+// stream has already arrived, and otherwise moves to awaitingStream.
 func (e *eventConn) confirm(id uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -173,15 +174,15 @@ func (e *eventConn) confirm(id uint64) {
 	}
 }
 
-// refuse handles a negative answer, or none.
+// refuse fails the pending request, which the broker has rejected or never answered.
 func (e *eventConn) refuse(err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.endRequest().fail(err)
 }
 
-// endRequest returns the answered request and makes room for the next one. It cancels the early
-// streams that are left, because the answer did not name them. The caller holds e.mu.
+// endRequest removes and returns the pending request. It cancels any remaining early streams, because
+// the answer did not name them. The caller must hold e.mu.
 func (e *eventConn) endRequest() *subscribeRequest {
 	r := e.request
 	e.request = nil
@@ -249,7 +250,7 @@ func (e *eventConn) receive(stream *quic.ReceiveStream) {
 		delete(e.awaitingStream, id)
 		r.succeed(s)
 	case e.request != nil && !duplicate:
-		e.earlyStreams[id] = s // the answer may still name it
+		e.earlyStreams[id] = s // the pending answer may name this stream
 	default:
 		e.cancelUnknown(s)
 	}
@@ -275,7 +276,7 @@ func readHello(in *frameReader) (uint64, error) {
 	return hello.SubscriptionID, nil
 }
 
-// eventStreamTimeout limits the wait for an event stream that may have been lost.
+// eventStreamTimeout is the maximum wait for an event stream that may have been lost.
 const eventStreamTimeout = 5 * time.Second
 
 // limitWait fails a request if its event stream does not arrive within eventStreamTimeout.
@@ -294,8 +295,8 @@ func (e *eventConn) limitWait(id uint64, r *subscribeRequest) {
 // cancel tells the broker to end the subscription.
 func (s *eventStream) cancel() { s.stream.CancelRead(quic.StreamErrorCode(transport.CodeDone)) }
 
-// succeed ends a request with its event stream, and fail ends it with an error. The caller of both
-// holds eventConn.mu.
+// succeed hands the event stream to the caller of subscribe, or cancels the stream if the request was
+// abandoned. eventConn.mu must be held.
 func (r *subscribeRequest) succeed(s *eventStream) {
 	if r.abandoned {
 		s.cancel()
@@ -304,6 +305,8 @@ func (r *subscribeRequest) succeed(s *eventStream) {
 	r.result <- subscribeResult{stream: s}
 }
 
+// fail hands err to the caller of subscribe, unless the request was abandoned. eventConn.mu must be
+// held.
 func (r *subscribeRequest) fail(err error) {
 	if !r.abandoned {
 		r.result <- subscribeResult{err: err}

@@ -6,11 +6,12 @@ import (
 	"felix/internal/wire"
 )
 
-// eventDecoder decodes the frames of one subscription's event stream.
+// eventDecoder turns the frames that the broker sends to one subscription into Events, the batches of
+// messages that the application receives.
 type eventDecoder struct {
-	id       uint64 // of the subscription
-	scope    wire.Scope
-	payloads [][]byte // of the last frame; the next one reuses the slice
+	id       uint64     // subscription id
+	scope    wire.Scope // the subscribed stream, for error messages
+	payloads [][]byte   // the previous frame's payloads; reused to avoid an allocation per frame
 }
 
 // decode decodes one frame, binary or JSON. The result is valid until the next call. The payloads
@@ -18,7 +19,7 @@ type eventDecoder struct {
 func (d *eventDecoder) decode(h wire.Header, body []byte) (Events, error) {
 	var ev Events
 	var err error
-	if h.Flags == 0 {
+	if h.Flags == 0 { // JSON frames have no flags
 		ev, err = d.decodeJSON(body)
 	} else {
 		ev, err = d.decodeBinary(h.Flags, body)
@@ -30,17 +31,19 @@ func (d *eventDecoder) decode(h wire.Header, body []byte) (Events, error) {
 	return ev, nil
 }
 
+// decodeBinary decodes a binary batch. It rejects a batch that is addressed to another subscription.
 func (d *eventDecoder) decodeBinary(flags wire.Flags, body []byte) (Events, error) {
-	b, err := wire.ParseEventBatch(flags, body, d.payloads[:0])
+	batch, err := wire.ParseEventBatch(flags, body, d.payloads[:0])
 	if err != nil {
 		return Events{}, err
 	}
-	if b.HasSubscriptionID && b.SubscriptionID != d.id {
-		return Events{}, fmt.Errorf("event batch of subscription %d", b.SubscriptionID)
+	if batch.HasSubscriptionID && batch.SubscriptionID != d.id {
+		return Events{}, fmt.Errorf("event batch of subscription %d", batch.SubscriptionID)
 	}
-	return Events{Payloads: b.Payloads, BaseOffset: b.BaseOffset, HasOffset: b.HasOffset}, nil
+	return Events{Payloads: batch.Payloads, BaseOffset: batch.BaseOffset, HasOffset: batch.HasOffset}, nil
 }
 
+// decodeJSON decodes a JSON message that carries one event or several.
 func (d *eventDecoder) decodeJSON(body []byte) (Events, error) {
 	m, err := wire.ParseMessage(body)
 	if err != nil {

@@ -7,19 +7,21 @@ import (
 	"sync"
 )
 
-// eventPool holds the connections for subscriptions, one in each slot. Subscriptions use the slots
-// in turn. A connection opens when its slot is first used, and again if it has died since.
+// eventPool spreads a Client's subscriptions round-robin over a fixed number of connections. Each slot
+// of the pool holds one connection, which is opened on first use and reopened if it has died.
 type eventPool struct {
 	client *Client
 	slots  []eventSlot
 
 	mu      sync.Mutex
-	next    int  // counts the calls of nextConn
-	closing bool // close has begun
-	subs    map[*Subscription]struct{}
-	conns   map[*eventConn]struct{} // all connections that are not closed yet
+	next    int                        // round-robin counter; selects the next slot
+	closing bool                       // close has begun
+	subs    map[*Subscription]struct{} // all open subscriptions
+	conns   map[*eventConn]struct{}    // all open connections
 }
 
+// eventSlot holds one connection of the pool. Its lock is held while dialling, and is a channel so that
+// a waiter can give up when its context is done.
 type eventSlot struct {
 	lock chan struct{} // guards conn: sending locks, receiving unlocks
 	conn *eventConn    // nil until the slot is used
@@ -38,7 +40,7 @@ func newEventPool(c *Client) *eventPool {
 	return p
 }
 
-// nextConn returns the connection for a new subscription: that of the next slot.
+// nextConn advances to the next slot and returns its connection, for a new subscription.
 func (p *eventPool) nextConn(ctx context.Context) (*eventConn, error) {
 	p.mu.Lock()
 	slot := &p.slots[p.next%len(p.slots)]
@@ -47,12 +49,13 @@ func (p *eventPool) nextConn(ctx context.Context) (*eventConn, error) {
 	return p.connIn(ctx, slot)
 }
 
-// firstConn returns the connection for cache requests: always that of the first slot.
+// firstConn returns the connection in the first slot, which carries all cache requests.
 func (p *eventPool) firstConn(ctx context.Context) (*eventConn, error) {
 	return p.connIn(ctx, &p.slots[0])
 }
 
-// connIn returns the connection in a slot. If there is none or it has died, connIn opens a new one.
+// connIn returns the connection in slot, opening a new connection if the slot is empty or its
+// connection has died.
 func (p *eventPool) connIn(ctx context.Context, slot *eventSlot) (*eventConn, error) {
 	select {
 	case slot.lock <- struct{}{}:
@@ -75,34 +78,35 @@ func (p *eventPool) connIn(ctx context.Context, slot *eventSlot) (*eventConn, er
 	if err != nil {
 		return nil, err
 	}
-	e := newEventConn(p.client, control)
-	if !p.addConn(e) {
-		e.close()
+	conn := newEventConn(p.client, control)
+	if !p.addConn(conn) {
+		conn.close()
 		return nil, errClientClosed
 	}
-	slot.conn = e
-	return e, nil
+	slot.conn = conn
+	return conn, nil
 }
 
-// addConn registers a connection, so that close closes it. It returns false if close has already
-// begun.
-func (p *eventPool) addConn(e *eventConn) bool {
+// addConn registers a connection to be closed with the pool. It returns false if the pool is already
+// closing.
+func (p *eventPool) addConn(conn *eventConn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closing {
 		return false
 	}
-	p.conns[e] = struct{}{}
+	p.conns[conn] = struct{}{}
 	return true
 }
 
-func (p *eventPool) removeConn(e *eventConn) {
+func (p *eventPool) removeConn(conn *eventConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	delete(p.conns, e)
+	delete(p.conns, conn)
 }
 
-// addSubscription does for subscriptions what addConn does for connections.
+// addSubscription registers a subscription to be closed with the pool. It returns false if the pool is
+// already closing.
 func (p *eventPool) addSubscription(s *Subscription) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -130,8 +134,8 @@ func (p *eventPool) close() {
 		s.Close()
 	}
 	var wg sync.WaitGroup
-	for _, e := range conns {
-		wg.Go(e.close)
+	for _, conn := range conns {
+		wg.Go(conn.close)
 	}
 	wg.Wait()
 }

@@ -7,10 +7,11 @@ import (
 	"time"
 )
 
-// tokenExpired returns when a JWT expired. It returns the zero time if the token is still valid or
-// cannot be read. It does not verify the signature, because the result is only used in an error
-// message.
+// tokenExpired returns the expiry time of a JWT if that time is before now. It returns the zero time if
+// the token has not expired or cannot be parsed. It does not verify the signature, because the result
+// is only used to explain a failed authentication in an error message.
 func tokenExpired(token string, now time.Time) time.Time {
+	// A JWT has the form header.payload.signature.
 	_, rest, _ := strings.Cut(token, ".")
 	payload, _, _ := strings.Cut(rest, ".")
 	var claims struct {

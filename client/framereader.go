@@ -9,45 +9,46 @@ import (
 )
 
 const (
-	// eventBuffer is the buffer size for event streams. A frame that does not fit gets its own
-	// buffer.
+	// eventBuffer is the buffer size for event streams, which deliver messages to subscribers.
 	eventBuffer = 64 << 10
 	// replyBuffer is the buffer size for acks and control messages, which are tens of bytes long.
 	replyBuffer = 4 << 10
 )
 
-// frameReader reads frames from a QUIC stream. It returns a frame that fits its buffer as a slice
-// of it. Larger frames share a second buffer, which grows. If a deadline interrupts next, the
-// following call continues where it stopped.
+// frameReader splits a QUIC stream into length-prefixed frames. A frame that fits in buf is returned as
+// a slice of buf, without a copy. Larger frames are read into a second buffer, which grows as needed.
+// If a deadline interrupts a call of next, the following call resumes the same frame.
 type frameReader struct {
 	src     io.Reader
 	maxBody int // maximum size of a frame's body
 	buf     []byte
-	unread  []byte // the part of buf that has arrived but has not been returned
+	unread  []byte // the part of buf that is filled but not yet returned by next
 
-	large       []byte // body of the latest frame that does not fit buf
-	largeHeader wire.Header
-	largeRead   int  // bytes of large that have been read
-	inLarge     bool // large is still incomplete
+	// The most recent frame that did not fit in buf.
+	largeBody    []byte
+	largeHeader  wire.Header
+	largeFilled  int  // bytes of largeBody read so far
+	largePending bool // largeBody is still incomplete
 
-	wakeups    *transport.WakeupMeter // nil: no statistics
-	readFrames uint64                 // frames returned since the latest read
-	readBytes  uint64                 // bytes that the latest read brought
+	wakeups         *transport.WakeupMeter // nil if no statistics are kept
+	framesSinceRead uint64                 // frames returned since the last read from src
+	lastReadBytes   uint64                 // bytes returned by the last read from src
 }
 
-func newFrameReader(src io.Reader, size, maxFrameBytes int) *frameReader {
-	return &frameReader{src: src, maxBody: maxFrameBytes, buf: make([]byte, size)}
+func newFrameReader(src io.Reader, bufSize, maxFrameBytes int) *frameReader {
+	return &frameReader{src: src, maxBody: maxFrameBytes, buf: make([]byte, bufSize)}
 }
 
-// measure makes m count every following read as one wake-up, with its bytes and frames.
+// measure starts recording statistics in m. Each later read from the stream counts as one wake-up of
+// the reading goroutine, with the bytes and frames that the read yielded.
 func (f *frameReader) measure(m *transport.WakeupMeter) {
-	f.wakeups, f.readFrames, f.readBytes = m, 0, 0
+	f.wakeups, f.framesSinceRead, f.lastReadBytes = m, 0, 0
 }
 
 // next returns the next frame. The body is valid until the following call. At the end of the stream
 // the error is io.EOF, or io.ErrUnexpectedEOF if the end is inside a frame.
 func (f *frameReader) next() (wire.Header, []byte, error) {
-	if f.inLarge { // an earlier call was interrupted
+	if f.largePending { // an earlier call was interrupted
 		return f.finishLarge()
 	}
 	if err := f.fill(wire.HeaderLen); err != nil {
@@ -65,46 +66,48 @@ func (f *frameReader) next() (wire.Header, []byte, error) {
 	if err := f.fill(size); err != nil {
 		return wire.Header{}, nil, err
 	}
-	frame := f.unread[:size:size] // an append cannot reach the next frame
+	frame := f.unread[:size:size] // cap the slice so that an append cannot overwrite the next frame
 	f.unread = f.unread[size:]
-	f.readFrames++
+	f.framesSinceRead++
 	return h, frame[wire.HeaderLen:], nil
 }
 
-// ready reports whether buf holds a whole frame, which next returns without reading the stream.
+// ready reports whether a complete frame is buffered, so that next will not block.
 func (f *frameReader) ready() bool {
-	if f.inLarge || len(f.unread) < wire.HeaderLen {
+	if f.largePending || len(f.unread) < wire.HeaderLen {
 		return false
 	}
 	h, err := wire.ParseHeader(f.unread, f.maxBody)
 	return err == nil && len(f.unread) >= wire.HeaderLen+h.Length
 }
 
-// startLarge moves what has arrived of a large frame from buf to large.
+// startLarge begins a frame that does not fit in buf, by moving the part of its body that is already
+// buffered to largeBody.
 func (f *frameReader) startLarge(h wire.Header) {
-	if cap(f.large) < h.Length {
-		f.large = make([]byte, h.Length)
+	if cap(f.largeBody) < h.Length {
+		f.largeBody = make([]byte, h.Length)
 	}
-	f.large = f.large[:h.Length]
-	f.largeRead = copy(f.large, f.unread[wire.HeaderLen:])
-	f.unread = f.unread[wire.HeaderLen+f.largeRead:]
-	f.largeHeader, f.inLarge = h, true
+	f.largeBody = f.largeBody[:h.Length]
+	f.largeFilled = copy(f.largeBody, f.unread[wire.HeaderLen:])
+	f.unread = f.unread[wire.HeaderLen+f.largeFilled:]
+	f.largeHeader, f.largePending = h, true
 }
 
+// finishLarge reads the rest of the large frame and returns the frame.
 func (f *frameReader) finishLarge() (wire.Header, []byte, error) {
-	for f.largeRead < len(f.large) {
-		n, err := f.read(f.large[f.largeRead:])
-		f.largeRead += n
-		if err != nil && f.largeRead < len(f.large) {
+	for f.largeFilled < len(f.largeBody) {
+		n, err := f.read(f.largeBody[f.largeFilled:])
+		f.largeFilled += n
+		if err != nil && f.largeFilled < len(f.largeBody) {
 			return wire.Header{}, nil, errorInFrame(err)
 		}
 	}
-	f.inLarge = false
-	f.readFrames++
-	return f.largeHeader, f.large, nil
+	f.largePending = false
+	f.framesSinceRead++
+	return f.largeHeader, f.largeBody, nil
 }
 
-// fill reads until unread holds at least n bytes. n is at most len(f.buf).
+// fill reads until unread holds at least n bytes. n must not exceed len(f.buf).
 func (f *frameReader) fill(n int) error {
 	if len(f.unread) == 0 || cap(f.unread) < n {
 		// Make room by moving the unread bytes to the start of buf.
@@ -123,19 +126,20 @@ func (f *frameReader) fill(n int) error {
 	return nil
 }
 
-// read reads from the stream. The callers ignore an error that comes with all the bytes they need,
-// because the next read returns it again.
+// read reads once from the stream. If an error comes together with all the bytes that a caller needs,
+// the caller may ignore it, because the next read returns the error again.
 func (f *frameReader) read(p []byte) (int, error) {
 	// Count the previous read only now, when the number of its frames is known.
-	if f.wakeups != nil && f.readBytes > 0 {
-		f.wakeups.Record(f.readFrames, f.readBytes)
+	if f.wakeups != nil && f.lastReadBytes > 0 {
+		f.wakeups.Record(f.framesSinceRead, f.lastReadBytes)
 	}
 	n, err := f.src.Read(p)
-	f.readFrames, f.readBytes = 0, uint64(n)
+	f.framesSinceRead, f.lastReadBytes = 0, uint64(n)
 	return n, err
 }
 
-// errorInFrame returns the error for a read that failed inside a frame, where no stream should end.
+// errorInFrame adjusts the error of a read that failed in the middle of a frame, where EOF is
+// unexpected.
 func errorInFrame(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF

@@ -8,25 +8,25 @@ import (
 	"felix/internal/wire"
 )
 
-// Sharding decides which worker of a Publisher sends a batch. Each worker has a QUIC stream.
+// Sharding decides how a Publisher distributes batches among its workers. Each worker sends over its
+// own QUIC stream.
 type Sharding uint8
 
 const (
-	// ShardHashStream gives each logical stream (a wire.Scope) one worker. So its batches stay in
-	// order.
+	// ShardHashStream sends all batches of a logical stream (a wire.Scope) through the same worker,
+	// which preserves their order.
 	ShardHashStream Sharding = iota
-	// ShardRoundRobin gives each batch to the next worker that has not ended. The order of batches
-	// can change.
+	// ShardRoundRobin sends each batch through the next live worker. Batches may be reordered.
 	ShardRoundRobin
 )
 
-// Policy is what a subscription does when its queue is full.
+// Policy decides what a subscription does when the application reads more slowly than messages arrive.
 type Policy uint8
 
 const (
-	// PolicyDropNew drops the frame that has just arrived.
+	// PolicyDropNew drops the newly arrived frame when the queue is full.
 	PolicyDropNew Policy = iota
-	// PolicyDropOld drops the oldest queued frame.
+	// PolicyDropOld drops the oldest queued frame when the queue is full.
 	PolicyDropOld
 	// PolicyBlock has no queue: Next reads the QUIC stream directly. If the application is slow,
 	// flow control makes the broker wait.
@@ -43,7 +43,7 @@ const (
 	EncodingJSON
 )
 
-// What String returns for each value.
+// The names of the values, as returned by String and accepted by the Parse functions.
 var (
 	shardingNames = [...]string{ShardHashStream: "hash_stream", ShardRoundRobin: "rr"}
 	policyNames   = [...]string{PolicyDropNew: "drop_new", PolicyDropOld: "drop_old", PolicyBlock: "block"}
@@ -96,6 +96,7 @@ func (e *Encoding) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
+// parseName returns the value whose entry in names is name. kind names the type in the error.
 func parseName[T ~uint8](kind string, names []string, name string) (T, error) {
 	i := slices.Index(names, name)
 	if i < 0 {
@@ -104,6 +105,7 @@ func parseName[T ~uint8](kind string, names []string, name string) (T, error) {
 	return T(i), nil
 }
 
+// nameOf returns the name of value, or a form such as "policy(7)" if value is out of range.
 func nameOf(kind string, names []string, value int) string {
 	if value < len(names) {
 		return names[value]
@@ -113,8 +115,8 @@ func nameOf(kind string, names []string, value int) string {
 
 func choices(names []string) string { return strings.Join(names, ", ") }
 
-// WorkerFor returns the index of the worker that ShardHashStream gives to a scope. It is the 64-bit
-// FNV-1a hash of "tenant/namespace/stream" modulo workers, the number of workers.
+// WorkerFor returns the index of the worker to which ShardHashStream assigns scope, given the number of
+// workers. The index is the 64-bit FNV-1a hash of "tenant/namespace/stream" modulo that number.
 func WorkerFor(scope wire.Scope, workers int) int {
 	const offsetBasis, prime = 14695981039346656037, 1099511628211 // from the definition of FNV-1a
 	hash := uint64(offsetBasis)

@@ -18,12 +18,13 @@ import (
 
 var errPublisherClosed = fmt.Errorf("publisher: %w", net.ErrClosed)
 
-// Publisher sends batches over a pool of QUIC streams. Its methods may be called from several
-// goroutines. Batches that two goroutines publish at the same time can arrive in either order.
+// Publisher sends batches of messages to the broker over a pool of QUIC streams. It is safe for
+// concurrent use. Batches that two goroutines publish at the same time can arrive in either order.
 //
-// Each stream has a worker. When a worker fails, it does not recover (see WorkerError). With
-// ShardHashStream, Publish then fails for the logical streams of that worker. With ShardRoundRobin,
-// the other workers take over. To recover, open a new Publisher.
+// Each QUIC stream has a worker, which queues and writes batches and reads the broker's
+// acknowledgements (acks). A failed worker does not recover (see WorkerError). With ShardHashStream,
+// Publish then fails for the logical streams assigned to that worker. With ShardRoundRobin, the other
+// workers take over. To recover, open a new Publisher.
 type Publisher struct {
 	client  *Client
 	cfg     Config
@@ -31,10 +32,10 @@ type Publisher struct {
 	workers []*worker // grouped by connection
 
 	admission    admission     // the byte budget, Config.PublishInflightBytes
-	budgetWaitNs atomic.Int64  // time that calls of Publish waited for the budget
-	turn         atomic.Uint64 // counter for ShardRoundRobin
+	budgetWaitNs atomic.Int64  // total time that Publish has waited for the budget
+	nextWorker   atomic.Uint64 // round-robin counter for ShardRoundRobin
 
-	calls openCalls      // of Publish and Flush
+	calls openCalls      // calls of Publish and Flush in progress
 	loops sync.WaitGroup // the workers' writeLoop and readLoop
 
 	closeBegun atomic.Bool
@@ -42,12 +43,12 @@ type Publisher struct {
 	closed     chan struct{} // closed when Close has ended
 	closeErr   error         // set before closed is closed
 
-	mu              sync.Mutex        // guards the two maps; taken only for failures and statistics
-	refused, failed map[string]uint64 // messages by reason
+	mu              sync.Mutex        // guards refused and failed; taken only for failures and statistics
+	refused, failed map[string]uint64 // message counts by reason
 }
 
-// NewPublisher opens PublishConnPool connections with PublishStreamsPerConn authenticated streams
-// each, all at the same time. If one of them fails, NewPublisher fails.
+// NewPublisher returns a Publisher with PublishConnPool connections and PublishStreamsPerConn
+// authenticated streams per connection. It opens them concurrently, and fails if any of them fails.
 func (c *Client) NewPublisher(ctx context.Context) (*Publisher, error) {
 	p, err := c.openPublisher(ctx)
 	if err != nil {
@@ -116,13 +117,12 @@ func (c *Client) openPublisher(ctx context.Context) (*Publisher, error) {
 // The Ack resolves when the broker's ack arrives. With wire.AckNone it resolves when the batch has
 // been written to QUIC; see Flush and Close for what that guarantees.
 //
-// After an error, nothing is sent. The error is ctx's error, net.ErrClosed after Close, a
-// *WorkerError if the worker has ended, or wire.ErrTooLong if the batch exceeds the maximum frame
-// size.
+// If Publish returns an error, nothing is sent. The error is ctx's error, net.ErrClosed after Close, a
+// *WorkerError if the worker has ended, or wire.ErrTooLong if the batch exceeds the maximum frame size.
 //
-// The broker answers a batch that it does not accept, and the Ack then has a *PublishError. But if
-// the batch is without acks or sent as JSON, and the token does not permit its stream, the protocol
-// makes the broker end the worker's QUIC stream.
+// If the broker refuses a batch, the Ack resolves with a *PublishError. One refusal also ends the
+// worker: if the token does not permit the batch's logical stream, and the batch was sent without acks
+// or as JSON, the protocol requires the broker to end the QUIC stream.
 func (p *Publisher) Publish(ctx context.Context, scope wire.Scope, payloads [][]byte, ack wire.AckMode) (*Ack, error) {
 	return p.publish(ctx, publishFrame{scope: scope, payloads: payloads, ackMode: ack}, nil)
 }
@@ -132,8 +132,8 @@ func (p *Publisher) Publish(ctx context.Context, scope wire.Scope, payloads [][]
 //
 // PublishFunc calls fill at most once, when the byte budget has room, and before it returns. These
 // rules hold for fill:
-//   - It must write every byte of every payload. The memory is reused: bytes that fill leaves out
-//     can contain an earlier message, perhaps of somebody else.
+//   - It must write every byte of every payload. The memory is reused: bytes that fill skips
+//     can leak an earlier message, possibly another caller's.
 //   - It must not keep the payloads or call the Publisher.
 //   - It should not block. While it blocks, it occupies its part of the budget, and Close waits for
 //     it even after Close's context has ended.
@@ -162,7 +162,7 @@ func (p *Publisher) publish(ctx context.Context, f publishFrame, fill func([][]b
 	acked := f.ackMode != wire.AckNone
 	f.json = w.useJSON(acked)
 	if f.scope.Tenant != p.cfg.Tenant && (!acked || f.json) {
-		// The broker cannot refuse such a batch alone. It would end the QUIC stream.
+		// The broker would end the whole QUIC stream instead of refusing just this batch.
 		return nil, fmt.Errorf("publish %s: the client belongs to tenant %s", f.scope, p.cfg.Tenant)
 	}
 	if err := f.check(p.cfg.MaxFrameBytes); err != nil {
@@ -170,7 +170,7 @@ func (p *Publisher) publish(ctx context.Context, f publishFrame, fill func([][]b
 	}
 	size, payloadBytes := f.frameBytes(), f.payloadBytes() // before encode, which changes f
 	a := w.slab.next()
-	a.budgetBytes = min(int64(size), p.cfg.PublishInflightBytes) // never more than the budget has
+	a.budgetBytes = min(int64(size), p.cfg.PublishInflightBytes) // so that an oversized batch can be admitted
 	a.messages = uint64(f.messages())
 	a.wantsAck = acked
 	if err := p.takeBudget(ctx, a.budgetBytes); err != nil {
@@ -180,12 +180,12 @@ func (p *Publisher) publish(ctx context.Context, f publishFrame, fill func([][]b
 	defer func() { // deferred, because fill can panic
 		if !queued {
 			putBuffer(a.frame)
-			a.frame = nil // a's memory is freed only together with that of other Acks
+			a.frame = nil // other Acks in the same slab keep a alive, which must not pin the buffer
 			p.admission.release(a.budgetBytes)
 		}
 	}()
 	if acked {
-		a.requestID = w.nextID.Add(1)
+		a.requestID = w.lastID.Add(1)
 	}
 	a.frame = getBuffer(size)
 	f.encode(a.frame, a.requestID, fill)
@@ -208,13 +208,13 @@ func (p *Publisher) takeBudget(ctx context.Context, n int64) error {
 	}
 	start := time.Now()
 	defer func() { p.budgetWaitNs.Add(int64(time.Since(start))) }()
-	// Close does not need to interrupt this wait. Every batch that holds bytes gives them back:
-	// when it is written, when it is answered, or when Close's context ends and it fails.
+	// Close does not need to interrupt this wait, because every batch eventually releases its bytes:
+	// when it is written, when it is answered, or when it fails because Close's context is done.
 	return p.admission.acquire(ctx, n)
 }
 
 // pickWorker returns the worker for a batch. It returns an error if that worker has ended or, with
-// ShardRoundRobin, if all have.
+// ShardRoundRobin, if all workers have ended.
 func (p *Publisher) pickWorker(scope wire.Scope) (*worker, error) {
 	if p.cfg.PublishSharding == ShardHashStream {
 		w := p.workers[WorkerFor(scope, len(p.workers))]
@@ -222,8 +222,8 @@ func (p *Publisher) pickWorker(scope wire.Scope) (*worker, error) {
 	}
 	var err error
 	for range p.workers {
-		turn := p.turn.Add(1) - 1
-		w := p.workers[turn%uint64(len(p.workers))]
+		n := p.nextWorker.Add(1) - 1
+		w := p.workers[n%uint64(len(p.workers))]
 		if err = w.failure(); err == nil {
 			return w, nil
 		}
@@ -262,18 +262,18 @@ func (p *Publisher) Flush(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Close sends what is queued and closes its half of every stream. The broker closes the other half
-// when it has read everything and sent all acks. Close waits for that, then closes the connections.
-// If ctx ends first, the remaining batches fail. When Close returns, all goroutines of the
-// Publisher have ended.
+// Close shuts the Publisher down gracefully. It sends the queued batches, closes the client's half of
+// every stream, and waits for the broker to read everything, send all acks and close the other half.
+// Then it closes the connections. If ctx is done first, the remaining batches fail. When Close returns,
+// all goroutines of the Publisher have exited.
 //
-// Close returns an *UnconfirmedError if the fate of any batch is unknown: neither acked nor refused
-// or, without acks, not known to be read by the broker. A second call waits for the first and
-// returns the same error. If the context of either call ends, both calls return.
+// Close returns an *UnconfirmedError if the outcome of any batch is unknown: the batch was neither
+// acked nor refused or, without acks, the broker is not known to have read it. A second call waits for
+// the first and returns the same error. If the context of either call is done, both calls return.
 func (p *Publisher) Close(ctx context.Context) error {
 	if p.closeBegun.Swap(true) { // not the first call
 		select {
-		case <-p.closed: // checked alone, because waitOrAbort could abort if ctx has ended too
+		case <-p.closed: // check first: if ctx is also done, waitOrAbort could fail the finished workers
 		default:
 			p.waitOrAbort(ctx, p.closed)
 		}
@@ -283,7 +283,7 @@ func (p *Publisher) Close(ctx context.Context) error {
 	p.calls.shut()
 	p.waitOrAbort(ctx, p.calls.idle)
 	for _, w := range p.workers {
-		close(w.queue) // safe: no call that could send is left
+		close(w.queue) // safe: all calls of Publish and Flush have returned
 	}
 	loopsEnded := make(chan struct{})
 	go func() {
@@ -314,10 +314,10 @@ func (p *Publisher) waitOrAbort(ctx context.Context, done <-chan struct{}) {
 	}
 }
 
-// unconfirmed returns an *UnconfirmedError if the fate of any batch is unknown.
+// unconfirmed returns an *UnconfirmedError if the outcome of any batch is unknown.
 func (p *Publisher) unconfirmed() error {
 	var sum tally
-	var cause error // of the first worker with such a batch
+	var cause error // the error of the first worker with unconfirmed batches
 	for _, w := range p.workers {
 		t, err := w.unconfirmed()
 		sum = sum.plus(t)
@@ -339,9 +339,12 @@ func (p *Publisher) countFailed(a *Ack, err *WorkerError) {
 	p.countReason(p.failed, string(err.Cause), a.messages)
 }
 
-// maxReasons limits the number of map keys, because the broker's messages become keys.
+// maxReasons bounds the size of the refused and failed maps. The broker's error messages are used as
+// keys, so the set of keys is open-ended.
 const maxReasons = 256
 
+// countReason adds messages to counts[reason]. Once the map is full, new reasons are counted as
+// "other".
 func (p *Publisher) countReason(counts map[string]uint64, reason string, messages uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -351,18 +354,19 @@ func (p *Publisher) countReason(counts map[string]uint64, reason string, message
 	counts[reason] += messages
 }
 
-// openCalls counts the calls that have not returned, so that Close can wait for them. It costs two
-// atomic operations a call. A read lock would cost the same, but Close could not wait for it with a
-// context.
+// openCalls counts the calls in progress, so that Close can wait for them. It costs two atomic
+// operations per call. A read lock would cost the same, but Close could not abandon the wait when its
+// context is done.
 type openCalls struct {
-	n    atomic.Int64  // open calls, plus shutBit after shut
+	n    atomic.Int64  // number of calls in progress, plus shutBit once shut has been called
 	idle chan struct{} // closed after shut, when the last call has returned
-	once sync.Once     // closes idle: each refused call makes n return to shutBit again
+	once sync.Once     // closes idle only once, although n returns to shutBit after every rejected call
 }
 
-const shutBit = 1 << 62 // more than there can be calls
+const shutBit = 1 << 62 // larger than any possible number of calls
 
-// enter opens a call, which must end with leave. After shut it returns false instead.
+// enter registers a call and reports whether it may proceed, which it may until shut is called. If
+// enter returns true, the caller must call leave.
 func (c *openCalls) enter() bool {
 	if c.n.Add(1) < shutBit {
 		return true
@@ -384,7 +388,7 @@ func (c *openCalls) shut() {
 	}
 }
 
-// closeConns closes all connections at the same time and waits. It skips nil entries.
+// closeConns closes the connections concurrently and waits for all of them. It skips nil entries.
 func closeConns(conns []*transport.Conn) {
 	var wg sync.WaitGroup
 	for _, c := range conns {

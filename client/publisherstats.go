@@ -6,46 +6,53 @@ import (
 	"felix/internal/transport"
 )
 
-// PublisherStats are totals since NewPublisher. They are read one after the other, so they may
-// disagree slightly while the Publisher is sending.
+// PublisherStats holds a Publisher's counters, accumulated since NewPublisher. A Publisher sends
+// batches of messages through workers, one per QUIC stream. The counters are not read as one atomic
+// snapshot, so they may disagree slightly while the Publisher is sending.
 type PublisherStats struct {
-	// What Publish accepted.
+	// Totals accepted by Publish.
 	Batches  uint64 `json:"batches"`
 	Messages uint64 `json:"messages"`
-	Bytes    uint64 `json:"bytes"` // of payloads
+	Bytes    uint64 `json:"bytes"` // payload bytes
 
-	Written        uint64 `json:"written"` // messages written to QUIC
+	// Totals written to QUIC.
+	Written        uint64 `json:"written"` // messages
 	WrittenBatches uint64 `json:"written_batches"`
-	WrittenBytes   uint64 `json:"written_bytes"` // of frames
+	WrittenBytes   uint64 `json:"written_bytes"` // encoded frame bytes
 	Writes         uint64 `json:"writes"`        // calls of Write on a QUIC stream
-	Acked          uint64 `json:"acked"`         // messages with a positive ack
-	AckedBatches   uint64 `json:"acked_batches"`
-	// Refused counts messages that the broker refused, by its error text. Failed counts accepted
-	// messages that were lost when their worker ended, by FailCause. Messages without acks do not
-	// count as Failed once they are written, even if the connection breaks; Close reports those.
+
+	// Totals acknowledged by the broker.
+	Acked        uint64 `json:"acked"` // messages
+	AckedBatches uint64 `json:"acked_batches"`
+
+	// Refused counts the messages that the broker refused, by error text.
 	Refused map[string]uint64 `json:"refused"`
-	Failed  map[string]uint64 `json:"failed"`
+	// Failed counts the accepted messages that were lost when their worker ended, by FailCause. A
+	// message sent without acks is not counted once it is written, even if the connection then breaks;
+	// Close reports such messages.
+	Failed map[string]uint64 `json:"failed"`
 
-	// BlockedAdmissionNs is the time that calls of Publish waited for the byte budget,
-	// Config.PublishInflightBytes. BlockedQueueNs is the time that calls of Publish and Flush
-	// waited for room in a worker's queue. BlockedWriteNs is the time that the workers spent in
-	// Write.
+	// BlockedAdmissionNs is the total time that Publish waited for the byte budget,
+	// Config.PublishInflightBytes.
 	BlockedAdmissionNs int64 `json:"blocked_admission_ns"`
-	BlockedQueueNs     int64 `json:"blocked_queue_ns"`
-	BlockedWriteNs     int64 `json:"blocked_write_ns"`
+	// BlockedQueueNs is the total time that Publish and Flush waited for room in a worker's queue.
+	BlockedQueueNs int64 `json:"blocked_queue_ns"`
+	// BlockedWriteNs is the total time that the workers spent in Write.
+	BlockedWriteNs int64 `json:"blocked_write_ns"`
 
-	// AdmittedHighWaterBytes is the highest use of the byte budget so far. QueueHighWater is the
-	// highest number of batches that waited for one worker.
+	// AdmittedHighWaterBytes is the peak use of the byte budget.
 	AdmittedHighWaterBytes int64 `json:"admitted_high_water_bytes"`
-	QueueHighWater         int   `json:"queue_high_water"`
+	// QueueHighWater is the peak number of batches queued for any one worker.
+	QueueHighWater int `json:"queue_high_water"`
 
-	// WriterWakeups counts the wake-ups of the writing goroutines: items are batches, bytes those
-	// of frames. AckWakeups counts those of the ack readers: items are acks.
+	// WriterWakeups counts how often the writing goroutines woke up, and how many batches (Items) and
+	// frame bytes (Bytes) they wrote.
 	WriterWakeups transport.Wakeups `json:"writer_wakeups"`
-	AckWakeups    transport.Wakeups `json:"ack_wakeups"`
+	// AckWakeups counts how often the ack readers woke up, and how many acks (Items) they read.
+	AckWakeups transport.Wakeups `json:"ack_wakeups"`
 
 	Workers      int `json:"workers"`
-	WorkersEnded int `json:"workers_ended"`
+	WorkersEnded int `json:"workers_ended"` // workers that have failed
 	// QUICStreamsUsed has one entry for each connection of the pool.
 	QUICStreamsUsed []ConnStreams `json:"quic_streams_used"`
 }
@@ -60,7 +67,7 @@ type ConnStreams struct {
 func (p *Publisher) Stats() PublisherStats {
 	s := PublisherStats{
 		BlockedAdmissionNs:     p.budgetWaitNs.Load(),
-		AdmittedHighWaterBytes: p.admission.high.Load(),
+		AdmittedHighWaterBytes: p.admission.highWater.Load(),
 		Workers:                len(p.workers),
 	}
 	for _, c := range p.conns {

@@ -8,19 +8,20 @@ import (
 	"felix/internal/wire"
 )
 
-// frameQueue holds the event frames of a subscription that Next has not returned yet. readLoop
-// fills it and Next empties it. Its capacity is fixed. When it is full, the policy drops a frame.
-// Under PolicyBlock there is no queue.
+// frameQueue buffers a subscription's incoming frames, each a batch of messages, until the application
+// asks for them. readLoop fills the queue and Subscription.Next empties it. When the queue is full,
+// either the oldest or the newest frame is dropped. Subscriptions with PolicyBlock have no queue.
 //
-// It has no lock of its own. Subscription.mu guards it together with Subscription.stats, so that
-// the counts of messages always add up.
+// A frameQueue has no lock of its own. Subscription.mu guards both the queue and Subscription.stats, so
+// that the message counts always add up.
 type frameQueue struct {
-	dropOld  bool // PolicyDropOld; false: PolicyDropNew
+	dropOld  bool // true for PolicyDropOld, false for PolicyDropNew
 	capacity int  // in frames
 	frames   fifo.Queue[queuedFrame]
 	endErr   error // why no more frames will arrive; nil while the stream is open
 
-	// changed holds one token after a change, which wakes a waiting Next. It needs no lock.
+	// changed wakes a waiting Next when a frame arrives or the queue is ended or discarded. It has
+	// capacity 1 and needs no lock.
 	changed chan struct{}
 }
 
@@ -42,11 +43,11 @@ func newFrameQueue(capacity int, dropOld bool) *frameQueue {
 
 func (q *frameQueue) full() bool { return q.frames.Len() == q.capacity }
 
-// wakeNext wakes Next if it waits. It never blocks.
+// wakeNext wakes a waiting Next, if any. It never blocks.
 func (q *frameQueue) wakeNext() {
 	select {
 	case q.changed <- struct{}{}:
-	default: // a token is there already
+	default: // a wake-up is already pending
 	}
 }
 
@@ -62,8 +63,8 @@ func (s *Subscription) readLoop() {
 			s.endQueue(s.streamError(err))
 			return
 		}
-		// This gives the number of messages and keeps garbage out of the queue. Next decodes the
-		// frame again for the payloads: that costs less than queueing a slice of payloads with
+		// Decode now to count the messages and to keep malformed frames out of the queue. Next decodes
+		// the frame again for the payloads, which is cheaper than queueing a slice of payloads with
 		// every frame.
 		ev, err := decoder.decode(header, body)
 		if err != nil {
@@ -92,10 +93,10 @@ func (s *Subscription) enqueue(header wire.Header, body []byte, ev Events) {
 	if q.full() { // only under PolicyDropNew: PolicyDropOld has made room
 		s.countDropped(messages)
 	} else {
-		// The copy is made under the lock. It is short, and Next takes the lock only once a frame.
-		kept := getBuffer(len(body))
-		kept.b = append(kept.b, body...)
-		q.frames.Push(queuedFrame{header, kept, messages})
+		// Copying under the lock is acceptable: it is quick, and Next locks only once per frame.
+		bodyCopy := getBuffer(len(body))
+		bodyCopy.b = append(bodyCopy.b, body...)
+		q.frames.Push(queuedFrame{header, bodyCopy, messages})
 		s.stats.QueuedMsgs += messages
 		s.stats.QueueHighWater = max(s.stats.QueueHighWater, q.frames.Len())
 	}
@@ -117,15 +118,15 @@ func (s *Subscription) endQueue(err error) {
 	s.queue.wakeNext()
 }
 
-// nextQueued returns the oldest queued frame. It blocks until there is one, the stream has ended or
-// ctx is done. The payloads are valid until the following call.
+// nextQueued returns the oldest queued frame. It blocks until a frame is available, the stream has
+// ended or ctx is done. The payloads are valid until the following call.
 func (s *Subscription) nextQueued(ctx context.Context) (Events, error) {
-	putBuffer(s.returned) // the caller has finished with the payloads of the last call
-	s.returned = nil
+	putBuffer(s.lastBody) // the caller has finished with the payloads of the last call
+	s.lastBody = nil
 	for {
 		f, ok, endErr := s.dequeue()
 		if ok {
-			s.returned = f.body
+			s.lastBody = f.body
 			ev, err := s.decoder.decode(f.header, f.body.b)
 			if err != nil { // cannot happen: readLoop has decoded the same bytes
 				return Events{}, fmt.Errorf("queued frame: %w", err)
@@ -143,8 +144,8 @@ func (s *Subscription) nextQueued(ctx context.Context) (Events, error) {
 	}
 }
 
-// dequeue takes the oldest frame and counts its messages as delivered. If the queue is empty, ok is
-// false and endErr says why no more frames will arrive, or is nil if they may.
+// dequeue removes the oldest frame and counts its messages as delivered. If the queue is empty, ok is
+// false, and endErr is the reason why the stream ended, or nil if the stream is still open.
 func (s *Subscription) dequeue() (f queuedFrame, ok bool, endErr error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -18,11 +18,11 @@ import (
 
 // SubscribeOptions are the options of Subscribe.
 type SubscribeOptions struct {
-	// Start is the first message to deliver. Zero starts with the next one that is published.
+	// Start selects the first message to deliver. The zero value selects the next message published.
 	Start wire.Start
 }
 
-// Events is one event frame: one or more messages.
+// Events holds the messages of one frame received from the broker.
 type Events struct {
 	// Payloads are valid until the next call of Next.
 	Payloads [][]byte
@@ -31,8 +31,11 @@ type Events struct {
 	HasOffset  bool
 }
 
-// Subscription receives the messages of one logical stream. Only one goroutine at a time may call
-// Next. The other methods may be called from any goroutine.
+// Subscription receives the messages of one logical stream. The broker delivers them on a dedicated
+// QUIC stream, the event stream. With PolicyBlock, Next reads the event stream directly. With the other
+// policies, a goroutine reads ahead into a bounded queue and drops frames when the queue is full.
+//
+// Only one goroutine at a time may call Next. The other methods may be called from any goroutine.
 type Subscription struct {
 	client    *Client
 	conn      *eventConn
@@ -48,26 +51,26 @@ type Subscription struct {
 	closed    atomic.Bool
 	closeOnce sync.Once
 
-	// The next three are used only by Next.
+	// Owned by Next.
 	decoder  eventDecoder
 	err      error   // why the stream ended; every later Next returns it
-	returned *buffer // body of the queued frame that Next returned last
+	lastBody *buffer // body of the queued frame that Next returned last
 
-	// Under PolicyBlock, reads fail when the watched context is done.
+	// Under PolicyBlock, a blocked read is interrupted when the context of Next is done; see watch.
 	watchMu sync.Mutex
-	watched <-chan struct{} // the context's Done channel; nil: none
-	unwatch func()          // nil: none
+	watched <-chan struct{} // Done channel of the watched context, or nil
+	unwatch func()          // stops watching the context; nil if none is watched
 
-	wakeups transport.WakeupMeter // of the goroutine that reads the stream
+	wakeups transport.WakeupMeter // counts wake-ups of the goroutine that reads the event stream
 	mu      sync.Mutex
-	stats   SubscriptionStats // guarded by mu, like queue
+	stats   SubscriptionStats // guarded by mu, which also guards the contents of queue
 }
 
 // Subscribe starts a subscription. It returns when the broker has confirmed the subscription and
 // its event stream has arrived. From then on every published message is delivered, unless a queue
 // policy drops it.
 //
-// Subscribe blocks for one round trip, or longer if another subscribe is under way on the same
+// Subscribe blocks for one round trip, or longer if another Subscribe is in progress on the same
 // connection. It stops when ctx is done. If the broker refuses, the error is a *BrokerError or
 // *CursorError.
 func (c *Client) Subscribe(ctx context.Context, scope wire.Scope, o SubscribeOptions) (*Subscription, error) {
@@ -115,7 +118,7 @@ func (s *Subscription) ID() uint64 { return s.id }
 // Scope returns the logical stream that is subscribed to.
 func (s *Subscription) Scope() wire.Scope { return s.scope }
 
-// ConnID returns the id of the subscription's connection, the same as in transport.ConnStats.
+// ConnID returns the id of the subscription's connection, as reported in transport.ConnStats.
 func (s *Subscription) ConnID() string { return s.conn.quicConn.ID() }
 
 // LocalAddr returns the local UDP address of the connection. The broker sees the same address,
@@ -161,7 +164,7 @@ func (s *Subscription) Next(ctx context.Context) (Events, error) {
 // nextDirect reads the next frame from the QUIC stream, for PolicyBlock.
 func (s *Subscription) nextDirect(ctx context.Context) (Events, error) {
 	for {
-		if !s.in.ready() { // next may block
+		if !s.in.ready() { // the read below may block
 			s.watch(ctx)
 		}
 		h, body, err := s.in.next()
@@ -189,8 +192,8 @@ func (s *Subscription) nextDirect(ctx context.Context) (Events, error) {
 	}
 }
 
-// watch makes reads fail when ctx is done, by setting the read deadline. It stays in force for
-// later calls of Next, because most callers pass the same context again.
+// watch makes reads fail when ctx is done, by setting the read deadline. The watch stays in place
+// across calls of Next, because most callers pass the same context every time.
 func (s *Subscription) watch(ctx context.Context) {
 	s.watchMu.Lock()
 	defer s.watchMu.Unlock()
@@ -220,9 +223,9 @@ func (s *Subscription) endWatch() {
 	s.watched = nil
 }
 
-// cancelRead cancels the event stream after an error. The broker must learn that nobody reads it
-// any more: under its block policy, an unread event stream stops its publishers. If the stream has
-// already ended, cancelRead does nothing.
+// cancelRead cancels the event stream after an error. The broker must learn that the stream has no
+// reader any more: under the broker's block policy, an unread event stream would stall the publishers.
+// If the stream has already ended, cancelRead does nothing.
 func (s *Subscription) cancelRead() {
 	s.stream.CancelRead(quic.StreamErrorCode(transport.CodeProtocol))
 }

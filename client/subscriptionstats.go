@@ -2,35 +2,36 @@ package client
 
 import "felix/internal/transport"
 
-// SubscriptionStats are the totals of one subscription since it began. Fields without a unit in
-// their name count messages.
+// SubscriptionStats holds the counters of one subscription, accumulated since it began.
 //
-// The message counts are taken at the same moment, so they always add up:
-// Messages = DeliveredMsgs + DroppedMsgs + QueuedMsgs + DiscardedMsgs.
+// The message counts are read together under a lock, so they always add up:
+//
+//	Messages = DeliveredMsgs + DroppedMsgs + QueuedMsgs + DiscardedMsgs
 type SubscriptionStats struct {
 	ID    uint64 `json:"id"`
 	Local string `json:"local"` // see Subscription.LocalAddr
-	Scope string `json:"scope"`
+	Scope string `json:"scope"` // the subscribed stream, as tenant/namespace/stream
 
-	// Frames, Messages and Bytes count what was read from the QUIC stream. Bytes are those of
-	// payloads.
+	// Totals read from the QUIC stream. A frame carries one or more messages.
 	Frames   uint64 `json:"frames"`
 	Messages uint64 `json:"messages"`
-	Bytes    uint64 `json:"bytes"`
+	Bytes    uint64 `json:"bytes"` // payload bytes
 
 	DeliveredMsgs uint64 `json:"delivered_msgs"` // returned by Next
 	DroppedMsgs   uint64 `json:"dropped_msgs"`   // dropped by the policy, because the queue was full
-	DroppedFrames uint64 `json:"dropped_frames"`
-	QueuedMsgs    uint64 `json:"queued_msgs"`
+	DroppedFrames uint64 `json:"dropped_frames"` // the frames that held DroppedMsgs
+	QueuedMsgs    uint64 `json:"queued_msgs"`    // currently waiting for Next
 	DiscardedMsgs uint64 `json:"discarded_msgs"` // still queued when Close was called
-	// QueueHighWater is the highest number of frames queued so far. It is 0 under PolicyBlock.
+	// QueueHighWater is the peak number of queued frames. It is 0 under PolicyBlock, which has no
+	// queue.
 	QueueHighWater int `json:"queue_high_water"`
 
-	// Wakeups counts the wake-ups of the goroutine that reads the QUIC stream: items are frames,
-	// bytes those received.
+	// Wakeups counts how often the goroutine that reads the QUIC stream woke up, and how many frames
+	// (Items) and bytes (Bytes) it received.
 	Wakeups transport.Wakeups `json:"wakeups"`
 }
 
+// countFrame counts a frame that was read from the QUIC stream.
 func (c *SubscriptionStats) countFrame(ev Events) {
 	c.Frames++
 	c.Messages += uint64(len(ev.Payloads))

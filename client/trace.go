@@ -2,16 +2,17 @@ package client
 
 import "time"
 
-// Trace follows single batches through the client, for example to see where time is lost. Several
-// goroutines call its methods at once, on the path of the messages. So the methods must not block.
+// Trace follows individual batches of messages through the client, for example to find out where time
+// is spent. Its methods are called concurrently and on the message path, so they must not block.
 type Trace interface {
-	// Sample decides whether to follow a batch, and returns its id if so. The publisher calls it
-	// once for each batch, with the first payload. The subscriber calls it with every payload,
-	// because an event frame can hold several batches or part of one. The payload is valid only
-	// during the call.
+	// Sample reports whether to trace the batch that payload belongs to, and returns an id for the
+	// batch. The payload is valid only during the call.
+	//
+	// A publisher calls Sample once per batch, with the first payload. A subscriber calls Sample for
+	// every payload, because a received frame can hold several batches or part of a batch.
 	Sample(payload []byte) (id uint64, ok bool)
-	// Event reports when a followed batch reached a stage. subscription is the subscription's id
-	// for StageArrived and 0 for the other stages.
+	// Event records the time at which a traced batch reached a stage. For StageArrived, subscription is
+	// the id of the receiving subscription; for the other stages it is 0.
 	Event(id uint64, stage Stage, subscription uint64, at time.Time)
 }
 
@@ -22,24 +23,24 @@ type Stage uint8
 // After StageArrived, it waits until the application calls Next.
 const (
 	StageWrite   Stage = iota + 1 // the write to QUIC that contains the batch begins
-	StageWritten                  // that write has returned
+	StageWritten                  // the write has returned
 	StageArrived                  // the event frame has been read completely and decoded
 )
 
-// traceWrite reports when the write that contained a followed batch began and returned.
+// traceWrite reports the start and end times of the write that contained a traced batch.
 func (w *worker) traceWrite(a *Ack, begin, end time.Time) {
 	t := w.publisher.cfg.Trace
 	t.Event(a.traceID, StageWrite, 0, begin)
 	t.Event(a.traceID, StageWritten, 0, end)
 }
 
-// traceArrival reports the followed payloads of a frame that has just been decoded.
+// traceArrival reports StageArrived for each traced payload in a frame that has just been decoded.
 func (s *Subscription) traceArrival(ev Events) {
 	t := s.client.cfg.Trace
 	if t == nil {
 		return
 	}
-	var at time.Time // set when the first followed payload is found
+	var at time.Time // the clock is read only if the frame has a traced payload
 	for _, p := range ev.Payloads {
 		if id, ok := t.Sample(p); ok {
 			if at.IsZero() {

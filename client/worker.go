@@ -17,61 +17,62 @@ import (
 )
 
 const (
-	// smallFrame is the size below which frames are joined into one write. A larger frame is
-	// written by itself: joining would cost a copy, and quic-go packs a large write just as well.
-	smallFrame = 16 << 10
-	// joinLimit is the size at which a joined write is full. Each Write is a round trip to the
-	// connection's goroutine (tens of microseconds when it sleeps), so under backlog fewer and
-	// larger writes are faster.
-	joinLimit = 64 << 10
-	// finalAckWait is how long a worker waits for the last acks, and for the reason, after the
-	// broker has stopped reading. The broker sends them at once.
+	// smallFrameBytes is the size below which frames are joined into one write. A larger frame is
+	// written on its own: joining would cost a copy, and quic-go packs a large write just as well.
+	smallFrameBytes = 16 << 10
+	// joinLimitBytes is the size at which no more frames are added to a joined write. Each Write is a
+	// round trip to the connection's goroutine (tens of microseconds if that goroutine is asleep), so
+	// with a backlog, fewer and larger writes are faster.
+	joinLimitBytes = 64 << 10
+	// finalAckWait is how long a worker waits for the last acks and the broker's error message after
+	// the broker has stopped reading. The broker sends both immediately.
 	finalAckWait = time.Second
 )
 
-// worker sends a Publisher's batches over one QUIC stream. enqueue queues them, writeLoop writes
-// them, and readLoop (in ackreader.go) reads the acks.
+// worker sends a Publisher's batches of messages over one QUIC stream. enqueue queues the batches,
+// writeLoop writes them, and readLoop (in ackreader.go) reads the broker's acknowledgements (acks).
+// Throughout, a batch is represented by its *Ack, which holds the encoded frame and later the outcome.
 //
-// Write blocks for as long as the broker does not read. Acks must be handled meanwhile, so nobody
-// holds mu during a Write.
+// Write blocks for as long as the broker does not read. Acks must be handled meanwhile, so mu is never
+// held during a Write.
 type worker struct {
 	publisher *Publisher
-	index     int // in Publisher.workers
+	index     int // position in Publisher.workers
 	stream    *quic.Stream
-	flags     wire.Flags    // what the broker can decode
+	flags     wire.Flags    // the binary frame types that the broker supports
 	in        *frameReader  // reads the acks
 	slab      ackSlab       // creates an Ack for each batch
-	nextID    atomic.Uint64 // the request id given out last
+	lastID    atomic.Uint64 // the most recently assigned request id
 
-	queue chan *Ack     // batches, and markers of Flush; closed after the last call of Publish
+	queue chan *Ack     // batches and flush markers; closed after the last Publish has returned
 	ended chan struct{} // closed when the worker fails
 
-	// The next five are used only by writeLoop.
+	// Owned by writeLoop.
 	group         []*Ack // the batches of the current write
 	joined        []byte // buffer for a write of several frames
 	heldBack      *Ack   // taken from the queue, but left for the next write
-	wakeupBatches uint64 // written since writeLoop last waited for a batch
-	wakeupBytes   uint64
+	wakeupBatches uint64 // batches written since writeLoop last waited for work
+	wakeupBytes   uint64 // bytes written in the same period
 
-	mu          sync.Mutex       // guards the fields up to lost
+	mu          sync.Mutex       // guards the fields in this group
 	outstanding fifo.Queue[*Ack] // requests that wait for an ack, including those being written
-	err         *WorkerError     // why the worker ended; nil before that
+	err         *WorkerError     // why the worker ended; nil while it runs
 	// sentAll is true when every accepted batch is written and the client's half of the stream is
 	// about to close. Only then may the broker end its half.
 	sentAll     bool
 	ackTimerSet bool
 	ackTimer    *time.Timer // runs checkAckTimeout while ackTimerSet
 	noAckSent   tally       // batches without acks that were passed to Write
-	noAckRead   tally       // those among them that the broker is known to have read
+	noAckRead   tally       // the part of noAckSent that the broker is known to have read
 	lost        tally       // batches that failed and are not in noAckSent
 
 	// For PublisherStats:
 	accepted, written, acked  atomicTally
-	payloadBytes              atomic.Uint64 // of accepted batches
-	wireBytes                 atomic.Uint64 // of written frames
+	payloadBytes              atomic.Uint64 // payload bytes of accepted batches
+	wireBytes                 atomic.Uint64 // bytes of written frames
 	writeCalls                atomic.Uint64
 	writeNs, queueWaitNs      atomic.Int64
-	queueHighWater            atomic.Int64 // highest number of batches that waited
+	queueHighWater            atomic.Int64 // peak length of queue
 	writerWakeups, ackWakeups transport.WakeupMeter
 }
 
@@ -81,11 +82,11 @@ func newWorker(p *Publisher, index int, s *authStream) *worker {
 		stream: s.stream, flags: s.flags, in: s.in,
 		queue:       make(chan *Ack, p.cfg.PublishQueueDepth),
 		ended:       make(chan struct{}),
-		outstanding: fifo.WithRoom[*Ack](64), // grows; the byte budget limits its length
+		outstanding: fifo.WithRoom[*Ack](64), // initial capacity; the byte budget bounds its growth
 	}
 	w.in.measure(&w.ackWakeups)
 	w.ackTimer = time.AfterFunc(time.Hour, w.checkAckTimeout)
-	w.ackTimer.Stop() // until setAckTimer
+	w.ackTimer.Stop() // created stopped; setAckTimer starts the timer
 	return w
 }
 
@@ -154,7 +155,8 @@ func (w *worker) dequeue() *Ack {
 	}
 }
 
-// recordWakeup counts one wake-up of writeLoop, with all that it has written since then.
+// recordWakeup records one wake-up of writeLoop in the statistics, with the batches and bytes written
+// since the previous record.
 func (w *worker) recordWakeup() {
 	if w.wakeupBatches > 0 {
 		w.writerWakeups.Record(w.wakeupBatches, w.wakeupBytes)
@@ -162,8 +164,9 @@ func (w *worker) recordWakeup() {
 	}
 }
 
-// passMarker tells Flush that all batches before its marker are done. If some still wait for acks,
-// resolveOldest does that after the last ack.
+// passMarker handles a flush marker, which Flush queues in order to wait for all earlier batches. If no
+// batch is waiting for an ack, the marker resolves immediately. Otherwise it joins the outstanding
+// queue, and resolveOldest resolves it after the last of those acks.
 func (w *worker) passMarker(marker *Ack) {
 	w.mu.Lock()
 	if err := w.err; err != nil {
@@ -180,15 +183,16 @@ func (w *worker) passMarker(marker *Ack) {
 	marker.resolve(nil, time.Now())
 }
 
-// gather collects first and the small frames queued behind it in w.group, and returns their bytes
-// for one write. It never waits for more: a single frame is sent at once, without a copy.
+// gather builds the next write. It collects the given batch and any small batches queued behind it in
+// w.group, and returns their concatenated frames. It never waits for more batches: a lone frame is sent
+// at once, without a copy.
 func (w *worker) gather(first *Ack) (frames []byte) {
 	w.group = append(w.group[:0], first)
 	frames = first.frame.b
-	if len(frames) >= smallFrame {
+	if len(frames) >= smallFrameBytes {
 		return frames
 	}
-	for len(frames) < joinLimit {
+	for len(frames) < joinLimitBytes {
 		var a *Ack
 		select {
 		case a = <-w.queue:
@@ -197,11 +201,11 @@ func (w *worker) gather(first *Ack) (frames []byte) {
 		if a == nil { // the queue is empty or closed
 			break
 		}
-		if a.flushMarker || len(a.frame.b) >= smallFrame {
+		if a.flushMarker || len(a.frame.b) >= smallFrameBytes {
 			w.heldBack = a
 			break
 		}
-		if len(w.group) == 1 { // frames is still the buffer of first
+		if len(w.group) == 1 { // frames still aliases the first batch's buffer: switch to w.joined
 			frames = append(w.joined[:0], frames...)
 		}
 		frames = append(frames, a.frame.b...)
@@ -260,8 +264,8 @@ func (w *worker) write(frames []byte) {
 	}
 }
 
-// release frees the frame of a batch after Write. It also returns the bytes of a batch without acks
-// to the budget. Other batches keep theirs until they resolve.
+// release frees a batch's frame after Write. For a batch without acks it also returns the bytes to the
+// Publisher's budget. A batch that expects an ack keeps its bytes until it resolves.
 func (w *worker) release(a *Ack) {
 	putBuffer(a.frame)
 	a.frame = nil
@@ -291,15 +295,16 @@ func (w *worker) failWrite(err error, at time.Time) {
 	w.mu.Unlock()
 	for _, a := range w.group {
 		w.release(a)
-		if !a.wantsAck { // the others were outstanding, so they have resolved already
+		if !a.wantsAck { // batches that expect an ack are resolved through w.outstanding
 			w.publisher.countFailed(a, workerErr)
 			a.resolve(workerErr, at)
 		}
 	}
 }
 
-// awaitFinalAcks gives readLoop time to end the worker if err says that the broker has stopped
-// reading. The acks that the broker still owes can arrive after that, and so can its reason.
+// awaitFinalAcks waits up to finalAckWait for readLoop to end the worker, if the write error err means
+// that the broker has stopped reading. The remaining acks and the broker's error message can arrive
+// after the write has failed.
 func (w *worker) awaitFinalAcks(err error) {
 	var stopped *quic.StreamError
 	if !errors.As(err, &stopped) || !stopped.Remote {
@@ -379,7 +384,7 @@ func (w *worker) failure() error {
 	}
 }
 
-// unconfirmed returns how many batches have an unknown fate, and the worker's error if it has
+// unconfirmed returns how many batches have an unknown outcome, and the worker's error if it has
 // ended.
 func (w *worker) unconfirmed() (tally, error) {
 	w.mu.Lock()
@@ -391,7 +396,7 @@ func (w *worker) unconfirmed() (tally, error) {
 	return w.noAckSent.minus(w.noAckRead).plus(w.lost), err
 }
 
-// atomicTally is a number of batches and messages. It can be read while it grows.
+// atomicTally is a number of batches and messages. It is safe for concurrent use.
 type atomicTally struct{ batches, messages atomic.Uint64 }
 
 func (t *atomicTally) add(a *Ack) {

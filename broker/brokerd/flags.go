@@ -24,19 +24,19 @@ Without --stream, --dev registers the stream ` + service.DefaultDevStream + `.
 
 `
 
-// command has the parsed command line.
+// command is brokerd's parsed command line.
 type command struct {
 	service.Request               // the broker's settings
 	help            string        // help text to print instead of running; "" if --help is not set
 	version         bool          // print the version instead of running
-	timerSlack      time.Duration // 0: leave the kernel's value
+	timerSlack      time.Duration // how late the kernel may fire timers; 0 leaves the slack unchanged
 }
 
-// maxTimerSlack limits --timer-slack, because each timer of the broker may be late by that much.
+// maxTimerSlack is the upper limit for --timer-slack, which can delay every timer in the broker.
 const maxTimerSlack = 100 * time.Millisecond
 
-// parse reads the command line. Every error is a *cli.UsageError. The first argument of cli.Usagef
-// is its hint.
+// parse parses the command-line arguments. Every error is a *cli.UsageError, built by cli.Usagef(hint,
+// format, args...), where hint tells the user how to fix the mistake.
 func parse(args []string) (c command, err error) {
 	r := &c.Request
 	fs := pflag.NewFlagSet("brokerd", pflag.ContinueOnError)
@@ -62,7 +62,7 @@ func parse(args []string) (c command, err error) {
 		return c, cli.Usagef("give flags only, which start with --; brokerd --help lists them",
 			"unexpected argument %q", fs.Arg(0))
 	}
-	for _, f := range []string{"dev", "config", "quic-bind", "metrics-bind"} { // the flags that take one text
+	for _, f := range []string{"dev", "config", "quic-bind", "metrics-bind"} { // single-valued string flags
 		if fs.Changed(f) && fs.Lookup(f).Value.String() == "" {
 			return c, cli.Usagef("give a value, or leave the flag out", "--%s is empty", f)
 		}
@@ -79,7 +79,7 @@ func parse(args []string) (c command, err error) {
 	return c, nil
 }
 
-// oneLine removes line breaks, which the error may have from an argument.
+// oneLine returns the text of err on a single line. The text may quote an argument with line breaks.
 func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
 
 // flagHint returns a hint for an error of the flag parser: the flag that the user probably meant,
@@ -89,8 +89,8 @@ func flagHint(fs *pflag.FlagSet, err error) string {
 	if errors.As(err, &unknown) {
 		var names []string
 		fs.VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
-		if near := settings.Nearest(unknown.GetSpecifiedName(), names); near != "" {
-			return fmt.Sprintf("did you mean --%s?", near)
+		if closest := settings.Nearest(unknown.GetSpecifiedName(), names); closest != "" {
+			return fmt.Sprintf("did you mean --%s?", closest)
 		}
 	}
 	return "brokerd --help lists the flags"

@@ -1,9 +1,11 @@
-// Command brokerd runs a Felix broker. The first SIGTERM or SIGINT drains it, a second one stops it
-// at once. After SIGHUP it reads its certificate, key and JWKS files again. It writes all messages
-// to stderr.
+// Command brokerd runs a Felix publish/subscribe broker. It writes all log messages to stderr.
 //
-// With --dev DIR it makes a certificate, a key and a token, writes them to DIR and prints the
-// latencydemo command that measures this broker.
+// The first SIGTERM or SIGINT drains the broker: it stops accepting connections, delivers the queued
+// messages and exits. A second signal stops it immediately. SIGHUP reloads the certificate, key and
+// JWKS files.
+//
+// With --dev DIR, brokerd generates a certificate, a key and a token, writes them to DIR and prints the
+// latencydemo command that benchmarks this broker.
 package main
 
 import (
@@ -26,29 +28,35 @@ import (
 	"felix/internal/host"
 )
 
+// Exit codes.
+const (
+	exitOK         = 0 // the broker drained completely, or --help or --version succeeded
+	exitFailed     = 1 // messages were discarded, or something failed while running
+	exitNotStarted = 2 // the broker could not be started
+)
+
 func main() { os.Exit(run(context.Background(), os.Args[1:], os.Environ(), os.Stdout, os.Stderr)) }
 
-// run returns the exit code: 0 after a complete drain, 1 if messages were discarded or something
-// failed while the broker ran, 2 if the broker could not be started.
+// run runs the broker until it stops, and returns the exit code.
 func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) int {
 	c, err := parse(args)
 	switch {
 	case err != nil:
-		return fail(stderr, 2, err)
+		return fail(stderr, exitNotStarted, err)
 	case c.help != "" || c.version:
 		return printInfo(c, stdout, stderr)
 	}
 	if c.timerSlack > 0 {
-		// Unless the slack is right already, this replaces the process by a new run with the same
+		// Unless the timer slack already has this value, this re-executes the program with the same
 		// arguments.
 		if err := host.RestartWithTimerSlack(c.timerSlack); err != nil {
-			return fail(stderr, 2, cli.Usagef("leave --timer-slack out", "--timer-slack %v: %v", c.timerSlack, err))
+			return fail(stderr, exitNotStarted, cli.Usagef("leave --timer-slack out", "--timer-slack %v: %v", c.timerSlack, err))
 		}
 	}
 	c.Environ = environ
 	options, dev, err := c.Options() // dev is nil without --dev
 	if err != nil {
-		return fail(stderr, 2, err)
+		return fail(stderr, exitNotStarted, err)
 	}
 	options.LimitMemory = true
 	options.Metrics = metrics.Handler
@@ -56,13 +64,13 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 
 	ctx, stopAtOnce, release := watchSignals(ctx, stderr)
 	defer release()
-	hangups := make(chan os.Signal, 1) // a SIGHUP during the start is kept until the broker runs
+	hangups := make(chan os.Signal, 1) // buffered, so that a SIGHUP during startup is handled afterwards
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
 	var reloads sync.WaitGroup
 	defer reloads.Wait()
 	started := false
-	ready := func(s *service.Service, r service.Ready) {
+	onReady := func(s *service.Service, r service.Ready) {
 		started = true
 		reloads.Go(func() { reloadAtHangups(s, hangups, stderr) })
 		if c.timerSlack > 0 {
@@ -70,18 +78,18 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 		}
 		announce(stderr, s, r, dev)
 	}
-	report, err := service.Run(ctx, options, ready, stopAtOnce)
+	report, err := service.Run(ctx, options, onReady, stopAtOnce)
 	switch {
 	case err != nil && !started:
-		return fail(stderr, 2, err)
+		return fail(stderr, exitNotStarted, err)
 	case err != nil:
-		return fail(stderr, 1, err)
+		return fail(stderr, exitFailed, err)
 	case !report.Drained:
 		say(stderr, "stopped before the drain was complete: %d deliveries discarded on close", report.DiscardedOnClose)
-		return 1
+		return exitFailed
 	}
 	say(stderr, "drained in %.1f s: 0 deliveries discarded on close", report.Took.Seconds())
-	return 0
+	return exitOK
 }
 
 // printInfo prints the help text or the version, and returns the exit code.
@@ -93,16 +101,17 @@ func printInfo(c command, stdout, stderr io.Writer) int {
 		_ = json.NewEncoder(out).Encode(build.Identify(""))
 	}
 	if err := out.Err(); err != nil {
-		return fail(stderr, 1, err)
+		return fail(stderr, exitFailed, err)
 	}
-	return 0
+	return exitOK
 }
 
-// watchSignals returns a context that ends at the first SIGTERM or SIGINT, and a channel that is
-// closed at the second. Two signals in quick succession, as the command timeout sends them, count as one.
+// watchSignals returns a context that is cancelled by the first SIGTERM or SIGINT, and a channel that
+// is closed by the second. Two signals in quick succession, as sent by timeout(1), count as one. The
+// caller must call release to stop watching.
 func watchSignals(ctx context.Context, stderr io.Writer) (_ context.Context, stopAtOnce <-chan struct{}, release func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	second := make(chan struct{})
+	secondSignal := make(chan struct{})
 	stop := cli.WatchSignals(func(request int, sig os.Signal) {
 		switch request {
 		case 1:
@@ -110,16 +119,16 @@ func watchSignals(ctx context.Context, stderr io.Writer) (_ context.Context, sto
 			cancel()
 		case 2:
 			say(stderr, "%v: stopping at once", sig)
-			close(second)
+			close(secondSignal)
 		}
 	}, syscall.SIGTERM, syscall.SIGINT)
-	return ctx, second, func() {
+	return ctx, secondSignal, func() {
 		stop()
 		cancel()
 	}
 }
 
-// reloadAtHangups calls s.Reload at each SIGHUP. It returns when the broker no longer serves.
+// reloadAtHangups reloads the credentials on every SIGHUP, until the broker stops serving.
 func reloadAtHangups(s *service.Service, hangups <-chan os.Signal, stderr io.Writer) {
 	for {
 		select {
@@ -161,7 +170,7 @@ func announce(stderr io.Writer, s *service.Service, r service.Ready, dev *servic
 func fail(stderr io.Writer, code int, err error) int {
 	hint := service.Hint(err)
 	hasOwnHint := errors.As(err, new(*cli.UsageError))
-	if hint == "" && !hasOwnHint && code == 2 {
+	if hint == "" && !hasOwnHint && code == exitNotStarted {
 		hint = "brokerd --help lists the flags"
 	}
 	if hint != "" {
@@ -171,27 +180,30 @@ func fail(stderr io.Writer, code int, err error) int {
 	return code
 }
 
+// say prints one line, prefixed with the command's name.
 func say(w io.Writer, format string, args ...any) {
 	fmt.Fprintf(w, "brokerd: "+format+"\n", args...)
 }
 
-// newLogger logs warnings and errors in lines that look like those of say: with the command's name
-// and without a time.
+// newLogger returns a logger for warnings and errors. Its lines match the output of say: they start
+// with the command's name and have no timestamp.
 func newLogger(stderr io.Writer) *slog.Logger {
-	return slog.New(slog.NewTextHandler(prefixed{stderr}, &slog.HandlerOptions{Level: slog.LevelWarn, ReplaceAttr: withoutTime}))
+	opts := &slog.HandlerOptions{Level: slog.LevelWarn, ReplaceAttr: withoutTime}
+	return slog.New(slog.NewTextHandler(prefixWriter{stderr}, opts))
 }
 
-// prefixed writes the command's name in front of each log line. The logger calls Write once for
+// prefixWriter writes the command's name in front of each log line. The logger calls Write once for
 // each line.
-type prefixed struct{ w io.Writer }
+type prefixWriter struct{ w io.Writer }
 
-func (p prefixed) Write(line []byte) (int, error) {
+func (p prefixWriter) Write(line []byte) (int, error) {
 	if _, err := p.w.Write(append([]byte("brokerd: "), line...)); err != nil {
 		return 0, err
 	}
 	return len(line), nil
 }
 
+// withoutTime is a slog ReplaceAttr function that removes the timestamp.
 func withoutTime(groups []string, a slog.Attr) slog.Attr {
 	if len(groups) == 0 && a.Key == slog.TimeKey {
 		return slog.Attr{}

@@ -1,5 +1,6 @@
-// Package brokertest runs a broker on a simulated network and sends raw frames to it. Its functions
-// are for tests inside a testing/synctest bubble. Everything that they start ends with the test.
+// Package brokertest runs a broker on a simulated network, so that tests can send raw frames to it. Its
+// functions must be called inside a testing/synctest bubble. Everything they start is shut down when
+// the test ends.
 package brokertest
 
 import (
@@ -25,17 +26,17 @@ const (
 	KeyID  = "k1"
 )
 
-// AllPerms are the permissions of Net.Token.
+// AllPerms grants access to every stream and cache. Net.Token uses these permissions.
 var AllPerms = []string{"stream.publish:stream:*", "stream.subscribe:stream:*", "cache.read:cache:*", "cache.write:cache:*"}
 
-// Demo is a stream that every test network has.
+// Demo is a stream that Start registers with every broker.
 var Demo = wire.Scope{Tenant: Tenant, Namespace: "default", Stream: "demo"}
 
-// Options set a test network. The zero value has a latency of 1 ms in each direction and room for 8
-// connections.
+// Options configures a test network. The zero value is ready to use.
 type Options struct {
+	// Latency is the simulated delay in each direction. If zero, 1 ms.
 	Latency time.Duration
-	// Hosts is how many connections clients can open. If zero, 8.
+	// Hosts is the number of client endpoints. Each connection uses up one endpoint. If zero, 8.
 	Hosts int
 	// OneAddress gives all clients the same IP address, as behind a NAT.
 	OneAddress bool
@@ -48,22 +49,22 @@ type Net struct {
 	TB     testing.TB
 	Broker *broker.Broker
 	Key    ed25519.PrivateKey // signs the tokens
-	Addr   string             // of the broker
-	TLS    *tls.Config        // for clients
+	Addr   string             // the broker's host:port
+	TLS    *tls.Config        // client configuration that trusts the broker's certificate
 
 	sim          *simnet.Simnet
 	clientConfig transport.Config
 	listener     *transport.Listener // nil after Close
-	served       chan error          // gets the result of Broker.Serve
+	served       chan error          // receives the result of Broker.Serve
 
 	mu    sync.Mutex
-	hosts []net.PacketConn // endpoints that no client uses yet
-	conns []*transport.Conn
+	hosts []net.PacketConn  // unused client endpoints
+	conns []*transport.Conn // dialled connections, for Close
 }
 
-// Start runs a broker with the streams of cfg and Demo. If cfg has no Verifier, TokenFor makes
-// valid tokens for every tenant that has a stream. The test ends the network when it ends; it may
-// call Close earlier.
+// Start runs a broker that serves cfg.Streams and Demo. If cfg has no Verifier, the broker accepts
+// tokens from TokenFor for every tenant that has a stream. The network is closed when the test ends,
+// but the test may call Close earlier.
 func Start(tb testing.TB, cfg broker.Config, o Options) *Net {
 	tb.Helper()
 	seed := sha256.Sum256([]byte("brokertest"))
@@ -90,11 +91,10 @@ func Start(tb testing.TB, cfg broker.Config, o Options) *Net {
 	}
 	n.clientConfig = o.Client
 	n.sim = &simnet.Simnet{Router: &simnet.PerfectRouter{}}
-	// The simulated network needs all endpoints before it starts, so those of the clients are made
-	// now.
+	// The simulated network needs all endpoints before it starts, so create the client endpoints now.
 	link := simnet.NodeBiDiLinkSettings{Latency: o.Latency}
 	for i := range o.Hosts {
-		addr := &net.UDPAddr{IP: net.IPv4(1, 0, 0, byte(2+i)), Port: 5000}
+		addr := &net.UDPAddr{IP: net.IPv4(1, 0, 0, byte(2+i)), Port: 5000} // the broker is 1.0.0.1
 		if o.OneAddress {
 			addr = &net.UDPAddr{IP: net.IPv4(1, 0, 0, 2), Port: 5002 + i}
 		}
@@ -120,7 +120,7 @@ func Start(tb testing.TB, cfg broker.Config, o Options) *Net {
 	return n
 }
 
-// Close ends the clients, the broker and the network. It fails the test if a pooled buffer is still
+// Close shuts down the clients, the broker and the network. It fails the test if a pooled buffer is still
 // in use.
 func (n *Net) Close() {
 	n.mu.Lock()

@@ -15,11 +15,17 @@ import (
 	"felix/internal/wire"
 )
 
-// Stream is the client's side of a QUIC stream. Only Frame and Batch return errors. All other
-// methods fail the test on an unexpected result, so call them on the test's goroutine.
+// waitTimeout is how long Events and WantStopped wait for the broker.
+const waitTimeout = time.Minute
+
+// Stream is the client's side of a QUIC stream to the broker under test. It lets a test send raw
+// protocol frames and assert on the replies.
+//
+// Only Frame and Batch return errors. All other methods fail the test on an unexpected result, so they
+// must be called on the test's goroutine.
 type Stream struct {
 	TB testing.TB
-	// One of these is set.
+	// Exactly one of Bidi, Send and Uni is set.
 	Bidi *quic.Stream        // a bidirectional stream
 	Send *quic.SendStream    // a publish-only stream
 	Uni  *quic.ReceiveStream // an event stream, on which the broker sends messages
@@ -35,8 +41,8 @@ func (n *Net) Open(c *transport.Conn) *Stream {
 	return &Stream{TB: n.TB, Bidi: s, Recv: s}
 }
 
-// Control opens a bidirectional stream and authenticates it with Token. The client offers all
-// flags, so events have base offsets.
+// Control opens a bidirectional stream for requests and authenticates it with Token. It advertises all
+// protocol flags, so the broker includes base offsets in event frames.
 func (n *Net) Control(c *transport.Conn) *Stream {
 	n.TB.Helper()
 	s := n.Open(c)
@@ -48,7 +54,7 @@ func (n *Net) Control(c *transport.Conn) *Stream {
 	return s
 }
 
-// ControlAs is like Control, but uses the given tenant and token, and offers no flags.
+// ControlAs is like Control, but uses the given tenant and token, and advertises no flags.
 func (n *Net) ControlAs(c *transport.Conn, tenant, token string) *Stream {
 	n.TB.Helper()
 	s := n.Open(c)
@@ -69,8 +75,8 @@ func (n *Net) PublishOnly(c *transport.Conn, token string) *Stream {
 	return st
 }
 
-// Subscribe subscribes to a stream. It returns the subscription's id and its event stream, from
-// which it has read the hello message.
+// Subscribe subscribes to scope, sending the request on the control stream. It returns the subscription
+// id and the event stream, whose opening hello message has already been consumed.
 func (n *Net) Subscribe(c *transport.Conn, control *Stream, scope wire.Scope, start *wire.Start) (uint64, *Stream) {
 	n.TB.Helper()
 	control.Message(wire.Subscribe{Scope: scope, Start: start})
@@ -84,10 +90,10 @@ func (n *Net) Subscribe(c *transport.Conn, control *Stream, scope wire.Scope, st
 	return subscribed.SubscriptionID, ev
 }
 
-// Events accepts the next event stream. It fails the test after a minute.
+// Events accepts the next event stream. It fails the test if none arrives within a minute.
 func (n *Net) Events(c *transport.Conn) *Stream {
 	n.TB.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	s, err := c.AcceptUniStream(ctx)
 	n.must(err)
@@ -102,7 +108,7 @@ func (s *Stream) Raw(b []byte) {
 	}
 }
 
-// sender returns the client's direction of the stream.
+// sender returns the write side of the stream.
 func (s *Stream) sender() sender {
 	if s.Bidi != nil {
 		return s.Bidi
@@ -110,9 +116,10 @@ func (s *Stream) sender() sender {
 	return s.Send
 }
 
+// sender is the write side of a bidirectional or unidirectional QUIC stream.
 type sender interface {
 	io.WriteCloser
-	Context() context.Context // ends when the client ends this direction or the broker stops reading
+	Context() context.Context // done when the client closes the write side or the broker stops reading
 }
 
 // Message writes a JSON message.
@@ -134,7 +141,7 @@ func (s *Stream) PublishAcked(id uint64, scope wire.Scope, payloads ...string) {
 	s.Raw(b.Append(nil))
 }
 
-// CloseSend ends the client's direction of the stream.
+// CloseSend closes the write side of the stream.
 func (s *Stream) CloseSend() {
 	s.TB.Helper()
 	if err := s.sender().Close(); err != nil {
@@ -157,7 +164,7 @@ func Bytes(payloads []string) [][]byte {
 	return out
 }
 
-// Frame reads one frame of any kind. It blocks until the frame has come.
+// Frame reads one frame of any kind. It blocks until the frame has arrived.
 func (s *Stream) Frame() (wire.Header, []byte, error) {
 	return wire.ReadFrame(s.Recv, wire.DefaultMaxFrameBytes, nil)
 }
@@ -217,18 +224,18 @@ func (s *Stream) WantStopped(code transport.ApplicationErrorCode) {
 	select {
 	case <-ctx.Done():
 		WantStreamError(s.TB, context.Cause(ctx), code, "stop")
-	case <-time.After(time.Minute):
+	case <-time.After(waitTimeout):
 		s.TB.Fatalf("the stream was not stopped, want code %d", code)
 	}
 }
 
-// WantStreamError fails the test unless err is a stream error with this code from the broker. what
+// WantStreamError fails the test unless err is a stream error that the broker sent with this code. op
 // names the operation in the failure message.
-func WantStreamError(tb testing.TB, err error, code transport.ApplicationErrorCode, what string) {
+func WantStreamError(tb testing.TB, err error, code transport.ApplicationErrorCode, op string) {
 	tb.Helper()
 	var se *quic.StreamError
 	if !errors.As(err, &se) || !se.Remote || se.ErrorCode != quic.StreamErrorCode(code) {
-		tb.Fatalf("%s: got %v, want the broker's error code %d", what, err, code)
+		tb.Fatalf("%s: got %v, want the broker's error code %d", op, err, code)
 	}
 }
 
@@ -241,9 +248,9 @@ func (s *Stream) Batch() (wire.EventBatch, error) {
 	return wire.ParseEventBatch(h.Flags, body, nil)
 }
 
-// WantEvents reads event frames and fails the test unless they have exactly these payloads. If
-// offset is not nil, each frame must have a base offset. The first must be *offset, and WantEvents
-// adds the number of payloads to it.
+// WantEvents reads event frames and fails the test unless they carry exactly the wanted payloads, in
+// order. If offset is not nil, each frame's base offset must equal *offset, which WantEvents then
+// advances past the frame's payloads.
 func (s *Stream) WantEvents(offset *uint64, want ...string) {
 	s.TB.Helper()
 	for next := 0; next < len(want); {
@@ -258,7 +265,7 @@ func (s *Stream) WantEvents(offset *uint64, want ...string) {
 			*offset += uint64(len(b.Payloads))
 		}
 		for _, p := range b.Payloads {
-			if next == len(want) { // the last frame has more events
+			if next == len(want) { // the last frame has more events than wanted
 				s.TB.Fatalf("event %d of %d: got %.40q, want %.40q", next, len(want), p, want[next-1])
 			}
 			if string(p) != want[next] {

@@ -1,5 +1,5 @@
-// Package metrics shows the statistics of a broker to Prometheus. It is a package of its own, so that other
-// programs with a broker, such as the benchmark, compile without the Prometheus client.
+// Package metrics exports a broker's statistics to Prometheus. It is a separate package so that other
+// programs that embed a broker, such as the benchmark, do not depend on the Prometheus client.
 package metrics
 
 import (
@@ -14,8 +14,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// Handler returns the page /metrics, for service.Options. It has a registry of its own. So two brokers in one process do
-// not mix their counters, and libraries cannot add metrics.
+// Handler returns the HTTP handler for /metrics, for use as service.Options.Metrics. Each handler has
+// its own registry, so two brokers in one process do not mix their counters, and libraries cannot add
+// metrics.
 func Handler(s *service.Service) http.Handler {
 	r := prometheus.NewRegistry()
 	r.MustRegister(
@@ -26,16 +27,17 @@ func Handler(s *service.Service) http.Handler {
 	return promhttp.HandlerFor(r, promhttp.HandlerOpts{})
 }
 
-// collector makes metrics of the broker's statistics each time they are requested, so the broker itself does not depend on
-// Prometheus.
+// collector converts the broker's statistics to metrics on every scrape, so the broker itself does not
+// depend on Prometheus.
 //
-// The number of time series is limited. The labels policy, result, reason, role and checkpoint have few values, and tenant
-// has one for each tenant with a stream. No address or stream name is a label.
+// The number of time series is bounded. The labels policy, result, reason, role and checkpoint have few
+// values, and the tenant label has one value per tenant with a stream. Addresses and stream names are
+// never used as labels.
 type collector struct{ s *service.Service }
 
 // Describe implements prometheus.Collector.
 func (c collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range described {
+	for _, d := range allDescs {
 		ch <- d
 	}
 }
@@ -48,6 +50,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	collectConns(ch, c.s.Monitor())
 }
 
+// metric describes one exported metric. It holds no value: values are sent on each scrape.
 type metric struct {
 	desc *prometheus.Desc
 	kind prometheus.ValueType
@@ -58,12 +61,13 @@ const (
 	gauge   = prometheus.GaugeValue
 )
 
-// described are the descriptions of all metrics that newMetric has made.
-var described []*prometheus.Desc
+// allDescs holds the descriptor of every metric created by newMetric.
+var allDescs []*prometheus.Desc
 
+// newMetric declares a metric and registers its descriptor for Describe.
 func newMetric(kind prometheus.ValueType, name, help string, labels ...string) metric {
 	m := metric{prometheus.NewDesc(name, help, labels, nil), kind}
-	described = append(described, m.desc)
+	allDescs = append(allDescs, m.desc)
 	return m
 }
 
@@ -71,8 +75,11 @@ func (m metric) send(ch chan<- prometheus.Metric, v float64, labels ...string) {
 	ch <- prometheus.MustNewConstMetric(m.desc, m.kind, v, labels...)
 }
 
-// A checkpoint is a numbered place where messages can wait or be dropped. Here they are the queues of a subscription: 5 has
-// published messages, and 6 has frames that wait for the writer. A delivery is one message for one subscription.
+// Metrics for subscriptions, publishes and connections.
+//
+// A checkpoint is a numbered place where messages can wait or be dropped. Each subscription has two:
+// checkpoint 5 queues published messages, and checkpoint 6 queues frames for the writer. A delivery is
+// one message for one subscription.
 var (
 	subscribeRequests = newMetric(counter, "felix_subscribe_requests_total", "Subscribe requests by result.", "result")
 	subscribeBytes    = newMetric(counter, "felix_subscribe_bytes_total", "Payload bytes written to subscriptions.")
@@ -101,7 +108,7 @@ var (
 	connRTT      = newMetric(gauge, "felix_conn_rtt_seconds", "Smoothed round trip of the open connection with the longest.", "role")
 	connSent     = newMetric(counter, "felix_conn_packets_sent", "Packets sent, ended connections included.", "role")
 	connReceived = newMetric(counter, "felix_conn_packets_received", "Packets received, ended connections included.", "role")
-	// A gauge, because it can fall: a packet that was taken for lost may still arrive.
+	// A gauge, because it can fall: a packet declared lost may still arrive.
 	connLost      = newMetric(gauge, "felix_conn_packets_lost", "Packets counted as lost, ended connections included.", "role")
 	connBytesOut  = newMetric(counter, "felix_conn_bytes_sent", "Bytes sent, ended connections included.", "role")
 	connBytesIn   = newMetric(counter, "felix_conn_bytes_received", "Bytes received, ended connections included.", "role")
@@ -109,34 +116,34 @@ var (
 	connSendErrs  = newMetric(counter, "felix_conn_send_errors", "Send calls that failed, ended connections included.", "role")
 )
 
-// collectBroker sends the metrics of the subscriptions, of the publishes as a whole, and of the replay rings, which keep
+// collectBroker sends the metrics for subscriptions, publish totals and the replay rings, which keep
 // the newest messages of each stream.
 func collectBroker(ch chan<- prometheus.Metric, st broker.Stats) {
 	subscriptions := 0
-	outsideRings := st.LiveBatches
+	batchesOutsideRings := st.LiveBatches
 	for _, stream := range st.Streams {
 		subscriptions += stream.Subscriptions
-		outsideRings -= int64(stream.RingBatches)
+		batchesOutsideRings -= int64(stream.RingBatches)
 	}
 	subOpen.send(ch, float64(subscriptions))
 	// Stats counts the buffers first and the rings later. A batch that arrives in between is counted only in its ring,
 	// so the difference can be negative.
-	liveBatches.send(ch, float64(max(0, outsideRings)))
+	liveBatches.send(ch, float64(max(0, batchesOutsideRings)))
 	ringBytes.send(ch, float64(st.RingBytes))
 
-	var queued uint64
+	var queuedMsgs uint64
 	var queuedBytes, egressBytes int64
-	var frames int
+	var queuedFrames int
 	for _, sub := range st.Subscriptions {
-		queued += sub.Queued
+		queuedMsgs += sub.Queued
 		queuedBytes += sub.QueuedBytes
 		egressBytes += sub.EgressHeldBytes
-		frames += sub.LaneQueueLen
+		queuedFrames += sub.LaneQueueLen
 	}
-	subQueueLen.send(ch, float64(queued))
+	subQueueLen.send(ch, float64(queuedMsgs))
 	subQueueHeld.send(ch, float64(queuedBytes))
 	subEgressHeld.send(ch, float64(egressBytes))
-	subLaneLen.send(ch, float64(frames))
+	subLaneLen.send(ch, float64(queuedFrames))
 	subHeld.send(ch, float64(st.SubscriberHeld))
 
 	for _, t := range st.Tenants {
@@ -145,7 +152,7 @@ func collectBroker(ch chan<- prometheus.Metric, st broker.Stats) {
 		}
 	}
 	for _, checkpoint := range st.Checkpoints {
-		switch checkpoint.Number { // collectIngress has 3 and 4
+		switch checkpoint.Number { // collectIngress covers checkpoints 3 and 4
 		case 5:
 			subscribeDropped.send(ch, float64(checkpoint.Dropped), checkpoint.Policy)
 		case 6:
@@ -163,33 +170,34 @@ func collectBroker(ch chan<- prometheus.Metric, st broker.Stats) {
 	subscribeBytes.send(ch, float64(st.Flow.BytesOut))
 }
 
-// collectConns sends the metrics of the connections, by role: the side of the connection, which is always "broker" here.
+// collectConns sends the connection metrics. Their role label names the local side of the connection,
+// and is always "broker" here.
 func collectConns(ch chan<- prometheus.Metric, m *transport.Monitor) {
 	type openConns struct {
-		smallestMTU int // 0: not known
-		cwnd        int64
-		longestRTT  float64
+		minMTU int     // 0 if unknown
+		cwnd   int64   // sum of the congestion windows, in bytes
+		maxRTT float64 // in seconds
 	}
 	byRole := map[string]openConns{}
 	for _, conn := range m.Finals() {
 		s := conn.Final
-		if s.Closed { // Finals has the last ended connections too
+		if s.Closed { // Finals also returns recently closed connections
 			continue
 		}
 		open := byRole[s.Role]
-		if s.MTUBytes != nil && (open.smallestMTU == 0 || *s.MTUBytes < open.smallestMTU) {
-			open.smallestMTU = *s.MTUBytes
+		if s.MTUBytes != nil && (open.minMTU == 0 || *s.MTUBytes < open.minMTU) {
+			open.minMTU = *s.MTUBytes
 		}
 		open.cwnd += s.CwndBytes
-		open.longestRTT = max(open.longestRTT, s.RTTSmoothed.Seconds())
+		open.maxRTT = max(open.maxRTT, s.RTTSmoothed.Seconds())
 		byRole[s.Role] = open
 	}
 	for role, open := range byRole {
-		if open.smallestMTU > 0 {
-			connMTU.send(ch, float64(open.smallestMTU), role)
+		if open.minMTU > 0 {
+			connMTU.send(ch, float64(open.minMTU), role)
 		}
 		connCwnd.send(ch, float64(open.cwnd), role)
-		connRTT.send(ch, open.longestRTT, role)
+		connRTT.send(ch, open.maxRTT, role)
 	}
 	for role, t := range m.Totals() {
 		connOpen.send(ch, float64(t.Open), role)

@@ -12,15 +12,17 @@ import (
 	"time"
 )
 
-// admin is the HTTP server that shows the state of the broker: /live, /ready, /metrics and /stats.
+// admin is the HTTP server through which operators monitor the broker. It serves the health checks
+// /live and /ready, Prometheus metrics at /metrics, and JSON statistics at /stats.
 type admin struct {
 	url    string
 	server *http.Server
 	served chan error // receives the result of Serve
 }
 
-// startAdmin starts the HTTP server on addr. The pages have no authentication, so it refuses every
-// address but loopback. The settings check the same, but only here it is known what localhost means.
+// startAdmin starts the HTTP server on addr. The endpoints have no authentication, so only loopback
+// addresses are allowed. Loading the settings also checks this, but only the bound listener shows what
+// a name such as localhost resolves to.
 func startAdmin(ctx context.Context, addr string, h http.Handler, log *slog.Logger) (*admin, error) {
 	var lc net.ListenConfig
 	l, err := lc.Listen(ctx, "tcp", addr)
@@ -33,8 +35,10 @@ func startAdmin(ctx context.Context, addr string, h http.Handler, log *slog.Logg
 	a := &admin{
 		url: "http://" + l.Addr().String(),
 		server: &http.Server{
-			Handler: h, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute,
-			ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn), // for example: too many open files
+			Handler:           h,
+			ReadHeaderTimeout: 5 * time.Second,
+			IdleTimeout:       time.Minute,
+			ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn), // for example: too many open files
 		},
 		served: make(chan error, 1),
 	}
@@ -42,23 +46,23 @@ func startAdmin(ctx context.Context, addr string, h http.Handler, log *slog.Logg
 	return a, nil
 }
 
-// adminGrace is how long stop waits for requests that are being answered.
+// adminGrace is how long stop waits for requests in progress.
 const adminGrace = 2 * time.Second
 
-// stop stops the server. Requests that are being answered may finish, until adminGrace is over or
-// ctx ends.
+// stop shuts the server down. Requests in progress may finish until adminGrace has elapsed or ctx is
+// done.
 func (a *admin) stop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, adminGrace)
 	defer cancel()
-	_ = a.server.Shutdown(ctx) // Close ends the connections that remain
+	_ = a.server.Shutdown(ctx) // on a timeout, Close below ends the remaining connections
 	err := a.server.Close()
-	if failure := <-a.served; !errors.Is(failure, http.ErrServerClosed) {
-		err = errors.Join(err, failure)
+	if serveErr := <-a.served; !errors.Is(serveErr, http.ErrServerClosed) {
+		err = errors.Join(err, serveErr)
 	}
 	return err
 }
 
-// handler returns the pages of the admin server.
+// handler returns the routes of the admin server.
 func (s *Service) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /live", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
@@ -70,6 +74,7 @@ func (s *Service) handler() http.Handler {
 	return mux
 }
 
+// serveReady answers 200 while the broker accepts connections, and 503 otherwise.
 func (s *Service) serveReady(w http.ResponseWriter, _ *http.Request) {
 	if !s.ready.Load() {
 		writeText(w, http.StatusServiceUnavailable, "not accepting connections")
@@ -78,14 +83,14 @@ func (s *Service) serveReady(w http.ResponseWriter, _ *http.Request) {
 	writeText(w, http.StatusOK, "ok")
 }
 
-// serveStats sends the statistics as JSON. With the parameter gc it collects garbage first, so that
-// the heap size shows only memory in use. net/http/pprof has the same parameter.
+// serveStats sends the statistics as JSON. With the query parameter gc, as in net/http/pprof, it first
+// runs the garbage collector, so that the heap size reflects only live memory.
 func (s *Service) serveStats(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Has("gc") {
 		runtime.GC()
 		runtime.GC() // a sync.Pool keeps its content through the first collection
 	}
-	// Everything is encoded before the first byte is sent, so that an error still gets its status.
+	// Encode before writing anything, so that a failure can still be reported with an error status.
 	data, err := json.Marshal(s.Document())
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)

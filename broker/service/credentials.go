@@ -14,20 +14,20 @@ import (
 	"felix/internal/transport"
 )
 
-// credentials are the broker's certificate and the public keys that the tokens of the tenants are
-// checked with. Reload replaces them as a whole.
+// credentials holds the broker's TLS certificate and the public keys that verify the tenants' tokens.
+// Reload replaces the whole set atomically.
 type credentials struct {
-	certPEM []byte            // what clients must trust
-	tls     *tls.Config       // with the certificate and its private key
-	leaf    *x509.Certificate // the same certificate, parsed
-	keyring *broker.Keyring   // the public keys
+	certPEM []byte            // the certificate that clients must trust
+	tls     *tls.Config       // server configuration with the certificate and its private key
+	leaf    *x509.Certificate // the parsed certificate
+	keyring *broker.Keyring   // the tenants' public keys
 	hasKeys bool              // at least one tenant has keys
 
-	warnOnce sync.Once // limits the warning of tlsConfig
+	warnOnce sync.Once // logs an out-of-date certificate once, not on every handshake
 }
 
-// loadCredentials reads and checks the certificate and the keys, from the options and from the files
-// that the settings name. An error about a file names it.
+// loadCredentials loads and validates the certificate and the public keys, taking them from the options
+// or from the configured files. If a file is at fault, the error names the file.
 func (o *Options) loadCredentials() (*credentials, error) {
 	certPEM, keyPEM, err := o.loadCertificate()
 	if err != nil {
@@ -35,11 +35,11 @@ func (o *Options) loadCredentials() (*credentials, error) {
 	}
 	c := &credentials{certPEM: certPEM}
 	if c.tls, err = transport.ServerTLS(certPEM, keyPEM); err != nil {
-		what := err.Error()
+		msg := err.Error()
 		if o.Broker.TLSCert != "" {
-			what = fmt.Sprintf("tls_cert %s, tls_key %s: %v", o.Broker.TLSCert, o.Broker.TLSKey, err)
+			msg = fmt.Sprintf("tls_cert %s, tls_key %s: %v", o.Broker.TLSCert, o.Broker.TLSKey, err)
 		}
-		return nil, &settings.Error{What: what, Hint: "tls_cert and tls_key must be PEM files that belong together"}
+		return nil, &settings.Error{What: msg, Hint: "tls_cert and tls_key must be PEM files that belong together"}
 	}
 	if c.leaf, err = x509.ParseCertificate(c.tls.Certificates[0].Certificate[0]); err != nil {
 		return nil, fmt.Errorf("server certificate: %w", err)
@@ -53,8 +53,8 @@ func (o *Options) loadCredentials() (*credentials, error) {
 	return c, err
 }
 
-// loadCertificate returns the certificate and key from the options, or from the files that the
-// settings name. Options.resolve has made a certificate if neither was given.
+// loadCertificate returns the certificate and key from the options, or else from the files tls_cert and
+// tls_key. If the user gave neither, Options.resolve has already generated a certificate.
 func (o *Options) loadCertificate() (certPEM, keyPEM []byte, err error) {
 	s := o.Broker
 	if len(o.CertPEM) > 0 {
@@ -73,13 +73,13 @@ func (o *Options) loadCertificate() (certPEM, keyPEM []byte, err error) {
 	return certPEM, keyPEM, nil
 }
 
-// loadKeys returns the public keys of each tenant as a JWKS document, from the options and from the
-// files of auth_jwks.
+// loadKeys returns each tenant's public keys as a JWKS (JSON Web Key Set) document. It merges
+// Options.JWKS with the files listed in the auth_jwks setting.
 func (o *Options) loadKeys() (map[string][]byte, error) {
 	jwks := make(map[string][]byte, len(o.JWKS)+len(o.Broker.AuthJWKS))
 	maps.Copy(jwks, o.JWKS)
 	for tenant, file := range o.Broker.AuthJWKS {
-		if _, twice := jwks[tenant]; twice {
+		if _, duplicate := jwks[tenant]; duplicate {
 			return nil, &settings.Error{What: fmt.Sprintf("auth_jwks has keys for tenant %s, but --dev makes its own", tenant),
 				Hint: "leave the tenant out of auth_jwks (FELIX_AUTH_JWKS), or leave out --dev"}
 		}
@@ -87,7 +87,7 @@ func (o *Options) loadKeys() (map[string][]byte, error) {
 		if err != nil {
 			return nil, fileError("auth_jwks", err)
 		}
-		// Checked for each file alone, so that the error can name it.
+		// Validate each file separately, so that the error can name the file.
 		if _, err := broker.NewKeyring(map[string][]byte{tenant: doc}); err != nil {
 			return nil, &settings.Error{What: fmt.Sprintf("auth_jwks %s: %v", file, err),
 				Hint: "give auth_jwks a JWKS document with Ed25519 keys (kty OKP)"}
@@ -97,13 +97,13 @@ func (o *Options) loadKeys() (map[string][]byte, error) {
 	return jwks, nil
 }
 
-// fileError returns the error for a file that the setting key names.
-func fileError(key string, err error) error {
-	return &settings.Error{Err: err, What: fmt.Sprintf("%s: %v", key, err),
-		Hint: key + " must name a file that this process can read"}
+// fileError wraps a failure to read the file named by a setting, for example "tls_cert".
+func fileError(setting string, err error) error {
+	return &settings.Error{Err: err, What: fmt.Sprintf("%s: %v", setting, err),
+		Hint: setting + " must name a file that this process can read"}
 }
 
-// dateProblem returns why the certificate is not valid at the time now, or "" if it is valid.
+// dateProblem returns a message if the certificate has expired or is not yet valid, and "" otherwise.
 func (c *credentials) dateProblem(now time.Time) string {
 	switch {
 	case now.After(c.leaf.NotAfter):
@@ -132,10 +132,11 @@ func (s *Service) tlsConfig() *tls.Config {
 	return conf
 }
 
-// Reload reads the files of tls_cert, tls_key and auth_jwks again. New connections use the new
-// content, open connections keep the old keys. Reload returns the names of those settings that are
-// set, or nil if there is nothing to reload. If one file is invalid, the error names it, and
-// nothing changes.
+// Reload rereads the files named by the settings tls_cert, tls_key and auth_jwks. New connections use
+// the new credentials; open connections keep the old keys.
+//
+// Reload returns the names of the settings it reloaded, or nil if none of them is set. If any file is
+// invalid, the error names the file and nothing changes.
 func (s *Service) Reload() (reloaded []string, err error) {
 	b := s.opts.Broker
 	if b.TLSCert != "" {
@@ -147,13 +148,13 @@ func (s *Service) Reload() (reloaded []string, err error) {
 	if len(reloaded) == 0 {
 		return nil, nil
 	}
-	s.reload.Lock()
-	defer s.reload.Unlock()
+	s.reloadMu.Lock()
+	defer s.reloadMu.Unlock()
 	next, err := s.opts.loadCredentials()
 	if err != nil {
 		return nil, err
 	}
-	if b.TLSCert != "" { // a certificate without a file cannot be renewed, so it does not stop the reload
+	if b.TLSCert != "" { // an in-memory certificate cannot be renewed, so its expiry must not block the reload
 		if problem := next.dateProblem(time.Now()); problem != "" {
 			return nil, fmt.Errorf("tls_cert %s: %s", b.TLSCert, problem)
 		}

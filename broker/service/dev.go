@@ -24,9 +24,10 @@ import (
 	"felix/internal/wire"
 )
 
-// Dev is the result of --dev: a directory with the credentials of a development broker.
+// Dev describes the throwaway credentials that brokerd --dev generates, so that a developer can run and
+// benchmark a broker without setting up certificates or tokens.
 type Dev struct {
-	Dir    string     // absolute path
+	Dir    string     // absolute path of the directory that holds the credentials
 	Stream wire.Scope // the stream that Command measures
 }
 
@@ -38,12 +39,12 @@ const (
 	developmentKeyID = "felix-dev"
 )
 
-// newDev makes credentials for every tenant that has a stream or cache. It writes them to dir,
-// which it creates if necessary, and sets them in o. It replaces files of an earlier --dev, but
-// refuses a directory where another file has the name of one of them.
+// newDev generates credentials for every tenant that has a stream or cache, writes them to dir and
+// stores them in o. It creates dir if necessary. It overwrites files left by an earlier --dev, but
+// fails rather than overwrite any other file.
 //
-// cert.pem and jwks.json are public. Only the owner can read key.pem and the tokens. The file token
-// is for the tenant of the first stream, and token-TENANT for each other tenant.
+// cert.pem and jwks.json are world-readable; key.pem and the tokens are readable only by the owner. The
+// token of the first stream's tenant is written to "token", and each other token to "token-TENANT".
 func newDev(dir string, o *Options) (*Dev, error) {
 	scopes, err := parseScopes(slices.Concat(o.Broker.Streams, o.Broker.Caches))
 	if err != nil {
@@ -64,7 +65,7 @@ func newDev(dir string, o *Options) (*Dev, error) {
 	if err != nil {
 		return nil, err
 	}
-	first := scopes[0].Tenant // there is one, because NewDevCredentials fails without scopes
+	firstTenant := scopes[0].Tenant // scopes is not empty, or NewDevCredentials would have failed
 	type file struct {
 		name string
 		mode fs.FileMode
@@ -73,11 +74,11 @@ func newDev(dir string, o *Options) (*Dev, error) {
 	files := []file{
 		{"key.pem", 0o600, keyPEM},
 		{"cert.pem", 0o644, certPEM},
-		{"jwks.json", 0o644, append(creds.JWKS[first], '\n')},
+		{"jwks.json", 0o644, append(creds.JWKS[firstTenant], '\n')},
 	}
 	for tenant, token := range creds.Tokens {
 		name := "token"
-		if tenant != first {
+		if tenant != firstTenant {
 			name = "token-" + tenant
 		}
 		files = append(files, file{name, 0o600, []byte(token + "\n")})
@@ -96,8 +97,8 @@ func newDev(dir string, o *Options) (*Dev, error) {
 	return &Dev{Dir: dir, Stream: scopes[0]}, nil
 }
 
-// refuseForeignFile returns an error if dir has a file of this name that --dev did not make.
-// Overwriting a user's own key or token would destroy it.
+// refuseForeignFile returns an error if the named file exists in dir and was not written by --dev. This
+// protects a user's own key or token from being overwritten.
 func refuseForeignFile(dir, name string) error {
 	path := filepath.Join(dir, name)
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
@@ -114,7 +115,7 @@ func refuseForeignFile(dir, name string) error {
 	return nil
 }
 
-// madeByDev reports whether the data of a file in dir looks like what --dev writes under this name.
+// madeByDev reports whether data, the content of the named file in dir, looks like the output of --dev.
 func madeByDev(dir, name string, data []byte) bool {
 	switch name {
 	case "cert.pem":
@@ -124,19 +125,20 @@ func madeByDev(dir, name string, data []byte) bool {
 		}
 		cert, err := x509.ParseCertificate(block.Bytes)
 		return err == nil && cert.Subject.CommonName == developmentName
-	case "key.pem": // it must belong to the certificate, which is checked too
+	case "key.pem": // the key must match cert.pem, which is checked separately
 		_, err := tls.LoadX509KeyPair(filepath.Join(dir, "cert.pem"), filepath.Join(dir, name))
 		return err == nil
 	case "jwks.json":
 		return bytes.Contains(data, []byte(`"`+developmentKeyID+`"`))
 	}
-	header, _, _ := bytes.Cut(data, []byte(".")) // of a token
+	// Any other file is a token: a JWT, whose header names the signing key.
+	header, _, _ := bytes.Cut(data, []byte("."))
 	text, err := base64.RawURLEncoding.DecodeString(string(header))
 	return err == nil && bytes.Contains(text, []byte(`"`+developmentKeyID+`"`))
 }
 
-// writeFile writes the data to a temporary file and renames that to name. So nobody ever reads half
-// a file, or one with the wrong permissions.
+// writeFile replaces the named file atomically, by writing a temporary file and renaming it. Readers
+// never see a partial file or the wrong permissions.
 func writeFile(name string, data []byte, mode fs.FileMode) error {
 	f, err := os.CreateTemp(filepath.Dir(name), ".new-*") // made with mode 0600
 	if err != nil {
@@ -151,20 +153,21 @@ func writeFile(name string, data []byte, mode fs.FileMode) error {
 	return os.Rename(f.Name(), name)
 }
 
+// devError adds a hint for the user to a file system error.
 func devError(err error) error {
 	return &settings.Error{Err: err, What: fmt.Sprintf("--dev: %v", err),
 		Hint: "name a directory that can be created and written to"}
 }
 
-// DevCredentials are the public key and the tokens of a key pair for development. A token permits
-// everything on the streams and caches of its tenant.
+// DevCredentials holds the public key and the tokens of a development key pair. Each token grants full
+// access to its tenant's streams and caches.
 type DevCredentials struct {
-	JWKS   map[string][]byte // by tenant, for Options.JWKS; all have the same document
+	JWKS   map[string][]byte // by tenant, for Options.JWKS; all tenants share one key
 	Tokens map[string]string // by tenant
 }
 
-// NewDevCredentials makes a key pair, and a token for every tenant in scopes. The tokens are valid
-// from now, for ttl. The private key is thrown away, so nobody can make further tokens with it.
+// NewDevCredentials generates a key pair and signs a token for every tenant in scopes. The tokens are
+// valid until now+ttl. The private key is discarded, so no further tokens can be signed.
 func NewDevCredentials(now time.Time, ttl time.Duration, scopes ...wire.Scope) (*DevCredentials, error) {
 	if len(scopes) == 0 {
 		return nil, errors.New("development credentials: no tenant")

@@ -13,47 +13,53 @@ import (
 	"felix/internal/transport"
 )
 
-// Document is the JSON document that /stats returns.
+// Document is a snapshot of a running broker: its counters, connections, settings and resource use. The
+// admin server returns it as JSON at /stats.
 type Document struct {
 	At     time.Time    `json:"at"`
 	Broker broker.Stats `json:"broker"`
-	// Conns are the newest statistics of the open connections and of the last ones that have ended.
+	// Conns holds the latest statistics of the open and the most recently closed connections.
 	Conns []transport.ConnStats `json:"conns"`
-	// ConnsForgotten counts the ended connections that are missing in Conns.
+	// ConnsForgotten counts the older closed connections that Conns no longer includes.
 	ConnsForgotten uint64                       `json:"conns_forgotten"`
 	Socket         transport.SocketInfo         `json:"socket"`
 	Config         map[string]settings.Document `json:"config"`
-	// Memory has the limits that decide how much memory the broker may use now. MemorySum is the
-	// memory limit that follows from them, in bytes.
-	Memory    MemoryUse `json:"memory"`
-	MemorySum int64     `json:"memory_sum_bytes"`
-	Process   Process   `json:"process"`
+	// Memory holds the limits that determine how much memory the broker may currently use.
+	Memory MemoryUse `json:"memory"`
+	// MemorySum is the resulting memory limit for the process, in bytes.
+	MemorySum int64   `json:"memory_sum_bytes"`
+	Process   Process `json:"process"`
 	// Machine identifies the kernel that the broker runs on; see the function Machine.
 	Machine string `json:"machine"`
 }
 
-// Document returns the document for /stats.
+// Document returns a snapshot of the broker's current state.
 func (s *Service) Document() Document {
 	s.mu.Lock()
-	l := s.listener
+	listener := s.listener
 	s.mu.Unlock()
 	d := Document{
-		At: time.Now(), Broker: s.broker.Stats(),
-		Conns: []transport.ConnStats{}, ConnsForgotten: s.monitor.Forgotten(), // an empty list is not null in JSON
-		Config: s.opts.Config, Memory: s.memoryInUse(l), Process: processNow(), Machine: Machine(),
+		At:             time.Now(),
+		Broker:         s.broker.Stats(),
+		Conns:          []transport.ConnStats{}, // not nil, so that JSON shows [] rather than null
+		ConnsForgotten: s.monitor.Forgotten(),
+		Config:         s.opts.Config,
+		Memory:         s.memoryInUse(listener),
+		Process:        processNow(),
+		Machine:        Machine(),
 	}
 	d.MemorySum = d.Memory.Sum()
 	for _, t := range s.monitor.Finals() {
 		d.Conns = append(d.Conns, t.Final)
 	}
-	if l != nil { // nil before Start
-		d.Socket = l.SocketInfo()
+	if listener != nil { // nil before Start
+		d.Socket = listener.SocketInfo()
 	}
 	return d
 }
 
-// Process shows what the process uses. Times and counts are sums since it began. A pointer is nil if
-// the system does not tell the value.
+// Process describes the resource use of the broker's process. Times and event counts are cumulative
+// since the process started. A pointer field is nil if the operating system does not report the value.
 type Process struct {
 	Pid                 int    `json:"pid"`
 	UserNs              *int64 `json:"user_ns"`
@@ -64,7 +70,7 @@ type Process struct {
 	GCCycles            uint32 `json:"gc_cycles"`
 	GCPauseNs           uint64 `json:"gc_pause_ns"`
 	Allocs              uint64 `json:"allocs"`        // allocated objects, freed ones included
-	AllocBytes          uint64 `json:"alloc_bytes"`   // freed ones included
+	AllocBytes          uint64 `json:"alloc_bytes"`   // allocated bytes, freed ones included
 	HeapBytes           uint64 `json:"heap_bytes"`    // in use, or not collected yet
 	MutexWaitNs         int64  `json:"mutex_wait_ns"` // sum over all goroutines
 	MemoryLimitBytes    int64  `json:"memory_limit_bytes"`
@@ -72,18 +78,19 @@ type Process struct {
 	GOMAXPROCS          int    `json:"gomaxprocs"`
 }
 
+// processNow returns the current resource use of this process.
 func processNow() Process {
 	var m runtime.MemStats
-	// Stops all goroutines for some 20 us. That is harmless, because /stats is seldom read.
+	// ReadMemStats stops the world for about 20 us, which is harmless because /stats is seldom read.
 	runtime.ReadMemStats(&m)
-	used := host.ReadUsage()
+	usage := host.ReadUsage()
 	return Process{
 		Pid: os.Getpid(), Goroutines: runtime.NumGoroutine(), GOMAXPROCS: runtime.GOMAXPROCS(0),
-		UserNs: used.UserNs, SystemNs: used.SystemNs, MaxRSSBytes: used.MaxRSSBytes,
-		VoluntarySwitches: used.VoluntarySwitches, InvoluntarySwitches: used.InvoluntarySwitches,
+		UserNs: usage.UserNs, SystemNs: usage.SystemNs, MaxRSSBytes: usage.MaxRSSBytes,
+		VoluntarySwitches: usage.VoluntarySwitches, InvoluntarySwitches: usage.InvoluntarySwitches,
 		GCCycles: m.NumGC, GCPauseNs: m.PauseTotalNs,
 		Allocs: m.Mallocs, AllocBytes: m.TotalAlloc, HeapBytes: m.HeapAlloc,
-		MutexWaitNs:      used.MutexWaitNs,
+		MutexWaitNs:      usage.MutexWaitNs,
 		MemoryLimitBytes: debug.SetMemoryLimit(-1), // -1 only reads the limit
 	}
 }

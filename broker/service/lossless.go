@@ -2,12 +2,14 @@ package service
 
 import "felix/internal/settings"
 
-// NotLossless is the warning for settings of which AlmostLossless is true.
+// NotLossless is the warning to show when AlmostLossless reports true.
 const NotLossless = "not lossless: unacked publishes can be dropped at checkpoint 4; set pub_ingress_wait"
 
-// AlmostLossless reports whether a broker blocks at every subscriber queue but still drops unacked
-// publishes that find no room at checkpoint 3 or 4. Such messages are lost before they reach a
-// queue, so blocking there cannot save them.
+// AlmostLossless reports whether the settings look lossless but are not: both subscriber queues block
+// when full, yet publishes sent without acks are still dropped when the broker's ingress is full
+// (checkpoints 3 and 4 in docs/backpressure.md). Such messages are lost before they reach a subscriber
+// queue, so the blocking policy cannot save them.
 func AlmostLossless(b *settings.Broker) bool {
-	return b.SubscriberQueuePolicy == "block" && b.SubscriberLanePolicy == "block" && !b.PubIngressWait
+	subscriberQueuesBlock := b.SubscriberQueuePolicy == "block" && b.SubscriberLanePolicy == "block"
+	return subscriberQueuesBlock && !b.PubIngressWait
 }

@@ -9,38 +9,39 @@ import (
 	"felix/internal/transport"
 )
 
-// MemoryUse has the limits for the memory that the broker may use with its present clients, in
-// bytes. It does not tell how much is in use now.
+// MemoryUse is the broker's memory budget: the configured limits and the current client counts from
+// which Sum derives a memory limit for the process. It describes how much memory the broker may use,
+// not how much is in use. All sizes are in bytes.
 type MemoryUse struct {
-	RingBytes        int64 `json:"ring_bytes"`         // messages that the streams keep for replay
-	IngressBytes     int64 `json:"ingress_bytes"`      // publishes that are not passed on yet, of all connections
-	ConnIngressBytes int64 `json:"conn_ingress_bytes"` // the same, of each connection
+	RingBytes        int64 `json:"ring_bytes"`         // messages kept for replay, over all streams
+	IngressBytes     int64 `json:"ingress_bytes"`      // publishes not yet fanned out, over all connections
+	ConnIngressBytes int64 `json:"conn_ingress_bytes"` // publishes not yet fanned out, per connection
 
 	Subscriptions       int   `json:"subscriptions"`
-	SubscriberQueueSize int64 `json:"subscriber_queue_bytes"`  // in the queue of each subscription
+	SubscriberQueueSize int64 `json:"subscriber_queue_bytes"`  // queued messages, per subscription
 	Subscribers         int   `json:"subscribers"`             // connections that have subscriptions
-	SubscriberEgress    int64 `json:"subscriber_egress_bytes"` // from there to QUIC, of each such connection
-	SubscriberTotal     int64 `json:"subscriber_total_bytes"`  // both of these, of all subscriptions together
+	SubscriberEgress    int64 `json:"subscriber_egress_bytes"` // between the queues and QUIC, per subscriber connection
+	SubscriberTotal     int64 `json:"subscriber_total_bytes"`  // queue and egress bytes, over all subscriptions
 
 	Connections     int   `json:"connections"`
-	ReceiveWindow   int64 `json:"receive_window_bytes"` // unread data, of each connection with a client stream
-	UnfinishedBytes int64 `json:"unfinished_bytes"`     // frames that are being read, of all connections
+	ReceiveWindow   int64 `json:"receive_window_bytes"` // unread data, per connection with a client stream
+	UnfinishedBytes int64 `json:"unfinished_bytes"`     // partly read frames, over all connections
 	CacheBytes      int64 `json:"cache_bytes"`
 
-	// The memory for each connection, stream, handshake and subscription besides these limits.
-	ConnBytes         int64 `json:"conn_bytes"`
-	Streams           int   `json:"client_streams"` // streams that clients have opened
-	StreamBytes       int64 `json:"client_stream_bytes"`
-	Handshakes        int   `json:"handshakes"` // handshakes in progress
-	HandshakeBytes    int64 `json:"handshake_bytes"`
-	SubscriptionBytes int64 `json:"subscription_bytes"`
+	// Fixed overheads, and the counts that they are multiplied by.
+	ConnBytes         int64 `json:"conn_bytes"`          // per connection
+	Streams           int   `json:"client_streams"`      // QUIC streams opened by clients
+	StreamBytes       int64 `json:"client_stream_bytes"` // per client stream
+	Handshakes        int   `json:"handshakes"`          // handshakes in progress
+	HandshakeBytes    int64 `json:"handshake_bytes"`     // per handshake
+	SubscriptionBytes int64 `json:"subscription_bytes"`  // per subscription
 }
 
 const (
-	// memoryBase is what a broker without clients and messages needs.
+	// memoryBase is the memory needed by a broker with no clients and no messages.
 	memoryBase = 96 << 20
 
-	// These were measured and rounded up.
+	// Overhead per connection, client stream, handshake and subscription, measured and rounded up.
 	connBytes         = 256 << 10 // goroutines, keys, packets that are being sent or received
 	streamBytes       = 128 << 10 // read buffers, a small frame, replies
 	handshakeBytes    = 128 << 10
@@ -57,22 +58,22 @@ func (m MemoryUse) Sum() int64 {
 	return memoryBase + messages + windows + clients
 }
 
-// ingress returns the most bytes that publishes can hold before they are passed on.
+// ingress returns the maximum number of bytes held by publishes that are not yet fanned out.
 func (m MemoryUse) ingress() int64 {
 	if m.Connections == 0 {
-		return 0 // nobody can use UnfinishedBytes, a limit that does not depend on the connections
+		return 0 // UnfinishedBytes is a fixed limit, but only connections can use it
 	}
 	return m.UnfinishedBytes + min(m.IngressBytes, int64(m.Connections)*m.ConnIngressBytes)
 }
 
-// Egress returns the most bytes that all subscriptions together can hold: the sum of their own
-// limits, or the common limit if that is less.
+// Egress returns the maximum number of bytes that all subscriptions together can hold: the sum of the
+// individual limits, capped at SubscriberTotal.
 func (m MemoryUse) Egress() int64 {
-	own := int64(m.Subscriptions)*m.SubscriberQueueSize + int64(m.Subscribers)*m.SubscriberEgress
-	return min(own, m.SubscriberTotal)
+	individual := int64(m.Subscriptions)*m.SubscriberQueueSize + int64(m.Subscribers)*m.SubscriberEgress
+	return min(individual, m.SubscriberTotal)
 }
 
-// String tells the memory limit of a broker without clients, and by how much clients raise it.
+// String describes the memory limit of a broker without clients, and how much each client adds.
 func (m MemoryUse) String() string {
 	const mib = 1 << 20
 	return fmt.Sprintf("memory limit %d MiB"+
@@ -87,7 +88,7 @@ func (m MemoryUse) String() string {
 		m.UnfinishedBytes/mib)
 }
 
-// Memory returns the memory use of a broker without clients.
+// Memory returns the memory budget of a broker without clients.
 func (s *Service) Memory() MemoryUse {
 	c := s.broker.Config()
 	return MemoryUse{
@@ -107,7 +108,7 @@ func (s *Service) Memory() MemoryUse {
 	}
 }
 
-// memoryInUse returns the memory use with the present clients. l is nil before Start.
+// memoryInUse returns the memory budget for the current clients. The listener is nil before Start.
 func (s *Service) memoryInUse(l *transport.Listener) MemoryUse {
 	m, st := s.Memory(), s.broker.Stats()
 	m.Connections, m.Subscribers, m.Streams = st.Connections, st.Subscribers, st.ClientStreams
@@ -120,18 +121,18 @@ func (s *Service) memoryInUse(l *transport.Listener) MemoryUse {
 	return m
 }
 
-// memoryEvery is how often the memory limit is adapted. Until then it may be too low. That costs
-// some garbage collection, but never makes an allocation fail.
-const memoryEvery = time.Second
+// memoryLimitInterval is how often the memory limit is recomputed. Between updates the limit may be too
+// low, which costs extra garbage collection but never makes an allocation fail.
+const memoryLimitInterval = time.Second
 
-// startMemoryLimit sets the memory limit of the Go process to the result of limit, and again every
-// memoryEvery. restore ends this and sets the former limit.
+// startMemoryLimit sets the Go runtime's memory limit to limit(), immediately and then every
+// memoryLimitInterval. Calling restore stops the updates and restores the previous limit.
 func startMemoryLimit(limit func() int64) (restore func()) {
-	former := debug.SetMemoryLimit(limit())
+	previous := debug.SetMemoryLimit(limit())
 	quit := make(chan struct{})
-	var adapting sync.WaitGroup
-	adapting.Go(func() {
-		tick := time.Tick(memoryEvery)
+	var updater sync.WaitGroup
+	updater.Go(func() {
+		tick := time.Tick(memoryLimitInterval)
 		for {
 			select {
 			case <-tick:
@@ -143,7 +144,7 @@ func startMemoryLimit(limit func() int64) (restore func()) {
 	})
 	return func() {
 		close(quit)
-		adapting.Wait()
-		debug.SetMemoryLimit(former)
+		updater.Wait()
+		debug.SetMemoryLimit(previous)
 	}
 }

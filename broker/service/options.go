@@ -1,6 +1,7 @@
-// Package service runs a broker as a process needs it: with settings, certificate, keys, listener,
-// connection statistics, admin HTTP and an orderly stop. It installs no signal handler and reads
-// its settings only from the caller, so one program can run several brokers.
+// Package service wraps a broker in everything that a server process needs: settings, a certificate,
+// public keys, a listener, connection statistics, an admin HTTP server and graceful shutdown. It
+// installs no signal handlers and takes its settings only from the caller, so one program can run
+// several brokers.
 package service
 
 import (
@@ -17,41 +18,41 @@ import (
 	"felix/internal/wire"
 )
 
-// Options are the settings of a Service. The zero value uses every default and a new development
-// certificate. It has no keys, so the broker refuses every client.
+// Options configures a Service. The zero value uses the default settings and a newly generated
+// development certificate, but has no public keys, so the broker refuses every client.
 type Options struct {
 	// Broker and Transport are settings as loaded by settings.LoadAll. If nil, the defaults apply.
 	Broker    *settings.Broker
 	Transport *settings.Transport
-	// Config is what /stats shows under "config": the Sections that the same settings.LoadAll has
-	// returned. They have no secrets. If nil, /stats shows null.
+	// Config is shown under "config" in /stats. Pass the Sections returned by the settings.LoadAll call
+	// that loaded Broker and Transport; they contain no secrets. If nil, /stats shows null.
 	Config map[string]settings.Document
 
-	// CertPEM and KeyPEM are used instead of the files tls_cert and tls_key. If neither they nor
-	// the files are set, a development certificate is made.
+	// CertPEM and KeyPEM are an alternative to the files named by the settings tls_cert and tls_key. If
+	// no certificate is given either way, a development certificate is generated.
 	CertPEM, KeyPEM []byte
-	// JWKS has the public keys by tenant, in addition to the files of auth_jwks. A tenant that is
-	// in both is an error.
+	// JWKS maps tenants to their public keys, as JSON Web Key Sets. It adds to the files named by the
+	// setting auth_jwks. It is an error for a tenant to appear in both.
 	JWKS map[string][]byte
 
-	// Metrics makes the handler of /metrics. If nil, the admin HTTP has no such page.
+	// Metrics creates the handler for /metrics. If nil, the admin server does not serve /metrics.
 	Metrics func(*Service) http.Handler
 
-	// LimitMemory sets the memory limit of the whole Go process to MemoryUse.Sum, and adapts it
-	// when clients come and go. If GOMEMLIMIT is set, LimitMemory does nothing. Use it only in
-	// processes that run one broker and nothing else.
+	// LimitMemory sets the memory limit of the whole Go process to MemoryUse.Sum, and updates the limit
+	// as clients come and go. It has no effect if GOMEMLIMIT is set. Use it only in processes that run
+	// one broker and nothing else.
 	LimitMemory bool
 
 	// ListenPacket replaces the UDP socket; see transport.Config.
 	ListenPacket func(network, addr string) (net.PacketConn, error)
-	// Trace receives the times of single batches; see broker.Config.
+	// Trace receives timestamps for individual batches; see broker.Config.
 	Trace broker.Trace
 	// Logger receives the messages of the broker and of its listener. If nil, nothing is logged.
 	Logger *slog.Logger
 }
 
-// resolve returns the options with defaults for nil settings, and with a development certificate if
-// there is no other.
+// resolve returns a copy of o with defaults filled in. It generates a development certificate if no
+// certificate is configured.
 func (o Options) resolve() (Options, error) {
 	if o.Broker == nil {
 		o.Broker = new(settings.Broker)
@@ -132,22 +133,22 @@ func brokerConfig(s *settings.Broker) (broker.Config, error) {
 }
 
 func parseScopes(texts []string) ([]wire.Scope, error) {
-	var out []wire.Scope
+	var scopes []wire.Scope
 	for _, t := range texts {
 		s, err := wire.ParseScope(t)
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, s)
+		scopes = append(scopes, s)
 	}
-	return out, nil
+	return scopes, nil
 }
 
 // TransportConfig converts settings to a transport.Config, for a broker or a client. The caller
 // adds Monitor, Role and Logger. With the setting "sockets: shared", all connections that are
 // dialled with the result, or with copies of it, share one socket.
 func TransportConfig(s *settings.Transport) transport.Config {
-	// Loading the settings has checked these names, so ParseOffload cannot fail.
+	// These values were validated when the settings were loaded, so ParseOffload cannot fail.
 	gso, _ := transport.ParseOffload(s.GSO)
 	gro, _ := transport.ParseOffload(s.GRO)
 	merge, _ := transport.ParseOffload(s.GSOMerge)
@@ -176,8 +177,8 @@ func TransportConfig(s *settings.Transport) transport.Config {
 
 func milliseconds(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 
-// zeroIsNone converts a setting in which 0 means none. In broker.Config and transport.Config, 0
-// means the default, and -1 means none.
+// zeroIsNone translates between two conventions for "none" (no delay, no timeout). The settings use 0.
+// broker.Config and transport.Config use -1, because there 0 selects the default.
 func zeroIsNone[T int | time.Duration](v T) T {
 	if v == 0 {
 		return -1

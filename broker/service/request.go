@@ -7,24 +7,25 @@ import (
 	"felix/internal/settings"
 )
 
-// Request has the settings from a command line. Empty fields change nothing.
+// Request holds the broker settings given on a command line. Its Options method combines them with the
+// other sources of settings. An empty field overrides nothing.
 type Request struct {
-	Config          string   // YAML file; if empty, the file that FELIX_BROKER_CONFIG names
+	Config          string   // path of a YAML file; if empty, $FELIX_BROKER_CONFIG is used
 	Environ         []string // environment variables in the form of os.Environ
-	Sets            []string // key=value
-	QUICBind        string
-	MetricsBind     string
-	Streams, Caches []string // they replace the streams and caches from the file and the environment
-	// Dev is a directory for new development credentials. If it is empty, none are made.
+	Sets            []string // individual settings, each as key=value
+	QUICBind        string   // UDP host:port on which the broker listens
+	MetricsBind     string   // TCP host:port of the admin HTTP server
+	Streams, Caches []string // if set, replace the lists from the file and the environment
+	// Dev is the directory in which to generate development credentials. If empty, none are generated.
 	Dev string
 }
 
-// DefaultDevStream is the stream that a broker with Request.Dev gets if no other is set.
+// DefaultDevStream is the stream that is registered if Request.Dev is set and no stream is configured.
 const DefaultDevStream = "t1/default/latency"
 
-// Options combines the settings from defaults, file, environment and command line. With Dev it also
-// makes and writes the credentials; otherwise the *Dev is nil. An error that the user can correct
-// is a *settings.Error.
+// Options merges the defaults, the YAML file, the environment and the command line, in increasing order
+// of precedence. If r.Dev is set, Options also generates and writes development credentials; otherwise
+// the returned *Dev is nil. An error that the user can correct is a *settings.Error.
 func (r Request) Options() (Options, *Dev, error) {
 	layers, err := settings.LayersFor(r.Config, r.Environ)
 	if err != nil {
@@ -33,18 +34,19 @@ func (r Request) Options() (Options, *Dev, error) {
 	if layers.Overrides, err = r.flags(); err != nil {
 		return Options{}, nil, err
 	}
-	var b settings.Broker
-	var t settings.Transport
-	resolved, err := settings.LoadAll(layers, &b, &t)
-	if err == nil && r.Dev != "" && len(b.Streams) == 0 {
+	var brokerSettings settings.Broker
+	var transportSettings settings.Transport
+	resolved, err := settings.LoadAll(layers, &brokerSettings, &transportSettings)
+	if err == nil && r.Dev != "" && len(brokerSettings.Streams) == 0 {
+		// A development broker needs a stream to measure: load again with the default stream.
 		stream := settings.Set{Key: "streams", Value: DefaultDevStream, From: "flag --dev"}
 		layers.Overrides = append(layers.Overrides, stream)
-		resolved, err = settings.LoadAll(layers, &b, &t)
+		resolved, err = settings.LoadAll(layers, &brokerSettings, &transportSettings)
 	}
 	if err != nil {
 		return Options{}, nil, err
 	}
-	o := Options{Broker: &b, Transport: &t, Config: resolved.Sections}
+	o := Options{Broker: &brokerSettings, Transport: &transportSettings, Config: resolved.Sections}
 	if r.Dev == "" {
 		return o, nil, nil
 	}
@@ -52,7 +54,7 @@ func (r Request) Options() (Options, *Dev, error) {
 	return o, d, err
 }
 
-// flags returns the settings from flags. A later one overrides an earlier one.
+// flags returns the overrides given by flags. Later entries take precedence.
 func (r Request) flags() ([]settings.Set, error) {
 	var sets []settings.Set
 	for _, text := range r.Sets {
@@ -76,7 +78,7 @@ func (r Request) flags() ([]settings.Set, error) {
 	return sets, nil
 }
 
-// Hint returns what the user can do about an error of this package, or "" if that is not known.
+// Hint returns advice on how to fix an error returned by this package, or "" if there is none.
 func Hint(err error) string {
 	var e *settings.Error
 	if errors.As(err, &e) {

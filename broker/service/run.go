@@ -6,22 +6,23 @@ import (
 	"sync"
 )
 
-// Run runs a broker from start to stop. It starts the broker, calls ready once unless that is nil,
-// and serves until ctx ends or the broker fails. Then it drains the broker and returns the report.
+// Run runs a broker from start to shutdown. It starts the broker, calls onReady (if not nil), and
+// serves until ctx is done or the broker fails. Then it drains the broker, giving it time to deliver
+// the queued messages, and returns a report of the shutdown.
 //
-// The drain ends early when hard is closed or delivers a value. If hard is nil, only the setting
-// shutdown_drain_timeout_ms limits the drain.
-func Run(ctx context.Context, o Options, ready func(*Service, Ready), hard <-chan struct{}) (Report, error) {
+// The drain is cut short when stopNow is closed or receives a value. If stopNow is nil, only the
+// setting shutdown_drain_timeout_ms limits the drain.
+func Run(ctx context.Context, o Options, onReady func(*Service, Ready), stopNow <-chan struct{}) (Report, error) {
 	s, err := New(o)
 	if err != nil {
 		return Report{}, err
 	}
-	r, err := s.Start(ctx)
+	addrs, err := s.Start(ctx)
 	if err != nil {
 		return Report{}, err
 	}
-	if ready != nil {
-		ready(s, r)
+	if onReady != nil {
+		onReady(s, addrs)
 	}
 	select {
 	case <-ctx.Done():
@@ -32,12 +33,13 @@ func Run(ctx context.Context, o Options, ready func(*Service, Ready), hard <-cha
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
 		select {
-		case <-hard:
+		case <-stopNow:
 			cancel()
 		case <-drainCtx.Done():
 		}
 	})
-	// Read before Stop, because Stop itself ends the serving, and that is not a failure.
+	// Read the error before calling Stop: Stop also makes the broker stop serving, which is not a
+	// failure.
 	failure := s.Err()
 	report, err := s.Stop(drainCtx)
 	cancel()

@@ -17,46 +17,48 @@ import (
 	"felix/internal/transport"
 )
 
-// Service is one broker with its listener and admin HTTP. It can be started and stopped once.
+// Service runs one broker together with its QUIC listener and its admin HTTP server. A Service can be
+// started and stopped only once.
 type Service struct {
 	opts    Options
 	log     *slog.Logger
 	broker  *broker.Broker
-	tconf   transport.Config
+	tconf   transport.Config // configuration of the listener
 	monitor *transport.Monitor
 
-	credentials atomic.Pointer[credentials] // for new connections
-	reload      sync.Mutex                  // held by Reload, which replaces the credentials
+	credentials atomic.Pointer[credentials] // the credentials used for new connections
+	reloadMu    sync.Mutex                  // serialises calls of Reload
 
 	mu           sync.Mutex
-	started      bool // Start has succeeded, or Stop was called: Start fails from now on
+	started      bool // set by a successful Start and by Stop; makes any later Start fail
 	listener     *transport.Listener
 	admin        *admin
-	restoreLimit func() // nil unless the service has set the memory limit
+	restoreLimit func() // restores the process's memory limit; nil if Start did not change it
 
-	ready    atomic.Bool   // the answer of /ready: true from Start until Stop begins
+	ready    atomic.Bool   // reported by /ready; true from Start until Stop begins
 	served   chan struct{} // closed when the broker no longer serves
 	serveErr error         // why the broker stopped serving; may be read after served is closed
 
-	stopOnce sync.Once
-	draining context.Context // ends when Stop must not wait for the drain any more
-	endDrain context.CancelFunc
-	report   Report // the results of Stop; may be read after stopOnce has run
-	stopErr  error
+	stopOnce    sync.Once
+	drainCtx    context.Context // cancelled to make Stop give up delivering queued messages
+	cancelDrain context.CancelFunc
+	report      Report // the results of Stop; may be read after stopOnce has run
+	stopErr     error
 }
 
-// Ready has the addresses of a started broker. A broker that runs as a child process reports it to
-// its parent in one line of JSON.
+// Ready holds the addresses of a started broker. A broker that runs as a child process sends this value
+// to its parent as one line of JSON.
 type Ready struct {
 	Addr     string               `json:"addr"`  // UDP host:port, with the actual port if port 0 was requested
 	AdminURL string               `json:"admin"` // for example "http://127.0.0.1:8080"
 	Socket   transport.SocketInfo `json:"socket"`
-	// Warnings are sentences for the user about settings that make the broker useless or unsafe,
-	// such as missing keys. Socket.Warnings has further ones, which the Logger receives too.
+	// Warnings describes settings that make the broker useless or unsafe, such as missing keys.
+	// Warnings about the socket are in Socket.Warnings, and are also sent to the Logger.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// Report describes how a broker stopped.
+// Report describes how a broker stopped. Before stopping, a broker drains: it tries to deliver all the
+// messages that it has accepted.
 type Report struct {
 	// Drained is true if nothing was discarded: all accepted messages were written.
 	Drained bool `json:"drained"`
@@ -67,8 +69,9 @@ type Report struct {
 	Broker           broker.Stats  `json:"broker"` // statistics after the stop
 }
 
-// New makes a service. It reads the files that the options name and checks everything that can be
-// checked without opening a socket. An error that the user can correct is a *settings.Error.
+// New returns a Service that is ready to start. It reads the configured files and validates everything
+// that can be checked without opening a socket. An error that the user can correct is a
+// *settings.Error.
 func New(o Options) (*Service, error) {
 	o, err := o.resolve()
 	if err != nil {
@@ -83,15 +86,15 @@ func New(o Options) (*Service, error) {
 		return nil, err
 	}
 	s := &Service{opts: o, log: o.Logger, served: make(chan struct{})}
-	s.draining, s.endDrain = context.WithCancel(context.Background())
+	s.drainCtx, s.cancelDrain = context.WithCancel(context.Background())
 	s.credentials.Store(creds)
 	conf.Verifier, conf.Logger, conf.Trace = creds.keyring, o.Logger, o.Trace
 	if s.broker, err = broker.New(conf); err != nil {
 		return nil, err
 	}
 
-	// The monitor is always needed: with conn_stats_ms 0 it still keeps the final statistics of
-	// each connection.
+	// Create the monitor even if sampling is off (conn_stats_ms is 0), because it also keeps the final
+	// statistics of each connection.
 	s.monitor = transport.NewMonitor(zeroIsNone(milliseconds(o.Broker.ConnStats)))
 	t := TransportConfig(o.Transport)
 	t.Monitor, t.Role, t.Logger, t.ListenPacket = s.monitor, "broker", o.Logger, o.ListenPacket
@@ -138,10 +141,10 @@ func (s *Service) Start(ctx context.Context) (Ready, error) {
 	if s.opts.LimitMemory && os.Getenv("GOMEMLIMIT") == "" {
 		s.restoreLimit = startMemoryLimit(func() int64 { return s.memoryInUse(l).Sum() })
 	}
-	s.ready.Store(true) // before the goroutine, which takes it back when serving ends
+	s.ready.Store(true) // must precede the goroutine, which clears the flag when serving ends
 	go func() {
 		defer close(s.served)
-		// Serve must go on after ctx has ended. Only Stop ends it.
+		// The broker must outlive ctx; only Stop shuts it down.
 		err := s.broker.Serve(context.WithoutCancel(ctx), l)
 		if err != nil && !errors.Is(err, net.ErrClosed) {
 			s.serveErr = fmt.Errorf("serve: %w", err)
@@ -151,7 +154,7 @@ func (s *Service) Start(ctx context.Context) (Ready, error) {
 	return Ready{Addr: l.Addr().String(), AdminURL: a.url, Socket: l.SocketInfo(), Warnings: s.warnings()}, nil
 }
 
-// warnings returns what makes the broker useless or unsafe for its clients, for Ready.
+// warnings lists the configuration problems to report in Ready.Warnings.
 func (s *Service) warnings() []string {
 	var w []string
 	creds := s.credentials.Load()
@@ -185,18 +188,19 @@ func (s *Service) Err() error {
 	}
 }
 
-// Stop drains the broker and closes it. It accepts no new connections, fans out the publishes that
-// were read, writes all queues and ends the event streams. If this takes longer than
-// shutdown_drain_timeout_ms, or if ctx ends first, the rest is discarded and counted.
+// Stop drains the broker and closes it. The broker stops accepting connections, fans out the publishes
+// already read, flushes all queues and ends the subscribers' streams. If this takes longer than
+// shutdown_drain_timeout_ms, or if ctx is done first, the remaining messages are discarded and counted
+// in the Report.
 //
-// Stop returns when everything that the service started has ended. Meanwhile /ready returns 503. A
-// second call waits for the first one, and ends the drain at once when its own ctx ends.
+// Stop returns once everything that the service started has ended. Meanwhile /ready returns 503. A
+// second call waits for the first, and cuts the drain short if its own ctx is done.
 func (s *Service) Stop(ctx context.Context) (Report, error) {
 	s.mu.Lock()
 	started := s.started
 	s.started = true
 	s.mu.Unlock()
-	unhook := context.AfterFunc(ctx, s.endDrain)
+	unhook := context.AfterFunc(ctx, s.cancelDrain)
 	defer unhook()
 	s.stopOnce.Do(func() {
 		if started {
@@ -214,7 +218,7 @@ func (s *Service) stop() (Report, error) {
 	s.ready.Store(false)
 	// A timeout of 0 is allowed: the context has then ended already, and everything queued is
 	// discarded.
-	ctx, cancel := context.WithTimeout(s.draining, milliseconds(s.opts.Broker.ShutdownDrainTimeout))
+	ctx, cancel := context.WithTimeout(s.drainCtx, milliseconds(s.opts.Broker.ShutdownDrainTimeout))
 	defer cancel()
 	discarded, err := s.broker.Shutdown(ctx)
 	r := Report{DiscardedOnClose: discarded, Drained: err == nil && discarded == 0}
@@ -224,14 +228,14 @@ func (s *Service) stop() (Report, error) {
 	err = errors.Join(err, s.broker.Close())
 	<-s.served
 	r.Broker = s.broker.Stats()
-	if e := s.listener.Close(); e != nil && !errors.Is(e, net.ErrClosed) {
-		err = errors.Join(err, e)
+	if closeErr := s.listener.Close(); closeErr != nil && !errors.Is(closeErr, net.ErrClosed) {
+		err = errors.Join(err, closeErr)
 	}
 	if s.restoreLimit != nil {
 		s.restoreLimit()
 	}
-	// The admin HTTP stops last, so that /stats can be read during the drain.
-	err = errors.Join(err, s.admin.stop(s.draining))
+	// The admin server stops last, so that /stats can be read during the drain.
+	err = errors.Join(err, s.admin.stop(s.drainCtx))
 	r.Took = time.Since(began)
 	return r, err
 }

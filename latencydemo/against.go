@@ -12,32 +12,35 @@ import (
 	"felix/latencydemo/internal/trial"
 )
 
-// comparison runs --against, which compares a case with a probe. The case is the load that the flags describe, on a real
-// broker. The probe puts the same load on a minimal program, such as a relay. A pair is one trial of each, back to back.
+// comparison implements --against, which shows how close the broker comes to a minimal program doing the same job:
+//
+//	latencydemo --against relay --pairs 10
+//
+// The "case" is the workload that the flags describe, run on a real broker. The "probe" is the same workload run on the
+// minimal program, here a relay. A pair is one trial (benchmark run) of each, back to back.
 type comparison struct {
 	*trials // runs the trials and collects them in done
 	probe   workload.Case
-	// pending is the newest trial of the case. Its record is written only when the case has run again, or at the end. Then the
-	// probe of the same pair has run too, and the record gets the ratio to it. The last one also gets the summary.
+	// pending is the latest trial of the case. Its record must include the ratio to the probe, which may run second in the pair.
+	// So the record is held back until the case has run again or the comparison ends.
 	pending *trial.Outcome
 }
 
-// caseArm names the side of a pair (its arm) that is the case. The other side has the name of the probe, such as relay.
+// caseArm is the name of the arm (side of a pair) that runs the case. The other arm is named after the probe.
 const caseArm = "case"
 
-// run runs the pairs, prints the summary and returns the exit code. A pair with an invalid trial is counted, but not
-// compared.
+// run runs the pairs, prints the summary and returns the exit code. Pairs with an invalid trial are counted but not compared.
 func (x *comparison) run(stop cli.Stops) int {
 	c, o := x.plan.Case, x.options
-	caseArgs := without(o.flags, o.args, slices.Concat(parentFlags, againstFlags)...)
-	probeArgs := append(x.probe.Args(), only(o.flags, o.args, probeFlags...)...)
+	caseArgs := withoutFlags(o.flags, o.args, slices.Concat(parentFlags, againstFlags)...)
+	probeArgs := append(x.probe.Args(), onlyFlags(o.flags, o.args, probeFlags...)...)
 	design := &session.Pairs{Pairs: o.pairs, Seed: o.sizes.Seed, Arms: []*session.Arm{
 		newArm(caseArm, c, caseArgs),
 		newArm(x.probe.Probe.String(), x.probe, probeArgs),
 	}}
-	head := fmt.Sprintf("case        %s\nagainst     %s\npairs       %d, %s\n", c.Key(), x.probe.Key(), o.pairs,
+	header := fmt.Sprintf("case        %s\nagainst     %s\npairs       %d, %s\n", c.Key(), x.probe.Key(), o.pairs,
 		"each trial in a fresh process, in balanced random order; pair 0 is discarded")
-	code := x.trials.run(stop, design, head, x.save)
+	code := x.trials.run(stop, design, header, x.save)
 	if code == exitUsage {
 		return code
 	}
@@ -59,18 +62,18 @@ func (x *comparison) run(stop cli.Stops) int {
 	return code
 }
 
-// againstFlags are about the comparison or the probe. So the trials of the case do not get them.
+// againstFlags configure the comparison or the probe, and are not passed to the trials of the case.
 var againstFlags = []string{"against", "pairs", "transport"}
 
-// probeFlags are passed to the probe as the user typed them. Its other flags come from probeFor.
+// probeFlags are passed to the probe unchanged. The probe's other flags come from probeFor.
 var probeFlags = []string{
 	"total", "duration", "warmup", "send-window", "max-deliveries", "allow-undersized", "idle-timeout", "seed", "conn-stats",
 	"config",
 }
 
-// save is called after each trial. It writes the record of a probe at once, and makes that of the case pending.
+// save is called after each trial. It writes a record of the probe immediately, and holds back a record of the case as pending.
 func (x *comparison) save(t session.Trial, out *trial.Outcome) error {
-	if t.Pair == 0 { // it only warms up the machine
+	if t.Pair == 0 { // pair 0 only warms up the machine
 		return nil
 	}
 	if t.Arm.Name != caseArm {
@@ -81,7 +84,7 @@ func (x *comparison) save(t session.Trial, out *trial.Outcome) error {
 	return err
 }
 
-// writePending writes the pending record, if there is one. summary is nil unless it is the last record of the case.
+// writePending writes the pending record, if any. The summary is nil except for the final record of the case.
 func (x *comparison) writePending(summary *runrecord.Paired) error {
 	if x.pending == nil {
 		return nil
@@ -99,19 +102,19 @@ func (x *comparison) writePending(summary *runrecord.Paired) error {
 	return x.write(out, summary != nil)
 }
 
-// write stores a record where --session and --out say. --json gets only the last record, which has the summary.
-func (x *comparison) write(out *trial.Outcome, last bool) error {
+// write stores a record in the --session and --out directories. Only the final record, with the summary, also goes to --json.
+func (x *comparison) write(out *trial.Outcome, isFinal bool) error {
 	o := *x.options
-	if !last {
+	if !isFinal {
 		o.jsonOut = ""
 	}
 	return o.write(out, x.stdout)
 }
 
-// completePairs returns the pairs in which both trials have ended, valid or not. Head is the case, and Base the probe. Pair 0
-// is left out.
+// completePairs returns the pairs in which both trials have finished, valid or not, except for the warm-up pair 0. In each
+// pair, Head is the case and Base is the probe.
 func completePairs(done []session.Done) (pairs []verdict.Pair) {
-	var p verdict.Pair // the current one; its trials follow each other
+	var p verdict.Pair // the pair being assembled; its two trials are adjacent in done
 	for _, d := range done {
 		if d.Pair == 0 || d.Record.Interrupted {
 			continue
@@ -155,13 +158,13 @@ func (o *options) readAgainst() error {
 		return cli.Usagef("set the number of trials with --pairs",
 			"--repeat %d cannot be used with --against %s", o.repeat, o.against)
 	}
-	o.againstTransport = o.workload.Transport     // --transport is about the probe
-	o.workload.Transport = workload.TransportQUIC // a broker has no other
+	o.againstTransport = o.workload.Transport     // --transport applies to the probe only
+	o.workload.Transport = workload.TransportQUIC // the broker supports only QUIC
 	return nil
 }
 
-// probeFor returns the probe that a resolved case is compared with. The probe has the same payload, batch, fanout,
-// publishers and topology. The error is a *cli.UsageError if the two cannot be compared.
+// probeFor derives the probe's workload from the resolved case c, keeping the payload, batch, fanout, publishers and topology.
+// It returns a *cli.UsageError if the case and the probe cannot be compared.
 func probeFor(c workload.Case, probe workload.Probe, transport workload.Transport) (workload.Case, error) {
 	hint := "use --against relay for a throughput case, and --against echo-relay for a latency case"
 	switch {
@@ -179,22 +182,22 @@ func probeFor(c workload.Case, probe workload.Probe, transport workload.Transpor
 	}
 	p := c
 	p.Probe, p.Transport = probe, transport
-	// What follows, in any order, removes what the probe does not have, because Resolve would refuse it. Resolve replaces 0 and
-	// auto by what fits the probe.
+	// Reset the options that the probe does not support, because Resolve would reject them. The order does not matter.
+	// Resolve replaces zero and auto values with the probe's defaults.
 	p.Acks, p.Encoding, p.Policy = workload.AcksAuto, workload.EncodingBinary, workload.PolicyLossless
 	p.Sharding, p.PubStreamsPerConn = workload.ShardingHashStream, 1
 	p.BrokerSet, p.ClientSet = nil, nil
-	sameRate := c.Load == workload.LoadOpen && !probe.Echo() // with an echo, publishers wait for answers and keep no rate
+	sameRate := c.Load == workload.LoadOpen && !probe.Echo() // echo publishers wait for replies, so they have no fixed rate
 	if !sameRate {
 		p.Load, p.Rate, p.Arrival = workload.LoadAuto, 0, workload.ArrivalConstant
 	}
 	if !probe.Echo() {
-		p.Inflight = 1 // the default: nothing comes back that it could wait for
+		p.Inflight = 1 // the default; the publisher has no replies to wait for
 	}
 	if probe.Hops() == 1 {
 		p.SubConns = 0 // publishers connect directly to subscribers
 	}
-	if transport != workload.TransportQUIC { // it has none of the QUIC settings, and a connection for each stream
+	if transport != workload.TransportQUIC { // other transports have no QUIC settings and use one connection per stream
 		p.TransportSet, p.Profile, p.PubConns, p.SubConns = nil, "", 0, 0
 	}
 	p, err := p.Resolve()

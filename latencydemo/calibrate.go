@@ -21,25 +21,25 @@ import (
 	"felix/latencydemo/internal/trial"
 )
 
-// calibrateWord asks for a calibration if it is the first argument.
+// calibrateWord is the name of the subcommand.
 const calibrateWord = "calibrate"
 
-// calibration is a run of `latencydemo calibrate`. It measures a simulated broker whose behaviour is known. That shows how far
-// this program, the bench, can be trusted on this machine.
+// calibration implements `latencydemo calibrate`, which checks how accurate this benchmark tool (the bench) is on this machine.
+// It measures a simulated broker with known behaviour, such as a fixed delay of 1 ms, and compares each reading with the truth.
 type calibration struct {
 	runrecord.Calibration // the result
 
 	options *options
-	out     string // file name for the result, in the directory options.outDir; "" = none
+	outFile string // name of the result file in options.outDir; empty without --out
 	ctx     context.Context
 	stderr  io.Writer
-	live    *cli.Live // on stderr; tells which check runs
+	live    *cli.Live // progress line on stderr
 }
 
 // calibrate runs a calibration, prints its result and returns the exit code.
 func calibrate(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	c := &calibration{ctx: ctx, stderr: stderr, live: cli.NewLive(stderr)}
-	c.options = &options{lockHeld: os.Getenv(host.LockHeldEnv)} // a parent process may hold the lock
+	c.options = &options{lockHeld: os.Getenv(host.LockHeldEnv)} // a parent process may already hold the machine-wide lock
 	help, err := c.parseFlags(args)
 	switch {
 	case help != "":
@@ -57,7 +57,7 @@ func calibrate(ctx context.Context, args []string, stdout, stderr io.Writer) int
 	}
 	defer release()
 	err = c.run()
-	c.live.Show("") // removes the last line
+	c.live.Show("") // clear the progress line
 	if err != nil {
 		return fail(stderr, err)
 	}
@@ -76,23 +76,26 @@ func calibrate(ctx context.Context, args []string, stdout, stderr io.Writer) int
 	return exitValid
 }
 
-// run fills in the result. An error means that a trial could not run, or that the user interrupted it.
+// run fills in the result. An error means that a trial (one benchmark run) failed to run or was interrupted.
 func (c *calibration) run() error {
 	c.Schema, c.StartedAt, c.OK = runrecord.CalibrationSchema, time.Now().UTC(), true
 	checks := calibrationChecks()
 	for i, planned := range checks {
-		c.live.Show(fmt.Sprintf("%-11s %s  %s", calibrateWord, cli.Bar(float64(i)/float64(len(checks)), 24), planned.name))
+		bar := cli.Bar(float64(i)/float64(len(checks)), progressBarWidth)
+		c.live.Show(fmt.Sprintf("%-11s %s  %s", calibrateWord, bar, planned.name))
 		if err := c.check(planned); err != nil {
 			return err
 		}
 	}
 	if !c.OK {
-		return nil // figures that are wrong have no range in which they are right
+		return nil // an inaccurate bench has no usable range to determine
 	}
-	// The first check has the shortest delay. Its error is mostly what the bench adds to every latency.
+	// The first check has the shortest delay, so its error is mostly the constant overhead that the bench adds to every latency.
+	// The lowest trustworthy latency is the point at which this overhead equals the maximum relative error.
 	shortest := &c.Checks[0]
-	lowest := math.Abs(*shortest.Read-shortest.Truth) / maxError // the error is a smaller share of higher latencies
-	c.LowestLatencyNs = &lowest
+	overheadNs := math.Abs(*shortest.Read - shortest.Truth)
+	lowestNs := overheadNs / maxError
+	c.LowestLatencyNs = &lowestNs
 	c.live.Show(fmt.Sprintf("%-11s the highest rate, and the cost of a message", calibrateWord))
 	if err := c.findHighestRate(); err != nil {
 		return err
@@ -105,17 +108,18 @@ func (c *calibration) run() error {
 	return err
 }
 
-// check runs one check and adds its result. If the bench read something wrong, c.OK becomes false.
+// check runs one check and appends its result. It clears c.OK if the reading is out of tolerance.
 func (c *calibration) check(planned plannedCheck) error {
 	w := workload.Case{Publishers: planned.streams, Streams: planned.streams, Load: planned.load}
-	sizes := trial.Sizes{Total: planned.total, Warmup: int64(10 * planned.streams)}
+	const warmupPerStream = 10
+	sizes := trial.Sizes{Total: planned.total, Warmup: int64(warmupPerStream * planned.streams)}
 	if planned.load == workload.LoadFlood {
 		w.Acks = workload.AcksNone
 	} else {
-		sizes.Canary = c.options.sizes.Canary // can falsify the latencies
+		sizes.Canary = c.options.sizes.Canary // --canary-delay distorts latencies on purpose, to test the calibration
 	}
 	if planned.broker.LoseEvery > 0 {
-		sizes.IdleTimeout = time.Second // the trial waits so long for the lost messages
+		sizes.IdleTimeout = time.Second // limit the wait for messages that will never arrive
 	}
 	r, err := c.trial(w, sizes, &planned.broker)
 	if err != nil {
@@ -127,7 +131,7 @@ func (c *calibration) check(planned plannedCheck) error {
 	}
 	result := runrecord.CalibrationCheck{
 		Name: planned.name, Unit: planned.unit, Truth: truth, Read: optional.Number(read),
-		Tolerance: max(planned.tolerance*truth, planned.leastTolerance), N: r.Counts.Delivered,
+		Tolerance: max(planned.tolerance*truth, planned.minTolerance), N: r.Counts.Delivered,
 	}
 	result.OK = math.Abs(read-truth) <= result.Tolerance // false for NaN
 	c.Checks = append(c.Checks, result)
@@ -135,13 +139,17 @@ func (c *calibration) check(planned plannedCheck) error {
 	return nil
 }
 
-const lowestRate = 1000 // messages/s; a bench that is late at this rate is not trusted
+// lowestRate is the rate, in messages/s, that the bench must sustain to be trusted at all.
+const lowestRate = 1000
 
-// findHighestRate finds the highest rate at which the bench publishes on time, to 19 %. If there is none, c.OK becomes
-// false.
+// findHighestRate finds the highest rate at which the bench publishes on time, with a resolution of 19 %. It clears c.OK if
+// even lowestRate is too fast.
 func (c *calibration) findHighestRate() error {
-	const steps = 52 // up to 8 million messages/s; four steps double the rate
-	rate := func(step int) float64 { return math.Round(lowestRate * math.Pow(2, float64(step)/4)) }
+	const (
+		stepsPerDoubling = 4
+		steps            = 52 // up to about 8 million messages/s
+	)
+	rate := func(step int) float64 { return math.Round(lowestRate * math.Pow(2, float64(step)/stepsPerDoubling)) }
 	low, high := 0, steps // a binary search for the first step that is too fast
 	for low < high {
 		middle := (low + high) / 2
@@ -164,12 +172,13 @@ func (c *calibration) findHighestRate() error {
 	return nil
 }
 
-// maxLateness is how late the median message may be published. Its latency includes this delay.
+// maxLateness is the upper limit for the median publish delay. The delay matters because it counts towards the measured latency.
 const maxLateness = 100 * time.Microsecond
 
 // publishesOnTime publishes single messages at a fixed rate, and reports whether most of them leave on time.
 func (c *calibration) publishesOnTime(rate float64) (bool, error) {
-	for range 3 { // the machine may be busy for a moment
+	const attempts = 3 // the machine may be busy for a moment
+	for range attempts {
 		w := workload.Case{Rate: rate, Acks: workload.AcksNone}
 		sizes := trial.Sizes{Duration: 400 * time.Millisecond, Warmup: 100}
 		r, err := c.trial(w, sizes, &trial.SimulatedBroker{})
@@ -184,10 +193,10 @@ func (c *calibration) publishesOnTime(rate float64) (bool, error) {
 	return false, nil
 }
 
-// costBatch is the size of the batches for which the bench's cost is measured, besides single messages.
+// costBatch is the batch size for the second measurement of CPU cost. The first measurement uses single messages.
 const costBatch = 64
 
-// cpuNsPerMessage measures the CPU time that the bench itself takes for a message. nil means unknown.
+// cpuNsPerMessage measures the bench's own CPU time per message. The result is nil if CPU times are unavailable.
 func (c *calibration) cpuNsPerMessage(batch int) (*float64, error) {
 	w := workload.Case{Batch: batch, Load: workload.LoadFlood, Acks: workload.AcksNone}
 	r, err := c.trial(w, trial.Sizes{Total: 500_000}, &trial.SimulatedBroker{})
@@ -198,7 +207,7 @@ func (c *calibration) cpuNsPerMessage(batch int) (*float64, error) {
 	return optional.Number(nsPerByte * float64(r.Case.Payload)), nil
 }
 
-// trial runs one trial with a simulated broker, whose right result is known.
+// trial runs one trial against a simulated broker and returns the trial's record.
 func (c *calibration) trial(w workload.Case, sizes trial.Sizes, broker *trial.SimulatedBroker) (*runrecord.Record, error) {
 	w.Payload, sizes.Seed = 256, 1
 	plan, err := trial.Spec{Case: w, Sizes: sizes, Simulated: broker, Stderr: c.stderr}.Resolve()
@@ -213,36 +222,37 @@ func (c *calibration) trial(w workload.Case, sizes trial.Sizes, broker *trial.Si
 		return nil, err
 	}
 	r := out.Record
-	// The result describes the host as it was in the noisiest trial, when other programs took the most CPU time.
-	if n, most := r.Host.Noise, c.Host.Noise; most == nil || n != nil && optional.OrNaN(n.OthersCPU) > optional.OrNaN(most.OthersCPU) {
+	// Keep the host description of the noisiest trial, in which other programs used the most CPU time.
+	noise, worst := r.Host.Noise, c.Host.Noise
+	if worst == nil || (noise != nil && optional.OrNaN(noise.OthersCPU) > optional.OrNaN(worst.OthersCPU)) {
 		c.Host = r.Host
 	}
 	c.Build = r.Build
 	return r, nil
 }
 
-// write writes the result where --out and --json say.
+// write writes the result to the destinations of --out and --json.
 func (c *calibration) write(stdout io.Writer) error {
-	if c.out != "" {
+	if c.outFile != "" {
 		line, err := c.Encode()
 		if err != nil {
 			return err
 		}
-		if _, err := runrecord.WriteFile(c.options.outDir, c.out, line); err != nil {
+		if _, err := runrecord.WriteFile(c.options.outDir, c.outFile, line); err != nil {
 			return err
 		}
 	}
 	return c.options.writeJSON(c, stdout)
 }
 
-// parseFlags returns the help text if the user asks for it.
+// parseFlags parses args into c. With --help, it returns the help text instead.
 func (c *calibration) parseFlags(args []string) (help string, err error) {
 	f := pflag.NewFlagSet("latencydemo calibrate", pflag.ContinueOnError)
 	f.Usage = func() {}
 	f.SetOutput(io.Discard)
 	f.StringVar(&c.options.jsonOut, "json", "", "append the result, one JSON line, to `FILE`; without FILE, print it on stdout")
 	f.Lookup("json").NoOptDefVal = "-"
-	f.StringVar(&c.out, "out", "", "write the result, as JSON, to `FILE`")
+	f.StringVar(&c.outFile, "out", "", "write the result, as JSON, to `FILE`")
 	f.BoolVarP(&c.options.verbose, "verbose", "v", false, "print every check")
 	f.BoolVar(&c.options.noWait, "no-wait", false, "fail if another measurement is running, instead of waiting for it")
 	f.DurationVar(&c.options.sizes.Canary.Delay, "canary-delay", 0, "falsify the stamps by this time, to test the calibration")
@@ -261,8 +271,8 @@ exit codes: 0 every check passed; 1 a check failed, or the calibration was inter
 	if c.options.jsonOut == "-" && len(words) == 1 { // pflag takes an optional value only after "="
 		c.options.jsonOut, words = words[0], nil
 	}
-	if c.out != "" {
-		c.options.outDir, c.out = filepath.Dir(c.out), filepath.Base(c.out)
+	if c.outFile != "" {
+		c.options.outDir, c.outFile = filepath.Dir(c.outFile), filepath.Base(c.outFile)
 	}
 	if len(words) > 0 {
 		return "", cli.Usagef("latencydemo calibrate --help lists the flags", "unexpected argument %q", words[0])

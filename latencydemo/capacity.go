@@ -21,22 +21,22 @@ import (
 	"felix/presets"
 )
 
-// capacityWord is the first argument of `latencydemo capacity`.
+// capacityWord is the name of the subcommand.
 const capacityWord = "capacity"
 
-// capacitySearch is a run of `latencydemo capacity`. It searches the highest rate at which a system keeps a promise, such as
-// a p99 latency of at most 5 ms. To do so, it runs short trials at different rates. Their records lie in the directory of a
-// session, so that a later run can continue the search.
+// capacitySearch implements `latencydemo capacity`, which finds the highest message rate at which a system keeps a latency
+// promise, such as a p99 of at most 5 ms. The search runs one case (workload) in short trials at different rates. The trial
+// records are saved in a directory, the session, so that an unfinished search can be resumed.
 type capacitySearch struct {
 	*session.Session // runs the trials
 
 	rates     *session.Capacity // chooses the rate of each trial
-	o         *options          // has the workload, and the flags for the output
+	options   *options          // the workload and the output flags
 	promise   promise           // --slo
 	budget    time.Duration     // --budget
 	dir       string            // --session-dir
-	resumeDir string            // --resume; "" = begin a new search
-	began     time.Time
+	resumeDir string            // --resume; empty for a new search
+	began     time.Time         // start of the time budget
 	stderr    io.Writer
 	live      *cli.Live // shows the latest trial on stderr
 }
@@ -49,10 +49,10 @@ func findCapacity(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
 		return exitValid
 	}
 	if err == nil {
-		err = restartWithClients(stop.Soft, s.o.workload, stderr) // if this program lacks the clients of the system
+		err = restartWithClients(stop.Soft, s.options.workload, stderr) // no-op if the system's client is linked in
 	}
 	if err == nil {
-		err = s.o.prepareOutputs()
+		err = s.options.prepareOutputs()
 	}
 	if err == nil {
 		err = s.prepare(stop, args, stderr)
@@ -60,7 +60,7 @@ func findCapacity(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
 	if err != nil {
 		return fail(stderr, err)
 	}
-	release, err := s.Open(!s.o.noWait, s.begin) // waits until no other measurement runs on this machine
+	release, err := s.Open(!s.options.noWait, s.begin) // waits until no other measurement runs on this machine
 	if err != nil {
 		return fail(stderr, err)
 	}
@@ -75,20 +75,20 @@ func findCapacity(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
 	return s.report(stdout)
 }
 
-// newFlags declares the flags: those that describe a case, and those of the search.
+// newFlags declares the workload flags and the flags of the search.
 func (s *capacitySearch) newFlags() *pflag.FlagSet {
 	f := pflag.NewFlagSet("latencydemo capacity", pflag.ContinueOnError)
 	f.Usage = func() {}
 	f.SetOutput(io.Discard)
-	addCaseFlags(f, &s.o.workload)
-	f.VisitAll(func(fl *pflag.Flag) { fl.Hidden = true }) // only latencydemo --help-all lists those of the case
+	addCaseFlags(f, &s.options.workload)
+	f.VisitAll(func(fl *pflag.Flag) { fl.Hidden = true }) // only latencydemo --help-all lists the workload flags
 	s.promise = promise{runrecord.P99, 5 * time.Millisecond}
 	f.Var(&s.promise, "slo", "the promise: a percentile of the latency, and its highest value")
 	f.DurationVar(&s.budget, "budget", 2*time.Minute, "time for the search")
 	f.StringVar(&s.dir, "session-dir", "", "keep the trials in `DIR` (default: a new one in results/)")
 	f.StringVar(&s.resumeDir, "resume", "", "continue the search in `DIR`")
-	f.StringVar(&s.o.jsonOut, "json", "", "append the result, one JSON line, to `FILE`; - prints it on stdout")
-	f.BoolVar(&s.o.noWait, "no-wait", false, "fail when another measurement runs on this machine; do not wait")
+	f.StringVar(&s.options.jsonOut, "json", "", "append the result, one JSON line, to `FILE`; - prints it on stdout")
+	f.BoolVar(&s.options.noWait, "no-wait", false, "fail when another measurement runs on this machine; do not wait")
 	return f
 }
 
@@ -99,15 +99,15 @@ latency is low enough, and no message is lost or refused.
 usage: latencydemo capacity [--slo p99=5ms] [flags of the case]
        latencydemo capacity --resume DIR [--budget 2m]
 
-` + (&capacitySearch{o: &options{}}).newFlags().FlagUsages() + `
+` + (&capacitySearch{options: &options{}}).newFlags().FlagUsages() + `
 latencydemo --help-all lists the flags that describe a case, such as --payload and --fanout.
 exit codes: 0 found; 1 the promise is kept at no rate, or the search was interrupted; 2 usage
 `
 }
 
-// parseCapacity reads the flags.
+// parseCapacity parses and validates the arguments of the subcommand.
 func parseCapacity(args []string) (*capacitySearch, error) {
-	s := &capacitySearch{o: &options{}}
+	s := &capacitySearch{options: &options{}}
 	f := s.newFlags()
 	if err := parseArgs(f, args); err != nil {
 		return nil, err
@@ -126,7 +126,7 @@ func parseCapacity(args []string) (*capacitySearch, error) {
 	if s.budget <= 0 {
 		return nil, cli.Usagef("2m is the default", "--budget %v: want more than 0", s.budget)
 	}
-	if s.o.workload.Topology == workload.TopologyExternal {
+	if s.options.workload.Topology == workload.TopologyExternal {
 		return nil, cli.Usagef("leave --topology out", "--topology external: a search starts its own brokers")
 	}
 	if s.resumeDir != "" {
@@ -137,17 +137,17 @@ func parseCapacity(args []string) (*capacitySearch, error) {
 	return s, nil
 }
 
-// readOldSession reads the session that --resume names. The case and the promise come from the command that began the
-// session, so the user must not give their flags again.
+// readOldSession loads the session named by --resume. The case and the promise are taken from the session's original command
+// line, so their flags are rejected here.
 func (s *capacitySearch) readOldSession(f *pflag.FlagSet) error {
-	var refused string
+	var rejected string
 	f.Visit(func(given *pflag.Flag) {
 		if !slices.Contains([]string{"resume", "budget", "json", "no-wait"}, given.Name) {
-			refused = given.Name
+			rejected = given.Name
 		}
 	})
-	if refused != "" {
-		return cli.Usagef("leave the flag out", "--%s cannot be used with --resume, which continues the same search", refused)
+	if rejected != "" {
+		return cli.Usagef("leave the flag out", "--%s cannot be used with --resume, which continues the same search", rejected)
 	}
 	const hint = "give the directory that the search printed"
 	old, err := runrecord.ReadSession(s.resumeDir)
@@ -157,35 +157,36 @@ func (s *capacitySearch) readOldSession(f *pflag.FlagSet) error {
 	if old.Kind != runrecord.SessionKindCapacity || len(old.Command) < 2 {
 		return cli.Usagef(hint, "--resume %s: want a session of kind capacity, not %s", s.resumeDir, old.Kind)
 	}
-	first, err := parseCapacity(old.Command[2:]) // the flags after "latencydemo capacity"
+	original, err := parseCapacity(old.Command[2:]) // the flags after "latencydemo capacity"
 	if err != nil {
 		return fmt.Errorf("the command of session %s: %w", s.resumeDir, err)
 	}
-	s.o.workload, s.promise, s.Session = first.o.workload, first.promise, &session.Session{Session: old}
+	s.options.workload, s.promise, s.Session = original.options.workload, original.promise, &session.Session{Session: old}
 	return nil
 }
 
-// The lower the rate, the longer a trial takes to send enough messages for a percentile. Rates that would need more than
-// longestTrial are not tried.
+// The lower the rate, the longer a trial takes to send enough messages for a percentile. The search skips rates that would need
+// more than maxTrialDuration.
 const (
-	shortestTrial = 1500 * time.Millisecond
-	longestTrial  = 10 * time.Second
-	firstRate     = 1000 // messages/s
+	minTrialDuration = 1500 * time.Millisecond
+	maxTrialDuration = 10 * time.Second
+	firstRate        = 1000 // messages/s
 )
 
 // prepare resolves the case, and sets up the session and the search. It writes nothing.
 func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer) (err error) {
-	if s.o.layers, err = settings.LayersFor("", os.Environ()); err != nil {
+	if s.options.layers, err = settings.LayersFor("", os.Environ()); err != nil {
 		return cli.Usagef("the variable must name a YAML file of settings", "%w", err)
 	}
-	lowest := s.promise.messagesNeeded() / longestTrial.Seconds()
-	first := max(firstRate, lowest)
-	s.o.workload.Rate, s.o.workload.Overload = first, true // with Overload, a trial at a rate that is too high stays valid
-	plan, err := s.o.spec(nil, stderr).Resolve()
+	minRate := s.promise.messagesNeeded() / maxTrialDuration.Seconds()
+	startRate := max(firstRate, minRate)
+	s.options.workload.Rate = startRate
+	s.options.workload.Overload = true // keeps a trial valid when its rate is too high
+	plan, err := s.options.spec(nil, stderr).Resolve()
 	if err != nil {
 		return err
 	}
-	s.o.workload = plan.Case
+	s.options.workload = plan.Case
 	if s.resumeDir == "" {
 		s.Session = &session.Session{Session: newCapacitySession(s.dir, args)}
 	}
@@ -193,13 +194,16 @@ func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer
 	if arm.Binary, err = filepath.Abs(filepath.Join(s.Dir, session.BenchFile)); err != nil {
 		return err
 	}
-	s.Arms, s.Stop, s.Model, s.Ended = []*session.Arm{arm}, stop, presets.Model(), s.trialEnded
+	s.Arms = []*session.Arm{arm} // an arm is one side of a comparison; a search has only one
+	s.Stop = stop
+	s.Model = presets.Model()
+	s.Ended = s.trialEnded
 	s.ResumeCommand = "latencydemo capacity --resume " + phrase.Shell(s.Dir)
 	s.stderr, s.live = stderr, cli.NewLive(stderr)
 	s.Say = func(text string) { s.live.Println("latencydemo: " + text) }
 	s.rates = &session.Capacity{
-		Arm: arm, First: first, Lowest: lowest, HasTime: s.hasTime,
-		Kept: func(r *runrecord.Record) bool { return s.promise.broken(r) == "" },
+		Arm: arm, First: startRate, Lowest: minRate, HasTime: s.hasTime,
+		Kept: func(r *runrecord.Record) bool { return s.promise.violation(r) == "" },
 	}
 	return nil
 }
@@ -216,17 +220,18 @@ func newCapacitySession(dir string, args []string) *runrecord.Session {
 	return r
 }
 
-// trialAt returns the case at a rate, and how long it must run.
+// trialAt returns the workload and the duration of a trial at the given rate.
 func (s *capacitySearch) trialAt(rate float64) workload.Cell {
-	c := s.o.workload
+	c := s.options.workload
 	c.Rate = rate
 	needed := time.Duration(s.promise.messagesNeeded() / rate * float64(time.Second))
 	return workload.Cell{
-		Name: thousands(rate) + " messages/s", Case: c, Sizes: workload.Sizes{Duration: max(shortestTrial, needed)},
+		Name: thousands(rate) + " messages/s", Case: c, Sizes: workload.Sizes{Duration: max(minTrialDuration, needed)},
 	}
 }
 
-// begin reopens the old session, or creates a new one with a copy of this program, which runs all its trials.
+// begin reopens the resumed session or creates a new session. A new session gets a copy of this executable, and the copy runs
+// all trials.
 func (s *capacitySearch) begin() error {
 	arm := s.Arms[0]
 	if s.resumeDir != "" {
@@ -235,7 +240,7 @@ func (s *capacitySearch) begin() error {
 		if err := s.Resume(nil); err != nil {
 			return err
 		}
-		// The old result is not that of the trials that follow.
+		// Further trials make the saved result stale.
 		if err := os.Remove(filepath.Join(s.Dir, runrecord.CapacityFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -257,7 +262,7 @@ func (s *capacitySearch) begin() error {
 	return s.Begin(arm.Build)
 }
 
-// hasTime reports whether the budget has time for a trial that takes as long as the last one.
+// hasTime reports whether another trial fits in the budget, assuming it takes as long as the previous trial.
 func (s *capacitySearch) hasTime() bool {
 	next := time.Duration(0)
 	if n := len(s.Done); n > 0 {
@@ -266,8 +271,8 @@ func (s *capacitySearch) hasTime() bool {
 	return time.Since(s.began)+next <= s.budget
 }
 
-// trialEnded shows how a trial ended: in the last line of a terminal, elsewhere in a line of its own. It also takes over what
-// the trial says about the build.
+// trialEnded shows the result of a trial: in the status line on a terminal, otherwise as a log line. It also copies the trial's
+// build information to the session.
 func (s *capacitySearch) trialEnded(d session.Done) {
 	r := d.Record
 	if r.Interrupted {
@@ -277,8 +282,8 @@ func (s *capacitySearch) trialEnded(d session.Done) {
 		s.Build = r.Build // the trial ran in the user's checkout, and so knows more than the binary alone
 	}
 	text := "kept: " + s.promise.measuredText(r)
-	if broken := s.promise.broken(r); broken != "" {
-		text = "broken: " + broken
+	if violation := s.promise.violation(r); violation != "" {
+		text = "broken: " + violation
 	}
 	if session.OutcomeOf(r).Noisy {
 		text += "   " + noiseText(r.Host.Noise)
@@ -288,7 +293,7 @@ func (s *capacitySearch) trialEnded(d session.Done) {
 		s.Say(text)
 		return
 	}
-	used := time.Since(s.began)
+	elapsed := time.Since(s.began)
 	s.live.Show(fmt.Sprintf("%-11s %s  at most %.0f s left  %s", capacityWord,
-		cli.Bar(used.Seconds()/s.budget.Seconds(), 24), max(0, s.budget-used).Seconds(), text))
+		cli.Bar(elapsed.Seconds()/s.budget.Seconds(), progressBarWidth), max(0, s.budget-elapsed).Seconds(), text))
 }

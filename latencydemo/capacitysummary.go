@@ -17,9 +17,10 @@ import (
 	"felix/internal/workload"
 )
 
-// report saves and prints the highest rate at which the system kept the promise. It returns the exit code.
+// report saves and prints the result of `latencydemo capacity`: the highest message rate at which a trial (a short benchmark
+// run) kept the latency promise, such as a p99 of at most 5 ms. It returns the exit code.
 func (s *capacitySearch) report(stdout io.Writer) int {
-	stop := s.Stop.Soft // ends at the first Ctrl-C
+	stop := s.Stop.Soft // cancelled by the first Ctrl-C
 	found := s.rates.Found(s.Done)
 	if found.Trials == 0 {
 		if stop.Err() == nil {
@@ -31,20 +32,20 @@ func (s *capacitySearch) report(stdout io.Writer) int {
 	if err != nil {
 		return fail(s.stderr, err)
 	}
-	if stop.Err() == nil { // otherwise the search has not ended, and its session gets no result
+	if stop.Err() == nil { // an interrupted search saves no result
 		if err := saveCapacity(result); err != nil {
 			return failWith(s.stderr, exitInvalid, err)
 		}
 	}
-	page := stdout
-	if s.o.jsonToStdout() {
-		page = &prefixWriter{w: s.stderr}
+	textOut := stdout
+	if s.options.jsonToStdout() {
+		textOut = &prefixWriter{w: s.stderr}
 	}
-	printCapacity(page, s.o.workload.System, result)
+	printCapacity(textOut, s.options.workload.System, result)
 	if !result.Exact {
 		s.Say("the search is not finished; " + s.ResumeHint())
 	}
-	if err := s.o.writeJSON(result, stdout); err != nil { // where --json says
+	if err := s.options.writeJSON(result, stdout); err != nil {
 		return failWith(s.stderr, exitInvalid, err)
 	}
 	if result.MsgsPerSec == nil || stop.Err() != nil {
@@ -53,24 +54,24 @@ func (s *capacitySearch) report(stdout io.Writer) int {
 	return exitValid
 }
 
-// result returns what the trials have found, and why the promise breaks at higher rates.
+// result combines the rate that the search found with the reason why higher rates break the promise.
 func (s *capacitySearch) result(found session.CapacityFound) (*runrecord.Capacity, error) {
-	c := s.o.workload
-	c.Rate = 0 // the key is that of the case without its rate
+	c := s.options.workload
+	c.Rate = 0 // leave the rate out of the workload's key
 	result := &runrecord.Capacity{
 		Schema: runrecord.CapacitySchema, SessionID: s.SessionID, Dir: s.Dir, Case: c.Key(),
-		Metric: s.promise.metric, MostNs: int64(s.promise.most),
+		Metric: s.promise.metric, MostNs: int64(s.promise.limit),
 		MsgsPerSec: optional.NonZero(found.Rate), Low: optional.NonZero(found.Low), High: optional.NonZero(found.High),
 		Exact: found.Exact, Trials: found.Trials, Disturbed: found.Disturbed,
 	}
 	var broken []*runrecord.Record // trials above the found rate that broke the promise
-	ignore := func(string, ...any) {}
-	reader := runrecord.NewSessionReader(ignore) // without messages about lines that it skips
+	ignoreSkippedLines := func(string, ...any) {}
+	reader := runrecord.NewSessionReader(ignoreSkippedLines)
 	_, err := reader.Records(s.Session.Session, s.RecordsPath(), func(_ int, r *runrecord.Record) error {
 		if r.Promise != nil {
 			result.SystemPromise = r.Promise
 		}
-		if !r.Interrupted && r.Case.Rate > found.Rate && s.promise.broken(r) != "" {
+		if !r.Interrupted && r.Case.Rate > found.Rate && s.promise.violation(r) != "" {
 			broken = append(broken, r)
 		}
 		return nil
@@ -79,12 +80,13 @@ func (s *capacitySearch) result(found session.CapacityFound) (*runrecord.Capacit
 		return nil, err
 	}
 	slices.SortStableFunc(broken, func(a, b *runrecord.Record) int { return cmp.Compare(a.Case.Rate, b.Case.Rate) })
-	// Name the most frequent cause in the three trials at the lowest of these rates.
-	times := map[string]int{}
-	for _, r := range broken[:min(3, len(broken))] {
+	// Report the most frequent cause among the broken trials with the lowest rates. On a tie, the earlier cause stays.
+	const maxTrials = 3
+	causeCount := map[string]int{}
+	for _, r := range broken[:min(maxTrials, len(broken))] {
 		cause, checkpoint := s.promise.causeOf(r)
-		times[cause]++
-		if result.Beyond != nil && times[cause] <= times[*result.Beyond] {
+		causeCount[cause]++
+		if result.Beyond != nil && causeCount[cause] <= causeCount[*result.Beyond] {
 			continue
 		}
 		result.Beyond, result.Checkpoint = &cause, optional.NonZero(checkpoint)
@@ -92,7 +94,7 @@ func (s *capacitySearch) result(found session.CapacityFound) (*runrecord.Capacit
 	return result, nil
 }
 
-// saveCapacity writes the result into the directory of its session, where the session's report looks for it.
+// saveCapacity writes the result next to the trial records, where the report generator expects the file.
 func saveCapacity(c *runrecord.Capacity) error {
 	text, err := c.Encode()
 	if err != nil {
@@ -101,7 +103,7 @@ func saveCapacity(c *runrecord.Capacity) error {
 	return os.WriteFile(filepath.Join(c.Dir, runrecord.CapacityFile), text, 0o644)
 }
 
-// printCapacity prints the result for people.
+// printCapacity prints the result in human-readable form.
 func printCapacity(w io.Writer, system workload.System, c *runrecord.Capacity) {
 	rate := func(v *float64) string {
 		if v == nil { // lower or higher than all rates that were tried
@@ -121,7 +123,8 @@ func printCapacity(w io.Writer, system workload.System, c *runrecord.Capacity) {
 		p.Line("beyond that", "%s", *c.Beyond)
 	}
 	if c.Disturbed > 0 {
-		p.Toned(cli.Doubtful, "noise", "%d of %d trials exceeded the limit on a busy machine, and count less", c.Disturbed, c.Trials)
+		p.Toned(cli.Doubtful, "noise", "%d of %d trials exceeded the limit on a busy machine, and count less",
+			c.Disturbed, c.Trials)
 	}
 	printPromise(p, system, c.SystemPromise.String())
 	p.Line("case", "%s", c.Case)

@@ -20,20 +20,24 @@ import (
 	"felix/latencydemo/internal/trial"
 )
 
-// clusterWord is the first argument of a trial on several machines. It means the same as --topology cluster.
+// clusterWord is the subcommand that spreads one trial (benchmark run) over several machines. It is short for --topology cluster.
 const clusterWord = "cluster"
 
-// clusterFlags describe a trial on several machines. The user starts latencydemo on each of them, and each of these processes
-// is a rank. Rank 0 leads the trial.
+// clusterFlags configure a trial on several machines. The user starts latencydemo on each machine with a different process
+// number, its rank. Rank 0 coordinates the trial:
+//
+//	n1$ latencydemo cluster --coordinator n1:7420 --size 2 --rank 0 --token FILE
+//	n2$ latencydemo cluster --coordinator n1:7420 --size 2 --rank 1 --token FILE
 type clusterFlags struct {
 	coordinator string       // HOST:PORT of rank 0
-	rank, size  int          // the number of this process, from 0, and how many there are
-	roles       trial.Layout // what each rank runs
+	rank        int          // number of this process, starting at 0
+	size        int          // total number of processes
+	roles       trial.Layout // what each rank runs: broker, publishers or subscribers
 	host        string       // name of this machine in the record
 	joinTimeout time.Duration
 }
 
-// slurmPort is the port of rank 0 if Slurm starts the ranks and the user gives no --coordinator.
+// slurmPort is the default port of rank 0 when the Slurm job scheduler starts the ranks.
 const slurmPort = "7420"
 
 func (c *clusterFlags) declare(f *pflag.FlagSet) {
@@ -57,18 +61,18 @@ func (o *options) readCluster(getenv func(string) string) error {
 		}
 		return nil
 	}
-	refused := ""
+	unsupportedFlag := ""
 	switch {
 	case o.repeat > 1:
-		refused = "repeat"
+		unsupportedFlag = "repeat"
 	case o.against != workload.ProbeNone:
-		refused = "against"
+		unsupportedFlag = "against"
 	case len(o.pprof) > 0:
-		refused = "pprof"
+		unsupportedFlag = "pprof"
 	}
-	if refused != "" {
+	if unsupportedFlag != "" {
 		return cli.Usagef("leave it out; matrix run --launch repeats trials on several machines",
-			"--%s cannot be used on several machines", refused)
+			"--%s cannot be used on several machines", unsupportedFlag)
 	}
 	if o.dryRun {
 		return nil
@@ -90,8 +94,8 @@ func (o *options) readCluster(getenv func(string) string) error {
 	return nil
 }
 
-// setDefaults fills in what the user did not give. If Slurm has started this process, it knows the rank and the machines.
-// rankGiven tells --rank 0 from no --rank.
+// setDefaults fills in the flags that the user omitted, from Slurm's environment variables if present. rankGiven distinguishes
+// an explicit --rank 0 from the default.
 func (c *clusterFlags) setDefaults(rankGiven bool, getenv func(string) string) error {
 	slurm, inSlurm, err := cluster.FromSlurm(getenv)
 	if err != nil {
@@ -119,13 +123,14 @@ func (c *clusterFlags) setDefaults(rankGiven bool, getenv func(string) string) e
 	return nil
 }
 
-// check refuses what cannot work.
+// check validates the flags. Call setDefaults first.
 func (c *clusterFlags) check() error {
 	host, portText, err := net.SplitHostPort(c.coordinator)
-	port, _ := strconv.Atoi(portText) // 0 if it is no number
-	const highest = 65534             // because some brokers listen on the next port
-	if err != nil || host == "" || port < 1 || port > highest {
-		return cli.Usagef("give the name of rank 0's machine, as the others reach it, and a free port: --coordinator n1:"+slurmPort,
+	port, _ := strconv.Atoi(portText) // 0 if portText is not a number, which is rejected below
+	const maxPort = 65534             // some brokers also listen on port+1
+	if err != nil || host == "" || port < 1 || port > maxPort {
+		return cli.Usagef(
+			"give the name of rank 0's machine, as the others reach it, and a free port: --coordinator n1:"+slurmPort,
 			"--coordinator %q: want HOST:PORT", c.coordinator)
 	}
 	if c.size < 2 {
@@ -144,29 +149,29 @@ func (c *clusterFlags) check() error {
 	return nil
 }
 
-// clusterToken reads the secret that all ranks share, from the file of --token or from the environment.
+// clusterToken reads the secret that all ranks share, from the --token file or else from the environment.
 func (o *options) clusterToken(getenv func(string) string) (cluster.Token, error) {
 	const hint = "write the same long secret to a file on each machine, or to " + session.TokenEnv +
 		"; head -c 24 /dev/urandom | base64 makes one"
-	text, from := getenv(session.TokenEnv), session.TokenEnv
+	text, source := getenv(session.TokenEnv), session.TokenEnv
 	if o.tokenFile != "" {
 		b, err := os.ReadFile(o.tokenFile)
 		if err != nil {
 			return "", cli.Usagef(hint, "--token: %w", err)
 		}
-		text, from = string(b), "--token "+o.tokenFile
+		text, source = string(b), "--token "+o.tokenFile
 	}
 	if strings.TrimSpace(text) == "" {
 		return "", cli.Usagef(hint, "the ranks need a token: give --token FILE, or set %s", session.TokenEnv)
 	}
 	token, err := cluster.ParseToken(text)
 	if err != nil {
-		return "", cli.Usagef(hint, "%s: %w", from, err)
+		return "", cli.Usagef(hint, "%s: %w", source, err)
 	}
 	return token, nil
 }
 
-// join takes part in a trial as a rank other than 0, which does what rank 0 says. It returns the exit code.
+// join runs a rank other than 0, following the coordinator's instructions. It returns the exit code.
 func join(ctx context.Context, plan *trial.Plan, stderr io.Writer) int {
 	c := plan.Cluster
 	fmt.Fprintf(stderr, "latencydemo: rank %d (%s): waiting for rank 0 at %s\n", c.Rank, c.Host, c.Coordinator)

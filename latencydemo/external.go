@@ -10,18 +10,19 @@ import (
 	"felix/latencydemo/internal/trial"
 )
 
-// externalFlags describe a broker that is already running. They need --topology external.
+// externalFlags tell latencydemo how to reach a broker that is already running. They are valid only with --topology external.
+// In the other topologies, latencydemo starts its own broker.
 var externalFlags = []string{
 	"broker", "tenant", "namespace", "stream", "token", "tls-ca", "tls-pin", "server-name", "broker-admin",
 }
 
-// readExternal checks externalFlags and sets o.external. It leaves o.external nil if the trial starts its own broker.
+// readExternal validates externalFlags and sets o.external. Without --topology external, o.external stays nil.
 func (o *options) readExternal(environ []string) error {
 	if o.workload.Topology != workload.TopologyExternal {
 		for _, name := range externalFlags {
-			// On several machines, --token has the secret that they share.
-			allowed := name == "token" && o.workload.Topology == workload.TopologyCluster
-			if o.flags.Changed(name) && !allowed {
+			// The cluster topology reuses --token for the secret that its machines share.
+			isClusterToken := name == "token" && o.workload.Topology == workload.TopologyCluster
+			if o.flags.Changed(name) && !isClusterToken {
 				return cli.Usagef("add --topology external, or leave --"+name+" out", "--%s needs --topology external", name)
 			}
 		}
@@ -31,8 +32,13 @@ func (o *options) readExternal(environ []string) error {
 		return cli.Usagef("start a broker with: go run ./broker/brokerd --dev DIR",
 			"--topology external needs --broker HOST:PORT")
 	}
-	x := &trial.External{
-		Addr: o.broker, Tenant: o.tenant, Namespace: o.namespace, Stream: o.stream, PinSHA256: o.tlsPin, ServerName: o.serverName,
+	ext := &trial.External{
+		Addr:       o.broker,
+		Tenant:     o.tenant,
+		Namespace:  o.namespace,
+		Stream:     o.stream,
+		PinSHA256:  o.tlsPin,
+		ServerName: o.serverName,
 	}
 	if o.tlsCA != "" && o.tlsPin != "" {
 		return cli.Usagef("leave one of them out", "--tls-ca cannot be used with --tls-pin")
@@ -42,35 +48,36 @@ func (o *options) readExternal(environ []string) error {
 		if err != nil {
 			return cli.Usagef("give the broker's certificate; brokerd --dev DIR writes it to DIR/cert.pem", "--tls-ca: %w", err)
 		}
-		x.CAPEM = pem
+		ext.CAPEM = pem
 	}
 	if o.workload.System != workload.SystemFelix && o.admin != "" {
 		return cli.Usagef("leave it out", "--broker-admin: only Felix has an admin page")
 	}
-	// A flag wins over its environment variable.
+	// The tenant and the token can also come from the environment. Flags take precedence.
 	if tenant, ok := lookupEnv(environ, "FELIX_AUTH_TENANT"); ok && !o.flags.Changed("tenant") {
-		x.Tenant = tenant
+		ext.Tenant = tenant
 	}
 	const tokenHint = "give the tenant's token; brokerd --dev DIR writes it to DIR/token"
-	x.Token, _ = lookupEnv(environ, "FELIX_AUTH_TOKEN")
+	ext.Token, _ = lookupEnv(environ, "FELIX_AUTH_TOKEN")
 	if o.tokenFile != "" {
 		text, err := os.ReadFile(o.tokenFile)
 		if err != nil {
 			return cli.Usagef(tokenHint, "--token: %w", err)
 		}
-		x.Token = strings.TrimSpace(string(text))
+		ext.Token = strings.TrimSpace(string(text))
 	}
-	if x.Token == "" && o.workload.System == workload.SystemFelix {
+	if ext.Token == "" && o.workload.System == workload.SystemFelix {
 		return cli.Usagef(tokenHint, "--topology external needs --token FILE")
 	}
 	if o.admin != "" {
 		u, err := url.Parse(o.admin)
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+		isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+		if !isHTTP || u.Host == "" {
 			return cli.Usagef("use the URL that brokerd prints when it starts",
 				"--broker-admin %q: want a URL such as http://127.0.0.1:8080", o.admin)
 		}
-		x.Admin = u
+		ext.Admin = u
 	}
-	o.external = x
+	o.external = ext
 	return nil
 }

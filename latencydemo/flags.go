@@ -18,45 +18,46 @@ import (
 	"felix/latencydemo/internal/trial"
 )
 
-// options holds the flags of latencydemo as the user gave them, and what parseFlags makes of them.
+// options holds the parsed command line. The flags describe a case (the workload to measure), how many trials (runs) of the
+// case to make, and where to store the record of each trial.
 type options struct {
 	args  []string // the command line
 	flags *pflag.FlagSet
 
 	workload workload.Case // what to measure
-	sizes    trial.Sizes   // how much of it, and for how long
-	serve    trial.Serve   // how to start a server that the user wants to measure
+	sizes    trial.Sizes   // number of messages, duration and warm-up
+	serve    trial.Serve   // --serve: how to start the user's own server
 
-	givenSizes workload.Sizes // readSizes copies them into sizes
+	givenSizes workload.Sizes // raw values of the size flags; readSizes copies the values into sizes
 
 	pprof    trial.Profiles
 	diagnose bool
 
 	repeat           int
 	sameProcess      bool
-	against          workload.Probe
-	againstTransport workload.Transport // of that probe
-	pairs            int
+	against          workload.Probe     // the probe (a minimal stand-in for the broker) to compare with
+	againstTransport workload.Transport // the probe's transport
+	pairs            int                // number of pairs, each one trial of the case and one of the probe
 
 	noWait   bool
-	lockHeld string // not empty if a parent process holds the lock of this machine, which all measurements take
+	lockHeld string // non-empty if a parent process holds the machine-wide lock that serialises measurements
 
 	jsonOut, outDir, session string // where the results go
 	dryRun, version, verbose bool
 
 	config string          // name of a YAML file with settings
-	layers settings.Layers // the settings of that file and of the environment
+	layers settings.Layers // settings from the config file and the environment
 
 	// A broker that is already running.
 	broker, tenant, namespace, stream string
 	tlsCA, tlsPin, serverName, admin  string
-	external                          *trial.External // made of these flags; nil without --topology external
+	external                          *trial.External // built from the flags above; nil without --topology external
 
 	// A trial on several machines.
 	clusterFlags clusterFlags
-	cluster      *trial.Cluster // made of these flags; nil for a trial on one machine
+	cluster      *trial.Cluster // built from clusterFlags; nil for a trial on one machine
 
-	tokenFile string // for either of the two
+	tokenFile string // --token: the external broker's token, or the cluster's shared secret
 }
 
 // parseFlags reads the command line and the environment. The error is pflag.ErrHelp or a *cli.UsageError.
@@ -108,7 +109,7 @@ func parseFlags(args, environ []string) (*options, error) {
 	return o, nil
 }
 
-// readWords reads the arguments that are no flags: the word cluster, and the two words of a probe, as in "probe relay".
+// readWords parses the positional arguments: an optional "cluster", then an optional probe, such as "probe relay".
 func (o *options) readWords(words []string) error {
 	const (
 		flagsHint = "flags start with --; latencydemo --help-all lists them"
@@ -147,7 +148,7 @@ func (o *options) checkRepeat() error {
 	return nil
 }
 
-// readLockHeld reads the variable by which a parent process tells that it holds the machine's lock.
+// readLockHeld reads the environment variable that a parent process sets when it holds the machine-wide lock.
 func (o *options) readLockHeld(environ []string) error {
 	o.lockHeld, _ = lookupEnv(environ, host.LockHeldEnv)
 	if o.lockHeld != "" && o.lockHeld != host.LockHeld {
@@ -157,7 +158,7 @@ func (o *options) readLockHeld(environ []string) error {
 	return nil
 }
 
-// lookupEnv returns the value of a variable in a list such as that of os.Environ. The last one wins.
+// lookupEnv is like os.LookupEnv, but searches environ. If name occurs more than once, the last value wins.
 func lookupEnv(environ []string, name string) (value string, ok bool) {
 	for _, variable := range environ {
 		if v, found := strings.CutPrefix(variable, name+"="); found {
@@ -167,7 +168,7 @@ func lookupEnv(environ []string, name string) (value string, ok bool) {
 	return value, ok
 }
 
-// readSizes completes o.sizes, and checks the flags of a canary.
+// readSizes completes o.sizes and validates the --canary flags, which slow a trial on purpose.
 func (o *options) readSizes() error {
 	o.sizes.Take(o.givenSizes)
 	canary := o.sizes.Canary
@@ -183,8 +184,8 @@ func (o *options) readSizes() error {
 	return nil
 }
 
-// checkPprof refuses --pprof in a comparison, because profiling changes the figures. It also refuses it if one profile
-// would cover several trials, or if there is no directory for the files.
+// checkPprof rejects --pprof in a comparison, because profiling distorts the figures. It also rejects --pprof if one profile
+// would cover several trials, or if there is no output directory.
 func (o *options) checkPprof() error {
 	switch {
 	case len(o.pprof) == 0:
@@ -213,7 +214,7 @@ func newFlags(o *options) *pflag.FlagSet {
 
 	f.Var(&o.pprof, "pprof", "profile every process; marks the run as perturbed")
 	f.BoolVar(&o.diagnose, "diagnose", false, "tell what held each sender back; marks the run as perturbed")
-	// Only matrix ab uses the next four. A canary slows the trial on purpose, to test whether the comparison notices it.
+	// The next four flags are hidden: only "matrix ab" uses them. A canary tests whether a comparison detects a slowdown.
 	f.Var(&o.sizes.Turn, "turn", "publish in turn with other trials that run at the same time")
 	f.DurationVar(&o.sizes.Canary.Delay, "canary-delay", 0, "wait after the stamp of every publish (latency cases)")
 	f.DurationVar(&o.sizes.Canary.Pause, "canary-pause", 0, "wait before the stamp of every publish (latency cases)")
@@ -250,7 +251,7 @@ func newFlags(o *options) *pflag.FlagSet {
 	return f
 }
 
-// addCaseFlags declares the flags that describe a case, and sets c to the case without flags.
+// addCaseFlags declares the flags that describe a case, and resets c to the default case.
 func addCaseFlags(f *pflag.FlagSet, c *workload.Case) {
 	*c = workload.NewCase()
 	addFlags(f, c.Vars())
@@ -271,14 +272,14 @@ func parseArgs(f *pflag.FlagSet, args []string) error {
 	if err == nil || errors.Is(err, pflag.ErrHelp) {
 		return err
 	}
-	if bad := (*pflag.InvalidValueError)(nil); errors.As(err, &bad) { // its own text has the value twice
+	if bad := (*pflag.InvalidValueError)(nil); errors.As(err, &bad) { // pflag's message would repeat the value
 		cause := strings.TrimPrefix(bad.Unwrap().Error(), strconv.Quote(bad.GetValue())+": ")
 		err = fmt.Errorf("--%s %s: %s", bad.GetFlag().Name, bad.GetValue(), cause)
 	}
 	return cli.Usagef(flagHint(f, args), "%w", err)
 }
 
-// flagHint returns a hint for a parse error. For an unknown flag it names the most similar known one.
+// flagHint returns a hint for a parse error. For an unknown flag it suggests the most similar known flag.
 func flagHint(f *pflag.FlagSet, args []string) string {
 	var names []string
 	f.VisitAll(func(fl *pflag.Flag) { names = append(names, fl.Name) })
@@ -286,15 +287,15 @@ func flagHint(f *pflag.FlagSet, args []string) string {
 		name, ok := strings.CutPrefix(a, "--")
 		name, _, _ = strings.Cut(name, "=")
 		if ok && name != "" && f.Lookup(name) == nil {
-			if near := settings.Nearest(name, names); near != "" {
-				return fmt.Sprintf("did you mean --%s?", near)
+			if suggestion := settings.Nearest(name, names); suggestion != "" {
+				return fmt.Sprintf("did you mean --%s?", suggestion)
 			}
 		}
 	}
 	return "latencydemo --help-all lists the flags and their values"
 }
 
-// spec returns the trial that the flags describe. Its record has args as the command line.
+// spec returns the specification of the trial that the flags describe. The trial records args as its command line.
 func (o *options) spec(args []string, stderr io.Writer) trial.Spec {
 	return trial.Spec{
 		Case: o.workload, Sizes: o.sizes, External: o.external, YAML: o.layers.YAML, YAMLName: o.layers.YAMLName,

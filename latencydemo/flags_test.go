@@ -307,7 +307,7 @@ func TestWithout(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			args := strings.Fields(tt.args)
 			o := parsed(t, args)
-			if got := strings.Join(without(o.flags, args, parentFlags...), " "); got != tt.want {
+			if got := strings.Join(withoutFlags(o.flags, args, parentFlags...), " "); got != tt.want {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})

@@ -14,8 +14,11 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// restartWithClients replaces this process by a latencydemo that has the clients of other systems, if the case needs them and
-// this one was built without. Then it does not return. The new latencydemo gets the same arguments.
+// restartWithClients makes --system work for NATS, MQTT and Redis, whose clients are linked only into a latencydemo built with
+// -tags systems. If this binary lacks the client for c.System, restartWithClients finds or builds the tagged binary and
+// executes it with the same arguments, replacing this process.
+//
+// It returns nil if no restart is needed. After a successful restart it does not return.
 func restartWithClients(ctx context.Context, c workload.Case, stderr io.Writer) error {
 	if c.System == workload.SystemFelix || system.Find(c.System) != nil {
 		return nil
@@ -24,14 +27,17 @@ func restartWithClients(ctx context.Context, c workload.Case, stderr io.Writer) 
 	if err != nil {
 		return fmt.Errorf("find the clients of %s: %w", c.System, err)
 	}
-	program := session.WithSystems(exe)
-	if os.Getenv(host.LockHeldEnv) == "" { // a trial of a session uses only what the session has built
-		say := func(text string) { fmt.Fprintf(stderr, "latencydemo: %s\n", text) }
-		built, err := session.BuildSystems(ctx, say)
+	program := session.WithSystems(exe) // by default, look in the systems directory next to this binary
+
+	// A child process that runs one benchmark of a series must use the binary that was built for the series.
+	isChild := os.Getenv(host.LockHeldEnv) != ""
+	if !isChild {
+		logLine := func(text string) { fmt.Fprintf(stderr, "latencydemo: %s\n", text) }
+		built, err := session.BuildSystems(ctx, logLine)
 		if err != nil {
 			return fmt.Errorf("the clients of %s: %w", c.System, err)
 		}
-		if built != "" {
+		if built != "" { // empty outside a source checkout
 			program = built
 		}
 	}

@@ -18,9 +18,9 @@ import (
 	"felix/presets"
 )
 
-// This file makes what latencydemo prints when it measures nothing: --help, --version and --dry-run.
+// This file produces the output of the flags that measure nothing: --help, --version and --dry-run.
 
-// helpPage returns the text of --help, or that of --help-all.
+// helpPage returns the text of --help, or of --help-all if all is set.
 func helpPage(all bool) string {
 	var b strings.Builder
 	b.WriteString(`latencydemo runs one benchmark case over QUIC, and tells whether its figures can be trusted.
@@ -65,13 +65,13 @@ exit codes: 0 valid; 1 invalid, failed or interrupted; 2 wrong flags or settings
 
 const helpAllFlag = "help-all"
 
-// flagGroup is a section of the help. --help lists the common flags, and --help-all all of them.
+// flagGroup is a section of the help. --help lists the common flags, and --help-all adds the rare flags.
 type flagGroup struct {
 	title        string
 	common, rare []string
 }
 
-// flagGroups has every flag once, except the hidden ones.
+// flagGroups must list every flag exactly once, except for hidden flags.
 var flagGroups = []flagGroup{
 	{"the case; the first of several values is the default", commonCaseFlags, rareCaseFlags},
 	{
@@ -108,7 +108,7 @@ var flagGroups = []flagGroup{
 	{"settings", nil, []string{"config", "broker-set", "client-set", "transport-set", "system-set"}},
 }
 
-// commonCaseFlags are the usual flags that describe the case, which is the load to measure.
+// commonCaseFlags are the most frequently used flags that describe the case (the workload to measure).
 var commonCaseFlags = []string{
 	"system", "payload", "batch", "fanout", "publishers", "streams", "load", "rate", "acks", "inflight", "policy", "topology",
 	"profile",
@@ -116,12 +116,13 @@ var commonCaseFlags = []string{
 
 var rareCaseFlags, overloadFlags = otherCaseFlags()
 
-// otherCaseFlags returns the other flags that describe the case. Those that can overload a system are in a list of their own.
+// otherCaseFlags returns the case flags that are not in commonCaseFlags, split into overload flags and the rest.
 func otherCaseFlags() (rare, overload []string) {
-	for _, f := range workload.Factors { // all properties of a case
-		name := f.FlagName() // "" for the probe, which is given as a word
+	for _, f := range workload.Factors { // every parameter of a case
+		name := f.FlagName() // empty for a positional argument, as in "latencydemo probe relay"
 		switch {
 		case name == "" || slices.Contains(commonCaseFlags, name):
+			continue
 		case f.Overload:
 			overload = append(overload, name)
 		default:
@@ -131,22 +132,22 @@ func otherCaseFlags() (rare, overload []string) {
 	return rare, overload
 }
 
-// flagLine returns the help of one flag: its name, the values that it takes, its text and its default.
+// flagLine formats the help for one flag: name, accepted values, description and default.
 func flagLine(f *pflag.Flag) string {
 	values, text := pflag.UnquoteUsage(f)
-	head := strings.TrimSpace("--" + f.Name + " " + values)
+	synopsis := strings.TrimSpace("--" + f.Name + " " + values)
 	if f.Shorthand != "" {
-		head = "-" + f.Shorthand + ", " + head
+		synopsis = "-" + f.Shorthand + ", " + synopsis
 	}
-	isOff := slices.Contains([]string{"", "0", "0s", "false", "none"}, f.DefValue)
-	isFirst := strings.HasPrefix(values, f.DefValue+"|") // the help says that the first of several values is the default
-	if !isOff && !isFirst {
+	defaultIsOff := slices.Contains([]string{"", "0", "0s", "false", "none"}, f.DefValue)
+	defaultIsFirst := strings.HasPrefix(values, f.DefValue+"|") // the section title explains this convention
+	if !defaultIsOff && !defaultIsFirst {
 		text += " (default " + f.DefValue + ")"
 	}
-	return fmt.Sprintf("  %-26s  %s\n", head, text)
+	return fmt.Sprintf("  %-26s  %s\n", synopsis, text)
 }
 
-// versionText identifies the build. Tree is a digest of all source files, and bench one of those that do the measuring.
+// versionText identifies the build. "tree" is a digest of all source files, and "bench" is a digest of the measuring code only.
 func versionText(id build.Identity) string {
 	dirty := ""
 	if optional.OrZero(id.Dirty) {
@@ -157,12 +158,12 @@ func versionText(id build.Identity) string {
 		compiler += ", pgo"
 	}
 	return fmt.Sprintf("latencydemo  commit %s%s  tree %s  bench %s  binary %s  (%s; %s, quic-go %s)",
-		optional.Text(id.Commit), dirty, optional.Text(id.TreeDigest), optional.Text(id.BenchDigest), optional.Text(id.BinarySHA256),
-		id.Source, compiler, optional.Text(id.QuicGo))
+		optional.Text(id.Commit), dirty, optional.Text(id.TreeDigest), optional.Text(id.BenchDigest),
+		optional.Text(id.BinarySHA256), id.Source, compiler, optional.Text(id.QuicGo))
 }
 
-// printDryRun prints what would be measured. With --against, it also prints the probe: the minimal system with which the case
-// would be compared.
+// printDryRun prints what would be measured. With --against, it also prints the probe, the minimal stand-in for the broker that
+// the case would be compared with.
 func (o *options) printDryRun(w io.Writer, plan *trial.Plan, probe workload.Case) {
 	if o.jsonToStdout() {
 		described := plan.Describe()
@@ -170,7 +171,8 @@ func (o *options) printDryRun(w io.Writer, plan *trial.Plan, probe workload.Case
 		_ = json.NewEncoder(w).Encode(described) // Main checks whether stdout could be written
 		return
 	}
-	var b strings.Builder // for one write: if the reader has left, as head does, a second one ends the program by SIGPIPE
+	// Write everything at once. If the reader exits early, as head(1) does, a second write would raise SIGPIPE.
+	var b strings.Builder
 	printPlan(&b, plan)
 	if o.against != workload.ProbeNone {
 		fmt.Fprintf(&b, "against    %s\n", probe.Key())
@@ -217,7 +219,7 @@ func printPlan(w io.Writer, p *trial.Plan) {
 	}
 }
 
-// sizesText says how much is measured, and how long a trial waits.
+// sizesText formats the message counts, idle timeout, seed and duration of a run.
 func sizesText(s *trial.Sizes) string {
 	total := "auto"
 	if s.Total > 0 {

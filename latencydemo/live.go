@@ -9,37 +9,44 @@ import (
 	"felix/latencydemo/internal/trial"
 )
 
-// watch shows the phase of a run, its rate and the time left in the last line of a terminal, updated every 200 ms. It shows
-// nothing if stderr is no terminal. stop clears the line.
-func watch(p *trial.Plan, stderr io.Writer) (stop func()) {
+const (
+	progressInterval = 200 * time.Millisecond // minimum time between redraws
+	progressBarWidth = 24                     // in characters
+)
+
+// showProgress displays the progress of a benchmark run in a status line on stderr: the current phase and, while measuring, a
+// progress bar, the time left and the message rate. It does nothing if stderr is not a terminal. Calling stop clears the line.
+func showProgress(plan *trial.Plan, stderr io.Writer) (stop func()) {
 	live := cli.NewLive(stderr)
 	if !live.Shown() {
 		return func() {}
 	}
-	var last time.Time
-	p.Progress = func(g trial.Progress) {
-		if time.Since(last) < 200*time.Millisecond {
+	var lastDrawn time.Time
+	plan.Progress = func(progress trial.Progress) {
+		if time.Since(lastDrawn) < progressInterval {
 			return
 		}
-		last = time.Now()
-		live.Show(progressText(g))
+		lastDrawn = time.Now()
+		live.Show(progressText(progress))
 	}
 	return func() { live.Show("") }
 }
 
 // progressText describes the state of a run in one line.
-func progressText(g trial.Progress) string {
-	text := fmt.Sprintf("%-11s ", g.Phase)
-	if g.Phase != trial.PhaseMeasure {
-		return text + fmt.Sprintf("%.1f s", g.Elapsed.Seconds())
+func progressText(p trial.Progress) string {
+	text := fmt.Sprintf("%-11s ", p.Phase)
+	if p.Phase != trial.PhaseMeasure {
+		return text + fmt.Sprintf("%.1f s", p.Elapsed.Seconds())
 	}
-	text += cli.Bar(g.Share, 24)
-	if g.Share > 0.02 { // before that, the estimate would jump
-		left := time.Duration((1 - g.Share) / g.Share * float64(g.Measured))
+	text += cli.Bar(p.Share, progressBarWidth)
+	// Share is the completed fraction of the measurement. Extrapolating from a tiny fraction would make the estimate jump.
+	const minShareForEstimate = 0.02
+	if p.Share > minShareForEstimate {
+		left := time.Duration((1 - p.Share) / p.Share * float64(p.Measured))
 		text += fmt.Sprintf("  %.0f s left", left.Seconds())
 	}
-	if g.Measured > 0 {
-		text += fmt.Sprintf("   %s msg/s", thousands(float64(g.Delivered)/g.Measured.Seconds()))
+	if p.Measured > 0 {
+		text += fmt.Sprintf("   %s msg/s", thousands(float64(p.Delivered)/p.Measured.Seconds()))
 	}
 	return text
 }

@@ -1,10 +1,13 @@
-// Command latencydemo measures how fast a publish/subscribe broker delivers messages. The flags describe the load, which is
-// called the case. One measurement of a case is a trial, and --repeat makes several.
+// Command latencydemo measures how fast a publish/subscribe broker delivers messages.
+//
+//	latencydemo                             # latency of single messages
+//	latencydemo --payload 4096 --batch 64   # throughput
+//
+// The flags describe a workload, called the case. One measurement of a case is a trial, and its result is a JSON record.
 //
 // Exit codes:
 //   - 0: every trial is valid.
-//   - 1: a trial is invalid, which means that its figures cannot be trusted, or it failed or was interrupted. Its record is
-//     written if it has one.
+//   - 1: a trial is invalid (its figures cannot be trusted), failed or was interrupted. Any record is still written.
 //   - 2: a flag or a setting is wrong, there is no broker, or --no-wait found another measurement running.
 package main
 
@@ -36,31 +39,30 @@ const (
 )
 
 func main() {
-	// Go samples allocations in every program that can write a heap profile. Only --pprof heap needs that, so it is off by
-	// default.
+	// Go samples allocations in every program that can write a heap profile. Only --pprof heap needs the samples.
 	runtime.MemProfileRate = 0
 	os.Exit(Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 
 // Main runs the command and returns its exit code. Tests run it inside the test binary.
 func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	// A trial starts this program again for each of its roles, such as broker or publisher.
+	// A trial can re-execute this program to run one role, such as the broker or the publishers, in a separate process.
 	if code, isRole := trial.Role(args, stdin, stdout, stderr); isRole {
 		return code
 	}
-	// matrix and latencydemo --repeat start this program for each of their trials, with this variable set.
+	// matrix and latencydemo --repeat run each trial in a child process, and set this variable for the child.
 	hasParent := os.Getenv(host.LockHeldEnv) != ""
 	if hasParent {
 		session.WriteInBackground() // otherwise a terminal may stop this process when it writes
 	}
 	stop, release := cli.WatchStops(func() {
-		if !hasParent { // otherwise the parent prints it
+		if !hasParent { // a child leaves this message to its parent
 			fmt.Fprintln(stderr,
 				"latencydemo: interrupted: draining and writing the record; press Ctrl-C again to quit at once")
 		}
 	})
 	defer release()
-	defer exitAtSecondStop(stop, quitTime)()
+	defer exitAtSecondStop(stop, quitTimeout)()
 
 	out := cli.NewOutput(stdout) // remembers a failed write
 	code := run(stop, args, out, stderr)
@@ -70,12 +72,12 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return code
 }
 
-// quitTime limits how long this process takes to quit after the second Ctrl-C. It has to end the running trial first.
-// Without a limit it could hang for ever, because a write blocks when nobody reads the other end of a pipe.
-const quitTime = 3 * time.Second
+// quitTimeout is the time allowed after the second Ctrl-C for killing the running trial and exiting. Without a timeout the
+// process could hang for ever, because a write to a pipe blocks when nobody reads the other end.
+const quitTimeout = 3 * time.Second
 
-// exitAtSecondStop makes the second Ctrl-C end this process after a delay. cancel undoes that, and must be called before the
-// watching of stop is released.
+// exitAtSecondStop arranges for the process to exit delay after the second Ctrl-C. The caller must call cancel before the
+// release function of cli.WatchStops, because releasing also cancels stop.Hard.
 func exitAtSecondStop(stop cli.Stops, delay time.Duration) (cancel func() bool) {
 	return context.AfterFunc(stop.Hard, func() {
 		time.Sleep(delay)
@@ -83,7 +85,7 @@ func exitAtSecondStop(stop cli.Stops, delay time.Duration) (cancel func() bool) 
 	})
 }
 
-// run does what the arguments say and returns the exit code. Main checks whether stdout could be written.
+// run dispatches on the arguments and returns the exit code. It ignores errors writing to stdout, which Main reports.
 func run(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
 	if len(args) > 0 && args[0] == calibrateWord {
 		return calibrate(stop.Soft, args[1:], stdout, stderr)
@@ -106,18 +108,18 @@ func run(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stdout, versionText(build.Identify("")))
 		return exitValid
 	}
-	// The usual latencydemo lacks the clients of other messaging systems. If the case needs them, another one takes over here.
+	// The default build has no clients for other messaging systems. If the case needs one, switch to a build that has them.
 	if err := restartWithClients(stop.Soft, o.workload, stderr); err != nil {
 		return fail(stderr, err)
 	}
 	if o.hasParent() {
-		args = without(o.flags, args, outputFlags...) // the parent added these, so the record leaves them out
+		args = withoutFlags(o.flags, args, outputFlags...) // added by the parent, so not part of the recorded command
 	}
 	plan, err := o.spec(args, stderr).Resolve()
 	if err != nil {
 		return fail(stderr, err)
 	}
-	var probe workload.Case // the minimal system of --against, with which the case is compared
+	var probe workload.Case // for --against: the workload on a minimal stand-in for the broker
 	if o.against != workload.ProbeNone {
 		if probe, err = probeFor(plan.Case, o.against, o.againstTransport); err != nil {
 			return fail(stderr, err)
@@ -130,10 +132,10 @@ func run(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
 	return measure(stop, o, plan, probe, stdout, stderr)
 }
 
-// measure runs the trials that the user wants: one, several, or pairs with a probe. It returns the exit code.
+// measure runs a single trial, repeated trials or a comparison with a probe. It returns the exit code.
 func measure(stop cli.Stops, o *options, plan *trial.Plan, probe workload.Case, stdout, stderr io.Writer) int {
 	plan.Warnings = append(plan.Warnings, setTimerSlack(plan.Case)...)
-	if plan.Cluster != nil && plan.Cluster.Rank > 0 { // rank 0 leads the trial, on another machine
+	if plan.Cluster != nil && plan.Cluster.Rank > 0 { // in a cluster, all processes but number 0 only follow instructions
 		defer exitAtSecondStop(stop, 0)()
 		return join(stop.Soft, plan, stderr)
 	}
@@ -160,9 +162,8 @@ func measure(stop cli.Stops, o *options, plan *trial.Plan, probe workload.Case, 
 	return runOnce(stop, o, plan, stdout, stderr)
 }
 
-// setTimerSlack sets how late Linux may wake a sleeping thread: the timer slack of the case. It applies to this process and to
-// those that it starts later. To set it, setTimerSlack may restart the program. If that fails, the user gets a warning, but
-// only with --timer-slack.
+// setTimerSlack applies the case's timer slack (how late Linux may wake a sleeping thread) to this process and its future
+// children. Doing so may restart the program. A failure yields a warning only if the user gave --timer-slack.
 func setTimerSlack(c workload.Case) (warnings []string) {
 	err := host.RestartWithTimerSlack(c.EffectiveTimerSlack())
 	if err != nil && c.TimerSlack != 0 {
@@ -195,17 +196,17 @@ func runOnce(stop cli.Stops, o *options, plan *trial.Plan, stdout, stderr io.Wri
 	return exitValid
 }
 
-// runWithProgress runs one trial and shows its progress if stderr is a terminal. It shows none if the user gave --json -.
+// runWithProgress runs one trial and shows its progress if stderr is a terminal. "--json -" turns the progress line off.
 func runWithProgress(ctx context.Context, o *options, plan *trial.Plan, stderr io.Writer) (*trial.Outcome, error) {
-	if !o.jsonToStdout() || o.hasParent() { // a parent always gives --json -, whatever the user gave
-		stop := watch(plan, stderr)
+	if !o.jsonToStdout() || o.hasParent() { // a child always gets "--json -", regardless of the user's flags
+		stop := showProgress(plan, stderr)
 		defer stop()
 	}
 	return trial.Run(ctx, plan)
 }
 
-// lock waits until no other measurement runs on this machine, and then keeps others waiting until release is called. With
-// --no-wait it fails instead of waiting. The error is a *cli.UsageError unless ctx ended.
+// lock acquires the machine-wide lock that keeps measurements from disturbing each other. It waits for the lock, or fails with
+// --no-wait. The error is a *cli.UsageError unless ctx was cancelled.
 func (o *options) lock(ctx context.Context, stderr io.Writer) (release func(), err error) {
 	if o.hasParent() && o.cluster == nil { // the parent holds the lock, except on several machines
 		return func() {}, nil

@@ -2,4 +2,5 @@
 
 package main
 
-import _ "felix/latencydemo/systems" // registers every system
+// Building with -tags systems links in and registers the NATS, MQTT and Redis clients, so that --system can select them.
+import _ "felix/latencydemo/systems"

@@ -14,8 +14,8 @@ import (
 	"felix/latencydemo/internal/trial"
 )
 
-// prepareOutputs creates the directories and the file that --out, --session and --json name. So a wrong name is found before
-// the measurement, and not when its record is written.
+// prepareOutputs creates the destinations for benchmark results: the directories of --out and --session, and the file of
+// --json. It runs before the measurement, so that a bad path does not cost the user a finished run.
 func (o *options) prepareOutputs() error {
 	for _, d := range []struct{ flag, dir string }{{"out", o.outDir}, {"session", o.session}} {
 		if d.dir == "" {
@@ -42,8 +42,8 @@ func (o *options) prepareOutputs() error {
 
 func (o *options) jsonToStdout() bool { return o.jsonOut == "-" }
 
-// write stores the record of a trial, and the files that belong to it, where --session, --out and --json say. If one place
-// fails, it still writes to the others, and returns the first error.
+// write stores the record of a trial (one benchmark run) and its extra files, such as profiles, in all requested destinations.
+// If one destination fails, write still tries the others and returns the first error.
 func (o *options) write(out *trial.Outcome, stdout io.Writer) error {
 	rec := out.Record
 	var errs []error
@@ -53,7 +53,8 @@ func (o *options) write(out *trial.Outcome, stdout io.Writer) error {
 		errs = append(errs, err)
 		inSession = err == nil
 	}
-	for _, dir := range o.fileDirs(rec.RunID) { // before the record, which lists the files
+	// Write the extra files first, because the record lists them.
+	for _, dir := range o.fileDirs(rec.RunID) {
 		rec.Files = []runrecord.File{} // each directory gets the same files
 		for _, name := range slices.Sorted(maps.Keys(out.Extras)) {
 			f, err := runrecord.WriteFile(dir, name, out.Extras[name])
@@ -76,8 +77,7 @@ func (o *options) write(out *trial.Outcome, stdout io.Writer) error {
 	return nil
 }
 
-// writeJSON writes one line of JSON: to stdout with --json -, or to the end of the file that --json names. Without --json it
-// does nothing.
+// writeJSON appends one line of JSON to the --json file, or to stdout for "--json -". Without --json it does nothing.
 func (o *options) writeJSON(l runrecord.Line, stdout io.Writer) error {
 	switch {
 	case o.jsonToStdout():
@@ -94,7 +94,7 @@ func (o *options) writeJSON(l runrecord.Line, stdout io.Writer) error {
 	return nil
 }
 
-// wantsFiles reports whether to keep the files that belong to a record, such as profiles.
+// wantsFiles reports whether there is a destination for a trial's extra files.
 func (o *options) wantsFiles() bool { return o.outDir != "" || o.session != "" }
 
 // fileDirs returns the directories for the files of one trial.
@@ -103,7 +103,7 @@ func (o *options) fileDirs(runID string) []string {
 	severalTrials := o.repeat > 1 || o.pairs > 0
 	switch {
 	case o.outDir != "" && severalTrials:
-		dirs = append(dirs, filepath.Join(o.outDir, runID)) // the files of all trials have the same names
+		dirs = append(dirs, filepath.Join(o.outDir, runID)) // file names repeat between trials
 	case o.outDir != "":
 		dirs = append(dirs, o.outDir)
 	}
@@ -113,8 +113,8 @@ func (o *options) fileDirs(runID string) []string {
 	return dirs
 }
 
-// prefixWriter puts "latencydemo: " before each line. It marks what goes to stderr because stdout gets the JSON. Each Write
-// must consist of whole lines.
+// prefixWriter prefixes each line with "latencydemo: ". It is used for human-readable output that moves to stderr when stdout
+// carries JSON. Each Write must consist of whole lines.
 type prefixWriter struct{ w io.Writer }
 
 func (p *prefixWriter) Write(b []byte) (int, error) {

@@ -12,43 +12,44 @@ import (
 	"felix/internal/workload"
 )
 
-// printPaired prints how a broker (the case) compares with a probe: a minimal program in its place, such as a relay. They ran
-// in pairs. The first line has the ratio of their most important figure. With all, there are more details.
-func printPaired(w io.Writer, c, probe workload.Case, s *runrecord.Paired, all bool) {
+// printPaired prints the result of --against, which compares the real broker (the "case") with a minimal stand-in such as a
+// relay (the "probe"). Each pair is one benchmark run of both. Every figure is printed as a percentage of the probe's value,
+// the most important figure first. Verbose output adds sample sizes and spreads.
+func printPaired(w io.Writer, c, probe workload.Case, s *runrecord.Paired, verbose bool) {
 	p := cli.NewPage(w)
-	p.Wide = all
+	p.Wide = verbose
 	invalid := s.DroppedByCase + s.DroppedByProbe
-	if s.Pairs+invalid == 0 { // the run ended before that
+	if s.Pairs+invalid == 0 { // the comparison ended before the first pair finished
 		p.Toned(cli.Bad, "INVALID", "no pair is complete")
 		fmt.Fprint(w, p.String())
 		return
 	}
-	figures := comparedFigures(c, probe) // s.Metrics has their results, in the same order
-	if first := &s.Metrics[0]; first.N > 0 {
-		ratio := percent(*first.Ratio) + " of " + probe.Probe.String() + intervalText(first)
+	figures := comparedFigures(c, probe) // s.Metrics[i] is the result for figures[i]
+	if primary := &s.Metrics[0]; primary.N > 0 {
+		ratio := percent(*primary.Ratio) + " of " + probe.Probe.String() + intervalText(primary)
 		p.Verdict(cli.Good, "valid", ratio, "%s: %s, n=%s",
-			figures[0].name, figures[0].mediansText(probe, first), phrase.Count(first.N, "pair"))
+			figures[0].name, figures[0].mediansText(probe, primary), phrase.Count(primary.N, "pair"))
 	}
-	if invalid > 0 { // the figures come from the other pairs, so they stay valid
+	if invalid > 0 { // only a warning, because the figures exclude the invalid pairs
 		p.Toned(cli.Doubtful, "INVALID", "%d of %d pairs: the case was invalid in %d, only %s in %d",
 			invalid, invalid+s.Pairs, s.DroppedByCase, probe.Probe, s.DroppedByProbe)
 	}
 	for i, f := range figures {
 		m := &s.Metrics[i]
-		if i == 0 && !all { // the first line has it
+		if i == 0 && !verbose { // already printed in the first line
 			continue
 		}
 		if m.N == 0 {
-			if all {
+			if verbose {
 				p.Line(f.name, "n/a: not measured in any valid pair")
 			}
 			continue
 		}
 		text := fmt.Sprintf("%8s%-18s  %s", percent(*m.Ratio), intervalText(m), f.mediansText(probe, m))
-		if m.N != s.Pairs || all {
+		if m.N != s.Pairs || verbose {
 			text += fmt.Sprintf("   n=%d", m.N)
 		}
-		if all && m.CaseSpread != nil && m.ProbeSpread != nil {
+		if verbose && m.CaseSpread != nil && m.ProbeSpread != nil {
 			text += fmt.Sprintf("   spread %.2f and %.2f", *m.CaseSpread, *m.ProbeSpread)
 		}
 		p.Line(f.name, "%s", text)
@@ -69,7 +70,7 @@ func printPaired(w io.Writer, c, probe workload.Case, s *runrecord.Paired, all b
 
 func percent(ratio float64) string { return fmt.Sprintf("%.1f %%", 100*ratio) }
 
-// intervalText returns the interval of the ratio in %, or "" for a single pair.
+// intervalText formats the ratio's confidence interval in percent, such as " [96.2, 104.2]". It returns "" for a single pair.
 func intervalText(m *runrecord.PairedMetric) string {
 	if m.Coverage == nil {
 		return ""
@@ -78,20 +79,21 @@ func intervalText(m *runrecord.PairedMetric) string {
 	if tooFewPairs(*m) {
 		star = "*"
 	}
-	return fmt.Sprintf(" [%.1f, %.1f]%s", 100**m.Low, 100**m.High, star)
+	return fmt.Sprintf(" [%.1f, %.1f]%s", *m.Low*100, *m.High*100, star)
 }
 
-// tooFewPairs reports whether the interval is only the range of all ratios. A narrower one would be too uncertain.
+// tooFewPairs reports whether there are too few pairs for a 95 % confidence interval. The interval in m is then simply the
+// range of the observed ratios.
 func tooFewPairs(m runrecord.PairedMetric) bool {
 	return m.Coverage != nil && *m.Coverage < cells.Confidence
 }
 
-// mediansText returns the median of the case and that of the probe.
+// mediansText formats the medians of both sides, such as "case 178.0  relay 185.2 MB/s".
 func (f figure) mediansText(probe workload.Case, m *runrecord.PairedMetric) string {
-	half := ""
+	note := ""
 	if f.roundTrip {
-		half = " (half the round trip)"
+		note = " (half the round trip)"
 	}
-	ofCase, ofProbe := fmt.Sprintf(f.format, *m.Case*f.scale), fmt.Sprintf(f.format, *m.Probe*f.scale)
-	return fmt.Sprintf("case %s  %s %s %s%s", ofCase, probe.Probe, ofProbe, f.shown, half)
+	caseMedian, probeMedian := fmt.Sprintf(f.format, *m.Case*f.scale), fmt.Sprintf(f.format, *m.Probe*f.scale)
+	return fmt.Sprintf("case %s  %s %s %s%s", caseMedian, probe.Probe, probeMedian, f.printedUnit, note)
 }

@@ -12,15 +12,16 @@ import (
 	"felix/latencydemo/internal/trial"
 )
 
-// trials runs the trials of --repeat or --against, one after another. It prints each trial as soon as it ends.
+// trials runs the series of trials (benchmark runs) of --repeat or --against, one after another, and prints each result as soon
+// as it is available.
 type trials struct {
-	options *options
-	plan    *trial.Plan
-	stdout  io.Writer
-	stderr  io.Writer
-	text    io.Writer      // for people: stdout, or stderr if the records go to stdout
-	done    []session.Done // some failed trials have a record that holds only their error
-	before  int            // highest number of a trial that the directory of --session already had
+	options   *options
+	plan      *trial.Plan
+	stdout    io.Writer
+	stderr    io.Writer
+	text      io.Writer      // human-readable output: stdout, or stderr if stdout carries JSON records
+	done      []session.Done // finished trials; the record of a failed trial may hold only the error
+	lastSaved int            // highest trial number in the --session directory before this series
 }
 
 func newTrials(o *options, plan *trial.Plan, stdout, stderr io.Writer) *trials {
@@ -34,20 +35,20 @@ func newTrials(o *options, plan *trial.Plan, stdout, stderr io.Writer) *trials {
 // repeat runs the trials of --repeat, prints their statistics and returns the exit code.
 func (x *trials) repeat(stop cli.Stops) int {
 	o := x.options
-	how := "each in a fresh process"
+	isolation := "each in a fresh process"
 	if o.sameProcess {
-		how = "all in one process"
+		isolation = "all in one process"
 	}
-	head := fmt.Sprintf("case        %s\nrepeat      %d trials, %s\n", x.plan.Case.Key(), o.repeat, how)
-	arm := newArm("", x.plan.Case, without(o.flags, o.args, parentFlags...))
+	header := fmt.Sprintf("case        %s\nrepeat      %d trials, %s\n", x.plan.Case.Key(), o.repeat, isolation)
+	arm := newArm("", x.plan.Case, withoutFlags(o.flags, o.args, parentFlags...))
 	if o.session != "" {
 		var err error
-		if x.before, err = lastTrial(o.session); err != nil {
+		if x.lastSaved, err = lastTrial(o.session); err != nil {
 			return failWith(x.stderr, exitUsage, err)
 		}
 	}
 	save := func(_ session.Trial, out *trial.Outcome) error { return o.write(out, x.stdout) }
-	code := x.run(stop, &session.Blocks{Arm: arm, Trials: o.repeat}, head, save)
+	code := x.run(stop, &session.Blocks{Arm: arm, Trials: o.repeat}, header, save)
 	if code == exitUsage {
 		return code
 	}
@@ -66,35 +67,36 @@ func (x *trials) repeat(stop cli.Stops) int {
 	return code
 }
 
-// run runs the trials of a design, which decides what comes next. It prints head before the first result, and calls save for
-// each record. After a failed trial the next one still runs. run ends early if the user stops it, if a trial refuses the flags
-// or the settings, or if save fails.
+// run runs trials in the order that design chooses. It prints header before the first result and calls save for each record.
+// A failed trial does not end the series. The series ends early if the user interrupts it, if a trial rejects the flags or
+// settings, or if save fails.
 //
-// The exit code is exitUsage if the first trial refused them, and exitInvalid if save failed. Otherwise it is exitValid, even
-// if trials are invalid: the caller finds them in x.done.
-func (x *trials) run(stop cli.Stops, d session.Design, head string, save func(session.Trial, *trial.Outcome) error) int {
-	for t, more := d.Next(nil); more && stop.Soft.Err() == nil; t, more = d.Next(x.done) {
+// The exit code is exitUsage if the first trial rejects the flags or settings, and exitInvalid if save fails. Otherwise it is
+// exitValid, even if trials are invalid: the caller must check x.done.
+func (x *trials) run(stop cli.Stops, design session.Design, header string, save func(session.Trial, *trial.Outcome) error) int {
+	for t, more := design.Next(nil); more && stop.Soft.Err() == nil; t, more = design.Next(x.done) {
 		out, err := x.runTrial(stop, t)
-		refused := errors.As(err, new(*cli.UsageError))
-		if refused && t.Slot.Trial == 1 { // with --against, this is true for both trials of pair 0, which does not count
+		isUsageError := errors.As(err, new(*cli.UsageError))
+		if isUsageError && t.Slot.Trial == 1 { // with --against, both trials of the warm-up pair are number 1
 			return exitUsage
 		}
 		if len(x.done) == 0 {
-			fmt.Fprint(x.text, head)
+			fmt.Fprint(x.text, header)
 		}
-		number := x.before + t.Slot.Trial
+		number := x.lastSaved + t.Slot.Trial
 		label := fmt.Sprintf("trial %-5d", number)
-		inPair := t.Arm.Name != "" // only --against names its arms
+		inPair := t.Arm.Name != "" // --against runs pairs, one trial per named arm (side of the comparison)
 		if inPair {
 			number = t.Pair
 			label = fmt.Sprintf("%-17s", fmt.Sprintf("pair %d %s", t.Pair, t.Arm.Name))
 		}
 		if err != nil {
 			fmt.Fprintf(x.text, "%s FAILED: %v\n", label, err)
-			if refused || inPair || stop.Soft.Err() != nil { // save no record
+			interrupted := stop.Soft.Err() != nil
+			if isUsageError || inPair || interrupted { // count the trial, but do not save a record
 				text := err.Error()
 				x.done = append(x.done, session.Done{Trial: t, Record: &runrecord.Record{Error: &text}})
-				if refused {
+				if isUsageError {
 					break
 				}
 				continue
@@ -102,12 +104,12 @@ func (x *trials) run(stop cli.Stops, d session.Design, head string, save func(se
 			out = x.plan.Failed(err)
 		}
 		rec := out.Record
-		order := x.before + len(x.done) + 1
+		order := x.lastSaved + len(x.done) + 1
 		rec.Trial, rec.Order = &number, &order
 		if inPair {
 			rec.Pair = &number
 		}
-		rec.Command = x.options.args // the command of all trials; Rerun repeats this trial alone
+		rec.Command = x.options.args // the command for the whole series; rec.Rerun repeats only this trial
 		x.done = append(x.done, session.Done{Trial: t, Record: rec})
 		if err == nil {
 			printTrial(x.text, label, rec, x.options.verbose)
@@ -119,8 +121,7 @@ func (x *trials) run(stop cli.Stops, d session.Design, head string, save func(se
 	return exitValid
 }
 
-// newArm returns an arm, which is one side of a comparison. It runs a single case, with the given flags. --repeat compares
-// nothing and has one arm without a name.
+// newArm returns an arm that runs the single workload c with the given flags. --repeat uses one unnamed arm.
 func newArm(name string, c workload.Case, flags []string) *session.Arm {
 	return &session.Arm{Name: name, Grid: &workload.Grid{Cells: []workload.Cell{{Case: c}}}, Flags: [][]string{flags}}
 }

@@ -16,29 +16,34 @@ import (
 	"felix/internal/workload"
 )
 
-// printTrial prints one line about one of several trials: what it measured, and what is wrong with it. Each trial has a
-// line, because a median would hide a few slow ones. If all is set, the line also says what is right.
-func printTrial(w io.Writer, label string, r *runrecord.Record, all bool) {
+// This file prints the results of --repeat, which measures one case (workload) in several trials: a line per trial, followed by
+// statistics over all trials.
+
+// printTrial prints the main figures of one trial and any problems. Every trial gets a line, because the median would hide a
+// few slow trials. Verbose output also shows the checks that found no problem.
+func printTrial(w io.Writer, label string, r *runrecord.Record, verbose bool) {
 	tone, words := cli.Plain, []string{trialFigures(r)}
 	switch {
 	case r.Interrupted:
 		tone, words = cli.Doubtful, append(words, "INTERRUPTED")
 	case !r.Valid:
 		tone, words = cli.Bad, append(words, "INVALID")
-	case all:
+	case verbose:
 		words = append(words, "valid")
 	}
-	if all || r.SizeGrade == string(workload.GradeCapped) { // ended by --max-deliveries
+	if verbose || r.SizeGrade == string(workload.GradeCapped) { // ended by --max-deliveries
 		words = append(words, "size "+r.SizeGrade)
 	}
-	if noise := r.Host.Noise; all || noise != nil && noise.Grade != string(host.Quiet) {
+	noise := r.Host.Noise
+	isNoisy := noise != nil && noise.Grade != string(host.Quiet)
+	if verbose || isNoisy {
 		words = append(words, noiseText(noise))
 	}
 	if len(r.Perturbed) > 0 {
 		words = append(words, "perturbed by "+strings.Join(r.Perturbed, ", "))
 	}
 	p := cli.NewPage(w)
-	p.Wide = all // long lines stay whole
+	p.Wide = verbose
 	p.Toned(tone, label, "%s", strings.Join(words, "   "))
 	if !r.Interrupted {
 		for _, reason := range r.Reasons {
@@ -48,7 +53,7 @@ func printTrial(w io.Writer, label string, r *runrecord.Record, all bool) {
 	fmt.Fprint(w, p.String())
 }
 
-// trialFigures returns what the case is about: a rate or latencies.
+// trialFigures formats the main result of a trial: throughput, capacity or latency percentiles, depending on the case.
 func trialFigures(r *runrecord.Record) string {
 	if r.Case.MeasuresThroughput() {
 		if r.Rates.DeliveredMsgsPerSec == nil || r.Rates.DeliveredBytesPerSec == nil {
@@ -73,28 +78,28 @@ func trialFigures(r *runrecord.Record) string {
 	return text
 }
 
-// noiseText says how busy the processors were otherwise: with other programs, and (steal) with other virtual machines.
+// noiseText describes the competing CPU load during a trial, from other programs and from other virtual machines (steal).
 func noiseText(n *runrecord.Noise) string {
 	if n == nil || n.Grade == "" {
 		return "noise unknown"
 	}
 	text := n.Grade
 	if n.Grade != string(host.Quiet) && n.OthersCPU != nil && n.Steal != nil {
-		text += fmt.Sprintf(" (others %.0f %%, steal %.0f %%)", 100**n.OthersCPU, 100**n.Steal)
+		text += fmt.Sprintf(" (others %.0f %%, steal %.0f %%)", *n.OthersCPU*100, *n.Steal*100)
 	}
 	return text
 }
 
-// printStatistics prints the result of several trials of a case. The first line has the median of the valid ones. If all is
-// set, every statistic follows, otherwise only what stands out.
-func printStatistics(w io.Writer, trials []*runrecord.Record, all bool) {
+// printStatistics prints the median of the valid trials, followed by anything unusual or, if verbose, by every statistic.
+func printStatistics(w io.Writer, trials []*runrecord.Record, verbose bool) {
 	valid := slices.DeleteFunc(slices.Clone(trials), func(r *runrecord.Record) bool { return !r.Valid })
-	// Trials of different builds are in different cells. So there are several if latencydemo was built anew between two trials.
-	found := cells.Group(valid)
+	// A cell groups trials with identical case and build. There are several cells only if the conditions changed between trials,
+	// for example because latencydemo was rebuilt.
+	groups := cells.Group(valid)
 	p := cli.NewPage(w)
-	p.Wide = all
-	for i := range found {
-		if c := &found[i]; c.Main.N > 0 {
+	p.Wide = verbose
+	for i := range groups {
+		if c := &groups[i]; c.Main.N > 0 {
 			u := cells.UnitOf(c.Main.Metric.Unit(), c.Main.Median)
 			p.Verdict(cli.Good, "valid", u.Number(c.Main.Median)+" "+u.Name, "%s", medianText(c))
 			printPromise(p, c.Case.System, c.Promise)
@@ -107,18 +112,18 @@ func printStatistics(w io.Writer, trials []*runrecord.Record, all bool) {
 	default:
 		p.Toned(cli.Doubtful, "INVALID", "%d of %d trials, which are left out of the figures", invalid, len(trials))
 	}
-	for i := range found {
-		if all {
-			everyStatistic(p, &found[i])
+	for i := range groups {
+		if verbose {
+			verboseStatistics(p, &groups[i])
 		} else {
-			briefStatistics(p, &found[i])
+			briefStatistics(p, &groups[i])
 		}
 	}
-	printWarnings(p, countWarnings(trials), nil, all)
+	printWarnings(p, countWarnings(trials), nil, verbose)
 	fmt.Fprint(w, p.String())
 }
 
-// medianText says what the median of the main figure is about, and how exact it is.
+// medianText names the main metric and gives the confidence interval of its median.
 func medianText(c *cells.Cell) string {
 	f := c.Main
 	u := cells.UnitOf(f.Metric.Unit(), f.Median)
@@ -132,12 +137,12 @@ func medianText(c *cells.Cell) string {
 	return fmt.Sprintf("%s, median of %d trials, 95 %% interval [%s, %s]", text, f.N, u.Number(f.Low), u.Number(f.High))
 }
 
-// briefStatistics draws the main figure of each trial, and adds what is wrong with the trials.
+// briefStatistics adds a sparkline of the main metric, the p99 for latency cases, and warnings about slow trials and drift.
 func briefStatistics(p *cli.Page, c *cells.Cell) {
 	if c.Main.N > 1 {
 		values := c.Values(c.Main.Metric)
 		u := cells.UnitOf(c.Main.Metric.Unit(), c.Main.Median)
-		p.Line("trials", "%s   from %s to %s %s, in their order", cli.Blocks(thinned(values, mostBlocks)),
+		p.Line("trials", "%s   from %s to %s %s, in their order", cli.Blocks(downsample(values, maxSparklineWidth)),
 			u.Number(slices.Min(values)), u.Number(slices.Max(values)), u.Name)
 	}
 	if !c.Throughput && c.P99.N > 0 {
@@ -146,12 +151,13 @@ func briefStatistics(p *cli.Page, c *cells.Cell) {
 	if c.SlowModes.K > 0 {
 		p.Toned(cli.Doubtful, "slow modes", "%s", slowText(c))
 	}
-	if text, found := driftText(c); found {
+	if text, significant := driftText(c); significant {
 		p.Toned(cli.Doubtful, "drift", "%s", text)
 	}
 }
 
-func everyStatistic(p *cli.Page, c *cells.Cell) {
+// verboseStatistics adds every statistic, whether unusual or not.
+func verboseStatistics(p *cli.Page, c *cells.Cell) {
 	if c.Throughput {
 		p.Line("delivered", "%s", figureText(c.Main))
 	} else {
@@ -169,13 +175,14 @@ func everyStatistic(p *cli.Page, c *cells.Cell) {
 	p.Line("drift", "%s", drift)
 }
 
-// slowText says how often a trial was much slower than the others.
+// slowText describes the "slow modes": the K out of N trials that were much slower than the fastest trials.
 func slowText(c *cells.Cell) string {
 	s := c.SlowModes
 	return fmt.Sprintf("%d of %d trials: %.0f %%  [%.0f, %.0f] at 95 %% (slow: more than %.1f x slower than the fastest tenth)",
 		s.K, s.N, 100*s.Share, 100*s.Low, 100*s.High, stat.SlowFactor)
 }
 
+// figureText formats a metric's median, confidence interval and worst value.
 func figureText(f cells.Figure) string {
 	u := cells.UnitOf(f.Metric.Unit(), f.Median)
 	switch f.N {
@@ -184,21 +191,21 @@ func figureText(f cells.Figure) string {
 	case 1:
 		return fmt.Sprintf("%s %s n=1: one trial has no interval", u.Number(f.Median), u.Name)
 	}
-	how := "interval"
+	intervalKind := "interval"
 	if f.Coverage < cells.Confidence {
-		how = "range, because trials are too few for 95 %"
+		intervalKind = "range, because trials are too few for 95 %"
 	}
 	return fmt.Sprintf("median %s %s  [%s, %s] n=%d (%s; confidence %.1f %%)   slowest %s",
-		u.Number(f.Median), u.Name, u.Number(f.Low), u.Number(f.High), f.N, how, 100*f.Coverage, u.Number(f.Worst))
+		u.Number(f.Median), u.Name, u.Number(f.Low), u.Number(f.High), f.N, intervalKind, 100*f.Coverage, u.Number(f.Worst))
 }
 
-// fewestForDrift is the smallest number of trials with which the exact test can get below 5 %: its smallest p is 2/5! =
-// 0.017 for 5 trials and 2/4! = 0.083 for 4.
-const fewestForDrift = 5
+// minTrialsForDrift is the smallest sample in which drift can be significant at the 5 % level. The smallest possible p-value of
+// the exact test is 2/5! = 0.017 for 5 trials, but 2/4! = 0.083 for 4.
+const minTrialsForDrift = 5
 
-// driftText says whether the main figure depends on when a trial ran. It does if each trial leaves the machine in a worse
-// state for the next, for example hotter. found is false if there is no drift, or if it is unknown.
-func driftText(c *cells.Cell) (text string, found bool) {
+// driftText describes whether the main metric trends up or down over the series, as when each trial leaves the machine hotter
+// for the next. The boolean reports whether the trend is statistically significant.
+func driftText(c *cells.Cell) (text string, significant bool) {
 	rho, p := stat.SpearmanPosition(c.Values(c.Main.Metric)) // rank correlation and its p-value
 	n := c.Main.N
 	if math.IsNaN(p) {
@@ -207,8 +214,8 @@ func driftText(c *cells.Cell) (text string, found bool) {
 	figures := fmt.Sprintf("(Spearman's rho %+.2f, p=%s, n=%d)", rho, cells.PValue(p), n)
 	slower := (rho < 0) == c.Throughput // a rate that falls, or a latency that rises
 	switch {
-	case n < fewestForDrift:
-		return fmt.Sprintf("unknown: fewer than %d trials %s", fewestForDrift, figures), false
+	case n < minTrialsForDrift:
+		return fmt.Sprintf("unknown: fewer than %d trials %s", minTrialsForDrift, figures), false
 	case p >= 1-cells.Confidence:
 		return "none found " + figures, false
 	case slower:
@@ -220,7 +227,8 @@ func driftText(c *cells.Cell) (text string, found bool) {
 // countWarnings returns each warning once, with the number of trials that gave it. Warnings that differ only in their
 // numbers count as one.
 func countWarnings(trials []*runrecord.Record) []string {
-	var kinds, texts []string // warnings without their numbers, and the first warning of each kind
+	var kinds []string // warnings with their numbers removed
+	var texts []string // texts[i] is the first warning of kinds[i]
 	count := map[string]int{}
 	for _, r := range trials {
 		for _, text := range r.Warnings {
@@ -231,8 +239,9 @@ func countWarnings(trials []*runrecord.Record) []string {
 			count[kind]++
 		}
 	}
-	for i, kind := range kinds { // min, because one trial may give several warnings of a kind
-		texts[i] = fmt.Sprintf("%s (%d of %d trials)", texts[i], min(count[kind], len(trials)), len(trials))
+	for i, kind := range kinds {
+		affected := min(count[kind], len(trials)) // one trial may give several warnings of a kind
+		texts[i] = fmt.Sprintf("%s (%d of %d trials)", texts[i], affected, len(trials))
 	}
 	return texts
 }

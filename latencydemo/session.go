@@ -12,15 +12,16 @@ import (
 	"felix/internal/session"
 )
 
-// A session is a directory with the records of trials that belong together. --session adds the trials of this command to one.
+// This file implements --session DIR, which collects results from several invocations of latencydemo for later analysis.
+// A session is a directory with a description file and one JSON record per trial (benchmark run).
 
-// checkSession checks before a trial that its record can be added to the session in dir. The directory must exist, but may
-// be empty.
+// checkSession verifies, before anything is measured, that records can be added to dir. The directory must exist, but need not
+// hold a session yet.
 func checkSession(dir string) error {
 	const hint = "give a new directory, or that of a session"
 	s, err := runrecord.ReadSession(dir)
 	if err == nil {
-		if s.Kind != runrecord.SessionKindSingle { // the trials of other kinds are planned
+		if s.Kind != runrecord.SessionKindSingle { // other kinds of session follow a fixed plan of trials
 			return cli.Usagef(hint+" of single runs",
 				"--session %s: it belongs to a %s session, which more trials would spoil", dir, s.Kind)
 		}
@@ -29,7 +30,7 @@ func checkSession(dir string) error {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return cli.Usagef(hint, "--session: %w", err)
 	}
-	// No session yet. Records without one are of unknown origin.
+	// There is no session yet. Reject any existing records, because their origin is unknown.
 	if st, err := os.Stat(filepath.Join(dir, runrecord.RecordsFile)); err == nil && st.Size() > 0 {
 		return cli.Usagef(hint, "--session %s: the directory has %s but no %s", dir, runrecord.RecordsFile,
 			runrecord.SessionFile)
@@ -37,8 +38,8 @@ func checkSession(dir string) error {
 	return nil
 }
 
-// lastTrial returns the highest number of a trial in the session in dir, or 0. The next --repeat counts on from there, because
-// two trials with the same number are taken for two attempts at one.
+// lastTrial returns the highest trial number in the session in dir, or 0 if there is none. --repeat continues the numbering,
+// because two records with the same number would be taken for a trial and its retry.
 func lastTrial(dir string) (last int, err error) {
 	s, err := runrecord.ReadSession(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -47,15 +48,16 @@ func lastTrial(dir string) (last int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	ignoreDamagedLine := func(string) {} // damaged lines are reported when the session is analysed
 	err = session.ReadRecords(s, func(_ int, r *runrecord.Record) error {
 		last = max(last, optional.OrZero(r.Trial))
 		return nil
-	}, func(string) {}) // whoever analyses the session reports damaged lines
+	}, ignoreDamagedLine)
 	return last, err
 }
 
-// joinSession writes into the record to which session it belongs: the one in dir. If there is none, it creates one with the
-// build and the host of the record. The caller adds the record to the session.
+// joinSession sets rec.SessionID to the ID of the session in dir. If dir has no session yet, joinSession creates one with the
+// build and host of rec. The caller is responsible for appending rec to the session.
 func joinSession(dir string, rec *runrecord.Record, args []string) error {
 	s, err := runrecord.ReadSession(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -64,9 +66,9 @@ func joinSession(dir string, rec *runrecord.Record, args []string) error {
 			Command: append([]string{"latencydemo"}, args...), Notes: []string{},
 			Host: rec.Host, Build: rec.Build, BinarySHA256: rec.Build.BinarySHA256,
 		}
-		s.Host.Noise = nil // the load of other programs was measured during this trial only
+		s.Host.Noise = nil // the background load applies to this trial, not to the whole session
 		if err = runrecord.WriteSession(dir, s); errors.Is(err, runrecord.ErrOtherSession) {
-			s, err = runrecord.ReadSession(dir) // another command has just created it
+			s, err = runrecord.ReadSession(dir) // another process created the session first
 		}
 	}
 	if err != nil {

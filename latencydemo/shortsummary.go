@@ -16,13 +16,19 @@ import (
 	"felix/internal/workload"
 )
 
-// This file makes the summary that latencydemo prints without -v: the verdict, and below it what stands out in this run.
+// This file builds the short summary of a benchmark run, which latencydemo prints without -v. The verdict comes first, followed
+// by the notable details. For example (abridged):
+//
+//	valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber
+//	queueing    p50 56.4 ms  p90 80.7 ms  p99 87.4 ms   time in full queues, NOT per-message latency
+//	case        payload=4096 batch=64 fanout=1 load=flood acks=none
+//	cost        10.6 CPU s per GB delivered
 
-// briefLines is the most lines of such a summary.
+// briefLines is the maximum number of lines in the short summary.
 const briefLines = 18
 
-// seeAll tells how to see what it leaves out.
-const seeAll = "-v shows everything"
+// verboseHint is shown wherever the short summary omits something.
+const verboseHint = "-v shows everything"
 
 // brief adds the lines below the verdict, the most important ones first.
 func (s *summary) brief() {
@@ -47,19 +53,19 @@ func (s *summary) brief() {
 	s.Line(label, "%s", s.run.Case.Key)
 	s.machines()
 	s.briefCost()
-	s.Limit(briefLines, seeAll)
+	s.Limit(briefLines, verboseHint)
 }
 
-// verdict adds the first lines: whether the run is valid, and the figure that the case is about.
+// verdict adds the first lines: whether the run is valid, and its main result.
 func (s *summary) verdict() {
 	figure, text := s.mainFigure()
 	if s.run.Valid {
 		s.Verdict(cli.Good, "valid", figure, "%s", text)
 	}
-	const most = 3
+	const maxReasons = 3
 	for i, reason := range s.run.Reasons {
-		if i == most && !s.Wide { // Wide is set by -v
-			s.Line("", "and %d more reasons: %s", len(s.run.Reasons)-most, seeAll)
+		if i == maxReasons && !s.Wide { // Wide is set by -v
+			s.Line("", "and %d more reasons: %s", len(s.run.Reasons)-maxReasons, verboseHint)
 			break
 		}
 		s.Toned(cli.Bad, "INVALID RUN", "%s", reason)
@@ -73,7 +79,8 @@ func (s *summary) verdict() {
 	}
 }
 
-// mainFigure returns the figure that the case is about, and what it means. The figure is "" if nothing was measured.
+// mainFigure returns the main result for this kind of workload, such as "178.0 MB/s", and a text that explains the figure.
+// The figure is "" if nothing was measured.
 func (s *summary) mainFigure() (figure, text string) {
 	r, c := s.run, &s.run.Case
 	latency, name := s.mainLatency()
@@ -96,57 +103,58 @@ func (s *summary) mainFigure() (figure, text string) {
 }
 
 func (s *summary) throughputFigure() (figure, text string) {
-	x := &s.run.Rates
-	if x.DeliveredMsgsPerSec == nil || x.DeliveredBytesPerSec == nil {
+	rates := &s.run.Rates
+	if rates.DeliveredMsgsPerSec == nil || rates.DeliveredBytesPerSec == nil {
 		return "no rate", "of only " + phrase.Plural(s.run.Counts.Delivered, "delivery", "deliveries")
 	}
-	messages := thousands(*x.DeliveredMsgsPerSec) + " msg/s"
+	messages := thousands(*rates.DeliveredMsgsPerSec) + " msg/s"
 	text = "delivered to " + phrase.Count(len(s.run.Subscribers), "subscriber")
 	if workload.Grade(s.run.SizeGrade) == workload.GradeCapped { // ended by --max-deliveries
 		text += "   [capped]"
 	}
-	if s.run.Case.Payload == 0 { // bytes are no result
+	if s.run.Case.Payload == 0 { // empty messages have no meaningful byte rate
 		return messages, text
 	}
-	return inMB(*x.DeliveredBytesPerSec) + " MB/s", messages + " " + text
+	return inMB(*rates.DeliveredBytesPerSec) + " MB/s", messages + " " + text
 }
 
-// overTime draws the delivered rate over time, for runs that are about a rate.
+// overTime adds a sparkline of the delivery rate, if the main result of the run is a rate.
 func (s *summary) overTime() {
-	if !s.run.Case.MeasuresRate() || len(s.run.Intervals) < 3 { // fewer show no course
+	const minIntervals = 3 // fewer intervals show no trend
+	if !s.run.Case.MeasuresRate() || len(s.run.Intervals) < minIntervals {
 		return
 	}
 	unit := "B/s"
 	var rates []float64
-	start := int64(0) // of the interval, in ns
-	for _, x := range s.run.Intervals {
-		delivered := x.DeliveredBytes
+	startNs := int64(0)
+	for _, interval := range s.run.Intervals {
+		delivered := interval.DeliveredBytes
 		if s.run.Case.Payload == 0 {
-			delivered, unit = x.Delivered, "msg/s"
+			delivered, unit = interval.Delivered, "msg/s"
 		}
-		ns := max(1, x.AtNs-start)
-		rates = append(rates, float64(delivered)/float64(ns)*1e9)
-		start = x.AtNs
+		lengthNs := max(1, interval.AtNs-startNs)
+		rates = append(rates, float64(delivered)/float64(lengthNs)*1e9)
+		startNs = interval.AtNs
 	}
-	rates = thinned(rates, mostBlocks)
+	rates = downsample(rates, maxSparklineWidth)
 	highest := slices.Max(rates)
 	u := cells.UnitOf(unit, highest)
 	s.Line("over time", "%s   up to %s %s, in %s", cli.Blocks(rates), u.Number(highest), u.Name, duration(s.run.Rates.WindowNs))
 }
 
-// mostBlocks is the width of a diagram that draws values in their order.
-const mostBlocks = 60
+// maxSparklineWidth is the maximum number of characters in the sparkline of a series.
+const maxSparklineWidth = 60
 
-// thinned returns at most n values. Each is the mean of some neighbours.
-func thinned(values []float64, n int) []float64 {
+// downsample reduces values to at most n values by averaging adjacent ones.
+func downsample(values []float64, n int) []float64 {
 	var means []float64
-	perMean := (len(values) + n - 1) / n // rounded up
-	for neighbours := range slices.Chunk(values, perMean) {
+	chunkSize := (len(values) + n - 1) / n // rounded up
+	for chunk := range slices.Chunk(values, chunkSize) {
 		sum := 0.0
-		for _, v := range neighbours {
+		for _, v := range chunk {
 			sum += v
 		}
-		means = append(means, sum/float64(len(neighbours)))
+		means = append(means, sum/float64(len(chunk)))
 	}
 	return means
 }
@@ -183,11 +191,12 @@ func (s *summary) percentiles() {
 	s.waking()
 }
 
-// losses tells what became of messages that did not arrive once and in order.
+// losses adds lines about the messages that did not arrive exactly once and in order.
 func (s *summary) losses() {
-	s.through()
-	s.notRight()
-	s.missing(2) // at most 2 gaps
+	s.deliveredAndDropped()
+	s.anomalies()
+	const maxRanges = 2
+	s.missingRanges(maxRanges)
 }
 
 // briefTenants adds a line for each tenant.
@@ -205,12 +214,12 @@ func (s *summary) briefTenants() {
 	}
 }
 
-// briefWaits names the checkpoints that made messages wait for more than 1 % of the run. A checkpoint is a queue or buffer with
-// a limit.
+// briefWaits lists the checkpoints (bounded queues between publisher and subscriber) that blocked for more than 1 % of the run.
 func (s *summary) briefWaits() {
 	var parts []string
 	for _, p := range s.run.Checkpoints {
-		if p.Number == 1 && s.run.Case.Load == workload.LoadFlood { // in a flood, the publishers always wait there
+		// A flood publishes as fast as possible, so its publishers always block at the first checkpoint.
+		if p.Number == 1 && s.run.Case.Load == workload.LoadFlood {
 			continue
 		}
 		if ns := optional.OrZero(p.BlockedNs); ns > s.run.Rates.WindowNs/100 {
@@ -222,7 +231,7 @@ func (s *summary) briefWaits() {
 	}
 }
 
-// briefStages names the stages, on the way from publisher to subscriber, that take most of the time.
+// briefStages lists the stages between publisher and subscriber that contribute most to the mean latency.
 func (s *summary) briefStages() {
 	traces := s.run.Traces
 	if traces == nil || traces.Whole == 0 { // no delivery was traced through all stages
@@ -240,21 +249,21 @@ func (s *summary) briefStages() {
 		return cmp.Compare(optional.OrZero(b.MeanNs), optional.OrZero(a.MeanNs))
 	})
 	share := func(ns int64) string { return fmt.Sprintf("%.0f %%", 100*float64(ns)/float64(total)) }
-	const most = 3
+	const maxStages, minPercent = 3, 5
 	var parts []string
 	rest := total
-	for _, stage := range slowestFirst[:min(most, len(slowestFirst))] {
-		if ns := optional.OrZero(stage.MeanNs); ns*20 >= total { // at least 5 %
+	for _, stage := range slowestFirst[:min(maxStages, len(slowestFirst))] {
+		if ns := optional.OrZero(stage.MeanNs); 100*ns >= minPercent*total {
 			parts = append(parts, stage.Name+" "+share(ns))
 			rest -= ns
 		}
 	}
 	_, name := s.mainLatency()
 	s.Line("stages", "%s  the rest %s   of the mean %s, %s%s", strings.Join(parts, "  "), share(rest), name,
-		fine(traces.MeanEndToEndNs), reconciledText(traces))
+		preciseDuration(traces.MeanEndToEndNs), reconciledText(traces))
 }
 
-// briefCost adds the CPU time for a GB of payload, or for a delivery if the run had no payload or is not about throughput.
+// briefCost adds the CPU time per GB for a throughput run with a payload, and the CPU time per delivery otherwise.
 func (s *summary) briefCost() {
 	if perGB := runrecord.CPUSecondsPerGB.Value(s.run); s.run.Case.MeasuresThroughput() && !math.IsNaN(perGB) {
 		s.Line("cost", "%.1f CPU s per GB delivered", perGB)
@@ -266,7 +275,7 @@ func (s *summary) briefCost() {
 	}
 }
 
-// printPromise adds what the system promises for a message, unless the system is Felix or the promise is unknown.
+// printPromise adds the delivery guarantee of a third-party system, if known. It adds nothing for Felix, our own broker.
 func printPromise(p *cli.Page, system workload.System, promise string) {
 	if promise != "" && system != workload.SystemFelix {
 		p.Line("promise", "%s: %s", system, promise)

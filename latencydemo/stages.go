@@ -10,35 +10,42 @@ import (
 	"felix/internal/workload"
 )
 
-// stages prints how long traced messages spent in each stage on their way from publisher to subscriber.
+// stages adds a table to the verbose summary that shows where latency comes from. A sample of the messages is traced from
+// publisher to subscriber. Each row gives the time spent in one stage of the path, such as the broker's queue, with a bar for
+// the stage's share of the total.
 func (s *summary) stages() {
-	t := s.run.Traces
-	if t == nil || t.Whole == 0 {
+	traces := s.run.Traces
+	if traces == nil || traces.Whole == 0 { // no delivery was traced through all stages
 		return
 	}
-	what := "end to end"
+	latencyKind := "end to end"
 	if s.run.Latency.Kind == workload.KindQueueingDelay {
-		what = "queueing delay"
+		latencyKind = "queueing delay"
 	}
-	s.Line("stages", "where the %s goes: mean %s of %d traced deliveries, 1 of %d messages%s", what, fine(t.MeanEndToEndNs), t.Deliveries, t.Every, reconciledText(t))
-	var total int64
-	for _, st := range s.run.Stages {
-		total += optional.OrZero(st.MeanNs)
+	s.Line("stages", "where the %s goes: mean %s of %d traced deliveries, 1 of %d messages%s",
+		latencyKind, preciseDuration(traces.MeanEndToEndNs), traces.Deliveries, traces.Every, reconciledText(traces))
+	var totalNs int64
+	for _, stage := range s.run.Stages {
+		totalNs += optional.OrZero(stage.MeanNs)
 	}
-	for _, st := range s.run.Stages {
-		share := 100 * float64(optional.OrZero(st.MeanNs)) / float64(max(1, total))
-		p99 := fmt.Sprintf("n/a (n=%d)", st.N)
-		if st.P99Ns != nil {
-			p99 = fine(st.P99Ns)
+	for _, stage := range s.run.Stages {
+		sharePercent := 100 * float64(optional.OrZero(stage.MeanNs)) / float64(max(1, totalNs))
+		p99 := fmt.Sprintf("n/a (n=%d)", stage.N)
+		if stage.P99Ns != nil {
+			p99 = preciseDuration(stage.P99Ns)
 		}
-		text := fmt.Sprintf("%-18s %5.1f %%  mean %8s  p50 %8s  p99 %-12s %s", st.Name, share, fine(st.MeanNs), fine(st.P50Ns), p99, strings.Repeat("#", int(share/5+0.5)))
+		const percentPerMark = 5
+		bar := strings.Repeat("#", int(sharePercent/percentPerMark+0.5)) // rounded to the nearest mark
+		text := fmt.Sprintf("%-18s %5.1f %%  mean %8s  p50 %8s  p99 %-12s %s",
+			stage.Name, sharePercent, preciseDuration(stage.MeanNs), preciseDuration(stage.P50Ns), p99, bar)
 		s.Line("", "%s", strings.TrimRight(text, " "))
 	}
-	if slices.ContainsFunc(s.run.Stages, func(st runrecord.Stage) bool { return st.Name == "network and broker" }) {
+	if slices.ContainsFunc(s.run.Stages, func(stage runrecord.Stage) bool { return stage.Name == "network and broker" }) {
 		s.Line("", "(\"network and broker\" includes the broker, which was not traced)")
 	}
 }
 
+// reconciledText returns a warning suffix if the traced sample disagrees with the end-to-end latency of all messages.
 func reconciledText(t *runrecord.Traces) string {
 	if t.Reconciled {
 		return ""
@@ -46,8 +53,9 @@ func reconciledText(t *runrecord.Traces) string {
 	return "   [DOUBTFUL: see the warnings]"
 }
 
-// fine formats a duration in ns. Below 10 us it adds a decimal, because many stages take less than 1 us. nil becomes "n/a".
-func fine(ns *int64) string {
+// preciseDuration is like duration, but adds a decimal place below 10 us, because many stages take less than 1 us.
+// It formats nil as "n/a".
+func preciseDuration(ns *int64) string {
 	switch {
 	case ns == nil:
 		return "n/a"

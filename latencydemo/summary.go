@@ -13,13 +13,17 @@ import (
 	"felix/internal/workload"
 )
 
-// printSummary prints the result of a run. The first line is the verdict with the most important figure. If all is set,
-// every section follows, otherwise only what says something about this run.
-func printSummary(w io.Writer, r *runrecord.Record, all bool) {
+// printSummary prints the result of a benchmark run in human-readable form. The first line says whether the run is valid and
+// gives the most important figure:
+//
+//	valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber
+//
+// Verbose output continues with every section. Otherwise only the notable details follow.
+func printSummary(w io.Writer, r *runrecord.Record, verbose bool) {
 	s := summary{Page: cli.NewPage(w), run: r}
-	s.Wide = all // long lines stay whole
+	s.Wide = verbose // do not wrap long lines
 	s.verdict()
-	if all {
+	if verbose {
 		s.details()
 	} else {
 		s.brief()
@@ -27,8 +31,8 @@ func printSummary(w io.Writer, r *runrecord.Record, all bool) {
 	fmt.Fprint(w, s.String())
 }
 
-// summary is a page about one run. Its methods add lines, which consist of a label and a text. A line without a label
-// continues the one above.
+// summary builds the text for one run. Each method adds one section, made of lines with a label and a text. A line without a
+// label continues the previous line.
 type summary struct {
 	*cli.Page
 	run *runrecord.Record
@@ -36,15 +40,16 @@ type summary struct {
 
 // details adds every section.
 func (s *summary) details() {
+	const maxMissingRanges = 6
 	s.head()
 	if s.run.Counts.Expected > 0 || s.run.Counts.Published > 0 { // otherwise nothing was measured
 		s.latency()
 		s.rates()
 		s.flow()
 		s.ledger()
-		s.through()
-		s.notRight()
-		s.missing(6)
+		s.deliveredAndDropped()
+		s.anomalies()
+		s.missingRanges(maxMissingRanges)
 		s.tenants()
 		s.checkpoints()
 		s.stages()
@@ -57,8 +62,8 @@ func (s *summary) details() {
 	printWarnings(s.Page, s.run.Warnings, nil, true)
 }
 
-// head says what was measured: Felix, which is our own broker, another system, or a probe, which only shows what the
-// network can carry.
+// head identifies the case (the workload) and the system under test. The system is Felix (our own broker), a third-party
+// system, or a probe (a minimal stand-in that shows what the network can carry).
 func (s *summary) head() {
 	r := s.run
 	if r.Case.Probe != workload.ProbeNone {
@@ -73,14 +78,14 @@ func (s *summary) head() {
 	policy := "lossless: full queues block the publishers"
 	if r.Case.Policy == workload.PolicyProduction {
 		policy = "production: full queues drop messages"
-	} else if r.Lossless == runrecord.LosslessNo { // a broker that ran already may have other settings
+	} else if r.Lossless == runrecord.LosslessNo { // an external broker has its own settings
 		policy = "lossless, but the settings let full queues drop messages"
 	}
 	s.Line("policy", "%s (settings rule out losses: %s)   topology %s   seed %d",
 		policy, r.Lossless, r.Case.Topology, r.Case.Seed)
 }
 
-// latency adds the percentiles of all times that were measured.
+// latency adds the percentiles of every latency distribution that was measured.
 func (s *summary) latency() {
 	if d, _ := s.mainLatency(); d == nil {
 		return // no times were measured
@@ -94,8 +99,9 @@ func (s *summary) latency() {
 	default:
 		s.Line("latency", "%s loop", load)
 	}
-	scheduled := load == workload.LoadOpen // otherwise network equals end to end, and publish delay is 0
-	echo := s.run.Case.Probe.Echo()        // a probe whose messages come back to the publisher
+	// Only an open loop publishes on a schedule. Without a schedule, the publish delay is 0 and "network" equals "end to end".
+	scheduled := load == workload.LoadOpen
+	echo := s.run.Case.Probe.Echo() // a probe whose messages come back to the publisher
 	if echo {
 		s.distribution("round trip", l.EndToEnd)
 		s.distribution("one way", l.Network)
@@ -109,7 +115,7 @@ func (s *summary) latency() {
 	if scheduled {
 		s.distribution("publish delay", l.PublishDelay)
 	}
-	if !echo { // otherwise it is the round trip
+	if !echo { // for an echo probe, this line would repeat "round trip"
 		s.distribution("ack rtt", l.AckRTT)
 	}
 	s.waking()
@@ -124,69 +130,72 @@ func (s *summary) distribution(name string, d *runrecord.Distribution) {
 		quantile(d.P99Ns, d.N), quantile(d.P999Ns, d.N), quantile(d.MaxNs, d.N), d.N)
 }
 
-// waking says how much of the median latency is the time that sleeping processors need to wake up.
+// waking adds a note if waking idle processors accounts for at least a tenth of the median latency.
 func (s *summary) waking() {
-	d, wake := s.run.Latency.EndToEnd, s.run.Host.WakeNs
+	d, wakeNs := s.run.Latency.EndToEnd, s.run.Host.WakeNs
 	keptAwake := s.run.Host.AwakeBy != nil
-	if keptAwake || wake == nil || d == nil || d.P50Ns == nil || s.run.Latency.Kind != workload.KindLatency {
+	hasMedianLatency := s.run.Latency.Kind == workload.KindLatency && d != nil && d.P50Ns != nil
+	if keptAwake || wakeNs == nil || !hasMedianLatency {
 		return
 	}
-	wakes := *wake * 2 // a message wakes the broker and the subscriber
-	if wakes*10 < *d.P50Ns {
+	const wakeupsPerMessage = 2 // the broker and the subscriber
+	totalWakeNs := *wakeNs * wakeupsPerMessage
+	if totalWakeNs*10 < *d.P50Ns {
 		return // less than a tenth is not worth a line
 	}
-	s.Line("", "about %s of the p50 is the time that processors need to wake up; --awake on avoids it", duration(wakes))
+	s.Line("", "about %s of the p50 is the time that processors need to wake up; --awake on avoids it", duration(totalWakeNs))
 }
 
-// rates adds how fast messages were published and delivered. If the run was too small for a sustained rate, it says so.
+// rates adds how fast messages were published and delivered. Rates that are not a sustained maximum are marked.
 func (s *summary) rates() {
-	x := &s.run.Rates
-	grade := ""
+	r := &s.run.Rates
+	note := ""
 	switch g := workload.Grade(s.run.SizeGrade); g {
 	case workload.GradeUndersized, workload.GradeBufferAbsorbed:
-		grade = "   [" + strings.ToUpper(string(g)) + ": not a sustained rate]"
+		note = "   [" + strings.ToUpper(string(g)) + ": not a sustained rate]"
 	case workload.GradeCapped:
-		grade = "   [capped]"
+		note = "   [capped]"
 	case workload.GradeNone:
-		grade = "   [set by the load, not the highest rate]"
+		note = "   [set by the load, not the highest rate]"
 	}
-	if x.PublishedMsgsPerSec != nil && x.PublishedBytesPerSec != nil {
-		s.Line("published", "%s msg/s  %s MB/s   %d messages, %s%s", thousands(*x.PublishedMsgsPerSec),
-			inMB(*x.PublishedBytesPerSec), s.run.Counts.Published, workload.MB(x.RunBytes), grade)
+	if r.PublishedMsgsPerSec != nil && r.PublishedBytesPerSec != nil {
+		s.Line("published", "%s msg/s  %s MB/s   %d messages, %s%s", thousands(*r.PublishedMsgsPerSec),
+			inMB(*r.PublishedBytesPerSec), s.run.Counts.Published, workload.MB(r.RunBytes), note)
 	}
-	if x.DeliveredMsgsPerSec != nil && x.DeliveredBytesPerSec != nil {
-		s.Line("delivered", "%s msg/s  %s MB/s   to %d subscriber(s) in all, over %.2f s%s", thousands(*x.DeliveredMsgsPerSec),
-			inMB(*x.DeliveredBytesPerSec), len(s.run.Subscribers), float64(x.WindowNs)/1e9, grade)
+	if r.DeliveredMsgsPerSec != nil && r.DeliveredBytesPerSec != nil {
+		s.Line("delivered", "%s msg/s  %s MB/s   to %d subscriber(s) in all, over %.2f s%s", thousands(*r.DeliveredMsgsPerSec),
+			inMB(*r.DeliveredBytesPerSec), len(s.run.Subscribers), float64(r.WindowNs)/1e9, note)
 	}
 	if s.run.Case.MeasuresThroughput() {
 		s.throughput()
 	}
 }
 
-// throughput shows whether the rate would last, or buffers took what the system did not deliver in time.
+// throughput adds the figures that show whether the rate is sustainable or was inflated by buffers filling up.
 func (s *summary) throughput() {
-	x := &s.run.Rates
+	r := &s.run.Rates
 	var parts []string
-	if x.SteadyBytesPerSec != nil {
-		parts = append(parts, "steady "+inMB(*x.SteadyBytesPerSec)+" MB/s")
+	if r.SteadyBytesPerSec != nil {
+		parts = append(parts, "steady "+inMB(*r.SteadyBytesPerSec)+" MB/s")
 	}
-	if x.LastHalfBytesPerSec != nil {
-		parts = append(parts, "last half "+inMB(*x.LastHalfBytesPerSec)+" MB/s")
+	if r.LastHalfBytesPerSec != nil {
+		parts = append(parts, "last half "+inMB(*r.LastHalfBytesPerSec)+" MB/s")
 	}
-	if x.DrainShare != nil { // after the last publish, the queues only drain
-		parts = append(parts, fmt.Sprintf("drain %.1f %% of the time", *x.DrainShare*100))
+	if r.DrainShare != nil { // the drain is the time after the last publish, while the queues empty
+		parts = append(parts, fmt.Sprintf("drain %.1f %% of the time", *r.DrainShare*100))
 	}
 	s.Line("", "%s", strings.Join(parts, "   "))
-	if x.WireBytesPerSec != nil && x.WireBytesSent != nil {
-		s.Line("wire", "%s MB/s   %s sent by all ends of all connections", inMB(*x.WireBytesPerSec), workload.MB(*x.WireBytesSent))
+	if r.WireBytesPerSec != nil && r.WireBytesSent != nil {
+		s.Line("wire", "%s MB/s   %s sent by all ends of all connections",
+			inMB(*r.WireBytesPerSec), workload.MB(*r.WireBytesSent))
 	}
-	absorbs := ""
-	if x.AbsorptionBytes != nil {
-		absorbs = fmt.Sprintf(", all buffers hold %s", workload.MB(*x.AbsorptionBytes))
+	bufferNote := ""
+	if r.AbsorptionBytes != nil {
+		bufferNote = fmt.Sprintf(", all buffers hold %s", workload.MB(*r.AbsorptionBytes))
 	}
-	backlogPercent := 100 * float64(x.PeakBacklogBytes) / float64(max(1, x.RunBytes))
+	backlogPercent := 100 * float64(r.PeakBacklogBytes) / float64(max(1, r.RunBytes))
 	s.Line("size", "%s   peak backlog %s (%.0f %% of the run)   send window %s%s", s.run.SizeGrade,
-		workload.MB(x.PeakBacklogBytes), backlogPercent, workload.MB(x.SendWindowBytes), absorbs)
+		workload.MB(r.PeakBacklogBytes), backlogPercent, workload.MB(r.SendWindowBytes), bufferNote)
 }
 
 // flow adds how many messages reached each point between publisher and subscriber.
@@ -232,8 +241,8 @@ func droppedText(d *runrecord.Dropped) string {
 		countText(d.Ingress), countText(d.Subscriber), countText(d.Writer), countText(d.Client))
 }
 
-// notRight counts the messages that did not arrive as they should, if there are any.
-func (s *summary) notRight() {
+// anomalies adds the non-zero counts of mishandled messages, such as duplicates.
+func (s *summary) anomalies() {
 	c := &s.run.Counts
 	var parts []string
 	for _, x := range []struct {
@@ -252,23 +261,23 @@ func (s *summary) notRight() {
 	}
 }
 
-// missing lists the messages that subscribers did not get, as ranges of sequence numbers. It shows at most the given number
-// of ranges.
-func (s *summary) missing(most int) {
+// missingRanges lists the messages that subscribers never received, as at most maxRanges ranges of sequence numbers.
+func (s *summary) missingRanges(maxRanges int) {
 	n := 0
 	for _, sub := range s.run.Subscribers {
 		for _, m := range sub.Missing {
-			if n++; n <= most {
-				s.Line("missing", "subscriber %s: publisher %d stream %d seq %d-%d", sub.ID, m.Publisher, m.Stream, m.FirstSeq, m.LastSeq)
+			if n++; n <= maxRanges {
+				s.Line("missing", "subscriber %s: publisher %d stream %d seq %d-%d",
+					sub.ID, m.Publisher, m.Stream, m.FirstSeq, m.LastSeq)
 			}
 		}
 	}
-	if n > most {
-		s.Line("", "and %d more ranges, in the record", n-most)
+	if n > maxRanges {
+		s.Line("", "and %d more ranges, in the record", n-maxRanges)
 	}
 }
 
-// link adds what each direction of the link did. That is the slow network which --link puts between clients and broker.
+// link adds the statistics, per direction, of the simulated network that --link puts between clients and broker.
 func (s *summary) link() {
 	if s.run.Link == nil {
 		return
@@ -283,7 +292,7 @@ func (s *summary) linkDirection(label, direction string, d *runrecord.LinkDirect
 		d.DroppedLoss, d.DroppedQueue, workload.MB(d.MaxQueueBytes))
 }
 
-// cost adds the CPU time of each process, and of each delivery.
+// cost adds the CPU time per process and per delivery.
 func (s *summary) cost() {
 	if s.run.Rates.WindowNs == 0 {
 		return // nothing was delivered
@@ -292,7 +301,7 @@ func (s *summary) cost() {
 	var unknown []string // the processes whose CPU time is not known
 	var cpuNs, switches int64
 	for _, p := range s.run.Processes {
-		if p.Name == runrecord.LinkProcess { // no part of the system
+		if p.Name == runrecord.LinkProcess { // the simulated network is not part of the system under test
 			continue
 		}
 		if p.UserNs == nil || p.SystemNs == nil {
@@ -317,7 +326,7 @@ func (s *summary) cost() {
 		parts = append(parts, name+" ?")
 	}
 	busy := ""
-	if measured := optional.OrZero(s.run.CostNs); measured > 0 { // how long the CPU time was counted
+	if measured := optional.OrZero(s.run.CostNs); measured > 0 { // the period over which CPU time was counted
 		busy = fmt.Sprintf("   %.2f cores busy for %.2f s", float64(cpuNs)/float64(measured), float64(measured)/1e9)
 	}
 	s.Line("cost", "CPU %s%s", strings.Join(parts, "   "), busy)
@@ -337,7 +346,7 @@ func (s *summary) cost() {
 	s.Line("", "%s", text)
 }
 
-// printProblems prints the warnings of a run, and why it is invalid. It is for stderr when only the record goes to stdout.
+// printProblems prints a run's warnings and the reasons why it is invalid. It replaces the summary when stdout carries JSON.
 func printProblems(w io.Writer, r *runrecord.Record) {
 	for _, text := range r.Warnings {
 		fmt.Fprintf(w, "latencydemo: warning: %s\n", text)
@@ -347,7 +356,7 @@ func printProblems(w io.Writer, r *runrecord.Record) {
 	}
 }
 
-// quantile formats a percentile in ns. If there are too few samples for it (nil), it returns "n/a" with their number.
+// quantile formats a percentile of n samples. A nil ns means that there were too few samples, and gives "n/a (n=...)".
 func quantile(ns *int64, n int64) string {
 	if ns == nil {
 		return fmt.Sprintf("n/a (n=%d)", n)
@@ -355,6 +364,7 @@ func quantile(ns *int64, n int64) string {
 	return duration(*ns)
 }
 
+// duration formats nanoseconds as "115 us", "56.4 ms" or "2.08 s".
 func duration(ns int64) string {
 	d := time.Duration(ns)
 	switch {
@@ -368,10 +378,10 @@ func duration(ns int64) string {
 	return fmt.Sprintf("%.2f s", d.Seconds())
 }
 
-// inMB returns the number for a rate in MB/s.
+// inMB formats a rate in MB/s, without the unit.
 func inMB(bytesPerSec float64) string { return fmt.Sprintf("%.1f", bytesPerSec/1e6) }
 
-// thousands shortens rates from 10000 on: 12.3k.
+// thousands formats a rate, abbreviating values of 10000 and more, as in "12.3k".
 func thousands(v float64) string {
 	if v >= 10_000 {
 		return fmt.Sprintf("%.1fk", v/1e3)
@@ -379,7 +389,7 @@ func thousands(v float64) string {
 	return fmt.Sprintf("%.0f", v)
 }
 
-// countText returns "?" for a count that is not known.
+// countText formats a count, or returns "?" if the count is unknown (nil).
 func countText(n *int64) string {
 	if n == nil {
 		return "?"

@@ -11,12 +11,14 @@ import (
 	"felix/internal/workload"
 )
 
-// heldBack says what kept the senders from sending faster, if --diagnose has measured it. A message has two senders on its
-// way, the publisher and the broker. So there is a line for each role, about its busiest connection.
+// heldBack adds the result of --diagnose to the summary of a run: what kept each sender from sending faster. For example, a
+// sender may have had nothing to send, or may have waited for the congestion window or for flow-control credit.
+//
+// Each message is sent twice, by the publisher and then by the broker. Each such role gets one line, for its busiest connection.
 func (s *summary) heldBack() {
 	label := "held back"
 	var shownRoles []string
-	for _, c := range s.run.Conns { // the busiest come first
+	for _, c := range s.run.Conns { // sorted busiest first
 		if c.Held == nil || slices.Contains(shownRoles, c.Role) {
 			continue
 		}
@@ -28,42 +30,46 @@ func (s *summary) heldBack() {
 	}
 }
 
-// heldText lists what held a sender back, the longest first, without shares below 1 %. It returns "" for an end that sent
-// no data, such as a subscriber's.
+// heldText lists the share of time that a sender spent on each cause, largest first, omitting shares below 1 %. It returns ""
+// for an endpoint that sent no data, such as a subscriber.
 func heldText(c *runrecord.Conn) string {
 	type cause struct {
 		name string
 		ns   int64
 	}
-	h := c.Held
+	held := c.Held
 	causes := []cause{
-		{"nothing to send", h.NothingToSendNs}, {"congestion window", h.CongestionNs}, {"credit of the connection", h.ConnCreditNs},
-		{"credit of the QUIC stream", h.StreamCreditNs}, {"socket", h.SocketNs}, {"not held back", h.WorkingNs},
+		{"nothing to send", held.NothingToSendNs},
+		{"congestion window", held.CongestionNs},
+		{"credit of the connection", held.ConnCreditNs},
+		{"credit of the QUIC stream", held.StreamCreditNs},
+		{"socket", held.SocketNs},
+		{"not held back", held.WorkingNs},
 	}
-	total := int64(0)
+	totalNs := int64(0)
 	for _, x := range causes {
-		total += x.ns
+		totalNs += x.ns
 	}
-	if total == 0 {
+	if totalNs == 0 {
 		return ""
 	}
 	slices.SortStableFunc(causes, func(a, b cause) int { return cmp.Compare(b.ns, a.ns) })
 	var parts []string
 	for _, x := range causes {
-		if 100*x.ns >= total {
-			parts = append(parts, fmt.Sprintf("%s %.0f %%", x.name, 100*float64(x.ns)/float64(total)))
+		if 100*x.ns >= totalNs { // at least 1 %
+			parts = append(parts, fmt.Sprintf("%s %.0f %%", x.name, 100*float64(x.ns)/float64(totalNs)))
 		}
 	}
 	if n := optional.OrZero(c.CongestionEvents); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d congestion events", n))
 	}
-	if h.Timeouts > 0 {
-		parts = append(parts, fmt.Sprintf("%d timeouts", h.Timeouts))
+	if held.Timeouts > 0 {
+		parts = append(parts, fmt.Sprintf("%d timeouts", held.Timeouts))
 	}
 	return strings.Join(parts, "  ")
 }
 
-// busiest adds the state of the connection that carries the most load. An average over idle connections would hide it.
+// busiest adds the QUIC statistics of the most heavily loaded connection. In an average, idle connections would mask them.
 func (s *summary) busiest() {
 	i := slices.IndexFunc(s.run.Conns, func(c runrecord.Conn) bool { return c.Busiest })
 	if i < 0 {
@@ -81,14 +87,15 @@ func (s *summary) busiest() {
 	s.Line("busiest", "%s %s: mtu %s  cwnd %d kB  rtt %s (min %s)  lost %s",
 		c.Process, c.Role, mtu, cwnd/1000, duration(rtt), duration(c.RTTMinNs), packetLossText(c))
 	if c.DatagramsSent == nil || optional.OrZero(c.SendCalls) == 0 {
-		return // not counted
+		return // datagrams and send calls were not counted
 	}
 	queue := ""
-	if n := optional.OrZero(c.StandingQueueBytes); n >= 10_000 { // less is only a few packets
+	const minQueueBytes = 10_000 // a smaller queue is only a few packets
+	if n := optional.OrZero(c.StandingQueueBytes); n >= minQueueBytes {
 		queue = fmt.Sprintf("   %d kB queued on the way", n/1000)
 	}
-	s.Line("", "%s in %d datagrams, %.1f a send call%s", workload.MB(c.BytesSent), *c.DatagramsSent,
-		float64(*c.DatagramsSent)/float64(*c.SendCalls), queue)
+	datagramsPerCall := float64(*c.DatagramsSent) / float64(*c.SendCalls)
+	s.Line("", "%s in %d datagrams, %.1f a send call%s", workload.MB(c.BytesSent), *c.DatagramsSent, datagramsPerCall, queue)
 }
 
 // packetLossText says how many packets a connection lost, and where.

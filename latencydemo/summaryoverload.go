@@ -11,8 +11,8 @@ import (
 	"felix/internal/settings"
 )
 
-// checkpoints adds a line for each checkpoint, if they say something about this run. A checkpoint is a queue or buffer with a
-// limit, where messages wait or are dropped. The checkpoints on the way of a message have the numbers 1 to 7.
+// checkpoints adds a table to the summary of a run that shows where overload made messages wait or get dropped. A checkpoint is
+// one of the seven bounded queues between publisher and subscriber, numbered in the order in which a message passes them.
 func (s *summary) checkpoints() {
 	if !s.checkpointsMatter() {
 		return
@@ -28,27 +28,30 @@ func (s *summary) checkpoints() {
 	}
 }
 
-// checkpointsMatter reports whether the case is about overload, or a checkpoint dropped or rejected messages, or one blocked
-// for more than 1 % of the run.
+// checkpointsMatter reports whether the table is worth printing: either the workload provokes overload, or a checkpoint shows
+// signs of overload.
 func (s *summary) checkpointsMatter() bool {
 	c := &s.run.Case
-	if c.Overload || c.Burst > 0 || len(c.Stall)+len(c.Slow)+len(c.Tenants) > 0 {
+	hasSlowSubscribers := len(c.Stall) > 0 || len(c.Slow) > 0
+	if c.Overload || c.Burst > 0 || hasSlowSubscribers || len(c.Tenants) > 0 {
 		return true
 	}
 	for _, p := range s.run.Checkpoints {
-		if optional.OrZero(p.Dropped) != 0 || optional.OrZero(p.Rejected) != 0 || optional.OrZero(p.BlockedNs) > s.run.Rates.WindowNs/100 {
+		shedLoad := optional.OrZero(p.Dropped) != 0 || optional.OrZero(p.Rejected) != 0
+		blockedLong := optional.OrZero(p.BlockedNs) > s.run.Rates.WindowNs/100 // more than 1 % of the run
+		if shedLoad || blockedLong {
 			return true
 		}
 	}
 	return false
 }
 
-// checkpointText describes a checkpoint in one line: what happens when it is full, how full it was, how long it blocked and
-// how many messages it dropped. "?" means that nobody counts the value.
+// checkpointText formats one row: the checkpoint's overflow policy, its peak occupancy, how long it blocked and how many
+// messages it dropped. "?" marks a value that was not measured.
 func checkpointText(p *runrecord.Checkpoint) string {
-	var levels []string // the highest level, for each kind of limit
+	var levels []string // "PEAK of LIMIT" for each kind of limit
 	if p.BoundItems != nil {
-		limit, _, _ := strings.Cut(p.Bound, ",") // "64 batches" of "64 batches, 4MiB": only this text has the unit
+		limit, _, _ := strings.Cut(p.Bound, ",") // only Bound names the unit of an item, as in "64 batches, 4MiB"
 		levels = append(levels, fmt.Sprintf("%s of %s", countText(p.HighWater), limit))
 	}
 	if p.BoundBytes != nil {
@@ -58,11 +61,11 @@ func checkpointText(p *runrecord.Checkpoint) string {
 		levels = append(levels,
 			fmt.Sprintf("%s of %s a connection", sizeText(p.ConnHighWaterBytes), settings.FormatSize(*p.ConnBoundBytes)))
 	}
-	full := p.Bound
+	occupancy := p.Bound
 	if len(levels) > 0 {
-		full = "most " + strings.Join(levels, ", ")
-	} else if p.HighWater != nil { // a record of an older version, which has the limit only as text
-		full = fmt.Sprintf("most %d of %s", *p.HighWater, p.Bound)
+		occupancy = "most " + strings.Join(levels, ", ")
+	} else if p.HighWater != nil { // older records have the limit only as text
+		occupancy = fmt.Sprintf("most %d of %s", *p.HighWater, p.Bound)
 	}
 	var effects []string
 	if p.BlockedNs != nil {
@@ -74,22 +77,23 @@ func checkpointText(p *runrecord.Checkpoint) string {
 	if p.Rejected != nil {
 		effects = append(effects, fmt.Sprintf("rejected %d", *p.Rejected))
 	}
-	return fmt.Sprintf("%d %-26s %-12s %-52s %s", p.Number, p.Name, p.Policy, full, strings.Join(effects, "  "))
+	return fmt.Sprintf("%d %-26s %-12s %-52s %s", p.Number, p.Name, p.Policy, occupancy, strings.Join(effects, "  "))
 }
 
-// sizeText formats bytes in the binary units of the limit beside it: "4.1 MB of 4MiB" would look like more than the limit.
+// sizeText formats a byte count in binary units, as the limits are. "4.1 MB of 4MiB" would seem to exceed the limit.
 func sizeText(n *int64) string {
 	if n == nil {
 		return "?"
 	}
-	if *n < 100<<10 {
-		return fmt.Sprintf("%.1fKiB", float64(*n)/(1<<10))
+	const kiB, miB = 1 << 10, 1 << 20
+	if *n < 100*kiB {
+		return fmt.Sprintf("%.1fKiB", float64(*n)/kiB)
 	}
-	return fmt.Sprintf("%.1fMiB", float64(*n)/(1<<20))
+	return fmt.Sprintf("%.1fMiB", float64(*n)/miB)
 }
 
-// waited lists the checkpoints by how long messages waited there, longest first. When nothing is dropped, this shows where
-// the overload went. The times overlap and must not be added up: while one checkpoint is full, the ones before it wait too.
+// waited lists the checkpoints by blocked time, longest first. When nothing is dropped, the list shows which queues absorbed
+// the overload. The times overlap and must not be summed, because a full checkpoint also blocks the checkpoints upstream.
 func (s *summary) waited() {
 	longestFirst := slices.Clone(s.run.Checkpoints)
 	slices.SortStableFunc(longestFirst, func(a, b runrecord.Checkpoint) int {
@@ -106,11 +110,12 @@ func (s *summary) waited() {
 	}
 }
 
-// through says in one line how many of the expected deliveries got through, and how many were dropped where. The line appears
-// only if messages were lost, and for every burst.
-func (s *summary) through() {
+// deliveredAndDropped adds a line with the numbers of expected, delivered and dropped messages, and the places of the drops.
+// The line appears only if messages were lost or the workload is a burst.
+func (s *summary) deliveredAndDropped() {
 	c := &s.run.Counts
-	if c.ExpectedUnknown || c.Lost == 0 && s.run.Case.Burst == 0 {
+	notable := c.Lost != 0 || s.run.Case.Burst != 0
+	if c.ExpectedUnknown || !notable {
 		return
 	}
 	text := fmt.Sprintf("%d expected", c.Expected)
@@ -122,7 +127,7 @@ func (s *summary) through() {
 	var places []string
 	dropped := int64(0)
 	for _, place := range []struct {
-		name  string // with the numbers of its checkpoints
+		name  string // includes the checkpoint numbers
 		count *int64
 	}{
 		{"at ingress (3, 4)", c.Dropped.Ingress}, {"at the subscriber queue (5)", c.Dropped.Subscriber},

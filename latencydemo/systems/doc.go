@@ -1,3 +1,4 @@
-// Package systems has the clients of other messaging systems, one file each. Only latencydemo-systems links it, so that
-// latencydemo stays quick to compile. docs/add-a-system.md shows how to add one.
+// Package systems adapts third-party messaging systems (NATS, JetStream, MQTT and Redis) to the benchmark, with one file
+// per system. Only a build with -tags systems links this package, so that latencydemo stays quick to compile. See
+// docs/add-a-system.md for how to add a system.
 package systems

@@ -17,8 +17,8 @@ import (
 
 func init() { system.Register(workload.SystemJetStream, jetStream{}) }
 
-// jetStream is the system.System through which the benchmark measures NATS with JetStream: the server stores every message,
-// and subscribers read them from the store. Server and connections are those of natsCore.
+// jetStream implements system.System for NATS JetStream, so that the benchmark can measure it. The server stores and
+// acknowledges every message, and subscribers read from the store. Server setup and dialling are shared with natsCore.
 type jetStream struct{}
 
 func (jetStream) Settings() []system.Setting {
@@ -68,7 +68,7 @@ func (jetStream) Publishers(ctx context.Context, t *system.Trial, s *system.Serv
 
 type jetStreamPublishers struct {
 	natsConns []*nats.Conn
-	conns     []*jetStreamConn // one for each of natsConns
+	conns     []*jetStreamConn // conns[i] wraps natsConns[i]
 	subjects  []string         // by stream
 	created   createdStreams
 }
@@ -91,54 +91,57 @@ func (p *jetStreamPublishers) Close(ctx context.Context) error {
 	return errors.Join(p.Flush(ctx), p.created.delete(ctx))
 }
 
-// jetStreamConn is a connection with the messages that wait for their acks.
+// jetStreamConn publishes asynchronously over one connection and matches each ack to the batch of its message.
 type jetStreamConn struct {
-	js       jetstream.JetStream
-	window   system.Window // limits how many messages wait
-	entering sync.Mutex    // for one batch at a time: two that each wait for the rest of the window would never end
-	mu       sync.Mutex    // for waiting
-	waiting  map[*nats.Msg]*system.Answer
+	js jetstream.JetStream
+
+	window  system.Window // limits the number of unacknowledged messages
+	enterMu sync.Mutex    // serialises window.Enter: two batches that each hold part of the window could deadlock
+
+	mu      sync.Mutex                   // guards unacked
+	unacked map[*nats.Msg]*system.Answer // maps each message to the Answer of its batch
 }
 
-// newJetStreamConn prepares an open connection for batches of the given size.
-func newJetStreamConn(conn *nats.Conn, batch int) (*jetStreamConn, error) {
-	window := max(4000, batch) // the default of the client, but room for a whole batch
-	c := &jetStreamConn{waiting: map[*nats.Msg]*system.Answer{}, window: make(system.Window, window)}
+// newJetStreamConn wraps an open connection for publishing batches of batchSize messages.
+func newJetStreamConn(conn *nats.Conn, batchSize int) (*jetStreamConn, error) {
+	const defaultWindow = 4000                  // the client library's default
+	windowSize := max(defaultWindow, batchSize) // a whole batch must fit
+	c := &jetStreamConn{unacked: map[*nats.Msg]*system.Answer{}, window: make(system.Window, windowSize)}
 	var err error
 	c.js, err = jetstream.New(conn,
-		jetstream.WithPublishAsyncMaxPending(2*window), // more than c.window, which is the limit
-		jetstream.WithPublishAsyncTimeout(answerTime),  // otherwise nobody tells that the server has gone
+		jetstream.WithPublishAsyncMaxPending(2*windowSize), // high enough that c.window is the effective limit
+		jetstream.WithPublishAsyncTimeout(serverTimeout),   // without a timeout, a dead server would go unnoticed
 		jetstream.WithPublishAsyncAckHandler(func(_ jetstream.JetStream, m *nats.Msg, _ *jetstream.PubAck) { c.resolve(m, nil) }),
 		jetstream.WithPublishAsyncErrHandler(func(_ jetstream.JetStream, m *nats.Msg, err error) { c.resolve(m, err) }))
 	return c, err
 }
 
-// enter takes the room of n messages in the window. It waits until there is enough.
+// enter reserves room for n messages in the window, blocking until enough acks have arrived.
 func (c *jetStreamConn) enter(ctx context.Context, n int) error {
-	c.entering.Lock()
-	defer c.entering.Unlock()
+	c.enterMu.Lock()
+	defer c.enterMu.Unlock()
 	return c.window.Enter(ctx, n)
 }
 
-// publish sends a message. answer gets the outcome.
+// publish sends m without waiting for its ack. The outcome is reported to answer.
 func (c *jetStreamConn) publish(m *nats.Msg, answer *system.Answer) {
 	c.mu.Lock()
-	c.waiting[m] = answer
+	c.unacked[m] = answer
 	c.mu.Unlock()
-	// The client must not send the message again: the next batch overwrites its payload.
+	// Disable retries, because the next batch overwrites the payload.
 	if _, err := c.js.PublishMsgAsync(m, jetstream.WithRetryAttempts(0), jetstream.WithStallWait(time.Minute)); err != nil {
 		c.resolve(m, err)
 	}
 }
 
-// resolve ends the wait for an ack. err says why the server has not stored the message.
+// resolve reports the outcome of m to its batch and frees its slot in the window. err is nil if the server stored m.
 func (c *jetStreamConn) resolve(m *nats.Msg, err error) {
 	c.mu.Lock()
-	answer := c.waiting[m]
-	delete(c.waiting, m)
+	answer := c.unacked[m]
+	delete(c.unacked, m)
 	c.mu.Unlock()
 	if answer == nil {
-		return // its publish has failed already
+		return // already resolved by a failed publish
 	}
 	if err != nil {
 		var refusal *jetstream.APIError
@@ -189,32 +192,33 @@ type jetStreamSubscribers struct {
 	created createdStreams
 }
 
-func (n *jetStreamSubscribers) Close(ctx context.Context) error {
-	return errors.Join(n.created.delete(ctx), n.natsSubscribers.Close(ctx))
+func (subs *jetStreamSubscribers) Close(ctx context.Context) error {
+	return errors.Join(subs.created.delete(ctx), subs.natsSubscribers.Close(ctx))
 }
 
-// Subscribe creates an ordered consumer, which reads everything that is stored from now on.
-func (n *jetStreamSubscribers) Subscribe(ctx context.Context, stream, i int) (system.Subscription, error) {
-	conn := n.connOf(stream, i)
+// Subscribe creates an ordered consumer that receives every message stored from now on.
+func (subs *jetStreamSubscribers) Subscribe(ctx context.Context, stream, i int) (system.Subscription, error) {
+	conn := subs.connOf(stream, i)
 	js, err := jetstream.New(conn)
 	if err != nil {
 		return nil, err
 	}
 	fromNowOn := jetstream.OrderedConsumerConfig{DeliverPolicy: jetstream.DeliverNewPolicy}
-	consumer, err := js.OrderedConsumer(ctx, n.subjects[stream], fromNowOn)
+	consumer, err := js.OrderedConsumer(ctx, subs.subjects[stream], fromNowOn)
 	if err != nil {
 		return nil, err
 	}
-	inbox := n.newInbox(conn)
-	reading, err := consumer.Consume(func(m jetstream.Msg) { inbox.Put(m.Data()) },
-		jetstream.PullMaxMessages(prefetch(&n.trial.Case)))
+	inbox := subs.newInbox(conn)
+	consumeCtx, err := consumer.Consume(func(m jetstream.Msg) { inbox.Put(m.Data()) },
+		jetstream.PullMaxMessages(prefetch(&subs.trial.Case)))
 	if err != nil {
 		return nil, err
 	}
-	return jetStreamSubscription{inbox, reading}, nil
+	return jetStreamSubscription{Inbox: inbox, consumeCtx: consumeCtx}, nil
 }
 
-// prefetch returns how many messages a subscriber asks for at once.
+// prefetch returns the number of messages that a subscriber requests per pull: the client library's default, reduced for
+// large messages so that a pull stays within maxBytes.
 func prefetch(c *workload.Case) int {
 	const clientDefault, maxBytes = 500, 64 << 20
 	return max(1, min(clientDefault, maxBytes/c.LargestMessage()))
@@ -222,24 +226,24 @@ func prefetch(c *workload.Case) int {
 
 type jetStreamSubscription struct {
 	*system.Inbox
-	reading jetstream.ConsumeContext
+	consumeCtx jetstream.ConsumeContext
 }
 
 func (s jetStreamSubscription) Run(ctx context.Context, deliver func([][]byte)) error {
-	defer s.reading.Stop()
+	defer s.consumeCtx.Stop()
 	return s.Inbox.Run(ctx, deliver)
 }
 
-func (s jetStreamSubscription) Dropped() uint64 { return 0 } // it reads from the store, so nothing is dropped
+func (s jetStreamSubscription) Dropped() uint64 { return 0 } // consumers read from the store and drop nothing
 
-// createdStreams are the streams on the server that this process has created.
+// createdStreams tracks the JetStream streams that this process created, so that it can delete them afterwards.
 type createdStreams struct {
 	js    jetstream.JetStream
 	names []string
 }
 
-// addMissing creates the streams of a trial, unless they exist. Publishers and subscribers both call it, because either may
-// come first.
+// addMissing creates each stream in s.Streams that does not exist yet. Both publishers and subscribers call it, because
+// either side may connect first.
 func (c *createdStreams) addMissing(ctx context.Context, js jetstream.JetStream, t *system.Trial, s *system.Server) error {
 	storage := jetstream.FileStorage
 	if t.Set["storage"] == "memory" {
@@ -261,7 +265,7 @@ func (c *createdStreams) addMissing(ctx context.Context, js jetstream.JetStream,
 	return nil
 }
 
-// delete removes the streams with their messages, so that nothing is left on the server of somebody else.
+// delete removes the created streams and their messages, so that the benchmark leaves nothing behind on an external server.
 func (c *createdStreams) delete(ctx context.Context) error {
 	var errs []error
 	for _, name := range c.names {

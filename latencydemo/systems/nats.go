@@ -17,8 +17,10 @@ import (
 
 func init() { system.Register(workload.SystemNATS, natsCore{}) }
 
-// natsCore is the system.System through which the benchmark measures NATS without JetStream. The server has no acks. In a
-// closed loop, where publishers wait for acks, they ask the server after each batch whether it has read everything.
+// natsCore implements system.System for core NATS (without JetStream), so that the benchmark can measure it.
+//
+// Core NATS has no acks. For closed-loop workloads, in which a publisher waits for an ack before sending more, acks are
+// emulated with a flush: a PING/PONG round trip that confirms that the server has read everything sent so far.
 type natsCore struct{}
 
 func (natsCore) Settings() []system.Setting {
@@ -33,7 +35,7 @@ func (natsCore) Settings() []system.Setting {
 func (natsCore) Promise(t *system.Trial) (runrecord.Promise, error) {
 	p := runrecord.Promise{Ack: runrecord.AckNone, SlowReader: runrecord.SlowCutOff, Batch: t.Batch()}
 	if t.Case.Policy == workload.PolicyProduction {
-		p.SlowReader = runrecord.SlowDrops // by the client, before the server notices that it is slow
+		p.SlowReader = runrecord.SlowDrops // the client library drops messages before the server notices a slow subscriber
 	}
 	if t.Case.Acks == workload.AcksNone {
 		return p, nil
@@ -47,50 +49,54 @@ func (natsCore) Promise(t *system.Trial) (runrecord.Promise, error) {
 
 func (natsCore) Serve(t *system.Trial, at system.Listen) system.Command { return natsServer(t, at, "") }
 
-// natsServer returns the command that starts a server. moreConfig is added to its configuration.
-func natsServer(t *system.Trial, at system.Listen, moreConfig string) system.Command {
-	// Allow only what the case needs, or the default of 1 MiB: the server does not start if max_payload exceeds max_pending.
-	maxPayload := max(1<<20, t.Case.LargestMessage())
+// natsServer returns the command that starts nats-server, with extraConfig appended to its configuration file.
+func natsServer(t *system.Trial, at system.Listen, extraConfig string) system.Command {
+	// Raise max_payload only as far as the workload needs, because the server does not start if max_payload exceeds
+	// max_pending.
+	const defaultMaxPayload = 1 << 20
+	maxPayload := max(defaultMaxPayload, t.Case.LargestMessage())
 	conf := fmt.Sprintf("listen: \"%s:%d\"\nmax_payload: %d\nmax_pending: %s\nwrite_deadline: \"%s\"\n%s",
-		at.Host, at.Port, maxPayload, t.Set["max_pending"], t.Set["write_deadline"], moreConfig)
+		at.Host, at.Port, maxPayload, t.Set["max_pending"], t.Set["write_deadline"], extraConfig)
 	if t.TLS {
 		conf += fmt.Sprintf("tls { cert_file: %q, key_file: %q, timeout: 5 }\n", at.CertFile, at.KeyFile)
 	}
 	return system.Command{
-		Args: []string{"nats-server", "--config", "nats.conf"}, Files: map[string]string{"nats.conf": conf},
+		Args:    []string{"nats-server", "--config", "nats.conf"},
+		Files:   map[string]string{"nats.conf": conf},
 		Install: "in a checkout: scripts/tool nats-server; elsewhere: go install github.com/nats-io/nats-server/v2@latest",
 	}
 }
 
-// dialNATS connects once, and calls ended when the connection ends. It never connects again, because messages would be lost
-// without a trace.
-func dialNATS(s *system.Server, ended func(*nats.Conn, error)) (*nats.Conn, error) {
-	o := nats.GetDefaultOptions()
-	o.Servers = []string{"nats://" + s.Addr}
-	o.AllowReconnect = false
-	o.Timeout = 5 * time.Second
-	o.Secure, o.TLSConfig = s.TLS != nil, s.TLS
+// dialNATS opens a connection and arranges for onClosed to be called when it closes. Reconnection is disabled, because
+// messages would be lost silently during a reconnect.
+func dialNATS(s *system.Server, onClosed func(*nats.Conn, error)) (*nats.Conn, error) {
+	opts := nats.GetDefaultOptions()
+	opts.Servers = []string{"nats://" + s.Addr}
+	opts.AllowReconnect = false
+	opts.Timeout = connectTimeout
+	opts.Secure, opts.TLSConfig = s.TLS != nil, s.TLS
 	if s.User != "" {
-		o.User, o.Password = s.User, s.Password
+		opts.User, opts.Password = s.User, s.Password
 	} else {
-		o.Token = s.Password
+		opts.Token = s.Password
 	}
-	o.ClosedCB = func(c *nats.Conn) {
+	opts.ClosedCB = func(c *nats.Conn) {
 		err := c.LastError()
 		if err == nil {
 			err = errors.New("the server closed the connection")
 		}
-		ended(c, err)
+		onClosed(c, err)
 	}
-	// Print nothing: Dropped counts the messages that a slow subscriber loses, and ClosedCB gets the other errors.
-	o.AsyncErrorCB = func(*nats.Conn, *nats.Subscription, error) {}
-	return o.Connect()
+	// Silence the default handler. Dropped counts a slow subscriber's losses, and ClosedCB receives the other errors.
+	opts.AsyncErrorCB = func(*nats.Conn, *nats.Subscription, error) {}
+	return opts.Connect()
 }
 
-func dialNATSConns(n int, s *system.Server, ended func(*nats.Conn, error)) ([]*nats.Conn, error) {
+// dialNATSConns opens n connections. If any attempt fails, it closes the connections already opened.
+func dialNATSConns(n int, s *system.Server, onClosed func(*nats.Conn, error)) ([]*nats.Conn, error) {
 	var conns []*nats.Conn
 	for range n {
-		c, err := dialNATS(s, ended)
+		c, err := dialNATS(s, onClosed)
 		if err != nil {
 			closeNATS(conns)
 			return nil, err
@@ -108,7 +114,7 @@ func closeNATS(conns []*nats.Conn) {
 
 func (natsCore) Publishers(_ context.Context, t *system.Trial, s *system.Server) (system.Publishers, error) {
 	conns, err := dialNATSConns(t.Case.PubConns, s, func(*nats.Conn, error) {})
-	return natsPublishers{conns, s.Streams}, err
+	return natsPublishers{conns: conns, subjects: s.Streams}, err
 }
 
 type natsPublishers struct {
@@ -129,9 +135,10 @@ func (p natsPublishers) Flush(ctx context.Context) error {
 	return nil
 }
 
-// flushNATS waits until the server has read everything that was sent, for at most 10 s if ctx has no deadline.
+// flushNATS waits until the server has read everything sent on c. If ctx has no deadline, the library's 10 s timeout
+// applies.
 func flushNATS(ctx context.Context, c *nats.Conn) error {
-	if _, limited := ctx.Deadline(); limited {
+	if _, hasDeadline := ctx.Deadline(); hasDeadline {
 		return c.FlushWithContext(ctx)
 	}
 	return c.Flush()
@@ -147,9 +154,9 @@ type natsPublisher struct {
 	subjects []string // by stream
 	payloads system.Batch
 
-	sent        int // batches
-	confirmed   int // how many of them the server has read
-	confirmedAt time.Time
+	sent        int       // number of batches sent
+	confirmed   int       // number of batches that the server is known to have read
+	confirmedAt time.Time // when the latest flush completed
 }
 
 func (p *natsPublisher) PublishFunc(
@@ -164,13 +171,14 @@ func (p *natsPublisher) PublishFunc(
 		return system.Accepted, nil
 	}
 	p.sent++
-	return natsAck{p, p.sent}, nil
+	return natsAck{publisher: p, batch: p.sent}, nil
 }
 
-// natsAck stands for the ack of a batch. Wait asks the server, and the answer confirms all batches that were sent before.
+// natsAck is the emulated ack of a batch. Wait flushes the connection, which confirms all of the publisher's batches so
+// far.
 type natsAck struct {
 	publisher *natsPublisher
-	batch     int // its number, from 1
+	batch     int // 1-based number of the batch
 }
 
 func (a natsAck) At() time.Time {
@@ -204,68 +212,69 @@ func dialNATSSubscribers(t *system.Trial, s *system.Server) (*natsSubscribers, e
 	return subs, err
 }
 
+// natsSubscribers spreads the subscriptions of one process over a fixed set of connections.
 type natsSubscribers struct {
 	trial    *system.Trial
 	subjects []string
 	conns    []*nats.Conn
 
-	mu      sync.Mutex                     // for inboxes
-	inboxes map[*nats.Conn][]*system.Inbox // of the subscriptions on each connection
+	mu      sync.Mutex                     // guards inboxes
+	inboxes map[*nats.Conn][]*system.Inbox // one inbox per subscription, grouped by connection
 }
 
-// connEnded ends the subscriptions of a connection.
-func (n *natsSubscribers) connEnded(c *nats.Conn, err error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, inbox := range n.inboxes[c] {
+// connEnded ends every subscription on the closed connection c with an error.
+func (subs *natsSubscribers) connEnded(c *nats.Conn, err error) {
+	subs.mu.Lock()
+	defer subs.mu.Unlock()
+	for _, inbox := range subs.inboxes[c] {
 		inbox.End(fmt.Errorf("the server cut the subscriber off: %w", err))
 	}
 }
 
-// connOf returns the connection for the i-th subscriber of a stream. The subscribers take the connections in turn.
-func (n *natsSubscribers) connOf(stream, i int) *nats.Conn {
-	subscriber := stream*n.trial.Case.Fanout + i // its number among those of all streams
-	return n.conns[subscriber%len(n.conns)]
+// connOf returns the connection for the i-th subscriber of a stream. Connections are assigned round-robin.
+func (subs *natsSubscribers) connOf(stream, i int) *nats.Conn {
+	subscriber := stream*subs.trial.Case.Fanout + i // index among the subscribers of all streams
+	return subs.conns[subscriber%len(subs.conns)]
 }
 
-// newInbox returns an inbox for a subscription on c. The client puts each message there.
-func (n *natsSubscribers) newInbox(c *nats.Conn) *system.Inbox {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+// newInbox returns the inbox for a new subscription on c, and registers the inbox for connEnded.
+func (subs *natsSubscribers) newInbox(c *nats.Conn) *system.Inbox {
+	subs.mu.Lock()
+	defer subs.mu.Unlock()
 	inbox := system.NewInbox()
-	n.inboxes[c] = append(n.inboxes[c], inbox)
+	subs.inboxes[c] = append(subs.inboxes[c], inbox)
 	return inbox
 }
 
-func (n *natsSubscribers) Subscribe(ctx context.Context, stream, i int) (system.Subscription, error) {
-	conn := n.connOf(stream, i)
-	inbox := n.newInbox(conn)
-	sub, err := conn.Subscribe(n.subjects[stream], func(m *nats.Msg) { inbox.Put(m.Data) })
+func (subs *natsSubscribers) Subscribe(ctx context.Context, stream, i int) (system.Subscription, error) {
+	conn := subs.connOf(stream, i)
+	inbox := subs.newInbox(conn)
+	sub, err := conn.Subscribe(subs.subjects[stream], func(m *nats.Msg) { inbox.Put(m.Data) })
 	if err != nil {
 		return nil, err
 	}
-	if n.trial.Case.Policy == workload.PolicyLossless {
-		if err := sub.SetPendingLimits(-1, -1); err != nil { // no limits: the client would drop what exceeds them
+	if subs.trial.Case.Policy == workload.PolicyLossless {
+		if err := sub.SetPendingLimits(-1, -1); err != nil { // unlimited, so that the client library never drops messages
 			return nil, err
 		}
 	}
-	err = flushNATS(ctx, conn) // from now on, the server knows the subscription
+	err = flushNATS(ctx, conn) // wait until the server has registered the subscription
 	return &natsSubscription{Inbox: inbox, sub: sub}, err
 }
 
-func (n *natsSubscribers) Close(context.Context) error {
-	closeNATS(n.conns)
+func (subs *natsSubscribers) Close(context.Context) error {
+	closeNATS(subs.conns)
 	return nil
 }
 
 type natsSubscription struct {
 	*system.Inbox
 	sub     *nats.Subscription
-	dropped atomic.Uint64 // what the client told last
+	dropped atomic.Uint64 // the last count obtained from sub
 }
 
 func (s *natsSubscription) Dropped() uint64 {
-	if n, err := s.sub.Dropped(); err == nil { // the client does not tell it after the end of the subscription
+	if n, err := s.sub.Dropped(); err == nil { // fails once the subscription has ended
 		s.dropped.Store(uint64(n))
 	}
 	return s.dropped.Load()

@@ -23,15 +23,16 @@ func init() {
 	redis.SetLogger(noLog{}) // the client logs only errors that it also returns
 }
 
-// redisPubSub is the system.System through which the benchmark measures Redis, with PUBLISH and SUBSCRIBE. The server answers
-// every PUBLISH.
+// redisPubSub implements system.System for Redis, so that the benchmark can measure PUBLISH and SUBSCRIBE. Redis replies to
+// every PUBLISH, and the reply serves as the ack.
 type redisPubSub struct{}
 
-const redisBuffer = "output_buffer" // the name of a setting
+// redisOutputBuffer names the setting that limits the server's output buffer per subscriber.
+const redisOutputBuffer = "output_buffer"
 
 func (redisPubSub) Settings() []system.Setting {
 	return []system.Setting{{
-		Name: redisBuffer, Help: "bytes that may wait for a subscriber before the server cuts it off; 0 = no limit",
+		Name: redisOutputBuffer, Help: "bytes that may wait for a subscriber before the server cuts it off; 0 = no limit",
 		Default: "32mb", Lossless: "0",
 	}}
 }
@@ -41,7 +42,7 @@ func (redisPubSub) Promise(t *system.Trial) (runrecord.Promise, error) {
 	if t.Case.Acks == workload.AcksNone {
 		p.Ack = runrecord.AckNone
 	}
-	if t.Set[redisBuffer] == "0" {
+	if t.Set[redisOutputBuffer] == "0" {
 		p.SlowReader = runrecord.SlowCatchUp
 	}
 	return p, checkSubConns(t)
@@ -56,9 +57,9 @@ func checkSubConns(t *system.Trial) error {
 }
 
 func (redisPubSub) Serve(t *system.Trial, at system.Listen) system.Command {
-	limit := t.Set[redisBuffer]
+	limit := t.Set[redisOutputBuffer]
 	conf := fmt.Sprintf("bind %s\nprotected-mode no\nsave \"\"\nappendonly no\ndir %s\n", at.Host, at.Dir) +
-		fmt.Sprintf("client-output-buffer-limit pubsub %s %s 60\n", limit, limit) // hard limit, soft limit, and its seconds
+		fmt.Sprintf("client-output-buffer-limit pubsub %s %s 60\n", limit, limit) // hard limit, soft limit, soft seconds
 	if t.TLS {
 		conf += fmt.Sprintf("port 0\ntls-port %d\ntls-cert-file %s\ntls-key-file %s\ntls-auth-clients no\n",
 			at.Port, at.CertFile, at.KeyFile)
@@ -66,14 +67,15 @@ func (redisPubSub) Serve(t *system.Trial, at system.Listen) system.Command {
 		conf += fmt.Sprintf("port %d\n", at.Port)
 	}
 	return system.Command{
-		Args: []string{"redis-server", "redis.conf"}, Files: map[string]string{"redis.conf": conf},
+		Args:    []string{"redis-server", "redis.conf"},
+		Files:   map[string]string{"redis.conf": conf},
 		Install: "install it with: apt-get install redis-server",
 	}
 }
 
-// dialRedis connects once and checks that the server answers. It returns the client and the connection under it.
+// dialRedis connects to s and pings it. It returns the client and the client's underlying connection.
 func dialRedis(ctx context.Context, s *system.Server) (*redis.Client, net.Conn, error) {
-	var first net.Conn // the client opens another one for each subscription
+	var first net.Conn // later dials open one connection per subscription
 	c := redis.NewClient(&redis.Options{
 		Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			conn, err := dialTCP(ctx, s)
@@ -82,13 +84,20 @@ func dialRedis(ctx context.Context, s *system.Server) (*redis.Client, net.Conn, 
 			}
 			return conn, err
 		},
-		Addr: s.Addr, Username: s.User, Password: s.Password, Protocol: 2, DisableIdentity: true,
-		PoolSize: 1, DialerRetries: 1,
-		MaxRetries: -1, // a repeated publish would be a duplicate
-		// A call does not notice that its context was cancelled. So it must end by itself if the server stops answering.
-		ReadTimeout: answerTime, WriteTimeout: answerTime, ContextTimeoutEnabled: true,
+		Addr:            s.Addr,
+		Username:        s.User,
+		Password:        s.Password,
+		Protocol:        2,
+		DisableIdentity: true,
+		PoolSize:        1,
+		DialerRetries:   1,
+		MaxRetries:      -1, // never retry: a repeated publish would be a duplicate
+		// go-redis ignores context cancellation, so calls need timeouts in case the server stops answering.
+		ReadTimeout:           serverTimeout,
+		WriteTimeout:          serverTimeout,
+		ContextTimeoutEnabled: true,
 	})
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	if err := c.Ping(ctx).Err(); err != nil {
 		return nil, nil, errors.Join(err, c.Close())
@@ -97,13 +106,14 @@ func dialRedis(ctx context.Context, s *system.Server) (*redis.Client, net.Conn, 
 }
 
 func (redisPubSub) Publishers(ctx context.Context, t *system.Trial, s *system.Server) (system.Publishers, error) {
-	p := &redisPublishers{channels: s.Streams, waits: t.Case.Load == workload.LoadClosed && t.Case.Inflight == 1}
+	oneBatchInFlight := t.Case.Load == workload.LoadClosed && t.Case.Inflight == 1
+	p := &redisPublishers{channels: s.Streams, synchronous: oneBatchInFlight}
 	for range t.Case.PubConns {
 		c, conn, err := dialRedis(ctx, s)
 		if err != nil {
 			return nil, errors.Join(err, p.Close(ctx))
 		}
-		if p.waits {
+		if p.synchronous {
 			p.conns = append(p.conns, &redisConn{client: c})
 		} else {
 			p.conns = append(p.conns, startRedisConn(c, conn))
@@ -115,9 +125,9 @@ func (redisPubSub) Publishers(ctx context.Context, t *system.Trial, s *system.Se
 type redisPublishers struct {
 	channels []string // by stream
 	conns    []*redisConn
-	// waits is set if a publisher has only one batch in flight. Then PublishFunc itself waits for the answers, and the
-	// connections have no goroutines.
-	waits bool
+	// synchronous is set if each publisher has only one batch in flight. PublishFunc then waits for the replies itself, and
+	// the connections run no background goroutines.
+	synchronous bool
 }
 
 func (p *redisPublishers) Publisher(i int) system.Publisher {
@@ -125,7 +135,7 @@ func (p *redisPublishers) Publisher(i int) system.Publisher {
 }
 
 func (p *redisPublishers) Flush(ctx context.Context) error {
-	if p.waits {
+	if p.synchronous {
 		return nil
 	}
 	for _, c := range p.conns {
@@ -139,9 +149,9 @@ func (p *redisPublishers) Flush(ctx context.Context) error {
 func (p *redisPublishers) Close(ctx context.Context) error {
 	err := p.Flush(ctx)
 	for _, c := range p.conns {
-		if !p.waits {
+		if !p.synchronous {
 			if err != nil {
-				c.abort(err) // otherwise it would wait for the remaining answers
+				c.abort(err) // do not wait for the outstanding replies
 			}
 			close(c.queue)
 			c.running.Wait()
@@ -157,10 +167,11 @@ type redisPublisher struct {
 	payloads system.Batch // for publishAndWait
 }
 
+// PublishFunc copies the batch into a free buffer and queues it for the connection's writer, unless p is synchronous.
 func (p *redisPublisher) PublishFunc(
 	ctx context.Context, stream int, sizes []int, fill func([][]byte), acks workload.Acks,
 ) (system.Ack, error) {
-	if p.waits {
+	if p.synchronous {
 		return p.publishAndWait(ctx, stream, sizes, fill)
 	}
 	var b *redisBatch
@@ -183,7 +194,7 @@ func (p *redisPublisher) PublishFunc(
 	return ack, nil
 }
 
-// publishAndWait sends a batch in one pipeline of the client and waits for all answers.
+// publishAndWait sends a batch as one go-redis pipeline and waits for all replies.
 func (p *redisPublisher) publishAndWait(ctx context.Context, stream int, sizes []int, fill func([][]byte)) (system.Ack, error) {
 	payloads := p.payloads.Make(sizes, fill)
 	_, err := p.conn.client.Pipelined(ctx, func(pipe redis.Pipeliner) error {
@@ -197,106 +208,115 @@ func (p *redisPublisher) publishAndWait(ctx context.Context, stream int, sizes [
 	return answer, err
 }
 
-// redisConn publishes over one connection, from a goroutine that writes and one that reads the answers. A pipeline of the
-// client would hold back the next messages until all answers to the earlier ones are there.
+// redisConn publishes asynchronously over one connection: writeLoop sends commands while readLoop reads the replies. It
+// speaks the Redis protocol directly, because a go-redis pipeline would hold back new messages until all earlier replies
+// have arrived. With synchronous publishers, only the client field is set.
 type redisConn struct {
 	client  *redis.Client
-	conn    net.Conn         // of client, which has only this one and does not use it meanwhile
-	free    chan *redisBatch // for publishers to fill
-	queue   chan *redisBatch // for write; has room for all batches and the marker of flush
-	sent    chan sentBatch   // for read
-	running sync.WaitGroup   // of write and read
-	broken  atomic.Pointer[error]
+	conn    net.Conn              // the client's only connection, which the client leaves idle while the loops run
+	free    chan *redisBatch      // unused batches, for publishers to fill
+	queue   chan *redisBatch      // input of writeLoop; has room for every batch plus a flush marker
+	sent    chan sentBatch        // input of readLoop
+	running sync.WaitGroup        // tracks writeLoop and readLoop
+	broken  atomic.Pointer[error] // the first fatal error, or nil
 }
 
-// redisBatch is a batch on its way to the server. It is reused when it is written.
+// redisBatch is a batch waiting to be written. Once written, it returns to redisConn.free.
 type redisBatch struct {
-	buffer   system.Batch // the memory of payloads
+	buffer   system.Batch // backing memory of payloads
 	channel  string
 	payloads [][]byte
-	answer   *system.Answer // nil if nobody waits for it
-	marker   bool           // from flush: it has no messages and is not reused
+	answer   *system.Answer // nil if the publisher asked for no ack
+	marker   bool           // set by flush; a marker has no messages and is not reused
 }
 
-// sentBatch is a batch that was written, and whose answers are not read yet.
+// sentBatch is a written batch whose replies have not been read yet.
 type sentBatch struct {
 	messages int
 	answer   *system.Answer
 }
 
+// startRedisConn takes over conn, the connection of c, and starts writeLoop and readLoop.
 func startRedisConn(c *redis.Client, conn net.Conn) *redisConn {
 	const (
-		maxQueued     = 64   // batches that may wait for write
-		maxUnanswered = 4096 // batches that may wait for read
+		maxQueued     = 64   // batches waiting to be written
+		maxUnanswered = 4096 // batches waiting for their replies
 	)
 	r := &redisConn{
-		client: c, conn: conn, free: make(chan *redisBatch, maxQueued), queue: make(chan *redisBatch, maxQueued+1),
-		sent: make(chan sentBatch, maxUnanswered),
+		client: c,
+		conn:   conn,
+		free:   make(chan *redisBatch, maxQueued),
+		queue:  make(chan *redisBatch, maxQueued+1),
+		sent:   make(chan sentBatch, maxUnanswered),
 	}
 	for range maxQueued {
 		r.free <- &redisBatch{}
 	}
-	r.running.Go(r.write)
-	r.running.Go(r.read)
+	r.running.Go(r.writeLoop)
+	r.running.Go(r.readLoop)
 	return r
 }
 
-// write sends the batches in the queue. It sends together what has queued up.
-func (r *redisConn) write() {
+// writeLoop writes queued batches until r.queue is closed. It flushes when the queue is empty, so that batches that have
+// queued up share a write.
+func (r *redisConn) writeLoop() {
 	defer close(r.sent)
-	w := bufio.NewWriterSize(impatientConn{r.conn}, 64<<10) // impatient: a write fails if the server stops reading
-	send := func() {
+	const bufferSize = 64 << 10
+	w := bufio.NewWriterSize(writeTimeoutConn{r.conn}, bufferSize)
+	flushBuffer := func() {
 		if err := w.Flush(); err != nil {
 			r.abort(err)
 		}
 	}
 	for b := range r.queue {
-		for _, payload := range b.payloads { // without looking at errors, which Flush returns again
+		// Encode each message as the RESP array [PUBLISH, channel, payload].
+		// Write errors can be ignored here, because w.Flush reports them again.
+		for _, payload := range b.payloads {
 			fmt.Fprintf(w, "*3\r\n$7\r\nPUBLISH\r\n$%d\r\n%s\r\n$%d\r\n", len(b.channel), b.channel, len(payload))
 			_, _ = w.Write(payload)
 			_, _ = w.WriteString("\r\n")
 		}
-		batch := sentBatch{len(b.payloads), b.answer}
+		batch := sentBatch{messages: len(b.payloads), answer: b.answer}
 		select {
 		case r.sent <- batch:
-		default: // read is behind: the server must see everything before it can answer
-			send()
+		default: // flush before blocking: readLoop may be waiting for replies to commands still in w
+			flushBuffer()
 			r.sent <- batch
 		}
 		if !b.marker {
 			r.free <- b
 		}
 		if len(r.queue) == 0 {
-			send()
+			flushBuffer()
 		}
 	}
 }
 
-// read gives each batch its outcome.
-func (r *redisConn) read() {
+// readLoop reads the replies to each written batch and reports the batch's outcome.
+func (r *redisConn) readLoop() {
 	in := bufio.NewReader(r.conn)
 	for batch := range r.sent {
-		err := r.readAnswers(in, batch.messages)
+		err := r.readReplies(in, batch.messages)
 		if batch.answer != nil {
 			batch.answer.Resolve(err)
-		} else if err != nil { // the next publish returns it
+		} else if err != nil { // no ack to carry the error, so fail the next publish
 			r.broken.CompareAndSwap(nil, &err)
 		}
 	}
 }
 
-// readAnswers reads a line for each message of a batch. The error says that the server refused one, or that the connection is
-// broken.
-func (r *redisConn) readAnswers(in *bufio.Reader, messages int) error {
-	_ = r.conn.SetReadDeadline(time.Now().Add(answerTime)) // fails only if the connection has ended, as reading does
+// readReplies reads one reply line per message of a batch. It returns an error if the connection is broken or the server
+// refused any of the messages.
+func (r *redisConn) readReplies(in *bufio.Reader, messages int) error {
+	_ = r.conn.SetReadDeadline(time.Now().Add(serverTimeout)) // fails only on a closed connection, and then the read fails too
 	var refusal error
 	for range messages {
 		line, err := in.ReadSlice('\n')
 		if err != nil {
 			r.abort(err)
-		} else if line[0] == '-' { // an error of the server
-			text := errors.New(strings.TrimSpace(string(line[1:])))
-			refusal = &system.PublishError{Cause: text.Error(), Refused: true, Err: text}
+		} else if line[0] == '-' { // a RESP error reply
+			serverErr := errors.New(strings.TrimSpace(string(line[1:])))
+			refusal = &system.PublishError{Cause: serverErr.Error(), Refused: true, Err: serverErr}
 		}
 		if r.broken.Load() != nil {
 			break
@@ -308,14 +328,15 @@ func (r *redisConn) readAnswers(in *bufio.Reader, messages int) error {
 	return refusal
 }
 
-// abort closes the connection. Publishers get the error of the first call.
+// abort marks the connection as broken and closes it. Only the first error is reported to publishers.
 func (r *redisConn) abort(err error) {
 	err = &system.PublishError{Cause: "connection lost", Err: err}
 	r.broken.CompareAndSwap(nil, &err)
-	_ = r.conn.Close() // err is what counts
+	_ = r.conn.Close() // err is more informative than an error from Close
 }
 
-// flush waits until every batch is answered. It queues a marker, which is answered after the batches before it.
+// flush waits until every queued batch is answered. Batches are processed in order, so it queues an empty marker batch and
+// waits for the marker's outcome.
 func (r *redisConn) flush(ctx context.Context) error {
 	marker := &redisBatch{marker: true, answer: system.NewAnswer(1)}
 	select {
@@ -336,28 +357,28 @@ type redisSubscribers struct {
 	channels []string      // by stream
 }
 
-func (n *redisSubscribers) Subscribe(ctx context.Context, stream, _ int) (system.Subscription, error) {
-	sub := n.client.Subscribe(ctx, n.channels[stream])
+func (subs *redisSubscribers) Subscribe(ctx context.Context, stream, _ int) (system.Subscription, error) {
+	sub := subs.client.Subscribe(ctx, subs.channels[stream])
 	if _, err := sub.Receive(ctx); err != nil { // the server's confirmation
 		return nil, errors.Join(err, sub.Close())
 	}
 	return redisSubscription{sub}, nil
 }
 
-func (n *redisSubscribers) Close(context.Context) error { return n.client.Close() }
+func (subs *redisSubscribers) Close(context.Context) error { return subs.client.Close() }
 
 type redisSubscription struct{ sub *redis.PubSub }
 
-// Run reads from the connection itself. The channel that the client offers would drop messages when it is full.
+// Run calls Receive directly instead of using PubSub.Channel, which drops messages when its buffer is full.
 func (s redisSubscription) Run(ctx context.Context, deliver func([][]byte)) error {
-	defer context.AfterFunc(ctx, func() { _ = s.sub.Close() })() // ends Receive
+	defer context.AfterFunc(ctx, func() { _ = s.sub.Close() })() // unblocks Receive
 	var payload []byte
 	for {
 		m, err := s.sub.Receive(ctx)
 		if err != nil {
 			return fmt.Errorf("the server cut the subscriber off: %w", err)
 		}
-		if m, ok := m.(*redis.Message); ok { // not an answer to a command
+		if m, ok := m.(*redis.Message); ok { // skip replies to commands
 			payload = append(payload[:0], m.Payload...)
 			deliver([][]byte{payload})
 		}
@@ -366,6 +387,7 @@ func (s redisSubscription) Run(ctx context.Context, deliver func([][]byte)) erro
 
 func (s redisSubscription) Dropped() uint64 { return 0 } // the client drops nothing
 
+// noLog is a go-redis logger that discards its input.
 type noLog struct{}
 
 func (noLog) Printf(context.Context, string, ...any) {}

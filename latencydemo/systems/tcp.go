@@ -9,10 +9,14 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// answerTime is how long a server may take to answer.
-const answerTime = 30 * time.Second
+const (
+	// connectTimeout is the time allowed for connecting to the server under test.
+	connectTimeout = 5 * time.Second
+	// serverTimeout is the time allowed for a connected server to accept a write or to answer a request.
+	serverTimeout = 30 * time.Second
+)
 
-// dialTCP connects to a server, with TLS if it uses that.
+// dialTCP connects to s, using TLS if s.TLS is set.
 func dialTCP(ctx context.Context, s *system.Server) (net.Conn, error) {
 	if s.TLS != nil {
 		return (&tls.Dialer{Config: s.TLS}).DialContext(ctx, "tcp", s.Addr)
@@ -20,12 +24,12 @@ func dialTCP(ctx context.Context, s *system.Server) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", s.Addr)
 }
 
-// impatientConn is a connection whose writes fail if the server reads nothing for answerTime. Some clients write without a
-// deadline, and then the trial could not end.
-type impatientConn struct{ net.Conn }
+// writeTimeoutConn is a connection on which each Write times out after serverTimeout. Some client libraries write without a
+// deadline, so a server that stops reading would otherwise hang the benchmark.
+type writeTimeoutConn struct{ net.Conn }
 
-func (c impatientConn) Write(b []byte) (int, error) {
-	if err := c.SetWriteDeadline(time.Now().Add(answerTime)); err != nil {
+func (c writeTimeoutConn) Write(b []byte) (int, error) {
+	if err := c.SetWriteDeadline(time.Now().Add(serverTimeout)); err != nil {
 		return 0, err
 	}
 	return c.Conn.Write(b)

@@ -9,44 +9,52 @@ import (
 	"time"
 )
 
-// Offset tells how the clock of another machine differs from the clock of this one.
+// Offset is the estimated difference between a remote machine's clock and the local clock. It is needed to compare
+// timestamps taken on different machines.
 type Offset struct {
-	Ns      int64 // the other clock minus this one
-	BoundNs int64 // how much Ns can be wrong
+	Ns      int64 // remote clock minus local clock
+	BoundNs int64 // maximum error of Ns
 }
 
-// MeasureClock asks the other end of conn for its time, n times, and keeps the quickest answer. The answer was given
-// somewhere between question and arrival. So the offset is known to within half of that time.
+// MeasureClock estimates the clock offset of the peer on conn, which must be running AnswerClock. The function now reads
+// the local clock in nanoseconds.
+//
+// MeasureClock requests the peer's time n times and uses the fastest round trip. The peer read its clock at some point
+// during the round trip, so taking the midpoint gives an error of at most half the round-trip time.
 func MeasureClock(conn net.Conn, now func() int64, n int) (Offset, error) {
 	best := Offset{BoundNs: math.MaxInt64}
-	question, answer := []byte{1}, make([]byte, 8)
+	request, reply := []byte{1}, make([]byte, 8)
 	for range n {
-		asked := now()
-		if _, err := conn.Write(question); err != nil {
+		sentAt := now()
+		if _, err := conn.Write(request); err != nil {
 			return best, fmt.Errorf("ask for the time: %w", err)
 		}
-		if _, err := io.ReadFull(conn, answer); err != nil {
+		if _, err := io.ReadFull(conn, reply); err != nil {
 			return best, fmt.Errorf("ask for the time: %w", err)
 		}
-		took := now() - asked
-		if bound := (took + 1) / 2; bound < best.BoundNs {
-			best = Offset{Ns: int64(binary.BigEndian.Uint64(answer)) - asked - took/2, BoundNs: bound}
+		rtt := now() - sentAt
+		remoteTime := int64(binary.BigEndian.Uint64(reply))
+		midpoint := sentAt + rtt/2
+		bound := (rtt + 1) / 2 // rounded up
+		if bound < best.BoundNs {
+			best = Offset{Ns: remoteTime - midpoint, BoundNs: bound}
 		}
 	}
 	return best, nil
 }
 
-// AnswerClock answers the questions of MeasureClock until the connection ends. It also ends if no question comes for
-// the time patience, because the other end is then gone or hangs.
-func AnswerClock(conn net.Conn, now func() int64, patience time.Duration) error {
-	question, answer := make([]byte, 1), make([]byte, 8)
+// AnswerClock serves the requests of MeasureClock, replying to each byte with the local time as a big-endian 64-bit
+// integer. It returns when the connection closes, or when no request arrives within idleTimeout because the peer has died
+// or hangs.
+func AnswerClock(conn net.Conn, now func() int64, idleTimeout time.Duration) error {
+	request, reply := make([]byte, 1), make([]byte, 8)
 	for {
-		_ = conn.SetReadDeadline(time.Now().Add(patience))
-		if _, err := io.ReadFull(conn, question); err != nil {
+		_ = conn.SetReadDeadline(time.Now().Add(idleTimeout))
+		if _, err := io.ReadFull(conn, request); err != nil {
 			return err
 		}
-		binary.BigEndian.PutUint64(answer, uint64(now()))
-		if _, err := conn.Write(answer); err != nil {
+		binary.BigEndian.PutUint64(reply, uint64(now()))
+		if _, err := conn.Write(reply); err != nil {
 			return err
 		}
 	}

@@ -10,19 +10,22 @@ import (
 	"time"
 )
 
-// dialEvery is how long a rank waits before it dials again.
+// dialEvery is the delay between connection attempts.
 const dialEvery = 200 * time.Millisecond
 
-// Dial connects a rank, one of the processes of a run on several machines, to rank 0, which leads the run. They do not start
-// at the same time. So Dial tries again until rank 0 answers or ctx is done. It gives up at once if rank 0 refuses the rank or
-// has another token.
+// Dial connects this process to rank 0 at addr and authenticates with token. Ranks are the numbered processes of a
+// multi-machine benchmark run, and rank 0 leads the run.
+//
+// Rank 0 may start later than this process, so Dial retries until it succeeds or ctx is done. It fails immediately if rank
+// 0 has a different token (ErrToken) or refuses the hello (*RefusedError).
 func Dial(ctx context.Context, addr string, token Token, hello Hello) (*Conn, error) {
 	for {
 		c, err := dialOnce(ctx, addr, token, hello)
 		if err == nil {
 			return c, nil
 		}
-		if errors.Is(err, ErrToken) || errors.As(err, new(*RefusedError)) {
+		var refused *RefusedError
+		if errors.Is(err, ErrToken) || errors.As(err, &refused) {
 			return nil, err
 		}
 		select {
@@ -33,20 +36,21 @@ func Dial(ctx context.Context, addr string, token Token, hello Hello) (*Conn, er
 	}
 }
 
-// RefusedError says why rank 0 did not let a rank in.
+// RefusedError is returned by Dial if rank 0 accepts the token but rejects the Hello.
 type RefusedError struct{ Reason string }
 
 func (e *RefusedError) Error() string { return "rank 0 refused: " + e.Reason }
 
+// dialOnce makes a single connection attempt, including the handshake.
 func dialOnce(ctx context.Context, addr string, token Token, hello Hello) (*Conn, error) {
 	d := net.Dialer{Timeout: greetingTimeout}
 	tcp, err := d.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
-	keepOpen := context.AfterFunc(ctx, func() { _ = tcp.Close() }) // so that introduce ends with ctx
+	stop := context.AfterFunc(ctx, func() { _ = tcp.Close() }) // aborts the handshake when ctx is done
 	c, err := introduce(tcp, token, hello)
-	if !keepOpen() { // ctx has ended, and the connection is closed
+	if aborted := !stop(); aborted {
 		err = ctx.Err()
 	}
 	if err != nil {
@@ -56,23 +60,25 @@ func dialOnce(ctx context.Context, addr string, token Token, hello Hello) (*Conn
 	return c, nil
 }
 
-// introduce proves to rank 0 that this rank knows the token, says hello, and waits until rank 0 lets it in.
+// introduce performs the dialler's side of the handshake: it authenticates with token, sends hello and waits for the
+// answer.
 func introduce(tcp net.Conn, token Token, hello Hello) (*Conn, error) {
 	_ = tcp.SetDeadline(time.Now().Add(greetingTimeout))
-	// The certificate is not checked, because rank 0 proves that it knows the token.
-	c := &Conn{Conn: tls.Client(tcp, &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS13}), Hello: hello}
+	// The certificate need not be verified, because rank 0 authenticates itself by proving that it knows the token.
+	conf := &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS13}
+	c := &Conn{Conn: tls.Client(tcp, conf), Hello: hello}
 	if err := token.proveToRank0(c.Conn); err != nil {
 		return nil, err
 	}
 	if err := json.NewEncoder(c).Encode(hello); err != nil {
 		return nil, err
 	}
-	var a answer
-	if err := readLine(c, &a); err != nil {
+	var reply answer
+	if err := readLine(c, &reply); err != nil {
 		return nil, err
 	}
-	if a.Refused != "" {
-		return nil, &RefusedError{a.Refused}
+	if reply.Refused != "" {
+		return nil, &RefusedError{Reason: reply.Refused}
 	}
-	return c, tcp.SetDeadline(time.Time{}) // no deadline any more
+	return c, tcp.SetDeadline(time.Time{}) // clear the handshake deadline
 }

@@ -13,27 +13,28 @@ import (
 	"felix/internal/transport"
 )
 
-// Conn is a connection between rank 0, which leads a run on several machines, and another rank.
+// Conn is an authenticated connection between two ranks, the numbered processes of a multi-machine benchmark run. One end
+// is always rank 0, which leads the run.
 type Conn struct {
 	*tls.Conn
-	Hello Hello // of the rank that dialled
+	Hello Hello // the greeting sent by the dialling rank
 }
 
-// Listener is the port of rank 0, where the other ranks connect.
+// Listener accepts connections from the other ranks on behalf of rank 0.
 type Listener struct {
 	tcp   net.Listener
 	tls   *tls.Config
 	token Token
 	check func(Hello) error
 
-	conns  chan *Conn      // let in, on their way to Accept
-	ctx    context.Context // ends with Close
+	conns  chan *Conn      // passes admitted connections to Accept
+	ctx    context.Context // cancelled by Close
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 }
 
-// Listen opens the port of rank 0. It lets in each rank that knows the token, unless check returns an error. The refused
-// rank gets the text of the error. check must be safe for several goroutines.
+// Listen listens on the TCP address addr. A rank is admitted if it knows the token and check returns nil for its Hello. If
+// check returns an error, the error text is sent to the rank. check must be safe for concurrent use.
 func Listen(addr string, token Token, check func(Hello) error) (*Listener, error) {
 	certPEM, keyPEM, err := transport.DevelopmentCertificate(time.Now())
 	if err != nil {
@@ -49,14 +50,14 @@ func Listen(addr string, token Token, check func(Hello) error) (*Listener, error
 	}
 	l := &Listener{tcp: tcp, tls: conf, token: token, check: check, conns: make(chan *Conn)}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
-	l.wg.Go(l.greetAll)
+	l.wg.Go(l.acceptLoop)
 	return l, nil
 }
 
-// Addr returns the address of the port.
+// Addr returns the address on which l listens.
 func (l *Listener) Addr() string { return l.tcp.Addr().String() }
 
-// Accept returns the next connection of a rank that was let in.
+// Accept waits for the next admitted connection, or until ctx is done.
 func (l *Listener) Accept(ctx context.Context) (*Conn, error) {
 	select {
 	case c := <-l.conns:
@@ -66,7 +67,7 @@ func (l *Listener) Accept(ctx context.Context) (*Conn, error) {
 	}
 }
 
-// Close closes the port. Connections that Accept has returned stay open.
+// Close stops listening. Connections already returned by Accept stay open.
 func (l *Listener) Close() error {
 	l.cancel()
 	err := l.tcp.Close()
@@ -74,17 +75,23 @@ func (l *Listener) Close() error {
 	return err
 }
 
-// maxPending bounds the connections that Accept has not returned yet, because anybody can open one.
-const maxPending = 64
+const (
+	// maxPending is the maximum number of connections that Accept has not returned yet.
+	// The limit is needed because unauthenticated peers can open connections too.
+	maxPending = 64
+	// acceptRetryDelay is the pause after the TCP listener returns an error.
+	acceptRetryDelay = 100 * time.Millisecond
+)
 
-func (l *Listener) greetAll() {
-	pending := make(chan struct{}, maxPending)
+// acceptLoop accepts TCP connections until Close, and greets each connection in its own goroutine.
+func (l *Listener) acceptLoop() {
+	pending := make(chan struct{}, maxPending) // semaphore
 	for l.ctx.Err() == nil {
 		tcp, err := l.tcp.Accept()
 		if err != nil { // closed, or too many open files
 			select {
 			case <-l.ctx.Done():
-			case <-time.After(100 * time.Millisecond):
+			case <-time.After(acceptRetryDelay):
 			}
 			continue
 		}
@@ -95,16 +102,18 @@ func (l *Listener) greetAll() {
 				<-pending
 			})
 		default:
-			_ = tcp.Close() // a rank dials again
+			_ = tcp.Close() // too many pending connections; a real rank will retry
 		}
 	}
 }
 
-// greet passes a connection to Accept if its rank may come in, and otherwise closes it.
+// greet hands a connection to Accept if its rank is admitted, and closes the connection otherwise.
 func (l *Listener) greet(tcp net.Conn) {
-	keepOpen := context.AfterFunc(l.ctx, func() { _ = tcp.Close() }) // so that Close need not wait for a silent stranger
-	c, err := l.letIn(tcp)
-	if !keepOpen() || err != nil {
+	// Abort the handshake on Close, so that Close does not have to wait for a silent peer.
+	stop := context.AfterFunc(l.ctx, func() { _ = tcp.Close() })
+	c, err := l.admit(tcp)
+	aborted := !stop()
+	if aborted || err != nil {
 		_ = tcp.Close()
 		return
 	}
@@ -115,8 +124,9 @@ func (l *Listener) greet(tcp net.Conn) {
 	}
 }
 
-// letIn returns an error if the other end does not know the token, or if check refuses it.
-func (l *Listener) letIn(tcp net.Conn) (*Conn, error) {
+// admit performs rank 0's side of the handshake: it verifies the token, reads the Hello and sends the answer. It returns an
+// error if the token is wrong or l.check refuses the Hello.
+func (l *Listener) admit(tcp net.Conn) (*Conn, error) {
 	_ = tcp.SetDeadline(time.Now().Add(greetingTimeout))
 	c := &Conn{Conn: tls.Server(tcp, l.tls)}
 	if err := l.token.proveToRank(c.Conn); err != nil {
@@ -125,26 +135,27 @@ func (l *Listener) letIn(tcp net.Conn) (*Conn, error) {
 	if err := readLine(c, &c.Hello); err != nil {
 		return nil, err
 	}
-	var a answer
+	var reply answer
 	refusal := l.check(c.Hello)
 	if refusal != nil {
-		a.Refused = refusal.Error()
+		reply.Refused = refusal.Error()
 	}
-	if err := json.NewEncoder(c).Encode(a); err != nil {
+	if err := json.NewEncoder(c).Encode(reply); err != nil {
 		return nil, err
 	}
 	if refusal != nil {
 		return nil, refusal
 	}
-	return c, tcp.SetDeadline(time.Time{}) // no deadline any more
+	return c, tcp.SetDeadline(time.Time{}) // clear the handshake deadline
 }
 
-// answer is what rank 0 says to a Hello.
+// answer is rank 0's reply to a Hello.
 type answer struct {
-	Refused string `json:"refused"` // why; "" if the rank is let in
+	Refused string `json:"refused"` // reason for the refusal; "" if the rank is admitted
 }
 
-// readLine reads one line of JSON. It reads byte by byte, because the caller of Dial or Accept needs all that follows.
+// readLine decodes one line of JSON into v. It reads one byte at a time so that it never consumes data after the newline,
+// which belongs to the caller of Dial or Accept.
 func readLine(r io.Reader, v any) error {
 	var line []byte
 	next := make([]byte, 1)

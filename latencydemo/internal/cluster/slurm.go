@@ -6,21 +6,23 @@ import (
 	"strings"
 )
 
-// Slurm says where a process stands in its Slurm step.
+// Slurm describes this process's place among the processes that the Slurm job scheduler started with one srun command.
 type Slurm struct {
-	Rank, Size int
-	First      string // the host of rank 0
-	Host       string // the host of this process
+	Rank  int    // index of this process, from 0
+	Size  int    // total number of processes
+	First string // the host of rank 0
+	Host  string // the host of this process
 }
 
-// FromSlurm reads what srun tells each process that it starts. ok is false if srun did not start this process, or only
-// one process.
+// FromSlurm reads the environment variables that srun sets. ok is false if this process was not started by srun, or if srun
+// started only a single process.
 func FromSlurm(getenv func(string) string) (s Slurm, ok bool, err error) {
-	if getenv("SLURM_PROCID") == "" || getenv("SLURM_NTASKS") == "" || getenv("SLURM_NTASKS") == "1" {
+	startedBySrun := getenv("SLURM_PROCID") != "" && getenv("SLURM_NTASKS") != ""
+	if !startedBySrun || getenv("SLURM_NTASKS") == "1" {
 		return s, false, nil
 	}
-	for name, v := range map[string]*int{"SLURM_PROCID": &s.Rank, "SLURM_NTASKS": &s.Size} {
-		if *v, err = strconv.Atoi(getenv(name)); err != nil {
+	for name, field := range map[string]*int{"SLURM_PROCID": &s.Rank, "SLURM_NTASKS": &s.Size} {
+		if *field, err = strconv.Atoi(getenv(name)); err != nil {
 			return s, false, fmt.Errorf("%s=%q: want a number", name, getenv(name))
 		}
 	}
@@ -31,7 +33,8 @@ func FromSlurm(getenv func(string) string) (s Slurm, ok bool, err error) {
 	return s, true, nil
 }
 
-// firstHost returns the first host of a list such as "n[01-03,7]-ib,login": "n01-ib". It returns "" if the list is malformed.
+// firstHost returns the first host of a Slurm host list, or "" if the list is malformed. For example, the first host of
+// "n[01-03,7]-ib,login" is "n01-ib".
 func firstHost(list string) string {
 	var host strings.Builder
 	for i := 0; i < len(list) && list[i] != ','; i++ {
@@ -39,12 +42,13 @@ func firstHost(list string) string {
 			host.WriteByte(list[i])
 			continue
 		}
+		// Replace a bracketed set such as [01-03,7] with its first number.
 		end := strings.IndexByte(list[i:], ']')
 		if end < 0 {
 			return ""
 		}
 		set := list[i+1 : i+end]
-		number := set[:strings.IndexAny(set+",", ",-")]
+		number := set[:strings.IndexAny(set+",", ",-")] // the appended comma guarantees a match
 		if number == "" || strings.Trim(number, "0123456789") != "" {
 			return ""
 		}

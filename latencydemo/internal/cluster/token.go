@@ -10,19 +10,23 @@ import (
 	"strings"
 )
 
-// Token is the secret that the ranks share, the processes of a run on several machines. It is never sent: they only prove that
-// they know it.
+// Token is the shared secret with which the processes of a multi-machine benchmark run authenticate each other. The
+// processes are called ranks: rank 0 listens, and the other ranks dial it.
+//
+// The token itself is never sent. Instead, each end sends a proof: an HMAC, keyed with the token, of a secret exported from
+// the TLS session. A proof is useless on any other connection, which defeats a man in the middle even though neither end
+// verifies a certificate.
 type Token string
 
-// minToken is the shortest token, in characters. Somebody who pretends to be rank 0 gets a digest of the token, and can
-// try all short ones.
-const minToken = 16
+// minTokenLen is the minimum length of a token. An attacker who impersonates rank 0 receives a proof, and could recover a
+// short token from the proof by brute force.
+const minTokenLen = 16
 
-// ParseToken removes the white space around a token. It refuses a token that is too short.
+// ParseToken returns s without surrounding white space. It returns an error if the token is too short.
 func ParseToken(s string) (Token, error) {
 	s = strings.TrimSpace(s)
-	if len(s) < minToken {
-		return "", fmt.Errorf("it has %d characters: want at least %d", len(s), minToken)
+	if len(s) < minTokenLen {
+		return "", fmt.Errorf("it has %d characters: want at least %d", len(s), minTokenLen)
 	}
 	return Token(s), nil
 }
@@ -30,70 +34,66 @@ func ParseToken(s string) (Token, error) {
 // String hides the token from logs.
 func (Token) String() string { return "(secret)" }
 
-// ErrToken means that the ranks have different tokens.
+// ErrToken is returned if the two ends of a connection have different tokens.
 var ErrToken = errors.New("rank 0 has another token")
 
-// Both ends of a connection prove that they know the token. A proof is a digest of the token and of a secret that only this
-// TLS session has. So it is useless on any other connection, and nobody can stand in between, although neither end checks a
-// certificate.
-
-// proveToRank0 sends the proof of the rank that dialled, and checks the one of rank 0.
+// proveToRank0 authenticates the dialling end of conn: it sends the dialler's proof and then verifies the proof of rank 0.
 func (t Token) proveToRank0(conn *tls.Conn) error {
-	ofRank, ofRank0, err := t.proofs(conn)
+	diallerProof, rank0Proof, err := t.proofs(conn)
 	if err != nil {
 		return err
 	}
-	if _, err := conn.Write(ofRank); err != nil {
+	if _, err := conn.Write(diallerProof); err != nil {
 		return err
 	}
-	return checkProof(conn, ofRank0)
+	return checkProof(conn, rank0Proof)
 }
 
-// proveToRank checks the proof of the rank that dialled. Only then it sends the one of rank 0, so that a stranger learns
-// nothing.
+// proveToRank authenticates the listening end of conn. It verifies the dialler's proof before sending the proof of rank 0,
+// so that an unauthenticated peer learns nothing about the token.
 func (t Token) proveToRank(conn *tls.Conn) error {
-	ofRank, ofRank0, err := t.proofs(conn)
+	diallerProof, rank0Proof, err := t.proofs(conn)
 	if err != nil {
 		return err
 	}
-	wrong := checkProof(conn, ofRank)
-	if errors.Is(wrong, ErrToken) {
-		clear(ofRank0) // zeros tell the rank that its token is wrong, and nothing else
-	} else if wrong != nil {
-		return wrong
+	checkErr := checkProof(conn, diallerProof)
+	if errors.Is(checkErr, ErrToken) {
+		clear(rank0Proof) // send zeros, which reveal only that the dialler's token is wrong
+	} else if checkErr != nil {
+		return checkErr
 	}
-	if _, err := conn.Write(ofRank0); err != nil {
+	if _, err := conn.Write(rank0Proof); err != nil {
 		return err
 	}
-	return wrong
+	return checkErr
 }
 
-// proofs returns the proof that each end must send.
-func (t Token) proofs(conn *tls.Conn) (ofRank, ofRank0 []byte, err error) {
+// proofs completes the TLS handshake and computes the proof that each end must send.
+func (t Token) proofs(conn *tls.Conn) (diallerProof, rank0Proof []byte, err error) {
 	if err := conn.Handshake(); err != nil {
 		return nil, nil, err
 	}
 	state := conn.ConnectionState()
-	session, err := state.ExportKeyingMaterial("felix cluster", nil, sha256.Size)
+	sessionSecret, err := state.ExportKeyingMaterial("felix cluster", nil, sha256.Size)
 	if err != nil {
 		return nil, nil, err
 	}
-	digest := func(end string) []byte {
+	proof := func(sender string) []byte {
 		mac := hmac.New(sha256.New, []byte(t))
-		mac.Write([]byte(end))
-		mac.Write(session)
+		mac.Write([]byte(sender))
+		mac.Write(sessionSecret)
 		return mac.Sum(nil)
 	}
-	return digest("dialled"), digest("rank 0"), nil
+	return proof("dialled"), proof("rank 0"), nil
 }
 
-// checkProof reads the proof of the other end. It returns ErrToken if that is not the right one.
-func checkProof(conn *tls.Conn, right []byte) error {
-	got := make([]byte, len(right))
+// checkProof reads the peer's proof and returns ErrToken if it differs from want.
+func checkProof(conn *tls.Conn, want []byte) error {
+	got := make([]byte, len(want))
 	if _, err := io.ReadFull(conn, got); err != nil {
 		return err
 	}
-	if !hmac.Equal(got, right) { // takes the same time wherever they differ
+	if !hmac.Equal(got, want) { // constant-time comparison
 		return ErrToken
 	}
 	return nil

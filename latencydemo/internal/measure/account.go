@@ -7,45 +7,46 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Ledger tells what became of every message of a trial. It counts deliveries: a message for three subscribers counts three
-// times.
+// Ledger accounts for every message of a benchmark run: each message was either delivered, reported as dropped, or lost
+// without explanation. The unit is the delivery, so a message for three subscribers counts three times.
 type Ledger struct {
-	// Counts has the sums over all subscribers. A sum of drops is nil if one of its numbers is unknown, but Unaccounted still
-	// subtracts the known numbers. Published, Refused, Failed and ExpectedUnknown are left to the caller.
+	// Counts holds the totals over all subscribers. A drop total is nil if the count of any subscriber is unknown, but
+	// Unaccounted still excludes the known drops. The caller fills in Published, Refused, Failed and ExpectedUnknown.
 	runrecord.Counts
-	Unexpected  int64
+	Unexpected  int64 // total of SubscriberAccount.Unexpected
 	Subscribers []SubscriberAccount
 }
 
 // SubscriberAccount compares what one subscriber should have received with what arrived:
 //
 //	lost        = expected - delivered
-//	unaccounted = lost - dropped at checkpoints - discarded on close
+//	unaccounted = lost - reported drops - discarded on close
 //
 // Lost is negative if more messages arrived than were expected. Unaccounted is negative if more drops are reported than
 // messages are missing.
 type SubscriberAccount struct {
 	runrecord.Subscriber
-	Discarded *int64 // on close; nil: unknown
-	// Unexpected counts messages that arrived although they were refused, failed or never sent. Each of them hides
-	// one lost message from the arithmetic above.
+	Discarded *int64 // messages discarded on close; nil if unknown
+	// Unexpected counts messages that arrived although they were refused, failed or never sent. Each unexpected message
+	// masks one lost message in the formulas above.
 	Unexpected int64
 	Result     ReceiverResult // what the subscriber recorded
 }
 
-// Reported is what the broker and the clients say they dropped in the measure phase.
+// Reported holds the drops that the broker and the clients counted after the warm-up.
 type Reported struct {
-	// Ingress counts the drops at checkpoints 3 and 4, by stream. Every subscriber of the stream misses these messages. Those
-	// of which the publisher knows, because it asked for an ack, are left out. Nil means unknown.
+	// Ingress counts, by stream, the messages that the broker dropped on arrival (checkpoints 3 and 4 in
+	// docs/backpressure.md). Every subscriber of the stream misses these messages. Drops that were reported to the
+	// publisher in an ack are not included. The map is nil if the counts are unknown.
 	Ingress map[uint16]uint64
-	// Subscribers has the drops of each subscription, by ReceiverResult.ID, without those in Ingress.
+	// Subscribers holds the drops of each subscription, by ReceiverResult.ID. It excludes the drops counted in Ingress.
 	Subscribers map[string]runrecord.Dropped
 	// Discarded counts the messages discarded on close, by ReceiverResult.ID.
 	Discarded map[string]uint64
 }
 
-// Account compares what was sent with what arrived. For a subscriber that left no result, pass the result of a new
-// Receiver. Then all its messages are listed as missing.
+// Account builds the Ledger by comparing what was sent with what arrived. If a subscriber produced no result, pass the
+// result of a new Receiver in its place, so that all its messages are listed as missing.
 func Account(senders []SenderResult, receivers []ReceiverResult, reported Reported) Ledger {
 	var accounts []SubscriberAccount
 	for _, r := range receivers {
@@ -54,7 +55,7 @@ func Account(senders []SenderResult, receivers []ReceiverResult, reported Report
 	return LedgerOf(accounts)
 }
 
-// LedgerOf adds up the accounts of some subscribers.
+// LedgerOf returns a Ledger with the totals of the given accounts.
 func LedgerOf(accounts []SubscriberAccount) Ledger {
 	l := Ledger{Subscribers: accounts}
 	var ingress, queue, writer, client, discarded knownSum
@@ -83,7 +84,7 @@ func LedgerOf(accounts []SubscriberAccount) Ledger {
 	return l
 }
 
-// accountOf is Account for one subscriber.
+// accountOf builds the account of the subscriber that recorded r.
 func accountOf(r ReceiverResult, senders []SenderResult, reported Reported) SubscriberAccount {
 	a := SubscriberAccount{Result: r, Subscriber: runrecord.Subscriber{
 		ID:        r.ID,
@@ -102,34 +103,34 @@ func accountOf(r ReceiverResult, senders []SenderResult, reported Reported) Subs
 		s := r.EndToEnd.Summary()
 		a.P50Ns, a.P99Ns = s.P50Ns, s.P99Ns
 	}
-	exact := true // Missing has all missing messages, and no others
+	missingIsExact := true // whether a.Missing lists every missing message and no others
 	for _, s := range senders {
 		for _, sent := range s.Streams {
 			if sent.Stream != r.Stream {
 				continue
 			}
 			a.Expected += int64(sent.Expected())
-			// Nobody misses the messages that were refused or failed.
-			for _, g := range subtract(r.missingOf(s.Publisher, sent.Offered), sent.Excluded) {
+			// Refused and failed messages were not expected, so they are not missing.
+			for _, gap := range subtract(r.missingOf(s.Publisher, sent.Offered), sent.Excluded) {
 				a.Missing = append(a.Missing, runrecord.Missing{
-					Publisher: int(s.Publisher), Stream: a.Stream, FirstSeq: g.First, LastSeq: g.Last,
+					Publisher: int(s.Publisher), Stream: a.Stream, FirstSeq: gap.First, LastSeq: gap.Last,
 				})
 			}
-			exact = exact && sent.ExcludedLost == 0 // otherwise Excluded lacks some of them
+			missingIsExact = missingIsExact && sent.ExcludedLost == 0 // otherwise sent.Excluded is incomplete
 		}
 	}
 	for _, p := range r.Publishers {
-		exact = exact && p.Untracked == 0
+		missingIsExact = missingIsExact && p.Untracked == 0
 	}
 	a.Lost = a.Expected - a.Delivered
 	dropped := optional.OrZero(a.Dropped.Ingress) + optional.OrZero(a.Dropped.Subscriber) +
 		optional.OrZero(a.Dropped.Writer) + optional.OrZero(a.Dropped.Client)
 	a.Unaccounted = a.Lost - dropped - optional.OrZero(a.Discarded)
-	if !exact {
-		a.Unexpected = max(0, -a.Lost) // at least so many
+	if !missingIsExact {
+		a.Unexpected = max(0, -a.Lost) // only a lower bound
 		return a
 	}
-	// Delivered counts unexpected messages too. So Lost is smaller than the number of missing ones.
+	// Delivered includes unexpected messages, so Lost falls short of the number of missing messages by their count.
 	var missing int64
 	for _, m := range a.Missing {
 		missing += int64(m.LastSeq - m.FirstSeq + 1)
@@ -138,53 +139,53 @@ func accountOf(r ReceiverResult, senders []SenderResult, reported Reported) Subs
 	return a
 }
 
-// Faults returns the reasons why the ledger makes a run invalid, one sentence each; none for a valid run. In a
-// lossless run every lost message is a reason, even if its drop was counted.
+// Faults returns one sentence for each problem that makes the run invalid, or nil if there is none. If lossless is true,
+// every lost message is a fault, even if its drop was reported.
 func (l Ledger) Faults(lossless bool) []string {
-	var out []string
+	var faults []string
 	for _, a := range l.Subscribers {
-		sayIfAny := func(n int64, what string) {
+		addIfNonzero := func(n int64, what string) {
 			if n != 0 {
-				out = append(out, fmt.Sprintf("subscriber %s: %d %s", a.ID, n, what))
+				faults = append(faults, fmt.Sprintf("subscriber %s: %d %s", a.ID, n, what))
 			}
 		}
 		if l.ExpectedUnknown {
 			text := fmt.Sprintf("subscriber %s: delivered %d of an unknown number of messages", a.ID, a.Delivered)
-			out = append(out, text)
-			sayIfAny(max(0, a.Lost), "or more messages missing")
+			faults = append(faults, text)
+			addIfNonzero(max(0, a.Lost), "or more messages missing")
 		} else {
-			sayIfAny(a.Unaccounted, fmt.Sprintf("of %d expected messages unaccounted", a.Expected))
-			if lossless && a.Unaccounted == 0 { // otherwise the lost messages have a line already
-				sayIfAny(a.Lost, fmt.Sprintf("of %d expected messages lost in a lossless run", a.Expected))
+			addIfNonzero(a.Unaccounted, fmt.Sprintf("of %d expected messages unaccounted", a.Expected))
+			if lossless && a.Unaccounted == 0 { // otherwise the loss was reported just above
+				addIfNonzero(a.Lost, fmt.Sprintf("of %d expected messages lost in a lossless run", a.Expected))
 			}
-			sayIfAny(a.Unexpected, "messages delivered that were refused, failed or never sent")
+			addIfNonzero(a.Unexpected, "messages delivered that were refused, failed or never sent")
 		}
-		sayIfAny(a.Duplicate, "duplicate messages")
+		addIfNonzero(a.Duplicate, "duplicate messages")
 		if a.Result.OrderPromised {
-			sayIfAny(int64(a.Result.Reordered), "messages reordered, though their order is promised")
+			addIfNonzero(int64(a.Result.Reordered), "messages reordered, though their order is promised")
 		}
-		sayIfAny(int64(a.Result.Foreign), "messages of another run or stream")
-		sayIfAny(int64(a.Result.Corrupt), "corrupt messages")
-		sayIfAny(int64(a.Result.Ambiguous), "messages that were late or duplicate (too many gaps to tell which)")
+		addIfNonzero(int64(a.Result.Foreign), "messages of another run or stream")
+		addIfNonzero(int64(a.Result.Corrupt), "corrupt messages")
+		addIfNonzero(int64(a.Result.Ambiguous), "messages that were late or duplicate (too many gaps to tell which)")
 	}
-	return out
+	return faults
 }
 
-// knownSum adds up numbers. The sum is unknown if one of them is, or if there are none.
+// knownSum adds up optional counts. The total is nil if any count was nil, or if no count was added.
 type knownSum struct {
-	sum     int64
-	any     bool
-	unknown bool
+	sum      int64
+	nonEmpty bool
+	unknown  bool
 }
 
 func (k *knownSum) add(n *int64) {
-	k.any = true
+	k.nonEmpty = true
 	k.unknown = k.unknown || n == nil
 	k.sum += optional.OrZero(n)
 }
 
 func (k *knownSum) total() *int64 {
-	if !k.any || k.unknown {
+	if !k.nonEmpty || k.unknown {
 		return nil
 	}
 	return &k.sum

@@ -2,48 +2,51 @@ package measure
 
 import "time"
 
-// Clock tells the time in nanoseconds on the machine's monotonic clock, so that times from two processes on one
-// machine can be compared. It reads the machine's clock only at the start. From then on it adds the time that the Go
-// runtime has measured. That costs 0.03 us for a message, where a system call would cost 1.4 us.
+// Clock provides timestamps that can be compared between processes, so that one process can stamp a message and another can
+// compute its latency. Timestamps are nanoseconds on the machine's monotonic clock.
 //
-// Between two processes, the error is at most the sum of their BaseErrorNs. Clocks of different machines cannot be
-// compared, unless Correct was called.
+// A Clock reads the machine's clock once, in NewClock, and from then on adds the elapsed time that the Go runtime reports.
+// A timestamp therefore costs 0.03 us instead of the 1.4 us of a system call.
+//
+// The error between two processes is at most the sum of their ClockCheck.BaseErrorNs. Clocks on different machines are
+// comparable only after a call to Correct.
 type Clock struct {
 	start       time.Time
-	startNs     int64 // the same moment on the machine's clock, minus correctedNs
-	startError  int64 // bounds the error of startNs
-	correctedNs int64 // what Correct has taken off
+	startNs     int64 // start on the machine's clock, minus correctedNs
+	startError  int64 // maximum error of startNs
+	correctedNs int64 // total offset subtracted by Correct
 }
 
 // NewClock returns a Clock that starts now.
 func NewClock() *Clock {
-	start, ns, bound := readMachineClock()
-	return &Clock{start: start, startNs: ns, startError: bound}
+	start, ns, maxErrorNs := readMachineClock()
+	return &Clock{start: start, startNs: ns, startError: maxErrorNs}
 }
 
-// Correct makes the clock follow the clock of another machine, which is behind by aheadNs. Call it before the first Now.
+// Correct aligns c with the clock of another machine. aheadNs is how far c is ahead of the other clock. Correct must be
+// called before the first call to Now.
 func (c *Clock) Correct(aheadNs int64) {
 	c.startNs -= aheadNs
 	c.correctedNs += aheadNs
 }
 
-// Now returns nanoseconds on the machine's monotonic clock. It may be called by any goroutine.
+// Now returns the current time in nanoseconds on the machine's monotonic clock. It is safe for concurrent use.
 func (c *Clock) Now() int64 {
 	return c.startNs + int64(time.Since(c.start))
 }
 
-// At converts t to this clock. t must carry a monotonic reading, as a result of time.Now does.
+// At converts t to a timestamp of this clock. t must carry a monotonic reading, as the result of time.Now does.
 func (c *Clock) At(t time.Time) int64 {
 	return c.startNs + int64(t.Sub(c.start))
 }
 
-// ClockCheck says how exact a Clock is.
+// ClockCheck describes the accuracy of a Clock.
 type ClockCheck struct {
-	// BaseErrorNs bounds the error of the reading at the start: half the time that the reading took.
+	// BaseErrorNs is the maximum error of the initial reading, which is half the duration of that reading.
 	BaseErrorNs int64 `json:"base_error_ns"`
-	// DriftNs is the machine's clock, read again, minus the Clock: the error that has built up since the start.
+	// DriftNs is the error accumulated since NewClock: a second reading of the machine's clock minus the Clock's time.
 	DriftNs int64 `json:"drift_ns"`
-	// CheckErrorNs bounds the error of that second reading.
+	// CheckErrorNs is the maximum error of the second reading.
 	CheckErrorNs int64 `json:"check_error_ns"`
 	// Source names the machine's clock that was read.
 	Source string `json:"source"`
@@ -51,26 +54,29 @@ type ClockCheck struct {
 
 // Check reads the machine's clock again and compares it with c.
 func (c *Clock) Check() ClockCheck {
-	at, ns, bound := readMachineClock()
+	at, ns, maxErrorNs := readMachineClock()
 	return ClockCheck{
 		BaseErrorNs:  c.startError,
 		DriftNs:      ns - c.correctedNs - c.At(at),
-		CheckErrorNs: bound,
+		CheckErrorNs: maxErrorNs,
 		Source:       clockSource,
 	}
 }
 
-// readMachineClock reads the machine's clock between two calls of time.Now. It returns the middle of these two times, the
-// reading, and half the time between them, which bounds the error. A reading can be interrupted halfway. So it keeps the
-// most exact of five.
-func readMachineClock() (at time.Time, ns, bound int64) {
-	for i := range 5 {
+// readMachineClock returns one instant both as a Go time and as nanoseconds on the machine's clock, along with the maximum
+// error between the two.
+//
+// It brackets the reading with two calls to time.Now and takes their midpoint, so the error is at most half the time
+// between the calls. The goroutine can be interrupted between the calls, so the fastest of several attempts is used.
+func readMachineClock() (at time.Time, ns, maxErrorNs int64) {
+	const attempts = 5
+	for i := range attempts {
 		before := time.Now()
 		reading := monotonicNs()
-		took := time.Since(before)
-		if half := int64(took / 2); i == 0 || half < bound {
-			at, ns, bound = before.Add(took/2), reading, half
+		elapsed := time.Since(before)
+		if half := int64(elapsed / 2); i == 0 || half < maxErrorNs {
+			at, ns, maxErrorNs = before.Add(elapsed/2), reading, half
 		}
 	}
-	return at, ns, bound
+	return at, ns, maxErrorNs
 }

@@ -4,8 +4,8 @@ package measure
 
 import "time"
 
-// This system has no monotonic clock that processes share, so Clock starts from the wall clock. The processes of one
-// machine then agree, unless somebody sets the clock between their starts.
+// On these platforms Clock has no monotonic clock shared between processes, so it starts from the wall clock. The processes
+// of one machine still agree, unless the wall clock is set between their start times.
 const clockSource = "wall clock"
 
 func monotonicNs() int64 { return time.Now().UnixNano() }

@@ -6,7 +6,7 @@ import "golang.org/x/sys/unix"
 
 const clockSource = "clock_gettime(CLOCK_MONOTONIC)"
 
-// monotonicNs reads the clock that the Go runtime uses too. So no drift is expected.
+// monotonicNs reads the machine's monotonic clock. The Go runtime uses the same clock, so a Clock should not drift.
 func monotonicNs() int64 {
 	var ts unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &ts); err != nil {

@@ -1,14 +1,18 @@
-// Package measure records what publishers send and what subscribers receive, and computes the results of a trial.
+// Package measure records what publishers send and what subscribers receive, and computes the results of a trial (one run
+// of the benchmark).
 //
-// Each payload begins with a stamp, which says who sent the message, its number, and when it was sent. A Sender
-// records what one publisher does, and a Receiver what one subscription gets. Both are cheap enough for every
-// message: no locks, no allocations, a few tens of nanoseconds. Their results are plain structs that pass to another
-// process as one line of JSON. Merge computes rates, histograms and an interval series from all results. Account
-// computes the delivery ledger, which lists or counts every message that did not arrive exactly once.
+// Each payload begins with a Stamp, which holds the publisher, the sequence number and the send time. A Sender records the
+// messages of one publisher, and a Receiver the messages of one subscription. Both are cheap enough to call for every
+// message: they take no locks, do not allocate, and cost a few tens of nanoseconds. Their results are plain structs that
+// can be passed to another process as one line of JSON.
 //
-// The mark is the moment at which the warm-up ends and the measure phase begins. A delivery is one message that
-// arrives at one subscriber. Checkpoints are the numbered queues on the path that can drop messages; package trial
-// lists them.
+// A trial starts with a warm-up. Sender.Mark and Receiver.Mark end the warm-up and begin the measure phase. After the
+// trial, two functions combine the results of all processes:
+//   - Merge computes rates, latency histograms and a time series.
+//   - Account computes the Ledger, which lists or counts every message that did not arrive exactly once.
 //
-// The package only computes: it has no sockets, files or goroutines, and knows neither broker nor client.
+// Both count deliveries: a message that reaches three subscribers is three deliveries. Drops are attributed to checkpoints,
+// the numbered queues on a message's path, which package trial lists.
+//
+// The package has no sockets, files or goroutines, and depends on neither the broker nor the client.
 package measure

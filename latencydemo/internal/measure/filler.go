@@ -6,15 +6,17 @@ import (
 	"math/rand/v2"
 )
 
-// Filler is the content of a payload after its stamp: the same pseudo-random bytes in every message of a run. So
-// filling is one copy, and checking is one comparison. The bytes are random because a path that compresses data or
-// drops zero pages must not look fast. A Filler is immutable and may be shared.
+// Filler generates and verifies the body of a benchmark message, which is everything after the Stamp at the start of the
+// payload. Every message of a run has the same body, so Fill is one copy and Check is one comparison.
+//
+// The bytes are pseudo-random so that a transport that compresses data or skips zero pages does not look faster than it is.
+// A Filler is immutable and safe for concurrent use.
 type Filler struct {
 	template []byte // a whole payload; the first StampLen bytes are not used
 }
 
-// PayloadLen returns the length of a message in bytes for the payload factor of a case. 0 means a message that is
-// only a stamp.
+// PayloadLen converts a configured payload size to the actual message length in bytes. A size of 0 stands for a message
+// that consists of the stamp alone.
 func PayloadLen(payload int) int {
 	if payload == 0 {
 		return StampLen
@@ -22,30 +24,31 @@ func PayloadLen(payload int) int {
 	return payload
 }
 
-// NewFiller returns the filler of payloads of payloadLen bytes (0: StampLen). The same seed and
-// length give the same bytes in every process.
+// NewFiller returns a Filler for payloads of payloadLen bytes, or of StampLen bytes if payloadLen is smaller. The same seed
+// and length yield the same bytes in every process.
 func NewFiller(seed uint64, payloadLen int) *Filler {
 	n := max(PayloadLen(payloadLen), StampLen)
-	t := make([]byte, n+8)
-	r := rand.NewPCG(seed, uint64(n))
-	for i := 0; i < n; i += 8 {
-		binary.LittleEndian.PutUint64(t[i:], r.Uint64())
+	const wordLen = 8
+	template := make([]byte, n+wordLen) // the last word may extend past n
+	rng := rand.NewPCG(seed, uint64(n))
+	for i := 0; i < n; i += wordLen {
+		binary.LittleEndian.PutUint64(template[i:], rng.Uint64())
 	}
-	return &Filler{template: t[:n:n]}
+	return &Filler{template: template[:n:n]}
 }
 
 // Len returns the length of a whole payload.
 func (f *Filler) Len() int { return len(f.template) }
 
-// Fill writes the filler into dst, a whole payload, after the space for the stamp. If dst has another length, Fill
-// writes as much as fits.
+// Fill writes the body into the payload dst, leaving the first StampLen bytes unchanged. If len(dst) differs from f.Len(),
+// Fill copies as much as fits.
 func (f *Filler) Fill(dst []byte) {
 	if len(dst) > StampLen {
 		copy(dst[StampLen:], f.template[StampLen:])
 	}
 }
 
-// Check reports whether payload has the right length, and the right bytes after the stamp.
+// Check reports whether payload has the expected length and body.
 func (f *Filler) Check(payload []byte) bool {
 	return len(payload) == len(f.template) && bytes.Equal(payload[StampLen:], f.template[StampLen:])
 }

@@ -16,17 +16,17 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Histogram counts durations. The zero value is not usable: call NewHistogram. Only one goroutine at a time may use a
-// Histogram.
+// Histogram records the distribution of latencies, in nanoseconds. It wraps an HdrHistogram and also tracks the exact
+// maximum. The zero value is not usable; call NewHistogram. A Histogram is not safe for concurrent use.
 //
-// Its JSON form is {"n", "max_ns", "hdr"}. Decoding gives an equal Histogram.
+// A Histogram is marshalled to JSON as {"n", "max_ns", "hdr"}, without loss.
 type Histogram struct {
 	buckets *hdr.Histogram
 	max     int64 // exact, unlike the buckets
 }
 
-// Every histogram covers 1 ns to 1 h with 3 significant digits, so that a value is exact to 0.1 %. That takes 1,024
-// buckets for each doubling of the value, 270 KiB in all. A run touches only a few of them.
+// Every histogram covers 1 ns to 1 h with 3 significant digits, so values are accurate to 0.1 %. This takes 1,024 buckets
+// per power of two, or 270 KiB in total. A run touches only a few of the buckets.
 const (
 	histogramLowestNs  = 1
 	histogramHighestNs = 3_600_000_000_000
@@ -48,14 +48,15 @@ func (h *Histogram) RecordN(ns, n int64) {
 	}
 	h.max = max(h.max, ns)
 	ns = min(max(ns, 0), histogramHighestNs)
-	// ns is in range now. So the call fails only if the total passes 2^63.
+	// With ns clamped to the range, RecordValues fails only if the total count overflows an int64.
 	_ = h.buckets.RecordValues(ns, n)
 }
 
-// N returns how many durations were recorded.
+// N returns the number of recorded durations.
 func (h *Histogram) N() int64 { return h.buckets.TotalCount() }
 
-// Merge adds the counts of other. If the total would pass 2^63, it fails after adding a part of them.
+// Merge adds the counts of other, which may be nil, to h. If the total count would overflow an int64, Merge returns an
+// error and leaves h partly merged.
 func (h *Histogram) Merge(other *Histogram) error {
 	if other == nil {
 		return nil
@@ -67,8 +68,9 @@ func (h *Histogram) Merge(other *Histogram) error {
 	return nil
 }
 
-// Summary describes h by a few numbers, without HDR. A percentile is nil unless at least 10 samples lie beyond it: p50
-// needs 20 samples, p90 100, p99 1,000 and p999 10,000. Without samples, the maximum is nil.
+// Summary returns the count, percentiles and maximum of h. It leaves the HDR field empty. A percentile is nil unless at
+// least 10 samples lie beyond it: p50 needs 20 samples, p90 100, p99 1,000 and p999 10,000. The maximum is nil if h is
+// empty.
 func (h *Histogram) Summary() runrecord.Distribution {
 	s := runrecord.Distribution{
 		N:      h.N(),
@@ -83,21 +85,23 @@ func (h *Histogram) Summary() runrecord.Distribution {
 	return s
 }
 
-// perMille returns the value at p/1000 by the nearest rank, or nil if too few samples lie beyond it.
+// perMille returns the p/1000 quantile by the nearest-rank method; for example, perMille(990) is the 99th percentile. It
+// returns nil if too few samples lie beyond the quantile.
 func (h *Histogram) perMille(p int64) *int64 {
 	n := h.N()
 	rank, ok := percentileRank(n, p)
 	if !ok {
 		return nil
 	}
-	// The library multiplies the percentile with n and rounds to the nearest rank. A quarter below the wanted rank is
-	// rounded up to it, whatever the error of the floating-point numbers.
+	// ValueAtPercentile converts the percentile back to a rank by rounding. Asking for a quarter of a rank less yields the
+	// intended rank regardless of floating-point error.
 	percent := (float64(rank) - 0.25) / float64(n) * 100
-	return new(min(h.buckets.ValueAtPercentile(percent), max(h.max, 0))) // the top of a bucket can lie above the maximum
+	bucketTop := h.buckets.ValueAtPercentile(percent)
+	return new(min(bucketTop, max(h.max, 0))) // the top of a bucket can exceed the exact maximum
 }
 
-// percentileRank returns the nearest rank of p/1000 among n samples, counted from 1, and whether enough samples lie
-// beyond it.
+// percentileRank returns the 1-based position of the p/1000 quantile among n sorted samples. ok reports whether enough
+// samples lie beyond that position for the quantile to be meaningful.
 func percentileRank(n, p int64) (rank int64, ok bool) {
 	if n <= 0 || n > math.MaxInt64/1000 { // the products below would overflow
 		return 0, false
@@ -108,7 +112,7 @@ func percentileRank(n, p int64) (rank int64, ok bool) {
 	return (n*p + 999) / 1000, true // rounded up
 }
 
-// Encode returns the counts in the format HdrHistogram V2, compressed and in base64.
+// Encode returns the counts in the compressed HdrHistogram V2 format, encoded as base64.
 func (h *Histogram) Encode() (string, error) {
 	b, err := h.buckets.Encode(hdr.V2CompressedEncodingCookieBase)
 	if err != nil {
@@ -117,10 +121,11 @@ func (h *Histogram) Encode() (string, error) {
 	return string(b), nil
 }
 
-// ErrHistogramGeometry means that a text holds a histogram with another range or precision.
+// ErrHistogramGeometry is returned for an encoded histogram whose range or precision differs from NewHistogram's.
 var ErrHistogramGeometry = errors.New("histogram has another range or precision")
 
-// Decode reads a text that Encode returned. Its maximum is only as exact as a bucket. The JSON form has the exact maximum.
+// Decode parses the output of Encode. The maximum of the result is only accurate to one bucket; use the JSON form to
+// preserve the exact maximum.
 func Decode(text string) (*Histogram, error) {
 	if err := checkGeometry(text); err != nil {
 		return nil, fmt.Errorf("decode histogram: %w", err)
@@ -136,23 +141,25 @@ func Decode(text string) (*Histogram, error) {
 	return h, nil
 }
 
-// checkGeometry checks the range and the precision in the header of an encoded histogram. The library would allocate the
-// memory that the header asks for, and a hostile one can ask for 50 MB.
+// checkGeometry verifies the range and precision in the header of an encoded histogram. It must run before hdr.Decode,
+// which allocates as much memory as the header asks for: 50 MB for a malicious header.
 func checkGeometry(text string) error {
-	packed, err := base64.StdEncoding.DecodeString(text)
+	raw, err := base64.StdEncoding.DecodeString(text)
 	if err != nil {
 		return err
 	}
-	const prefix = 8 // bytes before the compressed data
-	if len(packed) < prefix {
+	const prefixLen = 8 // bytes before the compressed data
+	if len(raw) < prefixLen {
 		return io.ErrUnexpectedEOF
 	}
-	z, err := zlib.NewReader(bytes.NewReader(packed[prefix:]))
+	z, err := zlib.NewReader(bytes.NewReader(raw[prefixLen:]))
 	if err != nil {
 		return err
 	}
 	defer z.Close()
-	var header [40]byte // three numbers of 4 bytes, the three below, and a ratio of 8 bytes
+	// The V2 header is: cookie (4 bytes), payload length (4), index offset (4), significant digits (4),
+	// lowest value (8), highest value (8), conversion ratio (8).
+	var header [40]byte
 	if _, err := io.ReadFull(z, header[:]); err != nil {
 		return err
 	}

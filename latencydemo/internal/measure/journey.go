@@ -5,37 +5,38 @@ import (
 	"slices"
 )
 
-// Journey is the path of one message to one subscription. Only some messages are traced: each process then notes when the
-// message passes certain points. Times are on the machine's monotonic clock.
+// Journey records when one message passed each Point on its way to one subscription, which shows where its latency was
+// spent. Journeys exist only for the sample of messages that are traced. Times are nanoseconds on the machine's monotonic
+// clock.
 type Journey struct {
 	Publisher, Stream uint16
 	Seq               uint64
-	Subscription      uint64 // the broker's id
-	Due               int64  // when the message was due, as the publisher has written into it
+	Subscription      uint64 // the id assigned by the broker
+	Due               int64  // scheduled send time, read from the message's Stamp
 
-	at    [numPoints]int64
-	known uint16 // one bit for each point whose time is known
+	at    [numPoints]int64 // times, indexed by Point
+	known uint16           // bit p is set if at[p] is valid
 }
 
-// At returns when the message was at a point, and whether that is known.
+// At returns the time at which the message passed p, and reports whether the time is known.
 func (j *Journey) At(p Point) (int64, bool) { return j.at[p], j.known&(1<<p) != 0 }
 
-// EndToEnd returns how long it took from when the message was due until the application received it, in ns.
+// EndToEnd returns the nanoseconds from the scheduled send time until the application received the message.
 func (j *Journey) EndToEnd() int64 { return j.at[PointReceived] - j.Due }
 
-// Takes returns how long a stage took. ok is false if its beginning or its end is unknown. The clocks of two
-// processes differ slightly: if that makes a stage negative, Takes returns 0.
+// Takes returns the duration of stage s. ok is false if the start or the end of the stage is unknown. The clocks of two
+// processes differ slightly, so a negative duration is possible and is returned as 0.
 func (j *Journey) Takes(s Stage) (ns int64, ok bool) {
-	from, known := j.At(s.From)
-	to, alsoKnown := j.At(s.To)
-	return max(0, to-from), known && alsoKnown
+	from, fromKnown := j.At(s.From)
+	to, toKnown := j.At(s.To)
+	return max(0, to-from), fromKnown && toKnown
 }
 
 func (j *Journey) sameMessage(other *Journey) bool {
 	return j.Publisher == other.Publisher && j.Stream == other.Stream && j.Seq == other.Seq
 }
 
-// set records when the message was at a point. If there are several times, the first one counts.
+// set records the time at which the message passed p, unless a time is already recorded.
 func (j *Journey) set(p Point, at int64) {
 	if _, known := j.At(p); !known {
 		j.at[p] = at
@@ -43,25 +44,25 @@ func (j *Journey) set(p Point, at int64) {
 	}
 }
 
-// limitWrite corrects the time at which a write ended. The writer notices that only when it is woken, which can be late. But a
-// write has ended when the other side has read the message. Of the points in read, the first one whose time is known counts.
-func (j *Journey) limitWrite(written Point, read ...Point) {
-	for _, p := range read {
+// limitWrite caps the end time of a write at the time when the peer read the message. The writer records the end only once
+// it is scheduled again, which can be well after the write completed. The cap is the first of readPoints with a known time.
+func (j *Journey) limitWrite(written Point, readPoints ...Point) {
+	for _, p := range readPoints {
 		if at, known := j.At(p); known {
-			j.at[written] = min(j.at[written], at) // if the end of the write is unknown, it stays so
+			j.at[written] = min(j.at[written], at) // does not mark an unknown time as known
 			return
 		}
 	}
 }
 
-// JoinTraces combines the traces of all processes of a run into journeys, one for each delivery of a traced message. They
-// are in order of publisher, stream, sequence number and subscription. A trace may be nil.
+// JoinTraces combines the traces of all processes of a run into one Journey per delivery of a traced message. The journeys
+// are sorted by publisher, stream, sequence number and subscription. Nil traces are ignored.
 //
-// every is TracerConfig.Every: at first, one message in so many is traced. A Tracer that runs out of room forgets every
-// second traced message, as often as necessary. So in the end, one message in finalEvery is left. lost is the number of
-// events that found no room even then.
+// The every argument is the initial sampling interval, TracerConfig.Every. A Tracer doubles the interval whenever its
+// buffer is full, and finalEvery is the largest interval that any Tracer reached. The lost result counts the events that
+// did not fit into a buffer even then.
 func JoinTraces(every uint64, traces ...*TraceResult) (journeys []Journey, finalEvery, lost uint64) {
-	halvings := uint32(0) // how often the Tracer with the least room has forgotten half
+	halvings := uint32(0) // maximum number of times that any Tracer halved its sample
 	var events []traceEvent
 	for _, t := range traces {
 		if t == nil {
@@ -72,13 +73,13 @@ func JoinTraces(every uint64, traces ...*TraceResult) (journeys []Journey, final
 		events = append(events, t.events()...)
 	}
 
-	// At PointFanout, the broker copies a message for each subscription. Later points belong to one delivery of the message.
+	// Events up to PointFanout are shared by all deliveries of a message. Later events belong to a single delivery.
 	type delivery struct{ id, subscription uint64 }
 	messages := map[uint64]*Journey{} // by id
 	deliveries := map[delivery]*Journey{}
 	for _, e := range events {
 		if !kept(e.id, halvings) || e.point > pointDue {
-			continue // another process has forgotten the message, or the event is malformed
+			continue // another process stopped tracing the message, or the event is malformed
 		}
 		if e.point <= PointFanout {
 			if messages[e.id] == nil {
@@ -102,16 +103,16 @@ func JoinTraces(every uint64, traces ...*TraceResult) (journeys []Journey, final
 		if _, received := j.At(PointReceived); !received {
 			continue // dropped on the way, or the run ended first
 		}
-		publisher, stream, index := splitID(d.id) // index counts the messages traced at first, also those forgotten since
+		publisher, stream, index := splitID(d.id) // index refers to the initial sampling interval
 		j.Publisher, j.Stream, j.Seq, j.Subscription = publisher, stream, index*every, d.subscription
-		if m := messages[d.id]; m != nil { // the part of the path that all its deliveries share
+		if m := messages[d.id]; m != nil { // copy the shared part of the path
 			for p := PointIntended; p <= PointFanout; p++ {
 				if at, known := m.At(p); known {
 					j.set(p, at)
 				}
 			}
 		}
-		j.limitWrite(PointClientWritten, PointBrokerRead, PointArrived) // an external broker does not tell when it read
+		j.limitWrite(PointClientWritten, PointBrokerRead, PointArrived) // an external broker records no PointBrokerRead
 		j.limitWrite(PointBrokerWritten, PointArrived)
 		journeys = append(journeys, *j)
 	}

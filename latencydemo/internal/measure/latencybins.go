@@ -2,28 +2,30 @@ package measure
 
 import "math/bits"
 
-// latencyBins counts the latencies of one interval, or of several merged ones, by bucket. It is a small histogram with 32
-// buckets for each doubling of the value. So a percentile is exact to 1.6 %. There is one for each 100 ms of a run, and an
-// HdrHistogram would take 270 KiB for each.
+// latencyBins is a sparse latency histogram that maps a bucket number to a sample count. The time series of a run needs one
+// histogram per 100 ms interval, and an HdrHistogram would take 270 KiB each.
+//
+// Each power of two is divided into 32 buckets, so percentiles are accurate to 1.6 %.
 type latencyBins map[int]uint64
 
 const (
+	latencyBits   = 42 // the buckets cover latencies up to 2^42 ns, or 73 minutes
 	binBits       = 5
-	binsPerDouble = 1 << binBits
-	binCount      = (42 - binBits + 1) * binsPerDouble // to 2^42 ns, 73 minutes
+	binsPerDouble = 1 << binBits // buckets per power of two
+	binCount      = (latencyBits - binBits + 1) * binsPerDouble
 )
 
 // binOf returns the bucket of a latency. Latencies out of range go to the first or the last bucket.
 func binOf(ns int64) int {
-	if ns < binsPerDouble { // each of the lowest values has a bucket of its own
+	if ns < binsPerDouble { // one bucket per value
 		return int(max(ns, 0))
 	}
 	shift := bits.Len64(uint64(ns)) - (binBits + 1)
-	top := int(ns >> shift) // the first 6 bits of ns, from 32 to 63
+	top := int(ns >> shift) // the 6 most significant bits of ns, a value from 32 to 63
 	return min(shift*binsPerDouble+top, binCount-1)
 }
 
-// binValue returns the middle of a bucket.
+// binValue returns the midpoint of a bucket, in nanoseconds.
 func binValue(bin int) int64 {
 	if bin < binsPerDouble {
 		return int64(bin)
@@ -34,7 +36,7 @@ func binValue(bin int) int64 {
 	return top*width + width/2
 }
 
-// filledBin is one bucket with its number of samples.
+// filledBin is a non-empty bucket and its sample count.
 type filledBin struct {
 	bin   int
 	count uint64
@@ -46,7 +48,8 @@ func (b latencyBins) add(list []filledBin) {
 	}
 }
 
-// perMille returns the value at p/1000 by the nearest rank, or nil if too few samples lie beyond it.
+// perMille returns the p/1000 quantile by the nearest-rank method; for example, perMille(990) is the 99th percentile. It
+// returns nil if too few samples lie beyond the quantile.
 func (b latencyBins) perMille(p int64) *int64 {
 	var n uint64
 	for _, c := range b {
@@ -58,7 +61,8 @@ func (b latencyBins) perMille(p int64) *int64 {
 	}
 	var seen uint64
 	for bin := range binCount {
-		if seen += b[bin]; seen >= uint64(rank) {
+		seen += b[bin]
+		if seen >= uint64(rank) {
 			return new(binValue(bin))
 		}
 	}

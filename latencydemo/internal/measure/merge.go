@@ -8,32 +8,32 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Merged is what all senders and receivers of a trial recorded together, without the warm-up. A message for three
-// subscribers counts as three deliveries.
+// Merged holds the overall counts, latencies and rates of a benchmark run, combined from the results of all its publishers
+// and subscribers. The warm-up is excluded. A message for three subscribers counts as three deliveries.
 type Merged struct {
-	Offered   uint64           // all messages, also those refused or failed
+	Offered   uint64           // all messages, including refused and failed ones
 	Published uint64           // Offered - Refused - Failed
-	Refused   map[string]int64 // negative acks, messages by cause
-	Failed    map[string]int64 // send errors, messages by cause
+	Refused   map[string]int64 // messages with a negative ack, by cause
+	Failed    map[string]int64 // messages with a send error, by cause
 
-	Delivered      uint64 // each message once per subscriber
+	Delivered      uint64 // messages, counted once per subscriber
 	DeliveredBytes uint64
 
-	// The histograms of all processes are merged, never averaged. None of them is nil.
-	EndToEnd     *Histogram // from when a message was due until it was received
-	Network      *Histogram // from when it was sent until it was received
-	PublishDelay *Histogram // from when it was due until it was sent
-	AckRTT       *Histogram // from when it was sent until its ack arrived
+	// Latencies. The histograms of all processes are merged, never averaged. None is nil.
+	EndToEnd     *Histogram // scheduled send time to receipt
+	Network      *Histogram // actual send time to receipt
+	PublishDelay *Histogram // scheduled send time to actual send time
+	AckRTT       *Histogram // actual send time to arrival of the ack
 
 	Window    Window
-	Rates     runrecord.Rates // only those that setRates computes
-	Intervals []Interval
+	Rates     runrecord.Rates // partly filled in; see setRates
+	Intervals []Interval      // the time series at full resolution (100 ms)
 
-	timeline timeline // Intervals in full detail, for Series
+	timeline timeline // the raw data from which Series builds intervals
 }
 
-// Merge combines the results of all senders and receivers of one trial. It fails if results are malformed or belong
-// to different trials.
+// Merge combines the results of all senders and receivers of one run. It returns an error if the results are malformed or
+// come from different runs.
 func Merge(senders []SenderResult, receivers []ReceiverResult) (Merged, error) {
 	m := Merged{
 		Refused:      map[string]int64{},
@@ -93,15 +93,15 @@ func (m *Merged) addReceiver(r ReceiverResult) error {
 	return m.Network.Merge(r.Network)
 }
 
-// Window is the time over which throughput is computed, on the machine's monotonic clock. A 0 means that nothing was
-// published or delivered.
+// Window is the period over which throughput is computed, in nanoseconds on the machine's monotonic clock. A time is 0 if
+// nothing was published or delivered.
 type Window struct {
-	FirstPublishAt int64 // sent time of the first measured message
-	LastPublishAt  int64 // when the client had accepted the last one
+	FirstPublishAt int64 // send time of the first measured message
+	LastPublishAt  int64 // when the client library accepted the last message
 	LastDeliveryAt int64
 }
 
-// DurationNs returns the time from the first publish to the last delivery, 0 if nothing was delivered.
+// DurationNs returns the time from the first publish to the last delivery, or 0 if nothing was delivered.
 func (w Window) DurationNs() int64 {
 	if w.FirstPublishAt == 0 || w.LastDeliveryAt == 0 {
 		return 0
@@ -109,27 +109,27 @@ func (w Window) DurationNs() int64 {
 	return max(0, w.LastDeliveryAt-w.FirstPublishAt)
 }
 
-// setRates computes Rates from the counts, the Window and the timeline. RunBytes is already set. A rate stays nil if there
-// was no time or no message to compute it from.
+// setRates computes m.Rates from the counts, the Window and the timeline. Rates.RunBytes must already be set. A rate is
+// left nil if there is no data to compute it from.
 //
-// The published rates cover the time from the first to the last publish. The delivered rates cover the whole Window, for all
-// subscribers together. The peak of the backlog is the largest Interval.BacklogBytes.
+// Publish rates cover the period from the first to the last publish. Delivery rates cover the whole Window and are totals
+// over all subscribers. The peak backlog is the maximum of Interval.BacklogBytes.
 func (m *Merged) setRates() {
 	r, w := &m.Rates, m.Window
 	if w.FirstPublishAt != 0 {
-		publishing := w.LastPublishAt - w.FirstPublishAt
-		r.PublishedMsgsPerSec = perSecond(float64(m.Published), publishing)
-		r.PublishedBytesPerSec = perSecond(float64(r.RunBytes), publishing)
+		publishNs := w.LastPublishAt - w.FirstPublishAt
+		r.PublishedMsgsPerSec = perSecond(float64(m.Published), publishNs)
+		r.PublishedBytesPerSec = perSecond(float64(r.RunBytes), publishNs)
 	}
 	r.WindowNs = w.DurationNs()
-	if duration := r.WindowNs; duration > 0 {
-		r.DeliveredMsgsPerSec = perSecond(float64(m.Delivered), duration)
-		r.DeliveredBytesPerSec = perSecond(float64(m.DeliveredBytes), duration)
-		middle := w.FirstPublishAt + duration/2
-		lastHalf := m.timeline.deliveredBetween(middle, w.LastDeliveryAt)
-		r.LastHalfBytesPerSec = perSecond(lastHalf, w.LastDeliveryAt-middle)
-		draining := max(0, w.LastDeliveryAt-w.LastPublishAt)
-		drainShare := float64(draining) / float64(duration)
+	if windowNs := r.WindowNs; windowNs > 0 {
+		r.DeliveredMsgsPerSec = perSecond(float64(m.Delivered), windowNs)
+		r.DeliveredBytesPerSec = perSecond(float64(m.DeliveredBytes), windowNs)
+		middle := w.FirstPublishAt + windowNs/2
+		lastHalfBytes := m.timeline.deliveredBetween(middle, w.LastDeliveryAt)
+		r.LastHalfBytesPerSec = perSecond(lastHalfBytes, w.LastDeliveryAt-middle)
+		drainNs := max(0, w.LastDeliveryAt-w.LastPublishAt) // time spent delivering after the last publish
+		drainShare := float64(drainNs) / float64(windowNs)
 		r.DrainShare = &drainShare
 	}
 	for _, b := range m.timeline.backlog {
@@ -140,7 +140,7 @@ func (m *Merged) setRates() {
 	}
 }
 
-// perSecond returns the rate of an amount in a time, or nil if there was no time.
+// perSecond returns the rate of amount over ns nanoseconds, or nil if ns is not positive.
 func perSecond(amount float64, ns int64) *float64 {
 	if ns <= 0 {
 		return nil
@@ -148,9 +148,10 @@ func perSecond(amount float64, ns int64) *float64 {
 	return new(amount * 1e9 / float64(ns))
 }
 
-// Disagreement returns a warning if the delivered, steady and last-half rates differ by more than 10 %, otherwise "". The
-// flow of such a run was not steady, and a single rate hides that.
+// Disagreement returns a warning if throughput was too uneven to be described by a single rate, and "" otherwise. It
+// compares the delivery rates over the whole window, its steady part and its last half.
 func (m *Merged) Disagreement() string {
+	const tolerance = 0.10 // the warning quotes this value
 	rates := []struct {
 		name        string
 		bytesPerSec *float64
@@ -169,20 +170,21 @@ func (m *Merged) Disagreement() string {
 		highest = max(highest, *rate.bytesPerSec)
 		known = append(known, fmt.Sprintf("%s %.1f MB/s", rate.name, *rate.bytesPerSec/1e6))
 	}
-	if highest <= lowest*(1+0.10) { // also true if no rate is known
+	if highest <= lowest*(1+tolerance) { // also true if no rate is known
 		return ""
 	}
 	return "the flow was not steady, its rates differ by more than 10 %: " + strings.Join(known, ", ")
 }
 
-// Interval is what happened in one interval of the run, or in several neighbours that Series has joined.
+// Interval is one point of a run's time series. It covers 100 ms, or a multiple of 100 ms if Series has joined intervals.
 type Interval struct {
-	AtNs           int64  `json:"at_ns"` // end of the interval, since the first measured publish
+	AtNs           int64  `json:"at_ns"` // end of the interval, relative to the first measured publish
 	Published      uint64 `json:"published"`
 	PublishedBytes uint64 `json:"published_bytes"`
 	Delivered      uint64 `json:"delivered"`
 	DeliveredBytes uint64 `json:"delivered_bytes"`
-	// Percentiles of EndToEnd for the interval's deliveries, exact to 1.6 %; null if fewer than 10 samples lie beyond.
+	// P50Ns and P99Ns are percentiles of the end-to-end latency in this interval, accurate to 1.6 %. A percentile is nil if
+	// fewer than 10 samples lie beyond it.
 	P50Ns *int64 `json:"p50_ns"`
 	P99Ns *int64 `json:"p99_ns"`
 	// BacklogBytes is how many published bytes the slowest subscriber of a stream has yet to receive at the end of the
@@ -190,18 +192,18 @@ type Interval struct {
 	BacklogBytes int64 `json:"backlog_bytes"`
 }
 
-// Series returns at most limit intervals, which cover the whole run; a limit below 1 counts as 1. If there were more,
-// neighbours are joined: their counts are added, and percentiles are taken of their merged latencies.
+// Series returns the time series of the whole run in at most limit intervals; a limit below 1 is treated as 1. To meet the
+// limit it joins adjacent intervals, adding their counts and taking percentiles of their merged latencies.
 func (m *Merged) Series(limit int) []Interval {
 	t := &m.timeline
 	n := len(t.published)
 	if n == 0 {
 		return nil
 	}
-	joined := (n-1)/max(limit, 1) + 1 // how many intervals become one: n/limit, rounded up
+	groupSize := (n-1)/max(limit, 1) + 1 // n/limit, rounded up
 	var out []Interval
-	for first := 0; first < n; first += joined {
-		end := min(first+joined, n)
+	for first := 0; first < n; first += groupSize {
+		end := min(first+groupSize, n)
 		iv := Interval{
 			AtNs:         t.intervalEnd(end-1) - t.window.FirstPublishAt,
 			BacklogBytes: t.backlog[end-1],

@@ -8,36 +8,38 @@ import (
 	"sync/atomic"
 )
 
-// ReceiverConfig says which subscription a Receiver belongs to.
+// ReceiverConfig configures a Receiver, which verifies and times the messages of one subscription in a benchmark run.
 type ReceiverConfig struct {
-	ID         string // name of the subscriber in the record
-	Tag        uint32 // of the run; every message carries it
-	Stream     uint16 // the stream it subscribed to
+	ID         string // name of the subscriber in the results
+	Tag        uint32 // identifies the run; messages with a different tag count as foreign
+	Stream     uint16 // the subscribed stream (topic)
 	Publishers int    // number of publishers in the run, 1 to 65,536
-	// OrderPromised says whether the messages of a publisher must arrive in order. It decides whether a reordered
-	// message is a fault, not how it is counted.
+	// OrderPromised is true if the system guarantees that each publisher's messages arrive in order. Reordered messages are
+	// always counted, but invalidate the run only if OrderPromised is set.
 	OrderPromised bool
-	// PayloadLen is the length of every message in bytes, or the mean length if they differ. 0 means StampLen, which is
-	// also the least.
+	// PayloadLen is the message length in bytes, or the mean length if lengths vary. It must be at least StampLen, or 0 to
+	// mean StampLen.
 	PayloadLen int
-	// Fillers has the expected content for each length of message. If it is empty, only PayloadLen is checked.
+	// Fillers holds the expected content for each message length. If Fillers is empty, only the length is checked.
 	Fillers []*Filler
-	// Tracer, if not nil, records when traced messages arrive here. Subscription is the id that it records with them.
+	// Tracer is optional. It records the arrival of traced messages under the id Subscription.
 	Tracer       *Tracer
 	Subscription uint64
 }
 
-// Receiver records what one subscription of one stream receives. Only one goroutine may call RecordBatch and
-// Result. Any goroutine may call Mark, Progress and Heads.
+// Receiver checks the Stamp and content of every message of one subscription. It counts lost, duplicate, reordered and
+// corrupt messages. Latency is measured only for messages that were sent after the warm-up.
+//
+// RecordBatch and Result must be called from a single goroutine. Mark, Progress and Heads are safe for concurrent use.
 type Receiver struct {
 	cfg ReceiverConfig
 
-	// Counters of the recording goroutine. ReceiverResult explains those without a comment.
-	seqs       []seqSet // which measured messages arrived, by publisher
-	warmup     uint64   // messages of the warm-up
+	// Owned by the goroutine that calls RecordBatch. See ReceiverResult for the fields without a comment.
+	seqs       []seqSet // received sequence numbers of measured messages, by publisher
+	warmup     uint64   // warm-up messages received
 	delivered  uint64
 	bytes      uint64 // payload bytes of the delivered messages
-	missing    int64  // measured messages that a later one has overtaken, and that have not arrived since
+	missing    int64  // measured messages that were skipped and have not arrived since
 	foreign    uint64
 	corrupt    uint64
 	lateWarmup uint64
@@ -46,9 +48,9 @@ type Receiver struct {
 	network    *Histogram
 	series     *receiverSeries
 
-	markAt atomic.Int64 // when the measure phase began; 0: not yet
+	markAt atomic.Int64 // start of the measure phase; 0 until Mark is called
 
-	// Copies of some counters, for Progress and Heads.
+	// Copies of the counters above, through which Progress and Heads read them from other goroutines.
 	progressWarmup, progressMeasured, progressBytes atomic.Int64
 
 	progressHeads []atomic.Uint64 // by publisher
@@ -76,12 +78,12 @@ func NewReceiver(cfg ReceiverConfig) (*Receiver, error) {
 	}, nil
 }
 
-// Mark begins the measure phase at now. Warm-up messages that arrive later count as late. A measured message is
-// recognised by its stamp. So none is missed if another process was marked first.
+// Mark records that the warm-up ended at time now. Warm-up messages that arrive afterwards count as LateWarmup. Measured
+// messages are recognised by their stamps, so they are counted even if they arrive before Mark is called.
 func (r *Receiver) Mark(now int64) { r.markAt.Store(now) }
 
-// RecordBatch counts messages that the application received together at now. It reports progress once per batch. For
-// each message, the atomic stores would be a third of the cost.
+// RecordBatch records messages that the application received together at time now. It updates the progress counters once
+// per batch, because atomic stores for every message would be a third of the total cost.
 func (r *Receiver) RecordBatch(payloads [][]byte, now int64) {
 	for _, p := range payloads {
 		r.record(p, now)
@@ -89,7 +91,7 @@ func (r *Receiver) RecordBatch(payloads [][]byte, now int64) {
 	r.storeProgress()
 }
 
-// record counts a message as corrupt, foreign, warm-up or measured. Only measured messages count as delivered.
+// record classifies a message as corrupt, foreign, warm-up or measured. Only measured messages count as delivered.
 func (r *Receiver) record(payload []byte, now int64) {
 	s, err := ParseStamp(payload)
 	if errors.Is(err, ErrStampShort) {
@@ -100,7 +102,7 @@ func (r *Receiver) record(payload []byte, now int64) {
 		r.foreign++
 		return
 	}
-	if err != nil || !r.intact(payload) { // the error is ErrStampPhase
+	if err != nil || !r.intact(payload) { // err can only be ErrStampPhase here
 		r.corrupt++
 		return
 	}
@@ -114,12 +116,12 @@ func (r *Receiver) record(payload []byte, now int64) {
 	}
 
 	set := &r.seqs[s.Publisher]
-	if !set.recordNext(s.Seq) { // not the next message: some are missing, or this one is late or a duplicate
-		before := set.missing()
+	if !set.recordNext(s.Seq) { // slow path: a gap, a late message or a duplicate
+		missingBefore := set.missing()
 		if o := set.record(s.Seq); o == outcomeDuplicate || o == outcomeAmbiguous {
-			return // set has counted it
+			return // already counted by set.record
 		}
-		r.missing += int64(set.missing()) - int64(before)
+		r.missing += int64(set.missing()) - int64(missingBefore)
 	}
 
 	r.delivered++
@@ -133,7 +135,7 @@ func (r *Receiver) record(payload []byte, now int64) {
 	}
 }
 
-// intact reports whether a payload has the length and the filler of a message of this run.
+// intact reports whether payload has the expected length and content.
 func (r *Receiver) intact(payload []byte) bool {
 	if len(r.cfg.Fillers) == 0 {
 		return len(payload) == r.cfg.PayloadLen
@@ -146,8 +148,8 @@ func (r *Receiver) intact(payload []byte) bool {
 	return false
 }
 
-// storeProgress copies the counters that Progress and Heads show to other goroutines. It stores only those that have
-// changed, because an atomic store costs ten times as much as a load.
+// storeProgress updates the atomic copies read by Progress and Heads. It skips unchanged values, because an atomic store
+// costs ten times as much as a load.
 func (r *Receiver) storeProgress() {
 	if n := int64(r.warmup); r.progressWarmup.Load() != n {
 		r.progressWarmup.Store(n)
@@ -163,7 +165,7 @@ func (r *Receiver) storeProgress() {
 	}
 }
 
-// Progress returns what has arrived so far. A measured message counts once.
+// Progress returns the totals received so far. Duplicates of measured messages are not counted.
 func (r *Receiver) Progress() Progress {
 	return Progress{
 		Warmup:   r.progressWarmup.Load(),
@@ -172,8 +174,8 @@ func (r *Receiver) Progress() Progress {
 	}
 }
 
-// Heads returns, for each publisher, the highest measured sequence number that arrived, plus 1. If this process dies,
-// the last values of Heads and Progress are all that is known of what arrived.
+// Heads returns, for each publisher, the highest measured sequence number received plus 1. If this process dies, the last
+// values of Heads and Progress are the only record of what it received.
 func (r *Receiver) Heads() []int64 {
 	heads := make([]int64, len(r.progressHeads))
 	for p := range heads {
@@ -189,25 +191,25 @@ type ReceiverResult struct {
 	OrderPromised bool   `json:"order_promised"`
 	PayloadLen    int    `json:"payload_len"`
 
-	Delivered      uint64 `json:"delivered"` // measured messages, each once
+	Delivered      uint64 `json:"delivered"` // measured messages, excluding duplicates
 	DeliveredBytes uint64 `json:"delivered_bytes"`
 	Duplicate      uint64 `json:"duplicate"`
 	Reordered      uint64 `json:"reordered"` // arrived after a later message of the same publisher; counts as delivered
 	Foreign        uint64 `json:"foreign"`   // belongs to another run or stream, or to an unknown publisher
 	Corrupt        uint64 `json:"corrupt"`   // wrong length, unreadable stamp or wrong filler; does not count as delivered
-	// Ambiguous counts messages that were either late or duplicate: there were too many gaps to remember them all. They
-	// do not count as delivered.
+	// Ambiguous counts messages that were either late or duplicate, where the Receiver had seen too many gaps to tell
+	// which. Ambiguous messages do not count as delivered.
 	Ambiguous uint64 `json:"ambiguous"`
 
-	LateWarmup uint64 `json:"late_warmup"` // warm-up messages that arrived after the mark
+	LateWarmup uint64 `json:"late_warmup"` // warm-up messages that arrived after Receiver.Mark
 
-	LastAt int64 `json:"last_at"` // time of the last measured delivery; 0: none
+	LastAt int64 `json:"last_at"` // time of the last measured delivery, or 0 if there was none
 
-	EndToEnd *Histogram `json:"end_to_end"` // received - intended
-	Network  *Histogram `json:"network"`    // received - sent
+	EndToEnd *Histogram `json:"end_to_end"` // latency from the scheduled send time
+	Network  *Histogram `json:"network"`    // latency from the actual send time
 
-	Publishers []Received `json:"publishers"` // those with at least one measured message here
-	Series     []byte     `json:"series"`     // packed intervals, for Merge
+	Publishers []Received `json:"publishers"` // publishers from which a measured message arrived
+	Series     []byte     `json:"series"`     // encoded time series, read by Merge
 }
 
 // Received says which messages of one publisher arrived in the measure phase: every sequence number below Head,
@@ -216,7 +218,7 @@ type Received struct {
 	Publisher uint16     `json:"publisher"`
 	Head      uint64     `json:"head"` // the highest sequence number that arrived, plus 1
 	Gaps      []SeqRange `json:"gaps,omitempty"`
-	// Untracked counts the missing messages that Gaps does not list, because it has at most 1,024 ranges.
+	// Untracked counts the missing messages omitted from Gaps, which holds at most 1,024 ranges.
 	Untracked uint64 `json:"untracked,omitempty"`
 }
 
@@ -257,8 +259,8 @@ func (r *Receiver) Result() ReceiverResult {
 	return res
 }
 
-// missingOf returns which of the sequence numbers 0 to offered-1 of a publisher did not arrive, in order. It lacks those
-// that Gaps does not list.
+// missingOf returns the publisher's sequence numbers in [0, offered) that did not arrive, in order. Messages counted in
+// Received.Untracked are not included.
 func (r ReceiverResult) missingOf(publisher uint16, offered uint64) []SeqRange {
 	var got Received // Head stays 0 if nothing arrived
 	for _, p := range r.Publishers {

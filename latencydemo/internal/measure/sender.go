@@ -8,40 +8,44 @@ import (
 	"sync/atomic"
 )
 
-// SenderConfig describes the publisher that a Sender records.
+// SenderConfig configures a Sender, which stamps and counts the messages of one publisher in a benchmark run.
 type SenderConfig struct {
-	Tag       uint32 // of the run; every message carries it
+	Tag       uint32 // identifies the run; written into every message
 	Publisher uint16 // index of the publisher, unique in the run
-	Streams   int    // number of streams in the run, 1 to 65,536; the publisher may use all of them
-	// PayloadLen is the length of a message in bytes, or the mean length if they differ. 0 means StampLen, which is also
-	// the least. Bytes are counted by the real lengths.
+	Streams   int    // number of streams (topics) in the run, 1 to 65,536; the publisher may use any stream
+	// PayloadLen is the message length in bytes, or the mean length if lengths vary. It must be at least StampLen, or 0 to
+	// mean StampLen. Byte counts use the actual length of each message.
 	PayloadLen int
 }
 
-// Sender records what one publisher does. Only the publishing goroutine may call Stamp, Reserve, Published and Unsent.
-// Only the goroutine that handles acks may call Acked, Refused and Failed; it may be the same one. Any goroutine may
-// call Progress.
+// Sender writes a Stamp into each message of one publisher and records the outcome: accepted, acked, refused or failed.
+// Messages stamped before the call to Mark belong to the warm-up. Only later messages are measured.
+//
+// To avoid locks, each method is restricted to a goroutine:
+//   - Stamp, Reserve, Published and Unsent: the publishing goroutine.
+//   - Acked, Refused and Failed: the goroutine that handles acks, which may be the publishing goroutine.
+//   - Progress: any goroutine.
 type Sender struct {
 	cfg SenderConfig
 
-	// used only by the publishing goroutine
+	// Owned by the publishing goroutine.
 	phase         Phase
 	nextSeq       [PhaseMeasure + 1][]uint64 // the next sequence number, by Phase (1 or 2), then by stream
 	offeredBytes  int64                      // payload bytes of all measured messages
 	accepted      uint64                     // measured messages that the client accepted
-	acceptedBytes int64
-	unsent        exclusions // those that it did not accept
-	firstAt       int64
-	lastAt        int64
-	delay         *Histogram
-	series        *senderSeries
+	acceptedBytes int64                      // payload bytes of the accepted messages
+	unsent        exclusions                 // messages that the client did not accept
+	firstAt       int64                      // see SenderResult.FirstAt
+	lastAt        int64                      // see SenderResult.LastAt
+	delay         *Histogram                 // see SenderResult.PublishDelay
+	series        *senderSeries              // published volume over time
 
-	// used only by the goroutine that handles acks
+	// Owned by the goroutine that handles acks.
 	refused exclusions
 	failed  exclusions
 	rtt     *Histogram
 
-	// copies of some counters, for Progress
+	// Copies of accepted and acceptedBytes, for Progress.
 	progressMeasured, progressBytes atomic.Int64
 }
 
@@ -69,7 +73,7 @@ func NewSender(cfg SenderConfig) (*Sender, error) {
 	return s, nil
 }
 
-// checkPayloadLen returns the length of a message, which is StampLen for a 0. It refuses a length below StampLen.
+// checkPayloadLen validates a configured payload length and returns the effective length: StampLen if n is 0, otherwise n.
 func checkPayloadLen(n int) (int, error) {
 	if n = PayloadLen(n); n < StampLen {
 		return 0, fmt.Errorf("payload of %d bytes: want 0 or at least %d, for the stamp", n, StampLen)
@@ -77,8 +81,8 @@ func checkPayloadLen(n int) (int, error) {
 	return n, nil
 }
 
-// Mark begins the measure phase: messages stamped from now on count, and their sequence numbers start at 0 again.
-// Only the publishing goroutine may call it, or any other while nothing is published.
+// Mark ends the warm-up. Messages stamped from now on are measured, and their sequence numbers restart at 0. Mark must be
+// called by the publishing goroutine, or while nothing is being published.
 func (s *Sender) Mark() {
 	s.phase = PhaseMeasure
 }
@@ -89,14 +93,14 @@ type Batch struct {
 	Stream   uint16
 	FirstSeq uint64
 	Count    int
-	Bytes    int64 // of payload
-	Intended int64 // when the batch was due
-	Sent     int64 // when it was handed to the client
+	Bytes    int64 // total payload size
+	Intended int64 // scheduled send time
+	Sent     int64 // when the batch was handed to the client
 }
 
-// Stamp gives payloads their sequence numbers and writes their stamps. It does not change the bytes after the stamps
-// (see Filler.Fill). All messages of a batch share one intended time and one sent time. If stream is out of range,
-// Stamp changes nothing and returns an empty Batch.
+// Stamp assigns sequence numbers to a batch of payloads and writes their stamps. The bytes after each stamp are left
+// unchanged (see Filler.Fill). All messages of a batch share the same intended and sent times. If stream is out of range,
+// Stamp does nothing and returns an empty Batch.
 func (s *Sender) Stamp(stream uint16, payloads [][]byte, intended, sent int64) Batch {
 	bytes := int64(0)
 	for _, p := range payloads {
@@ -122,8 +126,8 @@ func (s *Sender) Stamp(stream uint16, payloads [][]byte, intended, sent int64) B
 	return b
 }
 
-// Reserve takes the sequence numbers for a batch that was due, but whose payloads were never written, because the client
-// did not accept it. So its messages count as offered. Call Unsent with the result, to record why they were not sent.
+// Reserve assigns sequence numbers to a batch that the client rejected before its payloads were written, so that the
+// messages still count as offered. Pass the result to Unsent to record the cause.
 func (s *Sender) Reserve(stream uint16, sizes []int, intended, sent int64) Batch {
 	bytes := int64(0)
 	for _, n := range sizes {
@@ -132,7 +136,7 @@ func (s *Sender) Reserve(stream uint16, sizes []int, intended, sent int64) Batch
 	return s.takeSeqs(stream, len(sizes), bytes, intended, sent)
 }
 
-// takeSeqs gives a batch the next sequence numbers of its stream.
+// takeSeqs returns a Batch with the next count sequence numbers of stream.
 func (s *Sender) takeSeqs(stream uint16, count int, bytes, intended, sent int64) Batch {
 	if int(stream) >= s.cfg.Streams {
 		return Batch{}
@@ -154,7 +158,7 @@ func (s *Sender) takeSeqs(stream uint16, count int, bytes, intended, sent int64)
 	return b
 }
 
-// Published records that the client accepted b at now.
+// Published records that the client accepted b at time now.
 func (s *Sender) Published(b Batch, now int64) {
 	if b.Count <= 0 || b.Phase == PhaseWarmup { // Count is 0 if the stream was out of range
 		return
@@ -171,12 +175,12 @@ func (s *Sender) Published(b Batch, now int64) {
 	s.progressBytes.Store(s.acceptedBytes)
 }
 
-// Unsent records that the client did not accept b. Its messages count as failed, and no subscriber is expected to get
+// Unsent records that the client did not accept b. The messages count as failed, and no subscriber is expected to receive
 // them.
 func (s *Sender) Unsent(b Batch, cause string) { s.unsent.add(b, cause) }
 
-// Acked records that the positive ack of b arrived at now. One ack is one sample of AckRTT, whatever the size of the
-// batch.
+// Acked records that a positive ack for b arrived at time now. Each ack adds one sample to AckRTT, regardless of batch
+// size.
 func (s *Sender) Acked(b Batch, now int64) {
 	if b.Phase == PhaseMeasure && b.Count > 0 {
 		s.rtt.Record(now - b.Sent)
@@ -190,7 +194,7 @@ func (s *Sender) Refused(b Batch, cause string) { s.refused.add(b, cause) }
 // expected to get its messages. If they arrive anyway, Account reports them as unexpected.
 func (s *Sender) Failed(b Batch, cause string) { s.failed.add(b, cause) }
 
-// Progress returns what was published so far. Messages that failed later still count.
+// Progress returns the totals accepted by the client so far, including messages that failed later.
 func (s *Sender) Progress() Progress {
 	return Progress{
 		Measured: s.progressMeasured.Load(),
@@ -198,23 +202,25 @@ func (s *Sender) Progress() Progress {
 	}
 }
 
-// Progress is how far a Sender or a Receiver has come.
+// Progress is a snapshot of the counters of a running Sender or Receiver.
 type Progress struct {
-	Warmup   int64 // messages; only a Receiver counts them
-	Measured int64 // messages; a Receiver counts a duplicate only once
-	Bytes    int64 // of payload, measured messages only
+	Warmup   int64 // warm-up messages; always 0 for a Sender
+	Measured int64 // measured messages, excluding duplicates
+	Bytes    int64 // payload bytes of the measured messages
 }
 
-// Expected returns, for each stream, how many messages of the phase every subscriber should receive.
-// Nobody may publish or take acks during the call.
+// Expected returns, for each stream, how many messages of the given phase every subscriber should receive. It must not be
+// called concurrently with publishing or ack handling.
 func (s *Sender) Expected(phase Phase) []uint64 {
 	out := make([]uint64, s.cfg.Streams)
 	if phase != PhaseWarmup && phase != PhaseMeasure {
 		return out
 	}
 	for stream, offered := range s.nextSeq[phase] {
-		out[stream] = offered - s.unsent.seqs[phase][stream].count -
-			s.refused.seqs[phase][stream].count - s.failed.seqs[phase][stream].count
+		unsent := s.unsent.seqs[phase][stream].count
+		refused := s.refused.seqs[phase][stream].count
+		failed := s.failed.seqs[phase][stream].count
+		out[stream] = offered - unsent - refused - failed
 	}
 	return out
 }
@@ -227,13 +233,13 @@ type SenderResult struct {
 	// Offered counts the stamped messages. Published = Offered - Refused - Failed.
 	Offered   uint64            `json:"offered"`
 	Published uint64            `json:"published"`
-	Refused   map[string]uint64 `json:"refused"` // negative acks, messages by cause
-	Failed    map[string]uint64 `json:"failed"`  // send errors, messages by cause
-	// PublishedBytes is the payload bytes of the published messages, by their real lengths.
+	Refused   map[string]uint64 `json:"refused"` // messages with a negative ack, by cause
+	Failed    map[string]uint64 `json:"failed"`  // messages with a send error, by cause
+	// PublishedBytes is the total payload size of the published messages.
 	PublishedBytes uint64 `json:"published_bytes"`
 
-	// FirstAt is the sent time of the first measured message. LastAt is when the client had accepted the last one.
-	// Both are 0 if there was none.
+	// FirstAt is the send time of the first measured message, and LastAt is when the client accepted the last one. Both are
+	// 0 if the client accepted no measured message.
 	FirstAt int64 `json:"first_at"`
 	LastAt  int64 `json:"last_at"`
 
@@ -241,7 +247,7 @@ type SenderResult struct {
 	AckRTT       *Histogram `json:"ack_rtt"`       // ack - sent, per ack
 
 	Streams []SentStream `json:"streams"` // streams with at least one message
-	Series  []byte       `json:"series"`  // packed intervals, for Merge
+	Series  []byte       `json:"series"`  // encoded time series, read by Merge
 }
 
 // SentStream is what one publisher sent to one stream in the measure phase. The messages have the sequence numbers 0
@@ -251,8 +257,8 @@ type SentStream struct {
 	Offered uint64 `json:"offered"`
 	Refused uint64 `json:"refused"`
 	Failed  uint64 `json:"failed"`
-	// Excluded lists the sequence numbers that were refused or failed, at most 1,024 ranges for each reason.
-	// ExcludedLost counts the messages of further ranges.
+	// Excluded lists the sequence numbers of refused and failed messages. It holds at most 1,024 ranges each for unsent,
+	// refused and failed messages. ExcludedLost counts the messages omitted because of this limit.
 	Excluded     []SeqRange `json:"excluded,omitempty"`
 	ExcludedLost uint64     `json:"excluded_lost,omitempty"`
 }
@@ -301,7 +307,7 @@ func (s *Sender) Result() SenderResult {
 	return r
 }
 
-// exclusions are messages that no subscriber is expected to get, all for the same reason.
+// exclusions tracks one kind of message that subscribers are not expected to receive: unsent, refused or failed.
 type exclusions struct {
 	seqs   [PhaseMeasure + 1][]rangeList // by Phase (1 or 2), then by stream
 	causes map[string]uint64             // measured messages by cause
@@ -316,8 +322,8 @@ func newExclusions(streams int) exclusions {
 }
 
 func (e *exclusions) add(b Batch, cause string) {
-	known := b.Phase == PhaseWarmup || b.Phase == PhaseMeasure
-	if b.Count <= 0 || !known || int(b.Stream) >= len(e.seqs[b.Phase]) {
+	validPhase := b.Phase == PhaseWarmup || b.Phase == PhaseMeasure
+	if b.Count <= 0 || !validPhase || int(b.Stream) >= len(e.seqs[b.Phase]) {
 		return // not a batch that Stamp or Reserve has filled in
 	}
 	e.seqs[b.Phase][b.Stream].add(SeqRange{First: b.FirstSeq, Last: b.FirstSeq + uint64(b.Count) - 1})
@@ -327,7 +333,7 @@ func (e *exclusions) add(b Batch, cause string) {
 	}
 }
 
-// At most maxCauses causes are counted separately, so that the result stays small. All further ones are counted as
+// To keep results small, at most maxCauses distinct causes are counted separately. Further causes are counted under
 // otherCauses.
 const (
 	maxCauses   = 64

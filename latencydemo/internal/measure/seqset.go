@@ -5,35 +5,38 @@ import (
 	"slices"
 )
 
-// seqSet knows which sequence numbers of one publisher have arrived, from 0 up. To save memory, it keeps the gaps
-// instead of the numbers.
+// seqSet tracks which sequence numbers have arrived from one publisher, in order to detect lost, reordered and duplicate
+// messages. Numbers start at 0. To save memory, the set stores only the gaps: after 0, 1, 5 and 3 have arrived, head is 6
+// and the gaps are [2, 2] and [4, 4].
+//
+// The number of gaps is limited. Beyond the limit, missing numbers are counted but no longer tracked individually.
 type seqSet struct {
-	head      uint64     // the highest number that arrived, plus 1: the number that should arrive next
-	delivered uint64     // how many different numbers arrived, without the ambiguous ones
-	gaps      []SeqRange // the numbers below head that have not arrived, in order
-	limit     int        // most gaps to keep; 0: maxGaps
+	head      uint64     // the next expected number: the highest received number plus 1
+	delivered uint64     // count of distinct numbers received, excluding ambiguous arrivals
+	gaps      []SeqRange // missing numbers below head, in ascending order
+	limit     int        // maximum length of gaps; 0 means maxGaps
 
-	late, duplicates, ambiguous uint64 // how often these outcomes occurred
+	late, duplicates, ambiguous uint64 // count of arrivals with each outcome
 
-	untracked     uint64 // how many missing numbers lie in gaps that were not kept
-	untrackedFrom uint64 // the lowest of them; valid if untracked > 0
+	untracked     uint64 // count of missing numbers that did not fit into gaps
+	untrackedFrom uint64 // the lowest untracked number; valid if untracked > 0
 }
 
-// maxGaps bounds the memory for the gaps of one seqSet to 4 MiB.
+// maxGaps limits the gaps of one seqSet to 4 MiB of memory.
 const maxGaps = 1 << 18
 
-// outcome says what the arrival of a sequence number means.
+// outcome classifies the arrival of a sequence number.
 type outcome uint8
 
 const (
 	outcomeNext      outcome = iota // the expected number
-	outcomeSkipped                  // a later number: those in between become a gap
-	outcomeLate                     // a number from a gap: it was reordered
-	outcomeDuplicate                // the number had arrived before
-	outcomeAmbiguous                // late or duplicate: it may lie in a gap that was not kept
+	outcomeSkipped                  // higher than expected; the skipped numbers become a gap
+	outcomeLate                     // inside a gap, so the message was reordered
+	outcomeDuplicate                // already received
+	outcomeAmbiguous                // late or duplicate; the number may be one of the untracked numbers
 )
 
-// record notes that seq has arrived.
+// record adds seq to the set and classifies the arrival.
 func (s *seqSet) record(seq uint64) outcome {
 	if s.recordNext(seq) {
 		return outcomeNext
@@ -58,8 +61,8 @@ func (s *seqSet) record(seq uint64) outcome {
 	return outcomeDuplicate
 }
 
-// recordNext notes that seq has arrived if it is the expected number. Otherwise it changes nothing and returns false.
-// It is the fast path of record, short enough to be inlined.
+// recordNext adds seq to the set only if seq is the next expected number, and reports whether it did. It is the fast path
+// of record, kept short enough to be inlined.
 func (s *seqSet) recordNext(seq uint64) bool {
 	if seq != s.head {
 		return false
@@ -82,7 +85,7 @@ func (s *seqSet) addGap(g SeqRange) {
 
 func (s *seqSet) full() bool { return len(s.gaps) >= cmp.Or(s.limit, maxGaps) }
 
-// dropGap counts the numbers of a gap that is not kept.
+// dropGap counts the numbers in g as untracked instead of storing g.
 func (s *seqSet) dropGap(g SeqRange) {
 	if s.untracked == 0 || g.First < s.untrackedFrom {
 		s.untrackedFrom = g.First
@@ -90,8 +93,8 @@ func (s *seqSet) dropGap(g SeqRange) {
 	s.untracked += g.Len()
 }
 
-// findGap returns the index of the gap that contains seq, if there is one. It looks at the newest gap first, because a
-// late message is rarely late by much.
+// findGap returns the index of the gap that contains seq, if any. It checks the newest gap first, because a late message is
+// rarely late by much.
 func (s *seqSet) findGap(seq uint64) (i int, found bool) {
 	n := len(s.gaps)
 	if n == 0 {
@@ -104,13 +107,13 @@ func (s *seqSet) findGap(seq uint64) (i int, found bool) {
 		return cmp.Compare(g.First, seq)
 	})
 	if !exact {
-		i-- // gap i begins after seq, so only the one before it can contain seq
+		i-- // gap i starts after seq, so only the previous gap can contain seq
 	}
 	return i, i >= 0 && seq <= s.gaps[i].Last
 }
 
-// removeFromGap removes seq from gap i. That may split the gap in two. If there is no room for both halves, the longer
-// one is kept.
+// removeFromGap removes seq from gap i, splitting the gap if necessary. If the set has no room for both parts, the shorter
+// part becomes untracked.
 func (s *seqSet) removeFromGap(i int, seq uint64) {
 	g := &s.gaps[i]
 	switch {

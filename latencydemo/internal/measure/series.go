@@ -7,28 +7,28 @@ import (
 	"slices"
 )
 
-// A series counts the messages of one Sender or Receiver per interval. In every process, interval k covers
-// [k x 100 ms, (k+1) x 100 ms) on the machine's monotonic clock. So Merge can add up the intervals with the same number.
+// This file records how traffic changes over the course of a run. Each Sender and Receiver counts its messages in a series
+// of 100 ms intervals. Interval k covers [k x 100 ms, (k+1) x 100 ms) on the machine's monotonic clock in every process, so
+// Merge can add up intervals that have the same number.
 
 // intervalNs is the length of an interval: 100 ms.
 const intervalNs = 100_000_000
 
-// maxIntervals bounds a series: one hour at 100 ms. Intervals without messages are left out and do not count.
+// maxIntervals is the maximum length of a series: one hour of intervals. Empty intervals are not stored and do not count.
 const maxIntervals = 36_000
 
-// packedIntervals stores the finished intervals of a series, and knows which interval is the current one. To pack an
-// interval means to append its counts to a byte slice, as varints, which saves memory. A series packs the current interval
-// when the first message of a later interval arrives.
+// packedIntervals is the state common to receiverSeries and senderSeries. To save memory, finished intervals are packed
+// into a byte slice as varints. The current interval is packed when the first message of a later interval is recorded.
 type packedIntervals struct {
-	number     int64  // of the current interval
-	end        int64  // when the current interval ends; 0 before the first interval
-	begun      int    // how many intervals have begun
+	number     int64  // number of the current interval
+	end        int64  // end time of the current interval; 0 before the first interval
+	begun      int    // count of intervals begun so far
 	packed     []byte // the finished intervals
 	lastPacked int64  // number of the last interval in packed
 }
 
-// begin makes the interval that contains now the current one. When the series has maxIntervals, its last interval
-// counts all further messages.
+// begin starts the interval that contains the time now. Once the series reaches maxIntervals, the last interval never ends
+// and absorbs all further messages.
 func (s *packedIntervals) begin(now int64) {
 	s.begun++
 	s.number = max(now, 0) / intervalNs
@@ -38,24 +38,25 @@ func (s *packedIntervals) begin(now int64) {
 	}
 }
 
-// packNumber packs the number of the current interval, minus the previous one.
+// packNumber appends the number of the current interval, as a delta from the previous packed interval.
 func (s *packedIntervals) packNumber() {
 	s.packed = binary.AppendUvarint(s.packed, uint64(s.number-s.lastPacked))
 	s.lastPacked = s.number
 }
 
-// receiverSeries counts one subscriber's deliveries in each interval, with a small histogram of their latencies. An
-// interval is packed as varints: its number (minus the previous one), messages, bytes, the change of missing (signed),
-// and how many buckets of the histogram follow. For each bucket there are its number (minus the previous one) and its
-// count.
+// receiverSeries counts one subscriber's deliveries per interval, with a small histogram of their latencies. Each interval
+// is packed as these varints, where a delta is the difference from the previous value:
+//
+//	interval number (delta), messages, bytes, missing messages (signed delta), bucket count
+//	for each non-empty bucket: bucket number (delta), sample count
 type receiverSeries struct {
 	packedIntervals
 	messages      uint64
 	bytes         uint64
-	missing       int64 // how many messages were missing at the last delivery
-	missingBefore int64 // missing in the interval that was packed last
-	bins          [binCount]uint32
-	low, high     int // the lowest and highest bucket in use
+	missing       int64            // messages missing as of the latest delivery
+	missingBefore int64            // value of missing in the last packed interval
+	bins          [binCount]uint32 // latency histogram, indexed by binOf
+	low, high     int              // the lowest and highest bucket in use
 }
 
 func newReceiverSeries() *receiverSeries {
@@ -66,7 +67,8 @@ func newReceiverSeries() *receiverSeries {
 	}
 }
 
-// record counts one delivery of so many bytes. missing is how many messages are missing at that time.
+// record counts one delivery with the given latency and size. missing is the subscriber's current number of missing
+// messages.
 func (s *receiverSeries) record(now, latency, missing int64, bytes uint64) {
 	if now >= s.end {
 		s.flush()
@@ -91,13 +93,13 @@ func (s *receiverSeries) flush() {
 	s.packed = binary.AppendUvarint(s.packed, s.bytes)
 	s.packed = binary.AppendVarint(s.packed, s.missing-s.missingBefore)
 	s.missingBefore = s.missing
-	used := 0 // buckets that are not empty
+	usedBins := 0 // non-empty buckets
 	for _, c := range s.bins[s.low : s.high+1] {
 		if c != 0 {
-			used++
+			usedBins++
 		}
 	}
-	s.packed = binary.AppendUvarint(s.packed, uint64(used))
+	s.packed = binary.AppendUvarint(s.packed, uint64(usedBins))
 	prev := 0
 	for bin := s.low; bin <= s.high; bin++ {
 		if s.bins[bin] == 0 {
@@ -112,16 +114,18 @@ func (s *receiverSeries) flush() {
 	s.low, s.high = binCount, -1
 }
 
-// senderSeries counts one publisher's messages and bytes per interval and stream. An interval is packed as uvarints:
-// its number (minus the previous one), and how many streams follow. For each stream there are its number (minus the
-// previous one), messages and bytes.
+// senderSeries counts one publisher's messages and bytes per interval and stream. Each interval is packed as these
+// uvarints:
+//
+//	interval number (delta), stream count
+//	for each stream with messages: stream number (delta), messages, bytes
 type senderSeries struct {
 	packedIntervals
 	byStream []volume
 	touched  []uint16 // streams with messages in the current interval
 }
 
-// volume is what was published to one stream in one interval.
+// volume is the amount published to one stream in one interval.
 type volume struct{ messages, bytes uint64 }
 
 func newSenderSeries(streams int) *senderSeries {
@@ -169,7 +173,7 @@ type receiverInterval struct {
 	number   int64
 	messages uint64
 	bytes    uint64
-	missing  int64 // how many messages were missing at the interval's last delivery
+	missing  int64 // messages missing as of the interval's last delivery
 	bins     []filledBin
 }
 
@@ -184,23 +188,23 @@ type streamCount struct {
 	volume
 }
 
-// maxPacked bounds the messages and the bytes of a packed interval. The sum over 65,536 publishers then still fits into
-// an int64.
+// maxPacked is the largest message or byte count accepted in a packed interval. It ensures that the sum over 65,536
+// publishers fits into an int64.
 const maxPacked = math.MaxInt64 >> 16
 
-// errSeries means that packed intervals are malformed.
+// errSeries is returned for malformed packed intervals.
 var errSeries = errors.New("malformed interval series")
 
-// varints reads packed numbers. After a malformed one, bad is true, and all further ones are 0.
+// varints decodes a sequence of varints. Errors are sticky: after a malformed varint, every further read returns 0.
 type varints struct {
-	b   []byte
-	bad bool
+	b         []byte // unread input
+	malformed bool
 }
 
 func (v *varints) next() uint64 {
 	x, n := binary.Uvarint(v.b)
 	if n <= 0 {
-		v.bad, v.b = true, nil
+		v.malformed, v.b = true, nil
 		return 0
 	}
 	v.b = v.b[n:]
@@ -210,54 +214,56 @@ func (v *varints) next() uint64 {
 func (v *varints) nextSigned() int64 {
 	x, n := binary.Varint(v.b)
 	if n <= 0 {
-		v.bad, v.b = true, nil
+		v.malformed, v.b = true, nil
 		return 0
 	}
 	v.b = v.b[n:]
 	return x
 }
 
-// nextNumber reads the number of an interval, which is packed as the difference from the previous one.
+// nextNumber reads a delta and returns the interval number that it encodes.
 func (v *varints) nextNumber(previous int64) int64 {
-	diff := v.next()
-	const highest = math.MaxInt64/intervalNs - 1 // the end of this interval still fits into an int64
-	if diff > uint64(highest) || previous > highest-int64(diff) {
-		v.bad = true
+	delta := v.next()
+	const maxNumber = math.MaxInt64/intervalNs - 1 // the last interval whose end time fits into an int64
+	if delta > uint64(maxNumber) || previous > maxNumber-int64(delta) {
+		v.malformed = true
 		return previous
 	}
-	return previous + int64(diff)
+	return previous + int64(delta)
 }
 
+// parseReceiverSeries unpacks the intervals written by receiverSeries.flush.
 func parseReceiverSeries(packed []byte) ([]receiverInterval, error) {
 	v := varints{b: packed}
 	var intervals []receiverInterval
 	var number, missing int64
 	for len(v.b) > 0 {
 		number = v.nextNumber(number)
-		i := receiverInterval{number: number, messages: v.next(), bytes: v.next()}
+		interval := receiverInterval{number: number, messages: v.next(), bytes: v.next()}
 		missing += v.nextSigned()
-		i.missing = missing
-		used := v.next()
-		if used > binCount || len(intervals) >= maxIntervals {
+		interval.missing = missing
+		usedBins := v.next()
+		if usedBins > binCount || len(intervals) >= maxIntervals {
 			return nil, errSeries
 		}
 		bin := uint64(0)
-		for range used {
+		for range usedBins {
 			bin += v.next()
 			count := v.next()
-			if v.bad || bin >= binCount || count > math.MaxUint32 {
+			if v.malformed || bin >= binCount || count > math.MaxUint32 {
 				return nil, errSeries
 			}
-			i.bins = append(i.bins, filledBin{bin: int(bin), count: count})
+			interval.bins = append(interval.bins, filledBin{bin: int(bin), count: count})
 		}
-		if v.bad || i.messages > maxPacked || i.bytes > maxPacked {
+		if v.malformed || interval.messages > maxPacked || interval.bytes > maxPacked {
 			return nil, errSeries
 		}
-		intervals = append(intervals, i)
+		intervals = append(intervals, interval)
 	}
 	return intervals, nil
 }
 
+// parseSenderSeries unpacks the intervals written by senderSeries.flush.
 func parseSenderSeries(packed []byte) ([]senderInterval, error) {
 	v := varints{b: packed}
 	var intervals []senderInterval
@@ -268,20 +274,20 @@ func parseSenderSeries(packed []byte) ([]senderInterval, error) {
 		if streams > math.MaxUint16+1 || len(intervals) >= maxIntervals {
 			return nil, errSeries
 		}
-		i := senderInterval{number: number}
+		interval := senderInterval{number: number}
 		stream := uint64(0)
 		for range streams {
 			stream += v.next()
-			n := volume{v.next(), v.next()}
-			if v.bad || stream > math.MaxUint16 || n.messages > maxPacked || n.bytes > maxPacked {
+			n := volume{messages: v.next(), bytes: v.next()}
+			if v.malformed || stream > math.MaxUint16 || n.messages > maxPacked || n.bytes > maxPacked {
 				return nil, errSeries
 			}
-			i.byStream = append(i.byStream, streamCount{stream: uint16(stream), volume: n})
+			interval.byStream = append(interval.byStream, streamCount{stream: uint16(stream), volume: n})
 		}
-		if v.bad {
+		if v.malformed {
 			return nil, errSeries
 		}
-		intervals = append(intervals, i)
+		intervals = append(intervals, interval)
 	}
 	return intervals, nil
 }

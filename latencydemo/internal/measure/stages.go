@@ -9,16 +9,17 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Stage is the part of a message's path between two points, such as from when the broker has read the message until it
-// begins to write it. The stages of a run follow each other without a gap.
+// Stage is one segment of a message's path from publisher to subscriber, such as the wait in the broker's queue. The stages
+// of a run are contiguous, so their durations add up to the end-to-end latency and show where the time was spent.
 type Stage struct {
 	Name     string
 	From, To Point
 }
 
-// Stages returns the stages of a run, from when a message was due until the application has received it. Only in an open
-// loop can a message be sent later than it was due, so only there is a stage between the two. Inside an external broker no
-// points are known: network and broker are one stage.
+// Stages returns the stages from a message's scheduled send time to its receipt by the application.
+//
+// In an open loop, publishers follow a fixed schedule and can fall behind it, which adds the stage "publish delay". If
+// ownBroker is false, the broker is not instrumented, so the network and the broker form a single stage.
 func Stages(openLoop, ownBroker bool) []Stage {
 	var stages []Stage
 	if openLoop {
@@ -45,19 +46,19 @@ type StageSummary struct {
 	Stages     []runrecord.Stage
 	Messages   int // traced messages that reached at least one subscriber
 	Deliveries int // journeys: a message for three subscribers counts three times
-	Whole      int // deliveries for which every stage is known
-	// MeanEndToEndNs and MeanSumNs cover the Whole deliveries. They are the mean of EndToEnd and the mean sum of the
-	// stages, which should be the same.
+	Whole      int // deliveries for which the duration of every stage is known
+	// MeanEndToEndNs is the mean latency of the Whole deliveries, and MeanSumNs is the mean sum of their stage durations.
+	// The two values should agree.
 	MeanEndToEndNs, MeanSumNs float64
-	P50Ns                     *int64 // median of EndToEnd over all Deliveries
+	P50Ns                     *int64 // median latency of all traced deliveries; nil if there are too few
 
-	medianLow, medianHigh int64 // between these lies the median of all messages, judging by the traced ones
+	medianLow, medianHigh int64 // 99 % confidence interval for the median latency of all messages
 }
 
-// SummariseStages summarises journeys. They must be sorted by message, as JoinTraces returns them.
+// SummariseStages computes the statistics of each stage. The journeys must be sorted by message, as returned by JoinTraces.
 func SummariseStages(stages []Stage, journeys []Journey) StageSummary {
 	summary := StageSummary{Deliveries: len(journeys)}
-	times := make([][]int64, len(stages)) // of each stage, one for each journey that has it
+	durations := make([][]int64, len(stages)) // durations[s] holds the known durations of stages[s]
 	endToEnd := make([]int64, 0, len(journeys))
 	for i := range journeys {
 		j := &journeys[i]
@@ -72,7 +73,7 @@ func SummariseStages(stages []Stage, journeys []Journey) StageSummary {
 				whole = false
 				continue
 			}
-			times[s] = append(times[s], ns)
+			durations[s] = append(durations[s], ns)
 			sum += ns
 		}
 		if whole {
@@ -81,12 +82,12 @@ func SummariseStages(stages []Stage, journeys []Journey) StageSummary {
 			summary.MeanSumNs += float64(sum)
 		}
 	}
-	if summary.Whole > 0 { // until here, the two means are sums
+	if summary.Whole > 0 { // turn the sums into means
 		summary.MeanEndToEndNs /= float64(summary.Whole)
 		summary.MeanSumNs /= float64(summary.Whole)
 	}
 	for s, stage := range stages {
-		summary.Stages = append(summary.Stages, stageTimes(stage.Name, times[s]))
+		summary.Stages = append(summary.Stages, stageTimes(stage.Name, durations[s]))
 	}
 	slices.Sort(endToEnd)
 	summary.P50Ns = perMilleOf(endToEnd, 500)
@@ -94,27 +95,27 @@ func SummariseStages(stages []Stage, journeys []Journey) StageSummary {
 	return summary
 }
 
-// stageTimes summarises the times of one stage, and sorts them.
-func stageTimes(name string, times []int64) runrecord.Stage {
-	if len(times) == 0 {
+// stageTimes returns the statistics of one stage. It sorts durations in place.
+func stageTimes(name string, durations []int64) runrecord.Stage {
+	if len(durations) == 0 {
 		return runrecord.Stage{Name: name}
 	}
-	slices.Sort(times)
+	slices.Sort(durations)
 	sum := 0.0
-	for _, ns := range times {
+	for _, ns := range durations {
 		sum += float64(ns)
 	}
-	mean := sum / float64(len(times))
+	mean := sum / float64(len(durations))
 	return runrecord.Stage{
 		Name:   name,
-		N:      int64(len(times)),
+		N:      int64(len(durations)),
 		MeanNs: new(int64(math.Round(mean))),
-		P50Ns:  perMilleOf(times, 500),
-		P99Ns:  perMilleOf(times, 990),
+		P50Ns:  perMilleOf(durations, 500),
+		P99Ns:  perMilleOf(durations, 990),
 	}
 }
 
-// perMilleOf returns the value at p/1000 by the nearest rank, or nil if too few values lie beyond it.
+// perMilleOf returns the p/1000 quantile by the nearest-rank method, or nil if too few values lie beyond the quantile.
 func perMilleOf(sorted []int64, p int64) *int64 {
 	rank, ok := percentileRank(int64(len(sorted)), p)
 	if !ok {
@@ -123,24 +124,25 @@ func perMilleOf(sorted []int64, p int64) *int64 {
 	return new(sorted[rank-1])
 }
 
-// medianRange returns the 99 % confidence interval of the median of all messages. sorted has the latencies of the traced
-// deliveries. The number of messages decides the width, because deliveries of one message are not independent samples.
+// medianRange estimates a 99 % confidence interval for the median latency of all messages from the sorted latencies of the
+// traced deliveries. The sample size is the number of messages, because deliveries of the same message are not independent.
 func medianRange(sorted []int64, messages int) (low, high int64) {
 	if messages == 0 {
 		return 0, math.MaxInt64
 	}
-	// The true median lies near the middle of sorted. How far from it is nearly normally distributed: as a share of
-	// sorted, the standard deviation is 0.5/sqrt(messages). 99 % lie within 2.576 standard deviations.
-	distance := 2.576 / 2 / math.Sqrt(float64(messages))
-	if distance >= 0.5 {
+	// The position of the true median within the sample, as a fraction from 0 to 1, is approximately normal with mean 0.5
+	// and standard deviation 0.5/sqrt(messages).
+	const z99 = 2.576 // 99 % of a normal distribution lie within this many standard deviations
+	halfWidth := z99 / 2 / math.Sqrt(float64(messages))
+	if halfWidth >= 0.5 {
 		return 0, math.MaxInt64 // too few messages to rule out any median
 	}
 	n := float64(len(sorted))
-	return sorted[int((0.5-distance)*n)], sorted[int((0.5+distance)*n)]
+	return sorted[int((0.5-halfWidth)*n)], sorted[int((0.5+halfWidth)*n)]
 }
 
-// Missing returns the names of stages that no journey has, although there are journeys. Then the trace of one process is
-// missing.
+// Missing returns the names of the stages that were not measured for any delivery, which indicates that the trace of a
+// process is missing. It returns nil if there are no deliveries.
 func (s *StageSummary) Missing() []string {
 	var names []string
 	for _, stage := range s.Stages {
@@ -151,28 +153,32 @@ func (s *StageSummary) Missing() []string {
 	return names
 }
 
-// stageTolerance is how far two means or two medians may lie apart, as a share.
+// stageTolerance is the largest relative difference between two means or two medians that Doubts accepts.
 const stageTolerance = 0.05
 
-// Doubts returns warnings. One is that the stages do not add up to the latency. The other is that the traced messages are
-// not typical: their median latency differs from that in all, which has the latencies of all deliveries.
-func (s *StageSummary) Doubts(all *Histogram) []string {
-	var out []string
-	if s.Whole > 0 && math.Abs(s.MeanSumNs-s.MeanEndToEndNs) > stageTolerance*s.MeanEndToEndNs {
-		out = append(out, fmt.Sprintf("stages: %d traced deliveries took %v on average, but their stages add up to %v: "+
-			"do not rely on the stages",
+// Doubts returns warnings if the stage statistics look unreliable. It checks that the stages add up to the end-to-end
+// latency, and that the median of the traced deliveries matches the median of allDeliveries, the latencies of the whole
+// run.
+func (s *StageSummary) Doubts(allDeliveries *Histogram) []string {
+	var warnings []string
+	sumDiffers := math.Abs(s.MeanSumNs-s.MeanEndToEndNs) > stageTolerance*s.MeanEndToEndNs
+	if s.Whole > 0 && sumDiffers {
+		warnings = append(warnings, fmt.Sprintf(
+			"stages: %d traced deliveries took %v on average, but their stages add up to %v: "+
+				"do not rely on the stages",
 			s.Whole, time.Duration(s.MeanEndToEndNs), time.Duration(s.MeanSumNs)))
 	}
-	median := all.perMille(500)
+	median := allDeliveries.perMille(500)
 	if s.P50Ns == nil || median == nil { // too few deliveries for a median
-		return out
+		return warnings
 	}
-	differs := math.Abs(float64(*s.P50Ns-*median)) > stageTolerance*float64(*median)
-	byChance := s.medianLow <= *median && *median <= s.medianHigh // as so few messages were traced
-	if differs && !byChance {
-		out = append(out, fmt.Sprintf("stages: the median latency of %d traced deliveries is %v, but %v for all deliveries: "+
-			"the stages may not be typical",
+	medianDiffers := math.Abs(float64(*s.P50Ns-*median)) > stageTolerance*float64(*median)
+	withinSamplingError := s.medianLow <= *median && *median <= s.medianHigh
+	if medianDiffers && !withinSamplingError {
+		warnings = append(warnings, fmt.Sprintf(
+			"stages: the median latency of %d traced deliveries is %v, but %v for all deliveries: "+
+				"the stages may not be typical",
 			s.Deliveries, time.Duration(*s.P50Ns), time.Duration(*median)))
 	}
-	return out
+	return warnings
 }

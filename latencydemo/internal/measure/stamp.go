@@ -6,15 +6,16 @@ import (
 	"fmt"
 )
 
-// Stamp says which message this is and when it was sent. It fills the first 32 bytes of each payload, big-endian:
+// Stamp identifies a benchmark message and carries its send time, so that a subscriber can measure latency and detect
+// lost, duplicate and reordered messages. It occupies the first 32 bytes of each payload, big-endian:
 //
-//	offset 0  4 bytes  Tag        of the run, to recognise those of other runs
-//	       4  2        Publisher  its index in the run
-//	       6  2        Stream     the logical stream it was published to
-//	       8  1        Phase
+//	offset 0  4 bytes  Tag        identifies the run, to detect messages from other runs
+//	       4  2        Publisher  index of the publisher
+//	       6  2        Stream     logical stream (topic) of the message
+//	       8  1        Phase      warm-up or measurement
 //	       9  7        Seq        counts from 0 per (publisher, stream, phase)
-//	      16  8        Intended   ns on the machine's monotonic clock: when it was due
-//	      24  8        Sent       ns: when it was handed to the client
+//	      16  8        Intended   scheduled send time, in ns on the machine's monotonic clock
+//	      24  8        Sent       time of the hand-over to the client library, on the same clock
 type Stamp struct {
 	Tag       uint32
 	Publisher uint16
@@ -34,7 +35,7 @@ const MaxSeq = 1<<56 - 1
 // Phase is the part of a run that a message belongs to: the warm-up, or the measurement after it.
 type Phase uint8
 
-// The phases. They begin at 1, so that zeros are no valid stamp.
+// Phases start at 1, so that an all-zero payload is not a valid stamp.
 const (
 	PhaseWarmup  Phase = 1
 	PhaseMeasure Phase = 2
@@ -53,7 +54,7 @@ func (p Phase) String() string {
 
 // Put writes s into the first StampLen bytes of dst. It panics if dst is shorter.
 func (s Stamp) Put(dst []byte) {
-	_ = dst[StampLen-1]
+	_ = dst[StampLen-1] // early bounds check
 	binary.BigEndian.PutUint32(dst, s.Tag)
 	binary.BigEndian.PutUint16(dst[4:], s.Publisher)
 	binary.BigEndian.PutUint16(dst[6:], s.Stream)
@@ -62,14 +63,14 @@ func (s Stamp) Put(dst []byte) {
 	binary.BigEndian.PutUint64(dst[24:], uint64(s.Sent))
 }
 
-// Errors of ParseStamp.
+// Errors returned by ParseStamp.
 var (
 	ErrStampShort = errors.New("payload too short for a stamp")
 	ErrStampPhase = errors.New("stamp of an unknown phase")
 )
 
-// ParseStamp reads the stamp at the start of src. With ErrStampPhase it still returns all fields, so that the caller can
-// recognise another run. It does not allocate.
+// ParseStamp decodes the stamp at the start of src without allocating. If the error is ErrStampPhase, all fields are still
+// set, so that the caller can recognise a message from another run by its Tag.
 func ParseStamp(src []byte) (Stamp, error) {
 	if len(src) < StampLen {
 		return Stamp{}, ErrStampShort
@@ -79,7 +80,7 @@ func ParseStamp(src []byte) (Stamp, error) {
 		Publisher: binary.BigEndian.Uint16(src[4:]),
 		Stream:    binary.BigEndian.Uint16(src[6:]),
 		Phase:     Phase(src[8]),
-		Seq:       binary.BigEndian.Uint64(src[8:]) & MaxSeq, // without the byte of the phase
+		Seq:       binary.BigEndian.Uint64(src[8:]) & MaxSeq, // masks out the phase byte
 		Intended:  int64(binary.BigEndian.Uint64(src[16:])),
 		Sent:      int64(binary.BigEndian.Uint64(src[24:])),
 	}

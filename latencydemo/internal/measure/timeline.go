@@ -7,8 +7,9 @@ import (
 	"slices"
 )
 
-// timeline adds up what all senders and receivers of a trial counted. Its slices have one element for each interval,
-// from the first to the last one in which anything happened.
+// timeline is the traffic of a benchmark run over time, summed over all publishers and subscribers. Merge derives the time
+// series, the backlog and the steady-state rate from it. Each slice has one element per 100 ms interval, from the first to
+// the last interval with any traffic.
 type timeline struct {
 	first      int64  // number of the first interval: interval k begins at k x intervalNs on the machine's monotonic clock
 	payloadLen int    // mean length of a message
@@ -19,18 +20,19 @@ type timeline struct {
 	delivered      []uint64 // messages, all subscribers
 	deliveredBytes []uint64 // all subscribers
 	latencies      []latencyBins
-	backlog        []int64 // bytes that subscribers still lack at the interval's end; see setBacklog
+	backlog        []int64 // bytes published but not yet received at the end of the interval; see setBacklog
 }
 
-// maxSpan bounds the number of intervals in a run: 28 hours at 100 ms.
+// maxSpan is the maximum number of intervals in a timeline, about 28 hours.
 const maxSpan = 1_000_000
 
-// ErrMismatch means that results belong to different trials.
+// ErrMismatch is returned for results that cannot come from the same run.
 var ErrMismatch = errors.New("results of different trials")
 
+// newTimeline decodes the time series of all senders and receivers and adds them up.
 func newTimeline(senders []SenderResult, receivers []ReceiverResult, w Window) (timeline, error) {
 	t := timeline{window: w}
-	first, last := int64(math.MaxInt64), int64(-1) // numbers of intervals
+	first, last := int64(math.MaxInt64), int64(-1) // lowest and highest interval number seen
 	sent := make([][]senderInterval, len(senders))
 	for i, s := range senders {
 		err := t.setPayloadLen(s.PayloadLen)
@@ -58,7 +60,7 @@ func newTimeline(senders []SenderResult, receivers []ReceiverResult, w Window) (
 		}
 	}
 	if last < 0 {
-		return t, nil // nothing happened
+		return t, nil // no traffic
 	}
 	if last-first >= maxSpan {
 		return t, fmt.Errorf("series of %d intervals: %w", last-first+1, ErrMismatch)
@@ -77,7 +79,7 @@ func newTimeline(senders []SenderResult, receivers []ReceiverResult, w Window) (
 	return t, nil
 }
 
-// setPayloadLen takes the length of payloads from the first result. All other results must have the same length.
+// setPayloadLen records the payload length of a result. It returns an error if an earlier result had a different length.
 func (t *timeline) setPayloadLen(n int) error {
 	if n < StampLen {
 		return fmt.Errorf("payload of %d bytes: %w", n, errSeries)
@@ -89,30 +91,32 @@ func (t *timeline) setPayloadLen(n int) error {
 	return nil
 }
 
-// addSent adds what was published. It returns how many bytes each stream had got by the end of each interval.
-func (t *timeline) addSent(sent [][]senderInterval) (soFar map[uint16][]int64) {
-	soFar = map[uint16][]int64{}
+// addSent adds the publishers' intervals to t. It returns, for each stream, the cumulative bytes published by the end of
+// each interval.
+func (t *timeline) addSent(sent [][]senderInterval) (cumulative map[uint16][]int64) {
+	cumulative = map[uint16][]int64{}
 	for _, intervals := range sent {
 		for _, interval := range intervals {
 			i := interval.number - t.first
 			for _, s := range interval.byStream {
 				t.published[i] += s.messages
 				t.publishedBytes[i] += s.bytes
-				if soFar[s.stream] == nil {
-					soFar[s.stream] = make([]int64, len(t.published))
+				if cumulative[s.stream] == nil {
+					cumulative[s.stream] = make([]int64, len(t.published))
 				}
-				soFar[s.stream][i] += int64(s.bytes)
+				cumulative[s.stream][i] += int64(s.bytes)
 			}
 		}
 	}
-	for _, bytes := range soFar {
+	for _, bytes := range cumulative {
 		for i := 1; i < len(bytes); i++ {
 			bytes[i] += bytes[i-1]
 		}
 	}
-	return soFar
+	return cumulative
 }
 
+// addReceived adds the subscribers' intervals to t.
 func (t *timeline) addReceived(received [][]receiverInterval) {
 	for _, intervals := range received {
 		for _, interval := range intervals {
@@ -127,33 +131,33 @@ func (t *timeline) addReceived(received [][]receiverInterval) {
 	}
 }
 
-// setBacklog computes how far the slowest subscriber of each stream is behind, and adds up the streams. publishedSoFar is
-// the result of addSent, and received has the intervals of each receiver.
+// setBacklog computes t.backlog: the number of bytes by which the slowest subscriber of a stream lags behind the
+// publishers, summed over all streams. publishedSoFar is the result of addSent, and received[k] holds the intervals of
+// receivers[k].
 func (t *timeline) setBacklog(publishedSoFar map[uint16][]int64, received [][]receiverInterval, receivers []ReceiverResult) {
-	slowest := map[uint16][]int64{} // by stream: how many bytes its slowest subscriber is behind
+	maxLag := map[uint16][]int64{} // in bytes, by stream and then by interval
 	for k, intervals := range received {
 		stream := receivers[k].Stream
 		published := publishedSoFar[stream]
 		if published == nil {
 			continue
 		}
-		if slowest[stream] == nil {
-			slowest[stream] = make([]int64, len(published))
+		if maxLag[stream] == nil {
+			maxLag[stream] = make([]int64, len(published))
 		}
 		for i, settled := range t.settledBytes(intervals) {
-			slowest[stream][i] = max(slowest[stream][i], published[i]-settled)
+			maxLag[stream][i] = max(maxLag[stream][i], published[i]-settled)
 		}
 	}
-	for _, behind := range slowest {
-		for i, bytes := range behind {
+	for _, lag := range maxLag {
+		for i, bytes := range lag {
 			t.backlog[i] += bytes
 		}
 	}
 }
 
-// settledBytes returns how many bytes one subscriber no longer waits for at the end of each interval: those delivered, and
-// those lost. A lost message counts with the mean length. A missing message that arrives later is not lost, but part of
-// the backlog. So the number of messages lost at a time is the smallest number that is missing then or later.
+// settledBytes returns, for the end of each interval, the cumulative bytes that one subscriber is no longer waiting for
+// because they were delivered or lost. Lost messages are assumed to have the mean length.
 func (t *timeline) settledBytes(intervals []receiverInterval) []int64 {
 	settled := make([]int64, len(t.backlog))
 	missing := make([]int64, len(t.backlog)) // messages
@@ -166,6 +170,8 @@ func (t *timeline) settledBytes(intervals []receiverInterval) []int64 {
 		}
 		settled[i], missing[i] = delivered, missingNow
 	}
+	// A missing message that arrives later was backlog, not loss. The number of messages lost by interval i is therefore
+	// the minimum of missing[i:].
 	lost := int64(math.MaxInt64)
 	for i, missingThen := range slices.Backward(missing) {
 		lost = min(lost, missingThen)
@@ -177,8 +183,8 @@ func (t *timeline) settledBytes(intervals []receiverInterval) []int64 {
 func (t *timeline) intervalStart(i int) int64 { return (t.first + int64(i)) * intervalNs }
 func (t *timeline) intervalEnd(i int) int64   { return t.intervalStart(i + 1) }
 
-// deliveredBetween returns the bytes delivered in (from, to], within the window. It assumes that the bytes of an interval
-// arrived evenly over its time.
+// deliveredBetween returns the number of bytes delivered in the period (from, to], clipped to t.window. It assumes that
+// deliveries are spread evenly within each interval.
 func (t *timeline) deliveredBetween(from, to int64) float64 {
 	sum := 0.0
 	for i, bytes := range t.deliveredBytes {
@@ -187,23 +193,24 @@ func (t *timeline) deliveredBetween(from, to int64) float64 {
 		end := min(t.intervalEnd(i), t.window.LastDeliveryAt)
 		share := 0.0
 		if start < end {
-			share = float64(max(0, min(end, to)-max(start, from))) / float64(end-start)
+			overlap := max(0, min(end, to)-max(start, from))
+			share = float64(overlap) / float64(end-start)
 		} else if at := min(start, t.window.LastDeliveryAt); at > from && at <= to {
-			share = 1 // all of it arrived at one moment
+			share = 1 // the clipped interval is a single instant within the period
 		}
 		sum += share * float64(bytes)
 	}
 	return sum
 }
 
-// minSteadyIntervals is how many whole intervals a steady rate needs.
+// minSteadyIntervals is the minimum length of a steady period.
 const minSteadyIntervals = 3
 
-// steady returns from when to when the flow was steady. The steady time begins when the backlog stops growing, and ends
-// when the publishers stop. It consists of whole intervals. ok is false if they are too few. runBytes is how much was
-// published in all.
+// steady returns the steady-state period of the run, which begins when the backlog stops growing and ends when the
+// publishers stop. The period consists of whole intervals, and ok is false if it has fewer than minSteadyIntervals.
+// runBytes is the total number of bytes published.
 func (t *timeline) steady(runBytes int64) (from, to int64, ok bool) {
-	last := -1 // the last whole interval of publishing
+	last := -1 // the last interval that ended while the publishers were still active
 	for i := range t.published {
 		if t.intervalEnd(i) <= t.window.LastPublishAt {
 			last = i
@@ -212,8 +219,10 @@ func (t *timeline) steady(runBytes int64) (from, to int64, ok bool) {
 	if last < 0 || t.window.LastDeliveryAt == 0 {
 		return 0, 0, false
 	}
+	// Find the earliest interval after which the backlog grows by no more than noise,
+	// taken as 10 % of the peak backlog or 1 % of the run's volume, whichever is larger.
 	peak := slices.Max(t.backlog[:last+1])
-	noise := max(peak/10, runBytes/100) // growth that does not count
+	noise := max(peak/10, runBytes/100)
 	first := last
 	var peakAfter int64 // the largest backlog after interval i
 	for i := last; i >= 0; i-- {

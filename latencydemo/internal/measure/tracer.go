@@ -9,14 +9,15 @@ import (
 	"sync/atomic"
 )
 
-// Point is a moment on the path of a traced message. The points are in the order of the path.
+// Point is a place on a message's path from publisher to subscriber at which a Tracer records the time. Tracing a sample of
+// the messages in this way shows where their latency is spent.
 type Point uint8
 
-// The points. Those up to PointFanout belong to the message, the others to one delivery of it. The first two times are in
-// the message itself, in the Stamp at its beginning.
+// The points, in path order. A message passes the points up to PointFanout once, and the later points once per
+// subscription. The times of PointIntended and PointSent are taken from the message's Stamp.
 const (
-	PointIntended      Point = iota // the message was due
-	PointSent                       // the client got the message
+	PointIntended      Point = iota // the message was scheduled to be sent
+	PointSent                       // the message was handed to the client library
 	PointClientWrite                // the client begins to write the message to QUIC
 	PointClientWritten              // the client's write has returned
 	PointBrokerRead                 // the broker has read the whole frame
@@ -26,32 +27,33 @@ const (
 	PointArrived                    // the subscriber's client has read the whole frame
 	PointReceived                   // the application has the message
 
-	// pointDue is when the message was due, as the subscriber read in its Stamp. A Journey has it as Due.
+	// pointDue is a pseudo-point for the scheduled send time as read by the subscriber. It becomes Journey.Due.
 	pointDue
 
 	numPoints = int(PointReceived) + 1 // without pointDue
 )
 
-// TracerConfig says which messages a Tracer follows.
+// TracerConfig selects the messages that a Tracer samples.
 type TracerConfig struct {
-	Tag uint32 // of the run, as in the Stamp of its messages
-	// A message is traced if its sequence number is a multiple of Every. It must be the same in every process of a run.
+	Tag uint32 // identifies the run; see Stamp.Tag
+	// Every is the sampling interval: a message is traced if its sequence number is a multiple of Every. All processes of a
+	// run must use the same value.
 	Every uint64
-	// Events bounds the number of events that are kept. When they no longer fit, the Tracer forgets every second
-	// traced message, as often as necessary. So the rest still covers the whole run.
+	// Events is the capacity of the event buffer. Whenever the buffer is full, the Tracer halves the sample by discarding
+	// every second traced message, so that the remaining sample still covers the whole run.
 	Events int
 }
 
-// Tracer records when traced messages were at which point. Several goroutines may use it. A message that is not
-// traced costs neither a lock nor an allocation.
+// Tracer records when sampled messages pass each Point. It is safe for concurrent use. A message outside the sample costs
+// neither a lock nor an allocation.
 type Tracer struct {
 	tag      uint32
 	every    divisor
-	halvings atomic.Uint32 // how often every second traced message was forgotten
+	halvings atomic.Uint32 // number of times the sample has been halved
 
 	mu     sync.Mutex
 	events []traceEvent // its capacity is TracerConfig.Events and never grows
-	lost   uint64       // events that found no room
+	lost   uint64       // events dropped because the buffer was full
 }
 
 type traceEvent struct {
@@ -69,12 +71,13 @@ func NewTracer(cfg TracerConfig) (*Tracer, error) {
 	return &Tracer{tag: cfg.Tag, every: newDivisor(cfg.Every), events: make([]traceEvent, 0, cfg.Events)}, nil
 }
 
-// Sample reports whether a message is traced, and returns its id. Messages of the warm-up or of another run are not.
+// Sample reports whether the message is traced and, if so, returns its id. Warm-up messages and messages from other runs
+// are never traced.
 func (t *Tracer) Sample(payload []byte) (id uint64, ok bool) {
 	if len(payload) < StampLen {
 		return 0, false
 	}
-	// Most messages fail this test, so read only the sequence number for it.
+	// Most messages are outside the sample, so check the sequence number before parsing the whole stamp.
 	seq := binary.BigEndian.Uint64(payload[8:]) & MaxSeq
 	if !t.every.divides(seq) {
 		return 0, false
@@ -86,10 +89,13 @@ func (t *Tracer) Sample(payload []byte) (id uint64, ok bool) {
 	return t.id(s)
 }
 
-// id returns the id of a message whose sequence number is a multiple of Every: 16 bits for the publisher, 16 for the
-// stream, and 32 for the index of the message among the traced ones. ok is false if the message is not traced after all.
+// id returns the trace id of a message whose sequence number is a multiple of Every. The id is laid out as
+//
+//	publisher (16 bits) | stream (16 bits) | index = Seq / Every (32 bits)
+//
+// ok is false if the index overflows, or if halving has removed the message from the sample.
 func (t *Tracer) id(s Stamp) (id uint64, ok bool) {
-	index := s.Seq / t.every.by
+	index := s.Seq / t.every.value
 	if index > math.MaxUint32 {
 		return 0, false
 	}
@@ -100,17 +106,17 @@ func (t *Tracer) id(s Stamp) (id uint64, ok bool) {
 	return id, true
 }
 
-// splitID undoes id. The sequence number is index times the Tracer's Every.
+// splitID splits a trace id into the parts described at Tracer.id.
 func splitID(id uint64) (publisher, stream uint16, index uint64) {
 	return uint16(id >> 48), uint16(id >> 32), id & math.MaxUint32
 }
 
-// kept reports whether a message is still traced after so many halvings. Each of them forgets every second index that is
-// left. So a kept index has that many zero bits at its end, and an id ends with the index.
+// kept reports whether a message is still in the sample after the given number of halvings. After n halvings, only indexes
+// that are multiples of 2^n remain, so the lowest n bits of the id must be zero.
 func kept(id uint64, halvings uint32) bool { return id&(1<<halvings-1) == 0 }
 
-// SampleSent does what Sample does, for a message that the client has just got. If the message is traced, it also records
-// the two times in its Stamp.
+// SampleSent is like Sample, but also records PointIntended and PointSent from the stamp of a traced message. Call it when
+// the message is handed to the client.
 func (t *Tracer) SampleSent(payload []byte) (id uint64, ok bool) {
 	if id, ok = t.Sample(payload); ok {
 		s, _ := ParseStamp(payload) // Sample has checked the stamp
@@ -131,17 +137,21 @@ func (t *Tracer) recordDelivery(s Stamp, sub uint64, now int64) {
 	}
 }
 
-// Event records that a traced message was at point p, at a time of the machine's monotonic clock. sub is the
-// subscription; it is 0 up to PointFanout.
+// maxHalvings is the width of the index in a trace id. After this many halvings only index 0 remains, the first message of
+// each publisher and stream.
+const maxHalvings = 32
+
+// Event records that the traced message id passed p at the given time on the machine's monotonic clock. sub is the
+// subscription id, or 0 for points up to PointFanout.
 func (t *Tracer) Event(id uint64, p Point, sub uint64, at int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	// After 32 halvings, only index 0 is left: the first message of each publisher and stream.
-	for len(t.events) == cap(t.events) && t.halvings.Load() < 32 {
+	// Make room by halving the sample. One halving may not free any events.
+	for len(t.events) == cap(t.events) && t.halvings.Load() < maxHalvings {
 		t.forgetHalf()
 	}
 	switch {
-	case !kept(id, t.halvings.Load()): // forgotten since Sample
+	case !kept(id, t.halvings.Load()): // ignore: the message has left the sample since Sample returned its id
 	case len(t.events) == cap(t.events):
 		t.lost++
 	default:
@@ -149,7 +159,7 @@ func (t *Tracer) Event(id uint64, p Point, sub uint64, at int64) {
 	}
 }
 
-// forgetHalf forgets every second traced message, with all its events.
+// forgetHalf halves the sample and discards the events of the removed messages. The caller must hold t.mu.
 func (t *Tracer) forgetHalf() {
 	halvings := t.halvings.Add(1)
 	n := 0
@@ -164,7 +174,7 @@ func (t *Tracer) forgetHalf() {
 
 // TraceResult is what a Tracer recorded.
 type TraceResult struct {
-	// Halvings is how often the Tracer forgot every second message.
+	// Halvings is the number of times that the Tracer halved its sample.
 	Halvings uint32 `json:"halvings"`
 	// Lost counts events that were dropped because the Tracer's buffer was full and could not be thinned out any more.
 	Lost uint64 `json:"lost"`
@@ -173,16 +183,16 @@ type TraceResult struct {
 	Packed []byte `json:"packed"`
 }
 
-const packedEvent = 8 + 8 + 8 + 1 // bytes
+const packedEventLen = 8 + 8 + 8 + 1 // see TraceResult.Packed
 
-// Result returns what was recorded so far, nil for a nil Tracer.
+// Result returns what was recorded so far, or nil if t is nil.
 func (t *Tracer) Result() *TraceResult {
 	if t == nil {
 		return nil
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	r := &TraceResult{Halvings: t.halvings.Load(), Lost: t.lost, Packed: make([]byte, 0, packedEvent*len(t.events))}
+	r := &TraceResult{Halvings: t.halvings.Load(), Lost: t.lost, Packed: make([]byte, 0, packedEventLen*len(t.events))}
 	for _, e := range t.events {
 		r.Packed = binary.BigEndian.AppendUint64(r.Packed, e.id)
 		r.Packed = binary.BigEndian.AppendUint64(r.Packed, e.subscription)
@@ -192,37 +202,41 @@ func (t *Tracer) Result() *TraceResult {
 	return r
 }
 
-// events unpacks the events.
+// events decodes r.Packed.
 func (r *TraceResult) events() []traceEvent {
-	events := make([]traceEvent, 0, len(r.Packed)/packedEvent)
-	for p := r.Packed; len(p) >= packedEvent; p = p[packedEvent:] {
+	events := make([]traceEvent, 0, len(r.Packed)/packedEventLen)
+	for p := r.Packed; len(p) >= packedEventLen; p = p[packedEventLen:] {
 		events = append(events, traceEvent{
-			id: binary.BigEndian.Uint64(p), subscription: binary.BigEndian.Uint64(p[8:]),
-			at: int64(binary.BigEndian.Uint64(p[16:])), point: Point(p[24]),
+			id:           binary.BigEndian.Uint64(p),
+			subscription: binary.BigEndian.Uint64(p[8:]),
+			at:           int64(binary.BigEndian.Uint64(p[16:])),
+			point:        Point(p[24]),
 		})
 	}
 	return events
 }
 
-// divisor finds multiples of a number with one multiplication. Every received message is tested, and a division would
-// cost ten times as much (Granlund and Montgomery 1994, section 9).
+// divisor tests for divisibility by a fixed number with a single multiplication (Granlund and Montgomery 1994, section 9).
+// Every received message is tested, and a division would cost ten times as much.
 type divisor struct {
-	by      uint64
-	inverse uint64 // inverse of the odd part of by, modulo 2^64
-	twos    int    // how often 2 divides by
-	most    uint64 // the largest quotient
+	value         uint64
+	inverse       uint64 // multiplicative inverse of the odd part of value, modulo 2^64
+	trailingZeros int    // trailing zero bits of value
+	maxQuotient   uint64 // math.MaxUint64 / value
 }
 
-func newDivisor(by uint64) divisor {
-	twos := bits.TrailingZeros64(by)
-	odd := by >> twos
-	inverse := odd // right in its lowest 3 bits; each step doubles the number of right bits
+func newDivisor(value uint64) divisor {
+	trailingZeros := bits.TrailingZeros64(value)
+	odd := value >> trailingZeros
+	inverse := odd // Newton's method: 3 bits are correct at first, and each step doubles the count
 	for range 5 {
 		inverse *= 2 - odd*inverse
 	}
-	return divisor{by: by, inverse: inverse, twos: twos, most: math.MaxUint64 / by}
+	return divisor{value: value, inverse: inverse, trailingZeros: trailingZeros, maxQuotient: math.MaxUint64 / value}
 }
 
-// divides reports whether n is a multiple. Then the expression on the left is the quotient, and otherwise it is larger than
-// any quotient.
-func (d divisor) divides(n uint64) bool { return bits.RotateLeft64(n*d.inverse, -d.twos) <= d.most }
+// divides reports whether n is a multiple of d.value. The rotated product equals n / d.value if n is a multiple, and
+// exceeds maxQuotient otherwise.
+func (d divisor) divides(n uint64) bool {
+	return bits.RotateLeft64(n*d.inverse, -d.trailingZeros) <= d.maxQuotient
+}

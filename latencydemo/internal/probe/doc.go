@@ -1,16 +1,16 @@
-// Package probe carries messages with as little work as possible: minimal senders, receivers and a relay. It shows the
-// most that a transport can do on a machine. The figures of a broker are compared with that.
+// Package probe implements minimal publishers, subscribers and a relay that move messages with as little work as possible.
+// A probe measures the best that a transport can do on a machine, as a baseline for the results of a real broker.
 //
-// Messages belong to logical streams, which are like topics and are numbered from 0. There are two kinds of probes:
+// Messages belong to logical streams, which are like topics and are numbered from 0. There are two kinds of probe:
 //   - raw: publishers send directly to subscribers.
-//   - relay: a relay reads whole frames and writes them to every subscriber of their logical stream.
+//   - relay: publishers send to a relay, which forwards each frame to every subscriber of its logical stream.
 //
-// In their echo forms, every frame is sent back.
+// Each kind has an echo variant, in which subscribers send every frame back to the publisher.
 //
-// Probes have no authentication, routing or drop policy. Slow receivers make senders wait, so no queue overflows. The
-// frames have the same bytes as those that the broker sends to subscribers, so that both have the same overhead.
+// Probes have no authentication, routing or drop policy. Slow receivers block the senders, so no queue overflows. Frames
+// are encoded exactly like the frames that the broker sends to subscribers, so the overhead is equal.
 //
-// Over QUIC, probes use package transport like the broker. To compare protocols, they can also run over TLS and TCP.
+// Over QUIC, probes use package transport, as the broker does. To compare protocols, they can also run over TLS and TCP.
 package probe
 
 import (
@@ -19,17 +19,17 @@ import (
 	"felix/internal/transport"
 )
 
-// Config says how to connect to the other side, or how to listen for it.
+// Config holds the network settings for dialling a peer or listening for one.
 type Config struct {
 	Network Network
 	// Addr is the address to dial or to listen on, as "host:port".
 	Addr string
-	// TLS is the configuration for dialling or listening. TCP does not use it.
+	// TLS configures encryption. It is ignored if Network is TCP.
 	TLS *tls.Config
-	// Transport configures the QUIC endpoint. TLS and TCP use the defaults of the system.
+	// Transport configures the QUIC endpoint. The networks TLS and TCP use the operating system's defaults.
 	Transport transport.Config
-	// Conns is the number of QUIC connections that a dialling side opens. It uses them in turn for its streams. If
-	// zero, 1. TLS and TCP always have one connection for each stream.
+	// Conns is the number of QUIC connections to dial; 0 means 1. Streams are assigned to the connections round-robin. The
+	// networks TLS and TCP always use one connection per stream.
 	Conns int
 }
 

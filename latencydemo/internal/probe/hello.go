@@ -9,8 +9,12 @@ import (
 	"time"
 )
 
-// hello is the first data on every stream. The side that dialled sends it, to say what it is and which logical stream
-// it wants. The other side answers with readyByte as soon as it can take or deliver messages.
+// hello is the handshake at the start of every stream. The dialling side sends it to announce whether it is a publisher or
+// a subscriber, and which logical stream (topic) it wants. The encoding is big-endian:
+//
+//	helloMagic (4 bytes) | party (1 byte) | logical stream (2 bytes)
+//
+// The accepting side replies with readyByte as soon as it can receive or deliver messages.
 type hello struct {
 	from          party
 	logicalStream uint16
@@ -42,8 +46,9 @@ func (h hello) append(dst []byte) []byte {
 // parseHello parses the first helloLen bytes of b.
 func parseHello(b []byte) (hello, error) {
 	h := hello{from: party(b[4]), logicalStream: binary.BigEndian.Uint16(b[5:])}
+	hasMagic := binary.BigEndian.Uint32(b) == helloMagic
 	knownParty := h.from == fromPublisher || h.from == fromSubscriber
-	if binary.BigEndian.Uint32(b) != helloMagic || !knownParty {
+	if !hasMagic || !knownParty {
 		return h, errors.New("the first bytes are not the hello of a probe")
 	}
 	return h, nil
@@ -69,9 +74,9 @@ func sendHello(ctx context.Context, s stream, h hello) error {
 	return nil
 }
 
-// readHello reads the hello of an accepted stream. streams is the number of logical streams. The caller answers with
-// sendReady.
-func readHello(s stream, streams int) (hello, error) {
+// readHello reads the hello of an accepted stream and checks that its logical stream is below numStreams. The caller
+// completes the handshake with sendReady.
+func readHello(s stream, numStreams int) (hello, error) {
 	if err := s.SetReadDeadline(time.Now().Add(helloTimeout)); err != nil {
 		return hello{}, err
 	}
@@ -83,8 +88,8 @@ func readHello(s stream, streams int) (hello, error) {
 	if err != nil {
 		return h, err
 	}
-	if int(h.logicalStream) >= streams {
-		return h, fmt.Errorf("hello: stream %d of %d", h.logicalStream, streams)
+	if int(h.logicalStream) >= numStreams {
+		return h, fmt.Errorf("hello: stream %d of %d", h.logicalStream, numStreams)
 	}
 	return h, s.SetReadDeadline(time.Time{})
 }

@@ -6,30 +6,30 @@ import (
 	"sync"
 )
 
-// maxCollected is how many bytes are collected during a write. A publisher can be ahead by twice as much, because the
-// write has its own buffer.
+// maxCollected is the maximum number of bytes that a joiner buffers while a write is in progress. The write has a buffer of
+// its own, so a publisher can be up to twice this amount ahead of the stream.
 const maxCollected = 128 << 10
 
-// joiner lets a publisher continue while a frame is written. It collects the frames that are published in the meantime,
-// and then writes them together.
+// joiner coalesces small frames into fewer, larger writes. publish appends frames to a buffer and returns, while writeLoop
+// writes the accumulated frames to the stream in the background.
 type joiner struct {
-	stream *publisherStream
-	ended  chan struct{} // closed when writeLoop returns
+	stream   *publisherStream
+	loopDone chan struct{} // closed when writeLoop returns
 
 	mu       sync.Mutex
-	changed  sync.Cond // signals a change of any field below
-	buf      []byte    // collected frames
-	spare    []byte    // takes turns with buf: one is written while publish fills the other
+	changed  sync.Cond // broadcast when the state below changes
+	buf      []byte    // encoded frames waiting to be written
+	spare    []byte    // swapped with buf, so that publish can fill one buffer while the other is written
 	payloads [][]byte  // reused for the payloads of each new frame
-	frames   int       // in buf
-	messages int       // in buf
-	writing  bool
-	stopped  bool
-	err      error
+	frames   int       // number of frames in buf
+	messages int       // number of messages in buf
+	writing  bool      // a write is in progress
+	stopped  bool      // stop has been called
+	err      error     // the write error that ended writeLoop
 }
 
 func newJoiner(s *publisherStream) *joiner {
-	j := &joiner{stream: s, ended: make(chan struct{})}
+	j := &joiner{stream: s, loopDone: make(chan struct{})}
 	j.changed.L = &j.mu
 	go j.writeLoop()
 	return j
@@ -50,25 +50,25 @@ func (j *joiner) publish(ctx context.Context, c frameContent) error {
 	j.buf = c.appendFrame(j.buf, &j.payloads)
 	j.frames++
 	j.messages += len(c.sizes)
-	if !j.writing { // otherwise the writer looks at the buffer after its write
+	if !j.writing { // otherwise writeLoop checks buf again after its write
 		j.changed.Broadcast()
 	}
 	return nil
 }
 
-// flush blocks until everything is written.
+// flush blocks until all buffered frames are written, a write fails or ctx is done.
 func (j *joiner) flush(ctx context.Context) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.wait(ctx, func() bool { return len(j.buf) == 0 && !j.writing })
 }
 
-// wait blocks until the condition holds, ctx is done or the writer has failed. The caller holds mu.
-func (j *joiner) wait(ctx context.Context, holds func() bool) error {
-	if j.err == nil && ctx.Err() == nil && holds() {
+// wait blocks until ready returns true, a write fails or ctx is done. The caller must hold j.mu.
+func (j *joiner) wait(ctx context.Context, ready func() bool) error {
+	if j.err == nil && ctx.Err() == nil && ready() {
 		return nil
 	}
-	// Watch ctx only when it is necessary to wait. A flood waits once in a hundred frames.
+	// Register with ctx only on this slow path. Even at full speed, only one publish in a hundred has to wait.
 	stop := context.AfterFunc(ctx, func() {
 		j.mu.Lock()
 		defer j.mu.Unlock()
@@ -76,7 +76,7 @@ func (j *joiner) wait(ctx context.Context, holds func() bool) error {
 	})
 	defer stop()
 	for j.err == nil && ctx.Err() == nil {
-		if holds() {
+		if ready() {
 			return nil
 		}
 		j.changed.Wait()
@@ -87,9 +87,9 @@ func (j *joiner) wait(ctx context.Context, holds func() bool) error {
 	return ctx.Err()
 }
 
-// writeLoop ends when a write fails, or when the joiner is stopped and everything is written.
+// writeLoop writes buffered frames until a write fails, or until the joiner is stopped and the buffer is empty.
 func (j *joiner) writeLoop() {
-	defer close(j.ended)
+	defer close(j.loopDone)
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for j.err == nil {
@@ -99,7 +99,7 @@ func (j *joiner) writeLoop() {
 		if len(j.buf) == 0 {
 			return
 		}
-		frames, bytes := uint64(0), uint64(0) // written until the next Wait
+		frames, bytes := uint64(0), uint64(0) // totals for this wake-up
 		for len(j.buf) > 0 && j.err == nil {
 			frames += uint64(j.frames)
 			bytes += uint64(len(j.buf))
@@ -109,7 +109,8 @@ func (j *joiner) writeLoop() {
 	}
 }
 
-// writeCollected writes the buffer. The caller holds mu, which is free during the write.
+// writeCollected swaps the buffers and writes the filled one. The caller must hold j.mu, which is released during the
+// write.
 func (j *joiner) writeCollected() {
 	buf, messages := j.buf, j.messages
 	j.buf, j.frames, j.messages = j.spare[:0], 0, 0
@@ -124,11 +125,11 @@ func (j *joiner) writeCollected() {
 	j.changed.Broadcast()
 }
 
-// stop waits until everything is written or the stream fails, and ends the writer.
+// stop tells writeLoop to exit, and waits until the remaining frames are written or a write fails.
 func (j *joiner) stop() {
 	j.mu.Lock()
 	j.stopped = true
 	j.changed.Broadcast()
 	j.mu.Unlock()
-	<-j.ended
+	<-j.loopDone
 }

@@ -11,14 +11,15 @@ import (
 	"felix/internal/transport"
 )
 
-// dialer opens streams to one listener. Over QUIC they share connections, and over TCP each has its own.
+// dialer opens streams to one listener and hides the differences between QUIC, TLS and plain TCP. QUIC streams share a
+// fixed number of connections. With TLS and TCP, each stream is a connection of its own.
 type dialer struct {
-	cfg       Config
-	opened    int               // streams so far
-	quicConns []*transport.Conn // a connection is nil until it gets its first stream
+	cfg         Config
+	quicStreams int               // number of QUIC streams requested so far; selects the next connection
+	quicConns   []*transport.Conn // used round-robin; each element is nil until first used
 
-	mu         sync.Mutex
-	tcpStreams []stream
+	mu         sync.Mutex // guards tcpStreams
+	tcpStreams []stream   // kept for close
 }
 
 func newDialer(cfg Config) *dialer {
@@ -29,7 +30,7 @@ func newDialer(cfg Config) *dialer {
 	return d
 }
 
-// open opens a stream and sends its hello. Only one goroutine at a time may call it.
+// open opens a stream, sends the greeting h and waits until the listener is ready. It must not be called concurrently.
 func (d *dialer) open(ctx context.Context, h hello) (stream, error) {
 	var s stream
 	var err error
@@ -49,35 +50,36 @@ func (d *dialer) open(ctx context.Context, h hello) (stream, error) {
 }
 
 func (d *dialer) dialQUIC(ctx context.Context) (stream, error) {
-	conn := &d.quicConns[d.opened%len(d.quicConns)]
-	d.opened++
-	if *conn == nil {
+	i := d.quicStreams % len(d.quicConns)
+	d.quicStreams++
+	if d.quicConns[i] == nil {
 		c, err := transport.Dial(ctx, d.cfg.Addr, d.cfg.TLS, d.cfg.Transport)
 		if err != nil {
 			return nil, err
 		}
-		*conn = c
+		d.quicConns[i] = c
 	}
-	s, err := (*conn).OpenStreamSync(ctx)
+	conn := d.quicConns[i]
+	s, err := conn.OpenStreamSync(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("open a stream: %w", err)
 	}
-	return quicStream{s, *conn}, nil
+	return quicStream{s, conn}, nil
 }
 
 func (d *dialer) dialTCP(ctx context.Context) (stream, error) {
-	var nd net.Dialer
-	c, err := nd.DialContext(ctx, "tcp", d.cfg.Addr)
+	var netDialer net.Dialer
+	c, err := netDialer.DialContext(ctx, "tcp", d.cfg.Addr)
 	if err != nil {
 		return nil, err
 	}
 	s := tcpStream{c.(*net.TCPConn)} // Dialer returns this type for "tcp"
 	if d.cfg.Network == TLS {
-		secure := tls.Client(c, d.cfg.TLS)
-		if err := secure.HandshakeContext(ctx); err != nil {
+		tlsConn := tls.Client(c, d.cfg.TLS)
+		if err := tlsConn.HandshakeContext(ctx); err != nil {
 			return nil, errors.Join(fmt.Errorf("dial %s: %w", d.cfg.Addr, err), c.Close())
 		}
-		s = tcpStream{secure}
+		s = tcpStream{tlsConn}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -85,10 +87,11 @@ func (d *dialer) dialTCP(ctx context.Context) (stream, error) {
 	return s, nil
 }
 
+// close closes every connection that d has opened.
 func (d *dialer) close() {
 	for _, c := range d.quicConns {
 		if c != nil {
-			_ = c.Close(transport.CodeDone, "done") // an error means that it has ended already
+			_ = c.Close(transport.CodeDone, "done") // fails only if the connection is already closed
 		}
 	}
 	d.mu.Lock()
@@ -98,23 +101,23 @@ func (d *dialer) close() {
 	}
 }
 
-// listener accepts streams. It calls handle for each in a new goroutine.
+// listener is the counterpart of dialer. It accepts streams and calls handle for each stream in a new goroutine.
 type listener struct {
 	handle func(stream)
 	quic   *transport.Listener // nil over TCP
 	tcp    net.Listener        // nil over QUIC
 	tls    *tls.Config         // nil without TLS
 
-	once     sync.Once
-	closeErr error
+	closeOnce sync.Once
+	closeErr  error
 
-	wg       sync.WaitGroup // goroutines that accept or handle
-	mu       sync.Mutex
+	wg       sync.WaitGroup // tracks the accept loops and the handlers
+	mu       sync.Mutex     // guards closed and tcpConns
 	closed   bool
-	tcpConns map[net.Conn]struct{} // those that are open
+	tcpConns map[net.Conn]struct{} // open connections, kept for close
 }
 
-// listen starts to accept streams. close stops it.
+// listen opens cfg.Addr and accepts streams in the background until the listener is closed.
 func listen(cfg Config, handle func(stream)) (*listener, error) {
 	l := &listener{handle: handle, tcpConns: map[net.Conn]struct{}{}}
 	var err error
@@ -172,9 +175,10 @@ func (l *listener) acceptTCP() {
 	}
 }
 
+// serveTCP registers c for close, performs the TLS handshake if TLS is configured, and runs the handler.
 func (l *listener) serveTCP(c *net.TCPConn) {
 	l.mu.Lock()
-	if l.closed { // close would miss this connection
+	if l.closed { // close has already gone through tcpConns
 		l.mu.Unlock()
 		_ = c.Close()
 		return
@@ -189,20 +193,20 @@ func (l *listener) serveTCP(c *net.TCPConn) {
 	}()
 	s := tcpStream{c}
 	if l.tls != nil {
-		secure := tls.Server(c, l.tls)
+		tlsConn := tls.Server(c, l.tls)
 		ctx, cancel := context.WithTimeout(context.Background(), helloTimeout)
 		defer cancel()
-		if secure.HandshakeContext(ctx) != nil {
-			return // the client is not a probe, or does not trust the certificate; it gets an error too
+		if tlsConn.HandshakeContext(ctx) != nil {
+			return // not one of our dialers, or it rejected the certificate; the client sees the error too
 		}
-		s = tcpStream{secure}
+		s = tcpStream{tlsConn}
 	}
 	l.handle(s)
 }
 
-// close stops accepting, closes all connections and waits for the handlers. A second call returns the same error.
+// close stops accepting, closes all connections and waits for the handlers. Later calls return the same error.
 func (l *listener) close() error {
-	l.once.Do(func() {
+	l.closeOnce.Do(func() {
 		if l.quic != nil {
 			l.closeErr = l.quic.Close()
 		} else {
@@ -210,7 +214,7 @@ func (l *listener) close() error {
 			l.mu.Lock()
 			l.closed = true
 			for c := range l.tcpConns {
-				_ = c.Close() // ends its handler
+				_ = c.Close() // unblocks the connection's handler
 			}
 			l.mu.Unlock()
 		}

@@ -10,28 +10,29 @@ import (
 	"felix/internal/wire"
 )
 
-// PublishersConfig configures all publishers of one process.
+// PublishersConfig configures the sending side of a probe, a minimal pub/sub system that measures what the transport alone
+// can carry.
 type PublishersConfig struct {
-	Config // Addr is dialled
-	// Streams contains the logical streams of each publisher. Each pair of publisher and logical stream has its own
-	// QUIC stream or, over TCP, its own connection.
+	Config // Addr is the address to dial
+	// Streams[i] lists the logical streams (topics) that publisher i sends to. Each combination of publisher and logical
+	// stream gets its own QUIC stream or TCP connection.
 	Streams [][]int
 	// Echo is true if the other side sends every frame back.
 	Echo bool
-	// Join lets PublishFunc return before its frame is written. Another goroutine then writes all collected frames
-	// together. That is for floods of small frames, where one write for each would wake the transport every time.
+	// Join lets PublishFunc return before its frame is written. A background goroutine then writes the accumulated frames
+	// together. Join is meant for high rates of small frames, where a write per frame would wake the transport every time.
 	// It cannot be combined with Echo.
 	Join bool
 }
 
-// Publishers are all publishers of one process.
+// Publishers owns the publishers of one process and their connections.
 type Publishers struct {
 	dial       *dialer
 	publishers []*Publisher
-	streams    []*publisherStream // of all publishers
+	streams    []*publisherStream // the streams of all publishers
 
-	once     sync.Once
-	closeErr error
+	closeOnce sync.Once
+	closeErr  error
 }
 
 // OpenPublishers connects all streams of all publishers.
@@ -41,7 +42,7 @@ func OpenPublishers(ctx context.Context, cfg PublishersConfig) (*Publishers, err
 		pub := &Publisher{streams: map[int]*publisherStream{}}
 		p.publishers = append(p.publishers, pub)
 		for _, logical := range logicalStreams {
-			conn, err := p.dial.open(ctx, hello{fromPublisher, uint16(logical)})
+			conn, err := p.dial.open(ctx, hello{from: fromPublisher, logicalStream: uint16(logical)})
 			if err != nil {
 				p.abort()
 				return nil, fmt.Errorf("open publisher: %w", err)
@@ -60,7 +61,7 @@ func OpenPublishers(ctx context.Context, cfg PublishersConfig) (*Publishers, err
 // Publisher returns the i-th publisher.
 func (p *Publishers) Publisher(i int) *Publisher { return p.publishers[i] }
 
-// Flush blocks until everything published is written or ctx is done. Do not publish during the call.
+// Flush blocks until all published frames are written or ctx is done. It must not be called concurrently with PublishFunc.
 func (p *Publishers) Flush(ctx context.Context) error {
 	var errs []error
 	for _, s := range p.streams {
@@ -69,10 +70,10 @@ func (p *Publishers) Flush(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// Close writes what is left and ends every stream. It waits until the other side confirms that it has read everything,
-// or ctx is done. Then it closes the connections. A second call returns the same error.
+// Close flushes and closes every stream, waits until the peer confirms that it has read everything or ctx is done, and then
+// closes the connections. Later calls return the result of the first.
 func (p *Publishers) Close(ctx context.Context) error {
-	p.once.Do(func() {
+	p.closeOnce.Do(func() {
 		var errs []error
 		for _, s := range p.streams {
 			errs = append(errs, s.finish(ctx))
@@ -83,7 +84,7 @@ func (p *Publishers) Close(ctx context.Context) error {
 	return p.closeErr
 }
 
-// abort closes all streams and connections at once.
+// abort closes all streams and connections immediately.
 func (p *Publishers) abort() {
 	for _, s := range p.streams {
 		s.abort()
@@ -97,11 +98,11 @@ type PublisherStats struct {
 	WriteNs     int64             // time spent in writes, which is mostly waiting
 	Writes      transport.Wakeups // writes of collected frames; 0 without Join
 	Echoes      transport.Wakeups // reads of echoed frames
-	// Streams contains the number of streams that have carried a frame, for each connection.
+	// Streams maps a connection ID to the number of its streams that have carried at least one frame.
 	Streams map[string]int
 }
 
-// Stats returns the totals so far. It may be called at any time.
+// Stats returns the totals so far. It is safe for concurrent use.
 func (p *Publishers) Stats() PublisherStats {
 	total := PublisherStats{Streams: map[string]int{}}
 	for _, s := range p.streams {
@@ -117,25 +118,27 @@ func (p *Publishers) Stats() PublisherStats {
 	return total
 }
 
-// Publisher publishes to its logical streams. Only one goroutine at a time may use it.
+// Publisher sends frames to the logical streams configured for it. It is not safe for concurrent use.
 type Publisher struct {
-	streams map[int]*publisherStream // by number of the logical stream
+	streams map[int]*publisherStream // keyed by logical stream
 }
 
-// PublishFunc sends one frame to a logical stream. sizes are the lengths of its payloads in bytes. fill writes the
-// payloads straight into the frame, as in package client; with an additional copy, the probe would not show the most
-// that is possible. PublishFunc calls fill at most once, and fill must write every byte.
+// PublishFunc sends one frame to a logical stream. The frame holds one payload per element of sizes, which gives the
+// lengths in bytes. PublishFunc calls fill at most once, and fill must write every byte of the payloads.
 //
-// PublishFunc blocks until the frame is written or ctx is done. With Join, it only blocks until the buffer has room.
-// With Echo, it returns an Ack, otherwise nil.
+// As in package client, fill writes directly into the frame. An extra copy would keep the probe from reaching the
+// transport's maximum throughput.
+//
+// PublishFunc blocks until the frame is written or ctx is done. With Join, it blocks only until the frame is buffered. The
+// returned Ack is nil unless Echo is set.
 func (p *Publisher) PublishFunc(ctx context.Context, stream int, sizes []int, fill func(payloads [][]byte)) (*Ack, error) {
 	s := p.streams[stream]
 	if s == nil {
 		return nil, fmt.Errorf("publish: stream %d belongs to another publisher", stream)
 	}
-	c := frameContent{sizes, fill}
-	if body := c.frameLen() - wire.HeaderLen; body > maxFrameBytes {
-		return nil, fmt.Errorf("publish: %w: %d bytes, at most %d", wire.ErrTooLong, body, maxFrameBytes)
+	c := frameContent{sizes: sizes, fill: fill}
+	if bodyLen := c.frameLen() - wire.HeaderLen; bodyLen > maxFrameBytes {
+		return nil, fmt.Errorf("publish: %w: %d bytes, at most %d", wire.ErrTooLong, bodyLen, maxFrameBytes)
 	}
 	if s.joiner != nil {
 		return nil, s.joiner.publish(ctx, c)
@@ -143,7 +146,7 @@ func (p *Publisher) PublishFunc(ctx context.Context, stream int, sizes []int, fi
 	return s.publish(ctx, c)
 }
 
-// frameContent describes the payloads of a frame that is still to be encoded.
+// frameContent describes a frame that has not been encoded yet.
 type frameContent struct {
 	sizes []int
 	fill  func(payloads [][]byte)
@@ -151,15 +154,15 @@ type frameContent struct {
 
 func (c frameContent) frameLen() int { return wire.HeaderLen + wire.TailLenOfSizes(c.sizes) }
 
-// appendFrame encodes the frame at the end of dst. It reuses the memory of list for the slices that fill gets.
-func (c frameContent) appendFrame(dst []byte, list *[][]byte) []byte {
+// appendFrame appends the encoded frame to dst. It reuses *scratch for the list of payloads that it passes to c.fill.
+func (c frameContent) appendFrame(dst []byte, scratch *[][]byte) []byte {
 	bodyLen := wire.TailLenOfSizes(c.sizes)
-	dst = wire.AppendEventHeader(dst, bodyLen, false, 0) // false, 0: the payloads are not numbered
+	dst = wire.AppendEventHeader(dst, bodyLen, false, 0) // false, 0: the frame carries no message numbers
 	dst = wire.ReserveTail(dst, c.sizes)
-	*list = (*list)[:0]
+	*scratch = (*scratch)[:0]
 	for payload := range wire.TailPayloads(dst[len(dst)-bodyLen:]) {
-		*list = append(*list, payload)
+		*scratch = append(*scratch, payload)
 	}
-	c.fill(*list)
+	c.fill(*scratch)
 	return dst
 }

@@ -13,28 +13,33 @@ import (
 	"felix/internal/transport"
 )
 
-// publisherStream carries the frames of one publisher to one logical stream.
+// publisherStream sends the frames of one publisher to one logical stream (topic). It has three modes, selected by
+// PublishersConfig:
+//   - By default, publish writes each frame synchronously.
+//   - With Join, a joiner collects frames and writes them from its own goroutine.
+//   - With Echo, the peer sends every frame back, and publish returns an Ack that waits for the echo.
 type publisherStream struct {
 	stream stream
 	joiner *joiner // nil without Join
 	echo   bool
-	err    error // why nothing more can be sent: a write was incomplete, or an echo differed
+	err    error // sticky error, set by a failed write or a mismatched echo
 
-	writeInterrupter interrupter
-	frame            []byte   // memory for the next frame; unused with Echo
-	payloads         [][]byte // memory for the list of its payloads
+	writeInterrupter interrupter // unblocks writes when the caller's context is done
+	frame            []byte      // reused to encode each frame; unused with Echo
+	payloads         [][]byte    // reused for the payload slices of each frame
 
-	// Only with Echo:
+	// Used only with Echo.
 	reader          *reader
 	readInterrupter interrupter
-	waiting         []*Ack    // frames whose echo has not arrived, oldest first
-	echoes          chunk     // the last read
+	pendingAcks     []*Ack    // frames whose echo has not arrived, oldest first
+	echoes          chunk     // the most recently read echo frames
 	unmatched       []byte    // the part of echoes that has not been compared yet
 	echoesAt        time.Time // when echoes arrived
 
+	// Counters for Publishers.Stats.
 	writtenMsgs atomic.Uint64
 	writeNs     atomic.Int64
-	writes      transport.WakeupMeter // with Join
+	writes      transport.WakeupMeter // updated only with Join
 	reads       transport.WakeupMeter
 }
 
@@ -46,7 +51,7 @@ func newPublisherStream(s stream, echo bool) *publisherStream {
 	return p
 }
 
-// publish writes a frame and returns its Ack, nil without Echo. With Join, use joiner.publish instead.
+// publish encodes and writes one frame. The returned Ack is nil without Echo. With Join, use joiner.publish instead.
 func (p *publisherStream) publish(ctx context.Context, c frameContent) (*Ack, error) {
 	if p.err != nil {
 		return nil, p.err
@@ -57,7 +62,7 @@ func (p *publisherStream) publish(ctx context.Context, c frameContent) (*Ack, er
 	var frame []byte
 	var ack *Ack
 	if p.echo {
-		buf := getBuffer(c.frameLen())
+		buf := getBuffer(c.frameLen()) // the frame must be kept until its echo arrives
 		frame = c.appendFrame(buf.b[:0], &p.payloads)
 		ack = &Ack{stream: p, buf: buf, frame: frame}
 	} else {
@@ -72,12 +77,12 @@ func (p *publisherStream) publish(ctx context.Context, c frameContent) (*Ack, er
 		return nil, err
 	}
 	if ack != nil {
-		p.waiting = append(p.waiting, ack)
+		p.pendingAcks = append(p.pendingAcks, ack)
 	}
 	return ack, nil
 }
 
-// write writes whole frames. After an error the stream cannot be used any more, because it may end inside a frame.
+// write writes one or more whole frames. An error is permanent, because the stream may now end in the middle of a frame.
 func (p *publisherStream) write(frames []byte, messages int) error {
 	start := time.Now()
 	_, err := p.stream.Write(frames)
@@ -90,17 +95,17 @@ func (p *publisherStream) write(frames []byte, messages int) error {
 	return nil
 }
 
-// flush waits until everything is written. Without Join, that is already so.
+// flush waits until all published frames are written. Without Join, writes are synchronous, so flush does not block.
 func (p *publisherStream) flush(ctx context.Context) error {
 	if p.joiner != nil {
 		return p.joiner.flush(ctx)
 	}
-	p.writeInterrupter.unwatch() // the caller may end the context of its last call now
+	p.writeInterrupter.unwatch() // the caller may now cancel the context of its last call
 	p.readInterrupter.unwatch()
 	return p.err
 }
 
-// finish ends the stream and waits until the other side ends it too.
+// finish shuts the stream down gracefully: it flushes, closes the sending side, and waits for the peer to close its side.
 func (p *publisherStream) finish(ctx context.Context) error {
 	if err := p.flush(ctx); err != nil {
 		return err
@@ -119,7 +124,7 @@ func (p *publisherStream) finish(ctx context.Context) error {
 	return nil
 }
 
-// abort ends the stream at once.
+// abort closes the stream immediately, discarding unwritten frames.
 func (p *publisherStream) abort() {
 	p.stream.cancel()
 	if p.joiner != nil {
@@ -129,24 +134,24 @@ func (p *publisherStream) abort() {
 	p.readInterrupter.unwatch()
 }
 
-// Ack waits for the echo of one frame, which shows that the frame has arrived. Only the goroutine of its publisher may
-// use it.
+// Ack tracks the echo of one frame, which confirms that the frame was delivered. An Ack must be used only by the goroutine
+// that published the frame.
 type Ack struct {
 	stream *publisherStream
-	buf    *buffer // holds frame
-	frame  []byte  // what was sent, to compare it with the echo
-	at     time.Time
+	buf    *buffer   // holds frame
+	frame  []byte    // the frame as sent, for comparison with the echo
+	at     time.Time // arrival time of the echo; zero until then
 	err    error
 }
 
-// errEcho means that an echo differs from the frame that was sent.
+// errEcho is returned if an echo differs from the frame that was sent.
 var errEcho = errors.New("echo: the frame that came back differs from the one sent")
 
-// At returns when the echo arrived, or the zero time before that.
+// At returns the arrival time of the echo, or the zero time if Wait has not seen the echo yet.
 func (a *Ack) At() time.Time { return a.at }
 
-// Wait blocks until the echo has arrived or ctx is done. It returns an error if the echo differs from the frame. It
-// reads the stream itself, so that no other goroutine has to wake up in between.
+// Wait blocks until the echo arrives or ctx is done. It returns an error if the echo differs from the frame. Wait reads
+// from the stream directly, so the round trip does not include waking another goroutine.
 func (a *Ack) Wait(ctx context.Context) error {
 	for a.at.IsZero() && a.err == nil {
 		if err := ctx.Err(); err != nil {
@@ -159,8 +164,8 @@ func (a *Ack) Wait(ctx context.Context) error {
 	return a.err
 }
 
-// matchEcho compares the next echo with the oldest frame that waits for one, because echoes come in the order of the
-// frames. It sets the result in the Ack of that frame.
+// matchEcho compares the next echo with the oldest pending frame and stores the result in the frame's Ack. Echoes arrive in
+// the order in which the frames were sent.
 func (p *publisherStream) matchEcho(ctx context.Context) error {
 	if p.err != nil {
 		return p.err
@@ -170,14 +175,14 @@ func (p *publisherStream) matchEcho(ctx context.Context) error {
 			return err
 		}
 	}
-	oldest := p.waiting[0]
-	p.waiting = p.waiting[1:]
+	oldest := p.pendingAcks[0]
+	p.pendingAcks = p.pendingAcks[1:]
 	n := min(len(oldest.frame), len(p.unmatched))
 	if bytes.Equal(oldest.frame, p.unmatched[:n]) {
 		oldest.at = p.echoesAt
 	} else {
 		oldest.err = errEcho
-		p.err = errEcho // it is unknown where the next echo begins
+		p.err = errEcho // the start of the next echo can no longer be found
 	}
 	p.unmatched = p.unmatched[n:]
 	oldest.buf.release()

@@ -10,44 +10,46 @@ import (
 )
 
 const (
-	// maxFrameBytes is the largest body of a frame, the same as the broker's default.
+	// maxFrameBytes is the maximum size of a frame body. It matches the broker's default.
 	maxFrameBytes = 16 << 20
 	// chunkBytes is the size of one read. Small frames that arrive together are passed on together, which saves
 	// wake-ups and writes.
 	chunkBytes = 64 << 10
+	// payloadCountLen is the size of the payload count at the start of a frame body.
+	payloadCountLen = 4
 )
 
-// reader splits a byte stream into chunks of whole frames. A frame larger than chunkBytes has its own chunk and is read
-// into a buffer of its size, without another copy.
+// reader splits a byte stream into chunks of whole, length-prefixed frames. A frame larger than chunkBytes forms a chunk of
+// its own and is read directly into a buffer that fits it, which avoids an extra copy.
 type reader struct {
 	src io.Reader
-	buf *buffer // the buffer that is being filled; nil: none
-	n   int     // bytes in buf, which starts at the beginning of a frame
-	// limit is how far a read may fill buf: to the end of a large frame, otherwise to chunkBytes. It stays until the
-	// length of the next frame is known, which is probably the same.
+	buf *buffer // the buffer being filled, or nil
+	n   int     // number of bytes in buf; buf always starts at a frame boundary
+	// limit is the offset in buf at which reads stop: the end of a large frame, or else chunkBytes. The value is kept until
+	// the next header is parsed, because the next frame probably has the same size.
 	limit int
 
-	// A read is counted when the next one begins. Only then it is known how many frames it completed.
+	// Each read is reported to meter just before the following read, when the number of frames that it completed is known.
 	meter      *transport.WakeupMeter
 	lastFrames uint64 // frames that the last read completed
 	lastBytes  uint64 // bytes of the last read
 }
 
-// chunk is one or more whole frames that arrived together. The receiver must release buf.
+// chunk is one or more whole frames that arrived together. The caller of next must release buf.
 type chunk struct {
 	buf      *buffer
-	frames   []byte // a part of buf
+	frames   []byte // the encoded frames, a slice of buf
 	count    int    // number of frames
-	messages int    // number of payloads, as given in the frames
+	messages int    // number of payloads, according to the frames' count fields
 }
 
 func newReader(src io.Reader, m *transport.WakeupMeter) *reader {
 	return &reader{src: src, limit: chunkBytes, meter: m}
 }
 
-// next returns the next chunk. It blocks until at least one frame is complete. At the end of the stream the error is
-// io.EOF, or io.ErrUnexpectedEOF if the end is inside a frame. If a deadline interrupts next, the following call
-// continues where it stopped.
+// next blocks until at least one frame is complete and returns all complete frames. At the end of the stream it returns
+// io.EOF, or io.ErrUnexpectedEOF if the last frame is truncated. If a deadline interrupts next, a later call resumes
+// without losing data.
 func (r *reader) next() (chunk, error) {
 	if r.buf == nil {
 		r.buf = getBuffer(r.limit)
@@ -82,7 +84,7 @@ func frameLen(b []byte) (int, error) {
 	return wire.HeaderLen + h.Length, nil
 }
 
-// growBuffer moves the data to a larger buffer if the buffer has less room than limit.
+// growBuffer replaces r.buf with a larger buffer if r.buf is shorter than r.limit.
 func (r *reader) growBuffer() {
 	if r.limit <= len(r.buf.b) {
 		return
@@ -93,14 +95,14 @@ func (r *reader) growBuffer() {
 	r.buf = larger
 }
 
-// read adds the data of one read to the buffer.
+// read performs a single Read and appends the data to r.buf.
 func (r *reader) read() error {
 	r.countLastRead()
 	n, err := r.src.Read(r.buf.b[r.n:r.limit])
 	r.lastFrames, r.lastBytes = 0, uint64(n)
 	r.n += n
 	switch {
-	case n > 0: // an error will be returned again by the next read
+	case n > 0: // ignore err for now; the next Read returns it again
 		return nil
 	case err == io.EOF && r.n > 0:
 		return io.ErrUnexpectedEOF
@@ -114,7 +116,7 @@ func (r *reader) countLastRead() {
 	}
 }
 
-// takeFrames returns all complete frames. It copies the beginning of an incomplete frame to a new buffer.
+// takeFrames hands r.buf over to a chunk of all complete frames. A trailing partial frame is copied to a new buffer.
 func (r *reader) takeFrames() (chunk, error) {
 	c := chunk{buf: r.buf}
 	end := 0
@@ -126,7 +128,7 @@ func (r *reader) takeFrames() (chunk, error) {
 		if r.n-end < size {
 			break
 		}
-		if size >= wire.HeaderLen+4 { // the number of payloads, 4 bytes, comes before them
+		if size >= wire.HeaderLen+payloadCountLen {
 			c.messages += int(binary.BigEndian.Uint32(r.buf.b[end+wire.HeaderLen:]))
 		}
 		c.count++
@@ -134,11 +136,11 @@ func (r *reader) takeFrames() (chunk, error) {
 	}
 	c.frames = r.buf.b[:end]
 	r.lastFrames += uint64(c.count)
-	rest := r.buf.b[end:r.n]
+	partial := r.buf.b[end:r.n]
 	r.buf, r.n = nil, 0
-	if len(rest) > 0 {
-		r.buf = getBuffer(max(r.limit, len(rest)))
-		r.n = copy(r.buf.b, rest)
+	if len(partial) > 0 {
+		r.buf = getBuffer(max(r.limit, len(partial)))
+		r.n = copy(r.buf.b, partial)
 	}
 	return c, nil
 }

@@ -10,24 +10,26 @@ import (
 	"time"
 )
 
-// RelayConfig configures a relay.
+// RelayConfig configures a Relay, a minimal stand-in for a broker. A benchmark of the relay shows the best result that a
+// broker could achieve on the same transport.
 type RelayConfig struct {
 	Config // Addr is the address to listen on
-	// Streams is the number of logical streams, and Fanout the number of subscribers of each.
+	// Streams is the number of logical streams (topics). Fanout is the number of subscribers per logical stream.
 	Streams, Fanout int
-	// Echo is true if the frames that a subscriber sends go back to the publisher of its stream.
+	// Echo makes the relay forward frames from subscribers back to the publisher, for measuring round trips.
 	Echo bool
 }
 
-// Relay forwards every frame to all subscribers of its logical stream. It reads whole frames into a buffer and writes
-// that buffer to each subscriber. Slow subscribers make publishers wait. Only what has no subscriber is dropped.
+// Relay forwards every frame to all subscribers of its logical stream. Frames that arrive together are read into one buffer
+// (a chunk), which all subscribers share. A slow subscriber blocks the publishers. Frames are dropped only if there is no
+// subscriber to receive them.
 //
-// With one subscriber, the goroutine that reads from the publisher also writes to the subscriber. That avoids a switch
-// between goroutines. With several, each subscriber has its own goroutine and a small queue.
+// If Fanout is 1, the goroutine that reads from the publisher also writes to the subscriber, which avoids a goroutine
+// switch. Otherwise each subscriber has its own writer goroutine and a small queue.
 type Relay struct {
 	cfg    RelayConfig
 	listen *listener
-	groups []group // one for each logical stream
+	groups []group // indexed by logical stream
 
 	received, sent, unheard atomic.Uint64 // messages; see Stats
 
@@ -35,19 +37,19 @@ type Relay struct {
 	reads, writes meters
 }
 
-// relayQueue is how many chunks can wait for a subscriber before its publishers must wait. It is large enough that
-// subscribers can run at different speeds for a moment, and small compared with a QUIC send window.
+// relayQueue is the capacity of a subscriber's queue, in chunks. It is large enough to absorb brief speed differences
+// between subscribers, but small compared with a QUIC send window.
 const relayQueue = 4
 
-// MaxHeld returns how many bytes a relay can hold for one subscriber, if a stream has fanout subscribers and frames have
-// frameBytes.
+// MaxHeld returns the maximum number of bytes that a relay buffers for one subscriber, given the number of subscribers per
+// logical stream and the frame size.
 func MaxHeld(fanout, frameBytes int) int64 {
-	chunk := int64(max(chunkBytes, frameBytes))
-	moving := 2 * chunk // one chunk is being read and one written
+	chunkSize := int64(max(chunkBytes, frameBytes))
+	inTransit := 2 * chunkSize // one chunk is being read and one written
 	if fanout == 1 {
-		return moving // there is no queue
+		return inTransit // there is no queue
 	}
-	return moving + relayQueue*chunk
+	return inTransit + relayQueue*chunkSize
 }
 
 // StartRelay starts a relay, which runs until Close.
@@ -66,18 +68,23 @@ func StartRelay(cfg RelayConfig) (*Relay, error) {
 // Addr returns the address on which the relay listens.
 func (r *Relay) Addr() string { return r.listen.addr() }
 
-// Close closes all connections and waits for all goroutines. Frames under way are lost.
+// Close closes all connections and waits for all goroutines. Frames in transit are lost.
 func (r *Relay) Close() error { return r.listen.close() }
 
-// Stats returns the totals so far. It may be called at any time.
+// Stats returns the totals so far. It is safe for concurrent use.
 func (r *Relay) Stats() Stats {
 	return Stats{
-		ReceivedMsgs: r.received.Load(), SentMsgs: r.sent.Load(), UnheardMsgs: r.unheard.Load(),
-		Reads: r.reads.total(), Writes: r.writes.total(), WriteNs: r.writeNs.Load(),
+		ReceivedMsgs: r.received.Load(),
+		SentMsgs:     r.sent.Load(),
+		UnheardMsgs:  r.unheard.Load(),
+		Reads:        r.reads.total(),
+		Writes:       r.writes.total(),
+		WriteNs:      r.writeNs.Load(),
 	}
 }
 
-// serve handles one stream until it ends.
+// serve reads the handshake of an accepted stream and then serves the stream as a publisher or a subscriber until it
+// closes.
 func (r *Relay) serve(s stream) {
 	h, err := readHello(s, r.cfg.Streams)
 	if err != nil {
@@ -124,7 +131,7 @@ func (r *Relay) forwardAll(g *group, s stream) error {
 	}
 }
 
-// forward passes a chunk to every subscriber of a group. It blocks while one of them is slow.
+// forward passes c to every subscriber in g. It blocks while any subscriber cannot keep up.
 func (r *Relay) forward(g *group, c chunk) {
 	subs := g.subscribers()
 	if len(subs) == 0 {
@@ -137,7 +144,7 @@ func (r *Relay) forward(g *group, c chunk) {
 	}
 }
 
-// drop releases a chunk that has no subscriber, or whose subscriber has ended. Its messages count as unheard.
+// drop discards a chunk that has no subscriber to go to, and counts its messages in Stats.UnheardMsgs.
 func (r *Relay) drop(c chunk) {
 	r.unheard.Add(uint64(c.messages))
 	c.buf.release()
@@ -153,11 +160,11 @@ func (r *Relay) serveSubscriber(g *group, s stream) {
 	defer func() {
 		g.remove(sub)
 		sub.end()
-		s.cancel() // ends a blocked write
+		s.cancel() // unblocks a pending write
 		writer.Wait()
 	}()
-	// The subscriber must receive everything that is published after it gets the ready byte. So add it to the group
-	// first, and hold the lock so that no frame is written before that byte.
+	// The subscriber must receive every frame published after the ready byte, so add it to the group before sending that
+	// byte. Holding sub.mu keeps frames from being written ahead of the ready byte.
 	sub.mu.Lock()
 	g.add(sub)
 	err := sendReady(s)
@@ -171,21 +178,21 @@ func (r *Relay) serveSubscriber(g *group, s stream) {
 	if r.cfg.Echo {
 		r.returnEchoes(g, s)
 	} else {
-		_, _ = io.Copy(io.Discard, s) // returns when the subscriber has ended
+		_, _ = io.Copy(io.Discard, s) // blocks until the subscriber disconnects
 	}
 }
 
-// returnEchoes passes the frames that a subscriber sends back to the publisher.
+// returnEchoes forwards a subscriber's echoes to the publisher until the subscriber disconnects.
 func (r *Relay) returnEchoes(g *group, s stream) {
 	in := newReader(s, r.reads.newMeter())
 	defer in.stop()
 	for {
 		c, err := in.next()
 		if err != nil {
-			return // the subscriber has ended
+			return
 		}
 		if p := g.publisher.Load(); p != nil {
-			_, _ = (*p).Write(c.frames) // ignore errors: if the publisher has ended, it does not wait for echoes
+			_, _ = (*p).Write(c.frames) // a publisher that has disconnected is no longer waiting for echoes
 		}
 		c.buf.release()
 	}
@@ -193,8 +200,8 @@ func (r *Relay) returnEchoes(g *group, s stream) {
 
 // group contains the clients of one logical stream.
 type group struct {
-	mu        sync.Mutex                         // held to replace subs
-	subs      atomic.Pointer[[]*relaySubscriber] // replaced by a new slice on every change, so reading needs no lock
+	mu        sync.Mutex                         // serialises updates of subs
+	subs      atomic.Pointer[[]*relaySubscriber] // copy-on-write, so readers need no lock
 	publisher atomic.Pointer[stream]             // used only with Echo, where each logical stream has one publisher
 }
 
@@ -219,16 +226,17 @@ func (g *group) remove(s *relaySubscriber) {
 	g.subs.Store(&subs)
 }
 
+// relaySubscriber is the relay's end of one subscriber's stream.
 type relaySubscriber struct {
-	relay  *Relay
-	stream stream
-	mu     sync.Mutex    // held during a write without a queue, because a stream can have several publishers
-	queue  chan chunk    // for writeLoop; nil: publishers' goroutines write themselves
-	ended  chan struct{} // closed by end
-	once   sync.Once
+	relay   *Relay
+	stream  stream
+	mu      sync.Mutex    // serialises direct writes, because a logical stream can have several publishers
+	queue   chan chunk    // feeds writeLoop; nil if the publishers' goroutines write directly
+	ended   chan struct{} // closed by end
+	endOnce sync.Once
 }
 
-// send queues or writes a chunk.
+// send queues c, or writes it directly if the subscriber has no queue. It takes over one reference to c.buf.
 func (s *relaySubscriber) send(c chunk) {
 	if s.queue == nil {
 		s.mu.Lock()
@@ -263,8 +271,8 @@ func (s *relaySubscriber) write(c chunk) {
 	c.buf.release()
 }
 
-// end makes the relay drop everything that is still meant for this subscriber.
-func (s *relaySubscriber) end() { s.once.Do(func() { close(s.ended) }) }
+// end marks the subscriber as disconnected. Queued and future chunks for it are dropped.
+func (s *relaySubscriber) end() { s.endOnce.Do(func() { close(s.ended) }) }
 
 // writeLoop writes queued chunks until the subscriber has ended.
 func (s *relaySubscriber) writeLoop() {
@@ -277,7 +285,7 @@ func (s *relaySubscriber) writeLoop() {
 			s.dropQueue()
 			return
 		}
-		frames, bytes := uint64(0), uint64(0) // written since the goroutine woke up
+		frames, bytes := uint64(0), uint64(0) // totals for this wake-up
 		for {
 			frames += uint64(c.count)
 			bytes += uint64(len(c.frames))
@@ -291,8 +299,8 @@ func (s *relaySubscriber) writeLoop() {
 	}
 }
 
-// dropQueue drops the queued chunks. A publisher's goroutine may still add one afterwards. That one is not counted, and
-// the garbage collector frees its buffer.
+// dropQueue drops the queued chunks. A publisher's goroutine may still queue a chunk afterwards. Such a chunk is not
+// counted, and its buffer is left to the garbage collector.
 func (s *relaySubscriber) dropQueue() {
 	for len(s.queue) > 0 {
 		s.relay.drop(<-s.queue)

@@ -6,42 +6,44 @@ import (
 	"felix/internal/transport"
 )
 
-// Stats are the totals of a relay since it started.
+// Stats holds the counters of a Relay, accumulated since StartRelay.
 type Stats struct {
-	// ReceivedMsgs counts messages from publishers. SentMsgs counts messages to subscribers, once for each subscriber.
-	// UnheardMsgs counts messages that had no subscriber, or whose subscriber had ended.
+	// ReceivedMsgs counts the messages read from publishers.
 	ReceivedMsgs uint64 `json:"received_msgs"`
-	SentMsgs     uint64 `json:"sent_msgs"`
-	UnheardMsgs  uint64 `json:"unheard_msgs"`
-	// Reads counts the reads from publishers and, with Echo, those from subscribers. Writes counts the wake-ups of the
-	// goroutines that write to subscribers. It is 0 if the reading goroutine writes itself.
-	Reads  transport.Wakeups `json:"reads"`
+	// SentMsgs counts the messages written to subscribers, once per subscriber.
+	SentMsgs uint64 `json:"sent_msgs"`
+	// UnheardMsgs counts the messages dropped because they had no subscriber or their subscriber had disconnected.
+	UnheardMsgs uint64 `json:"unheard_msgs"`
+	// Reads counts the reads from publishers. With RelayConfig.Echo it includes the reads from subscribers.
+	Reads transport.Wakeups `json:"reads"`
+	// Writes counts the wake-ups of the per-subscriber writer goroutines. It is zero if RelayConfig.Fanout is 1, because
+	// the reading goroutine then does the writing.
 	Writes transport.Wakeups `json:"writes"`
-	// WriteNs is the time spent in writes, which is mostly waiting.
+	// WriteNs is the total time spent in Write calls, most of it blocked.
 	WriteNs int64 `json:"write_ns"`
 }
 
-// meters adds up the meters of several goroutines.
+// meters gives each goroutine its own wake-up meter and sums the meters on demand.
 type meters struct {
 	mu  sync.Mutex
 	all []*transport.WakeupMeter
 }
 
-// newMeter returns a meter for a new goroutine. It remains part of the total after the goroutine has ended.
+// newMeter returns a meter for a new goroutine. The meter still counts towards the total after the goroutine exits.
 func (m *meters) newMeter() *transport.WakeupMeter {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	x := &transport.WakeupMeter{}
-	m.all = append(m.all, x)
-	return x
+	meter := &transport.WakeupMeter{}
+	m.all = append(m.all, meter)
+	return meter
 }
 
 func (m *meters) total() transport.Wakeups {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var sum transport.Wakeups
-	for _, x := range m.all {
-		sum.Add(x.Snapshot())
+	for _, meter := range m.all {
+		sum.Add(meter.Snapshot())
 	}
 	return sum
 }

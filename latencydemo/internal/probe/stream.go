@@ -11,21 +11,22 @@ import (
 	"felix/internal/transport"
 )
 
-// stream is a connection in both directions: a QUIC stream or a TCP connection.
+// stream is a bidirectional byte stream. It lets the rest of the package treat a QUIC stream and a TCP connection alike.
 type stream interface {
 	io.Reader
 	io.Writer
 	SetReadDeadline(time.Time) error
 	SetWriteDeadline(time.Time) error
-	// closeWrite ends the sending direction. Reading is still possible.
+	// closeWrite closes the sending direction. The stream can still be read.
 	closeWrite() error
-	// cancel ends both directions at once. Blocked reads and writes fail.
+	// cancel aborts both directions immediately. Blocked reads and writes fail.
 	cancel()
 	localAddr() string
-	// connID identifies the connection. Several QUIC streams can share one.
+	// connID identifies the underlying connection, which several QUIC streams may share.
 	connID() string
 }
 
+// quicStream implements stream for one stream of a QUIC connection.
 type quicStream struct {
 	*quic.Stream
 	conn *transport.Conn
@@ -40,7 +41,7 @@ func (s quicStream) cancel() {
 	s.CancelWrite(quic.StreamErrorCode(transport.CodeDone))
 }
 
-// tcpStream is a whole connection over TCP, with or without TLS.
+// tcpStream implements stream for a TCP connection, with or without TLS.
 type tcpStream struct{ halfCloser }
 
 // halfCloser is implemented by *net.TCPConn and *tls.Conn.
@@ -54,38 +55,38 @@ func (s tcpStream) cancel()           { _ = s.Close() }
 func (s tcpStream) localAddr() string { return s.LocalAddr().String() }
 func (s tcpStream) connID() string    { return s.LocalAddr().String() }
 
-// interruptWhenDone makes blocked reads or writes fail when ctx is done, by setting their deadline. stop ends this and
-// clears the deadline. It must be called exactly once.
+// interruptWhenDone makes blocked reads or writes fail once ctx is done, by moving their deadline into the past. The caller
+// must call stop exactly once, to stop watching ctx and clear the deadline.
 func interruptWhenDone(ctx context.Context, setDeadline func(time.Time) error) (stop func()) {
 	interrupted := make(chan struct{})
-	prevent := context.AfterFunc(ctx, func() {
+	unregister := context.AfterFunc(ctx, func() {
 		longAgo := time.Unix(1, 0)
-		_ = setDeadline(longAgo) // an error means that the stream has ended already
+		_ = setDeadline(longAgo) // fails only if the stream is already closed
 		close(interrupted)
 	})
 	return func() {
-		if !prevent() {
-			<-interrupted // otherwise the deadline could be set after it is cleared here
+		if !unregister() {
+			<-interrupted // wait for the callback, so that it cannot set the deadline after it is cleared
 		}
 		_ = setDeadline(time.Time{})
 	}
 }
 
-// interrupter makes blocked reads or writes fail when a context is done. It stays set up between calls, because most
-// callers pass the same context again. Only one goroutine at a time may use it.
+// interrupter is a cached interruptWhenDone. Most callers pass the same context on every call, so the interrupter keeps
+// watching a context until it is given a different one. It is not safe for concurrent use.
 type interrupter struct {
 	setDeadline func(time.Time) error
-	done        <-chan struct{} // Done channel of the watched context; nil: none is watched
-	stop        func()          // nil: none is watched
+	done        <-chan struct{} // Done channel of the watched context, or nil
+	stop        func()          // result of interruptWhenDone; nil if no context is watched
 }
 
-// watch replaces the watched context by ctx.
+// watch starts watching ctx instead of the previous context.
 func (i *interrupter) watch(ctx context.Context) {
 	if ctx.Done() == i.done {
 		return
 	}
 	i.unwatch()
-	if ctx.Done() != nil { // otherwise ctx never ends
+	if ctx.Done() != nil { // a nil channel means that ctx can never be cancelled
 		i.done, i.stop = ctx.Done(), interruptWhenDone(ctx, i.setDeadline)
 	}
 }

@@ -13,32 +13,34 @@ import (
 	"felix/internal/wire"
 )
 
-// SubscribersConfig configures all subscribers of one process.
+// SubscribersConfig configures the receiving side of a probe, a minimal pub/sub system that measures what the transport
+// alone can carry.
 type SubscribersConfig struct {
-	Config // Addr is dialled or, with Listen, the address to listen on
-	// Listen is for probes without a relay: the publishers connect directly to the subscribers. Each logical stream then
-	// has one publisher and one subscriber.
+	Config // Addr is the relay's address or, with Listen, the address to listen on
+	// Listen makes the subscribers accept connections directly from the publishers instead of dialling a relay. Each
+	// logical stream then has exactly one publisher and one subscriber.
 	Listen bool
-	// Streams is the number of logical streams, and Fanout the number of subscribers of each.
+	// Streams is the number of logical streams (topics). Fanout is the number of subscribers per logical stream.
 	Streams, Fanout int
-	// Echo is true if every frame is sent back.
+	// Echo makes the subscribers send every frame back, so that the publisher can measure the round trip.
 	Echo bool
 }
 
-// Subscribers are all subscribers of one process.
+// Subscribers owns the subscriptions of one process and their connections.
 type Subscribers struct {
-	cfg      SubscribersConfig
-	dial     *dialer         // nil with Listen
-	listen   *listener       // nil without Listen
-	subs     []*Subscription // those of logical stream 0 first, then those of stream 1, and so on
-	closed   chan struct{}
-	once     sync.Once
-	closeErr error
+	cfg       SubscribersConfig
+	dial      *dialer         // nil with Listen
+	listen    *listener       // nil without Listen
+	subs      []*Subscription // subscriber i of a logical stream is subs[stream*Fanout+i]
+	closed    chan struct{}
+	closeOnce sync.Once
+	closeErr  error
 }
 
 // OpenSubscribers connects all subscribers to the relay or, with Listen, waits for publishers in the background.
 func OpenSubscribers(ctx context.Context, cfg SubscribersConfig) (*Subscribers, error) {
-	if cfg.Streams < 1 || cfg.Fanout < 1 || cfg.Listen && cfg.Fanout > 1 {
+	fanoutWithoutRelay := cfg.Listen && cfg.Fanout > 1
+	if cfg.Streams < 1 || cfg.Fanout < 1 || fanoutWithoutRelay {
 		return nil, fmt.Errorf("subscribe: %d streams with %d subscribers: "+
 			"want at least 1 each, and 1 subscriber without a relay",
 			cfg.Streams, cfg.Fanout)
@@ -56,7 +58,7 @@ func OpenSubscribers(ctx context.Context, cfg SubscribersConfig) (*Subscribers, 
 	}
 	s.dial = newDialer(cfg.Config)
 	for i, sub := range s.subs {
-		st, err := s.dial.open(ctx, hello{fromSubscriber, uint16(i / cfg.Fanout)})
+		st, err := s.dial.open(ctx, hello{from: fromSubscriber, logicalStream: uint16(i / cfg.Fanout)})
 		if err != nil {
 			s.dial.close()
 			return nil, fmt.Errorf("subscribe: %w", err)
@@ -66,7 +68,7 @@ func OpenSubscribers(ctx context.Context, cfg SubscribersConfig) (*Subscribers, 
 	return s, nil
 }
 
-// accept handles the stream of a publisher until Close.
+// accept attaches a publisher's incoming stream to its subscription and keeps the stream open until Close.
 func (s *Subscribers) accept(st stream) {
 	defer st.cancel()
 	h, err := readHello(st, s.cfg.Streams)
@@ -75,10 +77,10 @@ func (s *Subscribers) accept(st stream) {
 	}
 	sub := s.subs[h.logicalStream] // with Listen, each logical stream has one subscriber
 	if !sub.connect(st) {
-		return // another publisher has this logical stream
+		return // the logical stream already has a publisher
 	}
 	if sendReady(st) == nil {
-		<-s.closed // to return would cancel the stream
+		<-s.closed // returning earlier would cancel the stream
 	}
 }
 
@@ -93,9 +95,10 @@ func (s *Subscribers) Addr() string {
 // Subscription returns the i-th subscriber of a logical stream.
 func (s *Subscribers) Subscription(stream, i int) *Subscription { return s.subs[stream*s.cfg.Fanout+i] }
 
-// Close closes all connections and waits for their goroutines. No call of Next may be in progress, and none may follow.
+// Close closes all connections and waits for their goroutines to exit. Subscription.Next must not be called during or after
+// Close.
 func (s *Subscribers) Close() error {
-	s.once.Do(func() {
+	s.closeOnce.Do(func() {
 		close(s.closed)
 		if s.listen != nil {
 			s.closeErr = s.listen.close()
@@ -109,27 +112,27 @@ func (s *Subscribers) Close() error {
 	return s.closeErr
 }
 
-// Subscription is one subscriber. Only one goroutine at a time may call Next.
+// Subscription receives the frames of one logical stream. Next must not be called concurrently.
 type Subscription struct {
 	echo      bool
 	closed    <-chan struct{} // closed by Subscribers.Close
-	taken     atomic.Bool     // connect was called
+	claimed   atomic.Bool     // set by the first call to connect
 	connected chan struct{}   // closed when the fields below are set
 
 	stream      stream
 	reader      *reader
-	interrupter interrupter // of reads
+	interrupter interrupter // unblocks reads when the context of Next is done
 	reads       transport.WakeupMeter
 
-	chunk    chunk    // the frames that were read last
-	rest     []byte   // frames in chunk that Next has not returned yet
-	unsent   bool     // chunk must still be sent back
-	payloads [][]byte // memory for the result of Next
+	chunk       chunk    // the most recently read frames
+	unread      []byte   // frames in chunk that Next has not returned yet
+	echoPending bool     // chunk has yet to be sent back
+	payloads    [][]byte // reused for the result of Next
 }
 
-// connect sets the stream of the subscriber. It returns false if there is one already.
+// connect attaches st to the subscription. It returns false if a stream is already attached.
 func (s *Subscription) connect(st stream) bool {
-	if !s.taken.CompareAndSwap(false, true) {
+	if !s.claimed.CompareAndSwap(false, true) {
 		return false
 	}
 	s.stream = st
@@ -139,11 +142,11 @@ func (s *Subscription) connect(st stream) bool {
 	return true
 }
 
-// Next returns the payloads of the next frame. It blocks until a frame arrives or ctx is done. The payloads are valid
-// until the following call.
+// Next returns the payloads of the next frame. It blocks until a frame arrives or ctx is done. The payloads are valid until
+// the next call.
 //
-// With Echo, the frames are sent back during a later call of Next. So the caller can first record their arrival, and
-// sending them back does not delay that.
+// With Echo, a frame is not sent back until a later call to Next, so that the echo does not delay the caller in recording
+// the arrival.
 //
 // After the publisher has finished, Next blocks until ctx is done.
 func (s *Subscription) Next(ctx context.Context) ([][]byte, error) {
@@ -154,26 +157,25 @@ func (s *Subscription) Next(ctx context.Context) ([][]byte, error) {
 	case <-s.closed:
 		return nil, net.ErrClosed
 	}
-	if len(s.rest) == 0 {
+	if len(s.unread) == 0 {
 		if err := s.readChunk(ctx); err != nil {
 			return nil, err
 		}
 	}
-	n, err := frameLen(s.rest)
+	n, err := frameLen(s.unread)
 	if err != nil {
 		return nil, err
 	}
-	if s.payloads, err = wire.ParseTail(s.rest[wire.HeaderLen:n], s.payloads); err != nil {
+	if s.payloads, err = wire.ParseTail(s.unread[wire.HeaderLen:n], s.payloads); err != nil {
 		return nil, fmt.Errorf("malformed frame: %w", err)
 	}
-	s.rest = s.rest[n:]
+	s.unread = s.unread[n:]
 	return s.payloads, nil
 }
 
-// readChunk waits for the next chunk, which holds one or more frames. With Echo, it first sends back the previous chunk,
-// so that the publisher can measure the round trip.
+// readChunk reads the next chunk of one or more frames. With Echo, it first sends the previous chunk back.
 func (s *Subscription) readChunk(ctx context.Context) error {
-	if s.unsent {
+	if s.echoPending {
 		if _, err := s.stream.Write(s.chunk.frames); err != nil {
 			return fmt.Errorf("echo: %w", err)
 		}
@@ -183,14 +185,14 @@ func (s *Subscription) readChunk(ctx context.Context) error {
 	c, err := s.reader.next()
 	switch {
 	case err == nil:
-		s.chunk, s.rest, s.unsent = c, c.frames, s.echo
+		s.chunk, s.unread, s.echoPending = c, c.frames, s.echo
 		return nil
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case !errors.Is(err, io.EOF):
 		return err
 	}
-	// The publisher has finished. It waits until this side ends the stream too.
+	// The publisher has closed its side of the stream and is waiting for this side to close too.
 	_ = s.stream.closeWrite()
 	select {
 	case <-ctx.Done():
@@ -204,10 +206,10 @@ func (s *Subscription) releaseChunk() {
 	if s.chunk.buf != nil {
 		s.chunk.buf.release()
 	}
-	s.chunk, s.unsent = chunk{}, false
+	s.chunk, s.echoPending = chunk{}, false
 }
 
-// stop releases what the subscriber holds, if it was ever connected.
+// stop releases the subscription's buffers and stops watching its context. It does nothing if no stream was ever attached.
 func (s *Subscription) stop() {
 	select {
 	case <-s.connected:
@@ -228,5 +230,5 @@ func (s *Subscription) LocalAddr() string {
 	}
 }
 
-// Wakeups counts the reads; items are frames. It may be called at any time.
+// Wakeups returns statistics about the reads so far, counting each frame as one item. It is safe for concurrent use.
 func (s *Subscription) Wakeups() transport.Wakeups { return s.reads.Snapshot() }

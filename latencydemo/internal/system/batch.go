@@ -1,13 +1,14 @@
 package system
 
-// Batch is a buffer for the payloads of one batch at a time, for clients that copy what they send. Its zero value is
-// ready.
+// Batch is a reusable buffer for the payloads of one batch of messages. It saves an allocation per batch in Publisher
+// implementations whose client library copies the data that it sends. The zero value is ready to use.
 type Batch struct {
-	buffer   []byte
-	payloads [][]byte
+	buffer   []byte   // backing memory of all payloads
+	payloads [][]byte // consecutive slices of buffer
 }
 
-// Make returns payloads of the given sizes, written by fill. They are valid until the next call.
+// Make lays out one payload per element of sizes, calls fill to write their contents, and returns the payloads. They are
+// valid until the next call to Make.
 func (b *Batch) Make(sizes []int, fill func([][]byte)) [][]byte {
 	total := 0
 	for _, n := range sizes {

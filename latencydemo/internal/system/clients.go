@@ -1,5 +1,6 @@
-// Package system defines the interfaces through which the benchmark drives a messaging system. That may be Felix, which is
-// our own broker, the broker of others, or a probe, which only shows what the network can carry.
+// Package system defines the interfaces through which the benchmark drives a messaging system. The system can be Felix
+// (this repository's broker), a third-party broker such as NATS, or a probe: a minimal stand-in that measures what the
+// network alone can carry.
 package system
 
 import (
@@ -9,41 +10,44 @@ import (
 	"felix/internal/workload"
 )
 
-// Publishers are all publishers of one process, connected to the server.
+// Publishers is the set of publishers in one process, connected to the server.
 type Publishers interface {
 	// Publisher returns the publisher with this index. The publishers of a process may share connections.
 	Publisher(index int) Publisher
-	// Flush waits until everything published is answered or written. Nobody publishes meanwhile.
+	// Flush waits until every published batch is acknowledged or, without acks, written. It is never called concurrently
+	// with publishing.
 	Flush(ctx context.Context) error
-	// Close closes the connections. Before that, it waits until the server has read everything.
+	// Close waits until the server has read everything, and then closes the connections.
 	Close(ctx context.Context) error
 }
 
-// Publisher hands messages to the system. Only one goroutine at a time uses it.
+// Publisher sends messages to the system. Implementations need not be safe for concurrent use.
 type Publisher interface {
-	// PublishFunc publishes a batch to the stream with this index. It blocks while the system accepts no more, until ctx is
-	// done. sizes are the payload sizes in bytes. PublishFunc calls fill at most once, to write the payloads into the
-	// buffers from which they are sent. After an error the system has accepted nothing, whether fill was called or not.
+	// PublishFunc publishes a batch of messages to the stream (topic) with the given index. sizes holds the payload sizes
+	// in bytes. PublishFunc calls fill at most once, to write the payloads directly into the send buffers.
 	//
-	// With AcksNone, the outcome is known when the batch is written. Otherwise it is known when the server has answered.
+	// PublishFunc blocks while the system applies backpressure, or until ctx is done. An error means that the system
+	// accepted none of the batch, even if fill was called.
+	//
+	// With AcksNone, the Ack completes when the batch is written. Otherwise it completes when the server answers.
 	PublishFunc(ctx context.Context, stream int, sizes []int, fill func(payloads [][]byte), acks workload.Acks) (Ack, error)
 }
 
-// Ack is the outcome of one PublishFunc.
+// Ack is the pending or completed outcome of one call to PublishFunc.
 type Ack interface {
-	// At returns when the server answered. It is zero while the outcome is unknown. With AcksNone no server answers, so any
-	// other time will do.
+	// At returns when the server answered, or the zero time while the outcome is unknown. With AcksNone the server does not
+	// answer, and any non-zero time marks the Ack as complete.
 	At() time.Time
-	// Wait blocks until the outcome is known or ctx is done. It returns an error if the batch was refused or lost. A
-	// *PublishError says which of the two.
+	// Wait blocks until the outcome is known or ctx is done. It returns an error if the batch was refused or lost. Return a
+	// *PublishError to distinguish the two cases.
 	Wait(ctx context.Context) error
 }
 
-// PublishError says why a batch was not published.
+// PublishError describes why a batch was not published.
 type PublishError struct {
-	Cause string // a few words, under which the result of a run counts such messages
-	// Refused means that the server answered with an error, so no subscriber gets the batch. Otherwise nobody knows
-	// whether the server has the batch.
+	Cause string // short label, such as "connection lost", by which the results group failed messages
+	// Refused is true if the server answered with an error, so that no subscriber receives the batch. If Refused is false,
+	// the server may or may not have received the batch.
 	Refused bool
 	Err     error
 }
@@ -51,26 +55,26 @@ type PublishError struct {
 func (e *PublishError) Error() string { return e.Err.Error() }
 func (e *PublishError) Unwrap() error { return e.Err }
 
-// Subscribers are all subscribers of one process.
+// Subscribers is the set of subscribers in one process.
 type Subscribers interface {
-	// Subscribe makes the i-th subscription to a stream. It returns only when the server has confirmed the subscription,
-	// which then receives everything that is published.
+	// Subscribe creates the i-th subscription to a stream. It must not return until the server has confirmed the
+	// subscription, so that every message published afterwards is received.
 	Subscribe(ctx context.Context, stream, i int) (Subscription, error)
 	Close(ctx context.Context) error
 }
 
-// Subscription is one subscriber.
+// Subscription receives the messages of one stream on behalf of one subscriber.
 type Subscription interface {
-	// Run calls deliver for everything that arrives, as soon as it arrives, one call after the other. deliver may block, to
-	// be a slow subscriber. The payloads are valid until deliver returns. Run returns when ctx is done, or when the
-	// subscription has ended. Its error says why.
+	// Run passes messages to deliver as soon as they arrive. Calls to deliver never overlap, and may block to simulate a
+	// slow subscriber. The payloads are valid only until deliver returns. Run returns when ctx is done or the subscription
+	// ends, with an error that gives the reason.
 	Run(ctx context.Context, deliver func(payloads [][]byte)) error
-	// Dropped returns how many messages the client itself has dropped so far. It may be called at any time.
+	// Dropped returns the number of messages that the client library has dropped so far. It must be safe for concurrent
+	// use.
 	Dropped() uint64
 }
 
-// Accepted is the Ack of every batch in a protocol without acknowledgements, where a batch has succeeded when PublishFunc
-// returns.
+// Accepted is an Ack that has already succeeded. Return it from PublishFunc if the protocol has no acknowledgements.
 var Accepted Ack = accepted{time.Now()}
 
 type accepted struct{ at time.Time }

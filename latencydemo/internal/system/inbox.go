@@ -5,27 +5,29 @@ import (
 	"sync"
 )
 
-// Inbox is for a Subscription whose client hands over each message in a callback. The callback calls Put, which delivers the
-// message to the caller of Run.
+// Inbox implements Subscription.Run for client libraries that deliver messages through a callback. The callback calls Put,
+// which passes the message to the deliver function given to Run.
+//
+// Inbox has no queue. Instead, it holds its mutex from NewInbox until Run starts, which makes early calls to Put wait.
 type Inbox struct {
-	mu      sync.Mutex     // locked by each Put, and until Run begins
-	deliver func([][]byte) // nil after the end of Run
-	batch   [1][]byte      // the argument of deliver, here to save an allocation
+	mu      sync.Mutex     // serialises calls to deliver
+	deliver func([][]byte) // non-nil only while Run is active
+	batch   [1][]byte      // reused as the argument of deliver, to avoid an allocation per message
 
 	endOnce sync.Once
-	ended   chan struct{}
-	err     error // why the subscription has ended
+	ended   chan struct{} // closed by End
+	err     error         // the argument of the first call to End
 }
 
-// NewInbox returns an Inbox in which messages wait for Run.
+// NewInbox returns an Inbox whose Put method blocks until Run is called.
 func NewInbox() *Inbox {
 	b := &Inbox{ended: make(chan struct{})}
 	b.mu.Lock()
 	return b
 }
 
-// Put delivers a message. It blocks before Run begins, and while the subscriber is busy. It ignores messages after the end
-// of Run.
+// Put delivers one message. It blocks until Run has started and the subscriber has handled the message. After Run has
+// returned, Put discards the message.
 func (b *Inbox) Put(payload []byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -43,10 +45,10 @@ func (b *Inbox) End(err error) {
 	})
 }
 
-// Run lets Put deliver messages until End is called or ctx is done.
+// Run passes messages from Put to deliver until End is called or ctx is done. It must be called at most once.
 func (b *Inbox) Run(ctx context.Context, deliver func([][]byte)) error {
 	b.deliver = deliver
-	b.mu.Unlock() // NewInbox has locked it
+	b.mu.Unlock() // locked by NewInbox
 	var err error
 	select {
 	case <-ctx.Done():
@@ -54,7 +56,7 @@ func (b *Inbox) Run(ctx context.Context, deliver func([][]byte)) error {
 	case <-b.ended:
 		err = b.err
 	}
-	b.mu.Lock() // waits for a Put that still delivers
+	b.mu.Lock() // wait for any Put that is still in progress
 	defer b.mu.Unlock()
 	b.deliver = nil
 	return err

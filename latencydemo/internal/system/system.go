@@ -11,36 +11,38 @@ import (
 	"felix/internal/workload"
 )
 
-// System is a messaging system other than Felix, our own: how its server starts, what it promises, and how its clients
-// connect. A trial, which is one run of the benchmark, calls these methods in several processes. So a System keeps no state.
+// System adapts a third-party messaging system, such as NATS or Redis, to the benchmark. It defines how to start the
+// server, which guarantees the system gives, and how clients connect.
+//
+// A System must be stateless, because one trial (a single run of the benchmark) calls its methods in several processes.
 type System interface {
-	// Settings lists what users can set with --system-set.
+	// Settings lists the options that users can change with --system-set.
 	Settings() []Setting
-	// Promise returns what the system promises for the messages of a trial, for example what an ack means. The error says
-	// why the system cannot run this trial.
+	// Promise returns the system's guarantees for the trial, for example what an ack means and what happens to a slow
+	// subscriber. It returns an error if the system cannot run the trial.
 	Promise(t *Trial) (runrecord.Promise, error)
 	// Serve returns the command that starts a server.
 	Serve(t *Trial, at Listen) Command
-	// Publishers and Subscribers connect to a running server. They return an error at once if the server cannot be
-	// reached or refuses the client.
+	// Publishers and Subscribers connect to a running server. They must fail immediately if the server is unreachable or
+	// refuses the client.
 	Publishers(ctx context.Context, t *Trial, s *Server) (Publishers, error)
 	Subscribers(ctx context.Context, t *Trial, s *Server) (Subscribers, error)
 }
 
-// DropCounter is what a System also implements if its server counts the messages that it drops.
+// DropCounter is an optional interface for a System whose server counts the messages that it drops.
 type DropCounter interface {
 	// Dropped returns how many deliveries the server has dropped since its start.
 	Dropped(ctx context.Context, t *Trial, s *Server) (uint64, error)
 }
 
-// Trial is what a System has to know about a trial.
+// Trial holds the parameters of a trial that are relevant to a System.
 type Trial struct {
 	Case workload.Case     // the load: message sizes, rates, numbers of clients
 	Set  map[string]string // the value of every setting that Settings lists, by name
-	TLS  bool
+	TLS  bool              // whether connections are encrypted
 }
 
-// Batch returns the field Batch of a Promise, for a system that sends each message of a batch by itself.
+// Batch returns the value of runrecord.Promise.Batch for a system that sends each message of a batch separately.
 func (t *Trial) Batch() string {
 	if t.Case.Batch == 1 {
 		return runrecord.BatchOne
@@ -51,36 +53,36 @@ func (t *Trial) Batch() string {
 // Setting is one setting that users can change with --system-set.
 type Setting struct {
 	Name, Help string
-	// Default is what the system's own documentation calls the default.
+	// Default is the default value according to the system's own documentation.
 	Default string
-	// Lossless replaces Default with --policy lossless, unless it is "". It raises a limit that would cut off readers or
-	// drop messages.
+	// Lossless, if not empty, replaces Default under --policy lossless. Use it to raise a limit that would otherwise
+	// disconnect subscribers or drop messages.
 	Lossless string
-	Values   []string // the valid values; nil: any
+	Values   []string // the valid values; nil allows any value
 }
 
-// Listen says where a server listens, and which files it may use.
+// Listen specifies the address on which a server must listen and the files that it may use.
 type Listen struct {
 	Host string
 	Port int
-	// Dir is an empty directory for files of the server.
+	// Dir is an empty directory for the server's files.
 	Dir string
-	// CertFile and KeyFile hold the server's certificate and its key, as PEM. They are "" without TLS.
+	// CertFile and KeyFile name the PEM files with the server's certificate and key. Both are empty without TLS.
 	CertFile, KeyFile string
 }
 
-// Command says how to start a server.
+// Command describes how to start a server.
 type Command struct {
 	Args    []string          // the program and its arguments
-	Files   map[string]string // content of files in Listen.Dir, by name
-	Install string            // how to install the program
+	Files   map[string]string // files to create in Listen.Dir, as a map from name to content
+	Install string            // instructions for installing the program
 }
 
 // Server is a running server, as its clients see it.
 type Server struct {
 	Addr           string      // host:port
-	TLS            *tls.Config // nil: without TLS
-	User, Password string      // "" = none
+	TLS            *tls.Config // nil if the server does not use TLS
+	User, Password string      // optional credentials
 	Streams        []string    // the name of each stream: its subject, topic or channel
 }
 
@@ -89,29 +91,30 @@ var registered = map[workload.System]System{}
 // Register makes a system known to this program. Call it from an init function.
 func Register(name workload.System, s System) { registered[name] = s }
 
-// Find returns a registered system, nil if this program was built without it.
+// Find returns the system registered under name, or nil if the program was built without it.
 func Find(name workload.System) System { return registered[name] }
 
-// Configure returns the value of every setting, by name: of those that the system lists, and of the further ones in more.
-// chosen has the values that the user has set. The others get their default, which depends on the policy.
-func Configure(s System, policy workload.LossPolicy, chosen map[string]string, more ...Setting) (map[string]string, error) {
+// Configure returns the effective value of every setting in s.Settings() and extra, by name. A value in overrides, which
+// comes from the user, takes precedence over the default for the given policy. Configure returns an error if overrides
+// contains an unknown name or an invalid value.
+func Configure(s System, policy workload.LossPolicy, overrides map[string]string, extra ...Setting) (map[string]string, error) {
 	values := map[string]string{}
 	var names []string
-	for _, setting := range slices.Concat(s.Settings(), more) {
+	for _, setting := range slices.Concat(s.Settings(), extra) {
 		name := setting.Name
 		names = append(names, name)
 		values[name] = setting.Default
 		if policy == workload.PolicyLossless && setting.Lossless != "" {
 			values[name] = setting.Lossless
 		}
-		if value, ok := chosen[name]; ok {
+		if value, ok := overrides[name]; ok {
 			if len(setting.Values) > 0 && !slices.Contains(setting.Values, value) {
 				return nil, fmt.Errorf("%s=%s: want %s", name, value, strings.Join(setting.Values, " or "))
 			}
 			values[name] = value
 		}
 	}
-	for name := range chosen {
+	for name := range overrides {
 		if _, known := values[name]; !known {
 			return nil, fmt.Errorf("unknown setting %q: want one of %s", name, strings.Join(names, ", "))
 		}

@@ -10,36 +10,37 @@ import (
 	"felix/internal/host"
 )
 
-// awake keeps idle processors from halting while a trial runs. Otherwise latencies include the time in which they wake up. The
-// kernel does so if asked, which only root may do. Without root, a process of its own runs busy loops. Of 8 trials each, the
-// median p50 of single messages was 183 us with processors that halt, 156 us with the kernel's help and 149 us with busy
-// loops. Throughput was lower with busy loops only.
+// awake keeps idle processors from halting during a trial, so that their wake-up time does not inflate the latencies. It first
+// asks the kernel, which requires root. Otherwise it starts a child process that runs busy loops.
+//
+// Over 8 trials each, the median p50 latency of single messages was 183 us with halting processors, 156 us with the kernel
+// request and 149 us with busy loops. Only the busy loops reduced throughput.
 type awake struct {
-	how    string        // for the record: "kernel", "busy loops", or "" for neither
-	kernel io.Closer     // ends the kernel's help; nil without it
-	loops  *localProcess // the process with busy loops; nil without one
+	how    string        // the method in use, for the record: "kernel", "busy loops", or "" for neither
+	kernel io.Closer     // withdraws the kernel request; nil unless that method is in use
+	loops  *localProcess // runs the busy loops; nil unless that method is in use
 }
 
-// start keeps the processors awake until stop. In a trial on several machines, each runs this program at least once, as a rank.
-// alone says that no other rank is on this machine.
-func (a *awake) start(alone bool) error {
-	kernel, refused := host.AskForAwake()
-	if refused == nil {
+// start keeps the processors awake until stop is called. A trial on several machines consists of several instances of this
+// program (ranks). onlyRank is true if no other rank shares this machine.
+func (a *awake) start(onlyRank bool) error {
+	kernel, kernelErr := host.AskForAwake()
+	if kernelErr == nil {
 		a.how, a.kernel = "kernel", kernel
 		return nil
 	}
-	if !alone {
-		// The kernel shares the processors between sessions and between cgroups, whatever runs in them. So the loops of
-		// one rank would take half of the time from the next one, although they have the lowest priority.
-		return fmt.Errorf("%w; busy loops would take time from the other ranks on this machine", refused)
+	if !onlyRank {
+		// The kernel divides CPU time between sessions and between cgroups, regardless of the priority of their threads. Even at
+		// the lowest priority, the busy loops of one rank would take half of the CPU time from another rank.
+		return fmt.Errorf("%w; busy loops would take time from the other ranks on this machine", kernelErr)
 	}
 	if quota := host.Facts().CPUQuotaCores; quota != nil {
-		return fmt.Errorf("%w; busy loops would use up this process's limit of %.1f processors", refused, *quota)
+		return fmt.Errorf("%w; busy loops would use up this process's limit of %.1f processors", kernelErr, *quota)
 	}
 	return a.startLoops()
 }
 
-// awakeRole is the argument with which this program runs playAwake.
+// awakeRole is the command-line argument that makes this program run playAwake.
 const awakeRole = "awake"
 
 func (a *awake) startLoops() error {
@@ -54,7 +55,7 @@ func (a *awake) startLoops() error {
 	return nil
 }
 
-// cpuNs returns the CPU time of the busy loops so far, in ns. It returns 0 without loops.
+// cpuNs returns the CPU time that the busy loops have used so far, in ns, or 0 if there are no busy loops.
 func (a *awake) cpuNs() int64 {
 	if a.loops == nil {
 		return 0
@@ -66,15 +67,15 @@ func (a *awake) cpuNs() int64 {
 // stop lets the processors halt again.
 func (a *awake) stop() {
 	if a.kernel != nil {
-		_ = a.kernel.Close() // has no data to lose
+		_ = a.kernel.Close() // no buffered data can be lost
 	}
 	if a.loops != nil {
 		_ = a.loops.Close()
-		_ = a.loops.Wait() // it has nothing to report
+		_ = a.loops.Wait() // the exit status is irrelevant
 	}
 }
 
-// playAwake is the main function of the process with busy loops. It returns when stdin closes.
+// playAwake is the main function of the busy-loop process. It runs until stdin closes and returns the exit code.
 func playAwake(stdin io.Reader, stdout, stderr io.Writer) int {
 	cpus, err := host.Affinity()
 	if err == nil {

@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	// brokerDrain bounds how long the broker writes out its queues when a trial closes it. They are empty by then, unless
+	// brokerDrainTimeout limits how long the broker may flush its queues at shutdown. The queues are empty by then, unless
 	// messages are stuck.
-	brokerDrain = 2 * time.Second
-	// tokenLife is how long clients may connect with the trial's tokens.
-	tokenLife = 24 * time.Hour
+	brokerDrainTimeout = 2 * time.Second
+	// tokenLifetime is how long the clients' authentication tokens are valid.
+	tokenLifetime = 24 * time.Hour
 )
 
-// startBroker starts our own broker, in this process or in one of its own. It returns the broker, and what clients need to
-// reach it. If the user has named a broker that runs already, it returns that one.
+// startBroker starts the Felix broker of a trial, either in this process or in a child process. It returns the broker and the
+// address and credentials that clients need. If the user named an already running broker, it starts nothing.
 func (t *trial) startBroker(ctx context.Context) (brokerSide, *access, error) {
 	if t.External != nil {
 		return t.findExternalBroker(ctx)
@@ -32,7 +32,7 @@ func (t *trial) startBroker(ctx context.Context) (brokerSide, *access, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("make the broker's certificate: %w", err)
 	}
-	creds, err := service.NewDevCredentials(time.Now(), tokenLife, t.scopes()...)
+	creds, err := service.NewDevCredentials(time.Now(), tokenLifetime, t.scopes()...)
 	if err != nil {
 		return nil, nil, fmt.Errorf("make the broker's keys: %w", err)
 	}
@@ -57,15 +57,15 @@ func (t *trial) startBroker(ctx context.Context) (brokerSide, *access, error) {
 	return c, a, nil
 }
 
-// findExternalBroker reads the admin page of a running broker, if it is known. The page shows the broker's settings, which tell
-// whether the broker may drop messages.
+// findExternalBroker prepares the trial to use an already running broker. If the user gave the address of the broker's admin
+// page, it reads the broker's settings from that page to learn whether the broker may drop messages.
 func (t *trial) findExternalBroker(ctx context.Context) (brokerSide, *access, error) {
-	x := t.External
+	external := t.External
 	a := &access{
-		Addr: x.Addr, ServerName: x.ServerName, CAPEM: x.CAPEM, PinSHA256: x.PinSHA256,
-		Tenant: x.Tenant, Token: x.Token, Scopes: t.scopes(),
+		Addr: external.Addr, ServerName: external.ServerName, CAPEM: external.CAPEM, PinSHA256: external.PinSHA256,
+		Tenant: external.Tenant, Token: external.Token, Scopes: t.scopes(),
 	}
-	b := &externalBroker{admin: x.Admin, scopes: a.Scopes}
+	b := &externalBroker{admin: external.Admin, scopes: a.Scopes}
 	page, err := b.fetch(ctx)
 	if err != nil {
 		return nil, nil, adminError(err)
@@ -74,9 +74,9 @@ func (t *trial) findExternalBroker(ctx context.Context) (brokerSide, *access, er
 		return b, a, nil // without an admin page, nothing is known about the broker
 	}
 	t.externalConfig = page.Config
-	mayDrop := dropSettingsOnPage(page.Config["broker"])
-	t.Lossless = losslessOf(mayDrop, t.Client.ClientSubQueuePolicy)
-	dropsUnacked := mayDrop.unackedWait != nil && !*mayDrop.unackedWait
+	dropConfig := dropSettingsOnPage(page.Config["broker"])
+	t.Lossless = losslessOf(dropConfig, t.Client.ClientSubQueuePolicy)
+	dropsUnacked := dropConfig.unackedWait != nil && !*dropConfig.unackedWait
 	if t.Lossless == runrecord.LosslessAlmost && dropsUnacked {
 		t.warn("%s", service.NotLossless)
 	}
@@ -94,11 +94,11 @@ type localBroker struct {
 	svc    *service.Service
 	ready  service.Ready
 	scopes []wire.Scope
-	tracer *measure.Tracer // nil: nothing is traced
+	tracer *measure.Tracer // nil if tracing is off
 }
 
-// openBroker starts a broker in this process. tag marks the messages of the trial, so that the broker can trace them.
-// ownProcess says that the process runs nothing else. Then the broker may set the process's memory limit.
+// openBroker starts a broker in this process. tag identifies the messages of the trial, so that the broker can trace them.
+// ownProcess is true if the process runs nothing else, which allows the broker to set the process's memory limit.
 func openBroker(
 	ctx context.Context, p *Plan, doc brokerDoc, tag uint32, clock *measure.Clock, ownProcess bool,
 ) (*localBroker, error) {
@@ -127,6 +127,7 @@ func openBroker(
 
 func (b *localBroker) addr() string { return b.ready.Addr }
 
+// mark takes a snapshot of the connection statistics at the end of the warm-up.
 func (b *localBroker) mark(context.Context, int64) error {
 	b.svc.Monitor().Mark()
 	return nil
@@ -139,6 +140,6 @@ func (b *localBroker) counters(context.Context) (*serverCounts, error) {
 
 func (b *localBroker) stop(ctx context.Context) (*roleResult, error) {
 	_, err := b.svc.Stop(ctx)
-	counts, _ := b.counters(ctx) // read after Stop, so that it includes what Stop discarded
+	counts, _ := b.counters(ctx) // read after Stop to include the messages that Stop discarded
 	return &roleResult{Server: counts, Conns: b.svc.Monitor().Timelines(), Traces: b.tracer.Result()}, err
 }

@@ -11,20 +11,21 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// Canary slows a trial on purpose, by a known amount. It tests the checks that compare two builds: a check that misses a
-// canary would miss a real slowdown too. The zero value slows nothing.
+// Canary is a deliberate slowdown of known size. It tests the comparison of two builds: a comparison that misses a canary would
+// also miss a real regression. The zero value slows nothing.
 type Canary struct {
-	// Delay is a wait in every publish, after its timestamp is taken. So the measured latency grows by at least Delay. It
-	// is for latency cases only: when publishers send as fast as they can, they wait for the system anyway.
+	// Delay is added to every publish after its timestamp is taken, so the measured latency grows by at least Delay. It applies
+	// to latency cases only, because publishers that send at full speed are blocked by the system anyway.
 	Delay time.Duration `json:"delay_ns"`
-	// Pause is the same wait, but before the timestamp. It is for the normal trial that a slowed one is compared with. A wait
-	// keeps a processor busy, which can delay the subscriber too. If both trials wait, only the effect of Delay is different.
+	// Pause is added to every publish before its timestamp is taken. It is for the baseline trial that a delayed trial is
+	// compared with. Waiting keeps a processor busy, which can slow the subscriber. If both trials wait, they differ only in the
+	// effect of Delay.
 	Pause time.Duration `json:"pause_ns"`
-	// Rate limits all publishers together, in messages per second; 0 = no limit. It is for throughput cases only.
+	// Rate is the maximum number of messages per second over all publishers; 0 = no limit. It applies to throughput cases only.
 	Rate float64 `json:"rate"`
 }
 
-// check returns an error if the canary does not fit the case.
+// check returns an error if a value is out of range or does not apply to the benchmark case c.
 func (y Canary) check(c *workload.Case) error {
 	const hint = "use matrix ab --canary, which chooses the flag that fits the case"
 	switch {
@@ -42,7 +43,7 @@ func (y Canary) check(c *workload.Case) error {
 	return nil
 }
 
-// warning returns the text for the record's warnings, "" without a canary.
+// warning describes the canary for the trial's list of warnings. It returns "" if there is no canary.
 func (y Canary) warning() string {
 	switch {
 	case y.Delay > 0:
@@ -55,12 +56,12 @@ func (y Canary) warning() string {
 	return ""
 }
 
-// brake applies a canary to the publisher that a generator plays. All times are in ns.
+// brake applies a Canary to one publisher. All times are in ns.
 type brake struct {
-	delay    int64
-	pause    int64
-	interval int64 // between messages; 0 = no limit
-	next     int64 // earliest time of the next batch, if there is a limit
+	delay    int64 // Canary.Delay
+	pause    int64 // Canary.Pause
+	interval int64 // time between two messages; 0 = no rate limit
+	next     int64 // earliest time of the next batch; used only with a rate limit
 }
 
 func (g *generator) newBrake() brake {
@@ -72,7 +73,8 @@ func (g *generator) newBrake() brake {
 	return b
 }
 
-// waitForRate waits until the rate allows this many more messages. It returns false if ctx ended the wait.
+// waitForRate waits until the rate limit allows the next batch, which has the given number of messages. It returns false if ctx
+// ended the wait.
 func (b *brake) waitForRate(ctx context.Context, g *generator, messages int) bool {
 	if b.interval == 0 {
 		return true
@@ -80,7 +82,7 @@ func (b *brake) waitForRate(ctx context.Context, g *generator, messages int) boo
 	if !g.sleepUntil(ctx, b.next) {
 		return false
 	}
-	// The generator catches up on the lateness of its timer, but not on a longer stall.
+	// The publisher catches up after a late timer, but not after a longer stall.
 	const maxTimerDelay = int64(5 * time.Millisecond)
 	b.next = max(b.next, g.clock.Now()-maxTimerDelay) + int64(messages)*b.interval
 	return true
@@ -96,8 +98,8 @@ func (b *brake) pauseBefore(g *generator) {
 	}
 }
 
-// spin returns when wait has passed since from. It keeps the processor busy, because a timer is not exact enough.
-func spin(clock *measure.Clock, from, wait int64) {
-	for wait > 0 && clock.Now() < from+wait {
+// spin busy-waits until durationNs has passed since start. A timer would not be precise enough.
+func spin(clock *measure.Clock, start, durationNs int64) {
+	for durationNs > 0 && clock.Now() < start+durationNs {
 	}
 }

@@ -10,15 +10,16 @@ import (
 	"felix/internal/workload"
 )
 
-// checkpoints returns what happened at Felix's checkpoints. These are the places where messages wait in a bounded queue, or are
-// dropped if it is full. Messages pass 1 and 2 in the publishing client, 3 to 6 in the broker, and 7 in the subscribing client.
+// checkpoints returns the statistics of Felix's checkpoints, the bounded queues in which a message can wait or be dropped. They
+// are numbered along the path of a message: 1 and 2 are in the publishing client, 3 to 6 in the broker, and 7 in the subscribing
+// client.
 func (t *trial) checkpoints() []runrecord.Checkpoint {
 	if t.Case.Probe != workload.ProbeNone || t.otherSystem != nil {
 		return []runrecord.Checkpoint{} // the trial did not measure Felix
 	}
 	out := t.publisherCheckpoints()
-	if now := t.results.counters; now != nil {
-		for _, c := range now.Checkpoints {
+	if counters := t.results.counters; counters != nil {
+		for _, c := range counters.Checkpoints {
 			out = append(out, t.brokerCheckpoint(c))
 		}
 	}
@@ -29,13 +30,16 @@ func (t *trial) checkpoints() []runrecord.Checkpoint {
 	return out
 }
 
+// publisherCheckpoints returns checkpoints 1 and 2.
 func (t *trial) publisherCheckpoints() []runrecord.Checkpoint {
 	p := t.results.pubs
 	if p == nil || p.Publisher == nil {
 		return []runrecord.Checkpoint{} // the publishers left no result
 	}
 	counts := p.Publisher
-	maxBytes, maxBatches, queued := t.Client.PublishInflightBytes, int64(t.Client.PublishQueueDepth), int64(counts.QueueHighWater)
+	maxBytes := t.Client.PublishInflightBytes
+	maxBatches := int64(t.Client.PublishQueueDepth)
+	queueHighWater := int64(counts.QueueHighWater)
 	return []runrecord.Checkpoint{
 		{
 			Number: 1, Name: "client admission", Policy: "wait", Bound: boundText(1, nil, &maxBytes),
@@ -43,13 +47,13 @@ func (t *trial) publisherCheckpoints() []runrecord.Checkpoint {
 		},
 		{
 			Number: 2, Name: "client queue", Policy: "wait", Bound: boundText(2, &maxBatches, nil),
-			BoundItems: &maxBatches, HighWater: &queued, BlockedNs: &counts.BlockedQueueNs,
+			BoundItems: &maxBatches, HighWater: &queueHighWater, BlockedNs: &counts.BlockedQueueNs,
 		},
 	}
 }
 
-// brokerCheckpoint takes what the broker has counted at a checkpoint since its start. It subtracts the warm-up, except from
-// high-water marks, which are maxima.
+// brokerCheckpoint returns c, whose counters run from the start of the broker, with the warm-up subtracted. High-water marks are
+// maxima, so they still include the warm-up.
 func (t *trial) brokerCheckpoint(c runrecord.Checkpoint) runrecord.Checkpoint {
 	if t.warmupCounters != nil {
 		for _, warmup := range t.warmupCounters.Checkpoints {
@@ -67,6 +71,7 @@ func (t *trial) brokerCheckpoint(c runrecord.Checkpoint) runrecord.Checkpoint {
 	return c
 }
 
+// subscriberCheckpoint returns checkpoint 7, combined over all subscriptions.
 func (t *trial) subscriberCheckpoint(receivers []receiverResult) runrecord.Checkpoint {
 	var dropped, highWater int64
 	for _, r := range receivers {
@@ -84,12 +89,12 @@ func (t *trial) subscriberCheckpoint(receivers []receiverResult) runrecord.Check
 	return c
 }
 
-// queuedItems names what the queue of each checkpoint holds.
+// queuedItems maps a checkpoint number to the unit in which its queue is measured.
 var queuedItems = map[int]string{
 	1: "batches", 2: "batches", 3: "publishes", 4: "publishes", 5: "batches", 6: "frames", 7: "frames",
 }
 
-// boundText describes the limits of a checkpoint. nil means none.
+// boundText describes the limits of a checkpoint, for example as "64 batches". A nil limit is left out.
 func boundText(checkpoint int, items, bytes *int64) string {
 	var parts []string
 	if items != nil {

@@ -16,40 +16,41 @@ import (
 	"felix/internal/cli"
 )
 
-// child is another process of the trial, as the process that runs the trial sees it. It plays one role, such as the broker or
-// the publishers. It gets commands, which are called words, and answers with lines of JSON.
+// child is the handle through which the process that leads a trial (the runner) controls another process of the trial. The other
+// process plays one role, such as the broker or the publishers. It reads one-line commands, called words, and answers with lines
+// of JSON.
 type child struct {
-	name    string // of the role
-	host    string // the machine that it runs on; "" for this one
+	name    string // name of the role
+	host    string // machine that runs the process; "" for this machine
 	process roleProcess
-	gone    chan struct{} // closed when the process has ended and its output is read
+	gone    chan struct{} // closed when the process has ended and all its output is read
 
 	mu           sync.Mutex
 	lastProgress roleProgress
-	result       *roleResult
-	signal       string // the signal that asked the process to end; "" for none
-	exit         error  // why the process has ended; set before gone closes
+	result       *roleResult // nil until the process has printed its result
+	signal       string      // name of the signal that asked the process to end; "" for none
+	exit         error       // why the process has ended; set before gone closes
 
-	started bool          // whether ready has got its line; used by readLines only
-	ready   chan line     // gets one line: that the role is ready, or why it cannot start
-	answers chan doneLine // to words, in order; closed when the output ends
+	started bool          // whether a line was sent on ready; used by readLines only
+	ready   chan line     // receives one line: the role is ready, or the reason why it cannot start
+	answers chan doneLine // answers to commands, in order; closed when the output ends
 
-	unawaited map[string]int // answers still to come for which ask no longer waits, by word; used by ask only
+	unawaited map[string]int // per command, the number of pending answers that ask gave up on; used by ask only
 
 	linesRead atomic.Int64
 	// Only the goroutine that runs the trial uses silence and broken.
-	silence *idleWatch // notices that linesRead stands still
-	broken  error      // why the process can no longer do its part; nil while it can
+	silence *idleWatch // detects a hung process by watching linesRead
+	broken  error      // why the process is unusable; nil while it is healthy
 }
 
-// roleArg is the first argument with which this program plays a role.
+// roleArg is the first command-line argument of a child process.
 const roleArg = "role"
 
-// childStart bounds how long a role may take to become ready.
-const childStart = 15 * time.Second
+// childStartTimeout is how long a role may take to become ready.
+const childStartTimeout = 15 * time.Second
 
-// startChild starts a process for a role and waits until it is ready. doc has what only this role needs to know.
-// startChild adds what all roles share.
+// startChild starts a process for the named role and waits until the role is ready. The caller fills in the fields of doc that
+// are specific to the role. startChild adds the fields that all roles share.
 func (t *trial) startChild(ctx context.Context, name string, doc roleDoc) (*child, *readyLine, error) {
 	var err error
 	if doc.Settings, err = t.Settings.Marshal(); err != nil {
@@ -75,7 +76,7 @@ func (t *trial) startChild(ctx context.Context, name string, doc roleDoc) (*chil
 		c.kill()
 		return nil, nil, fmt.Errorf("%s: %w", name, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, childStart)
+	ctx, cancel := context.WithTimeout(ctx, childStartTimeout)
 	defer cancel()
 	select {
 	case l := <-c.ready:
@@ -114,7 +115,7 @@ func (c *child) readLines() {
 	if err := c.process.Wait(); err != nil {
 		c.setExit(err)
 	}
-	c.setExit(errors.New("exit status 0")) // if nothing else has told why it ended
+	c.setExit(errors.New("exit status 0")) // takes effect only if no other reason was recorded
 }
 
 // String names the process in messages.
@@ -125,7 +126,7 @@ func (c *child) String() string {
 	return c.name + " process"
 }
 
-// setExit notes why the process has ended. The first reason counts.
+// setExit records why the process has ended. Only the first call has an effect.
 func (c *child) setExit(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -134,6 +135,7 @@ func (c *child) setExit(err error) {
 	}
 }
 
+// handle dispatches one line of the role's output.
 func (c *child) handle(l line) {
 	c.linesRead.Add(1)
 	switch {
@@ -143,7 +145,7 @@ func (c *child) handle(l line) {
 		c.mu.Lock()
 		c.signal = l.Signal
 		c.mu.Unlock()
-	case l.Error != nil && c.started: // the role was ready, but cannot go on
+	case l.Error != nil && c.started: // the role failed after it became ready
 		c.setExit(errors.New(l.Error.Text))
 	case l.Ready != nil || l.Error != nil:
 		c.started = true
@@ -167,7 +169,7 @@ func (c *child) progress() roleProgress {
 	return c.lastProgress
 }
 
-// say sends a word without waiting for an answer.
+// say sends a command without waiting for an answer.
 func (c *child) say(word string) error {
 	if _, err := io.WriteString(c.process, word+"\n"); err != nil {
 		return fmt.Errorf("%v: %w", c, err)
@@ -175,7 +177,7 @@ func (c *child) say(word string) error {
 	return nil
 }
 
-// ask sends a word and waits for the answer. Only one goroutine at a time may call it.
+// ask sends a command and waits for the answer. It must not be called concurrently.
 func (c *child) ask(ctx context.Context, word string) (doneLine, error) {
 	if err := c.say(word); err != nil {
 		return doneLine{}, err
@@ -186,7 +188,7 @@ func (c *child) ask(ctx context.Context, word string) (doneLine, error) {
 			switch {
 			case !ok:
 				return doneLine{}, c.waitForEnd()
-			case c.unawaited[d.Word] > 0: // the answer to an earlier call that gave up
+			case c.unawaited[d.Word] > 0: // a late answer to an earlier, cancelled call
 				c.unawaited[d.Word]--
 				continue
 			case d.Error != "":
@@ -201,44 +203,44 @@ func (c *child) ask(ctx context.Context, word string) (doneLine, error) {
 	}
 }
 
-// waitForEnd waits until the process has ended, and returns why.
+// waitForEnd waits until the process has ended, and returns the reason as an error.
 func (c *child) waitForEnd() error {
 	<-c.gone
 	return fmt.Errorf("the %v ended: %w", c, c.exit)
 }
 
-// mark tells the role that the warm-up is over at this time, and the measurement begins.
-func (c *child) mark(ctx context.Context, at int64) error {
-	_, err := c.ask(ctx, fmt.Sprintf("%s %d", wordMark, at))
+// mark tells the role that the warm-up is over and that the measurement began at startNs.
+func (c *child) mark(ctx context.Context, startNs int64) error {
+	_, err := c.ask(ctx, fmt.Sprintf("%s %d", wordMark, startNs))
 	return err
 }
 
-// stopMargin is how long a role may take to hand over its result after its time for closing has ended.
+// stopMargin is the extra time, after its close timeout, that a role has to deliver its result.
 const stopMargin = 3 * time.Second
 
-// stop asks the role for its result and waits until the process is gone. The role may close for as long as ctx allows. It
-// is killed stopMargin later.
+// stop asks the role for its result and waits until the process has ended. The role has until the deadline of ctx to shut down,
+// and is killed stopMargin later.
 func (c *child) stop(ctx context.Context) (*roleResult, error) {
-	patience := closeTimeout
+	timeout := closeTimeout
 	if deadline, ok := ctx.Deadline(); ok {
-		patience = max(0, time.Until(deadline))
+		timeout = max(0, time.Until(deadline))
 	}
-	err := c.say(fmt.Sprintf("%s %d", wordStop, patience.Milliseconds()))
+	err := c.say(fmt.Sprintf("%s %d", wordStop, timeout.Milliseconds()))
 	if err == nil {
 		select {
 		case <-c.gone:
-		case <-time.After(patience + stopMargin):
-			err = fmt.Errorf("the %v did not stop within %v", c, (patience + stopMargin).Round(time.Second))
+		case <-time.After(timeout + stopMargin):
+			err = fmt.Errorf("the %v did not stop within %v", c, (timeout + stopMargin).Round(time.Second))
 		}
 	}
-	c.kill() // result needs no lock after that
+	c.kill() // the process has ended now, so c.result needs no lock
 	if c.result == nil {
 		return nil, errors.Join(err, c.waitForEnd())
 	}
 	return c.result, err
 }
 
-// kill closes the role's input, which ends a healthy role. It kills the process if that still runs 500 ms later.
+// kill closes the role's input, which makes a healthy role exit. If the process is still running 500 ms later, it is killed.
 func (c *child) kill() {
 	_ = c.process.Close()
 	select {
@@ -250,7 +252,8 @@ func (c *child) kill() {
 	<-c.gone
 }
 
-// A child can stand for any side. Only publishers answer warmup, measure and end. Only a broker or a relay answers counters.
+// The remaining methods let a child stand in for any part of the trial. Only publishers support warmup, measure and end. Only a
+// broker or a relay supports counters.
 
 func (c *child) warmup(ctx context.Context) (*published, error) {
 	d, err := c.ask(ctx, wordWarmup)
@@ -260,7 +263,7 @@ func (c *child) warmup(ctx context.Context) (*published, error) {
 func (c *child) measure(ctx context.Context) (*published, error) {
 	d, err := c.ask(ctx, wordMeasure)
 	if ctx.Err() != nil {
-		return d.Published, nil // the trial itself has cut it short
+		return d.Published, nil // cancellation by the trial is not an error
 	}
 	return d.Published, err
 }

@@ -17,20 +17,20 @@ import (
 	"felix/latencydemo/internal/cluster"
 )
 
-// Cluster says how the parts of a trial on several machines find each other. The user starts this program on each machine.
-// Such a process is called a rank. It starts others for its roles, such as publishers and subscribers. Rank 0 runs the broker
-// and leads the trial. The other ranks connect to it, and pass its commands on to their roles.
+// Cluster describes a trial that spans several machines. The user starts this program on each machine, and each such instance is
+// called a rank. A rank starts child processes for its roles, such as the publishers or the subscribers. Rank 0 runs the broker
+// and leads the trial. The other ranks connect to rank 0 and forward its commands to their roles.
 type Cluster struct {
-	Rank        int    // of this process, from 0
-	Layout      Layout // the roles of each rank
-	Coordinator string // HOST:PORT of rank 0: the ranks talk over TCP, and the broker listens on UDP
-	Token       cluster.Token
+	Rank        int           // number of this rank, from 0
+	Layout      Layout        // the roles of each rank
+	Coordinator string        // HOST:PORT of rank 0: TCP for the ranks, UDP for the broker
+	Token       cluster.Token // shared secret of the ranks
 	Host        string        // name of this machine in the record
-	Patience    time.Duration // how long to wait until all ranks are there
+	Patience    time.Duration // how long to wait for all ranks to connect
 }
 
-// connNames names the connections from a rank to rank 0: one for each of its roles, one to compare the clocks, and one for the
-// rank itself.
+// connNames returns the names of the connections from a rank to rank 0: one per role, one for clock comparisons, and one for
+// commands to the rank itself.
 func (c *Cluster) connNames(rank int) []string {
 	return append(c.Layout.processes(rank), clockConnName(rank), rankName(rank))
 }
@@ -39,14 +39,14 @@ func rankName(rank int) string      { return fmt.Sprintf("rank %d", rank) }
 func clockConnName(rank int) string { return fmt.Sprintf("clock %d", rank) }
 
 func (c *Cluster) coordinatorAddr() (host, port string) {
-	host, port, _ = net.SplitHostPort(c.Coordinator) // the flag --coordinator was checked
+	host, port, _ = net.SplitHostPort(c.Coordinator) // validated when --coordinator was parsed
 	return host, port
 }
 
-// brokerAddr returns where all machines reach the broker, or the relay that takes its place.
+// brokerAddr returns the address at which all machines reach the broker, or the relay that replaces the broker.
 func (p *Plan) brokerAddr() (host, port string) {
 	host, port = p.Cluster.coordinatorAddr()
-	if !p.overQUIC() { // the ranks use the coordinator's TCP port, so the broker takes the next one
+	if !p.overQUIC() { // the ranks occupy the coordinator's TCP port, so the broker uses the next port
 		n, _ := strconv.Atoi(port)
 		port = strconv.Itoa(n + 1)
 	}
@@ -62,18 +62,19 @@ func (p *Plan) listenAddr() string {
 	return ":" + port
 }
 
-// dialAddr returns where clients reach a broker that listens at this address.
-func (p *Plan) dialAddr(listens string) string {
+// dialAddr returns the address that clients dial to reach a broker that listens on localAddr.
+func (p *Plan) dialAddr(localAddr string) string {
 	if p.Cluster == nil {
-		return listens
+		return localAddr
 	}
 	return net.JoinHostPort(p.brokerAddr())
 }
 
-// hello returns how this rank introduces itself to rank 0. Rank 0 refuses ranks that the user has started for another trial.
+// hello returns the greeting that this rank sends to rank 0. It includes a digest of the case, the settings and the layout, so
+// that rank 0 can refuse a rank that was started with different flags.
 func (p *Plan) hello() (cluster.Hello, error) {
 	c := p.Cluster
-	task, err := json.Marshal([]any{p.Describe(), p.Sizes, c.Layout.String()}) // everything that the user has asked for
+	task, err := json.Marshal([]any{p.Describe(), p.Sizes, c.Layout.String()})
 	if err != nil {
 		return cluster.Hello{}, err
 	}

@@ -12,11 +12,11 @@ import (
 	"felix/internal/transport"
 )
 
-// maxConns bounds the connections in the record. The busiest are kept.
+// maxConns is the maximum number of connection ends in the record of a trial. The busiest ends are kept.
 const maxConns = 24
 
-// recordConnections adds the connections to the record, and says what lost their packets. It warns of connections that did not
-// work.
+// recordConnections adds the statistics of the trial's QUIC connections to r, including the causes of lost packets. It also
+// warns about connections that misbehaved.
 func (t *trial) recordConnections(r *runrecord.Record) {
 	ends := t.ends()
 	for _, e := range ends {
@@ -39,11 +39,10 @@ func (t *trial) recordConnections(r *runrecord.Record) {
 			e.record.Peer = new(e.peer.record.ID)
 		}
 	}
-	// The busiest connection comes first, to represent the run. An average would hide its state behind idle
-	// connections.
+	// The busiest connection comes first and represents the trial. An average would be diluted by idle connections.
 	slices.SortStableFunc(ends, func(a, b *connEnd) int { return int(b.record.BytesSent - a.record.BytesSent) })
 	r.Conns = []runrecord.Conn{}
-	t.wireBytes(r, ends)
+	t.recordWireBytes(r, ends)
 	for i, e := range ends {
 		if i == maxConns {
 			r.Trimmed = append(r.Trimmed, "conns beyond the busiest")
@@ -51,41 +50,42 @@ func (t *trial) recordConnections(r *runrecord.Record) {
 		}
 		e.record.Busiest = i == 0
 		r.Conns = append(r.Conns, e.record)
-		t.warnOfConn(e)
+		t.warnAboutConn(e)
 	}
 }
 
-// connEnd is one end of a connection, as its process has reported it.
+// connEnd is one end of a connection, as reported by the process that owns that end.
 type connEnd struct {
 	transport.Timeline
 	process string
-	here    bool     // the process runs on this machine
+	here    bool     // whether the process runs on this machine
 	peer    *connEnd // the other end; nil if unknown
 	record  runrecord.Conn
 
-	peerDropped *int64 // what droppedByPeer returns for this end
+	peerDropped *int64 // cached result of droppedByPeer; nil if unknown
 }
 
-// atMark returns the counts at the end of the warm-up. They are all zero if this end was not marked.
+// atMark returns the counters at the end of the warm-up (the mark), or all zeros if there is no such snapshot.
 func (e *connEnd) atMark() *transport.ConnStats { return cmp.Or(e.Marked, &transport.ConnStats{}) }
 
 // ends returns all ends of connections that the processes of the trial have reported.
 func (t *trial) ends() []*connEnd {
 	clients := slices.Concat(t.endsIn("publisher", t.results.pubs), t.endsIn("subscriber", t.results.subs))
 	broker := t.endsIn("broker", t.results.broker)
-	if t.External != nil { // it also reports the connections of other clients
+	if t.External != nil { // an external broker also reports the connections of unrelated clients
 		broker = slices.DeleteFunc(broker, func(e *connEnd) bool { return peerOf(e, clients) == nil })
 	}
 	return append(clients, broker...)
 }
 
+// endsIn returns the connection ends in the result of a role: "publisher", "subscriber" or "broker".
 func (t *trial) endsIn(role string, result *roleResult) []*connEnd {
 	if result == nil {
 		return nil
 	}
 	process := t.processOf(role)
 	here := !result.Process.Elsewhere
-	if t.ranks != nil { // a trial on several machines, whose clocks differ
+	if t.ranks != nil { // on several machines, a process is local only if it shares this machine's clock
 		here = here && t.ranks.clockOf(process) == nil
 	}
 	var out []*connEnd
@@ -95,7 +95,7 @@ func (t *trial) endsIn(role string, result *roleResult) []*connEnd {
 	return out
 }
 
-// peerOf returns the other end of a connection, nil if unknown.
+// peerOf returns the other end of e's connection, or nil if that end is not in all.
 func peerOf(e *connEnd, all []*connEnd) *connEnd {
 	for _, o := range all {
 		if o != e && sameConn(o.Final, e.Final) {
@@ -105,8 +105,8 @@ func peerOf(e *connEnd, all []*connEnd) *connEnd {
 	return nil
 }
 
-// sameConn reports whether two ends belong to one connection. It compares their Pair, which no other connection has.
-// If an end has no Pair, it compares addresses.
+// sameConn reports whether two ends belong to the same connection. It compares Pair, an identifier that is unique to a
+// connection and equal at both ends. If either end has no Pair, it compares addresses.
 func sameConn(a, b transport.ConnStats) bool {
 	if a.Pair != "" && b.Pair != "" {
 		return a.Pair == b.Pair
@@ -114,8 +114,8 @@ func sameConn(a, b transport.ConnStats) bool {
 	return sameSocket(a.Local, b.Remote) && sameSocket(a.Remote, b.Local)
 }
 
-// sameSocket compares two UDP addresses of this machine. A client's socket is bound to every address, but the broker
-// sees the one address that packets came from. Then only the ports are compared.
+// sameSocket reports whether two UDP addresses of this machine name the same socket. A client binds to the wildcard address,
+// while the broker sees a specific source address. So if either IP is unspecified, only the ports are compared.
 func sameSocket(a, b string) bool {
 	hostA, portA, errA := net.SplitHostPort(a)
 	hostB, portB, errB := net.SplitHostPort(b)
@@ -129,33 +129,38 @@ func sameSocket(a, b string) bool {
 	return ipA.Equal(ipB)
 }
 
-// connRecord returns the record of one end. Its counts are those since the mark, which is the moment at which the warm-up ended
-// and the measurement began.
+// connRecord converts the statistics of one end to the record format. The counters exclude the warm-up.
 func connRecord(e *connEnd) runrecord.Conn {
-	f, was := e.Final, e.atMark()
+	final, base := e.Final, e.atMark()
 	c := runrecord.Conn{
-		ID: e.process + "/" + f.ID, Process: e.process, Role: f.Role, Local: f.Local, Remote: f.Remote,
-		MTUBytes: f.MTUBytes, CwndBytes: f.CwndBytes,
-		RTTMinNs: int64(f.RTTMin), RTTSmoothedNs: int64(f.RTTSmoothed), RTTLatestNs: int64(f.RTTLatest),
-		PacketsSent: increase(f.PacketsSent, was.PacketsSent), PacketsReceived: increase(f.PacketsReceived, was.PacketsReceived),
-		PacketsLost: increase(f.PacketsLost, was.PacketsLost), BytesSent: increase(f.BytesSent, was.BytesSent),
-		BytesReceived: increase(f.BytesReceived, was.BytesReceived),
-		DatagramsSent: increasePtr(f.DatagramsSent, was.DatagramsSent), SendCalls: increasePtr(f.SendCalls, was.SendCalls),
-		SendErrors: map[string]uint64{}, SharedSocket: f.SharedSocket, Samples: len(e.Samples), CloseReason: f.CloseReason,
+		ID: e.process + "/" + final.ID, Process: e.process, Role: final.Role, Local: final.Local, Remote: final.Remote,
+		MTUBytes: final.MTUBytes, CwndBytes: final.CwndBytes,
+		RTTMinNs: int64(final.RTTMin), RTTSmoothedNs: int64(final.RTTSmoothed), RTTLatestNs: int64(final.RTTLatest),
+		SendErrors: map[string]uint64{}, SharedSocket: final.SharedSocket,
+		Samples: len(e.Samples), CloseReason: final.CloseReason,
+
+		PacketsSent:     increase(final.PacketsSent, base.PacketsSent),
+		PacketsReceived: increase(final.PacketsReceived, base.PacketsReceived),
+		PacketsLost:     increase(final.PacketsLost, base.PacketsLost),
+		BytesSent:       increase(final.BytesSent, base.BytesSent),
+		BytesReceived:   increase(final.BytesReceived, base.BytesReceived),
+		DatagramsSent:   increasePtr(final.DatagramsSent, base.DatagramsSent),
+		SendCalls:       increasePtr(final.SendCalls, base.SendCalls),
 	}
-	for name, n := range f.SendErrors {
-		if n -= was.SendErrors[name]; n > 0 {
+	for name, n := range final.SendErrors {
+		if n -= base.SendErrors[name]; n > 0 {
 			c.SendErrors[name] = n
 		}
 	}
 	return c
 }
 
-// increase returns how much a count has grown, or by how much it has shrunk, as a negative number.
+// increase returns now-was as a signed number, which is negative if the counter has decreased.
 func increase(now, was uint64) int64 { return int64(now) - int64(was) }
 
+// increasePtr is like increase for optional counters. It returns nil if now is nil, and treats a nil was as 0.
 func increasePtr(now, was *uint64) *int64 {
-	if now == nil { // nobody counts
+	if now == nil {
 		return nil
 	}
 	n := int64(*now)
@@ -165,26 +170,28 @@ func increasePtr(now, was *uint64) *int64 {
 	return &n
 }
 
-// writeBlocked returns how long the stream writes of this end took, in ns. Most of that is waiting. It returns nil if
-// the time is not known for this connection alone.
+// writeBlocked returns the time, in ns, that e spent in stream writes, most of which is waiting. It returns nil if the time
+// cannot be attributed to this connection alone.
 func (t *trial) writeBlocked(e *connEnd, all []*connEnd) *int64 {
 	for _, o := range all {
-		if o != e && o.process == e.process && o.Final.Remote == e.Final.Remote && o.Final.Local == e.Final.Local {
+		sameAddrs := o.Final.Remote == e.Final.Remote && o.Final.Local == e.Final.Local
+		if o != e && o.process == e.process && sameAddrs {
 			return nil // the connections share a socket, so their subscriptions cannot be told apart by address
 		}
 	}
-	onlyConn := t.Case.PubConns*t.Case.TenantCount() == 1 // of the publishers, who count all their connections together
+	// The publishers report one total for all their connections, which is of use only if there is a single connection.
+	singlePubConn := t.Case.PubConns*t.Case.TenantCount() == 1
 	switch {
 	case e.Final.Role == "broker" && t.results.counters != nil:
 		ns := t.results.counters.writeNsTo(e.Final.Remote) - t.warmupCounters.writeNsTo(e.Final.Remote)
 		return &ns
-	case e.Final.Role == "publisher" && onlyConn && t.results.pubs.Publisher != nil:
+	case e.Final.Role == "publisher" && singlePubConn && t.results.pubs.Publisher != nil:
 		return new(t.results.pubs.Publisher.BlockedWriteNs)
 	}
 	return nil
 }
 
-// writeNsTo returns how long the broker's writes to a client's address took, 0 if c is nil.
+// writeNsTo returns the time that the broker spent writing to the client at remote, or 0 if c is nil.
 func (c *serverCounts) writeNsTo(remote string) (ns int64) {
 	if c == nil {
 		return 0
@@ -197,9 +204,9 @@ func (c *serverCounts) writeNsTo(remote string) (ns int64) {
 	return ns
 }
 
-// explainLosses finds out what lost the packets that each end sent.
+// explainLosses sets LostBy, the lost packets by cause, in the record of every end.
 func (t *trial) explainLosses(ends []*connEnd) {
-	lossyConns := map[string]int{} // by address of a socket: how many connections lose packets on the way to it
+	lossyConns := map[string]int{} // per socket address, the number of connections that lose packets sent to that socket
 	for _, e := range ends {
 		if e.peer == nil {
 			continue
@@ -217,9 +224,9 @@ func (t *trial) explainLosses(ends []*connEnd) {
 	}
 }
 
-// droppedByPeer returns how many packets of this end the QUIC connection at the other end dropped, because its own queue was
-// full. These are the packets read from the socket, minus those that the connection handled. It returns nil if the socket does
-// not count.
+// droppedByPeer returns how many of e's packets the peer's QUIC connection dropped because its receive queue was full: the
+// packets read from the peer's socket, minus the packets that the connection handled. It returns nil if the peer's socket has no
+// counters.
 func droppedByPeer(e *connEnd) *int64 {
 	peer, atMark := e.peer.Final, e.peer.atMark()
 	if peer.DatagramsReceived == nil {
@@ -231,25 +238,26 @@ func droppedByPeer(e *connEnd) *int64 {
 	return &dropped
 }
 
-// lostBeforePeer returns how many packets of this end were lost, without those that droppedByPeer counts.
+// lostBeforePeer returns how many of e's packets were lost before they reached the peer's QUIC connection.
 func (e *connEnd) lostBeforePeer() int64 {
 	return max(0, e.record.PacketsLost) - optional.OrZero(e.peerDropped)
 }
 
-// maxDatagram is the most bytes that the kernel joins into one datagram.
+// maxDatagram is the maximum size of a datagram that the kernel coalesces from several packets.
 const maxDatagram = 64 << 10
 
-// lostBy divides the packets that an end lost by cause: the queue of the peer's connection, the peer's kernel because the
-// socket was full, and the path for the rest. lossyConns is how many connections lose packets on the way to that socket. The
-// kernel counts drops per socket. So with several such connections, the shares of the kernel and the path stay unknown.
+// lostBy splits e's lost packets by cause: the receive queue of the peer's connection, the peer's socket buffer in the kernel,
+// and the network path for the rest. lossyConns is the number of connections that lose packets sent to the peer's socket. The
+// kernel counts drops per socket, so with several such connections the shares of kernel and path are unknown.
 func (t *trial) lostBy(e *connEnd, lossyConns int) *runrecord.LostBy {
 	by := &runrecord.LostBy{OwnQueue: e.peerDropped}
 	dropped, known := t.droppedByKernel(e.peer)
-	if !known || dropped > 0 && lossyConns > 1 {
+	ambiguous := dropped > 0 && lossyConns > 1
+	if !known || ambiguous {
 		return by
 	}
-	// The kernel can join packets into one datagram (GRO): 5 dropped datagrams were 60 lost packets. How many is unknown. So
-	// only losses that the drops cannot explain are charged to the path.
+	// With GRO, the kernel coalesces an unknown number of packets into one datagram: 5 dropped datagrams once meant 60 lost
+	// packets. Assume the maximum, so that the path is blamed only for losses that the kernel's drops cannot explain.
 	if gro := e.peer.Socket.GRO; gro != nil && *gro && e.record.MTUBytes != nil {
 		dropped *= maxDatagram / int64(*e.record.MTUBytes)
 	}
@@ -261,8 +269,8 @@ func (t *trial) lostBy(e *connEnd, lossyConns int) *runrecord.LostBy {
 	return by
 }
 
-// droppedByKernel returns how many datagrams the kernel dropped in the measurement because the socket of this end was full. For
-// a machine on which nobody counts, the number is unknown.
+// droppedByKernel returns how many datagrams the kernel dropped during the measurement because e's socket buffer was full. known
+// is false if e's machine reported no counter for the socket.
 func (t *trial) droppedByKernel(e *connEnd) (n int64, known bool) {
 	addr, err := netip.ParseAddrPort(e.Final.Local)
 	machine := t.machineResultOf(e.process)
@@ -273,8 +281,8 @@ func (t *trial) droppedByKernel(e *connEnd) (n int64, known bool) {
 	return int64(drops), known
 }
 
-// warnOfConn warns if a connection did not work as it should.
-func (t *trial) warnOfConn(e *connEnd) {
+// warnAboutConn warns if a connection stopped making progress, went silent, or had send errors.
+func (t *trial) warnAboutConn(e *connEnd) {
 	id := e.record.ID
 	if e.Final.NoProgress {
 		t.warn("connection %s ended because its full packets did not arrive (MTU black hole?): "+
@@ -290,13 +298,13 @@ func (t *trial) warnOfConn(e *connEnd) {
 	}
 }
 
-// minSilence is the shortest silence that causes a warning. A healthy peer acknowledges several times sooner.
+// minSilence is the shortest silence that causes a warning. A healthy peer acknowledges packets several times faster.
 const minSilence = 2 * time.Second
 
-// silence returns the longest time since the mark in which a connection sent packets and received nothing.
+// silence returns the longest period after the warm-up in which a connection sent packets but received none.
 func silence(c *transport.Timeline) (longest time.Duration) {
 	const minSent = 3                 // a closing connection sends one packet and gets no answer
-	var lastHeard transport.ConnStats // the state when something new had arrived
+	var lastHeard transport.ConnStats // the snapshot in which PacketsReceived last changed
 	if c.Marked != nil {
 		lastHeard = *c.Marked
 	} else if len(c.Samples) > 0 {
@@ -314,16 +322,16 @@ func silence(c *transport.Timeline) (longest time.Duration) {
 	return longest
 }
 
-// wireBytes records how many bytes all ends sent together. It records nothing if that is unknown: over TCP, and with a
-// broker that does not tell.
-func (t *trial) wireBytes(r *runrecord.Record, ends []*connEnd) {
+// recordWireBytes records the total number of bytes sent by all ends. It records nothing if the total is unknown, which is the
+// case over TCP and with a broker that does not report its connections.
+func (t *trial) recordWireBytes(r *runrecord.Record, ends []*connEnd) {
 	if !t.overQUIC() || len(ends) == 0 || !t.reachedMeasuring() {
 		return
 	}
 	var n int64
 	for _, e := range ends {
 		if e.peer == nil {
-			return // nobody knows what the other end sent
+			return // the bytes sent by the other end are unknown
 		}
 		n += e.record.BytesSent
 	}

@@ -10,10 +10,10 @@ import (
 	"felix/internal/transport"
 )
 
-// recordCosts records what the processes of the trial have used, how exact their clocks were, and what else was busy. For Felix, it
-// also records where messages had to wait.
+// recordCosts adds to r the CPU time and memory that each process of the trial used, the accuracy of the clocks, and the load
+// from other programs. For Felix, it also records the statistics of the queues on the message path (checkpoints).
 func (t *trial) recordCosts(r *runrecord.Record) {
-	clock := runrecord.Clock{} // the worst of all processes
+	clock := runrecord.Clock{} // the worst values over all processes
 	r.Processes = []runrecord.Process{}
 	results := t.processResults()
 	for _, p := range results {
@@ -33,7 +33,7 @@ func (t *trial) recordCosts(r *runrecord.Record) {
 	if !t.reachedMeasuring() {
 		return
 	}
-	t.noiseRecord(r, ownCPU(results))
+	t.recordNoise(r, ownCPU(results))
 	r.Checkpoints = t.checkpoints()
 	r.Wakeups = t.wakeups()
 }
@@ -51,13 +51,13 @@ func ownCPU(processes []processResult) int64 {
 
 func abs(n int64) int64 { return max(n, -n) }
 
-// noiseRecord records the noise, which is what other programs used of this machine. trialNs is the CPU time of the trial.
-func (t *trial) noiseRecord(r *runrecord.Record, trialNs int64) {
+// recordNoise records the CPU load from other programs on this machine (noise). trialNs is the trial's own CPU time.
+func (t *trial) recordNoise(r *runrecord.Record, trialNs int64) {
 	if t.Sizes.Turn.Of > 1 {
-		return // other trials take turns with this one, and would count as noise: their parent process measures it
+		return // concurrent trials would count as noise, so their parent process measures the noise instead
 	}
 	here := t.thisMachine()
-	trialNs += here.AwakeNs // of busy loops that keep the processors awake
+	trialNs += here.AwakeNs // CPU time of the busy loops that keep the processors from halting
 	r.Host.Noise = t.noiseOf("the machine", here.Noise.Without(trialNs))
 }
 
@@ -81,7 +81,7 @@ func processRecord(p processResult) runrecord.Process {
 		VoluntarySwitches: u.VoluntarySwitches, InvoluntarySwitches: u.InvoluntarySwitches, MaxRSSBytes: u.MaxRSSBytes,
 	}
 	r.Pid = optional.NonZero(p.Pid)
-	if p.FromOutside { // not one of our own processes, so nobody knows what its Go runtime did
+	if p.FromOutside { // not a process of this program, so its Go runtime statistics are unknown
 		return r
 	}
 	allocs, allocBytes := int64(u.Allocs), int64(u.AllocBytes)
@@ -91,14 +91,14 @@ func processRecord(p processResult) runrecord.Process {
 	return r
 }
 
-// wakeups returns how often the goroutines that pass messages on woke up, and how much they then found to do.
+// wakeups returns, for each kind of goroutine on the message path, the number of wake-ups and the work done per wake-up.
 func (t *trial) wakeups() []runrecord.Wakeup {
 	out := []runrecord.Wakeup{}
 	if p := t.results.pubs; p != nil && p.Publisher != nil {
 		out = append(out, wakeupRecord("publish writer", p.Publisher.WriterWakeups))
 		out = append(out, wakeupRecord("ack reader", p.Publisher.AckWakeups))
 	}
-	if subs := t.results.subs; subs != nil && t.otherSystem == nil { // the clients of other systems do not count
+	if subs := t.results.subs; subs != nil && t.otherSystem == nil { // clients of other systems do not count wake-ups
 		var all transport.Wakeups
 		for _, r := range subs.Receivers {
 			all.Add(r.Counts.Wakeups)
@@ -120,7 +120,7 @@ func (t *trial) wakeups() []runrecord.Wakeup {
 	return append(out, t.socketWakeups()...)
 }
 
-// wakeupsOf returns the wake-ups of one of the broker's loops. They are all 0 if c is nil.
+// wakeupsOf returns the wake-up counters of the broker loop named place. They are zero if c is nil or has no such loop.
 func (c *serverCounts) wakeupsOf(place string) transport.Wakeups {
 	if c != nil {
 		for _, loop := range c.Loops {

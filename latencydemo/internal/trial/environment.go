@@ -10,8 +10,8 @@ import (
 	"felix/internal/workload"
 )
 
-// recordBuildAndHost records which build was measured, and on which machine. A build that is slower than a normal one marks the run
-// as perturbed.
+// recordBuildAndHost adds to r which build was measured and on which machine, so that a result can be reproduced. Build options
+// that slow the program down, such as the race detector, are listed in r.Perturbed.
 func (t *trial) recordBuildAndHost(r *runrecord.Record) {
 	id := identify()
 	r.Build = runrecord.Build{
@@ -33,10 +33,10 @@ func (t *trial) recordBuildAndHost(r *runrecord.Record) {
 	r.Host.Fingerprint = t.ranks.fingerprint(r.Host.Fingerprint)
 }
 
-// identify returns the identity of this binary. It hashes the binary and calls git, so it does that only once.
+// identify returns the identity of this binary. The result is cached, because computing it hashes the binary and runs git.
 var identify = sync.OnceValue(func() build.Identity { return build.Identify("") })
 
-// configRecord returns every setting that was in effect, with where it came from.
+// configRecord returns the value and the source (default, file, flag and so on) of every setting in effect.
 func (t *trial) configRecord() runrecord.Config {
 	if t.otherSystem != nil { // not Felix
 		return runrecord.Config{System: t.otherSystem.settings(t.Serve), Sockets: []runrecord.Socket{}}
@@ -45,7 +45,7 @@ func (t *trial) configRecord() runrecord.Config {
 		Broker:    settingRecords(t.Settings.Sections["broker"]),
 		Client:    settingRecords(t.Settings.Sections["client"]),
 		Transport: settingRecords(t.Settings.Sections["transport"]),
-		Sockets:   t.recordSockets(),
+		Sockets:   t.socketRecords(),
 	}
 	if t.External != nil {
 		c.Broker = nil // unknown, unless the broker's admin page shows it
@@ -53,10 +53,10 @@ func (t *trial) configRecord() runrecord.Config {
 			c.Broker = settingRecords(t.externalConfig["broker"])
 		}
 	}
-	// --send-window changes the receive windows at the broker's end alone, so these have keys of their own.
+	// --send-window changes the receive windows of the listening end only, so those windows get separate keys.
 	if listening := t.BrokerTransport(); listening != t.Transport {
 		end := "broker"
-		if t.Case.Probe != workload.ProbeNone {
+		if t.Case.Probe != workload.ProbeNone { // a probe measures the bare transport, without a broker
 			end = "listening end"
 		}
 		const from = "flag --send-window"

@@ -17,27 +17,27 @@ import (
 	"felix/internal/wire"
 )
 
-// externalBroker is a Felix broker that runs already when the trial begins. What it counts is known only if the user has given
-// the address of its admin page.
+// externalBroker is a Felix broker that the user started before the trial. Its counters are available only if the user gave the
+// address of its HTTP admin page.
 type externalBroker struct {
 	admin   *url.URL        // nil without an admin page
 	scopes  []wire.Scope    // the streams of the trial
-	server  string          // the broker's address, if our clients reach it through a simulated link; otherwise ""
-	remotes map[string]bool // our connections' addresses as the broker sees them; empty without an admin page
+	server  string          // the broker's address if clients reach it through a simulated network, otherwise ""
+	remotes map[string]bool // addresses of our connections as the broker sees them; empty without an admin page
 
-	lastPage   *service.Document // the admin page that counters read last
-	pageAtMark *service.Document // the page at the mark, which is the end of the warm-up; nil before it
+	lastPage   *service.Document // the most recent page that counters fetched
+	pageAtMark *service.Document // the page at the end of the warm-up (the mark); nil until then
 
-	process watchedProcess // the broker's, if it runs on this machine; not looked up if the admin page names the machine
+	process watchedProcess // the broker's process if it is local; not looked up if the admin page names the machine
 }
 
-// afterConnect checks that the admin page belongs to the broker that our clients have connected to: the page must list every
-// one of our connections. Both ends of a connection compute the same name for it from the keys of their session. So equal
-// certificates, restarts and translated addresses cannot mislead the check.
+// afterConnect verifies that the admin page belongs to the broker that our clients connected to: the page must list all of our
+// connections. Both ends derive a connection's identifier from its session keys, so identical certificates, restarts and address
+// translation cannot fool the check. If necessary, afterConnect also looks up the broker's process.
 func (b *externalBroker) afterConnect(ctx context.Context, ours []transport.Timeline) error {
 	ours = slices.DeleteFunc(ours, func(c transport.Timeline) bool { return c.Final.Closed })
 	if len(ours) == 0 {
-		return nil // the run fails by itself and says why
+		return nil // the trial will fail with a more specific error
 	}
 	addr := cmp.Or(b.server, ours[0].Final.Remote)
 	if b.admin != nil {
@@ -56,7 +56,8 @@ func (b *externalBroker) afterConnect(ctx context.Context, ours []transport.Time
 		}
 		if listed < len(ours) {
 			return cli.Usagef("give the admin address that this broker printed at its start, or leave --broker-admin out",
-				"--broker-admin %s belongs to another broker: it lists %d of our %d connections to %s", b.admin, listed, len(ours), addr)
+				"--broker-admin %s belongs to another broker: it lists %d of our %d connections to %s",
+				b.admin, listed, len(ours), addr)
 		}
 		if page.Machine != "" {
 			return nil // the page has all that processUsage needs
@@ -66,15 +67,15 @@ func (b *externalBroker) afterConnect(ctx context.Context, ours []transport.Time
 	return nil
 }
 
-// mark is called at the end of the warm-up, with the time, which only clients need.
+// mark takes a snapshot of the broker's counters and resource usage at the end of the warm-up.
 func (b *externalBroker) mark(ctx context.Context, _ int64) (err error) {
 	b.process.mark()
 	b.pageAtMark, err = b.fetch(ctx)
 	return err
 }
 
-// counters reads the admin page into lastPage. It returns what the broker has counted since its start, nil without a page. It
-// leaves out the messages that the broker holds for other clients, because the trial does not wait for them.
+// counters fetches the admin page into lastPage and returns the broker's counters since its start, or nil if there is no admin
+// page. Messages held for unrelated clients are left out, because the trial must not wait for them.
 func (b *externalBroker) counters(ctx context.Context) (*serverCounts, error) {
 	page, err := b.fetch(ctx)
 	if page == nil {
@@ -115,12 +116,14 @@ func (b *externalBroker) stop(ctx context.Context) (*roleResult, error) {
 	return r, nil
 }
 
-// processUsage returns what the broker's process has used since the mark, as its admin page shows it.
+// processUsage returns the resource usage of the broker's process since the mark, according to the admin page.
 func (b *externalBroker) processUsage() processResult {
 	now, atMark := b.lastPage.Process, b.pageAtMark.Process
-	// Only brokers on Linux name their machine. For the others, afterConnect has looked for a process on this machine.
-	here := b.process.pid != 0 || b.lastPage.Machine != "" && b.lastPage.Machine == service.Machine()
-	return processResult{Name: "broker", Pid: now.Pid, GOMAXPROCS: now.GOMAXPROCS, Elsewhere: !here, Usage: host.Usage{
+	// Only brokers on Linux name their machine. For other brokers, afterConnect has searched for a local process.
+	foundLocally := b.process.pid != 0
+	sameMachine := b.lastPage.Machine != "" && b.lastPage.Machine == service.Machine()
+	remote := !foundLocally && !sameMachine
+	return processResult{Name: "broker", Pid: now.Pid, GOMAXPROCS: now.GOMAXPROCS, Elsewhere: remote, Usage: host.Usage{
 		UserNs:              minus(now.UserNs, atMark.UserNs),
 		SystemNs:            minus(now.SystemNs, atMark.SystemNs),
 		VoluntarySwitches:   minus(now.VoluntarySwitches, atMark.VoluntarySwitches),
@@ -134,10 +137,10 @@ func (b *externalBroker) processUsage() processResult {
 	}}
 }
 
-// maxStatsPage bounds the bytes that are read of an admin page.
+// maxStatsPage is the maximum number of bytes read from an admin page.
 const maxStatsPage = 64 << 20
 
-// fetch reads the admin page. It returns nil without an error if there is none.
+// fetch downloads and decodes the admin page. It returns nil, nil if no admin page is configured.
 func (b *externalBroker) fetch(ctx context.Context) (*service.Document, error) {
 	if b.admin == nil {
 		return nil, nil

@@ -11,28 +11,29 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// Outcome is a finished run: a record that fits on one line, and files for what is too large for it.
+// Outcome is the result of a finished trial: a summary record that fits on one line of JSON, and extra files for the details
+// that are too large for the record.
 type Outcome struct {
 	Record *runrecord.Record
 	// Extras are the files to store beside the record, by name.
 	Extras map[string][]byte
 }
 
-// Names of the extras. Profiles have other names.
+// File names in Outcome.Extras. Profiles are named after their process and kind instead.
 const (
-	connsFile      = "connections.jsonl" // the whole time line of every connection
-	intervalsFile  = "intervals.json"    // the whole series of intervals
+	connsFile      = "connections.jsonl" // the full timeline of every connection
+	intervalsFile  = "intervals.json"    // the full time series of rates and latencies
 	histogramsFile = runrecord.HistogramsFile
 	tracesFile     = "traces.jsonl" // every traced delivery
 )
 
 // connLine is a line of connsFile. It describes one end of a connection.
 type connLine struct {
-	ID string `json:"id"` // as in the record's conns
+	ID string `json:"id"` // matches an ID in Record.Conns
 	transport.Timeline
 }
 
-// outcome takes the extras from the complete record, and then trims the record. merged is nil if nothing was measured.
+// outcome builds the extra files from the complete record r, and then trims r to size. merged is nil if nothing was measured.
 func (t *trial) outcome(r *runrecord.Record, merged *measure.Merged) (*Outcome, error) {
 	o := &Outcome{Record: r, Extras: map[string][]byte{}}
 	var conns bytes.Buffer
@@ -68,8 +69,8 @@ func (t *trial) outcome(r *runrecord.Record, merged *measure.Merged) (*Outcome, 
 	return o, trim(r)
 }
 
-// trim removes details from the record, the least important first, until its line has at most MaxBytes. r.Trimmed lists what
-// was removed, and which file still has it, if any.
+// trim removes details from r, least important first, until its JSON line fits in runrecord.MaxBytes. Each removal is listed in
+// r.Trimmed, along with the extra file that still has the data, if there is such a file.
 func trim(r *runrecord.Record) error {
 	steps := []struct {
 		removed string
@@ -83,7 +84,7 @@ func trim(r *runrecord.Record) error {
 		{"intervals joined in twos: " + intervalsFile, func() { joinIntervals(r) }},
 		{"connections beyond the 12 busiest: " + connsFile, func() { r.Conns = r.Conns[:min(len(r.Conns), 12)] }},
 		{"histogram of end_to_end: " + histogramsFile, func() { dropHistogram(r.Latency.EndToEnd) }},
-		{"intervals joined in fours: " + intervalsFile, func() { joinIntervals(r) }},
+		{"intervals joined in fours: " + intervalsFile, func() { joinIntervals(r) }}, // joins the twos from above
 		{"missing ranges beyond the first of each subscriber", func() {
 			for i := range r.Subscribers {
 				s := &r.Subscribers[i]
@@ -102,7 +103,7 @@ func trim(r *runrecord.Record) error {
 		step.remove()
 		r.Trimmed = append(r.Trimmed, step.removed)
 	}
-	return nil // the line may still be too long: every subscriber stays in the record
+	return nil // the line may still be too long, because subscribers are never removed
 }
 
 func dropHistogram(d *runrecord.Distribution) {
@@ -111,8 +112,8 @@ func dropHistogram(d *runrecord.Distribution) {
 	}
 }
 
-// joinIntervals joins each two intervals of the series into one. A joined interval has no percentiles, because they
-// cannot be computed from those of its parts.
+// joinIntervals halves the resolution of the time series by merging adjacent intervals. A merged interval has no percentiles,
+// because percentiles cannot be computed from the percentiles of the parts.
 func joinIntervals(r *runrecord.Record) {
 	var out []runrecord.Interval
 	for i := 0; i < len(r.Intervals); i += 2 {

@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-// abortIfProcessLost looks at every other process of the trial: the broker, the publishers and so on. If one has ended too
-// early or hangs, it makes the run invalid, with a reason that names the process. Then it returns true, and the trial no
-// longer waits for messages. It also notes which process got a signal to end.
+// abortIfProcessLost checks the health of the trial's child processes: the broker, the publishers and so on. If a process has
+// exited early or hangs, it invalidates the trial with a reason that names the process, and returns true. The trial then stops
+// waiting for messages. It also records in t.endSignal the first process that received a termination signal.
 func (t *trial) abortIfProcessLost() bool {
 	lost := false
 	for _, c := range t.children() {
 		if err := c.killIfHung(t.Sizes.IdleTimeout); err != nil {
 			t.invalidate("%v", err)
 			lost, t.aborted = true, true
-			t.clientCutOff = false // whatever the clients saw, the lost process explains it
+			t.clientCutOff = false // the lost process explains any errors that the clients saw
 		}
 		if s := c.signalled(); s != "" && t.endSignal == "" {
 			t.endSignal = fmt.Sprintf("the %v got %s during the run", c, s)
@@ -25,9 +25,9 @@ func (t *trial) abortIfProcessLost() bool {
 	return lost
 }
 
-// awaitLostProcess calls abortIfProcessLost again and again, until it returns true or time is up. Call it after an error that
-// a lost process would explain. If a server of NATS or Redis dies, its clients fail at once, but the process that has started
-// the server may end a second later.
+// awaitLostProcess polls abortIfProcessLost for up to two seconds and reports whether a process was lost. Call it after an error
+// that a lost process would explain. When a NATS or Redis server dies, its clients fail at once, but the process that started
+// the server may exit a second later.
 func (t *trial) awaitLostProcess() bool {
 	end := time.Now().Add(2 * time.Second)
 	for !t.abortIfProcessLost() {
@@ -39,7 +39,7 @@ func (t *trial) awaitLostProcess() bool {
 	return true
 }
 
-// children returns the other processes of the trial that have started.
+// children returns the trial's child processes that have been started, including those on other machines.
 func (t *trial) children() []*child {
 	var all []*child
 	for _, s := range []side{t.broker, t.subs, t.pubs, t.link} {
@@ -50,17 +50,17 @@ func (t *trial) children() []*child {
 	return append(all, t.ranks.children()...)
 }
 
-// canDeliver reports whether published messages can still arrive: only the publishers may be gone.
+// canDeliver reports whether published messages can still arrive, which requires all processes but the publishers to be alive.
 func (t *trial) canDeliver() bool {
 	return !slices.ContainsFunc(t.children(), func(c *child) bool { return c.name != "publisher" && c.broken != nil })
 }
 
-// minHangTime is the shortest silence for which a process is killed, however short the idle timeout is. A healthy process
-// prints a line every aliveEvery, but is late on a busy machine.
+// minHangTime is the minimum silence after which a process is killed, even if the idle timeout is shorter. A healthy process
+// prints a line every aliveEvery, but may be late on a busy machine.
 const minHangTime = 3 * time.Second
 
-// killIfHung kills the process if it has printed nothing for the idle timeout, so that nothing waits for it again. It
-// returns why the process can no longer do its part, nil if it can.
+// killIfHung kills the process if it has printed nothing for idleTimeout, so that no later call blocks on it. It returns an
+// error if the process has hung or exited, and nil if the process is healthy.
 func (c *child) killIfHung(idleTimeout time.Duration) error {
 	if c.broken != nil {
 		return c.broken
@@ -82,23 +82,23 @@ func (c *child) killIfHung(idleTimeout time.Duration) error {
 	return c.broken
 }
 
-// signalled returns the name of the signal that asked the process to end, "" for none.
+// signalled returns the name of the termination signal that the process received, or "" if there was none.
 func (c *child) signalled() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.signal
 }
 
-// idleWatch notices that a count, such as the delivered messages, has not changed for the timeout.
+// idleWatch detects that a counter, such as the number of delivered messages, has not changed for a timeout.
 type idleWatch struct {
 	timeout time.Duration
-	count   int64     // the newest one
-	since   time.Time // when it last changed; later if the caller was stopped meanwhile
+	count   int64     // the most recent value of the counter
+	since   time.Time // when count last changed, moved forward by any time in which the caller was stopped
 	checked time.Time // when stalled was last called
 }
 
-// maxUnwatched is the longest time between two calls of stalled that counts as idle time. If more time has passed,
-// the caller itself was stopped or blocked, and the count may have changed unseen.
+// maxUnwatched is the longest interval between two calls of stalled that counts as idle time. After a longer interval, the
+// caller itself was stopped or blocked, and the counter may have changed unnoticed.
 const maxUnwatched = 10 * pollEvery
 
 func newIdleWatch(timeout time.Duration) *idleWatch {
@@ -106,11 +106,11 @@ func newIdleWatch(timeout time.Duration) *idleWatch {
 	return &idleWatch{timeout: timeout, count: -1, since: now, checked: now}
 }
 
-// watchPhase returns a watch for one phase of the trial. Subscribers that pause on purpose are not idle.
+// watchPhase returns an idleWatch for one phase of the trial. Its timeout allows for deliberate subscriber pauses.
 func (t *trial) watchPhase() *idleWatch { return newIdleWatch(t.Sizes.IdleTimeout + t.longestPause()) }
 
-// stalled takes the newest count, and reports whether the count has stayed the same for the timeout. Call it often: a
-// long time without a call does not count.
+// stalled records the current value of the counter and reports whether the value has been unchanged for the timeout. It must be
+// called frequently; see maxUnwatched.
 func (w *idleWatch) stalled(count int64) bool {
 	now := time.Now()
 	if unwatched := now.Sub(w.checked); unwatched > maxUnwatched {
@@ -124,13 +124,13 @@ func (w *idleWatch) stalled(count int64) bool {
 	return now.Sub(w.since) > w.timeout
 }
 
-// countAsIdle tells how long the caller has just waited for an answer. Otherwise stalled would ignore that time, as if the
-// caller had been stopped. w may be nil.
-func (w *idleWatch) countAsIdle(took time.Duration) {
+// countAsIdle makes d, which the caller has just spent waiting for an answer, count as idle time. Otherwise stalled would ignore
+// d, as if the caller had been stopped. w may be nil.
+func (w *idleWatch) countAsIdle(d time.Duration) {
 	if w != nil {
-		w.checked = w.checked.Add(took)
+		w.checked = w.checked.Add(d)
 	}
 }
 
-// changedLately reports whether the count has changed within the last second.
-func (w *idleWatch) changedLately() bool { return time.Since(w.since) < time.Second }
+// changedRecently reports whether the count has changed within the last second.
+func (w *idleWatch) changedRecently() bool { return time.Since(w.since) < time.Second }

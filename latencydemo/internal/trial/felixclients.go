@@ -13,15 +13,14 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// This file lets a trial use the client of Felix through the interfaces of package system, like the clients of other
-// systems.
+// This file adapts the Felix client to the interfaces of package system, through which a trial drives every messaging system.
 
-// felixPublishers are all publishers of the trial. Those of one tenant share one client and its pool of connections.
+// felixPublishers implements system.Publishers. The publishers of one tenant share a client and its connection pool.
 type felixPublishers struct {
 	clients   []*client.Client    // one per tenant
 	pools     []*client.Publisher // one per tenant
-	scopes    []wire.Scope        // by index of the stream
-	perTenant int                 // publishers
+	scopes    []wire.Scope        // indexed by stream
+	perTenant int                 // number of publishers per tenant
 }
 
 func connectFelixPublishers(
@@ -63,6 +62,7 @@ func (f felixPublishers) Close(ctx context.Context) error {
 	return errors.Join(append(errs, closeAll(ctx, f.clients))...)
 }
 
+// counts combines the statistics of all tenants' pools.
 func (f felixPublishers) counts() publisherCounts {
 	var sum publisherCounts
 	for _, pool := range f.pools {
@@ -82,6 +82,7 @@ func (f felixPublishers) counts() publisherCounts {
 	return sum
 }
 
+// felixPublisher implements system.Publisher.
 type felixPublisher struct {
 	pool   *client.Publisher
 	scopes []wire.Scope
@@ -105,7 +106,7 @@ type felixAck struct{ *client.Ack }
 
 func (a felixAck) Wait(ctx context.Context) error { return publishError(a.Ack.Wait(ctx)) }
 
-// publishError turns an error of the client into one of package system.
+// publishError converts a publish error of the Felix client to a *system.PublishError. Other errors are returned unchanged.
 func publishError(err error) error {
 	if err == nil {
 		return nil
@@ -119,9 +120,10 @@ func publishError(err error) error {
 	return err
 }
 
+// felixSubscribers implements system.Subscribers.
 type felixSubscribers struct {
 	clients  []*client.Client // one per tenant
-	scopes   []wire.Scope     // by index of the stream
+	scopes   []wire.Scope     // indexed by stream
 	tenantOf func(stream int) int
 }
 
@@ -145,6 +147,7 @@ func (f felixSubscribers) Subscribe(ctx context.Context, stream, _ int) (system.
 
 func (f felixSubscribers) Close(ctx context.Context) error { return closeAll(ctx, f.clients) }
 
+// felixSubscription implements system.Subscription.
 type felixSubscription struct{ *client.Subscription }
 
 func (f felixSubscription) Run(ctx context.Context, deliver func([][]byte)) error {
@@ -167,7 +170,7 @@ func (f felixSubscription) counts() subscriptionCounts {
 	return subscriptionCounts{Dropped: s.DroppedMsgs, QueueHighWater: s.QueueHighWater, Wakeups: s.Wakeups}
 }
 
-// dialAll connects a client to the broker for each tenant of the case. role is "publisher" or "subscriber".
+// dialAll connects one client per tenant to the broker. role is "publisher" or "subscriber".
 func dialAll(
 	ctx context.Context, p *Plan, a *access, role string, monitor *transport.Monitor, trace client.Trace,
 ) ([]*client.Client, error) {
@@ -178,7 +181,7 @@ func dialAll(
 	if len(tenants) == 0 {
 		tenants = []string{a.Tenant}
 	}
-	// All clients get the same Transport. So they share one socket, if the settings ask for it.
+	// All clients use the same transport configuration, so they share one socket if the settings ask for that.
 	cfg, err := p.clientConfig(a, role, monitor, trace)
 	if err != nil {
 		return nil, err

@@ -6,7 +6,8 @@ import (
 	"felix/internal/wire"
 )
 
-// countsOf takes what a trial needs from the statistics of a Felix broker. scopes are the streams of the trial.
+// countsOf converts the statistics of a Felix broker to the counters that a benchmark trial records. scopes lists the streams
+// that the trial uses, in the order of their indexes.
 func countsOf(s *broker.Stats, scopes []wire.Scope) *serverCounts {
 	count := func(n uint64) *int64 { return new(int64(n)) }
 	c := &serverCounts{
@@ -16,19 +17,19 @@ func countsOf(s *broker.Stats, scopes []wire.Scope) *serverCounts {
 		},
 		Ingress: map[uint16]uint64{},
 	}
-	dropped := map[string]uint64{}
+	droppedByScope := map[string]uint64{}
 	for _, stream := range s.Streams {
-		dropped[stream.Scope] = stream.IngressDroppedMsgs
+		droppedByScope[stream.Scope] = stream.IngressDroppedMsgs
 	}
 	for i, scope := range scopes {
-		c.Ingress[uint16(i)] = dropped[scope.String()]
+		c.Ingress[uint16(i)] = droppedByScope[scope.String()]
 	}
 	for _, sub := range s.Subscriptions {
 		counts := brokerSubscription{
 			ID: sub.ID, Remote: sub.Remote, DroppedQueue: sub.DroppedQueue, DroppedWriter: sub.DroppedWriter,
 			Discarded: sub.DiscardedClosed, WriteNs: sub.WriteNs,
 		}
-		if sub.Live {
+		if sub.Live { // a subscription that has ended holds nothing
 			counts.Held = sub.Queued + sub.QueuedWriter
 		}
 		c.Subscriptions = append(c.Subscriptions, counts)
@@ -42,8 +43,8 @@ func countsOf(s *broker.Stats, scopes []wire.Scope) *serverCounts {
 	return c
 }
 
-// checkpointOf converts the counts of one checkpoint, a place in the broker where messages wait for room or are dropped.
-// A limit of 0 means that the checkpoint has no such limit, so the record leaves it out.
+// checkpointOf converts the statistics of one checkpoint, a bounded queue in the broker where messages wait or are dropped. A
+// limit of 0 means unlimited, and is left out of the result.
 func checkpointOf(s *broker.Stats, c broker.Checkpoint) runrecord.Checkpoint {
 	dropped := int64(c.Dropped)
 	r := runrecord.Checkpoint{Number: c.Number, Name: c.Name, Policy: c.Policy, BlockedNs: &c.BlockedNs, Dropped: &dropped}
@@ -56,7 +57,9 @@ func checkpointOf(s *broker.Stats, c broker.Checkpoint) runrecord.Checkpoint {
 	if c.ConnBoundBytes > 0 {
 		r.ConnBoundBytes, r.ConnHighWaterBytes = &c.ConnBoundBytes, &c.ConnHighWaterBytes
 	}
-	if c.Number == 3 || c.Number == 4 { // only these two refuse messages
+	// Only these two checkpoints can reject a publish.
+	const admission, publishQueue = 3, 4
+	if c.Number == admission || c.Number == publishQueue {
 		r.Rejected = new(int64)
 		for _, refused := range s.Ingress.Counts {
 			if refused.Checkpoint == c.Number {

@@ -13,28 +13,28 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// generator is one publisher of a benchmark. It publishes messages to its streams, at the pace that the case asks for, and
-// handles their acks. Only one goroutine may use it, but any may set stop.
+// generator is one publisher of a benchmark. It publishes batches of messages at the configured pace and collects their acks. It
+// is not safe for concurrent use, except that any goroutine may set stop.
 type generator struct {
 	plan       *workload.Case // what to publish, how often, and with which acks
-	index      int            // of this publisher
+	index      int            // number of this publisher
 	pub        system.Publisher
 	clock      *measure.Clock
-	sender     *measure.Sender // stamps the messages, and records what became of them
-	streams    []int           // the streams that it publishes to, in turn
+	sender     *measure.Sender // timestamps the messages and records their outcomes
+	streams    []int           // the streams to publish to, round robin
 	nextStream int             // index in streams
 	seed       uint64
 	canary     Canary // slows the publisher on purpose, in tests of the benchmark itself
-	turn       Turn   // when it may publish, if several trials take turns
+	turn       Turn   // this trial's time slice, if concurrent trials take turns
 
-	shapes  []batchShape // one for each message size of the case
+	shapes  []batchShape // one per message size
 	current currentBatch
-	fill    func([][]byte) // the method write; kept here because a method value would be one allocation a batch
+	fill    func([][]byte) // g.write, cached because creating the method value would allocate once per batch
 	pending fifo           // publishes whose outcome is not known yet
 
-	alarm *alarm.Alarm // for sleepUntil; each phase opens a new one
+	alarm *alarm.Alarm // precise timer for sleepUntil; reopened for each phase
 
-	blocked int64 // ns in calls of PublishFunc that took longer than blockedCall
+	blocked int64 // total ns spent in PublishFunc calls that exceeded blockedThresholdNs
 
 	stop atomic.Bool // ends the phase after the current batch
 }
@@ -45,32 +45,33 @@ type batchShape struct {
 	filler *measure.Filler // writes the content of a message
 }
 
-// currentBatch is the batch that the generator passes to the client. The client asks for its messages when it has room.
+// currentBatch is the batch being passed to the client. The client calls write for the payloads once it has room for them.
 type currentBatch struct {
 	stream   int
-	intended int64 // when the batch was due, on the clock
-	sent     int64 // when the generator passed it to the client
+	intended int64 // when the batch was due, in ns on generator.clock
+	sent     int64 // when the generator passed the batch to the client
 	filler   *measure.Filler
 	stamped  measure.Batch // zero until the messages are written
 }
 
-// blockedCall is how long a call of PublishFunc may take, in ns, before it counts as blocked by the system. Encrypting and
-// writing a message takes some microseconds.
-const blockedCall = 100_000
+// blockedThresholdNs is the duration above which a PublishFunc call counts as blocked by the system under test. Encrypting and
+// writing a message takes only a few microseconds.
+const blockedThresholdNs = 100_000
 
-// limit ends a phase when a publisher has sent maxMessages. It also ends the phase at endAt, or later if minMessages are not
-// sent by then.
+// limit says when a phase (the warm-up or the measurement) ends: after maxMessages, or at endAt provided that minMessages have
+// been sent.
 type limit struct {
 	maxMessages int64
 	minMessages int64
-	endAt       int64 // on the clock; math.MaxInt64 = never
-	// duration, if not 0, sets endAt when the publisher begins. So time that passes before its first publish is not taken
-	// from the time for publishing.
+	endAt       int64 // in ns on generator.clock; math.MaxInt64 = never
+	// duration, if not 0, replaces endAt with a deadline relative to the start of the publisher, so that a slow start does not
+	// shorten the phase.
 	duration time.Duration
 }
 
 func (l limit) reached(sent, now int64) bool {
-	return sent >= l.maxMessages || now >= l.endAt && sent >= l.minMessages
+	timeIsUp := now >= l.endAt && sent >= l.minMessages
+	return sent >= l.maxMessages || timeIsUp
 }
 
 func newGenerator(
@@ -84,9 +85,8 @@ func newGenerator(
 	return g
 }
 
-// run publishes for one phase, the warm-up or the measurement, until lim, stop or ctx ends it. Then it waits until the
-// outcome of every publish is known. It returns an error if ctx ended the phase, or if the client did not accept a publish.
-// ctx bounds the waiting too.
+// run publishes for one phase, until lim is reached, g.stop is set or ctx is done. It then waits, also subject to ctx, for the
+// outcome of every publish. It returns an error if ctx ended the phase or the client did not accept a publish.
 func (g *generator) run(ctx context.Context, phase measure.Phase, lim limit) error {
 	err := g.publish(ctx, g.caseIn(phase), lim)
 	for g.pending.len() > 0 {
@@ -95,8 +95,8 @@ func (g *generator) run(ctx context.Context, phase measure.Phase, lim limit) err
 	return err
 }
 
-// caseIn returns the case as the generator publishes it in a phase. The warm-up of a burst waits for every ack, because the
-// system must be idle when the burst begins. A ramp begins after the warm-up.
+// caseIn returns the benchmark parameters adjusted for a phase. The warm-up for a burst waits for every ack, because the system
+// must be idle when the burst begins. A ramp (a steadily rising rate) starts only after the warm-up.
 func (g *generator) caseIn(phase measure.Phase) workload.Case {
 	c := *g.plan
 	if phase == measure.PhaseWarmup {
@@ -108,36 +108,37 @@ func (g *generator) caseIn(phase measure.Phase) workload.Case {
 	return c
 }
 
-// publish sends one batch after the other, each when it is due. c is the case in the current phase.
+// publish sends batches one by one, each at its due time, until the phase ends. c is the result of caseIn.
 func (g *generator) publish(ctx context.Context, c workload.Case, lim limit) error {
-	var schedule *workload.Schedule // nil: a batch is due as soon as it can be sent
+	var schedule *workload.Schedule // nil if batches are sent as soon as possible
 	if c.Load == workload.LoadOpen {
 		schedule = c.NewSchedule(g.index, g.clock.Now(), g.seed)
 	}
 	mix := g.plan.NewMixDraw(g.index, g.seed) // draws the message sizes
-	brake := g.newBrake()                     // slows this publisher if canary says so
+	brake := g.newBrake()                     // applies g.canary
 	g.alarm = alarm.New()
 	defer g.alarm.Close()
-	last := g.clock.Now() // when the last batch was sent
+	lastSent := g.clock.Now()
 	if lim.duration > 0 {
-		lim.endAt = last + int64(lim.duration)
+		lim.endAt = lastSent + int64(lim.duration)
 	}
-	// endAt is compared with the time of the last batch. So one batch is sent at endAt or later, and publishing does not last
-	// shorter than asked for.
-	for published := int64(0); !g.stop.Load() && !lim.reached(published, last); {
+	// endAt is compared with lastSent rather than the current time. So the final batch is sent at or after endAt, and the phase
+	// is never shorter than requested.
+	for published := int64(0); !g.stop.Load() && !lim.reached(published, lastSent); {
 		var intended int64
 		if schedule != nil {
 			intended = schedule.Next()
 			if intended >= lim.endAt && published >= lim.minMessages {
 				return nil // due after the end
 			}
-			if !g.sleepUntil(ctx, intended-brake.pause) { // pauseBefore takes the rest of the time
+			if !g.sleepUntil(ctx, intended-brake.pause) { // pauseBefore waits for the remainder
 				return ctx.Err()
 			}
 			if g.stop.Load() && g.clock.Now() < intended {
 				return nil // stopped before the batch was due
 			}
 		}
+		// A closed loop limits the number of unacknowledged batches.
 		for c.Load == workload.LoadClosed && g.pending.len() >= g.plan.Inflight {
 			if !g.settleOldest(ctx) {
 				return ctx.Err()
@@ -160,9 +161,10 @@ func (g *generator) publish(ctx context.Context, c workload.Case, lim limit) err
 		if err := g.send(ctx, sizes, c.Acks); err != nil {
 			return err
 		}
-		last = sent
+		lastSent = sent
 		published += int64(len(sizes))
-		for g.pending.len() > 0 && !g.pending.front().ack.At().IsZero() { // its outcome is known, so this does not wait
+		// Record the outcomes that are already known. This does not block.
+		for g.pending.len() > 0 && !g.pending.front().ack.At().IsZero() {
 			g.settleOldest(ctx)
 		}
 	}
@@ -174,7 +176,7 @@ func (g *generator) send(ctx context.Context, sizes []int, acks workload.Acks) e
 	b := &g.current
 	ack, err := g.pub.PublishFunc(ctx, b.stream, sizes, g.fill, acks)
 	if err != nil {
-		if b.stamped.Count == 0 { // the client has not asked for the messages
+		if b.stamped.Count == 0 { // the client never called write
 			b.stamped = g.sender.Reserve(uint16(b.stream), sizes, b.intended, b.sent)
 		}
 		g.sender.Unsent(b.stamped, cause(err))
@@ -182,14 +184,14 @@ func (g *generator) send(ctx context.Context, sizes []int, acks workload.Acks) e
 	}
 	now := g.clock.Now()
 	g.sender.Published(b.stamped, now)
-	if took := now - b.sent; took > blockedCall {
+	if took := now - b.sent; took > blockedThresholdNs {
 		g.blocked += took
 	}
 	g.pending.push(outstanding{ack, b.stamped, acks != workload.AcksNone})
 	return nil
 }
 
-// write writes the messages of the current batch. It makes them anew for every batch, as a real program would.
+// write fills and timestamps the payloads of the current batch. Like a real application, it builds every message afresh.
 func (g *generator) write(payloads [][]byte) {
 	b := &g.current
 	for _, p := range payloads {
@@ -198,8 +200,8 @@ func (g *generator) write(payloads [][]byte) {
 	b.stamped = g.sender.Stamp(uint16(b.stream), payloads, b.intended, b.sent)
 }
 
-// settleOldest waits for the outcome of the oldest pending publish and records it. It returns false if ctx ended the wait.
-// That publish then counts as failed.
+// settleOldest waits for the outcome of the oldest pending publish and records the outcome. If ctx ends the wait, the publish
+// counts as failed and settleOldest returns false.
 func (g *generator) settleOldest(ctx context.Context) bool {
 	o := *g.pending.front() // a copy, because pop clears the original
 	err := o.ack.Wait(ctx)
@@ -218,13 +220,13 @@ func (g *generator) settleOldest(ctx context.Context) bool {
 	return true
 }
 
-// sleepUntil waits until the clock shows at, or until stop is set. It returns false if ctx is done.
-func (g *generator) sleepUntil(ctx context.Context, at int64) bool {
-	// An ordinary timer can be a millisecond late. So it is used only while the target is more than 5 ms away. An
-	// open loop would report the lateness as its own delay: 453 us in the median at 5,000 messages/s.
+// sleepUntil waits until g.clock reaches deadline or g.stop is set. It returns false if ctx is done.
+func (g *generator) sleepUntil(ctx context.Context, deadline int64) bool {
+	// An ordinary timer can fire a millisecond late, so the last 5 ms use the precise alarm. A load with a fixed rate would
+	// otherwise report the timer's lateness as publish delay: a median of 453 us at 5,000 messages/s.
 	const coarse = 5 * time.Millisecond
 	for {
-		left := time.Duration(at - g.clock.Now())
+		left := time.Duration(deadline - g.clock.Now())
 		switch {
 		case left <= 0 || g.stop.Load():
 			return ctx.Err() == nil
@@ -261,8 +263,8 @@ type outstanding struct {
 	wantsAck bool
 }
 
-// fifo is a queue of pending publishes. It reuses its array, so that a steady flood does not allocate.
-// It is not the queue of broker and client: whoever tunes that one must not change the code that measures it.
+// fifo is a queue of pending publishes. It reuses its array, so that publishing at full speed does not allocate. It is
+// deliberately separate from package fifo, so that tuning the broker's and client's queue cannot change the measuring code.
 type fifo struct {
 	items []outstanding
 	head  int

@@ -11,8 +11,8 @@ import (
 	"felix/internal/transport"
 )
 
-// explain turns an error from the setup of a trial into a *cli.UsageError with advice for the user, if hintFor knows any.
-// process is the name of this process, such as "publisher".
+// explain adds advice for the user to an error that occurred while a trial was set up. It returns a *cli.UsageError if hintFor
+// has advice for err. process is the name of this process, such as "publisher".
 func (p *Plan) explain(process string, err error) error {
 	err = host.ExplainFiles(err, p.openFiles(process))
 	if hint := hintFor(err); hint != "" {
@@ -21,8 +21,8 @@ func (p *Plan) explain(process string, err error) error {
 	return err
 }
 
-// hintFor returns what the user can do about an error, "" if nothing is known. An error can match several cases. So the more
-// precise ones come first.
+// hintFor returns advice on how to fix err, or "" if there is none. An error can match several cases, so the more specific cases
+// come first.
 func hintFor(err error) string {
 	var refused *client.BrokerError
 	var auth *client.AuthError
@@ -63,10 +63,11 @@ func hintFor(err error) string {
 	return ""
 }
 
-// openFiles estimates how many files a process of the trial has open: a socket for each connection that it dials, and
-// 20 for its pipes and the Go runtime.
+// openFiles estimates how many file descriptors the named process needs: one socket per connection that it dials, plus a
+// fixed overhead.
 func (p *Plan) openFiles(process string) int {
-	files := 20
+	const overhead = 20 // pipes and the Go runtime
+	files := overhead
 	if p.processOf("publisher") == process {
 		files += p.clientSockets(p.Case.PubConns)
 	}
@@ -76,10 +77,10 @@ func (p *Plan) openFiles(process string) int {
 	return files
 }
 
-// clientSockets returns how many sockets the publishers or the subscribers use, with so many connections for each tenant.
-func (p *Plan) clientSockets(conns int) int {
+// clientSockets returns the number of sockets that the publishers or the subscribers use.
+func (p *Plan) clientSockets(connsPerTenant int) int {
 	if p.Transport.Sockets == "shared" {
 		return 1
 	}
-	return conns * p.Case.TenantCount()
+	return connsPerTenant * p.Case.TenantCount()
 }

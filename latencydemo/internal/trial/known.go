@@ -11,37 +11,37 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// SimulatedBroker takes the place of the broker, to test the benchmark itself. It behaves as its fields say, nothing is random,
-// and it notes what it did. So the right result of a trial is known. All other code of the trial is the same as for a broker.
-// The zero value delivers everything at once.
+// SimulatedBroker is a fake broker for testing the benchmark itself. It delays, loses, repeats and reorders batches exactly as
+// configured, and records what it did, so the correct result of a trial is known. The rest of the trial runs the same code as
+// with a real broker. The zero value delivers everything at once.
 //
-// Publishers and subscribers must run in the runner's process, and each stream has one subscriber.
+// Publishers and subscribers must run in the process that calls Run, and each stream must have exactly one subscriber.
 type SimulatedBroker struct {
-	// Delays says how long the batches of each stream take from publish to delivery, in turn. Later batches wait behind
-	// earlier ones.
+	// Delays lists the times from publish to delivery. The batches of each stream cycle through the list. Later batches wait
+	// behind earlier batches.
 	Delays []time.Duration
 	Rate   float64 // messages/s that each stream delivers; 0 = no limit
 
-	// These count the batches of each stream since the warm-up; 0 = never.
-	LoseEvery   int // the n-th batch never arrives
-	RepeatEvery int // the n-th batch arrives twice
-	SwapEvery   int // of n batches, the second arrives before the first. Publishers must not wait for acks.
+	// Faults to inject. Batches are counted per stream from the end of the warm-up; 0 = never.
+	LoseEvery   int // every n-th batch is lost
+	RepeatEvery int // every n-th batch arrives twice
+	SwapEvery   int // the first two of every n batches arrive in reverse order; publishers must not wait for acks
 
-	// Served is what it really did since the warm-up. On a busy machine, that differs a little from Delays and Rate.
-	// Served is set when the trial ends. Without Delays and Rate it stays empty.
+	// Served is an output, set when the trial ends: the delays and the rate actually achieved after the warm-up. On a busy
+	// machine they differ slightly from Delays and Rate. Served stays empty if neither Delays nor Rate is set.
 	Served Served
 }
 
-// Served is what a SimulatedBroker measured of itself.
+// Served holds a SimulatedBroker's own measurements of its deliveries.
 type Served struct {
 	Delays []time.Duration // from the publish to the delivery of each batch, in ascending order
-	PerSec float64         // messages, from the first publish to the last delivery
+	PerSec float64         // messages per second, from the first publish to the last delivery
 }
 
-// simulatedDepth is how many batches a stream holds. When it is full, publishers wait.
+// simulatedDepth is the maximum number of batches that a stream holds. Publishers block while the stream is full.
 const simulatedDepth = 256
 
-// simulation is a SimulatedBroker in one trial.
+// simulation is the state of a SimulatedBroker during one trial.
 type simulation struct {
 	broker   *SimulatedBroker
 	streams  []*simulatedStream
@@ -68,10 +68,10 @@ func (sim *simulation) mark(context.Context, int64) error {
 	return nil
 }
 
-// counters returns nil: the trial must find out by itself what was lost.
+// counters returns nil, because the trial must detect losses without the broker's help.
 func (sim *simulation) counters(context.Context) (*serverCounts, error) { return nil, nil }
 
-// stop sets Served. The subscribers have ended by now.
+// stop fills in SimulatedBroker.Served. The subscribers have ended by now.
 func (sim *simulation) stop(context.Context) (*roleResult, error) {
 	served := &sim.broker.Served
 	var first, last time.Time
@@ -121,9 +121,9 @@ func (sim *simulation) PublishFunc(
 
 type simulatedBatch struct {
 	at       time.Time // when PublishFunc was called
-	payloads [][]byte  // parts of buffer
+	payloads [][]byte  // slices of buffer
 	buffer   system.Batch
-	ack      *simulatedAck // nil if the publisher wants none
+	ack      *simulatedAck // nil if the publisher asked for no ack
 }
 
 type simulatedAck struct {
@@ -149,20 +149,21 @@ func (a *simulatedAck) Wait(ctx context.Context) error {
 	}
 }
 
-// simulatedStream is one stream with its subscription. A batch moves from free to queue, and back when it is read.
+// simulatedStream is one stream and its subscription. A batch moves from free to queue when it is published, and back to free
+// when it has been read.
 type simulatedStream struct {
 	broker      *SimulatedBroker
 	warmedUp    *atomic.Bool
 	free, queue chan *simulatedBatch
 
-	// used only by the subscriber
+	// Used only by the subscriber's goroutine.
 	alarm     *alarm.Alarm
 	count     int               // batches since the warm-up
 	ready     []*simulatedBatch // the next batches to deliver
-	delivered *simulatedBatch   // the last one, which the subscriber may still read; nil at the start
-	paced     time.Time         // when the last batch was due, at the limited rate
+	delivered *simulatedBatch   // the last batch returned by next, which the subscriber may still be reading; initially nil
+	paced     time.Time         // when the previous batch was due under the rate limit
 
-	// what was served since the warm-up
+	// Measurements since the warm-up, for Served.
 	first, last time.Time // first publish and last delivery
 	messages    int
 	delays      []time.Duration
@@ -180,7 +181,7 @@ func (s *simulatedStream) Run(ctx context.Context, deliver func([][]byte)) error
 
 // next returns the payloads of the next batch to deliver. They are valid until the next call.
 func (s *simulatedStream) next(ctx context.Context) ([][]byte, error) {
-	if s.delivered != nil && !slices.Contains(s.ready, s.delivered) { // a repeated batch is in ready once more
+	if s.delivered != nil && !slices.Contains(s.ready, s.delivered) { // a repeated batch is still in ready
 		s.release(s.delivered)
 	}
 	s.delivered = nil
@@ -194,7 +195,7 @@ func (s *simulatedStream) next(ctx context.Context) ([][]byte, error) {
 	return s.delivered.payloads, nil
 }
 
-// fillReady waits until the next batch is due, and puts it into ready, unless the batch gets lost.
+// fillReady waits until the next batch is due and appends the batch to s.ready, applying the configured faults.
 func (s *simulatedStream) fillReady(ctx context.Context) error {
 	b, err := s.awaitDue(ctx)
 	if err != nil {
@@ -239,7 +240,7 @@ func (s *simulatedStream) awaitDue(ctx context.Context) (*simulatedBatch, error)
 	return b, nil
 }
 
-// schedule returns when a batch must be delivered. At a limited rate, the batches after it must then wait longer.
+// schedule returns the delivery time of b. Under a rate limit, it also postpones the following batches.
 func (s *simulatedStream) schedule(b *simulatedBatch) time.Time {
 	at := b.at
 	if s.broker.Rate > 0 {
@@ -264,8 +265,8 @@ func (s *simulatedStream) recordDelivery(b *simulatedBatch, at time.Time) {
 	s.delays = append(s.delays, at.Sub(b.at))
 }
 
-// sleepUntil waits until due and returns the time. It is late only if this thread gets no processor. An alarm wakes a thread
-// a little late. So the alarm is set early, and a busy loop passes the rest of the time.
+// sleepUntil waits until due and returns the current time. It is late only if the thread gets no processor: an alarm fires
+// slightly late, so the alarm is set early and a busy loop covers the rest.
 func (s *simulatedStream) sleepUntil(due time.Time) time.Time {
 	const early = 150 * time.Microsecond
 	now := time.Now()
@@ -279,19 +280,19 @@ func (s *simulatedStream) sleepUntil(due time.Time) time.Time {
 	return now
 }
 
-// release acks a batch, and makes it free for the publishers.
+// release acknowledges b and returns it to the free list.
 func (s *simulatedStream) release(b *simulatedBatch) {
 	if b.ack != nil {
 		b.ack.at = time.Now()
 		close(b.ack.done)
 	}
-	s.free <- b // never blocks: it has room for all batches of the stream
+	s.free <- b // never blocks: free has room for all batches of the stream
 }
 
-// Dropped returns 0, although batches can get lost: the trial must notice that by itself.
+// Dropped returns 0 even if batches were lost, because the trial must detect losses by itself.
 func (s *simulatedStream) Dropped() uint64 { return 0 }
 
-// The two ends of a simulation, as the trial uses them.
+// Adapters from a simulation to system.Publishers and system.Subscribers.
 type (
 	simulatedPublishers  struct{ *simulation }
 	simulatedSubscribers struct{ *simulation }

@@ -7,12 +7,14 @@ import (
 	"felix/internal/workload"
 )
 
-// Layout says what each process runs that the user starts for a trial on several machines: the broker, the publishers, the
-// subscribers, or several of these roles. The processes are called ranks, and are numbered from 0. Layout is the value of a flag.
+// Layout assigns the roles of a trial (broker, publishers, subscribers) to machines. The user starts one instance of this
+// program per machine. The instances are called ranks and are numbered from 0. Element i lists the roles of rank i.
+//
+// *Layout is a flag value. For example, "broker,pub+sub" puts the broker on rank 0 and all clients on rank 1.
 type Layout [][]workload.Role
 
-// LayoutFor returns the usual layout for 2 or 3 ranks: rank 0 has the broker, and publishers and subscribers are apart if
-// there are ranks for both. More than 3 ranks have no usual layout.
+// LayoutFor returns the default layout for 2 or 3 ranks. Rank 0 runs the broker. Publishers and subscribers share rank 1, unless
+// there is a third rank. There is no default layout for more than 3 ranks.
 func LayoutFor(ranks int) Layout {
 	if ranks == 2 {
 		return Layout{{workload.RoleBroker}, {workload.RolePublisher, workload.RoleSubscriber}}
@@ -52,7 +54,8 @@ func (l *Layout) Set(s string) error {
 		}
 		parsed = append(parsed, roles)
 	}
-	if len(rankOf) < len(processNames) || rankOf[workload.RoleBroker] != 0 {
+	hasAllRoles := len(rankOf) == len(processNames)
+	if !hasAllRoles || rankOf[workload.RoleBroker] != 0 {
 		return fmt.Errorf("%q: want broker on the first rank, and pub and sub on any", s)
 	}
 	*l = parsed
@@ -62,12 +65,12 @@ func (l *Layout) Set(s string) error {
 // Type returns the format, for the flag's help.
 func (l Layout) Type() string { return "role+role,role,…" }
 
-// processNames has all roles, with the names of their processes.
+// processNames maps every valid role to the name of its process.
 var processNames = map[workload.Role]string{
 	workload.RoleBroker: "broker", workload.RolePublisher: "publisher", workload.RoleSubscriber: "subscriber",
 }
 
-// processes returns the processes that a rank runs for its roles.
+// processes returns the process names of a rank's roles.
 func (l Layout) processes(rank int) []string {
 	var names []string
 	for _, r := range l[rank] {

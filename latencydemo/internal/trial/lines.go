@@ -13,37 +13,42 @@ import (
 	"felix/latencydemo/internal/probe"
 )
 
-// This file has the protocol between the processes of a trial: the runner, which drives the trial, and the roles, such as
-// broker, publisher and subscriber. A role reads one JSON document on stdin and prints one line {"ready":…}. Then it reads
-// words (commands) on stdin, one a line, and answers on stdout with one JSON object a line. The last answer is {"result":…}.
+// This file defines the protocol between the process that drives a trial (the runner) and its child processes (the roles:
+// broker, publisher, subscriber and so on). The runner sends one JSON document and then one command, called a word, per line.
+// The role answers with one JSON object per line. An abridged example:
+//
+//	stdin                 stdout
+//	{"case":{...},...}    {"ready":{}}
+//	warmup                {"done":{"word":"warmup","published":{...}}}
+//	stop 10000            {"result":{...}}
 
-// roleDoc is the document that a role reads first.
+// roleDoc is the first line that a role reads. It holds the role's whole configuration.
 type roleDoc struct {
 	Case     workload.Case   `json:"case"`
 	Sizes    Sizes           `json:"sizes"`
 	Settings json.RawMessage `json:"settings"` // made by settings.Resolved.Marshal
 	Broker   *brokerDoc      `json:"broker,omitempty"`
-	Serve    Serve           `json:"serve,omitzero"` // how to start the server of another system than Felix
+	Serve    Serve           `json:"serve,omitzero"` // how to start the server of a system other than Felix
 	Access   *access         `json:"access,omitempty"`
-	Tag      uint32          `json:"tag"` // in every message of this trial
+	Tag      uint32          `json:"tag"` // embedded in every message of this trial
 	Profile  *profileDoc     `json:"profile,omitempty"`
 
-	// Only in a trial on several machines:
-	Rank         bool  `json:"rank,omitempty"`           // this process only looks after its machine
-	Sharing      int   `json:"sharing,omitempty"`        // how many roles share the processors of this one, with itself
-	ClockAheadNs int64 `json:"clock_ahead_ns,omitempty"` // the clock of the machine minus that of the runner
+	// Set only in a trial on several machines.
+	Rank         bool  `json:"rank,omitempty"`           // the process has no role and only monitors its machine
+	Sharing      int   `json:"sharing,omitempty"`        // number of roles on the same processors, including this role
+	ClockAheadNs int64 `json:"clock_ahead_ns,omitempty"` // the role's clock minus the runner's clock
 }
 
-// brokerDoc is for the process to which the others connect: a broker, a relay in its place, or the subscribers if nothing
-// stands between them and the publishers (a one-hop probe).
+// brokerDoc configures the process that accepts connections: a broker, a relay in its place, or the subscribers if the
+// publishers connect to them directly (a one-hop probe).
 type brokerDoc struct {
 	CertPEM []byte            `json:"cert_pem"`
 	KeyPEM  []byte            `json:"key_pem"`
 	JWKS    map[string][]byte `json:"jwks"`
-	Host    string            `json:"host,omitempty"` // address at which a probe listens; "" = as in the settings
+	Host    string            `json:"host,omitempty"` // listening host of a probe or third-party server; "" = as configured
 }
 
-// access is how a client reaches the broker.
+// access holds the address and the credentials with which a client reaches the broker.
 type access struct {
 	Addr       string `json:"addr"`
 	ServerName string `json:"server_name"`
@@ -51,43 +56,43 @@ type access struct {
 	PinSHA256  string `json:"pin_sha256"`
 	Tenant     string `json:"tenant"`
 	Token      string `json:"token"`
-	// Tokens has the token of every tenant, if the case has several. Tenant is one of them.
+	// Tokens maps each tenant, including Tenant, to its token. It is set only if the benchmark configures tenants.
 	Tokens     map[string]string `json:"tokens,omitempty"`
 	Scopes     []wire.Scope      `json:"scopes"`
-	Listen     *brokerDoc        `json:"listen,omitempty"` // one-hop probes only: what the subscribers listen with
-	simulation *simulation       // runs in this process, in place of the broker; nil = none
+	Listen     *brokerDoc        `json:"listen,omitempty"` // the subscribers' listener configuration; one-hop probes only
+	simulation *simulation       // an in-process fake that replaces the broker; nil = none
 }
 
 func (a *access) clientTLS() (*tls.Config, error) {
 	return transport.ClientTLS(transport.ClientTLSOptions{ServerName: a.ServerName, CAPEM: a.CAPEM, PinSHA256: a.PinSHA256})
 }
 
-// The words. Some carry a number.
+// The commands. Some take a numeric argument, separated by a space.
 const (
 	wordWarmup   = "warmup"   // publish the warm-up
-	wordMark     = "mark"     // the warm-up is over: count from now on; carries the time, which is the same for all roles
+	wordMark     = "mark"     // end the warm-up and start counting; argument: the start time, identical for all roles
 	wordMeasure  = "measure"  // publish the messages to measure
 	wordEnd      = "end"      // stop publishing
-	wordCounters = "counters" // tell what the broker has counted
-	wordReserve  = "reserve"  // keep other measurements off the machine; carries 1 if no other rank runs there
-	wordFreeze   = "freeze"   // end CPU accounting and profiles; without it stop ends them
-	wordStop     = "stop"     // close, and print the result; carries how many milliseconds closing may take
+	wordCounters = "counters" // report the broker's counters
+	wordReserve  = "reserve"  // lock the machine against other measurements; argument: 1 if no other rank runs on it
+	wordFreeze   = "freeze"   // end CPU accounting and profiles; implied by stop
+	wordStop     = "stop"     // shut down and print the result; argument: the timeout in milliseconds
 )
 
-// line is what a role prints. Exactly one field is set.
+// line is one line of a role's output. Exactly one field is set.
 type line struct {
 	Ready    *readyLine    `json:"ready,omitempty"`
 	Progress *roleProgress `json:"progress,omitempty"`
-	Done     *doneLine     `json:"done,omitempty"` // answers a word
+	Done     *doneLine     `json:"done,omitempty"` // the answer to a command
 	Result   *roleResult   `json:"result,omitempty"`
-	Error    *errorLine    `json:"error,omitempty"`  // why the role cannot start, or cannot go on
-	Signal   string        `json:"signal,omitempty"` // name of a signal that asked the role to end; the runner decides what follows
-	Exit     string        `json:"exit,omitempty"`   // how the process of a role on another machine has ended
+	Error    *errorLine    `json:"error,omitempty"`  // why the role cannot start or continue
+	Signal   string        `json:"signal,omitempty"` // a termination signal that the role received; the runner reacts to it
+	Exit     string        `json:"exit,omitempty"`   // exit status of a role on another machine
 }
 
 type readyLine struct {
-	Addr   string `json:"addr,omitempty"`   // where clients connect; without a port if Listen is set
-	Listen string `json:"listen,omitempty"` // where the server behind a simulated link must listen, without a port; only over TCP
+	Addr   string `json:"addr,omitempty"`   // address that clients dial; has no port if Listen is set
+	Listen string `json:"listen,omitempty"` // host on which the server behind a simulated TCP link must listen
 }
 
 type doneLine struct {
@@ -102,11 +107,11 @@ type errorLine struct {
 	Hint string `json:"hint"`
 }
 
-// published counts what the publishers of one process handed to the client in the warm-up or in the measurement. Refused
-// messages do not count.
+// published counts the messages that the publishers of one process handed to the client during the warm-up or the measurement,
+// excluding refused messages.
 type published struct {
 	Counts     [][]int64 `json:"counts"`      // [publisher][stream] messages
-	StreamsUse []int     `json:"streams_use"` // how many QUIC streams each connection has used
+	StreamsUse []int     `json:"streams_use"` // per connection, the number of QUIC streams used
 }
 
 // perStream returns the messages of each stream, summed over the publishers.
@@ -120,38 +125,38 @@ func (p *published) perStream(streams int) []int64 {
 	return sums
 }
 
-// roleProgress is what a role has done so far. It is cheap enough to send every few milliseconds.
+// roleProgress is a snapshot of a role's progress. It is cheap enough to send every few milliseconds.
 type roleProgress struct {
-	Published      int64                `json:"published,omitempty"` // messages since the mark
+	Published      int64                `json:"published,omitempty"` // messages since the end of the warm-up (the mark)
 	PublishedBytes int64                `json:"published_bytes,omitempty"`
 	Subs           []subscriberProgress `json:"subs,omitempty"`
 }
 
 type subscriberProgress struct {
-	Warmup   int64   `json:"warmup"`
+	Warmup   int64   `json:"warmup"`   // warm-up messages received
 	Measured int64   `json:"measured"` // messages since the mark, without duplicates
 	Bytes    int64   `json:"bytes"`
-	Next     []int64 `json:"next"` // by publisher: the highest sequence number since the mark that arrived, plus 1
+	Next     []int64 `json:"next"` // per publisher, the highest sequence number received since the mark, plus 1
 	// Dropped counts messages that the client's own queue dropped since the mark. Before the mark, it counts from the start.
 	Dropped int64  `json:"dropped,omitempty"`
 	Err     string `json:"err,omitempty"`
 }
 
-// roleResult is the result of a role. Each role sets only the fields that are about it.
+// roleResult is the final report of a role. Each role sets only the fields that apply to it.
 type roleResult struct {
 	Process processResult `json:"process"`
 
 	Senders   []measure.SenderResult `json:"senders,omitempty"`
 	BlockedNs int64                  `json:"blocked_ns,omitempty"` // how long the system blocked the publishers
-	Publisher *publisherCounts       `json:"publisher,omitempty"`  // since the mark; nil: unknown
+	Publisher *publisherCounts       `json:"publisher,omitempty"`  // since the mark; nil if unknown
 
 	Receivers []receiverResult `json:"receivers,omitempty"`
 
-	Server *serverCounts `json:"server,omitempty"` // nil: unknown
+	Server *serverCounts `json:"server,omitempty"` // nil if unknown
 	Relay  *probe.Stats  `json:"relay,omitempty"`  // since the mark
 	Link   *link.Stats   `json:"link,omitempty"`   // since the mark
 
-	Traces *measure.TraceResult `json:"traces,omitempty"` // nil: nothing is traced
+	Traces *measure.TraceResult `json:"traces,omitempty"` // nil if tracing is off
 
 	Conns []transport.Timeline `json:"conns"`
 	Warn  []string             `json:"warn,omitempty"`
@@ -164,6 +169,7 @@ type receiverResult struct {
 	Counts       subscriptionCounts `json:"counts"` // since the mark
 }
 
+// processResult holds the resource usage and the environment of one process.
 type processResult struct {
 	Name       string             `json:"name"`
 	Pid        int                `json:"pid"`
@@ -172,10 +178,10 @@ type processResult struct {
 	TimerSlack *int64             `json:"timer_slack_ns"`
 	Usage      host.Usage         `json:"usage"` // since the mark
 	Clock      measure.ClockCheck `json:"clock"`
-	Gaps       []gapLine          `json:"gaps"`              // times in which the process stood still
-	Machine    *machineResult     `json:"machine,omitempty"` // nil: another process looks after the machine
+	Gaps       []gapLine          `json:"gaps"`              // periods in which the process did not run
+	Machine    *machineResult     `json:"machine,omitempty"` // nil if another process monitors the machine
 	Warn       []string           `json:"warn,omitempty"`
 
-	Elsewhere   bool `json:"-"`                      // runs on another machine, so its CPU time is not part of this machine's
-	FromOutside bool `json:"from_outside,omitempty"` // only the kernel's figures are known
+	Elsewhere   bool `json:"-"`                      // ran on another machine, so its CPU time is not counted for this machine
+	FromOutside bool `json:"from_outside,omitempty"` // observed through the kernel, so Go runtime statistics are unknown
 }

@@ -16,10 +16,12 @@ import (
 	"felix/internal/workload"
 )
 
-// With --link, a process of its own simulates a slow network between clients and server: the link. Over QUIC, it forwards
-// datagrams. Over TCP, it is a network device. The server listens at the address of one end, and clients dial the other end.
+// With --link, a separate process (the link) simulates a slow or lossy network between the clients and the server. For QUIC, the
+// link is a proxy that forwards datagrams. For TCP, it is a network device with two addresses: the server listens on one
+// address, and the clients dial the other.
 
-// startTCPLink starts a link over TCP. It comes before the server, which must listen at the link's address.
+// startTCPLink starts the link if the trial needs one for TCP. Call it before starting the server, which must listen on the
+// link's address.
 func (t *trial) startTCPLink(ctx context.Context) (err error) {
 	if t.Case.Link != (workload.Link{}) && !t.overQUIC() {
 		t.tcpLink, err = t.startLinkProcess(ctx, "")
@@ -27,7 +29,8 @@ func (t *trial) startTCPLink(ctx context.Context) (err error) {
 	return err
 }
 
-// routeThroughLink makes clients dial the link instead of the server. It does nothing without a link, or if nobody listens yet.
+// routeThroughLink redirects the clients to the link, and starts the link first in the case of QUIC. It does nothing if the
+// trial has no link or the server is not listening yet.
 func (t *trial) routeThroughLink(ctx context.Context) error {
 	a := t.access
 	if t.Case.Link == (workload.Link{}) || a.Addr == "" {
@@ -45,7 +48,7 @@ func (t *trial) routeThroughLink(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// The clients' connections now show the link's address. The trial needs the server's own to find its process.
+	// The clients' connections will show the link's address. Keep the server's address, which is needed to find its process.
 	if b, ok := t.broker.(*externalBroker); ok {
 		if server, err := net.ResolveUDPAddr("udp", a.Addr); err == nil {
 			b.server = server.String()
@@ -58,7 +61,7 @@ func (t *trial) routeThroughLink(ctx context.Context) error {
 	return nil
 }
 
-// startLinkProcess starts the process of the link. server is the address to which a link over QUIC forwards; "" for TCP.
+// startLinkProcess starts the link process. server is the address to forward QUIC datagrams to, or "" for TCP.
 func (t *trial) startLinkProcess(ctx context.Context, server string) (*readyLine, error) {
 	c, ready, err := t.startChild(ctx, runrecord.LinkProcess, roleDoc{Access: &access{Addr: server}})
 	if err != nil {
@@ -68,7 +71,7 @@ func (t *trial) startLinkProcess(ctx context.Context, server string) (*readyLine
 	return ready, nil
 }
 
-// linkWorker is the link inside its own process.
+// linkWorker runs the simulated network inside the link process.
 type linkWorker struct{ simulatedNetwork }
 
 // simulatedNetwork is a *link.Link over QUIC, or a *link.Device over TCP.
@@ -96,6 +99,7 @@ func (r *role) openLink() (side, *readyLine, error) {
 	return linkWorker{n}, &readyLine{Addr: n.Far().String(), Listen: n.Near().String()}, nil
 }
 
+// mark resets the link's statistics at the end of the warm-up.
 func (p linkWorker) mark(context.Context, int64) error {
 	p.Reset()
 	return nil
@@ -106,16 +110,17 @@ func (p linkWorker) stop(context.Context) (*roleResult, error) {
 	return &roleResult{Link: &stats}, p.Close()
 }
 
-// recordLink records what the link did since the warm-up, and warns if the link was too slow for the load.
+// recordLink adds the link's statistics since the warm-up to r, and warns if the link could not keep up with the load.
 func (t *trial) recordLink(r *runrecord.Record) {
 	if t.results.link == nil || !t.reachedMeasuring() {
 		return
 	}
 	stats := t.results.link.Link
 	r.Link = &runrecord.Link{Up: linkDirection(stats.Up), Down: linkDirection(stats.Down)}
-	t.warnOfLateLink("the broker", r.Link.Up)
-	t.warnOfLateLink("the clients", r.Link.Down)
-	if n := t.unreadByLink() + stats.Unread; n > 0 { // the first is for QUIC, the second for TCP
+	t.warnIfLinkLate("the broker", r.Link.Up)
+	t.warnIfLinkLate("the clients", r.Link.Down)
+	quicDrops, tcpDrops := t.linkSocketDrops(), stats.Unread
+	if n := quicDrops + tcpDrops; n > 0 {
 		t.warn(runrecord.SlowLinkWarning+": the kernel dropped %d datagrams before the link could read them", n)
 	}
 }
@@ -126,24 +131,26 @@ func linkDirection(c link.Counts) runrecord.LinkDirection {
 		DroppedLoss: int64(c.Lost), DroppedQueue: int64(c.QueueFull), MaxQueueBytes: c.MaxQueue,
 	}
 	if n := int64(c.Forwarded); n > 0 {
-		delay, late := c.DelayNanos/n, c.LateNanos/n // means
-		d.DelayNs, d.LateNs = &delay, &late
+		meanDelay, meanLate := c.DelayNanos/n, c.LateNanos/n
+		d.DelayNs, d.LateNs = &meanDelay, &meanLate
 	}
 	return d
 }
 
-// warnOfLateLink warns if a busy machine made the link send datagrams much later than it should.
-func (t *trial) warnOfLateLink(receiver string, d runrecord.LinkDirection) {
-	limit := max(500*time.Microsecond, time.Duration(0.1*float64(t.Case.Link.RTT/2))) // 10 % of the delay of one direction
+// warnIfLinkLate warns if a busy machine made the link send datagrams much later than it should.
+func (t *trial) warnIfLinkLate(receiver string, d runrecord.LinkDirection) {
+	oneWayDelay := t.Case.Link.RTT / 2
+	limit := max(500*time.Microsecond, time.Duration(0.1*float64(oneWayDelay)))
 	if late := time.Duration(optional.OrZero(d.LateNs)); late > limit {
-		t.warn(runrecord.SlowLinkWarning+": on average it sent datagrams to %s %v too late, so delays are longer than --link says",
+		t.warn(runrecord.SlowLinkWarning+
+			": on average it sent datagrams to %s %v too late, so delays are longer than --link says",
 			receiver, late.Round(10*time.Microsecond))
 	}
 }
 
-// unreadByLink returns how many datagrams the kernel dropped because a socket of a link over QUIC was full. To the clients and
-// the broker, these sockets are the remote ends of their connections.
-func (t *trial) unreadByLink() (n uint64) {
+// linkSocketDrops returns how many datagrams the kernel dropped because a socket of the QUIC link was full. The link's sockets
+// are found as the remote addresses of the clients' and the broker's connections.
+func (t *trial) linkSocketDrops() (n uint64) {
 	ports := map[uint16]bool{}
 	for _, e := range t.ends() {
 		if remote, err := netip.ParseAddrPort(e.Final.Remote); err == nil {
@@ -156,8 +163,8 @@ func (t *trial) unreadByLink() (n uint64) {
 	return n
 }
 
-// linkDropped returns how many packets from this end of a connection the link dropped, nil if unknown. The link counts by the
-// address of the client's socket. So connections that share a socket have one count.
+// linkDropped returns how many packets sent by the connection end e were dropped by the link, or nil if that is unknown. The
+// link counts per client socket, so connections that share a socket also share a count.
 func (t *trial) linkDropped(e *connEnd) *int64 {
 	if t.results.link == nil {
 		return nil
@@ -174,13 +181,13 @@ func (t *trial) linkDropped(e *connEnd) *int64 {
 	return nil
 }
 
-// addrOf returns the address of the socket of an end, or the zero value if it is unknown.
+// addrOf returns the local address of e, or the zero value if the address is unknown.
 func addrOf(e *connEnd) netip.AddrPort {
 	addr, _ := netip.ParseAddrPort(e.Final.Local)
 	return addr
 }
 
-// checkLink returns an error if this process cannot carry the case over its link.
+// checkLink returns an error if the requested link cannot be simulated on this machine.
 func (p *Plan) checkLink() error {
 	if p.Case.Link == (workload.Link{}) || p.overQUIC() {
 		return nil // a link over QUIC needs only sockets
@@ -188,7 +195,8 @@ func (p *Plan) checkLink() error {
 	if x := p.External; x != nil {
 		if a, err := net.ResolveTCPAddr("tcp", x.Addr); err != nil || !a.IP.IsLoopback() {
 			return cli.Usagef("leave --link out, or measure a server on this machine",
-				"--link %s over %s: the server at %s must run on this machine, at a loopback address", p.Case.Link, p.Case.Transport, x.Addr)
+				"--link %s over %s: the server at %s must run on this machine, at a loopback address",
+				p.Case.Link, p.Case.Transport, x.Addr)
 		}
 	}
 	if err := link.CheckDevice(); err != nil {
@@ -198,15 +206,18 @@ func (p *Plan) checkLink() error {
 	return nil
 }
 
-// linkReceiver is the broker, or all subscribers together, as the receiver of messages over the link.
+// linkReceiver describes the flow-control windows of one receiving side of the link: the broker, or all subscribers together.
 type linkReceiver struct {
-	name                     string
-	copies                   int // of each message
-	conns, streams           int
-	connWindow, streamWindow int64 // bytes that QUIC sends in one round trip, at most
+	name         string
+	copies       int // copies received of each published message
+	conns        int
+	streams      int
+	connWindow   int64 // maximum bytes per round trip on one connection
+	streamWindow int64 // maximum bytes per round trip on one stream
 }
 
-// windowWarning returns a warning if the receive windows of the broker or the subscribers cannot fill the link, otherwise "".
+// windowWarning returns a warning if the receive windows of the broker or the subscribers are too small to fill the link.
+// Otherwise it returns "".
 func (p *Plan) windowWarning() string {
 	c := &p.Case
 	if c.Link.RTT == 0 || !p.overQUIC() || c.LatencyKind() == workload.KindLatency {
@@ -214,29 +225,31 @@ func (p *Plan) windowWarning() string {
 	}
 	pubConns, subConns := c.PubConns*c.TenantCount(), c.SubConns*c.TenantCount()
 	broker := linkReceiver{
-		"the broker", 1, pubConns, pubConns * c.PubStreamsPerConn, p.brokerConnWindow(), p.brokerStreamWindow(),
+		name: "the broker", copies: 1, conns: pubConns, streams: pubConns * c.PubStreamsPerConn,
+		connWindow: p.brokerConnWindow(), streamWindow: p.brokerStreamWindow(),
 	}
 	subscribers := linkReceiver{
-		"the subscribers", c.Fanout, subConns, c.Subscribers(), p.Transport.ConnRecvWindow, p.Transport.StreamRecvWindow,
+		name: "the subscribers", copies: c.Fanout, conns: subConns, streams: c.Subscribers(),
+		connWindow: p.Transport.ConnRecvWindow, streamWindow: p.Transport.StreamRecvWindow,
 	}
 	return cmp.Or(broker.windowWarning(c), subscribers.windowWarning(c))
 }
 
-func (to linkReceiver) windowWarning(c *workload.Case) string {
-	need := float64(cmp.Or(c.Link.Rate, workload.MaxLinkRate)) / 8 // bytes/s
+func (r linkReceiver) windowWarning(c *workload.Case) string {
+	neededRate := float64(cmp.Or(c.Link.Rate, workload.MaxLinkRate)) / 8 // bits/s to bytes/s
 	if c.Load == workload.LoadOpen {
-		need = min(need, c.Rate*float64(c.MessageBytes()*to.copies))
+		neededRate = min(neededRate, c.Rate*float64(c.MessageBytes()*r.copies))
 	}
-	// Streams and connections have windows of their own. Those with the smaller sum limit the traffic.
-	kind, setting, n, window := "stream", "stream_recv_window", to.streams, to.streamWindow
-	if int64(to.conns)*to.connWindow < int64(to.streams)*to.streamWindow {
-		kind, setting, n, window = "connection", "conn_recv_window", to.conns, to.connWindow
+	// Both streams and connections have windows. The kind with the smaller total limits the traffic.
+	kind, setting, n, window := "stream", "stream_recv_window", r.streams, r.streamWindow
+	if int64(r.conns)*r.connWindow < int64(r.streams)*r.streamWindow {
+		kind, setting, n, window = "connection", "conn_recv_window", r.conns, r.connWindow
 	}
-	perWindow := float64(window) / c.Link.RTT.Seconds() // bytes/s
-	if float64(n)*perWindow >= need {
+	ratePerWindow := float64(window) / c.Link.RTT.Seconds() // bytes/s
+	if float64(n)*ratePerWindow >= neededRate {
 		return ""
 	}
 	return fmt.Sprintf("a %s window of %s carries at most %.0f MB/s at %v: "+
 		"%d %s(s) to %s cannot fill the link; raise %s with --transport-set",
-		kind, settings.FormatSize(window), perWindow/1e6, c.Link.RTT, n, kind, to.name, setting)
+		kind, settings.FormatSize(window), ratePerWindow/1e6, c.Link.RTT, n, kind, r.name, setting)
 }

@@ -8,21 +8,21 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// ledger compares what was published with what arrived. drops is what broker and clients say they have dropped. What is then
-// still missing is unaccounted: nobody knows where it was lost.
+// ledger reconciles the published messages with the delivered messages. drops holds the drops that the broker and the clients
+// reported. A message that was neither delivered nor reported as dropped is unaccounted: its loss is unexplained.
 func (t *trial) ledger(
 	senders []measure.SenderResult, receivers []measure.ReceiverResult, drops measure.Reported,
 ) measure.Ledger {
 	l := measure.Account(senders, receivers, drops)
-	now, was := t.results.counters, t.warmupCounters
-	if now == nil || was == nil { // unknown
+	final, warmup := t.results.counters, t.warmupCounters
+	if final == nil || warmup == nil { // the server reports no counters
 		return l
 	}
-	// Some servers count only how much they dropped in all. If exactly that is unaccounted, all of it was dropped.
-	if dropped := int64(now.Dropped - was.Dropped); dropped == 0 || dropped != l.Unaccounted {
+	// Some servers report only a total of drops. If that total equals the unaccounted messages, it explains all of them.
+	if dropped := int64(final.Dropped - warmup.Dropped); dropped == 0 || dropped != l.Unaccounted {
 		return l
 	}
-	// So compare again, and count what each subscriber misses as its drops.
+	// Attribute each subscriber's missing messages to drops, and reconcile again.
 	drops.Subscribers = map[string]runrecord.Dropped{}
 	for _, a := range l.Subscribers {
 		a.Dropped.Subscriber = new(a.Unaccounted)
@@ -31,36 +31,36 @@ func (t *trial) ledger(
 	return measure.Account(senders, receivers, drops)
 }
 
-// reportedDrops returns what the broker and the clients say they dropped after the warm-up. A message is dropped before the
-// broker copies it for each subscriber (Ingress), in the broker's queues for a subscriber (Subscriber, Writer), or by the
-// client. It is discarded if the broker still holds it when the subscription ends.
+// reportedDrops returns the drops that the broker and the clients counted after the warm-up. A message can be dropped before the
+// broker copies it to the subscribers (Ingress), in the broker's two queues per subscriber (Subscriber, Writer), or in the
+// client (Client). A message that is still queued when its subscription ends counts as Discarded.
 func (t *trial) reportedDrops(receivers []receiverResult) measure.Reported {
 	all := measure.Reported{Subscribers: map[string]runrecord.Dropped{}, Discarded: map[string]uint64{}}
-	if now, was := t.results.counters, t.warmupCounters; now != nil && was != nil {
-		all.Ingress = now.ingressDropsSince(was)
+	if final, warmup := t.results.counters, t.warmupCounters; final != nil && warmup != nil {
+		all.Ingress = final.ingressDropsSince(warmup)
 	}
 	for _, r := range receivers {
 		drops := runrecord.Dropped{Client: new(int64(r.Counts.Dropped))}
 		remote := t.seenByBroker(r.LocalAddr)
-		if now := t.results.counters.subscription(r.Subscription, remote); now != nil {
-			was := cmp.Or(t.warmupCounters.subscription(r.Subscription, remote), &brokerSubscription{})
-			drops.Subscriber = new(int64(now.DroppedQueue - was.DroppedQueue))
-			drops.Writer = new(int64(now.DroppedWriter - was.DroppedWriter))
-			all.Discarded[r.ID] = now.Discarded - was.Discarded
+		if final := t.results.counters.subscription(r.Subscription, remote); final != nil {
+			warmup := cmp.Or(t.warmupCounters.subscription(r.Subscription, remote), &brokerSubscription{})
+			drops.Subscriber = new(int64(final.DroppedQueue - warmup.DroppedQueue))
+			drops.Writer = new(int64(final.DroppedWriter - warmup.DroppedWriter))
+			all.Discarded[r.ID] = final.Discarded - warmup.Discarded
 		}
 		all.Subscribers[r.ID] = drops
 	}
 	return all
 }
 
-// seenByBroker returns the address under which the broker sees one of our sockets. On the way to an external broker,
-// the address may be translated.
-func (t *trial) seenByBroker(local string) string {
+// seenByBroker returns the address of the subscriber socket localAddr as the broker sees it. The two differ if there is address
+// translation on the way to an external broker.
+func (t *trial) seenByBroker(localAddr string) string {
 	if t.results.subs == nil || t.results.broker == nil {
-		return local
+		return localAddr
 	}
 	for _, ours := range t.results.subs.Conns {
-		if ours.Final.Local != local {
+		if ours.Final.Local != localAddr {
 			continue
 		}
 		for _, theirs := range t.results.broker.Conns {
@@ -69,11 +69,11 @@ func (t *trial) seenByBroker(local string) string {
 			}
 		}
 	}
-	return local
+	return localAddr
 }
 
-// receiverResults returns the results of the subscribers. If their process is gone, it derives them from the last
-// progress report. Later messages then count as missing.
+// receiverResults returns the results of the subscribers. If the subscriber process died, the results are reconstructed from its
+// last progress report, and messages delivered after that report count as missing.
 func (t *trial) receiverResults() []receiverResult {
 	if t.results.subs != nil {
 		return t.results.subs.Receivers
@@ -89,7 +89,8 @@ func (t *trial) receiverResults() []receiverResult {
 		if i < len(t.lastSubs) {
 			last := t.lastSubs[i]
 			res.Delivered, res.DeliveredBytes = uint64(last.Measured), uint64(last.Bytes)
-			for p, next := range last.Next { // publisher p's next sequence number; gaps before it are unknown, so assume none
+			// Only each publisher's next sequence number is known, so assume that there are no gaps before that number.
+			for p, next := range last.Next {
 				if next > 0 {
 					got := measure.Received{Publisher: uint16(p), Head: uint64(next)}
 					res.Publishers = append(res.Publishers, got)
@@ -101,8 +102,8 @@ func (t *trial) receiverResults() []receiverResult {
 	return out
 }
 
-// senderResults returns the results of the publishers. If their process is gone, it derives them from what arrived:
-// at least that much was published.
+// senderResults returns the results of the publishers. If the publisher process died, the results are reconstructed from the
+// delivered messages, which give a lower bound for the published messages.
 func (t *trial) senderResults(receivers []receiverResult) []measure.SenderResult {
 	if t.results.pubs != nil {
 		return t.results.pubs.Senders

@@ -6,14 +6,14 @@ import (
 	"felix/internal/workload"
 )
 
-// A trial is lossless if every message that finds a full queue waits for room, on the whole way to the subscriber. The settings
-// of the broker and of the client decide that.
+// A trial is lossless if every queue between publisher and subscriber blocks when it is full, instead of dropping messages. This
+// file derives that property from the broker and client settings. The answer is yes, almost or no.
 
-// expectLossless returns how lossless the trial is, as far as the plan tells. A trial with an external broker learns more when
-// it reads the broker's admin page.
+// expectLossless returns whether the trial is lossless, judging by the plan alone. For an external broker, the answer is refined
+// later from the settings on the broker's admin page.
 func (p *Plan) expectLossless() runrecord.Lossless {
 	if p.Case.Probe != workload.ProbeNone {
-		return runrecord.LosslessYes // there is no broker, and senders wait for slow subscribers
+		return runrecord.LosslessYes // a probe measures the bare transport, whose senders wait for slow subscribers
 	}
 	if p.otherSystem != nil {
 		return p.otherSystem.lossless()
@@ -24,11 +24,11 @@ func (p *Plan) expectLossless() runrecord.Lossless {
 	return losslessOf(ownDropSettings(&p.Broker), p.Client.ClientSubQueuePolicy)
 }
 
-// dropSettings are the settings of a Felix broker that decide where it may drop messages. nil means unknown.
+// dropSettings are the settings that decide where a Felix broker may drop messages. A nil field is unknown.
 type dropSettings struct {
-	queuePolicy  *string // when the queue of a subscriber is full
-	writerPolicy *string // when the queue of the goroutine that writes to the subscriber is full
-	unackedWait  *bool   // whether publishes without an ack wait until the broker has room for them
+	queuePolicy  *string // policy for a full subscriber queue
+	writerPolicy *string // policy for a full queue of the goroutine that writes to the subscriber
+	unackedWait  *bool   // whether unacknowledged publishes wait for room in the broker
 }
 
 func ownDropSettings(b *settings.Broker) dropSettings {
@@ -50,21 +50,22 @@ func dropSettingsOnPage(config settings.Document) dropSettings {
 	return s
 }
 
-// losslessOf returns no if a queue for subscribers may drop, in the broker or in the client. Otherwise it returns almost if the
-// broker may drop publishes without an ack, or if a setting is unknown.
+// losslessOf returns LosslessNo if a subscriber queue in the broker or the client may drop messages. Otherwise it returns
+// LosslessAlmost if a setting is unknown or the broker may drop unacknowledged publishes, and LosslessYes if not.
 func losslessOf(b dropSettings, clientPolicy string) runrecord.Lossless {
+	anyUnknown := b.queuePolicy == nil || b.writerPolicy == nil || b.unackedWait == nil
 	drops := func(policy *string) bool { return policy != nil && *policy != "block" }
 	switch {
 	case drops(&clientPolicy) || drops(b.queuePolicy) || drops(b.writerPolicy):
 		return runrecord.LosslessNo
-	case b.queuePolicy == nil || b.writerPolicy == nil || b.unackedWait == nil || !*b.unackedWait:
+	case anyUnknown || !*b.unackedWait:
 		return runrecord.LosslessAlmost
 	}
 	return runrecord.LosslessYes
 }
 
-// promisesLossless reports whether every lost message is a fault, as the user wants with the policy lossless. But a server that
-// the trial has not configured may be known to drop. Then it only has to count what it drops.
+// promisesLossless reports whether any lost message is a fault. That is so if the user chose the lossless policy, except for a
+// server that the user configured and that is known to drop messages. Such a server only has to count its drops.
 func (p *Plan) promisesLossless() bool {
 	configuredByUs := p.External == nil && p.Serve.Command == ""
 	return p.Case.Policy == workload.PolicyLossless && (configuredByUs || p.Lossless != runrecord.LosslessNo)

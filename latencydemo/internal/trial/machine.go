@@ -11,36 +11,37 @@ import (
 	"felix/internal/workload"
 )
 
-// machineWatch looks after a machine during a trial, which is one run of the benchmark. It keeps the processors awake, and
-// measures what else the machine does. A trial has one for each machine. The other processes there have nil.
+// machineWatch monitors a machine during a trial (one run of the benchmark), so that results can be judged against the load from
+// other programs. It also keeps the processors from halting. One process per machine owns the watch. In the other processes the
+// pointer is nil.
 type machineWatch struct {
 	awake       awake
-	awakeBefore int64         // what awake had cost when the measurement began, in ns of CPU time
-	udpBefore   host.UDP      // the kernel's counters at that time
-	noise       *host.Sampler // nil before that time
+	awakeBefore int64         // CPU time, in ns, that awake had used when the measurement began
+	udpBefore   host.UDP      // the kernel's UDP counters when the measurement began
+	noise       *host.Sampler // samples the machine's load; nil until the measurement begins
 	result      machineResult
 }
 
-// machineResult is what a trial has learned about a machine. Counts run from the end of the warm-up, called the mark, until the
-// last messages have arrived.
+// machineResult holds the observations of a machineWatch. Counters cover the time from the end of the warm-up until the last
+// messages have arrived.
 type machineResult struct {
-	Facts   host.Info  `json:"facts"`              // only of another machine
-	AwakeBy string     `json:"awake_by,omitempty"` // what kept the processors awake; "" for nothing
-	AwakeNs int64      `json:"awake_ns,omitempty"` // CPU time that this took, which is neither a cost nor noise
+	Facts   host.Info  `json:"facts"`              // set only for remote machines
+	AwakeBy string     `json:"awake_by,omitempty"` // the method that kept the processors awake; "" for none
+	AwakeNs int64      `json:"awake_ns,omitempty"` // CPU time used by that method, counted neither as trial cost nor as noise
 	WakeNs  *int64     `json:"wake_ns"`            // how long one processor takes to wake another; nil if unknown
-	Noise   host.Noise `json:"noise"`              // with the trial's own processes
+	Noise   host.Noise `json:"noise"`              // load on the machine, including the trial's own processes
 	UDP     host.UDP   `json:"udp"`
 	Warn    []string   `json:"warn,omitempty"`
 }
 
-// prepare keeps the processors awake if the case asks for it, and measures how long waking one takes. alone says that this
-// machine runs no other part of a trial on several machines.
-func (m *machineWatch) prepare(p *Plan, alone bool) {
-	// If trials take turns to publish, only the first one keeps the processors awake, for all of them. With two busy loops on a
-	// processor, the kernel let messages wait for up to 4 ms, and the p99 of single messages was 1.5 ms in place of 0.4.
+// prepare keeps the processors awake if the plan asks for that, and measures their wake-up time. onlyRank is true unless another
+// instance (rank) of a multi-machine trial shares this machine.
+func (m *machineWatch) prepare(p *Plan, onlyRank bool) {
+	// If concurrent trials take turns to publish, the first trial keeps the processors awake for all. With two busy loops per
+	// processor, the kernel delayed messages by up to 4 ms, and the p99 of single messages rose from 0.4 ms to 1.5 ms.
 	firstOrOnly := p.Sizes.Turn.Number <= 1
 	if p.Case.Awake == workload.AwakeOn && firstOrOnly {
-		if err := m.awake.start(alone); err != nil {
+		if err := m.awake.start(onlyRank); err != nil {
 			m.result.Warn = append(m.result.Warn,
 				fmt.Sprintf("idle processors may halt, so latencies can include their wake-up time: %v", err))
 		}
@@ -48,14 +49,14 @@ func (m *machineWatch) prepare(p *Plan, alone bool) {
 	m.result.AwakeBy = m.awake.how
 	cpus, err := host.Affinity()
 	if err != nil || len(cpus) < 2 {
-		return // unknown, or only one
+		return // measuring the wake-up time needs two known processors
 	}
 	if d, err := host.WakeTime([2]int{cpus[0], cpus[1]}); err == nil {
 		m.result.WakeNs = new(d.Nanoseconds())
 	}
 }
 
-// mark begins to measure.
+// mark starts the measurement at the end of the warm-up. It does nothing if m is nil.
 func (m *machineWatch) mark() {
 	if m == nil {
 		return
@@ -65,7 +66,7 @@ func (m *machineWatch) mark() {
 	m.udpBefore = host.ReadUDP()
 }
 
-// freeze ends what mark began.
+// freeze ends the measurement and stores the figures in m.result. It does nothing if m is nil or mark was not called.
 func (m *machineWatch) freeze() {
 	if m == nil || m.noise == nil {
 		return
@@ -82,10 +83,11 @@ func (m *machineWatch) resultIfAny() *machineResult {
 	return &m.result
 }
 
-// thisMachine returns what the trial has learned about the machine of this process.
+// thisMachine returns the observations of the local machine.
 func (t *trial) thisMachine() *machineResult { return &t.proc.machine.result }
 
-// hostRecord returns the record of a machine, without its noise. It also passes on the machine's warnings.
+// hostRecord converts the observations of a machine, except its noise, to the record format. It also adds the machine's warnings
+// to the trial.
 func (t *trial) hostRecord(facts host.Info, m *machineResult) runrecord.Host {
 	t.warnings = append(t.warnings, m.Warn...)
 	h := runrecord.Host{Fingerprint: facts.Fingerprint, WakeNs: m.WakeNs}
@@ -94,7 +96,7 @@ func (t *trial) hostRecord(facts host.Info, m *machineResult) runrecord.Host {
 	return h
 }
 
-// udpRecord returns nil if the system does not count all that the record holds.
+// udpRecord converts the kernel's UDP counters to the record format. It returns nil if any counter is unavailable.
 func udpRecord(d host.UDP) *runrecord.UDP {
 	if d.InDatagrams == nil || d.OutDatagrams == nil || d.InErrors == nil || d.RcvbufErrors == nil || d.SndbufErrors == nil {
 		return nil
@@ -105,7 +107,7 @@ func udpRecord(d host.UDP) *runrecord.UDP {
 	}
 }
 
-// interfaceRecord returns the network interface through which the clients send, nil if it is unknown.
+// interfaceRecord returns the network interface through which the local clients send, or nil if it is unknown.
 func interfaceRecord(ends []*connEnd) *runrecord.Interface {
 	for _, e := range ends {
 		if e.Final.Role == "broker" || !e.here {

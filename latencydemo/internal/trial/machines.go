@@ -11,17 +11,17 @@ import (
 	"felix/latencydemo/internal/cluster"
 )
 
-// A trial can run on several machines. The user starts this program on each, and such a process is called a rank. Rank 0 runs
-// here, and records what the other ranks tell about their machines. Several ranks may share a machine.
+// This file records the machines of a trial that spans several of them. The user starts this program on each machine, and each
+// such instance is called a rank. This code runs on rank 0, to which the other ranks report. Ranks may share a machine.
 
-// recordMachines records every machine of a trial on several. Ranks with the same clock are on the same machine.
+// recordMachines fills in r.Machines. Ranks that read the same clock count as one machine. It does nothing for a local trial.
 func (t *trial) recordMachines(r *runrecord.Record) {
 	if t.ranks == nil {
 		return
 	}
 	here := t.ranks.self.Host
 	r.Machines = []runrecord.Machine{{Name: here.Name, Host: r.Host, UDP: r.UDP, ClockErrorNs: new(int64)}}
-	hosts := []cluster.Host{here} // of r.Machines
+	hosts := []cluster.Host{here} // parallel to r.Machines
 	for rank := range t.Cluster.Layout {
 		h := t.ranks.hostOf(rankName(rank))
 		i := slices.IndexFunc(hosts, h.SameClock)
@@ -35,7 +35,8 @@ func (t *trial) recordMachines(r *runrecord.Record) {
 	}
 }
 
-// machineRecord returns the record of another machine, and passes on its warnings. process is one that runs there.
+// machineRecord returns the record of the remote machine h, and adds the machine's warnings to the trial. process names any
+// process on that machine.
 func (t *trial) machineRecord(h cluster.Host, process string) runrecord.Machine {
 	m := runrecord.Machine{Name: h.Name, ClockAheadNs: t.ranks.clockAhead(process)}
 	if ns, known := t.ranks.clockError(rankName(0), process); known {
@@ -53,7 +54,7 @@ func (t *trial) machineRecord(h cluster.Host, process string) runrecord.Machine 
 	return m
 }
 
-// cpuNsOn returns the CPU time that the trial used on the hardware of a host. Several hosts can share it, as containers do.
+// cpuNsOn returns the CPU time that the trial used on the hardware of h. Several hosts, such as containers, can share hardware.
 func (t *trial) cpuNsOn(h cluster.Host) int64 {
 	ns := int64(0)
 	for _, p := range t.processResults() {
@@ -68,15 +69,15 @@ func (t *trial) cpuNsOn(h cluster.Host) int64 {
 	return ns
 }
 
-// machineResultOf returns what the trial has learned about the machine of a process, nil if its rank is gone.
+// machineResultOf returns the observations of the machine that runs the named process, or nil if that machine's rank was lost.
 func (t *trial) machineResultOf(process string) *machineResult {
-	if t.ranks == nil || t.ranks.clockOf(process) == nil { // nil: the clock of this machine
+	if t.ranks == nil || t.ranks.clockOf(process) == nil { // the process runs on this machine
 		return t.thisMachine()
 	}
 	return t.ranks.resultOn(t.ranks.hostOf(process))
 }
 
-// resultOn returns what the first rank on another machine has learned about it, nil if the rank is gone.
+// resultOn returns the observations that the first rank on the remote machine h reported, or nil if that rank was lost.
 func (r *ranks) resultOn(h cluster.Host) *machineResult {
 	for _, m := range r.others {
 		if m.host.SameClock(h) && m.result != nil {
@@ -86,13 +87,13 @@ func (r *ranks) resultOn(h cluster.Host) *machineResult {
 	return nil
 }
 
-// fingerprint returns a hash of all machines and of what ran where. Results with different fingerprints are not compared. own
-// is the fingerprint of this machine, which is the result for a trial on one machine.
-func (r *ranks) fingerprint(own string) string {
+// fingerprint returns a hash of all machines and the placement of the roles. Results with different fingerprints are not
+// compared. local is the fingerprint of this machine, and is returned unchanged if r is nil (a local trial).
+func (r *ranks) fingerprint(local string) string {
 	if r == nil {
-		return own
+		return local
 	}
-	text := own + " " + r.Layout.String()
+	text := local + " " + r.Layout.String()
 	for _, m := range r.others {
 		if result := r.resultOn(m.host); result != nil {
 			text += fmt.Sprintf("\n%s %v", result.Facts.Fingerprint, m.host.SameClock(r.self.Host))
@@ -102,15 +103,15 @@ func (r *ranks) fingerprint(own string) string {
 	return hex.EncodeToString(sum[:6])
 }
 
-// removeTimesAcrossClocks removes the times from publisher to subscriber if these ran on machines with different clocks. It
-// keeps their distribution, as OneWay, if the error of the clocks is at most 10 % of the median.
+// removeTimesAcrossClocks removes the publisher-to-subscriber latencies from r if publishers and subscribers used different
+// clocks. The distribution is kept as Latency.OneWay if the clock error is at most 10 % of the median.
 func (t *trial) removeTimesAcrossClocks(r *runrecord.Record) {
 	if t.ranks == nil || t.ranks.clockOf("publisher") == t.ranks.clockOf("subscriber") {
 		return
 	}
 	l, echo := &r.Latency, t.Case.Probe.Echo()
 	oneWay := l.Network
-	if !echo { // the end-to-end time of an echo is a round trip, which needs only one clock
+	if !echo { // an echo measures a round trip, which needs only one clock
 		oneWay, l.EndToEnd = l.EndToEnd, nil
 	}
 	l.Network = nil
@@ -126,24 +127,25 @@ func (t *trial) removeTimesAcrossClocks(r *runrecord.Record) {
 	if oneWay == nil {
 		return
 	}
-	ns, known := t.ranks.clockError("publisher", "subscriber")
-	if known && oneWay.P50Ns != nil && float64(ns) <= 0.1*float64(*oneWay.P50Ns) {
+	const maxErrorShare = 0.1
+	errorNs, known := t.ranks.clockError("publisher", "subscriber")
+	if known && oneWay.P50Ns != nil && float64(errorNs) <= maxErrorShare*float64(*oneWay.P50Ns) {
 		l.OneWay = oneWay
 		return
 	}
 	switch {
-	case echo: // the round trips are there, so nobody misses the one-way times
+	case echo: // no warning, because the round-trip times are the result
 	case known:
 		t.warn("no one-way times: publishers and subscribers run on different machines, whose clocks are compared to within %v. "+
 			"That is more than 10 %% of the median. Run them on one machine to measure latency",
-			time.Duration(ns).Round(time.Microsecond))
+			time.Duration(errorNs).Round(time.Microsecond))
 	default:
 		t.warn("no one-way times: the clocks of the machines could not be compared after the run")
 	}
 }
 
-// addRankProcesses adds the results of the other ranks' own processes. It also marks all processes that ran on other hardware
-// than this one.
+// addRankProcesses appends the results of the other ranks' own processes, and sets Elsewhere in every result from a process on
+// different hardware.
 func (r *ranks) addRankProcesses(results []processResult) []processResult {
 	if r == nil {
 		return results

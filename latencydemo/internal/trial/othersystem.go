@@ -13,12 +13,12 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// otherSystem is another messaging system, such as NATS, that a trial measures in place of Felix, our own.
+// otherSystem is a third-party messaging system, such as NATS, that a trial measures in place of Felix.
 type otherSystem struct {
-	system       system.System       // knows how to start the server and how to connect clients
-	trial        system.Trial        // what system needs to know: the load, and the value of each setting
-	promise      runrecord.Promise   // what the system guarantees for the messages of this trial
-	limitsPolicy workload.LossPolicy // decides the server's default limits: PolicyLossless raises some
+	system       system.System       // starts the server and connects clients
+	trial        system.Trial        // the input for system: the load and the value of each setting
+	promise      runrecord.Promise   // the delivery guarantees that apply to this trial
+	limitsPolicy workload.LossPolicy // selects the server's default limits; PolicyLossless raises some of them
 }
 
 // tlsSetting is a setting that all other systems have. Felix always uses TLS.
@@ -26,20 +26,20 @@ var tlsSetting = system.Setting{
 	Name: "tls", Help: "whether clients and server use TLS", Default: "on", Values: []string{"on", "off"},
 }
 
-// chooseSystem sets p.otherSystem, unless the case measures Felix.
+// chooseSystem sets p.otherSystem according to the flags. The field stays nil if the trial measures Felix.
 func (p *Plan) chooseSystem() (err error) {
 	if err = p.checkServe(); err != nil {
 		return err
 	}
-	command := p.Serve.Command // the user's own, to start the server; "" = the usual command of the system
-	if p.Serve.withoutTLS() {  // so the clients must not use it either: the same as --system-set tls=off
+	if p.Serve.withoutTLS() {
+		// The server gets no certificate, so the clients must not use TLS. This is equivalent to --system-set tls=off.
 		set := map[string]string{}
 		maps.Copy(set, p.Case.SystemSet) // other plans may share the map
 		set[tlsSetting.Name] = "off"
 		p.Case.SystemSet = set
 	}
-	usersServer := command != "" || p.External != nil // External is a server that runs already
-	p.otherSystem, err = findOtherSystem(&p.Case, usersServer)
+	userManagedServer := p.Serve.Command != "" || p.External != nil
+	p.otherSystem, err = findOtherSystem(&p.Case, userManagedServer)
 	return err
 }
 
@@ -66,14 +66,14 @@ func (p *Plan) checkServe() error {
 	return nil
 }
 
-// findOtherSystem returns the system of the case, nil for Felix. usersServer says that the user has set up the server: it runs
-// already, or the user gave the command for it.
-func findOtherSystem(c *workload.Case, usersServer bool) (*otherSystem, error) {
+// findOtherSystem looks up and configures the system that c names. It returns nil for Felix. userManagedServer is true if the
+// server is already running or is started by the user's own command.
+func findOtherSystem(c *workload.Case, userManagedServer bool) (*otherSystem, error) {
 	if c.System == workload.SystemFelix {
 		return nil, nil
 	}
 	o := &otherSystem{system: system.Find(c.System), trial: system.Trial{Case: *c}, limitsPolicy: c.Policy}
-	if usersServer {
+	if userManagedServer {
 		o.limitsPolicy = workload.PolicyProduction // the trial cannot raise the limits of this server
 	}
 	if o.system == nil {
@@ -92,7 +92,7 @@ func findOtherSystem(c *workload.Case, usersServer bool) (*otherSystem, error) {
 	return o, nil
 }
 
-// lossless says whether every message arrives as long as nothing fails.
+// lossless returns whether the system delivers every message in the absence of failures.
 func (o *otherSystem) lossless() runrecord.Lossless {
 	switch o.promise.SlowReader {
 	case runrecord.SlowBlocks, runrecord.SlowCatchUp:
@@ -103,7 +103,7 @@ func (o *otherSystem) lossless() runrecord.Lossless {
 	return runrecord.LosslessNo
 }
 
-// server returns how clients reach the server, in the form that o.system wants.
+// server converts the address and credentials in a to the form that package system uses.
 func (o *otherSystem) server(a *access) (*system.Server, error) {
 	s := &system.Server{Addr: a.Addr, Password: a.Token}
 	if user, password, found := strings.Cut(a.Token, ":"); found { // the token is USER:PASSWORD
@@ -138,7 +138,7 @@ func (o *otherSystem) connectSubscribers(ctx context.Context, a *access) (system
 	return subs, o.connectError(a, err)
 }
 
-// connectError adds advice to err, unless it is nil.
+// connectError wraps a connection error with advice for the user. It returns nil if err is nil.
 func (o *otherSystem) connectError(a *access, err error) error {
 	if err == nil {
 		return nil
@@ -148,12 +148,12 @@ func (o *otherSystem) connectError(a *access, err error) error {
 		"connect to %s at %s: %w", o.trial.Case.System, a.Addr, err)
 }
 
-// settings returns every setting of the system for the record, with where it comes from.
-func (o *otherSystem) settings(how Serve) map[string]runrecord.Setting {
+// settings returns the value and the source of each of the system's settings, for the trial's record.
+func (o *otherSystem) settings(serve Serve) map[string]runrecord.Setting {
 	out := map[string]runrecord.Setting{}
 	for _, s := range append(o.system.Settings(), tlsSetting) {
 		from := "default"
-		if s.Name == tlsSetting.Name && how.withoutTLS() {
+		if s.Name == tlsSetting.Name && serve.withoutTLS() {
 			from = "flag --serve"
 		} else if _, given := o.trial.Case.SystemSet[s.Name]; given {
 			from = "flag --system-set"
@@ -165,20 +165,20 @@ func (o *otherSystem) settings(how Serve) map[string]runrecord.Setting {
 	return out
 }
 
-// runningServer is a server of another system. What its process uses is known only from the kernel.
+// runningServer is a running server of an otherSystem. Its resource usage is known only through the kernel.
 type runningServer struct {
 	*otherSystem
 	target  *system.Server // how clients reach it
 	process watchedProcess // measures its CPU time and memory
 }
 
-// mark is called at the end of the warm-up, with the time, which only clients need. What the process uses counts from then on.
+// mark starts measuring the server's resource usage at the end of the warm-up.
 func (s *runningServer) mark(context.Context, int64) error {
 	s.process.mark()
 	return nil
 }
 
-// counters asks the server how much it has dropped. It returns nil if the server does not count that, or never drops.
+// counters asks the server for its number of dropped messages. It returns nil if the server never drops or does not count drops.
 func (s *runningServer) counters(ctx context.Context) (*serverCounts, error) {
 	counting, ok := s.system.(system.DropCounter)
 	if !ok || s.lossless() != runrecord.LosslessNo {
@@ -191,9 +191,9 @@ func (s *runningServer) counters(ctx context.Context) (*serverCounts, error) {
 	return &serverCounts{Dropped: n}, nil
 }
 
-// stop returns what the server has counted and used. The server itself keeps running.
+// stop returns the server's counters and resource usage. The server itself keeps running.
 func (s *runningServer) stop(ctx context.Context) (*roleResult, error) {
 	counts, err := s.counters(ctx)
-	used := s.process.result("") // "": if that is unknown, there is no advice for the user
-	return &roleResult{Server: counts, Process: used}, err
+	const noHint = ""
+	return &roleResult{Server: counts, Process: s.process.result(noHint)}, err
 }

@@ -7,47 +7,49 @@ import (
 	"felix/internal/host"
 )
 
-// watchedProcess is the process of a server that does not report what it uses. The kernel tells it.
+// watchedProcess measures the CPU time and memory of a local server that does not report them itself, by asking the kernel. Call
+// find first, mark at the end of the warm-up, and result at the end of the trial.
 type watchedProcess struct {
-	pid     int   // 0: not found
-	unfound error // why
-	atMark  host.Usage
+	pid       int        // 0 if the process was not found
+	lookupErr error      // why the process or its usage is unavailable
+	atMark    host.Usage // usage at the time of mark
 }
 
-// find looks for the process that owns the server's socket. network is "udp" or "tcp".
-func (o *watchedProcess) find(network, addr string) {
+// find looks up the process that owns the server socket at addr. network is "udp" or "tcp".
+func (w *watchedProcess) find(network, addr string) {
 	remote, err := netip.ParseAddrPort(addr)
 	if err != nil {
-		o.unfound = err
+		w.lookupErr = err
 		return
 	}
-	o.pid, o.unfound = host.SocketOwner(network, remote)
+	w.pid, w.lookupErr = host.SocketOwner(network, remote)
 }
 
-func (o *watchedProcess) mark() {
-	if o.pid == 0 {
+// mark records the current usage as the baseline for result.
+func (w *watchedProcess) mark() {
+	if w.pid == 0 {
 		return
 	}
 	var err error
-	if o.atMark, err = host.UsageOf(o.pid); err != nil {
-		o.pid, o.unfound = 0, err
+	if w.atMark, err = host.UsageOf(w.pid); err != nil {
+		w.pid, w.lookupErr = 0, err
 	}
 }
 
-// result returns what the process has used since the mark. If the process was not found, the result has no figures, and a
-// warning says why. hint says how to get them.
-func (o *watchedProcess) result(hint string) processResult {
-	r := processResult{Name: "broker", Pid: o.pid, FromOutside: true}
-	if o.pid != 0 {
-		now, err := host.UsageOf(o.pid)
+// result returns the resource usage of the process since mark. If the usage is unavailable, the result has a warning instead.
+// hint is appended to that warning, to tell the user how to obtain the figures.
+func (w *watchedProcess) result(hint string) processResult {
+	r := processResult{Name: "broker", Pid: w.pid, FromOutside: true}
+	if w.pid != 0 {
+		now, err := host.UsageOf(w.pid)
 		if err == nil {
-			r.Usage = now.Sub(o.atMark)
+			r.Usage = now.Sub(w.atMark)
 			return r
 		}
-		o.unfound = err
+		w.lookupErr = err
 	}
-	if o.unfound != nil {
-		r.Warn = []string{fmt.Sprintf("the broker's CPU time is unknown: %v%s", o.unfound, hint)}
+	if w.lookupErr != nil {
+		r.Warn = []string{fmt.Sprintf("the broker's CPU time is unknown: %v%s", w.lookupErr, hint)}
 	}
 	return r
 }

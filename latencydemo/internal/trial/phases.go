@@ -11,10 +11,11 @@ import (
 	"felix/internal/workload"
 )
 
-// A trial publishes in two phases: a warm-up, and the messages to measure. After each, it waits until they have arrived.
+// A trial publishes in two phases: a warm-up and the measurement. Each phase is followed by a drain, in which the trial waits
+// until the published messages have arrived.
 
-// warmupPhase publishes until QUIC has found its packet size and its speed (MTU and congestion window). It returns false if the
-// run must end here.
+// warmupPhase publishes until QUIC has settled on a packet size (MTU) and a congestion window. It reports whether the trial can
+// continue.
 func (t *trial) warmupPhase(ctx context.Context) bool {
 	idle := t.watchPhase()
 	var stalledSince time.Time
@@ -24,7 +25,7 @@ func (t *trial) warmupPhase(ctx context.Context) bool {
 			stalledSince = time.Time{}
 			return false
 		}
-		// The publishers are told to end. If one still waits for the system after another idle timeout, it will wait for ever.
+		// Tell the publishers to end. A publisher that is still blocked after a second idle timeout will never finish.
 		if stalledSince.IsZero() {
 			stalledSince = time.Now()
 		}
@@ -33,16 +34,17 @@ func (t *trial) warmupPhase(ctx context.Context) bool {
 		}
 		return true
 	})
-	return !t.interrupted && !t.aborted && t.endSignal == "" && t.warmupPublished != nil
+	cutShort := t.interrupted || t.aborted || t.endSignal != "" // by the user, by a failure, or by a signal to a child
+	return !cutShort && t.warmupPublished != nil
 }
 
-// drainWarmup waits until every subscriber has received all its warm-up messages. It stops waiting if the missing messages were
-// dropped, if nothing arrives for the idle timeout, or if the run must end.
+// drainWarmup waits until every subscriber has received all its warm-up messages. It returns early if the missing messages were
+// dropped, if nothing arrives for the idle timeout, or if the trial is cut short.
 func (t *trial) drainWarmup(ctx context.Context) {
 	published := t.warmupPublished.perStream(t.Case.AllStreams())
 	complete := func(subs []subscriberProgress) bool {
 		for i, s := range subs {
-			if s.Warmup < published[i/t.Case.Fanout] { // each stream has Fanout subscribers, and they are neighbours
+			if s.Warmup < published[i/t.Case.Fanout] { // subs is ordered by stream, with Fanout subscribers per stream
 				return false
 			}
 		}
@@ -62,7 +64,7 @@ func (t *trial) drainWarmup(ctx context.Context) {
 	}
 }
 
-// startMeasuring tells every process that the measurement begins, with one common time. It returns false on an error.
+// startMeasuring tells every process that the measurement begins, using one common start time. It reports whether it succeeded.
 func (t *trial) startMeasuring() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
@@ -90,8 +92,8 @@ func (t *trial) startMeasuring() bool {
 	return true
 }
 
-// measurePhase publishes the messages to measure. The publishers end it at the limit that the user has set. Without a limit, a
-// throughput run ends when it is large enough, and a run with a ramp when the system is too slow for the growing rate.
+// measurePhase publishes the messages to measure. The publishers stop at the limit that the user has set. Without a limit, a
+// throughput trial ends once it is large enough, and a trial with a rising rate (a ramp) once the system falls behind.
 func (t *trial) measurePhase(ctx context.Context) {
 	idle := t.watchPhase()
 	idle.timeout += t.longestGap()
@@ -99,8 +101,8 @@ func (t *trial) measurePhase(ctx context.Context) {
 	endsBySize := t.Sizes.Total == 0 && t.Sizes.Duration == 0 && t.Case.MeasuresThroughput()
 	ramp := rampWatch{c: &t.Case}
 	messageBytes := int64(t.Case.MessageBytes())
-	var peakBacklog int64    // the most bytes that were published, but had not reached all subscribers
-	var firstPublished int64 // when the first message was noticed; the run is judged from then on
+	var peakBacklog int64    // maximum number of bytes published but not yet received by all subscribers
+	var firstPublished int64 // when the first publish was observed; the origin of reached.Elapsed
 	t.measuredPublished = t.publishPhase(ctx, t.pubs.measure, func() (end bool) {
 		pub, subs := t.pubs.progress(), t.subs.progress().Subs
 		t.lastSubs = subs
@@ -133,19 +135,20 @@ func (t *trial) measurePhase(ctx context.Context) {
 			t.invalidate("stalled: nothing could be published for %v", t.Sizes.IdleTimeout)
 			return true
 		}
-		return endsBySize && sizing.Enough(reached) || ramp.fellBehind(reached.Elapsed, finished)
+		largeEnough := endsBySize && sizing.Enough(reached)
+		return largeEnough || ramp.fellBehind(reached.Elapsed, finished)
 	})
-	if t.clientsHere() { // other processes report too seldom for a backlog
+	if t.clientsInRunner() { // progress reports from child processes are too infrequent to compute a backlog
 		pub, subs := t.pubs.progress(), t.subs.progress().Subs
 		t.peakBacklog = max(peakBacklog, (pub.Published-finishedByAll(subs, t.Case.Fanout))*messageBytes)
 	}
 	if t.measuredPublished == nil {
-		t.aborted = true // the publishers' process is gone or failed; what it still knows comes with its result
+		t.aborted = true // the publisher process died or failed; any partial data arrives with its result
 	}
 }
 
-// longestGap returns how long publishers may pause because the user wants a low rate: 20 times the mean gap between batches. If
-// gaps are random, only one in 500 million is longer. It returns 0 for a load without a rate.
+// longestGap returns the longest pause between publishes that is plausible at the configured rate: 20 times the mean gap between
+// batches. With random arrivals, only one gap in 500 million is longer. It returns 0 if no rate is configured.
 func (p *Plan) longestGap() time.Duration {
 	if p.Case.Rate == 0 {
 		return 0
@@ -163,6 +166,7 @@ func arrived(subs []subscriberProgress) (n int64) {
 	return n
 }
 
+// warmupArrived is like arrived for the warm-up messages.
 func warmupArrived(subs []subscriberProgress) (n int64) {
 	for _, s := range subs {
 		n += s.Warmup
@@ -170,15 +174,15 @@ func warmupArrived(subs []subscriberProgress) (n int64) {
 	return n
 }
 
-// finishedByAll returns how many messages all subscribers of their stream have finished, summed over the streams. Dropped
-// messages count as finished. fanout is the number of subscribers of each stream.
+// finishedByAll returns the number of messages that every subscriber of their stream has received or skipped as dropped, summed
+// over the streams. fanout is the number of subscribers per stream.
 func finishedByAll(subs []subscriberProgress, fanout int) int64 {
 	var sum int64
 	for stream := range slices.Chunk(subs, fanout) {
 		slowest := int64(math.MaxInt64)
 		for _, s := range stream {
 			var finished int64
-			for _, next := range s.Next { // the next message from each publisher, counted from 0
+			for _, next := range s.Next { // per publisher, the next expected sequence number, from 0
 				finished += next
 			}
 			slowest = min(slowest, finished)
@@ -188,10 +192,10 @@ func finishedByAll(subs []subscriberProgress, fanout int) int64 {
 	return sum
 }
 
-// drain waits until all measured messages have arrived. It stops waiting if the missing messages were dropped, if nothing
-// arrives for the idle timeout, or if the rest would take too long.
+// drain waits until all measured messages have arrived. It returns early if the missing messages were dropped, if nothing
+// arrives for the idle timeout, or if the remaining deliveries would take too long.
 func (t *trial) drain(ctx context.Context) {
-	if t.aborted || t.measuredPublished == nil { // not everything can arrive, or nobody knows how much was published
+	if t.aborted || t.measuredPublished == nil { // some messages cannot arrive, or the published count is unknown
 		t.awaitSilence()
 		t.lastSubs = t.subs.progress().Subs
 		return
@@ -220,15 +224,17 @@ func (t *trial) drain(ctx context.Context) {
 				return
 			}
 			nextAsk = time.Now().Add(askDropsEvery)
-			subs = t.subs.progress().Subs // again, because the answer may have taken long
+			subs = t.subs.progress().Subs // refresh, because asking the broker may have been slow
 		}
 		if idle.stalled(arrived(subs)) {
 			t.warn("drain: stopped waiting for %d missing deliveries after %v without any", missing, t.Sizes.IdleTimeout)
 			return
 		}
-		left := t.estimateRest(time.Since(began), arrived(subs)-arrivedBefore, missing)
-		if left > 2*time.Minute && idle.changedLately() { // if nothing arrives, the idle timeout decides
-			t.invalidate("stopped waiting for %d deliveries: at this rate they would take another %v", missing, left.Round(time.Second))
+		const maxRemaining = 2 * time.Minute
+		left := t.estimateDrainTime(time.Since(began), arrived(subs)-arrivedBefore, missing)
+		if left > maxRemaining && idle.changedRecently() { // if nothing arrives, the idle timeout decides
+			t.invalidate("stopped waiting for %d deliveries: at this rate they would take another %v",
+				missing, left.Round(time.Second))
 			return
 		}
 		if t.abortIfProcessLost() {
@@ -246,31 +252,31 @@ func (t *trial) drain(ctx context.Context) {
 	}
 }
 
-// estimateRest estimates how long the missing deliveries will take, if recent ones came in the time that the drain took so far.
-// Some systems store messages for slow subscribers without a limit, which can then be many minutes behind. The result is 0 if
-// it is too early to tell, or if there is no such store.
-func (t *trial) estimateRest(took time.Duration, recent, missing int64) time.Duration {
-	mayStore := t.otherSystem != nil && t.Case.Policy != workload.PolicyProduction // production may drop the messages instead
-	took -= t.longestPause()
-	if !mayStore || took < 2*t.Sizes.IdleTimeout || recent <= 0 {
+// estimateDrainTime extrapolates how long the missing deliveries will take, from the number delivered in the elapsed part of the
+// drain. Some systems store messages without limit, so a slow subscriber can be many minutes behind. It returns 0 if it is too
+// early to tell, or if the system has no such store.
+func (t *trial) estimateDrainTime(elapsed time.Duration, delivered, missing int64) time.Duration {
+	mayStore := t.otherSystem != nil && t.Case.Policy != workload.PolicyProduction // the production policy may drop instead
+	elapsed -= t.longestPause()
+	if !mayStore || elapsed < 2*t.Sizes.IdleTimeout || delivered <= 0 {
 		return 0
 	}
-	left := took.Seconds() * float64(missing) / float64(recent)
-	return time.Duration(min(left, 1000*time.Hour.Seconds()) * 1e9) // more could overflow the duration
+	left := elapsed.Seconds() * float64(missing) / float64(delivered)
+	return time.Duration(min(left, 1000*time.Hour.Seconds()) * 1e9) // capped to avoid overflow
 }
 
-// invalidateEnded makes the run invalid because a subscription has ended too early.
+// invalidateEnded invalidates the trial because a subscription ended prematurely.
 func (t *trial) invalidateEnded(subscriber int, why string) {
 	t.invalidate("subscriber %d.%d ended: %s", subscriber/t.Case.Fanout, subscriber%t.Case.Fanout, why)
 }
 
-// awaitSilence waits until nothing arrives any more, in a run whose publishers are gone. The broker may still hold messages,
-// which the end of the trial would discard.
+// awaitSilence waits until deliveries stop, in a trial whose publishers are gone. Without the wait, the shutdown would discard
+// messages that the broker still holds.
 func (t *trial) awaitSilence() {
 	if !t.canDeliver() {
 		return
 	}
-	const silence = endGrace / 2 // after so long without a delivery, no more are expected
+	const silence = endGrace / 2 // the time without a delivery after which no more are expected
 	last, changed := int64(-1), time.Now()
 	end := time.Now().Add(t.Sizes.IdleTimeout)
 	for time.Now().Before(end) && time.Since(changed) < silence {
@@ -281,8 +287,8 @@ func (t *trial) awaitSilence() {
 	}
 }
 
-// missingWereDropped reports whether the broker and the clients have dropped exactly as many messages as are missing in this
-// phase. It asks the broker, unless the settings let nobody drop. idle is the watch of the phase.
+// missingWereDropped reports whether the drops counted by the broker and the clients equal the deliveries missing in this phase.
+// It does not ask the broker if the settings forbid drops. idle is the idleWatch of the phase.
 func (t *trial) missingWereDropped(idle *idleWatch, subs []subscriberProgress, published []int64) bool {
 	if t.Lossless == runrecord.LosslessYes {
 		return false
@@ -304,7 +310,7 @@ func (t *trial) missingWereDropped(idle *idleWatch, subs []subscriberProgress, p
 			return true
 		}
 	}
-	// The wait goes on. Time in which nobody calls stalled does not count as idle, but this time should.
+	// The drain continues. An idleWatch ignores long intervals between polls, but the time spent asking must count as idle.
 	took := time.Since(asked)
 	idle.countAsIdle(took)
 	for _, c := range t.children() {
@@ -313,14 +319,14 @@ func (t *trial) missingWereDropped(idle *idleWatch, subs []subscriberProgress, p
 	return false
 }
 
-// droppedInPhase returns how many deliveries the broker dropped in this phase. now has its counts since its start.
-func (t *trial) droppedInPhase(now *serverCounts) int64 {
+// droppedInPhase returns how many deliveries the broker dropped in the current phase. current holds the broker's counters.
+func (t *trial) droppedInPhase(current *serverCounts) int64 {
 	before := cmp.Or(t.warmupCounters, &serverCounts{}) // zero in the warm-up, or if the counts were unknown
-	n := int64(now.Dropped - before.Dropped)
-	for _, dropped := range now.ingressDropsSince(before) {
-		n += int64(dropped) * int64(t.Case.Fanout) // the broker dropped these before it copied them for each subscriber
+	n := int64(current.Dropped - before.Dropped)
+	for _, dropped := range current.ingressDropsSince(before) {
+		n += int64(dropped) * int64(t.Case.Fanout) // dropped before the fanout, so lost to every subscriber
 	}
-	for _, s := range now.Subscriptions {
+	for _, s := range current.Subscriptions {
 		n += int64(s.DroppedQueue + s.DroppedWriter)
 	}
 	for _, s := range before.Subscriptions {

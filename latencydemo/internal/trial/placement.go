@@ -11,14 +11,16 @@ import (
 	"felix/internal/workload"
 )
 
-// placement is where a process runs.
+// placement says which processors a process may use, and how many at once. Controlling both keeps the broker and the clients of
+// a trial from competing for the same processors.
 type placement struct {
-	cpus  []int // processors; nil: not chosen
-	procs int   // GOMAXPROCS, which is how many goroutines run at once; 0: not chosen
+	cpus  []int // CPU affinity; nil = unchanged
+	procs int   // GOMAXPROCS; 0 = unchanged
 }
 
-// place puts this process where the case wants it, and returns what it has changed, to put it back. Call it before the process
-// starts anything. process is the name of the process, which says what runs in it. For sharing see autoProcs.
+// place applies the placement that the benchmark case c specifies for this process, and returns the previous values of whatever
+// it changed. Call it before the process starts any work. process is the name of this process, such as "broker". sharing is
+// described at autoProcs.
 func place(c *workload.Case, process string, sharing int) (before placement, err error) {
 	want := placement{assignedCPUs(c, process), int(c.Procs)}
 	if want.procs == 0 {
@@ -39,69 +41,69 @@ func place(c *workload.Case, process string, sharing int) (before placement, err
 	return before, nil
 }
 
-// placeRunnerIf calls place for this process, if it has the given name.
+// placeRunnerIf calls place for the process that leads the trial (the runner), if the runner has the given name.
 func (t *trial) placeRunnerIf(name string) (err error) {
 	if t.runnerName() == name {
-		t.placedBefore, err = place(&t.Case, name, 0)
+		t.originalPlacement, err = place(&t.Case, name, 0)
 	}
 	return err
 }
 
-// restorePlacement undoes placeRunnerIf, so that the next trial in this process starts like this one.
+// restorePlacement undoes placeRunnerIf, so that the next trial in this process starts from the same state.
 func (t *trial) restorePlacement() {
-	if t.placedBefore.cpus != nil {
-		if err := host.SetAffinity(t.placedBefore.cpus); err != nil {
+	if t.originalPlacement.cpus != nil {
+		if err := host.SetAffinity(t.originalPlacement.cpus); err != nil {
 			fmt.Fprintf(t.Stderr, "placement: %v\n", err)
 		}
 	}
-	if t.placedBefore.procs > 0 {
-		runtime.GOMAXPROCS(t.placedBefore.procs)
+	if t.originalPlacement.procs > 0 {
+		runtime.GOMAXPROCS(t.originalPlacement.procs)
 	}
 }
 
-// assignedCPUs returns the processors that the case assigns to a process, nil for no choice.
+// assignedCPUs returns the processors that c assigns to the named process, or nil if c assigns none.
 func assignedCPUs(c *workload.Case, process string) []int {
 	switch process {
 	case "broker", "relay":
 		return c.CPUs.Of(workload.RoleBroker)
 	case "publisher":
 		return c.CPUs.Of(workload.RolePublisher)
-	case "subscriber", "clients": // clients also publish; the case gives both roles the same processors
+	case "subscriber", "clients": // "clients" also publishes, but then both roles have the same processors
 		return c.CPUs.Of(workload.RoleSubscriber)
 	}
 	return nil
 }
 
-// autoProcs returns the GOMAXPROCS of a process if the user has not chosen one. 0 means that Go chooses. assigned is how many
-// processors belong to this process alone. all is how many the machine has. sharing is how many processes of the trial share
-// them, and is known only in a trial on several machines.
+// autoProcs returns the default GOMAXPROCS of a process, or 0 to leave the choice to Go. assignedCount is the number of
+// processors assigned to the process, and totalCount is the number on the machine. sharing is the number of the trial's
+// processes on those processors, and is known only in a trial on several machines.
 //
-// Processes that share a machine get an equal part of it. One that may use every processor also wakes its goroutines where the
-// next process runs. On two processors, GOMAXPROCS 1 in place of 2 reduced the p50 of single messages to 0.87 of its value, the
-// p99 to 0.32, and the CPU time to 0.75 (8 pairs of trials).
-func autoProcs(c *workload.Case, assigned, all, sharing int) int {
+// Processes that share a machine get equal shares. A process that may use every processor also wakes its goroutines on the
+// processor that its neighbour is using. On two processors, GOMAXPROCS 1 instead of 2 reduced the p50 of single messages to 0.87
+// of its value, the p99 to 0.32, and the CPU time to 0.75 (8 pairs of trials).
+func autoProcs(c *workload.Case, assignedCount, totalCount, sharing int) int {
 	switch {
 	case os.Getenv("GOMAXPROCS") != "":
 		return 0
-	case assigned > 0:
-		return assigned
+	case assignedCount > 0:
+		return assignedCount
 	case c.System != workload.SystemFelix && c.Load == workload.LoadFlood:
-		// In a client of another system, one goroutine reads the socket while another handles the messages. On two processors,
-		// NATS delivered 1.27 times as much with GOMAXPROCS 2 as with 1, and Felix 0.89 times as much (12 pairs).
+		// The clients of other systems read the socket in one goroutine and handle messages in another. On two processors, NATS
+		// delivered 1.27 times as much with GOMAXPROCS 2 as with 1, and Felix 0.89 times as much (12 pairs).
 		return 0
 	case c.Topology == workload.TopologyProcesses:
-		return max(1, all/2) // the broker, and the clients
+		return max(1, totalCount/2) // two processes: the broker and the clients
 	case c.Topology == workload.TopologyInprocess && c.LatencyKind() == workload.KindLatency:
-		// With two threads on two processors, the kernel often leaves a woken thread on the processor of the thread that
-		// has woken it, although the other one is idle. The goroutines of that thread then wait for the next tick of the
-		// kernel's clock. The p99 of single messages was 4.1 ms, and with one thread 0.12 ms (6 pairs).
-		return max(1, all/2)
+		// With two threads on two processors, the kernel often leaves a woken thread on the waker's processor, although the
+		// other processor is idle. The woken thread's goroutines then wait for the next kernel tick. The p99 of single messages
+		// was 4.1 ms with two threads and 0.12 ms with one (6 pairs).
+		return max(1, totalCount/2)
 	case c.Topology == workload.TopologySplit && c.Probe != workload.ProbeNone && c.Probe.Hops() == 1:
-		return max(1, all/2) // publishers and subscribers, with nothing between them
+		return max(1, totalCount/2) // two processes: publishers and subscribers, connected directly
 	case c.Topology == workload.TopologySplit:
-		return max(1, all/3) // publishers, subscribers, and the broker or relay
+		return max(1, totalCount/3) // three processes: publishers, subscribers, and the broker or relay
 	case c.Topology == workload.TopologyCluster && sharing > 0:
-		return max(1, all/sharing)
+		return max(1, totalCount/sharing)
 	}
 	return 0 // one process carries the whole load, or the broker runs elsewhere
 }

@@ -16,22 +16,23 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// A probe measures what the network can carry, to compare a broker with it. With one hop, publishers connect to subscribers.
-// With two hops, a relay stands between them. In an echo probe, the subscribers send every message back.
+// A probe replaces Felix with minimal senders and receivers. It measures what the bare transport can carry, as a baseline for
+// the broker. In a one-hop probe, publishers connect directly to subscribers. In a two-hop probe, a relay forwards between them.
+// In an echo probe, the subscribers send every message back.
 
-// startProbe starts the relay, if the probe has one.
+// startProbe starts the relay, if the probe has one, and returns the address and certificate for the clients.
 func (t *trial) startProbe(ctx context.Context) (brokerSide, *access, error) {
 	certPEM, keyPEM, err := transport.DevelopmentCertificate(time.Now())
 	if err != nil {
 		return nil, nil, fmt.Errorf("make the probe's certificate: %w", err)
 	}
 	doc := brokerDoc{CertPEM: certPEM, KeyPEM: keyPEM}
-	if t.tcpLink != nil { // a simulated network, which has an address for the listening end
+	if t.tcpLink != nil { // the simulated network dictates the listening address
 		doc.Host = t.tcpLink.Listen
 	}
 	a := &access{CAPEM: certPEM, Scopes: t.scopes()}
 	if t.oneHop() {
-		a.Listen = &doc // for the subscribers
+		a.Listen = &doc // the subscribers listen instead of a relay
 		return noRelay{}, a, nil
 	}
 	if t.Case.Topology == workload.TopologyInprocess {
@@ -61,7 +62,7 @@ func (noRelay) stop(context.Context) (result *roleResult, _ error) { return nil,
 type localRelay struct {
 	relay   *probe.Relay
 	monitor *transport.Monitor
-	atMark  probe.Stats
+	atMark  probe.Stats // the relay's counters at the end of the warm-up
 }
 
 func openRelay(p *Plan, doc brokerDoc) (*localRelay, error) {
@@ -76,7 +77,7 @@ func openRelay(p *Plan, doc brokerDoc) (*localRelay, error) {
 	return r, err
 }
 
-// mark remembers the counts at the end of the warm-up. stop subtracts them.
+// mark saves the counters at the end of the warm-up, for stop to subtract.
 func (r *localRelay) mark(context.Context, int64) error {
 	r.monitor.Mark()
 	r.atMark = r.relay.Stats()
@@ -87,23 +88,23 @@ func (r *localRelay) mark(context.Context, int64) error {
 func (r *localRelay) counters(context.Context) (*serverCounts, error) { return nil, nil }
 
 func (r *localRelay) stop(context.Context) (*roleResult, error) {
-	now, was := r.relay.Stats(), r.atMark
+	stats, warmup := r.relay.Stats(), r.atMark
 	err := r.relay.Close()
-	now.ReceivedMsgs -= was.ReceivedMsgs
-	now.SentMsgs -= was.SentMsgs
-	now.UnheardMsgs -= was.UnheardMsgs
-	now.WriteNs -= was.WriteNs
-	now.Reads.Sub(was.Reads)
-	now.Writes.Sub(was.Writes)
-	res := &roleResult{Relay: &now, Conns: r.monitor.Timelines()}
-	if now.UnheardMsgs > 0 {
+	stats.ReceivedMsgs -= warmup.ReceivedMsgs
+	stats.SentMsgs -= warmup.SentMsgs
+	stats.UnheardMsgs -= warmup.UnheardMsgs
+	stats.WriteNs -= warmup.WriteNs
+	stats.Reads.Sub(warmup.Reads)
+	stats.Writes.Sub(warmup.Writes)
+	res := &roleResult{Relay: &stats, Conns: r.monitor.Timelines()}
+	if stats.UnheardMsgs > 0 {
 		res.Warn = append(res.Warn,
-			fmt.Sprintf("relay: %d deliveries were lost because their subscriber was missing", now.UnheardMsgs))
+			fmt.Sprintf("relay: %d deliveries were lost because their subscriber was missing", stats.UnheardMsgs))
 	}
 	return res, err
 }
 
-// network returns the transport of the case in the words of package probe.
+// network returns the trial's transport as a probe.Network.
 func (p *Plan) network() probe.Network { return probe.Network(p.Case.Transport.String()) }
 
 // listenConfig returns the configuration of a probe's listening end.
@@ -140,9 +141,13 @@ func connectProbePublishers(ctx context.Context, p *Plan, a *access, monitor *tr
 	if err != nil {
 		return nil, err
 	}
-	// In a flood, our client writes small batches together, and larger ones at once. So does the probe.
-	batchBytes := c.Batch * (c.MessageBytes() + 4) // each message follows its length
-	join := c.Load == workload.LoadFlood && batchBytes < 16<<10
+	// When publishing at full speed (a flood), the Felix client coalesces small batches into one write. The probe imitates it.
+	const (
+		lengthBytes = 4        // the length prefix of each message
+		smallBatch  = 16 << 10 // bytes
+	)
+	batchBytes := c.Batch * (c.MessageBytes() + lengthBytes)
+	join := c.Load == workload.LoadFlood && batchBytes < smallBatch
 	var streams [][]int
 	for i := range c.Publishers {
 		streams = append(streams, c.StreamsOf(i))
@@ -155,24 +160,27 @@ func connectProbePublishers(ctx context.Context, p *Plan, a *access, monitor *tr
 	return probePublishers{pubs, join}, nil
 }
 
+// probePublishers adapts the publishers of a probe to system.Publishers.
 type probePublishers struct {
 	*probe.Publishers
-	join bool
+	join bool // whether small batches are coalesced into one write
 }
 
 func (p probePublishers) Publisher(i int) system.Publisher {
 	return probePublisher{p.Publishers.Publisher(i)}
 }
 
-// counts leaves out what a probe does not count.
+// counts returns the counters that a probe keeps. The other fields are zero.
 func (p probePublishers) counts() publisherCounts {
-	now := p.Stats()
-	c := publisherCounts{Written: now.WrittenMsgs, BlockedWriteNs: now.WriteNs, WriterWakeups: now.Writes, AckWakeups: now.Echoes}
-	if !p.join { // the publisher itself waits for the write
-		c.BlockedQueueNs = now.WriteNs
+	stats := p.Stats()
+	c := publisherCounts{
+		Written: stats.WrittenMsgs, BlockedWriteNs: stats.WriteNs, WriterWakeups: stats.Writes, AckWakeups: stats.Echoes,
 	}
-	for _, conn := range slices.Sorted(maps.Keys(now.Streams)) {
-		c.StreamsUsed = append(c.StreamsUsed, now.Streams[conn])
+	if !p.join { // the publisher itself waits for the write
+		c.BlockedQueueNs = stats.WriteNs
+	}
+	for _, conn := range slices.Sorted(maps.Keys(stats.Streams)) {
+		c.StreamsUsed = append(c.StreamsUsed, stats.Streams[conn])
 	}
 	return c
 }
@@ -212,6 +220,7 @@ func connectProbeSubscribers(ctx context.Context, p *Plan, a *access, monitor *t
 	return probeSubscribers{subs}, nil
 }
 
+// probeSubscribers adapts the subscribers of a probe to system.Subscribers.
 type probeSubscribers struct{ subs *probe.Subscribers }
 
 func (s probeSubscribers) Subscribe(_ context.Context, stream, i int) (system.Subscription, error) {
@@ -234,7 +243,7 @@ func (s probeSubscription) Run(ctx context.Context, deliver func([][]byte)) erro
 }
 
 func (s probeSubscription) Dropped() uint64 { return 0 } // a probe never drops
-func (s probeSubscription) ID() uint64      { return 0 } // no counter refers to it
+func (s probeSubscription) ID() uint64      { return 0 } // no counter refers to a probe's subscription
 func (s probeSubscription) counts() subscriptionCounts {
 	return subscriptionCounts{Wakeups: s.Wakeups()}
 }
@@ -247,14 +256,14 @@ func (t *trial) recordProbe(r *runrecord.Record) {
 	}
 	p := &runrecord.Probe{
 		Name: c.Probe.String(), Transport: c.Transport.String(), Hops: c.Probe.Hops(), RTT: c.Probe.Echo(),
-		Unavailable: map[string]string{}, // why, by field
+		Unavailable: map[string]string{}, // the reason, per field name
 	}
 	r.Probe = p
 	p.Unavailable["config.broker"] = "a probe has no broker"
 	p.Unavailable["config.client"] = "a probe has no client of the broker"
 	r.Config.Broker, r.Config.Client = nil, nil
 	if c.Probe.Echo() {
-		// The answering end measured one way only. Beside a round trip, its percentiles would be misread.
+		// The subscribers measured one-way times, which would be misread next to the round-trip result.
 		for i := range r.Intervals {
 			r.Intervals[i].P50Ns, r.Intervals[i].P99Ns = nil, nil
 		}

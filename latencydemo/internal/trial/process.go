@@ -11,23 +11,24 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// process measures what this process costs from the end of the warm-up, called the mark, until the last messages have arrived.
+// process measures the resources that this process uses during a trial: from the end of the warm-up (mark) until the last
+// messages have arrived (freeze).
 type process struct {
 	name     string
 	clock    *measure.Clock
-	machine  *machineWatch // nil: another process looks after the machine
-	profiler *profiler     // nil: nothing is profiled
+	machine  *machineWatch // nil if another process monitors the machine
+	profiler *profiler     // nil if profiling is off
 
 	mu       sync.Mutex
-	before   host.Usage     // at the mark
-	gapWatch *host.GapWatch // notices when the process stands still; nil before the mark
+	before   host.Usage     // usage at the time of mark
+	gapWatch *host.GapWatch // detects periods in which the process does not run; nil before mark
 
 	// Set by freeze.
 	after      *host.Usage
 	gaps       []gapLine
 	gomaxprocs int
-	cpus       *string // processors that it may use; nil where the system does not tell
-	timerSlack *int64  // nanoseconds; nil where the system has none
+	cpus       *string // the CPU affinity; nil if the operating system does not report it
+	timerSlack *int64  // in ns; nil if the operating system has no timer slack
 }
 
 // newProcess starts the clock. Call it at the start of the process.
@@ -35,6 +36,7 @@ func newProcess(name string) *process {
 	return &process{name: name, clock: measure.NewClock(), before: host.ReadUsage()}
 }
 
+// mark starts the accounting and the profiles.
 func (p *process) mark() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -44,8 +46,8 @@ func (p *process) mark() {
 	p.before = host.ReadUsage()
 }
 
-// freeze ends the accounting and the profiles. So the run is not charged for closing, nor for writing profiles. A
-// second call does nothing.
+// freeze ends the accounting and the profiles, so that the trial is not charged for shutting down or for writing profiles. Only
+// the first call has an effect.
 func (p *process) freeze() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -68,7 +70,7 @@ func (p *process) freeze() {
 	p.profiler.end()
 }
 
-// result calls freeze, if nobody has done so yet.
+// result returns the measurements. It calls freeze first, in case the accounting is still running.
 func (p *process) result() processResult {
 	p.freeze()
 	p.mu.Lock()
@@ -80,8 +82,8 @@ func (p *process) result() processResult {
 	}
 }
 
-// freezeAll calls freeze in this process, in those that watch other machines, and with profiles in all. The rest do so when
-// they are told to stop.
+// freezeAll freezes this process and the processes that monitor other machines. If profiling is on, it freezes all child
+// processes. Any other process freezes when it is told to stop.
 func (t *trial) freezeAll() {
 	if !t.reachedMeasuring() {
 		return

@@ -14,8 +14,8 @@ import (
 	"strings"
 )
 
-// Profile is a kind of profile that the Go runtime can take of a process. Profiling costs time, so the record marks
-// such a trial as perturbed.
+// Profile is a kind of Go runtime profile that can be taken of every process in a trial. Profiling slows the processes, so the
+// trial's record lists it as a perturbation.
 type Profile string
 
 // The profiles. The heap profile covers the whole life of the process: what was allocated, and what is in use at the end. The
@@ -32,13 +32,13 @@ var allProfiles = Profiles{ProfileCPU, ProfileHeap, ProfileBlock, ProfileMutex, 
 
 // Rates of the sampled profiles.
 const (
-	heapRate      = 16 << 10 // one sample per so many bytes allocated; 32 times as often as by default, to catch rare allocations
-	blockRateNs   = 10_000   // one sample per so many nanoseconds blocked
-	mutexFraction = 10       // one of so many contended unlocks
+	heapRate      = 16 << 10 // bytes allocated per sample; 32 times as frequent as the default, to catch rare allocations
+	blockRateNs   = 10_000   // nanoseconds blocked per sample
+	mutexFraction = 10       // contended unlocks per sample
 )
 
-// Accumulates reports whether the runtime never clears the profile. Then a second trial in the same process would include the
-// first one's data.
+// Accumulates reports whether the runtime never resets the profile, in which case a second trial in the same process would
+// include the data of the first.
 func (p Profile) Accumulates() bool { return p != ProfileCPU && p != ProfileTrace }
 
 // fileName returns the name of the file that holds this profile of a process.
@@ -49,7 +49,7 @@ func (p Profile) fileName(process string) string {
 	return process + "." + string(p) + ".pprof"
 }
 
-// Profiles is a set of profiles, in the order of the constants. It is the value of a flag: a list with commas.
+// Profiles is a set of profiles, in the order of allProfiles. As a flag value, it is a comma-separated list.
 type Profiles []Profile
 
 func (p *Profiles) String() string {
@@ -82,7 +82,7 @@ func (p *Profiles) Set(s string) error {
 // Type returns the valid profiles, for the flag's help.
 func (p *Profiles) Type() string { return allProfiles.String() }
 
-// perturbed returns the profiles as the record lists what has slowed a trial down.
+// perturbed returns one entry per profile for Record.Perturbed, the list of things that slowed the trial.
 func (p Profiles) perturbed() []string {
 	var causes []string
 	for _, profile := range p {
@@ -102,10 +102,10 @@ type profileDoc struct {
 type profiler struct {
 	process  string
 	doc      profileDoc
-	running  bool     // from mark to end
-	cpu      *os.File // open while the profile is taken
-	trace    *os.File // the same
-	failures []string
+	running  bool     // true between mark and end
+	cpu      *os.File // open while the CPU profile is being taken
+	trace    *os.File // open while the execution trace is being taken
+	failures []string // warnings about profiles that failed
 }
 
 // newProfiler starts the heap profile, which must begin with the process. It returns nil for a nil doc.
@@ -114,7 +114,7 @@ func newProfiler(process string, doc *profileDoc) *profiler {
 		return nil
 	}
 	p := &profiler{process: process, doc: *doc}
-	if p.wants(ProfileHeap) && runtime.MemProfileRate == 0 { // latencydemo sets 0; others may have a rate of their own
+	if p.wants(ProfileHeap) && runtime.MemProfileRate == 0 { // latencydemo sets 0; keep any other program's own rate
 		runtime.MemProfileRate = heapRate
 	}
 	return p
@@ -122,7 +122,7 @@ func newProfiler(process string, doc *profileDoc) *profiler {
 
 func (p *profiler) wants(profile Profile) bool { return slices.Contains(p.doc.Profiles, profile) }
 
-// keepError keeps err for the warnings, if it is an error. The trial goes on without the profile.
+// keepError saves a non-nil err as a warning. The trial continues without that profile.
 func (p *profiler) keepError(profile Profile, err error) {
 	if err != nil {
 		p.failures = append(p.failures, fmt.Sprintf("%s profile of %s: %v", profile, p.process, err))
@@ -144,12 +144,12 @@ func (p *profiler) mark() {
 	if p.wants(ProfileTrace) {
 		p.trace = p.startFile(ProfileTrace, trace.Start)
 	}
-	if p.wants(ProfileCPU) { // last, so that it does not show the start of the others
+	if p.wants(ProfileCPU) { // last, so that the CPU profile excludes starting the other profiles
 		p.cpu = p.startFile(ProfileCPU, pprof.StartCPUProfile)
 	}
 }
 
-// startFile starts a profile that is written while it is taken. It returns nil on an error.
+// startFile starts a profile that streams to a file, and returns the file. It returns nil if that fails.
 func (p *profiler) startFile(profile Profile, start func(io.Writer) error) *os.File {
 	f, err := os.Create(p.partName(profile))
 	if err == nil {
@@ -162,7 +162,7 @@ func (p *profiler) startFile(profile Profile, start func(io.Writer) error) *os.F
 	return nil
 }
 
-// partName returns the name that the file has until the profile is complete.
+// partName returns the temporary path that a profile has until it is complete.
 func (p *profiler) partName(profile Profile) string {
 	return filepath.Join(p.doc.Dir, profile.fileName(p.process)+".part")
 }
@@ -175,7 +175,7 @@ func (p *profiler) finishFile(profile Profile, f *os.File) error {
 	return os.Rename(p.partName(profile), filepath.Join(p.doc.Dir, profile.fileName(p.process)))
 }
 
-// end stops all profiles and writes them. It does nothing before mark, and neither does a second call.
+// end stops all profiles and writes their files. It does nothing unless the profiles are running.
 func (p *profiler) end() {
 	if p == nil || !p.running {
 		return
@@ -215,7 +215,7 @@ func (p *profiler) snapshot(profile Profile) error {
 	return p.finishFile(profile, f)
 }
 
-// warnings returns what went wrong.
+// warnings returns one message per failed profile.
 func (p *profiler) warnings() []string {
 	if p == nil {
 		return nil
@@ -223,7 +223,8 @@ func (p *profiler) warnings() []string {
 	return p.failures
 }
 
-// startProfiles creates the directory in which all processes of the trial leave their profiles, and prepares those of this one.
+// startProfiles creates the directory to which all processes of the trial write their profiles, and sets up the profiler of this
+// process.
 func (t *trial) startProfiles() error {
 	if len(t.Pprof) == 0 {
 		return nil
@@ -245,11 +246,11 @@ func (t *trial) startProfiles() error {
 // removeProfiles removes the directory of the profiles.
 func (t *trial) removeProfiles() {
 	if t.profiling != nil {
-		_ = os.RemoveAll(t.profiling.Dir) // a temporary directory: the system cleans up what stays
+		_ = os.RemoveAll(t.profiling.Dir) // at worst, a temporary directory is left behind
 	}
 }
 
-// profileFiles returns the profiles that all processes left, by file name.
+// profileFiles returns the contents of all complete profiles, keyed by file name.
 func (t *trial) profileFiles() (map[string][]byte, error) {
 	files := map[string][]byte{}
 	if t.profiling == nil {

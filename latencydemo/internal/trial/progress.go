@@ -6,24 +6,25 @@ import (
 	"felix/internal/workload"
 )
 
-// The phases of a run, in their order.
+// The phases of a trial, in order.
 const (
 	PhaseStart   = "start"
 	PhaseWarmup  = "warm-up"
 	PhaseMeasure = "measure"
-	PhaseDrain   = "drain"
+	PhaseDrain   = "drain" // waiting for the last deliveries
 )
 
-// Progress is the state of a run at one moment, for display. The fields after Elapsed are about the measure phase.
+// Progress is a snapshot of a running trial, for a progress display. The fields after Elapsed describe the measure phase.
 type Progress struct {
 	Phase     string
-	Elapsed   time.Duration
-	Published int64
-	Delivered int64         // to the slowest subscriber
-	Share     float64       // estimates how much is over, from 0 to 1
-	Measured  time.Duration // since the first message
+	Elapsed   time.Duration // since the start of the trial
+	Published int64         // messages
+	Delivered int64         // messages received by the slowest subscriber
+	Share     float64       // estimated fraction of the phase that is complete, from 0 to 1
+	Measured  time.Duration // time since the first message
 }
 
+// report fills in p.Elapsed and p.Delivered, and passes p to the progress callback, if there is one.
 func (t *trial) report(p Progress) {
 	if t.Progress == nil {
 		return
@@ -38,41 +39,42 @@ func (t *trial) report(p Progress) {
 	t.Progress(p)
 }
 
-// measureLimits returns what ends the measure phase: total messages, or the time lasting, but not before least messages. Zero
-// means no limit. Without any limit, the phase ends when the trial has seen enough.
-func (p *Plan) measureLimits() (total, least int64, lasting time.Duration) {
-	total, lasting = p.Sizes.Total, p.Sizes.Duration
+// measureLimits returns the limits of the measure phase. The phase ends after maxMessages, or after duration provided that
+// minMessages were sent. Zero means no limit. Without any limit, the trial itself decides when it has enough data.
+func (p *Plan) measureLimits() (maxMessages, minMessages int64, duration time.Duration) {
+	maxMessages, duration = p.Sizes.Total, p.Sizes.Duration
 	if p.Case.Burst > 0 {
-		total = int64(p.Case.Burst)
+		maxMessages = int64(p.Case.Burst)
 	}
-	if total == 0 && lasting == 0 && !p.Case.MeasuresRate() { // it measures a latency
+	if maxMessages == 0 && duration == 0 && !p.Case.MeasuresRate() { // a latency trial has default limits
 		return workload.AutoLatencyMessages, workload.MinLatencyMessages, workload.AutoLatencyMeasureTime
 	}
-	return total, 0, lasting
+	return maxMessages, 0, duration
 }
 
-// measuredShare estimates how much of the measure phase is over.
-func (p *Plan) measuredShare(s workload.Sizing, at workload.Reached, published int64) float64 {
-	total, least, lasting := p.measureLimits()
-	if total == 0 && lasting == 0 && p.Case.Ramp > 0 { // the rate doubles in the time Ramp, until the system is too slow
+// measuredShare estimates the fraction of the measure phase that is complete.
+func (p *Plan) measuredShare(s workload.Sizing, reached workload.Reached, published int64) float64 {
+	maxMessages, minMessages, duration := p.measureLimits()
+	noLimit := maxMessages == 0 && duration == 0
+	if noLimit && p.Case.Ramp > 0 { // the rate doubles every Case.Ramp until the system falls behind
 		const usualDoublings = 6
-		return fraction(at.Elapsed, usualDoublings*time.Duration(p.Case.Ramp))
+		return fraction(reached.Elapsed, usualDoublings*time.Duration(p.Case.Ramp))
 	}
-	if total == 0 && lasting == 0 {
-		large := max(fraction(at.RunBytes, s.NeedBytes()), fraction(at.Deliveries, s.MaxDeliveries))
-		return min(large, fraction(at.Elapsed, workload.MinThroughputTime))
+	if noLimit { // a throughput trial needs both a minimum size and a minimum time
+		sizeShare := max(fraction(reached.RunBytes, s.NeedBytes()), fraction(reached.Deliveries, s.MaxDeliveries))
+		return min(sizeShare, fraction(reached.Elapsed, workload.MinThroughputTime))
 	}
 	share := 0.0
-	if total > 0 {
-		share = fraction(published, total)
+	if maxMessages > 0 {
+		share = fraction(published, maxMessages)
 	}
-	if lasting > 0 {
-		share = max(share, min(fraction(at.Elapsed, lasting), fraction(published, least)))
+	if duration > 0 {
+		share = max(share, min(fraction(reached.Elapsed, duration), fraction(published, minMessages)))
 	}
 	return share
 }
 
-// fraction returns how much of the whole is done, at most 1. If there is nothing to do, all is done.
+// fraction returns done/whole, capped at 1. It returns 1 if whole is not positive.
 func fraction[N ~int64](done, whole N) float64 {
 	if whole <= 0 {
 		return 1

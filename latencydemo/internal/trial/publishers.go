@@ -15,19 +15,19 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// publishers runs all publishers of a trial in one process. They publish a warm-up, and then the messages to measure. The
-// moment between the two is the mark.
+// publishers runs all publishers of a trial in one process. They publish a warm-up first, and then the messages to measure. The
+// moment between the two phases is called the mark.
 type publishers struct {
 	plan       *Plan
 	clock      *measure.Clock
 	system     system.Publishers
 	monitor    *transport.Monitor
-	generators []*generator
-	tracer     *measure.Tracer // nil: nothing is traced
-	atMark     publisherCounts // what the clients had counted at the mark
+	generators []*generator    // one per publisher
+	tracer     *measure.Tracer // nil if tracing is off
+	atMark     publisherCounts // the clients' counters at the mark
 }
 
-// openPublishers connects and authenticates every publisher. All messages of the trial carry tag.
+// openPublishers connects and authenticates every publisher. tag is embedded in every message to identify the trial.
 func openPublishers(ctx context.Context, p *Plan, a *access, tag uint32, clock *measure.Clock) (*publishers, error) {
 	s := &publishers{plan: p, clock: clock, monitor: transport.NewMonitor(p.Sizes.ConnStats)}
 	var err error
@@ -45,8 +45,8 @@ func openPublishers(ctx context.Context, p *Plan, a *access, tag uint32, clock *
 			return nil, errors.Join(err, s.system.Close(ctx))
 		}
 		g := newGenerator(&p.Case, i, s.system.Publisher(i), clock, sender, p.Sizes.Seed)
-		g.canary = p.Sizes.Canary // slows it on purpose, in tests of the benchmark
-		g.turn = p.Sizes.Turn     // when it may publish, if several trials take turns
+		g.canary = p.Sizes.Canary // a deliberate slowdown, for tests of the benchmark
+		g.turn = p.Sizes.Turn     // the time slice, if concurrent trials take turns
 		s.generators = append(s.generators, g)
 	}
 	return s, nil
@@ -56,29 +56,29 @@ func openPublishers(ctx context.Context, p *Plan, a *access, tag uint32, clock *
 const (
 	warmupMinTime     = 500 * time.Millisecond
 	warmupMaxTime     = 5 * time.Second
-	warmupMinMessages = 500      // if the trial measures latency
-	warmupMinBytes    = 16 << 20 // if it measures throughput
+	warmupMinMessages = 500      // for latency trials
+	warmupMinBytes    = 16 << 20 // for throughput trials
 )
 
-// unlimited is more messages than can be sent. It is half of the largest number, so that rounding in share cannot overflow.
+// unlimited is a message count that is never reached. It is half of MaxInt64, so that rounding in share cannot overflow.
 const unlimited = math.MaxInt64 / 2
 
-// warmup publishes as many messages as the user asked for. By default it goes on until both minimums are reached, or for
-// warmupMaxTime.
+// warmup publishes the number of warm-up messages that the user asked for. By default it publishes until both the minimum time
+// and the minimum volume are reached, but no longer than warmupMaxTime.
 func (s *publishers) warmup(ctx context.Context) (*published, error) {
-	if want := s.plan.Sizes.Warmup; want >= 0 { // it is negative if the user has set none
+	if want := s.plan.Sizes.Warmup; want >= 0 { // negative means the default
 		return s.run(ctx, measure.PhaseWarmup, limit{maxMessages: want, endAt: math.MaxInt64})
 	}
-	atLeast := int64(warmupMinMessages)
+	minMessages := int64(warmupMinMessages)
 	if s.plan.Case.MeasuresThroughput() {
-		atLeast = int64(warmupMinBytes / s.plan.Case.MessageBytes())
+		minMessages = int64(warmupMinBytes / s.plan.Case.MessageBytes())
 	}
-	defer time.AfterFunc(warmupMaxTime, s.end).Stop() // the next phase undoes an end that comes too late
+	defer time.AfterFunc(warmupMaxTime, s.end).Stop() // if the timer fires too late, the next phase clears the stop flags
 	earliestEnd := s.clock.Now() + int64(warmupMinTime)
-	return s.run(ctx, measure.PhaseWarmup, limit{maxMessages: unlimited, minMessages: atLeast, endAt: earliestEnd})
+	return s.run(ctx, measure.PhaseWarmup, limit{maxMessages: unlimited, minMessages: minMessages, endAt: earliestEnd})
 }
 
-// mark ends the warm-up. The results leave out what senders, clients and connections have counted until then.
+// mark ends the warm-up. Everything counted so far is excluded from the results.
 func (s *publishers) mark(context.Context, int64) error {
 	for _, g := range s.generators {
 		g.sender.Mark()
@@ -91,24 +91,24 @@ func (s *publishers) mark(context.Context, int64) error {
 	return nil
 }
 
-// measure publishes total messages, or for the time lasting and at least a minimum of messages.
+// measure publishes the messages to measure, within the limits of Plan.measureLimits.
 func (s *publishers) measure(ctx context.Context) (*published, error) {
-	total, atLeast, lasting := s.plan.measureLimits()
-	if total == 0 { // the phase ends by time, or when the trial has enough data
-		total = unlimited
+	maxMessages, minMessages, duration := s.plan.measureLimits()
+	if maxMessages == 0 { // the phase ends by time, or when the trial has enough data
+		maxMessages = unlimited
 	}
-	lim := limit{maxMessages: total, minMessages: atLeast, endAt: math.MaxInt64}
-	lim.duration = lasting // if not 0, it replaces endAt when a publisher begins
+	lim := limit{maxMessages: maxMessages, minMessages: minMessages, endAt: math.MaxInt64}
+	lim.duration = duration // if not 0, overrides endAt
 	return s.run(ctx, measure.PhaseMeasure, lim)
 }
 
-// share returns how many of the trial's messages one publisher sends.
+// share returns the part of a total number of messages that one publisher sends.
 func (s *publishers) share(messages int64, publisher int) int64 {
 	return int64(s.plan.Case.Share(int(messages), publisher))
 }
 
-// run lets all generators publish for one phase, then waits until the clients have written everything. The messages in lim are
-// those of all publishers together. The end of ctx is no error.
+// run runs all generators for one phase, then waits until the clients have written everything. The message counts in lim are
+// totals over all publishers. Cancellation of ctx is not an error.
 func (s *publishers) run(ctx context.Context, phase measure.Phase, lim limit) (*published, error) {
 	errs := make([]error, len(s.generators))
 	var wg sync.WaitGroup
@@ -127,7 +127,7 @@ func (s *publishers) run(ctx context.Context, phase measure.Phase, lim limit) (*
 			done.Counts[i][stream] = int64(n)
 		}
 	}
-	if ctx.Err() != nil { // errs only follow from that
+	if ctx.Err() != nil { // any errors in errs are consequences of the cancellation
 		return done, nil
 	}
 	for i, err := range errs {
@@ -161,8 +161,8 @@ func (s *publishers) progress() roleProgress {
 // stop closes the publishers, which waits until the broker has read everything, and returns their result.
 func (s *publishers) stop(ctx context.Context) (*roleResult, error) {
 	r := &roleResult{}
-	if now := s.counts(); now != nil {
-		r.Publisher = new(now.since(s.atMark))
+	if counts := s.counts(); counts != nil {
+		r.Publisher = new(counts.since(s.atMark))
 	}
 	r.Conns = s.monitor.Timelines()
 	r.Warn = closeWarning("publishers", s.system.Close(ctx))
@@ -174,7 +174,7 @@ func (s *publishers) stop(ctx context.Context) (*roleResult, error) {
 	return r, nil
 }
 
-// counts returns nil if the clients of this system do not count.
+// counts returns the clients' counters, or nil if the clients of this messaging system keep none.
 func (s *publishers) counts() *publisherCounts {
 	counting, ok := s.system.(countingPublishers)
 	if !ok {
@@ -183,7 +183,7 @@ func (s *publishers) counts() *publisherCounts {
 	return new(counting.counts())
 }
 
-// streamsInUse returns how many QUIC streams each connection has used, without unused connections.
+// streamsInUse returns the number of QUIC streams that each connection has used. Unused connections are left out.
 func (s *publishers) streamsInUse() []int {
 	counts := s.counts()
 	if counts == nil {
@@ -192,7 +192,7 @@ func (s *publishers) streamsInUse() []int {
 	return slices.DeleteFunc(counts.StreamsUsed, func(n int) bool { return n == 0 })
 }
 
-// closeWarning returns a warning on one line if Close has failed.
+// closeWarning turns an error from Close into a one-line warning. It returns nil if err is nil.
 func closeWarning(what string, err error) []string {
 	if err == nil {
 		return nil

@@ -9,80 +9,83 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// In a trial with a ramp, the publishers send faster and faster: the rate doubles in the time Case.Ramp, again and again. The
-// capacity is the highest rate that the system follows.
+// A ramp finds the capacity of a system: the highest message rate that the system can keep up with. The publishers send faster
+// and faster, doubling their rate every Case.Ramp, until the system falls behind.
 
 const (
-	// A system follows the ramp while half of the messages arrive within maxMedian.
-	maxMedian = 5 * time.Millisecond
-	// The trial ends when all messages have been later than lateBy for the time lateLong.
-	lateBy, lateLong = 100 * time.Millisecond, 500 * time.Millisecond
+	// maxMedianLatency is the highest median latency at which the system still counts as keeping up.
+	maxMedianLatency = 5 * time.Millisecond
+	// The trial ends once all messages have been more than maxLateness late for a period of maxTimeBehind.
+	maxLateness   = 100 * time.Millisecond
+	maxTimeBehind = 500 * time.Millisecond
 )
 
-// rampWatch notices when the system no longer follows the ramp.
+// rampWatch detects when the system no longer keeps up with the ramp.
 type rampWatch struct {
 	c          *workload.Case
-	lastOnTime time.Duration // when a delivery was last on time
+	lastOnTime time.Duration // when deliveries were last on time, relative to the first message
 }
 
-// fellBehind reports whether the trial can end. Call it often. now is the time since the first message, and done is how many
-// messages have arrived at all subscribers of their stream.
-func (w *rampWatch) fellBehind(now time.Duration, done int64) bool {
+// fellBehind reports whether the system has been behind for long enough to end the trial. It must be called frequently. elapsed
+// is the time since the first message. delivered is the number of messages that have reached all their subscribers.
+func (w *rampWatch) fellBehind(elapsed time.Duration, delivered int64) bool {
 	if w.c.Ramp == 0 {
 		return false
 	}
-	nextDue := w.c.Due(done + int64(w.c.Batch*w.c.AllPublishers())) // after one more batch of each publisher
-	if now < nextDue+lateBy {
-		w.lastOnTime = now
+	nextDue := w.c.Due(delivered + int64(w.c.Batch*w.c.AllPublishers())) // allows for one more batch per publisher
+	if elapsed < nextDue+maxLateness {
+		w.lastOnTime = elapsed
 	}
-	return now > w.lastOnTime+lateLong
+	return elapsed > w.lastOnTime+maxTimeBehind
 }
 
-// recordCapacity records the capacity. Other programs can make messages late for a moment at any rate. So the last interval on
-// time counts, not the first that is late: beyond the capacity, the messages become ever later.
+// recordCapacity derives the capacity from the time series of the trial. It uses the last interval that was on time rather than
+// the first that was late, because other programs can cause a brief delay at any rate. Beyond the capacity, the delay only
+// grows.
 func (t *trial) recordCapacity(r *runrecord.Record, series []measure.Interval) {
-	last := len(series) - 1
-	for last >= 0 && !t.onTime(&series[last]) {
-		last--
+	lastOnTime := len(series) - 1
+	for lastOnTime >= 0 && !t.onTime(&series[lastOnTime]) {
+		lastOnTime--
 	}
 	switch {
-	case last < 0:
+	case lastOnTime < 0:
 		t.invalidate("no capacity: the system was late from the start: begin the ramp with a lower --rate")
 		return
-	case last >= len(series)-2: // the final interval is not whole, so it does not count
+	case lastOnTime >= len(series)-2: // the final interval is partial, so it does not count as late
 		t.invalidate("no capacity: the system followed until the end: give the ramp more time, " +
 			"or begin it with a higher --rate")
 		return
 	}
-	t.judgeRamp(series[last+1:])
-	r.Rates.CapacityMsgsPerSec = new(t.Case.RateAt(whenTooLate(&series[last], &series[last+1])))
+	t.judgeRamp(series[lastOnTime+1:])
+	r.Rates.CapacityMsgsPerSec = new(t.Case.RateAt(crossingTime(&series[lastOnTime], &series[lastOnTime+1])))
 }
 
-// onTime reports whether the system followed the ramp in an interval.
+// onTime reports whether the system kept up during interval i.
 func (t *trial) onTime(i *measure.Interval) bool {
-	return i.P50Ns != nil && *i.P50Ns <= int64(maxMedian) &&
-		float64(i.Delivered) > 0.9*float64(i.Published)*float64(t.Case.Fanout)
+	const minDeliveredShare = 0.9
+	fastEnough := i.P50Ns != nil && *i.P50Ns <= int64(maxMedianLatency)
+	return fastEnough && float64(i.Delivered) > minDeliveredShare*float64(i.Published)*float64(t.Case.Fanout)
 }
 
-// whenTooLate estimates when the median passed maxMedian, from the last interval on time and the next one. Between them, the
-// latency grows by about the same factor in equal times.
-func whenTooLate(onTime, next *measure.Interval) time.Duration {
-	part := 1.0 // of the time between them; stays 1 if next only lacks messages
-	if next.P50Ns != nil && *next.P50Ns > int64(maxMedian) {
+// crossingTime estimates when the median latency crossed maxMedianLatency, between the last interval that was on time and the
+// next interval. It interpolates logarithmically, because the latency grows roughly exponentially.
+func crossingTime(onTime, next *measure.Interval) time.Duration {
+	part := 1.0 // position between the two intervals; stays 1 if next failed only for lack of deliveries
+	if next.P50Ns != nil && *next.P50Ns > int64(maxMedianLatency) {
 		before := float64(max(1, *onTime.P50Ns))
-		part = math.Log(float64(maxMedian)/before) / math.Log(float64(*next.P50Ns)/before)
+		part = math.Log(float64(maxMedianLatency)/before) / math.Log(float64(*next.P50Ns)/before)
 	}
-	// AtNs is the end of an interval, while the median stands for its middle.
+	// AtNs is the end of an interval, but the median represents its middle. Hence the shift by half an interval.
 	return time.Duration(float64(onTime.AtNs) + (part-0.5)*float64(next.AtNs-onTime.AtNs))
 }
 
-// judgeRamp makes the run invalid if the benchmark itself could not follow the ramp. late has the intervals beyond the
-// capacity. In them, either the messages leave on time, or the system makes the publishers wait.
+// judgeRamp invalidates the trial if the benchmark itself could not publish fast enough. late holds the intervals beyond the
+// capacity. In a valid trial, their messages are either published on schedule or blocked by the system.
 func (t *trial) judgeRamp(late []measure.Interval) {
 	if t.Sizes.Canary.Rate > 0 {
 		return // slow on purpose, to test the benchmark
 	}
-	from := time.Duration(late[0].AtNs) // where the second interval begins
+	from := time.Duration(late[0].AtNs) // the start of the second late interval
 	to, published := from, 0.0
 	for _, interval := range late[1:] {
 		if interval.Published == 0 {
@@ -91,10 +94,11 @@ func (t *trial) judgeRamp(late []measure.Interval) {
 		to = time.Duration(interval.AtNs)
 		published += float64(interval.Published)
 	}
-	// This is the integral of the rate, which doubles with every Ramp.
+	// The number of messages due is the integral of the exponentially growing rate.
 	due := (t.Case.RateAt(to) - t.Case.RateAt(from)) * time.Duration(t.Case.Ramp).Seconds() / math.Ln2
-	systemBlocked := t.publishersBlocked() >= (to-from)/5
-	if published < 0.8*due && !systemBlocked {
+	const minPublishedShare = 0.8
+	systemBlocked := t.publishersBlocked() >= (to-from)/5 // for at least 20 % of the time
+	if published < minPublishedShare*due && !systemBlocked {
 		t.invalidate("generator-bound: beyond this rate only %.0f of %.0f messages were published, "+
 			"although no queue was full: the bench itself is too slow", published, due)
 	}

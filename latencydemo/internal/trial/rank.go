@@ -15,19 +15,21 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// Join takes part in a trial on several machines, until it ends. The user starts this program on each: such a process is a
-// rank. Rank 0 leads the trial. The others call Join, which starts the processes of their machine, and connects them with rank
-// 0. The error is a *cli.UsageError if this rank could not join. Cancelling ctx asks rank 0 to end the trial.
+// Join makes this machine take part in a trial that spans several machines, and returns when the trial ends. The user starts
+// this program on each machine, and each such instance is called a rank. Rank 0 leads the trial. Every other rank calls Join,
+// which starts the rank's child processes (publishers, subscribers) and connects them to rank 0.
+//
+// Cancelling ctx asks rank 0 to end the trial. The error is a *cli.UsageError if this rank could not join.
 func Join(ctx context.Context, p *Plan) error {
 	conns, err := p.dialRank0(ctx)
 	if err != nil {
 		return err
 	}
 	var running sync.WaitGroup
-	defer running.Wait() // after the connections are closed, which ends it
+	defer running.Wait() // runs after the connections are closed, which ends the goroutines
 	defer func() {
 		for _, conn := range conns {
-			_ = conn.NetConn().Close() // rank 0 has read all that it wants
+			_ = conn.NetConn().Close() // rank 0 has read everything it needs
 		}
 	}()
 	rank := p.Cluster.Rank
@@ -38,14 +40,14 @@ func Join(ctx context.Context, p *Plan) error {
 		}
 		running.Go(func() { forward(conns[name], process) })
 	}
-	own := conns[rankName(rank)] // for commands to this rank itself, see machineKeeper
+	control := conns[rankName(rank)] // carries the commands for this rank itself; see machineKeeper
 	running.Go(func() {
-		_ = cluster.AnswerClock(conns[clockConnName(rank)], measure.NewClock().Now, maxSilence)
-		_ = own.NetConn().Close() // rank 0 has ended the trial, or is gone: play must end
+		_ = cluster.AnswerClock(conns[clockConnName(rank)], measure.NewClock().Now, clockTimeout)
+		_ = control.NetConn().Close() // rank 0 has ended the trial or died, so make r.play return
 	})
-	r := &role{name: rankName(rank), out: json.NewEncoder(own)}
+	r := &role{name: rankName(rank), out: json.NewEncoder(control)}
 	defer context.AfterFunc(ctx, func() { r.print(line{Signal: "a signal to end"}) })()
-	err = r.play(context.WithoutCancel(ctx), own)
+	err = r.play(context.WithoutCancel(ctx), control)
 	if !r.stopped {
 		return fmt.Errorf("rank 0 at %s is gone, or has given up", p.Cluster.Coordinator)
 	}
@@ -70,7 +72,7 @@ func (p *Plan) dialRank0(ctx context.Context) (map[string]*cluster.Conn, error) 
 			continue
 		}
 		for _, conn := range conns {
-			_ = conn.NetConn().Close() // nothing was said yet
+			_ = conn.NetConn().Close() // no data has been exchanged yet
 		}
 		switch {
 		case ctx.Err() != nil:
@@ -86,17 +88,17 @@ func (p *Plan) dialRank0(ctx context.Context) (map[string]*cluster.Conn, error) 
 	return conns, nil
 }
 
-// forward connects a process with rank 0, until the process has ended. Then it tells rank 0 how.
+// forward copies the input and output of a child process from and to rank 0. When the process ends, it sends the exit status.
 func forward(conn *cluster.Conn, process roleProcess) {
 	var input sync.WaitGroup
 	defer input.Wait()
 	ended := make(chan struct{})
 	input.Go(func() {
 		_, _ = io.Copy(process, conn)
-		_ = process.Close() // rank 0 has nothing more to say, or is gone: a healthy role then exits
+		_ = process.Close() // rank 0 has finished or died; a healthy process exits at the end of its input
 		select {
 		case <-ended:
-		case <-time.After(orphanPatience + stopMargin):
+		case <-time.After(orphanCloseTimeout + stopMargin):
 			process.Kill()
 		}
 		_, _ = io.Copy(io.Discard, conn) // until rank 0 has closed the connection
@@ -108,29 +110,31 @@ func forward(conn *cluster.Conn, process roleProcess) {
 	}
 	close(ended)
 	text, _ := json.Marshal(line{Exit: exit}) // cannot fail: plain data
-	_, _ = fmt.Fprintf(conn, "\n%s\n", text)  // on a line of its own, because the last one may be incomplete
+	_, _ = fmt.Fprintf(conn, "\n%s\n", text)  // start a new line, because the process's last line may be incomplete
 	_ = conn.CloseWrite()
 }
 
-// machineKeeper is what the rank itself does: it looks after its machine.
+// machineKeeper handles the commands for the rank itself: it reserves and monitors the rank's machine.
 type machineKeeper struct {
 	plan    *Plan
 	machine *machineWatch
-	release func() // lets other measurements run; nil if another rank has reserved the machine
+	release func() // unlocks the machine; nil if another rank has reserved the machine
 }
 
-// reserve keeps other measurements off the machine, and prepares it. alone says that no other rank is on this machine.
-func (k *machineKeeper) reserve(ctx context.Context, alone bool) error {
+// reserve locks the machine against other measurements, and prepares the machine for the trial. onlyRank is true if no other
+// rank shares the machine.
+func (k *machineKeeper) reserve(ctx context.Context, onlyRank bool) error {
 	release, err := host.Lock(ctx, true, func(text string) { fmt.Fprintf(k.plan.Stderr, "latencydemo: %s\n", text) })
 	if err != nil {
 		return err
 	}
 	k.release = release
-	k.machine.prepare(k.plan, alone)
+	k.machine.prepare(k.plan, onlyRank)
 	return nil
 }
 
-func (k *machineKeeper) mark(context.Context, int64) error { return nil } // process.mark has marked the machine
+// mark does nothing, because process.mark has already started the machineWatch.
+func (k *machineKeeper) mark(context.Context, int64) error { return nil }
 
 func (k *machineKeeper) stop(context.Context) (*roleResult, error) {
 	k.machine.awake.stop()

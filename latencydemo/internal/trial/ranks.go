@@ -14,38 +14,39 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// ranks is what rank 0 knows of a trial on several machines. The user starts this program on each machine. These processes are
-// the ranks. They start the other processes of the trial, such as publishers. Rank 0 leads.
+// ranks is the leader's view of a trial that spans several machines. The user starts this program on each machine, and each such
+// instance is called a rank. Rank 0 is the leader. The other ranks start child processes for their roles, such as the
+// publishers, and connect those processes to rank 0.
 type ranks struct {
 	*Cluster
-	self   cluster.Hello // of rank 0
-	others []*member     // from rank 1 on, in order
+	self   cluster.Hello // the identity of rank 0
+	others []*member     // ranks 1 and up, in order
 
 	mu    sync.Mutex
-	conns map[string]*cluster.Conn // by process, such as "publisher" or "rank 1"; "clock 1" asks for the time there
+	conns map[string]*cluster.Conn // keyed by name, such as "publisher", "rank 1" or "clock 1"; see connNames
 }
 
-// member is another rank.
+// member is a rank other than rank 0.
 type member struct {
 	rank   int
 	host   cluster.Host
 	clock  *remoteClock
-	child  *child // the rank itself, which looks after its machine; nil until it is ready
+	child  *child // the rank's own process, which monitors its machine; nil until it is ready
 	result *roleResult
 }
 
-// meetRanks waits until all ranks are there, and reserves their machines. It does nothing for a trial on one machine.
-func (t *trial) meetRanks(ctx context.Context) error {
+// connectRanks waits until all ranks have connected, and reserves their machines. It does nothing for a trial on one machine.
+func (t *trial) connectRanks(ctx context.Context) error {
 	if t.Cluster == nil {
 		return nil
 	}
-	mine, err := t.hello()
+	self, err := t.hello()
 	if err != nil {
 		return err
 	}
-	plan := *t.Plan // a copy, because several trials may share a plan, and this one may change TraceEvery
+	plan := *t.Plan // copied because several trials may share a plan, and TraceEvery may change below
 	t.Plan = &plan
-	t.ranks = &ranks{Cluster: t.Cluster, self: mine, conns: map[string]*cluster.Conn{}}
+	t.ranks = &ranks{Cluster: t.Cluster, self: self, conns: map[string]*cluster.Conn{}}
 	for rank := 1; rank < len(t.Cluster.Layout); rank++ {
 		t.ranks.others = append(t.ranks.others, &member{rank: rank})
 	}
@@ -54,7 +55,7 @@ func (t *trial) meetRanks(ctx context.Context) error {
 	if err := t.ranks.awaitAll(ctx, t.proc.clock); err != nil {
 		return err
 	}
-	if t.ranks.clockOf("publisher") != t.ranks.clockOf("subscriber") { // a trace needs one clock
+	if t.ranks.clockOf("publisher") != t.ranks.clockOf("subscriber") { // tracing needs a common clock
 		if t.Sizes.TraceEvery > 0 {
 			t.warn("--trace-every %d has no effect: publishers and subscribers have different clocks", t.Sizes.TraceEvery)
 		}
@@ -86,7 +87,7 @@ func (r *ranks) awaitAll(ctx context.Context, clock *measure.Clock) error {
 		r.mu.Lock()
 		r.conns[c.Hello.Part] = c
 		r.mu.Unlock()
-		m := r.others[c.Hello.Rank-1] // checkHello lets no other rank in
+		m := r.others[c.Hello.Rank-1] // checkHello has validated the rank
 		m.host = c.Hello.Host
 		if c.Hello.Part == clockConnName(m.rank) {
 			m.clock = watchClock(c, clock)
@@ -94,30 +95,30 @@ func (r *ranks) awaitAll(ctx context.Context, clock *measure.Clock) error {
 	}
 }
 
-// missing names the ranks that still lack a connection, with their roles.
+// missing lists the ranks that have not opened all their connections yet, for example as "rank 1 (publisher)".
 func (r *ranks) missing() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var names []string
-	notThere := func(conn string) bool { return r.conns[conn] == nil }
+	notConnected := func(conn string) bool { return r.conns[conn] == nil }
 	for _, m := range r.others {
-		if slices.ContainsFunc(r.connNames(m.rank), notThere) {
+		if slices.ContainsFunc(r.connNames(m.rank), notConnected) {
 			names = append(names, fmt.Sprintf("%s (%s)", rankName(m.rank), strings.Join(r.Layout.processes(m.rank), " and ")))
 		}
 	}
 	return names
 }
 
-// checkHello decides whether another rank may connect. Its error tells the user of that rank what is wrong.
+// checkHello returns an error if the rank that sent h must not join. The error is shown to the user of that rank.
 func (r *ranks) checkHello(h cluster.Hello) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	myPlatform, _, _ := strings.Cut(r.self.Build, " ") // the hash of the binary follows
-	itsPlatform, _, _ := strings.Cut(h.Build, " ")
+	ourPlatform, _, _ := strings.Cut(r.self.Build, " ") // Build is "GOOS/GOARCH HASH"
+	theirPlatform, _, _ := strings.Cut(h.Build, " ")
 	switch {
 	case h.Rank < 1 || h.Rank >= len(r.Layout):
 		return fmt.Errorf("--rank %d: want 1 to %d", h.Rank, len(r.Layout)-1)
-	case h.Build != r.self.Build && itsPlatform == myPlatform: // another platform needs another build
+	case h.Build != r.self.Build && theirPlatform == ourPlatform: // builds for different platforms necessarily differ
 		return fmt.Errorf("rank %d runs another build of latencydemo", h.Rank)
 	case h.Commit != r.self.Commit && h.Commit != "" && r.self.Commit != "":
 		return fmt.Errorf("rank %d runs commit %s of latencydemo, not %s",
@@ -132,11 +133,11 @@ func (r *ranks) checkHello(h cluster.Hello) error {
 	return nil
 }
 
-// reserveRanks compares the clocks, and gives each rank its task. It keeps other measurements off the other machines, and keeps
-// their processors awake if the case asks for it. One rank does so for all ranks on its machine.
+// reserveRanks compares each rank's clock with the local clock and sends the rank its configuration. It then has one rank per
+// machine lock that machine against other measurements and, if requested, keep its processors from halting.
 func (t *trial) reserveRanks(ctx context.Context) error {
 	r := t.ranks
-	reserved := map[string]bool{r.self.Host.Hardware(): true} // rank 0 has its own machine already
+	reserved := map[string]bool{r.self.Host.Hardware(): true} // the machine of rank 0 is already reserved
 	for _, m := range r.others {
 		if err := m.clock.compareBefore(); err != nil {
 			return fmt.Errorf("%s on %s: %w", rankName(m.rank), m.host.Name, err)
@@ -152,7 +153,7 @@ func (t *trial) reserveRanks(ctx context.Context) error {
 		reserved[m.host.Hardware()] = true
 		command := wordReserve
 		if r.onlyRankOn(m.host) {
-			command += " 1"
+			command += " 1" // tells the rank that it has the machine to itself
 		}
 		if _, err := c.ask(ctx, command); err != nil {
 			return err
@@ -161,7 +162,7 @@ func (t *trial) reserveRanks(ctx context.Context) error {
 	return nil
 }
 
-// close ends all connections. The processes at their other ends then exit.
+// close closes all connections, which makes the remote processes exit.
 func (r *ranks) close() {
 	for _, m := range r.others {
 		if m.clock != nil {
@@ -171,11 +172,11 @@ func (r *ranks) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, conn := range r.conns {
-		_ = conn.NetConn().Close() // all results are here
+		_ = conn.NetConn().Close() // all results have been received
 	}
 }
 
-// connTo returns the connection to a process of another rank, nil if rank 0 runs the process itself.
+// connTo returns the connection to the named process of another rank, or nil if rank 0 runs that process.
 func (r *ranks) connTo(name string) *cluster.Conn {
 	if r == nil {
 		return nil
@@ -185,7 +186,7 @@ func (r *ranks) connTo(name string) *cluster.Conn {
 	return r.conns[name]
 }
 
-// children returns the other ranks themselves, not the processes of their roles, as far as they are ready.
+// children returns the own processes of the other ranks that are ready. It excludes the processes of their roles.
 func (r *ranks) children() []*child {
 	if r == nil {
 		return nil
@@ -199,7 +200,7 @@ func (r *ranks) children() []*child {
 	return out
 }
 
-// remoteHost returns the name of the machine on which a process runs, "" for a process of rank 0.
+// remoteHost returns the name of the machine that runs the named process, or "" for a process of rank 0.
 func (r *ranks) remoteHost(process string) string {
 	if r.connTo(process) == nil {
 		return ""
@@ -207,7 +208,7 @@ func (r *ranks) remoteHost(process string) string {
 	return r.hostOf(process).Name
 }
 
-// hostOf returns where a process of the trial runs.
+// hostOf returns the host that runs the named process.
 func (r *ranks) hostOf(process string) cluster.Host {
 	for _, m := range r.others {
 		if slices.Contains(r.connNames(m.rank), process) {
@@ -217,7 +218,7 @@ func (r *ranks) hostOf(process string) cluster.Host {
 	return r.self.Host
 }
 
-// onlyRankOn reports whether only one rank is on the hardware of a host, which containers share.
+// onlyRankOn reports whether exactly one rank runs on the hardware of h. Several hosts, such as containers, can share hardware.
 func (r *ranks) onlyRankOn(h cluster.Host) bool {
 	n := 0
 	for rank := range r.Layout {
@@ -228,7 +229,7 @@ func (r *ranks) onlyRankOn(h cluster.Host) bool {
 	return n == 1
 }
 
-// rolesOnSameCPUs returns how many roles have the same processors as this one, with itself.
+// rolesOnSameCPUs returns the number of roles that run on the same processors as the named process, including that process.
 func (r *ranks) rolesOnSameCPUs(process string) (n int) {
 	for rank := range r.Layout {
 		for _, other := range r.Layout.processes(rank) {

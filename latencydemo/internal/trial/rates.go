@@ -9,11 +9,12 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// minRateDeliveries is the fewest deliveries that make a rate. With fewer, the rate depends on when the first and the
-// last happened to arrive.
+// minRateDeliveries is the minimum number of deliveries for which rates are reported. With fewer, a rate depends mostly on when
+// the first and the last message happened to arrive.
 const minRateDeliveries = 10
 
-// recordRates records the rates of the run, and judges whether the run was large enough for them.
+// recordRates adds the publish and delivery rates of a trial to r. It invalidates a throughput trial that was too small to give
+// reliable rates.
 func (t *trial) recordRates(r *runrecord.Record, m measure.Merged, l measure.Ledger) {
 	sizing := t.sizing()
 	r.Rates = m.Rates
@@ -21,14 +22,14 @@ func (t *trial) recordRates(r *runrecord.Record, m measure.Merged, l measure.Led
 	if buffers := t.buffersOnPath(sizing.WindowBytes); buffers != nil {
 		n := buffers.total()
 		r.Rates.AbsorptionBytes = &n
-		if t.Lossless == runrecord.LosslessNo { // otherwise an open loop may wait at its publisher without a bound
+		if t.Lossless == runrecord.LosslessNo { // without drops, messages can queue at the publisher for an unbounded time
 			r.Rates.DelayBoundNs = buffers.delayBound(&t.Case)
 		}
 	}
-	// The series shows the backlog only at the ends of intervals. If publishers and subscribers run in this process, the
-	// backlog at the end of publishing is known too.
+	// The time series shows the backlog only at the ends of intervals. If publishers and subscribers run in this process,
+	// t.peakBacklog also covers the moment when publishing ended.
 	r.Rates.PeakBacklogBytes = max(r.Rates.PeakBacklogBytes, t.peakBacklog)
-	t.correctPublished(&r.Rates, int64(m.Published))
+	t.correctPublishRate(&r.Rates, int64(m.Published))
 	if m.Delivered < minRateDeliveries {
 		r.Rates.PublishedMsgsPerSec, r.Rates.PublishedBytesPerSec = nil, nil
 		r.Rates.DeliveredMsgsPerSec, r.Rates.DeliveredBytesPerSec = nil, nil
@@ -51,7 +52,7 @@ func (t *trial) recordRates(r *runrecord.Record, m measure.Merged, l measure.Led
 	}
 }
 
-// judgeSize makes a throughput run invalid if it was too small: then its rate only shows how fast buffers fill.
+// judgeSize invalidates a throughput trial that was so small that its rate only shows how fast buffers fill.
 func (t *trial) judgeSize(r *runrecord.Record, sizing workload.Sizing, offered int64) {
 	reached := workload.Reached{
 		RunBytes: r.Rates.RunBytes, PeakBacklog: r.Rates.PeakBacklogBytes,
@@ -59,7 +60,7 @@ func (t *trial) judgeSize(r *runrecord.Record, sizing workload.Sizing, offered i
 	}
 	grade, reason := sizing.Grade(reached)
 	r.SizeGrade = string(grade)
-	if text := sizing.BacklogProblem(reached); text != "" { // counts whatever the grade
+	if text := sizing.BacklogProblem(reached); text != "" { // applies regardless of the grade
 		t.invalidate("%s", text)
 	}
 	switch {
@@ -73,11 +74,13 @@ func (t *trial) judgeSize(r *runrecord.Record, sizing workload.Sizing, offered i
 	}
 }
 
-// correctPublished corrects the rate of publishes. It was computed as n batches over the time between the first and the last
-// of them, but that time holds only n-1 intervals. In an open loop, all publishers together send at even intervals. In a
-// closed loop, each of them has its own. In a flood the time is right: it ends when the last batch was accepted, and the
-// publishers never wait for anything else.
-func (t *trial) correctPublished(rates *runrecord.Rates, published int64) {
+// correctPublishRate removes a fencepost error from the publish rate. The rate was computed as n batches divided by the time
+// from the first to the last batch, but that time spans only n-1 intervals.
+//
+// In an open loop (a fixed rate), all publishers share one evenly spaced schedule, so one interval is missing. In a closed loop
+// (publishers wait for acks), one interval per publisher is missing. A flood (full speed) needs no correction: its time ends
+// when the last batch was accepted, and its publishers wait for nothing else.
+func (t *trial) correctPublishRate(rates *runrecord.Rates, published int64) {
 	if rates.PublishedMsgsPerSec == nil || t.Case.Load == workload.LoadFlood {
 		return
 	}
@@ -95,14 +98,14 @@ func (t *trial) correctPublished(rates *runrecord.Rates, published int64) {
 	rates.PublishedMsgsPerSec, rates.PublishedBytesPerSec = &msgs, &bytes
 }
 
-// An open loop must publish at least this share of the rate asked for, and half of the messages at most so late.
+// Limits within which an open loop counts as having kept its schedule.
 const (
-	minShareOfRate    = 0.98
-	maxGeneratorDelay = 5 * time.Millisecond
+	minShareOfRate    = 0.98                 // lower limit for the achieved rate divided by the requested rate
+	maxGeneratorDelay = 5 * time.Millisecond // upper limit for the median publish delay
 )
 
-// judgeOpenLoop makes the run invalid if an open loop missed its rate, or published late though nothing blocked it. In a case
-// marked overload these are only warnings, because overload is the point.
+// judgeOpenLoop invalidates the trial if an open loop missed its rate, or published late although nothing blocked it. If the
+// trial overloads the system on purpose, these findings are only warnings.
 func (t *trial) judgeOpenLoop(r *runrecord.Record, m measure.Merged) {
 	if t.Case.Load != workload.LoadOpen || t.Case.Ramp > 0 || r.Rates.PublishedMsgsPerSec == nil || m.Published < 2 {
 		return
@@ -111,52 +114,56 @@ func (t *trial) judgeOpenLoop(r *runrecord.Record, m measure.Merged) {
 	if t.Case.Overload {
 		report = t.warn
 	}
-	took := time.Duration(r.Rates.WindowNs)
+	window := time.Duration(r.Rates.WindowNs)
 	blocked := t.publishersBlocked()
-	systemBlocked := blocked > took/20            // otherwise a low rate is the fault of the benchmark itself
-	medianDelay := m.PublishDelay.Summary().P50Ns // nil: unknown
-	rate, least := *r.Rates.PublishedMsgsPerSec, minShareOfRate*t.Case.Rate
+	blockedLimit := window / 20 // if the publishers were blocked for less, a low rate is the benchmark's own fault
+	rate, minRate := *r.Rates.PublishedMsgsPerSec, minShareOfRate*t.Case.Rate
 	if t.Case.Arrival == workload.ArrivalPoisson {
 		// The number of Poisson arrivals varies by chance. Three standard deviations are allowed.
-		least -= 3 / math.Sqrt(float64(m.Published)/float64(t.Case.Batch)) * t.Case.Rate
+		batches := float64(m.Published) / float64(t.Case.Batch)
+		minRate -= 3 / math.Sqrt(batches) * t.Case.Rate
 	}
-	// Publishers with random arrivals end at different times. If the messages left on time, that is no shortfall.
-	onTime := medianDelay != nil && time.Duration(*medianDelay) < took/100
+	medianDelay := m.PublishDelay.Summary().P50Ns // nil if unknown
+	publishedLate := medianDelay != nil && time.Duration(*medianDelay) > maxGeneratorDelay
+	// Publishers with random arrivals end at different times, which lowers the rate. The rate does not count as missed if
+	// the median delay is below 1 % of the window.
+	onSchedule := medianDelay != nil && time.Duration(*medianDelay) < window/100
+	missedRate := rate < minRate && !onSchedule
 	switch {
-	case rate < least && !onTime && systemBlocked:
+	case missedRate && blocked > blockedLimit:
 		report("rate-not-achieved: only %.0f of %.0f messages/s were published, "+
 			"because full queues blocked the publishers for %v", rate, t.Case.Rate, blocked.Round(time.Millisecond))
-	case rate < least && !onTime:
+	case missedRate:
 		report("generator-bound: only %.0f of %.0f messages/s were published, although no queue was full: "+
 			"the bench itself is too slow for this rate", rate, t.Case.Rate)
-	case medianDelay != nil && time.Duration(*medianDelay) > maxGeneratorDelay && blocked < took/20:
+	case publishedLate && blocked < blockedLimit:
 		report("generator-bound: half of the messages were published at least %v late, although no queue was full",
 			time.Duration(*medianDelay).Round(time.Microsecond))
 	}
 }
 
-// publishersBlocked returns how long the system made the publishers wait. It divides the sum by the publishers of one tenant
-// only. So if a single tenant was held up, the others do not hide that.
+// publishersBlocked returns the average time for which the system blocked a publisher. The total is divided by the number of
+// publishers per tenant, so that unblocked tenants cannot hide a blocked tenant.
 func (t *trial) publishersBlocked() time.Duration {
 	p := t.results.pubs
 	if p == nil {
 		return 0
 	}
 	ns := p.BlockedNs
-	if p.Publisher != nil && t.Case.Probe == workload.ProbeNone { // our own client knows better; a probe has no queues
+	// The Felix client measures the time more precisely. A probe (the bare transport) has no client queues.
+	if p.Publisher != nil && t.Case.Probe == workload.ProbeNone {
 		ns = p.Publisher.BlockedAdmissionNs + p.Publisher.BlockedQueueNs
 	}
 	return time.Duration(ns / int64(t.Case.Publishers))
 }
 
-// sizing returns the rule for how large a run must be. That depends on how much fits into the send windows of the QUIC streams
-// in use.
+// sizing returns the rule for the minimum size of the trial, which depends on the send windows of the QUIC streams in use.
 func (t *trial) sizing() workload.Sizing {
-	var streamsUsed []int // by connection
+	var streamsUsed []int // per connection
 	if t.warmupPublished != nil {
 		streamsUsed = t.warmupPublished.StreamsUse
 	}
-	if t.measuredPublished != nil { // newer
+	if t.measuredPublished != nil { // prefer the more recent count
 		streamsUsed = t.measuredPublished.StreamsUse
 	}
 	return workload.Sizing{
@@ -166,8 +173,8 @@ func (t *trial) sizing() workload.Sizing {
 	}
 }
 
-// brokerConnWindow returns the flow-control credit, in bytes, that the listening end grants a connection. For our own
-// broker that is the configured window. For an external broker and for TCP, --send-window states it.
+// brokerConnWindow returns the flow-control window, in bytes, that the listening end grants a connection. For a broker that the
+// trial starts, this is the configured window. For an external broker and for TCP, the user states it with --send-window.
 func (p *Plan) brokerConnWindow() int64 {
 	if p.External != nil || !p.overQUIC() {
 		if p.Sizes.SendWindow > 0 {
@@ -178,9 +185,10 @@ func (p *Plan) brokerConnWindow() int64 {
 	return p.BrokerTransport().ConnRecvWindow
 }
 
+// brokerStreamWindow is like brokerConnWindow for a single stream.
 func (p *Plan) brokerStreamWindow() int64 {
 	if p.External != nil || !p.overQUIC() {
-		return p.brokerConnWindow() / 4 // as with the default settings
+		return p.brokerConnWindow() / 4 // the ratio of the default settings
 	}
 	return p.BrokerTransport().StreamRecvWindow
 }

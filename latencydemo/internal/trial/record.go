@@ -14,10 +14,11 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// maxIntervals bounds the interval series in the record. A file beside the record has the whole series.
+// maxIntervals is the maximum length of the time series in a record. The full series is stored in a separate file.
 const maxIntervals = 100
 
-// record returns the record of the run, and the merged measurements of publishers and subscribers, nil if there are none.
+// record builds the trial's record: the JSON summary of what was measured and whether the result is valid. It also returns the
+// merged measurements of publishers and subscribers, or nil if there are none.
 func (t *trial) record() (*runrecord.Record, *measure.Merged) {
 	r := &runrecord.Record{
 		Schema: runrecord.Schema, RunID: uuid.Must(uuid.NewV7()).String(), StartedAt: t.started.UTC(), Kind: t.Case.Kind(),
@@ -38,8 +39,8 @@ func (t *trial) record() (*runrecord.Record, *measure.Merged) {
 		t.removeTimesAcrossClocks(r)
 		t.recordStages(r, merged)
 	}
-	// The order matters: recordConnections needs the rates, recordMachines copies what was recorded about this machine, and
-	// recordProbe removes what a probe cannot fill.
+	// The order matters: recordConnections needs the rates, recordMachines copies the record of this machine, and recordProbe
+	// clears the fields that do not apply to a probe (a measurement of the bare transport).
 	t.recordConnections(r)
 	t.recordLink(r)
 	t.recordCosts(r)
@@ -55,24 +56,25 @@ func (t *trial) record() (*runrecord.Record, *measure.Merged) {
 	}
 	r.Reasons, r.Warnings = phrase.Distinct(t.reasons), phrase.Distinct(t.warnings)
 	r.Valid = len(r.Reasons) == 0
-	cutOffBySystem := t.clientCutOff && t.reachedMeasuring() // what a system does to its clients is a result, not a failure
+	cutOffBySystem := t.clientCutOff && t.reachedMeasuring() // a system that disconnects its clients is a result, not a failure
 	failed := t.aborted && !cutOffBySystem
-	if t.interrupted || failed || t.suspended || t.endSignal != "" { // the run did not go as asked
+	signalled := t.interrupted || t.endSignal != "" // this process or a child was told to end
+	if failed || signalled || t.suspended {
 		r.Error = new(strings.Join(r.Reasons, "; "))
 	}
 	r.DurationNs = int64(time.Since(t.started))
 	if t.reachedMeasuring() && t.drainEnd > t.measureStart {
-		r.CostNs = new(t.drainEnd - t.measureStart) // the time in which the processes were measured
+		r.CostNs = new(t.drainEnd - t.measureStart) // the period that the CPU and memory figures cover
 	}
 	return r, merged
 }
 
-// recordMeasurements merges and records what publishers and subscribers have measured. It also judges whether that makes the
-// run invalid. It returns nil if the results do not fit together.
+// recordMeasurements merges the results of publishers and subscribers into r, and invalidates the trial if they show a fault. It
+// returns nil if the results are inconsistent.
 func (t *trial) recordMeasurements(r *runrecord.Record) *measure.Merged {
 	receivers := t.receiverResults()
 	senders := t.senderResults(receivers)
-	received := make([]measure.ReceiverResult, len(receivers)) // without what the clients have counted
+	received := make([]measure.ReceiverResult, len(receivers)) // receivers, without the clients' own counters
 	for i := range receivers {
 		received[i] = receivers[i].ReceiverResult
 	}
@@ -84,7 +86,8 @@ func (t *trial) recordMeasurements(r *runrecord.Record) *measure.Merged {
 	ledger := t.ledger(senders, received, t.reportedDrops(receivers))
 	// A publish that was cut off may or may not have arrived. So the number of expected messages is unknown.
 	cutOff := t.interrupted || t.aborted || t.endSignal != ""
-	ledger.ExpectedUnknown = t.results.pubs == nil || cutOff && ledger.Unexpected > 0
+	cutOffMayHaveArrived := cutOff && ledger.Unexpected > 0
+	ledger.ExpectedUnknown = t.results.pubs == nil || cutOffMayHaveArrived
 	t.reasons = append(t.reasons, ledger.Faults(t.promisesLossless())...)
 
 	r.Counts = countsRecord(merged, ledger)
@@ -114,14 +117,14 @@ func recordIntervals(r *runrecord.Record, series []measure.Interval) {
 	}
 }
 
-// warnAboutFigures warns of what a reader of the figures would not expect.
+// warnAboutFigures warns about conditions that could mislead a reader of the results.
 func (t *trial) warnAboutFigures(r *runrecord.Record, w measure.Window) {
 	if r.Counts.Lost > 0 && r.Counts.Expected > 0 {
 		t.warn("latencies cover only delivered messages: %.1f %% of the expected deliveries were lost",
 			100*float64(r.Counts.Lost)/float64(r.Counts.Expected))
 	}
 	lasted := time.Duration(max(w.LastPublishAt, w.LastDeliveryAt) - w.FirstPublishAt)
-	for _, s := range t.Case.Stall { // pauses of subscribers that the case asks for
+	for _, s := range t.Case.Stall { // deliberate subscriber pauses
 		if s.At >= lasted {
 			t.warn("--stall %v had no effect: the run was over %v after its first publish", s, lasted.Round(time.Millisecond))
 		}
@@ -135,12 +138,12 @@ func countsRecord(m measure.Merged, l measure.Ledger) runrecord.Counts {
 	c := l.Counts
 	c.Published, c.Refused, c.Failed = int64(m.Offered), m.Refused, m.Failed
 	if c.ExpectedUnknown {
-		c.Expected, c.Lost, c.Unaccounted = 0, 0, 0 // the JSON has null for them, which reads as 0
+		c.Expected, c.Lost, c.Unaccounted = 0, 0, 0 // encoded as null in JSON, which decodes as 0
 	}
 	return c
 }
 
-// flowRecord returns how many messages got how far on their way, without the warm-up.
+// flowRecord returns the number of messages that reached each point on the path to the subscribers, excluding the warm-up.
 func (t *trial) flowRecord(m measure.Merged) runrecord.Flow {
 	f := runrecord.Flow{Offered: int64(m.Offered), Delivered: int64(m.Delivered)}
 	if p := t.results.pubs; p != nil && p.Publisher != nil {
@@ -150,31 +153,31 @@ func (t *trial) flowRecord(m measure.Merged) runrecord.Flow {
 		received, sent := int64(b.Relay.ReceivedMsgs), int64(b.Relay.SentMsgs)
 		f.Received, f.Sent = &received, &sent
 	}
-	if now, was := t.results.counters, t.warmupCounters; now != nil && was != nil {
-		f.Received = minus(now.Flow.Received, was.Flow.Received)
-		f.Accepted = minus(now.Flow.Accepted, was.Flow.Accepted)
-		f.Published = minus(now.Flow.Published, was.Flow.Published)
-		f.Queued = minus(now.Flow.Queued, was.Flow.Queued)
-		f.Sent = minus(now.Flow.Sent, was.Flow.Sent)
+	if final, warmup := t.results.counters, t.warmupCounters; final != nil && warmup != nil {
+		f.Received = minus(final.Flow.Received, warmup.Flow.Received)
+		f.Accepted = minus(final.Flow.Accepted, warmup.Flow.Accepted)
+		f.Published = minus(final.Flow.Published, warmup.Flow.Published)
+		f.Queued = minus(final.Flow.Queued, warmup.Flow.Queued)
+		f.Sent = minus(final.Flow.Sent, warmup.Flow.Sent)
 	}
 	return f
 }
 
-// maxMissing bounds the missing ranges that the record lists for one subscriber.
-const maxMissing = 8
+// maxMissingRanges is the maximum number of ranges of missing messages that the record lists per subscriber.
+const maxMissingRanges = 8
 
 func (t *trial) subscriberRecords(l measure.Ledger) []runrecord.Subscriber {
 	out := make([]runrecord.Subscriber, 0, len(l.Subscribers))
 	for _, a := range l.Subscribers {
-		if l.ExpectedUnknown { // the record has lower bounds: at least what was delivered was expected
+		if l.ExpectedUnknown { // record lower bounds: every delivered message must have been expected
 			a.Expected, a.Lost, a.Unaccounted = max(a.Expected, a.Delivered), max(0, a.Lost), max(0, a.Unaccounted)
 		}
-		if more := len(a.Missing) - maxMissing; more > 0 {
-			t.warn("subscriber %s: the record leaves out %d more ranges of missing messages", a.ID, more)
-			a.Missing = a.Missing[:maxMissing]
+		if excess := len(a.Missing) - maxMissingRanges; excess > 0 {
+			t.warn("subscriber %s: the record leaves out %d more ranges of missing messages", a.ID, excess)
+			a.Missing = a.Missing[:maxMissingRanges]
 		}
 		if a.Missing == nil {
-			a.Missing = []runrecord.Missing{} // so that the JSON has a list
+			a.Missing = []runrecord.Missing{} // encode as [] rather than null
 		}
 		out = append(out, a.Subscriber)
 	}
@@ -186,12 +189,12 @@ func (t *trial) recordLatency(r *runrecord.Record, m measure.Merged) {
 	r.Latency.Network = distribution(m.Network)
 	r.Latency.PublishDelay = distribution(m.PublishDelay)
 	r.Latency.AckRTT = distribution(m.AckRTT)
-	if t.Case.Probe.Echo() { // for an echo, end to end is the round trip, which the publisher measures
+	if t.Case.Probe.Echo() { // subscribers send messages back, and the publisher measures the round trip
 		r.Latency.EndToEnd = r.Latency.AckRTT
 	}
 }
 
-// distribution returns nil for a histogram without samples.
+// distribution converts a histogram to the record format. It returns nil if h is nil or empty.
 func distribution(h *measure.Histogram) *runrecord.Distribution {
 	if h == nil || h.N() == 0 {
 		return nil
@@ -203,7 +206,7 @@ func distribution(h *measure.Histogram) *runrecord.Distribution {
 	return &d
 }
 
-// Failed returns the record of a trial whose process left none.
+// Failed returns an invalid record for a trial whose process ended without producing a record.
 func (p *Plan) Failed(why error) *Outcome {
 	t := &trial{Plan: p, started: time.Now(), proc: newProcess(p.runnerName()), aborted: true}
 	t.proc.machine = &machineWatch{}
@@ -228,7 +231,7 @@ func (t *trial) caseRecord() runrecord.Case {
 		Key: t.Case.Key(), Case: t.Case, SendWindow: t.brokerConnWindow(), MaxDeliveries: sizes.MaxDeliveries,
 		IdleTimeoutNs: int64(sizes.IdleTimeout), Seed: sizes.Seed,
 	}
-	// What the user has not chosen stays null.
+	// Limits that the user did not set stay null.
 	c.Total = optional.NonZero(sizes.Total)
 	if sizes.Duration > 0 {
 		c.DurationNs = new(int64(sizes.Duration))

@@ -9,28 +9,28 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// A trial can run on several machines, whose clocks differ. This program runs once on each, as a rank. Rank 0 compares its
-// clock with those of the others, before the run and after it.
+// Latencies between machines are only as accurate as the offset between their clocks is known. A trial on several machines runs
+// one instance of this program (a rank) on each. Rank 0 measures the offset of every other rank's clock twice: before the trial
+// to correct the timestamps, and afterwards to bound the error.
 
 const (
-	// clockQuestions is the number of round trips in one comparison, about 10 ms in all. Only the fastest is used.
-	clockQuestions = 200
-	// pingEvery is how often rank 0 asks each clock between the two comparisons, so that the other ranks know that rank
-	// 0 is alive.
+	// clockRoundTrips is the number of round trips in one comparison, about 10 ms in all. Only the fastest round trip is used.
+	clockRoundTrips = 200
+	// pingEvery is the interval at which rank 0 queries each clock between the two comparisons, as a keep-alive.
 	pingEvery = time.Second
-	// maxSilence is how long one end waits for the other. Then it takes the other for dead.
-	maxSilence = 10 * time.Second
+	// clockTimeout is how long either end of a clock connection waits before it considers the other end dead.
+	clockTimeout = 10 * time.Second
 )
 
 // remoteClock is the clock of another rank, as rank 0 sees it.
 type remoteClock struct {
 	now    func() int64 // the clock of rank 0
-	mu     sync.Mutex   // guards conn: only one question at a time
+	mu     sync.Mutex   // guards conn, so that only one query is in flight
 	conn   *cluster.Conn
-	before cluster.Offset  // this clock minus that of rank 0, measured before the run
-	after  *cluster.Offset // the same after the run; nil: not compared
+	before cluster.Offset  // the remote clock minus the clock of rank 0, measured before the trial
+	after  *cluster.Offset // the offset measured after the trial; nil if not measured
 	pings  sync.WaitGroup
-	quit   chan struct{} // ends the pings
+	quit   chan struct{} // closed to end the pings
 }
 
 // watchClock begins to ping the rank at the other end of conn. The caller must call stop.
@@ -53,19 +53,20 @@ func watchClock(conn *cluster.Conn, clock *measure.Clock) *remoteClock {
 	return c
 }
 
-func (c *remoteClock) compare(questions int) (cluster.Offset, error) {
+// compare measures the clock offset with the given number of round trips.
+func (c *remoteClock) compare(roundTrips int) (cluster.Offset, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	_ = c.conn.SetDeadline(time.Now().Add(maxSilence))
-	return cluster.MeasureClock(c.conn, c.now, questions)
+	_ = c.conn.SetDeadline(time.Now().Add(clockTimeout))
+	return cluster.MeasureClock(c.conn, c.now, roundTrips)
 }
 
 func (c *remoteClock) compareBefore() (err error) {
-	c.before, err = c.compare(clockQuestions)
+	c.before, err = c.compare(clockRoundTrips)
 	return err
 }
 
-// compareClocks compares all clocks again, after the run. It leaves out ranks that are gone.
+// compareClocks measures all clock offsets again after the trial, skipping ranks that were lost.
 func (r *ranks) compareClocks() {
 	if r == nil { // the trial runs on one machine
 		return
@@ -74,14 +75,14 @@ func (r *ranks) compareClocks() {
 		if m.child.broken != nil {
 			continue
 		}
-		if o, err := m.clock.compare(clockQuestions); err == nil {
+		if o, err := m.clock.compare(clockRoundTrips); err == nil {
 			m.clock.after = &o
 		}
 	}
 }
 
-// clockOf returns the clock that a process reads, nil for the clock of rank 0. Ranks on one machine have one clock, for which
-// the first of them answers.
+// clockOf returns the clock that the named process reads, or nil for the clock of rank 0. Ranks on the same machine share a
+// clock, which is represented by the first of those ranks.
 func (r *ranks) clockOf(process string) *remoteClock {
 	host := r.hostOf(process)
 	if host.SameClock(r.self.Host) {
@@ -91,7 +92,7 @@ func (r *ranks) clockOf(process string) *remoteClock {
 	return r.others[first].clock
 }
 
-// clockAhead returns the clock of a process minus that of rank 0, as measured before the run.
+// clockAhead returns the clock of the named process minus the clock of rank 0, in ns, as measured before the trial.
 func (r *ranks) clockAhead(process string) int64 {
 	if c := r.clockOf(process); c != nil {
 		return c.before.Ns
@@ -99,8 +100,8 @@ func (r *ranks) clockAhead(process string) int64 {
 	return 0
 }
 
-// clockError returns how much a time between events in two processes can be wrong. known is false if a clock was not compared
-// after the run.
+// clockError returns the maximum error of a time measured between the processes named a and b. known is false if one of their
+// clocks was not compared after the trial.
 func (r *ranks) clockError(a, b string) (ns int64, known bool) {
 	from, to := r.clockOf(a), r.clockOf(b)
 	if from == to {
@@ -113,15 +114,17 @@ func (r *ranks) clockError(a, b string) (ns int64, known bool) {
 		if c.after == nil {
 			return 0, false
 		}
-		// A process corrects its times by the first comparison. What remains is half of a round trip, plus what the clocks
-		// have drifted apart since.
-		ns += max(c.before.BoundNs, c.after.BoundNs) + abs(c.after.Ns-c.before.Ns)
+		// Processes correct their timestamps by the first offset. The remaining error is the uncertainty of a comparison
+		// (half a round trip) plus the drift since the first comparison.
+		uncertainty := max(c.before.BoundNs, c.after.BoundNs)
+		drift := abs(c.after.Ns - c.before.Ns)
+		ns += uncertainty + drift
 	}
 	return ns, true
 }
 
 func (c *remoteClock) stop() {
 	close(c.quit)
-	_ = c.conn.NetConn().Close() // has no data to lose
+	_ = c.conn.NetConn().Close() // no buffered data can be lost
 	c.pings.Wait()
 }

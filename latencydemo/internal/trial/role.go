@@ -19,11 +19,11 @@ import (
 	"felix/internal/settings"
 )
 
-// A trial runs in several processes. The runner, which leads the trial, starts this program again for each role, such as broker
-// or publisher. A role reads what to do from stdin: first a document, then commands, which are called words. It answers on
-// stdout with lines of JSON.
+// This file is the main loop of a trial's child processes. The process that leads the trial (the runner) starts this program
+// again for each role, such as the broker or the publishers. A role reads a JSON configuration from stdin, followed by one
+// command, called a word, per line. It answers on stdout with lines of JSON.
 
-// Role plays a role if the arguments are "role NAME". It returns the exit code and true when the role has ended. With other
+// Role runs this process as a role if args is "role NAME", and returns the exit code and true when the role has ended. For other
 // arguments it returns false at once.
 func Role(args []string, stdin io.Reader, stdout, stderr io.Writer) (code int, isRole bool) {
 	if len(args) == 0 || args[0] != roleArg {
@@ -33,17 +33,17 @@ func Role(args []string, stdin io.Reader, stdout, stderr io.Writer) (code int, i
 		fmt.Fprintln(stderr, "role: want one name: broker, relay, link, publisher or subscriber")
 		return 2, true
 	}
-	// Ctrl-C in a terminal reaches the whole process group, and so may a supervisor's SIGTERM. The roles go on,
-	// because the runner needs them to drain. The runner alone decides when they end.
+	// Ctrl-C in a terminal reaches the whole process group, and so may a supervisor's SIGTERM. Roles must survive both, because
+	// the runner needs them to deliver the messages in flight. Only the runner decides when a role ends.
 	signal.Ignore(syscall.SIGINT)
-	if args[1] == awakeRole { // it only keeps the processors awake
+	if args[1] == awakeRole { // this role only keeps the processors from halting
 		return playAwake(stdin, stdout, stderr), true
 	}
 	r := &role{name: args[1], out: json.NewEncoder(stdout)}
 	stop := cli.WatchSignals(r.reportSignal, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	if err := r.play(context.Background(), stdin); err != nil {
-		if !errors.As(err, new(toldError)) {
+		if !errors.As(err, new(reportedError)) {
 			fmt.Fprintf(stderr, "%s: %v\n", r.name, err)
 		}
 		return 1, true
@@ -51,51 +51,52 @@ func Role(args []string, stdin io.Reader, stdout, stderr io.Writer) (code int, i
 	return 0, true
 }
 
-// toldError marks an error that the runner already knows and shows.
-type toldError struct{ error }
+// reportedError wraps an error that was already sent to the runner, which displays it.
+type reportedError struct{ error }
 
+// role is the state of a child process.
 type role struct {
 	name    string
-	doc     roleDoc            // what to do
-	plan    *Plan              // made from doc
-	proc    *process           // measures this process
+	doc     roleDoc            // the configuration from the runner
+	plan    *Plan              // derived from doc
+	proc    *process           // measures the resource usage of this process
 	quit    context.CancelFunc // ends the role
-	stopped bool               // the runner has sent the word stop, and is not just gone
+	stopped bool               // whether the runner sent the stop command, as opposed to disappearing
 
 	mu  sync.Mutex // guards out
 	out *json.Encoder
 }
 
-// play does what the runner says on stdin, until the runner stops the role or is gone.
+// play executes the runner's commands from stdin, until the runner stops the role or disappears.
 func (r *role) play(ctx context.Context, stdin io.Reader) error {
 	in := bufio.NewReaderSize(stdin, 64<<10)
 	if err := r.readDoc(in); err != nil {
 		return err
 	}
-	// Place the process on its processors before it starts anything: a new thread inherits them.
+	// Set the CPU affinity before starting any work, because new threads inherit the affinity.
 	if _, err := place(&r.doc.Case, r.name, r.doc.Sharing); err != nil {
 		return r.refuse(err)
 	}
 	r.proc = newProcess(r.name)
-	r.proc.clock.Correct(r.doc.ClockAheadNs) // another machine has another clock
+	r.proc.clock.Correct(r.doc.ClockAheadNs) // align with the runner's clock, which differs on another machine
 	r.proc.profiler = newProfiler(r.name, r.doc.Profile)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r.quit = cancel
 	words := readWords(ctx, in, cancel)
-	w, ready, err := r.openWorker(ctx)
+	worker, ready, err := r.openWorker(ctx)
 	if err != nil {
 		return r.refuse(err)
 	}
 	r.print(line{Ready: ready})
-	patience, err := r.answerWords(ctx, w, words)
+	timeout, err := r.answerWords(ctx, worker, words)
 	if err != nil {
 		return err
 	}
-	return r.finish(ctx, w, patience)
+	return r.finish(ctx, worker, timeout)
 }
 
-// readDoc reads the runner's document, and makes a plan of it.
+// readDoc reads the configuration into r.doc and derives r.plan from it.
 func (r *role) readDoc(in *bufio.Reader) error {
 	text, err := in.ReadBytes('\n')
 	if err != nil {
@@ -109,15 +110,15 @@ func (r *role) readDoc(in *bufio.Reader) error {
 	if err != nil {
 		return err
 	}
-	usersServer := r.doc.Serve.Command != ""
-	if r.plan.otherSystem, err = findOtherSystem(&r.doc.Case, usersServer); err != nil {
+	userManagedServer := r.doc.Serve.Command != ""
+	if r.plan.otherSystem, err = findOtherSystem(&r.doc.Case, userManagedServer); err != nil {
 		return r.refuse(err)
 	}
 	return nil
 }
 
-// readWords passes on the words from the runner. It calls cancel when the input ends: then the runner is gone, and nobody needs
-// the current work.
+// readWords returns a channel of the runner's commands. At the end of the input it calls cancel, because the runner is gone and
+// the current work is no longer needed.
 func readWords(ctx context.Context, in *bufio.Reader, cancel context.CancelFunc) <-chan string {
 	words := make(chan string)
 	go func() {
@@ -138,19 +139,19 @@ func readWords(ctx context.Context, in *bufio.Reader, cancel context.CancelFunc)
 	return words
 }
 
-// orphanPatience is how long a role may take to close after its runner has gone.
-const orphanPatience = 2 * time.Second
+// orphanCloseTimeout is how long a role may take to shut down after its runner has disappeared.
+const orphanCloseTimeout = 2 * time.Second
 
 // progressEvery is how often a role reports its progress.
 const progressEvery = 25 * time.Millisecond
 
-// aliveEvery is how often a role without progress prints a line. The runner takes a silent role for dead.
+// aliveEvery is the heartbeat interval of a role that has no progress to report. The runner considers a silent role dead.
 const aliveEvery = 250 * time.Millisecond
 
-// answerWords answers words and reports progress, until the runner sends the word stop or is gone. It returns how long closing
-// may take then.
-func (r *role) answerWords(ctx context.Context, w side, words <-chan string) (patience time.Duration, err error) {
-	// At the end, running work is cancelled and awaited, because its goroutines write what the result reads.
+// answerWords executes commands and reports progress, until the runner sends the stop command or disappears. It returns the
+// timeout for shutting down the worker.
+func (r *role) answerWords(ctx context.Context, worker side, words <-chan string) (timeout time.Duration, err error) {
+	// On return, cancel and wait for running commands, because they write the data that the result is built from.
 	workCtx, cancelWork := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -162,7 +163,7 @@ func (r *role) answerWords(ctx context.Context, w side, words <-chan string) (pa
 		select {
 		case word, ok := <-words:
 			if !ok {
-				return orphanPatience, nil
+				return orphanCloseTimeout, nil
 			}
 			name, number, err := splitWord(word)
 			if err != nil {
@@ -172,28 +173,28 @@ func (r *role) answerWords(ctx context.Context, w side, words <-chan string) (pa
 				r.stopped = true
 				return time.Duration(number) * time.Millisecond, nil
 			}
-			running.Go(func() { r.answer(workCtx, w, name, number) })
+			running.Go(func() { r.answer(workCtx, worker, name, number) })
 		case <-tick.C:
-			var now roleProgress // an empty one says only that the role is alive
-			if clients, ok := w.(clientSide); ok {
-				now = clients.progress()
+			var progress roleProgress // an empty report is a heartbeat
+			if clients, ok := worker.(clientSide); ok {
+				progress = clients.progress()
 			} else if time.Since(printed) < aliveEvery {
 				continue
 			}
-			r.print(line{Progress: &now})
+			r.print(line{Progress: &progress})
 			printed = time.Now()
 		case <-ctx.Done():
-			return orphanPatience, nil
+			return orphanCloseTimeout, nil
 		}
 	}
 }
 
-// finish closes the worker and prints its result.
-func (r *role) finish(ctx context.Context, w side, patience time.Duration) error {
-	usage := r.proc.result() // before closing, whose cost does not count
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+// finish shuts the worker down and prints its result.
+func (r *role) finish(ctx context.Context, worker side, timeout time.Duration) error {
+	usage := r.proc.result() // taken first, to exclude the cost of shutting down
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	res, err := w.stop(ctx)
+	res, err := worker.stop(ctx)
 	if res != nil {
 		if res.Process.Name == "" { // otherwise the worker has measured another process, such as a server
 			res.Process = usage
@@ -203,7 +204,7 @@ func (r *role) finish(ctx context.Context, w side, patience time.Duration) error
 	return err
 }
 
-// splitWord separates a word from the number that it may carry.
+// splitWord splits a command such as "stop 10000" into its name and its optional numeric argument.
 func splitWord(s string) (word string, number int64, err error) {
 	word, digits, ok := strings.Cut(s, " ")
 	if ok {
@@ -220,11 +221,11 @@ func (r *role) print(l line) {
 	_ = r.out.Encode(l) // fails only if the runner is gone; then stdin is closed too
 }
 
-// refuse tells the runner why the role cannot start, and returns the error for play.
+// refuse tells the runner why the role cannot start, and returns the error as a reportedError.
 func (r *role) refuse(err error) error {
 	err = r.plan.explain(r.name, err)
 	r.print(line{Error: &errorLine{Text: err.Error(), Hint: hintFor(err)}})
-	return toldError{err}
+	return reportedError{err}
 }
 
 // endWithError tells the runner that the role cannot go on, and ends the role.

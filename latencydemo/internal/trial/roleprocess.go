@@ -16,16 +16,16 @@ import (
 // commands to it and reads its answers.
 type roleProcess interface {
 	io.ReadWriter
-	// Close ends what the role reads. A healthy role then exits.
+	// Close closes the role's input, which makes a healthy role exit.
 	Close() error
-	// Wait returns how the process ended, nil for exit status 0. Call it after Read has returned an error.
+	// Wait waits for the process to end and returns nil for exit status 0. Call it after Read has returned an error.
 	Wait() error
 	// Kill ends the process at once. It does nothing if the process has already ended.
 	Kill()
 }
 
-// startRole starts this program again, to play a role. If the role belongs to another machine, its process runs there already,
-// and startRole returns that one.
+// startRole starts a new process of this program for the named role. If the role is assigned to another machine, its process is
+// already running, and startRole returns the connection to that process.
 func (t *trial) startRole(name string) (roleProcess, error) {
 	if conn := t.ranks.connTo(name); conn != nil {
 		return remoteProcess{conn}, nil
@@ -33,6 +33,7 @@ func (t *trial) startRole(name string) (roleProcess, error) {
 	return startLocalRole(name, t.Stderr)
 }
 
+// startLocalRole runs this program as "latencydemo role NAME", with pipes for stdin and stdout.
 func startLocalRole(name string, stderr io.Writer) (*localProcess, error) {
 	binary, err := os.Executable()
 	if err != nil {
@@ -56,11 +57,11 @@ func startLocalRole(name string, stderr io.Writer) (*localProcess, error) {
 	return &localProcess{stdout, stdin, cmd}, nil
 }
 
-// localProcess is a process that this one has started. It exits when its stdin closes. So it cannot outlive a runner
-// that is killed: the kernel closes the pipe.
+// localProcess is a child of this process. The child exits when its stdin closes, so it cannot outlive the runner: if the runner
+// is killed, the kernel closes the pipe.
 type localProcess struct {
-	io.Reader      // its stdout
-	io.WriteCloser // its stdin
+	io.Reader      // the child's stdout
+	io.WriteCloser // the child's stdin
 	cmd            *exec.Cmd
 }
 
@@ -68,12 +69,13 @@ func (l localProcess) Wait() error { return l.cmd.Wait() }
 
 func (l localProcess) Kill() { _ = l.cmd.Process.Kill() } // fails only if the process has already ended
 
-// remoteProcess is a process on another machine. A program there, its rank, passes on what the process reads and prints.
+// remoteProcess is a process on another machine. The instance of this program that started the process (its rank) forwards the
+// process's stdin and stdout over the connection.
 type remoteProcess struct{ *cluster.Conn }
 
 func (r remoteProcess) Close() error { return r.CloseWrite() }
 
-// Wait never returns nil. If the process has ended by itself, its last line has already told how.
+// Wait always returns an error. If the process exited by itself, its last line has already reported the exit status.
 func (r remoteProcess) Wait() error {
 	r.Kill()
 	return errors.New("the connection is lost")

@@ -14,9 +14,13 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// Run runs the plan once: publishers send messages through a broker to subscribers, and all are measured. Cancelling
-// ctx ends publishing, drains what is in flight and still returns a record, marked interrupted. An error means that the
-// trial could not be set up. It is a *cli.UsageError if the user can correct that. Whatever fails later is in the record.
+// Run runs one trial of the plan: publishers send messages through a broker to subscribers, and all of them are measured.
+//
+// Cancelling ctx stops the publishers and waits for the messages in flight. Run then still returns a record, marked as
+// interrupted.
+//
+// Run returns an error if the trial could not be set up, and the error is a *cli.UsageError if the user can correct the cause.
+// Failures after the setup are reported in the record.
 func Run(ctx context.Context, p *Plan) (*Outcome, error) {
 	t := &trial{Plan: p, tag: rand.Uint32(), started: time.Now(), proc: newProcess(p.runnerName())}
 	t.proc.machine = &machineWatch{}
@@ -27,19 +31,19 @@ func Run(ctx context.Context, p *Plan) (*Outcome, error) {
 	defer t.removeProfiles()
 	t.report(Progress{Phase: PhaseStart})
 	defer t.restorePlacement()
-	err := t.meetRanks(ctx) // waits for the other machines, if the trial has any; otherwise ranks stays nil
+	err := t.connectRanks(ctx) // waits for the other machines, if any; t.ranks stays nil for a local trial
 	if err == nil {
-		aloneHere := t.ranks == nil || t.ranks.onlyRankOn(t.ranks.self.Host)
-		t.proc.machine.prepare(t.Plan, aloneHere)
-		defer t.proc.machine.awake.stop() // prepare may keep the processors awake
+		onlyRank := t.ranks == nil || t.ranks.onlyRankOn(t.ranks.self.Host)
+		t.proc.machine.prepare(t.Plan, onlyRank)
+		defer t.proc.machine.awake.stop() // prepare may have started to keep the processors from halting
 		err = t.setUp(ctx)
 	}
 	if err == nil {
 		t.runPhases(ctx)
 	}
 	t.tearDown()
-	if t.endSignal != "" && !t.interrupted { // another process of the trial got a signal to end
-		if ctx.Err() != nil { // and so did this one, perhaps from a supervisor
+	if t.endSignal != "" && !t.interrupted { // a child process received a termination signal
+		if ctx.Err() != nil { // this process was signalled too, perhaps by a supervisor
 			t.interrupt()
 		} else {
 			t.invalidate("%s", t.endSignal)
@@ -48,9 +52,9 @@ func Run(ctx context.Context, p *Plan) (*Outcome, error) {
 	switch {
 	case err == nil:
 	case ctx.Err() != nil:
-		t.interrupt() // cancelled during the setup: that is recorded too
+		t.interrupt() // cancellation during the setup also produces a record
 	case t.ranks != nil && !errors.As(err, new(*cli.UsageError)):
-		t.invalidate("%v", err) // another machine failed, which is recorded like a failure during the run
+		t.invalidate("%v", err) // another machine failed: treat that like a failure during the trial
 		t.aborted = true
 	default:
 		return nil, t.explain(t.runnerName(), err)
@@ -58,51 +62,55 @@ func Run(ctx context.Context, p *Plan) (*Outcome, error) {
 	return t.outcome(t.record())
 }
 
-// trial is one run in progress.
+// trial is the state of one call of Run.
 type trial struct {
 	*Plan
-	tag    uint32   // in each message of this trial, to recognise messages of other runs
-	proc   *process // this process: its clock, and what it costs
+	tag    uint32   // embedded in each message, to tell this trial's messages from those of other trials
+	proc   *process // the clock and the resource usage of this process
 	access *access  // how clients reach the broker
 
-	profiling *profileDoc // nil: nothing is profiled
-	ranks     *ranks      // nil: the trial runs on this machine alone
+	profiling *profileDoc // nil if profiling is off
+	ranks     *ranks      // the other machines; nil for a local trial
 
 	externalConfig map[string]settings.Document // from the admin page of an external broker; nil without a page
 
 	broker  brokerSide
 	subs    clientSide
 	pubs    publisherSide
-	link    side       // simulates a slow network; nil: the case has none
-	tcpLink *readyLine // the addresses of a link over TCP; nil for other cases
+	link    side       // simulates a slow network; nil if none was requested
+	tcpLink *readyLine // the addresses of the link if it carries TCP, otherwise nil
 
 	started      time.Time
-	measureStart int64 // on the clock of proc, as drainEnd; 0 until the warm-up is over
-	drainEnd     int64 // when the wait for the last deliveries ended
+	measureStart int64 // in ns on proc.clock; 0 until the warm-up is over
+	drainEnd     int64 // when the wait for the last deliveries (the drain) ended, in ns on proc.clock
 
 	warmupPublished   *published
 	measuredPublished *published
-	warmupCounters    *serverCounts // what the broker had counted when the warm-up ended; nil: unknown
+	warmupCounters    *serverCounts // the broker's counters at the end of the warm-up; nil if unknown
 
-	placedBefore placement // where this process ran before the trial; only what the trial has changed
-	reasons      []string  // why the result cannot be trusted
-	warnings     []string
-	interrupted  bool
-	aborted      bool   // a process of the trial is gone or failed: do not wait for the rest
-	clientCutOff bool   // the system ended the streams of a client, although all processes live
-	suspended    bool   // a process stood still for a while
-	endSignal    string // which process a signal asked to end, and which signal; "" for none
-	lastSubs     []subscriberProgress
-	peakBacklog  int64 // highest backlog seen while publishing, in bytes; 0 if publishers or subscribers run elsewhere
-	results      results
-	journeys     []measure.Journey // the stages of each traced delivery
+	originalPlacement placement // the previous values of any CPU settings that the trial changed
+
+	reasons  []string // why the result is invalid; empty for a valid trial
+	warnings []string
+
+	// Ways in which a trial can go wrong.
+	interrupted  bool   // the context of Run was cancelled
+	aborted      bool   // a process died or failed, so the remaining messages are not awaited
+	clientCutOff bool   // the system ended a client's streams, although all processes are alive
+	suspended    bool   // a process did not run for a while
+	endSignal    string // describes the first termination signal that a child received; "" for none
+
+	lastSubs    []subscriberProgress // the most recent progress of the subscribers
+	peakBacklog int64                // maximum bytes published but not yet delivered; 0 unless all clients run in this process
+	results     results
+	journeys    []measure.Journey // the stages of each traced delivery
 }
 
 func (t *trial) reachedMeasuring() bool { return t.measureStart != 0 }
 
-// side is a part of the trial, in this process or in another.
+// side is one participant of the trial, such as the broker or the publishers, in this process or in a child process.
 type side interface {
-	mark(ctx context.Context, measureStart int64) error // the warm-up is over: count from now on
+	mark(ctx context.Context, measureStart int64) error // ends the warm-up and starts counting
 	stop(ctx context.Context) (*roleResult, error)
 }
 
@@ -119,12 +127,13 @@ type publisherSide interface {
 	end() // makes warmup or measure return after the current batches
 }
 
+// results holds the final reports of the sides.
 type results struct {
-	broker, subs, pubs, link *roleResult   // nil: the process is gone, or the case has none
+	broker, subs, pubs, link *roleResult   // nil if the process was lost or the trial has no such side
 	counters                 *serverCounts // read after publishers and subscribers were closed
 }
 
-// processResults returns the results of this process and of every role that left one.
+// processResults returns the resource usage of this process and of every other process that reported its usage.
 func (t *trial) processResults() []processResult {
 	results := []processResult{t.proc.result()}
 	for _, side := range []*roleResult{t.results.broker, t.results.pubs, t.results.subs, t.results.link} {
@@ -136,17 +145,17 @@ func (t *trial) processResults() []processResult {
 }
 
 const (
-	pollEvery    = 20 * time.Millisecond // between two looks at the progress
+	pollEvery    = 20 * time.Millisecond // interval between progress checks
 	startTimeout = 20 * time.Second      // for the whole setup
-	closeTimeout = 10 * time.Second      // for a side to close, or to answer
-	// endGrace is how long publishers may take to finish the current batch when a run is cut short. A publisher that
-	// is blocked by a dead subscriber would never finish.
+	closeTimeout = 10 * time.Second      // for a side to shut down or to answer a command
+	// endGrace is how long publishers may take to finish their current batch when a trial is cut short. A publisher that is
+	// blocked by a dead subscriber would never finish.
 	endGrace      = 1 * time.Second
-	askDropsEvery = 200 * time.Millisecond // between two questions for dropped messages; asking is slow
+	askDropsEvery = 200 * time.Millisecond // interval between queries for dropped messages, which are slow
 )
 
-// setUp starts the broker and the link, then the subscribers, then the publishers. If some of them get processes of their
-// own, this process chooses its processors after it has started those, because a child inherits them.
+// setUp starts the broker and the link, then the subscribers, then the publishers. This process sets its own CPU affinity only
+// after it has started its children, because children inherit the affinity.
 func (t *trial) setUp(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -169,13 +178,13 @@ func (t *trial) setUp(ctx context.Context) (err error) {
 }
 
 func (t *trial) startSubscribers(ctx context.Context) error {
-	if !t.clientsHere() {
+	if !t.clientsInRunner() {
 		c, ready, err := t.startChild(ctx, "subscriber", roleDoc{Access: t.access})
 		if err != nil {
 			return fmt.Errorf("subscribers: %w", err)
 		}
 		t.subs = c
-		return t.dialSubscribers(ctx, ready.Addr)
+		return t.routeToSubscribers(ctx, ready.Addr)
 	}
 	if err := t.placeRunnerIf("clients"); err != nil {
 		return err
@@ -185,11 +194,12 @@ func (t *trial) startSubscribers(ctx context.Context) error {
 		return err
 	}
 	t.subs = subs
-	return t.dialSubscribers(ctx, subs.addr())
+	return t.routeToSubscribers(ctx, subs.addr())
 }
 
-// dialSubscribers makes the publishers dial the subscribers, if nothing stands between them. Otherwise addr is "".
-func (t *trial) dialSubscribers(ctx context.Context, addr string) error {
+// routeToSubscribers points the publishers directly at subscribers that listen on addr. It does nothing if addr is "", which
+// means that a broker or a relay stands between them.
+func (t *trial) routeToSubscribers(ctx context.Context, addr string) error {
 	if addr == "" {
 		return nil
 	}
@@ -214,13 +224,13 @@ func (t *trial) startPublishers(ctx context.Context) error {
 		return err
 	}
 	t.pubs = pubs
-	if b, ok := t.broker.(*externalBroker); ok { // then the subscribers are in this process too
+	if b, ok := t.broker.(*externalBroker); ok { // with an external broker, the subscribers run in this process too
 		return b.afterConnect(ctx, slices.Concat(t.subs.(*subscribers).monitor.Finals(), pubs.monitor.Finals()))
 	}
 	return nil
 }
 
-// runPhases measures after a warm-up. A failure becomes a reason in the record, and ends the run early.
+// runPhases runs the warm-up, the measurement and the drain. A failure invalidates the trial and ends it early.
 func (t *trial) runPhases(ctx context.Context) {
 	if !t.warmupPhase(ctx) {
 		return
@@ -236,7 +246,7 @@ func (t *trial) runPhases(ctx context.Context) {
 	t.measurePhase(ctx)
 	t.drain(ctx)
 	t.drainEnd = t.proc.clock.Now()
-	t.freezeAll() // closing the trial must not count as its cost
+	t.freezeAll() // stop the CPU accounting, to exclude the cost of shutting down
 	t.ranks.compareClocks()
 }
 
@@ -247,6 +257,7 @@ func (t *trial) interrupt() {
 	}
 }
 
+// invalidate marks the result of the trial as untrustworthy, for the given reason. It does not end the trial.
 func (t *trial) invalidate(format string, args ...any) {
 	t.reasons = append(t.reasons, fmt.Sprintf(format, args...))
 }
@@ -255,9 +266,9 @@ func (t *trial) warn(format string, args ...any) {
 	t.warnings = append(t.warnings, fmt.Sprintf(format, args...))
 }
 
-// publishPhase calls run, which publishes for one phase, and watches the trial meanwhile. Every 20 ms it calls step, which
-// returns true to end the phase. If step has also called invalidate, publishing is cut short. publishPhase returns what was
-// published, nil if that is unknown because the process is gone.
+// publishPhase calls run, which publishes for one phase, and monitors the trial until run returns. It calls step every
+// pollEvery. If step returns true, the publishers end the phase normally. If step also called invalidate, they are cancelled
+// after endGrace. publishPhase returns the published counts, or nil if the publisher process was lost.
 func (t *trial) publishPhase(
 	ctx context.Context, run func(context.Context) (*published, error), step func() (end bool),
 ) *published {
@@ -272,7 +283,7 @@ func (t *trial) publishPhase(
 		p, err := run(runCtx)
 		done <- outcome{p, err}
 	}()
-	end := sync.OnceFunc(t.pubs.end)
+	endPhase := sync.OnceFunc(t.pubs.end)
 	cutShort := sync.OnceFunc(func() {
 		t.pubs.end()
 		time.AfterFunc(endGrace, cancel)
@@ -295,15 +306,15 @@ func (t *trial) publishPhase(
 		case <-tick.C:
 			if t.abortIfProcessLost() {
 				cutShort()
-				return (<-done).p // an error now only follows from the loss
+				return (<-done).p // any error is a consequence of the lost process
 			}
 			reasonsBefore := len(t.reasons)
-			over := step()
-			failed := over && len(t.reasons) > reasonsBefore
+			phaseOver := step()
+			failed := phaseOver && len(t.reasons) > reasonsBefore
 			if failed || t.endSignal != "" {
 				cutShort()
-			} else if over {
-				end() // the publishers may still write what they hold
+			} else if phaseOver {
+				endPhase() // the publishers may still flush their queues
 			}
 		}
 	}
@@ -311,8 +322,8 @@ func (t *trial) publishPhase(
 
 // tearDown closes publishers, subscribers, the broker and the link, in this order, and keeps their results.
 func (t *trial) tearDown() {
-	t.proc.freeze()        // as freezeAll does, which only a full run reaches
-	t.abortIfProcessLost() // one may have ended since the drain
+	t.proc.freeze()        // in case the trial ended before freezeAll
+	t.abortIfProcessLost() // a process may have ended since the drain
 	t.results.pubs = t.stopSide("publishers", t.pubs)
 	t.results.subs = t.stopSide("subscribers", t.subs)
 	t.results.broker = t.stopSide("broker", t.broker)
@@ -330,7 +341,7 @@ func (t *trial) tearDown() {
 	}
 }
 
-// stopSide returns the result of a side, nil if it left none or was never started.
+// stopSide shuts s down and returns its result, or nil if s produced none or was never started.
 func (t *trial) stopSide(name string, s side) *roleResult {
 	if s == nil {
 		return nil
@@ -348,7 +359,7 @@ func (t *trial) stopSide(name string, s side) *roleResult {
 	return r
 }
 
-// sleep returns early if ctx is done.
+// sleep waits for d or until ctx is done.
 func sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():

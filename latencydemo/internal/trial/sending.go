@@ -6,42 +6,43 @@ import (
 	"felix/internal/runrecord"
 )
 
-// This file records how each end of a QUIC connection sent, and what held it back. The counts in Final include the warm-up.
-// Those in Marked were read when it was over, and are subtracted.
+// This file records the sending statistics of each end of a QUIC connection, which show what limited the sender. The counters in
+// connEnd.Final include the warm-up, so the snapshot from the end of the warm-up (connEnd.atMark) is subtracted.
 
-// recordSending records the time in send calls, and the bytes that were on the way. What is unknown stays null: everything
-// if the socket does not count, and the means if it sent nothing. measuredNs is the length of the measurement.
+// recordSending records e's time in send calls, its mean round-trip time and congestion window, and the bytes queued on the
+// path. Unknown values stay null: all of them if the socket has no counters, and the means if nothing was sent. measuredNs is
+// the length of the measurement.
 func recordSending(e *connEnd, measuredNs int64) {
 	if e.Final.Sending == nil {
 		return
 	}
 	sent := *e.Final.Sending
-	if was := e.atMark().Sending; was != nil {
-		sent.Sub(*was)
+	if warmup := e.atMark().Sending; warmup != nil {
+		sent.Sub(*warmup)
 	}
 	callsNs, congestions := int64(sent.CallsNs), int64(sent.CongestionEvents)
 	e.record.SendCallsNs, e.record.CongestionEvents = &callsNs, &congestions
 	if sent.Bytes == 0 {
 		return
 	}
-	rtt, cwnd := int64(sent.RTTSum/float64(sent.Bytes)), int64(sent.CwndSum/float64(sent.Bytes)) // means over all bytes
+	rtt, cwnd := int64(sent.RTTSum/float64(sent.Bytes)), int64(sent.CwndSum/float64(sent.Bytes)) // means, weighted by bytes sent
 	e.record.RTTMeanNs, e.record.CwndMeanBytes = &rtt, &cwnd
 	if measuredNs > 0 {
-		// Little's law: the bytes in a queue are the rate times the wait. A round trip beyond the shortest one is waiting.
+		// Little's law: queued bytes = rate * waiting time. Any round-trip time above the minimum is waiting time.
 		waitNs := max(0, float64(rtt)-float64(e.record.RTTMinNs))
 		bytesPerNs := float64(sent.Bytes) / float64(measuredNs)
 		e.record.StandingQueueBytes = new(int64(math.Round(bytesPerNs * waitNs)))
 	}
 }
 
-// heldRecord returns what held this end back from sending, or nil if it was not diagnosed.
+// heldRecord returns the time that e was kept from sending, by cause. It returns nil unless the diagnose setting was on.
 func heldRecord(e *connEnd) *runrecord.Held {
 	if e.Final.Held == nil {
 		return nil
 	}
 	h := *e.Final.Held
-	if was := e.atMark().Held; was != nil {
-		h = h.Since(*was)
+	if warmup := e.atMark().Held; warmup != nil {
+		h = h.Since(*warmup)
 	}
 	return &runrecord.Held{
 		NothingToSendNs: int64(h.NothingToSend), CongestionNs: int64(h.Congestion), ConnCreditNs: int64(h.ConnCredit),
@@ -50,8 +51,8 @@ func heldRecord(e *connEnd) *runrecord.Held {
 	}
 }
 
-// judgeDiagnosis marks the run as perturbed if a connection was diagnosed, because that costs time. It warns if --diagnose
-// had no effect on an external broker, which has its own settings.
+// judgeDiagnosis lists diagnosis in r.Perturbed if any connection used it, because diagnosis slows the trial. It warns if
+// --diagnose had no effect on an external broker, which has its own settings.
 func (t *trial) judgeDiagnosis(r *runrecord.Record, ends []*connEnd) {
 	diagnosed, brokerDiagnosed := false, false
 	for _, e := range ends {
@@ -69,22 +70,22 @@ func (t *trial) judgeDiagnosis(r *runrecord.Record, ends []*connEnd) {
 	}
 }
 
-// compareWithKernel warns if packets that QUIC counts as sent have not left this machine. quic-go ignores some errors
-// of its socket, and the kernel can drop a datagram that it has accepted. It adds the send calls to udp, which has the
-// kernel's counts, or is nil.
+// compareWithKernel warns if packets that QUIC counts as sent never left this machine. That can happen because quic-go ignores
+// some socket errors, and because the kernel can drop a datagram after accepting it. udp holds the kernel's counters and may be
+// nil. compareWithKernel also sets udp.SendCalls.
 func (t *trial) compareWithKernel(udp *runrecord.UDP, ends []*connEnd) {
 	// A few differences are normal: path MTU discovery tries packets that the kernel refuses, and the last
 	// acknowledgements are sent after the kernel's counters were read.
-	const mayMiss = 32 // packets of a connection, plus 1 % of all
+	const tolerance = 32 // packets per connection; a further 1 % of all packets is tolerated
 	var calls, allowed int64
 	for _, e := range ends {
 		c := &e.record
-		if c.SendCalls == nil || !e.here { // not counted, or by another machine's kernel
+		if c.SendCalls == nil || !e.here { // no counters, or the end is on another machine
 			continue
 		}
 		calls += *c.SendCalls
-		allowed += mayMiss
-		if missing := c.PacketsSent - *c.DatagramsSent; missing > mayMiss+c.PacketsSent/100 {
+		allowed += tolerance
+		if missing := c.PacketsSent - *c.DatagramsSent; missing > tolerance+c.PacketsSent/100 {
 			t.warn("connection %s: QUIC sent %d packets, but the kernel accepted only %d of them", c.ID, c.PacketsSent,
 				*c.DatagramsSent)
 		}

@@ -25,30 +25,31 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// A trial can measure another system in place of Felix, such as NATS. This file starts the server of that system.
+// This file starts and stops the server of a third-party system, such as NATS, that a trial measures in place of Felix.
 
-// Serve is the user's own command to start the server. The zero value stands for the usual command of the system.
+// Serve is a user-supplied command that starts the server, for example "./server --port {port}". The zero value selects the
+// system's built-in command.
 type Serve struct {
 	// Command may contain {host}, {port}, {dir}, {cert} and {key}. Without {cert}, clients and server use no TLS.
 	Command string `json:"command"`
-	Dir     string `json:"dir"` // working directory; "" = the current one
+	Dir     string `json:"dir"` // working directory; "" = the current directory
 }
 
 // withoutTLS reports whether the user's command gives the server no certificate.
-func (how Serve) withoutTLS() bool {
-	return how.Command != "" && !strings.Contains(how.Command, "{cert}")
+func (serve Serve) withoutTLS() bool {
+	return serve.Command != "" && !strings.Contains(serve.Command, "{cert}")
 }
 
 const (
-	// serverStart is how long a server may take until clients can connect. The process that starts it has childStart, which is
-	// longer. So it can still say what was wrong.
-	serverStart = 12 * time.Second
-	// serverStop is how long a server may take to end after SIGTERM.
-	serverStop = 3 * time.Second
+	// serverStartTimeout is how long a server may take to accept clients. It is shorter than childStartTimeout, so that the
+	// child process that starts the server still has time to report the failure.
+	serverStartTimeout = 12 * time.Second
+	// serverStopTimeout is how long a server may take to exit after SIGTERM.
+	serverStopTimeout = 3 * time.Second
 )
 
-// startOtherSystem starts a process that starts the server. If the user has named a server that runs already, it returns that
-// one.
+// startOtherSystem starts a child process that in turn starts the server. It returns the server and the address and credentials
+// that clients need. If the user named an already running server, it starts nothing.
 func (t *trial) startOtherSystem(ctx context.Context) (brokerSide, *access, error) {
 	a := &access{Scopes: t.scopes()}
 	if x := t.External; x != nil {
@@ -83,36 +84,36 @@ func (t *trial) startOtherSystem(ctx context.Context) (brokerSide, *access, erro
 // serverProcess is a server that this process has started.
 type serverProcess struct {
 	runningServer
-	cmd      *exec.Cmd // nil: not started
-	dir      string    // its files
-	lifeline io.Closer // a pipe that ends with this process; nil without a shell that watches it
+	cmd      *exec.Cmd // nil if the server was not started
+	dir      string    // temporary directory for the server's files
+	lifeline io.Closer // write end of a pipe that closes when this process dies; nil for a built-in command
 	output   subprocess.Tail
 	exited   <-chan struct{}
 }
 
-// startServerProcess starts a server and waits until a client can connect. It calls lost when the server ends.
+// startServerProcess starts a server and waits until a client can connect. It calls onExit when the server exits.
 func startServerProcess(
-	ctx context.Context, o *otherSystem, how Serve, doc *brokerDoc, a access, lost func(error),
+	ctx context.Context, o *otherSystem, serve Serve, doc *brokerDoc, a access, onExit func(error),
 ) (*serverProcess, error) {
 	s := &serverProcess{runningServer: runningServer{otherSystem: o}}
-	err := s.start(how, doc, &a)
+	err := s.start(serve, doc, &a)
 	if err == nil {
 		err = s.waitUntilReady(ctx, &a)
 	}
 	if err != nil {
-		_, _ = s.stop(ctx) // the first error tells more
+		_, _ = s.stop(ctx) // the first error is the informative one
 		return nil, err
 	}
 	s.process.find("tcp", a.Addr)
 	go func() {
 		<-s.exited
-		lost(fmt.Errorf("the server ended: %s", s.howEnded()))
+		onExit(fmt.Errorf("the server ended: %s", s.howEnded()))
 	}()
 	return s, nil
 }
 
-// start starts the server at a free port, and sets the address in a.
-func (s *serverProcess) start(how Serve, doc *brokerDoc, a *access) (err error) {
+// start starts the server on a free port, and stores the address in a.Addr.
+func (s *serverProcess) start(serve Serve, doc *brokerDoc, a *access) (err error) {
 	if s.dir, err = os.MkdirTemp("", "latencydemo-server-"); err != nil {
 		return err
 	}
@@ -127,9 +128,9 @@ func (s *serverProcess) start(how Serve, doc *brokerDoc, a *access) (err error) 
 		listen.CertFile, listen.KeyFile = filepath.Join(s.dir, "cert.pem"), filepath.Join(s.dir, "key.pem")
 	}
 	var c system.Command
-	usersCommand := how.Command != ""
-	if usersCommand {
-		c = how.shellCommand(listen)
+	customCommand := serve.Command != ""
+	if customCommand {
+		c = serve.shellCommand(listen)
 	} else {
 		c = s.system.Serve(&s.trial, listen)
 		maps.Copy(files, c.Files)
@@ -145,8 +146,8 @@ func (s *serverProcess) start(how Serve, doc *brokerDoc, a *access) (err error) 
 	}
 	s.cmd = exec.Command(program, c.Args[1:]...)
 	s.cmd.Dir = s.dir
-	if usersCommand {
-		s.cmd.Dir = how.Dir // "" is the current one
+	if customCommand {
+		s.cmd.Dir = serve.Dir
 		r, w, err := os.Pipe()
 		if err != nil {
 			s.cmd = nil
@@ -156,7 +157,7 @@ func (s *serverProcess) start(how Serve, doc *brokerDoc, a *access) (err error) 
 		s.cmd.ExtraFiles, s.lifeline = []*os.File{r}, w
 	}
 	s.cmd.Stdout, s.cmd.Stderr = &s.output, &s.output
-	// A server in Go gets as many processors as our own broker would.
+	// A server written in Go gets as many processors as the Felix broker would.
 	s.cmd.Env = append(os.Environ(), "GOMAXPROCS="+strconv.Itoa(runtime.GOMAXPROCS(0)))
 	if s.exited, err = subprocess.Start(s.cmd); err != nil {
 		s.cmd = nil
@@ -165,27 +166,31 @@ func (s *serverProcess) start(how Serve, doc *brokerDoc, a *access) (err error) 
 	return nil
 }
 
-// shellCommand fills in the placeholders of the user's command, and lets a shell run it.
-func (how Serve) shellCommand(listen system.Listen) system.Command {
+// shellCommand fills in the placeholders of the user's command, and wraps the result in "sh -c".
+func (serve Serve) shellCommand(listen system.Listen) system.Command {
 	quote := func(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 	text := strings.NewReplacer(
 		"{host}", listen.Host, "{port}", strconv.Itoa(listen.Port),
 		"{dir}", quote(listen.Dir), "{cert}", quote(listen.CertFile), "{key}", quote(listen.KeyFile),
-	).Replace(how.Command)
+	).Replace(serve.Command)
 	return system.Command{Args: []string{"sh", "-c", shellPrelude + text}}
 }
 
-// shellPrelude comes before the user's command. The shell must outlive the server: otherwise nobody waits for the server, and
-// the kernel counts its CPU time for nobody. So SIGTERM, which both get, ends only the server. If this process is killed, the
-// kernel kills only the shell. So a background process waits for the end of the lifeline, which is file 3, and then kills the
-// server too.
+// shellPrelude runs before the user's command and solves two problems.
+//
+// First, the shell must outlive the server and reap it, or the kernel attributes the server's CPU time to no process. The trap
+// makes the shell survive the SIGTERM that both receive.
+//
+// Second, if this process is killed, the kernel kills only the shell. A background process therefore waits until the lifeline
+// pipe (file descriptor 3) closes, and then kills the server too.
 const shellPrelude = `( (read -r x; kill -KILL 0) <&3 3<&- >/dev/null 2>&1 & )
 exec 3<&-
 trap : TERM
 `
 
+// waitUntilReady retries connecting a client until it succeeds, the server exits, or serverStartTimeout has passed.
 func (s *serverProcess) waitUntilReady(ctx context.Context, a *access) error {
-	ctx, cancel := context.WithTimeout(ctx, serverStart)
+	ctx, cancel := context.WithTimeout(ctx, serverStartTimeout)
 	defer cancel()
 	var err error
 	if s.target, err = s.server(a); err != nil {
@@ -200,29 +205,29 @@ func (s *serverProcess) waitUntilReady(ctx context.Context, a *access) error {
 		case <-s.exited:
 			return s.startFailed("the server ended before clients could connect: " + s.howEnded())
 		case <-ctx.Done():
-			return s.startFailed(fmt.Sprintf("no client could connect to the server within %v: %v", serverStart, err))
+			return s.startFailed(fmt.Sprintf("no client could connect to the server within %v: %v", serverStartTimeout, err))
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }
 
-// startFailed prints the last lines of the server's output, and returns an error with the text.
+// startFailed prints the last lines of the server's output, and returns text as a usage error.
 func (s *serverProcess) startFailed(text string) error {
 	fmt.Fprintf(os.Stderr, "output of the server:\n%s\n", strings.Join(s.lastLines(), "\n"))
 	return cli.Usagef("see what the server printed; it must listen on 127.0.0.1 at the port that it is given", "%s", text)
 }
 
-// lastLines returns the end of what the server has printed: at least one line, which may be empty.
+// lastLines returns the tail of the server's output. The result has at least one line, which may be empty.
 func (s *serverProcess) lastLines() []string {
-	const most = 20
+	const maxLines = 20
 	lines := strings.Split(strings.TrimSpace(strings.ToValidUTF8(string(s.output.Bytes()), "?")), "\n")
-	if len(lines) > most {
-		return append([]string{"…"}, lines[len(lines)-most:]...)
+	if len(lines) > maxLines {
+		return append([]string{"…"}, lines[len(lines)-maxLines:]...)
 	}
 	return lines
 }
 
-// howEnded says how the server ended, and what it printed last.
+// howEnded describes the server's exit status and its last line of output.
 func (s *serverProcess) howEnded() string {
 	text := cmp.Or(subprocess.SignalName(s.cmd.ProcessState), fmt.Sprintf("exit code %d", s.cmd.ProcessState.ExitCode()))
 	lines := s.lastLines()
@@ -232,19 +237,21 @@ func (s *serverProcess) howEnded() string {
 	return text
 }
 
-// hasEnded reports whether the server's process is gone. exited closes later if a child of the server keeps the output open.
+// hasEnded reports whether the server's process has exited. s.exited may close later, if a child of the server keeps the output
+// pipe open.
 func (s *serverProcess) hasEnded() bool {
 	return errors.Is(s.cmd.Process.Signal(syscall.Signal(0)), os.ErrProcessDone) // signal 0 has no effect on the process
 }
 
+// stop collects the server's result, terminates its process group and removes its directory.
 func (s *serverProcess) stop(ctx context.Context) (*roleResult, error) {
 	var r *roleResult
 	var err error
 	if s.cmd != nil {
-		if s.target != nil { // then clients could try to connect
+		if s.target != nil { // the startup got far enough for clients to try connecting
 			r, err = s.runningServer.stop(ctx)
 		}
-		if s.hasEnded() { // by itself, so its output may tell why
+		if s.hasEnded() { // the server exited by itself, so its output may explain why
 			<-s.exited // takes at most WaitDelay
 			r = cmp.Or(r, &roleResult{})
 			r.Warn = append(r.Warn, "the last lines that the server printed: "+strings.Join(s.lastLines(), " | "))
@@ -252,23 +259,24 @@ func (s *serverProcess) stop(ctx context.Context) (*roleResult, error) {
 		subprocess.EndGroup(s.cmd.Process)
 		select {
 		case <-s.exited:
-		case <-time.After(serverStop):
+		case <-time.After(serverStopTimeout):
 		}
-		subprocess.KillGroup(s.cmd.Process) // and whatever it has started
+		subprocess.KillGroup(s.cmd.Process) // also kills any processes that the server started
 		<-s.exited
 	}
 	if s.lifeline != nil {
-		_ = s.lifeline.Close() // nobody reads it any more
+		_ = s.lifeline.Close() // the reader is gone
 	}
 	return r, errors.Join(err, os.RemoveAll(s.dir))
 }
 
-// freePort returns a port on which nobody listens. It is below the ports that the kernel gives to connections, so it stays
-// free until the server takes it.
+// freePort returns a TCP port on which nothing listens. The port is below the kernel's ephemeral range, so no outgoing
+// connection can take it before the server does.
 func freePort(host string) (int, error) {
+	const firstPort, numPorts, maxAttempts = 20_000, 12_000, 100
 	var err error
-	for range 100 {
-		port := 20_000 + rand.IntN(12_000)
+	for range maxAttempts {
+		port := firstPort + rand.IntN(numPorts)
 		var l net.Listener
 		if l, err = net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port))); err == nil {
 			return port, l.Close()
@@ -277,8 +285,8 @@ func freePort(host string) (int, error) {
 	return 0, fmt.Errorf("find a free port: %w", err)
 }
 
-// findProgram looks for a program on PATH. Then it looks in .bin, where scripts/tool installs, beside this program, where go
-// install puts programs, and where Debian puts servers.
+// findProgram returns the path of a server program. It searches PATH, then ./.bin (where scripts/tool installs), the directory
+// of this program and its parent, the directories of go install, and the directories where Debian puts servers.
 func findProgram(name string) (string, error) {
 	path, err := exec.LookPath(name)
 	if err == nil || filepath.Base(name) != name {
@@ -289,7 +297,7 @@ func findProgram(name string) (string, error) {
 		dirs = append(dirs, filepath.Join(here, ".bin"))
 	}
 	if self, err := os.Executable(); err == nil {
-		dirs = append(dirs, filepath.Dir(self), filepath.Dir(filepath.Dir(self))) // this program may be in the folder systems
+		dirs = append(dirs, filepath.Dir(self), filepath.Dir(filepath.Dir(self))) // this program may be in a systems subdirectory
 	}
 	if bin := os.Getenv("GOBIN"); bin != "" {
 		dirs = append(dirs, bin)
@@ -297,7 +305,7 @@ func findProgram(name string) (string, error) {
 	if home, err := os.UserHomeDir(); err == nil {
 		dirs = append(dirs, filepath.Join(home, "go", "bin"))
 	}
-	// Only root has the last two on PATH.
+	// The sbin directories are on PATH only for root.
 	for _, dir := range slices.Concat(dirs, []string{"/usr/sbin", "/usr/local/sbin"}) {
 		if path, err := exec.LookPath(filepath.Join(dir, name)); err == nil {
 			return path, nil

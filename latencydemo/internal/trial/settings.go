@@ -16,33 +16,33 @@ import (
 	"felix/presets"
 )
 
-// loadSettings decides every setting of the broker, the clients and their transport. Each source overrides those before it: the
-// defaults, the case, the user's YAML file, the environment, flags, and the trial itself.
+// loadSettings resolves every setting of the broker, the clients and their transport. The sources are, from lowest to highest
+// priority: the defaults, the benchmark case, the user's YAML file, the environment, flags, and the trial itself.
 func (p *Plan) loadSettings() error {
 	profile, err := presets.LookupProfile(p.Case.Profile)
 	if err != nil {
 		return cli.Usagef("choose a profile from presets/profiles.yml", "--profile: %w", err)
 	}
-	l := settings.Layers{Presets: caseLayers(&p.Case, &profile), YAML: p.YAML, YAMLName: p.YAMLName, Environ: p.Environ}
+	layers := settings.Layers{Presets: caseLayers(&p.Case, &profile), YAML: p.YAML, YAMLName: p.YAMLName, Environ: p.Environ}
 	for _, set := range []struct {
 		section string
 		values  map[string]string
 	}{{"broker", p.Case.BrokerSet}, {"client", p.Case.ClientSet}, {"transport", p.Case.TransportSet}} {
 		for k, v := range set.values {
 			from := "flag --" + set.section + "-set"
-			l.Overrides = append(l.Overrides, settings.Set{Section: set.section, Key: k, Value: v, From: from})
+			layers.Overrides = append(layers.Overrides, settings.Set{Section: set.section, Key: k, Value: v, From: from})
 		}
 	}
-	// The settings are loaded twice: first to see what the user has set, then with what the trial decides.
-	loaded, err := settings.LoadAll(l, &p.Broker, &p.Client, &p.Transport)
+	// Load twice: first to check the user's settings for reserved keys, then with the trial's own values for those keys.
+	loaded, err := settings.LoadAll(layers, &p.Broker, &p.Client, &p.Transport)
 	if err != nil {
 		return settingsUsage(err)
 	}
 	if err := p.checkReserved(loaded); err != nil {
 		return err
 	}
-	l.Overrides = append(l.Overrides, p.ownSettings()...)
-	if p.Settings, err = settings.LoadAll(l, &p.Broker, &p.Client, &p.Transport); err != nil {
+	layers.Overrides = append(layers.Overrides, p.ownSettings()...)
+	if p.Settings, err = settings.LoadAll(layers, &p.Broker, &p.Client, &p.Transport); err != nil {
 		return settingsUsage(err)
 	}
 	return nil
@@ -53,19 +53,20 @@ func (p *Plan) BrokerTransport() settings.Transport {
 	s := p.Transport
 	if p.Sizes.SendWindow > 0 && p.External == nil {
 		s.ConnRecvWindow = p.Sizes.SendWindow
-		s.StreamRecvWindow = max(1, p.Sizes.SendWindow/4) // the same share as by default
+		s.StreamRecvWindow = max(1, p.Sizes.SendWindow/4) // the ratio of the default settings
 	}
 	return s
 }
 
-// caseLayers returns the settings that follow from the policy and the profile of the case. The profile overrides the policy,
-// because it is the more deliberate choice: high_memory keeps its large queues in lossless too.
+// caseLayers returns the settings implied by the case's loss policy and its profile (a named set of settings). The profile
+// overrides the policy because it is the more deliberate choice: for example, the high_memory profile keeps its large queues
+// under the lossless policy.
 func caseLayers(c *workload.Case, profile *presets.Profile) []settings.Layer {
-	// Subscribers must see every event that reached the client, whatever the broker's policy. A drop in the client's
-	// own queue would be the bench's fault.
+	// Subscribers must see every event that reached the client, whatever the broker's policy. A drop in the client's own queue
+	// would be the benchmark's fault.
 	layers := []settings.Layer{layer("policy "+c.Policy.String(), map[string]string{"client_sub_queue_policy": "block"})}
 	if c.Policy == workload.PolicyLossless {
-		// Every queue blocks. The queues are small, so that the path cannot buffer a whole run.
+		// Every queue blocks. The queues are small, so that the path cannot buffer a whole trial.
 		layers = append(layers, layer("policy lossless", map[string]string{
 			"pub_ingress_wait": "true", "subscriber_queue_policy": "block", "subscriber_lane_queue_policy": "block",
 			"subscriber_queue_max_bytes": "8MiB", "subscriber_egress_max_bytes": "16MiB",
@@ -74,6 +75,7 @@ func caseLayers(c *workload.Case, profile *presets.Profile) []settings.Layer {
 	return append(layers, layer("profile "+c.Profile, profile.Broker, profile.Client, profile.Transport))
 }
 
+// layer merges key-value maps into one named settings layer.
 func layer(name string, sections ...map[string]string) settings.Layer {
 	var yaml strings.Builder
 	for _, values := range sections {
@@ -84,7 +86,8 @@ func layer(name string, sections ...map[string]string) settings.Layer {
 	return settings.Layer{Name: name, YAML: []byte(yaml.String())}
 }
 
-// reserved lists the settings that a trial decides itself, each with the flag that controls it; "" for none.
+// reserved maps each setting that a trial controls itself to the flag that the user should use instead, or to "" if there is no
+// such flag.
 var reserved = map[string]string{
 	"publish_conn_pool":         "--pub-conns",
 	"publish_streams_per_conn":  "--pub-streams-per-conn",
@@ -108,8 +111,9 @@ var reserved = map[string]string{
 func (p *Plan) checkReserved(loaded *settings.Resolved) error {
 	for key, flag := range reserved {
 		from := loaded.Origins[key].From
-		inExternal := p.External != nil && strings.HasPrefix(from, "env FELIX_AUTH_") // External has the user's value
-		if from == "default" || inExternal {
+		// For an external broker, credentials from the environment are allowed: p.External already holds them.
+		externalAuth := p.External != nil && strings.HasPrefix(from, "env FELIX_AUTH_")
+		if from == "default" || externalAuth {
 			continue
 		}
 		if flag == "" {
@@ -120,15 +124,15 @@ func (p *Plan) checkReserved(loaded *settings.Resolved) error {
 	return nil
 }
 
-// ownSettings returns the reserved settings that differ from their defaults.
+// ownSettings returns the values that the trial assigns to reserved settings.
 func (p *Plan) ownSettings() []settings.Set {
 	c := &p.Case
 	var streams []string
 	for _, s := range p.scopes() {
 		streams = append(streams, s.String())
 	}
-	connStatsMs := max(0, p.Sizes.ConnStats.Milliseconds()) // 0 = only at the end
-	drainMs := brokerDrain.Milliseconds()
+	connStatsMs := max(0, p.Sizes.ConnStats.Milliseconds()) // 0 = sample only at the end
+	drainMs := brokerDrainTimeout.Milliseconds()
 	sets := []settings.Set{
 		{Section: "broker", From: "trial", Key: "quic_bind", Value: p.listenAddr()},
 		{Section: "broker", From: "trial", Key: "metrics_bind", Value: "127.0.0.1:0"},
@@ -146,7 +150,7 @@ func (p *Plan) ownSettings() []settings.Set {
 	return sets
 }
 
-// settingsUsage adds advice to an error of package settings.
+// settingsUsage wraps an error from package settings in a *cli.UsageError with advice for the user.
 func settingsUsage(err error) error {
 	var e *settings.Error
 	if errors.As(err, &e) {
@@ -155,7 +159,8 @@ func settingsUsage(err error) error {
 	return &cli.UsageError{Err: err, Hint: "latencydemo --dry-run lists every key with its FELIX_* variable"}
 }
 
-// clientConfig returns the configuration of the clients for one role, without tenant and token.
+// clientConfig returns the Felix client configuration for role, which is "publisher" or "subscriber". The caller fills in the
+// tenant and the token.
 func (p *Plan) clientConfig(a *access, role string, monitor *transport.Monitor, trace client.Trace) (client.Config, error) {
 	tlsConf, err := a.clientTLS()
 	if err != nil {

@@ -5,15 +5,15 @@ import (
 	"felix/internal/transport"
 )
 
-// socketWakeups returns, for each role, how often its socket readers woke up in the measurement, and how many datagrams one
-// system call returned.
+// socketWakeups reports how well UDP reads were batched during the measurement. For each role (publisher, subscriber, broker),
+// it returns how often the socket readers woke up and how many datagrams each system call returned.
 func (t *trial) socketWakeups() []runrecord.Wakeup {
 	sums := map[string]*transport.Wakeups{}
-	var places []string // the keys of sums, in the order in which they came
+	var places []string // the keys of sums, in insertion order
 	seen := map[string]bool{}
 	for _, e := range t.ends() {
 		reads := e.Socket.Reads
-		// Connections that share a socket all report its count. So each local address counts once.
+		// Connections that share a socket all report that socket's counters, so count each socket only once.
 		socket := e.process + " " + e.Final.Local
 		if reads == nil || seen[socket] {
 			continue
@@ -36,8 +36,9 @@ func (t *trial) socketWakeups() []runrecord.Wakeup {
 	return out
 }
 
-// recordSockets returns how the sockets were set up, once for each role and process. It also passes on their warnings.
-func (t *trial) recordSockets() []runrecord.Socket {
+// socketRecords returns the socket configuration (buffer sizes, offloads), once per process and role. It also adds the sockets'
+// warnings to the trial.
+func (t *trial) socketRecords() []runrecord.Socket {
 	var out []runrecord.Socket
 	seen := map[string]bool{}
 	for _, e := range t.ends() {
@@ -50,7 +51,7 @@ func (t *trial) recordSockets() []runrecord.Socket {
 			Process: e.process, Role: e.Final.Role, GSO: e.Socket.GSO, GRO: e.Socket.GRO,
 			Shared: e.Socket.Shared, RecvGateBytes: e.Socket.RecvGateBytes,
 		}
-		// The gate leaves packets in the kernel while QUIC's own queue is full.
+		// The receive gate pauses socket reads while QUIC's own queue is full, which leaves the packets in the kernel.
 		if gate := e.Socket.Gate; gate != nil {
 			s.GateWaits, s.GateWaitNs = int64(gate.Waits), int64(gate.WaitNs)
 			if warmup := e.SocketMarked; warmup != nil && warmup.Gate != nil {
@@ -58,7 +59,7 @@ func (t *trial) recordSockets() []runrecord.Socket {
 				s.GateWaitNs -= int64(warmup.Gate.WaitNs)
 			}
 		}
-		if n := e.Socket.SendBufferGranted; n >= 0 { // otherwise unknown
+		if n := e.Socket.SendBufferGranted; n >= 0 { // negative if unknown
 			s.SendBufferBytes = &n
 		}
 		if n := e.Socket.RecvBufferGranted; n >= 0 {

@@ -1,10 +1,11 @@
-// Package trial runs one case once and says whether the result can be trusted. It is the only package that knows both
-// the system under test and the bench, and the only one that makes measured records.
+// Package trial runs one benchmark case (one combination of parameters) once, and judges whether the result can be trusted. It
+// is the only package that knows both the system under test and the benchmark, and the only package that produces measured
+// records. Callers fill in a Spec, resolve it to a Plan, and pass the Plan to Run.
 //
-// A trial has a broker, subscribers and publishers. The topology says which of them run in processes of their own.
-// The runner is the process that drives the trial. A trial has four phases: a warm-up; a barrier, at which publishing
-// stops until everything has arrived; the measure phase; and a drain, which waits for the last deliveries. Every wait
-// has a limit, so that a lost message never hangs a run.
+// A trial has a broker, subscribers and publishers. The topology says which of them run in separate processes. The process that
+// drives the trial is called the runner. A trial has four phases: a warm-up; a barrier, at which publishing stops until
+// everything has arrived; the measure phase; and a drain, which waits for the last deliveries. Every wait has a timeout, so a
+// lost message never hangs a trial.
 //
 // The mark is the moment at which the warm-up ends and measuring begins. Counts since the mark leave out the warm-up.
 //
@@ -31,42 +32,44 @@ import (
 	"felix/internal/workload"
 )
 
-// Spec is everything that the caller decides about a trial. Resolve makes a Plan of it.
+// Spec holds the caller's choices for a trial. Resolve validates a Spec and turns it into a Plan.
 type Spec struct {
 	Case      workload.Case
 	Sizes     Sizes
-	External  *External        // only with topology external
-	Serve     Serve            // how the server of another system starts
-	Simulated *SimulatedBroker // runs in place of the broker; nil = none
-	Cluster   *Cluster         // the machines of topology cluster; Resolve does not need it
+	External  *External        // an already running broker; set only for the external topology
+	Serve     Serve            // how to start the server of a system other than Felix
+	Simulated *SimulatedBroker // a fake that replaces the broker; nil = none
+	Cluster   *Cluster         // the machines of the cluster topology; optional for Resolve
 	YAML      []byte           // content of the settings file
-	YAMLName  string
-	Environ   []string  // FELIX_* settings
-	Args      []string  // what the user typed, for the record
-	Stderr    io.Writer // receives the warnings of the roles; nil = discard
-	Progress  func(Progress)
-	// The next two cost time. So the record marks the run as perturbed.
-	Pprof    Profiles // every process of the trial takes them; Outcome.Extras has the files
-	Diagnose bool     // record what held each sender back
+	YAMLName  string           // name of the settings file
+	Environ   []string         // FELIX_* settings
+	Args      []string         // the command line, for the record
+	Stderr    io.Writer        // receives the warnings of the child processes; nil = discard
+	Progress  func(Progress)   // called periodically while the trial runs; optional
+
+	// Pprof and Diagnose slow the trial, so the record lists them as perturbations.
+	Pprof    Profiles // profiles to take in every process; the files are returned in Outcome.Extras
+	Diagnose bool     // record what limited each QUIC sender
 }
 
-// Sizes says how much of a case is run, and how long a trial waits. Trials of the same case may have different sizes.
+// Sizes holds the length and the timeouts of a trial. Trials of the same case may have different sizes.
 type Sizes struct {
 	Total           int64         // messages to measure, over all publishers; 0 = no limit, or auto if Duration is 0 too
-	Duration        time.Duration // of the measurement; 0 = no limit
+	Duration        time.Duration // length of the measurement; 0 = no limit
 	Warmup          int64         // messages over all publishers; < 0 = auto
 	SendWindow      int64         // the broker's receive window in bytes; 0 = as configured, or 64 MiB if that is unknown
-	MaxDeliveries   int64         // ends a measurement without other limits; 0 = 3,000,000
-	AllowUndersized bool          // only warn if a throughput run is too small
+	MaxDeliveries   int64         // ends a measurement that has no other limit; 0 = 3,000,000
+	AllowUndersized bool          // only warn if a throughput trial is too small
 	IdleTimeout     time.Duration // longest wait without a delivery; 0 = 5 s
-	Seed            uint64        // of payloads and random arrival times
+	Seed            uint64        // seeds the payloads and the random arrival times
 	ConnStats       time.Duration // sampling interval of connection statistics; 0 = 250 ms, < 0 = only at the end
-	TraceEvery      int64         // trace one of so many messages; 0 = by the case, < 0 = none
-	Canary          Canary        // slows the system on purpose; zero = not at all
-	Turn            Turn          // when to publish, if other trials run at the same time; zero = always
+	TraceEvery      int64         // trace one in every TraceEvery messages; 0 = auto, < 0 = none
+	Canary          Canary        // a deliberate slowdown; zero value = none
+	Turn            Turn          // the time slice for publishing, if trials run concurrently; zero value = always
 }
 
-// Take sets all but Canary and Turn from sizes as a user gives them. There, nil means the default and 0 means none.
+// Take copies the user's sizes into z, leaving Canary and Turn unchanged. It translates the optional fields of given, in which
+// nil means the default and 0 means none, to the conventions of Sizes.
 func (z *Sizes) Take(given workload.Sizes) {
 	z.Total, z.Duration, z.SendWindow = given.Total, given.Duration, given.SendWindow
 	z.MaxDeliveries, z.AllowUndersized, z.IdleTimeout = given.MaxDeliveries, given.AllowUndersized, given.IdleTimeout
@@ -80,32 +83,32 @@ func (z *Sizes) Take(given workload.Sizes) {
 	}
 }
 
-// External names a broker that is already running.
+// External holds the address and the credentials of a broker that is already running.
 type External struct {
 	Addr       string
 	Tenant     string
 	Namespace  string
-	Stream     string // with several streams, "-1", "-2" … are appended from the second on
+	Stream     string // name of the first stream; further streams get the suffixes "-1", "-2" and so on
 	Token      string
 	CAPEM      []byte
 	PinSHA256  string
 	ServerName string
-	Admin      *url.URL // nil: the broker's counters are unknown
+	Admin      *url.URL // the broker's admin page; nil if unknown, in which case there are no broker counters
 }
 
-// Plan is a Spec with every setting decided.
+// Plan is a validated Spec with every setting resolved.
 type Plan struct {
 	Spec
 	Settings    *settings.Resolved
 	Broker      settings.Broker
 	Client      settings.Client
-	Transport   settings.Transport // of the clients
+	Transport   settings.Transport // the clients' transport; see BrokerTransport for the listening end
 	Lossless    runrecord.Lossless // whether messages may be dropped
 	Warnings    []string
-	otherSystem *otherSystem // nil for Felix and for probes
+	otherSystem *otherSystem // nil for Felix and for probes (measurements of the bare transport)
 }
 
-// Resolve checks the spec and decides every setting. Its errors are of type *cli.UsageError.
+// Resolve validates s and resolves every setting. Its errors are of type *cli.UsageError.
 func (s Spec) Resolve() (*Plan, error) {
 	c, err := s.Case.Resolve()
 	if err != nil {
@@ -125,7 +128,8 @@ func (s Spec) Resolve() (*Plan, error) {
 	if err := checkPlacement(&c); err != nil {
 		return nil, err
 	}
-	if s.Sizes.TraceEvery > 0 && (c.Probe != workload.ProbeNone || c.System != workload.SystemFelix) {
+	measuresFelix := c.Probe == workload.ProbeNone && c.System == workload.SystemFelix
+	if s.Sizes.TraceEvery > 0 && !measuresFelix {
 		return nil, cli.Usagef("leave --trace-every out", "--trace-every %d: only Felix reports its stages", s.Sizes.TraceEvery)
 	}
 	s.Sizes.IdleTimeout = cmp.Or(s.Sizes.IdleTimeout, workload.DefaultIdleTimeout)
@@ -151,7 +155,8 @@ func (s Spec) Resolve() (*Plan, error) {
 		return nil, err
 	}
 	p.Lossless = p.expectLossless()
-	if p.Lossless == runrecord.LosslessAlmost && p.External == nil && p.otherSystem == nil {
+	ownFelixBroker := p.External == nil && p.otherSystem == nil
+	if p.Lossless == runrecord.LosslessAlmost && ownFelixBroker {
 		p.Warnings = append(p.Warnings, service.NotLossless)
 	}
 	for _, text := range []string{p.Sizes.Canary.warning(), p.inflightWarning(), p.windowWarning()} {
@@ -162,13 +167,15 @@ func (s Spec) Resolve() (*Plan, error) {
 	return p, nil
 }
 
-// inflightWarning returns a warning if the client admits fewer bytes than --inflight asks for, otherwise "".
+// inflightWarning returns a warning if the client's byte budget is too small for the batches that --inflight asks for. Otherwise
+// it returns "".
 func (p *Plan) inflightWarning() string {
 	c := p.Case
-	if c.Inflight == 1 || c.Probe != workload.ProbeNone { // the default, or no client of ours
+	if c.Inflight == 1 || c.Probe != workload.ProbeNone { // the default, or the Felix client is not used
 		return ""
 	}
-	batchBytes := int64(c.Batch * (c.LargestMessage() + 4)) // a message is sent with its length, in 4 bytes
+	const lengthBytes = 4 // the length prefix of each message
+	batchBytes := int64(c.Batch * (c.LargestMessage() + lengthBytes))
 	fit, wanted := p.Client.PublishInflightBytes/batchBytes, int64(c.Inflight)*int64(c.Publishers)
 	if fit >= wanted {
 		return ""
@@ -178,7 +185,7 @@ func (p *Plan) inflightWarning() string {
 		fit, wanted, settings.FormatSize(p.Client.PublishInflightBytes))
 }
 
-// checkExternal returns an error if the case and the flags disagree about a broker that runs already.
+// checkExternal returns an error if the flags for an external broker are invalid or contradict the topology.
 func (p *Plan) checkExternal() error {
 	if p.Case.Topology != workload.TopologyExternal {
 		if p.External != nil {
@@ -205,20 +212,21 @@ func (p *Plan) checkExternal() error {
 	}
 	for _, s := range p.scopes() {
 		if _, err := wire.ParseScope(s.String()); err != nil {
-			return cli.Usagef("give --tenant, --namespace and --stream as they are registered on the broker", "scope %s: %w", s, err)
+			return cli.Usagef("give --tenant, --namespace and --stream as they are registered on the broker",
+				"scope %s: %w", s, err)
 		}
 	}
 	return nil
 }
 
-// Where the messages of a trial with its own broker go.
+// The stream name that a trial uses when it starts its own broker.
 const (
 	ownTenant    = "t1"
 	ownNamespace = "default"
 	ownStream    = "latency"
 )
 
-// scopes returns the full name of each stream: its tenant, its namespace, and latency, latency-1, latency-2 and so on.
+// scopes returns the full name of each stream, for example t1/default/latency, t1/default/latency-1 and so on.
 func (p *Plan) scopes() []wire.Scope {
 	tenant, ns, stream := ownTenant, ownNamespace, ownStream
 	if x := p.External; x != nil {

@@ -14,17 +14,19 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// Some messages are traced: clients and broker note when the message passes certain points. The time from one point to the next
-// is a stage of its way. The record says how long each stage took.
+// Tracing shows where the latency of a message comes from. For a sample of the messages, the clients and the broker record a
+// timestamp at fixed points on the path. The time between two consecutive points is called a stage.
 
-// traceEvery returns n if one of n messages is traced, and 0 if none is. A batch is traced by its first message, so n
-// is a multiple of the batch size. By default it is an odd multiple. A QUIC receiver acknowledges every second
-// packet, so even messages cost more than odd ones. With n = 8, the traced messages were slower than the average by
-// up to 12 %.
+// traceEvery returns n if one in n messages is traced, or 0 if tracing is off. A batch is traced by its first message, so n is a
+// multiple of the batch size.
+//
+// By default the multiple is odd. A QUIC receiver acknowledges every second packet, so even-numbered messages cost more than
+// odd-numbered messages. With n = 8, the traced messages were up to 12 % slower than the average.
 func (p *Plan) traceEvery() int64 {
 	every, batch := p.Sizes.TraceEvery, int64(p.Case.Batch) // every is 0 for the default
-	if every < 0 || p.Case.Probe != workload.ProbeNone || p.Simulated != nil || p.otherSystem != nil {
-		return 0 // switched off, or not Felix
+	measuresFelix := p.Case.Probe == workload.ProbeNone && p.Simulated == nil && p.otherSystem == nil
+	if every < 0 || !measuresFelix {
+		return 0
 	}
 	if every > 0 {
 		return batch * divideUp(every, batch)
@@ -38,18 +40,18 @@ func (p *Plan) traceEvery() int64 {
 
 func divideUp(n, by int64) int64 { return (n + by - 1) / by }
 
-// Of so many messages of a publisher to a stream, one is traced by default. Tracing a message costs about a microsecond
-// in all processes together.
+// Default sampling intervals, in messages per publisher and stream. Tracing a message costs about a microsecond over all
+// processes.
 const (
-	// A latency run of 10,000 messages then traces more than the 1,000 that a p99 takes. A latency message itself
-	// costs about 100 us.
+	// A latency trial of 10,000 messages then has more than the 1,000 traces that a p99 needs. For comparison, each message of a
+	// latency trial costs about 100 us.
 	traceEveryLatency = 8
-	// Tracing costs most in a flood of single messages: 4 ns of about 2 us a message. With batches of 64, one batch
-	// in five is traced.
+	// Tracing costs most when single messages are sent at full speed: 4 ns of the roughly 2 us per message. With batches of 64,
+	// one batch in five is traced.
 	traceEveryThroughput = 256
 )
 
-// maxTracesPerSec bounds the default in a latency run with a high rate.
+// maxTracesPerSec limits the default sampling in a latency trial with a high message rate.
 const maxTracesPerSec = 1000
 
 func autoTraceEvery(c *workload.Case) int64 {
@@ -59,30 +61,30 @@ func autoTraceEvery(c *workload.Case) int64 {
 	return max(traceEveryLatency, int64(math.Ceil(c.Rate/maxTracesPerSec)))
 }
 
-// traceDense reports whether more messages are traced than by default. Then tracing disturbs the measurement.
+// traceDense reports whether more messages are traced than by default, which disturbs the measurement.
 func (p *Plan) traceDense() bool {
 	return p.Sizes.TraceEvery > 0 && p.Sizes.TraceEvery < autoTraceEvery(&p.Case)
 }
 
-// newTracer returns what keeps the traces of one process, nil if nothing is traced. tag marks the messages of this trial.
+// newTracer returns the tracer for one process, or nil if tracing is off. tag identifies the messages of this trial.
 func (p *Plan) newTracer(tag uint32) (*measure.Tracer, error) {
 	every := p.traceEvery()
 	if every == 0 {
 		return nil, nil
 	}
-	events := max(32<<10, 64*p.Case.Subscribers()) // 1 MiB, and more if a message goes to thousands of subscribers
+	const minEvents, eventsPerSubscriber = 32 << 10, 64 // minEvents takes 1 MiB
+	events := max(minEvents, eventsPerSubscriber*p.Case.Subscribers())
 	return measure.NewTracer(measure.TracerConfig{Tag: tag, Every: uint64(every), Events: events})
 }
 
-// clientTrace passes what a client sees to a tracer.
+// clientTrace implements client.Trace by forwarding events to a tracer.
 type clientTrace struct {
 	tracer    *measure.Tracer
 	clock     *measure.Clock
 	publisher bool
 }
 
-// publisherTrace returns nil for a nil tracer, and so does subscriberTrace. An interface that holds a nil pointer
-// would not be nil.
+// publisherTrace returns the client.Trace for publishers. If t is nil, it returns a nil interface, which turns tracing off.
 func publisherTrace(t *measure.Tracer, clock *measure.Clock) client.Trace {
 	if t == nil {
 		return nil
@@ -90,6 +92,7 @@ func publisherTrace(t *measure.Tracer, clock *measure.Clock) client.Trace {
 	return clientTrace{tracer: t, clock: clock, publisher: true}
 }
 
+// subscriberTrace is like publisherTrace for subscribers.
 func subscriberTrace(t *measure.Tracer, clock *measure.Clock) client.Trace {
 	if t == nil {
 		return nil
@@ -113,7 +116,7 @@ func (t clientTrace) Event(id uint64, stage client.Stage, subscription uint64, a
 	t.tracer.Event(id, clientPoints[stage], subscription, t.clock.At(at))
 }
 
-// brokerTrace passes what a broker sees to a tracer.
+// brokerTrace implements broker.Trace by forwarding events to a tracer.
 type brokerTrace struct {
 	tracer *measure.Tracer
 	clock  *measure.Clock
@@ -130,14 +133,14 @@ func (t brokerTrace) Event(id uint64, stage broker.Stage, subscription uint64, a
 	t.tracer.Event(id, brokerPoints[stage], subscription, t.clock.At(at))
 }
 
-// brokerTraced reports whether the broker's times can be compared with those of the clients. An external broker tells
-// none, and on another machine it has another clock.
+// brokerTraced reports whether the broker provides timestamps that are comparable with the clients' timestamps. An external
+// broker provides none, and a broker on another machine uses a different clock.
 func (t *trial) brokerTraced() bool {
 	return t.External == nil && (t.ranks == nil || t.ranks.clockOf("broker") == t.ranks.clockOf("publisher"))
 }
 
-// recordStages adds the stages to the record, from the traces of all processes. It warns if they are doubtful. merged has the
-// measurement of all messages, nil if there is none.
+// recordStages joins the traces of all processes and adds the duration of each stage to r. It warns if the traces look
+// unreliable. merged holds the measurements of all messages, and may be nil.
 func (t *trial) recordStages(r *runrecord.Record, merged *measure.Merged) {
 	every := t.traceEvery()
 	if t.traceDense() {
@@ -160,7 +163,7 @@ func (t *trial) recordStages(r *runrecord.Record, merged *measure.Merged) {
 	if res.broker != nil {
 		traces = append(traces, res.broker.Traces)
 	}
-	journeys, finalEvery, lost := measure.JoinTraces(uint64(every), traces...) // a journey is the way to one subscriber
+	journeys, finalEvery, lost := measure.JoinTraces(uint64(every), traces...) // one journey per traced delivery
 	t.journeys = journeys
 	sum := measure.SummariseStages(t.stages(), journeys)
 	r.Stages = sum.Stages
@@ -185,7 +188,7 @@ func (t *trial) recordStages(r *runrecord.Record, merged *measure.Merged) {
 	}
 }
 
-// stages returns the stages that can be known in this trial.
+// stages returns the stages that this trial can measure.
 func (t *trial) stages() []measure.Stage {
 	return measure.Stages(t.Case.Load == workload.LoadOpen, t.brokerTraced())
 }
@@ -196,12 +199,12 @@ type journeyLine struct {
 	Stream       uint16 `json:"stream"`
 	Seq          uint64 `json:"seq"`
 	Subscription uint64 `json:"subscription"`
-	AtNs         int64  `json:"at_ns"` // when the message was due, from the beginning of the measurement
-	// StagesNs has the same stages as the record, in the same order; null if unknown.
+	AtNs         int64  `json:"at_ns"` // when the message was due, relative to the start of the measurement
+	// StagesNs holds the duration of each stage, in the order of Record.Stages. An unknown duration is null.
 	StagesNs []*int64 `json:"stages_ns"`
 }
 
-// tracesLines returns the content of traces.jsonl: all traced deliveries, one JSON object a line.
+// tracesLines returns the content of traces.jsonl: one line of JSON per traced delivery.
 func (t *trial) tracesLines() ([]byte, error) {
 	stages := t.stages()
 	var out bytes.Buffer

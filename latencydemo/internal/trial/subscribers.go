@@ -14,33 +14,34 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// subscribers runs all subscriptions of the case in one process.
+// subscribers runs all subscriptions of a trial in one process, and records the latency of every message that they receive.
 type subscribers struct {
 	plan    *Plan
 	system  system.Subscribers
 	monitor *transport.Monitor
 	subs    []*subscriber
-	tracer  *measure.Tracer // nil: nothing is traced
+	tracer  *measure.Tracer // nil if tracing is off
 	wg      sync.WaitGroup
 	cancel  context.CancelFunc // ends every read
 
-	askedForDrops time.Time // when progress last asked the subscriptions how much they dropped
+	lastDropPoll time.Time // when progress last read the subscriptions' drop counters
 }
 
+// subscriber is one subscription and its measurements.
 type subscriber struct {
 	subscription system.Subscription
-	receiver     *measure.Receiver
-	hold         *hold                 // slows the reading on purpose; nil: the subscriber reads as fast as it can
-	dropped      uint64                // what the client's own queue had dropped when progress last asked
+	receiver     *measure.Receiver     // verifies the messages and records their latencies
+	hold         *hold                 // slows reading on purpose; nil = full speed
+	dropped      uint64                // messages dropped by the client's own queue, as of lastDropPoll
 	err          atomic.Pointer[error] // why the subscription ended, unless stop ended it
 
-	// From the warm-up, which does not count. progress may read warmupDropped while mark sets it.
+	// Counters at the end of the warm-up, to be subtracted. warmupDropped is atomic because progress may run during mark.
 	warmupWakeups transport.Wakeups
 	warmupDropped atomic.Uint64
 }
 
-// openSubscribers connects and makes all subscriptions, as many for each stream as the case's fanout says. tag marks the
-// messages of this trial.
+// openSubscribers connects, makes Case.Fanout subscriptions per stream, and starts receiving. tag identifies the messages of
+// this trial.
 func openSubscribers(ctx context.Context, p *Plan, a *access, tag uint32, clock *measure.Clock) (_ *subscribers, err error) {
 	s := &subscribers{plan: p, monitor: transport.NewMonitor(p.Sizes.ConnStats)}
 	if s.tracer, err = p.newTracer(tag); err != nil {
@@ -49,7 +50,7 @@ func openSubscribers(ctx context.Context, p *Plan, a *access, tag uint32, clock 
 	if s.system, err = connectSubscribers(ctx, p, a, s.monitor, subscriberTrace(s.tracer, clock)); err != nil {
 		return nil, err
 	}
-	reads, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	readCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	s.cancel = cancel
 	defer func() {
 		if err != nil {
@@ -57,19 +58,19 @@ func openSubscribers(ctx context.Context, p *Plan, a *access, tag uint32, clock 
 			err = errors.Join(err, s.system.Close(ctx))
 		}
 	}()
-	var fillers []*measure.Filler // what the messages must contain
+	var fillers []*measure.Filler // used to verify the payloads
 	for _, size := range p.Case.PayloadSizes() {
 		fillers = append(fillers, measure.NewFiller(p.Sizes.Seed, size))
 	}
 	for stream := range p.Case.AllStreams() {
 		for i := range p.Case.Fanout {
-			sub, err := s.system.Subscribe(ctx, stream, i)
+			subscription, err := s.system.Subscribe(ctx, stream, i)
 			if err != nil {
 				return nil, fmt.Errorf("subscriber %d.%d: %w", stream, i, err)
 			}
-			one := &subscriber{subscription: sub, hold: newHold(&p.Case, stream, i)}
-			id, _ := one.names()
-			one.receiver, err = measure.NewReceiver(measure.ReceiverConfig{
+			sub := &subscriber{subscription: subscription, hold: newHold(&p.Case, stream, i)}
+			id, _ := sub.names()
+			sub.receiver, err = measure.NewReceiver(measure.ReceiverConfig{
 				ID: fmt.Sprintf("%d.%d", stream, i), Tag: tag, Stream: uint16(stream), Publishers: p.Case.AllPublishers(),
 				OrderPromised: p.Case.OrderPromised(), PayloadLen: p.Case.MessageBytes(), Fillers: fillers,
 				Tracer: s.tracer, Subscription: id,
@@ -77,11 +78,11 @@ func openSubscribers(ctx context.Context, p *Plan, a *access, tag uint32, clock 
 			if err != nil {
 				return nil, err
 			}
-			s.subs = append(s.subs, one)
+			s.subs = append(s.subs, sub)
 		}
 	}
 	for _, sub := range s.subs {
-		s.wg.Go(func() { sub.receive(reads, clock) })
+		s.wg.Go(func() { sub.receive(readCtx, clock) })
 	}
 	return s, nil
 }
@@ -101,7 +102,7 @@ func (s *subscriber) receive(ctx context.Context, clock *measure.Clock) {
 	}
 }
 
-// recordSlowly waits until hold lets the subscriber read the messages.
+// recordSlowly waits until s.hold allows a read, and then records the messages.
 func (s *subscriber) recordSlowly(ctx context.Context, clock *measure.Clock, payloads [][]byte) {
 	if !s.hold.wait(ctx, clock.Now) {
 		return
@@ -114,7 +115,7 @@ func (s *subscriber) recordSlowly(ctx context.Context, clock *measure.Clock, pay
 	s.hold.countRead(bytes, now)
 }
 
-// counts returns what the client has counted of the subscription. Some systems count only drops.
+// counts returns the client's counters for the subscription. Some messaging systems count only drops.
 func (s *subscriber) counts() subscriptionCounts {
 	if counting, ok := s.subscription.(countingSubscription); ok {
 		return counting.counts()
@@ -122,7 +123,8 @@ func (s *subscriber) counts() subscriptionCounts {
 	return subscriptionCounts{Dropped: s.subscription.Dropped()}
 }
 
-// names returns the broker's id of the subscription, and the address of its connection; 0 and "" for other systems.
+// names returns the broker's id for the subscription and the local address of its connection. For third-party systems, it
+// returns 0 and "".
 func (s *subscriber) names() (id uint64, localAddr string) {
 	if counting, ok := s.subscription.(countingSubscription); ok {
 		return counting.ID(), counting.LocalAddr()
@@ -130,12 +132,12 @@ func (s *subscriber) names() (id uint64, localAddr string) {
 	return 0, ""
 }
 
-// mark tells that the warm-up is over, and when the measurement began.
-func (s *subscribers) mark(_ context.Context, at int64) error {
+// mark ends the warm-up. startNs is the time at which the measurement began.
+func (s *subscribers) mark(_ context.Context, startNs int64) error {
 	for _, sub := range s.subs {
-		sub.receiver.Mark(at)
+		sub.receiver.Mark(startNs)
 		if sub.hold != nil {
-			sub.hold.start(at)
+			sub.hold.start(startNs)
 		}
 		counts := sub.counts()
 		sub.warmupWakeups = counts.Wakeups
@@ -145,13 +147,13 @@ func (s *subscribers) mark(_ context.Context, at int64) error {
 	return nil
 }
 
-// progress must be called by one goroutine only. It asks for drops only every 200 ms, because that costs a
-// microsecond for each subscription and progress is called 50 times a second.
+// progress returns a snapshot of every subscription. It must be called from one goroutine only. The drop counters are refreshed
+// only every 200 ms, because reading them costs a microsecond per subscription and progress is called 50 times a second.
 func (s *subscribers) progress() roleProgress {
 	mayDrop := s.plan.Client.ClientSubQueuePolicy != "block"
-	askForDrops := mayDrop && time.Since(s.askedForDrops) >= askDropsEvery
+	askForDrops := mayDrop && time.Since(s.lastDropPoll) >= askDropsEvery
 	if askForDrops {
-		s.askedForDrops = time.Now()
+		s.lastDropPoll = time.Now()
 	}
 	p := roleProgress{Subs: make([]subscriberProgress, len(s.subs))}
 	for i, sub := range s.subs {
@@ -186,7 +188,7 @@ func (s *subscribers) stop(ctx context.Context) (*roleResult, error) {
 	return r, nil
 }
 
-// addr returns where publishers dial the subscribers, "" if a broker or a relay stands between them.
+// addr returns the address at which publishers connect directly to the subscribers, or "" if there is a broker or a relay.
 func (s *subscribers) addr() string {
 	if listening, ok := s.system.(listeningSubscribers); ok {
 		return listening.addr()

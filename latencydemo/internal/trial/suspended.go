@@ -11,27 +11,31 @@ import (
 	"felix/internal/runrecord"
 )
 
-// A process of the trial can stand still: a signal stops it, its container is frozen, or the machine is suspended. Such a gap
-// falsifies what is measured.
+// A process of the trial can stop running for a while, for example because of SIGSTOP, a frozen container or a suspended
+// machine. Such a period is called a gap. A gap distorts latencies and rates, so this file reports gaps and rejects long ones.
 
-// judgeGaps makes the run invalid if a process was suspended, and warns of shorter gaps.
+// judgeGaps invalidates the trial if a process was suspended during the measurement, and warns about shorter gaps.
 func (t *trial) judgeGaps() {
 	var suspended []string
-	shortGaps, longestShort, inProcess := 0, int64(0), ""
+	var (
+		shortGaps           int
+		longestShort        int64
+		longestShortProcess string
+	)
 	for _, p := range t.processResults() {
-		longest := int64(0) // of the gaps that make the run invalid
+		longestSuspension := int64(0)
 		for _, g := range t.measuredGaps(p) {
 			if g.Continued || g.Ns >= int64(maxGap) {
-				longest = max(longest, g.Ns)
+				longestSuspension = max(longestSuspension, g.Ns)
 				continue
 			}
 			shortGaps++
 			if g.Ns > longestShort {
-				longestShort, inProcess = g.Ns, p.Name
+				longestShort, longestShortProcess = g.Ns, p.Name
 			}
 		}
-		if longest > 0 {
-			suspended = append(suspended, fmt.Sprintf("%s for %v", p.Name, inMillis(longest)))
+		if longestSuspension > 0 {
+			suspended = append(suspended, fmt.Sprintf("%s for %v", p.Name, inMillis(longestSuspension)))
 		}
 	}
 	if len(suspended) > 0 {
@@ -40,18 +44,17 @@ func (t *trial) judgeGaps() {
 	}
 	if shortGaps > 0 {
 		t.warn("%d pauses in which a process did not run for %v or more; the longest: %s for %v",
-			shortGaps, host.MinGap, inProcess, inMillis(longestShort))
+			shortGaps, host.MinGap, longestShortProcess, inMillis(longestShort))
 	}
 }
 
 func inMillis(ns int64) time.Duration { return time.Duration(ns).Round(time.Millisecond) }
 
-// maxGap is how long a process may stand still before the run is invalid. If SIGCONT ended the gap, somebody stopped
-// the process on purpose. Then the run is invalid even if the gap was as short as host.MinGap.
+// maxGap is the length from which a gap invalidates the trial. A gap that was ended by SIGCONT (gapLine.Continued) means that
+// somebody stopped the process on purpose, and invalidates the trial even if it is as short as host.MinGap.
 const maxGap = 500 * time.Millisecond
 
-// measuredGaps returns the gaps of a process that lie in the measurement, as a whole or in part. It ends with the drain, which
-// waits for the last deliveries.
+// measuredGaps returns the gaps of p that overlap the measurement, which includes the wait for the last deliveries.
 func (t *trial) measuredGaps(p processResult) []gapLine {
 	var during []gapLine
 	for _, g := range p.Gaps {
@@ -62,10 +65,10 @@ func (t *trial) measuredGaps(p processResult) []gapLine {
 	return during
 }
 
-// maxRecordedGaps bounds the gaps of each process in the record.
+// maxRecordedGaps is the maximum number of gaps per process in the trial's record.
 const maxRecordedGaps = 10
 
-// gapRecords returns the longest gaps of a process, in the order of time.
+// gapRecords returns the longest gaps of p in chronological order.
 func (t *trial) gapRecords(p processResult) []runrecord.Gap {
 	gaps := t.measuredGaps(p)
 	slices.SortStableFunc(gaps, func(a, b gapLine) int { return cmp.Compare(b.Ns, a.Ns) })
@@ -78,11 +81,11 @@ func (t *trial) gapRecords(p processResult) []runrecord.Gap {
 	return out
 }
 
-// gapLine is a host.Gap on the clock that all processes share, in ns.
+// gapLine is a host.Gap converted to the clock that all processes share.
 type gapLine struct {
-	End       int64 `json:"end"`
-	Ns        int64 `json:"ns"`
-	Continued bool  `json:"continued"`
+	End       int64 `json:"end"`       // end of the gap, in ns
+	Ns        int64 `json:"ns"`        // length of the gap
+	Continued bool  `json:"continued"` // whether SIGCONT ended the gap
 }
 
 func (p *process) gapLines(gaps []host.Gap) []gapLine {

@@ -10,16 +10,17 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// A trial can measure Felix, another system, or a probe: minimal senders and receivers that show what the machine itself can
-// do. This file chooses between them. Other code of a trial uses only the interfaces of package system, and those below.
+// This file selects what a trial measures: Felix, a third-party system such as NATS, a simulated broker, or a probe (minimal
+// senders and receivers that show what the machine itself can do). The rest of the trial reaches the selected system through the
+// interfaces of package system and the interfaces below.
 
-// brokerSide is what stands between publishers and subscribers: a broker, the relay of a probe, or nothing.
+// brokerSide is the component between publishers and subscribers: a broker, the relay of a probe, or nothing.
 type brokerSide interface {
 	side
-	counters(ctx context.Context) (*serverCounts, error) // nil without an error: the counters are unknown
+	counters(ctx context.Context) (*serverCounts, error) // returns nil, nil if there are no counters
 }
 
-// startBrokerSide starts the broker or the relay of the case, and returns how clients reach it.
+// startBrokerSide starts the broker or the relay, and returns it with the address and credentials that clients need.
 func (t *trial) startBrokerSide(ctx context.Context) (brokerSide, *access, error) {
 	if t.Simulated != nil { // a test of the benchmark itself
 		s := newSimulation(t.Plan)
@@ -34,13 +35,13 @@ func (t *trial) startBrokerSide(ctx context.Context) (brokerSide, *access, error
 	return t.startBroker(ctx)
 }
 
-// countingPublishers are publishers that count more than package system asks for.
+// countingPublishers is implemented by publishers that keep more counters than system.Publishers requires.
 type countingPublishers interface {
 	system.Publishers
 	counts() publisherCounts
 }
 
-// countingSubscription is a subscription that counts more than package system asks for.
+// countingSubscription is implemented by subscriptions that keep more counters than system.Subscription requires.
 type countingSubscription interface {
 	system.Subscription
 	ID() uint64 // the id that the broker's counters and the traces use for the subscription
@@ -48,13 +49,13 @@ type countingSubscription interface {
 	counts() subscriptionCounts
 }
 
-// listeningSubscribers are the subscribers of a probe. If it has no relay, the publishers connect to them.
+// listeningSubscribers is implemented by the subscribers of a probe. Without a relay, publishers connect to them directly.
 type listeningSubscribers interface {
 	system.Subscribers
-	addr() string // "" if there is a relay
+	addr() string // the listening address; "" if there is a relay
 }
 
-// connectPublishers connects the publishers of this process. Only Felix's own client uses trace.
+// connectPublishers connects the publishers of this process. Only the Felix client uses trace.
 func connectPublishers(
 	ctx context.Context, p *Plan, a *access, monitor *transport.Monitor, trace client.Trace,
 ) (system.Publishers, error) {
@@ -70,6 +71,7 @@ func connectPublishers(
 	return connectFelixPublishers(ctx, p, a, monitor, trace)
 }
 
+// connectSubscribers is like connectPublishers for the subscribers.
 func connectSubscribers(
 	ctx context.Context, p *Plan, a *access, monitor *transport.Monitor, trace client.Trace,
 ) (system.Subscribers, error) {
@@ -85,7 +87,8 @@ func connectSubscribers(
 	return connectFelixSubscribers(ctx, p, a, monitor, trace)
 }
 
-// promiseRecord returns what the measured system promises for the messages of the case, nil if no real system is measured.
+// promiseRecord returns the delivery guarantees of the measured system, such as what an ack means and what happens to a slow
+// subscriber. It returns nil for a probe or a simulated broker.
 func (p *Plan) promiseRecord() *runrecord.Promise {
 	switch {
 	case p.Case.Probe != workload.ProbeNone || p.Simulated != nil:

@@ -5,26 +5,28 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// tenantRecords returns the figures of each tenant. In a case with tenants, each has publishers and streams of its own.
+// tenantRecords returns the message counts, rates and latencies per tenant, which show whether one tenant's load affected
+// another tenant. Each tenant has its own publishers and streams. ledger holds the expected, delivered and lost messages of
+// every subscriber.
 func (t *trial) tenantRecords(senders []measure.SenderResult, ledger measure.Ledger) []runrecord.Tenant {
 	var out []runrecord.Tenant
 	c := t.Case
 	for i, tenant := range c.Tenants {
-		var sent []measure.SenderResult
+		var tenantSenders []measure.SenderResult
 		for _, s := range senders {
-			if int(s.Publisher)/c.Publishers == i { // c.Publishers is the number for one tenant
-				sent = append(sent, s)
+			if int(s.Publisher)/c.Publishers == i { // c.Publishers is per tenant
+				tenantSenders = append(tenantSenders, s)
 			}
 		}
-		var got []measure.ReceiverResult
+		var tenantReceivers []measure.ReceiverResult
 		var accounts []measure.SubscriberAccount
 		for _, a := range ledger.Subscribers {
 			if c.TenantOfStream(a.Stream) == i {
-				got = append(got, a.Result)
+				tenantReceivers = append(tenantReceivers, a.Result)
 				accounts = append(accounts, a)
 			}
 		}
-		m, err := measure.Merge(sent, got)
+		m, err := measure.Merge(tenantSenders, tenantReceivers)
 		if err != nil {
 			t.invalidate("tenant %s: %v", tenant.Name, err)
 			continue
@@ -35,8 +37,8 @@ func (t *trial) tenantRecords(senders []measure.SenderResult, ledger measure.Led
 			Expected: sum.Expected, Delivered: sum.Delivered, Lost: sum.Lost, Dropped: sum.Dropped, Unaccounted: sum.Unaccounted,
 			P50Ns: latency.P50Ns, P99Ns: latency.P99Ns,
 		}
-		if m.Delivered >= minRateDeliveries { // fewer make no reliable rate
-			t.correctPublished(&m.Rates, r.Published)
+		if m.Delivered >= minRateDeliveries { // fewer deliveries give no reliable rate
+			t.correctPublishRate(&m.Rates, r.Published)
 			r.PublishedMsgsPerSec, r.DeliveredMsgsPerSec = m.Rates.PublishedMsgsPerSec, m.Rates.DeliveredMsgsPerSec
 			r.DeliveredBytesPerSec = m.Rates.DeliveredBytesPerSec
 		}

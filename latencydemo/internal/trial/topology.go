@@ -2,10 +2,11 @@ package trial
 
 import "felix/internal/workload"
 
-// A trial has a broker, publishers and subscribers. These are its roles. The topology of the case says which of them share a
-// process, and the process has a name that tells what runs in it. The process that leads the trial is the runner.
+// A trial has three roles: broker, publisher and subscriber. Its topology says which roles share a process. Each process is
+// named after its contents: a role's name, "clients" (publishers and subscribers), "all", or "runner" (no role). Whatever its
+// name, the process that leads the trial is called the runner.
 
-// runnerName returns the name of the runner.
+// runnerName returns the process name of the runner.
 func (p *Plan) runnerName() string {
 	switch {
 	case p.Case.Topology.HasClientProcesses():
@@ -13,7 +14,7 @@ func (p *Plan) runnerName() string {
 	case p.Case.Topology == workload.TopologyInprocess:
 		return "all"
 	case p.oneHop():
-		return "publisher"
+		return "publisher" // the subscribers listen in a child process
 	}
 	return "clients" // publishers and subscribers
 }
@@ -21,7 +22,7 @@ func (p *Plan) runnerName() string {
 // processOf returns the name of the process that a role runs in.
 func (p *Plan) processOf(role string) string {
 	if role == "broker" && p.Case.Probe != workload.ProbeNone {
-		role = "relay" // it takes the place of the broker
+		role = "relay" // a probe measures the bare transport, with a relay in place of the broker
 	}
 	switch {
 	case p.Case.Topology == workload.TopologyInprocess:
@@ -32,14 +33,16 @@ func (p *Plan) processOf(role string) string {
 	return "clients"
 }
 
-// clientsHere reports whether publishers and subscribers run in the runner. Then their progress is known at any moment, while
-// another process reports only now and then.
-func (p *Plan) clientsHere() bool {
-	return p.Case.Topology == workload.TopologyInprocess || !p.Case.Topology.HasClientProcesses() && !p.oneHop()
+// clientsInRunner reports whether both publishers and subscribers run in the runner. If so, their progress is always current,
+// whereas a child process reports only periodically.
+func (p *Plan) clientsInRunner() bool {
+	if p.Case.Topology == workload.TopologyInprocess {
+		return true
+	}
+	return !p.Case.Topology.HasClientProcesses() && !p.oneHop()
 }
 
-// oneHop reports whether publishers reach subscribers directly, with nothing between them. Only a probe, which measures the
-// network in place of a broker, can do that.
+// oneHop reports whether publishers connect directly to subscribers, which only a probe can do.
 func (p *Plan) oneHop() bool { return p.Case.Probe != workload.ProbeNone && p.Case.Probe.Hops() == 1 }
 
 // overQUIC reports whether QUIC carries the messages.

@@ -9,10 +9,11 @@ import (
 	"felix/internal/runrecord"
 )
 
-// A process that plays a role runs one side of the trial, its worker: a broker, a relay, a link, publishers or subscribers.
-// The runner sends it commands, which are called words. Each word calls a method of the worker.
+// Each child process of a trial plays one role by running a worker: a broker, a relay, a simulated network (link), the
+// publishers or the subscribers. The parent process sends one-line commands, called words. This file creates the worker and
+// dispatches each command to one of the worker's methods.
 
-// openWorker starts the worker that belongs to the name of the role, and returns where clients reach it.
+// openWorker starts the worker for r.name. The returned readyLine holds the address that the worker listens on, if any.
 func (r *role) openWorker(ctx context.Context) (side, *readyLine, error) {
 	switch r.name {
 	case "broker":
@@ -23,7 +24,8 @@ func (r *role) openWorker(ctx context.Context) (side, *readyLine, error) {
 			}
 			return s, &readyLine{Addr: s.target.Addr}, nil
 		}
-		b, err := openBroker(ctx, r.plan, *r.doc.Broker, r.doc.Tag, r.proc.clock, true) // true: alone in this process
+		const ownProcess = true
+		b, err := openBroker(ctx, r.plan, *r.doc.Broker, r.doc.Tag, r.proc.clock, ownProcess)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -49,16 +51,16 @@ func (r *role) openWorker(ctx context.Context) (side, *readyLine, error) {
 		}
 		return s, &readyLine{Addr: s.addr()}, nil
 	}
-	if r.doc.Rank { // in a trial on several machines, this process only looks after its machine
+	if r.doc.Rank { // in a trial on several machines, this process only reserves and monitors its machine
 		r.proc.machine = &machineWatch{result: machineResult{Facts: host.Facts()}}
 		return &machineKeeper{plan: r.plan, machine: r.proc.machine}, &readyLine{}, nil
 	}
 	return nil, nil, fmt.Errorf("role %q: want broker, relay, link, publisher or subscriber", r.name)
 }
 
-// answer does what a word asks for, and prints the answer. number is the number that the word carries. answer may block for
-// long, and calls overlap: end arrives while measure is running.
-func (r *role) answer(ctx context.Context, worker side, word string, number int64) {
+// answer executes the command word with its numeric argument arg, and prints the answer. It may block for a long time, and calls
+// may overlap: for example, "end" arrives while "measure" is running.
+func (r *role) answer(ctx context.Context, worker side, word string, arg int64) {
 	pubs, isPublisher := worker.(publisherSide)
 	broker, isBroker := worker.(brokerSide)
 	keeper, isKeeper := worker.(*machineKeeper)
@@ -66,10 +68,10 @@ func (r *role) answer(ctx context.Context, worker side, word string, number int6
 	var err error
 	switch {
 	case word == wordMark:
-		if _, isServer := worker.(*serverProcess); !isServer { // a server's own process is measured in place of this one
+		if _, isServer := worker.(*serverProcess); !isServer { // for a third-party server, measure its process instead
 			r.proc.mark()
 		}
-		err = worker.mark(ctx, number)
+		err = worker.mark(ctx, arg)
 	case word == wordFreeze:
 		r.proc.freeze()
 	case word == wordWarmup && isPublisher:
@@ -78,11 +80,12 @@ func (r *role) answer(ctx context.Context, worker side, word string, number int6
 		done.Published, err = pubs.measure(ctx)
 	case word == wordEnd && isPublisher:
 		pubs.end()
-		return // the answer to warmup or measure follows
+		return // no answer of its own: the pending warmup or measure command answers
 	case word == wordCounters && isBroker:
 		done.Counters, err = broker.counters(ctx)
 	case word == wordReserve && isKeeper:
-		err = keeper.reserve(ctx, number == 1)
+		onlyRank := arg == 1 // no other instance of this program shares the machine
+		err = keeper.reserve(ctx, onlyRank)
 	default:
 		err = errors.New("unknown word")
 	}

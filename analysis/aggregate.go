@@ -11,8 +11,9 @@ import (
 	"felix/internal/cli"
 )
 
-// runAggregate runs "analysis aggregate". It writes two tables for other programs. One has a row for each run of the benchmark.
-// The other has a row for each cell, which sums up the runs of one case with the same build, host and settings.
+// runAggregate implements "analysis aggregate", which exports benchmark results as CSV or JSON for other programs. The runs
+// table has one row per benchmark run. The cells table has one row per cell: a summary of all runs with the same benchmark
+// parameters, build, host and settings.
 func runAggregate(args []string, stdout io.Writer, say func(string, ...any)) error {
 	var src source // which sessions to read
 	var runsPath, cellsPath string
@@ -35,13 +36,14 @@ func runAggregate(args []string, stdout io.Writer, say func(string, ...any)) err
 		return aggregate.WriteColumns(stdout)
 	case runsPath == "" && cellsPath == "":
 		return cli.Usagef(hint, "nothing to write: --runs and --cells are missing")
-	case sameFile(runsPath, cellsPath): // such as "-" for both
+	case sameFile(runsPath, cellsPath): // includes "-" (stdout) for both
 		return cli.Usagef(hint, "--runs and --cells name the same file")
 	}
-	return writeTables(src, runsPath, cellsPath, aggregate.Format(format.word), stdout, say)
+	return writeTables(src, runsPath, cellsPath, aggregate.Format(format.name), stdout, say)
 }
 
-// writeTables reads the records once, and writes the tables whose path is not "". A file gets its name only when it is complete.
+// writeTables writes both tables in one pass over the records. An empty path omits its table. The files are written under
+// temporary names and renamed on success.
 func writeTables(src source, runsPath, cellsPath string, format aggregate.Format, stdout io.Writer, say load.Say) error {
 	runsFile, cellsFile, err := openBoth(runsPath, cellsPath, stdout)
 	if err != nil {
@@ -54,16 +56,17 @@ func writeTables(src source, runsPath, cellsPath string, format aggregate.Format
 	if err != nil {
 		return err
 	}
-	all := w.Cells()
-	sortCells(all, sessions)
-	if err := w.Close(all, say); err != nil {
+	allCells := w.Cells()
+	sortCells(allCells, sessions)
+	if err := w.Close(allCells, say); err != nil {
 		return err
 	}
-	sayFigures(all, say)
+	sayTrialCounts(allCells, say)
 	return errors.Join(runsFile.keep(), cellsFile.keep())
 }
 
-// writerOrNil converts o for NewWriter, which compares with nil. An io.Writer that holds a nil *output would not be nil.
+// writerOrNil converts a nil *output to a nil io.Writer. A plain conversion would yield a non-nil interface value, and
+// NewWriter would not omit the table.
 func writerOrNil(o *output) io.Writer {
 	if o == nil {
 		return nil

@@ -18,24 +18,26 @@ import (
 	"felix/internal/workload"
 )
 
-// answers are the answers to the questions of a grid. A grid is the list of cases that a session measured. It can ask how a
-// result changes with one property of the cases, such as the payload size.
+// answers holds one answer per question of a grid (the list of benchmark cases that a session measured). A question asks how a
+// metric changes with one parameter, for example latency with payload size. The values of the parameter are its levels.
 type answers []compare.Answer
 
-// answerGrid answers the questions of a session's grid. It returns nil without an error if the session has none, or if the
-// name does not stand for one session. The caller then tries another explanation, which reports what is wrong with the name.
-func answerGrid(results, name string, say load.Say) (answers, error) {
-	found, err := load.Find(results, name, func(string, ...any) {}) // remarks on other sessions don't matter here
+// answerGrid answers the grid questions of the named session.
+//
+// It returns nil, nil if the session has no questions, or if name does not identify exactly one session. The caller then falls
+// back to another kind of explanation, which reports a bad name.
+func answerGrid(resultsDir, name string, say load.Say) (answers, error) {
+	found, err := load.Find(resultsDir, name, func(string, ...any) {}) // remarks on other sessions don't matter here
 	if err != nil {
 		return nil, nil
 	}
-	text, err := os.ReadFile(filepath.Join(found.Session.Dir, runrecord.GridFile))
+	gridJSON, err := os.ReadFile(filepath.Join(found.Session.Dir, runrecord.GridFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil // the session measured no grid
 	}
 	var grid workload.Grid
 	if err == nil {
-		err = json.Unmarshal(text, &grid)
+		err = json.Unmarshal(gridJSON, &grid)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the grid of the session: %w", err)
@@ -50,7 +52,7 @@ func answerGrid(results, name string, say load.Say) (answers, error) {
 	return compare.AnswerQuestions(grid.Questions, session), nil
 }
 
-// WriteText writes each question with its answer, and the results from which the answer follows.
+// WriteText writes each question and its answer, followed by the measured value at each level.
 func (all answers) WriteText(w io.Writer) error {
 	var b strings.Builder
 	for i, a := range all {
@@ -68,7 +70,7 @@ func (all answers) WriteText(w io.Writer) error {
 	return err
 }
 
-// WriteMarkdown writes the same as WriteText, with a section for each question.
+// WriteMarkdown writes one section per question, with the answer and a table of the levels.
 func (all answers) WriteMarkdown(w io.Writer) error {
 	var b strings.Builder
 	for i, a := range all {
@@ -85,14 +87,14 @@ func (all answers) WriteMarkdown(w io.Writer) error {
 	return err
 }
 
-// WriteJSON writes a list with an object for each question.
+// WriteJSON writes an array with one object per question.
 func (all answers) WriteJSON(w io.Writer) error {
 	type jsonLevel struct {
 		Level  string   `json:"level"`
 		Median float64  `json:"median"`
-		Low    *float64 `json:"low"` // interval of the median; null with a single trial
+		Low    *float64 `json:"low"` // Low and High bound the median's confidence interval; null for a single trial
 		High   *float64 `json:"high"`
-		N      int      `json:"n"` // trials
+		N      int      `json:"n"` // number of trials
 	}
 	type jsonAnswer struct {
 		Question string           `json:"question"`
@@ -104,7 +106,7 @@ func (all answers) WriteJSON(w io.Writer) error {
 	}
 	list := []jsonAnswer{}
 	for _, a := range all {
-		levels := []jsonLevel{} // never null
+		levels := []jsonLevel{} // encodes as [] rather than null
 		for _, l := range a.Levels {
 			level := jsonLevel{Level: l.Name, Median: l.Figure.Median, N: l.Figure.N}
 			if l.Figure.N > 1 {

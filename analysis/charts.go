@@ -16,27 +16,28 @@ import (
 	"felix/internal/runrecord"
 )
 
-// The flag --run selects single runs, which are then drawn over time. Its values are ids of runs, or these words.
+// Keywords for the --run flag of "analysis charts", which selects the benchmark runs to plot as timelines. The flag also
+// accepts run ids.
 const (
-	runsTelling = "telling" // a typical run of the highest rate, and runs that were slow or lost messages
-	runsMedian  = "median"  // the most typical run of each cell, which holds the runs of one case
-	runsSlowest = "slowest" // the slowest run of each cell
+	runsNotable = "telling" // a typical run at the highest rate, plus runs that were slow or lost messages
+	runsMedian  = "median"  // the run nearest the median in each cell (one combination of benchmark parameters)
+	runsSlowest = "slowest" // the slowest run in each cell
 	runsNone    = "none"
 )
 
-// mostRunsOverTime is the most runs that runsMedian and runsSlowest select.
-const mostRunsOverTime = 8
+// maxTimelineRuns is the maximum number of runs that runsMedian or runsSlowest selects.
+const maxTimelineRuns = 8
 
-// runCharts runs "analysis charts". It draws the results of one or more sessions, which are series of benchmark runs.
+// runCharts implements "analysis charts". It draws the charts of each selected session (a recorded series of runs).
 func runCharts(args []string, stdout io.Writer, say func(string, ...any)) error {
 	var src source // which sessions to draw
-	var out, formatList string
-	var runs []string
+	var outDir, formatList string
+	var runSelectors []string
 	f := pflag.NewFlagSet("charts", pflag.ContinueOnError)
 	src.addFlags(f)
-	f.StringVar(&out, "out", "", "write the pictures to this `DIR` (default: charts in the session's directory)")
+	f.StringVar(&outDir, "out", "", "write the pictures to this `DIR` (default: charts in the session's directory)")
 	f.StringVar(&formatList, "format", "svg", "format of the pictures: svg, png or both, as svg,png")
-	f.StringSliceVar(&runs, "run", []string{runsTelling}, "runs over time: ids, telling, median, slowest or none")
+	f.StringSliceVar(&runSelectors, "run", []string{runsNotable}, "runs over time: ids, telling, median, slowest or none")
 	about := fmt.Sprintf("analysis charts draws a session: every trial in one picture, and then what tells more, such as\n"+
 		"distributions and stages. The page %s shows all pictures.\n"+
 		"\n"+
@@ -44,7 +45,7 @@ func runCharts(args []string, stdout io.Writer, say func(string, ...any)) error 
 		"runs that were slow or lost messages. --run %s draws the most typical trial of each of the first %d\n"+
 		"cells, and --run %s the slowest. Part of an id is enough. Stdout lists the files. With\n"+
 		"--session all, each session gets a directory of its own below --out.",
-		chart.IndexFile, runsMedian, mostRunsOverTime, runsSlowest)
+		chart.IndexFile, runsMedian, maxTimelineRuns, runsSlowest)
 	if done, err := parseFlagsOnly(f, args, about, stdout); done || err != nil {
 		return err
 	}
@@ -56,16 +57,16 @@ func runCharts(args []string, stdout io.Writer, say func(string, ...any)) error 
 	if err != nil {
 		return err
 	}
-	drawn := 0
+	totalFiles := 0
 	for _, s := range sessions {
 		dir := filepath.Join(s.Dir, "charts")
 		switch {
-		case out != "" && src.session == load.All: // file names are the same in all sessions
-			dir = filepath.Join(out, filepath.Base(s.Dir))
-		case out != "":
-			dir = out
+		case outDir != "" && src.session == load.All: // all sessions use the same file names, so each needs a subdirectory
+			dir = filepath.Join(outDir, filepath.Base(s.Dir))
+		case outDir != "":
+			dir = outDir
 		}
-		n, err := drawSession(dir, s, runs, formats, stdout, say)
+		n, err := drawSession(dir, s, runSelectors, formats, stdout, say)
 		if errors.Is(err, errNoRecord) && len(sessions) > 1 { // the other sessions are still drawn
 			say("%s: %v", filepath.Base(s.Dir), err)
 			continue
@@ -73,19 +74,19 @@ func runCharts(args []string, stdout io.Writer, say func(string, ...any)) error 
 		if err != nil {
 			return err
 		}
-		drawn += n
+		totalFiles += n
 	}
-	if drawn == 0 {
+	if totalFiles == 0 {
 		return errors.New("nothing to draw: the records have no figures for any picture")
 	}
 	return nil
 }
 
-// parseFormats parses a list of formats, such as "svg,png". Each is returned once.
+// parseFormats parses a comma-separated list of formats, such as "svg,png", and drops duplicates.
 func parseFormats(list string) ([]chart.Format, error) {
 	var formats []chart.Format
-	for _, word := range strings.Split(list, ",") {
-		format, err := chart.ParseFormat(strings.TrimSpace(word))
+	for _, name := range strings.Split(list, ",") {
+		format, err := chart.ParseFormat(strings.TrimSpace(name))
 		if err != nil {
 			return nil, err
 		}
@@ -96,19 +97,19 @@ func parseFormats(list string) ([]chart.Format, error) {
 	return formats, nil
 }
 
-// drawSession draws one session into dir, and lists the files on stdout. It returns their number.
+// drawSession draws the charts of one session into dir and prints their paths to stdout. It returns the number of chart files.
 func drawSession(
-	dir string, s *runrecord.Session, runs []string, formats []chart.Format, stdout io.Writer, say load.Say,
+	dir string, s *runrecord.Session, runSelectors []string, formats []chart.Format, stdout io.Writer, say load.Say,
 ) (int, error) {
 	loaded, err := loadSession(load.Found{Session: s}, say)
 	if err != nil {
 		return 0, err
 	}
-	data, err := loaded.chartData(runs, say)
+	data, err := loaded.chartData(runSelectors, say)
 	if err != nil {
 		return 0, err
 	}
-	files, skipped, err := chart.Session(dir, data, formats...) // if a picture fails, files holds those before it
+	files, skipped, err := chart.Session(dir, data, formats...) // on error, files lists the charts written so far
 	for _, f := range files {
 		if _, err := fmt.Fprintln(stdout, filepath.Join(dir, f.Name)); err != nil {
 			return 0, err
@@ -123,7 +124,8 @@ func drawSession(
 	return len(files), err
 }
 
-// drawFiles draws SVG files for another command, whose stdout has a report. So it lists them through say.
+// drawFiles draws SVG charts into dir for the --charts flag of other subcommands. Their stdout carries a report, so the paths
+// are logged through say.
 func drawFiles(dir string, data chart.SessionData, say load.Say) error {
 	files, skipped, err := chart.Session(dir, data)
 	if err != nil {

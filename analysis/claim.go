@@ -19,18 +19,21 @@ import (
 	"felix/internal/runrecord"
 )
 
-// runClaim runs "analysis claim". It computes one figure from the records of benchmark runs, and keeps it in a file: the claim.
+// runClaim implements "analysis claim". A claim is a file that holds one benchmark result, such as a latency ratio, and the
+// information needed to verify it. Documentation pages cite claims by name.
+//
+// The result is computed from a session (a recorded series of benchmark runs) or from individual runs.
 func runClaim(args []string, stdout io.Writer, say func(string, ...any)) error {
-	var choice claim.Choice // which figure of the session
-	var results, out string
-	var keep bool
+	var choice claim.Choice // selects one of the session's results
+	var resultsDir, outFile string
+	var keepRecords bool
 	f := pflag.NewFlagSet("claim", pflag.ContinueOnError)
-	f.StringVar(&out, "out", "", "write the claim to this `FILE` (default: stdout)")
-	f.BoolVar(&keep, "keep", false, "copy the trials beside the claim, so that the session may be deleted")
+	f.StringVar(&outFile, "out", "", "write the claim to this `FILE` (default: stdout)")
+	f.BoolVar(&keepRecords, "keep", false, "copy the trials beside the claim, so that the session may be deleted")
 	f.StringVar((*string)(&choice.Metric), "metric", "", "the metric, as p99_ns (default: the main one of the case)")
 	f.StringArrayVar(&choice.Words, "only", nil, "the case with this `FACTOR=LEVEL`, or with this whole key; repeatable")
 	f.StringVar(&choice.Arms, "arms", "", "of three or more arms, the two that are compared, as `FIX/BEFORE`")
-	f.StringVar(&results, "results", "results", "directory that holds the sessions")
+	f.StringVar(&resultsDir, "results", "results", "directory that holds the sessions")
 	const about = "analysis claim SESSION | RUN… keeps one figure in a file, with all that others need to check it.\n" +
 		"The session is one of latencydemo --against or matrix ab. Then the figure is a ratio, and matrix\n" +
 		"reproduce can measure it again. The median of single runs is an absolute figure, which nobody can\n" +
@@ -38,17 +41,17 @@ func runClaim(args []string, stdout io.Writer, say func(string, ...any)) error {
 	if done, err := parseFlags(f, args, about, stdout); done || err != nil {
 		return err
 	}
-	if keep && out == "" {
+	if keepRecords && outFile == "" {
 		return cli.Usagef("add --out FILE", "--keep needs --out")
 	}
 	if choice.Metric != "" && !slices.Contains(runrecord.Metrics(), choice.Metric) {
 		return cli.Usagef("", "--metric %s: want one of %v", choice.Metric, runrecord.Metrics())
 	}
-	s, records, err := findRecords(results, f.Args(), say)
+	s, records, err := findRecords(resultsDir, f.Args(), say)
 	if err != nil {
 		return err
 	}
-	var experiment *gate.Experiment // tells what matrix ab compared; nil for other sessions and for single runs
+	var experiment *gate.Experiment // set only for the paired runs of an A/B comparison (matrix ab)
 	paired := slices.ContainsFunc(records, func(r *runrecord.Record) bool { return r.Pair != nil })
 	if paired && s.Kind == runrecord.SessionKindAB {
 		if experiment, err = gate.ReadExperiment(s.Dir); err != nil {
@@ -66,8 +69,8 @@ func runClaim(args []string, stdout io.Writer, say func(string, ...any)) error {
 	if c.Vague() {
 		say("the interval reaches beyond 10 %%: a difference of 10 %% could go unnoticed; measure more pairs")
 	}
-	if out != "" {
-		return writeClaim(c, s, out, keep, say)
+	if outFile != "" {
+		return writeClaim(c, s, outFile, keepRecords, say)
 	}
 	c.Session = filepath.ToSlash(s.Dir)
 	text, err := c.Encode()
@@ -78,35 +81,35 @@ func runClaim(args []string, stdout io.Writer, say func(string, ...any)) error {
 	return err
 }
 
-// writeClaim writes the claim to the file out. The claim tells where the trials are, relative to that file. With keep, they are
-// copied beside it.
-func writeClaim(c *claim.Claim, s *runrecord.Session, out string, keep bool, say func(string, ...any)) error {
-	dir := s.Dir
-	if keep {
-		dir = filepath.Join(filepath.Dir(out), filepath.Base(s.Dir))
-		if err := copySession(s, dir, say); err != nil {
+// writeClaim writes c to outFile. The claim refers to its session by a path relative to outFile. If keepRecords is set, the
+// session is first copied next to outFile, and the claim refers to the copy.
+func writeClaim(c *claim.Claim, s *runrecord.Session, outFile string, keepRecords bool, say func(string, ...any)) error {
+	sessionDir := s.Dir
+	if keepRecords {
+		sessionDir = filepath.Join(filepath.Dir(outFile), filepath.Base(s.Dir))
+		if err := copySession(s, sessionDir, say); err != nil {
 			return err
 		}
 	}
 	var err error
-	if c.Session, err = relativePath(filepath.Dir(out), dir); err != nil {
+	if c.Session, err = relativePath(filepath.Dir(outFile), sessionDir); err != nil {
 		return err
 	}
-	if err := c.Write(out); err != nil {
+	if err := c.Write(outFile); err != nil {
 		return err
 	}
-	say("quote it as %s<!-- claim %s -->", c.Figure(), claim.Name(out))
+	say("quote it as %s<!-- claim %s -->", c.Figure(), claim.Name(outFile))
 	return nil
 }
 
-// findRecords returns the records that the user named, and their session. The names are one session, of which it returns all
-// records, or the ids of runs that belong to one session.
-func findRecords(results string, names []string, say func(string, ...any)) (*runrecord.Session, []*runrecord.Record, error) {
+// findRecords resolves command-line names to a session and its records. A single session name selects all records of that
+// session. Otherwise the names must be run ids from one session.
+func findRecords(resultsDir string, names []string, say func(string, ...any)) (*runrecord.Session, []*runrecord.Record, error) {
 	const hint = "give a session of latencydemo --against or matrix ab, or the ids of runs"
 	if len(names) == 0 {
 		return nil, nil, cli.Usagef(hint, "no session and no run given")
 	}
-	s, _, err := runrecord.FindSession(results, names[0])
+	s, _, err := runrecord.FindSession(resultsDir, names[0])
 	switch {
 	case err == nil && len(names) > 1:
 		return nil, nil, cli.Usagef(hint, "%d sessions: want one", len(names))
@@ -116,7 +119,8 @@ func findRecords(results string, names []string, say func(string, ...any)) (*run
 	case !errors.Is(err, runrecord.ErrNoSession):
 		return nil, nil, &cli.UsageError{Err: err, Hint: hint}
 	}
-	sessions, _, err := runrecord.Sessions(results)
+	// No session has this name, so treat the names as run ids.
+	sessions, _, err := runrecord.Sessions(resultsDir)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -130,12 +134,13 @@ func findRecords(results string, names []string, say func(string, ...any)) (*run
 		}
 	}
 	return nil, nil, cli.Usagef(hint, "%s: no session in %s has this name, and none has runs with these ids",
-		strings.Join(names, " "), results)
+		strings.Join(names, " "), resultsDir)
 }
 
-// findRuns returns the records of those runs that belong to the session. Even if they ran in pairs, they count as single runs.
+// findRuns returns the records of s whose run id is in ids. It clears their pair numbers, so that runs from an A/B comparison
+// count as individual runs.
 func findRuns(s *runrecord.Session, ids []string) ([]*runrecord.Record, error) {
-	silent := func(string, ...any) {} // the session may have nothing to do with these runs
+	silent := func(string, ...any) {} // s may be unrelated to the ids, so its warnings would only confuse
 	records, err := runrecord.NewSessionReader(silent).All(s, runrecord.RecordsFile)
 	if err != nil {
 		return nil, err
@@ -147,37 +152,37 @@ func findRuns(s *runrecord.Session, ids []string) ([]*runrecord.Record, error) {
 	return runs, nil
 }
 
-// relativePath returns the path that leads from one directory to another, with slashes.
-func relativePath(from, to string) (string, error) {
-	from, err := filepath.Abs(from)
+// relativePath returns the slash-separated path of toDir relative to fromDir.
+func relativePath(fromDir, toDir string) (string, error) {
+	fromDir, err := filepath.Abs(fromDir)
 	if err != nil {
 		return "", err
 	}
-	if to, err = filepath.Abs(to); err != nil {
+	if toDir, err = filepath.Abs(toDir); err != nil {
 		return "", err
 	}
-	path, err := filepath.Rel(from, to)
+	path, err := filepath.Rel(fromDir, toDir)
 	return filepath.ToSlash(path), err
 }
 
-// copySession copies a session into dir, without binaries, time lines and histograms, which make up most of its size.
+// copySession copies a session into dir. It omits binaries, timelines and histograms, which account for most of the size.
 func copySession(s *runrecord.Session, dir string, say func(string, ...any)) error {
 	if target, err := os.Stat(dir); err == nil {
 		if source, err := os.Stat(s.Dir); err == nil && os.SameFile(target, source) {
-			return nil // it is there already
+			return nil // dir is the session's own directory
 		}
 	}
 	records, err := runrecord.NewSessionReader(say).All(s, runrecord.RecordsFile)
 	if err != nil {
 		return err
 	}
-	copied := *s // WriteSession changes its Dir
+	copied := *s // WriteSession overwrites the Dir field
 	if err := runrecord.WriteSession(dir, &copied); err != nil {
 		return fmt.Errorf("--keep: %w", err)
 	}
 	var lines []byte
 	for _, r := range records {
-		line, err := shortened(r).Encode()
+		line, err := trimForClaim(r).Encode()
 		if err != nil {
 			return err
 		}
@@ -187,7 +192,7 @@ func copySession(s *runrecord.Session, dir string, say func(string, ...any)) err
 		return err
 	}
 	text, err := os.ReadFile(filepath.Join(s.Dir, runrecord.ExperimentFile))
-	if errors.Is(err, fs.ErrNotExist) { // only sessions of matrix ab have one
+	if errors.Is(err, fs.ErrNotExist) { // only A/B sessions have an experiment file
 		return nil
 	}
 	if err != nil {
@@ -196,14 +201,16 @@ func copySession(s *runrecord.Session, dir string, say func(string, ...any)) err
 	return os.WriteFile(filepath.Join(dir, runrecord.ExperimentFile), text, 0o644)
 }
 
-// shortened returns what a claim needs of a record, and what tells whether the trial can be trusted. Don't use r afterwards: it
-// shares its settings with the result, and loses those at their default.
-func shortened(r *runrecord.Record) *runrecord.Record {
-	short := withoutHistograms(r.Summary()) // a summary has no time lines and connections
+// trimForClaim reduces a record to the data needed to check a claim and the validity of the run.
+//
+// The caller must not use r afterwards: r shares its settings maps with the result, and default settings are deleted from
+// them.
+func trimForClaim(r *runrecord.Record) *runrecord.Record {
+	short := withoutHistograms(r.Summary()) // Summary drops timelines and connections
 	for _, section := range []map[string]runrecord.Setting{short.Config.Broker, short.Config.Client, short.Config.Transport} {
 		maps.DeleteFunc(section, func(_ string, s runrecord.Setting) bool { return s.From == "default" })
 	}
-	short.Files = []runrecord.File{} // they are not copied
+	short.Files = []runrecord.File{} // copySession does not copy the run's files
 	short.Trimmed = append(short.Trimmed,
 		"time lines, connections, histograms and settings at their default: left out by analysis claim --keep")
 	return short

@@ -14,18 +14,22 @@ import (
 
 const compareHint = "run analysis compare BASE HEAD [HEAD…], or analysis compare [SESSION] --by FACTOR"
 
-// runCompare runs "analysis compare". It compares sessions, which are series of benchmark trials, or parts of one session. It does
-// so cell by cell: a cell holds the trials of one case.
+// runCompare implements "analysis compare", which reports the ratios between two or more sets of benchmark results:
+//
+//	analysis compare BASE HEAD     # two sessions (recorded series of trials)
+//	analysis compare --by payload  # the values of one parameter within a session
+//
+// The comparison is made per cell, that is, per combination of benchmark parameters.
 func runCompare(args []string, stdout io.Writer, say func(string, ...any)) error {
 	format := newReportFormat()
-	var results, by, against, charts string
+	var resultsDir, factor, baseLevel, chartsDir string
 	f := pflag.NewFlagSet("compare", pflag.ContinueOnError)
 	f.Var(format, "format", "format of the report")
-	f.StringVar(&by, "by", "", "compare the levels of this `FACTOR` within one session")
-	f.StringVar(&against, "against", "", "with --by: compare with this level (default: first of the grid)")
-	f.StringVar(&charts, "charts", "", "also draw the comparison, as SVG files, in this `DIR`")
-	unequal := f.Bool("unequal", false, "compare systems that promise different things for a message")
-	f.StringVar(&results, "results", "results", "directory that holds the sessions")
+	f.StringVar(&factor, "by", "", "compare the levels of this `FACTOR` within one session")
+	f.StringVar(&baseLevel, "against", "", "with --by: compare with this level (default: first of the grid)")
+	f.StringVar(&chartsDir, "charts", "", "also draw the comparison, as SVG files, in this `DIR`")
+	allowUnequal := f.Bool("unequal", false, "compare systems that promise different things for a message")
+	f.StringVar(&resultsDir, "results", "results", "directory that holds the sessions")
 	const about = "analysis compare BASE HEAD [HEAD…] compares each head with the base, cell by cell: the ratio of\n" +
 		"medians with its interval, the clearest differences first. BASE and HEAD are sessions (see analysis\n" +
 		"table --help), or commits that a session measured. SESSION@STATE chooses one of several builds or\n" +
@@ -42,33 +46,34 @@ func runCompare(args []string, stdout io.Writer, say func(string, ...any)) error
 	}
 	names := f.Args()
 	switch {
-	case by == "" && len(names) < 2:
+	case factor == "" && len(names) < 2:
 		return cli.Usagef(compareHint, "want at least two sessions or commits")
-	case by == "" && against != "":
+	case factor == "" && baseLevel != "":
 		return cli.Usagef(compareHint, "--against needs --by")
-	case by != "" && len(names) > 1:
+	case factor != "" && len(names) > 1:
 		return cli.Usagef(compareHint, "--by compares within one session: %d are given", len(names))
 	}
 	var report *compare.Report
 	var err error
 	switch {
-	case by == "":
-		report, err = compareSessions(results, names, say)
+	case factor == "":
+		report, err = compareSessions(resultsDir, names, say)
 	case len(names) == 0:
-		report, err = compareLevels(results, runrecord.Latest, by, against, say)
+		report, err = compareLevels(resultsDir, runrecord.Latest, factor, baseLevel, say)
 	default:
-		report, err = compareLevels(results, names[0], by, against, say)
+		report, err = compareLevels(resultsDir, names[0], factor, baseLevel, say)
 	}
 	if err != nil {
 		return err
 	}
+	// Systems with different delivery guarantees are compared only on request.
 	for _, c := range report.Comparisons {
-		if c.Unequal != "" && !*unequal {
+		if c.Unequal != "" && !*allowUnequal {
 			return cli.Usagef("add --unequal to compare them all the same", "unequal promises: %s", c.Unequal)
 		}
 	}
-	if charts != "" {
-		if err := drawComparisons(charts, report, say); err != nil {
+	if chartsDir != "" {
+		if err := drawComparisons(chartsDir, report, say); err != nil {
 			return err
 		}
 	}
@@ -81,7 +86,7 @@ func runCompare(args []string, stdout io.Writer, say func(string, ...any)) error
 	return nil
 }
 
-// hasRatio reports whether any figure has values on both sides, and so a ratio.
+// hasRatio reports whether at least one metric was measured on both sides of a comparison.
 func hasRatio(r *compare.Report) bool {
 	for _, c := range r.Comparisons {
 		for i := range c.Rows {
@@ -94,10 +99,10 @@ func hasRatio(r *compare.Report) bool {
 }
 
 // compareSessions compares the first session with each of the others.
-func compareSessions(results string, names []string, say load.Say) (*compare.Report, error) {
+func compareSessions(resultsDir string, names []string, say load.Say) (*compare.Report, error) {
 	var sides []compare.Side
 	for _, name := range names {
-		side, err := readOneState(results, name, say)
+		side, err := readOneState(resultsDir, name, say)
 		if err != nil {
 			return nil, err
 		}
@@ -106,7 +111,7 @@ func compareSessions(results string, names []string, say load.Say) (*compare.Rep
 	base := sides[0]
 	report := &compare.Report{}
 	for _, head := range sides[1:] {
-		// All cells of a side have the same state, that is the same build or arm, so the first ones tell whether the states differ.
+		// All cells of a side share one state (the build or variant under test), so checking the first cell is enough.
 		sameState := compare.StateOf(&head.Cells[0]) == compare.StateOf(&base.Cells[0])
 		if sameState && head.Session.SessionID == base.Session.SessionID {
 			return nil, cli.Usagef(compareHint, "%s and %s are the same trials", base.Label, head.Label)
@@ -120,20 +125,20 @@ func compareSessions(results string, names []string, say load.Say) (*compare.Rep
 	return report, nil
 }
 
-// armFactor is the factor whose levels are the arms of an A/B session: the builds or settings that it measured in turns.
+// armFactor is the --by value that compares the arms of an A/B session: the builds or settings that it measured alternately.
 const armFactor = "arm"
 
-// compareLevels compares the levels of one factor within a session, such as its payload sizes. Against is the level with which the
-// others are compared. If it is "", this is the first one.
-func compareLevels(results, name, factor, against string, say load.Say) (*compare.Report, error) {
-	session, err := readNamed(results, name, say)
+// compareLevels compares the levels (values) of one factor (parameter) within a session, for example the payload sizes. Each
+// level is compared with baseLevel, or with the first level if baseLevel is empty.
+func compareLevels(resultsDir, name, factor, baseLevel string, say load.Say) (*compare.Report, error) {
+	session, err := readNamed(resultsDir, name, say)
 	if err != nil {
 		return nil, err
 	}
 	if states := compare.States(session.Cells); factor != armFactor && len(states) > 1 {
 		return nil, severalStatesError(name, session.Session, states)
 	}
-	comparisons, best, err := compare.Levels(session, factor, against)
+	comparisons, best, err := compare.Levels(session, factor, baseLevel)
 	if err != nil {
 		return nil, &cli.UsageError{Err: err, Hint: "see the factors in analysis compare --help"}
 	}

@@ -19,7 +19,8 @@ import (
 
 const cpuHint = "run analysis cpu results/SESSION/runs/RUN_ID; latencydemo --pprof cpu --session DIR records profiles"
 
-// runCPU runs "analysis cpu". It sums up the CPU profiles of benchmark runs by what the time was spent on.
+// runCPU implements "analysis cpu". It adds up the CPU profiles of benchmark runs and breaks the time down by process and by
+// category, such as garbage collection or memory copies.
 func runCPU(args []string, stdout io.Writer, say func(string, ...any)) error {
 	format := newReportFormat()
 	var perGB bool
@@ -66,7 +67,7 @@ func runCPU(args []string, stdout io.Writer, say func(string, ...any)) error {
 	return writeReport(stdout, format, report)
 }
 
-// cpuFiles returns the absolute paths of the profiles that the user named, each once. A directory stands for all its profiles.
+// cpuFiles expands file and directory names to the absolute paths of CPU profiles, without duplicates.
 func cpuFiles(names []string) ([]string, error) {
 	var files []string
 	for _, name := range names {
@@ -74,13 +75,13 @@ func cpuFiles(names []string) ([]string, error) {
 		if err != nil {
 			return nil, &cli.UsageError{Err: err, Hint: cpuHint}
 		}
-		found := []string{name}
+		profiles := []string{name}
 		if info.IsDir() {
-			if found, err = profilesIn(name); err != nil {
+			if profiles, err = profilesIn(name); err != nil {
 				return nil, err
 			}
 		}
-		for _, path := range found {
+		for _, path := range profiles {
 			if path, err = filepath.Abs(path); err != nil {
 				return nil, err
 			}
@@ -92,7 +93,7 @@ func cpuFiles(names []string) ([]string, error) {
 	return files, nil
 }
 
-// profilesIn returns the CPU profiles in a directory. It is an error if there is none.
+// profilesIn returns the paths of the CPU profiles in dir. It fails if dir has no profile.
 func profilesIn(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -110,7 +111,7 @@ func profilesIn(dir string) ([]string, error) {
 	return profiles, nil
 }
 
-// addProfile adds a profile to the report. The name of its file, such as broker.cpu.pprof, tells the process.
+// addProfile adds a profile to the report. The file name identifies the process: broker.cpu.pprof belongs to "broker".
 func addProfile(report *cputime.Report, path string) (err error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -121,24 +122,24 @@ func addProfile(report *cputime.Report, path string) (err error) {
 	return report.Add(process, f)
 }
 
-// publishedBytes returns how many bytes a run published. RunDir is the directory of the run, SESSION/runs/RUN_ID. The record of
-// the run is in a file of the session.
+// publishedBytes returns the number of bytes that a run published. runDir must have the form SESSION/runs/RUN_ID, because the
+// count is read from the records file in the SESSION directory.
 func publishedBytes(runDir string) (n int64, err error) {
-	id := filepath.Base(runDir)
-	path := filepath.Join(runDir, "..", "..", runrecord.RecordsFile)
-	f, err := os.Open(path)
+	runID := filepath.Base(runDir)
+	recordsPath := filepath.Join(runDir, "..", "..", runrecord.RecordsFile)
+	f, err := os.Open(recordsPath)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	err = runrecord.Read(f, path, func(r *runrecord.Record) error {
-		if r.RunID == id {
+	err = runrecord.Read(f, recordsPath, func(r *runrecord.Record) error {
+		if r.RunID == runID {
 			n = r.Rates.RunBytes
 		}
 		return nil
 	}, nil)
 	if err == nil && n == 0 {
-		err = fmt.Errorf("%s has no record of run %s that published anything", path, id)
+		err = fmt.Errorf("%s has no record of run %s that published anything", recordsPath, runID)
 	}
 	return n, err
 }

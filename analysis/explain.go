@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -8,8 +9,6 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
-
-	"cmp"
 
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/load"
@@ -25,16 +24,20 @@ import (
 
 const explainHint = "run analysis explain [A] [B]; each can be a run, a session, a commit, or SESSION@ARM"
 
-// runExplain runs "analysis explain". It says why one side of a comparison is slower than the other. A side is a session, which
-// is a series of benchmark trials, or a part of one.
+// runExplain implements "analysis explain", which says why one set of benchmark trials is slower than another. The arguments
+// select the two sides of the comparison:
+//
+//	analysis explain A B               # two runs, commits or sessions (recorded series of trials)
+//	analysis explain [SESSION]         # the two variants of an A/B session
+//	analysis explain --slow [SESSION]  # the slow and the fast trials of one session
 func runExplain(args []string, stdout io.Writer, say func(string, ...any)) error {
 	format := newFormatFlag("text", "md", "json")
-	var results string
-	var slow bool
+	var resultsDir string
+	var slowVsFast bool
 	f := pflag.NewFlagSet("explain", pflag.ContinueOnError)
 	f.Var(format, "format", "format of the explanation")
-	f.BoolVar(&slow, "slow", false, "compare the slow trials of a session with its fast ones")
-	f.StringVar(&results, "results", "results", "directory that holds the sessions")
+	f.BoolVar(&slowVsFast, "slow", false, "compare the slow trials of a session with its fast ones")
+	f.StringVar(&resultsDir, "results", "results", "directory that holds the sessions")
 	const about = "analysis explain [A] [B] says why B is slower or faster than A: in which place, and what changed there.\n" +
 		"By default it compares the arms of the newest matrix ab. A and B can be runs, sessions or commits.\n" +
 		"SESSION@ARM names one arm of a matrix ab.\n" +
@@ -48,56 +51,56 @@ func runExplain(args []string, stdout io.Writer, say func(string, ...any)) error
 	if done, err := parseFlags(f, args, about, stdout); done || err != nil {
 		return err
 	}
-	var x explanation
+	var result explanation
 	var err error
 	switch {
-	case f.NArg() > 2, slow && f.NArg() > 1:
+	case f.NArg() > 2, slowVsFast && f.NArg() > 1:
 		return cli.Usagef(explainHint, "%d arguments are too many", f.NArg())
-	case slow:
-		x, err = explainSlow(results, f.Arg(0), say)
+	case slowVsFast:
+		result, err = explainSlow(resultsDir, f.Arg(0), say)
 	case f.NArg() == 2:
-		x, err = explainTwo(results, f.Arg(0), f.Arg(1), say)
+		result, err = explainTwo(resultsDir, f.Arg(0), f.Arg(1), say)
 	default:
-		x, err = explainSession(results, f.Arg(0), say)
+		result, err = explainSession(resultsDir, f.Arg(0), say)
 	}
 	if err != nil {
 		return err
 	}
-	switch format.word {
+	switch format.name {
 	case "md":
-		return x.WriteMarkdown(stdout)
+		return result.WriteMarkdown(stdout)
 	case "json":
-		return x.WriteJSON(stdout)
+		return result.WriteJSON(stdout)
 	}
-	return x.WriteText(stdout)
+	return result.WriteText(stdout)
 }
 
-// explanation is an *explain.Explanation, or the answers to the questions of a grid.
+// explanation is the printable result of the subcommand. It is implemented by *explain.Explanation and by answers.
 type explanation interface {
 	WriteText(w io.Writer) error
 	WriteMarkdown(w io.Writer) error
 	WriteJSON(w io.Writer) error
 }
 
-// explainSession answers the questions of a session's grid, the list of its cases. If there are none, it compares the session's
-// arms, as explainArms does.
-func explainSession(results, name string, say load.Say) (explanation, error) {
+// explainSession explains a single session. If the session's grid (its list of benchmark cases) defines questions, the result
+// is their answers. Otherwise explainSession falls back to explainArms.
+func explainSession(resultsDir, name string, say load.Say) (explanation, error) {
 	if name != "" {
-		all, err := answerGrid(results, name, say)
+		gridAnswers, err := answerGrid(resultsDir, name, say)
 		if err != nil {
 			return nil, err
 		}
-		if all != nil {
-			return all, nil
+		if gridAnswers != nil {
+			return gridAnswers, nil
 		}
 	}
-	return explainArms(results, name, say)
+	return explainArms(resultsDir, name, say)
 }
 
-// explainArms compares the two arms of an A/B session: the builds or settings that it measured in pairs of trials. If name is "",
-// it takes the newest such session.
-func explainArms(results, name string, say load.Say) (*explain.Explanation, error) {
-	s, experiment, err := findABSession(results, name)
+// explainArms compares the two arms (the builds or settings under test) of an A/B session. An empty name selects the newest
+// A/B session.
+func explainArms(resultsDir, name string, say load.Say) (*explain.Explanation, error) {
+	s, experiment, err := findABSession(resultsDir, name)
 	if err != nil {
 		return nil, &cli.UsageError{Err: err, Hint: explainHint}
 	}
@@ -117,21 +120,23 @@ func explainArms(results, name string, say load.Say) (*explain.Explanation, erro
 	return gate.Explain(s, arms[0], arms[1], say)
 }
 
-// explainTwo compares any two sides, each of which the user named.
-func explainTwo(results, baseName, headName string, say load.Say) (*explain.Explanation, error) {
-	base, baseRecords, err := readWholeSide(results, baseName, say)
+// explainTwo compares two sides named by the user, in every benchmark case that they have in common.
+func explainTwo(resultsDir, baseName, headName string, say load.Say) (*explain.Explanation, error) {
+	base, baseRecords, err := readSideWithRecords(resultsDir, baseName, say)
 	if err != nil {
 		return nil, err
 	}
-	head, headRecords, err := readWholeSide(results, headName, say)
+	head, headRecords, err := readSideWithRecords(resultsDir, headName, say)
 	if err != nil {
 		return nil, err
 	}
 	sameSession := base.Session.SessionID == head.Session.SessionID
-	baseArm, headArm := base.Cells[0].Arm, head.Cells[0].Arm // all cells of a side have the same arm
+	baseArm, headArm := base.Cells[0].Arm, head.Cells[0].Arm // a side has only one arm
 	singleTrial := len(base.Cells[0].Trials) == 1            // probably a run that the user named, not a whole arm
-	if sameSession && base.Session.Kind == runrecord.SessionKindAB && baseArm != headArm && !singleTrial {
-		return gate.Explain(base.Session, baseArm, headArm, say) // compares pairs of trials, which tells more
+	armsOfOneSession := sameSession && base.Session.Kind == runrecord.SessionKindAB && baseArm != headArm
+	if armsOfOneSession && !singleTrial {
+		// The trials ran in pairs, and a paired comparison is more informative.
+		return gate.Explain(base.Session, baseArm, headArm, say)
 	}
 	var cases []explain.Trials
 	for _, m := range compare.Match(base, head) {
@@ -145,7 +150,8 @@ func explainTwo(results, baseName, headName string, say load.Say) (*explain.Expl
 				"analysis explain results/before results/after",
 			}
 		}
-		t.BaseProfiles, t.HeadProfiles = explain.ReadProfiles(base.Session, t.Base, say), explain.ReadProfiles(head.Session, t.Head, say)
+		t.BaseProfiles = explain.ReadProfiles(base.Session, t.Base, say)
+		t.HeadProfiles = explain.ReadProfiles(head.Session, t.Head, say)
 		cases = append(cases, t)
 	}
 	if len(cases) == 0 {
@@ -154,77 +160,80 @@ func explainTwo(results, baseName, headName string, say load.Say) (*explain.Expl
 	return explain.Explain(baseName, headName, cases), nil
 }
 
-// profileCommand returns the command that measures the case of a cell with CPU profiles, into the session in dir.
-func profileCommand(c *cells.Cell, trials, dir string) string {
-	var words []string
+// profileCommand returns a shell command that reruns a cell (the trials of one benchmark case) with CPU profiling.
+func profileCommand(c *cells.Cell, numTrials, sessionDir string) string {
+	var argv []string
 	if len(c.Env) > 0 {
-		words = append(words, "env")
+		argv = append(argv, "env")
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Env)) {
-		words = append(words, name+"="+c.Env[name])
+		argv = append(argv, name+"="+c.Env[name])
 	}
-	words = append(append(words, "latencydemo"), c.Case.Args()...)
+	argv = append(argv, "latencydemo")
+	argv = append(argv, c.Case.Args()...)
 	if total := c.Case.Total; total != nil {
-		words = append(words, "--total", fmt.Sprint(*total))
+		argv = append(argv, "--total", fmt.Sprint(*total))
 	}
 	if ns := c.Case.DurationNs; ns != nil {
-		words = append(words, "--duration", time.Duration(*ns).String())
+		argv = append(argv, "--duration", time.Duration(*ns).String())
 	}
 	if warmup := c.Case.Warmup; warmup != nil {
-		words = append(words, "--warmup", fmt.Sprint(*warmup))
+		argv = append(argv, "--warmup", fmt.Sprint(*warmup))
 	}
-	return phrase.Shell(append(words, "--pprof", "cpu", "--repeat", trials, "--session", dir)...)
+	return phrase.Shell(append(argv, "--pprof", "cpu", "--repeat", numTrials, "--session", sessionDir)...)
 }
 
-// canProfile reports whether latencydemo can profile the broker of a cell: it must be ours, and latencydemo must start it.
+// canProfile reports whether latencydemo can profile the cell's broker. The broker must be Felix and be started by
+// latencydemo.
 func canProfile(c *cells.Cell) bool {
 	startsBroker := c.Case.Topology != workload.TopologyExternal && c.Case.Topology != workload.TopologyCluster
 	return c.Case.System == workload.SystemFelix && startsBroker
 }
 
-// readWholeSide reads a single run, or one build or arm of a session. It also returns the whole records, by run id.
-func readWholeSide(results, name string, say load.Say) (compare.Side, map[string]*runrecord.Record, error) {
-	const idLength = 36 // a run has a UUID, and so has a session
-	if len(name) == idLength {
-		s, found, err := findRecords(results, []string{name}, say)
+// readSideWithRecords reads one side of a comparison: a single run, or one build or arm of a session. It also returns the full
+// records, keyed by run id.
+func readSideWithRecords(resultsDir, name string, say load.Say) (compare.Side, map[string]*runrecord.Record, error) {
+	const uuidLength = 36 // run ids and session ids are both UUIDs
+	if len(name) == uuidLength {
+		s, found, err := findRecords(resultsDir, []string{name}, say)
 		if err == nil && len(found) == 1 && found[0].RunID == name {
 			side := compare.Side{Label: name, Session: s, Cells: cells.Group(found)}
 			return side, map[string]*runrecord.Record{name: found[0]}, nil
 		}
 	}
-	side, err := readOneState(results, name, say)
+	side, err := readOneState(resultsDir, name, say)
 	if err != nil {
 		return side, nil, err
 	}
-	records, err := wholeRecords(side.Session)
+	records, err := recordsByRunID(side.Session)
 	return side, records, err
 }
 
-// explainSlow compares the slow trials of each case with the fast ones. If name is "", it takes the latest grid session.
-func explainSlow(results, name string, say load.Say) (*explain.Explanation, error) {
-	session, err := readNamed(results, cmp.Or(name, runrecord.Latest), say)
+// explainSlow compares the slow trials of each case with its fast trials. An empty name selects the latest grid session.
+func explainSlow(resultsDir, name string, say load.Say) (*explain.Explanation, error) {
+	session, err := readNamed(resultsDir, cmp.Or(name, runrecord.Latest), say)
 	if err != nil {
 		return nil, err
 	}
-	records, err := wholeRecords(session.Session)
+	records, err := recordsByRunID(session.Session)
 	if err != nil {
 		return nil, err
 	}
 	var cases []explain.Trials
 	for i := range session.Cells {
 		c := &session.Cells[i]
-		t := explain.Trials{
-			Name: c.Key, Case: c.Case,
-			Failed: []runrecord.Metric{c.Case.ComparedMetrics()[0]}, // differs for certain, because it tells slow from fast
-		}
+		// The main metric defines which trials are slow, so it is known to differ and needs no significance test.
+		mainMetric := c.Case.ComparedMetrics()[0]
+		t := explain.Trials{Name: c.Key, Case: c.Case, Failed: []runrecord.Metric{mainMetric}}
 		for k := range c.Trials {
 			trial := &c.Trials[k]
 			record := records[trial.RunID]
-			switch {
-			case !trial.Used() || record == nil: // not part of the figures, or the file changed since readSide
-			case trial.Slow:
+			if !trial.Used() || record == nil { // record is nil if the file changed between the two reads
+				continue
+			}
+			if trial.Slow {
 				t.Head = append(t.Head, record)
-			default:
+			} else {
 				t.Base = append(t.Base, record)
 			}
 		}
@@ -243,9 +252,9 @@ func explainSlow(results, name string, say load.Say) (*explain.Explanation, erro
 	return explain.Explain("the fast trials", "the slow ones", cases), nil
 }
 
-// wholeRecords returns the records of a session by run id. The cells that readSide returns have only a summary of each.
-func wholeRecords(s *runrecord.Session) (map[string]*runrecord.Record, error) {
-	silent := func(string, ...any) {} // readSide has reported the lines that cannot be read
+// recordsByRunID reads the full records of a session. The cells from readSide hold only a summary of each record.
+func recordsByRunID(s *runrecord.Session) (map[string]*runrecord.Record, error) {
+	silent := func(string, ...any) {} // readSide has already reported unreadable lines
 	all, err := runrecord.NewSessionReader(silent).All(s, runrecord.RecordsFile)
 	records := map[string]*runrecord.Record{}
 	for _, r := range all {
@@ -254,7 +263,7 @@ func wholeRecords(s *runrecord.Session) (map[string]*runrecord.Record, error) {
 	return records, err
 }
 
-// usedRecords returns the records of those trials of a cell that are part of its figures.
+// usedRecords returns the records of the trials that count towards the cell's statistics.
 func usedRecords(c *cells.Cell, records map[string]*runrecord.Record) []*runrecord.Record {
 	var used []*runrecord.Record
 	for i := range c.Trials {

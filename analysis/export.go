@@ -18,20 +18,23 @@ import (
 	"felix/internal/phrase"
 )
 
-// exportPaths holds the path for each format. It is "" if the format is not wanted.
+// exportPaths holds the destinations of "analysis export", one per output format. An empty path disables its format.
 type exportPaths struct {
-	bench, hgrm, hlog, tracker string
+	bench   string // file in the Go benchmark format, for benchstat
+	hgrm    string // directory for HdrHistogram percentile files
+	hlog    string // HdrHistogram log file
+	tracker string // directory for the JSON files of github-action-benchmark
 }
 
-// runExport runs "analysis export". It writes the results of benchmark sessions in the formats of other tools.
+// runExport implements "analysis export". It converts recorded benchmark results to the formats of other tools.
 func runExport(args []string, stdout io.Writer, say func(string, ...any)) error {
 	var src source // which sessions to read
-	var to exportPaths
+	var paths exportPaths
 	f := pflag.NewFlagSet("export", pflag.ContinueOnError)
-	f.StringVar(&to.bench, "bench", "", "write a Go benchmark file for benchstat to this `FILE`; - means stdout")
-	f.StringVar(&to.hgrm, "hgrm", "", "write the percentiles of each cell, as .hgrm in us, to this `DIR`")
-	f.StringVar(&to.hlog, "hlog", "", "write a HdrHistogram log of all trials to this `FILE`; - means stdout")
-	f.StringVar(&to.tracker, "tracker", "", "write JSON files for github-action-benchmark to this `DIR`")
+	f.StringVar(&paths.bench, "bench", "", "write a Go benchmark file for benchstat to this `FILE`; - means stdout")
+	f.StringVar(&paths.hgrm, "hgrm", "", "write the percentiles of each cell, as .hgrm in us, to this `DIR`")
+	f.StringVar(&paths.hlog, "hlog", "", "write a HdrHistogram log of all trials to this `FILE`; - means stdout")
+	f.StringVar(&paths.tracker, "tracker", "", "write JSON files for github-action-benchmark to this `DIR`")
 	src.addFlags(f)
 	const about = "analysis export writes the results for other tools. It exports only valid trials. analysis table\n" +
 		"shows what else limits their use."
@@ -40,28 +43,28 @@ func runExport(args []string, stdout io.Writer, say func(string, ...any)) error 
 	}
 	const hint = "give one or more of --bench FILE, --hgrm DIR, --hlog FILE and --tracker DIR"
 	switch {
-	case to == exportPaths{}:
+	case paths == exportPaths{}:
 		return cli.Usagef(hint, "nothing to write: --bench, --hgrm, --hlog and --tracker are missing")
-	case to.bench != "" && sameFile(to.bench, to.hlog):
+	case paths.bench != "" && sameFile(paths.bench, paths.hlog):
 		return cli.Usagef(hint, "--bench and --hlog name the same file")
 	}
-	return to.write(src, stdout, say)
+	return paths.write(src, stdout, say)
 }
 
-// write reads the records once, and writes all formats that are wanted. The files bench and hlog get their names only when all
-// formats are complete.
-func (to *exportPaths) write(src source, stdout io.Writer, say load.Say) error {
-	bench, hlog, err := openBoth(to.bench, to.hlog, stdout)
+// write reads the records once and writes every requested format. The bench and hlog files keep temporary names until all
+// formats have succeeded.
+func (paths *exportPaths) write(src source, stdout io.Writer, say load.Say) error {
+	bench, hlog, err := openBoth(paths.bench, paths.hlog, stdout)
 	if err != nil {
 		return err
 	}
 	defer bench.discard()
 	defer hlog.discard()
-	set, err := to.readSet(src, say)
+	set, err := paths.readSet(src, say)
 	if err != nil {
 		return err
 	}
-	written := 0 // adds up trials, histograms, files and figures, because only 0 matters
+	written := 0 // items of any kind, counted only to detect an empty export
 	if bench != nil {
 		n, err := set.WriteBench(bench)
 		if err != nil {
@@ -81,15 +84,15 @@ func (to *exportPaths) write(src source, stdout io.Writer, say load.Say) error {
 		written += n
 		say("%s: %s", hlog.path, phrase.Count(n, "histogram"))
 	}
-	if to.hgrm != "" {
-		n, err := writeHGRMs(to.hgrm, set, say)
+	if paths.hgrm != "" {
+		n, err := writeHGRMs(paths.hgrm, set, say)
 		if err != nil {
 			return err
 		}
 		written += n
 	}
-	if to.tracker != "" {
-		n, err := writeTrackers(to.tracker, set, say)
+	if paths.tracker != "" {
+		n, err := writeTrackers(paths.tracker, set, say)
 		if err != nil {
 			return err
 		}
@@ -101,39 +104,39 @@ func (to *exportPaths) write(src source, stdout io.Writer, say load.Say) error {
 	return errors.Join(bench.keep(), hlog.keep())
 }
 
-// readSet reads the results, and groups the trials into cells: one for each case, build and machine. Histograms need much memory,
-// so it keeps only those that a wanted format shows.
-func (to *exportPaths) readSet(src source, say load.Say) (*export.Set, error) {
-	g := cells.NewGrouper()
-	g.KeepHistograms = to.hgrm != "" // of cells
+// readSet reads the records and groups the trials into cells, one per benchmark case, build and machine. Histograms take a lot
+// of memory, so they are kept only if a requested format needs them.
+func (paths *exportPaths) readSet(src source, say load.Say) (*export.Set, error) {
+	grouper := cells.NewGrouper()
+	grouper.KeepHistograms = paths.hgrm != "" // .hgrm files need the merged histogram of each cell
 	set := &export.Set{Runs: map[string]export.Run{}}
 	sessions, err := src.read(func(r *load.Record) error {
-		g.Add(r.Record)
-		keepHistogram := to.hlog != "" && r.Valid
+		grouper.Add(r.Record)
+		keepHistogram := paths.hlog != "" && r.Valid
 		set.Runs[r.RunID] = export.RunOf(r.Record, keepHistogram)
 		return nil
 	}, say)
 	if err != nil {
 		return nil, err
 	}
-	set.Cells = compare.Fold(g.Cells()) // a trial that crashed goes to the cell of its case
+	set.Cells = compare.Fold(grouper.Cells()) // merges crashed trials into the cell of their case
 	sortCells(set.Cells, sessions)
-	sayFigures(set.Cells, say)
+	sayTrialCounts(set.Cells, say)
 	set.Names = gridNames(sessions)
 	return set, nil
 }
 
-// writeHGRMs writes one file per cell, and returns the number of files. It leaves out cells without a readable histogram.
+// writeHGRMs writes one .hgrm file per cell and returns the number of files. It skips cells without a readable histogram.
 func writeHGRMs(dir string, set *export.Set, say load.Say) (written int, err error) {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return 0, err
 	}
-	for i, name := range set.FileNames() { // one for each cell
+	for i, name := range set.FileNames() {
 		err := writeOutput(filepath.Join(dir, name+".hgrm"), nil, func(w io.Writer) error { return set.WriteHGRM(w, i) })
 		switch {
 		case err == nil:
 			written++
-		case errors.As(err, new(*fs.PathError)):
+		case errors.As(err, new(*fs.PathError)): // the file could not be written
 			return written, err
 		default: // the histogram is missing or damaged
 			say("left out: %s: %v", name, err)
@@ -143,9 +146,9 @@ func writeHGRMs(dir string, set *export.Set, say load.Say) (written int, err err
 	return written, nil
 }
 
-// writeTrackers writes the files for github-action-benchmark, and returns the number of figures. In each file, either higher or
-// lower figures must be better.
-func writeTrackers(dir string, set *export.Set, say load.Say) (figures int, err error) {
+// writeTrackers writes the files for github-action-benchmark and returns the total number of entries. The tool supports one
+// direction per file, so metrics where bigger is better are separated from metrics where smaller is better.
+func writeTrackers(dir string, set *export.Set, say load.Say) (entries int, err error) {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return 0, err
 	}
@@ -159,19 +162,19 @@ func writeTrackers(dir string, set *export.Set, say load.Say) (figures int, err 
 	return len(bigger) + len(smaller), nil
 }
 
-// writeTracker writes one file. Without figures, it removes the file of an earlier export instead, because the tool treats an
-// empty list as a failure.
-func writeTracker(path string, figures []export.TrackerEntry, say load.Say) error {
-	if len(figures) == 0 {
+// writeTracker writes one JSON file for github-action-benchmark. The tool treats an empty list as a failure, so if there are
+// no entries, writeTracker writes nothing and removes any file left by an earlier export.
+func writeTracker(path string, entries []export.TrackerEntry, say load.Say) error {
+	if len(entries) == 0 {
 		say("%s: not written, because no figure belongs there", path)
 		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		return nil
 	}
-	if err := writeOutput(path, nil, func(w io.Writer) error { return flat.WriteJSON(w, figures) }); err != nil {
+	if err := writeOutput(path, nil, func(w io.Writer) error { return flat.WriteJSON(w, entries) }); err != nil {
 		return err
 	}
-	say("%s: %s", path, phrase.Count(len(figures), "figure"))
+	say("%s: %s", path, phrase.Count(len(entries), "figure"))
 	return nil
 }

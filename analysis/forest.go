@@ -13,7 +13,8 @@ import (
 	"felix/internal/phrase"
 )
 
-// drawComparisons draws each comparison of the report as a forest plot, in a file below dir.
+// drawComparisons draws each comparison in the report as a forest plot, in a file under dir. A comparison has two sides, base
+// and head. The plot shows each head/base ratio with its confidence interval, one per row.
 func drawComparisons(dir string, r *compare.Report, say load.Say) error {
 	var data chart.SessionData
 	for _, c := range r.Comparisons {
@@ -22,32 +23,31 @@ func drawComparisons(dir string, r *compare.Report, say load.Say) error {
 	return drawFiles(dir, data, say)
 }
 
-// forestOf returns the forest plot of a comparison. It has a line for each metric of each cell, with the ratio of head to base
-// and the interval of the ratio. A cell holds the trials of one case.
+// forestOf builds the forest plot of a comparison, with one row per metric and cell (combination of benchmark parameters).
 func forestOf(c *compare.Comparison) *chart.Forest {
 	f := &chart.Forest{
 		About: chart.About{
-			Title: c.Headline(comparisonTitle(c)), Caption: howCompared(c), Notes: comparisonNotes(c), Shape: loadShape(c),
+			Title: c.Headline(comparisonTitle(c)), Caption: timingCaption(c), Notes: comparisonNotes(c), Shape: loadShape(c),
 			Source: sideSource(&c.Head),
 		},
 		Base: sideName(&c.Base), BaseSource: sideSource(&c.Base), Head: sideName(&c.Head),
 	}
 	for i := range c.Rows {
 		r := &c.Rows[i]
-		n := r.Pairs
+		sampleSize := r.Pairs
 		if !c.Paired() {
-			n = min(r.Base.Figure.N, r.Head.Figure.N)
+			sampleSize = min(r.Base.Figure.N, r.Head.Figure.N)
 		}
 		f.Rows = append(f.Rows, chart.ForestRow{
 			Cell: r.Cell, Metric: r.Label, HigherIsBetter: r.Metric.HigherIsBetter(), Ratio: r.Ratio,
-			Low: r.Interval.Low, High: r.Interval.High, Few: !r.Enough, N: n, Note: findingText(r),
+			Low: r.Interval.Low, High: r.Interval.High, Few: !r.Enough, N: sampleSize, Note: findingText(r),
 			Worse: r.Finding == compare.Worse, Better: r.Finding == compare.Better,
 		})
 	}
 	return f
 }
 
-// comparisonTitle tells in how many figures head is worse or better.
+// comparisonTitle summarises a comparison, for example "head is worse than base in 2 of 8 figures".
 func comparisonTitle(c *compare.Comparison) string {
 	worse, better, unclear := 0, 0, 0
 	for i := range c.Rows {
@@ -69,13 +69,13 @@ func comparisonTitle(c *compare.Comparison) string {
 		return fmt.Sprintf("%s is worse than %s in %d of %d figures", head, base, worse, figures)
 	case better > 0:
 		return fmt.Sprintf("%s is better than %s in %d of %d figures", head, base, better, figures)
-	case unclear == 0 && figures > 0: // no figure could be judged, and the first one tells why
+	case unclear == 0 && figures > 0: // no row could be judged; quote the reason of the first row
 		return fmt.Sprintf("%s and %s are not judged: %s", base, head, findingText(&c.Rows[0]))
 	}
 	return fmt.Sprintf("No difference found between %s and %s", base, head)
 }
 
-// findingText returns what was found in a row, or why nothing could be found.
+// findingText returns the row's finding, or the reason why the row was not judged.
 func findingText(r *compare.Row) string {
 	if r.Finding == compare.NotJudged || r.Finding == compare.NoRatio {
 		return r.Why
@@ -83,8 +83,8 @@ func findingText(r *compare.Row) string {
 	return string(r.Finding)
 }
 
-// howCompared says how far apart the compared trials ran. The speed of a machine changes with time.
-func howCompared(c *compare.Comparison) string {
+// timingCaption says how far apart in time the compared trials ran, which matters because a machine's speed drifts.
+func timingCaption(c *compare.Comparison) string {
 	switch {
 	case !c.Paired():
 		return "Sessions of different times: the machine may have changed."
@@ -94,7 +94,8 @@ func howCompared(c *compare.Comparison) string {
 	return "Trials in pairs, minutes apart."
 }
 
-// comparisonNotes returns what all cells have in common, what else differs between the sides, and which cells one side lacks.
+// comparisonNotes returns the plot's footnotes: the parameters shared by all cells, other differences between the sides, and
+// the cells that are missing on one side.
 func comparisonNotes(c *compare.Comparison) []string {
 	var notes []string
 	if c.Shared != "" {
@@ -103,29 +104,31 @@ func comparisonNotes(c *compare.Comparison) []string {
 	for _, d := range c.Differences {
 		notes = append(notes, d+".")
 	}
-	const mostMissing = 5
-	for _, m := range c.Missing[:min(len(c.Missing), mostMissing)] {
+	const maxMissingCells = 5
+	for _, m := range c.Missing[:min(len(c.Missing), maxMissingCells)] {
 		notes = append(notes, m.Cell+": "+m.Why+".")
 	}
-	if more := len(c.Missing) - mostMissing; more > 0 {
+	if more := len(c.Missing) - maxMissingCells; more > 0 {
 		notes = append(notes, phrase.Count(more, "more cell")+" on one side only.")
 	}
 	return notes
 }
 
-// sideName returns the label of a side. An arm, which is a side of an A/B session, needs only its name: "head", not "arm=head".
+// sideName returns the label of a side. For an arm (one variant in an A/B session) it drops the prefix: "arm=head" becomes
+// "head".
 func sideName(s *compare.Side) string { return strings.TrimPrefix(s.Label, armFactor+"=") }
 
-// sideSource names the session of a side, with the build and the machine of its first cell. If arms are compared, both sides
-// hold the cells of all arms, but each arm has its own build.
+// sideSource describes the session, build and machine that a side was measured with.
 func sideSource(s *compare.Side) string {
+	// When arms are compared, each side holds the cells of all arms, and their builds may differ. Use the first cell of this
+	// side's arm, or else the first cell.
 	i := slices.IndexFunc(s.Cells, func(c cells.Cell) bool { return c.Arm == sideName(s) })
 	first := &s.Cells[max(i, 0)]
 	return chart.SourceOf(filepath.Base(s.Session.Dir), &first.Build, first.HostName)
 }
 
-// loadShape returns how the messages were generated, which explains the latencies in the picture. It describes the first cell
-// that measures latencies, or else the first cell.
+// loadShape describes how the load was generated, which the reader needs to interpret the latencies. It uses the first latency
+// cell of head, or the first cell if all cells measure throughput.
 func loadShape(c *compare.Comparison) chart.Shape {
 	i := slices.IndexFunc(c.Head.Cells, func(c cells.Cell) bool { return !c.Throughput })
 	return chart.ShapeOf(&c.Head.Cells[max(i, 0)].Case.Case)

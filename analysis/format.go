@@ -7,32 +7,34 @@ import (
 	"strings"
 )
 
-// formatFlag is the value of the flag --format, which accepts certain words.
+// formatFlag implements pflag.Value for a --format flag that accepts one of a fixed list of names.
 type formatFlag struct {
-	word string
-	all  []string
+	name    string   // the selected format
+	choices []string // the accepted formats
 }
 
-// newFormatFlag returns a flag that accepts the given formats. The first one is the default.
-func newFormatFlag(all ...string) *formatFlag { return &formatFlag{all[0], all} }
+// newFormatFlag returns a flag that accepts the given formats and defaults to the first.
+func newFormatFlag(choices ...string) *formatFlag {
+	return &formatFlag{name: choices[0], choices: choices}
+}
 
-func (f *formatFlag) String() string { return f.word }
+func (f *formatFlag) String() string { return f.name }
 
-func (f *formatFlag) Set(word string) error {
-	if !slices.Contains(f.all, word) {
-		return fmt.Errorf("%q: want one of %s", word, strings.Join(f.all, ", "))
+func (f *formatFlag) Set(name string) error {
+	if !slices.Contains(f.choices, name) {
+		return fmt.Errorf("%q: want one of %s", name, strings.Join(f.choices, ", "))
 	}
-	f.word = word
+	f.name = name
 	return nil
 }
 
 // Type returns the choices, for the flag's usage text.
-func (f *formatFlag) Type() string { return strings.Join(f.all, "|") }
+func (f *formatFlag) Type() string { return strings.Join(f.choices, "|") }
 
-// newReportFormat returns the flag --format of the commands that end with writeReport.
+// newReportFormat returns a --format flag that accepts the formats supported by writeReport.
 func newReportFormat() *formatFlag { return newFormatFlag("text", "md", "csv", "json") }
 
-// formattedReport is what compare, cpu and history found.
+// formattedReport is the result of the compare, cpu or history subcommand.
 type formattedReport interface {
 	WriteText(w io.Writer) error
 	WriteMarkdown(w io.Writer) error
@@ -42,7 +44,7 @@ type formattedReport interface {
 
 // writeReport writes a report in the format that the user chose.
 func writeReport(w io.Writer, format *formatFlag, r formattedReport) error {
-	switch format.word {
+	switch format.name {
 	case "md":
 		return r.WriteMarkdown(w)
 	case "csv":

@@ -15,24 +15,26 @@ import (
 	"felix/internal/runrecord"
 )
 
-// With --bisect-exit, these exit codes tell git bisect run what to do.
+// Exit codes that "analysis gate --bisect-exit" returns for git bisect run.
 const (
 	bisectSkip  = 125 // skip the commit, because it cannot be judged
-	bisectAbort = 128 // end, because a wrong flag or a full disk would make every commit look bad
+	bisectAbort = 128 // stop bisecting: a wrong flag or a full disk would make every commit look bad
 )
 
 const gateHint = "name a session of matrix ab: analysis gate SESSION"
 
-// runGate runs "analysis gate". It decides again whether a change made something slower, from the trials of an A/B session. Such
-// a session measures builds or settings, the arms, in turns. The gate holds the metrics and limits that decide.
+// runGate implements "analysis gate", which decides from recorded trials whether a change caused a performance regression.
+//
+// The input is an A/B session, in which "matrix ab" measured two or more arms (builds or settings) alternately. The gate is
+// the set of metrics and limits that the arms are judged by.
 func runGate(args []string, stdout io.Writer, say func(string, ...any)) error {
 	format := newFormatFlag("text", "md", "comment", "json", "junit", "github")
-	var results, gateFile string
+	var resultsDir, gateFile string
 	var bisect bool
 	f := pflag.NewFlagSet("gate", pflag.ContinueOnError)
 	f.Var(format, "format", "verdict format; comment is a short md, and github means annotations")
 	f.StringVar(&gateFile, "gate", "", "YAML file of the gate (default: the gate of the session)")
-	f.StringVar(&results, "results", "results", "directory that holds the sessions")
+	f.StringVar(&resultsDir, "results", "results", "directory that holds the sessions")
 	f.BoolVar(&bisect, "bisect-exit", false, "exit with 125 instead of 2 or 3, for git bisect run")
 	const about = "analysis gate [SESSION] judges the records of matrix ab again, by default those of the newest\n" +
 		"session. It repeats every look that has enough pairs.\n" +
@@ -44,7 +46,7 @@ func runGate(args []string, stdout io.Writer, say func(string, ...any)) error {
 	if f.NArg() > 1 {
 		return cli.Usagef(gateHint, "%d sessions: want one", f.NArg())
 	}
-	result, err := judge(results, f.Arg(0), gateFile, say)
+	result, err := judge(resultsDir, f.Arg(0), gateFile, say)
 	if err != nil && bisect {
 		say("%v", err)
 		return exitCodeError(bisectSkip)
@@ -53,22 +55,23 @@ func runGate(args []string, stdout io.Writer, say func(string, ...any)) error {
 		return err
 	}
 	err = writeResult(stdout, result, format)
-	if err != nil && !errors.Is(err, syscall.EPIPE) { // even if the reader stops early, the exit code tells the verdict
+	if err != nil && !errors.Is(err, syscall.EPIPE) { // the exit code must carry the verdict even if the pipe was closed
 		return err
 	}
 	code := result.ExitCode()
 	switch {
 	case code == 0:
 		return nil
-	case bisect && code > 1: // neither good nor bad
+	case bisect && code > 1: // 2 (cannot judge) or 3 (inconclusive)
 		return exitCodeError(bisectSkip)
 	}
 	return exitCodeError(code)
 }
 
-// judge judges a session by the gate in gateFile, or by the gate with which it was measured if gateFile is "".
-func judge(results, name, gateFile string, say func(string, ...any)) (gate.Result, error) {
-	s, experiment, err := findABSession(results, name)
+// judge evaluates the named A/B session against the gate in gateFile. If gateFile is empty, it uses the gate saved with the
+// session.
+func judge(resultsDir, name, gateFile string, say func(string, ...any)) (gate.Result, error) {
+	s, experiment, err := findABSession(resultsDir, name)
 	if err != nil {
 		return nil, &cli.UsageError{Err: err, Hint: gateHint}
 	}
@@ -79,11 +82,12 @@ func judge(results, name, gateFile string, say func(string, ...any)) (gate.Resul
 			return nil, &cli.UsageError{Err: err, Hint: "see the example presets/gate.yml"}
 		}
 		spec = g.Spec
-	} else if len(spec.Waivers) > 0 { // they allow a metric to get worse, until a date
-		spec.Now = time.Now() // a waiver that was valid on the day of the session can have expired
+	} else if len(spec.Waivers) > 0 {
+		// A waiver tolerates a regression until a given date, which may have passed since the session ran.
+		spec.Now = time.Now()
 	}
 	say("session %s in %s", s.SessionID, s.Dir)
-	for _, a := range experiment.Arms { // where each comes from, and the settings in which it differs
+	for _, a := range experiment.Arms { // log each arm's origin and its own settings
 		say("%s: %s", a.Name, strings.Join(append([]string{a.From}, a.Set...), " "))
 	}
 	records, err := gate.ReadRecords(s, say)
@@ -93,23 +97,24 @@ func judge(results, name, gateFile string, say func(string, ...any)) (gate.Resul
 	return gate.Judge(experiment, spec, records), nil
 }
 
-// findABSession returns the session that the user named, and its experiment, which describes the arms and the gate. If name is
-// "", it takes the newest session of matrix ab. The commands matrix aa and matrix reproduce write sessions of the same kind, but
-// these judge no change.
-func findABSession(results, name string) (*runrecord.Session, *gate.Experiment, error) {
+// findABSession returns the named session and its experiment, which describes the arms and the gate.
+//
+// An empty name selects the newest session of "matrix ab". The search skips sessions of "matrix aa" and "matrix reproduce",
+// which have the same session kind but do not judge a change.
+func findABSession(resultsDir, name string) (*runrecord.Session, *gate.Experiment, error) {
 	if name != "" {
-		s, _, err := runrecord.FindSession(results, name)
+		s, _, err := runrecord.FindSession(resultsDir, name)
 		if err != nil {
 			return nil, nil, err
 		}
 		experiment, err := gate.ReadExperiment(s.Dir)
 		return s, experiment, err
 	}
-	all, _, err := runrecord.Sessions(results)
+	sessions, _, err := runrecord.Sessions(resultsDir)
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, s := range all { // newest first
+	for _, s := range sessions { // newest first
 		if s.Kind != runrecord.SessionKindAB {
 			continue
 		}
@@ -122,5 +127,5 @@ func findABSession(results, name string) (*runrecord.Session, *gate.Experiment, 
 			return s, experiment, nil
 		}
 	}
-	return nil, nil, fmt.Errorf("no session of matrix ab in %s", results)
+	return nil, nil, fmt.Errorf("no session of matrix ab in %s", resultsDir)
 }

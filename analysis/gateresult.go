@@ -12,10 +12,13 @@ import (
 	"felix/internal/verdict"
 )
 
-// writeResult writes the result of a gate, which says whether a change made something slower. Besides texts for people there are
-// formats for CI services: junit for their lists of tests, and github for remarks on a pull request.
+// exitRegression is the exit code of a failed performance regression gate.
+const exitRegression = 1
+
+// writeResult writes the verdict of the gate, which decides whether a change made a benchmark slower. Two of the formats are
+// meant for CI services: "junit" for test reports, and "github" for GitHub Actions annotations.
 func writeResult(w io.Writer, r gate.Result, format *formatFlag) error {
-	switch format.word {
+	switch format.name {
 	case "md":
 		return r.WriteMarkdown(w)
 	case "comment":
@@ -32,8 +35,10 @@ func writeResult(w io.Writer, r gate.Result, format *formatFlag) error {
 	return r.WriteText(w)
 }
 
-// writeJUnit writes a JUnit file with one test for the whole gate, and one for each metric of each case. With several arms, which
-// are the versions that were compared, each two of them have a test for each metric. It fails if the second arm is worse.
+// writeJUnit writes a JUnit XML file with one test for the overall verdict and one test per metric and benchmark case.
+//
+// With more than two arms (the versions being compared), the metric tests are repeated for every pair of arms. Such a test
+// fails if the second arm is worse than the first.
 func writeJUnit(w io.Writer, r gate.Result) error {
 	type metricTest struct {
 		class  string
@@ -87,7 +92,7 @@ type junitSuite struct {
 	Cases    []junitCase `xml:"testcase"`
 }
 
-// junitCase is a test. It has passed if it has no further element.
+// junitCase is one test. The test passed if Failure, Error and Skipped are all nil.
 type junitCase struct {
 	Class   string     `xml:"classname,attr"`
 	Name    string     `xml:"name,attr"`
@@ -96,23 +101,24 @@ type junitCase struct {
 	Skipped *junitText `xml:"skipped"`
 }
 
+// junitText holds the message of a failed, erroneous or skipped test.
 type junitText struct {
 	Message string `xml:"message,attr"`
 }
 
-// add adds a test with the given outcome. For an inconclusive one, the gate's setting onInconclusive decides whether the test
-// passes, fails or counts as skipped.
-func (s *junitSuite) add(class, name string, o verdict.Outcome, onInconclusive verdict.OnInconclusive, message string) {
+// add appends a test with the given outcome. The gate's onInconclusive setting decides whether an inconclusive test passes,
+// fails or is skipped.
+func (s *junitSuite) add(class, name string, outcome verdict.Outcome, onInconclusive verdict.OnInconclusive, message string) {
 	c := junitCase{Class: class, Name: name}
 	text := &junitText{Message: message}
-	switch code := onInconclusive.ExitCode(o); {
-	case o == verdict.CannotJudge:
+	switch code := onInconclusive.ExitCode(outcome); {
+	case outcome == verdict.CannotJudge:
 		c.Error = text
 		s.Errors++
-	case code == 1:
+	case code == exitRegression:
 		c.Failure = text
 		s.Failures++
-	case code != 0:
+	case code != exitOK:
 		c.Skipped = text
 		s.Skipped++
 	}
@@ -120,22 +126,24 @@ func (s *junitSuite) add(class, name string, o verdict.Outcome, onInconclusive v
 	s.Tests++
 }
 
-// writeAnnotations writes the reasons for the result as GitHub workflow commands. GitHub then shows them beside the run.
+// writeAnnotations writes each reason for the verdict as a GitHub workflow command, which GitHub displays as an annotation:
+//
+//	::error title=TITLE::REASON
 func writeAnnotations(w io.Writer, r gate.Result) error {
 	outcome, lines := r.Why()
 	level := "error"
 	switch {
 	case outcome == verdict.Pass:
 		level = "notice"
-	case outcome == verdict.Inconclusive && r.ExitCode() != 1: // the gate does not count it as a failure
+	case outcome == verdict.Inconclusive && r.ExitCode() != exitRegression: // this gate tolerates inconclusive results
 		level = "warning"
 	}
 	if len(lines) == 0 {
 		lines = []string{r.Headline()}
 	}
-	const most = 10 // GitHub shows no more of a step
-	if len(lines) > most {
-		shown := most - 1
+	const maxAnnotations = 10 // GitHub's limit per step
+	if len(lines) > maxAnnotations {
+		shown := maxAnnotations - 1
 		lines = append(slices.Clone(lines[:shown]), fmt.Sprintf("and %d more reasons", len(lines)-shown))
 	}
 	escapeText := strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A")

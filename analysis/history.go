@@ -21,19 +21,20 @@ import (
 
 const historyHint = "run analysis history [SESSION…] [--grid NAME] [--last N]"
 
-// runHistory runs "analysis history". It follows the results of a benchmark over many sessions, which are series of trials.
+// runHistory implements "analysis history". It tracks benchmark results across sessions (recorded series of trials) and
+// reports the sessions at which a metric changed significantly.
 func runHistory(args []string, stdout io.Writer, say func(string, ...any)) error {
 	format := newReportFormat()
-	var results, grid, charts string
-	var last int
-	level := history.DefaultLevel
+	var resultsDir, grid, chartsDir string
+	var lastN int
+	significance := history.DefaultLevel
 	f := pflag.NewFlagSet("history", pflag.ContinueOnError)
 	f.Var(format, "format", "format of the report")
 	f.StringVar(&grid, "grid", "", "read only the sessions of this `GRID`")
-	f.IntVar(&last, "last", 0, "read only the newest `N` sessions")
-	f.Float64Var(&level, "level", level, "significance level; smaller ones need more sessions")
-	f.StringVar(&charts, "charts", "", "also draw each cell and metric, as SVG files, in this `DIR`")
-	f.StringVar(&results, "results", "results", "directory that holds the sessions")
+	f.IntVar(&lastN, "last", 0, "read only the newest `N` sessions")
+	f.Float64Var(&significance, "level", significance, "significance level; smaller ones need more sessions")
+	f.StringVar(&chartsDir, "charts", "", "also draw each cell and metric, as SVG files, in this `DIR`")
+	f.StringVar(&resultsDir, "results", "results", "directory that holds the sessions")
 	const about = "analysis history [SESSION…] shows how the medians of every cell change from session to session,\n" +
 		"oldest first. It finds changes with E-divisive and a permutation test. By default it reads all\n" +
 		"sessions that measured a grid. The exit code does not depend on the changes that it finds."
@@ -41,18 +42,18 @@ func runHistory(args []string, stdout io.Writer, say func(string, ...any)) error
 		return err
 	}
 	switch {
-	case last < 0 || f.Changed("last") && last == 0:
-		return cli.Usagef(historyHint, "--last %d: want at least 1", last)
-	case !(level > 0 && level < 1): // also refuses NaN
-		return cli.Usagef("leave --level out for 0.01", "--level %v: want more than 0 and less than 1", level)
+	case lastN < 0, f.Changed("last") && lastN == 0: // the default, 0, means all sessions
+		return cli.Usagef(historyHint, "--last %d: want at least 1", lastN)
+	case !(significance > 0 && significance < 1): // negated so that NaN is rejected too
+		return cli.Usagef("leave --level out for 0.01", "--level %v: want more than 0 and less than 1", significance)
 	}
-	sessions, err := historySessions(results, f.Args(), grid, last, say)
+	sessions, err := historySessions(resultsDir, f.Args(), grid, lastN, say)
 	if err != nil {
 		return err
 	}
 	var measured []compare.Side
 	for _, s := range sessions {
-		trials, err := readCells(cells.NewGrouper(), s, func(*load.Record) {}, say)
+		sessionCells, err := readCells(cells.NewGrouper(), s, func(*load.Record) {}, say)
 		if errors.Is(err, errNoRecord) { // the other sessions may have records
 			say("left out %s: %v", filepath.Base(s.Dir), err)
 			continue
@@ -60,29 +61,29 @@ func runHistory(args []string, stdout io.Writer, say func(string, ...any)) error
 		if err != nil {
 			return err
 		}
-		measured = append(measured, trials)
+		measured = append(measured, sessionCells)
 	}
-	report := history.Build(measured, level)
+	report := history.Build(measured, significance)
 	if len(report.Series) == 0 {
 		return errNoRecord
 	}
-	if charts != "" {
-		if err := drawHistory(charts, report, say); err != nil {
+	if chartsDir != "" {
+		if err := drawHistory(chartsDir, report, say); err != nil {
 			return err
 		}
 	}
 	return writeReport(stdout, format, report)
 }
 
-// historySessions returns the sessions to show, each once and the oldest first. If grid is not "", it takes only the sessions of
-// this grid, which is a list of cases. If last is not 0, it takes only that many of the newest.
-func historySessions(results string, names []string, grid string, last int, say load.Say) ([]*runrecord.Session, error) {
+// historySessions returns the sessions to analyse, oldest first and without duplicates. A non-empty grid keeps only the
+// sessions that measured that grid (a named list of benchmark cases). A positive lastN keeps only the newest lastN sessions.
+func historySessions(resultsDir string, names []string, grid string, lastN int, say load.Say) ([]*runrecord.Session, error) {
 	var sessions []*runrecord.Session
 	var err error
 	if len(names) == 0 {
-		sessions, err = allGridSessions(results, say)
+		sessions, err = allGridSessions(resultsDir, say)
 	} else {
-		sessions, err = namedSessions(results, names, say)
+		sessions, err = namedSessions(resultsDir, names, say)
 	}
 	if err != nil {
 		return nil, err
@@ -93,9 +94,9 @@ func historySessions(results string, names []string, grid string, last int, say 
 		}
 	}
 	slices.SortStableFunc(sessions, func(a, b *runrecord.Session) int { return a.StartedAt.Compare(b.StartedAt) })
-	if last > 0 && len(sessions) > last {
-		say("left out the oldest %s", phrase.Count(len(sessions)-last, "session"))
-		sessions = sessions[len(sessions)-last:]
+	if lastN > 0 && len(sessions) > lastN {
+		say("left out the oldest %s", phrase.Count(len(sessions)-lastN, "session"))
+		sessions = sessions[len(sessions)-lastN:]
 	}
 	if len(sessions) == 0 {
 		return nil, cli.Usagef(historyHint, "no session to read")
@@ -103,10 +104,10 @@ func historySessions(results string, names []string, grid string, last int, say 
 	return sessions, nil
 }
 
-// allGridSessions returns all sessions that measured a grid. Others say little about time: single runs are too few to show a
-// trend, and A/B sessions compare builds of the same day.
-func allGridSessions(results string, say load.Say) ([]*runrecord.Session, error) {
-	all, err := load.Select(results, load.All, say)
+// allGridSessions returns all sessions that measured a grid. Other kinds are of little use for a history: single runs are too
+// few to show a trend, and A/B sessions compare builds on a single day.
+func allGridSessions(resultsDir string, say load.Say) ([]*runrecord.Session, error) {
+	all, err := load.Select(resultsDir, load.All, say)
 	if errors.Is(err, runrecord.ErrNoSession) {
 		return nil, &cli.UsageError{Err: err, Hint: historyHint + "; --results DIR names another directory of sessions"}
 	}
@@ -125,15 +126,15 @@ func allGridSessions(results string, say load.Say) ([]*runrecord.Session, error)
 	return sessions, nil
 }
 
-// namedSessions returns the sessions that the user named, each once.
-func namedSessions(results string, names []string, say load.Say) ([]*runrecord.Session, error) {
+// namedSessions resolves session names and drops duplicates. It rejects A/B sessions and names of the form SESSION@STATE.
+func namedSessions(resultsDir string, names []string, say load.Say) ([]*runrecord.Session, error) {
 	var sessions []*runrecord.Session
 	for _, name := range names {
-		found, err := findSession(results, name, say)
+		found, err := findSession(resultsDir, name, say)
 		if err != nil {
 			return nil, err
 		}
-		if found.State != "" { // one of several builds that the session measured
+		if found.State != "" { // the name selects only one of the session's builds
 			return nil, cli.Usagef(historyHint, "%s: want a whole session, without @STATE", name)
 		}
 		if found.Session.Kind == runrecord.SessionKindAB {
@@ -147,8 +148,8 @@ func namedSessions(results string, names []string, say load.Say) ([]*runrecord.S
 	return sessions, nil
 }
 
-// sessionsOfGrid returns those of the sessions that measured the grid with this name. If only other grids were measured, the
-// error lists them.
+// sessionsOfGrid returns the sessions that measured the named grid. If only other grids were measured, it returns an error
+// that lists their names.
 func sessionsOfGrid(sessions []*runrecord.Session, grid string) ([]*runrecord.Session, error) {
 	var grids []string
 	for _, s := range sessions {
@@ -164,7 +165,7 @@ func sessionsOfGrid(sessions []*runrecord.Session, grid string) ([]*runrecord.Se
 	return slices.DeleteFunc(sessions, func(s *runrecord.Session) bool { return s.Grid == nil || s.Grid.Name != grid }), nil
 }
 
-// drawHistory draws one chart for each series, which is one metric of one cell over time.
+// drawHistory draws one chart per series. A series follows one metric of one benchmark case across the sessions.
 func drawHistory(dir string, r *history.Report, say load.Say) error {
 	var data chart.SessionData
 	for i := range r.Series {
@@ -173,8 +174,9 @@ func drawHistory(dir string, r *history.Report, say load.Say) error {
 	return drawFiles(dir, data, say)
 }
 
-// trendOf returns the chart of a series.
+// trendOf converts a series to a chart with one point per session, labelled with month, day and commit.
 func trendOf(s *history.Series) *chart.Trend {
+	const shortCommitLen = 7
 	newest := &s.Points[len(s.Points)-1]
 	t := &chart.Trend{
 		About: chart.About{
@@ -192,15 +194,15 @@ func trendOf(s *history.Series) *chart.Trend {
 		t.Unit = chart.BytesPerSec
 	case "msg/s":
 		t.Unit = chart.MsgsPerSec
-	default: // a plain number, whose unit is named only in the text
+	default: // plot a plain number, and append the unit to the label
 		t.Unit = chart.Count
 		t.Measure += " " + unit
 	}
 	for i := range s.Points {
 		p := &s.Points[i]
 		label := p.Session.StartedAt.UTC().Format("01-02")
-		if c := p.Build.Commit; c != nil {
-			label += " " + (*c)[:min(7, len(*c))]
+		if commit := p.Build.Commit; commit != nil {
+			label += " " + (*commit)[:min(shortCommitLen, len(*commit))]
 		}
 		value := chart.Value{Figure: p.Figure, Invalid: p.Invalid + p.Failed, Doubtful: len(p.Marks) > 0}
 		t.Points = append(t.Points, chart.TrendPoint{Label: label, Value: value})

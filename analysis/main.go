@@ -1,8 +1,11 @@
-// Command analysis turns the records of sessions into tables, charts and comparisons. A session is a series of benchmark
-// trials that latencydemo or matrix ran. The command analysis measures nothing itself.
+// Command analysis turns recorded benchmark results into tables, charts and comparisons. It measures nothing itself. Its input
+// is sessions: directories of trial records written by the commands latencydemo and matrix. For example:
 //
-// The help text below has the subcommands and their exit codes. If some of the input cannot be read, stderr names what was
-// left out, and the exit code is still 0.
+//	analysis table --session latest
+//	analysis compare BASE HEAD
+//
+// Run "analysis --help" for all subcommands and their exit codes. If part of the input is unreadable, a warning on stderr
+// names the skipped part, and the exit code is still 0.
 package main
 
 import (
@@ -20,7 +23,7 @@ import (
 	"felix/internal/cli"
 )
 
-// The subcommands gate and claims also return codes of their own, as an exitCodeError.
+// Exit codes common to all subcommands. The gate and claims subcommands return further codes as an exitCodeError.
 const (
 	exitOK    = 0
 	exitError = 2 // wrong usage, nothing could be read, or the result could not be written
@@ -34,11 +37,14 @@ func main() {
 
 // command is a subcommand.
 type command struct {
-	name, args, does string // for the help text
-	// run executes it. say prints a remark on the input to stderr.
+	name    string
+	args    string // synopsis of the arguments, for the help text
+	summary string // one-line description, for the help text
+	// run executes the subcommand. Results go to stdout. say is a printf-style function for diagnostics on stderr.
 	run func(args []string, stdout io.Writer, say func(string, ...any)) error
 }
 
+// commands returns all subcommands, in the order of the help text.
 func commands() []command {
 	return []command{
 		{"table", "[--session latest|all|ID|DIR] [--format text|md]", "prints the cells of a session as a table", runTable},
@@ -56,7 +62,8 @@ func commands() []command {
 		{"cpu", "FILE|DIR… [--per-gb] [--format text|md|csv|json]", "shows what the CPU time of a run was spent on", runCPU},
 		{"gate", "[SESSION] [--gate FILE] [--format text|md|comment|json|junit|github]", "judges the pairs of matrix ab again",
 			runGate},
-		{"explain", "[A] [B] [--slow] [--format text|md|json]", "says why one side is slower than the other: where, and what changed",
+		{"explain", "[A] [B] [--slow] [--format text|md|json]",
+			"says why one side is slower than the other: where, and what changed",
 			runExplain},
 		{"claim", "SESSION|RUN… [--out FILE] [--metric NAME]", "keeps one figure in a file that others can check", runClaim},
 		{"claims", "check PAGE|DIR…", "checks that every measured figure on a page is that of a claim", runClaims},
@@ -69,17 +76,18 @@ func run(args []string, stdout, stderr io.Writer) int {
 	out := cli.NewOutput(stdout)
 	err := dispatch(args, out, say)
 	if err == nil {
-		err = out.Err() // of writes that the command did not check
+		err = out.Err() // catches write errors that the subcommand did not check
 	}
 	var code exitCodeError
 	switch {
-	case err == nil, errors.Is(err, syscall.EPIPE): // a reader such as head has seen enough
+	case err == nil, errors.Is(err, syscall.EPIPE): // EPIPE: the reader, such as head, closed the pipe early
 		return exitOK
 	case errors.As(err, &code):
 		return int(code)
 	}
 	cli.PrintError(stderr, "analysis", err)
-	if slices.Contains(args, "--bisect-exit") { // the flags may not have been parsed
+	// Search the raw arguments, because the error may have occurred before the flags were parsed.
+	if slices.Contains(args, "--bisect-exit") {
 		return bisectAbort
 	}
 	return exitError
@@ -115,7 +123,7 @@ func helpText() string {
 	var b strings.Builder
 	b.WriteString("analysis turns the records of sessions into tables, charts and comparisons. It measures nothing.\n\n")
 	for _, c := range commands() {
-		fmt.Fprintf(&b, "  analysis %s %s\n      %s\n", c.name, c.args, c.does)
+		fmt.Fprintf(&b, "  analysis %s %s\n      %s\n", c.name, c.args, c.summary)
 	}
 	b.WriteString("\nanalysis COMMAND --help lists the flags of a command. " +
 		"Results go to stdout, and remarks on the input go to stderr.\n" +
@@ -125,15 +133,15 @@ func helpText() string {
 	return b.String()
 }
 
-// parseFlags parses the flags of a subcommand. Its arguments are then in f.Args. If the user asks for help, parseFlags
-// prints about and the flags, and done is true.
-func parseFlags(f *pflag.FlagSet, args []string, about string, stdout io.Writer) (done bool, err error) {
+// parseFlags parses the flags of a subcommand and leaves the positional arguments in f.Args. For --help it prints the
+// description and the flags, and returns done = true.
+func parseFlags(f *pflag.FlagSet, args []string, description string, stdout io.Writer) (done bool, err error) {
 	f.SetOutput(io.Discard) // run prints the errors
 	f.SortFlags = false
-	f.Usage = func() {} // printed below
+	f.Usage = func() {} // the usage text is printed below
 	err = f.Parse(args)
 	if errors.Is(err, pflag.ErrHelp) {
-		fmt.Fprintf(stdout, "%s\n\n%s", about, f.FlagUsages())
+		fmt.Fprintf(stdout, "%s\n\n%s", description, f.FlagUsages())
 		return true, nil
 	}
 	if err != nil {
@@ -142,9 +150,9 @@ func parseFlags(f *pflag.FlagSet, args []string, about string, stdout io.Writer)
 	return false, nil
 }
 
-// parseFlagsOnly is parseFlags for a subcommand without arguments, and refuses any.
-func parseFlagsOnly(f *pflag.FlagSet, args []string, about string, stdout io.Writer) (done bool, err error) {
-	done, err = parseFlags(f, args, about, stdout)
+// parseFlagsOnly is like parseFlags, but rejects positional arguments.
+func parseFlagsOnly(f *pflag.FlagSet, args []string, description string, stdout io.Writer) (done bool, err error) {
+	done, err = parseFlags(f, args, description, stdout)
 	if err == nil && !done && f.NArg() > 0 {
 		err = cli.Usagef(fmt.Sprintf("give flags only, which start with --; analysis %s --help lists them", f.Name()),
 			"unexpected argument %q", f.Arg(0))

@@ -8,16 +8,17 @@ import (
 	"syscall"
 )
 
-// output is a file that gets its name only when it is complete. So a killed process or a full disk never leaves half a
-// table that looks complete. Symbolic links, pipes, devices and stdout ("-") are written directly.
+// output is an io.Writer that creates a file atomically: it writes to a temporary file, and keep renames the file into place.
+// A killed process or a full disk therefore never leaves a truncated table that looks complete. Symbolic links, pipes, devices
+// and stdout ("-") are written directly.
 //
-// If the user wants no output, the *output is nil. Its methods keep and discard then do nothing.
+// A nil *output means that no output was requested. Calling keep or discard on nil does nothing.
 type output struct {
-	path      string
-	stdout    io.Writer
-	file      *os.File // nil for stdout, and after keep or discard
-	temporary bool     // whether file has a temporary name until keep
-	// ignoreEPIPE makes Write go on if the reader of a pipe stops, because a second output must still be completed.
+	path      string    // final path, or "stdout"
+	stdout    io.Writer // set only when writing to stdout
+	file      *os.File  // nil for stdout, and after keep or discard
+	temporary bool      // whether file has a temporary name until keep
+	// ignoreEPIPE makes Write succeed on a broken pipe, so that a second output can still be completed.
 	ignoreEPIPE bool
 }
 
@@ -37,7 +38,7 @@ func openOutput(path string, stdout io.Writer) (*output, error) {
 		o.temporary = true
 		o.file, err = os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.tmp")
 		if err == nil {
-			err = o.file.Chmod(0o644) // CreateTemp lets only the owner read it
+			err = o.file.Chmod(0o644) // CreateTemp uses mode 0600
 		}
 	}
 	if err != nil {
@@ -47,7 +48,7 @@ func openOutput(path string, stdout io.Writer) (*output, error) {
 	return o, nil
 }
 
-// openBoth opens two outputs. If the reader of one stops early, the other is still completed.
+// openBoth opens two outputs. If both are requested, a broken pipe on one does not prevent the other from being completed.
 func openBoth(pathA, pathB string, stdout io.Writer) (a, b *output, err error) {
 	if a, err = openOutput(pathA, stdout); err != nil {
 		return nil, nil, err
@@ -82,12 +83,13 @@ func sameFile(a, b string) bool {
 	return filepath.Base(a) == filepath.Base(b) && aErr == nil && bErr == nil && os.SameFile(aDir, bDir)
 }
 
+// Write writes p to the file or to stdout.
 func (o *output) Write(p []byte) (int, error) {
-	to := o.stdout
+	dst := o.stdout
 	if o.file != nil {
-		to = o.file
+		dst = o.file
 	}
-	n, err := to.Write(p)
+	n, err := dst.Write(p)
 	switch {
 	case err == nil:
 		return n, nil
@@ -97,7 +99,7 @@ func (o *output) Write(p []byte) (int, error) {
 	return n, o.writeError(err)
 }
 
-// keep closes the file and gives it its final name. If that fails, it discards the file.
+// keep closes the file and renames it to its final path. On failure it discards the file.
 func (o *output) keep() error {
 	if o == nil || o.file == nil {
 		return nil
@@ -126,7 +128,7 @@ func (o *output) discard() {
 	o.file = nil
 }
 
-// writeError returns err with the path that the user gave, in place of a temporary one.
+// writeError wraps err with the path that the user gave, hiding the name of the temporary file.
 func (o *output) writeError(err error) error {
 	var pathErr *os.PathError
 	if errors.As(err, &pathErr) {

@@ -16,29 +16,30 @@ import (
 	"felix/internal/workload"
 )
 
-// loadedSession is a session, which is a series of benchmark trials, with all that charts and reports need of it.
+// loadedSession is a benchmark session (a recorded series of runs), loaded for drawing charts and reports. It holds summaries
+// and latency histograms. Full records are read on demand, by fullRecords.
 type loadedSession struct {
-	compare.Side // the session, and its trials grouped into cells: one per case, build and machine
+	compare.Side // the runs, grouped into cells: one per benchmark case, build and machine
 	runs         []sessionRun
 }
 
-// sessionRun is one trial of the session, and tells where its whole record is.
+// sessionRun locates the full record of one run. Package cells calls a run a trial.
 type sessionRun struct {
-	id   string
-	line int    // of its record
-	name string // of the run's cell
-	role string // why it is drawn: "A slow run"; "" if the user asked for it
+	id     string
+	line   int    // line number in the session's records file
+	name   string // name of the run's cell
+	reason string // why notableRuns chose the run, such as "A slow run"; empty for all other runs
 }
 
-// loadSession reads the trials of a session, with their latency histograms.
-func loadSession(n load.Found, say load.Say) (*loadedSession, error) {
-	g := cells.NewGrouper()
-	g.KeepHistograms = true
+// loadSession reads the runs of a session, including their latency histograms.
+func loadSession(found load.Found, say load.Say) (*loadedSession, error) {
+	grouper := cells.NewGrouper()
+	grouper.KeepHistograms = true
 	s := &loadedSession{}
 	var err error
-	s.Side, err = readSideInto(g, filepath.Base(n.Session.Dir), n, func(r *load.Record) {
+	s.Side, err = readSideInto(grouper, filepath.Base(found.Session.Dir), found, func(r *load.Record) {
 		name := cmp.Or(r.Cell, r.Case.Key)
-		if r.Arm != nil { // the side of a comparison
+		if r.Arm != nil { // in an A/B session: "base", "head" or another variant
 			name += " " + *r.Arm
 		}
 		s.runs = append(s.runs, sessionRun{id: r.RunID, line: r.Line, name: name})
@@ -46,12 +47,12 @@ func loadSession(n load.Found, say load.Say) (*loadedSession, error) {
 	return s, err
 }
 
-// chartData returns what to draw of the session. Words are the values of the flag --run, which select runs to draw over
-// time.
-func (s *loadedSession) chartData(words []string, say load.Say) (chart.SessionData, error) {
+// chartData collects the data for all charts of the session. runSelectors holds the values of the --run flag, which select the
+// runs to plot as timelines.
+func (s *loadedSession) chartData(runSelectors []string, say load.Say) (chart.SessionData, error) {
 	name := filepath.Base(s.Session.Dir)
 	data := chart.SessionData{Name: name, Cells: s.Cells, Names: s.Names}
-	chosen, err := s.chooseRuns(words, say)
+	chosen, err := s.chooseRuns(runSelectors, say)
 	if err != nil {
 		return data, err
 	}
@@ -63,7 +64,7 @@ func (s *loadedSession) chartData(words []string, say load.Say) (chart.SessionDa
 	for _, run := range typical {
 		record := records[run.line]
 		if record.Case.Overload {
-			continue // another picture shows what became of its messages
+			continue // overload runs have a chart of their own
 		}
 		if stages, ok := chart.StagesOf(name, run.name, record); ok {
 			data.Stages = append(data.Stages, stages)
@@ -72,13 +73,13 @@ func (s *loadedSession) chartData(words []string, say load.Say) (chart.SessionDa
 	for _, run := range chosen {
 		drawn, err := chart.FromRecord(name, run.name, records[run.line], os.DirFS(s.Session.RunDir(run.id)))
 		if err != nil {
-			say("%v", err) // the run is still drawn, without that file
+			say("%v", err) // the run is still drawn, without the unreadable file
 		}
-		if run.role != "" { // the user did not ask for this run, so it must have something to show
+		if run.reason != "" { // chosen automatically, so skip the run if it has nothing to plot
 			if !drawn.Drawable() {
 				continue
 			}
-			drawn.Timeline.Title = run.role + strings.TrimPrefix(drawn.Timeline.Title, "A run")
+			drawn.Timeline.Title = run.reason + strings.TrimPrefix(drawn.Timeline.Title, "A run")
 		}
 		data.Runs = append(data.Runs, drawn)
 	}
@@ -90,7 +91,7 @@ func (s *loadedSession) chartData(words []string, say load.Say) (chart.SessionDa
 	return data, nil
 }
 
-// compareArms compares the arms of an A/B session, which are the builds or settings that it measured in turns.
+// compareArms compares the arms of an A/B session: the builds or settings that it measured alternately.
 func (s *loadedSession) compareArms(say load.Say) []*compare.Comparison {
 	comparisons, _, err := compare.Levels(s.Side, armFactor, "")
 	if err != nil {
@@ -99,7 +100,7 @@ func (s *loadedSession) compareArms(say load.Say) []*compare.Comparison {
 	return comparisons
 }
 
-// fullRecords reads the whole records of some runs, and returns them by their lines.
+// fullRecords reads the full records of the given runs, keyed by line number.
 func (s *loadedSession) fullRecords(runs []sessionRun) (map[int]*runrecord.Record, error) {
 	var lines []int
 	for _, run := range runs {
@@ -108,33 +109,34 @@ func (s *loadedSession) fullRecords(runs []sessionRun) (map[int]*runrecord.Recor
 	return load.FullRecords(s.Session, lines)
 }
 
-// chooseRuns returns the runs that the values of --run select, each once.
-func (s *loadedSession) chooseRuns(words []string, say load.Say) ([]sessionRun, error) {
+// chooseRuns resolves the values of the --run flag to runs, without duplicates.
+func (s *loadedSession) chooseRuns(selectors []string, say load.Say) ([]sessionRun, error) {
 	var chosen []sessionRun
-	for _, word := range words {
+	for _, selector := range selectors {
 		var found []sessionRun
-		switch word {
-		case runsNone, "":
-		case runsTelling:
-			found = s.tellingRuns()
+		switch selector {
+		case runsNone, "": // selects nothing
+		case runsNotable:
+			found = s.notableRuns()
 		case runsMedian, runsSlowest:
-			if len(s.Cells) > mostRunsOverTime {
-				say("drawing runs of the first %d of %d cells over time; choose others with --run", mostRunsOverTime, len(s.Cells))
+			if len(s.Cells) > maxTimelineRuns {
+				say("drawing runs of the first %d of %d cells over time; choose others with --run",
+					maxTimelineRuns, len(s.Cells))
 			}
-			if word == runsMedian {
-				found = s.typicalRuns(mostRunsOverTime)
+			if selector == runsMedian {
+				found = s.typicalRuns(maxTimelineRuns)
 			} else {
-				found = s.runPerCell(mostRunsOverTime, (*cells.Cell).SlowestTrial)
+				found = s.runPerCell(maxTimelineRuns, (*cells.Cell).SlowestTrial)
 			}
-		default:
+		default: // a prefix or suffix of a run id
 			for _, run := range s.runs {
-				if strings.HasPrefix(run.id, word) || strings.HasSuffix(run.id, word) {
+				if strings.HasPrefix(run.id, selector) || strings.HasSuffix(run.id, selector) {
 					found = append(found, run)
 				}
 			}
 			if len(found) != 1 {
 				return nil, cli.Usagef("give the beginning or the end of one run id, or telling, median, slowest or none",
-					"--run %s matches %d of the session's %d runs: want one", word, len(found), len(s.runs))
+					"--run %s matches %d of the session's %d runs: want one", selector, len(found), len(s.runs))
 			}
 		}
 		for _, run := range found {
@@ -146,41 +148,45 @@ func (s *loadedSession) chooseRuns(words []string, say load.Say) ([]sessionRun, 
 	return chosen, nil
 }
 
-// typicalRuns returns the run of each cell that is nearest to its median, up to most runs.
-func (s *loadedSession) typicalRuns(most int) []sessionRun {
-	return s.runPerCell(most, (*cells.Cell).TypicalTrial)
+// typicalRuns returns the run nearest the median in each cell, up to limit runs in total.
+func (s *loadedSession) typicalRuns(limit int) []sessionRun {
+	return s.runPerCell(limit, (*cells.Cell).TypicalTrial)
 }
 
-// runPerCell returns the run that pick chooses of each cell, up to most runs. Pick returns nil if the cell has no result.
-func (s *loadedSession) runPerCell(most int, pick func(*cells.Cell) *cells.Trial) (runs []sessionRun) {
+// runPerCell returns the run that pick selects in each cell, up to limit runs in total. Cells for which pick returns nil are
+// skipped.
+func (s *loadedSession) runPerCell(limit int, pick func(*cells.Cell) *cells.Trial) (runs []sessionRun) {
 	for i := range s.Cells {
-		if t := pick(&s.Cells[i]); t != nil && len(runs) < most {
+		if t := pick(&s.Cells[i]); t != nil && len(runs) < limit {
 			runs = append(runs, s.runOfTrial(t, ""))
 		}
 	}
 	return runs
 }
 
-// runOfTrial returns the run of a trial, which is always among s.runs, and gives it a role.
-func (s *loadedSession) runOfTrial(t *cells.Trial, role string) sessionRun {
+// runOfTrial returns a copy of the entry of s.runs for t, with the given reason. The trial must belong to the session.
+func (s *loadedSession) runOfTrial(t *cells.Trial, reason string) sessionRun {
 	run := s.runs[slices.IndexFunc(s.runs, func(r sessionRun) bool { return r.id == t.RunID })]
-	run.role = role
+	run.reason = reason
 	return run
 }
 
-// tellingRuns returns the runs that tell most over time: one of the highest rate, one of a case that is sometimes slow, and
-// up to three that dropped the most messages.
-func (s *loadedSession) tellingRuns() (runs []sessionRun) {
+// notableRuns returns the runs whose timelines are most worth plotting: a typical run of the fastest cell, the slowest run of
+// the first cell with slow outliers, and a typical run of each of the cells that dropped the largest share of messages.
+func (s *loadedSession) notableRuns() (runs []sessionRun) {
+	const maxLossyRuns = 3
 	var fastest, slow *cells.Cell
 	var lossy []*cells.Cell
 	for i := range s.Cells {
 		c := &s.Cells[i]
-		// Probes, capacity searches, overload and empty messages have rates that cannot be compared with the others.
+		// Rates are not comparable for probes (minimal stand-ins for the broker), rate ramps, overload and empty messages.
 		ordinary := c.Case.Probe == workload.ProbeNone && c.Case.Ramp == 0 && !c.Case.Overload && c.Case.Payload > 0
-		if c.Throughput && ordinary && c.Main.N > 0 && (fastest == nil || c.Main.Median > fastest.Main.Median) {
+		hasRate := c.Throughput && c.Main.N > 0
+		if ordinary && hasRate && (fastest == nil || c.Main.Median > fastest.Main.Median) {
 			fastest = c
 		}
-		if slow == nil && c.SlowModes.K > 0 && !c.Case.Overload { // K trials were much slower than the others
+		hasSlowOutliers := c.SlowModes.K > 0
+		if slow == nil && hasSlowOutliers && !c.Case.Overload {
 			slow = c
 		}
 		if t := c.TypicalTrial(); t != nil && t.Dropped() > 0 {
@@ -196,7 +202,7 @@ func (s *loadedSession) tellingRuns() (runs []sessionRun) {
 	if slow != nil {
 		runs = append(runs, s.runOfTrial(slow.SlowestTrial(), "A slow run"))
 	}
-	for _, c := range lossy[:min(len(lossy), 3)] {
+	for _, c := range lossy[:min(len(lossy), maxLossyRuns)] {
 		runs = append(runs, s.runOfTrial(c.TypicalTrial(), "A run with losses"))
 	}
 	return runs

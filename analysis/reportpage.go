@@ -19,10 +19,10 @@ import (
 	"felix/internal/runrecord"
 )
 
-// page returns the HTML page about the sessions of the report, and the CSS of its charts. A session is a series of benchmark
-// trials. Its cells sum up the trials of each case.
-func (x *sessionReport) page(say load.Say) (p *report.Page, css string, err error) {
-	data, err := x.chartData(say)
+// page assembles the HTML report on one or more sessions (recorded series of benchmark trials): verdict, charts, results
+// table, timelines and test setup. It also returns the CSS for the charts.
+func (sr *sessionReport) page(say load.Say) (p *report.Page, css string, err error) {
+	data, err := sr.chartData(say)
 	if err != nil {
 		return nil, "", err
 	}
@@ -30,41 +30,41 @@ func (x *sessionReport) page(say load.Say) (p *report.Page, css string, err erro
 	for _, s := range skipped {
 		say("not drawn: %s: %s", s.Name, s.Reason)
 	}
-	first := x.sessions[0].Session
+	first := sr.sessions[0].Session
 	p = &report.Page{
-		When: x.when(), Notes: first.Notes,
+		When: sr.subtitle(), Notes: first.Notes,
 		TableNote: "[ ] is the 95 % interval of the median, or with * the range of all trials.",
 	}
-	if err := x.addVerdict(p, pictures, say); err != nil {
+	if err := sr.addVerdict(p, pictures, say); err != nil {
 		return nil, "", err
 	}
-	if err := x.addLimits(p); err != nil {
+	if err := sr.addLimits(p); err != nil {
 		return nil, "", err
 	}
-	x.addExplanation(p, say) // it may replace the verdict, so the title comes later
-	x.warnOfPromises(p)
+	sr.addExplanation(p, say) // may replace p.Verdict, so it must run before p.Title is set
+	sr.warnOfUnequalPromises(p)
 	p.Title = p.Verdict + " · " + filepath.Base(first.Dir)
 	css, err = addCharts(p, pictures, say)
 	if err != nil {
 		return nil, "", err
 	}
-	x.addTable(p)
-	if err := x.addRuns(p, say); err != nil {
+	sr.addTable(p)
+	if err := sr.addRuns(p, say); err != nil {
 		return nil, "", err
 	}
-	if err := x.addFacts(p); err != nil {
+	if err := sr.addFacts(p); err != nil {
 		return nil, "", err
 	}
 	return p, css, nil
 }
 
-// when names the sessions, the date of the first one, and the machine.
-func (x *sessionReport) when() string {
+// subtitle returns a line with the session names and the start time and machine of the first session.
+func (sr *sessionReport) subtitle() string {
 	var names []string
-	for _, s := range x.sessions {
+	for _, s := range sr.sessions {
 		names = append(names, filepath.Base(s.Session.Dir))
 	}
-	first := x.sessions[0]
+	first := sr.sessions[0]
 	host := "unknown machine"
 	if i := slices.IndexFunc(first.Cells, func(c cells.Cell) bool { return c.HostName != "" }); i >= 0 {
 		host = first.Cells[i].HostName
@@ -72,20 +72,20 @@ func (x *sessionReport) when() string {
 	return strings.Join(names, ", ") + " · " + first.Session.StartedAt.Format("2 January 2006, 15:04 MST") + " · " + host
 }
 
-// mostCharts is the most charts of a page. Nobody scrolls through more, and each takes some 40 kB.
-const mostCharts = 10
+// maxCharts is the maximum number of charts per page. Nobody scrolls through more, and each chart adds about 40 kB.
+const maxCharts = 10
 
-// addCharts draws the pictures, each for a laptop and for a phone. It returns the CSS that they share.
+// addCharts renders each picture twice, for wide and for narrow screens. It returns the CSS shared by all charts.
 func addCharts(p *report.Page, pictures []chart.Picture, say load.Say) (css string, err error) {
-	if n := len(pictures); n > mostCharts {
-		note := fmt.Sprintf("This page has the first %d of %d charts. analysis charts draws all of them.", mostCharts, n)
+	if n := len(pictures); n > maxCharts {
+		note := fmt.Sprintf("This page has the first %d of %d charts. analysis charts draws all of them.", maxCharts, n)
 		p.Notes = append(slices.Clone(p.Notes), note)
-		pictures = pictures[:mostCharts]
+		pictures = pictures[:maxCharts]
 	}
 	var sheet chart.Sheet
 	for _, picture := range pictures {
 		figure := picture.Figure
-		if trials, ok := figure.(*chart.Trials); ok { // its title and caption sum up the session, as the page's verdict does
+		if trials, ok := figure.(*chart.Trials); ok { // the original title and caption would repeat the page's verdict
 			renamed := *trials
 			renamed.Title, renamed.Caption = "Every trial", ""
 			figure = &renamed
@@ -103,39 +103,41 @@ func addCharts(p *report.Page, pictures []chart.Picture, say load.Say) (css stri
 		if err != nil {
 			return "", err
 		}
-		// The drawings are our own, and their texts are escaped, so the template need not escape them.
+		// template.HTML is safe here: package chart generates the SVG and escapes all text in it.
 		p.Charts = append(p.Charts, report.Chart{Kind: picture.Kind, Wide: template.HTML(wide), Narrow: template.HTML(narrow)})
 	}
 	return sheet.CSS(), nil
 }
 
-// addFacts adds the machine, the builds, the settings that are not at their defaults, and the command.
-func (x *sessionReport) addFacts(p *report.Page) error {
+// addFacts adds the test setup to the page: machine, builds, environment, non-default settings and command line.
+func (sr *sessionReport) addFacts(p *report.Page) error {
 	add := func(name, value string) {
 		if value != "" {
 			p.Facts = append(p.Facts, report.Fact{Name: name, Value: value})
 		}
 	}
-	add("Machine", x.ofAllCells(func(c *cells.Cell) string { return c.HostName }))
-	add("Commit", x.ofAllCells(commitText))
-	add("Built with", x.ofAllCells(func(c *cells.Cell) string { return c.Build.Go + ", quic-go " + optional.OrZero(c.Build.QuicGo) }))
-	add("Environment", x.ofAllCells(func(c *cells.Cell) string {
+	add("Machine", sr.joinDistinct(func(c *cells.Cell) string { return c.HostName }))
+	add("Commit", sr.joinDistinct(commitText))
+	add("Built with", sr.joinDistinct(func(c *cells.Cell) string {
+		return c.Build.Go + ", quic-go " + optional.OrZero(c.Build.QuicGo)
+	}))
+	add("Environment", sr.joinDistinct(func(c *cells.Cell) string {
 		var variables []string
 		for _, name := range slices.Sorted(maps.Keys(c.Env)) {
 			variables = append(variables, name+"="+c.Env[name])
 		}
 		return strings.Join(variables, " ")
 	}))
-	settings, err := x.settings()
+	settings, err := sr.settings()
 	if err != nil {
 		return err
 	}
 	add("Settings", cmp.Or(settings, "all at their defaults"))
-	if n := x.sessions[0].Session.Trials; n != nil {
+	if n := sr.sessions[0].Session.Trials; n != nil {
 		add("Trials", fmt.Sprintf("%d of each cell, each in a fresh process", *n))
 	}
 	var commands []string
-	for _, s := range x.sessions {
+	for _, s := range sr.sessions {
 		if len(s.Session.Command) > 0 {
 			commands = append(commands, phrase.Shell(s.Session.Command...))
 		}
@@ -144,10 +146,11 @@ func (x *sessionReport) addFacts(p *report.Page) error {
 	return nil
 }
 
-// ofAllCells returns a text about each cell, such as its machine. Cells with the same text share it.
-func (x *sessionReport) ofAllCells(textOf func(*cells.Cell) string) string {
+// joinDistinct applies textOf to every cell (the trials of one benchmark case) and joins the distinct, non-empty results with
+// semicolons.
+func (sr *sessionReport) joinDistinct(textOf func(*cells.Cell) string) string {
 	var texts []string
-	for _, c := range x.cells() {
+	for _, c := range sr.cells() {
 		if text := textOf(&c); text != "" && !slices.Contains(texts, text) {
 			texts = append(texts, text)
 		}
@@ -155,7 +158,7 @@ func (x *sessionReport) ofAllCells(textOf func(*cells.Cell) string) string {
 	return strings.Join(texts, "; ")
 }
 
-// commitText returns the commit that a cell measured. If builds are compared, their names come first, as "head: 4f2c1a9e".
+// commitText describes the commit that a cell measured. In a comparison, the name of the side comes first: "head: 4f2c1a9e".
 func commitText(c *cells.Cell) string {
 	commit := optional.OrZero(c.Build.Commit)
 	if commit != "" && optional.OrZero(c.Build.Dirty) {
@@ -167,8 +170,9 @@ func commitText(c *cells.Cell) string {
 	return strings.TrimSpace(c.Arm + ": " + commit)
 }
 
-// settings returns the settings that the user chose, as "broker.KEY=VALUE ...", from the records of typical runs.
-func (x *sessionReport) settings() (string, error) {
+// settings returns the settings that the user changed, as "broker.KEY=VALUE ...". It reads them from one typical run per cell,
+// for at most maxTypicalRuns cells per session.
+func (sr *sessionReport) settings() (string, error) {
 	var chosen []string
 	add := func(section string, settings map[string]runrecord.Setting) {
 		for _, key := range slices.Sorted(maps.Keys(settings)) {
@@ -178,8 +182,8 @@ func (x *sessionReport) settings() (string, error) {
 			}
 		}
 	}
-	for _, s := range x.sessions {
-		typical := s.typicalRuns(mostRuns)
+	for _, s := range sr.sessions {
+		typical := s.typicalRuns(maxTypicalRuns)
 		records, err := s.fullRecords(typical)
 		if err != nil {
 			return "", err
@@ -195,7 +199,8 @@ func (x *sessionReport) settings() (string, error) {
 	return strings.Join(chosen, " "), nil
 }
 
-// setByUser reports whether a setting is neither a default nor what the benchmark itself sets for a case or a policy.
+// setByUser reports whether the user chose a setting. Defaults do not count, nor do values that the benchmark itself sets for
+// a case, trial or policy.
 func setByUser(s runrecord.Setting) bool {
 	return s.From != "default" && s.From != "case" && s.From != "trial" && !strings.HasPrefix(s.From, "policy ")
 }

@@ -18,24 +18,26 @@ import (
 	"felix/internal/runrecord"
 )
 
-// mostRuns is how many typical runs a page shows over time at most. Some special ones, such as a slow run, are added.
-const mostRuns = 24
+// maxTypicalRuns is the maximum number of typical benchmark runs whose timelines the HTML report shows. Notable runs, such as
+// an unusually slow run, are shown in addition.
+const maxTypicalRuns = 24
 
-// addRuns adds some runs over time, and the records of all runs. A run is one trial of a session.
-func (x *sessionReport) addRuns(p *report.Page, say load.Say) error {
+// addRuns adds the timelines of the notable and typical runs to the page, and embeds the JSON records of all runs.
+func (sr *sessionReport) addRuns(p *report.Page, say load.Say) error {
 	var shownRecords, otherRecords []*runrecord.Record
-	for _, s := range x.sessions {
+	for _, s := range sr.sessions {
 		records, err := s.fullRecords(s.runs)
 		if err != nil {
 			return err
 		}
 		var shown []sessionRun
 		var names []string
-		isShown := map[int]bool{} // by the line of the record
-		for _, run := range slices.Concat(s.tellingRuns(), s.typicalRuns(mostRuns/len(x.sessions))) {
+		isShown := map[int]bool{} // keyed by line number in the records file
+		for _, run := range slices.Concat(s.notableRuns(), s.typicalRuns(maxTypicalRuns/len(sr.sessions))) {
 			if !isShown[run.line] {
 				isShown[run.line] = true
-				shown, names = append(shown, run), append(names, run.name)
+				shown = append(shown, run)
+				names = append(names, run.name)
 			}
 		}
 		names, _ = cells.ShortNames(names)
@@ -45,9 +47,9 @@ func (x *sessionReport) addRuns(p *report.Page, say load.Say) error {
 			if err != nil {
 				say("%v", err) // the run is still shown, without the file that cannot be read
 			}
-			role := strings.ToLower(cmp.Or(run.role, "a typical run"))
-			if overTime := runOverTime(role+": "+names[i], &drawn.Timeline); len(overTime.Panels) > 0 {
-				p.Runs = append(p.Runs, overTime)
+			reason := strings.ToLower(cmp.Or(run.reason, "a typical run"))
+			if timeline := pageTimeline(reason+": "+names[i], &drawn.Timeline); len(timeline.Panels) > 0 {
+				p.Runs = append(p.Runs, timeline)
 			}
 			shownRecords = append(shownRecords, records[run.line])
 		}
@@ -57,7 +59,8 @@ func (x *sessionReport) addRuns(p *report.Page, say load.Say) error {
 			}
 		}
 	}
-	for _, r := range slices.Concat(shownRecords, otherRecords) { // a full page leaves out the last ones
+	// An oversized page drops records from the end, so the records of the plotted runs come first.
+	for _, r := range slices.Concat(shownRecords, otherRecords) {
 		text, err := json.Marshal(withoutHistograms(r))
 		if err != nil {
 			return fmt.Errorf("record of run %s: %w", r.RunID, err)
@@ -67,22 +70,24 @@ func (x *sessionReport) addRuns(p *report.Page, say load.Say) error {
 	return nil
 }
 
-// runOverTime converts the time line of a run for the page, whose script draws it.
-func runOverTime(name string, t *chart.Timeline) report.Run {
+// pageTimeline converts the timeline of a run to the data that the page's script plots.
+func pageTimeline(name string, t *chart.Timeline) report.Run {
 	units := map[chart.Unit]string{chart.Nanoseconds: "ns", chart.BytesPerSec: "B/s", chart.MsgsPerSec: "msg/s", chart.Bytes: "B"}
 	run := report.Run{Name: name}
-	for _, from := range t.Panels() {
-		panel := report.Panel{Name: from.Name, Unit: units[from.Unit], Log: from.Log, Steps: from.Steps}
-		for _, point := range from.Lines[0].Points { // all lines have the same times
-			seconds := rounded(point[0])
+	for _, src := range t.Panels() {
+		panel := report.Panel{Name: src.Name, Unit: units[src.Unit], Log: src.Log, Steps: src.Steps}
+		for _, point := range src.Lines[0].Points { // a point is (time, value), and all lines share their times
+			seconds := roundForChart(point[0])
 			panel.X = append(panel.X, seconds)
 			run.End = max(run.End, seconds)
 		}
-		for _, l := range from.Lines {
-			line := report.Line{Name: cmp.Or(l.Name, from.Name)}
+		for _, l := range src.Lines {
+			line := report.Line{Name: cmp.Or(l.Name, src.Name)}
 			for _, point := range l.Points {
-				var y *float64 // nil if the value is unknown, or has no place on a logarithmic axis
-				if v := rounded(point[1]); optional.Finite(v) && (v > 0 || !from.Log) {
+				var y *float64 // nil if the value is unknown, or not positive on a logarithmic axis
+				v := roundForChart(point[1])
+				fitsAxis := v > 0 || !src.Log
+				if optional.Finite(v) && fitsAxis {
 					y = &v
 				}
 				line.Y = append(line.Y, y)
@@ -94,8 +99,8 @@ func runOverTime(name string, t *chart.Timeline) report.Run {
 	return run
 }
 
-// rounded returns v with four digits, which is more than a chart shows. It makes the page smaller.
-func rounded(v float64) float64 {
+// roundForChart rounds v to four significant digits to make the page smaller. A chart cannot resolve more.
+func roundForChart(v float64) float64 {
 	short, err := strconv.ParseFloat(strconv.FormatFloat(v, 'g', 4, 64), 64)
 	if err != nil {
 		return v
@@ -103,19 +108,19 @@ func rounded(v float64) float64 {
 	return short
 }
 
-// withoutHistograms returns a copy of a record without its latency histograms, which nobody can read.
+// withoutHistograms returns a shallow copy of r without its encoded latency histograms, which are not human-readable.
 func withoutHistograms(r *runrecord.Record) *runrecord.Record {
-	remove := func(d *runrecord.Distribution) *runrecord.Distribution {
+	withoutHDR := func(d *runrecord.Distribution) *runrecord.Distribution {
 		if d == nil {
 			return nil
 		}
-		short := *d
-		short.HDR = nil
-		return &short
+		stripped := *d
+		stripped.HDR = nil
+		return &stripped
 	}
-	short := *r
-	l := &short.Latency
-	l.EndToEnd, l.Network = remove(l.EndToEnd), remove(l.Network)
-	l.PublishDelay, l.AckRTT = remove(l.PublishDelay), remove(l.AckRTT)
-	return &short
+	stripped := *r
+	latency := &stripped.Latency
+	latency.EndToEnd, latency.Network = withoutHDR(latency.EndToEnd), withoutHDR(latency.Network)
+	latency.PublishDelay, latency.AckRTT = withoutHDR(latency.PublishDelay), withoutHDR(latency.AckRTT)
+	return &stripped
 }

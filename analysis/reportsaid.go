@@ -13,27 +13,27 @@ import (
 	"felix/internal/workload"
 )
 
-// addExplanation adds what changed between two builds, and why. If the report does not compare exactly two, addAnswers has the
-// explanation.
-func (x *sessionReport) addExplanation(p *report.Page, say load.Say) {
-	if len(x.comparisons) != 1 {
-		x.addAnswers(p, say)
+// addExplanation fills in the prose section of the HTML report. If the report compares exactly two sides, the section says
+// what changed between them and why. Otherwise addAnswers fills it in.
+func (sr *sessionReport) addExplanation(p *report.Page, say load.Say) {
+	if len(sr.comparisons) != 1 {
+		sr.addAnswers(p, say)
 		return
 	}
-	first := x.sessions[0]
-	var why *explain.Explanation
+	first := sr.sessions[0]
+	var changes *explain.Explanation
 	var err error
-	if len(x.sessions) == 2 {
-		why, err = explainTwo(x.results, first.Label, x.sessions[1].Label, sayNothing)
-	} else { // one session measured both builds
-		why, err = explainArms(x.results, first.Session.Dir, sayNothing)
+	if len(sr.sessions) == 2 {
+		changes, err = explainTwo(sr.resultsDir, first.Label, sr.sessions[1].Label, sayNothing)
+	} else { // a single A/B session measured both sides
+		changes, err = explainArms(sr.resultsDir, first.Session.Dir, sayNothing)
 	}
 	if err != nil {
 		say("no explanation: %v", err)
 		return
 	}
 	p.Explanation.Title = "What changed, and why"
-	for _, paragraph := range why.Words() {
+	for _, paragraph := range changes.Words() {
 		part := report.Part{Label: paragraph.Label}
 		for _, line := range paragraph.Lines {
 			part.Lines = append(part.Lines, withSymbols(line))
@@ -42,46 +42,49 @@ func (x *sessionReport) addExplanation(p *report.Page, say load.Say) {
 	}
 }
 
-// sayNothing suppresses the remarks on the records, which were made when the report loaded its sessions.
+// sayNothing discards diagnostics. It is used when rereading records whose problems were already logged while loading the
+// report.
 func sayNothing(string, ...any) {}
 
-// addAnswers adds the answers to the questions of a grid, such as how the latency changes with the payload. A grid may say
-// what follows from an answer. This then replaces the verdict.
-func (x *sessionReport) addAnswers(p *report.Page, say load.Say) {
-	session := x.sessions[0].Session
-	if len(x.sessions) > 1 || session.Kind != runrecord.SessionKindGrid {
+// addAnswers answers the questions defined by the session's grid (its list of benchmark cases), such as how latency changes
+// with payload size. A grid may attach a conclusion to each possible answer. The conclusions that apply replace the page's
+// verdict.
+func (sr *sessionReport) addAnswers(p *report.Page, say load.Say) {
+	session := sr.sessions[0].Session
+	if len(sr.sessions) > 1 || session.Kind != runrecord.SessionKindGrid {
 		return
 	}
-	all, err := answerGrid(x.results, session.Dir, sayNothing)
+	gridAnswers, err := answerGrid(sr.resultsDir, session.Dir, sayNothing)
 	if err != nil {
 		say("no answers: %v", err)
 		return
 	}
 	p.Explanation.Title = "Questions and answers"
-	var consequences []string
-	for _, a := range all {
-		p.Explanation.Parts = append(p.Explanation.Parts, report.Part{Label: a.Question.Text, Lines: []string{sentence(a.Text)}})
-		if consequence := a.Question.Answers[a.Trend]; consequence != "" && a.Trend != workload.Unclear {
-			if a.Unequal != "" {
-				consequence += runrecord.BetweenUnequal
+	var conclusions []string
+	for _, a := range gridAnswers {
+		part := report.Part{Label: a.Question.Text, Lines: []string{asSentence(a.Text)}}
+		p.Explanation.Parts = append(p.Explanation.Parts, part)
+		if conclusion := a.Question.Answers[a.Trend]; conclusion != "" && a.Trend != workload.Unclear {
+			if a.Unequal != "" { // the compared systems give different delivery guarantees
+				conclusion += runrecord.BetweenUnequal
 			}
-			consequences = append(consequences, sentence(consequence))
+			conclusions = append(conclusions, asSentence(conclusion))
 		}
 	}
-	if len(consequences) > 0 {
-		p.Verdict = strings.Join(consequences, " ")
+	if len(conclusions) > 0 {
+		p.Verdict = strings.Join(conclusions, " ")
 	}
 }
 
-// sentence begins a text with a capital letter and ends it with a full stop.
-func sentence(text string) string {
+// asSentence capitalises the first letter of text and makes sure that text ends with a full stop.
+func asSentence(text string) string {
 	first, size := utf8.DecodeRuneInString(text)
 	return strings.TrimSuffix(string(unicode.ToUpper(first))+text[size:], ".") + "."
 }
 
 var microseconds = regexp.MustCompile(`\bus\b`)
 
-// withSymbols writes arrows and microseconds as the charts do. Texts for terminals use plain letters.
+// withSymbols replaces the ASCII spellings used in terminal output, "->" and "us", with the symbols that the charts use.
 func withSymbols(text string) string {
 	return microseconds.ReplaceAllString(strings.ReplaceAll(text, " -> ", " → "), "µs")
 }

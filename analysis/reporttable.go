@@ -14,11 +14,11 @@ import (
 	"felix/internal/workload"
 )
 
-// addTable adds a row for each cell, which sums up the trials of one case, and the list of these trials. It leaves out columns
-// without any value.
-func (x *sessionReport) addTable(p *report.Page) {
-	all := x.cells()
-	columns := slices.DeleteFunc(x.columns(), func(column tableColumn) bool {
+// addTable builds the results table of the HTML report. Each row summarises one cell (the trials of one benchmark case) and
+// carries the list of the cell's trials. Columns without any value are omitted.
+func (sr *sessionReport) addTable(p *report.Page) {
+	all := sr.cells()
+	columns := slices.DeleteFunc(sr.columns(), func(column tableColumn) bool {
 		anyValue := slices.ContainsFunc(all, func(c cells.Cell) bool { return column.value(&c) != noValue })
 		return !anyValue
 	})
@@ -26,8 +26,8 @@ func (x *sessionReport) addTable(p *report.Page) {
 	for _, column := range columns {
 		p.Columns = append(p.Columns, column.Column)
 	}
-	var names []string // in the order of all
-	for _, s := range x.sessions {
+	var names []string // names[i] is the display name of all[i]
+	for _, s := range sr.sessions {
 		for i := range s.Cells {
 			c := &s.Cells[i]
 			names = append(names, strings.TrimSpace(cmp.Or(s.Names[c.Key], c.Key)+" "+c.Arm))
@@ -47,23 +47,23 @@ func (x *sessionReport) addTable(p *report.Page) {
 	}
 }
 
-// tableColumn is a column of the table, with its value for each cell. Minor columns are left out on a phone.
+// tableColumn is a column heading and the function that computes its value for a cell. Minor columns are hidden on phones.
 type tableColumn struct {
 	report.Column
 	value func(*cells.Cell) report.Value
 }
 
-// noValue stands where a cell has no figure.
+// noValue is the placeholder for a missing or meaningless value.
 var noValue = report.Value{Text: "–"}
 
-// columns returns the columns after the case.
-func (x *sessionReport) columns() []tableColumn {
+// columns returns the columns that follow the case name. The selection depends on what the sessions measured.
+func (sr *sessionReport) columns() []tableColumn {
 	trials := tableColumn{report.Column{Text: "trials", Minor: true}, func(c *cells.Cell) report.Value {
 		return report.Value{Text: strconv.Itoa(c.N), Sort: strconv.Itoa(c.N)}
 	}}
-	all := x.cells()
+	all := sr.cells()
 	onlyOverload := !slices.ContainsFunc(all, func(c cells.Cell) bool { return !c.Case.Overload })
-	if onlyOverload { // then it matters most how many messages arrived
+	if onlyOverload { // under overload, the share of messages that arrived matters most
 		return []tableColumn{
 			{report.Column{Text: "offered", Minor: true}, offeredValue},
 			{report.Column{Text: "delivered"}, func(c *cells.Cell) report.Value { return figureValue(c.Rate) }},
@@ -78,13 +78,17 @@ func (x *sessionReport) columns() []tableColumn {
 		{report.Column{Text: "p99", Minor: true}, func(c *cells.Cell) report.Value { return latencyValue(c, c.P99) }},
 		{report.Column{Text: "delivered"}, deliveredValue},
 	}
-	if cells.MeasuresOtherSystems(all) { // they are also compared by their cost, losses and promises
+	if cells.MeasuresOtherSystems(all) { // different systems are also compared by cost, losses and delivery guarantees
 		columns = append(columns,
 			tableColumn{report.Column{Text: "CPU s/GB", Minor: true}, cpuValue},
-			tableColumn{report.Column{Text: "broker MB", Minor: true}, func(c *cells.Cell) report.Value { return textValue(c.BrokerMB()) }},
+			tableColumn{report.Column{Text: "broker MB", Minor: true}, func(c *cells.Cell) report.Value {
+				return textValue(c.BrokerMB())
+			}},
 			tableColumn{report.Column{Text: "lost"}, func(c *cells.Cell) report.Value { return textValue(c.Lost()) }},
 			trials,
-			tableColumn{report.Column{Text: "promise", Minor: true}, func(c *cells.Cell) report.Value { return textValue(c.Promise) }})
+			tableColumn{report.Column{Text: "promise", Minor: true}, func(c *cells.Cell) report.Value {
+				return textValue(c.Promise)
+			}})
 	} else {
 		columns = append(columns, trials)
 	}
@@ -96,6 +100,7 @@ func (x *sessionReport) columns() []tableColumn {
 	}})
 }
 
+// offeredValue returns the deliveries per second that the cell demands: its publish rate times its fanout.
 func offeredValue(c *cells.Cell) report.Value {
 	if c.Offered() == 0 { // the case has no fixed rate
 		return noValue
@@ -112,7 +117,7 @@ func arrivedValue(c *cells.Cell) report.Value {
 	return report.Value{Text: cells.Percent(share.Median), Sort: fmt.Sprint(share.Median)}
 }
 
-// latencyValue returns nothing for a throughput cell, because its messages mostly wait in full queues.
+// latencyValue formats a latency. It returns noValue for a throughput cell, whose messages mostly wait in full queues.
 func latencyValue(c *cells.Cell, latency cells.Figure) report.Value {
 	if c.Throughput {
 		return noValue
@@ -120,23 +125,25 @@ func latencyValue(c *cells.Cell, latency cells.Figure) report.Value {
 	return figureValue(latency)
 }
 
+// deliveredValue returns the rate at which messages reached the subscribers.
 func deliveredValue(c *cells.Cell) report.Value {
 	switch {
 	case c.Throughput:
 		return figureValue(c.Main)
-	case c.Case.Load == workload.LoadClosed: // the publisher waits for acks, so the rate tells no more than the latency
+	case c.Case.Load == workload.LoadClosed: // the publisher waits for acks, so the rate only mirrors the latency
 		return noValue
 	}
 	return figureValue(c.Rate)
 }
 
-// cpuValue leaves out the unit, which the column's heading has.
+// cpuValue returns the CPU seconds per GB, without interval and unit. The column heading has the unit.
 func cpuValue(c *cells.Cell) report.Value {
 	cpu := figureValue(c.CPUPerGB)
 	cpu.Text, cpu.Extra = strings.TrimSuffix(cpu.Text, " s/GB"), ""
 	return cpu
 }
 
+// textValue returns text as a table value, or noValue if text is empty or "-".
 func textValue(text string) report.Value {
 	if text == "" || text == "-" {
 		return noValue
@@ -144,12 +151,16 @@ func textValue(text string) report.Value {
 	return report.Value{Text: text}
 }
 
-// figureValue returns a figure with its interval. A * marks an interval that is the range of all trials.
+// figureValue formats a median with its confidence interval. A * marks an interval that is only the range of all trials.
 func figureValue(f cells.Figure) report.Value {
 	if f.N == 0 {
 		return noValue
 	}
-	return report.Value{Text: withUnit(f.Metric, f.Median), Extra: f.IntervalText(), Sort: strconv.FormatFloat(f.Median, 'g', 6, 64)}
+	return report.Value{
+		Text:  withUnit(f.Metric, f.Median),
+		Extra: f.IntervalText(),
+		Sort:  strconv.FormatFloat(f.Median, 'g', 6, 64),
+	}
 }
 
 // trialsOf lists the trials of a cell.
@@ -157,8 +168,9 @@ func trialsOf(c *cells.Cell) (list []report.Trial) {
 	for i := range c.Trials {
 		t := &c.Trials[i]
 		row := report.Trial{Run: t.RunID, Name: fmt.Sprintf("trial %d", t.Number), Main: withUnit(c.Main.Metric, c.MainOf(t))}
-		if t.Number < 0 { // it has no number, so the end of its id names it
-			row.Name = "run …" + t.RunID[max(0, len(t.RunID)-8):]
+		if t.Number < 0 { // the trial number is unknown
+			const idSuffixLen = 8
+			row.Name = "run …" + t.RunID[max(0, len(t.RunID)-idSuffixLen):]
 		}
 		if !c.Throughput {
 			row.Tail = "p99 " + withUnit(runrecord.P99, t.Values.Of(runrecord.P99))
@@ -182,7 +194,7 @@ func trialsOf(c *cells.Cell) (list []report.Trial) {
 	return list
 }
 
-// withUnit prints a value of a metric with its unit.
+// withUnit formats a value of a metric with a suitable unit.
 func withUnit(m runrecord.Metric, value float64) string {
 	u := cells.UnitOf(m.Unit(), value)
 	return u.Number(value) + " " + withSymbols(u.Name)

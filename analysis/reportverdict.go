@@ -17,19 +17,20 @@ import (
 	"felix/internal/verdict"
 )
 
-// mostFigures is how many figures the page shows below the verdict. So the most important ones must come first.
-const mostFigures = 3
+// maxFigures is the number of headline numbers that fit below the verdict at the top of the HTML report.
+const maxFigures = 3
 
-// addVerdict adds the result in a sentence, whether it can be trusted, and the most important figures.
-func (x *sessionReport) addVerdict(p *report.Page, pictures []chart.Picture, say load.Say) error {
-	first := x.sessions[0]
+// addVerdict fills in the top of the page: a one-sentence result, a note on its reliability, and the headline numbers. The
+// content depends on the number and kind of sessions (recorded series of benchmark trials).
+func (sr *sessionReport) addVerdict(p *report.Page, pictures []chart.Picture, say load.Say) error {
+	first := sr.sessions[0]
 	switch {
-	case len(x.sessions) > 1:
-		x.addComparison(p)
+	case len(sr.sessions) > 1:
+		sr.addComparison(p)
 		p.Trust = "The sessions ran at different times, so the machine may have changed between them. " +
 			"matrix ab decides with pairs of trials."
 	case first.Session.Kind == runrecord.SessionKindAB:
-		return x.addABVerdict(p, say)
+		return sr.addABVerdict(p, say)
 	case first.Session.Kind == runrecord.SessionKindCapacity:
 		c, err := runrecord.ReadCapacity(first.Session)
 		if err != nil {
@@ -46,10 +47,10 @@ func (x *sessionReport) addVerdict(p *report.Page, pictures []chart.Picture, say
 	return nil
 }
 
-// warnOfPromises adds a warning to the verdict if the compared systems promise different things for a message.
-func (x *sessionReport) warnOfPromises(p *report.Page) {
+// warnOfUnequalPromises adds a warning to the verdict if the compared systems give different delivery guarantees.
+func (sr *sessionReport) warnOfUnequalPromises(p *report.Page) {
 	differences := ""
-	for _, c := range x.comparisons {
+	for _, c := range sr.comparisons {
 		if c.Unequal != "" {
 			differences += c.Unequal + ". "
 		}
@@ -60,24 +61,25 @@ func (x *sessionReport) warnOfPromises(p *report.Page) {
 	}
 }
 
-// addABVerdict tells the result of a session that measured several versions in turns. The gate of the session judges them. If
-// that fails, for example because the session has no gate, the page only compares the versions.
-func (x *sessionReport) addABVerdict(p *report.Page, say load.Say) error {
-	result, err := judge("", x.sessions[0].Session.Dir, "", say) // a path needs no directory of sessions
+// addABVerdict sets the verdict for an A/B session, which measured two or more versions alternately. The verdict comes from
+// the session's gate (its regression limits). If the gate cannot be evaluated, for example because the session has none, the
+// page falls back to a plain comparison.
+func (sr *sessionReport) addABVerdict(p *report.Page, say load.Say) error {
+	result, err := judge("", sr.sessions[0].Session.Dir, "", say) // a session path needs no results directory
 	switch {
 	case err == nil:
 		addGateResult(p, result)
-	case len(x.comparisons) == 0:
+	case len(sr.comparisons) == 0:
 		return err
 	default:
 		say("no verdict: %v", err)
-		x.addComparison(p)
+		sr.addComparison(p)
 		p.Trust = "Trials of one pair are compared. The session does not say how to judge them."
 	}
 	return nil
 }
 
-// addGateResult tells what the gate has decided about the versions.
+// addGateResult puts the gate's outcome and reasons on the page.
 func addGateResult(p *report.Page, result gate.Result) {
 	outcome, reasons := result.Why()
 	switch outcome {
@@ -103,10 +105,12 @@ func addGateResult(p *report.Page, result gate.Result) {
 	}
 }
 
-// addMetrics adds the metrics in which two versions, base and head, differ most. Failed metrics come first.
+// addMetrics adds the metrics in which two versions, base and head, differ most, with failed metrics first. If the gate passed
+// or a metric failed, it also rewrites the reliability note. The worst failed metric is named in the verdict.
 func addMetrics(p *report.Page, v *verdict.Verdict) {
 	failed := func(m verdict.MetricResult) bool { return m.Outcome == verdict.Fail }
-	difference := func(m verdict.MetricResult) float64 { return math.Abs(math.Log(float64(m.Ratio))) } // half is as far as double
+	// On a logarithmic scale, halving and doubling are equally large changes.
+	difference := func(m verdict.MetricResult) float64 { return math.Abs(math.Log(float64(m.Ratio))) }
 	metrics := slices.Clone(v.Metrics)
 	slices.SortStableFunc(metrics, func(a, b verdict.MetricResult) int {
 		switch {
@@ -122,53 +126,55 @@ func addMetrics(p *report.Page, v *verdict.Verdict) {
 		names = append(names, m.Cell)
 	}
 	names, _ = cells.ShortNames(names)
-	for i, m := range metrics[:min(mostFigures, len(metrics))] {
+	for i, m := range metrics[:min(maxFigures, len(metrics))] {
 		f := report.Figure{
-			What: metricWords(m.Metric) + ", " + names[i], Value: changeText(float64(m.Ratio)),
+			What: metricName(m.Metric) + ", " + names[i], Value: changeText(float64(m.Ratio)),
 			Interval: fmt.Sprintf("95 %% interval %s to %s, n=%d pairs",
 				percentChange(float64(m.Low)), percentChange(float64(m.High)), m.N),
 		}
-		certainlyBetter := m.High < 1 // the whole interval is on the better side of 1, which means no change
+		// A ratio of 1 means no change. An improvement is significant if the whole interval lies on the better side of 1.
+		significantlyBetter := m.High < 1
 		if m.Metric.HigherIsBetter() {
-			certainlyBetter = m.Low > 1
+			significantlyBetter = m.Low > 1
 		}
 		switch {
 		case failed(m):
 			f.Tone = report.Bad
-		case certainlyBetter:
+		case significantlyBetter:
 			f.Tone = report.Good
 		}
 		p.Figures = append(p.Figures, f)
 	}
 	anyFailed := len(metrics) > 0 && failed(metrics[0])
 	if anyFailed {
-		p.Verdict = fmt.Sprintf("Head is worse: the %s is %s", metricWords(metrics[0].Metric), changeText(float64(metrics[0].Ratio)))
+		worst := metrics[0]
+		p.Verdict = fmt.Sprintf("Head is worse: the %s is %s", metricName(worst.Metric), changeText(float64(worst.Ratio)))
 	}
 	if v.Outcome != verdict.Pass && !anyFailed {
 		p.Notes = append(slices.Clone(p.Notes), v.Notes...)
 		return
 	}
-	// The gate's reasons would only repeat the verdict and the figures. Its notes take their place.
+	// The gate's reasons would only repeat the verdict and the headline numbers, so show the gate's notes instead.
 	p.Trust = fmt.Sprintf("Judged from %d pairs of trials, measured close together.", v.Pairs)
 	for _, note := range v.Notes {
 		p.Trust += " " + strings.ToUpper(note[:1]) + note[1:] + "."
 	}
 }
 
-// addComparison tells how the first two sides of the report differ. Nothing has judged the difference.
-func (x *sessionReport) addComparison(p *report.Page) {
-	c := x.comparisons[0]
+// addComparison sets the verdict and the headline numbers from the report's first comparison, without a pass or fail decision.
+func (sr *sessionReport) addComparison(p *report.Page) {
+	c := sr.comparisons[0]
 	p.Verdict = comparisonTitle(c)
 	for i := range c.Rows { // the clearest differences come first
 		r := &c.Rows[i]
-		if len(p.Figures) == mostFigures {
+		if len(p.Figures) == maxFigures {
 			break
 		}
 		if math.IsNaN(r.Ratio) { // no ratio, for example because one side lacks the metric
 			continue
 		}
 		f := report.Figure{
-			What: metricWords(r.Metric) + ", " + r.Cell, Value: changeText(r.Ratio),
+			What: metricName(r.Metric) + ", " + r.Cell, Value: changeText(r.Ratio),
 			Interval: fmt.Sprintf("95 %% interval %s to %s, n=%d and %d trials",
 				percentChange(r.Interval.Low), percentChange(r.Interval.High), r.Base.Figure.N, r.Head.Figure.N),
 		}
@@ -185,8 +191,8 @@ func (x *sessionReport) addComparison(p *report.Page) {
 	}
 }
 
-// metricWords names a metric for people who do not know the records.
-func metricWords(m runrecord.Metric) string {
+// metricName returns a plain-language name for a metric, such as "median latency".
+func metricName(m runrecord.Metric) string {
 	switch m {
 	case runrecord.P50:
 		return "median latency"
@@ -200,12 +206,13 @@ func metricWords(m runrecord.Metric) string {
 	return m.Label() + " latency"
 }
 
-// changeText returns a ratio of head and base as "38 % higher".
+// changeText formats a head/base ratio in words: 1.38 becomes "38 % higher".
 func changeText(ratio float64) string {
+	const negligibleChange = 0.0005 // 0.05 %
 	switch {
 	case math.IsNaN(ratio):
 		return "unknown"
-	case math.Abs(ratio-1) < 0.0005: // less than 0.05 %
+	case math.Abs(ratio-1) < negligibleChange:
 		return "the same"
 	case ratio > 1:
 		return fmt.Sprintf("%.3g %% higher", 100*(ratio-1))
@@ -213,7 +220,7 @@ func changeText(ratio float64) string {
 	return fmt.Sprintf("%.3g %% lower", 100*(1-ratio))
 }
 
-// percentChange returns a ratio as "+38 %".
+// percentChange formats a ratio as a signed percentage: 1.38 becomes "+38 %".
 func percentChange(ratio float64) string {
 	if math.IsNaN(ratio) {
 		return "?"

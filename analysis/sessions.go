@@ -15,21 +15,22 @@ import (
 	"felix/internal/runrecord"
 )
 
-// source holds the flags that select sessions. A session is a series of benchmark trials, with a record of each.
+// source holds the flags with which a subcommand selects its input sessions. A session is a directory with the records of a
+// series of benchmark trials.
 type source struct {
-	session string
-	results string
+	session    string // --session: "latest", "all", an id or a directory
+	resultsDir string // --results: the directory that holds the sessions
 }
 
 func (s *source) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.session, "session", runrecord.Latest,
 		"session: latest, all, an id, or a directory")
-	f.StringVar(&s.results, "results", "results", "directory that holds the sessions")
+	f.StringVar(&s.resultsDir, "results", "results", "directory that holds the sessions")
 }
 
-// find returns the selected sessions, and reports what it leaves out.
+// find returns the selected sessions. Skipped sessions are logged through say.
 func (s *source) find(say load.Say) ([]*runrecord.Session, error) {
-	sessions, err := load.Select(s.results, s.session, say)
+	sessions, err := load.Select(s.resultsDir, s.session, say)
 	if errors.Is(err, runrecord.ErrNoSession) || errors.Is(err, runrecord.ErrAmbiguousSession) {
 		return nil, &cli.UsageError{Err: err,
 			Hint: "give --session latest, all, or enough of an id to name one session; --results DIR names another directory of sessions"}
@@ -37,40 +38,40 @@ func (s *source) find(say load.Say) ([]*runrecord.Session, error) {
 	return sessions, err
 }
 
-// read finds the selected sessions, passes their records to each as readSessions does, and returns the sessions.
-func (s *source) read(each func(*load.Record) error, say load.Say) ([]*runrecord.Session, error) {
+// read calls visit for each record of the selected sessions (see readSessions), and returns the sessions.
+func (s *source) read(visit func(*load.Record) error, say load.Say) ([]*runrecord.Session, error) {
 	sessions, err := s.find(say)
 	if err != nil {
 		return nil, err
 	}
-	return sessions, readSessions(sessions, each, say)
+	return sessions, readSessions(sessions, visit, say)
 }
 
 // errNoRecord is returned if the sessions have no readable record.
 var errNoRecord = errors.New("no record could be read")
 
-// readSessions passes the records of the sessions to each, and reports what it reads and leaves out.
+// readSessions calls visit for each record of the sessions, and logs what it reads and skips.
 //
-// A session that compares builds runs their trials in pairs. Its first pair does not count, because it only warms up the
-// machine. Nor does a pair that was interrupted and run again.
-func readSessions(sessions []*runrecord.Session, each func(*load.Record) error, say load.Say) error {
-	repeated := map[*runrecord.Session][]string{} // ids of the runs in interrupted pairs
+// An A/B session runs its trials in pairs, one trial per build. Two kinds of pairs are skipped: the first pair, which only
+// warms up the machine, and pairs that were interrupted and later rerun.
+func readSessions(sessions []*runrecord.Session, visit func(*load.Record) error, say load.Say) error {
+	superseded := map[*runrecord.Session][]string{} // ids of the runs in interrupted pairs
 	for _, session := range sessions {
 		say("%s", load.Describe(session))
-		repeated[session] = repeatedRuns(session)
+		superseded[session] = supersededRunIDs(session)
 	}
-	missing := load.NewPlanCheck() // finds trials that were planned, but have no record
+	planCheck := load.NewPlanCheck() // finds trials that were planned, but have no record
 	warmUps := 0
 	tally, err := load.Read(sessions, func(r *load.Record) error {
-		missing.Add(r)
-		if slices.Contains(repeated[r.Session], r.RunID) {
+		planCheck.Add(r)
+		if slices.Contains(superseded[r.Session], r.RunID) {
 			return nil
 		}
 		if r.Pair != nil && *r.Pair == 0 {
 			warmUps++
 			return nil
 		}
-		return each(r)
+		return visit(r)
 	}, say)
 	if err != nil {
 		return err
@@ -81,25 +82,27 @@ func readSessions(sessions []*runrecord.Session, each func(*load.Record) error, 
 	if tally.Records == 0 {
 		return errNoRecord
 	}
-	missing.Report(sessions, say)
+	planCheck.Report(sessions, say)
 	return nil
 }
 
-// repeatedRuns returns the ids of the runs in interrupted pairs, which were run again.
-func repeatedRuns(s *runrecord.Session) []string {
+// supersededRunIDs returns the ids of the runs whose pair was interrupted and later rerun.
+func supersededRunIDs(s *runrecord.Session) []string {
 	if s.Kind != runrecord.SessionKindAB {
-		return nil // only sessions that compare builds have pairs that are run again
+		return nil // only A/B sessions rerun pairs
 	}
-	x, err := gate.ReadExperiment(s.Dir)
+	experiment, err := gate.ReadExperiment(s.Dir)
 	if err != nil {
-		return nil // without its description, no run of the session is known to be repeated
+		return nil // without the experiment file, no run is known to be superseded
 	}
-	return x.Superseded
+	return experiment.Superseded
 }
 
-// sayFigures reports how many trials the figures of the cells come from, and how many were left out. A cell sums up the trials
-// of one case.
-func sayFigures(all []cells.Cell, say load.Say) {
+// sayTrialCounts logs how many trials the statistics are based on and how many were excluded. A cell groups the trials of one
+// benchmark case. For example:
+//
+//	4 cells of 19 valid trials, 1 invalid (1 trials are not in the figures)
+func sayTrialCounts(all []cells.Cell, say load.Say) {
 	var valid, invalid, failed, interrupted, repeated int
 	for i := range all {
 		c := &all[i]
@@ -110,9 +113,9 @@ func sayFigures(all []cells.Cell, say load.Say) {
 		repeated += c.Superseded
 	}
 	text := fmt.Sprintf("%d cells of %d valid trials", len(all), valid)
-	add := func(n int, what string) {
+	add := func(n int, label string) {
 		if n > 0 {
-			text += fmt.Sprintf(", %d %s", n, what)
+			text += fmt.Sprintf(", %d %s", n, label)
 		}
 	}
 	add(invalid, "invalid")
@@ -125,9 +128,10 @@ func sayFigures(all []cells.Cell, say load.Say) {
 	say("%s", text)
 }
 
-// sortCells sorts the cells of a single session in the order of its grid, and others by their factors.
+// sortCells sorts cells for display. The cells of a single session follow the order of its grid (the list of cases that it
+// measured). Without a grid, or with several sessions, cells are sorted by their parameters.
 func sortCells(all []cells.Cell, sessions []*runrecord.Session) {
-	var keys []string // of the cases; without them, the factors decide
+	var keys []string // case keys in grid order; nil sorts by parameters
 	if len(sessions) == 1 && sessions[0].Grid != nil {
 		for _, c := range sessions[0].Grid.Cells {
 			keys = append(keys, c.Key)
@@ -136,8 +140,7 @@ func sortCells(all []cells.Cell, sessions []*runrecord.Session) {
 	cells.InOrder(all, keys)
 }
 
-// gridNames returns the names that the grids of the sessions give their cases, by case key. It leaves out cases with two
-// different names.
+// gridNames maps case keys to the display names defined by the sessions' grids. It omits cases with conflicting names.
 func gridNames(sessions []*runrecord.Session) map[string]string {
 	names := map[string]string{}
 	ambiguous := map[string]bool{}

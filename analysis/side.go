@@ -12,10 +12,10 @@ import (
 	"felix/internal/runrecord"
 )
 
-// findSession finds a session, which is a series of benchmark trials, by any name that load.Find accepts. It adds a hint to the
-// errors.
-func findSession(results, name string, say load.Say) (load.Found, error) {
-	found, err := load.Find(results, name, say)
+// findSession resolves a command-line name, such as "latest", a commit or SESSION@STATE, to a session (a recorded series of
+// benchmark trials). It is load.Find with usage hints added to the errors.
+func findSession(resultsDir, name string, say load.Say) (load.Found, error) {
+	found, err := load.Find(resultsDir, name, say)
 	var several *load.SeveralError
 	switch {
 	case errors.As(err, &several):
@@ -26,19 +26,19 @@ func findSession(results, name string, say load.Say) (load.Found, error) {
 	return found, err
 }
 
-// readNamed finds a session by its name and reads it, as readSide does.
-func readNamed(results, name string, say load.Say) (compare.Side, error) {
-	found, err := findSession(results, name, say)
+// readNamed finds the named session and reads it as one side of a comparison.
+func readNamed(resultsDir, name string, say load.Say) (compare.Side, error) {
+	found, err := findSession(resultsDir, name, say)
 	if err != nil {
 		return compare.Side{}, err
 	}
 	return readSide(name, found, say)
 }
 
-// readOneState finds and reads a session. It returns an error if the session has several states, and the user did not choose
-// one by SESSION@STATE. A state is a build, or an arm: one of the sides of an A/B session.
-func readOneState(results, name string, say load.Say) (compare.Side, error) {
-	side, err := readNamed(results, name, say)
+// readOneState is like readNamed, but requires the side to have a single state: one build, or one arm (variant) of an A/B
+// session. If a session has several states, the user must select one with SESSION@STATE.
+func readOneState(resultsDir, name string, say load.Say) (compare.Side, error) {
+	side, err := readNamed(resultsDir, name, say)
 	if err != nil {
 		return compare.Side{}, err
 	}
@@ -48,8 +48,8 @@ func readOneState(results, name string, say load.Say) (compare.Side, error) {
 	return side, nil
 }
 
-// readSide reads the trials of a session for a comparison, and groups them into cells: one per case, build and machine. If
-// the user chose a state, it returns only the cells of this state.
+// readSide reads the trials of a session and groups them into cells, one per benchmark case, build and machine. If found.State
+// is set, only the cells of that state are returned. It fails if there are no cells.
 func readSide(label string, found load.Found, say load.Say) (compare.Side, error) {
 	side, err := readSideInto(cells.NewGrouper(), label, found, func(*load.Record) {}, say)
 	if err == nil && len(side.Cells) == 0 {
@@ -58,12 +58,12 @@ func readSide(label string, found load.Found, say load.Say) (compare.Side, error
 	return side, err
 }
 
-// readSideInto is readSide for callers that need more than the cells. Their grouper may keep histograms, and visit is called
-// with the record of every trial. A session without trials is no error here.
+// readSideInto is like readSide, but the caller supplies the grouper, for example to keep histograms, and a visit function
+// that is called for each record. An empty result is not an error.
 func readSideInto(
-	g *cells.Grouper, label string, found load.Found, visit func(*load.Record), say load.Say,
+	grouper *cells.Grouper, label string, found load.Found, visit func(*load.Record), say load.Say,
 ) (compare.Side, error) {
-	side, err := readCells(g, found.Session, visit, say)
+	side, err := readCells(grouper, found.Session, visit, say)
 	if err != nil {
 		return side, fmt.Errorf("%s: %w", label, err)
 	}
@@ -74,55 +74,56 @@ func readSideInto(
 			return side, err
 		}
 	}
-	sayFigures(side.Cells, say)
+	sayTrialCounts(side.Cells, say)
 	return side, nil
 }
 
-// readCells reads the trials of a session, groups them into cells, and calls visit with each record. The side has no label yet.
-func readCells(g *cells.Grouper, s *runrecord.Session, visit func(*load.Record), say load.Say) (compare.Side, error) {
+// readCells groups the trials of a session into sorted cells and calls visit for each record. The returned side has no label.
+func readCells(grouper *cells.Grouper, s *runrecord.Session, visit func(*load.Record), say load.Say) (compare.Side, error) {
 	sessions := []*runrecord.Session{s}
 	err := readSessions(sessions, func(r *load.Record) error {
 		visit(r)
-		g.Add(r.Record)
+		grouper.Add(r.Record)
 		return nil
 	}, say)
 	if err != nil {
 		return compare.Side{}, err
 	}
-	all := compare.Fold(g.Cells()) // a trial that crashed goes to the cell of its case
+	all := compare.Fold(grouper.Cells()) // merges crashed trials into the cell of their case
 	sortCells(all, sessions)
 	return compare.Side{Session: s, Cells: all, Names: gridNames(sessions)}, nil
 }
 
-// cellsOfState returns the cells of the state that the user named: by its arm, or by the beginning of a commit or digest.
+// cellsOfState returns the cells of the one state that matches name, which is an arm name or a prefix of a commit or digest.
 func cellsOfState(label string, all []cells.Cell, name string) ([]cells.Cell, error) {
 	var matching []compare.State
-	var list []string
+	var descriptions []string
 	for _, s := range compare.States(all) {
-		list = append(list, s.String())
+		descriptions = append(descriptions, s.String())
 		if s.Matches(name) {
 			matching = append(matching, s)
 		}
 	}
 	if len(matching) != 1 {
 		return nil, cli.Usagef("write SESSION@ and the beginning of one tree, commit or binary, or the name of an arm",
-			"%s: %q matches %d of the session's builds and arms: want one of %s", label, name, len(matching), strings.Join(list, "; "))
+			"%s: %q matches %d of the session's builds and arms: want one of %s",
+			label, name, len(matching), strings.Join(descriptions, "; "))
 	}
 	return compare.CellsOf(all, matching[0]), nil
 }
 
-// severalStatesError returns the error for a session with several builds or arms, where one is needed. It lists them.
+// severalStatesError returns a usage error that lists the states of a session and explains how to select one.
 func severalStatesError(label string, s *runrecord.Session, states []compare.State) error {
-	var list []string
-	haveArms := true
+	var descriptions []string
+	allAreArms := true
 	for _, state := range states {
-		list = append(list, state.String())
-		haveArms = haveArms && state.Arm != ""
+		descriptions = append(descriptions, state.String())
+		allAreArms = allAreArms && state.Arm != ""
 	}
 	id := runrecord.ShortID(s.SessionID)
 	hint := fmt.Sprintf("choose one build as %s@TREE, @COMMIT or @BINARY", id)
-	if haveArms {
+	if allAreArms {
 		hint = fmt.Sprintf("run analysis compare %s --by arm, or choose one as %s@%s", id, id, states[0].Arm)
 	}
-	return cli.Usagef(hint, "%s has %d different builds or arms: %s", label, len(states), strings.Join(list, "; "))
+	return cli.Usagef(hint, "%s has %d different builds or arms: %s", label, len(states), strings.Join(descriptions, "; "))
 }

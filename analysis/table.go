@@ -9,7 +9,8 @@ import (
 	"felix/internal/cells"
 )
 
-// runTable runs the command analysis table. Say prints remarks on stderr.
+// runTable implements "analysis table", which prints the results of a benchmark session. Each row summarises one cell: the
+// trials that share their benchmark parameters, build and machine. Diagnostics go to stderr through say.
 func runTable(args []string, stdout io.Writer, say func(string, ...any)) error {
 	var src source
 	format := newFormatFlag("text", "md")
@@ -22,19 +23,19 @@ func runTable(args []string, stdout io.Writer, say func(string, ...any)) error {
 	if done, err := parseFlagsOnly(f, args, about, stdout); done || err != nil {
 		return err
 	}
-	trials := cells.NewGrouper() // groups them into cells: one for each case, build and machine
+	grouper := cells.NewGrouper()
 	sessions, err := src.read(func(r *load.Record) error {
-		trials.Add(r.Record)
+		grouper.Add(r.Record)
 		return nil
 	}, say)
 	if err != nil {
 		return err
 	}
-	all := trials.Cells()
-	sortCells(all, sessions)
-	sayFigures(all, say)
-	table := cells.Table{Cells: all, Names: gridNames(sessions)}
-	if format.word == "md" {
+	allCells := grouper.Cells()
+	sortCells(allCells, sessions)
+	sayTrialCounts(allCells, say)
+	table := cells.Table{Cells: allCells, Names: gridNames(sessions)}
+	if format.name == "md" {
 		table.Format = cells.Markdown
 	}
 	return table.Write(stdout)

@@ -14,25 +14,28 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Writer writes two tables from the records of benchmark runs. The runs table gets its rows as the records arrive. The cells
-// table is written at the end. A cell sums up all runs of one case with the same build, host and settings. A Writer is not safe
-// for concurrent use.
+// Writer converts the records of benchmark runs to two tables. The runs table has one row per record and is written as the
+// records arrive. The cells table has one row per cell (all runs with the same benchmark case, build, host and settings) and
+// is written by Close.
+//
+// Call Add for each record, then pass the result of Cells to Close. A Writer is not safe for concurrent use.
 type Writer struct {
-	runsTable  *table[run]  // nil if it is not wanted
-	cellsTable *table[cell] // nil if it is not wanted
+	runsTable  *table[run]  // nil if not requested
+	cellsTable *table[cell] // nil if not requested
 	grouper    *cells.Grouper
-	origins    map[string]*origin // where the runs of a cell come from, by cell id
+	origins    map[string]*origin // case names and session ids, keyed by cell id
 }
 
-// NewWriter returns a Writer for the format. RunsTo or cellsTo may be nil to leave out that table.
-func NewWriter(runsTo, cellsTo io.Writer, format Format) *Writer {
+// NewWriter returns a Writer that writes the runs table to runsOut and the cells table to cellsOut. A nil writer omits its
+// table.
+func NewWriter(runsOut, cellsOut io.Writer, format Format) *Writer {
 	w := &Writer{grouper: cells.NewGrouper(), origins: map[string]*origin{}}
-	w.grouper.KeepHistograms = cellsTo != nil // only the cells table shows them
-	if runsTo != nil {
-		w.runsTable = newTable(runsTo, format, "runs", runColumns)
+	w.grouper.KeepHistograms = cellsOut != nil // only the cells table uses histograms
+	if runsOut != nil {
+		w.runsTable = newTable(runsOut, format, "runs", runColumns)
 	}
-	if cellsTo != nil {
-		w.cellsTable = newTable(cellsTo, format, "cells", cellColumns)
+	if cellsOut != nil {
+		w.cellsTable = newTable(cellsOut, format, "cells", cellColumns)
 	}
 	return w
 }
@@ -45,7 +48,7 @@ func (w *Writer) Add(r *load.Record) error {
 		o = &origin{}
 		w.origins[id] = o
 	}
-	if r.Cell != "" && !slices.Contains(o.names, r.Cell) { // the name of the case in its session
+	if r.Cell != "" && !slices.Contains(o.names, r.Cell) { // r.Cell is the session's name for the case
 		o.names = append(o.names, r.Cell)
 	}
 	if s := r.Session.SessionID; !slices.Contains(o.sessions, s) {
@@ -60,8 +63,8 @@ func (w *Writer) Add(r *load.Record) error {
 // Cells returns the cells of all records, in the order of their first records.
 func (w *Writer) Cells() []cells.Cell { return w.grouper.Cells() }
 
-// Close writes the rows of the cells table, and ends both tables. The caller got the cells from Cells, and may have sorted
-// them. Close does not close the underlying writers.
+// Close writes the cells table and flushes both tables. The argument must be the result of Cells, in the desired row order.
+// Close does not close the underlying writers.
 func (w *Writer) Close(sorted []cells.Cell, say load.Say) error {
 	if w.cellsTable != nil {
 		if err := w.writeCells(sorted, say); err != nil {
@@ -77,9 +80,11 @@ func (w *Writer) Close(sorted []cells.Cell, say load.Say) error {
 	return nil
 }
 
+// writeCells writes one row per cell. Cells with damaged histograms are logged through say.
 func (w *Writer) writeCells(all []cells.Cell, say load.Say) error {
 	latencies := mergeLatencies(all, say)
-	ceilings := cells.Ceilings(all) // compares cells with a minimal relay, which shows the most that a broker could reach
+	// A ceiling compares a cell with a minimal relay, whose performance is an upper bound for any broker.
+	ceilings := cells.Ceilings(all)
 	for i := range all {
 		id := all[i].ID
 		row := cell{Cell: &all[i], origin: w.origins[id], endToEnd: latencies[i]}
@@ -93,25 +98,25 @@ func (w *Writer) writeCells(all []cells.Cell, say load.Say) error {
 	return nil
 }
 
-// mergeLatencies returns, for each cell, the latencies of all its messages, from the histograms of its runs. They are nil if
-// the runs have no histograms, or damaged ones, which it reports through say.
+// mergeLatencies merges the latency histograms of each cell's runs, in parallel, and returns one distribution per cell. An
+// entry is nil if the histograms are missing or damaged. Damaged histograms are logged through say.
 func mergeLatencies(all []cells.Cell, say load.Say) []*runrecord.Distribution {
 	merged := make([]*runrecord.Distribution, len(all))
-	failed := make([]error, len(all)) // reported at the end, in the order of the cells
+	errs := make([]error, len(all)) // reported at the end, in the order of the cells
 	var g errgroup.Group
-	g.SetLimit(runtime.GOMAXPROCS(0)) // merging only computes, so more goroutines than cores would not help
+	g.SetLimit(runtime.GOMAXPROCS(0)) // merging is CPU-bound
 	for i := range all {
 		g.Go(func() error {
 			if d, err := all[i].EndToEnd(); err != nil {
-				failed[i] = fmt.Errorf("cell %s: no merged histogram: %w", all[i].Key, err)
+				errs[i] = fmt.Errorf("cell %s: no merged histogram: %w", all[i].Key, err)
 			} else if d.N > 0 {
 				merged[i] = &d
 			}
 			return nil
 		})
 	}
-	_ = g.Wait() // the errors are in failed
-	for _, err := range failed {
+	_ = g.Wait() // always nil: errors are collected in errs
+	for _, err := range errs {
 		if err != nil {
 			say("%v", err)
 		}

@@ -10,51 +10,66 @@ import (
 	"felix/internal/runrecord"
 )
 
-// cell is a row of the cells table. It sums up all runs with the same case, build, host and settings.
+// cell is one row of the cells table, which exports benchmark statistics as CSV or JSON. A row summarises all trials with the
+// same case (benchmark parameters), build, host and settings.
 type cell struct {
 	*cells.Cell
 	origin       *origin
-	endToEnd     *runrecord.Distribution // latencies of the valid runs together; nil if their histograms are missing
-	shareOfRelay *float64                // main figure divided by that of the relay probe; nil if none was comparable
+	endToEnd     *runrecord.Distribution // merged latencies of the valid trials; nil without histograms
+	shareOfRelay *float64                // main metric relative to a minimal relay; nil without a comparable relay
 }
 
-// origin tells where the runs of a cell come from.
+// origin lists the sessions (recorded series of trials) that contributed to a cell.
 type origin struct {
-	names    []string // names of the case in the grids of the sessions, each once
-	sessions []string // ids, in reading order
+	names    []string // distinct names that the sessions gave the case
+	sessions []string // session ids, in reading order
 }
 
 // CellColumns describes the columns of the cells table.
 func CellColumns() []Column { return descriptions(cellColumns) }
 
+// cellColumns defines the cells table. Each entry gives the column name, a unit if the column is numeric, the description
+// printed by "analysis aggregate --columns", and a function that extracts the value from a row.
 var cellColumns = slices.Concat(
+	// What was measured.
 	[]column[cell]{
 		text("cell_id", "identifies the case, build, host and settings; may change with the version of analysis",
 			func(c cell) string { return c.ID }),
-		text("cell", "name of the case in the grids of the sessions, joined by semicolons", func(c cell) string { return joined(c.origin.names) }),
-		text("session_ids", "sessions of its runs, joined by semicolons", func(c cell) string { return joined(c.origin.sessions) }),
+		text("cell", "name of the case in the grids of the sessions, joined by semicolons",
+			func(c cell) string { return joined(c.origin.names) }),
+		text("session_ids", "sessions of its runs, joined by semicolons",
+			func(c cell) string { return joined(c.origin.sessions) }),
 		text("kind", "case, or a probe: raw, relay, echo", func(c cell) string { return c.Kind }),
 		text("arm", "base, head or the name of another arm, in a session of matrix ab", func(c cell) string { return c.Arm }),
 	},
 	partColumns(caseColumns, func(c cell) *runrecord.Case { return &c.Case }),
 	[]column[cell]{
-		integer("asked_send_window", "B", "send window of each connection, as requested", func(c cell) int64 { return c.Case.SendWindow }),
+		integer("asked_send_window", "B", "send window of each connection, as requested",
+			func(c cell) int64 { return c.Case.SendWindow }),
 	},
 	partColumns(buildColumns, func(c cell) *runrecord.Build { return &c.Build }),
+
+	// Where it was measured, and whether the results can be trusted.
 	[]column[cell]{
 		text("host", "fingerprint of the machine", func(c cell) string { return c.Host }),
 		text("env", "environment variables that can change the results, as NAME=VALUE, joined by semicolons",
 			func(c cell) string { return joined(assignments("", c.Env)) }),
-		text("lossless", "whether the configuration prevents every loss: yes, almost or no", func(c cell) string { return string(c.Lossless) }),
-		text("perturbed", "instruments that disturbed the run, joined by semicolons", func(c cell) string { return joined(c.Perturbed) }),
+		text("lossless", "whether the configuration prevents every loss: yes, almost or no",
+			func(c cell) string { return string(c.Lossless) }),
+		text("perturbed", "instruments that disturbed the run, joined by semicolons",
+			func(c cell) string { return joined(c.Perturbed) }),
 		integer("n", "trials", "valid trials; all figures come from them", func(c cell) int { return c.N }),
-		integer("invalid", "trials", "trials that ended, but cannot be trusted; not in the figures", func(c cell) int { return c.Invalid }),
+		integer("invalid", "trials", "trials that ended, but cannot be trusted; not in the figures",
+			func(c cell) int { return c.Invalid }),
 		integer("failed", "trials", "trials without a result; not in the figures", func(c cell) int { return c.Failed }),
-		integer("interrupted", "trials", "trials that the user stopped; not in the figures", func(c cell) int { return c.Interrupted }),
-		integer("superseded", "trials", "noisy trials that were repeated without noise; not in the figures", func(c cell) int { return c.Superseded }),
-		integer("noisy", "trials", "valid trials during which other programs used the machine", func(c cell) int { return c.Noisy }),
+		integer("interrupted", "trials", "trials that the user stopped; not in the figures",
+			func(c cell) int { return c.Interrupted }),
+		integer("superseded", "trials", "noisy trials that were repeated without noise; not in the figures",
+			func(c cell) int { return c.Superseded }),
+		integer("noisy", "trials", "valid trials during which other programs used the machine",
+			func(c cell) int { return c.Noisy }),
 		text("reasons", "why trials were invalid or failed, with their number, joined by semicolons",
-			func(c cell) string { return joined(counted(c.Reasons)) }),
+			func(c cell) string { return joined(formatReasons(c.Reasons)) }),
 		boolean("publishable", "whether n >= 5, all trials are valid, none is noisy, spread < 1.5, and marks is empty",
 			func(c cell) bool { return c.Publishable }),
 		text("marks", "reasons not to publish the figures, joined by semicolons",
@@ -67,11 +82,17 @@ var cellColumns = slices.Concat(
 			func(c cell) *float64 { return c.shareOfRelay }),
 		text("main_unit", "B/s or msg/s of a rate, ns of a latency", func(c cell) string { return c.Main.Metric.Unit() }),
 	},
-	partColumns(figureColumns("main", "", "main figure of the cell: delivered payload (at payload 0: messages), capacity, or p50 end to end"),
+
+	// Statistics across the trials.
+	partColumns(figureColumns("main", "",
+		"main figure of the cell: delivered payload (at payload 0: messages), capacity, or p50 end to end"),
 		func(c cell) *cells.Figure { return &c.Main }),
-	partColumns(figureColumns("end_to_end_p50_ns", "ns", "p50 end to end of each trial"), func(c cell) *cells.Figure { return &c.P50 }),
-	partColumns(figureColumns("end_to_end_p99_ns", "ns", "p99 end to end of each trial"), func(c cell) *cells.Figure { return &c.P99 }),
-	partColumns(figureColumns("delivered_msgs_per_sec", "msg/s", "all subscribers together"), func(c cell) *cells.Figure { return &c.Rate }),
+	partColumns(figureColumns("end_to_end_p50_ns", "ns", "p50 end to end of each trial"),
+		func(c cell) *cells.Figure { return &c.P50 }),
+	partColumns(figureColumns("end_to_end_p99_ns", "ns", "p99 end to end of each trial"),
+		func(c cell) *cells.Figure { return &c.P99 }),
+	partColumns(figureColumns("delivered_msgs_per_sec", "msg/s", "all subscribers together"),
+		func(c cell) *cells.Figure { return &c.Rate }),
 	partColumns(figureColumns("cpu_seconds_per_gb", "s/GB", "CPU of all processes per 10^9 delivered bytes"),
 		func(c cell) *cells.Figure { return &c.CPUPerGB }),
 	[]column[cell]{
@@ -79,11 +100,15 @@ var cellColumns = slices.Concat(
 			func(c cell) int { return c.SlowModes.K }),
 		integer("slow_of", "trials", "trials that were checked for a slow mode", func(c cell) int { return c.SlowModes.N }),
 		number("slow_share", "share", "slow_trials divided by slow_of", func(c cell) float64 { return c.SlowModes.Share }),
-		number("slow_share_low", "share", "exact 95 % interval (Clopper-Pearson)", func(c cell) float64 { return c.SlowModes.Low }),
-		number("slow_share_high", "share", "exact 95 % interval (Clopper-Pearson)", func(c cell) float64 { return c.SlowModes.High }),
+		number("slow_share_low", "share", "exact 95 % interval (Clopper-Pearson)",
+			func(c cell) float64 { return c.SlowModes.Low }),
+		number("slow_share_high", "share", "exact 95 % interval (Clopper-Pearson)",
+			func(c cell) float64 { return c.SlowModes.High }),
 		text("latency_kind", "what the percentiles measure: latency, or queueing_delay, which is mostly time in queues",
 			func(c cell) string { return string(c.Case.LatencyKind()) }),
 	},
+
+	// Latency across all messages, and the effective settings.
 	partColumns(distributionColumns("merged_end_to_end", "received minus intended, all messages of the n trials together"),
 		func(c cell) *runrecord.Distribution { return c.endToEnd }),
 	[]column[cell]{
@@ -98,25 +123,29 @@ var cellColumns = slices.Concat(
 	},
 )
 
-// figureColumns describe one measure, summed up over the trials that have it.
-func figureColumns(name, unit, what string) []column[*cells.Figure] {
+// figureColumns returns the columns that summarise one metric across trials: sample size, median, confidence interval, worst
+// value and spread. Every column name starts with prefix.
+func figureColumns(prefix, unit, doc string) []column[*cells.Figure] {
 	return []column[*cells.Figure]{
-		integer(name+"_n", "trials", what+": trials that have it", func(f *cells.Figure) int { return f.N }),
-		number(name+"_median", unit, "of the trials", func(f *cells.Figure) float64 { return f.Median }),
-		number(name+"_low", unit, "interval of the median, by order statistics", func(f *cells.Figure) float64 { return f.Low }),
-		number(name+"_high", unit, "interval of the median, by order statistics", func(f *cells.Figure) float64 { return f.High }),
-		number(name+"_coverage", "share", "confidence of that interval; below 0.95 the interval is only the range of the trials",
+		integer(prefix+"_n", "trials", doc+": trials that have it", func(f *cells.Figure) int { return f.N }),
+		number(prefix+"_median", unit, "of the trials", func(f *cells.Figure) float64 { return f.Median }),
+		number(prefix+"_low", unit, "interval of the median, by order statistics",
+			func(f *cells.Figure) float64 { return f.Low }),
+		number(prefix+"_high", unit, "interval of the median, by order statistics",
+			func(f *cells.Figure) float64 { return f.High }),
+		number(prefix+"_coverage", "share",
+			"confidence of that interval; below 0.95 the interval is only the range of the trials",
 			func(f *cells.Figure) float64 { return f.Coverage }),
-		number(name+"_worst", unit, "the slowest or costliest trial", func(f *cells.Figure) float64 { return f.Worst }),
-		number(name+"_spread", "ratio", "90th over 10th percentile", func(f *cells.Figure) float64 { return f.Spread }),
+		number(prefix+"_worst", unit, "the slowest or costliest trial", func(f *cells.Figure) float64 { return f.Worst }),
+		number(prefix+"_spread", "ratio", "90th over 10th percentile", func(f *cells.Figure) float64 { return f.Spread }),
 	}
 }
 
-// counted returns the reasons in alphabetical order, each with its number of trials: "3 x timeout".
-func counted(reasons map[string]int) []string {
+// formatReasons formats each failure reason with its number of trials, such as "3 x timeout", sorted by reason.
+func formatReasons(trialsByReason map[string]int) []string {
 	var list []string
-	for _, reason := range slices.Sorted(maps.Keys(reasons)) {
-		list = append(list, fmt.Sprintf("%d x %s", reasons[reason], reason))
+	for _, reason := range slices.Sorted(maps.Keys(trialsByReason)) {
+		list = append(list, fmt.Sprintf("%d x %s", trialsByReason[reason], reason))
 	}
 	return list
 }

@@ -1,6 +1,7 @@
-// Package aggregate writes two tables for other programs. The runs table has one row per run of the benchmark. The cells
-// table sums up all runs with the same case, build, host and settings in one row. Names and meanings of columns never
-// change. New columns go to the end of their table.
+// Package aggregate exports benchmark results as two tables, in CSV or JSON. The runs table has one row per benchmark run. The
+// cells table has one row per cell: a summary of all runs with the same benchmark parameters, build, host and settings.
+//
+// Other programs read these tables, so the name and meaning of a column never change. Add new columns at the end of a table.
 package aggregate
 
 import (
@@ -19,7 +20,7 @@ type Column struct {
 	Name string
 	Type string // text | integer | number | boolean | time
 	Unit string // "" if there is none
-	Doc  string
+	Doc  string // description for WriteColumns
 }
 
 // WriteColumns writes a description of all columns of both tables, as Markdown.
@@ -28,11 +29,13 @@ func WriteColumns(w io.Writer) error {
 	b.WriteString("A value that is not known is an empty field in CSV and null in JSON, never 0.\n")
 	describeTable(&b, "runs", "One row per run, in the order of the records.", RunColumns())
 	describeTable(&b, "cells", "One row per cell. "+
-		"A cell has all runs with the same case, build, host, settings, environment variables, instruments and arm.", CellColumns())
+		"A cell has all runs with the same case, build, host, settings, environment variables, instruments and arm.",
+		CellColumns())
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
+// describeTable writes the Markdown section for one table.
 func describeTable(b *strings.Builder, name, about string, columns []Column) {
 	fmt.Fprintf(b, "\n# %s (%s)\n\n%s\n\n| column | type | unit | meaning |\n|---|---|---|---|\n", name, schemaOf(name), about)
 	for _, c := range columns {
@@ -46,6 +49,7 @@ type column[Row any] struct {
 	value func(Row) any
 }
 
+// descriptions returns the columns without their value functions.
 func descriptions[Row any](columns []column[Row]) []Column {
 	list := make([]Column, len(columns))
 	for i, c := range columns {
@@ -54,7 +58,8 @@ func descriptions[Row any](columns []column[Row]) []Column {
 	return list
 }
 
-// These functions make columns, one for each type of value. Nil, an empty text, NaN and infinity are unknown values.
+// The constructors below create a column from a getter, one constructor per value type. The maybe variants take a getter that
+// returns a pointer. A nil pointer, an empty string, NaN and infinity all become the unknown value, nil.
 
 func text[Row any](name, doc string, get func(Row) string) column[Row] {
 	return column[Row]{Column{name, "text", "", doc}, func(r Row) any {
@@ -104,7 +109,7 @@ func maybeNumber[Row any](name, unit, doc string, get func(Row) *float64) column
 	}}
 }
 
-// finite returns nil for NaN and infinity. JSON has neither, and nobody should average such values.
+// finite returns v, or nil if v is NaN or infinite. JSON cannot represent such values, and they would corrupt an average.
 func finite(v float64) any {
 	if !optional.Finite(v) {
 		return nil
@@ -112,8 +117,8 @@ func finite(v float64) any {
 	return v
 }
 
-// partColumns turns columns of a part, such as the build of a run, into columns of the whole row. If a row has no such part,
-// the values are unknown.
+// partColumns adapts columns defined on part of a row, such as its build, to the whole row. If part returns nil for a row, all
+// of the values are unknown.
 func partColumns[Row, Part any](columns []column[*Part], part func(Row) *Part) []column[Row] {
 	list := make([]column[Row], len(columns))
 	for i, c := range columns {
@@ -127,10 +132,10 @@ func partColumns[Row, Part any](columns []column[*Part], part func(Row) *Part) [
 	return list
 }
 
-// joined returns a list as the text of one field.
+// joined formats a list as a single field, separated by semicolons.
 func joined(list []string) string { return strings.Join(list, "; ") }
 
-// assignments returns a map as a sorted list of "KEY=VALUE", each with the prefix.
+// assignments formats a map as "KEY=VALUE" strings, sorted by key, with prefix prepended to each key.
 func assignments(prefix string, values map[string]string) []string {
 	var list []string
 	for _, key := range slices.Sorted(maps.Keys(values)) {

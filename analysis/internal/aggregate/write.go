@@ -21,20 +21,27 @@ const (
 	JSON Format = "json"
 )
 
-// table writes rows as they arrive. Its buffer keeps the first write error, which writeRow and close return.
+// table streams rows as CSV or JSON. Write errors are sticky: the bufio.Writer keeps the first error, and a later writeRow or
+// close returns it.
 type table[Row any] struct {
 	columns []column[Row]
 	format  Format
 	w       *bufio.Writer
 	csv     *csv.Writer // writes to w; nil for JSON
-	fields  []string    // of the current row in CSV
-	object  []byte      // the current row in JSON
-	rows    int         // started so far
+	fields  []string    // buffer for the current CSV row
+	object  []byte      // buffer for the current JSON row
+	rows    int         // number of rows so far, including the current row
 }
 
-// newTable returns a table and writes its beginning. The name is "runs" or "cells".
+// newTable returns a table and writes its header. The name is "runs" or "cells".
 func newTable[Row any](w io.Writer, format Format, name string, columns []column[Row]) *table[Row] {
-	t := &table[Row]{columns: columns, format: format, w: bufio.NewWriterSize(w, 64<<10), fields: make([]string, len(columns))}
+	const bufferSize = 64 << 10
+	t := &table[Row]{
+		columns: columns,
+		format:  format,
+		w:       bufio.NewWriterSize(w, bufferSize),
+		fields:  make([]string, len(columns)),
+	}
 	if format == JSON {
 		fmt.Fprintf(t.w, "{\"schema\":%q,%q:[", schemaOf(name), name)
 		return t
@@ -43,7 +50,7 @@ func newTable[Row any](w io.Writer, format Format, name string, columns []column
 	for i, c := range columns {
 		t.fields[i] = c.Name
 	}
-	_ = t.csv.Write(t.fields) // the buffer keeps the error
+	_ = t.csv.Write(t.fields) // an error is sticky and is reported later
 	return t
 }
 
@@ -58,6 +65,7 @@ func (t *table[Row]) writeRow(r Row) error {
 	return t.csv.Write(t.fields)
 }
 
+// writeObject writes a row as a JSON object on its own line, with the keys in column order.
 func (t *table[Row]) writeObject(r Row) error {
 	b := t.object[:0]
 	if t.rows > 1 {
@@ -84,7 +92,7 @@ func (t *table[Row]) writeObject(r Row) error {
 	return err
 }
 
-// close writes the end of the table. It does not close the underlying writer.
+// close finishes and flushes the table. It does not close the underlying writer.
 func (t *table[Row]) close() error {
 	if t.format == JSON {
 		fmt.Fprint(t.w, "\n]}\n")
@@ -97,7 +105,7 @@ func (t *table[Row]) close() error {
 // schemaOf returns the name and version of a table's JSON format.
 func schemaOf(table string) string { return "felix." + table + "/1" }
 
-// valueText returns a value as a CSV field. For numbers and booleans, JSON has the same text.
+// valueText formats a value as a CSV field. For numbers and booleans the result is also valid JSON.
 func valueText(v any) string {
 	switch v := v.(type) {
 	case nil:
@@ -111,7 +119,8 @@ func valueText(v any) string {
 	case uint64:
 		return strconv.FormatUint(v, 10)
 	case float64:
-		if a := math.Abs(v); a != 0 && (a < 1e-6 || a >= 1e21) { // here encoding/json uses an exponent, too
+		// Use an exponent for the same magnitudes as encoding/json.
+		if abs := math.Abs(v); abs != 0 && (abs < 1e-6 || abs >= 1e21) {
 			return strconv.FormatFloat(v, 'e', -1, 64)
 		}
 		return strconv.FormatFloat(v, 'f', -1, 64)
@@ -119,7 +128,8 @@ func valueText(v any) string {
 	return fmt.Sprint(v) // no column has other types
 }
 
-// appendString appends s as a JSON string. Almost all texts are plain ASCII without escapes, and need no json.Marshal.
+// appendString appends s as a JSON string. Almost all strings are printable ASCII that needs no escaping, so json.Marshal is
+// only the fallback.
 func appendString(b []byte, s string) []byte {
 	for i := range len(s) {
 		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
@@ -130,5 +140,7 @@ func appendString(b []byte, s string) []byte {
 			return append(b, quoted...)
 		}
 	}
-	return append(append(append(b, '"'), s...), '"')
+	b = append(b, '"')
+	b = append(b, s...)
+	return append(b, '"')
 }

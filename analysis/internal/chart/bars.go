@@ -10,20 +10,20 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// Bars draws what a whole consists of: the time of a message, or what became of all messages. Each row has a bar, with its
-// parts side by side.
+// Bars is a horizontal stacked bar chart with one bar per row. It breaks a total down into parts: the latency of a message
+// into the stages of its path, or all messages into those delivered and those dropped.
 type Bars struct {
 	About
 	Unit Unit // Nanoseconds, or Percent
 	Rows []BarRow
-	N    string // number of trials or messages behind a row
+	N    string // sample size for the footer, such as "median of the valid trials"
 }
 
 // BarRow is one bar.
 type BarRow struct {
 	Name  string
 	Parts []BarPart
-	Text  string // stands on the right
+	Text  string // label to the right of the bar
 }
 
 // BarPart is a part of a bar. Parts with the same name have the same colour.
@@ -39,11 +39,17 @@ func (r *BarRow) total() (sum float64) {
 	return sum
 }
 
-// mostTimesLonger is how much longer than the shortest bar the longest one may be. Otherwise the shortest would be too short
-// for its parts, so all bars get the same length and show shares.
-const mostTimesLonger = 8
+// maxLengthRatio is the maximum ratio of the longest to the shortest bar on an absolute scale. Beyond it the parts of the
+// shortest bar would be illegible, so all bars are drawn at full width and show percentages.
+const maxLengthRatio = 8
 
-// frame lays out the picture, or returns the reason why there is none.
+const (
+	barPadding       = vg.Length(4) // above and below a bar
+	partLabelPadding = vg.Length(6) // left and right of the label inside a part, in total
+	minLegendShare   = 0.01         // smaller parts are omitted from the legend
+)
+
+// frame implements Figure.
 func (f *Bars) frame(width vg.Length) (frame, string) {
 	if len(f.Rows) > MostRows {
 		return frame{}, fmt.Sprintf("%d rows, more than the %d of one picture", len(f.Rows), MostRows)
@@ -58,14 +64,15 @@ func (f *Bars) frame(width vg.Length) (frame, string) {
 				shortest = total
 			}
 		}
-		texts = append(texts, rowText{left: []styled{{labelWords, r.Name}}, right: []styled{{labelWords, r.Text}}})
+		texts = append(texts, rowText{left: []styled{{labelStyle, r.Name}}, right: []styled{{labelStyle, r.Text}}})
 	}
 	if longest == 0 {
 		return frame{}, "no bar has a length"
 	}
 	rows := layoutRows(texts, width)
-	fr := frame{height: rows.size(), n: f.N}
-	// The caveat describes the load. With times, it also says whether they are latencies, and is emphasised if they are not.
+	fr := frame{height: rows.totalHeight(), sampleSize: f.N}
+	// The line above the plot describes the load. For times, it also warns if they are queueing delays rather than
+	// latencies.
 	fr.caveat = f.Shape.Load
 	if f.Unit == Nanoseconds {
 		fr.caveat, fr.strongCaveat = f.Shape.caveat(withTimes)
@@ -73,22 +80,22 @@ func (f *Bars) frame(width vg.Length) (frame, string) {
 	for _, name := range f.visibleParts() {
 		fr.legend = append(fr.legend, legendItem{text: name, style: draw.LineStyle{Color: barColor(name)}, fill: true})
 	}
-	shares := f.Unit == Percent || longest > mostTimesLonger*shortest
-	fr.draw = func(c draw.Canvas) { f.draw(c, rows, longest, shares) }
+	asShares := f.Unit == Percent || longest > maxLengthRatio*shortest
+	fr.draw = func(c draw.Canvas) { f.draw(c, rows, longest, asShares) }
 	return fr, ""
 }
 
-// visibleParts names the parts that take at least 1 % of any bar, in the order in which they lie in the bars.
+// visibleParts returns, from left to right, the names of the parts that make up at least minLegendShare of some bar.
 func (f *Bars) visibleParts() []string {
 	var names []string
 	visible := map[string]bool{}
 	for i := range f.Rows {
 		r := &f.Rows[i]
-		for place, p := range r.Parts {
-			if !slices.Contains(names, p.Name) { // the bars above lack this part
-				names = slices.Insert(names, min(place, len(names)), p.Name)
+		for position, p := range r.Parts {
+			if !slices.Contains(names, p.Name) { // no earlier bar has this part
+				names = slices.Insert(names, min(position, len(names)), p.Name)
 			}
-			if p.Value > 0 && p.Value >= 0.01*r.total() {
+			if p.Value > 0 && p.Value >= minLegendShare*r.total() {
 				visible[p.Name] = true
 			}
 		}
@@ -96,66 +103,67 @@ func (f *Bars) visibleParts() []string {
 	return slices.DeleteFunc(names, func(name string) bool { return !visible[name] })
 }
 
-func (f *Bars) draw(c draw.Canvas, rows rowLayout, longest float64, shares bool) {
+// draw draws the axis and the bars. The axis ends at longest or, if asShares is set, at 100 % of each bar.
+func (f *Bars) draw(c draw.Canvas, rows rowLayout, longest float64, asShares bool) {
 	p := axes()
-	if shares {
+	if asShares {
 		p.X.Label.Text = "share (linear scale)"
-		percent := func(v float64) string { return number(v) + " %" }
-		p.X.Tick.Marker = plot.ConstantTicks(scale{high: 100, to: 1}.ticks(percent, 7))
+		formatPercent := func(v float64) string { return number(v) + " %" }
+		p.X.Tick.Marker = plot.ConstantTicks(scale{high: 100, to: 1}.ticks(formatPercent, maxRowLabels))
 	} else {
 		p.X.Label.Text = "mean time (linear scale)"
-		time := func(v float64) string {
+		formatTime := func(v float64) string {
 			if v == 0 {
 				return "0" // not "0 ns"
 			}
 			return duration(v)
 		}
-		p.X.Tick.Marker = plot.ConstantTicks(scale{high: longest, to: 1}.ticks(time, 7))
+		p.X.Tick.Marker = plot.ConstantTicks(scale{high: longest, to: 1}.ticks(formatTime, maxRowLabels))
 	}
 	p.Y.Width, p.Y.Tick.Length = 0, 0
 	p.Add(grid(p), onPlot(func(c draw.Canvas) {
 		for i := range f.Rows {
-			fullWidth := longest
-			if shares {
-				fullWidth = f.Rows[i].total()
+			fullScale := longest
+			if asShares {
+				fullScale = f.Rows[i].total()
 			}
 			top, _, bottom := rows.span(c, i)
-			f.Rows[i].draw(c, fullWidth, top-4, bottom+4)
+			f.Rows[i].draw(c, fullScale, top-barPadding, bottom+barPadding)
 			rows.write(c, i)
 		}
 	}))
 	p.Draw(draw.Crop(c, rows.left, -rows.right, 0, 0))
 }
 
-// draw draws the parts side by side. The value fullWidth takes the whole width. A part gets its name and share if there is
-// room.
-func (r *BarRow) draw(c draw.Canvas, fullWidth float64, top, bottom vg.Length) {
+// draw draws the parts side by side, scaled so that the value fullScale spans the canvas. Each part is labelled with its
+// name and percentage, or with only the percentage, as space allows.
+func (r *BarRow) draw(c draw.Canvas, fullScale float64, top, bottom vg.Length) {
 	total := r.total()
 	if total == 0 {
 		return
 	}
-	before := 0.0 // sum of the parts on the left
+	offset := 0.0 // sum of the parts drawn so far
 	for _, p := range r.Parts {
-		from, to := c.X(before/fullWidth), c.X((before+p.Value)/fullWidth)
-		before += p.Value
+		from, to := c.X(offset/fullScale), c.X((offset+p.Value)/fullScale)
+		offset += p.Value
 		clr := barColor(p.Name)
 		fillRect(c, clr, from, top, to, bottom)
-		if to-from > 1.5 { // a thin line keeps neighbours apart
+		if to-from > 1.5 { // separate the parts by a thin line, unless it would hide this part
 			c.StrokeLine2(draw.LineStyle{Color: white, Width: 0.6}, to, top, to, bottom)
 		}
-		words := labelWords.in(textOn(clr))
+		style := labelStyle.withColor(textOn(clr))
 		share := fmt.Sprintf("%.0f %%", 100*p.Value/total)
 		for _, text := range []string{p.Name + " " + share, share} {
-			if words.width(text)+6 <= to-from {
-				words.draw(c, (from+to)/2, (top+bottom)/2-words.middle(), centre, text)
+			if style.width(text)+partLabelPadding <= to-from {
+				style.draw(c, (from+to)/2, (top+bottom)/2-style.middle(), centre, text)
 				break
 			}
 		}
 	}
 }
 
-// Blue, vermillion and green as in lines, but slightly different. On a dark page, theme in inline.go replaces exactly the
-// colours of lines by brighter ones. Bars must stay dark there, because they have white text.
+// These colours deliberately differ slightly from the line colours. On dark pages the theme table in inline.go brightens
+// the line colours, which it matches by exact value. Bars carry white text, so they must stay dark.
 var (
 	barBlue       = color.NRGBA{0x00, 0x71, 0xb2, 0xff}
 	barVermillion = color.NRGBA{0xd4, 0x5e, 0x00, 0xff}
@@ -163,11 +171,11 @@ var (
 )
 
 var barColors = map[string]color.NRGBA{
-	// The time of a message: blue and green in the client, grey in the network, orange in the broker.
+	// Stages of a message's path: blue and green in the client, grey in the network, orange in the broker.
 	"client queue": barBlue, "client write": sky, "hand-over": barGreen,
 	"network in": {0xc3, 0xc9, 0xcf, 0xff}, "network out": {0x9a, 0xa2, 0xaa, 0xff}, "network and broker": light,
 	"broker ingress": barVermillion, "broker queue": orange, "broker write": {0xf5, 0xd0, 0x8a, 0xff},
-	// What became of all messages.
+	// Outcomes of messages.
 	deliveredPart:     barBlue,
 	droppedPart(0):    purple,        // at the ingress of the broker
 	droppedPart(1):    orange,        // in a subscriber's queue
@@ -183,11 +191,12 @@ func barColor(name string) color.NRGBA {
 	return purple // a part that is not listed
 }
 
-// textOn returns a colour for text that is easy to read on a part. It is almost black or almost white, because a dark page
-// swaps black and white themselves.
-func textOn(back color.NRGBA) color.NRGBA {
-	brightness := 299*int(back.R) + 587*int(back.G) + 114*int(back.B) // as the eye weighs the colours, up to 255,000
-	if brightness > 140_000 {
+// textOn returns a text colour that is legible on the given background. The colour is slightly off the palette's black or
+// white, because dark pages swap those two.
+func textOn(background color.NRGBA) color.NRGBA {
+	const maxDarkBrightness = 140_000
+	brightness := 299*int(background.R) + 587*int(background.G) + 114*int(background.B) // perceived brightness, 0 to 255,000
+	if brightness > maxDarkBrightness {
 		return color.NRGBA{0x11, 0x11, 0x11, 0xff}
 	}
 	return color.NRGBA{0xfd, 0xfd, 0xfd, 0xff}

@@ -14,27 +14,28 @@ import (
 	"felix/internal/workload"
 )
 
-// cell sums up all trials with the same case, build and settings. It adds to a cells.Cell what only pictures need.
+// cell is a cells.Cell, the summary of all trials with the same benchmark case, build and settings, extended by the labels
+// and data that only charts need.
 type cell struct {
 	*cells.Cell
-	source  string                 // its session, commit and host
-	shape   Shape                  // how its load was generated
-	factors []factor               // tell the cell from the others of the session; always with payload
-	ceiling string                 // comparison with the relay probe: "63% of relay"; "" if there is none
+	source  string                 // session, commit and host
+	shape   Shape                  // how the load was generated
+	factors []factor               // parameters that distinguish the cell within its session; always includes payload
+	ceiling string                 // result relative to a minimal relay, such as "63% of relay"; "" if not compared
 	pooled  runrecord.Distribution // latencies of all valid trials together; empty if the histograms were not kept
 }
 
-// factor is one thing in which cells can differ, with the value of one cell: "payload" and "256".
+// factor is a benchmark parameter and its value (level) in one cell, such as {"payload", "256"}.
 type factor struct{ name, level string }
 
 const (
 	payloadFactor = "payload"
-	probeFactor   = "probe" // tells probes from the cells that are compared with them
-	rateFactor    = "rate"  // on the x axis of load pictures
-	armFactor     = "arm"   // tells the sides of a comparison apart
+	probeFactor   = "probe" // marks a probe: a minimal stand-in for the broker, measured as a baseline
+	rateFactor    = "rate"  // offered message rate; the x axis of load charts
+	armFactor     = "arm"   // side of an A/B comparison, such as "base" or "head"
 )
 
-// level returns the cell's level of a factor, or "" if it has none.
+// level returns the cell's value of the named factor, or "" if the cell lacks the factor.
 func (c cell) level(name string) string {
 	for _, f := range c.factors {
 		if f.name == name {
@@ -44,19 +45,19 @@ func (c cell) level(name string) string {
 	return ""
 }
 
-// text names a cell by its factors: "payload=256 batch=64". It leaves out those in without.
-func (c cell) text(without ...string) string {
+// text returns a label such as "payload=256 batch=64" that lists the cell's factors, except the omitted ones.
+func (c cell) text(omitted ...string) string {
 	var parts []string
 	for _, f := range c.factors {
-		if !slices.Contains(without, f.name) && f.level != "" {
+		if !slices.Contains(omitted, f.name) && f.level != "" {
 			parts = append(parts, f.name+"="+f.level)
 		}
 	}
 	return strings.Join(parts, " ")
 }
 
-// cellsOf returns the cells of the session. Those whose histograms cannot be read are reported to skip, and have no
-// distribution.
+// cellsOf prepares the cells of a session for drawing. If a cell's histograms cannot be read, cellsOf reports the error to
+// skip and returns the cell without a latency distribution.
 func cellsOf(in *SessionData, skip func(name string, err error)) []cell {
 	out := make([]cell, 0, len(in.Cells))
 	extras := factorsBesidesCase(in.Cells)
@@ -101,10 +102,11 @@ func factorsOf(name string, payload int) []factor {
 	return out
 }
 
-// factorsBesidesCase returns what tells apart cells with the same case, by the index of the cell.
+// factorsBesidesCase returns, for each cell in list, the extra factors that distinguish it from other cells of the same
+// case, such as its arm, build or settings.
 func factorsBesidesCase(list []cells.Cell) [][]factor {
 	out := make([][]factor, len(list))
-	builds := map[string][]string{} // of each arm
+	builds := map[string][]string{} // distinct build ids per arm
 	for i := range list {
 		c := &list[i]
 		out[i] = conditionsOf(c)
@@ -112,40 +114,41 @@ func factorsBesidesCase(list []cells.Cell) [][]factor {
 			builds[c.Arm] = append(builds[c.Arm], build)
 		}
 	}
-	alike := map[string][]int{} // indexes of cells that differ only in their settings
+	lookalikes := map[string][]int{} // indexes of cells that differ only in their settings
 	for i := range list {
 		c := &list[i]
 		if len(builds[c.Arm]) > 1 {
 			out[i] = append(out[i], factor{"build", cmp.Or(buildOf(c), "unknown")})
 		}
 		key := fmt.Sprint(c.Key, c.Host, out[i])
-		alike[key] = append(alike[key], i)
+		lookalikes[key] = append(lookalikes[key], i)
 	}
-	for _, same := range alike {
-		if len(same) == 1 {
+	for _, indexes := range lookalikes {
+		if len(indexes) == 1 {
 			continue
 		}
-		for n, i := range same { // settings are too long for a picture, so it numbers them
+		for n, i := range indexes { // the settings are too long for a label, so number them
 			out[i] = append(out[i], factor{"settings", strconv.Itoa(n + 1)})
 		}
 	}
 	return out
 }
 
-// conditionsOf returns the factors of a cell that are neither in its case nor in its build.
+// conditionsOf returns the factors that describe the conditions under which a cell ran, apart from its case and build.
 func conditionsOf(c *cells.Cell) []factor {
 	var out []factor
-	if c.Kind != "" && c.Kind != "case" && c.Case.Probe == workload.ProbeNone { // a reading of the machine's own speed
+	measuresMachineSpeed := c.Kind != "" && c.Kind != "case" && c.Case.Probe == workload.ProbeNone
+	if measuresMachineSpeed {
 		out = append(out, factor{probeFactor, c.Kind})
 	}
 	if c.Arm != "" {
 		out = append(out, factor{armFactor, c.Arm})
 	}
-	// With the production policy, the broker may always drop messages, so that tells no cells apart. Other systems than
-	// Felix have a promise instead.
+	// Label a cell that may lose messages, unless that is expected: the production policy always allows drops, and systems
+	// other than Felix state their guarantee in a note (see promiseNotes).
 	mayLose := c.Lossless != "" && c.Lossless != runrecord.LosslessYes
-	asPolicy := c.Case.Policy == workload.PolicyProduction && c.Lossless == runrecord.LosslessNo
-	if mayLose && !asPolicy && c.Case.System == workload.SystemFelix {
+	impliedByPolicy := c.Case.Policy == workload.PolicyProduction && c.Lossless == runrecord.LosslessNo
+	if mayLose && !impliedByPolicy && c.Case.System == workload.SystemFelix {
 		out = append(out, factor{"lossless", string(c.Lossless)})
 	}
 	if len(c.Perturbed) > 0 {
@@ -158,18 +161,19 @@ func conditionsOf(c *cells.Cell) []factor {
 func buildOf(c *cells.Cell) string {
 	for _, id := range []*string{c.Build.BinarySHA256, c.Build.TreeDigest, c.Build.Commit} {
 		if id != nil {
-			return short(*id, 8)
+			return shortDigest(*id, 8)
 		}
 	}
 	return ""
 }
 
-// promiseNotes returns a note for each system, with what it promises for a message. Pictures of Felix alone need none.
+// promiseNotes returns one footnote per messaging system that states the system's delivery guarantee. It returns nil if
+// all cells measure Felix, this project's own broker.
 func promiseNotes(list []cell) []string {
 	if !slices.ContainsFunc(list, func(c cell) bool { return c.Case.System != workload.SystemFelix }) {
 		return nil
 	}
-	promises := map[workload.System][]string{} // a system can promise something else in each case
+	promises := map[workload.System][]string{} // a system's guarantee can differ between cases
 	for _, c := range list {
 		if system := c.Case.System; c.Promise != "" && !slices.Contains(promises[system], c.Promise) {
 			promises[system] = append(promises[system], c.Promise)

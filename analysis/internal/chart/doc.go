@@ -1,11 +1,12 @@
-// Package chart draws measurements as SVG and PNG. The pictures are 830 px wide, as a README shows them. They can be
-// read by colour-blind people, and on light and dark pages.
+// Package chart draws benchmark results as SVG and PNG pictures. The pictures are 830 px wide, the width of a README. They
+// are legible for colour-blind readers, and on both light and dark pages.
 //
-// It draws the figures of cells.Cell as they are, and single runs from their records. Session decides which pictures a
-// session gets.
+// Most pictures plot the medians and confidence intervals of a cells.Cell, which summarises the repeated trials of one
+// benchmark case. Pictures of a single run are built from the run's record. Session chooses and writes the pictures for a
+// whole benchmark session; Render draws one Figure.
 //
-// A missing value is never drawn as a point at the bottom of an axis. Zero, "not a number", "all trials invalid" and
-// "not measured" each have their own mark beside the plot. If a picture has nothing to show, it is skipped, and Session
-// returns the reason. Each picture names the source of its numbers (session, commit, host, n) and explains how to read
-// them for its kind of load.
+// A missing value is never drawn as a point at the bottom of an axis. Zero, "not a number", "all trials invalid" and "not
+// measured" each have their own mark beside the plot. A picture with nothing to show is skipped, and Session returns the
+// reason. Each picture names the source of its numbers (session, commit, host, sample size) and says whether its times are
+// latencies or queueing delays.
 package chart

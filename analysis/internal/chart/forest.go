@@ -11,74 +11,77 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// Forest compares two arms, which are two versions of the code or of its settings. Each row shows for one cell and one
-// metric the ratio head / base with its interval.
+// Forest is a forest plot that compares two versions of the code or of its settings, called base and head. Each row shows
+// the ratio head / base of one metric in one benchmark case, with its confidence interval.
 type Forest struct {
-	About      // its Source is that of the head; its Caption tells the kind of comparison
-	BaseSource string
-	Base, Head string // names of the arms
+	About             // Source describes head; Caption names the kind of comparison
+	BaseSource string // session, commit and host of base
+	Base, Head string // display names of the two versions
 	Rows       []ForestRow
 }
 
-// ForestRow is one metric of one cell.
+// ForestRow is the comparison of one metric in one cell (benchmark case).
 type ForestRow struct {
 	Cell, Metric   string
 	HigherIsBetter bool
 	Ratio          float64 // head / base; NaN if unknown
-	Low, High      float64 // interval of the ratio; NaN if there is none
-	Few            bool    // whether n is too small for an interval with 95 % coverage
-	N              int     // pairs, or the smaller number of trials
+	Low, High      float64 // confidence interval of Ratio; NaN if there is none
+	Few            bool    // N is too small for a 95 % interval
+	N              int     // number of base/head trial pairs; if unpaired, the smaller trial count
 	Note           string  // such as "new slow mode" or "missing in head"
-	Worse, Better  bool    // whether head is certainly worse or better; both false if nobody can tell
+	Worse, Better  bool    // statistically significant change of head; both false if inconclusive
 }
 
-func (r ForestRow) known() bool { return r.Ratio > 0 && !math.IsInf(r.Ratio, 0) }
+func (r ForestRow) hasRatio() bool { return r.Ratio > 0 && !math.IsInf(r.Ratio, 0) }
 
 func (r ForestRow) hasInterval() bool { return !math.IsNaN(r.Low) && !math.IsNaN(r.High) }
 
-// mostRatio is the largest ratio that is drawn. Larger ratios, and those below 1/mostRatio, are clipped.
-const mostRatio = 10.0
+// maxRatio limits the x axis. Ratios above maxRatio or below 1/maxRatio are clipped.
+const maxRatio = 10.0
 
-// frame lays out the picture, or returns the reason why there is none.
+// alwaysShownRatio and its inverse are always on the x axis, so that small differences look small.
+const alwaysShownRatio = 0.85
+
+// frame implements Figure.
 func (f *Forest) frame(width vg.Length) (frame, string) {
 	if len(f.Rows) > MostRows {
 		return frame{}, fmt.Sprintf("%d rows, more than the %d of one picture", len(f.Rows), MostRows)
 	}
 	var texts []rowText
-	var worse, better, fullIntervals, fewIntervals bool // what the legend must explain
-	fewest, most := math.MaxInt, -1                     // n of the rows with a ratio
+	var anyWorse, anyBetter, anySolid, anyDashed bool // which marks and interval lines the legend must explain
+	minN, maxN := math.MaxInt, -1                     // over the rows that have a ratio
 	for _, r := range f.Rows {
 		texts = append(texts, r.text())
-		worse, better = worse || r.Worse, better || r.Better
-		if !r.known() {
+		anyWorse, anyBetter = anyWorse || r.Worse, anyBetter || r.Better
+		if !r.hasRatio() {
 			continue
 		}
-		fewest, most = min(fewest, r.N), max(most, r.N)
+		minN, maxN = min(minN, r.N), max(maxN, r.N)
 		if r.hasInterval() {
-			fullIntervals, fewIntervals = fullIntervals || !r.Few, fewIntervals || r.Few
+			anySolid, anyDashed = anySolid || !r.Few, anyDashed || r.Few
 		}
 	}
 	switch {
 	case len(f.Rows) == 0:
 		return frame{}, "nothing was compared"
-	case most < 0:
+	case maxN < 0:
 		return frame{}, fmt.Sprintf("%s, none with a ratio", countOf(len(f.Rows), "row"))
 	}
 	rows := layoutRows(texts, width)
 	fr := frame{
-		height: rows.size(), draw: func(c draw.Canvas) { f.draw(c, rows) },
+		height: rows.totalHeight(), draw: func(c draw.Canvas) { f.draw(c, rows) },
 	}
 	fr.caveat, fr.strongCaveat = f.Shape.caveat(withoutTimes)
-	if worse {
-		fr.legend = append(fr.legend, worseLook.legend(f.Head+" is worse"))
+	if anyWorse {
+		fr.legend = append(fr.legend, worseStyle.legend(f.Head+" is worse"))
 	}
-	if better {
-		fr.legend = append(fr.legend, betterLook.legend(f.Head+" is better"))
+	if anyBetter {
+		fr.legend = append(fr.legend, betterStyle.legend(f.Head+" is better"))
 	}
-	if fullIntervals {
+	if anySolid {
 		fr.legend = append(fr.legend, legendItem{text: "95 % interval", style: intervalLine(false)})
 	}
-	if fewIntervals {
+	if anyDashed {
 		fr.legend = append(fr.legend, legendItem{text: "*: too few trials for 95 %", style: intervalLine(true)})
 	}
 	note := "The line at 1 is no difference."
@@ -89,53 +92,53 @@ func (f *Forest) frame(width vg.Length) (frame, string) {
 	if f.clips() {
 		fr.notes = append(fr.notes, "Arrows: clipped at the edge of the axis; the numbers stand on the right.")
 	}
-	fr.n = fmt.Sprintf("n = %d a row", most)
-	if fewest != most {
-		fr.n = fmt.Sprintf("n = %d to %d a row", fewest, most)
+	fr.sampleSize = fmt.Sprintf("n = %d a row", maxN)
+	if minN != maxN {
+		fr.sampleSize = fmt.Sprintf("n = %d to %d a row", minN, maxN)
 	}
 	return fr, ""
 }
 
-// forestLook shows what a row tells about head. The shape repeats what the colours tell.
-type forestLook struct {
+// forestStyle is the appearance of a row's verdict: worse, better or inconclusive. The marker's shape repeats the
+// information of the colour, for colour-blind readers.
+type forestStyle struct {
 	mark, text color.NRGBA
 	glyph      glyph
 }
 
 var (
-	worseLook   = forestLook{vermillion, warning, glyph{shape: triangleDown}}
-	betterLook  = forestLook{green, color.NRGBA{0x00, 0x74, 0x55, 0xff}, glyph{shape: triangle}} // darker green for text
-	unclearLook = forestLook{black, black, glyph{shape: circle}}
+	worseStyle        = forestStyle{vermillion, warning, glyph{shape: triangleDown}}
+	betterStyle       = forestStyle{green, color.NRGBA{0x00, 0x74, 0x55, 0xff}, glyph{shape: triangle}} // darker green for text
+	inconclusiveStyle = forestStyle{black, black, glyph{shape: circle}}
 )
 
-func (l forestLook) legend(text string) legendItem {
+func (l forestStyle) legend(text string) legendItem {
 	return legendItem{text: text, style: draw.LineStyle{Color: l.mark}, glyph: l.glyph}
 }
 
-func (r ForestRow) look() forestLook {
+func (r ForestRow) style() forestStyle {
 	switch {
 	case r.Worse:
-		return worseLook
+		return worseStyle
 	case r.Better:
-		return betterLook
+		return betterStyle
 	}
-	return unclearLook
+	return inconclusiveStyle
 }
 
-// intervalLine returns the line style of an interval. It is dashed if n is too small for the full coverage.
-func intervalLine(few bool) draw.LineStyle {
-	if few {
+// intervalLine returns the line style of a confidence interval: dashed if there are too few trials for 95 % coverage.
+func intervalLine(tooFewTrials bool) draw.LineStyle {
+	if tooFewTrials {
 		return draw.LineStyle{Color: black, Width: 1.2, Dashes: []vg.Length{2, 2}}
 	}
 	return draw.LineStyle{Color: black, Width: 1.6}
 }
 
-// scale returns the x axis. It covers all ratios up to mostRatio, and always the range around 1, so that small differences
-// look small.
+// scale returns the scale of the x axis, which covers all ratios and intervals within the limits of maxRatio.
 func (f *Forest) scale() scale {
-	low, high := 0.85, 1/0.85
+	low, high := alwaysShownRatio, 1/alwaysShownRatio
 	for _, r := range f.Rows {
-		if !r.known() {
+		if !r.hasRatio() {
 			continue
 		}
 		for _, v := range []float64{r.Ratio, r.Low, r.High} {
@@ -144,16 +147,16 @@ func (f *Forest) scale() scale {
 			}
 		}
 	}
-	low, high = max(low, 1/mostRatio), min(high, mostRatio)
-	air := math.Pow(high/low, 0.04) // free space at both ends
-	return scale{low: low / air, high: high * air, to: 1, log: true}
+	low, high = max(low, 1/maxRatio), min(high, maxRatio)
+	padding := math.Pow(high/low, 0.04) // 4 % of the log range at each end
+	return scale{low: low / padding, high: high * padding, to: 1, log: true}
 }
 
 // clips reports whether a ratio or an interval reaches beyond the axis.
 func (f *Forest) clips() bool {
 	x := f.scale()
 	for _, r := range f.Rows {
-		if !r.known() {
+		if !r.hasRatio() {
 			continue
 		}
 		for _, v := range []float64{r.Ratio, r.Low, r.High} {
@@ -165,11 +168,11 @@ func (f *Forest) clips() bool {
 	return false
 }
 
-// text returns the text beside the row.
+// text returns the row's labels: cell and metric on the left, ratio and note on the right.
 func (r ForestRow) text() rowText {
 	var ratio string
 	switch {
-	case r.known():
+	case r.hasRatio():
 		ratio = ratioText(r.Ratio)
 		if r.hasInterval() {
 			ratio += fmt.Sprintf(" [%s, %s]", ratioText(r.Low), ratioText(r.High))
@@ -187,12 +190,12 @@ func (r ForestRow) text() rowText {
 		direction = " (higher is better)"
 	}
 	return rowText{
-		left:  []styled{{labelWords, r.Cell}, {smallWords, r.Metric + direction}},
-		right: []styled{{labelWords, fmt.Sprintf("%s  n=%d", ratio, r.N)}, {smallWords.in(r.look().text), r.Note}},
+		left:  []styled{{labelStyle, r.Cell}, {smallStyle, r.Metric + direction}},
+		right: []styled{{labelStyle, fmt.Sprintf("%s  n=%d", ratio, r.N)}, {smallStyle.withColor(r.style().text), r.Note}},
 	}
 }
 
-// ratioText prints a ratio with enough digits to show a difference of 0.1 %.
+// ratioText formats a ratio with enough digits to show a difference of 0.1 %.
 func ratioText(v float64) string {
 	if v >= 0.1 && v < 10 {
 		return fmt.Sprintf("%.3f", v)
@@ -204,7 +207,7 @@ func (f *Forest) draw(c draw.Canvas, rows rowLayout) {
 	x := f.scale()
 	p := axes()
 	p.X.Label.Text = fmt.Sprintf("%s / %s (ratio, log scale)", f.Head, f.Base)
-	p.X.Tick.Marker = plot.ConstantTicks(x.ticks(ratioTick, 7))
+	p.X.Tick.Marker = plot.ConstantTicks(x.ticks(ratioTick, maxRowLabels))
 	p.Y.Width, p.Y.Tick.Length = 0, 0
 	p.Add(onPlot(rows.stripes), grid(p), onPlot(func(c draw.Canvas) {
 		for i, r := range f.Rows {
@@ -217,7 +220,7 @@ func (f *Forest) draw(c draw.Canvas, rows rowLayout) {
 	p.Draw(draw.Crop(c, rows.left, -rows.right, 0, 0))
 }
 
-// ratioTick prints a ratio beside the axis, without zeros at its end.
+// ratioTick formats a ratio as a tick label, without trailing zeros.
 func ratioTick(v float64) string {
 	if v >= 0.1 && v < 10 {
 		return strings.TrimRight(strings.TrimRight(fmt.Sprintf("%.3f", v), "0"), ".")
@@ -225,28 +228,28 @@ func ratioTick(v float64) string {
 	return number(v)
 }
 
-// draw draws the ratio with its interval. Arrows stand for what lies beyond the axis.
+// draw draws the ratio and its interval at height mid. A value beyond the axis is drawn as an arrow at the edge.
 func (r ForestRow) draw(c draw.Canvas, x scale, mid vg.Length) {
-	if !r.known() {
+	if !r.hasRatio() {
 		return
 	}
-	look := r.look()
+	style := r.style()
 	clamp := func(v float64) float64 { return min(max(x.at(v), 0), 1) }
 	if r.hasInterval() {
 		line := intervalLine(r.Few)
-		line.Color = look.mark
+		line.Color = style.mark
 		c.StrokeLine2(line, c.X(clamp(r.Low)), mid, c.X(clamp(r.High)), mid)
 		for _, end := range []float64{r.Low, r.High} {
 			if at := x.at(end); at < 0 || at > 1 {
-				drawSideArrow(c, look.mark, c.X(clamp(end)), mid, at > 1)
+				drawSideArrow(c, style.mark, c.X(clamp(end)), mid, at > 1)
 			} else {
-				c.StrokeLine2(draw.LineStyle{Color: look.mark, Width: 1.2}, c.X(at), mid-3, c.X(at), mid+3)
+				c.StrokeLine2(draw.LineStyle{Color: style.mark, Width: 1.2}, c.X(at), mid-3, c.X(at), mid+3)
 			}
 		}
 	}
 	if at := x.at(r.Ratio); at < 0 || at > 1 {
-		drawSideArrow(c, look.mark, c.X(clamp(r.Ratio)), mid, at > 1)
+		drawSideArrow(c, style.mark, c.X(clamp(r.Ratio)), mid, at > 1)
 	} else {
-		drawGlyph(c, look.glyph, look.mark, 3.4, c.X(at), mid)
+		drawGlyph(c, style.glyph, style.mark, 3.4, c.X(at), mid)
 	}
 }

@@ -2,23 +2,23 @@ package chart
 
 import (
 	"image/color"
-	"strings"
-
 	"slices"
+	"strings"
 
 	"gonum.org/v1/plot"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// frame is the plot of a figure, with the legend and the texts that explain it.
+// frame is the content that a Figure supplies for its picture: a plot, a legend and explanatory text. layOut adds the
+// title and the source, and arranges the parts from top to bottom: title, caption, caveat, legend, plot, notes, source.
 type frame struct {
-	caveat       string // how to read the figures for this kind of load
+	caveat       string // how to interpret the numbers, such as "queueing delay (NOT per-message latency)"
 	strongCaveat bool   // whether to emphasise the caveat
 	legend       []legendItem
 	notes        []string
-	n            string            // number of trials or messages behind the figures
-	height       vg.Length         // of the plot
+	sampleSize   string            // such as "n = 5 valid trials a row"
+	height       vg.Length         // height of the plot alone
 	draw         func(draw.Canvas) // draws the plot
 }
 
@@ -31,27 +31,30 @@ type legendItem struct {
 }
 
 const (
-	margin    = vg.Length(12)
-	lineSpan  = vg.Length(20) // length of a line in the legend
-	legendGap = vg.Length(14)
+	margin            = vg.Length(12)
+	lineSpan          = vg.Length(20) // length of a line in the legend
+	legendGap         = vg.Length(14) // between legend items
+	markGap           = vg.Length(5)  // between a legend item's mark and its text
+	legendRowGap      = vg.Length(2)
+	legendGlyphRadius = vg.Length(2.8)
 )
 
-// block is some text in one style, broken into lines.
+// block is a paragraph of text in one style, already broken into lines.
 type block struct {
-	words textStyle
+	style textStyle
 	lines []string
 	after vg.Length // space below the block
 }
 
-func (b block) size() vg.Length {
+func (b block) totalHeight() vg.Length {
 	if len(b.lines) == 0 {
 		return 0
 	}
-	return vg.Length(len(b.lines))*b.words.lineHeight() + b.after
+	return vg.Length(len(b.lines))*b.style.lineHeight() + b.after
 }
 
-// laidOut is a figure with its text broken into lines, so that its height is known.
-type laidOut struct {
+// figureLayout is a figure whose text has been wrapped to a given width, so that its height is known.
+type figureLayout struct {
 	frame
 	About
 	width        vg.Length
@@ -59,45 +62,53 @@ type laidOut struct {
 	legendRows   [][]legendItem
 }
 
-// layOut lays out a figure for a width, with source below it. If there is nothing to draw, it returns an *EmptyError.
-func layOut(figure Figure, width vg.Length, source string) (*laidOut, error) {
-	f, empty := figure.frame(width)
-	if empty != "" {
-		return nil, &EmptyError{empty}
+// layOut arranges a figure for the given width. source is the text for the bottom line (session, commit and host). If
+// there is nothing to draw, layOut returns an *EmptyError.
+func layOut(figure Figure, width vg.Length, source string) (*figureLayout, error) {
+	f, emptyReason := figure.frame(width)
+	if emptyReason != "" {
+		return nil, &EmptyError{emptyReason}
 	}
-	inner := width - 2*margin
-	caveatStyle := caveatWords
+	textWidth := width - 2*margin
+	style := caveatStyle
 	if f.strongCaveat {
-		caveatStyle = strongWords
+		style = strongStyle
 	}
-	l := &laidOut{frame: f, About: figure.about(), width: width}
+	l := &figureLayout{frame: f, About: figure.about(), width: width}
 	l.above = []block{
-		{titleWords, titleWords.wrap(l.Title, inner), 1},
-		{captionWords, captionWords.wrap(l.Caption, inner), 1},
-		{caveatStyle, caveatStyle.wrap(f.caveat, inner), 3},
+		{titleStyle, titleStyle.wrap(l.Title, textWidth), 1},
+		{captionStyle, captionStyle.wrap(l.Caption, textWidth), 1},
+		{style, style.wrap(f.caveat, textWidth), 3},
 	}
-	var row []legendItem
-	var used vg.Length // by the items of the row
-	for _, item := range f.legend {
-		if len(row) > 0 && used+item.width() > inner {
-			l.legendRows = append(l.legendRows, row)
-			row, used = nil, 0
-		}
-		row = append(row, item)
-		used += item.width() + legendGap
-	}
-	if len(row) > 0 {
-		l.legendRows = append(l.legendRows, row)
-	}
+	l.legendRows = wrapLegend(f.legend, textWidth)
 	for _, note := range slices.Concat(f.notes, l.Notes) {
-		l.below = append(l.below, block{noteWords, noteWords.wrap(note, inner), 0})
+		l.below = append(l.below, block{noteStyle, noteStyle.wrap(note, textWidth), 0})
 	}
-	source = strings.TrimPrefix(source+" · "+f.n, " · ") // a picture in a page has no source
-	l.below = append(l.below, block{smallWords.in(black), smallWords.wrap(source, inner), 0})
+	source = strings.TrimPrefix(source+" · "+f.sampleSize, " · ") // source is empty for a picture embedded in a page
+	l.below = append(l.below, block{smallStyle.withColor(black), smallStyle.wrap(source, textWidth), 0})
 	return l, nil
 }
 
-// markWidth returns the width of the mark on the left of the text.
+// wrapLegend distributes the items over rows no wider than maxWidth.
+func wrapLegend(items []legendItem, maxWidth vg.Length) [][]legendItem {
+	var rows [][]legendItem
+	var row []legendItem
+	var rowWidth vg.Length
+	for _, item := range items {
+		if len(row) > 0 && rowWidth+item.width() > maxWidth {
+			rows = append(rows, row)
+			row, rowWidth = nil, 0
+		}
+		row = append(row, item)
+		rowWidth += item.width() + legendGap
+	}
+	if len(row) > 0 {
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// markWidth returns the width of the mark to the left of the item's text.
 func (i legendItem) markWidth() vg.Length {
 	switch {
 	case i.style.Width > 0:
@@ -108,7 +119,7 @@ func (i legendItem) markWidth() vg.Length {
 	return 0
 }
 
-func (i legendItem) width() vg.Length { return legendWords.width(i.text) + 5 + i.markWidth() }
+func (i legendItem) width() vg.Length { return legendStyle.width(i.text) + markGap + i.markWidth() }
 
 // Gaps between legend and plot, and between plot and notes.
 const (
@@ -116,20 +127,21 @@ const (
 	belowGap = vg.Length(7)
 )
 
-// size returns the height of the whole picture.
-func (l *laidOut) size() vg.Length {
-	h := 2*margin + l.height + aboveGap + belowGap + vg.Length(len(l.legendRows))*(legendWords.lineHeight()+2)
+// totalHeight returns the height of the whole picture.
+func (l *figureLayout) totalHeight() vg.Length {
+	legendHeight := vg.Length(len(l.legendRows)) * (legendStyle.lineHeight() + legendRowGap)
+	h := 2*margin + l.height + aboveGap + belowGap + legendHeight
 	for _, b := range l.above {
-		h += b.size()
+		h += b.totalHeight()
 	}
 	for _, b := range l.below {
-		h += b.size()
+		h += b.totalHeight()
 	}
 	return h
 }
 
 // drawOn draws the whole picture. The canvas must have the size of the layout.
-func (l *laidOut) drawOn(c draw.Canvas) {
+func (l *figureLayout) drawOn(c draw.Canvas) {
 	c.SetColor(white)
 	c.Fill(c.Rectangle.Path())
 	// The border keeps the picture visible on a white page.
@@ -143,16 +155,16 @@ func (l *laidOut) drawOn(c draw.Canvas) {
 	for _, row := range l.legendRows {
 		x := c.Min.X + margin
 		for _, item := range row {
-			item.draw(c, x, y-legendWords.face.Font.Size)
+			item.draw(c, x, y-legendStyle.face.Font.Size)
 			x += item.width() + legendGap
 		}
-		y -= legendWords.lineHeight() + 2
+		y -= legendStyle.lineHeight() + legendRowGap
 	}
 	y -= aboveGap
-	area := c // of the plot
-	area.Min.X, area.Max.X = c.Min.X+margin, c.Max.X-margin
-	area.Max.Y, area.Min.Y = y, y-l.height
-	l.draw(area)
+	plotArea := c
+	plotArea.Min.X, plotArea.Max.X = c.Min.X+margin, c.Max.X-margin
+	plotArea.Max.Y, plotArea.Min.Y = y, y-l.height
+	l.draw(plotArea)
 	y -= l.height + belowGap
 	for _, b := range l.below {
 		y = b.draw(c, y)
@@ -162,26 +174,26 @@ func (l *laidOut) drawOn(c draw.Canvas) {
 // draw draws the lines below y and returns the y at which the next block begins.
 func (b block) draw(c draw.Canvas, y vg.Length) vg.Length {
 	for i, line := range b.lines {
-		b.words.draw(c, c.Min.X+margin, y-b.words.face.Font.Size-vg.Length(i)*b.words.lineHeight(), left, line)
+		b.style.draw(c, c.Min.X+margin, y-b.style.face.Font.Size-vg.Length(i)*b.style.lineHeight(), left, line)
 	}
-	return y - b.size()
+	return y - b.totalHeight()
 }
 
 // draw draws one item with its baseline at y.
 func (i legendItem) draw(c draw.Canvas, x, y vg.Length) {
-	mid := y + legendWords.middle()
+	mid := y + legendStyle.middle()
 	switch {
 	case i.style.Width > 0:
 		c.StrokeLine2(i.style, x, mid, x+lineSpan, mid)
 		if i.glyph != nil {
-			drawGlyph(c, i.glyph, i.style.Color, 2.8, x+lineSpan/2, mid)
+			drawGlyph(c, i.glyph, i.style.Color, legendGlyphRadius, x+lineSpan/2, mid)
 		}
 	case i.fill:
 		fillRect(c, i.style.Color, x, mid-4, x+8, mid+4)
 	case i.glyph != nil:
-		drawGlyph(c, i.glyph, i.style.Color, 2.8, x+4, mid)
+		drawGlyph(c, i.glyph, i.style.Color, legendGlyphRadius, x+4, mid)
 	}
-	legendWords.draw(c, x+i.markWidth()+5, y, left, i.text)
+	legendStyle.draw(c, x+i.markWidth()+markGap, y, left, i.text)
 }
 
 // axes returns an empty plot in the common style. Both axes run from 0 to 1.
@@ -193,18 +205,18 @@ func axes() *plot.Plot {
 		a.Padding = 0
 		a.Color, a.Width = light, 0.8
 		a.Tick.Color, a.Tick.Width, a.Tick.Length = light, 0.8, 5
-		a.Tick.Label = labelWords.forAxis(a.Tick.Label)
-		a.Label.TextStyle = labelWords.in(grey).forAxis(a.Label.TextStyle)
+		a.Tick.Label = labelStyle.forAxis(a.Tick.Label)
+		a.Label.TextStyle = labelStyle.withColor(grey).forAxis(a.Label.TextStyle)
 		a.Label.Padding = 3
 		a.Tick.Marker = plot.ConstantTicks(nil)
 	}
 	return p
 }
 
-// axisLabel returns the first text that fits below the data area of a picture.
+// axisLabel returns the first of texts that fits below the plot in a picture of the given width, or the last if none fits.
 func axisLabel(width vg.Length, texts ...string) string {
 	for _, text := range texts {
-		if labelWords.width(text) <= width-2*margin-yAxisRoom {
+		if labelStyle.width(text) <= width-2*margin-yAxisRoom {
 			return text
 		}
 	}

@@ -10,28 +10,28 @@ import (
 	"felix/internal/workload"
 )
 
-// This file adds the pictures that compare the cells of a session: every trial, the distributions of latencies, and figures
-// against a factor. A cell sums up all trials of one case with the same build and settings. A sorter holds the cells, and the
-// factors in which they differ, such as payload.
+// This file builds the pictures that compare the cells of a benchmark session. A cell summarises the repeated trials of one
+// combination of parameters (factors), such as "payload=256 batch=64". There are three kinds of picture: an overview of all
+// trials, latency distributions, and a metric plotted against one factor.
 
-// figureKind is a kind of main figure of a cell. Each kind needs an axis of its own.
-type figureKind struct {
-	measure string // heading of its panel
-	short   string // the measure in a title
+// metricKind classifies the main metric of a cell, such as latency or throughput. Different kinds cannot share an axis.
+type metricKind struct {
+	measure string // panel heading
+	short   string // short name for use in titles
 	unit    Unit
 }
 
 var (
-	latencies      = figureKind{"Latency, median", "latency", Nanoseconds}
-	queueingDelays = figureKind{"Queueing delay, median", "queueing delay", Nanoseconds}
-	capacities     = figureKind{"Capacity", "capacity", MsgsPerSec}
-	byteRates      = figureKind{"Delivered to all subscribers", "delivered", BytesPerSec}
-	messageRates   = figureKind{"Delivered to all subscribers", "delivered", MsgsPerSec} // of messages without a payload
+	latencies      = metricKind{"Latency, median", "latency", Nanoseconds}
+	queueingDelays = metricKind{"Queueing delay, median", "queueing delay", Nanoseconds}
+	capacities     = metricKind{"Capacity", "capacity", MsgsPerSec}
+	byteRates      = metricKind{"Delivered to all subscribers", "delivered", BytesPerSec}
+	messageRates   = metricKind{"Delivered to all subscribers", "delivered", MsgsPerSec} // for messages without a payload
 
-	figureKinds = []figureKind{latencies, queueingDelays, capacities, byteRates, messageRates} // in the order of their panels
+	metricKinds = []metricKind{latencies, queueingDelays, capacities, byteRates, messageRates} // in the order of their panels
 )
 
-func (c cell) figureKind() figureKind {
+func (c cell) metricKind() metricKind {
 	switch {
 	case !c.Throughput && c.shape.Queueing:
 		return queueingDelays
@@ -42,10 +42,10 @@ func (c cell) figureKind() figureKind {
 	case c.Case.Payload > 0:
 		return byteRates
 	}
-	return messageRates // such messages have only the bench's time stamp, so bytes/s would mislead
+	return messageRates // empty messages carry only a time stamp, so bytes/s would mislead
 }
 
-// overview adds the picture with every trial of every cell. Its title has the range of each kind of figure.
+// overview adds the picture that shows every trial of every cell. Its title gives the range of each kind of metric.
 func (s *sorter) overview(g *gallery) {
 	if len(s.cells) == 0 {
 		return
@@ -55,15 +55,16 @@ func (s *sorter) overview(g *gallery) {
 		f.Caption += " All cells: " + shared + "."
 	}
 	var ranges []string
-	for _, kind := range figureKinds {
-		list := slices.DeleteFunc(slices.Clone(s.cells), func(c cell) bool { return c.figureKind() != kind })
+	for _, kind := range metricKinds {
+		list := slices.DeleteFunc(slices.Clone(s.cells), func(c cell) bool { return c.metricKind() != kind })
 		if len(list) == 0 {
 			continue
 		}
 		if len(list) > MostRows {
-			f.Notes = append(f.Notes, fmt.Sprintf("%s: %d of %d cells, from the lowest to the highest. The table has all of them.",
+			f.Notes = append(f.Notes, fmt.Sprintf(
+				"%s: %d of %d cells, from the lowest to the highest. The table has all of them.",
 				kind.measure, MostRows, len(list)))
-			list = spreadOut(list, MostRows)
+			list = sampleEvenly(list, MostRows)
 		}
 		p := TrialPanel{Shape: sharedShape(list), Measure: kind.measure, Unit: kind.unit}
 		names := namesOf(list)
@@ -82,7 +83,7 @@ func (s *sorter) overview(g *gallery) {
 	g.add("overview", f)
 }
 
-// namesOf returns names that tell the cells apart.
+// namesOf returns a short label for each cell, without the factors that all cells share.
 func namesOf(list []cell) []string {
 	var names []string
 	for _, c := range list {
@@ -92,7 +93,7 @@ func namesOf(list []cell) []string {
 	return names
 }
 
-// sharedShape returns how the load of the cells was generated. If their loads differ, it leaves them out.
+// sharedShape returns the load shape of the first cell, without the load description if that differs between the cells.
 func sharedShape(list []cell) Shape {
 	shape := list[0].shape
 	if slices.ContainsFunc(list, func(c cell) bool { return c.shape.Load != shape.Load }) {
@@ -101,8 +102,9 @@ func sharedShape(list []cell) Shape {
 	return shape
 }
 
-// spreadOut returns at most n cells. If there are more, it sorts them by their main figure and picks them evenly.
-func spreadOut(list []cell, n int) []cell {
+// sampleEvenly returns at most n cells. If list has more, it sorts them by their main metric and picks n at even
+// distances, including the lowest and the highest.
+func sampleEvenly(list []cell, n int) []cell {
 	if len(list) <= n {
 		return list
 	}
@@ -115,9 +117,9 @@ func spreadOut(list []cell, n int) []cell {
 	return out
 }
 
-// rangeOf returns the lowest and the highest median of the cells: "latency 94 µs to 310 µs". Probes, which run in place of
-// the broker, count only if there are no other cells. If no median is above 0, rangeOf returns "".
-func (k figureKind) rangeOf(list []cell) string {
+// rangeOf formats the lowest and the highest median of the cells, such as "latency 1.2 ms to 3.1 ms". Probes (minimal
+// stand-ins for the broker) are ignored unless there are no other cells. rangeOf returns "" if no median is positive.
+func (k metricKind) rangeOf(list []cell) string {
 	isProbe := func(c cell) bool { return c.Case.Probe != workload.ProbeNone }
 	if brokers := slices.DeleteFunc(slices.Clone(list), isProbe); len(brokers) > 0 {
 		list = brokers
@@ -138,7 +140,7 @@ func (k figureKind) rangeOf(list []cell) string {
 	return fmt.Sprintf("%s %s to %s", k.short, low, high)
 }
 
-// quotableText tells how many cells may be quoted, and why others may not.
+// quotableText returns a sentence that says how many cells are reliable enough to quote, and why the others are not.
 func quotableText(list []cell) string {
 	var all []cells.Cell
 	for _, c := range list {
@@ -147,7 +149,8 @@ func quotableText(list []cell) string {
 	return cells.Quotable(all) + "."
 }
 
-// source tells where the figures come from: session, commit and host. If commits or hosts differ, it names only the session.
+// source returns the footer that names the session, commit and host. If the cells come from different commits or hosts, it
+// names only the session.
 func (s *sorter) source() string {
 	first := s.cells[0].source
 	for _, c := range s.cells {
@@ -159,20 +162,22 @@ func (s *sorter) source() string {
 	return first
 }
 
-// distributions adds pictures of whole latency distributions. If the session compares arms, such as base and head, each
-// picture shows one case with a curve for every arm. Otherwise a single picture shows up to MostLines cells.
+// distributions adds the latency distribution pictures. If the session is an A/B comparison, each picture shows one
+// benchmark case, with a curve per arm (side of the comparison, such as base or head). Otherwise a single picture shows up
+// to MostLines cells.
 func (s *sorter) distributions(g *gallery) {
-	// The arms run the same cases in the same order, so the position tells which cells belong together. The other fields
-	// help if an arm lacks a case. Keys don't help, because the settings of the arms may give the same case different ones.
+	// Match the cells of different arms by position, because all arms run the same cases in the same order. The other
+	// fields guard against a mismatch if an arm lacks a case. Cell keys cannot be used, because the arms' settings may
+	// give the same case different keys.
 	type caseID struct{ position, payload, batch, fanout int }
-	positions := map[string]int{} // how many cells of each arm came so far
+	positions := map[string]int{} // number of cells seen so far, per arm
 	var cases []caseID            // in the order of the session
 	byCase := map[caseID][]cell{}
 	var drawable []cell
 	for _, c := range s.cells {
 		arm := c.level(armFactor)
 		positions[arm]++
-		if c.figureKind() != latencies || c.pooled.N <= 0 {
+		if c.metricKind() != latencies || c.pooled.N <= 0 {
 			continue
 		}
 		drawable = append(drawable, c)
@@ -182,20 +187,20 @@ func (s *sorter) distributions(g *gallery) {
 		}
 		byCase[id] = append(byCase[id], c)
 	}
-	if len(s.levels[armFactor]) > 1 { // there is more than one arm
+	if len(s.levels[armFactor]) > 1 {
 		for _, id := range cases {
 			g.distribution(byCase[id], []string{armFactor}, s.source())
 		}
 	} else if len(drawable) > 0 {
-		g.distribution(spreadOut(drawable, MostLines), newSorter(drawable).varies, s.source())
+		g.distribution(sampleEvenly(drawable, MostLines), newSorter(drawable).varies, s.source())
 	}
 }
 
-// distribution adds one picture with a curve for each cell. Varies names the factors in which the cells differ.
-func (g *gallery) distribution(list []cell, varies []string, source string) {
-	onlyArms := slices.Equal(varies, []string{armFactor})
+// distribution adds one picture with a curve per cell. varying lists the factors in which the cells differ.
+func (g *gallery) distribution(list []cell, varying []string, source string) {
+	onlyArms := slices.Equal(varying, []string{armFactor})
 	f := &Distribution{About: About{
-		Title: tailTitle(list, onlyArms), Caption: list[0].text(varies...), Source: source, Shape: sharedShape(list),
+		Title: p99Title(list, onlyArms), Caption: list[0].text(varying...), Source: source, Shape: sharedShape(list),
 		Notes: promiseNotes(list),
 	}}
 	names := namesOf(list)
@@ -214,15 +219,16 @@ func (g *gallery) distribution(list []cell, varies []string, source string) {
 	g.add("distribution", f)
 }
 
-// tailTitle tells how fast 99 of 100 messages arrive: in each arm, or in the fastest and the slowest cell.
-func tailTitle(list []cell, eachArm bool) string {
+// p99Title returns a title that states the 99th percentile of the latency: for each arm if perArm is set, otherwise for
+// the fastest and the slowest cell.
+func p99Title(list []cell, perArm bool) string {
 	var p99s []float64
-	var ofArms []string
+	var armTexts []string
 	for _, c := range list {
 		if c.pooled.P99Ns != nil {
 			p99 := float64(*c.pooled.P99Ns)
 			p99s = append(p99s, p99)
-			ofArms = append(ofArms, fmt.Sprintf("%s (%s)", duration(p99), c.level(armFactor)))
+			armTexts = append(armTexts, fmt.Sprintf("%s (%s)", duration(p99), c.level(armFactor)))
 		}
 	}
 	if len(p99s) == 0 {
@@ -232,35 +238,36 @@ func tailTitle(list []cell, eachArm bool) string {
 	if high := duration(slices.Max(p99s)); high != times {
 		times = fmt.Sprintf("%s in the fastest case, %s in the slowest", times, high)
 	}
-	if eachArm {
-		times = strings.Join(ofArms, " or ")
+	if perArm {
+		times = strings.Join(armTexts, " or ")
 	}
 	return "99 of 100 messages arrive within " + times
 }
 
-// leastLevels is how many levels a factor must have for a picture of figures against it. With fewer, the overview shows
-// the same.
-const leastLevels = 3
+// minLevels is the minimum number of distinct values (levels) that a factor needs to become an x axis. With fewer, the
+// picture would add nothing to the overview.
+const minLevels = 3
 
-// againstFactor adds pictures of latency and rate against s.x, which is the factor on the x axis, if it has enough levels.
+// againstFactor adds pictures that plot latency or throughput against the factor s.x, if that factor has enough levels.
 func (s *sorter) againstFactor(g *gallery) {
-	if len(s.levels[s.x]) < leastLevels || s.x == rateFactor { // the method loads draws the figures against the rate
+	if len(s.levels[s.x]) < minLevels || s.x == rateFactor { // sorter.loads plots against the rate
 		return
 	}
 	lineFactor := s.lineFactor()
-	for _, kind := range figureKinds {
-		ofKind := func(c cell) bool { return c.figureKind() == kind }
-		for _, alike := range s.groups(ofKind, func(c cell) string { return fmt.Sprint(c.shape) }, s.x, lineFactor) {
-			first := alike.cells[0]
+	shapeKey := func(c cell) string { return fmt.Sprint(c.shape) }
+	for _, kind := range metricKinds {
+		ofKind := func(c cell) bool { return c.metricKind() == kind }
+		for _, grp := range s.groups(ofKind, shapeKey, s.x, lineFactor) {
+			first := grp.cells[0]
 			f := &Levels{
 				About: About{
-					Title: kind.measure + ", against " + s.x, Caption: alike.caption, Source: first.source, Shape: first.shape,
-					Notes: promiseNotes(alike.cells),
+					Title: kind.measure + ", against " + s.x, Caption: grp.caption, Source: first.source, Shape: first.shape,
+					Notes: promiseNotes(grp.cells),
 				},
 				Measure: strings.ToLower(kind.measure), Unit: kind.unit, Factor: s.x, XUnit: s.xUnit(),
 			}
 			levels := map[float64]bool{}
-			for _, c := range alike.cells {
+			for _, c := range grp.cells {
 				line := "all"
 				if lineFactor != "" {
 					line = lineFactor + "=" + c.level(lineFactor)
@@ -268,16 +275,16 @@ func (s *sorter) againstFactor(g *gallery) {
 				f.addPoint(line, s.xOf(c), valueOf(c.Cell, c.Main))
 				levels[s.xOf(c)] = true
 			}
-			if len(levels) < leastLevels {
+			if len(levels) < minLevels {
 				continue
 			}
 			if kind.unit != Nanoseconds {
 				g.add("rate", f)
 				continue
 			}
-			if len(f.Lines) == 1 { // there is room for a second line
+			if len(f.Lines) == 1 { // a single line leaves room for the p99
 				f.Lines[0].Name = "p50"
-				for _, c := range alike.cells {
+				for _, c := range grp.cells {
 					f.addPoint("p99", s.xOf(c), valueOf(c.Cell, c.P99))
 				}
 			}
@@ -286,12 +293,16 @@ func (s *sorter) againstFactor(g *gallery) {
 	}
 }
 
-// lineFactor returns the factor that separates the lines of a picture: the one with the most levels that still fit into one
-// picture. It returns "" if there is none.
+// lineFactor returns the factor that gets one line per level, or "" if no factor is suitable. Among the varying factors
+// other than s.x, it picks the one with the most levels, up to MostLines.
 func (s *sorter) lineFactor() string {
 	best := ""
 	for _, name := range s.varies {
-		if n := len(s.levels[name]); name != s.x && n <= MostLines && (best == "" || n > len(s.levels[best])) {
+		n := len(s.levels[name])
+		if name == s.x || n > MostLines {
+			continue
+		}
+		if best == "" || n > len(s.levels[best]) {
 			best = name
 		}
 	}

@@ -12,14 +12,15 @@ import (
 	"gonum.org/v1/plot/vg"
 )
 
-// Sheet draws pictures into an HTML page, and holds the styles that they share. Its colours are CSS variables, so that the
-// pictures follow the light or dark mode of the reader. The zero value is ready to use.
+// Sheet renders figures as inline SVG for an HTML page, and collects their styles in one shared style sheet. Colours
+// become CSS variables, so that the pictures follow the reader's light or dark mode. Call Draw for each figure, then CSS
+// once. The zero value is ready to use.
 type Sheet struct {
 	styles []string // style i belongs to the CSS class "p<i>"
 }
 
-// theme lists the colours that change on a dark page, with the names of their CSS variables. All other colours are easy to
-// see on both. Figures are drawn in the light colours.
+// theme maps each colour that must change in dark mode to a CSS variable. Figures are drawn in the light colours, which
+// addStyle then replaces. Colours that are not listed are legible in both modes.
 var theme = []struct{ name, light, dark string }{
 	{"paper", "#FFFFFF", "#16191C"},
 	{"ink", "#1A1A1A", "#E6E9EC"},
@@ -39,15 +40,15 @@ var theme = []struct{ name, light, dark string }{
 }
 
 var (
-	svgPreamble    = regexp.MustCompile(`(?s)^.*?<svg .*?</desc>\n`)                       // with title and description
-	svgBackground  = regexp.MustCompile(`(?s)(<g [^>]*>)\s*<path [^>]*/>\s*<path [^>]*/>`) // first the background, then the border
+	svgPreamble    = regexp.MustCompile(`(?s)^.*?<svg .*?</desc>\n`)                       // through the description
+	svgBackground  = regexp.MustCompile(`(?s)(<g [^>]*>)\s*<path [^>]*/>\s*<path [^>]*/>`) // background and border paths
 	svgCoordinates = regexp.MustCompile(` (?:d|x|y|width|height)="[^"]*"`)
 	svgLongDecimal = regexp.MustCompile(`-?\d+\.\d{2,}`)
 	svgStyle       = regexp.MustCompile(`\s+style="([^"]*)"`)
 )
 
-// Draw returns the figure as an SVG element for the page, and adds its styles to the sheet. The element has no border. It
-// does not name the session, because the page does. If there is nothing to draw, Draw returns an *EmptyError.
+// Draw returns the figure as an SVG element and adds its styles to the sheet. The element has no border and does not name
+// the benchmark session, which is left to the page. If there is nothing to draw, Draw returns an *EmptyError.
 func (s *Sheet) Draw(f Figure, width vg.Length) (string, error) {
 	l, err := layOut(f, width, "")
 	if err != nil {
@@ -57,11 +58,12 @@ func (s *Sheet) Draw(f Figure, width vg.Length) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("draw %q: %w", l.Title, err)
 	}
-	// The view box leaves out the margins, because the page has its own. Labels at the ends of an axis may stand in them.
+	// The view box excludes the picture's margins, because the page has its own. Labels at the ends of an axis may extend
+	// into them.
 	head := fmt.Sprintf(`<svg viewBox="%v %v %.1f %.1f" role="img" aria-label="%s">`, margin.Points(), margin.Points(),
-		(width - 2*margin).Points(), (l.size() - 2*margin).Points(), escaped(l.Title))
+		(width - 2*margin).Points(), (l.totalHeight() - 2*margin).Points(), escaped(l.Title))
 	svg = svgPreamble.ReplaceAll(svg, []byte(head))
-	svg = svgBackground.ReplaceAll(svg, []byte("$1")) // before the sheet takes the styles of what is left
+	svg = svgBackground.ReplaceAll(svg, []byte("$1")) // remove them first, so that their styles are not collected
 	svg = svgCoordinates.ReplaceAllFunc(svg, func(attribute []byte) []byte {
 		return svgLongDecimal.ReplaceAllFunc(attribute, roundToTenth)
 	})
@@ -72,7 +74,7 @@ func (s *Sheet) Draw(f Figure, width vg.Length) (string, error) {
 	return string(bytes.TrimSpace(svg)), nil
 }
 
-// roundToTenth rounds a coordinate to a tenth of a point. Nobody can see the difference.
+// roundToTenth shortens a coordinate by rounding it to a tenth of a point, which makes no visible difference.
 func roundToTenth(text []byte) []byte {
 	v, err := strconv.ParseFloat(string(text), 64)
 	if err != nil {
@@ -81,7 +83,8 @@ func roundToTenth(text []byte) []byte {
 	return []byte(strings.TrimSuffix(strconv.FormatFloat(v, 'f', 1, 64), ".0"))
 }
 
-// addStyle returns the number of the style in the sheet, and adds it if it is new. It replaces colours by their variables.
+// addStyle replaces the theme colours in style by CSS variables, adds the result to the sheet if it is new, and returns
+// its index.
 func (s *Sheet) addStyle(style string) int {
 	style = html.UnescapeString(style)
 	style = strings.Replace(style, webFonts, "", 1) // the page sets the font
@@ -95,7 +98,7 @@ func (s *Sheet) addStyle(style string) int {
 	return len(s.styles) - 1
 }
 
-// CSS returns the styles of all pictures drawn so far, and the variables with their colours.
+// CSS returns the style sheet: the colour variables for both modes, and the classes of all figures drawn so far.
 func (s *Sheet) CSS() string {
 	var b strings.Builder
 	b.WriteString(":root{")

@@ -11,33 +11,34 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// Panel is one of several plots that lie below each other in a picture. Its heading names its lines.
+// Panel is one of several line plots stacked vertically in a picture, such as the rate above the latency in a Timeline. A
+// heading above the plot gives its name and unit, and serves as its legend.
 type Panel struct {
 	Name   string
-	Unit   Unit // of the y axis
-	Log    bool // whether the y axis is logarithmic; a linear one starts at 0
-	zoomed bool // whether the linear y axis shows only the range of the values
-	Steps  bool // whether each value holds until the next one
+	Unit   Unit // unit of the y axis
+	Log    bool // logarithmic y axis; by default the axis is linear and includes 0
+	zoomed bool // fit the linear y axis to the values instead of including 0
+	Steps  bool // draw a step function: each value holds until the next point
 	Lines  []PanelLine
 }
 
 // PanelLine is one line of a Panel.
 type PanelLine struct {
-	Name   string       // stands in the heading if the panel has several lines
+	Name   string       // shown in the heading if the panel has several lines
 	Points [][2]float64 // x and y; NaN interrupts the line
 	area   bool         // whether to fill the area below the line
 }
 
-// onAxis reports whether the y axis has a place for v.
+// onAxis reports whether v can be plotted: it must be finite and, on a logarithmic axis, positive.
 func (p Panel) onAxis(v float64) bool {
 	return optional.Finite(v) && (v > 0 || !p.Log)
 }
 
-// known reports whether the panel has any value to show.
-func (p Panel) known() bool { return slices.ContainsFunc(p.Lines, p.knows) }
+// hasValues reports whether any line has a value that can be plotted.
+func (p Panel) hasValues() bool { return slices.ContainsFunc(p.Lines, p.lineHasValues) }
 
-// knows reports whether a line of the panel has any value to show.
-func (p Panel) knows(l PanelLine) bool {
+// lineHasValues reports whether l has a value that can be plotted.
+func (p Panel) lineHasValues(l PanelLine) bool {
 	return slices.ContainsFunc(l.Points, func(pt [2]float64) bool { return p.onAxis(pt[1]) })
 }
 
@@ -52,39 +53,40 @@ func (p Panel) values() []float64 {
 	return ys
 }
 
-// scale returns the y axis.
+// scale returns the scale of the y axis.
 func (p Panel) scale() scale {
 	if p.Log {
 		return logScale(p.values(), 0, 1)
 	}
 	s := linearScale(p.values(), 0, 1)
 	if p.zoomed {
-		lowest, highest := math.Inf(1), s.high/linearSpace
+		lowest, highest := math.Inf(1), s.high/linearHeadroom
 		for _, v := range p.values() {
 			if !math.IsNaN(v) {
 				lowest = min(lowest, v)
 			}
 		}
-		space := max(0.02*highest, 20) // at both ends
-		s.low, s.high = lowest-space, highest+space
+		const relativePadding, minPadding = 0.02, 20
+		padding := max(relativePadding*highest, minPadding)
+		s.low, s.high = lowest-padding, highest+padding
 		return s
 	}
-	for _, v := range p.values() { // linearScale leaves out negative ones
+	for _, v := range p.values() { // linearScale ignores negative values
 		if v < s.low && !math.IsInf(v, 0) {
-			s.low = v * linearSpace
+			s.low = v * linearHeadroom
 		}
 	}
 	return s
 }
 
-// tick returns the text of a value beside the y axis, or "" if the value needs none.
+// tick returns the y axis label for v, or "" to leave the tick unlabelled.
 func (p Panel) tick(v float64) string {
 	switch {
 	case p.Unit == Bytes && (math.Abs(v) < 1e3 || p.zoomed):
 		return allDigits(int64(math.Round(v))) + " B"
 	case p.Unit == Bytes:
 		return withPrefix(v) + "B" // "12.5 kB"
-	case p.Unit == Count && v != math.Trunc(v): // there are no half packets
+	case p.Unit == Count && v != math.Trunc(v): // packet counts are whole numbers
 		return ""
 	}
 	return p.Unit.tick(v)
@@ -92,115 +94,115 @@ func (p Panel) tick(v float64) string {
 
 // draw draws the lines on the data area.
 func (p Panel) draw(c draw.Canvas, x, y scale) {
-	if y.low < 0 { // a line marks 0
+	if y.low < 0 { // mark 0 with a horizontal line
 		c.StrokeLine2(draw.LineStyle{Color: light, Width: 0.8}, c.Min.X, c.Y(y.at(0)), c.Max.X, c.Y(y.at(0)))
 	}
 	for i, l := range p.Lines {
 		st := styleOf(i)
-		for _, run := range p.runs(l, c, x, y) {
-			if l.area && len(run) > 1 {
+		for _, segment := range p.segments(l, c, x, y) {
+			if l.area && len(segment) > 1 {
 				base := c.Y(y.at(max(0, y.low)))
-				area := append([]vg.Point{{X: run[0].X, Y: base}}, run...)
-				c.FillPolygon(areaFill, append(area, vg.Point{X: run[len(run)-1].X, Y: base}))
+				area := append([]vg.Point{{X: segment[0].X, Y: base}}, segment...)
+				c.FillPolygon(areaFill, append(area, vg.Point{X: segment[len(segment)-1].X, Y: base}))
 			}
-			if len(run) == 1 {
-				drawGlyph(c, st.glyph(false), st.color, 1.8, run[0].X, run[0].Y)
+			if len(segment) == 1 {
+				drawGlyph(c, st.glyph(false), st.color, 1.8, segment[0].X, segment[0].Y)
 			}
-			strokeLine(c, st.line(1.3), run)
+			strokeLine(c, st.line(1.3), segment)
 		}
 	}
 }
 
-// runs returns the points of a line, as they lie on the canvas. A new run begins after each gap.
-func (p Panel) runs(l PanelLine, c draw.Canvas, x, y scale) [][]vg.Point {
-	var runs [][]vg.Point
-	var run []vg.Point
+// segments converts l to canvas coordinates and splits it at every gap. Some segments may be empty.
+func (p Panel) segments(l PanelLine, c draw.Canvas, x, y scale) [][]vg.Point {
+	var segments [][]vg.Point
+	var segment []vg.Point
 	for _, pt := range l.Points {
 		if !p.onAxis(pt[1]) || pt[0] < x.low {
-			runs = append(runs, run)
-			run = nil
+			segments = append(segments, segment)
+			segment = nil
 			continue
 		}
 		at := vg.Point{X: c.X(min(x.at(pt[0]), 1)), Y: c.Y(min(max(y.at(pt[1]), 0), 1))}
-		if p.Steps && len(run) > 0 { // the value before holds until here
-			run = append(run, vg.Point{X: at.X, Y: run[len(run)-1].Y})
+		if p.Steps && len(segment) > 0 { // the previous value holds up to this x
+			segment = append(segment, vg.Point{X: at.X, Y: segment[len(segment)-1].Y})
 		}
 		if x.at(pt[0]) > 1 { // beyond the end of the axis
 			break
 		}
-		run = append(run, at)
+		segment = append(segment, at)
 	}
-	return append(runs, run)
+	return append(segments, segment)
 }
 
 const (
-	panelHeight = vg.Length(84)      // of a panel, with a heading of one line
-	headLine    = vg.Length(12)      // height of a line of a heading
+	panelHeight = vg.Length(84)      // height of a panel with a one-line heading
+	headLine    = vg.Length(12)      // height of one line of a heading
 	headGap     = vg.Length(4)       // space above a heading
-	shortHead   = headLine + headGap // height of a heading of one line
-	yAxisRoom   = vg.Length(50)      // what the y axis takes, roughly
+	shortHead   = headLine + headGap // height of a one-line heading
+	yAxisRoom   = vg.Length(50)      // approximate width of the y axis with its labels
 )
 
-// headPart is a part of a panel's heading: its name, its unit, or the name of a line with its colour.
+// headPart is one element of a panel's heading: the name, the unit, or the legend item of a line.
 type headPart struct {
 	width vg.Length
 	draw  func(c draw.Canvas, x, y vg.Length)
 }
 
-// heading returns the parts of the heading, in as many lines as they need.
+// heading returns the parts of the heading, wrapped into lines of the given width.
 func (p Panel) heading(width vg.Length) (lines [][]headPart) {
 	unit := "(" + p.axis() + ")"
 	parts := []headPart{
-		{boldWords.width(p.Name) + 5, func(c draw.Canvas, x, y vg.Length) { boldWords.draw(c, x, y, left, p.Name) }},
-		{smallWords.width(unit) + 14, func(c draw.Canvas, x, y vg.Length) { smallWords.draw(c, x, y, left, unit) }},
+		{boldStyle.width(p.Name) + 5, func(c draw.Canvas, x, y vg.Length) { boldStyle.draw(c, x, y, left, p.Name) }},
+		{smallStyle.width(unit) + 14, func(c draw.Canvas, x, y vg.Length) { smallStyle.draw(c, x, y, left, unit) }},
 	}
 	if len(p.Lines) > 1 {
 		for i, l := range p.Lines {
-			if !p.knows(l) { // such as a p99 of too few samples
+			if !p.lineHasValues(l) { // for example, a p99 with too few samples
 				continue
 			}
 			item := legendItem{text: l.Name, style: styleOf(i).line(1.5)}
 			parts = append(parts, headPart{item.width() + legendGap, item.draw})
 		}
 	}
-	var used vg.Length // by the parts of the last line
+	var lineWidth vg.Length
 	for _, part := range parts {
-		if len(lines) == 0 || used+part.width > width {
-			lines, used = append(lines, nil), 0
+		if len(lines) == 0 || lineWidth+part.width > width {
+			lines, lineWidth = append(lines, nil), 0
 		}
 		lines[len(lines)-1] = append(lines[len(lines)-1], part)
-		used += part.width
+		lineWidth += part.width
 	}
 	return lines
 }
 
 // axis describes the unit and the scale of the y axis.
 func (p Panel) axis() string {
-	how := "linear scale"
+	description := "linear scale"
 	switch {
 	case p.Log:
-		how = "log scale"
+		description = "log scale"
 	case p.zoomed:
-		how = "linear scale, not from 0"
+		description = "linear scale, not from 0"
 	}
 	if p.Unit == Count {
-		how = "packets, " + how
+		description = "packets, " + description
 	}
-	return p.Unit.axis(how)
+	return p.Unit.axis(description)
 }
 
-// headRoom returns the height of the highest heading.
+// headRoom returns the height of the tallest heading among the panels.
 func headRoom(panels []Panel, width vg.Length) vg.Length {
-	most := 1 // lines
+	maxLines := 1
 	for _, p := range panels {
-		most = max(most, len(p.heading(width-yAxisRoom)))
+		maxLines = max(maxLines, len(p.heading(width-yAxisRoom)))
 	}
-	return vg.Length(most)*headLine + headGap
+	return vg.Length(maxLines)*headLine + headGap
 }
 
-// drawPanels draws the plots of the panels below each other, with their headings.
+// drawPanels stacks the plots vertically and draws the heading of panels[i] above plots[i].
 func drawPanels(c draw.Canvas, panels []Panel, plots []*plot.Plot) {
-	rows := make([][]*plot.Plot, len(plots)) // each has one plot
+	rows := make([][]*plot.Plot, len(plots)) // a grid with one column
 	for i, p := range plots {
 		rows[i] = []*plot.Plot{p}
 	}
@@ -217,7 +219,7 @@ func (p Panel) drawHeading(c, data draw.Canvas) {
 	lines := p.heading(c.Max.X - c.Min.X - yAxisRoom)
 	y := data.Max.Y + 4.5 + vg.Length(len(lines)-1)*headLine
 	for _, line := range lines {
-		x := data.Min.X // the topmost axis label lies further left
+		x := data.Min.X // clear of the topmost tick label, which is further left
 		for _, part := range line {
 			part.draw(c, x, y)
 			x += part.width

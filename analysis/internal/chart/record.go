@@ -14,7 +14,8 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Run holds the pictures of one run: its time line, and the flow of its messages.
+// Run holds the two pictures of a single benchmark run: its metrics over time, and the flow of its messages from publisher
+// to subscriber.
 type Run struct {
 	Timeline Timeline
 	Flow     Flow
@@ -23,7 +24,7 @@ type Run struct {
 // Drawable reports whether the run has intervals or losses to show.
 func (r Run) Drawable() bool { return len(r.Timeline.Intervals) > 0 || len(r.Flow.lost()) > 0 }
 
-// addTo adds the time line to the gallery, and the flow if messages were lost.
+// addTo adds the timeline to the gallery and, if messages were lost, the flow.
 func (r Run) addTo(g *gallery) {
 	g.add("timeline", &r.Timeline)
 	if len(r.Flow.lost()) > 0 {
@@ -31,11 +32,12 @@ func (r Run) addTo(g *gallery) {
 	}
 }
 
-// FromRecord returns the pictures of one run. Name is the name of the run's cell, which sums up all its trials. Files is the
-// directory of the run's files, as os.DirFS of Session.RunDir.
+// FromRecord builds the pictures of one run from its record (the run's JSON result). name becomes the caption. files is
+// the directory with the run's detail files, usually os.DirFS of Session.RunDir.
 //
-// If files is nil or lacks a file, the pictures lack the backlog or the busiest connection. The error reports files that
-// cannot be read. The run is still returned, without their data.
+// The detail files are optional: if files is nil or a file is missing, the timeline lacks the backlog or the busiest
+// connection. If a file exists but cannot be read, FromRecord returns an error together with a usable Run that lacks the
+// file's data.
 func FromRecord(session, name string, r *runrecord.Record, files fs.FS) (Run, error) {
 	about := About{Caption: name, Source: SourceOf(session, &r.Build, r.Host.String()), Shape: ShapeOf(&r.Case.Case)}
 	trial := trialText(r)
@@ -48,43 +50,44 @@ func FromRecord(session, name string, r *runrecord.Record, files fs.FS) (Run, er
 	if c := &r.Counts; c.Lost > 0 && !c.ExpectedUnknown {
 		run.Flow.Title = fmt.Sprintf("%s of %s deliveries were lost", allDigits(c.Lost), allDigits(c.Expected))
 	}
-	f := &run.Timeline // the rest of the function fills it
+	timeline := &run.Timeline
 	if v := r.Rates.DeliveredBytesPerSec; v != nil && r.Case.MeasuresThroughput() && r.Case.Payload > 0 {
-		f.Title += ": " + BytesPerSec.text(*v) + " delivered"
+		timeline.Title += ": " + BytesPerSec.text(*v) + " delivered"
 	}
 	if r.Case.Payload == 0 {
-		f.Unit = MsgsPerSec
+		timeline.Unit = MsgsPerSec
 	}
 	for _, i := range r.Intervals {
-		f.Intervals = append(f.Intervals, Interval{Interval: i})
+		timeline.Intervals = append(timeline.Intervals, Interval{Interval: i})
 	}
 	var errs []error
 	if files != nil {
-		for _, err := range []error{f.readIntervals(files), f.readBusiestConn(r, files)} {
+		for _, err := range []error{timeline.readIntervals(files), timeline.readBusiestConn(r, files)} {
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				errs = append(errs, fmt.Errorf("run %s: %w", r.RunID, err))
 			}
 		}
 	}
-	for i := range f.Intervals {
-		if slice := &f.Intervals[i]; slice.PublishedBytes == 0 { // older records did not count them
-			slice.PublishedBytes = slice.Published * int64(r.Case.MessageBytes())
+	for i := range timeline.Intervals {
+		if interval := &timeline.Intervals[i]; interval.PublishedBytes == 0 { // older records lack this count
+			interval.PublishedBytes = interval.Published * int64(r.Case.MessageBytes())
 		}
 	}
-	if f.Intervals != nil && r.Rates.PeakBacklogBytes > 0 {
+	if timeline.Intervals != nil && r.Rates.PeakBacklogBytes > 0 {
 		peak := Bytes.text(float64(r.Rates.PeakBacklogBytes))
-		f.Notes = append(f.Notes, "Peak backlog of the slowest subscriber: "+peak+".")
+		timeline.Notes = append(timeline.Notes, "Peak backlog of the slowest subscriber: "+peak+".")
 	}
 	return run, errors.Join(errs...)
 }
 
-// trialText names the trial, and tells whether it is valid.
+// trialText identifies the run and gives its status, such as "trial 3, run 05f82e89, valid".
 func trialText(r *runrecord.Record) string {
 	var parts []string
 	if r.Trial != nil {
 		parts = append(parts, fmt.Sprintf("trial %d", *r.Trial))
 	}
-	parts = append(parts, "run "+r.RunID[max(0, len(r.RunID)-8):])
+	const idSuffixLen = 8
+	parts = append(parts, "run "+r.RunID[max(0, len(r.RunID)-idSuffixLen):])
 	switch {
 	case r.Interrupted:
 		parts = append(parts, "INTERRUPTED")
@@ -100,7 +103,7 @@ func trialText(r *runrecord.Record) string {
 
 const intervalsFile = "intervals.json"
 
-// readIntervals replaces the intervals of the record by those of the file, which also have the backlog.
+// readIntervals replaces f.Intervals by the intervals in intervalsFile, which also include the subscriber backlog.
 func (f *Timeline) readIntervals(files fs.FS) error {
 	b, err := fs.ReadFile(files, intervalsFile)
 	if err != nil {
@@ -111,24 +114,25 @@ func (f *Timeline) readIntervals(files fs.FS) error {
 		return fmt.Errorf("%s: %w", intervalsFile, err)
 	}
 	if len(all) > 0 {
-		f.Intervals = merged(all)
+		f.Intervals = downsample(all)
 	}
 	return nil
 }
 
-// mostIntervals is the most intervals that are visible at the width of a picture.
-const mostIntervals = 600
+// maxIntervals is the maximum number of intervals to draw. More cannot be told apart at the width of a picture.
+const maxIntervals = 600
 
-// merged joins pairs of neighbouring intervals until at most mostIntervals are left. Percentiles cannot be merged without
-// their histograms, so the larger one is kept, and no peak is lost. The same holds for the backlog.
-func merged(list []Interval) []Interval {
-	for len(list) > mostIntervals {
+// downsample merges neighbouring intervals pairwise until at most maxIntervals remain. Counts are added. Percentiles
+// cannot be merged without their histograms, so the larger value is kept, which preserves peaks. The backlog is treated
+// likewise.
+func downsample(list []Interval) []Interval {
+	for len(list) > maxIntervals {
 		var out []Interval
 		for pair := range slices.Chunk(list, 2) {
 			sum := pair[0]
 			if len(pair) == 2 {
 				next := pair[1]
-				sum.AtNs = next.AtNs // the end of the interval
+				sum.AtNs = next.AtNs // AtNs is the end of an interval
 				sum.Published += next.Published
 				sum.PublishedBytes += next.PublishedBytes
 				sum.Delivered += next.Delivered
@@ -144,9 +148,9 @@ func merged(list []Interval) []Interval {
 	return list
 }
 
-// larger returns the larger number. Nil is unknown, and smaller than any other.
+// larger returns the larger of two optional numbers, or nil if both are nil.
 func larger(a, b *int64) *int64 {
-	if a == nil || b != nil && *b > *a {
+	if a == nil || (b != nil && *b > *a) {
 		return b
 	}
 	return a
@@ -157,12 +161,12 @@ const connsFile = "connections.jsonl"
 // connLine is a line of connsFile, with only the fields that are drawn.
 type connLine struct {
 	ID      string       `json:"id"`
-	Samples []ConnSample `json:"samples"` // of the whole run
-	Marked  *ConnSample  `json:"marked"`  // at the end of the warm-up; nil if the connection began later
+	Samples []ConnSample `json:"samples"` // covers the whole run
+	Marked  *ConnSample  `json:"marked"`  // sample at the end of the warm-up; nil if the connection began later
 	Final   ConnSample   `json:"final"`
 }
 
-// readBusiestConn reads the time line of the busiest connection, from the end of the warm-up on.
+// readBusiestConn sets f.Conn and f.Samples from the busiest connection of the run, skipping the samples of the warm-up.
 func (f *Timeline) readBusiestConn(r *runrecord.Record, files fs.FS) error {
 	var conn runrecord.Conn
 	for _, c := range r.Conns {
@@ -192,16 +196,16 @@ func (f *Timeline) readBusiestConn(r *runrecord.Record, files fs.FS) error {
 	return nil
 }
 
-// longestLine is the longest accepted line of connsFile, in bytes. A line has up to 2,048 samples of 700 bytes.
-const longestLine = 8 << 20
+// maxLineBytes is the maximum length of a line of connsFile. A line has up to 2,048 samples of 700 bytes.
+const maxLineBytes = 8 << 20
 
-// findConn returns the line of a connection, or nil if the file has none.
+// findConn returns the line of file that describes the connection id, or nil if there is no such line.
 func findConn(file io.Reader, id string) (*connLine, error) {
 	lines := bufio.NewScanner(file)
-	lines.Buffer(make([]byte, 64<<10), longestLine)
-	usualStart := fmt.Appendf(nil, `{"id":%q`, id) // of the wanted line, which is then decoded only once
+	lines.Buffer(make([]byte, 64<<10), maxLineBytes)
+	idPrefix := fmt.Appendf(nil, `{"id":%q`, id) // the wanted line usually starts like this, which saves decoding it twice
 	for n := 1; lines.Scan(); n++ {
-		if !bytes.HasPrefix(lines.Bytes(), usualStart) {
+		if !bytes.HasPrefix(lines.Bytes(), idPrefix) {
 			var other struct {
 				ID string `json:"id"`
 			}

@@ -16,20 +16,20 @@ import (
 	"gonum.org/v1/plot/vg/vgsvg"
 )
 
-// Figure is one picture, such as *Levels or *Timeline.
+// Figure is a chart that Render can draw as SVG or PNG, such as *Levels or *Timeline.
 type Figure interface {
-	// frame lays out the picture for a width. If there is nothing to draw, it returns an empty frame and the reason.
+	// frame lays out the chart for the given width. If there is nothing to draw, the string gives the reason.
 	frame(width vg.Length) (frame, string)
 	about() About
 }
 
-// About holds the texts that every figure has around its plot.
+// About holds the text that surrounds the plot of every figure.
 type About struct {
 	Title   string
-	Caption string   // what all parts of the picture have in common
+	Caption string   // subtitle, such as the parameters that all lines share
 	Source  string   // session, commit and host
 	Shape   Shape    // how the load was generated
-	Notes   []string // follow the notes that explain the marks
+	Notes   []string // extra footnotes, printed after the figure's own
 }
 
 func (a About) about() About { return a }
@@ -39,8 +39,8 @@ type EmptyError struct{ Reason string }
 
 func (e *EmptyError) Error() string { return "nothing to draw: " + e.Reason }
 
-// Render draws the figure in the width of a README. It returns a file for each format, in the same order. The same figure
-// always gives the same bytes. If there is nothing to draw, Render returns an *EmptyError.
+// Render draws the figure at the width of a README and returns the encoded picture in each of formats, in order. The
+// output is deterministic. If there is nothing to draw, Render returns an *EmptyError.
 func Render(f Figure, formats ...Format) ([][]byte, error) {
 	l, err := layOut(f, Wide, f.about().Source)
 	if err != nil {
@@ -71,7 +71,7 @@ const (
 	PNG Format = "png"
 )
 
-// ParseFormat parses the name of a format, in any case.
+// ParseFormat parses the name of a format, ignoring case.
 func ParseFormat(s string) (Format, error) {
 	switch f := Format(strings.ToLower(s)); f {
 	case SVG, PNG:
@@ -80,19 +80,19 @@ func ParseFormat(s string) (Format, error) {
 	return "", fmt.Errorf("picture format %q: want svg or png", s)
 }
 
-// pngDPI gives a PNG two pixels for each of the 96 per inch that browsers assume. So text is sharp on high-resolution screens.
+// pngDPI is twice the 96 pixels per inch that browsers assume, so that text is sharp on high-resolution screens.
 const pngDPI = 2 * 96
 
-func (l *laidOut) png() ([]byte, error) {
-	canvas := vgimg.NewWith(vgimg.UseWH(l.width, l.size()), vgimg.UseDPI(pngDPI))
+func (l *figureLayout) png() ([]byte, error) {
+	canvas := vgimg.NewWith(vgimg.UseWH(l.width, l.totalHeight()), vgimg.UseDPI(pngDPI))
 	l.drawOn(draw.New(canvas))
 	var b bytes.Buffer
 	err := (&png.Encoder{CompressionLevel: png.BestSpeed}).Encode(&b, canvas.Image())
 	return b.Bytes(), err
 }
 
-func (l *laidOut) svg() ([]byte, error) {
-	canvas := vgsvg.New(l.width, l.size())
+func (l *figureLayout) svg() ([]byte, error) {
+	canvas := vgsvg.New(l.width, l.totalHeight())
 	l.drawOn(draw.New(canvas))
 	var b bytes.Buffer
 	if _, err := canvas.WriteTo(&b); err != nil {
@@ -101,7 +101,8 @@ func (l *laidOut) svg() ([]byte, error) {
 	return portable(b.Bytes(), l.Title, l.Caption+". "+l.caveat+". "+l.Source), nil
 }
 
-// webFonts names the font of the layout, and others with the same widths. They replace layoutFont.
+// webFonts lists the font used for layout, followed by fallbacks with the same character widths. It replaces the single
+// font family that gonum writes, which layoutFont matches.
 const webFonts = "font-family:'Liberation Sans',Arial,Helvetica,sans-serif;"
 
 var (
@@ -116,17 +117,19 @@ func portable(svg []byte, title, description string) []byte {
 	svg = fixedWidths(svg)
 	head := fmt.Sprintf("$1 role=\"img\">\n<title>%s</title>\n<desc>%s</desc>", escaped(title), escaped(description))
 	svg = svgHead.ReplaceAll(svg, []byte(head))
-	// Titles can have control characters, because names come from flags and files. XML forbids most of them.
+	// Titles include names from flags and files, so they can contain characters that XML forbids.
 	return bytes.Map(func(r rune) rune {
-		if r < ' ' && r != '\n' && r != '\t' || r == 0xFFFE || r == 0xFFFF {
+		isControl := r < ' ' && r != '\n' && r != '\t'
+		isNoncharacter := r == 0xFFFE || r == 0xFFFF
+		if isControl || isNoncharacter {
 			return utf8.RuneError
 		}
 		return r
 	}, svg)
 }
 
-// fixedWidths gives every text the width that the layout assumed. Otherwise texts would overlap or leave the picture if a
-// system has only wider fonts.
+// fixedWidths pins every text element to the width that the layout assumed. Otherwise text would overlap or overflow the
+// picture on a system that has only wider fonts.
 func fixedWidths(svg []byte) []byte {
 	return svgText.ReplaceAllFunc(svg, func(element []byte) []byte {
 		m := svgText.FindSubmatch(element)

@@ -7,55 +7,62 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// rowLayout places the texts of a picture that has rows. They stand on both sides of the data, or above it if the picture is
-// narrow.
+// rowLayout positions the labels of a chart that consists of rows, such as a horizontal bar chart. In a wide picture the
+// labels are on both sides of the data:
+//
+//	payload=256  |=======     |  310 us  n=5
+//
+// In a narrow picture they are stacked above the data of each row.
 type rowLayout struct {
-	left, right vg.Length // widths of the texts on both sides; 0 if they stand above
-	height      vg.Length // of a row
-	above       vg.Length // part of the height for texts above the data
-	rows        []rowText // broken into lines
+	left, right vg.Length // widths of the two label columns; 0 if the labels are stacked
+	height      vg.Length // height of each row
+	above       vg.Length // part of height taken by stacked labels; 0 if the labels are at the sides
+	rows        []rowText // labels, already wrapped
 }
 
+// rowText holds the left and right labels of one row, one element per line.
 type rowText struct{ left, right []styled }
 
+// styled is a string with its text style.
 type styled struct {
-	words textStyle // font, size and colour
+	style textStyle
 	text  string
 }
 
-func (s styled) width() vg.Length { return s.words.width(s.text) }
+func (s styled) width() vg.Length { return s.style.width(s.text) }
 
 const (
-	leastRow  = vg.Length(27)  // height of a row
-	mostLeft  = vg.Length(190) // width of the texts on the left
-	mostRight = vg.Length(150) // width of the texts on the right
-	leastData = vg.Length(150) // width between them
-	sideGap   = vg.Length(8)
-	axisSpace = vg.Length(36) // height of the axis below the rows
+	minRowHeight  = vg.Length(27)
+	maxLeftWidth  = vg.Length(190) // of the left label column
+	maxRightWidth = vg.Length(150) // of the right label column
+	minDataWidth  = vg.Length(150) // with less room between the columns, the labels are stacked
+	sideGap       = vg.Length(8)   // between the labels and the data
+	axisSpace     = vg.Length(36)  // height of the axis below the rows
 )
 
-// layoutRows breaks the texts into lines and computes the sizes for a picture of the given width.
+// layoutRows wraps the labels and computes the row layout for a picture of the given width.
 func layoutRows(rows []rowText, width vg.Length) rowLayout {
-	if width < mostLeft+leastData+mostRight {
+	if width < maxLeftWidth+minDataWidth+maxRightWidth {
 		return stackRows(rows, width-2*margin)
 	}
-	l := rowLayout{height: leastRow}
+	const padding = 5 // vertical space around the labels of a row
+	l := rowLayout{height: minRowHeight}
 	for _, r := range rows {
-		r = rowText{wrapAll(r.left, mostLeft), wrapAll(r.right, mostRight)}
+		r = rowText{wrapAll(r.left, maxLeftWidth), wrapAll(r.right, maxRightWidth)}
 		for _, s := range r.left {
 			l.left = max(l.left, s.width())
 		}
 		for _, s := range r.right {
 			l.right = max(l.right, s.width())
 		}
-		l.height = max(l.height, linesHeight(r.left)+5, linesHeight(r.right)+5)
+		l.height = max(l.height, linesHeight(r.left)+padding, linesHeight(r.right)+padding)
 		l.rows = append(l.rows, r)
 	}
 	l.left, l.right = l.left+sideGap, l.right+sideGap
 	return l
 }
 
-// stackRows puts the texts above the data.
+// stackRows returns the layout for a narrow picture, with the labels above the data.
 func stackRows(rows []rowText, width vg.Length) rowLayout {
 	var l rowLayout
 	for _, r := range rows {
@@ -63,42 +70,44 @@ func stackRows(rows []rowText, width vg.Length) rowLayout {
 		l.above = max(l.above, linesHeight(r.left)+4)
 		l.rows = append(l.rows, r)
 	}
-	l.height = l.above + leastRow
+	l.height = l.above + minRowHeight
 	return l
 }
 
-// stacked returns the lines above the data of a row. The first text of the right side stands opposite the last one of the left
-// side, if there is room. The other texts follow in one line.
+// stacked rearranges the labels of one row to go above its data. The first right label shares a line with the last left
+// label if both fit. The remaining right labels are joined and follow below, in small type.
 func stacked(r rowText, width vg.Length) rowText {
 	out := rowText{left: wrapAll(r.left, width)}
 	if len(r.right) == 0 {
 		return out
 	}
-	main := r.right[0]
-	if n := len(out.left); n == 0 || out.left[n-1].width()+main.width()+sideGap > width {
-		out.left = append(out.left, styled{main.words, ""}) // main gets a line of its own
+	primary := r.right[0]
+	n := len(out.left)
+	needsOwnLine := n == 0 || out.left[n-1].width()+primary.width()+sideGap > width
+	if needsOwnLine {
+		out.left = append(out.left, styled{primary.style, ""})
 	}
 	for _, s := range out.left[:len(out.left)-1] {
-		out.right = append(out.right, styled{s.words, ""}) // empty lines move main down to the last line
+		out.right = append(out.right, styled{s.style, ""}) // pad with empty lines to move primary to the last line
 	}
-	out.right = append(out.right, main)
-	var more []string
+	out.right = append(out.right, primary)
+	var remaining []string
 	for _, s := range r.right[1:] {
 		if s.text != "" {
-			more = append(more, s.text)
+			remaining = append(remaining, s.text)
 		}
 	}
-	if len(more) > 0 {
-		out.left = append(out.left, wrapAll([]styled{{smallWords, strings.Join(more, " · ")}}, width)...)
+	if len(remaining) > 0 {
+		out.left = append(out.left, wrapAll([]styled{{smallStyle, strings.Join(remaining, " · ")}}, width)...)
 	}
 	return out
 }
 
-func wrapAll(texts []styled, most vg.Length) []styled {
+func wrapAll(texts []styled, maxWidth vg.Length) []styled {
 	var out []styled
 	for _, s := range texts {
-		for _, line := range s.words.wrap(s.text, most) {
-			out = append(out, styled{s.words, line})
+		for _, line := range s.style.wrap(s.text, maxWidth) {
+			out = append(out, styled{s.style, line})
 		}
 	}
 	return out
@@ -106,13 +115,13 @@ func wrapAll(texts []styled, most vg.Length) []styled {
 
 func linesHeight(lines []styled) (h vg.Length) {
 	for _, s := range lines {
-		h += s.words.lineHeight()
+		h += s.style.lineHeight()
 	}
 	return h
 }
 
-// size returns the height of all rows with the axis below them.
-func (l rowLayout) size() vg.Length { return vg.Length(len(l.rows))*l.height + axisSpace }
+// totalHeight returns the height of all rows plus the axis below them.
+func (l rowLayout) totalHeight() vg.Length { return vg.Length(len(l.rows))*l.height + axisSpace }
 
 // row returns the upper and lower edge of the i-th row. The canvas is the data area of all rows.
 func (l rowLayout) row(c draw.Canvas, i int) (top, bottom vg.Length) {
@@ -121,14 +130,14 @@ func (l rowLayout) row(c draw.Canvas, i int) (top, bottom vg.Length) {
 	return top, top - h
 }
 
-// span returns the edges and the middle of the i-th row without the texts above its data.
+// span returns the top, middle and bottom of the i-th row's data, excluding any stacked labels.
 func (l rowLayout) span(c draw.Canvas, i int) (top, mid, bottom vg.Length) {
 	top, bottom = l.row(c, i)
 	top -= l.above
 	return top, (top + bottom) / 2, bottom
 }
 
-// write draws the texts of the i-th row. Those on the sides stand outside the data area.
+// write draws the labels of the i-th row. Side labels are drawn outside c, which is the data area.
 func (l rowLayout) write(c draw.Canvas, i int) {
 	if l.above > 0 {
 		top, _ := l.row(c, i)
@@ -144,8 +153,8 @@ func (l rowLayout) write(c draw.Canvas, i int) {
 // writeLines draws lines of text from the height y downwards.
 func writeLines(c draw.Canvas, x, y vg.Length, align float64, lines []styled) {
 	for _, s := range lines {
-		y -= s.words.lineHeight()
-		s.words.draw(c, x, y+s.words.lineHeight()*0.25, align, s.text)
+		y -= s.style.lineHeight()
+		s.style.draw(c, x, y+s.style.lineHeight()*0.25, align, s.text)
 	}
 }
 

@@ -9,11 +9,11 @@ import (
 	"gonum.org/v1/plot"
 )
 
-// scale maps values to positions on an axis. All axes run from 0 to 1. A scale may use only a part of its axis. The rest has
-// room for marks, for example of missing values.
+// scale maps data values to positions on an axis, where 0 is the start of the axis and 1 its end. A scale may cover only
+// part of the axis, to leave room for other marks, such as those for missing values.
 type scale struct {
-	low, high float64 // values at the ends
-	from, to  float64 // their positions on the axis
+	low, high float64 // smallest and largest data value
+	from, to  float64 // positions of low and high on the axis
 	log       bool
 }
 
@@ -26,13 +26,13 @@ func (s scale) at(v float64) float64 {
 	return s.from + (v-low)/(high-low)*(s.to-s.from)
 }
 
-// log10 is finite also for 0.
+// log10 is like math.Log10, but returns a finite result for 0.
 func log10(v float64) float64 { return math.Log10(max(v, math.SmallestNonzeroFloat64)) }
 
-// mostDecades is the most decades that a logarithmic axis shows. Smaller values are clipped.
-const mostDecades = 9
+// maxDecades is the maximum number of powers of ten that a logarithmic axis spans. Smaller values are clipped.
+const maxDecades = 9
 
-// A logarithmic axis looks almost linear if its highest value is less than almostLinear times the lowest one.
+// almostLinear is the ratio high/low below which a logarithmic axis looks almost linear.
 const almostLinear = 4
 
 // logScale returns a logarithmic scale that covers the positive values, with some space at both ends.
@@ -46,22 +46,23 @@ func logScale(values []float64, from, to float64) scale {
 	if low > high { // no value is positive
 		low, high = 1, 10
 	}
-	low = max(low, high/math.Pow(10, mostDecades))
-	space := max(math.Pow(high/low, 0.06), 1.08) // at each end: 6 % of the range, or more if it is small
-	low, high = low/space, high*space
-	if high/low > almostLinear { // round numbers at the ends would make a smaller range much wider
+	low = max(low, high/math.Pow(10, maxDecades))
+	padding := max(math.Pow(high/low, 0.06), 1.08) // 6 % of the log range, but at least a factor of 1.08
+	low, high = low/padding, high*padding
+	if high/low > almostLinear { // rounding the ends would widen a narrower range too much
 		low, high = niceBelow(low), niceAbove(high)
 	}
 	return scale{low: low, high: high, from: from, to: to, log: true}
 }
 
-// These factors make comparisons ignore rounding errors.
+// Tolerances that make comparisons ignore floating-point rounding errors.
 const (
-	slightlyMore = 1 + 1e-9
-	slightlyLess = 1 - 1e-9
+	epsilon      = 1e-9
+	slightlyMore = 1 + epsilon
+	slightlyLess = 1 - epsilon
 )
 
-// niceBelow returns the largest number up to v that is 1, 2 or 5 times a power of ten.
+// niceBelow rounds v down to 1, 2 or 5 times a power of ten.
 func niceBelow(v float64) float64 {
 	power := math.Pow(10, math.Floor(math.Log10(v)))
 	for _, digit := range []float64{5, 2} {
@@ -72,7 +73,7 @@ func niceBelow(v float64) float64 {
 	return power
 }
 
-// niceAbove returns the smallest number from v on that is 1, 2 or 5 times a power of ten.
+// niceAbove rounds v up to 1, 2 or 5 times a power of ten.
 func niceAbove(v float64) float64 {
 	power := math.Pow(10, math.Floor(math.Log10(v)))
 	for _, digit := range []float64{1, 2, 5} {
@@ -83,8 +84,8 @@ func niceAbove(v float64) float64 {
 	return 10 * power
 }
 
-// linearSpace is how much higher a linear axis is than its largest value.
-const linearSpace = 1.08
+// linearHeadroom is the factor by which a linear axis extends beyond its largest value.
+const linearHeadroom = 1.08
 
 // linearScale returns a linear scale from 0 to slightly above the largest value.
 func linearScale(values []float64, from, to float64) scale {
@@ -97,15 +98,22 @@ func linearScale(values []float64, from, to float64) scale {
 	if high == 0 {
 		high = 1
 	}
-	return scale{low: 0, high: high * linearSpace, from: from, to: to}
+	return scale{low: 0, high: high * linearHeadroom, from: from, to: to}
 }
 
-// ticks returns the ticks of the axis. text returns the label for a value.
-func (s scale) ticks(text func(float64) string, maxLabels int) []plot.Tick {
+// Maximum number of tick labels per axis.
+const (
+	maxPlotLabels  = 11 // an axis that spans a whole plot
+	maxRowLabels   = 7  // the x axis below rows, which shares the width with their text
+	maxPanelLabels = 4  // the y axis of a panel
+)
+
+// ticks returns the ticks of the axis. At most maxLabels of them get a label, which format produces from the value.
+func (s scale) ticks(format func(float64) string, maxLabels int) []plot.Tick {
 	labelled, unlabelled := s.tickValues(maxLabels)
 	var out []plot.Tick
 	for _, v := range labelled {
-		out = append(out, plot.Tick{Value: s.at(v), Label: text(v)})
+		out = append(out, plot.Tick{Value: s.at(v), Label: format(v)})
 	}
 	for _, v := range unlabelled {
 		out = append(out, plot.Tick{Value: s.at(v)})
@@ -113,8 +121,8 @@ func (s scale) ticks(text func(float64) string, maxLabels int) []plot.Tick {
 	return out
 }
 
-// tickValues returns the values of the ticks with and without a label. An almost linear axis gets those of a linear one.
-// Otherwise one from 60 to 190 would have no label above 100.
+// tickValues returns the values of the labelled and the unlabelled ticks. An almost linear axis gets linear ticks;
+// otherwise an axis from 60 to 190 would have no label above 100.
 func (s scale) tickValues(maxLabels int) (labelled, unlabelled []float64) {
 	if !s.log || s.high/s.low < almostLinear {
 		return s.linearTicks(maxLabels)
@@ -122,23 +130,25 @@ func (s scale) tickValues(maxLabels int) (labelled, unlabelled []float64) {
 	return s.logTicks(maxLabels)
 }
 
-// Digits of a decade that can have a label.
+// Sets of leading digits for the ticks of a logarithmic axis. For example, {1, 3} gives ticks at 1, 3, 10, 30, 100 and so on.
 var (
-	onlyDecades  = []float64{1}
-	threeADecade = []float64{1, 2, 5}
-	twoADecade   = []float64{1, 3}
-	everyDigit   = []float64{1, 2, 3, 4, 5, 6, 7, 8, 9}
+	onlyDecades    = []float64{1}
+	threePerDecade = []float64{1, 2, 5}
+	twoPerDecade   = []float64{1, 3}
+	everyDigit     = []float64{1, 2, 3, 4, 5, 6, 7, 8, 9}
 )
 
-// logTicks labels every decade and, if these are fewer than three, other digits too.
+// logTicks labels the powers of ten. If that gives too few labels it adds values in between, and if it gives too many it
+// skips some powers.
 func (s scale) logTicks(maxLabels int) (labelled, unlabelled []float64) {
+	const minLabels = 3
 	labelled = s.within(onlyDecades)
-	if len(labelled) < 3 {
-		choices := [][]float64{threeADecade, twoADecade}
-		if len(s.within(threeADecade)) < 3 { // even these would be too few
-			choices = [][]float64{everyDigit, threeADecade, twoADecade}
+	if len(labelled) < minLabels {
+		choices := [][]float64{threePerDecade, twoPerDecade}
+		if len(s.within(threePerDecade)) < minLabels {
+			choices = [][]float64{everyDigit, threePerDecade, twoPerDecade}
 		}
-		for _, digits := range choices { // take the first one that fits; if none does, only the decades have labels
+		for _, digits := range choices { // if no choice fits, only the powers of ten are labelled
 			if values := s.within(digits); len(values) <= maxLabels {
 				labelled = values
 				break
@@ -157,7 +167,7 @@ func (s scale) logTicks(maxLabels int) (labelled, unlabelled []float64) {
 	return labelled, unlabelled
 }
 
-// within returns the values in the range that are one of the digits times a power of ten.
+// within returns every value between s.low and s.high that is one of digits times a power of ten.
 func (s scale) within(digits []float64) []float64 {
 	var out []float64
 	for e := int(math.Floor(math.Log10(s.low))); e <= int(math.Ceil(math.Log10(s.high))); e++ {
@@ -175,21 +185,25 @@ func (s scale) within(digits []float64) []float64 {
 	return out
 }
 
-// linearTicks labels the multiples of a step: the smallest 1, 2 or 5 times a power of ten that gives at most maxLabels.
+// linearTicks labels the multiples of a step. The step is the smallest of 1, 2 or 5 times a power of ten that gives at
+// most maxLabels labels.
 func (s scale) linearTicks(maxLabels int) (labelled, unlabelled []float64) {
-	step := niceAbove((s.high - s.low) / float64(4*maxLabels)) // too small: it gives too many labels
+	step := niceAbove((s.high - s.low) / float64(4*maxLabels)) // deliberately too small; the loop increases it
 	for s.multiples(step) > float64(maxLabels) {
-		step = niceAbove(step * 1.5) // the next larger one: 2 after 1, 5 after 2, 10 after 5
+		step = niceAbove(step * 1.5) // 1 -> 2 -> 5 -> 10
 	}
 	for i := int(math.Ceil(s.low / step * slightlyLess)); float64(i)*step <= s.high*slightlyMore; i++ {
 		labelled = append(labelled, float64(i)*step)
 	}
-	smallStep := step / 5 // between ticks
-	if firstDigit := math.Round(step / math.Pow(10, math.Floor(math.Log10(step)+1e-9))); firstDigit == 2 {
-		smallStep = step / 2 // a fifth of 2 would be 0.4
+	minorStep := step / 5 // distance between unlabelled ticks
+	power := math.Pow(10, math.Floor(math.Log10(step)+epsilon))
+	if firstDigit := math.Round(step / power); firstDigit == 2 {
+		minorStep = step / 2 // a fifth of 2 would be 0.4
 	}
-	for i := int(math.Ceil(s.low / smallStep * slightlyLess)); float64(i)*smallStep <= s.high*slightlyMore; i++ {
-		if v := float64(i) * smallStep; math.Abs(math.Remainder(v, step)) > smallStep/2 { // multiples of step have a label
+	for i := int(math.Ceil(s.low / minorStep * slightlyLess)); float64(i)*minorStep <= s.high*slightlyMore; i++ {
+		v := float64(i) * minorStep
+		betweenLabels := math.Abs(math.Remainder(v, step)) > minorStep/2
+		if betweenLabels {
 			unlabelled = append(unlabelled, v)
 		}
 	}

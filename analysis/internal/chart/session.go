@@ -15,12 +15,13 @@ import (
 	"felix/internal/cells"
 )
 
-// SessionData holds the results of a benchmark session, as Session draws them. All fields may be empty.
+// SessionData is the input of Session: the results of one benchmark session, which is a series of runs recorded together.
+// All fields are optional.
 type SessionData struct {
-	Name        string            // of the session
-	Cells       []cells.Cell      // each sums up the trials of one case; distributions need cells.Grouper.KeepHistograms
-	Names       map[string]string // names of the cells by Cell.Key; a cell without a name gets its key
-	Stages      []RunStages       // of a typical run of each cell
+	Name        string            // name of the session
+	Cells       []cells.Cell      // one summary per benchmark case; distributions need cells.Grouper.KeepHistograms
+	Names       map[string]string // display names by Cell.Key; the default is the key itself
+	Stages      []RunStages       // latency breakdown of a typical run of each cell
 	Runs        []Run             // single runs to draw over time
 	Comparisons []*Forest
 	Trends      []*Trend
@@ -29,13 +30,14 @@ type SessionData struct {
 // IndexFile is the Markdown page that shows all pictures.
 const IndexFile = "index.md"
 
-// Session draws the pictures of a session into dir, which it creates if needed. Without formats, it draws SVG files. An
-// overview shows every trial. All other pictures are drawn only if they tell something more. IndexFile shows them all.
+// Session draws the pictures of a session into dir, which it creates if needed, and writes an IndexFile that shows them.
+// The default format is SVG. An overview shows every trial; other pictures are drawn only if they add information.
 //
-// File names depend only on the kinds of the pictures, so drawing again replaces the old ones. Other files in dir stay.
+// File names depend only on the kinds of the pictures, so a second call overwrites the earlier pictures. Other files in
+// dir are left alone.
 //
-// Session returns the files in the order of the pictures, and the pictures that it could not draw or left out. After an
-// error, it returns only the files before the one that failed.
+// Session returns the files it wrote, in the order of the pictures, and the pictures it skipped. On error, the list of
+// files ends before the picture that failed.
 func Session(dir string, in SessionData, formats ...Format) ([]File, []Skipped, error) {
 	if len(formats) == 0 {
 		formats = []Format{SVG}
@@ -69,7 +71,7 @@ func Session(dir string, in SessionData, formats ...Format) ([]File, []Skipped, 
 		}
 		files = append(files, r.files...)
 	}
-	if len(files) == 0 { // a page would show nothing
+	if len(files) == 0 { // do not write an empty index
 		return nil, skipped, nil
 	}
 	if err := os.WriteFile(filepath.Join(dir, IndexFile), index(in.Name, files, skipped), 0o666); err != nil {
@@ -78,18 +80,18 @@ func Session(dir string, in SessionData, formats ...Format) ([]File, []Skipped, 
 	return files, skipped, nil
 }
 
-// File is a picture that was written. A picture in two formats has two files.
+// File describes a picture file that Session wrote. Each format of a picture is a separate File.
 type File struct {
-	Name    string // in the output directory
+	Name    string // file name within the output directory
 	Title   string
-	Bytes   int
-	picture string // Picture.Name
+	Bytes   int    // file size
+	picture string // Name of the Picture in this file
 }
 
 // Skipped is a picture that was not drawn, with the reason.
 type Skipped struct{ Name, Reason string }
 
-// index returns the page that shows the pictures, each in its first format.
+// index returns the contents of IndexFile. It shows each picture in its first format, and lists the skipped pictures.
 func index(session string, files []File, skipped []Skipped) []byte {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s\n", cells.Escape(cmp.Or(session, "Pictures")))
@@ -109,7 +111,7 @@ func index(session string, files []File, skipped []Skipped) []byte {
 	return []byte(b.String())
 }
 
-// Picture is a figure of a session.
+// Picture is a Figure with the name and title under which a session shows it.
 type Picture struct {
 	Name   string // name of its file without the extension, such as "latency-2"
 	Kind   string // such as "latency"
@@ -134,8 +136,8 @@ func (p Picture) write(dir string, formats []Format) ([]File, error) {
 	return files, nil
 }
 
-// PicturesOf returns the pictures that Session draws, the most important ones first. Some may have nothing to show, which
-// only drawing them tells.
+// PicturesOf returns the pictures that Session draws, the most important first, and those it skips. A returned picture may
+// still turn out to be empty when it is drawn.
 func PicturesOf(in SessionData) ([]Picture, []Skipped) {
 	g := &gallery{byKind: map[string]int{}}
 	for _, f := range in.Comparisons {
@@ -159,19 +161,19 @@ func PicturesOf(in SessionData) ([]Picture, []Skipped) {
 type gallery struct {
 	pictures []Picture
 	skipped  []Skipped
-	byKind   map[string]int // number of pictures
+	byKind   map[string]int // number of pictures offered so far, per kind
 }
 
-// mostOfKind is the most pictures of one kind. Nobody looks at more.
-const mostOfKind = 12
+// maxPicturesPerKind limits the number of similar pictures to what a reader will look at. Further ones are skipped.
+const maxPicturesPerKind = 12
 
-// add adds a picture. Its name is its kind, with a number from the second one on.
+// add adds a picture and names it after its kind: "latency", "latency-2", "latency-3" and so on.
 func (g *gallery) add(kind string, f Figure) {
 	title := f.about().Title
 	g.byKind[kind]++
 	n := g.byKind[kind]
-	if n > mostOfKind {
-		g.skipped = append(g.skipped, Skipped{title, fmt.Sprintf("more than %d pictures of this kind", mostOfKind)})
+	if n > maxPicturesPerKind {
+		g.skipped = append(g.skipped, Skipped{title, fmt.Sprintf("more than %d pictures of this kind", maxPicturesPerKind)})
 		return
 	}
 	name := kind
@@ -181,7 +183,7 @@ func (g *gallery) add(kind string, f Figure) {
 	g.pictures = append(g.pictures, Picture{name, kind, title, f})
 }
 
-// skip notes that the data of a picture cannot be read.
+// skip records that a picture is left out because its data cannot be read.
 func (g *gallery) skip(name string, err error) {
 	g.skipped = append(g.skipped, Skipped{name, err.Error()})
 }
@@ -189,7 +191,7 @@ func (g *gallery) skip(name string, err error) {
 // addCells adds the pictures of the session's cells, the most important ones first.
 func (g *gallery) addCells(in *SessionData) {
 	all := cellsOf(in, g.skip)
-	var overloaded, others []cell // overloaded ones are offered more than the system can take, on purpose
+	var overloaded, others []cell // overloaded cells exceed the system's capacity on purpose
 	for _, c := range all {
 		if c.Case.Overload {
 			overloaded = append(overloaded, c)
@@ -197,9 +199,11 @@ func (g *gallery) addCells(in *SessionData) {
 			others = append(others, c)
 		}
 	}
-	// The method outcomes shows what became of the messages, and loads shows how the system behaves at several rates.
+	// The outcomes picture shows the shares of delivered and dropped messages, and the loads pictures show the behaviour
+	// at several rates. For a single overload scenario at several rates the latter are more informative, so they come
+	// first.
 	scenarios := newSorter(overloaded)
-	if slices.Equal(scenarios.varies, []string{rateFactor}) { // one scenario at several rates, so loads tells more
+	if slices.Equal(scenarios.varies, []string{rateFactor}) {
 		newSorter(all).loads(g)
 		scenarios.outcomes(g)
 	} else {
@@ -219,11 +223,11 @@ func (f *Forest) pages() []*Forest {
 		return []*Forest{f}
 	}
 	var pages []*Forest
-	n := (len(f.Rows) + MostRows - 1) / MostRows
+	pageCount := (len(f.Rows) + MostRows - 1) / MostRows
 	for rows := range slices.Chunk(f.Rows, MostRows) {
 		page := *f
 		page.Rows = rows
-		page.Title = fmt.Sprintf("%s (%d of %d)", f.Title, len(pages)+1, n)
+		page.Title = fmt.Sprintf("%s (%d of %d)", f.Title, len(pages)+1, pageCount)
 		pages = append(pages, &page)
 	}
 	return pages

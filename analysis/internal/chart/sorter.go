@@ -8,16 +8,19 @@ import (
 	"felix/internal/workload"
 )
 
-// sorter sorts the cells of a benchmark, each with the results of one case, into pictures. Cells differ in factors, such as
-// payload. The levels of a factor are the values that it has. The cells of one picture differ only in the factor on the x axis
-// and, in some pictures, in the one that separates the lines.
+// sorter decides which benchmark results belong in the same picture, and which parameter goes on the x axis.
+//
+// Each cell holds the results for one combination of parameters. The parameters are called factors, and their values
+// levels: in "payload=256 batch=64", the factor payload has the level 256. The cells of one picture differ only in the
+// factor on the x axis and, optionally, in a second factor that gets one line per level.
 type sorter struct {
 	cells  []cell
-	levels map[string][]string // of each factor; "" is the level of cells without the factor
+	levels map[string][]string // distinct levels per factor; "" stands for cells that lack the factor
 	varies []string            // factors with more than one level, in order of first appearance
 	x      string              // factor on the x axis
 }
 
+// newSorter collects the factors and levels of the cells, and chooses the factor for the x axis.
 func newSorter(cells []cell) *sorter {
 	s := &sorter{cells: cells, levels: map[string][]string{}}
 	var factors []string
@@ -40,8 +43,8 @@ func newSorter(cells []cell) *sorter {
 	}
 	s.x = s.chooseX()
 	if s.x == rateFactor {
-		// A picture shows shape.Load as the description of its load. That of an open loop has the rate. Here the rates in a
-		// picture differ, so its cells need a text that fits them all.
+		// The load description of a fixed-rate (open loop) cell includes its rate. With the rate on the x axis, one
+		// picture shows several rates, so its cells need a description without the rate.
 		s.cells = slices.Clone(cells)
 		for i := range s.cells {
 			if s.cells[i].Case.Load == workload.LoadOpen {
@@ -52,7 +55,8 @@ func newSorter(cells []cell) *sorter {
 	return s
 }
 
-// chooseX returns payload if it varies, or else the numeric factor with the most levels. Without one, payload has to do.
+// chooseX returns the factor for the x axis: payload if it varies, otherwise the varying numeric factor with the most
+// levels. If there is no such factor, it falls back to payload.
 func (s *sorter) chooseX() string {
 	x := payloadFactor
 	for _, name := range s.varies {
@@ -66,7 +70,8 @@ func (s *sorter) chooseX() string {
 	return x
 }
 
-// numeric reports whether an axis can show all levels of the factor. It cannot show "", the level of cells without the factor.
+// numeric reports whether every level of the factor is a finite, non-negative number. It is false if any cell lacks the
+// factor.
 func (s *sorter) numeric(name string) bool {
 	for _, level := range s.levels[name] {
 		if v, err := strconv.ParseFloat(level, 64); err != nil || v < 0 || math.IsInf(v, 0) {
@@ -81,7 +86,7 @@ func (s *sorter) xOf(c cell) float64 {
 	if s.x == payloadFactor {
 		return float64(c.Case.Payload)
 	}
-	v, _ := strconv.ParseFloat(c.level(s.x), 64) // no error, because chooseX takes only numeric factors
+	v, _ := strconv.ParseFloat(c.level(s.x), 64) // cannot fail: chooseX picks only numeric factors
 	return v
 }
 
@@ -94,25 +99,25 @@ func (s *sorter) xUnit() Unit {
 
 // group holds the cells of one picture.
 type group struct {
-	caption string // what the cells share: "batch=64 fanout=4"
+	caption string // factors that the cells share, such as "batch=64 fanout=4"
 	cells   []cell
 }
 
-// groups groups the cells that pick accepts. The cells of a group agree in all factors except for those in without, in
-// their source (session, commit and host), and in what key returns, such as how they were loaded.
-func (s *sorter) groups(pick func(cell) bool, key func(cell) string, without ...string) []*group {
-	type shared struct{ caption, source, key string }
+// groups partitions the cells for which include returns true. Two cells are in the same group if they have the same source
+// (session, commit and host), the same extraKey, and the same level of every factor except the ignored ones.
+func (s *sorter) groups(include func(cell) bool, extraKey func(cell) string, ignored ...string) []*group {
+	type groupKey struct{ caption, source, extra string }
 	var out []*group
-	byShared := map[shared]*group{}
+	byKey := map[groupKey]*group{}
 	for _, c := range s.cells {
-		if !pick(c) {
+		if !include(c) {
 			continue
 		}
-		k := shared{c.text(without...), c.source, key(c)}
-		g := byShared[k]
+		k := groupKey{c.text(ignored...), c.source, extraKey(c)}
+		g := byKey[k]
 		if g == nil {
 			g = &group{caption: k.caption}
-			byShared[k] = g
+			byKey[k] = g
 			out = append(out, g)
 		}
 		g.cells = append(g.cells, c)

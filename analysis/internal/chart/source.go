@@ -10,32 +10,36 @@ import (
 	"felix/internal/workload"
 )
 
-// Every picture tells where its numbers come from, and how to read them. This file has the texts.
+// This file builds two lines of text that keep a picture meaningful when it is copied elsewhere: the source of its numbers,
+// and a description of the load under which they were measured.
 
-// SourceOf returns the line below a picture that tells where its numbers come from: session, commit and host.
+// SourceOf returns the footer of a picture, which names the benchmark session, the commit and the host.
 func SourceOf(session string, b *runrecord.Build, host string) string {
+	const commitLen, hostIDLen = 12, 20
 	commit := "unknown"
 	if b.Commit != nil {
-		commit = short(cmp.Or(*b.Commit, "unknown"), 12)
+		commit = shortDigest(cmp.Or(*b.Commit, "unknown"), commitLen)
 	}
-	if optional.OrZero(b.Dirty) { // built with changes that are in no commit
+	if optional.OrZero(b.Dirty) { // built with uncommitted changes
 		commit += " (DIRTY)"
 	}
-	return fmt.Sprintf("session %s · commit %s · host %s", cmp.Or(session, "unknown"), commit, short(cmp.Or(host, "unknown"), 20))
+	host = shortDigest(cmp.Or(host, "unknown"), hostIDLen)
+	return fmt.Sprintf("session %s · commit %s · host %s", cmp.Or(session, "unknown"), commit, host)
 }
 
-// short shortens hexadecimal digests. It leaves texts with spaces or dashes whole, because they are names.
-func short(s string, most int) string {
-	if len(s) > most && !strings.ContainsAny(s, " -") {
-		return s[:most]
+// shortDigest truncates a hexadecimal digest to maxLen characters. A string with a space or a dash is taken to be a name,
+// and is returned unchanged.
+func shortDigest(s string, maxLen int) string {
+	if len(s) > maxLen && !strings.ContainsAny(s, " -") {
+		return s[:maxLen]
 	}
 	return s
 }
 
-// Shape describes how the load was generated.
+// Shape describes how the benchmark generated its load, which determines what the measured times mean.
 type Shape struct {
-	Queueing bool   // whether the generator kept the queues full; then messages mostly wait, and their times are no latencies
-	Load     string // such as "closed loop, 1 in flight"; may be ""
+	Queueing bool   // the generator kept the queues full, so the measured times are queueing delay, not latency
+	Load     string // description, such as "flood" or "a burst of 1,000 messages"; may be ""
 }
 
 // ShapeOf describes how a benchmark case generates its load.
@@ -60,14 +64,14 @@ func ShapeOf(c *workload.Case) Shape {
 	return s
 }
 
-// Arguments of caveat, which depends on whether the picture shows times.
+// Values for the showsTimes parameter of Shape.caveat.
 const (
 	withTimes    = true
 	withoutTimes = false
 )
 
-// caveat returns the line above a picture that tells whether the times of messages are latencies or mostly waiting. Strong
-// tells whether to emphasise it.
+// caveat returns the line above a plot that describes the load and says whether message times are latencies or queueing
+// delays. The result strong is true if the plot shows queueing delays, which readers could mistake for latencies.
 func (s Shape) caveat(showsTimes bool) (text string, strong bool) {
 	if showsTimes {
 		text = "latency of single messages"
@@ -89,7 +93,7 @@ func (s Shape) caveat(showsTimes bool) (text string, strong bool) {
 	return text, false
 }
 
-// quantity returns what the times are, for the label of an axis.
+// quantity returns the name of the measured times, for an axis label.
 func (s Shape) quantity() string {
 	if s.Queueing {
 		return "queueing delay"

@@ -14,7 +14,7 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// This file has the look that all pictures share: widths, colours, lines with their markers, and text.
+// This file defines the style that all pictures share: widths, colours, lines, markers and fonts.
 
 // Widths of pictures, in points. At 96 px per inch, Wide is 830 px, the width of a README, and Narrow is 375 px, the width
 // of a phone.
@@ -23,9 +23,10 @@ const (
 	Narrow = vg.Length(281.25)
 )
 
-// These colours are the palette of Okabe and Ito, Color Universal Design (2008), without yellow, which is hard to see
-// on white. Shapes or dashes repeat whatever a colour tells. For dark pages, theme in inline.go replaces colours, which it
-// finds by their values.
+// The palette. The hues are from Okabe and Ito, Color Universal Design (2008), without yellow, which is hard to see on
+// white. Colour never carries information alone: a shape or a dash pattern always repeats it.
+//
+// When changing a value, also update the theme table in inline.go, which matches colours by value to adapt them to dark pages.
 var (
 	black      = color.NRGBA{0x1a, 0x1a, 0x1a, 0xff}
 	blue       = color.NRGBA{0x00, 0x72, 0xb2, 0xff}
@@ -47,7 +48,7 @@ var (
 	lossText     = color.NRGBA{0x8a, 0x5a, 0x00, 0xff} // darker orange for text
 )
 
-// MostLines is the most lines that readers can tell apart in one picture.
+// MostLines is the maximum number of lines per picture. Readers cannot tell more lines apart.
 const MostLines = 8
 
 var (
@@ -56,14 +57,14 @@ var (
 	lineShapes = []int{circle, square, triangle, diamond, triangleDown}
 )
 
-// lineStyle is the look of one line, with its markers.
+// lineStyle is the appearance of one line and its markers.
 type lineStyle struct {
 	color  color.NRGBA
 	dashes []vg.Length
-	shape  int // of the markers
+	shape  int // marker shape, such as circle
 }
 
-// styleOf returns the look of the i-th line of a picture.
+// styleOf returns the style of the i-th line of a picture.
 func styleOf(i int) lineStyle {
 	i %= MostLines
 	return lineStyle{lineColors[i], lineDashes[i%len(lineDashes)], lineShapes[i%len(lineShapes)]}
@@ -75,7 +76,7 @@ func (s lineStyle) line(width vg.Length) draw.LineStyle {
 
 func (s lineStyle) glyph(hollow bool) glyph { return glyph{s.shape, hollow} }
 
-// glyph is a marker. A hollow one is filled with white, so that lines don't show through.
+// glyph is the marker for a data point. A hollow marker is filled with white, so that lines don't show through.
 type glyph struct {
 	shape  int
 	hollow bool
@@ -91,7 +92,7 @@ const (
 	cross
 )
 
-// corners has the corners of the shapes with straight edges, as x and y for a radius of 1.
+// corners holds the vertices (x, y) of each polygonal shape, for a radius of 1.
 var corners = map[int][][2]vg.Length{
 	square:       {{-0.9, -0.9}, {0.9, -0.9}, {0.9, 0.9}, {-0.9, 0.9}},
 	triangle:     {{-1.1, -0.8}, {1.1, -0.8}, {0, 1.2}},
@@ -158,19 +159,19 @@ func newTextStyle(size vg.Length, bold bool, clr color.Color) textStyle {
 }
 
 var (
-	titleWords   = newTextStyle(12.5, true, black)
-	captionWords = newTextStyle(9.5, false, grey)
-	caveatWords  = newTextStyle(9.5, true, black)
-	strongWords  = newTextStyle(9.5, true, warning) // for a caveat that nobody may miss
-	legendWords  = newTextStyle(9, false, black)
-	labelWords   = newTextStyle(9, false, black)
-	boldWords    = newTextStyle(9, true, black)
-	smallWords   = newTextStyle(8.5, false, grey)
-	noteWords    = newTextStyle(8.5, false, grey)
+	titleStyle   = newTextStyle(12.5, true, black)
+	captionStyle = newTextStyle(9.5, false, grey)
+	caveatStyle  = newTextStyle(9.5, true, black)
+	strongStyle  = newTextStyle(9.5, true, warning) // for a warning that readers must not miss
+	legendStyle  = newTextStyle(9, false, black)
+	labelStyle   = newTextStyle(9, false, black)
+	boldStyle    = newTextStyle(9, true, black)
+	smallStyle   = newTextStyle(8.5, false, grey)
+	noteStyle    = newTextStyle(8.5, false, grey)
 )
 
-// in returns the same style in another colour.
-func (t textStyle) in(clr color.Color) textStyle {
+// withColor returns a copy of t with the given colour.
+func (t textStyle) withColor(clr color.Color) textStyle {
 	t.color = clr
 	return t
 }
@@ -183,7 +184,7 @@ func (t textStyle) lineHeight() vg.Length { return t.face.Font.Size * 1.3 }
 // middle returns the distance from the baseline up to the middle of small letters and digits.
 func (t textStyle) middle() vg.Length { return t.face.Font.Size * 0.35 }
 
-// Values for align in textStyle.draw. They tell which part of the text lies at x.
+// Horizontal alignments for textStyle.draw: the fraction of the text's width that lies left of x.
 const (
 	left   = 0
 	centre = 0.5
@@ -199,15 +200,15 @@ func (t textStyle) draw(c draw.Canvas, x, y vg.Length, align float64, s string) 
 	c.FillString(t.face, vg.Point{X: x - vg.Length(align)*t.width(s), Y: y}, s)
 }
 
-// forAxis returns the style of an axis with this font, size and colour.
+// forAxis returns the given gonum axis style with the font, size and colour of t.
 func (t textStyle) forAxis(axis text.Style) text.Style {
 	axis.Font, axis.Color = t.face.Font, t.color
 	axis.Handler = plot.DefaultTextHandler
 	return axis
 }
 
-// wrap breaks s into lines of at most the given width. It breaks at spaces, and anywhere in words that are too long.
-func (t textStyle) wrap(s string, most vg.Length) []string {
+// wrap breaks s into lines no wider than maxWidth. It breaks at spaces, and inside a word only if the word is too wide.
+func (t textStyle) wrap(s string, maxWidth vg.Length) []string {
 	var lines []string
 	line := ""
 	for len(s) > 0 {
@@ -216,19 +217,19 @@ func (t textStyle) wrap(s string, most vg.Length) []string {
 		switch {
 		case line == "":
 			line = word
-		case t.width(line+" "+word) <= most:
+		case t.width(line+" "+word) <= maxWidth:
 			line += " " + word
 		default:
 			lines = append(lines, line)
 			line = word
 		}
-		for t.width(line) > most { // the word is too long for a line
-			start := []rune(line)
-			for len(start) > 1 && t.width(string(start)) > most {
-				start = start[:len(start)-1]
+		for t.width(line) > maxWidth { // split a word that is wider than a line
+			prefix := []rune(line)
+			for len(prefix) > 1 && t.width(string(prefix)) > maxWidth {
+				prefix = prefix[:len(prefix)-1]
 			}
-			lines = append(lines, string(start))
-			line = line[len(string(start)):]
+			lines = append(lines, string(prefix))
+			line = line[len(string(prefix)):]
 		}
 	}
 	if line != "" {
@@ -237,14 +238,14 @@ func (t textStyle) wrap(s string, most vg.Length) []string {
 	return lines
 }
 
-// fit shortens s to the given width, and ends it with "…" if it was too long.
-func (t textStyle) fit(s string, most vg.Length) string {
-	if t.width(s) <= most {
+// fit returns s, truncated with an ellipsis if it is wider than maxWidth.
+func (t textStyle) fit(s string, maxWidth vg.Length) string {
+	if t.width(s) <= maxWidth {
 		return s
 	}
-	r := []rune(s)
-	for len(r) > 0 && t.width(string(r)+"…") > most {
-		r = r[:len(r)-1]
+	runes := []rune(s)
+	for len(runes) > 0 && t.width(string(runes)+"…") > maxWidth {
+		runes = runes[:len(runes)-1]
 	}
-	return string(r) + "…"
+	return string(runes) + "…"
 }

@@ -14,23 +14,24 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Timeline draws one run over time. Its panels share one time axis: rates, latency, backlog, and the state of the
-// busiest connection (congestion window, round trip, MTU, loss). The axis begins at the end of the warm-up, when the run
-// starts to measure.
+// Timeline plots one benchmark run over time, as stacked panels with a common time axis: rates, latency, subscriber
+// backlog, and the state of the busiest QUIC connection (congestion window, round-trip time, MTU, packet loss). Time 0 is
+// the end of the warm-up, when measuring starts.
 type Timeline struct {
 	About
 	Trial string // describes the run: "trial 3, valid"
 	Unit  Unit   // unit of the rates: BytesPerSec, or MsgsPerSec at payload 0
 	Conn  string // name of the busiest connection; "" if unknown
 
-	Intervals []Interval   // one after the other, from the end of the warm-up on
-	Samples   []ConnSample // of the busiest connection; the first one is from the end of the warm-up
+	Intervals []Interval   // consecutive, starting at the end of the warm-up
+	Samples   []ConnSample // states of the busiest connection; the first is at the end of the warm-up
 }
 
-// Interval sums up a part of the run, as intervals.json has it. The run's record has the same without the backlog.
+// Interval holds the statistics of one time slice of the run, as stored in intervals.json. It adds the backlog to the
+// fields that the run's record has.
 type Interval struct {
 	runrecord.Interval
-	BacklogBytes *int64 `json:"backlog_bytes"` // of the slowest subscriber, at the end of the interval
+	BacklogBytes *int64 `json:"backlog_bytes"` // backlog of the slowest subscriber at the end of the interval
 }
 
 // ConnSample is the state of a connection at one moment, with the fields of connections.jsonl that are drawn.
@@ -40,18 +41,19 @@ type ConnSample struct {
 	CwndBytes     int64     `json:"cwnd_bytes"`
 	RTTMinNs      int64     `json:"rtt_min_ns"`
 	RTTSmoothedNs int64     `json:"rtt_smoothed_ns"`
-	PacketsLost   int64     `json:"packets_lost"` // so far
+	PacketsLost   int64     `json:"packets_lost"` // cumulative
 }
 
+// frame implements Figure.
 func (f *Timeline) frame(width vg.Length) (frame, string) {
 	var shown []Panel
-	var constant, missing []string // panels that are only named in a note
+	var constant, missing []string // panels that are not drawn, only mentioned in a footnote
 	for _, p := range f.panels() {
-		value, same := p.constant()
+		value, isConstant := p.constant()
 		switch {
-		case same:
+		case isConstant:
 			constant = append(constant, p.Name+" "+p.tick(value))
-		case p.known():
+		case p.hasValues():
 			shown = append(shown, p)
 		default:
 			missing = append(missing, p.Name)
@@ -64,15 +66,16 @@ func (f *Timeline) frame(width vg.Length) (frame, string) {
 	if end == 0 {
 		return frame{}, "the time series covers no time"
 	}
-	const timeAxis = 30 // height of the axis below the lowest panel
+	const timeAxisHeight = 30 // below the lowest panel
+	heightPerPanel := panelHeight - shortHead + headRoom(shown, width-2*margin)
 	fr := frame{
-		n:      "n = 1 trial",
-		height: vg.Length(len(shown))*(panelHeight-shortHead+headRoom(shown, width-2*margin)) + timeAxis,
-		draw:   func(c draw.Canvas) { drawOverTime(c, shown, end) },
+		sampleSize: "n = 1 trial",
+		height:     vg.Length(len(shown))*heightPerPanel + timeAxisHeight,
+		draw:       func(c draw.Canvas) { drawOverTime(c, shown, end) },
 	}
 	fr.caveat, fr.strongCaveat = f.Shape.caveat(withTimes)
 	if f.Trial != "" {
-		fr.n += ": " + f.Trial
+		fr.sampleSize += ": " + f.Trial
 	}
 	if f.Conn != "" {
 		fr.notes = append(fr.notes,
@@ -86,19 +89,19 @@ func (f *Timeline) frame(width vg.Length) (frame, string) {
 	if len(missing) > 0 {
 		fr.notes = append(fr.notes, "Not recorded in this run: "+strings.Join(missing, ", ")+".")
 	}
-	if f.lossFell() {
+	if f.lossDecreased() {
 		fr.notes = append(fr.notes, "Loss below 0: packets that were counted as lost arrived after all.")
 	}
 	return fr, ""
 }
 
-// panels returns all panels, also those without values.
+// panels returns every panel, including empty and constant ones.
 func (f *Timeline) panels() []Panel {
-	var delivered, published, p99, p50, backlog [][2]float64 // time and value
+	var delivered, published, p99, p50, backlog [][2]float64 // points of (seconds, value)
 	var start int64
 	for _, i := range f.Intervals {
 		seconds := float64(i.AtNs-start) / 1e9 // AtNs is the end of the interval
-		middle := float64(start+i.AtNs) / 2e9  // also in seconds
+		middle := float64(start+i.AtNs) / 2e9  // midpoint of the interval, in seconds
 		start = i.AtNs
 		delivered = append(delivered, [2]float64{middle, f.rate(i.Delivered, i.DeliveredBytes, seconds)})
 		published = append(published, [2]float64{middle, f.rate(i.Published, i.PublishedBytes, seconds)})
@@ -106,19 +109,19 @@ func (f *Timeline) panels() []Panel {
 		p50 = append(p50, [2]float64{middle, optional.OrNaN(i.P50Ns)})
 		backlog = append(backlog, [2]float64{middle, optional.OrNaN(i.BacklogBytes)})
 	}
-	var window, smoothed, minimum, mtu, lost [][2]float64
+	var cwnd, smoothedRTT, minRTT, mtu, lost [][2]float64
 	for i, s := range f.Samples {
 		at := f.seconds(s)
-		window = append(window, [2]float64{at, float64(s.CwndBytes)})
-		smoothed = append(smoothed, [2]float64{at, float64(s.RTTSmoothedNs)})
-		minimum = append(minimum, [2]float64{at, float64(s.RTTMinNs)})
+		cwnd = append(cwnd, [2]float64{at, float64(s.CwndBytes)})
+		smoothedRTT = append(smoothedRTT, [2]float64{at, float64(s.RTTSmoothedNs)})
+		minRTT = append(minRTT, [2]float64{at, float64(s.RTTMinNs)})
 		mtu = append(mtu, [2]float64{at, optional.OrNaN(s.MTUBytes)})
 		if i > 0 {
-			before := f.Samples[i-1]
-			lost = append(lost, [2]float64{f.seconds(before), float64(s.PacketsLost - before.PacketsLost)})
+			prev := f.Samples[i-1]
+			lost = append(lost, [2]float64{f.seconds(prev), float64(s.PacketsLost - prev.PacketsLost)})
 		}
 	}
-	if n := len(lost); n > 0 { // the last loss holds until the last sample
+	if n := len(lost); n > 0 { // extend the last step to the final sample
 		lost = append(lost, [2]float64{f.seconds(f.Samples[n]), lost[n-1][1]})
 	}
 	return []Panel{
@@ -129,16 +132,16 @@ func (f *Timeline) panels() []Panel {
 			{Name: "p99", Points: p99}, {Name: "p50", Points: p50},
 		}},
 		{Name: "backlog of the slowest subscriber", Unit: Bytes, Lines: []PanelLine{{area: true, Points: backlog}}},
-		{Name: "congestion window", Unit: Bytes, Lines: []PanelLine{{Points: window}}},
+		{Name: "congestion window", Unit: Bytes, Lines: []PanelLine{{Points: cwnd}}},
 		{Name: "round trip", Unit: Nanoseconds, Log: true, Lines: []PanelLine{
-			{Name: "smoothed", Points: smoothed}, {Name: "minimum", Points: minimum},
+			{Name: "smoothed", Points: smoothedRTT}, {Name: "minimum", Points: minRTT},
 		}},
 		{Name: "MTU", Unit: Bytes, Steps: true, zoomed: true, Lines: []PanelLine{{Points: mtu}}},
 		{Name: "packets lost between samples", Unit: Count, Steps: true, Lines: []PanelLine{{area: true, Points: lost}}},
 	}
 }
 
-// rate returns a rate in f.Unit, or NaN for an interval without a length.
+// rate returns the rate of messages or bytes per second, depending on f.Unit. It returns NaN if seconds is not positive.
 func (f *Timeline) rate(messages, bytes int64, seconds float64) float64 {
 	switch {
 	case seconds <= 0:
@@ -152,7 +155,8 @@ func (f *Timeline) rate(messages, bytes int64, seconds float64) float64 {
 // seconds returns the time of a sample since the end of the warm-up.
 func (f *Timeline) seconds(s ConnSample) float64 { return s.At.Sub(f.Samples[0].At).Seconds() }
 
-// end returns the end of the time axis in seconds. Without intervals, the samples decide.
+// end returns the length of the time axis in seconds: the end of the last interval or, without intervals, the time of the
+// last sample.
 func (f *Timeline) end() float64 {
 	var end float64
 	for _, i := range f.Intervals {
@@ -166,8 +170,9 @@ func (f *Timeline) end() float64 {
 	return end
 }
 
-// lossFell reports whether the connection ever counted fewer lost packets than before.
-func (f *Timeline) lossFell() bool {
+// lossDecreased reports whether the cumulative count of lost packets ever fell, which happens when a packet that was
+// declared lost arrives after all.
+func (f *Timeline) lossDecreased() bool {
 	for i := 1; i < len(f.Samples); i++ {
 		if f.Samples[i].PacketsLost < f.Samples[i-1].PacketsLost {
 			return true
@@ -176,7 +181,8 @@ func (f *Timeline) lossFell() bool {
 	return false
 }
 
-// constant reports whether a panel of steps, such as the MTU, has the same value all the time, and returns it.
+// constant reports whether p is a step panel, such as the MTU, whose value never changes. If so, it also returns the
+// value.
 func (p Panel) constant() (value float64, ok bool) {
 	values := slices.DeleteFunc(p.values(), math.IsNaN)
 	if !p.Steps || len(values) == 0 || slices.Min(values) != slices.Max(values) {
@@ -185,14 +191,15 @@ func (p Panel) constant() (value float64, ok bool) {
 	return values[0], true
 }
 
-// drawOverTime draws the panels with a common time axis, which ends after the given number of seconds.
-func drawOverTime(c draw.Canvas, panels []Panel, end float64) {
-	x := scale{low: 0, high: end, to: 1}
+// drawOverTime draws the panels with a common time axis from 0 to endSeconds.
+func drawOverTime(c draw.Canvas, panels []Panel, endSeconds float64) {
+	x := scale{low: 0, high: endSeconds, to: 1}
 	var plots []*plot.Plot
-	for i, pn := range panels {
+	for i, panel := range panels {
 		p := axes()
-		p.X.Tick.Marker = plot.ConstantTicks(x.ticks(number, 11))
-		// Only the lowest panel labels the time axis. The others hide their labels, because grid lines need labelled ticks.
+		p.X.Tick.Marker = plot.ConstantTicks(x.ticks(number, maxPlotLabels))
+		// Only the lowest panel shows time labels. The other panels make their labels invisible instead of removing them,
+		// because grid draws lines only at labelled ticks.
 		if i < len(panels)-1 {
 			p.X.Tick.Label.Color = white
 			p.X.Tick.Label.Font.Size = 0.1
@@ -200,19 +207,19 @@ func drawOverTime(c draw.Canvas, panels []Panel, end float64) {
 		} else {
 			p.X.Label.Text = "time (s, linear scale)"
 		}
-		y := pn.scale()
-		p.Y.Tick.Marker = plot.ConstantTicks(y.ticks(pn.tick, 4))
-		p.Add(grid(p), onPlot(func(c draw.Canvas) { pn.draw(c, x, y) }))
+		y := panel.scale()
+		p.Y.Tick.Marker = plot.ConstantTicks(y.ticks(panel.tick, maxPanelLabels))
+		p.Add(grid(p), onPlot(func(c draw.Canvas) { panel.draw(c, x, y) }))
 		plots = append(plots, p)
 	}
 	drawPanels(c, panels, plots)
 }
 
-// Panels returns the panels of the run, for pages that draw them themselves. It leaves out what was not recorded, and what never
-// changed. All lines of a panel have the same x values: seconds since the first measured message.
+// Panels returns the data of the panels, for web pages that plot the data themselves. It omits panels without values and
+// step panels that never change. All lines of a panel have the same x values, in seconds since the first measured message.
 func (f *Timeline) Panels() []Panel {
 	return slices.DeleteFunc(f.panels(), func(p Panel) bool {
-		_, same := p.constant()
-		return same || !p.known()
+		_, isConstant := p.constant()
+		return isConstant || !p.hasValues()
 	})
 }

@@ -12,10 +12,11 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// Trend draws how the result of one benchmark case developed over many sessions, from oldest to newest. A vertical line
-// marks each change, and horizontal lines show the levels before and after it. The y axis is logarithmic.
+// Trend plots the history of one metric of one benchmark case, with a point per measurement session, from oldest to
+// newest. A vertical line marks each lasting change, and horizontal lines show the metric's level between the changes. The
+// y axis is logarithmic.
 type Trend struct {
-	About          // its Source is that of the newest session
+	About          // Source describes the newest session
 	Measure string // such as "delivered" or "p99"
 	Unit    Unit
 	Points  []TrendPoint
@@ -24,25 +25,26 @@ type Trend struct {
 
 // TrendPoint is the result of one session.
 type TrendPoint struct {
-	Label string // label below the point: "03-01 0941600"
+	Label string // date and commit below the point, such as "03-01 0941600"
 	Value
 }
 
-// TrendChange is a place where the level changes.
+// TrendChange is a shift of the metric to a new level.
 type TrendChange struct {
 	At            int     // index of the first point at the new level
-	Before, After float64 // levels on both sides, up to the neighbouring changes
-	Text          string  // such as "x1.13 worse"
+	Before, After float64 // levels before and after the change; each extends to the neighbouring change
+	Text          string  // label, such as "x1.13 worse"
 	Worse         bool
 }
 
-// trendPlot is a Trend with its y axis.
+// trendPlot is a Trend together with its computed y axis.
 type trendPlot struct {
 	*Trend
 	y         valueAxis
-	dataWidth vg.Length // width of the data area, roughly
+	dataWidth vg.Length // approximate width of the data area
 }
 
+// frame implements Figure.
 func (f *Trend) frame(width vg.Length) (frame, string) {
 	var values []Value
 	missing := 0
@@ -55,21 +57,23 @@ func (f *Trend) frame(width vg.Length) (frame, string) {
 	if missing == len(values) {
 		return frame{}, cmp.Or(whyEmpty(values, "session"), "no sessions")
 	}
-	rows := min(missing, 1) // below the plot, for drawAbsent
-	t := trendPlot{Trend: f, y: newValueAxis(values, rows), dataWidth: width - 140}
+	absentRows := min(missing, 1) // one row of marks below the plot if any value is missing
+	t := trendPlot{Trend: f, y: newValueAxis(values, absentRows), dataWidth: width - nonDataWidth}
 	measure := f.Measure + ", higher is worse"
 	if f.Unit.higherIsBetter() {
 		measure = f.Measure + ", higher is better"
 	}
 	p := axes()
-	p.X.Label.Text = axisLabel(width, "sessions, oldest first, evenly spaced (not to the scale of time)", "sessions, oldest first")
+	p.X.Label.Text = axisLabel(width,
+		"sessions, oldest first, evenly spaced (not to the scale of time)", "sessions, oldest first")
 	p.Y.Label.Text = fmt.Sprintf("%s (%s)", measure, f.Unit.axis("log scale"))
 	p.X.Tick.Marker = plot.ConstantTicks(t.xTicks(p.X.Tick.Label))
-	p.Y.Tick.Marker = plot.ConstantTicks(t.y.ticks(f.Unit.tick, 11))
+	p.Y.Tick.Marker = plot.ConstantTicks(t.y.ticks(f.Unit.tick, maxPlotLabels))
 	p.Add(grid(p), onPlot(t.drawAbsent), onPlot(t.drawChanges), onPlot(t.drawPoints))
 	fr := frame{
-		height: t.y.height(), draw: p.Draw,
-		n: trialsText(values, "a session"),
+		height:     t.y.height(),
+		draw:       p.Draw,
+		sampleSize: trialsText(values, "a session"),
 	}
 	fr.caveat, fr.strongCaveat = f.Shape.caveat(f.Unit == Nanoseconds)
 	fr.legend = []legendItem{{text: "median of a session", style: styleOf(0).line(1.2), glyph: styleOf(0).glyph(false)}}
@@ -93,21 +97,24 @@ func (t *trendPlot) clipped() (out []string) {
 	return out
 }
 
-// xAt returns the position of the i-th session on the x axis, from 0 to 1. With i = 2.5, it lies between two sessions.
+// xAt returns the position of the i-th session on the x axis, from 0 to 1. A fractional i, such as 2.5, lies between two
+// sessions.
 func (t *trendPlot) xAt(i float64) float64 {
 	if len(t.Points) == 1 {
 		return 0.5
 	}
-	return 0.04 + 0.92*i/float64(len(t.Points)-1)
+	const firstAt, usedShare = 0.04, 0.92 // leaves a margin at both ends of the axis
+	return firstAt + usedShare*i/float64(len(t.Points)-1)
 }
 
-// xTicks returns a tick for each session, and labels as many as fit. Sessions with a change come first, then the newest.
+// xTicks returns a tick per session, and labels as many as fit without overlap. Sessions with a change have priority, then
+// the newest session, then the others from oldest to newest.
 func (t *trendPlot) xTicks(style text.Style) []plot.Tick {
 	var ticks []plot.Tick
 	for i := range t.Points {
 		ticks = append(ticks, plot.Tick{Value: t.xAt(float64(i))})
 	}
-	var order []int // in which the sessions get their labels
+	var order []int // indexes of the points, by priority
 	for _, c := range t.Changes {
 		order = append(order, c.At)
 	}
@@ -115,15 +122,17 @@ func (t *trendPlot) xTicks(style text.Style) []plot.Tick {
 	for i := range t.Points {
 		order = append(order, i)
 	}
+	const labelPadding = 0.008 // as a fraction of the axis
 	type span struct{ from, to float64 }
-	var taken []span // by labels
+	var occupied []span // parts of the axis covered by labels
 	for _, i := range order {
 		at, label := ticks[i].Value, t.Points[i].Label
-		half := float64(style.Width(label)/2/t.dataWidth) + 0.008
-		if slices.ContainsFunc(taken, func(s span) bool { return at-half < s.to && at+half > s.from }) {
+		halfWidth := float64(style.Width(label)/2/t.dataWidth) + labelPadding
+		overlaps := func(s span) bool { return at-halfWidth < s.to && at+halfWidth > s.from }
+		if slices.ContainsFunc(occupied, overlaps) {
 			continue
 		}
-		taken = append(taken, span{at - half, at + half})
+		occupied = append(occupied, span{at - halfWidth, at + halfWidth})
 		ticks[i].Label = label
 	}
 	return ticks
@@ -140,21 +149,21 @@ func changeLine(worse bool) draw.LineStyle {
 	return draw.LineStyle{Color: green, Width: 1.4, Dashes: []vg.Length{2, 2}}
 }
 
-// drawChanges draws the changes with their texts, and the levels between them.
+// drawChanges draws a labelled vertical line for each change, and a horizontal line for each level.
 func (t *trendPlot) drawChanges(c draw.Canvas) {
-	from := 0.0 // where the current level begins
+	from := 0.0 // session index at which the current level begins
 	for i, ch := range t.Changes {
 		at := float64(ch.At) - 0.5 // between two sessions
 		x := c.X(t.xAt(at))
 		sty := changeLine(ch.Worse)
 		c.StrokeLine2(sty, x, c.Y(t.y.floor), x, c.Max.Y)
-		// Neighbouring texts alternate between two heights, so that they don't overlap.
-		y := c.Max.Y - labelWords.lineHeight()*vg.Length(1+i%2)
+		// Neighbouring labels alternate between two heights, so that they don't overlap.
+		y := c.Max.Y - labelStyle.lineHeight()*vg.Length(1+i%2)
 		align, dx := float64(left), vg.Length(3)
-		if t.xAt(at) > 0.75 { // no room on the right of the line
+		if nearRightEdge := t.xAt(at) > 0.75; nearRightEdge {
 			align, dx = right, -3
 		}
-		boldWords.in(sty.Color).draw(c, x+dx, y, align, ch.Text)
+		boldStyle.withColor(sty.Color).draw(c, x+dx, y, align, ch.Text)
 		t.drawLevel(c, from, at, ch.Before)
 		from = at
 	}
@@ -163,26 +172,27 @@ func (t *trendPlot) drawChanges(c draw.Canvas) {
 	}
 }
 
-// drawLevel draws a level from one session to another, unless it is unknown or beyond the axis.
+// drawLevel draws a horizontal line at the value v between two session indexes, unless v is NaN or beyond the axis.
 func (t *trendPlot) drawLevel(c draw.Canvas, from, to, v float64) {
 	if !math.IsNaN(v) && !t.y.beyond(v) {
 		c.StrokeLine2(levelLine(), c.X(t.xAt(from)), c.Y(t.y.at(v)), c.X(t.xAt(to)), c.Y(t.y.at(v)))
 	}
 }
 
-// drawPoints draws the sessions, and a line that joins them. It has a gap where a value is missing or beyond the axis.
+// drawPoints draws each session's median and confidence interval, and a line through the medians. The line has a gap where
+// a value is missing or beyond the axis.
 func (t *trendPlot) drawPoints(c draw.Canvas) {
 	st := styleOf(0)
-	var run []vg.Point // since the last gap
+	var segment []vg.Point // points since the last gap
 	for i, p := range t.Points {
 		if p.absence() != present || t.y.beyond(p.Median) {
-			strokeLine(c, st.line(1.2), run)
-			run = nil
+			strokeLine(c, st.line(1.2), segment)
+			segment = nil
 			continue
 		}
-		run = append(run, vg.Point{X: c.X(t.xAt(float64(i))), Y: c.Y(t.y.at(p.Median))})
+		segment = append(segment, vg.Point{X: c.X(t.xAt(float64(i))), Y: c.Y(t.y.at(p.Median))})
 	}
-	strokeLine(c, st.line(1.2), run)
+	strokeLine(c, st.line(1.2), segment)
 	for i, p := range t.Points {
 		if p.absence() != present {
 			continue
@@ -199,7 +209,7 @@ func (t *trendPlot) drawPoints(c draw.Canvas) {
 	}
 }
 
-// drawAbsent draws a row of marks below the plot. They tell why sessions have no value.
+// drawAbsent draws a mark below the plot for each session without a value. The mark gives the reason.
 func (t *trendPlot) drawAbsent(c draw.Canvas) {
 	mid := t.y.drawRows(c)
 	for i, p := range t.Points {

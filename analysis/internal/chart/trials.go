@@ -14,15 +14,15 @@ import (
 	"felix/internal/cells"
 )
 
-// Trials draws every trial as a dot. A trial is one run of a benchmark case, and a cell sums up all trials of a case. Each
-// cell has a row, in which the trials lie from top to bottom in the order they ran. Beside the dots stand the median with
-// its interval and the share of slow trials. Each kind of figure, such as latency, has a panel with an axis of its own.
+// Trials is a dot plot that shows every trial (one run of a benchmark case), so that spread and outliers are visible. Each
+// cell (all trials of one case) has a row. Within a row, the trials go from top to bottom in the order they ran, over the
+// median and its confidence interval. Each kind of metric, such as latency, has a panel with its own axis.
 type Trials struct {
-	About  // without a Shape, because each panel has its own
+	About  // Shape is unused: each panel has its own
 	Panels []TrialPanel
 }
 
-// TrialPanel holds the cells with one kind of figure.
+// TrialPanel holds the cells that share one kind of metric.
 type TrialPanel struct {
 	Shape   Shape  // how the load was generated
 	Measure string // such as "delivered" or "p50"
@@ -30,19 +30,19 @@ type TrialPanel struct {
 	Rows    []TrialRow
 }
 
-// MostRows is the most rows in one panel.
+// MostRows is the maximum number of rows per panel.
 const MostRows = 22
 
-// TrialRow is the row of one cell. It shows the cell's main figure.
+// TrialRow is the row of one cell. It shows the cell's main metric.
 type TrialRow struct {
 	Name    string
 	Cell    *cells.Cell
-	Ceiling string // comparison with a minimal stand-in for the broker: "63% of relay"; "" if there is none
+	Ceiling string // result relative to a minimal stand-in for the broker, such as "63% of relay"; optional
 }
 
 func (r TrialRow) value() Value { return valueOf(r.Cell, r.Cell.Main) }
 
-// trialKind tells how a trial is drawn.
+// trialKind selects the marker with which a trial is drawn.
 type trialKind int
 
 const (
@@ -55,7 +55,7 @@ const (
 	numTrialKinds
 )
 
-var trialLooks = [numTrialKinds]struct {
+var trialStyles = [numTrialKinds]struct {
 	glyph glyph
 	clr   color.NRGBA
 	text  string
@@ -84,13 +84,14 @@ func kindOf(t *cells.Trial) trialKind {
 	return trialValid
 }
 
+// frame implements Figure.
 func (f *Trials) frame(width vg.Length) (frame, string) {
 	var fr frame
 	var plots []trialPlot
 	var values []Value
-	var kinds [numTrialKinds]bool // which ones the legend must explain
+	var kinds [numTrialKinds]bool // kinds that occur, for the legend
 	var clipped []string
-	drawn, without := 0, 0 // trials with and without a place on an axis
+	plotted, unplotted := 0, 0 // numbers of trials
 	for i := range f.Panels {
 		if n := len(f.Panels[i].Rows); n > MostRows {
 			return frame{}, fmt.Sprintf("%d rows, more than the %d of one panel", n, MostRows)
@@ -102,31 +103,33 @@ func (f *Trials) frame(width vg.Length) (frame, string) {
 				kinds[kindOf(&r.Cell.Trials[k])] = true
 			}
 		}
-		drawn, without = drawn+p.drawn, without+p.without
+		plotted, unplotted = plotted+p.plotted, unplotted+p.unplotted
 		clipped = append(clipped, p.clipped()...)
-		fr.height += panelHead + p.layout.size()
+		fr.height += panelHead + p.layout.totalHeight()
 		plots = append(plots, p)
 	}
-	if drawn == 0 {
-		if without > 0 {
-			return frame{}, fmt.Sprintf("%s, none with a figure above 0", countOf(without, "trial"))
+	if plotted == 0 {
+		if unplotted > 0 {
+			return frame{}, fmt.Sprintf("%s, none with a figure above 0", countOf(unplotted, "trial"))
 		}
 		return frame{}, "no trials"
 	}
-	fr.n = trialsText(values, "a row")
-	for k, look := range trialLooks {
+	fr.sampleSize = trialsText(values, "a row")
+	for k, style := range trialStyles {
 		if kinds[k] {
-			fr.legend = append(fr.legend, legendItem{text: look.text, style: draw.LineStyle{Color: look.clr}, glyph: look.glyph})
+			item := legendItem{text: style.text, style: draw.LineStyle{Color: style.clr}, glyph: style.glyph}
+			fr.legend = append(fr.legend, item)
 		}
 	}
 	fr.legend = append(fr.legend, legendItem{text: "median", style: draw.LineStyle{Color: black, Width: 1.6}})
-	order := "Within a row the first trial is on top, the last at the bottom."
+	orderNote := "Within a row the first trial is on top, the last at the bottom."
 	if slices.ContainsFunc(values, Value.hasInterval) {
-		fr.legend = append(fr.legend, legendItem{text: "its 95 % interval", style: draw.LineStyle{Color: intervalFill}, fill: true})
-		order += " With n < 6, the interval is the range of all trials."
+		item := legendItem{text: "its 95 % interval", style: draw.LineStyle{Color: intervalFill}, fill: true}
+		fr.legend = append(fr.legend, item)
+		orderNote += " With n < 6, the interval is the range of all trials."
 	}
-	fr.notes = append([]string{order}, clipped...)
-	if without > 0 {
+	fr.notes = append([]string{orderNote}, clipped...)
+	if unplotted > 0 {
 		fr.notes = append(fr.notes, "Left of the axis: trials without a value (×) or with the value 0, and their number.")
 	}
 	fr.draw = func(c draw.Canvas) { drawTrials(c, plots) }
@@ -136,10 +139,10 @@ func (f *Trials) frame(width vg.Length) (frame, string) {
 // trialPlot is a panel with its layout.
 type trialPlot struct {
 	*TrialPanel
-	layout  rowLayout
-	xs      []float64 // values that the axis must cover
-	drawn   int       // trials with a place on the axis
-	without int       // trials without one; a gutter left of the axis tells how many are 0 or unknown
+	layout    rowLayout
+	xs        []float64 // values that the axis must cover
+	plotted   int       // number of trials with a positive, finite value
+	unplotted int       // number of other trials; zero and unknown values are tallied in a gutter left of the axis
 }
 
 func newTrialPlot(panel *TrialPanel, width vg.Length) trialPlot {
@@ -153,9 +156,9 @@ func newTrialPlot(panel *TrialPanel, width vg.Length) trialPlot {
 		for i := range r.Cell.Trials {
 			if x := r.Cell.MainOf(&r.Cell.Trials[i]); x > 0 && !math.IsInf(x, 0) {
 				p.xs = append(p.xs, x)
-				p.drawn++
+				p.plotted++
 			} else {
-				p.without++
+				p.unplotted++
 			}
 		}
 	}
@@ -163,13 +166,15 @@ func newTrialPlot(panel *TrialPanel, width vg.Length) trialPlot {
 	return p
 }
 
-// clipped returns a note on the trials beyond the axis, if there are any: infinite ones, and those too small for it.
+// clipped returns a footnote that lists the trials beyond the axis (infinite or too small), or nil if there are none.
 func (p *trialPlot) clipped() []string {
 	x := logScale(p.xs, 0, 1)
 	var out []string
 	for _, r := range p.Rows {
 		for i := range r.Cell.Trials {
-			if v := r.Cell.MainOf(&r.Cell.Trials[i]); v > 0 && x.at(v) < -1e-9 || math.IsInf(v, 1) {
+			v := r.Cell.MainOf(&r.Cell.Trials[i])
+			tooSmall := v > 0 && x.at(v) < -epsilon
+			if tooSmall || math.IsInf(v, 1) {
 				out = append(out, fmt.Sprintf("%s of %s", p.Unit.text(v), r.Name))
 			}
 		}
@@ -180,98 +185,101 @@ func (p *trialPlot) clipped() []string {
 	return []string{"Clipped at the edge (arrows): " + strings.Join(out, "; ") + "."}
 }
 
-const panelHead = vg.Length(20) // height of the line above a panel
+const panelHead = vg.Length(20) // height of the heading above a panel
 
-// drawTrials draws the panels below each other, with data areas of the same width.
+// drawTrials stacks the panels vertically, with their data areas aligned.
 func drawTrials(c draw.Canvas, plots []trialPlot) {
-	var leftText, rightText vg.Length // widths of the texts beside the rows
+	var leftWidth, rightWidth vg.Length // widths of the label columns
 	for _, p := range plots {
-		leftText, rightText = max(leftText, p.layout.left), max(rightText, p.layout.right)
+		leftWidth, rightWidth = max(leftWidth, p.layout.left), max(rightWidth, p.layout.right)
 	}
 	top := c.Max.Y
 	for _, p := range plots {
-		p.layout.left, p.layout.right = leftText, rightText
+		p.layout.left, p.layout.right = leftWidth, rightWidth
 		p.drawHead(c, c.Min.X, top-panelHead+6)
 		area := c
 		area.Max.Y = top - panelHead
-		area.Min.Y = area.Max.Y - p.layout.size()
+		area.Min.Y = area.Max.Y - p.layout.totalHeight()
 		p.draw(area)
 		top = area.Min.Y
 	}
 }
 
-// drawHead writes what the panel shows, and which direction is better.
+// drawHead draws the panel's heading: the metric, which direction is better, and the load.
 func (p *TrialPanel) drawHead(c draw.Canvas, x, y vg.Length) {
-	boldWords.draw(c, x, y, left, p.Measure)
-	x += boldWords.width(p.Measure) + 5
+	boldStyle.draw(c, x, y, left, p.Measure)
+	x += boldStyle.width(p.Measure) + 5
 	text := "lower is better"
 	if p.Unit.higherIsBetter() {
 		text = "higher is better"
 	}
-	style, caveat := smallWords, p.Shape.Load
+	style, caveat := smallStyle, p.Shape.Load
 	if p.Unit == Nanoseconds {
 		var strong bool
 		if caveat, strong = p.Shape.caveat(withTimes); strong {
-			style = style.in(warning)
+			style = style.withColor(warning)
 		}
 	}
-	if caveat != "" && style.width(text+" · "+caveat) <= c.Max.X-x { // a narrow picture has no room for it
+	if caveat != "" && style.width(text+" · "+caveat) <= c.Max.X-x { // omitted if the picture is too narrow
 		text += " · " + caveat
 	}
 	style.draw(c, x, y, left, text)
 }
 
-// text returns the texts beside the row.
+// text returns the row's labels: the name on the left, and the median, p99, share of slow trials and remarks on the right.
 func (r TrialRow) text(u Unit) rowText {
-	var figure, p99, slow string
+	var median, p99, slow string
 	if v := r.Cell.P99.Median; u == Nanoseconds && v > 0 {
 		p99 = "p99 " + u.text(v)
 	}
 	switch v := r.value(); v.absence() {
 	case present:
-		figure = fmt.Sprintf("%s  n=%d", u.text(v.Median), v.N)
+		median = fmt.Sprintf("%s  n=%d", u.text(v.Median), v.N)
 	case isZero:
-		figure = fmt.Sprintf("0  n=%d", v.N)
+		median = fmt.Sprintf("0  n=%d", v.N)
 	case allInvalid:
-		figure = fmt.Sprintf("all %d invalid", v.Invalid)
+		median = fmt.Sprintf("all %d invalid", v.Invalid)
 	case isNaN:
-		figure = fmt.Sprintf("n/a  n=%d", v.N)
+		median = fmt.Sprintf("n/a  n=%d", v.N)
 	default:
-		figure = "not measured"
+		median = "not measured"
 	}
 	if s := r.Cell.SlowModes; s.K > 0 {
 		slow = fmt.Sprintf("slow %d/%d [%.0f %%, %.0f %%]", s.K, s.N, 100*s.Low, 100*s.High)
 	}
-	var marks []string
+	var remarks []string
 	if r.Ceiling != "" {
-		marks = append(marks, r.Ceiling)
+		remarks = append(remarks, r.Ceiling)
 	}
 	for _, m := range slices.Concat(r.Cell.Marks, r.Cell.Caveats) {
-		marks = append(marks, string(m))
+		remarks = append(remarks, string(m))
 	}
 	return rowText{
-		left: []styled{{labelWords, r.Name}},
+		left: []styled{{labelStyle, r.Name}},
 		right: []styled{
-			{labelWords, figure}, {smallWords, p99}, {smallWords.in(warning), slow}, {smallWords, strings.Join(marks, ", ")},
+			{labelStyle, median},
+			{smallStyle, p99},
+			{smallStyle.withColor(warning), slow},
+			{smallStyle, strings.Join(remarks, ", ")},
 		},
 	}
 }
 
 func (p *trialPlot) draw(c draw.Canvas) {
 	from, to := 0.0, 1.0
-	if p.layout.above > 0 { // no text beside the rows leaves room for the numbers at the ends of the axis
+	if p.layout.above > 0 { // without side labels, the outermost tick labels need a margin
 		from, to = 0.05, 0.95
 	}
-	if p.without > 0 {
+	if p.unplotted > 0 {
 		from = 0.1 // room for the gutter
 	}
 	x := logScale(p.xs, from, to)
 	a := axes()
 	a.X.Label.Text = p.Unit.axis("log scale")
-	a.X.Tick.Marker = plot.ConstantTicks(x.ticks(p.Unit.tick, 7))
+	a.X.Tick.Marker = plot.ConstantTicks(x.ticks(p.Unit.tick, maxRowLabels))
 	a.Y.Width, a.Y.Tick.Length = 0, 0
 	a.Add(onPlot(p.layout.stripes), grid(a), onPlot(func(c draw.Canvas) {
-		if p.without > 0 { // a dashed line separates the gutter
+		if p.unplotted > 0 { // a dashed line separates the gutter
 			at := c.X(from * 0.9)
 			c.StrokeLine2(draw.LineStyle{Color: light, Width: 0.8, Dashes: []vg.Length{2, 2}}, at, c.Min.Y, at, c.Max.Y)
 		}
@@ -286,36 +294,37 @@ func (p *trialPlot) draw(c draw.Canvas) {
 
 // draw draws the median of the row, and then its trials on top.
 func (r TrialRow) draw(c draw.Canvas, x scale, top, mid, bottom vg.Length) {
-	r.drawMedian(c, x, top-2.5, bottom+2.5)
-	zeros, unknown := 0, 0 // trials without a place on the axis
+	const medianInset, dotInset, dotRadius = 2.5, 6, 2.5
+	r.drawMedian(c, x, top-medianInset, bottom+medianInset)
+	zeros, unknown := 0, 0 // trials that cannot be plotted
 	for i := range r.Cell.Trials {
 		y := mid
 		if n := len(r.Cell.Trials); n > 1 { // evenly from top to bottom
-			const pad = 6
-			y = top - pad - (top-bottom-2*pad)*vg.Length(i)/vg.Length(n-1)
+			y = top - dotInset - (top-bottom-2*dotInset)*vg.Length(i)/vg.Length(n-1)
 		}
 		t := &r.Cell.Trials[i]
 		kind, v := kindOf(t), r.Cell.MainOf(t)
-		look := trialLooks[kind]
+		style := trialStyles[kind]
 		switch at := x.at(v); {
 		case v == 0 && kind != trialFailed:
 			zeros++
 		case v <= 0 || math.IsNaN(v):
 			unknown++
-		case at < x.from-1e-9 || at > 1+1e-9:
-			drawSideArrow(c, look.clr, c.X(min(max(at, x.from), 1)), y, at > 1)
+		case at < x.from-epsilon || at > 1+epsilon:
+			drawSideArrow(c, style.clr, c.X(min(max(at, x.from), 1)), y, at > 1)
 		default:
-			drawGlyph(c, look.glyph, look.clr, 2.5, c.X(at), y)
+			drawGlyph(c, style.glyph, style.clr, dotRadius, c.X(at), y)
 		}
 	}
-	var marks []string // in the gutter, where a mark for each trial would cover the others
+	var marks []string // one tally per kind in the gutter; a mark per trial would overlap
 	if zeros > 0 {
 		marks = append(marks, countedMark("0", zeros))
 	}
 	if unknown > 0 {
 		marks = append(marks, countedMark("×", unknown))
 	}
-	boldWords.draw(c, c.X(x.from*0.45), mid-boldWords.middle(), centre, strings.Join(marks, " "))
+	gutterCentre := c.X(x.from * 0.45)
+	boldStyle.draw(c, gutterCentre, mid-boldStyle.middle(), centre, strings.Join(marks, " "))
 }
 
 // drawMedian draws the median of a row as a line, and its interval as a bar behind it.
@@ -331,7 +340,7 @@ func (r TrialRow) drawMedian(c draw.Canvas, x scale, top, bottom vg.Length) {
 	c.StrokeLine2(draw.LineStyle{Color: black, Width: 1.6}, at(v.Median), top, at(v.Median), bottom)
 }
 
-// countedMark returns a mark, with the number of trials if it stands for several: "× (3)".
+// countedMark returns mark, followed by n if it stands for several trials: "0 (3)".
 func countedMark(mark string, n int) string {
 	if n == 1 {
 		return mark
@@ -339,11 +348,11 @@ func countedMark(mark string, n int) string {
 	return fmt.Sprintf("%s (%d)", mark, n)
 }
 
-// drawSideArrow draws an arrow that points out of the plot, with its tip at x.
+// drawSideArrow draws a horizontal arrowhead with its tip at (x, y).
 func drawSideArrow(c draw.Canvas, clr color.NRGBA, x, y vg.Length, toRight bool) {
-	back := vg.Length(6)
+	baseOffset := vg.Length(6)
 	if toRight {
-		back = -6
+		baseOffset = -6
 	}
-	c.FillPolygon(clr, []vg.Point{{X: x, Y: y}, {X: x + back, Y: y + 3}, {X: x + back, Y: y - 3}})
+	c.FillPolygon(clr, []vg.Point{{X: x, Y: y}, {X: x + baseOffset, Y: y + 3}, {X: x + baseOffset, Y: y - 3}})
 }

@@ -5,7 +5,8 @@ import (
 	"strconv"
 )
 
-// Unit is the unit of the numbers on an axis. It decides how they are printed.
+// Unit is the unit of the values on an axis. It determines how the values are formatted, for example as "1.5 ms" or "178
+// MB/s".
 type Unit int
 
 const (
@@ -14,16 +15,16 @@ const (
 	MsgsPerSec
 	Bytes
 	Count
-	Percent // of the expected deliveries
+	Percent // share of the expected deliveries
 )
 
-// higherIsBetter is true for rates. All other figures are times or costs.
+// higherIsBetter reports whether u is a rate. All other units measure times or costs.
 func (u Unit) higherIsBetter() bool { return u == BytesPerSec || u == MsgsPerSec }
 
-// axis returns what the label of an axis says in brackets: its unit and scale, such as "MB/s, log scale".
+// axis returns the parenthesised part of an axis label, which names the unit and the scale: "MB/s, log scale".
 func (u Unit) axis(scale string) string {
 	switch u {
-	case Nanoseconds, Bytes, Count: // times and sizes have their unit at each tick
+	case Nanoseconds, Bytes, Count: // the tick labels carry the unit, if there is one
 		return scale
 	case BytesPerSec:
 		return "MB/s, " + scale
@@ -33,7 +34,7 @@ func (u Unit) axis(scale string) string {
 	return "% of the expected deliveries, " + scale
 }
 
-// tick returns the text of a value beside an axis, without the unit if the label of the axis has it.
+// tick formats v as a tick label. It omits the unit if the axis label already names it.
 func (u Unit) tick(v float64) string {
 	switch u {
 	case Nanoseconds:
@@ -46,7 +47,7 @@ func (u Unit) tick(v float64) string {
 	return withPrefix(v)
 }
 
-// text returns the text of a single value, with its unit.
+// text formats v for use in a sentence, including the unit of a rate: "178 MB/s".
 func (u Unit) text(v float64) string {
 	switch u {
 	case BytesPerSec:
@@ -57,51 +58,54 @@ func (u Unit) text(v float64) string {
 	return u.tick(v)
 }
 
-// number prints whole numbers from 100 on, and otherwise three significant digits. Only numbers from 10 million on, and
-// those below 0.0001, get an exponent.
+// number formats v with three significant digits, or as a whole number if it is 100 or more. It uses an exponent only
+// below 0.0001 and from 10 million upwards.
 func number(v float64) string {
-	a := math.Abs(v)
+	abs := math.Abs(v)
 	switch {
 	case math.IsNaN(v):
 		return "n/a"
 	case math.IsInf(v, 0):
 		return "infinite"
-	case a >= 100 && a < 1e7:
+	case abs >= 100 && abs < 1e7:
 		return strconv.FormatFloat(v, 'f', 0, 64)
 	}
 	return strconv.FormatFloat(v, 'g', 3, 64)
 }
 
-// withPrefix prints a number with k, M or G: "12.5 k".
+// withPrefix formats v with the SI prefix k, M or G: "12.5 k".
 func withPrefix(v float64) string { return inThousands(v, "", " k", " M", " G") }
 
-// duration prints a time in the unit that suits it: "12.5 µs".
+// duration formats a time in the largest suitable unit: "12.5 ms".
 func duration(ns float64) string { return inThousands(ns, " ns", " µs", " ms", " s") }
 
-// inThousands prints v in the largest unit that v reaches. Each unit is 1000 times the one before it.
+// inThousands formats v in the largest of units in which it is at least 1. Each unit is 1000 times the previous one.
 func inThousands(v float64, units ...string) string {
 	if math.IsInf(v, 0) {
 		return "infinite"
 	}
+	const roundsToOne = 0.9995 // at three digits; 999.6 ms must become "1 s", not "1000 ms"
 	size, unit := 1.0, units[0]
 	for _, larger := range units[1:] {
-		if math.Abs(v) >= size*1000*0.9995 { // so that 999.6 ns is "1 µs" and not "1000 ns"
+		if math.Abs(v) >= size*1000*roundsToOne {
 			size, unit = size*1000, larger
 		}
 	}
 	return number(v/size) + unit
 }
 
-// sizeText prints a size in KiB, MiB or GiB if it is a whole number of them, and otherwise in kB, MB or GB.
+// sizeText formats a byte count. It uses KiB, MiB or GiB for exact multiples of those units, and otherwise B, kB, MB or
+// GB.
 func sizeText(v float64) string {
-	whole := func(unit float64) bool { return v >= unit && math.Mod(v, unit) == 0 }
+	const kib, mib, gib = 1 << 10, 1 << 20, 1 << 30
+	isMultipleOf := func(unit float64) bool { return v >= unit && math.Mod(v, unit) == 0 }
 	switch {
-	case whole(1 << 30):
-		return number(v/(1<<30)) + " GiB"
-	case whole(1<<20) && v < 1<<30:
-		return number(v/(1<<20)) + " MiB"
-	case whole(1<<10) && v < 1<<20:
-		return number(v/(1<<10)) + " KiB"
+	case isMultipleOf(gib):
+		return number(v/gib) + " GiB"
+	case isMultipleOf(mib) && v < gib:
+		return number(v/mib) + " MiB"
+	case isMultipleOf(kib) && v < mib:
+		return number(v/kib) + " KiB"
 	case v >= 1e9:
 		return number(v/1e9) + " GB"
 	case v >= 1e6:
@@ -112,7 +116,7 @@ func sizeText(v float64) string {
 	return number(v) + " B"
 }
 
-// allDigits prints a count with all digits, in groups of three: 1,234,567.
+// allDigits formats n in full, with thousands separators: "1,234,567".
 func allDigits(n int64) string {
 	s := strconv.FormatInt(n, 10)
 	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {

@@ -11,21 +11,22 @@ import (
 	"felix/internal/cells"
 )
 
-// Value is a result of several trials of a benchmark case, with what decides how it is drawn.
+// Value is one data point of a chart: the median of a metric over the trials (repeated runs) of a benchmark case, plus the
+// information that determines whether it is drawn solid, hollow, or as a mark for a missing value.
 type Value struct {
-	cells.Figure      // the median and its interval; N counts all valid trials, even those that lack the figure
-	Invalid      int  // trials that failed, or were invalid
+	cells.Figure      // median and confidence interval; N counts all valid trials, even those without this metric
+	Invalid      int  // number of failed or invalid trials
 	Doubtful     bool // not publishable, because of too few trials, noise or spread; drawn hollow
 }
 
-// valueOf returns a figure of a cell, which sums up the trials of a case.
+// valueOf returns f, which is one metric of c, as a Value with the trial counts of c.
 func valueOf(c *cells.Cell, f cells.Figure) Value {
 	f.N = max(f.N, c.N)
-	return Value{f, c.Invalid + c.Failed, !c.Publishable}
+	return Value{Figure: f, Invalid: c.Invalid + c.Failed, Doubtful: !c.Publishable}
 }
 
-// single returns a figure without an interval.
-func single(median float64) cells.Figure {
+// withoutInterval returns a cells.Figure that has a median but no confidence interval.
+func withoutInterval(median float64) cells.Figure {
 	return cells.Figure{Median: median, Low: math.NaN(), High: math.NaN()}
 }
 
@@ -34,19 +35,19 @@ func (v Value) hasInterval() bool {
 	return v.absence() == present && !math.IsNaN(v.Low) && !math.IsNaN(v.High)
 }
 
-// absence is the reason why a value cannot be a point on a logarithmic axis.
+// absence is the reason why a value cannot be plotted on a logarithmic axis, or present if it can.
 type absence int
 
 const (
 	present    absence = iota
 	isZero             // 0 or negative
-	isNaN              // there were valid trials, but the figure is unknown
+	isNaN              // there were valid trials, but the median is unknown
 	allInvalid         // no trial was valid
 	unmeasured         // there was no trial
 	numAbsences
 )
 
-// absences holds the mark that is drawn beside the plot for each reason, with its meaning.
+// absences holds, for each reason, the mark that is drawn below the plot and its explanation.
 var absences = [numAbsences]struct{ mark, meaning string }{
 	isZero:     {"0", "measured, and zero"},
 	isNaN:      {"?", "unknown (too few samples, or not a number)"},
@@ -68,14 +69,15 @@ func (v Value) absence() absence {
 	return present
 }
 
-// whyEmpty returns the reason why there is no picture if no value is present: "2 sessions: all trials invalid".
+// whyEmpty explains why none of the values can be plotted, such as "2 sessions: all trials invalid". noun says what one
+// value stands for.
 func whyEmpty(values []Value, noun string) string {
-	var kinds [numAbsences]int
+	var counts [numAbsences]int
 	for _, v := range values {
-		kinds[v.absence()]++
+		counts[v.absence()]++
 	}
 	var parts []string
-	for a, n := range kinds {
+	for a, n := range counts {
 		if n > 0 {
 			parts = append(parts, fmt.Sprintf("%s: %s", countOf(n, noun), absences[a].meaning))
 		}
@@ -83,33 +85,34 @@ func whyEmpty(values []Value, noun string) string {
 	return strings.Join(parts, "; ")
 }
 
-// explainMarks returns the notes on interval bars, hollow marks and missing values, if there are any.
+// explainMarks returns footnotes that explain the interval bars, hollow markers and missing-value marks that occur in
+// values.
 func explainMarks(values []Value) []string {
-	var intervals, singleTrials, doubtful bool
-	var found [numAbsences]bool
+	var anyInterval, anySingleTrial, anyDoubtful bool
+	var occurs [numAbsences]bool
 	for _, v := range values {
-		found[v.absence()] = true
+		occurs[v.absence()] = true
 		if v.absence() == present {
-			intervals = intervals || v.hasInterval()
-			singleTrials = singleTrials || v.N == 1
-			doubtful = doubtful || v.Doubtful
+			anyInterval = anyInterval || v.hasInterval()
+			anySingleTrial = anySingleTrial || v.N == 1
+			anyDoubtful = anyDoubtful || v.Doubtful
 		}
 	}
 	var parts, marks, notes []string
-	if intervals {
+	if anyInterval {
 		parts = append(parts, "Bars: 95 % interval of the median (with n < 6: the range of all trials).")
 	}
-	if singleTrials {
+	if anySingleTrial {
 		parts = append(parts, "One trial has no interval.")
 	}
-	if doubtful {
+	if anyDoubtful {
 		parts = append(parts, "Hollow: not publishable (too few trials, noise or spread).")
 	}
 	if len(parts) > 0 {
 		notes = append(notes, strings.Join(parts, " "))
 	}
 	for a := isZero; a < numAbsences; a++ {
-		if found[a] {
+		if occurs[a] {
 			marks = append(marks, absences[a].mark+" "+absences[a].meaning)
 		}
 	}
@@ -119,35 +122,37 @@ func explainMarks(values []Value) []string {
 	return notes
 }
 
-// clippedNote returns the note on values beyond the axis, if there are any.
-func clippedNote(values []string) []string {
-	const most = 4
-	if n := len(values); n > most {
-		values = append(values[:most], fmt.Sprintf("%d more", n-most))
+// clippedNote returns a footnote that lists the first few descriptions of values beyond the axis, or nil if there are
+// none.
+func clippedNote(descriptions []string) []string {
+	const maxListed = 4
+	if n := len(descriptions); n > maxListed {
+		descriptions = append(descriptions[:maxListed], fmt.Sprintf("%d more", n-maxListed))
 	}
-	if len(values) == 0 {
+	if len(descriptions) == 0 {
 		return nil
 	}
-	return []string{"Clipped at the axis (arrows): " + strings.Join(values, "; ") + "."}
+	return []string{"Clipped at the axis (arrows): " + strings.Join(descriptions, "; ") + "."}
 }
 
-// trialsText tells how many trials are behind each value, and how many were invalid: "n = 5 valid trials a point".
-func trialsText(values []Value, each string) string {
-	fewest, most, invalid := math.MaxInt, 0, 0
+// trialsText describes the sample size of the values, such as "n = 5 valid trials a point", and the number of invalid
+// trials. perValue is the ending of the phrase: "a point" in the example.
+func trialsText(values []Value, perValue string) string {
+	minN, maxN, invalid := math.MaxInt, 0, 0
 	for _, v := range values {
 		if v.N > 0 {
-			fewest, most = min(fewest, v.N), max(most, v.N)
+			minN, maxN = min(minN, v.N), max(maxN, v.N)
 		}
 		invalid += v.Invalid
 	}
 	var text string
 	switch {
-	case most == 0:
+	case maxN == 0:
 		text = "n = 0 valid trials"
-	case fewest == most:
-		text = fmt.Sprintf("n = %s %s", countOf(most, "valid trial"), each)
+	case minN == maxN:
+		text = fmt.Sprintf("n = %s %s", countOf(maxN, "valid trial"), perValue)
 	default:
-		text = fmt.Sprintf("n = %d to %d valid trials %s", fewest, most, each)
+		text = fmt.Sprintf("n = %d to %d valid trials %s", minN, maxN, perValue)
 	}
 	if invalid > 0 {
 		text += fmt.Sprintf(" (%d invalid or failed, not counted)", invalid)
@@ -164,11 +169,12 @@ func countOf(n int, noun string) string {
 }
 
 const (
-	bodyHeight = vg.Length(300) // height of a plot with its axes
-	absentRow  = vg.Length(11)  // height of a row of marks for missing values
+	bodyHeight   = vg.Length(300) // height of a plot with its axes
+	absentRow    = vg.Length(11)  // height of a row of marks for missing values
+	nonDataWidth = vg.Length(140) // approximate width of a picture outside its data area
 )
 
-// valueAxis is a logarithmic y axis of values. Below it, rows of marks tell why values are missing.
+// valueAxis is a logarithmic y axis with room below it for rows of marks that explain missing values.
 type valueAxis struct {
 	scale
 	rows  int
@@ -178,9 +184,10 @@ type valueAxis struct {
 func newValueAxis(values []Value, rows int) valueAxis {
 	a := valueAxis{rows: rows}
 	if rows > 0 {
-		const xAxis = 45 // height of the x axis, roughly
-		height := vg.Length(rows) * absentRow
-		a.floor = float64((height + 4) / (bodyHeight + height - xAxis))
+		const xAxisHeight = 45 // approximate
+		const gap = 4          // between the rows and the start of the axis
+		rowsHeight := vg.Length(rows) * absentRow
+		a.floor = float64((rowsHeight + gap) / (bodyHeight + rowsHeight - xAxisHeight))
 	}
 	var ys []float64
 	for _, v := range values {
@@ -195,24 +202,24 @@ func newValueAxis(values []Value, rows int) valueAxis {
 // height returns the height of the plot with its rows.
 func (a valueAxis) height() vg.Length { return bodyHeight + vg.Length(a.rows)*absentRow }
 
-// beyond reports whether a value lies outside the axis. NaN does not.
+// beyond reports whether v lies outside the axis. It returns false for NaN.
 func (a valueAxis) beyond(v float64) bool {
 	at := a.at(v)
-	return math.IsInf(v, 0) || at < a.floor-1e-9 || at > 1+1e-9
+	return math.IsInf(v, 0) || at < a.floor-epsilon || at > 1+epsilon
 }
 
-// clamp returns the position of a value. For one beyond the axis, it is the end of the axis.
+// clamp returns the position of v, limited to the ends of the axis.
 func (a valueAxis) clamp(v float64) float64 { return min(max(a.at(v), a.floor), 1) }
 
-// arrow returns the direction of the arrow to a value beyond the axis: 1 is up, and -1 is down.
+// arrow returns the direction, arrowUp or arrowDown, in which v lies beyond the axis.
 func (a valueAxis) arrow(v float64) vg.Length {
 	if a.at(v) < a.floor {
-		return -1
+		return arrowDown
 	}
-	return 1
+	return arrowUp
 }
 
-// drawRows draws the background of the rows. It returns the height of the middle of the first one.
+// drawRows draws the background of the rows of marks, and returns the y coordinate of the middle of the first row.
 func (a valueAxis) drawRows(c draw.Canvas) (mid vg.Length) {
 	top := c.Y(a.floor) - 2
 	if a.rows > 0 {
@@ -222,9 +229,9 @@ func (a valueAxis) drawRows(c draw.Canvas) (mid vg.Length) {
 	return top - absentRow/2
 }
 
-// drawAbsence draws the mark of a missing value. For a value that is present, it draws nothing.
+// drawAbsence draws the mark that explains why v is missing. It does nothing if v is present.
 func (v Value) drawAbsence(c draw.Canvas, st lineStyle, x, mid vg.Length) {
 	if a := v.absence(); a != present {
-		boldWords.in(st.color).draw(c, x, mid-boldWords.middle(), centre, absences[a].mark)
+		boldStyle.withColor(st.color).draw(c, x, mid-boldStyle.middle(), centre, absences[a].mark)
 	}
 }

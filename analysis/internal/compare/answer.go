@@ -10,31 +10,31 @@ import (
 	"felix/internal/workload"
 )
 
-// Answer tells how the main metric of a case changes with one factor, such as the number of publishers. The question comes
-// from the grid, the list of cases that the session measured.
+// Answer describes how the main metric of a benchmark changes with one factor (parameter), for example whether throughput
+// rises with the number of publishers. The question is declared in the grid, the list of cases that the session measured.
 type Answer struct {
 	Question workload.Question
 	Metric   runrecord.Metric
-	Levels   []AnswerLevel // levels of the factor that have a valid trial, in the order of the grid
+	Levels   []AnswerLevel // values of the factor that have a valid trial (run), in grid order
 	Trend    workload.Trend
-	Text     string // one sentence: the trend with figures, and what the grid concludes from it
-	Unequal  string // how the systems of the levels differ in their promises; "" if they do not
+	Text     string // one sentence with the trend, its figures, and the grid's conclusion for that trend
+	Unequal  string // how the delivery guarantees differ between levels; "" if they are comparable
 }
 
-// AnswerLevel is the result at one level of the factor.
+// AnswerLevel is the result at one level (value) of the factor.
 type AnswerLevel struct {
 	Name   string
-	Figure cells.Figure // of the metric
-	cell   *cells.Cell
+	Figure cells.Figure // statistics of Answer.Metric
+	cell   *cells.Cell  // the trials at this level
 }
 
-// AnswerQuestions answers the questions of a grid from the trials of its session. The speed of the machine changes with time.
-// So trials are compared in pairs.
+// AnswerQuestions answers a grid's questions from the trials of its session. Because machine speed drifts over time, levels
+// are compared using pairs of trials that ran close together.
 func AnswerQuestions(questions []workload.Question, session Side) []Answer {
 	var answers []Answer
 	for _, q := range questions {
 		a := Answer{Question: q, Trend: workload.Unclear}
-		for i, key := range q.Keys { // a cell for each of q.Levels
+		for i, key := range q.Keys { // q.Keys[i] identifies the cell of q.Levels[i]
 			k := slices.IndexFunc(session.Cells, func(c cells.Cell) bool { return c.Key == key && c.N > 0 })
 			if k < 0 {
 				continue // no valid trial at this level
@@ -55,7 +55,8 @@ func AnswerQuestions(questions []workload.Question, session Side) []Answer {
 	return answers
 }
 
-// unequalPromises names a level whose system promises something else than that of the first level, or returns "".
+// unequalPromises describes the first level whose delivery guarantee differs from the first level's. It returns "" if all
+// levels are comparable.
 func (a *Answer) unequalPromises() string {
 	first := promiseOf(a.Levels[0].Name, a.Levels[0].cell)
 	for _, level := range a.Levels[1:] {
@@ -66,7 +67,7 @@ func (a *Answer) unequalPromises() string {
 	return ""
 }
 
-// setTrend sets the trend and the text.
+// setTrend classifies the trend and sets Trend and Text. It requires at least two levels.
 func (a *Answer) setTrend() {
 	first, last := &a.Levels[0], &a.Levels[len(a.Levels)-1]
 	highest, lowest := first, first
@@ -84,21 +85,24 @@ func (a *Answer) setTrend() {
 	switch {
 	case a.isFlat():
 		a.Trend = workload.Flat
-		a.Text = fmt.Sprintf("%s stays within %s from %s to %s", metric, change(lowest, highest), a.describe(first), a.describe(last))
-	case surelyHigher(highest, first) && surelyHigher(highest, last):
+		a.Text = fmt.Sprintf("%s stays within %s from %s to %s",
+			metric, percentChange(lowest, highest), a.describe(first), a.describe(last))
+	case significantlyHigher(highest, first) && significantlyHigher(highest, last):
 		a.Trend = workload.Peaks
 		a.Text = fmt.Sprintf("%s is highest at %s: %s more than at %s, and %s more than at %s", metric, a.describe(highest),
-			change(first, highest), a.describe(first), change(last, highest), a.describe(last))
-	case surelyHigher(first, lowest) && surelyHigher(last, lowest):
+			percentChange(first, highest), a.describe(first), percentChange(last, highest), a.describe(last))
+	case significantlyHigher(first, lowest) && significantlyHigher(last, lowest):
 		a.Trend = workload.Dips
 		a.Text = fmt.Sprintf("%s is lowest at %s: %s less than at %s, and %s less than at %s", metric, a.describe(lowest),
-			change(first, lowest), a.describe(first), change(last, lowest), a.describe(last))
-	case surelyHigher(last, first):
+			percentChange(first, lowest), a.describe(first), percentChange(last, lowest), a.describe(last))
+	case significantlyHigher(last, first):
 		a.Trend = workload.Rises
-		a.Text = fmt.Sprintf("%s rises by %s from %s to %s", metric, change(first, last), a.describe(first), a.describe(last))
-	case surelyHigher(first, last):
+		a.Text = fmt.Sprintf("%s rises by %s from %s to %s",
+			metric, percentChange(first, last), a.describe(first), a.describe(last))
+	case significantlyHigher(first, last):
 		a.Trend = workload.Falls
-		a.Text = fmt.Sprintf("%s falls by %s from %s to %s", metric, change(first, last), a.describe(first), a.describe(last))
+		a.Text = fmt.Sprintf("%s falls by %s from %s to %s",
+			metric, percentChange(first, last), a.describe(first), a.describe(last))
 	default:
 		a.Text = fmt.Sprintf("%s does not certainly change from %s to %s, but is not certainly within %d %% either (n=%d): "+
 			"measure it again with more --trials", metric, a.describe(first), a.describe(last), flatPercent, pairs)
@@ -110,16 +114,16 @@ func (a *Answer) setTrend() {
 	}
 }
 
-// flatPercent is how far apart the figures of any two levels may be if the trend is flat.
+// flatPercent is the maximum difference between any two levels of a flat trend.
 const flatPercent = 10
 
-// isFlat reports whether the figures of all levels are certainly nearly the same.
+// isFlat reports whether, for every two levels, the whole confidence interval of their ratio lies within flatPercent.
 func (a *Answer) isFlat() bool {
-	const most = 1 + flatPercent/100.0
+	const maxRatio = 1 + flatPercent/100.0
 	for i := range a.Levels {
 		for k := range i {
 			r := compareMain(&a.Levels[k], &a.Levels[i])
-			if !r.Enough || r.Interval.Low < 1/most || r.Interval.High > most {
+			if !r.Enough || r.Interval.Low < 1/maxRatio || r.Interval.High > maxRatio {
 				return false
 			}
 		}
@@ -127,8 +131,8 @@ func (a *Answer) isFlat() bool {
 	return true
 }
 
-// surelyHigher reports whether the figure of a is certainly higher than that of b.
-func surelyHigher(a, b *AnswerLevel) bool {
+// significantlyHigher reports whether the main metric of a exceeds that of b with statistical significance.
+func significantlyHigher(a, b *AnswerLevel) bool {
 	r := compareMain(b, a)
 	return r.Enough && r.Interval.Low > 1
 }
@@ -136,11 +140,11 @@ func surelyHigher(a, b *AnswerLevel) bool {
 // compareMain compares the main metric of two levels in pairs of trials.
 func compareMain(base, head *AnswerLevel) Row {
 	m := Matched{Base: base.cell, Head: head.cell}
-	return m.compareInPairs("")[0] // the factor only matters for the count of slow trials
+	return m.compareInPairs("")[0] // row 0 is the main metric; the factor only affects the count of slow trials
 }
 
-// change returns by how much the median changes between two levels, as "52 %".
-func change(from, to *AnswerLevel) string {
+// percentChange formats the absolute change of the median between two levels, as "52 %".
+func percentChange(from, to *AnswerLevel) string {
 	return fmt.Sprintf("%.0f %%", 100*math.Abs(to.Figure.Median/from.Figure.Median-1))
 }
 

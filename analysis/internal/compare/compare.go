@@ -1,9 +1,12 @@
-// Package compare compares benchmark sessions, or the levels of a factor within one session. A session is a series of trials.
-// A cell holds its trials of one case, a workload, on one build and host. A factor is a property in which cells differ, such as
-// payload. Its levels are the values, such as 256 and 4096.
+// Package compare computes how benchmark results differ between a baseline ("base") and a candidate ("head"). The two sides
+// are either two sessions (series of benchmark runs, called trials), or two levels of one factor within a session, such as
+// payload=256 and payload=4096.
 //
-// For each metric of a cell, the package returns the ratio of head to base with its interval, and any doubts about the figures.
-// It gives no verdict. That needs pairs of trials that ran close together, and comes from analysis gate.
+// Results are compared cell by cell. A cell holds the trials of one case (workload) on one build and host. For each metric
+// of a cell, the package reports the ratio head/base, its confidence interval, and any data quality problems.
+//
+// The package gives no pass/fail verdict. A verdict needs pairs of trials that ran close together, and is the job of the
+// command "analysis gate".
 package compare
 
 import (
@@ -21,23 +24,24 @@ type Side struct {
 	Label   string // the session as the user named it, or the level, as "payload=256"
 	Session *runrecord.Session
 	Cells   []cells.Cell
-	Names   map[string]string // names that the grid, the session's list of cases, gives the cells; by cells.Cell.Key
+	Names   map[string]string // cell names from the grid (the session's list of cases), by cells.Cell.Key
 }
 
-// Comparison compares head with base.
+// Comparison is the result of comparing Head with Base.
 type Comparison struct {
 	Base, Head Side
-	Factor     string // factor whose levels are compared, in pairs of trials; "" for two sessions, which have no pairs
-	// Differences are sentences about what else differs between the sides, the most important first.
+	Factor     string // the factor whose levels are compared; "" if two sessions are compared
+	// Differences describes, in sentences, what else differs between the sides. The most important come first.
 	Differences []string
-	Rows        []Row // certain findings first, and large differences before small ones
+	Rows        []Row // statistically significant findings first, then by size of the difference
 	Missing     []Missing
 	Shared      string // factors that all cells share, as "payload=4096 batch=64"; left out of the rows' cell names
-	// Unequal says how the systems differ in what they promise for a message; "" if they do not. It is in Differences too.
+	// Unequal describes how the systems' delivery guarantees differ, or is "" if they are comparable. The text is also
+	// included in Differences.
 	Unequal string
 }
 
-// notePromises sets Unequal from the first case in which the promises differ.
+// notePromises sets Unequal from the first case in which the sides promise different delivery guarantees.
 func (c *Comparison) notePromises(matched []Matched) {
 	for _, m := range matched {
 		if m.Base.N == 0 || m.Head.N == 0 {
@@ -55,7 +59,7 @@ func promiseOf(side string, c *cells.Cell) runrecord.SidePromise {
 	return runrecord.SidePromise{Side: side, System: c.Case.System, Text: c.Promise}
 }
 
-// Headline returns a title for the comparison. It appends a warning to text if the promises are unequal.
+// Headline returns text for use as a title, with a warning appended if the delivery guarantees differ.
 func (c *Comparison) Headline(text string) string {
 	if c.Unequal != "" {
 		return text + runrecord.BetweenUnequal
@@ -69,32 +73,33 @@ func (c *Comparison) Paired() bool { return c.Factor != "" }
 // Row compares one metric of one cell.
 type Row struct {
 	Cell   string // name of the cell, without the factors that all cells share
-	Key    string // identifies the case; if levels are compared, it is that of the base
+	Key    string // identifies the case; the base's key if levels are compared
 	Metric runrecord.Metric
-	Label  string // of the metric, for people
+	Label  string // human-readable name of the metric
 	Main   bool   // whether this is the main metric of the cell, such as the delivered rate
 
 	Base, Head   SideResult
 	Ratio        float64       // head / base; NaN if unknown
-	Interval     stat.Interval // confidence interval of the ratio; all NaN if there is none
+	Interval     stat.Interval // confidence interval of the ratio; all NaN if unavailable
 	Enough       bool          // whether there are enough trials or pairs for a 95 % interval
 	Pairs        int           // pairs of trials that were compared; 0 for two sessions
 	DroppedPairs int           // pairs in which a trial is not valid or lacks the metric
-	P            float64       // two-sided p-value of Mann-Whitney, or for pairs of the signed-rank test; NaN if not tested
+	P            float64       // two-sided p-value (Mann-Whitney, or signed-rank if paired); NaN if not tested
 	SlowP        float64       // one-sided p-value of "head has more slow trials", by Fisher's exact test; NaN if not tested
 	Finding      Finding
 	Why          string // why the row is not judged or has no ratio
 }
 
-// SideResult is what the cell of one side measured, for the metric of the row.
+// SideResult is one side's measurement of a row's metric.
 type SideResult struct {
 	*cells.Cell
-	Figure       cells.Figure
-	Slow, SlowOf int       // Slow of SlowOf trials were slow; see countSlow
-	values       []float64 // of the valid trials
+	Figure cells.Figure
+	Slow   int       // number of slow trials; see countSlow
+	SlowOf int       // number of trials that were checked for slowness
+	values []float64 // one per valid trial that has the metric
 }
 
-// Finding sums up a row for the reader. It is not a verdict.
+// Finding summarises a row for the reader. It is not a pass/fail verdict.
 type Finding string
 
 const (
@@ -106,7 +111,7 @@ const (
 	NoRatio   Finding = "no ratio"
 )
 
-// Missing is a cell without exactly one partner on the other side.
+// Missing is a cell that could not be compared, because it has no unique counterpart on the other side.
 type Missing struct {
 	Cell string `json:"cell"`
 	Key  string `json:"key"`
@@ -129,8 +134,8 @@ func Sessions(base, head Side) (*Comparison, error) {
 	return c, nil
 }
 
-// compareUnpaired compares the cells of one case, base and head. Their trials form no pairs, because two sessions ran at
-// different times.
+// compareUnpaired compares the base and head cells as independent samples. Trials of two sessions cannot be paired, because
+// they ran at different times.
 func (m *Matched) compareUnpaired() []Row {
 	whyNotJudged := m.whyNotJudged()
 	rows := m.newRows()
@@ -147,7 +152,7 @@ func (m *Matched) compareUnpaired() []Row {
 	return rows
 }
 
-// newRows returns a row for each metric, the main one first. Nothing is compared yet.
+// newRows returns one row per metric, main metric first. The caller fills in the ratio and the finding.
 func (m *Matched) newRows() []Row {
 	var rows []Row
 	for i, metric := range m.Base.Case.ComparedMetrics() {
@@ -163,8 +168,8 @@ func resultOf(c *cells.Cell, m runrecord.Metric) SideResult {
 	return SideResult{Cell: c, Figure: c.Figure(m), values: c.Values(m)}
 }
 
-// countSlow counts the slow trials of each side: those much slower than the fastest ones of their side. With againstBase, a
-// trial of head counts only if it is also slow beside base. Then countSlow also tests whether head has more slow trials.
+// countSlow counts the trials of each side that are much slower than the side's fastest trials. If againstBase is set, a
+// head trial counts only if it is also slow relative to base, and countSlow tests whether head has more slow trials.
 func (r *Row) countSlow(againstBase bool) {
 	base, head := r.speeds(r.Base.values), r.speeds(r.Head.values)
 	baseLimit, headLimit := stat.SlowLimit(base), stat.SlowLimit(head)
@@ -173,13 +178,13 @@ func (r *Row) countSlow(againstBase bool) {
 	}
 	r.Base.Slow, r.Base.SlowOf = countBelow(baseLimit, base), len(base)
 	r.Head.Slow, r.Head.SlowOf = countBelow(headLimit, head), len(head)
-	const enough = 8 // trials of a side; with fewer, head would have to be slow in most of them to stand out
-	if againstBase && len(base) >= enough && len(head) >= enough {
+	const minTrials = 8 // per side; with fewer, most head trials would have to be slow for a significant result
+	if againstBase && len(base) >= minTrials && len(head) >= minTrials {
 		r.SlowP = stat.FisherExact(r.Head.Slow, r.Head.SlowOf, r.Base.Slow, r.Base.SlowOf)
 	}
 }
 
-// speeds converts values of the metric so that higher is better. A latency of 0 has no speed, and is left out.
+// speeds converts values of the metric so that higher is better. It omits latencies of 0, which have no reciprocal.
 func (r *Row) speeds(values []float64) []float64 {
 	var speeds []float64
 	for _, v := range values {
@@ -200,9 +205,9 @@ func countBelow(limit float64, values []float64) int {
 	return n
 }
 
-// setFinding sets the finding that follows from the interval. WhyNotJudged is "" if the row may be judged.
+// setFinding derives Finding from the confidence interval. A non-empty whyNotJudged is the reason to withhold judgement.
 func (r *Row) setFinding(whyNotJudged string) {
-	higher, lower := r.Interval.Low > 1, r.Interval.High < 1 // whether head is certainly higher or lower than base
+	higher, lower := r.Interval.Low > 1, r.Interval.High < 1 // whether head is significantly higher or lower than base
 	switch {
 	case math.IsNaN(r.Ratio):
 		r.Finding, r.Why = NoRatio, r.whyNoRatio()
@@ -229,7 +234,7 @@ func (r *Row) whyNoRatio() string {
 		return "no valid trial of head has a value"
 	case r.Pairs == 0 && r.DroppedPairs > 0:
 		return "no pair has a value on both sides"
-	case r.Base.Figure.Median > 0: // trials without a number are in no pair
+	case r.Base.Figure.Median > 0: // unnumbered trials cannot be paired
 		return "no trial is in a pair"
 	}
 	return "the base is zero"

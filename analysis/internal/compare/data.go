@@ -8,13 +8,16 @@ import (
 	"felix/internal/cells"
 )
 
+// This file writes a comparison report in machine-readable form, as CSV or JSON. Both formats have one row per metric of
+// each benchmark case, and share the fields that fieldsOf lists.
+
 // Schema is the format version of the JSON document.
 const Schema = "felix.compare/1"
 
-// fieldsOf returns the fields of a row, in the order of the columns. Other programs read them. So never rename one, and add new
-// fields at the end.
+// fieldsOf returns the fields of a row in column order. Other programs depend on these fields: never rename a field, and add
+// new fields at the end.
 func fieldsOf(c *Comparison, r *Row) flat.Row {
-	var pairs, droppedPairs any
+	var pairs, droppedPairs any // nil unless the runs were compared in pairs
 	if c.Paired() {
 		pairs, droppedPairs = r.Pairs, r.DroppedPairs
 	}
@@ -43,6 +46,7 @@ func fieldsOf(c *Comparison, r *Row) flat.Row {
 	return slices.Concat(fields, sideFields("base_", &r.Base), sideFields("head_", &r.Head), addedLater)
 }
 
+// sideFields returns the fields that describe one side of a row. The prefix is "base_" or "head_".
 func sideFields(prefix string, s *SideResult) flat.Row {
 	return flat.Row{
 		{prefix + "cell_id", s.ID},
@@ -62,14 +66,14 @@ func sideFields(prefix string, s *SideResult) flat.Row {
 	}
 }
 
-// WriteCSV writes one line per row, in the order of the report, after a line of column names.
+// WriteCSV writes a header line followed by one line per row, in report order.
 func (r *Report) WriteCSV(w io.Writer) error {
 	var rows []flat.Row
 	for _, c := range r.Comparisons {
 		rows = append(rows, c.flatRows()...)
 	}
 	empty := SideResult{Cell: &cells.Cell{}}
-	header := fieldsOf(&Comparison{}, &Row{Base: empty, Head: empty}) // the names are the same for every row
+	header := fieldsOf(&Comparison{}, &Row{Base: empty, Head: empty}) // only the field names are used
 	return flat.WriteCSV(w, header, rows)
 }
 
@@ -81,7 +85,7 @@ func (c *Comparison) flatRows() []flat.Row {
 	return rows
 }
 
-// These types are the JSON document. Lists are never null.
+// These types define the JSON document. Empty lists are encoded as [], never as null.
 type (
 	jsonReport struct {
 		Schema      string           `json:"schema"`
@@ -101,7 +105,7 @@ type (
 	jsonSide struct {
 		Label     string  `json:"label"`
 		SessionID *string `json:"session_id"`
-		Is        string  `json:"is"`
+		Is        string  `json:"is"` // description of the session, build and host
 	}
 )
 

@@ -13,14 +13,16 @@ import (
 	"felix/internal/phrase"
 )
 
-// attribute is something that can differ between two cells of one case, apart from their figures.
+// attribute is a circumstance of a measurement, such as the host or the Go version, that can differ between the two sides of
+// a comparison. Reports list such differences, because they may explain a change in the results. Attributes are read from
+// cells; a cell holds one side's runs of one benchmark case.
 type attribute struct {
-	title   string // says that it differs
-	meaning string // what the difference means for the comparison; "" if that is plain
-	of      func(*cells.Cell) string
+	title   string // start of the sentence, such as "hosts differ"
+	meaning string // consequence for the comparison; "" if obvious
+	valueOf func(*cells.Cell) string
 }
 
-// attributes are the possible differences, the most important first.
+// attributes lists the attributes to check, most important first.
 var attributes = []attribute{
 	{"hosts differ", "ratios between hosts are only shown, not judged",
 		func(c *cells.Cell) string { return cmp.Or(c.Host, "unknown") }},
@@ -34,7 +36,8 @@ var attributes = []attribute{
 	}},
 	{"bench digest differs", "the measuring code changed, which can explain a difference", func(c *cells.Cell) string {
 		digest := optional.Text(c.Build.BenchDigest)
-		return digest[:min(len(digest), 12)]
+		const shortDigestLen = 12
+		return digest[:min(len(digest), shortDigestLen)]
 	}},
 	{"instruments differ", "perturbed figures are not judged",
 		func(c *cells.Cell) string { return cmp.Or(strings.Join(c.Perturbed, "+"), "none") }},
@@ -48,14 +51,14 @@ var attributes = []attribute{
 	}},
 }
 
-// differences returns sentences on what differs between the two sides, apart from their figures. Each Matched holds the cells
-// of one case, base and head.
+// differences returns one sentence for each attribute that differs between base and head, such as "Go differs: go1.25 ->
+// go1.26". Further sentences cover environment variables and settings.
 func differences(matched []Matched) []string {
 	var sentences []string
 	for _, a := range attributes {
 		var changes []string // one for each cell that differs
 		for _, m := range matched {
-			base, head := a.of(m.Base), a.of(m.Head)
+			base, head := a.valueOf(m.Base), a.valueOf(m.Head)
 			if base != head {
 				changes = append(changes, base+" -> "+head)
 			}
@@ -83,14 +86,14 @@ func differences(matched []Matched) []string {
 	return sentences
 }
 
-// changedKeys returns the keys whose values differ between the sides, as "GOGC 100 -> 200". If the values are not the same
-// in all cells, it returns "GOGC (several values)".
+// changedKeys describes each map key whose value differs between the sides, as "GOGC 100 -> 200". If the change is not the
+// same in all cells, the description is "GOGC (several values)".
 func changedKeys(matched []Matched, mapOf func(*cells.Cell) map[string]string) []string {
-	changes := map[string][]string{} // by key, without repetitions
+	changes := map[string][]string{} // distinct changes per key
 	for _, m := range matched {
 		base, head := mapOf(m.Base), mapOf(m.Head)
 		keys := slices.Collect(maps.Keys(base))
-		keys = slices.AppendSeq(keys, maps.Keys(head)) // a key of both sides is there twice, which does no harm
+		keys = slices.AppendSeq(keys, maps.Keys(head)) // duplicate keys are harmless
 		for _, k := range keys {
 			b, inBase := base[k]
 			h, inHead := head[k]
@@ -113,9 +116,9 @@ func changedKeys(matched []Matched, mapOf func(*cells.Cell) map[string]string) [
 	return texts
 }
 
-func valueText(value string, set bool) string {
+func valueText(value string, isSet bool) string {
 	switch {
-	case !set:
+	case !isSet:
 		return "unset"
 	case value == "":
 		return `""`
@@ -123,7 +126,8 @@ func valueText(value string, set bool) string {
 	return value
 }
 
-// whyNotJudged returns why the ratio of the two cells is only shown, or "" if it may be judged.
+// whyNotJudged returns the reason why the ratio of the two cells must not be called better or worse, or "" if the cells are
+// comparable.
 func (m *Matched) whyNotJudged() string {
 	base, head := m.Base, m.Head
 	switch {
@@ -151,6 +155,7 @@ func distortingFlags(c *cells.Cell) string {
 	return strings.Join(cells.DistortingFlags(&c.Build), "+")
 }
 
+// orAuto formats an optional run size. A nil size is shown as "auto".
 func orAuto(size *int64) string {
 	if size == nil {
 		return "auto"
@@ -158,7 +163,8 @@ func orAuto(size *int64) string {
 	return strconv.FormatInt(*size, 10)
 }
 
-// joinFirst joins the first eight entries of a list, and counts the rest.
+// joinFirst joins the first few entries of list, and summarises the rest as "and N more".
 func joinFirst(list []string, separator string) string {
-	return strings.Join(phrase.FirstFew(list, 8), separator)
+	const maxListed = 8
+	return strings.Join(phrase.FirstFew(list, maxListed), separator)
 }

@@ -12,13 +12,15 @@ import (
 	"felix/internal/workload"
 )
 
-// armFactor is the factor whose levels are the arms of a session: the builds or settings that took turns in it.
+// This file finds the factors by which a session's results can be compared. A factor is a property in which cells (the
+// runs of one benchmark case) can differ, and a level is its value: in "payload=256", 256 is a level of the factor payload.
+
+// armFactor is the factor whose levels are a session's arms: the builds or settings that an A/B session alternates between.
 const armFactor = "arm"
 
-// levelOf returns the cell's level of a factor: its value of a property in which cells can differ. Ok is false if the cell has
-// no such factor. The name of a factor is looked up in this order:
+// levelOf returns c's level of the named factor, and whether c has such a factor. The name is resolved in this order:
 //   - armFactor
-//   - a word in the name that the grid gives the cell, such as preset
+//   - a factor in the cell's name (see Side.Names), such as preset
 //   - a setting, as broker.KEY, client.KEY, transport.KEY or system.KEY
 //   - a property of the benchmark case, such as payload
 //   - an environment variable, in capital letters
@@ -44,31 +46,31 @@ func (s Side) levelOf(c *cells.Cell, factor string) (level string, ok bool) {
 	return "", false
 }
 
-// caseFactors returns the levels of all properties of the case, by factor. The factors have the names of the JSON fields,
-// which are also those of the flags.
+// caseFactors returns the properties of c's case as a map from factor to level. Factors are named after the JSON fields of
+// the case, which match the command-line flags.
 func caseFactors(c *cells.Cell) map[string]string {
 	text, err := json.Marshal(c.Case.Case)
 	if err != nil {
-		return nil // unreachable: a case holds only numbers and texts
+		return nil // unreachable: a case holds only numbers and strings
 	}
 	fields := map[string]json.RawMessage{}
 	if json.Unmarshal(text, &fields) != nil {
 		return nil
 	}
-	levels := map[string]string{"rate": "none"} // the JSON has a rate only if it is fixed
+	levels := map[string]string{"rate": "none"} // the JSON omits the rate unless it is fixed
 	for name, value := range fields {
-		if !bytes.HasPrefix(value, []byte("{")) { // objects hold the settings, which are factors of their own
+		if !bytes.HasPrefix(value, []byte("{")) { // skip nested objects: they hold settings, which are separate factors
 			levels[name] = strings.Trim(string(value), `"`)
 		}
 	}
 	return levels
 }
 
-// varyingFactors returns the factors with several levels in the session.
+// varyingFactors returns the sorted names of the factors that have more than one level in the session.
 func varyingFactors(s Side) []string {
 	firstLevel := map[string]string{}
 	varying := map[string]bool{}
-	add := func(factor, level string) {
+	observe := func(factor, level string) {
 		first, seen := firstLevel[factor]
 		if !seen {
 			firstLevel[factor] = level
@@ -76,38 +78,39 @@ func varyingFactors(s Side) []string {
 			varying[factor] = true
 		}
 	}
-	// Cells that lack a setting or variable of other cells still have a level of it: "default" or "unset".
-	lookedUp := []string{armFactor}
+	// Collect the settings and environment variables of all cells first. A cell that lacks one of them still has a level for
+	// it, "default" or "unset".
+	optionalFactors := []string{armFactor}
 	for i := range s.Cells {
 		c := &s.Cells[i]
 		for _, section := range workload.Sections {
 			for key := range *section.SettingsOf(&c.Case.Case) {
-				lookedUp = append(lookedUp, section.Name+"."+key)
+				optionalFactors = append(optionalFactors, section.Name+"."+key)
 			}
 		}
-		lookedUp = slices.AppendSeq(lookedUp, maps.Keys(c.Env))
+		optionalFactors = slices.AppendSeq(optionalFactors, maps.Keys(c.Env))
 	}
 	for i := range s.Cells {
 		c := &s.Cells[i]
 		for factor, level := range caseFactors(c) {
-			add(factor, level)
+			observe(factor, level)
 		}
 		for _, word := range strings.Fields(s.Names[c.Key]) {
 			if factor, level, ok := strings.Cut(word, "="); ok {
-				add(factor, level)
+				observe(factor, level)
 			}
 		}
-		for _, factor := range lookedUp {
+		for _, factor := range optionalFactors {
 			if level, ok := s.levelOf(c, factor); ok {
-				add(factor, level)
+				observe(factor, level)
 			}
 		}
 	}
 	return slices.Sorted(maps.Keys(varying))
 }
 
-// armFactors returns the factors in which the arms differ on purpose. These are the words in the cells' names of which no two
-// arms share a level.
+// armFactors returns the factors in which the arms differ by design. A factor in the cells' names qualifies if no two arms
+// share a level of it.
 func armFactors(s Side) []string {
 	factors := map[string]bool{}
 	for i := range s.Cells {
@@ -118,30 +121,30 @@ func armFactors(s Side) []string {
 	}
 	var differing []string
 	for factor := range factors {
-		armAt := map[string]string{} // by level
-		shared := false
+		armByLevel := map[string]string{}
+		armsShareLevel := false
 		for i := range s.Cells {
 			c := &s.Cells[i]
 			level := cells.LevelInName(s.nameOf(c), factor)
-			if arm, seen := armAt[level]; seen && arm != c.Arm {
-				shared = true
+			if arm, seen := armByLevel[level]; seen && arm != c.Arm {
+				armsShareLevel = true
 			}
-			armAt[level] = c.Arm
+			armByLevel[level] = c.Arm
 		}
-		if !shared {
+		if !armsShareLevel {
 			differing = append(differing, factor)
 		}
 	}
 	return differing
 }
 
-// otherFactors returns the properties of the case that differ between the matched cells, besides the compared factor.
-func otherFactors(matched []Matched, compared string) []string {
+// otherFactors returns the case properties, other than comparedFactor, that differ between base and head in any match.
+func otherFactors(matched []Matched, comparedFactor string) []string {
 	differing := map[string]bool{}
 	for _, m := range matched {
 		head := caseFactors(m.Head)
 		for factor, level := range caseFactors(m.Base) {
-			if factor != compared && head[factor] != level {
+			if factor != comparedFactor && head[factor] != level {
 				differing[factor] = true
 			}
 		}

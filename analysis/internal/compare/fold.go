@@ -7,40 +7,44 @@ import (
 	"felix/internal/cells"
 )
 
-// Fold merges cells without any result into the cell with the same case and arm. A trial that crashed has no effective
-// settings, so it ends up in a cell of its own. Without Fold, a session that crashes would look like one with fewer
-// trials. If several cells could be the right one, Fold leaves the trials where they are.
+// Fold attributes crashed trials (benchmark runs) to the cell they were meant for. Trials are grouped into cells partly by
+// their effective settings. A crashed trial reports no settings, so it ends up in a cell of its own. Without Fold, a session
+// with crashes would merely appear to have fewer trials.
+//
+// Fold merges each cell that has no result into the cell with the same case (workload) and arm (side of an A/B comparison).
+// If there are several such cells, or none, the cell is left as it is. The input is not modified.
 func Fold(list []cells.Cell) []cells.Cell {
 	type armCase struct{ arm, caseID string }
-	measured := map[armCase][]*cells.Cell{}
-	sameCase := func(c *cells.Cell) []*cells.Cell { return measured[armCase{c.Arm, c.CaseID()}] }
-	folds := func(c cells.Cell) bool { return !hasResult(&c) && len(sameCase(&c)) == 1 }
+	measured := map[armCase][]*cells.Cell{} // cells that have a result
+	targetsOf := func(c *cells.Cell) []*cells.Cell { return measured[armCase{c.Arm, c.CaseID()}] }
+	shouldFold := func(c cells.Cell) bool { return !hasResult(&c) && len(targetsOf(&c)) == 1 }
 	out := slices.Clone(list)
 	for i := range out {
 		if c := &out[i]; hasResult(c) {
-			measured[armCase{c.Arm, c.CaseID()}] = append(sameCase(c), c)
+			measured[armCase{c.Arm, c.CaseID()}] = append(targetsOf(c), c)
 		}
 	}
 	for _, c := range list {
-		if folds(c) {
-			addTrials(sameCase(&c)[0], &c)
+		if shouldFold(c) {
+			addTrials(targetsOf(&c)[0], &c)
 		}
 	}
-	return slices.DeleteFunc(out, folds)
+	return slices.DeleteFunc(out, shouldFold)
 }
 
-// addTrials adds the trials of a cell without any result to another cell. It copies the lists and maps that it changes.
-func addTrials(into, from *cells.Cell) {
-	into.Failed += from.Failed
-	into.Interrupted += from.Interrupted
-	into.Trials = slices.Concat(into.Trials, from.Trials)
-	into.Reasons = maps.Clone(into.Reasons)
-	for reason, n := range from.Reasons {
-		into.Reasons[reason] += n
+// addTrials adds the trials of src, which has no result, to dst. It copies slices and maps before changing them, because dst
+// shares them with the input of Fold.
+func addTrials(dst, src *cells.Cell) {
+	dst.Failed += src.Failed
+	dst.Interrupted += src.Interrupted
+	dst.Trials = slices.Concat(dst.Trials, src.Trials)
+	dst.Reasons = maps.Clone(dst.Reasons)
+	for reason, n := range src.Reasons {
+		dst.Reasons[reason] += n
 	}
-	if from.Failed > 0 && !slices.Contains(into.Marks, cells.MarkFailed) {
-		into.Marks = append(slices.Clone(into.Marks), cells.MarkFailed)
-		into.Publishable = false
+	if src.Failed > 0 && !slices.Contains(dst.Marks, cells.MarkFailed) {
+		dst.Marks = append(slices.Clone(dst.Marks), cells.MarkFailed)
+		dst.Publishable = false
 	}
 }
 

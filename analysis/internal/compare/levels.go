@@ -13,10 +13,12 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Levels compares the levels of a factor within one session, such as the payloads 256 and 4096. It compares every level with the
-// reference level, against, in pairs of trials. If against is "", the reference is the level of the first cell. Best holds a
-// sentence on the best level, for each group of cells that differ only in the factor.
-func Levels(session Side, factor, against string) (comparisons []*Comparison, best []string, err error) {
+// Levels compares the levels (values) of one factor (parameter) within a session, for example payload=256 and payload=4096.
+// It returns one comparison for each level other than the reference level. If reference is "", the level of the session's
+// first cell (the trials of one benchmark case) is used. Levels are compared using pairs of trials that ran close together.
+//
+// Cells that differ only in the factor form a group. For each group, best holds a sentence about its best level.
+func Levels(session Side, factor, reference string) (comparisons []*Comparison, best []string, err error) {
 	groups, levels := groupCells(session, factor)
 	if len(levels) < 2 {
 		others := varyingFactors(session)
@@ -25,19 +27,19 @@ func Levels(session Side, factor, against string) (comparisons []*Comparison, be
 		}
 		return nil, nil, fmt.Errorf("%s does not vary in this session: want one of %s", factor, strings.Join(others, ", "))
 	}
-	if against == "" {
-		against = levels[0]
+	if reference == "" {
+		reference = levels[0]
 	}
-	if !slices.Contains(levels, against) {
-		return nil, nil, fmt.Errorf("no cell has %s=%s: there is %s", factor, against, strings.Join(levels, ", "))
+	if !slices.Contains(levels, reference) {
+		return nil, nil, fmt.Errorf("no cell has %s=%s: there is %s", factor, reference, strings.Join(levels, ", "))
 	}
 	for _, level := range levels {
-		if level != against {
-			comparisons = append(comparisons, compareLevel(session, groups, level, factor, against))
+		if level != reference {
+			comparisons = append(comparisons, compareLevel(session, groups, level, factor, reference))
 		}
 	}
 	for _, g := range groups {
-		if sentence := g.bestLevel(levels, factor, against); sentence != "" {
+		if sentence := g.bestLevel(levels, factor, reference); sentence != "" {
 			best = append(best, sentence)
 		}
 	}
@@ -45,16 +47,16 @@ func Levels(session Side, factor, against string) (comparisons []*Comparison, be
 }
 
 // compareLevel compares one level with the reference level, in every group that has both.
-func compareLevel(session Side, groups []*group, level, factor, against string) *Comparison {
+func compareLevel(session Side, groups []*group, level, factor, reference string) *Comparison {
 	c := &Comparison{Factor: factor, Base: session, Head: session}
-	c.Base.Label, c.Head.Label = factor+"="+against, factor+"="+level
+	c.Base.Label, c.Head.Label = factor+"="+reference, factor+"="+level
 	var matched []Matched
 	for _, g := range groups {
-		base, head := g.cells[against], g.cells[level]
+		base, head := g.cells[reference], g.cells[level]
 		switch {
 		case base == nil && head == nil: // the group has only other levels
 		case base == nil:
-			c.Missing = append(c.Missing, Missing{g.name, head.Key, g.whyMissing(against, c.Base.Label)})
+			c.Missing = append(c.Missing, Missing{g.name, head.Key, g.whyMissing(reference, c.Base.Label)})
 		case head == nil:
 			c.Missing = append(c.Missing, Missing{g.name, base.Key, g.whyMissing(level, c.Head.Label)})
 		default:
@@ -63,7 +65,7 @@ func compareLevel(session Side, groups []*group, level, factor, against string) 
 			c.Rows = append(c.Rows, m.compareInPairs(factor)...)
 		}
 	}
-	if others := otherFactors(matched, factor); len(others) > 0 { // the difference may come from them
+	if others := otherFactors(matched, factor); len(others) > 0 { // these factors may be the real cause of a difference
 		c.Differences = append(c.Differences, "with "+factor+" go other factors: "+strings.Join(others, ", "))
 	}
 	c.Differences = append(c.Differences, differences(matched)...)
@@ -77,7 +79,7 @@ func compareLevel(session Side, groups []*group, level, factor, against string) 
 type group struct {
 	name      string
 	cells     map[string]*cells.Cell // by level
-	ambiguous map[string]bool        // levels with several cells, of which none is compared
+	ambiguous map[string]bool        // levels that have several cells, and are therefore not compared
 }
 
 func (g *group) whyMissing(level, label string) string {
@@ -87,10 +89,10 @@ func (g *group) whyMissing(level, label string) string {
 	return "not at " + label
 }
 
-// groupCells groups the cells that differ only in the factor. It returns the levels in the order of the cells.
+// groupCells groups the cells that differ only in the factor. It also returns the factor's levels in order of appearance.
 func groupCells(s Side, factor string) (groups []*group, levels []string) {
 	compared := []string{factor}
-	if factor == armFactor { // the settings of the arms differ on purpose, and so do not separate groups
+	if factor == armFactor { // the arms of an A/B session differ in settings by design, which must not split groups
 		compared = append(compared, armFactors(s)...)
 	}
 	byKey := map[string]*group{}
@@ -121,7 +123,7 @@ func groupCells(s Side, factor string) (groups []*group, levels []string) {
 	return groups, levels
 }
 
-// groupKey returns a text that is the same for all cells of a group. Name is the cell's name without the compared factors.
+// groupKey returns a key that all cells of a group share. The name must not contain the compared factors.
 func groupKey(c *cells.Cell, name, factor string) string {
 	parts := []string{
 		name, strconv.FormatBool(c.Throughput), string(c.Case.LatencyKind()), c.Host, strings.Join(c.Perturbed, "+"),
@@ -134,15 +136,15 @@ func groupKey(c *cells.Cell, name, factor string) string {
 	return strings.Join(parts, "\x00")
 }
 
-// bestLevel returns a sentence that names the level with the best median of the main metric. It calls that level the best only
-// if pairs show it to be better than the neighbouring levels and the reference. Otherwise the best of many levels would often
-// be best by luck. The result is "" if there are fewer than two levels to choose from, or no median.
-func (g *group) bestLevel(levels []string, factor, against string) string {
+// bestLevel returns a sentence that names the level with the best median of the main metric. Among many levels, one often
+// comes out on top by chance. The sentence therefore calls a level the best only if it is significantly better than its
+// neighbours and the reference level. The result is "" if the group has fewer than two levels or no median.
+func (g *group) bestLevel(levels []string, factor, reference string) string {
 	levels = slices.DeleteFunc(slices.Clone(levels), func(l string) bool { return g.cells[l] == nil })
 	if len(levels) < 2 {
 		return ""
 	}
-	sortNumbers(levels) // so that neighbours have similar values
+	sortIfNumeric(levels) // so that neighbours have similar values
 	first := g.cells[levels[0]]
 	top := g.topLevel(levels, first.Main.Metric)
 	if top < 0 {
@@ -155,22 +157,22 @@ func (g *group) bestLevel(levels []string, factor, against string) string {
 	if top+1 < len(levels) {
 		rivals = append(rivals, levels[top+1])
 	}
-	if g.cells[against] != nil && against != levels[top] && !slices.Contains(rivals, against) {
-		rivals = append(rivals, against)
+	if g.cells[reference] != nil && reference != levels[top] && !slices.Contains(rivals, reference) {
+		rivals = append(rivals, reference)
 	}
 	label := first.Case.Label(first.Main.Metric)
-	ofGroup := ""
+	groupSuffix := ""
 	if g.name != "" {
-		ofGroup = " of " + g.name
+		groupSuffix = " of " + g.name
 	}
 	for _, rival := range rivals {
 		m := Matched{Base: g.cells[rival], Head: g.cells[levels[top]]}
 		if main := m.compareInPairs(factor)[0]; main.Finding != Better {
 			return fmt.Sprintf("no best %s%s: %s has the best median %s, but is not surely better than %s (n=%d pairs)",
-				factor, ofGroup, levels[top], label, rival, main.Pairs)
+				factor, groupSuffix, levels[top], label, rival, main.Pairs)
 		}
 	}
-	return fmt.Sprintf("best %s%s: %s, by %s; surely better than %s", factor, ofGroup, levels[top], label,
+	return fmt.Sprintf("best %s%s: %s, by %s; surely better than %s", factor, groupSuffix, levels[top], label,
 		strings.Join(rivals, " and "))
 }
 
@@ -184,7 +186,7 @@ func (g *group) topLevel(levels []string, metric runrecord.Metric) int {
 		}
 		better := median > topMedian
 		if !metric.HigherIsBetter() {
-			better = median <= topMedian // of equal levels, the last one
+			better = median <= topMedian // on a tie, the last level wins
 		}
 		if top < 0 || better {
 			top, topMedian = i, median
@@ -193,8 +195,8 @@ func (g *group) topLevel(levels []string, metric runrecord.Metric) int {
 	return top
 }
 
-// sortNumbers sorts the levels by value. If one of them is not a number, it leaves all in their order.
-func sortNumbers(levels []string) {
+// sortIfNumeric sorts the levels by numeric value. If any level is not a number, it leaves the order unchanged.
+func sortIfNumeric(levels []string) {
 	values := map[string]float64{}
 	for _, level := range levels {
 		v, err := strconv.ParseFloat(level, 64)

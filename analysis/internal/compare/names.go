@@ -8,13 +8,14 @@ import (
 	"felix/internal/cells"
 )
 
-// commonName returns the name that the grids of both sides give the cell, such as "payload=256 fanout=10". Each word tells the
-// level of a factor. Without a name, or if the grids use different ones, it returns the key of the case, which has such words
-// too.
+// commonName returns the name under which a cell (the runs of one benchmark case) appears in a comparison. Names consist of
+// factor=value words, such as "payload=256 fanout=10". The name comes from the Names of either side. If neither side names
+// the cell, or the sides disagree, commonName falls back to the cell's key, which has the same form.
 func commonName(c *cells.Cell, base, head Side) string {
-	inBase, inHead := base.Names[c.Key], head.Names[c.Key]
-	name := cmp.Or(inBase, inHead, c.Key)
-	if inBase != "" && inHead != "" && inBase != inHead {
+	baseName, headName := base.Names[c.Key], head.Names[c.Key]
+	name := cmp.Or(baseName, headName, c.Key)
+	sidesDisagree := baseName != "" && headName != "" && baseName != headName
+	if sidesDisagree {
 		name = c.Key
 	}
 	return c.Qualify(name)
@@ -23,7 +24,7 @@ func commonName(c *cells.Cell, base, head Side) string {
 // nameOf returns the name of one of the side's cells.
 func (s Side) nameOf(c *cells.Cell) string { return commonName(c, s, s) }
 
-// withoutFactors removes the words of the given factors from a name.
+// withoutFactors removes the given factors from name. For example, "payload=256 fanout=10" without payload is "fanout=10".
 func withoutFactors(name string, factors []string) string {
 	words := slices.DeleteFunc(strings.Fields(name), func(word string) bool {
 		factor, _, _ := strings.Cut(word, "=")
@@ -32,7 +33,7 @@ func withoutFactors(name string, factors []string) string {
 	return strings.Join(words, " ")
 }
 
-// shortenNames moves the words that all cells' names share from the rows to c.Shared.
+// shortenNames removes the words that all cell names share from c.Rows and c.Missing, and stores them in c.Shared.
 func (c *Comparison) shortenNames() {
 	var names []string
 	for _, r := range c.Rows {

@@ -6,14 +6,18 @@ import (
 	"slices"
 )
 
-// sortRows puts the rows first that tell the reader most: certain findings, and among them the clearest differences.
+// sortRows puts the most informative rows of a comparison first. Statistically significant findings precede all others, and
+// within each rank, larger effects precede smaller ones.
 func (c *Comparison) sortRows() {
 	slices.SortStableFunc(c.Rows, func(a, b Row) int {
-		return cmp.Or(cmp.Compare(a.findingRank(), b.findingRank()), cmp.Compare(b.difference(), a.difference()))
+		return cmp.Or(
+			cmp.Compare(a.findingRank(), b.findingRank()),
+			cmp.Compare(b.effectSize(), a.effectSize()), // descending
+		)
 	})
 }
 
-// findingRank returns the position of the row's finding. Rows with a lower rank come first.
+// findingRank returns the sort rank of the row's finding. Lower ranks come first.
 func (r *Row) findingRank() int {
 	switch r.Finding {
 	case Worse, Better:
@@ -26,11 +30,12 @@ func (r *Row) findingRank() int {
 	return 3 // NoRatio
 }
 
-// difference returns how far head is from base, as a logarithm, so that half and double are equally far. It is -1 if unknown.
+// effectSize returns the absolute logarithm of the ratio head/base, so that halving and doubling count equally. It returns
+// -1 if the ratio is unknown.
 //
-// For a certain finding it is the smallest difference in the interval. So a large but vague difference does not come
-// before a smaller but precise one.
-func (r *Row) difference() float64 {
+// For a significant finding it uses the end of the confidence interval that is closest to 1. This keeps a large but
+// uncertain difference from outranking a smaller, precisely measured one.
+func (r *Row) effectSize() float64 {
 	d := math.Abs(math.Log(r.Ratio))
 	if r.Finding == Worse || r.Finding == Better {
 		d = min(math.Abs(math.Log(r.Interval.Low)), math.Abs(math.Log(r.Interval.High)))

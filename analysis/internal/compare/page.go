@@ -6,10 +6,11 @@ import (
 	"felix/internal/cells"
 )
 
-// page collects a report, either as text for a terminal or as Markdown.
+// page builds a comparison report as either terminal text or Markdown. It extends cells.Page with paragraphs and labelled
+// list items.
 type page struct{ cells.Page }
 
-// prose writes a text. In Markdown, a blank line follows it.
+// prose writes a paragraph. In Markdown, a blank line follows it.
 func (p *page) prose(text string) {
 	text = cells.Clean(text)
 	if p.Format == cells.Markdown {
@@ -19,7 +20,8 @@ func (p *page) prose(text string) {
 	p.Paragraph("", text)
 }
 
-// item writes a label and its text, as an entry of a list.
+// item writes a labelled list entry. In Markdown it is a bullet, "- label: text". In terminal text the label is padded, so
+// that consecutive entries line up.
 func (p *page) item(label, text string) {
 	text = cells.Clean(text)
 	if p.Format == cells.Markdown {

@@ -10,9 +10,10 @@ import (
 	"felix/internal/cells"
 )
 
-// These functions print the columns of a row. A row compares one metric of the two sides, base and head.
+// This file formats the columns of a comparison table. Each row compares one metric of one benchmark case between a
+// baseline (base) and a candidate (head). Each side has several trials, which are repeated runs of the case.
 
-// medians prints both medians and their common unit, as "483", "471", "MB/s".
+// medians formats both medians in a common unit, as "483", "471", "MB/s".
 func (r *Row) medians() (base, head, unit string) {
 	b, h := r.Base.Figure.Median, r.Head.Figure.Median
 	larger := math.Max(b, h)
@@ -25,8 +26,8 @@ func (r *Row) medians() (base, head, unit string) {
 	return u.Number(b), u.Number(h), u.Name
 }
 
-// ratioText prints the ratio with its interval, as "0.975 [0.960, 0.991]". A star means that there are too few trials for a
-// 95 % interval.
+// ratioText formats the ratio head/base with its confidence interval, as "0.975 [0.960, 0.991]". A trailing star means that
+// there are too few trials for 95 % confidence.
 func (r *Row) ratioText() string {
 	if math.IsNaN(r.Ratio) {
 		return "n/a"
@@ -42,8 +43,8 @@ func (r *Row) ratioText() string {
 	return text
 }
 
-// countText prints the numbers of trials of base and head, as "5/5". If trials were compared in pairs, it prints the number of
-// pairs, as "12", or as "12 (-1)" if one had to be left out.
+// countText formats the trial counts of base and head, as "5/5". For a paired comparison it formats the number of pairs
+// instead, as "12", or "12 (-1)" if one pair was dropped.
 func (r *Row) countText(paired bool) string {
 	if !paired {
 		return fmt.Sprintf("%d/%d", len(r.Base.values), len(r.Head.values))
@@ -54,10 +55,11 @@ func (r *Row) countText(paired bool) string {
 	return strconv.Itoa(r.Pairs)
 }
 
-// slowText prints how many trials of base and of head were slow, as "0/5 1/5". It prints "-" unless the row is about the
-// cell's main metric.
+// slowText formats how many trials of base and of head were unusually slow, as "0/5 1/5". It returns "-" unless the row
+// shows the case's main metric.
 func (r *Row) slowText() string {
-	if !r.Main || r.Base.SlowOf == 0 && r.Head.SlowOf == 0 {
+	noTrials := r.Base.SlowOf == 0 && r.Head.SlowOf == 0
+	if !r.Main || noTrials {
 		return "-"
 	}
 	text := fmt.Sprintf("%d/%d %d/%d", r.Base.Slow, r.Base.SlowOf, r.Head.Slow, r.Head.SlowOf)
@@ -67,7 +69,7 @@ func (r *Row) slowText() string {
 	return text
 }
 
-// remarks prints the doubts about the row: why it is not judged, and what is wrong with the trials of each side.
+// remarks formats the reasons to distrust the row: why it is not judged, and the problems with each side's trials.
 func (r *Row) remarks() string {
 	var remarks []string
 	if r.Why != "" {
@@ -86,12 +88,12 @@ func (r *Row) remarks() string {
 	return strings.Join(remarks, "; ")
 }
 
-// remarks prints what is wrong with the trials of the side, as "1 invalid, 2 noisy, spread".
+// remarks formats the problems with the side's trials, as "1 invalid, 2 noisy, spread".
 func (s *SideResult) remarks() string {
 	var remarks []string
-	addCount := func(trials int, what string) {
+	addCount := func(trials int, problem string) {
 		if trials > 0 {
-			remarks = append(remarks, fmt.Sprintf("%d %s", trials, what))
+			remarks = append(remarks, fmt.Sprintf("%d %s", trials, problem))
 		}
 	}
 	addCount(s.Invalid, "invalid")
@@ -104,7 +106,7 @@ func (s *SideResult) remarks() string {
 		case cells.MarkInvalid, cells.MarkFailed, cells.MarkNoisy, cells.CaveatInterrupted:
 			// counted above
 		case cells.CaveatDirty, cells.CaveatNoBuild:
-			// the report says this above the table
+			// already shown in the description of the build, above the table
 		default:
 			remarks = append(remarks, string(mark))
 		}

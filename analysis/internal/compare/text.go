@@ -13,10 +13,12 @@ import (
 	"felix/internal/phrase"
 )
 
-// Report is the output of the command analysis compare: several comparisons with the same base.
+// Report is the output of the "analysis compare" command: one or more comparisons of a candidate (head) with the same
+// baseline (base). Each comparison is printed as a table with one row per metric and cell. A cell holds the trials (repeated
+// runs) of one benchmark case.
 type Report struct {
 	Comparisons []*Comparison
-	Best        []string // sentences on the best levels
+	Best        []string // sentences that name the best value of the compared parameter, if any
 }
 
 // WriteText writes the report for a terminal. Lines have at most 140 characters, unless a word is longer.
@@ -41,6 +43,7 @@ func (r *Report) write(w io.Writer, format cells.Format) error {
 	return err
 }
 
+// write writes one comparison: its title, what was measured, the method, the table, and the cells that were not compared.
 func (c *Comparison) write(p *page) {
 	p.Title(c.Headline(c.Head.Label + " against " + c.Base.Label))
 	if c.Paired() { // both sides are parts of one session
@@ -66,7 +69,7 @@ func (c *Comparison) write(p *page) {
 	}
 }
 
-// How explains how the trials were compared, and how far to trust that.
+// How returns a paragraph that explains how the trials were compared and how far the method can be trusted.
 func (c *Comparison) How() string {
 	switch {
 	case !c.Paired():
@@ -80,7 +83,7 @@ func (c *Comparison) How() string {
 		"To be sure, compare the levels with matrix ab."
 }
 
-// describe names the session and the build of a side, and counts its trials.
+// describe returns a one-line summary of a side: its session, builds, hosts and trial counts.
 func describe(s *Side) string {
 	var parts []string
 	if s.Session != nil {
@@ -95,7 +98,7 @@ func describe(s *Side) string {
 	for i := range s.Cells {
 		c := &s.Cells[i]
 		source := StateOf(c)
-		source.Arm = "" // the title names it
+		source.Arm = "" // the title already says which side this is
 		sources = append(sources, source.String())
 		hosts = append(hosts, "host "+optional.Text(&c.HostName))
 		if c.Build.Go != "" {
@@ -114,15 +117,16 @@ func describe(s *Side) string {
 	return strings.Join(parts, ", ")
 }
 
-// writeTable writes the rows. If the cells' names need too much room, it numbers the cells and lists the names separately.
+// writeTable writes the table of c.Rows. If a text table would be too wide, it replaces the cell names with numbers and
+// lists the names below the table.
 func (c *Comparison) writeTable(p *page) {
-	count := "n"
+	countHeading := "n"
 	if c.Paired() {
-		count = "pairs"
+		countHeading = "pairs"
 	}
 	t := cells.TextTable{
 		Heads: []string{"cell", "metric", "base", "head", "unit", "head/base [95 %]", "finding",
-			count, "p", "slow base head", "remarks"},
+			countHeading, "p", "slow base head", "remarks"},
 		Tight: true,
 		Left:  []bool{true, true, false, false, true, true, true, false, false, true, true},
 	}
@@ -136,8 +140,8 @@ func (c *Comparison) writeTable(p *page) {
 			r.countText(c.Paired()), cells.PValue(r.P), r.slowText(), r.remarks(),
 		})
 	}
-	const roomForRemarks = 16
-	if p.Format == cells.Markdown || t.Fits(roomForRemarks) {
+	const remarksWidth = 16
+	if p.Format == cells.Markdown || t.Fits(remarksWidth) {
 		p.Table(t)
 		return
 	}
@@ -151,24 +155,24 @@ func (c *Comparison) writeTable(p *page) {
 	}
 }
 
-// writeLegend explains the columns of the tables. It also tells how many findings to expect by chance.
+// writeLegend explains the table columns, and says how many significant findings to expect by chance alone.
 func (r *Report) writeLegend(p *page) {
 	var paired, hasStar bool
-	slowBesideBase := true          // whether trials of head must also be slow beside base to count as slow; see countSlow
-	excludeOne, withFinding := 0, 0 // rows
+	slowAgainstBase := true // whether a slow head trial must also be slow relative to base; see countSlow
+	significantRows, judgedRows := 0, 0
 	for _, c := range r.Comparisons {
 		paired = paired || c.Paired()
 		if c.Paired() && c.Factor != armFactor {
-			slowBesideBase = false
+			slowAgainstBase = false
 		}
 		for i := range c.Rows {
 			row := &c.Rows[i]
 			switch row.Finding {
 			case Worse, Better:
-				excludeOne++
-				withFinding++
+				significantRows++
+				judgedRows++
 			case Unclear:
-				withFinding++
+				judgedRows++
 			}
 			hasStar = hasStar || strings.HasSuffix(row.ratioText(), "*") // marks an interval from too few trials
 		}
@@ -180,7 +184,7 @@ func (r *Report) writeLegend(p *page) {
 			"base, head: medians; pairs (-dropped); p: signed-rank, two-sided."
 	}
 	slow := " slow: trials more than 1.5 times slower than the fastest tenth of their side"
-	if slowBesideBase {
+	if slowAgainstBase {
 		slow += ", in head of both sides; p: Fisher's test for more slow trials in head, from 8 trials a side"
 	}
 	p.Blank()
@@ -190,9 +194,9 @@ func (r *Report) writeLegend(p *page) {
 	if hasStar {
 		p.prose("*: too few trials for a 95 % interval, which needs five on each side, or six pairs.")
 	}
-	if withFinding > 1 {
-		byChance := (1 - cells.Confidence) * float64(withFinding)
+	if judgedRows > 1 {
+		byChance := (1 - cells.Confidence) * float64(judgedRows)
 		p.prose(fmt.Sprintf("%d of %d rows exclude 1. If nothing had changed, about %.1f would still do so by chance.",
-			excludeOne, withFinding, byChance))
+			significantRows, judgedRows, byChance))
 	}
 }

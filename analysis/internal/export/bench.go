@@ -11,34 +11,38 @@ import (
 	"felix/internal/optional"
 )
 
-// WriteBench writes the Go benchmark format (golang.org/design/14313-benchmark-format). It writes one line per trial,
-// because benchstat needs the single values, and returns the number of these lines. An iteration is a delivered message.
+// WriteBench writes the results in the Go benchmark format (golang.org/design/14313-benchmark-format) and returns the number
+// of result lines. Each trial gets its own line, because benchstat needs the individual samples. The iteration count is the
+// number of delivered messages:
 //
-// Host and toolchain are configuration lines. Benchstat makes a table for each configuration, so it never mixes hosts.
-// The commit is only a comment, because benchstat would separate commits too.
+//	BenchmarkFelix/payload=4096/batch=64 90000 1.5e+08 B/s 2.1 cpu-sec/GB
+//
+// Host and toolchain are written as configuration lines. Benchstat makes one table per configuration, so it never mixes hosts.
+// The commit is only a comment, because benchstat would otherwise put each commit in a separate table too.
 func (s *Set) WriteBench(w io.Writer) (lines int, err error) {
 	b := bufio.NewWriter(w)
 	s.writeBenchUnits(b)
 	names := s.names()
-	var host, toolchain, source string // the last lines of these kinds, which hold until the next one
+	// A header line applies until it is replaced, so write it only when it changes.
+	var lastHost, lastToolchain, lastSource string
 	for i := range s.Cells {
-		c := &s.Cells[i]
-		if text := "host: " + optional.Text(&c.Host); text != host {
-			host = text
+		c := &s.Cells[i] // the trials of one benchmark case
+		if text := "host: " + optional.Text(&c.Host); text != lastHost {
+			lastHost = text
 			fmt.Fprintln(b, text)
 		}
-		if text := "go: " + optional.Text(&c.Build.Go) + "\nquic-go: " + optional.Text(c.Build.QuicGo); text != toolchain {
-			toolchain = text
+		if text := "go: " + optional.Text(&c.Build.Go) + "\nquic-go: " + optional.Text(c.Build.QuicGo); text != lastToolchain {
+			lastToolchain = text
 			fmt.Fprintln(b, text)
 		}
-		if text := "# " + sourceText(c); text != source {
-			source = text
+		if text := "# " + sourceText(c); text != lastSource {
+			lastSource = text
 			fmt.Fprintln(b, text)
 		}
-		benchName := "BenchmarkFelix/" + finalNumber.ReplaceAllString(oneWord(names[i], "/"), "${0}_")
+		benchName := "BenchmarkFelix/" + trailingNumber.ReplaceAllString(oneWord(names[i], "/"), "${0}_")
 		for j := range c.Trials {
 			t := &c.Trials[j]
-			if !t.Used() { // it is not valid, or was repeated
+			if !t.Used() { // invalid, or superseded by a rerun
 				continue
 			}
 			if figures := benchFigures(c, t); figures != "" {
@@ -50,7 +54,7 @@ func (s *Set) WriteBench(w io.Writer) (lines int, err error) {
 	return lines, b.Flush()
 }
 
-// writeBenchUnits tells for each unit whether higher or lower is better. Otherwise benchstat would guess.
+// writeBenchUnits declares for each unit whether higher or lower values are better. Otherwise benchstat would guess.
 func (s *Set) writeBenchUnits(b *bufio.Writer) {
 	used := map[column]bool{}
 	for i := range s.Cells {
@@ -65,8 +69,7 @@ func (s *Set) writeBenchUnits(b *bufio.Writer) {
 	}
 }
 
-// benchFigures returns the figures of a trial with their units, as " 1.5e+08 B/s 2.1 cpu-sec/GB". It returns "" if the trial
-// has none.
+// benchFigures formats the measurements of a trial as " 1.5e+08 B/s 2.1 cpu-sec/GB". It returns "" if there are none.
 func benchFigures(c *cells.Cell, t *cells.Trial) string {
 	text := ""
 	for _, col := range columnsOf(c) {
@@ -77,6 +80,6 @@ func benchFigures(c *cells.Cell, t *cells.Trial) string {
 	return text
 }
 
-// finalNumber matches "-NUMBER" at the end of a name. Benchstat would take the number for GOMAXPROCS and hide it, so such a name
-// gets a "_" at its end.
-var finalNumber = regexp.MustCompile(`-[0-9]+$`)
+// trailingNumber matches "-NUMBER" at the end of a name. Benchstat would mistake the number for GOMAXPROCS and hide it, so
+// WriteBench appends "_" to such names.
+var trailingNumber = regexp.MustCompile(`-[0-9]+$`)

@@ -15,12 +15,13 @@ import (
 	"felix/internal/workload"
 )
 
-// ErrNoHistogram is returned for a cell without any recorded histogram.
+// ErrNoHistogram is returned for a cell (the trials of one benchmark case) that has no recorded latency histogram.
 var ErrNoHistogram = errors.New("no histogram was recorded")
 
-// WriteHGRM writes the latency distribution over all messages of the i-th cell, in the percentile format of
-// HdrHistogram. Times are in us. The cells must come from a cells.Grouper with KeepHistograms. WriteHGRM returns
-// ErrNoHistogram if the records had none, and another error if one is damaged or the output cannot be written.
+// WriteHGRM writes the latency distribution of all messages in s.Cells[i], in HdrHistogram's percentile format (.hgrm). Values
+// are in microseconds. The cells must come from a cells.Grouper with KeepHistograms set.
+//
+// WriteHGRM returns ErrNoHistogram if the cell has no histogram, and another error if a histogram is damaged or writing fails.
 func (s *Set) WriteHGRM(w io.Writer, i int) error {
 	c := &s.Cells[i]
 	merged, err := c.EndToEnd()
@@ -47,7 +48,8 @@ func (s *Set) WriteHGRM(w io.Writer, i int) error {
 	return b.Flush()
 }
 
-// latencyName says what the cell's times are. If the publishers keep the queues full, they are mostly waiting.
+// latencyName describes the times measured in a cell. If the publishers keep the queues full, the times are mostly queueing
+// delay.
 func latencyName(c *cells.Cell) string {
 	if c.Case.LatencyKind() == workload.KindQueueingDelay {
 		return "queueing delay (NOT per-message latency)"
@@ -55,7 +57,8 @@ func latencyName(c *cells.Cell) string {
 	return "end-to-end latency"
 }
 
-// FileNames returns a name for the WriteHGRM file of each cell, without extension.
+// FileNames returns one file name per cell for the output of WriteHGRM, without extension. Unsafe characters are replaced, and
+// long names are truncated.
 func (s *Set) FileNames() []string {
 	const maxLen = 180 // file systems allow about 255 bytes, and the extension needs some
 	names := s.names()
@@ -71,7 +74,7 @@ func (s *Set) FileNames() []string {
 			}
 		}
 		if len(name) > maxLen {
-			suffix := "-" + s.Cells[i].ID // names that are cut could be the same
+			suffix := "-" + s.Cells[i].ID // keeps truncated names unique
 			name = append(name[:maxLen-len(suffix)], suffix...)
 		}
 		names[i] = string(name)
@@ -79,9 +82,10 @@ func (s *Set) FileNames() []string {
 	return names
 }
 
-// WriteHLog writes a HdrHistogram log (version 1.3), with one line per trial, sorted by start time. The tag of a line
-// names the cell. Values are in ns, but the maximum on each line is in ms, as the format requires. It returns the
-// number of lines, and the trials whose histogram cannot be read.
+// WriteHLog writes an HdrHistogram log (version 1.3) with one line per trial, sorted by start time and tagged with the name of
+// the trial's cell. Values are in nanoseconds, except that the format requires each line's maximum in milliseconds.
+//
+// It returns the number of histograms written, and a message for each trial that was skipped because its histogram is damaged.
 func (s *Set) WriteHLog(w io.Writer) (lines int, damaged []string, err error) {
 	type entry struct {
 		Run
@@ -92,7 +96,7 @@ func (s *Set) WriteHLog(w io.Writer) (lines int, damaged []string, err error) {
 	for i := range s.Cells {
 		for _, t := range s.Cells[i].Trials {
 			if run := s.Runs[t.RunID]; t.Used() && run.HDR != "" {
-				entries = append(entries, entry{run, oneWord(names[i], "/"), t.RunID})
+				entries = append(entries, entry{Run: run, tag: oneWord(names[i], "/"), runID: t.RunID})
 			}
 		}
 	}
@@ -105,7 +109,7 @@ func (s *Set) WriteHLog(w io.Writer) (lines int, damaged []string, err error) {
 			damaged = append(damaged, fmt.Sprintf("run %s: %v", e.runID, err))
 			continue
 		}
-		if lines == 0 { // only now the start time of the first line is known
+		if lines == 0 { // the header needs the start time of the first readable histogram
 			if err := writeLogHeader(log, e.StartUnixNs); err != nil {
 				return 0, damaged, err
 			}

@@ -11,7 +11,8 @@ import (
 	"felix/internal/optional"
 )
 
-// Row is a line in CSV and an object in JSON. A nil value is unknown. It is empty in CSV and null in JSON.
+// Row is an ordered list of named values: one line in CSV, or one object in JSON. A nil value means unknown, and is written as
+// an empty field in CSV and as null in JSON.
 type Row []struct {
 	Name  string
 	Value any
@@ -26,7 +27,7 @@ func (r Row) MarshalJSON() ([]byte, error) {
 	return json.Marshal(object)
 }
 
-// Text returns s as a value. An empty text is unknown.
+// Text converts s to a Row value. It returns nil (unknown) for the empty string.
 func Text(s string) any {
 	if s == "" {
 		return nil
@@ -34,8 +35,8 @@ func Text(s string) any {
 	return s
 }
 
-// Number rounds v to nine digits. Further digits are not significant, and differ between processors. NaN and infinities are
-// unknown.
+// Number converts v to a Row value, rounded to nine significant digits. Further digits are meaningless and differ between
+// processors. It returns nil (unknown) for NaN and infinities.
 func Number(v float64) any {
 	v, err := strconv.ParseFloat(strconv.FormatFloat(v, 'g', 9, 64), 64)
 	if err != nil || !optional.Finite(v) {
@@ -44,7 +45,7 @@ func Number(v float64) any {
 	return v
 }
 
-// WriteCSV writes a line with the names of header, and then a line with the values of each row.
+// WriteCSV writes a header line followed by one line per row. Only the names of header are used, not its values.
 func WriteCSV(w io.Writer, header Row, rows []Row) error {
 	var names []string
 	for _, field := range header {
@@ -71,7 +72,7 @@ func csvText(value any) string {
 	return fmt.Sprint(value)
 }
 
-// WriteJSON writes an indented document.
+// WriteJSON writes document as indented JSON.
 func WriteJSON(w io.Writer, document any) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", " ")

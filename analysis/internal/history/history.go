@@ -1,6 +1,8 @@
-// Package history follows cells over many sessions. A cell holds the trials of one case on one build and machine. For each
-// cell and metric the package lists the medians in the order of the sessions, and finds the places where they change. It
-// gives no verdict, because the machine may have changed between the sessions.
+// Package history tracks benchmark results across many sessions and detects when they changed.
+//
+// A session measures a set of cells. A cell holds the trials (repeated runs) of one benchmark case on one build and machine.
+// For each cell and metric, the package builds a time series with one median per session, and searches it for change points.
+// It gives no pass/fail verdict, because the machine itself may have changed between sessions.
 package history
 
 import (
@@ -16,8 +18,8 @@ import (
 	"felix/internal/stat"
 )
 
-// DefaultLevel is the default significance level of a change. A series needs about a dozen sessions before a change can
-// reach it.
+// DefaultLevel is the default significance level for change points. A series needs about a dozen sessions before a change
+// can be significant at this level.
 const DefaultLevel = 0.01
 
 // Report holds the history of all cells and metrics.
@@ -25,16 +27,16 @@ type Report struct {
 	Sessions  int
 	From, To  time.Time // start times of the first and the last session
 	Level     float64   // significance level of the changes
-	MinPoints int       // a series with fewer points cannot show a change at Level
+	MinPoints int       // minimum series length at which a change can be significant
 	Series    []Series  // series with changes first
-	Hosts     int
-	Disturbed int // cells that were left out, because an instrument such as a profiler slowed their trials down
+	Hosts     int       // number of distinct machines
+	Disturbed int       // number of cells omitted because an instrument, such as a profiler, slowed their trials down
 }
 
-// Series is one metric of one cell over time. Builds and settings may differ between its points. Everything else, such
-// as the host, is the same.
+// Series is one metric of one cell over time. Its points may differ in build and settings, but share the case, host and
+// environment.
 type Series struct {
-	Cell    string // name in the newest session that names the cell
+	Cell    string // name of the cell, from the newest session that names it
 	Metric  runrecord.Metric
 	Points  []Point // oldest first; sessions without the cell have no point
 	Changes []Change
@@ -44,20 +46,20 @@ type Series struct {
 type Point struct {
 	Session *runrecord.Session
 	*cells.Cell
-	Figure      cells.Figure // of the metric of the series; its median is NaN if no trial has the metric
-	NewSettings bool         // whether settings differ from those of the previous point
+	Figure      cells.Figure // statistics of the series' metric; the median is NaN if no trial has the metric
+	NewSettings bool         // whether the settings changed since the previous point
 }
 
-// Change is a place where the medians move to another level.
+// Change is a change point: a statistically significant shift in the medians of a series.
 type Change struct {
-	At            int     // index of the first point at the new level
+	At            int     // index of the first point after the shift
 	P             float64 // p-value of the permutation test
 	Before, After float64 // median of the points on each side, up to the neighbouring changes
 	Ratio         float64 // After / Before
 	Worse         bool
 }
 
-// Build creates the report for the sessions, which may be in any order. Level is the significance level of the changes.
+// Build creates the report for the sessions, which may be in any order. It detects changes at the given significance level.
 func Build(sessions []compare.Side, level float64) *Report {
 	sessions = slices.Clone(sessions)
 	slices.SortStableFunc(sessions, func(a, b compare.Side) int {
@@ -67,9 +69,9 @@ func Build(sessions []compare.Side, level float64) *Report {
 	if len(sessions) > 0 {
 		r.From, r.To = sessions[0].Session.StartedAt, sessions[len(sessions)-1].Session.StartedAt
 	}
-	var all []*Series                    // in the order in which they first appear
-	byKey := map[string]*Series{}        // by cellKey and metric
-	previous := map[string]*cells.Cell{} // by cellKey
+	var all []*Series                    // in order of first appearance
+	seriesByKey := map[string]*Series{}  // by cellKey and metric
+	previous := map[string]*cells.Cell{} // most recent cell, by cellKey
 	hosts := map[string]bool{}
 	for _, s := range sessions {
 		for i := range s.Cells {
@@ -84,10 +86,10 @@ func Build(sessions []compare.Side, level float64) *Report {
 			previous[key] = c
 			for _, m := range c.Case.ComparedMetrics() {
 				seriesKey := key + "\x00" + string(m)
-				series := byKey[seriesKey]
+				series := seriesByKey[seriesKey]
 				if series == nil {
 					series = &Series{Metric: m}
-					byKey[seriesKey] = series
+					seriesByKey[seriesKey] = series
 					all = append(all, series)
 				}
 				series.Cell = cmp.Or(s.Names[c.Key], series.Cell, c.Key)
@@ -110,12 +112,13 @@ func Build(sessions []compare.Side, level float64) *Report {
 	return r
 }
 
-// cellKey joins everything that must be the same in two sessions, so that their cells belong to one series.
+// cellKey returns a key that is equal for cells of different sessions that belong to the same series.
 func cellKey(c *cells.Cell) string {
 	return fmt.Sprintf("%q %q %q %q", c.CaseID(), c.Host, c.Lossless, c.Env) // fmt sorts the keys of a map
 }
 
-// sameSettings compares only settings that both have, so that a setting of a newer version is not a difference.
+// sameSettings reports whether a and b agree on all settings that both contain. A setting that was added in a newer version
+// therefore does not count as a change.
 func sameSettings(a, b map[string]string) bool {
 	for k, v := range a {
 		if w, ok := b[k]; ok && v != w {
@@ -125,28 +128,30 @@ func sameSettings(a, b map[string]string) bool {
 	return true
 }
 
-// findChanges sets Changes. It compares logarithms of the medians, so that half and double are equal steps.
+// findChanges sets s.Changes. It works on the logarithms of the medians, so that halving and doubling are equal steps.
 func (s *Series) findChanges(level float64) {
 	logs := make([]float64, len(s.Points))
 	for i := range s.Points {
 		logs[i] = math.Log(s.Points[i].Figure.Median) // stat.Changes leaves out NaN and infinities
 	}
-	found := stat.Changes(logs, level)
-	previous := 0 // where the level before the change begins
-	for i, c := range found {
-		next := len(s.Points)
-		if i+1 < len(found) {
-			next = found[i+1].At
+	changePoints := stat.Changes(logs, level)
+	start := 0 // the points [start, end) surround the current change, up to its neighbours
+	for i, c := range changePoints {
+		end := len(s.Points)
+		if i+1 < len(changePoints) {
+			end = changePoints[i+1].At
 		}
-		before, after := medianOf(s.Points[previous:c.At]), medianOf(s.Points[c.At:next])
+		before, after := medianOf(s.Points[start:c.At]), medianOf(s.Points[c.At:end])
+		decreased := after < before
 		s.Changes = append(s.Changes, Change{
-			At: c.At, P: c.P, Before: before, After: after, Ratio: after / before, Worse: (after < before) == s.Metric.HigherIsBetter(),
+			At: c.At, P: c.P, Before: before, After: after, Ratio: after / before,
+			Worse: decreased == s.Metric.HigherIsBetter(),
 		})
-		previous = c.At
+		start = c.At
 	}
 }
 
-// medianOf returns the median of the points' medians. Like findChanges, it leaves out those without a finite logarithm.
+// medianOf returns the median of the points' medians. Like findChanges, it ignores medians without a finite logarithm.
 func medianOf(points []Point) float64 {
 	var medians []float64
 	for i := range points {
@@ -157,5 +162,5 @@ func medianOf(points []Point) float64 {
 	return stat.Median(medians)
 }
 
-// Label returns the metric's name for people.
+// Label returns the human-readable name of the series' metric.
 func (s *Series) Label() string { return s.Points[0].Case.Label(s.Metric) }

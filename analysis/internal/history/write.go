@@ -16,19 +16,22 @@ import (
 	"felix/internal/runrecord"
 )
 
+// This file writes a history Report. A report consists of series, each of which tracks one metric of one benchmark case
+// (a "cell") with one point per session. Text and Markdown show one line per series; CSV and JSON list every point.
+
 // Schema is the format version of the JSON document.
 const Schema = "felix.history/1"
 
-// caveat is printed with every history.
+// caveat warns the reader against attributing every change to the code.
 const caveat = "A change can come from the machine, because the sessions ran at different times. " +
 	"To be sure, compare the builds with matrix ab."
 
 // WriteText writes the history as text, with one line per series.
 func (r *Report) WriteText(w io.Writer) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n%s\n\n", r.about(), caveat)
+	fmt.Fprintf(&b, "%s\n%s\n\n", r.summary(), caveat)
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	for _, row := range r.rows() {
+	for _, row := range r.tableRows() {
 		for i := range row {
 			row[i] = cells.Clean(row[i])
 		}
@@ -42,8 +45,8 @@ func (r *Report) WriteText(w io.Writer) error {
 // WriteMarkdown writes the history as a Markdown table.
 func (r *Report) WriteMarkdown(w io.Writer) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "### History\n\n%s\n\n%s\n\n", cells.Escape(r.about()), cells.Escape(caveat))
-	for i, row := range r.rows() {
+	fmt.Fprintf(&b, "### History\n\n%s\n\n%s\n\n", cells.Escape(r.summary()), cells.Escape(caveat))
+	for i, row := range r.tableRows() {
 		for k := range row {
 			row[k] = cells.Escape(cells.Clean(row[k]))
 		}
@@ -56,8 +59,8 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 	return err
 }
 
-// about describes the data behind the history.
-func (r *Report) about() string {
+// summary returns a line that describes the sessions and the method of change detection.
+func (r *Report) summary() string {
 	from, to := r.From.UTC().Format("2006-01-02 15:04"), r.To.UTC().Format("2006-01-02 15:04 UTC")
 	text := fmt.Sprintf("%s from %s to %s, %d series; change points by E-divisive on the medians, permutation p at most %v",
 		phrase.Count(r.Sessions, "session"), from, to, len(r.Series), r.Level)
@@ -70,8 +73,9 @@ func (r *Report) about() string {
 	return text
 }
 
-// rows returns the table for people, with its heading: a line per series and, below it, a line per further change.
-func (r *Report) rows() [][]string {
+// tableRows returns the table for text and Markdown output, starting with the header row. Each series has one row, which
+// includes its first change. Every further change gets a row of its own.
+func (r *Report) tableRows() [][]string {
 	rows := [][]string{{"cell", "metric", "sessions", "first", "latest", "n", "changes"}}
 	for i := range r.Series {
 		s := &r.Series[i]
@@ -83,16 +87,17 @@ func (r *Report) rows() [][]string {
 		}
 		first, latest, trials := "n/a", "n/a", "0"
 		if len(measured) > 0 {
-			from, to := &measured[0].Figure, &measured[len(measured)-1].Figure
-			unit := cells.UnitOf(s.Metric.Unit(), math.Max(from.Median, to.Median))
-			first, latest = unit.Number(from.Median)+" "+unit.Name, unit.Number(to.Median)+" "+unit.Name
-			trials = strconv.Itoa(to.N)
+			oldest, newest := &measured[0].Figure, &measured[len(measured)-1].Figure
+			unit := cells.UnitOf(s.Metric.Unit(), math.Max(oldest.Median, newest.Median))
+			first = unit.Number(oldest.Median) + " " + unit.Name
+			latest = unit.Number(newest.Median) + " " + unit.Name
+			trials = strconv.Itoa(newest.N)
 		}
 		changes := "none"
 		switch {
 		case len(s.Changes) > 0:
 			changes = s.changeText(&s.Changes[0])
-		case len(measured) < r.MinPoints: // so "none" would claim too much
+		case len(measured) < r.MinPoints: // too few points to detect a change, so "none" would mislead
 			changes = fmt.Sprintf("n/a: needs %d sessions, has %d", r.MinPoints, len(measured))
 		}
 		rows = append(rows, []string{s.Cell, s.Label(), strconv.Itoa(len(s.Points)), first, latest, trials, changes})
@@ -114,8 +119,8 @@ func (s *Series) changeText(c *Change) string {
 	date := after.Session.StartedAt.UTC().Format("2006-01-02")
 	text := fmt.Sprintf("%s %s: %s -> %s %s, x%s (%s), p=%s", date, commitText(&after.Build),
 		unit.Number(c.Before), unit.Number(c.After), unit.Name, cells.Ratio(c.Ratio), verdict, cells.PValue(c.P))
-	if from := commitText(&before.Build); from != commitText(&after.Build) {
-		text += ", before: " + from
+	if previousCommit := commitText(&before.Build); previousCommit != commitText(&after.Build) {
+		text += ", before: " + previousCommit
 	}
 	if after.NewSettings {
 		text += ", other settings"
@@ -123,19 +128,21 @@ func (s *Series) changeText(c *Change) string {
 	return text
 }
 
+// commitText returns the abbreviated commit ID of a build, with "-DIRTY" appended if the source had uncommitted changes.
 func commitText(b *runrecord.Build) string {
 	if b.Commit == nil {
 		return "unknown"
 	}
-	text := (*b.Commit)[:min(9, len(*b.Commit))]
-	if optional.OrZero(b.Dirty) { // the source had changes that are in no commit
+	const shortCommitLen = 9
+	text := (*b.Commit)[:min(shortCommitLen, len(*b.Commit))]
+	if optional.OrZero(b.Dirty) {
 		text += "-DIRTY"
 	}
 	return text
 }
 
-// fieldsOf returns the fields of a point, in the order of the columns. Change is the change that begins there, or nil.
-// Other programs read the fields. So never rename one, and add new ones at the end.
+// fieldsOf returns the CSV and JSON fields of a point in column order. The change is nil unless one begins at p. Other
+// programs depend on these fields: never rename a field, and add new fields at the end.
 func fieldsOf(s *Series, p *Point, change *Change) flat.Row {
 	var commit, dirty, changeRatio, changeP, changeWorse any
 	if p.Build.Commit != nil {
@@ -184,15 +191,15 @@ func (s *Series) changeAt(i int) *Change {
 	return nil
 }
 
-// WriteCSV writes one line per point, after a line of column names. The points of a series are in order, oldest first.
+// WriteCSV writes a header line followed by one line per point. The points of each series are listed oldest first.
 func (r *Report) WriteCSV(w io.Writer) error {
 	empty := &Point{Session: &runrecord.Session{}, Cell: &cells.Cell{}}
-	header := fieldsOf(&Series{}, empty, nil) // the names are the same for every point
-	return flat.WriteCSV(w, header, r.points())
+	header := fieldsOf(&Series{}, empty, nil) // only the field names are used
+	return flat.WriteCSV(w, header, r.pointRows())
 }
 
-// points returns a row for each point of each series. The list is never nil.
-func (r *Report) points() []flat.Row {
+// pointRows returns one row for each point of each series. The result is never nil, so JSON encodes it as a list.
+func (r *Report) pointRows() []flat.Row {
 	rows := []flat.Row{}
 	for k := range r.Series {
 		s := &r.Series[k]
@@ -211,6 +218,6 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		Level    float64    `json:"level"`
 		Caveat   string     `json:"caveat"`
 		Points   []flat.Row `json:"points"`
-	}{Schema, r.Sessions, r.Level, caveat, r.points()}
+	}{Schema, r.Sessions, r.Level, caveat, r.pointRows()}
 	return flat.WriteJSON(w, doc)
 }

@@ -11,13 +11,15 @@ import (
 	"felix/internal/runrecord"
 )
 
-// FullRecords reads records with all their members. Read leaves out the largest ones, so that a session is read quickly.
-// Lines says where the records are in the session's file, from 1. They are also the keys of the result. It is an error if
-// a line does not exist or is not a record.
+// FullRecords reads selected records of a session in full, including the large fields that Read skips for speed. A session's
+// records file has one JSON record per line, each the result of one benchmark run.
+//
+// Records are selected by 1-based line number, and the result is keyed by line number. It is an error if a line does not
+// exist or is not a valid record.
 func FullRecords(s *runrecord.Session, lines []int) (map[int]*runrecord.Record, error) {
 	wanted := map[int]bool{}
-	for _, n := range lines {
-		wanted[n] = true
+	for _, lineNum := range lines {
+		wanted[lineNum] = true
 	}
 	records := map[int]*runrecord.Record{}
 	path := s.RecordsPath()
@@ -26,30 +28,32 @@ func FullRecords(s *runrecord.Session, lines []int) (map[int]*runrecord.Record, 
 		return nil, err
 	}
 	defer f.Close()
-	r := bufio.NewReaderSize(f, 1<<20)
-	for n := 1; len(records) < len(wanted); n++ {
-		line, err := readLine(r, wanted[n])
-		if wanted[n] && len(line) > 0 {
+	const bufferSize = 1 << 20
+	r := bufio.NewReaderSize(f, bufferSize)
+	for lineNum := 1; len(records) < len(wanted); lineNum++ {
+		line, err := readLine(r, wanted[lineNum])
+		if wanted[lineNum] && len(line) > 0 {
 			record, parseErr := runrecord.Parse(line)
 			if parseErr != nil {
-				return nil, fmt.Errorf("%s:%d: %w", path, n, parseErr)
+				return nil, fmt.Errorf("%s:%d: %w", path, lineNum, parseErr)
 			}
-			records[n] = record
+			records[lineNum] = record
 		}
-		if errors.Is(err, io.EOF) { // the last line can end without a newline, so it was parsed first
+		if errors.Is(err, io.EOF) { // checked after parsing, because the last line may lack a newline
 			break
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	if len(records) < len(wanted) { // the caller has seen these lines before
+	if len(records) < len(wanted) { // the line numbers come from an earlier read of this file
 		return nil, fmt.Errorf("%s changed while it was read", path)
 	}
 	return records, nil
 }
 
-// readLine reads one line. It returns the text only if keep is true, because most lines are long and not wanted.
+// readLine consumes one line, and returns it without the line ending if keep is true. Otherwise it avoids copying the line,
+// because most lines are long and unwanted.
 func readLine(r *bufio.Reader, keep bool) (line []byte, err error) {
 	for {
 		part, err := r.ReadSlice('\n')

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,38 +13,36 @@ import (
 	"strings"
 	"time"
 
-	"cmp"
-
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
-// Found is a session that the user named. A session can measure several states of the source, such as the two arms of a
-// comparison. State then says which one the user means.
+// Found is the benchmark session that a command-line argument refers to. A session can measure several states (versions) of
+// the source, such as the two arms (sides) of an A/B comparison. State selects one of them.
 type Found struct {
 	Session *runrecord.Session
-	State   string // an arm, or the beginning of a commit, tree digest or binary digest; "" means the whole session
+	State   string // an arm, or a prefix of a commit ID, tree digest or binary digest; "" for the whole session
 }
 
 // SeveralError reports that a commit was measured in several sessions or states, so that the user must choose.
 type SeveralError struct {
 	Commit string
-	List   []string // each with its name for the command line, and a description
+	List   []string // one entry per candidate: its command-line name and a description
 }
 
 func (e *SeveralError) Error() string {
 	return fmt.Sprintf("commit %s was measured %d times: %s", e.Commit, len(e.List), strings.Join(e.List, "; "))
 }
 
-// Find returns the session that the user names. The name can be:
+// Find resolves name to a session below root. The name can be:
 //
 //   - anything that runrecord.FindSession accepts, such as an id or "latest",
-//   - the same with @STATE appended, or
-//   - a commit, by the beginning of its id or by its name in git (HEAD, a branch, a tag).
+//   - such a name followed by @STATE, or
+//   - a commit, given as a prefix of its ID or as a git name (HEAD, a branch, a tag).
 //
-// A commit must have been measured in one state by one session. Otherwise the error is a *SeveralError. To look for it,
-// Find reads the records of sessions whose session.json does not tell the commit.
+// If several sessions or states measured the commit, the error is a *SeveralError. To search for a commit, Find has to read
+// the records of every session whose session.json does not identify its commit.
 func Find(root, name string, say Say) (Found, error) {
 	found, err := findSession(root, name, say)
 	if err == nil || !errors.Is(err, runrecord.ErrNoSession) {
@@ -52,7 +51,7 @@ func Find(root, name string, say Say) (Found, error) {
 	commit := name
 	isCommitID := commitID.MatchString(name)
 	if !isCommitID {
-		if commit = commitNamed(name); commit == "" {
+		if commit = resolveGitName(name); commit == "" {
 			return Found{}, fmt.Errorf("%w; git does not know a commit of this name either", err)
 		}
 		say("%s is commit %s", name, phrase.ShortHash(commit))
@@ -64,7 +63,8 @@ func Find(root, name string, say Say) (Found, error) {
 	case len(states) == 0 && isCommitID:
 		return Found{}, fmt.Errorf("%w; no session measured a commit of this name either", err)
 	case len(states) == 0:
-		return Found{}, fmt.Errorf("%w: none in %s measured commit %s (%s)", runrecord.ErrNoSession, root, phrase.ShortHash(commit), name)
+		return Found{}, fmt.Errorf("%w: none in %s measured commit %s (%s)",
+			runrecord.ErrNoSession, root, phrase.ShortHash(commit), name)
 	case len(states) > 1:
 		several := &SeveralError{Commit: commit}
 		for _, s := range states {
@@ -75,13 +75,13 @@ func Find(root, name string, say Say) (Found, error) {
 	return Found{states[0].session, states[0].name()}, nil
 }
 
-// findSession finds a session by its own name, with or without @STATE.
+// findSession resolves a name of the form SESSION or SESSION@STATE.
 func findSession(root, name string, say Say) (Found, error) {
 	s, broken, err := runrecord.FindSession(root, name)
 	state := ""
 	at := strings.LastIndexByte(name, '@')
 	hasState := at > 0 && at < len(name)-1
-	notFound := errors.Is(err, runrecord.ErrNoSession) || errors.Is(err, fs.ErrNotExist) // a path gives ErrNotExist
+	notFound := errors.Is(err, runrecord.ErrNoSession) || errors.Is(err, fs.ErrNotExist) // a missing path gives ErrNotExist
 	if hasState && notFound {
 		state = name[at+1:]
 		s, broken, err = runrecord.FindSession(root, name[:at])
@@ -93,12 +93,13 @@ func findSession(root, name string, say Say) (Found, error) {
 	return Found{Session: s, State: state}, nil
 }
 
-// An abbreviated id must have at least 7 digits. Shorter ones are more likely ordinary words.
+// commitID matches a full or abbreviated commit ID. It requires 7 digits, because shorter strings are more likely to be
+// words.
 var commitID = regexp.MustCompile(`^[0-9a-f]{7,40}$`)
 
-// commitNamed asks git which commit a name means in the current directory. It returns "" if git does not know.
-func commitNamed(name string) string {
-	if strings.HasPrefix(name, "-") { // git would take it for an option
+// resolveGitName asks git, in the current directory, for the ID of the commit that name refers to. It returns "" on failure.
+func resolveGitName(name string) string {
+	if strings.HasPrefix(name, "-") { // git would parse the name as an option
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
@@ -119,35 +120,35 @@ type sourceState struct {
 	commit  string
 	tree    string // digest of the source files; "" if unknown
 	arm     string // side of a comparison; "" if nothing was compared
-	dirty   bool   // whether the source had changes that are in no commit
+	dirty   bool   // whether the source had uncommitted changes
 }
 
-// statesOfCommit returns the states of all sessions below root whose commit begins with the given digits.
-func statesOfCommit(root, commit string, say Say) ([]sourceState, error) {
+// statesOfCommit searches all sessions below root for states whose commit ID starts with commitPrefix.
+func statesOfCommit(root, commitPrefix string, say Say) ([]sourceState, error) {
 	sessions, broken, err := runrecord.Sessions(root)
 	if err != nil {
 		return nil, err
 	}
 	sayBroken(say, broken)
-	var found []sourceState
+	var matches []sourceState
 	for _, session := range sessions {
 		for _, s := range statesOf(session) {
-			if strings.HasPrefix(s.commit, commit) {
-				found = append(found, s)
+			if strings.HasPrefix(s.commit, commitPrefix) {
+				matches = append(matches, s)
 			}
 		}
 	}
-	return found, nil
+	return matches, nil
 }
 
-// statesOf returns the states that a session measured. A grid session, which runs a list of cases, has one build, and
-// session.json names it. Other sessions can have several builds, which only the records name.
+// statesOf returns the states that a session measured. A grid session (one that runs a list of cases) has a single build,
+// which session.json identifies. Other sessions can have several builds, so their records must be read.
 func statesOf(s *runrecord.Session) []sourceState {
 	if s.Build.Commit != nil && s.Kind == runrecord.SessionKindGrid {
 		return []sourceState{stateOf(s, &s.Build, nil)}
 	}
 	var states []sourceState
-	add := func(r *Record) error {
+	addState := func(r *Record) error {
 		if r.Build.Commit != nil {
 			if state := stateOf(s, &r.Build, r.Arm); !slices.Contains(states, state) {
 				states = append(states, state)
@@ -155,12 +156,12 @@ func statesOf(s *runrecord.Session) []sourceState {
 		}
 		return nil
 	}
-	silent := func(string, ...any) {}                 // the caller reads the chosen session again, and prints the remarks then
-	_, _ = Read([]*runrecord.Session{s}, add, silent) // returns only errors of add, which has none
+	silent := func(string, ...any) {}                      // the caller rereads the chosen session and prints any warnings then
+	_, _ = Read([]*runrecord.Session{s}, addState, silent) // Read fails only if addState does
 	return states
 }
 
-// stateOf needs a build with a known commit.
+// stateOf returns the state that b describes. The build's Commit must not be nil.
 func stateOf(s *runrecord.Session, b *runrecord.Build, arm *string) sourceState {
 	state := sourceState{session: s, commit: *b.Commit, dirty: optional.OrZero(b.Dirty)}
 	state.tree = optional.OrZero(b.TreeDigest)
@@ -168,20 +169,22 @@ func stateOf(s *runrecord.Session, b *runrecord.Build, arm *string) sourceState 
 	return state
 }
 
-// name returns what selects the state within its session, as in SESSION@STATE.
+// name returns the STATE part of SESSION@STATE that selects s.
 func (s sourceState) name() string {
 	return cmp.Or(s.arm, s.tree, s.commit)
 }
 
-// String describes the state, and begins with its name for the command line.
+// String returns the state's command-line name, followed by its directory and commit in parentheses.
 func (s sourceState) String() string {
 	name := s.name()
-	if s.arm == "" { // it is a digest
+	if s.arm == "" { // name is a digest or commit ID
 		name = phrase.ShortHash(name)
 	}
-	commit := s.commit[:min(len(s.commit), 9)]
+	const shortCommitLen = 9
+	commit := s.commit[:min(len(s.commit), shortCommitLen)]
 	if s.dirty {
 		commit += "-DIRTY"
 	}
-	return fmt.Sprintf("%s@%s (%s, commit %s)", runrecord.ShortID(s.session.SessionID), name, filepath.Base(s.session.Dir), commit)
+	sessionID := runrecord.ShortID(s.session.SessionID)
+	return fmt.Sprintf("%s@%s (%s, commit %s)", sessionID, name, filepath.Base(s.session.Dir), commit)
 }

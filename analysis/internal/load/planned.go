@@ -9,17 +9,19 @@ import (
 	"felix/internal/runrecord"
 )
 
-// PlanCheck finds trials that a session planned but did not record. Only sessions that measure a grid, which is a list of
-// cases, have such a plan.
+// PlanCheck detects incomplete sessions by finding trials (benchmark runs) that were planned but not recorded. Only a
+// session that measures a grid (a list of benchmark cases) has a plan. Call Add for every record, then Report.
 type PlanCheck struct {
-	recorded map[plannedCase]map[int]bool // numbers of the trials
+	recorded map[plannedCase]map[int]bool // set of recorded trial numbers per case
 }
 
+// plannedCase identifies one case of one session.
 type plannedCase struct{ sessionID, key string }
 
+// NewPlanCheck returns a PlanCheck that has seen no records.
 func NewPlanCheck() *PlanCheck { return &PlanCheck{recorded: map[plannedCase]map[int]bool{}} }
 
-// Add notes that a trial was recorded. An interrupted trial does not count, because matrix runs it again.
+// Add notes that a trial was recorded. An interrupted trial does not count, because the matrix command runs it again.
 func (p *PlanCheck) Add(r *Record) {
 	inGrid := r.Cell != ""
 	if !inGrid || r.Interrupted {
@@ -34,12 +36,14 @@ func (p *PlanCheck) Add(r *Record) {
 	}
 }
 
-// Report says, for each session with a plan, how many trials are missing, and which cases have no record at all.
+// Report prints, for each incomplete session, how many of its planned trials were recorded and which cases have no record at
+// all.
 func (p *PlanCheck) Report(sessions []*runrecord.Session, say Say) {
 	for _, s := range sessions {
 		if s.Grid == nil || s.Trials == nil {
 			continue // no plan
 		}
+		trialsPerCase := *s.Trials
 		var missing []string
 		recorded := 0
 		for _, c := range s.Grid.Cells {
@@ -47,9 +51,9 @@ func (p *PlanCheck) Report(sessions []*runrecord.Session, say Say) {
 			if !ok {
 				missing = append(missing, c.Name)
 			}
-			recorded += min(len(trials), *s.Trials) // further trials don't make up for those of another case
+			recorded += min(len(trials), trialsPerCase) // extra trials of one case must not hide gaps in another
 		}
-		if planned := len(s.Grid.Cells) * *s.Trials; recorded < planned {
+		if planned := len(s.Grid.Cells) * trialsPerCase; recorded < planned {
 			say("%s: %d of %d planned trials recorded", filepath.Base(s.Dir), recorded, planned)
 		}
 		if len(missing) > 0 {
@@ -58,11 +62,11 @@ func (p *PlanCheck) Report(sessions []*runrecord.Session, say Say) {
 	}
 }
 
-// firstCases joins the first names of a list, and counts the rest.
+// firstCases joins the first few names, and summarises the rest as "and N more cells".
 func firstCases(names []string) string {
-	const most = 5
-	if len(names) <= most {
+	const maxListed = 5
+	if len(names) <= maxListed {
 		return strings.Join(names, "; ")
 	}
-	return fmt.Sprintf("%s; and %s", strings.Join(names[:most], "; "), phrase.Count(len(names)-most, "more cell"))
+	return fmt.Sprintf("%s; and %s", strings.Join(names[:maxListed], "; "), phrase.Count(len(names)-maxListed, "more cell"))
 }

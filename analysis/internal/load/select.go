@@ -1,5 +1,8 @@
-// Package load finds the sessions that the user names, and reads their records one by one. It reports everything that
-// it leaves out: other sessions, broken ones, bad lines, and records that belong elsewhere or were read before.
+// Package load finds the benchmark sessions that the user names, and streams their records. A session is a directory of
+// results, with one JSON record per benchmark run.
+//
+// The package reports everything that it skips: other sessions, broken sessions, malformed lines, duplicate records, and
+// records that belong to another session.
 package load
 
 import (
@@ -13,17 +16,17 @@ import (
 	"felix/internal/runrecord"
 )
 
-// All is the name by which Select returns every session.
+// All is the name that makes Select return every session.
 const All = "all"
 
-// Say prints a message for the user. The format has no newline at its end.
+// Say prints a message for the user. The format must not end with a newline.
 type Say func(format string, args ...any)
 
-// Select returns the sessions below root that a user means. Given can be "all", "latest" for the newest grid session, or
-// anything else that runrecord.FindSession accepts. With "all" the oldest session comes first. Select reports the sessions
-// that it leaves out.
-func Select(root, given string, say Say) ([]*runrecord.Session, error) {
-	if given == All {
+// Select returns the sessions below root that name refers to, and reports the sessions that it leaves out. The name can be
+// "all" for every session, oldest first; "latest" for the newest session that ran a grid (a list of benchmark cases); or
+// anything else that runrecord.FindSession accepts.
+func Select(root, name string, say Say) ([]*runrecord.Session, error) {
+	if name == All {
 		sessions, broken, err := runrecord.Sessions(root)
 		if err != nil {
 			return nil, err
@@ -32,10 +35,10 @@ func Select(root, given string, say Say) ([]*runrecord.Session, error) {
 		if len(sessions) == 0 {
 			return nil, fmt.Errorf("%w in %s", runrecord.ErrNoSession, root)
 		}
-		slices.Reverse(sessions) // they were newest first
+		slices.Reverse(sessions) // Sessions returns the newest first
 		return sessions, nil
 	}
-	chosen, broken, err := runrecord.FindSession(root, given)
+	chosen, broken, err := runrecord.FindSession(root, name)
 	if err != nil {
 		return nil, err
 	}
@@ -52,8 +55,8 @@ func sayBroken(say Say, broken []*runrecord.SessionError) {
 	}
 }
 
-// otherSessions returns the sessions below root except the chosen one, newest first. It returns none if the chosen session
-// lies elsewhere, because then the user did not choose from them. Without a list of sessions there is nothing to report.
+// otherSessions returns the sessions below root other than chosen, newest first. It returns nil if chosen is not below root,
+// because the user then did not choose among these sessions. It also returns nil if root cannot be listed.
 func otherSessions(root string, chosen *runrecord.Session) []*runrecord.Session {
 	sessions, _, err := runrecord.Sessions(root)
 	if err != nil {
@@ -66,20 +69,20 @@ func otherSessions(root string, chosen *runrecord.Session) []*runrecord.Session 
 	return slices.Delete(sessions, i, i+1)
 }
 
-// sameFile compares files, because two paths can lead to one.
+// sameFile reports whether the paths a and b lead to the same file or directory.
 func sameFile(a, b string) bool {
 	aInfo, aErr := os.Stat(a)
 	bInfo, bErr := os.Stat(b)
 	return aErr == nil && bErr == nil && os.SameFile(aInfo, bInfo)
 }
 
-// firstNames joins the names of the first sessions, and counts the rest.
+// firstNames joins the directory names of the first few sessions, and summarises the rest as "N more".
 func firstNames(sessions []*runrecord.Session) string {
-	const most = 3
+	const maxListed = 3
 	var names []string
 	for i, s := range sessions {
-		if i == most {
-			names = append(names, fmt.Sprintf("%d more", len(sessions)-most))
+		if i == maxListed {
+			names = append(names, fmt.Sprintf("%d more", len(sessions)-maxListed))
 			break
 		}
 		names = append(names, filepath.Base(s.Dir))
@@ -87,7 +90,7 @@ func firstNames(sessions []*runrecord.Session) string {
 	return strings.Join(names, ", ")
 }
 
-// Describe returns one line about a session: what it measured, and when.
+// Describe returns a one-line summary of a session: what it measured and when it started.
 func Describe(s *runrecord.Session) string {
 	var b strings.Builder
 	b.WriteString(filepath.Base(s.Dir))

@@ -1,5 +1,5 @@
-// Package report writes the results of a session, which is a series of benchmark trials, as one HTML page. The page needs no
-// network, and has at most MaxBytes.
+// Package report renders benchmark results as a single, self-contained HTML page. The caller fills in a Page with preformatted
+// text and charts and calls Write. Scripts, styles and data are embedded, so the page works offline.
 package report
 
 import (
@@ -14,7 +14,7 @@ import (
 	"slices"
 )
 
-// MaxBytes is the largest size of a page, so that it can be attached to a mail or a pull request.
+// MaxBytes is the maximum size of a page, chosen so that the page can be attached to an email or a pull request.
 const MaxBytes = 1_000_000
 
 // Tone says whether a figure or a verdict is good news.
@@ -26,67 +26,69 @@ const (
 	Bad   Tone = "bad"
 )
 
-// Page holds what the page shows, from top to bottom.
+// Page is the content of a report on a session (a series of benchmark trials). The fields are in display order.
 type Page struct {
-	Title       string // of the browser's tab
-	When        string // session, date and machine, in a line
+	Title       string // shown in the browser's tab
+	When        string // subtitle with session name, date and machine
 	Verdict     string // the result in a sentence
-	Tone        Tone   // of the verdict
+	Tone        Tone   // whether the verdict is good or bad news
 	Trust       string // whether the verdict can be trusted, and why
 	Figures     []Figure
 	Explanation Explanation
 	Limits      []Limit
-	LimitsNote  string // which latency is low enough, and what the cases have in common
+	LimitsNote  string // the latency limit, and the parameters that all Limits share
 	Charts      []Chart
 	Runs        []Run
 
-	// The table of all cells. A cell is the trials of one benchmark case. A click on its row shows them.
+	// The results table has one row per benchmark case. Clicking a row shows the trials of the case.
 	Columns   []Column
 	Rows      [][]Value
-	Trials    [][]Trial // by row
+	Trials    [][]Trial // Trials[i] belongs to Rows[i]
 	TableNote string    // explains the columns
 
 	Facts   []Fact
-	Command string // repeats the session
+	Command string // shell command that reruns the session
 	Notes   []string
 
-	// Records holds the records of trials, the most important ones first. If there is no room for all, Write leaves out the
-	// last ones, and the page says so.
+	// Records holds the raw trial records, most important first. If the page would exceed MaxBytes, Write drops records from
+	// the end and adds a note to the page.
 	Records []Record
 }
 
-// Explanation is a text in words, such as what changed and why. Without parts it is left out.
+// Explanation is a prose section, such as "What changed, and why". It is omitted if Parts is empty.
 type Explanation struct {
 	Title string
 	Parts []Part
 }
 
-// Part is a label or a question, and the sentences about it.
+// Part is one paragraph of an Explanation.
 type Part struct {
-	Label string
+	Label string // heading or question
 	Lines []string
 }
 
-// Figure is one of the most important numbers of the session.
+// Figure is a headline number, shown below the verdict.
 type Figure struct {
-	What, Value, Interval string
-	Tone                  Tone
+	What     string // for example "lowest median latency", with the name of the case
+	Value    string
+	Interval string // uncertainty and sample size
+	Tone     Tone
 }
 
-// Limit is the highest message rate at which a case keeps its latency low enough.
+// Limit is the highest message rate at which a case meets its latency limit.
 type Limit struct {
 	Name, Rate, Interval string
 	Beyond               string // what goes wrong at higher rates
-	Promise              string // what the system promises for each message
+	Promise              string // the system's delivery guarantee
 }
 
-// Chart is a picture as SVG elements, for a laptop and for a phone.
+// Chart is an inline SVG chart, rendered for wide and for narrow screens.
 type Chart struct {
 	Kind         string
 	Wide, Narrow template.HTML
 }
 
-// Run is a single trial over time.
+// Run is the timeline of a single trial, plotted by the page's script.
 type Run struct {
 	Name   string  `json:"-"`
 	End    float64 `json:"end"` // in seconds
@@ -109,34 +111,34 @@ type Line struct {
 	Y    []*float64 `json:"y"`
 }
 
-// Column is the heading of a column. Minor ones are left out on a phone.
+// Column is a heading in the results table. Minor columns are hidden on phones.
 type Column struct {
 	Text  string
 	Minor bool
 }
 
-// Value is an entry in the table of cells.
+// Value is one entry in the results table.
 type Value struct {
 	Text  string
-	Extra string // follows Text, but not on a phone
+	Extra string // shown after Text; hidden on phones
 	Sort  string // the number to sort by; "" to sort by Text
 }
 
-// Trial is a row in the list of a cell's trials.
+// Trial is one line in the list of trials that opens from a row of the results table.
 type Trial struct {
-	Run  string `json:"run"`
+	Run  string `json:"run"` // run id
 	Name string `json:"name"`
-	Main string `json:"main"` // the main figure
-	Tail string `json:"tail"` // a second figure; "" if there is none
+	Main string `json:"main"` // value of the main metric
+	Tail string `json:"tail"` // tail latency; optional
 	Note string `json:"note"`
 }
 
-// Fact says how the session was measured, such as on which machine.
+// Fact is one item of the test setup, such as the machine.
 type Fact struct{ Name, Value string }
 
 // Record is the record of a trial, as JSON.
 type Record struct {
-	Run  string
+	Run  string // run id
 	JSON json.RawMessage
 }
 
@@ -162,37 +164,39 @@ var uplotLicense string
 
 var page = template.Must(template.New("page").Parse(pageText))
 
-// Write writes the page. Colors is the CSS of the charts. It is an error if the page is too large even without records.
-func (p *Page) Write(w io.Writer, colors string) error {
-	data, err := compressedJSON(map[string]any{"cells": p.Trials, "runs": p.Runs})
+// Write renders the page to w, with as many records as fit in MaxBytes. chartCSS is the style sheet of the charts. Write fails
+// if the page is too large even without records.
+func (p *Page) Write(w io.Writer, chartCSS string) error {
+	scriptData, err := compressedJSON(map[string]any{"cells": p.Trials, "runs": p.Runs})
 	if err != nil {
 		return err
 	}
-	kept := len(p.Records)
+	numRecords := len(p.Records)
 	for {
-		text, err := p.render(colors, data, kept)
+		html, err := p.render(chartCSS, scriptData, numRecords)
 		if err != nil {
 			return err
 		}
-		if len(text) <= MaxBytes {
-			_, err = w.Write(text)
+		if len(html) <= MaxBytes {
+			_, err = w.Write(html)
 			return err
 		}
-		if kept == 0 {
-			return fmt.Errorf("the page would have %d bytes, more than %d: choose fewer sessions", len(text), MaxBytes)
+		if numRecords == 0 {
+			return fmt.Errorf("the page would have %d bytes, more than %d: choose fewer sessions", len(html), MaxBytes)
 		}
-		// Estimate how many records are too many. They take about the same space each, and most of the text that is not data.
-		excess := len(text) - MaxBytes
-		recordBytes := max(1, len(text)-len(data))
-		tooMany := max(1, excess*kept/recordBytes)
-		kept = max(0, kept-tooMany)
+		// Estimate how many records to drop. Assume that the records are equally large and make up all of the page except
+		// scriptData.
+		excess := len(html) - MaxBytes
+		recordBytes := max(1, len(html)-len(scriptData))
+		tooMany := max(1, excess*numRecords/recordBytes)
+		numRecords = max(0, numRecords-tooMany)
 	}
 }
 
-// render returns the page with the first kept records. Data is what the page's script reads beside them.
-func (p *Page) render(colors, data string, kept int) ([]byte, error) {
+// render returns the HTML of the page with its first numRecords records. scriptData holds the encoded trials and timelines.
+func (p *Page) render(chartCSS, scriptData string, numRecords int) ([]byte, error) {
 	byRun := map[string]json.RawMessage{}
-	for _, r := range p.Records[:kept] {
+	for _, r := range p.Records[:numRecords] {
 		byRun[r.Run] = r.JSON
 	}
 	records, err := compressedJSON(byRun)
@@ -200,20 +204,21 @@ func (p *Page) render(colors, data string, kept int) ([]byte, error) {
 		return nil, err
 	}
 	shown := *p
-	if kept < len(p.Records) {
+	if numRecords < len(p.Records) {
 		shown.Notes = append(slices.Clone(p.Notes), fmt.Sprintf(
-			"This page holds the records of %d of %d trials, so that it stays below %d kB.", kept, len(p.Records), MaxBytes/1000))
+			"This page holds the records of %d of %d trials, so that it stays below %d kB.",
+			numRecords, len(p.Records), MaxBytes/1000))
 	}
 	var b bytes.Buffer
-	// Base64, styles and scripts must not be escaped. Their types tell the template so.
+	// The template.HTML, CSS and JS types keep the template from escaping the base64 data, styles and scripts.
 	err = page.Execute(&b, struct {
 		Page
-		Data, Records         template.HTML // this hides Page.Records
+		Data, Records         template.HTML // Records shadows Page.Records
 		Colors, UPlotCSS, CSS template.CSS
 		UPlotJS, JS           template.JS
 	}{
-		Page: shown, Data: template.HTML(data), Records: template.HTML(records),
-		Colors: template.CSS(colors), UPlotCSS: template.CSS(uplotCSS), CSS: template.CSS(css),
+		Page: shown, Data: template.HTML(scriptData), Records: template.HTML(records),
+		Colors: template.CSS(chartCSS), UPlotCSS: template.CSS(uplotCSS), CSS: template.CSS(css),
 		UPlotJS: template.JS("/*\n" + uplotLicense + "*/\n" + uplotJS), JS: template.JS(js),
 	})
 	return b.Bytes(), err

@@ -13,9 +13,12 @@ import (
 	"felix/internal/verdict"
 )
 
-// tellAA judges arms that are the same build, so every failure of the gate is a false one. It stores and prints the result
-// and returns the exit code.
-func (x *experiment) tellAA() (int, error) {
+// reportAA reports how reliable the gate (the regression check) is on this machine, and returns the exit code. In an A/A
+// experiment base and head are the same build, so every regression that the gate finds is a false alarm.
+//
+// The result is printed and saved as verdict.json. The measured noise is saved too, for use with --noise-floor.
+func (x *experiment) reportAA() (int, error) {
+	// A cell is one benchmark case. A pair is one trial of base and one of head.
 	cells, err := verdict.Pairs(x.records(), x.armFactors()...)
 	var r verdict.AAResult
 	if err != nil {
@@ -33,7 +36,8 @@ func (x *experiment) tellAA() (int, error) {
 		fmt.Fprintf(w, "  - %s\n", reason)
 	}
 	if r.Judged > 0 {
-		fmt.Fprintf(w, "false fails  %d of %d gates, 95 %% interval [%.1f %%, %.1f %%] (Clopper-Pearson)\n", r.FalseFails, r.Judged, 100*float64(r.Rate.Low), 100*float64(r.Rate.High))
+		fmt.Fprintf(w, "false fails  %d of %d gates, 95 %% interval [%.1f %%, %.1f %%] (Clopper-Pearson)\n",
+			r.FalseFails, r.Judged, 100*float64(r.Rate.Low), 100*float64(r.Rate.High))
 	}
 	for _, f := range r.Floors {
 		if f.N < 2 {
@@ -46,14 +50,23 @@ func (x *experiment) tellAA() (int, error) {
 	if len(r.NoiseFloor) == 0 {
 		return code, nil
 	}
-	var b strings.Builder
-	b.WriteString("# The noise of this machine: the standard deviation of log(head/base) when both are the same build.\nnoise_floor:\n")
-	for _, key := range slices.Sorted(maps.Keys(r.NoiseFloor)) {
-		fmt.Fprintf(&b, "  %s: %.5f\n", strconv.Quote(key), r.NoiseFloor[key])
-	}
-	if err := os.WriteFile(filepath.Join(x.Dir, gate.NoiseFloorFile), []byte(b.String()), 0o644); err != nil {
+	if err := x.saveNoiseFloor(r.NoiseFloor); err != nil {
 		return 0, err
 	}
-	x.say("noise floor, for --noise-floor or a gate's file: " + filepath.Join(x.Dir, gate.NoiseFloorFile))
 	return code, nil
+}
+
+// saveNoiseFloor writes the noise of each metric to a YAML file in the session directory, and prints the file's path.
+func (x *experiment) saveNoiseFloor(floor verdict.NoiseFloor) error {
+	var b strings.Builder
+	b.WriteString("# The noise of this machine: the standard deviation of log(head/base) when both are the same build.\nnoise_floor:\n")
+	for _, key := range slices.Sorted(maps.Keys(floor)) {
+		fmt.Fprintf(&b, "  %s: %.5f\n", strconv.Quote(key), floor[key])
+	}
+	path := filepath.Join(x.Dir, gate.NoiseFloorFile)
+	if err := os.WriteFile(path, []byte(b.String()), 0o644); err != nil {
+		return err
+	}
+	x.say("noise floor, for --noise-floor or a gate's file: " + path)
+	return nil
 }

@@ -15,33 +15,37 @@ import (
 	"felix/presets"
 )
 
-// experiment is one call of matrix ab or matrix aa, which measure builds of a message broker against each other.
+// experiment answers whether a change has made the message broker slower. It holds the state of one invocation of matrix ab or
+// matrix aa, for example:
 //
-// An arm is a build with its settings. All arms run the same benchmark cases, which are called cells. A pair is one trial of
-// each arm in one cell. The gate decides from the pairs whether head is worse than base. It judges only after the numbers of
-// pairs that its file lists, which are called looks.
+//	matrix ab --base main
+//
+// The compared builds, each with its settings, are the arms: usually base (old) and head (new). They are measured in pairs: one
+// trial of each arm on the same cell (benchmark case). The gate, a set of rules from a YAML file, decides whether head is
+// worse. It does so only at fixed pair counts, called looks, for example after 12, 20 and 30 pairs.
 type experiment struct {
 	*session.Session // runs the trials and records them
 	*console
 
 	opts   *abOptions
-	arms   []*arm          // base and head, or three or more
-	gate   *gate.Gate      // content of the gate's file
-	spec   verdict.Spec    // the rules of the gate: those of its file, changed by flags
+	arms   []*arm          // base and head, or three or more arms from --arm
+	gate   *gate.Gate      // the parsed gate file
+	spec   verdict.Spec    // the gate's rules, with overrides from the flags
 	tests  int             // number of statistical tests that the gate makes
-	pairs  int             // most pairs of every cell, besides the first one, which is discarded
+	pairs  int             // maximum number of pairs per cell, not counting the discarded warm-up pair
 	model  *workload.Model // estimates how long a trial takes
 	design *session.Pairs  // decides which trial comes next
 
-	description *gate.Experiment // content of ab.json, from which the session can be resumed and judged again
-	resumed     bool             // this call continues an earlier session
-	began       time.Time        // start of the budget
-	budgetSpent bool             // no time is left for another pair
-	pairLine    string           // text about the running pair, printed when the pair ends
-	result      gate.Result      // nil: not decided yet
+	description *gate.Experiment // saved as ab.json, so that the session can be resumed and judged again
+	resumed     bool             // set by --resume
+	began       time.Time        // when the clock for --budget started
+	budgetSpent bool             // --budget leaves no time for another pair
+	pairLine    string           // progress line of the current pair, printed when the pair ends
+	result      gate.Result      // nil until there is a verdict
 
-	// enough replaces the gate in matrix reproduce and in most steps of matrix bisect. After each pair, it reports whether the
-	// pairs suffice. These commands describe what they do themselves, so the plan and the single pairs are not printed.
+	// enough, if not nil, replaces the gate as the stopping rule. It is called after each pair and reports whether to stop.
+	// matrix reproduce and most steps of matrix bisect set it. They print their own progress, so setting enough also suppresses
+	// the plan and the per-pair lines.
 	enough func(pair int) bool
 }
 
@@ -49,8 +53,8 @@ const exitCannotJudge = 2 // the arms cannot be compared; the other exit codes c
 
 // With --bisect-exit, these exit codes tell git bisect run what to do.
 const (
-	exitBisectSkip  = 125 // skip the commit, because it cannot be judged
-	exitBisectAbort = 128 // end, because a wrong flag would make every commit look bad
+	exitBisectSkip  = 125 // skip this commit, which cannot be judged
+	exitBisectAbort = 128 // abort the bisection; a wrong flag would make every commit look bad
 )
 
 // abCommand returns the command matrix ab or matrix aa.
@@ -58,7 +62,7 @@ func abCommand(name string) command {
 	aa := name == gate.KindAA
 	run := func(c *console, args []string) (int, error) {
 		o, err := parseAB(args, aa)
-		if err != nil && slices.Contains(args, "--bisect-exit") { // o.bisectExit is not known after an error
+		if err != nil && slices.Contains(args, "--bisect-exit") { // o is unusable after a parse error
 			return exitBisectAbort, err
 		}
 		if err != nil {
@@ -82,7 +86,7 @@ func runExperiment(c *console, o *abOptions) (int, error) {
 	}
 	if o.dryRun {
 		x.prepareSession()
-		if x.resumed { // the plan says how many pairs are recorded already
+		if x.resumed { // the plan shows how many pairs are already recorded
 			if err := x.ReadDone(x.description.Superseded); err != nil {
 				return 0, err
 			}
@@ -95,13 +99,14 @@ func runExperiment(c *console, o *abOptions) (int, error) {
 	return x.measureAndJudge()
 }
 
-// sayAndNote tells the user something, and adds it to the notes of the session.
+// sayAndNote prints text for the user and adds it to the session's notes.
 func (x *experiment) sayAndNote(text string) {
 	x.say(text)
 	x.Notes = append(x.Notes, text)
 }
 
-// prepareAB plans the experiment that the flags describe, or restores the one that --resume names. It builds and writes nothing.
+// prepareAB plans the experiment that the flags describe, or restores an earlier experiment for --resume. It neither builds
+// binaries nor writes files.
 func prepareAB(c *console, o *abOptions) (*experiment, error) {
 	if o.resume != "" {
 		return resumeAB(c, o)
@@ -115,7 +120,7 @@ func prepareAB(c *console, o *abOptions) (*experiment, error) {
 	}
 	g.Only = append(slices.Clone(g.Only), o.only...)
 	x := &experiment{console: c, opts: o, gate: g, spec: g.Spec, model: presets.Model()}
-	if err := x.setRules(); err != nil {
+	if err := x.applyRuleFlags(); err != nil {
 		return nil, err
 	}
 	x.pairs = x.spec.Looks[len(x.spec.Looks)-1]
@@ -129,7 +134,8 @@ func prepareAB(c *console, o *abOptions) (*experiment, error) {
 	if err := x.setArms(); err != nil {
 		return nil, err
 	}
-	if len(o.only)+len(o.grids) > 0 { // a waiver for a cell that is left out would be an error
+	if len(o.only)+len(o.grids) > 0 {
+		// A waiver accepts a known regression in one cell. Drop the waivers of deselected cells, which would be errors.
 		x.spec.Waivers = slices.DeleteFunc(slices.Clone(x.spec.Waivers), func(w verdict.Waiver) bool {
 			return x.arms[0].findCell(w.Cell) < 0
 		})
@@ -145,8 +151,8 @@ func loadGate(name string, now time.Time) (*gate.Gate, error) {
 	return gate.Load(name, now)
 }
 
-// setRules changes the gate's rules as the flags say.
-func (x *experiment) setRules() (err error) {
+// applyRuleFlags overrides the gate's rules with the flags, and fills in the defaults.
+func (x *experiment) applyRuleFlags() (err error) {
 	if len(x.opts.looks) > 0 {
 		x.spec.Looks = x.opts.looks
 	}
@@ -167,14 +173,14 @@ func (x *experiment) setRules() (err error) {
 		return cli.Usagef("remove the waivers from the gate's file",
 			"%s has waivers, which cannot be used with --arm", x.gate.Name)
 	}
-	if x.opts.sentinel == 0 { // no speed checks of the machine, so the gate must not ask for them
+	if x.opts.sentinel == 0 { // the machine speed checks are turned off, so the gate must not require them
 		x.spec.SentinelOptional = true
 	}
 	return nil
 }
 
-// checkPlan returns an error if the gate could never find a regression with so few pairs, if the budget ends before the first
-// look, or if the session's directory already holds a session.
+// checkPlan rejects an experiment that cannot succeed: there are too few pairs ever to detect a regression, the budget ends
+// before the first look, or the directory already holds a session.
 func (x *experiment) checkPlan() error {
 	if err := x.countTests(); err != nil {
 		return cli.Usagef("choose other cells with --grid or --only, or other metrics in the gate's file", "%w", err)
@@ -182,9 +188,10 @@ func (x *experiment) checkPlan() error {
 	if err := x.spec.CheckFeasible(x.tests); err != nil {
 		return cli.Usagef("give the last look more pairs, or use fewer looks or fewer cells", "%w", err)
 	}
-	if first := x.timeFor(min(x.spec.Looks[0], x.pairs)); x.opts.budget > 0 && first > x.opts.budget {
+	timeToFirstLook := x.timeFor(min(x.spec.Looks[0], x.pairs))
+	if x.opts.budget > 0 && timeToFirstLook > x.opts.budget {
 		return cli.Usagef("give a larger --budget, or select fewer cells with --only",
-			"budget %v is too short: the first look takes about %s", x.opts.budget, about(first))
+			"budget %v is too short: the first look takes about %s", x.opts.budget, about(timeToFirstLook))
 	}
 	if x.opts.sessionDir != "" && !x.opts.dryRun {
 		return session.CheckVacant(x.opts.sessionDir)
@@ -192,7 +199,7 @@ func (x *experiment) checkPlan() error {
 	return nil
 }
 
-// countTests sets tests. Every test is one metric of one cell. The more tests there are, the more pairs the gate needs.
+// countTests sets x.tests. The gate makes one test per metric and cell. The more tests, the more pairs it needs.
 func (x *experiment) countTests() (err error) {
 	cells := x.arms[0].Grid.Cells
 	var cases []runrecord.Case
@@ -214,7 +221,7 @@ func (x *experiment) pairTime() time.Duration {
 	var d time.Duration
 	for _, a := range x.arms {
 		for i := range a.Grid.Cells {
-			// Two probes check the speed of the machine before each trial.
+			// Two speed checks of the machine (sentinels) run before each trial.
 			d += x.opts.cooldown + 2*x.opts.sentinel + x.model.Trial(&a.Grid.Cells[i])
 		}
 	}

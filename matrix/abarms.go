@@ -15,18 +15,22 @@ import (
 	"felix/internal/workload"
 )
 
-// arm is one side of a comparison: a build with its settings. The build is a latencydemo, which contains the broker that it
-// measures. It runs the cases of its grid, which are called cells.
+// arm is one side of an A/B comparison: a build of the broker and the settings to run it with. For example,
+//
+//	matrix ab --base main --head-set payload=256
+//
+// has the arms base (commit main) and head (this checkout, with payload=256). The build is a binary of latencydemo, the
+// benchmark program, which contains the broker. Each arm has its own grid, a list of cells (benchmark cases).
 type arm struct {
 	session.Arm
 	source   session.Source
-	settings []string // of all cells, as payload=256
+	settings []string // applied to every cell, for example "payload=256"
 	commit   string   // with --repo: the commit whose server is measured
-	// fullGrid is the grid with all settings. With --bench head, Arm.Grid lacks those of the broker: see setGrid.
+	// fullGrid is the grid with all settings. With --bench head, Arm.Grid omits the broker settings; see setGrid.
 	fullGrid *workload.Grid
 }
 
-// setArms creates the arms from the flags. They have equally many cells, and those with the same index are compared.
+// setArms creates the arms from the flags. All arms have the same number of cells, and cells are compared by index.
 func (x *experiment) setArms() error {
 	flags, err := x.opts.flagsOfArms()
 	if err != nil {
@@ -42,15 +46,16 @@ func (x *experiment) setArms() error {
 	return x.checkArms()
 }
 
-// armFlags holds the flags that define one arm. sourceFlag and settingsFlag name them in errors.
+// armFlags holds the flag values that define one arm.
 type armFlags struct {
-	name               string
-	source, sourceFlag string // a commit or a latencydemo; "" for the one that --bin names
-	settings           []string
-	settingsFlag       string
+	name         string
+	source       string   // a commit or the path of a latencydemo; "" means the binary given by --bin
+	sourceFlag   string   // flag that source came from, for error messages
+	settings     []string // unparsed lists of key=value
+	settingsFlag string   // flag that settings came from, for error messages
 }
 
-// flagsOfArms returns the flags of base and head, or those of the three or more arms that --arm defines.
+// flagsOfArms returns the flags of each arm: base and head, or the three or more arms given by --arm.
 func (o *abOptions) flagsOfArms() ([]armFlags, error) {
 	if len(o.arms) > 0 {
 		return parseArms(o.arms)
@@ -65,10 +70,12 @@ func (o *abOptions) flagsOfArms() ([]armFlags, error) {
 	}, nil
 }
 
+// newArm resolves the arm's build, parses its settings and applies them to the gate's grid.
 func (x *experiment) newArm(f armFlags) (a *arm, err error) {
 	o := x.opts
 	a = &arm{Arm: session.Arm{Name: f.name}}
-	if o.hasRepo() { // then the flag names a commit of that repository, and one latencydemo measures the servers of all arms
+	if o.hasRepo() {
+		// With --repo, f.source is a commit of the other repository, and all arms share one latencydemo.
 		repo := session.Repo{Dir: o.repo}
 		if a.commit, err = repo.Commit(cmp.Or(f.source, "HEAD")); err != nil {
 			return nil, err
@@ -91,15 +98,17 @@ func (x *experiment) newArm(f armFlags) (a *arm, err error) {
 	if a.fullGrid, err = x.gate.Grid(findGrid, a.settings...); err != nil {
 		return nil, gridUsageError(fmt.Errorf("%s: %w", a.Name, err))
 	}
-	if err := checkGrid(a.fullGrid, false); err != nil { // false: this machine runs all trials
+	const hasLaunch = false // all trials run on this machine
+	if err := checkGrid(a.fullGrid, hasLaunch); err != nil {
 		return nil, err
 	}
 	a.source.Systems = hasOtherSystems(a.fullGrid)
 	return a, a.setGrid(o.bench)
 }
 
-// setGrid sets the grid that the arm's trials run. With --bench head, the latencydemo of head measures a separate broker of
-// each arm, which gets its settings directly. So they are taken out of the cells.
+// setGrid derives Arm.Grid, the grid that is actually run, from fullGrid. The two differ only with --bench head, where head's
+// latencydemo measures a separate broker process for each arm. That process receives the broker settings directly, so setGrid
+// removes them from the cells.
 func (a *arm) setGrid(bench string) error {
 	a.Grid = a.fullGrid
 	if bench != gate.BenchHead {
@@ -108,7 +117,7 @@ func (a *arm) setGrid(bench string) error {
 	g := *a.fullGrid
 	g.Cells = slices.Clone(a.fullGrid.Cells)
 	a.BrokerCPUs = nil
-	names := map[string]string{} // of the cells, by their keys, which list all settings
+	nameByKey := map[string]string{} // a cell's key lists all its settings
 	for i := range g.Cells {
 		c := &g.Cells[i]
 		if c.Case.Probe != workload.ProbeNone {
@@ -123,19 +132,19 @@ func (a *arm) setGrid(bench string) error {
 		c.Case.CPUs = c.Case.CPUs.Without(workload.RoleBroker)
 		c.Case.Topology, c.Case.BrokerSet = workload.TopologyExternal, nil
 		key := c.Key()
-		if other, twice := names[key]; twice {
+		if other, duplicate := nameByKey[key]; duplicate {
 			return cli.Usagef("use --bench own",
 				"cells %q and %q differ only in settings of the broker, which --bench head cannot tell apart", other, c.Name)
 		}
-		names[key] = c.Name
+		nameByKey[key] = c.Name
 	}
 	g.Digest = workload.Digest(g.Cells)
 	a.Grid = &g
 	return nil
 }
 
-// checkArms refuses arms with different numbers of cells. It also refuses arms that are all the same, unless that is the
-// purpose, as in matrix aa and with a canary.
+// checkArms rejects arms with different numbers of cells. It also rejects identical arms, except in matrix aa and with
+// --canary, which compare a build with itself on purpose.
 func (x *experiment) checkArms() error {
 	base := x.arms[0]
 	allSame := true
@@ -146,10 +155,12 @@ func (x *experiment) checkArms() error {
 				base.Name, b, a.Name, h)
 		}
 		sameBuild := a.source == base.source && a.commit == base.commit
-		allSame = allSame && sameBuild && slices.Equal(a.settings, base.settings) && slices.Equal(a.Env, base.Env)
+		sameSettings := slices.Equal(a.settings, base.settings) && slices.Equal(a.Env, base.Env)
+		allSame = allSame && sameBuild && sameSettings
 	}
+	sameOnPurpose := x.opts.aa || x.opts.slowBy > 0
 	switch {
-	case !allSame || x.opts.aa || x.opts.slowBy > 0:
+	case !allSame || sameOnPurpose:
 		return nil
 	case x.manyArms():
 		return cli.Usagef("give the arms different settings, as --arm NAME:k=v", "all arms are the same: %s", base.text())
@@ -160,7 +171,7 @@ func (x *experiment) checkArms() error {
 // manyArms reports whether there are three or more arms, instead of base and head.
 func (x *experiment) manyArms() bool { return len(x.arms) > 2 }
 
-// head returns the last arm. The session records its build. With --bench head, its latencydemo measures all arms.
+// head returns the last arm, whose build is recorded in the session. With --bench head, its latencydemo measures all arms.
 func (x *experiment) head() *arm { return x.arms[len(x.arms)-1] }
 
 // findCell returns the index of the cell with the given key, or -1.
@@ -168,12 +179,12 @@ func (a *arm) findCell(key string) int {
 	return slices.IndexFunc(a.Grid.Cells, func(c workload.Cell) bool { return c.Key() == key })
 }
 
-// armFactors returns the sorted names of the settings in which the arms differ. The key of a cell lists its settings, as in
-// "payload=256 batch=1".
+// armFactors returns the sorted names of the settings in which the arms differ. For example, if a cell has the key "payload=256
+// batch=1" in base and "payload=256 batch=8" in head, the result is ["batch"].
 func (x *experiment) armFactors() []string {
 	var factors []string
 	for i := range x.arms[0].Grid.Cells {
-		armsWith := map[string]int{} // how many arms have a setting
+		armsWith := map[string]int{} // number of arms per name=value
 		for _, a := range x.arms {
 			for _, setting := range strings.Fields(a.Grid.Cells[i].Key()) {
 				armsWith[setting]++
@@ -190,7 +201,7 @@ func (x *experiment) armFactors() []string {
 	return factors
 }
 
-// text describes the arm for people: where its build comes from, and its settings.
+// text describes the arm for display: the origin of its build, followed by its settings.
 func (a *arm) text() string {
 	from := a.source.String()
 	if a.commit != "" {
@@ -210,7 +221,7 @@ func (a *arm) allSettings() []string {
 
 var armName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
 
-// parseArms reads the values of --arm, as NAME:k=v,… A NAME alone, with or without its colon, is an arm without settings.
+// parseArms parses the values of --arm, each of the form NAME:k=v,k=v. A bare NAME or NAME: is an arm without settings.
 func parseArms(values []string) ([]armFlags, error) {
 	var arms []armFlags
 	for _, text := range values {
@@ -233,8 +244,8 @@ func parseArms(values []string) ([]armFlags, error) {
 
 var envName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
-// parseSettings reads k=v,… from the values of a flag. An environment variable is given as env.NAME=value, and returned in env
-// as NAME=value.
+// parseSettings splits comma-separated lists of k=v into settings and environment variables. For example,
+// "payload=256,env.GOGC=off" yields the setting "payload=256" and the variable "GOGC=off". flag is used in error messages.
 func parseSettings(flag string, values []string) (settings, env []string, err error) {
 	seen := map[string]bool{}
 	for _, value := range values {
@@ -254,7 +265,7 @@ func parseSettings(flag string, values []string) (settings, env []string, err er
 				settings = append(settings, setting)
 				continue
 			}
-			if !envName.MatchString(name) || name == host.LockHeldEnv { // matrix itself sets that one
+			if !envName.MatchString(name) || name == host.LockHeldEnv { // LockHeldEnv is reserved for matrix
 				return nil, nil, cli.Usagef("write it as env.QUIC_GO_DISABLE_GSO=true",
 					"%s: variable %q cannot be set", flag, k)
 			}

@@ -10,34 +10,36 @@ import (
 	"felix/internal/session"
 )
 
-// provideBinaries builds or copies the programs of all arms. An arm is one side of a comparison, usually base or head.
-// latencydemo is the benchmark program. What it measures depends on the flags:
+// provideBinaries builds or copies the programs needed to measure each arm (one side of the comparison, usually base or head)
+// into the session directory. Which programs are needed depends on the flags. latencydemo is the benchmark program, and brokerd
+// is the standalone broker:
 //
-//	               measured in each arm                 measured by
-//	by default     the broker inside its latencydemo    the same latencydemo
-//	--bench head   its brokerd, a broker alone          the latencydemo of head
-//	--repo         its server, from another repository  a latencydemo that all arms share
+//	               system under test                       measured by
+//	by default     the broker in the arm's latencydemo     the arm's latencydemo
+//	--bench head   the arm's brokerd                       head's latencydemo
+//	--repo         a server built from another repository  one shared latencydemo
 func (x *experiment) provideBinaries() error {
 	base, head := x.arms[0], x.head()
-	byHead := x.opts.bench == gate.BenchHead
-	// Arms that differ only in their settings share their programs. Otherwise each arm has a directory of its own.
-	shared := !slices.ContainsFunc(x.arms, func(a *arm) bool { return a.source != base.source })
+	measuredByHead := x.opts.bench == gate.BenchHead
+	// Arms that differ only in their settings share one set of programs. Otherwise each arm gets its own directory.
+	sameSource := !slices.ContainsFunc(x.arms, func(a *arm) bool { return a.source != base.source })
 	root, err := filepath.Abs(x.Dir)
 	if err != nil {
 		return err
 	}
-	var builds map[string]runrecord.Build // by program
+	var builds map[string]runrecord.Build // by program name
 	for _, a := range x.arms {
 		dir := root
-		if !shared {
+		if !sameSource {
 			dir = filepath.Join(root, a.Name)
 		}
-		if !shared || a == base {
+		if !sameSource || a == base { // shared programs are provided once, for base
 			var programs []string
-			if !byHead || shared || a == head {
+			needsBench := !measuredByHead || sameSource || a == head
+			if needsBench {
 				programs = append(programs, session.BenchFile)
 			}
-			if byHead {
+			if measuredByHead {
 				programs = append(programs, session.BrokerFile)
 			}
 			if builds, err = a.source.Provide(x.Stop.Soft, a.Name, dir, x.say, programs...); err != nil {
@@ -45,13 +47,14 @@ func (x *experiment) provideBinaries() error {
 			}
 		}
 		a.Binary, a.Build = filepath.Join(dir, session.BenchFile), builds[session.BenchFile]
-		if byHead {
-			a.Broker, a.Build = &session.Broker{Binary: filepath.Join(dir, session.BrokerFile)}, builds[session.BrokerFile]
+		if measuredByHead {
+			a.Broker = &session.Broker{Binary: filepath.Join(dir, session.BrokerFile)}
+			a.Build = builds[session.BrokerFile]
 		}
 	}
-	bench := builds[session.BenchFile] // of head, which is the last arm
+	bench := builds[session.BenchFile] // head's latencydemo, because head is the last arm
 	switch {
-	case byHead:
+	case measuredByHead:
 		for _, a := range x.arms {
 			a.Binary, a.BenchBuild, a.Build = head.Binary, &bench, session.Measured(a.Build, bench)
 		}
@@ -63,8 +66,8 @@ func (x *experiment) provideBinaries() error {
 	return nil
 }
 
-// buildServers builds the server of each arm from its commit of the repository that --repo names. Arms with the same commit
-// share one server. root is the session's directory, and bench the latencydemo that measures the servers.
+// buildServers builds each arm's server from the repository given by --repo. Arms with the same commit share one server. root
+// is the session directory. bench is the build of the latencydemo that measures the servers.
 func (x *experiment) buildServers(root string, bench runrecord.Build) error {
 	repo := session.Repo{Dir: x.opts.repo, Command: x.opts.build}
 	base := x.arms[0] // with --repo, the only other arm is head
@@ -85,10 +88,10 @@ func (x *experiment) buildServers(root string, bench runrecord.Build) error {
 	return nil
 }
 
-// warnIfIdentical tells the user if two commits or files turn out to be the same binary, and no setting differs.
+// warnIfIdentical warns if different commits or files have produced identical binaries and neither arm has settings.
 func (x *experiment) warnIfIdentical(base, head *arm) {
-	b, h := base.Build.BinarySHA256, head.Build.BinarySHA256
-	identical := b != nil && h != nil && *b == *h
+	baseSum, headSum := base.Build.BinarySHA256, head.Build.BinarySHA256
+	identical := baseSum != nil && headSum != nil && *baseSum == *headSum
 	noSettings := len(base.settings)+len(base.Env)+len(head.settings)+len(head.Env) == 0
 	if base.source != head.source && identical && noSettings {
 		x.say("base and head are identical binaries: every difference is noise")

@@ -11,23 +11,24 @@ import (
 	"felix/internal/session"
 )
 
-// abOptions holds the flags of matrix ab and matrix aa as the user gave them. newABFlags says what each one means.
+// abOptions holds the command-line flags of matrix ab, which checks whether a new build (head) is slower than an old build
+// (base), and of matrix aa, which compares a build with itself. newABFlags has the help text of each flag.
 type abOptions struct {
 	commonOptions
-	aa               bool // matrix aa, which measures a build against itself
-	base, head       string
-	baseSet, headSet []string
-	gate             string
-	grids            []string
-	looks            []int
-	pairs            int
-	arms             []string
+	aa               bool     // the command is matrix aa
+	base, head       string   // commit or binary
+	baseSet, headSet []string // key=value settings of each side
+	gate             string   // file with the pass/fail rules
+	grids            []string // lists of cells (benchmark cases)
+	looks            []int    // pair counts at which the gate tries to decide
+	pairs            int      // number of pairs (one trial of each side); 0 means up to the last look
+	arms             []string // three or more variants to compare, instead of base and head
 	bench            string
 	allowUnknown     []string
 	noiseFloor       string
 	resume           string
-	canary           string
-	sentinel         time.Duration
+	canary           string        // deliberate slowdown of head, such as "20%"
+	sentinel         time.Duration // duration of each speed check of the machine
 	markdown         string
 	bisectExit       bool
 	explain          bool
@@ -38,7 +39,7 @@ type abOptions struct {
 	slowBy float64 // --canary as a fraction: 0.2 for 20%
 }
 
-// kind returns the name of the command that judges the pairs: ab or aa.
+// kind returns the name of the subcommand: "ab" or "aa".
 func (o *abOptions) kind() string {
 	if o.aa {
 		return gate.KindAA
@@ -135,7 +136,7 @@ exit codes: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive
 `
 }
 
-// parseAB reads the flags. It refuses unknown flags, other arguments and flags that contradict each other.
+// parseAB parses the command line. It rejects unknown flags, extra arguments and contradictory flags.
 func parseAB(args []string, aa bool) (*abOptions, error) {
 	o := &abOptions{aa: aa}
 	f := newABFlags(o)
@@ -197,13 +198,13 @@ func parseAB(args []string, aa bool) (*abOptions, error) {
 	return o, nil
 }
 
-// setCanary makes head the same build as base, but slower by the share that --canary names.
+// setCanary configures --canary, a self-test of the gate: head is the same build as base, slowed down on purpose.
 func (o *abOptions) setCanary() error {
 	share, err := parseShare(o.canary)
 	if err != nil {
 		return err
 	}
-	otherBuild := o.head != "" || o.base != "" && !o.aa // matrix aa allows --base, which names its only build
+	otherBuild := o.head != "" || (o.base != "" && !o.aa) // matrix aa allows --base, which names its only build
 	if otherBuild || len(o.baseSet)+len(o.headSet) > 0 {
 		return cli.Usagef("leave out --base, --head, --base-set and --head-set",
 			"--canary compares one binary with itself: it allows no other builds or settings")
@@ -216,10 +217,10 @@ func (o *abOptions) setCanary() error {
 	return nil
 }
 
-// checkComparison refuses a matrix ab without two builds, and without settings that make the arms differ.
+// checkComparison returns an error if matrix ab has nothing to compare: neither two builds nor any settings.
 func (o *abOptions) checkComparison() error {
 	switch {
-	case o.base != "": // head is then this checkout, or what --head names
+	case o.base != "": // head defaults to this checkout
 		return nil
 	case o.head != "":
 		return cli.Usagef("run matrix ab --base main --head "+o.head, "--head needs --base")
@@ -230,7 +231,7 @@ func (o *abOptions) checkComparison() error {
 	return nil
 }
 
-// checkArmFlags refuses fewer than three arms, and flags that make sense for base and head only.
+// checkArmFlags requires at least three arms, and rejects the flags that apply only to base and head.
 func (o *abOptions) checkArmFlags() error {
 	switch {
 	case len(o.arms) < 3:
@@ -245,14 +246,14 @@ func (o *abOptions) checkArmFlags() error {
 	return nil
 }
 
-// resumeFlags are the flags that --resume allows. The session has decided all others.
+// resumeFlags are the flags allowed with --resume. All other settings come from the saved session.
 var resumeFlags = []string{
 	"resume", "budget", "timeout", "markdown", "session-file", "no-wait", "dry-run", "bisect-exit", "explain", "no-explain",
 }
 
-// checkResume refuses flags that would change a resumed session.
+// checkResume rejects flags and arguments that would change a resumed session.
 func (o *abOptions) checkResume() error {
-	if name := firstFlagOutside(o.flags, resumeFlags); name != "" {
+	if name := firstDisallowedFlag(o.flags, resumeFlags); name != "" {
 		return cli.Usagef("leave --"+name+" out", "--%s cannot be used with --resume: the session keeps its settings", name)
 	}
 	if o.flags.NArg() > 0 {

@@ -8,14 +8,13 @@ import (
 	"felix/internal/verdict"
 )
 
-// decide sets result if the pairs measured so far are enough for a verdict. A pair is one trial of each arm, usually of base
-// and head. pair is the number of the last one.
+// decide checks whether an A/B comparison can stop, and if so stores the verdict in x.result. The comparison measures its arms
+// (usually the builds base and head) in pairs of one trial each. pair is the number of the pair just completed.
 //
-// The gate, which makes the verdict, has a file that lists after how many pairs it judges. These moments are called looks.
-// Between two looks, decide ends the experiment only if more pairs cannot help, for example because too many trials were
-// invalid.
+// The full statistical test runs only at fixed pair counts, called looks, for example after 12, 20 and 30 pairs. Between looks,
+// decide stops only if more pairs cannot help, for example because too many trials were invalid.
 func (x *experiment) decide(pair int) {
-	look := slices.Index(x.spec.Looks, pair) // -1: between looks
+	look := slices.Index(x.spec.Looks, pair) // -1 between looks
 	if x.manyArms() {
 		x.decideArms(look)
 		return
@@ -34,7 +33,7 @@ func (x *experiment) decide(pair int) {
 	}
 }
 
-// decideArms is decide for three or more arms. Every two of them are compared.
+// decideArms is like decide for three or more arms. Each arm is compared with every other arm.
 func (x *experiment) decideArms(look int) {
 	names := x.description.ArmNames()
 	cells, err := verdict.Rounds(x.records(), names, x.armFactors()...)
@@ -51,7 +50,7 @@ func (x *experiment) decideArms(look int) {
 	}
 }
 
-// records returns what the verdict is based on: the trials, and the speed checks of the machine beside them (Sentinels).
+// records returns the input of the verdict: the records of all trials, followed by the machine speed checks (sentinels).
 func (x *experiment) records() []*runrecord.Record {
 	var out []*runrecord.Record
 	for _, d := range x.Done {
@@ -60,16 +59,17 @@ func (x *experiment) records() []*runrecord.Record {
 	return append(out, x.Sentinels...)
 }
 
-// checkMetrics returns an error if the gate needs a metric that no valid trial of a cell has. It is called after the first
-// pair, because all further pairs would be a waste of time.
+// checkMetrics returns an error if a cell (benchmark case) does not produce a metric that the verdict requires. It is called
+// after the first pair, so that no time is wasted on pairs that could never be judged.
 func (x *experiment) checkMetrics() error {
 	const hint = "send more messages in a trial (a percentile needs 10 samples beyond it), " +
 		"or change metrics or allow_missing in the gate's file"
-	cells := x.arms[0].Grid.Cells // the benchmark cases
+	cells := x.arms[0].Grid.Cells
 	for i := range cells {
 		c := &cells[i]
 		for _, m := range verdict.GatedMetrics(x.spec.Metrics, &runrecord.Case{Key: c.Key(), Case: c.Case}) {
-			if !slices.Contains(x.spec.AllowMissing, string(m)) && x.lacksMetric(i, m) {
+			required := !slices.Contains(x.spec.AllowMissing, string(m))
+			if required && x.lacksMetric(i, m) {
 				return cli.Usagef(hint, "%s: no valid trial has a value of %s", c.Name, m)
 			}
 		}

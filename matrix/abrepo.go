@@ -6,19 +6,22 @@ import (
 	"felix/internal/cli"
 )
 
-// repoFlags holds the flags with which matrix ab compares the servers of two commits of somebody else's repository. The
-// benchmark program, latencydemo, starts and measures each server. It has clients for the protocols of several known systems.
-// abOptions holds all flags of matrix ab, and embeds these.
+// repoFlags holds the flags that let matrix ab compare two commits of a third-party message broker, for example:
+//
+//	matrix ab --repo ../mybroker --build 'make server' --serve './server --port {port}' --system nats v1 v2
+//
+// The server is built from each commit, then started and measured. The benchmark has clients for several well-known protocols,
+// and --system selects one. repoFlags is embedded in abOptions, which holds all flags of matrix ab.
 type repoFlags struct {
-	repo   string // directory of the repository; "" if the flags are not used
+	repo   string // directory of the repository; "" if --repo is not used
 	build  string // shell command that builds a server; "" if there is nothing to build
 	serve  string // command that starts a server on {port}
-	system string // whose protocol the server speaks, as nats
+	system string // protocol that the server speaks, such as "nats"
 }
 
 func (o *abOptions) hasRepo() bool { return o.repo != "" }
 
-// checkRepo refuses --build, --serve and --system without --repo, and --repo without the flags that it needs.
+// checkRepo checks that --repo comes with the flags it needs, and that --build, --serve and --system come with --repo.
 func (o *abOptions) checkRepo() error {
 	const example = "write it as: matrix ab --repo ../mybroker --build 'make server' " +
 		"--serve './server --port {port}' --system nats BASE HEAD"
@@ -36,7 +39,7 @@ func (o *abOptions) checkRepo() error {
 	if o.system == "" {
 		return cli.Usagef(example, "--repo needs --system")
 	}
-	// --arm compares settings instead of commits. --bench and --allow-unknown are about the broker of this repository.
+	// --arm compares settings, not commits. --bench and --allow-unknown apply only to our own broker.
 	for _, name := range []string{"arm", "bench", "allow-unknown"} {
 		if o.flags.Changed(name) {
 			return cli.Usagef("leave --"+name+" out", "--%s cannot be used with --repo", name)
@@ -48,7 +51,7 @@ func (o *abOptions) checkRepo() error {
 	return nil
 }
 
-// serverSettings returns the settings that every benchmark case needs to measure such a server.
+// serverSettings returns the settings to add to every benchmark case so that it can connect to the third-party server.
 func (o *abOptions) serverSettings() []string {
 	settings := []string{"system=" + o.system}
 	if !strings.Contains(o.serve, "{cert}") { // a server that gets no certificate cannot use TLS

@@ -13,8 +13,9 @@ import (
 	"felix/presets"
 )
 
-// resumeAB restores a stopped experiment from its session, which is the directory that --resume names. Its file ab.json
-// describes the arms (the compared builds with their settings) and the gate that judges them. The records are read later.
+// resumeAB restores an interrupted A/B comparison from the session directory given by --resume. The file ab.json in that
+// directory describes the arms (the compared builds with their settings) and the gate (the pass/fail rules). The trial records
+// are read later, by reopenSession.
 func resumeAB(c *console, o *abOptions) (*experiment, error) {
 	const hint = "find the session with matrix sessions list, or leave --resume out to start a new one"
 	s, err := runrecord.ReadSession(o.resume)
@@ -39,7 +40,7 @@ func resumeAB(c *console, o *abOptions) (*experiment, error) {
 		gate: &gate.Gate{Name: stored.Gate, Why: stored.Plan.Why, Spec: stored.Spec}, spec: stored.Spec,
 		pairs: stored.Plan.Pairs, model: presets.Model(),
 	}
-	if len(x.spec.Waivers) > 0 { // some may have expired since
+	if len(x.spec.Waivers) > 0 { // waivers (accepted regressions) may have expired since the session began
 		x.spec.Now = time.Now()
 	}
 	for i := range stored.Arms {
@@ -55,18 +56,20 @@ func resumeAB(c *console, o *abOptions) (*experiment, error) {
 	return x, nil
 }
 
-// reopenSession reads the records and prepares the next trial. A pair is one trial of each arm, back to back. If one is
-// incomplete, all its trials are run again. The old ones stay in the records, but no longer count: they are superseded.
+// reopenSession loads the trials recorded so far and prepares the session to continue.
+//
+// Arms are compared in pairs: one trial of each arm, back to back. An incomplete pair is therefore run again in full. Its old
+// trials stay on disk, but are marked as superseded and no longer count.
 func (x *experiment) reopenSession() error {
 	if err := x.Resume(x.description.Superseded); err != nil {
 		return err
 	}
 	for _, a := range x.arms {
-		if err := x.askPlans(a); err != nil {
+		if err := x.loadPlans(a); err != nil {
 			return err
 		}
 	}
-	if x.usesGate() { // other commands describe their plan themselves
+	if x.usesGate() { // matrix bisect and matrix reproduce print their own plans
 		x.writePlan(x.stderr)
 	}
 	incomplete := x.design.OfIncompletePairs(x.Done)
@@ -83,7 +86,8 @@ func (x *experiment) reopenSession() error {
 			return err
 		}
 	}
-	for _, d := range x.Done { // how much --canary slows head is not stored, but follows from the first pairs
+	// The slowdown that --canary applies to head is not saved. Recompute it from the first pair.
+	for _, d := range x.Done {
 		if err := x.slowHead(d); err != nil {
 			return err
 		}
@@ -92,7 +96,7 @@ func (x *experiment) reopenSession() error {
 	return x.Note("resumed at " + time.Now().UTC().Format(time.RFC3339))
 }
 
-// storedArm returns the arm as ab.json stores it. restoreArm does the reverse.
+// storedArm converts an arm to its form in ab.json. restoreArm is the inverse.
 func (x *experiment) storedArm(a *arm) gate.Arm {
 	stored := gate.Arm{
 		Name: a.Name, From: a.source.String(), Set: a.allSettings(),
@@ -102,13 +106,13 @@ func (x *experiment) storedArm(a *arm) gate.Arm {
 		stored.From = "commit " + a.commit
 		stored.Serve, stored.ServeDir = s.Command, x.relative(s.Dir)
 	}
-	if b := a.Broker; b != nil { // with --bench head, one latencydemo measures the broker of each arm
+	if b := a.Broker; b != nil { // with --bench head, each arm has a separate broker binary
 		stored.Broker, stored.Without = x.relative(b.Binary), b.Without
 	}
 	return stored
 }
 
-// relative returns the path of a file as seen from the session's directory, so that the directory can be moved.
+// relative returns the path of file relative to the session directory, so that the directory can be moved.
 func (x *experiment) relative(file string) string {
 	if dir, err := filepath.Abs(x.Dir); err == nil {
 		if path, err := filepath.Rel(dir, file); err == nil {
@@ -118,7 +122,7 @@ func (x *experiment) relative(file string) string {
 	return filepath.ToSlash(file)
 }
 
-// restoreArm returns the arm that ab.json describes. dir is the session's directory, and bench the value of --bench.
+// restoreArm converts an entry of ab.json back to an arm. dir is the session directory, and bench is the value of --bench.
 func restoreArm(dir string, stored *gate.Arm, bench string) (*arm, error) {
 	if stored.Grid == nil || len(stored.Grid.Cells) == 0 {
 		return nil, cli.Usagef("start a new session", "--resume %s: the session has no grid for %s", dir, stored.Name)
@@ -141,10 +145,11 @@ func restoreArm(dir string, stored *gate.Arm, bench string) (*arm, error) {
 		return nil, err
 	}
 	switch {
-	case stored.Serve != "" && stored.BenchBuild != nil:
+	case stored.Serve != "" && stored.BenchBuild != nil: // --repo
 		a.commit = strings.TrimPrefix(stored.From, "commit ")
 		a.Server = &session.Server{Command: stored.Serve, Dir: absolute(stored.ServeDir)}
-	case bench != gate.BenchHead: // latencydemo starts the broker itself
+	case bench != gate.BenchHead:
+		// Nothing more to restore: the benchmark binary starts the broker itself.
 	case stored.BenchBuild == nil || stored.Broker == "":
 		return nil, cli.Usagef("start a new session", "--resume %s: the session has no broker for %s", dir, stored.Name)
 	default:

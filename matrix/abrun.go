@@ -18,11 +18,11 @@ import (
 	"felix/internal/verdict"
 )
 
-// measureAndJudge runs the whole experiment: it measures the arms in pairs and prints whether head is worse than base. It
-// returns the exit code.
+// measureAndJudge runs an A/B comparison from start to finish, prints whether head (the new build) is worse than base (the old
+// build), and returns the exit code.
 //
-// An arm is a build with its settings, usually base or head. A pair is one trial of each arm in one cell (a benchmark case).
-// The session runs the trials and records them in its directory. The gate holds the rules by which the pairs are judged.
+// The compared builds, called arms, are measured in pairs: one trial of each arm on the same cell (benchmark case). Measuring
+// continues until the gate (the pass/fail rules) reaches a verdict. All records go to the session directory.
 func (x *experiment) measureAndJudge() (code int, err error) {
 	release, err := x.openSession()
 	if err != nil {
@@ -40,7 +40,7 @@ func (x *experiment) measureAndJudge() (code int, err error) {
 		x.say(x.ResumeHint())
 	}
 	if x.opts.aa {
-		return x.tellAA()
+		return x.reportAA()
 	}
 	return x.reportVerdict(x.result)
 }
@@ -48,19 +48,19 @@ func (x *experiment) measureAndJudge() (code int, err error) {
 // interrupted reports whether the user has pressed Ctrl-C.
 func (x *experiment) interrupted() bool { return x.Stop.Soft.Err() != nil }
 
-// usesGate reports whether the gate decides when the pairs suffice. Other commands, such as matrix reproduce, replace it by the
-// function enough, and print messages of their own.
+// usesGate reports whether the gate decides when to stop. Commands such as matrix reproduce set x.enough instead, and print
+// their own progress.
 func (x *experiment) usesGate() bool { return x.enough == nil }
 
-// measure runs pairs until they suffice, the last pair has run, the budget is used up or the user stops it. Then result is
-// set, except by matrix aa.
+// measure runs pairs until there is a verdict, the maximum number of pairs is reached, the time budget runs out or the user
+// interrupts. On success x.result is set, except in matrix aa.
 func (x *experiment) measure() error {
 	var err error
-	passesUnmeasured := x.usesGate() && x.description.SameCode() // base and head run the same code, which cannot be worse
-	if !passesUnmeasured {
+	skipTrials := x.usesGate() && x.description.SameCode() // identical code cannot regress
+	if !skipTrials {
 		err = x.Run(x.design)
 	}
-	x.live.Show("") // clears the line about the running trial
+	x.live.Show("") // clear the status line
 	if x.interrupted() {
 		x.Notes = append(x.Notes, "interrupted")
 	}
@@ -70,8 +70,9 @@ func (x *experiment) measure() error {
 	if x.result != nil || x.opts.aa {
 		return nil
 	}
-	result := gate.Judge(x.description, x.spec, x.records())                   // unlike decide, it always has a result
-	if two, ok := result.(gate.TwoArms); ok && two.TooEarly && x.budgetSpent { // only the budget was too short for a verdict
+	result := gate.Judge(x.description, x.spec, x.records()) // unlike decide, Judge always returns a result
+	if two, ok := result.(gate.TwoArms); ok && two.TooEarly && x.budgetSpent {
+		// Nothing is wrong with the records. The budget just ran out before the gate could judge.
 		two.Outcome = verdict.Inconclusive
 		result = two
 	}
@@ -79,10 +80,10 @@ func (x *experiment) measure() error {
 	return nil
 }
 
-// checkBudget returns false if the budget has no time for another pair of every cell. The session ends then, and its notes say
-// why. The session calls checkBudget before each pair.
+// checkBudget reports whether --budget leaves time for one more pair of every cell. If not, it records why the session ends.
+// The session calls checkBudget before each pair.
 func (x *experiment) checkBudget(pair int) (more bool) {
-	if x.opts.budget == 0 || pair == 0 { // without a limit, or if the session has only begun
+	if x.opts.budget == 0 || pair == 0 { // no limit, or the first pair, which always runs
 		return true
 	}
 	cost := x.pairTime()
@@ -96,40 +97,41 @@ func (x *experiment) checkBudget(pair int) (more bool) {
 	return false
 }
 
-// pairEnded judges the pairs so far. It returns false if they suffice. The session calls it when all cells have completed a
-// pair. Pair 0 only warms up the machine and is never judged.
+// pairEnded judges the pairs so far and reports whether more are needed. The session calls it when every cell has completed the
+// given pair. Pair 0 only warms up the machine and is never judged.
 func (x *experiment) pairEnded(pair int) (more bool) {
 	switch {
 	case pair == 0:
 		x.FailOn(x.checkMetrics()) // ends the session if there is an error
 		return true
-	case x.opts.aa: // matrix aa tests the gate itself, when all pairs have run
+	case x.opts.aa: // matrix aa judges only after all pairs have run
 		return true
 	case !x.usesGate():
 		return !x.enough(pair)
 	}
-	x.decide(pair) // sets result if the gate is certain
+	x.decide(pair) // sets x.result if there is a verdict
 	if x.result != nil {
 		return false
 	}
-	if look := slices.Index(x.spec.Looks, pair); look >= 0 { // a look is a number of pairs after which the gate judges
+	if look := slices.Index(x.spec.Looks, pair); look >= 0 { // a look is a pair count at which the gate tries to decide
 		x.sayf("look %d of %d, %d pairs: not decided yet", look+1, len(x.spec.Looks), pair)
 	}
 	return true
 }
 
-// showTrial shows a trial in the last line of the terminal. The session calls it when the trial starts.
+// showTrial updates the terminal's status line. The session calls it when a trial starts.
 func (x *experiment) showTrial(t session.Trial) {
-	done := float64(t.Pair) / float64(x.pairs+1) // pair 0 is not among x.pairs
+	done := float64(t.Pair) / float64(x.pairs+1) // x.pairs does not include pair 0
 	left := time.Duration(x.pairs-t.Pair) * x.pairTime()
-	x.live.Show(fmt.Sprintf("%-11s %s  at most %s left   pair %d of %d   %s %s", x.opts.kind(), cli.Bar(done, 24), about(left),
-		t.Pair, x.pairs, x.arms[0].Grid.Cells[t.Cell].Name, t.Arm.Name))
+	cellName := x.arms[0].Grid.Cells[t.Cell].Name
+	x.live.Show(fmt.Sprintf("%-11s %s  at most %s left   pair %d of %d   %s %s",
+		x.opts.kind(), cli.Bar(done, progressBarWidth), about(left), t.Pair, x.pairs, cellName, t.Arm.Name))
 }
 
-// trialEnded adds a trial to the line about its pair, and prints the line after the last trial of the pair. The session calls
-// it after each trial.
+// trialEnded appends the trial's result to the progress line of its pair, and prints the line when the pair is complete. The
+// session calls it after each trial.
 func (x *experiment) trialEnded(d session.Done) {
-	order := x.design.Order(d.Cell, d.Pair) // names of the arms, as they run in this pair
+	order := x.design.Order(d.Cell, d.Pair) // arm names, in the order in which they run
 	if d.Arm.Name == order[0] {
 		x.pairLine = fmt.Sprintf("pair %d of %d", d.Pair, x.pairs)
 		if d.Pair == 0 {
@@ -138,7 +140,7 @@ func (x *experiment) trialEnded(d session.Done) {
 		x.pairLine += fmt.Sprintf("  %s  ", x.arms[0].Grid.Cells[d.Cell].Name)
 	}
 	x.pairLine += fmt.Sprintf("  %s %s", d.Arm.Name, trialSummary(d.Record))
-	// With --canary, head is slowed by a share of what the first trial shows. An error ends the session.
+	// With --canary, the first trial determines how much head is slowed down. An error ends the session.
 	x.FailOn(x.slowHead(d))
 	lastOfPair := d.Arm.Name == order[len(order)-1] || x.interrupted()
 	if lastOfPair && x.usesGate() {
@@ -183,36 +185,35 @@ func (x *experiment) reportVerdict(v gate.Result) (int, error) {
 			return 0, err
 		}
 	}
-	if commit := x.sameCommit(); commit != "" { // the user has probably committed a change to the branch that base names
+	if commit := x.sameCommit(); commit != "" { // the user probably committed the change to the base branch
 		fmt.Fprintf(x.stdout, "base       is the same commit as head, %.12s: for the one before, use --base HEAD~1\n", commit)
 	}
 	if x.opts.slowBy > 0 {
 		fmt.Fprintf(x.stdout, "canary     head was slowed by %.3g %% on purpose: the gate should fail\n", 100*x.opts.slowBy)
 	}
-	if x.mustExplain(v) {
+	if x.shouldExplain(v) {
 		if err := x.explainVerdict(v); err != nil {
-			x.sayf("no explanation: %v", err) // the verdict stands without it
+			x.sayf("no explanation: %v", err) // not fatal: the verdict is still valid
 		}
 	}
 	x.sayf("to judge the records again: analysis gate %s", x.Dir)
 	return v.ExitCode(), nil
 }
 
-// sameCommit returns the commit of base and head if both are the same and nothing was measured for that reason. Otherwise it
-// returns "".
+// sameCommit returns the commit id if measuring was skipped because base and head are the same commit, and "" otherwise.
 func (x *experiment) sameCommit() string {
 	if len(x.Done) > 0 || !x.description.SameCode() {
 		return ""
 	}
 	base, head := &x.arms[0].Build, &x.head().Build
-	headChanged := optional.OrZero(head.Dirty)
-	if headChanged || base.Commit == nil || head.Commit == nil || *base.Commit != *head.Commit {
+	headDirty := optional.OrZero(head.Dirty)
+	if headDirty || base.Commit == nil || head.Commit == nil || *base.Commit != *head.Commit {
 		return ""
 	}
 	return *base.Commit
 }
 
-// appendMarkdown lets write add text to the file that --markdown names.
+// appendMarkdown opens the --markdown file for appending and passes it to write.
 func appendMarkdown(file string, write func(io.Writer) error) error {
 	f, err := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
@@ -221,7 +222,7 @@ func appendMarkdown(file string, write func(io.Writer) error) error {
 	return errors.Join(write(f), f.Close())
 }
 
-// writeJSON writes a value into a file of a directory, indented for people.
+// writeJSON writes v as indented JSON to the file dir/name.
 func writeJSON(dir, name string, v any) error {
 	text, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {

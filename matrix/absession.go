@@ -12,8 +12,9 @@ import (
 	"felix/internal/session"
 )
 
-// prepareSession sets up the session, which runs the trials of all arms and records them in its directory. An arm is one of
-// the compared builds with its settings, usually base or head. Nothing is written yet.
+// prepareSession connects an A/B comparison to a session.Session, which runs the trials and records them in a directory. The
+// session measures each arm (a compared build with its settings, usually base or head) on each cell (benchmark case).
+// prepareSession writes no files.
 func (x *experiment) prepareSession() {
 	var stored *runrecord.Session
 	if x.resumed {
@@ -34,15 +35,16 @@ func (x *experiment) prepareSession() {
 		x.Arms = append(x.Arms, &a.Arm)
 	}
 	x.design = &session.Pairs{Arms: x.Arms, Pairs: x.pairs, Seed: x.opts.seed, Before: x.checkBudget, After: x.pairEnded}
+	// Where possible, the arms run concurrently and publish in turns, so that changes in machine speed affect them alike.
 	x.design.InTurns = func(cell int) bool {
-		// --canary slows head by a share of what the first trial shows. So the second trial cannot run at the same time.
-		canaryUnknown := x.opts.slowBy > 0 && x.head().Flags[cell] == nil
-		return !canaryUnknown && session.CanTakeTurns(x.stop.Soft, cell, x.Arms...)
+		// --canary derives a deliberate slowdown of head from base's first trial, so that trial must finish first.
+		slowdownUnknown := x.opts.slowBy > 0 && x.head().Flags[cell] == nil
+		return !slowdownUnknown && session.CanTakeTurns(x.stop.Soft, cell, x.Arms...)
 	}
 }
 
-// openSession locks the session's directory and the machine. Then it creates the session, or reopens the one that --resume
-// names.
+// openSession locks the session directory and the machine, then creates the session or, with --resume, reopens it. The caller
+// must call release to unlock.
 func (x *experiment) openSession() (release func(), err error) {
 	x.prepareSession()
 	createOrReopen := x.createSession
@@ -50,39 +52,41 @@ func (x *experiment) openSession() (release func(), err error) {
 		createOrReopen = x.reopenSession
 	}
 	release, err = x.Open(!x.opts.noWait, createOrReopen)
-	x.began = time.Now() // the budget does not include the builds
+	x.began = time.Now() // build time does not count against --budget
 	return release, err
 }
 
-// unfitError says that an arm cannot be measured, for example because its commit does not build.
-type unfitError struct{ error }
+// unmeasurableError indicates that an arm cannot be measured, for example because its commit does not build.
+type unmeasurableError struct{ error }
 
-func (e unfitError) Unwrap() error { return e.error }
+func (e unmeasurableError) Unwrap() error { return e.error }
 
-// createSession makes the binaries, asks them what they would run, and writes ab.json and session.json.
+// createSession builds the binaries, checks that they support the settings, and writes ab.json and session.json.
 func (x *experiment) createSession() error {
-	if x.usesGate() { // other commands describe their plan themselves
+	if x.usesGate() { // matrix bisect and matrix reproduce print their own plans
 		x.writePlan(x.stderr)
 	}
 	if err := session.CheckVacant(x.Dir); err != nil {
 		return err
 	}
 	if err := x.provideBinaries(); err != nil {
-		if session.DiskFull(err) { // which says nothing about the commit
+		if session.DiskFull(err) { // a full disk is not the commit's fault
 			return x.WithDiskHint(err)
 		}
-		return unfitError{err}
+		return unmeasurableError{err}
 	}
-	if session.SameAwake(x.Stop.Soft, x.Arms...) {
-		for _, a := range x.arms { // ab.json holds the full grid, of which the trials of --bench head run a copy
+	if changed := session.SameAwake(x.Stop.Soft, x.Arms...); changed {
+		// SameAwake changed the grids that are run. With --bench head these are copies, so also change the originals,
+		// which are saved in ab.json.
+		for _, a := range x.arms {
 			a.fullGrid.LetHalt()
 		}
 		x.sayAndNote("one arm is an older latencydemo, which cannot keep processors awake: " +
 			"both arms let them halt, and latencies vary more")
 	}
 	for _, a := range x.arms {
-		if err := x.askPlans(a); err != nil {
-			return unfitError{err}
+		if err := x.loadPlans(a); err != nil {
+			return unmeasurableError{err}
 		}
 	}
 	difference, err := x.checkPromises()
@@ -107,26 +111,26 @@ func (x *experiment) createSession() error {
 	return x.Begin(x.head().Build)
 }
 
-// askPlans asks the arm's binaries with which settings they would run each cell, and stores the answers in Plans. So an
-// unknown setting is found before the first trial.
-func (x *experiment) askPlans(a *arm) error {
-	whole := a.Arm // a copy, because the arm's own grid may lack the settings of the broker
-	whole.Grid = a.fullGrid
-	if err := whole.Describe(x.Stop.Soft); err != nil {
+// loadPlans asks the arm's binaries for the effective settings of each cell, and stores the answers in a.Plans. This catches
+// unknown settings before the first trial.
+func (x *experiment) loadPlans(a *arm) error {
+	fullArm := a.Arm // work on a copy with the full grid, because a.Grid may omit the broker settings
+	fullArm.Grid = a.fullGrid
+	if err := fullArm.Describe(x.Stop.Soft); err != nil {
 		return fmt.Errorf("%s: %w", a.Name, gridUsageError(err))
 	}
 	if a.Broker != nil {
-		if err := x.Prepare(x.Stop.Soft, &whole, x.opts.allowUnknown, x.sayAndNote); err != nil {
+		if err := x.Prepare(x.Stop.Soft, &fullArm, x.opts.allowUnknown, x.sayAndNote); err != nil {
 			return fmt.Errorf("%s: %w", a.Name, err)
 		}
 	}
-	a.Plans = whole.Plans
-	a.Flags = make([][]string, len(a.Grid.Cells)) // only a canary needs some
+	a.Plans = fullArm.Plans
+	a.Flags = make([][]string, len(a.Grid.Cells)) // extra flags per cell; used only by --canary
 	return nil
 }
 
-// checkPromises refuses arms that promise different things for a message, for example that it is on disk. With --unequal they
-// are allowed, and the result says how they differ. It is "" if they do not.
+// checkPromises rejects an unfair comparison of arms with different delivery guarantees, for example if only one arm writes
+// messages to disk. With --unequal it returns a description of the differences instead, or "" if there are none.
 func (x *experiment) checkPromises() (difference string, err error) {
 	var differences []string // one for each arm that differs from the first
 	for _, a := range x.arms[1:] {
@@ -144,6 +148,7 @@ func (x *experiment) checkPromises() (difference string, err error) {
 	return strings.Join(differences, ". "), nil
 }
 
+// promise returns the arm's delivery guarantee in the given cell.
 func (a *arm) promise(cell int) runrecord.SidePromise {
 	plan := &a.Plans[cell]
 	return runrecord.SidePromise{Side: a.Name, System: plan.Case.System, Text: plan.Promise.String()}

@@ -22,22 +22,26 @@ import (
 	"felix/internal/workload"
 )
 
-// bisection is one call of matrix bisect. It looks for the commit that made something worse.
+// bisection finds the commit that caused a performance regression, as git bisect does for a bug. It holds the state of one
+// invocation of
 //
-// Each step measures one commit against the good one, in pairs of trials, until it is certain whether that commit is good or
-// bad. The records of a step lie in a directory of its own, its session. What the steps have found is stored as bisectState,
-// so a stopped bisection can continue.
+//	matrix bisect GOOD [BAD]
+//
+// Each step measures one commit against the good commit, in pairs of one trial each, until the commit can be classified as good
+// or bad with statistical confidence. Every step records its trials in its own session (a subdirectory). The results are saved
+// after each step, so an interrupted bisection can be resumed.
 type bisection struct {
 	bisectState
 	*console
-	opts         *abOptions // matrix ab has all these flags too
-	dir          string     // holds the state and the sessions of the steps
+	opts         *abOptions // the flags, a subset of those of matrix ab
+	dir          string     // holds the saved state and the sessions of the steps
 	suspectCount int        // number of commits that may have caused the regression
 }
 
-// exitNotFound is the exit code of matrix bisect if the bad commit is not certainly worse, or if the user interrupted it.
+// exitNotFound is the exit code of matrix bisect if there is no regression that it can search for, or if the user interrupts.
 const exitNotFound = 3
 
+// bisectCommand runs matrix bisect and returns the exit code.
 func bisectCommand(c *console, args []string) (int, error) {
 	o := &abOptions{}
 	f := newBisectFlags(o)
@@ -62,11 +66,11 @@ func bisectCommand(c *console, args []string) (int, error) {
 	return b.search()
 }
 
-// begin reads the good and the bad commit from the arguments, and chooses the directory.
+// begin sets up a new bisection: it resolves the GOOD and BAD arguments and chooses the directory.
 func (b *bisection) begin(f *pflag.FlagSet) (err error) {
 	bad := "HEAD"
 	switch f.NArg() {
-	case 1:
+	case 1: // BAD defaults to HEAD
 	case 2:
 		bad = f.Arg(1)
 	default:
@@ -85,23 +89,23 @@ func (b *bisection) begin(f *pflag.FlagSet) (err error) {
 	return nil
 }
 
-// resume reads the state of the bisection that --resume names. The flags of its first command apply again.
+// resume loads the bisection given by --resume, and reapplies the flags with which it was started.
 func (b *bisection) resume(f *pflag.FlagSet) error {
-	refused := firstFlagOutside(f, resumedBisectFlags)
-	if f.NArg() > 0 || refused != "" {
+	disallowed := firstDisallowedFlag(f, resumedBisectFlags)
+	if f.NArg() > 0 || disallowed != "" {
 		return cli.Usagef("give only the directory",
-			"--resume cannot be used with %s: the bisection keeps its settings", cmp.Or(f.Arg(0), "--"+refused))
+			"--resume cannot be used with %s: the bisection keeps its settings", cmp.Or(f.Arg(0), "--"+disallowed))
 	}
 	b.dir = b.opts.resume
 	if err := b.loadState(); err != nil {
 		return cli.Usagef("name the directory that matrix bisect has printed", "--resume: %w", err)
 	}
-	args := slices.Concat(b.Args, b.opts.args) // of a flag that is given twice, the second value counts
+	args := slices.Concat(b.Args, b.opts.args) // if a flag is repeated, the later value wins
 	b.opts = &abOptions{}
 	return b.opts.parse(newBisectFlags(b.opts), args)
 }
 
-// writePlan counts the commits that may have caused the regression, and prints about how many of them will be measured.
+// writePlan counts the suspect commits and prints an estimate of how many will be measured.
 func (b *bisection) writePlan() error {
 	suspects, err := session.Suspects(b.Bad, []string{b.Good})
 	if err != nil {
@@ -114,7 +118,7 @@ func (b *bisection) writePlan() error {
 	return nil
 }
 
-// search finds out what became worse, and then which commit did it. It returns the exit code.
+// search first determines what regressed, then which commit caused the regression. It returns the exit code.
 func (b *bisection) search() (code int, err error) {
 	if err := os.MkdirAll(b.dir, 0o755); err != nil {
 		return 0, cli.Usagef("give a writable directory", "--session-dir: %w", err)
@@ -123,13 +127,13 @@ func (b *bisection) search() (code int, err error) {
 	if err := b.saveState(); err != nil {
 		return 0, err
 	}
-	if b.Regression == nil { // otherwise an earlier call has found it
+	if b.Regression == nil { // may already be known after --resume
 		if found, err := b.findRegression(); err != nil || !found {
 			return exitNotFound, err
 		}
 	}
 	for {
-		// The first suspect splits the others best into two halves. The last one is known to be bad.
+		// The first suspect is the best midpoint. The last suspect is known to be bad, so it is never measured again.
 		suspects, err := session.Suspects(b.lastBad(), b.knownGood())
 		if err != nil {
 			return 0, err
@@ -148,7 +152,7 @@ func (b *bisection) search() (code int, err error) {
 	}
 }
 
-// stopped reports whether the user has stopped the command. If so, it prints how to go on.
+// stopped reports whether the user has pressed Ctrl-C. If so, it also prints the command that resumes the bisection.
 func (b *bisection) stopped() bool {
 	if b.stop.Soft.Err() == nil {
 		return false
@@ -157,10 +161,10 @@ func (b *bisection) stopped() bool {
 	return true
 }
 
-// findRegression measures the bad commit against the good one, as matrix ab does. If the bad one is worse, it stores in which
-// cell (benchmark case) and metric. The steps then measure only that cell.
+// findRegression compares the bad commit with the good commit, as matrix ab does. If the bad commit is worse, it saves the
+// affected cell (benchmark case) and metric in b.Regression. Later steps measure only that cell.
 func (b *bisection) findRegression() (found bool, err error) {
-	x, err := b.compare(b.Bad[:12], b.Good, b.Bad)
+	x, err := b.compare(stepDirName(b.Bad), b.Good, b.Bad)
 	if err == nil {
 		err = b.measure(x)
 	}
@@ -170,7 +174,7 @@ func (b *bisection) findRegression() (found bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	result := x.result.(gate.TwoArms) // of two arms: base is the good commit, and head the bad one
+	result := x.result.(gate.TwoArms) // base is the good commit, and head is the bad commit
 	regression, found := result.Regression()
 	if !found {
 		if result.Outcome == verdict.CannotJudge {
@@ -179,9 +183,10 @@ func (b *bisection) findRegression() (found bool, err error) {
 		fmt.Fprintln(b.stdout, "NOTHING TO FIND: the bad commit is not certainly worse than the good one")
 		return false, result.WriteText(b.stdout)
 	}
-	looks, level := verdict.StepLooks(b.suspectCount) // each step is judged after these numbers of pairs
-	if most := looks[len(looks)-1]; !regression.CanBeRuledOut(most, level) {
-		fmt.Fprintf(b.stdout, "CANNOT BE SEARCHED: %s. That is too rare to see in the %d pairs of a step\n", &regression, most)
+	looks, level := verdict.StepLooks(b.suspectCount) // the pair counts at which a step is judged, and the significance level
+	if maxPairs := looks[len(looks)-1]; !regression.CanBeRuledOut(maxPairs, level) {
+		fmt.Fprintf(b.stdout, "CANNOT BE SEARCHED: %s. That is too rare to see in the %d pairs of a step\n",
+			&regression, maxPairs)
 		return false, nil
 	}
 	b.Regression = &regression
@@ -189,21 +194,21 @@ func (b *bisection) findRegression() (found bool, err error) {
 	return true, b.saveState()
 }
 
-// measureStep measures a commit until it is certain whether it is good or bad, and stores the answer. A commit that does not
-// build or cannot be judged is stored as unknown.
+// measureStep classifies a commit as good or bad, and saves the result. A commit that does not build or cannot be judged is
+// saved as unknown.
 func (b *bisection) measureStep(commit string) error {
 	step := bisectStep{Commit: commit}
-	looks, _ := verdict.StepLooks(b.suspectCount) // the commit is judged after these numbers of pairs
-	x, err := b.compareCell(commit[:12], b.goodBuild(), commit, looks)
+	looks, _ := verdict.StepLooks(b.suspectCount)
+	x, err := b.compareCell(stepDirName(commit), b.goodBuild(), commit, looks)
 	if err == nil {
 		x.enough = func(pair int) bool { return b.judgeStep(&step, x, pair) }
 		err = b.measure(x)
 	}
-	var unfit unfitError
+	var unmeasurable unmeasurableError
 	switch {
-	case b.stop.Soft.Err() != nil: // the step is not complete
+	case b.stop.Soft.Err() != nil: // interrupted: do not save an incomplete step
 		return nil
-	case errors.As(err, &unfit): // the commit does not build, for example
+	case errors.As(err, &unmeasurable): // the commit does not build, for example
 		step.Why = err.Error()
 	case err != nil:
 		return err
@@ -215,7 +220,7 @@ func (b *bisection) measureStep(commit string) error {
 	return b.saveState()
 }
 
-// judgeStep fills in what the pairs measured so far say about the commit. It reports whether no more pairs are needed.
+// judgeStep updates step from the pairs measured so far, and reports whether measuring can stop.
 func (b *bisection) judgeStep(step *bisectStep, x *experiment, pair int) (enough bool) {
 	cells, err := verdict.Pairs(x.records())
 	if err != nil {
@@ -225,7 +230,8 @@ func (b *bisection) judgeStep(step *bisectStep, x *experiment, pair int) (enough
 	if looks, level := verdict.StepLooks(b.suspectCount); slices.Contains(looks, pair) {
 		step.Side, step.Seen = b.Regression.SideOf(cells, level)
 	}
-	// Without a metric, the regression is that trials are invalid or slow. Such trials must not end the step.
+	// Give up early if too many trials are unusable. A regression without a metric is exempt: invalid or slow trials are then
+	// the very symptom being searched for.
 	if b.Regression.Metric != "" {
 		if v, decided := verdict.Early(x.spec, cells); decided && v.Outcome == verdict.CannotJudge {
 			step.Why = v.Reasons[0]
@@ -235,16 +241,21 @@ func (b *bisection) judgeStep(step *bisectStep, x *experiment, pair int) (enough
 	return step.Side != verdict.SideUnknown
 }
 
-// goodBuild returns the build that the steps compare with: the good commit, or the binary that findRegression has built from
-// it.
+// stepDirName returns the name of the session directory in which a commit is measured: its abbreviated id.
+func stepDirName(commit string) string { return commit[:12] }
+
+// goodBuild returns the baseline for the steps. Where possible this is the binary that findRegression has already built from
+// the good commit. Otherwise it is the commit itself.
 func (b *bisection) goodBuild() string {
-	if b.opts.bench == gate.BenchHead || strings.Contains(b.Regression.Cell, "system=") {
-		return b.Good // that binary alone is not enough: the step also needs its broker, or clients of other systems
+	needsBrokerBinary := b.opts.bench == gate.BenchHead
+	needsOtherClients := strings.Contains(b.Regression.Cell, "system=") // the cell measures another messaging system
+	if needsBrokerBinary || needsOtherClients {
+		return b.Good
 	}
-	return filepath.Join(b.dir, b.Bad[:12], verdict.Base, session.BenchFile)
+	return filepath.Join(b.dir, stepDirName(b.Bad), verdict.Base, session.BenchFile)
 }
 
-// measure runs the pairs of a comparison. Then x.result says how it ended.
+// measure runs a comparison and leaves its outcome in x.result.
 func (b *bisection) measure(x *experiment) error {
 	release, err := x.openSession()
 	if err != nil {
@@ -254,21 +265,20 @@ func (b *bisection) measure(x *experiment) error {
 	return x.measure()
 }
 
-// compare plans a comparison of two builds, in a session with the given name below the bisection's directory. If the session
-// exists already, the comparison continues it.
+// compare plans a comparison of two builds in the subdirectory name. If a session already exists there, it is resumed.
 func (b *bisection) compare(name, base, head string) (*experiment, error) {
 	o := *b.opts
 	o.base, o.head, o.seed = base, head, newSeed()
 	o.sessionDir = filepath.Join(b.dir, name)
-	o.resume = "" // the flag names the bisection
+	o.resume = "" // --resume refers to the bisection, not to this session
 	if _, err := os.Stat(filepath.Join(o.sessionDir, runrecord.ExperimentFile)); err == nil {
 		o.resume = o.sessionDir
 	}
 	return prepareAB(b.console, &o)
 }
 
-// compareCell is compare for the cell of the regression alone. looks are the numbers of pairs after which it is judged. It
-// ends after the last of them.
+// compareCell is like compare, but measures only the cell that regressed. looks lists the pair counts at which the comparison
+// is judged. The last count is the maximum.
 func (b *bisection) compareCell(name, base, head string, looks []int) (*experiment, error) {
 	x, err := b.compare(name, base, head)
 	if err != nil {
@@ -278,12 +288,13 @@ func (b *bisection) compareCell(name, base, head string, looks []int) (*experime
 	return x, x.keepCell(b.Regression.Cell)
 }
 
-// keepCell removes all other cells from the grids of the arms.
+// keepCell reduces the grid (list of cells) of each compared build to the cell with the given key.
 func (x *experiment) keepCell(key string) error {
 	for _, a := range x.arms {
 		i := a.findCell(key)
 		if i < 0 {
-			// The key can come from a comparison with an older build that cannot keep the processors awake. Then no arm does.
+			// If key was recorded with an older build that cannot keep processors awake, the feature was off for all builds.
+			// Try again with the feature off.
 			i = slices.IndexFunc(a.Grid.Cells, func(c workload.Cell) bool {
 				c.Case.Awake = workload.AwakeOff
 				return c.Key() == key
@@ -292,10 +303,10 @@ func (x *experiment) keepCell(key string) error {
 		if i < 0 {
 			return fmt.Errorf("%s: its grid has no cell %s", a.Name, key)
 		}
-		one := *a.fullGrid
-		one.Cells = one.Cells[i : i+1]
-		one.Digest = workload.Digest(one.Cells)
-		a.fullGrid = &one
+		reduced := *a.fullGrid
+		reduced.Cells = reduced.Cells[i : i+1]
+		reduced.Digest = workload.Digest(reduced.Cells)
+		a.fullGrid = &reduced
 		if err := a.setGrid(x.opts.bench); err != nil {
 			return err
 		}

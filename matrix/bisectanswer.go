@@ -9,8 +9,8 @@ import (
 	"felix/internal/session"
 )
 
-// answer prints which commit caused the regression, and then what that commit made slower. If more than one suspect is left,
-// all but the last could not be judged.
+// answer finishes a bisection: it prints the commit that caused the performance regression, and then explains what became
+// slower. Several suspects remain if some commits could not be judged. The last suspect is always known to be bad.
 func (b *bisection) answer() error {
 	suspects, err := session.SuspectsInOrder(b.lastBad(), b.knownGood())
 	if err != nil {
@@ -20,11 +20,13 @@ func (b *bisection) answer() error {
 		return err
 	}
 	if err := b.explain(suspects); err != nil {
-		b.sayf("no explanation: %v", err) // the answer stands without it
+		b.sayf("no explanation: %v", err) // not fatal: the answer is still valid
 	}
 	return nil
 }
 
+// printAnswer prints the remaining suspects, the regression and the result of each step. With --markdown, it also appends the
+// text to that file.
 func (b *bisection) printAnswer(suspects []string) error {
 	var text strings.Builder
 	if len(suspects) == 1 {
@@ -48,11 +50,12 @@ func (b *bisection) printAnswer(suspects []string) error {
 	})
 }
 
-// explainedPairs is how many pairs show what a commit made slower. That it is slower is certain already.
+// explainedPairs is the number of pairs (one trial of each commit) measured for the explanation. They only have to show what
+// became slower, because the slowdown itself is already established.
 const explainedPairs = 12
 
-// explain measures the commit that was found against its parent, and says what became slower. If several suspects are left, it
-// measures the last one against the latest commit that is known to be good.
+// explain measures the bad commit against its parent and prints what became slower. If several suspects remain, the baseline is
+// the most recently found good commit instead of the parent.
 func (b *bisection) explain(suspects []string) error {
 	good := b.knownGood()
 	base, bad := good[len(good)-1], b.lastBad()
@@ -63,17 +66,17 @@ func (b *bisection) explain(suspects []string) error {
 	if err != nil {
 		return err
 	}
-	x.enough = func(int) bool { return false } // all planned pairs run
+	x.enough = func(int) bool { return false } // never stop early
 	b.sayf("measuring what became slower, in %d pairs", explainedPairs)
 	release, err := x.openSession()
-	if _, unfit := errors.AsType[unfitError](err); unfit {
+	if _, unmeasurable := errors.AsType[unmeasurableError](err); unmeasurable {
 		b.sayf("no explanation, because the commit before does not run: %v", err)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	defer release() // after explainVerdict, which measures more
+	defer release() // keep the locks during explainVerdict, which runs more trials
 	err = x.measure()
 	if b.stopped() {
 		return nil
@@ -81,7 +84,8 @@ func (b *bisection) explain(suspects []string) error {
 	if err != nil {
 		return err
 	}
-	if err := writeSessionFile(b.opts.sessionFile, x.Dir); err != nil { // of all sessions, this one is worth a report
+	// A bisection creates one session directory per comparison. --session-file names this one, the most useful for a report.
+	if err := writeSessionFile(b.opts.sessionFile, x.Dir); err != nil {
 		return err
 	}
 	return x.explainVerdict(x.result)

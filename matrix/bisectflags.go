@@ -4,24 +4,29 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// bisectFlags are the flags of matrix ab that matrix bisect has too.
+// bisectFlags lists the flags of matrix bisect. Each step of a bisection is an A/B comparison of two commits, so all flags are
+// borrowed from matrix ab and defined in newABFlags.
 var bisectFlags = []string{
 	"bench", "allow-unknown", "gate", "noise-floor", "grid", "only", "timeout", "cooldown", "sentinel",
 	"results", "session-dir", "session-file", "resume", "markdown", "no-explain", "no-wait", "dry-run",
 }
 
-// resumedBisectFlags are the flags that can be given with --resume. The bisection keeps all others.
-var resumedBisectFlags = []string{"resume", "session-file", "timeout", "cooldown", "sentinel", "markdown", "no-explain", "no-wait", "dry-run"}
+// resumedBisectFlags are the flags allowed with --resume. All other flags keep the values that the bisection started with.
+var resumedBisectFlags = []string{
+	"resume", "session-file", "timeout", "cooldown", "sentinel", "markdown", "no-explain", "no-wait", "dry-run",
+}
 
+// newBisectFlags returns the flag set of matrix bisect, which stores the parsed values in o.
 func newBisectFlags(o *abOptions) *pflag.FlagSet {
 	f := newFlagSet("matrix bisect")
-	all := newABFlags(o)
+	abFlags := newABFlags(o)
 	for _, name := range bisectFlags {
-		f.AddFlag(all.Lookup(name))
+		f.AddFlag(abFlags.Lookup(name))
 	}
 	return f
 }
 
+// bisectHelp returns the help text. It always lists every flag, so --help-all makes no difference.
 func bisectHelp(bool) string {
 	return `matrix bisect finds the commit that made something worse.
 

@@ -13,27 +13,27 @@ import (
 	"felix/internal/verdict"
 )
 
-// bisectState is what matrix bisect has found so far, while it looks for the commit that made something worse. It is stored, so
-// that a stopped bisection can continue.
+// bisectState is the progress of matrix bisect, which searches for the commit that caused a performance regression. The state
+// is saved after every step, so that an interrupted search can be resumed.
 type bisectState struct {
 	Schema     string              `json:"schema"`
 	StartedAt  time.Time           `json:"started_at"`
-	Args       []string            `json:"args"`       // of the command that began the bisection
-	Good       string              `json:"good"`       // id of the good commit that the user named
-	Bad        string              `json:"bad"`        // id of the bad one
-	Regression *verdict.Regression `json:"regression"` // what is worse in the bad commit; null until that was measured
-	Steps      []bisectStep        `json:"steps"`      // the commits between them that were measured, the latest last
+	Args       []string            `json:"args"`       // arguments of the original command
+	Good       string              `json:"good"`       // id of the good commit given by the user
+	Bad        string              `json:"bad"`        // id of the bad commit given by the user
+	Regression *verdict.Regression `json:"regression"` // what is worse in the bad commit; nil until measured
+	Steps      []bisectStep        `json:"steps"`      // commits measured so far, in order of measurement
 }
 
-// bisectStep tells what the trials of one commit have shown.
+// bisectStep is the result of benchmarking one commit against the good commit.
 type bisectStep struct {
 	Commit string       `json:"commit"`
 	Side   verdict.Side `json:"side"`           // good, bad, or unknown if the commit could not be judged
-	Seen   string       `json:"seen,omitempty"` // what the trials have shown, for people
+	Seen   string       `json:"seen,omitempty"` // human-readable summary of the measurements
 	Why    string       `json:"why,omitempty"`  // why the commit could not be judged
 }
 
-// String returns the line about the step in the answer of matrix bisect.
+// String formats the step as one line of the output of matrix bisect.
 func (s *bisectStep) String() string {
 	if s.Side == verdict.SideUnknown {
 		why, _, _ := strings.Cut(s.Why, "\n")
@@ -42,10 +42,10 @@ func (s *bisectStep) String() string {
 	return fmt.Sprintf("%-10s %s (%s)", s.Side, session.CommitTitle(s.Commit), s.Seen)
 }
 
-// bisectFile stores the state, in the directory of the bisection.
+// bisectFile is the name of the state file in the bisection's directory.
 const bisectFile = "bisect.json"
 
-// bisectSchema is the format version of that file.
+// bisectSchema is the format version of bisectFile.
 const bisectSchema = "felix.bisect/1"
 
 func (b *bisection) loadState() error {
@@ -67,7 +67,7 @@ func (b *bisection) saveState() error {
 	return writeJSON(b.dir, bisectFile, b.bisectState)
 }
 
-// knownGood returns the good commit that the user named, and then those that were found to be good.
+// knownGood returns the user's good commit, followed by the commits that the steps found to be good.
 func (b *bisection) knownGood() []string {
 	good := []string{b.Good}
 	for _, s := range b.Steps {
@@ -78,8 +78,8 @@ func (b *bisection) knownGood() []string {
 	return good
 }
 
-// lastBad returns the bad commit that was found last, or else the one that the user named. The search goes on among the commits
-// before it.
+// lastBad returns the most recently found bad commit, or the user's bad commit if no step has found one. The search continues
+// among its ancestors.
 func (b *bisection) lastBad() string {
 	bad := b.Bad
 	for _, s := range b.Steps {

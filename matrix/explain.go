@@ -15,20 +15,21 @@ import (
 	"felix/internal/workload"
 )
 
-// explainVerdict prints why one arm is slower than another. An arm is a build with its settings, usually base or head. The
-// trials of the verdict show which part of the system has become slower. CPU profiles name the functions, but disturb what is
-// measured. So explainVerdict takes them in further trials, which are never judged.
+// explainVerdict prints why one arm of a comparison (a build with its settings, usually head) is slower than another.
+//
+// The trials already recorded show which part of the system slowed down. Naming the functions takes CPU profiles. Profiling
+// distorts measurements, so explainVerdict runs extra trials for it, which never count towards the verdict.
 func (x *experiment) explainVerdict(v gate.Result) error {
 	base, head := x.armsToExplain(v)
 	explanation, err := gate.Explain(x.Session.Session, base, head, x.sayf)
 	if err != nil {
 		return err
 	}
-	// A cell is one benchmark case. The first one has the clearest difference. If it is not paired, it compares slow and fast
-	// trials of head, and profiles of base and head say nothing about that.
+	// Profile only the first cell (benchmark case), which has the clearest difference. An unpaired cell compares head's slow
+	// trials with its fast trials, and profiles of base and head cannot explain that difference.
 	cells := explanation.Cells
-	worthProfiles := len(cells) > 0 && cells[0].Paired && cells[0].Explained()
-	if worthProfiles && x.Stop.Soft.Err() == nil {
+	worthProfiling := len(cells) > 0 && cells[0].Paired && cells[0].Explained()
+	if worthProfiling && !x.interrupted() {
 		if err := x.profileCell(cells[0].Name, base, head); err != nil {
 			return err
 		}
@@ -49,19 +50,24 @@ func (x *experiment) explainVerdict(v gate.Result) error {
 	return nil
 }
 
-// mustExplain reports whether this verdict is explained.
-func (x *experiment) mustExplain(v gate.Result) bool {
+// shouldExplain reports whether to print an explanation of v.
+func (x *experiment) shouldExplain(v gate.Result) bool {
 	outcome, _ := v.Why()
-	return x.opts.explain || outcome == verdict.Fail && x.explainsFailures()
+	return x.opts.explain || (outcome == verdict.Fail && x.explainsFailures())
 }
 
-// explainsFailures reports whether a verdict is explained if it is a failure. With --canary the cause is known, and git bisect
-// only needs the exit code.
+// explainsFailures reports whether a failing verdict gets an explanation.
 func (x *experiment) explainsFailures() bool {
-	return x.opts.explain || !x.opts.noExplain && x.opts.slowBy == 0 && !x.opts.bisectExit
+	if x.opts.explain {
+		return true
+	}
+	causeKnown := x.opts.slowBy > 0   // --canary slows head on purpose
+	exitCodeOnly := x.opts.bisectExit // git bisect reads only the exit code
+	return !x.opts.noExplain && !causeKnown && !exitCodeOnly
 }
 
-// armsToExplain returns base and head. If there are more arms, it returns the first one and one that is worse.
+// armsToExplain returns the names of the two arms to contrast: by default the first and the last. With three or more arms, it
+// prefers an arm that was judged worse than the first.
 func (x *experiment) armsToExplain(v gate.Result) (base, head string) {
 	names := x.description.ArmNames()
 	if arms, ok := v.(gate.ManyArms); ok {
@@ -75,48 +81,49 @@ func (x *experiment) armsToExplain(v gate.Result) (base, head string) {
 }
 
 const (
-	// profiledPairs is how many pairs run with CPU profiles. A pair is one trial of each arm. A function that adds 2 % to the CPU
-	// time of a message is then found.
+	// profiledPairs is the number of pairs (one trial of each arm) to profile. It is enough to find a function that adds 2 % to
+	// the CPU time per message.
 	profiledPairs = 5
-	// profiledTime is how long a profiled trial measures latencies. The usual second has too few samples, one in 10 ms.
+	// profiledTime is the duration of a profiled latency trial. The profiler takes one sample per 10 ms, so the usual
+	// one-second trial yields too few samples.
 	profiledTime = 3 * time.Second
 )
 
-// profileCell runs pairs of one cell with CPU profiles. Pairs that an earlier call has run are kept.
+// profileCell runs the named cell with CPU profiling. Profiled pairs from an earlier invocation are reused.
 func (x *experiment) profileCell(name, base, head string) error {
 	cells := x.arms[0].Grid.Cells
 	cell := slices.IndexFunc(cells, func(c workload.Cell) bool {
 		r := runrecord.Record{Case: runrecord.Case{Key: c.Key(), Case: c.Case}}
-		return verdict.CellName(&r, x.armFactors()...) == name // the name leaves out what differs between the arms
+		return verdict.CellName(&r, x.armFactors()...) == name // CellName omits the settings in which the arms differ
 	})
 	if cell < 0 {
 		return fmt.Errorf("the grid has no cell %q", name)
 	}
-	// This is the same directory, but another file for the records.
+	// The profiled trials share the session directory, but are recorded in a separate file.
 	s := &session.Session{
 		Session: x.Session.Session, File: runrecord.ProfiledFile, ResumeCommand: x.ResumeCommand,
 		Stop: x.Stop, Say: x.say, Model: x.model,
 		Timeout: x.opts.timeout, Cooldown: x.opts.cooldown,
 	}
-	flags := append([]string{"--pprof", "cpu"}, x.longerTrial(cell)...)
+	flags := append([]string{"--pprof", "cpu"}, x.longerTrialFlags(cell)...)
 	for _, a := range x.arms {
 		if a.Name != base && a.Name != head {
 			continue
 		}
 		profiled := a.Arm
 		profiled.Flags = make([][]string, len(cells))
-		profiled.Flags[cell] = slices.Concat(a.Flags[cell], flags) // --canary has set flags that slow head
+		profiled.Flags[cell] = slices.Concat(a.Flags[cell], flags) // keep the flags with which --canary slows head
 		s.Arms = append(s.Arms, &profiled)
 	}
-	if err := s.ReadDone(nil); err != nil { // nil: all records count
+	if err := s.ReadDone(nil); err != nil { // nil: exclude no records
 		return err
 	}
-	// The design runs one pair more than Pairs says. A verdict discards the first pair, but its profiles are as good as others.
+	// session.Pairs adds a warm-up pair, hence the -1. A verdict discards that pair, but its profiles are usable.
 	design := &session.Pairs{Arms: s.Arms, Pairs: profiledPairs - 1, Seed: x.opts.seed, Only: []int{cell}}
 	s.Started = func(t session.Trial) {
 		done := float64(t.Pair) / profiledPairs
 		x.live.Show(fmt.Sprintf("%-11s %s  pair %d of %d, with CPU profiles   %s",
-			"explain", cli.Bar(done, 24), t.Pair+1, profiledPairs, t.Arm.Name))
+			"explain", cli.Bar(done, progressBarWidth), t.Pair+1, profiledPairs, t.Arm.Name))
 	}
 	if design.CompletePairs(s.Done) < profiledPairs {
 		x.sayf("taking CPU profiles of %s, in about %s", cells[cell].Name, about(x.profilingTime(cell)))
@@ -126,10 +133,12 @@ func (x *experiment) profileCell(name, base, head string) error {
 	return s.WithDiskHint(err)
 }
 
-// longerTrial returns the flags that make a trial of a latency case last for profiledTime. Other cases last long enough.
-func (x *experiment) longerTrial(cell int) []string {
+// longerTrialFlags returns the flags that extend a latency trial to profiledTime, or nil to leave the trial unchanged.
+// Throughput trials are long enough already.
+func (x *experiment) longerTrialFlags(cell int) []string {
 	c := &x.arms[0].Grid.Cells[cell]
-	if c.Case.MeasuresThroughput() || c.Sizes.Total > 0 || c.Sizes.Duration > 0 { // the grid can set the size itself
+	hasExplicitSize := c.Sizes.Total > 0 || c.Sizes.Duration > 0
+	if c.Case.MeasuresThroughput() || hasExplicitSize {
 		return nil
 	}
 	var rates []float64
@@ -138,7 +147,7 @@ func (x *experiment) longerTrial(cell int) []string {
 			rates = append(rates, *rate)
 		}
 	}
-	if messages := stat.Median(rates) * profiledTime.Seconds(); messages > 0 { // NaN without any rate
+	if messages := stat.Median(rates) * profiledTime.Seconds(); messages > 0 { // messages is NaN if rates is empty
 		return []string{"--total", strconv.FormatInt(int64(messages), 10)}
 	}
 	return nil
@@ -151,5 +160,6 @@ func (x *experiment) profilingTime(cell int) time.Duration {
 	if !c.Case.MeasuresThroughput() {
 		trial += profiledTime
 	}
-	return 2 * profiledPairs * trial
+	const trialsPerPair = 2
+	return trialsPerPair * profiledPairs * trial
 }

@@ -15,18 +15,23 @@ const (
 	orderListed = "listed"
 )
 
-// runOptions holds the flags of matrix run as the user gave them. newRunFlags says what each one means.
+// runOptions holds the command-line flags of matrix run, which measures each cell (benchmark case) of a grid several times and
+// prints a table. For example:
+//
+//	matrix run --grid fast --only preset=P1_hash --trials 3
+//
+// newRunFlags has the help text of each flag.
 type runOptions struct {
 	commonOptions
-	grid        string
-	set         []string
-	trials      int
+	grid        string   // name of a built-in grid, or path of a YAML file
+	set         []string // parameter overrides, such as "payload=0,256"
+	trials      int      // measurements per cell; 0 means the grid's default
 	resume      bool
-	order       string
-	waitQuiet   time.Duration
+	order       string        // orderRandom or orderListed
+	waitQuiet   time.Duration // maximum wait for an idle machine before each trial
 	retries     int
-	repeatNoisy int
-	launch      string
+	repeatNoisy int    // maximum number of repeats of a trial that other programs disturbed
+	launch      string // command that starts a trial on several machines; "" means this machine
 }
 
 func newRunFlags(o *runOptions) *pflag.FlagSet {
@@ -68,7 +73,7 @@ stops at once.
 `
 }
 
-// parseRun reads the flags of matrix run. It refuses unknown flags, wrong values and flags that contradict each other.
+// parseRun parses the command line of matrix run. It rejects unknown flags, invalid values and contradictory flags.
 func parseRun(args []string) (*runOptions, error) {
 	o := &runOptions{}
 	f := newRunFlags(o)
@@ -86,29 +91,29 @@ func parseRun(args []string) (*runOptions, error) {
 	if err := o.checkValues(); err != nil {
 		return nil, err
 	}
-	if err := o.checkTogether(); err != nil {
+	if err := o.checkCombination(); err != nil {
 		return nil, err
 	}
 	return o, nil
 }
 
-// checkValues refuses numbers and durations that are too small.
+// checkValues rejects numbers and durations that are too small.
 func (o *runOptions) checkValues() error {
 	for _, n := range []struct {
-		name         string
-		value, least int
+		name           string
+		value, minimum int
 	}{
 		{"trials", o.trials, 1}, {"retries", o.retries, 0}, {"repeat-noisy", o.repeatNoisy, 0},
 	} {
-		if o.flags.Changed(n.name) && n.value < n.least {
-			return cli.Usagef("leave the flag out for the default", "--%s %d: want at least %d", n.name, n.value, n.least)
+		if o.flags.Changed(n.name) && n.value < n.minimum {
+			return cli.Usagef("leave the flag out for the default", "--%s %d: want at least %d", n.name, n.value, n.minimum)
 		}
 	}
 	return o.checkDurations()
 }
 
-// checkTogether refuses flags that are missing, empty or contradict each other.
-func (o *runOptions) checkTogether() error {
+// checkCombination rejects flags that are missing, empty or contradictory.
+func (o *runOptions) checkCombination() error {
 	switch {
 	case o.grid == "" && !o.resume:
 		return cli.Usagef(gridHint(), "--grid is missing")
@@ -121,9 +126,17 @@ func (o *runOptions) checkTogether() error {
 		return cli.Usagef("add --session-dir DIR", "--resume with --dry-run needs --session-dir")
 	}
 	o.launch = strings.TrimSpace(o.launch) // so that a blank command counts as empty
-	if err := o.checkNotEmpty(); err != nil || o.launch == "" {
+	if err := o.checkNotEmpty(); err != nil {
 		return err
 	}
+	if o.launch != "" {
+		return o.checkLaunch()
+	}
+	return nil
+}
+
+// checkLaunch rejects the flags that apply only to the local machine, and so have no meaning with --launch.
+func (o *runOptions) checkLaunch() error {
 	for _, f := range []struct {
 		name  string
 		given bool

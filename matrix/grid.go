@@ -17,8 +17,9 @@ import (
 	"felix/presets"
 )
 
-// loadGrid reads the grid that --grid names, and applies --set and --only. A grid is a list of benchmark cases, which are
-// called cells. Every error is a *cli.UsageError.
+// loadGrid returns the benchmark cases that matrix run should measure. A list of cases is a grid, and each case is a cell.
+// loadGrid reads the grid given by --grid, overrides parameters with --set and filters the cells with --only. All errors are of
+// type *cli.UsageError.
 func loadGrid(o *runOptions) (*workload.Grid, error) {
 	g, err := findGrid(o.grid)
 	if err != nil {
@@ -34,7 +35,7 @@ func loadGrid(o *runOptions) (*workload.Grid, error) {
 	return g, checkGrid(g, o.launch != "")
 }
 
-// findGrid returns a built-in grid or reads a YAML file. A built-in grid comes before a file of the same name.
+// findGrid returns the built-in grid with the given name or, if there is none, reads name as a YAML file.
 func findGrid(name string) (*workload.Grid, error) {
 	if slices.Contains(presets.GridNames(), name) {
 		return presets.Grid(name)
@@ -44,9 +45,9 @@ func findGrid(name string) (*workload.Grid, error) {
 		return presets.ParseGrid(name, text)
 	}
 	hasDir := strings.ContainsRune(filepath.ToSlash(name), '/')
-	isFileName := hasDir || strings.HasSuffix(name, ".yml") || strings.HasSuffix(name, ".yaml")
-	if errors.Is(err, fs.ErrNotExist) && !isFileName {
-		return presets.Grid(name) // the name of a built-in grid is misspelt: the error suggests the most similar one
+	looksLikePath := hasDir || strings.HasSuffix(name, ".yml") || strings.HasSuffix(name, ".yaml")
+	if errors.Is(err, fs.ErrNotExist) && !looksLikePath {
+		return presets.Grid(name) // probably a misspelt built-in grid; this fails and suggests the closest name
 	}
 	return nil, cli.Usagef(gridHint(), "--grid: %w", err)
 }
@@ -55,7 +56,7 @@ func gridHint() string {
 	return "give --grid a YAML file or one of " + strings.Join(presets.GridNames(), ", ")
 }
 
-// gridUsageError makes a *cli.UsageError of an error in a grid. It keeps the hint if there is one.
+// gridUsageError converts an error in a grid to a *cli.UsageError, preserving any hint.
 func gridUsageError(err error) error {
 	var usage *cli.UsageError
 	if errors.As(err, &usage) {
@@ -68,23 +69,23 @@ func gridUsageError(err error) error {
 	return &cli.UsageError{Err: err, Hint: gridHint() + "; --dry-run shows the cells of a grid"}
 }
 
-// checkGrid refuses a grid that matrix cannot measure. Cases for several machines are allowed only with --launch, which says
-// how to start their processes.
+// checkGrid rejects a grid that matrix cannot measure. hasLaunch reports whether --launch was given, which is required to start
+// cells that span several machines.
 func checkGrid(g *workload.Grid, hasLaunch bool) error {
 	if len(g.Cells) == 0 {
 		return cli.Usagef("give --only more levels, or leave it out", "grid %s: no cell is left to measure", g.Name)
 	}
-	names := map[string]string{} // of the cells, by their keys
+	nameByKey := map[string]string{}
 	for i := range g.Cells {
 		c := &g.Cells[i]
 		key := c.Key()
-		if other, twice := names[key]; twice {
-			// A record names its cell by the key, so these two could not be told apart. The key has the size of a trial only if
-			// the grid varies it.
+		if other, duplicate := nameByKey[key]; duplicate {
+			// Results identify their cell by key, so the two cells would be indistinguishable. The key includes the size of a
+			// trial (message count or duration) only if the grid varies the size.
 			return cli.Usagef("remove one of them; to vary the size, make total or duration a factor",
 				"grid %s: cells %q and %q are the same case", g.Name, other, c.Name)
 		}
-		names[key] = c.Name
+		nameByKey[key] = c.Name
 		if c.Case.Topology == workload.TopologyExternal {
 			return cli.Usagef("measure a running broker with latencydemo --session DIR",
 				"grid %s: cell %q needs a running broker, but matrix starts its own", g.Name, c.Name)
@@ -97,14 +98,14 @@ func checkGrid(g *workload.Grid, hasLaunch bool) error {
 	return nil
 }
 
-// hasOtherSystems reports whether a grid also measures other message brokers than Felix, which is the one in this repository.
-// That takes a latencydemo with their clients.
+// hasOtherSystems reports whether g measures any broker other than ours (Felix), for example NATS. If so, the benchmark binary
+// must be built with the clients of the other systems.
 func hasOtherSystems(g *workload.Grid) bool {
 	return slices.ContainsFunc(g.Cells, func(c workload.Cell) bool { return c.Case.System != workload.SystemFelix })
 }
 
-// readSavedGrid reads the session's copy of the grid. --resume needs the copy, because the grid itself may have changed since.
-// digest is that of the grid when the session began, and must still be right.
+// readSavedGrid reads the copy of the grid that was saved in the session directory dir. --resume uses the copy because the
+// original may have been edited since. It fails if the saved cells no longer match digest.
 func readSavedGrid(dir, digest string) (*workload.Grid, error) {
 	name := filepath.Join(dir, runrecord.GridFile)
 	text, err := os.ReadFile(name)
@@ -121,7 +122,8 @@ func readSavedGrid(dir, digest string) (*workload.Grid, error) {
 	return &g, nil
 }
 
-// sessionGrid lists the cells of all arms for session.json, each once. Arms with different settings run different cells.
+// sessionGrid returns the grid summary for session.json: the union of the cells of all arms (compared builds). Arms with
+// different settings have different cells.
 func sessionGrid(name, why string, arms []*session.Arm) *runrecord.SessionGrid {
 	grid := &runrecord.SessionGrid{Name: name, Digest: arms[0].Grid.Digest, Why: why}
 	seen := map[string]bool{}

@@ -17,11 +17,12 @@ import (
 	"felix/presets"
 )
 
-// prepareRun plans a new session of matrix run, or finds the one that --resume continues. A session is a directory with the
-// records of trials. Its grid lists the measured benchmark cases, which are called cells. prepareRun writes nothing.
+// prepareRun returns the runner for matrix run, which measures every cell (benchmark case) of a grid several times. The results
+// go into a directory, called a session. prepareRun plans a new session or, with --resume, finds an existing session. It writes
+// no files.
 func prepareRun(c *console, o *runOptions) (*runner, error) {
 	var g *workload.Grid
-	if o.grid != "" { // with --resume, it can be left out
+	if o.grid != "" { // --grid is optional with --resume
 		var err error
 		if g, err = loadGrid(o); err != nil {
 			return nil, err
@@ -50,7 +51,7 @@ func prepareRun(c *console, o *runOptions) (*runner, error) {
 	return r, nil
 }
 
-// prepareResumed finds the session to resume and checks that it agrees with the flags. g is nil if the user named no grid.
+// prepareResumed finds the session to resume and checks that it is consistent with the flags. g is nil without --grid.
 func prepareResumed(c *console, o *runOptions, g *workload.Grid) (*runner, error) {
 	s, err := findSession(o, g)
 	if err != nil {
@@ -61,7 +62,7 @@ func prepareResumed(c *console, o *runOptions, g *workload.Grid) (*runner, error
 			"session %s is of kind %s: matrix run can only resume kind grid", s.Dir, s.Kind)
 	}
 	if g != nil && g.Digest != s.Grid.Digest {
-		g.LetHalt() // in case the latencydemo of the session is older: see createSession
+		g.LetHalt() // retry with awake=off, which createSession sets for older binaries
 	}
 	if g != nil && g.Digest != s.Grid.Digest {
 		return nil, cli.Usagef("leave --grid, --set and --only out to resume with the session's own grid, or start a new session",
@@ -73,20 +74,21 @@ func prepareResumed(c *console, o *runOptions, g *workload.Grid) (*runner, error
 		return nil, err
 	}
 	if err == nil {
-		g = saved // the random order of the trials depends on the order of the cells, which can differ in the grid that was named
+		// Prefer the saved grid. g may list the same cells in a different order, which would change the shuffled trial order.
+		g = saved
 	}
-	if err := changeSession(s, o); err != nil {
+	if err := applyResumeFlags(s, o); err != nil {
 		return nil, err
 	}
 	r := newRunner(c, o, s, g)
 	r.resumed = true
-	r.Arms[0].Build.BinarySHA256 = s.BinarySHA256 // reopenSession refuses a binary that has changed
-	r.Arms[0].Binary, err = benchIn(s.Dir)
+	r.Arms[0].Build.BinarySHA256 = s.BinarySHA256 // lets reopenSession detect a changed binary
+	r.Arms[0].Binary, err = benchPath(s.Dir)
 	return r, err
 }
 
-// findSession returns the session that --session-dir names, or else the newest one with the grid. If g is nil, it is the newest
-// one with any grid.
+// findSession returns the session to resume: the directory given by --session-dir, or else the newest session that measures g.
+// If g is nil, any grid matches.
 func findSession(o *runOptions, g *workload.Grid) (*runrecord.Session, error) {
 	var s *runrecord.Session
 	var err error
@@ -96,9 +98,9 @@ func findSession(o *runOptions, g *workload.Grid) (*runrecord.Session, error) {
 	case g == nil:
 		s, _, err = runrecord.FindSession(o.results, runrecord.Latest)
 	default:
-		s, err = newestOf(o.results, g)
-		if err != nil && g.LetHalt() { // in case the latencydemo of the session is older: see createSession
-			s, err = newestOf(o.results, g)
+		s, err = newestSessionOf(o.results, g)
+		if err != nil && g.LetHalt() { // retry with awake=off, which createSession sets for older binaries
+			s, err = newestSessionOf(o.results, g)
 		}
 	}
 	if err != nil {
@@ -108,8 +110,8 @@ func findSession(o *runOptions, g *workload.Grid) (*runrecord.Session, error) {
 	return s, nil
 }
 
-// newestOf returns the newest session below a directory that measures the given grid.
-func newestOf(results string, g *workload.Grid) (*runrecord.Session, error) {
+// newestSessionOf returns the newest session in the directory results that measures g.
+func newestSessionOf(results string, g *workload.Grid) (*runrecord.Session, error) {
 	sessions, _, err := runrecord.Sessions(results) // newest first
 	if err != nil {
 		return nil, err
@@ -122,9 +124,9 @@ func newestOf(results string, g *workload.Grid) (*runrecord.Session, error) {
 	return nil, fmt.Errorf("no session of grid %s (%s) in %s", g.Name, phrase.ShortHash(g.Digest), results)
 }
 
-// changeSession applies the flags to a session that is resumed. They may change the number of trials and the launch command,
-// but not the order.
-func changeSession(s *runrecord.Session, o *runOptions) error {
+// applyResumeFlags updates a resumed session from the flags. The number of trials and the launch command may change. The order
+// and the seed may not.
+func applyResumeFlags(s *runrecord.Session, o *runOptions) error {
 	if o.flags.Changed("order") && o.order != *s.Order {
 		return cli.Usagef("leave --order out", "session %s has order %s", s.Dir, *s.Order)
 	}
@@ -151,10 +153,10 @@ func changeSession(s *runrecord.Session, o *runOptions) error {
 
 // newRunner returns the runner of a new or a resumed session.
 func newRunner(c *console, o *runOptions, s *runrecord.Session, g *workload.Grid) *runner {
-	// An arm is a latencydemo with its cells. Only matrix ab has several.
+	// An arm is a benchmark binary with its cells. matrix run has one arm; only comparisons have several.
 	a := &session.Arm{Grid: g, Build: s.Build}
 	if len(s.Launch) > 0 && os.Getenv(session.TokenEnv) == "" {
-		// The processes of a trial run on several machines. They accept each other only with a common secret.
+		// The processes of a trial run on several machines, and authenticate each other with a shared secret.
 		a.Env = []string{session.TokenEnv + "=" + rand.Text()}
 	}
 	r := &runner{console: c, opts: o, grid: g}
@@ -173,19 +175,20 @@ func newRunner(c *console, o *runOptions, s *runrecord.Session, g *workload.Grid
 	return r
 }
 
-// createSession builds or copies latencydemo, asks it with which settings it would run each cell, and writes the files of a new
-// session.
+// createSession builds or copies the benchmark binary (latencydemo), checks that it supports the settings of every cell, and
+// writes the files of a new session.
 func (r *runner) createSession() error {
-	if err := session.CheckVacant(r.Dir); err != nil { // another matrix may have used the directory while this one waited
+	if err := session.CheckVacant(r.Dir); err != nil { // another process may have used the directory while we waited
 		return err
 	}
-	builds, err := r.source.Provide(r.Stop.Soft, "", r.Dir, r.say, session.BenchFile) // "": only compared builds have names
+	const noName = "" // only the arms of a comparison have names
+	builds, err := r.source.Provide(r.Stop.Soft, noName, r.Dir, r.say, session.BenchFile)
 	if err != nil {
 		return err
 	}
-	a := r.Arms[0] // the only one
+	a := r.Arms[0]
 	a.Build = builds[session.BenchFile]
-	if a.Binary, err = benchIn(r.Dir); err != nil {
+	if a.Binary, err = benchPath(r.Dir); err != nil {
 		return err
 	}
 	if changed := session.SameAwake(r.Stop.Soft, a); changed {
@@ -202,12 +205,14 @@ func (r *runner) createSession() error {
 	return r.Begin(a.Build)
 }
 
-// benchIn returns the absolute path of the latencydemo in a session's directory.
-func benchIn(dir string) (string, error) { return filepath.Abs(filepath.Join(dir, session.BenchFile)) }
+// benchPath returns the absolute path of latencydemo in the session directory dir.
+func benchPath(dir string) (string, error) {
+	return filepath.Abs(filepath.Join(dir, session.BenchFile))
+}
 
-// reopenSession reads the records of a resumed session, and marks the session as not ended.
+// reopenSession loads the records of a resumed session and clears its end time.
 func (r *runner) reopenSession() error {
-	if err := r.Resume(nil); err != nil { // nil: all records count
+	if err := r.Resume(nil); err != nil { // nil: exclude no records
 		return err
 	}
 	if err := r.Arms[0].Describe(r.Stop.Soft); err != nil {

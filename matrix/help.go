@@ -7,10 +7,11 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// helpAllFlag asks for the help with the rare flags too.
+// helpAllFlag requests the full help. The measuring commands have many flags, so plain --help lists only the common flags.
 const helpAllFlag = "--help-all"
 
-// commonFlags are the flags that --help lists for run, ab and aa, if the command has them. All other flags are rare.
+// commonFlags lists, by heading, the flags that plain --help shows for matrix run, ab and aa. A command skips the flags that it
+// does not define. Any flag not listed here counts as rare.
 var commonFlags = []struct {
 	title string
 	names []string
@@ -21,11 +22,12 @@ var commonFlags = []struct {
 	{"session and output", []string{"dry-run", "resume", "session-dir", "markdown", "explain", "no-explain"}},
 }
 
-// groupedFlags returns the help of the common flags, in groups. If all is set, the rare flags follow.
-func groupedFlags(flags *pflag.FlagSet, all bool) string {
+// groupedFlags returns the usage text of the common flags, grouped under their headings. If includeRare is set, the remaining
+// flags follow under the heading "rare".
+func groupedFlags(flags *pflag.FlagSet, includeRare bool) string {
 	var b strings.Builder
 	listed := map[string]bool{}
-	list := func(title string, names []string) {
+	writeGroup := func(title string, names []string) {
 		group := &pflag.FlagSet{}
 		for _, name := range names {
 			if f := flags.Lookup(name); f != nil && !listed[name] {
@@ -38,13 +40,13 @@ func groupedFlags(flags *pflag.FlagSet, all bool) string {
 		}
 	}
 	for _, g := range commonFlags {
-		list(g.title, g.names)
+		writeGroup(g.title, g.names)
 	}
-	if !all {
+	if !includeRare {
 		return b.String() + helpAllFlag + " also lists the rare flags: timeouts, seeds, binaries and more\n"
 	}
 	var names []string
 	flags.VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
-	list("rare", names)
+	writeGroup("rare", names) // skips the flags already listed
 	return strings.TrimSuffix(b.String(), "\n")
 }

@@ -1,12 +1,15 @@
-// Command matrix measures a message broker in many benchmark cases, several times each, and compares builds of it.
+// Command matrix benchmarks a message broker across many cases, and compares builds to detect performance regressions.
 //
-// A grid lists the cases, which are called cells. A trial is one measurement of a cell, in a fresh latencydemo process. The
-// trials of all cells run in random order, so that a machine that gets slower affects all cells alike.
+//	matrix run --grid quick   # measure a list of cases and print a table
+//	matrix ab --base main     # is this checkout slower than main?
 //
-// The records of the trials are kept in a directory, which is called a session. Each record is on disk before the next trial
-// begins. If matrix is killed, only the running trial is lost, and --resume continues from there.
+// A grid is a list of benchmark cases, called cells. A trial is one measurement of one cell, in a fresh process of the
+// benchmark program latencydemo. Trials run in random order, so that a machine that slows down affects all cells alike.
 //
-// The help text below describes the commands and their exit codes.
+// The results go into a directory, called a session. Each result is on disk before the next trial begins. If matrix is killed,
+// only the running trial is lost, and --resume continues the session.
+//
+// See helpText for all commands and their exit codes.
 package main
 
 import (
@@ -24,8 +27,8 @@ import (
 	"felix/internal/settings"
 )
 
-// These are the exit codes of most commands. For ab, aa, bisect and reproduce, 2 means that they have no answer, whether the
-// user or something else caused that: see the help text.
+// Exit codes of most commands. For ab, aa, bisect and reproduce, 2 means "no answer" for any reason, not only a usage error.
+// See helpText.
 const (
 	exitOK     = 0
 	exitFailed = 1 // a trial is invalid or failed, a build is worse, or a claim is not reproduced
@@ -59,8 +62,7 @@ exit codes of bisect: 0 found; 2 cannot measure; 3 the bad commit is not certain
 exit codes of reproduce: 0 reproduced; 1 not reproduced; 2 no claim; 3 cannot be judged here
 `
 
-// Main runs matrix and returns its exit code. If stdout cannot be written, for example because the disk is full, the code is
-// never 0.
+// Main runs matrix and returns its exit code. A failed write to stdout, for example to a full disk, makes the code non-zero.
 func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	out := cli.NewOutput(stdout) // remembers failed writes
 	cmd, err := findCommand(args)
@@ -80,9 +82,9 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	}
 	isUsage := cli.PrintError(stderr, "matrix", err)
 	switch {
-	case code == exitBisectSkip || code == exitBisectAbort:
+	case code == exitBisectSkip || code == exitBisectAbort: // git bisect run needs these codes unchanged
 		return code
-	case cmd.judges:
+	case cmd.judges: // an error must not look like a regression
 		return exitCannotJudge
 	case isUsage:
 		return exitUsage
@@ -90,13 +92,13 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return exitFailed
 }
 
-// command is what the first argument of matrix names. A new command also belongs into helpText.
+// command is a subcommand of matrix. When adding a command, also add it to helpText.
 type command struct {
 	name string
-	// run returns the exit code, or an error for Main to print. The error pflag.ErrHelp asks for the help.
+	// run returns the exit code, or an error for Main to print. If the error is pflag.ErrHelp, Main prints the help.
 	run    func(c *console, args []string) (code int, err error)
-	help   func(all bool) string // all: with the rare flags
-	judges bool                  // exit code 1 is an answer, such as a regression, so an error must not cause it
+	help   func(all bool) string // returns the help text; all includes the rarely used flags
+	judges bool                  // exit code 1 is reserved for a verdict, such as a regression
 }
 
 var commands = []command{
@@ -127,8 +129,8 @@ func findCommand(args []string) (command, error) {
 		}
 		known = append(known, c.name)
 	}
-	if near := settings.Nearest(strings.TrimLeft(name, "-"), known); near != "" {
-		hint = "did you mean " + near + "?"
+	if nearest := settings.Nearest(strings.TrimLeft(name, "-"), known); nearest != "" {
+		hint = "did you mean " + nearest + "?"
 	}
 	return command{}, cli.Usagef(hint, "unknown command %q: want %s", name, want)
 }
@@ -139,21 +141,21 @@ func helpCommand(c *console, _ []string) (int, error) {
 	return exitOK, nil
 }
 
-// console connects a command with its user.
+// console holds a command's standard streams and its Ctrl-C state.
 type console struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
-	live           *cli.Live // on stderr
+	live           *cli.Live // status line on stderr, redrawn in place
 	stop           cli.Stops // set by watchStops
 }
 
-// say prints a line for the user. Several goroutines may call it.
+// say prints a message to stderr. It is safe for concurrent use.
 func (c *console) say(text string) { c.live.Println("matrix: " + text) }
 
 func (c *console) sayf(format string, args ...any) { c.say(fmt.Sprintf(format, args...)) }
 
-// watchStops lets the user stop the command with Ctrl-C. The first one cancels the context stop.Soft: the running trial
-// is finished. The second one cancels stop.Hard: the running trial is killed. release ends the watching.
+// watchStops installs the Ctrl-C handler, and returns a function that removes it. The first Ctrl-C cancels the context
+// c.stop.Soft, which lets the running trial finish. The second cancels c.stop.Hard, which kills the trial.
 func (c *console) watchStops() (release func()) {
 	c.stop, release = cli.WatchStops(func() {
 		c.say("interrupted: stopping after the running trial; press Ctrl-C again to stop at once")

@@ -18,35 +18,36 @@ import (
 	"felix/internal/settings"
 )
 
-// commonOptions holds the flags that the measuring commands share.
+// commonOptions holds the command-line flags shared by the subcommands that run benchmarks (run, ab, aa, bisect and reproduce).
+// Each invocation runs many trials (single measurements) and records them in a directory, called a session.
 type commonOptions struct {
-	only        []string
-	bin         string
-	seed        uint64
-	timeout     time.Duration // 0: four times the estimated time, and at least 2 minutes
-	cooldown    time.Duration
-	budget      time.Duration // 0: no limit
-	results     string
-	sessionDir  string
-	sessionFile string
-	calibrate   bool
-	noWait      bool
-	dryRun      bool
+	only        []string      // filters for the benchmark cases, such as "fanout=1"
+	bin         string        // benchmark binary; "" means build it from this checkout
+	seed        uint64        // seed for the random order of the trials
+	timeout     time.Duration // per trial; 0 means four times the estimated duration, but at least 2 minutes
+	cooldown    time.Duration // pause before each trial
+	budget      time.Duration // limit on the total time; 0 means no limit
+	results     string        // parent directory of new sessions
+	sessionDir  string        // session directory; "" means a new directory in results
+	sessionFile string        // optional file that receives the path of the session directory
+	calibrate   bool          // test the accuracy of the benchmark first
+	noWait      bool          // fail instead of waiting if another measurement is running
+	dryRun      bool          // only print the plan
 
-	flags *pflag.FlagSet // tells which flags were given
+	flags *pflag.FlagSet // records which flags the user set
 	args  []string       // the command line, for session.json
 }
 
-// parse reads the arguments with f, whose flags point into o. It draws a seed unless the user gave one.
+// parse parses args with f, whose flags must be bound to the fields of o. The seed is random unless --seed is given.
 func (o *commonOptions) parse(f *pflag.FlagSet, args []string) error {
 	o.flags, o.args, o.seed = f, args, newSeed()
 	return parseFlags(f, args)
 }
 
-// newSeed returns a short number, because people type it.
+// newSeed returns a random seed of only 32 bits, so that it is short enough to type.
 func newSeed() uint64 { return rand.Uint64N(1 << 32) }
 
-// checkDurations refuses durations that are too short.
+// checkDurations rejects negative durations, and an explicit zero for --timeout or --budget.
 func (o *commonOptions) checkDurations() error {
 	const hint = "write a duration as 500ms, 10s or 2h"
 	for _, name := range []string{"timeout", "budget"} {
@@ -55,14 +56,14 @@ func (o *commonOptions) checkDurations() error {
 		}
 	}
 	for _, name := range []string{"cooldown", "sentinel", "wait-quiet"} {
-		if d, _ := o.flags.GetDuration(name); d < 0 { // 0 if the command lacks the flag
+		if d, _ := o.flags.GetDuration(name); d < 0 { // d is 0 if the command does not define the flag
 			return cli.Usagef(hint, "--%s %v: want at least 0", name, d)
 		}
 	}
 	return nil
 }
 
-// checkNotEmpty refuses flags that the user gave with an empty value.
+// checkNotEmpty rejects flags that were set to an empty value.
 func (o *commonOptions) checkNotEmpty() (err error) {
 	o.flags.Visit(func(f *pflag.Flag) {
 		if err == nil && f.Value.String() == "" {
@@ -77,7 +78,8 @@ func (o *commonOptions) newDir(at time.Time, name, id string) string {
 	return cmp.Or(o.sessionDir, filepath.Join(o.results, runrecord.SessionDirName(at, name, id)))
 }
 
-// newSession returns the content of session.json for a new session in random order. name becomes part of the directory's name.
+// newSession returns the contents of session.json for a new session whose trials run in random order. name becomes part of the
+// directory name.
 func (o *commonOptions) newSession(kind runrecord.SessionKind, command, name string) *runrecord.Session {
 	now, id := time.Now().UTC(), runrecord.NewSessionID()
 	return &runrecord.Session{
@@ -86,6 +88,7 @@ func (o *commonOptions) newSession(kind runrecord.SessionKind, command, name str
 	}
 }
 
+// newFlagSet returns an empty flag set that prints nothing and lists flags in the order of their definition.
 func newFlagSet(command string) *pflag.FlagSet {
 	f := pflag.NewFlagSet(command, pflag.ContinueOnError)
 	f.SortFlags = false
@@ -94,7 +97,7 @@ func newFlagSet(command string) *pflag.FlagSet {
 	return f
 }
 
-// parseFlags parses the arguments of any matrix command. If a flag is unknown, the error suggests the most similar one.
+// parseFlags parses the arguments of any subcommand. For an unknown flag, the error suggests the closest known flag.
 func parseFlags(f *pflag.FlagSet, args []string) error {
 	if slices.Contains(args, helpAllFlag) {
 		return pflag.ErrHelp
@@ -106,22 +109,23 @@ func parseFlags(f *pflag.FlagSet, args []string) error {
 	var known []string
 	f.VisitAll(func(fl *pflag.Flag) { known = append(known, fl.Name) })
 	hint := f.Name() + " --help-all lists the flags"
-	for _, arg := range args { // the error does not say which flag was wrong, so look for the first unknown one
+	// Find the first unknown flag, for the suggestion.
+	for _, arg := range args {
 		name, isFlag := strings.CutPrefix(arg, "--")
 		name, _, _ = strings.Cut(name, "=") // --name=value
 		if !isFlag || name == "" || slices.Contains(known, name) {
 			continue
 		}
-		if near := settings.Nearest(name, known); near != "" {
-			hint = fmt.Sprintf("did you mean --%s?", near)
+		if nearest := settings.Nearest(name, known); nearest != "" {
+			hint = fmt.Sprintf("did you mean --%s?", nearest)
 		}
 		break
 	}
 	return cli.Usagef(hint, "%w", err)
 }
 
-// firstFlagOutside returns the name of the first flag that the user gave although it is not allowed, or "".
-func firstFlagOutside(f *pflag.FlagSet, allowed []string) (name string) {
+// firstDisallowedFlag returns the name of the first flag that is set but not listed in allowed, or "" if there is none.
+func firstDisallowedFlag(f *pflag.FlagSet, allowed []string) (name string) {
 	f.Visit(func(fl *pflag.Flag) {
 		if name == "" && !slices.Contains(allowed, fl.Name) {
 			name = fl.Name

@@ -12,24 +12,24 @@ import (
 	"felix/internal/workload"
 )
 
-// plan lists the trials that matrix run still has to do, and estimates how long they take. A grid is a list of benchmark
-// cases, which are called cells. Each cell is measured in several trials.
+// plan is the remaining work of matrix run, with an estimate of its duration. matrix run measures each cell (benchmark case) of
+// a grid several times, and each measurement is a trial.
 type plan struct {
 	grid   *workload.Grid
 	model  *workload.Model // estimates how long a trial takes
 	opts   *runOptions
-	trials int     // of every cell, with those that are recorded or dropped
-	seed   *uint64 // of the random order; nil: the order of the grid
+	trials int     // trials per cell, including recorded and dropped trials
+	seed   *uint64 // seed of the random order; nil if the cells run in grid order
 
-	// blocks holds the trials that are left. The first block has trial 1 of every cell that still needs it, the next one has
-	// trial 2, and so on. A slot names a trial by its cell and its number.
+	// blocks holds the remaining trials, grouped by trial number: trial 1 of every cell that still needs it, then trial 2, and
+	// so on. A Slot identifies a trial by cell and number.
 	blocks   [][]session.Slot
-	recorded int // trials that an earlier call has done
-	dropped  int // blocks for which the budget has no time
+	recorded int // number of trials completed before the session was resumed
+	dropped  int // number of blocks removed to fit --budget
 }
 
-// newPlan lists the trials that a session has left. While they exceed the budget, it drops the last trial of every cell. At
-// least one trial of every cell stays.
+// newPlan returns the plan for r's remaining trials. If they exceed the time budget, it drops blocks from the end, but always
+// keeps at least one block.
 func newPlan(r *runner) *plan {
 	r.design.Count(r.Done)
 	p := &plan{grid: r.grid, model: r.Model, opts: r.opts, trials: *r.Trials, seed: r.Seed}
@@ -47,13 +47,13 @@ func newPlan(r *runner) *plan {
 	return p
 }
 
-// slots returns all trials that are left, in their order.
+// slots returns the remaining trials in the order in which they run.
 func (p *plan) slots() []session.Slot { return slices.Concat(p.blocks...) }
 
-// duration estimates how long all trials that are left take.
+// duration estimates the total time of the remaining trials.
 func (p *plan) duration() time.Duration { return p.timeFor(p.slots()) }
 
-// timeFor estimates how long some trials take, with the pause before each.
+// timeFor estimates the total time of the given trials, including the pause before each trial.
 func (p *plan) timeFor(slots []session.Slot) time.Duration {
 	var d time.Duration
 	for _, s := range slots {
@@ -62,10 +62,10 @@ func (p *plan) timeFor(slots []session.Slot) time.Duration {
 	return d
 }
 
-// lastTrial returns the highest trial number in the plan. There must be a trial left.
+// lastTrial returns the highest trial number in the plan, which must not be empty.
 func (p *plan) lastTrial() int { return p.blocks[len(p.blocks)-1][0].Trial }
 
-// countBlocksFrom returns how many blocks come from the given trial number on.
+// countBlocksFrom returns the number of blocks whose trial number is at least trial.
 func (p *plan) countBlocksFrom(trial int) int {
 	n := 0
 	for _, b := range p.blocks {
@@ -76,7 +76,7 @@ func (p *plan) countBlocksFrom(trial int) int {
 	return n
 }
 
-// write prints the plan: every cell, and how long all of it should take.
+// write prints the cells, the order of the trials and the estimated duration.
 func (p *plan) write(w io.Writer) {
 	g := p.grid
 	fmt.Fprintf(w, "grid       %s (%s)\n", g.Name, phrase.ShortHash(g.Digest))
@@ -111,7 +111,7 @@ func (p *plan) write(w io.Writer) {
 	}
 }
 
-// about formats an estimated duration. The longer it is, the fewer digits it gets.
+// about formats an estimated duration with a precision that suits its length: "2.5s", "45s", "12m" or "1h05m".
 func about(d time.Duration) string {
 	switch {
 	case d < 10*time.Second:

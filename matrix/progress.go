@@ -12,25 +12,28 @@ import (
 	"felix/internal/workload"
 )
 
-// progress shows how far matrix run is. A terminal gets one line that changes all the time, and a lasting line for each trial
-// that is not valid. Without a terminal, each trial gets a lasting line.
+// progress displays the progress of matrix run, which performs a long series of trials (single benchmark measurements).
+//
+// On a terminal it redraws one status line in place, and prints a permanent line only for trials that are not valid. Without a
+// terminal it prints a permanent line for every trial.
 type progress struct {
 	plan *plan
-	live *cli.Live // the line that changes
+	live *cli.Live // the status line
 
-	quit      chan struct{} // closed to end redraw
+	quit      chan struct{} // closed to stop the redraw goroutine
 	redrawing sync.WaitGroup
 
-	left []session.Slot // the trials that are still to do, the running one first
+	left []session.Slot // remaining trials, starting with the running trial
 
 	mu      sync.Mutex // guards the fields below, which redraw reads on its own goroutine
-	end     time.Time  // when all trials should be done
-	total   int        // number of trials
-	done    int
-	running string // the trial that runs now
-	last    string // the results of the trial before
+	end     time.Time  // estimated time at which the last trial ends
+	total   int        // number of trials, including completed trials
+	done    int        // number of completed trials
+	running string     // name of the running trial
+	last    string     // main results of the previous trial
 }
 
+// newProgress starts the display. The caller must call close.
 func newProgress(r *runner) *progress {
 	p := &progress{
 		plan: r.plan, live: r.live, left: r.plan.slots(), done: r.plan.recorded,
@@ -44,10 +47,13 @@ func newProgress(r *runner) *progress {
 	return p
 }
 
-// redrawInterval is long, because drawing takes CPU time while a trial measures.
+// progressBarWidth is the width of a progress bar, in characters.
+const progressBarWidth = 24
+
+// redrawInterval is long because drawing competes for CPU time with the running trial.
 const redrawInterval = time.Second
 
-// redraw keeps the changing line up to date until close is called.
+// redraw keeps the status line up to date until close is called.
 func (p *progress) redraw() {
 	tick := time.NewTicker(redrawInterval)
 	defer tick.Stop()
@@ -62,18 +68,19 @@ func (p *progress) redraw() {
 	}
 }
 
-// close removes the changing line.
+// close stops the redraw goroutine, which clears the status line.
 func (p *progress) close() {
 	close(p.quit)
 	p.redrawing.Wait()
 }
 
-// text returns the changing line.
+// text returns the contents of the status line.
 func (p *progress) text() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	share := float64(p.done) / float64(max(1, p.total))
-	text := fmt.Sprintf("%-11s %s  %s left   %d of %d", "matrix", cli.Bar(share, 24), p.timeLeft(), p.done, p.total)
+	text := fmt.Sprintf("%-11s %s  %s left   %d of %d",
+		"matrix", cli.Bar(share, progressBarWidth), p.timeLeft(), p.done, p.total)
 	if p.running != "" {
 		text += "   " + p.running
 	}
@@ -83,14 +90,14 @@ func (p *progress) text() string {
 	return text
 }
 
-// timeLeft returns how long the trials that are left should take. The caller holds mu.
+// timeLeft formats the estimated remaining time. The caller must hold p.mu.
 func (p *progress) timeLeft() string { return about(max(0, time.Until(p.end))) }
 
-// estimateEnd sets end, from how long the trials have taken so far. The caller holds mu, unless p is still new. Redraw must not
-// call it, because two goroutines must not use the plan's model at once.
+// estimateEnd updates p.end, using a model of how long trials have taken so far. The caller must hold p.mu, except during
+// construction. The redraw goroutine must not call estimateEnd, because the model is not safe for concurrent use.
 func (p *progress) estimateEnd() { p.end = time.Now().Add(p.plan.timeFor(p.left)) }
 
-// start shows that a trial begins.
+// start records that a trial has started.
 func (p *progress) start(s session.Slot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -98,7 +105,7 @@ func (p *progress) start(s session.Slot) {
 	p.running = fmt.Sprintf("%s trial %d", p.plan.grid.Cells[s.Cell].Name, s.Trial)
 }
 
-// finish shows the result of a trial. If complete is false, the same trial will be tried again.
+// finish displays the result of a trial. complete is false if the trial will be retried.
 func (p *progress) finish(d session.Done, complete bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -116,7 +123,7 @@ func (p *progress) finish(d session.Done, complete bool) {
 	}
 }
 
-// add adds trials that will be repeated.
+// add appends repeats of earlier trials to the remaining work.
 func (p *progress) add(repeats []session.Slot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -125,7 +132,7 @@ func (p *progress) add(repeats []session.Slot) {
 	p.estimateEnd()
 }
 
-// dropRest removes the trials that are left, because they will not run.
+// dropRest removes all remaining trials, which will not run.
 func (p *progress) dropRest() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -134,8 +141,8 @@ func (p *progress) dropRest() {
 	p.estimateEnd()
 }
 
-// describeResult returns the main results of a trial, or why it has none that count. It adds how noisy the machine was, if that
-// disturbed the trial.
+// describeResult returns the main results of a valid trial, or else what went wrong. If other programs disturbed the trial, it
+// appends the machine's noise grade.
 func describeResult(r *runrecord.Record) string {
 	var text string
 	outcome := session.OutcomeOf(r)
@@ -156,7 +163,8 @@ func describeResult(r *runrecord.Record) string {
 	return text
 }
 
-// mainResults returns the results by which a trial is judged: its rates, its capacity, or its p50 and p99.
+// mainResults formats the headline figures of a trial: throughput, capacity or latency, depending on what the case measures.
+// For example: "43.5k msg/s  178.0 MB/s".
 func mainResults(r *runrecord.Record) string {
 	var results []string
 	if r.Case.MeasuresThroughput() {
@@ -176,7 +184,7 @@ func mainResults(r *runrecord.Record) string {
 			results = append(results, fmt.Sprintf("p99 %.0f us", float64(*latency.P99Ns)/1e3))
 		}
 	}
-	if r.SizeGrade == string(workload.GradeCapped) { // the trial ended early, at its limit of deliveries
+	if r.SizeGrade == string(workload.GradeCapped) { // the trial ended early because it reached its delivery limit
 		results = append(results, "capped")
 	}
 	if len(results) == 0 {

@@ -25,13 +25,16 @@ import (
 	"felix/presets"
 )
 
-// reproduction is one call of matrix reproduce. It measures a published figure again, to see whether this machine agrees.
+// reproduction checks whether a published benchmark result, called a claim, also holds on this machine. It holds the state of
+// one invocation of
 //
-// Such a figure is called a claim. It is the ratio of two sides, base and head, which were measured in pairs of trials. A side
-// is a build with its settings.
+//	matrix reproduce claim.json
+//
+// Only ratios can be reproduced, such as the latency of head divided by the latency of base. Each side of the ratio is a build
+// with its settings. The sides are measured in pairs of one trial each, until the ratio is precise enough to judge.
 type reproduction struct {
-	claimed  *claim.Claim
-	measured *claim.Claim // the same figure on this machine; nil: too few pairs yet
+	claimed  *claim.Claim // the published figure
+	measured *claim.Claim // the figure measured on this machine; nil until there are enough pairs
 	answer   claim.Answer
 	obstacle string      // why the claim cannot be judged on this machine; "" if it can
 	x        *experiment // measures the pairs
@@ -78,44 +81,46 @@ func reproduceCommand(c *console, args []string) (int, error) {
 	return r.printAnswer(c.stdout), nil
 }
 
-// prepare plans the pairs, and prints the plan. If the claim can never be judged on this machine, it only returns the obstacle.
+// prepare sets up r.x and prints the plan. If the claim cannot be judged on this machine, it returns the reason instead.
 func (r *reproduction) prepare(c *console, o *abOptions) (obstacle string, err error) {
 	if r.claimed.Base == nil {
 		return "it is an absolute figure, which depends on the machine; latencydemo --against compares a case with its relay", nil
 	}
-	if here, there := host.Facts().Cores, r.claimed.Host.Cores(); here < there {
-		return fmt.Sprintf("it was measured with %d processors, and this machine has %d", there, here), nil
+	if cores, claimedCores := host.Facts().Cores, r.claimed.Host.Cores(); cores < claimedCores {
+		return fmt.Sprintf("it was measured with %d processors, and this machine has %d", claimedCores, cores), nil
 	}
 	base, head, obstacle, err := r.findBuilds(o)
 	if err != nil || obstacle != "" {
 		return obstacle, err
 	}
-	o.unequal = true // the claim says what it compares
+	o.unequal = true // allow different delivery guarantees: the claim dictates what is compared
 	o.sessionDir = o.newDir(time.Now(), "reproduce", runrecord.NewSessionID())
-	most := claim.Looks[len(claim.Looks)-1] // the claim is judged after these numbers of pairs
+	maxPairs := claim.Looks[len(claim.Looks)-1] // Looks lists the pair counts at which the claim is judged
 	x := &experiment{
-		opts: o, model: presets.Model(), pairs: most, console: c,
+		opts: o, model: presets.Model(), pairs: maxPairs, console: c,
 		arms: []*arm{claimArm(verdict.Base, r.claimed.Base, base), claimArm(verdict.Head, &r.claimed.Head, head)},
 		gate: &gate.Gate{Name: "claim", Why: "Whether a claim can be reproduced: " + r.claimed.String()},
 	}
-	for _, m := range runrecord.Metrics() { // a case may lack some that a gate would need
+	for _, m := range runrecord.Metrics() { // only the claimed metric matters, so allow any metric to be missing
 		x.spec.AllowMissing = append(x.spec.AllowMissing, string(m))
 	}
 	if x.spec, err = x.spec.Resolve(); err != nil {
 		return "", err
 	}
-	x.enough = r.judge // in place of the gate
+	x.enough = r.judge // replaces the stopping rule of matrix ab
 	r.x = x
-	fmt.Fprintf(c.stderr, "build      %s\npairs      %d to %d: at most %s\n", head, claim.Looks[0], most, about(x.timeFor(most)))
+	fmt.Fprintf(c.stderr, "build      %s\npairs      %d to %d: at most %s\n",
+		head, claim.Looks[0], maxPairs, about(x.timeFor(maxPairs)))
 	return "", session.CheckVacant(o.sessionDir)
 }
 
-// findBuilds returns where the builds of base and head come from. Both are the build that --build names, unless the claim
-// compares two commits. The obstacle says why these cannot be built here.
+// findBuilds returns the sources of the base and head builds. Normally both are the build given by --build. If the claim
+// compares two commits, those commits are used, and a non-empty obstacle says why they cannot be built here.
 func (r *reproduction) findBuilds(o *abOptions) (base, head session.Source, obstacle string, err error) {
 	claimedBase, claimedHead := &r.claimed.Base.Build, &r.claimed.Head.Build
-	b, h := claimedBase.BinarySHA256, claimedHead.BinarySHA256
-	if b == nil || h == nil || *b == *h {
+	baseSum, headSum := claimedBase.BinarySHA256, claimedHead.BinarySHA256
+	comparesTwoBuilds := baseSum != nil && headSum != nil && *baseSum != *headSum
+	if !comparesTwoBuilds {
 		base, err = session.FindSource("--build", o.bin)
 		return base, base, "", err
 	}
@@ -131,7 +136,7 @@ func (r *reproduction) findBuilds(o *abOptions) (base, head session.Source, obst
 	return base, head, "", nil
 }
 
-// findCommit finds the commit of a build in this repository. name is base or head.
+// findCommit looks up the commit of build b in this repository. name is "base" or "head".
 func findCommit(name string, b *runrecord.Build) (session.Source, error) {
 	if b.Commit == nil || b.Dirty == nil || *b.Dirty {
 		return session.Source{}, errors.New("one of its two builds is no commit, so nobody else can build it")
@@ -139,16 +144,16 @@ func findCommit(name string, b *runrecord.Build) (session.Source, error) {
 	return session.FindSource(name, *b.Commit)
 }
 
-// textWithHint returns the text of an error and, after a semicolon, what to do about it.
+// textWithHint returns the message of err, followed by its usage hint, if any.
 func textWithHint(err error) string {
-	var mistake *cli.UsageError
-	if errors.As(err, &mistake) && mistake.Hint != "" {
-		return err.Error() + "; " + mistake.Hint
+	var usageErr *cli.UsageError
+	if errors.As(err, &usageErr) && usageErr.Hint != "" {
+		return err.Error() + "; " + usageErr.Hint
 	}
 	return err.Error()
 }
 
-// claimArm returns the arm that measures one side of a claim.
+// claimArm converts one side of a claim to an arm, the form in which an experiment measures it.
 func claimArm(name string, side *claim.Side, source session.Source) *arm {
 	cell := workload.Cell{Name: side.Name, Case: side.Case, Sizes: side.Sizes}
 	grid := &workload.Grid{Name: "claim", Cells: []workload.Cell{cell}}
@@ -160,11 +165,12 @@ func claimArm(name string, side *claim.Side, source session.Source) *arm {
 	return a
 }
 
-// measure runs pairs until judge has seen enough. Then answer or obstacle is set.
+// measure runs pairs until judge stops the experiment. On success, r.answer or r.obstacle is set.
 func (r *reproduction) measure() error {
 	x := r.x
 	release, err := x.openSession()
-	if _, unfit := errors.AsType[unfitError](err); unfit { // for example, a build does not know a setting
+	// An arm is unmeasurable if, for example, its build does not support a setting.
+	if _, unmeasurable := errors.AsType[unmeasurableError](err); unmeasurable {
 		r.obstacle = textWithHint(err)
 		return nil
 	}
@@ -185,21 +191,21 @@ func (r *reproduction) measure() error {
 	return nil
 }
 
-// hopelessPairs is the number of pairs after which reproduce gives up if no trial was valid.
-const hopelessPairs = 3
+// giveUpAfterPairs is the number of pairs after which judge gives up if no trial has been valid.
+const giveUpAfterPairs = 3
 
-// judge decides from the pairs so far whether the claim is reproduced. It reports whether no more pairs are needed, because the
-// answer is certain, or because there will never be one.
+// judge decides from the pairs so far whether the claim is reproduced. It reports whether measuring can stop, either because
+// the answer is statistically significant or because more pairs cannot help.
 func (r *reproduction) judge(pair int) (enough bool) {
 	anyValid := slices.ContainsFunc(r.x.records(), func(t *runrecord.Record) bool {
-		return t.Valid && t.Kind != verdict.SentinelKind // which is no trial, but a speed check of the machine
+		return t.Valid && t.Kind != verdict.SentinelKind // sentinel records are speed checks of the machine, not trials
 	})
-	hopeless := pair >= hopelessPairs && !anyValid
+	hopeless := pair >= giveUpAfterPairs && !anyValid
 	if !hopeless && !slices.Contains(claim.Looks, pair) {
 		return false
 	}
 	measured, err := claim.New(r.x.records(), r.x.description, claim.Choice{Metric: r.claimed.Metric})
-	if err != nil { // too few pairs are valid, and more may help
+	if err != nil { // too few valid pairs; more pairs may help
 		r.obstacle = err.Error()
 		return hopeless || pair == r.x.pairs
 	}
@@ -243,6 +249,7 @@ func (r *reproduction) printAnswer(w io.Writer) (code int) {
 	return code
 }
 
+// printFigure writes one row of the table that compares the claimed figure with the measured figure.
 func printFigure(table io.Writer, name string, c *claim.Claim) {
 	fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n",
 		name, c.Figure(), strings.Join(c.Medians(), "\t"), buildName(&c.Head.Build), &c.Host)
@@ -259,15 +266,15 @@ func buildName(b *runrecord.Build) string {
 	return name
 }
 
-// reproduceFlags are the flags of matrix ab that matrix reproduce has too.
+// reproduceFlags lists the flags that matrix reproduce borrows from matrix ab.
 var reproduceFlags = []string{"timeout", "cooldown", "results", "session-dir", "canary", "no-wait", "dry-run"}
 
 func newReproduceFlags(o *abOptions) *pflag.FlagSet {
 	f := newFlagSet("matrix reproduce")
 	f.StringVar(&o.bin, "build", "", "commit or latencydemo binary to measure (default: this checkout)")
-	all := newABFlags(o)
+	abFlags := newABFlags(o)
 	for _, name := range reproduceFlags {
-		f.AddFlag(all.Lookup(name))
+		f.AddFlag(abFlags.Lookup(name))
 	}
 	return f
 }

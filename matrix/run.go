@@ -11,8 +11,8 @@ import (
 	"felix/internal/workload"
 )
 
-// runCommand runs matrix run. It measures every cell of a grid in several trials and then prints a table. A grid is a list of
-// benchmark cases, which are called cells. The result is the exit code.
+// runCommand implements matrix run and returns the exit code. The command measures every cell (benchmark case) of a grid
+// several times, and prints a table of the results. Each measurement is a trial.
 func runCommand(c *console, args []string) (int, error) {
 	o, err := parseRun(args)
 	if err != nil {
@@ -31,7 +31,7 @@ func runCommand(c *console, args []string) (int, error) {
 	return r.run()
 }
 
-// runner is one call of matrix run.
+// runner holds the state of one invocation of matrix run.
 type runner struct {
 	*session.Session // runs the trials and records them in a directory
 	*console
@@ -39,19 +39,19 @@ type runner struct {
 	opts    *runOptions
 	grid    *workload.Grid  // the cells to measure; Session.Grid only lists their names
 	design  *session.Blocks // decides which trial comes next
-	source  session.Source  // where a new session gets its latencydemo from
-	resumed bool            // this call continues an earlier session
+	source  session.Source  // origin of the benchmark binary, for a new session
+	resumed bool            // set by --resume
 
-	began            time.Time // start of the budget
-	plan             *plan     // the trials that were left at the start
+	began            time.Time // when the clock for --budget started
+	plan             *plan     // the trials that remained when this invocation began
 	progress         *progress
-	repeatsAnnounced bool // the user knows that noisy trials are repeated
+	repeatsAnnounced bool // the message about repeating noisy trials has been printed
 }
 
 // dryRun prints the plan. For a resumed session it prints only what is left to run.
 func (r *runner) dryRun() error {
 	if r.resumed {
-		if err := r.ReadDone(nil); err != nil { // nil: all records count
+		if err := r.ReadDone(nil); err != nil { // nil: exclude no records
 			return err
 		}
 	}
@@ -59,8 +59,8 @@ func (r *runner) dryRun() error {
 	return nil
 }
 
-// run measures the trials and prints the table. The exit code tells whether trials failed or were invalid. The error means
-// that the session cannot be used or written.
+// run measures the trials and prints the table. Failed or invalid trials are reported through the exit code. An error means
+// that the session itself cannot be used or written.
 func (r *runner) run() (code int, err error) {
 	createOrReopen := r.createSession
 	if r.resumed {
@@ -90,7 +90,7 @@ func (r *runner) run() (code int, err error) {
 		r.printSummary()
 		return 0, r.WithDiskHint(err)
 	}
-	if r.Stop.Hard.Err() == nil { // after a second Ctrl-C, the user wants no table
+	if r.Stop.Hard.Err() == nil { // skip the table after a second Ctrl-C
 		if err := writeTable(r.stdout, r.Session.Session); err != nil {
 			return 0, err
 		}
@@ -98,7 +98,7 @@ func (r *runner) run() (code int, err error) {
 	return r.printSummary(), nil
 }
 
-// writeSessionFile tells scripts the session's directory, if --session-file names a file.
+// writeSessionFile implements --session-file: it writes the path dir to file, for use by scripts. file may be "".
 func writeSessionFile(file, dir string) error {
 	if file == "" {
 		return nil
@@ -109,26 +109,26 @@ func writeSessionFile(file, dir string) error {
 	return nil
 }
 
-// addNote adds a text to the notes in session.json. If that fails, no further trial runs, and Run returns the error.
+// addNote adds text to the notes in session.json. If the write fails, the session stops and Run returns the error.
 func (r *runner) addNote(text string) { r.FailOn(r.Note(text)) }
 
-// checkBudget returns false if the budget has no time for the next trials. They do not run then, and the user is told so.
+// checkBudget reports whether the time budget allows the trials in next to run. If not, it tells the user.
 //
-// The next trials are one trial of every cell, or repeats of noisy ones. The session calls checkBudget before the first of them
-// only, so all cells keep the same number of trials.
+// next holds one trial of every cell or, if repeats is set, repeats of noisy trials (trials that other programs disturbed). The
+// session runs or drops next as a whole, so that all cells keep the same number of trials.
 func (r *runner) checkBudget(next []session.Slot, repeats bool) bool {
 	needed := r.plan.timeFor(next)
-	enough := r.opts.budget == 0 || time.Since(r.began)+needed <= r.opts.budget
+	fits := r.opts.budget == 0 || time.Since(r.began)+needed <= r.opts.budget
 	switch {
 	case repeats:
-		r.announceRepeats(next, enough)
-	case !enough:
+		r.announceRepeats(next, fits)
+	case !fits:
 		r.dropTrials(next[0].Trial, needed)
 	}
-	return enough
+	return fits
 }
 
-// announceRepeats tells the user that noisy trials are repeated, and whether the budget has time for that.
+// announceRepeats tells the user that noisy trials will be repeated, or that the budget leaves no time for the repeats.
 func (r *runner) announceRepeats(noisy []session.Slot, enoughTime bool) {
 	if !r.repeatsAnnounced {
 		r.repeatsAnnounced = true
@@ -144,23 +144,24 @@ func (r *runner) announceRepeats(noisy []session.Slot, enoughTime bool) {
 	r.progress.add(noisy)
 }
 
-// dropTrials tells the user that the budget has no time for the trials from a number on. needed is the time that one trial of
-// every cell would take.
-func (r *runner) dropTrials(from int, needed time.Duration) {
+// dropTrials tells the user that the trials numbered firstDropped and higher do not fit the budget. needed is the estimated
+// time for one more trial of every cell.
+func (r *runner) dropTrials(firstDropped int, needed time.Duration) {
 	text := fmt.Sprintf("budget %v: %s are used, and one more trial of every cell takes about %s: "+
 		"the last %d of %d trials of every cell are dropped",
-		r.opts.budget, about(time.Since(r.began)), about(needed), r.plan.countBlocksFrom(from), r.plan.trials)
+		r.opts.budget, about(time.Since(r.began)), about(needed), r.plan.countBlocksFrom(firstDropped), r.plan.trials)
 	r.say(text)
 	r.progress.dropRest()
 	r.addNote(text)
 }
 
-// trialEnded shows the result of a trial, and says if it will be tried again. The session calls it after each trial.
+// trialEnded displays the result of a trial and announces a retry, if any. The session calls it after each trial.
 func (r *runner) trialEnded(d session.Done) {
 	r.design.Count(r.Done)
-	complete := r.design.Filled(d.Slot) // it was measured, or no attempt is left
+	complete := r.design.Filled(d.Slot) // the trial was measured, or has no retries left
 	r.progress.finish(d, complete)
-	if !complete && session.OutcomeOf(d.Record).Failed && r.Stop.Soft.Err() == nil {
+	willRetry := !complete && session.OutcomeOf(d.Record).Failed && r.Stop.Soft.Err() == nil
+	if willRetry {
 		r.sayf("%s, trial %d: trying again, attempt %d of %d",
 			r.grid.Cells[d.Cell].Name, d.Slot.Trial, r.design.Attempt(d.Slot), r.opts.retries+1)
 	}
@@ -183,7 +184,7 @@ func (r *runner) printSummary() (code int) {
 	if recorded < planned {
 		r.say(r.ResumeHint())
 	}
-	interrupted := r.Stop.Soft.Err() != nil && recorded < planned // trials that the budget dropped are no failure
+	interrupted := r.Stop.Soft.Err() != nil && recorded < planned // trials dropped for the budget do not count as a failure
 	if interrupted || trials.Invalid > 0 || trials.Failed > 0 {
 		return exitFailed
 	}

@@ -25,8 +25,8 @@ import (
 	"felix/internal/settings"
 )
 
-// sessionsCommand runs matrix sessions, which lists, shows or removes sessions. A session is a directory with the records of
-// trials. The result is the exit code.
+// sessionsCommand implements matrix sessions, which lists, shows and removes stored benchmark results, and returns the exit
+// code. A session is a directory of results. It holds one record (a line of JSON) per trial (a single measurement).
 func sessionsCommand(c *console, args []string) (int, error) {
 	o := &sessionsOptions{}
 	f := newSessionsFlags(o)
@@ -49,14 +49,14 @@ func sessionsCommand(c *console, args []string) (int, error) {
 		err = showSession(o, ids[0], c.stdout, c.stderr)
 	case command == "remove" && len(ids) > 0:
 		err = removeSessions(o, ids, c.stdin, c.stdout)
-	case command == "list" || command == "show" || command == "remove": // with too many ids, or too few
+	case command == "list" || command == "show" || command == "remove": // wrong number of ids
 		err = cli.Usagef(help, "sessions %s: wrong number of ids: %d", command, len(ids))
 	case command == "":
 		err = cli.Usagef(help, "sessions: want list, show or remove")
 	default:
 		hint := help
-		if near := settings.Nearest(command, []string{"list", "show", "remove"}); near != "" {
-			hint = "did you mean " + near + "?"
+		if nearest := settings.Nearest(command, []string{"list", "show", "remove"}); nearest != "" {
+			hint = "did you mean " + nearest + "?"
 		}
 		err = cli.Usagef(hint, "sessions %s: want list, show or remove", command)
 	}
@@ -117,14 +117,14 @@ func listSessions(o *sessionsOptions, stdout, stderr io.Writer) error {
 	return w.Flush()
 }
 
-// printBroken names the directories whose session.json cannot be read.
+// printBroken warns about directories whose session.json cannot be read.
 func printBroken(stderr io.Writer, broken []*runrecord.SessionError) {
 	for _, b := range broken {
 		fmt.Fprintf(stderr, "matrix: %v\n", b)
 	}
 }
 
-// plannedTrials returns the number of trials of all cells together. It is 0 for a session without a plan.
+// plannedTrials returns the total number of trials planned for all cells (benchmark cases), or 0 if the session has no plan.
 func plannedTrials(s *runrecord.Session) int {
 	if s.Grid == nil || s.Trials == nil {
 		return 0
@@ -132,8 +132,8 @@ func plannedTrials(s *runrecord.Session) int {
 	return *s.Trials * len(s.Grid.Cells)
 }
 
-// countLines returns how many lines a file of records has, or "?" if it cannot be read. It does not parse the records, because
-// that takes longer.
+// countLines returns the number of lines in file, formatted for display, or "?" if the file cannot be read. Counting lines is
+// faster than parsing the records.
 func countLines(file string) string {
 	f, err := os.Open(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -143,24 +143,24 @@ func countLines(file string) string {
 		return "?"
 	}
 	defer f.Close()
-	n := 0
+	lines := 0
 	buf := make([]byte, 256<<10)
 	for {
-		read, err := f.Read(buf)
-		n += bytes.Count(buf[:read], []byte("\n"))
+		n, err := f.Read(buf)
+		lines += bytes.Count(buf[:n], []byte("\n"))
 		switch {
 		case errors.Is(err, io.EOF):
-			return fmt.Sprint(n)
+			return fmt.Sprint(lines)
 		case err != nil:
 			return "?"
 		}
 	}
 }
 
-// megabytes returns the size of all files below a directory. It skips files that cannot be read.
+// megabytes returns the total size of the files under dir, in MB. It skips files that cannot be read.
 func megabytes(dir string) float64 {
 	size := int64(0)
-	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error { // it never returns an error
+	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error { // the callback never returns an error
 		if err == nil && d.Type().IsRegular() {
 			if info, err := d.Info(); err == nil {
 				size += info.Size()
@@ -171,10 +171,10 @@ func megabytes(dir string) float64 {
 	return float64(size) / 1e6
 }
 
-// showSession prints all that is known about a session, and a table of its results.
+// showSession prints the metadata of a session, followed by a table of its results.
 func showSession(o *sessionsOptions, id string, stdout, stderr io.Writer) error {
 	s, broken, err := runrecord.FindSession(o.results, id)
-	printBroken(stderr, broken) // one of them may be the session that the user means
+	printBroken(stderr, broken) // the user may have meant one of the broken sessions
 	if err != nil {
 		return withSessionsHint(err)
 	}
@@ -225,7 +225,7 @@ func printLine(w io.Writer, name, format string, args ...any) {
 	fmt.Fprintf(w, "%-10s %s\n", name, fmt.Sprintf(format, args...))
 }
 
-// printOutcomes prints how many trials were valid, invalid, failed or interrupted. It names records that it cannot read.
+// printOutcomes prints how many trials were valid, invalid, failed or interrupted. It reports unreadable records on stderr.
 func printOutcomes(s *runrecord.Session, stdout, stderr io.Writer) error {
 	var records, valid, invalid, failed, interrupted int
 	err := session.ReadRecords(s, func(_ int, r *runrecord.Record) error {
@@ -254,17 +254,19 @@ func printOutcomes(s *runrecord.Session, stdout, stderr io.Writer) error {
 	return nil
 }
 
-// buildText names the commit of a build, and the digests of the whole source tree and of the measuring code in it.
+// buildText describes a build by its commit, the digest of its source tree and the digest of its benchmark code.
 func buildText(b *runrecord.Build) string {
 	text := "commit " + phrase.ShortHash(optional.Text(b.Commit))
 	if optional.OrZero(b.Dirty) { // built with uncommitted changes
 		text += " DIRTY"
 	}
-	return text + " tree " + phrase.ShortHash(optional.Text(b.TreeDigest)) + " bench " + phrase.ShortHash(optional.Text(b.BenchDigest))
+	tree := phrase.ShortHash(optional.Text(b.TreeDigest))
+	bench := phrase.ShortHash(optional.Text(b.BenchDigest))
+	return text + " tree " + tree + " bench " + bench
 }
 
-// writeTable prints a table of the session's results. A row is a cell: all trials of one benchmark case. Records that cannot be
-// read are skipped. The user has seen the messages about them already.
+// writeTable prints the session's results, one row per cell. It skips unreadable records silently, because the user has already
+// been warned about them.
 func writeTable(w io.Writer, s *runrecord.Session) error {
 	group := cells.NewGrouper()
 	empty := true
@@ -272,13 +274,13 @@ func writeTable(w io.Writer, s *runrecord.Session) error {
 		group.Add(r)
 		empty = false
 		return nil
-	}, func(_ string) {}) // ignores the messages
+	}, func(_ string) {}) // discard warnings
 	if err != nil || empty {
 		return err
 	}
 	rows := group.Cells()
-	var keys []string            // of the cells, in the order of the grid
-	names := map[string]string{} // by key
+	var keys []string            // cell keys, in grid order
+	names := map[string]string{} // cell names by key
 	if s.Grid != nil {
 		for _, c := range s.Grid.Cells {
 			keys = append(keys, c.Key)
@@ -289,7 +291,8 @@ func writeTable(w io.Writer, s *runrecord.Session) error {
 	return cells.Table{Cells: rows, Names: names}.Write(w)
 }
 
-// removeSessions deletes sessions. It asks before each one, unless --yes is given. The first "no" ends the command.
+// removeSessions deletes the given sessions. Unless --yes is given, it asks for confirmation of each deletion and stops at the
+// first "no".
 func removeSessions(o *sessionsOptions, ids []string, stdin io.Reader, stdout io.Writer) error {
 	var found []*runrecord.Session
 	for _, id := range ids { // find all sessions first, so that a wrong id deletes nothing
@@ -319,7 +322,7 @@ func removeSessions(o *sessionsOptions, ids []string, stdin io.Reader, stdout io
 	return nil
 }
 
-// removeSession deletes a session, unless another matrix is using its directory.
+// removeSession deletes a session, unless another matrix process is using its directory.
 func removeSession(s *runrecord.Session) error {
 	release, err := session.HoldDir(context.Background(), s.Dir)
 	if err != nil {

@@ -1,5 +1,7 @@
-// Package presets contains the built-in profiles and grids. They are YAML files that are compiled into the binary. A
-// profile is a named set of settings; a grid is a set of benchmark cases.
+// Package presets embeds the built-in benchmark configuration, which is kept in YAML files next to this one:
+//   - profiles, which are named sets of broker, client and transport settings;
+//   - grids, which are sets of benchmark cases;
+//   - the gate, which holds the rules for deciding whether a change is a performance regression.
 package presets
 
 import (
@@ -27,7 +29,7 @@ var publishersYAML []byte
 //go:embed gate.yml
 var gateYAML []byte
 
-// GateName is the name of the built-in gate in errors.
+// GateName is the file name under which the built-in gate appears in error messages.
 const GateName = "presets/gate.yml"
 
 // Gate returns the YAML text of the built-in gate, which package gate parses.
@@ -36,15 +38,16 @@ func Gate() []byte { return slices.Clone(gateYAML) }
 //go:embed brokers.yml ceiling.yml ci-capacity.yml ci-latency.yml ci-throughput.yml fast.yml latency-matrix.yml overload.yml quick.yml investigate
 var gridFiles embed.FS
 
-// Profile is a named set of settings. The maps contain keys and values as on the command line.
+// Profile is a named set of settings. Its maps hold keys and values as they are written on the command line.
 type Profile struct {
-	Why       string            `yaml:"why"`
+	Why       string            `yaml:"why"` // the purpose of the profile
 	Broker    map[string]string `yaml:"broker"`
 	Client    map[string]string `yaml:"client"`
 	Transport map[string]string `yaml:"transport"`
 }
 
-var profiles = sync.OnceValues(func() (map[string]Profile, error) {
+// loadProfiles parses profiles.yml on first use and returns the profiles by name.
+var loadProfiles = sync.OnceValues(func() (map[string]Profile, error) {
 	var p map[string]Profile
 	d := yaml.NewDecoder(bytes.NewReader(profilesYAML))
 	d.KnownFields(true)
@@ -56,16 +59,16 @@ var profiles = sync.OnceValues(func() (map[string]Profile, error) {
 
 // ProfileNames returns the names of the profiles in alphabetical order.
 func ProfileNames() []string {
-	all, err := profiles()
+	all, err := loadProfiles()
 	if err != nil {
 		return nil
 	}
 	return slices.Sorted(maps.Keys(all))
 }
 
-// LookupProfile returns the profile with this name. The error for an unknown name lists the valid ones.
+// LookupProfile returns the named profile. If the name is unknown, the error lists the valid names.
 func LookupProfile(name string) (Profile, error) {
-	all, err := profiles()
+	all, err := loadProfiles()
 	if err != nil {
 		return Profile{}, err
 	}
@@ -76,15 +79,16 @@ func LookupProfile(name string) (Profile, error) {
 	return p, nil
 }
 
-// shared contains what every grid may use without defining it: the publisher presets and the profile names.
-var shared = sync.OnceValues(func() (workload.Levels, error) {
+// sharedLevels returns the names that every grid may use without defining them: the profiles, and the publisher layouts in
+// publishers.yml, such as P4_hash.
+var sharedLevels = sync.OnceValues(func() (workload.Levels, error) {
 	levels, err := workload.ParseLevels("presets/publishers.yml", publishersYAML)
 	return levels.WithProfiles(ProfileNames()...), err
 })
 
 const gridSuffix = ".yml"
 
-// GridNames returns the names of the built-in grids in alphabetical order, as "quick" and "investigate/payload".
+// GridNames returns the names of the built-in grids in alphabetical order, such as "quick" and "investigate/payload".
 func GridNames() []string {
 	var names []string
 	_ = fs.WalkDir(gridFiles, ".", func(name string, _ fs.DirEntry, _ error) error { // embedded files can always be read
@@ -96,15 +100,15 @@ func GridNames() []string {
 	return names
 }
 
-// Grid returns a new copy of the built-in grid with this name. The error for an unknown name lists the valid ones and
-// suggests the nearest.
+// Grid returns a fresh copy of the named built-in grid. If the name is unknown, the error lists the valid names and
+// suggests the nearest one.
 func Grid(name string) (*workload.Grid, error) {
 	if names := GridNames(); !slices.Contains(names, name) {
-		near := ""
+		suggestion := ""
 		if n := settings.Nearest(name, names); n != "" {
-			near = fmt.Sprintf(" (nearest: %s)", n)
+			suggestion = fmt.Sprintf(" (nearest: %s)", n)
 		}
-		return nil, fmt.Errorf("grid %q: want one of %s, or a file%s", name, strings.Join(names, ", "), near)
+		return nil, fmt.Errorf("grid %q: want one of %s, or a file%s", name, strings.Join(names, ", "), suggestion)
 	}
 	data, err := gridFiles.ReadFile(name + gridSuffix)
 	if err != nil {
@@ -113,17 +117,18 @@ func Grid(name string) (*workload.Grid, error) {
 	return ParseGrid("presets/"+name+gridSuffix, data)
 }
 
-// ParseGrid parses a grid file like workload.ParseGrid. The grid may use the publisher presets and profiles of this
-// package. An unknown name is an error with its line.
+// ParseGrid is like workload.ParseGrid, but the grid may also use the built-in publisher layouts and profiles. An unknown
+// name is reported with its line number.
 func ParseGrid(name string, data []byte) (*workload.Grid, error) {
-	levels, err := shared()
+	levels, err := sharedLevels()
 	if err != nil {
 		return nil, err
 	}
 	return workload.ParseGrid(name, data, levels)
 }
 
-// Model returns a model that estimates the duration of trials. It knows the flow-control windows of the profiles.
+// Model returns a model that estimates how long benchmark runs take, using the flow-control windows of the built-in
+// profiles.
 func Model() *workload.Model {
 	transport := map[string]map[string]string{}
 	for _, name := range ProfileNames() {

@@ -1,5 +1,5 @@
-// Package alarm wakes a goroutine at a set time, more exactly than a timer of package time. Other goroutines may
-// change that time.
+// Package alarm wakes a goroutine at a given time, more precisely than time.Timer. Other goroutines may reschedule the
+// wake-up while the goroutine waits.
 package alarm
 
 import (
@@ -7,18 +7,18 @@ import (
 	"time"
 )
 
-// An Alarm rings once for each time that it is set to. Only one goroutine may wait for it.
+// An Alarm is a resettable one-shot timer. Only one goroutine may call Wait.
 type Alarm struct {
-	// One of the two is nil. A read from the kernel's timer blocks until the timer expires.
-	kernelTimer *os.File
+	// Exactly one of the two timers is non-nil.
+	kernelTimer *os.File // a read blocks until the timer expires
 	goTimer     *time.Timer
 
-	readBuf [8]byte // for kernelTimer; the content is not used
+	readBuf [8]byte // scratch space for reading kernelTimer
 }
 
-// New returns the most exact alarm that this system has. On Linux, a timer of package time is up to a millisecond
-// late in an idle process, because epoll_wait takes whole milliseconds. This alarm is late only by the time that
-// waking up takes.
+// New returns the most precise alarm that the system offers. On Linux, a time.Timer fires up to a millisecond late in
+// an idle process, because epoll_wait takes its timeout in whole milliseconds. A kernel timer is late only by the
+// wake-up latency.
 func New() *Alarm {
 	if timer := newKernelTimer(); timer != nil {
 		return &Alarm{kernelTimer: timer}
@@ -26,17 +26,16 @@ func New() *Alarm {
 	return NewPlain()
 }
 
-// NewPlain returns an alarm that uses a timer of package time. Tests with testing/synctest need it, because that
-// controls only the clock of such timers.
+// NewPlain returns an alarm backed by a time.Timer. Tests that use testing/synctest need it, because the fake clock
+// does not control kernel timers.
 func NewPlain() *Alarm {
 	timer := time.NewTimer(time.Hour)
-	timer.Stop() // until Set
+	timer.Stop() // stays stopped until Set is called
 	return &Alarm{goTimer: timer}
 }
 
-// Set makes the alarm ring after d, or at once if d <= 0. It replaces the time that was set before. If the alarm has
-// rung and nobody has waited for it yet, that ring is forgotten. Any goroutine may call Set, also while another one
-// waits.
+// Set makes the alarm ring after d, or immediately if d <= 0. It replaces any earlier setting, and discards a ring that
+// Wait has not yet consumed. Any goroutine may call Set, even while another is in Wait.
 func (a *Alarm) Set(d time.Duration) {
 	if a.kernelTimer != nil {
 		setKernelTimer(a.kernelTimer, d)
@@ -54,7 +53,7 @@ func (a *Alarm) Wait() {
 	}
 }
 
-// Close frees the alarm. No goroutine may wait for it any more.
+// Close releases the alarm's resources. Wait must not be in progress or be called afterwards.
 func (a *Alarm) Close() {
 	if a.kernelTimer != nil {
 		_ = a.kernelTimer.Close() // a timer has no data to lose

@@ -7,10 +7,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// newKernelTimer returns a kernel timer that Go's network poller waits for, or nil if the kernel provides none.
+// newKernelTimer returns a timerfd that is registered with Go's network poller, or nil if the kernel cannot create one.
 //
-// A nanosleep would be as exact, but it occupies one of the processors that GOMAXPROCS allows. In a process with only
-// one, no other goroutine could run meanwhile, and messages were sent 5 ms late in the median.
+// nanosleep would be equally precise, but it occupies one of the GOMAXPROCS processors while sleeping. With
+// GOMAXPROCS=1, no other goroutine could run meanwhile, and messages were sent a median of 5 ms late.
 func newKernelTimer() *os.File {
 	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
 	if err != nil {
@@ -19,12 +19,13 @@ func newKernelTimer() *os.File {
 	return os.NewFile(uintptr(fd), "timer")
 }
 
+// setKernelTimer arms the timer to expire once after d, or immediately if d <= 0.
 func setKernelTimer(timer *os.File, d time.Duration) {
 	raw, err := timer.SyscallConn()
 	if err != nil {
 		return // the alarm is closed: nobody waits
 	}
-	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(max(1, int64(d)))} // 0 would switch the timer off
-	// This fails only if the descriptor is not a timer or the time is invalid. Neither can happen.
+	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(max(1, int64(d)))} // 0 would disarm the timer
+	// TimerfdSettime fails only if the descriptor is not a timer or the time is invalid. Neither can happen here.
 	_ = raw.Control(func(fd uintptr) { _ = unix.TimerfdSettime(int(fd), 0, &spec, nil) })
 }

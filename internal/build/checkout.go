@@ -13,17 +13,17 @@ import (
 	"time"
 )
 
-// checkSourceOf returns an error unless b was certainly built from the files that c has now. c is a working tree of this
-// module. It must be the one in which b was compiled, and unchanged since then.
+// checkSourceOf guards against attributing a stale binary to the current commit. It returns nil only if b was compiled in
+// the git working tree c, and no input of the build has been modified since.
 func (c checkout) checkSourceOf(b binary) error {
 	if !filepath.IsAbs(b.compiledFrom) {
 		return errors.New("built with -trimpath, which hides the checkout; scripts/task build stores the commit in the binary")
 	}
-	// compiledFrom is ROOT/internal/build/checkout.go. If this file moves, the way up to ROOT may change.
-	builtIn := filepath.Join(b.compiledFrom, "../../..")
-	if !sameDir(builtIn, c.root) {
+	// compiledFrom is ROOT/internal/build/checkout.go. Adjust the relative path if this file moves.
+	buildRoot := filepath.Join(b.compiledFrom, "../../..")
+	if !sameDir(buildRoot, c.root) {
 		return fmt.Errorf("built from %s, but this checkout is %s; scripts/task build stores the commit in the binary",
-			builtIn, c.root)
+			buildRoot, c.root)
 	}
 	upToDate, err := b.upToDateAt()
 	if err != nil {
@@ -41,13 +41,13 @@ func (c checkout) checkSourceOf(b binary) error {
 	return nil
 }
 
-// binary says where a binary lies, and from where it was compiled.
+// binary locates an executable and the source tree in which it was compiled.
 type binary struct {
 	compiledFrom string // path of this source file at compile time; see sourceFile
 	exe          string // path of the binary
 }
 
-// sourceFile returns the path that this file had when it was compiled. With -trimpath that is no absolute path.
+// sourceFile returns the path of this file at compile time. With -trimpath the path is not absolute.
 func sourceFile() string {
 	_, file, _, _ := runtime.Caller(0)
 	return file
@@ -62,9 +62,10 @@ func sameDir(a, b string) bool {
 	return err == nil && os.SameFile(x, y)
 }
 
-// upToDateAt returns a time at which b was certainly up to date with its source. Usually that is when the file of the
-// binary was written. go run and go test are different. They may reuse an older binary if its source had the same
-// content, and compare the content just before they start it. So for them it is the start of this process.
+// upToDateAt returns a time at which b is known to have matched its source: normally the binary's modification time.
+//
+// For go run and go test it is the start of this process. They may reuse an older cached binary, but they verify just
+// before starting it that the content of the source is unchanged.
 func (b binary) upToDateAt() (time.Time, error) {
 	if startedByGoCommand(b.exe) {
 		return processStart, nil
@@ -76,13 +77,13 @@ func (b binary) upToDateAt() (time.Time, error) {
 	return st.ModTime(), nil
 }
 
-// processStart is when this process began, right after the start of the Go runtime.
+// processStart approximates the start time of this process.
 var processStart = time.Now()
 
 // goBuildDir matches the temporary folder of go run and go test.
 var goBuildDir = regexp.MustCompile(`/go-build[0-9]+/`)
 
-// startedByGoCommand reports whether exe lies where go run and go test put their binaries.
+// startedByGoCommand reports whether exe is in a directory that go run or go test use for their binaries.
 func startedByGoCommand(exe string) bool {
 	if goBuildDir.MatchString(filepath.ToSlash(exe)) {
 		return true
@@ -96,7 +97,7 @@ func startedByGoCommand(exe string) bool {
 	return cache != "" && strings.HasPrefix(exe, cache+string(filepath.Separator))
 }
 
-// change says which file or folder changed, and when.
+// change is the modification time of a file or directory.
 type change struct {
 	path string
 	at   time.Time
@@ -110,9 +111,9 @@ func later(a, b change) change {
 	return a
 }
 
-// latestChange returns the latest change of anything that goes into a build. That is every file of a package, including
-// embedded files and profiles. It is also every folder with packages, because its time shows that a file was added or
-// removed. Tests are not part of a build.
+// latestChange returns the most recently modified input of a build. The inputs are the module files, all files of a package
+// except tests (including embedded files and profiles), and the directories that contain packages. A directory's time
+// reveals that a file was added or removed.
 func (c checkout) latestChange() (change, error) {
 	var latest change
 	for _, name := range []string{"go.mod", "go.sum", "go.work", "go.work.sum"} {
@@ -125,8 +126,8 @@ func (c checkout) latestChange() (change, error) {
 	return later(latest, inPackages), err
 }
 
-// latestBelow returns the latest change in dir and its folders. It is empty if they have no package. inPackage says that
-// a folder above is a package. Then every file counts, because it may be embedded.
+// latestBelow returns the most recently modified build input in or below dir, or the zero change if there is none.
+// inPackage reports whether an ancestor of dir is a package, in which case every file counts, because it may be embedded.
 func (c checkout) latestBelow(dir string, inPackage bool) (latest change, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -137,9 +138,12 @@ func (c checkout) latestBelow(dir string, inPackage bool) (latest change, err er
 	}
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
+		isTest := strings.HasSuffix(e.Name(), "_test.go")
+		isResults := path == filepath.Join(c.root, "results") // measurements, not code
+		if ignoredByGo(e.Name()) || isTest || isResults {
+			continue
+		}
 		switch {
-		case ignoredByGo(e.Name()), strings.HasSuffix(e.Name(), "_test.go"), path == filepath.Join(c.root, "results"):
-			// Not part of a build. results/ holds measurements.
 		case e.IsDir():
 			below, err := c.latestBelow(path, inPackage)
 			if err != nil {
@@ -155,7 +159,7 @@ func (c checkout) latestBelow(dir string, inPackage bool) (latest change, err er
 		}
 	}
 	hasPackage := inPackage || latest.path != ""
-	if hasPackage && dir != c.root { // the time of the root says nothing: binaries and profiles come and go there
+	if hasPackage && dir != c.root { // skip the root, where binaries and profiles come and go
 		st, err := os.Stat(dir)
 		if err != nil {
 			return change{}, err

@@ -14,8 +14,8 @@ import (
 	"strings"
 )
 
-// benchPackages are the packages that measure. If two builds differ in them, the benchmark itself may have caused a
-// difference between their results.
+// benchPackages lists the packages that do the measuring, as opposed to the broker and client being measured. If two
+// builds differ in these packages, a difference in their results may come from the benchmark itself.
 var benchPackages = []string{
 	"internal/alarm",
 	"internal/host",
@@ -25,21 +25,21 @@ var benchPackages = []string{
 	"internal/verdict",
 	"internal/workload",
 	"latencydemo",
-	// In older commits parts of latencydemo were here.
+	// Former locations of parts of latencydemo, needed for older commits.
 	"internal/measure",
 	"internal/trial",
 }
 
-// benchDigestOf returns a SHA-256 of the measuring packages in a checkout. It covers the paths and contents of their
-// Go files, without tests, and of the CPU profiles with which they are compiled.
+// benchDigestOf returns a SHA-256, in hex, of the benchPackages under root. It covers the paths and contents of their
+// non-test Go files and of their profiles for profile-guided optimisation (default.pgo).
 func benchDigestOf(root fs.FS) (string, error) {
 	var files []string
 	for _, dir := range benchPackages {
-		inPackage, err := digestedFiles(root, dir)
+		packageFiles, err := digestedFiles(root, dir)
 		if err != nil {
 			return "", fmt.Errorf("bench digest: %w", err)
 		}
-		files = append(files, inPackage...)
+		files = append(files, packageFiles...)
 	}
 	if len(files) == 0 {
 		return "", errors.New("bench digest: no measuring packages")
@@ -70,7 +70,7 @@ func digestedFiles(root fs.FS, dir string) (files []string, err error) {
 		case d.IsDir():
 			return nil
 		}
-		if isSource(d.Name()) || d.Name() == "default.pgo" { // a CPU profile for the compiler
+		if isSource(d.Name()) || d.Name() == "default.pgo" {
 			files = append(files, name)
 		}
 		return nil
@@ -95,7 +95,7 @@ func binarySHA256() (string, error) {
 		return "", err
 	}
 	if runtime.GOOS == "linux" {
-		name = "/proc/self/exe" // the program that runs, even if the path has a newer build by now
+		name = "/proc/self/exe" // still the running program if a rebuild has replaced the file
 	}
 	return FileSHA256(name)
 }

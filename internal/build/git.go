@@ -11,18 +11,18 @@ import (
 	"time"
 )
 
-// checkout is a working tree of this module.
+// checkout is a git working tree of this module. Its methods ask git which code the tree contains, so that a benchmark
+// result can be traced to its source. They never modify the repository.
 type checkout struct{ root string }
 
-// Errors of LDFlags, which come from openCheckout and state.
+// Errors that LDFlags returns when the source cannot be identified.
 var (
 	ErrNoGit       = errors.New("git not found")
 	ErrNotCheckout = errors.New("not a checkout of module " + modulePath)
 	ErrNoCommit    = errors.New("no commit yet")
 )
 
-// openCheckout finds the working tree that contains dir. It returns an error if that is not a checkout of this
-// module.
+// openCheckout finds the working tree that contains dir. It fails if that tree is not a checkout of this module.
 func openCheckout(dir string) (checkout, error) {
 	if dir == "" {
 		dir = "."
@@ -57,15 +57,15 @@ func moduleOf(file string) (string, error) {
 	return "", errors.New("no module line")
 }
 
-// withoutResults makes a git command leave out results/, which holds measurements and no code.
-var withoutResults = []string{"--", ".", ":(exclude,top)results"}
+// excludeResults is a git pathspec for everything except results/, which holds measurements rather than code.
+var excludeResults = []string{"--", ".", ":(exclude,top)results"}
 
-// state returns the current commit, and whether the files differ from it.
+// state returns the commit of HEAD, and whether there are uncommitted changes outside results/.
 func (c checkout) state() (commit string, dirty bool, err error) {
 	if commit, err = git(c.root, nil, "rev-parse", "--verify", "HEAD^{commit}"); err != nil {
 		return "", false, fmt.Errorf("%w: %w", ErrNoCommit, err)
 	}
-	args := append([]string{"status", "--porcelain", "--untracked-files=all"}, withoutResults...)
+	args := append([]string{"status", "--porcelain", "--untracked-files=all"}, excludeResults...)
 	status, err := git(c.root, nil, args...)
 	return commit, status != "", err
 }
@@ -76,7 +76,7 @@ type digests struct {
 	bench string // SHA-256 of the packages that do the measuring
 }
 
-// currentDigests returns the digests of the files as they are now.
+// currentDigests returns the digests of the working tree, including uncommitted changes.
 func (c checkout) currentDigests() (d digests, err error) {
 	if d.bench, err = benchDigestOf(os.DirFS(c.root)); err != nil {
 		return d, err
@@ -86,19 +86,19 @@ func (c checkout) currentDigests() (d digests, err error) {
 		return d, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(tmp)) }()
-	// Start from HEAD. So a tracked file counts even if an ignore pattern matches it.
+	// Start from HEAD, so that a tracked file counts even if an ignore pattern matches it.
 	env, err := c.newIndex(tmp, "HEAD")
 	if err != nil {
 		return d, err
 	}
-	if _, err := git(c.root, env, append([]string{"add", "-A"}, withoutResults...)...); err != nil {
+	if _, err := git(c.root, env, append([]string{"add", "-A"}, excludeResults...)...); err != nil {
 		return d, err
 	}
 	d.tree, err = git(c.root, env, "write-tree")
 	return d, err
 }
 
-// digestsOfCommit returns the digests of a commit, whatever is checked out.
+// digestsOfCommit returns the digests of a commit, regardless of what is checked out.
 func (c checkout) digestsOfCommit(commit string) (d digests, err error) {
 	tmp, err := os.MkdirTemp("", "felix-tree-")
 	if err != nil {
@@ -112,29 +112,30 @@ func (c checkout) digestsOfCommit(commit string) (d digests, err error) {
 	if d.tree, err = git(c.root, env, "write-tree"); err != nil {
 		return d, err
 	}
+	// The bench digest is computed from files, so export the commit's benchPackages to a temporary directory.
 	list, err := git(c.root, env, append([]string{"ls-files", "-z", "--"}, benchPackages...)...)
 	if err != nil {
 		return d, err
 	}
-	files := strings.FieldsFunc(list, func(r rune) bool { return r == 0 }) // -z: each ends with a 0
-	copied := filepath.Join(tmp, "files")
-	args := append([]string{"checkout-index", "--prefix=" + filepath.ToSlash(copied) + "/", "--"}, files...)
+	files := strings.FieldsFunc(list, func(r rune) bool { return r == 0 }) // -z terminates each name with NUL
+	exportDir := filepath.Join(tmp, "files")
+	args := append([]string{"checkout-index", "--prefix=" + filepath.ToSlash(exportDir) + "/", "--"}, files...)
 	if _, err := git(c.root, env, args...); err != nil {
 		return d, err
 	}
-	d.bench, err = benchDigestOf(os.DirFS(copied))
+	d.bench, err = benchDigestOf(os.DirFS(exportDir))
 	return d, err
 }
 
-// newIndex creates a git index in dir, which must be empty. The index holds the files of a commit, without results/.
-// env makes git use this index and write new objects to dir. So the repository itself is only read.
+// newIndex creates a temporary git index in the empty directory dir, holding the files of commit except results/. The
+// returned environment makes git use this index and write new objects to dir, so the repository itself is only read.
 func (c checkout) newIndex(dir, commit string) (env []string, err error) {
 	objects, err := git(c.root, nil, "rev-parse", "--path-format=absolute", "--git-path", "objects")
 	if err != nil {
 		return nil, err
 	}
-	if more := os.Getenv("GIT_ALTERNATE_OBJECT_DIRECTORIES"); more != "" {
-		objects += string(os.PathListSeparator) + more
+	if alternates := os.Getenv("GIT_ALTERNATE_OBJECT_DIRECTORIES"); alternates != "" {
+		objects += string(os.PathListSeparator) + alternates
 	}
 	env = []string{
 		"GIT_INDEX_FILE=" + filepath.Join(dir, "index"),
@@ -151,16 +152,16 @@ func (c checkout) newIndex(dir, commit string) (env []string, err error) {
 	return env, err
 }
 
-// gitTimeout bounds each call of git.
+// gitTimeout is the timeout for each git command.
 const gitTimeout = 10 * time.Second
 
-// git runs git in dir and returns what it printed, without the final newline.
+// git runs a git command in dir, with env added to the environment, and returns its output without trailing newlines.
 func git(dir string, env []string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), gitTimeout)
 	defer cancel()
-	// A file system monitor can be any program that the user has configured. Do not start it.
-	full := append([]string{"-c", "core.fsmonitor=false", "-c", "core.quotePath=true"}, args...)
-	cmd := exec.CommandContext(ctx, "git", full...)
+	// Disable core.fsmonitor, which would start an arbitrary user-configured program.
+	fullArgs := append([]string{"-c", "core.fsmonitor=false", "-c", "core.quotePath=true"}, args...)
+	cmd := exec.CommandContext(ctx, "git", fullArgs...)
 	cmd.Dir = dir
 	cmd.Env = append(CleanEnv(os.Environ()), env...)
 	var stderr strings.Builder
@@ -176,8 +177,9 @@ func git(dir string, env []string, args ...string) (string, error) {
 	return strings.TrimRight(string(out), "\r\n"), nil
 }
 
-// CleanEnv returns the environment for a call of git. It removes variables that change which repository git uses, as in
-// a git hook, or how git reads paths. It adds others, so that git takes no locks and asks no questions.
+// CleanEnv returns a copy of env that makes git behave predictably. It removes variables that select another repository
+// (as set inside a git hook) or change how paths are matched. It also selects the C locale and disables optional locks
+// and prompts.
 func CleanEnv(env []string) []string {
 	out := make([]string, 0, len(env)+3)
 	for _, e := range env {

@@ -1,9 +1,13 @@
-// Package build says which code was measured, and how it was built. It identifies the commit, the source tree, the
-// packages that do the measuring, and the binary.
+// Package build identifies the code behind a benchmark result: the commit, the source tree, the packages that do the
+// measuring, the binary and its compiler options.
 //
-// The commit comes from one of three sources. Scripts pass it to the build with -ldflags (see LDFlags). Otherwise the
-// go command has written it into the binary. If that is missing too, the package asks git, but only if the binary was
-// certainly built from the source in the checkout. What is uncertain is null, with a warning. Nothing is guessed.
+// The commit is taken from the first available of three sources:
+//
+//  1. Values that a build script passed with -ldflags (see LDFlags).
+//  2. The version control stamp that the go command embeds in the binary.
+//  3. git at run time, but only if the binary is known to have been built from the files now in the checkout.
+//
+// Nothing is guessed: a value that is uncertain is left nil, with a warning.
 package build
 
 import (
@@ -18,7 +22,7 @@ import (
 // modulePath is the module of this repository.
 const modulePath = "felix"
 
-// The linker sets these variables if the build has -ldflags "-X felix/internal/build.commit=…", which LDFlags writes.
+// The linker sets these variables from -ldflags "-X felix/internal/build.commit=...". See LDFlags.
 var (
 	commit      string
 	dirty       string
@@ -32,21 +36,21 @@ type Source string
 const (
 	SourceLDFlags Source = "ldflags"
 	SourceStamp   Source = "stamp" // written into the binary by the go command
-	SourceGit     Source = "git"   // the checkout, asked when the binary runs
+	SourceGit     Source = "git"   // read from the checkout at run time
 	SourceNone    Source = "none"
 )
 
-// Identity is the object "build" in the JSON record of a measurement. Null means unknown.
+// Identity describes a build. It is stored as "build" in the JSON record of a measurement. Nil fields are unknown.
 type Identity struct {
 	Commit *string `json:"commit"`
-	// Dirty says whether the files differed from the commit. Changes in results/, which holds measurements and no
-	// code, count only if Source is SourceStamp.
+	// Dirty reports whether the build had uncommitted changes. Changes in results/, which holds measurements rather
+	// than code, count only if Source is SourceStamp.
 	Dirty *bool `json:"dirty"`
-	// TreeDigest is git's tree id of all files that git does not ignore, without results/. It differs between two
-	// dirty states of one commit.
+	// TreeDigest is git's tree id of all files that git does not ignore, except results/. It distinguishes builds with
+	// different uncommitted changes on top of one commit.
 	TreeDigest *string `json:"tree_digest"`
-	// BenchDigest is a SHA-256 of the packages that do the measuring. If two builds share it, the same code measured
-	// both.
+	// BenchDigest is a SHA-256 of the packages that do the measuring. Two builds with equal digests measure with
+	// identical code.
 	BenchDigest  *string `json:"bench_digest"`
 	BinarySHA256 *string `json:"binary_sha256"`
 	Source       Source  `json:"source"`
@@ -61,8 +65,8 @@ type Identity struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// Identify returns the identity of the running binary. It hashes the binary, which has about 20 MB. If the build had no
-// -ldflags, it also calls git in dir ("" is the working directory). Each call of git takes at most 10 s.
+// Identify returns the identity of the running binary. It is not cheap: it hashes the binary (about 20 MB) and, if the
+// build had no -ldflags, runs git in dir ("" is the working directory), with a timeout of 10 s per command.
 func Identify(dir string) Identity {
 	id := Identity{Source: SourceNone, Go: runtime.Version(), Race: raceEnabled, Optimized: true}
 	info, ok := debug.ReadBuildInfo()
@@ -132,8 +136,8 @@ func (id *Identity) fillFromBuildInfo(info *debug.BuildInfo) {
 	}
 }
 
-// folderOf describes the folder from which a module was compiled. It returns "" if the module has a version. A module
-// without a version replaces another one in go.mod, or belongs to a workspace.
+// folderOf describes the local folder from which a module was compiled, or returns "" for a versioned module. A module is
+// local if go.mod replaces it with a folder or if it belongs to a workspace.
 func folderOf(module *debug.Module) string {
 	const noVersion = "(devel)" // what the go command writes in place of a version
 	replacement := module.Replace
@@ -146,7 +150,7 @@ func folderOf(module *debug.Module) string {
 	return ""
 }
 
-// optimized reports whether -gcflags leave optimisation and inlining on. -N turns off the one, and -l the other.
+// optimized reports whether gcflags leave both optimisation (disabled by -N) and inlining (disabled by -l) on.
 func optimized(gcflags string) bool {
 	for _, f := range strings.Fields(gcflags) {
 		// The first flag can follow a pattern of packages, as in all=-N.
@@ -185,6 +189,7 @@ func (id *Identity) digestOrWarn(name, text string) *string {
 	return &text
 }
 
+// isDigest reports whether text is a SHA-1 or SHA-256 in hex.
 func isDigest(text string) bool {
 	const sha1Size, sha256Size = 20, 32
 	b, err := hex.DecodeString(text)
@@ -207,6 +212,10 @@ func LDFlags(dir string) (string, error) {
 		return "", err
 	}
 	const set = "-X " + modulePath + "/internal/build." // tells the linker to set a variable of this package
-	return set + "commit=" + commit + " " + set + "dirty=" + strconv.FormatBool(dirty) + " " +
-		set + "treeDigest=" + d.tree + " " + set + "benchDigest=" + d.bench, nil
+	return strings.Join([]string{
+		set + "commit=" + commit,
+		set + "dirty=" + strconv.FormatBool(dirty),
+		set + "treeDigest=" + d.tree,
+		set + "benchDigest=" + d.bench,
+	}, " "), nil
 }

@@ -2,4 +2,5 @@
 
 package build
 
+// raceEnabled reports whether the binary was built with the race detector.
 const raceEnabled = true

@@ -6,14 +6,14 @@ import (
 	"strconv"
 )
 
-// stamp is what the go command writes into a binary about the checkout. go build and go install do so unless they run
-// with -buildvcs=false. go run and go test do not.
+// stamp is the version control information that go build and go install embed in a binary, unless -buildvcs=false is
+// given. Binaries of go run and go test have no stamp.
 type stamp struct {
 	commit   string
-	modified bool // the checkout had uncommitted changes, in whatever folder
+	modified bool // the checkout had uncommitted changes, in any directory
 }
 
-// stampOf returns the stamp of a binary. Ok is false if it has none. Info may be nil.
+// stampOf extracts the stamp from info, which may be nil. ok is false if there is no valid stamp.
 func stampOf(info *debug.BuildInfo) (s stamp, ok bool) {
 	if info == nil {
 		return stamp{}, false
@@ -32,9 +32,11 @@ func stampOf(info *debug.BuildInfo) (s stamp, ok bool) {
 	return s, err == nil && isDigest(s.commit)
 }
 
-// fillFromStamp takes the commit from the stamp, which is right wherever the binary runs. The digests are not in the
-// stamp, so they need the repository around dir. If the binary was built from the commit alone, they are those of the
-// commit. If it was built with changes, they come from the files, as long as these are still the files of the build.
+// fillFromStamp takes the commit from the stamp, which is valid wherever the binary runs.
+//
+// The stamp has no digests (hashes of the source), so they are computed from the repository that contains dir: from the
+// commit for a clean build, or from the working tree for a build with uncommitted changes. If that fails, the digests
+// stay nil and a warning is added.
 func (id *Identity) fillFromStamp(dir string, s stamp, b binary) {
 	id.Source = SourceStamp
 	id.Commit, id.Dirty = &s.commit, &s.modified
@@ -56,14 +58,14 @@ func (id *Identity) fillFromStamp(dir string, s stamp, b binary) {
 	id.TreeDigest, id.BenchDigest = &d.tree, &d.bench
 }
 
-// digestsOfWorkingTree returns the digests of the files in c, uncommitted changes included. It fails unless b, which has
-// the stamp s, was built from these files.
+// digestsOfWorkingTree returns the digests of the files in c, including uncommitted changes. It fails unless b, whose
+// stamp is s, was built from exactly these files.
 func (c checkout) digestsOfWorkingTree(s stamp, b binary) (d digests, err error) {
 	if err := c.checkSourceOf(b); err != nil {
 		return d, err
 	}
-	// checkSourceOf compares the times of files. A copied binary looks newer than it is, and its changes may have been
-	// reverted before it was copied. They are certainly gone if the checkout equals the commit.
+	// checkSourceOf only compares modification times, and a copied binary looks newer than it is. The uncommitted changes
+	// may therefore have been reverted unnoticed. Catch the one provable case: a clean checkout of the stamped commit.
 	status, err := git(c.root, nil, "status", "--porcelain")
 	if err != nil {
 		return d, err
@@ -78,8 +80,8 @@ func (c checkout) digestsOfWorkingTree(s stamp, b binary) (d digests, err error)
 	return c.currentDigests()
 }
 
-// fillFromGit takes the identity from the checkout around dir, but only if b was certainly built from the source there. A
-// binary may be weeks old, and the checkout may have changed since.
+// fillFromGit takes the identity from the checkout that contains dir, but only if b is known to have been built from the
+// files now in that checkout. A binary may be weeks older than the checkout.
 func (id *Identity) fillFromGit(dir string, b binary) {
 	c, err := openCheckout(dir)
 	if err != nil {

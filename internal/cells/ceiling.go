@@ -11,18 +11,22 @@ import (
 	"felix/internal/workload"
 )
 
-// Ceiling compares a cell with the best that any broker could reach on the same machine. A probe measures that limit: a
-// minimal relay that runs in place of the broker.
+// Ceiling tells how close a cell (the trials of one benchmark case) comes to the best result that any broker could reach on
+// the same machine. That limit is measured by a probe: a minimal relay that runs in place of the broker. For example, a
+// broker that delivers 126 MB/s where the relay delivers 200 MB/s reaches 63%.
 type Ceiling struct {
-	// Share is the cell's median divided by that of the probe. A latency is divided by half of the probe's median, because
-	// that probe measures round trips. Share is NaN if no probe fits.
+	// Share is the cell's median divided by the probe's median, or NaN if no probe matches. The latency probe measures round
+	// trips, so its median is halved first.
 	Share float64
-	Text  string // "63%"; for a probe "ceiling" or "one hop"; "-" if no probe fits; "n/a" without medians
+	// Text is the table entry, such as "63%". It is "-" if no probe matches and "n/a" if a median is missing. If the cell
+	// is itself a probe, Text can also be "ceiling" or "one hop".
+	Text string
 }
 
-// Ceilings compares every cell with a probe, by the cell's ID. The probe must have the same payload, batch, fanout and
-// topology, and must have run in the same session on the same machine. If several probes fit, the one with the most
-// other settings in common is taken. The result is nil if no cell is a probe.
+// Ceilings returns the Ceiling of every cell, keyed by cell ID, or nil if no cell is a probe.
+//
+// A probe matches a cell if it has the same payload, batch, fanout and topology, and ran in the same session on the same
+// machine. If several probes match, Ceilings uses the probe that shares the most other settings with the cell.
 func Ceilings(cells []Cell) map[string]Ceiling {
 	if !slices.ContainsFunc(cells, func(c Cell) bool { return c.Case.Probe != workload.ProbeNone }) {
 		return nil
@@ -35,26 +39,27 @@ func Ceilings(cells []Cell) map[string]Ceiling {
 }
 
 func ceilingOf(c *Cell, all []Cell) Ceiling {
-	kind := workload.ProbeRelay
+	limitProbe := workload.ProbeRelay
 	if !c.Throughput {
-		kind = workload.ProbeEchoRelay
+		limitProbe = workload.ProbeEchoRelay
 	}
-	isLimit := func(p *Cell) bool { return p.Case.Probe == kind && p.Case.Transport == workload.TransportQUIC }
+	isLimit := func(p *Cell) bool { return p.Case.Probe == limitProbe && p.Case.Transport == workload.TransportQUIC }
+	isDirectProbe := c.Case.Probe != workload.ProbeNone && c.Case.Probe.Hops() == 1
 	switch {
-	case c.Case.Probe != workload.ProbeNone && c.Case.Probe.Hops() == 1: // a probe without a relay is no broker's limit
+	case isDirectProbe: // one connection instead of a broker's two, so the figures are not comparable
 		return Ceiling{math.NaN(), "one hop"}
 	case isLimit(c):
 		return Ceiling{math.NaN(), "ceiling"}
 	}
 	var probe *Cell
-	most := -1
+	bestScore := -1
 	for i := range all {
 		candidate := &all[i]
 		if !isLimit(candidate) || !comparableWith(c, candidate) {
 			continue
 		}
-		if n := settingsInCommon(c, candidate); n > most {
-			probe, most = candidate, n
+		if score := similarity(c, candidate); score > bestScore {
+			probe, bestScore = candidate, score
 		}
 	}
 	if probe == nil {
@@ -67,11 +72,11 @@ func ceilingOf(c *Cell, all []Cell) Ceiling {
 	return Ceiling{share, fmt.Sprintf("%.0f%%", 100*share)}
 }
 
-// comparableWith reports whether a probe had the same task as a cell, on the same machine and in a common session.
+// comparableWith reports whether probe ran the same workload as c, on the same machine and in a common session.
 func comparableWith(c, probe *Cell) bool {
-	return c.Case.Payload == probe.Case.Payload && c.Case.Batch == probe.Case.Batch && c.Case.Fanout == probe.Case.Fanout &&
-		c.Case.Topology == probe.Case.Topology && c.Throughput == probe.Throughput && c.Host == probe.Host &&
-		len(commonSessions(c, probe)) > 0
+	a, b := &c.Case, &probe.Case
+	sameWorkload := a.Payload == b.Payload && a.Batch == b.Batch && a.Fanout == b.Fanout && a.Topology == b.Topology
+	return sameWorkload && c.Throughput == probe.Throughput && c.Host == probe.Host && len(commonSessions(c, probe)) > 0
 }
 
 // commonSessions returns the sessions that have trials of both cells.
@@ -89,9 +94,10 @@ func commonSessions(a, b *Cell) []string {
 	return sessions
 }
 
-// settingsInCommon scores how alike a cell and a probe are, beyond what comparableWith demands. A factor of the case counts
-// 100 and a transport setting 1, so settings only decide between probes with equally many factors in common.
-func settingsInCommon(c, probe *Cell) int {
+// similarity scores how closely probe resembles c, beyond what comparableWith requires. Higher is more similar.
+func similarity(c, probe *Cell) int {
+	// Parameters far outweigh transport settings, so that the settings only break ties.
+	const parameterWeight, settingWeight = 100, 1
 	score := 0
 	for _, same := range []bool{
 		c.Case.Publishers == probe.Case.Publishers, c.Case.Streams == probe.Case.Streams,
@@ -101,27 +107,28 @@ func settingsInCommon(c, probe *Cell) int {
 		c.Arm == probe.Arm, optional.OrZero(c.Build.BinarySHA256) == optional.OrZero(probe.Build.BinarySHA256),
 	} {
 		if same {
-			score += 100
+			score += parameterWeight
 		}
 	}
 	for name, value := range probe.Config { // a probe records only transport settings
 		if c.Config[name] == value {
-			score++
+			score += settingWeight
 		}
 	}
 	return score
 }
 
-// shareOfProbe divides the median of a cell by that of a probe. Both medians are over the trials of their common sessions.
+// shareOfProbe returns the cell's median divided by the probe's median. Only trials from their common sessions count.
 func shareOfProbe(c, probe *Cell) float64 {
 	sessions := commonSessions(c, probe)
-	share := medianIn(sessions, c, c.Main.Metric) / medianIn(sessions, probe, c.Main.Metric)
-	if !c.Throughput && !c.Case.Probe.Echo() { // the probe's median is a round trip, and the cell's is one way
-		share *= 2
+	probeMedian := medianIn(sessions, probe, c.Main.Metric)
+	if isOneWayLatency := !c.Throughput && !c.Case.Probe.Echo(); isOneWayLatency {
+		probeMedian /= 2 // the probe measures a round trip
 	}
-	return share
+	return medianIn(sessions, c, c.Main.Metric) / probeMedian
 }
 
+// medianIn returns the median of m over the trials of c that ran in the given sessions.
 func medianIn(sessions []string, c *Cell, m runrecord.Metric) float64 {
 	var values []float64
 	for i := range c.Trials {
@@ -133,6 +140,7 @@ func medianIn(sessions []string, c *Cell, m runrecord.Metric) float64 {
 	return stat.Median(values)
 }
 
+// ceilingLegend explains the table column that shows Ceiling.Text.
 const ceilingLegend = "of relay: the median divided by that of the relay probe with the same payload, batch, " +
 	"fanout and topology in the same session; latencies are divided by half the round trip of the echo-relay. " +
 	"one hop: only wire bytes are comparable."

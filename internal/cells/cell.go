@@ -1,8 +1,10 @@
-// Package cells groups the records of many trials into cells. A cell holds the trials that measured the same thing: one
-// case on one build, host and configuration. Each cell gets medians with intervals, and a verdict on whether its figures
-// may be published. The package also prints cells as a table.
+// Package cells aggregates benchmark results and prints them as a table.
 //
-// It reads no files. It keeps a few numbers of each record, not the record, so 100,000 records need little memory.
+// A trial is one run of a case (a workload, such as "payload=256 fanout=10") and produces one JSON record. A cell groups the
+// trials that measured the same case on the same build, host and configuration. For each cell the package computes medians
+// with confidence intervals, and decides whether they are reliable enough to publish.
+//
+// The package reads no files. It keeps only a few numbers per record, so 100,000 records need little memory.
 package cells
 
 import (
@@ -15,61 +17,64 @@ import (
 	"felix/internal/workload"
 )
 
-// Confidence is the level of all intervals.
+// Confidence is the confidence level of all intervals.
 const Confidence = 0.95
 
-// Cell holds all trials of one case on one build, host and configuration. The fields up to Config describe what the trials
-// have in common.
+// Cell holds all trials of one case on one build, host and configuration, and the statistics computed from them.
 type Cell struct {
-	ID        string         // derived from what the trials have in common, so it is the same in every session
-	Key       string         // of the case, and then the sizes that the grid varies; see workload.Cell.Key
+	// Properties that all trials of the cell share.
+	ID        string         // hash of the shared properties, so it is stable across sessions
+	Key       string         // identifies the case, plus any run sizes that the session varies; see workload.Cell.Key
 	Kind      string         // "case"; or "raw", "relay" or "echo" for a probe, which is a minimal stand-in for the broker
 	Arm       string         // side of a comparison, such as "base" or "head"; "" if nothing was compared
-	Case      runrecord.Case // of the first trial; the others can have another seed and other sizes
+	Case      runrecord.Case // taken from the first trial; other trials may differ in seed and run size
 	Build     runrecord.Build
-	Host      string             // fingerprint
+	Host      string             // fingerprint of the machine
 	HostName  string             // processor, cores and kernel; the fingerprint if they are unknown
 	Env       map[string]string  // environment variables that can change the figures
 	Lossless  runrecord.Lossless // whether the settings guarantee that nothing is dropped
-	Promise   string             // what the system promises for a message; "" for a probe, and in older records
-	Perturbed []string           // what slowed the trials down, such as a profiler
-	Config    map[string]string  // effective settings, as "broker.KEY"; cells share the map, so don't change it
+	Promise   string             // the system's delivery guarantee; "" for probes and in older records
+	Perturbed []string           // instruments that slowed the trials down, such as a profiler
+	Config    map[string]string  // effective settings, keyed like "broker.KEY"; shared between cells, do not modify
 
+	// The trials, and their counts by outcome.
 	N           int            // valid trials, from which the figures are computed
 	Invalid     int            // trials that ended normally but failed a check
 	Failed      int            // trials without a result: crashed, killed or timed out
-	Interrupted int            // trials that somebody stopped; they tell nothing about the system
-	Noisy       int            // how many of the N ran on a busy machine
+	Interrupted int            // trials stopped by the user; they say nothing about the system
+	Noisy       int            // trials among the N that ran on a busy machine
 	Superseded  int            // valid but noisy trials that were repeated on a quiet machine; not part of N
-	Reasons     map[string]int // why trials were invalid or failed -> number of trials
+	Reasons     map[string]int // number of invalid or failed trials per reason
 	Trials      []Trial        // all trials, in the order of the records
 
-	Throughput bool   // whether Main is a rate, or else a latency
-	Main       Figure // of the main metric: the first of runrecord.Case.ComparedMetrics
-	P50, P99   Figure // of the end-to-end latency, in ns; in a throughput cell it is mostly queueing delay
+	// Statistics over the N valid trials.
+	Throughput bool   // true if Main is a rate, false if it is a latency
+	Main       Figure // the main metric, which is the first of runrecord.Case.ComparedMetrics
+	P50, P99   Figure // end-to-end latency in ns; mostly queueing delay in a throughput cell
 	Rate       Figure // delivered messages/s
 	CPUPerGB   Figure // CPU seconds of all processes per 10^9 delivered bytes; empty at payload 0
 
-	SlowModes   stat.Share // trials with Trial.Slow, among the N that have Main
+	// Reliability of the statistics.
+	SlowModes   stat.Share // share of slow trials (see Trial.Slow) among the trials that Main covers
 	Publishable bool       // true if there are no Marks
 	Marks       []Mark     // reasons against publishing
 	Caveats     []Mark     // remarks that must be published with the figure
 
-	histogramsKept bool // whether the trials have their histograms
+	histogramsKept bool // copy of Grouper.KeepHistograms
 }
 
-// Figure sums up one metric over the valid trials that have it. If N is 0, all its numbers are NaN.
+// Figure summarises one metric over the valid trials that measured it. If N is 0, all statistics are NaN.
 type Figure struct {
 	Metric    runrecord.Metric
 	N         int
 	Median    float64
 	Low, High float64 // confidence interval of the median; NaN if N < 2
-	Coverage  float64 // of the interval: at least Confidence, or less if N is too small and the interval is the whole range
-	Worst     float64 // the slowest or costliest trial
-	Spread    float64 // 90th percentile over the 10th; NaN if N < 2 or if values reach 0
+	Coverage  float64 // actual confidence of [Low, High]; below Confidence if N is so small that it spans all trials
+	Worst     float64 // value of the slowest or costliest trial
+	Spread    float64 // 90th percentile divided by the 10th; NaN if N < 2 or if values reach 0
 }
 
-// Trial is one run of a case. It holds what is kept of the record.
+// Trial is one run of a case, reduced to the parts of its record that the analysis needs.
 type Trial struct {
 	RunID, Session string
 	Number         int // number of the trial in its session; -1 if unknown
@@ -80,21 +85,21 @@ type Trial struct {
 	SizeGrade      workload.Grade
 	Superseded     bool // noisy, and repeated on a quiet machine; not part of the figures
 	Slow           bool // much slower than the fastest trials of the cell; see stat.SlowModes
-	Uncalibrated   bool // latency too low or rate too high for the bench, according to the session's calibration
+	Uncalibrated   bool // latency too low or rate too high to measure accurately, according to the session's calibration
 	SlowLink       bool // the emulated link could not keep up
 
 	Values runrecord.Values
-	// DroppedShare has, for each of DropPlaces, the share of the expected deliveries that was dropped there. It is NaN if
-	// the record lacks the count.
+	// DroppedShare is the fraction of the expected deliveries that was dropped at each of DropPlaces. An entry is NaN if the
+	// record lacks the count.
 	DroppedShare [4]float64
-	// DeliveredShare is the share of the expected deliveries that arrived, or NaN.
+	// DeliveredShare is the fraction of the expected deliveries that arrived, or NaN if unknown.
 	DeliveredShare float64
 	Lost           int64   // expected deliveries that did not arrive
-	LostUnknown    bool    // the trial ended too early to know
-	CouldLose      bool    // whether the trial got so far that it could lose messages
-	BrokerBytes    float64 // most memory that the broker's process has used; NaN if unknown
+	LostUnknown    bool    // the trial ended too early to determine Lost
+	CouldLose      bool    // false if the trial failed before it published anything
+	BrokerBytes    float64 // peak resident memory of the broker process; NaN if unknown
 
-	histogram *trialHistogram // of the end-to-end latency; nil if the record has none, or if it was not kept
+	histogram *trialHistogram // end-to-end latency; nil if the record has no histogram or it was not kept
 }
 
 // Outcome is how a trial ended.
@@ -107,10 +112,10 @@ const (
 	Interrupted Outcome = "interrupted"
 )
 
-// CaseID returns a text that is the same for all cells of one case, whatever their build, host and settings.
+// CaseID returns an identifier that all cells of one case share, regardless of build, host and settings.
 func (c *Cell) CaseID() string { return fmt.Sprintf("%q %q %d", c.Kind, c.Key, c.Case.SendWindow) }
 
-// MainOf returns the main figure of any trial, even of one that is not part of the cell's figures. It is NaN if unknown.
+// MainOf returns t's value of the main metric, or NaN if unknown. Unlike Trial.Value, it also accepts unused trials.
 func (c *Cell) MainOf(t *Trial) float64 { return t.Values.Of(c.Case.ComparedMetrics()[0]) }
 
 // Noisy reports whether other programs kept the machine busy.
@@ -119,13 +124,13 @@ func (t *Trial) Noisy() bool { return t.Noise == "noisy" || t.Noise == "contamin
 // Used reports whether the trial is part of the cell's figures.
 func (t *Trial) Used() bool { return t.Valid && !t.Superseded }
 
-// Value returns the metric of a trial that is part of the figures. Ok is false if it is not, or if it lacks the metric.
+// Value returns the trial's value of m. The boolean is false if the trial is not Used or lacks the metric.
 func (t *Trial) Value(m runrecord.Metric) (value float64, ok bool) {
 	value = t.Values.Of(m)
 	return value, t.Used() && optional.Finite(value)
 }
 
-// Dropped returns the share of the expected deliveries that was dropped, at all places with a known count together.
+// Dropped returns the total fraction of the expected deliveries that was dropped. Unknown counts are ignored.
 func (t *Trial) Dropped() float64 {
 	total := 0.0
 	for _, share := range t.DroppedShare {
@@ -136,19 +141,19 @@ func (t *Trial) Dropped() float64 {
 	return total
 }
 
-// TypicalTrial returns the trial whose main figure is nearest to the median, or nil if no trial has one.
+// TypicalTrial returns the trial whose main metric is nearest to the median, or nil if no trial has the metric.
 func (c *Cell) TypicalTrial() *Trial { return c.trialNearest(c.Main.Median) }
 
-// SlowestTrial returns the trial with the worst main figure, or nil if no trial has one.
+// SlowestTrial returns the trial whose main metric is worst, or nil if no trial has the metric.
 func (c *Cell) SlowestTrial() *Trial { return c.trialNearest(c.Main.Worst) }
 
 func (c *Cell) trialNearest(target float64) *Trial {
 	var nearest *Trial
-	least := math.Inf(1)
+	minDistance := math.Inf(1)
 	for i := range c.Trials {
 		value, ok := c.Trials[i].Value(c.Main.Metric)
-		if distance := math.Abs(value - target); ok && distance < least {
-			nearest, least = &c.Trials[i], distance
+		if distance := math.Abs(value - target); ok && distance < minDistance {
+			nearest, minDistance = &c.Trials[i], distance
 		}
 	}
 	return nearest

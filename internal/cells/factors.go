@@ -1,45 +1,47 @@
 package cells
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
-
-	"cmp"
 
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
 
-// factor is a property in which cells can differ, such as payload=256 or the commit. The value of a factor is its level.
+// factor is a property that can distinguish the rows of a results table, such as the payload size or the commit. Each row
+// shows one cell (the trials that measured the same thing). A cell's value of a factor is called its level: in
+// "payload=256", the factor is payload and the level is 256.
 type factor struct {
-	name    string
-	head    string // column heading; "" means the name
-	levelOf func(*Cell) string
-	ofCase  bool   // describes the case, as the names of a grid's cells do; the others describe how it was measured
-	usual   string // the level that is not worth mentioning when all cells have it
+	name          string
+	head          string // column heading; defaults to name
+	levelOf       func(*Cell) string
+	describesCase bool   // true for workload parameters, false for circumstances such as build and host
+	usual         string // default level, which is not printed if all cells have it
 }
 
 // shortHeads are the column headings of factors with long names.
 var shortHeads = map[string]string{"publishers": "pubs", "pub_conns": "conns", "pub_streams_per_conn": "q/conn"}
 
-// caseFactors returns the factors of the case, in the order of its key.
+// caseFactors returns the factors that describe the case (the workload), in the order of the case's key.
 func caseFactors(cells []Cell) []factor {
 	var factors []factor
 	defaults := workload.NewCase()
 	for i := range workload.Factors {
-		w := &workload.Factors[i]
-		f := factor{name: w.Name, head: shortHeads[w.Name], levelOf: func(c *Cell) string { return cmp.Or(w.Level(&c.Case.Case), "-") }}
-		if !w.Main { // main factors are always worth mentioning
-			f.usual = cmp.Or(w.Default(&defaults), "-")
+		param := &workload.Factors[i]
+		f := factor{name: param.Name, head: shortHeads[param.Name]}
+		f.levelOf = func(c *Cell) string { return cmp.Or(param.Level(&c.Case.Case), "-") }
+		if !param.Main { // main factors are printed even at their default
+			f.usual = cmp.Or(param.Default(&defaults), "-")
 		}
-		if w.Name == "sub_conns" {
-			// By default each subscriber has its own connection. The number of subscribers would hide that cells share this.
+		if param.Name == "sub_conns" {
+			// The default is one connection per subscriber. Printed as a number, it would seem to vary with the fanout.
 			f.usual = "each"
 			f.levelOf = func(c *Cell) string {
-				if level := w.Level(&c.Case.Case); level != w.Default(&c.Case.Case) {
+				if level := param.Level(&c.Case.Case); level != param.Default(&c.Case.Case) {
 					return level
 				}
 				return "each"
@@ -52,71 +54,82 @@ func caseFactors(cells []Cell) []factor {
 		levelOf: func(c *Cell) string { return strconv.FormatInt(c.Case.SendWindow, 10) },
 	})
 	for _, size := range workload.SizeFactors {
-		factors = append(factors, factor{name: size, usual: "-", levelOf: func(c *Cell) string { return LevelInName(c.Key, size) }})
+		levelOf := func(c *Cell) string { return LevelInName(c.Key, size) }
+		factors = append(factors, factor{name: size, usual: "-", levelOf: levelOf})
 	}
-	for _, section := range workload.Sections { // settings, such as those of the broker
+	for _, section := range workload.Sections { // groups of settings, such as "broker"
 		settings := func(c *Cell) map[string]string { return *section.SettingsOf(&c.Case.Case) }
 		for _, k := range unionOfKeys(cells, settings) {
 			factors = append(factors, factor{name: section.Name + "." + k, usual: "default", levelOf: func(c *Cell) string {
-				return orElse(settings(c), k, "default")
+				return valueOr(settings(c), k, "default")
 			}})
 		}
 	}
 	for i := range factors {
-		factors[i].ofCase = true
+		factors[i].describesCase = true
 	}
 	return factors
 }
 
-// otherFactors returns the factors that describe how the case was measured, such as build, host and arm.
+// Maximum number of characters with which identifiers are printed.
+const (
+	sourceIDLen    = 9 // commit or source tree digest
+	binaryIDLen    = 12
+	versionLen     = 24
+	fingerprintLen = 6
+)
+
+// otherFactors returns the factors that describe how the case was measured, such as the build, the host and the arm (the
+// side of an A/B comparison).
 func otherFactors(cells []Cell) []factor {
 	otherSystems := MeasuresOtherSystems(cells)
 	factors := []factor{
 		{name: "kind", usual: "case", levelOf: func(c *Cell) string {
 			if c.Case.Probe != workload.ProbeNone {
-				return "case" // the factor probe already tells it
+				return "case" // the "probe" factor already shows the kind
 			}
 			return c.Kind
 		}},
 		{name: "arm", usual: "-", levelOf: func(c *Cell) string { return cmp.Or(c.Arm, "-") }},
 		{name: "commit", levelOf: func(c *Cell) string {
 			if optional.OrZero(c.Build.Dirty) {
-				return shortened(c.Build.Commit, 9) + "-DIRTY"
+				return abbreviate(c.Build.Commit, sourceIDLen) + "-DIRTY"
 			}
-			return shortened(c.Build.Commit, 9)
+			return abbreviate(c.Build.Commit, sourceIDLen)
 		}},
-		{name: "tree", levelOf: func(c *Cell) string { return shortened(c.Build.TreeDigest, 9) }},
-		{name: "binary", levelOf: func(c *Cell) string { return shortened(c.Build.BinarySHA256, 12) }},
+		{name: "tree", levelOf: func(c *Cell) string { return abbreviate(c.Build.TreeDigest, sourceIDLen) }},
+		{name: "binary", levelOf: func(c *Cell) string { return abbreviate(c.Build.BinarySHA256, binaryIDLen) }},
 		{name: "go", levelOf: func(c *Cell) string { return c.Build.Go }},
-		{name: "quic-go", levelOf: func(c *Cell) string { return shortened(c.Build.QuicGo, 24) }},
+		{name: "quic-go", levelOf: func(c *Cell) string { return abbreviate(c.Build.QuicGo, versionLen) }},
 		{name: "built", usual: "plain", levelOf: func(c *Cell) string { return buildMode(&c.Build) }},
 		{name: "host", levelOf: func(c *Cell) string {
 			if c.HostName == c.Host {
 				return cmp.Or(c.Host, "-")
 			}
-			return c.HostName + " (" + shortened(&c.Host, 6) + ")"
+			return c.HostName + " (" + abbreviate(&c.Host, fingerprintLen) + ")"
 		}},
 		{name: "lossless", usual: "-", levelOf: func(c *Cell) string {
 			if otherSystems {
-				return "-" // the promise tells more
+				return "-" // the "promise" factor (the delivery guarantee) is more informative
 			}
 			return cmp.Or(string(c.Lossless), "-")
 		}},
 		{name: "promise", usual: "-", levelOf: func(c *Cell) string {
 			if !otherSystems {
-				return "-" // cells of Felix are told apart by their factors
+				return "-" // the other factors are enough to distinguish Felix cells
 			}
 			return cmp.Or(c.Promise, "-")
 		}},
 		{name: "perturbed", usual: "-", levelOf: func(c *Cell) string { return cmp.Or(strings.Join(c.Perturbed, "+"), "-") }},
 	}
 	for _, k := range unionOfKeys(cells, func(c *Cell) map[string]string { return c.Env }) {
-		factors = append(factors, factor{name: k, usual: "unset", levelOf: func(c *Cell) string { return orElse(c.Env, k, "unset") }})
+		levelOf := func(c *Cell) string { return valueOr(c.Env, k, "unset") }
+		factors = append(factors, factor{name: k, usual: "unset", levelOf: levelOf})
 	}
 	return factors
 }
 
-// DistortingFlags names the compiler options of a build that distort its figures: race, coverage and unoptimized.
+// DistortingFlags returns the compiler options of b that distort measurements: "race", "coverage" and "unoptimized".
 func DistortingFlags(b *runrecord.Build) []string {
 	var options []string
 	if b.Race {
@@ -140,8 +153,9 @@ func buildMode(b *runrecord.Build) string {
 	return cmp.Or(strings.Join(options, "+"), "plain")
 }
 
-// gridFactors returns the factors in the names that a grid gives its cells, such as "payload=256 preset=P1_hash". The names
-// are by the key of the case. It returns nil unless every cell has such a name.
+// gridFactors returns the factors that appear in the cell names of a grid (a planned list of cases). For example, the name
+// "payload=256 preset=P1_hash" yields payload and preset. The names map is keyed by Cell.Key. The result is nil unless every
+// cell has a name of this form.
 func gridFactors(cells []Cell, names map[string]string) []factor {
 	var factors []factor
 	for i := range cells {
@@ -162,7 +176,7 @@ func gridFactors(cells []Cell, names map[string]string) []factor {
 	return factors
 }
 
-// LevelInName returns the level of a factor in a cell's key or grid name, or "-".
+// LevelInName returns the level of a factor in a name such as "payload=256 fanout=10", or "-" if the factor is absent.
 func LevelInName(name, factorName string) string {
 	for _, word := range strings.Fields(name) {
 		if level, ok := strings.CutPrefix(word, factorName+"="); ok {
@@ -172,11 +186,11 @@ func LevelInName(name, factorName string) string {
 	return "-"
 }
 
-// configFactors returns the settings that tell apart cells that look alike in all known factors. Such cells exist, for
-// example, if a settings file changed between sessions.
+// configFactors returns a factor for each setting that distinguishes cells whose known factors are all equal. Such cells
+// arise, for example, when a settings file changes between sessions.
 func configFactors(cells []Cell, known []factor) []factor {
-	firstWith := map[string]*Cell{} // the first cell with these levels of the known factors
-	differ := map[string]bool{}     // names of settings
+	firstWith := map[string]*Cell{} // first cell seen for each combination of known levels
+	differ := map[string]bool{}     // set of setting names
 	for i := range cells {
 		c := &cells[i]
 		key := levelsOf(c, known)
@@ -195,7 +209,7 @@ func configFactors(cells []Cell, known []factor) []factor {
 	}
 	var factors []factor
 	for _, k := range slices.Sorted(maps.Keys(differ)) {
-		factors = append(factors, factor{name: k, levelOf: func(c *Cell) string { return orElse(c.Config, k, "-") }})
+		factors = append(factors, factor{name: k, levelOf: func(c *Cell) string { return valueOr(c.Config, k, "-") }})
 	}
 	return factors
 }
@@ -216,15 +230,15 @@ func differs(cells []Cell, f factor) bool {
 	return slices.ContainsFunc(cells, func(c Cell) bool { return f.levelOf(&c) != f.levelOf(&cells[0]) })
 }
 
-// determines reports whether all cells with the same level of the factor by also have the same level of f. If so, it returns
-// the pairs of levels, that of by first, in order of appearance.
-func determines(cells []Cell, by, f factor) (pairs [][2]string, ok bool) {
-	levels := map[string]string{} // level of by -> level of f
+// determines reports whether a cell's level of source determines its level of f. If so, it returns the mapping as {source
+// level, f level} pairs, in order of appearance.
+func determines(cells []Cell, source, f factor) (pairs [][2]string, ok bool) {
+	levels := map[string]string{} // source level -> f level
 	for i := range cells {
-		levelOfBy, level := by.levelOf(&cells[i]), f.levelOf(&cells[i])
-		if known, seen := levels[levelOfBy]; !seen {
-			levels[levelOfBy] = level
-			pairs = append(pairs, [2]string{levelOfBy, level})
+		sourceLevel, level := source.levelOf(&cells[i]), f.levelOf(&cells[i])
+		if known, seen := levels[sourceLevel]; !seen {
+			levels[sourceLevel] = level
+			pairs = append(pairs, [2]string{sourceLevel, level})
 		} else if known != level {
 			return nil, false
 		}
@@ -232,7 +246,7 @@ func determines(cells []Cell, by, f factor) (pairs [][2]string, ok bool) {
 	return pairs, true
 }
 
-// unionOfKeys returns the sorted keys of a map that each cell has.
+// unionOfKeys returns the sorted union of the keys of mapOf(c) over all cells.
 func unionOfKeys(cells []Cell, mapOf func(*Cell) map[string]string) []string {
 	all := map[string]bool{}
 	for i := range cells {
@@ -243,19 +257,20 @@ func unionOfKeys(cells []Cell, mapOf func(*Cell) map[string]string) []string {
 	return slices.Sorted(maps.Keys(all))
 }
 
-func orElse(m map[string]string, key, absent string) string {
+// valueOr returns m[key] for display, or fallback if the key is missing. An empty value is shown as two quotes.
+func valueOr(m map[string]string, key, fallback string) string {
 	value, ok := m[key]
 	switch {
 	case !ok:
-		return absent
+		return fallback
 	case value == "":
 		return `""`
 	}
 	return value
 }
 
-// shortened returns the first n characters of a digest, or "?" if the digest is unknown.
-func shortened(text *string, n int) string {
+// abbreviate returns the first n characters of text, or "?" if text is nil or empty.
+func abbreviate(text *string, n int) string {
 	switch {
 	case text == nil || *text == "":
 		return "?"

@@ -5,8 +5,9 @@ import (
 	"felix/internal/stat"
 )
 
-// summarise computes the counts, figures and marks of the cell from its trials. MixedSizes tells that some of them ran with
-// another --total or --duration than others.
+// summarise computes the cell's statistics from its trials (repeated runs of one benchmark case): the counts by outcome, the
+// medians, and the marks that forbid publishing. The mixedSizes flag says that the trials differ in --total, --duration or
+// another run size.
 func (c *Cell) summarise(mixedSizes bool) {
 	supersede(c.Trials) // first, because the figures leave out superseded trials
 	for i := range c.Trials {
@@ -34,55 +35,55 @@ func (c *Cell) summarise(mixedSizes bool) {
 	c.setMarks(mixedSizes)
 }
 
-// supersede marks noisy valid trials that were repeated successfully: another valid record has the same session and number,
-// and comes from a quiet machine. Only the noise of the machine decides, never the figure, so results are not picked for
-// their value.
+// supersede sets Superseded on each valid trial that ran on a busy machine and was repeated on a quiet one. A repeat has the
+// same session and trial number as the original. The decision depends only on machine noise, never on the measured value, so
+// that results cannot be cherry-picked.
 func supersede(trials []Trial) {
-	type numbered struct {
+	type trialID struct {
 		session string
 		number  int
 	}
-	hasQuiet := map[numbered]bool{}
+	hasQuietRun := map[trialID]bool{}
 	for i := range trials {
 		t := &trials[i]
-		known := t.Number >= 0 && t.Session != ""
-		if known && t.Valid && !t.Noisy() {
-			hasQuiet[numbered{t.Session, t.Number}] = true
+		hasID := t.Number >= 0 && t.Session != ""
+		if hasID && t.Valid && !t.Noisy() {
+			hasQuietRun[trialID{t.Session, t.Number}] = true
 		}
 	}
 	for i := range trials {
 		t := &trials[i]
-		t.Superseded = t.Valid && t.Noisy() && hasQuiet[numbered{t.Session, t.Number}]
+		t.Superseded = t.Valid && t.Noisy() && hasQuietRun[trialID{t.Session, t.Number}]
 	}
 }
 
-// Values returns the values of a metric, from all trials that are part of the figures and have it.
+// Values returns the values of m from the trials that are valid, not superseded, and have the metric.
 func (c *Cell) Values(m runrecord.Metric) []float64 {
-	var xs []float64
+	var values []float64
 	for i := range c.Trials {
-		if x, ok := c.Trials[i].Value(m); ok {
-			xs = append(xs, x)
+		if value, ok := c.Trials[i].Value(m); ok {
+			values = append(values, value)
 		}
 	}
-	return xs
+	return values
 }
 
-// Figure sums up the metric over the trials of the cell.
+// Figure returns the median, confidence interval, worst value and spread of m over the cell's trials.
 func (c *Cell) Figure(m runrecord.Metric) Figure {
-	xs := c.Values(m)
-	median, iv, _ := stat.MedianInterval(xs, Confidence)
-	worst := stat.Quantile(xs, 100)
+	values := c.Values(m)
+	median, interval, _ := stat.MedianInterval(values, Confidence)
+	worst := stat.Quantile(values, 100) // maximum
 	if m.HigherIsBetter() {
-		worst = stat.Quantile(xs, 0)
+		worst = stat.Quantile(values, 0) // minimum
 	}
 	return Figure{
-		Metric: m, N: len(xs), Median: median, Low: iv.Low, High: iv.High, Coverage: iv.Coverage,
-		Worst: worst, Spread: stat.Spread(xs),
+		Metric: m, N: len(values), Median: median, Low: interval.Low, High: interval.High, Coverage: interval.Coverage,
+		Worst: worst, Spread: stat.Spread(values),
 	}
 }
 
-// markSlowTrials marks the trials that are much slower than the fastest ones, and counts them in SlowModes. A system that is
-// sometimes slow can still have a good median.
+// markSlowTrials flags the trials that are much slower than the fastest ones, and counts them in SlowModes. The median alone
+// would hide a system that is only sometimes slow.
 func (c *Cell) markSlowTrials() {
 	speeds := c.Values(c.Main.Metric)
 	for i, x := range speeds {

@@ -11,16 +11,16 @@ import (
 	"felix/internal/stat"
 )
 
-// Unit is the unit in which a row of a table prints its numbers. All numbers of the row share it, so that people can compare
-// them by eye.
+// Unit is the display unit for the numbers in one row of a results table. All numbers of a row use the same unit, so that
+// they are easy to compare by eye.
 type Unit struct {
-	Name     string  // "MB/s", "us"
-	divisor  float64 // from the unit of the metric to this one
-	suffixes bool    // write 118000 as 118.0k
+	Name     string  // for example "MB/s" or "us"
+	divisor  float64 // converts from the metric's own unit to the display unit
+	suffixes bool    // if true, 118000 is printed as 118.0k
 }
 
-// UnitOf picks the unit for figures of a metric. MetricUnit is the metric's own unit, such as "B/s", "msg/s" or "ns". Median
-// is the median of the row, or the larger of two medians.
+// UnitOf chooses the display unit for a metric that is measured in metricUnit, such as "B/s", "msg/s" or "ns". The median of
+// the row selects the scale. For a row with two medians, pass the larger.
 func UnitOf(metricUnit string, median float64) Unit {
 	switch metricUnit {
 	case "B/s":
@@ -42,7 +42,7 @@ func UnitOf(metricUnit string, median float64) Unit {
 
 func unitOfFigure(f Figure) Unit { return UnitOf(f.Metric.Unit(), f.Median) }
 
-// Number prints one value without its unit, with three or four digits. It prints "n/a" for NaN and infinities.
+// Number formats v without the unit name, typically with three or four digits. It returns "n/a" for NaN and infinities.
 func (u Unit) Number(v float64) string {
 	if !optional.Finite(v) {
 		return "n/a"
@@ -60,7 +60,7 @@ func (u Unit) Number(v float64) string {
 	return decimals(v)
 }
 
-// Ratio prints a ratio with enough digits to show a difference of 0.1 %.
+// Ratio formats a ratio with enough digits to show a difference of 0.1 %.
 func Ratio(v float64) string {
 	switch {
 	case !optional.Finite(v):
@@ -71,7 +71,7 @@ func Ratio(v float64) string {
 	return strconv.FormatFloat(v, 'g', 3, 64)
 }
 
-// PValue prints a p-value, and "-" for NaN.
+// PValue formats a p-value. It returns "-" for NaN.
 func PValue(p float64) string {
 	switch {
 	case math.IsNaN(p):
@@ -82,7 +82,7 @@ func PValue(p float64) string {
 	return strconv.FormatFloat(p, 'f', 3, 64)
 }
 
-// decimals prints three or four digits, and no decimals from 1000 on.
+// decimals formats v with three or four significant digits. Values of 1000 or more are printed as integers.
 func decimals(v float64) string {
 	switch a := math.Abs(v); {
 	case a == 0 || a >= 1000:
@@ -95,19 +95,19 @@ func decimals(v float64) string {
 	return strconv.FormatFloat(v, 'g', 3, 64)
 }
 
-// medianText prints the median without its unit. See withCount.
+// medianText formats the median without its unit, as "182". See withCount for validTrials.
 func medianText(f Figure, validTrials int) string {
 	return withCount(unitOfFigure(f).Number(f.Median), f, validTrials)
 }
 
-// medianWithUnit prints the median with its unit, as "182 us". See withCount.
+// medianWithUnit formats the median with its unit, as "182 us". See withCount for validTrials.
 func medianWithUnit(f Figure, validTrials int) string {
 	u := unitOfFigure(f)
 	return withCount(u.Number(f.Median)+" "+u.Name, f, validTrials)
 }
 
-// withCount adds the number of trials to the text of a figure if some valid trials lack the figure, as "182 us (n=4)". If
-// all lack it, it returns "n/a".
+// withCount appends the sample size to text, as in "182 us (n=4)", if only some of the valid trials (benchmark runs)
+// measured f. It returns "n/a" if no trial did.
 func withCount(text string, f Figure, validTrials int) string {
 	switch {
 	case f.N == 0:
@@ -118,8 +118,8 @@ func withCount(text string, f Figure, validTrials int) string {
 	return fmt.Sprintf("%s (n=%d)", text, f.N)
 }
 
-// String returns the median, its unit and its interval, as "182 us [170, 195]". A star marks an interval that is the whole
-// range of the trials, because there are too few for the usual Confidence.
+// String returns the median, its unit and its confidence interval, as "182 us [170, 195]". A trailing star means that there
+// are too few trials to reach Confidence, and the interval is simply the range of all trials.
 func (f Figure) String() string {
 	if f.N == 0 {
 		return "n/a"
@@ -128,7 +128,7 @@ func (f Figure) String() string {
 	return strings.TrimSpace(u.Number(f.Median) + " " + u.Name + " " + f.IntervalText())
 }
 
-// IntervalText returns the interval of String alone, or "" for a single trial.
+// IntervalText returns the confidence interval, as "[170, 195]", or "" if there are fewer than two trials.
 func (f Figure) IntervalText() string {
 	if math.IsNaN(f.Low) {
 		return ""
@@ -148,7 +148,7 @@ func spreadText(v float64) string {
 	return strconv.FormatFloat(v, 'f', 2, 64)
 }
 
-// shareText prints a share of trials with its interval, as "1/5 [1-72 %]".
+// shareText formats a proportion of trials with its confidence interval, as "1/5 [1-72 %]".
 func shareText(s stat.Share) string {
 	if s.N == 0 {
 		return "n/a"
@@ -156,7 +156,7 @@ func shareText(s stat.Share) string {
 	return fmt.Sprintf("%d/%d [%.0f-%.0f %%]", s.K, s.N, 100*s.Low, 100*s.High)
 }
 
-// trialsText prints how many trials have the figure, as "5" or "4 of 5".
+// trialsText formats how many of the valid trials measured f, as "5" or "4 of 5".
 func trialsText(f Figure, validTrials int) string {
 	if f.N == validTrials {
 		return strconv.Itoa(validTrials)
@@ -164,8 +164,9 @@ func trialsText(f Figure, validTrials int) string {
 	return fmt.Sprintf("%d of %d", f.N, validTrials)
 }
 
-// verdictText prints whether the cell may be published, why not, and its caveats, as "no: noisy (dirty)". It leaves out the
-// common caveats, which stand above the table.
+// verdictText formats the "publishable" column of the cell's row. For example, "no: noisy (dirty)" gives the verdict, the
+// reason, and in parentheses a caveat (a warning that does not forbid publishing). The common caveats are omitted, because
+// they are printed once above the table.
 func (c *Cell) verdictText(common []Mark) string {
 	text := "yes"
 	if !c.Publishable {
@@ -177,7 +178,7 @@ func (c *Cell) verdictText(common []Mark) string {
 	return text
 }
 
-// JoinMarks prints marks in their short form, with a separator between them.
+// JoinMarks joins the short forms of the marks, such as "n<5" and "noisy", with separator.
 func JoinMarks(marks []Mark, separator string) string {
 	var words []string
 	for _, m := range marks {

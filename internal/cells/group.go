@@ -16,43 +16,48 @@ import (
 	"felix/internal/workload"
 )
 
-// Grouper sorts records into cells, one record at a time. It is not safe for concurrent use.
+// Grouper sorts benchmark records into cells, one record at a time. A record is the result of one trial (one run). A cell
+// collects the trials that measured the same case (workload) on the same build, host and configuration.
+//
+// Call Add for each record, then Cells. A Grouper is not safe for concurrent use.
 type Grouper struct {
-	// KeepHistograms keeps the latency histogram of every valid record for Cell.EndToEnd. Each takes 1 to 3 KiB. Set it
-	// before the first Add.
+	// KeepHistograms retains the latency histogram of every valid record, which Cell.EndToEnd needs. A histogram takes 1 to
+	// 3 KiB. Set this field before the first call to Add.
 	KeepHistograms bool
 
-	groups map[string]*group   // by groupKey
-	order  []*group            // as they first appeared
-	seen   map[string]struct{} // run ids
+	groups   map[string]*group   // by groupKey
+	order    []*group            // in order of first appearance
+	seenRuns map[string]struct{} // by run ID
 
-	// What many trials have in common is kept once.
+	// Caches that let many trials share one copy of a value, to save memory.
 	texts     map[string]string            // see intern
 	configs   map[uint64]map[string]string // by digest
 	hostNames map[string]string            // by fingerprint
 }
 
-// group is a cell to which records are still added.
+// group is a cell under construction.
 type group struct {
 	cell       Cell
-	sizes      sizes // of its first trial
-	mixedSizes bool  // whether another trial has other sizes
+	sizes      sizes // sizes of the first trial
+	mixedSizes bool  // whether any later trial has different sizes
 }
 
-// sizes are the limits of a run that are not part of the case's key. Trials of different sizes share a cell, which then
-// gets a caveat. The send window is not among them. It configures the broker, so another window makes another cell.
+// sizes holds the limits on the length of a run, which are not part of the case's key. Trials of different sizes share a
+// cell, and the cell is flagged with CaveatSizes. The send window is not a size: it configures the broker, so a different
+// window makes a different cell.
 type sizes struct {
 	total, duration, warmup, deliveries int64 // -1 if not set
 }
 
+// NewGrouper returns an empty Grouper.
 func NewGrouper() *Grouper {
 	return &Grouper{
-		groups: map[string]*group{}, seen: map[string]struct{}{},
+		groups: map[string]*group{}, seenRuns: map[string]struct{}{},
 		texts: map[string]string{}, configs: map[uint64]map[string]string{}, hostNames: map[string]string{},
 	}
 }
 
-// Group returns the cells of the records.
+// Group sorts the records into cells in a single call.
 func Group(records []*runrecord.Record) []Cell {
 	g := NewGrouper()
 	for _, r := range records {
@@ -61,14 +66,14 @@ func Group(records []*runrecord.Record) []Cell {
 	return g.Cells()
 }
 
-// Add adds a record to its cell and returns the cell's ID. It ignores a run that was added before, and returns "".
-// So overlapping files don't count a trial twice.
+// Add adds a record to its cell and returns the cell's ID. If the run was added before, Add ignores the record and returns
+// "", so that overlapping input files do not count a trial twice.
 func (g *Grouper) Add(r *runrecord.Record) (id string) {
 	if r.RunID != "" {
-		if _, again := g.seen[r.RunID]; again {
+		if _, duplicate := g.seenRuns[r.RunID]; duplicate {
 			return ""
 		}
-		g.seen[r.RunID] = struct{}{}
+		g.seenRuns[r.RunID] = struct{}{}
 	}
 	config, configDigest := g.sharedConfig(&r.Config)
 	key := groupKey(r, configDigest)
@@ -83,7 +88,7 @@ func (g *Grouper) Add(r *runrecord.Record) (id string) {
 	}
 	t := g.newTrial(r)
 	if t.Outcome == Invalid || t.Outcome == Failed {
-		for _, reason := range reasons(r) {
+		for _, reason := range failureReasons(r) {
 			target.cell.Reasons[g.intern(reason)]++
 		}
 	}
@@ -91,8 +96,8 @@ func (g *Grouper) Add(r *runrecord.Record) (id string) {
 	return target.cell.ID
 }
 
-// Cells returns the cells with their figures, in the order in which they first appeared. More records may be added
-// afterwards, which does not change the returned cells.
+// Cells returns the cells with their statistics, in order of first appearance. The result is a snapshot: later calls to Add
+// do not change it.
 func (g *Grouper) Cells() []Cell {
 	cells := make([]Cell, 0, len(g.order))
 	for _, group := range g.order {
@@ -106,7 +111,7 @@ func (g *Grouper) Cells() []Cell {
 	return cells
 }
 
-// newCell returns a cell without trials, with everything that its trials have in common. R is the first of them.
+// newCell returns a cell without trials. It takes the properties that all trials share from r, the cell's first record.
 func (g *Grouper) newCell(r *runrecord.Record, groupKey string, config map[string]string) Cell {
 	hostName, known := g.hostNames[r.Host.Fingerprint]
 	if !known {
@@ -122,7 +127,7 @@ func (g *Grouper) newCell(r *runrecord.Record, groupKey string, config map[strin
 	}
 }
 
-// groupKey joins everything that separates one cell from another.
+// groupKey returns a key that is equal for two records if and only if they belong to the same cell.
 func groupKey(r *runrecord.Record, configDigest uint64) string {
 	var b strings.Builder
 	add := func(texts ...string) {
@@ -132,13 +137,16 @@ func groupKey(r *runrecord.Record, configDigest uint64) string {
 		}
 	}
 	build := &r.Build
-	add(r.Kind, optional.OrZero(r.Arm), r.Case.Key, strconv.FormatInt(r.Case.SendWindow, 10), r.Host.Fingerprint, string(r.Lossless),
-		optional.OrZero(build.Commit), optional.OrZero(build.TreeDigest), optional.OrZero(build.BinarySHA256),
-		optional.OrZero(build.QuicGo), build.Go,
-		strconv.FormatBool(optional.OrZero(build.Dirty)), strconv.FormatBool(build.Race),
-		strconv.FormatBool(build.Optimized), strconv.FormatBool(build.Coverage), strconv.FormatUint(configDigest, 16))
-	if r.BenchBuild != nil { // another binary than the measured one drove the trial
-		add("bench", optional.OrZero(r.Bench), optional.OrZero(r.BenchBuild.BinarySHA256), optional.OrZero(r.BenchBuild.TreeDigest))
+	add(r.Kind, optional.OrZero(r.Arm), r.Case.Key, strconv.FormatInt(r.Case.SendWindow, 10))
+	add(r.Host.Fingerprint, string(r.Lossless))
+	add(optional.OrZero(build.Commit), optional.OrZero(build.TreeDigest), optional.OrZero(build.BinarySHA256))
+	add(optional.OrZero(build.QuicGo), build.Go)
+	add(strconv.FormatBool(optional.OrZero(build.Dirty)), strconv.FormatBool(build.Race))
+	add(strconv.FormatBool(build.Optimized), strconv.FormatBool(build.Coverage))
+	add(strconv.FormatUint(configDigest, 16))
+	if r.BenchBuild != nil { // the trial was driven by a different binary from the one measured
+		add("bench", optional.OrZero(r.Bench))
+		add(optional.OrZero(r.BenchBuild.BinarySHA256), optional.OrZero(r.BenchBuild.TreeDigest))
 	}
 	for _, k := range slices.Sorted(maps.Keys(r.Env)) {
 		add(k, r.Env[k])
@@ -154,7 +162,7 @@ func (g *Grouper) sharedConfig(c *runrecord.Config) (config map[string]string, d
 		prefix   string
 		settings map[string]runrecord.Setting
 	}{{"broker.", c.Broker}, {"client.", c.Client}, {"transport.", c.Transport}}
-	// A sum of hashes is the same in every order of the keys. Sorting the keys took half of the time per record.
+	// The digest is a sum of hashes, so it does not depend on map order. Sorting the keys took half of the time per record.
 	for _, section := range sections {
 		for name, s := range section.settings {
 			h := fnv.New64a()
@@ -176,7 +184,8 @@ func (g *Grouper) sharedConfig(c *runrecord.Config) (config map[string]string, d
 	return config, digest
 }
 
-// valueText prints a setting alike whether it comes from a program or from JSON, where numbers are floats.
+// valueText formats the value of a setting. The result is the same whether the value was set by a program or decoded from
+// JSON, which turns all numbers into floats.
 func valueText(v any) string {
 	switch v := v.(type) {
 	case string:
@@ -197,7 +206,7 @@ func sizesOf(c *runrecord.Case) sizes {
 	return sizes{optional.Or(c.Total, -1), optional.Or(c.DurationNs, -1), optional.Or(c.Warmup, -1), c.MaxDeliveries}
 }
 
-// newTrial takes from a record what is kept of it.
+// newTrial extracts the parts of a record that the analysis needs.
 func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 	t := Trial{
 		RunID: r.RunID, Session: g.intern(optional.OrZero(r.SessionID)), Number: optional.Or(r.Trial, -1), Outcome: outcome(r),
@@ -206,11 +215,13 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		DeliveredShare: optional.OrNaN(r.Rates.DeliveredGoodputShare), Lost: r.Counts.Lost,
 	}
 	t.Valid = t.Outcome == Valid
-	// A trial that somebody stopped must not make the losses of the whole cell unknown.
+	// An interrupted trial must not make the losses of the whole cell unknown.
 	t.LostUnknown = r.Counts.ExpectedUnknown && !r.Interrupted
 	// A trial that failed before it published had nothing to lose.
 	t.CouldLose = r.Error == nil || r.Counts.Published > 0 || r.Counts.ExpectedUnknown
-	t.Pair = optional.Or(r.Pair, t.Number) // a grid runs trial 1 of every case, then trial 2 and so on
+	// Without an explicit pair, trials with the same number ran close together: a session runs trial 1 of every case, then
+	// trial 2, and so on.
+	t.Pair = optional.Or(r.Pair, t.Number)
 	if r.Host.Noise != nil {
 		t.Noise = g.intern(r.Host.Noise.Grade)
 	}
@@ -225,8 +236,8 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 	return t
 }
 
-// droppedShare returns, for each of DropPlaces, the share of the expected deliveries that was dropped there. It is NaN if
-// the record lacks the count, or if nothing was expected.
+// droppedShare returns the fraction of the expected deliveries that was dropped at each of DropPlaces. An entry is NaN if
+// the record lacks the count or no deliveries were expected.
 func droppedShare(c *runrecord.Counts) (share [4]float64) {
 	for i, n := range []*int64{c.Dropped.Ingress, c.Dropped.Subscriber, c.Dropped.Writer, c.Dropped.Client} {
 		share[i] = math.NaN()
@@ -249,9 +260,9 @@ func outcome(r *runrecord.Record) Outcome {
 	return Valid
 }
 
-// reasons returns why a record is not valid, each reason once. It cuts off the details, so that equal reasons of several
-// trials can be counted.
-func reasons(r *runrecord.Record) []string {
+// failureReasons returns the distinct reasons why a record is not valid. It strips the details, so that the same reason can
+// be counted across trials.
+func failureReasons(r *runrecord.Record) []string {
 	var kinds []string
 	for _, reason := range r.Reasons {
 		kinds = append(kinds, kindOfReason(reason))
@@ -266,8 +277,8 @@ func reasons(r *runrecord.Record) []string {
 	return slices.Compact(kinds)
 }
 
-// kindOfReason returns the part of a reason before its first colon, as "undersized" of "undersized: 12.0 MB published". It
-// returns the first line if that has no colon.
+// kindOfReason returns the first line of a reason, up to the first colon if there is one. For example, "undersized: 12.0 MB
+// published" becomes "undersized".
 func kindOfReason(reason string) string {
 	reason, _, _ = strings.Cut(reason, "\n")
 	if kind, _, ok := strings.Cut(reason, ":"); ok && kind != "" {
@@ -276,7 +287,7 @@ func kindOfReason(reason string) string {
 	return reason
 }
 
-// intern returns the one shared copy of a text. A trial that kept the record's own copy would keep the whole record in
+// intern returns the canonical copy of text. A trial that referred to the record's own copy would keep the whole record in
 // memory.
 func (g *Grouper) intern(text string) string {
 	if known, ok := g.texts[text]; ok {

@@ -14,10 +14,11 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Records hold histograms of 1 ns to 1 h with 3 significant digits, in format V2 of HdrHistogram.
+// This file merges the latency histograms of benchmark runs, so that percentiles can be computed across runs. The
+// histograms use the compressed V2 encoding of HdrHistogram, and cover 1 ns to 1 h with 3 significant digits.
 //
-// The counts of the buckets lie in blocks. A bucket of the first two blocks is 1 ns wide. In each further block the buckets
-// are twice as wide as in the block before.
+// Buckets are grouped into blocks of blockSize. In the first two blocks a bucket is 1 ns wide. The width doubles with each
+// further block.
 const (
 	hdrLowest  = 1
 	hdrHighest = 3_600_000_000_000
@@ -30,10 +31,23 @@ const (
 	magicPlain      = 0x1c849303 | 0x10
 	magicMask       = ^uint32(0xf0)
 
-	// Before the compressed data: magic number, length.
+	// Size of the header before the compressed data: magic number, length.
 	outerHeader = 4 + 4
-	// Before the counts: magic number, length, index offset, digits, lowest and highest value, conversion ratio.
+	// Size of the header before the counts: magic number, length, index offset, digits, lowest and highest value, conversion
+	// ratio.
 	innerHeader = 4 + 4 + 4 + 4 + 8 + 8 + 8
+
+	// Byte offsets of header fields.
+	lengthOffset  = 4 // in both headers
+	digitsOffset  = 12
+	lowestOffset  = 16
+	highestOffset = 24
+
+	// Counts are encoded as varints of up to 9 bytes. The first 8 bytes match Go's varint, which is enough for counts
+	// below 2^55. No run reaches that limit.
+	maxCountBytes  = 9
+	maxVarintBytes = 8
+	countLimit     = 1 << 55
 )
 
 var (
@@ -41,20 +55,20 @@ var (
 	errDamaged = errors.New("damaged")
 )
 
-// merger adds up histograms. It reads the compressed counts directly, without expanding each histogram to its 33,792
-// counts. For a cell of five trials this takes 0.2 ms, and the hdrhistogram library takes 3 ms.
+// merger sums histograms. It reads the compressed counts directly instead of expanding each histogram to its 33,792 buckets.
+// Merging five histograms takes 0.2 ms this way, compared with 3 ms with the hdrhistogram library.
 type merger struct {
 	counts [hdrBuckets]int64
-	used   [hdrBuckets / blockSize]bool // whether a block has counts that are not 0
+	used   [hdrBuckets / blockSize]bool // whether a block has any non-zero count
 	n      int64                        // sum of the counts
 
-	// Kept for reuse.
+	// Scratch state, reused between calls.
 	payload bytes.Buffer
 	inflate io.ReadCloser
 	deflate *zlib.Writer
 }
 
-// A merger takes 270 KiB and is needed only for a moment, so mergers are reused. Call reset before the first add.
+// mergers pools merger values, which take 270 KiB each and are needed only briefly. Call reset after Get.
 var mergers = sync.Pool{New: func() any { return new(merger) }}
 
 func (m *merger) reset() {
@@ -66,23 +80,22 @@ func (m *merger) reset() {
 	m.used, m.n = [len(m.used)]bool{}, 0
 }
 
-// add adds one histogram to the sum. Packed is the compressed histogram, without base64. It returns the largest value
-// that a sample of it can have, or -1 without samples. After an error the sum may contain a part of the histogram.
-func (m *merger) add(packed []byte) (longest int64, err error) {
+// add adds a compressed histogram, already decoded from base64, to the sum. It returns an upper bound for the histogram's
+// largest sample, or -1 if the histogram is empty. After an error, the sum may include part of the histogram.
+func (m *merger) add(packed []byte) (maxNs int64, err error) {
 	payload, err := m.unpack(packed)
 	if err != nil {
 		return 0, err
 	}
-	last := -1 // last bucket with samples
+	lastNonEmpty := -1
 	bucket := 0
 	for len(payload) > 0 {
-		// The format is Go's varint for up to 8 bytes. It differs only for counts above 2^55, which no run reaches.
 		number, size := binary.Varint(payload)
-		if size <= 0 || size > 8 {
+		if size <= 0 || size > maxVarintBytes {
 			return 0, errDamaged
 		}
 		payload = payload[size:]
-		if number < 0 { // that many empty buckets
+		if number < 0 { // a run of -number empty buckets
 			if -number > int64(hdrBuckets-bucket) {
 				return 0, errDamaged
 			}
@@ -96,60 +109,64 @@ func (m *merger) add(packed []byte) (longest int64, err error) {
 			m.counts[bucket] += number
 			m.used[bucket/blockSize] = true
 			m.n += number
-			last = bucket
+			lastNonEmpty = bucket
 		}
 		bucket++
 	}
-	if last < 0 {
+	if lastNonEmpty < 0 {
 		return -1, nil
 	}
-	return bucketTop(last), nil
+	return bucketTop(lastNonEmpty), nil
 }
 
-// unpack checks the headers and returns the encoded counts. They are valid until the next call.
+// unpack decompresses a histogram, checks its headers and returns the encoded counts. The result is valid until the next
+// call.
 func (m *merger) unpack(packed []byte) ([]byte, error) {
 	if len(packed) < outerHeader || binary.BigEndian.Uint32(packed)&magicMask != magicCompressed&magicMask {
 		return nil, errDamaged
 	}
 	compressed := packed[outerHeader:]
-	size := binary.BigEndian.Uint32(packed[4:])
+	size := binary.BigEndian.Uint32(packed[lengthOffset:])
 	if int64(size) > int64(len(compressed)) {
 		return nil, errDamaged
 	}
-	from := bytes.NewReader(compressed[:size])
+	src := bytes.NewReader(compressed[:size])
 	if m.inflate == nil {
-		z, err := zlib.NewReader(from)
+		z, err := zlib.NewReader(src)
 		if err != nil {
 			return nil, err
 		}
 		m.inflate = z
-	} else if err := m.inflate.(zlib.Resetter).Reset(from, nil); err != nil {
+	} else if err := m.inflate.(zlib.Resetter).Reset(src, nil); err != nil {
 		return nil, err
 	}
 	m.payload.Reset()
-	// A bucket takes at most 9 bytes. The limit stops a damaged or hostile histogram from filling the memory.
-	if _, err := m.payload.ReadFrom(io.LimitReader(m.inflate, innerHeader+9*hdrBuckets+1)); err != nil {
+	// The limit stops a damaged or hostile histogram from exhausting memory.
+	const maxPayload = innerHeader + maxCountBytes*hdrBuckets
+	if _, err := m.payload.ReadFrom(io.LimitReader(m.inflate, maxPayload+1)); err != nil {
 		return nil, err
 	}
 	b := m.payload.Bytes()
 	if len(b) < innerHeader || binary.BigEndian.Uint32(b)&magicMask != magicPlain&magicMask {
 		return nil, errDamaged
 	}
-	digits, lowest, highest := binary.BigEndian.Uint32(b[12:]), binary.BigEndian.Uint64(b[16:]), binary.BigEndian.Uint64(b[24:])
+	digits := binary.BigEndian.Uint32(b[digitsOffset:])
+	lowest := binary.BigEndian.Uint64(b[lowestOffset:])
+	highest := binary.BigEndian.Uint64(b[highestOffset:])
 	if digits != hdrDigits || lowest != hdrLowest || highest != hdrHighest {
 		return nil, errRange
 	}
 	counts := b[innerHeader:]
-	if int64(binary.BigEndian.Uint32(b[4:])) != int64(len(counts)) {
+	if int64(binary.BigEndian.Uint32(b[lengthOffset:])) != int64(len(counts)) {
 		return nil, errDamaged
 	}
 	return counts, nil
 }
 
-// percentile returns the value below which perMille/1000 of the samples lie, by the nearest rank. It is never above
-// longest. The result is nil if fewer than runrecord.MinSamplesBeyond samples lie beyond it.
-func (m *merger) percentile(perMille, longest int64) *int64 {
-	// The rank is n perMille / 1000, rounded up. That product could overflow, so the last three digits of n are apart.
+// percentile returns a nearest-rank percentile of the sum, capped at maxNs. For example, perMille 990 gives the p99. The
+// result is nil if fewer than runrecord.MinSamplesBeyond samples lie beyond the percentile.
+func (m *merger) percentile(perMille, maxNs int64) *int64 {
+	// rank = ceil(n * perMille / 1000). The product could overflow, so n is split into thousands and a remainder.
 	rank := m.n/1000*perMille + (m.n%1000*perMille+999)/1000
 	if m.n-rank < runrecord.MinSamplesBeyond {
 		return nil
@@ -162,7 +179,7 @@ func (m *merger) percentile(perMille, longest int64) *int64 {
 		for i := block * blockSize; i < (block+1)*blockSize; i++ {
 			seen += m.counts[i]
 			if seen >= rank {
-				value := min(bucketTop(i), longest)
+				value := min(bucketTop(i), maxNs)
 				return &value
 			}
 		}
@@ -179,7 +196,7 @@ func bucketTop(i int) int64 {
 	return int64(blockSize+i%blockSize+1)<<doublings - 1
 }
 
-// encode returns the sum in format V2: compressed, then base64.
+// encode returns the sum in the compressed V2 encoding, as base64.
 func (m *merger) encode() (string, error) {
 	plain := binary.BigEndian.AppendUint32(nil, magicPlain)
 	plain = binary.BigEndian.AppendUint32(plain, 0) // the length of the counts, set below
@@ -192,7 +209,7 @@ func (m *merger) encode() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	binary.BigEndian.PutUint32(plain[4:], uint32(len(plain)-innerHeader))
+	binary.BigEndian.PutUint32(plain[lengthOffset:], uint32(len(plain)-innerHeader))
 
 	var out bytes.Buffer
 	out.Write(make([]byte, outerHeader)) // set below
@@ -209,17 +226,16 @@ func (m *merger) encode() (string, error) {
 	}
 	packed := out.Bytes()
 	binary.BigEndian.PutUint32(packed, magicCompressed)
-	binary.BigEndian.PutUint32(packed[4:], uint32(len(packed)-outerHeader))
+	binary.BigEndian.PutUint32(packed[lengthOffset:], uint32(len(packed)-outerHeader))
 	return base64.StdEncoding.EncodeToString(packed), nil
 }
 
-// appendCounts appends the encoded counts, up to the last one that is not 0. Several empty buckets in a row are written
-// as their negative number.
+// appendCounts appends the encoded counts, up to the last non-zero bucket. A run of n > 1 empty buckets is written as -n.
 func (m *merger) appendCounts(out []byte) ([]byte, error) {
 	if m.n == 0 {
 		return append(out, 0), nil // an empty histogram still has its first bucket
 	}
-	empty := int64(0) // buckets since the last count
+	empty := int64(0) // length of the current run of empty buckets
 	for block, used := range m.used {
 		if !used {
 			empty += blockSize
@@ -230,7 +246,7 @@ func (m *merger) appendCounts(out []byte) ([]byte, error) {
 				empty++
 				continue
 			}
-			if count >= 1<<55 { // add could not read it
+			if count >= countLimit { // the add method could not decode this count
 				return nil, fmt.Errorf("%d samples in one bucket", count)
 			}
 			switch {

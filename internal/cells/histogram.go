@@ -9,71 +9,73 @@ import (
 	"felix/internal/runrecord"
 )
 
-// ErrNoHistograms is the error of Cell.EndToEnd if Grouper.KeepHistograms was not set.
+// ErrNoHistograms is returned by Cell.EndToEnd if Grouper.KeepHistograms was not set.
 var ErrNoHistograms = errors.New("histograms were not kept: set KeepHistograms")
 
-// EndToEnd returns the distribution of the end-to-end latency, over all messages of the trials that are part of the cell's
-// figures. It merges the histograms of the trials, so the percentiles are not means of percentiles. A percentile is nil if
-// fewer than 10 samples lie beyond it. Trials without a histogram are left out, and N is 0 if no trial has one.
+// EndToEnd returns the distribution of the end-to-end latency over all messages of the cell's trials (repeated runs of one
+// benchmark case). It merges the trials' histograms, so the result has true percentiles rather than averages of percentiles.
+// A percentile is nil if fewer than 10 samples lie beyond it.
 //
-// It returns ErrNoHistograms if the histograms were not kept. It also fails if a histogram is damaged or has another range
-// than records use. It is safe for concurrent use.
+// Trials that are not Used or have no histogram are skipped. If no trial remains, the distribution is empty.
+//
+// EndToEnd returns ErrNoHistograms if the histograms were not kept. It also fails if a histogram is damaged or has an
+// unexpected range. It is safe for concurrent use.
 func (c *Cell) EndToEnd() (runrecord.Distribution, error) {
 	if !c.histogramsKept {
 		return runrecord.Distribution{}, ErrNoHistograms
 	}
-	m := mergers.Get().(*merger) // adds up compressed histograms
-	defer mergers.Put(m)
-	m.reset()
-	merged := 0
-	longest := int64(-1)
+	sum := mergers.Get().(*merger)
+	defer mergers.Put(sum)
+	sum.reset()
+	mergedTrials := 0
+	maxNs := int64(-1)
 	for i := range c.Trials {
 		t := &c.Trials[i]
 		if t.histogram == nil || !t.Used() {
 			continue
 		}
-		longestOfTrial, err := m.add(t.histogram.packed)
+		trialMaxNs, err := sum.add(t.histogram.packed)
 		if err != nil {
 			return runrecord.Distribution{}, fmt.Errorf("histogram of run %s: %w", t.RunID, err)
 		}
-		if t.histogram.maxNs >= 0 {
-			longestOfTrial = t.histogram.maxNs
+		if t.histogram.maxNs >= 0 { // prefer the exact maximum
+			trialMaxNs = t.histogram.maxNs
 		}
-		longest = max(longest, longestOfTrial)
-		merged++
+		maxNs = max(maxNs, trialMaxNs)
+		mergedTrials++
 	}
-	if merged == 0 {
+	if mergedTrials == 0 {
 		return runrecord.Distribution{}, nil
 	}
-	text, err := m.encode()
+	encoded, err := sum.encode()
 	if err != nil {
 		return runrecord.Distribution{}, fmt.Errorf("encode merged histogram: %w", err)
 	}
 	d := runrecord.Distribution{
-		N: m.n, HDR: &text,
-		P50Ns: m.percentile(500, longest), P90Ns: m.percentile(900, longest),
-		P99Ns: m.percentile(990, longest), P999Ns: m.percentile(999, longest),
+		N: sum.n, HDR: &encoded,
+		P50Ns: sum.percentile(500, maxNs), P90Ns: sum.percentile(900, maxNs),
+		P99Ns: sum.percentile(990, maxNs), P999Ns: sum.percentile(999, maxNs),
 	}
 	if d.N > 0 {
-		d.MaxNs = &longest
+		d.MaxNs = &maxNs
 	}
 	return d, nil
 }
 
-// trialHistogram is the latency histogram of one trial, as merger.add takes it.
+// trialHistogram is the latency histogram of one trial.
 type trialHistogram struct {
-	packed []byte
-	maxNs  int64 // the exact maximum, which the histogram only approximates; -1 if unknown
+	packed []byte // compressed, in the form that merger.add accepts
+	maxNs  int64  // the exact maximum, which the histogram only approximates; -1 if unknown
 }
 
-// histogramOf returns the histogram of a distribution, or nil if the record has none.
+// histogramOf returns the histogram of d, or nil if d is nil or has no histogram.
 func histogramOf(d *runrecord.Distribution) *trialHistogram {
 	if d == nil || d.HDR == nil || *d.HDR == "" {
 		return nil
 	}
 	packed, err := base64.StdEncoding.DecodeString(*d.HDR)
 	if err != nil {
-		packed = nil // merger.add rejects it, so EndToEnd returns an error
+		packed = nil // merger.add rejects nil, so EndToEnd reports the error
 	}
 	return &trialHistogram{packed: packed, maxNs: optional.Or(d.MaxNs, -1)}
 }

@@ -9,32 +9,35 @@ import (
 	"felix/internal/workload"
 )
 
-// InOrder sorts cells by the position of their case key in keys, and cells that are not listed by their factors. With a
-// grid's keys, the table follows the grid, although the session ran its cells in random order. Equal cells keep their
-// order.
+// InOrder sorts cells (the rows of a results table) into the order in which keys lists their Cell.Key. Sessions run their
+// cases in random order, so callers pass the keys of the session's plan to restore the planned order.
+//
+// Cells that are not listed come last. Ties are broken by the workload parameters, and the sort is stable.
 func InOrder(cells []Cell, keys []string) {
-	place := make(map[string]int, len(keys))
+	indexOf := make(map[string]int, len(keys))
 	for i, key := range keys {
-		if _, twice := place[key]; !twice {
-			place[key] = i
+		if _, duplicate := indexOf[key]; !duplicate {
+			indexOf[key] = i
 		}
 	}
 	position := func(c *Cell) int {
-		if i, ok := place[c.Key]; ok {
+		if i, ok := indexOf[c.Key]; ok {
 			return i
 		}
 		return len(keys)
 	}
-	slices.SortStableFunc(cells, func(a, b Cell) int { return cmp.Or(position(&a)-position(&b), byFactors(&a, &b)) })
+	slices.SortStableFunc(cells, func(a, b Cell) int {
+		return cmp.Or(position(&a)-position(&b), compareParameters(&a, &b))
+	})
 }
 
-// byFactors compares two cells by their first factor that differs, in the order of the case's key. Numbers compare as
-// numbers.
-func byFactors(a, b *Cell) int {
-	number := func(level string) float64 {
-		v, err := strconv.ParseFloat(level, 64)
+// compareParameters orders two cells by the first workload parameter in which they differ, and then by arm (the side of an
+// A/B comparison). Numeric values are compared as numbers, so payload=64 sorts before payload=256.
+func compareParameters(a, b *Cell) int {
+	number := func(value string) float64 {
+		v, err := strconv.ParseFloat(value, 64)
 		if err != nil {
-			return math.Inf(1) // words follow numbers
+			return math.Inf(1) // non-numeric values sort after numbers
 		}
 		return v
 	}

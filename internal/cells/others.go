@@ -9,28 +9,29 @@ import (
 	"felix/internal/workload"
 )
 
-// MeasuresOtherSystems reports whether some cells measure another system than Felix. Then tables have more columns: what each
-// system promises, costs and loses.
+// MeasuresOtherSystems reports whether any cell (the trials of one benchmark case) measures a messaging system other than
+// Felix, such as NATS. If so, tables get extra columns for each system's delivery guarantee, resource use and lost messages.
 func MeasuresOtherSystems(cells []Cell) bool {
 	return slices.ContainsFunc(cells, func(c Cell) bool { return c.Case.System != workload.SystemFelix })
 }
 
-// BrokerMB returns the median of the most memory that the broker's process used in a trial, in 10^6 bytes, or "-".
+// BrokerMB returns the text of the "broker MB" column: the peak memory of the broker process in 10^6 bytes, as the median
+// over the cell's trials. It returns "-" if no trial measured the memory.
 func (c *Cell) BrokerMB() string {
-	var all []float64
+	var peaks []float64
 	for i := range c.Trials {
 		if t := &c.Trials[i]; t.Used() && !math.IsNaN(t.BrokerBytes) {
-			all = append(all, t.BrokerBytes)
+			peaks = append(peaks, t.BrokerBytes)
 		}
 	}
-	if len(all) == 0 {
+	if len(peaks) == 0 {
 		return "-"
 	}
-	return fmt.Sprintf("%.0f", stat.Median(all)/1e6)
+	return fmt.Sprintf("%.0f", stat.Median(peaks)/1e6)
 }
 
-// Lost returns how many deliveries were lost in all trials together, also in invalid ones. It returns "?" if a trial ended so
-// early that nobody knows, and "-" if every trial failed before it published.
+// Lost returns the text of the "lost" column: the total number of lost deliveries in all trials, including invalid ones. It
+// returns "?" if a trial ended too early to count its losses, and "-" if every trial failed before it published anything.
 func (c *Cell) Lost() string {
 	lost, couldLose := int64(0), false
 	for i := range c.Trials {

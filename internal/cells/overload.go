@@ -10,12 +10,15 @@ import (
 	"felix/internal/stat"
 )
 
-// DropPlaces names the places where messages can be dropped, in the order of Trial.DroppedShare. The numbers are those of the
-// checkpoints in docs/backpressure.md.
+// This file reports on benchmarks that deliberately overload the system, where the question is what became of the messages.
+
+// DropPlaces names the places where messages can be dropped, in the order of Trial.DroppedShare. The numbers in
+// parentheses refer to the checkpoints in docs/backpressure.md.
 var DropPlaces = [4]string{"ingress (3, 4)", "subscriber queue (5)", "writer (6)", "client (7)"}
 
-// writeOverload writes a table of the cells that overload the system on purpose. A row shows what was offered, what arrived,
-// where the rest was dropped, and how late the deliveries were. The last column tells how the case differs from the others.
+// writeOverload writes the overload table, with one row per cell (the trials of one benchmark case). A row shows the offered
+// load, the share that arrived, where the rest was dropped, and the latency. The last column names the case by its values of
+// the varying factors (the parameters in which the cells differ).
 func (s *section) writeOverload(p *Page, varying []factor) {
 	columns := []column{
 		{head: "offered", text: offeredText},
@@ -23,12 +26,12 @@ func (s *section) writeOverload(p *Page, varying []factor) {
 		{head: "arrived", text: func(c *Cell) string { return percentText(c.Arrived()) }},
 	}
 	for place, name := range DropPlaces {
-		dropsHere := func(c *Cell) bool { return c.DroppedAt(place).Median > 0 }
-		if !slices.ContainsFunc(s.cells, func(c Cell) bool { return dropsHere(&c) }) {
+		hasDrops := func(c *Cell) bool { return c.DroppedAt(place).Median > 0 }
+		if !slices.ContainsFunc(s.cells, func(c Cell) bool { return hasDrops(&c) }) {
 			continue
 		}
 		columns = append(columns, column{head: name, text: func(c *Cell) string {
-			if !dropsHere(c) {
+			if !hasDrops(c) {
 				return "-"
 			}
 			return percentText(c.DroppedAt(place))
@@ -46,6 +49,7 @@ func (s *section) writeOverload(p *Page, varying []factor) {
 		"p50, p99: of the deliveries that arrived.")
 }
 
+// offeredText formats the offered load: the size of the burst or the deliveries per second.
 func offeredText(c *Cell) string {
 	switch {
 	case c.Case.Burst > 0:
@@ -56,33 +60,37 @@ func offeredText(c *Cell) string {
 	return "-"
 }
 
-// overloadName returns the factors in which a cell differs from the others, as "policy=drop fanout=10". It leaves out what
-// the other columns show, and defaults.
+// overloadName names a cell by its varying factors, as "policy=drop fanout=10". It omits default values, and factors that
+// other columns already show.
 func overloadName(c *Cell, varying []factor) string {
-	shown := []string{"rate", "burst", "load", "awake"} // "offered" shows the first two, and the others follow from them
+	// The "offered" column shows rate and burst, which in turn imply load and awake.
+	shown := []string{"rate", "burst", "load", "awake"}
 	var words []string
 	for _, f := range varying {
-		if level := f.levelOf(c); level != f.usual && level != "-" && !slices.Contains(shown, f.name) {
+		level := f.levelOf(c)
+		isUnusual := level != f.usual && level != "-"
+		if isUnusual && !slices.Contains(shown, f.name) {
 			words = append(words, f.name+"="+level)
 		}
 	}
 	return withoutWords(strings.Join(words, " "), isDefault)
 }
 
-// Offered returns how many deliveries a second a case with a fixed rate asks for, or 0 for other cases.
+// Offered returns the deliveries per second that a fixed-rate case demands, or 0 if the case has no fixed rate.
 func (c *Cell) Offered() float64 { return c.Case.Rate * float64(c.Case.Fanout) }
 
-// Arrived returns the median share of the expected deliveries that arrived, in %, with the range of the trials.
+// Arrived returns the percentage of the expected deliveries that arrived, as the median and range over the trials.
 func (c *Cell) Arrived() Figure {
 	return c.percentage(func(t *Trial) float64 { return t.DeliveredShare })
 }
 
-// DroppedAt returns the same for the share that was dropped at one of DropPlaces.
+// DroppedAt is like Arrived, but returns the percentage that was dropped at DropPlaces[place].
 func (c *Cell) DroppedAt(place int) Figure {
 	return c.percentage(func(t *Trial) float64 { return t.DroppedShare[place] })
 }
 
-// percentage sums up a share over the trials that have it. Low and High are the whole range, and not an interval.
+// percentage summarises shareOf over the trials for which it is known, in percent. Low and High are the minimum and maximum,
+// not a confidence interval.
 func (c *Cell) percentage(shareOf func(*Trial) float64) Figure {
 	var percents []float64
 	for i := range c.Trials {
@@ -105,7 +113,7 @@ func percentText(f Figure) string {
 	return Percent(f.Median)
 }
 
-// Percent prints a share in %. It never rounds to 0 % or 100 % unless that is exact.
+// Percent formats a percentage. It prints 0 % and 100 % only for these exact values, never as a result of rounding.
 func Percent(percent float64) string {
 	switch {
 	case percent == 0 || percent == 100:

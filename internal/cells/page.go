@@ -14,16 +14,17 @@ const (
 	Markdown               // for a web page or a CI summary
 )
 
-// Width is the longest line of a text table, in characters.
+// Width is the maximum line length of text output, in characters.
 const Width = 140
 
-// Page collects headings, lines and tables in one of the two formats.
+// Page builds a report from titles, paragraphs and tables, as either plain text or Markdown. The zero value is an empty text
+// page. Call String to get the result.
 type Page struct {
 	strings.Builder
 	Format Format
 }
 
-// Blank ends a part of the page with one blank line. At the top of the page, or after a blank line, it does nothing.
+// Blank writes a blank line, unless the page is empty or already ends with a blank line.
 func (p *Page) Blank() {
 	if p.Len() > 0 && !strings.HasSuffix(p.String(), "\n\n") {
 		p.WriteByte('\n')
@@ -40,20 +41,20 @@ func (p *Page) Title(text string) {
 	p.Paragraph("", text)
 }
 
-// line writes one line, however long it is.
+// line writes one formatted line without wrapping it.
 func (p *Page) line(format string, args ...any) {
 	text := Clean(fmt.Sprintf(format, args...))
 	if p.Format == Markdown {
-		text = Escape(text) + "  " // two spaces at the end break the line
+		text = Escape(text) + "  " // two trailing spaces force a line break in Markdown
 	}
 	p.WriteString(text + "\n")
 }
 
-// Paragraph writes a text that may be wrapped at each space.
+// Paragraph writes indent followed by text. Plain text is wrapped at spaces to fit Width.
 func (p *Page) Paragraph(indent, text string) { p.list(indent, strings.Fields(text), " ") }
 
-// list writes a label and then the items. In a text page, an item that would exceed Width begins a new line, below the first
-// item. In Markdown, all items are on one line.
+// list writes a label followed by the items. Plain text is wrapped between items to fit Width, and continuation lines are
+// aligned with the first item. Markdown is not wrapped.
 func (p *Page) list(label string, items []string, separator string) {
 	if p.Format == Markdown {
 		p.line("%s%s", strings.TrimLeft(label, " "), strings.Join(items, separator))
@@ -66,8 +67,8 @@ func (p *Page) list(label string, items []string, separator string) {
 			line += item
 			continue
 		}
-		if longer := line + separator + item; utf8.RuneCountInString(longer) <= Width {
-			line = longer
+		if extended := line + separator + item; utf8.RuneCountInString(extended) <= Width {
+			line = extended
 			continue
 		}
 		p.WriteString(strings.TrimRight(line+separator, " ") + "\n")
@@ -76,17 +77,17 @@ func (p *Page) list(label string, items []string, separator string) {
 	p.WriteString(strings.TrimRight(line, " ") + "\n")
 }
 
-// TextTable holds the texts of a table.
+// TextTable is a table whose entries are already formatted as strings.
 type TextTable struct {
 	Heads []string
-	Left  []bool // which columns are aligned left; columns of numbers are aligned right
+	Left  []bool // per column: true to align left, false to align right (for numbers)
 	Rows  [][]string
-	Tight bool // in Markdown, the line below the headings has no spaces
+	Tight bool // omit the spaces in the Markdown rule below the headings
 }
 
 const columnGap = "  "
 
-// Table writes a table. In a text page, a long text in the last column continues on the next line.
+// Table writes a table. In plain text, a long entry in the last column wraps onto the next line.
 func (p *Page) Table(t TextTable) {
 	for _, row := range t.Rows {
 		for i := range row {
@@ -141,12 +142,12 @@ func (p *Page) markdownRow(texts []string) {
 	p.WriteString("\n")
 }
 
-// Fits reports whether the table can be printed as text in Width. The last column can be wrapped, so it needs at most
-// roomForLast characters.
-func (t TextTable) Fits(roomForLast int) bool {
+// Fits reports whether the table fits into Width as plain text. The last column can wrap, so it counts as at most
+// lastColumnWidth characters.
+func (t TextTable) Fits(lastColumnWidth int) bool {
 	widths := t.columnWidths()
 	last := len(widths) - 1
-	width := min(widths[last], roomForLast)
+	width := min(widths[last], lastColumnWidth)
 	for _, w := range widths[:last] {
 		width += w + len(columnGap)
 	}

@@ -11,13 +11,16 @@ import (
 	"felix/internal/workload"
 )
 
-// A cell needs at least MinTrials valid trials and a spread below MaxSpread to be published. The marks name all conditions.
+// This file decides whether the result of a cell (the repeated trials of one benchmark case) is reliable enough to publish.
+
+// A publishable cell needs at least MinTrials valid trials and a spread below MaxSpread. The Mark constants below list the
+// remaining conditions.
 const (
 	MinTrials = 5
-	MaxSpread = 1.5 // of the main figure: its 90th percentile over its 10th
+	MaxSpread = 1.5 // 90th percentile of the main metric divided by its 10th percentile
 )
 
-// Mark is a short remark on a cell's quality, as the table prints it.
+// Mark is a short label for a quality problem of a cell, as printed in the table.
 type Mark string
 
 // These marks forbid publishing.
@@ -25,27 +28,27 @@ const (
 	MarkFew        Mark = "n<5" // fewer than MinTrials
 	MarkInvalid    Mark = "invalid"
 	MarkFailed     Mark = "failed"
-	MarkNoisy      Mark = "noisy"
-	MarkSpread     Mark = "spread"     // a spread of MaxSpread or more, or unknown
-	MarkMissing    Mark = "missing"    // a valid trial lacks the main figure
-	MarkUndersized Mark = "undersized" // too short for a rate: it shows how fast buffers fill
+	MarkNoisy      Mark = "noisy"      // other programs kept the machine busy
+	MarkSpread     Mark = "spread"     // the spread is unknown, or at least MaxSpread
+	MarkMissing    Mark = "missing"    // a valid trial lacks the main metric
+	MarkUndersized Mark = "undersized" // a trial was so short that its rate only shows how fast buffers fill
 	MarkPerturbed  Mark = "perturbed"  // something slowed the trials down, such as a profiler
 	MarkBuild      Mark = "build"      // built with -race, with coverage or without optimisation
 )
 
-// These caveats don't forbid publishing. They are printed with the figure.
+// Caveats are marks that allow publishing, but must be printed with the result.
 const (
 	CaveatCapped      Mark = "capped" // a trial reached the limit on deliveries before its planned end
-	CaveatDirty       Mark = "dirty"  // the source had changes that are in no commit
+	CaveatDirty       Mark = "dirty"  // the source had uncommitted changes
 	CaveatNoBuild     Mark = "build?" // the measured source is unknown
-	CaveatNoise       Mark = "noise?" // the noise of the machine is unknown
+	CaveatNoise       Mark = "noise?" // it is unknown how busy the machine was
 	CaveatInterrupted Mark = "interrupted"
-	CaveatSizes       Mark = "sizes" // the cell mixes trials of different sizes (--total, --duration, …)
-	CaveatRange       Mark = "range" // a trial is Uncalibrated
-	CaveatLink        Mark = "link"  // a trial has SlowLink
+	CaveatSizes       Mark = "sizes" // the trials differ in --total, --duration or another run size
+	CaveatRange       Mark = "range" // a trial was outside the range that the bench can measure accurately
+	CaveatLink        Mark = "link"  // the emulated network link could not keep up in a trial
 )
 
-// setMarks decides whether the cell may be published. Each mark forbids it. Caveats only go along with the figure.
+// setMarks sets the cell's Marks and Caveats. The cell is Publishable if it has no Marks.
 func (c *Cell) setMarks(mixedSizes bool) {
 	var undersized, capped, unknownNoise, uncalibrated, slowLink bool
 	for i := range c.Trials {
@@ -59,7 +62,7 @@ func (c *Cell) setMarks(mixedSizes bool) {
 		uncalibrated = uncalibrated || t.Uncalibrated
 		slowLink = slowLink || t.SlowLink
 	}
-	steady := c.Main.Spread < MaxSpread // false for NaN, so that an unknown spread gets the mark too
+	steady := c.Main.Spread < MaxSpread // false for NaN, so an unknown spread is marked too
 	build := &c.Build
 	c.Marks = marksThatApply(
 		markIf{MarkFew, c.N < MinTrials},
@@ -85,7 +88,7 @@ func (c *Cell) setMarks(mixedSizes bool) {
 	c.Publishable = len(c.Marks) == 0
 }
 
-// markIf is a mark that a cell gets if a condition is true.
+// markIf pairs a mark with the condition under which a cell gets it.
 type markIf struct {
 	mark      Mark
 	condition bool
@@ -101,28 +104,31 @@ func marksThatApply(list ...markIf) []Mark {
 	return out
 }
 
-// Quotable tells how many cells may be quoted, and why the others may not: "4 of 7 cells may not be quoted: too few trials,
-// failed trials (2)". The most frequent reason comes first. Its number is left out if all of the 4 cells have it. Cells that
-// overload the system on purpose do not count. The list must not be empty.
+// Quotable returns a sentence that says how many cells may be quoted (published), and why the others may not. For example:
+//
+//	4 of 7 cells may not be quoted: too few trials, failed trials (2)
+//
+// Reasons are sorted by frequency. A reason is followed by its count unless it applies to every rejected cell. Cells that
+// deliberately overload the system are ignored. The list must not be empty.
 func Quotable(list []Cell) string {
 	list = slices.DeleteFunc(slices.Clone(list), func(c Cell) bool { return c.Case.Overload })
 	if len(list) == 0 {
 		return "Overload on purpose: this shows what happens beyond the limit, not how fast the broker is"
 	}
-	refused := 0
-	cellsWith := map[Mark]int{} // a mark is a reason against quoting
+	rejected := 0
+	cellsWith := map[Mark]int{} // number of rejected cells per mark
 	for i := range list {
 		if !list[i].Publishable {
-			refused++
+			rejected++
 			for _, m := range list[i].Marks {
 				cellsWith[m]++
 			}
 		}
 	}
 	switch {
-	case refused == 0 && len(list) == 1:
+	case rejected == 0 && len(list) == 1:
 		return "The figure may be quoted"
-	case refused == 0:
+	case rejected == 0:
 		return fmt.Sprintf("All %d cells may be quoted", len(list))
 	}
 	marks := slices.SortedFunc(maps.Keys(cellsWith), func(a, b Mark) int {
@@ -134,15 +140,15 @@ func Quotable(list []Cell) string {
 	var reasons []string
 	for _, m := range marks {
 		reason := m.Words()
-		if cellsWith[m] < refused {
+		if cellsWith[m] < rejected {
 			reason += fmt.Sprintf(" (%d)", cellsWith[m])
 		}
 		reasons = append(reasons, reason)
 	}
-	return fmt.Sprintf("%d of %d cells may not be quoted: %s", refused, len(list), strings.Join(reasons, ", "))
+	return fmt.Sprintf("%d of %d cells may not be quoted: %s", rejected, len(list), strings.Join(reasons, ", "))
 }
 
-// WordsOf explains several marks, as "too few trials, failed trials".
+// WordsOf spells out several marks, as "too few trials, failed trials".
 func WordsOf(marks []Mark) string {
 	var words []string
 	for _, m := range marks {
@@ -151,7 +157,7 @@ func WordsOf(marks []Mark) string {
 	return strings.Join(words, ", ")
 }
 
-// Words explains a mark to people who do not know the short marks of the table, such as "n<5".
+// Words spells out a mark for readers who do not know the short labels: "n<5" becomes "too few trials".
 func (m Mark) Words() string { return cmp.Or(markWords[m], string(m)) }
 
 var markWords = map[Mark]string{

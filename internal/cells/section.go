@@ -1,24 +1,25 @@
 package cells
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
-	"cmp"
-
 	"felix/internal/workload"
 )
 
-// section is the part of a Table with the cells of one kind. Their rows have the same columns.
+// section is one part of a results Table, such as all throughput results or all latency results. It has one row per cell
+// (the trials of one benchmark case). The left columns show factors: the properties in which the cells differ, such as the
+// payload size. A factor's value, such as 256, is called its level. The right columns show the measured figures.
 type section struct {
 	kind  sectionKind
 	cells []Cell
 
-	inNames       []factor           // factors in the names that a grid gives its cells; nil if a cell has no such name
-	commonCaveats []Mark             // caveats that all cells of the Table have; the rows leave them out
-	ceilings      map[string]Ceiling // how near each cell is to the possible best, by its ID; nil if no probe measured that
+	nameFactors   []factor           // factors in the cells' names (see Table.Names); nil if any cell is unnamed
+	commonCaveats []Mark             // warnings that apply to the whole Table, and are omitted from the rows
+	ceilings      map[string]Ceiling // comparison with the best possible result, by cell ID; nil if not measured
 }
 
 type sectionKind int
@@ -40,7 +41,7 @@ var sectionTitles = [...]string{
 	capacitySection:   "capacity: the highest rate that the system followed, of all publishers together",
 }
 
-// sections divides the cells by kind. It leaves out kinds without cells.
+// sections divides the cells into sections by kind, omitting empty sections.
 func sections(cells []Cell) []section {
 	all := make([]section, len(sectionTitles))
 	for i := range all {
@@ -67,9 +68,9 @@ func kindOf(c *Cell) sectionKind {
 	return queueingSection
 }
 
-// write writes the title, the table and its notes. Varying are the factors in which the cells of the whole Table differ, such
-// as payload. The value of a factor is its level. Factors that the cells of this section share go into its title, unless they
-// have their usual level. The others become columns.
+// write writes the section's title, table and footnotes. The varying factors are those that differ anywhere in the Table. A
+// factor that also differs within this section becomes a column. Any other goes into the title, unless it has its usual
+// level.
 func (s *section) write(p *Page, varying []factor) {
 	shared, columns := sharedAndVarying(s.cells, varying)
 	title := sectionTitles[s.kind]
@@ -84,32 +85,33 @@ func (s *section) write(p *Page, varying []factor) {
 		return
 	}
 	var notes []string
-	if s.inNames != nil {
-		columns, notes = s.useNames(columns)
+	if s.nameFactors != nil {
+		columns, notes = s.useGridNames(columns)
 	}
-	table, more := s.fit(p.Format, columns)
+	table, fitNotes := s.fit(p.Format, columns)
 	p.Table(table)
-	for _, note := range append(notes, more...) {
+	for _, note := range append(notes, fitNotes...) {
 		p.Paragraph("  ", note)
 	}
 }
 
-// useNames replaces the factors of the case by those in the grid's names. One of these can stand for several factors, and notes
-// tell for which: "preset P1_hash: publishers=1 streams=1".
-func (s *section) useNames(varying []factor) (columns []factor, notes []string) {
+// useGridNames replaces the workload factors with the factors in the cells' names, which come from the grid (the session's
+// plan). One such factor can stand for several workload factors. The notes spell these out, as in "preset P1_hash:
+// publishers=1 streams=1".
+func (s *section) useGridNames(varying []factor) (columns []factor, notes []string) {
 	var replaced, others []factor
 	for _, f := range varying {
-		if f.ofCase {
+		if f.describesCase {
 			replaced = append(replaced, f)
 		} else {
 			others = append(others, f)
 		}
 	}
-	_, named := sharedAndVarying(s.cells, s.inNames)
+	_, named := sharedAndVarying(s.cells, s.nameFactors)
 	columns = slices.Concat(named, others)
 	for _, column := range columns {
 		explainsItself := slices.ContainsFunc(replaced, func(f factor) bool { return f.name == column.name })
-		if explainsItself || column.name == "promise" { // the levels of promise are whole sentences
+		if explainsItself || column.name == "promise" { // a promise (delivery guarantee) is already a full sentence
 			continue
 		}
 		var standsFor []factor
@@ -133,29 +135,29 @@ func (s *section) useNames(varying []factor) (columns []factor, notes []string) 
 	return columns, notes
 }
 
-// fit returns the table of the section. It shrinks a text table in steps, until its lines fit into Width. Notes tell what the
-// steps removed from the table.
+// fit builds the section's table. A text table that exceeds Width is narrowed step by step until it fits. The notes hold
+// information that was moved out of the table.
 func (s *section) fit(format Format, factors []factor) (t TextTable, notes []string) {
-	const roomForLast = 24
+	const lastColumnWidth = 24 // the last column may wrap beyond this width
 	figures := s.figures()
 	t = s.table(factors, figures)
-	if format == Markdown || t.Fits(roomForLast) {
+	if format == Markdown || t.Fits(lastColumnWidth) {
 		return t, nil
 	}
-	narrow, notes := s.moveDetermined(factors)
-	if t = s.table(narrow, figures); t.Fits(roomForLast) {
+	narrow, notes := s.moveRedundantToNotes(factors)
+	if t = s.table(narrow, figures); t.Fits(lastColumnWidth) {
 		return t, notes
 	}
-	narrow, letters := s.useLetters(narrow)
-	notes = append(notes, letters...)
-	if t = s.table(narrow, figures); t.Fits(roomForLast) {
+	narrow, letterNotes := s.useLetters(narrow)
+	notes = append(notes, letterNotes...)
+	if t = s.table(narrow, figures); t.Fits(lastColumnWidth) {
 		return t, notes
 	}
-	figures = slices.DeleteFunc(figures, func(c column) bool { return c.spare })
-	if t = s.table(narrow, figures); t.Fits(roomForLast) {
+	figures = slices.DeleteFunc(figures, func(c column) bool { return c.droppable })
+	if t = s.table(narrow, figures); t.Fits(lastColumnWidth) {
 		return t, notes
 	}
-	// The last step numbers the rows. One note for each row has all its factors, and replaces the other notes.
+	// As a last resort, number the rows and list each row's factors in a note. These notes replace all earlier ones.
 	t = s.table(nil, figures)
 	t.Heads = slices.Insert(t.Heads, 0, "cell")
 	t.Left = slices.Insert(t.Left, 0, false)
@@ -167,26 +169,27 @@ func (s *section) fit(format Format, factors []factor) (t TextTable, notes []str
 	return t, notes
 }
 
-// moveDetermined moves factors that follow from another column to notes, as "streams: 1 at publishers=1, 4 at publishers=8".
-func (s *section) moveDetermined(factors []factor) (kept []factor, notes []string) {
+// moveRedundantToNotes removes each factor whose level follows from an earlier column, and describes it in a note instead:
+// "streams: 1 at publishers=1, 4 at publishers=8".
+func (s *section) moveRedundantToNotes(factors []factor) (kept []factor, notes []string) {
 	for _, f := range factors {
-		i := slices.IndexFunc(kept, func(by factor) bool {
-			_, ok := determines(s.cells, by, f)
+		i := slices.IndexFunc(kept, func(source factor) bool {
+			_, ok := determines(s.cells, source, f)
 			return ok
 		})
 		if i < 0 {
 			kept = append(kept, f)
 			continue
 		}
-		by := kept[i]
-		pairs, _ := determines(s.cells, by, f)
+		source := kept[i]
+		pairs, _ := determines(s.cells, source, f)
 		var words []string
 		for _, pair := range pairs {
-			levelOfBy, level := pair[0], pair[1]
-			if f.name == "promise" { // a whole sentence, so each level gets its own note
-				notes = append(notes, fmt.Sprintf("promise of %s=%s: %s", by.name, levelOfBy, level))
+			sourceLevel, level := pair[0], pair[1]
+			if f.name == "promise" { // a promise is a full sentence, so each level gets its own note
+				notes = append(notes, fmt.Sprintf("promise of %s=%s: %s", source.name, sourceLevel, level))
 			} else {
-				words = append(words, fmt.Sprintf("%s at %s=%s", level, by.name, levelOfBy))
+				words = append(words, fmt.Sprintf("%s at %s=%s", level, source.name, sourceLevel))
 			}
 		}
 		if len(words) > 0 {
@@ -196,23 +199,23 @@ func (s *section) moveDetermined(factors []factor) (kept []factor, notes []strin
 	return kept, notes
 }
 
-// useLetters replaces the levels of a factor by letters if one of them is long. Notes tell what the letters mean.
+// useLetters abbreviates the levels of a factor to A, B, C and so on if any level is long. The notes explain the letters.
 func (s *section) useLetters(factors []factor) (out []factor, notes []string) {
-	const long = 24
+	const maxLevelLen, alphabetSize = 24, 26
 	for _, f := range factors {
 		letters := map[string]string{} // by level
 		var meanings []string
-		isLong := false
+		hasLongLevel := false
 		for i := range s.cells {
 			level := f.levelOf(&s.cells[i])
 			if letters[level] == "" {
 				letter := string(rune('A' + len(letters)))
 				letters[level] = letter
 				meanings = append(meanings, fmt.Sprintf("%s %s: %s", f.name, letter, level))
-				isLong = isLong || len(level) > long
+				hasLongLevel = hasLongLevel || len(level) > maxLevelLen
 			}
 		}
-		if isLong && len(letters) <= 26 {
+		if hasLongLevel && len(letters) <= alphabetSize {
 			levelOf := f.levelOf
 			f.levelOf = func(c *Cell) string { return letters[levelOf(c)] }
 			notes = append(notes, meanings...)
@@ -224,13 +227,13 @@ func (s *section) useLetters(factors []factor) (out []factor, notes []string) {
 
 // column shows a factor or a figure of the cells.
 type column struct {
-	head  string
-	left  bool // aligned left
-	spare bool // may be left out if the table is too wide
-	text  func(*Cell) string
+	head      string
+	left      bool // aligned left
+	droppable bool // may be left out if the table is too wide
+	text      func(*Cell) string
 }
 
-// figures returns the columns that follow those of the factors.
+// figures returns the columns of measured results, which follow the factor columns.
 func (s *section) figures() []column {
 	mainHead := "p50 [95 %]"
 	switch s.kind {
@@ -243,24 +246,24 @@ func (s *section) figures() []column {
 	if s.ceilings != nil {
 		columns = append(columns, column{head: "of relay", text: func(c *Cell) string { return s.ceilings[c.ID].Text }})
 	}
-	// A comparison with other brokers has more columns, so it spares more of them.
+	// A comparison with other brokers needs extra columns, so more of the usual columns become droppable.
 	otherSystems := MeasuresOtherSystems(s.cells)
 	columns = append(columns,
-		column{head: "slowest", spare: otherSystems, text: func(c *Cell) string {
+		column{head: "slowest", droppable: otherSystems, text: func(c *Cell) string {
 			return unitOfFigure(c.Main).Number(c.Main.Worst)
 		}},
 		column{head: "spread", text: func(c *Cell) string { return spreadText(c.Main.Spread) }},
 		column{head: "n", text: func(c *Cell) string { return trialsText(c.Main, c.N) }},
 		column{head: "inv", text: func(c *Cell) string { return strconv.Itoa(c.Invalid + c.Failed) }},
-		column{head: "noisy", spare: otherSystems, text: func(c *Cell) string { return strconv.Itoa(c.Noisy) }},
-		column{head: "slow modes", left: true, spare: otherSystems, text: func(c *Cell) string {
+		column{head: "noisy", droppable: otherSystems, text: func(c *Cell) string { return strconv.Itoa(c.Noisy) }},
+		column{head: "slow modes", left: true, droppable: otherSystems, text: func(c *Cell) string {
 			return shareText(c.SlowModes)
 		}})
 	if s.kind == latencySection || s.kind == queueingSection {
 		columns = append(columns, column{head: "p99", text: func(c *Cell) string { return medianWithUnit(c.P99, c.N) }})
 	}
 	if s.kind != capacitySection {
-		columns = append(columns, column{head: "msg/s", spare: true, text: func(c *Cell) string {
+		columns = append(columns, column{head: "msg/s", droppable: true, text: func(c *Cell) string {
 			return medianText(c.Rate, c.N)
 		}})
 	}
@@ -297,7 +300,7 @@ func (s *section) table(factors []factor, figures []column) TextTable {
 	return t
 }
 
-// isNumeric reports whether all levels of a factor are numbers, or "-" for none.
+// isNumeric reports whether every level of f is either a number or "-" (not set).
 func (s *section) isNumeric(f factor) bool {
 	for i := range s.cells {
 		level := f.levelOf(&s.cells[i])

@@ -8,14 +8,14 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Bins counts the samples of a latency distribution in a few bins, for a small picture. The bins reach from FastestNs to
-// SlowestNs, and have equal widths on a logarithmic scale.
+// Bins is a coarse latency histogram for drawing a small chart. The bins cover the range from FastestNs to SlowestNs, and
+// have equal widths on a logarithmic scale.
 type Bins struct {
-	Counts               []int64
+	Counts               []int64 // samples per bin, fastest bin first
 	FastestNs, SlowestNs int64
 }
 
-// BinsOf divides a distribution into n bins. It returns nil if the distribution has no histogram or no samples.
+// BinsOf condenses the fine-grained HDR histogram of d into n bins. It returns nil if d has no histogram or no samples.
 func BinsOf(d *runrecord.Distribution, n int) (*Bins, error) {
 	if d == nil || d.HDR == nil {
 		return nil, nil
@@ -24,7 +24,7 @@ func BinsOf(d *runrecord.Distribution, n int) (*Bins, error) {
 	if err != nil {
 		return nil, fmt.Errorf("histogram: %w", err)
 	}
-	histogram := mergers.Get().(*merger) // unpacks a histogram into counts, one for each bucket
+	histogram := mergers.Get().(*merger) // decodes the HDR histogram into one count per bucket
 	defer mergers.Put(histogram)
 	histogram.reset()
 	slowest, err := histogram.add(packed)
@@ -34,7 +34,7 @@ func BinsOf(d *runrecord.Distribution, n int) (*Bins, error) {
 	if histogram.n == 0 {
 		return nil, nil
 	}
-	if d.MaxNs != nil { // exact, while the histogram only knows the bucket of the slowest sample
+	if d.MaxNs != nil { // prefer the exact maximum to the upper bound of its bucket
 		slowest = *d.MaxNs
 	}
 	bins := &Bins{Counts: make([]int64, n), SlowestNs: slowest}
@@ -42,14 +42,16 @@ func BinsOf(d *runrecord.Distribution, n int) (*Bins, error) {
 		if count == 0 {
 			continue
 		}
-		ns := min(bucketTop(bucket), slowest) // a bucket can end behind the slowest sample
+		ns := min(bucketTop(bucket), slowest) // the last bucket can extend beyond the slowest sample
 		ns = max(ns, 1)                       // 0 has no logarithm
 		if bins.FastestNs == 0 {
 			bins.FastestNs = ns
 		}
-		position := math.Log(float64(ns)/float64(bins.FastestNs)) / math.Log(float64(slowest)/float64(bins.FastestNs))
+		// On the logarithmic scale, position runs from 0 (fastest) to 1 (slowest). It is NaN if all samples are equal.
+		fastest := float64(bins.FastestNs)
+		position := math.Log(float64(ns)/fastest) / math.Log(float64(slowest)/fastest)
 		bin := 0
-		if position > 0 { // false for NaN, which is the position if all samples are equal
+		if position > 0 { // false for NaN
 			bin = min(int(position*float64(n)), n-1)
 		}
 		bins.Counts[bin] += count

@@ -11,19 +11,21 @@ import (
 	"felix/internal/phrase"
 )
 
-// Table prints cells, one row each: the median with its interval, the slowest trial, the spread, the numbers of trials
-// and the share of slow trials. A cell holds the trials that measured the same thing. Throughput, latency and queueing delay
-// are separate sections. What all cells have in common stands above the sections, and explanations of the columns below.
+// Table prints benchmark results with one row per cell (the repeated trials that measured the same thing). A row shows the
+// median with its confidence interval, the slowest trial, the spread, the trial counts and the share of slow trials.
+//
+// Throughput, latency and queueing delay get separate sections. Properties that all cells share are printed above the
+// sections, and a legend below.
 type Table struct {
 	Cells  []Cell
 	Format Format
-	// Names are the names of the planned cells, by case key, as "payload=256 preset=P1_hash". A grid is such a plan. If every
-	// cell has a name, the rows use it. Otherwise the rows show the factors that differ. A name whose cell has no record is
-	// listed as missing.
+	// Names optionally maps Cell.Key to the cell's name in the grid (the session's plan), such as "payload=256
+	// preset=P1_hash". If every cell has a name, the rows show the names. Otherwise they show the properties that differ. A
+	// name without a cell is listed as missing.
 	Names map[string]string
 }
 
-// Write writes the table. Without cells it writes that nothing was measured.
+// Write writes the table to w. If there are no cells, it writes a line that says so.
 func (t Table) Write(w io.Writer) error {
 	p := Page{Format: t.Format}
 	if len(t.Cells) == 0 {
@@ -41,42 +43,42 @@ func (t Table) writeCells(p *Page) {
 	factors = append(factors, configFactors(t.Cells, factors)...)
 	shared, varying := sharedAndVarying(t.Cells, factors)
 	caveats := commonCaveats(t.Cells)
-	ceilings := Ceilings(t.Cells) // the best possible figures; nil if no probe measured them
+	ceilings := Ceilings(t.Cells) // comparison with the best possible result; nil if not measured
 
 	p.Paragraph("", Quotable(t.Cells))
-	t.head(p, shared, caveats)
-	inNames := gridFactors(t.Cells, t.Names)
+	t.writeHeader(p, shared, caveats)
+	nameFactors := gridFactors(t.Cells, t.Names)
 	for _, s := range sections(t.Cells) {
-		s.inNames, s.commonCaveats, s.ceilings = inNames, caveats, ceilings
+		s.nameFactors, s.commonCaveats, s.ceilings = nameFactors, caveats, ceilings
 		s.write(p, varying)
 	}
 	p.Blank()
 	onlyOverloads := !slices.ContainsFunc(t.Cells, func(c Cell) bool { return !c.Case.Overload })
-	if !onlyOverloads { // the section with overloads explains its own columns
+	if !onlyOverloads { // the overload section has its own legend
 		t.explainColumns(p, caveats, ceilings != nil)
 	}
 	t.listInvalidTrials(p)
 	t.listMissingCells(p)
 }
 
-// head writes what all cells have in common. It leaves out usual levels.
-func (t Table) head(p *Page, shared []factor, caveats []Mark) {
-	var ofCase, others []string
+// writeHeader writes the factors and caveats (warnings about data quality) that all cells share.
+func (t Table) writeHeader(p *Page, shared []factor, caveats []Mark) {
+	var caseItems, otherItems []string
 	for _, f := range shared {
 		level := f.levelOf(&t.Cells[0])
 		switch {
-		case level == f.usual:
-		case f.ofCase:
-			ofCase = append(ofCase, f.name+"="+level)
+		case level == f.usual: // not worth mentioning
+		case f.describesCase:
+			caseItems = append(caseItems, f.name+"="+level)
 		default:
-			others = append(others, f.name+" "+level)
+			otherItems = append(otherItems, f.name+" "+level)
 		}
 	}
-	if len(ofCase) > 0 {
-		p.list("all cells: ", ofCase, " ")
+	if len(caseItems) > 0 {
+		p.list("all cells: ", caseItems, " ")
 	}
-	if len(others) > 0 {
-		p.list("measured:  ", others, "   ")
+	if len(otherItems) > 0 {
+		p.list("measured:  ", otherItems, "   ")
 	}
 	if len(caveats) > 0 {
 		p.list("note:      ", explainCaveats(caveats), "; ")
@@ -108,7 +110,7 @@ var caveatTexts = []struct {
 	{CaveatLink, "link: the emulated link was overloaded, so it delayed or dropped more than --link says"},
 }
 
-// explainCaveats explains each of the caveats once, in the order of caveatTexts.
+// explainCaveats returns one explanation per distinct caveat, in the order of caveatTexts.
 func explainCaveats(caveats []Mark) []string {
 	var texts []string
 	for _, c := range caveatTexts {
@@ -119,7 +121,7 @@ func explainCaveats(caveats []Mark) []string {
 	return texts
 }
 
-// explainColumns explains the columns, and the caveats that only some rows have. The common caveats stand above the table.
+// explainColumns writes the legend. It omits the common caveats, which writeHeader has already explained.
 func (t Table) explainColumns(p *Page, common []Mark, hasCeilings bool) {
 	p.list("", []string{
 		"[ ]: 95 % interval of the median.", "slowest: the worst trial.", "spread: 90th / 10th percentile.",
@@ -137,22 +139,22 @@ func (t Table) explainColumns(p *Page, common []Mark, hasCeilings bool) {
 			"lost: deliveries of all trials, also of invalid ones.")
 	}
 	t.explainStars(p)
-	var ofSome []Mark
+	var rowCaveats []Mark
 	superseded := 0
 	for i := range t.Cells {
-		ofSome = append(ofSome, t.Cells[i].ownCaveats(common)...)
+		rowCaveats = append(rowCaveats, t.Cells[i].ownCaveats(common)...)
 		superseded += t.Cells[i].Superseded
 	}
-	if len(ofSome) > 0 {
-		p.line("( ): %s.", strings.Join(explainCaveats(ofSome), "; "))
+	if len(rowCaveats) > 0 {
+		p.line("( ): %s.", strings.Join(explainCaveats(rowCaveats), "; "))
 	}
 	if superseded > 0 {
 		p.line("%d noisy trial(s) were repeated on a quiet machine, and are not in the figures.", superseded)
 	}
 }
 
-// explainStars explains the star behind an interval. A cell with few trials has no 95 % interval. It shows the range of all its
-// trials instead, which holds the median with a lower confidence.
+// explainStars writes the footnote for intervals marked with a star. A cell with too few trials for a 95 % confidence
+// interval shows the range of all its trials instead, which contains the median with lower confidence.
 func (t Table) explainStars(p *Page) {
 	confidences := map[int]float64{} // by number of trials
 	for i := range t.Cells {
@@ -173,31 +175,31 @@ func (t Table) explainStars(p *Page) {
 	}, " ")
 }
 
-// listInvalidTrials lists why trials are not part of the figures, the most frequent reason first.
+// listInvalidTrials lists the reasons why trials were excluded from the statistics, most frequent first.
 func (t Table) listInvalidTrials(p *Page) {
-	trials := map[string]int{} // by reason
+	trialsByReason := map[string]int{}
 	interrupted := 0
 	for i := range t.Cells {
 		for reason, n := range t.Cells[i].Reasons {
-			trials[reason] += n
+			trialsByReason[reason] += n
 		}
 		interrupted += t.Cells[i].Interrupted
 	}
-	reasons := slices.SortedFunc(maps.Keys(trials), func(a, b string) int {
-		return cmp.Or(cmp.Compare(trials[b], trials[a]), cmp.Compare(a, b))
+	reasons := slices.SortedFunc(maps.Keys(trialsByReason), func(a, b string) int {
+		return cmp.Or(cmp.Compare(trialsByReason[b], trialsByReason[a]), cmp.Compare(a, b))
 	})
 	for i, reason := range reasons {
-		reasons[i] = fmt.Sprintf("%d x %s", trials[reason], reason)
+		reasons[i] = fmt.Sprintf("%d x %s", trialsByReason[reason], reason)
 	}
 	if len(reasons) > 0 {
-		p.list("not valid: ", phrase.FirstFew(reasons, mostListed), "; ")
+		p.list("not valid: ", phrase.FirstFew(reasons, maxListed), "; ")
 	}
 	if interrupted > 0 {
 		p.line("interrupted by the user: %d, not in the figures", interrupted)
 	}
 }
 
-// listMissingCells lists the cells of the grid that have no trials, so that an incomplete matrix does not look complete.
+// listMissingCells lists the planned cells that have no trials, so that an incomplete session does not look complete.
 func (t Table) listMissingCells(p *Page) {
 	present := map[string]bool{}
 	for i := range t.Cells {
@@ -211,9 +213,10 @@ func (t Table) listMissingCells(p *Page) {
 	}
 	if len(missing) > 0 {
 		slices.Sort(missing)
-		p.list(fmt.Sprintf("missing:   %d of the grid's cells have no trial: ", len(missing)), phrase.FirstFew(missing, mostListed), "; ")
+		label := fmt.Sprintf("missing:   %d of the grid's cells have no trial: ", len(missing))
+		p.list(label, phrase.FirstFew(missing, maxListed), "; ")
 	}
 }
 
-// mostListed limits the length of a list above a table.
-const mostListed = 12
+// maxListed is the maximum number of reasons or missing cells that are listed below the table.
+const maxListed = 12

@@ -5,8 +5,8 @@ import (
 	"unicode"
 )
 
-// Clean replaces control characters by spaces. Names and reasons come from files, and could break lines or control a
-// terminal.
+// Clean makes text safe to print by replacing control characters with spaces. Reports include text read from files, which
+// could otherwise break a table's lines or send escape sequences to the terminal.
 func Clean(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
@@ -16,7 +16,7 @@ func Clean(text string) string {
 	}, text)
 }
 
-// Escape escapes the characters that Markdown would interpret.
+// Escape escapes the characters that Markdown would interpret, so that text is rendered literally.
 func Escape(text string) string {
 	return strings.NewReplacer(
 		"&", "&amp;", "<", "&lt;",

@@ -1,5 +1,6 @@
-// Package claim keeps a measured figure in a file, with all that others need to check it. Documents quote claims, and the
-// command matrix reproduce measures them again.
+// Package claim makes the benchmark results in the documentation verifiable. A claim is a JSON file that holds one measured
+// figure, the raw values behind the figure and the conditions of the measurement. Documents quote claims by name, and the
+// command "matrix reproduce" measures a claim again.
 package claim
 
 import (
@@ -22,18 +23,18 @@ import (
 // Schema is the format version of the claims that this code writes.
 const Schema = "felix.claim/1"
 
-// Claim is one figure. It is the ratio of two sides, head and base, that were measured in pairs. Without a base it is the
-// median of head.
+// Claim is one measured figure. Usually the figure is the ratio of two sides, head and base (for example, a new and an old
+// build), measured in pairs: one trial (benchmark run) of each side. If Base is nil, the figure is the median of head.
 type Claim struct {
 	Schema string           `json:"schema"`
 	Metric runrecord.Metric `json:"metric"`
-	Unit   string           `json:"unit"` // of the medians and values
+	Unit   string           `json:"unit"` // unit of Side.Median and Side.Values
 
-	N        int       `json:"n"`        // pairs; without a base: trials
-	Ratio    *float64  `json:"ratio"`    // head / base, estimated by Hodges and Lehmann; null without a base
-	Interval []float64 `json:"interval"` // 95 % interval of the ratio, or else of the median; null if n is too small
+	N        int       `json:"n"`        // number of pairs, or of trials if there is no base
+	Ratio    *float64  `json:"ratio"`    // Hodges-Lehmann estimate of head / base; null without a base
+	Interval []float64 `json:"interval"` // 95 % confidence interval of the ratio or median; null if N is too small
 
-	// Unequal says how the two systems differ in what they promise for a message; "" if they do not.
+	// Unequal describes how the delivery guarantees of the two sides differ. It is empty if the guarantees match.
 	Unequal string `json:"unequal,omitempty"`
 
 	Head Side  `json:"head"`
@@ -41,10 +42,10 @@ type Claim struct {
 
 	Host       runrecord.Host `json:"host"`
 	MeasuredAt time.Time      `json:"measured_at"`
-	Session    string         `json:"session"` // directory with the trials, relative to that of the claim
+	Session    string         `json:"session"` // directory of the trial records, relative to the claim's directory
 }
 
-// Side is what was measured, and its value in each trial.
+// Side holds the configuration and the results of head or base.
 type Side struct {
 	Name   string            `json:"name"`
 	Case   workload.Case     `json:"case"`
@@ -52,10 +53,10 @@ type Side struct {
 	Env    map[string]string `json:"env"` // environment variables that change what is measured
 	Build  runrecord.Build   `json:"build"`
 	GSO    *bool             `json:"gso"` // whether the kernel split large sends into datagrams; null if unknown
-	GRO    *bool             `json:"gro"` // whether it joined received datagrams; null if unknown
+	GRO    *bool             `json:"gro"` // whether the kernel coalesced received datagrams; null if unknown
 	Median float64           `json:"median"`
-	Values []float64         `json:"values"` // by pair or trial
-	Runs   []string          `json:"runs"`   // ids of the trials, in the same order
+	Values []float64         `json:"values"` // one value per trial, in pair order
+	Runs   []string          `json:"runs"`   // Runs[i] is the ID of the trial that measured Values[i]
 }
 
 // Read reads a claim from a file.
@@ -71,9 +72,9 @@ func Read(file string) (*Claim, error) {
 	return c, nil
 }
 
-// Parse decodes a claim. It refuses unknown fields, and figures that do not follow from the values of the trials.
+// Parse decodes a claim. It rejects unknown fields, and figures that do not follow from the values of the trials.
 func Parse(text []byte) (*Claim, error) {
-	// The schema comes first, because claims of another schema can have other fields. Unmarshal also refuses a second claim.
+	// Check the schema first, because other schemas may have other fields. Unlike Decoder, Unmarshal also rejects trailing data.
 	var version struct {
 		Schema string `json:"schema"`
 	}
@@ -92,6 +93,7 @@ func Parse(text []byte) (*Claim, error) {
 	return &c, c.check()
 }
 
+// check validates the claim by recomputing its figures from the raw values.
 func (c *Claim) check() error {
 	if !slices.Contains(runrecord.Metrics(), c.Metric) {
 		return fmt.Errorf("metric %q: want one of %v", c.Metric, runrecord.Metrics())
@@ -118,6 +120,7 @@ func (c *Claim) check() error {
 	return nil
 }
 
+// check verifies that the side has one positive, finite value per trial.
 func (s *Side) check() error {
 	if len(s.Values) == 0 || len(s.Values) != len(s.Runs) {
 		return fmt.Errorf("%d values of %d runs: want one of each run", len(s.Values), len(s.Runs))
@@ -136,23 +139,23 @@ func (c *Claim) compute() {
 	c.N = len(c.Head.Values)
 	c.Ratio, c.Interval = nil, nil
 	var interval stat.Interval
-	var enough bool // whether there are enough values for an interval
+	var hasInterval bool // false if there are too few values
 	if c.Base == nil {
-		c.Head.Median, interval, enough = stat.MedianInterval(c.Head.Values, cells.Confidence)
+		c.Head.Median, interval, hasInterval = stat.MedianInterval(c.Head.Values, cells.Confidence)
 	} else {
 		c.Head.Median, c.Base.Median = stat.Median(c.Head.Values), stat.Median(c.Base.Values)
 		var ratio float64
-		ratio, interval, enough = stat.PairedRatio(c.logRatios(), cells.Confidence)
+		ratio, interval, hasInterval = stat.PairedRatio(c.logRatios(), cells.Confidence)
 		if !math.IsNaN(ratio) {
 			c.Ratio = &ratio
 		}
 	}
-	if enough {
+	if hasInterval {
 		c.Interval = []float64{interval.Low, interval.High}
 	}
 }
 
-// logRatios returns the logarithms of head / base of all pairs.
+// logRatios returns log(head / base) for each pair.
 func (c *Claim) logRatios() []float64 {
 	logs := make([]float64, len(c.Head.Values))
 	for i, v := range c.Head.Values {
@@ -161,13 +164,18 @@ func (c *Claim) logRatios() []float64 {
 	return logs
 }
 
-// hasFiguresOf reports whether two claims have the same figures. Other processors may compute the last digits differently.
+// hasFiguresOf reports whether c and other have equal figures, allowing for rounding differences between processors.
 func (c *Claim) hasFiguresOf(other *Claim) bool {
-	equal := func(a, b float64) bool { return math.Abs(a-b) <= 1e-9*math.Abs(b) }
+	const relativeTolerance = 1e-9
+	equal := func(a, b float64) bool { return math.Abs(a-b) <= relativeTolerance*math.Abs(b) }
 	switch {
-	case c.Unit != other.Unit || c.N != other.N || !slices.EqualFunc(c.Interval, other.Interval, equal):
+	case c.Unit != other.Unit || c.N != other.N:
 		return false
-	case (c.Ratio == nil) != (other.Ratio == nil) || c.Ratio != nil && !equal(*c.Ratio, *other.Ratio):
+	case !slices.EqualFunc(c.Interval, other.Interval, equal):
+		return false
+	case (c.Ratio == nil) != (other.Ratio == nil):
+		return false
+	case c.Ratio != nil && !equal(*c.Ratio, *other.Ratio):
 		return false
 	}
 	return equal(c.Head.Median, other.Head.Median) && (c.Base == nil || equal(c.Base.Median, other.Base.Median))
@@ -182,7 +190,7 @@ func (c *Claim) Write(file string) error {
 	return os.WriteFile(file, text, 0o644)
 }
 
-// Encode returns the content of the claim's file, indented for people.
+// Encode returns the claim as indented JSON.
 func (c *Claim) Encode() ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -212,7 +220,7 @@ func (c *Claim) Figure() string {
 	return fmt.Sprintf("%s n=%d", text, c.N)
 }
 
-// String says what was measured, and the result: "payload=256 …: p50 head / base 0.95 [0.91, 0.99] n=12, 110 us / 116 us".
+// String describes the workload and the result: "payload=256 ...: p50 head / base 0.95 [0.91, 0.99] n=12, 110 us / 116 us".
 func (c *Claim) String() string {
 	headCase := runrecord.Case{Case: c.Head.Case}
 	text := c.Head.Case.Key() + ": " + headCase.Label(c.Metric)
@@ -223,7 +231,7 @@ func (c *Claim) String() string {
 		runrecord.UnequalWarning(c.Unequal)
 }
 
-// Medians returns the medians of head and, if there is one, base. Both have the same unit.
+// Medians formats the median of head and, if the claim has a base, the median of base, in a common unit.
 func (c *Claim) Medians() []string {
 	medians := []float64{c.Head.Median}
 	if c.Base != nil {
@@ -237,10 +245,10 @@ func (c *Claim) Medians() []string {
 	return texts
 }
 
-// SessionDir returns the directory of the claim's session. File is the claim's file.
+// SessionDir returns the directory of the trial records, given the path of the claim file.
 func (c *Claim) SessionDir(file string) string {
 	return filepath.Join(filepath.Dir(file), filepath.FromSlash(c.Session))
 }
 
-// Name returns the name by which pages quote the claim in a file.
+// Name returns the name under which documents quote a claim file: "relay-4k" for "claims/relay-4k.json".
 func Name(file string) string { return strings.TrimSuffix(filepath.Base(file), ".json") }

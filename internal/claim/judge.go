@@ -7,38 +7,48 @@ import (
 	"felix/internal/stat"
 )
 
-// Answer tells whether new pairs of trials reproduce the ratio of a claim.
+// Answer is the outcome of trying to reproduce a claim, which is a published ratio between two benchmarked sides, head and
+// base. The evidence is a series of new pairs, each consisting of one run of head and one run of base.
 type Answer int
 
 const (
-	Undecided Answer = iota // further pairs may decide
+	Undecided Answer = iota // more pairs are needed
 	Reproduced
 	NotReproduced
 )
 
-// Looks are the numbers of new pairs after which Judge looks at them, until it decides.
+// Looks lists the sample sizes, in pairs, at which to call Judge. Measuring stops at the first answer other than Undecided.
 var Looks = []int{8, 12, 20, 30}
 
-// Judge compares this claim with one that was measured anew, here. Both must have a base. If the true ratio lies in the Range,
-// NotReproduced has a probability of at most 5 % over all Looks. If it lies outside, the same holds for Reproduced.
-func (c *Claim) Judge(here *Claim) Answer {
+// Judge tests whether the ratio of a new measurement lies within c.Range. Both claims must have a base.
+//
+// The probability of a wrong answer, summed over all Looks, is at most 5 %. The bound applies both to NotReproduced when the
+// true ratio is inside the range and to Reproduced when the true ratio is outside.
+func (c *Claim) Judge(remeasured *Claim) Answer {
 	low, high := c.Range()
-	fromLow := stat.SignedRank(here.logRatios(), math.Log(low))
-	fromHigh := stat.SignedRank(here.logRatios(), math.Log(high))
-	alpha := 0.05 / float64(len(Looks)) // each look can err, so they share the 5 %
+	againstLow := stat.SignedRank(remeasured.logRatios(), math.Log(low))
+	againstHigh := stat.SignedRank(remeasured.logRatios(), math.Log(high))
+	const maxErrorRate = 0.05
+	alpha := maxErrorRate / float64(len(Looks)) // Bonferroni correction: every call of Judge is a chance to be wrong
+
+	// Being inside the range requires both tests to be significant, so each test may use the full alpha.
+	inside := againstLow.Greater <= alpha && againstHigh.Less <= alpha
+	// Being outside requires only one of the tests, so each test gets half of alpha.
+	outside := againstLow.Less <= alpha/2 || againstHigh.Greater <= alpha/2
 	switch {
-	case fromLow.Greater <= alpha && fromHigh.Less <= alpha: // both must hold, so neither needs a stricter level
+	case inside:
 		return Reproduced
-	case fromLow.Less <= alpha/2 || fromHigh.Greater <= alpha/2: // one of two suffices, so each gets half
+	case outside:
 		return NotReproduced
 	}
 	return Undecided
 }
 
-// margin is the difference, as a share, up to which two ratios count as the same.
+// margin is the maximum relative difference at which two ratios count as equivalent.
 const margin = 0.10
 
-// Range returns the ratios that reproduce the claim: all that differ from it by up to 10 %, and its whole interval.
+// Range returns the range of ratios that count as reproducing the claim: 10 % on either side of the claimed ratio, widened if
+// necessary to include the claim's confidence interval.
 func (c *Claim) Range() (low, high float64) {
 	low, high = *c.Ratio/(1+margin), *c.Ratio*(1+margin)
 	if len(c.Interval) == 2 {
@@ -56,22 +66,23 @@ func (c *Claim) Vague() bool {
 	return low < *c.Ratio/(1+margin) || high > *c.Ratio*(1+margin)
 }
 
-// MissingOffload says which UDP offload the claim was measured with, but the same case here was not. It returns "" if there is
-// none. Both claims must have a base.
-func (c *Claim) MissingOffload(here *Claim) string {
-	name := cmp.Or(c.Head.missingOffload(&here.Head), c.Base.missingOffload(here.Base))
+// MissingOffload returns a message if c was measured with a UDP offload (GSO or GRO) that the new measurement lacked, and ""
+// otherwise. Both claims must have a base.
+func (c *Claim) MissingOffload(remeasured *Claim) string {
+	name := cmp.Or(c.Head.missingOffload(&remeasured.Head), c.Base.missingOffload(remeasured.Base))
 	if name == "" {
 		return ""
 	}
 	return "this machine has no UDP offload " + name + ", which the claim was measured with"
 }
 
-func (s *Side) missingOffload(here *Side) string {
-	isMissing := func(there, here *bool) bool { return there != nil && *there && here != nil && !*here } // nil: unknown
+func (s *Side) missingOffload(remeasured *Side) string {
+	// A nil pointer means unknown, which never counts as missing.
+	isMissing := func(before, now *bool) bool { return before != nil && *before && now != nil && !*now }
 	switch {
-	case isMissing(s.GSO, here.GSO):
+	case isMissing(s.GSO, remeasured.GSO):
 		return "GSO"
-	case isMissing(s.GRO, here.GRO):
+	case isMissing(s.GRO, remeasured.GRO):
 		return "GRO"
 	}
 	return ""

@@ -7,20 +7,23 @@ import (
 	"strings"
 )
 
-// Page is a Markdown page whose measured figures must be those of claims.
+// Page is a Markdown document to be checked for benchmark figures that no measurement supports. Each figure must be followed
+// by a marker that names a claim (a saved measurement):
 //
-// A quoted figure has a marker behind it: 0.996 [0.962, 1.042] n=12<!-- claim relay-4k -->. Every number from the beginning
-// of the clause or table cell to the marker must be a figure of that claim. Without a marker a page may have no intervals,
-// rates, percentiles, CPU costs or sample sizes. "At most 4 MB/s" is a limit, and needs none.
+//	0.996 [0.962, 1.042] n=12<!-- claim relay-4k -->
 //
-// Output in a code block needs a comment above it: <!-- run ID --> or <!-- verdict -->, which other tests check, or
-// <!-- example --> if the figures only show the form.
+// The marker covers every number back to the start of the clause or table cell, and each number must match the claim.
+// Intervals, rates, percentiles, CPU costs and sample sizes without a marker are errors. Limits, such as "at most 4 MB/s",
+// need no marker.
+//
+// A code block with program output needs a comment above the block: <!-- run ID --> or <!-- verdict --> for real output,
+// which other tests verify, or <!-- example --> if the figures only illustrate the format.
 type Page struct {
 	Name string
 	Text string
 }
 
-// Problem is a mistake on a page, such as a figure without a marker, or one that its claim does not have.
+// Problem is a mistake on a page, such as a figure without a marker, or a figure that does not match its claim.
 type Problem struct {
 	Page string
 	Line int
@@ -29,7 +32,7 @@ type Problem struct {
 
 func (p Problem) String() string { return fmt.Sprintf("%s:%d: %s", p.Page, p.Line, p.Text) }
 
-// Check returns the problems of the page. Find returns the claim with a name.
+// Check returns the problems on the page. It calls find to look up a claim by name.
 func (p Page) Check(find func(name string) (*Claim, error)) []Problem {
 	c := &checker{page: p.Name, find: find}
 	for _, b := range blocks(p.Text) {
@@ -38,10 +41,10 @@ func (p Page) Check(find func(name string) (*Claim, error)) []Problem {
 	return c.problems
 }
 
-// block is a part of a page that is read as one text.
+// block is a part of a page that is checked as a unit.
 type block struct {
 	kind blockKind
-	line int // of its beginning, from 1
+	line int // number of the first line, starting at 1
 	text string
 }
 
@@ -58,10 +61,11 @@ var (
 	sourceComment = regexp.MustCompile(`^<!-- (run [^>]+|verdict|example) -->$`)
 )
 
-// blocks divides a page. It leaves out code in a language, such as sh, and code below a comment that names its source.
+// blocks splits a page into blocks. It skips fenced code in a language other than text, such as sh, and fenced code below a
+// sourceComment.
 func blocks(text string) []block {
 	var all []block
-	language := ""     // of the code block that the line is in; "" outside
+	language := ""     // language of the current fenced code block; "" outside such a block
 	hasSource := false // whether a comment names the source of the next code block
 	continues := false // whether the next line can belong to the last block
 	for i, line := range strings.Split(text, "\n") {
@@ -97,20 +101,20 @@ func blocks(text string) []block {
 	return all
 }
 
-// split divides a block at an index of its text.
-func (b block) split(at int) (before, after block) {
+// split cuts a block in two at a byte offset in its text.
+func (b block) split(offset int) (before, after block) {
 	before, after = b, b
-	before.text, after.text = b.text[:at], b.text[at:]
+	before.text, after.text = b.text[:offset], b.text[offset:]
 	after.line += strings.Count(before.text, "\n")
 	return before, after
 }
 
-// checker checks the blocks of a page in their order.
+// checker checks the blocks of a page in order and collects the problems.
 type checker struct {
-	page     string
-	find     func(name string) (*Claim, error)
-	problems []Problem
-	measured []bool // which columns of the current table have measured figures; nil before its heading
+	page            string
+	find            func(name string) (*Claim, error)
+	problems        []Problem
+	measuredColumns []bool // per column of the current table: whether it holds measurements; nil outside a table
 }
 
 // report adds a problem on the first line of a block.
@@ -123,18 +127,18 @@ const number = `\d+(?:,\d{3})*(?:\.\d+)?`
 
 var (
 	claimMarker = regexp.MustCompile(`<!-- claim (\S+) -->`)
-	// Code, the targets of links, and comments.
+	// notProse matches inline code, link targets and HTML comments.
 	notProse = regexp.MustCompile("`[^`]*`|\\]\\([^)]*\\)|<!--(?s:.*?)-->")
-	// The heading of a table column with measured figures.
+	// measuredHeading matches the heading of a table column that holds measurements.
 	measuredHeading = regexp.MustCompile(`\b([kMG]?B|messages|msg)/s\b|\bs/GB\b|\bp\d+\b|\bratio\b|\binterval\b|^n\b`)
-	// A figure that looks measured. Behind limitWords it is only a limit.
+	// measuredFigure matches a figure that looks like a measurement. After limitWords, such a figure is a limit instead.
 	measuredFigure = regexp.MustCompile(`\[` + number + `[kM]?, ` + number + `[kM]?\]` + // interval
-		`|\bn=\d+` +
-		`|\b(?:p\d+(?:\.\d+)?|median)(?: latency)?(?: (?:is|was|of))? ` + number +
-		`|` + number + `k? ?(?:[kMG]?B|messages|msg)/s\b` +
-		`|` + number + ` s/GB\b`)
+		`|\bn=\d+` + // sample size
+		`|\b(?:p\d+(?:\.\d+)?|median)(?: latency)?(?: (?:is|was|of))? ` + number + // percentile
+		`|` + number + `k? ?(?:[kMG]?B|messages|msg)/s\b` + // rate
+		`|` + number + ` s/GB\b`) // CPU cost
 	limitWords = regexp.MustCompile(`(?i)\bat (most|least)\s+$`)
-	// Any number, with its unit if that can be the unit of a claim.
+	// anyNumber matches any number (group 1) and, optionally, a unit that a claim may have (group 2).
 	anyNumber = regexp.MustCompile(`(?:^|[^\w.,])(` + number + `)` +
 		`([kM]? ?(?:%|[A-Za-z]+/[A-Za-z]+|[nuµm]?s\b|(?:nano|micro|milli)?seconds?\b)|[kM]\b)?`)
 	clauseEnd = regexp.MustCompile(`[.;:]\s`)
@@ -142,7 +146,7 @@ var (
 
 func (c *checker) checkBlock(b block) {
 	if b.kind != tableRow {
-		c.measured = nil // the last table has ended
+		c.measuredColumns = nil // the last table has ended
 	}
 	if b.kind == code {
 		if figure := measuredFigure.FindString(b.text); figure != "" {
@@ -155,18 +159,23 @@ func (c *checker) checkBlock(b block) {
 		c.checkText(b, false)
 		return
 	}
-	isHeading := c.measured == nil
+	c.checkTableRow(b)
+}
+
+// checkTableRow checks each cell of a row. The first row of a table is the heading, which determines measuredColumns.
+func (c *checker) checkTableRow(b block) {
+	isHeading := c.measuredColumns == nil
 	for i, text := range strings.Split(strings.Trim(b.text, "|"), "|") {
 		b.text = strings.TrimSpace(text)
 		if isHeading {
-			c.measured = append(c.measured, measuredHeading.MatchString(b.text))
+			c.measuredColumns = append(c.measuredColumns, measuredHeading.MatchString(b.text))
 		} else {
-			c.checkText(b, i < len(c.measured) && c.measured[i])
+			c.checkText(b, i < len(c.measuredColumns) && c.measuredColumns[i])
 		}
 	}
 }
 
-// blankUnlessMarker replaces a text by spaces, and keeps its line breaks. It does not change claim markers.
+// blankUnlessMarker replaces everything but line breaks with spaces. It returns claim markers unchanged.
 func blankUnlessMarker(text string) string {
 	if claimMarker.MatchString(text) {
 		return text
@@ -179,7 +188,7 @@ func blankUnlessMarker(text string) string {
 	}, text)
 }
 
-// checkText checks a paragraph or a table cell. AllMeasured says that every number in it is measured.
+// checkText checks a paragraph or a table cell. If allMeasured is set, every number counts as a measurement.
 func (c *checker) checkText(rest block, allMeasured bool) {
 	for {
 		marker := claimMarker.FindStringSubmatchIndex(rest.text)
@@ -196,22 +205,23 @@ func (c *checker) checkText(rest block, allMeasured bool) {
 	}
 }
 
-// clauseStart returns where the last clause of a text begins: behind a full stop, a colon, a semicolon or an open bracket.
+// clauseStart returns the offset of the last clause in text. A clause starts after a full stop, a colon, a semicolon or an
+// unclosed parenthesis.
 func clauseStart(text string) int {
 	begin := 0
 	if ends := clauseEnd.FindAllStringIndex(text, -1); len(ends) > 0 {
 		begin = ends[len(ends)-1][1]
 	}
-	closed := 0 // brackets that are closed behind i, and not yet opened
+	depth := 0 // number of unmatched closing parentheses to the right of i
 	for i := len(text) - 1; i >= begin; i-- {
 		switch text[i] {
 		case ')':
-			closed++
+			depth++
 		case '(':
-			if closed == 0 {
+			if depth == 0 {
 				return i + 1
 			}
-			closed--
+			depth--
 		}
 	}
 	return begin
@@ -223,15 +233,15 @@ func (c *checker) checkUnquoted(b block, allMeasured bool) {
 	if allMeasured && len(figures) == 0 {
 		figures = anyNumber.FindAllStringIndex(b.text, -1)
 	}
-	for _, at := range figures {
-		before, figure := b.split(at[0])
+	for _, match := range figures {
+		before, figure := b.split(match[0])
 		if !limitWords.MatchString(before.text) {
-			c.report(figure, "%s: no claim", strings.TrimSpace(b.text[at[0]:at[1]]))
+			c.report(figure, "%s: no claim", strings.TrimSpace(b.text[match[0]:match[1]]))
 		}
 	}
 }
 
-// checkQuoted checks that the claim has every number of a text.
+// checkQuoted reports every number in b that does not match the named claim.
 func (c *checker) checkQuoted(b block, name string) {
 	claim, err := c.find(name)
 	if err != nil {
@@ -242,13 +252,13 @@ func (c *checker) checkQuoted(b block, name string) {
 	if len(numbers) == 0 {
 		c.report(b, "claim %s: no number before the marker", name)
 	}
-	for _, at := range numbers {
-		digits, unit := b.text[at[2]:at[3]], ""
-		if at[4] >= 0 {
-			unit = b.text[at[4]:at[5]]
+	for _, match := range numbers {
+		digits, unit := b.text[match[2]:match[3]], ""
+		if hasUnit := match[4] >= 0; hasUnit {
+			unit = b.text[match[4]:match[5]]
 		}
 		if !claim.Has(digits, unit) {
-			_, figure := b.split(at[2])
+			_, figure := b.split(match[2])
 			c.report(figure, "%s%s is not in claim %s: %s", digits, unit, name, claim)
 		}
 	}

@@ -10,8 +10,12 @@ import (
 	"felix/internal/runrecord"
 )
 
-// CheckPages checks Markdown pages, and all pages in the given directories. The claims lie in dir, as NAME.json. Each claim
-// that a page quotes must have the figures of its session. Quoted is the number of these claims.
+// CheckPages verifies that the benchmark figures in Markdown documents are backed by measurements. Each path is a Markdown
+// file or a directory of such files.
+//
+// A document quotes a claim (a saved figure) by name, and the claim is read from dir/NAME.json. Every quoted claim is in turn
+// checked against its session, the directory with the records of the original benchmark runs. CheckPages returns the problems
+// found and the number of distinct claims quoted.
 func CheckPages(dir string, paths ...string) (problems []Problem, quoted int, err error) {
 	pages, err := markdownFiles(paths)
 	if err != nil {
@@ -21,12 +25,12 @@ func CheckPages(dir string, paths ...string) (problems []Problem, quoted int, er
 		claim *Claim
 		err   error
 	}
-	results := map[string]result{} // by name, because many figures can quote the same claim
+	cache := map[string]result{} // keyed by claim name, because many figures can quote one claim
 	find := func(name string) (*Claim, error) {
-		r, known := results[name]
-		if !known {
+		r, cached := cache[name]
+		if !cached {
 			r.claim, r.err = readChecked(filepath.Join(dir, name+".json"))
-			results[name] = r
+			cache[name] = r
 		}
 		return r.claim, r.err
 	}
@@ -37,10 +41,10 @@ func CheckPages(dir string, paths ...string) (problems []Problem, quoted int, er
 		}
 		problems = append(problems, Page{Name: page, Text: string(text)}.Check(find)...)
 	}
-	return problems, len(results), nil
+	return problems, len(cache), nil
 }
 
-// markdownFiles returns the files among the paths, and the Markdown files in the directories among them.
+// markdownFiles replaces each directory in paths with the *.md files in the directory. Other paths are returned unchanged.
 func markdownFiles(paths []string) ([]string, error) {
 	var files []string
 	for _, path := range paths {
@@ -52,17 +56,16 @@ func markdownFiles(paths []string) ([]string, error) {
 			files = append(files, path)
 			continue
 		}
-		inside, err := filepath.Glob(filepath.Join(path, "*.md"))
-		if err != nil || len(inside) == 0 {
+		matches, err := filepath.Glob(filepath.Join(path, "*.md"))
+		if err != nil || len(matches) == 0 {
 			return nil, errors.Join(fmt.Errorf("%s: no *.md file", path), err)
 		}
-		files = append(files, inside...)
+		files = append(files, matches...)
 	}
 	return files, nil
 }
 
-// readChecked reads a claim. It fails if the claim does not agree with the records of its session, or if one of these cannot be
-// read.
+// readChecked reads a claim and verifies it against the records of its session. An unreadable record is also an error.
 func readChecked(file string) (*Claim, error) {
 	c, err := Read(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -90,7 +93,8 @@ func readChecked(file string) (*Claim, error) {
 	return c, errors.Join(c.Check(records), errors.Join(skipped...))
 }
 
-// Check compares the claim with the records of its session. It returns an error if a trial is gone or has another value.
+// Check compares the claim with the records of its session. It returns an error if a run that the claim lists is
+// missing, is invalid or measured a different value.
 func (c *Claim) Check(records []*runrecord.Record) error {
 	byID := map[string]*runrecord.Record{}
 	for _, r := range records {

@@ -16,25 +16,26 @@ import (
 	"felix/internal/workload"
 )
 
-// Choice selects one figure of a session.
+// Choice selects the figure to publish as a claim. A session (a directory of benchmark results) can cover several cases
+// (workloads), several metrics and several arms (builds or configurations under comparison), but a claim holds one figure.
 type Choice struct {
-	Metric runrecord.Metric // "" = the main metric of the case
-	Words  []string         // words of a case's key, such as fanout=10, or a whole key; the other cases are left out
-	Arms   string           // "fix/before": compares two of three or more arms; "" = head/base
+	Metric runrecord.Metric // empty selects the main metric of the case
+	Words  []string         // words that the case's key must contain, such as fanout=10, or a whole key
+	Arms   string           // the two arms to compare, such as "fix/before"; empty means "head/base"
 }
 
-// ChoiceError says that a session has several figures to choose from, or not the one that was chosen.
+// ChoiceError reports that a Choice matches no figure of the session, or more than one.
 type ChoiceError struct{ error }
 
 func choiceErrorf(format string, args ...any) error { return ChoiceError{fmt.Errorf(format, args...)} }
 
-// FewestPairs is how many valid pairs a claim needs. With fewer, a ratio has no 95 % interval.
+// FewestPairs is the minimum number of valid pairs (one trial of each side) for a ratio to have a 95 % confidence interval.
 const FewestPairs = 6
 
-// New makes a claim from the records of a session. Only valid trials count. The session can be of three kinds:
-//   - matrix ab compares arms, such as two builds. Only this kind has an experiment, which describes the arms.
-//   - latencydemo --against compares a case with a probe, a minimal relay in place of the broker.
-//   - Single trials of a case are not compared.
+// New builds a claim from the records of a session, one record per trial. Invalid trials are ignored. The session may hold:
+//   - a comparison of arms by "matrix ab". The experiment describes the arms, and is nil for the other two kinds.
+//   - a comparison by "latencydemo --against" of a case with a probe, a minimal relay that replaces the broker.
+//   - unpaired trials, which give an absolute figure rather than a ratio.
 func New(records []*runrecord.Record, experiment *gate.Experiment, choice Choice) (*Claim, error) {
 	all, err := comparisons(records, experiment, choice.Arms)
 	if err != nil {
@@ -56,16 +57,21 @@ func New(records []*runrecord.Record, experiment *gate.Experiment, choice Choice
 
 // comparison holds the trials of one case. If nothing was compared, base is "" and each pair has only its Head.
 type comparison struct {
-	key        string // of the case
+	key        string // identifies the case
 	head, base string // names of the sides
 	pairs      []verdict.Pair
 	experiment *gate.Experiment // nil unless arms were compared
 }
 
-// matches reports whether the key has all the words. A word can also be the whole key.
+// matches reports whether every word occurs in the key or equals the whole key.
 func (c *comparison) matches(words []string) bool {
-	have := append(strings.Fields(c.key), c.key)
-	return !slices.ContainsFunc(words, func(w string) bool { return !slices.Contains(have, w) })
+	accepted := append(strings.Fields(c.key), c.key)
+	for _, w := range words {
+		if !slices.Contains(accepted, w) {
+			return false
+		}
+	}
+	return true
 }
 
 // comparisons returns the comparisons of a session, one for each case.
@@ -108,16 +114,16 @@ func betweenArms(records []*runrecord.Record, experiment *gate.Experiment, arms 
 	var all []comparison
 	for i := range cases {
 		pairs := cases[i].Between(base, head).Pairs
-		pairs = slices.DeleteFunc(pairs, func(p verdict.Pair) bool { return p.Discarded }) // it only warmed up the machine
+		pairs = slices.DeleteFunc(pairs, func(p verdict.Pair) bool { return p.Discarded }) // drop the warm-up pair
 		all = append(all, comparison{key: cases[i].Name, head: head, base: base, pairs: pairs, experiment: experiment})
 	}
 	return all, nil
 }
 
-// withProbes returns the comparisons of latencydemo --against. All trials of a comparison have the same command line.
+// withProbes returns the comparisons of latencydemo --against. It groups the trials by command line.
 func withProbes(records []*runrecord.Record) ([]comparison, error) {
 	var all []comparison
-	var commands []string // of the comparisons, in the same order
+	var commands []string // commands[i] is the command line of all[i]
 	for _, r := range records {
 		if r.Pair == nil {
 			return nil, errors.New("the session has both pairs and single runs: " +
@@ -147,14 +153,14 @@ func withProbes(records []*runrecord.Record) ([]comparison, error) {
 		}
 	}
 	for _, c := range all {
-		if c.base == "" { // without it, the figure would be that of single trials
+		if c.base == "" { // the comparison would be mistaken for unpaired trials
 			return nil, fmt.Errorf("%s: no trial of the probe has ended", c.key)
 		}
 	}
 	return all, nil
 }
 
-// pair returns the pair with an index. It adds the pair if there is none yet.
+// pair returns the pair with the given index, adding the pair if necessary.
 func (c *comparison) pair(index int) *verdict.Pair {
 	i := slices.IndexFunc(c.pairs, func(p verdict.Pair) bool { return p.Index == index })
 	if i < 0 {
@@ -164,8 +170,8 @@ func (c *comparison) pair(index int) *verdict.Pair {
 	return &c.pairs[i]
 }
 
-// singleTrials groups trials that were not measured in pairs by what they measured. Each group becomes a comparison that has
-// only a head, and so gives an absolute figure. It takes the same trials as the tables of analysis.
+// singleTrials groups unpaired trials by case. Each group becomes a comparison without a base. The selection of trials matches
+// the tables of the analysis command.
 func singleTrials(records []*runrecord.Record) ([]comparison, error) {
 	byID := map[string]*runrecord.Record{}
 	for _, r := range records {
@@ -182,7 +188,7 @@ func singleTrials(records []*runrecord.Record) ([]comparison, error) {
 		}
 		c := comparison{key: cell.Key, head: cell.Kind}
 		for _, t := range cell.Trials {
-			if !t.Superseded { // by a repetition on a quiet machine
+			if !t.Superseded { // a superseded trial was noisy and has been repeated on a quiet machine
 				c.pairs = append(c.pairs, verdict.Pair{Head: byID[t.RunID]})
 			}
 		}
@@ -194,10 +200,12 @@ func singleTrials(records []*runrecord.Record) ([]comparison, error) {
 	return all, nil
 }
 
-// claim computes the claim of one metric from the valid pairs. "" is the main metric of the case.
+// claim computes the claim of one metric from the valid pairs. An empty m selects the main metric of the case.
 func (c *comparison) claim(m runrecord.Metric) (*Claim, error) {
 	valid := slices.DeleteFunc(slices.Clone(c.pairs), func(p verdict.Pair) bool {
-		return p.Head == nil || !p.Head.Valid || c.base != "" && (p.Base == nil || !p.Base.Valid)
+		headOK := p.Head != nil && p.Head.Valid
+		baseOK := c.base == "" || (p.Base != nil && p.Base.Valid)
+		return !headOK || !baseOK
 	})
 	if len(valid) == 0 {
 		return nil, fmt.Errorf("%s: no valid trial%s", c.key, c.firstReason())
@@ -207,7 +215,7 @@ func (c *comparison) claim(m runrecord.Metric) (*Claim, error) {
 		m = first.Head.Case.ComparedMetrics()[0]
 	}
 	out := &Claim{Schema: Schema, Metric: m, Host: first.Head.Host, MeasuredAt: first.Head.StartedAt}
-	out.Host.Noise = nil // it describes only the first trial
+	out.Host.Noise = nil // the noise level applies to the first trial only
 	var err error
 	if out.Head, err = c.side(c.head, first.Head); err != nil {
 		return nil, err
@@ -222,12 +230,12 @@ func (c *comparison) claim(m runrecord.Metric) (*Claim, error) {
 			return nil, err
 		}
 		out.Base = &base
-		if first.Base.Case.Probe == workload.ProbeNone { // a probe is only a yardstick, and promises nothing
+		if first.Base.Case.Probe == workload.ProbeNone { // a probe has no delivery guarantees to compare
 			out.Unequal = runrecord.UnequalPromises(first.Base.PromiseAs(c.base), first.Head.PromiseAs(c.head))
 		}
 	}
 	for _, p := range valid {
-		if math.IsNaN(value(m, p.Head)) || p.Base != nil && math.IsNaN(value(m, p.Base)) {
+		if math.IsNaN(value(m, p.Head)) || (p.Base != nil && math.IsNaN(value(m, p.Base))) {
 			continue
 		}
 		out.Head.add(m, p.Head)
@@ -246,7 +254,7 @@ func (c *comparison) claim(m runrecord.Metric) (*Claim, error) {
 	return out, out.check()
 }
 
-// firstReason says why the first invalid trial is invalid, or "".
+// firstReason returns why the first invalid trial is invalid, as a suffix for an error message, or "" if no reason is known.
 func (c *comparison) firstReason() string {
 	for _, p := range c.pairs {
 		for _, r := range []*runrecord.Record{p.Head, p.Base} {
@@ -258,7 +266,7 @@ func (c *comparison) firstReason() string {
 	return ""
 }
 
-// side describes what a record measured, so that it can be measured again. The values are added later.
+// side returns a Side with the configuration needed to repeat the trial r. The caller adds the values.
 func (c *comparison) side(name string, r *runrecord.Record) (Side, error) {
 	for _, section := range []struct {
 		name     string
@@ -278,7 +286,7 @@ func (c *comparison) side(name string, r *runrecord.Record) (Side, error) {
 	return s, nil
 }
 
-// sizes returns the sizes that the user requested for a trial of a side, such as its duration. Zero is the default.
+// sizes returns the size parameters that the user requested for a trial, such as its duration. Zero fields mean the default.
 func (c *comparison) sizes(side string, r *runrecord.Record) workload.Sizes {
 	if c.experiment != nil {
 		for _, a := range c.experiment.Arms {
@@ -309,13 +317,14 @@ func (c *comparison) sizes(side string, r *runrecord.Record) workload.Sizes {
 	return sizes
 }
 
-// add adds the value of a trial.
+// add appends the value and the ID of a trial.
 func (s *Side) add(m runrecord.Metric, r *runrecord.Record) {
 	s.Values = append(s.Values, value(m, r))
 	s.Runs = append(s.Runs, r.RunID)
 }
 
-// value returns the metric of a trial, or NaN. A message through a broker takes one way, so a round trip counts half.
+// value returns the metric of a trial, or NaN unless the metric is positive and finite. An echo probe measures round trips, so
+// its latencies are halved to be comparable with the one-way latency through a broker.
 func value(m runrecord.Metric, r *runrecord.Record) float64 {
 	v := m.Value(r)
 	if m.Unit() == "ns" && r.Case.Probe.Echo() {

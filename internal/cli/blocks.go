@@ -5,31 +5,31 @@ import (
 	"strings"
 )
 
-// Blocks draws values as a line of block characters. Their height is proportional to the value, and the largest value has
-// the full height. Values of 0 and unknown values (NaN) are spaces.
+// Blocks draws values as a sparkline: a one-line bar chart with one Unicode block character per value. The bars are scaled so
+// that the largest value has the full height. Zero, negative and unknown (NaN) values are drawn as spaces.
 func Blocks(values []float64) string {
 	const heights = "▁▂▃▄▅▆▇█"
 	blocks := []rune(heights)
-	most := 0.0
+	maxValue := 0.0
 	for _, v := range values {
-		if v > most && !math.IsInf(v, 0) {
-			most = v
+		if v > maxValue && !math.IsInf(v, 0) {
+			maxValue = v
 		}
 	}
 	var b strings.Builder
 	for _, v := range values {
-		if !(v > 0) {
+		if v <= 0 || math.IsNaN(v) {
 			b.WriteByte(' ')
 			continue
 		}
-		height := int(math.Ceil(v / most * float64(len(blocks)))) // at least 1, so that rare values stay visible
+		height := int(math.Ceil(v / maxValue * float64(len(blocks)))) // at least 1, so that small values stay visible
 		b.WriteRune(blocks[min(height, len(blocks))-1])
 	}
 	return b.String()
 }
 
-// Bar draws a share, from 0 to 1, as a bar of the given length.
+// Bar draws a progress bar of length characters. The share is the completed fraction, and is clamped to [0, 1].
 func Bar(share float64, length int) string {
-	full := int(min(max(share, 0), 1) * float64(length))
-	return strings.Repeat("━", full) + strings.Repeat("─", length-full)
+	filled := int(min(max(share, 0), 1) * float64(length))
+	return strings.Repeat("━", filled) + strings.Repeat("─", length-filled)
 }

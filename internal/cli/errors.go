@@ -1,5 +1,5 @@
-// Package cli holds what all commands share: errors with a hint, the handling of Ctrl-C, an output that remembers failed
-// writes, and the look of text for people.
+// Package cli provides the terminal behaviour that all commands share: errors with hints, Ctrl-C handling, a writer that
+// remembers write errors, and text layout.
 package cli
 
 import (
@@ -10,23 +10,23 @@ import (
 	"felix/internal/host"
 )
 
-// UsageError is a mistake of the user, such as a wrong flag. A command prints the error with its hint and ends with exit
-// code 2.
+// UsageError reports incorrect use of a command, such as an invalid flag. The command prints the error and the hint, and exits
+// with code 2.
 type UsageError struct {
 	Err  error
-	Hint string // what to do about it
+	Hint string // how to fix the mistake; optional
 }
 
 func (e *UsageError) Error() string { return e.Err.Error() }
 func (e *UsageError) Unwrap() error { return e.Err }
 
-// Usagef returns a *UsageError with a formatted text.
+// Usagef returns a *UsageError with the given hint and a message formatted as by fmt.Errorf.
 func Usagef(hint, format string, args ...any) error {
 	return &UsageError{Err: fmt.Errorf(format, args...), Hint: hint}
 }
 
-// HintedError is a failure at run time that the user can fix, such as a full disk. A command prints the error with its hint
-// and ends with exit code 1.
+// HintedError reports a run-time failure that the user can fix, such as a full disk. The command prints the error and the
+// hint, and exits with code 1.
 type HintedError struct {
 	Err  error
 	Hint string
@@ -35,25 +35,27 @@ type HintedError struct {
 func (e *HintedError) Error() string { return e.Err.Error() }
 func (e *HintedError) Unwrap() error { return e.Err }
 
-// PrintError prints an error and its hint, one line each, after the command's name. It reports whether the error is a
-// *UsageError.
-func PrintError(stderr io.Writer, command string, err error) (usage bool) {
+// PrintError prints err and its hint, if any, and reports whether err is or wraps a *UsageError. For example:
+//
+//	latencydemo: --repeat 0: want at least 1
+//	latencydemo: hint: leave it out for one trial
+func PrintError(stderr io.Writer, command string, err error) (isUsage bool) {
 	fmt.Fprintf(stderr, "%s: %v\n", command, err)
-	var mistake *UsageError
-	var failure *HintedError
-	var files *host.FilesError
+	var usageErr *UsageError
+	var hintedErr *HintedError
+	var filesErr *host.FilesError
 	hint := ""
-	usage = errors.As(err, &mistake)
+	isUsage = errors.As(err, &usageErr)
 	switch {
-	case errors.As(host.ExplainFiles(err, 0), &files):
-		hint = files.Hint // too many open files: this hint helps most, whatever the command was doing
-	case usage:
-		hint = mistake.Hint
-	case errors.As(err, &failure):
-		hint = failure.Hint
+	case errors.As(host.ExplainFiles(err, 0), &filesErr):
+		hint = filesErr.Hint // "too many open files" has the most useful hint, whichever operation failed
+	case isUsage:
+		hint = usageErr.Hint
+	case errors.As(err, &hintedErr):
+		hint = hintedErr.Hint
 	}
 	if hint != "" {
 		fmt.Fprintf(stderr, "%s: hint: %s\n", command, hint)
 	}
-	return usage
+	return isUsage
 }

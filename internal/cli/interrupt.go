@@ -8,21 +8,26 @@ import (
 	"time"
 )
 
-// Stops holds two contexts that end when the user stops a command. Soft ends at the first Ctrl-C, SIGTERM or SIGHUP: the
-// running trial stops publishing, waits for the messages on their way (it drains) and is recorded. No other trial begins.
-// Hard ends at the second request: the running trial is killed and leaves no record.
-type Stops struct{ Soft, Hard context.Context }
+// Stops lets a command shut down in two stages. Both contexts are cancelled by stop requests: Ctrl-C, SIGTERM or SIGHUP.
+type Stops struct {
+	// Soft is cancelled by the first request. The current benchmark run stops publishing, waits for the messages in flight and
+	// saves its result. No further run starts.
+	Soft context.Context
+	// Hard is cancelled by the second request. The current run is killed and saves nothing.
+	Hard context.Context
+}
 
-// WatchStops watches the signals of this process and returns the contexts that they end. At the first request it also calls
-// atFirst, on another goroutine. The third request ends the process at once. Release ends the watching and both contexts.
-func WatchStops(atFirst func()) (stops Stops, release func()) {
+// WatchStops installs signal handlers and returns the contexts that they cancel. The first request also calls onFirst, on
+// another goroutine. The third request exits the process immediately. Calling release removes the handlers and cancels both
+// contexts.
+func WatchStops(onFirst func()) (stops Stops, release func()) {
 	soft, cancelSoft := context.WithCancel(context.Background())
 	hard, cancelHard := context.WithCancel(context.Background())
 	stopWatching := WatchSignals(func(request int, _ os.Signal) {
 		switch request {
 		case 1:
 			cancelSoft()
-			atFirst()
+			onFirst()
 		case 2:
 			cancelHard()
 		default:
@@ -36,20 +41,23 @@ func WatchStops(atFirst func()) (stops Stops, release func()) {
 	}
 }
 
-// WatchSignals calls asked at each request to end the program. Request counts them, from 1. Several signals can be one request.
-// All calls run on one goroutine. Stop ends the watching and waits for that goroutine.
+// WatchSignals calls onRequest for each stop request, numbering the requests from 1. A burst of signals counts as one request.
+// All calls run on a single goroutine. Calling stop removes the handlers and waits for the goroutine to exit.
 //
-// If the program was started with SIGHUP ignored, as nohup does, SIGHUP stays ignored. Until stop is called, a write to a
-// closed pipe returns an error and does not end the program. In `program | tee log`, Ctrl-C ends tee at once, but the
-// program still has to drain.
-func WatchSignals(asked func(request int, s os.Signal), signals ...os.Signal) (stop func()) {
+// If the program was started with SIGHUP ignored, as by nohup, SIGHUP stays ignored.
+//
+// Until stop is called, a write to a closed pipe returns an error instead of killing the program. This matters in
+// `program | tee log`, where Ctrl-C kills tee immediately while the program still has to finish its run.
+func WatchSignals(onRequest func(request int, s os.Signal), signals ...os.Signal) (stop func()) {
 	received := make(chan os.Signal, 8)
 	for _, s := range signals {
-		if s != syscall.SIGHUP || !signal.Ignored(s) {
-			signal.Notify(received, s)
+		if s == syscall.SIGHUP && signal.Ignored(s) {
+			continue
 		}
+		signal.Notify(received, s)
 	}
-	// Nobody reads this channel. signal.Ignore would be simpler, but the programs that this one starts would inherit it.
+	// Discard SIGPIPE through a channel that is never read. signal.Ignore would be simpler, but child processes would inherit
+	// the ignored signal.
 	brokenPipes := make(chan os.Signal, 1)
 	signal.Notify(brokenPipes, syscall.SIGPIPE)
 	quit, done := make(chan struct{}), make(chan struct{})
@@ -62,7 +70,7 @@ func WatchSignals(asked func(request int, s os.Signal), signals ...os.Signal) (s
 				return
 			case s := <-received:
 				if r.add(s, time.Now()) {
-					asked(r.count, s)
+					onRequest(r.count, s)
 				}
 			}
 		}
@@ -75,23 +83,24 @@ func WatchSignals(asked func(request int, s os.Signal), signals ...os.Signal) (s
 	}
 }
 
-// requests counts the requests to end the program.
+// requests groups signals into stop requests.
 type requests struct {
 	count int
-	last  time.Time // when the last request came
+	last  time.Time // arrival time of the latest request
 }
 
-// sameRequest is the time in which further signals belong to a request. `timeout` signals its child and then the whole group.
-// These two signals arrive within a millisecond, or a few scheduling slices apart on a busy machine. A person takes longer.
-const sameRequest = 250 * time.Millisecond
+// debounceWindow is the time after a request during which further signals are treated as duplicates. The timeout command, for
+// example, signals its child and then the whole process group. The two signals arrive within a millisecond, or a few
+// scheduler time slices apart on a busy machine. A person takes longer to press Ctrl-C again.
+const debounceWindow = 250 * time.Millisecond
 
-// add counts a signal, and reports whether it is a new request.
+// add records a signal and reports whether the signal starts a new request.
 func (r *requests) add(s os.Signal, now time.Time) bool {
 	if r.count > 0 {
-		if now.Sub(r.last) < sameRequest {
+		if now.Sub(r.last) < debounceWindow {
 			return false
 		}
-		if s == syscall.SIGHUP { // when a terminal closes, its shell sends SIGHUP, and later the kernel does
+		if s == syscall.SIGHUP { // closing a terminal sends SIGHUP twice: first from the shell, later from the kernel
 			return false
 		}
 	}

@@ -9,26 +9,27 @@ import (
 	"golang.org/x/term"
 )
 
-// Live is a line at the bottom of a terminal that changes while a command works. Lasting lines appear above it. If the
-// output is no terminal, only the lasting lines are written. Several goroutines may use a Live.
+// Live is a status line at the bottom of a terminal, such as a progress bar, that is redrawn in place. Ordinary lines, written
+// with Println, scroll above the status line. If the output is not a terminal, only the ordinary lines are written.
+// A Live is safe for concurrent use.
 type Live struct {
 	out      io.Writer
-	terminal *os.File // nil: the output is no terminal
+	terminal *os.File // nil if out is not a terminal
 
 	mu   sync.Mutex
-	text string // the line that the terminal shows now
+	text string // the current status line; guarded by mu
 }
 
-// NewLive returns a Live that shows nothing yet.
+// NewLive returns a Live that writes to w. The status line is initially empty.
 func NewLive(w io.Writer) *Live { return &Live{out: w, terminal: terminal(w)} }
 
-// Shown reports whether there is a terminal that shows the line.
+// Shown reports whether the output is a terminal, and so can show the status line.
 func (l *Live) Shown() bool { return l.terminal != nil }
 
-// clearLine returns to the beginning of the line and clears it.
+// clearLine is the ANSI sequence that moves the cursor to the first column and erases the line.
 const clearLine = "\r\x1b[K"
 
-// Show replaces the line. An empty text removes it.
+// Show replaces the status line with text, truncated to the terminal width. An empty text removes the status line.
 func (l *Live) Show(text string) {
 	if l.terminal == nil {
 		return
@@ -36,7 +37,7 @@ func (l *Live) Show(text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if width, _, err := term.GetSize(int(l.terminal.Fd())); err == nil && width > 0 {
-		if r := []rune(text); len(r) >= width { // a line that breaks could not be cleared
+		if r := []rune(text); len(r) >= width { // clearLine cannot erase a line that has wrapped
 			text = string(r[:width-1])
 		}
 	}
@@ -44,7 +45,7 @@ func (l *Live) Show(text string) {
 	fmt.Fprint(l.terminal, clearLine+text)
 }
 
-// Println writes a lasting line above the changing one.
+// Println writes an ordinary line above the status line.
 func (l *Live) Println(text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

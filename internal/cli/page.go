@@ -10,26 +10,26 @@ import (
 	"golang.org/x/term"
 )
 
-// PageWidth is the longest line of a Page, in characters.
+// PageWidth is the column at which a Page wraps its lines.
 const PageWidth = 100
 
 // labelWidth is the length of the longest label, "INVALID RUN".
 const labelWidth = 11
 
-// Page collects what a command tells people: a column of labels, and the text beside it.
+// Page lays out a command's report for the terminal, with labels in the left column and text in the right:
 //
 //	valid       115 us   median latency of 10000 messages
 type Page struct {
-	// Wide keeps long lines whole. Otherwise they break at PageWidth.
+	// Wide disables wrapping at PageWidth.
 	Wide   bool
 	colour bool
 	lines  []string
 }
 
-// NewPage returns an empty page for w. The page has colours if w is a terminal that shows them.
+// NewPage returns an empty page for w. The page uses colour if w is a terminal that supports colour.
 func NewPage(w io.Writer) *Page { return &Page{colour: hasColours(w)} }
 
-// Tone says how good a line's news are. It decides the colour of the label.
+// Tone classifies a line as good or bad news, and selects the colour of its label.
 type Tone int
 
 const (
@@ -39,7 +39,8 @@ const (
 	Bad
 )
 
-// These sequences switch the colours of a terminal. The colours are the terminal's own, so they fit its background.
+// toneCodes maps each Tone to an ANSI escape sequence. The colours come from the terminal's own palette, so they suit its
+// background.
 var toneCodes = map[Tone]string{Plain: "\x1b[2m", Good: "\x1b[1;32m", Doubtful: "\x1b[33m", Bad: "\x1b[1;31m"}
 
 const (
@@ -62,6 +63,7 @@ func (p *Page) Verdict(t Tone, label, figure, format string, args ...any) {
 	p.add(t, label, figure, fmt.Sprintf(format, args...))
 }
 
+// add wraps, colours and appends one entry. The figure is optional.
 func (p *Page) add(t Tone, label, figure, text string) {
 	if figure != "" {
 		text = figure + "   " + text
@@ -72,7 +74,7 @@ func (p *Page) add(t Tone, label, figure, text string) {
 		if label != "" {
 			column = toneCodes[t] + column + resetCode
 		}
-		if rest, whole := strings.CutPrefix(lines[0], figure); figure != "" && whole { // a broken figure stays plain
+		if rest, ok := strings.CutPrefix(lines[0], figure); figure != "" && ok { // a figure that was wrapped is not made bold
 			lines[0] = boldCode + figure + resetCode + rest
 		}
 	}
@@ -88,12 +90,12 @@ func (p *Page) wrap(text string) []string {
 	var lines []string
 	text = strings.ToValidUTF8(text, "?") // a conversion to runes would lengthen invalid bytes
 	for !p.Wide && utf8.RuneCountInString(text) > width {
-		fits := string([]rune(text)[:width+1]) // plus one, which may be the space behind the line
-		space := strings.LastIndexByte(fits, ' ')
+		prefix := string([]rune(text)[:width+1]) // one extra character, which may be a space right after a full line
+		space := strings.LastIndexByte(prefix, ' ')
 		if space <= 0 { // the first word is too long
 			space = strings.IndexByte(text, ' ')
 		}
-		if space < 0 { // and it is the last one
+		if space < 0 { // the overlong word is also the last word
 			break
 		}
 		lines = append(lines, strings.TrimRight(text[:space], " "))
@@ -102,7 +104,8 @@ func (p *Page) wrap(text string) []string {
 	return append(lines, text)
 }
 
-// Limit shortens a longer page to n lines. The last one then says how many are missing, and hint how to see them.
+// Limit truncates the page to n lines. If lines are cut, the last line gives their number, followed by hint, which should tell
+// the user how to see the rest.
 func (p *Page) Limit(n int, hint string) {
 	if len(p.lines) <= n {
 		return
@@ -121,12 +124,12 @@ func (p *Page) String() string {
 	return strings.Join(p.lines, "\n") + "\n"
 }
 
-// hasColours reports whether w is a terminal that shows colours, and the user wants them (https://no-color.org).
+// hasColours reports whether w is a colour terminal and the user has not disabled colour (https://no-color.org).
 func hasColours(w io.Writer) bool {
 	return terminal(w) != nil && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 }
 
-// terminal returns the terminal to which w writes, directly or through an Output. It returns nil if there is none.
+// terminal returns the terminal to which w writes, directly or through an Output. It returns nil if w is not a terminal.
 func terminal(w io.Writer) *os.File {
 	if o, ok := w.(*Output); ok {
 		w = o.w

@@ -1,11 +1,12 @@
-// Package cputime sorts the CPU time in profiles into groups that help to tune a broker. It reads profiles, but does
-// not record them.
+// Package cputime shows where a broker spends its CPU time, by sorting the samples of pprof profiles into groups such
+// as "crypto" or "scheduling". It reads profiles but does not record them.
 //
-// Each sample belongs to one group. Its stack decides, and the runtime's frames at the inner end of the stack come first:
+// Each sample belongs to one group, chosen by the first rule that matches its stack. "Runtime frames" are the
+// consecutive frames of the Go runtime at the innermost end of the stack.
 //
-//  1. If one of them allocates or collects garbage, the group is "allocation and GC". This includes clearing new memory.
+//  1. If a runtime frame allocates or collects garbage, the group is "allocation and GC". This includes clearing new memory.
 //  2. If the innermost frame copies or clears memory, the group is "memory copies", whoever called it.
-//  3. If one of them parks, wakes or chooses goroutines, runs timers or polls the network, the group is "scheduling".
+//  3. If a runtime frame parks, wakes or chooses goroutines, runs timers or polls the network, the group is "scheduling".
 //  4. Otherwise the package of the innermost frame outside the runtime decides. Helpers of the standard library, such
 //     as locks, buffers and sorting, have no group of their own. Their time belongs to the package that called them.
 //  5. All other samples are in the group "other".
@@ -46,8 +47,9 @@ func GroupOf(stack []*profile.Location) Group {
 	return group
 }
 
-// classify returns the group of a stack, and the frame of the function that spent the time: the innermost one in a package
-// with a group, apart from system calls. The frame is nil if there is none, as for the garbage collector.
+// classify returns the group of a stack, and the frame to which its time is attributed. That frame is the innermost one
+// whose package has a group other than Sockets, so a system call is attributed to its caller. spender is nil if there is
+// no such frame, as for the garbage collector.
 func classify(stack []*profile.Location) (group Group, spender *profile.Line) {
 	var frames []*profile.Line // innermost first
 	for _, loc := range stack {
@@ -57,19 +59,19 @@ func classify(stack []*profile.Location) (group Group, spender *profile.Line) {
 			}
 		}
 	}
-	var inner []string // names of the runtime's functions at the inner end
+	var runtimeFuncs []string // function names of the runtime frames
 	for _, f := range frames {
 		pkg, name := split(f.Function.Name)
 		if !isRuntime(pkg) {
 			break
 		}
-		inner = append(inner, name)
+		runtimeFuncs = append(runtimeFuncs, name)
 	}
-	group = groupOfRuntime(inner)
-	for _, f := range frames[len(inner):] {
+	group = groupOfRuntime(runtimeFuncs)
+	for _, f := range frames[len(runtimeFuncs):] {
 		pkg, _ := split(f.Function.Name)
 		g := groupOfPackage(pkg)
-		group = cmp.Or(group, g) // the innermost one decides
+		group = cmp.Or(group, g) // keep the first group found
 		if g != "" && g != Sockets {
 			return group, f
 		}
@@ -77,15 +79,15 @@ func classify(stack []*profile.Location) (group Group, spender *profile.Line) {
 	return cmp.Or(group, Other), nil
 }
 
-// These are the beginnings of the names of functions in package runtime.
+// Name prefixes of the functions in package runtime, by group.
 var (
-	memoryFunctions = []string{
+	memoryPrefixes = []string{
 		"mallocgc", "newobject", "makeslice", "growslice", "rawbyteslice", "rawstring", "newarray", "gc", "bgsweep", "bgscavenge",
 		"sweep", "scan", "greyobject", "markroot", "wbBuf", "(*mcache)", "(*mcentral)", "(*mheap)", "(*mspan)", "(*gcWork)",
 		"(*gcControllerState)", "(*sweepLocked)", "deductAssistCredit", "deductSweepCredit", "nextFreeFast", "profilealloc",
 	}
-	copyFunctions       = []string{"memmove", "memclr", "typedmemmove", "bulkBarrierPreWrite"}
-	schedulingFunctions = []string{
+	copyPrefixes       = []string{"memmove", "memclr", "typedmemmove", "bulkBarrierPreWrite"}
+	schedulingPrefixes = []string{
 		"mcall", "park_m", "gopark", "goready", "ready", "schedule", "findRunnable", "findrunnable", "execute", "gogo",
 		"stealWork", "runqgrab", "runqsteal", "runqget", "runqput", "globrunq", "wakep", "startm", "stopm", "mPark",
 		"handoffp", "acquirep", "releasep", "notesleep", "notetsleep", "notewakeup", "futex", "lock2", "unlock2", "osyield",
@@ -96,28 +98,28 @@ var (
 	}
 )
 
-// groupOfRuntime returns the group that the runtime's functions at the inner end of a stack decide, or "".
-func groupOfRuntime(inner []string) Group {
+// groupOfRuntime applies rules 1 to 3 to the runtime frames of a stack, innermost first. It returns "" if none matches.
+func groupOfRuntime(runtimeFuncs []string) Group {
 	switch {
-	case anyBegins(inner, memoryFunctions):
+	case anyHasPrefix(runtimeFuncs, memoryPrefixes):
 		return Memory
-	case len(inner) > 0 && begins(inner[0], copyFunctions):
+	case len(runtimeFuncs) > 0 && hasAnyPrefix(runtimeFuncs[0], copyPrefixes):
 		return Copies
-	case anyBegins(inner, schedulingFunctions):
+	case anyHasPrefix(runtimeFuncs, schedulingPrefixes):
 		return Scheduling
 	}
 	return ""
 }
 
-func anyBegins(names, beginnings []string) bool {
-	return slices.ContainsFunc(names, func(name string) bool { return begins(name, beginnings) })
+func anyHasPrefix(names, prefixes []string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return hasAnyPrefix(name, prefixes) })
 }
 
-func begins(name string, beginnings []string) bool {
-	return slices.ContainsFunc(beginnings, func(b string) bool { return strings.HasPrefix(name, b) })
+func hasAnyPrefix(name string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
-// packageGroups gives packages, with all packages below them, their group. The first entry that matches decides.
+// packageGroups maps a package path, including its subpackages, to a group. The first match wins.
 var packageGroups = []struct {
 	path  string
 	group Group
@@ -127,7 +129,7 @@ var packageGroups = []struct {
 	{"net", Sockets}, {"golang.org/x/net", Sockets},
 	{"github.com/quic-go", QUIC},
 	{"felix/broker", Broker}, {"felix/client", Client}, {"felix/internal/transport", Transport}, {"felix/internal/wire", Wire},
-	{"felix/internal/fifo", ""}, // counts for its caller, the broker or the client
+	{"felix/internal/fifo", ""}, // attributed to its caller, the broker or the client
 	{"felix", Bench},
 }
 
@@ -141,8 +143,8 @@ func groupOfPackage(pkg string) Group {
 	return ""
 }
 
-// isRuntime reports whether a package belongs to the runtime. Its raw system calls count too, because the frame that
-// called them shows their purpose.
+// isRuntime reports whether pkg belongs to the runtime. That includes the runtime's raw system calls, whose purpose only
+// the calling frame reveals.
 func isRuntime(pkg string) bool {
 	switch pkg {
 	case "", "runtime", "internal/bytealg", "internal/abi":

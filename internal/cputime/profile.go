@@ -8,7 +8,7 @@ import (
 	"github.com/google/pprof/profile"
 )
 
-// Suffix ends the names of the files with CPU profiles. The part before it names the process.
+// Suffix is the file name suffix of CPU profiles. The rest of the name identifies the process, as in "broker.cpu.pprof".
 const Suffix = ".cpu.pprof"
 
 // Spent is an amount of CPU time, and the number of samples on which it is based.
@@ -22,33 +22,34 @@ func (s *Spent) add(more Spent) {
 	s.CPU += more.CPU
 }
 
-// stackTime is the CPU time that a process spent with this stack.
+// stackTime is the CPU time that a profile attributes to one call stack.
 type stackTime struct {
 	stack []*profile.Location // innermost first
 	Spent
 }
 
-// readProfile reads a CPU profile. It returns an error if the input is something else.
+// readProfile parses a pprof CPU profile. It fails for any other input, including other kinds of profile.
 func readProfile(in io.Reader) ([]stackTime, error) {
 	p, err := profile.Parse(in)
 	if err != nil {
 		return nil, err
 	}
-	samples, cpu := -1, -1 // where these two are among the values of a stack
+	countIndex, cpuIndex := -1, -1 // indexes into Sample.Value
 	for i, t := range p.SampleType {
 		switch {
 		case t.Type == "samples" && t.Unit == "count":
-			samples = i
+			countIndex = i
 		case t.Type == "cpu" && t.Unit == "nanoseconds":
-			cpu = i
+			cpuIndex = i
 		}
 	}
-	if samples < 0 || cpu < 0 {
+	if countIndex < 0 || cpuIndex < 0 {
 		return nil, errors.New("not a CPU profile")
 	}
-	var out []stackTime
+	var stacks []stackTime
 	for _, s := range p.Sample {
-		out = append(out, stackTime{s.Location, Spent{s.Value[samples], time.Duration(s.Value[cpu])}})
+		spent := Spent{Samples: s.Value[countIndex], CPU: time.Duration(s.Value[cpuIndex])}
+		stacks = append(stacks, stackTime{stack: s.Location, Spent: spent})
 	}
-	return out, nil
+	return stacks, nil
 }

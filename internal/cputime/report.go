@@ -7,16 +7,17 @@ import (
 	"time"
 )
 
-// Report sums up the CPU time of one or several runs, in a table with a column for each process and a row for each group.
+// Report sums the CPU profiles of one or more benchmark runs into a table, with one column per process and one row per
+// Group (a purpose such as "crypto" or "scheduling").
 type Report struct {
 	Processes []*Process // in the order in which they were added
 	Runs      int        // number of runs
-	// RunBytes is the payload that all runs published while they were measured. If it is not 0, the report shows CPU time
-	// per GB.
+	// RunBytes is the total payload published during the measured part of all runs. If it is positive, the report shows
+	// CPU seconds per GB.
 	RunBytes int64
 }
 
-// Process is a column of the table. It sums up the processes with this name over all runs.
+// Process is one column of the table: the CPU time of all processes with this name, summed over all runs.
 type Process struct {
 	Name    string
 	Total   Spent
@@ -36,7 +37,7 @@ func (p *Process) add(g Group, s Spent) {
 	p.ByGroup[g].add(s)
 }
 
-// Add adds a CPU profile of a process with the given name. It returns an error if the input is not a CPU profile.
+// Add reads a CPU profile and adds it to the column of the named process. It fails if the input is not a CPU profile.
 func (r *Report) Add(process string, in io.Reader) error {
 	stacks, err := readProfile(in)
 	if err != nil {
@@ -81,7 +82,7 @@ func (r *Report) caption() string {
 	}
 	text := fmt.Sprintf("CPU time by purpose, %s: %.2f s in n=%d samples", runs, all.CPU.Seconds(), all.Samples)
 	if r.RunBytes > 0 {
-		text += fmt.Sprintf(", divided by the %.3f GB published", float64(r.RunBytes)/1e9)
+		text += fmt.Sprintf(", divided by the %.3f GB published", r.publishedGB())
 	}
 	return text
 }
@@ -109,7 +110,7 @@ func (r *Report) rows() [][]string {
 	return append(rows, total, samples)
 }
 
-// cell prints a part of the CPU time of a process, and its share of the whole.
+// cell formats cpu, a part of p's CPU time, with its share of p's total: for example "1.20 s   35.0 %".
 func (r *Report) cell(p *Process, cpu time.Duration) string {
 	percent := 100 * share(cpu, p.Total.CPU)
 	if r.RunBytes > 0 {
@@ -118,8 +119,11 @@ func (r *Report) cell(p *Process, cpu time.Duration) string {
 	return fmt.Sprintf("%.2f s  %5.1f %%", cpu.Seconds(), percent)
 }
 
-// perGB returns CPU seconds per 10^9 published bytes.
-func (r *Report) perGB(cpu time.Duration) float64 { return cpu.Seconds() / (float64(r.RunBytes) / 1e9) }
+// publishedGB returns RunBytes in GB (10^9 bytes).
+func (r *Report) publishedGB() float64 { return float64(r.RunBytes) / 1e9 }
+
+// perGB converts cpu to CPU seconds per published GB.
+func (r *Report) perGB(cpu time.Duration) float64 { return cpu.Seconds() / r.publishedGB() }
 
 // share returns part / whole, or 0 if whole is 0.
 func share(part, whole time.Duration) float64 {

@@ -5,23 +5,24 @@ import (
 	"io"
 )
 
-// Costs holds what the functions of one process cost, in one run.
+// Costs breaks down the CPU profile of one process by function, so that a slowdown can be traced to the code that caused it.
 type Costs map[Spender]*Cost
 
-// Spender is a function with one of the purposes on which it spent CPU time. The time of the runtime, of system calls and of
-// helpers of the standard library counts for the function that called them.
+// Spender is a function together with a purpose (Group) on which it spent CPU time. For example, a function that both
+// computes and allocates appears as two Spenders. Time in the runtime, in system calls and in standard library helpers is
+// attributed to the calling function.
 type Spender struct {
-	Function string // "" if there is none, as for the garbage collector
+	Function string // "" if no function is responsible, as for the garbage collector
 	Group    Group
 }
 
 // Cost is the CPU time that one Spender took.
 type Cost struct {
 	Spent
-	lines map[string]int64 // samples by file and line
+	lines map[string]int64 // number of samples per "file:line"
 }
 
-// ReadCosts reads a CPU profile. It returns an error if the input is none.
+// ReadCosts reads a CPU profile and sums its samples per Spender. It fails if the input is not a CPU profile.
 func ReadCosts(in io.Reader) (Costs, error) {
 	stacks, err := readProfile(in)
 	if err != nil {
@@ -30,14 +31,14 @@ func ReadCosts(in io.Reader) (Costs, error) {
 	costs := Costs{}
 	for _, s := range stacks {
 		group, frame := classify(s.stack)
-		who := Spender{Group: group}
+		spender := Spender{Group: group}
 		if frame != nil {
-			who.Function = frame.Function.Name
+			spender.Function = frame.Function.Name
 		}
-		c := costs[who]
+		c := costs[spender]
 		if c == nil {
 			c = &Cost{lines: map[string]int64{}}
-			costs[who] = c
+			costs[spender] = c
 		}
 		c.Spent.add(s.Spent)
 		if frame != nil {
@@ -47,7 +48,7 @@ func ReadCosts(in io.Reader) (Costs, error) {
 	return costs, nil
 }
 
-// Add adds the cost of another run.
+// Add adds other, typically the cost of the same Spender in another run, to c.
 func (c *Cost) Add(other *Cost) {
 	c.Spent.add(other.Spent)
 	if c.lines == nil { // c may be a Cost{}
@@ -58,13 +59,13 @@ func (c *Cost) Add(other *Cost) {
 	}
 }
 
-// Line returns the line of the function that took most of the time, as "felix/broker/stream.go:59". It is "" if the
-// profile does not tell.
+// Line returns the source line with the most samples, such as "felix/broker/stream.go:59", or "" if the profile has none.
 func (c *Cost) Line() string {
-	best, most := "", int64(0)
+	best, maxSamples := "", int64(0)
 	for line, samples := range c.lines {
-		if samples > most || samples == most && line < best { // among equal ones, always the same
-			best, most = line, samples
+		winsTie := samples == maxSamples && line < best // makes the result independent of map order
+		if samples > maxSamples || winsTie {
+			best, maxSamples = line, samples
 		}
 	}
 	return best

@@ -12,16 +12,16 @@ import (
 	"felix/internal/cells"
 )
 
-// Schema is the format version of the JSON document.
+// Schema identifies the format and version of the document that WriteJSON writes.
 const Schema = "felix.cpu/1"
 
-// WriteText writes the table for a terminal.
+// WriteText writes the report as a table with aligned columns, for a terminal.
 func (r *Report) WriteText(w io.Writer) error {
 	rows := r.rows()
-	widths := make([]int, len(rows[0])) // of the columns
+	widths := make([]int, len(rows[0])) // per column, in characters
 	for _, row := range rows {
 		for i := range row {
-			row[i] = cells.Clean(row[i]) // the name of a process comes from a file name
+			row[i] = cells.Clean(row[i]) // process names come from file names and may contain control characters
 			widths[i] = max(widths[i], utf8.RuneCountInString(row[i]))
 		}
 	}
@@ -48,24 +48,25 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 		}
 		fmt.Fprintf(&b, "| %s |\n", strings.Join(row, " | "))
 		if i == 0 {
-			fmt.Fprintf(&b, "| --- |%s\n", strings.Repeat(" ---: |", len(row)-1)) // figures are aligned to the right
+			fmt.Fprintf(&b, "| --- |%s\n", strings.Repeat(" ---: |", len(row)-1)) // right-align the numbers
 		}
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// figure is what one process spent on one group, for other programs.
+// figure is the CPU time that one process spent on one group (a purpose such as "crypto"). It is one row of the CSV
+// output and one element of "cells" in the JSON output.
 type figure struct {
 	Process  string   `json:"process"`
 	Group    Group    `json:"group"`
 	Samples  int64    `json:"samples"`
 	CPUNs    int64    `json:"cpu_ns"`
-	Share    float64  `json:"share"`        // of the CPU time of the process
+	Share    float64  `json:"share"`        // fraction of the process's total CPU time
 	SecPerGB *float64 `json:"cpu_s_per_gb"` // null if the published bytes are unknown
 }
 
-// figures returns the figures of all processes, and their sums if there are several processes.
+// figures returns one figure per process and group. With several processes, their sum follows as the process "all".
 func (r *Report) figures() []figure {
 	var out []figure
 	for _, p := range r.columns() {

@@ -1,6 +1,8 @@
-// Package faults lists what can go wrong around the broker, its clients and the benchmark. Each fault says what a user
-// then sees, and which test shows it. That test takes its subtests from here, and docs/reliability.md its tables. So
-// the page promises only what is tested. Only tests import this package.
+// Package faults keeps docs/reliability.md consistent with the tests. It lists the faults that can affect the broker,
+// its clients and the benchmark, each with the symptom that a user sees and the test that demonstrates it.
+//
+// The tables in the documentation are generated from this list, and Run checks a test's subtests against the same list,
+// so the documentation promises only tested behaviour. Only tests import this package.
 package faults
 
 import (
@@ -10,22 +12,22 @@ import (
 	"testing"
 )
 
-// Fault is one thing that can go wrong.
+// A Fault is one failure scenario, such as "datagrams arrive twice".
 type Fault struct {
-	Name    string // what goes wrong, in a few words; Run uses it as the name of the subtest
-	Seen    string // what a user sees then
-	Package string // folder of the test's package in this module
-	Test    string // the test function, which may cover several faults
+	Name    string // short description; also the name of the subtest
+	Seen    string // the behaviour that a user observes
+	Package string // directory of the test's package, relative to the module root
+	Test    string // name of the test function, which may cover several faults
 }
 
-// Table is one table of docs/reliability.md. Tables, in rows.go, holds all of them.
+// A Table is a group of related faults, shown as one table in docs/reliability.md. See Tables for the full list.
 type Table struct {
 	Title  string
 	Faults []Fault
 }
 
-// Run runs the subtests of the calling test, in the order of the tables. subtests holds them by the names of their
-// faults. The test fails if one of its faults has no subtest, or a subtest has no fault.
+// Run runs one subtest for each fault that is listed for the calling test in package pkg, in table order. The subtests
+// map is keyed by Fault.Name. The test fails if a fault has no subtest, or a subtest has no fault.
 func Run(t *testing.T, pkg string, subtests map[string]func(*testing.T)) {
 	t.Helper()
 	faults := faultsOf(pkg, t.Name())
@@ -56,7 +58,7 @@ func faultsOf(pkg, test string) []Fault {
 	return faults
 }
 
-// Markdown returns the tables as docs/reliability.md must show them.
+// Markdown renders the tables exactly as they must appear in docs/reliability.md.
 func Markdown() string {
 	var b strings.Builder
 	for _, table := range Tables {
@@ -69,5 +71,5 @@ func Markdown() string {
 	return b.String()
 }
 
-// escape keeps a text in one cell of a table.
+// escape escapes the pipe characters in s, which would otherwise end a Markdown table cell.
 func escape(s string) string { return strings.ReplaceAll(s, "|", `\|`) }

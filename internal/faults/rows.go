@@ -1,6 +1,12 @@
 package faults
 
-// Tables lists all faults, in the order of docs/reliability.md.
+// Tables lists every tested fault, in the order of docs/reliability.md. Each row gives the fault, the behaviour that a
+// user observes, and the package and name of the test that demonstrates it. A "run" is one execution of the benchmark,
+// and a "role" is one of its participants, such as the broker or the publishers.
+//
+// After editing a row, regenerate the documentation:
+//
+//	go test ./internal/faults -run TestPage -rewrite
 var Tables = []Table{
 	{"The network", []Fault{
 		{"1 % of the datagrams get lost", "The run is complete: QUIC sends them again.", "latencydemo/internal/trial", "TestNetworkFaults"},

@@ -1,18 +1,27 @@
-// Package fifo has a first-in, first-out queue in a circular buffer. It has no lock and no limit.
+// Package fifo implements an unbounded first-in, first-out queue in a circular buffer.
 package fifo
 
 import "math/bits"
 
-// Queue holds elements, oldest first. The zero value is empty. The buffer doubles when it is full
-// and never shrinks, so the user must limit the number of elements. A pointer to an element is valid
-// until the queue changes.
+// A Queue is a first-in, first-out queue. The zero value is an empty queue. A Queue is not safe for
+// concurrent use.
+//
+// The buffer doubles when full and never shrinks, so the caller must limit the number of elements.
+// Pointers returned by Front, Back and At are valid until the next Push or Pop.
 type Queue[T any] struct {
-	buf     []T // the length is a power of two
-	head, n int
+	buf  []T // the length is 0 or a power of two, so an index wraps with &(len(buf)-1)
+	head int // index of the oldest element
+	n    int // number of elements
 }
 
-// WithRoom returns an empty queue that takes n elements without allocating. n must be at least 1.
-func WithRoom[T any](n int) Queue[T] { return Queue[T]{buf: make([]T, 1<<bits.Len(uint(n-1)))} }
+// minCapacity is the smallest buffer that Push allocates.
+const minCapacity = 8
+
+// WithRoom returns an empty queue that can hold n elements without allocating. n must be at least 1.
+func WithRoom[T any](n int) Queue[T] {
+	capacity := 1 << bits.Len(uint(n-1)) // n rounded up to a power of two
+	return Queue[T]{buf: make([]T, capacity)}
+}
 
 // Len returns the number of elements.
 func (q *Queue[T]) Len() int { return q.n }
@@ -20,7 +29,7 @@ func (q *Queue[T]) Len() int { return q.n }
 // Push adds v as the newest element.
 func (q *Queue[T]) Push(v T) {
 	if q.n == len(q.buf) {
-		bigger := make([]T, max(8, 2*len(q.buf)))
+		bigger := make([]T, max(minCapacity, 2*len(q.buf)))
 		for i := range q.n {
 			bigger[i] = q.buf[(q.head+i)&(len(q.buf)-1)]
 		}
@@ -34,17 +43,17 @@ func (q *Queue[T]) Push(v T) {
 func (q *Queue[T]) Pop() T {
 	var zero T
 	v := q.buf[q.head]
-	q.buf[q.head] = zero // so that the buffer does not keep v in memory
+	q.buf[q.head] = zero // drop the buffer's reference, for the garbage collector
 	q.head = (q.head + 1) & (len(q.buf) - 1)
 	q.n--
 	return v
 }
 
-// Front returns the oldest element. The queue must not be empty.
+// Front returns a pointer to the oldest element. The queue must not be empty.
 func (q *Queue[T]) Front() *T { return &q.buf[q.head] }
 
-// Back returns the newest element. The queue must not be empty.
+// Back returns a pointer to the newest element. The queue must not be empty.
 func (q *Queue[T]) Back() *T { return &q.buf[(q.head+q.n-1)&(len(q.buf)-1)] }
 
-// At returns the element behind the i oldest ones. i must be less than Len.
+// At returns a pointer to the element at position i, where 0 is the oldest. i must be less than Len.
 func (q *Queue[T]) At(i int) *T { return &q.buf[(q.head+i)&(len(q.buf)-1)] }

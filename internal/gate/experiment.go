@@ -17,64 +17,69 @@ import (
 // Schema is the format version of the ab.json files that this code writes.
 const Schema = "felix.ab/1"
 
-// Experiment describes a session of matrix ab, which measures two or more versions or settings of a program: the arms. It is
-// stored as ab.json in the session's directory, so that the records there can be judged again.
+// Experiment describes an A/B benchmark, so that it can be resumed or judged again later. The benchmark (matrix ab) compares
+// two or more arms, which are versions or configurations of a program, usually base (old) and head (new). It measures them in
+// pairs of one trial each. The gate is the set of rules that decides whether head is worse.
+//
+// An Experiment is stored as ab.json in the session directory, next to the records of the trials.
 type Experiment struct {
 	Schema string `json:"schema"`
 	Kind   string `json:"kind"` // KindAB or KindAA
 	Arms   []Arm  `json:"arms"` // base and head, or three or more
-	// ArmFactors are the parameters of the workload in which the arms differ on purpose, such as "batch".
+	// ArmFactors names the workload parameters in which the arms differ on purpose, such as "batch".
 	ArmFactors []string     `json:"arm_factors"`
-	Canary     float64      `json:"canary"` // 0.2: head was slowed by 20 % to test the gate; 0 = not slowed
+	Canary     float64      `json:"canary"` // deliberate slowdown of head to test the gate, 0.2 for 20 %; 0 if none
 	Bench      string       `json:"bench"`  // BenchOwn or BenchHead; "" means BenchOwn
-	Gate       string       `json:"gate"`   // name of the gate's file
-	Spec       verdict.Spec `json:"spec"`   // how the gate judges
+	Gate       string       `json:"gate"`   // name of the gate file
+	Spec       verdict.Spec `json:"spec"`   // the gate's rules
 	Seed       uint64       `json:"seed"`   // decides which arm runs first in each pair of trials
-	Plan       *Plan        `json:"plan"`   // settings needed to resume the session; null in sessions of older versions
-	// Superseded are trials that no longer count: the process was killed in the middle of their pair, and the whole pair
-	// was run again.
-	Superseded []string `json:"superseded"` // run ids
-	// Unequal says how the arms differ in what they promise for a message, such as that it is on disk; "" if they do not.
+	Plan       *Plan        `json:"plan"`   // settings needed to resume; nil in sessions from older versions
+	// Superseded lists the run ids of trials that no longer count, because the process was killed in the middle of their pair
+	// and the whole pair was run again.
+	Superseded []string `json:"superseded"`
+	// Unequal describes how the arms' delivery guarantees differ, for example if only one arm writes messages to disk. It is ""
+	// if the guarantees are equal.
 	Unequal string `json:"unequal,omitempty"`
 }
 
 // Values of Experiment.Kind.
 const (
 	KindAB = "ab" // compares different arms
-	KindAA = "aa" // compares an arm with itself, to see how much the machine varies
+	KindAA = "aa" // compares an arm with itself, to measure the machine's noise
 )
 
-// Values of Experiment.Bench. Each arm has a latencydemo, the program that puts load on a broker and measures it.
+// Values of Experiment.Bench, which selects the build of latencydemo (the load generator and measuring program) to use.
 const (
 	BenchOwn  = "own"  // each arm is measured by its own latencydemo
 	BenchHead = "head" // head's latencydemo measures all arms
 )
 
-// Plan holds the remaining settings that decide how a session runs.
+// Plan holds the scheduling parameters that are needed to resume a session.
 type Plan struct {
-	Pairs      int    `json:"pairs"`       // pairs per workload, without the discarded first one
+	Pairs      int    `json:"pairs"`       // pairs per workload, not counting the discarded warm-up pair
 	CooldownNs int64  `json:"cooldown_ns"` // pause between trials
-	SentinelNs int64  `json:"sentinel_ns"` // duration of each probe of the machine's speed; 0 = no probes
+	SentinelNs int64  `json:"sentinel_ns"` // duration of each speed check of the machine; 0 disables the checks
 	Why        string `json:"why"`         // purpose of the gate, from its file
 }
 
-// Arm is one of the compared sides. Its paths are relative to the session's directory.
+// Arm is one side of the comparison. Its paths are relative to the session directory.
 type Arm struct {
 	Name   string          `json:"name"`
-	From   string          `json:"from"` // what the user typed, and what it resolved to
+	From   string          `json:"from"` // origin of the build: the user's argument and what it resolved to
 	Set    []string        `json:"set"`  // settings of this arm only: factor=level or env.NAME=value
 	Build  runrecord.Build `json:"build"`
 	Binary string          `json:"binary"` // path of the latencydemo
-	Grid   *workload.Grid  `json:"grid"`   // the gate's grid with the settings of this arm
+	Grid   *workload.Grid  `json:"grid"`   // the workloads, with this arm's settings applied
 
-	// These are set with BenchHead.
-	Broker     string           `json:"broker,omitempty"`      // path of the brokerd
-	BenchBuild *runrecord.Build `json:"bench_build,omitempty"` // build of the latencydemo; Build is then the broker's
-	Without    []string         `json:"without,omitempty"`     // settings that this broker does not know, and runs without
+	// The following fields are set with BenchHead.
+	Broker     string           `json:"broker,omitempty"`      // path of the standalone broker binary
+	BenchBuild *runrecord.Build `json:"bench_build,omitempty"` // build of latencydemo; Build then describes the broker
+	Without    []string         `json:"without,omitempty"`     // settings omitted because this broker does not support them
 
-	// These are set if the arm is a server from another repository. BenchBuild is then set too, and Build is the server's.
-	Serve    string `json:"serve,omitempty"`     // the command that starts it
-	ServeDir string `json:"serve_dir,omitempty"` // the directory in which it starts
+	// The following fields are set if the arm is a server from another repository. BenchBuild is then set too, and Build
+	// describes the server.
+	Serve    string `json:"serve,omitempty"`     // command that starts the server
+	ServeDir string `json:"serve_dir,omitempty"` // working directory of the server
 }
 
 // Write sets Schema, and writes the experiment to ab.json in the session's directory.
@@ -110,7 +115,8 @@ func ReadExperiment(dir string) (*Experiment, error) {
 	return &x, nil
 }
 
-// Judge judges the session's records as its gate did: at each number of pairs in spec.Looks, until the verdict is certain.
+// Judge returns the gate's verdict on the records. Like the original session, it tests at each pair count in spec.Looks and
+// stops at the first conclusive result.
 func Judge(x *Experiment, spec verdict.Spec, records []*runrecord.Record) Result {
 	if len(records) == 0 && x.SameCode() {
 		return x.WithNotes(verdict.SameCode(spec))
@@ -126,7 +132,7 @@ func Judge(x *Experiment, spec verdict.Spec, records []*runrecord.Record) Result
 	return x.WithNotes(verdict.Gate(spec, cells))
 }
 
-// judgeArms compares three or more arms, each with each.
+// judgeArms is Judge for three or more arms. It compares each arm with every other arm.
 func (x *Experiment) judgeArms(spec verdict.Spec, records []*runrecord.Record) ManyArms {
 	names := x.ArmNames()
 	cells, err := verdict.Rounds(records, names, x.ArmFactors...)
@@ -145,14 +151,14 @@ func (x *Experiment) ArmNames() []string {
 	return names
 }
 
-// Counted returns the records without the superseded ones.
+// Counted returns a copy of records without the superseded trials.
 func (x *Experiment) Counted(records []*runrecord.Record) []*runrecord.Record {
 	superseded := func(r *runrecord.Record) bool { return slices.Contains(x.Superseded, r.RunID) }
 	return slices.DeleteFunc(slices.Clone(records), superseded)
 }
 
-// SameCode reports whether head certainly runs the same code as base, with the same settings. Then nothing has to be
-// measured, except by a session that tests the gate itself.
+// SameCode reports whether base and head are known to run identical code with identical settings, so that measuring can be
+// skipped. It is always false for experiments that test the gate itself (A/A and canary).
 func (x *Experiment) SameCode() bool {
 	testsGate := x.Kind != KindAB || x.Canary > 0
 	if testsGate || len(x.Arms) != 2 || len(x.ArmFactors) > 0 {
@@ -166,7 +172,7 @@ func (x *Experiment) SameCode() bool {
 	return baseCode != nil && headCode != nil && *baseCode == *headCode
 }
 
-// WithNotes adds to a verdict what its reader must know about how base and head were measured.
+// WithNotes returns v as a Result, annotated with any caveats about how base and head were measured.
 func (x *Experiment) WithNotes(v verdict.Verdict) TwoArms {
 	v.Unequal = x.Unequal
 	if x.Bench == BenchHead {
@@ -180,7 +186,7 @@ func (x *Experiment) WithNotes(v verdict.Verdict) TwoArms {
 	return TwoArms{&v}
 }
 
-// ArmsWithNotes adds to a verdict on three or more arms how their promises differ.
+// ArmsWithNotes is like WithNotes for three or more arms. It adds only the differences in delivery guarantees.
 func (x *Experiment) ArmsWithNotes(v verdict.ArmsVerdict) ManyArms {
 	v.Unequal = x.Unequal
 	return ManyArms{&v}

@@ -1,6 +1,6 @@
-// Package gate reads and writes the files of a gate, and prints its result. A gate compares two versions of a program, base
-// and head, and fails if head is certainly slower. The command matrix runs gates, and the command analysis judges their
-// records again. The statistics are in package verdict.
+// Package gate reads and writes the files of a performance gate, and formats its result. A gate compares two versions of a
+// program, base (old) and head (new), and fails if head is slower with statistical significance. The command matrix runs gates,
+// and the command analysis judges their saved records again. The statistics are in package verdict.
 package gate
 
 import (
@@ -23,16 +23,20 @@ import (
 	"felix/internal/workload"
 )
 
-// Gate is the content of a gate's file: what to measure, and when to fail.
+// Gate is a parsed gate file, which says what to measure and when to fail. For example:
+//
+//	grids: [ci-latency, ci-throughput]
+//	looks: [20]       # judge after 20 pairs of measurements
+//	fail_margin: 0.05 # fail if head is more than 5 % worse
 type Gate struct {
 	Name  string       // path of the file
 	Why   string       // purpose of the gate; may be empty
-	Grids []string     // names of built-in grids, or paths of grid files; a grid lists cells, which are workloads
-	Only  []string     // keeps only the matching cells, as "fanout=10" or "fanout=1,10"
+	Grids []string     // built-in names or file paths of grids, which are lists of cells (benchmark cases)
+	Only  []string     // optional cell filters, such as "fanout=10" or "fanout=1,10"
 	Spec  verdict.Spec // how to judge the results
 }
 
-// Load reads the gate from a file, as Parse does.
+// Load reads and parses the named gate file. See Parse.
 func Load(name string, now time.Time) (*Gate, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
@@ -41,8 +45,8 @@ func Load(name string, now time.Time) (*Gate, error) {
 	return Parse(name, text, now)
 }
 
-// Parse reads a gate from YAML. Missing keys get the defaults of package verdict. Unknown keys, invalid values and waivers
-// that have expired at now are errors, which begin with name.
+// Parse parses a gate from YAML. Missing keys get the defaults of package verdict. Unknown keys, invalid values and waivers
+// that have expired by the time now are errors. Error messages are prefixed with name.
 func Parse(name string, text []byte, now time.Time) (*Gate, error) {
 	g, err := parse(text, now)
 	if err != nil {
@@ -81,7 +85,7 @@ func parse(text []byte, now time.Time) (*Gate, error) {
 	return &Gate{Why: strings.Join(strings.Fields(f.Why), " "), Grids: f.Grids, Only: f.Only, Spec: spec}, nil
 }
 
-// file is the YAML form of a gate. The pointers tell a written zero from a missing key.
+// file is the YAML form of a gate. Pointer fields distinguish an explicit zero from a missing key.
 type file struct {
 	Why              string             `yaml:"why"`
 	Grids            []string           `yaml:"grids"`
@@ -99,16 +103,16 @@ type file struct {
 	SentinelOptional bool               `yaml:"sentinel_optional"`
 }
 
-// waiver accepts that one metric is slower, until a day.
+// waiver accepts a known regression of one metric in one cell until an expiry date.
 type waiver struct {
 	Metric  string  `yaml:"metric"`
 	Cell    string  `yaml:"cell"`
-	Ceiling float64 `yaml:"ceiling"` // 0.3: up to 30 % worse is accepted
+	Ceiling float64 `yaml:"ceiling"` // largest accepted regression: 0.3 means 30 % worse
 	Reason  string  `yaml:"reason"`
-	Expiry  string  `yaml:"expiry"` // 2027-01-31: on this day the waiver has expired
+	Expiry  string  `yaml:"expiry"` // first day on which the waiver no longer applies, such as 2027-01-31
 }
 
-// keysOf returns the YAML keys of a struct type. Every field must have one.
+// keysOf returns the YAML keys of a struct type. Every field must have a yaml tag.
 func keysOf(t reflect.Type) []string {
 	var keys []string
 	for i := range t.NumField() {
@@ -117,19 +121,20 @@ func keysOf(t reflect.Type) []string {
 	return keys
 }
 
-// checkKeys returns an error for a key that is not in keys. For its text, what says whose keys they are: "a gate".
-func checkKeys(n *yaml.Node, what string, keys []string) error {
+// checkKeys returns an error if the mapping n, or a waiver in it, has an unknown key. keys lists the valid keys of n. subject
+// describes n in error messages, for example "a gate".
+func checkKeys(n *yaml.Node, subject string, keys []string) error {
 	if n.Kind != yaml.MappingNode {
-		return fmt.Errorf("line %d: %s: want lines of key: value", n.Line, what)
+		return fmt.Errorf("line %d: %s: want lines of key: value", n.Line, subject)
 	}
-	for i := 0; i+1 < len(n.Content); i += 2 {
+	for i := 0; i+1 < len(n.Content); i += 2 { // keys and values alternate
 		k, v := n.Content[i], n.Content[i+1]
 		if !slices.Contains(keys, k.Value) {
 			hint := ""
 			if nearest := settings.Nearest(k.Value, keys); nearest != "" {
 				hint = fmt.Sprintf(" (nearest: %s)", nearest)
 			}
-			return fmt.Errorf("line %d: unknown key %q of %s%s", k.Line, k.Value, what, hint)
+			return fmt.Errorf("line %d: unknown key %q of %s%s", k.Line, k.Value, subject, hint)
 		}
 		if k.Value == "waivers" && v.Kind == yaml.SequenceNode {
 			for _, w := range v.Content {
@@ -142,26 +147,26 @@ func checkKeys(n *yaml.Node, what string, keys []string) error {
 	return nil
 }
 
-// spec returns the part of the file that says how to judge.
+// spec converts the file's pass/fail rules to a verdict.Spec and validates them.
 func (f *file) spec(now time.Time) (verdict.Spec, error) {
 	s := verdict.Spec{
 		Looks: f.Looks, AllowMissing: f.AllowMissing, NoiseFloor: f.NoiseFloor, SentinelOptional: f.SentinelOptional, Now: now,
 	}
 	for _, number := range []struct {
-		key     string
-		written *float64
-		field   *float64
+		key   string
+		value *float64 // nil if the key is missing
+		field *float64 // destination in s
 	}{
 		{"alpha", f.Alpha, &s.Alpha}, {"fail_margin", f.FailMargin, &s.FailMargin},
 		{"pass_margin", f.PassMargin, &s.PassMargin}, {"max_dropped", f.MaxDropped, &s.MaxDropped},
 	} {
-		if number.written == nil {
+		if number.value == nil {
 			continue // the field stays 0, which means the default
 		}
-		if *number.written == 0 {
+		if *number.value == 0 {
 			return s, fmt.Errorf("%s 0: want more than 0", number.key)
 		}
-		*number.field = *number.written
+		*number.field = *number.value
 	}
 	for _, m := range f.Metrics {
 		s.Metrics = append(s.Metrics, runrecord.Metric(m))
@@ -180,12 +185,12 @@ func (f *file) spec(now time.Time) (verdict.Spec, error) {
 			Metric: runrecord.Metric(w.Metric), Cell: w.Cell, Ceiling: w.Ceiling, Reason: w.Reason, Expiry: expiry,
 		})
 	}
-	_, err := s.Resolve() // only to check the values: whoever judges fills in the defaults
+	_, err := s.Resolve() // validate only; the defaults are filled in when the gate is judged
 	return s, err
 }
 
-// Grid merges the gate's grids into one, with the cells that match Only. It is an error if there are none. find returns the
-// grid with a name or path. set holds settings for all cells, as factor=level.
+// Grid merges the gate's grids into one grid of the cells that match g.Only. It fails if no cell matches. find loads a grid by
+// name or path. set holds overrides for all cells, such as "payload=256".
 func (g *Gate) Grid(find func(name string) (*workload.Grid, error), set ...string) (*workload.Grid, error) {
 	merged := &workload.Grid{Name: "gate", Why: g.Why}
 	var noMatch error
@@ -218,15 +223,15 @@ func (g *Gate) Grid(find func(name string) (*workload.Grid, error), set ...strin
 	return merged, nil
 }
 
-// path returns the path of a grid file: as it is written, or else beside the gate's file. If neither exists, name may be that
-// of a built-in grid, and path returns it unchanged.
+// path resolves the name of a grid file, first against the working directory and then against the gate file's directory. If
+// neither file exists, it returns name unchanged, because name may refer to a built-in grid.
 func (g *Gate) path(name string) string {
 	if _, err := os.Stat(name); err == nil || filepath.IsAbs(name) {
 		return name
 	}
-	beside := filepath.Join(filepath.Dir(g.Name), name)
-	if _, err := os.Stat(beside); err != nil {
+	nextToGate := filepath.Join(filepath.Dir(g.Name), name)
+	if _, err := os.Stat(nextToGate); err != nil {
 		return name
 	}
-	return beside
+	return nextToGate
 }

@@ -7,22 +7,23 @@ import (
 	"strings"
 )
 
-// writeMarkdown writes a result for people who read it on a web page: a few lines and a picture. figures is the part that a
-// reader must unfold. picture and figures may be "".
+// writeMarkdown writes the result of a performance gate for a CI summary or a pull request comment. The output is a headline,
+// the main reasons, an optional text chart (picture) and an optional collapsed section with the full tables (figures). An empty
+// picture or figures is omitted.
 func writeMarkdown(w io.Writer, r Result, picture, figures string) error {
-	const most = 4 // lines for the reasons
+	const maxReasonLines = 4
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "### %s\n\n", escape(r.Headline()))
 	_, reasons := r.Why()
 	shown := reasons
-	if len(reasons) > most {
-		shown = reasons[:most-1] // the last line counts the others
+	if len(reasons) > maxReasonLines {
+		shown = reasons[:maxReasonLines-1] // leave one line for "and N more reasons"
 	}
 	for _, reason := range shown {
 		fmt.Fprintf(&b, "- %s\n", escape(reason))
 	}
-	if left := len(reasons) - len(shown); left > 0 {
-		fmt.Fprintf(&b, "- and %d more reasons\n", left)
+	if omitted := len(reasons) - len(shown); omitted > 0 {
+		fmt.Fprintf(&b, "- and %d more reasons\n", omitted)
 	}
 	if picture != "" {
 		fmt.Fprintf(&b, "\n```text\n%s```\n", picture)
@@ -34,15 +35,15 @@ func writeMarkdown(w io.Writer, r Result, picture, figures string) error {
 	return err
 }
 
-// enoughMarkdown is the size in bytes after which markdownTable and markdownList leave out the rest, because CI pages refuse
-// very long summaries.
-const enoughMarkdown = 800 << 10
+// maxMarkdownBytes is the buffer size beyond which markdownTable and markdownList truncate their output, because CI systems
+// reject very long summaries.
+const maxMarkdownBytes = 800 << 10
 
-// markdownTable appends the rows as a table. The first row is the heading.
+// markdownTable appends title and a table to b. The first row is the header.
 func markdownTable(b *bytes.Buffer, title string, rows [][]string) {
 	fmt.Fprintf(b, "\n%s\n\n", escape(title))
 	for i, row := range rows {
-		if b.Len() > enoughMarkdown {
+		if b.Len() > maxMarkdownBytes {
 			fmt.Fprintf(b, "\nleft out: %d more rows\n", len(rows)-i)
 			return
 		}
@@ -57,13 +58,13 @@ func markdownTable(b *bytes.Buffer, title string, rows [][]string) {
 	}
 }
 
-// markdownList appends one item for each line.
+// markdownList appends lines to b as a bulleted list.
 func markdownList(b *bytes.Buffer, lines []string) {
 	if len(lines) > 0 {
 		b.WriteString("\n")
 	}
 	for _, line := range lines {
-		if b.Len() > enoughMarkdown {
+		if b.Len() > maxMarkdownBytes {
 			b.WriteString("\nleft out: further remarks\n")
 			return
 		}
@@ -71,7 +72,7 @@ func markdownList(b *bytes.Buffer, lines []string) {
 	}
 }
 
-// escape keeps a text in one line, and its characters from having a meaning in Markdown.
+// escape makes s safe for a table cell or list item: it replaces newlines with spaces and escapes Markdown syntax.
 func escape(s string) string {
 	return strings.NewReplacer("|", "\\|", "<", "&lt;", "\n", " ", "*", "\\*").Replace(s)
 }

@@ -12,30 +12,30 @@ import (
 	"felix/internal/verdict"
 )
 
-// pictureWidth is the number of characters of a picture's axis. It is odd, so that "no difference" has a column of its own.
+// pictureWidth is the width of the chart's axis, in characters. It is odd, so that "no difference" is the centre column.
 const pictureWidth = 41
 
-// picture draws how much worse head, the new version, is than base:
+// picture draws a text chart of how much worse head (the new version) is than base (the old version):
 //
 //	                        ← head is better    │     head is worse →
 //	payload=4096 delivered                      │   ┊          ──●──   25.0 % worse
 //	                        ┊ the gate fails if head is certainly worse than this
 //
-// Each judged metric has a line, with a dot for the estimate on its interval. If there are too many, it shows the worst. It is
-// text, because a summary on GitHub only shows images that lie on a public server.
+// Each judged metric gets a row, with a dot for the estimate and a line for its confidence interval. If there are too many
+// metrics, only the worst are shown. The chart is text because GitHub summaries show only publicly hosted images.
 func picture(v *verdict.Verdict) string {
-	const mostRows = 8
+	const maxRows = 8
 	rows := slices.DeleteFunc(slices.Clone(v.Metrics), func(m verdict.MetricResult) bool {
-		return math.IsNaN(float64(m.Low)) // too few pairs for an interval
+		return math.IsNaN(float64(m.Low)) // too few measurements for a confidence interval
 	})
 	if len(rows) == 0 {
 		return ""
 	}
-	leftOut := ""
-	if len(rows) > mostRows {
-		leftOut = fmt.Sprintf("; %d metrics are left out, which are less bad", len(rows)-mostRows)
+	omittedNote := ""
+	if len(rows) > maxRows {
+		omittedNote = fmt.Sprintf("; %d metrics are left out, which are less bad", len(rows)-maxRows)
 		slices.SortStableFunc(rows, func(a, b verdict.MetricResult) int { return cmp.Compare(b.Worse, a.Worse) })
-		rows = rows[:mostRows]
+		rows = rows[:maxRows]
 	}
 	labels := rowLabels(rows)
 	labelWidth := 0
@@ -48,24 +48,28 @@ func picture(v *verdict.Verdict) string {
 	for i := range rows {
 		fmt.Fprintf(&b, "%-*s  %s  %s\n", labelWidth, labels[i], drawInterval(&rows[i], end), changeText(&rows[i]))
 	}
-	fmt.Fprintf(&b, "%-*s  ┊ the gate fails if head is certainly worse than this%s\n", labelWidth, "", leftOut)
+	fmt.Fprintf(&b, "%-*s  ┊ the gate fails if head is certainly worse than this%s\n", labelWidth, "", omittedNote)
 	return b.String()
 }
 
-// axisEnd returns the value at the right end of the axis. The left end is as far from the middle. Values are logarithms of
-// head/base, so that "twice as much" and "half as much" are equally far too. Worse and the margins are not ratios but shares,
-// as 0.10 for 10 % worse. Their logarithm is Log1p(0.10), which is log(1.10).
+// axisEnd returns the value at the right end of the axis, which runs from -end to +end. The scale is log(head/base), so that
+// doubling and halving are equally far from the centre.
+//
+// MetricResult.Worse and the margins are fractions, such as 0.10 for 10 % worse. Log1p converts them to the axis scale.
 func axisEnd(rows []verdict.MetricResult, failMargin float64) float64 {
-	const longest = math.Ln2 // intervals are cut off beyond a factor of 2
-	end := 2 * math.Log1p(failMargin)
+	const (
+		maxExtent = math.Ln2 // intervals are clipped beyond a factor of 2
+		padding   = 1.05     // leaves a little room beyond the widest interval
+	)
+	end := 2 * math.Log1p(failMargin) // the fail margin is at most halfway to the end
 	for i := range rows {
 		low, high := worseInterval(&rows[i])
-		end = max(end, min(longest, 1.05*max(-low, high))) // with a little room
+		end = max(end, min(maxExtent, padding*max(-low, high)))
 	}
 	return end
 }
 
-// drawInterval draws one metric on the axis. What is drawn later covers what was there.
+// drawInterval draws the row of one metric. Later marks overwrite earlier marks in the same column.
 func drawInterval(m *verdict.MetricResult, end float64) string {
 	column := func(value float64) int {
 		const last = pictureWidth - 1
@@ -74,7 +78,7 @@ func drawInterval(m *verdict.MetricResult, end float64) string {
 	}
 	axis := []rune(strings.Repeat(" ", pictureWidth))
 	axis[column(0)] = '│'
-	axis[column(math.Log1p(m.FailMargin))] = '┊' // the gate's, unless the metric has a waiver or a noise floor
+	axis[column(math.Log1p(m.FailMargin))] = '┊' // the gate's margin, unless a waiver or noise floor overrides it
 	low, high := worseInterval(m)
 	for i := column(low); i <= column(high); i++ {
 		axis[i] = '─'
@@ -99,8 +103,9 @@ func changeText(m *verdict.MetricResult) string {
 	return fmt.Sprintf("%.1f %% worse", 100*float64(m.Worse))
 }
 
-// rowLabels names each row by its cell (benchmark case) and its metric. A cell's name lists its settings, as
-// "payload=256 batch=1". A label has only those that are needed to tell the cells apart.
+// rowLabels returns a short label for each row, made of its cell (benchmark case) and its metric. Cell names list all their
+// settings, but a label keeps only the settings needed to tell the cells apart. For example, "payload=256 batch=1" and
+// "payload=4096 batch=1" become "payload=256" and "payload=4096".
 func rowLabels(rows []verdict.MetricResult) []string {
 	var cells, settings []string
 	for i := range rows {
@@ -111,10 +116,11 @@ func rowLabels(rows []verdict.MetricResult) []string {
 			}
 		}
 	}
+	// Keep a setting only if it distinguishes more cells than the settings kept so far.
 	var needed []string
 	for _, setting := range settings {
 		withSetting := append(slices.Clone(needed), setting)
-		if countDifferent(cells, withSetting) > countDifferent(cells, needed) {
+		if countDistinct(cells, withSetting) > countDistinct(cells, needed) {
 			needed = withSetting
 		}
 	}
@@ -134,8 +140,8 @@ func shortName(cell string, settings []string) string {
 	return strings.Join(words, " ")
 }
 
-// countDifferent returns how many different short names the cells have.
-func countDifferent(cells, settings []string) int {
+// countDistinct returns the number of distinct cell names that remain when only the given settings are kept.
+func countDistinct(cells, settings []string) int {
 	names := map[string]bool{}
 	for _, cell := range cells {
 		names[shortName(cell, settings)] = true
@@ -143,7 +149,7 @@ func countDifferent(cells, settings []string) int {
 	return len(names)
 }
 
-// metricLabel returns the metric's label, with the unit for messages: rates of messages and of bytes have the same label.
+// metricLabel returns the display name of m. Message rates and byte rates share a label, so message rates get their unit added.
 func metricLabel(m runrecord.Metric) string {
 	if m.Unit() == "msg/s" {
 		return m.Label() + " msg/s"

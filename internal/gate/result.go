@@ -10,17 +10,21 @@ import (
 	"felix/internal/verdict"
 )
 
-// Result is the result of a gate: TwoArms for base and head, or ManyArms for three or more versions. In JSON it looks like
-// the verdict inside it.
+// Result is the printable verdict of a performance gate, which compares versions of a program, called arms. It is implemented
+// by TwoArms (base and head) and ManyArms (three or more versions). Its JSON encoding is that of the embedded verdict.
 type Result interface {
+	// ExitCode returns the process exit code for the outcome.
 	ExitCode() int
-	// Headline returns the result in one line. Why returns the outcome and the reasons.
+	// Headline returns a one-line summary, such as "PASS at look 1 of 1, 20 pairs". A pair is one measurement of each arm,
+	// and a look is a pair count at which the gate tries to decide.
 	Headline() string
+	// Why returns the outcome and the reasons for it.
 	Why() (verdict.Outcome, []string)
+	// WriteText writes the full report as plain text.
 	WriteText(w io.Writer) error
-	// WriteMarkdown writes the summary of a CI step. All figures are folded. It stays below 900 KiB.
+	// WriteMarkdown writes the full report for a CI summary, with the tables collapsed. The output stays below 900 KiB.
 	WriteMarkdown(w io.Writer) error
-	// WriteComment writes only the part that is not folded, as a comment on a pull request.
+	// WriteComment writes the Markdown report without the tables, for a pull request comment.
 	WriteComment(w io.Writer) error
 }
 
@@ -28,7 +32,8 @@ type Result interface {
 type TwoArms struct{ *verdict.Verdict }
 
 func (t TwoArms) Headline() string {
-	return outcomeText(t.Outcome, "a regression") + lookText(t.Look, t.Looks, t.Pairs, "pairs") + runrecord.UnequalWarning(t.Unequal)
+	return outcomeText(t.Outcome, "a regression") +
+		lookText(t.Look, t.Looks, t.Pairs, "pairs") + runrecord.UnequalWarning(t.Unequal)
 }
 
 func (t TwoArms) Why() (verdict.Outcome, []string) { return t.Outcome, t.Reasons }
@@ -66,12 +71,12 @@ func (t TwoArms) WriteMarkdown(w io.Writer) error {
 	return writeMarkdown(w, t, picture(t.Verdict), figures.String())
 }
 
-// levelText tells what a p-value of the verdict means: how it is corrected, and up to which level it counts.
+// levelText explains how to read the p-values: the correction for multiple tests, and the significance level.
 func (t TwoArms) levelText() string {
 	return fmt.Sprintf("p_worse is corrected for %d tests (Holm); level of each look %.3g", t.Tests, t.Level)
 }
 
-// ManyArms is the result of comparing three or more versions, each with each. The first one is the reference.
+// ManyArms is the result of comparing each of three or more versions with every other. The first version is the reference.
 type ManyArms struct{ *verdict.ArmsVerdict }
 
 func (a ManyArms) Headline() string {
@@ -85,11 +90,11 @@ func (a ManyArms) Headline() string {
 
 func (a ManyArms) Why() (verdict.Outcome, []string) { return a.Outcome, a.Reasons }
 
-// WriteText writes the outcome, the reasons, and one line for each metric of every two versions.
+// WriteText writes the outcome, the reasons, and a table with one row per comparison and metric.
 func (a ManyArms) WriteText(w io.Writer) error {
 	var b bytes.Buffer
 	writeReasons(&b, a)
-	if rows := a.rows(); len(rows) > 1 { // more than the heading
+	if rows := a.rows(); len(rows) > 1 { // the first row is the header
 		fmt.Fprintf(&b, "\n%s\n", a.title())
 		writeTable(&b, rows)
 	}
@@ -116,13 +121,13 @@ func (a ManyArms) title() string {
 		"p_worse and p_better are corrected for %d tests (Holm); level of each look %.3g", a.Tests, a.Level)
 }
 
-// rows returns the heading of the table, and a row for each metric of every two versions.
+// rows returns the table header, followed by one row per comparison and metric.
 func (a ManyArms) rows() [][]string {
 	rows := [][]string{{
 		"arms", "cell", "metric", "first", "second", "ratio", "95 % interval", "n", "sd", "MDE", "p_worse", "p_better", "finding",
 	}}
 	for i := range a.Comparisons {
-		c := &a.Comparisons[i] // of B with A
+		c := &a.Comparisons[i] // compares arm c.B with arm c.A
 		for k := range c.Metrics {
 			m := &c.Metrics[k].Result
 			rows = append(rows, []string{
@@ -135,7 +140,7 @@ func (a ManyArms) rows() [][]string {
 	return rows
 }
 
-// remarks returns the remarks of all comparisons, each with the names of its arms.
+// remarks returns the footnotes of all comparisons, each prefixed with the names of the two arms.
 func (a ManyArms) remarks() []string {
 	var out []string
 	for i := range a.Comparisons {

@@ -11,9 +11,10 @@ import (
 	"felix/internal/verdict"
 )
 
-// This file turns the parts of a verdict into texts. The plain text and the Markdown of a result are both made of them.
+// This file formats the parts of a performance gate's verdict on whether head (the new version) is slower than base (the old
+// version). The plain-text and Markdown reports share these helpers.
 
-// outcomeText returns an outcome in capitals. failure says what is wrong if the gate fails.
+// outcomeText returns the start of the headline, such as "PASS" or "FAIL: a regression". failure is the text after "FAIL: ".
 func outcomeText(o verdict.Outcome, failure string) string {
 	switch o {
 	case verdict.Pass:
@@ -28,8 +29,8 @@ func outcomeText(o verdict.Outcome, failure string) string {
 	return "CANNOT JUDGE"
 }
 
-// lookText says when the gate judged, as " at look 2 of 3, 20 pairs". A gate looks at its figures after set numbers of pairs.
-// Before the first look, lookText returns "".
+// lookText describes when the gate decided, for example " at look 2 of 3, 20 pairs". A pair is one trial of each version, and a
+// look is a pair count at which the gate tries to decide. Before the first look, lookText returns "".
 func lookText(look, looks, n int, unit string) string {
 	if look < 1 {
 		return ""
@@ -37,7 +38,7 @@ func lookText(look, looks, n int, unit string) string {
 	return fmt.Sprintf(" at look %d of %d, %d %s", look, looks, n, unit)
 }
 
-// writeReasons writes the first lines of a text: the outcome and the reasons.
+// writeReasons writes the start of the plain-text report: the headline, the exit code and the reasons.
 func writeReasons(b *bytes.Buffer, r Result) {
 	fmt.Fprintf(b, "%s (exit code %d)\n", r.Headline(), r.ExitCode())
 	_, reasons := r.Why()
@@ -55,15 +56,16 @@ func writeTable(b *bytes.Buffer, rows [][]string) {
 	_ = t.Flush() // writes to memory, which cannot fail
 }
 
-// metricRows returns the heading of a table, and a row for each metric. Only judged metrics have p-values and an outcome.
-func metricRows(all []verdict.MetricResult, judged bool) [][]string {
+// metricRows returns a table header, followed by one row per metric and cell (benchmark case). If judged is set, the metrics
+// count towards the verdict, and the table also shows their p-values and outcomes.
+func metricRows(metrics []verdict.MetricResult, judged bool) [][]string {
 	heading := []string{"cell", "metric", "base", "head", "head/base", "95 % interval", "n", "worse", "sd"}
 	if judged {
 		heading = append(heading, "MDE", "p_worse", "p_less", "outcome") // MDE is the minimum detectable effect
 	}
 	rows := [][]string{heading}
-	for i := range all {
-		m := &all[i]
+	for i := range metrics {
+		m := &metrics[i]
 		row := []string{
 			m.Cell, string(m.Metric), valueText(m.BaseMedian, m.Unit), valueText(m.HeadMedian, m.Unit), ratioText(m.Ratio),
 			intervalText(m.Low, m.High), fmt.Sprint(m.N), percentText(m.Worse), percentText(m.SD),
@@ -80,11 +82,11 @@ func metricRows(all []verdict.MetricResult, judged bool) [][]string {
 	return rows
 }
 
-// remarks returns what else a reader should know, one line each: much slower trials, changes of the machine, pairs that do not
-// count, and notes.
+// remarks returns the footnotes of a report, one line each: unusually slow trials, changes in the machine's speed, discarded
+// pairs and general notes.
 func remarks(v *verdict.Verdict) []string {
 	var out []string
-	for i := range v.Modes {
+	for i := range v.Modes { // a slow mode is a group of trials that are much slower than the rest
 		m := &v.Modes[i]
 		judged := ""
 		if !m.Judged {
@@ -93,7 +95,7 @@ func remarks(v *verdict.Verdict) []string {
 		out = append(out, fmt.Sprintf("slow mode  %s: base %d, head %d of %d trials each, p=%s%s",
 			m.Cell, m.Base, m.Head, m.N, numberText(m.P, "%.2g"), judged))
 	}
-	for i := range v.Sentinels { // probes of the machine's speed beside the trials
+	for i := range v.Sentinels { // speed checks of the machine, taken alongside the trials
 		s := &v.Sentinels[i]
 		out = append(out, fmt.Sprintf("machine    %s speed: head/base %s %s n=%d, changed: %v",
 			s.Name, ratioText(s.Ratio), intervalText(s.Low, s.High), s.N, s.Moved))
@@ -112,6 +114,7 @@ func remarks(v *verdict.Verdict) []string {
 	return out
 }
 
+// numberText formats n with format, or returns "n/a" if n is NaN.
 func numberText(n verdict.Number, format string) string {
 	if math.IsNaN(float64(n)) {
 		return "n/a"
@@ -119,7 +122,7 @@ func numberText(n verdict.Number, format string) string {
 	return fmt.Sprintf(format, float64(n))
 }
 
-// ratioText has enough digits to show a difference of 0.1 %, also when the ratio is very small.
+// ratioText formats a ratio with enough digits to show a difference of 0.1 %, even if the ratio is very small.
 func ratioText(n verdict.Number) string {
 	if n >= 0.1 && n < 10 {
 		return numberText(n, "%.3f")
@@ -133,7 +136,7 @@ func intervalText(low, high verdict.Number) string {
 
 func percentText(share verdict.Number) string { return numberText(100*share, "%.1f %%") }
 
-// valueText prints a value in a unit that is easy to read.
+// valueText formats a value in a readable unit: nanoseconds as microseconds, and bytes per second as MB/s.
 func valueText(n verdict.Number, unit string) string {
 	x := float64(n)
 	switch {

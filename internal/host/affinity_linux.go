@@ -10,13 +10,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Affinity returns the processors that this process may run on, in ascending order. It reads them from the calling
-// thread.
+// Affinity returns the CPUs on which this process may run, in ascending order. Linux keeps an affinity mask per thread;
+// Affinity reads the mask of the calling thread.
 func Affinity() ([]int, error) { return affinityOf(0) }
 
-// maxCPUs is one more than the highest number of a processor. A unix.CPUSet has a bit for each, in machine words.
+// maxCPUs is the number of bits in a unix.CPUSet, which is an array of machine words. CPU numbers are less than maxCPUs.
 const maxCPUs = len(unix.CPUSet{}) * strconv.IntSize
 
+// affinityOf returns the CPUs on which pid may run. A pid of 0 means the calling thread.
 func affinityOf(pid int) ([]int, error) {
 	var set unix.CPUSet
 	if err := unix.SchedGetaffinity(pid, &set); err != nil {
@@ -31,12 +32,12 @@ func affinityOf(pid int) ([]int, error) {
 	return cpus, nil
 }
 
-// SetAffinity makes every thread of this process run on the given processors only, which must be in ascending order.
-// New threads inherit that. It returns an error if the process may not use one of the processors. Some threads may have
-// moved by then.
+// SetAffinity restricts every thread of this process, including future threads, to the given CPUs, which must be in
+// ascending order. It fails if one of the CPUs is not available to the process. After an error, some threads may already
+// have been moved.
 func SetAffinity(cpus []int) error { return SetAffinityOf(os.Getpid(), cpus) }
 
-// SetAffinityOf does the same for another process.
+// SetAffinityOf is like SetAffinity for the process with the given pid.
 func SetAffinityOf(pid int, cpus []int) error {
 	var set unix.CPUSet
 	for _, n := range cpus {
@@ -47,11 +48,11 @@ func SetAffinityOf(pid int, cpus []int) error {
 	if set.Count() != len(cpus) || len(cpus) == 0 {
 		return fmt.Errorf("processors %v: want one or more different numbers below %d", cpus, maxCPUs)
 	}
-	// A thread that starts meanwhile may come from a parent that has not been moved yet. So look again until no
-	// thread is new.
+	// A thread created during the scan may inherit the old mask from a parent that has not been moved yet, so rescan
+	// until no new thread appears.
 	moved := map[int]bool{} // by thread ID
-	for anyNew := true; anyNew; {
-		anyNew = false
+	for foundNew := true; foundNew; {
+		foundNew = false
 		threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
 		if err != nil {
 			return err
@@ -61,13 +62,13 @@ func SetAffinityOf(pid int, cpus []int) error {
 			if err != nil || moved[id] {
 				continue
 			}
-			moved[id], anyNew = true, true
-			if err := unix.SchedSetaffinity(id, &set); err != nil && !errors.Is(err, unix.ESRCH) { // ESRCH: it has ended
+			moved[id], foundNew = true, true
+			if err := unix.SchedSetaffinity(id, &set); err != nil && !errors.Is(err, unix.ESRCH) { // ESRCH: thread exited
 				return fmt.Errorf("sched_setaffinity: %w", err)
 			}
 		}
 	}
-	// The kernel ignores processors that it does not have. It returns an error only if none is left.
+	// Verify the result: the kernel silently drops unavailable CPUs, and fails only if none is left.
 	got, err := affinityOf(pid)
 	if err != nil {
 		return err
@@ -78,7 +79,7 @@ func SetAffinityOf(pid int, cpus []int) error {
 	return nil
 }
 
-// pin keeps the calling thread on one processor.
+// pin binds the calling thread to one CPU.
 func pin(cpu int) error {
 	var set unix.CPUSet
 	set.Set(cpu)

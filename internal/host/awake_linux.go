@@ -14,11 +14,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// AskForAwake asks the kernel to keep every processor of the machine from halting, until the result is closed. A thread that
-// becomes runnable then starts at once, and need not wait until its processor has woken up. As a rule only root may ask. The
-// time in which the kernel waits still counts as idle.
+// AskForAwake asks the kernel to keep all processors from halting when idle, until the returned Closer is closed. This
+// removes the processor's wake-up time from measured latencies: a thread that becomes runnable starts at once. The request
+// usually requires root. The kernel polls instead of halting, and the polling still counts as idle time.
 func AskForAwake() (io.Closer, error) {
-	// POLL is the state of an idle processor that runs a loop of the kernel. In all others it halts.
+	// POLL is the only idle state in which a processor spins in the kernel instead of halting.
 	const shallowestState = "/sys/devices/system/cpu/cpu0/cpuidle/state0/name"
 	if name, err := os.ReadFile(shallowestState); err != nil || strings.TrimSpace(string(name)) != "POLL" {
 		return nil, errors.New("the kernel has no way to wait without halting a processor")
@@ -33,14 +33,14 @@ func AskForAwake() (io.Closer, error) {
 	return f, nil
 }
 
-// KeepAwake does without the kernel's help what AskForAwake does. It runs a busy loop on each of the given processors, in a
-// thread of the lowest priority. Such a thread gives way at once to any other. KeepAwake returns when the loops run, and
-// they never end: use it in a process of its own.
+// KeepAwake is the fallback for AskForAwake that needs no kernel support. It runs a busy loop on each of the given
+// processors, in a lowest-priority thread that yields at once to any other thread. KeepAwake returns when the loops have
+// started. They cannot be stopped, so call it in a dedicated process.
 func KeepAwake(cpus []int) error {
 	if err := lowerPriority(); err != nil { // first, so that the threads of the loops inherit it
 		return err
 	}
-	runtime.GOMAXPROCS(len(cpus) + 1) // one for the rest of the process
+	runtime.GOMAXPROCS(len(cpus) + 1) // one per loop, plus one for the rest of the process
 	started := make(chan error)
 	for _, cpu := range cpus {
 		go func() {
@@ -59,8 +59,8 @@ func KeepAwake(cpus []int) error {
 	return errs
 }
 
-// spin never returns. Each step of its computation waits for the result of the one before. So it leaves most of a core to
-// the core's other hardware thread.
+// spin loops forever. Each iteration depends on the previous result, which leaves most of the core's execution units
+// free for the sibling hardware thread.
 func spin() {
 	for x := 2.0; x > 0; {
 		x = math.Sqrt(x + 2) // stays 2
@@ -79,9 +79,9 @@ func lowerPriority() error {
 			return err
 		}
 		var param int32 // a struct sched_param, which must be 0 for SCHED_IDLE
-		_, _, failed := unix.Syscall(unix.SYS_SCHED_SETSCHEDULER, uintptr(id), unix.SCHED_IDLE, uintptr(unsafe.Pointer(&param)))
-		if failed != 0 && failed != unix.ESRCH { // ESRCH: the thread has ended
-			return fmt.Errorf("sched_setscheduler: %w", failed)
+		_, _, errno := unix.Syscall(unix.SYS_SCHED_SETSCHEDULER, uintptr(id), unix.SCHED_IDLE, uintptr(unsafe.Pointer(&param)))
+		if errno != 0 && errno != unix.ESRCH { // ESRCH: the thread has ended
+			return fmt.Errorf("sched_setscheduler: %w", errno)
 		}
 	}
 	return nil

@@ -1,5 +1,6 @@
-// Package host reports on which machine a trial ran, and what else that machine did meanwhile. It reads facts about
-// the machine, the kernel's UDP counters, what a process used, and noise: CPU time that went to other programs. What
-// a system does not report is null, with the reason. Nothing is guessed. The package also has the lock that keeps two
-// measurements from running at once.
+// Package host describes the machine on which a benchmark runs, and what else that machine was doing at the time. It
+// reads hardware and kernel facts, UDP counters, the resource usage of processes, and noise (CPU time that went to other
+// programs). A value that the system does not report is null and comes with a reason; nothing is guessed.
+//
+// The package also provides the machine-wide lock that keeps two measurements from running at once.
 package host

@@ -15,9 +15,10 @@ import (
 	"felix/internal/optional"
 )
 
-// Info describes the machine. If a field is null, Unavailable gives the reason under the field's JSON name.
+// Info describes the machine on which a benchmark ran. A field that could not be read is nil (null in JSON), and
+// Unavailable holds the reason under the field's JSON name.
 type Info struct {
-	// Fingerprint is a short hash of what stays the same from run to run: system, architecture, kernel, CPU, cores
+	// Fingerprint is a short hash of the facts that do not change between runs: OS, architecture, kernel, CPU, cores
 	// and memory. Results from hosts with different fingerprints are not compared.
 	Fingerprint string `json:"fingerprint"`
 
@@ -29,23 +30,23 @@ type Info struct {
 	GOMAXPROCS int     `json:"gomaxprocs"`
 
 	MemoryBytes *uint64 `json:"memory_bytes"`
-	// CPUQuotaCores is the CPU limit of the cgroup, in cores. The kernel stops a process that exceeds the limit until
-	// the current period ends. That looks as if the process had stalled.
+	// CPUQuotaCores is the CPU limit of the cgroup, in cores. The kernel throttles a process that exceeds the limit until
+	// the current period ends, which looks like a stall.
 	CPUQuotaCores  *float64 `json:"cpu_quota_cores"`
-	Virtualised    *bool    `json:"virtualised"`    // a hint, from the CPU and the firmware
+	Virtualised    *bool    `json:"virtualised"`    // best effort, from CPU flags and firmware names
 	Virtualisation *string  `json:"virtualisation"` // name of the hypervisor or the virtual machine
 
-	RmemMaxBytes *int64  `json:"rmem_max_bytes"` // net.core.rmem_max: the largest receive buffer granted
-	WmemMaxBytes *int64  `json:"wmem_max_bytes"`
-	Governor     *string `json:"governor"` // how Linux chooses the clock rate of CPU 0, such as "performance"
-	// Sysctls are settings of the kernel that change throughput or latency, by name. Linux only. A setting that cannot
-	// be read is in Unavailable as "sysctls.NAME".
+	RmemMaxBytes *int64  `json:"rmem_max_bytes"` // net.core.rmem_max: maximum socket receive buffer
+	WmemMaxBytes *int64  `json:"wmem_max_bytes"` // net.core.wmem_max: maximum socket send buffer
+	Governor     *string `json:"governor"`       // frequency governor of CPU 0, such as "performance"
+	// Sysctls holds kernel settings that affect throughput or latency, by name (Linux only). An unreadable setting is
+	// listed in Unavailable as "sysctls.NAME".
 	Sysctls map[string]string `json:"sysctls,omitempty"`
 
 	Unavailable map[string]string `json:"unavailable"`
 }
 
-// Facts reads the facts about this machine. It does not fail: what cannot be read is null.
+// Facts describes this machine. It never fails: facts that cannot be read are left nil.
 func Facts() Info {
 	i := Info{
 		OS:          runtime.GOOS,
@@ -54,13 +55,13 @@ func Facts() Info {
 		GOMAXPROCS:  runtime.GOMAXPROCS(0),
 		Unavailable: map[string]string{},
 	}
-	i.read(os.DirFS("/")) // each operating system has its own; on Linux it is readLinux
+	i.read(os.DirFS("/")) // implemented per operating system; Linux uses readLinux
 	i.Fingerprint = i.fingerprint()
 	return i
 }
 
-// memoryStep is the unit to which the fingerprint rounds MemoryBytes. At each boot, the kernel keeps some megabytes
-// more or less for itself.
+// memoryStep is the unit to which the fingerprint rounds MemoryBytes. Rounding is needed because the memory that the
+// kernel reserves for itself varies by a few megabytes from boot to boot.
 const memoryStep = 256 << 20
 
 func (i *Info) fingerprint() string {
@@ -68,7 +69,8 @@ func (i *Info) fingerprint() string {
 	if i.MemoryBytes != nil {
 		memorySteps = (*i.MemoryBytes + memoryStep/2) / memoryStep
 	}
-	text := fmt.Sprintf("%s\n%s\n%s\n%s\n%d\n%d\n", i.OS, i.Arch, optional.OrZero(i.Kernel), optional.OrZero(i.CPU), i.Cores, memorySteps)
+	text := fmt.Sprintf("%s\n%s\n%s\n%s\n%d\n%d\n",
+		i.OS, i.Arch, optional.OrZero(i.Kernel), optional.OrZero(i.CPU), i.Cores, memorySteps)
 	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:6])
 }
@@ -82,12 +84,12 @@ func (i *Info) setUnavailable(name, reason string) { i.Unavailable[name] = reaso
 // sysctls lists the settings for Info.Sysctls.
 var sysctls = []string{
 	"net.core.netdev_max_backlog",         // packets that may wait for a processor, also on loopback
-	"net.core.busy_poll",                  // how long a process asks the network card for packets before it sleeps, in us
-	"net.core.busy_read",                  // the same for a single read
-	"net.core.default_qdisc",              // queue of an interface; some delay packets to send them evenly
-	"net.ipv4.tcp_congestion_control",     // bbr hardly slows down when packets get lost, the others do
+	"net.core.busy_poll",                  // microseconds for which poll and select spin on the network card before sleeping
+	"net.core.busy_read",                  // like busy_poll, for a single read
+	"net.core.default_qdisc",              // queueing discipline of an interface; some delay packets to pace them
+	"net.ipv4.tcp_congestion_control",     // bbr barely slows down on packet loss, unlike the other algorithms
 	"net.ipv4.udp_mem",                    // memory pages that all UDP sockets together may use
-	"kernel.sched_autogroup_enabled",      // 1: each terminal session gets an equal share of the CPU time, not each process
+	"kernel.sched_autogroup_enabled",      // 1: CPU time is shared equally among terminal sessions, not processes
 	"kernel.sched_cfs_bandwidth_slice_us", // how much of a cgroup's CPU limit a processor reserves at once
 	"kernel.timer_migration",              // 1: a timer may fire on another processor, which must wake up
 }
@@ -131,14 +133,14 @@ func (i *Info) readLinux(root fs.FS) {
 	i.readQuota(root)
 }
 
-// readVirtualisation finds out whether this is a virtual machine, and which one. hypervisorFlag says whether the CPU
-// shows the flag "hypervisor" in cpuInfo.
+// readVirtualisation sets Virtualised and Virtualisation. cpuInfo is the content of /proc/cpuinfo, and hypervisorFlag
+// reports whether its CPU flags include "hypervisor".
 func (i *Info) readVirtualisation(root fs.FS, cpuInfo []byte, hypervisorFlag bool) {
 	for _, file := range []string{"sys/hypervisor/type", "sys/class/dmi/id/product_name", "sys/class/dmi/id/sys_vendor"} {
 		b, err := fs.ReadFile(root, file)
 		text := strings.TrimSpace(string(b))
 		if strings.HasSuffix(text, ".metal") {
-			break // such as m5.metal: a cloud's machine without a hypervisor, although the vendor is the same
+			break // a bare-metal cloud instance such as m5.metal, whose vendor name would match below
 		}
 		if err == nil && namesVirtualMachine(text) {
 			i.Virtualisation = &text
@@ -150,7 +152,7 @@ func (i *Info) readVirtualisation(root fs.FS, cpuInfo []byte, hypervisorFlag boo
 	}
 
 	virtual := hypervisorFlag || i.Virtualisation != nil
-	// x86 CPUs have a line "flags", and show "hypervisor" there. arm64 CPUs never show it, so its absence says nothing.
+	// Only x86 CPUs have a "flags" line. arm64 CPUs never show "hypervisor", so a missing flag proves nothing.
 	hasFlags := bytes.Contains(cpuInfo, []byte("\nflags"))
 	if !virtual && !hasFlags {
 		i.setUnavailable("virtualised", "this CPU has no flag for virtual machines")
@@ -159,7 +161,7 @@ func (i *Info) readVirtualisation(root fs.FS, cpuInfo []byte, hypervisorFlag boo
 	i.Virtualised = &virtual
 }
 
-// virtualMachines are parts of the names that hypervisors and clouds give to their virtual machines.
+// virtualMachines lists lower-case substrings of the names that hypervisors and clouds give to their virtual machines.
 var virtualMachines = []string{
 	"xen", "kvm", "qemu", "vmware", "virtualbox", "virtual machine", "hvm domu", "bochs", "google compute", "amazon ec2",
 	"firecracker", "parallels", "openstack", "droplet",
@@ -170,8 +172,8 @@ func namesVirtualMachine(text string) bool {
 	return slices.ContainsFunc(virtualMachines, func(name string) bool { return strings.Contains(text, name) })
 }
 
-// readLine returns the text of a file with one line. If the file is empty or cannot be read, it returns nil and records
-// the reason for the fact called name.
+// readLine returns the trimmed content of a one-line file. If the file is empty or unreadable, readLine returns nil and
+// records the reason in Unavailable[name].
 func (i *Info) readLine(root fs.FS, name, file string) *string {
 	b, err := fs.ReadFile(root, file)
 	if err != nil {
@@ -231,7 +233,7 @@ func parseCPUInfo(b []byte) (model string, hypervisor bool) {
 	return model, hypervisor
 }
 
-// parseKiB returns the value of a line "key:   123 kB", in bytes.
+// parseKiB finds the line "key:   123 kB" in a /proc file and returns its value in bytes.
 func parseKiB(b []byte, key string) (uint64, bool) {
 	for line := range strings.Lines(string(b)) {
 		name, value, ok := strings.Cut(line, ":")
@@ -242,8 +244,9 @@ func parseKiB(b []byte, key string) (uint64, bool) {
 		if len(f) != 2 || f[1] != "kB" {
 			return 0, false
 		}
-		n, err := strconv.ParseUint(f[0], 10, 54)
-		return n << 10, err == nil
+		const kibShift = 10
+		kib, err := strconv.ParseUint(f[0], 10, 64-kibShift) // the value in bytes must fit in 64 bits
+		return kib << kibShift, err == nil
 	}
 	return 0, false
 }

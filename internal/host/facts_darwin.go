@@ -6,6 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// read fills in the facts that macOS reports through sysctl, and marks the rest as unavailable.
 func (i *Info) read(fs.FS) {
 	i.Kernel = i.sysctl("kernel", "kern.osrelease")
 	i.CPU = i.sysctl("cpu", "machdep.cpu.brand_string")
@@ -25,6 +26,7 @@ func (i *Info) read(fs.FS) {
 	}
 }
 
+// sysctl returns the string value of the sysctl key. On failure it returns nil and records the reason in Unavailable[name].
 func (i *Info) sysctl(name, key string) *string {
 	text, err := unix.Sysctl(key)
 	if err != nil {

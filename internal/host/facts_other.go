@@ -4,6 +4,7 @@ package host
 
 import "io/fs"
 
+// read marks all facts that depend on the operating system as unavailable.
 func (i *Info) read(fs.FS) {
 	for _, name := range []string{
 		"kernel", "cpu", "memory_bytes", "virtualised", "virtualisation", "cpu_quota_cores",

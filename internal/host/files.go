@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// FilesError means that a file, a socket or a pipe could not be opened because too many were open.
+// FilesError wraps a "too many open files" error with advice for the user.
 type FilesError struct {
 	Err  error
 	Hint string // the limit that was reached, and how to raise it
@@ -16,31 +16,33 @@ type FilesError struct {
 func (e *FilesError) Error() string { return e.Err.Error() }
 func (e *FilesError) Unwrap() error { return e.Err }
 
-// ExplainFiles returns a *FilesError if too many open files caused err, otherwise err itself. need is about how many
-// files the process must have open, 0 if unknown.
-func ExplainFiles(err error, need int) error {
+// ExplainFiles wraps err in a *FilesError if err was caused by a limit on open files, and otherwise returns err unchanged.
+// filesNeeded estimates how many files the process must have open; 0 means unknown.
+func ExplainFiles(err error, filesNeeded int) error {
 	switch {
 	case errors.As(err, new(*FilesError)):
-		return err // it was explained before, with its own need
+		return err // already wrapped; keep the existing hint
 	case errors.Is(err, syscall.ENFILE):
 		return &FilesError{err,
 			"all processes together have reached the machine's limit of open files: raise it with sysctl fs.file-max"}
 	case errors.Is(err, syscall.EMFILE):
-		return &FilesError{err, filesHint(openFilesLimit(), need)}
+		return &FilesError{err, filesHint(openFilesLimit(), filesNeeded)}
 	}
 	return err
 }
 
-// filesHint returns what to do about a process that has reached its limit of open files. limit is 0 if unknown.
-func filesHint(limit, need int) string {
-	text, enough := "the limit of open files is reached", max(1024, 2*limit)
+// filesHint tells the user how to raise the per-process limit on open files. limit is the current limit, 0 if unknown.
+func filesHint(limit, filesNeeded int) string {
+	const minSuggested = 1024
+	suggested := max(minSuggested, 2*limit)
+	text := "the limit of open files is reached"
 	if limit > 0 {
 		text = fmt.Sprintf("the limit of open files is %d for a process", limit)
 	}
-	if need > limit {
-		text += fmt.Sprintf(", and this one needs about %d", need)
-		enough = 1 << bits.Len(uint(need))
+	if filesNeeded > limit {
+		text += fmt.Sprintf(", and this one needs about %d", filesNeeded)
+		suggested = 1 << bits.Len(uint(filesNeeded)) // the next power of two
 	}
 	return fmt.Sprintf("%s: raise it with ulimit -n %d, in a new shell if this one refuses (in a systemd unit: LimitNOFILE=)",
-		text, enough)
+		text, suggested)
 }

@@ -2,4 +2,5 @@
 
 package host
 
+// openFilesLimit returns 0, because the limit on open files is unknown on this system.
 func openFilesLimit() int { return 0 }

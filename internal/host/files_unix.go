@@ -10,5 +10,5 @@ func openFilesLimit() int {
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {
 		return 0
 	}
-	return int(min(limit.Cur, 1<<30)) // "no limit" is a huge number
+	return int(min(limit.Cur, 1<<30)) // clamp, because "unlimited" would overflow an int
 }

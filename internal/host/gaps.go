@@ -7,63 +7,65 @@ import (
 	"time"
 )
 
-// Gap is a time in which this whole process stood still: a signal stopped it, its container was frozen, or the machine
-// was suspended or paused.
+// Gap is a period during which this whole process did not run, which distorts any measurement in progress. For example,
+// a signal stopped the process, its container was frozen, or the machine was suspended or paused.
 type Gap struct {
 	End time.Time
-	// Length may include up to 25 ms before the gap, because the watch reads the clocks only that often. It leaves out
-	// time in which threads may have waited for a CPU, unless SIGCONT ended the gap.
+	// Length may include up to 25 ms (checkInterval) before the gap began. Unless Continued is set, Length excludes
+	// time that threads may have spent waiting for a CPU.
 	Length    time.Duration
-	Continued bool // SIGCONT ended the gap: the signal that lets a stopped process go on
+	Continued bool // the gap was ended by SIGCONT, the signal that resumes a stopped process
 
-	withWaits time.Duration // like Length, but always including possible waits for a CPU
-	proven    bool          // it is certainly a gap, even if no SIGCONT ended it
+	lengthWithWaits time.Duration // like Length, but always including possible waits for a CPU
+	proven          bool          // cannot be a mere scheduling delay, so it is reported even without SIGCONT
 }
 
 // MinGap is the shortest gap that is reported.
 const MinGap = 50 * time.Millisecond
 
 const (
-	lookInterval = MinGap / 2             // the watch looks at the clocks this often
-	signalDelay  = 250 * time.Millisecond // the SIGCONT that ended a gap may arrive so much later
+	checkInterval  = MinGap / 2             // how often the watch reads the clocks
+	maxSignalDelay = 250 * time.Millisecond // how long after the end of a gap its SIGCONT may arrive
 
-	// The watch sometimes asks the kernel how long the threads of this process have waited for a CPU. That costs
-	// about 100 us. So it asks after 40 looks at the clocks if the threads hardly wait, and after 4 looks if they do.
-	looksIfQuiet = 40
-	looksIfBusy  = 4
+	// Sampling how long the threads have waited for a CPU costs about 100 us, so the watch does not sample on every
+	// check. These are the numbers of checks between two samples.
+	checksIfQuiet = 40
+	checksIfBusy  = 4
+
+	busyWaitShare = 0.05 // the machine is busy if threads wait for a CPU for more than this share of the time
 )
 
-// GapWatch records gaps from WatchGaps to Stop.
+// GapWatch detects gaps by reading the clocks at short intervals, from WatchGaps until Stop.
 type GapWatch struct {
 	continued  chan os.Signal // receives SIGCONT
 	quit, done chan struct{}
-	last       clocks // as of the last look
-	gaps       []Gap  // also those that Stop leaves out
+	last       clocks // reading at the last check
+	gaps       []Gap  // candidates; Stop drops the unconfirmed ones
 
-	// How long all threads together had waited for a CPU when the watch last asked, and when it asked before that.
-	lastWaited, earlierWaited time.Duration
-	lastAsked                 time.Time
+	lastWaited    time.Duration // total time that all threads had waited for a CPU, at the last sample
+	earlierWaited time.Duration // lastWaited of the sample before
+	lastSampled   time.Time
 }
 
-// clocks is what one look at the clocks has shown.
+// clocks is one reading of the clocks.
 type clocks struct {
 	at   time.Time
-	boot time.Duration // a clock that goes on while the machine is suspended; 0: the system has none
-	cpu  time.Duration // used by this process
+	boot time.Duration // keeps counting while the machine is suspended; 0 if the system has no such clock
+	cpu  time.Duration // CPU time used by this process
 }
 
-// WatchGaps starts the watch. It wakes up 40 times a second.
+// WatchGaps starts watching for gaps, in a goroutine that wakes up 40 times per second.
 func WatchGaps() *GapWatch {
 	w := &GapWatch{continued: make(chan os.Signal, 1), quit: make(chan struct{}), done: make(chan struct{})}
 	w.last = readClocks()
 	w.lastWaited, _ = waitedForCPU()
-	w.earlierWaited, w.lastAsked = w.lastWaited, w.last.at
+	w.earlierWaited, w.lastSampled = w.lastWaited, w.last.at
 	notifyContinued(w.continued)
 	go w.run()
 	return w
 }
 
-// Stop ends the watch and returns the gaps in the order of time.
+// Stop ends the watch and returns the gaps in chronological order.
 func (w *GapWatch) Stop() []Gap {
 	close(w.quit)
 	<-w.done
@@ -71,7 +73,7 @@ func (w *GapWatch) Stop() []Gap {
 	var gaps []Gap
 	for _, g := range w.gaps {
 		if g.Continued {
-			g.Length = g.withWaits
+			g.Length = g.lengthWithWaits
 		}
 		if g.proven || g.Continued {
 			gaps = append(gaps, g)
@@ -82,30 +84,30 @@ func (w *GapWatch) Stop() []Gap {
 
 func (w *GapWatch) run() {
 	defer close(w.done)
-	ticker := time.NewTicker(lookInterval)
+	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
-	for looksUntilAsking := looksIfQuiet; ; looksUntilAsking-- {
+	for checksUntilSample := checksIfQuiet; ; checksUntilSample-- {
 		select {
 		case <-w.quit:
-			w.look()
+			w.checkClocks()
 			if gap := w.recentGap(); gap != nil && !gap.Continued { // its SIGCONT may be on the way
 				select {
 				case <-w.continued:
 					gap.Continued = true
-				case <-time.After(signalDelay):
+				case <-time.After(maxSignalDelay):
 				}
 			}
 			return
 		case <-ticker.C:
-			w.look()
+			w.checkClocks()
 		case <-w.continued:
-			w.look()
+			w.checkClocks()
 			if gap := w.recentGap(); gap != nil {
 				gap.Continued = true
 			}
 		}
-		if looksUntilAsking == 0 {
-			looksUntilAsking = w.askWaits()
+		if checksUntilSample == 0 {
+			checksUntilSample = w.sampleWaits()
 		}
 	}
 }
@@ -116,48 +118,50 @@ func (w *GapWatch) recentGap() *Gap {
 		return nil
 	}
 	gap := &w.gaps[len(w.gaps)-1]
-	if w.last.at.Sub(gap.End) >= signalDelay {
+	if w.last.at.Sub(gap.End) >= maxSignalDelay {
 		return nil
 	}
 	return gap
 }
 
-// askWaits asks the kernel how long the threads have waited for a CPU. It returns after how many looks to ask again.
-func (w *GapWatch) askWaits() (looks int) {
+// sampleWaits records how long the threads have waited for a CPU, and returns the number of checks until the next sample.
+func (w *GapWatch) sampleWaits() (checks int) {
 	waited, _ := waitedForCPU()
 	now := time.Now()
-	busy := float64(waited-w.lastWaited) > 0.05*float64(now.Sub(w.lastAsked))
-	w.earlierWaited, w.lastWaited, w.lastAsked = w.lastWaited, waited, now
+	busy := float64(waited-w.lastWaited) > busyWaitShare*float64(now.Sub(w.lastSampled))
+	w.earlierWaited, w.lastWaited, w.lastSampled = w.lastWaited, waited, now
 	if busy {
-		return looksIfBusy
+		return checksIfBusy
 	}
-	return looksIfQuiet
+	return checksIfQuiet
 }
 
-// look compares the clocks with those of the last look, and records a gap if the process stood still. On a busy
-// machine, only this goroutine may be late. Then the process has used CPU time, or the kernel has counted its waits
-// for a CPU. A process that stands still does neither.
-func (w *GapWatch) look() {
+// checkClocks records a gap if the process stopped running since the previous check.
+//
+// A late wake-up alone proves nothing, because a busy machine can delay just this goroutine. In that case the process
+// has either used CPU time or waited for a CPU. A stopped process does neither, so a gap is elapsed time that is
+// explained by neither.
+func (w *GapWatch) checkClocks() {
 	before, now := w.last, readClocks()
 	w.last = now
-	passed := now.at.Sub(before.at)
-	suspended := max(0, now.boot-before.boot-passed) // the machine was suspended, and passed does not count that
-	// The process can make this goroutine wait only by using all its processors. So its CPU time is divided by their
-	// number.
-	used := (now.cpu - before.cpu) / time.Duration(min(runtime.GOMAXPROCS(0), runtime.NumCPU()))
-	unused := passed + suspended - used
-	if unused < MinGap {
+	elapsed := now.at.Sub(before.at)
+	suspended := max(0, now.boot-before.boot-elapsed) // time.Now's monotonic clock omits time in suspend
+	// The process can starve this goroutine only by using all its processors, so divide its CPU time by their number.
+	processors := min(runtime.GOMAXPROCS(0), runtime.NumCPU())
+	running := (now.cpu - before.cpu) / time.Duration(processors)
+	notRunning := elapsed + suspended - running
+	if notRunning < MinGap {
 		return
 	}
 	waited, known := waitedForCPU()
 	if known {
-		// lastWaited may be newer than the last look, and include waits since then. earlierWaited is older.
+		// Use the older sample: lastWaited may postdate the previous check, and would hide waits since that check.
 		waited -= w.earlierWaited
 	}
-	if length := unused - waited; length >= MinGap {
-		// If the kernel does not report waits, this goroutine may only have been late.
+	if length := notRunning - waited; length >= MinGap {
+		// If the kernel does not report waits, only a suspend rules out that this goroutine was merely late.
 		proven := known || suspended >= MinGap
-		w.gaps = append(w.gaps, Gap{End: now.at, Length: length, withWaits: unused, proven: proven})
+		w.gaps = append(w.gaps, Gap{End: now.at, Length: length, lengthWithWaits: notRunning, proven: proven})
 	}
 }
 

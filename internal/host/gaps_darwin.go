@@ -6,8 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// clockWithSuspend is the clock that keeps counting while the machine is suspended.
 const clockWithSuspend = unix.CLOCK_MONOTONIC
 
-// waitedForCPU returns false, because darwin does not report such waits. So a gap counts only if SIGCONT ended it or
-// the machine was suspended.
+// waitedForCPU always reports known as false, because darwin does not tell how long threads wait for a CPU. As a result,
+// a Gap (a pause of the whole process) is reported only if SIGCONT ended it or the machine was suspended.
 func waitedForCPU() (waited time.Duration, known bool) { return 0, false }

@@ -8,10 +8,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// clockWithSuspend is the clock that keeps counting while the machine is suspended.
 const clockWithSuspend = unix.CLOCK_BOOTTIME
 
-// waitedForCPU returns how long the threads of this process were ready to run but had no CPU. It is the sum over all
-// threads, each since its start.
+// waitedForCPU returns the total time that the live threads of this process have spent runnable but waiting for a CPU.
+// GapWatch uses it to tell a busy machine from a stopped process. known is false if the kernel keeps no such statistics.
 func waitedForCPU() (waited time.Duration, known bool) {
 	dir, err := unix.Open("/proc/self/task", unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 	if err != nil {
@@ -19,30 +20,31 @@ func waitedForCPU() (waited time.Duration, known bool) {
 	}
 	defer unix.Close(dir)
 	var entries [8 << 10]byte
-	var names []string
+	var threadIDs []string
 	for {
 		n, err := unix.ReadDirent(dir, entries[:])
 		if err != nil || n <= 0 {
 			break
 		}
-		_, _, names = unix.ParseDirent(entries[:n], -1, names)
+		_, _, threadIDs = unix.ParseDirent(entries[:n], -1, threadIDs)
 	}
-	for _, thread := range names {
-		// The fields are CPU time and time waited, in nanoseconds, and time slices. A kernel that does not count them
-		// shows 0.
+	for _, thread := range threadIDs {
+		// schedstat holds CPU time (ns), wait time (ns) and the number of time slices. All are 0 if the kernel does not
+		// count them.
 		fields := bytes.Fields(readAt(dir, thread+"/schedstat"))
 		if len(fields) != 3 {
 			continue // the thread has ended, or the kernel has no such file
 		}
-		ran, _ := strconv.ParseInt(string(fields[0]), 10, 64)
-		waits, _ := strconv.ParseInt(string(fields[1]), 10, 64)
-		waited += time.Duration(waits)
-		known = known || ran > 0
+		cpuTimeNs, _ := strconv.ParseInt(string(fields[0]), 10, 64)
+		waitNs, _ := strconv.ParseInt(string(fields[1]), 10, 64)
+		waited += time.Duration(waitNs)
+		known = known || cpuTimeNs > 0
 	}
 	return waited, known
 }
 
-// readAt reads a file of less than 100 bytes without the cost of an os.File.
+// readAt returns up to 100 bytes of the named file in the open directory dir, or nil on error. It uses raw system calls
+// to avoid the cost of an os.File.
 func readAt(dir int, name string) []byte {
 	f, err := unix.Openat(dir, name, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// On this system no gaps are reported, because there is no evidence for them.
+// These stubs make GapWatch report no gaps (pauses of the whole process), because on this system it cannot tell a
+// pause from a scheduling delay.
 
 func notifyContinued(chan<- os.Signal) {}
 

@@ -135,7 +135,7 @@ func TestBusyMachineIsNoGap(t *testing.T) {
 func BenchmarkGapLook(b *testing.B) {
 	w := &GapWatch{last: readClocks()}
 	for b.Loop() {
-		w.look()
+		w.checkClocks()
 	}
 }
 

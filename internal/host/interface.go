@@ -6,23 +6,27 @@ import (
 	"net/netip"
 )
 
-// InterfaceOf returns the network interface that has the address. Datagrams from this address leave through it, or
-// through the loopback interface if their destination is on this machine too.
+// InterfaceOf returns the network interface that owns ip. Datagrams sent from ip leave through that interface, unless
+// their destination is also on this machine, in which case they use loopback.
 func InterfaceOf(ip netip.Addr) (*net.Interface, error) {
-	all, err := net.Interfaces()
+	interfaces, err := net.Interfaces()
 	if err != nil {
 		return nil, err
 	}
-	for i := range all {
-		addrs, err := all[i].Addrs()
+	for i := range interfaces {
+		addrs, err := interfaces[i].Addrs()
 		if err != nil {
-			continue // it has just gone
+			continue // the interface has just been removed
 		}
 		for _, a := range addrs {
-			n, ok := a.(*net.IPNet)
-			// The loopback interface has every address of its network, though it lists one.
-			if ok && (n.IP.Equal(ip.AsSlice()) || ip.IsLoopback() && n.IP.IsLoopback() && n.Contains(ip.AsSlice())) {
-				return &all[i], nil
+			network, ok := a.(*net.IPNet)
+			if !ok {
+				continue
+			}
+			// The loopback interface lists one address but owns its whole network, such as 127.0.0.0/8.
+			inLoopbackNet := ip.IsLoopback() && network.IP.IsLoopback() && network.Contains(ip.AsSlice())
+			if network.IP.Equal(ip.AsSlice()) || inLoopbackNet {
+				return &interfaces[i], nil
 			}
 		}
 	}

@@ -8,16 +8,16 @@ import (
 	"strings"
 )
 
-// irqOption is a build option of the kernel. With it, the time of an interrupt is not charged to the process that was
-// interrupted.
+// irqOption is the kernel build option that accounts interrupt time separately. Without it, the time is charged to
+// whichever process was interrupted, which matters when a benchmark's CPU time is subtracted from the machine's.
 const irqOption = "CONFIG_IRQ_TIME_ACCOUNTING"
 
-// maxKernelConfig bounds the bytes that are read of a kernel's build configuration.
+// maxKernelConfig is the maximum number of bytes to decompress from /proc/config.gz.
 const maxKernelConfig = 4 << 20
 
-// irqAccounting reports whether the kernel counts the time of interrupts apart from that of processes. known is false
-// if neither /proc/config.gz nor /boot/config-RELEASE says so.
-func irqAccounting(root fs.FS) (apart, known bool) {
+// irqAccounting reports whether the kernel accounts interrupt time separately from process time. It looks for irqOption
+// in /proc/config.gz or, failing that, in /boot/config-RELEASE. known is false if the option cannot be found.
+func irqAccounting(root fs.FS) (separate, known bool) {
 	if b, err := fs.ReadFile(root, "proc/config.gz"); err == nil {
 		z, err := gzip.NewReader(bytes.NewReader(b))
 		if err != nil {
@@ -40,6 +40,7 @@ func irqAccounting(root fs.FS) (apart, known bool) {
 	return parseIRQOption(text)
 }
 
+// parseIRQOption reports whether a kernel configuration enables irqOption. known is false if the option is not mentioned.
 func parseIRQOption(config []byte) (set, known bool) {
 	for line := range bytes.Lines(config) {
 		switch string(bytes.TrimSpace(line)) {

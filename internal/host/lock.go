@@ -13,53 +13,56 @@ import (
 	"time"
 )
 
-// ErrLocked means that another command measures on this machine, and that Lock was told not to wait for its end.
+// ErrLocked is returned by Lock if another benchmark holds the machine-wide lock and the caller chose not to wait.
 var ErrLocked = errors.New("another measurement is running")
 
-// LockHeldEnv is an environment variable. A process that holds the lock sets it to LockHeld for its children, so that
-// they do not take the lock themselves. Lock does not look at it.
+// The lock holder sets the environment variable LockHeldEnv to LockHeld for its child processes, so that they do not try
+// to take the lock themselves. Callers must check the variable; Lock ignores it.
 const (
 	LockHeldEnv = "LATENCYDEMO_LOCK_HELD"
 	LockHeld    = "1"
 )
 
 const (
-	lockName     = "felix-bench.lock"     // in os.TempDir()
-	lockInterval = 100 * time.Millisecond // between two tries to get the lock
-	// A process that has just taken the lock still has to write its name into the file. After so many tries without a
-	// name, the process is called unknown.
-	triesWithoutName = 3
+	lockName          = "felix-bench.lock" // in os.TempDir()
+	lockRetryInterval = 100 * time.Millisecond
+	// A process writes its identity into the lock file only after it has taken the lock. If the file names no holder
+	// after this many retries, the holder is reported as unknown.
+	maxTriesWithoutHolder = 3
 )
 
-// Lock reserves the machine for one measuring command, because two at once would disturb each other. If another
-// command holds the lock, Lock blocks until the lock is free or ctx is done. It calls say with a text about each
-// holder. If wait is false, it fails with ErrLocked instead. release may be called more than once.
+// Lock reserves the machine for one benchmark, because two at once would disturb each other. It returns a function that
+// releases the lock and is safe to call more than once.
 //
-// The kernel keeps the lock, on a file in os.TempDir(). So the lock ends with its process, even after a crash. The
-// file stays, and its old content does no harm. On a system without file locks, Lock tells say about it and succeeds.
-func Lock(ctx context.Context, wait bool, say func(string)) (release func(), err error) {
+// If another process holds the lock and wait is true, Lock blocks until the lock is free or ctx is done, and calls notify
+// with a message for each new holder. If wait is false, Lock fails with ErrLocked.
+//
+// The lock is an flock on a file in os.TempDir(), so the kernel releases it when the process exits, even after a crash.
+// The file is never removed, and stale content is harmless. On a system without file locks, Lock passes a warning to
+// notify and succeeds.
+func Lock(ctx context.Context, wait bool, notify func(string)) (release func(), err error) {
 	if !canLock {
-		say("warning: this system has no file locks, so another measurement can run at the same time")
+		notify("warning: this system has no file locks, so another measurement can run at the same time")
 		return func() {}, nil
 	}
 	path := filepath.Join(os.TempDir(), lockName)
-	f, err := acquire(ctx, path, wait, say)
+	f, err := acquire(ctx, path, wait, notify)
 	if err != nil {
 		return nil, err
 	}
 	writeHolder(f)
 	return sync.OnceFunc(func() {
-		_ = f.Truncate(0) // the lock has no holder now; this fails if another user owns the file
+		_ = f.Truncate(0) // clear the holder; fails if another user owns the file
 		_ = f.Close()     // releases the lock too
 	}), nil
 }
 
-// acquire returns the locked file. It tries again until it has the lock. If wait is false, it tries only until it knows
-// the holder.
-func acquire(ctx context.Context, path string, wait bool, say func(string)) (*os.File, error) {
-	ticker := time.NewTicker(lockInterval)
+// acquire retries until it has the lock, and returns the locked file. If wait is false, it retries only until it can name
+// the holder in the error.
+func acquire(ctx context.Context, path string, wait bool, notify func(string)) (*os.File, error) {
+	ticker := time.NewTicker(lockRetryInterval)
 	defer ticker.Stop()
-	said := ""
+	lastReported := ""
 	for tries := 0; ; tries++ {
 		f, heldBy, err := tryAcquire(path)
 		if err != nil {
@@ -68,13 +71,13 @@ func acquire(ctx context.Context, path string, wait bool, say func(string)) (*os
 		if f != nil {
 			return f, nil
 		}
-		nameMayFollow := heldBy.PID == 0 && tries < triesWithoutName
-		if text := heldBy.String(); !nameMayFollow && text != said {
+		holderPending := heldBy.PID == 0 && tries < maxTriesWithoutHolder
+		if text := heldBy.String(); !holderPending && text != lastReported {
 			if !wait {
 				return nil, fmt.Errorf("%w (%s)", ErrLocked, text)
 			}
-			say("waiting for another measurement to end (" + text + ")")
-			said = text
+			notify("waiting for another measurement to end (" + text + ")")
+			lastReported = text
 		}
 		select {
 		case <-ctx.Done():
@@ -84,19 +87,20 @@ func acquire(ctx context.Context, path string, wait bool, say func(string)) (*os
 	}
 }
 
-// tryAcquire returns the locked file. If another process has the lock, it returns nil and that process. If somebody
-// removes the file meanwhile, it returns nil and no process, because a lock on the old file protects nothing.
+// tryAcquire makes one attempt to take the lock, and returns the locked file on success. If another process has the lock,
+// the file is nil and the holder identifies that process. If the file was removed in the meantime, both results are zero,
+// because a lock on a removed file protects nothing.
 func tryAcquire(path string) (*os.File, holder, error) {
 	f, err := openLock(path)
 	if err != nil {
 		return nil, holder{}, err
 	}
-	got, err := tryFlock(f)
-	if err == nil && got && sameFile(f, path) {
+	locked, err := tryFlock(f)
+	if err == nil && locked && sameFile(f, path) {
 		return f, holder{}, nil
 	}
 	var heldBy holder
-	if err == nil && !got {
+	if err == nil && !locked {
 		heldBy = readHolder(f)
 	}
 	_ = f.Close()
@@ -113,8 +117,8 @@ func sameFile(f *os.File, path string) bool {
 	return err == nil && os.SameFile(opened, current)
 }
 
-// openLock opens the lock file. If there is none, it creates one that every user of the machine can use. It does not
-// follow a symbolic link, because anybody could have put one there.
+// openLock opens the lock file, and creates it with access for all users if necessary. It does not follow symbolic links,
+// because any user can plant one in the temporary directory.
 func openLock(path string) (*os.File, error) {
 	for {
 		f, err := os.OpenFile(path, os.O_RDWR|openFlags, 0)
@@ -122,7 +126,7 @@ func openLock(path string) (*os.File, error) {
 			f, err = os.OpenFile(path, os.O_RDONLY|openFlags, 0) // another user's file: it can be locked, but not written
 		}
 		if err == nil {
-			return onlyRegular(f)
+			return requireRegular(f)
 		}
 		if !errors.Is(err, os.ErrNotExist) {
 			return nil, err
@@ -132,14 +136,15 @@ func openLock(path string) (*os.File, error) {
 			continue // another process has just created it
 		}
 		if err == nil {
-			_ = f.Chmod(0o666) // despite the umask; if this fails, other users open the file for reading
+			_ = f.Chmod(0o666) // override the umask; if this fails, other users open the file read-only
 		}
 		return f, err
 	}
 }
 
-// onlyRegular returns f, or closes it and fails if it is not a regular file. So no device is locked or written.
-func onlyRegular(f *os.File) (*os.File, error) {
+// requireRegular returns f if f is a regular file, and otherwise closes f and fails. This keeps Lock from locking or
+// writing to a device.
+func requireRegular(f *os.File) (*os.File, error) {
 	st, err := f.Stat()
 	if err == nil && !st.Mode().IsRegular() {
 		err = fmt.Errorf("%s is not a regular file", f.Name())
@@ -151,7 +156,7 @@ func onlyRegular(f *os.File) (*os.File, error) {
 	return f, nil
 }
 
-// holder is the process that holds the lock, as the lock file names it. The zero holder is unknown.
+// holder identifies the process that holds the lock. It is stored in the lock file as JSON. The zero value means unknown.
 type holder struct {
 	PID       int       `json:"pid"`
 	Command   string    `json:"command"`
@@ -165,8 +170,8 @@ func (h holder) String() string {
 	return fmt.Sprintf("pid %d, since %s: %s", h.PID, h.StartedAt.Local().Format("15:04:05"), h.Command)
 }
 
-// writeHolder writes into the lock file that this process holds the lock. Only waiting processes read that. So it may
-// fail, for example if another user owns the file.
+// writeHolder records this process as the holder in the lock file. The record only informs waiting processes, so errors
+// (for example, if another user owns the file) are ignored.
 func writeHolder(f *os.File) {
 	h := holder{PID: os.Getpid(), Command: commandLine(os.Args), StartedAt: time.Now().UTC().Truncate(time.Second)}
 	b, err := json.Marshal(h)
@@ -191,7 +196,7 @@ func commandLine(args []string) string {
 func oneLine(text string) string {
 	const maxLength = 200
 	text = strings.Map(func(r rune) rune {
-		if r < ' ' || r == 0x7f {
+		if r < ' ' || r == 0x7f { // 0x7f is DEL
 			return ' '
 		}
 		return r
@@ -202,8 +207,10 @@ func oneLine(text string) string {
 	return text
 }
 
+// readHolder returns the holder recorded in the lock file, or the zero holder.
 func readHolder(f *os.File) holder {
-	b, err := io.ReadAll(io.LimitReader(f, 4<<10))
+	const maxBytes = 4 << 10
+	b, err := io.ReadAll(io.LimitReader(f, maxBytes))
 	if err != nil {
 		return holder{}
 	}

@@ -4,6 +4,7 @@ package host
 
 import "os"
 
+// This system has no flock, so Lock only warns that measurements may overlap.
 const (
 	canLock   = false
 	openFlags = 0

@@ -11,10 +11,10 @@ import (
 
 const (
 	canLock   = true
-	openFlags = unix.O_NOFOLLOW | unix.O_NONBLOCK // a pipe in the file's place must not block the open
+	openFlags = unix.O_NOFOLLOW | unix.O_NONBLOCK // follow no symlink, and do not block if the path is a named pipe
 )
 
-// tryFlock reports whether it got the lock. The lock belongs to the open file, and ends when the file is closed.
+// tryFlock tries to lock f exclusively without blocking, and reports whether it succeeded. Closing f releases the lock.
 func tryFlock(f *os.File) (bool, error) {
 	for {
 		err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)

@@ -12,18 +12,19 @@ import (
 	"time"
 )
 
-// Noise is what the machine did besides a trial, which is one run of a benchmark. All shares are shares of the CPU time
-// that the whole machine had. A value is null if it is unknown; Unavailable says why.
+// Noise measures how much CPU time went to other programs during a trial (one benchmark run), and so how far its
+// results can be trusted. Shares are fractions, from 0 to 1, of the CPU time of the whole machine. Unknown values are
+// nil, and Unavailable gives the reason.
 type Noise struct {
 	Grade *Grade `json:"grade"`
-	// OthersCPU is the share of everything but the trial. It leaves out interrupts, because the trial's own datagrams
-	// cause most of them. It is a lower bound if the kernel does not say whether it charges interrupts to processes.
+	// OthersCPU is the share used by everything except the trial. It excludes interrupts, because the trial's own
+	// datagrams cause most of them. It is a lower bound if the kernel's interrupt accounting is unknown.
 	OthersCPU *float64 `json:"others_cpu"`
 	Steal     *float64 `json:"steal"`      // share that the hypervisor took
-	StealPeak *float64 `json:"steal_peak"` // the highest such share within about 250 ms
+	StealPeak *float64 `json:"steal_peak"` // maximum of Steal over intervals of about 250 ms
 	IRQ       *float64 `json:"irq"`        // share of hard and soft interrupts, whatever caused them
-	// Load is the highest one-minute load average seen. It includes the trial's own processes, and the minute before
-	// the trial. So it does not affect the grade.
+	// Load is the maximum one-minute load average. It does not affect Grade, because it includes the trial's own
+	// processes and the minute before the trial.
 	Load *float64 `json:"load"`
 
 	// OthersCPU is BusyNs / CapacityNs.
@@ -33,7 +34,7 @@ type Noise struct {
 	Unavailable string `json:"unavailable,omitempty"`
 }
 
-// Grade sums up how much the noise can have disturbed a trial. The larger one of OthersCPU and Steal decides.
+// Grade rates how much noise may have disturbed a trial, based on the larger of OthersCPU and Steal.
 type Grade string
 
 // The grades.
@@ -43,35 +44,35 @@ const (
 	Contaminated Grade = "contaminated" // more than ContaminatedShare
 )
 
-// Thresholds of the grades.
+// Thresholds of the grades, as shares of the machine's CPU time.
 const (
 	NoisyShare        = 0.05
 	ContaminatedShare = 0.15
 )
 
 const (
-	noiseInterval = 250 * time.Millisecond // between two samples of the load and the steal
+	noiseInterval = 250 * time.Millisecond // sampling interval for Load and StealPeak
 	cpuTick       = 10 * time.Millisecond  // unit of CPU times in /proc: USER_HZ is 100 on every Linux that Go runs on
-	minNoiseTime  = 300 * time.Millisecond // a shorter watch gets no grade, because it has too few ticks
+	minNoiseTime  = 300 * time.Millisecond // a shorter period has too few ticks to be graded
 )
 
-// Sampler watches the machine from StartNoise to Stop.
+// Sampler measures Noise from StartNoise until Stop.
 type Sampler struct {
 	root       fs.FS
 	before     cpuTimes // at the start
 	last       cpuTimes // at the last sample
 	after      cpuTimes // at the end, set by Freeze
-	err        error    // why before or after is unknown
-	load       float64  // the highest so far
+	err        error    // set if the first or the final CPU times could not be read
+	load       float64  // maximum load average so far
 	loadKnown  bool
 	stealPeak  float64
 	irqCharged bool // the kernel charges an interrupt to the process that it interrupts
 
-	quit chan struct{} // nil: there is no sampling goroutine
+	quit chan struct{} // nil if the sampling goroutine is not running
 	done chan struct{} // closed when the sampling goroutine has ended
 }
 
-// StartNoise starts to watch the machine. Stop must be called, because it ends a goroutine.
+// StartNoise starts sampling in a goroutine. The caller must call Stop to end the goroutine.
 func StartNoise() *Sampler {
 	if runtime.GOOS != "linux" {
 		return &Sampler{err: errors.New(onlyLinux)}
@@ -83,8 +84,8 @@ func startNoise(root fs.FS) *Sampler {
 	s := &Sampler{root: root, quit: make(chan struct{}), done: make(chan struct{})}
 	s.before, s.err = readCPU(root)
 	s.last = s.before
-	countedApart, known := irqAccounting(root)
-	s.irqCharged = known && !countedApart
+	irqSeparate, known := irqAccounting(root)
+	s.irqCharged = known && !irqSeparate
 	s.sampleLoad()
 	go s.run()
 	return s
@@ -126,8 +127,8 @@ func (s *Sampler) sampleLoad() {
 	}
 }
 
-// Freeze ends the watch, but leaves the result to Stop. A trial needs this, because it learns the CPU time of its
-// processes only after they have ended.
+// Freeze ends sampling without computing the result, which a later Stop returns. The two steps are separate because a
+// trial learns the CPU time of its processes only after they have exited.
 func (s *Sampler) Freeze() {
 	if s.quit == nil { // frozen before, or never started
 		return
@@ -137,12 +138,13 @@ func (s *Sampler) Freeze() {
 	s.quit = nil
 	s.sample()
 	after, err := readCPU(s.root)
-	if s.err == nil { // otherwise before is unknown already
+	if s.err == nil { // do not overwrite an error from the start
 		s.after, s.err = after, err
 	}
 }
 
-// Stop ends the watch and returns the noise. The trial's own processes still count as noise: see Noise.Without.
+// Stop ends sampling and returns the noise. The result still counts the trial's own processes; subtract them with
+// Noise.Without.
 func (s *Sampler) Stop() Noise {
 	s.Freeze()
 	var n Noise
@@ -160,7 +162,7 @@ func (s *Sampler) Stop() Noise {
 	return n
 }
 
-// withTimes returns n with all that follows from d, the CPU times of the whole watch.
+// withTimes returns n with the shares and the grade computed from d, the CPU ticks of the whole sampling period.
 func (n Noise) withTimes(d cpuTimes, irqCharged bool) Noise {
 	if d.total() > uint64(math.MaxInt64/cpuTick) {
 		n.Unavailable = "the CPU times in /proc/stat jumped by centuries"
@@ -174,7 +176,7 @@ func (n Noise) withTimes(d cpuTimes, irqCharged bool) Noise {
 	total := float64(d.total())
 	busy := d.user + d.system
 	if irqCharged {
-		busy += d.irq // the trial's CPU time, which Without subtracts, includes interrupts too
+		busy += d.irq // Without will subtract process times that include interrupts
 	}
 	steal := float64(d.steal) / total
 	irq := float64(d.irq) / total
@@ -183,8 +185,8 @@ func (n Noise) withTimes(d cpuTimes, irqCharged bool) Noise {
 	return n.Without(0) // sets OthersCPU and Grade
 }
 
-// Without returns the noise without the trial's own processes. cpuNs is the user and system time, in ns, that they used
-// during the watch.
+// Without returns n with the trial's own CPU time subtracted and the grade recomputed. cpuNs is the user and system time
+// that the trial's processes used during the sampling period.
 func (n Noise) Without(cpuNs int64) Noise {
 	if n.Steal == nil { // no CPU times are known
 		return n
@@ -210,7 +212,7 @@ type cpuTimes struct {
 
 func (c cpuTimes) total() uint64 { return c.user + c.system + c.idle + c.irq + c.steal }
 
-// sub returns the ticks from before to c. Idle time goes backwards on some kernels: then its difference is 0.
+// sub returns the ticks from before to c. Differences are clamped at 0, because idle time can go backwards on some kernels.
 func (c cpuTimes) sub(before cpuTimes) cpuTimes {
 	return cpuTimes{
 		user:   c.user - min(c.user, before.user),
@@ -234,9 +236,20 @@ func readCPU(root fs.FS) (cpuTimes, error) {
 	return c, nil
 }
 
-// parseStat reads the "cpu" line of /proc/stat and counts the "cpuN" lines. The fields are user nice system idle
-// iowait irq softirq steal guest guest_nice; user already includes guest.
+// parseStat reads the machine's totals from the "cpu" line of /proc/stat, and counts the "cpuN" lines.
 func parseStat(b []byte) (cpuTimes, bool) {
+	// Columns after "cpu". The guest columns that follow are already included in user and nice.
+	const (
+		user = iota
+		nice
+		system
+		idle
+		iowait
+		irq
+		softirq
+		steal
+		numColumns
+	)
 	var c cpuTimes
 	found := false
 	for line := range strings.Lines(string(b)) {
@@ -248,22 +261,22 @@ func parseStat(b []byte) (cpuTimes, bool) {
 			c.cpus++
 			continue
 		}
-		if len(f) < 9 {
+		if len(f) < 1+numColumns {
 			return cpuTimes{}, false
 		}
-		var v [8]uint64
-		for i := range v {
-			n, err := strconv.ParseUint(f[i+1], 10, 56)
+		var ticks [numColumns]uint64
+		for i := range ticks {
+			n, err := strconv.ParseUint(f[i+1], 10, 56) // 56 bits, so that sums cannot overflow
 			if err != nil {
 				return cpuTimes{}, false
 			}
-			v[i] = n
+			ticks[i] = n
 		}
-		c.user = v[0] + v[1]
-		c.system = v[2]
-		c.idle = v[3] + v[4]
-		c.irq = v[5] + v[6]
-		c.steal = v[7]
+		c.user = ticks[user] + ticks[nice]
+		c.system = ticks[system]
+		c.idle = ticks[idle] + ticks[iowait]
+		c.irq = ticks[irq] + ticks[softirq]
+		c.steal = ticks[steal]
 		found = true
 	}
 	return c, found
@@ -275,6 +288,7 @@ func parseLoad(b []byte) (float64, bool) {
 	if len(f) < 3 {
 		return 0, false
 	}
-	l, err := strconv.ParseFloat(f[0], 64)
-	return l, err == nil && l >= 0 && l < 1e9
+	const maxPlausible = 1e9
+	load, err := strconv.ParseFloat(f[0], 64)
+	return load, err == nil && load >= 0 && load < maxPlausible
 }

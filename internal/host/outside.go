@@ -14,11 +14,12 @@ import (
 	"strings"
 )
 
-// This file finds a process that somebody else has started, by its address, and reads what it has used.
+// This file supports measuring a server that the benchmark did not start. It finds the server's process from its
+// network address, and reads the process's CPU time and peak memory from /proc.
 
-// SocketOwner returns the process whose socket receives datagrams for addr, or that listens there. network is "udp" or
-// "tcp". SocketOwner fails for an address of another machine, for a process whose open files it may not read, and on
-// systems other than Linux. It looks at the open files of every process, which takes some milliseconds.
+// SocketOwner returns the process that listens on addr. network is "udp" or "tcp". It scans the open files of every
+// process, which takes a few milliseconds. It fails if addr belongs to another machine, if the owner's open files are not
+// readable, and on systems other than Linux.
 func SocketOwner(network string, addr netip.AddrPort) (pid int, err error) {
 	if runtime.GOOS != "linux" {
 		return 0, errors.New(onlyLinux)
@@ -29,7 +30,7 @@ func SocketOwner(network string, addr netip.AddrPort) (pid int, err error) {
 	return socketOwner(os.DirFS("/"), network, addr)
 }
 
-// forwarders are programs that listen at a container's port outside the container, and pass its packets on.
+// forwarders are proxies that listen on the host and forward traffic to a container. Their usage is not the server's.
 var forwarders = []string{"docker-proxy", "rootlessport"}
 
 func socketOwner(root fs.FS, network string, addr netip.AddrPort) (pid int, err error) {
@@ -41,39 +42,46 @@ func socketOwner(root fs.FS, network string, addr netip.AddrPort) (pid int, err 
 	if err != nil {
 		return 0, err
 	}
-	unreadable := false // at least one process
+	anyUnreadable := false
 	for _, process := range processes {
 		found, err := hasOpen(root, process, "socket:["+inode+"]")
-		unreadable = unreadable || errors.Is(err, fs.ErrPermission)
+		anyUnreadable = anyUnreadable || errors.Is(err, fs.ErrPermission)
 		if !found {
 			continue
 		}
-		comm, _ := fs.ReadFile(root, process+"/comm") // the program's name; without one it counts as no forwarder
+		comm, _ := fs.ReadFile(root, process+"/comm") // the program's name; if unreadable, assume it is not a forwarder
 		if program := strings.TrimSpace(string(comm)); slices.Contains(forwarders, program) {
 			return 0, fmt.Errorf("%s only passes the packets on to a container", program)
 		}
 		return strconv.Atoi(path.Base(process))
 	}
-	if unreadable {
+	if anyUnreadable {
 		return 0, errors.New("the processes of other users cannot be read")
 	}
 	return 0, fmt.Errorf("no visible process has the %s socket at %s", strings.ToUpper(network), addr)
 }
 
-// hasOpen reports whether a process has a file open. process is its directory in /proc, where fd has a link for each
-// open file.
-func hasOpen(root fs.FS, process, file string) (bool, error) {
-	links, err := fs.ReadDir(root, process+"/fd")
+// hasOpen reports whether the process with the directory procDir, such as "proc/42", has file open.
+func hasOpen(root fs.FS, procDir, file string) (bool, error) {
+	links, err := fs.ReadDir(root, procDir+"/fd")
 	for _, link := range links {
-		if target, err := fs.ReadLink(root, process+"/fd/"+link.Name()); err == nil && target == file {
+		if target, err := fs.ReadLink(root, procDir+"/fd/"+link.Name()); err == nil && target == file {
 			return true, nil
 		}
 	}
 	return false, err
 }
 
-// socketInode returns the inode of the socket that is bound to addr. If there is none, it takes a socket that is bound
-// to the same port of every address (0.0.0.0 or ::), preferably one of the same IP version.
+// Layout of the socket tables /proc/net/tcp, tcp6, udp and udp6, which have one line per socket.
+const (
+	socketAddrColumn  = 1 // local address
+	socketStateColumn = 3
+	socketInodeColumn = 9
+	minSocketColumns  = 13
+)
+
+// socketInode returns the inode of the socket bound to addr. It falls back to a socket bound to the wildcard address
+// (0.0.0.0 or ::) on addr's port, preferring addr's IP version.
 func socketInode(root fs.FS, network string, addr netip.AddrPort) (inode string, ok bool) {
 	const listening = "0A" // state of a TCP socket
 	want := addr.Addr().Unmap()
@@ -83,31 +91,31 @@ func socketInode(root fs.FS, network string, addr netip.AddrPort) (inode string,
 			continue // without IPv6 the second file is missing
 		}
 		for line := range strings.Lines(string(b)) {
-			f := strings.Fields(line) // f[1] is the local address, f[3] the state and f[9] the inode
-			if len(f) < 13 {
+			f := strings.Fields(line)
+			if len(f) < minSocketColumns {
 				continue // not a socket
 			}
-			if network == "tcp" && f[3] != listening {
+			if network == "tcp" && f[socketStateColumn] != listening {
 				continue // a connection that the server has accepted
 			}
-			local, err := parseSocketAddr(f[1])
+			local, err := parseSocketAddr(f[socketAddrColumn])
 			if err != nil || local.Port() != addr.Port() {
 				continue // the heading, or another socket
 			}
 			if local.Addr() == want {
-				return f[9], true
+				return f[socketInodeColumn], true
 			}
 			sameVersion := local.Addr().Is4() == want.Is4()
 			if local.Addr().IsUnspecified() && (!ok || sameVersion) {
-				inode, ok = f[9], true
+				inode, ok = f[socketInodeColumn], true
 			}
 		}
 	}
 	return inode, ok
 }
 
-// parseSocketAddr parses an address of /proc/net, such as "0100007F:1388" for 127.0.0.1:5000. The IP address is in
-// hexadecimal words of 32 bits. Their bytes are in the machine's order.
+// parseSocketAddr parses an address in /proc/net, such as "0100007F:1388" for 127.0.0.1:5000. The IP address is a
+// sequence of 32-bit words of 8 hex digits each, in native byte order.
 func parseSocketAddr(s string) (netip.AddrPort, error) {
 	words, port, _ := strings.Cut(s, ":")
 	p, err := strconv.ParseUint(port, 16, 16)
@@ -129,8 +137,8 @@ func parseSocketAddr(s string) (netip.AddrPort, error) {
 	return netip.AddrPortFrom(a.Unmap(), uint16(p)), nil
 }
 
-// UsageOf returns what another process has used since it started: its CPU time, in steps of 10 ms, and its peak
-// memory. The other fields stay nil or 0, because only the process itself knows them.
+// UsageOf returns the CPU time (in steps of 10 ms) and peak memory of another process since it started. All other fields
+// of the result are nil or 0.
 func UsageOf(pid int) (Usage, error) {
 	if runtime.GOOS != "linux" {
 		return Usage{}, errors.New(onlyLinux)
@@ -144,14 +152,15 @@ func usageOf(root fs.FS, pid int) (Usage, error) {
 	if err != nil {
 		return Usage{}, errors.New(errorText(err))
 	}
-	// The program's name is in parentheses and may contain spaces. After it come state, ppid and so on; utime is the
-	// 12th field and stime the 13th.
-	f := strings.Fields(string(b[strings.LastIndexByte(string(b), ')')+1:]))
-	if len(f) < 13 {
+	// Skip the program's name, which is in parentheses and may contain spaces. Fields are counted from there.
+	const utimeField, stimeField = 11, 12
+	nameEnd := strings.LastIndexByte(string(b), ')')
+	f := strings.Fields(string(b[nameEnd+1:]))
+	if len(f) <= stimeField {
 		return Usage{}, fmt.Errorf("/%s/stat has an unknown format", dir)
 	}
-	userTicks, userErr := strconv.ParseInt(f[11], 10, 48)
-	systemTicks, systemErr := strconv.ParseInt(f[12], 10, 48)
+	userTicks, userErr := strconv.ParseInt(f[utimeField], 10, 48)
+	systemTicks, systemErr := strconv.ParseInt(f[stimeField], 10, 48)
 	if err := errors.Join(userErr, systemErr); err != nil {
 		return Usage{}, fmt.Errorf("/%s/stat has an unknown format: %w", dir, err)
 	}
@@ -159,10 +168,9 @@ func usageOf(root fs.FS, pid int) (Usage, error) {
 	return Usage{UserNs: &userNs, SystemNs: &systemNs, MaxRSSBytes: peakMemory(root, dir)}, nil
 }
 
-// peakMemory returns the most resident memory that a process ever had, in bytes, or nil if that is unknown. process is
-// its directory in /proc.
-func peakMemory(root fs.FS, process string) *int64 {
-	status, _ := fs.ReadFile(root, process+"/status") // empty after an error
+// peakMemory returns the peak resident memory, in bytes, of the process with the directory procDir, or nil if unknown.
+func peakMemory(root fs.FS, procDir string) *int64 {
+	status, _ := fs.ReadFile(root, procDir+"/status") // empty after an error
 	if n, ok := parseKiB(status, "VmHWM"); ok {
 		return new(int64(n))
 	}

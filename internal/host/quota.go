@@ -9,10 +9,11 @@ import (
 	"strings"
 )
 
-// cgroupMount is where Linux shows the control groups. A cgroup can limit the CPU time of its processes.
+// cgroupMount is the mount point of Linux control groups (cgroups), through which a container or service can limit the
+// CPU time of a benchmark.
 const cgroupMount = "sys/fs/cgroup"
 
-// readQuota sets CPUQuotaCores to the CPU limit of this process: the smallest one of its cgroup and of those above it.
+// readQuota sets CPUQuotaCores to the effective CPU limit of this process: the minimum over its cgroup and all ancestors.
 func (i *Info) readQuota(root fs.FS) {
 	memberships, err := fs.ReadFile(root, "proc/self/cgroup")
 	if err == nil {
@@ -23,8 +24,7 @@ func (i *Info) readQuota(root fs.FS) {
 		return
 	}
 	for line := range strings.Lines(string(memberships)) {
-		// The fields are a number, the controllers, and the cgroup: "4:cpu,cpuacct:/a/b" in version 1 of cgroups, and
-		// "0::/a/b" in version 2.
+		// Each line is ID:CONTROLLERS:PATH, such as "4:cpu,cpuacct:/a/b" in cgroup v1 or "0::/a/b" in cgroup v2.
 		f := strings.SplitN(strings.TrimSpace(line), ":", 3)
 		if len(f) != 3 {
 			continue
@@ -34,10 +34,10 @@ func (i *Info) readQuota(root fs.FS) {
 		if !version2 && !slices.Contains(strings.Split(controllers, ","), "cpu") {
 			continue // this cgroup limits something else
 		}
-		// In a container, cgroupMount can show the container's own cgroup as "/". Then the limit is found only there.
+		// Walk up to and including "/": in a container, the container's own cgroup may be mounted as the root.
 		for group := path.Join("/", cgroup); ; group = path.Dir(group) {
 			cores, limited, err := cpuLimit(root, group, version2)
-			if err != nil { // then a limit that was found may not be the smallest
+			if err != nil { // discard any limit found so far, which may not be the minimum
 				i.CPUQuotaCores = nil
 				i.setUnavailable("cpu_quota_cores", errorText(err))
 				return
@@ -55,7 +55,7 @@ func (i *Info) readQuota(root fs.FS) {
 	}
 }
 
-// cpuLimit returns the CPU limit of one cgroup.
+// cpuLimit returns the CPU limit set directly on one cgroup. limited is false if the cgroup has none.
 func cpuLimit(root fs.FS, group string, version2 bool) (cores float64, limited bool, err error) {
 	var text []byte
 	if version2 {
@@ -76,7 +76,7 @@ func cpuLimit(root fs.FS, group string, version2 bool) (cores float64, limited b
 	return cores, limited, nil
 }
 
-// readV1Limit reads a limit of version 1, and returns it in the format of version 2's cpu.max.
+// readV1Limit reads a cgroup v1 limit and converts it to the format of v2's cpu.max.
 func readV1Limit(root fs.FS, group string) ([]byte, error) {
 	dir := path.Join(cgroupMount, "cpu", group) // "cpu" also exists where the mount is called "cpu,cpuacct"
 	quota, err := fs.ReadFile(root, dir+"/cpu.cfs_quota_us")
@@ -93,8 +93,8 @@ func readV1Limit(root fs.FS, group string) ([]byte, error) {
 	return slices.Concat(quota, []byte(" "), period), nil
 }
 
-// parseCPUMax parses cpu.max. It holds quota and period in us, such as "150000 100000", or "max 100000" without a
-// limit.
+// parseCPUMax parses the content of cpu.max: the quota and the period in microseconds. For example, "150000 100000" is
+// 1.5 cores, and "max 100000" is unlimited. ok is false if the content is malformed.
 func parseCPUMax(b []byte) (cores float64, limited, ok bool) {
 	f := strings.Fields(string(b))
 	if len(f) != 2 {

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TimerSlack returns how late the kernel may wake the calling thread from a sleep. A new thread or process inherits
-// the slack of the thread that started it.
+// TimerSlack returns the calling thread's timer slack: how late the kernel may wake the thread from a sleep. A new thread
+// or process inherits the slack of its creator.
 func TimerSlack() (time.Duration, error) {
 	ns, err := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0)
 	if err != nil {
@@ -21,16 +21,16 @@ func TimerSlack() (time.Duration, error) {
 	return time.Duration(ns), nil
 }
 
-// RestartWithTimerSlack gives every thread of this process the given slack. If the slack is right already, it returns
-// nil. Otherwise it replaces this process by a new run of the same program with the same arguments, and does not
-// return. If it returns an error, the process goes on with its old slack.
+// RestartWithTimerSlack gives every thread of this process the given slack. It returns nil if the slack is already set.
+// Otherwise it re-executes the program with the same arguments and does not return. After an error, the process continues
+// with its old slack.
 //
-// The new run is necessary because Go starts threads before any code of ours, and because only a privileged process may
-// change the slack of another thread. So call it at the start of a program. Open files without close-on-exec would leak
-// into the new run.
+// The restart is necessary because the Go runtime starts threads before any user code runs, and only a privileged process
+// may change the slack of another thread. Call RestartWithTimerSlack at the start of the program: files opened without
+// close-on-exec would leak into the restarted program.
 func RestartWithTimerSlack(slack time.Duration) error {
-	tried := os.Getenv(slackTriedEnv)
-	if err := os.Unsetenv(slackTriedEnv); err != nil { // children have to try for themselves
+	attemptedSlack := os.Getenv(slackTriedEnv)
+	if err := os.Unsetenv(slackTriedEnv); err != nil { // child processes must make their own attempt
 		return err
 	}
 	current, err := TimerSlack()
@@ -40,14 +40,14 @@ func RestartWithTimerSlack(slack time.Duration) error {
 	if current == slack {
 		return nil
 	}
-	if tried == slack.String() { // this is the new run already
+	if attemptedSlack == slack.String() { // already restarted, to no effect
 		return fmt.Errorf("the timer slack is %v, not %v: real-time processes cannot have one", current, slack)
 	}
 	program, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("restart with a timer slack of %v: %w", slack, err)
 	}
-	runtime.LockOSThread() // the new run inherits the settings of the thread that calls Exec
+	runtime.LockOSThread() // the restarted program inherits the settings of the thread that calls Exec
 	defer runtime.UnlockOSThread()
 	if err := setTimerSlack(slack); err != nil {
 		return err
@@ -56,15 +56,15 @@ func RestartWithTimerSlack(slack time.Duration) error {
 		return fmt.Errorf("PR_SET_PDEATHSIG: %w", err)
 	}
 	err = syscall.Exec(program, os.Args, append(os.Environ(), slackTriedEnv+"="+slack.String()))
-	_ = setTimerSlack(current) // Exec has failed, and this thread goes on
+	_ = setTimerSlack(current) // Exec failed; restore this thread's slack
 	return fmt.Errorf("restart with a timer slack of %v: %w", slack, err)
 }
 
-// slackTriedEnv tells the new run for which slack it was started. So the program does not restart forever.
+// slackTriedEnv passes the requested slack to the restarted program, to prevent an endless loop of restarts.
 const slackTriedEnv = "LATENCYDEMO_TIMER_SLACK_TRIED"
 
-// parentDeathSignal is the signal that this process gets when its parent dies, 0 for none. The kernel keeps it for each
-// thread. Only the first thread knows it, and Go initialises package variables there.
+// parentDeathSignal is the signal that this process receives when its parent dies, or 0. It must survive the restart, but
+// the setting is per thread and only the main thread has it. Go initialises package variables on that thread.
 var parentDeathSignal = readParentDeathSignal()
 
 func readParentDeathSignal() (signal int32) {

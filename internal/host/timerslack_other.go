@@ -8,6 +8,7 @@ import (
 	"time"
 )
 
+// Timer slack, the amount by which the kernel may delay waking a sleeping thread, is specific to Linux.
 var errTimerSlack = errors.New("timer slack is not supported on " + runtime.GOOS)
 
 // TimerSlack always returns an error, because this system has no timer slack.

@@ -10,8 +10,9 @@ import (
 	"strings"
 )
 
-// UDP holds the kernel's UDP counters for the whole machine (its network namespace), with IPv4 and IPv6 added up. A
-// counter is null if the system does not report it. Unavailable then says why.
+// UDP is a snapshot of the kernel's UDP counters, which reveal datagrams lost on this machine. The counters cover the
+// whole network namespace, IPv4 and IPv6 combined. A counter is nil if the system does not report it. If the counters
+// cannot be read at all, Unavailable gives the reason.
 type UDP struct {
 	InDatagrams  *uint64 `json:"in_datagrams"`
 	OutDatagrams *uint64 `json:"out_datagrams"`
@@ -19,14 +20,14 @@ type UDP struct {
 	RcvbufErrors *uint64 `json:"rcvbuf_errors"` // dropped, because a socket's receive buffer was full
 	SndbufErrors *uint64 `json:"sndbuf_errors"`
 
-	// Drops counts datagrams that were dropped because a socket's receive buffer was full, by local port. It has only
-	// ports with a socket.
+	// Drops counts, per local port, the datagrams dropped because a socket's receive buffer was full. Only ports with an
+	// open socket are listed.
 	Drops map[int]uint64 `json:"drops,omitempty"`
 
 	Unavailable string `json:"unavailable,omitempty"`
 }
 
-// ReadUDP reads the counters, and the drops of all local ports.
+// ReadUDP takes a snapshot of the counters. Use Sub to get the change between two snapshots.
 func ReadUDP() UDP {
 	if runtime.GOOS != "linux" {
 		return UDP{Unavailable: onlyLinux}
@@ -43,7 +44,7 @@ func readUDP(root fs.FS) UDP {
 	if !ok {
 		return UDP{Unavailable: "/proc/net/snmp has no Udp lines"}
 	}
-	// The counters of IPv6 are in a file of their own. Without IPv6 it is missing.
+	// IPv6 counters are in a separate file, which is missing if IPv6 is disabled.
 	if b, err := fs.ReadFile(root, "proc/net/snmp6"); err == nil {
 		for name, n := range parseSNMP6(b) {
 			if _, known := counters[name]; known {
@@ -81,8 +82,8 @@ func valueOrNil(counters map[string]uint64, name string) *uint64 {
 	return &n
 }
 
-// Sub returns what was counted between before and u. It includes all drops of a socket that was opened in between,
-// and none of a socket that was closed. A counter that went backwards is null.
+// Sub returns the change from the earlier snapshot, before, to u. Drops includes all drops of sockets opened in between,
+// and none of sockets closed in between. A counter that went backwards is nil.
 func (u UDP) Sub(before UDP) UDP {
 	d := UDP{
 		InDatagrams:  subCounter(u.InDatagrams, before.InDatagrams),
@@ -94,8 +95,9 @@ func (u UDP) Sub(before UDP) UDP {
 		Unavailable:  cmp.Or(u.Unavailable, before.Unavailable),
 	}
 	for port, n := range d.Drops {
-		if was := before.Drops[port]; was <= n { // otherwise a new socket has the port now, and all its drops are new
-			d.Drops[port] = n - was
+		// If the count has decreased, a new socket has taken over the port, and all its drops are new.
+		if earlier := before.Drops[port]; earlier <= n {
+			d.Drops[port] = n - earlier
 		}
 	}
 	return d
@@ -110,8 +112,10 @@ func subCounter(now, before *uint64) *uint64 {
 	return &d
 }
 
-// parseSNMP reads the two lines of /proc/net/snmp that begin with "Udp:". The first has the names of the counters, the
-// second their values.
+// parseSNMP returns the UDP counters in /proc/net/snmp by name. They take two lines, names and then values:
+//
+//	Udp: InDatagrams NoPorts InErrors ...
+//	Udp: 1520 3 0 ...
 func parseSNMP(b []byte) (map[string]uint64, bool) {
 	var names []string
 	for line := range strings.Lines(string(b)) {
@@ -140,7 +144,8 @@ func parseSNMP(b []byte) (map[string]uint64, bool) {
 	return nil, false
 }
 
-// parseSNMP6 reads the lines "Udp6Name value" of /proc/net/snmp6.
+// parseSNMP6 returns the UDP counters in /proc/net/snmp6, which has lines such as "Udp6InErrors 0". The prefix "Udp6" is
+// removed from the names.
 func parseSNMP6(b []byte) map[string]uint64 {
 	out := map[string]uint64{}
 	for line := range strings.Lines(string(b)) {
@@ -156,16 +161,16 @@ func parseSNMP6(b []byte) map[string]uint64 {
 	return out
 }
 
-// parseDrops reads /proc/net/udp or udp6, which have a line for each socket. It returns the drops, which are the last
-// column, by local port. Sockets that share a port are added up.
+// parseDrops returns the drops per local port from /proc/net/udp or udp6. These files have one line per socket, with the
+// drops in the last column. Sockets that share a port are summed.
 func parseDrops(b []byte) map[int]uint64 {
 	out := map[int]uint64{}
 	for line := range strings.Lines(string(b)) {
 		f := strings.Fields(line)
-		if len(f) < 13 {
+		if len(f) < minSocketColumns {
 			continue // not a socket
 		}
-		local, err := parseSocketAddr(f[1])
+		local, err := parseSocketAddr(f[socketAddrColumn])
 		if err != nil {
 			continue // the heading
 		}

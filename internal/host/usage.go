@@ -7,21 +7,22 @@ import (
 	"slices"
 )
 
-// Usage is what a process has used since it started. A result of Sub is what it used between two moments.
+// Usage is the resource usage of a process: CPU time, memory and Go runtime statistics. ReadUsage returns totals since
+// the process started, and Sub the difference between two readings. Pointer fields are nil if unknown.
 type Usage struct {
 	UserNs              *int64 `json:"user_ns"`
 	SystemNs            *int64 `json:"system_ns"`
-	VoluntarySwitches   *int64 `json:"voluntary_switches"`   // a thread had to wait for something
-	InvoluntarySwitches *int64 `json:"involuntary_switches"` // the kernel gave a thread's CPU to another one
-	MaxRSSBytes         *int64 `json:"max_rss_bytes"`        // peak of the resident memory so far, also in a result of Sub
+	VoluntarySwitches   *int64 `json:"voluntary_switches"`   // context switches because a thread blocked
+	InvoluntarySwitches *int64 `json:"involuntary_switches"` // context switches because a thread was preempted
+	MaxRSSBytes         *int64 `json:"max_rss_bytes"`        // peak resident memory since the start, even after Sub
 
 	GCCycles   int64  `json:"gc_cycles"`
 	GCPauseNs  int64  `json:"gc_pause_ns"` // all stop-the-world pauses of the garbage collector
-	Allocs     uint64 `json:"allocs"`      // objects
+	Allocs     uint64 `json:"allocs"`      // number of heap objects allocated
 	AllocBytes uint64 `json:"alloc_bytes"`
 
-	// SchedLatencyP99Ns is the 99th percentile of how long goroutines were ready before they ran. It is the upper
-	// edge of a bucket of the runtime's histogram. It is null with fewer than 1,000 samples.
+	// SchedLatencyP99Ns is the 99th percentile of the time that goroutines spent runnable before they ran, rounded up to
+	// a bucket edge of the runtime's histogram. It is nil if there are fewer than 1,000 samples.
 	SchedLatencyP99Ns *int64 `json:"sched_latency_p99_ns"`
 	SchedLatencyN     uint64 `json:"sched_latency_n"` // number of samples
 	// MutexWaitNs is how long goroutines were blocked on mutexes, summed over all of them.
@@ -32,10 +33,10 @@ type Usage struct {
 	schedLatency *metrics.Float64Histogram // in seconds; nil if unknown
 }
 
-// ReadUsage reads what this process has used. It takes some microseconds and does not stop other goroutines.
+// ReadUsage returns the usage of this process. It takes a few microseconds and does not stop the world.
 func ReadUsage() Usage {
 	var u Usage
-	u.readRusage() // CPU time, switches and memory; each operating system has its own
+	u.readRusage() // CPU time, context switches and memory; implemented per operating system
 
 	var gc debug.GCStats
 	debug.ReadGCStats(&gc)
@@ -48,12 +49,13 @@ func ReadUsage() Usage {
 		{Name: "/sched/latencies:seconds"},
 	}
 	metrics.Read(samples)
-	u.Allocs = uintOf(samples[0])
-	u.AllocBytes = uintOf(samples[1])
-	if v := samples[2].Value; v.Kind() == metrics.KindFloat64 {
+	allocs, allocBytes, mutexWait, schedLatency := samples[0], samples[1], samples[2], samples[3]
+	u.Allocs = uintOf(allocs)
+	u.AllocBytes = uintOf(allocBytes)
+	if v := mutexWait.Value; v.Kind() == metrics.KindFloat64 {
 		u.MutexWaitNs = int64(v.Float64() * 1e9)
 	}
-	if v := samples[3].Value; v.Kind() == metrics.KindFloat64Histogram {
+	if v := schedLatency.Value; v.Kind() == metrics.KindFloat64Histogram {
 		u.schedLatency = v.Float64Histogram()
 	}
 	u.summariseSchedLatency()
@@ -68,7 +70,7 @@ func uintOf(s metrics.Sample) uint64 {
 	return s.Value.Uint64()
 }
 
-// Sub returns what was used between before and u. MaxRSSBytes stays the peak of u.
+// Sub returns the usage between the earlier reading, before, and u. MaxRSSBytes is copied from u.
 func (u Usage) Sub(before Usage) Usage {
 	d := u
 	d.UserNs = subSigned(u.UserNs, before.UserNs)
@@ -85,7 +87,7 @@ func (u Usage) Sub(before Usage) Usage {
 	return d
 }
 
-// CPUNs returns user and system time together, in ns, 0 if unknown.
+// CPUNs returns the sum of user and system time in nanoseconds, or 0 if unknown.
 func (u Usage) CPUNs() int64 {
 	if u.UserNs == nil || u.SystemNs == nil {
 		return 0
@@ -102,7 +104,7 @@ func subSigned(now, before *int64) *int64 {
 	return &d
 }
 
-// subHistogram returns what was counted between before and now. If the two cannot be compared, it returns now.
+// subHistogram returns now - before, bucket by bucket. If either is nil or their buckets differ, it returns now.
 func subHistogram(now, before *metrics.Float64Histogram) *metrics.Float64Histogram {
 	if now == nil || before == nil || !slices.Equal(now.Buckets, before.Buckets) {
 		return now
@@ -114,7 +116,7 @@ func subHistogram(now, before *metrics.Float64Histogram) *metrics.Float64Histogr
 	return d
 }
 
-// minP99Samples is how many samples a 99th percentile needs, so that 10 lie beyond it.
+// minP99Samples is the minimum sample count for a 99th percentile, so that at least 10 samples lie beyond it.
 const minP99Samples = 1000
 
 // summariseSchedLatency sets SchedLatencyN and SchedLatencyP99Ns from the histogram.
@@ -129,11 +131,11 @@ func (u *Usage) summariseSchedLatency() {
 	if u.SchedLatencyN < minP99Samples {
 		return
 	}
-	rank := u.SchedLatencyN - u.SchedLatencyN/100 // the 99th percentile is the sample with this rank, counted from 1
-	var seen uint64
+	rank := u.SchedLatencyN - u.SchedLatencyN/100 // 1-based position of the 99th percentile in sorted order
+	var cumulative uint64
 	for i, n := range u.schedLatency.Counts {
-		seen += n
-		if seen < rank {
+		cumulative += n
+		if cumulative < rank {
 			continue
 		}
 		edge := u.schedLatency.Buckets[i+1]

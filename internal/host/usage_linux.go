@@ -6,11 +6,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// peakRSS returns the peak memory in bytes. It prefers VmHWM, because ru_maxrss survives exec: the child of a large
-// process would begin with its parent's peak.
+// peakRSS returns the peak resident memory of this process in bytes. It prefers VmHWM in /proc/self/status to ru_maxrss,
+// which survives exec: the child of a large process would start with its parent's peak.
 func peakRSS(r unix.Rusage) int64 {
 	if peak := peakMemory(os.DirFS("/"), "proc/self"); peak != nil {
 		return *peak
 	}
-	return int64(r.Maxrss) << 10 // KiB
+	return int64(r.Maxrss) << 10 // Linux reports ru_maxrss in KiB
 }

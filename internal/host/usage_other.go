@@ -2,6 +2,7 @@
 
 package host
 
+// readRusage marks the fields that come from getrusage as unavailable.
 func (u *Usage) readRusage() {
 	u.Unavailable = map[string]string{}
 	for _, name := range []string{"user_ns", "system_ns", "voluntary_switches", "involuntary_switches", "max_rss_bytes"} {

@@ -6,6 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// readRusage fills in the CPU time, context switches and peak memory of this process.
 func (u *Usage) readRusage() {
 	var r unix.Rusage
 	if err := unix.Getrusage(unix.RUSAGE_SELF, &r); err != nil {
@@ -17,10 +18,11 @@ func (u *Usage) readRusage() {
 	u.MaxRSSBytes = new(peakRSS(r))
 }
 
-// FamilyCPUNs returns the CPU time, in ns, of this process and of all processes that it started and that have ended. It
-// includes what those started in turn. It returns 0 if that is unknown.
+// FamilyCPUNs returns the CPU time, in nanoseconds, of this process and of all its descendants that have exited and been
+// waited for. It returns 0 if the time is unknown.
 func FamilyCPUNs() int64 { return cpuNs(unix.RUSAGE_SELF) + cpuNs(unix.RUSAGE_CHILDREN) }
 
+// cpuNs returns the user plus system time of who, which is unix.RUSAGE_SELF or unix.RUSAGE_CHILDREN.
 func cpuNs(who int) int64 {
 	var r unix.Rusage
 	if err := unix.Getrusage(who, &r); err != nil {

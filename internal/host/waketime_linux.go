@@ -10,54 +10,56 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// WakeTime measures how long a thread on one processor takes to wake a thread that sleeps on another. It returns the median
-// of some hundred tries, which take a few milliseconds. cpus are the two processors.
+// WakeTime measures how long a thread on one processor takes to wake a sleeping thread on another. Two threads, pinned to
+// the two given CPUs, bounce a byte back and forth through pipes. The result is half the median round-trip time. The
+// measurement takes a few milliseconds.
 func WakeTime(cpus [2]int) (time.Duration, error) {
-	const tries = 200
-	var there, back [2]int // pipes between the threads: where to read, and where to write
-	for _, pipe := range []*[2]int{&there, &back} {
+	const roundTrips = 200
+	const readEnd, writeEnd = 0, 1
+	var ping, pong [2]int
+	for _, pipe := range []*[2]int{&ping, &pong} {
 		if err := unix.Pipe2(pipe[:], unix.O_CLOEXEC); err != nil {
 			return 0, fmt.Errorf("pipe: %w", err)
 		}
-		defer unix.Close(pipe[0])
-		defer unix.Close(pipe[1])
+		defer unix.Close(pipe[readEnd])
+		defer unix.Close(pipe[writeEnd])
 	}
-	// Both threads go on after an error. Otherwise the other one would wait for ever.
-	answered := make(chan error, 1)
+	// Each thread completes all round trips even after an error, because its peer would otherwise block forever.
+	responderDone := make(chan error, 1)
 	go func() {
-		runtime.LockOSThread() // and never unlocked: the pinned thread ends with this goroutine
+		runtime.LockOSThread() // never unlocked, so that the pinned thread exits with this goroutine
 		err := pin(cpus[1])
-		for range tries {
-			err = errors.Join(err, await(there[0]), wake(back[1]))
+		for range roundTrips {
+			err = errors.Join(err, await(ping[readEnd]), wake(pong[writeEnd]))
 		}
-		answered <- err
+		responderDone <- err
 	}()
-	times := make([]time.Duration, tries)
-	asked := make(chan error, 1)
+	times := make([]time.Duration, roundTrips)
+	initiatorDone := make(chan error, 1)
 	go func() {
 		runtime.LockOSThread()
 		err := pin(cpus[0])
 		for i := range times {
 			begin := time.Now()
-			err = errors.Join(err, wake(there[1]), await(back[0]))
-			times[i] = time.Since(begin) / 2 // two threads were woken, one after the other
+			err = errors.Join(err, wake(ping[writeEnd]), await(pong[readEnd]))
+			times[i] = time.Since(begin) / 2 // a round trip has two wake-ups
 		}
-		asked <- err
+		initiatorDone <- err
 	}()
-	if err := errors.Join(<-asked, <-answered); err != nil {
+	if err := errors.Join(<-initiatorDone, <-responderDone); err != nil {
 		return 0, err
 	}
 	slices.Sort(times)
-	return times[tries/2], nil
+	return times[roundTrips/2], nil
 }
 
-// wake writes a byte into a pipe, for which a thread waits at the other end.
+// wake writes one byte to pipe, waking the thread that is blocked on the other end.
 func wake(pipe int) error {
 	_, err := unix.Write(pipe, []byte{1})
 	return err
 }
 
-// await sleeps until there is a byte in the pipe, and reads it.
+// await blocks until it has read one byte from pipe.
 func await(pipe int) error {
 	for {
 		if _, err := unix.Read(pipe, make([]byte, 1)); !errors.Is(err, unix.EINTR) {

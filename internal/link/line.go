@@ -8,61 +8,64 @@ import (
 	"felix/internal/alarm"
 )
 
-// line carries the datagrams of one direction of a simulated network. The model decides when each datagram arrives, or
-// drops it. One goroutine sends the datagrams at these times.
+// A line is the delay queue for one direction of a simulated network. For each incoming datagram, a model decides
+// whether to drop it and, if not, when it should arrive. The line holds the datagram until then, and a single goroutine
+// sends it on.
 type line struct {
-	// send sends a train: datagrams that fit into one system call. Only the line's goroutine calls it.
+	// send transmits a train, a sequence of datagrams that fits into one system call. Only the line's goroutine calls
+	// it.
 	send  func(train []datagram) (sent int)
 	alarm *alarm.Alarm  // wakes the goroutine for the next datagram
-	early time.Duration // datagrams may leave earlier by this time, because waking up and sending takes time too
+	early time.Duration // how far ahead of schedule datagrams may be sent, to offset wake-up and send latency
 	done  chan struct{} // closed when the goroutine has ended
 
-	uncounted int // bytes of each datagram that take no time at the path's rate; set before the first datagram
+	headerBytes int // bytes per datagram that are exempt from the rate limit; set before the first datagram
 
 	mu          sync.Mutex
 	model       *model
 	counts      Counts
-	dropped     map[*client]uint64 // how many datagrams takeOne has dropped
+	dropped     map[*client]uint64 // number of datagrams dropped by takeOne, per client
 	waiting     byArrival
-	held        int64  // bytes in waiting
-	heldLimit   int64  // most bytes that held may reach
-	lastNumber  uint64 // of the newest datagram that was let in; 0: none
-	highestSent uint64 // highest number that was sent
+	heldBytes   int64  // total bytes of the waiting datagrams
+	heldLimit   int64  // upper limit for heldBytes
+	lastNumber  uint64 // sequence number of the newest admitted datagram; 0 if none
+	highestSent uint64 // highest sequence number sent so far, to detect reordering
 	closed      bool
 }
 
-// datagram is a datagram on its way through a line.
+// A datagram is a packet in flight through a line.
 type datagram struct {
-	cameIn  time.Time
-	arrives time.Time
-	number  uint64 // in the order in which datagrams came in, from 1; copies have the same number
-	data    []byte
-	client  *client // the sender or the receiver; nil if the line does not tell clients apart
+	receivedAt time.Time
+	arrives    time.Time // when the datagram is due at its destination
+	number     uint64    // sequence number in order of admission, from 1; duplicates share a number
+	data       []byte
+	client     *client // the sender or the receiver; nil if the line does not tell clients apart
 }
 
-// maxHeld bounds the bytes that one direction holds. Without a bound, a long delay without a rate could fill the
-// memory.
-const maxHeld = 256 << 20
+// maxHeldBytes limits the bytes that one line holds. Otherwise a long delay without a rate limit could exhaust memory.
+const maxHeldBytes = 256 << 20
 
-// maxAge bounds the time for which datagrams may have waited to be read. Only a change of the system's clock exceeds it.
+// maxAge caps the time that a datagram is assumed to have waited in the socket buffer. Larger values result only from a
+// change of the system clock.
 const maxAge = time.Second
 
-// startLine starts the goroutine. The line owns the alarm from then on, and closes it.
+// startLine creates a line and starts its goroutine. The line takes ownership of the alarm and closes it.
 func startLine(m *model, a *alarm.Alarm, early time.Duration, send func([]datagram) int) *line {
 	l := &line{
 		send: send, alarm: a, early: early, done: make(chan struct{}),
-		model: m, dropped: map[*client]uint64{}, heldLimit: maxHeld,
+		model: m, dropped: map[*client]uint64{}, heldLimit: maxHeldBytes,
 	}
 	go l.run()
 	return l
 }
 
-// take lets datagrams in that were read together, and that came in age ago. All have size bytes, only the last one may
-// be smaller. If size is 0, there is only one. take copies data.
-func (l *line) take(data []byte, size int, age time.Duration, c *client) {
+// take copies and admits the datagrams of one socket read. Every datagram in data has segmentSize bytes, except that
+// the last may be shorter; if segmentSize is 0, data is a single datagram. The age is the time since the kernel
+// received the datagrams.
+func (l *line) take(data []byte, segmentSize int, age time.Duration, c *client) {
 	data = append([]byte(nil), data...)
-	if size == 0 {
-		size = len(data)
+	if segmentSize == 0 {
+		segmentSize = len(data)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -70,39 +73,39 @@ func (l *line) take(data []byte, size int, age time.Duration, c *client) {
 		return
 	}
 	now := time.Now()
-	cameIn := now.Add(-min(max(0, age), maxAge))
+	receivedAt := now.Add(-min(max(0, age), maxAge))
 	earliestBefore := l.waiting.earliest()
-	for len(data) > size {
-		l.takeOne(data[:size], cameIn, c)
-		data = data[size:]
+	for len(data) > segmentSize {
+		l.takeOne(data[:segmentSize], receivedAt, c)
+		data = data[segmentSize:]
 	}
-	l.takeOne(data, cameIn, c)
-	if earliest := l.waiting.earliest(); earliest != earliestBefore { // the goroutine may sleep until a later time
+	l.takeOne(data, receivedAt, c)
+	if earliest := l.waiting.earliest(); earliest != earliestBefore { // the goroutine must wake sooner
 		l.alarm.Set(earliest.Sub(now) - l.early)
 	}
 }
 
-// takeOne lets one datagram in, or drops it and counts why. It keeps data. The caller must hold l.mu.
-func (l *line) takeOne(data []byte, cameIn time.Time, c *client) {
+// takeOne queues one datagram, or drops it and counts the reason. It retains data. The caller must hold l.mu.
+func (l *line) takeOne(data []byte, receivedAt time.Time, c *client) {
 	l.counts.Received++
-	if l.held+int64(len(data)) > l.heldLimit {
+	if l.heldBytes+int64(len(data)) > l.heldLimit {
 		l.counts.QueueFull++
 		l.dropped[c]++
 		return
 	}
-	arrives, copies := l.model.decide(cameIn, len(data)-l.uncounted, &l.counts)
+	arrives, copies := l.model.decide(receivedAt, len(data)-l.headerBytes, &l.counts)
 	if copies == 0 {
 		l.dropped[c]++
 		return
 	}
 	l.lastNumber++
 	for range copies {
-		heap.Push(&l.waiting, datagram{cameIn: cameIn, arrives: arrives, number: l.lastNumber, data: data, client: c})
-		l.held += int64(len(data))
+		heap.Push(&l.waiting, datagram{receivedAt: receivedAt, arrives: arrives, number: l.lastNumber, data: data, client: c})
+		l.heldBytes += int64(len(data))
 	}
 }
 
-// countUnsent counts a datagram that came in but cannot be sent anywhere.
+// countUnsent counts a datagram that was received but cannot be forwarded.
 func (l *line) countUnsent() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -132,13 +135,13 @@ func (l *line) run() {
 		}
 		l.mu.Unlock()
 		for rest := due; len(rest) > 0; {
-			n := trainOf(rest)
+			n := trainLen(rest)
 			train := rest[:n]
 			sent := l.send(train)
 			l.countSent(train, sent)
 			rest = rest[n:]
 		}
-		clear(due) // frees their data
+		clear(due) // let the payloads be garbage collected
 	}
 }
 
@@ -146,9 +149,9 @@ func (l *line) run() {
 func (l *line) popDue(due []datagram, now time.Time) []datagram {
 	for len(l.waiting) > 0 && !l.waiting.earliest().After(now.Add(l.early)) {
 		d := heap.Pop(&l.waiting).(datagram)
-		l.held -= int64(len(d.data))
+		l.heldBytes -= int64(len(d.data))
 		late := max(0, int64(now.Sub(d.arrives)))
-		l.counts.DelayNanos += int64(now.Sub(d.cameIn))
+		l.counts.DelayNanos += int64(now.Sub(d.receivedAt))
 		l.counts.LateNanos += late
 		l.counts.MaxLateNanos = max(l.counts.MaxLateNanos, late)
 		due = append(due, d)
@@ -156,14 +159,15 @@ func (l *line) popDue(due []datagram, now time.Time) []datagram {
 	return due
 }
 
-// countSent counts a train of which sent datagrams went out. It does not know which ones are lost, and takes the last.
+// countSent updates the counters after sending a train. The sender reports only how many datagrams succeeded, so the
+// failures are assumed to be at the end of the train.
 func (l *line) countSent(train []datagram, sent int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.counts.Unsent += uint64(len(train) - sent)
 	for _, d := range train[:sent] {
 		l.counts.Forwarded++
-		l.counts.Bytes += uint64(len(d.data) - l.uncounted)
+		l.counts.Bytes += uint64(len(d.data) - l.headerBytes)
 		if d.number < l.highestSent {
 			l.counts.Reordered++
 		}
@@ -171,7 +175,7 @@ func (l *line) countSent(train []datagram, sent int) {
 	}
 }
 
-// change lets f change the model. Datagrams on their way still arrive as decided before.
+// change calls f to modify the model under the lock. Datagrams in flight keep their arrival times.
 func (l *line) change(f func(*model)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -182,32 +186,32 @@ func (l *line) stats() Counts {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := l.counts
-	c.Held = l.onTheWay()
+	c.Held = l.inFlight()
 	return c
 }
 
-// droppedOf returns how many datagrams of a client the line has dropped.
-func (l *line) droppedOf(c *client) uint64 {
+// droppedFor returns the number of datagrams dropped for one client.
+func (l *line) droppedFor(c *client) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.dropped[c]
 }
 
-// onTheWay returns how many datagrams wait or are being sent. The caller must hold l.mu.
-func (l *line) onTheWay() uint64 {
+// inFlight returns the number of datagrams that are waiting or being sent. The caller must hold l.mu.
+func (l *line) inFlight() uint64 {
 	c := &l.counts
 	return c.Received + c.Duplicated - c.Forwarded - c.Dropped()
 }
 
-// reset sets all counts to 0. Datagrams on their way then count as received.
+// reset zeroes the counters. Datagrams still in flight are counted as received.
 func (l *line) reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.counts = Counts{Received: l.onTheWay()}
+	l.counts = Counts{Received: l.inFlight()}
 	clear(l.dropped)
 }
 
-// close ends the goroutine and waits for it. Datagrams on their way are discarded.
+// close stops the goroutine and waits for it to exit. Datagrams in flight are discarded.
 func (l *line) close() {
 	l.mu.Lock()
 	l.closed = true
@@ -217,7 +221,7 @@ func (l *line) close() {
 	l.alarm.Close()
 }
 
-// byArrival is a heap of datagrams, the next to arrive first.
+// byArrival is a min-heap of datagrams, ordered by arrival time and then by sequence number.
 type byArrival []datagram
 
 // earliest returns when the next datagram arrives, or the zero time if there is none.

@@ -1,10 +1,10 @@
-// Package link simulates a network between clients and one server. A Link forwards UDP datagrams between real sockets
-// with a given delay, rate, loss and other faults, and counts what it did. It knows nothing of QUIC. A Device does the same
-// with the packets of TCP, which takes root.
+// Package link simulates a network between clients and one server. A Link is a UDP proxy that forwards datagrams
+// between real sockets with a configurable delay, rate limit, loss and other faults, and counts the outcomes. It is
+// independent of QUIC. A Device does the same for TCP packets, and requires root.
 //
-// On a busy machine, datagrams leave later than they should. Counts.LateNanos is the sum of these times. If datagrams
-// come in faster than the link can read them, they wait in the buffers of its sockets. When these are full, the kernel
-// drops datagrams, and the link cannot count them.
+// The simulation degrades on a busy machine. Datagrams are then sent late, and Counts.LateNanos sums the lateness.
+// Datagrams that arrive faster than the link can read them wait in the socket buffers. When those buffers overflow, the
+// kernel drops datagrams that the link cannot count.
 package link
 
 import (
@@ -20,32 +20,32 @@ import (
 
 // Config describes a link.
 type Config struct {
-	Server string // where the link sends the datagrams of clients, host:port
-	Listen string // where clients send their datagrams; "" = a free port of 127.0.0.1
+	Server string // host:port to which the clients' datagrams are forwarded
+	Listen string // host:port that clients send to; if empty, a free port on 127.0.0.1
 	Up     Path   // from the clients to the server
 	Down   Path   // from the server to the clients
-	Seed   uint64 // for all random decisions
+	Seed   uint64 // seeds all random decisions
 }
 
-// Stats is what both directions have done so far.
+// Stats holds the counters for both directions.
 type Stats struct {
 	Up      Counts                     `json:"up"`
 	Down    Counts                     `json:"down"`
-	Dropped map[netip.AddrPort]Dropped `json:"dropped"` // by the address of the client; only a Link knows it
-	Unread  uint64                     `json:"unread"`  // packets that a Device read too late, so that the kernel dropped them
+	Dropped map[netip.AddrPort]Dropped `json:"dropped"` // keyed by client address; set only by a Link
+	Unread  uint64                     `json:"unread"`  // packets dropped by the kernel because a Device read too slowly
 }
 
-// Dropped is how many datagrams from one client and to it the link has dropped.
+// Dropped counts the dropped datagrams from one client (Up) and to that client (Down).
 type Dropped struct {
 	Up   uint64 `json:"up"`
 	Down uint64 `json:"down"`
 }
 
-// A Link forwards datagrams from Start to Close.
+// A Link forwards UDP datagrams over a simulated network. Create one with Start and stop it with Close.
 type Link struct {
 	server   *net.UDPAddr
-	listener *net.UDPConn   // for the datagrams from and to the clients
-	up, down *line          // for each direction: drops datagrams, or holds them until they are due and sends them
+	listener *net.UDPConn   // the client-facing socket
+	up, down *line          // one delay queue per direction
 	readers  sync.WaitGroup // one goroutine for each socket
 
 	mu      sync.Mutex
@@ -53,16 +53,16 @@ type Link struct {
 	closed  bool
 }
 
-// client is one client of the link. It has its own port towards the server, as behind a NAT.
+// A client is one source address seen by the link. Each client gets its own port towards the server, as behind a NAT.
 type client struct {
 	addr   netip.AddrPort
 	mu     sync.Mutex
 	socket *net.UDPConn // connected to the server; Rebind replaces it
 }
 
-// wakeTime is how long the system typically needs to wake a goroutine and to send. Datagrams may leave earlier by this
-// time. So delays are right on average, and datagrams that are due soon after each other share a system call.
-const wakeTime = 50 * time.Microsecond
+// wakeLatency is the typical time needed to wake a goroutine and send a datagram. Datagrams may be sent this much ahead of
+// schedule. Delays are then correct on average, and datagrams that are due close together share a system call.
+const wakeLatency = 50 * time.Microsecond
 
 // Start opens the link. It fails if an address or a path is invalid.
 func Start(cfg Config) (*Link, error) {
@@ -90,13 +90,12 @@ func Start(cfg Config) (*Link, error) {
 	}
 	tuneSocket(listener)
 	l := &Link{server: server, listener: listener, clients: map[netip.AddrPort]*client{}}
-	// A model decides at random what happens to each datagram. The numbers 0 and 1 make the directions differ.
-	// A train is some datagrams of one client that a single system call can send.
+	// Each line passes its callback a train: datagrams of one client that fit into a single system call.
 	var toServer, toClients sender
-	l.up = startLine(newModel(up, cfg.Seed, 0), alarm.New(), wakeTime, func(train []datagram) int {
-		return toServer.send(train[0].client.currentSocket(), train, netip.AddrPort{}) // the socket has the address
+	l.up = startLine(newModel(up, cfg.Seed, upDirection), alarm.New(), wakeLatency, func(train []datagram) int {
+		return toServer.send(train[0].client.currentSocket(), train, netip.AddrPort{}) // connected socket: no address needed
 	})
-	l.down = startLine(newModel(down, cfg.Seed, 1), alarm.New(), wakeTime, func(train []datagram) int {
+	l.down = startLine(newModel(down, cfg.Seed, downDirection), alarm.New(), wakeLatency, func(train []datagram) int {
 		return toClients.send(listener, train, train[0].client.addr)
 	})
 	l.readers.Go(l.readClients)
@@ -106,7 +105,7 @@ func Start(cfg Config) (*Link, error) {
 // Addr returns the address that clients must use in place of the server's.
 func (l *Link) Addr() string { return l.listener.LocalAddr().String() }
 
-// Set changes both paths. Datagrams on their way are not affected.
+// Set changes both paths. Datagrams in flight are not affected.
 func (l *Link) Set(up, down Path) error {
 	up, down, err := pathsWithDefaults(up, down)
 	if err != nil {
@@ -117,7 +116,7 @@ func (l *Link) Set(up, down Path) error {
 	return nil
 }
 
-// Cut drops every datagram that comes in from either side during the next d.
+// Cut simulates an outage: every datagram received from either side within the duration d is dropped.
 func (l *Link) Cut(d time.Duration) {
 	until := time.Now().Add(d)
 	l.up.change(func(m *model) { m.cutUntil = until })
@@ -141,29 +140,29 @@ func (l *Link) Rebind() error {
 		old := c.socket
 		c.socket = socket
 		c.mu.Unlock()
-		_ = old.Close() // ends the goroutine that reads from it
+		_ = old.Close() // stops the old socket's reader goroutine
 	}
 	return nil
 }
 
-// Stats returns what the link has done so far.
+// Stats returns the counters since the link was started or last reset.
 func (l *Link) Stats() Stats {
 	s := Stats{Up: l.up.stats(), Down: l.down.stats(), Dropped: map[netip.AddrPort]Dropped{}}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for addr, c := range l.clients {
-		s.Dropped[addr] = Dropped{Up: l.up.droppedOf(c), Down: l.down.droppedOf(c)}
+		s.Dropped[addr] = Dropped{Up: l.up.droppedFor(c), Down: l.down.droppedFor(c)}
 	}
 	return s
 }
 
-// Reset sets all counts to 0. Datagrams on their way then count as received.
+// Reset zeroes the counters. Datagrams still in flight are counted as received.
 func (l *Link) Reset() {
 	l.up.reset()
 	l.down.reset()
 }
 
-// Close ends the link and waits for its goroutines. Datagrams on their way are discarded.
+// Close stops the link and waits for its goroutines. Datagrams in flight are discarded.
 func (l *Link) Close() error {
 	l.mu.Lock()
 	if l.closed {
@@ -172,20 +171,21 @@ func (l *Link) Close() error {
 	}
 	l.closed = true
 	l.mu.Unlock()
-	l.up.close() // before the sockets: otherwise datagrams on their way would count as unsent
+	l.up.close() // close the lines before the sockets, or datagrams in flight would count as unsent
 	l.down.close()
 	err := l.listener.Close()
-	for _, c := range l.clients { // nobody changes the map any more, because closed is set
+	for _, c := range l.clients { // no lock needed: the map does not change once l.closed is set
 		err = errors.Join(err, c.currentSocket().Close())
 	}
 	l.readers.Wait()
 	return err
 }
 
+// readClients feeds the clients' datagrams into l.up until the listener is closed.
 func (l *Link) readClients() {
 	buf, oob := make([]byte, maxUDP), make([]byte, maxOOB)
 	for {
-		n, notes, _, from, err := l.listener.ReadMsgUDPAddrPort(buf, oob)
+		n, oobLen, _, from, err := l.listener.ReadMsgUDPAddrPort(buf, oob)
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
@@ -194,16 +194,16 @@ func (l *Link) readClients() {
 		}
 		c, err := l.findOrAddClient(from)
 		if err != nil {
-			l.up.countUnsent() // a new client got no port towards the server
+			l.up.countUnsent() // no server-facing port could be opened for a new client
 			continue
 		}
-		// One read can return several datagrams of the same size. The kernel notes this size, and when they came in.
-		size, age := readNotes(oob[:notes])
-		l.up.take(buf[:n], size, age, c)
+		// One read can return several equal-sized datagrams. The control messages give their size and receive time.
+		segmentSize, age := parseControlMessages(oob[:oobLen])
+		l.up.take(buf[:n], segmentSize, age, c)
 	}
 }
 
-// findOrAddClient gives a new client its own port towards the server.
+// findOrAddClient returns the client for addr. A new client gets its own port towards the server.
 func (l *Link) findOrAddClient(addr netip.AddrPort) (*client, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -223,7 +223,7 @@ func (l *Link) findOrAddClient(addr netip.AddrPort) (*client, error) {
 	return c, nil
 }
 
-// connect opens a port towards the server, and starts to read what comes back to it. The caller must hold l.mu.
+// connect opens a port towards the server and starts a goroutine that reads the replies. The caller must hold l.mu.
 func (l *Link) connect(c *client) (*net.UDPConn, error) {
 	socket, err := net.DialUDP("udp", nil, l.server)
 	if err != nil {
@@ -234,18 +234,19 @@ func (l *Link) connect(c *client) (*net.UDPConn, error) {
 	return socket, nil
 }
 
+// readServer feeds the server's datagrams for c into l.down until the socket is closed.
 func (l *Link) readServer(socket *net.UDPConn, c *client) {
 	buf, oob := make([]byte, maxUDP), make([]byte, maxOOB)
 	for {
-		n, notes, _, _, err := socket.ReadMsgUDPAddrPort(buf, oob)
+		n, oobLen, _, _, err := socket.ReadMsgUDPAddrPort(buf, oob)
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
 		if err != nil {
 			continue // nothing listens at the server's port at the moment
 		}
-		size, age := readNotes(oob[:notes])
-		l.down.take(buf[:n], size, age, c)
+		segmentSize, age := parseControlMessages(oob[:oobLen])
+		l.down.take(buf[:n], segmentSize, age, c)
 	}
 }
 

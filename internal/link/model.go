@@ -5,40 +5,48 @@ import (
 	"time"
 )
 
-// model decides what happens to each datagram of one direction, and when it arrives. It has no sockets and no clock.
-// So the same calls with the same seed give the same results.
+// A model simulates one direction of a network path: for each datagram it decides whether the datagram is dropped or
+// duplicated, and when it arrives. A model uses no sockets and no clock, so the same calls with the same seed give the
+// same results.
 type model struct {
 	path Path
 	rng  *rand.Rand
 
-	newest      time.Time // when the newest datagram came in
-	queued      float64   // bytes that waited then, because Path.Rate limits how fast they are sent
-	losing      bool      // within a burst of losses
-	lastArrival time.Time // latest arrival so far, without datagrams that were reordered
-	cutUntil    time.Time // until then, every datagram is dropped
+	lastReceived time.Time // when the most recent datagram was received
+	queuedBytes  float64   // bytes waiting behind the rate limit as of lastReceived
+	losing       bool      // whether the last loss decision was to drop
+	lastArrival  time.Time // latest arrival time so far, excluding reordered datagrams
+	cutUntil     time.Time // end of a simulated outage, during which every datagram is dropped
 
-	// The jitter moves in a straight line from one random value to the next.
+	// The jitter is interpolated linearly from one random value to the next.
 	jitterFrom, jitterTo time.Duration
 	jitterSince          time.Time // when the jitter was jitterFrom
 }
 
+// The direction is mixed into the seed, so that the two models of a link make independent random decisions.
+const (
+	upDirection   = 0 // from the clients to the server
+	downDirection = 1 // from the server to the clients
+)
+
+// newModel returns a model for upDirection or downDirection.
 func newModel(path Path, seed, direction uint64) *model {
 	return &model{path: path, rng: rand.New(rand.NewPCG(seed, direction))}
 }
 
-// decide returns when a datagram arrives that comes in now, and in how many copies. 0 copies mean that it is dropped. Then
-// counts has the reason.
+// decide returns the arrival time and the number of copies to deliver for a datagram of size bytes received at the
+// given time. Zero copies mean that the datagram is dropped, and the reason is tallied in counts.
 func (m *model) decide(now time.Time, size int, counts *Counts) (arrives time.Time, copies int) {
 	p := &m.path
-	if now.Before(m.newest) { // datagrams of several clients are not always read in order
-		now = m.newest
+	if now.Before(m.lastReceived) { // datagrams of several clients are not always read in order
+		now = m.lastReceived
 	}
-	if p.Rate > 0 { // the path has sent a part of the queue since the last datagram came in
-		m.queued = max(0, m.queued-now.Sub(m.newest).Seconds()*float64(p.Rate))
+	if p.Rate > 0 { // drain the bytes transmitted since the previous datagram
+		m.queuedBytes = max(0, m.queuedBytes-now.Sub(m.lastReceived).Seconds()*float64(p.Rate))
 	} else {
-		m.queued = 0
+		m.queuedBytes = 0
 	}
-	m.newest = now
+	m.lastReceived = now
 
 	switch {
 	case now.Before(m.cutUntil):
@@ -52,19 +60,20 @@ func (m *model) decide(now time.Time, size int, counts *Counts) (arrives time.Ti
 		return time.Time{}, 0
 	}
 
-	sent := now
+	sentAt := now
 	if p.Rate > 0 {
-		full := m.queued+float64(size) > float64(p.Queue)
-		if full && m.queued > 0 { // an empty queue takes even a datagram that is larger than the queue
+		full := m.queuedBytes+float64(size) > float64(p.Queue)
+		if full && m.queuedBytes > 0 { // an empty queue accepts a datagram of any size
 			counts.QueueFull++
 			return time.Time{}, 0
 		}
-		m.queued += float64(size)
-		counts.MaxQueue = max(counts.MaxQueue, int64(m.queued))
-		sent = now.Add(time.Duration(m.queued / float64(p.Rate) * float64(time.Second)))
+		m.queuedBytes += float64(size)
+		counts.MaxQueue = max(counts.MaxQueue, int64(m.queuedBytes))
+		drainSeconds := m.queuedBytes / float64(p.Rate)
+		sentAt = now.Add(time.Duration(drainSeconds * float64(time.Second)))
 	}
 
-	arrives = sent.Add(p.Delay + m.jitter(sent))
+	arrives = sentAt.Add(p.Delay + m.jitter(sentAt))
 	if arrives.Before(m.lastArrival) { // the path has just become faster, but datagrams keep their order
 		arrives = m.lastArrival
 	}
@@ -80,36 +89,39 @@ func (m *model) decide(now time.Time, size int, counts *Counts) (arrives time.Ti
 	return arrives, 1
 }
 
-// jitter returns how much longer, or shorter, the delay is for a datagram that is sent at a given time. It changes so
-// slowly that later datagrams never overtake earlier ones. With a random value for each datagram, all would have to wait
-// for the slowest of them: under load the jitter would turn into a longer delay.
-func (m *model) jitter(sent time.Time) time.Duration {
+// jitter returns the positive or negative offset to the delay of a datagram sent at the given time. The offset changes
+// slowly enough that later datagrams never overtake earlier ones. With an independent random offset per datagram,
+// keeping the order would make all datagrams wait for the slowest, and under load the jitter would turn into a longer
+// delay.
+func (m *model) jitter(sentAt time.Time) time.Duration {
 	if m.path.Jitter == 0 {
 		return 0
 	}
-	// Two random values differ by at most this time. So the jitter never falls faster than time passes.
+	// Two random values differ by at most one step, so the jitter never falls faster than time passes.
 	step := 2 * m.path.Jitter
-	switch passed := sent.Sub(m.jitterSince); {
-	case passed >= 2*step: // the first datagram, or the first one after a pause
-		m.jitterFrom, m.jitterTo, m.jitterSince = m.randomJitter(), m.randomJitter(), sent
-	case passed >= step:
+	switch elapsed := sentAt.Sub(m.jitterSince); {
+	case elapsed >= 2*step: // the first datagram, or the first one after a pause
+		m.jitterFrom, m.jitterTo, m.jitterSince = m.randomJitter(), m.randomJitter(), sentAt
+	case elapsed >= step:
 		m.jitterFrom, m.jitterTo, m.jitterSince = m.jitterTo, m.randomJitter(), m.jitterSince.Add(step)
 	}
-	change, passed := m.jitterTo-m.jitterFrom, sent.Sub(m.jitterSince)
-	return m.jitterFrom + time.Duration(float64(change)*float64(passed)/float64(step))
+	change, elapsed := m.jitterTo-m.jitterFrom, sentAt.Sub(m.jitterSince)
+	return m.jitterFrom + time.Duration(float64(change)*float64(elapsed)/float64(step))
 }
 
 // randomJitter returns a time between -Path.Jitter and Path.Jitter.
 func (m *model) randomJitter() time.Duration {
-	most := m.path.Jitter
-	return time.Duration(m.rng.Int64N(2*int64(most)+1)) - most
+	maxJitter := m.path.Jitter
+	return time.Duration(m.rng.Int64N(2*int64(maxJitter)+1)) - maxJitter
 }
 
-// happens returns true at random, in the given share of calls.
-func (m *model) happens(share float64) bool { return share > 0 && m.rng.Float64() < share }
+// happens returns true with the given probability.
+func (m *model) happens(probability float64) bool {
+	return probability > 0 && m.rng.Float64() < probability
+}
 
-// decideLoss decides whether the next datagram gets lost. With bursts it uses Gilbert's model: the path is in a good or
-// in a bad state, and loses every datagram while the state is bad.
+// decideLoss reports whether the next datagram is lost. Bursts follow the Gilbert model: the path alternates between a
+// good state without loss and a bad state that loses every datagram.
 func (m *model) decideLoss() bool {
 	p := &m.path
 	switch {
@@ -118,7 +130,7 @@ func (m *model) decideLoss() bool {
 	case m.losing:
 		m.losing = !m.happens(1 / p.Burst)
 	default:
-		// The good state lasts so long that Loss is the share of datagrams that meet the bad state.
+		// Enter the bad state with the probability that makes the overall loss rate equal to p.Loss.
 		m.losing = m.happens(p.Loss / (1 - p.Loss) / p.Burst)
 	}
 	return m.losing

@@ -5,27 +5,31 @@ import (
 	"time"
 )
 
-// Path is what a link does to the datagrams of one direction. The zero value forwards every datagram at once.
+// A Path describes the network conditions that a simulated link applies in one direction. The zero value forwards every
+// datagram immediately. For example, a 4 MB/s path with a 20 ms delay and 1 % loss is
+//
+//	Path{Rate: 4_000_000, Delay: 20 * time.Millisecond, Loss: 0.01}
 type Path struct {
-	// Delay is the time from the end of sending to the arrival. Jitter is the most by which a delay is longer or shorter,
-	// at random. Datagrams still keep their order, as in the queues that cause jitter on real paths. Only Reorder changes
-	// the order.
+	// Delay is the one-way time from the end of transmission to arrival. Jitter is the maximum random deviation from
+	// Delay, in either direction. Jitter preserves the order of datagrams, like the queues that cause it on real
+	// networks; only Reorder changes the order.
 	Delay, Jitter time.Duration
-	// Rate is how fast the path sends, in bytes of UDP payload a second, over all clients; 0 = no limit.
+	// Rate is the bandwidth in bytes of UDP payload per second, shared by all clients. Zero means no limit.
 	Rate int64
-	// Queue is how many bytes may wait because of Rate. 0 means what the path sends in 100 ms, but at least 64 KiB.
+	// Queue is the maximum number of bytes waiting behind the rate limit. Zero means 100 ms worth of Rate, but at least
+	// 64 KiB.
 	Queue int64
-	// Loss is the share of datagrams that get lost, 0 to 1. Burst is the mean number of datagrams that get lost in a
-	// row. If Burst is 0, the losses are independent of each other.
+	// Loss is the fraction of datagrams lost, from 0 to 1. Burst is the mean number of consecutive losses. If Burst is
+	// zero, losses are independent.
 	Loss, Burst float64
-	// Duplicate is the share of datagrams that arrive twice.
+	// Duplicate is the fraction of datagrams that arrive twice.
 	Duplicate float64
-	// Reorder is the share of datagrams that arrive later by ReorderBy, so that the next ones overtake them. If
-	// ReorderBy is 0, it is 1 ms.
+	// Reorder is the fraction of datagrams that are delayed by an extra ReorderBy, so that later datagrams overtake
+	// them. A zero ReorderBy means 1 ms.
 	Reorder   float64
 	ReorderBy time.Duration
-	// MaxDatagram is the largest UDP payload that gets through, in bytes; 0 = no limit. Larger datagrams vanish
-	// without an error: the path is an MTU black hole.
+	// MaxDatagram is the maximum UDP payload in bytes. Larger datagrams are dropped silently, as by an MTU black hole.
+	// Zero means no limit.
 	MaxDatagram int
 }
 
@@ -36,7 +40,7 @@ const (
 	maxQueueTime     = 24 * time.Hour // far below the time at which a time.Duration overflows
 )
 
-// withDefaults fills in the defaults. It fails if the path is invalid.
+// withDefaults validates p and returns a copy with the defaults filled in.
 func (p Path) withDefaults() (Path, error) {
 	for _, share := range []struct {
 		name  string
@@ -46,7 +50,8 @@ func (p Path) withDefaults() (Path, error) {
 			return p, fmt.Errorf("%s %v: want a share from 0 to 1", share.name, share.value)
 		}
 	}
-	mostLoss := p.Burst / (p.Burst + 1) // with bursts: at least one datagram must arrive between two of them
+	// At least one datagram must get through between two bursts, which limits the loss rate.
+	maxLoss := p.Burst / (p.Burst + 1)
 	switch {
 	case p.Delay < 0:
 		return p, fmt.Errorf("delay %v: want at least 0", p.Delay)
@@ -62,9 +67,9 @@ func (p Path) withDefaults() (Path, error) {
 		return p, fmt.Errorf("burst of %v datagrams: want at least 1", p.Burst)
 	case p.Burst != 0 && p.Loss == 0:
 		return p, fmt.Errorf("burst of %v datagrams: want a loss rate above 0 too", p.Burst)
-	case p.Burst != 0 && p.Loss > mostLoss:
+	case p.Burst != 0 && p.Loss > maxLoss:
 		return p, fmt.Errorf("loss %v in bursts of %v datagrams: want at most %.3g, or longer bursts",
-			p.Loss, p.Burst, mostLoss)
+			p.Loss, p.Burst, maxLoss)
 	case p.ReorderBy < 0:
 		return p, fmt.Errorf("reordering by %v: want at least 0", p.ReorderBy)
 	case p.MaxDatagram < 0:
@@ -77,7 +82,8 @@ func (p Path) withDefaults() (Path, error) {
 		p.Queue = max(minDefaultQueue, int64(float64(p.Rate)*defaultQueueTime.Seconds()))
 	}
 	if p.Rate > 0 && p.Queue/p.Rate >= int64(maxQueueTime.Seconds()) {
-		return p, fmt.Errorf("queue of %d bytes: a rate of %d bytes a second takes more than %v for it", p.Queue, p.Rate, maxQueueTime)
+		return p, fmt.Errorf("queue of %d bytes: a rate of %d bytes a second takes more than %v for it",
+			p.Queue, p.Rate, maxQueueTime)
 	}
 	return p, nil
 }
@@ -94,27 +100,29 @@ func pathsWithDefaults(up, down Path) (Path, Path, error) {
 	return up, down, nil
 }
 
-// Counts is what one direction of a link has done. Received + Duplicated = Forwarded + Dropped() + Held.
+// Counts holds the counters for one direction of a link. They always satisfy
+//
+//	Received + Duplicated == Forwarded + Dropped() + Held
 type Counts struct {
-	Received  uint64 `json:"received"`  // datagrams that came in
-	Forwarded uint64 `json:"forwarded"` // datagrams that went out, copies included
-	Bytes     uint64 `json:"bytes"`     // of UDP payload that went out
+	Received  uint64 `json:"received"`  // datagrams received
+	Forwarded uint64 `json:"forwarded"` // datagrams sent on, including duplicates
+	Bytes     uint64 `json:"bytes"`     // UDP payload bytes sent on
 
 	Lost      uint64 `json:"lost"`       // dropped by Path.Loss
 	TooLarge  uint64 `json:"too_large"`  // dropped by Path.MaxDatagram
 	QueueFull uint64 `json:"queue_full"` // dropped by Path.Queue, or because the link held 256 MiB
-	Cut       uint64 `json:"cut"`        // dropped while the link was cut
-	Unsent    uint64 `json:"unsent"`     // the system refused to send them, or had no socket for a new client
+	Cut       uint64 `json:"cut"`        // dropped during an outage; see Link.Cut
+	Unsent    uint64 `json:"unsent"`     // the send failed, or no socket could be opened for a new client
 
 	Duplicated uint64 `json:"duplicated"` // copies made
-	Reordered  uint64 `json:"reordered"`  // datagrams that another one overtook
+	Reordered  uint64 `json:"reordered"`  // datagrams overtaken by a later datagram
 
-	Held         uint64 `json:"held"`            // datagrams on their way now
-	MaxQueue     int64  `json:"max_queue_bytes"` // most bytes that waited because of Path.Rate
-	DelayNanos   int64  `json:"delay_ns"`        // sum of the times between coming in and going out
-	LateNanos    int64  `json:"late_ns"`         // sum of the times by which datagrams left too late
-	MaxLateNanos int64  `json:"max_late_ns"`     // the longest of these times
+	Held         uint64 `json:"held"`            // datagrams currently in flight
+	MaxQueue     int64  `json:"max_queue_bytes"` // peak number of bytes waiting behind Path.Rate
+	DelayNanos   int64  `json:"delay_ns"`        // total time from receiving to sending
+	LateNanos    int64  `json:"late_ns"`         // total time by which datagrams were sent behind schedule
+	MaxLateNanos int64  `json:"max_late_ns"`     // maximum lateness of one datagram
 }
 
-// Dropped returns how many datagrams came in and will never go out.
+// Dropped returns the number of datagrams that were received but will never be forwarded.
 func (c Counts) Dropped() uint64 { return c.Lost + c.TooLarge + c.QueueFull + c.Cut + c.Unsent }

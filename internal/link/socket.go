@@ -6,52 +6,61 @@ import (
 )
 
 const (
-	socketBuffer = 4 << 20 // asked for; the kernel may grant less
-	maxUDP       = 64 << 10
-	maxOOB       = 128      // bytes of what the kernel notes about a read
-	maxTrain     = 60 << 10 // bytes that one system call sends; the kernel takes a little less than 64 KiB
+	socketBuffer  = 4 << 20  // requested socket buffer size; the kernel may grant less
+	maxUDP        = 64 << 10 // read buffer size, enough for any datagram
+	maxOOB        = 128      // buffer size for the control messages of one read
+	maxTrainBytes = 60 << 10 // maximum bytes per send call; the kernel accepts a little less than 64 KiB
 )
 
-// tuneSocket asks for socket buffers that can hold a burst, and for what prepareReads does.
+// tuneSocket prepares a socket for bursts of traffic. It requests large buffers and, where supported, batched and
+// timestamped reads. Errors are ignored, because the link also works without these options.
 func tuneSocket(c *net.UDPConn) {
-	_ = c.SetReadBuffer(socketBuffer) // the kernel may grant less
+	_ = c.SetReadBuffer(socketBuffer)
 	_ = c.SetWriteBuffer(socketBuffer)
 	prepareReads(c)
 }
 
-// trainOf returns how many of the datagrams one system call can send. They must go to the same client and have the
-// same size. Only the last one may be smaller, but not empty.
-func trainOf(due []datagram) int {
-	size, sum := len(due[0].data), len(due[0].data)
-	for i := 1; i < min(len(due), maxSegments); i++ {
-		n := len(due[i].data)
-		if sum += n; due[i].client != due[0].client || n == 0 || n > size || sum > maxTrain {
+// trainLen returns the length of the train at the start of due. A train is a sequence of datagrams that one system call
+// can send with UDP segmentation offload. All its datagrams belong to the same client and have the same size, except
+// that the last may be shorter (but not empty).
+func trainLen(due []datagram) int {
+	segmentSize := len(due[0].data)
+	totalBytes := segmentSize
+	maxLen := min(len(due), maxSegments)
+	for i := 1; i < maxLen; i++ {
+		size := len(due[i].data)
+		totalBytes += size
+		sameClient := due[i].client == due[0].client
+		fitsSegment := size > 0 && size <= segmentSize
+		if !sameClient || !fitsSegment || totalBytes > maxTrainBytes {
 			return i
 		}
-		if n < size {
+		if size < segmentSize { // a short datagram ends the train
 			return i + 1
 		}
 	}
-	return min(len(due), maxSegments)
+	return maxLen
 }
 
-// sender sends trains. Only one goroutine may use it.
+// A sender transmits trains, reusing its buffers between calls. It is not safe for concurrent use.
 type sender struct{ data, oob []byte }
 
-// send returns how many datagrams of the train it could send. to is invalid for a connected socket.
-func (s *sender) send(c *net.UDPConn, train []datagram, to netip.AddrPort) (sent int) {
+// send transmits a train and returns the number of datagrams sent. For a connected socket, dst must be the zero
+// AddrPort.
+func (s *sender) send(c *net.UDPConn, train []datagram, dst netip.AddrPort) (sent int) {
 	if len(train) > 1 {
 		s.data = s.data[:0]
 		for _, d := range train {
 			s.data = append(s.data, d.data...)
 		}
 		s.oob = appendSegmentSize(s.oob[:0], len(train[0].data))
-		if _, _, err := c.WriteMsgUDPAddrPort(s.data, s.oob, to); err == nil {
+		if _, _, err := c.WriteMsgUDPAddrPort(s.data, s.oob, dst); err == nil {
 			return len(train)
 		}
 	}
-	for _, d := range train { // also if the network device cannot divide a train
-		if _, _, err := c.WriteMsgUDPAddrPort(d.data, nil, to); err == nil {
+	// Send one by one: the train is a single datagram, or the network device could not segment it.
+	for _, d := range train {
+		if _, _, err := c.WriteMsgUDPAddrPort(d.data, nil, dst); err == nil {
 			sent++
 		}
 	}

@@ -9,12 +9,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxSegments is how many datagrams one system call sends. Older kernels take no more.
+// maxSegments is the maximum number of datagrams per send call (UDP_SEGMENT). Older kernels accept no more.
 const maxSegments = 64
 
-// prepareReads lets one read return several datagrams of the same size (UDP_GRO), and lets the kernel note when they
-// came in. Without these notes, delays would be longer by the time that the reader needs to wake up. If the kernel
-// refuses, reads return one datagram and no time.
+// prepareReads enables batched reads (UDP_GRO) and kernel receive timestamps. Without the timestamps, simulated delays
+// would be too long by the reader's wake-up latency. If the kernel refuses the options, each read returns a single
+// datagram without a timestamp.
 func prepareReads(c *net.UDPConn) {
 	raw, err := c.SyscallConn()
 	if err != nil {
@@ -26,9 +26,9 @@ func prepareReads(c *net.UDPConn) {
 	})
 }
 
-// readNotes returns what the kernel noted about a read: the size of each datagram, or 0 if there is only one, and how
-// long ago they came in.
-func readNotes(oob []byte) (size int, age time.Duration) {
+// parseControlMessages decodes the control messages of one read. It returns the size of each datagram (0 if the read holds only
+// one) and the time since the kernel received the datagrams.
+func parseControlMessages(oob []byte) (segmentSize int, age time.Duration) {
 	for len(oob) >= unix.CmsgSpace(0) {
 		h, data, rest, err := unix.ParseOneSocketControlMessage(oob)
 		if err != nil {
@@ -36,23 +36,25 @@ func readNotes(oob []byte) (size int, age time.Duration) {
 		}
 		switch {
 		case h.Level == unix.IPPROTO_UDP && h.Type == unix.UDP_GRO && len(data) >= 4:
-			size = int(binary.NativeEndian.Uint32(data))
+			segmentSize = int(binary.NativeEndian.Uint32(data))
 		case h.Level == unix.SOL_SOCKET && h.Type == unix.SO_TIMESTAMPNS && len(data) >= int(unsafe.Sizeof(unix.Timespec{})):
-			came := (*unix.Timespec)(unsafe.Pointer(&data[0]))
-			age = time.Since(time.Unix(came.Unix()))
+			receivedAt := (*unix.Timespec)(unsafe.Pointer(&data[0]))
+			age = time.Since(time.Unix(receivedAt.Unix()))
 		}
 		oob = rest
 	}
-	return size, age
+	return segmentSize, age
 }
 
-// appendSegmentSize appends the control message that divides a sent buffer into datagrams of size bytes.
+// appendSegmentSize appends a UDP_SEGMENT control message, which tells the kernel to split the sent buffer into
+// datagrams of size bytes.
 func appendSegmentSize(oob []byte, size int) []byte {
+	const dataLen = 2 // the size is a uint16
 	start := len(oob)
-	oob = append(oob, make([]byte, unix.CmsgSpace(2))...)
+	oob = append(oob, make([]byte, unix.CmsgSpace(dataLen))...)
 	h := (*unix.Cmsghdr)(unsafe.Pointer(&oob[start]))
 	h.Level, h.Type = unix.IPPROTO_UDP, unix.UDP_SEGMENT
-	h.SetLen(unix.CmsgLen(2))
+	h.SetLen(unix.CmsgLen(dataLen))
 	binary.NativeEndian.PutUint16(oob[start+unix.CmsgLen(0):], uint16(size))
 	return oob
 }

@@ -15,18 +15,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxUnread is how many packets the kernel keeps until they are read. At 1 Gbit/s that is a pause of 100 ms.
-const maxUnread = 8192
+// txQueueLen is the number of packets that the kernel queues for the device's reader. At 1 Gbit/s, the queue covers a
+// pause of 100 ms.
+const txQueueLen = 8192
 
-// openTUN makes a network device with an address of its own, near. The process can read what the kernel sends to the next
-// address, far, from the device's file. The kernel removes the device when this file is closed.
+// openTUN creates a TUN device, a virtual network interface whose packets this process reads and writes through a file.
+// The device gets its own address, t.near. Packets that the kernel sends to the following address can be read from the
+// file. The kernel removes the device when the file is closed.
 func openTUN() (*tun, error) {
 	const path = "/dev/net/tun"
 	fd, err := unix.Open(path, unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
-	device, err := unix.NewIfreq("felix%d") // the kernel puts a free number in
+	device, err := unix.NewIfreq("felix%d") // the kernel replaces %d with a free number
 	if err == nil {
 		device.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI) // plain IP packets, without another header
 		err = unix.IoctlIfreq(fd, unix.TUNSETIFF, device)
@@ -36,9 +38,9 @@ func openTUN() (*tun, error) {
 		return nil, fmt.Errorf("make a network device: %w", err)
 	}
 	t := &tun{packets: os.NewFile(uintptr(fd), path)}
-	dropped := filepath.Join("/sys/class/net", device.Name(), "statistics/tx_dropped")
-	t.unread = func() uint64 { // how many packets were dropped because nobody read them in time; 0 if unknown
-		text, _ := os.ReadFile(dropped)
+	dropCounterPath := filepath.Join("/sys/class/net", device.Name(), "statistics/tx_dropped")
+	t.droppedPackets = func() uint64 { // returns 0 if the counter cannot be read
+		text, _ := os.ReadFile(dropCounterPath)
 		n, _ := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
 		return n
 	}
@@ -49,7 +51,7 @@ func openTUN() (*tun, error) {
 	return t, nil
 }
 
-// configure sets the length of a device's queue, gives the device a free address, and switches it on.
+// configure sets the named device's queue length, assigns it a free address and brings it up. It returns the address.
 func configure(name string) (near netip.Addr, err error) {
 	if near, err = freeAddr(); err != nil {
 		return near, err
@@ -63,7 +65,7 @@ func configure(name string) (near netip.Addr, err error) {
 	if err != nil {
 		return near, err
 	}
-	device.SetUint32(maxUnread)
+	device.SetUint32(txQueueLen)
 	if err := unix.IoctlIfreq(socket, unix.SIOCSIFTXQLEN, device); err != nil {
 		return near, err
 	}
@@ -79,17 +81,24 @@ func configure(name string) (near netip.Addr, err error) {
 	return near, unix.IoctlIfreq(socket, unix.SIOCSIFFLAGS, device)
 }
 
-// freeAddr returns a random address that no device has, from a network that is reserved for benchmarks (RFC 2544). With the
-// same address again, the kernel would remember how congested the path was in the previous run, and begin with that.
+// freeAddr returns a random unused address from 198.18.0.0/15, the range reserved for benchmarks (RFC 2544). The
+// address is random because the kernel caches congestion state per destination: with a fixed address, each run would
+// start from the state of the previous run.
 func freeAddr() (netip.Addr, error) {
-	taken, err := net.InterfaceAddrs()
+	interfaceAddrs, err := net.InterfaceAddrs()
 	if err != nil {
 		return netip.Addr{}, err
 	}
-	for range 100 {
-		first := 4 * rand.N(1<<15) // address of a network of four; near and far are the second and the third
-		near := netip.AddrFrom4([4]byte{198, byte(18 + first>>16), byte(first >> 8), byte(first + 1)})
-		used := slices.ContainsFunc(taken, func(a net.Addr) bool {
+	const (
+		maxAttempts = 100
+		subnetSize  = 4       // addresses in a /30 subnet
+		numSubnets  = 1 << 15 // /30 subnets in a /15 range
+	)
+	for range maxAttempts {
+		// The device gets the subnet's second address. Clients dial the third.
+		offset := subnetSize * rand.N(numSubnets)
+		near := netip.AddrFrom4([4]byte{198, byte(18 + offset>>16), byte(offset >> 8), byte(offset + 1)})
+		used := slices.ContainsFunc(interfaceAddrs, func(a net.Addr) bool {
 			network, ok := a.(*net.IPNet)
 			return ok && network.Contains(near.AsSlice())
 		})

@@ -9,46 +9,48 @@ import (
 // CalibrationSchema is the format version of the calibrations that this code writes.
 const CalibrationSchema = "felix.calibration/1"
 
-// Calibration says how far the bench can be trusted on a machine. `latencydemo calibrate` finds out by measuring a
-// system whose behaviour is known.
+// Calibration records the range of latencies and rates that the benchmark measures accurately on one machine. `latencydemo
+// calibrate` determines the range by measuring a system whose behaviour is known.
 type Calibration struct {
 	Schema    string             `json:"schema"`
 	StartedAt time.Time          `json:"started_at"`
-	Host      Host               `json:"host"` // its noise is that of the noisiest trial
+	Host      Host               `json:"host"` // Host.Noise comes from the noisiest calibration run
 	Build     Build              `json:"build"`
-	OK        bool               `json:"ok"` // all checks are
+	OK        bool               `json:"ok"` // every check passed
 	Checks    []CalibrationCheck `json:"checks"`
 
-	// From this latency on, the error of the median is at most 2 %.
+	// LowestLatencyNs is the lowest median latency that is measured with an error of at most 2 %.
 	LowestLatencyNs *float64 `json:"lowest_latency_ns"`
-	// Up to this rate, an open loop publishes half of its messages within 100 us of their time.
+	// HighestMsgsPerSec is the highest fixed rate at which the median message is published within 100 us of its schedule.
 	HighestMsgsPerSec *float64 `json:"highest_msgs_per_sec"`
-	// CPU time of the bench for a message, alone and in batches of 64.
+	// The benchmark's own CPU time per message, for single messages and for batches of 64.
 	CPUNsPerMsg        *float64 `json:"cpu_ns_per_msg"`
 	CPUNsPerMsgInBatch *float64 `json:"cpu_ns_per_msg_in_batch"`
 }
 
-// CalibrationCheck compares what the bench read with what it should have read.
+// CalibrationCheck compares a measured value (Read) with the known true value (Truth).
 type CalibrationCheck struct {
 	Name      string   `json:"name"`
 	Unit      string   `json:"unit"` // "ns", "msg/s" or "messages"
 	Truth     float64  `json:"truth"`
-	Read      *float64 `json:"read"`      // null if the trial has no such figure
+	Read      *float64 `json:"read"`      // null if the run did not produce the value
 	Tolerance float64  `json:"tolerance"` // largest allowed difference between Truth and Read
-	N         int64    `json:"n"`         // deliveries
+	N         int64    `json:"n"`         // number of deliveries measured
 	OK        bool     `json:"ok"`
 }
 
-// ReadCalibration reads the calibration of a session, nil if it has none.
+// ReadCalibration reads the calibration in the directory of s. It returns nil if there is no calibration.
 func ReadCalibration(s *Session) (*Calibration, error) {
 	return readObject[Calibration](s.Dir, CalibrationFile, CalibrationSchema)
 }
 
-// Covers reports whether the bench can be trusted with a trial: its open loop is not too fast, and its median latency
-// is not too low.
+// Covers reports whether the calibration passed and the publish rate and median latency of r are within the accurate range.
 func (c *Calibration) Covers(r *Record) bool {
-	return c.OK && !(r.Case.Rate > optional.OrNaN(c.HighestMsgsPerSec)) && !(P50.Value(r) < optional.OrNaN(c.LowestLatencyNs))
+	// An unknown value is NaN and compares false, so it never puts r out of range.
+	rateTooHigh := r.Case.Rate > optional.OrNaN(c.HighestMsgsPerSec)
+	latencyTooLow := P50.Value(r) < optional.OrNaN(c.LowestLatencyNs)
+	return c.OK && !rateTooHigh && !latencyTooLow
 }
 
-// Encode returns the calibration as one line of JSON, with its newline.
+// Encode returns the calibration as one newline-terminated line of JSON.
 func (c *Calibration) Encode() ([]byte, error) { return encodeLine("calibration", c) }

@@ -6,19 +6,32 @@ import (
 	"felix/internal/phrase"
 )
 
-// MeasuredEnv returns the variables that can change what is measured, as records keep them.
+// MeasuredEnv returns the environment variables that can affect a measurement, for Record.Env. The entries of environ have
+// the form "NAME=value", as in os.Environ.
 func MeasuredEnv(environ []string) map[string]string {
 	env := map[string]string{}
 	for _, kv := range environ {
-		k, v, _ := strings.Cut(kv, "=")
-		switch {
-		case strings.Contains(k, "TOKEN"), k == "QUIC_GO_DISABLE_RECEIVE_BUFFER_WARNING": // a secret; set by latencydemo
-		case strings.HasPrefix(k, "FELIX_"), strings.HasPrefix(k, "QUIC_GO_"), k == "GOGC", k == "GOMAXPROCS", k == "GOMEMLIMIT", k == "GODEBUG":
-			env[k] = v
+		name, value, _ := strings.Cut(kv, "=")
+		if isRecordedVariable(name) {
+			env[name] = value
 		}
 	}
 	return env
 }
 
-// Rerun returns a shell line that runs latencydemo with args.
+// isRecordedVariable reports whether the named environment variable belongs in a record.
+func isRecordedVariable(name string) bool {
+	if strings.Contains(name, "TOKEN") {
+		return false // a secret
+	}
+	switch name {
+	case "QUIC_GO_DISABLE_RECEIVE_BUFFER_WARNING":
+		return false // set by latencydemo itself
+	case "GOGC", "GOMAXPROCS", "GOMEMLIMIT", "GODEBUG":
+		return true
+	}
+	return strings.HasPrefix(name, "FELIX_") || strings.HasPrefix(name, "QUIC_GO_")
+}
+
+// Rerun returns the shell command that runs the benchmark program, latencydemo, with args. It is the value of Record.Rerun.
 func Rerun(args []string) string { return phrase.Shell(append([]string{"latencydemo"}, args...)...) }

@@ -1,14 +1,14 @@
 package runrecord
 
-// Conn describes one end of a QUIC connection. Counts begin at the end of the warm-up. Other values, such as the
-// congestion window, are those at the end.
+// Conn holds the statistics of one end of a QUIC connection in a benchmark run. Counters start at the end of the warm-up.
+// Gauges, such as the congestion window, hold their value at the end of the run.
 type Conn struct {
 	ID              string            `json:"id"`
 	Process         string            `json:"process"`
 	Role            string            `json:"role"`
 	Local           string            `json:"local"`
 	Remote          string            `json:"remote"`
-	Peer            *string           `json:"peer"` // id of the other end
+	Peer            *string           `json:"peer"` // ID of the other end
 	MTUBytes        *int              `json:"mtu_bytes"`
 	CwndBytes       int64             `json:"cwnd_bytes"`
 	RTTMinNs        int64             `json:"rtt_min_ns"`
@@ -18,7 +18,7 @@ type Conn struct {
 	PacketsReceived int64             `json:"packets_received"`
 	PacketsLost     int64             `json:"packets_lost"` // can decrease, because quic-go subtracts spurious losses
 	LostBy          *LostBy           `json:"lost_by"`
-	LinkDropped     *int64            `json:"link_dropped"` // packets from this end that the network of --link dropped
+	LinkDropped     *int64            `json:"link_dropped"` // sent packets that the emulated network (--link) dropped
 	BytesSent       int64             `json:"bytes_sent"`
 	BytesReceived   int64             `json:"bytes_received"`
 	DatagramsSent   *int64            `json:"datagrams_sent"`
@@ -28,38 +28,38 @@ type Conn struct {
 	WriteBlockedNs  *int64            `json:"write_blocked_ns"` // time in stream writes, which is mostly waiting
 	SendCallsNs     *int64            `json:"send_calls_ns"`    // time in send calls
 
-	// The means are over the bytes that this end sent. Unlike the values at the end, they show the state under load.
+	// The means are weighted by the bytes that this end sent. Unlike the final values above, they show the state under load.
 	RTTMeanNs     *int64 `json:"rtt_mean_ns"`
 	CwndMeanBytes *int64 `json:"cwnd_mean_bytes"`
-	// StandingQueueBytes is how many bytes waited on the way to the other end, on average: the rate, times how much
-	// longer the round trip was than the shortest one.
+	// StandingQueueBytes is the average number of bytes queued on the path to the other end. It is estimated as the send
+	// rate times the excess of the round-trip time over the minimum round-trip time.
 	StandingQueueBytes *int64 `json:"standing_queue_bytes"`
-	CongestionEvents   *int64 `json:"congestion_events"` // how often the congestion window became smaller
+	CongestionEvents   *int64 `json:"congestion_events"` // number of times the congestion window shrank
 	Held               *Held  `json:"held"`              // null without --diagnose
 
-	Busiest     bool   `json:"busiest"`
-	Samples     int    `json:"samples"` // number of samples in its time line
+	Busiest     bool   `json:"busiest"` // this end sent the most bytes in the run
+	Samples     int    `json:"samples"` // number of samples in the connection's timeline
 	CloseReason string `json:"close_reason,omitempty"`
 }
 
-// Held tells what held a sender back, from the mark to the last data that it sent. Each moment counts once.
+// Held breaks down a sender's time by what was limiting the sender, from the end of the warm-up to the last data sent. The
+// durations do not overlap.
 type Held struct {
 	NothingToSendNs int64 `json:"nothing_to_send_ns"`
-	CongestionNs    int64 `json:"congestion_ns"`    // the congestion window was full, or packets were spread over the round trip
-	ConnCreditNs    int64 `json:"conn_credit_ns"`   // the peer had to read first, on any stream of the connection
-	StreamCreditNs  int64 `json:"stream_credit_ns"` // the peer had to read first, on this QUIC stream
-	SocketNs        int64 `json:"socket_ns"`        // a send call had not returned
-	WorkingNs       int64 `json:"working_ns"`       // nothing: the sender packed packets, or waited for a processor
+	CongestionNs    int64 `json:"congestion_ns"`    // full congestion window, or pacing
+	ConnCreditNs    int64 `json:"conn_credit_ns"`   // blocked by connection-level flow control
+	StreamCreditNs  int64 `json:"stream_credit_ns"` // blocked by stream-level flow control
+	SocketNs        int64 `json:"socket_ns"`        // waiting for a send call to return
+	WorkingNs       int64 `json:"working_ns"`       // not blocked: packing packets, or waiting for a CPU
 
-	DataBlocked       int64 `json:"data_blocked"`        // frames that tell the peer that the connection has no credit
-	StreamDataBlocked int64 `json:"stream_data_blocked"` // the same for a QUIC stream
-	Timeouts          int64 `json:"timeouts"`            // an acknowledgement was late or lost
+	DataBlocked       int64 `json:"data_blocked"`        // number of DATA_BLOCKED frames sent
+	StreamDataBlocked int64 `json:"stream_data_blocked"` // number of STREAM_DATA_BLOCKED frames sent
+	Timeouts          int64 `json:"timeouts"`            // probe timeouts (PTO): an acknowledgement was late or lost
 }
 
-// LostBy tells where the packets were lost that this end sent: in the receiving kernel, in the receiver's own queue
-// (quic-go keeps 256 packets per connection), or on the path. Counts are null if the other end is unknown.
+// LostBy breaks down the lost packets of a sender by where they were lost. The counts are null if the other end is unknown.
 type LostBy struct {
-	Kernel   *int64 `json:"kernel"`
-	OwnQueue *int64 `json:"own_queue"`
-	Path     *int64 `json:"path"`
+	Kernel   *int64 `json:"kernel"`    // in the receiver's kernel
+	OwnQueue *int64 `json:"own_queue"` // in the receiver's quic-go queue, which holds 256 packets per connection
+	Path     *int64 `json:"path"`      // on the network path
 }

@@ -6,10 +6,11 @@ import (
 	"felix/internal/optional"
 )
 
-// plainCounts is Counts without its JSON methods, which would call themselves.
+// plainCounts is Counts without its JSON methods, so that the methods can call package json without recursing.
 type plainCounts Counts
 
-// nullableCounts hides the fields of plainCounts that can be unknown.
+// nullableCounts is the JSON form of Counts. If a run is cut short, the number of expected deliveries is unknown, and the
+// three counts that depend on this number must be null, not 0. The pointer fields shadow the int64 fields of plainCounts.
 type nullableCounts struct {
 	*plainCounts
 	Expected    *int64 `json:"expected"`
@@ -28,16 +29,18 @@ func (c Counts) MarshalJSON() ([]byte, error) {
 
 // UnmarshalJSON sets ExpectedUnknown if expected is null.
 func (c *Counts) UnmarshalJSON(text []byte) error {
-	n := nullableCounts{plainCounts: (*plainCounts)(c)}
-	if err := json.Unmarshal(text, &n); err != nil {
+	decoded := nullableCounts{plainCounts: (*plainCounts)(c)}
+	if err := json.Unmarshal(text, &decoded); err != nil {
 		return err
 	}
-	c.ExpectedUnknown = n.Expected == nil
-	c.Expected, c.Lost, c.Unaccounted = optional.OrZero(n.Expected), optional.OrZero(n.Lost), optional.OrZero(n.Unaccounted)
+	c.ExpectedUnknown = decoded.Expected == nil
+	c.Expected = optional.OrZero(decoded.Expected)
+	c.Lost = optional.OrZero(decoded.Lost)
+	c.Unaccounted = optional.OrZero(decoded.Unaccounted)
 	return nil
 }
 
-// Known returns a pointer to n for the JSON, or nil if ExpectedUnknown is set. N must be Expected, Lost or Unaccounted.
+// Known returns a pointer to n, or nil if ExpectedUnknown is set. Pass c.Expected, c.Lost or c.Unaccounted as n.
 func (c Counts) Known(n int64) *int64 {
 	if c.ExpectedUnknown {
 		return nil
@@ -45,7 +48,7 @@ func (c Counts) Known(n int64) *int64 {
 	return &n
 }
 
-// OfAllCauses adds up counts by cause, such as Refused and Failed.
+// OfAllCauses returns the total of a per-cause map such as Counts.Refused or Counts.Failed.
 func OfAllCauses(byCause map[string]int64) int64 {
 	var total int64
 	for _, n := range byCause {

@@ -12,10 +12,10 @@ import (
 	"path/filepath"
 )
 
-// Line is what a file can hold as one line of JSON: a Record, a Calibration or a Capacity.
+// Line is a value that is stored as one line of a JSON Lines file: a Record, a Calibration or a Capacity.
 type Line interface{ Encode() ([]byte, error) }
 
-// Append adds a line to the file, and creates the file if needed. It returns after the line is on disk.
+// Append appends l to the file at path, creating the file if needed. It returns once the line is on disk.
 func Append(path string, l Line) (err error) {
 	line, err := l.Encode()
 	if err != nil {
@@ -30,20 +30,20 @@ func Append(path string, l Line) (err error) {
 	if err != nil {
 		return fmt.Errorf("append run record: %w", err)
 	}
-	regular := info.Mode().IsRegular() // a pipe or a device has no earlier lines, and nothing to sync
-	if regular && info.Size() > 0 {
-		last := make([]byte, 1)
-		if _, err := f.ReadAt(last, info.Size()-1); err != nil {
+	isRegular := info.Mode().IsRegular() // a pipe or a device has no earlier lines, and nothing to sync
+	if isRegular && info.Size() > 0 {
+		lastByte := make([]byte, 1)
+		if _, err := f.ReadAt(lastByte, info.Size()-1); err != nil {
 			return fmt.Errorf("append run record: %w", err)
 		}
-		if last[0] != '\n' { // an earlier writer was killed in the middle of a line: only that line is lost
+		if lastByte[0] != '\n' { // an earlier writer was killed mid-line; start a new line so that only the torn one is lost
 			line = append([]byte{'\n'}, line...)
 		}
 	}
 	if _, err := f.Write(line); err != nil {
 		return fmt.Errorf("append run record: %w", err)
 	}
-	if !regular {
+	if !isRegular {
 		return nil
 	}
 	if err := f.Sync(); err != nil {
@@ -52,9 +52,10 @@ func Append(path string, l Line) (err error) {
 	return nil
 }
 
-// Encode returns the record as one line of JSON, with its newline.
+// Encode returns the record as one newline-terminated line of JSON.
 func (r *Record) Encode() ([]byte, error) { return encodeLine("run record", r) }
 
+// encodeLine encodes v as one line of JSON. The name describes v in errors.
 func encodeLine(name string, v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -68,7 +69,7 @@ func encodeLine(name string, v any) ([]byte, error) {
 // SyntaxError reports a line that is not a record of this schema. Readers skip the line and continue.
 type SyntaxError struct {
 	Name string // name of the file, as the caller gave it
-	Line int    // from 1
+	Line int    // 1-based
 	Err  error
 }
 
@@ -78,28 +79,28 @@ func (e *SyntaxError) Error() string {
 
 func (e *SyntaxError) Unwrap() error { return e.Err }
 
-// maxLine is the longest line that readers accept, in bytes. Records are much shorter. The limit keeps a stray binary
-// file from filling the memory.
-const maxLine = 8 << 20
+// maxLineBytes is the longest line that readers accept. Records are much shorter. The limit keeps a stray binary file from
+// exhausting memory.
+const maxLineBytes = 8 << 20
 
-var errLongLine = fmt.Errorf("longer than %d MiB", maxLine>>20)
+var errLongLine = fmt.Errorf("longer than %d MiB", maxLineBytes>>20)
 
-// byteOrderMark is what some editors write at the beginning of a file.
+// byteOrderMark is the UTF-8 BOM, which some editors write at the start of a file.
 const byteOrderMark = "\xef\xbb\xbf"
 
-// Read passes every record to each, in order. Lines that are not records go to bad, which may be nil. Read accepts a
-// byte order mark and CRLF line ends, and skips empty lines. It stops at the first error of reading or of each, and
-// returns it.
-func Read(r io.Reader, name string, each func(*Record) error, bad func(*SyntaxError)) error {
-	return readNumbered(r, name, func(_ int, r *Record) error { return each(r) }, bad)
+// Read calls onRecord for every record in r, in order, and the optional onBadLine for every line that is not a record. The
+// name identifies r in errors. Read accepts a byte order mark and CRLF line endings, and skips empty lines. It stops at the
+// first read error or error from onRecord, and returns that error.
+func Read(r io.Reader, name string, onRecord func(*Record) error, onBadLine func(*SyntaxError)) error {
+	return readNumbered(r, name, func(_ int, r *Record) error { return onRecord(r) }, onBadLine)
 }
 
-// readNumbered reads like Read, and also passes the number of each record's line, from 1.
-func readNumbered(r io.Reader, name string, each func(line int, r *Record) error, bad func(*SyntaxError)) error {
-	return readLines(r, name, Parse, each, bad)
+// readNumbered is like Read, but also passes each record's 1-based line number.
+func readNumbered(r io.Reader, name string, onRecord func(line int, r *Record) error, onBadLine func(*SyntaxError)) error {
+	return readLines(r, name, Parse, onRecord, onBadLine)
 }
 
-// Parse decodes one line. It fails if the line has another schema.
+// Parse decodes one line into a Record. It fails if the line's schema is not Schema.
 func Parse(line []byte) (*Record, error) {
 	if err := checkSchema(line, Schema); err != nil {
 		return nil, err
@@ -114,7 +115,7 @@ func Parse(line []byte) (*Record, error) {
 	return &r, nil
 }
 
-// checkSchema returns an error if a JSON object has another schema than this code reads.
+// checkSchema returns an error unless the "schema" field of the JSON object equals want.
 func checkSchema(object []byte, want string) error {
 	var head struct {
 		Schema string `json:"schema"`
@@ -128,8 +129,8 @@ func checkSchema(object []byte, want string) error {
 	return nil
 }
 
-// check refuses negative numbers, which only a damaged record can have. Zero is allowed, because older records lack
-// newer fields.
+// check rejects negative workload parameters, which only a damaged record can have. Zero is allowed, because older records
+// lack newer fields.
 func (c *Case) check() error {
 	if min(c.Payload, c.Batch, c.Fanout, c.Inflight, c.Publishers, c.Streams, c.PubConns, c.PubStreamsPerConn, c.SubConns) < 0 {
 		return fmt.Errorf("case %.80q has a negative factor", c.Key)
@@ -137,8 +138,7 @@ func (c *Case) check() error {
 	return nil
 }
 
-// WriteFile writes a file that belongs to a record into dir, which it creates if needed. It returns the entry for
-// Record.Files.
+// WriteFile stores an attachment of a record in dir, creating dir if needed. It returns the entry for Record.Files.
 func WriteFile(dir, name string, data []byte) (File, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return File{}, fmt.Errorf("write beside the record: %w", err)

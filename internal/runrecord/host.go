@@ -6,36 +6,38 @@ import (
 	"strings"
 )
 
-// hostFacts are the facts of a machine that people know it by.
+// hostFacts is the subset of Host.Facts that identifies a machine to a human reader.
 type hostFacts struct {
 	CPU    string `json:"cpu"`
 	Cores  int    `json:"cores"`
 	Kernel string `json:"kernel"`
 }
 
+// facts decodes h.Facts. Missing facts keep their zero values.
 func (h *Host) facts() (f hostFacts) {
-	_ = json.Unmarshal(h.Facts, &f) // older records may have none
+	_ = json.Unmarshal(h.Facts, &f) // older records may have no facts
 	return f
 }
 
 // Cores returns the number of processors, or 0 if it is unknown.
 func (h *Host) Cores() int { return h.facts().Cores }
 
-// String names the machine: "AMD EPYC, 2 cores, kernel 6.18.44". If nothing else is known, it returns the fingerprint.
+// String describes the machine, for example "AMD EPYC, 2 cores, kernel 6.18.44". If none of these facts is known, it returns
+// the fingerprint.
 func (h *Host) String() string {
 	f := h.facts()
-	var words []string
+	var parts []string
 	if f.CPU != "" {
-		words = append(words, f.CPU)
+		parts = append(parts, f.CPU)
 	}
 	if f.Cores > 0 {
-		words = append(words, fmt.Sprintf("%d cores", f.Cores))
+		parts = append(parts, fmt.Sprintf("%d cores", f.Cores))
 	}
 	if f.Kernel != "" {
-		words = append(words, "kernel "+f.Kernel)
+		parts = append(parts, "kernel "+f.Kernel)
 	}
-	if len(words) == 0 {
+	if len(parts) == 0 {
 		return h.Fingerprint
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(parts, ", ")
 }

@@ -12,40 +12,42 @@ import (
 	"sync"
 )
 
-// chunkBytes is the size of the pieces that workers decode. It is large enough to make handing over cheap, and small
-// enough to keep the memory in use within a few MiB.
-const chunkBytes = 256 << 10
-
-// ReadSummaries reads records faster than Read, for files of gigabytes. It skips the large members, such as Subscribers and
-// Conns: see summary. It reports the same lines as bad, except that it misses wrong types in the skipped members. The maps in
-// Config are shared between records and must not be changed.
-func ReadSummaries(r io.Reader, name string, each func(line int, r *Record) error, bad func(*SyntaxError)) error {
-	configs := &configCache{known: map[string]Config{}}
-	return readLines(r, name, func(text []byte) (*Record, error) { return parseSummary(text, configs) }, each, bad)
+// ReadSummaries is a faster Read for record files that run to gigabytes. It skips the large fields of each record, such as
+// Subscribers and Conns (see summary), and so does not detect type errors inside these fields. The maps in Config are shared
+// between records and must not be modified.
+func ReadSummaries(r io.Reader, name string, onRecord func(line int, r *Record) error, onBadLine func(*SyntaxError)) error {
+	configs := &configCache{byText: map[string]Config{}}
+	return readLines(r, name, func(text []byte) (*Record, error) { return parseSummary(text, configs) }, onRecord, onBadLine)
 }
+
+// chunkBytes is the size of the pieces that workers decode. It is large enough to make the hand-over cheap, and small enough
+// to keep memory use within a few MiB.
+const chunkBytes = 256 << 10
 
 // lineParser decodes one line, as Parse does.
 type lineParser func(text []byte) (*Record, error)
 
-// readLines decodes lines on all cores. It calls each and bad on the caller's goroutine, in the order of the lines, which count
-// from 1. The caller may keep the records. All goroutines have ended when it returns.
-func readLines(r io.Reader, name string, parse lineParser, each func(line int, r *Record) error, bad func(*SyntaxError)) error {
+// readLines decodes the lines of r on all cores. It calls onRecord and onBadLine on the caller's goroutine, in file order,
+// with 1-based line numbers. The caller may retain the records. All goroutines have exited when readLines returns.
+func readLines(
+	r io.Reader, name string, parse lineParser, onRecord func(line int, r *Record) error, onBadLine func(*SyntaxError),
+) error {
 	workers := runtime.GOMAXPROCS(0)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	defer running.Wait()
-	defer cancel() // runs first
+	defer cancel() // runs before running.Wait, so that an early return stops the goroutines
 
 	// Each chunk goes to two channels: to the workers, which decode it, and to this goroutine, which takes the chunks in
 	// the file's order and waits for each to be decoded. The capacity of inOrder limits the number of chunks in memory.
 	work := make(chan *chunk)
 	inOrder := make(chan *chunk, 2*workers)
-	free := make(chan []byte, 3*workers+2) // text buffers to use again, with room for those of all chunks
+	free := make(chan []byte, 3*workers+2) // reusable text buffers; large enough for every chunk in flight
 	var readErr error                      // set before inOrder is closed
 	running.Go(func() {
 		defer close(inOrder)
 		defer close(work)
-		readErr = split(ctx, r, free, inOrder, work)
+		readErr = splitIntoChunks(ctx, r, free, inOrder, work)
 	})
 	for range workers {
 		running.Go(func() {
@@ -58,16 +60,16 @@ func readLines(r io.Reader, name string, parse lineParser, each func(line int, r
 		<-c.decoded
 		for i, line := range c.lines {
 			switch {
-			case line.err != nil && bad != nil:
-				bad(&SyntaxError{Name: name, Line: c.first + i, Err: line.err})
+			case line.err != nil && onBadLine != nil:
+				onBadLine(&SyntaxError{Name: name, Line: c.firstLine + i, Err: line.err})
 			case line.record != nil:
-				if err := each(c.first+i, line.record); err != nil {
+				if err := onRecord(c.firstLine+i, line.record); err != nil {
 					return err
 				}
 			}
 		}
 		select {
-		case free <- c.text[:0]: // the records have copies of their text
+		case free <- c.text[:0]: // safe to reuse: the records do not point into the buffer
 		default:
 		}
 	}
@@ -77,40 +79,40 @@ func readLines(r io.Reader, name string, parse lineParser, each func(line int, r
 	return nil
 }
 
-// chunk holds some whole lines of a file.
+// chunk is a run of whole lines that one worker decodes.
 type chunk struct {
-	first   int // number of the first line
-	text    []byte
-	lines   []chunkLine
-	decoded chan struct{} // closed by the worker when all lines are decoded
+	firstLine int // 1-based line number of lines[0]
+	text      []byte
+	lines     []chunkLine
+	decoded   chan struct{} // closed by the worker when all lines are decoded
 }
 
 // chunkLine is one line and its result. For an empty line both record and err are nil.
 type chunkLine struct {
-	from, to int // position in the chunk's text
+	from, to int // the line is chunk.text[from:to]
 	record   *Record
 	err      error
 }
 
-// split cuts r into chunks, and sends each of them to inOrder and then to work. It reuses buffers from free.
-func split(ctx context.Context, r io.Reader, free <-chan []byte, inOrder, work chan<- *chunk) error {
+// splitIntoChunks cuts r into chunks and sends each chunk first to inOrder and then to work. It reuses buffers from free.
+func splitIntoChunks(ctx context.Context, r io.Reader, free <-chan []byte, inOrder, work chan<- *chunk) error {
 	br := bufio.NewReaderSize(r, 64<<10)
-	for next := 1; ; {
-		c := &chunk{first: next, decoded: make(chan struct{})}
+	for nextLine := 1; ; {
+		c := &chunk{firstLine: nextLine, decoded: make(chan struct{})}
 		select {
 		case c.text = <-free:
 		default:
-			c.text = make([]byte, 0, chunkBytes+chunkBytes/4)
+			c.text = make([]byte, 0, chunkBytes+chunkBytes/4) // extra room for the line that crosses chunkBytes
 		}
 		var err error
 		for len(c.text) < chunkBytes && err == nil {
 			err = c.appendLine(br)
 		}
-		next += len(c.lines)
+		nextLine += len(c.lines)
 		if len(c.lines) > 0 {
-			for _, to := range []chan<- *chunk{inOrder, work} {
+			for _, queue := range []chan<- *chunk{inOrder, work} {
 				select {
-				case to <- c:
+				case queue <- c:
 				case <-ctx.Done():
 					return ctx.Err()
 				}
@@ -125,15 +127,15 @@ func split(ctx context.Context, r io.Reader, free <-chan []byte, inOrder, work c
 	}
 }
 
-// appendLine appends the next line to the chunk. If the line is too long, it is skipped, and its err is set. appendLine
-// returns only errors of the reader, and io.EOF after the last line.
+// appendLine appends the next line of br to the chunk. The text of an overlong line is discarded, and the line's err is set.
+// appendLine returns only read errors, including io.EOF after the last line.
 func (c *chunk) appendLine(br *bufio.Reader) error {
 	line := chunkLine{from: len(c.text)}
 	for {
 		part, err := br.ReadSlice('\n')
 		if line.err == nil {
 			c.text = append(c.text, part...)
-			if len(c.text)-line.from > maxLine {
+			if len(c.text)-line.from > maxLineBytes {
 				line.err = errLongLine
 				c.text = c.text[:line.from]
 			}
@@ -156,7 +158,7 @@ func (c *chunk) decode(parse lineParser) {
 			continue
 		}
 		text := c.text[line.from:line.to]
-		if c.first+i == 1 {
+		if c.firstLine+i == 1 {
 			text = bytes.TrimPrefix(text, []byte(byteOrderMark))
 		}
 		if text = bytes.TrimSpace(text); len(text) > 0 {
@@ -165,16 +167,16 @@ func (c *chunk) decode(parse lineParser) {
 	}
 }
 
-// ParseSummary decodes one line without the members that ReadSummaries skips.
+// ParseSummary decodes one line without the fields that ReadSummaries skips.
 func ParseSummary(line []byte) (*Record, error) {
-	return parseSummary(line, &configCache{known: map[string]Config{}})
+	return parseSummary(line, &configCache{byText: map[string]Config{}})
 }
 
 func parseSummary(line []byte, configs *configCache) (*Record, error) {
 	s := summary{Config: cachedConfig{cache: configs}}
 	err := json.Unmarshal(line, &s)
 	if err != nil || s.Schema != Schema {
-		// In another schema any member may have another type. So the schema is the better explanation.
+		// Prefer the schema error: a different schema would also explain any type error.
 		if schemaErr := checkSchema(line, Schema); schemaErr != nil {
 			return nil, schemaErr
 		}
@@ -187,7 +189,8 @@ func parseSummary(line []byte, configs *configCache) (*Record, error) {
 	return &s.Record, nil
 }
 
-// summary decodes a Record without its large members. The fields with the same JSON names hide them from the decoder.
+// summary decodes a Record without its large fields. The outer fields shadow the Record fields that have the same JSON
+// names.
 type summary struct {
 	Record
 	Subscribers skipped `json:"subscribers"`
@@ -208,13 +211,13 @@ func (*skipped) UnmarshalJSON([]byte) error { return nil }
 // Summary returns a copy of the record as ReadSummaries would read it.
 func (r *Record) Summary() *Record {
 	s := *r
-	// These are the members that summary skips.
+	// Keep this list in sync with the skipped fields of summary.
 	s.Subscribers, s.Intervals, s.Conns, s.Checkpoints, s.Wakeups, s.Stages = nil, nil, nil, nil, nil, nil
 	return &s
 }
 
-// cachedConfig is a Config that is decoded once for all records that have the same one. A file has only a few different
-// ones, and they make up a fifth of its text.
+// cachedConfig decodes each distinct Config only once. A file contains only a few distinct configs, but their repetitions
+// make up a fifth of its text.
 type cachedConfig struct {
 	value Config
 	cache *configCache
@@ -225,18 +228,18 @@ func (c *cachedConfig) UnmarshalJSON(text []byte) (err error) {
 	return err
 }
 
-// mostConfigs is the most entries in the cache. Further configs are decoded each time.
-const mostConfigs = 512
+// maxCachedConfigs limits the size of a configCache. Further configs are decoded every time.
+const maxCachedConfigs = 512
 
-// configCache is shared by the workers.
+// configCache maps JSON text to the decoded Config. It is safe for concurrent use.
 type configCache struct {
-	mu    sync.RWMutex
-	known map[string]Config // by its JSON text
+	mu     sync.RWMutex
+	byText map[string]Config
 }
 
 func (c *configCache) decode(text []byte) (Config, error) {
 	c.mu.RLock()
-	config, ok := c.known[string(text)]
+	config, ok := c.byText[string(text)]
 	c.mu.RUnlock()
 	if ok {
 		return config, nil
@@ -246,8 +249,8 @@ func (c *configCache) decode(text []byte) (Config, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.known) < mostConfigs {
-		c.known[string(text)] = config
+	if len(c.byText) < maxCachedConfigs {
+		c.byText[string(text)] = config
 	}
 	return config, nil
 }

@@ -7,8 +7,8 @@ import (
 	"felix/internal/workload"
 )
 
-// Metric is the name of a quantity by which trials are compared, as scripts and files write it. Metrics lists all of them.
-// An unknown metric has no unit, and its value is always NaN.
+// Metric names a quantity by which trials (benchmark runs) are compared, such as "p99_ns". The names appear in files and
+// scripts. An unknown metric has no unit, and its value is always NaN.
 type Metric string
 
 const (
@@ -16,7 +16,7 @@ const (
 	DeliveredMsgsPerSec  Metric = "delivered_msgs_per_sec"
 	CapacityMsgsPerSec   Metric = "capacity_msgs_per_sec"
 	CPUSecondsPerGB      Metric = "cpu_s_per_gb" // CPU seconds of all processes per 10^9 delivered bytes
-	P50                  Metric = "p50_ns"       // percentiles and the maximum are of Latency.EndToEnd
+	P50                  Metric = "p50_ns"       // P50 to MaxLatency are taken from Latency.EndToEnd
 	P90                  Metric = "p90_ns"
 	P99                  Metric = "p99_ns"
 	P999                 Metric = "p999_ns"
@@ -25,7 +25,7 @@ const (
 
 type metricInfo struct {
 	metric         Metric
-	label          string // for people
+	label          string // human-readable name
 	unit           string
 	higherIsBetter bool
 }
@@ -55,7 +55,7 @@ func Metrics() []Metric {
 func (m Metric) Value(r *Record) float64 {
 	latency := r.Latency.EndToEnd
 	if latency == nil {
-		latency = &Distribution{} // all its values are unknown
+		latency = &Distribution{} // every percentile is nil, which becomes NaN
 	}
 	switch m {
 	case DeliveredBytesPerSec:
@@ -80,12 +80,14 @@ func (m Metric) Value(r *Record) float64 {
 	return math.NaN()
 }
 
-// Label returns the metric's name for people. Both delivered rates have the same one, because their units differ.
+// Label returns the metric's human-readable name. The two delivered rates share a label, because their units tell them
+// apart.
 func (m Metric) Label() string { return m.info().label }
 
 // Unit returns "B/s", "msg/s", "s/GB" or "ns", or "" for an unknown metric.
 func (m Metric) Unit() string { return m.info().unit }
 
+// HigherIsBetter reports whether a larger value is an improvement, as for a rate.
 func (m Metric) HigherIsBetter() bool { return m.info().higherIsBetter }
 
 // Better returns "higher" or "lower".
@@ -96,8 +98,8 @@ func (m Metric) Better() string {
 	return "lower"
 }
 
-// Speed converts a value of the metric to one for which higher is better. Latencies and costs become their reciprocal,
-// or NaN if they are 0.
+// Speed converts a value of the metric to a scale on which higher is better. Rates are unchanged. Latencies and costs become
+// their reciprocal, or NaN if they are 0.
 func (m Metric) Speed(value float64) float64 {
 	switch {
 	case m.HigherIsBetter():
@@ -117,7 +119,8 @@ func (m Metric) info() metricInfo {
 	return metricInfo{}
 }
 
-// Values holds every metric of a trial, in the order of Metrics. It is small, because programs keep many trials in memory.
+// Values holds every metric of a trial, in the order of Metrics. It is a compact stand-in for a Record, for programs that
+// keep many trials in memory.
 type Values []float64
 
 // Values returns every metric of the trial.
@@ -129,7 +132,7 @@ func (r *Record) Values() Values {
 	return v
 }
 
-// Of returns a metric, or NaN if the record lacked it.
+// Of returns the value of m, or NaN if the record lacked the metric.
 func (v Values) Of(m Metric) float64 {
 	for i := range v {
 		if metrics[i].metric == m {
@@ -139,21 +142,21 @@ func (v Values) Of(m Metric) float64 {
 	return math.NaN()
 }
 
-// ComparedMetrics returns the metrics by which trials of the case are compared, the main one first.
+// ComparedMetrics returns the metrics by which trials of the case are compared, primary metric first.
 func (c *Case) ComparedMetrics() []Metric {
 	switch {
-	case c.Ramp > 0: // the rate rises until the system no longer follows
+	case c.Ramp > 0: // the rate rises until the system falls behind
 		return []Metric{CapacityMsgsPerSec}
 	case !c.MeasuresThroughput():
 		return []Metric{P50, P99}
-	case c.Payload == 0: // messages carry only the bench's time stamp, so figures per byte would mislead
+	case c.Payload == 0: // messages carry only the benchmark's time stamp, so per-byte figures would mislead
 		return []Metric{DeliveredMsgsPerSec}
 	}
 	return []Metric{DeliveredBytesPerSec, CPUSecondsPerGB}
 }
 
-// Label returns the metric's name for people. It marks latencies that are mostly waiting in queues, because the publishers
-// keep the queues full.
+// Label is like m.Label, but returns for example "queueing p50" if the publishers of this case keep the queues full. Such a
+// latency is mostly time spent waiting in queues.
 func (c *Case) Label(m Metric) string {
 	if m.Unit() == "ns" && c.LatencyKind() == workload.KindQueueingDelay {
 		return "queueing " + m.Label()
@@ -161,12 +164,12 @@ func (c *Case) Label(m Metric) string {
 	return m.Label()
 }
 
-// UserNs returns the CPU time of all processes outside the kernel, or NaN if it is unknown.
+// UserNs returns the total user-mode CPU time of all processes, or NaN if it is unknown.
 func (r *Record) UserNs() float64 {
 	return optional.OrNaN(r.SumOfProcesses(func(p *Process) *int64 { return p.UserNs }))
 }
 
-// SystemNs returns the CPU time of all processes in the kernel, or NaN if it is unknown.
+// SystemNs returns the total kernel-mode CPU time of all processes, or NaN if it is unknown.
 func (r *Record) SystemNs() float64 {
 	return optional.OrNaN(r.SumOfProcesses(func(p *Process) *int64 { return p.SystemNs }))
 }
@@ -183,8 +186,8 @@ func (r *Record) DeliveredBytes() float64 {
 	return math.NaN()
 }
 
-// SumOfProcesses returns the sum of a value over all processes, or nil if any of them lacks it. LinkProcess does not count,
-// because it simulates the network.
+// SumOfProcesses sums value over all processes. It returns nil if there are no processes or if value returns nil for any
+// process. LinkProcess is excluded, because it only emulates the network.
 func (r *Record) SumOfProcesses(value func(*Process) *int64) *int64 {
 	if len(r.Processes) == 0 {
 		return nil

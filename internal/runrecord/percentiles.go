@@ -1,11 +1,12 @@
 package runrecord
 
-// MinSamplesBeyond is how many samples must lie beyond a percentile. With fewer, the percentile is unknown.
+// MinSamplesBeyond is the minimum number of samples that must lie beyond a percentile for the percentile to be reported. For
+// example, p99 needs about 1000 samples in total.
 const MinSamplesBeyond = 10
 
-// Distribution summarises a histogram. A percentile is null if fewer than MinSamplesBeyond samples lie beyond it.
+// Distribution summarises a latency histogram. A percentile is null if fewer than MinSamplesBeyond samples lie beyond it.
 type Distribution struct {
-	N      int64   `json:"n"`
+	N      int64   `json:"n"` // number of samples
 	P50Ns  *int64  `json:"p50_ns"`
 	P90Ns  *int64  `json:"p90_ns"`
 	P99Ns  *int64  `json:"p99_ns"`

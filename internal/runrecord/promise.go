@@ -8,25 +8,25 @@ import (
 	"felix/internal/workload"
 )
 
-// Promise is what a system promises for the messages of a case. Figures of two systems can only be compared if their
-// promises are equal. Every text is one of the constants below.
+// Promise describes the delivery guarantees that a messaging system gives for a workload. Results of two systems are
+// comparable only if their promises are equal. Each string field holds one of the constants below.
 type Promise struct {
-	Ack        string `json:"ack"`         // what an ack means
-	SlowReader string `json:"slow_reader"` // what happens if a subscriber is too slow
-	Batch      string `json:"batch"`       // how a batch travels
+	Ack        string `json:"ack"`         // meaning of an ack: one of the Ack constants
+	SlowReader string `json:"slow_reader"` // handling of a slow subscriber: one of the Slow constants
+	Batch      string `json:"batch"`       // encoding of a batch: BatchOne or BatchMany
 	TLS        bool   `json:"tls"`
 }
 
-// What an ack means, from the weakest to the strongest.
+// Values of Promise.Ack, from the weakest guarantee to the strongest.
 const (
-	AckNone     = "none"          // there is none: the publisher only knows that the message is written to a socket
+	AckNone     = "none"          // no ack: the publisher knows only that the message was written to a socket
 	AckReceived = "received"      // the server has the message in memory
-	AckOnce     = "received once" // like received, and the server delivers the message exactly once
+	AckOnce     = "received once" // like AckReceived, and the server delivers the message exactly once
 	AckStored   = "stored"        // the server has written the message to a file, but the kernel may still hold it
 	AckSynced   = "synced"        // the message is on the disk
 )
 
-// What happens if a subscriber is too slow.
+// Values of Promise.SlowReader.
 const (
 	SlowBlocks  = "publishers wait"
 	SlowDrops   = "dropped"       // the subscriber misses messages
@@ -34,31 +34,31 @@ const (
 	SlowCatchUp = "read it later" // the server has stored the messages
 )
 
-// How a batch travels.
+// Values of Promise.Batch.
 const (
-	BatchOne  = "one"  // one message of the protocol holds the whole batch; also if a batch has one message
-	BatchMany = "many" // each message travels by itself
+	BatchOne  = "one"  // the whole batch is one protocol message; also used for a batch size of 1
+	BatchMany = "many" // each message of the batch is sent separately
 )
 
-// String returns the promise in a few words, or "" if p is nil.
+// String returns a short description such as "ack received, slow readers: dropped, no TLS", or "" if p is nil.
 func (p *Promise) String() string {
 	if p == nil {
 		return ""
 	}
-	words := []string{"ack " + p.Ack, "slow readers: " + p.SlowReader}
+	parts := []string{"ack " + p.Ack, "slow readers: " + p.SlowReader}
 	if p.Batch == BatchMany {
-		words = append(words, "each message of a batch by itself")
+		parts = append(parts, "each message of a batch by itself")
 	}
 	if !p.TLS {
-		words = append(words, "no TLS")
+		parts = append(parts, "no TLS")
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(parts, ", ")
 }
 
 // BetweenUnequal is appended to the headline of every result that compares unequal promises.
 const BetweenUnequal = ", between UNEQUAL promises"
 
-// UnequalWarning turns the result of UnequalPromises into a warning to append to a headline. Equal promises give "".
+// UnequalWarning formats the result of UnequalPromises as a suffix for a headline. It returns "" if difference is empty.
 func UnequalWarning(difference string) string {
 	if difference == "" {
 		return ""
@@ -66,24 +66,25 @@ func UnequalWarning(difference string) string {
 	return BetweenUnequal + ": " + difference
 }
 
-// SidePromise is what one side of a comparison promises.
+// SidePromise is the promise of one side of a comparison.
 type SidePromise struct {
-	Side   string // its name, such as "base"
+	Side   string // name of the side, such as "base"
 	System workload.System
 	Text   string // from Promise.String
 }
 
-// PromiseAs returns the promise of the trial as that of the named side.
+// PromiseAs returns the record's promise, labelled with the name of a side.
 func (r *Record) PromiseAs(side string) SidePromise {
 	return SidePromise{Side: side, System: r.Case.System, Text: r.Promise.String()}
 }
 
-// UnequalPromises returns a sentence with the promises of both sides, or "" if their figures may be compared. Two sides that
-// both measure Felix may always be compared, because the user has chosen the settings in which they differ.
+// UnequalPromises returns a sentence that states both promises, or "" if the two sides are comparable. Two sides that both
+// measure Felix, this project's broker, are always comparable, because the user chose the settings in which they differ.
 func UnequalPromises(base, head SidePromise) string {
 	bothFelix := base.System == workload.SystemFelix && head.System == workload.SystemFelix
 	if bothFelix || base.Text == head.Text {
 		return ""
 	}
-	return fmt.Sprintf("%s promises: %s; %s promises: %s", base.Side, cmp.Or(base.Text, "nothing"), head.Side, cmp.Or(head.Text, "nothing"))
+	baseText, headText := cmp.Or(base.Text, "nothing"), cmp.Or(head.Text, "nothing")
+	return fmt.Sprintf("%s promises: %s; %s promises: %s", base.Side, baseText, head.Side, headText)
 }

@@ -1,10 +1,11 @@
-// Package runrecord defines the lasting format of the bench: one JSON object per line for each trial. In a trial, the bench
-// publishes messages through a broker and measures what becomes of them.
+// Package runrecord defines the file formats in which benchmark results are stored. Each trial (one run that publishes
+// messages through a broker and measures their delivery) produces one Record, stored as one line of JSON.
 //
-// Scripts may rely on the names: fields are added, but never renamed. An unknown value is null, never 0.
+// The JSON names are stable, so scripts may rely on them: fields are added, but never renamed. An unknown value is null,
+// never 0.
 //
-// In comments, "the mark" is the moment at which the warm-up ends and measuring begins. "The drain" follows the last
-// publish: messages that are still on their way arrive.
+// A trial has three phases: the warm-up, the measurement, and the drain, in which publishing has stopped and the messages
+// still in flight arrive.
 package runrecord
 
 import (
@@ -17,25 +18,25 @@ import (
 // Schema is the format version of the records that this code writes.
 const Schema = "felix.run/1"
 
-// MaxBytes is the size, in bytes, to which large records are trimmed. Only records with a wide fanout may exceed it. The
-// data left out is stored beside the records, in runs/<run_id>/.
+// MaxBytes is the size to which large records are trimmed. Only records with a wide fanout may exceed the limit. The trimmed
+// data is stored next to the records, in runs/<run_id>/.
 const MaxBytes = 32 << 10
 
 // Record holds the results of one trial.
 type Record struct {
 	Schema     string    `json:"schema"`
 	RunID      string    `json:"run_id"`     // UUIDv7
-	SessionID  *string   `json:"session_id"` // session to which the trial belongs
+	SessionID  *string   `json:"session_id"` // the series of trials to which this trial belongs
 	StartedAt  time.Time `json:"started_at"`
-	DurationNs int64     `json:"duration_ns"` // of the whole trial, with starting and stopping the processes
+	DurationNs int64     `json:"duration_ns"` // includes starting and stopping the processes
 
-	Trial *int    `json:"trial"` // from 1; set by matrix, and by latencydemo --repeat
-	Arm   *string `json:"arm"`   // name of the build or the settings, in a session that compares several
-	Pair  *int    `json:"pair"`  // trials of the arms with the same number are compared with each other
-	Order *int    `json:"order"` // place among the session's trials, by time
-	// Together is how many trials ran at the same time and published in turns; null = the trial ran alone.
+	Trial *int    `json:"trial"` // 1-based; set by matrix and by latencydemo --repeat
+	Arm   *string `json:"arm"`   // side of a comparison: the name of a build or a configuration
+	Pair  *int    `json:"pair"`  // trials with equal pair numbers are compared across arms
+	Order *int    `json:"order"` // chronological position in the session
+	// Together is the number of trials that ran concurrently and took turns publishing; null if the trial ran alone.
 	Together *int   `json:"together"`
-	Kind     string `json:"kind"` // case, or raw | relay | echo for a probe
+	Kind     string `json:"kind"` // "case", or raw | relay | echo for a baseline trial (see Probe)
 
 	Case    Case              `json:"case"`
 	Command []string          `json:"command"`
@@ -43,21 +44,21 @@ type Record struct {
 	Rerun   string            `json:"rerun"` // shell command that runs the trial again
 
 	Build Build `json:"build"`
-	// Bench is "head" if the bench of the newer version measured this arm, and null if the arm has its own bench. With
-	// "head", Build describes the broker and BenchBuild the bench.
+	// Bench is "head" if the benchmark program of the newer version measured this arm, and null if the arm used its own.
+	// With "head", Build describes the broker and BenchBuild the benchmark program.
 	Bench      *string `json:"bench"`
 	BenchBuild *Build  `json:"bench_build"`
 	Host       Host    `json:"host"`
-	// Machines has all machines of a trial that ran on several. The first one is Host.
+	// Machines is set only if the trial ran on several machines. The first entry is Host.
 	Machines []Machine `json:"machines,omitempty"`
 
 	Valid       bool     `json:"valid"`
 	Reasons     []string `json:"reasons"` // why the trial is not valid
 	Warnings    []string `json:"warnings"`
-	Perturbed   []string `json:"perturbed"`  // instruments that disturbed the trial
+	Perturbed   []string `json:"perturbed"`  // instrumentation that distorts the results, such as "race"
 	SizeGrade   string   `json:"size_grade"` // workload.Grade: whether a throughput run was long enough
 	Lossless    Lossless `json:"lossless"`
-	Promise     *Promise `json:"promise"` // null for a probe, and in older records
+	Promise     *Promise `json:"promise"` // delivery guarantees; null for a probe and in older records
 	Interrupted bool     `json:"interrupted"`
 	Error       *string  `json:"error"`
 
@@ -73,22 +74,22 @@ type Record struct {
 	Checkpoints []Checkpoint `json:"checkpoints"`
 	Wakeups     []Wakeup     `json:"wakeups"`
 	Stages      []Stage      `json:"stages"`
-	Traces      *Traces      `json:"traces"` // how the traces behind the stages were taken; null without tracing
+	Traces      *Traces      `json:"traces"` // the sample on which Stages is based; null without tracing
 	Processes   []Process    `json:"processes"`
-	CostNs      *int64       `json:"cost_ns"` // from the mark to the end of the drain: the time that processes and udp cover
+	CostNs      *int64       `json:"cost_ns"` // time that Processes and UDP cover: measurement plus drain
 	UDP         *UDP         `json:"udp"`
-	Link        *Link        `json:"link"` // what the network of --link did; null without one
+	Link        *Link        `json:"link"` // statistics of the emulated network; null without --link
 	Config      Config       `json:"config"`
 	Clock       *Clock       `json:"clock"`
 	Probe       *Probe       `json:"probe"`
 	Trimmed     []string     `json:"trimmed"` // data left out to keep the record small, and where it is stored
-	Files       []File       `json:"files"`   // files beside the records, with their digests
+	Files       []File       `json:"files"`   // files stored next to the records, with their digests
 
-	// Uncalibrated is not stored. It means that the session has a calibration, and it does not cover the trial.
+	// Uncalibrated is true if the session has a Calibration that does not cover this trial. The field is not stored.
 	Uncalibrated bool `json:"-"`
 }
 
-// Case is the workload with all defaults filled in, its key, and the limits of this run.
+// Case describes the workload, with all defaults filled in, and the limits of the trial.
 type Case struct {
 	Key string `json:"key"`
 	workload.Case
@@ -97,7 +98,7 @@ type Case struct {
 	Warmup        *int64 `json:"warmup"`          // as requested; null = automatic
 	SendWindow    int64  `json:"send_window"`     // receive window of the broker's connections, in bytes
 	MaxDeliveries int64  `json:"max_deliveries"`  // 0 = no limit
-	IdleTimeoutNs int64  `json:"idle_timeout_ns"` // the run ends after this time without a delivery
+	IdleTimeoutNs int64  `json:"idle_timeout_ns"` // the trial ends after this long without a delivery
 	Seed          uint64 `json:"seed"`
 }
 
@@ -108,10 +109,10 @@ type Build struct {
 	TreeDigest   *string `json:"tree_digest"`
 	BenchDigest  *string `json:"bench_digest"`
 	BinarySHA256 *string `json:"binary_sha256"`
-	// CodeSHA256 is the SHA-256 of the binary without its commit and digests, so it is equal for equal code. Only matrix ab
-	// knows it, for the arms that it has built.
+	// CodeSHA256 is the SHA-256 of the binary built without its commit and digests, so identical code gives identical
+	// hashes. Only matrix ab sets the field, for the arms that it builds itself.
 	CodeSHA256 *string `json:"code_sha256,omitempty"`
-	Source     string  `json:"source"` // where the commit is known from: ldflags | stamp | git | none
+	Source     string  `json:"source"` // origin of Commit: ldflags | stamp | git | none
 	Go         string  `json:"go"`
 	QuicGo     *string `json:"quic_go"`
 	Race       bool    `json:"race"`
@@ -120,14 +121,14 @@ type Build struct {
 	Coverage   bool    `json:"coverage"`
 }
 
-// Host describes the machine. Fingerprint identifies its stable facts. Noise shows what else ran during the trial.
+// Host describes the machine. Fingerprint identifies the machine by the facts that do not change between trials.
 type Host struct {
 	Fingerprint string          `json:"fingerprint"`
 	Facts       json.RawMessage `json:"facts"`
 	Noise       *Noise          `json:"noise"`
-	Interface   *Interface      `json:"interface"` // carried the datagrams of the clients; null if unknown
-	AwakeBy     *string         `json:"awake_by"`  // what kept processors from halting: kernel | busy loops | null = nothing
-	WakeNs      *int64          `json:"wake_ns"`   // median time in which a thread wakes one on another processor, before the run
+	Interface   *Interface      `json:"interface"` // carried the clients' datagrams; null if unknown
+	AwakeBy     *string         `json:"awake_by"`  // what kept idle CPUs from halting: kernel | busy loops | null
+	WakeNs      *int64          `json:"wake_ns"`   // median cross-CPU thread wake-up time, measured before the trial
 }
 
 // Interface is a network interface.
@@ -136,25 +137,26 @@ type Interface struct {
 	MTUBytes int    `json:"mtu_bytes"`
 }
 
-// Machine is one of several machines of a trial.
+// Machine describes one machine of a trial that ran on several machines.
 type Machine struct {
 	Name      string   `json:"name"`
-	Ranks     []int    `json:"ranks"` // numbers of its processes, over all machines
+	Ranks     []int    `json:"ranks"` // numbers of its processes, unique across machines
 	Processes []string `json:"processes"`
 	Host
 	UDP *UDP `json:"udp"`
-	// ClockAheadNs is the clock of this machine minus that of the first. All times in the record are corrected by it.
-	// ClockErrorNs is how much they can be wrong all the same. It is null if nobody knows.
-	ClockAheadNs int64  `json:"clock_ahead_ns"`
+	// ClockAheadNs is the offset of this machine's clock from the first machine's clock. All times in the record are already
+	// corrected for the offset.
+	ClockAheadNs int64 `json:"clock_ahead_ns"`
+	// ClockErrorNs bounds the error that remains after the correction; null if unknown.
 	ClockErrorNs *int64 `json:"clock_error_ns"`
 }
 
-// Noise is the load of other processes during the run, as shares of the whole machine.
+// Noise is the load from unrelated processes during the trial, as fractions of the whole machine.
 type Noise struct {
 	Grade     string   `json:"grade"` // quiet | noisy | contaminated
 	OthersCPU *float64 `json:"others_cpu"`
 	Steal     *float64 `json:"steal"`
-	Load      *float64 `json:"load"` // load average of the last minute, at the end of the run
+	Load      *float64 `json:"load"` // one-minute load average at the end of the trial
 }
 
 // Lossless tells whether the effective settings guarantee that nothing is dropped.
@@ -167,8 +169,8 @@ const (
 	LosslessNo     Lossless = "no"
 )
 
-// Counts shows what became of the messages. Published, refused and failed count messages. All others count deliveries:
-// one message to one subscriber.
+// Counts accounts for every message. Published, Refused and Failed count messages. All other fields count deliveries, where
+// a delivery is one message to one subscriber.
 type Counts struct {
 	Published        int64            `json:"published"`
 	Refused          map[string]int64 `json:"refused"` // negative acks, by cause
@@ -178,38 +180,38 @@ type Counts struct {
 	Dropped          Dropped          `json:"dropped"`
 	DiscardedOnClose *int64           `json:"discarded_on_close"` // still queued when a subscription ended
 	Lost             int64            `json:"lost"`
-	Unaccounted      int64            `json:"unaccounted"` // lost, but not dropped; negative if there were more drops than losses
+	Unaccounted      int64            `json:"unaccounted"` // Lost minus Dropped and DiscardedOnClose; can be negative
 	Duplicate        int64            `json:"duplicate"`
 	Reordered        int64            `json:"reordered"`
-	Foreign          int64            `json:"foreign"` // of another run or stream
+	Foreign          int64            `json:"foreign"` // belonged to another trial or stream
 	Corrupt          int64            `json:"corrupt"`
-	LateWarmup       int64            `json:"late_warmup"` // of the warm-up, but arrived after the mark
+	LateWarmup       int64            `json:"late_warmup"` // warm-up messages that arrived after the warm-up
 
-	// ExpectedUnknown is set if the run was cut short, so that nobody knows how much was published. Then expected, lost
-	// and unaccounted are null in the JSON, and those of each subscriber are lower bounds.
+	// ExpectedUnknown is set if the trial was cut short, so that the number of published messages is unknown. Expected, Lost
+	// and Unaccounted are then null in the JSON, and the per-subscriber values are lower bounds.
 	ExpectedUnknown bool `json:"-"`
 }
 
-// Dropped counts the deliveries that each checkpoint dropped, by the numbers of Checkpoint. A count is null if it could not
-// be read, or if the measured broker does not have it.
+// Dropped counts the deliveries dropped at each Checkpoint. A count is null if it could not be read, or if the measured
+// broker has no such counter.
 type Dropped struct {
-	Ingress    *int64 `json:"ingress"`    // 3 and 4
-	Subscriber *int64 `json:"subscriber"` // 5
-	Writer     *int64 `json:"writer"`     // 6
-	Client     *int64 `json:"client"`     // 7
+	Ingress    *int64 `json:"ingress"`    // checkpoints 3 and 4
+	Subscriber *int64 `json:"subscriber"` // checkpoint 5
+	Writer     *int64 `json:"writer"`     // checkpoint 6
+	Client     *int64 `json:"client"`     // checkpoint 7
 }
 
-// Flow counts the messages at every station from publisher to application. The losses show as differences between
-// stations.
+// Flow counts the messages at each step from publisher to application. A difference between two steps shows where messages
+// were lost.
 type Flow struct {
 	Offered   int64  `json:"offered"`   // passed to the client
-	Written   *int64 `json:"written"`   // by the client, to QUIC
-	Received  *int64 `json:"received"`  // by the broker
-	Accepted  *int64 `json:"accepted"`  // by the broker's ingress
+	Written   *int64 `json:"written"`   // written to QUIC by the client
+	Received  *int64 `json:"received"`  // received by the broker
+	Accepted  *int64 `json:"accepted"`  // accepted by the broker's ingress
 	Published *int64 `json:"published"` // passed on to the subscriptions
-	Queued    *int64 `json:"queued"`    // into the subscriber queues, in deliveries
-	Sent      *int64 `json:"sent"`      // to the event streams, in deliveries
-	Delivered int64  `json:"delivered"` // to the application, in deliveries
+	Queued    *int64 `json:"queued"`    // deliveries put into the subscriber queues
+	Sent      *int64 `json:"sent"`      // deliveries written to the event streams
+	Delivered int64  `json:"delivered"` // deliveries that reached the application
 }
 
 // Rates are averages from the first measured publish to the last measured delivery. They are null if nothing was
@@ -223,22 +225,22 @@ type Rates struct {
 	SteadyBytesPerSec     *float64 `json:"steady_bytes_per_sec"`            // delivered while the backlog no longer grew
 	LastHalfBytesPerSec   *float64 `json:"last_half_bytes_per_sec"`         // delivered in the second half of the window
 	OfferedMsgsPerSec     *float64 `json:"offered_msgs_per_sec"`            // target rate of an open loop without a ramp
-	CapacityMsgsPerSec    *float64 `json:"capacity_msgs_per_sec,omitempty"` // highest rate that the system followed during a ramp
+	CapacityMsgsPerSec    *float64 `json:"capacity_msgs_per_sec,omitempty"` // highest rate sustained during a ramp
 	DrainShare            *float64 `json:"drain_share"`                     // share of the window after the last publish
-	PeakBacklogBytes      int64    `json:"peak_backlog_bytes"`              // most published minus delivered, slowest subscriber
-	RunBytes              int64    `json:"run_bytes"`                       // published in the measure phase
-	SendWindowBytes       int64    `json:"send_window_bytes"`               // receive window of the broker's connections
-	AbsorptionBytes       *int64   `json:"absorption_bytes"`                // capacity of all buffers on the path together
-	DelayBoundNs          *int64   `json:"delay_bound_ns,omitempty"`        // time to drain AbsorptionBytes at the pace of --slow
+	PeakBacklogBytes      int64    `json:"peak_backlog_bytes"`              // largest backlog of the slowest subscriber
+	RunBytes              int64    `json:"run_bytes"`                       // published during the measurement
+	SendWindowBytes       int64    `json:"send_window_bytes"`               // receive window of a broker connection
+	AbsorptionBytes       *int64   `json:"absorption_bytes"`                // total capacity of the buffers on the path
+	DelayBoundNs          *int64   `json:"delay_bound_ns,omitempty"`        // time to read AbsorptionBytes at the --slow rate
 	DeliveredGoodputShare *float64 `json:"delivered_share"`                 // delivered / expected
-	// WireBytesSent is the UDP payload that both ends of all connections sent since the mark. A message that takes two
-	// hops counts twice.
+	// WireBytesSent is the UDP payload sent by both ends of all connections after the warm-up. A message that takes two hops
+	// counts twice.
 	WireBytesSent   *int64   `json:"wire_bytes_sent"`
 	WireBytesPerSec *float64 `json:"wire_bytes_per_sec"`
 }
 
-// Latency holds the latencies of all messages together. Kind tells how to read them. A message is intended when its
-// publisher should send it by the schedule, and sent when the bench passes it to the client.
+// Latency holds the latency distributions over all messages. Kind tells how to interpret them. Each message has three times:
+// intended (when the schedule says to publish), sent (when the benchmark hands the message to the client) and received.
 type Latency struct {
 	Kind         workload.LatencyKind `json:"kind"`
 	Inflight     int                  `json:"inflight"`
@@ -246,12 +248,12 @@ type Latency struct {
 	Network      *Distribution        `json:"network"`       // received - sent
 	PublishDelay *Distribution        `json:"publish_delay"` // sent - intended
 	AckRTT       *Distribution        `json:"ack_rtt"`       // publish to ack
-	// OneWay is received - intended between two machines. It replaces EndToEnd and Network, because it contains the
-	// difference of two clocks. It is missing if that difference is not known well enough.
+	// OneWay is received - intended across two machines. It includes the offset between two clocks, so it is reported in
+	// place of EndToEnd and Network. It is omitted if the offset is not known precisely enough.
 	OneWay *Distribution `json:"one_way,omitempty"`
 }
 
-// Subscriber shows what became of the deliveries to one subscription.
+// Subscriber accounts for the deliveries to one subscription.
 type Subscriber struct {
 	ID          string    `json:"id"`
 	Stream      int       `json:"stream"`
@@ -266,7 +268,7 @@ type Subscriber struct {
 	P99Ns       *int64    `json:"p99_ns"`
 }
 
-// Missing is a range of messages that one subscriber never received. FirstSeq and LastSeq belong to the range.
+// Missing is a range of messages that one subscriber never received. FirstSeq and LastSeq are inclusive.
 type Missing struct {
 	Publisher int    `json:"publisher"`
 	Stream    int    `json:"stream"`
@@ -274,9 +276,9 @@ type Missing struct {
 	LastSeq   uint64 `json:"last_seq"`
 }
 
-// Interval is one slice of the measure phase.
+// Interval is one time slice of the measurement.
 type Interval struct {
-	AtNs           int64  `json:"at_ns"` // since the mark
+	AtNs           int64  `json:"at_ns"` // since the end of the warm-up
 	Published      int64  `json:"published"`
 	Delivered      int64  `json:"delivered"`
 	DeliveredBytes int64  `json:"delivered_bytes"`
@@ -285,14 +287,15 @@ type Interval struct {
 	P99Ns          *int64 `json:"p99_ns"`
 }
 
-// Checkpoint describes a place at which messages wait or are dropped, over the measure phase. The broker has six, and
-// the client is the seventh.
+// Checkpoint holds the statistics of one bounded place on a message's path, where messages can wait or be dropped.
+// Checkpoints 1 and 2 are in the publishing client, 3 to 6 in the broker, and 7 in the subscribing client. The statistics
+// cover the measurement.
 type Checkpoint struct {
 	Number    int    `json:"number"`
 	Name      string `json:"name"`
 	Bound     string `json:"bound"`
 	Policy    string `json:"policy"`
-	HighWater *int64 `json:"high_water"` // most items in any one of its queues, over the life of the process
+	HighWater *int64 `json:"high_water"` // maximum length of any of its queues since the process started
 	BlockedNs *int64 `json:"blocked_ns"`
 	Dropped   *int64 `json:"dropped"` // messages at checkpoints 1 to 4, deliveries from 5 on
 	// The limits of each queue. Null means that there is no such limit.
@@ -301,13 +304,13 @@ type Checkpoint struct {
 	HighWaterBytes *int64 `json:"high_water_bytes,omitempty"`
 	// At checkpoint 3 each connection has its own limit, which may be reached first.
 	ConnBoundBytes     *int64 `json:"conn_bound_bytes,omitempty"`
-	ConnHighWaterBytes *int64 `json:"conn_high_water_bytes,omitempty"` // of the connection with the most
+	ConnHighWaterBytes *int64 `json:"conn_high_water_bytes,omitempty"` // maximum over all connections
 
 	Rejected *int64 `json:"rejected,omitempty"` // messages that the broker refused as `overloaded`
 }
 
-// Tenant shows the results of one of several tenants that share the broker, over the measure phase. Expected,
-// delivered, lost, dropped and unaccounted count deliveries.
+// Tenant holds the results of one of several tenants that share the broker during the measurement. Expected, Delivered,
+// Lost, Dropped and Unaccounted count deliveries.
 type Tenant struct {
 	Name                 string   `json:"name"`
 	RateMsgsPerSec       float64  `json:"rate_msgs_per_sec"` // target rate
@@ -335,14 +338,14 @@ type Wakeup struct {
 	BytesHist      Histogram `json:"bytes_hist"`
 }
 
-// Histogram counts wake-ups by how much work they found. Each pair is the least amount of a bucket, and the number of
-// wake-ups in it. The buckets are 0, 1, 2 to 3, 4 to 7 and so on. Empty ones are left out. It is null in older records.
+// Histogram counts wake-ups by the amount of work found. Each element is {lower bound of a bucket, number of wake-ups}. The
+// buckets are 0, 1, 2 to 3, 4 to 7 and so on. Empty buckets are omitted. Older records have null.
 type Histogram [][2]int64
 
-// Of returns the number of wake-ups in the bucket that begins with the amount.
-func (h Histogram) Of(least int64) int64 {
+// Of returns the number of wake-ups in the bucket that starts at lowerBound.
+func (h Histogram) Of(lowerBound int64) int64 {
 	for _, bucket := range h {
-		if bucket[0] == least {
+		if bucket[0] == lowerBound {
 			return bucket[1]
 		}
 	}
@@ -361,20 +364,20 @@ type Stage struct {
 
 // Traces tells how well the traced deliveries represent all deliveries.
 type Traces struct {
-	Every          int64  `json:"every"`      // one in so many messages was traced, for each publisher and stream
+	Every          int64  `json:"every"`      // one message in Every was traced, per publisher and stream
 	Messages       int64  `json:"messages"`   // traced messages
 	Deliveries     int64  `json:"deliveries"` // deliveries of the traced messages
-	Whole          int64  `json:"whole"`      // deliveries with every stage
+	Whole          int64  `json:"whole"`      // deliveries traced through every stage
 	MeanEndToEndNs *int64 `json:"mean_end_to_end_ns"`
 	MeanSumNs      *int64 `json:"mean_sum_ns"` // mean of the summed stages
 	P50EndToEndNs  *int64 `json:"p50_end_to_end_ns"`
 	Reconciled     bool   `json:"reconciled"` // whether the sums and the median agree with EndToEnd
 }
 
-// Process shows what one process used from the mark to the end of the drain.
+// Process holds the resource usage of one process during the measurement and the drain.
 type Process struct {
 	Name string `json:"name"`
-	// If the broker was already running, only the values from its admin page or the kernel are known.
+	// For a broker that was already running, only the values from its admin page or from the kernel are known.
 	Pid        *int `json:"pid"`
 	GOMAXPROCS *int `json:"gomaxprocs"`
 	// CPUs are the processors on which the process may run, as "0-1". Null if the system does not tell.
@@ -393,28 +396,27 @@ type Process struct {
 	AllocBytes          *int64 `json:"alloc_bytes"`
 	SchedLatencyP99Ns   *int64 `json:"sched_latency_p99_ns"`
 	MutexWaitNs         *int64 `json:"mutex_wait_ns"`
-	// Gaps are pauses of the whole process: the ten longest of at least 50 ms. Null in older records.
+	// Gaps lists the ten longest pauses of the whole process that lasted at least 50 ms. Null in older records.
 	Gaps []Gap `json:"gaps"`
 }
 
-// Gap is a time in which a whole process did not run. It was stopped by a signal, frozen, starved by its hypervisor, or
-// the machine was suspended.
+// Gap is a period in which a whole process did not run: the process was stopped by a signal, frozen or starved by the
+// hypervisor, or the machine was suspended.
 type Gap struct {
-	AtNs      int64 `json:"at_ns"` // since the mark
+	AtNs      int64 `json:"at_ns"` // since the end of the warm-up
 	Ns        int64 `json:"ns"`
 	Continued bool  `json:"continued"` // whether SIGCONT ended the pause
 }
 
-// UDP holds the kernel's UDP counters for the whole machine. They count from the mark, which is the end of the warm-up, to
-// the end of the drain.
+// UDP holds the kernel's machine-wide UDP counters for the measurement and the drain.
 type UDP struct {
 	InDatagrams  int64 `json:"in_datagrams"`
 	OutDatagrams int64 `json:"out_datagrams"`
 	InErrors     int64 `json:"in_errors"`
 	RcvbufErrors int64 `json:"rcvbuf_errors"`
 	SndbufErrors int64 `json:"sndbuf_errors"`
-	// SendCalls is how many datagrams out_datagrams must include: the successful send calls of all connections on this
-	// machine. The kernel counts a call as one datagram, however many packets it carries.
+	// SendCalls is the number of successful send calls of all connections on this machine, and so a lower bound for
+	// OutDatagrams. The kernel counts a call as one datagram, however many packets the call carries.
 	SendCalls *int64 `json:"send_calls"`
 }
 
@@ -423,16 +425,18 @@ type Config struct {
 	Broker    map[string]Setting `json:"broker"`
 	Client    map[string]Setting `json:"client"`
 	Transport map[string]Setting `json:"transport"`
-	System    map[string]Setting `json:"system,omitempty"` // only for a system of others, in place of the three above
+	System    map[string]Setting `json:"system,omitempty"` // replaces the three maps above for a third-party system
 	Sockets   []Socket           `json:"sockets"`          // buffer sizes that the kernel granted
 }
 
+// Setting is the effective value of one setting.
 type Setting struct {
 	Value any    `json:"value"`
 	From  string `json:"from"` // where it was set, such as a flag, or "default"
 }
 
-// Socket describes the sockets of one role, as the kernel granted them. Values that cannot be read are -1 or null.
+// Socket describes the sockets of one role (broker, publisher or subscriber) as the kernel configured them. Values that
+// cannot be read are -1 or null.
 type Socket struct {
 	Process         string `json:"process"`
 	Role            string `json:"role"`
@@ -440,10 +444,10 @@ type Socket struct {
 	RecvBufferBytes *int   `json:"recv_buffer_bytes"`
 	GSO             *bool  `json:"gso"`    // one system call can send several packets
 	GRO             *bool  `json:"gro"`    // one system call can read several packets
-	Shared          bool   `json:"shared"` // whether it may carry several connections
-	// The receive gate leaves packets in the kernel while a connection has more bytes than this to read; 0 = no gate.
+	Shared          bool   `json:"shared"` // the socket may carry several connections
+	// The receive gate leaves packets in the kernel while a connection has more than RecvGateBytes unread; 0 = no gate.
 	RecvGateBytes int64 `json:"recv_gate_bytes"`
-	// How often and how long the gate held packets back since the mark, at the role's first socket.
+	// How often and how long the gate of the role's first socket held packets back after the warm-up.
 	GateWaits  int64 `json:"gate_waits"`
 	GateWaitNs int64 `json:"gate_wait_ns"`
 }
@@ -455,25 +459,24 @@ type Clock struct {
 	DriftNs     int64  `json:"drift_ns"`      // added since the start, for the worst process
 }
 
-// Probe describes a probe, or the probe with which a case was compared. A probe is a trial with a minimal program in place of
-// the broker. It shows what the transport can carry.
+// Probe describes a baseline trial, in which a minimal program replaces the broker to show what the transport can carry. In
+// the record of an ordinary case, Probe describes the comparison with such a baseline.
 type Probe struct {
-	// In the record of a probe. RTT means that end_to_end is the round trip of an echo. Unavailable tells, by field, why a
-	// value cannot be known.
-	Name        string            `json:"name,omitempty"`      // raw | relay | echo | echo-relay
-	Transport   string            `json:"transport,omitempty"` // quic | tls | tcp; also set in the record of a case
-	Hops        int               `json:"hops,omitempty"`      // connections that each message passes
-	RTT         bool              `json:"rtt,omitempty"`
-	Unavailable map[string]string `json:"unavailable,omitempty"`
+	// Set in the record of a probe.
+	Name        string            `json:"name,omitempty"`        // raw | relay | echo | echo-relay
+	Transport   string            `json:"transport,omitempty"`   // quic | tls | tcp; also set in the record of a case
+	Hops        int               `json:"hops,omitempty"`        // connections that each message passes
+	RTT         bool              `json:"rtt,omitempty"`         // end_to_end is the round trip of an echo
+	Unavailable map[string]string `json:"unavailable,omitempty"` // field name -> why the value is unknown
 
-	// In the record of a case. Ratio is the main figure of the case divided by that of the probe, for this pair: payload
-	// bytes/s, p50, or wire bytes/s if the probe has one hop. It is null if the pair was dropped.
+	// Set in the record of a case. Ratio is the case's main figure divided by the probe's, for this pair of trials. The main
+	// figure is payload bytes/s, p50, or wire bytes/s if the probe has one hop. Ratio is null if the pair was dropped.
 	Against string   `json:"against,omitempty"`
 	Ratio   *float64 `json:"ratio"`
 	Paired  *Paired  `json:"paired,omitempty"` // results over all pairs; only in the case's record of the last pair
 }
 
-// Paired sums up all pairs of a case and a probe.
+// Paired summarises all pairs of trials of a case and a probe.
 type Paired struct {
 	Pairs          int            `json:"pairs"` // pairs in which both trials were valid
 	DroppedByCase  int            `json:"dropped_by_case"`
@@ -481,8 +484,8 @@ type Paired struct {
 	Metrics        []PairedMetric `json:"metrics"`
 }
 
-// PairedMetric compares one figure of the case and the probe over all pairs. Ratio is case divided by probe, estimated
-// by Hodges and Lehmann. Low and High are the exact interval of Wilcoxon's test.
+// PairedMetric compares one figure of the case and the probe over all pairs. Ratio is the Hodges-Lehmann estimate of case /
+// probe. Low and High are the exact Wilcoxon confidence interval.
 type PairedMetric struct {
 	Name        string   `json:"name"`
 	Unit        string   `json:"unit"`
@@ -490,14 +493,14 @@ type PairedMetric struct {
 	Ratio       *float64 `json:"ratio"`
 	Low         *float64 `json:"low"`
 	High        *float64 `json:"high"`
-	Coverage    *float64 `json:"coverage"` // of the interval: at least 0.95, or less if N is too small
+	Coverage    *float64 `json:"coverage"` // confidence level; below 0.95 only if N is too small
 	Case        *float64 `json:"case"`     // median of the case
 	Probe       *float64 `json:"probe"`
-	CaseSpread  *float64 `json:"case_spread"` // of the cases, 90th over 10th percentile
+	CaseSpread  *float64 `json:"case_spread"` // p90 / p10 of the case's trials
 	ProbeSpread *float64 `json:"probe_spread"`
 }
 
-// File is the entry of a file that is stored beside the records.
+// File identifies a file that is stored next to the records.
 type File struct {
 	Name   string `json:"name"`
 	Bytes  int64  `json:"bytes"`

@@ -17,29 +17,29 @@ import (
 // SessionSchema is the format version of the session.json files that this code writes.
 const SessionSchema = "felix.session/1"
 
-// These files and directories lie in a session's directory.
+// Names of the entries in a session's directory. A session is a series of trials (benchmark runs) that are stored together.
 const (
 	SessionFile = "session.json"
 	RecordsFile = "records.jsonl"
-	GridFile    = "grid.json" // the cases that matrix run measures, with all their settings
+	GridFile    = "grid.json" // the workloads that "matrix run" measures, with all their settings
 	RunsDir     = "runs"      // runs/<run_id>/ holds data that is too large for a record
 
-	// CalibrationFile says how far the bench could be trusted. It exists only if the user asked for it.
+	// CalibrationFile holds a Calibration. It exists only if the user requested a calibration.
 	CalibrationFile = "calibration.json"
-	// CapacityFile has the answer of latencydemo capacity. Only sessions of that kind have it.
+	// CapacityFile holds a Capacity. It exists only in sessions of "latencydemo capacity".
 	CapacityFile = "capacity.json"
 
-	// These exist only in sessions that compare arms, which are builds or settings.
+	// The following files exist only in sessions that compare arms (two or more builds or configurations).
 	ExperimentFile = "ab.json"         // the arms, and how they are compared
-	SentinelsFile  = "sentinels.jsonl" // how fast the machine was beside each trial
-	ProfiledFile   = "profiled.jsonl"  // trials with CPU profiles, which explain a verdict and are no part of it
+	SentinelsFile  = "sentinels.jsonl" // the machine's speed, measured just before each trial
+	ProfiledFile   = "profiled.jsonl"  // extra trials with CPU profiles; they explain a verdict but do not affect it
 )
 
-// HistogramsFile lies in the directory of a run. It holds its Latency with all histograms, also those that the record lacks.
+// HistogramsFile is a file in a trial's RunDir. It holds the trial's Latency with all histograms, including any that the
+// record omits.
 const HistogramsFile = "histograms.json"
 
-// Session is a series of trials, which are single measurements, in one directory. The directory holds session.json, the
-// records of the trials, and larger files of single trials.
+// Session is the content of session.json, which describes a series of trials and the machine and build that ran them.
 type Session struct {
 	Schema    string      `json:"schema"`
 	SessionID string      `json:"session_id"` // UUIDv7
@@ -48,33 +48,34 @@ type Session struct {
 	EndedAt   *time.Time  `json:"ended_at"` // null while the session runs, after a kill, and always for kind single
 
 	Grid   *SessionGrid `json:"grid"`   // null for kinds capacity and single
-	Trials *int         `json:"trials"` // planned trials of each case; null without a plan
+	Trials *int         `json:"trials"` // planned number of trials per workload; null without a plan
 	Order  *string      `json:"order"`  // order of the trials: random | listed
-	Seed   *uint64      `json:"seed"`   // of the random order
+	Seed   *uint64      `json:"seed"`   // seed of the random order
 
 	// Launch is the command that starts the processes of a trial on several machines. Null means that trials run on this
 	// machine.
 	Launch []string `json:"launch"`
 
-	// Bench is "head" if the bench of the newer version measured all arms. Null means that each arm had a bench of its own.
+	// Bench is "head" if the benchmark program of the newer version measured all arms, and null if each arm used its own.
 	Bench *string `json:"bench"`
 
-	Host         Host     `json:"host"`  // without noise, which differs per trial
+	Host         Host     `json:"host"`  // Host.Noise is unset, because noise differs per trial
 	Build        Build    `json:"build"` // build of the binary that measures
 	BinarySHA256 *string  `json:"binary_sha256"`
 	Command      []string `json:"command"` // the command line
-	Notes        []string `json:"notes"`   // decisions during the session, such as repeats of noisy trials
+	Notes        []string `json:"notes"`   // decisions made during the session, such as repeating noisy trials
 
 	// Dir is the session's directory. It is not stored in the file.
 	Dir string `json:"-"`
 }
 
-// SessionGrid names the cases that a session measures, the cells of its grid. Resuming with another grid is refused.
+// SessionGrid lists the cells (combinations of benchmark parameters) that a session measures. A session cannot be resumed
+// with a different grid.
 type SessionGrid struct {
 	Name   string        `json:"name"`
-	Digest string        `json:"digest"` // SHA-256 of the cells and the lengths of their trials, with all defaults
-	Why    string        `json:"why"`
-	Cells  []SessionCell `json:"cells"` // in the grid's order
+	Digest string        `json:"digest"` // SHA-256 of the cells and their trial lengths, with defaults filled in
+	Why    string        `json:"why"`    // purpose of the grid
+	Cells  []SessionCell `json:"cells"`  // in the grid's order
 }
 
 // SessionCell maps the name of a cell to its case.
@@ -86,29 +87,31 @@ type SessionCell struct {
 // NewSessionID returns a new UUIDv7. The ids sort by creation time.
 func NewSessionID() string { return uuid.Must(uuid.NewV7()).String() }
 
-// shortLen is the length of a short id: the last digits, which are random. The first digits are a clock, and the same
-// for all sessions of a minute.
-const shortLen = 8
+// shortIDLen is the number of trailing digits in a short id. The trailing digits of a UUIDv7 are random, whereas the leading
+// digits are a time stamp that all sessions started within about a minute share.
+const shortIDLen = 8
 
 // ShortID returns the last 8 digits of a session id. FindSession accepts it in place of the whole id.
-func ShortID(id string) string { return id[max(0, len(id)-shortLen):] }
+func ShortID(id string) string { return id[max(0, len(id)-shortIDLen):] }
 
-// SessionDirName returns the name of a new session's directory: <UTC time>-<name>-<short id>. Name is the grid's name,
-// or "single". Characters that don't fit into a file name become "-".
-func SessionDirName(at time.Time, name, id string) string {
+// SessionDirName returns the name of a new session's directory: <UTC time>-<name>-<short id>. The name is the grid's name,
+// or "single". Characters that are unsafe in a file name become "-".
+func SessionDirName(startedAt time.Time, name, id string) string {
 	name = strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '_' {
+		isLetter := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z'
+		isDigit := '0' <= r && r <= '9'
+		if isLetter || isDigit || r == '-' || r == '_' {
 			return r
 		}
 		return '-'
 	}, name)
-	return at.UTC().Format("20060102T150405Z") + "-" + name + "-" + ShortID(id)
+	return startedAt.UTC().Format("20060102T150405Z") + "-" + name + "-" + ShortID(id)
 }
 
 // RecordsPath returns the path of the session's records. The file may not exist yet.
 func (s *Session) RecordsPath() string { return filepath.Join(s.Dir, RecordsFile) }
 
-// RunDir returns the directory for the files of one run. It may not exist.
+// RunDir returns the directory for the files of one trial. The directory may not exist.
 func (s *Session) RunDir(runID string) string { return filepath.Join(s.Dir, RunsDir, runID) }
 
 // SessionError reports a directory whose session cannot be read. It unwraps to the cause, which is fs.ErrNotExist if
@@ -157,7 +160,7 @@ func ParseSession(b []byte) (*Session, error) {
 	return &s, nil
 }
 
-// check returns an error if the session lacks what every session.json must have.
+// check returns an error if a required field is missing.
 func (s *Session) check() error {
 	switch {
 	case s.SessionID == "":
@@ -172,25 +175,25 @@ func (s *Session) check() error {
 	return nil
 }
 
-// Encode returns the content of session.json, indented for people.
+// Encode returns the content of session.json, indented for readability.
 func (s *Session) Encode() ([]byte, error) {
-	c := *s
-	c.Schema = SessionSchema
-	if err := c.check(); err != nil {
+	stored := *s
+	stored.Schema = SessionSchema
+	if err := stored.check(); err != nil {
 		return nil, fmt.Errorf("encode session: %w", err)
 	}
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
 	e.SetIndent("", "  ")
-	if err := e.Encode(&c); err != nil {
+	if err := e.Encode(&stored); err != nil {
 		return nil, fmt.Errorf("encode session: %w", err)
 	}
 	return b.Bytes(), nil
 }
 
-// readObject reads a file in a session's directory that holds one JSON object, such as CapacityFile. It returns nil if there
-// is no such file.
+// readObject decodes a file that holds a single JSON object, such as CapacityFile, and checks the object's schema. It
+// returns nil, nil if the file does not exist.
 func readObject[T any](dir, file, schema string) (*T, error) {
 	text, err := os.ReadFile(filepath.Join(dir, file))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -2,16 +2,17 @@ package runrecord
 
 import "fmt"
 
-// SessionKind tells how the trials of a session belong together.
+// SessionKind tells what kind of experiment a session (a series of benchmark runs) is.
 type SessionKind string
 
 const (
-	SessionKindGrid     SessionKind = "grid"     // several trials of every cell of a grid
-	SessionKindAB       SessionKind = "ab"       // pairs of trials that compare arms
-	SessionKindCapacity SessionKind = "capacity" // one case at many rates
-	SessionKindSingle   SessionKind = "single"   // single runs of latencydemo
+	SessionKindGrid     SessionKind = "grid"     // repeated runs of every combination of parameters
+	SessionKindAB       SessionKind = "ab"       // paired runs that compare builds or configurations
+	SessionKindCapacity SessionKind = "capacity" // one workload at many rates, to find the highest sustainable rate
+	SessionKindSingle   SessionKind = "single"   // individual runs of latencydemo
 )
 
+// ParseSessionKind returns the kind named s, or an error that lists the valid names.
 func ParseSessionKind(s string) (SessionKind, error) {
 	switch k := SessionKind(s); k {
 	case SessionKindGrid, SessionKindAB, SessionKindCapacity, SessionKindSingle:
@@ -22,7 +23,7 @@ func ParseSessionKind(s string) (SessionKind, error) {
 
 func (k SessionKind) String() string { return string(k) }
 
-// UnmarshalText parses the text of a kind.
+// UnmarshalText implements encoding.TextUnmarshaler. It rejects unknown kinds.
 func (k *SessionKind) UnmarshalText(text []byte) (err error) {
 	*k, err = ParseSessionKind(string(text))
 	return err

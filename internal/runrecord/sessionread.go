@@ -14,43 +14,45 @@ import (
 	"github.com/google/uuid"
 )
 
-// SessionReader reads the records of a session's trials, one record per line. It skips lines that are not records, records of
-// other sessions, and records that it has read before, and reports what it skips. All code that counts or judges trials reads
-// them through it, so that all results rest on the same trials. It is not safe for concurrent use.
+// SessionReader reads the records of a session (a series of benchmark runs), one record per line. It skips and reports
+// malformed lines, records of other sessions and duplicates. All code that counts or evaluates runs reads through a
+// SessionReader, so that all results are based on the same runs.
+//
+// A SessionReader is not safe for concurrent use.
 type SessionReader struct {
-	say func(format string, args ...any)
-	// The run ids of the records read so far. A UUID takes 16 bytes here, because there may be a hundred thousand.
-	seen      map[uuid.UUID]struct{}
-	seenOther map[string]struct{} // ids that are no UUIDs
+	logf func(format string, args ...any)
+	// The run ids read so far. UUIDs are stored in their 16-byte form, because there may be a hundred thousand.
+	seenUUIDs    map[uuid.UUID]struct{}
+	seenOtherIDs map[string]struct{} // run ids that are not UUIDs
 }
 
-// SessionTally counts the lines of one file by what became of them.
+// SessionTally counts the lines of one file by outcome.
 type SessionTally struct {
-	Records       int // passed to the caller
+	Records       int // records passed to the caller
 	Bad           int // lines that are not records, or have an unknown schema
-	OtherSessions int // records that belong to them
+	OtherSessions int // records that belong to a different session
 	Duplicates    int // records that were read before
 }
 
-// NewSessionReader returns a reader that reports what it skips through say, one line per call and without a newline.
-func NewSessionReader(say func(format string, args ...any)) *SessionReader {
-	return &SessionReader{say: say, seen: map[uuid.UUID]struct{}{}, seenOther: map[string]struct{}{}}
+// NewSessionReader returns a reader that reports skipped lines through logf, one message per call, without a newline.
+func NewSessionReader(logf func(format string, args ...any)) *SessionReader {
+	return &SessionReader{logf: logf, seenUUIDs: map[uuid.UUID]struct{}{}, seenOtherIDs: map[string]struct{}{}}
 }
 
-// Summaries calls each for the records in a file of the session. For speed, it leaves out their largest members, as
-// ReadSummaries does. It stops at the first error of reading or of each, and returns it. The error is fs.ErrNotExist if
-// nothing was recorded yet.
-func (rd *SessionReader) Summaries(s *Session, path string, each func(line int, r *Record) error) (SessionTally, error) {
-	return rd.read(s, path, ReadSummaries, each)
+// Summaries calls onRecord for every record of s in the file at path. For speed it omits the largest fields, as
+// ReadSummaries does. It stops at the first read error or error from onRecord, and returns that error. The error wraps
+// fs.ErrNotExist if nothing has been recorded yet.
+func (rd *SessionReader) Summaries(s *Session, path string, onRecord func(line int, r *Record) error) (SessionTally, error) {
+	return rd.read(s, path, ReadSummaries, onRecord)
 }
 
-// Records is like Summaries, but passes records with all members.
-func (rd *SessionReader) Records(s *Session, path string, each func(line int, r *Record) error) (SessionTally, error) {
-	return rd.read(s, path, readNumbered, each)
+// Records is like Summaries, but passes complete records.
+func (rd *SessionReader) Records(s *Session, path string, onRecord func(line int, r *Record) error) (SessionTally, error) {
+	return rd.read(s, path, readNumbered, onRecord)
 }
 
-// All returns the records of one file in the session's directory, such as RecordsFile, with all members. A missing file has
-// none.
+// All returns the complete records in one file of the session's directory, such as RecordsFile. A missing file is treated as
+// empty.
 func (rd *SessionReader) All(s *Session, file string) (records []*Record, err error) {
 	_, err = rd.Records(s, filepath.Join(s.Dir, file), func(_ int, r *Record) error {
 		records = append(records, r)
@@ -62,83 +64,91 @@ func (rd *SessionReader) All(s *Session, file string) (records []*Record, err er
 	return records, err
 }
 
-// decoder passes each record of a file to each and each line that is no record to bad. It is ReadSummaries or readNumbered.
-type decoder func(r io.Reader, name string, each func(line int, r *Record) error, bad func(*SyntaxError)) error
+// decoder is the signature of ReadSummaries and readNumbered.
+type decoder func(r io.Reader, name string, onRecord func(line int, r *Record) error, onBadLine func(*SyntaxError)) error
 
-// mostBadLines is how many bad lines of one file are reported individually.
-const mostBadLines = 20
+// maxReportedBadLines is the maximum number of malformed lines per file that are reported individually.
+const maxReportedBadLines = 20
 
-func (rd *SessionReader) read(s *Session, path string, decode decoder, each func(line int, r *Record) error) (t SessionTally, err error) {
+// read implements Summaries and Records. It also sets Record.Uncalibrated.
+func (rd *SessionReader) read(
+	s *Session, path string, decode decoder, onRecord func(line int, r *Record) error,
+) (tally SessionTally, err error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return t, fmt.Errorf("read the session: %w", err)
+		return tally, fmt.Errorf("read the session: %w", err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	calibration, err := ReadCalibration(s) // nil if nobody tested how far the measurements can be trusted
+	calibration, err := ReadCalibration(s) // nil if the benchmark's accuracy was not tested for this session
 	if err != nil {
-		rd.say("%v", err)
+		rd.logf("%v", err)
 	}
-	record := func(line int, r *Record) error {
-		if r.SessionID == nil { // it belongs to the session in whose file it lies
+	filterRecord := func(line int, r *Record) error {
+		if r.SessionID == nil { // a record without a session id belongs to the session that stores it
 			r.SessionID = &s.SessionID
 		}
 		if *r.SessionID != s.SessionID {
-			if t.OtherSessions++; t.OtherSessions == 1 { // one example is enough, because sayTally says how many there are
-				rd.say("%s:%d: left out: the record belongs to session %s", path, line, *r.SessionID)
+			tally.OtherSessions++
+			if tally.OtherSessions == 1 { // one example is enough; logTally reports the total
+				rd.logf("%s:%d: left out: the record belongs to session %s", path, line, *r.SessionID)
 			}
 			return nil
 		}
-		if again := rd.remember(r.RunID); again {
-			if t.Duplicates++; t.Duplicates == 1 {
-				rd.say("%s:%d: left out: run %s was already read", path, line, r.RunID)
+		if seenBefore := rd.markSeen(r.RunID); seenBefore {
+			tally.Duplicates++
+			if tally.Duplicates == 1 {
+				rd.logf("%s:%d: left out: run %s was already read", path, line, r.RunID)
 			}
 			return nil
 		}
-		t.Records++
+		tally.Records++
 		r.Uncalibrated = calibration != nil && !calibration.Covers(r)
-		return each(line, r)
+		return onRecord(line, r)
 	}
-	bad := func(e *SyntaxError) {
-		if t.Bad++; t.Bad <= mostBadLines {
-			rd.say("%v", e)
+	onBadLine := func(e *SyntaxError) {
+		tally.Bad++
+		if tally.Bad <= maxReportedBadLines {
+			rd.logf("%v", e)
 		}
 	}
-	err = decode(f, path, record, bad)
-	rd.sayTally(path, t)
-	return t, err
+	err = decode(f, path, filterRecord, onBadLine)
+	rd.logTally(path, tally)
+	return tally, err
 }
 
-// sayTally reports how many lines of a file were read and skipped. It says nothing if none were skipped.
-func (rd *SessionReader) sayTally(path string, t SessionTally) {
-	if t.Bad > mostBadLines {
-		rd.say("%s: %d more lines skipped", path, t.Bad-mostBadLines)
+// logTally reports how many lines of a file were read and skipped. It is silent if no line was skipped.
+func (rd *SessionReader) logTally(path string, t SessionTally) {
+	if t.Bad > maxReportedBadLines {
+		rd.logf("%s: %d more lines skipped", path, t.Bad-maxReportedBadLines)
 	}
 	var skipped []string
 	if t.Bad > 0 {
 		skipped = append(skipped, phrase.Plural(t.Bad, "line skipped", "lines skipped"))
 	}
 	if t.OtherSessions > 0 {
-		skipped = append(skipped, phrase.Plural(t.OtherSessions, "record of other sessions left out", "records of other sessions left out"))
+		skipped = append(skipped,
+			phrase.Plural(t.OtherSessions, "record of other sessions left out", "records of other sessions left out"))
 	}
 	if t.Duplicates > 0 {
 		skipped = append(skipped, phrase.Plural(t.Duplicates, "repeated record left out", "repeated records left out"))
 	}
 	if len(skipped) > 0 {
-		rd.say("%s: %s, %s", path, phrase.Plural(t.Records, "record read", "records read"), strings.Join(skipped, ", "))
+		rd.logf("%s: %s, %s", path, phrase.Plural(t.Records, "record read", "records read"), strings.Join(skipped, ", "))
 	}
 }
 
-// remember stores a run id, and reports whether it was stored before. An empty id tells nothing and is never stored.
-func (rd *SessionReader) remember(id string) (again bool) {
+// markSeen stores a run id and reports whether the id was already stored. An empty id identifies nothing and is never
+// stored.
+func (rd *SessionReader) markSeen(id string) (seenBefore bool) {
 	if id == "" {
 		return false
 	}
 	if u, err := uuid.Parse(id); err == nil {
-		_, again = rd.seen[u]
-		rd.seen[u] = struct{}{}
-		return again
+		_, seenBefore = rd.seenUUIDs[u]
+		rd.seenUUIDs[u] = struct{}{}
+		return seenBefore
 	}
-	_, again = rd.seenOther[id]
-	rd.seenOther[id] = struct{}{}
-	return again
+	_, seenBefore = rd.seenOtherIDs[id]
+	rd.seenOtherIDs[id] = struct{}{}
+	return seenBefore
 }

@@ -8,15 +8,15 @@ import (
 	"path/filepath"
 )
 
-// ErrOtherSession means that a session cannot be written to a directory, because the directory holds another one.
+// ErrOtherSession means that a directory is already in use by a different session (a series of benchmark runs).
 var ErrOtherSession = errors.New("the directory belongs to another session")
 
-// WriteSession writes dir/session.json, creating dir if needed, and sets s.Schema and s.Dir. It replaces an existing
-// file of the same session in one step, so that a kill or a full disk never leaves half a file.
+// WriteSession writes dir/session.json, creating dir if needed, and sets s.Schema and s.Dir. An existing file of the same
+// session is replaced atomically, so that a kill or a full disk never leaves a partial file.
 //
-// It returns ErrOtherSession if dir holds another session, a broken session.json, or records without a session.json. If
-// two processes create the same session.json at once, one of them gets this error too. Only a file system without hard links
-// cannot tell, and keeps the later file.
+// WriteSession returns ErrOtherSession if dir holds another session, a broken session.json, or records without a
+// session.json. If two processes create session.json at once, the loser also gets ErrOtherSession. On a file system without
+// hard links this race goes undetected, and the later file wins.
 func WriteSession(dir string, s *Session) error {
 	content, err := s.Encode()
 	if err != nil {
@@ -40,10 +40,10 @@ func WriteSession(dir string, s *Session) error {
 	path := filepath.Join(dir, SessionFile)
 	linked := false
 	if !exists {
-		// Unlike a rename, a link never replaces a file. So it shows whether another process was faster.
+		// Unlike a rename, a hard link fails if the target exists, which detects a concurrent creator.
 		err := os.Link(tmp.Name(), path)
 		if errors.Is(err, fs.ErrExist) {
-			return otherSession(dir, "a session that another process has just written")
+			return otherSessionError(dir, "a session that another process has just written")
 		}
 		linked = err == nil // false on a file system without hard links
 	}
@@ -57,28 +57,30 @@ func WriteSession(dir string, s *Session) error {
 	return nil
 }
 
-// holdsSession reports whether dir already holds the session with this id. If dir holds anything else that belongs to a
-// session, the error is ErrOtherSession.
+// holdsSession reports whether dir already holds the session with the given id. It returns ErrOtherSession if dir holds the
+// files of any other session.
 func holdsSession(dir, id string) (holds bool, err error) {
-	old, err := ReadSession(dir)
+	existing, err := ReadSession(dir)
 	switch {
-	case err == nil && old.SessionID == id:
+	case err == nil && existing.SessionID == id:
 		return true, nil
 	case err == nil:
-		return false, otherSession(dir, "session "+old.SessionID)
+		return false, otherSessionError(dir, "session "+existing.SessionID)
 	case !errors.Is(err, fs.ErrNotExist):
 		return false, fmt.Errorf("%w: %w", ErrOtherSession, err)
 	}
 	if st, err := os.Stat(filepath.Join(dir, RecordsFile)); err == nil && st.Size() > 0 {
-		return false, otherSession(dir, RecordsFile+" without a "+SessionFile)
+		return false, otherSessionError(dir, RecordsFile+" without a "+SessionFile)
 	}
 	return false, nil
 }
 
-func otherSession(dir, content string) error {
+// otherSessionError wraps ErrOtherSession with a description of what dir holds.
+func otherSessionError(dir, content string) error {
 	return fmt.Errorf("%s: %w: it holds %s", dir, ErrOtherSession, content)
 }
 
+// writeAndClose writes content to f, makes f world-readable and syncs it. It closes f even after an error.
 func writeAndClose(f *os.File, content []byte) error {
 	_, err := f.Write(content)
 	if err == nil {

@@ -7,38 +7,43 @@ import (
 	"felix/internal/workload"
 )
 
-// SameAwake lets processors halt in all trials of the arms if the latencydemo of one of them comes from an older commit and
-// cannot keep them awake. Otherwise that arm would look slower. It returns whether it changed anything.
+// SameAwake makes all arms (the sides of a comparison) treat idle CPUs alike. The benchmark program, latencydemo, can keep
+// CPUs from halting (--awake), which saves wake-up time. An arm built from an older commit lacks the flag and would look
+// slower, so if there is such an arm, SameAwake turns the feature off for all arms. It reports whether any setting changed.
 func SameAwake(ctx context.Context, arms ...*Arm) (changed bool) {
-	if !slices.ContainsFunc(arms, func(a *Arm) bool { return !a.knowsAwake(ctx) }) {
+	lacksFlag := func(a *Arm) bool { return !a.knowsAwake(ctx) }
+	if !slices.ContainsFunc(arms, lacksFlag) {
 		return false
 	}
 	for _, a := range arms {
 		changed = a.Grid.LetHalt() || changed
-		a.cells = nil // by keys, which have changed
+		a.cellByKey = nil // invalidate the cache: the keys include the awake setting
 	}
 	return changed
 }
 
 func (a *Arm) knowsAwake(ctx context.Context) bool { return a.Knows(ctx, "--awake", "off") }
 
-// Knows reports whether the arm's latencydemo accepts a flag with this value. An older one may not.
+// Knows reports whether the arm's latencydemo accepts flag with the given value. It runs the binary once per flag and caches
+// the answer.
 func (a *Arm) Knows(ctx context.Context, flag, value string) bool {
-	known, asked := a.known[flag]
-	if !asked {
-		_, _, err := ask(ctx, a.Binary, nil, flag, value, "--version")
+	known, cached := a.knownFlags[flag]
+	if !cached {
+		_, _, err := queryBinary(ctx, a.Binary, nil, flag, value, "--version")
 		known = err == nil
-		if a.known == nil {
-			a.known = map[string]bool{}
+		if a.knownFlags == nil {
+			a.knownFlags = map[string]bool{}
 		}
-		a.known[flag] = known
+		a.knownFlags[flag] = known
 	}
 	return known
 }
 
-// withoutAwake removes --awake off for a latencydemo that does not know the flag.
+// withoutAwake removes "--awake off" from args if the arm's latencydemo does not know the flag.
 func (a *Arm) withoutAwake(args []string) []string {
-	if i := slices.Index(args, "--awake"); i >= 0 && args[i+1] == workload.AwakeOff.String() && !a.knowsAwake(context.Background()) {
+	i := slices.Index(args, "--awake")
+	hasAwakeOff := i >= 0 && args[i+1] == workload.AwakeOff.String()
+	if hasAwakeOff && !a.knowsAwake(context.Background()) {
 		return slices.Delete(args, i, i+2)
 	}
 	return args

@@ -16,17 +16,18 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Source says where the programs of a session come from: latencydemo, which measures, and brokerd, the broker. In a
-// comparison each arm (side) has its own Source. The zero value means this checkout with its uncommitted changes.
+// Source says where the two programs of a benchmark session come from: latencydemo, which measures, and brokerd, the broker.
+// They are built from a commit or copied from existing binaries. The zero value builds the current checkout, including
+// uncommitted changes. In a comparison each arm (side) has its own Source.
 type Source struct {
-	Commit  string // to build from: the full id
-	Typed   string // the commit as the user named it
-	File    string // to copy: a latencydemo that exists already
-	Systems bool   // latencydemo needs the clients of other messaging systems too
-	Said    string // for a resumed session: what String returned when the session began
+	Commit  string // full id of the commit to build
+	Typed   string // the commit as the user typed it, such as "main"
+	File    string // path of an existing latencydemo to copy
+	Systems bool   // latencydemo must include the clients of third-party messaging systems
+	Said    string // in a resumed session, the result of String when the session began
 }
 
-// String describes the source for people.
+// String returns a human-readable description, such as "commit 1a2b3c4d5e6f (main)".
 func (s Source) String() string {
 	switch {
 	case s.Said != "":
@@ -41,8 +42,8 @@ func (s Source) String() string {
 	return "this checkout as it is"
 }
 
-// FindSource returns the source that the user gave as the value of a flag. An executable file must be a latencydemo. Any
-// other value names a commit. An empty value means this checkout.
+// FindSource interprets the value of a command-line flag as a Source. An empty value means the current checkout. The path of
+// an executable must be a latencydemo. Any other value must name a commit. The flag name is used only in errors.
 func FindSource(flag, value string) (Source, error) {
 	switch {
 	case value == "":
@@ -61,7 +62,7 @@ func FindSource(flag, value string) (Source, error) {
 	return Source{Commit: commit, Typed: value}, nil
 }
 
-// FileSource is FindSource for a flag that takes a latencydemo, but no commit.
+// FileSource is like FindSource, for a flag that accepts only the path of a latencydemo.
 func FileSource(flag, file string) (Source, error) {
 	if file == "" {
 		return Source{}, nil
@@ -74,16 +75,18 @@ func isExecutable(name string) bool {
 	return err == nil && st.Mode().IsRegular() && st.Mode()&0o111 != 0
 }
 
-// commandDirs has the package of each program. The programs are called latencydemo (BenchFile) and brokerd (BrokerFile).
+// commandDirs maps the name of each program to its package directory.
 var commandDirs = map[string]string{BenchFile: "./latencydemo", BrokerFile: "./broker/brokerd"}
 
-// anonymousSuffix ends the name of a second binary, which is built only for comparisons and does not say what it was built
-// from. If two arms have the same code, these binaries are equal to the last byte.
+// anonymousSuffix marks a second build of a program, without any embedded version information. It is made only for
+// comparisons: two arms have the same code if their anonymous binaries are byte-for-byte identical.
 const anonymousSuffix = ".anonymous"
 
-// Provide builds or copies the given commands into dir. The session uses these binaries to its end, even if the checkout
-// changes. arm is the arm's name, or "" if nothing is compared. The result says for each command what it was built from.
-func (s Source) Provide(ctx context.Context, arm, dir string, say func(string), commands ...string) (map[string]runrecord.Build, error) {
+// Provide builds or copies the named commands into dir, and returns the build information of each command. The session uses
+// these binaries throughout, even if the checkout changes. The arm name is "" outside a comparison.
+func (s Source) Provide(
+	ctx context.Context, arm, dir string, say func(string), commands ...string,
+) (map[string]runrecord.Build, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
@@ -116,11 +119,11 @@ func (s Source) Provide(ctx context.Context, arm, dir string, say func(string), 
 			return nil, err
 		}
 		b := identityOf(ctx, command, file, sum, say)
-		if code, err := build.FileSHA256(file + anonymousSuffix); err == nil {
-			b.CodeSHA256 = &code
-			_ = os.Remove(file + anonymousSuffix) // at worst, it takes some space
+		if codeSum, err := build.FileSHA256(file + anonymousSuffix); err == nil {
+			b.CodeSHA256 = &codeSum
+			_ = os.Remove(file + anonymousSuffix) // a leftover file only wastes space
 		}
-		// Without a comparison any build may run, also one with the race detector: its records say that they are perturbed.
+		// Outside a comparison any build may run, even with the race detector. Its records are marked as perturbed.
 		if arm != "" {
 			if err := refuseDistorting(arm, command, b); err != nil {
 				return nil, err
@@ -131,7 +134,7 @@ func (s Source) Provide(ctx context.Context, arm, dir string, say func(string), 
 	return builds, nil
 }
 
-// copy copies the commands from the directory of the latencydemo that the user gave.
+// copy copies the commands into dir. It locates each command relative to s.File.
 func (s Source) copy(arm, dir string, commands []string) error {
 	for _, command := range commands {
 		from := s.File
@@ -179,7 +182,7 @@ func copyBinary(from, to string) error {
 	return nil
 }
 
-// buildCheckout builds commands from the checkout around the working directory, with its uncommitted changes.
+// buildCheckout builds commands from the checkout that contains the working directory, including uncommitted changes.
 func (s Source) buildCheckout(ctx context.Context, arm, dir string, say func(string), commands []string) error {
 	root, err := checkoutRoot(ctx)
 	if err != nil {
@@ -193,7 +196,7 @@ func (s Source) buildCheckout(ctx context.Context, arm, dir string, say func(str
 	return s.buildCommands(ctx, arm, root, os.Environ(), ldflags, dir, commands)
 }
 
-// checkoutRoot returns the root of the checkout around the working directory.
+// checkoutRoot returns the root of the checkout that contains the working directory.
 func checkoutRoot(ctx context.Context) (root string, err error) {
 	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}}\n{{.Dir}}").Output()
 	if err != nil {
@@ -206,8 +209,11 @@ func checkoutRoot(ctx context.Context) (root string, err error) {
 	return root, nil
 }
 
-// buildCommands builds the commands of the checkout in root. If arms are compared, it also builds the anonymous binaries.
-func (s Source) buildCommands(ctx context.Context, arm, root string, env []string, ldflags, dir string, commands []string) error {
+// buildCommands runs go build for each command of the checkout at root. In a comparison it also builds the anonymous
+// binaries.
+func (s Source) buildCommands(
+	ctx context.Context, arm, root string, env []string, ldflags, dir string, commands []string,
+) error {
 	tags := ""
 	if s.Systems {
 		tags = "systems"
@@ -221,12 +227,12 @@ func (s Source) buildCommands(ctx context.Context, arm, root string, env []strin
 		case err != nil && arm == "":
 			return fmt.Errorf("build %s: %w\n%s", command, err, strings.TrimSpace(string(out)))
 		case err != nil:
-			return doesNotBuild(arm, fmt.Errorf("%w: %s", err, lastLines(string(out), 12)))
+			return doesNotBuild(arm, fmt.Errorf("%w: %s", err, lastLines(string(out), maxBuildErrorLines)))
 		}
 		return nil
 	}
 	for _, command := range commands {
-		if err := goBuild(command, command, "-ldflags", ldflags); err != nil { // ldflags name the commit
+		if err := goBuild(command, command, "-ldflags", ldflags); err != nil { // ldflags embed the commit id
 			return err
 		}
 		if arm == "" {
@@ -245,14 +251,17 @@ func doesNotBuild(arm string, err error) error {
 		"%s does not build: %w", arm, err)
 }
 
-// lastLines returns the last n lines of a text, joined into one. It shortens the output of a failed build.
+// maxBuildErrorLines is the number of lines of a failed build's output that an error message quotes.
+const maxBuildErrorLines = 12
+
+// lastLines returns the last n lines of text, joined with "; ".
 func lastLines(text string, n int) string {
 	lines := strings.Split(strings.TrimSpace(text), "\n")
 	return strings.Join(lines[max(0, len(lines)-n):], "; ")
 }
 
-// refuseDistorting returns an error for a binary that was built with -race, with coverage or without optimization. Results
-// of such a binary mean nothing in a comparison.
+// refuseDistorting returns an error for a binary that was built with -race, with coverage or without optimisation. Such a
+// binary makes a comparison meaningless.
 func refuseDistorting(arm, command string, b runrecord.Build) error {
 	option := ""
 	switch {
@@ -265,5 +274,6 @@ func refuseDistorting(arm, command string, b runrecord.Build) error {
 	default:
 		return nil
 	}
-	return cli.Usagef("build it without that option", "%s: %s is built with %s, which distorts what is measured", arm, command, option)
+	return cli.Usagef("build it without that option",
+		"%s: %s is built with %s, which distorts what is measured", arm, command, option)
 }

@@ -12,8 +12,9 @@ import (
 	"felix/internal/phrase"
 )
 
-// CommitRange returns the full ids of the good and the bad commit from which a bisection begins. It is an error if good is not
-// an ancestor of bad, because the first bad commit then need not lie between them.
+// CommitRange resolves the two ends of a bisection, the search for the commit that introduced a performance regression, to
+// full commit ids. It fails unless good is an ancestor of bad, because otherwise the first bad commit need not lie between
+// them.
 func CommitRange(good, bad string) (goodID, badID string, err error) {
 	if goodID, err = findCommit(good); err != nil {
 		return "", "", err
@@ -21,35 +22,36 @@ func CommitRange(good, bad string) (goodID, badID string, err error) {
 	if badID, err = findCommit(bad); err != nil {
 		return "", "", err
 	}
-	common, err := git("merge-base", goodID, badID)
+	mergeBase, err := git("merge-base", goodID, badID)
 	switch {
 	case err != nil:
 		return "", "", cli.Usagef("name two commits of one history", "%s and %s have no common ancestor", good, bad)
 	case goodID == badID:
 		return "", "", cli.Usagef("name an older commit first", "%s and %s are the same commit", good, bad)
-	case common == badID:
+	case mergeBase == badID:
 		return "", "", cli.Usagef("write the good commit first: matrix bisect "+bad+" "+good, "%s is older than %s", bad, good)
-	case common != goodID:
-		return "", "", cli.Usagef("begin at the last common commit, "+phrase.ShortHash(common),
+	case mergeBase != goodID:
+		return "", "", cli.Usagef("begin at the last common commit, "+phrase.ShortHash(mergeBase),
 			"%s is not an ancestor of %s", good, bad)
 	}
 	return goodID, badID, nil
 }
 
-// Suspects returns the commits that may have caused a regression: those in the history of bad, but in that of no good commit.
-// The first one splits the others best into two halves, so it should be tested next. The last one is bad.
+// Suspects returns the commits that may have caused the regression: the commits reachable from bad but not from any good
+// commit. The first element is the best bisection point and should be tested next. The last element is bad itself.
 //
-// It leaves out commits that are based on no good one, such as those of an older branch, because they cannot be compared with
-// it. The merge of the branch stands for them.
+// Commits that do not descend from a good commit, such as the commits of an older branch, are omitted, because they cannot
+// be compared with a good commit. The branch's merge commit represents them.
 func Suspects(bad string, good []string) ([]string, error) {
 	return listSuspects(bad, good, "--bisect-all")
 }
 
-// SuspectsInOrder returns the same commits as Suspects, each after its parents.
+// SuspectsInOrder returns the same commits as Suspects in topological order, parents first.
 func SuspectsInOrder(bad string, good []string) ([]string, error) {
 	return listSuspects(bad, good, "--topo-order", "--reverse")
 }
 
+// listSuspects lists the suspects in the order that orderFlags select for git rev-list, and moves bad to the end.
 func listSuspects(bad string, good []string, orderFlags ...string) ([]string, error) {
 	out, err := git(slices.Concat([]string{"rev-list", "--ancestry-path"}, orderFlags, []string{bad, "--not"}, good)...)
 	if err != nil {
@@ -79,7 +81,8 @@ func Parent(id string) string {
 	return parent
 }
 
-// findCommit returns the full id of a branch, a tag or a commit. If the repository lacks it, the error says what to do.
+// findCommit resolves a branch, a tag or a commit to a full commit id. If ref cannot be resolved, the error carries a hint
+// for the most likely cause.
 func findCommit(ref string) (string, error) {
 	if strings.HasPrefix(ref, "-") {
 		return "", cli.Usagef("give a branch, a tag or a commit", "%q is not a commit", ref)
@@ -99,7 +102,7 @@ func findCommit(ref string) (string, error) {
 		return "", cli.Usagef("fetch all commits with git fetch --unshallow (in CI: fetch-depth: 0)",
 			"no such commit in this shallow clone")
 	}
-	if n, _ := git("rev-list", "--count", "HEAD"); n == "1" {
+	if commitCount, _ := git("rev-list", "--count", "HEAD"); commitCount == "1" {
 		return "", cli.Usagef("commit a change first: comparing needs two commits",
 			"no such commit: this repository has only its first one")
 	}
@@ -107,10 +110,10 @@ func findCommit(ref string) (string, error) {
 		"no such commit")
 }
 
-// git runs git in the working directory and returns what it prints. The error is git's own message.
+// git runs git in the working directory and returns its trimmed stdout. On failure, the error text is git's stderr, if any.
 func git(args ...string) (string, error) { return gitIn("", args...) }
 
-// gitIn runs git in a directory.
+// gitIn is like git, but runs in dir.
 func gitIn(dir string, args ...string) (string, error) {
 	var stderr strings.Builder
 	cmd := exec.Command("git", args...)

@@ -2,125 +2,132 @@ package session
 
 import "math/rand/v2"
 
-// Blocks is the design (the order of trials) for a grid, which has a cell for each case to measure. All cells run trial 1, then
-// all run trial 2, and so on. Each such round is a block. If the machine gets slower meanwhile, all cells are affected alike.
+// Blocks schedules the trials (benchmark runs) of a grid as a randomised block design. The grid has one cell per combination
+// of benchmark parameters. Block 1 runs trial 1 of every cell, block 2 runs trial 2, and so on, so a machine that slows down
+// over time affects all cells alike.
 //
-// A planned trial is called a slot, because it can take several attempts to fill it. After the last block come repeats of the
-// slots whose trials were all noisy, which means that other programs disturbed them.
+// Each planned trial is a Slot, which may take several attempts to fill. After the last block, Blocks repeats the slots
+// whose trials were all noisy, that is, disturbed by other programs.
 type Blocks struct {
 	Arm         *Arm   // the binary to measure, and its grid
-	Trials      int    // of every cell
-	Listed      bool   // cells in the order of the grid; otherwise in random order
-	Seed        uint64 // of the random order
-	Retries     int    // further attempts at a trial that failed
-	RepeatNoisy int    // most repeats of a noisy slot
+	Trials      int    // number of trials per cell, and so the number of blocks
+	Listed      bool   // run the cells in grid order instead of random order
+	Seed        uint64 // seed of the random order
+	Retries     int    // maximum number of retries of a failed trial
+	RepeatNoisy int    // maximum number of repeats of a noisy slot
 
-	// HasTime is called before each block but the first, and before each round of repeats. If it returns false, no further
-	// block begins, or no further round. It may be nil.
+	// HasTime is an optional time budget check. It is called with the upcoming slots before each block except the first, and
+	// before each round of repeats. Returning false skips the remaining blocks or the remaining rounds, respectively.
 	HasTime func(next []Slot, repeats bool) bool
 
-	results map[Slot]slotResult
-	counted int    // how many trials results includes
-	queue   []Slot // slots left in the current block or round of repeats
-	block   int    // number of the current block, from 1
-	began   bool   // whether any block has begun
-	rounds  int    // rounds of repeats that have begun
+	results       map[Slot]slotResult
+	counted       int    // number of finished trials already added to results
+	queue         []Slot // slots left in the current block or round of repeats
+	block         int    // 1-based number of the current block
+	anyBlockBegun bool   // false until the first block starts
+	repeatRounds  int    // number of rounds of repeats started
 }
 
-// Next returns the next trial, or false if there is none. done holds all trials so far.
+// Next implements Design. It returns the next trial, given all finished trials, or false if the schedule is complete.
 func (b *Blocks) Next(done []Done) (t Trial, more bool) {
 	b.Count(done)
 	for {
 		if s, found := b.nextSlot(); found {
 			return Trial{Arm: b.Arm, Slot: s, Attempt: b.Attempt(s), Attempts: b.Retries + 1}, true
 		}
-		if !b.nextBlock() && !b.nextRepeats() {
+		if !b.startNextBlock() && !b.startRepeatRound() {
 			return Trial{}, false
 		}
 	}
 }
 
-// nextSlot returns the first slot of the queue that needs an attempt. It removes those before it.
+// nextSlot returns the first queued slot that needs an attempt, and discards the filled slots ahead of it.
 func (b *Blocks) nextSlot() (s Slot, found bool) {
 	for len(b.queue) > 0 {
 		s = b.queue[0]
-		repeat := b.rounds > 0
-		if !repeat && !b.Filled(s) {
-			return s, true // it stays in the queue, because the attempt may fail
+		isRepeat := b.repeatRounds > 0
+		if !isRepeat && !b.Filled(s) {
+			return s, true // the slot stays queued, because the attempt may fail
 		}
 		b.queue = b.queue[1:]
-		if repeat {
-			return s, true // a repeat gets one attempt, even if that fails
+		if isRepeat {
+			return s, true // a repeat is never retried
 		}
 	}
 	return Slot{}, false
 }
 
-// nextBlock fills the queue with the next block that has something to do. In a resumed session the first blocks may have
-// nothing.
-func (b *Blocks) nextBlock() bool {
+// startNextBlock queues the next block that has unfilled slots, and reports whether a block was started. In a resumed
+// session the first blocks may already be complete.
+func (b *Blocks) startNextBlock() bool {
 	for b.block < b.Trials {
 		b.block++
 		b.queue = b.Left(b.block)
 		if len(b.queue) == 0 {
 			continue
 		}
-		if b.began && b.HasTime != nil && !b.HasTime(b.queue, false) {
-			b.block, b.queue = b.Trials, nil // no further block begins
+		if b.anyBlockBegun && b.HasTime != nil && !b.HasTime(b.queue, false) {
+			b.block, b.queue = b.Trials, nil // out of time: skip the remaining blocks
 			return false
 		}
-		b.began = true
+		b.anyBlockBegun = true
 		return true
 	}
 	return false
 }
 
-// nextRepeats fills the queue with the slots whose trials were all noisy.
-func (b *Blocks) nextRepeats() bool {
+// startRepeatRound queues the slots whose trials were all noisy, and reports whether a round was started.
+func (b *Blocks) startRepeatRound() bool {
 	var noisy []Slot
-	for t := 1; t <= b.Trials; t++ {
-		for c := range b.Arm.Grid.Cells {
-			if s := (Slot{c, t}); b.results[s].noisy() && b.results[s].repeats < b.RepeatNoisy {
+	for trial := 1; trial <= b.Trials; trial++ {
+		for cell := range b.Arm.Grid.Cells {
+			s := Slot{Cell: cell, Trial: trial}
+			if r := b.results[s]; r.noisy() && r.repeats < b.RepeatNoisy {
 				noisy = append(noisy, s)
 			}
 		}
 	}
-	if len(noisy) == 0 || b.HasTime != nil && !b.HasTime(noisy, true) {
+	if len(noisy) == 0 {
 		return false
 	}
-	b.rounds++
-	random := rand.New(rand.NewPCG(b.Seed, -uint64(b.rounds))) // negative, so that no block has the same random order
+	if b.HasTime != nil && !b.HasTime(noisy, true) {
+		return false
+	}
+	b.repeatRounds++
+	// Blocks seed the generator with their own number, so negate the round number to get a different order.
+	random := rand.New(rand.NewPCG(b.Seed, -uint64(b.repeatRounds)))
 	random.Shuffle(len(noisy), func(i, j int) { noisy[i], noisy[j] = noisy[j], noisy[i] })
 	b.queue = noisy
 	return true
 }
 
-// Left returns the slots of a block that need another attempt, in the order in which they run. Block 1 has trial 1 of every
-// cell.
+// Left returns the unfilled slots of a block, in the order in which they will run. Blocks are numbered from 1.
 func (b *Blocks) Left(block int) []Slot {
 	var left []Slot
 	for _, cell := range cellOrder(b.Listed, b.Seed, block, len(b.Arm.Grid.Cells)) {
-		if s := (Slot{cell, block}); !b.Filled(s) {
+		s := Slot{Cell: cell, Trial: block}
+		if !b.Filled(s) {
 			left = append(left, s)
 		}
 	}
 	return left
 }
 
-// cellOrder returns the order of the cells in one block, as indices. It depends only on the seed and the block's number. So a
-// resumed session, or one with more trials, continues the same plan.
-func cellOrder(listed bool, seed uint64, block, cells int) []int {
+// cellOrder returns the cell indices in the order in which one block runs them. A random order depends only on the seed and
+// the block number, so a resumed or extended session follows the same plan.
+func cellOrder(listed bool, seed uint64, block, numCells int) []int {
 	if !listed {
-		return rand.New(rand.NewPCG(seed, uint64(block))).Perm(cells)
+		return rand.New(rand.NewPCG(seed, uint64(block))).Perm(numCells)
 	}
-	order := make([]int, cells)
+	order := make([]int, numCells)
 	for i := range order {
 		order[i] = i
 	}
 	return order
 }
 
-// Count adds the trials that are new in done to the results, which the methods below read. done holds all trials so far.
+// Count updates the per-slot results that Left, Filled, Attempt and Totals report. The done slice holds all finished trials;
+// Count skips the trials that an earlier call has seen.
 func (b *Blocks) Count(done []Done) {
 	if b.results == nil {
 		b.results = map[Slot]slotResult{}
@@ -131,7 +138,8 @@ func (b *Blocks) Count(done []Done) {
 	b.counted = len(done)
 }
 
-// Filled reports whether a slot needs no further attempt. Either it was measured, valid or not, or all its attempts failed.
+// Filled reports whether a slot needs no further attempt: either a trial ran to completion, valid or not, or the retries are
+// used up.
 func (b *Blocks) Filled(s Slot) bool {
 	return b.results[s].measured > 0 || b.results[s].failed > b.Retries
 }
@@ -169,7 +177,7 @@ type slotResult struct {
 	failed   int  // trials that crashed, hung or left no record
 	repeats  int  // attempts after the first measured one
 	invalid  bool // at least one measured trial was invalid
-	quiet    bool // at least one measured trial was not noisy
+	quiet    bool // at least one measured trial was undisturbed
 }
 
 // with returns the result after one more attempt.

@@ -20,49 +20,49 @@ import (
 	"felix/internal/workload"
 )
 
-// Broker is the brokerd of an arm (a side of a comparison), if one latencydemo measures the brokers of all arms. So a commit
-// that changes the measuring code can be judged too.
+// Broker runs the broker program, brokerd, as a separate process for one arm (side) of a comparison. One build of the
+// benchmark program, latencydemo, can then measure the brokers of all arms, so even a commit that changes the measuring code
+// can be evaluated.
 //
-// A latencydemo that starts its own broker sets some of its settings: the policy, the profile, windows, and whatever the
-// user set. Here, each arm's brokerd gets the same settings from Broker. All other settings keep the defaults of that
-// brokerd, because the defaults are part of what is compared.
+// When latencydemo starts its own broker, it overrides some settings: the policy, the profile, the windows, and whatever the
+// user set. Broker passes the same overrides to brokerd. All other settings keep the defaults of the arm's brokerd, because
+// the defaults are part of what is compared.
 type Broker struct {
-	Binary  string
+	Binary  string   // path of brokerd
 	Without []string // settings that are left out because this brokerd does not know them
 
-	cells []brokerCell // by cell (case) of the arm's grid
+	cells []brokerCell // one entry per cell (combination of benchmark parameters) of the arm's grid
 }
 
-// brokerCell holds what brokerd is told for the trials of one cell.
+// brokerCell is the brokerd configuration for the trials (benchmark runs) of one cell.
 type brokerCell struct {
 	settings map[string]string
 	streams  []string
-	window   string // receive window of a connection, if not the default; latencydemo cannot see it and must be told
+	window   string // connection receive window to pass to latencydemo, which cannot see it; "" = no flag needed
 }
 
-// Prepare finds out which settings an arm's broker needs for each cell. It takes them from the arm's plans, which say how
-// latencydemo would set a broker of its own. It starts the broker once with each set of settings, so that an unknown
-// setting is found before the first trial.
+// Prepare derives the broker settings for each cell from a.Plans, which show how latencydemo would configure its own broker.
+// It starts the broker once per distinct configuration, so that an unknown setting is found before the first trial.
 //
-// allow lists settings that the broker may run without. If the broker does not know one of them, Prepare adds the setting
-// to Without and calls note with a message.
-func (s *Session) Prepare(ctx context.Context, a *Arm, allow []string, note func(string)) error {
+// An unknown setting is an error unless allowUnknown lists it. Prepare adds a listed setting to Without and reports the
+// omission through note.
+func (s *Session) Prepare(ctx context.Context, a *Arm, allowUnknown []string, note func(string)) error {
 	b := a.Broker
 	b.cells = nil
-	tried := map[string]bool{}
+	accepted := map[string]bool{} // settings files with which the broker has started
 	for i := range a.Plans {
 		cell := brokerCellOf(&a.Plans[i], &a.Grid.Cells[i])
-		for { // each round finds at most one unknown setting, and the next one leaves it out
+		for { // brokerd reports one unknown setting at a time, so retry until it starts
 			settings := string(cell.yaml(b.Without))
-			if tried[settings] {
+			if accepted[settings] {
 				break
 			}
-			unknown, err := s.tryBroker(ctx, a, cell, allow)
+			unknown, err := s.tryBroker(ctx, a, cell, allowUnknown)
 			if err != nil {
 				return err
 			}
 			if unknown == "" {
-				tried[settings] = true
+				accepted[settings] = true
 				break
 			}
 			b.Without = append(b.Without, unknown)
@@ -73,9 +73,8 @@ func (s *Session) Prepare(ctx context.Context, a *Arm, allow []string, note func
 	return nil
 }
 
-// decidedByTrial lists settings that brokerd gets in another way: from its command line, or as the credentials that --dev
-// creates.
-var decidedByTrial = []string{"quic_bind", "metrics_bind", "streams", "caches", "tls_cert", "tls_key", "auth_jwks"}
+// settingsNotInFile lists the settings that brokerd gets from its command line, or from the credentials that --dev creates.
+var settingsNotInFile = []string{"quic_bind", "metrics_bind", "streams", "caches", "tls_cert", "tls_key", "auth_jwks"}
 
 // The tenant, namespace and stream that a trial uses. Further streams are latency-1, latency-2 and so on.
 const (
@@ -84,26 +83,26 @@ const (
 	benchStream    = "latency"
 )
 
-// brokerCellOf returns the settings that latencydemo would give to a broker of its own, according to a plan.
+// brokerCellOf returns the configuration that, according to plan, latencydemo would give its own broker.
 func brokerCellOf(plan *runrecord.Plan, c *workload.Cell) brokerCell {
-	set := map[string]string{}
+	overrides := map[string]string{}
 	for _, section := range []map[string]runrecord.Setting{plan.Config.Broker, plan.Config.Transport} {
 		for key, s := range section {
-			isDefault := s.From == "default"          // then brokerd uses its own default
-			repeatsFlag := strings.Contains(key, " ") // "conn_recv_window (broker)" is a flag of the cell, handled below
-			if isDefault || repeatsFlag || slices.Contains(decidedByTrial, key) {
+			isDefault := s.From == "default"          // leave brokerd its own default
+			repeatsFlag := strings.Contains(key, " ") // such as "conn_recv_window (broker)", which is handled below
+			if isDefault || repeatsFlag || slices.Contains(settingsNotInFile, key) {
 				continue
 			}
-			if text, ok := scalar(s.Value); ok {
-				set[key] = text
+			if text, ok := yamlScalar(s.Value); ok {
+				overrides[key] = text
 			}
 		}
 	}
-	out := brokerCell{settings: set, window: set["conn_recv_window"]}
-	if n := c.Sizes.SendWindow; n > 0 {
-		out.window = "" // latencydemo gets it from the cell's flags already
-		set["conn_recv_window"] = strconv.FormatInt(n, 10)
-		set["stream_recv_window"] = strconv.FormatInt(max(1, n/4), 10) // as latencydemo divides it
+	out := brokerCell{settings: overrides, window: overrides["conn_recv_window"]}
+	if sendWindow := c.Sizes.SendWindow; sendWindow > 0 {
+		out.window = "" // the cell's flags already tell latencydemo the window
+		overrides["conn_recv_window"] = strconv.FormatInt(sendWindow, 10)
+		overrides["stream_recv_window"] = strconv.FormatInt(max(1, sendWindow/4), 10) // the ratio that latencydemo uses
 	}
 	for i := range c.Case.Streams {
 		name := benchTenant + "/" + benchNamespace + "/" + benchStream
@@ -115,8 +114,8 @@ func brokerCellOf(plan *runrecord.Plan, c *workload.Cell) brokerCell {
 	return out
 }
 
-// scalar returns a setting's value as YAML. ok is false for lists and maps.
-func scalar(v any) (text string, ok bool) {
+// yamlScalar formats the value of a setting as YAML. It returns false for lists and maps.
+func yamlScalar(v any) (text string, ok bool) {
 	switch v := v.(type) {
 	case string:
 		return v, true
@@ -128,12 +127,12 @@ func scalar(v any) (text string, ok bool) {
 	return "", false
 }
 
-// yaml returns the broker's settings file without the given settings.
-func (c *brokerCell) yaml(without []string) []byte {
+// yaml returns the content of the broker's settings file, leaving out the settings named in omit.
+func (c *brokerCell) yaml(omit []string) []byte {
 	var b bytes.Buffer
 	b.WriteString("# The settings that latencydemo gives to a broker that it starts.\n")
 	for _, key := range slices.Sorted(maps.Keys(c.settings)) {
-		if !slices.Contains(without, key) {
+		if !slices.Contains(omit, key) {
 			fmt.Fprintf(&b, "%s: %s\n", key, c.settings[key])
 		}
 	}
@@ -143,32 +142,32 @@ func (c *brokerCell) yaml(without []string) []byte {
 // unknownSetting matches the error of a brokerd that does not know a setting.
 var unknownSetting = regexp.MustCompile(`unknown setting "([^"]+)"`)
 
-// tryBroker starts and stops an arm's broker with the settings of a cell. If the broker does not know a setting that allow
-// lists, tryBroker returns the name of the setting. Any other unknown setting is an error.
-func (s *Session) tryBroker(ctx context.Context, a *Arm, cell brokerCell, allow []string) (unknown string, err error) {
+// tryBroker starts and stops an arm's broker to check that the broker accepts the settings of a cell. If the broker rejects
+// a setting that allowUnknown lists, tryBroker returns the name of the setting. Any other unknown setting is an error.
+func (s *Session) tryBroker(ctx context.Context, a *Arm, cell brokerCell, allowUnknown []string) (unknown string, err error) {
 	dir := s.brokerDir(a)
-	defer func() { _ = os.RemoveAll(dir) }() // if this fails, the first trial deletes it
+	defer func() { _ = os.RemoveAll(dir) }() // if this fails, the first trial removes the directory
 	b, err := startBroker(ctx, a.Broker.Binary, dir, cell.yaml(a.Broker.Without), cell.streams, a.Environ())
 	if err == nil {
-		if wrong := b.stop(s.Stop.Hard.Done()); wrong != "" {
-			return "", cli.Usagef("fix the brokerd, or use --bench own", "%s", wrong)
+		if failure := b.stop(s.Stop.Hard.Done()); failure != "" {
+			return "", cli.Usagef("fix the brokerd, or use --bench own", "%s", failure)
 		}
 		return "", nil
 	}
-	var failed *startError
-	if !errors.As(err, &failed) {
+	var startErr *startError
+	if !errors.As(err, &startErr) {
 		return "", err
 	}
 	if ctx.Err() != nil {
 		return "", ctx.Err()
 	}
-	m := unknownSetting.FindSubmatch(failed.printed)
+	m := unknownSetting.FindSubmatch(startErr.printed)
 	if m == nil {
 		return "", cli.Usagef("choose a commit whose brokerd starts, or use --bench own",
-			"brokerd does not start with the settings of latencydemo: %w", failed)
+			"brokerd does not start with the settings of latencydemo: %w", startErr)
 	}
 	key := string(m[1])
-	if slices.Contains(allow, key) && !slices.Contains(a.Broker.Without, key) {
+	if slices.Contains(allowUnknown, key) && !slices.Contains(a.Broker.Without, key) {
 		return key, nil
 	}
 	hint := fmt.Sprintf("choose a later commit, run this one without the setting (--allow-unknown %s), or use --bench own", key)
@@ -184,8 +183,8 @@ func (s *Session) brokerDir(a *Arm) string {
 	return dir
 }
 
-// runTrial starts the broker, runs the trial's process p and stops the broker. If the broker fails, the trial still gets a
-// record, so the error is nil, and Ending.BrokerFailure says what happened.
+// runTrial starts the broker, runs the latencydemo process p against it, and stops the broker. A broker failure is reported
+// in Ending.BrokerFailure and not as an error, so that the trial still gets a record.
 func (b *Broker) runTrial(s *Session, t Trial, p *Process) (*Ending, error) {
 	dir := s.brokerDir(t.Arm)
 	if err := os.RemoveAll(dir); err != nil {
@@ -198,14 +197,14 @@ func (b *Broker) runTrial(s *Session, t Trial, p *Process) (*Ending, error) {
 	if len(t.Arm.BrokerCPUs) > 0 {
 		cpus = t.Arm.BrokerCPUs[t.Cell]
 	}
-	if len(cpus) > 0 { // as latencydemo does for a broker of its own
-		env = append([]string{"GOMAXPROCS=" + strconv.Itoa(len(cpus))}, env...) // of two values, the second counts
+	if len(cpus) > 0 { // match GOMAXPROCS to the CPUs, as latencydemo does for its own broker
+		env = append([]string{"GOMAXPROCS=" + strconv.Itoa(len(cpus))}, env...) // prepended, so that a value in env wins
 	}
 	running, err := startBroker(s.Stop.Soft, b.Binary, dir, cell.yaml(b.Without), cell.streams, env)
-	var failed *startError
-	if errors.As(err, &failed) {
-		return &Ending{StartedAt: began, Took: time.Since(began), ExitCode: -1, BrokerFailure: failed.Error(),
-			NoRecord: errors.New("the trial did not start"), Output: failed.printed}, nil
+	var startErr *startError
+	if errors.As(err, &startErr) {
+		return &Ending{StartedAt: began, Took: time.Since(began), ExitCode: -1, BrokerFailure: startErr.Error(),
+			NoRecord: errors.New("the trial did not start"), Output: startErr.printed}, nil
 	}
 	if err != nil {
 		return nil, err
@@ -216,26 +215,28 @@ func (b *Broker) runTrial(s *Session, t Trial, p *Process) (*Ending, error) {
 			return nil, fmt.Errorf("place the broker: %w", err)
 		}
 	}
-	p.Args = append(p.Args, "--broker", running.addr, "--tenant", benchTenant, "--namespace", benchNamespace, "--stream", benchStream,
+	p.Args = append(p.Args, "--broker", running.addr,
+		"--tenant", benchTenant, "--namespace", benchNamespace, "--stream", benchStream,
 		"--token", filepath.Join(dir, "token"), "--tls-ca", filepath.Join(dir, "cert.pem"), "--broker-admin", running.admin)
 	if cell.window != "" {
 		p.Args = append(p.Args, "--send-window", cell.window)
 	}
 	p.Lost = running.exited
 	e, err := p.Run(s.Stop)
-	wrong := running.stop(s.Stop.Hard.Done())
+	failure := running.stop(s.Stop.Hard.Done())
 	if err != nil {
 		return nil, err
 	}
-	if e.BrokerFailure = wrong; wrong != "" {
+	e.BrokerFailure = failure
+	if failure != "" {
 		e.Output = slices.Concat(e.Output, []byte("\noutput of the broker:\n"), running.printed.Bytes())
 	}
 	return e, nil
 }
 
-// Measured returns the build to record when a separate latencydemo measured a broker. It is the broker's build with
-// latencydemo's digest of the measuring code. If either program was built with -race, with coverage or without
-// optimization, the result says so.
+// Measured returns the build to record when a separate latencydemo (bench) measured a broker. The result is the broker's
+// build with latencydemo's digest of the measuring code. It is marked as built with -race, with coverage or without
+// optimisation if either program was.
 func Measured(broker, bench runrecord.Build) runrecord.Build {
 	broker.BenchDigest = bench.BenchDigest
 	broker.Race = broker.Race || bench.Race

@@ -15,11 +15,12 @@ import (
 	"felix/internal/subprocess"
 )
 
-// brokerd is a running broker in its own process and process group. Whoever starts it must call stop.
+// brokerd is a running broker process, started for one benchmark trial in a process group of its own. The caller of
+// startBroker must call stop.
 type brokerd struct {
 	endpoints
 	cmd         *exec.Cmd
-	dir         string // its files: settings, certificate and token
+	dir         string // holds the broker's settings, certificate and token
 	printed     *brokerOutput
 	exited      <-chan struct{} // closed when the process has ended and its output was read
 	stopTimeout time.Duration   // how long stop waits before it kills the broker
@@ -27,20 +28,21 @@ type brokerd struct {
 
 // endpoints says where a broker listens.
 type endpoints struct {
-	addr  string // for clients
-	admin string // URL of its metrics
+	addr  string // QUIC address for clients
+	admin string // URL of the metrics page
 }
 
 const (
-	// startTimeout limits how long a broker takes until it listens. Before that, it only has to make a certificate.
+	// startTimeout limits the wait for a broker to start listening. Its only start-up work is to generate a certificate.
 	startTimeout = 20 * time.Second
-	// defaultStopTimeout limits how long a broker takes to end after SIGTERM. Its settings give it two seconds to drain.
+	// defaultStopTimeout limits the wait for a broker to exit after SIGTERM. Its settings allow two seconds for delivering
+	// the queued messages.
 	defaultStopTimeout = 10 * time.Second
 )
 
-// startBroker starts a broker on free ports and waits until it listens. It creates dir for the broker's files.
+// startBroker starts a broker on free ports and waits until it is listening. It creates dir for the broker's files.
 //
-// A *startError means that the broker ran, but did not get as far as listening. After any error no process is left.
+// A *startError means that the process started but never began to listen. After any error no process is left running.
 func startBroker(ctx context.Context, binary, dir string, settings []byte, streams []string, env []string) (*brokerd, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -55,7 +57,7 @@ func startBroker(ctx context.Context, binary, dir string, settings []byte, strea
 	}
 	printed := &brokerOutput{ready: make(chan endpoints, 1)}
 	cmd := exec.Command(binary, args...)
-	cmd.Env, cmd.Stdout, cmd.Stderr = withoutFelix(env), printed, printed
+	cmd.Env, cmd.Stdout, cmd.Stderr = withoutFelixVars(env), printed, printed
 	exited, err := subprocess.Start(cmd)
 	if err != nil {
 		return nil, fmt.Errorf("start a broker: %w", err)
@@ -80,25 +82,26 @@ func startBroker(ctx context.Context, binary, dir string, settings []byte, strea
 func (b *brokerd) cleanUp() {
 	subprocess.KillGroup(b.cmd.Process)
 	<-b.exited
-	_ = os.RemoveAll(b.dir) // if this fails, the next trial deletes them
+	_ = os.RemoveAll(b.dir) // if this fails, the next trial removes the directory
 }
 
-// withoutFelix removes the FELIX_* variables. They are settings, and the broker gets its settings from a file.
-func withoutFelix(env []string) []string {
+// withoutFelixVars returns env without the FELIX_* variables. They are broker settings, and this broker must get its
+// settings only from its file.
+func withoutFelixVars(env []string) []string {
 	return slices.DeleteFunc(slices.Clone(env), func(kv string) bool { return strings.HasPrefix(kv, "FELIX_") })
 }
 
-// stop ends the broker with SIGTERM, waits for it and removes its files. It returns what went wrong, or "" if nothing did.
-// The broker may have died before, may have to be killed, or may fail to drain. If quit closes, stop kills the broker at
-// once, and that counts as nothing wrong.
-func (b *brokerd) stop(quit <-chan struct{}) (wrong string) {
+// stop sends the broker SIGTERM, waits for it to exit and removes its files. It returns a description of the failure if the
+// broker had already died, had to be killed or exited abnormally, and "" otherwise. Closing quit kills the broker at once,
+// which does not count as a failure.
+func (b *brokerd) stop(quit <-chan struct{}) (failure string) {
 	defer b.cleanUp()
 	select {
 	case <-b.exited:
 		return "its broker died during the trial (" + b.exitStatus() + ")"
 	default:
 	}
-	_ = b.cmd.Process.Signal(syscall.SIGTERM) // fails if it has just ended, which the select below notices
+	_ = b.cmd.Process.Signal(syscall.SIGTERM) // fails if the broker has just exited, which the select below notices
 	select {
 	case <-b.exited:
 	case <-time.After(b.stopTimeout):
@@ -106,14 +109,15 @@ func (b *brokerd) stop(quit <-chan struct{}) (wrong string) {
 	case <-quit:
 		return ""
 	}
-	// Exit code 1 means that the broker could not deliver everything. This is normal, because the subscribers have left.
-	if code := b.cmd.ProcessState.ExitCode(); code != 0 && code != 1 {
+	// Undelivered messages are normal here, because the subscribers have already disconnected.
+	const exitUndelivered = 1
+	if code := b.cmd.ProcessState.ExitCode(); code != 0 && code != exitUndelivered {
 		return "its broker failed while stopping (" + b.exitStatus() + ")"
 	}
 	return ""
 }
 
-// exitStatus says with which signal or exit code the process ended.
+// exitStatus describes the signal or exit code with which the process ended.
 func (b *brokerd) exitStatus() string {
 	if s := subprocess.SignalName(b.cmd.ProcessState); s != "" {
 		return "ended by " + s
@@ -145,21 +149,22 @@ func lastMessage(printed []byte) string {
 	return ""
 }
 
-// brokerOutput keeps the end of what brokerd prints, and looks for the line that says that brokerd is ready.
+// brokerOutput is an io.Writer that keeps the tail of brokerd's output and watches for listeningLine.
 type brokerOutput struct {
 	subprocess.Tail
-	ready chan endpoints // gets one value, from that line
-	found bool
+	ready     chan endpoints // receives the addresses in listeningLine, once
+	sentReady bool
 }
 
-var listening = regexp.MustCompile(`(?m)^brokerd: listening on (\S+), admin (\S+)\r*\n`)
+// listeningLine matches the line that brokerd prints when it is ready for clients.
+var listeningLine = regexp.MustCompile(`(?m)^brokerd: listening on (\S+), admin (\S+)\r*\n`)
 
 func (o *brokerOutput) Write(p []byte) (int, error) {
 	n, err := o.Tail.Write(p)
-	if !o.found {
-		if m := listening.FindSubmatch(o.Bytes()); m != nil {
+	if !o.sentReady {
+		if m := listeningLine.FindSubmatch(o.Bytes()); m != nil {
 			o.ready <- endpoints{addr: string(m[1]), admin: string(m[2])}
-			o.found = true
+			o.sentReady = true
 		}
 	}
 	return n, err

@@ -10,29 +10,31 @@ import (
 	"felix/internal/runrecord"
 )
 
-// calibrate lets the bench test itself, and keeps the result in the session's directory. A bench that fails the test is
-// no error: then the calibration covers no trial.
+// calibrate runs "latencydemo calibrate", which tests how accurately the benchmark measures on this machine, and stores the
+// result in the session's directory. A failed accuracy test is not an error: the stored calibration then marks every result
+// as uncalibrated.
 func (s *Session) calibrate() error {
 	file := filepath.Join(s.Dir, runrecord.CalibrationFile)
 	if _, err := os.Stat(file); err == nil {
-		return nil
+		return nil // already calibrated
 	}
 	s.Say("calibrating the bench")
-	a := s.Arms[len(s.Arms)-1] // the head of a comparison: the latencydemo of an old base may not know the word
-	var said strings.Builder
+	// In a comparison use the last side, head, because the latencydemo of an old base may lack the subcommand.
+	head := s.Arms[len(s.Arms)-1]
+	var stderr strings.Builder
 	p := Process{
-		Binary: a.Binary, Args: []string{"calibrate"}, Out: file, Env: a.Environ(), Timeout: minTimeout, Stderr: &said,
+		Binary: head.Binary, Args: []string{"calibrate"}, Out: file, Env: head.Environ(), Timeout: minTimeout, Stderr: &stderr,
 	}
-	e, err := p.Run(s.Stop)
+	ending, err := p.Run(s.Stop)
 	if err != nil || s.Stop.Soft.Err() != nil {
 		return err
 	}
-	text := strings.TrimSpace(said.String())
+	message := strings.TrimSpace(stderr.String())
 	if _, err := os.Stat(file); err != nil {
-		return cli.Usagef("leave --calibrate out", "calibrate the bench: %s: %s", e.Describe(p.Timeout), text)
+		return cli.Usagef("leave --calibrate out", "calibrate the bench: %s: %s", ending.Describe(p.Timeout), message)
 	}
-	if e.ExitCode != 0 {
-		s.Say(fmt.Sprintf("calibration: %s", text))
+	if ending.ExitCode != 0 {
+		s.Say(fmt.Sprintf("calibration: %s", message))
 	}
 	return nil
 }

@@ -21,14 +21,16 @@ import (
 	"felix/internal/workload"
 )
 
-// Describe asks the arm's latencydemo what it would run for each cell (case) of its grid, and stores the answers in Plans. So
-// an unknown setting is found before the first trial. It is also an error if a factor of the grid changes nothing.
+// Describe validates the arm (a build or configuration to measure) before any benchmark runs. It runs "latencydemo
+// --dry-run" for each cell (combination of parameters) of the arm's grid and stores the results in a.Plans. It fails if a
+// cell has an unknown setting, or if the grid varies a parameter that has no effect.
 func (a *Arm) Describe(ctx context.Context) error {
 	cells := a.Grid.Cells
 	a.Plans = make([]runrecord.Plan, len(cells))
-	a.knowsAwake(ctx) // the arm keeps the answer, so the goroutines below only read it
+	a.knowsAwake(ctx) // fill the flag cache now, so that the goroutines below only read it
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(2) // processes at a time
+	const maxConcurrentDryRuns = 2
+	g.SetLimit(maxConcurrentDryRuns)
 	for i := range cells {
 		g.Go(func() (err error) {
 			a.Plans[i], err = a.plan(ctx, &cells[i])
@@ -38,22 +40,23 @@ func (a *Arm) Describe(ctx context.Context) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	effective := map[string]string{} // by the key of the cell, which is unique in a grid
+	effective := map[string]string{} // cell key (unique within a grid) -> effective configuration
 	for i := range cells {
-		effective[cells[i].Key()] = effectiveOf(&cells[i], &a.Plans[i])
+		effective[cells[i].Key()] = effectiveConfig(&cells[i], &a.Plans[i])
 	}
-	// Lint returns an error if two cells differ in one factor and still run the same.
+	// Lint returns an error if two cells differ in one parameter but have the same effective configuration.
 	return a.Grid.Lint(func(c *workload.Cell) (string, error) { return effective[c.Key()], nil })
 }
 
-// SayWarnings tells the user what the plans of the arms warn of. It says each warning once, for the first cell that has it.
+// SayWarnings prints the warnings from the dry runs of all arms. Each distinct warning is printed once, for the first cell
+// that has it.
 func (s *Session) SayWarnings() {
-	said := map[string]bool{}
+	printed := map[string]bool{}
 	for _, a := range s.Arms {
 		for cell := range a.Plans {
 			for _, warning := range a.Plans[cell].Warnings {
-				if !said[warning] {
-					said[warning] = true
+				if !printed[warning] {
+					printed[warning] = true
 					s.Say("warning: " + strings.TrimSpace(a.Name+" "+a.Grid.Cells[cell].Name) + ": " + warning)
 				}
 			}
@@ -61,28 +64,28 @@ func (s *Session) SayWarnings() {
 	}
 }
 
-// plan returns what the arm's latencydemo would run for a cell.
+// plan dry-runs the arm's latencydemo for one cell and returns the resulting plan.
 func (a *Arm) plan(ctx context.Context, c *workload.Cell) (runrecord.Plan, error) {
 	args := append(a.flags(c, 1), "--dry-run")
-	stdout, stderr, err := ask(ctx, a.Binary, a.Environ(), append(slices.Clone(args), "--json", "-")...)
+	stdout, stderr, err := queryBinary(ctx, a.Binary, a.Environ(), append(slices.Clone(args), "--json", "-")...)
 	var p runrecord.Plan
 	if err == nil && json.Unmarshal([]byte(stdout), &p) == nil && p.Schema == runrecord.PlanSchema {
 		return p, nil
 	}
 	// A latencydemo of an older commit prints its plan only as text. It ignores --json, or refuses it with this message.
 	if err == nil || strings.Contains(stderr, "--dry-run with --json") {
-		if stdout, stderr, err = ask(ctx, a.Binary, a.Environ(), args...); err == nil {
+		if stdout, stderr, err = queryBinary(ctx, a.Binary, a.Environ(), args...); err == nil {
 			return oldPlan(stdout, c), nil
 		}
 	}
 	if ctx.Err() != nil {
 		return p, ctx.Err()
 	}
-	return p, cannotRun(c.Name, err, stderr)
+	return p, dryRunError(c.Name, err, stderr)
 }
 
-// cannotRun returns an error with the message and the hint that latencydemo printed. If it printed none, the message is err.
-func cannotRun(cell string, err error, stderr string) error {
+// dryRunError builds an error from the message and the hint in latencydemo's stderr. Without a message, it uses err.
+func dryRunError(cell string, err error, stderr string) error {
 	text, hint := err.Error(), "see the cells with matrix run --dry-run"
 	for line := range strings.Lines(stderr) {
 		line = strings.TrimPrefix(strings.TrimSpace(line), BenchFile+": ")
@@ -95,9 +98,9 @@ func cannotRun(cell string, err error, stderr string) error {
 	return cli.Usagef(hint, "cell %q: latencydemo cannot run it: %s", cell, text)
 }
 
-// effectiveOf returns a text that is equal for two cells if they run the same. A profile stands for several settings, which
-// a cell can also name one by one. So the text holds only the resulting settings.
-func effectiveOf(c *workload.Cell, p *runrecord.Plan) string {
+// effectiveConfig returns a string that is equal for two cells if they would run identically. A cell can select settings
+// through a profile or one by one, so the string contains only the resolved settings, not how they were selected.
+func effectiveConfig(c *workload.Cell, p *runrecord.Plan) string {
 	withoutSettings := p.Case.Case
 	withoutSettings.Profile = workload.DefaultProfile
 	withoutSettings.BrokerSet, withoutSettings.ClientSet, withoutSettings.TransportSet = nil, nil, nil
@@ -118,7 +121,7 @@ func identityOf(ctx context.Context, command, binary, sha256 string, say func(st
 	if command == BenchFile {
 		args = append(args, "--json", "-")
 	}
-	stdout, _, err := ask(ctx, binary, nil, args...)
+	stdout, _, err := queryBinary(ctx, binary, nil, args...)
 	b := runrecord.Build{Optimized: true}
 	if err != nil || json.Unmarshal([]byte(stdout), &b) != nil { // an older commit prints its identity only as text
 		if b = oldIdentity(stdout); b.Source == string(build.SourceNone) {
@@ -129,7 +132,7 @@ func identityOf(ctx context.Context, command, binary, sha256 string, say func(st
 	return b
 }
 
-// checkBench returns an error if the file that the user gave as the value of a flag is no latencydemo.
+// checkBench returns an error unless file is an executable latencydemo. The flag name is used only in errors.
 func checkBench(flag, file string) error {
 	if _, err := os.Stat(file); err != nil {
 		return cli.Usagef(buildHint, "%s: %w", flag, err)
@@ -137,11 +140,11 @@ func checkBench(flag, file string) error {
 	if !isExecutable(file) {
 		return cli.Usagef(buildHint, "%s %s: not an executable file", flag, file)
 	}
-	abs, err := filepath.Abs(file) // a bare name would be looked for in PATH
+	abs, err := filepath.Abs(file) // exec would look up a bare name in PATH
 	if err != nil {
 		return cli.Usagef(buildHint, "%s %s: %w", flag, file, err)
 	}
-	stdout, _, err := ask(context.Background(), abs, nil, "--version")
+	stdout, _, err := queryBinary(context.Background(), abs, nil, "--version")
 	if err == nil && strings.HasPrefix(stdout, BenchFile+"  ") {
 		return nil
 	}
@@ -152,17 +155,19 @@ func checkBench(flag, file string) error {
 	return cli.Usagef(buildHint, "%s %s: not a latencydemo: its --version prints %.80q", flag, file, line)
 }
 
-// askTimeout limits how long a binary may take to print its version or its plan.
-const askTimeout = 30 * time.Second
+// queryTimeout limits how long a binary may take to print its version or its plan.
+const queryTimeout = 30 * time.Second
 
-// ask runs a binary that answers at once, and returns what it prints. The binary runs in the temporary directory. Inside a
-// checkout, a binary that does not know its own commit would report that of the checkout.
-func ask(ctx context.Context, binary string, env []string, args ...string) (stdout, stderr string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+// queryBinary runs a short-lived command and returns its output. The command runs in the temporary directory, because inside
+// a checkout a binary without an embedded commit id would report the checkout's commit as its own.
+func queryBinary(ctx context.Context, binary string, env []string, args ...string) (stdout, stderr string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	var outText, errText strings.Builder
 	cmd := exec.CommandContext(ctx, binary, args...)
-	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = env, os.TempDir(), &outText, &errText, subprocess.OutputGrace
+	cmd.Env, cmd.Dir = env, os.TempDir()
+	cmd.Stdout, cmd.Stderr = &outText, &errText
+	cmd.WaitDelay = subprocess.OutputGrace
 	err = cmd.Run()
 	return outText.String(), errText.String(), err
 }

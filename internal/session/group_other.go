@@ -5,9 +5,11 @@ package session
 // WriteInBackground does nothing: on this system, terminals do not stop background processes.
 func WriteInBackground() {}
 
+// isNoSpace always returns false: a full disk is not recognised by its error code on this system.
 func isNoSpace(error) bool { return false }
 
-func freeSpace(string) (uint64, bool) { return 0, false }
+// freeSpace reports that the free disk space is unknown.
+func freeSpace(string) (bytes uint64, known bool) { return 0, false }
 
-// holdFile locks nothing and always succeeds. This system has no locks that end with their process.
-func holdFile(string) (func(), bool, error) { return func() {}, true, nil }
+// tryLockFile locks nothing and always succeeds, because this system has no locks that are released when a process exits.
+func tryLockFile(string) (release func(), locked bool, err error) { return func() {}, true, nil }

@@ -9,11 +9,12 @@ import (
 	"syscall"
 )
 
-// WriteInBackground lets this process, and those that it starts, write to a terminal while another process group is in the
-// foreground. A trial that Run started is in this situation. Without this call, and after "stty tostop", the terminal would
-// stop the trial for ever at its first line.
+// WriteInBackground lets this process and its children write to a terminal from a background process group. A benchmark
+// process started by Run is in such a group. Without this call, and after "stty tostop", the process would be suspended for
+// ever at its first line of output.
 func WriteInBackground() { signal.Ignore(syscall.SIGTTOU) }
 
+// isNoSpace reports whether err means that the disk is full or the user's quota is exhausted.
 func isNoSpace(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
@@ -27,18 +28,19 @@ func freeSpace(dir string) (bytes uint64, known bool) {
 	return fs.Bavail * uint64(fs.Bsize), true
 }
 
-// holdFile locks a file until release is called or this process ends. held is false if another process has the lock.
-func holdFile(lockFile string) (release func(), held bool, err error) {
-	f, err := os.OpenFile(lockFile, os.O_CREATE|os.O_RDWR, 0o644)
+// tryLockFile takes an exclusive lock on path without blocking. The lock lasts until release is called or this process
+// exits. If another process has the lock, locked is false and err is nil.
+func tryLockFile(path string) (release func(), locked bool, err error) {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
 		return nil, false, err
 	}
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		_ = f.Close() // nothing was written
+		_ = f.Close() // nothing was written, so the error does not matter
 		if errors.Is(err, syscall.EWOULDBLOCK) {
 			return nil, false, nil
 		}
 		return nil, false, err
 	}
-	return func() { _ = f.Close() }, true, nil // nothing was written
+	return func() { _ = f.Close() }, true, nil // closing the file releases the lock
 }

@@ -12,21 +12,23 @@ import (
 	"felix/internal/workload"
 )
 
-// This file reads what a latencydemo of an older commit prints, which a comparison may run. It prints no JSON, only text for
-// people.
+// A comparison may run a latencydemo (the benchmark program) built from an old commit, which cannot print its version or its
+// dry run as JSON. This file parses the human-readable output instead.
 
-// oldVersion matches the line that latencydemo --version prints.
+// oldVersion matches the output of latencydemo --version, for example:
+//
+//	latencydemo  commit 1a2b DIRTY  tree 3c4d  bench 5e6f  binary 7a8b  (ldflags; go1.26, pgo, quic-go v0.59.0)
 var oldVersion = regexp.MustCompile(`^latencydemo  commit (\S+)( DIRTY)?  tree (\S+)  bench (\S+)  binary (\S+)  \((\S+); (\S+?)(, pgo)?, quic-go (\S+)\)$`)
 
-// oldIdentity returns the build that the line names. Unknown fields stay nil. If the text is no such line, Source is
-// build.SourceNone.
+// oldIdentity parses the output of --version. Unknown fields stay nil. If the text does not match oldVersion, the Source of
+// the result is build.SourceNone.
 func oldIdentity(text string) runrecord.Build {
 	b := runrecord.Build{Source: string(build.SourceNone), Optimized: true}
 	m := oldVersion.FindStringSubmatch(strings.TrimSpace(text))
 	if m == nil {
 		return b
 	}
-	known := func(s string) *string {
+	nilIfUnknown := func(s string) *string {
 		if s == "unknown" {
 			return nil
 		}
@@ -34,7 +36,8 @@ func oldIdentity(text string) runrecord.Build {
 	}
 	commit, dirty, tree, bench := m[1], m[2] != "", m[3], m[4] // m[5] is the digest of the binary, which the caller computes
 	source, goVersion, pgo, quicGo := m[6], m[7], m[8] != "", m[9]
-	b.Commit, b.TreeDigest, b.BenchDigest, b.QuicGo = known(commit), known(tree), known(bench), known(quicGo)
+	b.Commit, b.QuicGo = nilIfUnknown(commit), nilIfUnknown(quicGo)
+	b.TreeDigest, b.BenchDigest = nilIfUnknown(tree), nilIfUnknown(bench)
 	if b.Commit != nil {
 		b.Dirty = &dirty
 	}
@@ -45,8 +48,8 @@ func oldIdentity(text string) runrecord.Build {
 // oldSetting matches a setting in a dry run, such as "broker     log_capacity = 9  (flag --broker-set)".
 var oldSetting = regexp.MustCompile(`^(broker|client|transport) +(\S+) = (.*)  \((.*)\)$`)
 
-// oldPlan returns the plan that latencydemo --dry-run printed for a cell. The text has the settings. The rest of the plan
-// comes from the cell.
+// oldPlan parses the output of latencydemo --dry-run for the workload c. The text supplies the settings and the "lossless"
+// line. The rest of the plan comes from c.
 func oldPlan(text string, c *workload.Cell) runrecord.Plan {
 	sizes := &c.Sizes
 	p := runrecord.Plan{
@@ -56,14 +59,19 @@ func oldPlan(text string, c *workload.Cell) runrecord.Plan {
 			IdleTimeoutNs: int64(sizes.IdleTimeout), Warmup: sizes.Warmup,
 		},
 		Config: runrecord.Config{
-			Broker: map[string]runrecord.Setting{}, Client: map[string]runrecord.Setting{}, Transport: map[string]runrecord.Setting{},
+			Broker:    map[string]runrecord.Setting{},
+			Client:    map[string]runrecord.Setting{},
+			Transport: map[string]runrecord.Setting{},
 		},
 	}
-	sections := map[string]map[string]runrecord.Setting{"broker": p.Config.Broker, "client": p.Config.Client, "transport": p.Config.Transport}
+	sections := map[string]map[string]runrecord.Setting{
+		"broker": p.Config.Broker, "client": p.Config.Client, "transport": p.Config.Transport,
+	}
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, "\n")
 		if m := oldSetting.FindStringSubmatch(line); m != nil {
-			sections[m[1]][m[2]] = runrecord.Setting{Value: oldValue(m[3]), From: m[4]}
+			section, key, value, origin := m[1], m[2], m[3], m[4]
+			sections[section][key] = runrecord.Setting{Value: oldValue(value), From: origin}
 		} else if v, ok := strings.CutPrefix(line, "lossless "); ok {
 			p.Lossless = runrecord.Lossless(strings.TrimSpace(v))
 		}
@@ -83,7 +91,7 @@ func oldPlan(text string, c *workload.Cell) runrecord.Plan {
 	return p
 }
 
-// oldValue converts a printed value. Numbers and booleans stay text, which is enough to see whether two values are equal.
+// oldValue converts the printed value of a setting. Numbers and booleans stay strings, which is enough for comparing values.
 func oldValue(text string) any {
 	switch text {
 	case "map[]":

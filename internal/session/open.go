@@ -15,20 +15,22 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Open locks the session's directory and then the machine, because two measurements at once would disturb each other. If
-// another one is running, it waits if wait is set, and fails otherwise. Then it calls begin, which creates the session or
-// reopens it. release gives up both locks. After an error, no lock is held and nothing is left of a new session.
+// Open prepares a session (a series of benchmark runs) for exclusive use. It locks the session's directory and then the
+// machine, because concurrent measurements would disturb each other. If the machine is busy with another measurement, Open
+// blocks if wait is set and fails otherwise. With the locks held it calls begin, which creates or reopens the session.
+//
+// The release function unlocks both. After an error no lock is held, and the files of a new session have been removed.
 func (s *Session) Open(wait bool, begin func() error) (release func(), err error) {
 	releaseDir, err := HoldDir(s.Stop.Soft, s.Dir)
 	if err != nil {
 		return nil, err
 	}
 	releaseMachine := func() {}
-	if len(s.Launch) == 0 { // otherwise each trial locks the machines that it runs on
+	if len(s.Launch) == 0 { // with a Launch command, each run locks the machines that it uses
 		releaseMachine, err = host.Lock(s.Stop.Soft, wait, s.Say)
 	}
-	locked := err == nil
-	if locked {
+	machineLocked := err == nil
+	if machineLocked {
 		err = begin()
 	}
 	if err == nil {
@@ -39,25 +41,25 @@ func (s *Session) Open(wait bool, begin func() error) (release func(), err error
 	} else if errors.Is(err, host.ErrLocked) {
 		err = cli.Usagef("wait for it to end by leaving --no-wait out", "%w", err)
 	}
-	s.abandon() // before the release, so that it cannot delete the files of another process
-	if locked {
+	s.removeIfNotBegun() // before unlocking, so that another process's files cannot be deleted
+	if machineLocked {
 		releaseMachine()
 	}
 	releaseDir()
 	return nil, s.WithDiskHint(err)
 }
 
-// The names of files and folders in a session's directory, or in the folder of an arm there. Package runrecord has those of the
-// results.
+// Names of entries in a session's directory, or in the subdirectory of an arm (one side of a comparison). Package runrecord
+// defines the names of the result files.
 const (
-	BenchFile  = "latencydemo" // the session's copy of the binary
+	BenchFile  = "latencydemo" // the session's copy of the benchmark program
 	BrokerFile = "brokerd"
-	ServerDir  = "server" // the clone from which somebody else's server was built
+	ServerDir  = "server" // the git clone in which a third-party server is built
 	lockFile   = "matrix.lock"
 )
 
-// CheckVacant returns an error if a directory already holds a session or records. It is called before anybody waits for a lock
-// or a build.
+// CheckVacant returns an error if dir already holds a session or records. Call it early, so that the user does not wait for
+// a lock or a build in vain.
 func CheckVacant(dir string) error {
 	s, err := runrecord.ReadSession(dir)
 	if err == nil {
@@ -74,7 +76,7 @@ func CheckVacant(dir string) error {
 	return nil
 }
 
-// Begin creates a new session by writing session.json. build describes what the session measures.
+// Begin creates a new session by writing session.json. The build identifies the program under test.
 func (s *Session) Begin(build runrecord.Build) error {
 	facts := host.Facts()
 	text, err := json.Marshal(facts)
@@ -84,14 +86,14 @@ func (s *Session) Begin(build runrecord.Build) error {
 	s.Host = runrecord.Host{Fingerprint: facts.Fingerprint, Facts: text}
 	s.Build, s.BinarySHA256 = build, build.BinarySHA256
 	err = runrecord.WriteSession(s.Dir, s.Session)
-	if errors.Is(err, runrecord.ErrOtherSession) { // latencydemo --session may have created one meanwhile
+	if errors.Is(err, runrecord.ErrOtherSession) { // latencydemo --session may have created a session in the meantime
 		return cli.Usagef("continue it with --resume, or leave --session-dir out to start a new session",
 			"--session-dir: %w", err)
 	}
 	return err
 }
 
-// End writes the end time into session.json, whether all trials have run or not.
+// End writes the end time into session.json, even if the session is incomplete.
 func (s *Session) End() error {
 	now := time.Now().UTC()
 	s.EndedAt = &now
@@ -104,36 +106,41 @@ func HoldDir(ctx context.Context, dir string) (release func(), err error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, cli.Usagef("give a writable directory", "session directory: %w", err)
 	}
-	// If the last holder was killed just when it started a child process, that child may hold the lock a little longer.
-	const patience = 2 * time.Second
-	for until := time.Now().Add(patience); ; pause(ctx, 20*time.Millisecond) {
-		release, held, err := holdFile(filepath.Join(dir, lockFile))
+	// Retry briefly: if the previous owner was killed while starting a child process, the child may still hold the lock.
+	const (
+		retryTimeout  = 2 * time.Second
+		retryInterval = 20 * time.Millisecond
+	)
+	deadline := time.Now().Add(retryTimeout)
+	for {
+		release, locked, err := tryLockFile(filepath.Join(dir, lockFile))
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("lock the session directory: %w", err)
-		case held:
+		case locked:
 			return release, nil
-		case ctx.Err() != nil || time.Now().After(until):
+		case ctx.Err() != nil || time.Now().After(deadline):
 			return nil, cli.Usagef("wait until the other matrix ends, or give another --session-dir",
 				"session directory %s: another matrix is using it", dir)
 		}
+		pause(ctx, retryInterval)
 	}
 }
 
-// abandon removes the files of a new session if its session.json was never written.
-func (s *Session) abandon() {
+// removeIfNotBegun removes the files of a new session if its session.json was never written.
+func (s *Session) removeIfNotBegun() {
 	if _, err := os.Stat(filepath.Join(s.Dir, runrecord.SessionFile)); !errors.Is(err, fs.ErrNotExist) {
 		return
 	}
-	names := []string{BenchFile, BrokerFile} // a folder comes after its files, because only an empty one can be removed
+	names := []string{BenchFile, BrokerFile} // files precede their directory, because os.Remove needs it empty
 	for _, a := range s.Arms {
 		if a.Name != "" {
-			_ = os.RemoveAll(filepath.Join(s.Dir, a.Name, ServerDir)) // clones of another repository
+			_ = os.RemoveAll(filepath.Join(s.Dir, a.Name, ServerDir)) // a git clone, so removed recursively
 			names = append(names, filepath.Join(a.Name, BenchFile), filepath.Join(a.Name, BrokerFile), a.Name)
 		}
 	}
 	for _, name := range append(names, runrecord.GridFile, runrecord.ExperimentFile, lockFile, runrecord.RunsDir) {
-		_ = os.Remove(filepath.Join(s.Dir, name)) // may not be there
+		_ = os.Remove(filepath.Join(s.Dir, name)) // the file may not exist
 	}
-	_ = os.Remove(s.Dir) // fails if it holds something else, which then stays
+	_ = os.Remove(s.Dir) // fails, as intended, if the directory holds unrelated files
 }

@@ -2,42 +2,45 @@ package session
 
 import "bytes"
 
-// lastLine keeps the last line that is not empty. It drops lines longer than maxRecordLine.
+// lastLine is an io.Writer that keeps only the last non-empty line written to it. It captures the JSON record that a
+// benchmark process prints at the end of its stdout. Lines longer than maxRecordLine are discarded.
 type lastLine struct {
-	current, last []byte
-	tooLong       bool // the current line is too long
+	current []byte // the incomplete line being written
+	last    []byte // the latest complete non-empty line, trimmed
+	tooLong bool   // the current line has exceeded maxRecordLine and is being discarded
 }
 
-// maxRecordLine is in bytes. Records are far smaller.
+// maxRecordLine is the maximum line length in bytes. Records are far smaller.
 const maxRecordLine = 8 << 20
 
 func (l *lastLine) Write(p []byte) (int, error) {
 	n := len(p)
 	for len(p) > 0 {
-		part, rest, ended := bytes.Cut(p, []byte("\n"))
+		part, rest, hasNewline := bytes.Cut(p, []byte("\n"))
 		if len(l.current)+len(part) > maxRecordLine {
 			l.tooLong, l.current = true, l.current[:0]
 		}
 		if !l.tooLong {
 			l.current = append(l.current, part...)
 		}
-		if ended {
-			l.end()
+		if hasNewline {
+			l.finishLine()
 		}
 		p = rest
 	}
 	return n, nil
 }
 
-func (l *lastLine) end() {
+// finishLine ends the current line, and saves it unless it is blank.
+func (l *lastLine) finishLine() {
 	if line := bytes.TrimSpace(l.current); len(line) > 0 {
 		l.last = append(l.last[:0], line...)
 	}
 	l.current, l.tooLong = l.current[:0], false
 }
 
-// Line returns the last line, even if it has no newline yet.
+// Line returns the last non-empty line, even if the line is not yet terminated by a newline.
 func (l *lastLine) Line() []byte {
-	l.end()
+	l.finishLine()
 	return l.last
 }

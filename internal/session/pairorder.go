@@ -6,47 +6,48 @@ import (
 	"felix/internal/verdict"
 )
 
-// Pairs is the design (the order of trials) for comparing arms, such as two builds. A pair is one trial of each arm in a cell
-// (a case of their grids), back to back and in balanced random order. All cells run pair 0, then all run pair 1, and so on.
-// Pair 0 only warms up the machine and is discarded later.
+// Pairs schedules the trials (benchmark runs) of a comparison between arms, such as two builds. A pair is one trial of each
+// arm in one cell (combination of benchmark parameters), run back to back in balanced random order. All cells run pair 0,
+// then all cells run pair 1, and so on. Pair 0 only warms up the machine and is discarded later.
 type Pairs struct {
-	Arms  []*Arm // with the same number of cells
-	Pairs int    // of every cell, without pair 0
-	Seed  uint64 // of the random order
-	Only  []int  // the cells to measure; nil = all
+	Arms  []*Arm // all arms must have the same number of cells
+	Pairs int    // number of pairs per cell, not counting pair 0
+	Seed  uint64 // seed of the random order
+	Only  []int  // indices of the cells to measure; nil = all
 
-	// InTurns reports whether the trials of a pair run at the same time in this cell, and publish in turns. If it is nil, none
-	// do.
+	// InTurns reports whether the trials of a pair in this cell run concurrently and take turns publishing. If InTurns is
+	// nil, all trials run one after the other.
 	InTurns func(cell int) bool
-	// Before is called before the first trial of a pair. If it returns false, the session ends. It may be nil.
+	// Before, if not nil, is called before the first trial of a pair. Returning false ends the session.
 	Before func(pair int) bool
-	// After is called when all cells have completed the pair. If it returns false, the session ends. It may be nil.
+	// After, if not nil, is called when all cells have completed the pair. Returning false ends the session.
 	After func(pair int) bool
 
-	ended map[armTrial]bool // the trials that ran to their end
-	pair  int               // the current one
-	cells []int             // those that still need the current pair, in order
-	began bool              // whether cells is set for the current pair
+	finished     map[trialKey]bool // trials that ended without being interrupted
+	pair         int               // number of the current pair
+	pendingCells []int             // cells that still need the current pair, in running order
+	pairBegun    bool              // whether pendingCells has been computed for the current pair
 }
 
-type armTrial struct {
+// trialKey identifies one trial of the comparison.
+type trialKey struct {
 	arm        string
 	cell, pair int
 }
 
-// Next returns the next trial, or false if there is none. done holds all trials so far.
+// Next implements Design. It returns the next trial, given all trials so far, or false if the comparison is over.
 func (p *Pairs) Next(done []Done) (t Trial, more bool) {
-	p.count(done)
+	p.indexFinished(done)
 	for p.pair <= p.Pairs {
-		if !p.began {
-			p.cells = p.cellsLeft()
-			if len(p.cells) > 0 && p.Before != nil && !p.Before(p.pair) {
+		if !p.pairBegun {
+			p.pendingCells = p.cellsLeft()
+			if len(p.pendingCells) > 0 && p.Before != nil && !p.Before(p.pair) {
 				return Trial{}, false
 			}
-			p.began = true
+			p.pairBegun = true
 		}
-		for ; len(p.cells) > 0; p.cells = p.cells[1:] {
-			if t, more := p.nextIn(p.cells[0]); more {
+		for ; len(p.pendingCells) > 0; p.pendingCells = p.pendingCells[1:] {
+			if t, more := p.nextInCell(p.pendingCells[0]); more {
 				return t, true
 			}
 		}
@@ -54,7 +55,7 @@ func (p *Pairs) Next(done []Done) (t Trial, more bool) {
 			return Trial{}, false
 		}
 		p.pair++
-		p.began = false
+		p.pairBegun = false
 	}
 	return Trial{}, false
 }
@@ -71,14 +72,14 @@ func (p *Pairs) cellsLeft() []int {
 	return left
 }
 
-// nextIn returns the next trial of the current pair in a cell, or false if there is none. In some cells the trials of all
-// arms run at the same time, and publish alternately. Then t.Others holds the trials to start together with t.
-func (p *Pairs) nextIn(cell int) (t Trial, more bool) {
+// nextInCell returns the next trial of the current pair in a cell, or false if the pair is complete. If the cell's trials
+// take turns (see InTurns), t.Others holds the trials to start together with t.
+func (p *Pairs) nextInCell(cell int) (t Trial, more bool) {
 	var left []Trial
 	for _, name := range p.Order(cell, p.pair) {
-		if !p.ended[armTrial{name, cell, p.pair}] {
+		if !p.finished[trialKey{name, cell, p.pair}] {
 			arm := p.Arms[slices.IndexFunc(p.Arms, func(a *Arm) bool { return a.Name == name })]
-			left = append(left, Trial{Arm: arm, Slot: Slot{cell, p.pair + 1}, Attempt: 1, Attempts: 1, Pair: p.pair})
+			left = append(left, Trial{Arm: arm, Slot: Slot{Cell: cell, Trial: p.pair + 1}, Attempt: 1, Attempts: 1, Pair: p.pair})
 		}
 	}
 	if len(left) == 0 {
@@ -91,7 +92,7 @@ func (p *Pairs) nextIn(cell int) (t Trial, more bool) {
 	return t, true
 }
 
-// Order returns the names of the arms in the order in which they run in one pair of a cell.
+// Order returns the names of the arms in running order, for one pair of one cell.
 func (p *Pairs) Order(cell, pair int) []string {
 	var names []string
 	for _, a := range p.Arms {
@@ -102,12 +103,17 @@ func (p *Pairs) Order(cell, pair int) []string {
 
 // isComplete reports whether all arms have run their trial of a pair.
 func (p *Pairs) isComplete(cell, pair int) bool {
-	return !slices.ContainsFunc(p.Arms, func(a *Arm) bool { return !p.ended[armTrial{a.Name, cell, pair}] })
+	for _, a := range p.Arms {
+		if !p.finished[trialKey{a.Name, cell, pair}] {
+			return false
+		}
+	}
+	return true
 }
 
-// CompletePairs returns how many pairs all cells have completed together, with pair 0 of each.
+// CompletePairs returns the number of complete pairs, summed over all cells and including the warm-up pairs.
 func (p *Pairs) CompletePairs(done []Done) int {
-	p.count(done)
+	p.indexFinished(done)
 	n := 0
 	for cell := range p.Arms[0].Grid.Cells {
 		for pair := range p.Pairs + 1 {
@@ -119,18 +125,21 @@ func (p *Pairs) CompletePairs(done []Done) int {
 	return n
 }
 
-// OfIncompletePairs returns the trials of incomplete pairs. The trials of a pair must run back to back, so all of them have to
-// run again. Interrupted trials are not among them, because they never count.
+// OfIncompletePairs returns the finished trials whose pair is incomplete. These trials must run again, because the trials of
+// a pair must run back to back. Interrupted trials are omitted, because they never count anyway.
 func (p *Pairs) OfIncompletePairs(done []Done) []Done {
-	p.count(done)
-	return slices.DeleteFunc(slices.Clone(done), func(d Done) bool { return d.Record.Interrupted || p.isComplete(d.Cell, d.Pair) })
+	p.indexFinished(done)
+	return slices.DeleteFunc(slices.Clone(done), func(d Done) bool {
+		return d.Record.Interrupted || p.isComplete(d.Cell, d.Pair)
+	})
 }
 
-func (p *Pairs) count(done []Done) {
-	p.ended = map[armTrial]bool{}
+// indexFinished rebuilds p.finished from done.
+func (p *Pairs) indexFinished(done []Done) {
+	p.finished = map[trialKey]bool{}
 	for _, d := range done {
 		if !d.Record.Interrupted {
-			p.ended[armTrial{d.Arm.Name, d.Cell, d.Pair}] = true
+			p.finished[trialKey{d.Arm.Name, d.Cell, d.Pair}] = true
 		}
 	}
 }

@@ -18,33 +18,35 @@ import (
 	"felix/internal/subprocess"
 )
 
-// Process describes a process of latencydemo, which runs one trial and prints its record: a line of JSON with the results.
+// Process describes one invocation of latencydemo, the benchmark program. The process runs one trial (measurement) and
+// prints the trial's record, a line of JSON with the results, as the last line of its stdout.
 type Process struct {
-	Binary  string   // latencydemo
-	Launch  []string // the command that runs the binary on several machines, such as srun; nil = it runs here
-	Args    []string // without the flags that say where the record goes
-	Out     string   // the directory for results that are too large for the record; "" = none are wanted
+	Binary  string   // path of latencydemo
+	Launch  []string // command that starts Binary on several machines, such as srun; nil = run locally
+	Args    []string // arguments, except --json and --out, which Run adds
+	Out     string   // optional directory for results that are too large for the record
 	Env     []string
-	Timeout time.Duration   // after which the process is killed with all that it started; 0 = never
-	Lost    <-chan struct{} // closed when the broker that the trial measures has ended; then the process is killed
-	Stderr  io.Writer       // gets the stderr of the process; nil: Ending.Output keeps it
+	Timeout time.Duration   // the process group is killed after this long; 0 = no timeout
+	Lost    <-chan struct{} // closed if the broker under test exits; the process is then killed
+	Stderr  io.Writer       // receives the process's stderr; if nil, stderr goes to Ending.Output
 }
 
 // Ending describes how a process ended.
 type Ending struct {
 	StartedAt     time.Time
 	Took          time.Duration
-	Record        *runrecord.Record // nil: it left none
+	Record        *runrecord.Record // nil if the process printed no record
 	NoRecord      error             // why Record is nil
-	ExitCode      int               // -1: a signal ended it
+	ExitCode      int               // -1 if a signal ended the process
 	Signal        string            // the name of that signal
 	TimedOut      bool              // killed at the timeout
 	Quit          bool              // killed because the user quit
-	BrokerFailure string            // what went wrong with the broker of the trial, if the caller has started one; "" = nothing
-	Output        []byte            // the last 64 KiB that it printed
+	BrokerFailure string            // failure of a broker that the caller started for the trial; "" = none
+	Output        []byte            // the last 64 KiB of the process's output
 }
 
-// Describe says in a few words how the process ended. timeout is the limit that the process had.
+// Describe returns a short description of how the process ended, such as "exit code 1". Pass the process's Timeout as
+// timeout.
 func (e *Ending) Describe(timeout time.Duration) string {
 	switch {
 	case e.BrokerFailure != "":
@@ -57,14 +59,16 @@ func (e *Ending) Describe(timeout time.Duration) string {
 	return fmt.Sprintf("exit code %d", e.ExitCode)
 }
 
-// Run starts the process in a group of its own and waits for its end. When stop.Soft ends, the process gets one signal and
-// drains: it publishes no more and waits for the messages on their way. At the timeout, or when stop.Hard ends, the whole group
-// is killed. The error means that the process could not be started.
+// Run starts the process in a new process group and waits for it to exit. It returns an error only if the process could not
+// be started.
+//
+// When stop.Soft is cancelled, the process gets one signal, stops publishing and waits for the messages in flight. At the
+// timeout, or when stop.Hard is cancelled, the whole group is killed.
 func (p Process) Run(stop cli.Stops) (*Ending, error) {
-	var last lastLine // of stdout: the record
+	var recordLine lastLine
 	var printed subprocess.Tail
 	cmd := p.command()
-	cmd.Env, cmd.Stdout, cmd.Stderr = p.Env, io.MultiWriter(&last, &printed), p.Stderr
+	cmd.Env, cmd.Stdout, cmd.Stderr = p.Env, io.MultiWriter(&recordLine, &printed), p.Stderr
 	if p.Stderr == nil {
 		cmd.Stderr = &printed
 	}
@@ -74,15 +78,16 @@ func (p Process) Run(stop cli.Stops) (*Ending, error) {
 		return nil, fmt.Errorf("start a trial: %w", err)
 	}
 	p.wait(stop, cmd.Process, exited, e)
-	subprocess.KillGroup(cmd.Process) // even if it has ended, because it may have left processes behind
+	subprocess.KillGroup(cmd.Process) // even after a normal exit, because child processes may remain
 	<-exited
 	e.Took = time.Since(e.StartedAt)
 	e.ExitCode, e.Signal = cmd.ProcessState.ExitCode(), subprocess.SignalName(cmd.ProcessState)
 	e.Output = printed.Bytes()
-	e.Record, e.NoRecord = parseRecord(last.Line(), e.Output)
+	e.Record, e.NoRecord = parseRecord(recordLine.Line(), e.Output)
 	return e, nil
 }
 
+// command returns the command that runs the trial, through p.Launch if set.
 func (p Process) command() *exec.Cmd {
 	args := append(slices.Clone(p.Args), "--json", "-") // print the record as the last line of stdout
 	if p.Out != "" {
@@ -92,12 +97,12 @@ func (p Process) command() *exec.Cmd {
 		return exec.Command(p.Launch[0], slices.Concat(p.Launch[1:], []string{p.Binary}, args)...)
 	}
 	cmd := exec.Command(p.Binary, args...)
-	cmd.Args[0] = filepath.Join(filepath.Dir(p.Binary), BenchFile) // its name is latencydemo, even if the file has another one
+	cmd.Args[0] = filepath.Join(filepath.Dir(p.Binary), BenchFile) // argv[0] is always latencydemo, whatever the file name
 	return cmd
 }
 
-// softSignal asks the process to drain. srun passes SIGTERM on to all machines. A single SIGINT only makes it print the
-// state of the job.
+// softSignal returns the signal that asks the process to stop gracefully. A launcher needs SIGTERM: srun forwards SIGTERM to
+// all machines, whereas a single SIGINT only makes srun print the state of the job.
 func (p Process) softSignal() os.Signal {
 	if len(p.Launch) > 0 {
 		return syscall.SIGTERM
@@ -118,7 +123,7 @@ func (p Process) wait(stop cli.Stops, process *os.Process, exited <-chan struct{
 		case <-exited:
 		case <-soft:
 			soft = nil                         // one signal is enough
-			_ = process.Signal(p.softSignal()) // fails if it has just ended
+			_ = process.Signal(p.softSignal()) // fails if the process has just exited
 			continue
 		case <-timeout:
 			e.TimedOut = true
@@ -130,7 +135,8 @@ func (p Process) wait(stop cli.Stops, process *os.Process, exited <-chan struct{
 	}
 }
 
-// parseRecord reads the record in the last line of stdout. If stdout is empty, the error says what else was printed.
+// parseRecord decodes line, the last line of stdout. If line is empty, the error quotes latencydemo's last error message
+// from output.
 func parseRecord(line, output []byte) (*runrecord.Record, error) {
 	if len(line) == 0 {
 		return nil, errors.New(cmp.Or(lastErrorLine(output), "latencydemo printed no record"))
@@ -142,17 +148,17 @@ func parseRecord(line, output []byte) (*runrecord.Record, error) {
 	return rec, nil
 }
 
-// lastErrorLine returns the last error message of latencydemo in an output, or "".
+// lastErrorLine returns the last "latencydemo: ..." message in output that is not a hint, or "" if there is none.
 func lastErrorLine(output []byte) string {
-	text := ""
+	last := ""
 	for line := range strings.Lines(string(output)) {
-		if said, ok := strings.CutPrefix(line, "latencydemo: "); ok && !strings.HasPrefix(said, "hint: ") {
-			text = strings.TrimSpace(said)
+		if message, ok := strings.CutPrefix(line, "latencydemo: "); ok && !strings.HasPrefix(message, "hint: ") {
+			last = strings.TrimSpace(message)
 		}
 	}
-	return text
+	return last
 }
 
-// TokenEnv is an environment variable with the token that the processes of a trial on several machines share. Its name does
-// not begin with FELIX_, because those variables are settings, and records show them.
+// TokenEnv names the environment variable that holds the secret shared by the processes of a multi-machine trial. The name
+// avoids the FELIX_ prefix, because FELIX_* variables are settings and appear in records.
 const TokenEnv = "LATENCYDEMO_TOKEN"

@@ -14,14 +14,14 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Resume reads the records of a session that was stopped, so that it can continue. It refuses to continue on another machine,
-// with changed binaries, or with other settings in the environment, because the results could not be compared. superseded has
-// the run ids of trials that will be run again.
+// Resume loads the records of a stopped session, so that Run can continue with the remaining trials (benchmark runs). It
+// fails if the machine, the binaries or the relevant environment variables have changed, because old and new results would
+// not be comparable. Records whose run ids are in superseded are ignored, so their trials run again.
 func (s *Session) Resume(superseded []string) error {
-	measuredHere := len(s.Launch) == 0 // Launch starts the trials on other machines
-	if fp := host.Facts().Fingerprint; measuredHere && fp != s.Host.Fingerprint {
+	runsLocally := len(s.Launch) == 0 // Launch starts the trials on other machines
+	if fingerprint := host.Facts().Fingerprint; runsLocally && fingerprint != s.Host.Fingerprint {
 		return cli.Usagef("start a new session here",
-			"session %s was started on another machine (%s, not %s)", s.Dir, s.Host.Fingerprint, fp)
+			"session %s was started on another machine (%s, not %s)", s.Dir, s.Host.Fingerprint, fingerprint)
 	}
 	for _, a := range s.Arms {
 		if err := a.checkBinaries(); err != nil {
@@ -32,7 +32,7 @@ func (s *Session) Resume(superseded []string) error {
 		return err
 	}
 	for _, d := range s.Done {
-		if d.Record.Error != nil { // the trial may have left no record, and then this one is a substitute
+		if d.Record.Error != nil { // possibly a placeholder for a trial that crashed without a record
 			continue
 		}
 		if diff := environmentDiff(d.Record.Env, runrecord.MeasuredEnv(d.Arm.Environ())); diff != "" {
@@ -43,17 +43,16 @@ func (s *Session) Resume(superseded []string) error {
 	return nil
 }
 
-// ReadDone fills Done from the session's records, without those whose run ids are in superseded. A missing file means no
-// records.
+// ReadDone fills s.Done from the records file, skipping the run ids in superseded. A missing file is treated as empty.
 //
-// A record that belongs to no planned trial is skipped with a message. In a comparison it is an error, because the verdict
-// would count the record.
+// A record that belongs to no planned trial is skipped with a message. In a comparison such a record is an error, because
+// the verdict would include it.
 func (s *Session) ReadDone(superseded []string) error {
-	s.Done, s.order = nil, 0
-	each := func(line int, r *runrecord.Record) error {
-		s.order++
+	s.Done, s.lastOrder = nil, 0
+	onRecord := func(line int, r *runrecord.Record) error {
+		s.lastOrder++
 		if r.Order != nil {
-			s.order = max(s.order, *r.Order) // new records count on from here
+			s.lastOrder = max(s.lastOrder, *r.Order) // new records continue the numbering
 		}
 		if slices.Contains(superseded, r.RunID) {
 			return nil
@@ -70,40 +69,42 @@ func (s *Session) ReadDone(superseded []string) error {
 		s.Say(err.Error())
 		return nil
 	}
-	return readRecords(s.Session, s.recordsFile(), each, s.Say)
+	return readRecords(s.Session, s.recordsFile(), onRecord, s.Say)
 }
 
-// trialOf returns the planned trial that a record belongs to. The error says why there is none.
+// trialOf returns the planned trial that a record belongs to, or an error that explains why no trial matches.
 func (s *Session) trialOf(r *runrecord.Record) (Trial, error) {
-	name, pair := "", 0
+	armName, pair := "", 0
 	if r.Arm != nil && r.Pair != nil {
-		name, pair = *r.Arm, *r.Pair
+		armName, pair = *r.Arm, *r.Pair
 	}
-	i := slices.IndexFunc(s.Arms, func(a *Arm) bool { return a.Name == name })
+	i := slices.IndexFunc(s.Arms, func(a *Arm) bool { return a.Name == armName })
 	if i < 0 || r.Trial == nil {
 		return Trial{}, errors.New("it has no trial number")
 	}
 	a := s.Arms[i]
 	if a.AtRate != nil {
-		a.findOrAddCell(r.Case.Rate) // a resumed search for a rate begins without cells
+		a.findOrAddCell(r.Case.Rate) // a rate search creates its cells (workloads) on demand, so recreate this cell
 	}
 	cell, ok := a.findCell(r.Case.Key)
 	if !ok {
 		return Trial{}, fmt.Errorf("the grid has no such case: %s", r.Case.Key)
 	}
-	return Trial{Arm: a, Slot: Slot{cell, *r.Trial}, Pair: pair}, nil
+	return Trial{Arm: a, Slot: Slot{Cell: cell, Trial: *r.Trial}, Pair: pair}, nil
 }
 
-// readSentinels fills Sentinels from the session's directory. A missing file means no readings.
+// readSentinels loads s.Sentinels, the machine speed readings taken before each trial. A missing file is treated as empty.
 func (s *Session) readSentinels() (err error) {
 	reader := runrecord.NewSessionReader(func(format string, args ...any) { s.Say(fmt.Sprintf(format, args...)) })
 	s.Sentinels, err = reader.All(s.Session, runrecord.SentinelsFile)
 	return err
 }
 
-// checkBinaries returns an error if the arm's binaries have changed since the session began.
+// checkBinaries returns an error if the binaries of the arm (one side of a comparison, or the only build measured) have
+// changed since the session began.
 func (a *Arm) checkBinaries() error {
-	err := checkSHA256(a.Binary, cmp.Or(a.BenchBuild, &a.Build).BinarySHA256)
+	benchBuild := cmp.Or(a.BenchBuild, &a.Build) // without a separate broker or server, a.Build describes a.Binary
+	err := checkSHA256(a.Binary, benchBuild.BinarySHA256)
 	if a.Broker != nil {
 		err = errors.Join(err, checkSHA256(a.Broker.Binary, a.Build.BinarySHA256))
 	}
@@ -126,12 +127,12 @@ func checkSHA256(file string, want *string) error {
 }
 
 // environmentDiff describes the first variable, in alphabetical order, that differs. It returns "" if all are equal.
-func environmentDiff(old, now map[string]string) string {
+func environmentDiff(before, now map[string]string) string {
 	all := map[string]string{}
-	maps.Copy(all, old)
+	maps.Copy(all, before)
 	maps.Copy(all, now)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		oldValue, wasSet := old[name]
+		oldValue, wasSet := before[name]
 		value, isSet := now[name]
 		switch {
 		case !isSet:
@@ -145,15 +146,15 @@ func environmentDiff(old, now map[string]string) string {
 	return ""
 }
 
-// ReadRecords passes every record of a session to each. The records are summaries. It calls say with a message for
-// everything that it skips. A missing file means no records.
-func ReadRecords(s *runrecord.Session, each func(line int, r *runrecord.Record) error, say func(string)) error {
-	return readRecords(s, s.RecordsPath(), each, say)
+// ReadRecords calls onRecord for every record of a session, with the large fields omitted (see runrecord.ReadSummaries). It
+// reports skipped lines through say. A missing file is treated as empty.
+func ReadRecords(s *runrecord.Session, onRecord func(line int, r *runrecord.Record) error, say func(string)) error {
+	return readRecords(s, s.RecordsPath(), onRecord, say)
 }
 
-func readRecords(s *runrecord.Session, path string, each func(line int, r *runrecord.Record) error, say func(string)) error {
+func readRecords(s *runrecord.Session, path string, onRecord func(line int, r *runrecord.Record) error, say func(string)) error {
 	reader := runrecord.NewSessionReader(func(format string, args ...any) { say(fmt.Sprintf(format, args...)) })
-	_, err := reader.Summaries(s, path, each)
+	_, err := reader.Summaries(s, path, onRecord)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

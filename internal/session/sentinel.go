@@ -11,19 +11,19 @@ import (
 	"felix/internal/verdict"
 )
 
-// sentinelReading is the speed of the machine just before a trial. The program that starts the trials measures it itself, with
-// only the standard library, so no commit under test can change it. If the speed differs between the trials of two commits,
-// the machine has changed and not the code.
+// sentinelReading is the result of two short speed tests of the machine, taken just before a trial (benchmark run). The
+// tests run in the controlling process and use only the standard library, so no commit under test can affect them. If the
+// readings differ between the trials of two commits, the machine has changed, not the code.
 type sentinelReading struct {
-	at        time.Time
-	took      time.Duration
-	cpuRounds float64 // per second, each over one block of data; 0 = not measured
-	loopback  float64 // bytes per second, both directions together; 0 = not measured
+	startedAt time.Time
+	duration  time.Duration
+	cpuRounds float64 // passes per second over a block of data; 0 = not measured
+	loopback  float64 // UDP bytes per second, summed over both directions; 0 = not measured
 	err       error
 }
 
-// SentinelTime is the usual duration of each of the two probes. It is short beside a trial and long beside a scheduler's time
-// slice.
+// SentinelTime is the default duration of each of the two tests. It is short compared with a trial, and long compared with a
+// scheduler time slice.
 const SentinelTime = 250 * time.Millisecond
 
 // runSentinel probes the CPU and then the loopback interface, for d each. It does nothing if d is 0.
@@ -31,46 +31,53 @@ func runSentinel(d time.Duration) sentinelReading {
 	if d <= 0 {
 		return sentinelReading{}
 	}
-	r := sentinelReading{at: time.Now()}
+	r := sentinelReading{startedAt: time.Now()}
 	r.cpuRounds = probeCPU(d)
 	r.loopback, r.err = probeLoopback(d)
-	r.took = time.Since(r.at)
+	r.duration = time.Since(r.startedAt)
 	return r
 }
 
-// sentinelBlock is the size in bytes of the data that probeCPU works on. It fits into the second-level cache, as the hot
-// data of a broker does.
-const sentinelBlock = 64 << 10
+// sentinelBlockBytes is the size of the block that probeCPU works on. The block fits into the L2 cache, as a broker's hot
+// data does.
+const sentinelBlockBytes = 64 << 10
 
-// probeCPU returns how many blocks the CPU can change and sum per second. The work mixes arithmetic, loads and stores, and
-// each round needs the result of the round before.
+// probeCPU returns how many times per second the CPU can scramble and checksum a block. The work mixes arithmetic, loads and
+// stores, and each round depends on the result of the previous round.
 func probeCPU(d time.Duration) float64 {
-	block := make([]byte, sentinelBlock)
+	const (
+		roundsPerClockRead = 4 // keeps the cost of reading the clock small
+		lcgMultiplier      = 1664525
+		lcgIncrement       = 1013904223
+	)
+	block := make([]byte, sentinelBlockBytes)
 	for i := range block {
 		block[i] = byte(i * 31)
 	}
 	rounds, sum := 0, uint32(0)
 	began := time.Now()
 	for time.Since(began) < d {
-		for range 4 { // four rounds for each look at the clock, so that the clock costs little
+		for range roundsPerClockRead {
 			x := sum | 1
 			for i := 0; i+4 <= len(block); i += 4 {
-				x = x*1664525 + 1013904223 // the next pseudo-random number
+				x = x*lcgMultiplier + lcgIncrement // linear congruential generator
 				block[i] ^= byte(x >> 24)
 			}
 			sum = crc32.ChecksumIEEE(block) ^ x
 			rounds++
 		}
 	}
-	runtime.KeepAlive(sum) // otherwise the compiler could leave the work out
+	runtime.KeepAlive(sum) // otherwise the compiler could optimise the work away
 	return float64(rounds) / time.Since(began).Seconds()
 }
 
-// sentinelDatagram is the size of a QUIC packet.
-const sentinelDatagram = 1200
+const (
+	sentinelDatagramBytes = 1200 // the size of a QUIC packet
+	sentinelBufferBytes   = 2048 // read buffer, larger than any datagram sent
+)
 
-// probeLoopback sends datagrams back and forth between two UDP sockets. This takes system calls, wake-ups and the kernel's
-// loopback interface, which also take most of a trial's time.
+// probeLoopback measures the throughput of a ping-pong between two local UDP sockets. It exercises system calls, wake-ups
+// and the kernel's loopback interface, which also account for most of a trial's time.
 func probeLoopback(d time.Duration) (bytesPerSec float64, err error) {
 	listen := func() (*net.UDPConn, error) { return net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)}) }
 	server, err := listen()
@@ -86,30 +93,30 @@ func probeLoopback(d time.Duration) (bytesPerSec float64, err error) {
 		return 0, err
 	}
 	defer client.Close()
-	deadline := time.Now().Add(d + 2*time.Second) // if a datagram is lost, its reader must not wait for ever
+	deadline := time.Now().Add(d + 2*time.Second) // a lost datagram must not block the client for ever
 	if err := client.SetDeadline(deadline); err != nil {
 		return 0, err
 	}
-	to := server.LocalAddr().(*net.UDPAddr).AddrPort()
-	buf := make([]byte, 2048)
-	bytes := 0
+	serverAddr := server.LocalAddr().(*net.UDPAddr).AddrPort()
+	buf := make([]byte, sentinelBufferBytes)
+	totalBytes := 0
 	began := time.Now()
 	for time.Since(began) < d {
-		n, err := client.WriteToUDPAddrPort(buf[:sentinelDatagram], to)
+		n, err := client.WriteToUDPAddrPort(buf[:sentinelDatagramBytes], serverAddr)
 		if err == nil {
 			_, _, err = client.ReadFromUDPAddrPort(buf)
 		}
 		if err != nil {
 			return 0, err
 		}
-		bytes += 2 * n // there and back
+		totalBytes += 2 * n // there and back
 	}
-	return float64(bytes) / time.Since(began).Seconds(), nil
+	return float64(totalBytes) / time.Since(began).Seconds(), nil
 }
 
 // echo sends each datagram back until the socket is closed or fails.
 func echo(c *net.UDPConn) {
-	buf := make([]byte, 2048)
+	buf := make([]byte, sentinelBufferBytes)
 	for {
 		n, from, err := c.ReadFromUDPAddrPort(buf)
 		if err != nil {
@@ -121,13 +128,15 @@ func echo(c *net.UDPConn) {
 	}
 }
 
-// record returns the reading as a record of its own, with the case of the trial that follows. Its kind keeps it apart from the
-// records of trials.
+// record converts the reading to a Record, labelled with the workload c of the trial that follows. Its Kind distinguishes
+// the record from the records of trials.
 func (s sentinelReading) record(c runrecord.Case, host runrecord.Host) *runrecord.Record {
-	r := newRecord(s.at, s.took)
-	r.Kind, r.Case, r.Host, r.Valid, r.SizeGrade = verdict.SentinelKind, c, host, s.err == nil, "n/a"
+	r := newRecord(s.startedAt, s.duration)
+	r.Kind, r.Case, r.Host = verdict.SentinelKind, c, host
+	r.Valid = s.err == nil
+	r.SizeGrade = "n/a"
 	r.Build = runrecord.Build{Source: "none", Optimized: true}
-	// Package verdict reads the two speeds from these rates.
+	// The two speeds are stored in the rate fields, where package verdict expects them.
 	if s.cpuRounds > 0 {
 		r.Rates.DeliveredMsgsPerSec = &s.cpuRounds
 	}

@@ -15,15 +15,18 @@ import (
 	"felix/internal/subprocess"
 )
 
-// Server is somebody else's server, built from a commit of its repository. A comparison has one for each commit. One
-// latencydemo, which knows the protocol, starts and measures all of them.
+// Server is a third-party messaging server, built from one commit of its own repository. A comparison has one Server per
+// commit. A single build of the benchmark program, latencydemo, starts and measures all of them.
 type Server struct {
-	Command string // starts the server; see latencydemo --serve
-	Dir     string // where it was built: a clone of the repository, at the commit
+	Command string // command that starts the server; see latencydemo --serve
+	Dir     string // the clone of the repository in which the server was built
 }
 
-// Repo is somebody else's repository, and the shell command that builds a server in it.
-type Repo struct{ Dir, Command string }
+// Repo is the git repository of a third-party server.
+type Repo struct {
+	Dir     string // path of a local checkout
+	Command string // shell command that builds the server
+}
 
 // Commit returns the full id of the commit that ref names.
 func (r Repo) Commit(ref string) (string, error) {
@@ -31,32 +34,32 @@ func (r Repo) Commit(ref string) (string, error) {
 	if err == nil {
 		return commit, nil
 	}
-	if _, err := gitIn(r.Dir, "rev-parse", "--git-dir"); err != nil { // it is no repository at all
+	if _, err := gitIn(r.Dir, "rev-parse", "--git-dir"); err != nil { // r.Dir is not a repository
 		return "", cli.Usagef("give the directory of a checkout", "--repo %s: %w", r.Dir, err)
 	}
 	return "", cli.Usagef("give a branch, a tag or a commit of that repository; git fetch gets missing commits",
 		"--repo %s: no such commit: %s", r.Dir, ref)
 }
 
-// Build clones the repository into dir, checks out a commit and builds it. The clone borrows its objects from the
-// repository, which stays as it is.
+// Build clones the repository into dir, checks out commit and runs r.Command in the clone. The clone shares its git objects
+// with the original repository, which is not modified.
 func (r Repo) Build(ctx context.Context, commit, dir string) (runrecord.Build, error) {
-	from, err := filepath.Abs(r.Dir)
+	repoDir, err := filepath.Abs(r.Dir)
 	if err != nil {
 		return runrecord.Build{}, err
 	}
-	if _, err := git("clone", "--quiet", "--shared", "--no-checkout", from, dir); err != nil {
+	if _, err := git("clone", "--quiet", "--shared", "--no-checkout", repoDir, dir); err != nil {
 		return runrecord.Build{}, fmt.Errorf("clone %s: %w", r.Dir, err)
 	}
 	if _, err := gitIn(dir, "checkout", "--quiet", "--detach", commit); err != nil {
 		return runrecord.Build{}, fmt.Errorf("check out %s: %w", phrase.ShortHash(commit), err)
 	}
-	tree, err := gitIn(dir, "rev-parse", commit+"^{tree}")
+	treeID, err := gitIn(dir, "rev-parse", commit+"^{tree}")
 	if err != nil {
 		return runrecord.Build{}, err
 	}
-	// OwnGroup lets Cancel kill the compilers too. It also makes the kernel kill the command when this thread ends, so the
-	// goroutine keeps the thread.
+	// The build runs in its own process group, so that cmd.Cancel kills the compilers too. OwnGroup also makes the kernel
+	// kill the build when the starting thread exits, so pin this goroutine to its thread until the build is done.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	cmd := exec.CommandContext(ctx, "sh", "-c", r.Command)
@@ -71,7 +74,8 @@ func (r Repo) Build(ctx context.Context, commit, dir string) (runrecord.Build, e
 			return runrecord.Build{}, ctx.Err()
 		}
 		return runrecord.Build{}, cli.Usagef("choose a commit that builds, or correct --build",
-			"commit %s does not build with %q: %w: %s", phrase.ShortHash(commit), r.Command, err, lastLines(string(out), 12))
+			"commit %s does not build with %q: %w: %s", phrase.ShortHash(commit), r.Command, err,
+			lastLines(string(out), maxBuildErrorLines))
 	}
-	return runrecord.Build{Commit: &commit, Dirty: new(false), TreeDigest: &tree, Source: "git", Optimized: true}, nil
+	return runrecord.Build{Commit: &commit, Dirty: new(false), TreeDigest: &treeID, Source: "git", Optimized: true}, nil
 }

@@ -6,19 +6,19 @@ import (
 	"path/filepath"
 )
 
-// WithSystems returns where a latencydemo has its sibling with the clients of other systems: in the folder systems beside
-// it.
-func WithSystems(bench string) string {
-	return filepath.Join(filepath.Dir(bench), "systems", BenchFile)
+// WithSystems returns the path of the variant of latencydemo, the benchmark program, that includes the clients of
+// third-party messaging systems (NATS, MQTT and Redis). For example, ".bin/latencydemo" gives ".bin/systems/latencydemo".
+func WithSystems(benchPath string) string {
+	return filepath.Join(filepath.Dir(benchPath), "systems", BenchFile)
 }
 
-// BuildSystems builds such a sibling from the checkout around the working directory, for .bin/latencydemo. The first time
-// takes a minute. Later it only takes as long as go build needs to see that nothing has changed. It returns "" outside a
-// checkout.
+// BuildSystems builds .bin/systems/latencydemo in the checkout that contains the working directory, and returns the path of
+// the binary. Outside a checkout it returns "" and no error. The first build takes about a minute; later calls hit the Go
+// build cache.
 func BuildSystems(ctx context.Context, say func(string)) (file string, err error) {
 	root, err := checkoutRoot(ctx)
 	if err != nil {
-		return "", nil // the caller looks beside its own binary
+		return "", nil // not in a checkout: the caller looks next to its own executable instead
 	}
 	file = WithSystems(filepath.Join(root, ".bin", BenchFile))
 	if !isExecutable(file) {

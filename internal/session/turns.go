@@ -3,50 +3,59 @@ package session
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 
 	"felix/internal/host"
 	"felix/internal/runrecord"
 )
 
-// CanTakeTurns reports whether the arms' trials of a cell can run at the same time and publish in turns.
+// CanTakeTurns reports whether the arms (the sides of a comparison) can run their trials of one cell (workload)
+// concurrently, taking turns to publish.
 //
-// A machine can become half as fast from one second to the next, for example because another virtual machine uses the same
-// core. In 12 pairs of trials of one build, one after the other, the p50 of single messages differed with a standard
-// deviation of 15 %. In 20 pairs that took turns it was 11 %, and 0.7 % if broker and clients also had a processor each.
+// Taking turns exposes all arms to the same machine speed. A machine can become half as fast from one second to the next,
+// for example because another virtual machine uses the same core. Comparing a build with itself, the p50 latency of single
+// messages differed with a standard deviation of:
+//
+//   - 15 % over 12 pairs of trials that ran one after the other,
+//   - 11 % over 20 pairs that took turns, and
+//   - 0.7 % if, in addition, broker and clients each had their own CPU.
 func CanTakeTurns(ctx context.Context, cell int, arms ...*Arm) bool {
-	return !slices.ContainsFunc(arms, func(a *Arm) bool {
-		return !a.Grid.Cells[cell].Case.CanTakeTurns() || !a.Knows(ctx, "--turn", "1/2")
-	})
+	for _, a := range arms {
+		if !a.Grid.Cells[cell].Case.CanTakeTurns() || !a.Knows(ctx, "--turn", "1/2") {
+			return false
+		}
+	}
+	return true
 }
 
-// runTogether runs trials at the same time. Each publishes for a while, and then waits for the others. A single trial runs
-// alone.
+// runTogether runs the trials concurrently. Each trial publishes for a while and then waits for the other trials to take
+// their turns. A single trial runs normally, without turns.
 func (s *Session) runTogether(trials []Trial) ([]endedTrial, error) {
-	runs, errs := make([]endedTrial, len(trials)), make([]error, len(trials))
+	ended, errs := make([]endedTrial, len(trials)), make([]error, len(trials))
 	if len(trials) == 1 {
-		runs[0], errs[0] = s.runProcess(trials[0])
-		return runs, errs[0]
+		ended[0], errs[0] = s.runProcess(trials[0])
+		return ended, errs[0]
 	}
-	watch, used := host.StartNoise(), host.FamilyCPUNs()
+	watch, cpuBeforeNs := host.StartNoise(), host.FamilyCPUNs()
 	var wg sync.WaitGroup
 	for i, t := range trials {
-		wg.Go(func() { runs[i], errs[i] = s.runProcess(t, "--turn", fmt.Sprintf("%d/%d", i+1, len(trials))) })
+		wg.Go(func() { ended[i], errs[i] = s.runProcess(t, "--turn", fmt.Sprintf("%d/%d", i+1, len(trials))) })
 	}
 	wg.Wait()
-	// A trial cannot tell the CPU time of the others from that of strangers.
-	n := watch.Stop().Without(host.FamilyCPUNs() - used)
-	for i := range runs {
+	// Measure the background noise here, because each trial would count the CPU time of its sibling trials as noise.
+	noise := watch.Stop().Without(host.FamilyCPUNs() - cpuBeforeNs)
+	for i := range ended {
 		if errs[i] != nil {
 			return nil, errs[i]
 		}
-		if r, first := runs[i].Record, runs[0].Record; r != nil && first != nil {
-			r.Host.AwakeBy = first.Host.AwakeBy // the first one keeps the processors awake for all
+		if r, first := ended[i].Record, ended[0].Record; r != nil && first != nil {
+			r.Host.AwakeBy = first.Host.AwakeBy // the first trial keeps the CPUs from halting on behalf of all trials
 		}
-		if n.Grade != nil {
-			runs[i].noise = &runrecord.Noise{Grade: string(*n.Grade), OthersCPU: n.OthersCPU, Steal: n.Steal, Load: n.Load}
+		if noise.Grade != nil {
+			ended[i].noise = &runrecord.Noise{
+				Grade: string(*noise.Grade), OthersCPU: noise.OthersCPU, Steal: noise.Steal, Load: noise.Load,
+			}
 		}
 	}
-	return runs, nil
+	return ended, nil
 }

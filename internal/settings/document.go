@@ -10,35 +10,36 @@ import (
 	"slices"
 )
 
-// Resolved is the result of LoadAll: every setting with its origin. Origins and Sections hide
-// secrets: a secret that is set appears as "(set)". Only Marshal writes the real values.
+// Resolved is the result of LoadAll: the value of every setting, and where the value came from. Origins and Sections are
+// safe to display, because a non-empty secret appears in them as "(set)". Only Marshal reveals secrets.
 type Resolved struct {
-	// Origins has every key of all sections. If two sections have the same key (max_frame_bytes), it
-	// has that of the later target of LoadAll.
+	// Origins holds the settings of all sections, by key. If two sections share a key (max_frame_bytes), the section that
+	// was passed to LoadAll last wins.
 	Origins map[string]Origin
-	// Sections has the settings by section: "broker", "client" or "transport".
+	// Sections holds the settings by section name: "broker", "client" or "transport".
 	Sections map[string]Document
 
 	withSecrets map[string]Document // like Sections, but with the real values
 }
 
-// Document has the settings of one section by key. Its JSON is {key: {"value": …, "from": …}}.
+// Document holds the settings of one section, by key. Its JSON form is {key: {"value": ..., "from": ...}}.
 type Document map[string]Origin
 
+// addSection stores the values of one section, both with and without secrets.
 func (r *Resolved) addSection(t *table, values map[string]Origin) {
-	shown := Document{}
-	for name, o := range values {
-		if k := t.find(name); k.Secret && o.Value != "" {
-			o.Value = "(set)"
+	redacted := Document{}
+	for name, origin := range values {
+		if k := t.find(name); k.Secret && origin.Value != "" {
+			origin.Value = "(set)"
 		}
-		shown[name] = o
-		r.Origins[name] = o
+		redacted[name] = origin
+		r.Origins[name] = origin
 	}
-	r.Sections[t.section], r.withSecrets[t.section] = shown, values
+	r.Sections[t.section], r.withSecrets[t.section] = redacted, values
 }
 
-// Marshal returns the settings as JSON, including secrets, to pass them to a child process:
-// {section: {key: {"value": …, "from": …}}}.
+// Marshal encodes the settings, including secrets, for passing to a child process. The JSON form is {section: {key:
+// {"value": ..., "from": ...}}}.
 func (r *Resolved) Marshal() ([]byte, error) { return json.Marshal(r.withSecrets) }
 
 // Unmarshal fills the targets from the output of Marshal. It is as strict as LoadAll. The data must
@@ -52,24 +53,24 @@ func Unmarshal(data []byte, targets ...any) (*Resolved, error) {
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.UseNumber() // as float64, integers above 2^53 would lose digits
 	dec.DisallowUnknownFields()
-	var in map[string]map[string]struct {
+	var sections map[string]map[string]struct {
 		Value any    `json:"value"`
 		From  string `json:"from"`
 	}
-	if err := dec.Decode(&in); err != nil {
+	if err := dec.Decode(&sections); err != nil {
 		return nil, fmt.Errorf("settings document: %w", err)
 	}
 	if _, err := dec.Token(); err != io.EOF {
 		return nil, fmt.Errorf("settings document: more than one value")
 	}
-	for _, section := range slices.Sorted(maps.Keys(in)) {
+	for _, section := range slices.Sorted(maps.Keys(sections)) {
 		if ld.section(section) == nil {
 			return nil, fmt.Errorf("settings document: section %q is not wanted", section)
 		}
-		for _, name := range slices.Sorted(maps.Keys(in[section])) {
-			o := in[section][name]
-			parse := func(k *Key) (any, error) { return k.fromJSON(o.Value) }
-			found, err := ld.put(section, name, o.From, "settings document", parse)
+		for _, name := range slices.Sorted(maps.Keys(sections[section])) {
+			origin := sections[section][name]
+			parse := func(k *Key) (any, error) { return k.fromJSON(origin.Value) }
+			found, err := ld.put(section, name, origin.From, "settings document", parse)
 			if err == nil && !found {
 				err = ld.unknownKey("settings document", section, name)
 			}
@@ -78,6 +79,7 @@ func Unmarshal(data []byte, targets ...any) (*Resolved, error) {
 			}
 		}
 	}
+	// Unlike LoadAll, Unmarshal applies no defaults.
 	for _, t := range ld.targets {
 		for _, k := range t.keys {
 			if _, ok := t.values[k.Name]; !ok {
@@ -88,8 +90,8 @@ func Unmarshal(data []byte, targets ...any) (*Resolved, error) {
 	return ld.finish()
 }
 
-// fromJSON checks a decoded JSON value. It must already have the type that parseText returns for the
-// key, because Marshal wrote it.
+// fromJSON validates a decoded JSON value and converts it to the type that parseText returns for k. Marshal wrote the
+// value, so its JSON type must match the setting: "5" is not accepted for 5.
 func (k *Key) fromJSON(v any) (any, error) {
 	switch v := v.(type) {
 	case json.Number:

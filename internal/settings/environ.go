@@ -6,29 +6,33 @@ import (
 	"strings"
 )
 
-// readEnviron reads the FELIX_* variables from entries of the form "NAME=value". If a name occurs
-// twice, the last one counts.
+// readEnviron applies the FELIX_* variables in environ, whose entries have the form "NAME=value". If a name occurs twice,
+// the last value wins. An unknown FELIX_* variable is an error, so that a typo is not silently ignored.
 func (ld *loader) readEnviron(environ []string) error {
-	keyOf := map[string]string{} // by variable; of all sections, not only those of the targets
+	// Include the sections that are not being loaded: broker and clients share one environment, so their variables are all
+	// valid.
+	keyByVariable := map[string]string{}
 	for _, k := range Keys() {
-		keyOf[k.Env] = k.Name
+		keyByVariable[k.Env] = k.Name
 	}
 	for _, kv := range environ {
 		name, value, _ := strings.Cut(kv, "=")
 		if !strings.HasPrefix(name, "FELIX_") || name == ConfigEnv {
 			continue
 		}
-		if sentence := whyRefused(name, name); sentence != "" {
-			return &Error{Where: "environment", What: sentence, Hint: "unset " + name}
+		if reason := whyRefused(name, name); reason != "" {
+			return &Error{Where: "environment", What: reason, Hint: "unset " + name}
 		}
-		key, known := keyOf[name]
+		key, known := keyByVariable[name]
 		if !known {
-			names := append(slices.Collect(maps.Keys(keyOf)), ConfigEnv)
+			names := append(slices.Collect(maps.Keys(keyByVariable)), ConfigEnv)
 			return unknownError("environment", "variable", name, Nearest(name, names))
 		}
-		from := "env " + name
+		origin := "env " + name
 		parse := func(k *Key) (any, error) { return k.parseText(value) }
-		if _, err := ld.put("", key, from, from, parse); err != nil {
+		// The section "" sets the key in every section that has it. If no loaded section has the key, the variable is
+		// ignored.
+		if _, err := ld.put("", key, origin, origin, parse); err != nil {
 			return err
 		}
 	}

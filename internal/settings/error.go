@@ -2,13 +2,13 @@ package settings
 
 import "fmt"
 
-// Error is a setting that was refused: where it was given, what is wrong and how to fix it. A
-// command prints Error() on one line and Hint on the next.
+// Error describes an invalid setting: where it was given, what is wrong and how to fix it. Commands print Error() on one
+// line and Hint on the next.
 type Error struct {
-	Where string // "broker.yaml:3", "environment", "--set subscriber_queue_capacity", …
-	What  string
-	Hint  string // may be empty
-	Err   error  // the cause behind What; may be nil
+	Where string // optional position, for example "broker.yaml:3", "environment" or "--set subscriber_queue_capacity"
+	What  string // the problem
+	Hint  string // optional advice on how to fix the problem
+	Err   error  // optional underlying error
 }
 
 // Unwrap returns Err.

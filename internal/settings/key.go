@@ -8,7 +8,9 @@ import (
 	"sync"
 )
 
-// Key describes one setting. It is made of the tags of a field of Broker, Client or Transport.
+// Key describes one setting. It is built from the struct tags of a field of Broker, Client or Transport, for example:
+//
+//	LogCapacity int `key:"log_capacity" env:"FELIX_LOG_CAPACITY" default:"1024" min:"1" help:"..."`
 type Key struct {
 	Section string   `json:"section"` // "broker", "client" or "transport"
 	Name    string   `json:"key"`
@@ -17,17 +19,17 @@ type Key struct {
 	Unit    string   `json:"unit,omitempty"` // "bytes" also allows values such as 64KiB
 	Choices []string `json:"choices,omitempty"`
 	Help    string   `json:"help"`
-	Secret  bool     `json:"secret,omitempty"` // records only show whether it is set
+	Secret  bool     `json:"secret,omitempty"` // output shows only whether the value is set
 
-	min, max    int64  // inclusive; only used for integers
-	zeroAllowed bool   // 0 is allowed even if it is below min
-	form        string // what a text must be: address, loopback, scopes, tenants; "" means any
-	fieldName   string
-	goType      reflect.Type
+	min, max    int64        // inclusive bounds of an integer
+	zeroAllowed bool         // 0 is allowed even if it is below min
+	form        string       // required format: "address", "loopback", "scopes" or "tenants"; "" = any
+	fieldName   string       // name of the struct field
+	goType      reflect.Type // type of the struct field
 }
 
-// Keys returns all keys of Broker, Client and Transport, in the order of their fields. A key that is
-// in two of them (max_frame_bytes) is listed twice.
+// Keys returns all keys of Broker, Client and Transport, in field order. A key that two structs share (max_frame_bytes) is
+// listed twice.
 func Keys() []Key {
 	var all []Key
 	for _, t := range tables() {
@@ -36,7 +38,7 @@ func Keys() []Key {
 	return all
 }
 
-// table has the keys of one struct: Broker, Client or Transport.
+// table holds the keys of one settings struct: Broker, Client or Transport.
 type table struct {
 	section string // name of the struct, in lower case
 	typ     reflect.Type
@@ -62,8 +64,8 @@ var tables = sync.OnceValue(func() []*table {
 	}
 })
 
-// newTable reads the tags of a struct. It ignores bounds that are no numbers: a test of this package
-// finds them.
+// newTable builds the table from the tags of a struct. It does not report malformed min and max tags; a test in this
+// package catches them.
 func newTable(typ reflect.Type) *table {
 	t := &table{section: strings.ToLower(typ.Name()), typ: typ}
 	for i := range typ.NumField() {

@@ -9,28 +9,28 @@ import (
 	"strings"
 )
 
-// Layers are the sources of settings. Each field overrides those above it, and all of them override
-// the defaults.
+// Layers holds the sources from which LoadAll reads settings. They are listed from lowest to highest precedence, and all of
+// them override the defaults.
 type Layers struct {
-	Presets   []Layer  // profiles and policies; the last one wins
-	YAML      []byte   // the user's file
-	YAMLName  string   // its name in errors and origins; "yaml" if empty
+	Presets   []Layer  // built-in sets of settings, such as profiles; the last one wins
+	YAML      []byte   // contents of the user's file
+	YAMLName  string   // name of the file in errors and origins; "yaml" if empty
 	Environ   []string // like os.Environ; only FELIX_* variables are used
 	Sets      []string // "key=value" from flags, for every section that has the key; the last one wins
-	Overrides []Set    // like Sets, but for one section or with another origin
+	Overrides []Set    // like Sets, but each can name its section and its origin
 }
 
-// Layer is a YAML document. Its Name, such as "profile balanced", is the origin of its values.
+// Layer is a named YAML document. Its Name, such as "profile balanced", is recorded as the origin of its values.
 type Layer struct {
 	Name string
 	YAML []byte
 }
 
-// Set is a single value, still as text.
+// Set assigns an unparsed value to one key.
 type Set struct {
 	Section    string // "broker", "client" or "transport"; "" = every section that has the key
 	Key, Value string
-	From       string // where the value comes from; "flag" if empty
+	From       string // origin to record for the value; "flag" if empty
 }
 
 // Origin is a value and its source: "default", "yaml FILE:LINE", "env NAME", "flag", or the name of
@@ -43,16 +43,16 @@ type Origin struct {
 // Defaults fills the targets with the default values.
 func Defaults(targets ...any) (*Resolved, error) { return LoadAll(Layers{}, targets...) }
 
-// LoadAll fills the targets from the layers and returns where each value came from. The targets are
-// pointers to Broker, Client and Transport, each at most once.
+// LoadAll fills the targets from the layers and returns every value with its origin. The targets are pointers to Broker,
+// Client and Transport, each at most once.
 //
-// These are errors of type *Error:
+// LoadAll returns an *Error for:
 //   - a key in YAML or in a [Set] that no target has;
-//   - a FELIX_* variable that does not exist at all. Variables of other sections are ignored,
-//     because all programs share one environment;
+//   - an unknown FELIX_* variable. Variables of sections that are not among the targets are ignored, because all programs
+//     share one environment;
 //   - a value of the wrong type or outside its bounds.
 //
-// After an error the targets are unchanged.
+// On error the targets are unchanged.
 func LoadAll(l Layers, targets ...any) (*Resolved, error) {
 	ld, err := newLoader(targets)
 	if err != nil {
@@ -95,11 +95,11 @@ func LoadAll(l Layers, targets ...any) (*Resolved, error) {
 // ConfigEnv is the variable that names the YAML file if no flag does.
 const ConfigEnv = "FELIX_BROKER_CONFIG"
 
-// LayersFor returns Layers with the user's YAML file. That is file, if a flag named one, otherwise
-// the file that ConfigEnv names. If neither is set, there is no YAML. A missing file is an error.
+// LayersFor returns Layers with the environment and the user's YAML file. If file is "", the path is taken from the
+// ConfigEnv variable. If that is unset too, there is no YAML layer. A file that is named but cannot be read is an error.
 func LayersFor(file string, environ []string) (Layers, error) {
 	l := Layers{Environ: environ}
-	where := "" // in an error
+	where := "" // for errors: ConfigEnv if the path came from that variable
 	if file == "" {
 		for _, kv := range environ {
 			if v, ok := strings.CutPrefix(kv, ConfigEnv+"="); ok {

@@ -8,29 +8,30 @@ import (
 	"strings"
 )
 
-// loader collects the values of all layers before it writes them to the targets.
+// loader merges settings from several sources (defaults, YAML, environment, flags), with later values replacing earlier
+// ones. It writes to the caller's structs only in finish, so a failed load leaves them unchanged.
 type loader struct {
 	targets []target
 }
 
-// target is a struct that the caller wants filled: Broker, Client or Transport.
+// target is a struct that the caller wants filled: Broker, Client or Transport. Each struct is one section of the settings.
 type target struct {
-	*table                   // its keys
-	into   any               // the caller's pointer
-	values map[string]Origin // by key
+	*table                   // the section's name and keys
+	dest   any               // pointer to the caller's struct
+	values map[string]Origin // the values collected so far, by key
 }
 
 func newLoader(targets []any) (*loader, error) {
 	ld := &loader{}
-	for _, into := range targets {
-		t, err := tableOf(into)
+	for _, dest := range targets {
+		t, err := tableOf(dest)
 		if err != nil {
 			return nil, err
 		}
 		if ld.section(t.section) != nil {
-			return nil, fmt.Errorf("settings target %T: given twice", into)
+			return nil, fmt.Errorf("settings target %T: given twice", dest)
 		}
-		ld.targets = append(ld.targets, target{table: t, into: into, values: map[string]Origin{}})
+		ld.targets = append(ld.targets, target{table: t, dest: dest, values: map[string]Origin{}})
 	}
 	if len(ld.targets) == 0 {
 		return nil, errors.New("settings: no target")
@@ -38,7 +39,7 @@ func newLoader(targets []any) (*loader, error) {
 	return ld, nil
 }
 
-// section returns the target of a section, or nil if the caller does not want that section.
+// section returns the target for the named section, or nil if that section is not being loaded.
 func (ld *loader) section(name string) *target {
 	for i := range ld.targets {
 		if ld.targets[i].section == name {
@@ -62,6 +63,7 @@ func (ld *loader) readDefaults() error {
 	return nil
 }
 
+// readSet applies one key=value assignment. An unknown key is an error.
 func (ld *loader) readSet(s Set) error {
 	if s.From == "" {
 		s.From = "flag"
@@ -74,10 +76,12 @@ func (ld *loader) readSet(s Set) error {
 	return err
 }
 
-// put sets a key in every target that has it, or only in the target of section if that is not "".
-// It calls parse for each target, because the same key can have different bounds. from is the
-// origin of the value, and where is its place in errors. found is false if no target has the key.
-func (ld *loader) put(section, key, from, where string, parse func(*Key) (any, error)) (found bool, err error) {
+// put stores a value for key in the given section or, if section is "", in every target that has the key. It reports
+// whether any target had the key.
+//
+// parse is called once per target, because a key can have different bounds in different sections. origin is recorded with
+// the value. errorPos is the position to report if parse fails.
+func (ld *loader) put(section, key, origin, errorPos string, parse func(*Key) (any, error)) (found bool, err error) {
 	for _, t := range ld.targets {
 		if section != "" && section != t.section {
 			continue
@@ -89,20 +93,20 @@ func (ld *loader) put(section, key, from, where string, parse func(*Key) (any, e
 		found = true
 		v, err := parse(k)
 		if err != nil {
-			return true, k.errorAt(where, err)
+			return true, k.errorAt(errorPos, err)
 		}
-		t.values[key] = Origin{Value: v, From: from}
+		t.values[key] = Origin{Value: v, From: origin}
 	}
 	return found, nil
 }
 
-// unknownKey returns the error for a key that put did not find. It says where the key belongs, or
-// suggests a similar one.
+// unknownKey returns the error for a key that put did not find. The error says that the key is deliberately unsupported, or
+// names the section that the key belongs to, or suggests a similar key.
 func (ld *loader) unknownKey(where, section, key string) error {
-	if sentence := whyRefused(key, "FELIX_"+strings.ToUpper(key)); sentence != "" {
-		return &Error{Where: where, What: sentence, Hint: "leave " + key + " out"}
+	if reason := whyRefused(key, "FELIX_"+strings.ToUpper(key)); reason != "" {
+		return &Error{Where: where, What: reason, Hint: "leave " + key + " out"}
 	}
-	var sections, keys []string // that were possible
+	var sections, keys []string // the sections that put searched, and their keys
 	for _, t := range ld.targets {
 		if section != "" && section != t.section {
 			continue
@@ -114,17 +118,18 @@ func (ld *loader) unknownKey(where, section, key string) error {
 	}
 	for _, t := range tables() {
 		if t.find(key) != nil {
-			possible := strings.Join(sections, " or ")
+			searched := strings.Join(sections, " or ")
 			return &Error{Where: where,
-				What: fmt.Sprintf("%s is a %s setting, not one of %s", key, t.section, possible),
+				What: fmt.Sprintf("%s is a %s setting, not one of %s", key, t.section, searched),
 				Hint: "leave it out here, or set it for the " + t.section}
 		}
 	}
 	return unknownError(where, "setting", key, Nearest(key, keys))
 }
 
-func unknownError(where, kind, word, nearest string) error {
-	e := &Error{Where: where, What: fmt.Sprintf("unknown %s %q", kind, word),
+// unknownError returns the error for an unknown name. kind is "setting" or "variable". nearest is an optional suggestion.
+func unknownError(where, kind, name, nearest string) error {
+	e := &Error{Where: where, What: fmt.Sprintf("unknown %s %q", kind, name),
 		Hint: "see all settings with latencydemo --dry-run"}
 	if nearest != "" {
 		e.What += fmt.Sprintf(" (nearest: %s)", nearest)
@@ -133,7 +138,7 @@ func unknownError(where, kind, word, nearest string) error {
 	return e
 }
 
-// finish checks the values together and writes them to the targets.
+// finish validates the combination of values and writes them to the targets.
 func (ld *loader) finish() (*Resolved, error) {
 	if err := ld.crossCheck(); err != nil {
 		return nil, err
@@ -148,7 +153,7 @@ func (ld *loader) finish() (*Resolved, error) {
 	return r, nil
 }
 
-// assign writes the values to the caller's struct. Empty lists and maps are nil there.
+// assign writes the values to the caller's struct. Empty lists and maps are stored as nil.
 func (t *target) assign() error {
 	filled := reflect.New(t.typ).Elem()
 	for i := range t.keys {
@@ -173,11 +178,11 @@ func (t *target) assign() error {
 			return fmt.Errorf("%s: no value", k.Name)
 		}
 	}
-	reflect.ValueOf(t.into).Elem().Set(filled)
+	reflect.ValueOf(t.dest).Elem().Set(filled)
 	return nil
 }
 
-// crossCheck returns an error if values contradict each other although each is valid.
+// crossCheck returns an error if individually valid values contradict each other.
 func (ld *loader) crossCheck() error {
 	if t := ld.section("transport"); t != nil {
 		if err := checkWindows(t.values); err != nil {
@@ -216,12 +221,12 @@ func checkCertificate(values map[string]Origin) error {
 	return nil
 }
 
-// checkBatches refuses an event_batch_max_events that has no effect, because frames get at most
-// fanout_batch_size events. It accepts the default, which the user has not chosen.
+// checkBatches rejects an event_batch_max_events above fanout_batch_size. Such a value would have no effect, because a
+// frame never holds more than fanout_batch_size events. The default is exempt, because the user did not choose it.
 func checkBatches(values map[string]Origin) error {
 	events, fanout := values["event_batch_max_events"], values["fanout_batch_size"]
-	most := max(1, fanout.Value.(int64)) // 0 also means one event
-	if events.From == "default" || events.Value.(int64) <= most {
+	maxEvents := max(1, fanout.Value.(int64)) // 0 also means one event
+	if events.From == "default" || events.Value.(int64) <= maxEvents {
 		return nil
 	}
 	return &Error{Where: events.From,

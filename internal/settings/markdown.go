@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Markdown returns the text of docs/configuration.md: every setting, and every name that is refused. A test compares
-// the file with it and can rewrite the file.
+// Markdown generates docs/configuration.md: a table of the settings in each section, and a table of the unsupported names.
+// TestMarkdownIsTheTable checks that the file is up to date, and regenerates it when run with -rewrite.
 func Markdown() string {
 	var b strings.Builder
 	b.WriteString(`# Configuration
@@ -32,22 +32,24 @@ line of latencydemo, write ` + "`--SECTION-set KEY=VALUE`" + `. [backpressure.md
 	} {
 		fmt.Fprintf(&b, "\n%s\n\n| key | variable | default | takes | meaning |\n|---|---|---|---|---|\n", s.heading)
 		for _, k := range Keys() {
-			if k.Section == s.section {
-				fmt.Fprintf(&b, "| `%s` | `%s` | %s | %s | %s |\n", k.Name, k.Env, cell(orNone(k.Default)), cell(k.takes()), cell(k.Help))
+			if k.Section != s.section {
+				continue
 			}
+			fmt.Fprintf(&b, "| `%s` | `%s` | %s | %s | %s |\n",
+				k.Name, k.Env, escapeCell(codeOrDash(k.Default)), escapeCell(k.validValues()), escapeCell(k.Help))
 		}
 	}
 	b.WriteString("\n## Names that are refused\n\n" +
 		"These settings of the original Felix are not supported with quic-go. Using one is an error in every layer, because a\n" +
 		"setting that is silently ignored would mislead whoever tunes it.\n\n| variable | instead |\n|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(refused)) {
-		fmt.Fprintf(&b, "| `%s` | %s |\n", name, cell(refused[name]))
+		fmt.Fprintf(&b, "| `%s` | %s |\n", name, escapeCell(refused[name]))
 	}
 	return b.String()
 }
 
-// takes describes the valid values of a key.
-func (k *Key) takes() string {
+// validValues describes the values that the setting accepts, for example "ms, 1 to 3600000".
+func (k *Key) validValues() string {
 	switch {
 	case len(k.Choices) > 0:
 		return "`" + strings.Join(k.Choices, "`, `") + "`"
@@ -63,7 +65,7 @@ func (k *Key) takes() string {
 	return k.Unit + ", " + k.bounds()
 }
 
-// formText describes what a text must be, by the form of its key.
+// formText describes each value of Key.form to the user.
 var formText = map[string]string{
 	"address":  "host:port",
 	"loopback": "host:port of loopback",
@@ -71,29 +73,31 @@ var formText = map[string]string{
 	"tenants":  "tenant: file, or tenant:file in a variable",
 }
 
+// bounds describes the range of an integer setting, for example "4KiB to 1GiB" or "at least 1".
 func (k *Key) bounds() string {
-	show := func(n int64) string {
+	format := func(n int64) string {
 		if k.Unit == "bytes" {
 			return FormatSize(n)
 		}
 		return strconv.FormatInt(n, 10)
 	}
-	zero := ""
+	prefix := ""
 	if k.zeroAllowed {
-		zero = "0, or "
+		prefix = "0, or "
 	}
 	if k.max == math.MaxInt64 {
-		return zero + "at least " + show(k.min)
+		return prefix + "at least " + format(k.min)
 	}
-	return zero + show(k.min) + " to " + show(k.max)
+	return prefix + format(k.min) + " to " + format(k.max)
 }
 
-func orNone(s string) string {
+// codeOrDash formats s as inline code, or returns a dash if s is empty.
+func codeOrDash(s string) string {
 	if s == "" {
 		return "–"
 	}
 	return "`" + s + "`"
 }
 
-// cell escapes text for a cell of a Markdown table.
-func cell(s string) string { return strings.ReplaceAll(s, "|", `\|`) }
+// escapeCell escapes s for use in a Markdown table.
+func escapeCell(s string) string { return strings.ReplaceAll(s, "|", `\|`) }

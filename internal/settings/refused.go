@@ -1,12 +1,10 @@
 package settings
 
-import (
-	"fmt"
-)
+import "fmt"
 
-// refused lists settings of the original Felix that cannot exist on quic-go, with the nearest
-// alternative. They get an error of their own. If they were silently ignored, somebody could tune
-// them and measure nothing.
+// refused maps environment variables that this implementation cannot support to advice on what to use instead. They are
+// settings of the original Felix broker that have no equivalent in quic-go. Using one is an error: if the setting were
+// silently ignored, a user could tune it and measure no effect.
 var refused = map[string]string{
 	"FELIX_IO_RUNTIME_THREADS":         "use --procs / --cpus",
 	"FELIX_PUMP_COLOCATE":              "use --procs / --cpus",
@@ -24,11 +22,11 @@ var refused = map[string]string{
 	"FELIX_PUBLISH_CHUNK_BYTES":        "frames are not split; the nearest setting is publish_inflight_bytes",
 }
 
-// whyRefused returns why the setting of a variable is refused, or "" if it is not. name is what the
-// user wrote: the variable or its key.
-func whyRefused(name, variable string) string {
-	if what, ok := refused[variable]; ok {
-		return fmt.Sprintf("%s is not supported with quic-go: %s", name, what)
+// whyRefused returns the error message for a refused variable, or "" if the variable is not refused. userSpelling is how
+// the user referred to the setting: by the variable name, or by its key in YAML or a flag.
+func whyRefused(userSpelling, variable string) string {
+	if advice, ok := refused[variable]; ok {
+		return fmt.Sprintf("%s is not supported with quic-go: %s", userSpelling, advice)
 	}
 	return ""
 }

@@ -1,22 +1,35 @@
-// Package settings determines the settings of broker, client and transport. Defaults are overridden
-// by YAML, YAML by FELIX_* variables, and those by flags. Unknown names and invalid values are
-// errors in every layer. Each value keeps a note of where it came from.
+// Package settings loads the configuration of broker, client and transport. The sources are, from lowest to highest
+// precedence: defaults, YAML, FELIX_* environment variables, flags. Unknown names and invalid values are errors in every
+// source. The origin of each value is recorded.
 //
-// The structs below define all settings. The tags of a field give its name in YAML (key), its
-// variable (env), default, unit and bounds. A number is in the unit of its tag, such as ms. Some
-// help texts name a checkpoint, which is a place where messages wait or are dropped under load:
-// see docs/backpressure.md.
+// The structs below define all settings through their field tags:
+//
+//	key       name in YAML and in flags
+//	env       environment variable
+//	default   default value
+//	unit      unit of a number, such as ms; "bytes" also accepts values such as 64KiB
+//	min, max  inclusive bounds
+//	zero      0 is allowed although it is below min
+//	choices   the valid strings
+//	form      required format of a string, list or map
+//	secret    the value is hidden in output and errors
+//	help      description, also used for docs/configuration.md
+//
+// Some help texts mention a checkpoint. A checkpoint is a bounded place on a message's path where the message waits or is
+// dropped under load. See docs/backpressure.md.
 package settings
 
 // Broker contains the settings of the broker. Its zero value does not contain the defaults: fill it
 // with [LoadAll] or [Defaults].
 type Broker struct {
+	// Listeners.
 	QUICBind    string `key:"quic_bind" env:"FELIX_QUIC_BIND" default:"127.0.0.1:5000" form:"address" help:"address of the listener (UDP)"`
 	MetricsBind string `key:"metrics_bind" env:"FELIX_BROKER_METRICS_BIND" default:"127.0.0.1:8080" form:"loopback" help:"address of the admin HTTP: /live /ready /metrics /stats; loopback only"`
 
 	MaxFrameBytes        int `key:"max_frame_bytes" env:"FELIX_MAX_FRAME_BYTES" default:"16MiB" unit:"bytes" min:"4KiB" max:"1GiB" help:"largest frame body that is read, at both ends"`
 	ShutdownDrainTimeout int `key:"shutdown_drain_timeout_ms" env:"FELIX_SHUTDOWN_DRAIN_TIMEOUT_MS" default:"25000" unit:"ms" min:"0" max:"3600000" help:"how long a stop may drain; 0 closes at once"`
 
+	// Batching of deliveries, and retention for replay.
 	EventBatchMaxEvents int   `key:"event_batch_max_events" env:"FELIX_EVENT_BATCH_MAX_EVENTS" default:"64" unit:"events" min:"1" max:"1048576" help:"events joined into one frame; at most fanout_batch_size"`
 	EventBatchMaxBytes  int   `key:"event_batch_max_bytes" env:"FELIX_EVENT_BATCH_MAX_BYTES" default:"64KiB" unit:"bytes" min:"1" max:"1GiB" help:"most bytes joined into one frame; a larger published batch is sent unchanged"`
 	EventBatchMaxDelay  int   `key:"event_batch_max_delay_us" env:"FELIX_EVENT_BATCH_MAX_DELAY_US" default:"250" unit:"us" min:"0" max:"60000000" help:"how long a feeder waits to fill a frame while the writer is busy; 0: it does not wait"`
@@ -25,6 +38,7 @@ type Broker struct {
 	RingMaxBytes        int64 `key:"ring_max_bytes" env:"FELIX_RING_MAX_BYTES" default:"64MiB" unit:"bytes" min:"1" help:"bytes kept for replay, per stream"`
 	RingMaxBytesTotal   int64 `key:"ring_max_bytes_total" env:"FELIX_RING_MAX_BYTES_TOTAL" default:"256MiB" unit:"bytes" min:"1" help:"bytes kept for replay, over all streams"`
 
+	// Publish path: acks, admission and queueing.
 	AckOnCommit       bool  `key:"ack_on_commit" env:"FELIX_ACK_ON_COMMIT" default:"false" help:"ack a publish when it was fanned out instead of when it was accepted"`
 	AckWaitTimeout    int   `key:"ack_wait_timeout_ms" env:"FELIX_ACK_WAIT_TIMEOUT_MS" default:"2000" unit:"ms" min:"1" max:"3600000" help:"with ack_on_commit: how long an ack may take"`
 	PubIngressWait    bool  `key:"pub_ingress_wait" env:"FELIX_PUB_INGRESS_WAIT" default:"false" help:"checkpoints 3 and 4: publishes wait for room without a deadline instead of being dropped"`
@@ -35,6 +49,7 @@ type Broker struct {
 	PubWorkersPerConn int   `key:"pub_workers_per_conn" env:"FELIX_BROKER_PUB_WORKERS_PER_CONN" default:"4" unit:"executors" min:"1" max:"1024" help:"executors that process publishes, for all connections together"`
 	CoreShards        int   `key:"core_shards" env:"FELIX_CORE_SHARDS" default:"0" unit:"shards" min:"0" max:"1024" help:"threads, each pinned to a CPU, that run publishes and feeders; 0: none"`
 
+	// Delivery path: the queues between a stream and its subscribers.
 	SubscriberQueueCapacity int    `key:"subscriber_queue_capacity" env:"FELIX_SUBSCRIBER_QUEUE_CAPACITY" default:"512" unit:"batches" min:"1" max:"16777216" help:"checkpoint 5: batches queued per subscription"`
 	SubscriberQueueMaxBytes int64  `key:"subscriber_queue_max_bytes" env:"FELIX_SUBSCRIBER_QUEUE_MAX_BYTES" default:"64MiB" unit:"bytes" min:"1" help:"checkpoint 5: bytes queued per subscription"`
 	SubscriberQueuePolicy   string `key:"subscriber_queue_policy" env:"FELIX_SUB_QUEUE_POLICY" default:"drop_new" choices:"block,drop_new,drop_old" help:"checkpoint 5: what happens when the queue is full"`
@@ -44,6 +59,7 @@ type Broker struct {
 	SubscriberEgressMax     int64  `key:"subscriber_egress_max_bytes" env:"FELIX_SUBSCRIBER_EGRESS_MAX_BYTES" default:"256MiB" unit:"bytes" min:"1" help:"checkpoint 6: bytes per connection between the subscriber queues and the wire, shared among its subscriptions"`
 	MaxSubscriptionsPerConn int    `key:"max_subscriptions_per_conn" env:"FELIX_MAX_SUBSCRIPTIONS_PER_CONN" default:"4096" unit:"subscriptions" min:"1" max:"1048576" help:"subscriptions that one connection may hold"`
 
+	// Limits that protect the broker from misbehaving clients.
 	MaxConns            int   `key:"max_conns" env:"FELIX_MAX_CONNS" default:"16384" unit:"connections" min:"1" max:"1048576" help:"authenticated connections; one half is reserved for the tenants, in equal shares"`
 	MaxConnsPerAddr     int   `key:"max_conns_per_addr" env:"FELIX_MAX_CONNS_PER_ADDR" default:"4096" unit:"connections" min:"1" max:"1048576" help:"connections of one tenant from one address (IPv6: one /64)"`
 	AuthTimeout         int   `key:"auth_timeout_ms" env:"FELIX_AUTH_TIMEOUT_MS" default:"10000" unit:"ms" min:"100" max:"3600000" help:"how long a connection may take until one of its streams has authenticated"`
@@ -56,6 +72,7 @@ type Broker struct {
 	Streams []string `key:"streams" env:"FELIX_STREAMS" default:"" form:"scopes" help:"registered streams, each tenant/namespace/stream"`
 	Caches  []string `key:"caches" env:"FELIX_CACHES" default:"" form:"scopes" help:"registered caches, each tenant/namespace/cache"`
 
+	// Certificate and authentication keys.
 	TLSCert  string            `key:"tls_cert" env:"FELIX_TLS_CERT" default:"" unit:"file" help:"certificate (PEM), read again on SIGHUP; if tls_key is empty too, brokerd makes a development certificate"`
 	TLSKey   string            `key:"tls_key" env:"FELIX_TLS_KEY" default:"" unit:"file" help:"private key of tls_cert (PEM), read again on SIGHUP"`
 	AuthJWKS map[string]string `key:"auth_jwks" env:"FELIX_AUTH_JWKS" default:"" form:"tenants" help:"tenant: file with the tenant's public keys (JWKS), read again on SIGHUP"`
@@ -63,14 +80,16 @@ type Broker struct {
 	ConnStats int `key:"conn_stats_ms" env:"FELIX_CONN_STATS_MS" default:"250" unit:"ms" min:"0" max:"3600000" help:"interval of connection statistics; 0: only when a connection closes"`
 }
 
-// Client contains the settings of the client. For the defaults see [Broker].
+// Client contains the settings of the client library. Fill it with [LoadAll] or [Defaults].
 type Client struct {
+	// Publishing.
 	PublishConnPool       int    `key:"publish_conn_pool" env:"FELIX_PUB_CONN_POOL" default:"4" unit:"connections" min:"1" max:"1024" help:"connections of a publisher"`
 	PublishStreamsPerConn int    `key:"publish_streams_per_conn" env:"FELIX_PUB_STREAMS_PER_CONN" default:"2" unit:"QUIC streams" min:"1" max:"1024" help:"publish streams on each connection of a publisher; each has its own worker"`
 	PublishQueueDepth     int    `key:"publish_queue_depth" env:"FELIX_PUBLISH_QUEUE_DEPTH" default:"64" unit:"batches" min:"1" max:"1048576" help:"checkpoint 2: batches queued per publish worker"`
 	PublishInflightBytes  int64  `key:"publish_inflight_bytes" env:"FELIX_PUBLISH_INFLIGHT_BYTES" default:"4MiB" unit:"bytes" min:"1" help:"checkpoint 1: bytes admitted over all workers"`
 	PublishSharding       string `key:"publish_sharding" env:"FELIX_PUB_SHARDING" default:"hash_stream" choices:"hash_stream,rr" help:"hash_stream keeps a stream's order; rr promises none"`
 
+	// Subscribing.
 	EventConnPool          int    `key:"event_conn_pool" env:"FELIX_EVENT_CONN_POOL" default:"8" unit:"connections" min:"1" max:"1024" help:"connections that subscriptions are spread over"`
 	ClientSubQueueCapacity int    `key:"client_sub_queue_capacity" env:"FELIX_CLIENT_SUB_QUEUE_CAPACITY" default:"256" unit:"frames" min:"1" max:"1048576" help:"checkpoint 7: frames queued per subscription in the client"`
 	ClientSubQueuePolicy   string `key:"client_sub_queue_policy" env:"FELIX_CLIENT_SUB_QUEUE_POLICY" default:"drop_new" choices:"block,drop_new,drop_old" help:"checkpoint 7: what happens when the queue is full"`
@@ -81,8 +100,7 @@ type Client struct {
 	AuthToken     string `key:"auth_token" env:"FELIX_AUTH_TOKEN" default:"" secret:"true" help:"token (JWT) that every stream is authenticated with"`
 }
 
-// Transport contains the settings of package transport, for broker and client. For the defaults see
-// [Broker].
+// Transport contains the QUIC and UDP settings that broker and client share. Fill it with [LoadAll] or [Defaults].
 type Transport struct {
 	ConnRecvWindow   int64 `key:"conn_recv_window" env:"FELIX_CONN_RECV_WINDOW" default:"64MiB" unit:"bytes" min:"64KiB" max:"4GiB" help:"flow-control window of a connection; it never grows"`
 	StreamRecvWindow int64 `key:"stream_recv_window" env:"FELIX_STREAM_RECV_WINDOW" default:"16MiB" unit:"bytes" min:"64KiB" max:"4GiB" help:"flow-control window of a QUIC stream; it never grows"`

@@ -7,10 +7,16 @@ import (
 	"strings"
 )
 
-var sizeUnits = []struct {
+// sizeUnit is a suffix of a byte count, such as the "KiB" in "64KiB".
+type sizeUnit struct {
 	name  string
 	bytes int64
-}{
+}
+
+// binaryUnits is the number of leading entries of sizeUnits that are powers of 1,024. They are in ascending order.
+const binaryUnits = 3
+
+var sizeUnits = []sizeUnit{
 	{"KiB", 1 << 10}, {"MiB", 1 << 20}, {"GiB", 1 << 30},
 	{"kB", 1e3}, {"KB", 1e3}, {"MB", 1e6}, {"GB", 1e9},
 	{"B", 1}, // must be last, because all other names end in B too
@@ -38,9 +44,9 @@ func ParseSize(s string) (int64, error) {
 	return n * unit, nil
 }
 
-// FormatSize returns the shortest text that ParseSize parses as n, using only powers of 1,024.
+// FormatSize formats n in the largest of GiB, MiB and KiB that divides it evenly, or else as a plain number.
 func FormatSize(n int64) string {
-	for i := 2; i >= 0; i-- {
+	for i := binaryUnits - 1; i >= 0; i-- {
 		if u := sizeUnits[i]; n >= u.bytes && n%u.bytes == 0 {
 			return strconv.FormatInt(n/u.bytes, 10) + u.name
 		}
@@ -48,8 +54,8 @@ func FormatSize(n int64) string {
 	return strconv.FormatInt(n, 10)
 }
 
-// parseInt parses a plain decimal number. It accepts no plus sign, underscores, hexadecimal digits
-// or leading zeros, which YAML 1.1 reads as octal.
+// parseInt parses a plain decimal integer. It rejects plus signs, underscores and hexadecimal digits. It also rejects
+// leading zeros, because YAML 1.1 reads such numbers as octal.
 func parseInt(s string) (int64, error) {
 	n, err := strconv.ParseInt(s, 10, 64)
 	if err != nil || strconv.FormatInt(n, 10) != s {

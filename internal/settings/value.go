@@ -13,13 +13,13 @@ import (
 	"unicode/utf8"
 )
 
-// parseText converts the text of a setting, as given in a variable, a flag or a default, to its
-// checked value. Commas separate the items of lists and maps.
+// parseText parses and validates the value of setting k, as written in an environment variable, a flag or a default tag.
+// Commas separate the items of lists and maps.
 //
-// Values from YAML and JSON have the same types: string, int64, bool, []string and
-// map[string]string. Lists and maps are never nil, so that JSON shows them as [] and {}.
+// The result is a string, int64, bool, []string or map[string]string, as it is for values from YAML and JSON. Lists and
+// maps are never nil, so that they are encoded in JSON as [] and {}.
 func (k *Key) parseText(s string) (any, error) {
-	if !utf8.ValidString(s) { // settings are also written as JSON, which could not keep it unchanged
+	if !utf8.ValidString(s) { // settings are also written as JSON, which cannot represent invalid UTF-8
 		return nil, fmt.Errorf("%q: want UTF-8", s)
 	}
 	switch {
@@ -34,13 +34,13 @@ func (k *Key) parseText(s string) (any, error) {
 	case k.isList():
 		return k.checkList(splitList(s))
 	case k.isMap():
-		files := map[string]string{} // by tenant
+		files := map[string]string{} // tenant -> file
 		for _, item := range splitList(s) {
 			tenant, file, ok := strings.Cut(item, ":")
 			if !ok {
 				return nil, fmt.Errorf("%q: want tenant:file, separated by commas", item)
 			}
-			if _, twice := files[tenant]; twice {
+			if _, duplicate := files[tenant]; duplicate {
 				return nil, fmt.Errorf("%q is given twice", tenant)
 			}
 			files[tenant] = file
@@ -77,13 +77,14 @@ func (k *Key) parseNumber(s string) (any, error) {
 	n, err := parseInt(s)
 	if err != nil {
 		if k.Unit != "" {
-			err = fmt.Errorf("%w of %s", err, unitName(k.Unit)) // "… is not a whole number of milliseconds"
+			err = fmt.Errorf("%w of %s", err, unitName(k.Unit)) // "... is not a whole number of milliseconds"
 		}
 		return nil, err
 	}
 	return k.checkNumber(n)
 }
 
+// checkNumber returns n if it is within the bounds of the setting.
 func (k *Key) checkNumber(n int64) (any, error) {
 	if n == 0 && k.zeroAllowed {
 		return n, nil
@@ -128,13 +129,14 @@ func unitName(unit string) string {
 	return unit
 }
 
+// checkString returns s if it satisfies the setting's choices and address format, if any.
 func (k *Key) checkString(s string) (any, error) {
 	if len(k.Choices) > 0 && !slices.Contains(k.Choices, s) {
-		err := fmt.Sprintf("%q: want one of %s", s, strings.Join(k.Choices, ", "))
-		if near := Nearest(s, k.Choices); near != "" {
-			err += " (nearest: " + near + ")"
+		message := fmt.Sprintf("%q: want one of %s", s, strings.Join(k.Choices, ", "))
+		if suggestion := Nearest(s, k.Choices); suggestion != "" {
+			message += " (nearest: " + suggestion + ")"
 		}
-		return nil, errors.New(err)
+		return nil, errors.New(message)
 	}
 	if k.form == "address" || k.form == "loopback" {
 		return k.checkAddress(s)
@@ -143,16 +145,17 @@ func (k *Key) checkString(s string) (any, error) {
 }
 
 func (k *Key) checkAddress(s string) (any, error) {
+	const maxPort = 65535
 	host, port, err := net.SplitHostPort(s)
 	if err != nil {
 		return nil, fmt.Errorf("%q: want host:port, as 127.0.0.1:5000", s)
 	}
-	if n, err := parseInt(port); err != nil || n < 0 || n > 65535 {
+	if n, err := parseInt(port); err != nil || n < 0 || n > maxPort {
 		return nil, fmt.Errorf("%q: want a port of 0 (any free one) to 65535", s)
 	}
 	if k.form == "loopback" && host != "localhost" {
-		// The admin pages have no authentication, so no setting can open them to the network. Users
-		// who need that can put a proxy or a tunnel in front.
+		// The broker's admin pages have no authentication, so no setting may expose them to the network. Users who need
+		// remote access can put a proxy or a tunnel in front.
 		if ip, err := netip.ParseAddr(host); err != nil || !ip.IsLoopback() {
 			return nil, fmt.Errorf("%q: want a loopback address, as 127.0.0.1:8080, because the admin pages have no authentication", s)
 		}
@@ -160,7 +163,7 @@ func (k *Key) checkAddress(s string) (any, error) {
 	return s, nil
 }
 
-// checkList checks the names of streams or caches. No other setting is a list.
+// checkList validates a list of tenant/namespace/name entries. The only list settings are the names of streams and caches.
 func (k *Key) checkList(list []string) (any, error) {
 	seen := map[string]bool{}
 	for _, name := range list {
@@ -176,7 +179,7 @@ func (k *Key) checkList(list []string) (any, error) {
 	return list, nil
 }
 
-// checkMap checks the files with the tenants' public keys. No other setting is a map.
+// checkMap validates a map from tenant to public-key file. That is the only map setting, auth_jwks.
 func (k *Key) checkMap(files map[string]string) (any, error) {
 	for _, tenant := range slices.Sorted(maps.Keys(files)) {
 		if tenant == "" || files[tenant] == "" {
@@ -186,8 +189,8 @@ func (k *Key) checkMap(files map[string]string) (any, error) {
 	return files, nil
 }
 
-// errorAt returns the error for a value that was refused because of err. where tells the user where
-// the value was given. For a secret the error does not contain err, which may quote the value.
+// errorAt turns the validation error err into an *Error for setting k. where says where the user gave the value. For a
+// secret setting, err is replaced with a generic message, because err may quote the value.
 func (k *Key) errorAt(where string, err error) error {
 	if k.Secret {
 		err = errors.New("invalid value")

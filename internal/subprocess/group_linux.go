@@ -2,7 +2,9 @@ package subprocess
 
 import "syscall"
 
-// dieWithParent makes the kernel kill the process when the thread that started it ends. So a trial ends when matrix is
-// killed. Otherwise it would still run when the resumed matrix starts its first trial. The processes that the trial started
-// end too, because their stdin closes.
+// dieWithParent makes the kernel kill the child process when the thread that started it exits.
+//
+// For example, a benchmark process must end when the matrix command that started it is killed. Otherwise it would still
+// be running when a resumed matrix starts the next measurement. The benchmark's own children exit too, because their
+// stdin closes.
 func dieWithParent(attr *syscall.SysProcAttr) { attr.Pdeathsig = syscall.SIGKILL }

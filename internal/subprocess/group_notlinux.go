@@ -4,6 +4,6 @@ package subprocess
 
 import "syscall"
 
-// dieWithParent does nothing, because it needs Linux. Elsewhere, the running trial goes on after matrix is killed, and ends
-// by itself.
+// dieWithParent does nothing, because the parent-death signal is used only on Linux. If the parent is killed, the child
+// process runs on until it finishes by itself.
 func dieWithParent(*syscall.SysProcAttr) {}

@@ -7,12 +7,14 @@ import (
 	"syscall"
 )
 
+// OwnGroup returns nil, because process groups are used only on Unix.
 func OwnGroup() *syscall.SysProcAttr { return nil }
 
-// EndGroup does nothing, because there is no signal for it.
+// EndGroup does nothing, because this system has no SIGTERM to send.
 func EndGroup(*os.Process) {}
 
-// KillGroup kills only the process itself. The processes that it started end by themselves when their stdin closes.
-func KillGroup(p *os.Process) { _ = p.Kill() } // fails only if it has already ended
+// KillGroup kills only p. Its children exit by themselves when their stdin closes.
+func KillGroup(p *os.Process) { _ = p.Kill() } // fails only if p has already exited
 
+// SignalName returns "", because only Unix reports the signal that ended a process.
 func SignalName(*os.ProcessState) string { return "" }

@@ -7,25 +7,26 @@ import (
 	"syscall"
 )
 
-// OwnGroup returns the attributes that start a process in a group of its own. Ctrl-C in the terminal then does not reach
-// it, and KillGroup can kill it together with all processes that it started. Ctrl-Z does not reach it either. So a running
-// trial ends undisturbed, and no other trial starts until this process continues.
+// OwnGroup returns attributes that start a child in its own process group, so that KillGroup can kill the child
+// together with its descendants. The terminal's Ctrl-C and Ctrl-Z do not reach the group. After Ctrl-Z, a running
+// benchmark therefore finishes undisturbed, and the next one starts only when this process is resumed.
 //
-// On Linux, the kernel kills the process when the thread that started it ends. So start it and wait for it on a thread
-// that is locked.
+// On Linux, the kernel also kills the child when the thread that started it exits. The caller must therefore start the
+// child and wait for it under runtime.LockOSThread.
 func OwnGroup() *syscall.SysProcAttr {
 	attr := &syscall.SysProcAttr{Setpgid: true}
 	dieWithParent(attr)
 	return attr
 }
 
-// EndGroup asks a process that was started with OwnGroup, and all processes that it started, to end.
+// EndGroup sends SIGTERM to the process group of p, which must have been started with OwnGroup.
 func EndGroup(p *os.Process) { _ = syscall.Kill(-p.Pid, syscall.SIGTERM) } // fails only if all have ended
 
-// KillGroup kills a process that was started with OwnGroup, and all processes that it started.
+// KillGroup sends SIGKILL to the process group of p, which must have been started with OwnGroup.
 func KillGroup(p *os.Process) { _ = syscall.Kill(-p.Pid, syscall.SIGKILL) } // fails only if all have ended
 
-// SignalName returns the name of the signal that ended the process, or "" if it ended by itself.
+// SignalName returns the name of the signal that terminated the process, such as "SIGKILL", or "" if the process was
+// not terminated by a signal.
 func SignalName(state *os.ProcessState) string {
 	ws, ok := state.Sys().(syscall.WaitStatus)
 	if !ok || !ws.Signaled() {
@@ -37,6 +38,7 @@ func SignalName(state *os.ProcessState) string {
 	return ws.Signal().String()
 }
 
+// signalNames holds the conventional names, because Signal.String returns a description such as "killed".
 var signalNames = map[syscall.Signal]string{
 	syscall.SIGABRT: "SIGABRT", syscall.SIGBUS: "SIGBUS", syscall.SIGFPE: "SIGFPE", syscall.SIGHUP: "SIGHUP",
 	syscall.SIGILL: "SIGILL", syscall.SIGINT: "SIGINT", syscall.SIGKILL: "SIGKILL", syscall.SIGPIPE: "SIGPIPE",

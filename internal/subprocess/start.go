@@ -1,4 +1,4 @@
-// Package subprocess runs processes that must not outlive this one, and keeps what they print.
+// Package subprocess starts child processes that must not outlive their parent, and captures their output.
 package subprocess
 
 import (
@@ -7,17 +7,19 @@ import (
 	"time"
 )
 
-// OutputGrace is how long to wait for the output of an ended process. One of its children may still hold the pipes open.
+// OutputGrace limits the wait for remaining output after a process has exited. The limit is needed because the
+// process's own children may still hold the pipes open.
 const OutputGrace = time.Second
 
-// Start starts cmd in a group of its own: see OwnGroup. It closes exited when the process has ended and its output was read.
-// Then cmd.ProcessState says how it ended. Call KillGroup for the processes that it may have left behind.
+// Start starts cmd in its own process group (see OwnGroup). The returned channel is closed once the process has exited
+// and its output has been read; cmd.ProcessState is then valid. Call KillGroup to clean up any descendants that the
+// process left behind.
 func Start(cmd *exec.Cmd) (exited <-chan struct{}, err error) {
 	cmd.SysProcAttr, cmd.WaitDelay = OwnGroup(), OutputGrace
 	started, ended := make(chan error), make(chan struct{})
 	go func() {
 		defer close(ended)
-		// The kernel kills the process when the thread that started it ends.
+		// On Linux, the kernel kills the child when the thread that started it exits, so keep this thread alive.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		started <- cmd.Start()

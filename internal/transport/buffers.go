@@ -9,13 +9,14 @@ import (
 	"syscall"
 )
 
-// buffer is the send or receive buffer of a socket. Sizes are in bytes.
+// A buffer records the requested and the actual size of a UDP socket's send or receive buffer. The two
+// can differ, because the kernel silently caps requests at a system-wide limit. Sizes are in bytes.
 type buffer struct {
 	direction bufferDirection
 	asked     int
-	force     bool   // ask for more than the system's limit: Config.UDPBufferForce
-	granted   int    // by the kernel; -1 if the system cannot tell
-	warning   string // what was not granted, and what to change; may be empty
+	force     bool   // try to exceed the system's limit; see Config.UDPBufferForce
+	granted   int    // size reported by the kernel; -1 if unknown
+	warning   string // describes a failed or capped request; empty if there was no problem
 }
 
 type bufferDirection uint8
@@ -32,8 +33,8 @@ func (d bufferDirection) String() string {
 	return "receive"
 }
 
-// requestBuffer asks the kernel for a buffer size and reads back what it granted. It never fails,
-// because a socket with a small buffer still works.
+// requestBuffer asks the kernel for a buffer size and reads back the granted size. Problems become a
+// warning rather than an error, because a socket with a small buffer still works.
 func requestBuffer(conn *net.UDPConn, raw syscall.RawConn, d bufferDirection, asked int, force bool) buffer {
 	b := buffer{direction: d, asked: asked, force: force, granted: -1}
 	var err, forceErr error
@@ -60,7 +61,7 @@ func requestBuffer(conn *net.UDPConn, raw syscall.RawConn, d bufferDirection, as
 	return b
 }
 
-// set asks for the size within the system's limit. Unlike setBuffer, it works on every system.
+// set requests the buffer size, subject to the system's limit. Unlike setBuffer, set is portable.
 func (b *buffer) set(conn *net.UDPConn) error {
 	if b.direction == sendBuffer {
 		return conn.SetWriteBuffer(b.asked)
@@ -68,8 +69,8 @@ func (b *buffer) set(conn *net.UDPConn) error {
 	return conn.SetReadBuffer(b.asked)
 }
 
-// restore sets the buffer back to the granted size after quic-go has changed it: quic-go enlarges
-// every buffer below 7 MiB. Call restore after quic-go has started to use the socket.
+// restore resets the buffer to the granted size, because quic-go enlarges every buffer smaller than
+// 7 MiB. It must be called after quic-go has started to use the socket.
 func (b *buffer) restore(conn *net.UDPConn, raw syscall.RawConn) {
 	if b.granted < 0 {
 		_ = b.set(conn) // requestBuffer has already reported an error
@@ -81,15 +82,15 @@ func (b *buffer) restore(conn *net.UDPConn, raw syscall.RawConn) {
 	}
 	forced := b.force && setBuffer(raw, b.direction, b.granted, true) == nil
 	if !forced {
-		_ = setBuffer(raw, b.direction, b.granted, false) // an error shows in the size, which is read back below
+		_ = setBuffer(raw, b.direction, b.granted, false) // a failure shows in the size read back below
 	}
 	if n, err = getBuffer(raw, b.direction); err == nil {
 		b.granted = n
 	}
 }
 
-// silenceBufferWarning turns off quic-go's own warning about small buffers, which goes to standard
-// error and is less exact. An environment variable is the only way to do that.
+// silenceBufferWarning disables quic-go's own warning about small buffers, which goes to standard error
+// and is less precise than ours. quic-go's only switch for the warning is an environment variable.
 var silenceBufferWarning = sync.OnceFunc(func() {
 	const name = "QUIC_GO_DISABLE_RECEIVE_BUFFER_WARNING"
 	if _, set := os.LookupEnv(name); !set {

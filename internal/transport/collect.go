@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// Stats returns the current statistics. It may be called at any time, even after the connection has
-// ended. It holds no lock for longer than it takes to copy counters.
+// Stats returns a snapshot of the connection's statistics, combining quic-go's counters with the UDP
+// socket's. It may be called at any time, even after the connection has ended. Locks are held only long
+// enough to copy counters.
 func (c *Conn) Stats() ConnStats {
-	q := c.ConnectionStats()
+	quicStats := c.ConnectionStats()
 	s := ConnStats{
 		At:              time.Now(),
 		ID:              c.id,
@@ -17,16 +18,16 @@ func (c *Conn) Stats() ConnStats {
 		Role:            c.cfg.Role,
 		Local:           c.LocalAddr().String(),
 		Remote:          c.RemoteAddr().String(),
-		CwndBytes:       int64(q.CongestionWindow),
-		RTTMin:          q.MinRTT,
-		RTTSmoothed:     q.SmoothedRTT,
-		RTTLatest:       q.LatestRTT,
-		PacketsSent:     q.PacketsSent,
-		PacketsReceived: q.PacketsReceived,
-		PacketsLost:     q.PacketsLost,
-		BytesSent:       q.BytesSent,
-		BytesReceived:   q.BytesReceived,
-		BytesLost:       q.BytesLost,
+		CwndBytes:       int64(quicStats.CongestionWindow),
+		RTTMin:          quicStats.MinRTT,
+		RTTSmoothed:     quicStats.SmoothedRTT,
+		RTTLatest:       quicStats.LatestRTT,
+		PacketsSent:     quicStats.PacketsSent,
+		PacketsReceived: quicStats.PacketsReceived,
+		PacketsLost:     quicStats.PacketsLost,
+		BytesSent:       quicStats.BytesSent,
+		BytesReceived:   quicStats.BytesReceived,
+		BytesLost:       quicStats.BytesLost,
 		SharedSocket:    c.sock.shared,
 		Held:            c.held.result(),
 		Unavailable:     c.sock.connUnavailable,
@@ -42,16 +43,18 @@ func (c *Conn) Stats() ConnStats {
 	return s
 }
 
-// addSocketStats adds what the socket has counted. The socket counts by remote address. If such
-// counts do not belong to this connection alone, it adds the reason why they are missing.
+// addSocketStats copies the socket's counters into s. The socket counts per remote address, not per
+// connection. If the counters cannot be attributed to this connection alone, addSocketStats omits them
+// and records the reason in s.Unavailable.
 func (c *Conn) addSocketStats(s *ConnStats) {
-	why := c.sock.udp.peers.whyInexact(c.peer)
-	if why == "" && addrPort(c.RemoteAddr()) != c.remote {
-		why = "the peer moved to another address"
+	unavailableReason := c.sock.udp.peers.whyInexact(c.peer)
+	if unavailableReason == "" && addrPort(c.RemoteAddr()) != c.remote {
+		unavailableReason = "the peer moved to another address"
 	}
-	if why != "" {
-		s.Unavailable = missingSocketStats(why)
-		// Connections between the same addresses have a common path, and so a common packet size.
+	if unavailableReason != "" {
+		s.Unavailable = missingSocketStats(unavailableReason)
+		// Connections between the same two addresses share a network path, so the packet size is still
+		// valid.
 		if mtu := c.peer.mtu(); mtu > 0 && c.sock.udp.peers.isMixed(c.peer) {
 			s.MTUBytes = &mtu
 			delete(s.Unavailable, "mtu_bytes")
@@ -62,7 +65,7 @@ func (c *Conn) addSocketStats(s *ConnStats) {
 	s.SendCalls = new(c.peer.sendCalls.Load())
 	s.SendErrors = c.peer.sendErrors()
 	s.Sending = new(c.peer.sending.snapshot())
-	if receiveCounted { // not on every system
+	if receiveCounted { // false on systems where reads bypass the counters
 		s.DatagramsReceived = new(c.peer.received.Load())
 		s.BytesHandedOver = new(c.peer.receivedBytes.Load())
 	}
@@ -70,7 +73,7 @@ func (c *Conn) addSocketStats(s *ConnStats) {
 		s.MTUBytes = &mtu
 	} else {
 		reasons := map[string]string{"mtu_bytes": "no full packet was sent yet"}
-		maps.Copy(reasons, s.Unavailable) // a new map, because all connections of the socket share the old one
+		maps.Copy(reasons, s.Unavailable) // the original map is shared by all connections on the socket
 		s.Unavailable = reasons
 	}
 }

@@ -10,55 +10,56 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// Config configures one endpoint: a listener with all its connections, or one dialled connection. The
-// zero value is ready to use and has the defaults described below.
+// Config configures one QUIC endpoint: either a listener with all its connections, or a single dialled
+// connection. The zero value is ready to use and selects the defaults described below.
 type Config struct {
-	// ConnRecvWindow and StreamRecvWindow limit how many bytes the peer may send before this end has read
-	// them: over all streams together, and on each stream. The peer gets the whole window from the start.
-	// If zero, 64 MiB and 16 MiB.
+	// ConnRecvWindow and StreamRecvWindow are the flow control windows: the maximum number of unread
+	// bytes per connection and per stream. The peer is granted the full window from the start. If zero,
+	// 64 MiB and 16 MiB respectively.
 	ConnRecvWindow, StreamRecvWindow int64
 
 	// UDPSendBuffer and UDPRecvBuffer are the socket buffers to request from the kernel, in bytes. The
 	// kernel may grant less: see SocketInfo. If zero, 8 MiB.
 	UDPSendBuffer, UDPRecvBuffer int
-	// UDPBufferForce requests the buffers with SO_SNDBUFFORCE and SO_RCVBUFFORCE. These ignore the limits
-	// net.core.wmem_max and rmem_max, but need CAP_NET_ADMIN. Linux only.
+	// UDPBufferForce requests the buffers with SO_SNDBUFFORCE and SO_RCVBUFFORCE, which bypass
+	// net.core.wmem_max and rmem_max but require CAP_NET_ADMIN. Linux only.
 	UDPBufferForce bool
 
-	// PacketSize is the size of the first packets, from 1200 to 1452 bytes. Packets never become smaller,
-	// so the handshake fails if the path does not carry this size. If zero, 1200. More than 1280 is only
-	// accepted for loopback addresses, unless PacketSizeAnywhere is set.
-	PacketSize         int
+	// PacketSize is the initial packet size, from 1200 to 1452 bytes. The size never decreases, so the
+	// handshake fails if the network path cannot carry it. If zero, 1200.
+	PacketSize int
+	// PacketSizeAnywhere allows a PacketSize above 1280 for all addresses, not only for loopback.
 	PacketSizeAnywhere bool
 	// DisableMTUDiscovery keeps packets at PacketSize.
 	DisableMTUDiscovery bool
 
-	// GSO sends several packets of a connection in one system call (UDP_SEGMENT, Linux 5). GRO receives
-	// several packets in one system call (UDP_GRO, Linux 5). SocketInfo tells what is in effect.
+	// GSO (segmentation offload, UDP_SEGMENT) sends several packets of a connection per system call.
+	// GRO (receive offload, UDP_GRO) receives several packets per system call. Both require Linux 5.
+	// SocketInfo reports which offloads are in effect.
 	GSO, GRO Offload
-	// GSOMerge joins several full send calls of quic-go into one. quic-go sends at most 20 KiB in one
-	// call, but the kernel accepts 64 KiB.
+	// GSOMerge combines consecutive full-size writes by quic-go into one system call. quic-go writes at
+	// most 20 KiB per call, but the kernel accepts 64 KiB.
 	GSOMerge Offload
-	// RecvGateBytes leaves packets in the kernel while a connection has more bytes than this in quic-go's
-	// receive queue, which holds 256 packets and drops the rest. Such a gate costs latency under load. If
-	// zero, there is none.
+	// RecvGateBytes pauses reading from the socket while a connection has more than this many bytes in
+	// quic-go's receive queue, which drops packets once it holds 256. Pausing increases latency under
+	// load. If zero, reading never pauses.
 	RecvGateBytes int64
-	// Shared lets dialled connections use one socket. If nil, each dialled connection has its own. The
-	// connections of a listener always share its socket.
+	// Shared lets dialled connections share one socket. If nil, each opens its own socket. Accepted
+	// connections always share the listener's socket.
 	Shared *SharedSocket
 
-	// ProgressTimeout closes a connection if its full packets have not arrived for this long although the
-	// peer still answers. IsNoProgress recognizes the error. The cause is a path that no longer carries
-	// large packets (an MTU black hole), and quic-go does not recover from that. Only connections that
-	// may send packets above 1200 bytes are watched. If zero, 10 s; if negative, never.
+	// ProgressTimeout closes a connection whose full-size packets have not reached the peer for this
+	// long although the peer still responds. quic-go cannot recover from such an MTU black hole.
+	// IsNoProgress recognizes the resulting error. The timeout applies only to connections that may
+	// send packets larger than 1200 bytes. If zero, 10 s; if negative, there is no timeout.
 	ProgressTimeout time.Duration
 
-	// IdleTimeout closes a connection after nothing was received for this long. The smaller value of both
-	// ends applies, but quic-go treats a peer's value below 5 s as 5 s. If zero, 30 s; if negative,
-	// never.
+	// IdleTimeout closes a connection that has received nothing for this long. The smaller of the two
+	// endpoints' values applies, but quic-go raises the peer's value to at least 5 s. If zero, 30 s; if
+	// negative, there is no timeout.
 	IdleTimeout time.Duration
-	// KeepAlive is the time without traffic after which a packet is sent to keep the connection open.
-	// quic-go uses at most half the idle timeout. If zero, 10 s; if negative, no such packets are sent.
+	// KeepAlive is the idle time after which a keep-alive packet is sent. quic-go caps it at half the
+	// idle timeout. If zero, 10 s; if negative, keep-alives are disabled.
 	KeepAlive time.Duration
 
 	// MaxIncomingStreams and MaxIncomingUniStreams limit how many bidirectional and unidirectional
@@ -69,47 +70,49 @@ type Config struct {
 	// silent during the handshake. If zero, 5 s.
 	HandshakeTimeout time.Duration
 
-	// MaxHandshakes limits how many handshakes a listener has in progress. Further clients are refused.
-	// One address may have half of the handshakes. If zero, 2,048.
+	// MaxHandshakes is the maximum number of concurrent handshakes on a listener. Further clients are
+	// refused. A single address may use up to half of the limit. If zero, 2,048.
 	MaxHandshakes int
-	// UnverifiedHandshakes is how many clients a second may connect without proving their address.
-	// Further clients must prove it first, which takes one more round trip (QUIC Retry). If zero, 1,000;
-	// if negative, every client must prove its address.
+	// UnverifiedHandshakes is the number of clients per second that may connect without address
+	// validation. Further clients must first answer a QUIC Retry, which costs one round trip. If zero,
+	// 1,000; if negative, every client is validated.
 	UnverifiedHandshakes int
 
-	// Diagnose records what holds each connection back from sending, as ConnStats.Held. It costs 16 % of
-	// the throughput.
+	// Diagnose records in ConnStats.Held why each connection was not sending. It reduces throughput by
+	// 16 %.
 	Diagnose bool
 
-	// Monitor records the statistics of the connections over time. If nil, they are only available from
-	// Conn.Stats.
+	// Monitor optionally records the connections' statistics over time. If nil, statistics are
+	// available only from Conn.Stats.
 	Monitor *Monitor
 	// Role labels the connections in the statistics, for example "broker", "publisher" or "subscriber".
 	Role string
 
-	// ListenPacket opens the packet connection instead of a UDP socket. Tests use it for simulated
-	// networks. The endpoint closes the connection. If it is not a *net.UDPConn, buffer sizes and socket
-	// counters are not available; the statistics show null and the reason.
+	// ListenPacket optionally replaces net.ListenPacket, for example to simulate a network in tests.
+	// The endpoint closes the returned connection. Unless that connection is a *net.UDPConn, buffer
+	// sizes and socket counters are reported as unavailable.
 	ListenPacket func(network, addr string) (net.PacketConn, error)
 
-	// Logger receives warnings about sockets, each text once in a process. At debug level it also
-	// receives the start and end of connections. If nil, nothing is logged.
+	// Logger receives socket warnings, each distinct message once per process. Connection opens and
+	// closes are logged at debug level. If nil, nothing is logged.
 	Logger *slog.Logger
 }
 
 const (
-	// quic-go accepts packets from 1,200 bytes (the minimum of RFC 9000) to 1,452 (its buffer size).
-	// Connections start with 1,200, because every path that carries QUIC carries packets of that size.
-	// quic-go's own default of 1,280 fails in many tunnels, which carry 1,252. In return, path MTU
-	// discovery takes one more step.
+	// quic-go accepts packet sizes from 1,200 bytes (the RFC 9000 minimum) to 1,452 (its buffer size).
+	// The default is 1,200, which every QUIC-capable path carries. quic-go's own default of 1,280 fails
+	// in the many tunnels that carry only 1,252. Starting lower costs one more step of path MTU
+	// discovery.
 	minPacketSize = 1200
 	maxPacketSize = 1452
-	// The largest PacketSize that is accepted for addresses other than loopback.
+	// safePacketSize is the maximum PacketSize for non-loopback addresses, unless PacketSizeAnywhere is
+	// set.
 	safePacketSize = 1280
 
 	maxUDPBuffer = 1 << 30
 
-	// quic-go cannot turn the idle timeout off: 0 means its default. So "never" is ten years.
+	// noIdleTimeout stands in for "never". quic-go cannot disable the idle timeout: 0 selects its
+	// default.
 	noIdleTimeout = 10 * 365 * 24 * time.Hour
 )
 
@@ -135,6 +138,7 @@ func (c Config) Resolve() (Config, error) {
 	return c, c.check()
 }
 
+// check validates a configuration whose defaults have been filled in.
 func (c Config) check() error {
 	// A window must have room for one packet, or the connection could never transfer data.
 	if c.StreamRecvWindow < maxPacketSize {
@@ -154,7 +158,7 @@ func (c Config) check() error {
 		return fmt.Errorf("packet size of %d bytes: want %d to %d, or 0 for %d",
 			c.PacketSize, minPacketSize, maxPacketSize, minPacketSize)
 	}
-	if c.GSO > OffloadOff || c.GRO > OffloadOff || c.GSOMerge > OffloadOff { // the last valid value
+	if c.GSO > OffloadOff || c.GRO > OffloadOff || c.GSOMerge > OffloadOff { // OffloadOff is the highest valid value
 		return fmt.Errorf("gso %v, gro %v, gso_merge %v: want auto, on or off", c.GSO, c.GRO, c.GSOMerge)
 	}
 	if c.RecvGateBytes < 0 {
@@ -164,7 +168,7 @@ func (c Config) check() error {
 		return fmt.Errorf("at most %d bidirectional and %d unidirectional incoming streams: want at least 1 each",
 			c.MaxIncomingStreams, c.MaxIncomingUniStreams)
 	}
-	if c.MaxHandshakes < 2 { // one address may have half of them
+	if c.MaxHandshakes < 2 { // a single address may use only half of the limit
 		return fmt.Errorf("at most %d handshakes in progress: want at least 2", c.MaxHandshakes)
 	}
 	if c.HandshakeTimeout < 0 {
@@ -182,6 +186,7 @@ func (c Config) checkPacketSize(ip net.IP) error {
 		c.PacketSize, ip, safePacketSize)
 }
 
+// quicConfig translates a resolved configuration for quic-go.
 func (c Config) quicConfig() *quic.Config {
 	q := &quic.Config{
 		HandshakeIdleTimeout: c.HandshakeTimeout,
@@ -202,7 +207,7 @@ func (c Config) quicConfig() *quic.Config {
 		q.MaxIdleTimeout = noIdleTimeout
 	}
 	if c.Diagnose {
-		q.Tracer = traceDiagnosis // receives quic-go's events, from which it derives ConnStats.Held
+		q.Tracer = traceDiagnosis // derives ConnStats.Held from quic-go's events
 	}
 	return q
 }

@@ -12,28 +12,28 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// Conn is a QUIC connection with statistics. It has all methods of quic.Conn. The caller that
-// dialled or accepted the connection must close it.
+// A Conn is a quic.Conn that also keeps statistics and detects when its full-size packets stop reaching
+// the peer. The caller that dialled or accepted the connection must close it.
 type Conn struct {
 	*quic.Conn
 
 	id       string
-	pair     string // see pairName
+	pair     string // identifier that both endpoints share; see pairName
 	cfg      Config
 	remote   netip.AddrPort // the peer's address when the connection began
 	sock     *socket
-	peer     *peer      // what the socket has counted for remote; nil if it does not count
-	timeline *timeline  // the samples of Config.Monitor; nil without one
-	held     *diagnosis // finds what holds the connection back; nil without Config.Diagnose
+	peer     *peer      // the socket's counters for the remote address; nil if the socket has no counters
+	timeline *timeline  // periodic samples of the statistics; nil without Config.Monitor
+	held     *diagnosis // tracks why the connection is not sending; nil without Config.Diagnose
 
 	forget  func(*Conn)  // removes an accepted connection from its listener; nil if dialled
 	release func() error // releases the socket of a dialled connection; nil if accepted
 
 	done     chan struct{} // closed when watch returns
-	closeErr error         // of release; may be read after done
+	closeErr error         // result of release; valid once done is closed
 }
 
-var connNumber atomic.Uint64
+var connNumber atomic.Uint64 // source of connection IDs
 
 // newConn wraps an established connection and starts a goroutine that runs until the connection
 // ends. Exactly one of forget and release must be set.
@@ -65,23 +65,23 @@ func newConn(qc *quic.Conn, sock *socket, p *peer, cfg Config, forget func(*Conn
 	return c
 }
 
-// ID returns the connection's name in the statistics. It is unique in the process.
+// ID returns the identifier used in the connection's statistics. It is unique within the process.
 func (c *Conn) ID() string { return c.id }
 
-// SocketInfo describes the socket under the connection.
+// SocketInfo describes the connection's underlying socket.
 func (c *Conn) SocketInfo() SocketInfo {
 	gso := c.ConnectionState().GSO
 	return c.sock.info(&gso)
 }
 
-// Close closes the connection and sends code and msg to the peer. It waits until the connection's
-// goroutine has ended and, if the connection was dialled, its socket is closed. Data that is
-// written but not yet sent is lost. If the connection has already ended, it keeps its reason and
+// Close closes the connection, sending code and msg to the peer. Data that has been written but not yet
+// sent is lost. Close waits until the connection's goroutine has exited and, for a dialled connection,
+// the socket is released. If the connection has already ended, the original close reason is kept and
 // Close only waits.
 //
-// The socket of a dialled connection stays open for a few round trips, at most 250 ms. If the peer
-// continues to send, the closing packet may have been lost, and quic-go repeats it. Otherwise the
-// peer would notice the end only after its idle timeout.
+// The socket of a dialled connection lingers for a few round trips, at most 250 ms, so that quic-go can
+// repeat a lost closing packet when the peer keeps sending. Otherwise the peer would notice the close
+// only after its idle timeout.
 func (c *Conn) Close(code ApplicationErrorCode, msg string) error {
 	err := c.CloseWithError(code, msg)
 	<-c.done
@@ -102,7 +102,7 @@ func (c *Conn) watch() {
 	reason := context.Cause(c.Context())
 	if c.peer != nil {
 		if m := c.peer.merger.Load(); m != nil {
-			m.flush() // sends waiting packets, so that the final statistics include them
+			m.flush() // send buffered packets, so that the final statistics include them
 		}
 	}
 	if c.timeline != nil {
@@ -120,8 +120,8 @@ func (c *Conn) watch() {
 	c.closeErr = c.release()
 }
 
-// sampleUntilDone records samples for the monitor until the connection ends. If the connection makes
-// no progress, it closes it.
+// sampleUntilDone records samples for the monitor until the connection ends. It also runs the watchdog,
+// and closes the connection if full-size packets no longer reach the peer.
 func (c *Conn) sampleUntilDone() {
 	var monitorTick, progressTick <-chan time.Time // a nil channel never fires
 	var ticker *time.Ticker
@@ -149,7 +149,7 @@ func (c *Conn) sampleUntilDone() {
 				return
 			}
 		case <-monitorTick:
-			// The longer the connection lasts, the less often the monitor wants a sample.
+			// The monitor lengthens the sampling interval as the connection ages.
 			if next := c.cfg.Monitor.add(c.timeline, c.Stats()); next != interval {
 				interval = next
 				ticker.Reset(interval)
@@ -161,37 +161,40 @@ func (c *Conn) sampleUntilDone() {
 // maxLinger limits how long the socket stays open after its connection was closed; see Close.
 const maxLinger = 250 * time.Millisecond
 
-// lingerTime returns how long the socket should stay open for a closed connection: three probe
-// timeouts (RFC 9000, 10.2) if this end closed it, otherwise 0.
+// lingerTime returns how long to keep the socket open after the connection has closed: three probe
+// timeouts (RFC 9000, section 10.2) if the close was local, and otherwise 0.
 func (c *Conn) lingerTime() time.Duration {
 	var (
 		app       *quic.ApplicationError
 		transport *quic.TransportError
 		reason    = context.Cause(c.Context())
 	)
-	closedHere := errors.As(reason, &app) && !app.Remote || errors.As(reason, &transport) && !transport.Remote
-	if !closedHere {
+	localAppClose := errors.As(reason, &app) && !app.Remote
+	localTransportClose := errors.As(reason, &transport) && !transport.Remote
+	if !localAppClose && !localTransportClose {
 		return 0
 	}
 	s := c.ConnectionStats()
-	probeTimeout := s.SmoothedRTT + max(4*s.MeanDeviation, time.Millisecond)
+	probeTimeout := s.SmoothedRTT + max(4*s.MeanDeviation, time.Millisecond) // after RFC 9002, section 6.2.1
 	return min(3*probeTimeout, maxLinger)
 }
 
-// pairName returns a name that both ends of the connection can compute and that no other connection
-// has. It is derived from the session's keys.
+// pairName returns a unique identifier for matching up the two endpoints of a connection. Both
+// endpoints derive the same value from the TLS session keys.
 func pairName(qc *quic.Conn) string {
+	const nameBytes = 8
 	state := qc.ConnectionState().TLS
-	name, err := state.ExportKeyingMaterial("EXPORTER-felix-connection-name", nil, 8)
+	name, err := state.ExportKeyingMaterial("EXPORTER-felix-connection-name", nil, nameBytes)
 	if err != nil {
 		return "" // only TLS 1.3 sessions have a name
 	}
 	return hex.EncodeToString(name)
 }
 
-// bytesTaken returns the bytes that the connection has taken from its receive queue.
+// bytesTaken returns the number of bytes that the connection has consumed from quic-go's receive queue.
 func (c *Conn) bytesTaken() int64 { return int64(c.ConnectionStats().BytesReceived) }
 
+// path returns the current congestion window and smoothed round-trip time.
 func (c *Conn) path() pathState {
 	s := c.ConnectionStats()
 	return pathState{cwnd: int64(s.CongestionWindow), rtt: s.SmoothedRTT}

@@ -8,19 +8,19 @@ import (
 	"golang.org/x/net/ipv4"
 )
 
-// countedConn is the UDP socket that quic-go uses. It counts the datagrams that quic-go sends with
-// WriteMsgUDP and receives with ReadBatch. It embeds *net.UDPConn, so that quic-go still uses
-// segmentation offload, ECN and batched reads. Counting costs a few atomic additions for each call,
-// too little to see in a throughput measurement.
+// A countedConn wraps the UDP socket given to quic-go, in order to count datagrams and system calls. It
+// intercepts WriteMsgUDP and ReadBatch. Because *net.UDPConn is embedded, quic-go still uses
+// segmentation offload (GSO), ECN and batched reads. Counting costs a few atomic additions per call,
+// too little to show in a throughput measurement.
 type countedConn struct {
 	*net.UDPConn
-	batch *ipv4.PacketConn // reads several messages in one call, IPv6 too
-	peers peerTable        // counts by remote address
-	reads WakeupMeter      // counts system calls that read, and what they returned
+	batch *ipv4.PacketConn // reads several datagrams per call; also works for IPv6
+	peers peerTable        // counters per remote address
+	reads WakeupMeter      // counts read system calls and their datagrams and bytes
 
-	gro     *groReader // splits datagrams that the kernel has merged; nil: the kernel merges none
+	gro     *groReader // splits datagrams that the kernel has merged; nil if receive offload is off
 	gate    *recvGate  // delays reads while quic-go's queue is full; a nil gate does nothing
-	hideGSO bool       // hide from quic-go that one send call can carry several datagrams
+	hideGSO bool       // make quic-go believe that the socket lacks segmentation offload
 }
 
 func newCountedConn(conn *net.UDPConn) *countedConn {
@@ -36,9 +36,9 @@ func (c *countedConn) SyscallConn() (syscall.RawConn, error) {
 	return raw, err
 }
 
-// WriteMsgUDP sends one datagram. If oob contains a segment size, b holds several datagrams of that
-// size. If the calls to addr are merged, the datagrams may be sent later, together with others. The
-// comment on merger says what happens to errors then.
+// WriteMsgUDP sends b as one datagram or, if oob specifies a segment size, as several datagrams of that
+// size. If writes to addr are being merged, the datagrams may be buffered and sent with a later write.
+// See merger for how errors are handled in that case.
 func (c *countedConn) WriteMsgUDP(b, oob []byte, addr *net.UDPAddr) (n, oobn int, err error) {
 	p := c.peers.forSend(addrPort(addr))
 	if m := p.merger.Load(); m != nil {
@@ -52,13 +52,13 @@ func (c *countedConn) WriteMsgUDP(b, oob []byte, addr *net.UDPAddr) (n, oobn int
 	return len(b), len(oob), nil
 }
 
-// newMerger returns a merger for the connections to p.
+// newMerger returns a merger that combines consecutive writes to p into fewer system calls.
 func (c *countedConn) newMerger(p *peer) *merger {
 	send := func(b, oob []byte, addr *net.UDPAddr) error { return c.send(p, b, oob, addr) }
 	return &merger{send: send, segmented: p.segmented}
 }
 
-// send makes one system call and counts it for p.
+// send makes one system call and updates p's counters.
 func (c *countedConn) send(p *peer, b, oob []byte, addr *net.UDPAddr) error {
 	began := time.Now()
 	n, _, err := c.UDPConn.WriteMsgUDP(b, oob, addr)
@@ -66,7 +66,7 @@ func (c *countedConn) send(p *peer, b, oob []byte, addr *net.UDPAddr) error {
 		p.countSendError(err)
 	} else {
 		p.countSent(n, segmentSize(oob))
-		if state, ok := p.path(); ok { // known if p has only one connection
+		if state, ok := p.path(); ok { // ok only if p has exactly one connection
 			p.sending.record(n, time.Since(began), state)
 		}
 	}
@@ -85,7 +85,8 @@ func (c *countedConn) ReadBatch(ms []ipv4.Message, flags int) (int, error) {
 	return n, err
 }
 
-// read returns datagrams that are left from the previous system call, or makes a new one.
+// read returns datagrams left over from the previous system call, if any, and otherwise reads from the
+// kernel.
 func (c *countedConn) read(ms []ipv4.Message, flags int) (int, error) {
 	if c.gro != nil {
 		if n := c.gro.take(ms); n > 0 {
@@ -95,13 +96,13 @@ func (c *countedConn) read(ms []ipv4.Message, flags int) (int, error) {
 	for {
 		n, err := c.readKernel(ms, flags)
 		if err != nil && temporaryICMP(err) {
-			continue // the kernel reports such an error once, but quic-go would give up the socket
+			continue // the error is transient, but quic-go would treat it as fatal for the socket
 		}
 		return n, err
 	}
 }
 
-// readKernel makes one system call and counts what it returned.
+// readKernel makes one system call and records the number of datagrams and bytes read.
 func (c *countedConn) readKernel(ms []ipv4.Message, flags int) (int, error) {
 	if c.gro != nil {
 		datagrams, bytes, err := c.gro.read(flags)
@@ -123,8 +124,8 @@ func (c *countedConn) readKernel(ms []ipv4.Message, flags int) (int, error) {
 	return n, nil
 }
 
-// countReceived counts datagrams that quic-go gets. Bulk data arrives in runs from one address, so
-// it counts a run at once.
+// countReceived updates the per-address counters for datagrams passed to quic-go. Bulk data arrives as
+// consecutive datagrams from one address, so each such sequence is counted in a single update.
 func (c *countedConn) countReceived(ms []ipv4.Message) {
 	for len(ms) > 0 {
 		from, n, bytes := addrPort(ms[0].Addr), 1, ms[0].N

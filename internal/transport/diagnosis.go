@@ -10,21 +10,24 @@ import (
 	"github.com/quic-go/quic-go/qlogwriter"
 )
 
-// Held tells what held a connection back from sending since it began. Its times add up to the life
-// of the connection. If several things held it back at once, the first of them in this list counts.
+// Held breaks down a connection's lifetime by the reason that it was held back from sending. The
+// durations add up to the age of the connection. When several reasons apply at once, the time is
+// charged to the first one listed.
 type Held struct {
-	// Congestion is the time in which the congestion window was full, or in which congestion control
-	// delayed packets to spread them over the round trip.
+	// Congestion is the time during which the congestion window was full, or the pacer was delaying
+	// packets to spread them over the round trip.
 	Congestion time.Duration `json:"congestion_ns"`
-	// The peer grants credit while it reads: for the whole connection, and for each stream.
+	// ConnCredit and StreamCredit are the times spent waiting for flow control credit, which the peer
+	// grants as it reads, for the whole connection and per stream.
 	ConnCredit   time.Duration `json:"conn_credit_ns"`
 	StreamCredit time.Duration `json:"stream_credit_ns"`
-	// NothingToSend ends with the last data that was sent. Idle is the time since then.
+	// NothingToSend is the time without data to send, up to the most recent data sent. Idle is the time
+	// without data to send since then.
 	NothingToSend time.Duration `json:"nothing_to_send_ns"`
 	Idle          time.Duration `json:"idle_ns"`
-	// Socket is the time in which the connection waited for a send call.
+	// Socket is the time spent waiting for send system calls.
 	Socket time.Duration `json:"socket_ns"`
-	// Working is the rest: the connection packed and encrypted packets, or waited for a processor.
+	// Working is the remaining time, spent packing and encrypting packets or waiting for a processor.
 	Working time.Duration `json:"working_ns"`
 
 	DataBlocked       uint64 `json:"data_blocked"`        // DATA_BLOCKED frames sent
@@ -32,18 +35,18 @@ type Held struct {
 	Timeouts          uint64 `json:"timeouts"`            // probe timeouts: an acknowledgement was late or lost
 }
 
-// Since returns what held the connection back since an earlier state.
+// Since returns the difference between h and an earlier snapshot of the same connection.
 func (h Held) Since(earlier Held) Held {
-	// If data was sent since then, the earlier idle time is now a part of NothingToSend.
-	nothing, idle := h.NothingToSend-earlier.NothingToSend-earlier.Idle, h.Idle
-	if nothing < 0 { // no data was sent
-		nothing, idle = 0, h.Idle-earlier.Idle
+	// If data was sent between the snapshots, earlier.Idle has since been moved into NothingToSend.
+	nothingToSend, idle := h.NothingToSend-earlier.NothingToSend-earlier.Idle, h.Idle
+	if nothingToSend < 0 { // no data was sent
+		nothingToSend, idle = 0, h.Idle-earlier.Idle
 	}
 	return Held{
 		Congestion:        h.Congestion - earlier.Congestion,
 		ConnCredit:        h.ConnCredit - earlier.ConnCredit,
 		StreamCredit:      h.StreamCredit - earlier.StreamCredit,
-		NothingToSend:     nothing,
+		NothingToSend:     nothingToSend,
 		Idle:              idle,
 		Socket:            h.Socket - earlier.Socket,
 		Working:           h.Working - earlier.Working,
@@ -53,51 +56,50 @@ func (h Held) Since(earlier Held) Held {
 	}
 }
 
-// diagnosis derives Held from the events that quic-go reports to a tracer. No event says why
-// quic-go stops sending. But the events before a pause tell:
-//   - The congestion window is full if as many bytes are in flight.
-//   - The peer's credit is used up when a frame says so, until the peer grants more.
-//   - If the last packet was not full, there was nothing more to send.
+// A diagnosis derives Held from quic-go's tracer events. No event states why quic-go stops sending, so
+// the reason is inferred from the events that precede a pause:
+//   - The congestion window is full when the bytes in flight reach the window size.
+//   - Credit is exhausted from a DATA_BLOCKED or STREAM_DATA_BLOCKED frame until the peer grants more.
+//   - There is nothing more to send if the last packet was not full.
 //
-// quic-go makes an event of every packet, which costs 16 % of the throughput.
+// quic-go emits an event per packet, which reduces throughput by 16 %.
 type diagnosis struct {
 	mu          sync.Mutex
 	held        Held
 	lastEvent   time.Time
-	reason      *time.Duration // the field of held that gets the time since lastEvent
-	timeInCalls time.Duration  // time in send calls until lastEvent
-	sendCalls   *sendMeter     // measures that time; nil if the socket has no counts
+	reason      *time.Duration // the field of held to which the time since lastEvent is charged
+	timeInCalls time.Duration  // total time in send system calls as of lastEvent
+	sendCalls   *sendMeter     // source of timeInCalls; nil if the socket has no counters
 
 	moreToSend bool      // the last packet was full, so there is probably more to send
-	lastData   time.Time // when the last data was sent
+	lastData   time.Time // when new stream data was last sent
 	inFlight   int       // bytes sent but not acknowledged
 
-	// Credit of the peer. A stream is in streamBlocked while it waits for credit.
+	// Flow control state.
 	connBlocked   bool
-	connCredit    int64 // the most that the peer has granted since the connection began
-	streamBlocked map[quic.StreamID]struct{}
-	streams       map[quic.StreamID]streamState // of all streams since the connection began
+	connCredit    int64                         // highest connection-level limit granted by the peer
+	streamBlocked map[quic.StreamID]struct{}    // streams waiting for credit
+	streams       map[quic.StreamID]streamState // every stream seen so far
 
-	pacer pacer // tells when congestion control delays packets although the window is not full
-	// clockRead is when quic-go has probably read its clock. It reads it once, and then packs all
-	// packets that the pacer allows at this time.
+	pacer pacer // predicts when quic-go delays packets although the window is not full
+	// clockRead estimates when quic-go last read its clock. quic-go reads the clock once and then packs
+	// all the packets that the pacer allows at that instant.
 	clockRead time.Time
 }
 
-// streamState is what a diagnosis remembers of a stream, to tell new frames from those that are
-// sent again.
+// streamState is the per-stream state needed to distinguish new frames from retransmissions.
 type streamState struct {
 	sent   int64 // bytes sent so far
-	credit int64 // the most that the peer has granted since the stream began
-	ended  bool  // the last data or a reset was sent
+	credit int64 // highest stream-level limit granted by the peer
+	ended  bool  // a FIN or a reset was sent
 }
 
 const (
-	// packingGap is the most time between two packets that were packed one right after the other.
-	// After a longer pause the connection has waited for something.
-	packingGap = 20 * time.Microsecond
-	// A full packet promises more data. If none was sent for idleAfter, the data just happened to fill
-	// the packet.
+	// maxPackingGap is the maximum time between two packets that are packed back to back. A longer gap
+	// means that the connection waited for something.
+	maxPackingGap = 20 * time.Microsecond
+	// idleAfter is how long to expect more data after a full packet. If no data follows within that
+	// time, the data just happened to fill the packet exactly, and the connection is idle.
 	idleAfter = 10 * time.Millisecond
 )
 
@@ -109,25 +111,25 @@ func newDiagnosis() *diagnosis {
 		streamBlocked: make(map[quic.StreamID]struct{}),
 		streams:       make(map[quic.StreamID]streamState),
 	}
-	d.reason, d.pacer.packet = &d.held.Idle, minPacketSize
+	d.reason = &d.held.Idle
+	d.pacer.packetSize = minPacketSize
 	return d
 }
 
 type diagnosisKey struct{} // context key
 
-// withDiagnosis returns the context for a new connection that is to be diagnosed.
+// withDiagnosis returns a context for a new connection, carrying a fresh diagnosis.
 func withDiagnosis(ctx context.Context) context.Context {
 	return context.WithValue(ctx, diagnosisKey{}, newDiagnosis())
 }
 
-// diagnosisOf returns the diagnosis of the connection with this context, or nil.
+// diagnosisOf returns the diagnosis stored in ctx, or nil.
 func diagnosisOf(ctx context.Context) *diagnosis {
 	d, _ := ctx.Value(diagnosisKey{}).(*diagnosis)
 	return d
 }
 
-// traceDiagnosis is the Tracer of quic.Config. quic-go calls it for each connection, to learn who
-// gets its events.
+// traceDiagnosis implements quic.Config.Tracer. quic-go calls it once per connection.
 func traceDiagnosis(ctx context.Context, _ bool, _ quic.ConnectionID) qlogwriter.Trace {
 	if d := diagnosisOf(ctx); d != nil {
 		return d
@@ -135,14 +137,14 @@ func traceDiagnosis(ctx context.Context, _ bool, _ quic.ConnectionID) qlogwriter
 	return nil // not d, because a nil *diagnosis would not be a nil Trace
 }
 
-// watchSends makes the diagnosis see the send calls of the connection.
+// watchSends sets the meter from which the time spent in send system calls is read.
 func (d *diagnosis) watchSends(calls *sendMeter) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.sendCalls = calls
 }
 
-// AddProducer returns the recorder of a connection's events.
+// AddProducer implements qlogwriter.Trace.
 func (d *diagnosis) AddProducer() qlogwriter.Recorder { return d }
 
 // Close does nothing: the result is still needed when the connection has ended.
@@ -153,7 +155,7 @@ func (d *diagnosis) RecordEvent(e qlogwriter.Event) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Now()
-	d.countTime(now) // first, because the event changes what holds the connection back
+	d.countTime(now) // charge the elapsed time to the old reason, before the event changes it
 	switch e := e.(type) {
 	case qlog.PacketSent:
 		d.packetSent(e)
@@ -172,29 +174,29 @@ func (d *diagnosis) RecordEvent(e qlogwriter.Event) {
 	d.reason = d.currentReason()
 }
 
-// countTime adds the time since the last event to what held the connection back.
+// countTime charges the time since the last event to the current reason.
 func (d *diagnosis) countTime(now time.Time) {
-	took := now.Sub(d.lastEvent)
-	paused := took > packingGap
+	elapsed := now.Sub(d.lastEvent)
+	paused := elapsed > maxPackingGap
 	timeInCalls := d.sendCalls.timeInCalls()
 	if paused && d.reason == &d.held.Working {
 		if now.Sub(d.lastData) > idleAfter {
 			d.reason = &d.held.Idle
-		} else { // it waited for send calls, or for a processor
-			inCalls := min(took, timeInCalls-d.timeInCalls)
+		} else { // the connection waited for send calls or for a processor
+			inCalls := min(elapsed, timeInCalls-d.timeInCalls)
 			d.held.Socket += inCalls
-			took -= inCalls
+			elapsed -= inCalls
 		}
 	}
-	*d.reason += took
+	*d.reason += elapsed
 	if paused {
 		d.clockRead = now
 	}
 	d.lastEvent, d.timeInCalls = now, timeInCalls
 }
 
-// packetSent learns from a packet whether there is more to send and whether credit is missing.
-// Frames can be old: quic-go sends them again if their packet was lost.
+// packetSent infers from an outgoing packet whether there is more data to send and whether credit is
+// exhausted. Stale frames, which quic-go retransmits after a loss, are ignored.
 func (d *diagnosis) packetSent(e qlog.PacketSent) {
 	newData, blocked := false, false
 	for _, f := range e.Frames {
@@ -212,7 +214,7 @@ func (d *diagnosis) packetSent(e qlog.PacketSent) {
 			d.streams[f.StreamID] = s
 			delete(d.streamBlocked, f.StreamID)
 		case *qlog.DataBlockedFrame:
-			if int64(f.MaximumData) >= d.connCredit { // otherwise the peer has granted more since then
+			if int64(f.MaximumData) >= d.connCredit { // a lower limit marks a stale frame
 				d.connBlocked, blocked = true, true
 				d.held.DataBlocked++
 			}
@@ -224,15 +226,17 @@ func (d *diagnosis) packetSent(e qlog.PacketSent) {
 		}
 	}
 	if newData {
-		d.lastData = d.lastEvent // which is now
-		d.held.NothingToSend, d.held.Idle = d.held.NothingToSend+d.held.Idle, 0
-		d.pacer.packet = max(d.pacer.packet, e.Raw.Length) // the largest so far is a full one
-		d.moreToSend = !blocked && e.Raw.Length == d.pacer.packet
+		d.lastData = d.lastEvent // countTime has just set lastEvent to the current time
+		d.held.NothingToSend += d.held.Idle
+		d.held.Idle = 0
+		d.pacer.packetSize = max(d.pacer.packetSize, e.Raw.Length) // the largest packet so far defines "full"
+		d.moreToSend = !blocked && e.Raw.Length == d.pacer.packetSize
 	}
 	d.pacer.sent(e.Raw.Length, d.clockRead)
 }
 
-// packetReceived notes new credit. Whoever waited for it has more to send.
+// packetReceived records newly granted credit. A connection or stream that was blocked has more data to
+// send.
 func (d *diagnosis) packetReceived(e qlog.PacketReceived) {
 	for _, f := range e.Frames {
 		switch f := f.Frame.(type) {
@@ -252,8 +256,8 @@ func (d *diagnosis) packetReceived(e qlog.PacketReceived) {
 	}
 }
 
-// currentReason returns the field of held for what holds the connection back now. If there are
-// several reasons, the first case counts.
+// currentReason returns the field of d.held to which time should now be charged. The cases are in order
+// of precedence.
 func (d *diagnosis) currentReason() *time.Duration {
 	switch {
 	case d.inFlight >= d.pacer.window && d.inFlight > 0: // the window is 0 until quic-go reports it
@@ -270,7 +274,7 @@ func (d *diagnosis) currentReason() *time.Duration {
 	return &d.held.Working
 }
 
-// result returns what held the connection back until now. It returns nil if d is nil.
+// result returns an up-to-date copy of d.held, or nil if d is nil.
 func (d *diagnosis) result() *Held {
 	if d == nil {
 		return nil

@@ -14,13 +14,13 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// Dial connects to addr ("host:port") and returns when the handshake is complete. The connection
-// has its own socket, which is closed with it, unless Config.Shared is set. The caller must close
-// the connection.
+// Dial opens a QUIC connection to addr ("host:port") and returns when the handshake is complete. Unless
+// Config.Shared is set, the connection gets its own socket, which closes with the connection. The
+// caller must close the connection.
 //
-// Dial takes at most Config.HandshakeTimeout. Its errors include ErrUntrusted, ErrNoAnswer and
-// ErrRefused. On Linux it returns ErrRefused at once if the host reports that no program listens on
-// the port, unless Config.Shared is set.
+// Dial takes at most Config.HandshakeTimeout. The error may wrap ErrUntrusted, ErrNoAnswer or
+// ErrRefused. On Linux, without Config.Shared, Dial fails immediately with ErrRefused if the host
+// reports that the port is closed.
 func Dial(ctx context.Context, addr string, tlsConf *tls.Config, cfg Config) (*Conn, error) {
 	cfg, err := cfg.Resolve()
 	if err != nil {
@@ -42,15 +42,15 @@ func Dial(ctx context.Context, addr string, tlsConf *tls.Config, cfg Config) (*C
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", addr, err)
 	}
-	p := sock.registerPeer(remote) // counts the datagrams of this address; nil if the socket cannot count
+	p := sock.registerPeer(remote) // datagram counters for this address; nil if the socket has none
 	var receivedBefore uint64
 	if p != nil {
-		receivedBefore = p.received.Load() // not 0 if a shared socket has other connections to remote
+		receivedBefore = p.received.Load() // can be non-zero if a shared socket has other connections to remote
 	}
 	qc, err := handshake(ctx, sock, remote, tlsConf, cfg)
 	if opened {
-		// After the first use by quic-go, which changes the socket's buffers. A failed handshake is such a
-		// use too, and other connections may share the socket.
+		// quic-go changes the buffer sizes when it first uses a socket, so setup can only finish now.
+		// This applies even if the handshake failed, because other connections may share the socket.
 		sock.finishSetup(cfg)
 	}
 	if err != nil {
@@ -65,8 +65,8 @@ func Dial(ctx context.Context, addr string, tlsConf *tls.Config, cfg Config) (*C
 	return newConn(qc, sock, p, cfg, nil, release), nil
 }
 
-// socketFor returns the socket to dial from and a function that releases it. opened is false if
-// other connections have used the socket before.
+// socketFor returns the socket to dial from and a function that releases it. The result opened is true
+// for a new socket and false for a shared socket that was already in use.
 func socketFor(remote *net.UDPAddr, cfg Config) (sock *socket, opened bool, release func() error, err error) {
 	if cfg.Shared != nil {
 		sock, opened, err = cfg.Shared.acquire(remote, cfg)
@@ -80,14 +80,15 @@ func socketFor(remote *net.UDPAddr, cfg Config) (sock *socket, opened bool, rele
 	return sock, true, sock.close, err
 }
 
-// retryPause is how long handshake waits after a refusal before it tries again.
+// retryPause is the delay before retrying a handshake that the server refused.
 const retryPause = 100 * time.Millisecond
 
-// handshake connects to the server. While the server refuses, it tries again until shortly before
-// the deadline, which ctx must have.
+// handshake connects to the server, retrying refusals until shortly before the deadline. ctx must have
+// a deadline.
 func handshake(ctx context.Context, sock *socket, remote net.Addr, tlsConf *tls.Config, cfg Config) (*quic.Conn, error) {
-	// An ICMP error tells at once that a port is closed. Afterwards the errors are turned off, because
-	// anybody can send forged ones. On a shared socket, an error would end all other connections.
+	// ICMP errors reveal a closed port immediately. They are enabled only during the handshake, because
+	// anybody can forge them. They stay off on a shared socket, where one error would end all the other
+	// connections.
 	if sock.udp != nil && !sock.shared {
 		reportICMP(sock.raw, true)
 		defer reportICMP(sock.raw, false)
@@ -101,8 +102,8 @@ func handshake(ctx context.Context, sock *socket, remote net.Addr, tlsConf *tls.
 		if !refusedByServer(err) {
 			return qc, err
 		}
-		// The server had too many handshakes in progress, or it is stopping. Return while there is
-		// still time, because this refusal explains more than a timeout.
+		// The server has too many handshakes in progress, or is shutting down. Give up just before the
+		// deadline, because the refusal is a more informative error than a timeout.
 		if deadline, _ := ctx.Deadline(); time.Until(deadline) < 2*retryPause {
 			return nil, err
 		}
@@ -114,7 +115,7 @@ func handshake(ctx context.Context, sock *socket, remote net.Addr, tlsConf *tls.
 	}
 }
 
-// resolveAddr looks up the address. It prefers IPv4 addresses, like net.Dial.
+// resolveAddr resolves "host:port" to a UDP address. Like net.Dial, it prefers IPv4.
 func resolveAddr(ctx context.Context, addr string) (*net.UDPAddr, error) {
 	if ap, err := netip.ParseAddrPort(addr); err == nil {
 		return udpAddr(ap.Addr(), ap.Port()), nil
@@ -141,17 +142,19 @@ func resolveAddr(ctx context.Context, addr string) (*net.UDPAddr, error) {
 	return udpAddr(chosen, uint16(port)), nil
 }
 
-// udpAddr returns an IPv4 address in its 16-byte form, as net.ParseIP does. Simulated networks
-// compare addresses byte by byte.
+// udpAddr builds a net.UDPAddr. IPv4 addresses use the 16-byte form, as with net.ParseIP, because
+// simulated networks compare addresses byte by byte.
 func udpAddr(ip netip.Addr, port uint16) *net.UDPAddr {
 	ip = ip.Unmap()
 	return &net.UDPAddr{IP: net.IP(ip.AsSlice()).To16(), Port: int(port), Zone: ip.Zone()}
 }
 
-// localFor returns the local address from which the kernel's route leads to remote, with port 0. A
-// connection on a socket with this address knows the address that its peer sees, and the kernel
-// need not report an address for every packet. If there is no route, the result is any address.
-// localFor fails only if too many files are open.
+// localFor returns the local address that the kernel would use to reach remote, with port 0. With the
+// socket bound to that address, a connection knows its own address as the peer sees it, and the kernel
+// need not report the address with every packet.
+//
+// If there is no route, localFor returns the wildcard address. It fails only if too many files are
+// open.
 func localFor(remote *net.UDPAddr, cfg Config) (string, error) {
 	if cfg.ListenPacket != nil {
 		return ":0", nil // simulated networks have their own routes

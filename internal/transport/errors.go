@@ -11,36 +11,40 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// ApplicationErrorCode is sent to the peer when a connection or stream is closed.
+// An ApplicationErrorCode tells the peer why a connection or stream was closed.
 type ApplicationErrorCode = quic.ApplicationErrorCode
 
-// The codes that Felix uses.
+// Error codes used by the Felix broker and client.
 const (
 	CodeDone       ApplicationErrorCode = 0 // finished without an error
 	CodeProtocol   ApplicationErrorCode = 1 // the peer violated the protocol
 	CodeAuth       ApplicationErrorCode = 2 // the peer is not authenticated or has no permission
 	CodeLimit      ApplicationErrorCode = 3 // a limit was exceeded
 	CodeShutdown   ApplicationErrorCode = 4 // this end is shutting down
-	CodeNoProgress ApplicationErrorCode = 5 // full packets do not arrive; see IsNoProgress
+	CodeNoProgress ApplicationErrorCode = 5 // full-size packets do not reach the peer; see IsNoProgress
 )
 
+// Errors that Dial may wrap. Test for them with errors.Is.
 var (
-	// ErrUntrusted: the client does not trust the server's certificate.
+	// ErrUntrusted means that the client does not trust the server's certificate.
 	ErrUntrusted = errors.New("the server's certificate is not trusted")
-	// ErrNoAnswer: the handshake did not complete in time.
+	// ErrNoAnswer means that the handshake did not complete in time.
 	ErrNoAnswer = errors.New("no answer")
-	// ErrRefused: no program listens at the address, or the server refuses connections.
+	// ErrRefused means that no program listens at the address, or the server refuses connections.
 	ErrRefused = errors.New("connection refused")
 )
 
-// errDialTimeout is the cause of a context that ended because of Config.HandshakeTimeout.
+// errDialTimeout is the context cause when Config.HandshakeTimeout expires.
 var errDialTimeout = errors.New("handshake timeout")
 
-// dialError explains in one line why a handshake failed. answered is true if any packet came back.
+// dialError turns a handshake failure into a one-line error that names the likely cause. The answered
+// flag says whether any packet was received from addr.
 func dialError(addr string, err error, cfg Config, answered bool) error {
+	timedOut := errors.Is(err, errDialTimeout) ||
+		errors.As(err, new(*quic.IdleTimeoutError)) ||
+		errors.As(err, new(*quic.HandshakeTimeoutError))
 	switch {
-	case errors.Is(err, errDialTimeout),
-		errors.As(err, new(*quic.IdleTimeoutError)), errors.As(err, new(*quic.HandshakeTimeoutError)):
+	case timedOut:
 		if answered {
 			return fmt.Errorf("dial %s: %w: the handshake did not complete within %v",
 				addr, ErrNoAnswer, cfg.HandshakeTimeout)
@@ -59,22 +63,22 @@ func dialError(addr string, err error, cfg Config, answered bool) error {
 	if cause := certificateError(err); cause != nil {
 		return fmt.Errorf("dial %s: %w: %w", addr, ErrUntrusted, cause)
 	}
-	if refusedByServer(err) { // Dial has tried again until the timeout
+	if refusedByServer(err) { // Dial has already retried until the timeout
 		return fmt.Errorf("dial %s: %w by the server for %v: it is stopping, or has too many handshakes in progress",
 			addr, ErrRefused, cfg.HandshakeTimeout)
 	}
 	return fmt.Errorf("dial %s: %w", addr, err)
 }
 
-// refusedByServer reports whether a server refused the connection before its handshake. A closed
-// port is not such a refusal.
+// refusedByServer reports whether the server answered with a QUIC CONNECTION_REFUSED error. A closed
+// port does not count.
 func refusedByServer(err error) bool {
 	var t *quic.TransportError
 	return errors.As(err, &t) && t.Remote && t.ErrorCode == quic.ConnectionRefused
 }
 
-// certificateError returns the error in err that says why the client refused the server's
-// certificate. It returns nil if err has another cause.
+// certificateError extracts from err the reason why the client rejected the server's certificate. It
+// returns nil if err is not a certificate error.
 func certificateError(err error) error {
 	var (
 		verification *tls.CertificateVerificationError

@@ -2,16 +2,19 @@ package transport
 
 import "golang.org/x/net/ipv4"
 
-// groReader reads datagrams that the kernel has merged (UDP_GRO) and splits them again. Call read,
-// and then take until it returns 0. It is not safe for concurrent use.
+// A groReader lets quic-go benefit from generic receive offload (UDP_GRO). With GRO, the kernel merges
+// consecutive datagrams from one sender into a single buffer, which saves system calls. The groReader
+// splits that buffer back into the individual datagrams that quic-go expects.
+//
+// Call read, then call take until it returns 0. A groReader is not safe for concurrent use.
 type groReader struct {
-	from batchReader
-	msg  [1]ipv4.Message // what the latest read returned: one datagram, or several of the same size
+	source batchReader
+	msg    [1]ipv4.Message // result of the latest read: one datagram, or several of the same size
 
-	left    int    // datagrams that take has not returned yet
-	data    []byte // their bytes, a part of msg
-	segment int    // size of each datagram, at least 1; the last one may be smaller
-	control []byte // control messages for each of them
+	remaining int    // number of datagrams not yet returned by take
+	data      []byte // payload of the remaining datagrams; aliases msg
+	segment   int    // size of each datagram, at least 1; the last one may be smaller
+	control   []byte // control messages, copied to every datagram
 }
 
 // batchReader is the reading part of ipv4.PacketConn.
@@ -20,52 +23,52 @@ type batchReader interface {
 }
 
 const (
-	// groBuffer is the most that the kernel merges. With a smaller buffer, data would be lost.
+	// groBuffer is the maximum number of bytes that the kernel merges. A smaller buffer would lose
+	// data.
 	groBuffer = 64 << 10
-	// groControl is the size of the buffer for control messages. Those that quic-go asks for take at
-	// most 120 bytes, and the kernel adds the segment size to them.
-	groControl = 256
+	// groControlSize is the buffer size for control messages. The messages that quic-go requests take at
+	// most 120 bytes, and the kernel adds one more for the segment size.
+	groControlSize = 256
 )
 
-func newGROReader(from batchReader) *groReader {
-	g := &groReader{from: from, control: make([]byte, 0, groControl)}
+func newGROReader(source batchReader) *groReader {
+	g := &groReader{source: source, control: make([]byte, 0, groControlSize)}
 	g.msg[0].Buffers = [][]byte{make([]byte, groBuffer)}
-	g.msg[0].OOB = make([]byte, groControl)
+	g.msg[0].OOB = make([]byte, groControlSize)
 	return g
 }
 
-// read blocks until datagrams arrive and keeps them for take. It returns their number and total
-// size.
+// read blocks until datagrams arrive and buffers them for take. It returns their number and total size.
 func (g *groReader) read(flags int) (datagrams, bytes int, err error) {
-	if _, err := g.from.ReadBatch(g.msg[:], flags); err != nil {
+	if _, err := g.source.ReadBatch(g.msg[:], flags); err != nil {
 		return 0, 0, err
 	}
 	m := &g.msg[0]
 	g.data = m.Buffers[0][:m.N]
-	// The segment size comes in a control message. splitControl takes it out.
+	// Extract the segment size from the control messages, and keep the other messages for quic-go.
 	g.segment, g.control = splitControl(g.control[:0], m.OOB[:m.NN])
 	if g.segment <= 0 || g.segment > m.N {
 		g.segment = max(1, m.N) // a single datagram
 	}
-	g.left = max(1, (m.N+g.segment-1)/g.segment) // an empty datagram counts too
-	return g.left, m.N, nil
+	g.remaining = max(1, (m.N+g.segment-1)/g.segment) // round up; an empty datagram counts as one
+	return g.remaining, m.N, nil
 }
 
-// take copies one datagram into each message, with its sender and control messages. It returns the
-// number of datagrams, or 0 if read must be called first.
+// take copies one buffered datagram into each element of ms, along with the sender's address and the
+// control messages. It returns the number of datagrams copied, which is 0 if the buffer is empty.
 func (g *groReader) take(ms []ipv4.Message) int {
-	n := min(len(ms), g.left)
+	n := min(len(ms), g.remaining)
 	for i := range ms[:n] {
 		m := &ms[i]
 		size := min(g.segment, len(g.data))
-		m.N = copy(m.Buffers[0], g.data[:size]) // cut off if too long, as the kernel does
+		m.N = copy(m.Buffers[0], g.data[:size]) // truncate if too long, as the kernel does
 		g.data = g.data[size:]
 		m.NN = 0
-		if len(g.control) <= len(m.OOB) { // quic-go would give up the socket on half a control message
+		if len(g.control) <= len(m.OOB) { // quic-go treats a truncated control message as fatal
 			m.NN = copy(m.OOB, g.control)
 		}
 		m.Flags, m.Addr = g.msg[0].Flags, g.msg[0].Addr
 	}
-	g.left -= n
+	g.remaining -= n
 	return n
 }

@@ -13,70 +13,75 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// handshakes limits how much a listener spends on clients that are not connected yet.
+// handshakes protects a listener from handshake floods by limiting the handshakes in progress.
 //
-// A client can forge its address. Every such client costs the listener about 100 KiB until the
-// handshake times out. So above a certain rate, or when half of the allowed handshakes are in
-// progress, clients must first prove that they receive packets at their address (QUIC Retry). The
-// listener keeps no memory for that.
+// A client can forge its source address, and each such client costs the listener about 100 KiB until
+// the handshake times out. Clients must therefore first prove that they receive packets at their
+// address (QUIC Retry) when they arrive above a certain rate, or when half of the handshake slots are
+// in use. A Retry keeps no state on the listener.
 type handshakes struct {
-	max    int // most handshakes in progress
-	rate   int // most clients a second that need not prove their address; negative: none
-	logger *slog.Logger
+	maxInProgress int // maximum number of concurrent handshakes
+	maxUnverified int // clients per second that may skip address validation; none if negative
+	logger        *slog.Logger
 
 	mu          sync.Mutex
 	inProgress  int                  // includes connections that wait for Accept
-	byHost      map[netip.Prefix]int // the same by HostOf; see begin
-	unproven    int                  // clients with unproven addresses since secondBegan
-	secondBegan time.Time
+	byHost      map[netip.Prefix]int // inProgress broken down by HostOf; see begin
+	unverified  int                  // clients with unverified addresses since windowStart
+	windowStart time.Time            // start of the current one-second window
 }
 
 var errManyHandshakes = errors.New("too many handshakes in progress")
 
 func newHandshakes(cfg Config) *handshakes {
 	return &handshakes{
-		max: cfg.MaxHandshakes, rate: cfg.UnverifiedHandshakes, logger: cfg.Logger,
-		byHost: make(map[netip.Prefix]int),
+		maxInProgress: cfg.MaxHandshakes,
+		maxUnverified: cfg.UnverifiedHandshakes,
+		logger:        cfg.Logger,
+		byHost:        make(map[netip.Prefix]int),
 	}
 }
 
-// verifySourceAddress reports whether a client must prove its address. quic-go calls it for each
-// new client whose address is unproven, so it also counts them.
+// verifySourceAddress reports whether a client must prove its address. quic-go calls it once per new
+// client with an unverified address, so it also measures the arrival rate of such clients.
 func (h *handshakes) verifySourceAddress(net.Addr) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if now := time.Now(); now.Sub(h.secondBegan) >= time.Second {
-		h.secondBegan, h.unproven = now, 0
+	if now := time.Now(); now.Sub(h.windowStart) >= time.Second {
+		h.windowStart, h.unverified = now, 0
 	}
-	h.unproven++
-	return h.unproven > h.rate || 2*h.inProgress >= h.max
+	h.unverified++
+	overRate := h.unverified > h.maxUnverified
+	halfFull := 2*h.inProgress >= h.maxInProgress
+	return overRate || halfFull
 }
 
-// countedHandshake is what begin stores in the connection's context for done.
+// A countedHandshake identifies a handshake's slot. begin stores it in the connection's context, and
+// done retrieves it.
 type countedHandshake struct {
 	host netip.Prefix
-	stop func() bool // the result of context.AfterFunc
+	stop func() bool // cancels the automatic release of the slot; see context.AfterFunc
 }
 
 type handshakeKey struct{} // context key
 
-// begin counts a new handshake until done is called or the connection ends. It returns an error if
-// the limit is reached, which refuses the client. quic-go calls it before each handshake.
+// begin reserves a slot for a new handshake, until done is called or the connection ends. If no slot is
+// available to the client, begin returns an error, and quic-go refuses the client.
 func (h *handshakes) begin(ctx context.Context, client *quic.ClientInfo) (context.Context, error) {
-	// All unproven addresses count as one host. So nobody can use up the limit of an address by
-	// forging it.
+	// All unverified addresses count as one host, so that an attacker cannot exhaust a victim's share
+	// by forging the victim's address.
 	var host netip.Prefix
 	if client.AddrVerified {
 		host = HostOf(client.RemoteAddr)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	// One host may have at most as many handshakes as are still free. So one host can take half of
-	// them, two can take a third each, and another host always finds one.
-	free := h.max - h.inProgress
+	// A host gets another slot only while it holds fewer slots than remain free. One host can thus take
+	// half of the slots and two hosts a third each, which leaves room for other hosts.
+	free := h.maxInProgress - h.inProgress
 	if h.byHost[host] >= free {
-		warnOnce(h.logger,
-			fmt.Sprintf("refusing clients: one address has too many of the %d handshakes that may be in progress", h.max))
+		warnOnce(h.logger, fmt.Sprintf(
+			"refusing clients: one address has too many of the %d handshakes that may be in progress", h.maxInProgress))
 		return nil, errManyHandshakes
 	}
 	h.inProgress++
@@ -86,14 +91,15 @@ func (h *handshakes) begin(ctx context.Context, client *quic.ClientInfo) (contex
 	return context.WithValue(ctx, handshakeKey{}, countedHandshake{host, stop}), nil
 }
 
-// done ends the count of a handshake after its connection was accepted.
+// done releases the slot of a connection that has been accepted.
 func (h *handshakes) done(c *quic.Conn) {
 	counted, ok := c.Context().Value(handshakeKey{}).(countedHandshake)
-	if ok && counted.stop() { // otherwise the connection has ended, and its count too
+	if ok && counted.stop() { // stop returns false if the connection has ended, which releases the slot
 		h.end(counted.host)
 	}
 }
 
+// end releases one of the host's slots.
 func (h *handshakes) end(host netip.Prefix) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -110,8 +116,8 @@ func (h *handshakes) count() int {
 	return h.inProgress
 }
 
-// HostOf returns the host of a client, by which limits count. For IPv4 it is the address. For IPv6
-// it is the /64 network, the smallest that a customer gets.
+// HostOf returns the key under which per-host limits count a client. For IPv4 the key is the address.
+// For IPv6 it is the /64 network, the smallest block assigned to a customer.
 func HostOf(a net.Addr) netip.Prefix {
 	ip := addrPort(a).Addr().Unmap().WithZone("")
 	bits := 32

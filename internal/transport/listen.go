@@ -14,13 +14,13 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// Listener accepts connections. All of them share its socket.
+// A Listener accepts QUIC connections on one UDP socket, which all its connections share.
 type Listener struct {
 	cfg        Config
 	quic       *quic.Listener
 	sock       *socket
 	addr       *net.UDPAddr
-	handshakes *handshakes // limits clients that are not connected yet
+	handshakes *handshakes // limits the handshakes in progress
 
 	mu     sync.Mutex
 	conns  map[*Conn]struct{} // accepted and still open
@@ -30,7 +30,7 @@ type Listener struct {
 	closeErr  error
 }
 
-// Listen listens for connections at addr. "127.0.0.1:0" chooses a free port.
+// Listen listens for QUIC connections on addr. With port 0, as in "127.0.0.1:0", a free port is chosen.
 func Listen(addr string, tlsConf *tls.Config, cfg Config) (*Listener, error) {
 	cfg, err := cfg.Resolve()
 	if err != nil {
@@ -54,6 +54,7 @@ func Listen(addr string, tlsConf *tls.Config, cfg Config) (*Listener, error) {
 	return l, nil
 }
 
+// start checks the socket's local address and starts quic-go's listener.
 func (l *Listener) start(tlsConf *tls.Config) error {
 	local, ok := l.sock.conn.LocalAddr().(*net.UDPAddr)
 	if !ok {
@@ -81,23 +82,21 @@ func (l *Listener) connContext(ctx context.Context, client *quic.ClientInfo) (co
 	return ctx, err
 }
 
-// Accept returns the next connection with a complete handshake. It blocks until there is one or ctx
-// is done. After Close the error matches net.ErrClosed; after a failure of the socket it does not.
-// The caller must close the connection.
+// Accept blocks until a connection has completed its handshake or ctx is done. The caller must close
+// the returned connection. After Close, the error matches net.ErrClosed; after a socket failure, it
+// does not.
 //
-// Call Accept in a loop that does nothing else: quic-go refuses clients while 32 connections are
-// waiting.
+// Call Accept in a tight loop: quic-go refuses clients while 32 connections are waiting to be accepted.
 //
-// The client completes the handshake before the server. If it closes the connection in between, its
-// Dial has succeeded, but Accept never returns the connection.
+// A client completes the handshake before the server does. If the client closes the connection in
+// between, its Dial succeeds but Accept never returns the connection.
 func (l *Listener) Accept(ctx context.Context) (*Conn, error) {
 	qc, err := l.quic.Accept(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("accept: %w", l.acceptError(err))
 	}
 	l.handshakes.done(qc)
-	// The lock is held until the connection is in conns. So either Close sees it there, or Accept
-	// sees that the listener is closed.
+	// Hold the lock until the connection is in l.conns, so that a concurrent Close cannot miss it.
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
@@ -110,18 +109,19 @@ func (l *Listener) Accept(ctx context.Context) (*Conn, error) {
 	return c, nil
 }
 
-// acceptError returns err, except after a failure of the socket. Then quic-go closes the transport
-// by itself, and err matches net.ErrClosed as if the user had called Close. The result does not.
+// acceptError distinguishes a socket failure from a call to Close. When the socket fails, quic-go
+// closes the transport, and err matches net.ErrClosed as if Close had been called. acceptError replaces
+// such an error with one that does not match, and returns other errors unchanged.
 func (l *Listener) acceptError(err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed || !errors.Is(err, quic.ErrTransportClosed) {
 		return err
 	}
-	return errors.New("the socket failed: " + err.Error()) // not wrapped, because of net.ErrClosed
+	return errors.New("the socket failed: " + err.Error()) // deliberately not wrapped
 }
 
-// forget removes a connection. The connection's goroutine calls it last.
+// forget removes an ended connection from l.conns. It is the last call of the connection's goroutine.
 func (l *Listener) forget(c *Conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -131,10 +131,10 @@ func (l *Listener) forget(c *Conn) {
 // Addr returns the listener's address, including the port that was chosen.
 func (l *Listener) Addr() *net.UDPAddr { return l.addr }
 
+// SocketInfo describes the listener's socket.
 func (l *Listener) SocketInfo() SocketInfo { return l.sock.info(nil) }
 
-// Handshakes returns how many clients are not connected yet. Their handshake is in progress, or the
-// connection waits for Accept.
+// Handshakes returns the number of clients that are still in the handshake or waiting for Accept.
 func (l *Listener) Handshakes() int { return l.handshakes.count() }
 
 // StopAccepting refuses new connections but keeps the established ones, as the first step of a
@@ -153,17 +153,17 @@ func (l *Listener) close() error {
 	l.mu.Lock()
 	l.closed = true
 	open := slices.Collect(maps.Keys(l.conns))
-	l.mu.Unlock() // a connection that closes needs the lock in forget
+	l.mu.Unlock() // closing a connection calls forget, which takes the lock
 
 	err := l.quic.Close()
 	l.refuseWaiting()
-	// The socket stays open for a moment, to repeat closing packets that get lost.
-	var stay time.Duration
+	// Keep the socket open briefly, so that quic-go can repeat lost closing packets.
+	var linger time.Duration
 	for _, c := range open {
 		_ = c.Close(CodeShutdown, "shutting down") // cannot fail: only a dialled connection closes a socket
-		stay = max(stay, c.lingerTime())
+		linger = max(linger, c.lingerTime())
 	}
-	time.Sleep(stay)
+	time.Sleep(linger)
 	return errors.Join(err, l.sock.close())
 }
 
@@ -174,6 +174,6 @@ func (l *Listener) refuseWaiting() {
 		if err != nil {
 			return // no more connections
 		}
-		_ = qc.CloseWithError(CodeShutdown, "shutting down") // an error would have no receiver
+		_ = qc.CloseWithError(CodeShutdown, "shutting down") // there is no caller to report an error to
 	}
 }

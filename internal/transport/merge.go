@@ -7,93 +7,95 @@ import (
 	"sync"
 )
 
-// merger joins the send calls of a burst to one remote address. quic-go sends at most 14 packets in
-// one call. A call with 45 packets costs about the same, for the sender and for the receiver.
+// A merger combines consecutive writes to one remote address into fewer system calls. Even with
+// segmentation offload (several packets per call), quic-go sends at most 14 packets at a time. A call
+// with 45 packets costs about the same, for both sender and receiver.
 //
-// A call that is probably part of a burst is copied and waits for the next one. When the senders
-// pause, a goroutine sends the collected packets. With one processor that happens at the end of the
-// burst. With several it can happen sooner, and fewer calls are joined. No call waits for a timer.
+// A write that looks like part of a burst is buffered until the next write. When the writers pause, a
+// background goroutine flushes the buffer; no timer is involved. With one processor, that goroutine
+// runs at the end of the burst. With several it may run sooner, and fewer writes are merged.
 //
-// The sender of a copied call cannot learn of an error any more: these packets are lost, as they
-// could be on any path. After the first error nothing is joined. So quic-go sees the errors of its
-// own calls again and can react to them, by turning segmentation offload off or closing the
-// connection.
+// A buffered write has already returned, so it cannot report an error. Its packets are simply lost, as
+// they could be on any network. After the first error, merging stops. quic-go then sees its errors
+// again and can react, by disabling segmentation offload or closing the connection.
 type merger struct {
-	// send makes one system call. segmented reports whether a call with several packets has
-	// succeeded before. Until then no call is held back, so that quic-go learns if segmentation
-	// offload (several packets in one call) does not work on this path.
-	send      func(b, oob []byte, addr *net.UDPAddr) error
+	// send makes one system call.
+	send func(b, oob []byte, addr *net.UDPAddr) error
+	// segmented reports whether a multi-packet call has ever succeeded. Until then nothing is buffered,
+	// so that quic-go sees the error if segmentation offload does not work on this path.
 	segmented func() bool
 
-	mu      sync.Mutex
-	off     bool // join nothing more: stopped, or a call has failed
-	buf     *[mergeBytes]byte
-	pending []byte // collected packets; a part of buf
+	mu       sync.Mutex
+	disabled bool // merging has ended, because of stop or a failed send
+	buf      *[maxMergedBytes]byte
+	pending  []byte // buffered packets; aliases buf
 
-	// What all collected packets have in common.
-	oob  []byte // control messages, with the packet size
+	// Parameters shared by all buffered packets.
+	oob  []byte // control messages, including the segment size
 	to   netip.AddrPort
-	addr *net.UDPAddr // same address as to
+	addr *net.UDPAddr // the same destination, in the form that send takes
 
-	wake chan struct{} // signals that packets were collected; nil until the first time
-	done chan struct{} // closed when the goroutine ends
+	wake chan struct{} // tells flushLoop that packets are buffered; nil until flushLoop is started
+	done chan struct{} // closed when flushLoop returns
 }
 
 const (
-	// burstCall is the size from which a send call is probably part of a burst. quic-go sends at most
-	// 20 KiB in one call, so it splits a burst into calls of nearly that size.
-	burstCall = 16 << 10
-	// mergeBytes is the most that is sent in one call. It stays below the length limit of an IP
-	// packet. It has room for 54 packets of the smallest size (1,200 bytes); the kernel accepts 64.
-	mergeBytes = 65_000
+	// minBurstBytes is the minimum size of a write that is probably part of a burst. quic-go writes at most
+	// 20 KiB per call, so it splits a burst into writes of nearly that size.
+	minBurstBytes = 16 << 10
+	// maxMergedBytes is the maximum size of a merged call. It stays below the length limit of an IP packet,
+	// and holds at most 54 minimum-size (1,200-byte) packets; the kernel accepts 64.
+	maxMergedBytes = 65_000
 )
 
 // mergeBuffers keeps the buffers of idle mergers for reuse.
-var mergeBuffers = sync.Pool{New: func() any { return new([mergeBytes]byte) }}
+var mergeBuffers = sync.Pool{New: func() any { return new([maxMergedBytes]byte) }}
 
-// write sends b, or keeps a copy to send it soon.
+// write sends b immediately, or buffers a copy to be sent with the next write or flush.
 func (m *merger) write(b, oob []byte, addr *net.UDPAddr) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	to := addrPort(addr)
 	if len(m.pending) > 0 && !m.canJoin(b, oob, to) {
-		_ = m.flushLocked() // first, to keep the packets in order
+		_ = m.flushLocked() // flush first, to preserve packet order
 	}
 	segment := segmentSize(oob) // 0 for a single packet
-	// Only the last packet in a call may be shorter, so nothing can follow a shorter one.
-	moreToCome := segment > 0 && len(b) >= burstCall && len(b)%segment == 0
+	// Only the last packet of a call may be shorter than the segment size, so a short packet ends the
+	// merge.
+	moreToCome := segment > 0 && len(b) >= minBurstBytes && len(b)%segment == 0
 	if len(m.pending) == 0 {
-		if !moreToCome || m.off || len(b) > mergeBytes || !m.segmented() {
+		if !moreToCome || m.disabled || len(b) > maxMergedBytes || !m.segmented() {
 			return m.send(b, oob, addr)
 		}
 		m.to, m.addr = to, addr
 		m.oob = append(m.oob[:0], oob...)
-		m.buf = mergeBuffers.Get().(*[mergeBytes]byte)
+		m.buf = mergeBuffers.Get().(*[maxMergedBytes]byte)
 		m.pending = m.buf[:0]
 	}
 	m.pending = append(m.pending, b...)
-	if !moreToCome || !m.fits(len(b)) { // another call like this would not fit
-		return m.flushLocked() // sends b too, so the error is the right one for this call
+	if !moreToCome || !m.fits(len(b)) { // the burst has ended, or another write of this size would not fit
+		return m.flushLocked() // the flush includes b, so its error belongs to this write
 	}
 	if m.wake == nil {
 		m.startFlushLoop()
 	}
 	select {
 	case m.wake <- struct{}{}:
-	default: // the goroutine has been woken already
+	default: // a wake-up is already pending
 	}
 	return nil
 }
 
-// canJoin reports whether b can be sent in one call with the collected packets.
+// canJoin reports whether b can be sent in one call with the buffered packets.
 func (m *merger) canJoin(b, oob []byte, to netip.AddrPort) bool {
 	return to == m.to && bytes.Equal(oob, m.oob) && m.fits(len(b))
 }
 
 // fits reports whether n more bytes fit into one call.
-func (m *merger) fits(n int) bool { return len(m.pending)+n <= mergeBytes }
+func (m *merger) fits(n int) bool { return len(m.pending)+n <= maxMergedBytes }
 
-// startFlushLoop starts the goroutine, which only addresses with bursts need. The caller holds mu.
+// startFlushLoop starts the background goroutine. It is called lazily, because only addresses that are
+// sent bursts need one. The caller must hold m.mu.
 func (m *merger) startFlushLoop() {
 	m.wake, m.done = make(chan struct{}, 1), make(chan struct{})
 	go m.flushLoop()
@@ -106,32 +108,32 @@ func (m *merger) flushLoop() {
 	}
 }
 
-// flush sends the collected packets.
+// flush sends the buffered packets.
 func (m *merger) flush() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	_ = m.flushLocked() // the calls with these packets have already returned
+	_ = m.flushLocked() // the buffered writes have already returned
 }
 
-// flushLocked sends the collected packets. The caller holds mu.
+// flushLocked sends the buffered packets. The caller must hold m.mu.
 func (m *merger) flushLocked() error {
 	if len(m.pending) == 0 {
 		return nil
 	}
 	err := m.send(m.pending, m.oob, m.addr)
 	if err != nil {
-		m.off = true
+		m.disabled = true
 	}
 	mergeBuffers.Put(m.buf)
 	m.buf, m.pending = nil, nil
 	return err
 }
 
-// stop sends the collected packets and ends the goroutine. Later writes are sent at once.
+// stop flushes the buffer and waits for the goroutine to exit. Later writes are sent immediately.
 func (m *merger) stop() {
 	m.mu.Lock()
 	_ = m.flushLocked()
-	m.off = true // so write does not use the closed channel
+	m.disabled = true // keeps write from sending on the closed channel
 	done := m.done
 	if done != nil {
 		close(m.wake)

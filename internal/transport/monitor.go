@@ -8,29 +8,30 @@ import (
 	"time"
 )
 
-// Monitor records the statistics of connections over time. Set it in Config.Monitor; several
-// endpoints can use the same one. It has no goroutine: each connection records its own samples.
+// A Monitor records a timeline of periodic statistics samples for each connection. Set it in
+// Config.Monitor; several endpoints may share one Monitor. It runs no goroutine: each connection
+// records its own samples. To bound memory, the oldest timelines of ended connections are discarded.
 type Monitor struct {
-	interval time.Duration // between two samples of a connection; 0: only when it ends
+	interval time.Duration // initial sampling interval; if 0, a connection is sampled only when it ends
 
 	mu   sync.Mutex
-	seq  uint64                 // connections so far
-	live map[*timeline]struct{} // of open connections
+	seq  uint64                 // number of connections seen so far
+	live map[*timeline]struct{} // timelines of open connections
 
-	ended        []*timeline       // ordered by when they ended
-	endedSamples int               // samples in ended
-	forgotten    uint64            // timelines removed from ended
-	endedTotals  map[string]Totals // by role; includes forgotten connections
+	ended        []*timeline       // timelines of ended connections, in order of ending
+	endedSamples int               // total number of samples in the ended timelines
+	forgotten    uint64            // number of ended timelines discarded
+	endedTotals  map[string]Totals // keyed by Config.Role; includes forgotten connections
 }
 
 const (
 	defaultSampleInterval = 250 * time.Millisecond
 	maxEndedTimelines     = 1024
-	maxEndedSamples       = 64 << 10 // of all ended connections together (12 MB)
+	maxEndedSamples       = 64 << 10 // across all ended connections (12 MB)
 )
 
-// NewMonitor returns a monitor that samples each connection at the interval and when it ends. If
-// interval is 0, it is 250 ms. If it is negative, connections are only sampled when they end.
+// NewMonitor returns a monitor that samples each connection periodically and when the connection ends.
+// A zero interval means 250 ms. A negative interval disables periodic sampling.
 func NewMonitor(interval time.Duration) *Monitor {
 	if interval == 0 {
 		interval = defaultSampleInterval
@@ -53,7 +54,7 @@ func (m *Monitor) open(c *Conn) *timeline {
 	return t
 }
 
-// add records a sample and returns the time until the next one.
+// add records a sample and returns the delay until the next sample.
 func (m *Monitor) add(t *timeline, s ConnStats) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -69,7 +70,7 @@ func (m *Monitor) close(t *timeline, final ConnStats, socket SocketInfo) {
 	t.conn, t.final, t.socket = nil, final, socket
 	t.samples = slices.Clip(t.samples)
 	totals := m.endedTotals[final.Role]
-	totals.add(t.withLastCounts(final)) // final may lack the socket's counts
+	totals.add(t.withLastCounts(final)) // the final statistics may lack the socket's counters
 	m.endedTotals[final.Role] = totals
 
 	m.ended = append(m.ended, t)
@@ -79,7 +80,7 @@ func (m *Monitor) close(t *timeline, final ConnStats, socket SocketInfo) {
 		m.ended = slices.Delete(m.ended, 0, 1)
 		m.forgotten++
 	}
-	for _, oldest := range m.ended { // the oldest lose their samples first
+	for _, oldest := range m.ended { // discard samples, oldest timeline first
 		if m.endedSamples <= maxEndedSamples {
 			break
 		}
@@ -88,8 +89,8 @@ func (m *Monitor) close(t *timeline, final ConnStats, socket SocketInfo) {
 	}
 }
 
-// Mark stores the current statistics of all connections. The difference to later statistics shows
-// what happened since, for example in one phase of a run. A later Mark replaces the earlier one.
+// Mark saves the current statistics of every connection as a baseline, for example at the start of a
+// measurement. The baseline is reported as Timeline.Marked. Each call replaces the previous baseline.
 func (m *Monitor) Mark() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -101,11 +102,11 @@ func (m *Monitor) Mark() {
 	}
 }
 
-// Timelines returns the history of all open connections and of the last 1,024 that ended, ordered
-// by when they began. The caller must not change the maps in it and what its pointers refer to.
+// Timelines returns the histories of all open connections and of the 1,024 most recently ended ones, in
+// order of creation. The maps and pointer targets in the result are shared and must not be modified.
 func (m *Monitor) Timelines() []Timeline { return m.timelines(true) }
 
-// Finals returns the same as Timelines, but without samples.
+// Finals is like Timelines but omits the samples.
 func (m *Monitor) Finals() []Timeline { return m.timelines(false) }
 
 func (m *Monitor) timelines(withSamples bool) []Timeline {
@@ -134,7 +135,7 @@ func (m *Monitor) timelines(withSamples bool) []Timeline {
 	return out
 }
 
-// Forgotten returns how many ended connections are missing in Timelines.
+// Forgotten returns the number of ended connections whose timelines have been discarded.
 func (m *Monitor) Forgotten() uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -106,11 +106,11 @@ func TestTimelineIsBounded(t *testing.T) {
 		t.Errorf("interval %v after %d samples", tl.interval, 10*maxSamples)
 	}
 	last := tl.samples[len(tl.samples)-1]
-	if began.Add(last.after) != at {
-		t.Errorf("newest sample after %v, want %v", last.after, at.Sub(began))
+	if began.Add(last.offset) != at {
+		t.Errorf("newest sample after %v, want %v", last.offset, at.Sub(began))
 	}
 	for i := 1; i < len(tl.samples); i++ {
-		if gap := tl.samples[i].after - tl.samples[i-1].after; gap != tl.interval {
+		if gap := tl.samples[i].offset - tl.samples[i-1].offset; gap != tl.interval {
 			t.Fatalf("samples %d and %d are %v apart, want %v", i-1, i, gap, tl.interval)
 		}
 	}

@@ -6,23 +6,23 @@ import (
 	"strings"
 )
 
-// Offload says whether the kernel should handle several packets in one system call.
+// An Offload is the setting for an optimization that handles several UDP packets per system call:
+// Config.GSO (sending), Config.GRO (receiving) or Config.GSOMerge (combining sends).
 type Offload uint8
 
-// OffloadAuto chooses the setting that measured best, and gives no warning if the system does not
-// support it. OffloadOn gives a warning then.
 const (
-	OffloadAuto Offload = iota
-	OffloadOn
-	OffloadOff
+	OffloadAuto Offload = iota // use the setting that measured best; no warning if unsupported
+	OffloadOn                  // use the offload; warn if unsupported
+	OffloadOff                 // never use the offload
 )
 
-// on reports whether the offload should be used. OffloadAuto means on, because of these measurements:
-//   - GSO: without it the throughput is half.
-//   - GRO: it saves a third of the CPU time for each gigabyte. Single messages did not get measurably
-//     slower in 8 pairs of runs (ratio of the p50: 0.995 [0.981, 1.010]).
-//   - GSOMerge: for batches of 64 messages of 4 KiB, the ratio of joined to single send calls is
-//     1.028 [1.009, 1.049] in throughput and 0.969 [0.960, 0.977] in CPU time, n=10.
+// on reports whether the offload should be used. OffloadAuto means on, based on these measurements
+// (confidence intervals in brackets):
+//   - GSO doubles throughput.
+//   - GRO saves a third of the CPU time per gigabyte. Single messages were not measurably slower in 8
+//     paired runs: the ratio of median latencies was 0.995 [0.981, 1.010].
+//   - GSOMerge multiplies throughput by 1.028 [1.009, 1.049] and CPU time by 0.969 [0.960, 0.977], for
+//     batches of 64 messages of 4 KiB (n=10).
 func (o Offload) on() bool { return o != OffloadOff }
 
 var offloadTexts = []string{"auto", "on", "off"}
@@ -34,7 +34,7 @@ func (o Offload) String() string {
 	return fmt.Sprintf("%d?", uint8(o))
 }
 
-// ParseOffload parses the text of String. The error lists the valid names.
+// ParseOffload parses "auto", "on" or "off". The error lists the valid names.
 func ParseOffload(s string) (Offload, error) {
 	if i := slices.Index(offloadTexts, s); i >= 0 {
 		return Offload(i), nil

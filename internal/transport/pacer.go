@@ -6,53 +6,62 @@ import (
 	"github.com/quic-go/quic-go/qlog"
 )
 
-// pacer follows the pacer of quic-go, which reports nothing. quic-go does not send a whole congestion
-// window at once. It spreads the packets over the round trip, a little faster than the window would
-// allow. While that delays packets, congestion control holds the connection back although its window
-// is not full.
+// A pacer mirrors quic-go's internal pacer, which emits no events, in order to predict when packets are
+// being delayed. Rather than send a whole congestion window at once, quic-go spreads the packets over
+// the round trip, at a rate somewhat above one window per round trip. Congestion control can therefore
+// hold a connection back although its window is not full.
+//
+// The model is a token bucket: a budget of bytes refills at the pacing rate, and each packet drains it.
 type pacer struct {
-	window int // congestion window in bytes
-	rtt    time.Duration
-	slow   bool // in slow start, quic-go sends faster
-	packet int  // size of the largest packet so far, which is a full one
+	window      int // congestion window in bytes
+	rtt         time.Duration
+	inSlowStart bool // congestion control is in slow start
+	packetSize  int  // size of a full packet, taken to be the largest packet so far
 
-	budget float64 // bytes that could be sent at once after the last packet
-	last   time.Time
+	budget   float64 // bytes left in the bucket at lastSent
+	lastSent time.Time
 }
 
 const (
-	pacerBurst   = 2 * time.Millisecond // what may be sent at once is the budget of this time …
-	pacerPackets = 10                   // … but at least so many packets
+	// The bucket holds the bytes that accrue in pacerBurstTime, but at least minBurstPackets full packets.
+	pacerBurstTime  = 2 * time.Millisecond
+	minBurstPackets = 10
+
+	// The pacing rate, in congestion windows per round trip.
+	normalPacingGain    = 1.25
+	slowStartPacingGain = 2.0
 )
 
-// enter notes a new state of congestion control. The states of a sender with little to send do not
-// change the pace.
+// enter records a change of congestion control state. The application-limited state, in which the
+// sender has little to send, leaves the pacing rate unchanged.
 func (p *pacer) enter(s qlog.CongestionState) {
 	if s != qlog.CongestionStateApplicationLimited {
-		p.slow = s == qlog.CongestionStateSlowStart
+		p.inSlowStart = s == qlog.CongestionStateSlowStart
 	}
 }
 
-// rate returns the pace in bytes a nanosecond.
+// rate returns the pacing rate in bytes per nanosecond.
 func (p *pacer) rate() float64 {
-	faster := 1.25
-	if p.slow {
-		faster = 2
+	gain := normalPacingGain
+	if p.inSlowStart {
+		gain = slowStartPacingGain
 	}
-	return faster * float64(p.window) / float64(max(p.rtt, time.Microsecond))
+	return gain * float64(p.window) / float64(max(p.rtt, time.Microsecond))
 }
 
+// available returns the number of bytes that may be sent at once at the given time.
 func (p *pacer) available(now time.Time) float64 {
-	most := max(p.rate()*float64(pacerBurst), pacerPackets*float64(p.packet))
-	if p.last.IsZero() {
-		return most
+	maxBudget := max(p.rate()*float64(pacerBurstTime), minBurstPackets*float64(p.packetSize))
+	if p.lastSent.IsZero() {
+		return maxBudget
 	}
-	return min(most, p.budget+p.rate()*float64(now.Sub(p.last)))
+	return min(maxBudget, p.budget+p.rate()*float64(now.Sub(p.lastSent)))
 }
 
+// sent deducts a packet from the budget.
 func (p *pacer) sent(bytes int, now time.Time) {
-	p.budget, p.last = max(0, p.available(now)-float64(bytes)), now
+	p.budget, p.lastSent = max(0, p.available(now)-float64(bytes)), now
 }
 
 // delays reports whether the next full packet must wait.
-func (p *pacer) delays(now time.Time) bool { return p.available(now) < float64(p.packet) }
+func (p *pacer) delays(now time.Time) bool { return p.available(now) < float64(p.packetSize) }

@@ -7,32 +7,33 @@ import (
 	"time"
 )
 
-// peer counts the datagrams between one socket and one remote address. One goroutine, the reader,
-// reads the socket and counts what arrives. Any goroutine may read the counts.
+// A peer holds the traffic counters for one remote address on one UDP socket, and infers the packet
+// size in use. The receive counters are written only by the reader, the single goroutine that reads the
+// socket. Any goroutine may read the counters.
 type peer struct {
-	// Written only by the reader, except removed.
+	// Receive side. Except for removed, these fields are written only by the reader.
 	received      atomic.Uint64 // datagrams
 	receivedBytes atomic.Uint64
-	removed       atomic.Bool   // from the peerTable: later datagrams belong to a new peer
-	queue         queueEstimate // for the receive gate; used only by the reader
+	removed       atomic.Bool   // deleted from the peerTable; later datagrams belong to a new peer
+	queue         queueEstimate // backlog in quic-go, for recvGate; used only by the reader
 
-	_ [64]byte // reader and senders run on different cores, so they should not share a cache line
+	_ [64]byte // padding: the reader and the senders run on different cores and should not share a cache line
 
-	sendCalls     atomic.Uint64 // successful calls
+	sendCalls     atomic.Uint64 // successful send system calls
 	datagramsSent atomic.Uint64
 	sending       sendMeter
-	merger        atomic.Pointer[merger] // joins send calls; nil: calls are not joined
+	merger        atomic.Pointer[merger] // combines send calls; nil if merging is off
 
-	// The packet size; see mtu.
-	segment     atomic.Uint32 // latest UDP_SEGMENT size; 0: none so far
-	singleSize  atomic.Uint32 // largest size that is known to arrive, from datagrams sent alone
-	largerSize  atomic.Uint32 // a larger size that path MTU discovery may be trying
-	largerCount atomic.Uint32 // datagrams of largerSize
+	// State for inferring the packet size; see mtu.
+	segment        atomic.Uint32 // latest UDP_SEGMENT size; 0 if never set
+	singleSize     atomic.Uint32 // largest confirmed size among datagrams sent without UDP_SEGMENT
+	candidateSize  atomic.Uint32 // unconfirmed larger size, possibly a path MTU probe
+	candidateCount atomic.Uint32 // number of datagrams sent with candidateSize
 
 	mu          sync.Mutex
-	errorCounts map[string]uint64 // failed send calls by error name, such as EMSGSIZE; nil: none
+	errorCounts map[string]uint64 // failed send calls by error name, such as EMSGSIZE; nil if none
 
-	conns atomic.Pointer[[]peerConn] // after their handshake; every change stores a new slice
+	conns atomic.Pointer[[]peerConn] // established connections to this address; copy-on-write
 
 	// Guarded by the lock of the peerTable.
 	created   time.Time
@@ -41,20 +42,20 @@ type peer struct {
 	mixed     bool // several connections have used this peer at the same time
 }
 
-// peerConn is what a peer needs of a Conn.
+// peerConn is the subset of Conn that a peer uses.
 type peerConn interface {
-	bytesTaken() int64 // received bytes that it has taken from its queue
+	bytesTaken() int64 // bytes consumed from quic-go's receive queue
 	path() pathState
 }
 
-// pathState is what a connection knows about its path at one moment.
+// pathState is a snapshot of a connection's congestion control state.
 type pathState struct {
 	cwnd int64         // congestion window in bytes
-	rtt  time.Duration // smoothed round trip
+	rtt  time.Duration // smoothed round-trip time
 }
 
-// path returns the state of the only connection to the peer. ok is false before the handshake has
-// ended, and if several connections share the peer's address.
+// path returns the state of the peer's only connection. ok is false before the handshake completes, and
+// when several connections share the peer's address.
 func (p *peer) path() (state pathState, ok bool) {
 	conns := p.conns.Load()
 	if conns == nil || len(*conns) != 1 {
@@ -63,8 +64,8 @@ func (p *peer) path() (state pathState, ok bool) {
 	return (*conns)[0].path(), true
 }
 
-// countSent counts a successful send call of n bytes. segment is the size of each datagram in it,
-// or 0 for a single datagram.
+// countSent records a successful send call of n bytes. The call was split into datagrams of segment
+// bytes each, or was a single datagram if segment is 0.
 func (p *peer) countSent(n, segment int) {
 	p.sendCalls.Add(1)
 	if segment <= 0 {
@@ -72,28 +73,29 @@ func (p *peer) countSent(n, segment int) {
 		p.updateSingleSize(uint32(n))
 		return
 	}
-	p.datagramsSent.Add(uint64((n + segment - 1) / segment)) // the last one may be smaller
+	p.datagramsSent.Add(uint64((n + segment - 1) / segment)) // round up: the last datagram may be shorter
 	if p.segment.Load() != uint32(segment) {
 		p.segment.Store(uint32(segment))
 	}
 }
 
-// mtuProbeTries is how often path MTU discovery tries a packet size that gets lost. If more packets
-// of a size were sent, the path carries that size.
+// mtuProbeTries is the maximum number of probes that path MTU discovery sends for one packet size. A
+// size that is sent more often than that must be one that the path carries.
 const mtuProbeTries = 3
 
-// updateSingleSize learns the packet size from a datagram of n bytes that was sent alone. The first
-// full datagram sets the size, because quic-go never goes below it.
+// updateSingleSize infers the packet size from an unsegmented datagram of n bytes. The first full-size
+// datagram is trusted immediately, because quic-go never reduces the size. A larger size is trusted
+// only once it has been sent too often to be a probe.
 func (p *peer) updateSingleSize(n uint32) {
 	known := p.singleSize.Load()
 	switch {
-	case n <= known || n < minPacketSize: // not full, or nothing new
+	case n <= known || n < minPacketSize: // not larger than the known size, or not a full packet
 	case known == 0:
 		p.singleSize.Store(n)
-	case p.largerSize.Load() != n:
-		p.largerSize.Store(n)
-		p.largerCount.Store(1)
-	case p.largerCount.Add(1) > mtuProbeTries:
+	case p.candidateSize.Load() != n:
+		p.candidateSize.Store(n)
+		p.candidateCount.Store(1)
+	case p.candidateCount.Add(1) > mtuProbeTries:
 		p.singleSize.Store(n)
 	}
 }
@@ -101,8 +103,8 @@ func (p *peer) updateSingleSize(n uint32) {
 // segmented reports whether a send call with several packets has succeeded.
 func (p *peer) segmented() bool { return p.datagramsSent.Load() > p.sendCalls.Load() }
 
-// mtu returns the size of full packets in bytes, or 0 if none has been sent. The segment size of
-// quic-go's send calls is that size.
+// mtu returns the size of a full packet in bytes, or 0 if none has been sent. With segmentation
+// offload, quic-go passes exactly that size as the segment size.
 func (p *peer) mtu() int {
 	if seg := p.segment.Load(); seg > 0 {
 		return int(seg)

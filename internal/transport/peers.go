@@ -8,28 +8,30 @@ import (
 	"time"
 )
 
-// peerTable finds the peer of a remote address: its counts, and the connections to it. A connection
-// is registered when it begins, attached after its handshake and unregistered when it ends. The
-// reader, the goroutine that reads the socket, creates peers for unknown addresses too.
+// A peerTable maps the remote addresses of one UDP socket to peers, which hold the traffic counters and
+// the connections for an address.
+//
+// A connection calls register when it begins, attach after its handshake, and unregister when it ends.
+// The reader (the goroutine that reads the socket) also creates peers for unknown addresses, so that
+// the counters include the handshake.
 type peerTable struct {
-	// sole is the only peer of a dialled socket; nil on other sockets. Packets from other addresses
-	// are counted as stray.
+	// sole is the only peer of an unshared dialled socket, and nil on other sockets. Packets from
+	// addresses other than soleAddr are counted as stray.
 	sole     *peer
 	soleAddr netip.AddrPort
 
-	// newMerger creates what joins the send calls to a peer into fewer calls. If nil, they are not
-	// joined.
+	// newMerger creates the merger that combines a peer's send calls. If nil, calls are not merged.
 	newMerger func(*peer) *merger
 
 	byAddr sync.Map // netip.AddrPort -> *peer; lookups take no lock
-	stray  peer     // counts packets of addresses without a peer
+	stray  peer     // catch-all for addresses without a peer
 
 	mu           sync.Mutex
-	unregistered int       // peers in byAddr without a connection
+	unregistered int       // number of peers in byAddr without a connection
 	inexactUntil time.Time // peers created before this time may have lost their first counts
 
-	// The latest peer, to save lookups: bulk data arrives in runs from one address. Only the reader
-	// uses these fields.
+	// One-entry lookup cache, because bulk data arrives as consecutive datagrams from one address. Only
+	// the reader uses these fields.
 	lastAddr netip.AddrPort
 	last     *peer
 }
@@ -42,7 +44,7 @@ func (t *peerTable) countReceived(addr netip.AddrPort, datagrams, bytes uint64) 
 	return p
 }
 
-// forReceive returns the peer for a sender's address and creates it if necessary.
+// forReceive returns the peer for a source address, creating the peer if necessary.
 func (t *peerTable) forReceive(addr netip.AddrPort) *peer {
 	if t.sole != nil {
 		if addr != t.soleAddr {
@@ -58,7 +60,7 @@ func (t *peerTable) forReceive(addr netip.AddrPort) *peer {
 	return p
 }
 
-// forSend returns the peer for a receiver's address.
+// forSend returns the peer for a destination address. It never creates a peer.
 func (t *peerTable) forSend(addr netip.AddrPort) *peer {
 	if t.sole != nil {
 		return t.sole
@@ -78,7 +80,7 @@ func (t *peerTable) getOrCreate(addr netip.AddrPort) *peer {
 	return t.createLocked(addr)
 }
 
-// createLocked creates a peer, unless another goroutine has just done so.
+// createLocked returns the peer for addr, creating it if necessary. The caller must hold t.mu.
 func (t *peerTable) createLocked(addr netip.AddrPort) *peer {
 	if p, ok := t.byAddr.Load(addr); ok {
 		return p.(*peer)
@@ -94,15 +96,17 @@ func (t *peerTable) createLocked(addr netip.AddrPort) *peer {
 }
 
 const (
-	// A listener receives packets from addresses that have no connection yet, or never get one. The
-	// counts of at most this many are kept.
+	// maxUnregisteredPeers limits the peers without a connection. A listener receives packets from
+	// addresses that have no connection yet, and that may never get one.
 	maxUnregisteredPeers = 4096
-	// An address without a connection after this time will not get one: a handshake takes less.
+	// unregisteredLife is the age at which a peer is no longer expected to get a connection, because
+	// any handshake would have finished.
 	unregisteredLife = 30 * time.Second
 )
 
-// sweepLocked removes addresses that never got a connection. If too many recent ones remain, the
-// socket is being flooded. Then it removes those too, although some may still get a connection.
+// sweepLocked evicts expired peers that never got a connection. If many recent unregistered peers
+// remain, the socket is being flooded. They are then evicted as well, although some may still be in a
+// handshake and will lose their first counts.
 func (t *peerTable) sweepLocked(now time.Time) {
 	t.removeUnregisteredLocked(now, unregisteredLife)
 	if t.unregistered >= maxUnregisteredPeers/2 {
@@ -127,13 +131,13 @@ func (t *peerTable) removeLocked(addr netip.AddrPort, p *peer) {
 	t.byAddr.Delete(addr)
 }
 
-// setSole registers the only connection of a dialled socket.
+// setSole registers the only connection of an unshared dialled socket.
 func (t *peerTable) setSole(addr netip.AddrPort) *peer {
 	t.sole, t.soleAddr = &peer{connCount: 1}, addr
 	return t.sole
 }
 
-// register returns the peer for a new connection. Its counts include the handshake.
+// register returns the peer for a new connection. The peer's counters include the handshake.
 func (t *peerTable) register(addr netip.AddrPort) *peer {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -150,13 +154,14 @@ func (t *peerTable) register(addr netip.AddrPort) *peer {
 	return p
 }
 
-// attach adds a registered connection after its handshake, so that p can ask for its state.
+// attach links a registered connection to p after the handshake, so that p can query the connection's
+// state.
 func (t *peerTable) attach(p *peer, c peerConn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var conns []peerConn
 	if old := p.conns.Load(); old != nil {
-		conns = slices.Clone(*old) // other goroutines may be reading it
+		conns = slices.Clone(*old) // copy-on-write: other goroutines may be reading the old slice
 	}
 	conns = append(conns, c)
 	p.conns.Store(&conns)
@@ -165,12 +170,13 @@ func (t *peerTable) attach(p *peer, c peerConn) {
 	}
 }
 
-// unregister must be called when a connection ends. c is nil if the connection was not attached.
+// unregister removes an ended connection, and removes p with its last connection. c is nil if the
+// connection was never attached.
 func (t *peerTable) unregister(addr netip.AddrPort, p *peer, c peerConn) {
 	t.mu.Lock()
 	if old := p.conns.Load(); old != nil && c != nil {
-		left := slices.DeleteFunc(slices.Clone(*old), func(o peerConn) bool { return o == c })
-		p.conns.Store(&left)
+		remaining := slices.DeleteFunc(slices.Clone(*old), func(o peerConn) bool { return o == c })
+		p.conns.Store(&remaining)
 	}
 	p.connCount--
 	last := p.connCount == 0
@@ -179,7 +185,7 @@ func (t *peerTable) unregister(addr netip.AddrPort, p *peer, c peerConn) {
 	}
 	t.mu.Unlock()
 	if m := p.merger.Load(); m != nil && last {
-		m.stop() // without the lock, because it sends packets
+		m.stop() // outside the lock, because stop sends packets
 	}
 }
 
@@ -190,7 +196,8 @@ func (t *peerTable) isMixed(p *peer) bool {
 	return p.mixed
 }
 
-// whyInexact returns why the counts are not exactly those of one connection, or "" if they are.
+// whyInexact returns the reason why p's counters do not describe exactly one connection, or "" if they
+// do.
 func (t *peerTable) whyInexact(p *peer) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -203,8 +210,8 @@ func (t *peerTable) whyInexact(p *peer) string {
 	return ""
 }
 
-// addrPort returns the form of an address that the table uses as key. An IPv4 address has the same
-// key in its IPv6 form.
+// addrPort converts an address to a table key. An IPv4 address and its IPv4-mapped IPv6 form have the
+// same key.
 func addrPort(addr net.Addr) netip.AddrPort {
 	udp, ok := addr.(*net.UDPAddr)
 	if !ok {

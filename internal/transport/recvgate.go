@@ -7,41 +7,41 @@ import (
 	"time"
 )
 
-// recvGate prevents quic-go from dropping packets. quic-go has a queue of 256 packets for each
-// connection and drops what does not fit. While a connection's queue holds more than limit bytes,
-// the gate stops reading the socket, so the packets stay in the kernel.
+// A recvGate keeps quic-go from dropping received packets. quic-go queues up to 256 packets per
+// connection and drops the excess. While a connection's queue holds more than limit bytes, the gate
+// pauses reading from the socket, so that packets wait in the kernel's buffer instead.
 //
-// One goroutine, the reader, reads the socket for all connections. So one full queue delays the
-// others too. The wait is therefore short. It ends
-//   - when the queue is down to the limit;
-//   - after gateStall without progress: the gate takes the queue for empty, and ignores it until
-//     the connection makes progress again;
+// A single goroutine, the reader, reads the socket for all connections, so one full queue delays them
+// all. A pause is therefore kept short. It ends
+//   - when every queue has drained to the limit;
+//   - after gateStall without progress, in which case the queue is treated as empty until its
+//     connection makes progress again;
 //   - after gateMax at the latest.
 //
-// Only the reader may use the fields, except those that are atomic or channels.
+// Except for the atomics and the channel, the fields may be used only by the reader.
 type recvGate struct {
 	limit     int64
 	overLimit []*peer // remote addresses whose queues were over the limit at the last check
 	timer     *time.Timer
 
-	waiting atomic.Bool   // the reader sleeps
-	wake    chan struct{} // ends its sleep
+	waiting atomic.Bool   // whether the reader is sleeping
+	wake    chan struct{} // interrupts the reader's sleep
 
 	waits, waitNs, stalls atomic.Uint64 // see RecvGateStats
 }
 
 const (
-	// gateYields is how often the reader yields its processor before it sleeps. The connection's
-	// goroutine can then process packets, and often that is enough.
+	// gateYields is the number of times the reader yields the processor before it sleeps. Yielding lets
+	// the connection's goroutine process packets, which is often enough.
 	gateYields = 8
-	// gateSleep is the longest single sleep. Usually it ends sooner: a connection that processes
-	// packets sends an ack after 32 of them at the latest, and every send wakes the reader.
+	// gateSleep is the maximum duration of one sleep. Most sleeps end sooner, because every send wakes
+	// the reader and a working connection sends an ack at least every 32 packets.
 	gateSleep = 200 * time.Microsecond
-	// gateStall is how long the gate waits for any progress. A connection with packets to process
-	// would normally have run by then. So the estimate of its queue is probably wrong, because
-	// quic-go drops some packets without reporting them.
+	// gateStall is the timeout for any progress. A connection with queued packets would normally have
+	// run by then, so the queue estimate is probably too high: quic-go drops some packets without
+	// reporting them.
 	gateStall = 20 * time.Millisecond
-	// gateMax is the longest wait in total. Other connections on the same socket wait too.
+	// gateMax is the maximum duration of a whole pause, which delays every connection on the socket.
 	gateMax = 50 * time.Millisecond
 )
 
@@ -63,8 +63,8 @@ func newRecvGate(limit int64) *recvGate {
 	return g
 }
 
-// checkPeer makes the next wait consider p if its queue is over the limit. The reader calls it
-// after it has passed packets from p to quic-go.
+// checkPeer adds p to g.overLimit if p's queue exceeds the limit. The reader calls it for each batch of
+// packets from p that is passed to quic-go.
 func (g *recvGate) checkPeer(p *peer) {
 	if g != nil && p.checkQueue(g.limit) && !slices.Contains(g.overLimit, p) {
 		g.overLimit = append(g.overLimit, p)
@@ -86,7 +86,7 @@ func (g *recvGate) wait() {
 	g.waitNs.Add(uint64(time.Since(began)))
 }
 
-// waitForQueues returns when no queue is over the limit any more, or when it has waited too long.
+// waitForQueues blocks until every queue is within the limit, or gateStall or gateMax expires.
 func (g *recvGate) waitForQueues(began time.Time) {
 	taken, lastProgress := g.bytesTaken(), began
 	for i := 0; ; i++ {
@@ -118,12 +118,12 @@ func (g *recvGate) waitForQueues(began time.Time) {
 	}
 }
 
-// updateOverLimit removes the peers from overLimit whose queues have become short enough.
+// updateOverLimit removes from g.overLimit the peers whose queues have drained to the limit.
 func (g *recvGate) updateOverLimit() {
 	g.overLimit = slices.DeleteFunc(g.overLimit, func(p *peer) bool { return !p.checkQueue(g.limit) })
 }
 
-// bytesTaken returns how much the connections of the peers in overLimit have taken.
+// bytesTaken returns the total bytes consumed by the peers in g.overLimit. A change indicates progress.
 func (g *recvGate) bytesTaken() (sum int64) {
 	for _, p := range g.overLimit {
 		sum += p.queue.taken
@@ -131,7 +131,7 @@ func (g *recvGate) bytesTaken() (sum int64) {
 	return sum
 }
 
-// sleep waits until a packet is sent, at most gateSleep.
+// sleep blocks until a packet is sent or gateSleep elapses.
 func (g *recvGate) sleep() {
 	g.timer.Reset(gateSleep)
 	g.waiting.Store(true)
@@ -143,15 +143,15 @@ func (g *recvGate) sleep() {
 	g.waiting.Store(false)
 }
 
-// wakeReader ends the reader's sleep. Call it after a packet was sent, because the sender has
-// probably processed received packets too. Any goroutine may call it.
+// wakeReader interrupts the reader's sleep. It should be called after every send, because a connection
+// that sends has probably consumed received packets too. Any goroutine may call it.
 func (g *recvGate) wakeReader() {
 	if g == nil || !g.waiting.Load() {
 		return
 	}
 	select {
 	case g.wake <- struct{}{}:
-	default: // it has been woken already
+	default: // a wake-up is already pending
 	}
 }
 
@@ -162,13 +162,16 @@ func (g *recvGate) stats() *RecvGateStats {
 	return &RecvGateStats{Waits: g.waits.Load(), WaitNs: g.waitNs.Load(), Stalls: g.stalls.Load()}
 }
 
-// queueEstimate tells how many bytes from a peer are probably in quic-go's queues: those read from
-// the socket, minus taken and lost. Only the reader uses it.
+// A queueEstimate tracks the bytes from one peer that are probably waiting in quic-go's queues:
+//
+//	queued = bytes read from the socket - taken - lost
+//
+// Only the reader uses it.
 type queueEstimate struct {
-	conns   *[]peerConn // the connections to the peer that taken is for
-	taken   int64       // bytes that they had taken from their queues at the last check
-	lost    int64       // bytes that they will never take: dropped, or meant for other connections
-	ignored bool        // no progress for gateStall: the queue counts as empty until there is some
+	conns   *[]peerConn // the set of connections that this estimate covers
+	taken   int64       // bytes that the connections had consumed at the last check
+	lost    int64       // bytes that will never be consumed: dropped, or meant for other connections
+	ignored bool        // the queue has stalled, and counts as empty until it makes progress
 }
 
 // checkQueue updates the estimate for p and reports whether more than limit bytes are queued.
@@ -186,7 +189,7 @@ func (p *peer) checkQueue(limit int64) (over bool) {
 		return false
 	}
 	if !q.ignored && received-q.taken-q.lost <= limit {
-		return false // even without what the connections have taken since the last check
+		return false // within the limit even if nothing was consumed since the last check
 	}
 	taken := takenBy(*conns)
 	if q.ignored && taken == q.taken {
@@ -194,13 +197,13 @@ func (p *peer) checkQueue(limit int64) (over bool) {
 	}
 	q.taken, q.ignored = taken, false
 	queued := received - taken - q.lost
-	if queued < 0 { // lost was too high, or quic-go counted a packet twice
+	if queued < 0 { // q.lost was too high, or quic-go counted a packet twice
 		q.lost += queued
 	}
 	return queued > limit
 }
 
-// ignoreQueue makes checkQueue take the queue for empty until the connections make progress.
+// ignoreQueue makes checkQueue treat the queue as empty until the connections make progress.
 func (p *peer) ignoreQueue() {
 	p.queue.lost = int64(p.receivedBytes.Load()) - p.queue.taken
 	p.queue.ignored = true

@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// SendStats describes the send calls of a connection since it began. The round trip and the
-// congestion window change all the time. So they are read at every send call and added up, weighted
-// by the bytes of the call: RTTSum / Bytes is the mean round trip of a byte.
+// SendStats accumulates statistics over a connection's send system calls. The round-trip time and the
+// congestion window change constantly, so both are sampled at every call and weighted by the bytes
+// sent. For example, RTTSum / Bytes is the byte-weighted mean round-trip time in nanoseconds.
 type SendStats struct {
 	Bytes   uint64 `json:"bytes"`
-	CallsNs uint64 `json:"calls_ns"` // time in send calls
+	CallsNs uint64 `json:"calls_ns"` // total time spent in send calls
 	// CongestionEvents counts how often the congestion window became smaller.
 	CongestionEvents uint64 `json:"congestion_events"`
 
-	RTTSum  float64 `json:"rtt_sum"`  // bytes x ns
-	CwndSum float64 `json:"cwnd_sum"` // congestion window: bytes x bytes
+	RTTSum  float64 `json:"rtt_sum"`  // sum of bytes sent * round-trip time in nanoseconds
+	CwndSum float64 `json:"cwnd_sum"` // sum of bytes sent * congestion window in bytes
 }
 
-// Sub subtracts an earlier state.
+// Sub subtracts an earlier snapshot, leaving the statistics for the interval between the two.
 func (s *SendStats) Sub(earlier SendStats) {
 	s.Bytes -= earlier.Bytes
 	s.CallsNs -= earlier.CallsNs
@@ -27,20 +27,20 @@ func (s *SendStats) Sub(earlier SendStats) {
 	s.CwndSum -= earlier.CwndSum
 }
 
-// sendMeter adds up the SendStats of the calls to one remote address. Its lock costs some
-// nanoseconds, a send call at least some microseconds.
+// A sendMeter accumulates SendStats for one remote address. Locking is negligible: it takes
+// nanoseconds, whereas a send call takes microseconds.
 type sendMeter struct {
 	mu    sync.Mutex
 	stats SendStats
 	cwnd  int64 // congestion window at the latest call
 }
 
-// record counts a successful send call. state is that of the connection after the call.
-func (m *sendMeter) record(bytes int, took time.Duration, state pathState) {
+// record adds a successful send call, given the connection's state after the call.
+func (m *sendMeter) record(bytes int, elapsed time.Duration, state pathState) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.stats.Bytes += uint64(bytes)
-	m.stats.CallsNs += uint64(took)
+	m.stats.CallsNs += uint64(elapsed)
 	m.stats.RTTSum += float64(bytes) * float64(state.rtt)
 	m.stats.CwndSum += float64(bytes) * float64(state.cwnd)
 	if state.cwnd < m.cwnd {
@@ -49,7 +49,7 @@ func (m *sendMeter) record(bytes int, took time.Duration, state pathState) {
 	m.cwnd = state.cwnd
 }
 
-// timeInCalls returns the total time of the send calls that have returned. It is 0 if m is nil.
+// timeInCalls returns the total duration of completed send calls, or 0 if m is nil.
 func (m *sendMeter) timeInCalls() time.Duration {
 	if m == nil {
 		return 0

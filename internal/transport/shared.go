@@ -6,19 +6,22 @@ import (
 	"sync"
 )
 
-// SharedSocket lets dialled connections share one UDP socket: set it in Config.Shared of every
-// Dial. The zero value is ready to use. The first Dial opens the socket, with its own settings. The
-// socket closes when its last connection ends, and a later Dial opens a new one.
+// A SharedSocket lets several dialled connections share one UDP socket. Pass the same SharedSocket as
+// Config.Shared to every Dial. The zero value is ready to use.
 //
-// One goroutine reads the socket for all connections. Socket statistics are counted by remote
-// address, so connections to the same address have only a common sum.
+// The first Dial opens the socket, and its Config determines the socket's settings. The socket closes
+// when its last connection ends; a later Dial opens a new socket.
+//
+// One goroutine reads the socket for all connections. Socket statistics are kept per remote address, so
+// connections to the same address cannot be counted separately.
 type SharedSocket struct {
 	mu   sync.Mutex
 	sock *socket // nil while no connection uses a socket
 }
 
-// acquire returns the socket for a connection to remote. first is true if it has just been opened.
-func (s *SharedSocket) acquire(remote *net.UDPAddr, cfg Config) (sock *socket, first bool, err error) {
+// acquire returns the socket for a connection to remote, and reports whether this call opened the
+// socket. Each successful call must be paired with a call to release.
+func (s *SharedSocket) acquire(remote *net.UDPAddr, cfg Config) (sock *socket, opened bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	local, err := localFor(remote, cfg)
@@ -29,17 +32,22 @@ func (s *SharedSocket) acquire(remote *net.UDPAddr, cfg Config) (sock *socket, f
 		if s.sock, err = openSocket(local, cfg); err != nil {
 			return nil, false, err
 		}
-		s.sock.shared, s.sock.sharedAddr, first = true, local, true
+		s.sock.shared = true
+		s.sock.sharedAddr = local
+		opened = true
 	}
 	if s.sock.sharedAddr != local {
-		// A socket has one local address, but the route to this peer needs another one.
-		return nil, false, fmt.Errorf("the shared socket has the address %s, but %s is reached from %s: use a socket for each connection (sockets: own)", s.sock.sharedAddr, remote, local)
+		// The socket is bound to one local address, but the route to this peer starts from a different
+		// address.
+		return nil, false, fmt.Errorf(
+			"the shared socket has the address %s, but %s is reached from %s: use a socket for each connection (sockets: own)",
+			s.sock.sharedAddr, remote, local)
 	}
 	s.sock.users++
-	return s.sock, first, nil
+	return s.sock, opened, nil
 }
 
-// release ends a connection's use of the socket.
+// release drops one reference to the socket, and closes the socket if no references remain.
 func (s *SharedSocket) release(sock *socket) error {
 	s.mu.Lock()
 	sock.users--

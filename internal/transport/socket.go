@@ -11,8 +11,8 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// socket is a packet connection with its quic.Transport. It belongs to one listener, one dialled
-// connection or one SharedSocket.
+// A socket is a configured UDP socket, or a simulated one, together with the quic.Transport that runs
+// on it. It belongs to one listener, one dialled connection or one SharedSocket.
 type socket struct {
 	quic   *quic.Transport
 	conn   net.PacketConn
@@ -20,26 +20,27 @@ type socket struct {
 	raw    syscall.RawConn // access to the socket's options; nil if udp is nil
 	shared bool            // several connections may use it
 
-	// Not changed after openSocket.
-	gso, gro        *bool             // see SocketInfo
-	warnings        []string          // without those of the buffers
+	// Immutable after openSocket.
+	gso, gro        *bool             // whether segmentation and receive offload are in use; nil if unknown
+	warnings        []string          // excludes the warnings kept in buffers
 	unavailable     map[string]string // for SocketInfo.Unavailable
 	connUnavailable map[string]string // for ConnStats.Unavailable
 
-	// Guards buffers: finishSetup may run while another connection already uses the socket.
+	// buffersMu guards buffers, because finishSetup may run while another connection is using the
+	// socket.
 	buffersMu sync.Mutex
 	buffers   [2]buffer // indexed by sendBuffer and recvBuffer
 
-	// Only for a SharedSocket.
+	// Used only by SharedSocket.
 	sharedAddr string // requested local address
-	users      int    // connections that use the socket; guarded by the lock of the SharedSocket
+	users      int    // number of connections on the socket; guarded by SharedSocket.mu
 
 	closeOnce sync.Once
 	closeErr  error
 }
 
-// openSocket opens a packet connection at the local address. It sets buffers and offloads before
-// quic-go uses the socket.
+// openSocket opens a packet connection on the local address addr, and configures its buffers and
+// offloads before quic-go uses it.
 func openSocket(addr string, cfg Config) (*socket, error) {
 	open := cfg.ListenPacket
 	if open == nil {
@@ -52,17 +53,17 @@ func openSocket(addr string, cfg Config) (*socket, error) {
 	s := &socket{conn: conn}
 	udp, ok := conn.(*net.UDPConn)
 	if !ok {
-		why := fmt.Sprintf("the packet connection is a %T, not a UDP socket", conn)
+		reason := fmt.Sprintf("the packet connection is a %T, not a UDP socket", conn)
 		s.unavailable = map[string]string{
-			"gso": why, "gro": why, "send_buffer_granted": why, "recv_buffer_granted": why, "reads": why,
+			"gso": reason, "gro": reason, "send_buffer_granted": reason, "recv_buffer_granted": reason, "reads": reason,
 		}
-		s.connUnavailable = missingSocketStats(why)
-		s.warnNoEffect(cfg, why)
+		s.connUnavailable = missingSocketStats(reason)
+		s.warnNoEffect(cfg, reason)
 		s.quic = &quic.Transport{Conn: conn}
 		return s, nil
 	}
 	if s.raw, err = udp.SyscallConn(); err != nil {
-		_ = conn.Close() // err is more important
+		_ = conn.Close() // report the original error
 		return nil, fmt.Errorf("open udp socket: %w", err)
 	}
 	silenceBufferWarning()
@@ -76,35 +77,36 @@ func openSocket(addr string, cfg Config) (*socket, error) {
 	}
 	if !receiveCounted { // on this system, quic-go does not read with countedConn.ReadBatch
 		s.setUnavailable("reads", whyNoReadBatch)
-		why := "not counted on " + runtime.GOOS
-		s.connUnavailable = map[string]string{"datagrams_received": why, "bytes_handed_over": why}
+		reason := "not counted on " + runtime.GOOS
+		s.connUnavailable = map[string]string{"datagrams_received": reason, "bytes_handed_over": reason}
 	}
 	s.quic = &quic.Transport{Conn: s.udp}
 	return s, nil
 }
 
-// whyNoReadBatch is the reason for what is missing if receiveCounted is false.
+// whyNoReadBatch explains why read counters and the receive gate are unavailable when receiveCounted is
+// false.
 const whyNoReadBatch = "quic-go reads single datagrams on " + runtime.GOOS
 
-// setUnavailable gives the reason why a field of SocketInfo is missing. name is its JSON name.
-func (s *socket) setUnavailable(name, why string) {
+// setUnavailable records why the SocketInfo field with the given JSON name has no value.
+func (s *socket) setUnavailable(name, reason string) {
 	if s.unavailable == nil {
 		s.unavailable = make(map[string]string)
 	}
-	s.unavailable[name] = why
+	s.unavailable[name] = reason
 }
 
-// missingSocketStats returns ConnStats.Unavailable for a connection without any statistics from its
-// socket.
-func missingSocketStats(why string) map[string]string {
+// missingSocketStats returns a ConnStats.Unavailable map that gives the same reason for every
+// socket-level statistic.
+func missingSocketStats(reason string) map[string]string {
 	return map[string]string{
-		"mtu_bytes": why, "datagrams_sent": why, "send_calls": why, "send_errors": why, "sending": why,
-		"datagrams_received": why, "bytes_handed_over": why,
+		"mtu_bytes": reason, "datagrams_sent": reason, "send_calls": reason, "send_errors": reason, "sending": reason,
+		"datagrams_received": reason, "bytes_handed_over": reason,
 	}
 }
 
-// registerPeer must be called before remote is dialled, or when it is accepted. It returns the counts
-// of the datagrams to and from remote, or nil if the socket has no counters.
+// registerPeer returns the datagram counters for a remote address, or nil if the socket has no
+// counters. It must be called before dialling the address, or on accepting a connection from it.
 func (s *socket) registerPeer(remote net.Addr) *peer {
 	if s.udp == nil {
 		return nil
@@ -115,8 +117,8 @@ func (s *socket) registerPeer(remote net.Addr) *peer {
 	return s.udp.peers.setSole(addrPort(remote)) // the socket has only this connection
 }
 
-// finishSetup must be called after quic-go has started to use the socket. It restores the buffer
-// sizes, which quic-go has then changed, and logs the socket's warnings.
+// finishSetup restores the buffer sizes, which quic-go changes on first use of the socket, and logs the
+// socket's warnings. It must be called after that first use.
 func (s *socket) finishSetup(cfg Config) {
 	for _, w := range s.warnings {
 		warnOnce(cfg.Logger, w)
@@ -134,9 +136,9 @@ func (s *socket) finishSetup(cfg Config) {
 	}
 }
 
-// info describes the socket. gso tells whether quic-go uses segmentation offload on a connection.
-// For a listener, it is nil.
-func (s *socket) info(gso *bool) SocketInfo {
+// info describes the socket. connGSO says whether quic-go uses segmentation offload on the calling
+// connection, and is nil when the caller is a listener.
+func (s *socket) info(connGSO *bool) SocketInfo {
 	info := SocketInfo{
 		SendBufferGranted: -1, RecvBufferGranted: -1, // not known
 		GSO: s.gso, GRO: s.gro, Shared: s.shared,
@@ -154,8 +156,8 @@ func (s *socket) info(gso *bool) SocketInfo {
 			info.Warnings = append(info.Warnings, b.warning)
 		}
 	}
-	if s.gso != nil && gso != nil { // without s.gso, Unavailable says that GSO is not known
-		info.GSO = gso
+	if s.gso != nil && connGSO != nil { // if s.gso is nil, Unavailable already reports GSO as unknown
+		info.GSO = connGSO
 	}
 	if g := s.udp.gate; g != nil {
 		info.RecvGateBytes, info.Gate = g.limit, g.stats()

@@ -2,21 +2,21 @@ package transport
 
 import "time"
 
-// SocketInfo describes a socket and what the kernel granted to it.
+// SocketInfo describes a UDP socket as the kernel actually configured it, which may differ from the
+// requested Config.
 type SocketInfo struct {
-	// SendBufferGranted and RecvBufferGranted are the buffer sizes that the kernel reports, in
-	// bytes, or -1 if they are not known. Linux reports twice the usable size, so the value is
-	// halved.
+	// SendBufferGranted and RecvBufferGranted are the usable buffer sizes in bytes, or -1 if unknown.
+	// On Linux they are half the values that the kernel reports.
 	SendBufferGranted int `json:"send_buffer_granted"`
 	RecvBufferGranted int `json:"recv_buffer_granted"`
-	// Warnings say what was requested but not granted, and what to change.
+	// Warnings describe requested settings that could not be applied, and possible remedies.
 	Warnings []string `json:"warnings,omitempty"`
-	// GSO is true if one send call may carry several packets (UDP_SEGMENT). Nil if not known.
+	// GSO reports whether a send call may carry several packets (UDP_SEGMENT). It is nil if unknown.
 	GSO *bool `json:"gso"`
-	// GRO is true if the kernel may merge received packets (UDP_GRO). Nil if not known.
+	// GRO reports whether the kernel may merge received packets (UDP_GRO). It is nil if unknown.
 	GRO *bool `json:"gro"`
-	// RecvGateBytes is Config.RecvGateBytes: while quic-go's receive queue of a connection holds more
-	// bytes, the receive gate leaves packets in the kernel. It is 0 if there is no gate.
+	// RecvGateBytes is the threshold of the receive gate, which pauses reading while a connection has
+	// more than this many bytes in quic-go's receive queue. It is 0 if there is no gate.
 	RecvGateBytes int64 `json:"recv_gate_bytes"`
 	// Shared is true if several connections may use the socket.
 	Shared bool `json:"shared"`
@@ -24,29 +24,29 @@ type SocketInfo struct {
 	Reads *Wakeups `json:"reads,omitempty"`
 	// Gate counts the waits of the receive gate. Nil if there is no gate.
 	Gate *RecvGateStats `json:"gate,omitempty"`
-	// Unavailable gives the reason for every value that is null or -1, by its JSON name.
+	// Unavailable maps the JSON name of each null or -1 field to the reason why the value is missing.
 	Unavailable map[string]string `json:"unavailable,omitempty"`
 }
 
-// ConnStats are the statistics of a connection since it began, as of one moment. A nil pointer
-// means that the value is not available; Unavailable gives the reason.
+// ConnStats is a snapshot of a connection's statistics. Counters are cumulative since the connection
+// began. A nil pointer means that the value is not available; Unavailable gives the reason.
 type ConnStats struct {
 	At     time.Time `json:"at"`
 	ID     string    `json:"id"`   // unique in the process
-	Pair   string    `json:"pair"` // same at both ends of the connection; no other connection has it
+	Pair   string    `json:"pair"` // unique identifier shared by both endpoints of the connection
 	Role   string    `json:"role"` // Config.Role, such as "broker"
 	Local  string    `json:"local"`
 	Remote string    `json:"remote"`
 	Closed bool      `json:"closed"`
 	// CloseReason is the error that ended the connection. Empty while it is open.
 	CloseReason string `json:"close_reason,omitempty"`
-	// NoProgress is true if the connection ended because its full packets did not arrive
-	// (IsNoProgress).
+	// NoProgress reports whether the connection was closed because its full-size packets did not reach
+	// the peer. See IsNoProgress.
 	NoProgress bool `json:"no_progress,omitempty"`
 
-	// MTUBytes is the current size of full packets: their UDP payload in bytes. With segmentation
-	// offload it is that of the latest send call. Without it, it is the largest size that was sent so
-	// often that it cannot be only an attempt of path MTU discovery.
+	// MTUBytes is the current UDP payload size of a full packet. With segmentation offload, it is the
+	// segment size of the latest send call. Otherwise it is the largest size that was sent too often to
+	// be a path MTU probe.
 	MTUBytes  *int  `json:"mtu_bytes"`
 	CwndBytes int64 `json:"cwnd_bytes"` // congestion window
 
@@ -54,9 +54,9 @@ type ConnStats struct {
 	RTTSmoothed time.Duration `json:"rtt_smoothed_ns"`
 	RTTLatest   time.Duration `json:"rtt_latest_ns"`
 
-	// These are quic-go's counts. The lost ones decrease when a packet arrives that was taken for
-	// lost. PacketsReceived excludes duplicates and packets that could not be decrypted.
-	// BytesReceived includes every datagram that the connection has taken from its queue.
+	// Counters from quic-go. PacketsLost and BytesLost decrease when a packet that was declared lost
+	// arrives after all. PacketsReceived excludes duplicates and undecryptable packets. BytesReceived
+	// includes every datagram that the connection has consumed from its receive queue.
 	PacketsSent     uint64 `json:"packets_sent"`
 	PacketsReceived uint64 `json:"packets_received"`
 	PacketsLost     uint64 `json:"packets_lost"`
@@ -64,38 +64,39 @@ type ConnStats struct {
 	BytesReceived   uint64 `json:"bytes_received"`
 	BytesLost       uint64 `json:"bytes_lost"`
 
-	// SendCalls counts successful system calls, and DatagramsSent the datagrams in them. SendErrors
-	// counts failed calls by error name, such as EMSGSIZE. quic-go does not report those.
+	// SendCalls counts successful send system calls, and DatagramsSent the datagrams they carried.
+	// SendErrors counts failed calls, which quic-go does not report, by error name, such as EMSGSIZE.
 	DatagramsSent *uint64           `json:"datagrams_sent"`
 	SendCalls     *uint64           `json:"send_calls"`
 	SendErrors    map[string]uint64 `json:"send_errors,omitempty"`
-	// Sending adds up the state of the connection at each send call after the handshake.
+	// Sending accumulates the round-trip time and congestion window over the send calls after the
+	// handshake.
 	Sending *SendStats `json:"sending"`
 
-	// DatagramsReceived and BytesHandedOver count what was read from the socket for this peer and
-	// passed to quic-go. That includes packets that quic-go then dropped because its queue of 256
-	// was full; see ReceiveQueueBytes.
+	// DatagramsReceived and BytesHandedOver count the datagrams and bytes read from the socket for this
+	// peer and passed to quic-go. They include packets that quic-go then dropped because its 256-packet
+	// queue was full; see ReceiveQueueBytes.
 	DatagramsReceived *uint64 `json:"datagrams_received"`
 	BytesHandedOver   *uint64 `json:"bytes_handed_over"`
 
-	// Held tells what held the connection back from sending. It is nil without Config.Diagnose.
+	// Held breaks down why the connection was not sending. It is nil unless Config.Diagnose is set.
 	Held *Held `json:"held,omitempty"`
 
-	// SharedSocket is true if other connections may use the same socket, as on a listener. Socket
-	// statistics are counted by remote address, so they normally still belong to this connection
-	// alone. If several connections share both socket and remote address, the statistics are null,
-	// and MTUBytes is the latest value of any of them.
+	// SharedSocket reports whether other connections may use the same socket, as on a listener. Socket
+	// counters are kept per remote address, so they normally still describe this connection alone. If
+	// several connections share both socket and remote address, the socket counters are nil, and
+	// MTUBytes is the latest value from any of those connections.
 	SharedSocket bool `json:"shared_socket"`
 
-	// Unavailable gives the reason for every value that is null, by its JSON name.
+	// Unavailable maps the JSON name of each null field to the reason why the value is missing.
 	Unavailable map[string]string `json:"unavailable,omitempty"`
 }
 
-// ReceiveQueueBytes returns the bytes that were passed to quic-go but not taken by the connection:
-// they wait in its receive queue or were dropped there. known is false if the socket has no counts.
+// ReceiveQueueBytes returns the number of bytes passed to quic-go but not consumed by the connection,
+// because they are still queued or were dropped. known is false if the socket has no counters.
 //
-// quic-go counts a datagram twice if it arrives before the keys to decrypt it. So a few handshake
-// packets can make the result negative. The difference between two moments is exact.
+// The result can be slightly negative, because quic-go counts a handshake datagram twice if it arrives
+// before its decryption keys. The difference between two snapshots is exact.
 func (s ConnStats) ReceiveQueueBytes() (bytes int64, known bool) {
 	if s.BytesHandedOver == nil {
 		return 0, false

@@ -11,9 +11,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// On other systems, sys_other.go replaces this file.
+// This file holds the Linux-specific socket calls: buffer sizes, segmentation offload and ICMP errors.
+// sys_other.go has the fallbacks for other systems.
 
-// setBuffer sets the buffer size. With force, it ignores the system's limit.
+// setBuffer sets the size of a socket's send or receive buffer. If force is set, the system's limit is
+// bypassed.
 func setBuffer(raw syscall.RawConn, d bufferDirection, bytes int, force bool) error {
 	plain, forced := unix.SO_RCVBUF, unix.SO_RCVBUFFORCE
 	if d == sendBuffer {
@@ -25,17 +27,19 @@ func setBuffer(raw syscall.RawConn, d bufferDirection, bytes int, force bool) er
 	return setOption(raw, unix.SOL_SOCKET, plain, bytes)
 }
 
-// getBuffer returns the granted size. Linux reports twice that size, to include its own overhead.
+// getBuffer returns the usable buffer size. Linux reports twice that size, to account for its own
+// overhead.
 func getBuffer(raw syscall.RawConn, d bufferDirection) (int, error) {
 	option := unix.SO_RCVBUF
 	if d == sendBuffer {
 		option = unix.SO_SNDBUF
 	}
-	twice, err := getOption(raw, unix.SOL_SOCKET, option)
-	return twice / 2, err
+	doubled, err := getOption(raw, unix.SOL_SOCKET, option)
+	return doubled / 2, err
 }
 
-const whyNoBufferSize = "" // getBuffer works on Linux
+// whyNoBufferSize is the reason why getBuffer is unsupported. It is empty because getBuffer works on Linux.
+const whyNoBufferSize = ""
 
 // limitName returns the sysctl that limits the buffer.
 func (d bufferDirection) limitName() string {
@@ -45,8 +49,9 @@ func (d bufferDirection) limitName() string {
 	return "net.core.rmem_max"
 }
 
-// probeGSO returns whether quic-go will use segmentation offload on this socket, or nil if that is
-// not known. Unless it will, why is the reason, or "" if the kernel does not support it.
+// probeGSO reports whether quic-go will use segmentation offload (GSO) on the socket; gso is nil if
+// that cannot be determined. If gso is nil or false, why gives the reason, with "" meaning that the
+// kernel lacks support.
 func probeGSO(raw syscall.RawConn) (gso *bool, why string) {
 	if off, err := strconv.ParseBool(os.Getenv("QUIC_GO_DISABLE_GSO")); err == nil && off {
 		return new(false), "QUIC_GO_DISABLE_GSO is set"
@@ -55,18 +60,18 @@ func probeGSO(raw syscall.RawConn) (gso *bool, why string) {
 	if err := unix.Uname(&uname); err != nil {
 		return nil, "uname: " + err.Error()
 	}
-	// quic-go does not use it before Linux 5.
+	const minKernelMajor = 5 // quic-go does not use GSO on older kernels
 	major, _, _ := strings.Cut(unix.ByteSliceToString(uname.Release[:]), ".")
-	if n, err := strconv.Atoi(major); err != nil || n < 5 {
+	if n, err := strconv.Atoi(major); err != nil || n < minKernelMajor {
 		return new(false), ""
 	}
 	_, err := getOption(raw, unix.IPPROTO_UDP, unix.UDP_SEGMENT)
 	return new(err == nil), ""
 }
 
-// segmentSize returns the size of the datagrams in a send call (UDP_SEGMENT) from its control
-// messages, or 0 if they do not contain it. After the handshake, quic-go always sets it to the
-// connection's packet size, even for a single packet.
+// segmentSize returns the datagram size (UDP_SEGMENT) in a send call's control messages, or 0 if there
+// is none. After the handshake, quic-go always sets the option to the connection's packet size, even
+// for a single packet.
 func segmentSize(oob []byte) int {
 	for len(oob) >= unix.SizeofCmsghdr { // the parser reads a whole header without checking the length
 		header, data, rest, err := unix.ParseOneSocketControlMessage(oob)
@@ -81,7 +86,8 @@ func segmentSize(oob []byte) int {
 	return 0
 }
 
-const receiveCounted = true // quic-go reads with ReadBatch, where countedConn counts datagrams
+// receiveCounted reports whether quic-go reads through countedConn.ReadBatch, which counts the datagrams.
+const receiveCounted = true
 
 // reportICMP turns the reporting of ICMP errors on or off. Turning it off also discards errors that
 // have not been read.
@@ -121,17 +127,17 @@ func errnoName(err error) string {
 
 func setOption(raw syscall.RawConn, level, option, value int) error {
 	var err error
-	closed := raw.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), level, option, value) })
-	if closed != nil {
-		return closed
+	controlErr := raw.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), level, option, value) })
+	if controlErr != nil {
+		return controlErr
 	}
 	return err
 }
 
 func getOption(raw syscall.RawConn, level, option int) (value int, err error) {
-	closed := raw.Control(func(fd uintptr) { value, err = unix.GetsockoptInt(int(fd), level, option) })
-	if closed != nil {
-		return 0, closed
+	controlErr := raw.Control(func(fd uintptr) { value, err = unix.GetsockoptInt(int(fd), level, option) })
+	if controlErr != nil {
+		return 0, controlErr
 	}
 	return value, err
 }

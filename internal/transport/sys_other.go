@@ -9,14 +9,15 @@ import (
 	"syscall"
 )
 
-const (
-	// quic-go reads with ReadBatch only on these systems.
-	receiveCounted = runtime.GOOS == "darwin" || runtime.GOOS == "freebsd"
-)
+// This file holds the fallbacks for the Linux-specific socket calls in sys_linux.go.
+
+// receiveCounted reports whether quic-go reads through countedConn.ReadBatch, which counts the datagrams.
+const receiveCounted = runtime.GOOS == "darwin" || runtime.GOOS == "freebsd"
 
 // segmentSize returns 0, because this system has no UDP_SEGMENT: every send call has one datagram.
 func segmentSize([]byte) int { return 0 }
 
+// errnoName returns a label for the system error in err, such as "errno 40".
 func errnoName(err error) string {
 	var errno syscall.Errno
 	if !errors.As(err, &errno) {
@@ -33,7 +34,7 @@ func reportICMP(syscall.RawConn, bool) {}
 
 func (d bufferDirection) limitName() string { return "" }
 
-// setBuffer always fails here, and the caller uses the portable method instead.
+// setBuffer always fails, so that the caller falls back to the portable methods of net.UDPConn.
 func setBuffer(syscall.RawConn, bufferDirection, int, bool) error { return errors.ErrUnsupported }
 
 func getBuffer(syscall.RawConn, bufferDirection) (int, error) { return -1, errors.ErrUnsupported }
@@ -41,6 +42,7 @@ func getBuffer(syscall.RawConn, bufferDirection) (int, error) { return -1, error
 // whyNoBufferSize is the reason why the granted buffer sizes are not known.
 const whyNoBufferSize = "not read back on " + runtime.GOOS
 
+// probeGSO returns nil and the reason why segmentation offload is unavailable.
 func probeGSO(syscall.RawConn) (*bool, string) {
 	return nil, "no UDP segmentation offload on " + runtime.GOOS
 }

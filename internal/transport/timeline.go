@@ -2,35 +2,34 @@ package transport
 
 import "time"
 
-// Timeline is the history of one connection, as a Monitor recorded it.
+// A Timeline is the history of one connection's statistics, as recorded by a Monitor.
 type Timeline struct {
 	// Interval is the time between two samples. It is 0 if only the final state was recorded.
 	Interval time.Duration `json:"interval_ns"`
-	// Socket describes the socket at the time of Final, and SocketMarked at the time of Marked. If
-	// several connections share the socket, its counts include all of them.
+	// Socket and SocketMarked describe the socket at the times of Final and Marked. If several
+	// connections share the socket, the counters cover all of them.
 	Socket       SocketInfo  `json:"socket"`
 	SocketMarked *SocketInfo `json:"socket_marked,omitempty"`
-	// Samples are ordered by time. There are at most 2,048: when the limit is reached, every second
-	// one is removed and the interval doubles.
+	// Samples holds up to 2,048 snapshots, oldest first. When the limit is reached, every other sample
+	// is dropped and the interval doubles.
 	Samples []ConnStats `json:"samples,omitempty"`
-	// Marked is the state when Monitor.Mark was last called, for example as a measurement began. If
-	// the connection had already ended, it is the final state. It is nil if there was no Mark since
-	// the connection began.
+	// Marked is the state at the last call to Monitor.Mark, for example at the start of a measurement.
+	// If the connection had already ended, Marked equals Final. It is nil if Mark has not been called
+	// since the connection began.
 	Marked *ConnStats `json:"marked,omitempty"`
 	// Final is the current state, or the last one if the connection has ended.
 	Final ConnStats `json:"final"`
 }
 
-// timeline is what a Monitor keeps of a connection, to make a Timeline. The monitor's lock guards
-// the fields.
+// timeline is the compact, mutable form of a Timeline. Its fields are guarded by Monitor.mu.
 type timeline struct {
 	conn     *Conn  // nil after the connection has ended
-	seq      uint64 // numbers the connections of the monitor
+	seq      uint64 // creation order within the monitor
 	began    time.Time
 	interval time.Duration // changed only by the connection's goroutine
 	samples  []sample
 
-	lastCounts   ConnStats // the last statistics with the socket's counts
+	lastCounts   ConnStats // latest snapshot that included the socket's counters
 	marked       *ConnStats
 	socketMarked *SocketInfo
 	final        ConnStats  // set when the connection ends
@@ -39,11 +38,13 @@ type timeline struct {
 
 const maxSamples = 2048
 
-// add appends a sample. If there are too many, it first removes every second one.
+// add appends a sample. If the timeline is full, add first drops every other sample and doubles the
+// interval.
 func (t *timeline) add(s ConnStats) {
 	if len(t.samples) >= maxSamples {
 		kept := t.samples[:0]
-		for i := 0; i < len(t.samples); i += 2 { // removes the last one: s has twice the distance too
+		// Keeping the even indexes drops the newest sample, so s also follows at twice the old interval.
+		for i := 0; i < len(t.samples); i += 2 {
 			kept = append(kept, t.samples[i])
 		}
 		clear(t.samples[len(kept):])
@@ -53,8 +54,9 @@ func (t *timeline) add(s ConnStats) {
 	t.samples = append(t.samples, t.compact(s))
 }
 
-// withLastCounts returns s. If s lacks the socket's counts, because the socket can no longer tell
-// the connection's datagrams from others, it adds the last known ones. So totals do not decrease.
+// withLastCounts returns s with missing send counters replaced by their last known values, so that
+// totals never decrease. The counters go missing when the socket can no longer attribute datagrams to
+// this connection.
 func (t *timeline) withLastCounts(s ConnStats) ConnStats {
 	if s.SendCalls != nil {
 		t.lastCounts = s
@@ -65,10 +67,10 @@ func (t *timeline) withLastCounts(s ConnStats) ConnStats {
 	return s
 }
 
-// sample is a ConnStats without the fields that never change. With what it refers to, it takes 190
+// A sample is a ConnStats without the fields that never change. Including referenced data, it takes 190
 // bytes instead of 400.
 type sample struct {
-	after                                     time.Duration // since the timeline began
+	offset                                    time.Duration // offset from timeline.began
 	cwnd                                      int64
 	rttMin, rttSmoothed, rttLatest            time.Duration
 	packetsSent, packetsReceived, packetsLost uint64
@@ -77,16 +79,17 @@ type sample struct {
 	sending                                   *SendStats
 	held                                      *Held
 
-	// From the socket. ConnStats has nil for what is not known.
+	// Socket counters. The two flags stand in for the nil pointers of ConnStats.
 	datagramsSent, sendCalls           uint64
 	datagramsReceived, bytesHandedOver uint64
 	sentKnown, receivedKnown           bool
-	mtu                                int32 // 0: not known
+	mtu                                int32 // 0 if unknown
 }
 
+// compact converts a snapshot to its stored form.
 func (t *timeline) compact(s ConnStats) sample {
 	c := sample{
-		after: s.At.Sub(t.began), cwnd: s.CwndBytes,
+		offset: s.At.Sub(t.began), cwnd: s.CwndBytes,
 		rttMin: s.RTTMin, rttSmoothed: s.RTTSmoothed, rttLatest: s.RTTLatest,
 		packetsSent: s.PacketsSent, packetsReceived: s.PacketsReceived, packetsLost: s.PacketsLost,
 		bytesSent: s.BytesSent, bytesReceived: s.BytesReceived, bytesLost: s.BytesLost,
@@ -109,7 +112,7 @@ func (t *timeline) compact(s ConnStats) sample {
 // expand is the reverse of compact. The fields that never change come from final.
 func (t *timeline) expand(c sample, final ConnStats) ConnStats {
 	s := ConnStats{
-		At: t.began.Add(c.after), CwndBytes: c.cwnd,
+		At: t.began.Add(c.offset), CwndBytes: c.cwnd,
 		RTTMin: c.rttMin, RTTSmoothed: c.rttSmoothed, RTTLatest: c.rttLatest,
 		PacketsSent: c.packetsSent, PacketsReceived: c.packetsReceived, PacketsLost: c.packetsLost,
 		BytesSent: c.bytesSent, BytesReceived: c.bytesReceived, BytesLost: c.bytesLost,

@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// ServerTLS returns the configuration for a listener. certPEM is its certificate chain.
+// ServerTLS returns a TLS 1.3 configuration for Listen, given a PEM-encoded certificate chain and key.
 func ServerTLS(certPEM, keyPEM []byte) (*tls.Config, error) {
 	cert, err := tls.X509KeyPair(certPEM, keyPEM)
 	if err != nil {
@@ -27,21 +27,20 @@ func ServerTLS(certPEM, keyPEM []byte) (*tls.Config, error) {
 	return &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS13}, nil
 }
 
-// ClientTLSOptions say which servers a client trusts.
+// ClientTLSOptions specifies which servers a client trusts.
 type ClientTLSOptions struct {
 	// ServerName is the name that the server's certificate must contain. If empty, "localhost".
 	ServerName string
-	// CAPEM contains the trusted certificates as PEM: those of authorities or the server's own. If
-	// empty, the system's root certificates are trusted, unless PinSHA256 is set.
+	// CAPEM holds the trusted PEM-encoded certificates: certificate authorities, or the server's own
+	// certificate. If empty, the system's roots are trusted, unless PinSHA256 is set.
 	CAPEM []byte
-	// PinSHA256 is the SHA-256 of the server's certificate (DER) in hex; colons are allowed.
-	// Without CAPEM, the pin replaces the check of chain and name, but the certificate must not
-	// have expired. With CAPEM, both checks must pass.
+	// PinSHA256 optionally pins the server's certificate by the hex SHA-256 of its DER form; colons are
+	// allowed. Without CAPEM, the pin replaces chain and name verification, but the certificate must
+	// still be within its validity period. With CAPEM, both checks must pass.
 	PinSHA256 string
 }
 
-// ClientTLS returns the configuration for a dialled connection. The server's certificate is always
-// verified.
+// ClientTLS returns a TLS 1.3 configuration for Dial. The server's certificate is always verified.
 func ClientTLS(o ClientTLSOptions) (*tls.Config, error) {
 	conf := &tls.Config{ServerName: o.ServerName, MinVersion: tls.VersionTLS13}
 	if conf.ServerName == "" {
@@ -68,7 +67,7 @@ func ClientTLS(o ClientTLSOptions) (*tls.Config, error) {
 	return conf, nil
 }
 
-// PinError says that the server's certificate is not the pinned one.
+// A PinError reports that the server's certificate does not match ClientTLSOptions.PinSHA256.
 type PinError struct {
 	Got, Want string // SHA-256 in hex; Got is "absent" if the server sent no certificate
 }
@@ -123,8 +122,8 @@ func PinSHA256(certPEM []byte) (string, error) {
 	}
 }
 
-// checkTLS refuses configurations with which every handshake would fail. Its error is clearer than
-// that of the handshake.
+// checkTLS rejects configurations with which every handshake would fail, giving a clearer error than
+// the handshake would.
 func checkTLS(conf *tls.Config) error {
 	if conf == nil {
 		return errors.New("no TLS configuration: QUIC needs one")
@@ -137,10 +136,10 @@ func checkTLS(conf *tls.Config) error {
 
 const developmentValidity = 365 * 24 * time.Hour
 
-// DevelopmentCertificate creates a self-signed certificate and its key, both as PEM. The
-// certificate is for localhost, 127.0.0.1, ::1 and the given addresses. It is valid from one hour
-// before now, for one year.
-func DevelopmentCertificate(now time.Time, more ...net.IP) (certPEM, keyPEM []byte, err error) {
+// DevelopmentCertificate creates a PEM-encoded self-signed certificate and key for localhost,
+// 127.0.0.1, ::1 and extraIPs. The certificate is valid from one hour before now until one year after
+// now.
+func DevelopmentCertificate(now time.Time, extraIPs ...net.IP) (certPEM, keyPEM []byte, err error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, nil, fmt.Errorf("make development key: %w", err)
@@ -151,11 +150,11 @@ func DevelopmentCertificate(now time.Time, more ...net.IP) (certPEM, keyPEM []by
 		NotAfter:    now.Add(developmentValidity),
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-		// Not a certificate authority: other TLS libraries do not accept one as a server
-		// certificate. It also means that a stolen key cannot sign other certificates.
+		// IsCA stays false, because other TLS libraries reject a CA certificate as a server
+		// certificate. This also keeps a stolen key from signing other certificates.
 		BasicConstraintsValid: true,
 		DNSNames:              []string{"localhost"},
-		IPAddresses:           append([]net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback}, more...),
+		IPAddresses:           append([]net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback}, extraIPs...),
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
 	if err != nil {

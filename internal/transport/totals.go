@@ -2,15 +2,17 @@ package transport
 
 import "maps"
 
-// Totals are sums over all connections of one role since the monitor began, including ended ones.
+// Totals sums the statistics of all connections, open or ended, that have the same Config.Role label
+// (for example "publisher").
 type Totals struct {
-	Conns                                     uint64 // connections begun
+	Conns                                     uint64 // connections ever opened
 	Open                                      uint64 // connections still open
 	PacketsSent, PacketsReceived, PacketsLost uint64
 	BytesSent, BytesReceived                  uint64
-	DatagramsSent, SendCalls, SendErrors      uint64 // 0 if the sockets have no counts
+	DatagramsSent, SendCalls, SendErrors      uint64 // 0 if the sockets have no counters
 }
 
+// add includes one connection's statistics in the totals.
 func (t *Totals) add(s ConnStats) {
 	t.Conns++
 	if !s.Closed {
@@ -30,16 +32,17 @@ func (t *Totals) add(s ConnStats) {
 	}
 }
 
-// Totals returns the sums by role. They include connections that Timelines has forgotten, so they
-// never decrease when connections end and can be exported as counters.
+// Totals returns the totals since the monitor was created, keyed by role. They include ended
+// connections, even those that Timelines no longer reports.
 func (m *Monitor) Totals() map[string]Totals {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	sums := maps.Clone(m.endedTotals)
 	for t := range m.live {
-		role := sums[t.conn.cfg.Role]
-		role.add(t.withLastCounts(t.conn.Stats()))
-		sums[t.conn.cfg.Role] = role
+		role := t.conn.cfg.Role
+		totals := sums[role]
+		totals.add(t.withLastCounts(t.conn.Stats()))
+		sums[role] = totals
 	}
 	return sums
 }

@@ -4,5 +4,6 @@ package transport
 
 import "syscall"
 
-// unsegmented does nothing, because this system has no segmentation offload.
+// unsegmented hides UDP segmentation offload from quic-go on Linux. Other systems have no such offload,
+// so here the wrapper changes nothing.
 type unsegmented struct{ syscall.RawConn }

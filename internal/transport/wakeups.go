@@ -6,13 +6,14 @@ import (
 	"sync"
 )
 
-// Wakeups counts how often a goroutine woke up to work, and how much it found. Finding many items
-// at once is cheap. With one item each time, every item pays for a wake-up.
+// Wakeups measures how well a goroutine batches its work: how often it woke up, and how many items and
+// bytes it handled each time. Many items per wake-up are cheap. At one item per wake-up, every item
+// pays the full cost of waking the goroutine.
 type Wakeups struct {
 	Count uint64 `json:"count"` // wake-ups
 	Items uint64 `json:"items"` // datagrams, frames or batches
 	Bytes uint64 `json:"bytes"`
-	// The histograms count the wake-ups by the items and bytes that each of them found.
+	// ItemsHist and BytesHist are the distributions of items and bytes per wake-up.
 	ItemsHist WorkHistogram `json:"items_hist,omitzero"`
 	BytesHist WorkHistogram `json:"bytes_hist,omitzero"`
 }
@@ -26,21 +27,21 @@ func (w *Wakeups) Record(items, bytes uint64) {
 	w.BytesHist[bucketOf(bytes)]++
 }
 
-// WakeupWork is what one wake-up has found so far, for goroutines that find one item after another.
-// See Wakeups.AddItem.
+// WakeupWork is the running total for one wake-up, for goroutines that receive items one at a time. See
+// Wakeups.AddItem.
 type WakeupWork struct{ items, bytes uint64 }
 
-// AddItem adds an item to a wake-up that was counted with Record(0, 0). found must be zero for the
-// first item of the wake-up, and AddItem updates it.
-func (w *Wakeups) AddItem(found *WakeupWork, bytes uint64) {
+// AddItem adds one item to a wake-up that was started with Record(0, 0). It updates current, the
+// wake-up's running total, which must be zero before the first item.
+func (w *Wakeups) AddItem(current *WakeupWork, bytes uint64) {
 	w.Items++
 	w.Bytes += bytes
-	w.ItemsHist[bucketOf(found.items)]-- // the wake-up moves to the bucket of its new total
-	w.BytesHist[bucketOf(found.bytes)]--
-	found.items++
-	found.bytes += bytes
-	w.ItemsHist[bucketOf(found.items)]++
-	w.BytesHist[bucketOf(found.bytes)]++
+	w.ItemsHist[bucketOf(current.items)]-- // the wake-up moves to the bucket of its new total
+	w.BytesHist[bucketOf(current.bytes)]--
+	current.items++
+	current.bytes += bytes
+	w.ItemsHist[bucketOf(current.items)]++
+	w.BytesHist[bucketOf(current.bytes)]++
 }
 
 // Add adds the counts of v.
@@ -54,7 +55,7 @@ func (w *Wakeups) Add(v Wakeups) {
 	}
 }
 
-// Sub subtracts the counts of v, which is an earlier state of w.
+// Sub subtracts the counts of v, an earlier snapshot of w.
 func (w *Wakeups) Sub(v Wakeups) {
 	w.Count -= v.Count
 	w.Items -= v.Items
@@ -65,25 +66,26 @@ func (w *Wakeups) Sub(v Wakeups) {
 	}
 }
 
-// WorkHistogram counts wake-ups by an amount of work, in powers of two. Bucket 0 counts wake-ups
-// without work, and bucket i those with 2^(i-1) to 2^i - 1. The last one also counts all above.
+// A WorkHistogram counts wake-ups by amount of work, in power-of-two buckets. Bucket 0 counts wake-ups
+// without work, and bucket i counts amounts from 2^(i-1) to 2^i - 1. The last bucket also counts all
+// larger amounts.
 type WorkHistogram [32]uint64
 
 func bucketOf(amount uint64) int { return min(bits.Len64(amount), len(WorkHistogram{})-1) }
 
-// Buckets returns a pair for each bucket that is not empty: its smallest amount and its wake-ups.
+// Buckets returns {lower bound, number of wake-ups} for each non-empty bucket.
 func (h *WorkHistogram) Buckets() [][2]int64 {
 	var out [][2]int64
 	for i, n := range h {
 		if n > 0 {
-			smallest := (int64(1) << i) / 2 // 0, 1, 2, 4 and so on
-			out = append(out, [2]int64{smallest, int64(n)})
+			lowerBound := (int64(1) << i) / 2 // 0, 1, 2, 4 and so on
+			out = append(out, [2]int64{lowerBound, int64(n)})
 		}
 	}
 	return out
 }
 
-// MarshalJSON leaves out the zeros at the end.
+// MarshalJSON encodes the histogram as an array, omitting trailing zeros.
 func (h WorkHistogram) MarshalJSON() ([]byte, error) {
 	n := len(h)
 	for n > 0 && h[n-1] == 0 {
@@ -92,8 +94,8 @@ func (h WorkHistogram) MarshalJSON() ([]byte, error) {
 	return json.Marshal(h[:n])
 }
 
-// WakeupMeter counts the wake-ups of a goroutine. Other goroutines may read the counts at any time.
-// Its lock takes some nanoseconds, but a wake-up takes tens of microseconds.
+// A WakeupMeter is a Wakeups counter that is safe for concurrent use. Locking is negligible: it takes
+// nanoseconds, whereas a wake-up takes tens of microseconds.
 type WakeupMeter struct {
 	mu      sync.Mutex
 	counted Wakeups

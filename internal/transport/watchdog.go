@@ -8,29 +8,28 @@ import (
 	"github.com/quic-go/quic-go"
 )
 
-// watchdog detects that full packets do not arrive although the peer is alive. quic-go never
-// reduces the packet size again. Small packets would keep such a connection open for ever, while
-// its streams make no progress.
+// A watchdog detects an MTU black hole: a network path that still carries small packets but has started
+// to drop full-size ones. quic-go never reduces its packet size, so small packets would keep such a
+// connection open for ever while its streams make no progress.
 //
-// quic-go does not report which packets were acked. So the watchdog looks for one of two signs
-// during the whole timeout:
-//   - No ack arrived at all, although full packets were sent and the peer has sent something after
-//     them. An ack would have changed the measured round trip time.
-//   - Acks arrived, but three quarters of all bytes sent were lost, in full packets. The acks were
-//     for small packets.
+// quic-go does not report which packets were acked. The watchdog therefore samples the connection's
+// counters and looks for either of two symptoms over the whole timeout:
+//   - No ack arrived, although full packets were sent and the peer has sent something since. Acks are
+//     detected by their effect on the measured round-trip time.
+//   - Acks arrived, but at least three quarters of the bytes sent were lost, mostly in full packets.
+//     The acks were for small packets.
 //
-// If the path carries no packets at all, the peer is not heard either. Then the idle timeout closes
-// the connection.
+// A path that carries no packets at all is left to the idle timeout.
 type watchdog struct {
-	timeout time.Duration
-	samples []watchSample // those of the latest timeout, oldest first
-	signs   int           // samples in a row that showed a sign
+	timeout    time.Duration
+	samples    []watchSample // sliding window that covers one timeout, oldest first
+	badSamples int           // number of consecutive samples that showed a symptom
 
-	lastAck watchSample // the sample that noticed the latest ack, or the first sample
-	heard   bool        // since lastAck, the peer has sent something after full packets
+	lastAck   watchSample // the sample that detected the latest ack, or the first sample
+	peerAlive bool        // since lastAck, the peer has sent something after full packets
 }
 
-// watchSample is the state of the connection at one moment, with counts since it began.
+// A watchSample is a snapshot of a connection's round-trip times and cumulative counters.
 type watchSample struct {
 	at                     time.Time
 	rtt                    [3]time.Duration // latest, smoothed, deviation; every ack changes them
@@ -42,8 +41,12 @@ type watchSample struct {
 const (
 	samplesPerTimeout = 10
 
-	minUnanswered = 3  // fewer full packets without an ack are no sign
-	minLost       = 16 // fewer lost packets are no sign
+	minUnanswered = 3  // minimum number of unacked full packets for the first symptom
+	minLost       = 16 // minimum number of lost packets for the second symptom
+
+	// minBadSamples is the number of consecutive samples that must show a symptom. One sample could
+	// misjudge a peer that was paused, because its data may arrive before its ack.
+	minBadSamples = 2
 )
 
 func newWatchdog(timeout time.Duration) *watchdog { return &watchdog{timeout: timeout} }
@@ -53,16 +56,14 @@ func (w *watchdog) interval() time.Duration {
 	return max(w.timeout/samplesPerTimeout, time.Millisecond)
 }
 
-// addSample takes the next sample and reports whether the connection makes no progress. Two samples
-// in a row must show a sign. Otherwise a peer that was paused could be misjudged: its data may
-// arrive before its ack.
+// addSample records the next sample and reports whether the connection is stuck.
 func (w *watchdog) addSample(s watchSample) (stuck bool) {
 	if acked := s.rtt != w.lastAck.rtt; acked || len(w.samples) == 0 {
-		w.lastAck, w.heard = s, false
+		w.lastAck, w.peerAlive = s, false
 	} else {
 		previous := w.samples[len(w.samples)-1]
 		if previous.minFullSince(w.lastAck) >= minUnanswered && s.received > previous.received {
-			w.heard = true
+			w.peerAlive = true
 		}
 	}
 	w.samples = append(w.samples, s)
@@ -70,36 +71,37 @@ func (w *watchdog) addSample(s watchSample) (stuck bool) {
 		w.samples = w.samples[1:]
 	}
 	if w.unanswered(s) || w.lossy(s) {
-		w.signs++
+		w.badSamples++
 	} else {
-		w.signs = 0
+		w.badSamples = 0
 	}
-	return w.signs >= 2
+	return w.badSamples >= minBadSamples
 }
 
-// unanswered looks for the first sign: no ack.
+// unanswered reports the first symptom: a live peer has acked nothing for the whole timeout.
 func (w *watchdog) unanswered(s watchSample) bool {
-	return w.heard && s.at.Sub(w.lastAck.at) >= w.timeout
+	return w.peerAlive && s.at.Sub(w.lastAck.at) >= w.timeout
 }
 
-// lossy looks for the second sign: most bytes were lost, in full packets.
+// lossy reports the second symptom: most bytes sent during the timeout were lost, in full packets.
 func (w *watchdog) lossy(s watchSample) bool {
 	if len(w.samples) <= samplesPerTimeout {
 		return false // the samples do not cover the whole timeout yet
 	}
 	first := w.samples[0]
-	// quic-go's counts of losses can decrease, when a packet arrives that was taken for lost.
+	// quic-go's loss counters decrease when a packet that was declared lost arrives after all.
 	if s.lostPackets < first.lostPackets+minLost || s.lostBytes < first.lostBytes {
 		return false
 	}
 	sent, lost := s.bytes-first.bytes, s.lostBytes-first.lostBytes
 	meanLostSize := lost / (s.lostPackets - first.lostPackets)
 	mostLostWereFull := meanLostSize > minPacketSize*9/10 // a full packet has at least minPacketSize
-	return 4*lost >= 3*sent && mostLostWereFull
+	threeQuartersLost := 4*lost >= 3*sent
+	return threeQuartersLost && mostLostWereFull
 }
 
-// minFullSince returns how many full packets were sent since the earlier sample, at least. It takes
-// the others for packets that contain only an ack.
+// minFullSince returns a lower bound on the number of full packets sent since the earlier sample. It
+// assumes that all other packets contain only an ack.
 func (s watchSample) minFullSince(earlier watchSample) int {
 	const maxAckSize = 256 // usually an ack has a few dozen bytes, after losses more
 	bytes, packets := int(s.bytes-earlier.bytes), int(s.packets-earlier.packets)
@@ -116,8 +118,8 @@ func (c *Conn) newWatchSample() watchSample {
 	}
 }
 
-// watched reports whether connections on the socket need a watchdog. Those that send only packets
-// of the smallest size do not.
+// watched reports whether connections on the socket need a watchdog. Connections that never exceed the
+// minimum packet size do not.
 func (c Config) watched(sock *socket) bool {
 	if c.ProgressTimeout < 0 {
 		return false // turned off
@@ -130,6 +132,7 @@ func (c Config) watched(sock *socket) bool {
 	return !c.DisableMTUDiscovery || c.PacketSize > minPacketSize
 }
 
+// closeForNoProgress closes a stuck connection with a message that suggests a workaround.
 func (c *Conn) closeForNoProgress() {
 	mtu := c.cfg.PacketSize
 	if c.peer != nil {
@@ -142,9 +145,9 @@ func (c *Conn) closeForNoProgress() {
 	_ = c.CloseWithError(CodeNoProgress, text) // an error means that the connection has ended already
 }
 
-// IsNoProgress reports whether a connection ended because its full packets did not arrive for
-// Config.ProgressTimeout. Either end may have noticed it. To connect over a path that carries only
-// small packets, dial again with PacketSize 1200 and DisableMTUDiscovery.
+// IsNoProgress reports whether err means that either endpoint closed the connection because its full
+// packets were not arriving for Config.ProgressTimeout. To connect over a path that carries only small
+// packets, dial again with PacketSize 1200 and DisableMTUDiscovery.
 func IsNoProgress(err error) bool {
 	var app *quic.ApplicationError
 	return errors.As(err, &app) && app.ErrorCode == CodeNoProgress

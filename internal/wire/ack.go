@@ -7,9 +7,12 @@ import (
 	"unicode/utf8"
 )
 
-// PublishAck is the broker's answer to a binary publish batch that asked for one.
+// PublishAck is the broker's reply to a binary publish batch that requested an ack. The frame body is,
+// in big-endian order:
+//
+//	status (1 byte) | request id (8) | length of the error text (2) | error text
 type PublishAck struct {
-	RequestID uint64 // that of the batch
+	RequestID uint64 // request id of the acknowledged batch
 	Err       string // why the publish failed; empty if OK is true
 	OK        bool
 }
@@ -21,8 +24,8 @@ const (
 	ackHeadLen = 1 + 8 + 2 // status, request id, length of the error text
 )
 
-// Append appends the whole frame, header and body, to dst. It cuts Err to 65,535 bytes, the most
-// that its length field can express, without splitting a character.
+// Append appends the whole frame, header and body, to dst. Err is truncated at a character boundary to
+// 65,535 bytes, the maximum for its 16-bit length field.
 func (a PublishAck) Append(dst []byte) []byte {
 	text := truncate(a.Err, math.MaxUint16)
 	status := byte(ackStatusError)

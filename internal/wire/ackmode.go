@@ -2,7 +2,8 @@ package wire
 
 import "fmt"
 
-// AckMode says which acks a publisher wants. Its number is the one in binary frames.
+// AckMode selects which acknowledgements a publisher wants from the broker. Binary frames carry the
+// numeric value, JSON messages the name.
 type AckMode uint8
 
 const (

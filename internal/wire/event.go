@@ -5,14 +5,19 @@ import (
 	"fmt"
 )
 
-// EventBatch is a binary frame with payloads that the broker sends to subscribers.
+// EventBatch is the binary frame in which the broker delivers payloads to subscribers. The frame body is,
+// in big-endian order:
+//
+//	subscription id (8 bytes, optional) | base offset (8, optional) | tail
+//
+// The tail is the payload count followed by the length-prefixed payloads; see AppendTail.
 type EventBatch struct {
-	// HasSubscriptionID is true if the frame contains SubscriptionID. A frame without it is shared:
-	// the same bytes can go to several subscribers. Each knows its subscription from the message
-	// event_stream_hello, with which its QUIC stream began.
+	// HasSubscriptionID reports whether the frame contains SubscriptionID. A frame without an id is
+	// "shared": the broker can send identical bytes to several subscribers. Each subscriber learns its
+	// id from event_stream_hello, the first message on its QUIC stream.
 	HasSubscriptionID bool
 	SubscriptionID    uint64
-	// HasOffset is true if the frame contains BaseOffset, the number of the first payload. The
+	// HasOffset reports whether the frame contains BaseOffset, the offset of the first payload. The
 	// broker numbers the payloads of each logical stream (a Scope) from 0.
 	HasOffset  bool
 	BaseOffset uint64
@@ -43,8 +48,7 @@ func (b *EventBatch) FrameLen() int {
 	return n
 }
 
-// Append appends the whole frame to dst. Its last part is the tail: the number of payloads, and the
-// payloads.
+// Append appends the whole frame, header and body, to dst.
 func (b *EventBatch) Append(dst []byte) []byte {
 	dst = Header{Flags: b.Flags(), Length: b.FrameLen() - HeaderLen}.Append(dst)
 	if b.HasSubscriptionID {
@@ -56,8 +60,8 @@ func (b *EventBatch) Append(dst []byte) []byte {
 	return AppendTail(dst, b.Payloads)
 }
 
-// AppendEventHeader appends the beginning of a shared frame: the header and, if hasOffset, the base
-// offset. The caller adds a tail of tailLen bytes, for example that of a received publish batch.
+// AppendEventHeader appends the start of a shared frame: the header and, if hasOffset is set, the base
+// offset. The caller must add a tail of tailLen bytes, for example the tail of a received publish batch.
 func AppendEventHeader(dst []byte, tailLen int, hasOffset bool, baseOffset uint64) []byte {
 	if !hasOffset {
 		return Header{Flags: FlagEventShared, Length: tailLen}.Append(dst)
@@ -74,10 +78,10 @@ func EventHeaderLen(hasOffset bool) int {
 	return HeaderLen
 }
 
-// ParseEventBatch reads the body of an event batch; flags are those of the header. The payloads are
-// slices of body. Their list overwrites reuse if its capacity suffices; reuse may be nil. The error
-// matches ErrMalformed or ErrUnsupportedFlags.
-func ParseEventBatch(flags Flags, body []byte, reuse [][]byte) (EventBatch, error) {
+// ParseEventBatch parses the body of an event batch whose header carried the given flags. The payloads
+// alias body. To save an allocation, Payloads is stored in scratch if scratch has enough capacity; scratch
+// may be nil. Errors match ErrMalformed or ErrUnsupportedFlags.
+func ParseEventBatch(flags Flags, body []byte, scratch [][]byte) (EventBatch, error) {
 	var b EventBatch
 	switch flags &^ FlagEventOffsets {
 	case FlagEventShared: // has no subscription id
@@ -96,7 +100,7 @@ func ParseEventBatch(flags Flags, body []byte, reuse [][]byte) (EventBatch, erro
 		b.HasOffset, b.BaseOffset, body = true, binary.BigEndian.Uint64(body), body[8:]
 	}
 	var err error
-	if b.Payloads, err = ParseTail(body, reuse); err != nil {
+	if b.Payloads, err = ParseTail(body, scratch); err != nil {
 		return b, fmt.Errorf("malformed event batch: %w", err)
 	}
 	return b, nil

@@ -5,22 +5,22 @@ import (
 	"strings"
 )
 
-// Flags is the flags field of a frame header. It tells what the body contains: a JSON message if it
-// is 0, otherwise a binary batch or ack. When a connection begins, client and broker also send each
-// other the flags that they support, in the messages auth and auth_ok.
+// Flags is the flags field of a frame header, which identifies the kind of body: 0 for a JSON message,
+// otherwise a binary batch or ack. Flags also serves for feature negotiation: client and broker exchange
+// the flags they support in the auth and auth_ok messages.
 type Flags uint16
 
 const (
 	FlagPublish            Flags = 0x0001 // batch of payloads, client to broker
 	FlagEventPerSubscriber Flags = 0x0002 // batch of payloads, broker to client, with a subscription id
-	FlagEventShared        Flags = 0x0004 // the same without the id, so that several subscribers can get it
-	FlagAcked              Flags = 0x0008 // with FlagPublish: the broker shall send an ack
-	FlagPublishAck         Flags = 0x0010 // that ack
+	FlagEventShared        Flags = 0x0004 // like FlagEventPerSubscriber without the id, so subscribers can share the frame
+	FlagAcked              Flags = 0x0008 // with FlagPublish: the client requests an ack
+	FlagPublishAck         Flags = 0x0010 // ack of a publish batch, broker to client
 	FlagEventOffsets       Flags = 0x0020 // with an event flag: the body has the offset of its first payload
 
-	// KnownFlags are all flags that this package supports.
+	// KnownFlags is the set of all flags that this package supports.
 	KnownFlags Flags = 0x003F
-	// OriginalV1Flags are those of an older peer, which does not tell what it supports.
+	// OriginalV1Flags is the set assumed for an older peer that does not announce its flags.
 	OriginalV1Flags Flags = 0x0007
 )
 

@@ -16,11 +16,12 @@ const (
 	version = 1
 )
 
-// Header stands before the body of every frame. Its bytes are magic (4), version (2), flags (2) and
-// the length of the body (4).
+// Header precedes the body of every frame. Its encoding is, in big-endian order:
+//
+//	magic (4 bytes) | version (2) | flags (2) | body length (4)
 type Header struct {
 	Flags  Flags // the kind of the body
-	Length int   // of the body, in bytes; must fit 32 bits
+	Length int   // body length in bytes; must fit in 32 bits
 }
 
 // Append appends the header, HeaderLen bytes, to dst.
@@ -34,9 +35,9 @@ func (h Header) Append(dst []byte) []byte {
 // Put overwrites the first HeaderLen bytes of dst with the header. dst must be at least that long.
 func (h Header) Put(dst []byte) { h.Append(dst[:0:HeaderLen]) }
 
-// ParseHeader reads the header at the start of src. maxFrameBytes limits the length of the body; if
-// it is 0 or less, the limit is DefaultMaxFrameBytes. The error matches ErrShort, ErrMagic,
-// ErrVersion or ErrFrameTooLarge. ParseHeader does not check the flags.
+// ParseHeader parses the header at the start of src. It does not validate the flags. maxFrameBytes is the
+// maximum body length; 0 or less means DefaultMaxFrameBytes. Errors match ErrShort, ErrMagic, ErrVersion
+// or ErrFrameTooLarge.
 func ParseHeader(src []byte, maxFrameBytes int) (Header, error) {
 	if len(src) < HeaderLen {
 		return Header{}, fmt.Errorf("frame header of %d bytes: %w", len(src), ErrShort)
@@ -58,8 +59,8 @@ func ParseHeader(src []byte, maxFrameBytes int) (Header, error) {
 	return Header{Flags: flags, Length: int(length)}, nil
 }
 
-// ReadHeader reads exactly one header from r. If r ends before the header, the error is io.EOF; if
-// r ends inside it, io.ErrUnexpectedEOF. Other errors come from r or from ParseHeader.
+// ReadHeader reads exactly one header from r. The error is io.EOF if r ends before the first byte, and
+// io.ErrUnexpectedEOF if r ends within the header. Other errors come from r or from ParseHeader.
 func ReadHeader(r io.Reader, maxFrameBytes int) (Header, error) {
 	var b [HeaderLen]byte
 	if _, err := io.ReadFull(r, b[:]); err != nil {
@@ -68,13 +69,13 @@ func ReadHeader(r io.Reader, maxFrameBytes int) (Header, error) {
 	return ParseHeader(b[:], maxFrameBytes)
 }
 
-// firstChunk is the most memory that ReadFrame allocates before any byte of the body has arrived.
-// Otherwise an attacker's header alone could make it allocate the whole frame limit.
-const firstChunk = 64 << 10
+// maxInitialAlloc is the maximum that ReadFrame allocates before any byte of the body has arrived. Without
+// this cap, an attacker could force an allocation of maxFrameBytes by sending only a header.
+const maxInitialAlloc = 64 << 10
 
-// ReadFrame reads one frame from r. It stores the body in buf if the capacity suffices, otherwise
-// in a new slice. buf may be nil. The errors are those of ReadHeader, and io.ErrUnexpectedEOF if r
-// ends inside the body.
+// ReadFrame reads one frame from r and returns its header and body. The body is stored in buf if buf has
+// enough capacity; buf may be nil. Errors are as for ReadHeader, plus io.ErrUnexpectedEOF if r ends within
+// the body.
 func ReadFrame(r io.Reader, maxFrameBytes int, buf []byte) (Header, []byte, error) {
 	h, err := ReadHeader(r, maxFrameBytes)
 	if err != nil {
@@ -83,13 +84,13 @@ func ReadFrame(r io.Reader, maxFrameBytes int, buf []byte) (Header, []byte, erro
 	body := buf[:0]
 	for len(body) < h.Length {
 		if len(body) == cap(body) {
-			grown := make([]byte, len(body), min(h.Length, max(firstChunk, 2*len(body))))
+			grown := make([]byte, len(body), min(h.Length, max(maxInitialAlloc, 2*len(body))))
 			copy(grown, body)
 			body = grown
 		}
 		n, err := io.ReadFull(r, body[len(body):min(h.Length, cap(body))])
 		body = body[:len(body)+n]
-		if err == io.EOF { // no byte came, but the body is incomplete
+		if err == io.EOF { // r ended between two reads of the body
 			err = io.ErrUnexpectedEOF
 		}
 		if err != nil {

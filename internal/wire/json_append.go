@@ -6,11 +6,13 @@ import (
 	"unicode/utf8"
 )
 
-// These functions append JSON straight to the frame. encoding/json would copy the payloads, escape
-// HTML characters and need a map or struct for every message type.
+// This file encodes the fields of JSON messages by appending directly to the frame buffer. It avoids
+// encoding/json, which would copy the payloads, escape HTML characters and need a map or struct per
+// message type.
+//
+// Each append...Field function writes ,"name":value. The leading comma is always correct, because every
+// message begins with the "type" field.
 
-// appendTextField appends ,"name":"s" to a JSON object, and the next functions do so with other
-// types. The comma is always right, because every message begins with "type".
 func appendTextField(dst []byte, f field, s string) []byte {
 	return appendString(appendFieldName(dst, f), s)
 }
@@ -46,8 +48,8 @@ func appendBytesListField(dst []byte, f field, list [][]byte) []byte {
 	return append(dst, ']')
 }
 
-// appendScopeFields appends the three names of a scope. streamField is fieldStream or, if s.Stream
-// names a cache, fieldCache.
+// appendScopeFields appends the tenant, namespace and stream of s. streamField is the field for s.Stream:
+// fieldStream or, in cache messages, fieldCache.
 func appendScopeFields(dst []byte, s Scope, streamField field) []byte {
 	dst = appendTextField(dst, fieldTenantID, s.Tenant)
 	dst = appendTextField(dst, fieldNamespace, s.Namespace)
@@ -75,15 +77,15 @@ const hexDigits = "0123456789abcdef"
 // that are not UTF-8 become U+FFFD.
 func appendString(dst []byte, s string) []byte {
 	dst = append(dst, '"')
-	done := 0 // s[:done] has been appended
+	flushed := 0 // s[:flushed] has been appended; bytes that need no escape are copied in runs
 	for i := 0; i < len(s); {
 		c := s[i]
 		if c >= utf8.RuneSelf { // not ASCII
 			r, n := utf8.DecodeRuneInString(s[i:])
 			if r == utf8.RuneError && n == 1 { // not UTF-8
-				dst = append(dst, s[done:i]...)
+				dst = append(dst, s[flushed:i]...)
 				dst = append(dst, "\uFFFD"...)
-				done = i + 1
+				flushed = i + 1
 			}
 			i += n
 			continue
@@ -92,7 +94,7 @@ func appendString(dst []byte, s string) []byte {
 			i++
 			continue
 		}
-		dst = append(dst, s[done:i]...)
+		dst = append(dst, s[flushed:i]...)
 		switch c {
 		case '"', '\\':
 			dst = append(dst, '\\', c)
@@ -110,8 +112,8 @@ func appendString(dst []byte, s string) []byte {
 			dst = append(dst, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&15])
 		}
 		i++
-		done = i
+		flushed = i
 	}
-	dst = append(dst, s[done:]...)
+	dst = append(dst, s[flushed:]...)
 	return append(dst, '"')
 }

@@ -8,15 +8,19 @@ import (
 	"strconv"
 )
 
-// decoder takes the fields out of one JSON object. It keeps the first error in err. So callers can
-// decode all fields and then check err once. After an error, no decoded value may be used.
+// decoder extracts typed fields from one JSON message. Call scan first, then one accessor (text, uint64,
+// bytes, ...) per field. Accessors for optional fields start with "opt" and return nil if the field is
+// missing or null.
+//
+// The first error is kept in err, so callers can decode all fields and check err once. If err is set, all
+// decoded values must be discarded.
 type decoder struct {
-	fields [fieldCount]value // of kind jsonMissing if the object does not have the field
+	fields [fieldCount]value // kind is jsonMissing for absent fields
 	err    error
 }
 
-// scan checks the syntax of the object in src and finds its fields. The other methods then decode
-// them. A field that occurs twice is an error only if one of them asks for it.
+// scan checks the syntax of the object in src and records where its known fields are. A duplicate field
+// becomes an error only when an accessor reads that field.
 func (d *decoder) scan(src []byte) error {
 	s := scanner{src: src}
 	if s.peek() != '{' {
@@ -24,7 +28,7 @@ func (d *decoder) scan(src []byte) error {
 	}
 	err := s.object(0, func(name []byte, v value) {
 		if f, ok := fieldByName[string(name)]; ok {
-			v.twice = d.fields[f].kind != jsonMissing
+			v.duplicate = d.fields[f].kind != jsonMissing
 			d.fields[f] = v
 		}
 	})
@@ -37,31 +41,32 @@ func (d *decoder) scan(src []byte) error {
 	return nil
 }
 
-// fail records an error about the field f, unless there has been one before.
+// fail records an error about field f, unless an earlier error is already recorded.
 func (d *decoder) fail(f field, err error) {
 	if d.err == nil {
 		d.err = fmt.Errorf("%s: %w", fieldNames[f], err)
 	}
 }
 
-// has reports whether the optional field f is present and not null. If f occurs twice, it sets err.
+// has reports whether the optional field f is present and not null. A duplicate field sets d.err.
 func (d *decoder) has(f field) bool {
 	v := &d.fields[f]
-	if v.twice {
+	if v.duplicate {
 		d.fail(f, fmt.Errorf("%w: field occurs twice", ErrValue))
 	}
 	return v.kind != jsonMissing && v.kind != jsonNull
 }
 
-// get returns the required field f if it has the given kind. want describes that kind in errors.
+// get returns the required field f, or sets d.err if f is missing, duplicated or not of the given kind.
+// want names the kind in error messages.
 func (d *decoder) get(f field, kind jsonKind, want string) (*value, bool) {
 	v := &d.fields[f]
 	switch {
 	case d.err != nil: // only the first error counts
 	case v.kind == jsonMissing:
-		// Built without fail, which would repeat the name: "request_id: missing field request_id".
+		// Not d.fail, which would repeat the name: "request_id: missing field request_id".
 		d.err = fmt.Errorf("%w %s", ErrMissingField, fieldNames[f])
-	case v.twice:
+	case v.duplicate:
 		d.fail(f, fmt.Errorf("%w: field occurs twice", ErrValue))
 	case v.kind != kind:
 		d.fail(f, fmt.Errorf("%w: want %s", ErrValue, want))
@@ -71,7 +76,7 @@ func (d *decoder) get(f field, kind jsonKind, want string) (*value, bool) {
 	return nil, false
 }
 
-// textBytes returns a required string without its escapes. The result can be a slice of the source.
+// textBytes decodes a required string. The result may alias the source.
 func (d *decoder) textBytes(f field) []byte {
 	v, ok := d.get(f, jsonString, "a string")
 	if !ok {
@@ -86,12 +91,13 @@ func (d *decoder) textBytes(f field) []byte {
 
 func (d *decoder) text(f field) string { return string(d.textBytes(f)) }
 
-// scope decodes the three names of a scope. streamField is fieldStream or, in cache messages,
+// scope decodes the tenant, namespace and stream. streamField is fieldStream or, in cache messages,
 // fieldCache.
 func (d *decoder) scope(streamField field) Scope {
 	return makeScope(d.textBytes(fieldTenantID), d.textBytes(fieldNamespace), d.textBytes(streamField))
 }
 
+// uint decodes a required integer in the range 0 to limit.
 func (d *decoder) uint(f field, limit uint64) uint64 {
 	v, ok := d.get(f, jsonNumber, "a number")
 	if !ok {
@@ -150,14 +156,14 @@ func (d *decoder) bytes(f field) []byte {
 }
 
 // bytesList decodes a required array of base64 strings. All payloads share one buffer, so a batch
-// costs two allocations instead of one for each payload.
+// costs two allocations instead of one per payload.
 func (d *decoder) bytesList(f field) [][]byte {
 	v, ok := d.get(f, jsonArray, "an array of strings")
 	if !ok {
 		return nil
 	}
 	list := make([][]byte, 0, v.items)
-	// Four characters encode at most three bytes, so the buffer is large enough for all payloads.
+	// Four base64 characters encode at most three bytes, so the buffer is large enough for all payloads.
 	buf := make([]byte, 0, len(v.raw)/4*3)
 	s := scanner{src: v.raw, pos: 1} // after the opening bracket
 	for i := range v.items {
@@ -168,8 +174,8 @@ func (d *decoder) bytesList(f field) [][]byte {
 			return nil
 		}
 		list = append(list, buf[start:len(buf):len(buf)])
-		s.peek()
-		s.pos++ // skip the comma or bracket, which scan has checked
+		s.peek() // skip white space
+		s.pos++  // skip the comma or bracket, which scan has checked
 	}
 	return list
 }
@@ -190,8 +196,8 @@ func appendBase64Item(dst []byte, s *scanner) ([]byte, error) {
 	return appendBase64(dst, text)
 }
 
-// strictBase64 refuses text whose last character has bits that no byte uses, unless they are zero.
-// So every value has exactly one encoding, as in other implementations of the protocol.
+// strictBase64 rejects input whose unused trailing bits are not zero. Every value then has exactly one
+// encoding, as in other implementations of the protocol.
 var strictBase64 = base64.StdEncoding.Strict()
 
 // appendBase64 decodes text and appends the result to dst. A line break is an error, although the

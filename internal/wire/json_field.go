@@ -1,7 +1,7 @@
 package wire
 
-// field identifies a field name of the JSON messages by a number. So a decoder can keep the fields
-// of a message in an array, which is faster than a map.
+// field enumerates the field names of all JSON messages. Numbering them lets the decoder store a
+// message's fields in an array, which is faster than a map.
 type field uint8
 
 const (
@@ -32,6 +32,7 @@ const (
 	fieldCount // the number of fields above
 )
 
+// fieldNames maps each field to its name on the wire.
 var fieldNames = [fieldCount]string{
 	fieldType:           "type",
 	fieldTenantID:       "tenant_id",

@@ -9,30 +9,30 @@ import (
 	"unicode/utf8"
 )
 
-// scanner checks the syntax of JSON text (RFC 8259) and finds the values in it. It is made for
-// small objects that contain long base64 strings. encoding/json does not fit because it
+// scanner checks the syntax of JSON text (RFC 8259) and finds the values in it. It is tuned for
+// protocol messages: small objects with long base64 strings. encoding/json is unsuitable because it
 //   - ignores the case of field names,
 //   - accepts duplicate fields and uses the last one,
 //   - accepts strings that are not UTF-8,
 //   - cannot decode a message in one pass, because the type is only known after reading it.
 type scanner struct {
 	src []byte
-	pos int // of the next byte to read
+	pos int // index in src of the next byte to read
 }
 
 // value is a JSON value in the source text. Its syntax has been checked.
 type value struct {
-	raw     []byte // the text of the value; that of a string excludes the quotes
-	kind    jsonKind
-	escaped bool // a string that contains a backslash
-	twice   bool // set by decoder: the object has this field more than once
-	items   int  // number of elements of an array
+	raw       []byte // source text; for a string, without the quotes
+	kind      jsonKind
+	escaped   bool // set for a string that contains a backslash
+	duplicate bool // set by decoder if the object has this field more than once
+	items     int  // number of elements of an array
 }
 
 type jsonKind byte
 
 const (
-	jsonMissing jsonKind = iota // in a decoder: the object does not have this field
+	jsonMissing jsonKind = iota // used by decoder for an absent field
 	jsonNull
 	jsonBool
 	jsonNumber
@@ -41,8 +41,8 @@ const (
 	jsonObject
 )
 
-// maxDepth limits how deeply values may be nested, because the scanner calls itself for each level.
-// The protocol's own fields need one level.
+// maxDepth limits the nesting of values, and so the scanner's recursion. The protocol's own fields need
+// only one level.
 const maxDepth = 128
 
 func (s *scanner) errorf(format string, args ...any) error {
@@ -94,9 +94,8 @@ func (s *scanner) value(depth int) (value, error) {
 	return v, err
 }
 
-// object reads an object and calls each for every field, in order. name is the field's name without
-// escapes.
-func (s *scanner) object(depth int, each func(name []byte, v value)) error {
+// object reads an object and calls visit for every field, in order, with the unescaped field name.
+func (s *scanner) object(depth int, visit func(name []byte, v value)) error {
 	if depth >= maxDepth {
 		return s.errorf("nested deeper than %d", maxDepth)
 	}
@@ -125,7 +124,7 @@ func (s *scanner) object(depth int, each func(name []byte, v value)) error {
 		if err != nil {
 			return err
 		}
-		each(name, v)
+		visit(name, v)
 		switch s.peek() {
 		case ',':
 			s.pos++
@@ -138,6 +137,7 @@ func (s *scanner) object(depth int, each func(name []byte, v value)) error {
 	}
 }
 
+// array reads an array and returns the number of its elements.
 func (s *scanner) array(depth int) (items int, err error) {
 	if depth >= maxDepth {
 		return 0, s.errorf("nested deeper than %d", maxDepth)
@@ -172,6 +172,7 @@ func (s *scanner) literal(word string) error {
 	return nil
 }
 
+// number reads an optional minus sign, an integer part, and an optional fraction and exponent.
 func (s *scanner) number() error {
 	if s.src[s.pos] == '-' {
 		s.pos++
@@ -197,6 +198,7 @@ func (s *scanner) number() error {
 	return nil
 }
 
+// digits reads one or more decimal digits.
 func (s *scanner) digits() error {
 	start := s.pos
 	for s.pos < len(s.src) && '0' <= s.src[s.pos] && s.src[s.pos] <= '9' {
@@ -214,13 +216,13 @@ func (s *scanner) text() (value, error) {
 	s.pos++
 	start := s.pos
 	v := value{kind: jsonString}
-	var high uint64 // high bits of all bytes so far; not 0 if any byte is not ASCII
+	var nonASCII uint64 // OR of the high bits seen; while it is 0, UTF-8 validation can be skipped
 	for {
 		// Skip eight bytes at a time, because most of a publish message is one long base64 string.
-		// Stop at the first byte that needs a closer look.
+		// Stop at the first quote, backslash or control character.
 		for len(s.src)-s.pos >= 8 {
 			w := binary.LittleEndian.Uint64(s.src[s.pos:])
-			high |= w & highBits
+			nonASCII |= w & highBits
 			if marks := markSpecial(w); marks != 0 {
 				s.pos += bits.TrailingZeros64(marks) / 8
 				break
@@ -234,7 +236,7 @@ func (s *scanner) text() (value, error) {
 		case c == '"':
 			v.raw = s.src[start:s.pos]
 			s.pos++
-			if high != 0 && !utf8.Valid(v.raw) {
+			if nonASCII != 0 && !utf8.Valid(v.raw) {
 				return v, s.errorf("string is not UTF-8")
 			}
 			return v, nil
@@ -246,23 +248,24 @@ func (s *scanner) text() (value, error) {
 		case c < ' ':
 			return v, s.errorf("control character in string")
 		default:
-			high |= uint64(c) & highBits
+			nonASCII |= uint64(c) & highBits
 			s.pos++
 		}
 	}
 }
 
 const (
-	everyByte = 0x0101010101010101 // times n: eight bytes of value n
-	highBits  = 0x8080808080808080
+	everyByte = 0x0101010101010101 // n*everyByte repeats the byte n eight times
+	highBits  = 0x8080808080808080 // the high bit of every byte
 )
 
-// markSpecial finds the first quote, backslash or control character among the eight bytes of w. It
-// sets the high bit of that byte in the result. Higher bytes may be marked by mistake.
+// markSpecial finds the first quote, backslash or control character among the eight bytes of w, and sets
+// the high bit of that byte in the result. Later bytes may be false positives, so only the lowest set bit
+// is meaningful.
 //
-// For each byte x, (x-n) &^ x has the high bit set if x < n: see "hasless" in Anderson's Bit
-// Twiddling Hacks. Where w has a quote, the byte of quote is 0, and so less than 1. The same holds
-// for backslash.
+// For each byte x, (x-n) &^ x has the high bit set if x < n: see "hasless" in Anderson's Bit Twiddling
+// Hacks. Control characters are less than ' '. XOR turns each quote or backslash into 0, which is less
+// than 1.
 func markSpecial(w uint64) uint64 {
 	quote, backslash := w^('"'*everyByte), w^('\\'*everyByte)
 	return ((quote-everyByte)&^quote | (backslash-everyByte)&^backslash | (w-' '*everyByte)&^w) & highBits
@@ -287,8 +290,8 @@ func (s *scanner) escape() error {
 	return s.errorf("bad escape")
 }
 
-// unescaped returns the text of a string without its escapes. It is a slice of the source if there
-// are none.
+// unescaped returns the content of a string with its escapes resolved. If the string has no escapes, the
+// result aliases the source.
 func (v *value) unescaped() ([]byte, error) {
 	if !v.escaped {
 		return v.raw, nil

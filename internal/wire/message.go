@@ -2,11 +2,14 @@ package wire
 
 import "fmt"
 
-// Message is a JSON message, the body of a frame whose flags are 0. Each message of the protocol
-// has its own type. decoder.message, at the end of this file, lists them.
+// Message is a JSON message, the body of a frame whose flags are 0. For example:
 //
-// Pointer fields are optional. A nil pointer is left out of the JSON text, and a field that is
-// missing or null is decoded as nil. Byte slices are encoded as standard base64 with padding.
+//	{"type":"publish_ok","request_id":7}
+//
+// Each message of the protocol has its own Go type; decoder.message lists them all.
+//
+// Pointer fields are optional. A nil pointer is omitted from the JSON text, and a missing or null field
+// decodes as nil. Byte slices are encoded as standard base64 with padding.
 type Message interface {
 	// Type returns the type tag of the message, such as "publish".
 	Type() string
@@ -14,8 +17,8 @@ type Message interface {
 	appendFields(dst []byte) []byte
 }
 
-// AppendMessage appends the whole frame of m, header and body, to dst. In text, bytes that are not
-// UTF-8 become U+FFFD.
+// AppendMessage appends the whole frame of m, header and body, to dst. Invalid UTF-8 in string fields is
+// replaced by U+FFFD.
 func AppendMessage(dst []byte, m Message) []byte {
 	start := len(dst)
 	dst = Header{}.Append(dst) // replaced below, when the length of the body is known
@@ -27,12 +30,12 @@ func AppendMessage(dst []byte, m Message) []byte {
 	return dst
 }
 
-// ParseMessage reads the body of a JSON frame. It returns one of the message types by value, not as
-// a pointer. The message does not refer to body.
+// ParseMessage parses the body of a JSON frame. The message is returned by value, not as a pointer, and
+// does not alias body.
 //
-// Field names must match exactly. Fields that the message's type does not have are ignored. A field
-// that it has must not occur twice. Every error matches ErrMalformed and one of ErrSyntax,
-// ErrMissingField, ErrUnknownType, ErrValue and ErrTrailing.
+// Field names are case-sensitive. Fields that do not belong to the message's type are ignored; all others
+// must occur at most once. Every error matches ErrMalformed and one of ErrSyntax, ErrMissingField,
+// ErrUnknownType, ErrValue and ErrTrailing.
 func ParseMessage(body []byte) (Message, error) {
 	var d decoder
 	if err := d.scan(body); err != nil {

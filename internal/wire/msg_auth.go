@@ -5,17 +5,17 @@ const (
 	typeAuthOK = "auth_ok"
 )
 
-// Auth is the first frame of every stream that a client opens.
+// Auth identifies a client to the broker. It is the first frame on every stream that a client opens.
 type Auth struct {
 	TenantID string
 	Token    string // JWT
-	// ClientFlags are the flags that the client supports. Nil means OriginalV1Flags.
+	// ClientFlags are the frame flags that the client supports. Nil means OriginalV1Flags.
 	ClientFlags *Flags
 }
 
-// AuthOK answers an Auth with ClientFlags. An Auth without them is answered with OK.
+// AuthOK is the broker's reply to an accepted Auth that has ClientFlags. Without ClientFlags the reply is OK.
 type AuthOK struct {
-	// ServerFlags are the flags that the broker supports.
+	// ServerFlags are the frame flags that the broker supports.
 	ServerFlags Flags
 }
 

@@ -7,35 +7,35 @@ const (
 	typeCacheOK    = "cache_ok"
 )
 
-// CachePut asks the broker to store a value.
+// CachePut asks the broker to store Value under Key in one of its key-value caches.
 type CachePut struct {
 	Scope     Scope // Stream is the name of the cache
 	Key       string
 	Value     []byte
 	RequestID *uint64
-	// TTLMs is how long the value is kept, in milliseconds. Nil means forever. Unlike other
-	// optional fields, it is then encoded as null.
+	// TTLMs is the time to live in milliseconds; nil means no expiry. Unlike other optional fields, a nil
+	// TTLMs is encoded as null rather than omitted.
 	TTLMs *uint64
 }
 
-// CacheGet asks for a value.
+// CacheGet asks the broker for the value stored under Key.
 type CacheGet struct {
 	Scope     Scope // Stream is the name of the cache
 	Key       string
 	RequestID *uint64
 }
 
-// CacheValue answers a CacheGet.
+// CacheValue is the reply to a CacheGet.
 type CacheValue struct {
 	Scope Scope // Stream is the name of the cache
 	Key   string
-	// Value is nil if the key does not exist or has expired. Nil is encoded as null. An existing
-	// empty value is not nil.
+	// Value is nil if the key does not exist or has expired. Nil is encoded as null. A stored
+	// empty value is an empty, non-nil slice.
 	Value     []byte
 	RequestID *uint64
 }
 
-// CacheOK answers a CachePut with a request id. A CachePut without one is answered with OK.
+// CacheOK is the reply to a CachePut that has a RequestID. Without a RequestID the reply is OK.
 type CacheOK struct {
 	RequestID uint64
 }
@@ -90,8 +90,8 @@ func parseCachePut(d *decoder) CachePut {
 		Key:       d.text(fieldKey),
 		Value:     d.bytes(fieldValue),
 		RequestID: d.optUint64(fieldRequestID),
-		// The protocol requires this field, with null for no limit. A missing one is accepted with
-		// the same meaning.
+		// The protocol requires ttl_ms, with null for no expiry. This parser is lenient and treats a
+		// missing field as null.
 		TTLMs: d.optUint64(fieldTTLMs),
 	}
 }
@@ -110,7 +110,7 @@ func parseCacheValue(d *decoder) CacheValue {
 		Key:       d.text(fieldKey),
 		RequestID: d.optUint64(fieldRequestID),
 	}
-	// The field is required, but it may be null. If it is missing, bytes reports that.
+	// The value is required but may be null. For a missing field, d.bytes records the error.
 	missing := d.fields[fieldValue].kind == jsonMissing
 	if d.has(fieldValue) || missing {
 		m.Value = d.bytes(fieldValue)

@@ -5,19 +5,19 @@ const (
 	typeEventMany = "event_batch"
 )
 
-// Event is an event with one payload. Brokers of this project send binary event batches instead;
-// other brokers may send this message.
+// Event delivers one payload to a subscriber as JSON. This project's broker sends the binary EventBatch
+// instead, but other brokers may send Event.
 type Event struct {
 	Scope   Scope // tenant_id, namespace, stream
 	Payload []byte
-	Offset  *uint64 // offset of the payload in the logical stream, which counts from 0
+	Offset  *uint64 // optional position of the payload in its stream, counted from 0
 }
 
-// EventMany is an event with several payloads. Its type tag is "event_batch".
+// EventMany is like Event but carries several payloads. Its type tag is "event_batch".
 type EventMany struct {
 	Scope      Scope // tenant_id, namespace, stream
 	Payloads   [][]byte
-	BaseOffset *uint64 // offset of the first payload
+	BaseOffset *uint64 // optional offset of the first payload
 }
 
 // Type returns "event".

@@ -7,17 +7,18 @@ const (
 	typePublishError = "publish_error"
 )
 
-// Publish publishes one payload.
+// Publish is the JSON request by which a client publishes one payload. If an ack is requested, the broker
+// replies with PublishOK or PublishError.
 type Publish struct {
 	Scope     Scope // tenant_id, namespace, stream
 	Payload   []byte
-	RequestID *uint64 // required if the broker shall answer
-	// Ack is nil if the message has no ack field. The broker then answers, unlike with AckNone.
+	RequestID *uint64 // echoed in the reply; required if an ack is requested
+	// Ack is optional. If it is nil, the broker sends an ack; only an explicit AckNone turns acks off.
 	Ack *AckMode
 }
 
-// PublishMany publishes several payloads. Its type tag is "publish_batch", but PublishBatch is the
-// binary frame for the same purpose.
+// PublishMany is like Publish but carries several payloads. Its type tag is "publish_batch"; the Go name
+// PublishBatch belongs to the equivalent binary frame.
 type PublishMany struct {
 	Scope     Scope // tenant_id, namespace, stream
 	Payloads  [][]byte
@@ -25,18 +26,18 @@ type PublishMany struct {
 	Ack       *AckMode // as in Publish
 }
 
-// PublishOK says that a Publish or PublishMany succeeded.
+// PublishOK reports that a Publish or PublishMany succeeded.
 type PublishOK struct {
 	RequestID uint64
 }
 
-// PublishError says that a Publish or PublishMany failed.
+// PublishError reports that a Publish or PublishMany failed.
 type PublishError struct {
 	RequestID uint64
 	Message   string
 }
 
-// Values of PublishError.Message if the client may not publish to this scope. After such an answer,
+// Values of PublishError.Message when the client may not publish to the scope. After either error,
 // the broker reads no more requests from the QUIC stream.
 const (
 	MessageTenantMismatch = "tenant mismatch"

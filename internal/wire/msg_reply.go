@@ -5,10 +5,10 @@ const (
 	typeError = "error"
 )
 
-// OK answers a request that has no specific answer.
+// OK is the generic success reply, for requests that have no reply type of their own.
 type OK struct{}
 
-// Error says that a request failed or why the stream ends. It is a message, not a Go error.
+// Error reports why a request failed or why the stream is ending. It is a protocol message, not a Go error.
 type Error struct {
 	Message string
 }

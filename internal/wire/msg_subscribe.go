@@ -9,30 +9,30 @@ const (
 	typeEventStreamHello     = "event_stream_hello"
 )
 
-// Subscribe asks for the payloads of a stream.
+// Subscribe asks the broker to deliver the payloads of a stream. The broker replies with Subscribed, or
+// with SubscribeCursorError if the requested start is out of range.
 type Subscribe struct {
 	Scope          Scope   // tenant_id, namespace, stream
-	SubscriptionID *uint64 // nil: the broker chooses it
-	Start          *Start  // nil: StartLatest
+	SubscriptionID *uint64 // if nil, the broker chooses the id
+	Start          *Start  // nil means StartLatest
 }
 
-// Subscribed answers a Subscribe. From then on the broker sends the payloads.
+// Subscribed confirms a Subscribe. The broker then starts delivering payloads.
 type Subscribed struct {
 	SubscriptionID uint64
 }
 
-// SubscribeCursorError answers a Subscribe if the subscription cannot begin at its start offset,
-// which the protocol also calls cursor.
+// SubscribeCursorError rejects a Subscribe whose start offset (the "cursor") is not available.
 type SubscribeCursorError struct {
 	Reason string // CursorTooOld or CursorInFuture
-	// Requested is the offset in the Subscribe. Available is the nearest possible one.
+	// Requested is the offset that the client asked for. Available is the nearest valid offset.
 	Requested, Available uint64
 }
 
 // Values of SubscribeCursorError.Reason.
 const (
-	CursorTooOld   = "too_old"   // the broker can no longer send this payload
-	CursorInFuture = "in_future" // the stream is not that long yet
+	CursorTooOld   = "too_old"   // the broker no longer has the payload at that offset
+	CursorInFuture = "in_future" // the stream has not reached that offset yet
 )
 
 // EventStreamHello is the first frame of the QUIC stream on which the broker sends the payloads of
@@ -41,11 +41,11 @@ type EventStreamHello struct {
 	SubscriptionID uint64
 }
 
-// Start says with which payload a subscription begins. The zero Start is the next one that is
+// Start selects the first payload of a subscription. The zero value selects the next payload to be
 // published.
 type Start struct {
 	Kind StartKind
-	// Offset is the number of the payload in the stream, from 0. Only StartOffset uses it.
+	// Offset is the position of the payload in the stream, counted from 0. It is used only with StartOffset.
 	Offset uint64
 }
 
@@ -125,7 +125,8 @@ func parseSubscribe(d *decoder) Subscribe {
 	}
 }
 
-// parseStart reads "latest", "earliest" or {"offset": n}. Without the field it returns nil.
+// parseStart decodes the optional start field: "latest", "earliest" or {"offset": n}. It returns nil if
+// the field is missing or null.
 func parseStart(d *decoder) *Start {
 	if !d.has(fieldStart) {
 		return nil

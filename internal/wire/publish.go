@@ -7,20 +7,23 @@ import (
 	"unicode/utf8"
 )
 
-// PublishBatch is a binary frame with payloads that a client publishes. Its body is RequestID and
-// AckMode, if Acked, then the three names of Scope, and a tail: the number of payloads, and the
-// payloads.
+// PublishBatch is the binary frame in which a client publishes payloads. The frame body is, in big-endian
+// order:
+//
+//	request id (8 bytes) | ack mode (1)   only if Acked
+//	tenant | namespace | stream           each prefixed with its length (2)
+//	tail                                  the payload count, then the length-prefixed payloads
 type PublishBatch struct {
-	// Acked is true if the broker shall answer. The frame then contains RequestID and AckMode.
+	// Acked requests an ack from the broker. The frame then contains RequestID and AckMode.
 	Acked     bool
 	RequestID uint64
 	// AckMode is AckPerMessage or AckPerBatch if Acked is true, otherwise AckNone.
 	AckMode  AckMode
 	Scope    Scope
 	Payloads [][]byte
-	// PayloadSizes is used instead of Payloads if it is not nil. Append then leaves space for
-	// payloads of these sizes, and the caller writes them into the finished frame. TailPayloads of
-	// the last TailLenOfSizes bytes yields the slices to write to.
+	// PayloadSizes, if not nil, replaces Payloads and lets the caller write payloads directly into the
+	// frame: Append only reserves space of these sizes. To get the slices to fill, call TailPayloads on
+	// the last TailLenOfSizes(PayloadSizes) bytes of the frame.
 	PayloadSizes []int
 }
 
@@ -65,7 +68,7 @@ func (b *PublishBatch) Check(maxFrameBytes int) error {
 	}
 	// The header has 32 bits for the length of the body.
 	if body := b.FrameLen() - HeaderLen; body > maxFrameBytes || uint64(body) > math.MaxUint32 {
-		count := max(len(b.Payloads), len(b.PayloadSizes)) // one of them may be empty
+		count := max(len(b.Payloads), len(b.PayloadSizes)) // only one of the two lists is encoded
 		return fmt.Errorf("publish batch of %d payloads, %d bytes: %w: at most %d", count, body, ErrTooLong, maxFrameBytes)
 	}
 	return nil
@@ -92,8 +95,8 @@ func (b *PublishBatch) Append(dst []byte) []byte {
 	return dst
 }
 
-// PublishHead is a parsed publish batch without a slice for each payload. The broker reads batches
-// in this form because it is faster. All slices point into the body.
+// PublishHead is a parsed publish batch whose payloads remain encoded. The broker uses this form because
+// it is faster than building a slice per payload. All slices alias the frame body.
 type PublishHead struct {
 	Acked     bool
 	RequestID uint64
@@ -101,19 +104,19 @@ type PublishHead struct {
 	Tenant    []byte
 	Namespace []byte
 	Stream    []byte
-	// Tail is the end of the body: the number of payloads, and the payloads. The broker can send it
-	// on as it is, to every subscriber of the stream.
+	// Tail is the encoded payload count and payloads. The broker can forward it unchanged to every
+	// subscriber of the stream.
 	Tail []byte
 	// Count is the number of payloads, and PayloadBytes the sum of their lengths.
 	Count, PayloadBytes int
 }
 
-// ParsePublishHead reads and checks a publish batch. It allocates memory only for an error. flags
-// are those of the header: FlagPublish, with or without FlagAcked. The error matches ErrMalformed
+// ParsePublishHead parses and validates the body of a publish batch, without allocating on success. flags
+// comes from the frame header and must be FlagPublish, with or without FlagAcked. Errors match ErrMalformed
 // or ErrUnsupportedFlags.
 //
-// If the body is malformed, the head contains the fields before the fault. Acked is then true only
-// if RequestID is valid, so that the broker can answer with it.
+// If the body is malformed, the result holds the fields parsed before the error. Acked is then true only
+// if RequestID is valid, so that the broker can address its error reply.
 func ParsePublishHead(flags Flags, body []byte) (PublishHead, error) {
 	var h PublishHead
 	if flags&^FlagAcked != FlagPublish {
@@ -153,11 +156,11 @@ func ParsePublishHead(flags Flags, body []byte) (PublishHead, error) {
 	return h, nil
 }
 
-// Scope returns a copy of the three names.
+// Scope returns a copy of the tenant, namespace and stream names.
 func (h *PublishHead) Scope() Scope { return makeScope(h.Tenant, h.Namespace, h.Stream) }
 
-// ParsePublishBatch reads a publish batch. The payloads are slices of body. After an error it
-// returns the same fields as ParsePublishHead.
+// ParsePublishBatch is like ParsePublishHead, including the partial result on error, but also splits the
+// tail into payloads. The payloads alias body.
 func ParsePublishBatch(flags Flags, body []byte) (PublishBatch, error) {
 	h, err := ParsePublishHead(flags, body)
 	b := PublishBatch{Acked: h.Acked, RequestID: h.RequestID, AckMode: h.AckMode, Scope: h.Scope()}
@@ -168,15 +171,15 @@ func ParsePublishBatch(flags Flags, body []byte) (PublishBatch, error) {
 	return b, err
 }
 
-// appendName appends the length of name in 16 bits, then name. It cuts a name that is too long.
+// appendName appends name with a 16-bit length prefix. A name that is too long is truncated.
 func appendName(dst []byte, name string) []byte {
 	name = name[:min(len(name), math.MaxUint16)]
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(name)))
 	return append(dst, name...)
 }
 
-// cutName reads a name with a 16-bit length from the start of body and returns the rest. The name
-// must be UTF-8, because JSON messages must be able to carry the same scope.
+// cutName splits a name with a 16-bit length prefix off the start of body. The name must be UTF-8, so
+// that JSON messages can address every scope. fieldName is used in errors.
 func cutName(body []byte, fieldName string) (name, rest []byte, err error) {
 	if len(body) < 2 {
 		return nil, body, fmt.Errorf("%s: %w", fieldName, ErrShort)

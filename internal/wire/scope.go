@@ -21,7 +21,7 @@ func (s Scope) String() string {
 	return s.Tenant + "/" + s.Namespace + "/" + s.Stream
 }
 
-// ParseScope parses a text such as "t1/default/demo". All three parts are required.
+// ParseScope parses TENANT/NAMESPACE/STREAM, such as "t1/default/demo". All three parts are required.
 func ParseScope(text string) (Scope, error) {
 	names := strings.Split(text, "/")
 	if len(names) != 3 || names[0] == "" || names[1] == "" || names[2] == "" {
@@ -34,10 +34,10 @@ func ParseScope(text string) (Scope, error) {
 	return s, nil
 }
 
-// MarshalText returns the text of String.
+// MarshalText implements encoding.TextMarshaler, in the format of String.
 func (s Scope) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText parses the text of String. Empty text gives the zero Scope.
+// UnmarshalText implements encoding.TextUnmarshaler, using ParseScope. Empty text gives the zero Scope.
 func (s *Scope) UnmarshalText(text []byte) error {
 	if len(text) == 0 {
 		*s = Scope{}

@@ -7,9 +7,14 @@ import (
 	"slices"
 )
 
-// A tail is the last part of publish batches and event batches: the number of payloads in 32 bits,
-// then each payload with its length in 32 bits before it. The tail of a publish batch is at the
-// same time a valid body of an event batch, so the broker forwards it without changing a byte.
+// A tail is the list of payloads at the end of a publish batch (client to broker) or an event batch
+// (broker to subscriber). Both kinds of batch use one encoding, so that the broker can forward a tail
+// without changing a byte. Integers are big-endian:
+//
+//	count (4 bytes) | length (4) | payload | length (4) | payload | ...
+
+// uint32Len is the encoded size of the count and of each length prefix.
+const uint32Len = 4
 
 // AppendTail appends a tail with these payloads to dst.
 func AppendTail(dst []byte, payloads [][]byte) []byte {
@@ -21,8 +26,8 @@ func AppendTail(dst []byte, payloads [][]byte) []byte {
 	return dst
 }
 
-// ReserveTail appends a tail with space for payloads of the given sizes, which must not be
-// negative. The caller must write all payloads afterwards: until then they contain old data.
+// ReserveTail appends a tail with space for payloads of the given sizes, which must not be negative. The
+// space is not cleared, so the caller must overwrite every payload.
 func ReserveTail(dst []byte, sizes []int) []byte {
 	dst = slices.Grow(dst, TailLenOfSizes(sizes))
 	dst = binary.BigEndian.AppendUint32(dst, uint32(len(sizes)))
@@ -33,60 +38,60 @@ func ReserveTail(dst []byte, sizes []int) []byte {
 	return dst
 }
 
-// CheckPayloadSizes returns an error if a size is negative or all sizes together exceed limit bytes
-// (ErrTooLong). After that check, the sum of the sizes cannot overflow.
+// CheckPayloadSizes returns an error if a size is negative, or ErrTooLong if the sizes add up to more
+// than limit. If the check passes, summing the sizes cannot overflow.
 func CheckPayloadSizes(sizes []int, limit int) error {
-	left := limit // counts down, because a sum could overflow
+	remaining := limit // counts down, because a sum could overflow
 	for i, n := range sizes {
 		if n < 0 {
 			return fmt.Errorf("payload %d of %d bytes: want at least 0", i, n)
 		}
-		if n > left {
+		if n > remaining {
 			return fmt.Errorf("payloads of more than %d bytes: %w", limit, ErrTooLong)
 		}
-		left -= n
+		remaining -= n
 	}
 	return nil
 }
 
 // TailLenOfSizes returns the length in bytes of a tail with payloads of these sizes.
 func TailLenOfSizes(sizes []int) int {
-	n := 4
+	n := uint32Len
 	for _, size := range sizes {
-		n += 4 + size
+		n += uint32Len + size
 	}
 	return n
 }
 
 // TailLen returns the length in bytes of a tail with these payloads.
 func TailLen(payloads [][]byte) int {
-	n := 4
+	n := uint32Len
 	for _, p := range payloads {
-		n += 4 + len(p)
+		n += uint32Len + len(p)
 	}
 	return n
 }
 
-// CheckTail checks a tail and returns the number of payloads and their total length. It allocates
-// memory only for an error, which is ErrShort, ErrCount or ErrTrailing.
+// CheckTail validates a tail and returns the number of payloads and their total length. It does not
+// allocate on success. Errors match ErrShort, ErrCount or ErrTrailing.
 func CheckTail(tail []byte) (count, payloadBytes int, err error) {
-	if len(tail) < 4 {
+	if len(tail) < uint32Len {
 		return 0, 0, fmt.Errorf("count: %w", ErrShort)
 	}
-	n, rest := binary.BigEndian.Uint32(tail), tail[4:]
-	if uint64(n) > uint64(len(rest)/4) { // even an empty payload needs 4 bytes, for its length
+	n, rest := binary.BigEndian.Uint32(tail), tail[uint32Len:]
+	if uint64(n) > uint64(len(rest)/uint32Len) { // even an empty payload needs 4 bytes, for its length
 		return 0, 0, fmt.Errorf("count %d, %d bytes: %w", n, len(rest), ErrCount)
 	}
 	for i := range n {
-		if len(rest) < 4 {
+		if len(rest) < uint32Len {
 			return 0, 0, fmt.Errorf("payload %d of %d: %w", i, n, ErrShort)
 		}
 		size := binary.BigEndian.Uint32(rest)
-		if uint64(size) > uint64(len(rest)-4) {
-			return 0, 0, fmt.Errorf("payload %d of %d: %w: %d bytes of %d", i, n, ErrShort, len(rest)-4, size)
+		if uint64(size) > uint64(len(rest)-uint32Len) {
+			return 0, 0, fmt.Errorf("payload %d of %d: %w: %d bytes of %d", i, n, ErrShort, len(rest)-uint32Len, size)
 		}
 		payloadBytes += int(size)
-		rest = rest[4+int(size):]
+		rest = rest[uint32Len+int(size):]
 	}
 	if len(rest) > 0 {
 		return 0, 0, fmt.Errorf("%w: %d", ErrTrailing, len(rest))
@@ -94,14 +99,14 @@ func CheckTail(tail []byte) (count, payloadBytes int, err error) {
 	return int(n), payloadBytes, nil
 }
 
-// ParseTail checks a tail and returns its payloads as slices of it. Their list overwrites reuse if
-// its capacity suffices; reuse may be nil. The errors are those of CheckTail.
-func ParseTail(tail []byte, reuse [][]byte) ([][]byte, error) {
+// ParseTail validates a tail like CheckTail and returns its payloads, which alias tail. To save an
+// allocation, the result is stored in scratch if scratch has enough capacity; scratch may be nil.
+func ParseTail(tail []byte, scratch [][]byte) ([][]byte, error) {
 	count, _, err := CheckTail(tail)
 	if err != nil {
 		return nil, err
 	}
-	payloads := reuse[:0]
+	payloads := scratch[:0]
 	if cap(payloads) < count {
 		payloads = make([][]byte, 0, count)
 	}
@@ -111,24 +116,24 @@ func ParseTail(tail []byte, reuse [][]byte) ([][]byte, error) {
 	return payloads, nil
 }
 
-// TailPayloads yields the payloads of a tail as slices of it. If the tail is malformed, it stops at
-// the fault without an error. CheckTail finds such faults.
+// TailPayloads iterates over the payloads of a tail, which they alias. On malformed input the iteration
+// stops silently, so validate untrusted input with CheckTail first.
 func TailPayloads(tail []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		if len(tail) < 4 {
+		if len(tail) < uint32Len {
 			return
 		}
-		n, rest := binary.BigEndian.Uint32(tail), tail[4:]
+		n, rest := binary.BigEndian.Uint32(tail), tail[uint32Len:]
 		for range n {
-			if len(rest) < 4 {
+			if len(rest) < uint32Len {
 				return
 			}
 			size := binary.BigEndian.Uint32(rest)
-			if uint64(size) > uint64(len(rest)-4) {
+			if uint64(size) > uint64(len(rest)-uint32Len) {
 				return
 			}
-			end := 4 + int(size)
-			if !yield(rest[4:end:end]) {
+			end := uint32Len + int(size)
+			if !yield(rest[uint32Len:end:end]) {
 				return
 			}
 			rest = rest[end:]

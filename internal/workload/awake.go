@@ -2,15 +2,15 @@ package workload
 
 import "runtime"
 
-// Awake decides whether processors may halt during a trial. Waking one up takes 10 to 50 us, which is much of the latency
-// of a single message.
+// Awake selects whether idle processors are kept from halting while a benchmark runs. Waking a halted processor takes 10 to
+// 50 us, which is a large part of the latency of a single message.
 type Awake int
 
-// AwakeOff is the zero value, because older records lack the factor.
+// AwakeOff is the zero value, because older result records do not have this field.
 const (
 	AwakeOff Awake = iota
 	AwakeOn
-	AwakeAuto // on for latencies, if this system can do it; otherwise off
+	AwakeAuto // on for latency benchmarks on Linux, otherwise off
 )
 
 var awakeTexts = []string{"off", "on", "auto"}
@@ -21,14 +21,16 @@ func (v Awake) Type() string                  { return "auto|on|off" }
 func (v Awake) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
 func (v *Awake) UnmarshalText(b []byte) error { return v.Set(string(b)) }
 
-// resolveAwake replaces auto. Busy processors do not halt, so a throughput needs nothing. Latencies are compared: between
-// commits, brokers and machines. With processors that halt, they would depend on what else runs, because any neighbour that
-// uses the processors keeps them awake.
+// resolveAwake replaces AwakeAuto with AwakeOn or AwakeOff.
+//
+// Latencies must be comparable between commits, brokers and machines. If processors may halt, latency depends on background
+// load, because any other busy process keeps them awake. Throughput benchmarks need no help: busy processors do not halt.
 func (c *Case) resolveAwake() {
-	if c.Awake == AwakeAuto {
-		c.Awake = AwakeOff
-		if c.LatencyKind() == KindLatency && runtime.GOOS == "linux" {
-			c.Awake = AwakeOn
-		}
+	if c.Awake != AwakeAuto {
+		return
+	}
+	c.Awake = AwakeOff
+	if c.LatencyKind() == KindLatency && runtime.GOOS == "linux" {
+		c.Awake = AwakeOn
 	}
 }

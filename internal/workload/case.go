@@ -1,10 +1,10 @@
-// Package workload describes benchmark cases and does the arithmetic for them. It contains
-//   - the factors of a case, such as payload size and number of publishers, with defaults and limits;
-//   - grids, which combine levels of factors, and an estimate of how long they take;
-//   - the division of messages between publishers, and the times at which they should be sent;
+// Package workload describes benchmark cases and computes everything that follows from a description. It contains
+//   - the factors (parameters) of a case, such as payload size and number of publishers, with defaults and limits;
+//   - grids, which combine levels (values) of factors into many cases, and an estimate of how long a grid takes;
+//   - the division of messages between publishers, and their send schedules;
 //   - the size rule: how much a run must transfer before its throughput is reliable.
 //
-// It uses no sockets, clocks or goroutines.
+// The package uses no sockets, clocks or goroutines.
 package workload
 
 import (
@@ -14,61 +14,66 @@ import (
 	"felix/internal/optional"
 )
 
-// Case is one benchmark case. Each field is a factor: a property that users can set by a flag of latencydemo. The tables
-// Factors and Sections list them. Resolve replaces zero values by defaults and returns an error for invalid combinations.
-// The comments tell what zero means before Resolve.
+// Case is one benchmark case, for example "4 KiB messages in batches of 64, to ten subscribers". Each field is a factor: a
+// parameter that users set with a flag of latencydemo, the benchmark command. The tables Factors and Sections define the
+// flags.
+//
+// Call Resolve to fill in the defaults and validate the case. The field comments say what a zero value means before
+// Resolve.
 type Case struct {
-	Probe             Probe             `json:"probe,omitempty"`       // runs in place of the broker; zero = the broker itself
-	Transport         Transport         `json:"transport,omitempty"`   // network of a probe; zero = QUIC
-	System            System            `json:"system,omitempty"`      // zero = Felix
-	Payload           int               `json:"payload"`               // bytes of a message; 0 = StampBytes
-	Batch             int               `json:"batch"`                 // messages per publish frame; 0 = 1
-	Fanout            int               `json:"fanout"`                // subscribers per stream; 0 = 1
-	Load              Load              `json:"load"`                  // zero = auto
-	Rate              float64           `json:"rate,omitempty"`        // messages/s of all publishers; 0 = no fixed rate
-	Ramp              Ramp              `json:"ramp,omitempty"`        // time in which Rate doubles; 0 = the rate is fixed
-	Arrival           Arrival           `json:"arrival,omitempty"`     // spacing of batches at a fixed rate; zero = constant
-	Acks              Acks              `json:"acks"`                  // zero = auto
-	Inflight          int               `json:"inflight"`              // unacked batches that a publisher may have; 0 = 1
-	Publishers        int               `json:"publishers"`            // 0 = 1
-	Streams           int               `json:"streams"`               // logical streams; 0 = 1
-	PubConns          int               `json:"pub_conns"`             // 0 = 1
-	PubStreamsPerConn int               `json:"pub_streams_per_conn"`  // QUIC streams; 0 = 1
-	Sharding          Sharding          `json:"sharding"`              // zero = hash_stream
-	SubConns          int               `json:"sub_conns"`             // 0 = fanout x streams
-	Encoding          Encoding          `json:"encoding"`              // of publishes and acks; zero = binary
-	Policy            LossPolicy        `json:"policy"`                // zero = lossless
-	Topology          Topology          `json:"topology"`              // zero = processes
-	Link              Link              `json:"link,omitzero"`         // network between clients and broker; zero = none
-	Procs             Procs             `json:"procs,omitempty"`       // GOMAXPROCS of every process; 0 = auto
-	CPUs              CPUs              `json:"cpus,omitempty"`        // processors for each role; "" = any
-	TimerSlack        TimerSlack        `json:"timer_slack,omitempty"` // of every process; 0 = auto
-	Awake             Awake             `json:"awake,omitempty"`       // whether processors are kept from halting; zero = off
-	Profile           string            `json:"profile"`               // "" = balanced
-	Burst             int               `json:"burst,omitempty"`       // messages that are published at once; 0 = no burst
-	PayloadMix        PayloadMix        `json:"payload_mix,omitempty"` // several message sizes; Payload is then their mean
-	Tenants           Tenants           `json:"tenants,omitempty"`     // each has the counts above and a rate; Rate is the sum
-	Stall             Stalls            `json:"stall,omitempty"`       // subscribers that stop reading for some time
-	Slow              Slows             `json:"slow,omitempty"`        // subscribers that read at a limited rate
-	Overload          bool              `json:"overload,omitempty"`    // Rate may be too high, so missing it is only a warning
-	BrokerSet         map[string]string `json:"broker_set,omitempty"`  // settings that override the profile, as key=value
-	ClientSet         map[string]string `json:"client_set,omitempty"`
-	TransportSet      map[string]string `json:"transport_set,omitempty"`
-	SystemSet         map[string]string `json:"system_set,omitempty"` // settings of any other System than Felix
+	Probe             Probe      `json:"probe,omitempty"`       // minimal stand-in for the broker; zero = the broker
+	Transport         Transport  `json:"transport,omitempty"`   // network protocol of a probe; zero = QUIC
+	System            System     `json:"system,omitempty"`      // messaging system under test; zero = Felix
+	Payload           int        `json:"payload"`               // bytes per message; 0 = StampBytes
+	Batch             int        `json:"batch"`                 // messages per publish frame; 0 = 1
+	Fanout            int        `json:"fanout"`                // subscribers per stream; 0 = 1
+	Load              Load       `json:"load"`                  // when publishers send; zero = auto
+	Rate              float64    `json:"rate,omitempty"`        // messages/s over all publishers; 0 = no fixed rate
+	Ramp              Ramp       `json:"ramp,omitempty"`        // doubling time of Rate; 0 = the rate is constant
+	Arrival           Arrival    `json:"arrival,omitempty"`     // spacing of batches at a fixed rate; zero = constant
+	Acks              Acks       `json:"acks"`                  // zero = auto
+	Inflight          int        `json:"inflight"`              // maximum unacked batches per publisher; 0 = 1
+	Publishers        int        `json:"publishers"`            // 0 = 1
+	Streams           int        `json:"streams"`               // logical streams; 0 = 1
+	PubConns          int        `json:"pub_conns"`             // publish connections; 0 = 1
+	PubStreamsPerConn int        `json:"pub_streams_per_conn"`  // QUIC streams; 0 = 1
+	Sharding          Sharding   `json:"sharding"`              // zero = hash_stream
+	SubConns          int        `json:"sub_conns"`             // subscriber connections; 0 = fanout x streams
+	Encoding          Encoding   `json:"encoding"`              // format of publishes and acks; zero = binary
+	Policy            LossPolicy `json:"policy"`                // whether full queues block or drop; zero = lossless
+	Topology          Topology   `json:"topology"`              // process layout; zero = processes
+	Link              Link       `json:"link,omitzero"`         // simulated network to the broker; zero = none
+	Procs             Procs      `json:"procs,omitempty"`       // GOMAXPROCS of every process; 0 = auto
+	CPUs              CPUs       `json:"cpus,omitempty"`        // CPU affinity of broker and clients; "" = any
+	TimerSlack        TimerSlack `json:"timer_slack,omitempty"` // timer slack of every process; 0 = auto
+	Awake             Awake      `json:"awake,omitempty"`       // whether processors are kept from halting; zero = off
+	Profile           string     `json:"profile"`               // named set of settings; "" = balanced
+	Burst             int        `json:"burst,omitempty"`       // messages that are published at once; 0 = no burst
+	PayloadMix        PayloadMix `json:"payload_mix,omitempty"` // several message sizes; Payload is then their mean
+	Tenants           Tenants    `json:"tenants,omitempty"`     // the counts above are per tenant; Rate is the sum
+	Stall             Stalls     `json:"stall,omitempty"`       // subscribers that stop reading for some time
+	Slow              Slows      `json:"slow,omitempty"`        // subscribers that read at a limited rate
+	Overload          bool       `json:"overload,omitempty"`    // falling short of Rate is only a warning
+
+	// Individual settings, by key. They override the profile.
+	BrokerSet    map[string]string `json:"broker_set,omitempty"`
+	ClientSet    map[string]string `json:"client_set,omitempty"`
+	TransportSet map[string]string `json:"transport_set,omitempty"`
+	SystemSet    map[string]string `json:"system_set,omitempty"` // settings of a System other than Felix
 }
 
-// StampBytes is the smallest message. At the start of every payload, latencydemo writes a stamp of this size, which has the
-// sender, the number of the message and the time.
+// StampBytes is the minimum message size. Every payload starts with a stamp of this size, which holds the sender, the
+// sequence number and the send time.
 const StampBytes = 32
 
-// MaxPayload is the largest message. A frame has at most 16 MiB, and also contains the names of the stream.
+// MaxPayload is the maximum message size. A frame is limited to 16 MiB and must also hold the names of the stream.
 const MaxPayload = 16<<20 - 1024
 
-// DefaultProfile is the profile of a case without one. It leaves every setting at its default.
+// DefaultProfile is used if a case names no profile. It leaves every setting at its default.
 const DefaultProfile = "balanced"
 
-// Resolve returns the case with all defaults and "auto" values filled in. The error for an invalid factor names its
-// flag. The order of the steps matters, because later ones need what earlier ones have resolved.
+// Resolve returns the case with all defaults and "auto" values filled in. If a factor is invalid, the error names its flag.
+// The order of the steps matters: each step relies on the fields that the earlier steps resolved.
 func (c Case) Resolve() (Case, error) {
 	if err := c.resolveCounts(); err != nil {
 		return c, err
@@ -88,7 +93,7 @@ func (c Case) Resolve() (Case, error) {
 	if !optional.Finite(c.Rate) || c.Rate < 0 {
 		return c, fmt.Errorf("--rate %v: want messages per second, more than 0", c.Rate)
 	}
-	// The system and the probe can decide the load and the acks. So they come before the defaults of both.
+	// The system and the probe may dictate the load and the acks, so they go before resolveLoad applies the defaults.
 	if err := c.resolveSystem(); err != nil {
 		return c, err
 	}
@@ -114,7 +119,7 @@ func (c Case) Resolve() (Case, error) {
 	return c, nil
 }
 
-// resolveCounts replaces 0 by 1 in the factors that count something, and checks their limits.
+// resolveCounts defaults each count to 1 and checks its range.
 func (c *Case) resolveCounts() error {
 	for _, f := range []struct {
 		flag  string
@@ -148,17 +153,17 @@ func (c *Case) checkPayload() error {
 		return fmt.Errorf("--payload %d: every message carries a stamp of %d bytes: "+
 			"want 0, for the stamp alone, or at least %d", c.Payload, StampBytes, StampBytes)
 	}
-	const lengthBytes = 4 // A publish has the length of each message before it.
-	const maxPublish = MaxPayload + lengthBytes
+	const lengthBytes = 4 // length prefix of each message in a publish frame
+	const maxPublishBytes = MaxPayload + lengthBytes
 	largest := c.LargestMessage()
-	if publish := c.Batch * (largest + lengthBytes); publish > maxPublish {
+	if publishBytes := c.Batch * (largest + lengthBytes); publishBytes > maxPublishBytes {
 		return fmt.Errorf("--batch %d with --payload %d: a publish would have %d bytes, "+
-			"want at most %d (16 MiB minus names)", c.Batch, largest, publish, maxPublish)
+			"want at most %d (16 MiB minus names)", c.Batch, largest, publishBytes, maxPublishBytes)
 	}
 	return nil
 }
 
-// resolveLoad chooses the acks and the load if they are "auto", and checks the factors that only fit one load.
+// resolveLoad replaces "auto" in Acks and Load, and rejects factors that do not apply to the resulting load.
 func (c *Case) resolveLoad() error {
 	if c.Acks == AcksAuto {
 		c.Acks = AcksNone
@@ -197,17 +202,17 @@ func (c *Case) resolveLoad() error {
 // MessageBytes returns the size of a message: Payload, but at least StampBytes. With a PayloadMix it is the mean size.
 func (c Case) MessageBytes() int { return max(c.Payload, StampBytes) }
 
-// Subscribers returns the number of subscriptions in a trial, over all tenants.
+// Subscribers returns the total number of subscriptions, over all tenants.
 func (c Case) Subscribers() int { return c.Fanout * c.AllStreams() }
 
-// OrderPromised reports whether the system must keep the order of a stream's messages. It need not if publishers spread them
-// over several QUIC streams.
+// OrderPromised reports whether the system must deliver a stream's messages in order. There is no such guarantee if
+// publishers spread the messages over several QUIC streams.
 func (c Case) OrderPromised() bool {
 	return c.Sharding == ShardingHashStream || c.PubConns*c.PubStreamsPerConn == 1
 }
 
-// LatencyKind says what the measured times mean. If publishers keep the queues full, the times mostly show how long
-// messages waited there, not how fast the system delivers.
+// LatencyKind says how to interpret the measured delivery times. If publishers keep the queues full, the times mostly
+// reflect queueing, not how fast the system delivers.
 type LatencyKind string
 
 const (
@@ -215,7 +220,7 @@ const (
 	KindQueueingDelay LatencyKind = "queueing_delay"
 )
 
-// LatencyKind returns the kind of a resolved case.
+// LatencyKind returns the kind of delay that a resolved case measures.
 func (c Case) LatencyKind() LatencyKind {
 	fixedRate := c.Load == LoadOpen && c.Ramp == 0
 	waitsForEachAck := c.Load == LoadClosed && c.Acks != AcksNone && c.Batch == 1
@@ -225,16 +230,16 @@ func (c Case) LatencyKind() LatencyKind {
 	return KindQueueingDelay
 }
 
-// CanTakeTurns reports whether several trials of such cases can run at the same time and publish in turns. For that, a
-// trial must leave the machine idle as soon as it stops publishing.
+// CanTakeTurns reports whether several runs of the case can share the machine by publishing alternately. This requires that
+// a run leaves the machine idle as soon as it stops publishing.
 func (c Case) CanTakeTurns() bool { return c.Load == LoadClosed && c.LatencyKind() == KindLatency }
 
-// MeasuresThroughput reports whether the throughput is the result of the case: it is for floods, and for closed loops of
-// batches.
+// MeasuresThroughput reports whether the main result of the case is its throughput. This is true if publishers send as fast
+// as possible (a flood), or send batches in a closed loop.
 func (c Case) MeasuresThroughput() bool {
-	return c.Load == LoadFlood || c.Load == LoadClosed && c.Batch > 1
+	return c.Load == LoadFlood || (c.Load == LoadClosed && c.Batch > 1)
 }
 
-// MeasuresRate reports whether a rate is the result of the case, and not a latency. It is the throughput or, with a ramp,
-// the highest rate that the system can follow.
+// MeasuresRate reports whether the main result of the case is a rate rather than a latency: either the throughput or, with
+// a Ramp, the highest rate that the system can sustain.
 func (c Case) MeasuresRate() bool { return c.MeasuresThroughput() || c.Ramp > 0 }

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// The types in this file are properties of a benchmark case that have a few named levels. The zero value is the default.
-// The types implement pflag.Value (String, Set, Type) and encoding.TextMarshaler, so flags, grid files and the JSON of
-// results use the same names.
+// This file defines the enumerated parameters of a benchmark case. In each type, the zero value is the default. The types
+// implement pflag.Value (String, Set, Type) and encoding.TextMarshaler, so that flags, YAML files and JSON results all
+// spell a value the same way.
 
 // Load decides when publishers send.
 type Load int
@@ -17,7 +17,7 @@ type Load int
 const (
 	LoadAuto   Load = iota
 	LoadClosed      // a publisher waits for acks before it sends more
-	LoadOpen        // at a given rate, whether the system keeps up or not
+	LoadOpen        // at a fixed rate, whether or not the system keeps up
 	LoadFlood       // as fast as possible
 	LoadBurst       // all messages at once, then none
 )
@@ -25,8 +25,8 @@ const (
 // Acks says which publishes are acknowledged.
 type Acks int
 
-// AcksAuto is AcksPerMessage if a batch has one message, otherwise AcksNone. A probe or a system other than Felix can
-// choose something else.
+// AcksAuto is AcksPerMessage if a batch has one message, otherwise AcksNone. The default can differ when the system under
+// test is not the Felix broker: see resolveSystem and resolveProbe.
 const (
 	AcksAuto Acks = iota
 	AcksNone
@@ -38,8 +38,8 @@ const (
 type Sharding int
 
 const (
-	ShardingHashStream Sharding = iota // always the same for a logical stream, which keeps its messages in order
-	ShardingRR                         // round robin: all in turn, so messages can overtake each other
+	ShardingHashStream Sharding = iota // one QUIC stream per logical stream, which keeps its messages in order
+	ShardingRR                         // round robin over all QUIC streams, so messages can be reordered
 )
 
 // Encoding is the format of publishes and their acks. Messages are always delivered in binary frames.
@@ -50,7 +50,7 @@ const (
 	EncodingJSON
 )
 
-// LossPolicy chooses the broker's queue policies, which decide what it does when a subscriber is too slow.
+// LossPolicy selects what the broker does when a slow subscriber's queue is full.
 type LossPolicy int
 
 // PolicyLossless makes publishers wait, so no message is lost. Queues are small, so that they cannot hold a whole
@@ -60,14 +60,14 @@ const (
 	PolicyProduction
 )
 
-// Topology decides which of broker, publishers and subscribers share a process. Those without a process of their own are in
-// that of latencydemo, the program that runs the benchmark.
+// Topology decides which of broker, publishers and subscribers share a process. Any that have no process of their own run
+// inside latencydemo, the benchmark command.
 type Topology int
 
 const (
 	TopologyProcesses Topology = iota // the broker has its own process
 	TopologySplit                     // broker, publishers and subscribers have a process each
-	TopologyInprocess                 // all share one
+	TopologyInprocess                 // everything runs in one process
 	TopologyExternal                  // the broker is already running
 	TopologyCluster                   // like TopologySplit, but on several machines
 )
@@ -75,15 +75,15 @@ const (
 // HasClientProcesses reports whether publishers and subscribers have a process each.
 func (v Topology) HasClientProcesses() bool { return v == TopologySplit || v == TopologyCluster }
 
-// Arrival decides how much time is between the batches that are sent with LoadOpen.
+// Arrival is the distribution of the intervals between batches under LoadOpen.
 type Arrival int
 
 const (
-	ArrivalConstant Arrival = iota // always the same
-	ArrivalPoisson                 // random, with the same mean
+	ArrivalConstant Arrival = iota // equal intervals
+	ArrivalPoisson                 // exponentially distributed intervals with the same mean
 )
 
-// The names of the levels, in the order of the constants.
+// The names of the values, indexed by the constants above.
 var (
 	loadTexts     = []string{"auto", "closed", "open", "flood", "burst"}
 	acksTexts     = []string{"auto", "none", "per_message", "per_batch"}
@@ -94,7 +94,7 @@ var (
 	arrivalTexts  = []string{"constant", "poisson"}
 )
 
-// enumText returns the name of a level. A value without a name, such as 9, becomes "9?".
+// enumText returns the name of v. An out-of-range value such as 9 is printed as "9?".
 func enumText[T ~int](v T, texts []string) string {
 	if v < 0 || int(v) >= len(texts) {
 		return fmt.Sprintf("%d?", int(v))
@@ -102,7 +102,7 @@ func enumText[T ~int](v T, texts []string) string {
 	return texts[v]
 }
 
-// parseEnum sets v to the level whose name is s. The error for an unknown name lists the valid ones.
+// parseEnum sets v to the value named s. If s is unknown, the error lists the valid names.
 func parseEnum[T ~int](v *T, s string, texts []string) error {
 	for i, text := range texts {
 		if s == text {
@@ -121,7 +121,7 @@ func (v LossPolicy) String() string { return enumText(v, policyTexts) }
 func (v Topology) String() string   { return enumText(v, topologyTexts) }
 func (v Arrival) String() string    { return enumText(v, arrivalTexts) }
 
-// Set parses the name of a level.
+// Set parses the name of a value.
 func (v *Load) Set(s string) error       { return parseEnum(v, s, loadTexts) }
 func (v *Acks) Set(s string) error       { return parseEnum(v, s, acksTexts) }
 func (v *Sharding) Set(s string) error   { return parseEnum(v, s, shardingTexts) }

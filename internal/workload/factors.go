@@ -6,15 +6,18 @@ import (
 	"strings"
 )
 
-// Factor is a property of a benchmark case, such as the payload size. Its values are called levels. Its row in Factors
-// drives the flag of latencydemo, the levels in grids, the keys of cases, the columns of tables and the suggestions in
-// errors.
+// Factor is one parameter of a benchmark case, such as the payload size. Its values are called levels.
+//
+// A factor is defined once, in Factors. The definition drives the flag of latencydemo (the benchmark command), the parsing
+// of grid files, Case.Key, the columns of result tables and the suggestions in error messages.
 type Factor struct {
-	Name     string // in grids, keys and records; the flag has hyphens instead of underscores
-	Help     string // of the flag
-	Main     bool   // keys and tables mention it even at its default
-	Overload bool   // can load a system with more than it carries; a probe does not support that
-	value    func(*Case) Value
+	Name     string // as spelled in grids, keys and records; the flag has hyphens instead of underscores
+	Help     string // help text of the flag
+	Main     bool   // keys and tables show the factor even at its default
+	Overload bool   // the factor can overload the system; not allowed with a probe
+
+	// value binds the factor to its field in a case.
+	value func(*Case) Value
 	// derivedDefault returns the default in a resolved case. It is nil if the default does not depend on other factors.
 	derivedDefault func(*Case) string
 }
@@ -23,22 +26,22 @@ type Factor struct {
 type Value interface {
 	String() string // "" if the factor is not set
 	Set(string) error
-	Type() string // what the flag takes, for its help
+	Type() string // the argument's format, for the flag's help
 }
 
-// Factors lists all factors in the order of Case.Key, except the settings of broker, clients and transport. Those are in
-// Sections. The number beside an integer's field is its least value.
+// Factors lists the factors in the order in which Case.Key prints them. The settings of broker, clients and transport are
+// factors too, but are listed in Sections.
 var Factors = []Factor{
 	{Name: ProbeWord, value: func(c *Case) Value { return &c.Probe }},
 	{Name: "transport", Help: "transport of a probe; a broker always uses QUIC",
 		value: func(c *Case) Value { return &c.Transport }},
 	{Name: "system", Help: "the messaging system that is measured", value: func(c *Case) Value { return &c.System }},
 	{Name: "payload", Help: "bytes per message; 0 = only the bench's 32-byte stamp", Main: true,
-		value: func(c *Case) Value { return integer{&c.Payload, 0} }},
+		value: func(c *Case) Value { return integer{field: &c.Payload, minimum: 0} }},
 	{Name: "batch", Help: "messages per publish", Main: true,
-		value: func(c *Case) Value { return integer{&c.Batch, 1} }},
+		value: func(c *Case) Value { return integer{field: &c.Batch, minimum: 1} }},
 	{Name: "fanout", Help: "subscribers of each stream", Main: true,
-		value: func(c *Case) Value { return integer{&c.Fanout, 1} }},
+		value: func(c *Case) Value { return integer{field: &c.Fanout, minimum: 1} }},
 	{Name: "load", Help: "auto: open with --rate, closed with acks, otherwise flood", Main: true,
 		value: func(c *Case) Value { return &c.Load }},
 	{Name: "rate", Help: "messages/s of all publishers together, on a fixed schedule",
@@ -50,18 +53,18 @@ var Factors = []Factor{
 	{Name: "acks", Help: "auto: per_message at batch 1, otherwise none", Main: true,
 		value: func(c *Case) Value { return &c.Acks }},
 	{Name: "inflight", Help: "closed loop: unacked batches that a publisher may have",
-		value: func(c *Case) Value { return integer{&c.Inflight, 1} }},
+		value: func(c *Case) Value { return integer{field: &c.Inflight, minimum: 1} }},
 	{Name: "publishers", Help: "number of publishers, spread evenly over the streams",
-		value: func(c *Case) Value { return integer{&c.Publishers, 1} }},
+		value: func(c *Case) Value { return integer{field: &c.Publishers, minimum: 1} }},
 	{Name: "streams", Help: "number of streams",
-		value: func(c *Case) Value { return integer{&c.Streams, 1} }},
+		value: func(c *Case) Value { return integer{field: &c.Streams, minimum: 1} }},
 	{Name: "pub_conns", Help: "publish connections, shared by all publishers",
-		value:          func(c *Case) Value { return integer{&c.PubConns, 1} },
+		value:          func(c *Case) Value { return integer{field: &c.PubConns, minimum: 1} },
 		derivedDefault: func(c *Case) string { return strconv.Itoa(c.defaultPubConns()) }},
 	{Name: "pub_streams_per_conn", Help: "QUIC streams on each publish connection",
-		value: func(c *Case) Value { return integer{&c.PubStreamsPerConn, 1} }},
+		value: func(c *Case) Value { return integer{field: &c.PubStreamsPerConn, minimum: 1} }},
 	{Name: "sub_conns", Help: "connections of all subscribers together; 0 = one for each",
-		value:          func(c *Case) Value { return integer{&c.SubConns, 0} },
+		value:          func(c *Case) Value { return integer{field: &c.SubConns, minimum: 0} },
 		derivedDefault: func(c *Case) string { return strconv.Itoa(c.Fanout * c.Streams) }},
 	{Name: "sharding", Help: "hash_stream keeps the messages of a stream in order; rr may not",
 		value: func(c *Case) Value { return &c.Sharding }},
@@ -83,9 +86,9 @@ var Factors = []Factor{
 		value:          func(c *Case) Value { return &c.Awake },
 		derivedDefault: func(*Case) string { return AwakeOff.String() }}, // as in old records, which lack the factor
 	{Name: "profile", Help: "named set of settings",
-		value: func(c *Case) Value { return (*word)(&c.Profile) }},
+		value: func(c *Case) Value { return (*nonEmptyString)(&c.Profile) }},
 	{Name: "burst", Help: "publish this many messages at once, unacked, and then stop", Overload: true,
-		value: func(c *Case) Value { return integer{&c.Burst, 1} }},
+		value: func(c *Case) Value { return integer{field: &c.Burst, minimum: 1} }},
 	{Name: "payload_mix", Help: "message sizes with their shares, as 100:95%,1MiB:5%", Overload: true,
 		value: func(c *Case) Value { return &c.PayloadMix }},
 	{Name: "tenants", Help: "tenants that compete, each with its own messages/s, as a:20000,b:2000", Overload: true,
@@ -98,13 +101,13 @@ var Factors = []Factor{
 		value: func(c *Case) Value { return (*toggle)(&c.Overload) }},
 }
 
-// ProbeWord precedes the name of a probe on the command line of latencydemo. A probe takes the place of the broker.
+// ProbeWord introduces a probe, a minimal stand-in for the broker, on the command line: "latencydemo probe relay".
 const ProbeWord = "probe"
 
 // DefaultPayload is the default of latencydemo's --payload, in bytes. In a Case, 0 means StampBytes instead.
 const DefaultPayload = 256
 
-// NewCase returns the case of latencydemo without flags, before Resolve.
+// NewCase returns the unresolved case that latencydemo runs when it is given no flags.
 func NewCase() Case {
 	return Case{
 		Payload: DefaultPayload, Batch: 1, Fanout: 1, Inflight: 1, Publishers: 1, Streams: 1, PubConns: 1,
@@ -125,7 +128,7 @@ func findFactor(name string) *Factor {
 // Level returns the level of the factor in a case, or "" if it is not set.
 func (f *Factor) Level(c *Case) string { return f.value(c).String() }
 
-// Default returns the level that the factor has in a resolved case if nobody sets it. For load and acks it is "auto".
+// Default returns the factor's default level in the resolved case c. For load and acks the default is "auto".
 func (f *Factor) Default(c *Case) string {
 	if f.derivedDefault != nil {
 		return f.derivedDefault(c)
@@ -133,15 +136,15 @@ func (f *Factor) Default(c *Case) string {
 	return f.Level(&defaultCase)
 }
 
-// Key returns a text that identifies the case after Resolve. It lists the main factors and all others that differ from
-// their defaults, in a fixed order. Two cases with the same key are the same case. Seeds, sizes and outputs are not
-// part of it.
+// Key returns a string that identifies a resolved case, for example "payload=4096 batch=64 fanout=1 load=flood acks=none".
+// It lists the main factors and every factor that differs from its default, in a fixed order. Cases with equal keys are
+// identical. Seeds, run lengths and output options are not part of the key.
 func (c Case) Key() string {
 	var words []string
 	for i := range Factors {
 		f := &Factors[i]
 		level := f.Level(&c)
-		explainsRate := f.Name == "arrival" && c.Rate > 0 // whether the messages come at equal or random times
+		explainsRate := f.Name == "arrival" && c.Rate > 0 // a rate is always shown with its arrival pattern
 		if f.Main || level != f.Default(&c) || explainsRate {
 			words = append(words, f.Name+"="+level)
 		}
@@ -154,13 +157,13 @@ func (c Case) Key() string {
 	return strings.Join(words, " ")
 }
 
-// Flag is a flag of latencydemo that sets a factor, a size, or the settings of a section.
+// Flag is a flag of latencydemo. It sets a factor, a field of Sizes, or the settings of a Section.
 type Flag struct {
 	Name, Help string
 	Value      Value
 }
 
-// FlagName returns the name of the factor's flag, or "" for the probe, which is given as two words instead.
+// FlagName returns the name of the factor's flag. It returns "" for the probe, which has no flag (see ProbeWord).
 func (f *Factor) FlagName() string {
 	if f.Name == ProbeWord {
 		return ""
@@ -184,8 +187,8 @@ func (c *Case) Vars() []Flag {
 	return flags
 }
 
-// Args returns the arguments with which latencydemo runs this case after Resolve. For a broker that is already running,
-// the caller must add the flags with its address and credentials.
+// Args returns the latencydemo arguments that reproduce a resolved case. To use a broker that is already running, the
+// caller must add the flags for its address and credentials.
 func (c Case) Args() []string {
 	c = c.withoutDerived()
 	var args []string
@@ -194,13 +197,13 @@ func (c Case) Args() []string {
 		level := f.Level(&c)
 		isDefault := level == f.Default(&c)
 		if f.Name == "awake" {
-			isDefault = false // without its flag, awake is auto, and not off like in an old record
+			isDefault = false // Default says "off" for the sake of old records, but omitting the flag means "auto"
 		}
 		switch {
 		case isDefault || level == "auto": // needs no flag
 		case f.Name == ProbeWord:
 			args = append(args, ProbeWord, level)
-		case level == "true": // a switch
+		case level == "true": // a boolean flag takes no value
 			args = append(args, "--"+f.FlagName())
 		default:
 			args = append(args, "--"+f.FlagName(), level)
@@ -214,12 +217,12 @@ func (c Case) Args() []string {
 	return args
 }
 
-// withoutDerived returns the case without the levels that Resolve derives from the others. Those need no flags.
+// withoutDerived resets the fields that Resolve would derive anyway, so that Args emits no flags for them.
 func (c Case) withoutDerived() Case {
 	acks, load, awake := c.Acks, c.Load, c.Awake
 	c.Acks, c.Load, c.Awake = AcksAuto, LoadAuto, AwakeAuto
-	// A level is put back if Resolve would choose another one, or if the case is invalid without it. Acks come first,
-	// because an automatic load depends on them, and awake depends on both.
+	// Restore a field if Resolve would choose a different level, or would fail. The order matters: the automatic load
+	// depends on the acks, and awake depends on both.
 	if r, err := c.Resolve(); err != nil || r.Acks != acks {
 		c.Acks = acks
 	}
@@ -230,10 +233,10 @@ func (c Case) withoutDerived() Case {
 		c.Awake = awake
 	}
 	if len(c.PayloadMix) > 0 {
-		c.Payload = DefaultPayload // it was the mean of the mix
+		c.Payload = DefaultPayload // Resolve set Payload to the mean of the mix
 	}
 	if len(c.Tenants) > 0 {
-		c.Rate = 0 // it was the sum of the tenants' rates
+		c.Rate = 0 // Resolve set Rate to the sum of the tenants' rates
 	}
 	return c
 }

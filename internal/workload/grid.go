@@ -13,42 +13,44 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// Grid is a set of benchmark cases that are measured together, each in several trials. It is read from a file, which names
-// factors (such as payload, the size of a message) with the levels (values) to measure. ParseGrid shows the format.
+// Grid is a set of benchmark cases that are measured together. A grid file lists factors (parameters, such as the payload
+// size) and the levels (values) to measure. Each combination of levels becomes one Cell, which is run several times. See
+// ParseGrid for the file format.
 type Grid struct {
 	Name   string `json:"name"`
 	Why    string `json:"why"`    // the question that the grid can answer
-	Trials int    `json:"trials"` // for each cell
-	Cells  []Cell `json:"cells"`  // one for each case, in the order of the file
+	Trials int    `json:"trials"` // number of runs per cell
+	Cells  []Cell `json:"cells"`  // in file order
 	// Digest identifies what is measured: the SHA-256, in hex, of the keys and sizes of all cells. It does not
 	// depend on the order of the cells or the number of trials.
 	Digest string `json:"digest"`
-	// Questions are those that the blocks of the file ask, with what follows from each result.
+	// Questions are the questions asked by the file's blocks, with the conclusion to draw from each possible result.
 	Questions []Question `json:"questions,omitempty"`
 
 	spec     *gridSpec      // nil if the grid was not parsed from a file
-	expanded []expandedCell // the same as Cells, with the levels they were created from
+	expanded []expandedCell // parallel to Cells; adds the levels that each cell was created from
 }
 
-// DefaultTrials is the number of trials of each cell if the grid does not set it.
+// DefaultTrials is the number of trials per cell if the grid file does not specify it.
 const DefaultTrials = 5
 
 // Cell is one case of a grid.
 type Cell struct {
-	Name   string `json:"name"`             // unique in its grid: the levels that differ between cells
+	Name   string `json:"name"`             // unique in the grid, for example "payload=256 batch=64"
 	Case   Case   `json:"case"`             // with all defaults filled in
-	Sizes  Sizes  `json:"sizes"`            // how long its trials run and wait: from the grid, overridden by its block
-	Preset string `json:"preset,omitempty"` // level of the factor preset; "" = none
-	Why    string `json:"why,omitempty"`    // from its block
-	// Varied names the sizes that the grid sets as factors, to compare their levels. They are part of Key.
+	Sizes  Sizes  `json:"sizes"`            // run length and timeouts; the block's values override the grid's
+	Preset string `json:"preset,omitempty"` // level of the "preset" factor; "" = none
+	Why    string `json:"why,omitempty"`    // the purpose of the cell's block
+	// Varied names the fields of Sizes that the grid uses as factors, for example "duration". Key includes them.
 	Varied []string `json:"varied,omitempty"`
 }
 
-// ParseGrid parses a grid file. name is the path of the file; the grid's own name is the file name without its
-// extension. The grid may use the shared levels and define its own.
+// ParseGrid parses a grid file. name is the file's path; the grid is named after the base name, without the extension.
+// The file may use the named levels in shared, and may define more.
 //
-// Every error is a *settings.Error with the file and line. It is also an error if a cell occurs twice or a level is never
-// used.
+// Every error is a *settings.Error with the file and line. Duplicate cells and unused named levels are errors too.
+//
+// The format is:
 //
 //	why: what it can show                      # required
 //	trials: 5
@@ -59,7 +61,7 @@ type Cell struct {
 //	    sizes: {total: auto}                   # overrides the sizes of the grid
 //	    base: {batch: 64}                      # factors with one level
 //	    factors: {preset: [P2], payload: [256, 4096], broker.subscriber_queue_capacity: [8, 512]}
-//	    answers: {flat: the limit is …}        # if why is a question: what follows from each Trend of the results
+//	    answers: {flat: the limit is ...}        # if why is a question: what follows from each Trend of the results
 func ParseGrid(name string, data []byte, shared ...Levels) (*Grid, error) {
 	d := document{name}
 	root, err := d.root(data)
@@ -76,7 +78,7 @@ func ParseGrid(name string, data []byte, shared ...Levels) (*Grid, error) {
 		g.spec.levels = g.spec.levels.merge(l)
 	}
 	var sizes Sizes
-	var own Levels // those that only this grid defines
+	var localLevels Levels // named levels defined in this file
 	var blocks *yaml.Node
 	for _, e := range entries {
 		switch e.key {
@@ -87,7 +89,7 @@ func ParseGrid(name string, data []byte, shared ...Levels) (*Grid, error) {
 		case "sizes":
 			sizes, err = d.sizes(e.value, sizes)
 		case "levels":
-			own, err = d.levels(e.value, g.spec.levels)
+			localLevels, err = d.levels(e.value, g.spec.levels)
 		case "blocks":
 			blocks = e.value // parsed below, because it needs the sizes and levels
 		}
@@ -96,10 +98,10 @@ func ParseGrid(name string, data []byte, shared ...Levels) (*Grid, error) {
 		}
 	}
 	if blocks == nil || g.Why == "" {
-		return nil, d.refuse(root, "add why, the question that the grid answers, and blocks, a list of factors",
+		return nil, d.errorAt(root, "add why, the question that the grid answers, and blocks, a list of factors",
 			"grid: want the keys why and blocks")
 	}
-	g.spec.levels = g.spec.levels.merge(own)
+	g.spec.levels = g.spec.levels.merge(localLevels)
 	list, err := d.list(blocks, "blocks")
 	if err != nil {
 		return nil, err
@@ -111,7 +113,7 @@ func ParseGrid(name string, data []byte, shared ...Levels) (*Grid, error) {
 		}
 		g.spec.blocks = append(g.spec.blocks, b)
 	}
-	if err := g.spec.checkUnusedLevels(own); err != nil {
+	if err := g.spec.checkUnusedLevels(localLevels); err != nil {
 		return nil, err
 	}
 	if err := g.build(false); err != nil {
@@ -120,6 +122,7 @@ func ParseGrid(name string, data []byte, shared ...Levels) (*Grid, error) {
 	return g, nil
 }
 
+// trials parses the number of trials per cell.
 func (d document) trials(e entry) (int, error) {
 	const maxTrials = 1000
 	s, err := d.scalar(e.value, e.key)
@@ -127,17 +130,19 @@ func (d document) trials(e entry) (int, error) {
 		return 0, err
 	}
 	n, err := strconv.Atoi(s)
-	plain := strconv.Itoa(n) == s // not +5 or 05
-	if err != nil || !plain || n < 1 || n > maxTrials {
-		return 0, d.refuse(e.value, "", "trials %q: want 1 to %d", s, maxTrials)
+	isCanonical := strconv.Itoa(n) == s // not +5 or 05
+	if err != nil || !isCanonical || n < 1 || n > maxTrials {
+		return 0, d.errorAt(e.value, "", "trials %q: want 1 to %d", s, maxTrials)
 	}
 	return n, nil
 }
 
-// build creates the cells and questions from the spec. selected says that Select has changed the spec, for --set or --only.
-// Then it leaves out repeated cells and questions that no longer fit. In an unchanged grid file, these are errors.
-func (g *Grid) build(selected bool) error {
-	cells, err := g.spec.expand(selected)
+// build creates the cells and questions from g.spec.
+//
+// afterSelect is true if Select has modified the spec (--set or --only). Duplicate cells and questions that no longer apply
+// are then dropped. In an unmodified grid file they are errors.
+func (g *Grid) build(afterSelect bool) error {
+	cells, err := g.spec.expand(afterSelect)
 	if err != nil {
 		return err
 	}
@@ -152,11 +157,11 @@ func (g *Grid) build(selected bool) error {
 		g.Cells[i] = cells[i].Cell
 	}
 	g.Digest = Digest(g.Cells)
-	g.Questions, err = g.questions(selected)
+	g.Questions, err = g.questions(afterSelect)
 	return err
 }
 
-// LetHalt lets processors halt in all cells. It returns whether that changed anything.
+// LetHalt sets awake=off in every cell, which lets idle processors halt. It reports whether any cell changed.
 func (g *Grid) LetHalt() (changed bool) {
 	for i := range g.Cells {
 		changed = changed || g.Cells[i].Case.Awake == AwakeOn
@@ -167,7 +172,7 @@ func (g *Grid) LetHalt() (changed bool) {
 	}
 	g.Digest = Digest(g.Cells)
 	if g.spec != nil {
-		g.Questions, _ = g.questions(true) // with the new keys; build has already reported the errors
+		g.Questions, _ = g.questions(true) // refresh the cell keys; build has already reported any error
 	}
 	return changed
 }
@@ -183,7 +188,7 @@ func Digest(cells []Cell) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// Key identifies the cell in its grid. It is the key of the case, and then the sizes in Varied with their levels.
+// Key identifies the cell within its grid. It is the case's key, followed by name=level for each entry of Varied.
 func (c *Cell) Key() string {
 	key := c.Case.Key()
 	for _, factor := range SizeFactors {
@@ -199,14 +204,14 @@ func (c *Cell) set(factor, level string) error {
 	if f := findFactor(factor); f != nil { // a property of the case, such as payload
 		return f.value(&c.Case).Set(level)
 	}
-	if section, key := settingFactor(factor); section != nil { // such as broker.log_capacity; Levels.check has checked it
+	if section, key := settingFactor(factor); section != nil { // such as broker.log_capacity; validated by Levels.check
 		return section.SettingsOf(&c.Case).Set(key + "=" + level)
 	}
 	if !slices.Contains(SizeFactors, factor) {
 		return errors.New("no such factor")
 	}
-	c.Varied = append(c.Varied, factor) // it now becomes part of Key
-	return c.Sizes.row(factor).Set(level)
+	c.Varied = append(c.Varied, factor) // makes the factor part of Key
+	return c.Sizes.lookup(factor).Set(level)
 }
 
 // level returns the level of a factor, or "" if it is not set.
@@ -223,5 +228,5 @@ func (c *Cell) level(factor string) string {
 	return ""
 }
 
-// Args returns the arguments with which latencydemo runs a trial of the cell.
+// Args returns the arguments with which latencydemo, the benchmark command, runs one trial of the cell.
 func (c *Cell) Args() []string { return append(c.Case.Args(), c.Sizes.Args()...) }

@@ -9,17 +9,18 @@ import (
 	"felix/internal/settings"
 )
 
-// Stall makes subscribers stop reading for some time.
+// Stall makes subscribers stop reading for a while, so that a benchmark can show how the broker copes. For example,
+// "0.3:1s:5s" pauses subscriber 3 of stream 0 for five seconds, starting one second into the measurement.
 type Stall struct {
-	Which SubscriberSet // the subscribers
+	Which SubscriberSet
 	At    time.Duration // start, counted from the end of the warm-up
-	For   time.Duration
+	For   time.Duration // length of the stall
 }
 
 // Stalls are all stalls of a case, given as `--stall SUB:AT:FOR`.
 type Stalls []Stall
 
-// maxStallTime is the largest value of At and For.
+// maxStallTime is the upper limit for both At and For.
 const maxStallTime = 10 * time.Minute
 
 func parseStall(s string) (Stall, error) {
@@ -35,7 +36,7 @@ func parseStall(s string) (Stall, error) {
 	if err != nil {
 		return Stall{}, fmt.Errorf("start of the stall: %w", err)
 	}
-	length, err := parseDuration(parts[2], 1)
+	length, err := parseDuration(parts[2], time.Nanosecond)
 	if err != nil {
 		return Stall{}, fmt.Errorf("length of the stall: %w", err)
 	}
@@ -50,7 +51,7 @@ func (v Stall) String() string { return v.Which.String() + ":" + v.At.String() +
 
 func (v Stalls) String() string { return joinList(v) }
 
-// Set adds stalls, because the flag may be given several times.
+// Set appends to the list, because the flag is repeatable.
 func (v *Stalls) Set(s string) error {
 	all, err := parseList(*v, s, parseStall)
 	if err != nil {
@@ -86,21 +87,24 @@ func (v Stalls) Until() time.Duration {
 
 // Longest returns the duration of the longest stall, or 0 if there is none.
 func (v Stalls) Longest() time.Duration {
-	var most time.Duration
+	var longest time.Duration
 	for _, s := range v {
-		most = max(most, s.For)
+		longest = max(longest, s.For)
 	}
-	return most
+	return longest
 }
 
-// Slow limits how fast subscribers read after the warm-up.
+// Slow limits how fast subscribers read after the warm-up. For example, "*:20MB" limits every subscriber to 20 MB/s.
 type Slow struct {
-	Which       SubscriberSet // the subscribers
-	BytesPerSec int64         // of payload, for each of them
+	Which       SubscriberSet
+	BytesPerSec int64 // payload bytes per second, per subscriber
 }
 
 // Slows are all slow subscribers of a case, given as `--slow SUB:RATE`.
 type Slows []Slow
+
+// maxSlowBytesPerSec is the upper limit for Slow.BytesPerSec.
+const maxSlowBytesPerSec = 1 << 40
 
 func parseSlow(s string) (Slow, error) {
 	subscribers, rate, ok := strings.Cut(s, ":")
@@ -115,7 +119,7 @@ func parseSlow(s string) (Slow, error) {
 	if err != nil {
 		return Slow{}, err
 	}
-	if bytesPerSec < 1 || bytesPerSec > 1<<40 {
+	if bytesPerSec < 1 || bytesPerSec > maxSlowBytesPerSec {
 		return Slow{}, errors.New("want 1 byte to 1024GiB per second")
 	}
 	return Slow{which, bytesPerSec}, nil
@@ -126,7 +130,7 @@ func (v Slow) String() string { return v.Which.String() + ":" + shortSize(v.Byte
 
 func (v Slows) String() string { return joinList(v) }
 
-// Set adds slow subscribers, because the flag may be given several times.
+// Set appends to the list, because the flag is repeatable.
 func (v *Slows) Set(s string) error {
 	all, err := parseList(*v, s, parseSlow)
 	if err != nil {
@@ -151,8 +155,8 @@ func (v *Slows) UnmarshalText(b []byte) error {
 	return nil
 }
 
-// Of returns the rate limit of a subscriber in bytes/s, or 0 if it has none. index is its position in the stream. If several
-// limits apply to it, the last one counts.
+// Of returns the rate limit, in bytes/s, of the subscriber with the given index within a stream, or 0 if it is unlimited.
+// If several limits match, the last one wins.
 func (v Slows) Of(stream, index int) int64 {
 	var rate int64
 	for _, s := range v {

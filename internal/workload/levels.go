@@ -12,27 +12,29 @@ import (
 	"felix/internal/settings"
 )
 
-// Levels knows which levels (values) the factors of a grid can have. Besides the factors of a Case, a grid can have factors
-// with named levels, which set several others. For example, preset P4_hash can stand for four publishers on two connections.
+// Levels validates the factors (benchmark parameters) and levels (their values) that a grid file uses.
+//
+// It also holds named levels, which are shorthands that set several factors at once. For example, preset=P4_hash can stand
+// for four publishers on two connections.
 type Levels struct {
-	named    map[string]map[string][]assignment // by factor and name of the level
-	profiles []string                           // valid names; empty: any
+	named    map[string]map[string][]assignment // factor -> level name -> the assignments that the name stands for
+	profiles []string                           // valid levels of the "profile" factor; if empty, any name is accepted
 }
 
-// assignment sets one factor to one level. where is its place in the file.
+// assignment sets one factor to one level.
 type assignment struct {
 	factor, level string
-	where         string
+	where         string // position for error messages
 }
 
-// WithProfiles returns the levels with the names of the profiles that a grid may use. Without them, a grid accepts any
-// profile name, and only the trial checks it.
+// WithProfiles returns a copy of l that also accepts these profile names. If no names are registered, a grid may name any
+// profile, and a wrong name is only detected when the benchmark runs.
 func (l Levels) WithProfiles(names ...string) Levels {
 	l.profiles = slices.Concat(l.profiles, names)
 	return l
 }
 
-// ParseLevels parses a file of named levels that several grids can share, as
+// ParseLevels parses a file of named levels that several grids can share, for example:
 //
 //	preset: {P4_hash: {publishers: 4, pub_conns: 2}}
 func ParseLevels(name string, data []byte) (Levels, error) {
@@ -44,7 +46,7 @@ func ParseLevels(name string, data []byte) (Levels, error) {
 	return d.levels(root, Levels{})
 }
 
-// levels parses named levels. They must not redefine those in shared.
+// levels parses a mapping of named levels. Redefining a level that exists in shared is an error.
 func (d document) levels(n *yaml.Node, shared Levels) (Levels, error) {
 	out := Levels{named: map[string]map[string][]assignment{}}
 	factors, err := d.mapping(n, "levels", nil)
@@ -52,9 +54,10 @@ func (d document) levels(n *yaml.Node, shared Levels) (Levels, error) {
 		return out, err
 	}
 	for _, f := range factors {
-		// The name must be new, and must fit into --set NAME=LEVEL,LEVEL.
-		if findFactor(f.key) != nil || slices.Contains(SizeFactors, f.key) || strings.ContainsAny(f.key, "., =") {
-			return out, d.refuse(f.at, "choose another name, as preset", "levels: %q cannot name a set of levels",
+		isBuiltIn := findFactor(f.key) != nil || slices.Contains(SizeFactors, f.key)
+		hasSeparator := strings.ContainsAny(f.key, "., =") // would be ambiguous in --set NAME=LEVEL,LEVEL
+		if isBuiltIn || hasSeparator {
+			return out, d.errorAt(f.keyNode, "choose another name, as preset", "levels: %q cannot name a set of levels",
 				f.key)
 		}
 		levels, err := d.mapping(f.value, "levels of "+f.key, nil)
@@ -64,11 +67,11 @@ func (d document) levels(n *yaml.Node, shared Levels) (Levels, error) {
 		out.named[f.key] = map[string][]assignment{}
 		for _, l := range levels {
 			if strings.ContainsAny(l.key, ", =") {
-				return out, d.refuse(l.at, "", "levels of %s: want a name without comma, equals sign and space, not %q",
+				return out, d.errorAt(l.keyNode, "", "levels of %s: want a name without comma, equals sign and space, not %q",
 					f.key, l.key)
 			}
 			if _, taken := shared.named[f.key][l.key]; taken {
-				return out, d.refuse(l.at, "give it another name",
+				return out, d.errorAt(l.keyNode, "give it another name",
 					"levels of %s: the name %s is already used by a built-in level", f.key, l.key)
 			}
 			if out.named[f.key][l.key], err = d.assignments(l, shared); err != nil {
@@ -86,7 +89,7 @@ func (d document) assignments(l entry, shared Levels) ([]assignment, error) {
 		return nil, err
 	}
 	if len(entries) == 0 {
-		return nil, d.refuse(l.value, "", "%s: the level sets nothing", l.key)
+		return nil, d.errorAt(l.value, "", "%s: the level sets nothing", l.key)
 	}
 	var set []assignment
 	for _, e := range entries {
@@ -94,20 +97,20 @@ func (d document) assignments(l entry, shared Levels) ([]assignment, error) {
 		if err != nil {
 			return nil, err
 		}
-		withoutNamed := Levels{profiles: shared.profiles} // a named level cannot contain another
+		withoutNamed := Levels{profiles: shared.profiles} // named levels cannot be nested
 		if err := withoutNamed.check(e.key, level); err != nil {
-			return nil, d.refuse(e.at, "", "%s: %v", l.key, err)
+			return nil, d.errorAt(e.keyNode, "", "%s: %v", l.key, err)
 		}
-		set = append(set, assignment{e.key, level, d.at(e.at)})
+		set = append(set, assignment{e.key, level, d.position(e.keyNode)})
 	}
 	return set, nil
 }
 
-// merge returns the levels of both, which must not have a named level in common.
-func (l Levels) merge(more Levels) Levels {
-	out := Levels{named: map[string]map[string][]assignment{}, profiles: slices.Concat(l.profiles, more.profiles)}
-	for _, x := range []Levels{l, more} {
-		for factor, levels := range x.named {
+// merge returns the union of l and other, which must not have a named level in common.
+func (l Levels) merge(other Levels) Levels {
+	out := Levels{named: map[string]map[string][]assignment{}, profiles: slices.Concat(l.profiles, other.profiles)}
+	for _, source := range []Levels{l, other} {
+		for factor, levels := range source.named {
 			if out.named[factor] == nil {
 				out.named[factor] = map[string][]assignment{}
 			}
@@ -126,7 +129,7 @@ func (l Levels) Of(factor string) []string { return slices.Sorted(maps.Keys(l.na
 // checkName returns an error if the factor does not exist. The error suggests the nearest name.
 func (l Levels) checkName(factor string) error {
 	if section, key := settingFactor(factor); section != nil && section.Name == systemSection && key != "" {
-		return nil // a setting of another messaging system, which only the trial knows
+		return nil // a setting of a third-party system can only be checked when the benchmark runs
 	}
 	if names := l.factorNames(); !slices.Contains(names, factor) {
 		return errors.New(withSuggestion(fmt.Sprintf("unknown factor %q", factor), factor, names))
@@ -134,7 +137,7 @@ func (l Levels) checkName(factor string) error {
 	return nil
 }
 
-// factorNames returns all names that factors of a grid can have.
+// factorNames returns every factor name that a grid may use.
 func (l Levels) factorNames() []string {
 	names := l.Factors()
 	for i := range Factors {
@@ -181,8 +184,8 @@ func unknownLevel(factor, level string, known []string) error {
 	return errors.New(withSuggestion(fmt.Sprintf("%s %q: want one of %s", factor, level, strings.Join(known, ", ")), level, known))
 }
 
-// canonical returns the canonical spelling of a level, so that 1e3 and 1000 are the same. It returns invalid and named
-// levels unchanged.
+// canonical normalises the spelling of a level, so that 1e3 and 1000 compare equal. Invalid and named levels are returned
+// unchanged.
 func (l Levels) canonical(factor, level string) string {
 	if l.named[factor] != nil {
 		return level

@@ -10,25 +10,25 @@ import (
 	"felix/internal/settings"
 )
 
-// Link describes a simulated network between clients and broker, given as `--link rtt=20ms,rate=1gbit,loss=0.1%`. Both
-// directions are alike. With the zero value, nothing is simulated.
+// Link describes a simulated network between clients and broker, given as `--link rtt=20ms,rate=1gbit,loss=0.1%`. The link
+// is symmetric. The zero value disables the simulation.
 type Link struct {
-	RTT    time.Duration // round trip of an empty link; each direction takes half of it
+	RTT    time.Duration // round-trip time without queueing; each direction takes half
 	Rate   int64         // bits/s of UDP payload in each direction; 0 = no limit
-	Loss   float64       // percent of the datagrams in each direction
-	Jitter time.Duration // the delay of each direction varies by up to this time
-	Queue  int64         // bytes that may wait in each direction, because of Rate; 0 = see QueueBytes
+	Loss   float64       // percentage of datagrams dropped in each direction
+	Jitter time.Duration // maximum variation of the one-way delay
+	Queue  int64         // bytes that may queue up behind Rate in each direction; 0 = see QueueBytes
 }
 
-// MaxLinkRate is the highest rate of a link, in bits/s. One core can simulate it: 0.67 Gbit/s in both directions at once
-// took 0.45 of a core.
+// MaxLinkRate is the maximum rate of a link, in bits/s. One core can simulate this rate: 0.67 Gbit/s in both directions at
+// once took 0.45 of a core.
 const MaxLinkRate = 1_000_000_000
 
 const (
-	minLinkRate  = 100_000 // slower, and a handshake would take longer than its timeout
+	minLinkRate  = 100_000 // bits/s; on a slower link the handshake would time out
 	maxLinkRTT   = time.Second
-	maxLinkLoss  = 50 // percent
-	maxLinkQueue = 128 << 20
+	maxLinkLoss  = 50        // percent
+	maxLinkQueue = 128 << 20 // bytes
 )
 
 func (l Link) String() string {
@@ -54,7 +54,7 @@ func (l Link) String() string {
 	return strings.Join(words, ",")
 }
 
-// Set parses "none" or a list of properties. Those that are missing are 0.
+// Set parses "none" or a list of name=value properties. Omitted properties are 0.
 func (l *Link) Set(s string) error {
 	link, err := parseLink(s)
 	if err != nil {
@@ -75,7 +75,7 @@ func parseLink(s string) (Link, error) {
 	}
 	seen := map[string]bool{}
 	for _, word := range splitList(s) {
-		name, value, _ := strings.Cut(word, "=") // without "=", the empty value is an error
+		name, value, _ := strings.Cut(word, "=") // a missing "=" gives an empty value, which setProperty rejects
 		if seen[name] {
 			return l, fmt.Errorf("%q: %s is given twice", s, name)
 		}
@@ -124,7 +124,7 @@ func (l Link) check() error {
 			formatBits(l.Rate), formatBits(MaxLinkRate))
 	case l.Rate != 0 && l.Rate < minLinkRate:
 		return fmt.Errorf("rate=%s: want at least %s", formatBits(l.Rate), formatBits(minLinkRate))
-	case !(l.Loss >= 0 && l.Loss <= maxLinkLoss): // refuses NaN too
+	case !(l.Loss >= 0 && l.Loss <= maxLinkLoss): // negated so that NaN is rejected too
 		return fmt.Errorf("loss=%v%%: want 0 to %d%%", l.Loss, maxLinkLoss)
 	case l.Queue < 0 || l.Queue > maxLinkQueue:
 		return fmt.Errorf("queue=%d: want at most %s", l.Queue, settings.FormatSize(maxLinkQueue))
@@ -139,7 +139,7 @@ func (l Link) Type() string { return "none|rtt=…,rate=…" }
 
 func (l Link) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
 
-// UnmarshalText accepts any link, because a record may come from a version with other limits.
+// UnmarshalText does not check the limits, because the text may have been saved by a version with different limits.
 func (l *Link) UnmarshalText(text []byte) (err error) {
 	*l, err = parseLink(string(text))
 	return err
@@ -148,13 +148,15 @@ func (l *Link) UnmarshalText(text []byte) (err error) {
 // BytesPerSec returns the rate in bytes/s, or 0 for no limit.
 func (l Link) BytesPerSec() int64 { return l.Rate / 8 }
 
-// QueueBytes returns how many bytes may wait in each direction, or 0 if there is no rate to wait for. By default that is
-// what the link carries in one RTT, but at least 64 KiB.
+// QueueBytes returns the queue capacity of each direction, or 0 if the rate is unlimited. The default is the
+// bandwidth-delay product, but at least 64 KiB.
 func (l Link) QueueBytes() int64 {
 	if l.Queue > 0 || l.Rate == 0 {
 		return l.Queue
 	}
-	return max(64<<10, int64(l.RTT.Seconds()*float64(l.BytesPerSec())))
+	const minDefaultQueue = 64 << 10
+	bandwidthDelay := int64(l.RTT.Seconds() * float64(l.BytesPerSec()))
+	return max(minDefaultQueue, bandwidthDelay)
 }
 
 // bitUnits are the units of a rate, the largest first.
@@ -163,6 +165,7 @@ var bitUnits = []struct {
 	bits int64
 }{{"gbit", 1e9}, {"mbit", 1e6}, {"kbit", 1e3}, {"bit", 1}}
 
+// parseBits parses a rate such as "100mbit" and returns it in bits/s.
 func parseBits(s string) (int64, error) {
 	for _, u := range bitUnits {
 		if digits, ok := strings.CutSuffix(s, u.name); ok {
@@ -175,6 +178,7 @@ func parseBits(s string) (int64, error) {
 	return 0, errors.New("want a whole number of kbit, mbit or gbit, as 100mbit")
 }
 
+// formatBits formats a rate in the largest unit that divides it evenly.
 func formatBits(n int64) string {
 	for _, u := range bitUnits {
 		if n%u.bits == 0 {

@@ -8,24 +8,27 @@ import (
 	"felix/internal/settings"
 )
 
-// Lint returns an error if a factor of the grid has no effect. resolve must describe everything that a cell, a case of the
-// grid, really runs with: all settings and factors, independent of their spelling. Two cells of a block that differ only in one
-// factor must get different descriptions. The error names the factor, its block and both levels.
-func (g *Grid) Lint(resolve func(*Cell) (string, error)) error {
+// Lint returns an error if the grid varies a factor (benchmark parameter) that has no effect: two cells (cases) of a block
+// differ only in that factor, yet run with identical configurations. The error names the factor and both of its levels
+// (values).
+//
+// describe must return the complete effective configuration of a cell: all settings and factors, in canonical spelling.
+func (g *Grid) Lint(describe func(*Cell) (string, error)) error {
 	if g.spec == nil { // only a grid file has blocks
 		return nil
 	}
-	// Two cells with the same variation run the same, although they have different levels of the factor.
+	// A variation records everything about a cell except its level of one factor. If two cells have equal variations, that
+	// factor has no effect.
 	type variation struct {
 		block       int
 		factor      string
-		others      string // the levels of all other factors
-		description string // from resolve
+		otherLevels string // the levels of all other factors
+		description string // from describe
 	}
 	seen := map[variation]*expandedCell{}
 	for i := range g.expanded {
 		c := &g.expanded[i]
-		description, err := resolve(&c.Cell)
+		description, err := describe(&c.Cell)
 		if err != nil {
 			return &settings.Error{Where: g.spec.where(c.block), What: fmt.Sprintf("cell %s: %v", c.Name, err)}
 		}
@@ -37,13 +40,13 @@ func (g *Grid) Lint(resolve func(*Cell) (string, error)) error {
 					others = append(others, other.name+"="+c.stated[other.name])
 				}
 			}
-			v := variation{c.block, f.name, strings.Join(others, " "), description}
+			v := variation{block: c.block, factor: f.name, otherLevels: strings.Join(others, " "), description: description}
 			if twin := seen[v]; twin != nil {
-				what := fmt.Sprintf("%s has no effect: %s and %s run the same", f.name, twin.stated[f.name], c.stated[f.name])
-				if v.others != "" {
-					what += " with " + v.others
+				message := fmt.Sprintf("%s has no effect: %s and %s run the same", f.name, twin.stated[f.name], c.stated[f.name])
+				if v.otherLevels != "" {
+					message += " with " + v.otherLevels
 				}
-				return &settings.Error{Where: f.where, What: what,
+				return &settings.Error{Where: f.where, What: message,
 					Hint: "leave the factor out of the block, or give it levels that differ"}
 			}
 			seen[v] = c
@@ -52,7 +55,8 @@ func (g *Grid) Lint(resolve func(*Cell) (string, error)) error {
 	return nil
 }
 
-// checkUnusedLevels returns an error if no block uses one of the named levels that the grid file defines.
+// checkUnusedLevels returns an error if the grid file defines a named level (a shorthand for several factors) that no block
+// uses.
 func (s *gridSpec) checkUnusedLevels(defined Levels) error {
 	for _, factor := range defined.Factors() {
 		for _, level := range defined.Of(factor) {
@@ -67,6 +71,7 @@ func (s *gridSpec) checkUnusedLevels(defined Levels) error {
 	return nil
 }
 
+// uses reports whether any block lists this level of the factor.
 func (s *gridSpec) uses(factor, level string) bool {
 	for _, b := range s.blocks {
 		for _, f := range b.factors {

@@ -11,8 +11,8 @@ import (
 	"felix/internal/settings"
 )
 
-// PayloadMix is a mix of message sizes, given as `--payload-mix 100:95%,1MiB:5%`. All messages of a batch have the
-// same size. An empty mix means that all messages have the size Case.Payload.
+// PayloadMix lets a benchmark publish messages of several sizes. With `--payload-mix 100:95%,1MiB:5%`, 95 % of the batches
+// hold 100-byte messages and 5 % hold 1 MiB messages. An empty mix means that all messages have the size Case.Payload.
 type PayloadMix []MixPart
 
 // MixPart is one message size of a mix, with its share of the batches.
@@ -31,11 +31,11 @@ func parseMixPart(s string) (MixPart, error) {
 	if err != nil {
 		return MixPart{}, err
 	}
-	if bytes < StampBytes || bytes > MaxPayload { // the benchmark writes a stamp into every message
+	if bytes < StampBytes || bytes > MaxPayload { // every message must have room for the benchmark's header
 		return MixPart{}, fmt.Errorf("want messages of %d to %d bytes", StampBytes, MaxPayload)
 	}
 	share, err := strconv.ParseFloat(percent, 64)
-	if err != nil || !(share > 0 && share < 100) { // refuses NaN too
+	if err != nil || !(share > 0 && share < 100) { // negated so that NaN is rejected too
 		return MixPart{}, errors.New("want a percentage between 0 and 100")
 	}
 	return MixPart{int(bytes), share}, nil
@@ -48,7 +48,7 @@ func (p MixPart) String() string {
 
 func (m PayloadMix) String() string { return joinList(m) }
 
-// Set replaces the mix.
+// Set parses s and replaces the mix. It requires at least two distinct sizes, whose percentages add up to 100.
 func (m *PayloadMix) Set(s string) error {
 	parts, err := parseList(nil, s, parseMixPart)
 	if err != nil {
@@ -63,10 +63,11 @@ func (m *PayloadMix) Set(s string) error {
 		}
 		seen[p.Bytes] = true
 	}
+	const tolerance = 1e-9 // floating-point sums are not exact
 	switch {
 	case len(parts) < 2:
 		return fmt.Errorf("%q: want at least two sizes; for one size, set the payload", s)
-	case math.Abs(sum-100) > 1e-9: // floating-point sums are not exact
+	case math.Abs(sum-100) > tolerance:
 		return fmt.Errorf("%q: the percentages add up to %v %%, want 100 %%", s, sum)
 	}
 	*m = parts
@@ -91,11 +92,11 @@ func (m PayloadMix) Mean() int {
 
 // Largest returns the largest size in bytes, or 0 if the mix is empty.
 func (m PayloadMix) Largest() int {
-	most := 0
+	largest := 0
 	for _, p := range m {
-		most = max(most, p.Bytes)
+		largest = max(largest, p.Bytes)
 	}
-	return most
+	return largest
 }
 
 // PayloadSizes returns the sizes that messages of the resolved case can have, in bytes.
@@ -113,23 +114,24 @@ func (c Case) PayloadSizes() []int {
 // LargestMessage returns the size of the largest message of the resolved case, in bytes.
 func (c Case) LargestMessage() int { return max(c.MessageBytes(), c.PayloadMix.Largest()) }
 
-// MixDraw chooses the message size for each batch of one publisher.
+// MixDraw randomly picks the message size of each batch that one publisher sends.
 type MixDraw struct {
 	mix    PayloadMix
-	random *rand.Rand // nil: all batches have the same size
+	random *rand.Rand // nil if the case has no mix
 }
 
-// NewMixDraw returns the draw for one publisher. The same seed and publisher give the same sizes.
+// NewMixDraw returns the MixDraw for one publisher. Its sequence of sizes depends only on the mix, publisher and seed.
 func (c Case) NewMixDraw(publisher int, seed uint64) *MixDraw {
 	d := &MixDraw{mix: c.PayloadMix}
 	if len(d.mix) > 0 {
-		// The publisher's index alone already seeds its random send times. The high bit makes the sizes independent of them.
-		d.random = rand.New(rand.NewPCG(seed, 1<<32|uint64(publisher)))
+		// NewSchedule seeds the random send times with (seed, publisher). The extra bit keeps the two sequences independent.
+		const mixSeedBit = 1 << 32
+		d.random = rand.New(rand.NewPCG(seed, mixSeedBit|uint64(publisher)))
 	}
 	return d
 }
 
-// Next returns the index of the part of the mix that the next batch uses. It returns 0 if there is no mix.
+// Next returns the index of the MixPart to use for the next batch, or 0 if there is no mix.
 func (d *MixDraw) Next() int {
 	if d.random == nil {
 		return 0

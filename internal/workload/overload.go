@@ -5,14 +5,15 @@ import (
 	"fmt"
 )
 
-// resolveOverload checks the factors that can load a system with more than it carries, and sets others that follow from
-// them:
-//   - A burst sends all messages at once.
-//   - Stalls and slow subscribers limit what can be delivered.
-//   - Payload mixes and tenants make the load uneven.
+// resolveOverload validates the parameters that can push the system under test beyond its capacity, and sets the fields
+// that follow from them:
+//   - A burst sends all messages at once. It sets Load and Acks.
+//   - A payload mix and tenants make the load uneven. They set Payload and Rate.
+//   - Stalled and slow subscribers limit what can be delivered.
 //
-// The numbers of publishers, streams and subscribers must be resolved already.
+// The numbers of publishers, streams and subscribers must already be resolved.
 func (c *Case) resolveOverload() error {
+	// A probe, the minimal stand-in for the broker, supports none of these parameters.
 	if c.Probe != ProbeNone {
 		for i := range Factors {
 			if f := &Factors[i]; f.Overload && f.Level(c) != "" {
@@ -24,7 +25,7 @@ func (c *Case) resolveOverload() error {
 		return err
 	}
 	if len(c.PayloadMix) > 0 {
-		c.Payload = c.PayloadMix.Mean() // the one size to use where only one is possible
+		c.Payload = c.PayloadMix.Mean() // for code that needs a single message size
 	}
 	if err := c.resolveTenants(); err != nil {
 		return err
@@ -42,6 +43,7 @@ func (c *Case) resolveOverload() error {
 	return nil
 }
 
+// resolveBurst validates Burst. If Burst is set, it selects LoadBurst without acks.
 func (c *Case) resolveBurst() error {
 	const maxBurst = 100_000_000 // messages
 	switch {
@@ -62,7 +64,7 @@ func (c *Case) resolveBurst() error {
 	return nil
 }
 
-// resolveTenants sets the rate of the case. Each tenant has its own, and the case has their sum.
+// resolveTenants sets Rate to the sum of the tenants' rates, if the case has tenants.
 func (c *Case) resolveTenants() error {
 	if len(c.Tenants) == 0 {
 		return nil

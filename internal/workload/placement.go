@@ -11,8 +11,8 @@ import (
 	"felix/internal/host"
 )
 
-// Procs is GOMAXPROCS for every process of a benchmark trial. 0 means auto: the number of processors that
-// Case.CPUs gives to the process or, without CPUs, an equal share of the machine's.
+// Procs is the GOMAXPROCS of every process of a benchmark run. 0 means auto: the number of processors that Case.CPUs
+// assigns to the process or, if CPUs is not set, an equal share of the machine's processors.
 type Procs int
 
 const maxProcs = 1024
@@ -44,10 +44,10 @@ func (p Procs) Type() string { return "auto|N" }
 func (p Procs) MarshalText() ([]byte, error)     { return []byte(p.String()), nil }
 func (p *Procs) UnmarshalText(text []byte) error { return p.Set(string(text)) }
 
-// Role is a part of a trial that can run on its own processors.
+// Role is a participant in a benchmark run that can be pinned to its own processors.
 type Role string
 
-// The roles, with their names in CPUs. For a probe, RoleBroker is the relay.
+// The roles, as spelled in CPUs. If a probe (a minimal stand-in for the broker) is measured, RoleBroker is its relay.
 const (
 	RoleBroker     Role = "broker"
 	RolePublisher  Role = "pub"
@@ -56,18 +56,18 @@ const (
 
 var roles = []Role{RoleBroker, RolePublisher, RoleSubscriber}
 
-// CPUs says on which processors each role may run, for example "broker=0,pub=1,sub=0-1". Roles that
-// are not listed may run on any.
+// CPUs is the CPU affinity of each role, for example "broker=0,pub=1,sub=0-1". A role that is not listed may run on any
+// processor.
 type CPUs string
 
-// CPUsApart gives the broker the first processor that this process may use, and the clients the second. Resolve replaces it
-// by their numbers, or by "" if this process has only one processor or does not know them.
+// CPUsApart pins the broker to the first processor that this process may use, and the clients to the second. Resolve
+// replaces it with the processor numbers, or with "" if only one processor is available or the affinity is unknown.
 const CPUsApart CPUs = "apart"
 
 func (c CPUs) String() string { return string(c) }
 
-// Set parses "apart", or ROLE=LIST pairs, separated by commas. A list contains numbers and ranges, also
-// separated by commas. The same processors always give the same CPUs, whatever their order in the text.
+// Set parses "apart" or comma-separated ROLE=LIST pairs, where LIST is a comma-separated list of numbers and ranges. The
+// result is normalised, so equivalent inputs give equal values.
 func (c *CPUs) Set(s string) error {
 	if s == string(CPUsApart) {
 		*c = CPUsApart
@@ -84,19 +84,20 @@ func (c *CPUs) Set(s string) error {
 // Type returns the format, for the flag's help.
 func (c CPUs) Type() string { return "role=list,…" }
 
-// Of returns the processors of a role in ascending order, or none if it may run on any.
+// Of returns the processors of a role in ascending order, or nil if the role is not pinned.
 func (c CPUs) Of(r Role) []int {
 	sets, _ := parseCPUs(string(c)) // Resolve has already reported an error
 	return sets[r]
 }
 
-// Without returns the processors of all roles but one.
+// Without returns c with the entry for one role removed.
 func (c CPUs) Without(omitted Role) CPUs {
 	sets, _ := parseCPUs(string(c)) // Resolve has already reported an error
 	delete(sets, omitted)
 	return formatRoles(sets)
 }
 
+// formatRoles is the inverse of parseCPUs.
 func formatRoles(sets map[Role][]int) CPUs {
 	var words []string
 	for _, r := range roles {
@@ -113,7 +114,7 @@ func parseCPUs(s string) (map[Role][]int, error) {
 	if s == "" {
 		return sets, nil
 	}
-	var role Role // a word without "=" continues the list of the role before it
+	var role Role // the current role; a word without "=" extends its list
 	for _, word := range strings.Split(s, ",") {
 		if name, list, ok := strings.Cut(word, "="); ok {
 			role, word = Role(name), list
@@ -142,6 +143,7 @@ func parseCPUs(s string) (map[Role][]int, error) {
 	return sets, nil
 }
 
+// parseRange parses "2-3", or a single number. Both bounds are inclusive.
 func parseRange(s string) (low, high int, err error) {
 	const maxCPU = 1023
 	first, last, isRange := strings.Cut(s, "-")
@@ -156,7 +158,7 @@ func parseRange(s string) (low, high int, err error) {
 	return low, high, nil
 }
 
-// FormatCPUs returns sorted processors as text with ranges, such as "0,2-3".
+// FormatCPUs formats a sorted list of processors with ranges, such as "0,2-3".
 func FormatCPUs(set []int) string {
 	var words []string
 	for i := 0; i < len(set); {
@@ -174,7 +176,7 @@ func FormatCPUs(set []int) string {
 	return strings.Join(words, ",")
 }
 
-// resolvePlacement checks how the processes of the case use processors, and replaces CPUsApart.
+// resolvePlacement validates Procs, CPUs and TimerSlack against the process layout, and expands CPUsApart.
 func (c *Case) resolvePlacement() error {
 	if c.Procs < 0 || c.Procs > maxProcs {
 		return fmt.Errorf("--procs %d: want auto or 1 to %d", int(c.Procs), maxProcs)
@@ -185,7 +187,7 @@ func (c *Case) resolvePlacement() error {
 			c.CPUs = CPUs(fmt.Sprintf("broker=%d,pub=%d,sub=%d", allowed[0], allowed[1], allowed[1]))
 		}
 	}
-	if err := c.CPUs.Set(string(c.CPUs)); err != nil { // a Case may have been made without Set
+	if err := c.CPUs.Set(string(c.CPUs)); err != nil { // the field may have been assigned directly, bypassing Set
 		return fmt.Errorf("--cpus %w", err)
 	}
 	if c.Topology == TopologyExternal && c.Procs != 0 {

@@ -5,22 +5,16 @@ import (
 	"strings"
 )
 
-// Probe replaces the broker by something minimal, with its own publishers and subscribers. Its result shows the most that
-// any broker could reach on this machine.
+// Probe is a minimal stand-in for the broker, with its own publishers and subscribers. Benchmarking a probe gives a
+// baseline: the best result that any broker could achieve on this machine.
 type Probe int
 
-// The probes.
-//   - ProbeNone: no probe, the broker itself.
-//   - ProbeRaw: publishers send directly to subscribers.
-//   - ProbeRelay: a relay copies every frame to all subscribers of its stream.
-//   - ProbeEcho: like raw, but subscribers send every frame back.
-//   - ProbeEchoRelay: like echo, through a relay.
 const (
-	ProbeNone Probe = iota
-	ProbeRaw
-	ProbeRelay
-	ProbeEcho
-	ProbeEchoRelay
+	ProbeNone      Probe = iota // no probe: measure the real broker
+	ProbeRaw                    // publishers send directly to subscribers
+	ProbeRelay                  // a relay copies every frame to all subscribers of its stream
+	ProbeEcho                   // like ProbeRaw, but subscribers send every frame back
+	ProbeEchoRelay              // like ProbeEcho, but through a relay
 )
 
 // Transport is the network protocol of a probe. A broker always uses QUIC.
@@ -54,7 +48,7 @@ func (v Probe) Echo() bool { return v == ProbeEcho || v == ProbeEchoRelay }
 func (v Probe) String() string     { return enumText(v, probeTexts) }
 func (v Transport) String() string { return enumText(v, transportTexts) }
 
-// Set parses the name of a level. The error lists the valid names.
+// Set parses the name of a value. The error lists the valid names.
 func (v *Probe) Set(s string) error     { return parseEnum(v, s, probeTexts) }
 func (v *Transport) Set(s string) error { return parseEnum(v, s, transportTexts) }
 
@@ -68,7 +62,7 @@ func (v Transport) MarshalText() ([]byte, error) { return []byte(v.String()), ni
 func (v *Probe) UnmarshalText(b []byte) error     { return v.Set(string(b)) }
 func (v *Transport) UnmarshalText(b []byte) error { return v.Set(string(b)) }
 
-// Kind returns how records call this kind of case: "case", "raw", "relay" or "echo".
+// Kind returns the label of the case in result records: "case" (the real broker), "raw", "relay" or "echo".
 func (c Case) Kind() string {
 	switch c.Probe {
 	case ProbeNone:
@@ -87,8 +81,8 @@ func (c Case) defaultPubConns() int {
 	return 1
 }
 
-// publisherStreams returns the number of streams of all publishers. A shared one counts for each of its publishers, because
-// each has its own QUIC stream for it.
+// publisherStreams counts the (publisher, stream) pairs. A stream that several publishers share counts once per publisher,
+// because each publisher opens its own QUIC stream.
 func (c Case) publisherStreams() int {
 	n := 0
 	for p := range c.Publishers {
@@ -97,9 +91,11 @@ func (c Case) publisherStreams() int {
 	return n
 }
 
-// resolveProbe sets the factors that follow from the probe. It returns an error for factors that the probe does not
-// support. If it ignored them, two cases that run the same could have different keys. Load and acks need not be resolved
-// yet, but all numbers must be.
+// resolveProbe validates the case against c.Probe and sets the fields that the probe dictates. The counts must already be
+// resolved; Load and Acks may still be "auto".
+//
+// Parameters that the probe does not support are rejected rather than ignored. Otherwise two cases that behave identically
+// could have different keys (see Case.Key).
 func (c *Case) resolveProbe() error {
 	if c.Probe == ProbeNone {
 		if c.Transport != TransportQUIC {
@@ -107,7 +103,7 @@ func (c *Case) resolveProbe() error {
 		}
 		return nil
 	}
-	direct := c.Probe.Hops() == 1
+	direct := c.Probe.Hops() == 1 // no relay between publishers and subscribers
 	switch {
 	case c.Topology == TopologyExternal:
 		return c.probeError("--topology external: a probe does not use a running broker")
@@ -157,7 +153,7 @@ func (c *Case) probeError(format string, args ...any) error {
 	return fmt.Errorf(format+" (probe %s)", append(args, c.Probe)...)
 }
 
-// resolveProbeOverTCP is for TCP and TLS, where each stream needs its own connection.
+// resolveProbeOverTCP validates a probe over TCP or TLS and sets PubConns. Each stream needs its own connection.
 func (c *Case) resolveProbeOverTCP() error {
 	switch {
 	case c.PubConns != 1 && c.PubConns != c.publisherStreams(): // 1 is the default
@@ -176,23 +172,24 @@ func (c *Case) resolveProbeOverTCP() error {
 	return nil
 }
 
-// resolveEcho is for probes with an echo, for which publishers wait as for an ack.
+// resolveEcho sets Acks and Load for an echo probe. Publishers wait for the echo as they would for an ack.
 func (c *Case) resolveEcho() error {
 	acks := AcksPerBatch
 	if c.Batch == 1 {
 		acks = AcksPerMessage
 	}
-	// A publisher that sends several frames before it reads must not fill the buffers on the way back.
-	const maxInFlight = 1 << 20
-	inFlight := c.Inflight * c.Batch * (c.MessageBytes() + 4) // a message is sent with its length, in 4 bytes
+	// A publisher that sends several frames before it reads any echo must not fill the buffers of the return path.
+	const maxInFlightBytes = 1 << 20
+	const lengthPrefixBytes = 4
+	inFlightBytes := c.Inflight * c.Batch * (c.MessageBytes() + lengthPrefixBytes)
 	switch {
 	case c.Acks != AcksAuto && c.Acks != acks:
 		return c.probeError("--acks %s: want %s, because an echo answers every frame", c.Acks, acks)
-	case c.Rate > 0 || c.Load != LoadAuto && c.Load != LoadClosed:
+	case c.Rate > 0 || (c.Load != LoadAuto && c.Load != LoadClosed):
 		return c.probeError("--rate and --load cannot be used with an echo, which is always a closed loop")
-	case c.Inflight > 1 && inFlight > maxInFlight:
-		return c.probeError("--inflight %d: %s would be in flight, want at most %s", c.Inflight, MB(int64(inFlight)),
-			MB(maxInFlight))
+	case c.Inflight > 1 && inFlightBytes > maxInFlightBytes:
+		return c.probeError("--inflight %d: %s would be in flight, want at most %s", c.Inflight, MB(int64(inFlightBytes)),
+			MB(maxInFlightBytes))
 	}
 	c.Acks, c.Load = acks, LoadClosed
 	return nil

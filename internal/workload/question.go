@@ -7,14 +7,15 @@ import (
 	"felix/internal/settings"
 )
 
-// Question asks how a result changes with one factor of a benchmark, such as the payload size. It also says what follows from
-// each possible answer. Each block of a grid file can have one.
+// Question asks how a benchmark result changes with one factor (parameter), for example "does the rate depend on the
+// payload size?". It also states the conclusion to draw from each possible trend. Each block of a grid file can ask one
+// question.
 type Question struct {
 	Text    string           `json:"asks"`
 	Factor  string           `json:"factor"`
 	Levels  []string         `json:"levels"`  // the values of the factor that are measured
-	Keys    []string         `json:"keys"`    // for each level, the key of the grid's cell (benchmark case) that has it
-	Answers map[Trend]string `json:"answers"` // each ends a sentence, as "so the limit is per byte"
+	Keys    []string         `json:"keys"`    // Keys[i] is the key of the cell (benchmark case) that measures Levels[i]
+	Answers map[Trend]string `json:"answers"` // each answer completes a sentence, such as "so the limit is per byte"
 }
 
 // Trend tells how a result changes from the first level of a factor to the last.
@@ -26,50 +27,50 @@ const (
 	Falls   Trend = "falls"   // the last level is lower than the first
 	Peaks   Trend = "peaks"   // a level in the middle is higher than both ends
 	Dips    Trend = "dips"    // a level in the middle is lower than both ends
-	Unclear Trend = "unclear" // there are too few trials to say
+	Unclear Trend = "unclear" // too few runs to tell
 )
 
-// questions returns the questions of the grid file's blocks. Only a block with answers asks one. selected tells that the user
-// has changed the grid by --set or --only. Then it leaves out the questions that no longer fit.
-func (g *Grid) questions(selected bool) (all []Question, err error) {
+// questions returns one Question for each block that has answers. afterSelect is true if --set or --only has modified the
+// grid. Questions that no longer apply are then skipped instead of being reported as errors.
+func (g *Grid) questions(afterSelect bool) (all []Question, err error) {
 	for i := range g.spec.blocks {
 		b := &g.spec.blocks[i]
 		if len(b.answers) == 0 {
 			continue
 		}
-		var varied []string
+		var varied []string // factors with several levels
 		for _, f := range b.factors {
 			if len(f.levels) > 1 {
 				varied = append(varied, f.name)
 			}
 		}
-		if selected && !slices.Equal(varied, []string{b.askedFactor}) {
+		if afterSelect && !slices.Equal(varied, []string{b.askedFactor}) {
 			continue // --set has changed which factor varies
 		}
 		if len(varied) != 1 || b.why == "" {
 			return nil, &settings.Error{Where: g.spec.where(i), What: fmt.Sprintf("answers: the block varies %d factors", len(varied)),
 				Hint: "a block with answers needs why, the question, and exactly one factor with several levels"}
 		}
-		b.askedFactor = varied[0] // for the check above, after a --set
+		b.askedFactor = varied[0] // lets a later call detect that --set changed the varied factor
 		q := Question{Text: b.why, Factor: b.askedFactor, Answers: b.answers}
-		for k := range g.expanded { // all cells, in the order of the levels
+		for k := range g.expanded { // cells are in the order of their levels
 			if c := &g.expanded[k]; c.block == i {
 				q.Levels, q.Keys = append(q.Levels, c.stated[q.Factor]), append(q.Keys, c.Key())
 			}
 		}
-		if len(q.Levels) > 1 { // --only can leave fewer, which have no trend
+		if len(q.Levels) > 1 { // a trend needs two levels, and --only may have left fewer
 			all = append(all, q)
 		}
 	}
 	return all, nil
 }
 
-// answerable are the trends for which a block can have an answer.
-var answerable = []string{string(Flat), string(Rises), string(Falls), string(Peaks), string(Dips)}
+// answerableTrends are the valid keys of a block's `answers`.
+var answerableTrends = []string{string(Flat), string(Rises), string(Falls), string(Peaks), string(Dips)}
 
-// answers parses the answers of a block, which tell for each trend what follows from it.
+// answers parses a block's `answers`, which map trends to conclusions.
 func (d document) answers(e entry) (map[Trend]string, error) {
-	entries, err := d.mapping(e.value, "answers", answerable)
+	entries, err := d.mapping(e.value, "answers", answerableTrends)
 	if err != nil {
 		return nil, err
 	}

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Ramp is the time in which the rate of an open loop doubles, again and again. An open loop sends on a schedule, whether the
-// system keeps up or not. So a trial of some seconds shows the highest rate that the system can follow. 0 = a steady rate.
+// Ramp is the doubling time of an exponentially growing publish rate. With a Ramp of 1s, a rate of 1000 messages/s becomes
+// 2000 after one second and 4000 after two. Publishers follow this schedule whether or not the system keeps up (an open
+// loop), so a run of a few seconds finds the highest rate that the system can sustain. 0 means a constant rate.
 type Ramp time.Duration
 
 // Case.Resolve checks these limits.
@@ -39,26 +40,31 @@ func (r Ramp) Type() string { return "duration" }
 func (r Ramp) MarshalText() ([]byte, error)     { return []byte(r.String()), nil }
 func (r *Ramp) UnmarshalText(text []byte) error { return r.Set(string(text)) }
 
-// dueTime returns when a message is due that would be due at steady without the ramp. Both are in ns since the start.
+// dueTime converts a message's send time at a constant rate into its send time under the ramp. Both times are in
+// nanoseconds since the start.
 //
-// Until t, a ramp sends as many messages as a steady rate sends until (2^(t/r) - 1) r / ln 2. dueTime solves this for t.
-func (r Ramp) dueTime(steady float64) float64 {
+// By time t, the ramp has sent as many messages as the constant rate has sent by
+//
+//	steadyNanos = (2^(t/r) - 1) * r / ln 2
+//
+// dueTime solves this equation for t.
+func (r Ramp) dueTime(steadyNanos float64) float64 {
 	if r == 0 {
-		return steady
+		return steadyNanos
 	}
-	return float64(r) * math.Log2(1+steady*math.Ln2/float64(r))
+	return float64(r) * math.Log2(1+steadyNanos*math.Ln2/float64(r))
 }
 
-// Due returns when, after its start, an open loop should have sent this many messages. It counts those of all publishers.
+// Due returns the time after the start by which all publishers together should have sent the given number of messages.
 func (c Case) Due(messages int64) time.Duration {
-	steady := float64(messages) / c.Rate * 1e9 // ns
-	return time.Duration(c.Ramp.dueTime(steady))
+	steadyNanos := float64(messages) / c.Rate * 1e9
+	return time.Duration(c.Ramp.dueTime(steadyNanos))
 }
 
-// RateAt returns how many messages/s all publishers of an open loop should send at this time after its start.
-func (c Case) RateAt(at time.Duration) float64 {
+// RateAt returns the target rate of all publishers together, in messages/s, at the given time after the start.
+func (c Case) RateAt(elapsed time.Duration) float64 {
 	if c.Ramp == 0 {
 		return c.Rate
 	}
-	return c.Rate * math.Exp2(float64(at)/float64(c.Ramp))
+	return c.Rate * math.Exp2(float64(elapsed)/float64(c.Ramp))
 }

@@ -8,12 +8,12 @@ import (
 	"felix/internal/settings"
 )
 
-// Section is a group of settings that a benchmark case can change, such as those of the broker. Each setting is a factor
-// of the case.
+// Section is a group of settings that a benchmark case can override, such as the broker's. A setting is written as
+// `--broker-set log_capacity=8` on the command line, and as the factor (parameter) "broker.log_capacity" in a grid file.
 type Section struct {
 	Name       string
-	Help       string                // of the flag
-	SettingsOf func(*Case) *Settings // the settings that a case sets
+	Help       string                // help text of the flag --NAME-set
+	SettingsOf func(*Case) *Settings // returns the case's overrides for this section
 }
 
 // Sections lists all sections, in the order of Case.Key.
@@ -25,10 +25,11 @@ var Sections = []Section{
 	{systemSection, "setting of a system of others; repeatable", func(c *Case) *Settings { return (*Settings)(&c.SystemSet) }},
 }
 
-// systemSection has the settings of other messaging systems, such as NATS. This package does not know them.
+// systemSection holds the settings of third-party messaging systems, such as NATS. This package cannot validate them.
 const systemSection = "system"
 
-// settingFactor splits a factor such as "broker.log_capacity". It returns nil if the factor is no setting.
+// settingFactor splits a factor name such as "broker.log_capacity". The section is nil if the name does not denote a
+// setting.
 func settingFactor(name string) (section *Section, key string) {
 	prefix, key, dotted := strings.Cut(name, ".")
 	i := slices.IndexFunc(Sections, func(s Section) bool { return s.Name == prefix })
@@ -38,14 +39,14 @@ func settingFactor(name string) (section *Section, key string) {
 	return &Sections[i], key
 }
 
-// settingValue checks the value of a setting and returns its canonical spelling, so that 1MiB and 1024KiB are the same. The
-// error for an unknown key names the nearest one.
+// settingValue validates the value of one setting and returns its canonical spelling, so that 1MiB and 1024KiB compare
+// equal. If the key is unknown, the error suggests the nearest one.
 func settingValue(section, key, text string) (string, error) {
 	if section == systemSection {
 		return text, nil
 	}
 	set := settings.Set{Section: section, Key: key, Value: text, From: section + "." + key}
-	layers := settings.Layers{Overrides: append(slices.Clone(compatible), set)} // the last one wins
+	layers := settings.Layers{Overrides: append(slices.Clone(permissiveSettings), set)} // set comes last, so it wins
 	r, err := settings.LoadAll(layers, &settings.Broker{}, &settings.Client{}, &settings.Transport{})
 	if err != nil {
 		return "", err
@@ -53,10 +54,10 @@ func settingValue(section, key, text string) (string, error) {
 	return fmt.Sprint(r.Sections[section][key].Value), nil
 }
 
-// compatible are values that fit any value of other settings. So settingValue can check a setting alone. The trial checks all
-// settings together.
-var compatible = []settings.Set{
-	{Section: "transport", Key: "conn_recv_window", Value: "4GiB"}, // at least stream_recv_window
+// permissiveSettings neutralises the constraints between settings, so that settingValue can validate one setting in
+// isolation. The real combination is validated when the benchmark runs.
+var permissiveSettings = []settings.Set{
+	{Section: "transport", Key: "conn_recv_window", Value: "4GiB"}, // must be at least stream_recv_window
 	{Section: "transport", Key: "stream_recv_window", Value: "64KiB"},
-	{Section: "broker", Key: "fanout_batch_size", Value: "1048576"}, // at least event_batch_max_events
+	{Section: "broker", Key: "fanout_batch_size", Value: "1048576"}, // must be at least event_batch_max_events
 }

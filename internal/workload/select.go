@@ -9,13 +9,14 @@ import (
 	"felix/internal/settings"
 )
 
-// Select changes the cells (benchmark cases) of the grid, as the flags --set and --only of matrix do. Both have the form
-// factor=level[,level].
-//   - A set replaces the levels of a factor in every block of the grid file. If cells become the same, one of them is kept.
-//   - An only keeps the cells that have one of its levels. A cell must pass every only.
+// Select implements the --set and --only flags of the matrix command, which adapt a grid (a set of benchmark cases, or
+// cells) without editing its file. Each argument has the form factor=level[,level]: a parameter and its values.
+//   - "--set payload=256,4096" replaces the payload levels in every block of the file. Of cells that become identical, one
+//     is kept.
+//   - "--only fanout=1,10" keeps the cells whose fanout is 1 or 10. A cell must pass every --only.
 //
-// An impossible combination of levels is allowed if an only excludes it. Every error is a *settings.Error, and after it the
-// grid is unchanged.
+// An invalid combination of levels is not an error if an --only excludes it. Every error is a *settings.Error and leaves
+// the grid unchanged.
 func (g *Grid) Select(set, only []string) error {
 	if len(set)+len(only) == 0 {
 		return nil
@@ -31,7 +32,8 @@ func (g *Grid) Select(set, only []string) error {
 	return err
 }
 
-// changeSpec replaces g.spec, from which build creates the cells. Select may go back to the old spec, so that stays as it is.
+// changeSpec applies the flags to a copy of g.spec and installs the copy. It must not modify the old spec, because Select
+// restores it on error.
 func (g *Grid) changeSpec(set, only []string) error {
 	for _, text := range set {
 		factor, levels, err := g.parseSelection("--set", text)
@@ -61,7 +63,7 @@ func (g *Grid) changeSpec(set, only []string) error {
 	return nil
 }
 
-// withFactor returns a copy of the spec in which every block has the factor.
+// withFactor returns a copy of the spec in which f is added to every block, replacing any factor of the same name.
 func (s *gridSpec) withFactor(f factorSpec) *gridSpec {
 	next := *s
 	next.blocks = slices.Clone(s.blocks)
@@ -77,40 +79,43 @@ func (s *gridSpec) withFactor(f factorSpec) *gridSpec {
 	return &next
 }
 
-// filtered returns the cells that pass one --only. If no cell has one of its levels, the error lists the existing ones.
+// filtered returns the cells that pass one --only filter. It is an error if any level of the filter matches no cell; the
+// message then lists the levels that do exist.
 func (s *gridSpec) filtered(cells []expandedCell, f filter) ([]expandedCell, error) {
-	var existing []string // the levels of all cells; "" if a cell does not have the factor
+	var existing []string // the distinct levels among the cells; "" for cells without the factor
 	for i := range cells {
-		if level := s.shown(&cells[i], f.factor); !slices.Contains(existing, level) {
+		if level := s.displayLevel(&cells[i], f.factor); !slices.Contains(existing, level) {
 			existing = append(existing, level)
 		}
 	}
-	kept := map[string]bool{}  // by existing level
-	found := map[string]bool{} // by level of the filter
+	kept := map[string]bool{}    // existing levels that pass the filter
+	matched := map[string]bool{} // filter levels that at least one cell has
 	for _, level := range existing {
 		if want, ok := s.match(f, level); ok {
-			kept[level], found[want] = true, true
+			kept[level], matched[want] = true, true
 		}
 	}
 	existing = slices.DeleteFunc(existing, func(level string) bool { return level == "" })
 	for _, want := range f.levels {
-		switch {
-		case found[want]:
-		case len(existing) == 0:
-			return nil, flagError(f.where(), fmt.Errorf("no cell has the factor %s", f.factor))
-		default:
-			what := fmt.Sprintf("no cell has %s=%s: there are %s", f.factor, want, strings.Join(existing, ", "))
-			return nil, flagError(f.where(), errors.New(withSuggestion(what, want, existing)))
+		if matched[want] {
+			continue
 		}
+		if len(existing) == 0 {
+			return nil, flagError(f.where(), fmt.Errorf("no cell has the factor %s", f.factor))
+		}
+		message := fmt.Sprintf("no cell has %s=%s: there are %s", f.factor, want, strings.Join(existing, ", "))
+		return nil, flagError(f.where(), errors.New(withSuggestion(message, want, existing)))
 	}
-	return slices.DeleteFunc(slices.Clone(cells), func(c expandedCell) bool { return !kept[s.shown(&c, f.factor)] }), nil
+	rejected := func(c expandedCell) bool { return !kept[s.displayLevel(&c, f.factor)] }
+	return slices.DeleteFunc(slices.Clone(cells), rejected), nil
 }
 
-// match returns the level of the filter that means the same as this one. The spelling may differ, as in 1e3 and 1000.
+// match returns the filter's level that is equivalent to level, if there is one. The spellings may differ, as in 1e3 and
+// 1000.
 func (s *gridSpec) match(f filter, level string) (want string, ok bool) {
-	meaning := s.levels.canonical(f.factor, level)
+	canonical := s.levels.canonical(f.factor, level)
 	for _, want := range f.levels {
-		if s.levels.canonical(f.factor, want) == meaning {
+		if s.levels.canonical(f.factor, want) == canonical {
 			return want, true
 		}
 	}
@@ -130,14 +135,14 @@ func (g *Grid) parseSelection(flag, text string) (factor string, levels []string
 	if err := g.spec.levels.checkName(factor); err != nil {
 		return "", nil, flagError(flag, err)
 	}
-	meanings := map[string]bool{} // a level can have several spellings
+	seen := map[string]bool{} // by canonical spelling
 	for l := range strings.SplitSeq(list, ",") {
 		l = strings.TrimSpace(l)
-		meaning := g.spec.levels.canonical(factor, l)
-		if l == "" || meanings[meaning] {
+		canonical := g.spec.levels.canonical(factor, l)
+		if l == "" || seen[canonical] {
 			return "", nil, flagError(flag, errors.New("a level is empty or given twice"))
 		}
-		meanings[meaning] = true
+		seen[canonical] = true
 		levels = append(levels, l)
 	}
 	return factor, levels, nil

@@ -7,23 +7,24 @@ import (
 	"felix/internal/settings"
 )
 
-// withSuggestion appends to an error text the known name that the user probably meant by word, if there is one.
-func withSuggestion(text, word string, known []string) string {
-	near := settings.Nearest(word, known)
-	if near == "" {
-		near = withSameKey(word, known)
+// withSuggestion appends a spelling suggestion to the error message, for example `unknown factor "paylod" (nearest:
+// payload)`. It returns the message unchanged if no known name resembles unknownName.
+func withSuggestion(message, unknownName string, known []string) string {
+	suggestion := settings.Nearest(unknownName, known)
+	if suggestion == "" {
+		suggestion = findInOtherSection(unknownName, known)
 	}
-	if near == "" {
-		return text
+	if suggestion == "" {
+		return message
 	}
-	return fmt.Sprintf("%s (nearest: %s)", text, near)
+	return fmt.Sprintf("%s (nearest: %s)", message, suggestion)
 }
 
-// withSameKey returns the first known name that has the same key as name in another section, as client.KEY for broker.KEY. It
-// returns "" if there is none.
-func withSameKey(name string, known []string) string {
-	_, key, dotted := strings.Cut(name, ".")
-	if !dotted {
+// findInOtherSection handles a setting that was given with the wrong section: for "broker.KEY" it finds "client.KEY". It
+// returns the first known name with a matching KEY, or "" if there is none.
+func findInOtherSection(name string, known []string) string {
+	_, key, hasSection := strings.Cut(name, ".")
+	if !hasSection {
 		return ""
 	}
 	for _, k := range known {

@@ -7,17 +7,17 @@ import (
 	"strings"
 )
 
-// Tenant is one of several users that share a broker. In a benchmark case, each has the same number of publishers, streams,
-// subscribers and connections, but its own rate.
+// Tenant is one of several users that compete for a broker in a benchmark case. All tenants have the same number of
+// publishers, streams, subscribers and connections, but each publishes at its own rate.
 type Tenant struct {
 	Name string
-	Rate float64 // messages/s of all its publishers together
+	Rate float64 // messages/s, summed over the tenant's publishers
 }
 
 // Tenants are all tenants of a case, as in `--tenants a:20000,b:2000`. Empty means a single tenant with the rate of the case.
 type Tenants []Tenant
 
-// maxTenants limits the tenants of a case, because each has its own connections.
+// maxTenants limits the number of tenants, because each tenant opens its own connections.
 const maxTenants = 64
 
 var tenantName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
@@ -37,7 +37,8 @@ func parseTenant(s string) (Tenant, error) {
 	return Tenant{name, float64(rate)}, nil
 }
 
-// String returns the text that Set can parse. It has no exponent, because Set takes the plus in 1e+06 for a separator.
+// String returns the text that Set can parse. It avoids exponents, because Set would treat the plus in 1e+06 as a
+// separator.
 func (t Tenant) String() string { return t.Name + ":" + strconv.FormatFloat(t.Rate, 'f', -1, 64) }
 
 func (t Tenants) String() string { return joinList(t) }
@@ -49,11 +50,11 @@ func (t *Tenants) Set(s string) error {
 		return err
 	}
 	seen := map[string]bool{}
-	for _, one := range all {
-		if seen[one.Name] {
-			return errors.New("tenant " + one.Name + " is named twice")
+	for _, tenant := range all {
+		if seen[tenant.Name] {
+			return errors.New("tenant " + tenant.Name + " is named twice")
 		}
-		seen[one.Name] = true
+		seen[tenant.Name] = true
 	}
 	if len(all) > maxTenants {
 		return errors.New("want at most " + strconv.Itoa(maxTenants) + " tenants")
@@ -69,11 +70,11 @@ func (t Tenants) MarshalText() ([]byte, error) { return []byte(t.String()), nil 
 
 func (t *Tenants) UnmarshalText(b []byte) error { return t.Set(string(b)) }
 
-// rate returns the messages/s of these tenants together.
+// rate returns the sum of the tenants' rates, in messages/s.
 func (t Tenants) rate() float64 {
 	sum := 0.0
-	for _, one := range t {
-		sum += one.Rate
+	for _, tenant := range t {
+		sum += tenant.Rate
 	}
 	return sum
 }
@@ -81,16 +82,17 @@ func (t Tenants) rate() float64 {
 // TenantCount returns the number of tenants, at least 1.
 func (c Case) TenantCount() int { return max(1, len(c.Tenants)) }
 
-// AllStreams returns the number of streams of all tenants. They are numbered tenant by tenant.
+// AllStreams returns the total number of streams. Streams are numbered consecutively: tenant 0 has the first c.Streams, and
+// so on.
 func (c Case) AllStreams() int { return c.Streams * c.TenantCount() }
 
-// AllPublishers returns the number of publishers of all tenants. They are numbered tenant by tenant, too.
+// AllPublishers returns the total number of publishers. Publishers are numbered like streams.
 func (c Case) AllPublishers() int { return c.Publishers * c.TenantCount() }
 
 // TenantOfStream returns the index of the tenant that a stream belongs to.
 func (c Case) TenantOfStream(stream int) int { return stream / c.Streams }
 
-// rateOf returns the messages/s of one publisher. The publishers of a tenant have equal rates.
+// rateOf returns one publisher's rate in messages/s. A tenant's rate is divided equally among its publishers.
 func (c Case) rateOf(publisher int) float64 {
 	rate := c.Rate
 	if len(c.Tenants) > 0 {

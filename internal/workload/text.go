@@ -11,9 +11,10 @@ import (
 	"felix/internal/settings"
 )
 
-// This file parses and formats lists, numbers, durations and sizes, as they appear in flags, grids and records.
+// This file parses and formats lists, numbers, durations and sizes, as they appear in flags, YAML files and JSON results.
 
-// splitList splits "A,B" and "A+B". The plus is for --set and --only, where a comma separates levels.
+// splitList splits "A,B" or "A+B". The plus form is needed inside the --set and --only flags, where a comma already
+// separates alternative values.
 func splitList(s string) []string {
 	return strings.FieldsFunc(s, func(r rune) bool { return r == ',' || r == '+' })
 }
@@ -27,13 +28,13 @@ func joinList[T fmt.Stringer](all []T) string {
 	return strings.Join(texts, ",")
 }
 
-// parseList parses the items in s and returns them after those in have.
-func parseList[T any](have []T, s string, parse func(string) (T, error)) ([]T, error) {
+// parseList parses the items in s and appends them to a copy of existing.
+func parseList[T any](existing []T, s string, parse func(string) (T, error)) ([]T, error) {
 	items := splitList(s)
 	if len(items) == 0 {
 		return nil, errors.New("want at least one")
 	}
-	all := slices.Clone(have)
+	all := slices.Clone(existing)
 	for _, item := range items {
 		v, err := parse(item)
 		if err != nil {
@@ -44,27 +45,28 @@ func parseList[T any](have []T, s string, parse func(string) (T, error)) ([]T, e
 	return all, nil
 }
 
-// parseNumber parses a plain decimal number, which must be at least least.
-func parseNumber(s string, least int64) (int64, error) {
+// parseNumber parses a decimal integer of at least minimum. It rejects plus signs and leading zeros.
+func parseNumber(s string, minimum int64) (int64, error) {
 	n, err := strconv.ParseInt(s, 10, 64)
-	if err != nil || strconv.FormatInt(n, 10) != s || n < least {
-		return 0, fmt.Errorf("want a whole number, at least %d", least)
+	if err != nil || strconv.FormatInt(n, 10) != s || n < minimum {
+		return 0, fmt.Errorf("want a whole number, at least %d", minimum)
 	}
 	return n, nil
 }
 
-func parseDuration(s string, least time.Duration) (time.Duration, error) {
+// parseDuration parses a duration of at least minimum. It rejects a leading plus sign.
+func parseDuration(s string, minimum time.Duration) (time.Duration, error) {
 	d, err := time.ParseDuration(s)
-	if err == nil && d == 0 && least > 0 {
+	if err == nil && d == 0 && minimum > 0 {
 		return 0, errors.New("want a duration of more than 0")
 	}
-	if err != nil || d < least || strings.HasPrefix(s, "+") {
+	if err != nil || d < minimum || strings.HasPrefix(s, "+") {
 		return 0, errors.New("want a duration, as 500ms, 10s or 2m")
 	}
 	return d, nil
 }
 
-// shortDuration formats a duration in ASCII.
+// shortDuration formats a duration in ASCII, such as "50us".
 func shortDuration(d time.Duration) string { return strings.Replace(d.String(), "µ", "u", 1) }
 
 // shortSize returns the shortest text that settings.ParseSize parses as n. It may use powers of 1,024 or 1,000.

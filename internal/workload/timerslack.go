@@ -5,22 +5,24 @@ import (
 	"time"
 )
 
-// TimerSlack is how late Linux may wake a sleeping thread. It applies to every process of a benchmark. 0 means auto, which
-// Case.EffectiveTimerSlack explains.
+// TimerSlack is the time by which Linux may delay waking a sleeping thread. It applies to every process of a benchmark. 0
+// means auto; see Case.EffectiveTimerSlack.
 type TimerSlack time.Duration
 
 const (
-	// KernelTimerSlack is the default of Linux.
+	// KernelTimerSlack is the Linux default.
 	KernelTimerSlack = 50 * time.Microsecond
-	// longTimerSlack saves CPU time. In each busy process, the Go runtime has a monitor thread that sleeps for 20 us at a
-	// time. With the kernel's slack it wakes every 80 us or so, with this one every 2 ms. See docs/performance.md.
+	// longTimerSlack saves CPU time. In a busy process, the Go runtime's monitor thread sleeps for 20 us at a time. It
+	// wakes about every 80 us with KernelTimerSlack, but only every 2 ms with longTimerSlack. See docs/performance.md.
 	longTimerSlack = 2 * time.Millisecond
 	maxTimerSlack  = 100 * time.Millisecond
 )
 
-// EffectiveTimerSlack returns the timer slack of a resolved case. Auto is long, except for a closed loop of single messages,
-// in which publishers wait for acks. There, processors fall asleep during every message, and waking them takes time. The
-// monitor thread happens to keep them awake if it wakes often.
+// EffectiveTimerSlack returns the timer slack of a resolved case.
+//
+// Auto means longTimerSlack, except when publishers send single messages and wait for each ack (a closed loop). In such a
+// loop the processors go idle during every message, and waking them adds latency. The frequent wake-ups of the monitor
+// thread under KernelTimerSlack happen to keep the processors awake.
 func (c Case) EffectiveTimerSlack() time.Duration {
 	switch {
 	case c.TimerSlack != 0:

@@ -12,24 +12,24 @@ import (
 	"felix/internal/settings"
 )
 
-// Flags and grid files set the fields of a benchmark case. The types in this file parse and print those fields that have
-// plain Go types. String returns "" for a field that is not set, and Type names the type in the flag's help.
+// The types in this file adapt plain Go fields of a benchmark Case to the Value interface (a pflag.Value), so that flags and
+// YAML files can set them. In each type, String returns "" for an unset field, and Type names the type for the flag's help.
 
-// integer is a plain decimal number. If it must be at least 1, 0 means "not set".
+// integer is an int field with a lower bound. If minimum is positive, a field value of 0 means "not set".
 type integer struct {
-	field *int
-	least int
+	field   *int
+	minimum int
 }
 
 func (v integer) String() string {
-	if *v.field == 0 && v.least > 0 {
+	if *v.field == 0 && v.minimum > 0 {
 		return ""
 	}
 	return strconv.Itoa(*v.field)
 }
 
 func (v integer) Set(s string) error {
-	n, err := parseNumber(s, int64(v.least))
+	n, err := parseNumber(s, int64(v.minimum))
 	if err == nil {
 		*v.field = int(n)
 	}
@@ -50,7 +50,7 @@ func (v *perSecond) String() string {
 
 func (v *perSecond) Set(s string) error {
 	r, err := strconv.ParseFloat(s, 64)
-	if err != nil || !(r > 0) || math.IsInf(r, 0) { // refuses NaN too
+	if err != nil || !(r > 0) || math.IsInf(r, 0) { // !(r > 0) also rejects NaN
 		return errors.New("want messages per second, more than 0")
 	}
 	*v = perSecond(r)
@@ -59,22 +59,22 @@ func (v *perSecond) Set(s string) error {
 
 func (v *perSecond) Type() string { return "float" }
 
-// word is a text that must not be empty.
-type word string
+// nonEmptyString is a string field that cannot be set to "".
+type nonEmptyString string
 
-func (v *word) String() string { return string(*v) }
+func (v *nonEmptyString) String() string { return string(*v) }
 
-func (v *word) Set(s string) error {
-	if s == "" || !utf8.ValidString(s) { // JSON would change invalid UTF-8
+func (v *nonEmptyString) Set(s string) error {
+	if s == "" || !utf8.ValidString(s) { // invalid UTF-8 would not survive JSON encoding
 		return errors.New("want a name")
 	}
-	*v = word(s)
+	*v = nonEmptyString(s)
 	return nil
 }
 
-func (v *word) Type() string { return "string" }
+func (v *nonEmptyString) Type() string { return "string" }
 
-// toggle is true or not set.
+// toggle is a bool field in which false means "not set".
 type toggle bool
 
 func (v *toggle) String() string {
@@ -94,7 +94,8 @@ func (v *toggle) Set(s string) error {
 
 func (v *toggle) Type() string { return "bool" }
 
-// Settings are settings of one program, by key. They override those of the profile, which is a named set of settings.
+// Settings holds key=value overrides for one component, such as the broker. They take precedence over the case's profile (a
+// named set of settings).
 type Settings map[string]string
 
 func (v *Settings) String() string { return strings.Join(v.pairs(), " ") }
@@ -108,7 +109,7 @@ func (v *Settings) pairs() []string {
 	return all
 }
 
-// Set adds one setting, because the flag may be given several times. The last value of a key wins.
+// Set adds one key=value pair, because the flag is repeatable. The last value of a key wins.
 func (v *Settings) Set(s string) error {
 	setting, err := settings.ParseSet(s)
 	if err != nil {

@@ -7,13 +7,14 @@ import (
 	"strings"
 )
 
-// SubscriberSet is one subscriber of a benchmark case, all of a stream, or all.
+// SubscriberSet selects subscribers of a benchmark case, for example to make them slow. It selects a single subscriber
+// ("0.3"), all subscribers of one stream ("2.*"), or all subscribers of all streams ("*").
 type SubscriberSet struct {
-	Stream int // from 0; All: every subscriber
-	Index  int // within the stream, from 0; All: each of the stream
+	Stream int // zero-based stream number, or All
+	Index  int // zero-based subscriber number within the stream, or All
 }
 
-// All stands for all streams, or for all subscribers of a stream.
+// All is the wildcard for Stream and Index.
 const All = -1
 
 var errSubscriberSet = errors.New("want a subscriber: STREAM.INDEX as in 0.3, INDEX alone for stream 0, STREAM.* or *")
@@ -23,8 +24,8 @@ func ParseSubscriberSet(text string) (SubscriberSet, error) {
 	if text == "*" {
 		return SubscriberSet{All, All}, nil
 	}
-	stream, index, dotted := strings.Cut(text, ".")
-	if !dotted {
+	stream, index, hasStream := strings.Cut(text, ".")
+	if !hasStream {
 		stream, index = "0", text
 	}
 	var s SubscriberSet
@@ -61,15 +62,18 @@ func (s SubscriberSet) String() string {
 	return strconv.Itoa(s.Stream) + "." + index
 }
 
-// Has reports whether the set includes a subscriber.
+// Has reports whether the set includes the subscriber with the given index within a stream.
 func (s SubscriberSet) Has(stream, index int) bool {
-	return s.Stream == All || s.Stream == stream && (s.Index == All || s.Index == index)
+	if s.Stream == All {
+		return true
+	}
+	return s.Stream == stream && (s.Index == All || s.Index == index)
 }
 
-// check returns an error if the case has no such subscriber.
+// check returns an error if the set refers to a stream or subscriber that c does not have. flag is named in the error.
 func (s SubscriberSet) check(flag string, c *Case) error {
 	streams := c.AllStreams()
-	if s.Stream >= streams || s.Index >= c.Fanout { // Fanout is the number of subscribers of each stream
+	if s.Stream >= streams || s.Index >= c.Fanout { // Fanout is the number of subscribers per stream
 		return fmt.Errorf("--%s %s: no such subscriber: the case has %d for each of its streams, 0 to %d", flag, s,
 			c.Fanout, streams-1)
 	}

@@ -10,14 +10,16 @@ import (
 	"felix/internal/settings"
 )
 
-// document is a YAML file that is being parsed. All errors are a *settings.Error with its name and the line.
+// document provides strict accessors for the nodes of a YAML file, so that every mistake in the file is reported with its
+// position, as in "quick.yml:7: blocks: want a list, [one, two]". All errors are of type *settings.Error.
 type document struct{ name string }
 
-func (d document) at(n *yaml.Node) string { return fmt.Sprintf("%s:%d", d.name, n.Line) }
+// position returns "file:line" for a node.
+func (d document) position(n *yaml.Node) string { return fmt.Sprintf("%s:%d", d.name, n.Line) }
 
-// refuse returns an error about a node. The hint says what the user can do; it may be "".
-func (d document) refuse(n *yaml.Node, hint, format string, args ...any) error {
-	return &settings.Error{Where: d.at(n), What: fmt.Sprintf(format, args...), Hint: hint}
+// errorAt returns an error at the position of n. The optional hint tells the user how to fix the problem.
+func (d document) errorAt(n *yaml.Node, hint, format string, args ...any) error {
+	return &settings.Error{Where: d.position(n), What: fmt.Sprintf(format, args...), Hint: hint}
 }
 
 const exampleHint = "see the example grids in presets/"
@@ -33,30 +35,30 @@ func (d document) root(data []byte) (*yaml.Node, error) {
 
 // entry is one key of a mapping with its value.
 type entry struct {
-	key   string
-	at    *yaml.Node // position of the key
-	value *yaml.Node
+	key     string
+	keyNode *yaml.Node // for the line number in errors
+	value   *yaml.Node
 }
 
-// mapping returns the entries of a mapping in their order. what is its name in errors. known are the valid keys; nil allows
-// any.
-func (d document) mapping(n *yaml.Node, what string, known []string) ([]entry, error) {
+// mapping returns the entries of a mapping in file order, and rejects duplicate keys. label names the mapping in errors.
+// known lists the valid keys; nil allows any key.
+func (d document) mapping(n *yaml.Node, label string, known []string) ([]entry, error) {
 	if n.Kind != yaml.MappingNode {
-		return nil, d.refuse(n, "", "%s: want a mapping, key: value", what)
+		return nil, d.errorAt(n, "", "%s: want a mapping, key: value", label)
 	}
 	var entries []entry
 	for i := 0; i+1 < len(n.Content); i += 2 { // keys and values alternate
 		k := n.Content[i]
 		if k.Kind != yaml.ScalarNode || k.Tag == "!!null" || k.Value == "" {
-			return nil, d.refuse(k, "", "%s: want a word as key", what)
+			return nil, d.errorAt(k, "", "%s: want a word as key", label)
 		}
 		if known != nil && !slices.Contains(known, k.Value) {
-			text := withSuggestion(fmt.Sprintf("%s: unknown key %q", what, k.Value), k.Value, known)
-			return nil, d.refuse(k, "its keys are "+strings.Join(known, ", "), "%s", text)
+			text := withSuggestion(fmt.Sprintf("%s: unknown key %q", label, k.Value), k.Value, known)
+			return nil, d.errorAt(k, "its keys are "+strings.Join(known, ", "), "%s", text)
 		}
 		if j := slices.IndexFunc(entries, func(e entry) bool { return e.key == k.Value }); j >= 0 {
-			return nil, d.refuse(k, "leave one of them out", "%s: %s is given twice, first on line %d",
-				what, k.Value, entries[j].at.Line)
+			return nil, d.errorAt(k, "leave one of them out", "%s: %s is given twice, first on line %d",
+				label, k.Value, entries[j].keyNode.Line)
 		}
 		entries = append(entries, entry{k.Value, k, n.Content[i+1]})
 	}
@@ -64,23 +66,23 @@ func (d document) mapping(n *yaml.Node, what string, known []string) ([]entry, e
 }
 
 // list returns the items of a sequence, which must not be empty.
-func (d document) list(n *yaml.Node, what string) ([]*yaml.Node, error) {
+func (d document) list(n *yaml.Node, label string) ([]*yaml.Node, error) {
 	if n.Kind != yaml.SequenceNode || len(n.Content) == 0 {
-		return nil, d.refuse(n, "", "%s: want a list, [one, two]", what)
+		return nil, d.errorAt(n, "", "%s: want a list, [one, two]", label)
 	}
 	return n.Content, nil
 }
 
 // scalar returns the text of a single value as written in the file. It ignores the type that YAML would choose, so 010 is not
 // read as 8, nor yes as true.
-func (d document) scalar(n *yaml.Node, what string) (string, error) {
+func (d document) scalar(n *yaml.Node, label string) (string, error) {
 	if n.Kind != yaml.ScalarNode || n.Tag == "!!null" {
-		return "", d.refuse(n, "", "%s: want one value", what)
+		return "", d.errorAt(n, "", "%s: want one value", label)
 	}
 	return n.Value, nil
 }
 
-// prose returns the text of an entry in one line. It must not be empty.
+// prose returns the entry's text with all white space collapsed to single spaces. Empty text is an error.
 func (d document) prose(e entry) (string, error) {
 	s, err := d.scalar(e.value, e.key)
 	if err != nil {
@@ -88,7 +90,7 @@ func (d document) prose(e entry) (string, error) {
 	}
 	s = strings.Join(strings.Fields(s), " ")
 	if s == "" {
-		return "", d.refuse(e.value, "", "%s: want a sentence", e.key)
+		return "", d.errorAt(e.value, "", "%s: want a sentence", e.key)
 	}
 	return s, nil
 }

@@ -8,24 +8,31 @@ import (
 	"felix/internal/stat"
 )
 
-// Busy names the place that limits the rate of one side, and who waits for it. If the publishers send all the time, queues are
-// full in front of the limiting place and empty behind it. So it lies behind the last place at which somebody waits.
+// Busy names the bottleneck that limits the message rate, and the components that wait for it.
+//
+// When the publishers send as fast as they can, queues are full upstream of the bottleneck and empty downstream. The
+// bottleneck therefore comes right after the last component that is blocked.
 type Busy struct {
-	Place   string   `json:"place"`
-	Waiting []Waiter `json:"waiting"` // in the order of the path
+	Place   string   `json:"place"`   // the bottleneck, for example "the broker's writers"
+	Waiting []Waiter `json:"waiting"` // in order from publishers to subscribers
 }
 
-// Waiter is a part of the path that waits for the next one.
+// Waiter is a component on the message path that waits for the next component.
 type Waiter struct {
 	Name  string  `json:"name"`
-	Share float64 `json:"share"` // of the time, in percent
+	Share float64 `json:"share"` // percentage of the time spent waiting
 }
 
-// waitingPlace is a place at which somebody can wait. The quantity at that place tells for how much of the time.
-type waitingPlace struct{ quantity, at, who, waitsFor string }
+// waitingPlace is a point on the message path where one component can block on the next.
+type waitingPlace struct {
+	quantity string // name of the measurement that gives the percentage of time blocked
+	at       string // the queue or connection that is measured
+	waiter   string // the blocked component
+	waitsFor string // the component that it waits for
+}
 
-// waitingPlaces are in the order of the path, from the publishers to the subscribers. A feeder of the broker passes the
-// messages for one subscriber to the writer of its connection.
+// waitingPlaces lists the points in order from publishers to subscribers. In the broker, a feeder passes the messages for
+// one subscriber to the writer of that subscriber's connection.
 var waitingPlaces = []waitingPlace{
 	{fullTime, "client admission", "the publishers", "the publishing client"},
 	{fullTime, "client queue", "the publishers", "the publishing client"},
@@ -37,19 +44,20 @@ var waitingPlaces = []waitingPlace{
 	{writeTime, toSubscribers, "the broker's writers", "the connections to the subscribers, or the subscribers"},
 }
 
-// busy returns the place that limits one side, or nil if nobody waits long. median reads that side's median of a quantity.
-func (c *Cell) busy(median func(*Change) Number) *Busy {
+// bottleneck returns the bottleneck of one side of the comparison, or nil if nothing is blocked for long. median selects
+// the side: it returns the Base or the Head of a Change.
+func (c *Cell) bottleneck(median func(*Change) Number) *Busy {
 	shares := make([]float64, len(waitingPlaces))
 	for i, p := range waitingPlaces {
 		if x := c.find(p.quantity, p.at); x != nil {
 			shares[i] = float64(median(x))
 		}
 	}
-	return limitingPlace(shares)
+	return findBottleneck(shares)
 }
 
-// busyIn returns the place that limited some trials, or nil if nobody waited long.
-func busyIn(records []*runrecord.Record) *Busy {
+// bottleneckOf returns the bottleneck of the given benchmark runs, or nil if nothing was blocked for long.
+func bottleneckOf(records []*runrecord.Record) *Busy {
 	var all []reading
 	for _, r := range records {
 		all = append(all, readings(r)...)
@@ -62,20 +70,20 @@ func busyIn(records []*runrecord.Record) *Busy {
 				values = append(values, x.value)
 			}
 		}
-		shares[i] = stat.Median(values) // NaN if there are none
+		shares[i] = stat.Median(values) // NaN if no run has this measurement
 	}
-	return limitingPlace(shares)
+	return findBottleneck(shares)
 }
 
-// limitingPlace finds the place, or returns nil if nobody waits long, as when the publishers are the limit. shares tells for
-// how much of the time somebody waits at each of the waitingPlaces, in percent.
-func limitingPlace(shares []float64) *Busy {
-	const long = 50
+// findBottleneck derives the bottleneck from shares, the percentage of time blocked at each of the waitingPlaces. It
+// returns nil if nothing is blocked for long, for example when the publishers themselves are the limit.
+func findBottleneck(shares []float64) *Busy {
+	const minBlockedPercent = 50
 	var b Busy
 	for i, p := range waitingPlaces {
-		if shares[i] >= long {
-			b.Place = p.waitsFor // the last one stays
-			b.Waiting = append(b.Waiting, Waiter{p.who, shares[i]})
+		if shares[i] >= minBlockedPercent {
+			b.Place = p.waitsFor // the last blocked place wins
+			b.Waiting = append(b.Waiting, Waiter{p.waiter, shares[i]})
 		}
 	}
 	if len(b.Waiting) == 0 {
@@ -87,12 +95,12 @@ func limitingPlace(shares []float64) *Busy {
 func (b *Busy) String() string {
 	var waiting []string
 	for _, w := range b.Waiting {
-		waiting = append(waiting, fmt.Sprintf("%s %.0f %%", w.Name, min(100, w.Share))) // several can wait at the same time
+		waiting = append(waiting, fmt.Sprintf("%s %.0f %%", w.Name, min(100, w.Share))) // concurrent waits can exceed 100 %
 	}
 	return fmt.Sprintf("%s; for it wait %s of the time", b.Place, strings.Join(waiting, ", "))
 }
 
-// limitSentences says which place limits the rate of each side.
+// limitSentences describes the bottleneck of each side, in a single sentence if both sides have the same bottleneck.
 func (c *Cell) limitSentences() []string {
 	base, head := c.BaseBusy, c.HeadBusy
 	switch {

@@ -10,31 +10,31 @@ import (
 	"felix/internal/verdict"
 )
 
-// Finding says whether a quantity differs between base and head.
+// Finding says whether a quantity differs between the two sides of a benchmark comparison, base and head.
 type Finding string
 
 const (
-	Moved   Finding = "moved"   // it certainly differs between the two sides
-	Same    Finding = "same"    // it certainly differs by less than 5 %, or by too little to matter
+	Moved   Finding = "moved"   // the difference is statistically significant
+	Same    Finding = "same"    // the difference is significantly below 5 %, or too small to matter
 	Unclear Finding = "unclear" // there are too few trials to say
 )
 
-// Number is a figure that may be unknown. In JSON, unknown figures are null.
+// Number is a float64 that may be unknown. Unknown values are NaN, and null in JSON.
 type Number = verdict.Number
 
-// Change compares one quantity of the two sides, base and head. Unknown figures are NaN.
+// Change compares one measured quantity, such as the CPU time of the broker, between base and head.
 type Change struct {
 	Name string `json:"name"`
-	At   string `json:"at"` // what it describes: a process, a stage, a connection; "" for the whole
+	At   string `json:"at"` // the process, stage or connection measured; "" for an overall result
 	Unit string `json:"unit"`
-	N    int    `json:"n"`    // number of pairs; if the trials are unpaired, those of the side that has fewer
-	Base Number `json:"base"` // median
-	Head Number `json:"head"`
+	N    int    `json:"n"`    // number of pairs of trials, or the size of the smaller side if unpaired
+	Base Number `json:"base"` // median of base
+	Head Number `json:"head"` // median of head
 
-	Delta     Number `json:"delta"` // head - base, estimated by Hodges and Lehmann, with its 95 % interval
+	Delta     Number `json:"delta"` // Hodges-Lehmann estimate of head - base, with its 95 % confidence interval
 	DeltaLow  Number `json:"delta_low"`
 	DeltaHigh Number `json:"delta_high"`
-	Ratio     Number `json:"ratio"` // head / base, likewise; unknown if a value is 0
+	Ratio     Number `json:"ratio"` // estimate of head / base, with its interval; NaN unless all values are positive
 	RatioLow  Number `json:"ratio_low"`
 	RatioHigh Number `json:"ratio_high"`
 
@@ -42,13 +42,13 @@ type Change struct {
 	Finding Finding `json:"finding"`
 
 	quantity quantity
-	same     bool // the finding will be Same
-	// clear is the difference in units of its own uncertainty. It ranks the changes: a quantity that the cause
-	// changes directly varies less between trials than its side effects do.
-	clear float64
+	same     bool // whether the sides passed the equivalence test; setFindings then reports Same
+	// signalToNoise is the difference divided by its uncertainty. It ranks the changes: a quantity that the cause affects
+	// directly varies less between trials than the side effects do.
+	signalToNoise float64
 }
 
-// compare compares the values of a quantity. The caller must then call setFindings for all quantities together.
+// compare estimates and tests the change of q. The caller must then pass the changes of all quantities to setFindings.
 func compare(q quantity, s *sample) Change {
 	unknown := Number(math.NaN())
 	c := Change{
@@ -58,33 +58,38 @@ func compare(q quantity, s *sample) Change {
 	delta, iv := s.shift()
 	c.Delta, c.DeltaLow, c.DeltaHigh = Number(delta), Number(iv.Low), Number(iv.High)
 	if !s.positive() {
-		// Without a ratio, the difference counts in units of the smallest one that matters.
-		least := max(q.least, sameWithin*math.Abs(float64(c.Base)))
+		// There is no ratio, so measure the difference in units of the smallest difference that matters.
+		minDelta := max(q.minDelta, sameWithin*math.Abs(float64(c.Base)))
 		c.P = Number(s.test(0).TwoSided)
-		c.same = s.same(least)
-		c.clear = clearness(delta/least, stat.Interval{Low: iv.Low / least, High: iv.High / least})
+		c.same = s.equivalent(minDelta)
+		c.signalToNoise = signalToNoise(delta/minDelta, stat.Interval{Low: iv.Low / minDelta, High: iv.High / minDelta})
 		return c
 	}
 	logs := s.logs()
 	logRatio, logInterval := logs.shift()
-	c.Ratio, c.RatioLow, c.RatioHigh = Number(math.Exp(logRatio)), Number(math.Exp(logInterval.Low)), Number(math.Exp(logInterval.High))
+	c.Ratio = Number(math.Exp(logRatio))
+	c.RatioLow, c.RatioHigh = Number(math.Exp(logInterval.Low)), Number(math.Exp(logInterval.High))
 	c.P = Number(logs.test(0).TwoSided)
-	c.same = logs.same(math.Log1p(sameWithin)) || q.least > 0 && s.same(q.least)
-	c.clear = clearness(logRatio, logInterval)
+	c.same = logs.equivalent(math.Log1p(sameWithin))
+	if !c.same && q.minDelta > 0 { // a large relative change can still be negligible in absolute terms
+		c.same = s.equivalent(q.minDelta)
+	}
+	c.signalToNoise = signalToNoise(logRatio, logInterval)
 	return c
 }
 
-// clearness returns an estimate divided by half the width of its interval. A count can be the same in every trial, and its
-// interval has no width. To avoid a division by zero, the divisor is at least 0.0001.
-func clearness(estimate float64, iv stat.Interval) float64 {
-	if x := math.Abs(estimate) / max((iv.High-iv.Low)/2, 1e-4); optional.Finite(x) {
+// signalToNoise returns |estimate| divided by the half-width of its confidence interval, or 0 if either is unknown.
+func signalToNoise(estimate float64, iv stat.Interval) float64 {
+	const minHalfWidth = 1e-4 // a count that is equal in every trial has an interval of width 0
+	halfWidth := max((iv.High-iv.Low)/2, minHalfWidth)
+	if x := math.Abs(estimate) / halfWidth; optional.Finite(x) {
 		return x
 	}
 	return 0
 }
 
-// setFindings corrects the p-values for all changes together, and sets the findings. alpha is the chance that any finding
-// Moved is false.
+// setFindings corrects the p-values of the changes for multiple comparisons and sets each Finding. alpha limits the
+// probability that any change is wrongly reported as Moved.
 func setFindings(all []Change, alpha float64) {
 	raw := make([]float64, len(all))
 	for i := range all {
@@ -94,7 +99,7 @@ func setFindings(all []Change, alpha float64) {
 		c := &all[i]
 		c.P = Number(p)
 		switch {
-		case c.same: // even if a small difference is certain
+		case c.same: // even if the small difference is statistically significant
 			c.Finding = Same
 		case p <= alpha:
 			c.Finding = Moved
@@ -102,10 +107,10 @@ func setFindings(all []Change, alpha float64) {
 	}
 }
 
-// worse reports whether the change goes in the direction that costs time.
-func (c *Change) worse() bool { return float64(c.quantity.costs)*float64(c.Delta) > 0 }
+// worse reports whether the change goes in the direction that slows the system down.
+func (c *Change) worse() bool { return float64(c.quantity.slower)*float64(c.Delta) > 0 }
 
-// quantities compares the counters of the records, such as CPU times and packets, in the order in which they first appear.
+// quantities compares every counter in the records, such as CPU times and packet counts, in order of first appearance.
 func (t *Trials) quantities() []Change {
 	values := map[quantity]map[*runrecord.Record]float64{}
 	var order []quantity

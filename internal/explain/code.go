@@ -9,14 +9,15 @@ import (
 	"felix/internal/stat"
 )
 
-// Code says which functions took more or less CPU time. Times are in us a delivery, or us a MB in a throughput case.
+// Code lists the functions whose CPU time differs between the CPU profiles of two versions, base and head. Times are in
+// microseconds per unit of work: per delivered message, or per MB in a throughput benchmark.
 type Code struct {
-	BaseRuns  int        `json:"base_runs"` // profiled trials
-	HeadRuns  int        `json:"head_runs"`
-	Functions []Function `json:"functions"` // that certainly changed, the largest change first
-	// Detectable is the smallest change of a function that is usually found.
+	BaseRuns  int        `json:"base_runs"` // number of profiled runs of base
+	HeadRuns  int        `json:"head_runs"` // number of profiled runs of head
+	Functions []Function `json:"functions"` // statistically significant changes, largest first
+	// Detectable is the approximate minimum CPU time at which a new function would be detected.
 	Detectable Number `json:"detectable"`
-	// Unprofiled are the processes about whose functions nothing is known, such as the server of another project.
+	// Unprofiled names the processes that lack a profile, such as a third-party server.
 	Unprofiled []string `json:"unprofiled,omitempty"`
 }
 
@@ -24,54 +25,54 @@ type Code struct {
 type Function struct {
 	Process string        `json:"process"`
 	Name    string        `json:"function"` // "" for the runtime's own work, such as collecting garbage
-	Purpose cputime.Group `json:"purpose"`
-	Line    string        `json:"line"` // that took most of the time
+	Purpose cputime.Group `json:"purpose"`  // kind of work, such as copying or scheduling
+	Line    string        `json:"line"`     // the source line that took the most time
 	Base    Number        `json:"base"`
 	Head    Number        `json:"head"`
-	Delta   Number        `json:"delta"`
-	Low     Number        `json:"low"` // 95 % interval of Delta
+	Delta   Number        `json:"delta"` // Head - Base
+	Low     Number        `json:"low"`   // Low and High bound the 95 % confidence interval of Delta
 	High    Number        `json:"high"`
-	P       Number        `json:"p"` // corrected for all functions
-	// Counterpart is the function from which, or to which, the cost has moved; "" if the cost is new or gone.
+	P       Number        `json:"p"` // p-value, corrected for the number of functions tested
+	// Counterpart names the function that the cost moved from or to. It is empty if the cost is new or has disappeared.
 	Counterpart string `json:"other"`
 
-	file string // the last profile of the side in which the function took more time
+	file string // path of the last profile of the side on which the function took more time
 }
 
-// Profile is the CPU profile of one process in one trial.
+// Profile is the CPU profile of one process in one run.
 type Profile struct {
 	Process string
-	File    string  // where it lies
-	Work    float64 // what the trial delivered: messages, or MB in a throughput case
+	File    string  // path of the profile
+	Work    float64 // messages delivered in the run, or MB in a throughput benchmark
 	Costs   cputime.Costs
 }
 
-// code compares the profiles of both sides. It returns nil if a side has none.
-func code(base, head []Profile) *Code {
-	c := &Code{BaseRuns: runs(base), HeadRuns: runs(head)}
+// compareProfiles finds the functions whose CPU time changed significantly. It returns nil if a side has no profiles.
+func compareProfiles(base, head []Profile) *Code {
+	c := &Code{BaseRuns: countRuns(base), HeadRuns: countRuns(head)}
 	if c.BaseRuns == 0 || c.HeadRuns == 0 {
 		return nil
 	}
 	spenders := allSpenders(slices.Concat(base, head))
 	baseCosts, headCosts := costsOf(spenders, base), costsOf(spenders, head)
-	both := slices.Concat(baseCosts, headCosts)
-	spread := variation(both)
-	all, ps := make([]Function, len(spenders)), make([]float64, len(spenders))
+	allCosts := slices.Concat(baseCosts, headCosts)
+	relativeSD := runToRunSD(allCosts)
+	functions, pValues := make([]Function, len(spenders)), make([]float64, len(spenders))
 	for i, s := range spenders {
-		all[i], ps[i] = difference(&baseCosts[i], &headCosts[i], spread)
-		all[i].Process, all[i].Name, all[i].Purpose = s.process, s.Function, s.Group
+		functions[i], pValues[i] = compareCosts(&baseCosts[i], &headCosts[i], relativeSD)
+		functions[i].Process, functions[i].Name, functions[i].Purpose = s.process, s.Function, s.Group
 	}
-	for i, p := range stat.Holm(ps) { // corrected for the number of tests
+	for i, p := range stat.Holm(pValues) { // corrected for the number of tests
 		if p <= alphaDetail {
-			all[i].P = Number(p)
-			c.Functions = append(c.Functions, all[i])
+			functions[i].P = Number(p)
+			c.Functions = append(c.Functions, functions[i])
 		}
 	}
 	slices.SortStableFunc(c.Functions, func(x, y Function) int {
 		return cmp.Compare(math.Abs(float64(y.Delta)), math.Abs(float64(x.Delta)))
 	})
-	c.link()
-	c.Detectable = detectable(both)
+	c.linkCounterparts()
+	c.Detectable = detectable(allCosts)
 	return c
 }
 
@@ -89,24 +90,24 @@ func (t *Trials) unprofiled() (names []string) {
 	return names
 }
 
-// runs returns how many trials the profiles come from. Each trial has one profile of each process.
-func runs(profiles []Profile) int {
-	n := map[string]int{}
-	most := 0
+// countRuns returns how many runs the profiles come from. Each run has one profile per process.
+func countRuns(profiles []Profile) int {
+	perProcess := map[string]int{}
+	maxCount := 0
 	for _, p := range profiles {
-		n[p.Process]++
-		most = max(most, n[p.Process])
+		perProcess[p.Process]++
+		maxCount = max(maxCount, perProcess[p.Process])
 	}
-	return most
+	return maxCount
 }
 
-// spender is a function of one process, with one of the purposes on which it spent CPU time.
+// spender is the unit of comparison: one function of one process, doing one kind of work.
 type spender struct {
 	process string
 	cputime.Spender
 }
 
-// allSpenders returns every spender that any of the profiles has, each once.
+// allSpenders returns the distinct spenders in the profiles, sorted.
 func allSpenders(profiles []Profile) []spender {
 	var out []spender
 	for _, p := range profiles {
@@ -120,11 +121,11 @@ func allSpenders(profiles []Profile) []spender {
 	return slices.Compact(out)
 }
 
-// cost is what one spender took in the profiles of one side.
+// cost is the CPU time of one spender in the profiles of one side.
 type cost struct {
 	cputime.Cost
-	samples, work []float64 // by profile of its process
-	file          string    // the last of these profiles
+	samples, work []float64 // one element per profile of the spender's process
+	file          string    // path of the last such profile
 }
 
 // costsOf returns the costs of the spenders, in their order.
@@ -136,9 +137,9 @@ func costsOf(spenders []spender, profiles []Profile) []cost {
 			if p.Process != s.process {
 				continue
 			}
-			one := cmp.Or(p.Costs[s.Spender], &cputime.Cost{}) // 0 if the profile does not have it
-			c.samples, c.work = append(c.samples, float64(one.Samples)), append(c.work, p.Work)
-			c.Add(one)
+			inProfile := cmp.Or(p.Costs[s.Spender], &cputime.Cost{}) // zero if the spender is not in this profile
+			c.samples, c.work = append(c.samples, float64(inProfile.Samples)), append(c.work, p.Work)
+			c.Add(inProfile)
 			c.file = p.File
 		}
 	}
@@ -153,11 +154,16 @@ func (c *cost) sums() (samples, work float64) {
 	return samples, work
 }
 
-// variation estimates how much CPU times vary from run to run, as a relative standard deviation. The samples of a function
-// vary like a Poisson number, and also with the speed of the machine. Only the second part is returned. It is estimated from
-// all functions together, because each alone has too few runs.
-func variation(costs []cost) float64 {
-	const least = 0.05
+// runToRunSD estimates how much CPU times vary between runs, as a relative standard deviation.
+//
+// A function's sample count varies for two reasons: Poisson sampling noise, and the changing speed of the machine. The
+// result covers only the second. It is pooled over all functions, because there are too few runs to estimate it per
+// function.
+func runToRunSD(costs []cost) float64 {
+	const (
+		minSD     = 0.05
+		defaultSD = 0.2 // typical of a busy machine
+	)
 	excess, squares := 0.0, 0.0
 	for i := range costs {
 		c := &costs[i]
@@ -167,20 +173,23 @@ func variation(costs []cost) float64 {
 			continue
 		}
 		for k := range c.samples {
-			expected := samples * c.work[k] / work // by a mean that includes this run, hence (n-1)/n
-			poisson := expected * (n - 1) / n
-			excess += (c.samples[k]-expected)*(c.samples[k]-expected) - poisson
+			// The expected count comes from a mean that includes this run, hence the factors (n-1)/n.
+			expected := samples * c.work[k] / work
+			residual := c.samples[k] - expected
+			poissonVariance := expected * (n - 1) / n
+			excess += residual*residual - poissonVariance
 			squares += expected * expected * (n - 1) / n
 		}
 	}
 	if squares == 0 {
-		return 0.2 // a single run on each side tells nothing; runs on a busy machine vary like this
+		return defaultSD // a single run per side says nothing about variation
 	}
-	return max(least, math.Sqrt(max(0, excess/squares)))
+	return max(minSD, math.Sqrt(max(0, excess/squares)))
 }
 
-// difference compares one function on both sides, and returns its p-value. spread is the variation from run to run.
-func difference(base, head *cost, spread float64) (f Function, p float64) {
+// compareCosts compares one spender's CPU time on both sides, and returns the change with its two-sided p-value. relativeSD
+// is the result of runToRunSD.
+func compareCosts(base, head *cost, relativeSD float64) (f Function, p float64) {
 	baseSamples, baseWork := base.sums()
 	headSamples, headWork := head.sums()
 	samples := baseSamples + headSamples
@@ -188,12 +197,15 @@ func difference(base, head *cost, spread float64) (f Function, p float64) {
 		return f, 1
 	}
 	usPerSample := float64((base.CPU + head.CPU).Microseconds()) / samples
-	baseRate, headRate := baseSamples/baseWork, headSamples/headWork // samples a delivery
-	baseVariance := variance(baseRate, baseWork, len(base.samples), spread)
-	sd := math.Sqrt(baseVariance + variance(headRate, headWork, len(head.samples), spread))
+	baseRate, headRate := baseSamples/baseWork, headSamples/headWork // samples per unit of work
+	baseVariance := variance(baseRate, baseWork, len(base.samples), relativeSD)
+	headVariance := variance(headRate, headWork, len(head.samples), relativeSD)
+	sd := math.Sqrt(baseVariance + headVariance)
 	f.Base, f.Head = Number(baseRate*usPerSample), Number(headRate*usPerSample)
 	f.Delta = Number((headRate - baseRate) * usPerSample)
-	f.Low, f.High = f.Delta-Number(1.96*sd*usPerSample), f.Delta+Number(1.96*sd*usPerSample)
+	const z95 = 1.96 // normal quantile for a two-sided 95 % interval
+	halfWidth := Number(z95 * sd * usPerSample)
+	f.Low, f.High = f.Delta-halfWidth, f.Delta+halfWidth
 	f.Line, f.file = head.Line(), head.file
 	if baseRate > headRate {
 		f.Line, f.file = base.Line(), base.file
@@ -201,36 +213,38 @@ func difference(base, head *cost, spread float64) (f Function, p float64) {
 	return f, math.Erfc(math.Abs(headRate-baseRate) / sd / math.Sqrt2)
 }
 
-// variance returns the variance of a rate of samples: that of a Poisson number, and that between n runs.
-func variance(rate, work float64, n int, spread float64) float64 {
-	return rate/work + spread*spread*rate*rate/float64(n)
+// variance returns the variance of a sample rate measured over n runs: Poisson noise plus run-to-run variation.
+func variance(rate, work float64, n int, relativeSD float64) float64 {
+	return rate/work + relativeSD*relativeSD*rate*rate/float64(n)
 }
 
-// detectable returns the CPU time from which on a new function is found. A certain one needs about 16 samples.
+// detectable returns the value for Code.Detectable.
 func detectable(costs []cost) Number {
-	const needed = 16
-	samples, us, leastWork := 0.0, 0.0, math.Inf(1)
+	const minSamples = 16 // approximate number of samples that make a new function significant
+	samples, microseconds, minWork := 0.0, 0.0, math.Inf(1)
 	for i := range costs {
 		n, work := costs[i].sums()
 		samples += n
-		us += float64(costs[i].CPU.Microseconds())
+		microseconds += float64(costs[i].CPU.Microseconds())
 		if work > 0 { // 0 if the process was profiled only on the other side
-			leastWork = min(leastWork, work)
+			minWork = min(minWork, work)
 		}
 	}
-	return Number(needed * us / samples / leastWork)
+	return Number(minSamples * microseconds / samples / minWork)
 }
 
-// link finds costs that have moved from one function of a process to another: one grows by about as much as the other
-// shrinks.
-func (c *Code) link() {
+// linkCounterparts finds costs that moved between two functions of a process: one function grows by about as much as the
+// other shrinks. c.Functions must be sorted by size of change, largest first.
+func (c *Code) linkCounterparts() {
+	const minSizeRatio = 0.7 // of the smaller change to the larger
 	for i := range c.Functions {
 		f := &c.Functions[i]
 		for k := i + 1; k < len(c.Functions); k++ {
-			g := &c.Functions[k] // its change is not larger, because the largest come first
+			g := &c.Functions[k]
 			opposite := float64(f.Delta)*float64(g.Delta) < 0
-			similar := math.Abs(float64(g.Delta)) > 0.7*math.Abs(float64(f.Delta))
-			if f.Process == g.Process && opposite && similar && f.Counterpart == "" && g.Counterpart == "" {
+			similar := math.Abs(float64(g.Delta)) > minSizeRatio*math.Abs(float64(f.Delta))
+			unlinked := f.Counterpart == "" && g.Counterpart == ""
+			if f.Process == g.Process && opposite && similar && unlinked {
 				f.Counterpart, g.Counterpart = g.label(), f.label()
 			}
 		}

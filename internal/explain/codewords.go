@@ -10,7 +10,8 @@ import (
 	"felix/internal/cputime"
 )
 
-// codeSentences names the functions that take more or less CPU time than before.
+// codeSentences turns the comparison of CPU profiles into text: one sentence per function whose CPU time changed, and one
+// per process that has no profile. It returns nil if no profiles were compared.
 func (c *Cell) codeSentences() []string {
 	if c.Code == nil {
 		return nil
@@ -18,28 +19,30 @@ func (c *Cell) codeSentences() []string {
 	unit := cmp.Or(c.unit, "delivery")
 	trials := fmt.Sprintf("n=%d and %d profiled trials", c.Code.BaseRuns, c.Code.HeadRuns)
 	var lines []string
-	where := ""
+	scope := ""
 	for _, process := range c.Code.Unprofiled {
 		lines = append(lines, "no profile of the process "+process+", so its functions are unknown")
-		where = " in the other processes"
+		scope = " in the other processes"
 	}
 	if len(c.Code.Functions) == 0 {
 		return append(lines, fmt.Sprintf("no function%s changed for certain; %s us a %s would have been found (%s)",
-			where, digits(float64(c.Code.Detectable)), unit, trials))
+			scope, digits(float64(c.Code.Detectable)), unit, trials))
 	}
 	changed := firstFew(c.Code.Functions, func(f *Function) string { return f.sentence(unit) })
 	changed[0] += "; " + trials
 	return append(changed, lines...)
 }
 
-// sentence describes the change of the function. unit is what the time is related to: a delivery or a MB.
+// sentence describes the change in CPU time per unit of work, which is "delivery" or "MB". For example:
+//
+//	felix/broker.checksum (broker/checksum.go:7) takes 18.1 us more CPU time a delivery [13.7, 22.4]: 0 -> 18.1 us
 func (f *Function) sentence(unit string) string {
-	more, low, high := "more", f.Low, f.High
+	moreOrLess, low, high := "more", f.Low, f.High
 	if f.Delta < 0 {
-		more, low, high = "less", -f.High, -f.Low
+		moreOrLess, low, high = "less", -f.High, -f.Low
 	}
 	text := fmt.Sprintf("%s takes %s us %s CPU time a %s [%s, %s]: %s -> %s us",
-		f.label(), digits(math.Abs(float64(f.Delta))), more, unit,
+		f.label(), digits(math.Abs(float64(f.Delta))), moreOrLess, unit,
 		digits(float64(low)), digits(float64(high)), digits(float64(f.Base)), digits(float64(f.Head)))
 	switch {
 	case f.Counterpart != "" && f.Delta > 0:
@@ -50,7 +53,8 @@ func (f *Function) sentence(unit string) string {
 	return text
 }
 
-// label names the function for people, with its line, and with what it did if that was not its own code.
+// label returns the display name of the function, followed by its hottest source line. It also names the kind of work if
+// the time went to sockets, copying, memory management or scheduling rather than to the function's own code.
 func (f *Function) label() string {
 	var details []string
 	switch f.Purpose {
@@ -67,8 +71,9 @@ func (f *Function) label() string {
 	return fmt.Sprintf("%s (%s)", name, strings.Join(details, ", "))
 }
 
-// next returns the command to type next, if there is one. It takes profiles, or shows who calls the function that changed most.
-func (x *Explanation) next(c *Cell) []string {
+// nextCommands suggests what the user should run next. Without profiles, it returns the commands that take them. With
+// profiles, it returns a pprof command that shows the callers of the function that changed most. The result may be empty.
+func (x *Explanation) nextCommands(c *Cell) []string {
 	if c.Code == nil && c.Paired && x.Profile != "" {
 		return []string{x.Profile}
 	}

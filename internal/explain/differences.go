@@ -12,18 +12,19 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Difference is a fact that is not measured, and in which the two sides differ: a setting, a build, a machine.
+// Difference is a fact about the setup, such as a setting, the Go version or the kernel, that differs between the two sides
+// of a benchmark comparison. Any such difference may explain a change in the results.
 type Difference struct {
 	Kind string `json:"kind"` // one of factKinds
 	Name string `json:"name"`
-	Base string `json:"base"` // "" if this side does not have it
-	Head string `json:"head"`
+	Base string `json:"base"` // value on the base side; "" if unset or unknown
+	Head string `json:"head"` // value on the head side; "" if unset or unknown
 }
 
-// factKinds are in the order in which differences are listed.
+// factKinds lists the kinds of fact in display order. A "case" fact is a workload parameter, such as the batch size.
 var factKinds = []string{"case", "setting", "build", "machine"}
 
-// differences returns the facts in which the first trials of both sides differ.
+// differences compares the setup of the first trial (benchmark run) of each side.
 func (t *Trials) differences() []Difference {
 	if len(t.Base) == 0 || len(t.Head) == 0 {
 		return nil
@@ -43,7 +44,8 @@ func (t *Trials) differences() []Difference {
 	return out
 }
 
-// unequalPromises says how the promises of the two systems differ, or returns "". base and head are the names of the sides.
+// unequalPromises describes how the delivery guarantees of the two systems differ, or returns "" if they match. base and
+// head are the names of the sides.
 func (t *Trials) unequalPromises(base, head string) string {
 	if len(t.Base) == 0 || len(t.Head) == 0 {
 		return ""
@@ -53,10 +55,12 @@ func (t *Trials) unequalPromises(base, head string) string {
 
 type fact struct{ kind, name string }
 
-type facts map[fact]string // values of what is known
+// facts holds the formatted value of each known fact.
+type facts map[fact]string
 
+// set records a fact, unless value is nil or formats as "".
 func (f facts) set(kind, name string, value any) {
-	if number, ok := value.(float64); ok { // from JSON
+	if number, ok := value.(float64); ok { // JSON numbers are float64; print them without an exponent
 		value = strconv.FormatFloat(number, 'f', -1, 64)
 	}
 	if text := fmt.Sprint(value); value != nil && text != "" {
@@ -64,10 +68,13 @@ func (f facts) set(kind, name string, value any) {
 	}
 }
 
+// factsOf extracts the setup of a trial from its record.
 func factsOf(r *runrecord.Record) facts {
 	f := facts{}
 	for _, word := range strings.Fields(r.Case.Key) { // such as "batch=64 transport.gso=on"
-		if name, value, ok := strings.Cut(word, "="); ok && !strings.ContainsRune(name, '.') { // settings are below
+		name, value, ok := strings.Cut(word, "=")
+		isSetting := strings.ContainsRune(name, '.') // settings are read from r.Config below
+		if ok && !isSetting {
 			f.set("case", name, value)
 		}
 	}
@@ -89,9 +96,9 @@ func factsOf(r *runrecord.Record) facts {
 	f.set("build", "measuring code", deref(r.Build.BenchDigest))
 	f.set("machine", "fingerprint", r.Host.Fingerprint)
 	f.set("machine", "kept awake by", deref(r.Host.AwakeBy))
-	if i := r.Host.Interface; i != nil {
-		f.set("machine", "network interface", i.Name)
-		f.set("machine", "MTU of the network interface", i.MTUBytes)
+	if iface := r.Host.Interface; iface != nil {
+		f.set("machine", "network interface", iface.Name)
+		f.set("machine", "MTU of the network interface", iface.MTUBytes)
 	}
 	var machine map[string]any
 	if json.Unmarshal(r.Host.Facts, &machine) == nil {
@@ -107,18 +114,20 @@ func factsOf(r *runrecord.Record) facts {
 	return f
 }
 
-// perTrial lists settings that say nothing about a side: they differ in every trial, or name files.
-var perTrial = []string{"quic_bind", "metrics_bind", "tls_cert", "tls_key", "auth_jwks", "auth_token", "streams", "caches"}
+// ignoredSettings are not compared, because they differ in every trial or only name files.
+var ignoredSettings = []string{
+	"quic_bind", "metrics_bind", "tls_cert", "tls_key", "auth_jwks", "auth_token", "streams", "caches",
+}
 
-func (f facts) addSettings(part string, settings map[string]runrecord.Setting) {
+func (f facts) addSettings(component string, settings map[string]runrecord.Setting) {
 	for name, s := range settings {
-		if !slices.Contains(perTrial, name) {
-			f.set("setting", part+"."+name, s.Value)
+		if !slices.Contains(ignoredSettings, name) {
+			f.set("setting", component+"."+name, s.Value)
 		}
 	}
 }
 
-// deref returns the value, or nil if it is unknown.
+// deref returns *v, or nil if v is nil.
 func deref[T any](v *T) any {
 	if v == nil {
 		return nil

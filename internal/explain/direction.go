@@ -8,23 +8,31 @@ import (
 	"felix/internal/runrecord"
 )
 
-// direction sums up the connections that carry the messages in one direction. Figures that cannot be added are those of the
-// busiest connection. Unknown figures are NaN.
+// direction aggregates the statistics of the QUIC connections that carry messages one way: from the publishers to the
+// broker, or from the broker to the subscribers. Unknown values are NaN.
 type direction struct {
-	name                                     string
-	bytes, packets, datagrams, sendCalls     float64
-	lostInKernel, lostInOwnQueue, lostOnPath float64 // packets
-	congestions, sendCallsNs, queued         float64
+	name string // toBroker or toSubscribers
 
-	busiest                   float64 // bytes that the busiest connection sent; the figures below are its own
-	writeNs, mtu, cwnd, rttNs float64
+	// Totals over the sending ends of all connections.
+	bytes, packets, datagrams float64
+	sendCalls, sendCallsNs    float64 // number of send calls, and the time spent in them
+	lostInKernel              float64 // packets dropped by the receiver's kernel
+	lostInOwnQueue            float64 // packets dropped from the receiver's own queue
+	lostOnPath                float64 // packets lost in the network
+	congestions               float64 // congestion events
+	queued                    float64 // average bytes waiting on the way to the receiver
+
+	// Values that cannot be summed are taken from the connection that sent the most bytes.
+	busiestBytes float64 // bytes sent by that connection
+	writeNs      float64 // time blocked in writes
+	mtu, cwnd    float64 // MTU and congestion window, in bytes
+	rttNs        float64 // round-trip time
 }
 
-// directions returns the way from the publishers to the broker, and that from the broker to the subscribers. It leaves out
-// a direction without packets.
+// directions aggregates the connections of one benchmark run by direction. It omits a direction that sent no packets.
 func directions(r *runrecord.Record) []direction {
 	up, down := direction{name: toBroker}, direction{name: toSubscribers}
-	roles := map[string]string{} // by connection
+	roles := map[string]string{} // connection ID -> "publisher", "broker" or "subscriber"
 	for i := range r.Conns {
 		roles[r.Conns[i].ID] = r.Conns[i].Role
 	}
@@ -39,6 +47,7 @@ func directions(r *runrecord.Record) []direction {
 	return slices.DeleteFunc([]direction{up, down}, func(d direction) bool { return d.packets <= 0 })
 }
 
+// add includes the statistics of c, the sending end of a connection.
 func (d *direction) add(c *runrecord.Conn) {
 	d.bytes += float64(c.BytesSent)
 	d.packets += float64(c.PacketsSent)
@@ -51,10 +60,10 @@ func (d *direction) add(c *runrecord.Conn) {
 	d.congestions += optional.OrNaN(c.CongestionEvents)
 	d.sendCallsNs += optional.OrNaN(c.SendCallsNs)
 	d.queued += optional.OrNaN(c.StandingQueueBytes)
-	if sent := float64(c.BytesSent); sent > d.busiest {
-		d.busiest, d.mtu, d.writeNs = sent, optional.OrNaN(c.MTUBytes), optional.OrNaN(c.WriteBlockedNs)
+	if sent := float64(c.BytesSent); sent > d.busiestBytes {
+		d.busiestBytes, d.mtu, d.writeNs = sent, optional.OrNaN(c.MTUBytes), optional.OrNaN(c.WriteBlockedNs)
 		d.cwnd, d.rttNs = float64(c.CwndBytes), float64(c.RTTSmoothedNs)
-		if c.CwndMeanBytes != nil && c.RTTMeanNs != nil { // older records have only the values at the end
+		if c.CwndMeanBytes != nil && c.RTTMeanNs != nil { // prefer averages; older records have only the final values
 			d.cwnd, d.rttNs = optional.OrNaN(c.CwndMeanBytes), optional.OrNaN(c.RTTMeanNs)
 		}
 	}

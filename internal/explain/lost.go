@@ -12,38 +12,39 @@ import (
 	"felix/internal/workload"
 )
 
-// Invalid tells about trials that are not valid on one side more often than on the other. Most of them lost messages.
+// Invalid reports that one side of a benchmark comparison, base or head, has significantly more invalid trials (runs) than
+// the other, and why. Most invalid trials have lost messages.
 type Invalid struct {
-	Base    int      `json:"base"` // invalid trials
-	BaseOf  int      `json:"base_of"`
-	Head    int      `json:"head"`
-	HeadOf  int      `json:"head_of"`
-	Reasons []string `json:"reasons"` // of the side that has more, the most frequent first
-	P       Number   `json:"p"`
-	// Steps are the steps of the path after which messages were missing, the largest loss first.
+	Base    int      `json:"base"`    // invalid trials of base
+	BaseOf  int      `json:"base_of"` // finished trials of base, valid or not
+	Head    int      `json:"head"`    // invalid trials of head
+	HeadOf  int      `json:"head_of"` // finished trials of head, valid or not
+	Reasons []string `json:"reasons"` // on the worse side, most frequent first, with counts: "shortfall x2"
+	P       Number   `json:"p"`       // two-sided p-value of the difference, by Fisher's exact test
+	// Steps lists where on the message path the worse side lost messages, largest loss first.
 	Steps []Step `json:"steps"`
-	// Busy names the place that limited these trials, if their subscribers were too far behind. Otherwise it is null.
+	// Busy names the bottleneck of the invalid trials. It is set only if subscribers fell too far behind.
 	Busy *Busy `json:"busy"`
 }
 
-// Step is a part of the path between two counts of the messages.
+// Step is the part of the message path between two counters, such as "read by the broker" and "accepted by the broker".
 type Step struct {
 	From    string `json:"from"`
 	To      string `json:"to"`
-	Missing int64  `json:"missing"` // messages; from the queues of the subscribers on, deliveries
-	Of      int64  `json:"of"`
+	Missing int64  `json:"missing"` // messages lost; from the subscriber queues on, counted once per subscriber
+	Of      int64  `json:"of"`      // messages expected, counted like Missing
 }
 
-// invalid compares how many trials of both sides are not valid. It returns nil if the difference can be chance.
+// invalid compares the numbers of invalid trials. It returns nil if the difference could be due to chance.
 func (t *Trials) invalid() *Invalid {
 	x := &Invalid{Base: len(t.BaseInvalid), BaseOf: t.BaseEnded, Head: len(t.HeadInvalid), HeadOf: t.HeadEnded}
-	worse := t.HeadInvalid // the trials of the side that has more
+	worse := t.HeadInvalid // invalid trials of the worse side
 	p := stat.FisherExact(x.Head, x.HeadOf, x.Base, x.BaseOf)
-	if q := stat.FisherExact(x.Base, x.BaseOf, x.Head, x.HeadOf); q < p {
-		p, worse = q, t.BaseInvalid
+	if pBaseWorse := stat.FisherExact(x.Base, x.BaseOf, x.Head, x.HeadOf); pBaseWorse < p {
+		p, worse = pBaseWorse, t.BaseInvalid
 	}
-	x.P = Number(min(1, 2*p)) // because either side could have had more
-	if certain := x.P <= alphaEffect; !certain && !t.OnlyHeadInvalid {
+	x.P = Number(min(1, 2*p)) // two-sided, because either side could be worse
+	if significant := x.P <= alphaEffect; !significant && !t.OnlyHeadInvalid {
 		return nil
 	}
 	counts := map[string]int{}
@@ -59,45 +60,49 @@ func (t *Trials) invalid() *Invalid {
 	for _, kind := range kinds {
 		x.Reasons = append(x.Reasons, fmt.Sprintf("%s x%d", kind, counts[kind]))
 	}
-	x.Steps = missing(worse)
+	x.Steps = lossySteps(worse)
 	if counts[string(workload.GradeBufferAbsorbed)] > 0 { // subscribers were too far behind
-		x.Busy = busyIn(worse)
+		x.Busy = bottleneckOf(worse)
 	}
 	return x
 }
 
-// missing returns the steps of the path at which messages were lost, over several trials.
-func missing(records []*runrecord.Record) []Step {
+// lossySteps sums the message counters over the trials and returns the steps that lost messages, largest loss first.
+func lossySteps(records []*runrecord.Record) []Step {
 	const queued = "queued for the subscribers"
-	type station struct {
+	type counter struct {
 		name  string
 		count *int64 // nil if unknown
 	}
 	var steps []Step
 	for _, r := range records {
-		f := &r.Flow
-		last := station{"offered by the publishers", &f.Offered}
+		flow := &r.Flow
+		prev := counter{"offered by the publishers", &flow.Offered}
 		copies := int64(1)
-		for _, s := range []station{
-			{"written by the client", f.Written}, {"read by the broker", f.Received}, {"accepted by the broker", f.Accepted},
-			{"published to the subscriptions", f.Published}, {queued, f.Queued}, {"sent to the subscribers", f.Sent},
-			{"delivered", &f.Delivered},
+		for _, s := range []counter{
+			{"written by the client", flow.Written},
+			{"read by the broker", flow.Received},
+			{"accepted by the broker", flow.Accepted},
+			{"published to the subscriptions", flow.Published},
+			{queued, flow.Queued},
+			{"sent to the subscribers", flow.Sent},
+			{"delivered", &flow.Delivered},
 		} {
 			if s.name == queued {
 				copies = int64(max(1, r.Case.Fanout)) // from here on, each message counts once for each subscriber
 			}
 			if s.count == nil {
-				continue // the next station is compared with the last one that is known
+				continue // compare the next counter with the last known counter
 			}
-			i := slices.IndexFunc(steps, func(step Step) bool { return step.From == last.name && step.To == s.name })
+			i := slices.IndexFunc(steps, func(step Step) bool { return step.From == prev.name && step.To == s.name })
 			if i < 0 {
 				i = len(steps)
-				steps = append(steps, Step{From: last.name, To: s.name})
+				steps = append(steps, Step{From: prev.name, To: s.name})
 			}
-			expected := *last.count * copies
+			expected := *prev.count * copies
 			steps[i].Missing += max(0, expected-*s.count)
 			steps[i].Of += expected
-			last, copies = s, 1
+			prev, copies = s, 1 // later counters already include the fan-out
 		}
 	}
 	steps = slices.DeleteFunc(steps, func(s Step) bool { return s.Missing == 0 })

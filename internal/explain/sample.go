@@ -8,28 +8,29 @@ import (
 )
 
 const (
-	// confidence is that of the intervals, and of the finding that two sides are the same.
+	// confidence is the confidence level of the intervals and of the equivalence test.
 	confidence = 0.95
 	// sameWithin is the relative difference below which two sides count as the same.
 	sameWithin = 0.05
 )
 
-// sample holds the values of one quantity on both sides of a comparison, base and head. All values are known.
+// sample holds the values of one quantity, such as a latency, on both sides of a benchmark comparison: base and head. Its
+// methods choose the paired or the unpaired form of each statistical test. All values are finite.
 type sample struct {
 	base, head []float64
-	paired     bool // both sides have as many values, and those with the same index belong together
+	paired     bool // if set, base[i] and head[i] form a pair, and the slices have equal length
 }
 
 // n returns the number of pairs, or the number of values on the smaller side.
 func (s *sample) n() int { return min(len(s.base), len(s.head)) }
 
-// positive reports whether every value has a logarithm, so that the sides can be compared by their ratio.
+// positive reports whether both sides have values and all values are positive, so that the sides can be compared by ratio.
 func (s *sample) positive() bool {
 	notPositive := func(v float64) bool { return v <= 0 }
 	return s.n() > 0 && !slices.ContainsFunc(s.base, notPositive) && !slices.ContainsFunc(s.head, notPositive)
 }
 
-// logs returns the sample of the logarithms. A difference between logarithms is the logarithm of a ratio.
+// logs returns a copy of s with the logarithm of every value. A shift in the copy is the logarithm of a ratio in s.
 func (s *sample) logs() *sample {
 	return &sample{base: logarithms(s.base), head: logarithms(s.head), paired: s.paired}
 }
@@ -51,7 +52,7 @@ func (s *sample) differences() []float64 {
 	return ds
 }
 
-// shift estimates by how much head lies above base.
+// shift estimates head - base, with a confidence interval.
 func (s *sample) shift() (estimate float64, iv stat.Interval) {
 	if s.paired {
 		estimate, iv, _ = stat.HodgesLehmann(s.differences(), confidence)
@@ -73,20 +74,21 @@ func (s *sample) test(shift float64) stat.Test {
 	return stat.MannWhitney(shifted, s.base)
 }
 
-// same reports whether the difference is certainly smaller than limit, in both directions.
-func (s *sample) same(limit float64) bool {
+// equivalent reports whether head - base is significantly within (-limit, limit), using two one-sided tests.
+func (s *sample) equivalent(limit float64) bool {
 	const alpha = 1 - confidence
 	return s.test(limit).Less <= alpha && s.test(-limit).Greater <= alpha
 }
 
-// detectable returns the smallest shift that a test at level alpha would find in 4 of 5 such samples.
+// detectable returns the minimum shift that a two-sided test at level alpha would detect with 80 % probability.
 func (s *sample) detectable(alpha float64) float64 {
-	var spread float64
+	const power = 0.8
+	var sd float64
 	if s.paired {
-		spread = stat.StandardDeviation(s.differences())
+		sd = stat.StandardDeviation(s.differences())
 	} else {
-		spread = math.Hypot(stat.StandardDeviation(s.base), stat.StandardDeviation(s.head))
+		sd = math.Hypot(stat.StandardDeviation(s.base), stat.StandardDeviation(s.head))
 	}
-	oneSided := alpha / 2 // the test looks in both directions
-	return stat.DetectableShift(s.n(), spread, oneSided, 0.8)
+	oneSidedAlpha := alpha / 2
+	return stat.DetectableShift(s.n(), sd, oneSidedAlpha, power)
 }

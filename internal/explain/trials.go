@@ -6,29 +6,34 @@ import (
 	"felix/internal/verdict"
 )
 
-// Trials are the trials of one case, that is one workload, on both sides of a comparison.
+// Trials is the input to Explain for one benchmark case (workload): the trials, or benchmark runs, of the two sides being
+// compared. Base is the reference side, and head is the side compared with it.
 type Trials struct {
-	Name string // of the case, for people
+	Name string // display name of the case
 	Case runrecord.Case
 	// Base and Head hold valid trials only. If Paired is set, both have the same length, and trials with the same index ran
 	// back to back.
 	Base, Head []*runrecord.Record
 	Paired     bool
-	// These trials ended, but are not valid. They only show whether a side loses messages.
+
+	// BaseInvalid and HeadInvalid hold the trials that finished but are invalid. They only show whether a side loses messages.
 	BaseInvalid, HeadInvalid []*runrecord.Record
-	BaseEnded, HeadEnded     int    // number of trials that ended, valid or not
-	BaseName, HeadName       string // of the sides; "" means the names that Explain gets
-	// In an A/B, the profiles are of further trials, because profiling distorts all other figures of a trial.
+	BaseEnded, HeadEnded     int    // number of trials that finished, valid or not
+	BaseName, HeadName       string // optional; override the names passed to Explain
+
+	// BaseProfiles and HeadProfiles are optional CPU profiles. An A/B session takes them in extra trials, because profiling
+	// distorts all other measurements.
 	BaseProfiles, HeadProfiles []Profile
-	TakeProfiles               []string // commands that take profiles of this case, if the trials are not those of an A/B
-	// Failed are the metrics that an earlier test has already found to be worse. They need no further test.
+	TakeProfiles               []string // commands that would profile this case; not set for an A/B session
+
+	// Failed lists the metrics that an earlier test has already found to be worse. Explain treats them as significant.
 	Failed []runrecord.Metric
 	// OnlyHeadInvalid is set if an earlier test has already found that trials are invalid in head and not in base.
 	OnlyHeadInvalid bool
 }
 
-// PairsOf returns the trials of one case of an A/B session. It leaves out the discarded first pair, which only warms up the
-// machine. Base and Head hold the pairs of which both trials are valid.
+// PairsOf returns the trials of one case of an A/B session, which runs base and head in back-to-back pairs. It skips the
+// first pair, which only warms up the machine. Base and Head get only the pairs in which both trials are valid.
 func PairsOf(c *verdict.Cell) Trials {
 	t := Trials{Name: c.Name, Case: c.Case, Paired: true}
 	for i := range c.Pairs {
@@ -36,46 +41,47 @@ func PairsOf(c *verdict.Cell) Trials {
 		if c.Pairs[i].Discarded {
 			continue
 		}
-		if ended(base) {
+		if finished(base) {
 			t.BaseEnded++
 			if !base.Valid {
 				t.BaseInvalid = append(t.BaseInvalid, base)
 			}
 		}
-		if ended(head) {
+		if finished(head) {
 			t.HeadEnded++
 			if !head.Valid {
 				t.HeadInvalid = append(t.HeadInvalid, head)
 			}
 		}
-		if ended(base) && base.Valid && ended(head) && head.Valid {
+		if finished(base) && base.Valid && finished(head) && head.Valid {
 			t.Base, t.Head = append(t.Base, base), append(t.Head, head)
 		}
 	}
 	return t
 }
 
-// ended reports whether the trial took place and came to its end.
-func ended(r *runrecord.Record) bool { return r != nil && r.Error == nil && !r.Interrupted }
+// finished reports whether the trial ran to completion, without an error or an interruption. r may be nil.
+func finished(r *runrecord.Record) bool { return r != nil && r.Error == nil && !r.Interrupted }
 
-// values returns one figure of all trials. It leaves out trials without the figure, and pairs of which one trial lacks it.
-func (t *Trials) values(of func(*runrecord.Record) float64) *sample {
+// values applies valueOf to every valid trial. It skips trials whose value is NaN or infinite, and in paired data the whole
+// pair.
+func (t *Trials) values(valueOf func(*runrecord.Record) float64) *sample {
 	s := &sample{paired: t.Paired}
 	if t.Paired {
 		for i := range t.Base {
-			if base, head := of(t.Base[i]), of(t.Head[i]); optional.Finite(base) && optional.Finite(head) {
+			if base, head := valueOf(t.Base[i]), valueOf(t.Head[i]); optional.Finite(base) && optional.Finite(head) {
 				s.base, s.head = append(s.base, base), append(s.head, head)
 			}
 		}
 		return s
 	}
 	for _, r := range t.Base {
-		if v := of(r); optional.Finite(v) {
+		if v := valueOf(r); optional.Finite(v) {
 			s.base = append(s.base, v)
 		}
 	}
 	for _, r := range t.Head {
-		if v := of(r); optional.Finite(v) {
+		if v := valueOf(r); optional.Finite(v) {
 			s.head = append(s.head, v)
 		}
 	}

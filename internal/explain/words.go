@@ -12,7 +12,8 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Paragraph is a part of the explanation in words: a label and its sentences.
+// Paragraph is one labelled section of the text that explains why a benchmark got slower or faster. For example, the
+// paragraph "effect" may have the line "p50 is 12 % higher [10, 14]: 200 -> 224 us".
 type Paragraph struct {
 	Label string
 	Lines []string
@@ -21,7 +22,8 @@ type Paragraph struct {
 // nextLabel is the label of the paragraph with the next command to type.
 const nextLabel = "next"
 
-// Words returns the explanation in words. It tells most about the first cell, which has the clearest effect.
+// Words renders the explanation as paragraphs. It describes the first cell (benchmark case), which differs most clearly, in
+// full. Every other cell with a significant finding gets one line.
 func (x *Explanation) Words() []Paragraph {
 	if len(x.Cells) == 0 {
 		return []Paragraph{{"effect", []string{"nothing to compare: no case has valid trials on both sides"}}}
@@ -36,7 +38,7 @@ func (x *Explanation) Words() []Paragraph {
 	if c.Explained() {
 		placeLabel := "where"
 		if !c.Certain() {
-			placeLabel = "changed" // but perhaps without an effect on the results
+			placeLabel = "changed" // a place changed, but perhaps without affecting the results
 		}
 		all = append(all,
 			Paragraph{placeLabel, append(c.placeSentences(), c.workOrWait()...)},
@@ -50,12 +52,12 @@ func (x *Explanation) Words() []Paragraph {
 				all = append(all, Paragraph{"likewise", []string{other.summary()}})
 			}
 		}
-		all = append(all, Paragraph{nextLabel, x.next(c)})
+		all = append(all, Paragraph{nextLabel, x.nextCommands(c)})
 	}
 	return slices.DeleteFunc(all, func(p Paragraph) bool { return len(p.Lines) == 0 })
 }
 
-// Explained reports whether anything is certain.
+// Explained reports whether the cell has any statistically significant finding: a result, a place or invalid trials.
 func (c *Cell) Explained() bool { return c.Certain() || len(c.Where) > 0 || c.Invalid != nil }
 
 func (c *Cell) comparedSentences() []string {
@@ -73,7 +75,7 @@ func (c *Cell) trialsText() string {
 	return fmt.Sprintf("n=%d and %d trials", c.BaseTrials, c.HeadTrials)
 }
 
-// invalidSentences say which side has invalid trials, and where its messages were lost.
+// invalidSentences says how many trials (benchmark runs) of each side are invalid, and where messages were lost.
 func (c *Cell) invalidSentences() []string {
 	x := c.Invalid
 	if x == nil {
@@ -89,7 +91,7 @@ func (c *Cell) invalidSentences() []string {
 	})...)
 }
 
-// effectSentences say how much the results differ, or that no difference is certain.
+// effectSentences says how much the results differ, or that no difference is significant.
 func (c *Cell) effectSentences() []string {
 	if len(c.Effects) == 0 {
 		return []string{"unknown: no valid trials on both sides have a result"}
@@ -145,9 +147,10 @@ func (c *Change) relativeChange() string {
 // medians returns the medians of both sides with their unit, as "200 -> 224 us".
 func (c *Change) medians() string {
 	base, head := float64(c.Base), float64(c.Head)
+	const largerUnitFrom = 10_000
 	unit, per, _ := strings.Cut(c.Unit, " ") // such as "us" and "a delivery"
 	for _, larger := range largerUnits[unit] {
-		if max(math.Abs(base), math.Abs(head)) >= 10_000 {
+		if max(math.Abs(base), math.Abs(head)) >= largerUnitFrom {
 			base, head, unit = base/1000, head/1000, larger
 		}
 	}
@@ -155,13 +158,14 @@ func (c *Change) medians() string {
 	return strings.TrimSpace(fmt.Sprintf("%s -> %s %s", u.Number(base), u.Number(head), u.Name))
 }
 
-// largerUnits lists units that are 1000 times larger than the one before.
+// largerUnits maps a unit to its larger units, each 1000 times the previous one.
 var largerUnits = map[string][]string{"us": {"ms", "s"}, "B": {"kB", "MB", "GB"}}
 
 // sentence says what changed, and where.
 func (c *Change) sentence() string { return fmt.Sprintf("%s: %s %s", c.At, c.Name, c.medians()) }
 
-// placeSentences name the places of the effect. For a latency, these are stages, and their times are parts of it.
+// placeSentences names the places that account for the effect. For a latency, the places are stages of the message path,
+// and each sentence gives the stage's part of the total change.
 func (c *Cell) placeSentences() []string {
 	if c.Throughput {
 		return firstFew(c.Where, (*Change).sentence)
@@ -174,14 +178,15 @@ func (c *Cell) placeSentences() []string {
 		}
 		text := fmt.Sprintf("%s takes %s us %s [%s, %s]",
 			stage.At, digits(math.Abs(float64(stage.Delta))), word, digits(float64(low)), digits(float64(high)))
-		if latency.Finding == Moved && (stage.Delta < 0) == (latency.Delta < 0) {
-			text += fmt.Sprintf(", of %s us in all", digits(math.Abs(float64(latency.Delta))/1e3)) // from ns
+		sameDirection := (stage.Delta < 0) == (latency.Delta < 0)
+		if latency.Finding == Moved && sameDirection {
+			text += fmt.Sprintf(", of %s us in all", digits(math.Abs(float64(latency.Delta))/1e3)) // nanoseconds to microseconds
 		}
 		return text + ": " + stage.medians()
 	})
 }
 
-// digits prints three digits, or all digits of larger numbers.
+// digits formats v with three significant digits, or as a whole number from 100 on.
 func digits(v float64) string {
 	if math.Abs(v) >= 100 {
 		return fmt.Sprintf("%.0f", v)
@@ -189,7 +194,8 @@ func digits(v float64) string {
 	return fmt.Sprintf("%.3g", v)
 }
 
-// workOrWait says whether the first place works more or waits longer, if that is certain.
+// workOrWait says whether the extra time in the most likely place is spent computing or waiting. It returns nil if the
+// measurements cannot tell.
 func (c *Cell) workOrWait() []string {
 	if c.Throughput {
 		return c.workOrWaitForRate()
@@ -198,49 +204,51 @@ func (c *Cell) workOrWait() []string {
 	if cpu == nil || c.Where[0].Delta <= 0 {
 		return nil
 	}
-	longer := &c.Where[0]
-	// The CPU time is that of one delivery. A stage can include the work for all deliveries of a message.
-	most, least := float64(cpu.DeltaHigh)*c.fanout, float64(cpu.DeltaLow)*c.fanout
+	stage := &c.Where[0]
+	// CPU time is measured per delivery, but a stage can include the work for all deliveries of a message.
+	maxExtraCPU, minExtraCPU := float64(cpu.DeltaHigh)*c.fanout, float64(cpu.DeltaLow)*c.fanout
 	switch {
-	case most < float64(longer.DeltaLow)/2:
-		return []string{fmt.Sprintf("it waits there and does not compute: the CPU time of the process %s went %s", cpu.At, cpu.medians())}
-	case least > float64(longer.DeltaHigh)/2:
+	case maxExtraCPU < float64(stage.DeltaLow)/2: // CPU time accounts for less than half of the extra time
+		return []string{fmt.Sprintf("it waits there and does not compute: the CPU time of the process %s went %s",
+			cpu.At, cpu.medians())}
+	case minExtraCPU > float64(stage.DeltaHigh)/2: // CPU time accounts for more than half
 		return []string{fmt.Sprintf("it computes there: the CPU time of the process %s went %s", cpu.At, cpu.medians())}
 	}
 	return nil
 }
 
-// workOrWaitForRate says whether a lower rate comes from more work for each byte, or from processors that wait.
+// workOrWaitForRate says whether a lower rate comes from more work per byte or from idle processors.
 func (c *Cell) workOrWaitForRate() []string {
 	busy := c.find(busyCPUs, "machine")
-	cost := slices.IndexFunc(c.Effects, func(e Effect) bool { return e.Metric == runrecord.CPUSecondsPerGB })
-	if busy == nil || cost < 0 {
+	costIndex := slices.IndexFunc(c.Effects, func(e Effect) bool { return e.Metric == runrecord.CPUSecondsPerGB })
+	if busy == nil || costIndex < 0 {
 		return nil
 	}
-	costsMore := c.Effects[cost].Finding == Moved && c.Effects[cost].Delta > 0
+	costsMore := c.Effects[costIndex].Finding == Moved && c.Effects[costIndex].Delta > 0
 	switch {
 	case costsMore && busy.Finding == Same:
 		return []string{"each byte takes more work, and the processors are as busy as before: " + busy.medians()}
 	case !costsMore && busy.Finding == Moved && busy.Delta < 0:
-		return []string{"somebody waits: the busy processors went " + busy.medians() + ", and a byte takes no more work for certain"}
+		return []string{"somebody waits: the busy processors went " + busy.medians() +
+			", and a byte takes no more work for certain"}
 	}
 	return nil
 }
 
-// processesOf lists, by the first word of a stage's name, the processes in which the stage can run. The name of a process
-// tells which roles it has.
+// processesOf maps the first word of a stage name to the processes that can run the stage. A process is named after what it
+// hosts: "clients" has the publishers and subscribers, and "all" has the broker too.
 var processesOf = map[string][]string{
 	"broker": {"broker", "all"}, "client": {"publisher", "clients", "all"}, "publish": {"publisher", "clients", "all"},
 	"hand-over": {"subscriber", "clients", "all"},
 }
 
-// cpuOfFirstStage returns the CPU time of the process in which the first place of a latency runs, or nil if it is not known.
+// cpuOfFirstStage returns the change in CPU time of the process that runs the stage c.Where[0], or nil if it is unknown.
 func (c *Cell) cpuOfFirstStage() *Change {
 	if len(c.Where) == 0 {
 		return nil
 	}
-	part, _, _ := strings.Cut(c.Where[0].At, " ")
-	for _, process := range processesOf[part] {
+	firstWord, _, _ := strings.Cut(c.Where[0].At, " ")
+	for _, process := range processesOf[firstWord] {
 		if cpu := c.find(cpuTime, process); cpu != nil {
 			return cpu
 		}
@@ -248,7 +256,7 @@ func (c *Cell) cpuOfFirstStage() *Change {
 	return nil
 }
 
-// find returns what became of a quantity, or nil if it is unknown.
+// find returns the change of the named quantity at the given place, or nil if there is none.
 func (c *Cell) find(name, at string) *Change {
 	for _, list := range [][]Change{c.Where, c.Moved, c.Same, c.Open} {
 		if i := slices.IndexFunc(list, func(x Change) bool { return x.Name == name && x.At == at }); i >= 0 {
@@ -258,16 +266,16 @@ func (c *Cell) find(name, at string) *Change {
 	return nil
 }
 
-// furtherChanges returns what changed beside the places, without the CPU time if workOrWait has told it.
+// furtherChanges returns c.Moved, without the CPU time if workOrWait already reports it.
 func (c *Cell) furtherChanges() []Change {
 	if c.Throughput || len(c.workOrWait()) == 0 {
 		return c.Moved
 	}
-	told := c.cpuOfFirstStage()
-	return slices.DeleteFunc(slices.Clone(c.Moved), func(x Change) bool { return x.quantity == told.quantity })
+	reported := c.cpuOfFirstStage()
+	return slices.DeleteFunc(slices.Clone(c.Moved), func(x Change) bool { return x.quantity == reported.quantity })
 }
 
-// summary describes a further cell in one sentence.
+// summary describes the cell in one sentence.
 func (c *Cell) summary() string {
 	text := c.Name
 	if effect := c.mainEffect(); effect.Finding == Moved {
@@ -283,30 +291,30 @@ func (d *Difference) sentence() string {
 	return fmt.Sprintf("%s %s: %s -> %s", d.Kind, d.Name, cmp.Or(d.Base, "none"), cmp.Or(d.Head, "none"))
 }
 
-// firstFew describes the first of many things, and counts the rest. So the explanation fits on a screen.
-func firstFew[T any](all []T, describe func(*T) string) []string {
-	const most = 5
+// firstFew describes the first few items and only counts the rest, so that the explanation fits on a screen.
+func firstFew[T any](items []T, describe func(*T) string) []string {
+	const maxLines = 5
 	var lines []string
-	for i := range all {
-		if i == most && len(all) > most+1 { // for a single one more, the note would take as much room
-			return append(lines, fmt.Sprintf("and %d more: see --format json", len(all)-most))
+	for i := range items {
+		if i == maxLines && len(items) > maxLines+1 { // a note about a single item would be as long as the item
+			return append(lines, fmt.Sprintf("and %d more: see --format json", len(items)-maxLines))
 		}
-		lines = append(lines, describe(&all[i]))
+		lines = append(lines, describe(&items[i]))
 	}
 	return lines
 }
 
-// topicSentence names in one sentence what the changes are about. Several quantities can have the same topic. A topic is left
-// out if others have it too, because then not all of it is the same, or unclear.
+// topicSentence lists the topics of the changes in one sentence that begins with intro. Several quantities can share a
+// topic. A topic that also occurs in others is omitted, because intro would not be true of the whole topic.
 func topicSentence(intro string, changes, others []Change) []string {
 	var stages, topics []string
 	for i := range changes {
-		topic := changes[i].quantity.about()
+		topic := changes[i].quantity.topicOrName()
 		if topic == stageTime {
 			stages = append(stages, changes[i].At)
 			continue
 		}
-		inOthers := slices.ContainsFunc(others, func(o Change) bool { return o.quantity.about() == topic })
+		inOthers := slices.ContainsFunc(others, func(o Change) bool { return o.quantity.topicOrName() == topic })
 		if !inOthers && !slices.Contains(topics, topic) {
 			topics = append(topics, topic)
 		}

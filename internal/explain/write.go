@@ -10,7 +10,12 @@ import (
 	"felix/internal/cells"
 )
 
-// WriteText writes the explanation for a terminal: the labels on the left, and the sentences beside them.
+// WriteText writes the explanation of a benchmark slowdown for a terminal, with labels on the left and wrapped sentences on
+// the right:
+//
+//	effect     p50 is 11.4 % higher [9.58, 13.4]: 202.8 -> 226.2 us
+//	           p99 is 15.5 % higher [11.3, 20.5]: 455.6 -> 542.5 us
+//	where      broker ingress takes 20.3 us longer [20.2, 20.3], of 23.1 us in all: 1.06 -> 21.3 us
 func (x *Explanation) WriteText(w io.Writer) error {
 	const labelWidth, lineWidth = 11, 118
 	var b strings.Builder
@@ -19,12 +24,12 @@ func (x *Explanation) WriteText(w io.Writer) error {
 		for _, sentence := range paragraph.Lines {
 			sentence = cells.Clean(sentence)
 			lines := []string{sentence}
-			if paragraph.Label != nextLabel { // that paragraph is a command, which people copy as one line
+			if paragraph.Label != nextLabel { // commands are not wrapped, so that they can be copied
 				lines = wrap(sentence, lineWidth-labelWidth)
 			}
 			for _, line := range lines {
 				fmt.Fprintf(&b, "%-*s%s\n", labelWidth, label, line)
-				label = "" // only the first line has it
+				label = "" // only the first line of a paragraph is labelled
 			}
 		}
 	}
@@ -32,7 +37,8 @@ func (x *Explanation) WriteText(w io.Writer) error {
 	return err
 }
 
-// wrap breaks a text into lines at its spaces. It indents all lines but the first.
+// wrap breaks text at spaces into lines of at most width runes, and indents all lines but the first. It never splits a
+// word.
 func wrap(text string, width int) []string {
 	var lines []string
 	line := ""
@@ -50,14 +56,14 @@ func wrap(text string, width int) []string {
 	return append(lines, line)
 }
 
-// WriteMarkdown writes the explanation for the summary of a CI step.
+// WriteMarkdown writes the explanation as a Markdown list, for the summary of a CI step.
 func (x *Explanation) WriteMarkdown(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString("\n### Why\n\n")
 	for _, paragraph := range x.Words() {
 		for i, sentence := range paragraph.Lines {
 			text := cells.Clean(sentence)
-			if paragraph.Label == nextLabel { // a command
+			if paragraph.Label == nextLabel { // format commands as code
 				text = "`" + text + "`"
 			} else {
 				text = cells.Escape(text)
@@ -73,7 +79,7 @@ func (x *Explanation) WriteMarkdown(w io.Writer) error {
 	return err
 }
 
-// WriteJSON writes the explanation as one JSON document, with everything that was compared.
+// WriteJSON writes the explanation as one JSON document, including the details that the text omits.
 func (x *Explanation) WriteJSON(w io.Writer) error {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)

@@ -6,24 +6,25 @@ import (
 	"gonum.org/v1/gonum/mathext"
 )
 
-// Share is the result of counting: K of N had some property.
+// Share is an observed proportion, such as 3 slow runs out of 20, with its confidence interval.
 type Share struct {
-	K, N      int
+	K, N      int     // K successes in N trials
 	Share     float64 // K / N
 	Low, High float64 // confidence interval of the true share
 }
 
-// ClopperPearson returns the share k of n with its exact two-sided confidence interval at level (0 to 1). The interval
-// covers the true share at least as often as level says.
+// ClopperPearson returns the proportion k/n with its exact two-sided confidence interval. level is the confidence level,
+// from 0 to 1. The interval is conservative: its coverage is at least level.
 //
-// With n = 0 the share is NaN and the interval is 0 to 1. All three are NaN if k is outside 0 to n, or level outside 0
-// to 1.
+// If n is 0, the share is NaN and the interval is [0, 1]. The share and both bounds are NaN if k is outside [0, n] or level
+// is outside [0, 1].
 //
 // Source: Clopper and Pearson, The Use of Confidence or Fiducial Limits Illustrated in the Case of the Binomial,
 // Biometrika 26 (1934).
 func ClopperPearson(k, n int, level float64) Share {
 	nan := math.NaN()
-	if n < 0 || k < 0 || k > n || !(level >= 0 && level <= 1) { // true for a level of NaN too
+	validLevel := level >= 0 && level <= 1 // false for NaN
+	if n < 0 || k < 0 || k > n || !validLevel {
 		return Share{K: k, N: n, Share: nan, Low: nan, High: nan}
 	}
 	s := Share{K: k, N: n, Share: nan, Low: 0, High: 1}
@@ -31,8 +32,8 @@ func ClopperPearson(k, n int, level float64) Share {
 		return s
 	}
 	s.Share = float64(k) / float64(n)
-	// If the true share were Low, a count of k or more would have only the probability tail. If it were High, the same
-	// would hold for a count of k or less. Both are incomplete beta functions, so the inverse finds them.
+	// Low is the true share at which P(count >= k) equals tail, and High is the share at which P(count <= k) equals tail.
+	// Both probabilities are incomplete beta functions of the share, so the inverse function gives the bounds.
 	tail := (1 - level) / 2
 	if k > 0 {
 		s.Low = mathext.InvRegIncBeta(float64(k), float64(n-k+1), tail)
@@ -46,7 +47,8 @@ func ClopperPearson(k, n int, level float64) Share {
 // BinomialCDF returns the probability of at most k successes in n trials that each succeed with probability p. It is
 // NaN if n is negative or p is outside 0 to 1.
 func BinomialCDF(k, n int, p float64) float64 {
-	if n < 0 || !(p >= 0 && p <= 1) { // true for a p of NaN too
+	validP := p >= 0 && p <= 1 // false for NaN
+	if n < 0 || !validP {
 		return math.NaN()
 	}
 	switch {

@@ -10,18 +10,19 @@ import (
 
 const (
 	bootstrapResamples = 10_000
-	bootstrapSeed      = 0x5eed // fixed, so that results repeat
-	bootstrapMinValues = 5      // in each sample; with fewer, the resamples tell too little about the tails
+	bootstrapSeed      = 0x5eed // fixed, so that results are reproducible
+	bootstrapMinValues = 5      // per sample; with fewer values, resampling says too little about the tails
 )
 
-// RatioOfMedians returns median(head) / median(base) of two samples that are not paired, with a bootstrap interval at
-// level (0 to 1). Swapping the samples gives the reciprocal ratio and interval. The order of the values does not
-// matter.
+// RatioOfMedians returns median(head) / median(base) for two unpaired samples, with a bootstrap confidence interval. level
+// is the confidence level, from 0 to 1. Swapping the samples gives the reciprocal ratio and interval. The order of the
+// values does not matter.
 //
-// The interval covers the true ratio about as often as level says. Ok is false if a sample has fewer than five values,
-// because it then covers the ratio much less often. If a sample has only one value, the interval is NaN.
+// The coverage of the interval is approximately level. If a sample has fewer than five values, the coverage is much lower
+// and ok is false. If a sample has only one value, the interval is NaN.
 //
-// All results are NaN if a sample is empty, if a value is negative, or if the median of base is 0. NaNs are left out.
+// The ratio and the interval are NaN if a sample is empty, a value is negative, or the median of base is 0. NaNs in the
+// input are ignored.
 //
 // Source: the percentile interval in Efron and Tibshirani, An Introduction to the Bootstrap, section 13.3, applied to
 // the logarithm of the ratio.
@@ -38,23 +39,24 @@ func RatioOfMedians(base, head []float64, level float64) (ratio float64, iv Inte
 	if min(len(base), len(head)) < 2 {
 		return ratio, noInterval(), false
 	}
-	// Swapping the samples must give exactly the reciprocal. So each sample keeps its random numbers then: its values
-	// decide which it gets, not its role as base or head. Dividing by the median keeps the unit out of that decision.
+	// Swapping the samples must give exactly the reciprocal, so a sample must get the same random numbers as base and as
+	// head. The generators are therefore assigned by comparing the values. Dividing by the median first makes the
+	// assignment independent of the unit.
 	baseRNG, headRNG := rand.New(rand.NewPCG(bootstrapSeed, 1)), rand.New(rand.NewPCG(bootstrapSeed, 2))
-	if slices.Compare(perMedian(base), perMedian(head)) > 0 {
+	if slices.Compare(dividedByMedian(base), dividedByMedian(head)) > 0 {
 		baseRNG, headRNG = headRNG, baseRNG
 	}
 	logRatios := make([]float64, 0, bootstrapResamples)
 	scratch := make([]int, max(len(base), len(head)))
 	for range bootstrapResamples {
-		ofBase := math.Log(resampledMedian(baseRNG, base, scratch))
-		ofHead := math.Log(resampledMedian(headRNG, head, scratch))
-		if d := ofHead - ofBase; !math.IsNaN(d) { // 0 against 0 has no ratio
-			logRatios = append(logRatios, d)
+		logBase := math.Log(resampledMedian(baseRNG, base, scratch))
+		logHead := math.Log(resampledMedian(headRNG, head, scratch))
+		if logRatio := logHead - logBase; !math.IsNaN(logRatio) { // 0 against 0 has no ratio
+			logRatios = append(logRatios, logRatio)
 		}
 	}
 	slices.Sort(logRatios)
-	tail := 100 * (1 - level) / 2 // percent that lie below the interval, and as many above it
+	tail := 100 * (1 - level) / 2 // percentage of resamples on each side of the interval
 	iv = Interval{
 		Low:      math.Exp(quantileSorted(logRatios, tail)),
 		High:     math.Exp(quantileSorted(logRatios, 100-tail)),
@@ -63,8 +65,8 @@ func RatioOfMedians(base, head []float64, level float64) (ratio float64, iv Inte
 	return ratio, iv, min(len(base), len(head)) >= bootstrapMinValues
 }
 
-// resampledMedian draws len(values) values with replacement and returns their median. The values must be sorted:
-// counting how often each was drawn is then much cheaper than sorting the draws. The counts go to scratch.
+// resampledMedian draws len(values) values with replacement and returns their median. The values must be sorted. It counts
+// in scratch how often each value is drawn, which is much cheaper than sorting the draws.
 func resampledMedian(rng *rand.Rand, values []float64, scratch []int) float64 {
 	n := len(values)
 	counts := scratch[:n]
@@ -79,7 +81,7 @@ func resampledMedian(rng *rand.Rand, values []float64, scratch []int) float64 {
 	return low/2 + high/2
 }
 
-// drawnValue returns the drawn value that has the given rank in ascending order, from 0.
+// drawnValue returns the value at index rank of the sorted resample, in which values[i] occurs counts[i] times.
 func drawnValue(values []float64, counts []int, rank int) float64 {
 	drawn := 0
 	for i, count := range counts {
@@ -91,8 +93,8 @@ func drawnValue(values []float64, counts []int, rank int) float64 {
 	return math.NaN() // unreachable: the counts add up to more than rank
 }
 
-// perMedian returns the values divided by their median. The values must be sorted.
-func perMedian(values []float64) []float64 {
+// dividedByMedian returns the values divided by their median. The values must be sorted.
+func dividedByMedian(values []float64) []float64 {
 	median := quantileSorted(values, 50)
 	out := make([]float64, len(values))
 	for i, v := range values {

@@ -1,5 +1,7 @@
-// Package stat holds the statistics of the bench: numbers in, numbers out. It knows no records, clocks or files.
+// Package stat provides the statistical tests and confidence intervals of the benchmark suite. It works on plain numbers
+// and knows nothing of records, clocks or files.
 //
-// One sample is one figure of one trial, such as its p99. Single messages are never samples. Every function names the
-// source of its formula. NaNs are left out, and the n in a result counts only the values that took part.
+// Each input value summarises one whole trial (benchmark run), for example its p99 latency. Measurements of single messages
+// are never inputs. Every function cites the source of its formula. NaNs are ignored, and the N of a result counts only the
+// values that were used.
 package stat

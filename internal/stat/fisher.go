@@ -2,29 +2,30 @@ package stat
 
 import "math"
 
-// FisherExact tests whether the share k of n is larger than base of baseN, and returns the one-sided p-value. That is the
-// probability of at least k among the n, if the k+base cases had fallen on all n+baseN at random.
+// FisherExact returns the one-sided p-value of Fisher's exact test that the proportion k/n is greater than base/baseN. For
+// example, it tests whether 6 failures in 20 runs are significantly more than 1 failure in 20.
 //
-// It is 1 if n or baseN is 0, and NaN for impossible counts, such as k above n.
+// The p-value is the probability that the first group gets at least k events if all k+base events are spread at random over
+// the n+baseN observations. It is 1 if n or baseN is 0, and NaN for impossible counts, such as k > n.
 //
 // Source: Fisher, Statistical Methods for Research Workers, section 21.02 (5th edition, 1934).
 func FisherExact(k, n, base, baseN int) float64 {
 	if k < 0 || base < 0 || k > n || base > baseN {
 		return math.NaN()
 	}
-	cases := k + base
-	if k <= max(0, cases-baseN) { // there are always at least k, because baseN has no room for more
+	events := k + base
+	if k <= max(0, events-baseN) { // every possible outcome puts at least k events in the first group
 		return 1
 	}
-	all := logChoose(n+baseN, cases)
+	logTotal := logChoose(n+baseN, events)
 	p := 0.0
-	for i := k; i <= min(n, cases); i++ {
-		p += math.Exp(logChoose(n, i) + logChoose(baseN, cases-i) - all) // the probability of exactly i
+	for i := k; i <= min(n, events); i++ {
+		p += math.Exp(logChoose(n, i) + logChoose(baseN, events-i) - logTotal) // the probability of exactly i
 	}
 	return min(1, p)
 }
 
-// logChoose returns the logarithm of the number of ways to choose k of n. The number itself could overflow.
+// logChoose returns the logarithm of the binomial coefficient "n choose k". The coefficient itself could overflow.
 func logChoose(n, k int) float64 {
 	all, _ := math.Lgamma(float64(n + 1))
 	chosen, _ := math.Lgamma(float64(k + 1))

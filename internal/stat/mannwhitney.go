@@ -5,26 +5,25 @@ import (
 	"slices"
 )
 
-// MannWhitney returns the test of whether the values of a tend to be greater than those of b, for samples that are not
-// paired. Greater is small when a tends to lie above b, Less when it tends to lie below.
+// MannWhitney performs the Mann-Whitney U test on two unpaired samples. In the result, the p-value Greater is small if the
+// values of a tend to be greater than the values of b, and Less is small if they tend to be smaller.
 //
-// The statistic is U: of all pairs of one value of a and one of b, how many have a above b. Equal values count half.
+// The statistic U is the number of pairs (x from a, y from b) with x > y. A tie counts as half a pair.
 //
-// Up to 50 values on each side the p-values are exact, also with ties. Beyond 50 they come from the normal
-// approximation, corrected for ties and continuity. NaNs are left out. Infinities rank as the largest and smallest
-// values.
+// With up to 50 values per sample the p-values are exact, even with ties. Larger samples use the normal approximation,
+// corrected for ties and continuity. NaNs are ignored. Infinities rank as the largest and smallest values.
 //
 // Sources: Mann and Whitney, On a Test of Whether One of Two Random Variables is Stochastically Larger than the Other,
 // Annals of Mathematical Statistics 18 (1947); for the approximation, Hollander and Wolfe, section 4.1.
 func MannWhitney(a, b []float64) Test {
 	a, b = sorted(a), sorted(b)
 	na, nb := len(a), len(b)
-	ranks := midranks(slices.Concat(a, b)) // those of a come first
+	ranks := midranks(slices.Concat(a, b)) // ranks[:na] belong to a
 	rankSum := 0.0
 	for _, r := range ranks[:na] {
 		rankSum += r
 	}
-	u := rankSum - smallestRankSum(na) // each pair with a above b adds one rank
+	u := rankSum - smallestRankSum(na) // each pair with x > y adds 1 to the rank sum
 	if na == 0 || nb == 0 {
 		return newTest(u, na+nb, 1, 1, true)
 	}
@@ -32,24 +31,25 @@ func MannWhitney(a, b []float64) Test {
 		return mannWhitneyNormal(ranks, na, nb, u)
 	}
 	if nb < na { // counting for the smaller sample is cheaper
-		t := mannWhitneyExact(ranks, nb, float64(na*nb)-u) // all pairs less u is the U of b
+		uOfB := float64(na*nb) - u
+		t := mannWhitneyExact(ranks, nb, uOfB)
 		return newTest(u, na+nb, t.Greater, t.Less, true)
 	}
 	return mannWhitneyExact(ranks, na, u)
 }
 
-// smallestRankSum returns 1 + 2 + … + n.
+// smallestRankSum returns 1 + 2 + ... + n.
 func smallestRankSum(n int) float64 { return float64(n) * float64(n+1) / 2 }
 
-// mannWhitneyExact returns the exact p-values of u for a sample of n values. If both samples are alike, every
-// choice of n of the ranks is equally likely to be this sample. A p-value is the share of choices whose sum is at least
-// as extreme as the observed one.
+// mannWhitneyExact returns the exact p-values of u for a sample of n values. Under the null hypothesis, the sample is
+// equally likely to hold any n of the ranks. A p-value is the fraction of these choices whose rank sum is at least as
+// extreme as the observed sum.
 func mannWhitneyExact(ranks []float64, n int, u float64) Test {
 	less, greater := exactTails(choiceSums(doubled(ranks), n), u+smallestRankSum(n))
 	return newTest(u, len(ranks), less, greater, true)
 }
 
-// choiceSums returns, at index s, how many choices of n of the weights sum to s.
+// choiceSums returns a slice whose element s is the number of ways to choose n of the weights so that they sum to s.
 func choiceSums(weights []int, n int) []float64 {
 	total := 0
 	for _, w := range weights {
@@ -61,12 +61,12 @@ func choiceSums(weights []int, n int) []float64 {
 		ways[k] = make([]float64, total+1)
 	}
 	ways[0][0] = 1
-	largest := 0 // sum of the weights so far
+	maxSum := 0 // sum of the weights seen so far
 	for i, w := range weights {
-		largest += w
+		maxSum += w
 		for k := min(n, i+1); k >= 1; k-- { // downwards, so that each weight is chosen only once
 			without, with := ways[k-1], ways[k]
-			for sum := largest; sum >= w; sum-- {
+			for sum := maxSum; sum >= w; sum-- {
 				with[sum] += without[sum-w]
 			}
 		}

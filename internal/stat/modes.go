@@ -2,38 +2,40 @@ package stat
 
 import "felix/internal/optional"
 
-// SlowFactor is how far below the 90th percentile a rate must lie to count as slow.
+// SlowFactor defines a slow run: its rate is below the 90th percentile of all rates divided by SlowFactor.
 const SlowFactor = 1.5
 
-// SlowModes returns how many of the rates are slow: below the 90th percentile divided by 1.5. The share comes with its
-// exact 95 % interval. It reveals a system that is sometimes slow while its median looks fine.
+// SlowModes returns the proportion of rates that are below SlowLimit, with its exact 95 % confidence interval. It detects a
+// slow mode: a system that is much slower in some runs although its median looks fine.
 //
-// Higher rates must be better. For latencies, pass 1/latency. NaNs and infinite values are left out.
+// Higher rates must be better. For latencies, pass 1/latency. NaNs and infinite values are ignored.
 func SlowModes(rates []float64) Share {
-	finite := finite(rates)
-	limit := SlowLimit(finite)
-	k := 0
-	for _, r := range finite {
+	const confidence = 0.95
+	rates = finite(rates)
+	limit := SlowLimit(rates)
+	slow := 0
+	for _, r := range rates {
 		if r < limit {
-			k++
+			slow++
 		}
 	}
-	return ClopperPearson(k, len(finite), 0.95)
+	return ClopperPearson(slow, len(rates), confidence)
 }
 
 // SlowLimit returns the rate below which SlowModes counts a rate as slow. It is NaN if there are no rates.
 func SlowLimit(rates []float64) float64 { return Quantile(finite(rates), 90) / SlowFactor }
 
-// SlowLimits returns, for each arm, the rate below which a trial is in a slow mode. A slow mode means that some trials
-// of an arm are slow while others of the same arm are not. So each arm has its own limit, and a head that is slower
-// throughout has no slow trials. The limit of head is never above that of base, so that a head trial as fast as most of
-// base never counts as slow.
-func SlowLimits(base, head []float64) (ofBase, ofHead float64) {
-	ofBase, ofHead = SlowLimit(base), SlowLimit(head)
-	if ofHead > ofBase { // false if base has no rates: its limit is NaN
-		ofHead = ofBase
+// SlowLimits returns the SlowLimit of two versions of a program, base (old) and head (new).
+//
+// Each version gets its own limit, because a slow mode is a difference between runs of one version: a head that is
+// uniformly slower has no slow runs. The limit for head is capped at the limit for base, so that a head run that is as fast
+// as most base runs never counts as slow.
+func SlowLimits(base, head []float64) (baseLimit, headLimit float64) {
+	baseLimit, headLimit = SlowLimit(base), SlowLimit(head)
+	if headLimit > baseLimit { // false if base has no rates: its limit is NaN
+		headLimit = baseLimit
 	}
-	return ofBase, ofHead
+	return baseLimit, headLimit
 }
 
 func finite(xs []float64) []float64 {

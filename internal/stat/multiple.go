@@ -6,11 +6,11 @@ import (
 	"slices"
 )
 
-// Holm adjusts the p-values of several tests that are judged together. Rejecting those that are at most alpha then
-// wrongly rejects any true hypothesis with a probability of at most alpha, however the tests depend on each other. The
-// result has the order of ps.
+// Holm corrects p-values for multiple comparisons and returns them in the order of ps. If the caller rejects every
+// hypothesis whose adjusted p-value is at most alpha, the probability of any false rejection is at most alpha. This holds
+// even if the tests are not independent.
 //
-// A NaN stands for a test that could not be made. It stays NaN, and it still counts in the number of tests.
+// A NaN stands for a test that could not be performed. It stays NaN, but counts towards the number of tests.
 //
 // Source: Holm, A Simple Sequentially Rejective Multiple Test Procedure, Scandinavian Journal of Statistics 6 (1979).
 func Holm(ps []float64) []float64 {
@@ -24,11 +24,11 @@ func Holm(ps []float64) []float64 {
 		}
 	}
 	slices.SortStableFunc(order, func(i, j int) int { return cmp.Compare(ps[i], ps[j]) })
-	largest := 0.0 // adjusted p-value so far; a later one is never smaller
-	for smaller, i := range order {
-		remaining := len(ps) - smaller // tests whose p-value is not smaller
-		largest = max(largest, min(1, float64(remaining)*ps[i]))
-		adjusted[i] = largest
+	runningMax := 0.0 // keeps the adjusted p-values in the same order as the raw ones
+	for rank, i := range order {
+		remaining := len(ps) - rank // this test and the tests after it
+		runningMax = max(runningMax, min(1, float64(remaining)*ps[i]))
+		adjusted[i] = runningMax
 	}
 	return adjusted
 }

@@ -5,16 +5,16 @@ import (
 	"slices"
 )
 
-// Shift estimates how far the values of head lie above those of base, for samples that are not paired. It returns a
-// confidence interval at level (0 to 1). The estimate is the median of all differences of a value of head and one of
-// base. The interval holds every shift that MannWhitney does not reject, two-sided.
+// Shift estimates by how much the values of head exceed the values of base, for unpaired samples. The estimate is the
+// median of all differences between a head value and a base value (the Hodges-Lehmann estimator). The confidence interval
+// contains every shift that a two-sided MannWhitney test does not reject. level is the confidence level, from 0 to 1.
 //
-// The interval assumes that both sides have the same distribution, except for the shift. With ties it covers the shift
-// at least as often as Coverage says. Up to 50 values on each side Coverage is exact, beyond that a normal approximation.
+// The interval assumes that the two distributions differ only by the shift. Coverage is exact for up to 50 values per
+// sample, and a normal approximation for larger samples. With ties, Coverage is a lower bound.
 //
-// Ok is false if there are too few values for the level, such as 3 on each side at 0.95. The interval is then the whole
-// range of the differences, with the Coverage that the range has. With one value on each side the interval is NaN, and
-// without values on a side the estimate is NaN too. NaNs are left out, and infinities must not occur.
+// If there are too few values to reach level (for example 3 per sample at 0.95), ok is false and the interval is the full
+// range of the differences, with its actual Coverage. With one value per sample the interval is NaN. If a sample is empty,
+// the estimate is NaN too. NaNs are ignored. The samples must not contain infinities.
 //
 // Source: Hollander and Wolfe, Nonparametric Statistical Methods, sections 4.2 and 4.3.
 func Shift(base, head []float64, level float64) (estimate float64, iv Interval, ok bool) {
@@ -34,9 +34,9 @@ func Shift(base, head []float64, level float64) (estimate float64, iv Interval, 
 	return quantileSorted(differences, 50), iv, coverage >= level
 }
 
-// shiftRank returns the k for an interval at level that goes from the k-th smallest to the k-th largest difference. It is
-// the largest k with enough coverage, or 1 if no k has that. The coverage is 1 - 2 P(U < k), where U is the statistic of
-// MannWhitney.
+// shiftRank returns the largest k for which the interval from the k-th smallest to the k-th largest difference reaches
+// level, or 1 if there is no such k. The coverage is 1 - 2 P(U < k), where U is the Mann-Whitney statistic for samples of
+// na and nb values.
 func shiftRank(na, nb int, level float64) (k int, coverage float64) {
 	if na > exactLimit || nb > exactLimit {
 		pairs := float64(na) * float64(nb)
@@ -47,7 +47,8 @@ func shiftRank(na, nb int, level float64) (k int, coverage float64) {
 	for i := range ranks {
 		ranks[i] = i + 1
 	}
-	n := min(na, nb)                                                 // U has the same distribution for both sides
-	counts := choiceSums(ranks, n)[n*(n+1)/2:]                       // by U, which is the rank sum less the smallest possible one
-	return intervalRankExact(counts[:na*nb+1], sumOf(counts), level) // U is at most na*nb
+	n := min(na, nb) // U has the same distribution for both samples
+	minRankSum, maxU := n*(n+1)/2, na*nb
+	counts := choiceSums(ranks, n)[minRankSum:] // indexed by U, which is the rank sum minus minRankSum
+	return intervalRankExact(counts[:maxU+1], sumOf(counts), level)
 }

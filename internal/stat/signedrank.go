@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// SignedRank returns Wilcoxon's signed-rank test of whether the centre of paired differences lies at shift. Greater is
-// small when the differences tend to lie above shift, Less when they tend to lie below it.
+// SignedRank performs Wilcoxon's signed-rank test of whether the paired differences ds are centred on shift. In the result,
+// the p-value Greater is small if the differences tend to lie above shift, and Less is small if they tend to lie below.
 //
-// The test ranks the differences by their distance from shift. The statistic W is the sum of the ranks of those above
-// shift. Differences equal to shift are left out, as Wilcoxon did, and so are NaNs. An infinite difference gets the
+// The test ranks the differences by their distance from shift. The statistic W is the rank sum of the differences above
+// shift. Differences equal to shift are ignored, following Wilcoxon, and so are NaNs. An infinite difference gets the
 // highest rank.
 //
-// Up to 50 differences the p-values are exact, also with ties. Beyond 50 they come from the normal approximation,
-// corrected for ties and continuity.
+// With up to 50 differences the p-values are exact, even with ties. Larger samples use the normal approximation, corrected
+// for ties and continuity.
 //
 // Sources: Wilcoxon, Individual Comparisons by Ranking Methods, Biometrics Bulletin 1 (1945); for the approximation,
 // Hollander and Wolfe, Nonparametric Statistical Methods, section 3.1.
@@ -39,8 +39,8 @@ func SignedRank(ds []float64, shift float64) Test {
 	return signedRankExact(ranks, w)
 }
 
-// signedRankExact returns the exact p-values of w. If the centre lies at shift, each difference is as likely above it as
-// below. Then all 2^n subsets of the ranks are equally likely to be the ones above, and a p-value is the share of
+// signedRankExact returns the exact p-values of w. Under the null hypothesis, each difference is equally likely to lie
+// above or below the shift, so all 2^n subsets of the ranks are equally likely to make up W. A p-value is the fraction of
 // subsets whose sum is at least as extreme as w.
 func signedRankExact(ranks []float64, w float64) Test {
 	less, greater := exactTails(subsetSums(doubled(ranks)), w)
@@ -55,8 +55,8 @@ func signedRankNormal(ranks []float64, w float64) Test {
 	return normalTest(w, mean, variance, len(ranks))
 }
 
-// subsetSums returns, at index s, how many of the 2^n subsets of the weights sum to s. Up to 50 weights the counts are
-// exact, because a float64 holds every whole number below 2^53.
+// subsetSums returns a slice whose element s is the number of subsets of the weights that sum to s. The counts are exact
+// for up to 50 weights, because a float64 holds every integer below 2^53.
 func subsetSums(weights []int) []float64 {
 	total := 0
 	for _, w := range weights {
@@ -64,27 +64,27 @@ func subsetSums(weights []int) []float64 {
 	}
 	counts := make([]float64, total+1)
 	counts[0] = 1 // the empty subset
-	largest := 0  // sum of the weights so far
+	maxSum := 0   // sum of the weights seen so far
 	for _, w := range weights {
-		largest += w
+		maxSum += w
 		// Downwards, so that each weight is added to a subset only once.
-		for sum := largest; sum >= w; sum-- {
+		for sum := maxSum; sum >= w; sum-- {
 			counts[sum] += counts[sum-w]
 		}
 	}
 	return counts
 }
 
-// HodgesLehmann estimates the centre of paired differences, with a confidence interval at level (0 to 1). The estimate
-// is the median of the averages of all pairs of differences, each paired with itself too. The interval holds every
-// shift that SignedRank does not reject, two-sided.
+// HodgesLehmann estimates the centre of the paired differences ds as the median of all their pairwise averages. The
+// confidence interval contains every shift that a two-sided SignedRank test does not reject. level is the confidence level,
+// from 0 to 1.
 //
-// The interval assumes that the differences come from one symmetric distribution. With ties it covers the centre at
-// least as often as Coverage says. Up to 50 differences Coverage is exact, beyond that a normal approximation.
+// The interval assumes that the differences come from one symmetric distribution. Coverage is exact for up to 50
+// differences, and a normal approximation for larger samples. With ties, Coverage is a lower bound.
 //
-// Ok is false if there are too few differences for the level: fewer than 6 at 0.95. The interval is then the whole range
-// of the differences, with the Coverage that the range has. With a single difference the interval is NaN. Without any
-// difference the estimate is NaN too. NaNs are left out. The average of opposite infinities counts as 0.
+// If there are too few differences to reach level (fewer than 6 at 0.95), ok is false and the interval is the full range of
+// ds, with its actual Coverage. With a single difference the interval is NaN. With no differences the estimate is NaN too.
+// NaNs are ignored. The average of opposite infinities counts as 0.
 //
 // Sources: Hodges and Lehmann, Estimates of Location Based on Rank Tests, Annals of Mathematical Statistics 34 (1963);
 // for the interval, which is Tukey's, Hollander and Wolfe, section 3.3.
@@ -100,15 +100,15 @@ func HodgesLehmann(ds []float64, level float64) (estimate float64, iv Interval, 
 	return quantileSorted(averages, 50), iv, coverage >= level
 }
 
-// PairedRatio estimates the ratio behind paired values. logs are the logarithms of the pairs' ratios. The interval and
-// ok are as for HodgesLehmann.
+// PairedRatio estimates the typical ratio of paired values from logs, which holds the logarithm of each pair's ratio. It
+// applies HodgesLehmann to logs and exponentiates the estimate and the interval.
 func PairedRatio(logs []float64, level float64) (ratio float64, iv Interval, ok bool) {
 	centre, iv, ok := HodgesLehmann(logs, level)
 	iv.Low, iv.High = math.Exp(iv.Low), math.Exp(iv.High)
 	return math.Exp(centre), iv, ok
 }
 
-// walshAverages returns the averages of all pairs of xs in ascending order, each value paired with itself too.
+// walshAverages returns (xs[i]+xs[j])/2 for all i <= j, in ascending order.
 func walshAverages(xs []float64) []float64 {
 	n := len(xs)
 	averages := make([]float64, 0, n*(n+1)/2)
@@ -125,8 +125,8 @@ func walshAverages(xs []float64) []float64 {
 	return averages
 }
 
-// walshRank returns where the interval for n differences begins and ends: at the k-th smallest and the k-th largest
-// average. It is the largest k whose coverage reaches the level, or 1 if none does. The coverage is 1 - 2 P(W < k).
+// walshRank returns the largest k for which the interval from the k-th smallest to the k-th largest Walsh average of n
+// differences reaches level, or 1 if there is no such k. The coverage is 1 - 2 P(W < k).
 func walshRank(n int, level float64) (k int, coverage float64) {
 	if n > exactLimit {
 		return walshRankNormal(n, level)
@@ -138,31 +138,32 @@ func walshRank(n int, level float64) (k int, coverage float64) {
 	return intervalRankExact(subsetSums(ranks), math.Ldexp(1, n), level)
 }
 
-// intervalRankExact returns the k of an interval, as walshRank does, from the distribution of a test's statistic:
-// counts[s] of all equally likely cases have the statistic s.
-func intervalRankExact(counts []float64, all, level float64) (k int, coverage float64) {
-	coverageOf := func(below float64) float64 { return 1 - 2*below/all }
-	below := counts[0]        // cases with a statistic below k
-	middle := len(counts) / 2 // above it, the interval would begin after its end
+// intervalRankExact computes k as described at walshRank, from the exact null distribution of a test statistic. Of total
+// equally likely outcomes, counts[s] have the statistic s.
+func intervalRankExact(counts []float64, total, level float64) (k int, coverage float64) {
+	coverageOf := func(below float64) float64 { return 1 - 2*below/total }
+	below := counts[0]        // outcomes with a statistic below k
+	middle := len(counts) / 2 // a larger k would put the lower bound above the upper bound
 	for k = 1; k < middle && coverageOf(below+counts[k]) >= level; k++ {
 		below += counts[k]
 	}
 	return k, max(0, coverageOf(below))
 }
 
+// walshRankNormal is walshRank by the normal approximation.
 func walshRankNormal(n int, level float64) (k int, coverage float64) {
 	mean := float64(n) * float64(n+1) / 4
 	variance := mean * float64(2*n+1) / 6
 	return intervalRankNormal(mean, math.Sqrt(variance), level)
 }
 
-// intervalRankNormal is like intervalRankExact, for a statistic that is about normal.
+// intervalRankNormal is like intervalRankExact, for a statistic that is approximately normal.
 func intervalRankNormal(mean, sd, level float64) (k int, coverage float64) {
-	// The statistic is a whole number, so P(statistic < k) is taken at k - 0.5.
+	// The statistic is an integer, so P(statistic < k) is evaluated at k - 0.5.
 	coverageOf := func(k int) float64 { return 1 - 2*normalCDF((float64(k)-0.5-mean)/sd) }
-	exact := mean + 0.5 + sd*normalQuantile((1-level)/2) // the k with exactly the level, but not whole
-	k = max(1, int(min(mean, exact)))                    // rounded down, because a lower k covers more
-	if k > 1 && coverageOf(k) < level {                  // a rounding error had lifted exact to a whole number
+	idealK := mean + 0.5 + sd*normalQuantile((1-level)/2) // the fractional k whose coverage is exactly level
+	k = max(1, int(min(mean, idealK)))                    // round down, because a lower k covers more
+	if k > 1 && coverageOf(k) < level {                   // a rounding error lifted idealK to the next integer
 		k--
 	}
 	return k, max(0, coverageOf(k))

@@ -6,25 +6,26 @@ import (
 	"slices"
 )
 
-// Test is the outcome of a rank test. If there was nothing to compare, all p-values are 1.
+// Test is the result of a rank test, MannWhitney or SignedRank. If there was nothing to compare, all p-values are 1.
 type Test struct {
-	Statistic     float64
-	N             int     // number of values that took part
-	Less, Greater float64 // one-sided p-values: Less is small when the truth lies lower, Greater when it lies higher
-	TwoSided      float64
-	Exact         bool // the p-values come from the exact distribution, not from the normal approximation
+	Statistic float64 // U for MannWhitney, W for SignedRank
+	N         int     // number of values used
+	Less      float64 // one-sided p-value; small if the values are lower than the null hypothesis predicts
+	Greater   float64 // one-sided p-value; small if the values are higher
+	TwoSided  float64 // two-sided p-value
+	Exact     bool    // whether the p-values come from the exact distribution rather than the normal approximation
 }
 
-// exactLimit is the largest number of pairs for which the exact distribution of the rank sum is computed. With more
-// pairs, the normal approximation is right to the third digit.
+// exactLimit is the maximum sample size for which the exact distribution of the rank sum is computed. For larger samples,
+// the normal approximation is accurate to the third digit.
 const exactLimit = 50
 
 func newTest(statistic float64, n int, less, greater float64, exact bool) Test {
 	return Test{Statistic: statistic, N: n, Less: less, Greater: greater, TwoSided: min(1, 2*min(less, greater)), Exact: exact}
 }
 
-// doubled returns twice each rank. Tied values share a mean rank, which can end in .5. Doubled ranks are whole numbers, and so
-// are their sums.
+// doubled returns twice each rank, so that rank sums can be used as indexes. The mean rank of tied values can end in .5,
+// but a doubled rank is always an integer.
 func doubled(ranks []float64) []int {
 	out := make([]int, len(ranks))
 	for i, r := range ranks {
@@ -33,8 +34,8 @@ func doubled(ranks []float64) []int {
 	return out
 }
 
-// exactTails returns the probabilities of a rank sum of at most, and of at least, the observed one. counts[s] is the number of
-// equally likely cases whose doubled ranks sum to s.
+// exactTails returns P(sum <= rankSum) and P(sum >= rankSum). counts[s] is the number of equally likely outcomes whose
+// doubled ranks sum to s.
 func exactTails(counts []float64, rankSum float64) (atMost, atLeast float64) {
 	observed := int(2 * rankSum)
 	all := sumOf(counts)
@@ -48,14 +49,16 @@ func sumOf(xs []float64) (sum float64) {
 	return sum
 }
 
-// normalTest returns the p-values of a statistic that is about normal. The statistic moves in steps of 1, so half a
-// step corrects for continuity.
+// normalTest returns the p-values of an approximately normal statistic. The statistic moves in steps of 1, so the
+// continuity correction is 0.5.
 func normalTest(statistic, mean, variance float64, n int) Test {
 	if !(variance > 0) { // all values are equal
 		return newTest(statistic, n, 1, 1, false)
 	}
 	sd := math.Sqrt(variance)
-	return newTest(statistic, n, normalCDF((statistic-mean+0.5)/sd), normalCDF((mean-statistic+0.5)/sd), false)
+	less := normalCDF((statistic - mean + 0.5) / sd)
+	greater := normalCDF((mean - statistic + 0.5) / sd)
+	return newTest(statistic, n, less, greater, false)
 }
 
 // normalCDF is the standard normal distribution function.
@@ -85,7 +88,8 @@ func midranks(xs []float64) []float64 {
 	return ranks
 }
 
-// tieTerm returns the sum of t^3 - t over all groups of t equal values. It needs only the midranks, in any order.
+// tieTerm returns the term that corrects the variance of a rank sum for ties: the sum of t^3 - t over all groups of t equal
+// ranks. The ranks may be in any order.
 func tieTerm(ranks []float64) float64 {
 	groups := map[float64]float64{}
 	for _, r := range ranks {

@@ -7,36 +7,37 @@ import (
 	"felix/internal/stat"
 )
 
-// AAResult is the result of an A/A run. Its gates compare a build with itself, so every fail is a false alarm.
+// AAResult is the result of an A/A run, which checks the regression gate itself. Base and head, normally the old and the
+// new version, are the same build, so every failed gate is a false alarm.
 type AAResult struct {
-	Gates      []Verdict `json:"gates"`  // one after another, each on its own pairs
-	Judged     int       `json:"judged"` // how many of the gates could be judged
-	FalseFails int       `json:"false_fails"`
-	Rate       Rate      `json:"rate"` // share of the judged gates that failed, with its exact 95 % interval
+	Gates      []Verdict `json:"gates"`       // consecutive gates, each on separate pairs of trials
+	Judged     int       `json:"judged"`      // number of gates whose outcome is not CannotJudge
+	FalseFails int       `json:"false_fails"` // number of gates that failed
+	Rate       Rate      `json:"rate"`        // FalseFails / Judged, with its exact 95 % confidence interval
 
-	Floors     []MetricNoise `json:"floors"`
-	NoiseFloor NoiseFloor    `json:"noise_floor"` // the SDs of Floors for Spec.NoiseFloor, and the largest of each metric
+	Floors     []MetricNoise `json:"floors"`      // one per cell and metric
+	NoiseFloor NoiseFloor    `json:"noise_floor"` // for Spec.NoiseFloor: each SD of Floors, and the maximum per metric
 
 	Outcome Outcome  `json:"outcome"` // fail if any gate failed, pass if all passed
 	Reasons []string `json:"reasons"`
 }
 
-// MetricNoise tells how much a metric varies between the trials of a pair, although both have the same build. A cell is one
-// benchmark case.
+// MetricNoise describes how much a metric differs between two back-to-back trials (a pair) of the same build.
 type MetricNoise struct {
-	Cell   string           `json:"cell"`
+	Cell   string           `json:"cell"` // name of the benchmark case
 	Metric runrecord.Metric `json:"metric"`
-	N      int              `json:"n"`
+	N      int              `json:"n"`     // number of pairs
 	SD     Number           `json:"sd"`    // standard deviation of log(head/base)
 	Ratio  Number           `json:"ratio"` // head/base, which would be 1 without noise; Low and High are its interval
 	Low    Number           `json:"low"`
 	High   Number           `json:"high"`
 }
 
-// AA judges pairs in which base and head are the same build, to show how often the gate raises a false alarm on this
-// machine. It splits the pairs into as many gates as possible, each long enough for the last look, but makes at least one.
-// Pairs that are left over still count in the noise floor. AA ignores Spec.NoiseFloor, because it measures the floor anew,
-// and Spec.Waivers, because nothing became worse.
+// AA measures the noise on this machine and how often the gate raises a false alarm. Base and head of every pair must be
+// the same build.
+//
+// It splits the pairs into as many full-length gates as possible, and at least one. Leftover pairs still count towards the
+// noise floor. AA ignores spec.NoiseFloor, because it measures a new floor, and spec.Waivers, because nothing got worse.
 func AA(spec Spec, cells []Cell) AAResult {
 	spec.NoiseFloor, spec.Waivers = nil, nil
 	resolved, v, err := newVerdict(spec)
@@ -44,21 +45,21 @@ func AA(spec Spec, cells []Cell) AAResult {
 		return AAResult{Outcome: CannotJudge, Reasons: v.Reasons}
 	}
 	r := AAResult{NoiseFloor: NoiseFloor{}}
-	size := resolved.Looks[len(resolved.Looks)-1]
+	pairsPerGate := resolved.Looks[len(resolved.Looks)-1]
 	pairs := completePairs(cells)
-	for i := range max(1, pairs/size) {
-		part := cells
-		if pairs > size {
-			part = slicePairs(cells, i*size, (i+1)*size)
+	for i := range max(1, pairs/pairsPerGate) {
+		gateCells := cells
+		if pairs > pairsPerGate {
+			gateCells = slicePairs(cells, i*pairsPerGate, (i+1)*pairsPerGate)
 		}
-		r.Gates = append(r.Gates, Gate(spec, part))
+		r.Gates = append(r.Gates, Gate(spec, gateCells))
 	}
 	r.countOutcomes()
 	r.measureNoise(&resolved, cells)
 	return r
 }
 
-// slicePairs returns the cells with a part of their complete pairs: those from index from, without index to.
+// slicePairs returns copies of the cells that hold only the complete pairs in the index range [from, to).
 func slicePairs(cells []Cell, from, to int) []Cell {
 	var out []Cell
 	for i := range cells {
@@ -73,7 +74,7 @@ func slicePairs(cells []Cell, from, to int) []Cell {
 	return out
 }
 
-// countOutcomes counts the outcomes of the gates, and sets that of the run.
+// countOutcomes tallies the outcomes of the gates and derives the overall outcome.
 func (r *AAResult) countOutcomes() {
 	passed := 0
 	for i := range r.Gates {
@@ -90,7 +91,7 @@ func (r *AAResult) countOutcomes() {
 			r.Reasons = append(r.Reasons, g.Reasons...)
 		}
 	}
-	r.Rate = share(r.FalseFails, r.Judged)
+	r.Rate = rateOf(r.FalseFails, r.Judged)
 	switch {
 	case r.Judged == 0:
 		r.Outcome = CannotJudge
@@ -107,17 +108,18 @@ func (r *AAResult) countOutcomes() {
 	}
 }
 
+// measureNoise fills r.Floors and r.NoiseFloor from all pairs.
 func (r *AAResult) measureNoise(s *Spec, cells []Cell) {
 	for i := range cells {
 		e := s.examine(&cells[i], allPairs)
 		for _, m := range e.gated {
-			x := valuesOf(&e, m)
-			sd := stat.StandardDeviation(x.changes)
-			f := MetricNoise{Cell: x.cell, Metric: m, N: len(x.changes), SD: Number(sd)}
-			f.Ratio, f.Low, f.High, _ = x.ratio()
-			r.Floors = append(r.Floors, f)
-			if sd >= 0 { // false for NaN, with fewer than two pairs
-				r.NoiseFloor[CellMetric(x.cell, m)] = sd
+			values := valuesOf(&e, m)
+			sd := stat.StandardDeviation(values.changes)
+			noise := MetricNoise{Cell: values.cell, Metric: m, N: len(values.changes), SD: Number(sd)}
+			noise.Ratio, noise.Low, noise.High, _ = values.ratio()
+			r.Floors = append(r.Floors, noise)
+			if sd >= 0 { // sd is NaN with fewer than two pairs
+				r.NoiseFloor[CellMetric(values.cell, m)] = sd
 				r.NoiseFloor[string(m)] = max(sd, r.NoiseFloor[string(m)])
 			}
 		}

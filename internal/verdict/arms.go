@@ -8,12 +8,13 @@ import (
 	"felix/internal/stat"
 )
 
-// ArmsVerdict is the result of comparing several arms (versions of a program), each with each.
+// ArmsVerdict is the result of benchmarking two or more arms (versions of a program) against each other, such as "before",
+// "fix" and "reverted". Every arm is compared with every other arm.
 type ArmsVerdict struct {
-	Outcome     Outcome      `json:"outcome"` // fail: an arm is worse than the first one
+	Outcome     Outcome      `json:"outcome"` // Fail if any arm is worse than the first arm
 	Reasons     []string     `json:"reasons"`
 	Arms        []string     `json:"arms"`
-	Comparisons []Comparison `json:"comparisons"` // in the order (1st, 2nd), (1st, 3rd), … (2nd, 3rd) …
+	Comparisons []Comparison `json:"comparisons"` // in the order (1st, 2nd), (1st, 3rd), ..., (2nd, 3rd), ...
 
 	// Except for Tests, these have the same meaning as in Verdict.
 	Look         int            `json:"look"`
@@ -25,14 +26,14 @@ type ArmsVerdict struct {
 	Unequal      string         `json:"unequal,omitempty"`
 }
 
-// ExitCode returns the exit code of the outcome. For an inconclusive one, OnInconclusive decides.
+// ExitCode returns the process exit code for v.Outcome. For an inconclusive outcome, v.Inconclusive chooses the code.
 func (v *ArmsVerdict) ExitCode() int { return v.Inconclusive.ExitCode(v.Outcome) }
 
-// Comparison compares two of the arms. In its fields, base means A and head means B.
+// Comparison is the result for two of the arms. In Verdict and Metrics, base means arm A and head means arm B.
 type Comparison struct {
 	A       string      `json:"a"`
 	B       string      `json:"b"`
-	Verdict Verdict     `json:"verdict"` // of B against A
+	Verdict Verdict     `json:"verdict"`
 	Metrics []ArmMetric `json:"metrics"`
 }
 
@@ -40,8 +41,8 @@ type Comparison struct {
 type ArmMetric struct {
 	Result     MetricResult `json:"result"`
 	PBetter    Number       `json:"p_better"` // p-value of "better by more than the fail margin"
-	pBetterRaw Number       // before the correction
-	PMore      Number       `json:"p_more"` // p-value of "less than the pass margin better", uncorrected
+	pBetterRaw Number       // PBetter before the correction
+	PMore      Number       `json:"p_more"` // p-value of "better by less than the pass margin, or worse", uncorrected
 	Finding    Finding      `json:"finding"`
 }
 
@@ -49,7 +50,7 @@ type ArmMetric struct {
 type Finding uint8
 
 const (
-	Undecided Finding = iota // neither a difference nor equality is certain
+	Undecided Finding = iota // neither a difference nor equivalence is statistically significant
 	Worse                    // the second arm is worse than the first by more than the fail margin
 	Better                   // the second arm is better than the first by more than the fail margin
 	Alike                    // the arms differ by less than the pass margin
@@ -63,11 +64,11 @@ func (f Finding) MarshalText() ([]byte, error) { return []byte(f.String()), nil 
 
 func (f *Finding) UnmarshalText(text []byte) error { return parse(f, "finding", findingTexts, text) }
 
-// JudgeArms compares every two of the arms at one look: after Spec.Looks[look] rounds. In a round, each arm has one trial.
+// JudgeArms compares all arms pairwise in every cell (benchmark case). It evaluates one look, a planned decision point: it
+// uses the first spec.Looks[look] rounds, where a round is one trial of each arm.
 //
-// The first arm is the reference: the outcome is fail if another arm is worse than the first. A difference between two
-// other arms is only reported. The outcome is pass if every metric of every two arms has a certain finding: worse,
-// better or alike.
+// The first arm is the reference: the outcome is Fail if another arm is worse than the first. A difference between two
+// other arms is only reported. Otherwise the outcome is Pass once no metric of any comparison is Undecided.
 //
 // Spec.Waivers must be empty, because waivers apply only to gates.
 func JudgeArms(spec Spec, arms []string, cells []ArmCell, look int) ArmsVerdict {
@@ -101,7 +102,8 @@ func JudgeArms(spec Spec, arms []string, cells []ArmCell, look int) ArmsVerdict 
 	return v
 }
 
-// endComparisons makes undecided comparisons inconclusive if the outcome is final, because nothing more will be measured.
+// endComparisons marks undecided comparisons as inconclusive once the overall outcome is final, because no more rounds
+// follow.
 func (v *ArmsVerdict) endComparisons() {
 	if v.Outcome == Continue {
 		return
@@ -117,23 +119,23 @@ func (v *ArmsVerdict) endComparisons() {
 func GateArms(spec Spec, arms []string, cells []ArmCell) ArmsVerdict {
 	resolved, _, err := newVerdict(spec)
 	if err != nil || len(arms) < 2 {
-		return JudgeArms(spec, arms, cells, 0) // says what is wrong
+		return JudgeArms(spec, arms, cells, 0) // JudgeArms reports the invalid input
 	}
-	pairs := -1 // the fewest that any two arms have
+	minPairs := -1 // minimum over all comparisons
 	for i, a := range arms {
 		for _, b := range arms[i+1:] {
-			if n := completePairs(between(cells, a, b)); pairs < 0 || n < pairs {
-				pairs = n
+			if n := completePairs(between(cells, a, b)); minPairs < 0 || n < minPairs {
+				minPairs = n
 			}
 		}
 	}
 	v := ArmsVerdict{Outcome: Continue}
 	for look, n := range resolved.Looks {
-		if look > 0 && n > pairs {
+		if look > 0 && n > minPairs {
 			v.Reasons = append(v.Reasons, fmt.Sprintf("measuring ended after look %d of %d", v.Look, v.Looks))
 			v.Outcome = Inconclusive
 			if slices.ContainsFunc(arms, v.hasFailed) {
-				v.Outcome = Fail // the other comparisons are not decided, but cannot change that
+				v.Outcome = Fail // the undecided comparisons cannot undo a failure
 			}
 			v.endComparisons()
 			return v
@@ -145,24 +147,24 @@ func GateArms(spec Spec, arms []string, cells []ArmCell) ArmsVerdict {
 	return v
 }
 
-// EarlyArms reports whether two of the arms cannot be compared, even with more rounds, and returns that verdict.
+// EarlyArms reports whether some comparison cannot be judged however many rounds follow. If so, v gives the reasons.
 func EarlyArms(spec Spec, arms []string, cells []ArmCell) (v ArmsVerdict, decided bool) {
 	for i, b := range arms {
 		for _, a := range arms[:i] {
-			if two, decided := Early(spec, between(cells, a, b)); decided && two.Outcome == CannotJudge {
-				return BrokenArms(spec, arms, against(a, b, two.Reasons)...), true
+			if early, decided := Early(spec, between(cells, a, b)); decided && early.Outcome == CannotJudge {
+				return BrokenArms(spec, arms, withArmNames(a, b, early.Reasons)...), true
 			}
 		}
 	}
 	return v, false
 }
 
-// against begins each reason with the names of the compared arms.
-func against(a, b string, reasons []string) (named []string) {
+// withArmNames prefixes each reason with the names of the compared arms, as in "fix against before: ...".
+func withArmNames(a, b string, reasons []string) (prefixed []string) {
 	for _, reason := range reasons {
-		named = append(named, fmt.Sprintf("%s against %s: %s", b, a, reason))
+		prefixed = append(prefixed, fmt.Sprintf("%s against %s: %s", b, a, reason))
 	}
-	return named
+	return prefixed
 }
 
 // BrokenArms returns the verdict CannotJudge, with the reasons, for input that cannot be compared.
@@ -173,9 +175,9 @@ func BrokenArms(spec Spec, arms []string, reasons ...string) ArmsVerdict {
 
 // newArmsVerdict is newVerdict for several arms.
 func newArmsVerdict(spec Spec, arms []string) (Spec, ArmsVerdict, error) {
-	spec, two, err := newVerdict(spec)
+	spec, initial, err := newVerdict(spec)
 	return spec, ArmsVerdict{
-		Arms: arms, Looks: two.Looks, Level: two.Level, Inconclusive: two.Inconclusive, Reasons: two.Reasons,
+		Arms: arms, Looks: initial.Looks, Level: initial.Level, Inconclusive: initial.Inconclusive, Reasons: initial.Reasons,
 	}, err
 }
 
@@ -192,16 +194,16 @@ func (v *ArmsVerdict) hasFailed(arm string) bool {
 	})
 }
 
-// between returns the pairs of arm a, as base, and arm b, as head.
+// between reduces the cells to two arms, with a as base and b as head.
 func between(cells []ArmCell, a, b string) []Cell {
-	var two []Cell
+	var paired []Cell
 	for i := range cells {
-		two = append(two, cells[i].Between(a, b))
+		paired = append(paired, cells[i].Between(a, b))
 	}
-	return two
+	return paired
 }
 
-// compareAll compares every two arms and tests their metrics. If a comparison cannot be judged, it adds the reasons.
+// compareAll tests the metrics of every two arms. If a comparison cannot be judged, it adds the reasons to v.
 func (v *ArmsVerdict) compareAll(s *Spec, cells []ArmCell) {
 	for i, a := range v.Arms {
 		for _, b := range v.Arms[i+1:] {
@@ -209,16 +211,18 @@ func (v *ArmsVerdict) compareAll(s *Spec, cells []ArmCell) {
 			_, c.Verdict, _ = newVerdict(*s)
 			c.Verdict.Look, c.Verdict.Pairs = v.Look, v.Pairs
 			c.test(s, between(cells, a, b))
-			// If a has failed before it was tested, its trials are invalid. Then the outcome is fail in any case.
+			// Before the p-values are evaluated, arm a can only have failed through invalid trials. Those trials also spoil
+			// this comparison, but must not turn the failure into CannotJudge.
 			if c.Verdict.Outcome == CannotJudge && !v.hasFailed(a) {
-				v.cannotJudge(against(a, b, c.Verdict.Reasons)...)
+				v.cannotJudge(withArmNames(a, b, c.Verdict.Reasons)...)
 			}
 			v.Comparisons = append(v.Comparisons, c)
 		}
 	}
 }
 
-// test tests both directions of every metric. The outcome is then Continue. With any other outcome, nothing was tested.
+// test computes uncorrected p-values for both directions of every metric. On success c.Verdict.Outcome is Continue. Any
+// other outcome means that an earlier check decided the comparison and no metric was tested.
 func (c *Comparison) test(s *Spec, cells []Cell) {
 	v := &c.Verdict
 	examined, decided := v.examineCells(s, cells, v.Pairs)
@@ -227,7 +231,8 @@ func (c *Comparison) test(s *Spec, cells []Cell) {
 	}
 	for i := range examined {
 		if n := len(examined[i].pairs); n < v.Pairs {
-			v.cannotJudge(fmt.Sprintf("%s: has %d of the %d rounds that look %d needs", examined[i].cell.Name, n, v.Pairs, v.Look))
+			v.cannotJudge(fmt.Sprintf("%s: has %d of the %d rounds that look %d needs",
+				examined[i].cell.Name, n, v.Pairs, v.Look))
 			decided = true
 		}
 	}
@@ -241,24 +246,24 @@ func (c *Comparison) test(s *Spec, cells []Cell) {
 		return
 	}
 	v.Outcome = Continue
-	if v.testSentinels(s, examined) { // fixed probes, which show whether the machine changed
+	if v.testSentinels(s, examined) { // the speed of the machine changed, or is unknown
 		return
 	}
 	v.addModesAndShown(s, examined)
 	for i := range values {
-		x := &values[i]
-		m := ArmMetric{Result: s.testMetric(x)}
+		metricValues := &values[i]
+		m := ArmMetric{Result: s.testMetric(metricValues)}
 		// A change below 0 is an improvement, so the margins are negative here.
-		m.pBetterRaw = Number(stat.SignedRank(x.changes, -math.Log1p(m.Result.FailMargin)).Less)
-		m.PMore = Number(stat.SignedRank(x.changes, -math.Log1p(m.Result.PassMargin)).Greater)
+		m.pBetterRaw = Number(stat.SignedRank(metricValues.changes, -math.Log1p(m.Result.FailMargin)).Less)
+		m.PMore = Number(stat.SignedRank(metricValues.changes, -math.Log1p(m.Result.PassMargin)).Greater)
 		c.Metrics = append(c.Metrics, m)
 	}
 }
 
-// correctPValues corrects the p-values for the number of tests. It returns an error if there are so many that no metric
-// could ever fail.
+// correctPValues applies Holm's correction across all comparisons. It returns an error if there are so many tests that no
+// metric could ever fail.
 func (v *ArmsVerdict) correctPValues(s *Spec) error {
-	var raw []float64
+	var raw []float64 // two per metric: worse, then better
 	var metrics []*ArmMetric
 	for i := range v.Comparisons {
 		for k := range v.Comparisons[i].Metrics {
@@ -282,35 +287,38 @@ func (v *ArmsVerdict) correctPValues(s *Spec) error {
 	return nil
 }
 
-// setOutcome sets the findings, the outcome of each comparison and that of all together, with the reasons.
+// setOutcome sets the findings, the outcome of each comparison and the overall outcome, with the reasons.
 func (v *ArmsVerdict) setOutcome() {
-	last := v.Look == v.Looks
+	isLastLook := v.Look == v.Looks
 	undecided, failed, untested := false, false, false
 	for i := range v.Comparisons {
 		c := &v.Comparisons[i]
 		switch c.Verdict.Outcome {
 		case CannotJudge: // the trials of A are invalid, so A has failed already
 			continue
-		case Inconclusive: // the machine changed, or different benches measured the arms
+		case Inconclusive: // the machine changed, or the arms were measured by different benchmark code
 			untested = true
 		case Continue: // the metrics were tested
-			c.setFindings(v.Level, v.Tests, last)
+			c.setFindings(v.Level, v.Tests, isLastLook)
 			for k := range c.Metrics {
 				m := &c.Metrics[k]
 				undecided = undecided || m.Finding == Undecided
-				if last && m.Finding == Undecided {
-					v.Reasons = append(v.Reasons, fmt.Sprintf("%s against %s: %s: undecided (smallest change that the gate can find %s)",
+				if isLastLook && m.Finding == Undecided {
+					v.Reasons = append(v.Reasons, fmt.Sprintf(
+						"%s against %s: %s: undecided (smallest change that the gate can find %s)",
 						c.B, c.A, m.Result.String(), percent3(float64(m.Result.MDE))))
 				}
 			}
 		}
-		failed = failed || c.A == v.Arms[0] && c.Verdict.Outcome == Fail
-		v.Reasons = append(v.Reasons, against(c.A, c.B, c.Verdict.Reasons)...)
+		if c.A == v.Arms[0] && c.Verdict.Outcome == Fail {
+			failed = true
+		}
+		v.Reasons = append(v.Reasons, withArmNames(c.A, c.B, c.Verdict.Reasons)...)
 	}
 	switch {
 	case untested:
 		v.Outcome = Inconclusive
-	case undecided && !last: // even if an arm has failed: it will still fail at the next look, with more metrics decided
+	case undecided && !isLastLook: // even if an arm has failed: the next look can decide more metrics
 		v.Outcome = Continue
 	case failed:
 		v.Outcome = Fail
@@ -321,8 +329,8 @@ func (v *ArmsVerdict) setOutcome() {
 	}
 }
 
-// setFindings derives the findings from the p-values, and the outcome from the findings and the slow modes.
-func (c *Comparison) setFindings(level float64, tests int, last bool) {
+// setFindings derives the findings from the p-values, and the outcome from the findings and the counts of slow trials.
+func (c *Comparison) setFindings(level float64, tests int, isLastLook bool) {
 	worse, undecided := false, false
 	for i := range c.Verdict.Modes {
 		if r := &c.Verdict.Modes[i]; r.Regression {
@@ -350,7 +358,7 @@ func (c *Comparison) setFindings(level float64, tests int, last bool) {
 	switch {
 	case worse:
 		c.Verdict.Outcome = Fail
-	case undecided && last:
+	case undecided && isLastLook:
 		c.Verdict.Outcome = Inconclusive
 	case undecided:
 		c.Verdict.Outcome = Continue

@@ -12,12 +12,12 @@ import (
 	"felix/internal/workload"
 )
 
-// Before any statistics, this file finds out whether the trials of base, the old version, and head, the new one, can be
-// compared at all. They must have run the same cells (benchmark cases) on the same host, for example.
+// This file checks that a comparison is fair before any statistics are computed. The two arms, base (the old version) and
+// head (the new version), must have run the same cells (benchmark cases) on the same host, with comparable builds.
 
-// sharedCells returns the cells that both arms have. It is an error if only one arm has a cell. If Spec.AllowMissing names
-// the cell, this becomes a note.
-func (s *Spec) sharedCells(cells []Cell) (both []*Cell, notes []string, err error) {
+// sharedCells returns the cells in which both arms have trials. Any other cell is an error, or only a note if
+// s.AllowMissing names the cell.
+func (s *Spec) sharedCells(cells []Cell) (shared []*Cell, notes []string, err error) {
 	var unshared []string
 	names := map[string]bool{}
 	for i := range cells {
@@ -27,13 +27,13 @@ func (s *Spec) sharedCells(cells []Cell) (both []*Cell, notes []string, err erro
 		}
 		names[c.Name] = true
 		text := ""
-		switch base, head := c.hasTrials(); {
-		case base && head:
-			both = append(both, c)
+		switch inBase, inHead := c.hasTrials(); {
+		case inBase && inHead:
+			shared = append(shared, c)
 			continue
-		case base:
+		case inBase:
 			text = fmt.Sprintf("%q only in base", c.Name)
-		case head:
+		case inHead:
 			text = fmt.Sprintf("%q only in head", c.Name)
 		default:
 			text = fmt.Sprintf("%q in neither arm", c.Name)
@@ -48,13 +48,13 @@ func (s *Spec) sharedCells(cells []Cell) (both []*Cell, notes []string, err erro
 	case len(unshared) > 0:
 		return nil, notes, fmt.Errorf("base and head have different cells: %s; to leave a cell out, name it in allow_missing",
 			strings.Join(unshared, ", "))
-	case len(both) == 0:
+	case len(shared) == 0:
 		return nil, notes, errors.New("no cells: nothing was measured")
 	}
-	return both, notes, nil
+	return shared, notes, nil
 }
 
-// armTrial is a valid trial of one arm, base or head. The other trial of its pair need not be valid.
+// armTrial is one valid benchmark run, labelled with its cell and arm. The matching run of the other arm may be invalid.
 type armTrial struct {
 	cell  string
 	gated []runrecord.Metric // the metrics that the gate judges in this cell
@@ -77,12 +77,12 @@ func validTrials(cells []examinedCell) []armTrial {
 	return out
 }
 
-// notComparable returns why the trials cannot be compared, whatever their figures: for example different hosts, or a
-// build with -race.
+// notComparable returns the reasons why the trials cannot be compared whatever their results, for example different hosts
+// or a build with -race. It returns nil if there are none.
 func (s *Spec) notComparable(trials []armTrial) []string {
-	hosts, instruments, badBuilds := map[string]int{}, map[string]int{}, map[string]int{} // each with its number of trials
+	hosts, instruments, badBuilds := map[string]int{}, map[string]int{}, map[string]int{} // values are trial counts
 	builds, toolchains := newByArm(), newByArm()
-	otherMetrics := map[string]bool{}
+	metricMismatches := map[string]bool{}
 	for _, t := range trials {
 		if t.Host.Fingerprint != "" {
 			hosts[t.Host.Fingerprint]++
@@ -103,34 +103,34 @@ func (s *Spec) notComparable(trials []armTrial) []string {
 			builds[t.arm][id] = true
 		}
 		toolchains[t.arm][t.Build.Go] = true
-		// A setting in which the arms differ, such as the batch, can decide which metrics have a meaning.
+		// The arms may differ in a setting, such as the batch size, that changes which metrics are meaningful.
 		if !slices.Equal(GatedMetrics(s.Metrics, &t.Case), t.gated) {
-			otherMetrics[fmt.Sprintf("%s: %s measured a case with other metrics (%s)", t.cell, t.arm, t.Case.Key)] = true
+			metricMismatches[fmt.Sprintf("%s: %s measured a case with other metrics (%s)", t.cell, t.arm, t.Case.Key)] = true
 		}
 	}
-	var out []string
+	var problems []string
 	if len(hosts) > 1 {
-		out = append(out, "the trials ran on different hosts, which cannot be compared: "+counted(hosts))
+		problems = append(problems, "the trials ran on different hosts, which cannot be compared: "+formatCounts(hosts))
 	}
 	if len(instruments) > 0 {
-		out = append(out, "instruments disturbed the trials: "+counted(instruments))
+		problems = append(problems, "instruments disturbed the trials: "+formatCounts(instruments))
 	}
 	for _, text := range slices.Sorted(maps.Keys(badBuilds)) {
-		out = append(out, fmt.Sprintf("%s, which distorts what is measured (%d trials)", text, badBuilds[text]))
+		problems = append(problems, fmt.Sprintf("%s, which distorts what is measured (%d trials)", text, badBuilds[text]))
 	}
 	for _, arm := range []string{Base, Head} {
 		if n := len(builds[arm]); n > 1 {
-			out = append(out, fmt.Sprintf("%s has trials of %d different builds: %s", arm, n, builds.list(arm)))
+			problems = append(problems, fmt.Sprintf("%s has trials of %d different builds: %s", arm, n, builds.list(arm)))
 		}
 	}
 	if toolchains.differ() {
-		out = append(out, fmt.Sprintf("base is built by %s and head by %s: build both with one toolchain",
+		problems = append(problems, fmt.Sprintf("base is built by %s and head by %s: build both with one toolchain",
 			toolchains.list(Base), toolchains.list(Head)))
 	}
-	return append(out, slices.Sorted(maps.Keys(otherMetrics))...)
+	return append(problems, slices.Sorted(maps.Keys(metricMismatches))...)
 }
 
-// benchDiffers returns a reason if different benches (the code that measures) ran the arms, and "" if not.
+// benchDiffers returns a reason if the arms were measured by different versions of the benchmark code, and "" otherwise.
 func benchDiffers(trials []armTrial) string {
 	digests := newByArm()
 	for _, t := range trials {
@@ -144,10 +144,10 @@ func benchDiffers(trials []armTrial) string {
 	return ""
 }
 
-// trialNotes returns what a reader should know about the trials, such as a noisy machine. It does not affect the outcome.
+// trialNotes returns warnings about the trials, such as a noisy machine. The warnings do not affect the outcome.
 func trialNotes(trials []armTrial) []string {
 	var unknownHost, unknownBench, noisy, undersized, uncalibrated, slowLink int
-	profiled := newByArm()
+	usesPGO := newByArm()
 	for _, t := range trials {
 		if t.Host.Fingerprint == "" {
 			unknownHost++
@@ -167,7 +167,7 @@ func trialNotes(trials []armTrial) []string {
 		if t.LinkWasSlow() {
 			slowLink++
 		}
-		profiled[t.arm][strconv.FormatBool(t.Build.PGO)] = true
+		usesPGO[t.arm][strconv.FormatBool(t.Build.PGO)] = true
 	}
 	var notes []string
 	for _, note := range []struct {
@@ -185,13 +185,13 @@ func trialNotes(trials []armTrial) []string {
 			notes = append(notes, fmt.Sprintf("%d of %d trials %s", note.n, len(trials), note.text))
 		}
 	}
-	if profiled.differ() {
+	if usesPGO.differ() {
 		notes = append(notes, "only one arm was compiled with a CPU profile (default.pgo), which can explain a difference")
 	}
 	return notes
 }
 
-// byArm holds the values that a fact, such as the toolchain, has in the trials of each arm.
+// byArm maps each arm to the set of values that a property, such as the Go version, takes in the arm's trials.
 type byArm map[string]map[string]bool
 
 func newByArm() byArm { return byArm{Base: {}, Head: {}} }
@@ -203,7 +203,7 @@ func (b byArm) differ() bool {
 
 func (b byArm) list(arm string) string { return strings.Join(slices.Sorted(maps.Keys(b[arm])), ", ") }
 
-// buildID returns what identifies a build: the digest of its binary, or else of its source tree.
+// buildID identifies a build by the digest of its binary, or else of its source tree. It returns "" if both are unknown.
 func buildID(b *runrecord.Build) string {
 	switch {
 	case b.BinarySHA256 != nil:
@@ -214,8 +214,8 @@ func buildID(b *runrecord.Build) string {
 	return ""
 }
 
-// counted lists the keys with their numbers of trials.
-func counted(trials map[string]int) string {
+// formatCounts formats trial counts as "a (3 trials), b (5 trials)", sorted by key.
+func formatCounts(trials map[string]int) string {
 	var out []string
 	for _, k := range slices.Sorted(maps.Keys(trials)) {
 		out = append(out, fmt.Sprintf("%s (%d trials)", k, trials[k]))

@@ -2,34 +2,35 @@ package verdict
 
 import "fmt"
 
-// Gate decides whether head is worse than base. It judges after the numbers of pairs in Spec.Looks, and returns the first
-// verdict that is not Continue.
+// Gate decides whether head, the new version of a program, is worse than base, the old version. Each cell (benchmark case)
+// holds pairs of trials, one trial per version. Gate calls Judge at each look (a pair count listed in spec.Looks) and
+// returns the first verdict that is not Continue.
 //
-// If the pairs end before the last look, for example because the time is used up, the outcome is Inconclusive, with the
-// figures of the last complete look. Without any complete look it is CannotJudge.
+// If the pairs run out before the last look, for example because time is up, the outcome is Inconclusive, with the results
+// of the last complete look. If not even the first look is complete, the outcome is CannotJudge.
 func Gate(spec Spec, cells []Cell) Verdict {
 	spec, v, err := newVerdict(spec)
 	if err != nil {
 		return v
 	}
 	pairs := completePairs(cells)
-	looks := 0 // that have enough pairs
-	for looks < len(spec.Looks) && spec.Looks[looks] <= pairs {
-		looks++
+	completeLooks := 0
+	for completeLooks < len(spec.Looks) && spec.Looks[completeLooks] <= pairs {
+		completeLooks++
 	}
-	if looks == 0 {
+	if completeLooks == 0 {
 		if _, decided := v.examineCells(&spec, cells, spec.Looks[0]); decided {
 			return v // there is a worse problem than too few pairs
 		}
 		v.TooEarly = true
 		return v.cannotJudge(fmt.Sprintf("too few pairs: %d, but the first look needs %d", pairs, spec.Looks[0]))
 	}
-	for look := range looks {
+	for look := range completeLooks {
 		if v = Judge(spec, cells, look); v.Outcome != Continue {
 			return v
 		}
 	}
-	if early, decided := Early(spec, cells); decided { // by the pairs after the last complete look
+	if early, decided := Early(spec, cells); decided { // the pairs after the last complete look may still decide
 		return early
 	}
 	v.Outcome = Inconclusive
@@ -38,8 +39,8 @@ func Gate(spec Spec, cells []Cell) Verdict {
 	return v
 }
 
-// Early reports whether the pairs so far have decided the gate before its next look, and returns that verdict. This
-// saves measuring time. It ends the gate if:
+// Early reports whether the pairs so far already decide the gate, so that the caller can stop measuring before the next
+// look. If decided is true, v is the final verdict. The gate ends early if:
 //
 //   - the spec is invalid,
 //   - the trials cannot be compared, for example because they ran on different hosts,
@@ -53,53 +54,54 @@ func Early(spec Spec, cells []Cell) (v Verdict, decided bool) {
 		return v, true
 	}
 	var examined []examinedCell
-	pairs := 0
+	maxPairs := 0
 	for i := range cells {
 		if e := spec.examine(&cells[i], allPairs); len(e.pairs) > 0 {
 			examined = append(examined, e)
 			v.Dropped = append(v.Dropped, e.drops)
-			pairs = max(pairs, len(e.pairs))
+			maxPairs = max(maxPairs, len(e.pairs))
 		}
 	}
 	if v.checkComparable(&spec, examined) {
 		return v, true
 	}
-	if reason, yes := headInvalid(examined); yes {
+	if reason, found := headInvalid(examined); found {
 		v.Outcome, v.Reasons = Fail, []string{reason}
 		return v, true
 	}
-	next := spec.Looks[len(spec.Looks)-1] // pairs of the next look
+	nextLookPairs := spec.Looks[len(spec.Looks)-1]
 	for _, n := range spec.Looks {
-		if n >= pairs {
-			next = n
+		if n >= maxPairs {
+			nextLookPairs = n
 			break
 		}
 	}
 	for i := range examined {
 		d := &examined[i].drops
-		if !spec.exceedsMaxDropped(d.Dropped, max(next, d.Pairs)) {
+		if !spec.exceedsMaxDropped(d.Dropped, max(nextLookPairs, d.Pairs)) {
 			continue
 		}
-		// If all dropped pairs are invalid trials of head, more of them can still make the gate fail, which says more.
+		// If invalid trials of head are the only cause, keep measuring until the look: a few more would fail the gate, and
+		// Fail is more informative than CannotJudge.
 		otherDrops := d.Base.Invalid + d.Base.Failed + d.Base.Interrupted + d.Base.Missing +
 			d.Head.Failed + d.Head.Interrupted + d.Head.Missing
-		if otherDrops > 0 || d.Pairs >= next {
-			return v.cannotJudge(spec.tooManyDropped(examined, next)...), true
+		if otherDrops > 0 || d.Pairs >= nextLookPairs {
+			return v.cannotJudge(spec.tooManyDropped(examined, nextLookPairs)...), true
 		}
 	}
 	return v, false
 }
 
-// completePairs returns how many complete pairs the cell (benchmark case) with the fewest has. It skips cells that only one
-// arm ran.
+// completePairs returns the minimum number of complete pairs in any cell. It skips cells that lack trials of base or of
+// head.
 func completePairs(cells []Cell) int {
-	least := -1
+	minPairs := -1
 	for i := range cells {
-		if base, head := cells[i].hasTrials(); base && head {
-			if n := len(cells[i].complete()); least < 0 || n < least {
-				least = n
+		if inBase, inHead := cells[i].hasTrials(); inBase && inHead {
+			if n := len(cells[i].complete()); minPairs < 0 || n < minPairs {
+				minPairs = n
 			}
 		}
 	}
-	return max(0, least)
+	return max(0, minPairs)
 }

@@ -8,35 +8,37 @@ import (
 	"felix/internal/workload"
 )
 
-// GatedMetrics returns the metrics that a gate judges in a case: the named ones that are meaningful there. If none are
-// named, it takes the main metrics of the case, for example the p50 and the p99 of a latency case.
+// GatedMetrics returns the metrics that the regression gate judges for the benchmark case c: the requested metrics that are
+// meaningful for c. If requested is empty, it starts from the main metrics of the case, such as p50 and p99 for a latency
+// case.
 //
-// The result can be empty: a batch of 1 has no rate, larger batches have no percentiles, and payload 0 has no bytes.
-func GatedMetrics(named []runrecord.Metric, c *runrecord.Case) []runrecord.Metric {
-	if len(named) == 0 {
-		named = c.ComparedMetrics()
+// The result can be empty: rates need a batch size above 1, latencies need batch size 1, and CPU time per GB needs a
+// payload.
+func GatedMetrics(requested []runrecord.Metric, c *runrecord.Case) []runrecord.Metric {
+	if len(requested) == 0 {
+		requested = c.ComparedMetrics()
 	}
 	var gated []runrecord.Metric
 	for _, m := range gateableMetrics() {
-		if slices.Contains(named, m) && meaningful(m, c) {
+		if slices.Contains(requested, m) && meaningful(m, c) {
 			gated = append(gated, m)
 		}
 	}
 	return gated
 }
 
-// meaningful reports whether the metric can be compared in the case.
+// meaningful reports whether comparing m makes sense for the case c.
 func meaningful(m runrecord.Metric, c *runrecord.Case) bool {
 	switch m {
 	case runrecord.CapacityMsgsPerSec:
 		return c.Ramp > 0 // only cases with a rising rate find the capacity
 	case runrecord.DeliveredBytesPerSec, runrecord.DeliveredMsgsPerSec:
-		return c.MeasuresThroughput() && c.Batch > 1 // with batch 1, the rate repeats the latency, with more noise
+		return c.MeasuresThroughput() && c.Batch > 1 // with batch size 1, the rate only mirrors the latency, with more noise
 	case runrecord.CPUSecondsPerGB:
 		return c.Payload > 0 // without payload, there are no bytes to divide by
 	}
-	// The others are latencies. Under overload, they are waits in queues. In larger batches, they are those of the last
-	// message only.
+	// All other metrics are latencies. Under overload they mostly measure queueing, and with larger batches they describe
+	// only the last message of each batch.
 	return !c.MeasuresThroughput() && c.LatencyKind() == workload.KindLatency && c.Batch == 1
 }
 
@@ -48,8 +50,8 @@ func gateableMetrics() []runrecord.Metric {
 	})
 }
 
-// gateError returns why no gate can judge the metric, or nil if gates can.
-func gateError(m runrecord.Metric) error {
+// checkGateable returns an error if m is unknown, or is a metric that is only shown and never judged.
+func checkGateable(m runrecord.Metric) error {
 	var names []string
 	for _, g := range gateableMetrics() {
 		names = append(names, string(g))

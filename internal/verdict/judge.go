@@ -9,18 +9,19 @@ import (
 	"felix/internal/stat"
 )
 
-// Judge judges a gate at one look: after Spec.Looks[look] pairs of each cell. It ignores later pairs and the results of
-// earlier looks. At the last look or beyond, the outcome is never Continue.
+// Judge decides whether head, the new version of a program, is worse than base, the old version. Each cell (benchmark case)
+// holds pairs of trials, one trial per version. Judge evaluates one look, a planned decision point: it uses the first
+// spec.Looks[look] pairs of each cell, and ignores the results of earlier looks. At or beyond the last look, the outcome is
+// never Continue.
 //
-// It checks in this order, and the first check that applies decides:
+// The first of these checks that applies decides the outcome:
 //
-//  1. Trials that cannot be compared are not judged.
-//  2. If different benches measured the arms, the outcome is inconclusive.
-//  3. If trials are invalid only in head, this is a regression.
-//  4. If too many pairs were dropped, the gate cannot be judged.
-//  5. If a sentinel moved, the machine changed, and the outcome is inconclusive. Sentinels are fixed probes that measure
-//     the machine beside each trial.
-//  6. Then the metrics and the slow modes decide. A slow mode is a group of trials that are much slower than the others.
+//  1. The trials are not comparable, for example because they ran on different hosts: CannotJudge.
+//  2. Base and head were measured by different benchmark code: Inconclusive.
+//  3. Trials are invalid only in head: Fail.
+//  4. Too many pairs were dropped: CannotJudge.
+//  5. A sentinel (a fixed workload run next to each trial) shows that the machine changed speed: Inconclusive.
+//  6. Otherwise the metrics and the slow modes (groups of trials much slower than the rest) decide.
 func Judge(spec Spec, cells []Cell, look int) Verdict {
 	spec, v, err := newVerdict(spec)
 	if err != nil {
@@ -46,7 +47,7 @@ func Judge(spec Spec, cells []Cell, look int) Verdict {
 	return v
 }
 
-// newVerdict fills the defaults of the spec and prepares a verdict. If the spec is invalid, the verdict is CannotJudge.
+// newVerdict resolves the spec and returns it with an initial verdict. If the spec is invalid, the verdict is CannotJudge.
 func newVerdict(spec Spec) (Spec, Verdict, error) {
 	resolved, err := spec.Resolve()
 	v := Verdict{
@@ -60,24 +61,23 @@ func newVerdict(spec Spec) (Spec, Verdict, error) {
 	return resolved, v, nil
 }
 
-// cannotJudge makes the verdict CannotJudge, and adds the reasons.
+// cannotJudge sets the outcome to CannotJudge, appends the reasons and returns a copy of v.
 func (v *Verdict) cannotJudge(reasons ...string) Verdict {
 	v.Outcome = CannotJudge
 	v.Reasons = append(v.Reasons, reasons...)
 	return *v
 }
 
-// examineCells makes the first four checks of Judge. It uses no pair of trials after the first `planned` ones of a cell. If
-// decided is true, the verdict is final.
-func (v *Verdict) examineCells(s *Spec, cells []Cell, planned int) (examined []examinedCell, decided bool) {
-	both, notes, err := s.sharedCells(cells)
+// examineCells runs checks 1 to 4 of Judge on the first plannedPairs pairs of each cell. If decided is true, v is final.
+func (v *Verdict) examineCells(s *Spec, cells []Cell, plannedPairs int) (examined []examinedCell, decided bool) {
+	shared, notes, err := s.sharedCells(cells)
 	v.Notes = append(v.Notes, notes...)
 	if err != nil {
 		v.cannotJudge(err.Error())
 		return nil, true
 	}
-	for _, c := range both {
-		e := s.examine(c, planned)
+	for _, c := range shared {
+		e := s.examine(c, plannedPairs)
 		examined = append(examined, e)
 		v.Dropped = append(v.Dropped, e.drops)
 	}
@@ -95,18 +95,18 @@ func (v *Verdict) examineCells(s *Spec, cells []Cell, planned int) (examined []e
 	if v.checkComparable(s, examined) {
 		return nil, true
 	}
-	if reason, yes := headInvalid(examined); yes {
+	if reason, found := headInvalid(examined); found {
 		v.Outcome, v.Reasons = Fail, append(v.Reasons, reason)
 		return nil, true
 	}
-	if dropped := s.tooManyDropped(examined, planned); len(dropped) > 0 {
+	if dropped := s.tooManyDropped(examined, plannedPairs); len(dropped) > 0 {
 		v.cannotJudge(dropped...)
 		return nil, true
 	}
 	return examined, false
 }
 
-// checkComparable makes the first two checks of Judge. If decided is true, the verdict is final.
+// checkComparable runs checks 1 and 2 of Judge. If decided is true, v is final.
 func (v *Verdict) checkComparable(s *Spec, examined []examinedCell) (decided bool) {
 	trials := validTrials(examined)
 	if reasons := s.notComparable(trials); len(reasons) > 0 {
@@ -121,7 +121,7 @@ func (v *Verdict) checkComparable(s *Spec, examined []examinedCell) (decided boo
 	return false
 }
 
-// judgeMetrics makes the last two checks of Judge, and sets the outcome.
+// judgeMetrics runs checks 5 and 6 of Judge and sets the outcome.
 func (v *Verdict) judgeMetrics(s *Spec, examined []examinedCell) {
 	values, notes, errs := s.gatedValues(examined)
 	v.Notes = append(v.Notes, notes...)
@@ -131,11 +131,14 @@ func (v *Verdict) judgeMetrics(s *Spec, examined []examinedCell) {
 	}
 	v.testMetrics(s, values)
 	v.addModesAndShown(s, examined)
-	last := v.Look == v.Looks
-	if v.testSentinels(s, examined) || last && v.rejectTooFewPairs(s) {
+	isLastLook := v.Look == v.Looks
+	if v.testSentinels(s, examined) {
 		return
 	}
-	v.setOutcomes(last)
+	if isLastLook && v.rejectTooFewPairs(s) {
+		return
+	}
+	v.setOutcomes(isLastLook)
 	if v.Outcome != Continue {
 		v.finish(s)
 	}
@@ -172,8 +175,8 @@ func (v *Verdict) testMetrics(s *Spec, values []pairedValues) {
 	}
 }
 
-// testSentinels tests whether the machine changed. If decided is true, the verdict is final, because a sentinel moved or
-// because too many readings are missing.
+// testSentinels tests whether the speed of the machine differed between base and head. If it did, or if too many required
+// readings are missing, decided is true and v is final.
 func (v *Verdict) testSentinels(s *Spec, examined []examinedCell) (decided bool) {
 	readings, missing, pairs := sentinelReadings(examined)
 	for _, probe := range slices.Sorted(maps.Keys(readings)) {
@@ -199,7 +202,8 @@ func (v *Verdict) testSentinels(s *Spec, examined []examinedCell) (decided bool)
 	return false
 }
 
-// rejectTooFewPairs ends the last look if a metric has so few pairs left that it could never fail.
+// rejectTooFewPairs sets CannotJudge if a metric has so few valid pairs that it could never fail. It reports whether it
+// did.
 func (v *Verdict) rejectTooFewPairs(s *Spec) (decided bool) {
 	need := s.MinPairs(v.Tests)
 	for i := range v.Metrics {
@@ -214,37 +218,37 @@ func (v *Verdict) rejectTooFewPairs(s *Spec) (decided bool) {
 
 // setOutcomes sets the outcome of each metric from its p-values, and the outcome of the gate from its metrics and slow
 // modes.
-func (v *Verdict) setOutcomes(last bool) {
+func (v *Verdict) setOutcomes(isLastLook bool) {
 	undecided := Continue
-	if last {
+	if isLastLook {
 		undecided = Inconclusive
 	}
-	failed, passed := false, true
+	anyFailed, allPassed := false, true
 	for i := range v.Metrics {
 		r := &v.Metrics[i]
 		switch {
-		case float64(r.PWorse) <= v.Level: // certainly worse by more than the fail margin
-			r.Outcome, failed = Fail, true
-		case float64(r.PLess) <= v.Level: // certainly worse by less than the pass margin, or better
+		case float64(r.PWorse) <= v.Level: // significantly above the fail margin
+			r.Outcome, anyFailed = Fail, true
+		case float64(r.PLess) <= v.Level: // significantly below the pass margin
 			r.Outcome = Pass
 		default:
-			r.Outcome, passed = undecided, false
+			r.Outcome, allPassed = undecided, false
 		}
 	}
 	for i := range v.Modes {
-		failed = failed || v.Modes[i].Regression
+		anyFailed = anyFailed || v.Modes[i].Regression
 	}
 	switch {
-	case failed:
+	case anyFailed:
 		v.Outcome = Fail
-	case passed:
+	case allPassed:
 		v.Outcome = Pass
 	default:
 		v.Outcome = undecided
 	}
 }
 
-// finish explains a verdict after which no look follows, and checks its waivers.
+// finish completes a final verdict: it adds the reasons for the outcome and checks that every waiver was needed.
 func (v *Verdict) finish(s *Spec) {
 	for i := range v.Metrics {
 		r := &v.Metrics[i]
@@ -256,8 +260,9 @@ func (v *Verdict) finish(s *Spec) {
 			v.Reasons = append(v.Reasons, fmt.Sprintf("%s: %s, surely more than %s (p=%.2g, corrected for %d tests, level %.3g)",
 				worseWord(r.Metric), r.String(), percent(r.FailMargin), r.PWorse, v.Tests, v.Level))
 		case r.Outcome == Inconclusive && v.Outcome == Inconclusive:
-			v.Reasons = append(v.Reasons, fmt.Sprintf("%s: not surely more than %s worse (p=%.2g), nor surely less than %s (p=%.2g); "+
-				"sd %s, smallest change that the gate can find %s",
+			v.Reasons = append(v.Reasons, fmt.Sprintf(
+				"%s: not surely more than %s worse (p=%.2g), nor surely less than %s (p=%.2g); "+
+					"sd %s, smallest change that the gate can find %s",
 				r.String(), percent(r.FailMargin), r.PWorse, percent(r.PassMargin), r.PLess,
 				percent3(float64(r.SD)), percent3(float64(r.MDE))))
 		}
@@ -268,14 +273,14 @@ func (v *Verdict) finish(s *Spec) {
 		}
 	}
 	if v.Outcome == Pass {
-		v.Reasons = append(v.Reasons,
-			fmt.Sprintf("all %d metrics are less than %s worse, or than what their waiver accepts, each at level %.3g, n=%d pairs",
-				v.Tests, percent(s.PassMargin), v.Level, v.Pairs))
+		v.Reasons = append(v.Reasons, fmt.Sprintf(
+			"all %d metrics are less than %s worse, or than what their waiver accepts, each at level %.3g, n=%d pairs",
+			v.Tests, percent(s.PassMargin), v.Level, v.Pairs))
 	}
 	v.rejectUnneededWaivers(s)
 }
 
-// worseWord returns the word for a head that is worse in the metric.
+// worseWord returns the adjective that describes a regression in m.
 func worseWord(m runrecord.Metric) string {
 	if m == runrecord.CPUSecondsPerGB {
 		return "costlier"
@@ -283,8 +288,8 @@ func worseWord(m runrecord.Metric) string {
 	return "slower"
 }
 
-// rejectUnneededWaivers makes the verdict CannotJudge if a waiver, which accepts that a metric became worse, was not
-// needed. A regression is more important, so a failed gate only gets a note.
+// rejectUnneededWaivers sets CannotJudge if a waiver (an accepted regression) was not needed. A failed gate keeps its
+// outcome and only gets a note, because the regression matters more.
 func (v *Verdict) rejectUnneededWaivers(s *Spec) {
 	var unneeded []string
 	for i := range s.Waivers {
@@ -314,7 +319,8 @@ func Broken(spec Spec, err error) Verdict {
 	return v.cannotJudge(err.Error())
 }
 
-// SameCode returns the verdict Pass for a base and a head that run the same code. This is the only pass without a trial.
+// SameCode returns the verdict Pass for a base and a head that run the same code. It is the only way to pass without
+// measuring.
 func SameCode(spec Spec) Verdict {
 	_, v, err := newVerdict(spec)
 	if err != nil {

@@ -1,11 +1,10 @@
-// Package verdict decides whether a change made something worse. Such a decision is called a gate. The package takes
-// pairs of run records and returns a verdict with reasons. It reads no files and no clock, starts no processes and prints
-// nothing.
+// Package verdict implements the performance gate: the decision whether a code change made a benchmark worse. It takes
+// pairs of run records and returns a verdict with reasons. It does no I/O, reads no clock and starts no processes.
 //
-// A pair is one trial of each arm, base (the old version) and head (the new one), run back to back. Each pair gives one
-// value per metric, the change: log(head/base), with the sign chosen so that positive is worse. After certain numbers of
-// pairs, the looks, the package tests whether the centre of the changes is certainly beyond the fail margin, or certainly
-// within the pass margin.
+// The two versions being compared, base (old) and head (new), are called arms. A pair is one trial (benchmark run) of each
+// arm, run back to back. For each metric, a pair yields one change: log(head/base), with the sign chosen so that positive
+// is worse. At planned pair counts, called looks, the gate tests whether the typical change is significantly above the fail
+// margin (5 % by default) or significantly below the pass margin (10 % by default).
 package verdict
 
 import (
@@ -19,8 +18,8 @@ type Outcome uint8
 
 const (
 	CannotJudge  Outcome = iota // bad or missing input, arms that cannot be compared, or too few pairs to ever fail
-	Pass                        // every gated metric is certainly less than the pass margin worse
-	Fail                        // a metric is certainly more than the fail margin worse, or head has more bad trials
+	Pass                        // every gated metric is significantly below the pass margin
+	Fail                        // a metric is significantly above the fail margin, or head has more slow or invalid trials
 	Inconclusive                // still uncertain at the last look
 	Continue                    // still uncertain, and more looks follow
 )
@@ -46,7 +45,7 @@ func (o Outcome) MarshalText() ([]byte, error) { return []byte(o.String()), nil 
 
 func (o *Outcome) UnmarshalText(text []byte) error { return parse(o, "outcome", outcomeTexts, text) }
 
-// OnInconclusive decides the exit code of an inconclusive gate.
+// OnInconclusive is the policy that chooses the exit code of an inconclusive gate.
 type OnInconclusive uint8
 
 const (
@@ -65,7 +64,7 @@ func (p *OnInconclusive) UnmarshalText(text []byte) error {
 	return parse(p, "on_inconclusive", onInconclusiveTexts, text)
 }
 
-// ExitCode returns the exit code of the outcome. For an inconclusive one, p decides.
+// ExitCode is like Outcome.ExitCode, but applies the policy p to an inconclusive outcome.
 func (p OnInconclusive) ExitCode(o Outcome) int {
 	switch {
 	case o == Inconclusive && p == FailInconclusive:
@@ -84,11 +83,11 @@ func textOf(texts []string, i int) string {
 	return fmt.Sprintf("%d?", i)
 }
 
-// parse sets value to the index of text in texts. The error names the valid texts, and what they are for.
-func parse[T ~uint8](value *T, what string, texts []string, text []byte) error {
+// parse sets *value to the index of text in texts. If text is unknown, the error names the field and lists the valid texts.
+func parse[T ~uint8](value *T, field string, texts []string, text []byte) error {
 	i := slices.Index(texts, string(text))
 	if i < 0 {
-		return fmt.Errorf("%s %q: want %s", what, text, oneOf(texts))
+		return fmt.Errorf("%s %q: want %s", field, text, oneOf(texts))
 	}
 	*value = T(i)
 	return nil

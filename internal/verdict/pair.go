@@ -12,19 +12,20 @@ import (
 	"felix/internal/workload"
 )
 
-// An A/B session compares two versions of a program, its arms. Each trial measures one arm and leaves one record.
+// An A/B session compares two versions of a program, called arms. Each trial (benchmark run) measures one arm and produces
+// one record. This file groups the records so that they can be compared. Base and Head are the names of the two arms.
 const (
 	Base = "base" // the old version
-	Head = "head" // the new one
+	Head = "head" // the new version
 )
 
-// Pair is one trial of each arm. They ran back to back, so that the machine was in the same state.
+// Pair is one trial of each arm. The two trials ran back to back, so that both saw the machine in the same state.
 type Pair struct {
 	Index     int               `json:"index"`     // from 0
 	Discarded bool              `json:"discarded"` // true for pair 0, which only warms up the machine
 	Base      *runrecord.Record `json:"base"`      // nil if the trial is missing
 	Head      *runrecord.Record `json:"head"`
-	Sentinels []Sentinel        `json:"sentinels"` // the speed of the machine beside the two trials
+	Sentinels []Sentinel        `json:"sentinels"` // readings of the machine's own speed, taken next to the two trials
 }
 
 // Cell holds all pairs that ran one benchmark case, such as one message size at one rate.
@@ -38,7 +39,7 @@ type Cell struct {
 type Round struct {
 	Index     int
 	Trials    map[string]*runrecord.Record  // by arm
-	Sentinels map[string]map[string]float64 // by arm and name
+	Sentinels map[string]map[string]float64 // machine speed by arm, then by sentinel name
 }
 
 // ArmCell is a Cell for any number of arms.
@@ -48,15 +49,14 @@ type ArmCell struct {
 	Rounds []Round // ordered by index
 }
 
-// Pairs groups the records of an A/B session into cells, in the order of their first records. It keeps cells and pairs
-// that only one arm has, for Judge to report.
+// Pairs groups the records of an A/B session into cells, in order of first appearance. It keeps cells and pairs that only
+// one arm has, so that Judge can report them.
 //
-// ArmFactors are the settings in which the arms differ on purpose, named as in a case's key: batch,
-// broker.subscriber_queue_capacity. They are left out of the cell's name, so that both arms share a cell. Any other
-// difference makes two cells.
+// armFactors names the settings in which the arms differ on purpose, such as "batch" or "broker.subscriber_queue_capacity".
+// These settings are left out of the cell name, so that both arms share a cell. Any other difference makes two cells.
 //
-// A record that is read twice counts once. If an interrupted trial was run again, only the new one counts. Pairs fails
-// if there are no records, if a record has no pair or an unknown arm, and if an arm has two trials in a pair.
+// Duplicate records count once. If an interrupted trial was repeated, only the repeat counts. Pairs fails if there are no
+// records, if a record has no pair index or an unknown arm, or if an arm has two trials in one pair.
 func Pairs(records []*runrecord.Record, armFactors ...string) ([]Cell, error) {
 	cells, err := Rounds(records, []string{Base, Head}, armFactors...)
 	return between(cells, Base, Head), err
@@ -71,7 +71,8 @@ func Rounds(records []*runrecord.Record, arms []string, armFactors ...string) ([
 	byName := map[string]*ArmCell{}
 	seen := map[string]bool{} // run ids
 	for _, r := range records {
-		if r == nil || r.RunID != "" && seen[r.RunID] {
+		duplicate := r != nil && r.RunID != "" && seen[r.RunID]
+		if r == nil || duplicate {
 			continue
 		}
 		seen[r.RunID] = true
@@ -108,14 +109,15 @@ func CellName(r *runrecord.Record, armFactors ...string) string {
 		factor, _, _ := strings.Cut(setting, "=")
 		return slices.Contains(armFactors, factor)
 	})
-	// A probe, a trial without a broker, belongs to a cell of its own. Old records name the probe only in their kind.
-	if r.Kind != "" && r.Kind != "case" && r.Kind != SentinelKind && r.Case.Probe == workload.ProbeNone {
+	// A probe (a trial without a broker) needs a cell of its own. Old records name the probe only in Kind, not in the case.
+	kindIsProbe := r.Kind != "" && r.Kind != "case" && r.Kind != SentinelKind
+	if kindIsProbe && r.Case.Probe == workload.ProbeNone {
 		settings = slices.Insert(settings, 0, r.Kind)
 	}
 	return strings.Join(settings, " ")
 }
 
-// round returns the round with this index. It begins the round if there is none.
+// round returns the round with the given index, creating it if necessary.
 func (c *ArmCell) round(index int) *Round {
 	i := slices.IndexFunc(c.Rounds, func(r Round) bool { return r.Index == index })
 	if i < 0 {
@@ -128,18 +130,19 @@ func (c *ArmCell) round(index int) *Round {
 	return &c.Rounds[i]
 }
 
+// add stores r as the trial or the sentinel reading of its arm. It fails if the arm would have two uninterrupted trials.
 func (round *Round) add(r *runrecord.Record) error {
 	arm := *r.Arm
 	if r.Kind == SentinelKind {
 		round.Sentinels[arm] = sentinelRates(r) // a repeated trial replaces the earlier reading
 		return nil
 	}
-	switch known := round.Trials[arm]; {
-	case known == nil || known.Interrupted:
+	switch existing := round.Trials[arm]; {
+	case existing == nil || existing.Interrupted:
 		round.Trials[arm] = r
-	case r.Interrupted: // keep the known trial
+	case r.Interrupted: // keep the existing trial
 	default:
-		return fmt.Errorf("two trials of %s (%s, %s): do the records come from different sessions?", arm, known.RunID,
+		return fmt.Errorf("two trials of %s (%s, %s): do the records come from different sessions?", arm, existing.RunID,
 			r.RunID)
 	}
 	return nil
@@ -157,7 +160,7 @@ func (c *ArmCell) setCase(arms []string) {
 	}
 }
 
-// Between returns the pairs of two of the arms. One of them takes the part of base, the other that of head.
+// Between reduces the cell to the two named arms, turning each round into a pair.
 func (c *ArmCell) Between(base, head string) Cell {
 	out := Cell{Name: c.Name, Case: c.Case}
 	for i := range c.Rounds {
@@ -174,8 +177,8 @@ func (c *ArmCell) Between(base, head string) Cell {
 	return out
 }
 
-// complete returns the cell's pairs ordered by index, without discarded ones. It leaves out the last pair if a trial of
-// it is still missing.
+// complete returns the pairs of the cell ordered by index. It omits discarded pairs, and the last pair if one of its trials
+// is still missing.
 func (c *Cell) complete() []*Pair {
 	var out []*Pair
 	for i := range c.Pairs {
@@ -199,17 +202,19 @@ func (c *Cell) hasTrials() (base, head bool) {
 	return base, head
 }
 
-// Orders plans in which order the arms run in each round. Round 0 is discarded later, so its order is random. The others
-// come in blocks of two: a random order, then its reverse. So neither a drift of the machine nor the place in a round
-// favours an arm. The same seed gives the same orders.
+// Orders returns, for each round, the order in which the arms run. The same seed gives the same orders.
+//
+// Round 0 is the discarded warm-up and gets a random order. Later rounds come in blocks of two: a random order, then its
+// reverse. That way neither drift of the machine nor the position within a round favours an arm.
 func Orders(arms []string, rounds int, seed uint64) [][]string {
-	rng := rand.New(rand.NewPCG(seed, 0x0bde5)) // any other constant would change the orders of every seed
+	const fixedSeed = 0x0bde5 // changing this would change the orders of every seed
+	rng := rand.New(rand.NewPCG(seed, fixedSeed))
 	var out [][]string
 	for len(out) < rounds {
 		order := slices.Clone(arms)
 		rng.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 		out = append(out, order)
-		if len(out) > 1 {
+		if len(out) > 1 { // round 0 has no reverse
 			reverse := slices.Clone(order)
 			slices.Reverse(reverse)
 			out = append(out, reverse)

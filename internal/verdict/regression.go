@@ -9,16 +9,22 @@ import (
 	"felix/internal/stat"
 )
 
-// Regression is what a bisection looks for: the difference between a good and a bad commit. Either a metric became worse,
-// or more trials have a fault. The fault is that a trial is slow or, if SlowFrom is 0, that it is invalid.
+// Regression describes the difference between a good and a bad commit, so that a bisection can look for it in the commits
+// between them. There are three kinds:
+//
+//   - Metric is set: that metric got worse.
+//   - SlowFrom is set: more trials (benchmark runs) are unusually slow.
+//   - Neither is set: more trials are invalid.
+//
+// In the last two kinds, a slow or invalid trial is called faulty.
 type Regression struct {
-	Cell   string           `json:"cell"`             // the benchmark case that shows it
-	Metric runrecord.Metric `json:"metric,omitempty"` // "" if trials have a fault
-	Worse  float64          `json:"worse,omitempty"`  // 0.2: the bad commit is 20 % worse
+	Cell   string           `json:"cell"` // the benchmark case that shows the regression
+	Metric runrecord.Metric `json:"metric,omitempty"`
+	Worse  float64          `json:"worse,omitempty"` // 0.2 means that the bad commit is 20 % worse in Metric
 
-	FaultyBad  float64 `json:"faulty_bad,omitempty"` // share of the bad commit's trials that have the fault
-	FaultyGood float64 `json:"faulty_good,omitempty"`
-	SlowFrom   float64 `json:"slow_from,omitempty"` // from this value of the case's main metric on, a trial is slow
+	FaultyBad  float64 `json:"faulty_bad,omitempty"`  // fraction of faulty trials at the bad commit
+	FaultyGood float64 `json:"faulty_good,omitempty"` // fraction of faulty trials at the good commit
+	SlowFrom   float64 `json:"slow_from,omitempty"`   // value of the case's main metric beyond which a trial is slow
 }
 
 func (r *Regression) String() string {
@@ -31,19 +37,20 @@ func (r *Regression) String() string {
 	return fmt.Sprintf("%s: %s of the trials are invalid", r.Cell, percent3(r.FaultyBad))
 }
 
-// Regression returns the regression of a failed verdict that takes the fewest pairs to recognise. It returns false if the
-// verdict found none.
+// Regression picks the regression of a failed verdict that is easiest to detect again: preferably a metric, then slow
+// trials, then invalid trials. It returns false if the verdict has no regression.
 func (v *Verdict) Regression() (r Regression, found bool) {
 	if v.Outcome != Fail {
 		return r, false
 	}
-	clearest := 0.0
+	const minSD = 1e-3 // avoids dividing by zero
+	maxEffectSize := 0.0
 	for i := range v.Metrics {
 		m := &v.Metrics[i]
-		// The larger a change is beside the noise, the fewer pairs show it.
-		clarity := math.Log1p(float64(m.Worse)) / max(float64(m.SD), 1e-3)
-		if m.Outcome == Fail && clarity > clearest {
-			clearest, found = clarity, true
+		// The larger a change is relative to the noise, the fewer trials are needed to detect it.
+		effectSize := math.Log1p(float64(m.Worse)) / max(float64(m.SD), minSD)
+		if m.Outcome == Fail && effectSize > maxEffectSize {
+			maxEffectSize, found = effectSize, true
 			r = Regression{Cell: m.Cell, Metric: m.Metric, Worse: float64(m.Worse)}
 		}
 	}
@@ -65,21 +72,23 @@ func (v *Verdict) Regression() (r Regression, found bool) {
 	return r, found
 }
 
-// StepLooks plans the steps of a bisection. Each compares one commit with the good one, and is judged after the numbers of
-// pairs in looks. Each look is wrong with a probability of at most level, and the whole bisection of so many commits with
-// one of 5 %, unless a commit lies halfway between good and bad.
+// StepLooks plans a bisection over the given number of commits. Each step measures one commit against the good commit in
+// pairs of trials, and is evaluated at each pair count in looks, at the returned significance level.
+//
+// The level is chosen so that the whole bisection errs with a probability of at most 5 %, unless a commit performs halfway
+// between good and bad.
 func StepLooks(commits int) (looks []int, level float64) {
-	more := []int{0, 2, 5, 9, 14, 20} // pairs after the first look
+	extraPairs := []int{0, 2, 5, 9, 14, 20} // added to the first look
 	steps := math.Ceil(math.Log2(float64(max(2, commits))))
-	level = DefaultAlpha / steps / float64(len(more))
+	level = DefaultAlpha / steps / float64(len(extraPairs))
 	first := int(math.Ceil(-math.Log2(level))) // n pairs cannot give a smaller p-value than 2^-n
-	for _, n := range more {
+	for _, n := range extraPairs {
 		looks = append(looks, first+n)
 	}
 	return looks, level
 }
 
-// Side tells whether a commit has a regression.
+// Side says whether a commit is good or bad, that is, whether it has the regression.
 type Side uint8
 
 const (
@@ -96,9 +105,10 @@ func (s Side) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
 func (s *Side) UnmarshalText(text []byte) error { return parse(s, "side", sideTexts, text) }
 
-// SideOf tells whether head has the regression, from pairs of the good commit (base) and head. The side is wrong with a
-// probability of at most level. seen says in a few words what the pairs show.
-func (r *Regression) SideOf(cells []Cell, level float64) (side Side, seen string) {
+// SideOf classifies a commit from pairs of trials in which base is the good commit and head is the commit under test. The
+// answer is wrong with a probability of at most level. summary describes the measurements, for example "2 of 9 trials
+// slow".
+func (r *Regression) SideOf(cells []Cell, level float64) (side Side, summary string) {
 	i := slices.IndexFunc(cells, func(c Cell) bool { return c.Name == r.Cell })
 	if i < 0 {
 		return SideUnknown, "no trial"
@@ -109,9 +119,9 @@ func (r *Regression) SideOf(cells []Cell, level float64) (side Side, seen string
 	}
 	values := valuesOf(&e, r.Metric)
 	worse := values.untestedResult().Worse
-	seen = fmt.Sprintf("%s %s worse, n=%d", r.Metric, percent3(float64(worse)), len(values.changes))
+	summary = fmt.Sprintf("%s %s worse, n=%d", r.Metric, percent3(float64(worse)), len(values.changes))
 	if worse < 0 {
-		seen = fmt.Sprintf("%s %s better, n=%d", r.Metric, percent3(-float64(worse)), len(values.changes))
+		summary = fmt.Sprintf("%s %s better, n=%d", r.Metric, percent3(-float64(worse)), len(values.changes))
 	}
 	halfway := math.Log1p(r.Worse) / 2 // between the good and the bad commit, on the logarithmic scale of changes
 	test := stat.SignedRank(values.changes, halfway)
@@ -121,50 +131,55 @@ func (r *Regression) SideOf(cells []Cell, level float64) (side Side, seen string
 	case test.Less <= level:
 		side = SideGood
 	}
-	return side, seen
+	return side, summary
 }
 
-// sideOfFaults compares how likely the trials of head are if it has faults as often as the bad commit, and if it has them
-// as often as the good one.
+// sideOfFaults is SideOf for slow or invalid trials. It compares the likelihood of head's trials under the fault rate of
+// the bad commit with their likelihood under the fault rate of the good commit.
 //
 // Source: the sequential probability ratio test; Wald, Sequential Tests of Statistical Hypotheses, Annals of Mathematical
 // Statistics 16 (1945).
-func (r *Regression) sideOfFaults(e *examinedCell, level float64) (side Side, seen string) {
+func (r *Regression) sideOfFaults(e *examinedCell, level float64) (side Side, summary string) {
 	faulty, n := r.countFaulty(e)
 	fault := "invalid"
 	if r.SlowFrom > 0 {
 		fault = "slow"
 	}
-	seen = fmt.Sprintf("%d of %d trials %s", faulty, n, fault)
-	good, bad := r.shares()
-	// Each trial adds to the evidence. It is positive if the trials are more likely for a bad commit.
-	evidence := float64(faulty)*math.Log(bad/good) + float64(n-faulty)*math.Log((1-bad)/(1-good))
-	enough := -math.Log(level)
+	summary = fmt.Sprintf("%d of %d trials %s", faulty, n, fault)
+	good, bad := r.faultRates()
+	// A positive log-likelihood ratio means that the trials are more likely for a bad commit.
+	logRatio := float64(faulty)*math.Log(bad/good) + float64(n-faulty)*math.Log((1-bad)/(1-good))
+	threshold := -math.Log(level)
 	switch {
-	case evidence >= enough:
+	case logRatio >= threshold:
 		side = SideBad
-	case evidence <= -enough:
+	case logRatio <= -threshold:
 		side = SideGood
 	}
-	return side, seen
+	return side, summary
 }
 
-// shares returns how often a good and a bad commit have the fault. It avoids 0 and 1, because a single trial would then
-// decide.
-func (r *Regression) shares() (good, bad float64) {
-	return max(r.FaultyGood, 0.05), min(r.FaultyBad, 0.95)
+// faultRates returns the fraction of faulty trials at the good and at the bad commit. The rates are kept away from 0 and 1,
+// where a single trial would decide the test.
+func (r *Regression) faultRates() (good, bad float64) {
+	const minRate, maxRate = 0.05, 0.95
+	return max(r.FaultyGood, minRate), min(r.FaultyBad, maxRate)
 }
 
-// CanBeRuledOut reports whether so many pairs can show that a commit lacks the regression. They cannot if the fault is so
-// rare that all trials may miss it.
+// CanBeRuledOut reports whether the given number of pairs can show that a commit is good. It is false if faults are so rare
+// that even a bad commit might have no faulty trial.
 func (r *Regression) CanBeRuledOut(pairs int, level float64) bool {
-	good, bad := r.shares()
-	return r.Metric != "" || float64(pairs)*math.Log((1-good)/(1-bad)) >= -math.Log(level)
+	if r.Metric != "" {
+		return true
+	}
+	good, bad := r.faultRates()
+	evidenceWithoutFaults := float64(pairs) * math.Log((1-good)/(1-bad))
+	return evidenceWithoutFaults >= -math.Log(level)
 }
 
-// countFaulty counts the trials of head that have the fault, and all that could have it.
+// countFaulty returns the number of faulty trials of head, and the number n of trials that could have been faulty.
 func (r *Regression) countFaulty(e *examinedCell) (faulty, n int) {
-	main := e.cell.Case.ComparedMetrics()[0]
+	metric := e.cell.Case.ComparedMetrics()[0]
 	for _, p := range e.pairs {
 		t := p.Head
 		switch {
@@ -177,7 +192,7 @@ func (r *Regression) countFaulty(e *examinedCell) (faulty, n int) {
 			}
 		case t.Valid: // only the speed of a valid trial counts
 			n++
-			if main.Speed(main.Value(t)) < main.Speed(r.SlowFrom) {
+			if metric.Speed(metric.Value(t)) < metric.Speed(r.SlowFrom) {
 				faulty++
 			}
 		}

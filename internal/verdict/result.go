@@ -9,42 +9,43 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Verdict says whether head, the new version, is worse than base, the old one, and why.
+// Verdict says whether head, the new version of a program, is worse than base, the old version, and why.
 //
-// The gate that compares them runs pairs of trials, one of each version, for several cells (benchmark cases). At certain
-// numbers of pairs, the looks, it judges them and may end early. A Verdict is the result of one look.
+// The gate that compares the versions measures pairs of trials (benchmark runs), one trial per version, in several cells
+// (benchmark cases). It evaluates the data at planned pair counts, called looks, and may stop early. A Verdict is the
+// result of one look.
 type Verdict struct {
 	Outcome Outcome  `json:"outcome"`
 	Reasons []string `json:"reasons"` // sentences that explain the outcome
-	Notes   []string `json:"notes"`   // sentences that did not affect the outcome, but should be read
+	Notes   []string `json:"notes"`   // warnings that did not affect the outcome
 
 	// TooEarly is set if the only problem is that measuring ended before the first look.
 	TooEarly bool `json:"-"`
 
-	// Unequal says in what the compared systems promise different things, such as acks. It is "" if they are equal.
+	// Unequal describes how the guarantees of the compared systems differ, for example in acks. It is empty if they match.
 	Unequal string `json:"unequal,omitempty"`
 
 	Metrics   []MetricResult   `json:"metrics"`   // gated metrics, by cell and metric
-	Shown     []MetricResult   `json:"shown"`     // metrics that are only shown; they have no p-values and no outcome
+	Shown     []MetricResult   `json:"shown"`     // informational metrics, without p-values or outcome
 	Modes     []SlowModeResult `json:"modes"`     // how many trials were slow, by cell
 	Sentinels []SentinelResult `json:"sentinels"` // whether the speed of the machine changed
-	Dropped   []CellDrops      `json:"dropped"`   // invalid pairs by cell, also for cells without any
+	Dropped   []CellDrops      `json:"dropped"`   // invalid pairs; one entry per cell, even if nothing was dropped
 
-	Look         int            `json:"look"`  // number of the look, from 1; 0 before the first
-	Looks        int            `json:"looks"` // number of looks of the gate
-	Pairs        int            `json:"pairs"` // pairs of this look, without the discarded first one; 0 before the first look
-	Tests        int            `json:"tests"` // number of tests, for which the p-values are corrected
+	Look         int            `json:"look"`  // number of this look, from 1; 0 before the first look
+	Looks        int            `json:"looks"` // number of planned looks
+	Pairs        int            `json:"pairs"` // pairs per cell, excluding the warm-up pair; 0 before the first look
+	Tests        int            `json:"tests"` // number of tests that the p-values are corrected for
 	Level        float64        `json:"level"` // significance level of one look: alpha / looks
-	Alpha        float64        `json:"alpha"` // chance of a false alarm
+	Alpha        float64        `json:"alpha"` // probability of a false alarm over all looks
 	FailMargin   float64        `json:"fail_margin"`
 	PassMargin   float64        `json:"pass_margin"`
 	Inconclusive OnInconclusive `json:"on_inconclusive"`
 }
 
-// ExitCode returns the exit code of the outcome. For an inconclusive one, OnInconclusive decides.
+// ExitCode returns the process exit code for v.Outcome. For an inconclusive outcome, v.Inconclusive chooses the code.
 func (v *Verdict) ExitCode() int { return v.Inconclusive.ExitCode(v.Outcome) }
 
-// MetricResult is the result for one metric of one cell. Numbers that need more pairs are NaN.
+// MetricResult is the result for one metric of one cell. A Number is NaN if there are too few pairs to compute it.
 type MetricResult struct {
 	Cell   string           `json:"cell"`
 	Metric runrecord.Metric `json:"metric"`
@@ -53,22 +54,22 @@ type MetricResult struct {
 
 	BaseMedian Number `json:"base_median"` // over the N pairs
 	HeadMedian Number `json:"head_median"`
-	Ratio      Number `json:"ratio"` // estimate of head/base, by Hodges and Lehmann
-	Low        Number `json:"low"`   // exact Wilcoxon interval of Ratio
+	Ratio      Number `json:"ratio"` // Hodges-Lehmann estimate of head/base
+	Low        Number `json:"low"`   // Low and High bound the Wilcoxon confidence interval of Ratio
 	High       Number `json:"high"`
-	Coverage   Number `json:"coverage"` // of the interval; below 0.95 if N is too small for that
+	Coverage   Number `json:"coverage"` // confidence level of the interval; below 0.95 if N is too small
 	Worse      Number `json:"worse"`    // 0.10 means 10 % worse, whichever direction is better; negative means better
 	SD         Number `json:"sd"`       // standard deviation of log(head/base) over the pairs
-	// MDE is the minimum detectable effect, 0.10 for 10 %. If head were worse by this much, 80 of 100 gates would fail at
-	// this look.
+	// MDE is the minimum detectable effect, 0.10 for 10 %. A regression of this size would fail this look with 80 %
+	// probability.
 	MDE Number `json:"mde"`
 
-	// The metric fails if it is certainly worse by more than FailMargin, and passes if certainly worse by less than
-	// PassMargin. Its noise floor or its waiver can change the margins.
+	// The metric fails if Worse is significantly above FailMargin, and passes if Worse is significantly below PassMargin.
+	// The margins come from the Spec, adjusted for the metric's noise floor or waiver.
 	FailMargin float64 `json:"fail_margin"`
 	PassMargin float64 `json:"pass_margin"`
 	PWorse     Number  `json:"p_worse"`     // p-value of "worse by more than FailMargin", corrected for the number of tests
-	PWorseRaw  Number  `json:"p_worse_raw"` // the same p-value before the correction
+	PWorseRaw  Number  `json:"p_worse_raw"` // PWorse before the correction
 	PLess      Number  `json:"p_less"`      // p-value of "worse by less than PassMargin", uncorrected
 	Waived     bool    `json:"waived"`      // whether a waiver's ceiling replaces the margins
 	Unneeded   bool    `json:"unneeded"`    // whether the metric would pass without its waiver
@@ -84,24 +85,24 @@ func (r *MetricResult) String() string {
 	case worse >= 0:
 		change = percent3(worse) + " worse"
 	}
-	return fmt.Sprintf("%s: %s head/base %.3f%s n=%d: %s", r.Cell, r.Metric, r.Ratio, bracket(r.Low, r.High), r.N, change)
+	return fmt.Sprintf("%s: %s head/base %.3f%s n=%d: %s", r.Cell, r.Metric, r.Ratio, formatInterval(r.Low, r.High), r.N, change)
 }
 
-// bracket returns the interval with a leading space, or "" if it is unknown.
-func bracket(low, high Number) string {
+// formatInterval returns " [low, high]" with a leading space, or "" if a bound is unknown.
+func formatInterval(low, high Number) string {
 	if math.IsNaN(float64(low)) || math.IsNaN(float64(high)) {
 		return ""
 	}
 	return fmt.Sprintf(" [%.3f, %.3f]", low, high)
 }
 
-// percent returns a configured share, such as a margin, as a percentage.
+// percent formats a configured fraction, such as a margin, as a percentage.
 func percent(share float64) string { return fmt.Sprintf("%.4g %%", 100*share) }
 
-// percent3 returns a measured share as a percentage with three digits.
+// percent3 formats a measured fraction as a percentage with three significant digits.
 func percent3(share float64) string { return fmt.Sprintf("%.3g %%", 100*share) }
 
-// Number is a figure that may be unknown. In JSON, NaN and infinities are null.
+// Number is a float64 that may be unknown. NaN and infinities are encoded as null in JSON.
 type Number float64
 
 // MarshalJSON writes null for NaN and infinities.
@@ -112,6 +113,7 @@ func (n Number) MarshalJSON() ([]byte, error) {
 	return json.Marshal(float64(n))
 }
 
+// UnmarshalJSON reads null as NaN.
 func (n *Number) UnmarshalJSON(b []byte) error {
 	if string(b) == "null" {
 		*n = unknown

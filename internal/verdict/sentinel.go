@@ -8,25 +8,27 @@ import (
 	"felix/internal/stat"
 )
 
-// Sentinel is the speed of the machine beside both trials of a pair: that of base, the old version, and that of head. A fixed
-// probe measures it. No commit changes the probe, so a difference comes from the machine.
+// Sentinel guards a benchmark comparison against a machine that changes speed. It holds two readings of a probe, a small
+// fixed workload: one taken next to a trial of base, the old version, and one next to the paired trial of head, the new
+// version. No commit changes the probe, so any difference comes from the machine.
 type Sentinel struct {
-	Name string  `json:"name"` // "cpu" or "loopback"
+	Name string  `json:"name"` // the probe: "cpu" or "loopback"
 	Base float64 `json:"base"` // a rate, so higher is faster; 0 or NaN if there is no reading
 	Head float64 `json:"head"`
 }
 
-// SentinelKind is the kind of a record that holds the speed of the machine instead of a trial's results. It has the arm,
-// pair and case of the trial that it stands beside.
+// SentinelKind is the Kind of a record that holds probe readings instead of benchmark results. The record has the same arm,
+// pair and case as the trial that it accompanies.
 const SentinelKind = "sentinel"
 
-// sentinelRates returns the readings of such a record by probe. They are stored where other records have a trial's rates.
+// sentinelRates returns the readings of a sentinel record by probe name. Such a record stores them in its delivery rate
+// fields.
 func sentinelRates(r *runrecord.Record) map[string]float64 {
 	rates := map[string]float64{}
 	if r.Error != nil {
 		return rates
 	}
-	if cpu := runrecord.DeliveredMsgsPerSec.Value(r); positive(cpu) { // not messages, but rounds of the CPU probe
+	if cpu := runrecord.DeliveredMsgsPerSec.Value(r); positive(cpu) { // iterations of the CPU probe, not messages
 		rates["cpu"] = cpu
 	}
 	if loopback := runrecord.DeliveredBytesPerSec.Value(r); positive(loopback) {
@@ -35,30 +37,30 @@ func sentinelRates(r *runrecord.Record) map[string]float64 {
 	return rates
 }
 
-// SentinelResult tells whether the machine was faster or slower beside head than beside base. If it was, base and head
-// cannot be compared.
+// SentinelResult says whether the machine ran at a different speed for head than for base. If so, the two cannot be
+// compared.
 type SentinelResult struct {
 	Name    string `json:"name"`
-	N       int    `json:"n"`     // pairs over all cells
+	N       int    `json:"n"`     // number of pairs, over all benchmark cases
 	Ratio   Number `json:"ratio"` // head/base of the probe's rate, estimated as for metrics
-	Low     Number `json:"low"`
+	Low     Number `json:"low"`   // Low and High bound the confidence interval of Ratio
 	High    Number `json:"high"`
-	SD      Number `json:"sd"`
-	PSlower Number `json:"p_slower"` // p-value of "slower beside head by more than the fail margin"
-	PFaster Number `json:"p_faster"` // p-value of "faster beside head by more than the fail margin"
-	Moved   bool   `json:"moved"`    // whether the machine was certainly slower or faster
+	SD      Number `json:"sd"`       // standard deviation of log(head/base)
+	PSlower Number `json:"p_slower"` // p-value of "slower for head by more than the fail margin"
+	PFaster Number `json:"p_faster"` // p-value of "faster for head by more than the fail margin"
+	Moved   bool   `json:"moved"`    // whether PSlower or PFaster is statistically significant
 }
 
 func (r *SentinelResult) String() string {
 	return fmt.Sprintf("the machine did not run base and head at the same speed: %s head/base %.3f%s n=%d", r.Name, r.Ratio,
-		bracket(r.Low, r.High), r.N)
+		formatInterval(r.Low, r.High), r.N)
 }
 
-// sentinelReadings collects the readings over the valid pairs of all cells (benchmark cases), because all ran on one
-// machine. missing is the number of pairs without any complete reading.
+// sentinelReadings pools the readings of the valid pairs of all cells (benchmark cases), because all cells ran on one
+// machine. It also returns how many pairs it considered, and how many of them have no probe with both readings.
 //
-// It leaves out pairs whose trials ran at the same time. They share one reading, and its ratio of 1 would hide a change that
-// the other pairs show.
+// It skips pairs whose trials ran at the same time. Such trials share one reading, and the resulting ratio of 1 would hide
+// a change that the other pairs show.
 func sentinelReadings(cells []examinedCell) (byProbe map[string]*pairedValues, missing, pairs int) {
 	byProbe = map[string]*pairedValues{}
 	for i := range cells {
@@ -67,18 +69,18 @@ func sentinelReadings(cells []examinedCell) (byProbe map[string]*pairedValues, m
 				continue
 			}
 			pairs++
-			complete := false
-			for _, v := range p.Sentinels {
-				if !positive(v.Base) || !positive(v.Head) {
+			hasReading := false
+			for _, sentinel := range p.Sentinels {
+				if !positive(sentinel.Base) || !positive(sentinel.Head) {
 					continue
 				}
-				complete = true
-				if byProbe[v.Name] == nil {
-					byProbe[v.Name] = &pairedValues{sign: -1} // -1: a higher rate is better
+				hasReading = true
+				if byProbe[sentinel.Name] == nil {
+					byProbe[sentinel.Name] = &pairedValues{sign: -1} // -1: a higher rate is better
 				}
-				byProbe[v.Name].add(v.Base, v.Head)
+				byProbe[sentinel.Name].add(sentinel.Base, sentinel.Head)
 			}
-			if !complete {
+			if !hasReading {
 				missing++
 			}
 		}
@@ -86,9 +88,9 @@ func sentinelReadings(cells []examinedCell) (byProbe map[string]*pairedValues, m
 	return byProbe, missing, pairs
 }
 
-// testSentinel tests both directions, because a machine that became faster beside head also distorts the comparison.
+// testSentinel tests both directions, because a machine that was faster for head also distorts the comparison.
 func (s *Spec) testSentinel(probe string, readings *pairedValues) SentinelResult {
-	changes := readings.changes // logarithms; positive if the machine was slower beside head
+	changes := readings.changes // logarithms; positive if the machine was slower for head
 	margin := math.Log1p(s.FailMargin)
 	r := SentinelResult{
 		Name: probe, N: len(changes), SD: Number(stat.StandardDeviation(changes)),
@@ -96,6 +98,6 @@ func (s *Spec) testSentinel(probe string, readings *pairedValues) SentinelResult
 		PFaster: Number(stat.SignedRank(changes, -margin).Less),
 	}
 	r.Ratio, r.Low, r.High, _ = readings.ratio()
-	r.Moved = min(float64(r.PSlower), float64(r.PFaster)) <= s.level() // up to this level, a p-value is certain enough
+	r.Moved = min(float64(r.PSlower), float64(r.PFaster)) <= s.level()
 	return r
 }

@@ -7,22 +7,25 @@ import (
 	"felix/internal/stat"
 )
 
-// SlowModeResult compares how many trials of each arm, base and head, were slow: the fastest tenth of the arm is more than
-// 1.5 times as fast. A change can make every fifth trial that slow, a new slow mode, and hardly move the median.
+// SlowModeResult says whether head, the new version, has more unusually slow trials (benchmark runs) than base, the old
+// version. A change that makes every fifth trial slow hardly moves the median, so such a "slow mode" needs a test of its
+// own.
+//
+// A trial is slow if the fastest tenth of the same version's trials is more than 1.5 times as fast.
 type SlowModeResult struct {
-	Cell       string  `json:"cell"`
-	N          int     `json:"n"`    // trials of each arm
-	Base       int     `json:"base"` // slow trials
-	Head       int     `json:"head"`
-	P          Number  `json:"p"` // one-sided p-value of "head has more slow trials", by Fisher's exact test
-	Judged     bool    `json:"judged"`
-	Regression bool    `json:"regression"` // whether P is at most the level of the look
+	Cell       string  `json:"cell"`       // name of the benchmark case
+	N          int     `json:"n"`          // number of trials per version
+	Base       int     `json:"base"`       // number of slow trials of base
+	Head       int     `json:"head"`       // number of slow trials of head
+	P          Number  `json:"p"`          // one-sided p-value of "head has more slow trials", by Fisher's exact test
+	Judged     bool    `json:"judged"`     // false if there are too few trials, or the metric is not meaningful
+	Regression bool    `json:"regression"` // whether Judged is set and P is statistically significant
 	Limit      Number  `json:"limit"`      // value, in Unit, beyond which a trial of head is slow; see stat.SlowLimits
-	Unit       string  `json:"unit"`
-	Shares     [2]Rate `json:"shares"` // slow shares of base and head
+	Unit       string  `json:"unit"`       // unit of the case's main metric
+	Shares     [2]Rate `json:"shares"`     // Base/N and Head/N
 }
 
-// Rate is a share of trials with its exact 95 % interval.
+// Rate is a fraction of trials with its exact 95 % confidence interval.
 type Rate struct {
 	Share Number `json:"share"`
 	Low   Number `json:"low"`
@@ -43,9 +46,9 @@ func (s *Spec) compareSlowTrials(e *examinedCell) SlowModeResult {
 	r := SlowModeResult{
 		Cell: e.cell.Name, N: len(values.changes), P: unknown,
 		Base: countBelow(base, baseLimit), Head: countBelow(head, headLimit),
-		Limit: Number(metric.Speed(headLimit)), Unit: metric.Unit(), // Speed also converts a speed back
+		Limit: Number(metric.Speed(headLimit)), Unit: metric.Unit(), // Speed is its own inverse
 	}
-	r.Shares = [2]Rate{share(r.Base, r.N), share(r.Head, r.N)}
+	r.Shares = [2]Rate{rateOf(r.Base, r.N), rateOf(r.Head, r.N)}
 	if r.N > 0 {
 		r.P = Number(stat.FisherExact(r.Head, r.N, r.Base, r.N))
 	}
@@ -54,7 +57,7 @@ func (s *Spec) compareSlowTrials(e *examinedCell) SlowModeResult {
 	return r
 }
 
-// speeds converts values to speeds, where higher is better.
+// speeds converts values of m so that higher is always better: latencies and costs become their reciprocals.
 func speeds(m runrecord.Metric, values []float64) []float64 {
 	out := make([]float64, len(values))
 	for i, v := range values {
@@ -73,8 +76,8 @@ func countBelow(speeds []float64, limit float64) int {
 	return n
 }
 
-// share returns k/n.
-func share(k, n int) Rate {
+// rateOf returns k/n with its confidence interval.
+func rateOf(k, n int) Rate {
 	s := stat.ClopperPearson(k, n, intervalLevel)
 	return Rate{Share: Number(s.Share), Low: Number(s.Low), High: Number(s.High)}
 }

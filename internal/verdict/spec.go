@@ -10,29 +10,32 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Spec describes a gate, which decides whether head, the new version, is worse than base, the old one. It compares pairs
-// of trials, one of each version. A field with its zero value has the default.
+// Spec configures a gate: the decision whether head, the new version of a program, is worse than base, the old version. The
+// gate compares pairs of benchmark runs, one run of each version, in every cell (benchmark case). A zero field selects the
+// default.
 type Spec struct {
-	// Looks are the numbers of pairs after which the gate tries to decide; nil = 12, 20, 30. The first pair never counts.
+	// Looks are the pair counts at which the gate tries to reach a decision; default 12, 20, 30. The first pair is a
+	// warm-up and is not counted.
 	Looks      []int   `json:"looks"`
-	Alpha      float64 `json:"alpha"`       // chance of a false alarm, over all looks together; 0 = 0.05
-	FailMargin float64 `json:"fail_margin"` // a metric fails if certainly worse by more than this; 0 = 0.05
-	PassMargin float64 `json:"pass_margin"` // a metric passes if certainly worse by less than this; 0 = 0.10
-	MaxDropped float64 `json:"max_dropped"` // largest share of pairs that may be dropped as invalid; 0 = 0.20
-	// Metrics are judged. If nil, each case has its defaults, see GatedMetrics.
+	Alpha      float64 `json:"alpha"`       // probability of a false alarm over all looks; default 0.05
+	FailMargin float64 `json:"fail_margin"` // a metric fails if it is significantly worse than this; default 0.05 (5 %)
+	PassMargin float64 `json:"pass_margin"` // a metric passes if its slowdown is significantly below this; default 0.10
+	MaxDropped float64 `json:"max_dropped"` // maximum fraction of pairs dropped as invalid; default 0.20
+	// Metrics are the metrics to judge. If nil, each case uses its own defaults; see GatedMetrics.
 	Metrics []runrecord.Metric `json:"metrics"`
 
-	AllowMissing []string       `json:"allow_missing"`   // metrics or cells (cases) that one version may lack; not judged
-	Inconclusive OnInconclusive `json:"on_inconclusive"` // what an inconclusive gate means for the exit code; default neutral
-	Waivers      []Waiver       `json:"waivers"`         // metrics that may become worse
+	AllowMissing []string       `json:"allow_missing"`   // metrics or cells that are skipped if one version lacks them
+	Inconclusive OnInconclusive `json:"on_inconclusive"` // exit code policy for an inconclusive gate; default Neutral
+	Waivers      []Waiver       `json:"waivers"`         // accepted regressions
 	NoiseFloor   NoiseFloor     `json:"noise_floor"`     // a metric's fail margin is never below its noise floor
-	// SentinelOptional judges the gate even if sentinels are missing. A sentinel measures the speed of the machine beside a
-	// pair. Without enough of them nothing shows whether the machine changed, so by default the gate refuses to judge.
+	// SentinelOptional lets the gate judge even if too many pairs lack a sentinel, a measurement of the machine's own
+	// speed. By default the gate refuses, because a change of the machine would go unnoticed.
 	SentinelOptional bool `json:"sentinel_optional"`
-	// Now is the time that decides whether waivers have expired. It is needed only with waivers.
+	// Now is the current time, used to check whether waivers have expired. It is required only with Waivers.
 	Now time.Time `json:"now"`
 }
 
+// Defaults for the fields of Spec.
 const (
 	DefaultAlpha      = 0.05
 	DefaultFailMargin = 0.05
@@ -46,14 +49,15 @@ func (s Spec) Resolve() (Spec, error) {
 		s.Looks = []int{12, 20, 30}
 	}
 	for i, n := range s.Looks {
-		if n < 1 || i > 0 && n <= s.Looks[i-1] {
+		increasing := i == 0 || n > s.Looks[i-1]
+		if n < 1 || !increasing {
 			return s, fmt.Errorf("looks %v: want increasing numbers of pairs", s.Looks)
 		}
 	}
 	for _, f := range []struct {
-		name                  string
-		value                 *float64
-		defaultValue, highest float64
+		name                   string
+		value                  *float64
+		defaultValue, maxValue float64
 	}{
 		{"alpha", &s.Alpha, DefaultAlpha, 0.5},
 		{"fail_margin", &s.FailMargin, DefaultFailMargin, 10},
@@ -63,15 +67,15 @@ func (s Spec) Resolve() (Spec, error) {
 		if *f.value == 0 {
 			*f.value = f.defaultValue
 		}
-		if !(*f.value > 0 && *f.value <= f.highest) { // refuses NaN too
-			return s, fmt.Errorf("%s %v: want more than 0 and at most %v", f.name, *f.value, f.highest)
+		if !(*f.value > 0 && *f.value <= f.maxValue) { // rejects NaN too
+			return s, fmt.Errorf("%s %v: want more than 0 and at most %v", f.name, *f.value, f.maxValue)
 		}
 	}
 	if s.PassMargin < s.FailMargin {
 		return s, fmt.Errorf("pass_margin %v: want at least fail_margin, %v", s.PassMargin, s.FailMargin)
 	}
 	for i, m := range s.Metrics {
-		if err := gateError(m); err != nil {
+		if err := checkGateable(m); err != nil {
 			return s, err
 		}
 		if slices.Contains(s.Metrics[:i], m) {
@@ -90,20 +94,21 @@ func (s Spec) Resolve() (Spec, error) {
 // level returns the significance level of one look. The looks share Alpha, because each can raise a false alarm.
 func (s *Spec) level() float64 { return s.Alpha / float64(len(s.Looks)) }
 
-// MinPairs returns the fewest pairs at which a look can fail if the gate makes this many tests. The spec must come from Resolve.
+// MinPairs returns the minimum number of pairs at which a look can fail, given the number of tests. The spec must come from
+// Resolve.
 //
-// The smallest p-value that n pairs can give is 2^-n. The correction for several tests multiplies it by up to their number.
+// The smallest p-value that n pairs can give is 2^-n, and the multiple-comparison correction multiplies it by up to tests.
 func (s *Spec) MinPairs(tests int) int {
-	const most = 1074 // 2^-1074 is the smallest float64 above 0
+	const maxPairs = 1074 // 2^-1074 is the smallest float64 above 0
 	n := 1
-	for n < most && math.Ldexp(1, -n)*float64(max(1, tests)) > s.level() {
+	for n < maxPairs && math.Ldexp(1, -n)*float64(max(1, tests)) > s.level() {
 		n++
 	}
 	return n
 }
 
-// CheckFeasible returns an error if the gate measures too few pairs to ever prove a regression. The error says how many it needs.
-// tests is the number of figures that the gate judges: more figures need more pairs. The spec must come from Resolve.
+// CheckFeasible returns an error if the last look has too few pairs to ever prove a regression. More tests need more pairs,
+// and the error says how many. The spec must come from Resolve.
 func (s *Spec) CheckFeasible(tests int) error {
 	if tests < 1 {
 		return errors.New("nothing to judge: no metric")
@@ -116,24 +121,24 @@ func (s *Spec) CheckFeasible(tests int) error {
 	return nil
 }
 
-// Tests returns the number of tests: the gated metrics of all cases together. It returns an error if a case has none.
-func (s Spec) Tests(cases []runrecord.Case) (m int, err error) {
+// Tests returns the number of statistical tests: one per gated metric and case. It fails if a case has no gated metric.
+func (s Spec) Tests(cases []runrecord.Case) (tests int, err error) {
 	for i := range cases {
 		n := len(GatedMetrics(s.Metrics, &cases[i]))
 		if n == 0 {
 			return 0, fmt.Errorf("%s: %w", cases[i].Key, errNothingGated)
 		}
-		m += n
+		tests += n
 	}
-	return m, nil
+	return tests, nil
 }
 
 var errNothingGated = errors.New("none of its metrics can be judged: latency needs batch 1, " +
 	"message rates need larger batches, and payload 0 has no byte rate")
 
-// NoiseFloor says how much each metric varies on this machine without any change: the standard deviations of
-// log(head/base) in an A/A run, where base and head are the same code. Keys are those of CellMetric, or the metric alone for
-// all other cells.
+// NoiseFloor records how much each metric varies on this machine without any code change. Values are standard deviations of
+// log(head/base) in an A/A run, where base and head are the same code. A key is either a CellMetric name, or a bare metric
+// name that applies to all other cells.
 type NoiseFloor map[string]float64
 
 // CellMetric returns the name of a metric in a cell, for messages and as a key.
@@ -149,7 +154,7 @@ func (f NoiseFloor) At(cell string, m runrecord.Metric) float64 {
 
 func (f NoiseFloor) check() error {
 	for key, sd := range f {
-		if !(sd >= 0) || math.IsInf(sd, 0) { // refuses NaN too
+		if !(sd >= 0) || math.IsInf(sd, 0) { // rejects NaN too
 			return fmt.Errorf("noise floor of %s: %v: want a standard deviation, 0 or more", key, sd)
 		}
 	}

@@ -10,20 +10,20 @@ import (
 	"felix/internal/runrecord"
 )
 
-// examinedCell holds the pairs of a cell (a benchmark case) that are judged. A pair is one trial of base, the old version, and
-// one of head, the new one. It counts only if both are valid.
+// examinedCell is a cell (benchmark case) with its usable measurements separated from the rest. A pair is one trial of each
+// arm: base, the old version, and head, the new version. A pair is dropped unless both trials are valid.
 type examinedCell struct {
 	cell       *Cell
 	gated      []runrecord.Metric // the metrics that the gate judges
-	pairs      []*Pair
-	validPairs []*Pair
-	drops      CellDrops // why the other pairs were dropped
+	pairs      []*Pair            // all examined pairs
+	validPairs []*Pair            // the pairs that were not dropped
+	drops      CellDrops          // why the other pairs were dropped
 }
 
 // allPairs tells examine to take every pair.
 const allPairs = -1
 
-// examine takes the first n pairs of a cell, without the discarded one.
+// examine checks the first n pairs of a cell, not counting the warm-up pair.
 func (s *Spec) examine(c *Cell, n int) examinedCell {
 	e := examinedCell{cell: c, pairs: c.complete(), gated: GatedMetrics(s.Metrics, &c.Case)}
 	if n != allPairs && n < len(e.pairs) {
@@ -42,7 +42,7 @@ func (s *Spec) examine(c *Cell, n int) examinedCell {
 	return e
 }
 
-// isValid reports whether a trial is a valid measurement. The record is nil if there is none.
+// isValid reports whether r is a valid measurement. A nil r stands for a missing trial.
 func isValid(r *runrecord.Record) bool {
 	return r != nil && r.Valid && r.Error == nil && !r.Interrupted
 }
@@ -52,19 +52,20 @@ type CellDrops struct {
 	Cell    string   `json:"cell"`
 	Pairs   int      `json:"pairs"`   // pairs examined
 	Dropped int      `json:"dropped"` // pairs dropped
-	Base    ArmDrops `json:"base"`    // why, by arm
-	Head    ArmDrops `json:"head"`
+	Base    ArmDrops `json:"base"`    // the causes in base
+	Head    ArmDrops `json:"head"`    // the causes in head
 }
 
 // ArmDrops counts the trials of one arm that are not valid measurements.
 type ArmDrops struct {
 	Invalid     int            `json:"invalid"`     // ended normally but failed a check
 	Failed      int            `json:"failed"`      // left no result: crashed, killed or timed out
-	Interrupted int            `json:"interrupted"` // stopped by somebody
+	Interrupted int            `json:"interrupted"` // stopped from outside, for example by Ctrl-C
 	Missing     int            `json:"missing"`     // never ran, or left no record
-	Reasons     map[string]int `json:"reasons"`     // reason without its figures -> number of trials
+	Reasons     map[string]int `json:"reasons"`     // number of trials by reason; see reasonKind
 }
 
+// countIfInvalid adds r to the matching counter, unless r is a valid measurement.
 func (a *ArmDrops) countIfInvalid(r *runrecord.Record) {
 	switch {
 	case r == nil:
@@ -83,19 +84,19 @@ func (a *ArmDrops) countIfInvalid(r *runrecord.Record) {
 	if a.Reasons == nil {
 		a.Reasons = map[string]int{}
 	}
-	for _, reason := range reasons(r) {
+	for _, reason := range reasonKinds(r) {
 		a.Reasons[reason]++
 	}
 }
 
-// reasons returns why a trial is not valid, each reason once and without its figures.
-func reasons(r *runrecord.Record) []string {
+// reasonKinds returns the distinct kinds of reason why a trial is not valid, sorted.
+func reasonKinds(r *runrecord.Record) []string {
 	var out []string
 	for _, reason := range r.Reasons {
-		out = append(out, withoutFigures(reason))
+		out = append(out, reasonKind(reason))
 	}
 	if len(out) == 0 && r.Error != nil {
-		out = append(out, withoutFigures(*r.Error))
+		out = append(out, reasonKind(*r.Error))
 	}
 	if len(out) == 0 {
 		out = append(out, "no reason given")
@@ -104,8 +105,8 @@ func reasons(r *runrecord.Record) []string {
 	return slices.Compact(out)
 }
 
-// withoutFigures shortens "shortfall: 12 messages" to "shortfall", so that equal reasons can be counted.
-func withoutFigures(reason string) string {
+// reasonKind shortens "shortfall: 12 messages" to "shortfall", so that equal reasons can be counted.
+func reasonKind(reason string) string {
 	reason, _, _ = strings.Cut(reason, "\n")
 	if kind, _, ok := strings.Cut(reason, ":"); ok && kind != "" {
 		return kind
@@ -131,30 +132,32 @@ func (a *ArmDrops) String() string {
 	return strings.Join(out, ", ")
 }
 
-// OnlyInHead reports whether trials are invalid in head, but not in base. It takes five: by chance, all of them are
-// head's in 1 of 32 cases.
-func (d *CellDrops) OnlyInHead() bool { return d.Head.Invalid >= 5 && d.Base.Invalid == 0 }
+// OnlyInHead reports whether head has at least five invalid trials and base has none.
+func (d *CellDrops) OnlyInHead() bool {
+	const minInvalid = 5 // the probability that five invalid trials all fall on head by chance is 1 in 32
+	return d.Head.Invalid >= minInvalid && d.Base.Invalid == 0
+}
 
-// headInvalid reports whether trials are invalid only in head, in one cell or over all cells. This is a regression: lost
-// messages make a trial invalid, for example. Trials without a result don't count, because a crash need not be head's
-// fault.
-func headInvalid(cells []examinedCell) (reason string, yes bool) {
-	all := CellDrops{Head: ArmDrops{Reasons: map[string]int{}}}
+// headInvalid reports whether trials are invalid only in head, in one cell or summed over all cells. That is a regression:
+// for example, a trial is invalid if it loses messages. Trials without a result do not count, because a crash need not be
+// head's fault.
+func headInvalid(cells []examinedCell) (reason string, found bool) {
+	total := CellDrops{Head: ArmDrops{Reasons: map[string]int{}}}
 	for i := range cells {
 		d := &cells[i].drops
 		if d.OnlyInHead() {
 			return fmt.Sprintf("invalid only in head: %s: %d of %d trials of head, none of base: %s",
 				d.Cell, d.Head.Invalid, d.Pairs, d.Head.String()), true
 		}
-		all.Base.Invalid += d.Base.Invalid
-		all.Head.Invalid += d.Head.Invalid
+		total.Base.Invalid += d.Base.Invalid
+		total.Head.Invalid += d.Head.Invalid
 		for reason, n := range d.Head.Reasons {
-			all.Head.Reasons[reason] += n
+			total.Head.Reasons[reason] += n
 		}
 	}
-	if all.OnlyInHead() {
+	if total.OnlyInHead() {
 		return fmt.Sprintf("invalid only in head: %d trials of head over %d cells, none of base: %s",
-			all.Head.Invalid, len(cells), all.Head.String()), true
+			total.Head.Invalid, len(cells), total.Head.String()), true
 	}
 	return "", false
 }
@@ -179,5 +182,8 @@ func (s *Spec) tooManyDropped(cells []examinedCell, planned int) []string {
 	return out
 }
 
-// exceedsMaxDropped reports whether k of n is a larger share than MaxDropped. The 1e-9 absorbs rounding errors.
-func (s *Spec) exceedsMaxDropped(k, n int) bool { return float64(k) > s.MaxDropped*float64(n)+1e-9 }
+// exceedsMaxDropped reports whether dropped/total is above s.MaxDropped.
+func (s *Spec) exceedsMaxDropped(dropped, total int) bool {
+	const tolerance = 1e-9 // absorbs rounding errors
+	return float64(dropped) > s.MaxDropped*float64(total)+tolerance
+}

@@ -178,7 +178,7 @@ func (s *Service) warnings() []string {
 func (s *Service) Done() <-chan struct{} { return s.served }
 
 // Err returns why the broker stopped serving by itself. It returns nil before Done is closed, and
-// after Stop.
+// if Stop ended the serving.
 func (s *Service) Err() error {
 	select {
 	case <-s.served:
@@ -197,17 +197,18 @@ func (s *Service) Err() error {
 // second call waits for the first, and cuts the drain short if its own ctx is done.
 func (s *Service) Stop(ctx context.Context) (Report, error) {
 	s.mu.Lock()
-	started := s.started
 	s.started = true
+	serving := s.listener != nil
 	s.mu.Unlock()
 	unhook := context.AfterFunc(ctx, s.cancelDrain)
 	defer unhook()
 	s.stopOnce.Do(func() {
-		if started {
+		if serving {
 			s.report, s.stopErr = s.stop()
-		} else {
-			s.stopErr = s.broker.Close()
+			return
 		}
+		s.stopErr = s.broker.Close()
+		close(s.served)
 	})
 	return s.report, s.stopErr
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -361,5 +362,28 @@ func TestMemoryLimitFollowsTheBounds(t *testing.T) {
 	}
 	if got := debug.SetMemoryLimit(-1); got != before {
 		t.Errorf("limit %d after Stop, want %d as before", got, before)
+	}
+}
+
+// Stop once left Done open if the service had never been started. Two such calls at the same time could wait for it for ever.
+func TestStopWithoutStart(t *testing.T) {
+	o, _ := newOptions(t)
+	s, err := service.New(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var calls sync.WaitGroup
+	for range 4 {
+		calls.Go(func() {
+			if _, err := s.Stop(t.Context()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	calls.Wait()
+	select {
+	case <-s.Done():
+	default:
+		t.Error("Done is still open after Stop")
 	}
 }

@@ -22,8 +22,9 @@ func Blocks(values []float64) string {
 			b.WriteByte(' ')
 			continue
 		}
-		height := int(math.Ceil(v / maxValue * float64(len(blocks)))) // at least 1, so that small values stay visible
-		b.WriteRune(blocks[min(height, len(blocks))-1])
+		share := min(v/maxValue, 1)                            // v may be infinite
+		height := int(math.Ceil(share * float64(len(blocks)))) // at least 1, so that small values stay visible
+		b.WriteRune(blocks[height-1])
 	}
 	return b.String()
 }

@@ -46,6 +46,7 @@ func TestBlocks(t *testing.T) {
 	}{
 		{[]float64{0, 1, 4, 8}, " ▁▄█"},
 		{[]float64{1000, 1, math.NaN()}, "█▁ "}, // a rare value stays visible
+		{[]float64{4, math.Inf(1), 8}, "▄██"},   // this once panicked
 		{[]float64{0, 0}, "  "},
 		{nil, ""},
 	} {

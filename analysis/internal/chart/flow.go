@@ -292,6 +292,8 @@ func percentOf(count, whole int64) string {
 		return "> 99.99 %"
 	case p > 0 && p < 0.01:
 		return "< 0.01 %"
+	case p > 0 && p < 0.1:
+		return fmt.Sprintf("%.2f %%", p)
 	case p > 99.9 && p < 100:
 		return fmt.Sprintf("%.2f %%", math.Floor(p*100)/100)
 	}

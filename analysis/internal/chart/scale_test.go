@@ -24,3 +24,14 @@ func TestLowestTick(t *testing.T) {
 		t.Errorf("labels %v, want 0.07 to 0.12", labelled)
 	}
 }
+
+// 3 lost messages of 10,000 were once labelled "0.0 %".
+func TestPercentHidesNoLoss(t *testing.T) {
+	for count, want := range map[int64]string{
+		0: "0.0 %", 1: "< 0.01 %", 30: "0.03 %", 1500: "1.5 %", 99_970: "99.97 %", 99_999: "> 99.99 %", 100_000: "100 %",
+	} {
+		if got := percentOf(count, 100_000); got != want {
+			t.Errorf("percentOf(%d, 100000) = %q, want %q", count, got, want)
+		}
+	}
+}

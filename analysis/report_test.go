@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -205,5 +206,28 @@ func TestReportInABrowser(t *testing.T) {
 	}
 	if all := b.complaints(); len(all) > 0 {
 		t.Errorf("the browser complains: %q", all)
+	}
+}
+
+// The report once looked for settings in the first 24 cells only, and then said that all were at their defaults.
+func TestReportHasTheSettingsOfEveryCell(t *testing.T) {
+	const cellCount = maxTypicalRuns + 1
+	rng := rand.New(rand.NewPCG(1, 1))
+	s := &runrecord.Session{
+		SessionID: sampleID(1, 1), Kind: runrecord.SessionKindGrid, StartedAt: time.Date(2026, 11, 30, 9, 0, 0, 0, time.UTC),
+		Grid: &runrecord.SessionGrid{Name: "sizes"},
+	}
+	var records []*runrecord.Record
+	for i := range cellCount {
+		r := sample{
+			workload: workload.Case{Payload: 100 + i}, session: s.SessionID, id: sampleID(1, i+2), trial: 1, order: i + 1,
+			build: sampleBuild(sampleTree, false), speed: 1, messages: 100,
+		}.record(rng)
+		records = append(records, r)
+		s.Grid.Cells = append(s.Grid.Cells, runrecord.SessionCell{Name: fmt.Sprint("payload=", 100+i), Key: r.Case.Key})
+	}
+	records[cellCount-1].Config.Broker["log_capacity"] = runrecord.Setting{Value: 7, From: "flag"}
+	if _, text := reportOn(t, writeSession(t, t.TempDir(), s, records)); !strings.Contains(text, "broker.log_capacity=7") {
+		t.Error("the page does not name the setting of the last cell")
 	}
 }

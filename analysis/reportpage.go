@@ -170,8 +170,7 @@ func commitText(c *cells.Cell) string {
 	return strings.TrimSpace(c.Arm + ": " + commit)
 }
 
-// settings returns the settings that the user changed, as "broker.KEY=VALUE ...". It reads them from one typical run per cell,
-// for at most maxTypicalRuns cells per session.
+// settings returns the settings that the user changed, as "broker.KEY=VALUE ...". It reads them from one typical run per cell.
 func (sr *sessionReport) settings() (string, error) {
 	var chosen []string
 	add := func(section string, settings map[string]runrecord.Setting) {
@@ -183,7 +182,7 @@ func (sr *sessionReport) settings() (string, error) {
 		}
 	}
 	for _, s := range sr.sessions {
-		typical := s.typicalRuns(maxTypicalRuns)
+		typical := s.typicalRuns(len(s.Cells))
 		records, err := s.fullRecords(typical)
 		if err != nil {
 			return "", err

@@ -93,7 +93,7 @@ var (
 		"handoffp", "acquirep", "releasep", "notesleep", "notetsleep", "notewakeup", "futex", "lock2", "unlock2", "osyield",
 		"procyield", "usleep", "resetspinning", "netpoll", "goschedImpl", "gosched_m", "gopreempt_m", "asyncPreempt",
 		"goexit0", "newproc", "mstart", "sysmon", "retake", "preempt", "selectgo", "chansend", "chanrecv", "send", "recv",
-		"semrelease", "semacquire", "notifyList", "(*timer", "(*timers)", "checkTimers", "goroutineReady", "gcstopm",
+		"semrelease", "semacquire", "notifyList", "(*timer", "(*timers)", "checkTimers", "goroutineReady",
 		"checkRunqs", "pidle", "dropg", "exitsyscall0",
 	}
 )

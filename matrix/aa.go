@@ -29,8 +29,19 @@ func (x *experiment) reportAA() (int, error) {
 	if err := writeJSON(x.Dir, "verdict.json", &r); err != nil {
 		return 0, err
 	}
-	w := x.stdout
 	code := x.spec.Inconclusive.ExitCode(r.Outcome)
+	if err := printResult(x.stdout, x.opts.markdown, aaText(&r, code)); err != nil {
+		return 0, err
+	}
+	if len(r.NoiseFloor) == 0 {
+		return code, nil
+	}
+	return code, x.saveNoiseFloor(r.NoiseFloor)
+}
+
+// aaText formats the outcome, the rate of false alarms, and the noise of each metric.
+func aaText(r *verdict.AAResult, code int) string {
+	w := &strings.Builder{}
 	fmt.Fprintf(w, "A/A: %s (exit code %d)\n", strings.ToUpper(r.Outcome.String()), code)
 	for _, reason := range r.Reasons {
 		fmt.Fprintf(w, "  - %s\n", reason)
@@ -47,13 +58,7 @@ func (x *experiment) reportAA() (int, error) {
 		fmt.Fprintf(w, "noise        %s: %s sd of log(head/base) %.2f %%, head/base %.3f [%.3f, %.3f] n=%d\n", f.Cell,
 			f.Metric, 100*float64(f.SD), f.Ratio, f.Low, f.High, f.N)
 	}
-	if len(r.NoiseFloor) == 0 {
-		return code, nil
-	}
-	if err := x.saveNoiseFloor(r.NoiseFloor); err != nil {
-		return 0, err
-	}
-	return code, nil
+	return w.String()
 }
 
 // saveNoiseFloor writes the noise of each metric to a YAML file in the session directory, and prints the file's path.

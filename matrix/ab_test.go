@@ -275,9 +275,14 @@ func TestABInterrupted(t *testing.T) {
 func TestAA(t *testing.T) {
 	b := newBench(t, "FAKE_AB=all:jitter")
 	dir := filepath.Join(b.dir, "s")
-	code, stdout, stderr := b.ab("aa", "--base", executable(t), "--gate", b.gateFile(""), "--session-dir", dir, "--pairs", "16")
+	summary := filepath.Join(b.dir, "summary.md")
+	code, stdout, stderr := b.ab("aa", "--base", executable(t), "--gate", b.gateFile(""), "--session-dir", dir, "--pairs", "16",
+		"--markdown", summary)
 	if code != 0 {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
+	}
+	if text, err := os.ReadFile(summary); err != nil || !strings.Contains(string(text), "A/A: PASS") { // the flag was once ignored
+		t.Errorf("--markdown wrote %q, %v", text, err)
 	}
 	for _, want := range []string{`A/A: PASS`, `false fails +0 of 2 gates, 95 % interval \[0.0 %, \d+`, `p50_ns sd of log\(head/base\) [01]\.\d\d %`, `n=16`} {
 		wantMatch(t, stdout, want)

@@ -136,6 +136,14 @@ exit codes: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive
 `
 }
 
+// parse parses args with f, whose flags must be bound to the fields of o. It rejects negative durations and empty values.
+func (o *abOptions) parse(f *pflag.FlagSet, args []string) error {
+	if err := o.commonOptions.parse(f, args); err != nil {
+		return err
+	}
+	return cmp.Or(o.checkDurations(), o.checkNotEmpty())
+}
+
 // parseAB parses the command line. It rejects unknown flags, extra arguments and contradictory flags.
 func parseAB(args []string, aa bool) (*abOptions, error) {
 	o := &abOptions{aa: aa}
@@ -153,9 +161,6 @@ func parseAB(args []string, aa bool) (*abOptions, error) {
 		default:
 			return nil, cli.Usagef("flags start with --; "+help, "unexpected argument %q", word)
 		}
-	}
-	if err := cmp.Or(o.checkDurations(), o.checkNotEmpty()); err != nil {
-		return nil, err
 	}
 	if o.explain && o.noExplain {
 		return nil, cli.Usagef("leave one of them out", "--explain and --no-explain contradict each other")

@@ -213,6 +213,17 @@ func (x *experiment) sameCommit() string {
 	return *base.Commit
 }
 
+// printResult writes plain text to stdout. If markdownFile is not "", it also appends the text there as a code block.
+func printResult(stdout io.Writer, markdownFile, text string) error {
+	if _, err := io.WriteString(stdout, text); err != nil || markdownFile == "" {
+		return err
+	}
+	return appendMarkdown(markdownFile, func(w io.Writer) error {
+		_, err := fmt.Fprintf(w, "```text\n%s```\n", text)
+		return err
+	})
+}
+
 // appendMarkdown opens the --markdown file for appending and passes it to write.
 func appendMarkdown(file string, write func(io.Writer) error) error {
 	f, err := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)

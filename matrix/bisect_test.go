@@ -105,6 +105,8 @@ func TestBisectRefuses(t *testing.T) {
 		{[]string{"c1", "aside"}, 2, "not an ancestor"},
 		{[]string{"c0", "c0"}, 2, "same commit"},
 		{[]string{"c0", "c1", "--looks", "8"}, 2, "unknown flag"},
+		{[]string{"c0", "c1", "--timeout", "-1s"}, 2, "--timeout -1s: want more than 0"},
+		{[]string{"c0", "c1", "--markdown", ""}, 2, "--markdown is empty"},
 		{[]string{"--resume", "nowhere"}, 2, "bisect.json"},
 		{[]string{"--resume", "nowhere", "--gate", gateName}, 2, "keeps its settings"},
 		{[]string{"c0", "c1", "--gate", gateName}, 3, "NOTHING TO FIND"},

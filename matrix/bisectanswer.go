@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 
 	"felix/internal/session"
@@ -41,13 +40,7 @@ func (b *bisection) printAnswer(suspects []string) error {
 	for _, s := range b.Steps {
 		fmt.Fprintln(&text, s.String())
 	}
-	if _, err := io.WriteString(b.stdout, text.String()); err != nil || b.opts.markdown == "" {
-		return err
-	}
-	return appendMarkdown(b.opts.markdown, func(w io.Writer) error {
-		_, err := fmt.Fprintf(w, "```text\n%s```\n", text.String())
-		return err
-	})
+	return printResult(b.stdout, b.opts.markdown, text.String())
 }
 
 // explainedPairs is the number of pairs (one trial of each commit) measured for the explanation. They only have to show what

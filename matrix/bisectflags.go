@@ -41,6 +41,6 @@ slower. For the commits of another repository, see docs/gate-your-broker.md.
 
 ` + newBisectFlags(&abOptions{}).FlagUsages() + `
 exit codes: 0 a commit or a range was found; 2 wrong flags, or nothing can be measured; 3 BAD is not
-certainly worse, or the search was interrupted
+certainly worse, or is worse too rarely to search for, or the search was interrupted
 `
 }

@@ -162,7 +162,7 @@ func (r *BarRow) draw(c draw.Canvas, fullScale float64, top, bottom vg.Length) {
 	}
 }
 
-// These colours deliberately differ slightly from the line colours. On dark pages the theme table in inline.go brightens
+// These colours deliberately differ slightly from the line colours. On dark pages the theme table in inlinesvg.go brightens
 // the line colours, which it matches by exact value. Bars carry white text, so they must stay dark.
 var (
 	barBlue       = color.NRGBA{0x00, 0x71, 0xb2, 0xff}

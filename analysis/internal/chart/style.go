@@ -26,7 +26,7 @@ const (
 // The palette. The hues are from Okabe and Ito, Color Universal Design (2008), without yellow, which is hard to see on
 // white. Colour never carries information alone: a shape or a dash pattern always repeats it.
 //
-// When changing a value, also update the theme table in inline.go, which matches colours by value to adapt them to dark pages.
+// When changing a value, also update the theme table in inlinesvg.go, which matches colours by value to adapt them to dark pages.
 var (
 	black      = color.NRGBA{0x1a, 0x1a, 0x1a, 0xff}
 	blue       = color.NRGBA{0x00, 0x72, 0xb2, 0xff}

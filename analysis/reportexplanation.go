@@ -66,7 +66,7 @@ func (sr *sessionReport) addAnswers(p *report.Page, say load.Say) {
 		p.Explanation.Parts = append(p.Explanation.Parts, part)
 		if conclusion := a.Question.Answers[a.Trend]; conclusion != "" && a.Trend != workload.Unclear {
 			if a.Unequal != "" { // the compared systems give different delivery guarantees
-				conclusion += runrecord.BetweenUnequal
+				conclusion += runrecord.UnequalSuffix
 			}
 			conclusions = append(conclusions, asSentence(conclusion))
 		}

@@ -56,7 +56,7 @@ func (sr *sessionReport) warnOfUnequalPromises(p *report.Page) {
 		}
 	}
 	if differences != "" {
-		p.Verdict += runrecord.BetweenUnequal
+		p.Verdict += runrecord.UnequalSuffix
 		p.Trust = differences + p.Trust
 	}
 }

@@ -37,7 +37,7 @@ type batch struct {
 	ingress struct {
 		held         int64   // bytes charged to each of the two budgets
 		conn, tenant *budget // byte budgets of the publisher's connection and tenant
-		// The results of budget.take, for budget.release.
+		// The id of the waiting publish that this one overtook in each budget, or 0. budget.release needs it.
 		connOvertook, tenantOvertook uint64
 
 		slot  slotState      // whether the batch holds a slot in the publish queue
@@ -87,13 +87,13 @@ func (b *batch) seal(baseOffset uint64, hasOffset bool) {
 // frameBytes returns the size of the event frame without an offset. Subscriber queues count this size.
 func (b *batch) frameBytes() int64 { return int64(wire.HeaderLen + len(b.tail)) }
 
-// batchMemory is the memory overhead of a batch of tiny messages, rounded up: the smallest buffer
+// batchOverheadBytes is the memory overhead of a batch of tiny messages, rounded up: the smallest buffer
 // plus the batch struct.
-const batchMemory = 1024
+const batchOverheadBytes = 1024
 
 // memoryBytes returns the size charged to the memory limit shared by all subscriptions. Without
-// batchMemory, unread messages of a few bytes could occupy thirty times the limit.
-func (b *batch) memoryBytes() int64 { return b.frameBytes() + batchMemory }
+// batchOverheadBytes, unread messages of a few bytes could occupy thirty times the limit.
+func (b *batch) memoryBytes() int64 { return b.frameBytes() + batchOverheadBytes }
 
 // bodyBytes returns the size of the publish frame's body. Admission counts this size.
 func (b *batch) bodyBytes() int64 { return int64(b.tailStart - eventHeadBytes + len(b.tail)) }

@@ -49,7 +49,7 @@ type frame struct {
 }
 
 // memoryBytes returns the bytes that the frame counts against SubscriberQueueMaxBytesTotal.
-func (f frame) memoryBytes() int64 { return f.held + int64(f.entries)*batchMemory }
+func (f frame) memoryBytes() int64 { return f.held + int64(f.entries)*batchOverheadBytes }
 
 // push adds a new frame with the batch e. size is how many bytes will be written for it.
 func (o *outbox) push(e queued, size int) {

@@ -156,7 +156,7 @@ func (s *subscription) admitBlocked() {
 func (s *subscription) replaceOldest(b *batch) bool {
 	q := &s.queue
 	// Dropping can free only the bytes of q.items, because replayed batches are never dropped.
-	droppable := q.bytes + int64(q.items.Len())*batchMemory
+	droppable := q.bytes + int64(q.items.Len())*batchOverheadBytes
 	if !s.memory.wouldTake(b.memoryBytes(), droppable) {
 		return false
 	}

@@ -256,18 +256,20 @@ func flat(frames [][]modelEntry) (out []modelEntry) {
 func (m *model) egress() int64 { return sizeOf(flat(m.lane)) + sizeOf(flat(m.group)) }
 
 // total returns what the subscription holds in the total budget.
-func (m *model) total() int64 { return m.held() + sizeOf(m.queue) + int64(len(m.queue))*batchMemory }
+func (m *model) total() int64 {
+	return m.held() + sizeOf(m.queue) + int64(len(m.queue))*batchOverheadBytes
+}
 
 // held is the part of total that the queue has handed on.
 func (m *model) held() int64 {
-	return m.egress() + int64(len(flat(m.lane))+len(flat(m.group)))*batchMemory
+	return m.egress() + int64(len(flat(m.lane))+len(flat(m.group)))*batchOverheadBytes
 }
 
 func fits(held, size, limit int64) bool { return held == 0 || held+size <= limit }
 
 func (m *model) room(size int64) bool {
 	return len(m.queue) < m.cfg.SubscriberQueueCapacity && fits(sizeOf(m.queue), size, m.cfg.SubscriberQueueMaxBytes) &&
-		fits(m.total(), size+batchMemory, m.cfg.SubscriberQueueMaxBytesTotal)
+		fits(m.total(), size+batchOverheadBytes, m.cfg.SubscriberQueueMaxBytesTotal)
 }
 
 func (m *model) offer(e modelEntry) {
@@ -277,7 +279,7 @@ func (m *model) offer(e modelEntry) {
 		m.queue = append(m.queue, e)
 	case m.cfg.SubscriberQueuePolicy == PolicyBlock:
 		m.blocked = &e
-	case m.cfg.SubscriberQueuePolicy == PolicyDropOld && fits(m.held(), e.size+batchMemory, m.cfg.SubscriberQueueMaxBytesTotal):
+	case m.cfg.SubscriberQueuePolicy == PolicyDropOld && fits(m.held(), e.size+batchOverheadBytes, m.cfg.SubscriberQueueMaxBytesTotal):
 		for !m.room(e.size) {
 			m.droppedQueue += uint64(m.queue[0].count)
 			m.queue = m.queue[1:]

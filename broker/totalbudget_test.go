@@ -79,7 +79,7 @@ func TestTotalBudget(t *testing.T) {
 			watch.Go(func() {
 				for {
 					for _, tn := range b.tenants {
-						if held := tn.subscribers.held.Load(); held > 2*total+100+batchMemory {
+						if held := tn.subscribers.held.Load(); held > 2*total+100+batchOverheadBytes {
 							t.Errorf("tenant %s holds %d bytes, want at most one oversize batch", tn.tenant, held)
 						}
 					}

@@ -150,7 +150,7 @@ func (s *subscription) endWrite(ok bool) {
 		s.discarded += g.msgs
 	}
 	s.egress -= g.held
-	s.returnMemory(g.held + int64(len(g.entries))*batchMemory)
+	s.returnMemory(g.held + int64(len(g.entries))*batchOverheadBytes)
 	*g = writeGroup{frames: g.frames[:0], entries: g.entries[:0]}
 	if !ok {
 		s.end()

@@ -79,7 +79,7 @@ func (x *experiment) createSession() error {
 		// SameAwake changed the grids that are run. With --bench head these are copies, so also change the originals,
 		// which are saved in ab.json.
 		for _, a := range x.arms {
-			a.fullGrid.LetHalt()
+			a.fullGrid.DisableAwake()
 		}
 		x.sayAndNote("one arm is an older latencydemo, which cannot keep processors awake: " +
 			"both arms let them halt, and latencies vary more")
@@ -135,7 +135,7 @@ func (x *experiment) checkPromises() (difference string, err error) {
 	var differences []string // one for each arm that differs from the first
 	for _, a := range x.arms[1:] {
 		for cell := range a.Plans {
-			if d := runrecord.UnequalPromises(x.arms[0].promise(cell), a.promise(cell)); d != "" {
+			if d := runrecord.PromiseDifference(x.arms[0].promise(cell), a.promise(cell)); d != "" {
 				differences = append(differences, d)
 				break
 			}

@@ -62,7 +62,7 @@ func prepareResumed(c *console, o *runOptions, g *workload.Grid) (*runner, error
 			"session %s is of kind %s: matrix run can only resume kind grid", s.Dir, s.Kind)
 	}
 	if g != nil && g.Digest != s.Grid.Digest {
-		g.LetHalt() // retry with awake=off, which createSession sets for older binaries
+		g.DisableAwake() // retry with awake=off, which createSession sets for older binaries
 	}
 	if g != nil && g.Digest != s.Grid.Digest {
 		return nil, cli.Usagef("leave --grid, --set and --only out to resume with the session's own grid, or start a new session",
@@ -99,7 +99,7 @@ func findSession(o *runOptions, g *workload.Grid) (*runrecord.Session, error) {
 		s, _, err = runrecord.FindSession(o.results, runrecord.Latest)
 	default:
 		s, err = newestSessionOf(o.results, g)
-		if err != nil && g.LetHalt() { // retry with awake=off, which createSession sets for older binaries
+		if err != nil && g.DisableAwake() { // retry with awake=off, which createSession sets for older binaries
 			s, err = newestSessionOf(o.results, g)
 		}
 	}

@@ -231,7 +231,7 @@ func (c *comparison) claim(m runrecord.Metric) (*Claim, error) {
 		}
 		out.Base = &base
 		if first.Base.Case.Probe == workload.ProbeNone { // a probe has no delivery guarantees to compare
-			out.Unequal = runrecord.UnequalPromises(first.Base.PromiseAs(c.base), first.Head.PromiseAs(c.head))
+			out.Unequal = runrecord.PromiseDifference(first.Base.PromiseAs(c.base), first.Head.PromiseAs(c.head))
 		}
 	}
 	for _, p := range valid {

@@ -50,7 +50,7 @@ func (t *Trials) unequalPromises(base, head string) string {
 	if len(t.Base) == 0 || len(t.Head) == 0 {
 		return ""
 	}
-	return runrecord.UnequalPromises(t.Base[0].PromiseAs(base), t.Head[0].PromiseAs(head))
+	return runrecord.PromiseDifference(t.Base[0].PromiseAs(base), t.Head[0].PromiseAs(head))
 }
 
 type fact struct{ kind, name string }

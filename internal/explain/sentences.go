@@ -63,7 +63,7 @@ func (c *Cell) Explained() bool { return c.Certain() || len(c.Where) > 0 || c.In
 func (c *Cell) comparedSentences() []string {
 	compared := fmt.Sprintf("%s with %s: %s, %s", c.Head, c.Base, c.Name, c.trialsText())
 	if c.Unequal != "" {
-		return []string{compared + runrecord.BetweenUnequal, c.Unequal}
+		return []string{compared + runrecord.UnequalSuffix, c.Unequal}
 	}
 	return []string{compared}
 }

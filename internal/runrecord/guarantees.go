@@ -55,15 +55,15 @@ func (p *Promise) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// BetweenUnequal is appended to the headline of every result that compares unequal promises.
-const BetweenUnequal = ", between UNEQUAL promises"
+// UnequalSuffix is appended to the headline of every result that compares unequal promises.
+const UnequalSuffix = ", between UNEQUAL promises"
 
-// UnequalWarning formats the result of UnequalPromises as a suffix for a headline. It returns "" if difference is empty.
+// UnequalWarning formats the result of PromiseDifference as a suffix for a headline. It returns "" if difference is empty.
 func UnequalWarning(difference string) string {
 	if difference == "" {
 		return ""
 	}
-	return BetweenUnequal + ": " + difference
+	return UnequalSuffix + ": " + difference
 }
 
 // SidePromise is the promise of one side of a comparison.
@@ -78,9 +78,9 @@ func (r *Record) PromiseAs(side string) SidePromise {
 	return SidePromise{Side: side, System: r.Case.System, Text: r.Promise.String()}
 }
 
-// UnequalPromises returns a sentence that states both promises, or "" if the two sides are comparable. Two sides that both
+// PromiseDifference returns a sentence that states both promises, or "" if the two sides are comparable. Two sides that both
 // measure Felix, this project's broker, are always comparable, because the user chose the settings in which they differ.
-func UnequalPromises(base, head SidePromise) string {
+func PromiseDifference(base, head SidePromise) string {
 	bothFelix := base.System == workload.SystemFelix && head.System == workload.SystemFelix
 	if bothFelix || base.Text == head.Text {
 		return ""

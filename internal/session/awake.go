@@ -16,7 +16,7 @@ func SameAwake(ctx context.Context, arms ...*Arm) (changed bool) {
 		return false
 	}
 	for _, a := range arms {
-		changed = a.Grid.LetHalt() || changed
+		changed = a.Grid.DisableAwake() || changed
 		a.cellByKey = nil // invalidate the cache: the keys include the awake setting
 	}
 	return changed

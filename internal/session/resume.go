@@ -78,9 +78,12 @@ func (s *Session) trialOf(r *runrecord.Record) (Trial, error) {
 	if r.Arm != nil && r.Pair != nil {
 		armName, pair = *r.Arm, *r.Pair
 	}
-	i := slices.IndexFunc(s.Arms, func(a *Arm) bool { return a.Name == armName })
-	if i < 0 || r.Trial == nil {
+	if r.Trial == nil {
 		return Trial{}, errors.New("it has no trial number")
+	}
+	i := slices.IndexFunc(s.Arms, func(a *Arm) bool { return a.Name == armName })
+	if i < 0 {
+		return Trial{}, fmt.Errorf("the session has no arm %q", armName)
 	}
 	a := s.Arms[i]
 	if a.AtRate != nil {

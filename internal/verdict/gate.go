@@ -62,7 +62,7 @@ func Early(spec Spec, cells []Cell) (v Verdict, decided bool) {
 			maxPairs = max(maxPairs, len(e.pairs))
 		}
 	}
-	if v.checkComparable(&spec, examined) {
+	if v.rejectIfIncomparable(&spec, examined) {
 		return v, true
 	}
 	if reason, found := headInvalid(examined); found {

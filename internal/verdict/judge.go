@@ -92,7 +92,7 @@ func (v *Verdict) examineCells(s *Spec, cells []Cell, plannedPairs int) (examine
 		v.cannotJudge(err.Error())
 		return nil, true
 	}
-	if v.checkComparable(s, examined) {
+	if v.rejectIfIncomparable(s, examined) {
 		return nil, true
 	}
 	if reason, found := headInvalid(examined); found {
@@ -106,8 +106,8 @@ func (v *Verdict) examineCells(s *Spec, cells []Cell, plannedPairs int) (examine
 	return examined, false
 }
 
-// checkComparable runs checks 1 and 2 of Judge. If decided is true, v is final.
-func (v *Verdict) checkComparable(s *Spec, examined []examinedCell) (decided bool) {
+// rejectIfIncomparable runs checks 1 and 2 of Judge. If decided is true, v is final.
+func (v *Verdict) rejectIfIncomparable(s *Spec, examined []examinedCell) (decided bool) {
 	trials := validTrials(examined)
 	if reasons := s.notComparable(trials); len(reasons) > 0 {
 		v.cannotJudge(reasons...)

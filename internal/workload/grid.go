@@ -161,8 +161,8 @@ func (g *Grid) build(afterSelect bool) error {
 	return err
 }
 
-// LetHalt sets awake=off in every cell, which lets idle processors halt. It reports whether any cell changed.
-func (g *Grid) LetHalt() (changed bool) {
+// DisableAwake sets awake=off in every cell, which lets idle processors halt. It reports whether any cell changed.
+func (g *Grid) DisableAwake() (changed bool) {
 	for i := range g.Cells {
 		changed = changed || g.Cells[i].Case.Awake == AwakeOn
 		g.Cells[i].Case.Awake = AwakeOff

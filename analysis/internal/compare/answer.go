@@ -60,7 +60,7 @@ func AnswerQuestions(questions []workload.Question, session Side) []Answer {
 func (a *Answer) unequalPromises() string {
 	first := promiseOf(a.Levels[0].Name, a.Levels[0].cell)
 	for _, level := range a.Levels[1:] {
-		if difference := runrecord.UnequalPromises(first, promiseOf(level.Name, level.cell)); difference != "" {
+		if difference := runrecord.PromiseDifference(first, promiseOf(level.Name, level.cell)); difference != "" {
 			return difference
 		}
 	}

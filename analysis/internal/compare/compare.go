@@ -47,7 +47,7 @@ func (c *Comparison) notePromises(matched []Matched) {
 		if m.Base.N == 0 || m.Head.N == 0 {
 			continue // there is no ratio
 		}
-		c.Unequal = runrecord.UnequalPromises(promiseOf(c.Base.Label, m.Base), promiseOf(c.Head.Label, m.Head))
+		c.Unequal = runrecord.PromiseDifference(promiseOf(c.Base.Label, m.Base), promiseOf(c.Head.Label, m.Head))
 		if c.Unequal != "" {
 			c.Differences = slices.Insert(c.Differences, 0, c.Unequal)
 			return
@@ -62,7 +62,7 @@ func promiseOf(side string, c *cells.Cell) runrecord.SidePromise {
 // Headline returns text for use as a title, with a warning appended if the delivery guarantees differ.
 func (c *Comparison) Headline(text string) string {
 	if c.Unequal != "" {
-		return text + runrecord.BetweenUnequal
+		return text + runrecord.UnequalSuffix
 	}
 	return text
 }

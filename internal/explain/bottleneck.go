@@ -97,7 +97,7 @@ func (b *Busy) String() string {
 	for _, w := range b.Waiting {
 		waiting = append(waiting, fmt.Sprintf("%s %.0f %%", w.Name, min(100, w.Share))) // concurrent waits can exceed 100 %
 	}
-	return fmt.Sprintf("%s; for it wait %s of the time", b.Place, strings.Join(waiting, ", "))
+	return fmt.Sprintf("%s; share of the time spent waiting: %s", b.Place, strings.Join(waiting, ", "))
 }
 
 // limitSentences describes the bottleneck of each side, in a single sentence if both sides have the same bottleneck.

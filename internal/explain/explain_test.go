@@ -268,7 +268,7 @@ func TestOneSideFallsBehind(t *testing.T) {
 		}))
 	}
 	all.BaseEnded, all.HeadEnded = 6, 6
-	const limit = "their limit is the broker's feeders; for it wait the broker's publish queue 8"
+	const limit = "their limit is the broker's feeders; share of the time spent waiting: the broker's publish queue 8"
 	if got := text(t, explain.Explain("base", "head", []explain.Trials{all})); strings.Contains(got, limit) {
 		t.Errorf("5 of 6 trials can be chance, but the explanation says:\n%s", got)
 	}
@@ -379,5 +379,17 @@ func TestSparseRecords(t *testing.T) {
 		if err := x.WriteMarkdown(&b); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// A change from 16 unacknowledged publishes to the default of 1 once read "inflight: 16 -> none".
+func TestParameterAtItsDefault(t *testing.T) {
+	m := newMachine(9)
+	latency := func() *runrecord.Record { return m.latency(nil) }
+	all := pairs(1, latency, latency)
+	all.Base[0].Case.Key += " inflight=16"
+	const want = "case inflight: 16 -> default"
+	if got := text(t, explain.Explain("base", "head", []explain.Trials{all})); !strings.Contains(got, want) {
+		t.Errorf("want %q in:\n%s", want, got)
 	}
 }

@@ -288,7 +288,11 @@ func (c *Cell) summary() string {
 }
 
 func (d *Difference) sentence() string {
-	return fmt.Sprintf("%s %s: %s -> %s", d.Kind, d.Name, cmp.Or(d.Base, "none"), cmp.Or(d.Head, "none"))
+	absent := "none"
+	if d.Kind == "case" { // the key of a case omits the parameters that have their default value
+		absent = "default"
+	}
+	return fmt.Sprintf("%s %s: %s -> %s", d.Kind, d.Name, cmp.Or(d.Base, absent), cmp.Or(d.Head, absent))
 }
 
 // firstFew describes the first few items and only counts the rest, so that the explanation fits on a screen.

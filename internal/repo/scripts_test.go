@@ -38,7 +38,7 @@ func TestScriptsCISteps(t *testing.T) {
 		"build":    "scripts/task build",
 		"test":     "go test ./...",
 		"pods":     "go -C scripts/kubernetes test .",
-		"race":     "go test -race -pgo=off ./...",
+		"race":     "go test -race -pgo=off -vet=off ./...",
 		"fuzz":     "scripts/fuzz 3s",
 	} {
 		if steps[name] != want {

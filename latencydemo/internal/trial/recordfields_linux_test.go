@@ -54,13 +54,13 @@ func TestEveryFieldOfTheRecordIsHeld(t *testing.T) {
 		}
 	}
 	for _, path := range slices.Sorted(maps.Keys(filled)) {
-		if !filled[path] && unclaimed[path] == "" {
+		if !filled[path] && !isUnclaimed(path) {
 			t.Errorf("%s: no run gives it a value: add one that does, or tell in unclaimed which test does", path)
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(noticed)) {
 		path, _, _ := strings.Cut(key, ": ")
-		if !noticed[key] && unclaimed[path] == "" && unclaimed[key] == "" {
+		if !noticed[key] && !isUnclaimed(path) && unclaimed[key] == "" {
 			t.Errorf("%s: no claim fails: claim something of the field", key)
 		}
 	}
@@ -70,6 +70,17 @@ func TestEveryFieldOfTheRecordIsHeld(t *testing.T) {
 			t.Errorf("unclaimed has %q, which no record has", key)
 		}
 	}
+}
+
+// isUnclaimed reports whether unclaimed names the field, or a list that contains it. Such a list can be empty in one run and
+// have elements in the next: a process has gaps only if the machine happens to pause.
+func isUnclaimed(path string) bool {
+	for key := range unclaimed {
+		if path == key || strings.HasPrefix(path, key+"[].") {
+			return true
+		}
+	}
+	return false
 }
 
 // field is one field of the record. Its values are those in every element of the lists that contain it.

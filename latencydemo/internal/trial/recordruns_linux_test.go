@@ -137,7 +137,7 @@ func recordedRuns(t *testing.T) []recordedRun {
 // noticed. The text names another test that checks the field, or says why none can.
 var unclaimed = map[string]string{
 	"machines": "TestClusterOfTwo in latencydemo", "latency.one_way": "TestClusterClocks in latencydemo",
-	"processes[].gaps": "TestSuspendedProcessIsNamed: nothing stands still here",
+	"processes[].gaps": "TestSuspendedProcessIsNamed: here only chance makes gaps",
 	"session_id":       "TestABKeepsPairs in matrix", "trial": "TestABKeepsPairs in matrix", "arm": "TestABKeepsPairs in matrix",
 	"pair": "TestABKeepsPairs in matrix", "order": "TestABKeepsPairs in matrix", "together": "TestABKeepsPairs in matrix",
 	"bench": "TestABBenchHead in matrix", "bench_build": "TestABBenchHead in matrix",

@@ -136,7 +136,8 @@ func (t *trial) measurePhase(ctx context.Context) {
 			return true
 		}
 		largeEnough := endsBySize && sizing.Enough(reached)
-		return largeEnough || ramp.fellBehind(reached.Elapsed, finished)
+		t.fellBehind = t.fellBehind || ramp.fellBehind(reached.Elapsed, finished)
+		return largeEnough || t.fellBehind
 	})
 	if t.clientsInRunner() { // progress reports from child processes are too infrequent to compute a backlog
 		pub, subs := t.pubs.progress(), t.subs.progress().Subs

@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"felix/internal/host"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
@@ -47,11 +48,12 @@ func (t *trial) recordCapacity(r *runrecord.Record, series []measure.Interval) {
 	for lastOnTime >= 0 && !t.onTime(&series[lastOnTime]) {
 		lastOnTime--
 	}
+	onTimeAtEnd := lastOnTime >= len(series)-2 // the final interval is partial, so it does not count as late
 	switch {
 	case lastOnTime < 0:
 		t.invalidate("no capacity: the system was late from the start: begin the ramp with a lower --rate")
 		return
-	case lastOnTime >= len(series)-2: // the final interval is partial, so it does not count as late
+	case onTimeAtEnd || !t.fellBehind: // a few late intervals alone do not show a limit: other programs cause them too
 		t.invalidate("no capacity: the system followed until the end: give the ramp more time, " +
 			"or begin it with a higher --rate")
 		return
@@ -87,12 +89,10 @@ func (t *trial) judgeRamp(late []measure.Interval) {
 	}
 	from := time.Duration(late[0].AtNs) // the start of the second late interval
 	to, published := from, 0.0
-	for _, interval := range late[1:] {
-		if interval.Published == 0 {
-			break
-		}
-		to = time.Duration(interval.AtNs)
-		published += float64(interval.Published)
+	// The last interval with publishes is left out, because the publishers were told to stop in the middle of it.
+	for i := 1; i+1 < len(late) && late[i+1].Published > 0; i++ {
+		to = time.Duration(late[i].AtNs)
+		published += float64(late[i].Published)
 	}
 	// The number of messages due is the integral of the exponentially growing rate.
 	due := (t.Case.RateAt(to) - t.Case.RateAt(from)) * time.Duration(t.Case.Ramp).Seconds() / math.Ln2
@@ -101,5 +101,32 @@ func (t *trial) judgeRamp(late []measure.Interval) {
 	if published < minPublishedShare*due && !systemBlocked {
 		t.invalidate("generator-bound: beyond this rate only %.0f of %.0f messages were published, "+
 			"although no queue was full: the bench itself is too slow", published, due)
+	}
+}
+
+// judgeCapacity invalidates a capacity that may be the work of other programs. If they take much of the machine, messages wait
+// for a processor and are late at any rate. The sign is that the system went on to deliver far more than its supposed capacity.
+func (t *trial) judgeCapacity(r *runrecord.Record) {
+	contaminated := r.Host.Noise != nil && r.Host.Noise.Grade == string(host.Contaminated)
+	if r.Rates.CapacityMsgsPerSec == nil || !contaminated {
+		return
+	}
+	capacity := *r.Rates.CapacityMsgsPerSec
+	var deliveries, ns int64 // while the ramp was beyond the capacity
+	for i := 1; i < len(r.Intervals); i++ {
+		start, end := r.Intervals[i-1].AtNs, r.Intervals[i].AtNs
+		if t.Case.RateAt(time.Duration(start)) >= capacity {
+			deliveries += r.Intervals[i].Delivered
+			ns += end - start
+		}
+	}
+	if ns == 0 {
+		return
+	}
+	laterRate := float64(deliveries) / float64(t.Case.Fanout) / time.Duration(ns).Seconds()
+	const maxExcess = 1.25
+	if laterRate > maxExcess*capacity {
+		t.invalidate("busy machine: messages were late from %.0f a second on, but the system then delivered %.0f a second: "+
+			"other programs may have delayed them: run it again on a quiet machine", capacity, laterRate)
 	}
 }

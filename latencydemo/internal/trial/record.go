@@ -39,11 +39,12 @@ func (t *trial) record() (*runrecord.Record, *measure.Merged) {
 		t.removeTimesAcrossClocks(r)
 		t.recordStages(r, merged)
 	}
-	// The order matters: recordConnections needs the rates, recordMachines copies the record of this machine, and recordProbe
-	// clears the fields that do not apply to a probe (a measurement of the bare transport).
+	// The order matters. recordConnections needs the rates, and judgeCapacity needs the noise from recordCosts. recordMachines
+	// copies the record of this machine. recordProbe clears the fields that do not apply to a measurement of the bare transport.
 	t.recordConnections(r)
 	t.recordLink(r)
 	t.recordCosts(r)
+	t.judgeCapacity(r)
 	t.recordMachines(r)
 	r.Config = t.configRecord()
 	r.Promise = t.promiseRecord()

@@ -101,6 +101,7 @@ type trial struct {
 	endSignal    string // describes the first termination signal that a child received; "" for none
 
 	lastSubs    []subscriberProgress // the most recent progress of the subscribers
+	fellBehind  bool                 // a ramp ended because the system could no longer follow it
 	peakBacklog int64                // maximum bytes published but not yet delivered; 0 unless all clients run in this process
 	results     results
 	journeys    []measure.Journey // the stages of each traced delivery

@@ -40,6 +40,7 @@ type batch struct {
 		// The id of the waiting publish that this one overtook in each budget, or 0. budget.release needs it.
 		connOvertook, tenantOvertook uint64
 
+		cost  int64          // what executing the batch takes of its tenant's turn; see bytesPerTurn
 		slot  slotState      // whether the batch holds a slot in the publish queue
 		link  link[batch]    // entry in the lane, the publish queue of the batch's stream
 		waits *admissionWait // set if the publisher had to wait for a slot

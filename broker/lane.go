@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"sync/atomic"
 	"time"
 
 	"felix/internal/transport"
@@ -51,6 +52,8 @@ type lane struct {
 	execute func(b *batch, w *waiter) (parked bool)
 	wait    waiter
 
+	subscriptions atomic.Int64 // how many the stream has; set by the stream, without ingress.mu
+
 	link    link[lane]   // entry in tenant.readyLanes
 	batches chain[batch] // queued batches, oldest first
 	state   laneState
@@ -96,6 +99,11 @@ type tenantLanes struct {
 // from every other tenant.
 const bytesPerTurn = 64 << 10
 
+// bytesPerSubscription is what a batch costs of that allowance for each subscription that it is
+// offered to, on top of its own bytes. Otherwise one turn would cover 2,000 tiny batches, each of
+// which can keep an executor busy with thousands of subscriptions.
+const bytesPerSubscription = 64
+
 // A slotState says whether a batch holds a slot.
 type slotState uint8
 
@@ -112,6 +120,7 @@ func (q *workQueue) push(l *lane, b *batch) {
 		t.bytesLeft, t.turnPaused = bytesPerTurn, false
 	}
 	t.backlog++
+	b.ingress.cost = b.ingress.held + bytesPerSubscription*l.subscriptions.Load()
 	l.batches.pushBack(b, &b.ingress.link)
 	if l.state == laneIdle {
 		q.makeReady(l)
@@ -126,8 +135,8 @@ func (q *workQueue) pick() (*lane, *batch) {
 		t := q.active.first()
 		l := t.readyLanes.first()
 		b := l.batches.first()
-		if size := b.ingress.held; size <= t.bytesLeft {
-			t.bytesLeft -= size
+		if b.ingress.cost <= t.bytesLeft {
+			t.bytesLeft -= b.ingress.cost
 			l.remove(b)
 			q.makeUnready(l)
 			l.state, l.current = laneRunning, b
@@ -152,7 +161,7 @@ func (q *workQueue) skipTurns() {
 	turns := int64(-1) // fewest turns that any tenant needs; -1 until the first tenant is seen
 	for at := q.active.head; at != nil; at = at.next {
 		t := at.owner
-		missing := t.readyLanes.first().batches.first().ingress.held - t.bytesLeft
+		missing := t.readyLanes.first().batches.first().ingress.cost - t.bytesLeft
 		need := max(0, missing-1) / bytesPerTurn // without the last turn, which pick adds itself
 		if turns < 0 || need < turns {
 			turns = need

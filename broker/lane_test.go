@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 )
@@ -53,6 +54,32 @@ func TestRoundRobin(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A tiny publish to thousands of subscriptions takes as long as a large one. Earlier only its bytes counted, so that another
+// tenant had to wait for 2,000 of them.
+func TestRoundRobinCountsFanout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench(t, Config{PubWorkers: 1, PubQueueDepth: 500})
+		g := turnstile{pass: make(chan struct{})}
+		wide, quiet := b.lane("wide", g.execute), b.lane("quiet", g.execute)
+		wide.subscriptions.Store(4000)
+		conn := b.conn()
+		r := b.reader(conn)
+		go r.publish(wide, r.batch(30, 1), enqueueDrop, nil, 0) // keeps the only executor busy
+		synctest.Wait()
+		w := b.reader(conn)
+		for range 400 {
+			w.publish(wide, w.batch(30, 1), enqueueDrop, nil, 0)
+		}
+		w.publish(quiet, w.batch(30, 2), enqueueDrop, nil, 0)
+		close(g.pass)
+		<-b.whenEmpty()
+		if at := slices.Index(g.order(), 2); at < 0 || at > 2 {
+			t.Errorf("the quiet tenant came after %d publishes of the other", at)
+		}
+		b.wantEmpty(t, conn)
+	})
 }
 
 // TestRoundRobinByBytes checks that tenants get equal numbers of bytes, not of publishes: 10

@@ -105,6 +105,7 @@ func (s *stream) subscribe(sub *subscription, start *wire.Start) error {
 		}
 	}
 	s.subs = append(slices.Clip(s.subs), sub) // Clip forces append to copy
+	s.lane.subscriptions.Add(1)
 	if sub.offsets {
 		s.offsetSubs++
 	}
@@ -142,6 +143,7 @@ func (s *stream) unsubscribe(sub *subscription) {
 	defer s.mu.Unlock()
 	i := slices.Index(s.subs, sub)
 	s.subs = slices.Concat(s.subs[:i], s.subs[i+1:])
+	s.lane.subscriptions.Add(-1)
 	if sub.offsets {
 		s.offsetSubs--
 	}

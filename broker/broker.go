@@ -86,6 +86,7 @@ func New(cfg Config) (*Broker, error) {
 	b.connLimits = newConnLimits(&b.cfg)
 	b.verifying = make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))
 	b.warnings.log = cfg.Logger
+	b.warnings.maxLogged = cfg.LogRepeats
 	tenants := cfg.tenants()
 	b.subscriberTotal = newTotalBudget(cfg.SubscriberQueueMaxBytesTotal, len(tenants))
 	for i, tenant := range tenants {

@@ -105,6 +105,9 @@ type Config struct {
 	// The answer to each further failure is delayed by 1 s, and its connection is closed unless it
 	// has already authenticated on some stream. If zero, 100.
 	AuthFailuresPerAddr int
+	// LogRepeats is how many warnings with the same text are logged within 10 s. Further ones are
+	// only counted. If zero, 10.
+	LogRepeats int
 	// FrameTimeout is how long a client may pause in the middle of a frame. A frame must also
 	// arrive at an average of at least 16 KiB/s. Time during which the broker is not reading the
 	// client's streams does not count. If zero, 20 s.
@@ -181,6 +184,7 @@ func (c Config) Resolve() (Config, error) {
 		resolveLimit(&c.MaxConns, 16384, "max connections"),
 		resolveLimit(&c.MaxConnsPerAddr, 4096, "max connections per address"),
 		resolveLimit(&c.AuthFailuresPerAddr, 100, "auth failures per address"),
+		resolveLimit(&c.LogRepeats, 10, "log repeats"),
 		resolveLimit(&c.UnfinishedMaxBytes, 512<<20, "unfinished max bytes"),
 		resolveLimit(&c.LogCapacity, 1024, "log capacity"),
 		resolveLimit(&c.RingMaxBytes, 64<<20, "ring max bytes"),

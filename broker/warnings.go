@@ -9,10 +9,11 @@ import (
 )
 
 // warnings is a rate-limited log for client errors, so that misbehaving clients cannot flood the
-// broker's log. For each message text it logs the first maxLoggedPerPeriod warnings of a period,
+// broker's log. For each message text it logs the first maxLogged warnings of a period,
 // and then one summary line with the number of suppressed warnings.
 type warnings struct {
-	log *slog.Logger
+	log       *slog.Logger
+	maxLogged int // Config.LogRepeats
 
 	mu      sync.Mutex
 	periods map[string]*warningPeriod // by text
@@ -27,10 +28,7 @@ type warningPeriod struct {
 	timer      *time.Timer // calls endPeriod
 }
 
-const (
-	maxLoggedPerPeriod = 10 // per message text
-	periodDuration     = 10 * time.Second
-)
+const periodDuration = 10 * time.Second
 
 // warn logs a warning about a client, unless the rate limit for its text has been reached. text
 // must be one of a few fixed strings; details belong in args.
@@ -47,7 +45,7 @@ func (w *warnings) add(text string, args []any) {
 		p = &warningPeriod{timer: time.AfterFunc(periodDuration, func() { w.endPeriod(text) })}
 		w.periods[text] = p
 	}
-	if p.logged < maxLoggedPerPeriod {
+	if p.logged < w.maxLogged {
 		p.logged++
 		w.log.Warn(text, args...)
 		return

@@ -239,7 +239,7 @@ func TestStreamsThatAuthenticate(t *testing.T) {
 // line for each.
 func TestRepeatedWarnings(t *testing.T) {
 	var log bytes.Buffer
-	run(t, "refused tokens", broker.Config{AuthFailuresPerAddr: 10_000, Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, n *Net) {
+	run(t, "refused tokens", broker.Config{AuthFailuresPerAddr: 10_000, LogRepeats: 5, Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(t *testing.T, n *Net) {
 		c := n.Dial()
 		n.Control(c)
 		for range 1000 {
@@ -250,7 +250,21 @@ func TestRepeatedWarnings(t *testing.T) {
 		pass(time.Minute)
 	})
 	lines := strings.Split(strings.TrimSpace(log.String()), "\n")
-	if last := lines[len(lines)-1]; len(lines) != 11 || !strings.Contains(last, `msg="authentication refused" repeated=990 within=10s remote=1.0.0.2:5000`) {
+	if last := lines[len(lines)-1]; len(lines) != 6 || !strings.Contains(last, `msg="authentication refused" repeated=995 within=10s remote=1.0.0.2:5000`) {
 		t.Errorf("%d lines, the last is %s", len(lines), last)
 	}
+}
+
+// The default limits must leave room for a bench with fanout 500, whose clients all connect from one address.
+func TestDefaultsAdmitFanout500(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const clients = 500 + 1
+		n := Start(t, broker.Config{}, Options{Hosts: clients, OneAddress: true})
+		for range clients {
+			n.Control(n.Dial())
+		}
+		if got := n.Broker.Stats().Connections; got != clients {
+			t.Errorf("%d connections, want %d", got, clients)
+		}
+	})
 }

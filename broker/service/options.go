@@ -109,6 +109,7 @@ func brokerConfig(s *settings.Broker) (broker.Config, error) {
 		MaxConns:                     s.MaxConns,
 		MaxConnsPerAddr:              s.MaxConnsPerAddr,
 		AuthTimeout:                  milliseconds(s.AuthTimeout),
+		LogRepeats:                   s.LogRepeats,
 		AuthFailuresPerAddr:          s.AuthFailuresPerAddr,
 		FrameTimeout:                 milliseconds(s.FrameTimeout),
 		UnfinishedMaxBytes:           s.UnfinishedMaxBytes,

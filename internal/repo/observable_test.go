@@ -39,6 +39,7 @@ var observable = map[string]struct{ dir, test string }{
 	"max_conns_per_addr":          {dir: "broker/brokertest", test: "TestConnectionsPerAddress"},
 	"auth_timeout_ms":             {dir: "broker/brokertest", test: "TestConnectionsMustAuthenticate"},
 	"auth_failures_per_addr":      {dir: "broker/brokertest", test: "TestFailedAuthentications"},
+	"log_repeats":                 {dir: "broker/brokertest", test: "TestRepeatedWarnings"},
 	"frame_timeout_ms":            {dir: "broker/brokertest", test: "TestFramesThatStandStill"},
 	"unfinished_max_bytes":        {dir: "broker/brokertest", test: "TestUnfinishedBudget"},
 	"max_handshakes":              {dir: "internal/transport", test: "TestHandshakesOfOneAddress"},

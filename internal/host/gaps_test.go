@@ -77,7 +77,11 @@ func waitUntilStopped(t *testing.T, p *os.Process) {
 }
 
 func TestStoppedProcessNoticesItsGap(t *testing.T) {
-	for _, work := range []string{"idle", "busy"} {
+	for _, work := range []string{"idle", "busy", "deaf"} {
+		continued := work != "deaf"
+		if _, known := waitedForCPU(); !known && !continued {
+			t.Skip("without SIGCONT, only a kernel that reports waits for a CPU can prove a gap")
+		}
 		const stopped = time.Second
 		gaps := watcher(t, work, func(p *os.Process) {
 			signalAll(t, p, syscall.SIGSTOP)
@@ -92,8 +96,8 @@ func TestStoppedProcessNoticesItsGap(t *testing.T) {
 			}
 		}
 		// Length leaves out waits for a CPU just before the stop.
-		if !longest.Continued || longest.Length < stopped/4 {
-			t.Errorf("%s process, stopped for %v: gaps %+v, want one of at least %v that SIGCONT ended", work, stopped, gaps, stopped/4)
+		if longest.Continued != continued || longest.Length < stopped/4 {
+			t.Errorf("%s process, stopped for %v: gaps %+v, want one of at least %v, continued: %v", work, stopped, gaps, stopped/4, continued)
 		}
 	}
 }

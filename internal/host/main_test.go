@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
 	"runtime"
+	"syscall"
 	"testing"
 	"time"
 
@@ -51,6 +53,9 @@ const gapWatcherArg = "watch-for-gaps"
 // when its stdin closes.
 func watchGaps(work string) int {
 	w := WatchGaps()
+	if work == "deaf" { // like a process in a paused virtual machine, which gets no SIGCONT
+		signal.Reset(syscall.SIGCONT)
+	}
 	if work == "busy" {
 		for range 3 {
 			go func() {

@@ -33,7 +33,7 @@ func (t *trial) recordCosts(r *runrecord.Record) {
 	if !t.reachedMeasuring() {
 		return
 	}
-	t.recordNoise(r, ownCPU(results))
+	t.recordNoise(r, results)
 	r.Checkpoints = t.checkpoints()
 	r.Wakeups = t.wakeups()
 }
@@ -51,13 +51,13 @@ func ownCPU(processes []processResult) int64 {
 
 func abs(n int64) int64 { return max(n, -n) }
 
-// recordNoise records the CPU load from other programs on this machine (noise). trialNs is the trial's own CPU time.
-func (t *trial) recordNoise(r *runrecord.Record, trialNs int64) {
+// recordNoise records the CPU load from other programs on this machine (noise). processes are those of the trial.
+func (t *trial) recordNoise(r *runrecord.Record, processes []processResult) {
 	if t.Sizes.Turn.Of > 1 {
 		return // concurrent trials would count as noise, so their parent process measures the noise instead
 	}
 	here := t.thisMachine()
-	trialNs += here.AwakeNs // CPU time of the busy loops that keep the processors from halting
+	trialNs := ownCPU(processes) + here.AwakeNs // AwakeNs: the busy loops that keep the processors from halting
 	r.Host.Noise = t.noiseOf("the machine", here.Noise.Without(trialNs))
 }
 

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"felix/internal/host"
+	"felix/internal/runrecord"
+	"felix/latencydemo/internal/measure"
 )
 
 // The CPU time of a broker on another machine is not the trial's own on this machine. Earlier it counted as such, and
@@ -17,5 +19,18 @@ func TestOwnCPUIsOfThisMachine(t *testing.T) {
 	})
 	if got != 7 {
 		t.Errorf("own CPU time %d ns, want 7", got)
+	}
+}
+
+// The machine was busy for 1 s of 2, and a broker that the trial did not start used nearly all of that time.
+func TestExternalBrokerIsNoNoise(t *testing.T) {
+	machine := &machineWatch{}
+	machine.result.Noise = host.Noise{Steal: new(0.0), BusyNs: 1e9, CapacityNs: 2e9}
+	x := &trial{Plan: &Plan{}, proc: &process{clock: measure.NewClock(), machine: machine}}
+	broker := processResult{Name: "broker", FromOutside: true, Usage: host.Usage{UserNs: new(int64(0.95e9)), SystemNs: new(int64(0))}}
+	var r runrecord.Record
+	x.recordNoise(&r, []processResult{broker})
+	if n := r.Host.Noise; n == nil || n.Grade != string(host.Quiet) {
+		t.Errorf("noise %+v, warnings %q; want a quiet machine", n, x.warnings)
 	}
 }

@@ -37,6 +37,8 @@ func startAdmin(ctx context.Context, addr string, h http.Handler, log *slog.Logg
 		server: &http.Server{
 			Handler:           h,
 			ReadHeaderTimeout: 5 * time.Second,
+			WriteTimeout:      30 * time.Second, // or a client that does not read would pin its page for ever
+			MaxHeaderBytes:    8 << 10,
 			IdleTimeout:       time.Minute,
 			ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn), // for example: too many open files
 		},

@@ -24,13 +24,15 @@ import (
 // collected into a single write.
 type clientStream struct {
 	conn *conn
-	recv receiver
+	recv *unreadMeter
 	send *quic.Stream // nil on a publish-only stream
 	in   frameReader  // reads recv
 
 	replies replies
 	scratch []byte // buffer for small JSON bodies
 	held    int64  // bytes that count against Config.UnfinishedMaxBytes; see takeBytes
+
+	wasReset bool // the broker has reset both directions
 
 	watched frameWatch              // detects stalled frames; used only by Broker.watch
 	tooSlow atomic.Pointer[refusal] // set when Broker.watch ends the stream of a slow client
@@ -47,9 +49,10 @@ type receiver interface {
 	io.Reader
 	CancelRead(quic.StreamErrorCode)
 	SetReadDeadline(time.Time) error
+	SetReceiveFinalSizeCallback(func(int64))
 }
 
-func newClientStream(c *conn, recv receiver, send *quic.Stream) *clientStream {
+func newClientStream(c *conn, recv *unreadMeter, send *quic.Stream) *clientStream {
 	s := &clientStream{conn: c, recv: recv, send: send}
 	cfg := &c.broker.cfg
 	s.admission.admitted = make(chan struct{}, 1)
@@ -69,7 +72,7 @@ func newClientStream(c *conn, recv receiver, send *quic.Stream) *clientStream {
 }
 
 // serve runs the stream until it ends. The caller has already added the stream to conn.readers and
-// acquired a slot in conn.authSlots; serve releases both.
+// counted it as authenticating; serve undoes both.
 func (s *clientStream) serve() {
 	defer s.conn.readers.done()
 	defer s.conn.removeStream(s)
@@ -84,13 +87,18 @@ func (s *clientStream) serve() {
 	s.conn.addStream(s)
 	s.conn.setReadDeadline(s, time.Now().Add(authTimeout))
 	err := s.authenticate()
-	<-s.conn.authSlots // another stream of the connection may authenticate now
+	s.conn.endAuthentication()
 	if err == nil {
 		s.conn.setReadDeadline(s, time.Time{})
 		s.in.maxBytes = s.conn.broker.cfg.MaxFrameBytes
 		err = s.serveRequests()
 	}
 	s.end(err)
+	// QUIC keeps a stream until its last reply has arrived, which the client can put off for ever.
+	// So the unread bytes of a stream that ended with a reply stay charged to the connection.
+	if s.send == nil || s.wasReset {
+		s.recv.release()
+	}
 }
 
 const (
@@ -458,6 +466,7 @@ func (s *clientStream) reset(code transport.ApplicationErrorCode) {
 		}
 	}
 	s.send.CancelWrite(quic.StreamErrorCode(code))
+	s.wasReset = true
 }
 
 // finishTimeout limits the wait for the client to end its side, after the broker has ended its own.

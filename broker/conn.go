@@ -39,12 +39,13 @@ type conn struct {
 	pendingLink, hostPendingLink link[conn]
 	pendingFor                   time.Duration
 
-	// Semaphores that limit the cost of authentication.
-	authSlots chan struct{} // streams that are authenticating, maxAuthenticating at most
-	verifying chan struct{} // tokens that are being verified, one at most
+	// These two limit the cost of authentication.
+	auth      authQueue
+	verifying chan struct{} // semaphore: one token is verified at a time
 
 	waitingPublishes atomic.Int32 // publishes that wait for room; their streams are not read meanwhile
 	unfinished       atomic.Int64 // bytes of frames that are being read, and of large replies
+	unread           atomic.Int64 // bytes that QUIC keeps for streams that the client has ended; see unreadMeter
 	overLimit        atomic.Bool  // the broker is closing the connection; see closeOverLimit
 
 	mu       sync.Mutex
@@ -68,7 +69,6 @@ func newConn(b *Broker, q *transport.Conn) *conn {
 		publishBudget: budget{max: b.cfg.PubConnInflightBytes},
 
 		host:      transport.HostOf(q.RemoteAddr()),
-		authSlots: make(chan struct{}, maxAuthenticating),
 		verifying: make(chan struct{}, 1),
 
 		streams: make(map[*clientStream]struct{}),
@@ -87,52 +87,6 @@ func (c *conn) serve() {
 	<-c.readers.close()
 	close(c.readersEnded)
 	<-c.writers.close()
-}
-
-// acceptBidi accepts the streams on which the broker can reply.
-func (c *conn) acceptBidi() {
-	for {
-		s, err := c.quic.AcceptStream(c.quic.Context())
-		if err != nil || !c.startStream(s, s) {
-			return
-		}
-	}
-}
-
-// acceptUni accepts the streams that only publish.
-func (c *conn) acceptUni() {
-	for {
-		s, err := c.quic.AcceptUniStream(c.quic.Context())
-		if err != nil || !c.startStream(s, nil) {
-			return
-		}
-	}
-}
-
-// maxAuthenticating limits how many streams of a connection may authenticate at the same time. The
-// next stream is accepted when one of them finishes or reaches authTimeout.
-const maxAuthenticating = 16
-
-// startStream starts the goroutine of a client stream. If maxAuthenticating streams are authenticating,
-// it waits until one of them is done. send is nil if the client only publishes. startStream returns
-// false if the connection has ended.
-func (c *conn) startStream(recv receiver, send *quic.Stream) bool {
-	select {
-	case c.authSlots <- struct{}{}: // released by clientStream.serve
-	case <-c.gone:
-		return false
-	}
-	if c.readers.add() {
-		go newClientStream(c, recv, send).serve()
-		return true
-	}
-	// stopReading has closed the group, because the broker is shutting down.
-	<-c.authSlots
-	recv.CancelRead(quic.StreamErrorCode(transport.CodeShutdown))
-	if send != nil {
-		send.CancelWrite(quic.StreamErrorCode(transport.CodeShutdown))
-	}
-	return true
 }
 
 // verifyToken verifies a token. Each connection verifies one token at a time, so that a client with

@@ -52,11 +52,15 @@ const (
 func (m MemoryUse) Sum() int64 {
 	messages := m.RingBytes + m.CacheBytes + m.ingress() + m.Egress()
 	// A connection without client streams cannot fill its receive window.
-	windows := int64(min(m.Connections, m.Streams)) * m.ReceiveWindow
+	windows := int64(min(m.Connections, m.Streams)) * m.unreadPerConn()
 	clients := int64(m.Connections)*m.ConnBytes + int64(m.Streams)*m.StreamBytes +
 		int64(m.Handshakes)*m.HandshakeBytes + int64(m.Subscriptions)*m.SubscriptionBytes
 	return memoryBase + messages + windows + clients
 }
+
+// unreadPerConn returns the maximum number of bytes that QUIC keeps for one connection: a receive window
+// for its open streams, and another for those that the client has reset.
+func (m MemoryUse) unreadPerConn() int64 { return 2 * m.ReceiveWindow }
 
 // ingress returns the maximum number of bytes held by publishes that are not yet fanned out.
 func (m MemoryUse) ingress() int64 {
@@ -75,17 +79,19 @@ func (m MemoryUse) Egress() int64 {
 
 // String describes the memory limit of a broker without clients, and how much each client adds.
 func (m MemoryUse) String() string {
-	const mib = 1 << 20
+	const kib, mib = 1 << 10, 1 << 20
 	return fmt.Sprintf("memory limit %d MiB"+
 		", plus %d MiB per subscription and %d MiB per connection with subscriptions (at most %d MiB)"+
 		", plus %d MiB of publishes per connection (at most %d MiB)"+
-		", plus %d MiB per connection"+
-		", plus %d MiB of unfinished frames while there is a connection",
+		", plus %d MiB of unread data per connection"+
+		", plus %d MiB of unfinished frames while there is a connection"+
+		", plus %d KiB per connection, %d KiB per client stream, %d KiB per subscription and %d KiB per handshake",
 		(m.RingBytes+m.CacheBytes+memoryBase)/mib,
 		m.SubscriberQueueSize/mib, m.SubscriberEgress/mib, m.SubscriberTotal/mib,
 		m.ConnIngressBytes/mib, m.IngressBytes/mib,
-		m.ReceiveWindow/mib,
-		m.UnfinishedBytes/mib)
+		m.unreadPerConn()/mib,
+		m.UnfinishedBytes/mib,
+		m.ConnBytes/kib, m.StreamBytes/kib, m.SubscriptionBytes/kib, m.HandshakeBytes/kib)
 }
 
 // Memory returns the memory budget of a broker without clients.

@@ -28,7 +28,7 @@ func TestMemorySum(t *testing.T) {
 		{2, 2, 2, 512}, // the single limits would allow 640
 	} {
 		m.Subscriptions, m.Subscribers, m.Connections, m.Streams = tt.subscriptions, tt.subscribers, tt.connections, tt.connections
-		want := (10 + 96 + tt.egress + 20*int64(tt.connections)) * mib
+		want := (10 + 96 + tt.egress + 2*20*int64(tt.connections)) * mib
 		if m.Egress() != tt.egress*mib || m.Sum() != want {
 			t.Errorf("%d subscriptions on %d of %d connections: %d, sum %d; want %d, %d", tt.subscriptions, tt.subscribers, tt.connections,
 				m.Egress()/mib, m.Sum()/mib, tt.egress, want/mib)
@@ -51,8 +51,8 @@ func TestMemorySumOfClients(t *testing.T) {
 		{0, 0, 0, 0, 0},
 		{0, 0, 5, 0, 15},
 		{1, 0, 0, 0, 512 + 16 + 1},
-		{10, 7, 1, 0, 512 + 64 + 10 + 7*20 + 14 + 3}, // three connections have no stream
-		{2, 7, 0, 3, 512 + 32 + 2 + 2*20 + 14 + 12},
+		{10, 7, 1, 0, 512 + 64 + 10 + 7*2*20 + 14 + 3}, // three connections have no stream
+		{2, 7, 0, 3, 512 + 32 + 2 + 2*2*20 + 14 + 12},
 	} {
 		m.Connections, m.Streams, m.Handshakes, m.Subscriptions = tt.connections, tt.streams, tt.handshakes, tt.subscriptions
 		if got := m.Sum()/mib - 96 - 64; got != tt.want {

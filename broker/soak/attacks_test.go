@@ -22,8 +22,16 @@ import (
 	"felix/internal/wire"
 )
 
-// hostile is the only stream of the attacking tenant. The tenant also has one cache.
+// hostile is the stream of the attacking tenant that most attacks use. The tenant also has one cache.
 var hostile = wire.Scope{Tenant: "b", Namespace: "default", Stream: "latency"}
+
+// hostileStreams are all streams of the attacking tenant: as many as the broker has executors by default.
+var hostileStreams = []wire.Scope{
+	hostile,
+	{Tenant: "b", Namespace: "default", Stream: "second"},
+	{Tenant: "b", Namespace: "default", Stream: "third"},
+	{Tenant: "b", Namespace: "default", Stream: "fourth"},
+}
 
 // attackWorkers is how many goroutines an attacker uses for a flood. busyLoops uses as many, so that both take the same
 // processor time.
@@ -52,6 +60,10 @@ var attacks = []attack{
 	{"stops", "subscriptions that are stopped as soon as they are there", stoppedSubscriptions},
 	{"windows", "20 subscriptions that take a few bytes at a time", tinyWindows},
 	{"streams", "streams that are opened and reset, one after the other", emptyStreams},
+	{"abandoned", "streams that are filled and reset before the broker reads them", abandonedStreams},
+	{"retries", "handshakes that prove their address, and then fall silent", provenHandshakes},
+	{"fanout", "tiny publishes to 4 streams with 4,000 subscriptions each", wideFanout},
+	{"crumbs", "unread streams that are filled with 128 bytes per packet", crumbs},
 }
 
 // busyLoops uses as much processor time as an attack, but does nothing to the broker. Attacks are compared with it.
@@ -297,18 +309,30 @@ func failedAuthentications(ctx context.Context, a *attacker) error {
 	return nil
 }
 
-// deaf is a socket that receives nothing, so that a handshake on it never ends.
+// deaf is a socket that receives nothing, so that a handshake on it never ends. It may make an exception for a QUIC Retry.
 type deaf struct {
 	net.PacketConn
-	closed chan struct{}
+	hearsRetry bool
+	closed     chan struct{}
 }
 
-func (d deaf) ReadFrom([]byte) (int, net.Addr, error) {
+func (d deaf) ReadFrom(p []byte) (int, net.Addr, error) {
+	const retryType = 0xf0 // the first four bits of a Retry packet
+	for d.hearsRetry {
+		n, from, err := d.PacketConn.ReadFrom(p)
+		if err != nil || p[0]&retryType == retryType {
+			return n, from, err
+		}
+	}
 	<-d.closed
 	return 0, nil, net.ErrClosed
 }
 
-func halfHandshakes(ctx context.Context, a *attacker) error {
+func halfHandshakes(ctx context.Context, a *attacker) error { return a.beginHandshakes(ctx, false) }
+
+func provenHandshakes(ctx context.Context, a *attacker) error { return a.beginHandshakes(ctx, true) }
+
+func (a *attacker) beginHandshakes(ctx context.Context, answerRetry bool) error {
 	to, err := net.ResolveUDPAddr("udp", a.addr)
 	if err != nil {
 		return err
@@ -319,7 +343,7 @@ func halfHandshakes(ctx context.Context, a *attacker) error {
 			return err
 		}
 		defer sock.Close()
-		d := deaf{sock, make(chan struct{})}
+		d := deaf{sock, answerRetry, make(chan struct{})}
 		tr := &quic.Transport{Conn: d}
 		defer tr.Close()
 		defer close(d.closed)
@@ -555,6 +579,102 @@ func emptyStreams(ctx context.Context, a *attacker) error {
 			s.CancelWrite(0)
 			s.CancelRead(0)
 			a.count(nil)
+		}
+	})
+	return nil
+}
+
+// dialUnread opens a connection whose next streams the broker does not read for 10 s. The broker lets only 16 streams
+// authenticate at a time, and waits 5 s for each.
+func (a *attacker) dialUnread(ctx context.Context) (*quic.Conn, error) {
+	c, err := a.dial(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	for range 32 {
+		s, err := c.OpenStreamSync(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := s.Write([]byte{0}); err != nil {
+			return nil, err
+		}
+	}
+	return c, nil
+}
+
+// abandonedStreams relies on QUIC giving back the flow-control credit of a stream that is reset, although its data is unread.
+func abandonedStreams(ctx context.Context, a *attacker) error {
+	data := make([]byte, 15<<20)
+	a.flood(ctx, func(ctx context.Context) error {
+		c, err := a.dialUnread(ctx)
+		if err != nil {
+			return err
+		}
+		defer c.CloseWithError(0, "")
+		for range 128 { // about 2 GiB
+			s, err := c.OpenStreamSync(ctx)
+			if err != nil {
+				return err
+			}
+			if _, err := s.Write(data); err != nil {
+				return err
+			}
+			s.CancelWrite(0)
+			a.count(nil)
+		}
+		return nil
+	})
+	return nil
+}
+
+func wideFanout(ctx context.Context, a *attacker) error {
+	var frames []byte
+	for _, scope := range hostileStreams {
+		c, err := a.dial(ctx, nil)
+		if err != nil {
+			return err
+		}
+		s, err := a.open(ctx, c)
+		if err != nil {
+			return err
+		}
+		for range 4000 {
+			if err := ask(s, wire.Subscribe{Scope: scope}, wire.Subscribed{}); err != nil {
+				return err
+			}
+		}
+		batch := wire.PublishBatch{Scope: scope, Payloads: [][]byte{{}}}
+		frames = batch.Append(frames)
+	}
+	a.flood(ctx, func(ctx context.Context) error { return a.send(ctx, frames) })
+	return nil
+}
+
+func crumbs(ctx context.Context, a *attacker) error {
+	crumb := make([]byte, 128)
+	a.flood(ctx, func(ctx context.Context) error {
+		c, err := a.dialUnread(ctx)
+		if err != nil {
+			return err
+		}
+		defer c.CloseWithError(0, "")
+		var streams []*quic.Stream
+		for range 1000 {
+			s, err := c.OpenStreamSync(ctx)
+			if err != nil {
+				return err
+			}
+			streams = append(streams, s)
+		}
+		for {
+			for _, s := range streams {
+				if _, err := s.Write(crumb); err != nil {
+					return err
+				}
+			}
+			a.count(nil)
+			time.Sleep(5 * time.Millisecond)
 		}
 	})
 	return nil

@@ -30,9 +30,6 @@ var (
 // minCompared is the shortest run whose latencies are compared with others.
 const minCompared = 10 * time.Second
 
-// memorySlack is how many bytes the broker's process may use beyond the sum of its memory limits.
-const memorySlack = 128 << 20
-
 var guest = wire.Scope{Tenant: "a", Namespace: "default", Stream: "latency"}
 
 // TestNeighbour measures one tenant, the guest, while another one attacks the broker. The guest's run must be valid and
@@ -45,7 +42,7 @@ func TestNeighbour(t *testing.T) {
 	if err != nil {
 		t.Fatalf("-attack: %v", err)
 	}
-	s := newSite(t, guest, hostile)
+	s := newSite(t, append(hostileStreams, guest)...)
 	out := t.Output()
 	fmt.Fprintf(out, "%-16s %-9s %10s %10s %10s   %s\n", "neighbour", "run", "p99", "memory", "limit", "what it did")
 	latencies := map[string][]time.Duration{}
@@ -117,7 +114,7 @@ func (s *site) beside(t *testing.T, x attack, d time.Duration) (r beside) {
 		for tick := time.Tick(time.Second / 4); watching.Err() == nil; {
 			doc, err := b.stats(watching, "")
 			if err == nil {
-				r.limit, r.memory = max(r.limit, doc.MemorySum+memorySlack), max(r.memory, int64(doc.Process.HeapBytes))
+				r.limit, r.memory = max(r.limit, doc.MemorySum), max(r.memory, int64(doc.Process.HeapBytes))
 			}
 			select {
 			case <-tick:

@@ -53,6 +53,7 @@ var Tables = []Table{
 		{"subscriptions from the earliest message on are never read", "They count in `subscriber_queue_max_bytes_total`. Later ones of the tenant begin at a later message.", "broker/brokertest", "TestReplaysThatNobodyReads"},
 		{"a client announces large frames and sends nothing", "The broker holds what has arrived. The frame's QUIC stream ends after 20 s without a byte (`frame_timeout_ms`).", "broker/brokertest", "TestFramesThatStandStill"},
 		{"many clients hold half-sent frames", "The connection that holds most is closed when `unfinished_max_bytes` is reached.", "broker/brokertest", "TestUnfinishedBudget"},
+		{"a client fills streams and resets them before they are read", "Its connection is closed when they hold more than `conn_recv_window`.", "broker/brokertest", "TestAbandonedStreams"},
 		{"one address opens too many connections", "New ones from there are refused, and the error names the limit.", "broker/brokertest", "TestConnectionsPerAddress"},
 		{"a client connects and does not authenticate", "Its connection is closed after `auth_timeout_ms`.", "broker/brokertest", "TestConnectionsMustAuthenticate"},
 		{"one address fails to authenticate again and again", "It is refused for a while. The log counts the failures in one line.", "broker/brokertest", "TestFailedAuthentications"},

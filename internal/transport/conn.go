@@ -65,6 +65,9 @@ func newConn(qc *quic.Conn, sock *socket, p *peer, cfg Config, forget func(*Conn
 	return c
 }
 
+// ReceiveWindow returns how many unread bytes the peer may send on all streams together.
+func (c *Conn) ReceiveWindow() int64 { return c.cfg.ConnRecvWindow }
+
 // ID returns the identifier used in the connection's statistics. It is unique within the process.
 func (c *Conn) ID() string { return c.id }
 

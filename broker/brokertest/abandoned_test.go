@@ -1,0 +1,77 @@
+package brokertest
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"felix/broker"
+	"felix/internal/transport"
+	"felix/internal/wire"
+)
+
+// QUIC gives a client its flow-control credit back when the client resets a stream, but keeps the unread data until the
+// broker is done with that stream. Earlier, one connection could make the broker hold gigabytes in this way.
+func TestAbandonedStreams(t *testing.T) {
+	const message = "max unread bytes of ended streams exceeded"
+	withSmallWindows := func(name string, cfg broker.Config, f func(*testing.T, *Net, *transport.Conn)) {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := Start(t, cfg, Options{Server: transport.Config{StreamRecvWindow: 256 << 10, ConnRecvWindow: 512 << 10}})
+				f(t, n, n.Dial())
+			})
+		})
+	}
+	// abandon sends 200 kB, of which the broker may read a part, and resets the stream.
+	abandon := func(s *Stream) {
+		_, _ = s.Bidi.Write(large(200_000)) // fails once the broker has closed the connection
+		wait(100)
+		s.Bidi.CancelWrite(0)
+		wait(100)
+	}
+	withSmallWindows("that wait for their turn to authenticate", broker.Config{}, func(t *testing.T, n *Net, c *transport.Conn) {
+		n.Control(c)
+		var streams []*Stream
+		for range 16 + 3 {
+			streams = append(streams, n.Open(c))
+		}
+		for _, s := range streams[16:] {
+			abandon(s)
+		}
+		wantClosed(t, c, transport.CodeLimit, message)
+	})
+	withSmallWindows("that wait for room", stalling(broker.Config{PubIngressWait: true, PubConnInflightBytes: 1000}), func(t *testing.T, n *Net, c *transport.Conn) {
+		stall(t, n, n.Control(c), Demo)
+		streams := []*Stream{n.Control(c), n.Control(c), n.Control(c), n.Control(c)}
+		for _, s := range streams {
+			_, _ = s.Bidi.Write(large(2000)) // the broker reads no further
+			abandon(s)
+		}
+		wantClosed(t, c, transport.CodeLimit, message)
+	})
+	withSmallWindows("that the broker has let go", broker.Config{}, func(t *testing.T, n *Net, c *transport.Conn) {
+		for range 20 {
+			s := n.Control(c)
+			s.Raw(frame(0, "no JSON"))
+			abandon(s)
+			pass(time.Second)
+		}
+		s := n.Control(c)
+		s.PublishAcked(1, Demo, "x")
+		s.Want(wire.PublishAck{RequestID: 1, OK: true})
+	})
+	withSmallWindows("that end in order", broker.Config{}, func(t *testing.T, n *Net, c *transport.Conn) {
+		var streams []*Stream
+		for range 20 {
+			streams = append(streams, n.Control(c))
+		}
+		for _, s := range streams {
+			s.Raw(large(200_000))
+			s.CloseSend()
+		}
+		for _, s := range streams {
+			s.WantEnd()
+		}
+		wantOpen(t, c, "a client that only closed its streams")
+	})
+}

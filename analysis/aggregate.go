@@ -11,9 +11,14 @@ import (
 	"felix/internal/cli"
 )
 
-// runAggregate implements "analysis aggregate", which exports benchmark results as CSV or JSON for other programs. The runs
-// table has one row per benchmark run. The cells table has one row per cell: a summary of all runs with the same benchmark
-// parameters, build, host and settings.
+const aggregateHelp = "analysis aggregate writes tables of runs and cells for other programs. Later versions may add\n" +
+	"columns, but rename none."
+
+// runAggregate implements "analysis aggregate", which exports benchmark results as CSV or JSON for other
+// programs. It can write two tables:
+//
+//   - runs: one row per benchmark run;
+//   - cells: one row per cell, which summarises the runs with the same parameters, build, host and settings.
 func runAggregate(args []string, stdout io.Writer, say func(string, ...any)) error {
 	var src source // which sessions to read
 	var runsPath, cellsPath string
@@ -25,11 +30,10 @@ func runAggregate(args []string, stdout io.Writer, say func(string, ...any)) err
 	f.Var(format, "format", "format of both files")
 	src.addFlags(f)
 	f.BoolVar(&describeColumns, "columns", false, "only print a description of every column, as Markdown")
-	const about = "analysis aggregate writes tables of runs and cells for other programs. Later versions may add\n" +
-		"columns, but rename none."
-	if done, err := parseFlagsOnly(f, args, about, stdout); done || err != nil {
+	if done, err := parseFlagsOnly(f, args, aggregateHelp, stdout); done || err != nil {
 		return err
 	}
+
 	const hint = "give --runs FILE, --cells FILE or both"
 	switch {
 	case describeColumns:
@@ -42,8 +46,8 @@ func runAggregate(args []string, stdout io.Writer, say func(string, ...any)) err
 	return writeTables(src, runsPath, cellsPath, aggregate.Format(format.name), stdout, say)
 }
 
-// writeTables writes both tables in one pass over the records. An empty path omits its table. The files are written under
-// temporary names and renamed on success.
+// writeTables writes both tables in one pass over the records. An empty path omits its table.
+// The files are written under temporary names and renamed on success.
 func writeTables(src source, runsPath, cellsPath string, format aggregate.Format, stdout io.Writer, say load.Say) error {
 	runsFile, cellsFile, err := openBoth(runsPath, cellsPath, stdout)
 	if err != nil {
@@ -51,6 +55,7 @@ func writeTables(src source, runsPath, cellsPath string, format aggregate.Format
 	}
 	defer runsFile.discard() // does nothing after keep
 	defer cellsFile.discard()
+
 	w := aggregate.NewWriter(writerOrNil(runsFile), writerOrNil(cellsFile), format)
 	sessions, err := src.read(w.Add, say)
 	if err != nil {
@@ -65,8 +70,8 @@ func writeTables(src source, runsPath, cellsPath string, format aggregate.Format
 	return errors.Join(runsFile.keep(), cellsFile.keep())
 }
 
-// writerOrNil converts a nil *output to a nil io.Writer. A plain conversion would yield a non-nil interface value, and
-// NewWriter would not omit the table.
+// writerOrNil converts a nil *output to a nil io.Writer. A plain conversion would yield a non-nil
+// interface value, and NewWriter would not omit the table.
 func writerOrNil(o *output) io.Writer {
 	if o == nil {
 		return nil

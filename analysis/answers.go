@@ -18,38 +18,48 @@ import (
 	"felix/internal/workload"
 )
 
-// answers holds one answer per question of a grid (the list of benchmark cases that a session measured). A question asks how a
-// metric changes with one parameter, for example latency with payload size. The values of the parameter are its levels.
+// answers is what "analysis explain" prints for a session whose grid has questions.
+//
+// A grid is the list of benchmark cases that a session measured. A question asks how a metric changes
+// with one parameter, the factor: for example, how latency changes with payload size. Each value of the
+// factor is called a level.
 type answers []compare.Answer
 
-// answerGrid answers the grid questions of the named session.
-//
-// It returns nil, nil if the session has no questions, or if name does not identify exactly one session. The caller then falls
-// back to another kind of explanation, which reports a bad name.
+// answerGrid answers the grid questions of the named session. It returns nil answers and no error if
+// there is nothing to answer: the session has no questions, or name does not identify one session.
 func answerGrid(resultsDir, name string, say load.Say) (answers, error) {
-	found, err := load.Find(resultsDir, name, func(string, ...any) {}) // remarks on other sessions don't matter here
+	found, err := load.Find(resultsDir, name, sayNothing) // warnings about other sessions do not matter here
 	if err != nil {
-		return nil, nil
+		return nil, nil // the caller falls back to another explanation, which reports the bad name
 	}
-	gridJSON, err := os.ReadFile(filepath.Join(found.Session.Dir, runrecord.GridFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil // the session measured no grid
-	}
-	var grid workload.Grid
-	if err == nil {
-		err = json.Unmarshal(gridJSON, &grid)
-	}
+	questions, err := readGridQuestions(found.Session.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("read the grid of the session: %w", err)
 	}
-	if len(grid.Questions) == 0 {
+	if len(questions) == 0 {
 		return nil, nil
 	}
 	session, err := readSide(name, found, say)
 	if err != nil {
 		return nil, err
 	}
-	return compare.AnswerQuestions(grid.Questions, session), nil
+	return compare.AnswerQuestions(questions, session), nil
+}
+
+// readGridQuestions returns the questions in a session's grid file. A session without a grid has none.
+func readGridQuestions(sessionDir string) ([]workload.Question, error) {
+	data, err := os.ReadFile(filepath.Join(sessionDir, runrecord.GridFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	var grid workload.Grid
+	if err := json.Unmarshal(data, &grid); err != nil {
+		return nil, err
+	}
+	return grid.Questions, nil
 }
 
 // WriteText writes each question and its answer, followed by the measured value at each level.
@@ -87,36 +97,53 @@ func (all answers) WriteMarkdown(w io.Writer) error {
 	return err
 }
 
-// WriteJSON writes an array with one object per question.
+// WriteJSON writes an array with one answerJSON per question.
 func (all answers) WriteJSON(w io.Writer) error {
-	type jsonLevel struct {
-		Level  string   `json:"level"`
-		Median float64  `json:"median"`
-		Low    *float64 `json:"low"` // Low and High bound the median's confidence interval; null for a single trial
-		High   *float64 `json:"high"`
-		N      int      `json:"n"` // number of trials
-	}
-	type jsonAnswer struct {
-		Question string           `json:"question"`
-		Factor   string           `json:"factor"`
-		Metric   runrecord.Metric `json:"metric"`
-		Trend    workload.Trend   `json:"trend"`
-		Answer   string           `json:"answer"`
-		Levels   []jsonLevel      `json:"levels"`
-	}
-	list := []jsonAnswer{}
+	list := []answerJSON{} // encodes as [] rather than null
 	for _, a := range all {
-		levels := []jsonLevel{} // encodes as [] rather than null
-		for _, l := range a.Levels {
-			level := jsonLevel{Level: l.Name, Median: l.Figure.Median, N: l.Figure.N}
-			if l.Figure.N > 1 {
-				level.Low, level.High = &l.Figure.Low, &l.Figure.High
-			}
-			levels = append(levels, level)
-		}
-		list = append(list, jsonAnswer{a.Question.Text, a.Question.Factor, a.Metric, a.Trend, a.Text, levels})
+		list = append(list, newAnswerJSON(a))
 	}
-	e := json.NewEncoder(w)
-	e.SetIndent("", "  ")
-	return e.Encode(list)
+	encoder := json.NewEncoder(w)
+	encoder.SetIndent("", "  ")
+	return encoder.Encode(list)
+}
+
+// answerJSON is the JSON form of one answer.
+type answerJSON struct {
+	Question string           `json:"question"`
+	Factor   string           `json:"factor"`
+	Metric   runrecord.Metric `json:"metric"`
+	Trend    workload.Trend   `json:"trend"`
+	Answer   string           `json:"answer"`
+	Levels   []levelJSON      `json:"levels"`
+}
+
+// levelJSON is the measurement at one level. Low and High bound the confidence interval of the median.
+// They are null if there was only one trial.
+type levelJSON struct {
+	Level  string   `json:"level"`
+	Median float64  `json:"median"`
+	Low    *float64 `json:"low"`
+	High   *float64 `json:"high"`
+	N      int      `json:"n"` // number of trials
+}
+
+func newAnswerJSON(a compare.Answer) answerJSON {
+	levels := []levelJSON{} // encodes as [] rather than null
+	for _, l := range a.Levels {
+		level := levelJSON{Level: l.Name, Median: l.Figure.Median, N: l.Figure.N}
+		if l.Figure.N > 1 {
+			level.Low = &l.Figure.Low
+			level.High = &l.Figure.High
+		}
+		levels = append(levels, level)
+	}
+	return answerJSON{
+		Question: a.Question.Text,
+		Factor:   a.Question.Factor,
+		Metric:   a.Metric,
+		Trend:    a.Trend,
+		Answer:   a.Text,
+		Levels:   levels,
+	}
 }

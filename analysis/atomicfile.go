@@ -8,59 +8,22 @@ import (
 	"syscall"
 )
 
-// output is an io.Writer that creates a file atomically: it writes to a temporary file, and keep renames the file into place.
-// A killed process or a full disk therefore never leaves a truncated table that looks complete. Symbolic links, pipes, devices
-// and stdout ("-") are written directly.
+// outputFileMode is the permission of the files that an output creates.
+const outputFileMode = 0o644
+
+// output is an io.Writer that creates a file atomically: it writes to a temporary file, and keep
+// renames that file into place. A killed process or a full disk therefore never leaves a truncated
+// table that looks complete. Symbolic links, pipes, devices and stdout are written directly.
+//
+// Open it, defer discard, write, and call keep on success. writeOutput does all four steps.
 //
 // A nil *output means that no output was requested. Calling keep or discard on nil does nothing.
 type output struct {
-	path      string    // final path, or "stdout"
-	stdout    io.Writer // set only when writing to stdout
-	file      *os.File  // nil for stdout, and after keep or discard
-	temporary bool      // whether file has a temporary name until keep
-	// ignoreEPIPE makes Write succeed on a broken pipe, so that a second output can still be completed.
-	ignoreEPIPE bool
-}
-
-// openOutput opens path for writing. It returns nil if path is "".
-func openOutput(path string, stdout io.Writer) (*output, error) {
-	switch path {
-	case "":
-		return nil, nil
-	case "-":
-		return &output{path: "stdout", stdout: stdout}, nil
-	}
-	o := &output{path: path}
-	info, err := os.Lstat(path)
-	if err == nil && !info.Mode().IsRegular() { // a link, a pipe or a device, which must not be replaced
-		o.file, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
-	} else {
-		o.temporary = true
-		o.file, err = os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*.tmp")
-		if err == nil {
-			err = o.file.Chmod(0o644) // CreateTemp uses mode 0600
-		}
-	}
-	if err != nil {
-		o.discard()
-		return nil, o.writeError(err)
-	}
-	return o, nil
-}
-
-// openBoth opens two outputs. If both are requested, a broken pipe on one does not prevent the other from being completed.
-func openBoth(pathA, pathB string, stdout io.Writer) (a, b *output, err error) {
-	if a, err = openOutput(pathA, stdout); err != nil {
-		return nil, nil, err
-	}
-	if b, err = openOutput(pathB, stdout); err != nil {
-		a.discard()
-		return nil, nil, err
-	}
-	if a != nil && b != nil {
-		a.ignoreEPIPE, b.ignoreEPIPE = true, true
-	}
-	return a, b, nil
+	path        string    // final path, or "stdout"
+	stdout      io.Writer // set only when writing to stdout
+	file        *os.File  // nil for stdout, and after keep or discard
+	temporary   bool      // file has a temporary name until keep
+	ignoreEPIPE bool      // Write succeeds on a broken pipe; set by openBoth
 }
 
 // writeOutput opens an output and lets write fill it. It keeps the file only if write succeeds.
@@ -76,11 +39,58 @@ func writeOutput(path string, stdout io.Writer, write func(io.Writer) error) err
 	return o.keep()
 }
 
-// sameFile reports whether two paths name the same file. The file need not exist yet, but its directory must.
-func sameFile(a, b string) bool {
-	aDir, aErr := os.Stat(filepath.Dir(a))
-	bDir, bErr := os.Stat(filepath.Dir(b))
-	return filepath.Base(a) == filepath.Base(b) && aErr == nil && bErr == nil && os.SameFile(aDir, bDir)
+// openOutput opens path for writing. The path "-" means stdout, and "" yields a nil output.
+func openOutput(path string, stdout io.Writer) (*output, error) {
+	switch path {
+	case "":
+		return nil, nil
+	case "-":
+		return &output{path: "stdout", stdout: stdout}, nil
+	}
+	o := &output{path: path, temporary: !isSpecialFile(path)}
+	if err := o.openFile(); err != nil {
+		o.discard()
+		return nil, o.writeError(err)
+	}
+	return o, nil
+}
+
+// isSpecialFile reports whether path exists but is not a regular file. A link, a pipe or a device must
+// not be replaced by a rename.
+func isSpecialFile(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && !info.Mode().IsRegular()
+}
+
+// openFile sets o.file to a new temporary file next to o.path, or else to o.path itself.
+func (o *output) openFile() (err error) {
+	if !o.temporary {
+		o.file, err = os.OpenFile(o.path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, outputFileMode)
+		return err
+	}
+	pattern := "." + filepath.Base(o.path) + ".*.tmp"
+	o.file, err = os.CreateTemp(filepath.Dir(o.path), pattern)
+	if err != nil {
+		return err
+	}
+	return o.file.Chmod(outputFileMode) // CreateTemp uses mode 0600
+}
+
+// openBoth opens two outputs. If both are requested, a broken pipe on one does not prevent the other
+// from being completed.
+func openBoth(pathA, pathB string, stdout io.Writer) (a, b *output, err error) {
+	if a, err = openOutput(pathA, stdout); err != nil {
+		return nil, nil, err
+	}
+	if b, err = openOutput(pathB, stdout); err != nil {
+		a.discard()
+		return nil, nil, err
+	}
+	if a != nil && b != nil {
+		a.ignoreEPIPE = true
+		b.ignoreEPIPE = true
+	}
+	return a, b, nil
 }
 
 // Write writes p to the file or to stdout.
@@ -116,7 +126,8 @@ func (o *output) keep() error {
 	return nil
 }
 
-// discard closes the file, and removes it if it has a temporary name. After keep it does nothing, so it can be deferred.
+// discard closes the file, and removes it if it has a temporary name. After keep it does nothing,
+// so it can be deferred.
 func (o *output) discard() {
 	if o == nil || o.file == nil {
 		return
@@ -135,4 +146,15 @@ func (o *output) writeError(err error) error {
 		err = pathErr.Err
 	}
 	return &os.PathError{Op: "write", Path: o.path, Err: err}
+}
+
+// sameFile reports whether two paths name the same file. The file need not exist yet, but its
+// directory must.
+func sameFile(a, b string) bool {
+	aDir, aErr := os.Stat(filepath.Dir(a))
+	bDir, bErr := os.Stat(filepath.Dir(b))
+	if aErr != nil || bErr != nil {
+		return false
+	}
+	return os.SameFile(aDir, bDir) && filepath.Base(a) == filepath.Base(b)
 }

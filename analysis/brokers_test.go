@@ -34,8 +34,8 @@ func brokersSession(t *testing.T) (root, id string) {
 	for name, found := range map[string]*float64{"felix": ptr(41234.0), "nats": ptr(56789.0), "redis": nil} {
 		to := filepath.Join(dir, runrecord.CapacityDir, name)
 		c := runrecord.Capacity{
-			Schema: runrecord.CapacitySchema, Dir: to, Case: "payload=256 system=" + name, Metric: runrecord.P99, MostNs: 5e6,
-			MsgsPerSec: found, Low: found, Trials: 20, Beyond: ptr("the deliveries fall behind"),
+			Schema: runrecord.CapacitySchema, Dir: to, Case: "payload=256 system=" + name, Metric: runrecord.P99, LatencyLimitNs: 5e6,
+			MsgsPerSec: found, Low: found, Trials: 20, LimitingCause: ptr("the deliveries fall behind"),
 			SystemPromise: &runrecord.Promise{Ack: runrecord.AckReceived, SlowReader: runrecord.SlowCutOff, TLS: true},
 		}
 		text, err := c.Encode()

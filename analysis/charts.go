@@ -16,57 +16,33 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Keywords for the --run flag of "analysis charts", which selects the benchmark runs to plot as timelines. The flag also
-// accepts run ids.
-const (
-	runsNotable = "telling" // a typical run at the highest rate, plus runs that were slow or lost messages
-	runsMedian  = "median"  // the run nearest the median in each cell (one combination of benchmark parameters)
-	runsSlowest = "slowest" // the slowest run in each cell
-	runsNone    = "none"
-)
+// chartsOptions holds the flags of "analysis charts".
+type chartsOptions struct {
+	src          source // which sessions to draw
+	outDir       string
+	formatList   string   // such as "svg,png"
+	runSelectors []string // which runs to plot as timelines; see chooseRuns
+}
 
-// maxTimelineRuns is the maximum number of runs that runsMedian or runsSlowest selects.
-const maxTimelineRuns = 8
-
-// runCharts implements "analysis charts". It draws the charts of each selected session (a recorded series of runs).
+// runCharts implements "analysis charts". It draws the charts of each selected session, which is a
+// recorded series of benchmark runs, and lists the files on stdout.
 func runCharts(args []string, stdout io.Writer, say func(string, ...any)) error {
-	var src source // which sessions to draw
-	var outDir, formatList string
-	var runSelectors []string
-	f := pflag.NewFlagSet("charts", pflag.ContinueOnError)
-	src.addFlags(f)
-	f.StringVar(&outDir, "out", "", "write the pictures to this `DIR` (default: charts in the session's directory)")
-	f.StringVar(&formatList, "format", "svg", "format of the pictures: svg, png or both, as svg,png")
-	f.StringSliceVar(&runSelectors, "run", []string{runsNotable}, "runs over time: ids, telling, median, slowest or none")
-	about := fmt.Sprintf("analysis charts draws a session: every trial in one picture, and then what tells more, such as\n"+
-		"distributions and stages. The page %s shows all pictures.\n"+
-		"\n"+
-		"--run chooses the runs to draw over time. By default it is a typical run of the highest rate, and\n"+
-		"runs that were slow or lost messages. --run %s draws the most typical trial of each of the first %d\n"+
-		"cells, and --run %s the slowest. Part of an id is enough. Stdout lists the files. With\n"+
-		"--session all, each session gets a directory of its own below --out.",
-		chart.IndexFile, runsMedian, maxTimelineRuns, runsSlowest)
-	if done, err := parseFlagsOnly(f, args, about, stdout); done || err != nil {
+	var opts chartsOptions
+	if done, err := parseFlagsOnly(opts.flagSet(), args, chartsHelp(), stdout); done || err != nil {
 		return err
 	}
-	formats, err := parseFormats(formatList)
+	formats, err := parseFormats(opts.formatList)
 	if err != nil {
 		return &cli.UsageError{Err: err, Hint: "write it as --format svg,png"}
 	}
-	sessions, err := src.find(say)
+	sessions, err := opts.src.find(say)
 	if err != nil {
 		return err
 	}
+
 	totalFiles := 0
 	for _, s := range sessions {
-		dir := filepath.Join(s.Dir, "charts")
-		switch {
-		case outDir != "" && src.session == load.All: // all sessions use the same file names, so each needs a subdirectory
-			dir = filepath.Join(outDir, filepath.Base(s.Dir))
-		case outDir != "":
-			dir = outDir
-		}
-		n, err := drawSession(dir, s, runSelectors, formats, stdout, say)
+		numFiles, err := opts.drawSession(s, formats, stdout, say)
 		if errors.Is(err, errNoRecord) && len(sessions) > 1 { // the other sessions are still drawn
 			say("%s: %v", filepath.Base(s.Dir), err)
 			continue
@@ -74,12 +50,34 @@ func runCharts(args []string, stdout io.Writer, say func(string, ...any)) error 
 		if err != nil {
 			return err
 		}
-		totalFiles += n
+		totalFiles += numFiles
 	}
 	if totalFiles == 0 {
 		return errors.New("nothing to draw: the records have no figures for any picture")
 	}
 	return nil
+}
+
+func (o *chartsOptions) flagSet() *pflag.FlagSet {
+	f := pflag.NewFlagSet("charts", pflag.ContinueOnError)
+	o.src.addFlags(f)
+	f.StringVar(&o.outDir, "out", "",
+		"write the pictures to this `DIR` (default: charts in the session's directory)")
+	f.StringVar(&o.formatList, "format", "svg", "format of the pictures: svg, png or both, as svg,png")
+	f.StringSliceVar(&o.runSelectors, "run", []string{runsNotable},
+		"runs over time: ids, telling, median, slowest or none")
+	return f
+}
+
+func chartsHelp() string {
+	const text = `analysis charts draws a session: an overview of all trials, and further charts where they add
+information, such as distributions and stages. The page %s shows all pictures.
+
+--run chooses the runs to draw over time. By default it is a typical run of the highest rate, and
+runs that were slow or lost messages. --run %s draws the most typical trial of each of the first %d
+cells, and --run %s the slowest. Part of an id is enough. Stdout lists the files. With
+--session all, each session gets a directory of its own below --out.`
+	return fmt.Sprintf(text, chart.IndexFile, runsMedian, maxTimelineRuns, runsSlowest)
 }
 
 // parseFormats parses a comma-separated list of formats, such as "svg,png", and drops duplicates.
@@ -97,19 +95,23 @@ func parseFormats(list string) ([]chart.Format, error) {
 	return formats, nil
 }
 
-// drawSession draws the charts of one session into dir and prints their paths to stdout. It returns the number of chart files.
-func drawSession(
-	dir string, s *runrecord.Session, runSelectors []string, formats []chart.Format, stdout io.Writer, say load.Say,
+// drawSession draws the charts of one session and prints their paths to stdout. It returns the number of
+// chart files.
+func (o *chartsOptions) drawSession(
+	s *runrecord.Session, formats []chart.Format, stdout io.Writer, say load.Say,
 ) (int, error) {
 	loaded, err := loadSession(load.Found{Session: s}, say)
 	if err != nil {
 		return 0, err
 	}
-	data, err := loaded.chartData(runSelectors, say)
+	data, err := loaded.chartData(o.runSelectors, say)
 	if err != nil {
 		return 0, err
 	}
-	files, skipped, err := chart.Session(dir, data, formats...) // on error, files lists the charts written so far
+
+	// Even after an error, files lists the charts written so far. Print them before returning the error.
+	dir := o.dirFor(s)
+	files, skipped, drawErr := chart.WriteSession(dir, data, formats...)
 	for _, f := range files {
 		if _, err := fmt.Fprintln(stdout, filepath.Join(dir, f.Name)); err != nil {
 			return 0, err
@@ -118,24 +120,38 @@ func drawSession(
 	if len(files) > 0 {
 		fmt.Fprintln(stdout, filepath.Join(dir, chart.IndexFile))
 	}
-	for _, picture := range skipped {
-		say("not drawn: %s: %s", picture.Name, picture.Reason)
-	}
-	return len(files), err
+	saySkippedCharts(skipped, say)
+	return len(files), drawErr
 }
 
-// drawFiles draws SVG charts into dir for the --charts flag of other subcommands. Their stdout carries a report, so the paths
-// are logged through say.
+// dirFor returns the directory for the charts of s.
+func (o *chartsOptions) dirFor(s *runrecord.Session) string {
+	switch {
+	case o.outDir == "":
+		return filepath.Join(s.Dir, "charts")
+	case o.src.session == load.All: // all sessions use the same file names, so each needs a subdirectory
+		return filepath.Join(o.outDir, filepath.Base(s.Dir))
+	default:
+		return o.outDir
+	}
+}
+
+// drawFiles draws SVG charts into dir for the --charts flag of other subcommands. Their stdout carries a
+// report, so the paths are logged through say.
 func drawFiles(dir string, data chart.SessionData, say load.Say) error {
-	files, skipped, err := chart.Session(dir, data)
+	files, skipped, err := chart.WriteSession(dir, data)
 	if err != nil {
 		return err
 	}
-	for _, picture := range skipped {
-		say("not drawn: %s: %s", picture.Name, picture.Reason)
-	}
+	saySkippedCharts(skipped, say)
 	for _, f := range files {
 		say("drew %s", filepath.Join(dir, f.Name))
 	}
 	return nil
+}
+
+func saySkippedCharts(skipped []chart.Skipped, say load.Say) {
+	for _, s := range skipped {
+		say("not drawn: %s: %s", s.Name, s.Reason)
+	}
 }

@@ -10,19 +10,24 @@ import (
 	"felix/internal/cli"
 )
 
-// runClaims implements "analysis claims check", which keeps the benchmark results quoted in Markdown pages verifiable. Each
-// measured figure must be followed by the name of a claim, a file written by "analysis claim" that holds the same figure:
+const claimsHelp = `analysis claims check PAGE|DIR… looks for measured figures on Markdown pages: intervals, rates,
+percentiles, CPU costs and sample sizes. Each one must be followed by the name of its claim, as in
+0.996 [0.962, 1.042] n=12<!-- claim relay-4k -->, and the claim must hold the same figure.`
+
+// exitUnverifiedFigures is the exit code if a page has a figure that no claim supports.
+const exitUnverifiedFigures = 1
+
+// runClaims implements "analysis claims check", which keeps the benchmark results quoted in Markdown
+// pages verifiable. A claim is a file, written by "analysis claim", that holds one measured figure. Each
+// figure on a page must be followed by the name of its claim:
 //
 //	0.996 [0.962, 1.042] n=12<!-- claim relay-4k -->
 //
-// Violations are printed to stdout and result in exit code 1.
+// Violations are printed to stdout.
 func runClaims(args []string, stdout io.Writer, say func(string, ...any)) error {
 	f := pflag.NewFlagSet("claims", pflag.ContinueOnError)
 	claimsDir := f.String("claims", "results/reference", "directory that holds the claims, as NAME.json")
-	const about = "analysis claims check PAGE|DIR… looks for measured figures on Markdown pages: intervals, rates,\n" +
-		"percentiles, CPU costs and sample sizes. Behind each one must stand the name of its claim, as in\n" +
-		"0.996 [0.962, 1.042] n=12<!-- claim relay-4k -->, and the claim must have that figure."
-	if done, err := parseFlags(f, args, about, stdout); done || err != nil {
+	if done, err := parseFlags(f, args, claimsHelp, stdout); done || err != nil {
 		return err
 	}
 	const hint = "run analysis claims check README.md docs/"
@@ -32,7 +37,9 @@ func runClaims(args []string, stdout io.Writer, say func(string, ...any)) error 
 	if f.NArg() < 2 {
 		return cli.Usagef(hint, "no page given")
 	}
-	problems, numChecked, err := claim.CheckPages(*claimsDir, f.Args()[1:]...)
+	pages := f.Args()[1:]
+
+	problems, numChecked, err := claim.CheckPages(*claimsDir, pages...)
 	if err != nil {
 		return &cli.UsageError{Err: err, Hint: hint}
 	}
@@ -40,9 +47,10 @@ func runClaims(args []string, stdout io.Writer, say func(string, ...any)) error 
 		fmt.Fprintln(stdout, p)
 	}
 	if len(problems) > 0 {
-		say("hint: write <!-- claim NAME --> behind a figure, and <!-- run ID --> or <!-- example --> above a code block. A limit\n" +
-			"begins with at most or at least. docs/claims.md tells more.")
-		return exitCodeError(1)
+		say("hint: write <!-- claim NAME --> after a figure, " +
+			"and <!-- run ID --> or <!-- example --> above a code block.\n" +
+			`Begin a limit with "at most" or "at least". See docs/claims.md.`)
+		return exitCodeError(exitUnverifiedFigures)
 	}
 	say("every measured figure has its claim; claims checked: %d", numChecked)
 	return nil

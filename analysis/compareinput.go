@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"felix/analysis/internal/compare"
@@ -12,33 +13,15 @@ import (
 	"felix/internal/runrecord"
 )
 
-// findSession resolves a command-line name, such as "latest", a commit or SESSION@STATE, to a session (a recorded series of
-// benchmark trials). It is load.Find with usage hints added to the errors.
-func findSession(resultsDir, name string, say load.Say) (load.Found, error) {
-	found, err := load.Find(resultsDir, name, say)
-	var several *load.SeveralError
-	switch {
-	case errors.As(err, &several):
-		return found, &cli.UsageError{Err: err, Hint: "copy one of these names from the list: SESSION@STATE"}
-	case errors.Is(err, runrecord.ErrNoSession), errors.Is(err, runrecord.ErrAmbiguousSession):
-		return found, &cli.UsageError{Err: err, Hint: compareHint + "; --results DIR names another directory of sessions"}
-	}
-	return found, err
-}
+// This file turns a name on the command line into one side of a comparison.
+//
+// A session is a recorded series of benchmark trials. It may have measured several states: different
+// builds, or the arms (variants) of an A/B test. The name SESSION@STATE selects one of them. A side holds
+// the selected trials, grouped into cells: one per benchmark case, build and machine.
 
-// readNamed finds the named session and reads it as one side of a comparison.
-func readNamed(resultsDir, name string, say load.Say) (compare.Side, error) {
-	found, err := findSession(resultsDir, name, say)
-	if err != nil {
-		return compare.Side{}, err
-	}
-	return readSide(name, found, say)
-}
-
-// readOneState is like readNamed, but requires the side to have a single state: one build, or one arm (variant) of an A/B
-// session. If a session has several states, the user must select one with SESSION@STATE.
-func readOneState(resultsDir, name string, say load.Say) (compare.Side, error) {
-	side, err := readNamed(resultsDir, name, say)
+// readSingleStateSide reads the side that name selects, and fails if it mixes several states.
+func readSingleStateSide(resultsDir, name string, say load.Say) (compare.Side, error) {
+	side, err := readNamedSide(resultsDir, name, say)
 	if err != nil {
 		return compare.Side{}, err
 	}
@@ -48,19 +31,49 @@ func readOneState(resultsDir, name string, say load.Say) (compare.Side, error) {
 	return side, nil
 }
 
-// readSide reads the trials of a session and groups them into cells, one per benchmark case, build and machine. If found.State
-// is set, only the cells of that state are returned. It fails if there are no cells.
-func readSide(label string, found load.Found, say load.Say) (compare.Side, error) {
-	side, err := readSideInto(cells.NewGrouper(), label, found, func(*load.Record) {}, say)
-	if err == nil && len(side.Cells) == 0 {
-		err = cli.Usagef("matrix ab --resume DIR goes on with a session", "%s has no trial that counts", label)
+// readNamedSide reads the side that name selects, which may mix several states.
+func readNamedSide(resultsDir, name string, say load.Say) (compare.Side, error) {
+	found, err := findSession(resultsDir, name, say)
+	if err != nil {
+		return compare.Side{}, err
 	}
-	return side, err
+	return readSide(name, found, say)
 }
 
-// readSideInto is like readSide, but the caller supplies the grouper, for example to keep histograms, and a visit function
-// that is called for each record. An empty result is not an error.
-func readSideInto(
+// findSession resolves a name, such as "latest", a commit or SESSION@STATE, to a session. It is load.Find
+// with usage hints added to the errors.
+func findSession(resultsDir, name string, say load.Say) (load.Found, error) {
+	found, err := load.Find(resultsDir, name, say)
+	var several *load.AmbiguousCommitError
+	switch {
+	case errors.As(err, &several):
+		return found, &cli.UsageError{Err: err, Hint: "copy one of these names from the list: SESSION@STATE"}
+	case errors.Is(err, runrecord.ErrNoSession), errors.Is(err, runrecord.ErrAmbiguousSession):
+		return found, &cli.UsageError{Err: err, Hint: compareHint + "; " + resultsDirHint}
+	}
+	return found, err
+}
+
+// readSide reads a side whose session has already been found. It fails if the side has no cells.
+func readSide(label string, found load.Found, say load.Say) (compare.Side, error) {
+	side, err := readSideWithGrouper(cells.NewGrouper(), label, found, ignoreRecord, say)
+	if err != nil {
+		return side, err
+	}
+	if len(side.Cells) == 0 {
+		const hint = "matrix ab --resume DIR goes on with a session"
+		return side, cli.Usagef(hint, "%s has no trial that counts", label)
+	}
+	return side, nil
+}
+
+// ignoreRecord is the visit function for callers that need only the cells.
+func ignoreRecord(*load.Record) {}
+
+// readSideWithGrouper reads the cells of found.Session and keeps those of found.State, if it is set. The
+// grouper decides what the cells retain, such as histograms, and visit is called for each record. The
+// result may have no cells.
+func readSideWithGrouper(
 	grouper *cells.Grouper, label string, found load.Found, visit func(*load.Record), say load.Say,
 ) (compare.Side, error) {
 	side, err := readCells(grouper, found.Session, visit, say)
@@ -78,8 +91,11 @@ func readSideInto(
 	return side, nil
 }
 
-// readCells groups the trials of a session into sorted cells and calls visit for each record. The returned side has no label.
-func readCells(grouper *cells.Grouper, s *runrecord.Session, visit func(*load.Record), say load.Say) (compare.Side, error) {
+// readCells groups the trials of a session into sorted cells and calls visit for each record.
+// The returned side has no label.
+func readCells(
+	grouper *cells.Grouper, s *runrecord.Session, visit func(*load.Record), say load.Say,
+) (compare.Side, error) {
 	sessions := []*runrecord.Session{s}
 	err := readSessions(sessions, func(r *load.Record) error {
 		visit(r)
@@ -89,41 +105,45 @@ func readCells(grouper *cells.Grouper, s *runrecord.Session, visit func(*load.Re
 	if err != nil {
 		return compare.Side{}, err
 	}
-	all := compare.Fold(grouper.Cells()) // merges crashed trials into the cell of their case
+	all := compare.MergeCrashedTrials(grouper.Cells()) // merges crashed trials into the cell of their case
 	sortCells(all, sessions)
 	return compare.Side{Session: s, Cells: all, Names: gridNames(sessions)}, nil
 }
 
-// cellsOfState returns the cells of the one state that matches name, which is an arm name or a prefix of a commit or digest.
+// cellsOfState returns the cells of the one state that matches name, which is an arm name or a prefix of
+// a commit or digest.
 func cellsOfState(label string, all []cells.Cell, name string) ([]cells.Cell, error) {
+	states := compare.States(all)
 	var matching []compare.State
-	var descriptions []string
-	for _, s := range compare.States(all) {
-		descriptions = append(descriptions, s.String())
-		if s.Matches(name) {
-			matching = append(matching, s)
+	for _, state := range states {
+		if state.Matches(name) {
+			matching = append(matching, state)
 		}
 	}
 	if len(matching) != 1 {
-		return nil, cli.Usagef("write SESSION@ and the beginning of one tree, commit or binary, or the name of an arm",
-			"%s: %q matches %d of the session's builds and arms: want one of %s",
-			label, name, len(matching), strings.Join(descriptions, "; "))
+		const hint = "write SESSION@ and the beginning of one tree, commit or binary, or the name of an arm"
+		return nil, cli.Usagef(hint, "%s: %q matches %d of the session's builds and arms: want one of %s",
+			label, name, len(matching), describeStates(states))
 	}
 	return compare.CellsOf(all, matching[0]), nil
 }
 
-// severalStatesError returns a usage error that lists the states of a session and explains how to select one.
+// severalStatesError returns a usage error that lists the states of a session and says how to select one.
 func severalStatesError(label string, s *runrecord.Session, states []compare.State) error {
-	var descriptions []string
-	allAreArms := true
-	for _, state := range states {
-		descriptions = append(descriptions, state.String())
-		allAreArms = allAreArms && state.Arm != ""
-	}
 	id := runrecord.ShortID(s.SessionID)
 	hint := fmt.Sprintf("choose one build as %s@TREE, @COMMIT or @BINARY", id)
+	allAreArms := !slices.ContainsFunc(states, func(state compare.State) bool { return state.Arm == "" })
 	if allAreArms {
 		hint = fmt.Sprintf("run analysis compare %s --by arm, or choose one as %s@%s", id, id, states[0].Arm)
 	}
-	return cli.Usagef(hint, "%s has %d different builds or arms: %s", label, len(states), strings.Join(descriptions, "; "))
+	return cli.Usagef(hint, "%s has %d different builds or arms: %s",
+		label, len(states), describeStates(states))
+}
+
+func describeStates(states []compare.State) string {
+	var descriptions []string
+	for _, state := range states {
+		descriptions = append(descriptions, state.String())
+	}
+	return strings.Join(descriptions, "; ")
 }

@@ -19,20 +19,24 @@ import (
 
 const cpuHint = "run analysis cpu results/SESSION/runs/RUN_ID; latencydemo --pprof cpu --session DIR records profiles"
 
-// runCPU implements "analysis cpu". It adds up the CPU profiles of benchmark runs and breaks the time down by process and by
-// category, such as garbage collection or memory copies.
+const cpuHelp = `analysis cpu FILE|DIR… shows what the CPU time in profiles was spent on, with a column for each
+process. A directory means all its *.cpu.pprof files. Profiles of several runs are added up, so
+these runs should have done the same work. Each sample counts in one group: allocation and GC;
+memory copies; scheduling, with timers and polling; or the package of the innermost function outside
+the runtime and the helpers of the standard library.`
+
+// runCPU implements "analysis cpu". It adds up the CPU profiles of benchmark runs and breaks the time
+// down by process and by category, such as garbage collection or memory copies. It expects this layout:
+//
+//	SESSION/                 holds the records file, which only --per-gb needs
+//	SESSION/runs/RUN_ID/     holds one PROCESS.cpu.pprof per process of the run
 func runCPU(args []string, stdout io.Writer, say func(string, ...any)) error {
 	format := newReportFormat()
 	var perGB bool
 	f := pflag.NewFlagSet("cpu", pflag.ContinueOnError)
 	f.Var(format, "format", "format of the report")
 	f.BoolVar(&perGB, "per-gb", false, "show seconds per GB published; this needs the records of the runs")
-	const about = "analysis cpu FILE|DIR… shows what the CPU time in profiles was spent on, with a column for each\n" +
-		"process. A directory means all its *.cpu.pprof files. Profiles of several runs are added up, so\n" +
-		"these runs should have done the same work. Each sample counts in one group: allocation and GC;\n" +
-		"memory copies; scheduling, with timers and polling; or the package of the innermost function outside\n" +
-		"the runtime and the helpers of the standard library."
-	if done, err := parseFlags(f, args, about, stdout); done || err != nil {
+	if done, err := parseFlags(f, args, cpuHelp, stdout); done || err != nil {
 		return err
 	}
 	if f.NArg() == 0 {
@@ -42,26 +46,20 @@ func runCPU(args []string, stdout io.Writer, say func(string, ...any)) error {
 	if err != nil {
 		return err
 	}
-	report := &cputime.Report{}
-	var runDirs []string // each run has a directory with the profiles of its processes
+
+	runDirs := distinctParentDirs(files)
+	report := &cputime.Report{Runs: len(runDirs)}
 	for _, path := range files {
 		if err := addProfile(report, path); err != nil {
 			return cli.Usagef(cpuHint, "%s: %w", path, err)
 		}
-		if dir := filepath.Dir(path); !slices.Contains(runDirs, dir) {
-			runDirs = append(runDirs, dir)
-		}
 	}
-	report.Runs = len(runDirs)
 	say("read %s of %s", phrase.Count(len(files), "profile"), phrase.Count(len(runDirs), "run"))
 	if perGB {
-		for _, dir := range runDirs {
-			published, err := publishedBytes(dir)
-			if err != nil {
-				return cli.Usagef("give the directory runs/RUN_ID of a session that has its records, or leave --per-gb out",
-					"--per-gb: %w", err)
-			}
-			report.RunBytes += published
+		report.RunBytes, err = totalPublishedBytes(runDirs)
+		if err != nil {
+			const hint = "give the directory runs/RUN_ID of a session that has its records, or leave --per-gb out"
+			return cli.Usagef(hint, "--per-gb: %w", err)
 		}
 	}
 	return writeReport(stdout, format, report)
@@ -71,18 +69,13 @@ func runCPU(args []string, stdout io.Writer, say func(string, ...any)) error {
 func cpuFiles(names []string) ([]string, error) {
 	var files []string
 	for _, name := range names {
-		info, err := os.Stat(name)
+		profiles, err := profilesAt(name)
 		if err != nil {
-			return nil, &cli.UsageError{Err: err, Hint: cpuHint}
+			return nil, err
 		}
-		profiles := []string{name}
-		if info.IsDir() {
-			if profiles, err = profilesIn(name); err != nil {
-				return nil, err
-			}
-		}
-		for _, path := range profiles {
-			if path, err = filepath.Abs(path); err != nil {
+		for _, profile := range profiles {
+			path, err := filepath.Abs(profile)
+			if err != nil {
 				return nil, err
 			}
 			if !slices.Contains(files, path) {
@@ -93,25 +86,45 @@ func cpuFiles(names []string) ([]string, error) {
 	return files, nil
 }
 
-// profilesIn returns the paths of the CPU profiles in dir. It fails if dir has no profile.
-func profilesIn(dir string) ([]string, error) {
-	entries, err := os.ReadDir(dir)
+// profilesAt returns path itself if it is a file, and otherwise the CPU profiles in that directory.
+// A directory without a profile is an error.
+func profilesAt(path string) ([]string, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, &cli.UsageError{Err: err, Hint: cpuHint}
+	}
+	if !info.IsDir() {
+		return []string{path}, nil
+	}
+	entries, err := os.ReadDir(path)
 	if err != nil {
 		return nil, err
 	}
 	var profiles []string
 	for _, e := range entries {
 		if strings.HasSuffix(e.Name(), cputime.Suffix) {
-			profiles = append(profiles, filepath.Join(dir, e.Name()))
+			profiles = append(profiles, filepath.Join(path, e.Name()))
 		}
 	}
 	if len(profiles) == 0 {
-		return nil, cli.Usagef(cpuHint, "%s has no CPU profile (*%s)", dir, cputime.Suffix)
+		return nil, cli.Usagef(cpuHint, "%s has no CPU profile (*%s)", path, cputime.Suffix)
 	}
 	return profiles, nil
 }
 
-// addProfile adds a profile to the report. The file name identifies the process: broker.cpu.pprof belongs to "broker".
+// distinctParentDirs returns the directories that hold the files, without duplicates.
+func distinctParentDirs(files []string) []string {
+	var dirs []string
+	for _, path := range files {
+		if dir := filepath.Dir(path); !slices.Contains(dirs, dir) {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
+}
+
+// addProfile adds a profile to the report. The file name identifies the process:
+// broker.cpu.pprof belongs to "broker".
 func addProfile(report *cputime.Report, path string) (err error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -122,11 +135,23 @@ func addProfile(report *cputime.Report, path string) (err error) {
 	return report.Add(process, f)
 }
 
-// publishedBytes returns the number of bytes that a run published. runDir must have the form SESSION/runs/RUN_ID, because the
-// count is read from the records file in the SESSION directory.
+func totalPublishedBytes(runDirs []string) (int64, error) {
+	var total int64
+	for _, dir := range runDirs {
+		published, err := publishedBytes(dir)
+		if err != nil {
+			return 0, err
+		}
+		total += published
+	}
+	return total, nil
+}
+
+// publishedBytes looks up in the session's records file how many bytes a run published.
 func publishedBytes(runDir string) (n int64, err error) {
 	runID := filepath.Base(runDir)
-	recordsPath := filepath.Join(runDir, "..", "..", runrecord.RecordsFile)
+	sessionDir := filepath.Join(runDir, "..", "..")
+	recordsPath := filepath.Join(sessionDir, runrecord.RecordsFile)
 	f, err := os.Open(recordsPath)
 	if err != nil {
 		return 0, err

@@ -18,7 +18,11 @@ import (
 	"felix/internal/phrase"
 )
 
-// exportPaths holds the destinations of "analysis export", one per output format. An empty path disables its format.
+const exportHelp = `analysis export writes the results for other tools. It exports only valid trials. analysis table
+shows what else limits their use.`
+
+// exportPaths holds the destinations of "analysis export", one per output format. An empty path
+// disables its format.
 type exportPaths struct {
 	bench   string // file in the Go benchmark format, for benchstat
 	hgrm    string // directory for HdrHistogram percentile files
@@ -36,9 +40,7 @@ func runExport(args []string, stdout io.Writer, say func(string, ...any)) error 
 	f.StringVar(&paths.hlog, "hlog", "", "write a HdrHistogram log of all trials to this `FILE`; - means stdout")
 	f.StringVar(&paths.tracker, "tracker", "", "write JSON files for github-action-benchmark to this `DIR`")
 	src.addFlags(f)
-	const about = "analysis export writes the results for other tools. It exports only valid trials. analysis table\n" +
-		"shows what else limits their use."
-	if done, err := parseFlagsOnly(f, args, about, stdout); done || err != nil {
+	if done, err := parseFlagsOnly(f, args, exportHelp, stdout); done || err != nil {
 		return err
 	}
 	const hint = "give one or more of --bench FILE, --hgrm DIR, --hlog FILE and --tracker DIR"
@@ -51,8 +53,8 @@ func runExport(args []string, stdout io.Writer, say func(string, ...any)) error 
 	return paths.write(src, stdout, say)
 }
 
-// write reads the records once and writes every requested format. The bench and hlog files keep temporary names until all
-// formats have succeeded.
+// write reads the records once and writes every requested format. The bench and hlog files keep
+// temporary names until all formats have succeeded.
 func (paths *exportPaths) write(src source, stdout io.Writer, say load.Say) error {
 	bench, hlog, err := openBoth(paths.bench, paths.hlog, stdout)
 	if err != nil {
@@ -64,48 +66,31 @@ func (paths *exportPaths) write(src source, stdout io.Writer, say load.Say) erro
 	if err != nil {
 		return err
 	}
-	written := 0 // items of any kind, counted only to detect an empty export
-	if bench != nil {
-		n, err := set.WriteBench(bench)
-		if err != nil {
-			return err
-		}
-		written += n
-		say("%s: %s", bench.path, phrase.Count(n, "trial"))
+
+	benchTrials, err := writeBenchFile(bench, set, say)
+	if err != nil {
+		return err
 	}
-	if hlog != nil {
-		n, damaged, err := set.WriteHLog(hlog)
-		if err != nil {
-			return err
-		}
-		for _, d := range damaged {
-			say("left out of %s: %s", hlog.path, d)
-		}
-		written += n
-		say("%s: %s", hlog.path, phrase.Count(n, "histogram"))
+	histograms, err := writeHLogFile(hlog, set, say)
+	if err != nil {
+		return err
 	}
-	if paths.hgrm != "" {
-		n, err := writeHGRMs(paths.hgrm, set, say)
-		if err != nil {
-			return err
-		}
-		written += n
+	hgrmFiles, err := writeHGRMs(paths.hgrm, set, say)
+	if err != nil {
+		return err
 	}
-	if paths.tracker != "" {
-		n, err := writeTrackers(paths.tracker, set, say)
-		if err != nil {
-			return err
-		}
-		written += n
+	trackerEntries, err := writeTrackers(paths.tracker, set, say)
+	if err != nil {
+		return err
 	}
-	if written == 0 {
+	if benchTrials+histograms+hgrmFiles+trackerEntries == 0 {
 		return errors.New("nothing to export: no valid trial has a result")
 	}
 	return errors.Join(bench.keep(), hlog.keep())
 }
 
-// readSet reads the records and groups the trials into cells, one per benchmark case, build and machine. Histograms take a lot
-// of memory, so they are kept only if a requested format needs them.
+// readSet reads the records and groups the trials into cells, one per benchmark case, build and
+// machine. Histograms take a lot of memory, so they are kept only if a requested format needs them.
 func (paths *exportPaths) readSet(src source, say load.Say) (*export.Set, error) {
 	grouper := cells.NewGrouper()
 	grouper.KeepHistograms = paths.hgrm != "" // .hgrm files need the merged histogram of each cell
@@ -119,20 +104,54 @@ func (paths *exportPaths) readSet(src source, say load.Say) (*export.Set, error)
 	if err != nil {
 		return nil, err
 	}
-	set.Cells = compare.Fold(grouper.Cells()) // merges crashed trials into the cell of their case
+	set.Cells = compare.MergeCrashedTrials(grouper.Cells()) // merges crashed trials into the cell of their case
 	sortCells(set.Cells, sessions)
 	sayTrialCounts(set.Cells, say)
 	set.Names = gridNames(sessions)
 	return set, nil
 }
 
-// writeHGRMs writes one .hgrm file per cell and returns the number of files. It skips cells without a readable histogram.
+// writeBenchFile writes the Go benchmark file, if requested, and returns the number of trials in it.
+func writeBenchFile(out *output, set *export.Set, say load.Say) (int, error) {
+	if out == nil {
+		return 0, nil
+	}
+	trials, err := set.WriteBench(out)
+	if err != nil {
+		return 0, err
+	}
+	say("%s: %s", out.path, phrase.Count(trials, "trial"))
+	return trials, nil
+}
+
+// writeHLogFile writes the HdrHistogram log, if requested, and returns the number of histograms in it.
+func writeHLogFile(out *output, set *export.Set, say load.Say) (int, error) {
+	if out == nil {
+		return 0, nil
+	}
+	histograms, damaged, err := set.WriteHLog(out)
+	if err != nil {
+		return 0, err
+	}
+	for _, message := range damaged {
+		say("left out of %s: %s", out.path, message)
+	}
+	say("%s: %s", out.path, phrase.Count(histograms, "histogram"))
+	return histograms, nil
+}
+
+// writeHGRMs writes one .hgrm file per cell, if requested, and returns the number of files. It skips
+// cells without a readable histogram.
 func writeHGRMs(dir string, set *export.Set, say load.Say) (written int, err error) {
+	if dir == "" {
+		return 0, nil
+	}
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return 0, err
 	}
 	for i, name := range set.FileNames() {
-		err := writeOutput(filepath.Join(dir, name+".hgrm"), nil, func(w io.Writer) error { return set.WriteHGRM(w, i) })
+		path := filepath.Join(dir, name+".hgrm")
+		err := writeOutput(path, nil, func(w io.Writer) error { return set.WriteHGRM(w, i) })
 		switch {
 		case err == nil:
 			written++
@@ -146,9 +165,13 @@ func writeHGRMs(dir string, set *export.Set, say load.Say) (written int, err err
 	return written, nil
 }
 
-// writeTrackers writes the files for github-action-benchmark and returns the total number of entries. The tool supports one
-// direction per file, so metrics where bigger is better are separated from metrics where smaller is better.
+// writeTrackers writes the files for github-action-benchmark, if requested, and returns the total number
+// of entries. The tool supports one direction per file, so metrics where bigger is better are separated
+// from metrics where smaller is better.
 func writeTrackers(dir string, set *export.Set, say load.Say) (entries int, err error) {
+	if dir == "" {
+		return 0, nil
+	}
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return 0, err
 	}
@@ -162,8 +185,8 @@ func writeTrackers(dir string, set *export.Set, say load.Say) (entries int, err 
 	return len(bigger) + len(smaller), nil
 }
 
-// writeTracker writes one JSON file for github-action-benchmark. The tool treats an empty list as a failure, so if there are
-// no entries, writeTracker writes nothing and removes any file left by an earlier export.
+// writeTracker writes one JSON file for github-action-benchmark. The tool treats an empty list as a
+// failure, so without entries it writes nothing and removes any file left by an earlier export.
 func writeTracker(path string, entries []export.TrackerEntry, say load.Say) error {
 	if len(entries) == 0 {
 		say("%s: not written, because no figure belongs there", path)
@@ -172,7 +195,8 @@ func writeTracker(path string, entries []export.TrackerEntry, say load.Say) erro
 		}
 		return nil
 	}
-	if err := writeOutput(path, nil, func(w io.Writer) error { return flat.WriteJSON(w, entries) }); err != nil {
+	writeEntries := func(w io.Writer) error { return flat.WriteJSON(w, entries) }
+	if err := writeOutput(path, nil, writeEntries); err != nil {
 		return err
 	}
 	say("%s: %s", path, phrase.Count(len(entries), "figure"))

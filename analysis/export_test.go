@@ -202,7 +202,7 @@ func cellMedians(t *testing.T, root, session string) map[string]float64 {
 		name := "Felix/" + strings.ReplaceAll(names[c.Key], " ", "/") + " "
 		switch {
 		case c.N == 0:
-		case c.Throughput:
+		case c.MainIsRate:
 			out[name+"msgs/s"] = c.Rate.Median
 			if c.Case.Payload > 0 {
 				out[name+"B/s"], out[name+"cpu-sec/GB"] = c.Main.Median, c.CPUPerGB.Median

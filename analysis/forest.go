@@ -13,8 +13,11 @@ import (
 	"felix/internal/phrase"
 )
 
-// drawComparisons draws each comparison in the report as a forest plot, in a file under dir. A comparison has two sides, base
-// and head. The plot shows each head/base ratio with its confidence interval, one per row.
+// drawComparisons draws each comparison in the report as a forest plot, in a file under dir.
+//
+// A comparison has two sides, base and head. Each side has one cell of results per combination of
+// benchmark parameters. The plot has a row per cell and metric, which shows the ratio head/base with its
+// confidence interval.
 func drawComparisons(dir string, r *compare.Report, say load.Say) error {
 	var data chart.SessionData
 	for _, c := range r.Comparisons {
@@ -23,33 +26,50 @@ func drawComparisons(dir string, r *compare.Report, say load.Say) error {
 	return drawFiles(dir, data, say)
 }
 
-// forestOf builds the forest plot of a comparison, with one row per metric and cell (combination of benchmark parameters).
+// forestOf builds the forest plot of a comparison.
 func forestOf(c *compare.Comparison) *chart.Forest {
-	f := &chart.Forest{
+	plot := &chart.Forest{
 		About: chart.About{
-			Title: c.Headline(comparisonTitle(c)), Caption: timingCaption(c), Notes: comparisonNotes(c), Shape: loadShape(c),
-			Source: sideSource(&c.Head),
+			Title:   c.Headline(comparisonTitle(c)),
+			Caption: timingCaption(c),
+			Notes:   comparisonNotes(c),
+			Shape:   loadShape(c),
+			Source:  sideSource(&c.Head),
 		},
-		Base: sideName(&c.Base), BaseSource: sideSource(&c.Base), Head: sideName(&c.Head),
+		Base:       sideName(&c.Base),
+		BaseSource: sideSource(&c.Base),
+		Head:       sideName(&c.Head),
 	}
 	for i := range c.Rows {
-		r := &c.Rows[i]
-		sampleSize := r.Pairs
-		if !c.Paired() {
-			sampleSize = min(r.Base.Figure.N, r.Head.Figure.N)
-		}
-		f.Rows = append(f.Rows, chart.ForestRow{
-			Cell: r.Cell, Metric: r.Label, HigherIsBetter: r.Metric.HigherIsBetter(), Ratio: r.Ratio,
-			Low: r.Interval.Low, High: r.Interval.High, Few: !r.Enough, N: sampleSize, Note: findingText(r),
-			Worse: r.Finding == compare.Worse, Better: r.Finding == compare.Better,
-		})
+		plot.Rows = append(plot.Rows, forestRowOf(&c.Rows[i], c.Paired()))
 	}
-	return f
+	return plot
+}
+
+// forestRowOf converts one ratio. paired says whether the trials of base and head ran in pairs.
+func forestRowOf(r *compare.Row, paired bool) chart.ForestRow {
+	sampleSize := r.Pairs
+	if !paired {
+		sampleSize = min(r.Base.Figure.N, r.Head.Figure.N)
+	}
+	return chart.ForestRow{
+		Cell:           r.Cell,
+		Metric:         r.Label,
+		HigherIsBetter: r.Metric.HigherIsBetter(),
+		Ratio:          r.Ratio,
+		Low:            r.Interval.Low,
+		High:           r.Interval.High,
+		TooFewTrials:   !r.HasEnoughTrials,
+		N:              sampleSize,
+		Note:           findingText(r),
+		Worse:          r.Finding == compare.Worse,
+		Better:         r.Finding == compare.Better,
+	}
 }
 
 // comparisonTitle summarises a comparison, for example "head is worse than base in 2 of 8 figures".
 func comparisonTitle(c *compare.Comparison) string {
-	worse, better, unclear := 0, 0, 0
+	var worse, better, unclear int
 	for i := range c.Rows {
 		switch c.Rows[i].Finding {
 		case compare.Unclear:
@@ -64,7 +84,8 @@ func comparisonTitle(c *compare.Comparison) string {
 	figures := len(c.Rows)
 	switch {
 	case worse > 0 && better > 0:
-		return fmt.Sprintf("Against %s, %s is worse in %d and better in %d of %d figures", base, head, worse, better, figures)
+		return fmt.Sprintf("Against %s, %s is worse in %d and better in %d of %d figures",
+			base, head, worse, better, figures)
 	case worse > 0:
 		return fmt.Sprintf("%s is worse than %s in %d of %d figures", head, base, worse, figures)
 	case better > 0:
@@ -83,7 +104,8 @@ func findingText(r *compare.Row) string {
 	return string(r.Finding)
 }
 
-// timingCaption says how far apart in time the compared trials ran, which matters because a machine's speed drifts.
+// timingCaption says how far apart in time the compared trials ran, which matters because a machine's
+// speed drifts.
 func timingCaption(c *compare.Comparison) string {
 	switch {
 	case !c.Paired():
@@ -94,8 +116,8 @@ func timingCaption(c *compare.Comparison) string {
 	return "Trials in pairs, minutes apart."
 }
 
-// comparisonNotes returns the plot's footnotes: the parameters shared by all cells, other differences between the sides, and
-// the cells that are missing on one side.
+// comparisonNotes returns the plot's footnotes: the parameters shared by all cells, other differences
+// between the sides, and the cells that are missing on one side.
 func comparisonNotes(c *compare.Comparison) []string {
 	var notes []string
 	if c.Shared != "" {
@@ -114,22 +136,29 @@ func comparisonNotes(c *compare.Comparison) []string {
 	return notes
 }
 
-// sideName returns the label of a side. For an arm (one variant in an A/B session) it drops the prefix: "arm=head" becomes
-// "head".
+// sideName returns the label of a side. If the side is an arm, one variant in an A/B session, the prefix
+// is dropped: "arm=head" becomes "head".
 func sideName(s *compare.Side) string { return strings.TrimPrefix(s.Label, armFactor+"=") }
 
 // sideSource describes the session, build and machine that a side was measured with.
 func sideSource(s *compare.Side) string {
-	// When arms are compared, each side holds the cells of all arms, and their builds may differ. Use the first cell of this
-	// side's arm, or else the first cell.
-	i := slices.IndexFunc(s.Cells, func(c cells.Cell) bool { return c.Arm == sideName(s) })
-	first := &s.Cells[max(i, 0)]
-	return chart.SourceOf(filepath.Base(s.Session.Dir), &first.Build, first.HostName)
+	// When arms are compared, each side holds the cells of all arms, and their builds may differ.
+	inOwnArm := func(c cells.Cell) bool { return c.Arm == sideName(s) }
+	cell := preferredCell(s.Cells, inOwnArm)
+	return chart.SourceOf(filepath.Base(s.Session.Dir), &cell.Build, cell.HostName)
 }
 
-// loadShape describes how the load was generated, which the reader needs to interpret the latencies. It uses the first latency
-// cell of head, or the first cell if all cells measure throughput.
+// loadShape describes how the load was generated, which the reader needs to interpret the latencies.
 func loadShape(c *compare.Comparison) chart.Shape {
-	i := slices.IndexFunc(c.Head.Cells, func(c cells.Cell) bool { return !c.Throughput })
-	return chart.ShapeOf(&c.Head.Cells[max(i, 0)].Case.Case)
+	measuresLatency := func(cell cells.Cell) bool { return !cell.MainIsRate }
+	cell := preferredCell(c.Head.Cells, measuresLatency)
+	return chart.ShapeOf(&cell.Case.Case)
+}
+
+// preferredCell returns the first cell that satisfies prefer, or the first cell if none does.
+func preferredCell(all []cells.Cell, prefer func(cells.Cell) bool) *cells.Cell {
+	if i := slices.IndexFunc(all, prefer); i >= 0 {
+		return &all[i]
+	}
+	return &all[0]
 }

@@ -23,10 +23,16 @@ const (
 
 const gateHint = "name a session of matrix ab: analysis gate SESSION"
 
-// runGate implements "analysis gate", which decides from recorded trials whether a change caused a performance regression.
+const gateHelp = `analysis gate [SESSION] judges the records of matrix ab again, by default those of the newest
+session. It repeats every look (interim analysis) for which there are enough pairs of trials.
+Exit codes: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive, unless the gate's file says
+otherwise.`
+
+// runGate implements "analysis gate", which decides from recorded trials whether a change caused a
+// performance regression.
 //
-// The input is an A/B session, in which "matrix ab" measured two or more arms (builds or settings) alternately. The gate is
-// the set of metrics and limits that the arms are judged by.
+// The input is an A/B session, in which "matrix ab" measured two or more builds or settings alternately.
+// These are called arms. The gate is the set of metrics and limits that the arms are judged by.
 func runGate(args []string, stdout io.Writer, say func(string, ...any)) error {
 	format := newFormatFlag("text", "md", "comment", "json", "junit", "github")
 	var resultsDir, gateFile string
@@ -36,16 +42,13 @@ func runGate(args []string, stdout io.Writer, say func(string, ...any)) error {
 	f.StringVar(&gateFile, "gate", "", "YAML file of the gate (default: the gate of the session)")
 	f.StringVar(&resultsDir, "results", "results", "directory that holds the sessions")
 	f.BoolVar(&bisect, "bisect-exit", false, "exit with 125 instead of 2 or 3, for git bisect run")
-	const about = "analysis gate [SESSION] judges the records of matrix ab again, by default those of the newest\n" +
-		"session. It repeats every look that has enough pairs.\n" +
-		"Exit codes: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive, unless the gate's file says\n" +
-		"otherwise."
-	if done, err := parseFlags(f, args, about, stdout); done || err != nil {
+	if done, err := parseFlags(f, args, gateHelp, stdout); done || err != nil {
 		return err
 	}
 	if f.NArg() > 1 {
 		return cli.Usagef(gateHint, "%d sessions: want one", f.NArg())
 	}
+
 	result, err := judge(resultsDir, f.Arg(0), gateFile, say)
 	if err != nil && bisect {
 		say("%v", err)
@@ -54,22 +57,28 @@ func runGate(args []string, stdout io.Writer, say func(string, ...any)) error {
 	if err != nil {
 		return err
 	}
-	err = writeResult(stdout, result, format)
-	if err != nil && !errors.Is(err, syscall.EPIPE) { // the exit code must carry the verdict even if the pipe was closed
+	// The exit code must carry the verdict even if the reader has closed the pipe.
+	if err := writeResult(stdout, result, format); err != nil && !errors.Is(err, syscall.EPIPE) {
 		return err
 	}
-	code := result.ExitCode()
-	switch {
-	case code == 0:
-		return nil
-	case bisect && code > 1: // 2 (cannot judge) or 3 (inconclusive)
-		return exitCodeError(bisectSkip)
-	}
-	return exitCodeError(code)
+	return verdictExitError(result.ExitCode(), bisect)
 }
 
-// judge evaluates the named A/B session against the gate in gateFile. If gateFile is empty, it uses the gate saved with the
-// session.
+// verdictExitError returns the error that makes the command exit with the verdict's code. With bisect
+// set, "cannot judge" and "inconclusive" make git bisect skip the commit.
+func verdictExitError(code int, bisect bool) error {
+	switch {
+	case code == exitOK:
+		return nil
+	case bisect && code > exitRegression:
+		return exitCodeError(bisectSkip)
+	default:
+		return exitCodeError(code)
+	}
+}
+
+// judge evaluates the named A/B session against the gate in gateFile. If gateFile is empty, it uses the
+// gate saved with the session.
 func judge(resultsDir, name, gateFile string, say func(string, ...any)) (gate.Result, error) {
 	s, experiment, err := findABSession(resultsDir, name)
 	if err != nil {
@@ -87,8 +96,9 @@ func judge(resultsDir, name, gateFile string, say func(string, ...any)) (gate.Re
 		spec.Now = time.Now()
 	}
 	say("session %s in %s", s.SessionID, s.Dir)
-	for _, a := range experiment.Arms { // log each arm's origin and its own settings
-		say("%s: %s", a.Name, strings.Join(append([]string{a.From}, a.Set...), " "))
+	for _, arm := range experiment.Arms {
+		originAndSettings := append([]string{arm.From}, arm.Set...)
+		say("%s: %s", arm.Name, strings.Join(originAndSettings, " "))
 	}
 	records, err := gate.ReadRecords(s, say)
 	if err != nil {
@@ -98,18 +108,20 @@ func judge(resultsDir, name, gateFile string, say func(string, ...any)) (gate.Re
 }
 
 // findABSession returns the named session and its experiment, which describes the arms and the gate.
-//
-// An empty name selects the newest session of "matrix ab". The search skips sessions of "matrix aa" and "matrix reproduce",
-// which have the same session kind but do not judge a change.
+// An empty name selects the newest session of "matrix ab".
 func findABSession(resultsDir, name string) (*runrecord.Session, *gate.Experiment, error) {
-	if name != "" {
-		s, _, err := runrecord.FindSession(resultsDir, name)
-		if err != nil {
-			return nil, nil, err
-		}
-		experiment, err := gate.ReadExperiment(s.Dir)
-		return s, experiment, err
+	if name == "" {
+		return newestABSession(resultsDir)
 	}
+	s, _, err := runrecord.FindSession(resultsDir, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	experiment, err := gate.ReadExperiment(s.Dir)
+	return s, experiment, err
+}
+
+func newestABSession(resultsDir string) (*runrecord.Session, *gate.Experiment, error) {
 	sessions, _, err := runrecord.Sessions(resultsDir)
 	if err != nil {
 		return nil, nil, err
@@ -122,10 +134,16 @@ func findABSession(resultsDir, name string) (*runrecord.Session, *gate.Experimen
 		if err != nil {
 			return nil, nil, err
 		}
-		reproduced := experiment.Gate == "claim" // the name that matrix reproduce gives its gate
-		if experiment.Kind == gate.KindAB && !reproduced {
+		if judgesAChange(experiment) {
 			return s, experiment, nil
 		}
 	}
 	return nil, nil, fmt.Errorf("no session of matrix ab in %s", resultsDir)
+}
+
+// judgesAChange reports whether an experiment comes from "matrix ab". The commands "matrix aa" and
+// "matrix reproduce" record sessions of the same kind, but do not judge a change.
+func judgesAChange(e *gate.Experiment) bool {
+	const reproduceGateName = "claim" // the name that matrix reproduce gives its gate
+	return e.Kind == gate.KindAB && e.Gate != reproduceGateName
 }

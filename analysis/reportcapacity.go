@@ -13,73 +13,90 @@ import (
 	"felix/internal/runrecord"
 )
 
-// addCapacity sets the verdict of the HTML report from a capacity search, which finds the highest message rate that meets a
-// latency limit. For example: "Up to RATE messages/s, the p99 latency is at most 5ms". A nil c means that the search is
-// unfinished.
-func addCapacity(p *report.Page, c *runrecord.Capacity) {
-	if c == nil {
-		p.Verdict, p.Trust = "The search has not ended", "Each trial below has a rate of its own."
+// This file presents capacity searches in the HTML report. A search runs one benchmark case at many
+// message rates, to find the highest rate that meets an objective such as "p99 latency is at most 5ms".
+
+// addCapacityVerdict sets the verdict of a report on a single search. For a search that has not
+// finished, search is nil.
+func addCapacityVerdict(p *report.Page, search *runrecord.Capacity) {
+	if search == nil {
+		p.Verdict = "The search has not ended"
+		p.Trust = "Each trial below has a rate of its own."
 		return
 	}
-	limit := limitOf(c)
-	if c.MsgsPerSec == nil {
-		p.Verdict, p.Tone = "At no rate the "+latencyLimit(c), report.Bad
+
+	result := formatCapacity(search)
+	objective := objectiveText(search)
+	if search.MsgsPerSec == nil { // no trial met the objective
+		p.Verdict = "At no rate the " + objective
+		p.Tone = report.Bad
 	} else {
-		p.Verdict = fmt.Sprintf("Up to %s messages/s, the %s", limit.Rate, latencyLimit(c))
+		p.Verdict = fmt.Sprintf("Up to %s messages/s, the %s", result.Rate, objective)
 	}
-	p.Trust = fmt.Sprintf("The 95 %% interval of the highest rate is %s messages/s, n=%d trials.", limit.Interval, c.Trials)
-	if limit.Beyond != "" {
-		p.Trust += " At higher rates, " + limit.Beyond + "."
+
+	p.Trust = fmt.Sprintf("The 95 %% interval of the highest rate is %s messages/s, n=%d trials.",
+		result.Interval, search.Trials)
+	if result.Beyond != "" {
+		p.Trust += " At higher rates, " + result.Beyond + "."
 	}
-	if c.Disturbed > 0 {
-		p.Trust += fmt.Sprintf(" %d trials had a higher latency while other programs used the machine, and count less.",
-			c.Disturbed)
+	if search.Disturbed > 0 {
+		p.Trust += fmt.Sprintf(
+			" %d trials had a higher latency while other programs used the machine, and count less.",
+			search.Disturbed)
 	}
 }
 
-// addLimits lists the results of the capacity searches that belong to a comparison of several messaging systems, highest rate
-// first. It does nothing if the first session has no such searches.
-func (sr *sessionReport) addLimits(p *report.Page) error {
+// addCapacityRanking lists the capacities of several messaging systems, highest first. It does
+// nothing unless the report's first session comes with such searches.
+func (sr *sessionReport) addCapacityRanking(p *report.Page) error {
 	searches, err := runrecord.ReadCapacities(sr.sessions[0].Session)
-	if err != nil || len(searches) == 0 {
+	if err != nil {
 		return err
+	}
+	if len(searches) == 0 {
+		return nil
 	}
 	slices.SortStableFunc(searches, func(a, b *runrecord.Capacity) int {
 		return cmp.Compare(optional.OrZero(b.MsgsPerSec), optional.OrZero(a.MsgsPerSec))
 	})
-	var cases []string
-	for _, c := range searches {
-		limit := limitOf(c)
-		if latencyLimit(c) != latencyLimit(searches[0]) { // LimitsNote states only the limit of the first search
-			limit.Name += ", if the " + latencyLimit(c)
+
+	// A note states the objective of the first search. A search with another objective states its own.
+	notedObjective := objectiveText(searches[0])
+	var caseNames []string
+	for _, search := range searches {
+		row := formatCapacity(search)
+		if objective := objectiveText(search); objective != notedObjective {
+			row.Name += ", if the " + objective
 		}
-		p.Limits = append(p.Limits, limit)
-		cases = append(cases, c.Case)
+		p.Limits = append(p.Limits, row)
+		caseNames = append(caseNames, search.Case)
 	}
-	p.LimitsNote = "Up to these rates, the " + latencyLimit(searches[0]) + "."
-	if _, shared := cells.ShortNames(cases); shared != "" {
-		p.LimitsNote += " All cases: " + shared + "."
+
+	p.LimitsNote = "Up to these rates, the " + notedObjective + "."
+	_, sharedParameters := cells.ShortNames(caseNames)
+	if sharedParameters != "" {
+		p.LimitsNote += " All cases: " + sharedParameters + "."
 	}
 	return nil
 }
 
-// latencyLimit describes the latency limit of a search, for example "p99 latency is at most 5ms".
-func latencyLimit(c *runrecord.Capacity) string {
-	return fmt.Sprintf("%s is at most %v", metricName(c.Metric), time.Duration(c.MostNs))
+// objectiveText describes the objective of a search, for example "p99 latency is at most 5ms".
+func objectiveText(search *runrecord.Capacity) string {
+	return fmt.Sprintf("%s is at most %v", metricName(search.Metric), time.Duration(search.LatencyLimitNs))
 }
 
-// limitOf formats the result of a capacity search for display.
-func limitOf(c *runrecord.Capacity) report.Limit {
+// formatCapacity formats the result of a search for display.
+func formatCapacity(search *runrecord.Capacity) report.Limit {
 	return report.Limit{
-		Name:     filepath.Base(c.Dir), // the directory is named after the system
-		Rate:     rateText(c.MsgsPerSec, "none"),
-		Interval: rateText(c.Low, "?") + " to " + rateText(c.High, "?"),
-		Promise:  c.SystemPromise.String(),
-		Beyond:   optional.OrZero(c.Beyond),
+		Name:     filepath.Base(search.Dir), // the directory is named after the system
+		Rate:     rateText(search.MsgsPerSec, "none"),
+		Interval: rateText(search.Low, "?") + " to " + rateText(search.High, "?"),
+		Promise:  search.SystemPromise.String(),
+		Beyond:   optional.OrZero(search.LimitingCause),
 	}
 }
 
-// rateText formats a rate in messages per second, without the unit. It returns ifUnknown if rate is nil.
+// rateText formats a rate in messages per second, without the unit. A nil rate gives ifUnknown.
 func rateText(rate *float64, ifUnknown string) string {
 	if rate == nil {
 		return ifUnknown

@@ -1,10 +1,7 @@
 package main
 
 import (
-	"regexp"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"felix/analysis/internal/load"
 	"felix/analysis/internal/report"
@@ -13,78 +10,86 @@ import (
 	"felix/internal/workload"
 )
 
-// addExplanation fills in the prose section of the HTML report. If the report compares exactly two sides, the section says
-// what changed between them and why. Otherwise addAnswers fills it in.
+// addExplanation fills in the prose section of the HTML report:
+//
+//   - for a comparison of exactly two sides, what changed between them and why;
+//   - for a single grid session, the answers to the grid's questions;
+//   - otherwise nothing.
+//
+// The section is optional, so a failure is reported through say and the page goes without it.
 func (sr *sessionReport) addExplanation(p *report.Page, say load.Say) {
-	if len(sr.comparisons) != 1 {
-		sr.addAnswers(p, say)
-		return
+	isSingleGrid := len(sr.sessions) == 1 && sr.sessions[0].Session.Kind == runrecord.SessionKindGrid
+	switch {
+	case len(sr.comparisons) == 1:
+		if err := sr.addChanges(p); err != nil {
+			say("no explanation: %v", err)
+		}
+	case isSingleGrid:
+		if err := sr.addAnswers(p); err != nil {
+			say("no answers: %v", err)
+		}
 	}
-	first := sr.sessions[0]
-	var changes *explain.Explanation
-	var err error
-	if len(sr.sessions) == 2 {
-		changes, err = explainTwo(sr.resultsDir, first.Label, sr.sessions[1].Label, sayNothing)
-	} else { // a single A/B session measured both sides
-		changes, err = explainArms(sr.resultsDir, first.Session.Dir, sayNothing)
-	}
+}
+
+// addChanges says what changed between the two sides of the report's comparison, and why.
+func (sr *sessionReport) addChanges(p *report.Page) error {
+	changes, err := sr.explainComparison()
 	if err != nil {
-		say("no explanation: %v", err)
-		return
+		return err
 	}
 	p.Explanation.Title = "What changed, and why"
-	for _, paragraph := range changes.Words() {
+	for _, paragraph := range changes.Paragraphs() {
 		part := report.Part{Label: paragraph.Label}
 		for _, line := range paragraph.Lines {
 			part.Lines = append(part.Lines, withSymbols(line))
 		}
 		p.Explanation.Parts = append(p.Explanation.Parts, part)
 	}
+	return nil
 }
 
-// sayNothing discards diagnostics. It is used when rereading records whose problems were already logged while loading the
-// report.
-func sayNothing(string, ...any) {}
-
-// addAnswers answers the questions defined by the session's grid (its list of benchmark cases), such as how latency changes
-// with payload size. A grid may attach a conclusion to each possible answer. The conclusions that apply replace the page's
-// verdict.
-func (sr *sessionReport) addAnswers(p *report.Page, say load.Say) {
-	session := sr.sessions[0].Session
-	if len(sr.sessions) > 1 || session.Kind != runrecord.SessionKindGrid {
-		return
+// explainComparison analyses the two sides, which are either two sessions or the two versions that
+// a single A/B session measured.
+func (sr *sessionReport) explainComparison() (*explain.Explanation, error) {
+	first := sr.sessions[0]
+	if len(sr.sessions) == 2 {
+		second := sr.sessions[1]
+		return explainTwo(sr.resultsDir, first.Label, second.Label, sayNothing)
 	}
-	gridAnswers, err := answerGrid(sr.resultsDir, session.Dir, sayNothing)
+	return explainArms(sr.resultsDir, first.Session.Dir, sayNothing)
+}
+
+// addAnswers answers the questions of the session's grid. A grid is a list of benchmark cases, and
+// may ask, for example, how latency changes with payload size. It may also attach a conclusion to
+// each possible answer. The conclusions that apply replace the page's verdict.
+func (sr *sessionReport) addAnswers(p *report.Page) error {
+	gridAnswers, err := answerGrid(sr.resultsDir, sr.sessions[0].Session.Dir, sayNothing)
 	if err != nil {
-		say("no answers: %v", err)
-		return
+		return err
 	}
 	p.Explanation.Title = "Questions and answers"
 	var conclusions []string
-	for _, a := range gridAnswers {
-		part := report.Part{Label: a.Question.Text, Lines: []string{asSentence(a.Text)}}
-		p.Explanation.Parts = append(p.Explanation.Parts, part)
-		if conclusion := a.Question.Answers[a.Trend]; conclusion != "" && a.Trend != workload.Unclear {
-			if a.Unequal != "" { // the compared systems give different delivery guarantees
-				conclusion += runrecord.UnequalSuffix
-			}
-			conclusions = append(conclusions, asSentence(conclusion))
+	for _, answer := range gridAnswers {
+		p.Explanation.Parts = append(p.Explanation.Parts, report.Part{
+			Label: answer.Question.Text,
+			Lines: []string{asSentence(answer.Text)},
+		})
+
+		conclusion := answer.Question.Answers[answer.Trend]
+		if conclusion == "" || answer.Trend == workload.Unclear {
+			continue
 		}
+		if answer.Unequal != "" { // the compared systems give different delivery guarantees
+			conclusion += runrecord.UnequalSuffix
+		}
+		conclusions = append(conclusions, asSentence(conclusion))
 	}
 	if len(conclusions) > 0 {
 		p.Verdict = strings.Join(conclusions, " ")
 	}
+	return nil
 }
 
-// asSentence capitalises the first letter of text and makes sure that text ends with a full stop.
-func asSentence(text string) string {
-	first, size := utf8.DecodeRuneInString(text)
-	return strings.TrimSuffix(string(unicode.ToUpper(first))+text[size:], ".") + "."
-}
-
-var microseconds = regexp.MustCompile(`\bus\b`)
-
-// withSymbols replaces the ASCII spellings used in terminal output, "->" and "us", with the symbols that the charts use.
-func withSymbols(text string) string {
-	return microseconds.ReplaceAllString(strings.ReplaceAll(text, " -> ", " → "), "µs")
-}
+// sayNothing discards diagnostics. The explanations read the records a second time, and problems
+// with the records were already reported the first time.
+func sayNothing(string, ...any) {}

@@ -6,17 +6,27 @@ import "time"
 // can fill the broker's memory. A publish must fit into both budgets. It is in flight from when its
 // frame is read until it has been offered to all subscriptions. All budgets are guarded by ingress.mu.
 //
-// A publish that does not fit waits in a line. Later publishes that do fit may overtake the line, so
-// a publish that waits for a stalled stream does not hold up smaller ones. Overtaking stops as soon
-// as the head of the line would fit without the overtaking bytes, so a large publish never starves.
+// A publish that does not fit waits in a line, and the oldest one there is the head. Later publishes
+// that do fit may overtake the head, so a publish that waits for a stalled stream does not hold up
+// smaller ones. Overtaking stops as soon as the head would fit without the overtaking bytes, so a
+// large publish never starves. For example, with a limit of 100 bytes:
+//
+//	A takes 60
+//	B needs 80 and waits; it is the head
+//	C takes 30, overtaking B
+//	A releases its 60; now only C keeps B waiting
+//	D needs 10, which would fit, but may not overtake
+//	C releases its 30; B and then D take their bytes
 type budget struct {
-	max    int64        // limit in bytes; used only for a connection
-	shared *sharedBytes // the limit shared by all tenants; nil for a connection
-	held   int64        // bytes in flight
+	// The limit. A connection has one of its own, whereas all tenants share one.
+	max    int64        // for a connection, in bytes; unused for a tenant
+	shared *sharedBytes // for a tenant; nil for a connection
+
+	held int64 // bytes in flight
 
 	line       chain[admissionWait] // waiting publishes, oldest first
-	overtaking int64                // the part of held that overtook the current head of the line
-	headID     uint64               // identifies the current head of the line; incremented when the head changes
+	overtaking int64                // the part of held that overtook the current head
+	headID     uint64               // identifies the current head; incremented when the head changes
 }
 
 // sharedBytes limits the bytes of all tenants together.
@@ -32,26 +42,32 @@ type sharedBytes struct {
 func (b *budget) mayTake(n int64) bool { return b.fits(b.held, n) && b.mayOvertake() }
 
 // mayOvertake reports whether publishes that fit may overtake the line. It returns false if only
-// the overtaking bytes keep the head of the line waiting.
+// the overtaking bytes keep the head waiting.
 func (b *budget) mayOvertake() bool {
-	first := b.line.first()
-	return first == nil || !b.fits(b.held-b.overtaking, first.bytes())
-}
-
-// fits reports whether the budget has room for n bytes on top of held bytes. A publish that is
-// larger than the whole budget fits when nothing else is held.
-func (b *budget) fits(held, n int64) bool {
-	if b.shared == nil {
-		return held == 0 || held+n <= b.max
+	head := b.line.first()
+	if head == nil {
+		return true
 	}
-	s := b.shared
-	lentToOthers := s.lent - s.division.borrowed(b.held)
-	lentToAll := lentToOthers + s.division.borrowed(held)
-	return s.division.fits(held, n, lentToAll)
+	heldWithoutOvertakers := b.held - b.overtaking
+	return !b.fits(heldWithoutOvertakers, head.bytes())
 }
 
-// take adds n bytes to the budget. The caller has checked that they fit. take returns the headID of the
-// publish that the bytes overtook, or 0 if the line is empty. The caller must pass this value to release.
+// fits reports whether the budget would have room for n more bytes if it held assumedHeld bytes. A
+// publish that is larger than the whole budget fits when nothing else is held.
+func (b *budget) fits(assumedHeld, n int64) bool {
+	shared := b.shared
+	if shared == nil {
+		return assumedHeld == 0 || assumedHeld+n <= b.max
+	}
+	// shared.lent includes what this tenant really borrows. Swap that for what it would borrow.
+	lentToOthers := shared.lent - shared.division.borrowed(b.held)
+	assumedLent := lentToOthers + shared.division.borrowed(assumedHeld)
+	return shared.division.fits(assumedHeld, n, assumedLent)
+}
+
+// take adds n bytes to the budget. The caller has checked that they fit. take returns the headID of
+// the publish that the bytes overtook, or 0 if the line is empty. The caller must pass this value
+// to release, which can then tell whether the bytes still count as overtaking.
 func (b *budget) take(n int64) (overtook uint64) {
 	b.addHeld(n)
 	if b.line.n == 0 {
@@ -65,39 +81,43 @@ func (b *budget) take(n int64) (overtook uint64) {
 // for those bytes.
 func (b *budget) release(n int64, overtook uint64) {
 	b.addHeld(-n)
-	if b.line.n > 0 && overtook == b.headID { // the overtaken publish is still the head of the line
+	overtookCurrentHead := b.line.n > 0 && overtook == b.headID
+	if overtookCurrentHead {
 		b.overtaking -= n
 	}
 }
 
-func (b *budget) addHeld(n int64) {
-	if s := b.shared; s != nil {
-		s.lent += s.division.borrowed(b.held+n) - s.division.borrowed(b.held)
-		s.held += n
-		s.high = max(s.high, s.held)
+// addHeld changes the held bytes by delta, and keeps the totals of all tenants in step.
+func (b *budget) addHeld(delta int64) {
+	if shared := b.shared; shared != nil {
+		borrowedBefore := shared.division.borrowed(b.held)
+		borrowedAfter := shared.division.borrowed(b.held + delta)
+		shared.lent += borrowedAfter - borrowedBefore
+		shared.held += delta
+		shared.high = max(shared.high, shared.held)
 	}
-	b.held += n
+	b.held += delta
 }
 
 // joinLine adds a waiting publish at the end of the line.
 func (b *budget) joinLine(a *admissionWait) {
 	if b.line.n == 0 {
-		b.changeFirst()
+		b.headChanged()
 	}
 	b.line.pushBack(a, &a.link)
 }
 
 // leaveLine removes a waiting publish from the line.
 func (b *budget) leaveLine(a *admissionWait) {
-	wasFirst := b.line.first() == a
+	wasHead := b.line.first() == a
 	a.link.unlink()
-	if wasFirst {
-		b.changeFirst()
+	if wasHead {
+		b.headChanged()
 	}
 }
 
-// changeFirst records that the head of the line has changed. Nothing has overtaken the new head yet.
-func (b *budget) changeFirst() {
+// headChanged records that the line has a new head, which nothing has overtaken yet.
+func (b *budget) headChanged() {
 	b.headID++
 	b.overtaking = 0
 }
@@ -106,22 +126,23 @@ func (b *budget) changeFirst() {
 // publish's bytes and removes the publish from the line. It returns nil if no publish can proceed.
 // The caller must pass overtook to release.
 func (b *budget) grantNext() (a *admissionWait, overtook uint64) {
-	first := b.line.first()
-	if first == nil {
+	head := b.line.first()
+	if head == nil {
 		return nil, 0
 	}
-	if b.fits(b.held, first.bytes()) {
-		b.leaveLine(first)
-		b.addHeld(first.bytes()) // bypass take: the head of the line overtakes nothing
-		return first, 0
+	if b.fits(b.held, head.bytes()) {
+		b.leaveLine(head)
+		b.addHeld(head.bytes()) // bypass take: the head of the line overtakes nothing
+		return head, 0
 	}
 	if !b.mayOvertake() {
 		return nil, 0
 	}
-	for at := b.line.head.next; at != nil; at = at.next {
-		if a := at.owner; b.fits(b.held, a.bytes()) {
-			b.leaveLine(a)
-			return a, b.take(a.bytes())
+	for behind := b.line.head.next; behind != nil; behind = behind.next {
+		waiter := behind.owner
+		if b.fits(b.held, waiter.bytes()) {
+			b.leaveLine(waiter)
+			return waiter, b.take(waiter.bytes())
 		}
 	}
 	return nil, 0
@@ -142,57 +163,3 @@ type admissionWait struct {
 
 // bytes returns how many bytes the publish takes from the budgets.
 func (a *admissionWait) bytes() int64 { return a.batch.ingress.held }
-
-// A reason names the limit that had no room for a publish.
-type reason uint8
-
-const (
-	reasonNone      reason = iota // all limits had room
-	reasonConnBytes               // the budget of the connection
-	reasonBytes                   // the budget of the tenant
-	reasonItems                   // the number of queued publishes
-	numReasons
-)
-
-// message returns the error message for the client if its publish is refused for this reason.
-func (r reason) message() string {
-	if r == reasonItems {
-		return "overloaded: publish_queue_full"
-	}
-	return "overloaded: publish_bytes_full"
-}
-
-// An enqueuePolicy says what happens to a publish that finds no room, whatever the reason.
-type enqueuePolicy uint8
-
-const (
-	enqueueDrop         enqueuePolicy = iota // the publish is dropped
-	enqueueFail                              // the client gets an error at once
-	enqueueWait                              // the publish waits; after Config.PublishQueueWait the client gets an error
-	enqueueBackpressure                      // the publish waits for as long as its connection lives
-)
-
-var enqueueNames = [...]string{
-	enqueueDrop: "drop", enqueueFail: "fail", enqueueWait: "wait", enqueueBackpressure: "backpressure",
-}
-
-// enqueuePolicy returns the policy for a publish. acked is true if the client asked for a reply.
-func (c *Config) enqueuePolicy(acked bool) enqueuePolicy {
-	switch {
-	case c.PubIngressWait:
-		return enqueueBackpressure
-	case !acked: // there is no reply that could carry an error
-		return enqueueDrop
-	case c.AckOnCommit:
-		return enqueueWait
-	}
-	return enqueueFail
-}
-
-// enqueuePolicyText names the policies in effect: one name, or two as UNACKED/ACKED if they differ.
-func (c *Config) enqueuePolicyText() string {
-	if c.PubIngressWait {
-		return enqueueNames[enqueueBackpressure]
-	}
-	return enqueueNames[c.enqueuePolicy(false)] + "/" + enqueueNames[c.enqueuePolicy(true)]
-}

@@ -1,15 +1,8 @@
 package broker
 
 import (
-	"crypto/ed25519"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"strings"
-	"time"
-
-	"github.com/golang-jwt/jwt/v5"
 
 	"felix/internal/wire"
 )
@@ -17,6 +10,8 @@ import (
 // A Verifier authenticates clients: it checks that a token is valid for a tenant and returns what
 // the token allows. The broker calls Verify once per QUIC stream, so Verify must be safe for
 // concurrent use. Errors are logged but never shown to the client.
+//
+// Keyring is the Verifier for signed tokens.
 type Verifier interface {
 	Verify(tenant, token string) (*Grant, error)
 }
@@ -71,190 +66,36 @@ func (g *Grant) Allows(action Action, scope wire.Scope) bool {
 		return false
 	}
 	for _, perm := range g.perms {
-		if pattern, ok := strings.CutPrefix(perm, actionPrefixes[action]); ok && matchPath(pattern, scope) {
+		path, isForAction := strings.CutPrefix(perm, actionPrefixes[action])
+		if isForAction && matchPath(path, scope) {
 			return true
 		}
 	}
 	return false
 }
 
-// matchPath reports whether the path of a permission matches the scope. A * matches one part; at
-// the end of the path it matches all remaining parts, at least one.
-func matchPath(pattern string, scope wire.Scope) bool {
-	parts := [...]string{scope.Tenant, scope.Namespace, scope.Stream}
-	for i, part := range parts {
-		want, rest, more := strings.Cut(pattern, "/")
-		if want == "*" && !more {
-			return true
-		}
-		if want != "*" && want != part {
+// wildcard stands for any tenant, namespace or stream in the path of a permission.
+const wildcard = "*"
+
+// matchPath reports whether the path of a permission matches the scope. A wildcard matches one
+// part; at the end of the path it matches all remaining parts, at least one. For the scope
+// acme/shop/orders:
+//
+//	acme/shop/orders, acme/*/orders, acme/* and *   match
+//	acme/shop, */orders and acme/shop/orders/*      do not match
+func matchPath(path string, scope wire.Scope) bool {
+	scopeParts := [...]string{scope.Tenant, scope.Namespace, scope.Stream}
+	unmatched := path
+	for i, scopePart := range scopeParts {
+		pathPart, rest, pathContinues := strings.Cut(unmatched, "/")
+		if pathPart != wildcard && pathPart != scopePart {
 			return false
 		}
-		if !more {
-			return i == len(parts)-1 // otherwise the scope has more parts than the pattern
+		if !pathContinues {
+			scopeEnds := i == len(scopeParts)-1
+			return scopeEnds || pathPart == wildcard
 		}
-		pattern = rest
+		unmatched = rest
 	}
-	return false // the pattern has more parts than the scope
-}
-
-const (
-	tokenIssuer   = "felix-auth"
-	tokenAudience = "felix-broker"
-	tokenLeeway   = 60 * time.Second // tolerated clock skew between issuer and broker
-)
-
-// claims is the payload of a Felix token.
-type claims struct {
-	jwt.RegisteredClaims
-	TenantID string   `json:"tid"`
-	Perms    []string `json:"perms"`
-}
-
-// Keyring is a Verifier for EdDSA tokens. It holds the public keys of each tenant.
-type Keyring struct {
-	keys   map[string]map[string]ed25519.PublicKey // by tenant, then by key id
-	parser *jwt.Parser
-}
-
-// NewKeyring builds a Keyring from one JWKS document (RFC 7517) per tenant; jwks is keyed by
-// tenant. Only Ed25519 signature keys are used. NewKeyring fails if a document has no such key, or
-// has two keys with the same id (kid).
-func NewKeyring(jwks map[string][]byte) (*Keyring, error) {
-	k := &Keyring{
-		keys: make(map[string]map[string]ed25519.PublicKey, len(jwks)),
-		parser: jwt.NewParser(
-			// Only EdDSA: otherwise an attacker could use an unsigned token ("none"), or sign one
-			// by HMAC with the public key as the secret.
-			jwt.WithValidMethods([]string{jwt.SigningMethodEdDSA.Alg()}),
-			jwt.WithIssuer(tokenIssuer),
-			jwt.WithAudience(tokenAudience),
-			jwt.WithExpirationRequired(),
-			jwt.WithIssuedAt(),
-			jwt.WithLeeway(tokenLeeway),
-		),
-	}
-	for tenant, doc := range jwks {
-		keys, err := parseJWKS(doc)
-		if err != nil {
-			return nil, fmt.Errorf("keys of tenant %q: %w", tenant, err)
-		}
-		k.keys[tenant] = keys
-	}
-	return k, nil
-}
-
-// Verify checks the signature, issuer, audience, times and tenant of a token.
-func (k *Keyring) Verify(tenant, token string) (*Grant, error) {
-	keys := k.keys[tenant]
-	if keys == nil {
-		return nil, fmt.Errorf("no keys for tenant %q", tenant)
-	}
-	var c claims
-	_, err := k.parser.ParseWithClaims(token, &c, func(t *jwt.Token) (any, error) {
-		// crit lists extensions that the reader must understand (RFC 7515, section 4.1.11). The
-		// broker understands none, so it refuses every token with crit.
-		if crit, has := t.Header["crit"]; has {
-			return nil, fmt.Errorf("header has critical extensions %v: want no crit", crit)
-		}
-		kid, _ := t.Header["kid"].(string)
-		key, ok := keys[kid]
-		if !ok {
-			return nil, fmt.Errorf("no key %q", kid)
-		}
-		return key, nil
-	})
-	if errors.Is(err, jwt.ErrTokenExpired) {
-		return nil, fmt.Errorf("the token expired at %s", c.ExpiresAt.UTC().Format(time.RFC3339))
-	}
-	if err != nil {
-		return nil, err
-	}
-	if c.TenantID != tenant {
-		return nil, fmt.Errorf("token of tenant %q", c.TenantID)
-	}
-	return NewGrant(tenant, c.Perms), nil
-}
-
-// jwk is one key of a JWKS document. The function JWKS emits the fields in this order.
-type jwk struct {
-	Kty string `json:"kty"`
-	Crv string `json:"crv"`
-	X   string `json:"x"`
-	Kid string `json:"kid"`
-	Alg string `json:"alg,omitempty"`
-	Use string `json:"use,omitempty"`
-}
-
-// parseJWKS returns the Ed25519 signature keys of a JWKS document, by kid.
-func parseJWKS(doc []byte) (map[string]ed25519.PublicKey, error) {
-	var set struct {
-		Keys []jwk `json:"keys"`
-	}
-	if err := json.Unmarshal(doc, &set); err != nil {
-		return nil, fmt.Errorf("jwks: %w", err)
-	}
-	keys := make(map[string]ed25519.PublicKey)
-	for _, j := range set.Keys {
-		isEd25519 := j.Kty == "OKP" && j.Crv == "Ed25519" && (j.Alg == "" || j.Alg == "EdDSA")
-		forSignatures := j.Use == "" || j.Use == "sig"
-		if !isEd25519 || !forSignatures {
-			continue
-		}
-		if j.Kid == "" {
-			return nil, errors.New("jwks: an Ed25519 key without kid")
-		}
-		x, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(j.X, "="))
-		if err != nil {
-			return nil, fmt.Errorf("jwks: key %q: %w", j.Kid, err)
-		}
-		if len(x) != ed25519.PublicKeySize {
-			return nil, fmt.Errorf("jwks: key %q: x has %d bytes, want %d", j.Kid, len(x), ed25519.PublicKeySize)
-		}
-		if _, dup := keys[j.Kid]; dup {
-			return nil, fmt.Errorf("jwks: kid %q twice", j.Kid)
-		}
-		keys[j.Kid] = x
-	}
-	if len(keys) == 0 {
-		return nil, errors.New("jwks: no Ed25519 signature key")
-	}
-	return keys, nil
-}
-
-// JWKS returns a JWKS document with one key, for NewKeyring.
-func JWKS(pub ed25519.PublicKey, kid string) ([]byte, error) {
-	if len(pub) != ed25519.PublicKeySize {
-		return nil, fmt.Errorf("public key of %d bytes: want %d", len(pub), ed25519.PublicKeySize)
-	}
-	if kid == "" {
-		return nil, errors.New("a key needs a kid")
-	}
-	return json.Marshal(map[string][]jwk{"keys": {{
-		Kty: "OKP", Crv: "Ed25519", X: base64.RawURLEncoding.EncodeToString(pub), Kid: kid, Alg: "EdDSA", Use: "sig",
-	}}})
-}
-
-// MintToken returns a signed token that grants perms to a tenant. The token is issued at now and
-// expires after ttl.
-func MintToken(key ed25519.PrivateKey, kid, tenant string, perms []string, now time.Time, ttl time.Duration) (string, error) {
-	if len(key) != ed25519.PrivateKeySize {
-		return "", fmt.Errorf("private key of %d bytes: want %d", len(key), ed25519.PrivateKeySize)
-	}
-	// Use a map, because jwt.RegisteredClaims would write aud as a list, and the protocol wants a string.
-	t := jwt.NewWithClaims(jwt.SigningMethodEdDSA, jwt.MapClaims{
-		"iss":   tokenIssuer,
-		"aud":   tokenAudience,
-		"sub":   tenant,
-		"tid":   tenant,
-		"iat":   now.Unix(),
-		"exp":   now.Add(ttl).Unix(),
-		"perms": perms,
-	})
-	t.Header["kid"] = kid
-	s, err := t.SignedString(key)
-	if err != nil {
-		return "", fmt.Errorf("mint token: %w", err)
-	}
-	return s, nil
+	return false // the path has more parts than the scope
 }

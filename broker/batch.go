@@ -2,8 +2,6 @@ package broker
 
 import (
 	"encoding/binary"
-	"math/bits"
-	"sync"
 	"sync/atomic"
 
 	"felix/internal/wire"
@@ -17,6 +15,14 @@ import (
 // Sharing the buffer works because both kinds of frame end with the same tail:
 //
 //	count | length 1 | payload 1 | length 2 | payload 2 | ...
+//
+// Only the bytes in front of the tail change:
+//
+//	as read:     | room (eventHeadBytes) | start of the publish body | tail |
+//	after seal:  | unused                               | event head | tail |
+//
+// A batch comes from batchPool.get. Its owner fills body and calls setTail. The stream calls seal
+// when it publishes the batch, and the last release returns the batch to the pool.
 type batch struct {
 	pool *batchPool
 	refs atomic.Int32
@@ -32,23 +38,29 @@ type batch struct {
 	hasOffset  bool   // whether frame includes baseOffset
 	baseOffset uint64 // sequence number of the first payload in its stream
 
-	// ingress is the state of the publish from its admission until it has been offered to all subscriptions.
-	// It is embedded in the batch to avoid an allocation per publish. Guarded by the broker's ingress.mu.
-	ingress struct {
-		held         int64   // bytes charged to each of the two budgets
-		conn, tenant *budget // byte budgets of the publisher's connection and tenant
-		// The id of the waiting publish that this one overtook in each budget, or 0. budget.release needs it.
-		connOvertook, tenantOvertook uint64
-
-		cost  int64          // what executing the batch takes of its tenant's turn; see bytesPerTurn
-		slot  slotState      // whether the batch holds a slot in the publish queue
-		link  link[batch]    // entry in the lane, the publish queue of the batch's stream
-		waits *admissionWait // set if the publisher had to wait for a slot
-		ack   deferredAck    // sent once all subscriptions have been offered the batch
-	}
+	ingress inFlightPublish // a value, to avoid an allocation per publish
 
 	traced bool   // whether Config.Trace sampled this batch
 	trace  uint64 // id assigned by Config.Trace
+}
+
+// inFlightPublish is the state of a publish from its admission until it has been offered to all
+// subscriptions. It is guarded by the broker's ingress.mu.
+type inFlightPublish struct {
+	// The publish is charged to the byte budgets of its connection and of its tenant.
+	held           int64 // bytes charged to each of the two
+	conn           *budget
+	tenant         *budget
+	connOvertook   uint64 // the result of conn.take, to be passed to conn.release
+	tenantOvertook uint64 // the same for tenant
+
+	// It then waits in the publish queue of its stream, called a lane.
+	cost  int64          // what executing the batch takes of its tenant's turn; see bytesPerTurn
+	slot  slotState      // whether the batch holds a slot in the publish queue
+	link  link[batch]    // entry in the lane
+	waits *admissionWait // set if the publisher had to wait for a slot
+
+	ack deferredAck // sent once all subscriptions have been offered the batch
 }
 
 // Sizes of the integer fields of an event frame.
@@ -70,17 +82,21 @@ func (b *batch) setTail(bodyLen, tailLen, count, payloadSize int) {
 	end := eventHeadBytes + bodyLen
 	b.tailStart = end - tailLen
 	b.tail = b.buf[b.tailStart:end]
-	b.count, b.payloadSize = count, payloadSize
+	b.count = count
+	b.payloadSize = payloadSize
 }
 
 // seal turns the publish frame into an event frame in place. It writes the event head, with or
 // without baseOffset, over the bytes in front of the tail, which are no longer needed. Subscribers
 // that need the other form are sent a separate head followed by the tail.
 func (b *batch) seal(baseOffset uint64, hasOffset bool) {
-	b.baseOffset, b.hasOffset = baseOffset, hasOffset
-	start := b.tailStart - wire.EventHeaderLen(hasOffset)
-	wire.AppendEventHeader(b.buf[start:start], len(b.tail), hasOffset, baseOffset)
-	b.frame = b.buf[start : b.tailStart+len(b.tail)]
+	b.baseOffset = baseOffset
+	b.hasOffset = hasOffset
+	frameStart := b.tailStart - wire.EventHeaderLen(hasOffset)
+	frameEnd := b.tailStart + len(b.tail)
+	// Appending to an empty slice of buf writes into buf itself, so the result is not needed.
+	wire.AppendEventHeader(b.buf[frameStart:frameStart], len(b.tail), hasOffset, baseOffset)
+	b.frame = b.buf[frameStart:frameEnd]
 }
 
 // The broker's limits measure a batch in four ways: frameBytes, memoryBytes, bodyBytes and bufferBytes.
@@ -97,7 +113,10 @@ const batchOverheadBytes = 1024
 func (b *batch) memoryBytes() int64 { return b.frameBytes() + batchOverheadBytes }
 
 // bodyBytes returns the size of the publish frame's body. Admission counts this size.
-func (b *batch) bodyBytes() int64 { return int64(b.tailStart - eventHeadBytes + len(b.tail)) }
+func (b *batch) bodyBytes() int64 {
+	beforeTail := b.tailStart - eventHeadBytes
+	return int64(beforeTail + len(b.tail))
+}
 
 // bufferBytes returns the size of the whole buffer, which can exceed the frame in it. The replay
 // ring counts this size.
@@ -116,13 +135,15 @@ func (b *batch) itemsFrom(n int) (items []byte, count int) {
 
 // firstPayload returns the first payload. The batch must not be empty.
 func (b *batch) firstPayload() []byte {
-	length := binary.BigEndian.Uint32(b.tail[countBytes:])
-	return b.tail[countBytes+lengthBytes:][:length]
+	items := b.tail[countBytes:]
+	length := binary.BigEndian.Uint32(items)
+	return items[lengthBytes : lengthBytes+length]
 }
 
 // nextOffset returns the offset of the next batch's first payload.
 func (b *batch) nextOffset() uint64 { return b.baseOffset + uint64(b.count) }
 
+// retain adds a reference, which the caller must release.
 func (b *batch) retain() { b.refs.Add(1) }
 
 // release drops one reference. The last one returns the buffer to the pool.
@@ -134,54 +155,4 @@ func (b *batch) release() {
 		// The buffer may already be in use for another batch. Continuing could mix up messages.
 		panic("broker: batch released twice")
 	}
-}
-
-// batchPool keeps unused batches by the size class of their buffer.
-type batchPool struct {
-	live    atomic.Int64 // batches in use; tests check that it returns to 0
-	classes [numClasses]sync.Pool
-}
-
-// Size classes begin at 512 bytes, with four steps from one power of two to the next. So a buffer
-// is at most 25 % larger than needed. For example, 64 payloads of 4 KiB with their headers need a
-// little more than 256 KiB, and get 320. With plain powers of two they would get 512.
-const (
-	minClassBits  = 9
-	maxClassBits  = 31
-	stepsPerPower = 4
-	numClasses    = (maxClassBits-minClassBits)*stepsPerPower + 1
-)
-
-// sizeClass returns the smallest class with buffers of at least n bytes, and the size of its
-// buffers.
-func sizeClass(n int) (class, size int) {
-	if n <= 1<<minClassBits {
-		return 0, 1 << minClassBits
-	}
-	exponent := bits.Len(uint(n-1)) - 1
-	power := 1 << exponent // the largest power of two below n
-	step := power / stepsPerPower
-	steps := (n - power + step - 1) / step // from power up to n, rounded up: 1 to 4
-	return (exponent-minClassBits)*stepsPerPower + steps, power + steps*step
-}
-
-// get returns a batch with room for a body of n bytes. The caller owns the only reference.
-func (p *batchPool) get(n int) *batch {
-	p.live.Add(1)
-	class, size := sizeClass(eventHeadBytes + n)
-	b, _ := p.classes[class].Get().(*batch)
-	if b == nil {
-		b = &batch{pool: p, buf: make([]byte, size)}
-	}
-	b.traced = false
-	b.refs.Store(1)
-	return b
-}
-
-func (p *batchPool) put(b *batch) {
-	b.tail, b.frame = nil, nil
-	b.ingress.conn, b.ingress.ack = nil, deferredAck{} // do not keep the connection in memory
-	class, _ := sizeClass(len(b.buf))
-	p.classes[class].Put(b)
-	p.live.Add(-1)
 }

@@ -8,6 +8,9 @@ import (
 )
 
 // Stats returns a snapshot of the broker's statistics. It briefly locks each subscription in turn.
+//
+// The bounded places where a message can wait or be dropped are called checkpoints. The broker has
+// those numbered 3 to 6; the others are in the client.
 func (b *Broker) Stats() Stats {
 	st := Stats{
 		StartedAt:          b.startedAt,
@@ -22,6 +25,7 @@ func (b *Broker) Stats() Stats {
 	}
 	total := b.fillClientStats(&st)
 	st.Flow = total.flow
+	st.WriterBlocked = total.writerBlocked
 	for _, s := range b.streamList {
 		stream := s.stats()
 		st.Flow.PublishedMsgs += stream.PublishedMsgs
@@ -31,21 +35,43 @@ func (b *Broker) Stats() Stats {
 		st.Tenants = append(st.Tenants, t.stats())
 	}
 
-	// Checkpoints are the numbered queues where a message can wait or be dropped.
-	queue := total.queue
-	queue.Number, queue.Name, queue.Policy = 5, "subscriber queue", b.cfg.SubscriberQueuePolicy.String()
-	queue.Bound, queue.BoundBytes = int64(b.cfg.SubscriberQueueCapacity), b.cfg.SubscriberQueueMaxBytes
-	writer := total.writer
-	writer.Number, writer.Name, writer.Policy = 6, "writer queue", b.cfg.SubscriberLaneQueuePolicy.String()
-	writer.Bound, writer.BoundBytes = int64(b.cfg.SubscriberLaneQueueDepth), b.cfg.SubscriberEgressMaxBytes
-
-	// Wakeups and Checkpoints are listed in the order in which a message passes them. fillStats
-	// adds the ingress entries, and needs st.Streams and st.Tenants to be filled in.
-	st.Wakeups = []Loop{{"stream_read", total.reads}}
-	st.Checkpoints = append(b.ingress.fillStats(&st, b.streamList), queue, writer)
-	st.Wakeups = append(st.Wakeups, Loop{"feeder_step", total.steps}, Loop{"writer_wake", total.wakes}, Loop{"writer_write", total.writes})
-	st.WriterBlocked = total.writerBlocked
+	// Wakeups and Checkpoints are listed in the order in which a message passes them: it is read,
+	// goes through the ingress, and is then queued and written for each subscription.
+	st.Wakeups = []Loop{{Place: "stream_read", Wakeups: total.reads}}
+	// fillStats appends to st.Wakeups, and needs st.Streams and st.Tenants to be filled in.
+	ingressCheckpoints := b.ingress.fillStats(&st, b.streamList)
+	st.Wakeups = append(st.Wakeups,
+		Loop{Place: "feeder_step", Wakeups: total.steps},
+		Loop{Place: "writer_wake", Wakeups: total.wakes},
+		Loop{Place: "writer_write", Wakeups: total.writes},
+	)
+	st.Checkpoints = append(ingressCheckpoints,
+		b.subscriberQueueStats(total.queue),
+		b.writerQueueStats(total.writer),
+	)
 	return st
+}
+
+// subscriberQueueStats adds name and limits to the counts of checkpoint 5, the first queue of every
+// subscription.
+func (b *Broker) subscriberQueueStats(c Checkpoint) Checkpoint {
+	c.Number = 5
+	c.Name = "subscriber queue"
+	c.Policy = b.cfg.SubscriberQueuePolicy.String()
+	c.Bound = int64(b.cfg.SubscriberQueueCapacity)
+	c.BoundBytes = b.cfg.SubscriberQueueMaxBytes
+	return c
+}
+
+// writerQueueStats adds name and limits to the counts of checkpoint 6, the queue in front of every
+// subscription's QUIC stream.
+func (b *Broker) writerQueueStats(c Checkpoint) Checkpoint {
+	c.Number = 6
+	c.Name = "writer queue"
+	c.Policy = b.cfg.SubscriberLaneQueuePolicy.String()
+	c.Bound = int64(b.cfg.SubscriberLaneQueueDepth)
+	c.BoundBytes = b.cfg.SubscriberEgressMaxBytes
+	return c
 }
 
 // fillClientStats fills in the connection and subscription fields of st. It returns the totals over
@@ -63,8 +89,8 @@ func (b *Broker) fillClientStats(st *Stats) totals {
 	// Hold the lock across both lists, so that a subscription that is ending right now appears in
 	// exactly one of them and is counted once.
 	st.Subscriptions = make([]SubscriptionStats, 0, b.endedSubs.n+len(b.liveSubs))
-	for l := b.endedSubs.head; l != nil; l = l.next {
-		st.Subscriptions = append(st.Subscriptions, l.owner.stats)
+	for ended := b.endedSubs.head; ended != nil; ended = ended.next {
+		st.Subscriptions = append(st.Subscriptions, ended.owner.stats)
 	}
 	for s := range b.liveSubs {
 		sub := total.addSubscription(s)
@@ -73,6 +99,8 @@ func (b *Broker) fillClientStats(st *Stats) totals {
 	}
 	live := st.Subscriptions[b.endedSubs.n:]
 	b.mu.Unlock()
+
+	// The live subscriptions come from a map. Sort them in place, so that their order is stable.
 	slices.SortFunc(live, func(x, y SubscriptionStats) int {
 		return cmp.Or(cmp.Compare(x.ID, y.ID), cmp.Compare(x.Remote, y.Remote))
 	})
@@ -82,7 +110,8 @@ func (b *Broker) fillClientStats(st *Stats) totals {
 // totals sums the counts of connections and subscriptions.
 type totals struct {
 	flow          Flow       // only QueuedMsgs, SentMsgs and BytesOut are set
-	queue, writer Checkpoint // subscriber queue and writer queue; names and limits are not set
+	queue         Checkpoint // counts of the subscriber queues; subscriberQueueStats adds name and limits
+	writer        Checkpoint // counts of the writer queues; writerQueueStats adds name and limits
 	writerBlocked WaitHistogram
 
 	// Activity of the broker's loops, for Stats.Wakeups.
@@ -102,15 +131,18 @@ func (t *totals) addSubscription(s *subscription) SubscriptionStats {
 	t.flow.QueuedMsgs += s.queue.admitted
 	t.flow.SentMsgs += st.Written
 	t.flow.BytesOut += st.WrittenBytes
+
 	t.queue.Dropped += st.DroppedQueue
 	t.queue.BlockedNs += st.BlockedNs
 	t.queue.HighWater = max(t.queue.HighWater, int64(st.HighWaterItems))
 	t.queue.HighWaterBytes = max(t.queue.HighWaterBytes, st.HighWaterBytes)
+
 	t.writer.Dropped += st.DroppedWriter
 	t.writer.BlockedNs += st.WriterBlockedNs
 	t.writer.HighWater = max(t.writer.HighWater, int64(st.WriterHighWaterFrames))
 	t.writer.HighWaterBytes = max(t.writer.HighWaterBytes, st.WriterHighWaterBytes)
 	t.writerBlocked.merge(&s.outbox.blocked)
+
 	t.steps.Add(s.steps)
 	t.wakes.Add(s.wakes)
 	t.writes.Add(s.writes)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os"
 	"sync/atomic"
 	"time"
 
@@ -22,15 +21,18 @@ import (
 // One goroutine reads the requests, executes them and writes the replies, so an idle broker handles
 // a publish and its ack without switching goroutines. While more requests are buffered, replies are
 // collected into a single write.
+//
+// The methods that execute requests return an error only to end the stream, and the kind of error
+// decides how it is closed. A failure that the stream survives is reported in a reply instead.
 type clientStream struct {
 	conn *conn
 	recv *unreadMeter
 	send *quic.Stream // nil on a publish-only stream
 	in   frameReader  // reads recv
 
-	replies replies
-	scratch []byte // buffer for small JSON bodies
-	held    int64  // bytes that count against Config.UnfinishedMaxBytes; see takeBytes
+	replies replies // collects the replies and writes them to send
+	scratch []byte  // buffer for small JSON bodies
+	held    int64   // bytes that count against Config.UnfinishedMaxBytes; see takeBytes
 
 	wasReset bool // the broker has reset both directions
 
@@ -61,11 +63,17 @@ func newClientStream(c *conn, recv *unreadMeter, send *quic.Stream) *clientStrea
 	if send != nil {
 		s.replies.send = send // an interface holding a nil *quic.Stream would not be nil
 	}
-	s.in = frameReader{src: recv, maxBytes: min(authFrameBytes, cfg.MaxFrameBytes), wakeups: &c.reads, beforeRead: s.replies.flush}
+	s.in = frameReader{
+		src:        recv,
+		maxBytes:   min(authFrameBytes, cfg.MaxFrameBytes), // raised after authentication
+		wakeups:    &c.reads,
+		beforeRead: s.replies.flush,
+	}
 	if cfg.AckOnCommit && send != nil {
 		// The fan-out completes acks from other goroutines. This stream's goroutine still writes
 		// the replies, except while it is blocked.
-		s.replies.ackOnCommit, s.replies.readerWrites = true, true
+		s.replies.ackOnCommit = true
+		s.replies.readerWrites = true
 		s.in.afterRead = s.replies.takeOver
 	}
 	return s
@@ -85,15 +93,8 @@ func (s *clientStream) serve() {
 		defer s.replies.close()
 	}
 	s.conn.addStream(s)
-	s.conn.setReadDeadline(s, time.Now().Add(authTimeout))
-	err := s.authenticate()
-	s.conn.endAuthentication()
-	if err == nil {
-		s.conn.setReadDeadline(s, time.Time{})
-		s.in.maxBytes = s.conn.broker.cfg.MaxFrameBytes
-		err = s.serveRequests()
-	}
-	s.end(err)
+	cause := s.authenticateAndServe()
+	s.end(cause)
 	// QUIC keeps a stream until its last reply has arrived, which the client can put off for ever.
 	// So the unread bytes of a stream that ended with a reply stay charged to the connection.
 	if s.send == nil || s.wasReset {
@@ -101,89 +102,18 @@ func (s *clientStream) serve() {
 	}
 }
 
-const (
-	// authTimeout limits the time from the start of a stream until its auth frame has been read completely.
-	authTimeout = 5 * time.Second
-	// authFrameBytes limits a frame before authentication. It leaves room for a token with many
-	// permissions, but stops unauthenticated clients from making the broker hold megabytes.
-	authFrameBytes = 32 << 10
-)
-
-// authenticate reads the first frame, which must be an auth message, and answers it.
-func (s *clientStream) authenticate() error {
-	auth, err := s.readAuth()
+// authenticateAndServe reads the stream for as long as possible, and returns why it must end.
+func (s *clientStream) authenticateAndServe() error {
+	s.conn.setReadDeadline(s, time.Now().Add(authTimeout))
+	err := s.authenticate()
+	s.conn.endAuthentication()
 	if err != nil {
 		return err
 	}
-	grant, err := s.conn.verifyToken(auth)
-	if err != nil {
-		s.handleAuthFailure(auth.TenantID, err)
-		return &refusal{code: transport.CodeAuth, message: "auth failed"}
-	}
-	if why := s.conn.broker.connLimits.admit(s.conn, grant.Tenant()); why != "" {
-		s.conn.closeOverLimit(transport.CodeLimit, why)
-		return errGone
-	}
-	s.grant = grant
-	if auth.ClientFlags == nil {
-		s.replies.add(wire.OK{})
-		return nil
-	}
-	s.replies.add(wire.AuthOK{ServerFlags: wire.KnownFlags})
-	s.offsets = auth.ClientFlags.Has(wire.FlagEventOffsets)
-	return nil
-}
-
-// readAuth reads the auth message. Any other frame, or a timeout, counts as a failed authentication.
-func (s *clientStream) readAuth() (wire.Auth, error) {
-	var m wire.Message
-	h, err := s.in.header()
-	if err != nil {
-		err = headerError(err)
-	} else if h.Flags == 0 { // the frame has a JSON message
-		m, err = s.readMessage(h)
-	}
-	auth, isAuth := m.(wire.Auth)
-	var problem error
-	switch {
-	case errors.Is(err, os.ErrDeadlineExceeded) && !s.conn.isDraining(): // shutdown also expires the deadline
-		problem = errors.New("no auth frame in time")
-	case err != nil && !errors.Is(err, wire.ErrUnknownType):
-		return wire.Auth{}, err
-	case !isAuth:
-		problem = errors.New("first frame is no auth")
-	default:
-		return auth, nil
-	}
-	s.handleAuthFailure("", problem)
-	return wire.Auth{}, &refusal{code: transport.CodeAuth, message: "auth required"}
-}
-
-// failureDelay delays the reply to a failed authentication once the client's address has exceeded
-// Config.AuthFailuresPerAddr.
-const failureDelay = time.Second
-
-// handleAuthFailure counts and logs a refused authentication. If the client's address has failed
-// too often, handleAuthFailure sleeps for failureDelay and then closes the connection, unless
-// another stream of the connection has authenticated.
-//
-// Clients with valid tokens are not slowed down, even if they share the address with an attacker.
-// Streams that have authenticated stay open, even if their token has expired since.
-func (s *clientStream) handleAuthFailure(tenant string, err error) {
-	b := s.conn.broker
-	b.authFailures.Add(1)
-	b.warn("authentication refused", "remote", s.conn.remote, "tenant", tenant, "cause", err)
-	if !b.connLimits.countAuthFailure(s.conn) {
-		return
-	}
-	select {
-	case <-time.After(failureDelay):
-		if s.conn.tenant.Load() == nil {
-			s.conn.closeOverLimit(transport.CodeAuth, "max failed authentications per address exceeded")
-		}
-	case <-s.conn.gone:
-	case <-b.stopping.Done():
-	}
+	// Lift the limits on time and frame size that apply to unauthenticated clients.
+	s.conn.setReadDeadline(s, time.Time{})
+	s.in.maxBytes = s.conn.broker.cfg.MaxFrameBytes
+	return s.serveRequests()
 }
 
 // serveRequests executes frames until the stream ends. It always returns an error.
@@ -214,19 +144,22 @@ func (s *clientStream) serveRequests() error {
 func headerError(err error) error {
 	switch {
 	case errors.Is(err, wire.ErrFrameTooLarge):
-		return &violation{transport.CodeLimit, err}
+		return &violation{code: transport.CodeLimit, err: err}
 	case errors.Is(err, wire.ErrMagic), errors.Is(err, wire.ErrVersion):
 		return protocolError(err)
 	}
 	return err
 }
 
+// jsonFrameFlags marks a frame whose body is a JSON message: none of the flags is set.
+const jsonFrameFlags = 0
+
 // execute reads the body of a frame and executes the request in it.
 func (s *clientStream) execute(h wire.Header) error {
 	switch h.Flags {
 	case wire.FlagPublish, wire.FlagPublish | wire.FlagAcked:
 		return s.publishBinary(h)
-	case 0: // a JSON message
+	case jsonFrameFlags:
 		return s.executeMessage(h)
 	}
 	// The flags are unknown, or only a broker sends such frames.
@@ -270,213 +203,54 @@ func (s *clientStream) executeMessage(h wire.Header) error {
 // readMessage reads and parses a JSON body. It returns wire.ErrUnknownType unchanged, and a
 // violation for a body that does not parse.
 func (s *clientStream) readMessage(h wire.Header) (wire.Message, error) {
-	var body []byte
 	if h.Length <= smallBody {
-		if cap(s.scratch) < h.Length {
-			s.scratch = make([]byte, h.Length)
-		}
-		body = s.scratch[:h.Length]
-		if err := s.in.body(body); err != nil {
-			return nil, err
-		}
-	} else {
-		b, err := s.readBatch(h.Length)
-		if err != nil {
-			return nil, err
-		}
-		defer b.release()
-		body = b.body(h.Length)
-		// The decoded message needs memory too. Text keeps about its length. Payloads in base64
-		// become a quarter shorter, but each also needs a slice header.
-		const sliceHeader = 24
-		commas := bytes.Count(body, []byte{','}) // one between any two payloads
-		if err := s.takeBytes(max(h.Length, h.Length/4*3+sliceHeader*commas)); err != nil {
-			return nil, err
-		}
+		return s.readSmallMessage(h.Length)
 	}
+	return s.readLargeMessage(h.Length)
+}
+
+// readSmallMessage reads a body of n bytes into the stream's own buffer, and parses it.
+func (s *clientStream) readSmallMessage(n int) (wire.Message, error) {
+	if cap(s.scratch) < n {
+		s.scratch = make([]byte, n)
+	}
+	body := s.scratch[:n]
+	if err := s.in.body(body); err != nil {
+		return nil, err
+	}
+	return parseRequest(body)
+}
+
+// readLargeMessage reads a body of n bytes into a pooled buffer, and parses it. Both the body and
+// the decoded message count against Config.UnfinishedMaxBytes.
+func (s *clientStream) readLargeMessage(n int) (wire.Message, error) {
+	b, err := s.readBatch(n)
+	if err != nil {
+		return nil, err
+	}
+	defer b.release()
+	body := b.body(n)
+	if err := s.takeBytes(estimateDecodedBytes(body)); err != nil {
+		return nil, err
+	}
+	return parseRequest(body)
+}
+
+// estimateDecodedBytes estimates the memory that a JSON body needs once it is decoded. Text keeps
+// about its length. Payloads in base64 become a quarter shorter, but each needs a slice header.
+func estimateDecodedBytes(body []byte) int {
+	const sliceHeaderBytes = 24
+	commas := bytes.Count(body, []byte{','}) // one between any two payloads
+	asText := len(body)
+	asPayloads := len(body)/4*3 + sliceHeaderBytes*commas
+	return max(asText, asPayloads)
+}
+
+// parseRequest parses a JSON body, with the errors that readMessage describes.
+func parseRequest(body []byte) (wire.Message, error) {
 	m, err := wire.ParseMessage(body)
 	if err != nil && !errors.Is(err, wire.ErrUnknownType) {
 		err = protocolError(err)
 	}
 	return m, err
-}
-
-// allowed returns nil if the client may perform the action on the scope, and a refusal otherwise.
-func (s *clientStream) allowed(action Action, scope wire.Scope) *refusal {
-	switch {
-	case scope.Tenant != s.grant.Tenant():
-		return &refusal{code: transport.CodeAuth, message: wire.MessageTenantMismatch}
-	case !s.grant.Allows(action, scope):
-		return &refusal{code: transport.CodeAuth, message: wire.MessageForbidden}
-	}
-	return nil
-}
-
-func streamNotFound(scope wire.Scope) string {
-	return "stream not found: tenant=" + scope.Tenant + " namespace=" + scope.Namespace + " stream=" + scope.Stream
-}
-
-// subscribe executes a subscribe request. The subscription starts sending only after the
-// `subscribed` reply has been handed to QUIC.
-func (s *clientStream) subscribe(m wire.Subscribe) error {
-	b := s.conn.broker
-	if r := s.allowed(ActionSubscribe, m.Scope); r != nil {
-		b.subscribesRefused.Add(1)
-		return r
-	}
-	// Write all earlier replies first. They may have to wait for a fan-out, and the new
-	// subscription's queue would fill up during that wait.
-	if _, err := s.replies.drain(); err != nil {
-		return err
-	}
-	st := b.streams[m.Scope]
-	if st == nil {
-		b.subscribesRefused.Add(1)
-		s.replies.add(wire.Error{Message: streamNotFound(m.Scope)})
-		return nil
-	}
-	sub, err := s.conn.subscribe(st, m.SubscriptionID, m.Start, s.offsets)
-	if err != nil {
-		b.subscribesRefused.Add(1)
-		if cursor, ok := errors.AsType[*cursorError](err); ok {
-			s.replies.add(wire.SubscribeCursorError(*cursor))
-		} else {
-			s.replies.add(wire.Error{Message: err.Error()})
-		}
-		return nil
-	}
-	b.subscribesAccepted.Add(1)
-	s.replies.add(wire.Subscribed{SubscriptionID: sub.id})
-	_, err = s.replies.drain()
-	if err != nil {
-		sub.close()
-	}
-	s.conn.startSubscription(sub) // even after close, because this is what removes the subscription
-	return err
-}
-
-// These errors end one stream but leave the connection open.
-type (
-	// A refusal ends the stream after an error message, or after a publish_error if request is set.
-	// A publish-only stream has no replies, so its client sees only the code.
-	refusal struct {
-		code    transport.ApplicationErrorCode
-		message string
-		request *uint64
-	}
-	// A violation resets both directions without a message, because the broker cannot tell what the
-	// client meant.
-	violation struct {
-		code transport.ApplicationErrorCode
-		err  error
-	}
-)
-
-func (r *refusal) Error() string   { return r.message }
-func (v *violation) Error() string { return v.err.Error() }
-
-var (
-	// errFinished ends a stream whose last request has been answered, as the protocol demands.
-	errFinished = errors.New("finished")
-	// errGone means that the connection has ended or is being closed.
-	errGone = errors.New("connection ended")
-	// errReply means that a reply could not be written.
-	errReply = errors.New("client stopped reading replies")
-)
-
-func protocolError(err error) error { return &violation{transport.CodeProtocol, err} }
-
-// end writes the outstanding replies and closes both directions of the stream. cause decides
-// whether the stream is finished normally, refused with a message, or reset.
-func (s *clientStream) end(cause error) {
-	if slow := s.tooSlow.Load(); slow != nil && errors.Is(cause, os.ErrDeadlineExceeded) {
-		s.conn.broker.warn("stream ended", "remote", s.conn.remote, "tenant", s.conn.tenantName(), "cause", slow.message)
-		cause = slow
-	}
-	var refused *refusal
-	var invalid *violation
-	switch {
-	case errors.Is(cause, io.EOF):
-		// The client has ended the stream. Ending our side tells the client that we read
-		// everything.
-		s.finish()
-	case errors.Is(cause, errFinished):
-		s.finish()
-		s.awaitEnd()
-	case errors.As(cause, &refused):
-		s.refuse(refused)
-	case errors.As(cause, &invalid):
-		s.logReset(cause)
-		s.reset(invalid.code)
-	case errors.Is(cause, io.ErrUnexpectedEOF):
-		s.logReset(cause)
-		s.reset(transport.CodeProtocol)
-	case errors.Is(cause, os.ErrDeadlineExceeded):
-		// The broker is shutting down. The sending side stays open until the connection closes,
-		// because ending it would tell the client that we read everything.
-		_, _ = s.replies.drain() // there is nobody to report an error to
-		s.recv.CancelRead(quic.StreamErrorCode(transport.CodeShutdown))
-	default: // the client stopped reading replies, or the connection has ended
-		s.reset(transport.CodeDone)
-	}
-}
-
-func (s *clientStream) logReset(cause error) {
-	s.conn.broker.cfg.Logger.Debug("stream reset", "remote", s.conn.remote, "cause", cause)
-}
-
-// finish writes the outstanding replies and ends the sending side.
-func (s *clientStream) finish() {
-	if s.send == nil {
-		return
-	}
-	if _, err := s.replies.drain(); err != nil {
-		s.send.CancelWrite(quic.StreamErrorCode(transport.CodeDone))
-		return
-	}
-	s.send.Close()
-}
-
-// refuse tells the client why the stream ends, and ends both directions.
-func (s *clientStream) refuse(r *refusal) {
-	if r.request != nil {
-		s.replies.add(wire.PublishError{RequestID: *r.request, Message: r.message})
-	} else {
-		s.replies.add(wire.Error{Message: r.message})
-	}
-	s.recv.CancelRead(quic.StreamErrorCode(r.code))
-	s.finish()
-}
-
-// resetLinger is how long reset waits between writing the last replies and resetting the stream.
-const resetLinger = 200 * time.Millisecond
-
-// reset writes the outstanding replies and resets both directions.
-func (s *clientStream) reset(code transport.ApplicationErrorCode) {
-	s.recv.CancelRead(quic.StreamErrorCode(code))
-	if s.send == nil {
-		return
-	}
-	if hadReplies, err := s.replies.drain(); hadReplies && err == nil {
-		// A reset makes the client discard received data that it has not read. The requests before
-		// the invalid one were good, so give the client time to read their replies.
-		select {
-		case <-time.After(resetLinger):
-		case <-s.conn.gone:
-		}
-	}
-	s.send.CancelWrite(quic.StreamErrorCode(code))
-	s.wasReset = true
-}
-
-// finishTimeout limits the wait for the client to end its side, after the broker has ended its own.
-const finishTimeout = 5 * time.Second
-
-// awaitEnd waits until the client ends its side. If the client sends more data or takes longer than
-// finishTimeout, awaitEnd tells it to stop.
-func (s *clientStream) awaitEnd() {
-	s.conn.setReadDeadline(s, time.Now().Add(finishTimeout))
-	if err := s.in.fill(1); !errors.Is(err, io.EOF) {
-		s.recv.CancelRead(quic.StreamErrorCode(transport.CodeDone))
-	}
 }

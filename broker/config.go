@@ -14,31 +14,42 @@ import (
 // Config holds the settings of a broker. The zero value is valid, but has no streams, and without a
 // Verifier the broker refuses every client.
 //
-// Many fields bound a checkpoint: a numbered place where messages can wait or be dropped. A publish
-// passes checkpoints 3 (bytes in flight) and 4 (publish queue). It is then fanned out, that is,
-// offered to every subscription of its stream. Each subscription has its own checkpoints 5
-// (subscriber queue) and 6 (writer queue). Checkpoints 1, 2 and 7 are in the client.
+// Many fields bound a checkpoint, which is a numbered place where messages can wait or be dropped.
+// Checkpoints 1, 2 and 7 are in the client. The broker has the others:
+//
+//	3  bytes in flight   before the fan-out
+//	4  publish queue     before the fan-out
+//	5  subscriber queue  one per subscription
+//	6  writer queue      one per subscription
+//
+// The fan-out offers a publish to every subscription of its stream.
 type Config struct {
 	// MaxFrameBytes limits the body of every frame, sent or received. If zero, 16 MiB.
 	MaxFrameBytes int
 
-	// EventBatchMaxEvents and EventBatchMaxBytes limit how many waiting batches are joined into one
-	// event frame. A single published batch is never split, so it may exceed both limits. If zero,
-	// 64 events and 65,536 bytes.
-	EventBatchMaxEvents, EventBatchMaxBytes int
+	// Event frames, which carry messages to subscribers.
+
+	// EventBatchMaxEvents limits the events that are joined into one frame. A published batch is
+	// never split, so it may exceed the limit. If zero, 64.
+	EventBatchMaxEvents int
+	// EventBatchMaxBytes is the same limit in bytes. If zero, 64 KiB.
+	EventBatchMaxBytes int
 	// SingleEvent sends every event in a frame of its own, for lower latency.
 	// SubscriberLaneQueueDepth then counts published batches.
 	SingleEvent bool
-
 	// EventBatchMaxDelay limits how long an event frame may wait for more events, counted from its
 	// first batch. Frames wait only while the subscription's writer is busy. If zero, 250 us. If
 	// negative, frames never wait and contain only the events that are already queued.
 	EventBatchMaxDelay time.Duration
 
-	// PubConnInflightBytes and PubInflightBytes limit the bytes of publishes that have been read
-	// but not yet fanned out (checkpoint 3), per connection and in total. A publish larger than the
-	// limit is admitted when no other publish is in flight. If zero, 16 MiB and 64 MiB.
-	PubConnInflightBytes, PubInflightBytes int64
+	// Publishes: checkpoints 3 and 4, and the fan-out.
+
+	// PubConnInflightBytes limits the bytes of one connection's publishes that have been read but
+	// not yet fanned out (checkpoint 3). A larger publish is admitted when no other publish is in
+	// flight. If zero, 16 MiB.
+	PubConnInflightBytes int64
+	// PubInflightBytes is the same limit for all connections together. If zero, 64 MiB.
+	PubInflightBytes int64
 	// PubQueueDepth is the number of publish queue slots reserved for each tenant (checkpoint 4).
 	// The total number of slots is PubQueueDepth x max(PubWorkers, number of tenants). If zero, 64.
 	PubQueueDepth int
@@ -52,15 +63,18 @@ type Config struct {
 	// passed checkpoints 3 and 4. With AckOnCommit an acked publish that finds no room waits for up
 	// to PublishQueueWait.
 	AckOnCommit bool
-	// PublishQueueWait limits the total wait at checkpoints 3 and 4. With AckOnCommit, AckWait
-	// limits the time from the admission of a publish to its ack. After AckWait the client gets an
-	// error, although the publish will still be fanned out. If zero, 2 s each.
-	PublishQueueWait, AckWait time.Duration
+	// PublishQueueWait limits the total wait at checkpoints 3 and 4. If zero, 2 s.
+	PublishQueueWait time.Duration
+	// AckWait limits the time from the admission of a publish to its ack, with AckOnCommit. After
+	// it the client gets an error, although the publish will still be fanned out. If zero, 2 s.
+	AckWait time.Duration
 	// CoreShards is the number of shards. A shard is a goroutine with a thread of its own, on Linux
 	// pinned to a CPU, that fans out all publishes of its streams, one at a time. The PubQueueDepth
 	// x PubWorkers queue slots are divided equally among the shards. If zero, there are no shards,
 	// and PubWorkers goroutines do the fan-out.
 	CoreShards int
+
+	// Subscriptions: checkpoints 5 and 6.
 
 	// SubscriberQueueCapacity limits the queue of each subscription, in published batches
 	// (checkpoint 5). If zero, 512.
@@ -71,33 +85,34 @@ type Config struct {
 	// SubscriberQueuePolicy says what happens when the subscriber queue is full. The zero value
 	// drops the new batch.
 	SubscriberQueuePolicy Policy
-
 	// SubscriberQueueMaxBytesTotal limits the memory that all subscriptions together hold, for
 	// messages from checkpoint 5 until the write. Replayed messages count too. If zero, 512 MiB.
 	SubscriberQueueMaxBytesTotal int64
-
-	// SubscriberLaneQueueDepth limits the writer's queue of each subscription, in frames
-	// (checkpoint 6). If zero, 64. SubscriberLaneQueuePolicy says what happens when the writer's
-	// queue is full. The zero value drops the new batch. Nothing is dropped here until a new
-	// subscription has caught up with its replay.
-	SubscriberLaneQueueDepth  int
+	// SubscriberLaneQueueDepth limits the writer queue of each subscription, in frames
+	// (checkpoint 6). If zero, 64.
+	SubscriberLaneQueueDepth int
+	// SubscriberLaneQueuePolicy says what happens when the writer queue is full. The zero value
+	// drops the new batch. Nothing is dropped here until a new subscription has caught up with its
+	// replay.
 	SubscriberLaneQueuePolicy Policy
 	// SubscriberEgressMaxBytes limits the bytes of a connection that have left its subscriptions'
 	// queues and are not written yet. Each live subscription may hold an equal share. While the
 	// share is full, new messages stay in the subscription's queue. A frame that is larger than the
 	// share is sent when the subscription holds nothing else. If zero, 256 MiB.
 	SubscriberEgressMaxBytes int64
-
 	// MaxSubscriptionsPerConn limits the live subscriptions of a connection. If zero, 4,096.
 	MaxSubscriptionsPerConn int
 
+	// Protection against abusive clients.
+
 	// MaxConns limits the authenticated connections. Half of them are reserved in equal parts for
-	// the tenants that own a stream or a cache. MaxConnsPerAddr limits the authenticated
-	// connections of one tenant from one address (IPv6: from one /64).
-	//
-	// Connections that have not authenticated are counted separately against both limits. When such
-	// connections exceed a limit, the oldest is closed. If zero, 16,384 and 4,096.
-	MaxConns, MaxConnsPerAddr int
+	// the tenants that own a stream or a cache. As many again may be waiting to authenticate;
+	// beyond that, the oldest of those is closed. If zero, 16,384.
+	MaxConns int
+	// MaxConnsPerAddr limits the authenticated connections of one tenant from one address (IPv6:
+	// from one /64). As many again from the address may be waiting to authenticate; beyond that,
+	// the oldest of those is closed. If zero, 4,096.
+	MaxConnsPerAddr int
 	// AuthTimeout is how long a new connection may take to authenticate one of its streams. If
 	// zero, 10 s.
 	AuthTimeout time.Duration
@@ -122,18 +137,22 @@ type Config struct {
 	// minimum is two frames of MaxFrameBytes.
 	UnfinishedMaxBytes int64
 
+	// Replay.
+
 	// LogCapacity limits the messages that each stream keeps for replay. If zero, 1,024.
 	LogCapacity int
-	// RingMaxBytes and RingMaxBytesTotal limit the memory used for replay, per stream and in total.
-	// A batch's whole buffer counts, even if only one of its messages can still be replayed. If
-	// zero, 64 MiB and 256 MiB.
-	RingMaxBytes, RingMaxBytesTotal int64
+	// RingMaxBytes limits the memory that each stream uses for replay. A batch's whole buffer
+	// counts, even if only one of its messages can still be replayed. If zero, 64 MiB.
+	RingMaxBytes int64
+	// RingMaxBytesTotal is the same limit for all streams together. If zero, 256 MiB.
+	RingMaxBytesTotal int64
+
+	// What the broker serves, and the hooks that it calls.
 
 	// Streams are the streams that exist. Duplicates are ignored.
 	Streams []wire.Scope
 	// Caches are the caches that exist. Scope.Stream is the name of the cache.
 	Caches []wire.Scope
-
 	// Verifier checks the tokens of clients. If nil, every client is refused.
 	Verifier Verifier
 	// Trace receives timestamps of sampled batches as they pass through the broker. If nil, tracing is off.
@@ -166,7 +185,20 @@ func (c Config) Resolve() (Config, error) {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	err := cmp.Or( // the first error
+	if err := c.resolveLimits(); err != nil {
+		return c, err
+	}
+	if err := c.check(); err != nil {
+		return c, err
+	}
+	// One client can need twice MaxFrameBytes: for a JSON frame and the message decoded from it.
+	c.UnfinishedMaxBytes = max(c.UnfinishedMaxBytes, 2*int64(c.MaxFrameBytes))
+	return c, nil
+}
+
+// resolveLimits resolves every field that must simply be positive, and returns the first error.
+func (c *Config) resolveLimits() error {
+	return cmp.Or(
 		resolveLimit(&c.EventBatchMaxEvents, 64, "event batch max events"),
 		resolveLimit(&c.EventBatchMaxBytes, 64<<10, "event batch max bytes"),
 		resolveLimit(&c.SubscriberQueueCapacity, 512, "subscriber queue capacity"),
@@ -189,14 +221,7 @@ func (c Config) Resolve() (Config, error) {
 		resolveLimit(&c.LogCapacity, 1024, "log capacity"),
 		resolveLimit(&c.RingMaxBytes, 64<<20, "ring max bytes"),
 		resolveLimit(&c.RingMaxBytesTotal, 256<<20, "ring max bytes total"),
-		c.check(),
 	)
-	if err != nil {
-		return c, err
-	}
-	// One client can need twice MaxFrameBytes: for a JSON frame and the message decoded from it.
-	c.UnfinishedMaxBytes = max(c.UnfinishedMaxBytes, 2*int64(c.MaxFrameBytes))
-	return c, nil
 }
 
 // resolveLimit sets a limit that is zero to its default. It returns an error if the limit is negative.
@@ -213,13 +238,11 @@ func (c *Config) check() error {
 	if c.MaxFrameBytes < minFrameBytes || c.MaxFrameBytes > maxFrameBytes {
 		return fmt.Errorf("max frame of %d bytes: want %d to %d", c.MaxFrameBytes, minFrameBytes, maxFrameBytes)
 	}
-	for _, f := range []struct {
-		name  string
-		value time.Duration
-	}{{"auth timeout", c.AuthTimeout}, {"frame timeout", c.FrameTimeout}} {
-		if f.value < minTimeout {
-			return fmt.Errorf("%s %v: want at least %v", f.name, f.value, minTimeout)
-		}
+	if c.AuthTimeout < minTimeout {
+		return fmt.Errorf("auth timeout %v: want at least %v", c.AuthTimeout, minTimeout)
+	}
+	if c.FrameTimeout < minTimeout {
+		return fmt.Errorf("frame timeout %v: want at least %v", c.FrameTimeout, minTimeout)
 	}
 	if c.CoreShards < 0 || c.CoreShards > maxCoreShards {
 		return fmt.Errorf("core shards %d: want 0 to %d", c.CoreShards, maxCoreShards)
@@ -231,14 +254,14 @@ func (c *Config) check() error {
 	if _, err := c.SubscriberLaneQueuePolicy.MarshalText(); err != nil {
 		return fmt.Errorf("subscriber lane queue policy: %w", err)
 	}
-	for _, set := range []struct {
-		kind   string
-		scopes []wire.Scope
-	}{{"stream", c.Streams}, {"cache", c.Caches}} {
-		for _, s := range set.scopes {
-			if err := checkScope(s); err != nil {
-				return fmt.Errorf("%s %q: %w", set.kind, s.String(), err)
-			}
+	for _, s := range c.Streams {
+		if err := checkScope(s); err != nil {
+			return fmt.Errorf("stream %q: %w", s.String(), err)
+		}
+	}
+	for _, s := range c.Caches {
+		if err := checkScope(s); err != nil {
+			return fmt.Errorf("cache %q: %w", s.String(), err)
 		}
 	}
 	return nil
@@ -269,32 +292,6 @@ func (c *Config) tenants() []string {
 		}
 	}
 	return out
-}
-
-// IngressBytesCeiling returns the maximum number of bytes that all publishes together can hold at
-// checkpoint 3. This is normally PubInflightBytes. It is higher if a tenant's share is smaller than
-// MaxFrameBytes, because a tenant that holds nothing may exceed its share by one frame.
-func (c *Config) IngressBytesCeiling() int64 { return c.ceiling(c.PubInflightBytes) }
-
-// SubscriberBytesCeiling returns the maximum number of bytes that all subscriptions together can
-// hold, from checkpoint 5 until they are written. This is SubscriberQueueMaxBytesTotal, or more for
-// the reason given at IngressBytesCeiling.
-func (c *Config) SubscriberBytesCeiling() int64 { return c.ceiling(c.SubscriberQueueMaxBytesTotal) }
-
-// ceiling returns total plus the bytes by which each tenant can exceed its share with one frame of
-// MaxFrameBytes.
-func (c *Config) ceiling(total int64) int64 {
-	tenants := len(c.tenants())
-	beyondShare := divide(total, tenants).borrowed(int64(c.MaxFrameBytes))
-	return total + int64(max(1, tenants))*beyondShare
-}
-
-// CacheBytesCeiling returns the maximum number of bytes that all caches together can hold.
-func (c *Config) CacheBytesCeiling() int64 {
-	if len(c.Caches) == 0 {
-		return 0
-	}
-	return cacheMaxBytes
 }
 
 // joinBytes returns the maximum size of the payloads joined into one event frame, including their

@@ -16,8 +16,10 @@ import (
 // Authenticated connections are limited per address and tenant, so tenants behind one address do
 // not compete. Half of MaxConns is reserved in equal shares for the tenants. Any tenant may borrow
 // from the other half.
+//
+// The broker calls add for a new connection, admit when it authenticates, and remove when it ends.
 type connLimits struct {
-	max         int // Config.MaxConns
+	maxConns    int // Config.MaxConns
 	maxPerAddr  int // Config.MaxConnsPerAddr
 	maxFailures int // Config.AuthFailuresPerAddr
 	share       int // connections reserved for each tenant
@@ -42,22 +44,33 @@ type host struct {
 // failureWindow is the period in which failed authentications are counted.
 const failureWindow = time.Minute
 
+// The reasons that a client is given when its connection is closed or refused.
+const (
+	tooManyConns        = "max connections exceeded"
+	tooManyConnsPerAddr = "max connections per address exceeded"
+)
+
 func newConnLimits(cfg *Config) *connLimits {
-	l := &connLimits{
-		max: cfg.MaxConns, maxPerAddr: cfg.MaxConnsPerAddr, maxFailures: cfg.AuthFailuresPerAddr,
-		tenants: make(map[string]int), hosts: make(map[netip.Prefix]*host),
-	}
+	tenants := make(map[string]int)
 	for _, s := range cfg.Streams {
-		l.tenants[s.Tenant] = 0
+		tenants[s.Tenant] = 0
 	}
 	for _, s := range cfg.Caches {
-		l.tenants[s.Tenant] = 0
+		tenants[s.Tenant] = 0
 	}
-	if len(l.tenants) > 0 {
-		l.share = l.max / 2 / len(l.tenants)
+	share := 0
+	if len(tenants) > 0 {
+		share = cfg.MaxConns / 2 / len(tenants)
 	}
-	l.lendable = l.max - l.share*len(l.tenants)
-	return l
+	return &connLimits{
+		maxConns:    cfg.MaxConns,
+		maxPerAddr:  cfg.MaxConnsPerAddr,
+		maxFailures: cfg.AuthFailuresPerAddr,
+		share:       share,
+		lendable:    cfg.MaxConns - share*len(tenants),
+		hosts:       make(map[netip.Prefix]*host),
+		tenants:     tenants,
+	}
 }
 
 // add registers a new, pending connection. If that exceeds a limit, add returns the oldest pending
@@ -73,9 +86,9 @@ func (l *connLimits) add(c *conn) (oldest *conn, why string) {
 	h.open++
 	switch {
 	case h.pending.n >= l.maxPerAddr:
-		oldest, why = h.pending.first(), "max connections per address exceeded"
-	case l.pending.n >= l.max:
-		oldest, why = l.pending.first(), "max connections exceeded"
+		oldest, why = h.pending.first(), tooManyConnsPerAddr
+	case l.pending.n >= l.maxConns:
+		oldest, why = l.pending.first(), tooManyConns
 	}
 	if oldest != nil {
 		oldest.unlinkPending()
@@ -94,40 +107,26 @@ func (c *conn) unlinkPending() {
 // admit moves a pending connection to the tenant's count after one of its streams has
 // authenticated. It returns "" on success, or the reason for refusing the connection. Calls for
 // later streams of an admitted connection do nothing.
-func (l *connLimits) admit(c *conn, tenant string) string {
+func (l *connLimits) admit(c *conn, tenant string) (whyRefused string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if c.tenant.Load() != nil {
 		return "" // another stream has authenticated before, so the connection is counted
 	}
-	if c.pendingLink.in == nil {
-		return "max connections exceeded" // add has already evicted this connection
+	if !c.pendingLink.linked() {
+		return tooManyConns // add has already evicted this connection
 	}
 	h := l.hosts[c.host]
 	if h.authenticated[tenant] >= l.maxPerAddr {
-		return "max connections per address exceeded"
+		return tooManyConnsPerAddr
 	}
-	borrows := l.beyondShare(tenant, l.tenants[tenant]+1)
-	if borrows && l.lent >= l.lendable {
-		return "max connections exceeded"
+	if !l.takeSlot(tenant) {
+		return tooManyConns
 	}
 	c.unlinkPending()
 	c.tenant.Store(&tenant)
 	h.authenticated[tenant]++
-	if _, hasShare := l.tenants[tenant]; hasShare {
-		l.tenants[tenant]++
-	}
-	if borrows {
-		l.lent++
-	}
 	return ""
-}
-
-// beyondShare reports whether a tenant's nth connection is beyond its share. Tenants without a
-// stream or cache have no share.
-func (l *connLimits) beyondShare(tenant string, nth int) bool {
-	_, hasShare := l.tenants[tenant]
-	return !hasShare || nth > l.share
 }
 
 // remove removes a connection that has ended.
@@ -138,19 +137,40 @@ func (l *connLimits) remove(c *conn) {
 	h := l.hosts[c.host]
 	h.open--
 	if tenant := c.tenant.Load(); tenant != nil {
-		if h.authenticated[*tenant]--; h.authenticated[*tenant] == 0 {
-			delete(h.authenticated, *tenant)
-		}
-		// The tenant returns a borrowed slot first, whichever of its connections has ended.
-		if l.beyondShare(*tenant, l.tenants[*tenant]) {
-			l.lent--
-		}
-		if _, hasShare := l.tenants[*tenant]; hasShare {
-			l.tenants[*tenant]--
-		}
+		h.removeAuthenticated(*tenant)
+		l.returnSlot(*tenant)
 	}
 	if h.idle() {
 		delete(l.hosts, c.host)
+	}
+}
+
+// takeSlot counts one more connection of the tenant: against its share if that has room, and
+// otherwise as borrowed. It returns false if nothing is left to borrow. A tenant without a stream
+// or cache has no share, so it always borrows. The caller must hold l.mu.
+func (l *connLimits) takeSlot(tenant string) bool {
+	conns, hasShare := l.tenants[tenant]
+	if !hasShare || conns >= l.share {
+		if l.lent >= l.lendable {
+			return false
+		}
+		l.lent++
+	}
+	if hasShare {
+		l.tenants[tenant]++
+	}
+	return true
+}
+
+// returnSlot undoes takeSlot. The tenant returns a borrowed slot first, whichever of its
+// connections has ended. The caller must hold l.mu.
+func (l *connLimits) returnSlot(tenant string) {
+	conns, hasShare := l.tenants[tenant]
+	if !hasShare || conns > l.share {
+		l.lent--
+	}
+	if hasShare {
+		l.tenants[tenant]--
 	}
 }
 
@@ -159,9 +179,11 @@ func (l *connLimits) remove(c *conn) {
 func (l *connLimits) countAuthFailure(c *conn) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	h, now := l.hosts[c.host], time.Now()
+	h := l.hosts[c.host]
+	now := time.Now()
 	if now.Sub(h.windowStart) >= failureWindow {
-		h.failures, h.windowStart = 0, now
+		h.failures = 0
+		h.windowStart = now
 	}
 	h.failures++
 	return h.failures > l.maxFailures
@@ -185,6 +207,14 @@ func (l *connLimits) agePending(elapsed, timeout time.Duration) (expired []*conn
 		}
 	}
 	return expired
+}
+
+// removeAuthenticated counts one connection less for the tenant.
+func (h *host) removeAuthenticated(tenant string) {
+	h.authenticated[tenant]--
+	if h.authenticated[tenant] == 0 {
+		delete(h.authenticated, tenant)
+	}
 }
 
 // idle reports whether the host can be forgotten: it has no connections and no recent failures.

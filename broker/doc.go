@@ -10,9 +10,10 @@
 //	frames.go        read a frame into a pooled buffer
 //	admission.go     3: limit the bytes per connection and per tenant
 //	lane.go          4: queue the publish in its lane (one queue per stream)
-//	ingress.go       take publishes from the lanes and fan them out
+//	executor.go      take publishes from the lanes and fan them out
 //	stream.go        set the offset, keep for replay, offer to every subscription
-//	queue.go         5: the subscriber queue and its policy
+//	offer.go         apply the policy if the subscriber queue is full
+//	queue.go         5: the subscriber queue
 //	feeder.go        join batches into frames, within the connection's limit on unwritten bytes
 //	outbox.go        6: the writer's queue of the subscription
 //	writer.go        write to the subscription's QUIC stream

@@ -15,15 +15,14 @@ import (
 // free. In the statistics, the subscriber queue is checkpoint 5 and the outbox is checkpoint 6.
 
 // feederStep moves batches until the queue is empty or the outbox has no room, and starts writing
-// them. It never blocks. Most callers use runFeeder, which runs the step on the stream's shard (its
-// dedicated thread) if shards are configured.
+// them. It never blocks. The other functions in this file require s.mu to be held.
 func (s *subscription) feederStep() {
 	s.mu.Lock()
 	s.feed()
 	s.unlock()
 }
 
-// feed implements feederStep. The caller must hold s.mu.
+// feed implements feederStep.
 func (s *subscription) feed() {
 	if s.ended {
 		return
@@ -32,44 +31,47 @@ func (s *subscription) feed() {
 		s.admitBlocked() // before the `subscribed` reply, batches only collect in the queue
 		return
 	}
-	var batches, bytes uint64
+	batches, bytes := s.moveBatches()
+	if batches > 0 {
+		s.steps.Record(batches, bytes)
+	}
+	s.startWriting()
+	if s.outbox.open && s.outbox.openFrame.deadline == noDeadline {
+		s.setOpenFrameDeadline()
+	}
+}
+
+// moveBatches takes batches from the queue until it is empty or the next batch has to wait. It
+// returns how much has entered the outbox.
+func (s *subscription) moveBatches() (batches, bytes uint64) {
 	for {
 		s.admitBlocked() // the previous iteration may have made room for a blocked publish
 		e, ok := s.queue.front()
 		if !ok {
 			s.catchingUp = false
 			s.endStall()
-			break
+			return batches, bytes
 		}
 		where := s.makePlace(e)
-		if where == placeInQueue {
+		if where == stayInQueue {
 			s.beginStall()
-			break
+			return batches, bytes
 		}
 		s.endStall()
 		s.queue.takeFront()
-		if where == placeNowhere {
-			s.outbox.dropped += e.msgs()
-			s.returnMemory(e.memoryBytes())
-			e.release()
+		if where == dropBatch {
+			s.dropNew(e)
 			continue
 		}
 		s.egress += e.frameBytes()
 		s.egressHigh = max(s.egressHigh, s.egress)
-		if where == placeInOpenFrame {
-			s.joinOpenFrame(e)
+		if where == intoOpenFrame {
+			s.outbox.join(e)
 		} else {
 			s.beginFrame(e)
 		}
 		batches++
 		bytes += uint64(e.frameBytes())
-	}
-	if batches > 0 {
-		s.steps.Record(batches, bytes)
-	}
-	s.startWriting()
-	if s.outbox.open && s.outbox.openUntil == 0 { // the open frame was begun in this step
-		s.setOpenUntil()
 	}
 }
 
@@ -77,35 +79,42 @@ func (s *subscription) feed() {
 type place int
 
 const (
-	placeInQueue     place = iota // no room: the batch stays in the subscriber queue
-	placeInOpenFrame              // the batch joins the open frame
-	placeInNewFrame               // the batch starts a new frame
-	placeNowhere                  // the batch is dropped
+	stayInQueue place = iota // there is no room yet
+	intoOpenFrame
+	intoNewFrame
+	dropBatch // the outbox is full, and its policy drops new batches
 )
 
-// makePlace decides where the batch e goes. Under PolicyDropOld it drops the oldest frame if that is
-// needed to make room. If e does not join the open frame, no later batch may join it either.
+// makePlace decides where the batch e goes, and prepares the outbox for it. It closes the open
+// frame unless e joins it, so that no later batch can overtake e. Under PolicyDropOld it drops the
+// oldest frame of a full outbox.
 func (s *subscription) makePlace(e queued) place {
 	o := &s.outbox
-	hasShare := s.requestShare(e.frameBytes())
-	if hasShare && s.fitsOpenFrame(e) {
-		return placeInOpenFrame
+	if !s.requestShare(e.frameBytes()) {
+		o.open = false
+		return stayInQueue
+	}
+	if s.fitsOpenFrame(e) {
+		return intoOpenFrame
 	}
 	o.open = false
-	switch {
-	case !hasShare:
-		return placeInQueue
-	case o.frames.Len() < o.depth:
-		return placeInNewFrame
-	// PolicyBlock never drops. No policy drops while the subscription is catching up (until the
-	// feeder first empties the queue), because the client was promised its whole replay.
-	case s.catchingUp || o.policy == PolicyBlock:
-		return placeInQueue
-	case o.policy == PolicyDropNew:
-		return placeNowhere
+	if o.frames.Len() < o.depth {
+		return intoNewFrame
 	}
-	s.dropOldest()
-	return placeInNewFrame
+
+	// The outbox is full.
+	if s.catchingUp {
+		return stayInQueue // whatever the policy: the client was promised its whole replay
+	}
+	switch o.policy {
+	case PolicyBlock:
+		return stayInQueue
+	case PolicyDropNew:
+		return dropBatch
+	default: // PolicyDropOld
+		s.dropOldest()
+		return intoNewFrame
+	}
 }
 
 // requestShare reports whether size more bytes fit into the subscription's share of the
@@ -128,69 +137,71 @@ func (s *subscription) requestShare(size int64) bool {
 
 // fitsOpenFrame reports whether there is an open frame that the batch e can be added to.
 func (s *subscription) fitsOpenFrame(e queued) bool {
-	o := &s.outbox
-	if !o.open {
+	if !s.outbox.open {
 		return false
 	}
+	open := &s.outbox.openFrame
 	items := e.itemBytes()
-	if items >= joinBelow {
+	switch {
+	case items >= joinBelow:
 		return false // a large batch is written directly from its own buffer
-	}
-	if o.openEvents+int(e.msgs()) > s.maxEvents || o.openBytes+items > s.maxBytes {
+	case open.events+int(e.msgs()) > s.maxEvents:
 		return false
-	}
-	if s.offsets && e.start() != o.openNext {
+	case open.itemBytes+items > s.maxBytes:
+		return false
+	case s.offsets && e.start() != open.nextOffset:
 		return false // the frame has only one base offset, so its messages must be consecutive
 	}
-	return o.openUntil == 0 || s.now() < o.openUntil // openUntil is 0 if the frame was begun in this step
-}
-
-// joinOpenFrame adds the batch e to the open frame. The caller has checked fitsOpenFrame.
-func (s *subscription) joinOpenFrame(e queued) {
-	o := &s.outbox
-	items := e.itemBytes()
-	o.join(e, items)
-	o.openEvents += int(e.msgs())
-	o.openBytes += items
-	o.openNext = e.nextOffset()
+	return open.deadline == noDeadline || s.now() < open.deadline
 }
 
 // beginFrame adds a new frame with the batch e to the outbox. The frame stays open if more batches
 // may be added to it.
 func (s *subscription) beginFrame(e queued) {
 	o := &s.outbox
-	items, events := e.itemBytes(), int(e.msgs())
+	items := e.itemBytes()
+	events := int(e.msgs())
 	heads := 1
 	if s.singleEvent { // each event is sent in a frame of its own
 		heads = events
 	}
 	headBytes := wire.EventHeaderLen(s.offsets) + countBytes
-	size := heads*headBytes + items
-	o.push(e, size)
+	o.push(e, heads*headBytes+items)
 	o.open = !s.singleEvent && items < joinBelow && events < s.maxEvents
-	o.openEvents, o.openBytes, o.openUntil = events, items, 0
-	o.openNext = e.nextOffset()
+	o.openFrame = openFrame{
+		events:     events,
+		itemBytes:  items,
+		nextOffset: e.nextOffset(),
+		deadline:   noDeadline,
+	}
 }
 
-// setOpenUntil sets the deadline for adding batches to the open frame. If EventBatchMaxDelay is
-// negative, it closes the frame now.
-func (s *subscription) setOpenUntil() {
+// setOpenFrameDeadline limits how long later steps may add batches to the open frame. If
+// EventBatchMaxDelay is negative, it closes the frame now.
+func (s *subscription) setOpenFrameDeadline() {
 	if s.maxDelay <= 0 {
 		s.outbox.open = false
 		return
 	}
-	s.outbox.openUntil = s.now() + s.maxDelay
+	s.outbox.openFrame.deadline = s.now() + s.maxDelay
+}
+
+// dropNew drops the batch e, which has left the queue but finds the outbox full.
+func (s *subscription) dropNew(e queued) {
+	s.outbox.dropped += e.msgs()
+	s.returnMemory(e.memoryBytes())
+	e.release()
 }
 
 // dropOldest drops the oldest frame in the outbox. Frames that are being written have already left
 // the outbox and are not affected.
 func (s *subscription) dropOldest() {
-	var f frame
-	f, s.evicted = s.outbox.pop(s.evicted[:0])
-	for i, e := range s.evicted {
+	f, batches := s.outbox.pop(s.evicted[:0])
+	for _, e := range batches {
 		e.release()
-		s.evicted[i] = queued{}
 	}
+	clear(batches) // the slice is reused, and must not keep the batches in memory
+	s.evicted = batches
 	s.outbox.dropped += f.msgs
 	s.egress -= f.held
 	s.returnMemory(f.memoryBytes())
@@ -198,16 +209,21 @@ func (s *subscription) dropOldest() {
 
 // beginStall starts timing a stall: batches are queued, but the feeder has no room for them.
 func (s *subscription) beginStall() {
-	if o := &s.outbox; !o.stalled {
-		o.stalled, o.stalledSince = true, time.Now()
+	o := &s.outbox
+	if o.stalled {
+		return
 	}
+	o.stalled = true
+	o.stalledSince = time.Now()
 }
 
-// endStall ends a stall and records how long it lasted.
+// endStall ends a stall, if there is one, and records how long it lasted.
 func (s *subscription) endStall() {
-	if o := &s.outbox; o.stalled {
-		o.stalled = false
-		o.blocked.add(time.Since(o.stalledSince))
-		s.wantsShare.Store(false)
+	o := &s.outbox
+	if !o.stalled {
+		return
 	}
+	o.stalled = false
+	o.blocked.add(time.Since(o.stalledSince))
+	s.wantsShare.Store(false)
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"sync"
 
 	"felix/internal/transport"
 	"felix/internal/wire"
@@ -13,6 +12,9 @@ import (
 // frameReader reads frames from a QUIC stream with few Read calls and little copying. Small frames
 // are buffered, so one Read can fetch many of them. A large body is read directly into its
 // destination, except for the part that arrived with the header.
+//
+// For each frame, call header, and then consume the whole body with body or discard. Call close
+// after the last frame. Only one goroutine may call these methods.
 type frameReader struct {
 	src      io.Reader
 	maxBytes int                    // maximum size of a frame's body
@@ -24,45 +26,39 @@ type frameReader struct {
 	// progress lets Broker.watch detect a client that stalls in the middle of a frame.
 	progress progress
 
-	buf        []byte                 // smallReadBuffer at first, largeReadBuffer after a Read has filled it
-	r, w       int                    // buf[r:w] is buffered but not yet consumed
-	filled     bool                   // the last Read filled buf
-	large      *[largeReadBuffer]byte // pooled backing array of buf; nil while buf is small
-	pendingErr error                  // error that a Read returned along with data; reported by the next read
+	buf        readBuffer
+	pendingErr error // error that a Read returned along with data; reported by the next read
 
 	frameNumber uint64 // number of the current frame, starting at 1
 	inBody      bool   // the body of the current frame is being read
 
-	// Statistics of the last Read. They are recorded just before the next Read, because only then
-	// is the number of frames known.
-	uncounted  bool   // the last Read has not been recorded in wakeups yet
-	readBytes  int    // bytes returned by the last Read
-	readFrames uint64 // headers consumed since the last Read
+	lastRead readStats
 }
 
-const (
-	smallReadBuffer = 4 << 10
-	largeReadBuffer = 32 << 10
-)
-
-var largeBuffers = sync.Pool{New: func() any { return new([largeReadBuffer]byte) }}
+// readStats describes one Read. It is recorded just before the next Read, because only then is the
+// number of frames known.
+type readStats struct {
+	unrecorded bool   // the Read has not been added to wakeups yet
+	bytes      int    // bytes that it returned
+	frames     uint64 // headers consumed since
+}
 
 // header reads the next frame's header. It returns io.EOF only if the stream ends between two
 // frames, and an error of package wire for an invalid header.
 func (f *frameReader) header() (wire.Header, error) {
 	f.frameNumber++
 	if err := f.fill(wire.HeaderLen); err != nil {
-		if errors.Is(err, io.EOF) && f.w > f.r {
+		if errors.Is(err, io.EOF) && f.buf.len() > 0 {
 			err = io.ErrUnexpectedEOF
 		}
 		return wire.Header{}, err
 	}
-	h, err := wire.ParseHeader(f.buf[f.r:f.w], f.maxBytes)
+	h, err := wire.ParseHeader(f.buf.bytes(), f.maxBytes)
 	if err != nil {
 		return wire.Header{}, err
 	}
-	f.r += wire.HeaderLen
-	f.readFrames++
+	f.buf.consume(wire.HeaderLen)
+	f.lastRead.frames++
 	return h, nil
 }
 
@@ -71,22 +67,25 @@ func (f *frameReader) body(dst []byte) error {
 	f.inBody = true
 	defer func() { f.inBody = false }()
 	for {
-		n := copy(dst, f.buf[f.r:f.w])
-		f.r += n
-		dst = dst[n:]
+		copied := copy(dst, f.buf.bytes())
+		f.buf.consume(copied)
+		dst = dst[copied:]
 		if len(dst) == 0 {
 			return nil
 		}
-		var err error
-		if 2*len(dst) >= len(f.buf) { // the rest is at least half a buffer: read directly into dst
-			n, err = f.read(dst)
-			dst = dst[n:]
-			if len(dst) == 0 {
-				f.keepError(err)
-				return nil
+		if 2*len(dst) < f.buf.size() {
+			// Little is missing. Use the buffer, so that the Read can fetch the next frames too.
+			if err := f.fill(len(dst)); err != nil {
+				return unexpectedEOF(err)
 			}
-		} else { // use the buffer, so that the Read can fetch the following frames too
-			err = f.fill(len(dst))
+			continue
+		}
+		// At least half a buffer is missing. Read directly into dst, to save a copy.
+		n, err := f.read(dst)
+		dst = dst[n:]
+		if len(dst) == 0 {
+			f.keepError(err)
+			return nil
 		}
 		if err != nil {
 			return unexpectedEOF(err)
@@ -99,8 +98,8 @@ func (f *frameReader) discard(n int) error {
 	f.inBody = true
 	defer func() { f.inBody = false }()
 	for {
-		skip := min(n, f.w-f.r)
-		f.r += skip
+		skip := min(n, f.buf.len())
+		f.buf.consume(skip)
 		n -= skip
 		if n == 0 {
 			return nil
@@ -119,15 +118,14 @@ func unexpectedEOF(err error) error {
 	return err
 }
 
-// fill reads until n bytes are buffered. n must not exceed max(smallReadBuffer, len(f.buf)).
+// fill reads until n bytes are buffered. n must not exceed the size of the buffer, which is at least
+// smallReadBuffer.
 func (f *frameReader) fill(n int) error {
-	for f.w-f.r < n {
-		f.makeRoom()
-		m, err := f.read(f.buf[f.w:])
-		f.w += m
-		f.filled = f.w == len(f.buf)
+	for f.buf.len() < n {
+		got, err := f.read(f.buf.makeRoom())
+		f.buf.extend(got)
 		if err != nil {
-			if f.w-f.r < n {
+			if f.buf.len() < n {
 				return err
 			}
 			f.keepError(err)
@@ -144,22 +142,6 @@ func (f *frameReader) keepError(err error) {
 	}
 }
 
-// makeRoom moves unconsumed data to the front of the buffer. It switches to a large buffer once a
-// Read has filled the small one, so idle streams and control streams stay small.
-func (f *frameReader) makeRoom() {
-	switch {
-	case f.buf == nil:
-		f.buf = make([]byte, smallReadBuffer)
-	case f.filled && f.large == nil:
-		f.large = largeBuffers.Get().(*[largeReadBuffer]byte)
-		f.w = copy(f.large[:], f.buf[f.r:f.w])
-		f.buf, f.r = f.large[:], 0
-	case f.r > 0:
-		f.w = copy(f.buf, f.buf[f.r:f.w])
-		f.r = 0
-	}
-}
-
 // read is the only method that calls src.Read, and so the only one that may block.
 func (f *frameReader) read(dst []byte) (int, error) {
 	if f.pendingErr != nil {
@@ -168,36 +150,34 @@ func (f *frameReader) read(dst []byte) (int, error) {
 	if err := f.beforeRead(); err != nil {
 		return 0, err
 	}
-	f.countRead()
-	midFrame := f.inBody || f.w > f.r // a client may be idle between frames, but not inside one
+	f.recordLastRead()
+	midFrame := f.inBody || f.buf.len() > 0 // a client may be idle between frames, but not inside one
 	if midFrame {
 		f.progress.frame.Store(f.frameNumber)
 	}
 	n, err := f.src.Read(dst)
 	if midFrame {
 		f.progress.bytes.Add(uint64(n))
-		f.progress.frame.Store(0) // no longer waiting for the client
+		f.progress.frame.Store(noFrame)
 	}
 	if f.afterRead != nil {
 		f.afterRead()
 	}
-	f.readBytes, f.uncounted = n, true
+	f.lastRead.bytes = n
+	f.lastRead.unrecorded = true
 	return n, err
 }
 
-// countRead records the last Read, and the number of frames that began in it, exactly once.
-func (f *frameReader) countRead() {
-	if f.uncounted {
-		f.wakeups.Record(f.readFrames, uint64(f.readBytes))
-		f.readFrames, f.uncounted = 0, false
+// recordLastRead adds the last Read to wakeups, unless that has been done already.
+func (f *frameReader) recordLastRead() {
+	if f.lastRead.unrecorded {
+		f.wakeups.Record(f.lastRead.frames, uint64(f.lastRead.bytes))
+		f.lastRead = readStats{}
 	}
 }
 
-// close counts the last Read and returns a large buffer to its pool.
+// close records the last Read and releases the buffer.
 func (f *frameReader) close() {
-	f.countRead()
-	if f.large != nil {
-		largeBuffers.Put(f.large)
-	}
-	f.buf, f.large, f.r, f.w = nil, nil, 0, 0
+	f.recordLastRead()
+	f.buf.release()
 }

@@ -3,8 +3,6 @@ package broker
 import (
 	"cmp"
 	"slices"
-
-	"felix/internal/transport"
 )
 
 // IngressStats shows how often, and for how long, publishes found no room in the broker. A publish
@@ -44,160 +42,133 @@ type IngressCount struct {
 	RejectedMsgs uint64 `json:"rejected_msgs"` // acked messages that were answered "overloaded"
 }
 
-// ingressCounts holds the counters of the ingress, guarded by ingress.mu. A message counts as
-// received when the ingress has admitted, rejected or dropped it, so at any time
-//
-//	received = accepted + rejected + dropped
-type ingressCounts struct {
-	received, accepted, rejected, dropped uint64
-	bytesIn                               uint64 // payload bytes
+// The numbers of the two checkpoints of the ingress.
+const (
+	inflightBytesCheckpoint = 3
+	publishQueueCheckpoint  = 4
+)
 
-	waiting int              // publishes currently waiting for room
-	waits   WaitHistogram    // completed waits, from start to end
-	blocked [5]WaitHistogram // time spent at each checkpoint; only indexes 3 and 4 are used
-	parked  WaitHistogram    // waits of admitted publishes for room in subscriber queues
-
-	inlineRuns   transport.Wakeups // publishes fanned out directly by a client stream's goroutine
-	executorRuns transport.Wakeups // wake-ups of shards and of goroutines started on demand
-	connHigh     int64             // peak bytes held by any one connection
-}
-
-// tenantCounts counts one tenant's messages that found no room, indexed by the limit that was full.
-type tenantCounts struct {
-	dropped, rejected [numReasons]uint64
-	gone              [numReasons]uint64 // the connection ended while the messages waited
-}
-
-// checkpoint returns the checkpoint that the limit belongs to. Both byte limits belong to checkpoint 3.
+// checkpoint returns the checkpoint that the limit belongs to.
 func (r reason) checkpoint() int {
 	if r == reasonItems {
-		return 4
+		return publishQueueCheckpoint
 	}
-	return 3
+	return inflightBytesCheckpoint
 }
 
-var reasonNames = [numReasons]string{reasonConnBytes: "conn_bytes", reasonBytes: "bytes", reasonItems: "items"}
+// connGoneName is the IngressCount.Reason of messages whose connection ended while they waited.
+const connGoneName = "gone"
 
-// A tenantIngress is the state of one tenant over all work queues.
-type tenantIngress struct {
-	tenantCounts
-	bytes budget // limits the tenant's in-flight bytes
-}
-
-// countReceived counts a batch as received. Like countAccepted, countRefused and countLost, it
-// requires in.mu to be held.
-func (in *ingress) countReceived(b *batch) {
-	in.counts.received += uint64(b.count)
-	in.counts.bytesIn += uint64(b.payloadSize)
-}
-
-// countAccepted counts an admitted batch, which has taken its bytes. The batch is pending until
-// finishPublish.
-func (in *ingress) countAccepted(b *batch) {
-	in.countReceived(b)
-	in.counts.accepted += uint64(b.count)
-	in.counts.connHigh = max(in.counts.connHigh, b.ingress.conn.held)
-	in.pending++
-}
-
-// countRefused counts a batch that found no room: as dropped if drop is true, otherwise as rejected.
-func (in *ingress) countRefused(b *batch, l *lane, why reason, drop bool) {
-	in.countReceived(b)
-	n := uint64(b.count)
-	if drop {
-		in.counts.dropped += n
-		l.dropped += n
-		l.tenant.counts.dropped[why] += n
-	} else {
-		in.counts.rejected += n
-		l.rejected += n
-		l.tenant.counts.rejected[why] += n
-	}
-}
-
-// countLost counts a batch whose connection ended while it waited for room.
-func (in *ingress) countLost(b *batch, l *lane, why reason) {
-	in.countReceived(b)
-	n := uint64(b.count)
-	in.counts.dropped += n
-	l.dropped += n
-	l.tenant.counts.gone[why] += n
-}
-
-// countUnsubmitted counts messages that were refused before submit, for example because the client
-// has no permission. The caller must not hold the lock.
-func (in *ingress) countUnsubmitted(messages, payloadBytes int) {
-	in.mu.Lock()
-	in.counts.received += uint64(messages)
-	in.counts.rejected += uint64(messages)
-	in.counts.bytesIn += uint64(payloadBytes)
-	in.mu.Unlock()
+// reasonNames holds the IngressCount.Reason of each limit.
+var reasonNames = [numReasons]string{
+	reasonConnBytes: "conn_bytes",
+	reasonBytes:     "bytes",
+	reasonItems:     "items",
 }
 
 // fillStats sets the ingress part of st and returns checkpoints 3 and 4. st.Streams must be in the
 // order of streams, and st.Tenants must be complete.
+//
+// fillStats holds in.mu throughout, so the functions below need no lock of their own.
 func (in *ingress) fillStats(st *Stats, streams []*stream) (checkpoints []Checkpoint) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	c := &in.counts
-	st.Flow.ReceivedMsgs, st.Flow.AcceptedMsgs = c.received, c.accepted
-	st.Flow.RejectedMsgs, st.Flow.IngressDroppedMsgs, st.Flow.BytesIn = c.rejected, c.dropped, c.bytesIn
+	st.Ingress = in.snapshot()
+
+	st.Flow.ReceivedMsgs = in.counts.received
+	st.Flow.AcceptedMsgs = in.counts.accepted
+	st.Flow.RejectedMsgs = in.counts.rejected
+	st.Flow.IngressDroppedMsgs = in.counts.dropped
+	st.Flow.BytesIn = in.counts.bytesIn
+
 	for i, s := range streams {
-		st.Streams[i].IngressDroppedMsgs, st.Streams[i].IngressRejectedMsgs = s.lane.dropped, s.lane.rejected
+		st.Streams[i].IngressDroppedMsgs = s.lane.dropped
+		st.Streams[i].IngressRejectedMsgs = s.lane.rejected
 	}
 	for i := range st.Tenants {
 		t := &st.Tenants[i]
-		t.IngressHeldBytes, t.IngressShareBytes = in.tenants[t.Tenant].bytes.held, in.all.share
+		t.IngressHeldBytes = in.tenants[t.Tenant].bytes.held
+		t.IngressShareBytes = in.all.share
 	}
-	s := &st.Ingress
-	s.Waiting = c.waiting
-	s.WaitedPublishes, s.WaitNs, s.WaitHist = c.waits.Total(), c.waits.SumNs, c.waits
-	s.HeldBytes, s.ConnHighWaterBytes = in.all.held, c.connHigh
-	s.Blocked3, s.Blocked4, s.Blocked5 = c.blocked[3], c.blocked[4], c.parked
-	admission := Checkpoint{
-		Number: 3, Name: "ingress admission", BoundBytes: in.all.max,
-		HighWaterBytes: in.all.high, BlockedNs: s.Blocked3.SumNs,
-		ConnBoundBytes: in.cfg.PubConnInflightBytes, ConnHighWaterBytes: c.connHigh,
-	}
-	queue := Checkpoint{Number: 4, Name: "publish queue", BlockedNs: s.Blocked4.SumNs}
-	for _, q := range in.queues {
-		s.QueueDepth += q.slotsInUse
-		queue.Bound = max(queue.Bound, int64(q.totalSlots()))
-		queue.HighWater = max(queue.HighWater, int64(q.peakSlotsInUse))
-	}
-	s.Counts = in.refusedMessages()
-	for _, n := range s.Counts {
-		if n.Checkpoint == admission.Number {
-			admission.Dropped += n.DroppedMsgs
-		} else {
-			queue.Dropped += n.DroppedMsgs
-		}
-	}
-	admission.Policy = in.cfg.enqueuePolicyText()
-	queue.Policy = admission.Policy // both checkpoints share one policy
-	st.Wakeups = append(st.Wakeups, Loop{"publish_inline", c.inlineRuns}, Loop{"publish_executor", c.executorRuns})
-	return []Checkpoint{admission, queue}
+	st.Wakeups = append(st.Wakeups,
+		Loop{Place: "publish_inline", Wakeups: in.counts.inlineRuns},
+		Loop{Place: "publish_executor", Wakeups: in.counts.executorRuns},
+	)
+	return []Checkpoint{in.describeBytesCheckpoint(&st.Ingress), in.describeQueueCheckpoint(&st.Ingress)}
 }
 
-// refusedMessages returns the counts of messages that found no room, in a fixed order, without
-// entries that have only zeros. The caller holds the lock.
+// snapshot returns the current IngressStats.
+func (in *ingress) snapshot() IngressStats {
+	queued := 0
+	for _, q := range in.queues {
+		queued += q.slotsInUse
+	}
+	counts := &in.counts
+	return IngressStats{
+		Counts:             in.refusedMessages(),
+		Waiting:            counts.waiting,
+		WaitedPublishes:    counts.waits.Total(),
+		WaitNs:             counts.waits.SumNs,
+		WaitHist:           counts.waits,
+		QueueDepth:         queued,
+		HeldBytes:          in.all.held,
+		ConnHighWaterBytes: counts.connHigh,
+		Blocked3:           counts.blocked[inflightBytesCheckpoint],
+		Blocked4:           counts.blocked[publishQueueCheckpoint],
+		Blocked5:           counts.parked,
+	}
+}
+
+// describeBytesCheckpoint returns checkpoint 3.
+func (in *ingress) describeBytesCheckpoint(s *IngressStats) Checkpoint {
+	return Checkpoint{
+		Number:             inflightBytesCheckpoint,
+		Name:               "ingress admission",
+		Policy:             in.cfg.enqueuePolicyText(),
+		BoundBytes:         in.all.max,
+		HighWaterBytes:     in.all.high,
+		ConnBoundBytes:     in.cfg.PubConnInflightBytes,
+		ConnHighWaterBytes: s.ConnHighWaterBytes,
+		BlockedNs:          s.Blocked3.SumNs,
+		Dropped:            s.droppedAt(inflightBytesCheckpoint),
+	}
+}
+
+// describeQueueCheckpoint returns checkpoint 4. With several queues, the bound and the high-water
+// mark are the largest of any one queue.
+func (in *ingress) describeQueueCheckpoint(s *IngressStats) Checkpoint {
+	var slots, peakSlots int
+	for _, q := range in.queues {
+		slots = max(slots, q.totalSlots())
+		peakSlots = max(peakSlots, q.peakSlotsInUse)
+	}
+	return Checkpoint{
+		Number:    publishQueueCheckpoint,
+		Name:      "publish queue",
+		Policy:    in.cfg.enqueuePolicyText(),
+		Bound:     int64(slots),
+		HighWater: int64(peakSlots),
+		BlockedNs: s.Blocked4.SumNs,
+		Dropped:   s.droppedAt(publishQueueCheckpoint),
+	}
+}
+
+// droppedAt returns the number of messages that were dropped at a checkpoint.
+func (s *IngressStats) droppedAt(checkpoint int) uint64 {
+	var dropped uint64
+	for _, count := range s.Counts {
+		if count.Checkpoint == checkpoint {
+			dropped += count.DroppedMsgs
+		}
+	}
+	return dropped
+}
+
+// refusedMessages returns IngressStats.Counts, sorted by checkpoint, reason and tenant.
 func (in *ingress) refusedMessages() []IngressCount {
-	out := []IngressCount{}
+	out := []IngressCount{} // not nil, so that JSON shows an empty list
 	for name, t := range in.tenants {
-		for r := reasonConnBytes; r < numReasons; r++ {
-			if t.dropped[r]+t.rejected[r] > 0 {
-				out = append(out, IngressCount{
-					Checkpoint: r.checkpoint(), Reason: reasonNames[r], Tenant: name,
-					DroppedMsgs: t.dropped[r], RejectedMsgs: t.rejected[r],
-				})
-			}
-		}
-		if n := t.gone[reasonConnBytes] + t.gone[reasonBytes]; n > 0 {
-			out = append(out, IngressCount{Checkpoint: 3, Reason: "gone", Tenant: name, DroppedMsgs: n})
-		}
-		if n := t.gone[reasonItems]; n > 0 {
-			out = append(out, IngressCount{Checkpoint: 4, Reason: "gone", Tenant: name, DroppedMsgs: n})
-		}
+		out = t.appendCounts(out, name)
 	}
 	slices.SortFunc(out, func(x, y IngressCount) int {
 		return cmp.Or(
@@ -207,4 +178,26 @@ func (in *ingress) refusedMessages() []IngressCount {
 		)
 	})
 	return out
+}
+
+// appendCounts appends the tenant's entries of IngressStats.Counts to dst.
+func (t *tenantCounts) appendCounts(dst []IngressCount, tenant string) []IngressCount {
+	add := func(checkpoint int, reasonName string, dropped, rejected uint64) {
+		if dropped+rejected == 0 {
+			return
+		}
+		dst = append(dst, IngressCount{
+			Checkpoint:   checkpoint,
+			Reason:       reasonName,
+			Tenant:       tenant,
+			DroppedMsgs:  dropped,
+			RejectedMsgs: rejected,
+		})
+	}
+	for r := reasonConnBytes; r < numReasons; r++ {
+		add(r.checkpoint(), reasonNames[r], t.dropped[r], t.rejected[r])
+	}
+	add(inflightBytesCheckpoint, connGoneName, t.gone[reasonConnBytes]+t.gone[reasonBytes], 0)
+	add(publishQueueCheckpoint, connGoneName, t.gone[reasonItems], 0)
+	return dst
 }

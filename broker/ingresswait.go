@@ -5,49 +5,60 @@ import "time"
 // This file implements backpressure: a publish that finds no room in ingress.submit waits until
 // other publishes release what it needs.
 //
-// A publish acquires three resources in order: bytes of the connection's budget, bytes of the
-// tenant's budget, and a slot in the publish queue. It keeps each resource while it waits for the
-// next. All publishes use this order, so they cannot deadlock.
+// A publish acquires three resources in order. It keeps each while it waits in line for the next.
+// All publishes use the same order, so they cannot deadlock.
+//
+//	resource                 limit            taken by            the line is resumed by
+//	1. connection's bytes    reasonConnBytes  acquireConnBytes    returnConnBytes
+//	2. tenant's bytes        reasonBytes      acquireTenantBytes  returnTenantBytes
+//	3. publish queue slot    reasonItems      acquireSlot         grantSlots
 //
 // A publish that waits for a slot is already in its lane (the queue of its stream). If an executor
 // reaches the publish before a slot is free, the publish is admitted without a slot.
 //
 // An admissionWait holds the state of one wait. Every function except giveUp requires in.mu to be held.
 
-// startWait begins the wait of a batch for which some limit had no room. It performs the first
-// step: it takes the connection's bytes, or joins the line for them.
+// startWait begins the wait of a batch for which some limit had no room. The wait ends with admit
+// or giveUp.
 func (in *ingress) startWait(a *admissionWait, b *batch, l *lane) {
-	a.batch, a.lane = b, l
+	a.batch = b
+	a.lane = l
 	a.began = time.Now()
 	a.since = a.began
 	in.counts.waiting++
-	p := &b.ingress
-	if !p.conn.mayTake(p.held) {
-		a.limit = reasonConnBytes
-		p.conn.joinLine(a)
-		return
-	}
-	p.connOvertook = p.conn.take(p.held)
-	in.takeTenantBytes(a)
+	in.acquireConnBytes(a)
 }
 
-// takeTenantBytes is the second step. It takes the tenant's bytes and continues with enqueue, or
-// joins the line for those bytes.
-func (in *ingress) takeTenantBytes(a *admissionWait) {
-	p := &a.batch.ingress
-	if !p.tenant.mayTake(p.held) {
+// acquireConnBytes is the first step. It takes the connection's bytes and continues, or joins the
+// line for them.
+func (in *ingress) acquireConnBytes(a *admissionWait) {
+	publish := &a.batch.ingress
+	if !publish.conn.mayTake(publish.held) {
+		in.setLimit(a, reasonConnBytes)
+		publish.conn.joinLine(a)
+		return
+	}
+	publish.connOvertook = publish.conn.take(publish.held)
+	in.acquireTenantBytes(a)
+}
+
+// acquireTenantBytes is the second step. It takes the tenant's bytes and continues, or joins the
+// line for them.
+func (in *ingress) acquireTenantBytes(a *admissionWait) {
+	publish := &a.batch.ingress
+	if !publish.tenant.mayTake(publish.held) {
 		in.setLimit(a, reasonBytes)
-		p.tenant.joinLine(a)
+		publish.tenant.joinLine(a)
 		return
 	}
-	p.tenantOvertook = p.tenant.take(p.held)
-	in.enqueue(a)
+	publish.tenantOvertook = publish.tenant.take(publish.held)
+	in.acquireSlot(a)
 }
 
-// enqueue is the third step. It adds the publish to its lane. The publish is admitted if a slot is
-// free, and otherwise waits for a slot.
-func (in *ingress) enqueue(a *admissionWait) {
-	b, l := a.batch, a.lane
+// acquireSlot is the third step. It takes a slot and admits the publish, or joins the line for a
+// slot. In both cases it adds the publish to its lane.
+func (in *ingress) acquireSlot(a *admissionWait) {
+	b, l := a.batch, a.lane // saved first, because admit clears them
 	q := l.queue
 	if q.hasSlotFor(l.tenant) {
 		b.ingress.slot = slotHeld
@@ -68,7 +79,7 @@ func (in *ingress) enqueue(a *admissionWait) {
 func (in *ingress) setLimit(a *admissionWait, limit reason) {
 	if a.limit != reasonNone {
 		now := time.Now()
-		in.counts.blocked[a.limit.checkpoint()].add(now.Sub(a.since))
+		in.countBlocked(a.limit, now.Sub(a.since))
 		a.since = now
 	}
 	a.limit = limit
@@ -84,10 +95,12 @@ func (in *ingress) admit(a *admissionWait) {
 // endWait records the duration of a wait and resets a for the next publish.
 func (in *ingress) endWait(a *admissionWait) {
 	now := time.Now()
-	in.counts.blocked[a.limit.checkpoint()].add(now.Sub(a.since))
+	in.countBlocked(a.limit, now.Sub(a.since))
 	in.counts.waits.add(now.Sub(a.began))
 	in.counts.waiting--
-	a.limit, a.batch, a.lane = reasonNone, nil, nil
+	a.limit = reasonNone
+	a.batch = nil
+	a.lane = nil
 }
 
 // grantSlots gives free slots to waiting publishes. Tenant t has just freed a slot and is served first.
@@ -105,54 +118,74 @@ func (in *ingress) grantSlots(q *workQueue, t *tenantLanes) {
 func (in *ingress) grantSlotsOf(q *workQueue, t *tenantLanes) {
 	for t.slotLine.n > 0 && q.hasSlotFor(t) {
 		a := t.slotLine.first()
-		a.link.unlink()
-		q.slotWaiters--
+		q.leaveSlotLine(a)
 		q.takeSlot(t)
-		a.batch.ingress.slot, a.batch.ingress.waits = slotHeld, nil
+		a.batch.ingress.slot = slotHeld
+		a.batch.ingress.waits = nil
 		in.admit(a)
 	}
 }
 
+// leaveSlotLine removes a publish from its tenant's line for a slot.
+func (q *workQueue) leaveSlotLine(a *admissionWait) {
+	a.link.unlink()
+	q.slotWaiters--
+}
+
 // returnTenantBytes releases a batch's bytes from its tenant's budget and resumes the waiting
-// publishes that now fit. The batch's own tenant goes first. Other tenants are resumed only if some
-// of the bytes were borrowed from the common pool.
+// publishes that now fit. The batch's own tenant goes first. Other tenants are resumed only if the
+// common pool, from which all tenants borrow, has gained room.
 func (in *ingress) returnTenantBytes(b *batch) {
-	p := &b.ingress
-	lentBefore := in.all.lent // bytes that all tenants have borrowed
-	p.tenant.release(p.held, p.tenantOvertook)
-	in.resumeTenantLine(p.tenant)
-	if in.counts.waiting == 0 || in.all.lent >= lentBefore {
-		return
-	}
-	for _, t := range in.tenants { // in random order, so that no tenant is always first
-		in.resumeTenantLine(&t.bytes)
+	publish := &b.ingress
+	lentBefore := in.all.lent
+	publish.tenant.release(publish.held, publish.tenantOvertook)
+	in.resumeTenantLine(publish.tenant)
+
+	poolGainedRoom := in.all.lent < lentBefore
+	if poolGainedRoom && in.counts.waiting > 0 {
+		for _, t := range in.tenants { // in random order, so that no tenant is always first
+			in.resumeTenantLine(&t.bytes)
+		}
 	}
 }
 
 // resumeTenantLine advances the publishes that now fit the tenant's budget to the third step.
-func (in *ingress) resumeTenantLine(t *budget) {
-	for a, overtook := t.grantNext(); a != nil; a, overtook = t.grantNext() {
+func (in *ingress) resumeTenantLine(tenantBudget *budget) {
+	for {
+		a, overtook := tenantBudget.grantNext()
+		if a == nil {
+			return
+		}
 		a.batch.ingress.tenantOvertook = overtook
-		in.enqueue(a)
+		in.acquireSlot(a)
 	}
 }
 
 // returnConnBytes releases a batch's bytes from its connection's budget and resumes the waiting
-// publishes that now fit. It also clears the batch's references to the connection. The batch may be
-// kept for replay for hours, and must not pin the connection and its unread data in memory.
+// publishes that now fit.
 func (in *ingress) returnConnBytes(b *batch) {
-	p := &b.ingress
-	c := p.conn
-	p.conn, p.waits, p.ack = nil, nil, deferredAck{}
-	c.release(p.held, p.connOvertook)
-	in.resumeConnLine(c)
+	publish := &b.ingress
+	connBudget := publish.conn
+
+	// The batch may be kept for replay for hours, and must not pin the connection and its unread
+	// data in memory.
+	publish.conn = nil
+	publish.waits = nil
+	publish.ack = deferredAck{}
+
+	connBudget.release(publish.held, publish.connOvertook)
+	in.resumeConnLine(connBudget)
 }
 
 // resumeConnLine advances the publishes that now fit the connection's budget to the second step.
-func (in *ingress) resumeConnLine(c *budget) {
-	for a, overtook := c.grantNext(); a != nil; a, overtook = c.grantNext() {
+func (in *ingress) resumeConnLine(connBudget *budget) {
+	for {
+		a, overtook := connBudget.grantNext()
+		if a == nil {
+			return
+		}
 		a.batch.ingress.connOvertook = overtook
-		in.takeTenantBytes(a)
+		in.acquireTenantBytes(a)
 	}
 }
 
@@ -162,12 +195,27 @@ func (in *ingress) resumeConnLine(c *budget) {
 func (in *ingress) giveUp(a *admissionWait, connGone bool) reason {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	why, b, l := a.limit, a.batch, a.lane
-	// Release whatever the publish has acquired, and resume the publishes behind it.
-	switch why {
-	case reasonNone:
+	limit := a.limit
+	if limit == reasonNone {
 		<-a.admitted // consume the signal, or the next wait would end prematurely
 		return reasonNone
+	}
+	b, l := a.batch, a.lane // saved first, because endWait clears them
+	in.undoSteps(a)
+	in.endWait(a)
+	if connGone {
+		in.countGone(b, l, limit)
+	} else {
+		in.countRejected(b, l, limit)
+	}
+	return limit
+}
+
+// undoSteps takes a publish out of the line that it waits in, releases what it has acquired in
+// earlier steps, and resumes the publishes behind it.
+func (in *ingress) undoSteps(a *admissionWait) {
+	b := a.batch
+	switch a.limit {
 	case reasonConnBytes:
 		b.ingress.conn.leaveLine(a)
 		in.resumeConnLine(b.ingress.conn)
@@ -176,17 +224,10 @@ func (in *ingress) giveUp(a *admissionWait, connGone bool) reason {
 		in.resumeTenantLine(b.ingress.tenant)
 		in.returnConnBytes(b)
 	case reasonItems:
-		a.link.unlink()
-		l.queue.slotWaiters--
-		l.queue.withdraw(l, b)
+		q := a.lane.queue
+		q.leaveSlotLine(a)
+		q.withdraw(a.lane, b)
 		in.returnTenantBytes(b)
 		in.returnConnBytes(b)
 	}
-	in.endWait(a)
-	if connGone {
-		in.countLost(b, l, why)
-	} else {
-		in.countRefused(b, l, why, false) // as rejected
-	}
-	return why
 }

@@ -1,41 +1,35 @@
 package broker
 
 import (
+	"math"
 	"sync/atomic"
 	"time"
 
 	"felix/internal/transport"
 )
 
-// A workQueue schedules published batches fairly, so that a busy tenant cannot hold up the others. Each
-// stream has its own FIFO queue, called a lane, and tenants take turns. An executor is a goroutine that
-// picks the next batch and executes it, that is, offers it to all subscriptions of its stream.
+// A workQueue schedules published batches fairly, so that a busy tenant cannot hold up the others.
+// Each stream has its own FIFO queue, called a lane. The ingress adds batches with push. An executor
+// takes the next one with pick, and offers it to all subscriptions of its stream.
 //
-// Each queued batch normally holds a slot, which bounds the queue (checkpoint 4 in the statistics).
-// If no slot is free, the batch is either refused or queued without a slot. In the second case its
-// client waits until the batch gets a slot or is executed. A batch that is executed immediately
-// needs no slot.
+// Tenants take turns by deficit round robin. Each turn adds bytesPerTurn to a tenant's allowance,
+// each batch is paid for from it, and what is left carries over to the next turn. A batch that
+// costs 100 KiB therefore goes in its tenant's second turn, and leaves 28 KiB.
 //
-// The ingress (ingress.go) fills the queue and starts the executors. ingress.mu guards everything
-// in this file.
+// ingress.mu guards everything in this file.
 type workQueue struct {
 	tenants  []*tenantLanes
 	active   chain[tenantLanes] // tenants with a ready lane; it is the first tenant's turn
 	numReady int                // ready lanes of all tenants
 
-	slotsPerTenant int // slots reserved for each tenant
-	lendable       int // unreserved slots, which any tenant may borrow
-	lent           int // slots currently borrowed
-	slotsInUse     int // reserved and borrowed slots in use
-	peakSlotsInUse int // high-water mark of slotsInUse
-	slotWaiters    int // batches of all tenants that wait for a slot
+	slotPool // bounds the number of queued batches
 
 	// The executors. Only the ingress starts them and changes these fields.
 	shard    *shard               // the only, permanent executor; nil if executors start on demand
 	permits  int                  // maximum number of concurrent executors
 	running  int                  // executors that are working or starting
 	starting int                  // started executors that have not looked for a batch yet
-	direct   int                  // queued batches with slotDirect
+	direct   int                  // queued batches that the idle shard takes next, without a slot
 	found    transport.WakeupWork // statistics: work done since the shard last woke up
 	// executor is the body of an executor goroutine. It is stored because "go f(q)" would allocate.
 	executor func()
@@ -62,7 +56,9 @@ type lane struct {
 	unblocked bool   // wait.ready was called before execute returned
 	parkedAt  time.Time
 
-	dropped, rejected uint64 // messages that found no room: dropped silently, or refused with an error
+	// Messages that found no room.
+	dropped  uint64 // the client was not told
+	rejected uint64 // the client got an error
 }
 
 type laneState uint8
@@ -75,9 +71,6 @@ const (
 )
 
 // tenantLanes holds the lanes, slots and scheduling state of one tenant in a workQueue.
-//
-// Tenants are scheduled by deficit round robin: each turn adds bytesPerTurn to a tenant's
-// allowance, and unused allowance carries over to the next turn.
 type tenantLanes struct {
 	name string
 	// Shared with the same tenant in other queues.
@@ -94,8 +87,8 @@ type tenantLanes struct {
 	slotLine chain[admissionWait] // the clients whose batches wait for a slot
 }
 
-// bytesPerTurn is a tenant's allowance per turn. It is a compromise: longer turns mean fewer
-// switches between tenants, but a tenant with one small batch may already have to wait for 64 KiB
+// bytesPerTurn is a tenant's allowance per turn. It is a compromise. Longer turns would mean fewer
+// switches between tenants, but a tenant with one small batch already may have to wait for 64 KiB
 // from every other tenant.
 const bytesPerTurn = 64 << 10
 
@@ -104,23 +97,16 @@ const bytesPerTurn = 64 << 10
 // which can keep an executor busy with thousands of subscriptions.
 const bytesPerSubscription = 64
 
-// A slotState says whether a batch holds a slot.
-type slotState uint8
-
-const (
-	slotNone   slotState = iota // no slot: the client is waiting for one, or the batch is executed immediately
-	slotHeld                    // the batch holds a slot
-	slotDirect                  // no slot needed, because an idle shard takes the batch next
-)
-
 // push adds a batch to its lane.
 func (q *workQueue) push(l *lane, b *batch) {
 	t := l.tenant
 	if t.backlog == 0 { // allowance does not carry over an idle period
-		t.bytesLeft, t.turnPaused = bytesPerTurn, false
+		t.bytesLeft = bytesPerTurn
+		t.turnPaused = false
 	}
 	t.backlog++
-	b.ingress.cost = b.ingress.held + bytesPerSubscription*l.subscriptions.Load()
+	fanOutCost := bytesPerSubscription * l.subscriptions.Load()
+	b.ingress.cost = b.ingress.held + fanOutCost
 	l.batches.pushBack(b, &b.ingress.link)
 	if l.state == laneIdle {
 		q.makeReady(l)
@@ -133,13 +119,12 @@ func (q *workQueue) pick() (*lane, *batch) {
 	skipped := 0 // consecutive tenants whose next batch exceeded their allowance
 	for q.active.n > 0 {
 		t := q.active.first()
-		l := t.readyLanes.first()
-		b := l.batches.first()
+		l, b := t.next()
 		if b.ingress.cost <= t.bytesLeft {
 			t.bytesLeft -= b.ingress.cost
 			l.remove(b)
 			q.makeUnready(l)
-			l.state, l.current = laneRunning, b
+			l.begin(b)
 			return l, b
 		}
 		if skipped == q.active.n { // a full round without progress
@@ -147,29 +132,45 @@ func (q *workQueue) pick() (*lane, *batch) {
 			skipped = 0
 		}
 		skipped++
-		// End the turn: top up the tenant's allowance and move the tenant to the back.
-		t.bytesLeft += bytesPerTurn
-		t.link.unlink()
-		q.active.pushBack(t, &t.link)
+		q.endTurn(t)
 	}
 	return nil, nil
 }
 
+// next returns the batch that the tenant executes next, and its lane. The tenant must be active.
+func (t *tenantLanes) next() (*lane, *batch) {
+	l := t.readyLanes.first()
+	return l, l.batches.first()
+}
+
+// endTurn tops up the tenant's allowance for its next turn, and moves the tenant to the back.
+func (q *workQueue) endTurn(t *tenantLanes) {
+	t.bytesLeft += bytesPerTurn
+	t.link.unlink()
+	q.active.pushBack(t, &t.link)
+}
+
 // skipTurns fast-forwards over the rounds in which no tenant's next batch would fit its allowance.
-// Without it, a batch of 16 MiB would take 256 rounds of pick's loop.
+// Without it, a batch of 16 MiB would take 256 rounds of pick's loop. Some tenant must be active.
 func (q *workQueue) skipTurns() {
-	turns := int64(-1) // fewest turns that any tenant needs; -1 until the first tenant is seen
+	turns := int64(math.MaxInt64)
 	for at := q.active.head; at != nil; at = at.next {
-		t := at.owner
-		missing := t.readyLanes.first().batches.first().ingress.cost - t.bytesLeft
-		need := max(0, missing-1) / bytesPerTurn // without the last turn, which pick adds itself
-		if turns < 0 || need < turns {
-			turns = need
-		}
+		turns = min(turns, at.owner.idleTurns())
 	}
-	for at := q.active.head; at != nil && turns > 0; at = at.next {
+	for at := q.active.head; at != nil; at = at.next {
 		at.owner.bytesLeft += turns * bytesPerTurn
 	}
+}
+
+// idleTurns returns how many turns can be added to the tenant's allowance without making its next
+// batch fit. If 128 KiB are missing, that is one turn: the second would make the batch fit.
+func (t *tenantLanes) idleTurns() int64 {
+	_, b := t.next()
+	missing := b.ingress.cost - t.bytesLeft
+	if missing <= 0 {
+		return 0
+	}
+	return (missing - 1) / bytesPerTurn
 }
 
 // withdraw removes a queued batch from its lane, because its client no longer waits for a slot.
@@ -186,17 +187,24 @@ func (l *lane) remove(b *batch) {
 	l.tenant.backlog--
 }
 
+// begin records that an executor is executing b.
+func (l *lane) begin(b *batch) {
+	l.state = laneRunning
+	l.current = b
+}
+
 // makeReady lets executors take the next batch of a lane.
 func (q *workQueue) makeReady(l *lane) {
 	t := l.tenant
 	l.state = laneReady
 	t.readyLanes.pushBack(l, &l.link)
 	q.numReady++
-	switch {
-	case t.link.in != nil: // the tenant is active already
-	case t.turnPaused: // resume the interrupted turn
-		q.active.pushFront(t, &t.link)
-	default:
+	if t.link.linked() {
+		return // the tenant is active already
+	}
+	if t.turnPaused {
+		q.active.pushFront(t, &t.link) // resume the interrupted turn
+	} else {
 		q.active.pushBack(t, &t.link)
 	}
 }
@@ -216,31 +224,6 @@ func (q *workQueue) makeUnready(l *lane) {
 // executesNow reports whether a new batch of this lane would be executed at once, without a slot:
 // nothing is queued before it, and an executor is free.
 func (q *workQueue) executesNow(l *lane) bool {
-	return l.state == laneIdle && q.numReady == 0 && q.running+q.direct < q.permits
-}
-
-// totalSlots returns the number of slots, reserved and unreserved.
-func (q *workQueue) totalSlots() int { return q.slotsPerTenant*len(q.tenants) + q.lendable }
-
-// hasSlotFor reports whether there is a slot for a batch of the tenant.
-func (q *workQueue) hasSlotFor(t *tenantLanes) bool {
-	return t.slots < q.slotsPerTenant || q.lent < q.lendable
-}
-
-// takeSlot takes a slot for a batch of the tenant. The caller has checked that there is one.
-func (q *workQueue) takeSlot(t *tenantLanes) {
-	if t.slots >= q.slotsPerTenant { // the reserved slots are all in use, so borrow one
-		q.lent++
-	}
-	t.slots++
-	q.slotsInUse++
-	q.peakSlotsInUse = max(q.peakSlotsInUse, q.slotsInUse)
-}
-
-func (q *workQueue) freeSlot(t *tenantLanes) {
-	t.slots--
-	q.slotsInUse--
-	if t.slots >= q.slotsPerTenant { // the freed slot was borrowed
-		q.lent--
-	}
+	nothingAhead := l.state == laneIdle && q.numReady == 0
+	return nothingAhead && q.running+q.direct < q.permits
 }

@@ -3,6 +3,15 @@ package broker
 // A chain is an intrusive doubly linked list: each element embeds its own link. Adding an element
 // therefore allocates nothing, and removing one takes constant time. The zero value is an empty
 // chain. The lock that guards a chain must also guard its links.
+//
+// For example:
+//
+//	type job struct{ link link[job] }
+//
+//	var queue chain[job]
+//	j := new(job)
+//	queue.pushBack(j, &j.link)
+//	j.link.unlink() // needs no reference to queue
 type chain[T any] struct {
 	head, tail *link[T]
 	n          int // number of elements
@@ -47,6 +56,9 @@ func (c *chain[T]) pushFront(owner *T, l *link[T]) {
 	c.head = l
 	c.n++
 }
+
+// linked reports whether l is in a chain.
+func (l *link[T]) linked() bool { return l.in != nil }
 
 // unlink removes l from its chain. It does nothing if l is not in a chain.
 func (l *link[T]) unlink() {

@@ -7,12 +7,23 @@ import "fmt"
 type Policy uint8
 
 const (
-	PolicyDropNew Policy = iota // the new batch is dropped for this subscriber
-	PolicyDropOld               // the oldest batches are dropped until the new one fits
-	PolicyBlock                 // the new batch waits for room; a full subscriber queue also blocks the stream's publishers
+	// PolicyDropNew drops the new batch for this subscriber.
+	PolicyDropNew Policy = iota
+	// PolicyDropOld drops the oldest batches until the new one fits.
+	PolicyDropOld
+	// PolicyBlock makes the new batch wait for room. A full subscriber queue then also blocks the
+	// stream's publishers.
+	PolicyBlock
 )
 
-var policyNames = [...]string{PolicyDropNew: "drop_new", PolicyDropOld: "drop_old", PolicyBlock: "block"}
+var policyNames = [...]string{
+	PolicyDropNew: "drop_new",
+	PolicyDropOld: "drop_old",
+	PolicyBlock:   "block",
+}
+
+// policyChoices lists policyNames for error messages.
+const policyChoices = "drop_new, drop_old or block"
 
 // String returns the policy's name as used in settings and records, such as "drop_new".
 func (p Policy) String() string {
@@ -25,7 +36,7 @@ func (p Policy) String() string {
 // MarshalText returns the policy's name. It fails for an unknown policy.
 func (p Policy) MarshalText() ([]byte, error) {
 	if int(p) >= len(policyNames) {
-		return nil, fmt.Errorf("policy %d: want drop_new, drop_old or block", uint8(p))
+		return nil, fmt.Errorf("policy %d: want %s", uint8(p), policyChoices)
 	}
 	return []byte(policyNames[p]), nil
 }
@@ -33,10 +44,11 @@ func (p Policy) MarshalText() ([]byte, error) {
 // UnmarshalText parses a policy name; see ParsePolicy.
 func (p *Policy) UnmarshalText(text []byte) error {
 	v, err := ParsePolicy(string(text))
-	if err == nil {
-		*p = v
+	if err != nil {
+		return err
 	}
-	return err
+	*p = v
+	return nil
 }
 
 // ParsePolicy returns the policy with this name. Its error lists the valid names.
@@ -46,5 +58,5 @@ func ParsePolicy(text string) (Policy, error) {
 			return Policy(i), nil
 		}
 	}
-	return 0, fmt.Errorf("policy %q: want drop_new, drop_old or block", text)
+	return 0, fmt.Errorf("policy %q: want %s", text, policyChoices)
 }

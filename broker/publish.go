@@ -8,8 +8,13 @@ import (
 	"felix/internal/wire"
 )
 
-// publishBinary handles a binary publish frame. It reads the body into a pooled batch, finds the
-// target stream and publishes the batch.
+// This file executes a client's publish requests. publishBinary and publishJSON each turn a request
+// into a batch and find its stream; publish does the rest.
+//
+// An error returned from these three methods ends the client's QUIC stream. A failure that the QUIC
+// stream survives is sent to the client as a reply, and the method returns nil.
+
+// publishBinary executes a binary publish frame whose header has just been read.
 func (s *clientStream) publishBinary(h wire.Header) error {
 	b, err := s.readBatch(h.Length)
 	if err != nil {
@@ -17,28 +22,25 @@ func (s *clientStream) publishBinary(h wire.Header) error {
 	}
 	body := b.body(h.Length)
 	head, err := wire.ParsePublishHead(h.Flags, body)
+	// Even an invalid publish gets a reply, if its request id could be parsed.
 	var ack ackRequest
-	if head.Acked && s.send != nil { // set even for an invalid publish, if its request id is valid
-		ack = ackRequest{binaryAck, head.RequestID}
+	if head.Acked && s.send != nil {
+		ack = ackRequest{form: binaryAck, id: head.RequestID}
 	}
 	if err != nil {
 		b.release()
 		return s.refuseInvalid(ack, err)
 	}
-	// The stream must be looked up before batch.seal overwrites its name. Building the key
-	// allocates nothing, because the compiler sees that it is used only for the look-up.
-	st := s.routes[wire.Scope{Tenant: string(head.Tenant), Namespace: string(head.Namespace), Stream: string(head.Stream)}]
-	if st == nil { // the client's first publish to this stream
-		if st, err = s.findStream(head.Scope()); err != nil {
-			b.release()
-			s.conn.broker.ingress.countUnsubmitted(head.Count, head.PayloadBytes)
-			var refused *refusal
-			if ack.form == noAck && errors.As(err, &refused) {
-				return refused // ends the QUIC stream, because the client wants no reply to the publish
-			}
-			s.replies.answerPublish(ack, err.Error())
-			return nil
+
+	st, err := s.targetStream(&head)
+	if err != nil {
+		b.release()
+		s.conn.broker.ingress.countUnsubmitted(head.Count, head.PayloadBytes)
+		if forbidden, ok := errors.AsType[*refusal](err); ok && ack.form == noAck {
+			return forbidden // without a reply, only the end of the QUIC stream can tell the client
 		}
+		s.replies.answerPublish(ack, err.Error())
+		return nil
 	}
 	b.setTail(len(body), len(head.Tail), head.Count, head.PayloadBytes)
 	return s.publish(st, b, ack)
@@ -48,40 +50,66 @@ func (s *clientStream) publishBinary(h wire.Header) error {
 // "none". mode and id are nil if the message omits them.
 func (s *clientStream) publishJSON(scope wire.Scope, payloads [][]byte, id *uint64, mode *wire.AckMode) error {
 	var ack ackRequest
-	if s.send != nil && (mode == nil || *mode != wire.AckNone) {
+	wantsAck := mode == nil || *mode != wire.AckNone
+	if wantsAck && s.send != nil {
 		if id == nil {
 			s.replies.add(wire.Error{Message: "missing request_id for acked publish"})
 			return nil
 		}
-		ack = ackRequest{jsonAck, *id}
+		ack = ackRequest{form: jsonAck, id: *id}
 	}
-	count, size := len(payloads), 0
+	payloadBytes := 0
 	for _, p := range payloads {
-		size += len(p)
+		payloadBytes += len(p)
 	}
+
 	in := s.conn.broker.ingress
 	st, err := s.findStream(scope)
 	if err != nil {
-		in.countUnsubmitted(count, size)
-		var refused *refusal
-		if errors.As(err, &refused) {
-			refused.request = id
-			return refused
+		in.countUnsubmitted(len(payloads), payloadBytes)
+		if forbidden, ok := errors.AsType[*refusal](err); ok {
+			forbidden.request = id
+			return forbidden
 		}
 		s.replies.answerPublish(ack, err.Error())
 		return nil
 	}
-	// The batch may be larger than the JSON message: each payload gets a length of 4 bytes, and an
-	// empty one takes only two quotes in JSON.
-	tailLen := wire.TailLen(payloads)
-	if limit := in.cfg.MaxFrameBytes - eventHeadBytes; tailLen > limit {
-		in.countUnsubmitted(count, size)
-		return s.refuseInvalid(ack, fmt.Errorf("malformed publish batch: %d bytes as an event batch, more than %d", tailLen, limit))
+	b, err := s.encodeBatch(payloads, payloadBytes)
+	if err != nil {
+		in.countUnsubmitted(len(payloads), payloadBytes)
+		return s.refuseInvalid(ack, err)
 	}
-	b := s.conn.broker.pool.get(tailLen)
-	wire.AppendTail(b.body(tailLen)[:0], payloads)
-	b.setTail(tailLen, tailLen, count, size)
 	return s.publish(st, b, ack)
+}
+
+// encodeBatch copies the payloads of a JSON publish into a new batch. It fails if the batch would
+// not fit into an event frame. That can happen although the JSON message did fit into a frame: each
+// payload gets a length of 4 bytes, and an empty one takes only two quotes in JSON.
+func (s *clientStream) encodeBatch(payloads [][]byte, payloadBytes int) (*batch, error) {
+	size := wire.TailLen(payloads)
+	limit := s.conn.broker.cfg.MaxFrameBytes - eventHeadBytes
+	if size > limit {
+		return nil, fmt.Errorf("malformed publish batch: %d bytes as an event batch, more than %d", size, limit)
+	}
+	b := s.conn.broker.pool.get(size)
+	wire.AppendTail(b.body(size)[:0], payloads)
+	b.setTail(size, size, len(payloads), payloadBytes)
+	return b, nil
+}
+
+// targetStream is findStream for a binary publish, with a fast path for the streams in s.routes. It
+// must be called before batch.seal overwrites the names that head points to.
+func (s *clientStream) targetStream(head *wire.PublishHead) (*stream, error) {
+	// The conversions allocate nothing, because the key is written inside the index expression.
+	st := s.routes[wire.Scope{
+		Tenant:    string(head.Tenant),
+		Namespace: string(head.Namespace),
+		Stream:    string(head.Stream),
+	}]
+	if st != nil {
+		return st, nil
+	}
+	return s.findStream(head.Scope())
 }
 
 // findStream returns the stream named by scope and caches it in s.routes. The error is a *refusal
@@ -112,9 +140,8 @@ func (s *clientStream) refuseInvalid(ack ackRequest, err error) error {
 }
 
 // publish submits a batch to the ingress, which queues it and then offers it to all subscriptions.
-// If the ingress has no room, the enqueue policy decides whether the batch waits, is refused or is
-// dropped. The client gets its reply as soon as the batch is admitted or refused. With AckOnCommit,
-// the ack of an admitted batch is deferred until all subscriptions have been offered the batch.
+// The client gets its reply as soon as the batch is admitted or refused. With AckOnCommit, the ack
+// of an admitted batch is deferred until all subscriptions have been offered the batch.
 //
 // publish takes over the caller's reference to the batch.
 func (s *clientStream) publish(st *stream, b *batch, ack ackRequest) error {
@@ -124,46 +151,60 @@ func (s *clientStream) publish(st *stream, b *batch, ack ackRequest) error {
 		return nil
 	}
 	s.conn.broker.traceRead(b)
-	in := s.conn.broker.ingress
-	var deferred deferredAck // stays zero if the reply is immediate or not wanted
-	if s.replies.ackOnCommit && ack.form != noAck {
-		deferred = deferredAck{&s.replies, s.replies.reserve(ack)}
+
+	wantsAck := ack.form != noAck
+	ackIsDeferred := wantsAck && s.replies.ackOnCommit
+	var deferred deferredAck
+	if ackIsDeferred {
+		deferred = deferredAck{to: &s.replies, seq: s.replies.reserve(ack)}
 	}
-	b.ingress.held, b.ingress.conn, b.ingress.ack = b.bodyBytes(), &s.conn.publishBudget, deferred
-	policy := in.cfg.enqueuePolicy(ack.form != noAck)
-	// fullLimit is the limit that has no room, or reasonNone if the batch is admitted.
-	fullLimit, mustWait := in.submit(b, &st.lane, policy, &s.admission)
-	if mustWait {
-		var err error
-		if fullLimit, err = s.awaitAdmission(policy); err != nil {
-			b.release()
-			return err
-		}
-	}
-	switch {
-	case fullLimit == reasonNone && deferred.to != nil:
-		s.replies.startAckWait(deferred.seq) // the ingress sends the ack
-	case fullLimit == reasonNone:
-		s.replies.answerPublish(ack, "")
-	default:
+	b.ingress.ack = deferred
+
+	fullLimit, err := s.admit(st, b, wantsAck)
+	if err != nil {
 		b.release()
-		if deferred.to != nil {
+		return err
+	}
+	if fullLimit != reasonNone {
+		b.release()
+		if ackIsDeferred {
 			deferred.complete(fullLimit.message())
 		} else {
 			s.replies.answerPublish(ack, fullLimit.message())
 		}
+		return nil
+	}
+	if ackIsDeferred {
+		s.replies.startAckWait(deferred.seq) // the ingress sends the ack
+	} else {
+		s.replies.answerPublish(ack, "")
 	}
 	return nil
 }
 
-// awaitAdmission waits until the submitted publish is admitted, and then returns reasonNone. On a
-// timeout it returns the limit that had no room. If the connection ends, it returns errGone. In
-// both cases the caller owns the batch again.
+// admit hands the batch to the ingress, and waits for room if the enqueue policy says so. It returns
+// reasonNone if the batch was admitted. Otherwise it returns the limit that had no room, and the
+// caller still owns the batch. The error is errGone if the connection ended during the wait.
+func (s *clientStream) admit(st *stream, b *batch, wantsAck bool) (fullLimit reason, err error) {
+	in := s.conn.broker.ingress
+	b.ingress.held = b.bodyBytes()
+	b.ingress.conn = &s.conn.publishBudget
+	policy := in.cfg.enqueuePolicy(wantsAck)
+	fullLimit, mustWait := in.submit(b, &st.lane, policy, &s.admission)
+	if mustWait {
+		return s.awaitAdmission(policy)
+	}
+	return fullLimit, nil
+}
+
+// awaitAdmission waits until the submitted publish is admitted, the wait times out or the
+// connection ends. Its results are those of admit.
 func (s *clientStream) awaitAdmission(policy enqueuePolicy) (fullLimit reason, err error) {
 	s.replies.handOver() // do not hold back earlier replies during the wait
 	defer s.replies.takeOver()
 	s.conn.waitingPublishes.Add(1)
 	defer s.conn.waitingPublishes.Add(-1)
+
 	in := s.conn.broker.ingress
 	var expired <-chan time.Time // nil if there is no timeout
 	if policy == enqueueWait {
@@ -171,16 +212,20 @@ func (s *clientStream) awaitAdmission(policy enqueuePolicy) (fullLimit reason, e
 		defer timer.Stop()
 		expired = timer.C
 	}
-	gone := false
+	connEnded := false
 	select {
 	case <-s.admission.admitted:
 		return reasonNone, nil
 	case <-s.conn.gone:
-		gone = true
+		connEnded = true
 	case <-expired:
 	}
-	fullLimit = in.giveUp(&s.admission, gone)
-	if gone && fullLimit != reasonNone { // reasonNone means that the publish was admitted just in time
+
+	fullLimit = in.giveUp(&s.admission, connEnded)
+	if fullLimit == reasonNone {
+		return reasonNone, nil // admitted just in time
+	}
+	if connEnded {
 		return fullLimit, errGone
 	}
 	return fullLimit, nil

@@ -8,51 +8,57 @@ const recentSlots = 4
 
 // recentBytes is a sliding-window count of the bytes written to a QUIC stream during the last
 // smoothed round-trip time (RTT). The writer uses it to estimate how much data is still in flight.
-// The window can be up to a third longer than the RTT. The RTT is sampled at most once per slot.
+// The window can be up to a third longer than the RTT.
+//
+// Times are durations since any fixed moment. The zero value is an empty window.
 type recentBytes struct {
-	width   time.Duration    // duration of a slot; 0 until the RTT has been sampled
-	start   time.Duration    // start of the current slot
-	current int              // index of the current slot
-	slots   [recentSlots]int // bytes written per slot, as a circular buffer
-	sum     int              // total of slots
-}
-
-// below reports whether fewer than limit bytes were written in the last round trip. It first
-// advances the window to now.
-func (r *recentBytes) below(limit int, now time.Duration, rtt func() time.Duration) bool {
-	if r.width == 0 {
-		r.measure(rtt)
-	}
-	if elapsedSlots := (now - r.start) / r.width; elapsedSlots > 0 {
-		r.advance(int(min(elapsedSlots, recentSlots)))
-		r.start = now
-		r.measure(rtt)
-	}
-	return r.sum < limit
+	slotWidth time.Duration    // 0 until total has first sampled the RTT
+	slotStart time.Duration    // when the current slot began
+	current   int              // index of the current slot
+	slots     [recentSlots]int // bytes written per slot, as a circular buffer
+	sum       int              // total of slots
 }
 
 // add counts n bytes that were written at the time now.
 func (r *recentBytes) add(n int, now time.Duration) {
-	if r.width > 0 {
-		if elapsedSlots := (now - r.start) / r.width; elapsedSlots > 0 {
-			r.advance(int(min(elapsedSlots, recentSlots)))
-			r.start = now
-		}
+	if r.slotWidth > 0 {
+		r.slideTo(now)
 	}
 	r.slots[r.current] += n
 	r.sum += n
 }
 
-// advance moves the window forward by n slots, discarding the oldest n.
-func (r *recentBytes) advance(n int) {
-	for range n {
+// total returns the bytes written in the round trip before now. It calls rtt only on first use and
+// when it begins a new slot.
+func (r *recentBytes) total(now time.Duration, rtt func() time.Duration) int {
+	if r.slotWidth == 0 {
+		r.setRTT(rtt())
+	}
+	if r.slideTo(now) {
+		r.setRTT(rtt())
+	}
+	return r.sum
+}
+
+// slideTo moves the window forward to now, and discards one old slot for each slot that has
+// elapsed. It reports whether a new slot has begun.
+func (r *recentBytes) slideTo(now time.Duration) bool {
+	elapsedSlots := int64((now - r.slotStart) / r.slotWidth)
+	if elapsedSlots <= 0 {
+		return false
+	}
+	for range min(elapsedSlots, recentSlots) {
 		r.current = (r.current + 1) % recentSlots
 		r.sum -= r.slots[r.current]
 		r.slots[r.current] = 0
 	}
+	r.slotStart = now
+	return true
 }
 
-// measure derives the slot duration from the current RTT.
-func (r *recentBytes) measure(rtt func() time.Duration) {
-	r.width = max(rtt()/(recentSlots-1), time.Microsecond)
+// setRTT sizes the slots so that all but the current one add up to rtt. The width is never 0,
+// because slideTo divides by it.
+func (r *recentBytes) setRTT(rtt time.Duration) {
+	const fullSlots = recentSlots - 1
+	r.slotWidth = max(rtt/fullSlots, time.Microsecond)
 }

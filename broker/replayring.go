@@ -19,16 +19,20 @@ type ring struct {
 }
 
 // first returns the oldest offset that can be replayed. It may be inside the oldest batch, because
-// the ring keeps whole batches but replays at most capacity payloads.
+// the ring keeps whole batches but replays at most capacity payloads. For example, with a capacity
+// of 10 and batches that hold the offsets 0-7 and 8-15, it is 6.
 func (r *ring) first() uint64 {
 	if r.batches.Len() == 0 {
 		return r.next
 	}
-	first := (*r.batches.Front()).baseOffset
-	if c := uint64(r.capacity); r.next-first > c {
-		first = r.next - c
-	}
-	return first
+	stored := r.next - r.oldest().baseOffset
+	replayable := min(stored, uint64(r.capacity))
+	return r.next - replayable
+}
+
+// oldest returns the oldest batch. The ring must not be empty.
+func (r *ring) oldest() *batch {
+	return *r.batches.Front()
 }
 
 // append adds a batch whose first offset is r.next, and drops the oldest batches until the limits
@@ -38,14 +42,16 @@ func (r *ring) append(b *batch) {
 	r.batches.Push(b)
 	r.next = b.nextOffset()
 	r.bytes.Add(b.bufferBytes())
-	for r.batches.Len() > 0 {
-		oldest := *r.batches.Front()
-		newerPayloads := r.next - oldest.nextOffset() // payloads that would remain without oldest
-		if newerPayloads < uint64(r.capacity) && r.bytes.Load() <= r.maxBytes {
-			return
-		}
+	for r.batches.Len() > 0 && r.overLimit() {
 		r.evict()
 	}
+}
+
+// overLimit reports whether the oldest batch must go: either the newer batches alone fill the
+// capacity, or the ring uses too much memory. The ring must not be empty.
+func (r *ring) overLimit() bool {
+	newerPayloads := r.next - r.oldest().nextOffset()
+	return newerPayloads >= uint64(r.capacity) || r.bytes.Load() > r.maxBytes
 }
 
 // evict drops the oldest batch and returns the size of its buffer, or 0 if the ring is empty.
@@ -74,7 +80,7 @@ func (r *ring) from(offset uint64) []queued {
 			skip = int(offset - b.baseOffset)
 		}
 		b.retain()
-		out = append(out, queued{b, skip})
+		out = append(out, queued{batch: b, skip: skip})
 	}
 	return out
 }

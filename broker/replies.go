@@ -11,30 +11,38 @@ import (
 
 // replies collects the replies to a client and writes them in the order of the requests.
 //
-// By default a reply is known as soon as its request has been executed. The only user is then the
-// reader: the goroutine that reads and executes the requests.
+// Its main user is the reader: the goroutine that reads and executes the requests. The reader adds
+// replies with add and answerPublish. So that no reply is held back while the reader waits, it
+// calls
 //
-// With Config.AckOnCommit, the reply to a publish is known only after its fan-out to the
-// subscriptions, which may happen in another goroutine. That goroutine must not block on a slow
-// client. It leaves the write to the reader if the reader is about to flush, and otherwise starts a
-// goroutine that writes until nothing is left.
+//	flush     before it waits for the next request,
+//	handOver  before it waits for anything else, and
+//	takeOver  after either wait.
+//
+// By default a reply is known as soon as its request has been executed. The reader is then the only
+// user, and nothing is locked. With Config.AckOnCommit other goroutines complete the acks later;
+// deferredacks.go has that half.
 type replies struct {
 	send        replyWriter // nil on a publish-only stream
 	out         []byte      // encoded replies that can be written now
-	ackOnCommit bool        // if false, the fields below are not used, and out needs no lock
+	ackOnCommit bool        // if false, the fields below are not used
 
-	ackWait time.Duration // timeout from the admission of a publish to its ack
-	mu      sync.Mutex
-	changed sync.Cond // L is mu; signals each change that drain or flush may wait for
-	spare   []byte    // an empty buffer for out, to save allocations
+	mu      sync.Mutex // guards out and the fields below
+	changed sync.Cond  // L is mu; signals each change that drain or flush may wait for
 
-	pending       fifo.Queue[pendingReply] // replies that are not in out yet
-	firstSeq      uint64                   // sequence number of the first reply in pending
-	completeBytes int                      // memory used by the complete replies in pending
+	// Replies that are not in out yet, because they or earlier ones are incomplete.
+	pending       fifo.Queue[pendingReply]
+	firstSeq      uint64 // sequence number of the first reply in pending
+	completeBytes int    // memory used by the complete replies in pending
 
-	readerWrites bool        // the reader will call flush before it waits for anything
-	writing      bool        // some goroutine is in write
-	closed       bool        // nothing can be written any more
+	// Who writes out.
+	readerWrites bool   // the reader will call flush before it waits for anything
+	writing      bool   // some goroutine is in writeLocked
+	closed       bool   // nothing can be written any more
+	spare        []byte // an empty buffer that replaces out during a write, to save allocations
+
+	// The timeout from the admission of a publish to its ack.
+	ackWait      time.Duration
 	timer        *time.Timer // calls expire
 	timerRunning bool
 }
@@ -56,170 +64,30 @@ const (
 	maxKeptBuffer = 64 << 10
 )
 
-// An ackRequest says that the client wants a reply to a publish, and in which form. The zero value
-// means that it wants none.
-type ackRequest struct {
-	form ackForm
-	id   uint64 // the client's number for the publish
-}
-
-type ackForm uint8
-
-const (
-	noAck ackForm = iota
-	binaryAck
-	jsonAck
-)
-
-// append appends the encoded reply to dst: an ack if err is "", and otherwise an error message.
-func (a ackRequest) append(dst []byte, err string) []byte {
-	switch {
-	case a.form == binaryAck:
-		return wire.PublishAck{RequestID: a.id, Err: err, OK: err == ""}.Append(dst)
-	case a.form == jsonAck && err == "":
-		return wire.AppendMessage(dst, wire.PublishOK{RequestID: a.id})
-	case a.form == jsonAck:
-		return wire.AppendMessage(dst, wire.PublishError{RequestID: a.id, Message: err})
-	}
-	return dst
-}
-
-// A pendingReply cannot be written yet: its publish has not been fanned out, or an earlier reply is
-// still missing.
-type pendingReply struct {
-	ack      ackRequest
-	message  []byte    // an encoded message, instead of ack
-	complete bool      // the outcome is known; the reply waits only for earlier replies
-	err      string    // why the publish failed; "" if it did not
-	size     int       // bytes counted in replies.completeBytes
-	deadline time.Time // when the ack times out; zero until the publish is admitted
-}
-
-// pendingReplyBytes approximates the memory of a complete pendingReply, excluding its error text.
-const pendingReplyBytes = 64
-
-// add adds a message to the replies.
+// add adds a message to the replies. On a publish-only stream it does nothing.
 func (r *replies) add(m wire.Message) {
 	if r.send == nil {
 		return
 	}
-	if !r.ackOnCommit {
-		r.out = wire.AppendMessage(r.out, m)
+	if r.ackOnCommit {
+		r.addBehindPending(m)
 		return
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.pending.Len() == 0 {
-		r.out = wire.AppendMessage(r.out, m)
+	r.out = wire.AppendMessage(r.out, m)
+}
+
+// answerPublish adds the reply to a publish whose outcome is known, if the client wants one. failure
+// is "" if the publish succeeded.
+func (r *replies) answerPublish(ack ackRequest, failure string) {
+	if ack.form == noAck {
 		return
 	}
-	encoded := wire.AppendMessage(nil, m)
-	r.completeBytes += len(encoded)
-	r.pending.Push(pendingReply{message: encoded, complete: true, size: len(encoded)})
-}
-
-// answerPublish adds the reply to a publish whose outcome is known. err is "" if it succeeded.
-func (r *replies) answerPublish(ack ackRequest, err string) {
-	switch {
-	case ack.form == noAck:
-	case !r.ackOnCommit:
-		r.out = ack.append(r.out, err)
-	default:
-		r.complete(r.reserve(ack), err)
-	}
-}
-
-// reserve adds a reply whose outcome is not known yet. Pass the returned sequence number to complete.
-func (r *replies) reserve(ack ackRequest) (seq uint64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.pending.Push(pendingReply{ack: ack})
-	return r.firstSeq + uint64(r.pending.Len()-1)
-}
-
-// complete sets the outcome of a reserved reply: err is "" if the publish succeeded. It does
-// nothing if the reply was completed before, for example by expire. It does not block.
-func (r *replies) complete(seq uint64, err string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	p := r.find(seq)
-	if p == nil || p.complete || r.closed {
+	if r.ackOnCommit {
+		seq := r.reserve(ack)
+		r.complete(seq, failure)
 		return
 	}
-	p.complete, p.err = true, err
-	if seq == r.firstSeq {
-		r.sendComplete()
-		return
-	}
-	p.size = pendingReplyBytes + len(err)
-	r.completeBytes += p.size
-}
-
-// find returns the reply with this sequence number, or nil if it has already moved to r.out.
-func (r *replies) find(seq uint64) *pendingReply {
-	if seq < r.firstSeq {
-		return nil
-	}
-	return r.pending.At(int(seq - r.firstSeq))
-}
-
-// A deferredAck stands for a reserved reply, which is sent after the fan-out of its publish. The
-// zero value means that there is none.
-type deferredAck struct {
-	to  *replies
-	seq uint64
-}
-
-// complete sets the outcome; see replies.complete. On the zero value it does nothing.
-func (a deferredAck) complete(err string) {
-	if a.to != nil {
-		a.to.complete(a.seq, err)
-	}
-}
-
-// sendComplete moves complete replies from r.pending to r.out, stopping at the first incomplete
-// reply. If the reader will not write them soon, it starts a goroutine to do so.
-func (r *replies) sendComplete() {
-	for r.pending.Len() > 0 && r.pending.Front().complete {
-		p := r.pending.Pop()
-		r.firstSeq++
-		r.completeBytes -= p.size
-		r.out = append(r.out, p.message...)
-		r.out = p.ack.append(r.out, p.err)
-	}
-	if len(r.out) > 0 && !r.readerWrites && !r.writing && !r.closed {
-		r.writing = true
-		go func() {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.write()
-		}()
-	}
-	r.changed.Broadcast()
-}
-
-// write writes r.out until it is empty. The caller holds mu; write releases it during each Write.
-func (r *replies) write() {
-	r.writing = true
-	for len(r.out) > 0 && !r.closed {
-		buf := r.out
-		r.out, r.spare = r.spare[:0], nil
-		r.mu.Unlock()
-		_, err := r.send.Write(buf)
-		r.mu.Lock()
-		r.closed = r.closed || err != nil
-		r.spare = reusable(buf)
-	}
-	r.writing = false
-	r.changed.Broadcast()
-}
-
-// reusable returns buf emptied for reuse, or nil if buf is too large to keep.
-func reusable(buf []byte) []byte {
-	if cap(buf) > maxKeptBuffer {
-		return nil
-	}
-	return buf[:0]
+	r.out = ack.append(r.out, failure)
 }
 
 // full reports whether the replies should be written now, although more requests are buffered.
@@ -228,8 +96,11 @@ func (r *replies) full() bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 	}
-	return len(r.out)+r.completeBytes >= flushBytes
+	return r.unwrittenBytes() >= flushBytes
 }
+
+// unwrittenBytes returns the size of the replies that wait for the client or for earlier replies.
+func (r *replies) unwrittenBytes() int { return len(r.out) + r.completeBytes }
 
 // flush writes the replies that are complete. The reader calls it before it waits for requests.
 // flush blocks while the client does not read, so that no further requests are read from such a
@@ -242,9 +113,9 @@ func (r *replies) flush() error {
 	defer r.mu.Unlock()
 	for !r.closed {
 		switch {
-		case len(r.out) > 0 && !r.writing:
-			r.write()
-		case len(r.out)+r.completeBytes >= maxUnwritten:
+		case r.canStartWrite():
+			r.writeLocked()
+		case r.unwrittenBytes() >= maxUnwritten:
 			r.changed.Wait()
 		default:
 			r.readerWrites = false // the reader is about to block
@@ -254,27 +125,12 @@ func (r *replies) flush() error {
 	return errReply
 }
 
-// writeUnlocked writes r.out without locking. It may be used only if ackOnCommit is false.
-func (r *replies) writeUnlocked() error {
-	if len(r.out) == 0 {
-		return nil
-	}
-	_, err := r.send.Write(r.out)
-	r.out = reusable(r.out)
-	if err != nil {
-		return errReply
-	}
-	return nil
-}
-
 // handOver sends the collected replies without blocking. The reader calls it before it waits for
 // something other than a request. With AckOnCommit another goroutine writes the replies. Otherwise
 // they are written only if QUIC accepts them immediately.
 func (r *replies) handOver() {
 	if !r.ackOnCommit {
-		if len(r.out) > 0 && r.send.TryWriteAll(r.out) == nil {
-			r.out = reusable(r.out)
-		}
+		r.tryWriteUnlocked()
 		return
 	}
 	r.mu.Lock()
@@ -298,16 +154,16 @@ func (r *replies) takeOver() {
 // outstanding.
 func (r *replies) drain() (hadReplies bool, err error) {
 	if !r.ackOnCommit {
-		return len(r.out) > 0, r.writeUnlocked()
+		hadReplies = len(r.out) > 0
+		return hadReplies, r.writeUnlocked()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.readerWrites = true
-	// When r is closed, drain waits only for a Write that has already begun.
-	for r.writing || !r.closed && (r.pending.Len() > 0 || len(r.out) > 0) {
+	for !r.drained() {
 		hadReplies = true
-		if len(r.out) > 0 && !r.writing && !r.closed {
-			r.write()
+		if r.canStartWrite() {
+			r.writeLocked()
 		} else {
 			r.changed.Wait()
 		}
@@ -316,6 +172,18 @@ func (r *replies) drain() (hadReplies bool, err error) {
 		return hadReplies, errReply
 	}
 	return hadReplies, nil
+}
+
+// drained reports whether nothing is left to wait for. Once r is closed, only a Write that has
+// already begun counts. The caller holds mu.
+func (r *replies) drained() bool {
+	if r.writing {
+		return false
+	}
+	if r.closed {
+		return true
+	}
+	return r.pending.Len() == 0 && len(r.out) == 0
 }
 
 // close stops all writing: further replies are discarded. It does not block.
@@ -332,53 +200,62 @@ func (r *replies) close() {
 	r.changed.Broadcast()
 }
 
-// startAckWait starts the ack timeout for a reserved reply whose publish has just been admitted.
-func (r *replies) startAckWait(seq uint64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	p := r.find(seq)
-	if p == nil || p.complete || r.closed {
+// writeUnlocked writes r.out without locking. It may be used only if ackOnCommit is false.
+func (r *replies) writeUnlocked() error {
+	if len(r.out) == 0 {
+		return nil
+	}
+	_, err := r.send.Write(r.out)
+	r.out = reusable(r.out)
+	if err != nil {
+		return errReply
+	}
+	return nil
+}
+
+// tryWriteUnlocked is like writeUnlocked, but never blocks. If QUIC does not accept the replies at
+// once, they stay in r.out for the next write.
+func (r *replies) tryWriteUnlocked() {
+	if len(r.out) == 0 {
 		return
 	}
-	p.deadline = time.Now().Add(r.ackWait)
-	if !r.timerRunning {
-		r.expireAfter(r.ackWait)
+	if err := r.send.TryWriteAll(r.out); err == nil {
+		r.out = reusable(r.out)
 	}
 }
 
-// expireAfter makes the timer call expire after d.
-func (r *replies) expireAfter(d time.Duration) {
-	r.timerRunning = true
-	if r.timer == nil {
-		r.timer = time.AfterFunc(d, r.expire)
-		return
-	}
-	r.timer.Reset(d)
+// canStartWrite reports whether there is something for writeLocked to do, and no other goroutine is
+// doing it. The caller holds mu.
+func (r *replies) canStartWrite() bool {
+	return len(r.out) > 0 && !r.writing && !r.closed
 }
 
-// expire completes the overdue replies with an error. Their publishes were accepted and will still
-// be fanned out.
-func (r *replies) expire() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.timerRunning = false
-	if r.closed {
-		return
+// writeLocked writes r.out until it is empty. The caller holds mu. It is released during each
+// Write, so that other goroutines can go on adding replies.
+func (r *replies) writeLocked() {
+	r.writing = true
+	for len(r.out) > 0 && !r.closed {
+		buf := r.out
+		r.out = r.spare[:0]
+		r.spare = nil
+
+		r.mu.Unlock()
+		_, err := r.send.Write(buf)
+		r.mu.Lock()
+
+		if err != nil {
+			r.closed = true // flush and drain report this as errReply
+		}
+		r.spare = reusable(buf)
 	}
-	now := time.Now()
-	for i := range r.pending.Len() {
-		p := r.pending.At(i)
-		if p.complete {
-			continue
-		}
-		if p.deadline.IsZero() { // this publish is not admitted yet, and no later one can be
-			break
-		}
-		if p.deadline.After(now) {
-			r.expireAfter(p.deadline.Sub(now))
-			break
-		}
-		p.complete, p.err = true, "ack timeout: accepted, and not fanned out within "+r.ackWait.String()
+	r.writing = false
+	r.changed.Broadcast()
+}
+
+// reusable returns buf emptied for reuse, or nil if buf is too large to keep.
+func reusable(buf []byte) []byte {
+	if cap(buf) > maxKeptBuffer {
+		return nil
 	}
-	r.sendComplete()
+	return buf[:0]
 }

@@ -18,15 +18,29 @@ type shard struct {
 	broker *Broker
 	queue  *workQueue // queued publishes of the shard's streams
 
-	wakeup chan struct{} // holds a value if the shard must look for work before it sleeps
-	quit   chan struct{} // closed by stopShards
-	stop   sync.Once
-	done   chan struct{} // closed when run returns
+	wakeup   chan struct{} // holds a value if the shard must look for work before it sleeps
+	quit     chan struct{} // closed by stopShards
+	quitOnce sync.Once     // stopShards may be called more than once
+	done     chan struct{} // closed when run returns
 
 	mu     sync.Mutex
 	due    []*subscription            // subscriptions that need a feeder step
 	isDue  map[*subscription]struct{} // the elements of due, to avoid duplicates
 	anyDue atomic.Bool                // whether due is non-empty; read without the lock
+
+	spare []*subscription // an empty slice that becomes the next due; only run's goroutine uses it
+}
+
+func newShard(b *Broker, index int, q *workQueue) *shard {
+	return &shard{
+		index:  index,
+		broker: b,
+		queue:  q,
+		wakeup: make(chan struct{}, 1),
+		quit:   make(chan struct{}),
+		done:   make(chan struct{}),
+		isDue:  make(map[*subscription]struct{}),
+	}
 }
 
 // startShards starts Config.CoreShards shards, unless they are already running. The caller holds
@@ -37,11 +51,7 @@ func (b *Broker) startShards() {
 	}
 	cpus := allowedCPUs()
 	for i, q := range b.ingress.queues { // one queue per shard
-		s := &shard{
-			index: i, broker: b, queue: q,
-			wakeup: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{}),
-			isDue: make(map[*subscription]struct{}),
-		}
+		s := newShard(b, i, q)
 		q.shard = s
 		b.shards = append(b.shards, s)
 	}
@@ -56,7 +66,7 @@ func (b *Broker) stopShards() {
 	shards := b.shards
 	b.mu.Unlock()
 	for _, s := range shards {
-		s.stop.Do(func() { close(s.quit) })
+		s.quitOnce.Do(func() { close(s.quit) })
 	}
 	for _, s := range shards {
 		<-s.done
@@ -73,17 +83,12 @@ func (s *shard) run(cpus []int) {
 	if err := pin(cpus, s.index); err != nil {
 		s.broker.cfg.Logger.Warn("core shard is not pinned", "shard", s.index, "cause", err)
 	}
-	var subs []*subscription
-	woken := true // for the statistics
+
+	woken := true // this is the first pass after a wake-up, which the statistics count
 	for {
-		subs = s.takeDue(subs)
-		for i, sub := range subs {
-			s.callHook(stepFeeder, sub.stream.id)
-			sub.feederStep()
-			subs[i] = nil
-		}
+		fed := s.runDueFeeders()
 		published := s.broker.ingress.shardStep(s.queue, woken) // one publish at most
-		if published || len(subs) > 0 {
+		if fed || published {
 			woken = false
 			continue
 		}
@@ -96,16 +101,27 @@ func (s *shard) run(cpus []int) {
 	}
 }
 
-// takeDue removes and returns the subscriptions that need a feeder step. spare is the result of the
-// previous call, whose memory is reused.
-func (s *shard) takeDue(spare []*subscription) []*subscription {
+// runDueFeeders runs the feeder steps that have been requested, and reports whether there were any.
+func (s *shard) runDueFeeders() bool {
 	if !s.anyDue.Load() {
-		return spare[:0]
+		return false
 	}
+	due := s.takeDue()
+	for i, sub := range due {
+		s.callHook(stepFeeder, sub.stream.id)
+		sub.feederStep()
+		due[i] = nil // the slice is reused, and must not keep the subscription in memory
+	}
+	s.spare = due[:0]
+	return len(due) > 0
+}
+
+// takeDue removes and returns the subscriptions that need a feeder step.
+func (s *shard) takeDue() []*subscription {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	due := s.due
-	s.due = spare[:0]
+	s.due = s.spare
 	s.anyDue.Store(false)
 	clear(s.isDue)
 	return due
@@ -144,6 +160,7 @@ const (
 	stepFeeder
 )
 
+// callHook calls the stepHook, if a test has set one.
 func (s *shard) callHook(kind stepKind, stream uint64) {
 	if hook := s.broker.onStep.Load(); hook != nil {
 		(*hook)(kind, stream, s.index)

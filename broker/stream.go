@@ -7,8 +7,9 @@ import (
 	"felix/internal/wire"
 )
 
-// A stream is a named sequence of messages (a topic), not a QUIC stream. It gives each message an offset
-// (a sequence number), keeps the newest messages for replay, and offers each batch to all subscriptions.
+// A stream is a topic: a named sequence of messages, not to be confused with a QUIC stream. It
+// numbers its messages with consecutive offsets, keeps the newest ones for replay, and offers each
+// batch to all subscriptions.
 type stream struct {
 	id     uint64 // index in Broker.streamList
 	scope  wire.Scope
@@ -16,14 +17,16 @@ type stream struct {
 	tenant *tenantUse
 	lane   lane // queue of pending publishes; serialises the calls to publish
 
-	mu   sync.Mutex // never held during a wait
-	ring ring       // the messages for replay, and the next offset
+	mu        sync.Mutex // guards the fields below; never held during a wait
+	ring      ring       // the messages for replay, and the next offset
+	published uint64     // number of messages published
+
 	// subs is copy-on-write, so that publish can iterate over it without holding the lock.
-	subs              []*subscription
-	offsetSubs        int    // number of subs that want offsets in their event frames
-	published         uint64 // number of messages published
-	abandoned         bool   // set by abandon: nothing more is published
-	subsWhenAbandoned int    // len(subs) when abandon was first called
+	subs       []*subscription
+	offsetSubs int // number of subs that want offsets in their event frames
+
+	abandoned         bool // set by abandon: nothing more is published
+	subsWhenAbandoned int  // len(subs) when abandon was first called
 }
 
 func newStream(b *Broker, id uint64, scope wire.Scope, t *tenantUse) *stream {
@@ -53,35 +56,53 @@ func (s *stream) publish(b *batch, w *waiter) (parked bool) {
 		b.ingress.ack.complete(errShuttingDown.Error())
 		return false
 	}
-	// The batch's buffer can hold the event frame in only one form, with or without an offset.
-	// Subscriptions that want the other form need a second write or a copy, so the majority decides.
-	withOffset := 2*s.offsetSubs >= len(s.subs)
-	b.seal(s.ring.next, withOffset)
-	before := s.ring.bytes.Load()
-	s.ring.append(b)
-	s.broker.countRingBytes(s, s.ring.bytes.Load()-before)
+	b.seal(s.ring.next, s.mostWantOffsets())
+	s.keepForReplay(b)
 	s.published += uint64(b.count)
 	subs := s.subs
 	s.mu.Unlock()
-	s.broker.shrinkRings(s)
 
+	s.broker.shrinkRings(s)
 	s.broker.traceFanout(b)
+	return offerToAll(subs, b, w)
+}
+
+// mostWantOffsets reports whether at least half of the subscriptions want offsets in their event
+// frames. A batch's buffer can hold its frame in only one form, with or without an offset. The other
+// form costs a second write or a copy, so the majority decides. The caller must hold s.mu.
+func (s *stream) mostWantOffsets() bool {
+	return 2*s.offsetSubs >= len(s.subs)
+}
+
+// keepForReplay adds the batch to the ring, and reports the ring's change in size to the broker. The
+// caller must hold s.mu.
+func (s *stream) keepForReplay(b *batch) {
+	before := s.ring.bytes.Load()
+	s.ring.append(b)
+	growth := s.ring.bytes.Load() - before // negative if the ring evicted more than it added
+	s.broker.countRingBytes(s, growth)
+}
+
+// offerToAll offers the batch to each of subs, and reports whether any of them still blocks it.
+func offerToAll(subs []*subscription, b *batch, w *waiter) (parked bool) {
 	// w.pending counts the subscriptions that have no room. They can unblock at any time, so start
 	// at 1 to keep w.ready from being called before every subscription has been offered the batch.
 	w.pending.Store(1)
 	for _, sub := range subs {
 		sub.offer(b, w)
 	}
-	return w.pending.Add(-1) > 0
+	stillBlocking := w.pending.Add(-1)
+	return stillBlocking > 0
 }
 
-// abandon makes publish discard all further batches. Each discarded message counts as lost once per
-// current subscription.
+// abandon makes publish discard all further batches, for shutdown. Each discarded message is counted
+// once per current subscription.
 func (s *stream) abandon() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.abandoned {
-		s.abandoned, s.subsWhenAbandoned = true, len(s.subs)
+		s.abandoned = true
+		s.subsWhenAbandoned = len(s.subs)
 	}
 }
 
@@ -142,7 +163,7 @@ func (s *stream) unsubscribe(sub *subscription) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i := slices.Index(s.subs, sub)
-	s.subs = slices.Concat(s.subs[:i], s.subs[i+1:])
+	s.subs = slices.Concat(s.subs[:i], s.subs[i+1:]) // a copy, unlike slices.Delete
 	s.lane.subscriptions.Add(-1)
 	if sub.offsets {
 		s.offsetSubs--

@@ -13,17 +13,18 @@ import (
 
 // A subscription sends the messages of one stream to one client, on a QUIC stream of its own.
 //
-// A published batch passes three stages. It first enters the queue. The feeder (feeder.go) joins
-// small batches into frames and moves them to the outbox. The writer (writer.go) takes a group of
-// frames from the outbox and writes them together. The statistics call the queue checkpoint 5 and
-// the outbox checkpoint 6.
+// A published batch passes three stages:
+//
+//	queue   the batch waits for its turn (offer.go; checkpoint 5 in the statistics)
+//	outbox  the feeder has joined it with other small batches into a frame (feeder.go; checkpoint 6)
+//	group   the writer is writing it, together with other small frames (writer.go)
 //
 // One mutex guards all stages, so a batch on an idle stream takes only one lock, and at any time
 //
 //	published = written + dropped + discarded + (messages in queue, outbox and group)
 //
-// The writer goroutine starts after the `subscribed` reply. It ends when the client stops the QUIC
-// stream, when the connection ends, or when the broker shuts down and everything is written.
+// This file has the life cycle. Batches collect in the queue until startFeeding. Either drain or
+// close then makes the writer goroutine end, and its last act is to call finish.
 type subscription struct {
 	// Immutable.
 	id      uint64
@@ -32,18 +33,23 @@ type subscription struct {
 	send    sink        // the QUIC stream
 	memory  *totalShare // memory budget shared by the tenant's subscriptions
 	offsets bool        // the client wants event frames with the offset of their first message
-	// Limits for one event frame; see Config.
-	singleEvent         bool
-	maxEvents, maxBytes int
-	maxDelay            time.Duration
 
-	mu   sync.Mutex
-	work sync.Cond // L is mu; the writer goroutine waits here
+	// Limits for one event frame, copied from Config. Immutable.
+	singleEvent bool
+	maxEvents   int
+	maxBytes    int
+	maxDelay    time.Duration
 
+	mu   sync.Mutex // release it with unlock after anything that may set wakeOthers
+	work sync.Cond  // L is mu; the writer goroutine waits here
+
+	// The life cycle.
 	feeding    bool // the feeder may run: set after the `subscribed` reply
+	catchingUp bool // the feeder has not yet emptied the queue, so the outbox drops nothing
 	draining   bool // no new messages are accepted; the writer ends when all are written
 	ended      bool // nothing more is written
-	catchingUp bool // the feeder has not yet emptied the queue, so the outbox drops nothing
+
+	// Who needs to be woken.
 	idle       bool // the writer waits for work and has not been woken
 	wakeOthers bool // other subscriptions may be waiting for memory just released; see unlock
 
@@ -57,16 +63,18 @@ type subscription struct {
 	egressHigh int64       // high-water mark of egress
 	wantsShare atomic.Bool // the share is full; rerun the feeder when it grows
 
+	// What writeInline decides by.
 	recentlySent recentBytes // bytes written in the last round trip
 	inlineBytes  int         // bytes that writeInline has written since the last Write
 
-	written, discarded uint64        // message counts
-	writtenBytes       uint64        // payload bytes
-	writeTime          time.Duration // time spent in Write
-
-	steps  transport.Wakeups // feeder steps
-	wakes  transport.Wakeups // wake-ups of the writer goroutine
-	writes transport.Wakeups // successful writes
+	// Statistics.
+	written      uint64            // messages
+	discarded    uint64            // messages left over at the end, or offered while draining
+	writtenBytes uint64            // payload bytes
+	writeTime    time.Duration     // time spent in Write
+	steps        transport.Wakeups // feeder steps
+	wakes        transport.Wakeups // wake-ups of the writer goroutine
+	writes       transport.Wakeups // successful writes
 
 	// Scratch buffers. head belongs to the writer goroutine; the others are guarded by mu.
 	evicted      []queued
@@ -77,18 +85,40 @@ type subscription struct {
 	watchDone chan struct{} // closed when watch has closed the subscription
 }
 
+// sink is the QUIC stream that a subscription writes to: a *quic.SendStream, or a fake in tests.
+type sink interface {
+	Write([]byte) (int, error)
+	TryWriteAll([]byte) error // writes everything at once without waiting, or nothing
+	Close() error
+	CancelWrite(quic.StreamErrorCode)
+	Context() context.Context
+}
+
 func newSubscription(c *conn, st *stream, id uint64, send sink, offsets bool) *subscription {
 	cfg := &c.broker.cfg
 	s := &subscription{
-		id: id, conn: c, stream: st, send: send, memory: st.tenant.subscribers, offsets: offsets,
-		singleEvent: cfg.SingleEvent, maxEvents: cfg.EventBatchMaxEvents,
-		maxBytes: cfg.joinBytes(), maxDelay: cfg.EventBatchMaxDelay,
+		id:      id,
+		conn:    c,
+		stream:  st,
+		send:    send,
+		memory:  st.tenant.subscribers,
+		offsets: offsets,
+
+		singleEvent: cfg.SingleEvent,
+		maxEvents:   cfg.EventBatchMaxEvents,
+		maxBytes:    cfg.joinBytes(),
+		maxDelay:    cfg.EventBatchMaxDelay,
+
 		catchingUp: true,
 		queue: queue{
-			capacity: cfg.SubscriberQueueCapacity, maxBytes: cfg.SubscriberQueueMaxBytes,
-			policy: cfg.SubscriberQueuePolicy,
+			capacity: cfg.SubscriberQueueCapacity,
+			maxBytes: cfg.SubscriberQueueMaxBytes,
+			policy:   cfg.SubscriberQueuePolicy,
 		},
-		outbox:    outbox{depth: cfg.SubscriberLaneQueueDepth, policy: cfg.SubscriberLaneQueuePolicy},
+		outbox: outbox{
+			depth:  cfg.SubscriberLaneQueueDepth,
+			policy: cfg.SubscriberLaneQueuePolicy,
+		},
 		watchDone: make(chan struct{}),
 	}
 	s.work.L = &s.mu
@@ -103,28 +133,6 @@ func (s *subscription) watch() {
 		close(s.watchDone)
 	})
 }
-
-// unlock releases s.mu and then, if wakeOthers is set, runs the feeders of the subscriptions that
-// are waiting for memory. Those feeders take their own locks, so s.mu must be released first.
-func (s *subscription) unlock() {
-	wake := s.wakeOthers
-	s.wakeOthers = false
-	s.mu.Unlock()
-	if wake {
-		s.memory.budget.wake()
-	}
-}
-
-// returnMemory returns size bytes to the shared memory budget. The caller must hold s.mu and
-// release it with unlock.
-func (s *subscription) returnMemory(size int64) {
-	if size > 0 && s.memory.give(size) {
-		s.wakeOthers = true
-	}
-}
-
-// now returns the time since the broker started. It costs half as much as time.Now.
-func (s *subscription) now() time.Duration { return time.Since(s.conn.broker.startedAt) }
 
 // startFeeding lets the feeder run. The `subscribed` reply must have been written. The caller
 // starts the writer goroutine.
@@ -143,7 +151,8 @@ func (s *subscription) runFeeder() {
 		s.feederStep()
 		return
 	}
-	b.shards[b.ingress.shardFor(s.stream.id)].requestStep(s)
+	i := b.ingress.shardFor(s.stream.id)
+	b.shards[i].requestStep(s)
 }
 
 // drain makes the writer end after it has written everything that is queued.
@@ -168,10 +177,19 @@ func (s *subscription) end() {
 		return
 	}
 	s.ended = true
-	q, o := &s.queue, &s.outbox
-	s.discarded += q.msgs + o.msgs // counted first, because unblock subtracts from q.msgs
+	s.discardQueue()
+	s.discardOutbox()
+	s.endStall()
+	s.wantsShare.Store(false)
+	s.work.Signal()
+}
+
+// discardQueue empties the queue and returns its memory. A blocked publish is let go.
+func (s *subscription) discardQueue() {
+	q := &s.queue
+	s.discarded += q.msgs // counted first, because unblock and pop subtract from q.msgs
 	if q.blocked != nil {
-		s.memory.cancel(s)
+		s.memory.cancelWait(s)
 		s.wakeOthers = true // subscriptions that waited behind this one may proceed
 		q.unblock()
 	}
@@ -179,12 +197,19 @@ func (s *subscription) end() {
 		s.returnMemory(e.memoryBytes())
 		e.release()
 	}
+	q.replay = nil
 	for q.items.Len() > 0 {
 		b := q.pop()
 		s.returnMemory(b.memoryBytes())
 		b.release()
 	}
-	q.replay, q.msgs = nil, 0
+	q.msgs = 0
+}
+
+// discardOutbox empties the outbox and returns its memory.
+func (s *subscription) discardOutbox() {
+	o := &s.outbox
+	s.discarded += o.msgs
 	for o.frames.Len() > 0 {
 		f := o.frames.Pop()
 		s.egress -= f.held
@@ -193,20 +218,18 @@ func (s *subscription) end() {
 	for o.entries.Len() > 0 {
 		o.entries.Pop().release()
 	}
-	o.msgs, o.open = 0, false
-	s.endStall()
-	s.wantsShare.Store(false)
-	s.work.Signal()
+	o.msgs = 0
+	o.open = false
 }
 
 // finish closes the QUIC stream if everything was written, and resets it otherwise. It then
 // unregisters the subscription. The broker keeps the subscription's statistics.
 func (s *subscription) finish() {
 	if !s.stopWatch() {
-		<-s.watchDone
+		<-s.watchDone // watch has fired: let it close the subscription first
 	}
 	s.mu.Lock()
-	drained := !s.ended
+	drained := !s.ended // otherwise close or a failed write has stopped the writer
 	s.mu.Unlock()
 	if drained {
 		s.send.Close()
@@ -219,25 +242,24 @@ func (s *subscription) finish() {
 	s.conn.broker.removeSubscription(s)
 }
 
-// stats returns the statistics. The caller holds the lock.
-func (s *subscription) stats() SubscriptionStats {
-	q, o := &s.queue, &s.outbox
-	st := SubscriptionStats{
-		ID: s.id, Remote: s.conn.remote, Scope: s.stream.scope.String(),
-		Published: q.published, Replayed: q.replayed, Written: s.written,
-		DroppedQueue: q.dropped, DroppedWriter: o.dropped, DiscardedClosed: s.discarded,
-		Queued: q.msgs, QueuedWriter: o.msgs + s.group.msgs,
-		QueuedBytes: q.bytes, EgressHeldBytes: s.egress, LaneQueueLen: o.frames.Len(),
-		HighWaterItems: q.highItems, HighWaterBytes: q.highBytes,
-		WriterHighWaterFrames: o.highFrames, WriterHighWaterBytes: s.egressHigh,
-		BlockedNs: int64(q.blockedFor), WriterBlockedNs: o.blocked.SumNs,
-		WriteNs: int64(s.writeTime), WrittenBytes: s.writtenBytes,
+// returnMemory returns size bytes to the shared memory budget. The caller must hold s.mu and
+// release it with unlock.
+func (s *subscription) returnMemory(size int64) {
+	if size > 0 && s.memory.giveBack(size) {
+		s.wakeOthers = true
 	}
-	if q.blocked != nil { // a publish is waiting now
-		st.BlockedNs += int64(time.Since(q.blockedSince))
-	}
-	if o.stalled { // the feeder is waiting now
-		st.WriterBlockedNs += int64(time.Since(o.stalledSince))
-	}
-	return st
 }
+
+// unlock releases s.mu and then, if wakeOthers is set, runs the feeders of the subscriptions that
+// are waiting for memory. Those feeders take their own locks, so s.mu must be released first.
+func (s *subscription) unlock() {
+	wake := s.wakeOthers
+	s.wakeOthers = false
+	s.mu.Unlock()
+	if wake {
+		s.memory.budget.wake()
+	}
+}
+
+// now returns the time since the broker started. It costs half as much as time.Now.
+func (s *subscription) now() time.Duration { return time.Since(s.conn.broker.startedAt) }

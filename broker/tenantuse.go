@@ -7,8 +7,11 @@ import (
 )
 
 // A tenantUse tracks one tenant's use of three shared resources, so that no tenant can crowd out
-// the others: memory for messages waiting for subscribers, memory for replay (the streams' rings),
-// and the list of ended subscriptions.
+// the others:
+//
+//   - memory for messages that wait for subscribers; see totalBudget
+//   - memory for the streams' replay rings; see shrinkRings
+//   - the list of ended subscriptions; see keepEnded
 //
 // Waiting messages cannot be reclaimed, so each tenant has a reserved share of that memory. The
 // other two resources need no shares, because their content can be evicted at any time. When either
@@ -28,10 +31,11 @@ type tenantUse struct {
 
 func (t *tenantUse) stats() TenantStats {
 	return TenantStats{
-		Tenant:              t.tenant,
-		SubscriberHeldBytes: t.subscribers.held.Load(), SubscriberShareBytes: t.subscribers.budget.share,
-		BudgetDroppedMsgs: t.budgetDrops.Load(),
-		RingBytes:         t.ringBytes.Load(),
+		Tenant:               t.tenant,
+		SubscriberHeldBytes:  t.subscribers.held.Load(),
+		SubscriberShareBytes: t.subscribers.budget.share,
+		BudgetDroppedMsgs:    t.budgetDrops.Load(),
+		RingBytes:            t.ringBytes.Load(),
 	}
 }
 
@@ -61,15 +65,29 @@ func (b *Broker) shrinkRings(grownStream *stream) {
 // streamToShrink chooses the stream whose ring must drop a batch. The stream belongs to the tenant
 // whose rings use the most memory.
 func (b *Broker) streamToShrink(grownStream *stream) *stream {
-	t := slices.MaxFunc(b.tenants, func(x, y *tenantUse) int {
-		return cmp.Compare(x.ringBytes.Load(), y.ringBytes.Load())
-	})
-	// Prefer the stream that needed the memory, provided that its ring is at least as large as the
-	// average of the tenant's rings.
-	if grownStream.tenant == t && grownStream.ring.bytes.Load()*int64(len(t.streams)) >= t.ringBytes.Load() {
+	t := b.tenantWithLargestRings()
+	// Prefer the stream that needed the memory, unless its ring is a small one.
+	if grownStream.tenant == t && t.ringIsAtLeastAverage(grownStream) {
 		return grownStream
 	}
 	// Otherwise choose the largest ring, so that idle streams cannot keep all the memory.
+	return t.streamWithLargestRing()
+}
+
+func (b *Broker) tenantWithLargestRings() *tenantUse {
+	return slices.MaxFunc(b.tenants, func(x, y *tenantUse) int {
+		return cmp.Compare(x.ringBytes.Load(), y.ringBytes.Load())
+	})
+}
+
+// ringIsAtLeastAverage compares the ring of s with the average of the tenant's rings. It multiplies
+// instead of dividing, so that nothing is rounded.
+func (t *tenantUse) ringIsAtLeastAverage(s *stream) bool {
+	totalIfAllLikeThis := s.ring.bytes.Load() * int64(len(t.streams))
+	return totalIfAllLikeThis >= t.ringBytes.Load()
+}
+
+func (t *tenantUse) streamWithLargestRing() *stream {
 	return slices.MaxFunc(t.streams, func(x, y *stream) int {
 		return cmp.Compare(x.ring.bytes.Load(), y.ring.bytes.Load())
 	})
@@ -92,9 +110,14 @@ func (b *Broker) keepEnded(t *tenantUse, st SubscriptionStats) {
 	b.endedSubs.pushBack(e, &e.inAll)
 	t.ended.pushBack(e, &e.inTenant)
 	if b.endedSubs.n > maxEndedSubscriptions {
-		largest := slices.MaxFunc(b.tenants, func(x, y *tenantUse) int { return cmp.Compare(x.ended.n, y.ended.n) })
-		oldest := largest.ended.first()
+		oldest := b.tenantWithMostEnded().ended.first()
 		oldest.inAll.unlink()
 		oldest.inTenant.unlink()
 	}
+}
+
+func (b *Broker) tenantWithMostEnded() *tenantUse {
+	return slices.MaxFunc(b.tenants, func(x, y *tenantUse) int {
+		return cmp.Compare(x.ended.n, y.ended.n)
+	})
 }

@@ -24,27 +24,31 @@ const (
 	StageWritten                  // the write has returned
 )
 
+// noSubscription is the subscription id in the events of the stages before StageWrite.
+const noSubscription = 0
+
 // traceRead asks Config.Trace whether to trace a batch that was just read. The batch must not be
 // empty.
 func (b *Broker) traceRead(incoming *batch) {
-	if b.cfg.Trace == nil {
+	t := b.cfg.Trace
+	if t == nil {
 		return
 	}
-	incoming.trace, incoming.traced = b.cfg.Trace.Sample(incoming.firstPayload())
+	incoming.trace, incoming.traced = t.Sample(incoming.firstPayload())
 	if incoming.traced {
-		b.cfg.Trace.Event(incoming.trace, StageRead, 0, time.Now())
+		t.Event(incoming.trace, StageRead, noSubscription, time.Now())
 	}
 }
 
 // traceFanout reports StageFanout if the batch is traced.
 func (b *Broker) traceFanout(published *batch) {
 	if published.traced {
-		b.cfg.Trace.Event(published.trace, StageFanout, 0, time.Now())
+		b.cfg.Trace.Event(published.trace, StageFanout, noSubscription, time.Now())
 	}
 }
 
-// groupTraced reports whether any batch in s.group, the batches of the current QUIC write, is
-// traced. Only the goroutine that performs the write may call groupTraced and traceWrite.
+// groupTraced reports whether the current QUIC write, s.group, contains a traced batch. Only the
+// goroutine that performs the write may call groupTraced and traceWrite.
 func (s *subscription) groupTraced() bool {
 	if s.conn.broker.cfg.Trace == nil {
 		return false

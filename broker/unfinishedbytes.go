@@ -26,48 +26,9 @@ const (
 	// smallBody is the largest body size that is exempt from the limit. Such a body is part of the
 	// fixed memory cost of a stream; see service.MemoryUse.
 	smallBody = largeReadBuffer
-	// maxInitialBuffer limits the memory that is allocated for a frame when only its header has
-	// arrived. A batch of 64 payloads of 4 KiB fits, so it is never copied to a larger buffer.
-	maxInitialBuffer = 512 << 10
-	// bufferGrowth is the factor by which the buffer grows each time the client has filled it. So at
-	// most an eighth of a large frame is copied, and the client has sent at least an eighth of the
-	// memory that the broker uses for the frame.
-	bufferGrowth = 8
+	// maxClosingWait limits the wait in awaitClosing. Closing usually takes milliseconds.
+	maxClosingWait = 5 * time.Second
 )
-
-// readBatch reads a body of n bytes into a new batch. It allocates memory step by step as the data
-// arrives.
-func (s *clientStream) readBatch(n int) (*batch, error) {
-	pool := &s.conn.broker.pool
-	size := min(n, maxInitialBuffer)
-	if n > smallBody {
-		if err := s.takeBytes(size); err != nil {
-			return nil, err
-		}
-	}
-	b := pool.get(size)
-	have := 0
-	for {
-		if err := s.in.body(b.body(size)[have:]); err != nil {
-			b.release()
-			return nil, err
-		}
-		if size == n {
-			return b, nil
-		}
-		have = size
-		size = min(n, bufferGrowth*size)
-		if err := s.takeBytes(size); err != nil {
-			b.release()
-			return nil, err
-		}
-		larger := pool.get(size)
-		copy(larger.body(size), b.body(have))
-		b.release()
-		s.returnBytes(have)
-		b = larger
-	}
-}
 
 // takeBytes charges n bytes that the stream is about to allocate against the limit, until
 // returnBytes is called or the request ends. If the limit is exceeded, takeBytes closes a
@@ -76,9 +37,11 @@ func (s *clientStream) readBatch(n int) (*batch, error) {
 // Closing a connection takes time, during which its streams keep running. For those streams
 // takeBytes returns errGone, and the caller must not allocate.
 func (s *clientStream) takeBytes(n int) error {
+	b := s.conn.broker
 	s.held += int64(n)
 	s.conn.unfinished.Add(int64(n))
-	if b := s.conn.broker; b.unfinished.Add(int64(n)) > b.cfg.UnfinishedMaxBytes {
+	total := b.unfinished.Add(int64(n))
+	if total > b.cfg.UnfinishedMaxBytes {
 		b.closeGreediest()
 		s.conn.awaitClosing()
 	}
@@ -86,32 +49,6 @@ func (s *clientStream) takeBytes(n int) error {
 		return errGone
 	}
 	return nil
-}
-
-// maxClosingWait limits the wait in awaitClosing. Closing usually takes milliseconds.
-const maxClosingWait = 5 * time.Second
-
-// awaitClosing waits until the tenant's connections that are being closed have freed their memory.
-// Otherwise a tenant could exceed the limit again with every new connection.
-func (c *conn) awaitClosing() {
-	var closing []*conn
-	c.broker.mu.Lock()
-	for other := range c.broker.open {
-		if other.overLimit.Load() && other.unfinished.Load() > 0 && other.tenantName() == c.tenantName() {
-			closing = append(closing, other)
-		}
-	}
-	c.broker.mu.Unlock()
-	expired := time.After(maxClosingWait)
-	for _, other := range closing {
-		select {
-		case <-other.readersEnded:
-		case <-c.gone:
-			return
-		case <-expired:
-			return
-		}
-	}
 }
 
 // returnBytes subtracts n bytes that the stream no longer uses.
@@ -132,26 +69,71 @@ func (s *clientStream) returnAllBytes() {
 // connection. Connections that are already being closed are ignored. If the remaining connections
 // are within the limit, closeGreediest does nothing.
 func (b *Broker) closeGreediest() {
-	var total int64
-	byTenant := make(map[string]int64)
-	var conns []*conn
-	b.mu.Lock()
-	for c := range b.open {
-		if n := c.unfinished.Load(); n > 0 && !c.overLimit.Load() {
-			total += n
-			byTenant[c.tenantName()] += n
-			conns = append(conns, c)
-		}
-	}
-	b.mu.Unlock()
-	if total <= b.cfg.UnfinishedMaxBytes {
+	use := b.measureUnfinished()
+	if use.total <= b.cfg.UnfinishedMaxBytes {
 		return
 	}
-	greediest := slices.MaxFunc(conns, func(x, y *conn) int {
-		return cmp.Or(
-			cmp.Compare(byTenant[x.tenantName()], byTenant[y.tenantName()]),
-			cmp.Compare(x.unfinished.Load(), y.unfinished.Load()),
-		)
-	})
+	greediest := slices.MaxFunc(use.conns, use.compare)
 	greediest.closeOverLimit(transport.CodeLimit, "max bytes of unfinished frames exceeded")
+}
+
+// unfinishedUse is a snapshot of who holds unfinished bytes, without the connections that are
+// already being closed.
+type unfinishedUse struct {
+	conns    []*conn
+	byTenant map[string]int64
+	total    int64
+}
+
+func (b *Broker) measureUnfinished() unfinishedUse {
+	use := unfinishedUse{byTenant: make(map[string]int64)}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for c := range b.open {
+		if n := c.unfinished.Load(); n > 0 && !c.overLimit.Load() {
+			use.conns = append(use.conns, c)
+			use.byTenant[c.tenantName()] += n
+			use.total += n
+		}
+	}
+	return use
+}
+
+// compare orders connections by the bytes of their tenants, and then by their own.
+func (u unfinishedUse) compare(x, y *conn) int {
+	if order := cmp.Compare(u.byTenant[x.tenantName()], u.byTenant[y.tenantName()]); order != 0 {
+		return order
+	}
+	return cmp.Compare(x.unfinished.Load(), y.unfinished.Load())
+}
+
+// awaitClosing waits until the tenant's connections that are being closed have freed their memory.
+// Otherwise a tenant could exceed the limit again with every new connection.
+func (c *conn) awaitClosing() {
+	closing := c.closingConnsOfTenant()
+	expired := time.After(maxClosingWait)
+	for _, other := range closing {
+		select {
+		case <-other.readersEnded:
+		case <-c.gone:
+			return
+		case <-expired:
+			return
+		}
+	}
+}
+
+// closingConnsOfTenant returns the connections of c's tenant that are being closed but still hold
+// unfinished bytes. c itself may be among them.
+func (c *conn) closingConnsOfTenant() []*conn {
+	c.broker.mu.Lock()
+	defer c.broker.mu.Unlock()
+	var closing []*conn
+	for other := range c.broker.open {
+		stillFreeing := other.overLimit.Load() && other.unfinished.Load() > 0
+		if stillFreeing && other.tenantName() == c.tenantName() {
+			closing = append(closing, other)
+		}
+	}
+	return closing
 }

@@ -34,16 +34,13 @@ const periodDuration = 10 * time.Second
 // must be one of a few fixed strings; details belong in args.
 func (b *Broker) warn(text string, args ...any) { b.warnings.add(text, args) }
 
+// add logs the warning, or only counts it if its text has reached the limit for this period.
 func (w *warnings) add(text string, args []any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p := w.periods[text]
 	if p == nil {
-		if w.periods == nil {
-			w.periods = make(map[string]*warningPeriod)
-		}
-		p = &warningPeriod{timer: time.AfterFunc(periodDuration, func() { w.endPeriod(text) })}
-		w.periods[text] = p
+		p = w.startPeriod(text)
 	}
 	if p.logged < w.maxLogged {
 		p.logged++
@@ -52,6 +49,17 @@ func (w *warnings) add(text string, args []any) {
 	}
 	p.suppressed++
 	p.lastArgs = args
+}
+
+// startPeriod starts a period for a text that has none. The caller must hold w.mu.
+func (w *warnings) startPeriod(text string) *warningPeriod {
+	if w.periods == nil {
+		w.periods = make(map[string]*warningPeriod)
+	}
+	timer := time.AfterFunc(periodDuration, func() { w.endPeriod(text) })
+	p := &warningPeriod{timer: timer}
+	w.periods[text] = p
+	return p
 }
 
 // endPeriod ends the period of a text and logs the number of suppressed warnings, if any.
@@ -65,7 +73,9 @@ func (w *warnings) endPeriod(text string) {
 	delete(w.periods, text)
 	p.timer.Stop()
 	if p.suppressed > 0 {
-		w.log.Warn(text, append([]any{"repeated", p.suppressed, "within", periodDuration}, p.lastArgs...)...)
+		args := []any{"repeated", p.suppressed, "within", periodDuration}
+		args = append(args, p.lastArgs...)
+		w.log.Warn(text, args...)
 	}
 }
 

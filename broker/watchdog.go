@@ -25,6 +25,7 @@ func (b *Broker) startWatch() {
 // therefore detected at most an eighth of that period late.
 const checksPerTimeout = 8
 
+// watch is the watchdog goroutine.
 func (b *Broker) watch() {
 	// Each check counts as one interval, however much time has really passed. Otherwise clients
 	// would be blamed for the time in which the broker itself was suspended.
@@ -37,13 +38,20 @@ func (b *Broker) watch() {
 			return
 		case <-tick.C:
 		}
-		for _, c := range b.connLimits.agePending(interval, b.cfg.AuthTimeout) {
-			why := "not authenticated within " + b.cfg.AuthTimeout.String()
-			c.closeOverLimit(transport.CodeAuth, why)
-		}
+		b.closeUnauthenticated(interval)
 		for _, c := range b.openConns() {
 			c.endSlowStreams(interval)
 		}
+	}
+}
+
+// closeUnauthenticated closes the connections that have not authenticated within AuthTimeout.
+// elapsed is the time since the last call.
+func (b *Broker) closeUnauthenticated(elapsed time.Duration) {
+	timeout := b.cfg.AuthTimeout
+	overdue := b.connLimits.agePending(elapsed, timeout)
+	for _, c := range overdue {
+		c.closeOverLimit(transport.CodeAuth, "not authenticated within "+timeout.String())
 	}
 }
 
@@ -62,8 +70,11 @@ func (c *conn) endSlowStreams(elapsed time.Duration) {
 	}
 	for s := range c.streams {
 		why := s.watched.look(&s.in.progress, elapsed, c.broker.cfg.FrameTimeout)
-		if why == "" || c.draining { // shutdown has already stopped the readers
-			continue
+		if why == "" {
+			continue // the client is fast enough
+		}
+		if c.draining {
+			continue // shutdown has already stopped the readers
 		}
 		// Set tooSlow first: the expired deadline wakes the reader, which then reads tooSlow.
 		s.tooSlow.Store(&refusal{code: transport.CodeLimit, message: why})

@@ -1,20 +1,16 @@
 package broker
 
-import (
-	"context"
-	"encoding/binary"
-	"sync"
-	"time"
+import "time"
 
-	"github.com/quic-go/quic-go"
-
-	"felix/internal/wire"
-)
-
-// This file writes a subscription's messages to the client's QUIC stream. The feeder (feeder.go)
-// joins published batches into event frames and queues them in the outbox. The writer goroutine
-// takes frames from the outbox and combines small frames into one write. To save a goroutine
-// wake-up, the feeder writes a single small frame itself ("inline") if the writer is idle.
+// This file decides when a subscription's messages are written to the client, and by whom. The
+// feeder (feeder.go) has queued them in the outbox as event frames. Each write has three steps:
+// fillGroup takes frames from the outbox, they are written to the QUIC stream, and endWrite counts
+// and releases them.
+//
+// Normally the writer goroutine does this, in writeLoop. To save a goroutine wake-up, the feeder
+// writes a single small frame itself if the writer is idle, in writeInline.
+//
+// Except for writeLoop and timedWrite, the methods here need s.mu to be held.
 
 const (
 	// Batches of at least joinBelow bytes are written directly from their buffers. QUIC's Write
@@ -25,7 +21,8 @@ const (
 	maxJoin   = 64 << 10
 )
 
-// A writeGroup holds the frames that are being written together. It is empty when nothing is being written.
+// A writeGroup holds the frames that are being written together. It is empty when nothing is
+// being written.
 type writeGroup struct {
 	frames  []frame
 	entries []queued // the batches of all frames, in order
@@ -33,17 +30,19 @@ type writeGroup struct {
 	held    int64    // bytes that the frames add to s.egress, the unwritten bytes of the subscription
 }
 
+func (g *writeGroup) empty() bool { return len(g.entries) == 0 }
+
+// memoryBytes returns the bytes that the group counts against SubscriberQueueMaxBytesTotal.
+func (g *writeGroup) memoryBytes() int64 {
+	return g.held + int64(len(g.entries))*batchOverheadBytes
+}
+
 // writeLoop is the writer goroutine. It writes until the subscription ends or is drained.
 func (s *subscription) writeLoop() {
 	s.mu.Lock()
 	for s.awaitGroup() {
 		s.unlock()
-		began := time.Now()
-		wrote, err := s.write()
-		elapsed := time.Since(began)
-		if err == nil && s.groupTraced() {
-			s.traceWrite(began, began.Add(elapsed))
-		}
+		wrote, elapsed, err := s.timedWrite()
 		s.mu.Lock()
 		s.writeTime += elapsed
 		s.recentlySent.add(wrote, s.now())
@@ -54,8 +53,19 @@ func (s *subscription) writeLoop() {
 	s.finish()
 }
 
+// timedWrite writes the group, and measures and traces the write.
+func (s *subscription) timedWrite() (wrote int, elapsed time.Duration, err error) {
+	began := time.Now()
+	wrote, err = s.write()
+	elapsed = time.Since(began)
+	if err == nil && s.groupTraced() {
+		s.traceWrite(began, began.Add(elapsed))
+	}
+	return wrote, elapsed, err
+}
+
 // awaitGroup waits until there is a group to write. It returns false if there is nothing more to
-// write. The caller holds the lock.
+// write.
 func (s *subscription) awaitGroup() bool {
 	for {
 		switch s.nextStep() {
@@ -67,7 +77,8 @@ func (s *subscription) awaitGroup() bool {
 		s.idle = true
 		s.work.Wait()
 		s.idle = false
-		s.wakes.Record(uint64(len(s.group.entries)+s.outbox.entries.Len()), uint64(s.egress))
+		batchesFound := len(s.group.entries) + s.outbox.entries.Len()
+		s.wakes.Record(uint64(batchesFound), uint64(s.egress))
 	}
 }
 
@@ -86,7 +97,7 @@ const (
 func (s *subscription) nextStep() writerStep {
 	ranFeeder := false
 	for !s.ended {
-		if len(s.group.entries) == 0 {
+		if s.group.empty() {
 			s.fillGroup()
 		}
 		switch {
@@ -95,18 +106,20 @@ func (s *subscription) nextStep() writerStep {
 			s.unlock()
 			s.runFeeder()
 			s.mu.Lock()
-		case len(s.group.entries) > 0:
+		case !s.group.empty():
 			return stepWrite
 		case s.draining && s.queue.empty() && s.outbox.frames.Len() == 0:
 			return stepEnd
-		case s.wakeOthers: // unlock wakes the subscriptions that wait for memory
+		case s.wakeOthers:
+			// Wake the subscriptions that wait for memory, which is a side effect of unlock. Sleeping
+			// in s.work.Wait would release the mutex without waking them.
 			s.unlock()
 			s.mu.Lock()
 		default:
 			return stepWait
 		}
 	}
-	if len(s.group.entries) > 0 { // writeInline could not write the group, and then the subscription ended
+	if !s.group.empty() { // writeInline could not write the group, and then the subscription ended
 		s.endWrite(false)
 	}
 	return stepEnd
@@ -115,11 +128,12 @@ func (s *subscription) nextStep() writerStep {
 // fillGroup moves frames for one write from the outbox to the group. A frame of at least joinBelow
 // bytes is written alone.
 func (s *subscription) fillGroup() {
-	g, size := &s.group, 0
+	g := &s.group
+	size := 0
 	for s.outbox.frames.Len() > 0 {
 		f := *s.outbox.frames.Front()
 		if size > 0 && (f.size >= joinBelow || size+f.size > maxJoin) {
-			return
+			return // f begins the next write
 		}
 		_, g.entries = s.outbox.pop(g.entries)
 		g.frames = append(g.frames, f)
@@ -133,7 +147,7 @@ func (s *subscription) fillGroup() {
 }
 
 // endWrite empties the group after its write. It counts the messages and returns the memory that
-// they held. If the write failed, it ends the subscription. The caller holds the lock.
+// they held. If the write failed, it ends the subscription.
 func (s *subscription) endWrite(ok bool) {
 	g := &s.group
 	var payload uint64
@@ -150,7 +164,7 @@ func (s *subscription) endWrite(ok bool) {
 		s.discarded += g.msgs
 	}
 	s.egress -= g.held
-	s.returnMemory(g.held + int64(len(g.entries))*batchOverheadBytes)
+	s.returnMemory(g.memoryBytes())
 	*g = writeGroup{frames: g.frames[:0], entries: g.entries[:0]}
 	if !ok {
 		s.end()
@@ -169,11 +183,12 @@ const (
 	maxInlineBytes = 64 << 10
 )
 
-// startWriting makes sure that the frames in the outbox get written. If the writer is idle,
-// startWriting either writes a single small frame inline or wakes the writer. A busy writer will
-// find the frames itself. The caller holds the lock.
+// startWriting makes sure that the frames in the outbox get written.
 func (s *subscription) startWriting() {
-	if !s.idle || s.outbox.frames.Len() == 0 || s.writeInline() {
+	if !s.idle || s.outbox.frames.Len() == 0 {
+		return // a busy writer will find the frames itself
+	}
+	if s.writeInline() {
 		return
 	}
 	s.idle = false
@@ -189,21 +204,28 @@ func (s *subscription) writeInline() bool {
 	if s.outbox.stalled || s.draining {
 		return false // the writer has more to do after this write: run the feeder again, or end
 	}
-	now := s.now()
-	if s.inlineBytes >= maxInlineBytes || !s.recentlySent.below(maxInlineRecent, now, s.conn.rtt) {
+	if s.inlineBytes >= maxInlineBytes {
 		return false
 	}
-	s.fillGroup()
-	entries := s.group.entries
-	var out []byte
-	if len(entries) == 1 && s.frameFits(entries[0]) {
-		out = entries[0].frame
-	} else {
-		if s.inlineBuffer == nil {
-			s.inlineBuffer = make([]byte, 0, maxInlineFrame)
-		}
-		out = s.appendFrame(s.inlineBuffer, entries)
+	now := s.now()
+	if s.recentlySent.total(now, s.conn.rtt) >= maxInlineRecent {
+		return false
 	}
+
+	s.fillGroup()
+	out := s.encodeInline()
+	if !s.tryWrite(out) {
+		return false
+	}
+	s.recentlySent.add(len(out), now)
+	s.inlineBytes += len(out)
+	s.endWrite(true)
+	return true
+}
+
+// tryWrite writes out, the encoded group, if QUIC accepts it without waiting. It reads the clock
+// only for a traced batch.
+func (s *subscription) tryWrite(out []byte) bool {
 	traced := s.groupTraced()
 	var began time.Time
 	if traced {
@@ -215,146 +237,5 @@ func (s *subscription) writeInline() bool {
 	if traced {
 		s.traceWrite(began, time.Now())
 	}
-	s.recentlySent.add(len(out), now)
-	s.inlineBytes += len(out)
-	s.endWrite(true)
 	return true
-}
-
-// write writes the group and returns when QUIC has accepted all of it. It needs no lock, because no
-// other goroutine changes the group while the writer is busy.
-func (s *subscription) write() (int, error) {
-	g := &s.group
-	if len(g.entries) == 1 {
-		e := g.entries[0]
-		switch {
-		case s.singleEvent && e.msgs() > 1:
-			return s.writeSingleEvents(e)
-		case s.frameFits(e):
-			return s.send.Write(e.frame)
-		case g.frames[0].size >= joinBelow: // a new head, and the payloads from the batch's buffer
-			items, count := e.itemsFrom(e.skip)
-			return s.writeBoth(s.appendHead(s.head[:0], len(items), count, e.start()), items)
-		}
-	}
-	buf := joinBuffers.Get().(*[]byte)
-	defer putJoinBuffer(buf)
-	out := (*buf)[:0]
-	rest := g.entries
-	for _, f := range g.frames {
-		out = s.appendFrame(out, rest[:f.entries])
-		rest = rest[f.entries:]
-	}
-	*buf = out // append may have replaced it by a larger one
-	return s.send.Write(out)
-}
-
-// frameFits reports whether e.frame, the event frame that the batch already contains, can be
-// written as it is. It must have the form that the client wants, and no payloads may be skipped.
-func (s *subscription) frameFits(e queued) bool {
-	return e.skip == 0 && e.hasOffset == s.offsets && !(s.singleEvent && e.count > 1)
-}
-
-// writeSingleEvents writes each event of a batch in a frame of its own, for Config.SingleEvent.
-// Small events are joined into writes.
-func (s *subscription) writeSingleEvents(e queued) (wrote int, err error) {
-	buf := joinBuffers.Get().(*[]byte)
-	defer putJoinBuffer(buf)
-	out := (*buf)[:0]
-	items, count := e.itemsFrom(e.skip)
-	for offset := e.start(); count > 0; offset++ {
-		item := firstItem(items)
-		items, count = items[len(item):], count-1
-		out = s.appendHead(out, len(item), 1, offset)
-		n := 0
-		if len(item) >= joinBelow {
-			n, err = s.writeBoth(out, item)
-			out = out[:0]
-		} else {
-			out = append(out, item...)
-			full := len(out) >= maxJoin-joinBelow // the next small event may not fit any more
-			if full || count == 0 {
-				n, err = s.send.Write(out)
-				out = out[:0]
-			}
-		}
-		wrote += n
-		if err != nil {
-			return wrote, err
-		}
-	}
-	return wrote, nil
-}
-
-// writeBoth writes head and then items. Two writes avoid copying large payloads.
-func (s *subscription) writeBoth(head, items []byte) (int, error) {
-	n, err := s.send.Write(head)
-	if err != nil {
-		return n, err
-	}
-	m, err := s.send.Write(items)
-	return n + m, err
-}
-
-const (
-	joinBufferSlack     = 4 << 10 // writeSingleEvents can exceed maxJoin by the head of a frame
-	maxPooledJoinBuffer = 4 * maxJoin
-)
-
-// joinBuffers holds the buffers in which small frames are combined into one write.
-var joinBuffers = sync.Pool{New: func() any {
-	b := make([]byte, 0, maxJoin+joinBufferSlack)
-	return &b
-}}
-
-// putJoinBuffer returns a buffer to the pool, unless a very large frame has made it grow. Such
-// frames are possible with a large Config.EventBatchMaxBytes.
-func putJoinBuffer(buf *[]byte) {
-	if cap(*buf) <= maxPooledJoinBuffer {
-		joinBuffers.Put(buf)
-	}
-}
-
-// appendFrame appends one event frame with the payloads of all entries. With Config.SingleEvent
-// there is only one entry, and each of its events gets a frame of its own.
-func (s *subscription) appendFrame(dst []byte, entries []queued) []byte {
-	offset := entries[0].start()
-	if s.singleEvent {
-		items, count := entries[0].itemsFrom(entries[0].skip)
-		for ; count > 0; count-- {
-			item := firstItem(items)
-			dst = append(s.appendHead(dst, len(item), 1, offset), item...)
-			items, offset = items[len(item):], offset+1
-		}
-		return dst
-	}
-	headStart := len(dst)
-	dst = s.appendHead(dst, 0, 0, offset) // placeholder, overwritten below
-	itemsStart, total := len(dst), 0
-	for _, e := range entries {
-		items, count := e.itemsFrom(e.skip)
-		dst = append(dst, items...)
-		total += count
-	}
-	s.appendHead(dst[:headStart], len(dst)-itemsStart, total, offset)
-	return dst
-}
-
-// appendHead appends the part of an event frame that precedes the payloads. size is the total
-// length of the payloads, including their length prefixes, and count is their number.
-func (s *subscription) appendHead(dst []byte, size, count int, offset uint64) []byte {
-	dst = wire.AppendEventHeader(dst, countBytes+size, s.offsets, offset)
-	return binary.BigEndian.AppendUint32(dst, uint32(count))
-}
-
-// firstItem returns the first payload of items, including its length prefix.
-func firstItem(items []byte) []byte { return items[:lengthBytes+binary.BigEndian.Uint32(items)] }
-
-// sink is the QUIC stream that a subscription writes to: a *quic.SendStream, or a fake in tests.
-type sink interface {
-	Write([]byte) (int, error)
-	TryWriteAll([]byte) error // writes everything at once without waiting, or nothing
-	Close() error
-	CancelWrite(quic.StreamErrorCode)
-	Context() context.Context
 }

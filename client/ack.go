@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// Ack is the pending outcome of one call of Publish, which sends one batch of messages. An Ack resolves
-// exactly once:
-//   - with acks: when the broker's ack arrives;
-//   - without acks: when the batch has been written to QUIC;
-//   - in both cases: as soon as the worker that sends the batch fails.
+// Ack is the pending outcome of one call of Publish, which sends one batch of messages. It is safe
+// for concurrent use. An Ack resolves exactly once, when the first of these happens:
+//   - the broker acknowledges or refuses the batch;
+//   - the batch was published with wire.AckNone and has been written to QUIC;
+//   - the worker that sends the batch fails.
 //
 // The caller may keep an Ack indefinitely. A retained Ack keeps about 1 KiB alive (see ackSlab), but no
 // payload.
@@ -21,31 +21,20 @@ type Ack struct {
 	err        error
 	done       chan struct{} // created by the first call of Done; most acks never need it
 
-	// The fields below belong to the worker that sends the batch. They are unused once the Ack has
-	// resolved.
-	frame       *buffer // the encoded frame; nil after the write
-	requestID   uint64  // identifies the batch in the broker's ack; 0 without acks
-	budgetBytes int64   // bytes taken from Config.PublishInflightBytes
-	messages    uint64  // number of messages in the batch
-	wantsAck    bool    // the broker will send an ack
-	flushMarker bool    // queued by Flush; has no frame and resolves after all earlier batches
-	traced      bool    // Config.Trace follows this batch
-	traceID     uint64  // id for Config.Trace, if traced
-	// noAckBefore counts the batches without acks that were written to the QUIC stream before this
-	// batch. The broker reads in order, so this batch's ack also confirms those earlier batches.
-	noAckBefore tally
-	sentAt      time.Time // when Write returned; zero until then; guarded by worker.mu
+	batchState // used only by the worker that sends the batch
 }
 
 // Wait blocks until the Ack resolves and returns Err. If ctx is done first, Wait returns ctx's
 // error.
 func (a *Ack) Wait(ctx context.Context) error {
+	// Check first, because Done would allocate a channel.
 	a.mu.Lock()
-	if a.resolved { // checked first, because Done would allocate a channel
-		defer a.mu.Unlock()
-		return a.err
-	}
+	resolved := a.resolved
+	err := a.err
 	a.mu.Unlock()
+	if resolved {
+		return err
+	}
 	select {
 	case <-a.Done():
 		return a.Err()
@@ -90,20 +79,15 @@ func (a *Ack) resolve(err error, at time.Time) {
 		a.mu.Unlock()
 		return
 	}
-	a.resolved, a.err, a.resolvedAt = true, err, at
+	a.resolved = true
+	a.resolvedAt = at
+	a.err = err
 	done := a.done
 	a.mu.Unlock()
 	if done != nil {
 		close(done)
 	}
 }
-
-// tally is a number of batches and the messages in them.
-type tally struct{ batches, messages uint64 }
-
-func (t *tally) add(a *Ack)         { t.batches++; t.messages += a.messages }
-func (t tally) minus(u tally) tally { return tally{t.batches - u.batches, t.messages - u.messages} }
-func (t tally) plus(u tally) tally  { return tally{t.batches + u.batches, t.messages + u.messages} }
 
 // ackSlab allocates Acks in blocks of slabAcks, to amortise what would otherwise be the only allocation
 // in Publish. Acks cannot be pooled, because the caller decides how long they live.

@@ -27,52 +27,20 @@ type authStream struct {
 // round trip and a signature check.
 const authTimeout = 5 * time.Second
 
-// dialConn opens a connection and authenticates its first stream. role labels the connection in the
-// statistics, unless Config.Transport sets another label.
-func (c *Client) dialConn(ctx context.Context, role string) (*authStream, error) {
-	tc := c.cfg.Transport
-	if tc.Role == "" {
-		tc.Role = role
-	}
-	conn, err := transport.Dial(ctx, c.cfg.Addr, c.cfg.TLS, tc)
-	if err != nil {
-		return nil, dialError(err)
-	}
-	s, err := c.openStream(ctx, conn)
-	if err != nil {
-		conn.Close(transport.CodeDone, "")
-		return nil, fmt.Errorf("%s: %w", c.cfg.Addr, err)
-	}
-	return s, nil
-}
-
-// dialError classifies an error from transport.Dial as ErrUnreachable, ErrCertificate or ErrHandshake.
-// A cancellation by the caller is returned unchanged.
-func dialError(err error) error {
-	var transportErr *quic.TransportError
-	kind := ErrUnreachable
-	switch {
-	case errors.Is(err, context.Canceled):
-		return err
-	case errors.Is(err, transport.ErrUntrusted):
-		kind = ErrCertificate
-	case errors.As(err, &transportErr) && transportErr.ErrorCode.IsCryptoError(),
-		errors.As(err, new(*quic.ApplicationError)), errors.As(err, new(*quic.VersionNegotiationError)):
-		kind = ErrHandshake
-	}
-	return &kindError{kind, err}
-}
-
 // openStream opens a stream on conn and authenticates it.
 func (c *Client) openStream(ctx context.Context, conn *transport.Conn) (*authStream, error) {
-	timeout := fmt.Errorf("%w: no answer to auth within %v", ErrUnreachable, authTimeout)
-	ctx, cancel := context.WithTimeoutCause(ctx, authTimeout, timeout)
+	timeoutErr := fmt.Errorf("%w: no answer to auth within %v", ErrUnreachable, authTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, authTimeout, timeoutErr)
 	defer cancel()
 	stream, err := conn.OpenStreamSync(ctx)
 	if err != nil {
 		return nil, c.openError(ctx, err)
 	}
-	s := &authStream{conn: conn, stream: stream, in: newFrameReader(stream, replyBuffer, c.cfg.MaxFrameBytes)}
+	s := &authStream{
+		conn:   conn,
+		stream: stream,
+		in:     newFrameReader(stream, replyBufferBytes, c.cfg.MaxFrameBytes),
+	}
 	if err := c.authenticate(ctx, s); err != nil {
 		abandon(stream)
 		return nil, c.openError(ctx, err)
@@ -80,51 +48,57 @@ func (c *Client) openStream(ctx context.Context, conn *transport.Conn) (*authStr
 	return s, nil
 }
 
-// openError converts a failure in openStream into one of this package's errors. If ctx is done, its
-// cause takes precedence, because err is then only a consequence.
-func (c *Client) openError(ctx context.Context, err error) error {
-	cause := context.Cause(ctx)
-	if errors.Is(cause, context.DeadlineExceeded) { // the caller's deadline; authTimeout sets a different cause
-		return &kindError{ErrUnreachable, fmt.Errorf("no answer to auth: %w", cause)}
-	}
-	if cause != nil {
-		return cause
-	}
-	var closeErr *quic.ApplicationError
-	if errors.As(err, &closeErr) && closeErr.Remote {
-		switch closeErr.ErrorCode {
-		case transport.CodeAuth:
-			return c.refused(cmp.Or(closeErr.ErrorMessage, "connection closed"))
-		case transport.CodeLimit:
-			return &LimitError{closeErr.ErrorMessage}
-		}
-	}
-	return markLost(err)
-}
-
-// refused returns the error for a token that the broker did not accept.
-func (c *Client) refused(message string) *AuthError {
-	expired := tokenExpired(c.cfg.Token, time.Now())
-	return &AuthError{Tenant: c.cfg.Tenant, Message: message, Expired: expired}
-}
-
 // authenticate sends the token on a new stream, and sets s.flags from the answer.
 func (c *Client) authenticate(ctx context.Context, s *authStream) error {
-	m, err := s.ask(ctx, wire.Auth{TenantID: c.cfg.Tenant, Token: c.cfg.Token, ClientFlags: new(wire.KnownFlags)})
+	answer, err := s.ask(ctx, wire.Auth{
+		TenantID:    c.cfg.Tenant,
+		Token:       c.cfg.Token,
+		ClientFlags: new(wire.KnownFlags),
+	})
 	if err != nil {
 		return fmt.Errorf("auth: %w", err)
 	}
-	switch m := m.(type) {
+	switch m := answer.(type) {
 	case wire.AuthOK:
 		s.flags = m.ServerFlags
 	case wire.OK: // an older broker, which ignores ClientFlags
 		s.flags = wire.OriginalV1Flags
 	case wire.Error:
-		return c.refused(m.Message)
+		return c.authError(m.Message)
 	default:
 		return fmt.Errorf("auth: unexpected answer %q", m.Type())
 	}
 	return nil
+}
+
+// openError converts a failure in openStream into one of this package's errors. If ctx is done, its
+// cause takes precedence, because err is then only a consequence.
+func (c *Client) openError(ctx context.Context, err error) error {
+	cause := context.Cause(ctx)
+	if errors.Is(cause, context.DeadlineExceeded) {
+		// This is the caller's deadline: authTimeout sets a different cause.
+		return &kindError{kind: ErrUnreachable, err: fmt.Errorf("no answer to auth: %w", cause)}
+	}
+	if cause != nil {
+		return cause
+	}
+	var closeErr *quic.ApplicationError
+	closedByBroker := errors.As(err, &closeErr) && closeErr.Remote
+	if closedByBroker {
+		switch closeErr.ErrorCode {
+		case transport.CodeAuth:
+			return c.authError(cmp.Or(closeErr.ErrorMessage, "connection closed"))
+		case transport.CodeLimit:
+			return &LimitError{Message: closeErr.ErrorMessage}
+		}
+	}
+	return markLost(err)
+}
+
+// authError returns the error for a token that the broker did not accept.
+func (c *Client) authError(message string) *AuthError {
+	expiredAt := tokenExpired(c.cfg.Token, time.Now())
+	return &AuthError{Tenant: c.cfg.Tenant, Message: message, Expired: expiredAt}
 }
 
 // ask sends a message and returns the broker's answer. It fails when ctx is done.
@@ -141,7 +115,7 @@ func (s *authStream) ask(ctx context.Context, m wire.Message) (wire.Message, err
 	if err != nil {
 		return nil, err
 	}
-	if h.Flags != 0 { // not JSON
+	if h.Flags != jsonFlags {
 		return nil, fmt.Errorf("frame with flags %s instead of an answer", h.Flags)
 	}
 	return wire.ParseMessage(body)
@@ -151,7 +125,7 @@ func (s *authStream) ask(ctx context.Context, m wire.Message) (wire.Message, err
 // refusal by the broker, the error is a *BrokerError.
 func unexpectedAnswer(m wire.Message) error {
 	if refusal, ok := m.(wire.Error); ok {
-		return &BrokerError{refusal.Message}
+		return &BrokerError{Message: refusal.Message}
 	}
 	return fmt.Errorf("answered with %q", m.Type())
 }

@@ -1,3 +1,16 @@
+// Package client publishes to a Felix broker and subscribes from it over QUIC.
+//
+// A Client talks to one broker on behalf of one tenant. It opens publishers and subscriptions:
+//   - A Publisher is a pool of connections and QUIC streams. It sends batches without waiting for
+//     the acknowledgements (acks) of earlier ones, up to a limit in bytes. Publish copies the
+//     payloads; PublishFunc lets the caller write them straight into the frame.
+//   - A Subscription receives the messages of one logical stream, a wire.Scope. The application
+//     reads them with Next.
+//
+// Every queue is bounded and has a policy for when it is full. The Stats methods count the messages
+// that were dropped, refused or failed.
+//
+// The package reads no flags, environment variables or files. It logs only to Config.Logger.
 package client
 
 import (
@@ -18,10 +31,12 @@ type Client struct {
 	cfg    Config
 	events *eventPool // connections for subscriptions and cache requests
 
-	mu         sync.Mutex
+	mu         sync.Mutex              // guards the fields in this group
 	closing    bool                    // Close has begun
-	spare      *authStream             // first stream of the connection that Dial opened; nil once taken
 	publishers map[*Publisher]struct{} // open publishers, which Close must close
+	// spare is the connection that Dial opened, with its first stream. It is nil once takeConn has
+	// handed it out.
+	spare *authStream
 
 	closeOnce sync.Once
 	closeErr  error
@@ -57,14 +72,15 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 // and dials a new one otherwise. role, such as "publisher", labels a new connection in the statistics.
 func (c *Client) takeConn(ctx context.Context, role string) (*authStream, error) {
 	c.mu.Lock()
-	s := c.spare
+	spare := c.spare
 	c.spare = nil
 	c.mu.Unlock()
-	if s != nil {
-		if s.conn.Context().Err() == nil {
-			return s, nil
+	if spare != nil {
+		alive := spare.conn.Context().Err() == nil
+		if alive {
+			return spare, nil
 		}
-		s.conn.Close(transport.CodeDone, "") // the connection is dead; Close frees its socket
+		spare.conn.Close(transport.CodeDone, "") // frees the dead connection's socket
 	}
 	return c.dialConn(ctx, role)
 }
@@ -73,27 +89,30 @@ func (c *Client) takeConn(ctx context.Context, role string) (*authStream, error)
 // exit. It passes ctx to each Publisher.Close and returns their joined errors, which count the batches
 // that the broker did not confirm. A second call waits for the first and returns the same error.
 func (c *Client) Close(ctx context.Context) error {
-	c.closeOnce.Do(func() {
-		c.mu.Lock()
-		c.closing = true
-		spare := c.spare
-		c.spare = nil
-		publishers := slices.Collect(maps.Keys(c.publishers))
-		c.mu.Unlock()
-
-		errs := make([]error, len(publishers))
-		var wg sync.WaitGroup
-		for i, p := range publishers {
-			wg.Go(func() { errs[i] = p.Close(ctx) })
-		}
-		wg.Go(c.events.close)
-		if spare != nil {
-			spare.conn.Close(transport.CodeDone, "")
-		}
-		wg.Wait()
-		c.closeErr = errors.Join(errs...)
-	})
+	c.closeOnce.Do(func() { c.closeErr = c.closeAll(ctx) })
 	return c.closeErr
+}
+
+// closeAll does the work of the first call of Close. It closes everything concurrently.
+func (c *Client) closeAll(ctx context.Context) error {
+	c.mu.Lock()
+	c.closing = true
+	spare := c.spare
+	c.spare = nil
+	publishers := slices.Collect(maps.Keys(c.publishers))
+	c.mu.Unlock()
+
+	errs := make([]error, len(publishers))
+	var wg sync.WaitGroup
+	for i, p := range publishers {
+		wg.Go(func() { errs[i] = p.Close(ctx) })
+	}
+	wg.Go(c.events.close)
+	if spare != nil {
+		spare.conn.Close(transport.CodeDone, "")
+	}
+	wg.Wait()
+	return errors.Join(errs...)
 }
 
 // closed reports whether Close has been called.

@@ -1,16 +1,3 @@
-// Package client publishes to a Felix broker and subscribes from it over QUIC.
-//
-// A Client talks to one broker on behalf of one tenant. It opens publishers and subscriptions:
-//   - A Publisher is a pool of connections and QUIC streams. It sends batches without waiting for
-//     the acknowledgements (acks) of earlier ones, up to a limit in bytes. Publish copies the
-//     payloads; PublishFunc lets the caller write them straight into the frame.
-//   - A Subscription receives the messages of one logical stream, a wire.Scope. The application
-//     reads them with Next.
-//
-// Every queue is bounded and has a policy for when it is full. The Stats methods count the messages
-// that were dropped, refused or failed.
-//
-// The package reads no flags, environment variables or files. It logs only to Config.Logger.
 package client
 
 import (
@@ -27,6 +14,10 @@ import (
 
 // Config specifies how to reach a broker and sets the limits of a Client. Addr, Tenant and Token are
 // required. For every other field, the zero value selects a default.
+//
+// Messages are published in batches. A Publisher sends them through workers, one per QUIC stream.
+// Each worker has a queue, a goroutine that writes batches, and a goroutine that reads the broker's
+// acknowledgements (acks).
 type Config struct {
 	// Addr is the broker's UDP address, host:port.
 	Addr string
@@ -39,8 +30,7 @@ type Config struct {
 
 	// PublishConnPool is the number of connections per Publisher. If zero, 4.
 	PublishConnPool int
-	// PublishStreamsPerConn is the number of QUIC streams per publish connection. If zero, 2. Each
-	// stream has a worker: a queue, a goroutine that writes batches and a goroutine that reads acks.
+	// PublishStreamsPerConn is the number of QUIC streams per publish connection. If zero, 2.
 	PublishStreamsPerConn int
 	// PublishQueueDepth is the capacity of each worker's queue, in batches. If zero, 64. When the
 	// queue is full, Publish blocks.
@@ -82,20 +72,48 @@ type Config struct {
 	Logger *slog.Logger
 }
 
+// The defaults of the Config fields.
+const (
+	defaultPublishConnPool       = 4
+	defaultPublishStreamsPerConn = 2
+	defaultPublishQueueDepth     = 64
+	defaultPublishInflightBytes  = 4 << 20
+	defaultEventConnPool         = 8
+	defaultSubQueueCapacity      = 256
+	defaultAckTimeout            = 30 * time.Second
+)
+
 // resolve returns a copy of c with the defaults filled in. The error lists every invalid field.
 func (c Config) resolve() (Config, error) {
-	c.PublishConnPool = cmp.Or(c.PublishConnPool, 4)
-	c.PublishStreamsPerConn = cmp.Or(c.PublishStreamsPerConn, 2)
-	c.PublishQueueDepth = cmp.Or(c.PublishQueueDepth, 64)
-	c.PublishInflightBytes = cmp.Or(c.PublishInflightBytes, 4<<20)
-	c.EventConnPool = cmp.Or(c.EventConnPool, 8)
-	c.SubQueueCapacity = cmp.Or(c.SubQueueCapacity, 256)
-	c.AckTimeout = cmp.Or(c.AckTimeout, 30*time.Second)
+	c.setDefaults()
+	errs := c.validate()
+	if c.TLS == nil {
+		var err error
+		c.TLS, err = transport.ClientTLS(transport.ClientTLSOptions{})
+		if err != nil {
+			errs = append(errs, fmt.Errorf("tls: %w", err))
+		}
+	}
+	return c, errors.Join(errs...)
+}
+
+// setDefaults fills in the defaults, except that of TLS, which can fail.
+func (c *Config) setDefaults() {
+	c.PublishConnPool = cmp.Or(c.PublishConnPool, defaultPublishConnPool)
+	c.PublishStreamsPerConn = cmp.Or(c.PublishStreamsPerConn, defaultPublishStreamsPerConn)
+	c.PublishQueueDepth = cmp.Or(c.PublishQueueDepth, defaultPublishQueueDepth)
+	c.PublishInflightBytes = cmp.Or(c.PublishInflightBytes, defaultPublishInflightBytes)
+	c.EventConnPool = cmp.Or(c.EventConnPool, defaultEventConnPool)
+	c.SubQueueCapacity = cmp.Or(c.SubQueueCapacity, defaultSubQueueCapacity)
+	c.AckTimeout = cmp.Or(c.AckTimeout, defaultAckTimeout)
 	c.MaxFrameBytes = cmp.Or(c.MaxFrameBytes, wire.DefaultMaxFrameBytes)
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
+}
 
+// validate returns one error for each invalid field.
+func (c *Config) validate() []error {
 	var errs []error
 	require := func(ok bool, format string, args ...any) {
 		if !ok {
@@ -105,6 +123,7 @@ func (c Config) resolve() (Config, error) {
 	require(c.Addr != "", "no broker address")
 	require(c.Tenant != "", "no tenant")
 	require(c.Token != "", "no token")
+
 	require(c.PublishConnPool > 0,
 		"publish pool of %d connections: want at least 1", c.PublishConnPool)
 	require(c.PublishStreamsPerConn > 0,
@@ -113,22 +132,19 @@ func (c Config) resolve() (Config, error) {
 		"publish queue of %d batches: want at least 1", c.PublishQueueDepth)
 	require(c.PublishInflightBytes > 0,
 		"publish budget of %d bytes: want at least 1", c.PublishInflightBytes)
-	require(int(c.PublishSharding) < len(shardingNames),
-		"sharding %d: want one of %s", c.PublishSharding, choices(shardingNames[:]))
+	require(shardingNames.has(c.PublishSharding),
+		"sharding %d: want one of %s", c.PublishSharding, shardingNames.choices())
+
 	require(c.EventConnPool > 0,
 		"event pool of %d connections: want at least 1", c.EventConnPool)
 	require(c.SubQueueCapacity > 0,
 		"subscription queue of %d frames: want at least 1", c.SubQueueCapacity)
-	require(int(c.SubQueuePolicy) < len(policyNames),
-		"subscription policy %d: want one of %s", c.SubQueuePolicy, choices(policyNames[:]))
+	require(policyNames.has(c.SubQueuePolicy),
+		"subscription policy %d: want one of %s", c.SubQueuePolicy, policyNames.choices())
+
 	require(c.AckTimeout > 0, "ack timeout of %v: want more than 0", c.AckTimeout)
-	require(int(c.Encoding) < len(encodingNames),
-		"encoding %d: want one of %s", c.Encoding, choices(encodingNames[:]))
+	require(encodingNames.has(c.Encoding),
+		"encoding %d: want one of %s", c.Encoding, encodingNames.choices())
 	require(c.MaxFrameBytes > 0, "frames of at most %d bytes: want at least 1", c.MaxFrameBytes)
-	if c.TLS == nil {
-		var err error
-		c.TLS, err = transport.ClientTLS(transport.ClientTLSOptions{})
-		require(err == nil, "tls: %w", err)
-	}
-	return c, errors.Join(errs...)
+	return errs
 }

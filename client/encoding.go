@@ -1,137 +1,38 @@
 package client
 
-import (
-	"encoding/base64"
-	"fmt"
-	"slices"
+import "felix/internal/wire"
 
-	"felix/internal/wire"
+// Encoding is the format in which a Publisher sends batches of messages to the broker.
+type Encoding uint8
+
+const (
+	// EncodingBinary sends binary batches, or JSON where the broker cannot decode the binary form.
+	EncodingBinary Encoding = iota
+	// EncodingJSON sends JSON messages: publish for one payload, publish_batch for several.
+	EncodingJSON
 )
 
-// publishFrame is a batch of messages about to be encoded as one frame, in binary or JSON.
-//
-// Publish supplies the payloads. PublishFunc supplies only their sizes; encode then reserves the memory
-// and lets the caller's fill function write the payloads.
-type publishFrame struct {
-	scope        wire.Scope
-	payloads     [][]byte // set by Publish, or by encode for PublishFunc
-	payloadSizes []int    // non-nil only for PublishFunc
-	ackMode      wire.AckMode
-	json         bool // encode as JSON instead of binary
+var encodingNames = enumNames[Encoding]{
+	kind: "encoding",
+	names: []string{
+		EncodingBinary: "binary",
+		EncodingJSON:   "json",
+	},
 }
 
-func (f *publishFrame) messages() int { return max(len(f.payloads), len(f.payloadSizes)) }
+// ParseEncoding returns the Encoding with this name. Its error lists the valid names.
+func ParseEncoding(name string) (Encoding, error) { return encodingNames.parse(name) }
 
-// payloadBytes returns the total size of the payloads. It must be called before encode, which would
-// make it count the payloads of PublishFunc twice.
-func (f *publishFrame) payloadBytes() int {
-	sum := 0
-	for _, p := range f.payloads {
-		sum += len(p)
-	}
-	for _, n := range f.payloadSizes {
-		sum += n
-	}
-	return sum
-}
+// String returns the name that ParseEncoding accepts.
+func (e Encoding) String() string { return encodingNames.nameOf(e) }
 
-// frameBytes returns the size of the encoded frame. It is exact for binary and an upper bound for
-// JSON.
-func (f *publishFrame) frameBytes() int {
-	if !f.json {
-		b := f.binary(0)
-		return b.FrameLen()
-	}
-	const (
-		maxFieldBytes   = 200 // upper bound for the field names, the request id and the ack mode
-		maxEscapeBytes  = 6   // worst case for one byte of a name: \u00XX
-		payloadOverhead = 3   // quotes and a comma
-	)
-	nameBytes := len(f.scope.Tenant) + len(f.scope.Namespace) + len(f.scope.Stream)
-	size := wire.HeaderLen + maxFieldBytes + maxEscapeBytes*nameBytes
-	for _, p := range f.payloads {
-		size += base64.StdEncoding.EncodedLen(len(p)) + payloadOverhead
-	}
-	for _, n := range f.payloadSizes {
-		size += base64.StdEncoding.EncodedLen(n) + payloadOverhead
-	}
-	return size
-}
+// MarshalText implements encoding.TextMarshaler.
+func (e Encoding) MarshalText() ([]byte, error) { return []byte(e.String()), nil }
 
-// check returns an error if the frame cannot be encoded or exceeds the maximum size.
-func (f *publishFrame) check(maxFrameBytes int) error {
-	if f.ackMode > wire.AckPerBatch {
-		return fmt.Errorf("ack mode %d: want none, per_message or per_batch", f.ackMode)
-	}
-	if !f.json {
-		b := f.binary(0)
-		return b.Check(maxFrameBytes)
-	}
-	// Check the individual sizes first, because the sum of invalid sizes could overflow.
-	if err := wire.CheckPayloadSizes(f.payloadSizes, maxFrameBytes); err != nil {
-		return err
-	}
-	if size := f.frameBytes(); size-wire.HeaderLen > maxFrameBytes {
-		return fmt.Errorf("JSON of up to %d bytes: %w: at most %d", size, wire.ErrTooLong, maxFrameBytes)
-	}
-	return nil
-}
-
-// encode appends the frame to buf. For PublishFunc it calls fill to write the payloads.
-func (f *publishFrame) encode(buf *buffer, requestID uint64, fill func([][]byte)) {
-	if f.json {
-		if f.payloadSizes != nil { // JSON needs base64, so fill writes to separate memory first
-			f.payloads = make([][]byte, len(f.payloadSizes))
-			for i, n := range f.payloadSizes {
-				f.payloads[i] = make([]byte, n)
-			}
-			fill(slices.Clone(f.payloads)) // a clone: fill must not be able to replace a payload
-		}
-		buf.b = f.appendJSON(buf.b, requestID)
-		return
-	}
-	b := f.binary(requestID)
-	buf.b = b.Append(buf.b)
-	if f.payloadSizes != nil { // fill writes the payloads in place, at the end of the frame
-		tail := buf.b[len(buf.b)-wire.TailLenOfSizes(f.payloadSizes):]
-		buf.payloads = appendPayloads(buf.payloads[:0], tail)
-		f.payloads = buf.payloads
-		fill(f.payloads)
-	}
-}
-
-// appendPayloads appends to dst the payloads in tail, the final section of an encoded frame. The
-// appended slices alias tail.
-func appendPayloads(dst [][]byte, tail []byte) [][]byte {
-	for p := range wire.TailPayloads(tail) {
-		dst = append(dst, p)
-	}
-	return dst
-}
-
-// binary converts f to a wire.PublishBatch, which implements the binary encoding.
-func (f *publishFrame) binary(requestID uint64) wire.PublishBatch {
-	return wire.PublishBatch{
-		Acked: f.ackMode != wire.AckNone, AckMode: f.ackMode, RequestID: requestID,
-		Scope: f.scope, Payloads: f.payloads, PayloadSizes: f.payloadSizes,
-	}
-}
-
-// appendJSON appends the JSON form of the frame to dst. It is separate from encode so that its
-// variables escape to the heap only when JSON is used.
-func (f *publishFrame) appendJSON(dst []byte, id uint64) []byte {
-	// Always send the ack mode: if it is missing, the broker assumes that an ack is wanted.
-	ack := f.ackMode
-	var requestID *uint64
-	if ack != wire.AckNone {
-		requestID = &id
-	}
-	if len(f.payloads) == 1 {
-		m := wire.Publish{Scope: f.scope, Payload: f.payloads[0], RequestID: requestID, Ack: &ack}
-		return wire.AppendMessage(dst, m)
-	}
-	m := wire.PublishMany{Scope: f.scope, Payloads: f.payloads, RequestID: requestID, Ack: &ack}
-	return wire.AppendMessage(dst, m)
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (e *Encoding) UnmarshalText(text []byte) (err error) {
+	*e, err = ParseEncoding(string(text))
+	return err
 }
 
 // useJSON reports whether a batch must be sent as JSON, either because Config.Encoding says so or

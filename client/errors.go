@@ -3,10 +3,7 @@ package client
 import (
 	"errors"
 	"fmt"
-	"net"
 	"time"
-
-	"github.com/quic-go/quic-go"
 
 	"felix/internal/transport"
 	"felix/internal/wire"
@@ -60,7 +57,7 @@ func (e *LimitError) Error() string { return fmt.Sprintf("%v: %s", ErrLimit, e.M
 // Is makes errors.Is(err, ErrLimit) true.
 func (e *LimitError) Is(target error) bool { return target == ErrLimit }
 
-// BrokerError reports that the broker answered a request with an `error` message.
+// BrokerError reports that the broker answered a request with an error message.
 type BrokerError struct{ Message string }
 
 func (e *BrokerError) Error() string { return e.Message }
@@ -76,8 +73,9 @@ func (e *CursorError) Error() string {
 	return fmt.Sprintf("start offset %d is %s: available is %d", e.Requested, e.Reason, e.Available)
 }
 
-// PublishError reports that the broker refused one publish. After some refusals of a JSON publish, the
-// worker that sent it also ends, with CauseBroker.
+// PublishError reports that the broker refused one publish. If the publish was sent as JSON and
+// the reason is a wrong tenant or a missing permission, the worker that sent it also ends, with
+// CauseBroker.
 type PublishError struct{ Message string }
 
 func (e *PublishError) Error() string { return "publish refused: " + e.Message }
@@ -93,7 +91,7 @@ const (
 	CauseDecode FailCause = "ack_decode"
 	// CauseOrder means that an ack did not belong to the oldest outstanding request.
 	CauseOrder FailCause = "ack_order"
-	// CauseBroker means that the broker sent an `error`, reset the stream or ended it too early.
+	// CauseBroker means that the broker sent an error message, reset the stream or ended it too early.
 	CauseBroker FailCause = "broker_ended"
 	// CauseConnection means that the connection was lost.
 	CauseConnection FailCause = "connection_lost"
@@ -119,8 +117,9 @@ func (e *WorkerError) Unwrap() error { return e.Err }
 // Publish accepted them, but the broker neither acked nor refused them. A batch sent without acks is
 // counted unless the broker is known to have read it.
 type UnconfirmedError struct {
-	Batches, Messages uint64
-	Cause             error // the first known reason; never nil
+	Batches  uint64
+	Messages uint64 // the messages in those batches
+	Cause    error  // the first known reason; never nil
 }
 
 func (e *UnconfirmedError) Error() string {
@@ -157,40 +156,3 @@ func codeName(code uint64) string {
 	}
 	return fmt.Sprintf("code %d", code)
 }
-
-// lostError makes a quic-go error match ErrConnectionLost. It deliberately has no Unwrap method, in
-// order to hide any net.ErrClosed in the cause: this package reserves net.ErrClosed for the case that
-// the application itself called Close.
-type lostError struct{ cause error }
-
-func (e *lostError) Error() string { return fmt.Sprintf("%v: %v", ErrConnectionLost, e.cause) }
-
-func (e *lostError) Is(target error) bool {
-	if target == net.ErrClosed {
-		return false
-	}
-	return target == ErrConnectionLost || errors.Is(e.cause, target)
-}
-
-func (e *lostError) As(target any) bool { return errors.As(e.cause, target) }
-
-// markLost makes err match ErrConnectionLost if the whole connection has ended.
-func markLost(err error) error {
-	if isConnectionError(err) {
-		return &lostError{err}
-	}
-	return err
-}
-
-// isConnectionError reports whether err means that the whole connection has ended.
-func isConnectionError(err error) bool {
-	return errors.As(err, new(*quic.ApplicationError)) || errors.As(err, new(*quic.TransportError)) ||
-		errors.As(err, new(*quic.IdleTimeoutError)) || errors.As(err, new(*quic.StatelessResetError)) ||
-		errors.Is(err, net.ErrClosed)
-}
-
-// kindError makes errors.Is match kind, such as ErrUnreachable, without changing the text of err.
-type kindError struct{ kind, err error }
-
-func (e *kindError) Error() string   { return e.err.Error() }
-func (e *kindError) Unwrap() []error { return []error{e.kind, e.err} }

@@ -19,7 +19,7 @@ type eventDecoder struct {
 func (d *eventDecoder) decode(h wire.Header, body []byte) (Events, error) {
 	var ev Events
 	var err error
-	if h.Flags == 0 { // JSON frames have no flags
+	if h.Flags == jsonFlags {
 		ev, err = d.decodeJSON(body)
 	} else {
 		ev, err = d.decodeBinary(h.Flags, body)
@@ -40,7 +40,11 @@ func (d *eventDecoder) decodeBinary(flags wire.Flags, body []byte) (Events, erro
 	if batch.HasSubscriptionID && batch.SubscriptionID != d.id {
 		return Events{}, fmt.Errorf("event batch of subscription %d", batch.SubscriptionID)
 	}
-	return Events{Payloads: batch.Payloads, BaseOffset: batch.BaseOffset, HasOffset: batch.HasOffset}, nil
+	return Events{
+		Payloads:   batch.Payloads,
+		BaseOffset: batch.BaseOffset,
+		HasOffset:  batch.HasOffset,
+	}, nil
 }
 
 // decodeJSON decodes a JSON message that carries one event or several.
@@ -50,17 +54,20 @@ func (d *eventDecoder) decodeJSON(body []byte) (Events, error) {
 		return Events{}, err
 	}
 	var ev Events
-	var offset *uint64
+	var offset *uint64 // of the first event; nil if the broker sent none
 	switch m := m.(type) {
 	case wire.Event:
-		ev.Payloads, offset = append(d.payloads[:0], m.Payload), m.Offset
+		ev.Payloads = append(d.payloads[:0], m.Payload)
+		offset = m.Offset
 	case wire.EventMany:
-		ev.Payloads, offset = m.Payloads, m.BaseOffset
+		ev.Payloads = m.Payloads
+		offset = m.BaseOffset
 	default:
 		return Events{}, fmt.Errorf("%q message on an event stream", m.Type())
 	}
 	if offset != nil {
-		ev.BaseOffset, ev.HasOffset = *offset, true
+		ev.BaseOffset = *offset
+		ev.HasOffset = true
 	}
 	return ev, nil
 }

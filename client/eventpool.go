@@ -13,18 +13,17 @@ type eventPool struct {
 	client *Client
 	slots  []eventSlot
 
-	mu      sync.Mutex
+	mu      sync.Mutex                 // guards the fields below
 	next    int                        // round-robin counter; selects the next slot
 	closing bool                       // close has begun
 	subs    map[*Subscription]struct{} // all open subscriptions
 	conns   map[*eventConn]struct{}    // all open connections
 }
 
-// eventSlot holds one connection of the pool. Its lock is held while dialling, and is a channel so that
-// a waiter can give up when its context is done.
+// eventSlot holds one connection of the pool.
 type eventSlot struct {
-	lock chan struct{} // guards conn: sending locks, receiving unlocks
-	conn *eventConn    // nil until the slot is used
+	mu   ctxMutex   // guards conn; held while dialling, so that only one caller dials
+	conn *eventConn // nil until the slot is used
 }
 
 func newEventPool(c *Client) *eventPool {
@@ -35,7 +34,7 @@ func newEventPool(c *Client) *eventPool {
 		conns:  map[*eventConn]struct{}{},
 	}
 	for i := range p.slots {
-		p.slots[i].lock = make(chan struct{}, 1)
+		p.slots[i].mu = newCtxMutex()
 	}
 	return p
 }
@@ -46,34 +45,43 @@ func (p *eventPool) nextConn(ctx context.Context) (*eventConn, error) {
 	slot := &p.slots[p.next%len(p.slots)]
 	p.next++
 	p.mu.Unlock()
-	return p.connIn(ctx, slot)
+	return p.slotConn(ctx, slot)
 }
 
 // firstConn returns the connection in the first slot, which carries all cache requests.
 func (p *eventPool) firstConn(ctx context.Context) (*eventConn, error) {
-	return p.connIn(ctx, &p.slots[0])
+	return p.slotConn(ctx, &p.slots[0])
 }
 
-// connIn returns the connection in slot, opening a new connection if the slot is empty or its
+// slotConn returns the connection in slot, opening a new connection if the slot is empty or its
 // connection has died.
-func (p *eventPool) connIn(ctx context.Context, slot *eventSlot) (*eventConn, error) {
-	select {
-	case slot.lock <- struct{}{}:
-	case <-ctx.Done():
-		return nil, ctx.Err()
+func (p *eventPool) slotConn(ctx context.Context, slot *eventSlot) (*eventConn, error) {
+	if err := slot.mu.lock(ctx); err != nil {
+		return nil, err
 	}
-	defer func() { <-slot.lock }()
+	defer slot.mu.unlock()
+
 	if p.client.closed() {
 		return nil, errClientClosed
 	}
-	if old := slot.conn; old != nil {
-		if old.quicConn.Context().Err() == nil {
-			return old, nil
+	if slot.conn != nil {
+		if slot.conn.alive() {
+			return slot.conn, nil
 		}
-		p.removeConn(old)
-		old.close()
+		p.removeConn(slot.conn)
+		slot.conn.close()
 		slot.conn = nil
 	}
+	conn, err := p.openConn(ctx)
+	if err != nil {
+		return nil, err
+	}
+	slot.conn = conn
+	return conn, nil
+}
+
+// openConn returns a new connection, which is registered with the pool.
+func (p *eventPool) openConn(ctx context.Context) (*eventConn, error) {
 	control, err := p.client.takeConn(ctx, "subscriber")
 	if err != nil {
 		return nil, err
@@ -83,7 +91,6 @@ func (p *eventPool) connIn(ctx context.Context, slot *eventSlot) (*eventConn, er
 		conn.close()
 		return nil, errClientClosed
 	}
-	slot.conn = conn
 	return conn, nil
 }
 

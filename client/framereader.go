@@ -9,11 +9,14 @@ import (
 )
 
 const (
-	// eventBuffer is the buffer size for event streams, which deliver messages to subscribers.
-	eventBuffer = 64 << 10
-	// replyBuffer is the buffer size for acks and control messages, which are tens of bytes long.
-	replyBuffer = 4 << 10
+	// eventBufferBytes is the buffer size for event streams, which deliver messages to subscribers.
+	eventBufferBytes = 64 << 10
+	// replyBufferBytes is the buffer size for acks and control messages, which are tens of bytes long.
+	replyBufferBytes = 4 << 10
 )
+
+// jsonFlags are the header flags of a frame whose body is JSON. Binary frames have a flag set.
+const jsonFlags wire.Flags = 0
 
 // frameReader splits a QUIC stream into length-prefixed frames. A frame that fits in buf is returned as
 // a slice of buf, without a copy. Larger frames are read into a second buffer, which grows as needed.
@@ -23,16 +26,24 @@ type frameReader struct {
 	maxBody int // maximum size of a frame's body
 	buf     []byte
 	unread  []byte // the part of buf that is filled but not yet returned by next
+	large   largeFrame
+	stats   readStats
+}
 
-	// The most recent frame that did not fit in buf.
-	largeBody    []byte
-	largeHeader  wire.Header
-	largeFilled  int  // bytes of largeBody read so far
-	largePending bool // largeBody is still incomplete
+// largeFrame is the most recent frame that did not fit in a frameReader's buf.
+type largeFrame struct {
+	header  wire.Header
+	body    []byte // reused for the next large frame
+	filled  int    // bytes of body read so far
+	pending bool   // body is still incomplete
+}
 
-	wakeups         *transport.WakeupMeter // nil if no statistics are kept
-	framesSinceRead uint64                 // frames returned since the last read from src
-	lastReadBytes   uint64                 // bytes returned by the last read from src
+// readStats counts what the last read from the stream has yielded. The counts are recorded at the
+// start of the next read, because only then is the number of frames known.
+type readStats struct {
+	meter  *transport.WakeupMeter // nil if no statistics are kept
+	frames uint64
+	bytes  uint64
 }
 
 func newFrameReader(src io.Reader, bufSize, maxFrameBytes int) *frameReader {
@@ -42,13 +53,13 @@ func newFrameReader(src io.Reader, bufSize, maxFrameBytes int) *frameReader {
 // measure starts recording statistics in m. Each later read from the stream counts as one wake-up of
 // the reading goroutine, with the bytes and frames that the read yielded.
 func (f *frameReader) measure(m *transport.WakeupMeter) {
-	f.wakeups, f.framesSinceRead, f.lastReadBytes = m, 0, 0
+	f.stats = readStats{meter: m}
 }
 
 // next returns the next frame. The body is valid until the following call. At the end of the stream
 // the error is io.EOF, or io.ErrUnexpectedEOF if the end is inside a frame.
 func (f *frameReader) next() (wire.Header, []byte, error) {
-	if f.largePending { // an earlier call was interrupted
+	if f.large.pending { // an earlier call was interrupted
 		return f.finishLarge()
 	}
 	if err := f.fill(wire.HeaderLen); err != nil {
@@ -68,13 +79,13 @@ func (f *frameReader) next() (wire.Header, []byte, error) {
 	}
 	frame := f.unread[:size:size] // cap the slice so that an append cannot overwrite the next frame
 	f.unread = f.unread[size:]
-	f.framesSinceRead++
+	f.stats.frames++
 	return h, frame[wire.HeaderLen:], nil
 }
 
 // ready reports whether a complete frame is buffered, so that next will not block.
 func (f *frameReader) ready() bool {
-	if f.largePending || len(f.unread) < wire.HeaderLen {
+	if f.large.pending || len(f.unread) < wire.HeaderLen {
 		return false
 	}
 	h, err := wire.ParseHeader(f.unread, f.maxBody)
@@ -82,45 +93,48 @@ func (f *frameReader) ready() bool {
 }
 
 // startLarge begins a frame that does not fit in buf, by moving the part of its body that is already
-// buffered to largeBody.
+// buffered to large.body.
 func (f *frameReader) startLarge(h wire.Header) {
-	if cap(f.largeBody) < h.Length {
-		f.largeBody = make([]byte, h.Length)
+	if cap(f.large.body) < h.Length {
+		f.large.body = make([]byte, h.Length)
 	}
-	f.largeBody = f.largeBody[:h.Length]
-	f.largeFilled = copy(f.largeBody, f.unread[wire.HeaderLen:])
-	f.unread = f.unread[wire.HeaderLen+f.largeFilled:]
-	f.largeHeader, f.largePending = h, true
+	f.large.body = f.large.body[:h.Length]
+	f.large.filled = copy(f.large.body, f.unread[wire.HeaderLen:])
+	f.unread = f.unread[wire.HeaderLen+f.large.filled:]
+	f.large.header = h
+	f.large.pending = true
 }
 
 // finishLarge reads the rest of the large frame and returns the frame.
 func (f *frameReader) finishLarge() (wire.Header, []byte, error) {
-	for f.largeFilled < len(f.largeBody) {
-		n, err := f.read(f.largeBody[f.largeFilled:])
-		f.largeFilled += n
-		if err != nil && f.largeFilled < len(f.largeBody) {
+	for f.large.filled < len(f.large.body) {
+		n, err := f.read(f.large.body[f.large.filled:])
+		f.large.filled += n
+		if err != nil && f.large.filled < len(f.large.body) {
 			return wire.Header{}, nil, errorInFrame(err)
 		}
 	}
-	f.largePending = false
-	f.framesSinceRead++
-	return f.largeHeader, f.largeBody, nil
+	f.large.pending = false
+	f.stats.frames++
+	return f.large.header, f.large.body, nil
 }
 
 // fill reads until unread holds at least n bytes. n must not exceed len(f.buf).
 func (f *frameReader) fill(n int) error {
 	if len(f.unread) == 0 || cap(f.unread) < n {
 		// Make room by moving the unread bytes to the start of buf.
-		f.unread = f.buf[:copy(f.buf, f.unread)]
+		moved := copy(f.buf, f.unread)
+		f.unread = f.buf[:moved]
 	}
 	for len(f.unread) < n {
-		m, err := f.read(f.unread[len(f.unread):cap(f.unread)])
-		f.unread = f.unread[:len(f.unread)+m]
+		free := f.unread[len(f.unread):cap(f.unread)] // the rest of buf, after the unread bytes
+		got, err := f.read(free)
+		f.unread = f.unread[:len(f.unread)+got]
 		if err != nil && len(f.unread) < n {
-			if len(f.unread) > 0 {
-				err = errorInFrame(err)
+			if len(f.unread) == 0 {
+				return err // between two frames, where io.EOF is a clean end
 			}
-			return err
+			return errorInFrame(err)
 		}
 	}
 	return nil
@@ -129,12 +143,12 @@ func (f *frameReader) fill(n int) error {
 // read reads once from the stream. If an error comes together with all the bytes that a caller needs,
 // the caller may ignore it, because the next read returns the error again.
 func (f *frameReader) read(p []byte) (int, error) {
-	// Count the previous read only now, when the number of its frames is known.
-	if f.wakeups != nil && f.lastReadBytes > 0 {
-		f.wakeups.Record(f.framesSinceRead, f.lastReadBytes)
+	if f.stats.meter != nil && f.stats.bytes > 0 {
+		f.stats.meter.Record(f.stats.frames, f.stats.bytes)
 	}
 	n, err := f.src.Read(p)
-	f.framesSinceRead, f.lastReadBytes = 0, uint64(n)
+	f.stats.frames = 0
+	f.stats.bytes = uint64(n)
 	return n, err
 }
 

@@ -155,7 +155,7 @@ func (b *fakeBroker) serve(t testing.TB, conn *transport.Conn) {
 			return
 		}
 		b.loops.Go(func() {
-			f := &fakeStream{t: t, conn: conn, s: s, in: newFrameReader(s, eventBuffer, wire.DefaultMaxFrameBytes)}
+			f := &fakeStream{t: t, conn: conn, s: s, in: newFrameReader(s, eventBufferBytes, wire.DefaultMaxFrameBytes)}
 			defer s.Close()
 			m, err := f.message()
 			if err != nil {

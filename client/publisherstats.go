@@ -2,6 +2,7 @@ package client
 
 import (
 	"maps"
+	"sync/atomic"
 
 	"felix/internal/transport"
 )
@@ -70,34 +71,82 @@ func (p *Publisher) Stats() PublisherStats {
 		AdmittedHighWaterBytes: p.admission.highWater.Load(),
 		Workers:                len(p.workers),
 	}
-	for _, c := range p.conns {
-		s.QUICStreamsUsed = append(s.QUICStreamsUsed, ConnStreams{ConnID: c.ID()})
-	}
-	perConn := len(p.workers) / len(p.conns) // the workers are grouped by connection
-	for i, w := range p.workers {
-		s.Batches += w.accepted.batches.Load()
-		s.Messages += w.accepted.messages.Load()
-		s.Bytes += w.payloadBytes.Load()
-		s.WrittenBatches += w.written.batches.Load()
-		s.Written += w.written.messages.Load()
-		s.WrittenBytes += w.wireBytes.Load()
-		s.Writes += w.writeCalls.Load()
-		s.AckedBatches += w.acked.batches.Load()
-		s.Acked += w.acked.messages.Load()
-		s.BlockedQueueNs += w.queueWaitNs.Load()
-		s.QueueHighWater = max(s.QueueHighWater, int(w.queueHighWater.Load()))
-		s.BlockedWriteNs += w.writeNs.Load()
-		s.WriterWakeups.Add(w.writerWakeups.Snapshot())
-		s.AckWakeups.Add(w.ackWakeups.Snapshot())
+	for _, w := range p.workers {
+		s.add(&w.workerCounters)
 		if w.failure() != nil {
 			s.WorkersEnded++
 		}
-		if w.written.batches.Load() > 0 {
-			s.QUICStreamsUsed[i/perConn].QUICStreams++
-		}
 	}
+	s.QUICStreamsUsed = p.streamsUsed()
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s.Refused, s.Failed = maps.Clone(p.refused), maps.Clone(p.failed)
+	s.Refused = maps.Clone(p.refused)
+	s.Failed = maps.Clone(p.failed)
 	return s
+}
+
+// add includes the counters of one worker in s.
+func (s *PublisherStats) add(c *workerCounters) {
+	s.Batches += c.accepted.batches.Load()
+	s.Messages += c.accepted.messages.Load()
+	s.Bytes += c.payloadBytes.Load()
+
+	s.WrittenBatches += c.written.batches.Load()
+	s.Written += c.written.messages.Load()
+	s.WrittenBytes += c.wireBytes.Load()
+	s.Writes += c.writeCalls.Load()
+
+	s.AckedBatches += c.acked.batches.Load()
+	s.Acked += c.acked.messages.Load()
+
+	s.BlockedQueueNs += c.queueWaitNs.Load()
+	s.QueueHighWater = max(s.QueueHighWater, int(c.queueHighWater.Load()))
+	s.BlockedWriteNs += c.writeNs.Load()
+
+	s.WriterWakeups.Add(c.writerWakeups.Snapshot())
+	s.AckWakeups.Add(c.ackWakeups.Snapshot())
+}
+
+// streamsUsed counts, for each connection, the workers that have written at least one batch.
+func (p *Publisher) streamsUsed() []ConnStreams {
+	used := make([]ConnStreams, len(p.conns))
+	for i, conn := range p.conns {
+		used[i].ConnID = conn.ID()
+	}
+	// Every connection has the same number of workers, and they are adjacent in p.workers.
+	workersPerConn := len(p.workers) / len(p.conns)
+	for i, w := range p.workers {
+		if w.written.batches.Load() > 0 {
+			used[i/workersPerConn].QUICStreams++
+		}
+	}
+	return used
+}
+
+// workerCounters are one worker's contribution to PublisherStats. They are safe for concurrent use.
+type workerCounters struct {
+	accepted atomicTally // by Publish
+	written  atomicTally // to QUIC
+	acked    atomicTally // by the broker
+
+	payloadBytes atomic.Uint64 // payload bytes of accepted batches
+	wireBytes    atomic.Uint64 // bytes of written frames
+	writeCalls   atomic.Uint64
+
+	writeNs        atomic.Int64 // time spent in Write
+	queueWaitNs    atomic.Int64 // time spent waiting for room in the queue
+	queueHighWater atomic.Int64 // peak length of the queue
+
+	writerWakeups transport.WakeupMeter
+	ackWakeups    transport.WakeupMeter
+}
+
+// atomicTally is a number of batches and the messages in them.
+type atomicTally struct{ batches, messages atomic.Uint64 }
+
+// add counts the batch that a stands for.
+func (t *atomicTally) add(a *Ack) {
+	t.batches.Add(1)
+	t.messages.Add(a.messages)
 }

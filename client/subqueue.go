@@ -32,15 +32,6 @@ type queuedFrame struct {
 	messages uint64
 }
 
-func newFrameQueue(capacity int, dropOld bool) *frameQueue {
-	return &frameQueue{
-		dropOld:  dropOld,
-		capacity: capacity,
-		frames:   fifo.WithRoom[queuedFrame](capacity),
-		changed:  make(chan struct{}, 1),
-	}
-}
-
 func (q *frameQueue) full() bool { return q.frames.Len() == q.capacity }
 
 // wakeNext wakes a waiting Next, if any. It never blocks.
@@ -51,57 +42,85 @@ func (q *frameQueue) wakeNext() {
 	}
 }
 
-// readLoop moves frames from the QUIC stream to the queue until the stream ends or a frame cannot
-// be decoded. Close makes it return by cancelling the stream.
+// startReadingAhead creates the queue, with room for capacity frames, and starts readLoop.
+func (s *Subscription) startReadingAhead(capacity int, policy Policy) {
+	s.queue = &frameQueue{
+		dropOld:  policy == PolicyDropOld,
+		capacity: capacity,
+		frames:   fifo.WithRoom[queuedFrame](capacity),
+		changed:  make(chan struct{}, 1),
+	}
+	s.readerDone = make(chan struct{})
+	go s.readLoop()
+}
+
+// readLoop fills the queue for as long as it can, and then tells the broker and Next that it has
+// stopped. Close makes it return by cancelling the stream.
 func (s *Subscription) readLoop() {
 	defer close(s.readerDone)
-	decoder := eventDecoder{id: s.id, scope: s.scope}
+	err := s.fillQueue()
+	s.cancelRead()
+	s.endQueue(err)
+}
+
+// fillQueue moves frames from the QUIC stream to the queue until the stream ends or a frame cannot
+// be decoded. It returns the reason.
+func (s *Subscription) fillQueue() error {
+	decoder := eventDecoder{id: s.id, scope: s.scope} // s.decoder belongs to Next's goroutine
 	for {
 		header, body, err := s.in.next()
 		if err != nil {
-			s.cancelRead()
-			s.endQueue(s.streamError(err))
-			return
+			return s.streamError(err)
 		}
-		// Decode now to count the messages and to keep malformed frames out of the queue. Next decodes
-		// the frame again for the payloads, which is cheaper than queueing a slice of payloads with
-		// every frame.
+		// Decode now to count the messages and to keep malformed frames out of the queue. Next
+		// decodes the frame again for the payloads, which is cheaper than queueing a slice of
+		// payloads with every frame.
 		ev, err := decoder.decode(header, body)
 		if err != nil {
-			s.cancelRead()
-			s.endQueue(err)
-			return
+			return err
 		}
 		s.traceArrival(ev)
 		s.enqueue(header, body, ev)
 	}
 }
 
-// enqueue counts a frame that has arrived and queues a copy of it, or drops a frame if the queue is
-// full.
+// enqueue counts a frame that has arrived and queues a copy of it. If the queue is full, it drops
+// the oldest frame or the new one, as the policy says.
 func (s *Subscription) enqueue(header wire.Header, body []byte, ev Events) {
-	q := s.queue
 	messages := uint64(len(ev.Payloads))
 	s.mu.Lock()
 	s.stats.countFrame(ev)
-	if q.full() && q.dropOld {
-		oldest := q.frames.Pop()
+	switch {
+	case !s.queue.full():
+		s.pushCopy(header, body, messages)
+	case s.queue.dropOld:
+		oldest := s.popOldest()
 		putBuffer(oldest.body)
-		s.stats.QueuedMsgs -= oldest.messages
 		s.countDropped(oldest.messages)
-	}
-	if q.full() { // only under PolicyDropNew: PolicyDropOld has made room
+		s.pushCopy(header, body, messages)
+	default:
 		s.countDropped(messages)
-	} else {
-		// Copying under the lock is acceptable: it is quick, and Next locks only once per frame.
-		bodyCopy := getBuffer(len(body))
-		bodyCopy.b = append(bodyCopy.b, body...)
-		q.frames.Push(queuedFrame{header, bodyCopy, messages})
-		s.stats.QueuedMsgs += messages
-		s.stats.QueueHighWater = max(s.stats.QueueHighWater, q.frames.Len())
 	}
 	s.mu.Unlock()
-	q.wakeNext()
+	s.queue.wakeNext()
+}
+
+// pushCopy appends a copy of a frame to the queue. The caller holds s.mu. Copying under the lock is
+// acceptable: it is quick, and Next locks only once per frame.
+func (s *Subscription) pushCopy(header wire.Header, body []byte, messages uint64) {
+	bodyCopy := getBuffer(len(body))
+	bodyCopy.b = append(bodyCopy.b, body...)
+	s.queue.frames.Push(queuedFrame{header: header, body: bodyCopy, messages: messages})
+	s.stats.QueuedMsgs += messages
+	s.stats.QueueHighWater = max(s.stats.QueueHighWater, s.queue.frames.Len())
+}
+
+// popOldest removes the oldest frame from the queue. The caller holds s.mu, and must count the
+// frame's messages as delivered, dropped or discarded.
+func (s *Subscription) popOldest() queuedFrame {
+	f := s.queue.frames.Pop()
+	s.stats.QueuedMsgs -= f.messages
+	return f
 }
 
 // countDropped counts one dropped frame. The caller holds s.mu.
@@ -152,8 +171,7 @@ func (s *Subscription) dequeue() (f queuedFrame, ok bool, endErr error) {
 	if s.queue.frames.Len() == 0 {
 		return queuedFrame{}, false, s.queue.endErr
 	}
-	f = s.queue.frames.Pop()
-	s.stats.QueuedMsgs -= f.messages
+	f = s.popOldest()
 	s.stats.DeliveredMsgs += f.messages
 	return f, true, nil
 }
@@ -163,9 +181,8 @@ func (s *Subscription) dequeue() (f queuedFrame, ok bool, endErr error) {
 func (s *Subscription) discardQueue() {
 	s.mu.Lock()
 	for s.queue.frames.Len() > 0 {
-		f := s.queue.frames.Pop()
+		f := s.popOldest()
 		putBuffer(f.body)
-		s.stats.QueuedMsgs -= f.messages
 		s.stats.DiscardedMsgs += f.messages
 	}
 	s.mu.Unlock()

@@ -147,7 +147,7 @@ func feed(run func(f *fakeStream, m wire.Subscribe, id uint64, s *quic.SendStrea
 // Payloads arrive complete and in order under every policy. The test covers all formats of event
 // frames, sizes below and above that of the buffer, and frames that arrive in pieces.
 func TestEventForms(t *testing.T) {
-	big := strings.Repeat("b", 3*eventBuffer)
+	big := strings.Repeat("b", 3*eventBufferBytes)
 	offset := uint64(5)
 	frames := []struct {
 		frame  []byte
@@ -160,7 +160,7 @@ func TestEventForms(t *testing.T) {
 		{(&wire.EventBatch{HasSubscriptionID: true, SubscriptionID: 1, Payloads: payloads("mine")}).Append(nil), "mine", 0, false},
 		{events(2, big), big, 2, true},
 		{events(3, "x", big, "y"), "x," + big + ",y", 3, true},
-		{events(4, strings.Repeat("m", eventBuffer-100)), strings.Repeat("m", eventBuffer-100), 4, true},
+		{events(4, strings.Repeat("m", eventBufferBytes-100)), strings.Repeat("m", eventBufferBytes-100), 4, true},
 		{wire.AppendMessage(nil, wire.Event{Scope: demo, Payload: []byte("json"), Offset: &offset}), "json", 5, true},
 		{wire.AppendMessage(nil, wire.EventMany{Scope: demo, Payloads: payloads("j", "k")}), "j,k", 0, false},
 		{(&wire.EventBatch{}).Append(nil), "", 0, false},
@@ -202,7 +202,7 @@ func TestEventForms(t *testing.T) {
 
 // If ctx interrupts Next, no data is lost, even in the middle of a frame.
 func TestInterruptedNextLosesNothing(t *testing.T) {
-	for _, size := range []int{100, 3 * eventBuffer} {
+	for _, size := range []int{100, 3 * eventBufferBytes} {
 		text := strings.Repeat("x", size)
 		script := feed(func(f *fakeStream, _ wire.Subscribe, _ uint64, s *quic.SendStream) {
 			frame, at := events(9, text), 0

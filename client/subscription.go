@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"sync"
 	"sync/atomic"
 
@@ -16,24 +15,12 @@ import (
 	"felix/internal/wire"
 )
 
-// SubscribeOptions are the options of Subscribe.
-type SubscribeOptions struct {
-	// Start selects the first message to deliver. The zero value selects the next message published.
-	Start wire.Start
-}
-
-// Events holds the messages of one frame received from the broker.
-type Events struct {
-	// Payloads are valid until the next call of Next.
-	Payloads [][]byte
-	// BaseOffset is the stream offset of the first payload. It is valid only if HasOffset is true.
-	BaseOffset uint64
-	HasOffset  bool
-}
-
 // Subscription receives the messages of one logical stream. The broker delivers them on a dedicated
-// QUIC stream, the event stream. With PolicyBlock, Next reads the event stream directly. With the other
-// policies, a goroutine reads ahead into a bounded queue and drops frames when the queue is full.
+// QUIC stream, the event stream. Config.SubQueuePolicy selects one of two ways to read it:
+//
+//   - With PolicyBlock, Next reads the event stream directly (subdirect.go).
+//   - With the other policies, a goroutine reads ahead into a bounded queue and drops frames when
+//     the queue is full (subqueue.go).
 //
 // Only one goroutine at a time may call Next. The other methods may be called from any goroutine.
 type Subscription struct {
@@ -41,12 +28,13 @@ type Subscription struct {
 	conn      *eventConn
 	id        uint64
 	scope     wire.Scope
-	stream    *quic.ReceiveStream
-	in        *frameReader // used by Next under PolicyBlock, otherwise by readLoop
+	stream    *quic.ReceiveStream // the event stream
+	in        *frameReader        // reads frames from stream
 	localAddr string
 
-	queue      *frameQueue   // nil under PolicyBlock
-	readerDone chan struct{} // closed when readLoop returns; nil under PolicyBlock
+	// Only for reading ahead; otherwise nil.
+	queue      *frameQueue
+	readerDone chan struct{} // closed when readLoop returns
 
 	closed    atomic.Bool
 	closeOnce sync.Once
@@ -56,60 +44,21 @@ type Subscription struct {
 	err      error   // why the stream ended; every later Next returns it
 	lastBody *buffer // body of the queued frame that Next returned last
 
-	// Under PolicyBlock, a blocked read is interrupted when the context of Next is done; see watch.
-	watchMu sync.Mutex
-	watched <-chan struct{} // Done channel of the watched context, or nil
-	unwatch func()          // stops watching the context; nil if none is watched
+	watch contextWatch // interrupts a direct read when the context of Next is done
 
 	wakeups transport.WakeupMeter // counts wake-ups of the goroutine that reads the event stream
-	mu      sync.Mutex
-	stats   SubscriptionStats // guarded by mu, which also guards the contents of queue
+
+	mu    sync.Mutex // guards stats and the contents of queue
+	stats SubscriptionStats
 }
 
-// Subscribe starts a subscription. It returns when the broker has confirmed the subscription and
-// its event stream has arrived. From then on every published message is delivered, unless a queue
-// policy drops it.
-//
-// Subscribe blocks for one round trip, or longer if another Subscribe is in progress on the same
-// connection. It stops when ctx is done. If the broker refuses, the error is a *BrokerError or
-// *CursorError.
-func (c *Client) Subscribe(ctx context.Context, scope wire.Scope, o SubscribeOptions) (*Subscription, error) {
-	s, err := c.subscribe(ctx, scope, o)
-	if err != nil {
-		return nil, fmt.Errorf("subscribe %s: %w", scope, err)
-	}
-	return s, nil
-}
-
-func (c *Client) subscribe(ctx context.Context, scope wire.Scope, o SubscribeOptions) (*Subscription, error) {
-	conn, err := c.events.nextConn(ctx)
-	if err != nil {
-		return nil, err
-	}
-	request := wire.Subscribe{Scope: scope}
-	if o.Start != (wire.Start{}) {
-		request.Start = &o.Start
-	}
-	events, err := conn.subscribe(ctx, request)
-	if err != nil {
-		return nil, c.orClosed(err)
-	}
-	s := &Subscription{
-		client: c, conn: conn, id: events.id, scope: scope,
-		stream: events.stream, in: events.in, localAddr: conn.quicConn.LocalAddr().String(),
-		decoder: eventDecoder{id: events.id, scope: scope},
-	}
-	s.in.measure(&s.wakeups)
-	if c.cfg.SubQueuePolicy != PolicyBlock {
-		s.queue = newFrameQueue(c.cfg.SubQueueCapacity, c.cfg.SubQueuePolicy == PolicyDropOld)
-		s.readerDone = make(chan struct{})
-		go s.readLoop()
-	}
-	if !c.events.addSubscription(s) { // Client.Close was called in the meantime
-		s.Close()
-		return nil, errClientClosed
-	}
-	return s, nil
+// Events holds the messages of one frame received from the broker.
+type Events struct {
+	// Payloads are valid until the next call of Next.
+	Payloads [][]byte
+	// BaseOffset is the stream offset of the first payload. It is valid only if HasOffset is true.
+	BaseOffset uint64
+	HasOffset  bool
 }
 
 // ID returns the id that the broker gave to the subscription.
@@ -148,79 +97,35 @@ func (s *Subscription) Next(ctx context.Context) (Events, error) {
 	} else {
 		ev, err = s.nextDirect(ctx)
 	}
-	switch {
-	case err == nil:
+	if err == nil {
 		return ev, nil
-	case s.closed.Load():
-		return Events{}, net.ErrClosed
-	case ctx.Err() != nil && errors.Is(err, ctx.Err()):
-		return Events{}, err // not kept in s.err, because the stream has not ended
 	}
-	s.err = err
-	s.stopWatching()
+	if s.closed.Load() {
+		return Events{}, net.ErrClosed
+	}
+	interrupted := ctx.Err() != nil && errors.Is(err, ctx.Err())
+	if !interrupted { // the stream has ended
+		s.err = err
+		s.watch.stop()
+	}
 	return Events{}, err
 }
 
-// nextDirect reads the next frame from the QUIC stream, for PolicyBlock.
-func (s *Subscription) nextDirect(ctx context.Context) (Events, error) {
-	for {
-		if !s.in.ready() { // the read below may block
-			s.watch(ctx)
+// Close ends the subscription and discards the messages that Next has not returned. A blocked Next
+// returns net.ErrClosed. When Close returns, the subscription's goroutine has ended. The error is
+// always nil.
+func (s *Subscription) Close() error {
+	s.closeOnce.Do(func() {
+		s.closed.Store(true)
+		s.stream.CancelRead(quic.StreamErrorCode(transport.CodeDone))
+		s.watch.stop()
+		if s.queue != nil {
+			<-s.readerDone
+			s.discardQueue()
 		}
-		h, body, err := s.in.next()
-		if errors.Is(err, os.ErrDeadlineExceeded) {
-			if err := ctx.Err(); err != nil {
-				return Events{}, err
-			}
-			continue // the deadline belonged to the context of an earlier call
-		}
-		if err != nil {
-			s.cancelRead()
-			return Events{}, s.streamError(err)
-		}
-		ev, err := s.decoder.decode(h, body)
-		if err != nil {
-			s.cancelRead()
-			return Events{}, err
-		}
-		s.traceArrival(ev)
-		s.mu.Lock()
-		s.stats.countFrame(ev)
-		s.stats.DeliveredMsgs += uint64(len(ev.Payloads))
-		s.mu.Unlock()
-		return ev, nil
-	}
-}
-
-// watch makes reads fail when ctx is done, by setting the read deadline. The watch stays in place
-// across calls of Next, because most callers pass the same context every time.
-func (s *Subscription) watch(ctx context.Context) {
-	s.watchMu.Lock()
-	defer s.watchMu.Unlock()
-	done := ctx.Done()
-	if done == s.watched {
-		return
-	}
-	s.endWatch()
-	s.watched = done
-	if done != nil && !s.closed.Load() { // after Close, nobody would call unwatch
-		s.unwatch = interrupt(ctx, s.stream.SetReadDeadline)
-	}
-}
-
-func (s *Subscription) stopWatching() {
-	s.watchMu.Lock()
-	defer s.watchMu.Unlock()
-	s.endWatch()
-}
-
-// endWatch is stopWatching for a caller that holds s.watchMu.
-func (s *Subscription) endWatch() {
-	if s.unwatch != nil {
-		s.unwatch()
-		s.unwatch = nil
-	}
-	s.watched = nil
+		s.client.events.removeSubscription(s)
+	})
+	return nil
 }
 
 // cancelRead cancels the event stream after an error. The broker must learn that the stream has no
@@ -243,21 +148,4 @@ func (s *Subscription) streamError(err error) error {
 		return &ResetError{SubscriptionID: s.id, Scope: s.scope, Code: uint64(reset.ErrorCode)}
 	}
 	return fmt.Errorf("subscription %d of %s: %w", s.id, s.scope, markLost(err))
-}
-
-// Close ends the subscription and discards the messages that Next has not returned. A blocked Next
-// returns net.ErrClosed. When Close returns, the subscription's goroutine has ended. The error is
-// always nil.
-func (s *Subscription) Close() error {
-	s.closeOnce.Do(func() {
-		s.closed.Store(true)
-		s.stream.CancelRead(quic.StreamErrorCode(transport.CodeDone))
-		s.stopWatching()
-		if s.queue != nil {
-			<-s.readerDone
-			s.discardQueue()
-		}
-		s.client.events.removeSubscription(s)
-	})
-	return nil
 }

@@ -17,11 +17,13 @@ type SubscriptionStats struct {
 	Messages uint64 `json:"messages"`
 	Bytes    uint64 `json:"bytes"` // payload bytes
 
+	// What became of the messages.
 	DeliveredMsgs uint64 `json:"delivered_msgs"` // returned by Next
 	DroppedMsgs   uint64 `json:"dropped_msgs"`   // dropped by the policy, because the queue was full
 	DroppedFrames uint64 `json:"dropped_frames"` // the frames that held DroppedMsgs
 	QueuedMsgs    uint64 `json:"queued_msgs"`    // currently waiting for Next
 	DiscardedMsgs uint64 `json:"discarded_msgs"` // still queued when Close was called
+
 	// QueueHighWater is the peak number of queued frames. It is 0 under PolicyBlock, which has no
 	// queue.
 	QueueHighWater int `json:"queue_high_water"`
@@ -31,6 +33,18 @@ type SubscriptionStats struct {
 	Wakeups transport.Wakeups `json:"wakeups"`
 }
 
+// Stats returns the totals so far. It may be called at any time, even after Close.
+func (s *Subscription) Stats() SubscriptionStats {
+	s.mu.Lock()
+	st := s.stats
+	s.mu.Unlock()
+	st.ID = s.id
+	st.Local = s.localAddr
+	st.Scope = s.scope.String()
+	st.Wakeups = s.wakeups.Snapshot()
+	return st
+}
+
 // countFrame counts a frame that was read from the QUIC stream.
 func (c *SubscriptionStats) countFrame(ev Events) {
 	c.Frames++
@@ -38,14 +52,4 @@ func (c *SubscriptionStats) countFrame(ev Events) {
 	for _, p := range ev.Payloads {
 		c.Bytes += uint64(len(p))
 	}
-}
-
-// Stats returns the totals so far. It may be called at any time, even after Close.
-func (s *Subscription) Stats() SubscriptionStats {
-	s.mu.Lock()
-	st := s.stats
-	s.mu.Unlock()
-	st.ID, st.Local, st.Scope = s.id, s.localAddr, s.scope.String()
-	st.Wakeups = s.wakeups.Snapshot()
-	return st
 }

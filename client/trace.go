@@ -29,9 +29,10 @@ const (
 
 // traceWrite reports the start and end times of the write that contained a traced batch.
 func (w *worker) traceWrite(a *Ack, begin, end time.Time) {
+	const noSubscription = 0
 	t := w.publisher.cfg.Trace
-	t.Event(a.traceID, StageWrite, 0, begin)
-	t.Event(a.traceID, StageWritten, 0, end)
+	t.Event(a.traceID, StageWrite, noSubscription, begin)
+	t.Event(a.traceID, StageWritten, noSubscription, end)
 }
 
 // traceArrival reports StageArrived for each traced payload in a frame that has just been decoded.
@@ -42,11 +43,13 @@ func (s *Subscription) traceArrival(ev Events) {
 	}
 	var at time.Time // the clock is read only if the frame has a traced payload
 	for _, p := range ev.Payloads {
-		if id, ok := t.Sample(p); ok {
-			if at.IsZero() {
-				at = time.Now()
-			}
-			t.Event(id, StageArrived, s.id, at)
+		id, traced := t.Sample(p)
+		if !traced {
+			continue
 		}
+		if at.IsZero() {
+			at = time.Now()
+		}
+		t.Event(id, StageArrived, s.id, at)
 	}
 }

@@ -2,9 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,7 +9,6 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"felix/internal/fifo"
-	"felix/internal/transport"
 	"felix/internal/wire"
 )
 
@@ -24,17 +20,19 @@ const (
 	// round trip to the connection's goroutine (tens of microseconds if that goroutine is asleep), so
 	// with a backlog, fewer and larger writes are faster.
 	joinLimitBytes = 64 << 10
-	// finalAckWait is how long a worker waits for the last acks and the broker's error message after
-	// the broker has stopped reading. The broker sends both immediately.
-	finalAckWait = time.Second
 )
 
-// worker sends a Publisher's batches of messages over one QUIC stream. enqueue queues the batches,
-// writeLoop writes them, and readLoop (in ackreader.go) reads the broker's acknowledgements (acks).
-// Throughout, a batch is represented by its *Ack, which holds the encoded frame and later the outcome.
+// worker sends a Publisher's batches of messages over one QUIC stream. A batch takes three steps:
 //
-// Write blocks for as long as the broker does not read. Acks must be handled meanwhile, so mu is never
-// held during a Write.
+//  1. enqueue puts it into the worker's queue.
+//  2. writeLoop writes it to the stream, joined with other small batches if any are waiting.
+//  3. If the batch wants an acknowledgement (ack), readLoop reads it; see ackreader.go.
+//
+// Throughout, a batch is represented by its *Ack, which holds the encoded frame and later the
+// outcome. If the stream fails, the worker ends for good; see workerfailure.go.
+//
+// Write blocks for as long as the broker does not read. Acks must be handled meanwhile, so mu is
+// never held during a Write.
 type worker struct {
 	publisher *Publisher
 	index     int // position in Publisher.workers
@@ -54,36 +52,40 @@ type worker struct {
 	wakeupBatches uint64 // batches written since writeLoop last waited for work
 	wakeupBytes   uint64 // bytes written in the same period
 
-	mu          sync.Mutex       // guards the fields in this group
+	mu          sync.Mutex
+	streamState // guarded by mu
+
+	workerCounters // for Publisher.Stats
+}
+
+// streamState is what writeLoop, readLoop and the ack timer share about a worker's stream.
+type streamState struct {
 	outstanding fifo.Queue[*Ack] // requests that wait for an ack, including those being written
 	err         *WorkerError     // why the worker ended; nil while it runs
 	// sentAll is true when every accepted batch is written and the client's half of the stream is
 	// about to close. Only then may the broker end its half.
-	sentAll     bool
+	sentAll bool
+
 	ackTimerSet bool
 	ackTimer    *time.Timer // runs checkAckTimeout while ackTimerSet
-	noAckSent   tally       // batches without acks that were passed to Write
-	noAckRead   tally       // the part of noAckSent that the broker is known to have read
-	lost        tally       // batches that failed and are not in noAckSent
 
-	// For PublisherStats:
-	accepted, written, acked  atomicTally
-	payloadBytes              atomic.Uint64 // payload bytes of accepted batches
-	wireBytes                 atomic.Uint64 // bytes of written frames
-	writeCalls                atomic.Uint64
-	writeNs, queueWaitNs      atomic.Int64
-	queueHighWater            atomic.Int64 // peak length of queue
-	writerWakeups, ackWakeups transport.WakeupMeter
+	// From these counts, Close learns how many batches may not have reached the broker.
+	noAckSent tally // batches without acks that were passed to Write
+	noAckRead tally // the part of noAckSent that the broker is known to have read
+	lost      tally // batches that failed and are not in noAckSent
 }
 
 func newWorker(p *Publisher, index int, s *authStream) *worker {
 	w := &worker{
-		publisher: p, index: index,
-		stream: s.stream, flags: s.flags, in: s.in,
-		queue:       make(chan *Ack, p.cfg.PublishQueueDepth),
-		ended:       make(chan struct{}),
-		outstanding: fifo.WithRoom[*Ack](64), // initial capacity; the byte budget bounds its growth
+		publisher: p,
+		index:     index,
+		stream:    s.stream,
+		flags:     s.flags,
+		in:        s.in,
+		queue:     make(chan *Ack, p.cfg.PublishQueueDepth),
+		ended:     make(chan struct{}),
 	}
+	w.outstanding = fifo.WithRoom[*Ack](64) // initial capacity; the byte budget bounds its growth
 	w.in.measure(&w.ackWakeups)
 	w.ackTimer = time.AfterFunc(time.Hour, w.checkAckTimeout)
 	w.ackTimer.Stop() // created stopped; setAckTimer starts the timer
@@ -130,13 +132,7 @@ func (w *worker) writeLoop() {
 		w.write(frames)
 	}
 	w.recordWakeup()
-	w.mu.Lock()
-	sentAll := w.err == nil
-	w.sentAll = sentAll
-	w.mu.Unlock()
-	if sentAll {
-		w.stream.Close() // ends only the client's half
-	}
+	w.closeSendSide()
 }
 
 // dequeue returns the next batch or marker. It blocks while the queue is empty, and returns nil
@@ -193,12 +189,8 @@ func (w *worker) gather(first *Ack) (frames []byte) {
 		return frames
 	}
 	for len(frames) < joinLimitBytes {
-		var a *Ack
-		select {
-		case a = <-w.queue:
-		default:
-		}
-		if a == nil { // the queue is empty or closed
+		a := w.tryDequeue()
+		if a == nil {
 			break
 		}
 		if a.flushMarker || len(a.frame.b) >= smallFrameBytes {
@@ -215,27 +207,22 @@ func (w *worker) gather(first *Ack) (frames []byte) {
 	return frames
 }
 
+// tryDequeue returns the next batch or marker in the queue, or nil if the queue is empty or closed.
+func (w *worker) tryDequeue() *Ack {
+	select {
+	case a := <-w.queue:
+		return a
+	default:
+		return nil
+	}
+}
+
 // write sends frames, the encoded batches in w.group.
 func (w *worker) write(frames []byte) {
-	w.mu.Lock()
-	if err := w.err; err != nil {
-		for _, a := range w.group {
-			w.lost.add(a)
-		}
-		w.mu.Unlock()
-		w.failUnsent(err)
+	if workerErr := w.beginWrite(); workerErr != nil {
+		w.failUnsent(workerErr)
 		return
 	}
-	for _, a := range w.group {
-		if a.wantsAck {
-			a.noAckBefore = w.noAckSent
-			w.outstanding.Push(a) // now, because the ack can arrive before Write returns
-		} else {
-			w.noAckSent.add(a)
-		}
-	}
-	w.mu.Unlock()
-
 	start := time.Now()
 	_, err := w.stream.Write(frames)
 	end := time.Now()
@@ -246,12 +233,40 @@ func (w *worker) write(frames []byte) {
 		return
 	}
 	w.wireBytes.Add(uint64(len(frames)))
+	w.finishWrite(start, end)
+}
+
+// beginWrite records the batches in w.group as sent. It must precede Write, because an ack can
+// arrive before Write returns. If the worker has ended, beginWrite records the batches as lost
+// instead and returns the worker's error.
+func (w *worker) beginWrite() *WorkerError {
+	w.mu.Lock()
+	workerErr := w.err
+	for _, a := range w.group {
+		switch {
+		case workerErr != nil:
+			w.lost.add(a)
+		case a.wantsAck:
+			a.noAckBefore = w.noAckSent
+			w.outstanding.Push(a)
+		default:
+			w.noAckSent.add(a)
+		}
+	}
+	w.mu.Unlock()
+	return workerErr
+}
+
+// finishWrite follows a successful Write of w.group. It starts the ack timeout for the batches that
+// want an ack, and resolves the others.
+func (w *worker) finishWrite(start, end time.Time) {
 	w.mu.Lock()
 	for _, a := range w.group {
 		a.sentAt = end
 	}
 	w.setAckTimer(w.publisher.cfg.AckTimeout)
 	w.mu.Unlock()
+
 	for _, a := range w.group {
 		if a.traced {
 			w.traceWrite(a, start, end)
@@ -274,132 +289,13 @@ func (w *worker) release(a *Ack) {
 	}
 }
 
-// failUnsent fails the batches in w.group, which were not passed to Write.
-func (w *worker) failUnsent(err *WorkerError) {
-	now := time.Now()
-	for _, a := range w.group {
-		putBuffer(a.frame)
-		a.frame = nil
-		w.publisher.admission.release(a.budgetBytes)
-		w.publisher.countFailed(a, err)
-		a.resolve(err, now)
-	}
-}
-
-// failWrite ends the worker after Write has failed with err for w.group.
-func (w *worker) failWrite(err error, at time.Time) {
-	w.awaitFinalAcks(err)
-	w.failStream(fmt.Errorf("write: %w", err))
+// closeSendSide tells the broker that no more batches will follow, unless the worker has failed.
+func (w *worker) closeSendSide() {
 	w.mu.Lock()
-	workerErr := w.err // not always err: readLoop may have ended the worker first
+	sentAll := w.err == nil
+	w.sentAll = sentAll
 	w.mu.Unlock()
-	for _, a := range w.group {
-		w.release(a)
-		if !a.wantsAck { // batches that expect an ack are resolved through w.outstanding
-			w.publisher.countFailed(a, workerErr)
-			a.resolve(workerErr, at)
-		}
+	if sentAll {
+		w.stream.Close() // ends only the client's half
 	}
-}
-
-// awaitFinalAcks waits up to finalAckWait for readLoop to end the worker, if the write error err means
-// that the broker has stopped reading. The remaining acks and the broker's error message can arrive
-// after the write has failed.
-func (w *worker) awaitFinalAcks(err error) {
-	var stopped *quic.StreamError
-	if !errors.As(err, &stopped) || !stopped.Remote {
-		return
-	}
-	select {
-	case <-w.ended:
-	case <-time.After(finalAckWait):
-	}
-}
-
-// fail ends the worker. Batches that wait for an ack fail at once. Queued batches fail when
-// writeLoop takes them. Only the first call has an effect.
-func (w *worker) fail(cause FailCause, err error) {
-	w.mu.Lock()
-	if w.err != nil {
-		w.mu.Unlock()
-		return
-	}
-	workerErr := &WorkerError{Worker: w.index, Cause: cause, Err: err}
-	w.err = workerErr
-	w.ackTimer.Stop()
-	var waiting []*Ack
-	for w.outstanding.Len() > 0 {
-		a := w.outstanding.Pop()
-		waiting = append(waiting, a)
-		if !a.flushMarker {
-			w.lost.add(a)
-		}
-	}
-	w.mu.Unlock()
-	close(w.ended)
-
-	code := quic.StreamErrorCode(transport.CodeProtocol)
-	if cause == CauseClosed {
-		code = quic.StreamErrorCode(transport.CodeDone)
-	}
-	w.stream.CancelWrite(code) // unblocks writeLoop
-	w.stream.CancelRead(code)  // unblocks readLoop
-	w.publisher.client.cfg.Logger.Warn("publish worker ended",
-		"worker", w.index, "cause", string(cause), "error", err, "outstanding", len(waiting))
-
-	now := time.Now()
-	for _, a := range waiting {
-		if !a.flushMarker {
-			w.publisher.admission.release(a.budgetBytes)
-			w.publisher.countFailed(a, workerErr)
-		}
-		a.resolve(workerErr, now)
-	}
-}
-
-// failStream ends the worker after an error of its QUIC stream, with the FailCause that fits the
-// error.
-func (w *worker) failStream(err error) {
-	switch {
-	case isConnectionError(err):
-		w.fail(CauseConnection, &lostError{err})
-	case errors.As(err, new(*quic.StreamError)):
-		w.fail(CauseBroker, err)
-	case errors.Is(err, io.EOF):
-		w.fail(CauseBroker, errors.New("the broker ended the publish stream"))
-	default:
-		w.fail(CauseDecode, err)
-	}
-}
-
-// failure returns the error with which the worker ended, or nil if it has not ended.
-func (w *worker) failure() error {
-	select {
-	case <-w.ended:
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		return w.err
-	default: // the usual case needs no lock
-		return nil
-	}
-}
-
-// unconfirmed returns how many batches have an unknown outcome, and the worker's error if it has
-// ended.
-func (w *worker) unconfirmed() (tally, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	var err error
-	if w.err != nil { // a nil *WorkerError in err would not compare equal to nil
-		err = w.err
-	}
-	return w.noAckSent.minus(w.noAckRead).plus(w.lost), err
-}
-
-// atomicTally is a number of batches and messages. It is safe for concurrent use.
-type atomicTally struct{ batches, messages atomic.Uint64 }
-
-func (t *atomicTally) add(a *Ack) {
-	t.batches.Add(1)
-	t.messages.Add(a.messages)
 }

@@ -4,41 +4,51 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
-	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/settings"
 	"felix/internal/workload"
-	"felix/presets"
+	"felix/latencydemo/internal/trial"
 )
 
 // capacityWord is the name of the subcommand.
 const capacityWord = "capacity"
 
-// capacitySearch implements `latencydemo capacity`, which finds the highest message rate at which a system keeps a latency
-// promise, such as a p99 of at most 5 ms. The search runs one case (workload) in short trials at different rates. The trial
-// records are saved in a directory, the session, so that an unfinished search can be resumed.
-type capacitySearch struct {
-	*session.Session // runs the trials
+// The lower the rate, the longer a trial takes to send enough messages for a percentile. The search
+// skips rates that would need more than maxTrialDuration.
+const (
+	minTrialDuration = 1500 * time.Millisecond
+	maxTrialDuration = 10 * time.Second
+	firstRate        = 1000 // messages/s
+)
 
-	rates     *session.Capacity // chooses the rate of each trial
-	options   *options          // the workload and the output flags
-	promise   promise           // --slo
-	budget    time.Duration     // --budget
-	dir       string            // --session-dir
-	resumeDir string            // --resume; empty for a new search
-	began     time.Time         // start of the time budget
-	stderr    io.Writer
-	live      *cli.Live // shows the latest trial on stderr
+// capacitySearch implements `latencydemo capacity`, which finds the highest message rate at which a
+// system keeps a latency promise, such as a p99 of at most 5 ms.
+//
+// The search runs one workload in short trials at different rates. It saves the record of each trial
+// in a directory, the session, so that an unfinished search can be resumed.
+type capacitySearch struct {
+	// Set from the command line.
+	options   *options           // the workload and the output flags
+	promise   promise            // --slo
+	budget    time.Duration      // --budget
+	dir       string             // --session-dir
+	resumeDir string             // --resume
+	resumed   *runrecord.Session // the session in resumeDir; nil for a new search
+
+	// Set by prepare.
+	session *session.Session  // runs the trials and saves their records
+	rates   *session.Capacity // chooses the rate of each trial
+	stderr  io.Writer
+	live    *cli.Live // shows the latest trial on stderr
+
+	began time.Time // start of the time budget
 }
 
 // findCapacity runs `latencydemo capacity` and returns the exit code.
@@ -48,239 +58,131 @@ func findCapacity(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprint(stdout, capacityHelp())
 		return exitValid
 	}
-	if err == nil {
-		err = restartWithClients(stop.Soft, s.options.workload, stderr) // no-op if the system's client is linked in
-	}
-	if err == nil {
-		err = s.options.prepareOutputs()
-	}
-	if err == nil {
-		err = s.prepare(stop, args, stderr)
-	}
 	if err != nil {
 		return fail(stderr, err)
 	}
-	release, err := s.Open(!s.options.noWait, s.begin) // waits until no other measurement runs on this machine
+	if err := restartWithClients(stop.Soft, s.options.workload, stderr); err != nil {
+		return fail(stderr, err)
+	}
+	if err := s.options.prepareOutputs(); err != nil {
+		return fail(stderr, err)
+	}
+	if err := s.prepare(stop, args, stderr); err != nil {
+		return fail(stderr, err)
+	}
+
+	begin := s.createSession
+	if s.resumed != nil {
+		begin = s.reopenSession
+	}
+	waitForOtherMeasurements := !s.options.noWait
+	release, err := s.session.Open(waitForOtherMeasurements, begin)
 	if err != nil {
 		return fail(stderr, err)
 	}
 	defer release()
-	s.Say("session " + s.Dir)
-	s.began = time.Now()
-	err = errors.Join(s.Run(s.rates), s.End())
-	s.live.Show("") // clear the line
-	if err != nil {
-		return fail(stderr, s.WithDiskHint(err))
+
+	if err := s.runTrials(); err != nil {
+		return fail(stderr, s.session.WithDiskHint(err))
 	}
 	return s.report(stdout)
 }
 
-// newFlags declares the workload flags and the flags of the search.
-func (s *capacitySearch) newFlags() *pflag.FlagSet {
-	f := pflag.NewFlagSet("latencydemo capacity", pflag.ContinueOnError)
-	f.Usage = func() {}
-	f.SetOutput(io.Discard)
-	addCaseFlags(f, &s.options.workload)
-	f.VisitAll(func(fl *pflag.Flag) { fl.Hidden = true }) // only latencydemo --help-all lists the workload flags
-	s.promise = promise{runrecord.P99, 5 * time.Millisecond}
-	f.Var(&s.promise, "slo", "the promise: a percentile of the latency, and its highest value")
-	f.DurationVar(&s.budget, "budget", 2*time.Minute, "time for the search")
-	f.StringVar(&s.dir, "session-dir", "", "keep the trials in `DIR` (default: a new one in results/)")
-	f.StringVar(&s.resumeDir, "resume", "", "continue the search in `DIR`")
-	f.StringVar(&s.options.jsonOut, "json", "", "append the result, one JSON line, to `FILE`; - prints it on stdout")
-	f.BoolVar(&s.options.noWait, "no-wait", false, "fail when another measurement runs on this machine; do not wait")
-	return f
-}
+// prepare resolves the workload, and sets up the session and the choice of rates. It writes nothing.
+func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer) error {
+	s.stderr = stderr
+	s.live = cli.NewLive(stderr)
 
-func capacityHelp() string {
-	return `latencydemo capacity searches the highest rate at which a case keeps a promise: a percentile of the
-latency is low enough, and no message is lost or refused.
-
-usage: latencydemo capacity [--slo p99=5ms] [flags of the case]
-       latencydemo capacity --resume DIR [--budget 2m]
-
-` + (&capacitySearch{options: &options{}}).newFlags().FlagUsages() + `
-latencydemo --help-all lists the flags that describe a case, such as --payload and --fanout.
-exit codes: 0 found; 1 the promise is kept at no rate, or the search was interrupted; 2 usage
-`
-}
-
-// parseCapacity parses and validates the arguments of the subcommand.
-func parseCapacity(args []string) (*capacitySearch, error) {
-	s := &capacitySearch{options: &options{}}
-	f := s.newFlags()
-	if err := parseArgs(f, args); err != nil {
-		return nil, err
-	}
-	if f.NArg() > 0 {
-		return nil, cli.Usagef("latencydemo capacity --help lists the flags", "unexpected argument %q", f.Arg(0))
-	}
-	for _, name := range []string{"rate", "ramp", "load", "burst", "tenants", "overload"} {
-		if f.Changed(name) {
-			return nil, cli.Usagef("leave the flag out", "--%s: the search chooses the load itself", name)
-		}
-	}
-	if f.Changed("payload") && f.Changed("payload-mix") {
-		return nil, cli.Usagef("leave one of them out", "--payload cannot be used with --payload-mix")
-	}
-	if s.budget <= 0 {
-		return nil, cli.Usagef("2m is the default", "--budget %v: want more than 0", s.budget)
-	}
-	if s.options.workload.Topology == workload.TopologyExternal {
-		return nil, cli.Usagef("leave --topology out", "--topology external: a search starts its own brokers")
-	}
-	if s.resumeDir != "" {
-		if err := s.readOldSession(f); err != nil {
-			return nil, err
-		}
-	}
-	return s, nil
-}
-
-// readOldSession loads the session named by --resume. The case and the promise are taken from the session's original command
-// line, so their flags are rejected here.
-func (s *capacitySearch) readOldSession(f *pflag.FlagSet) error {
-	var rejected string
-	f.Visit(func(given *pflag.Flag) {
-		if !slices.Contains([]string{"resume", "budget", "json", "no-wait"}, given.Name) {
-			rejected = given.Name
-		}
-	})
-	if rejected != "" {
-		return cli.Usagef("leave the flag out", "--%s cannot be used with --resume, which continues the same search", rejected)
-	}
-	const hint = "give the directory that the search printed"
-	old, err := runrecord.ReadSession(s.resumeDir)
-	if err != nil {
-		return cli.Usagef(hint, "--resume: %w", err)
-	}
-	if old.Kind != runrecord.SessionKindCapacity || len(old.Command) < 2 {
-		return cli.Usagef(hint, "--resume %s: want a session of kind capacity, not %s", s.resumeDir, old.Kind)
-	}
-	original, err := parseCapacity(old.Command[2:]) // the flags after "latencydemo capacity"
-	if err != nil {
-		return fmt.Errorf("the command of session %s: %w", s.resumeDir, err)
-	}
-	s.options.workload, s.promise, s.Session = original.options.workload, original.promise, &session.Session{Session: old}
-	return nil
-}
-
-// The lower the rate, the longer a trial takes to send enough messages for a percentile. The search skips rates that would need
-// more than maxTrialDuration.
-const (
-	minTrialDuration = 1500 * time.Millisecond
-	maxTrialDuration = 10 * time.Second
-	firstRate        = 1000 // messages/s
-)
-
-// prepare resolves the case, and sets up the session and the search. It writes nothing.
-func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer) (err error) {
-	if s.options.layers, err = settings.LayersFor("", os.Environ()); err != nil {
-		return cli.Usagef("the variable must name a YAML file of settings", "%w", err)
-	}
 	minRate := s.promise.messagesNeeded() / maxTrialDuration.Seconds()
 	startRate := max(firstRate, minRate)
-	s.options.workload.Rate = startRate
-	s.options.workload.Overload = true // keeps a trial valid when its rate is too high
-	plan, err := s.options.spec(nil, stderr).Resolve()
+	plan, err := s.resolveWorkload(startRate)
 	if err != nil {
 		return err
 	}
-	s.options.workload = plan.Case
-	if s.resumeDir == "" {
-		s.Session = &session.Session{Session: newCapacitySession(s.dir, args)}
+	arm := &session.Arm{ // an arm is one side of a comparison; a search has only one
+		Grid:   &workload.Grid{},
+		Plans:  []runrecord.Plan{plan.Describe()},
+		AtRate: s.trialAt,
 	}
-	arm := &session.Arm{Grid: &workload.Grid{}, Plans: []runrecord.Plan{plan.Describe()}, AtRate: s.trialAt}
-	if arm.Binary, err = filepath.Abs(filepath.Join(s.Dir, session.BenchFile)); err != nil {
+	if err := s.prepareSession(stop, args, arm); err != nil {
 		return err
 	}
-	s.Arms = []*session.Arm{arm} // an arm is one side of a comparison; a search has only one
-	s.Stop = stop
-	s.Model = presets.Model()
-	s.Ended = s.trialEnded
-	s.ResumeCommand = "latencydemo capacity --resume " + phrase.Shell(s.Dir)
-	s.stderr, s.live = stderr, cli.NewLive(stderr)
-	s.Say = func(text string) { s.live.Println("latencydemo: " + text) }
 	s.rates = &session.Capacity{
-		Arm: arm, First: startRate, Lowest: minRate, HasTime: s.hasTime,
-		Kept: func(r *runrecord.Record) bool { return s.promise.violation(r) == "" },
+		Arm:     arm,
+		First:   startRate,
+		Lowest:  minRate,
+		HasTime: s.hasTime,
+		Kept:    func(r *runrecord.Record) bool { return s.promise.violation(r) == "" },
 	}
 	return nil
 }
 
-// newCapacitySession describes a new session in dir, or in a new directory in results/ if dir is empty.
-func newCapacitySession(dir string, args []string) *runrecord.Session {
-	r := &runrecord.Session{
-		SessionID: runrecord.NewSessionID(), Kind: runrecord.SessionKindCapacity, StartedAt: time.Now().UTC(),
-		Command: append([]string{"latencydemo", capacityWord}, args...), Notes: []string{}, Dir: dir,
+// resolveWorkload fills in the defaults of s.options.workload, and returns the plan of one trial.
+func (s *capacitySearch) resolveWorkload(rate float64) (*trial.Plan, error) {
+	o := s.options
+	layers, err := settings.LayersFor("", os.Environ())
+	if err != nil {
+		return nil, cli.Usagef("the variable must name a YAML file of settings", "%w", err)
 	}
-	if dir == "" {
-		r.Dir = filepath.Join("results", runrecord.SessionDirName(r.StartedAt, capacityWord, r.SessionID))
+	o.layers = layers
+	o.workload.Rate = rate
+	o.workload.Overload = true // keeps a trial valid when its rate is too high
+	plan, err := o.spec(nil, s.stderr).Resolve()
+	if err != nil {
+		return nil, err
 	}
-	return r
+	o.workload = plan.Case
+	return plan, nil
+}
+
+// runTrials runs trials until the rate is found, the budget is spent or the user interrupts.
+func (s *capacitySearch) runTrials() error {
+	s.say("session " + s.session.Dir)
+	s.began = time.Now()
+	runErr := s.session.Run(s.rates)
+	endErr := s.session.End()
+	s.live.Show("") // clear the status line
+	return errors.Join(runErr, endErr)
 }
 
 // trialAt returns the workload and the duration of a trial at the given rate.
 func (s *capacitySearch) trialAt(rate float64) workload.Cell {
 	c := s.options.workload
 	c.Rate = rate
-	needed := time.Duration(s.promise.messagesNeeded() / rate * float64(time.Second))
+	secondsNeeded := s.promise.messagesNeeded() / rate
+	needed := time.Duration(secondsNeeded * float64(time.Second))
 	return workload.Cell{
-		Name: thousands(rate) + " messages/s", Case: c, Sizes: workload.Sizes{Duration: max(minTrialDuration, needed)},
+		Name:  thousands(rate) + " messages/s",
+		Case:  c,
+		Sizes: workload.Sizes{Duration: max(minTrialDuration, needed)},
 	}
 }
 
-// begin reopens the resumed session or creates a new session. A new session gets a copy of this executable, and the copy runs
-// all trials.
-func (s *capacitySearch) begin() error {
-	arm := s.Arms[0]
-	if s.resumeDir != "" {
-		arm.Build = s.Build
-		arm.Build.BinarySHA256 = s.BinarySHA256 // Resume checks that the copy is unchanged
-		if err := s.Resume(nil); err != nil {
-			return err
-		}
-		// Further trials make the saved result stale.
-		if err := os.Remove(filepath.Join(s.Dir, runrecord.CapacityFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		s.EndedAt = nil
-		return runrecord.WriteSession(s.Dir, s.Session.Session)
-	}
-	if err := session.CheckVacant(s.Dir); err != nil {
-		return err
-	}
-	exe, err := os.Executable()
-	if err != nil {
-		return fmt.Errorf("find the binary that runs a trial: %w", err)
-	}
-	builds, err := session.Source{File: exe}.Provide(s.Stop.Soft, "", s.Dir, s.Say, session.BenchFile)
-	if err != nil {
-		return err
-	}
-	arm.Build = builds[session.BenchFile]
-	return s.Begin(arm.Build)
-}
-
-// hasTime reports whether another trial fits in the budget, assuming it takes as long as the previous trial.
+// hasTime reports whether another trial fits in the budget, if it takes as long as the previous one.
 func (s *capacitySearch) hasTime() bool {
-	next := time.Duration(0)
-	if n := len(s.Done); n > 0 {
-		next = s.Done[n-1].Took
+	var expected time.Duration
+	if done := s.session.Done; len(done) > 0 {
+		expected = done[len(done)-1].Took
 	}
-	return time.Since(s.began)+next <= s.budget
+	return time.Since(s.began)+expected <= s.budget
 }
 
-// trialEnded shows the result of a trial: in the status line on a terminal, otherwise as a log line. It also copies the trial's
-// build information to the session.
+// trialEnded is called after each trial. It shows the result, and copies the trial's build
+// information to the session.
 func (s *capacitySearch) trialEnded(d session.Done) {
 	r := d.Record
 	if r.Interrupted {
 		return
 	}
 	if r.Valid {
-		s.Build = r.Build // the trial ran in the user's checkout, and so knows more than the binary alone
+		// The trial ran in the user's checkout, and so knows more than the binary alone.
+		s.session.Build = r.Build
 	}
+	s.showStatus(s.trialText(r))
+}
+
+// trialText says in one line at which rate a trial ran, and whether it kept the promise.
+func (s *capacitySearch) trialText(r *runrecord.Record) string {
 	text := "kept: " + s.promise.measuredText(r)
 	if violation := s.promise.violation(r); violation != "" {
 		text = "broken: " + violation
@@ -288,12 +190,20 @@ func (s *capacitySearch) trialEnded(d session.Done) {
 	if session.OutcomeOf(r).Noisy {
 		text += "   " + noiseText(r.Host.Noise)
 	}
-	text = fmt.Sprintf("%8s messages/s  %s", thousands(r.Case.Rate), text)
+	return fmt.Sprintf("%8s messages/s  %s", thousands(r.Case.Rate), text)
+}
+
+// showStatus shows text beside a progress bar on a terminal, and otherwise as a log line.
+func (s *capacitySearch) showStatus(text string) {
 	if !s.live.Shown() {
-		s.Say(text)
+		s.say(text)
 		return
 	}
 	elapsed := time.Since(s.began)
-	s.live.Show(fmt.Sprintf("%-11s %s  at most %.0f s left  %s", capacityWord,
-		cli.Bar(elapsed.Seconds()/s.budget.Seconds(), progressBarWidth), max(0, s.budget-elapsed).Seconds(), text))
+	bar := cli.Bar(elapsed.Seconds()/s.budget.Seconds(), progressBarWidth)
+	left := max(0, s.budget-elapsed)
+	s.live.Show(fmt.Sprintf("%-11s %s  at most %.0f s left  %s", capacityWord, bar, left.Seconds(), text))
 }
+
+// say prints a log line on stderr.
+func (s *capacitySearch) say(text string) { s.live.Println("latencydemo: " + text) }

@@ -17,38 +17,37 @@ import (
 	"felix/internal/workload"
 )
 
-// report saves and prints the result of `latencydemo capacity`: the highest message rate at which a trial (a short benchmark
-// run) kept the latency promise, such as a p99 of at most 5 ms. It returns the exit code.
+// report saves and prints the result of `latencydemo capacity`: the highest message rate at which a
+// short benchmark run, or trial, kept the latency promise. It returns the exit code.
+//
+// An interrupted search prints what it has found so far, but saves no result in its directory.
 func (s *capacitySearch) report(stdout io.Writer) int {
-	stop := s.Stop.Soft // cancelled by the first Ctrl-C
-	found := s.rates.Found(s.Done)
+	ctx := s.session.Stop.Soft // cancelled by the first Ctrl-C
+	found := s.rates.Found(s.session.Done)
 	if found.Trials == 0 {
-		if stop.Err() == nil {
-			return fail(s.stderr, cli.Usagef("a trial takes some seconds", "--budget %v: no trial fits", s.budget))
+		if err := ctx.Err(); err != nil {
+			return fail(s.stderr, err)
 		}
-		return fail(s.stderr, stop.Err())
+		return fail(s.stderr, cli.Usagef("a trial takes some seconds", "--budget %v: no trial fits", s.budget))
 	}
 	result, err := s.result(found)
 	if err != nil {
 		return fail(s.stderr, err)
 	}
-	if stop.Err() == nil { // an interrupted search saves no result
+
+	if ctx.Err() == nil {
 		if err := saveCapacity(result); err != nil {
 			return failWith(s.stderr, exitInvalid, err)
 		}
 	}
-	textOut := stdout
-	if s.options.jsonToStdout() {
-		textOut = &prefixWriter{w: s.stderr}
-	}
-	printCapacity(textOut, s.options.workload.System, result)
+	printCapacity(s.options.textOutput(stdout, s.stderr), s.options.workload.System, result)
 	if !result.Exact {
-		s.Say("the search is not finished; " + s.ResumeHint())
+		s.say("the search is not finished; " + s.session.ResumeHint())
 	}
 	if err := s.options.writeJSON(result, stdout); err != nil {
 		return failWith(s.stderr, exitInvalid, err)
 	}
-	if result.MsgsPerSec == nil || stop.Err() != nil {
+	if result.MsgsPerSec == nil || ctx.Err() != nil {
 		return exitInvalid
 	}
 	return exitValid
@@ -56,42 +55,75 @@ func (s *capacitySearch) report(stdout io.Writer) int {
 
 // result combines the rate that the search found with the reason why higher rates break the promise.
 func (s *capacitySearch) result(found session.CapacityFound) (*runrecord.Capacity, error) {
-	c := s.options.workload
-	c.Rate = 0 // leave the rate out of the workload's key
+	withoutRate := s.options.workload
+	withoutRate.Rate = 0
 	result := &runrecord.Capacity{
-		Schema: runrecord.CapacitySchema, SessionID: s.SessionID, Dir: s.Dir, Case: c.Key(),
-		Metric: s.promise.metric, MostNs: int64(s.promise.limit),
-		MsgsPerSec: optional.NonZero(found.Rate), Low: optional.NonZero(found.Low), High: optional.NonZero(found.High),
-		Exact: found.Exact, Trials: found.Trials, Disturbed: found.Disturbed,
+		Schema:         runrecord.CapacitySchema,
+		SessionID:      s.session.SessionID,
+		Dir:            s.session.Dir,
+		Case:           withoutRate.Key(),
+		Metric:         s.promise.metric,
+		LatencyLimitNs: int64(s.promise.limit),
+		MsgsPerSec:     optional.NonZero(found.Rate),
+		Low:            optional.NonZero(found.Low),
+		High:           optional.NonZero(found.High),
+		Exact:          found.Exact,
+		Trials:         found.Trials,
+		Disturbed:      found.Disturbed,
 	}
-	var broken []*runrecord.Record // trials above the found rate that broke the promise
-	ignoreSkippedLines := func(string, ...any) {}
-	reader := runrecord.NewSessionReader(ignoreSkippedLines)
-	_, err := reader.Records(s.Session.Session, s.RecordsPath(), func(_ int, r *runrecord.Record) error {
-		if r.Promise != nil {
-			result.SystemPromise = r.Promise
-		}
-		if !r.Interrupted && r.Case.Rate > found.Rate && s.promise.violation(r) != "" {
-			broken = append(broken, r)
-		}
-		return nil
-	})
+	records, err := readCapacityRecords(s.session.Session)
 	if err != nil {
 		return nil, err
 	}
-	slices.SortStableFunc(broken, func(a, b *runrecord.Record) int { return cmp.Compare(a.Case.Rate, b.Case.Rate) })
-	// Report the most frequent cause among the broken trials with the lowest rates. On a tie, the earlier cause stays.
-	const maxTrials = 3
-	causeCount := map[string]int{}
-	for _, r := range broken[:min(maxTrials, len(broken))] {
-		cause, checkpoint := s.promise.causeOf(r)
-		causeCount[cause]++
-		if result.Beyond != nil && causeCount[cause] <= causeCount[*result.Beyond] {
-			continue
+	var tooFast []*runrecord.Record // trials above the found rate that broke the promise
+	for _, r := range records {
+		if r.Promise != nil { // what the measured system itself guarantees, not the latency promise
+			result.SystemPromise = r.Promise
 		}
-		result.Beyond, result.Checkpoint = &cause, optional.NonZero(checkpoint)
+		if !r.Interrupted && r.Case.Rate > found.Rate && s.promise.violation(r) != "" {
+			tooFast = append(tooFast, r)
+		}
+	}
+	if len(tooFast) > 0 {
+		cause, checkpoint := s.mainCause(tooFast)
+		result.LimitingCause = &cause
+		result.Checkpoint = optional.NonZero(checkpoint)
 	}
 	return result, nil
+}
+
+// readCapacityRecords returns the records of all trials of a search. It skips unreadable lines.
+func readCapacityRecords(s *runrecord.Session) ([]*runrecord.Record, error) {
+	var records []*runrecord.Record
+	ignoreSkippedLines := func(string, ...any) {}
+	reader := runrecord.NewSessionReader(ignoreSkippedLines)
+	_, err := reader.Records(s, s.RecordsPath(), func(_ int, r *runrecord.Record) error {
+		records = append(records, r)
+		return nil
+	})
+	return records, err
+}
+
+// mainCause returns the most frequent reason why the three trials with the lowest rates broke the
+// promise. On a tie, the lowest rate decides. If the cause is one of the numbered queues between
+// publisher and subscriber, checkpoint is its number, and otherwise 0. mainCause sorts broken.
+func (s *capacitySearch) mainCause(broken []*runrecord.Record) (cause string, checkpoint int) {
+	const maxTrials = 3
+	slices.SortStableFunc(broken, func(a, b *runrecord.Record) int {
+		return cmp.Compare(a.Case.Rate, b.Case.Rate)
+	})
+	count := map[string]int{}
+	highestCount := 0
+	for _, r := range broken[:min(maxTrials, len(broken))] {
+		trialCause, trialCheckpoint := s.promise.causeOf(r)
+		count[trialCause]++
+		if count[trialCause] > highestCount {
+			highestCount = count[trialCause]
+			cause = trialCause
+			checkpoint = trialCheckpoint
+		}
+	}
+	return cause, checkpoint
 }
 
 // saveCapacity writes the result next to the trial records, where the report generator expects the file.
@@ -105,22 +137,16 @@ func saveCapacity(c *runrecord.Capacity) error {
 
 // printCapacity prints the result in human-readable form.
 func printCapacity(w io.Writer, system workload.System, c *runrecord.Capacity) {
-	rate := func(v *float64) string {
-		if v == nil { // lower or higher than all rates that were tried
-			return "?"
-		}
-		return thousands(*v)
-	}
 	p := cli.NewPage(w)
 	if c.MsgsPerSec == nil {
 		p.Toned(cli.Bad, "capacity", "no trial kept the promise, n=%d", c.Trials)
 	} else {
-		p.Verdict(cli.Good, "capacity", rate(c.MsgsPerSec)+" messages/s", "95 %% interval [%s, %s], n=%s",
-			rate(c.Low), rate(c.High), phrase.Count(c.Trials, "trial"))
+		p.Verdict(cli.Good, "capacity", thousands(*c.MsgsPerSec)+" messages/s", "95 %% interval [%s, %s], n=%s",
+			rateBoundText(c.Low), rateBoundText(c.High), phrase.Count(c.Trials, "trial"))
 	}
-	p.Line("limit", "%s at most %v, and no message lost or refused", c.Metric.Label(), time.Duration(c.MostNs))
-	if c.Beyond != nil {
-		p.Line("beyond that", "%s", *c.Beyond)
+	p.Line("limit", "%s at most %v, and no message lost or refused", c.Metric.Label(), time.Duration(c.LatencyLimitNs))
+	if c.LimitingCause != nil {
+		p.Line("beyond that", "%s", *c.LimitingCause)
 	}
 	if c.Disturbed > 0 {
 		p.Toned(cli.Doubtful, "noise", "%d of %d trials exceeded the limit on a busy machine, and count less",
@@ -129,4 +155,12 @@ func printCapacity(w io.Writer, system workload.System, c *runrecord.Capacity) {
 	printPromise(p, system, c.SystemPromise.String())
 	p.Line("case", "%s", c.Case)
 	fmt.Fprint(w, p.String())
+}
+
+// rateBoundText formats one end of the interval, which is nil if it lies outside the rates tried.
+func rateBoundText(msgsPerSec *float64) string {
+	if msgsPerSec == nil {
+		return "?"
+	}
+	return thousands(*msgsPerSec)
 }

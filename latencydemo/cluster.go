@@ -2,9 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
-	"fmt"
-	"io"
 	"net"
 	"os"
 	"strconv"
@@ -20,11 +17,12 @@ import (
 	"felix/latencydemo/internal/trial"
 )
 
-// clusterWord is the subcommand that spreads one trial (benchmark run) over several machines. It is short for --topology cluster.
+// clusterWord is the subcommand that spreads one trial (benchmark run) over several machines. It is
+// short for --topology cluster.
 const clusterWord = "cluster"
 
-// clusterFlags configure a trial on several machines. The user starts latencydemo on each machine with a different process
-// number, its rank. Rank 0 coordinates the trial:
+// clusterFlags configure a trial on several machines. The user starts latencydemo on each machine
+// with a different process number, its rank. Rank 0 coordinates the trial:
 //
 //	n1$ latencydemo cluster --coordinator n1:7420 --size 2 --rank 0 --token FILE
 //	n2$ latencydemo cluster --coordinator n1:7420 --size 2 --rank 1 --token FILE
@@ -40,6 +38,9 @@ type clusterFlags struct {
 // slurmPort is the default port of rank 0 when the Slurm job scheduler starts the ranks.
 const slurmPort = "7420"
 
+// clusterFlagNames lists the flags that declare adds.
+var clusterFlagNames = []string{"coordinator", "rank", "size", "roles", "host", "join-timeout"}
+
 func (c *clusterFlags) declare(f *pflag.FlagSet) {
 	f.StringVar(&c.coordinator, "coordinator", "",
 		"`HOST:PORT` of rank 0 (default under Slurm: the first host, port "+slurmPort+")")
@@ -50,65 +51,91 @@ func (c *clusterFlags) declare(f *pflag.FlagSet) {
 	f.DurationVar(&c.joinTimeout, "join-timeout", 2*time.Minute, "how long to wait until all ranks are there")
 }
 
-// readCluster checks the flags of a trial on several machines and sets o.cluster. It leaves o.cluster nil for a trial on one
-// machine, and for --dry-run, which needs no other ranks.
-func (o *options) readCluster(getenv func(string) string) error {
+// readCluster checks the flags of a trial on several machines and sets o.cluster. It leaves
+// o.cluster nil for a trial on one machine, and for --dry-run, which needs no other ranks.
+func (o *options) readCluster() error {
 	if o.workload.Topology != workload.TopologyCluster {
-		for _, name := range []string{"coordinator", "rank", "size", "roles", "host", "join-timeout"} {
-			if o.flags.Changed(name) {
-				return cli.Usagef("write it as: latencydemo cluster --"+name+" …", "--%s needs the word cluster", name)
-			}
-		}
-		return nil
+		return o.rejectClusterFlags()
 	}
-	unsupportedFlag := ""
-	switch {
-	case o.repeat > 1:
-		unsupportedFlag = "repeat"
-	case o.against != workload.ProbeNone:
-		unsupportedFlag = "against"
-	case len(o.pprof) > 0:
-		unsupportedFlag = "pprof"
-	}
-	if unsupportedFlag != "" {
-		return cli.Usagef("leave it out; matrix run --launch repeats trials on several machines",
-			"--%s cannot be used on several machines", unsupportedFlag)
+	if err := o.rejectSingleMachineFlags(); err != nil {
+		return err
 	}
 	if o.dryRun {
 		return nil
 	}
 	c := &o.clusterFlags
-	if err := c.setDefaults(o.flags.Changed("rank"), getenv); err != nil {
+	if err := c.setSlurmDefaults(o.flags.Changed("rank")); err != nil {
+		return err
+	}
+	if err := c.setDefaults(); err != nil {
 		return err
 	}
 	if err := c.check(); err != nil {
 		return err
 	}
-	token, err := o.clusterToken(getenv)
+	token, err := readClusterToken(o.tokenFile)
 	if err != nil {
 		return err
 	}
 	o.cluster = &trial.Cluster{
-		Rank: c.rank, Layout: c.roles, Coordinator: c.coordinator, Token: token, Host: c.host, Patience: c.joinTimeout,
+		Rank:        c.rank,
+		Layout:      c.roles,
+		Coordinator: c.coordinator,
+		Token:       token,
+		Host:        c.host,
+		JoinTimeout: c.joinTimeout,
 	}
 	return nil
 }
 
-// setDefaults fills in the flags that the user omitted, from Slurm's environment variables if present. rankGiven distinguishes
-// an explicit --rank 0 from the default.
-func (c *clusterFlags) setDefaults(rankGiven bool, getenv func(string) string) error {
-	slurm, inSlurm, err := cluster.FromSlurm(getenv)
+// rejectClusterFlags fails if the user gave a flag that needs several machines.
+func (o *options) rejectClusterFlags() error {
+	for _, name := range clusterFlagNames {
+		if o.flags.Changed(name) {
+			return cli.Usagef("write it as: latencydemo cluster --"+name+" …", "--%s needs the word cluster", name)
+		}
+	}
+	return nil
+}
+
+// rejectSingleMachineFlags fails if the user gave a flag that works only on one machine.
+func (o *options) rejectSingleMachineFlags() error {
+	var name string
+	switch {
+	case o.repeat > 1:
+		name = "repeat"
+	case o.against != workload.ProbeNone:
+		name = "against"
+	case len(o.pprof) > 0:
+		name = "pprof"
+	default:
+		return nil
+	}
+	return cli.Usagef("leave it out; matrix run --launch repeats trials on several machines",
+		"--%s cannot be used on several machines", name)
+}
+
+// setSlurmDefaults fills in omitted flags from Slurm's environment variables, if there are any.
+// rankGiven distinguishes an explicit --rank 0 from the default.
+func (c *clusterFlags) setSlurmDefaults(rankGiven bool) error {
+	slurm, inSlurm, err := cluster.FromSlurm(os.Getenv)
 	if err != nil {
 		return cli.Usagef("give --coordinator, --rank and --size", "%w", err)
 	}
-	if inSlurm {
-		if !rankGiven {
-			c.rank = slurm.Rank
-		}
-		c.size = cmp.Or(c.size, slurm.Size)
-		c.coordinator = cmp.Or(c.coordinator, net.JoinHostPort(slurm.First, slurmPort))
-		c.host = cmp.Or(c.host, slurm.Host)
+	if !inSlurm {
+		return nil
 	}
+	if !rankGiven {
+		c.rank = slurm.Rank
+	}
+	c.size = cmp.Or(c.size, slurm.Size)
+	c.coordinator = cmp.Or(c.coordinator, net.JoinHostPort(slurm.Rank0Host, slurmPort))
+	c.host = cmp.Or(c.host, slurm.Host)
+	return nil
+}
+
+// setDefaults fills in the flags that are still unset. Of --size and --roles, each implies the other.
+func (c *clusterFlags) setDefaults() error {
 	if c.size == 0 {
 		c.size = len(c.roles)
 	}
@@ -116,50 +143,61 @@ func (c *clusterFlags) setDefaults(rankGiven bool, getenv func(string) string) e
 		c.roles = trial.LayoutFor(c.size)
 	}
 	if c.host == "" {
-		if c.host, err = os.Hostname(); err != nil {
+		name, err := os.Hostname()
+		if err != nil {
 			return cli.Usagef("give --host NAME", "name of this machine: %w", err)
 		}
+		c.host = name
 	}
 	return nil
 }
 
-// check validates the flags. Call setDefaults first.
+// check validates the flags, once their defaults are set.
 func (c *clusterFlags) check() error {
-	host, portText, err := net.SplitHostPort(c.coordinator)
-	port, _ := strconv.Atoi(portText) // 0 if portText is not a number, which is rejected below
-	const maxPort = 65534             // some brokers also listen on port+1
-	if err != nil || host == "" || port < 1 || port > maxPort {
+	switch {
+	case !isCoordinatorAddress(c.coordinator):
 		return cli.Usagef(
 			"give the name of rank 0's machine, as the others reach it, and a free port: --coordinator n1:"+slurmPort,
 			"--coordinator %q: want HOST:PORT", c.coordinator)
-	}
-	if c.size < 2 {
+	case c.size < 2:
 		return cli.Usagef("start 2 processes or more: --size 2", "--size %d: want at least 2", c.size)
-	}
-	if c.rank < 0 || c.rank >= c.size {
-		return cli.Usagef("number the processes from 0", "--rank %d with --size %d: want 0 to %d", c.rank, c.size, c.size-1)
-	}
-	if len(c.roles) != c.size {
+	case c.rank < 0 || c.rank >= c.size:
+		return cli.Usagef("number the processes from 0",
+			"--rank %d with --size %d: want 0 to %d", c.rank, c.size, c.size-1)
+	case len(c.roles) != c.size:
 		return cli.Usagef("name the roles of each rank: --roles broker,pub+sub",
 			"--size %d with %d roles: %s", c.size, len(c.roles), c.roles)
-	}
-	if c.joinTimeout <= 0 {
+	case c.joinTimeout <= 0:
 		return cli.Usagef("2m is the default", "--join-timeout %v: want more than 0", c.joinTimeout)
 	}
 	return nil
 }
 
-// clusterToken reads the secret that all ranks share, from the --token file or else from the environment.
-func (o *options) clusterToken(getenv func(string) string) (cluster.Token, error) {
+// isCoordinatorAddress reports whether address is HOST:PORT with a usable port.
+func isCoordinatorAddress(address string) bool {
+	const maxPort = 65534 // some brokers also listen on port+1
+	host, portText, err := net.SplitHostPort(address)
+	if err != nil || host == "" {
+		return false
+	}
+	port, err := strconv.Atoi(portText)
+	return err == nil && 1 <= port && port <= maxPort
+}
+
+// readClusterToken reads the secret that all ranks share from file, or from the environment if file
+// is "".
+func readClusterToken(file string) (cluster.Token, error) {
 	const hint = "write the same long secret to a file on each machine, or to " + session.TokenEnv +
 		"; head -c 24 /dev/urandom | base64 makes one"
-	text, source := getenv(session.TokenEnv), session.TokenEnv
-	if o.tokenFile != "" {
-		b, err := os.ReadFile(o.tokenFile)
+	text := os.Getenv(session.TokenEnv)
+	source := session.TokenEnv
+	if file != "" {
+		content, err := os.ReadFile(file)
 		if err != nil {
 			return "", cli.Usagef(hint, "--token: %w", err)
 		}
-		text, source = string(b), "--token "+o.tokenFile
+		text = string(content)
+		source = "--token " + file
 	}
 	if strings.TrimSpace(text) == "" {
 		return "", cli.Usagef(hint, "the ranks need a token: give --token FILE, or set %s", session.TokenEnv)
@@ -169,14 +207,4 @@ func (o *options) clusterToken(getenv func(string) string) (cluster.Token, error
 		return "", cli.Usagef(hint, "%s: %w", source, err)
 	}
 	return token, nil
-}
-
-// join runs a rank other than 0, following the coordinator's instructions. It returns the exit code.
-func join(ctx context.Context, plan *trial.Plan, stderr io.Writer) int {
-	c := plan.Cluster
-	fmt.Fprintf(stderr, "latencydemo: rank %d (%s): waiting for rank 0 at %s\n", c.Rank, c.Host, c.Coordinator)
-	if err := trial.Join(ctx, plan); err != nil {
-		return fail(stderr, err)
-	}
-	return exitValid
 }

@@ -5,79 +5,150 @@ import (
 	"os"
 	"strings"
 
+	"github.com/spf13/pflag"
+
 	"felix/internal/cli"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
 )
 
-// externalFlags tell latencydemo how to reach a broker that is already running. They are valid only with --topology external.
-// In the other topologies, latencydemo starts its own broker.
-var externalFlags = []string{
+// externalFlags tell latencydemo how to reach a broker that is already running. They are valid only
+// with --topology external. In the other topologies, latencydemo starts its own broker.
+type externalFlags struct {
+	address    string
+	tenant     string
+	namespace  string
+	stream     string
+	caFile     string
+	pin        string
+	serverName string
+	adminURL   string
+}
+
+// externalFlagNames lists the flags that declareExternalFlags adds.
+var externalFlagNames = []string{
 	"broker", "tenant", "namespace", "stream", "token", "tls-ca", "tls-pin", "server-name", "broker-admin",
 }
 
-// readExternal validates externalFlags and sets o.external. Without --topology external, o.external stays nil.
-func (o *options) readExternal(environ []string) error {
+func (o *options) declareExternalFlags(f *pflag.FlagSet) {
+	e := &o.externalFlags
+	f.StringVar(&e.address, "broker", "", "address of the broker, as `HOST:PORT`")
+	f.StringVar(&e.tenant, "tenant", "t1", "tenant on that broker")
+	f.StringVar(&e.namespace, "namespace", "default", "namespace of the stream")
+	f.StringVar(&e.stream, "stream", "latency", "first stream; --streams adds STREAM-1, STREAM-2 …")
+	f.StringVar(&o.tokenFile, "token", "", "`FILE` with the tenant's token")
+	f.StringVar(&e.caFile, "tls-ca", "", "`FILE` with the certificate to trust (PEM)")
+	f.StringVar(&e.pin, "tls-pin", "", "SHA-256 of the certificate to trust, in hex, instead of --tls-ca")
+	f.StringVar(&e.serverName, "server-name", "", "host name in the broker's certificate (default localhost)")
+	f.StringVar(&e.adminURL, "broker-admin", "", "`URL` of the broker's admin page, to read how much it dropped")
+}
+
+// readExternal validates the flags and sets o.external, which stays nil without --topology external.
+func (o *options) readExternal() error {
 	if o.workload.Topology != workload.TopologyExternal {
-		for _, name := range externalFlags {
-			// The cluster topology reuses --token for the secret that its machines share.
-			isClusterToken := name == "token" && o.workload.Topology == workload.TopologyCluster
-			if o.flags.Changed(name) && !isClusterToken {
-				return cli.Usagef("add --topology external, or leave --"+name+" out", "--%s needs --topology external", name)
-			}
-		}
-		return nil
+		return o.rejectExternalFlags()
 	}
-	if o.broker == "" {
+	e := &o.externalFlags
+	if e.address == "" {
 		return cli.Usagef("start a broker with: go run ./broker/brokerd --dev DIR",
 			"--topology external needs --broker HOST:PORT")
 	}
-	ext := &trial.External{
-		Addr:       o.broker,
-		Tenant:     o.tenant,
-		Namespace:  o.namespace,
-		Stream:     o.stream,
-		PinSHA256:  o.tlsPin,
-		ServerName: o.serverName,
+	certificate, err := e.readCertificate()
+	if err != nil {
+		return err
 	}
-	if o.tlsCA != "" && o.tlsPin != "" {
-		return cli.Usagef("leave one of them out", "--tls-ca cannot be used with --tls-pin")
-	}
-	if o.tlsCA != "" {
-		pem, err := os.ReadFile(o.tlsCA)
-		if err != nil {
-			return cli.Usagef("give the broker's certificate; brokerd --dev DIR writes it to DIR/cert.pem", "--tls-ca: %w", err)
-		}
-		ext.CAPEM = pem
-	}
-	if o.workload.System != workload.SystemFelix && o.admin != "" {
+	if o.workload.System != workload.SystemFelix && e.adminURL != "" {
 		return cli.Usagef("leave it out", "--broker-admin: only Felix has an admin page")
 	}
-	// The tenant and the token can also come from the environment. Flags take precedence.
-	if tenant, ok := lookupEnv(environ, "FELIX_AUTH_TENANT"); ok && !o.flags.Changed("tenant") {
-		ext.Tenant = tenant
+	token, err := o.readTenantToken()
+	if err != nil {
+		return err
 	}
-	const tokenHint = "give the tenant's token; brokerd --dev DIR writes it to DIR/token"
-	ext.Token, _ = lookupEnv(environ, "FELIX_AUTH_TOKEN")
-	if o.tokenFile != "" {
-		text, err := os.ReadFile(o.tokenFile)
-		if err != nil {
-			return cli.Usagef(tokenHint, "--token: %w", err)
-		}
-		ext.Token = strings.TrimSpace(string(text))
+	admin, err := e.parseAdminURL()
+	if err != nil {
+		return err
 	}
-	if ext.Token == "" && o.workload.System == workload.SystemFelix {
-		return cli.Usagef(tokenHint, "--topology external needs --token FILE")
+	o.external = &trial.External{
+		Addr:       e.address,
+		Tenant:     o.externalTenant(),
+		Token:      token,
+		Namespace:  e.namespace,
+		Stream:     e.stream,
+		CAPEM:      certificate,
+		PinSHA256:  e.pin,
+		ServerName: e.serverName,
+		Admin:      admin,
 	}
-	if o.admin != "" {
-		u, err := url.Parse(o.admin)
-		isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
-		if !isHTTP || u.Host == "" {
-			return cli.Usagef("use the URL that brokerd prints when it starts",
-				"--broker-admin %q: want a URL such as http://127.0.0.1:8080", o.admin)
-		}
-		ext.Admin = u
-	}
-	o.external = ext
 	return nil
+}
+
+// rejectExternalFlags fails if the user gave a flag that needs --topology external.
+func (o *options) rejectExternalFlags() error {
+	for _, name := range externalFlagNames {
+		if name == "token" && o.workload.Topology == workload.TopologyCluster {
+			continue // a cluster reuses --token for the secret that its machines share
+		}
+		if o.flags.Changed(name) {
+			return cli.Usagef("add --topology external, or leave --"+name+" out",
+				"--%s needs --topology external", name)
+		}
+	}
+	return nil
+}
+
+// readCertificate returns the content of the --tls-ca file, or nil without that flag.
+func (e *externalFlags) readCertificate() ([]byte, error) {
+	if e.caFile == "" {
+		return nil, nil
+	}
+	if e.pin != "" {
+		return nil, cli.Usagef("leave one of them out", "--tls-ca cannot be used with --tls-pin")
+	}
+	pem, err := os.ReadFile(e.caFile)
+	if err != nil {
+		return nil, cli.Usagef("give the broker's certificate; brokerd --dev DIR writes it to DIR/cert.pem",
+			"--tls-ca: %w", err)
+	}
+	return pem, nil
+}
+
+// externalTenant returns the tenant from --tenant, or else from the environment, or else the default.
+func (o *options) externalTenant() string {
+	tenant, inEnvironment := lookupEnv(o.environ, "FELIX_AUTH_TENANT")
+	if inEnvironment && !o.flags.Changed("tenant") {
+		return tenant
+	}
+	return o.externalFlags.tenant
+}
+
+// readTenantToken returns the token from the --token file, or else from the environment. Only our own
+// broker, Felix, requires one.
+func (o *options) readTenantToken() (string, error) {
+	const hint = "give the tenant's token; brokerd --dev DIR writes it to DIR/token"
+	token, _ := lookupEnv(o.environ, "FELIX_AUTH_TOKEN")
+	if o.tokenFile != "" {
+		content, err := os.ReadFile(o.tokenFile)
+		if err != nil {
+			return "", cli.Usagef(hint, "--token: %w", err)
+		}
+		token = strings.TrimSpace(string(content))
+	}
+	if token == "" && o.workload.System == workload.SystemFelix {
+		return "", cli.Usagef(hint, "--topology external needs --token FILE")
+	}
+	return token, nil
+}
+
+// parseAdminURL returns the URL of --broker-admin, or nil without that flag.
+func (e *externalFlags) parseAdminURL() (*url.URL, error) {
+	if e.adminURL == "" {
+		return nil, nil
+	}
+	u, err := url.Parse(e.adminURL)
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+	if !isHTTP || u.Host == "" {
+		return nil, cli.Usagef("use the URL that brokerd prints when it starts",
+			"--broker-admin %q: want a URL such as http://127.0.0.1:8080", e.adminURL)
+	}
+	return u, nil
 }

@@ -168,7 +168,7 @@ func flagRows(t *testing.T) []flagRow {
 			g.Cluster.Layout = trial.Layout{{workload.RoleBroker, workload.RoleSubscriber}, {workload.RolePublisher}}
 		}},
 		{"host", "n1", ranks, func(g *given) { g.Cluster.Host = "n1" }},
-		{"join-timeout", "9s", ranks, func(g *given) { g.Cluster.Patience = 9 * time.Second }},
+		{"join-timeout", "9s", ranks, func(g *given) { g.Cluster.JoinTimeout = 9 * time.Second }},
 	}
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -14,18 +15,33 @@ import (
 	"felix/latencydemo/internal/trial"
 )
 
-// prepareOutputs creates the destinations for benchmark results: the directories of --out and --session, and the file of
-// --json. It runs before the measurement, so that a bad path does not cost the user a finished run.
+// This file stores the result of a trial (one benchmark run). The result is a JSON record and some
+// extra files, such as profiles. The user may combine three destinations:
+//
+//	--json FILE    the record, appended as one line; "-" means stdout
+//	--out DIR      the extra files
+//	--session DIR  both, collected over many invocations
+
+// stdoutPath is the value of --json that selects stdout.
+const stdoutPath = "-"
+
+func (o *options) jsonToStdout() bool { return o.jsonOut == stdoutPath }
+
+// wantsFiles reports whether there is a destination for a trial's extra files.
+func (o *options) wantsFiles() bool { return o.outDir != "" || o.session != "" }
+
+// prepareOutputs creates the destinations. It runs before the measurement, so that a bad path does
+// not cost the user a finished run.
 func (o *options) prepareOutputs() error {
-	for _, d := range []struct{ flag, dir string }{{"out", o.outDir}, {"session", o.session}} {
-		if d.dir == "" {
-			continue
-		}
-		if err := os.MkdirAll(d.dir, 0o755); err != nil {
-			return cli.Usagef("give a writable directory", "--%s: %w", d.flag, err)
+	if o.outDir != "" {
+		if err := os.MkdirAll(o.outDir, 0o755); err != nil {
+			return cli.Usagef("give a writable directory", "--out: %w", err)
 		}
 	}
 	if o.session != "" {
+		if err := os.MkdirAll(o.session, 0o755); err != nil {
+			return cli.Usagef("give a writable directory", "--session: %w", err)
+		}
 		if err := checkSession(o.session); err != nil {
 			return err
 		}
@@ -40,64 +56,30 @@ func (o *options) prepareOutputs() error {
 	return nil
 }
 
-func (o *options) jsonToStdout() bool { return o.jsonOut == "-" }
-
-// write stores the record of a trial (one benchmark run) and its extra files, such as profiles, in all requested destinations.
-// If one destination fails, write still tries the others and returns the first error.
+// write stores the outcome of a trial in all destinations. If one of them fails, write still tries
+// the others, and returns the first error.
 func (o *options) write(out *trial.Outcome, stdout io.Writer) error {
 	rec := out.Record
-	var errs []error
-	inSession := false
+	// The record is written last, because it includes the session's ID and the list of extra files.
+	var sessionErr error
 	if o.session != "" {
-		err := joinSession(o.session, rec, o.args)
-		errs = append(errs, err)
-		inSession = err == nil
+		sessionErr = joinSession(o.session, rec, o.args)
 	}
-	// Write the extra files first, because the record lists them.
-	for _, dir := range o.fileDirs(rec.RunID) {
-		rec.Files = []runrecord.File{} // each directory gets the same files
-		for _, name := range slices.Sorted(maps.Keys(out.Extras)) {
-			f, err := runrecord.WriteFile(dir, name, out.Extras[name])
-			if err != nil {
-				errs = append(errs, err)
-				continue
-			}
-			rec.Files = append(rec.Files, f)
-		}
+	filesErr := writeExtraFiles(out, o.fileDirs(rec.RunID))
+	var appendErr error
+	if o.session != "" && sessionErr == nil {
+		appendErr = runrecord.Append(filepath.Join(o.session, runrecord.RecordsFile), rec)
 	}
-	if inSession {
-		errs = append(errs, runrecord.Append(filepath.Join(o.session, runrecord.RecordsFile), rec))
-	}
-	errs = append(errs, o.writeJSON(rec, stdout))
-	for _, err := range errs {
-		if err != nil {
-			return cli.Usagef("not all results were stored: free disk space or choose another place, then run again", "%w", err)
-		}
+	jsonErr := o.writeJSON(rec, stdout)
+
+	if firstErr := cmp.Or(sessionErr, filesErr, appendErr, jsonErr); firstErr != nil {
+		const hint = "not all results were stored: free disk space or choose another place, then run again"
+		return cli.Usagef(hint, "%w", firstErr)
 	}
 	return nil
 }
 
-// writeJSON appends one line of JSON to the --json file, or to stdout for "--json -". Without --json it does nothing.
-func (o *options) writeJSON(l runrecord.Line, stdout io.Writer) error {
-	switch {
-	case o.jsonToStdout():
-		line, err := l.Encode()
-		if err == nil {
-			_, err = stdout.Write(line)
-		}
-		if err != nil {
-			return fmt.Errorf("write the record: %w", err)
-		}
-	case o.jsonOut != "":
-		return runrecord.Append(o.jsonOut, l)
-	}
-	return nil
-}
-
-// wantsFiles reports whether there is a destination for a trial's extra files.
-func (o *options) wantsFiles() bool { return o.outDir != "" || o.session != "" }
-
-// fileDirs returns the directories for the files of one trial.
+// fileDirs returns the directories for the extra files of one trial.
 func (o *options) fileDirs(runID string) []string {
 	var dirs []string
 	severalTrials := o.repeat > 1 || o.pairs > 0
@@ -113,8 +95,51 @@ func (o *options) fileDirs(runID string) []string {
 	return dirs
 }
 
-// prefixWriter prefixes each line with "latencydemo: ". It is used for human-readable output that moves to stderr when stdout
-// carries JSON. Each Write must consist of whole lines.
+// writeExtraFiles writes the extra files of out into each of dirs, and lists them in out.Record. It
+// carries on after an error, and returns the first one.
+func writeExtraFiles(out *trial.Outcome, dirs []string) (firstErr error) {
+	for _, dir := range dirs {
+		written := []runrecord.File{}
+		for _, name := range slices.Sorted(maps.Keys(out.Extras)) {
+			file, err := runrecord.WriteFile(dir, name, out.Extras[name])
+			if err != nil {
+				firstErr = cmp.Or(firstErr, err)
+				continue
+			}
+			written = append(written, file)
+		}
+		out.Record.Files = written // each directory gets the same files, so one list is enough
+	}
+	return firstErr
+}
+
+// writeJSON appends result to the destination of --json, if there is one.
+func (o *options) writeJSON(result runrecord.Line, stdout io.Writer) error {
+	if o.jsonOut == "" {
+		return nil
+	}
+	if !o.jsonToStdout() {
+		return runrecord.Append(o.jsonOut, result)
+	}
+	line, err := result.Encode()
+	if err == nil {
+		_, err = stdout.Write(line)
+	}
+	if err != nil {
+		return fmt.Errorf("write the record: %w", err)
+	}
+	return nil
+}
+
+// textOutput returns the writer for human-readable results: stdout, or stderr if stdout carries JSON.
+func (o *options) textOutput(stdout, stderr io.Writer) io.Writer {
+	if o.jsonToStdout() {
+		return &prefixWriter{w: stderr}
+	}
+	return stdout
+}
+
+// prefixWriter prefixes each line with "latencydemo: ". Each Write must consist of whole lines.
 type prefixWriter struct{ w io.Writer }
 
 func (p *prefixWriter) Write(b []byte) (int, error) {

@@ -12,65 +12,110 @@ import (
 	"felix/internal/workload"
 )
 
-// printPaired prints the result of --against, which compares the real broker (the "case") with a minimal stand-in such as a
-// relay (the "probe"). Each pair is one benchmark run of both. Every figure is printed as a percentage of the probe's value,
-// the most important figure first. Verbose output adds sample sizes and spreads.
+// printPaired prints the result of --against, which compares the workload c on the real broker with
+// probe, the same workload on a minimal stand-in such as a relay. Each pair is one run of both.
+//
+// Every figure is printed as a percentage of the probe's value, the most important figure first.
+// Verbose output adds sample sizes and spreads.
 func printPaired(w io.Writer, c, probe workload.Case, s *runrecord.Paired, verbose bool) {
-	p := cli.NewPage(w)
+	p := pairedPage{Page: cli.NewPage(w), probe: probe.Probe, result: s, verbose: verbose}
 	p.Wide = verbose
-	invalid := s.DroppedByCase + s.DroppedByProbe
-	if s.Pairs+invalid == 0 { // the comparison ended before the first pair finished
+	if s.Pairs+p.invalidPairs() == 0 { // the comparison ended before the first pair finished
 		p.Toned(cli.Bad, "INVALID", "no pair is complete")
 		fmt.Fprint(w, p.String())
 		return
 	}
 	figures := comparedFigures(c, probe) // s.Metrics[i] is the result for figures[i]
-	if primary := &s.Metrics[0]; primary.N > 0 {
-		ratio := percent(*primary.Ratio) + " of " + probe.Probe.String() + intervalText(primary)
-		p.Verdict(cli.Good, "valid", ratio, "%s: %s, n=%s",
-			figures[0].name, figures[0].mediansText(probe, primary), phrase.Count(primary.N, "pair"))
-	}
-	if invalid > 0 { // only a warning, because the figures exclude the invalid pairs
-		p.Toned(cli.Doubtful, "INVALID", "%d of %d pairs: the case was invalid in %d, only %s in %d",
-			invalid, invalid+s.Pairs, s.DroppedByCase, probe.Probe, s.DroppedByProbe)
-	}
+	p.addHeadline(figures[0], &s.Metrics[0])
+	p.addInvalidPairs()
 	for i, f := range figures {
-		m := &s.Metrics[i]
-		if i == 0 && !verbose { // already printed in the first line
-			continue
+		isInHeadline := i == 0
+		if !isInHeadline || verbose {
+			p.addFigure(f, &s.Metrics[i])
 		}
-		if m.N == 0 {
-			if verbose {
-				p.Line(f.name, "n/a: not measured in any valid pair")
-			}
-			continue
-		}
-		text := fmt.Sprintf("%8s%-18s  %s", percent(*m.Ratio), intervalText(m), f.mediansText(probe, m))
-		if m.N != s.Pairs || verbose {
-			text += fmt.Sprintf("   n=%d", m.N)
-		}
-		if verbose && m.CaseSpread != nil && m.ProbeSpread != nil {
-			text += fmt.Sprintf("   spread %.2f and %.2f", *m.CaseSpread, *m.ProbeSpread)
-		}
-		p.Line(f.name, "%s", text)
 	}
-	if slices.ContainsFunc(s.Metrics, tooFewPairs) {
+	p.addFootnotes(c)
+	fmt.Fprint(w, p.String())
+}
+
+// pairedPage collects the lines of printPaired.
+type pairedPage struct {
+	*cli.Page
+	probe   workload.Probe
+	result  *runrecord.Paired
+	verbose bool
+}
+
+func (p pairedPage) invalidPairs() int { return p.result.DroppedByCase + p.result.DroppedByProbe }
+
+// addHeadline adds the most important figure, if any pair measured it.
+func (p pairedPage) addHeadline(f figure, m *runrecord.PairedMetric) {
+	if m.N == 0 {
+		return
+	}
+	ratio := percent(*m.Ratio) + " of " + p.probe.String() + intervalText(m)
+	p.Verdict(cli.Good, "valid", ratio, "%s: %s, n=%s", f.name, p.mediansText(f, m), phrase.Count(m.N, "pair"))
+}
+
+// addInvalidPairs counts the invalid pairs. They only merit a warning, as the figures exclude them.
+func (p pairedPage) addInvalidPairs() {
+	invalid := p.invalidPairs()
+	if invalid == 0 {
+		return
+	}
+	p.Toned(cli.Doubtful, "INVALID", "%d of %d pairs: the case was invalid in %d, only %s in %d",
+		invalid, invalid+p.result.Pairs, p.result.DroppedByCase, p.probe, p.result.DroppedByProbe)
+}
+
+// addFigure adds the line of one figure: the ratio, its interval and the medians of both sides.
+func (p pairedPage) addFigure(f figure, m *runrecord.PairedMetric) {
+	if m.N == 0 {
+		if p.verbose {
+			p.Line(f.name, "n/a: not measured in any valid pair")
+		}
+		return
+	}
+	text := fmt.Sprintf("%8s%-18s  %s", percent(*m.Ratio), intervalText(m), p.mediansText(f, m))
+	if p.verbose || m.N != p.result.Pairs {
+		text += fmt.Sprintf("   n=%d", m.N)
+	}
+	if p.verbose && m.CaseSpread != nil && m.ProbeSpread != nil {
+		text += fmt.Sprintf("   spread %.2f and %.2f", *m.CaseSpread, *m.ProbeSpread)
+	}
+	p.Line(f.name, "%s", text)
+}
+
+// addFootnotes warns of the figures that are easy to misread for the workload c.
+func (p pairedPage) addFootnotes(c workload.Case) {
+	if slices.ContainsFunc(p.result.Metrics, tooFewPairs) {
 		p.Line("", "*: too few pairs for a 95 %% interval: [ ] is the range of all ratios")
 	}
 	switch {
-	case probe.Probe.Hops() == 1:
+	case p.probe.Hops() == 1:
 		p.Line("one hop", "only wire bytes are comparable: through a broker every message crosses the wire twice")
 	case c.MeasuresThroughput():
 		p.Line("p50, p99", "queueing delay, NOT per-message latency: the generators keep the queues full")
 	default:
 		p.Line("", "payload and wire show how fast the load was, not how much the system can carry")
 	}
-	fmt.Fprint(w, p.String())
+}
+
+// mediansText formats the medians of both sides, such as "case 178.0  relay 185.2 MB/s".
+func (p pairedPage) mediansText(f figure, m *runrecord.PairedMetric) string {
+	unit := f.display
+	caseMedian := fmt.Sprintf(unit.format, *m.Case*unit.scale)
+	probeMedian := fmt.Sprintf(unit.format, *m.Probe*unit.scale)
+	text := fmt.Sprintf("case %s  %s %s %s", caseMedian, p.probe, probeMedian, unit.name)
+	if f.roundTrip {
+		text += " (half the round trip)"
+	}
+	return text
 }
 
 func percent(ratio float64) string { return fmt.Sprintf("%.1f %%", 100*ratio) }
 
-// intervalText formats the ratio's confidence interval in percent, such as " [96.2, 104.2]". It returns "" for a single pair.
+// intervalText formats the ratio's confidence interval in percent, such as " [96.2, 104.2]".
+// It returns "" for a single pair.
 func intervalText(m *runrecord.PairedMetric) string {
 	if m.Coverage == nil {
 		return ""
@@ -82,18 +127,8 @@ func intervalText(m *runrecord.PairedMetric) string {
 	return fmt.Sprintf(" [%.1f, %.1f]%s", *m.Low*100, *m.High*100, star)
 }
 
-// tooFewPairs reports whether there are too few pairs for a 95 % confidence interval. The interval in m is then simply the
-// range of the observed ratios.
+// tooFewPairs reports whether there are too few pairs for a 95 % confidence interval. The interval
+// in m is then simply the range of the observed ratios.
 func tooFewPairs(m runrecord.PairedMetric) bool {
 	return m.Coverage != nil && *m.Coverage < cells.Confidence
-}
-
-// mediansText formats the medians of both sides, such as "case 178.0  relay 185.2 MB/s".
-func (f figure) mediansText(probe workload.Case, m *runrecord.PairedMetric) string {
-	note := ""
-	if f.roundTrip {
-		note = " (half the round trip)"
-	}
-	caseMedian, probeMedian := fmt.Sprintf(f.format, *m.Case*f.scale), fmt.Sprintf(f.format, *m.Probe*f.scale)
-	return fmt.Sprintf("case %s  %s %s %s%s", caseMedian, probe.Probe, probeMedian, f.printedUnit, note)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"time"
@@ -14,9 +15,20 @@ const (
 	progressBarWidth = 24                     // in characters
 )
 
-// showProgress displays the progress of a benchmark run in a status line on stderr: the current phase and, while measuring, a
-// progress bar, the time left and the message rate. It does nothing if stderr is not a terminal. Calling stop clears the line.
-func showProgress(plan *trial.Plan, stderr io.Writer) (stop func()) {
+// runWithProgress runs one trial (benchmark run) and shows its progress in a status line on stderr.
+// There is no such line if stderr is not a terminal, or if the user gave "--json -".
+func runWithProgress(ctx context.Context, o *options, plan *trial.Plan, stderr io.Writer) (*trial.Outcome, error) {
+	// A child process always gets "--json -" from its parent, regardless of the user's flags.
+	userWantsJSON := o.jsonToStdout() && !o.hasParent()
+	if !userWantsJSON {
+		clearLine := showProgress(plan, stderr)
+		defer clearLine()
+	}
+	return trial.Run(ctx, plan)
+}
+
+// showProgress sets plan.Progress to a callback that redraws the status line, if stderr is a terminal.
+func showProgress(plan *trial.Plan, stderr io.Writer) (clearLine func()) {
 	live := cli.NewLive(stderr)
 	if !live.Shown() {
 		return func() {}
@@ -32,21 +44,24 @@ func showProgress(plan *trial.Plan, stderr io.Writer) (stop func()) {
 	return func() { live.Show("") }
 }
 
-// progressText describes the state of a run in one line.
+// progressText describes the state of a run in one line: the current phase and, while measuring, a
+// progress bar, the time left and the message rate.
 func progressText(p trial.Progress) string {
 	text := fmt.Sprintf("%-11s ", p.Phase)
 	if p.Phase != trial.PhaseMeasure {
 		return text + fmt.Sprintf("%.1f s", p.Elapsed.Seconds())
 	}
-	text += cli.Bar(p.Share, progressBarWidth)
-	// Share is the completed fraction of the measurement. Extrapolating from a tiny fraction would make the estimate jump.
-	const minShareForEstimate = 0.02
-	if p.Share > minShareForEstimate {
-		left := time.Duration((1 - p.Share) / p.Share * float64(p.Measured))
+	done := p.Share // the completed fraction of the measurement, which has taken p.Measured
+	text += cli.Bar(done, progressBarWidth)
+
+	const minDoneForEstimate = 0.02 // extrapolating from less would make the estimate jump
+	if done > minDoneForEstimate {
+		left := time.Duration((1 - done) / done * float64(p.Measured))
 		text += fmt.Sprintf("  %.0f s left", left.Seconds())
 	}
 	if p.Measured > 0 {
-		text += fmt.Sprintf("   %s msg/s", thousands(float64(p.Delivered)/p.Measured.Seconds()))
+		msgsPerSec := float64(p.Delivered) / p.Measured.Seconds()
+		text += fmt.Sprintf("   %s msg/s", thousands(msgsPerSec))
 	}
 	return text
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
 
@@ -12,8 +11,11 @@ import (
 	"felix/latencydemo/internal/trial"
 )
 
-// trials runs the series of trials (benchmark runs) of --repeat or --against, one after another, and prints each result as soon
-// as it is available.
+// trials runs a series of trials (benchmark runs), one after another, and prints each result as soon
+// as it is available. There are two kinds of series:
+//
+//   - --repeat runs the same workload several times.
+//   - --against runs two workloads, the arms of a comparison, in pairs of one trial each.
 type trials struct {
 	options   *options
 	plan      *trial.Plan
@@ -24,23 +26,24 @@ type trials struct {
 	lastSaved int            // highest trial number in the --session directory before this series
 }
 
+// saveFunc stores the outcome of a trial.
+type saveFunc func(session.Trial, *trial.Outcome) error
+
 func newTrials(o *options, plan *trial.Plan, stdout, stderr io.Writer) *trials {
-	x := &trials{options: o, plan: plan, stdout: stdout, stderr: stderr, text: stdout}
-	if o.jsonToStdout() {
-		x.text = &prefixWriter{w: stderr}
+	return &trials{
+		options: o,
+		plan:    plan,
+		stdout:  stdout,
+		stderr:  stderr,
+		text:    o.textOutput(stdout, stderr),
 	}
-	return x
 }
 
 // repeat runs the trials of --repeat, prints their statistics and returns the exit code.
 func (x *trials) repeat(stop cli.Stops) int {
 	o := x.options
-	isolation := "each in a fresh process"
-	if o.sameProcess {
-		isolation = "all in one process"
-	}
-	header := fmt.Sprintf("case        %s\nrepeat      %d trials, %s\n", x.plan.Case.Key(), o.repeat, isolation)
-	arm := newArm("", x.plan.Case, withoutFlags(o.flags, o.args, parentFlags...))
+	childFlags := withoutFlags(o.flags, o.args, parentFlags...)
+	design := &session.Blocks{Arm: newArm("", x.plan.Case, childFlags), Trials: o.repeat}
 	if o.session != "" {
 		var err error
 		if x.lastSaved, err = lastTrial(o.session); err != nil {
@@ -48,7 +51,7 @@ func (x *trials) repeat(stop cli.Stops) int {
 		}
 	}
 	save := func(_ session.Trial, out *trial.Outcome) error { return o.write(out, x.stdout) }
-	code := x.run(stop, &session.Blocks{Arm: arm, Trials: o.repeat}, header, save)
+	code := x.run(stop, design, x.repeatHeader(), save)
 	if code == exitUsage {
 		return code
 	}
@@ -67,61 +70,110 @@ func (x *trials) repeat(stop cli.Stops) int {
 	return code
 }
 
-// run runs trials in the order that design chooses. It prints header before the first result and calls save for each record.
-// A failed trial does not end the series. The series ends early if the user interrupts it, if a trial rejects the flags or
-// settings, or if save fails.
+func (x *trials) repeatHeader() string {
+	isolation := "each in a fresh process"
+	if x.options.sameProcess {
+		isolation = "all in one process"
+	}
+	return fmt.Sprintf("case        %s\nrepeat      %d trials, %s\n", x.plan.Case.Key(), x.options.repeat, isolation)
+}
+
+// run runs trials in the order that design chooses. It prints header before the first result and
+// calls save for each record. A failed trial does not end the series. The series ends early if the
+// user interrupts it, if a trial rejects the flags or settings, or if save fails.
 //
-// The exit code is exitUsage if the first trial rejects the flags or settings, and exitInvalid if save fails. Otherwise it is
-// exitValid, even if trials are invalid: the caller must check x.done.
-func (x *trials) run(stop cli.Stops, design session.Design, header string, save func(session.Trial, *trial.Outcome) error) int {
-	for t, more := design.Next(nil); more && stop.Soft.Err() == nil; t, more = design.Next(x.done) {
-		out, err := x.runTrial(stop, t)
-		isUsageError := errors.As(err, new(*cli.UsageError))
-		if isUsageError && t.Slot.Trial == 1 { // with --against, both trials of the warm-up pair are number 1
+// The exit code is exitUsage if the first trial rejects the flags or settings, and exitInvalid if save
+// fails. Otherwise it is exitValid, even if trials are invalid: the caller must check x.done.
+func (x *trials) run(stop cli.Stops, design session.Design, header string, save saveFunc) int {
+	for {
+		t, more := design.Next(x.done)
+		if !more || stop.Soft.Err() != nil {
+			return exitValid
+		}
+		out, trialErr := x.runTrial(stop, t)
+		flagsRejected := isUsageError(trialErr)
+		if flagsRejected && t.Slot.Trial == 1 { // both trials of the first pair are number 1
 			return exitUsage
 		}
 		if len(x.done) == 0 {
 			fmt.Fprint(x.text, header)
 		}
-		number := x.lastSaved + t.Slot.Trial
-		label := fmt.Sprintf("trial %-5d", number)
-		inPair := t.Arm.Name != "" // --against runs pairs, one trial per named arm (side of the comparison)
-		if inPair {
-			number = t.Pair
-			label = fmt.Sprintf("%-17s", fmt.Sprintf("pair %d %s", t.Pair, t.Arm.Name))
+
+		var saveErr error
+		if trialErr == nil {
+			saveErr = x.addResult(t, out, save)
+		} else {
+			saveErr = x.addFailure(stop, t, trialErr, save)
 		}
-		if err != nil {
-			fmt.Fprintf(x.text, "%s FAILED: %v\n", label, err)
-			interrupted := stop.Soft.Err() != nil
-			if isUsageError || inPair || interrupted { // count the trial, but do not save a record
-				text := err.Error()
-				x.done = append(x.done, session.Done{Trial: t, Record: &runrecord.Record{Error: &text}})
-				if isUsageError {
-					break
-				}
-				continue
-			}
-			out = x.plan.Failed(err)
+		if saveErr != nil {
+			return failWith(x.stderr, exitInvalid, saveErr)
 		}
-		rec := out.Record
-		order := x.lastSaved + len(x.done) + 1
-		rec.Trial, rec.Order = &number, &order
-		if inPair {
-			rec.Pair = &number
-		}
-		rec.Command = x.options.args // the command for the whole series; rec.Rerun repeats only this trial
-		x.done = append(x.done, session.Done{Trial: t, Record: rec})
-		if err == nil {
-			printTrial(x.text, label, rec, x.options.verbose)
-		}
-		if err := save(t, out); err != nil {
-			return failWith(x.stderr, exitInvalid, err)
+		if flagsRejected {
+			return exitValid
 		}
 	}
-	return exitValid
 }
 
-// newArm returns an arm that runs the single workload c with the given flags. --repeat uses one unnamed arm.
+// addResult counts, prints and saves a trial that produced a record.
+func (x *trials) addResult(t session.Trial, out *trial.Outcome, save saveFunc) error {
+	x.addRecord(t, out.Record)
+	printTrial(x.text, x.label(t), out.Record, x.options.verbose)
+	return save(t, out)
+}
+
+// addFailure prints and counts a trial that produced no record. It saves a record of the failure only
+// for --repeat, and only if neither wrong flags nor an interrupt can explain it.
+func (x *trials) addFailure(stop cli.Stops, t session.Trial, trialErr error, save saveFunc) error {
+	fmt.Fprintf(x.text, "%s FAILED: %v\n", x.label(t), trialErr)
+	interrupted := stop.Soft.Err() != nil
+	if isInPair(t) || isUsageError(trialErr) || interrupted {
+		message := trialErr.Error()
+		x.done = append(x.done, session.Done{Trial: t, Record: &runrecord.Record{Error: &message}})
+		return nil
+	}
+	out := x.plan.FailedOutcome(trialErr)
+	x.addRecord(t, out.Record)
+	return save(t, out)
+}
+
+// addRecord marks rec with its place in the series, and appends it to x.done.
+func (x *trials) addRecord(t session.Trial, rec *runrecord.Record) {
+	number := x.number(t)
+	order := x.lastSaved + len(x.done) + 1
+	rec.Trial = &number
+	rec.Order = &order
+	if isInPair(t) {
+		rec.Pair = &number
+	}
+	rec.Command = x.options.args // runs the whole series; rec.Rerun repeats only this trial
+	x.done = append(x.done, session.Done{Trial: t, Record: rec})
+}
+
+// number returns the number under which t is shown and saved. The trials of a pair share its number.
+func (x *trials) number(t session.Trial) int {
+	if isInPair(t) {
+		return t.Pair
+	}
+	return x.lastSaved + t.Slot.Trial
+}
+
+// label returns the padded start of t's line, such as "trial 3" or "pair 3 relay".
+func (x *trials) label(t session.Trial) string {
+	if isInPair(t) {
+		name := fmt.Sprintf("pair %d %s", x.number(t), t.Arm.Name)
+		return fmt.Sprintf("%-17s", name)
+	}
+	return fmt.Sprintf("trial %-5d", x.number(t))
+}
+
+// isInPair reports whether t belongs to --against, whose arms have names. The arm of --repeat has none.
+func isInPair(t session.Trial) bool { return t.Arm.Name != "" }
+
+// newArm returns an arm that runs the single workload c with the given flags.
 func newArm(name string, c workload.Case, flags []string) *session.Arm {
-	return &session.Arm{Name: name, Grid: &workload.Grid{Cells: []workload.Cell{{Case: c}}}, Flags: [][]string{flags}}
+	return &session.Arm{
+		Name:  name,
+		Grid:  &workload.Grid{Cells: []workload.Cell{{Case: c}}},
+		Flags: [][]string{flags},
+	}
 }

@@ -11,46 +11,76 @@ import (
 	"felix/latencydemo/internal/trial"
 )
 
-// runTrial runs one trial (benchmark run) of a --repeat or --against series. By default it starts this executable as a child
-// process and collects the child's JSON record. With --same-process, the trial runs in the current process.
-// The error is a *cli.UsageError if the trial rejects the flags or settings.
+// runTrial runs one trial (benchmark run) of a --repeat or --against series. The trial gets a
+// process of its own, unless --same-process is given. The error is a *cli.UsageError if the trial
+// rejects the flags or settings.
 func (x *trials) runTrial(stop cli.Stops, t session.Trial) (*trial.Outcome, error) {
 	if x.options.sameProcess {
-		cancelExit := exitAtSecondStop(stop, 0) // there is no child process that a second Ctrl-C could kill
-		defer cancelExit()
-		out, err := runWithProgress(stop.Soft, x.options, x.plan, x.stderr)
-		if err != nil {
-			fail(x.stderr, err) // print the error, as a child process would
-		}
-		return out, err
+		return x.runInThisProcess(stop)
 	}
+	return x.runInChildProcess(stop, t)
+}
+
+func (x *trials) runInThisProcess(stop cli.Stops) (*trial.Outcome, error) {
+	// There is no child process that a second Ctrl-C could kill, so it ends this one at once.
+	const exitDelay = 0
+	cancelExit := exitAtSecondStop(stop, exitDelay)
+	defer cancelExit()
+
+	out, err := runWithProgress(stop.Soft, x.options, x.plan, x.stderr)
+	if err != nil {
+		fail(x.stderr, err) // print the error, as a child process would
+	}
+	return out, err
+}
+
+// runInChildProcess starts this executable again with the flags of t, and collects its results.
+// The child prints its record as JSON, and writes extra files, such as profiles, to a temporary
+// directory.
+func (x *trials) runInChildProcess(stop cli.Stops, t session.Trial) (*trial.Outcome, error) {
 	exe, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("find the binary that runs a trial: %w", err)
 	}
-	child := session.Process{Binary: exe, Args: t.Arm.Flags[t.Cell], Env: t.Arm.Environ(), Stderr: x.stderr}
+	filesDir := ""
 	if x.options.wantsFiles() {
-		// The child writes extra files, such as profiles, to a temporary directory. readOutcome loads them into memory.
-		if child.Out, err = os.MkdirTemp("", "latencydemo-"); err != nil {
+		filesDir, err = os.MkdirTemp("", "latencydemo-")
+		if err != nil {
 			return nil, fmt.Errorf("files of a trial: %w", err)
 		}
-		defer func() { _ = os.RemoveAll(child.Out) }() // best effort: the OS cleans up its temporary directory
+		// Removal is best effort: the OS cleans up its temporary directory.
+		defer func() { _ = os.RemoveAll(filesDir) }()
+	}
+
+	child := session.Process{
+		Binary: exe,
+		Args:   t.Arm.Flags[t.Cell],
+		Env:    t.Arm.Environ(),
+		Out:    filesDir,
+		Stderr: x.stderr,
 	}
 	ending, err := child.Run(stop)
 	if err != nil {
 		return nil, err
 	}
 	if ending.Record == nil {
-		err = fmt.Errorf("the runner left no record: %s: %w", ending.Describe(0), ending.NoRecord)
-		if ending.ExitCode == exitUsage {
-			err = &cli.UsageError{Err: err}
-		}
-		return nil, err
+		return nil, noRecordError(ending)
 	}
-	return readOutcome(ending.Record, child.Out)
+	return readOutcome(ending.Record, filesDir)
 }
 
-// readOutcome returns a record together with the files that its trial wrote into dir. If dir is "", there are no files.
+// noRecordError explains why a child process ended without printing a record.
+func noRecordError(ending *session.Ending) error {
+	const noTimeout = 0
+	err := fmt.Errorf("the runner left no record: %s: %w", ending.Describe(noTimeout), ending.NoRecord)
+	if ending.ExitCode == exitUsage {
+		return &cli.UsageError{Err: err}
+	}
+	return err
+}
+
+// readOutcome returns a record together with the files that its trial wrote into dir. If dir is
+// "", there are no files.
 func readOutcome(rec *runrecord.Record, dir string) (*trial.Outcome, error) {
 	out := &trial.Outcome{Record: rec, Extras: map[string][]byte{}}
 	if dir == "" {
@@ -60,10 +90,12 @@ func readOutcome(rec *runrecord.Record, dir string) (*trial.Outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, e := range entries {
-		if out.Extras[e.Name()], err = os.ReadFile(filepath.Join(dir, e.Name())); err != nil {
+	for _, entry := range entries {
+		content, err := os.ReadFile(filepath.Join(dir, entry.Name()))
+		if err != nil {
 			return nil, err
 		}
+		out.Extras[entry.Name()] = content
 	}
 	return out, nil
 }

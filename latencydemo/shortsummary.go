@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -11,13 +10,12 @@ import (
 	"felix/internal/cli"
 	"felix/internal/host"
 	"felix/internal/optional"
-	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
 
-// This file builds the short summary of a benchmark run, which latencydemo prints without -v. The verdict comes first, followed
-// by the notable details. For example (abridged):
+// This file builds the short summary of a benchmark run, which latencydemo prints without -v. The
+// verdict comes first, followed by the notable details. For example (abridged):
 //
 //	valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber
 //	queueing    p50 56.4 ms  p90 80.7 ms  p99 87.4 ms   time in full queues, NOT per-message latency
@@ -30,116 +28,61 @@ const briefLines = 18
 // verboseHint is shown wherever the short summary omits something.
 const verboseHint = "-v shows everything"
 
-// brief adds the lines below the verdict, the most important ones first.
+// brief adds the lines below the verdict. The most important ones come first, because those beyond
+// briefLines are cut off.
 func (s *summary) brief() {
-	if s.run.Counts.Published > 0 || s.run.Counts.Delivered > 0 { // otherwise nothing was measured
-		s.overTime()
-		s.percentiles()
-		s.losses()
+	const maxMissingRanges = 2
+	measured := s.run.Counts.Published > 0 || s.run.Counts.Delivered > 0
+	if measured {
+		s.rateOverTime()
+		s.briefLatency()
+		s.deliveredAndDropped()
+		s.anomalies()
+		s.missingRanges(maxMissingRanges)
 		s.briefTenants()
 		s.briefWaits()
 		s.briefStages()
 		s.heldBack()
 	}
-	var noise []string
-	if n := s.run.Host.Noise; n != nil && n.Grade != string(host.Quiet) {
-		noise = append(noise, noiseText(n))
-	}
-	printWarnings(s.Page, s.run.Warnings, noise, false)
-	label := "case"
-	if s.run.Case.Probe != workload.ProbeNone {
-		label = "probe"
-	}
-	s.Line(label, "%s", s.run.Case.Key)
+	s.briefWarnings()
+	s.briefCase()
 	s.machines()
 	s.briefCost()
 	s.Limit(briefLines, verboseHint)
 }
 
-// verdict adds the first lines: whether the run is valid, and its main result.
-func (s *summary) verdict() {
-	figure, text := s.mainFigure()
-	if s.run.Valid {
-		s.Verdict(cli.Good, "valid", figure, "%s", text)
-	}
-	const maxReasons = 3
-	for i, reason := range s.run.Reasons {
-		if i == maxReasons && !s.Wide { // Wide is set by -v
-			s.Line("", "and %d more reasons: %s", len(s.run.Reasons)-maxReasons, verboseHint)
-			break
-		}
-		s.Toned(cli.Bad, "INVALID RUN", "%s", reason)
-	}
-	if !s.run.Valid && figure != "" {
-		s.Line("do not use", "%s   %s", figure, text)
-	}
-	printPromise(s.Page, s.run.Case.System, s.run.Promise.String())
-	if len(s.run.Perturbed) > 0 {
-		s.Toned(cli.Doubtful, "perturbed", "by %s: do not compare this run with others", strings.Join(s.run.Perturbed, ", "))
-	}
-}
-
-// mainFigure returns the main result for this kind of workload, such as "178.0 MB/s", and a text that explains the figure.
-// The figure is "" if nothing was measured.
-func (s *summary) mainFigure() (figure, text string) {
-	r, c := s.run, &s.run.Case
-	latency, name := s.mainLatency()
-	switch {
-	case r.Counts.Published == 0 && r.Counts.Delivered == 0:
-		return "", ""
-	case c.Burst > 0 && !r.Counts.ExpectedUnknown:
-		return fmt.Sprintf("%d of %d", r.Counts.Delivered, r.Counts.Expected), "deliveries of a burst arrived"
-	case c.Ramp > 0:
-		if r.Rates.CapacityMsgsPerSec == nil {
-			return "no capacity", "of " + phrase.Plural(r.Counts.Delivered, "delivery", "deliveries")
-		}
-		return thousands(*r.Rates.CapacityMsgsPerSec) + " messages/s", "is the highest rate that the system followed"
-	case c.MeasuresThroughput():
-		return s.throughputFigure()
-	case latency != nil && latency.P50Ns != nil:
-		return duration(*latency.P50Ns), "median " + name + " of " + phrase.Count(latency.N, "message")
-	}
-	return "no median", "of only " + phrase.Plural(r.Counts.Delivered, "delivery", "deliveries")
-}
-
-func (s *summary) throughputFigure() (figure, text string) {
-	rates := &s.run.Rates
-	if rates.DeliveredMsgsPerSec == nil || rates.DeliveredBytesPerSec == nil {
-		return "no rate", "of only " + phrase.Plural(s.run.Counts.Delivered, "delivery", "deliveries")
-	}
-	messages := thousands(*rates.DeliveredMsgsPerSec) + " msg/s"
-	text = "delivered to " + phrase.Count(len(s.run.Subscribers), "subscriber")
-	if workload.Grade(s.run.SizeGrade) == workload.GradeCapped { // ended by --max-deliveries
-		text += "   [capped]"
-	}
-	if s.run.Case.Payload == 0 { // empty messages have no meaningful byte rate
-		return messages, text
-	}
-	return inMB(*rates.DeliveredBytesPerSec) + " MB/s", messages + " " + text
-}
-
-// overTime adds a sparkline of the delivery rate, if the main result of the run is a rate.
-func (s *summary) overTime() {
+// rateOverTime adds a sparkline of the delivery rate, if the main result of the run is a rate.
+func (s *summary) rateOverTime() {
 	const minIntervals = 3 // fewer intervals show no trend
 	if !s.run.Case.MeasuresRate() || len(s.run.Intervals) < minIntervals {
 		return
 	}
-	unit := "B/s"
-	var rates []float64
-	startNs := int64(0)
-	for _, interval := range s.run.Intervals {
+	rates, baseUnit := deliveryRates(s.run)
+	points := downsample(rates, maxSparklineWidth)
+	highest := slices.Max(points)
+	unit := cells.UnitOf(baseUnit, highest)
+	s.Line("over time", "%s   up to %s %s, in %s",
+		cli.Blocks(points), unit.Number(highest), unit.Name, duration(s.run.Rates.WindowNs))
+}
+
+// deliveryRates returns the delivery rate in each interval of a run: in bytes per second, or in
+// messages per second if the messages are empty.
+func deliveryRates(r *runrecord.Record) (rates []float64, unit string) {
+	emptyMessages := r.Case.Payload == 0
+	var startNs int64
+	for _, interval := range r.Intervals {
 		delivered := interval.DeliveredBytes
-		if s.run.Case.Payload == 0 {
-			delivered, unit = interval.Delivered, "msg/s"
+		if emptyMessages {
+			delivered = interval.Delivered
 		}
 		lengthNs := max(1, interval.AtNs-startNs)
 		rates = append(rates, float64(delivered)/float64(lengthNs)*1e9)
 		startNs = interval.AtNs
 	}
-	rates = downsample(rates, maxSparklineWidth)
-	highest := slices.Max(rates)
-	u := cells.UnitOf(unit, highest)
-	s.Line("over time", "%s   up to %s %s, in %s", cli.Blocks(rates), u.Number(highest), u.Name, duration(s.run.Rates.WindowNs))
+	if emptyMessages {
+		return rates, "msg/s"
+	}
+	return rates, "B/s"
 }
 
 // maxSparklineWidth is the maximum number of characters in the sparkline of a series.
@@ -159,44 +102,56 @@ func downsample(values []float64, n int) []float64 {
 	return means
 }
 
-// percentiles adds a line of percentiles. For latencies, it also draws their distribution.
-func (s *summary) percentiles() {
+// briefLatency adds a line of percentiles. If they are latencies rather than times in full queues,
+// it also draws their distribution.
+func (s *summary) briefLatency() {
 	d, name := s.mainLatency()
 	if d == nil || d.N == 0 {
 		return
 	}
-	var parts []string
-	for _, p := range []struct {
-		name string
-		ns   *int64
-	}{{"p50", d.P50Ns}, {"p90", d.P90Ns}, {"p99", d.P99Ns}, {"p99.9", d.P999Ns}, {"max", d.MaxNs}} {
-		if p.ns != nil {
-			parts = append(parts, p.name+" "+duration(*p.ns))
-		}
-	}
+	parts := knownPercentiles(d)
 	if s.run.Latency.Kind == workload.KindQueueingDelay {
-		parts = parts[:min(3, len(parts))] // p50, p90 and p99
-		s.Line("queueing", "%s   time in full queues, NOT per-message latency", strings.Join(parts, "  "))
+		const maxParts = 3 // p50, p90 and p99, if they are known
+		shown := parts[:min(maxParts, len(parts))]
+		s.Line("queueing", "%s   time in full queues, NOT per-message latency", strings.Join(shown, "  "))
 		return
 	}
 	s.Line(name, "%s  n=%d", strings.Join(parts, "  "), d.N)
-	const columns = 50
-	if bins, err := cells.BinsOf(d, columns); err == nil && bins != nil && bins.SlowestNs > bins.FastestNs {
-		counts := make([]float64, columns)
-		for i, n := range bins.Counts {
-			counts[i] = float64(n)
-		}
-		s.Line("", "%s %s %s   (log scale)", duration(bins.FastestNs), cli.Blocks(counts), duration(bins.SlowestNs))
-	}
+	s.latencySparkline(d)
 	s.waking()
 }
 
-// losses adds lines about the messages that did not arrive exactly once and in order.
-func (s *summary) losses() {
-	s.deliveredAndDropped()
-	s.anomalies()
-	const maxRanges = 2
-	s.missingRanges(maxRanges)
+// knownPercentiles returns a text such as "p50 115 us" for each percentile that has enough samples.
+func knownPercentiles(d *runrecord.Distribution) []string {
+	var parts []string
+	addIfKnown := func(name string, ns *int64) {
+		if ns != nil {
+			parts = append(parts, name+" "+duration(*ns))
+		}
+	}
+	addIfKnown("p50", d.P50Ns)
+	addIfKnown("p90", d.P90Ns)
+	addIfKnown("p99", d.P99Ns)
+	addIfKnown("p99.9", d.P999Ns)
+	addIfKnown("max", d.MaxNs)
+	return parts
+}
+
+// latencySparkline draws the histogram of d, from the fastest message to the slowest.
+func (s *summary) latencySparkline(d *runrecord.Distribution) {
+	const columns = 50
+	bins, err := cells.BinsOf(d, columns)
+	if err != nil || bins == nil {
+		return // the histogram is damaged or absent; the percentiles do not depend on it
+	}
+	if bins.SlowestNs <= bins.FastestNs {
+		return // there is no range to draw
+	}
+	counts := make([]float64, columns)
+	for i, n := range bins.Counts {
+		counts[i] = float64(n)
+	}
+	s.Line("", "%s %s %s   (log scale)", duration(bins.FastestNs), cli.Blocks(counts), duration(bins.SlowestNs))
 }
 
 // briefTenants adds a line for each tenant.
@@ -214,16 +169,19 @@ func (s *summary) briefTenants() {
 	}
 }
 
-// briefWaits lists the checkpoints (bounded queues between publisher and subscriber) that blocked for more than 1 % of the run.
+// briefWaits lists the checkpoints at which messages waited for a notable time. Checkpoints are the
+// numbered, bounded queues between publisher and subscriber.
 func (s *summary) briefWaits() {
+	const firstCheckpoint = 1
 	var parts []string
 	for _, p := range s.run.Checkpoints {
 		// A flood publishes as fast as possible, so its publishers always block at the first checkpoint.
-		if p.Number == 1 && s.run.Case.Load == workload.LoadFlood {
+		if p.Number == firstCheckpoint && s.run.Case.Load == workload.LoadFlood {
 			continue
 		}
-		if ns := optional.OrZero(p.BlockedNs); ns > s.run.Rates.WindowNs/100 {
-			parts = append(parts, fmt.Sprintf("%s (%d) %s", p.Name, p.Number, duration(ns)))
+		if blockedNotably(&p, s.run.Rates.WindowNs) {
+			blocked := duration(optional.OrZero(p.BlockedNs))
+			parts = append(parts, fmt.Sprintf("%s (%d) %s", p.Name, p.Number, blocked))
 		}
 	}
 	if len(parts) > 0 {
@@ -231,53 +189,58 @@ func (s *summary) briefWaits() {
 	}
 }
 
-// briefStages lists the stages between publisher and subscriber that contribute most to the mean latency.
+// briefStages lists the stages between publisher and subscriber that contribute most to the mean
+// latency.
 func (s *summary) briefStages() {
-	traces := s.run.Traces
-	if traces == nil || traces.Whole == 0 { // no delivery was traced through all stages
+	const (
+		maxStages  = 3
+		minPercent = 5
+	)
+	totalNs := sumOfMeansNs(s.run.Stages)
+	if !s.hasWholeTraces() || totalNs == 0 {
 		return
 	}
-	var total int64
-	for _, stage := range s.run.Stages {
-		total += optional.OrZero(stage.MeanNs)
-	}
-	if total == 0 {
-		return
-	}
-	slowestFirst := slices.Clone(s.run.Stages)
-	slices.SortStableFunc(slowestFirst, func(a, b runrecord.Stage) int {
-		return cmp.Compare(optional.OrZero(b.MeanNs), optional.OrZero(a.MeanNs))
-	})
-	share := func(ns int64) string { return fmt.Sprintf("%.0f %%", 100*float64(ns)/float64(total)) }
-	const maxStages, minPercent = 3, 5
+	share := func(ns int64) string { return fmt.Sprintf("%.0f %%", 100*float64(ns)/float64(totalNs)) }
+
 	var parts []string
-	rest := total
-	for _, stage := range slowestFirst[:min(maxStages, len(slowestFirst))] {
-		if ns := optional.OrZero(stage.MeanNs); 100*ns >= minPercent*total {
+	restNs := totalNs
+	for _, stage := range slowestStages(s.run.Stages, maxStages) {
+		ns := optional.OrZero(stage.MeanNs)
+		if 100*ns >= minPercent*totalNs {
 			parts = append(parts, stage.Name+" "+share(ns))
-			rest -= ns
+			restNs -= ns
 		}
 	}
 	_, name := s.mainLatency()
-	s.Line("stages", "%s  the rest %s   of the mean %s, %s%s", strings.Join(parts, "  "), share(rest), name,
-		preciseDuration(traces.MeanEndToEndNs), reconciledText(traces))
+	mean := preciseDuration(s.run.Traces.MeanEndToEndNs)
+	s.Line("stages", "%s  the rest %s   of the mean %s, %s%s",
+		strings.Join(parts, "  "), share(restNs), name, mean, doubtSuffix(s.run.Traces))
 }
 
-// briefCost adds the CPU time per GB for a throughput run with a payload, and the CPU time per delivery otherwise.
-func (s *summary) briefCost() {
-	if perGB := runrecord.CPUSecondsPerGB.Value(s.run); s.run.Case.MeasuresThroughput() && !math.IsNaN(perGB) {
-		s.Line("cost", "%.1f CPU s per GB delivered", perGB)
-		return
-	}
-	cpuNs := s.run.UserNs() + s.run.SystemNs()
-	if n := float64(s.run.Counts.Delivered); n > 0 && !math.IsNaN(cpuNs) {
-		s.Line("cost", "%.1f us CPU a delivery", cpuNs/1e3/n)
-	}
+// slowestStages returns up to n stages with the highest mean times, the slowest first.
+func slowestStages(stages []runrecord.Stage, n int) []runrecord.Stage {
+	sorted := slices.Clone(stages)
+	slices.SortStableFunc(sorted, func(a, b runrecord.Stage) int {
+		return cmp.Compare(optional.OrZero(b.MeanNs), optional.OrZero(a.MeanNs))
+	})
+	return sorted[:min(n, len(sorted))]
 }
 
-// printPromise adds the delivery guarantee of a third-party system, if known. It adds nothing for Felix, our own broker.
-func printPromise(p *cli.Page, system workload.System, promise string) {
-	if promise != "" && system != workload.SystemFelix {
-		p.Line("promise", "%s: %s", system, promise)
+// briefWarnings adds the warnings, and the background load of the machine unless it was quiet.
+func (s *summary) briefWarnings() {
+	var machineNotes []string
+	if noise := s.run.Host.Noise; noise != nil && noise.Grade != string(host.Quiet) {
+		machineNotes = append(machineNotes, noiseText(noise))
 	}
+	const verbose = false
+	printWarnings(s.Page, s.run.Warnings, machineNotes, verbose)
+}
+
+// briefCase identifies the workload.
+func (s *summary) briefCase() {
+	label := "case"
+	if s.run.Case.Probe != workload.ProbeNone {
+		label = "probe"
+	}
+	s.Line(label, "%s", s.run.Case.Key)
 }

@@ -13,19 +13,14 @@ import (
 	"felix/internal/verdict"
 )
 
-// reportAA reports how reliable the gate (the regression check) is on this machine, and returns the exit code. In an A/A
-// experiment base and head are the same build, so every regression that the gate finds is a false alarm.
-//
-// The result is printed and saved as verdict.json. The measured noise is saved too, for use with --noise-floor.
+// This file reports the result of matrix aa, which shows how reliable the gate (the regression
+// check) is on this machine. Base and head are the same build, so every regression that the gate
+// finds is a false alarm, and every difference between them is noise.
+
+// reportAA prints the result, saves it as verdict.json and returns the exit code. It also saves the
+// measured noise, for use with --noise-floor.
 func (x *experiment) reportAA() (int, error) {
-	// A cell is one benchmark case. A pair is one trial of base and one of head.
-	cells, err := verdict.Pairs(x.records(), x.armFactors()...)
-	var r verdict.AAResult
-	if err != nil {
-		r = verdict.AAResult{Outcome: verdict.CannotJudge, Reasons: []string{err.Error()}}
-	} else {
-		r = verdict.AA(x.spec, cells)
-	}
+	r := x.judgeAA()
 	if err := writeJSON(x.Dir, "verdict.json", &r); err != nil {
 		return 0, err
 	}
@@ -39,6 +34,16 @@ func (x *experiment) reportAA() (int, error) {
 	return code, x.saveNoiseFloor(r.NoiseFloor)
 }
 
+// judgeAA runs the gate on the recorded trials. If they cannot be arranged in pairs of one base and
+// one head trial, the outcome is CannotJudge.
+func (x *experiment) judgeAA() verdict.AAResult {
+	cells, err := verdict.Pairs(x.records(), x.armFactors()...)
+	if err != nil {
+		return verdict.AAResult{Outcome: verdict.CannotJudge, Reasons: []string{err.Error()}}
+	}
+	return verdict.AA(x.spec, cells)
+}
+
 // aaText formats the outcome, the rate of false alarms, and the noise of each metric.
 func aaText(r *verdict.AAResult, code int) string {
 	w := &strings.Builder{}
@@ -47,24 +52,36 @@ func aaText(r *verdict.AAResult, code int) string {
 		fmt.Fprintf(w, "  - %s\n", reason)
 	}
 	if r.Judged > 0 {
+		lowPercent := 100 * float64(r.Rate.Low)
+		highPercent := 100 * float64(r.Rate.High)
 		fmt.Fprintf(w, "false fails  %d of %d gates, 95 %% interval [%.1f %%, %.1f %%] (Clopper-Pearson)\n",
-			r.FalseFails, r.Judged, 100*float64(r.Rate.Low), 100*float64(r.Rate.High))
+			r.FalseFails, r.Judged, lowPercent, highPercent)
 	}
-	for _, f := range r.Floors {
-		if f.N < 2 {
-			fmt.Fprintf(w, "noise        %s: %s n=%d: at least two pairs are needed\n", f.Cell, f.Metric, f.N)
-			continue
-		}
-		fmt.Fprintf(w, "noise        %s: %s sd of log(head/base) %.2f %%, head/base %.3f [%.3f, %.3f] n=%d\n", f.Cell,
-			f.Metric, 100*float64(f.SD), f.Ratio, f.Low, f.High, f.N)
+	for _, noise := range r.Floors {
+		fmt.Fprintf(w, "noise        %s: %s %s\n", noise.Cell, noise.Metric, metricNoiseText(noise))
 	}
 	return w.String()
 }
 
-// saveNoiseFloor writes the noise of each metric to a YAML file in the session directory, and prints the file's path.
+// metricNoiseText describes the noise of one metric in one benchmark case: its standard deviation,
+// the ratio of head to base with its interval, and the number of pairs. For example:
+//
+//	sd of log(head/base) 0.85 %, head/base 1.002 [0.997, 1.007] n=16
+func metricNoiseText(noise verdict.MetricNoise) string {
+	if noise.N < 2 {
+		return fmt.Sprintf("n=%d: at least two pairs are needed", noise.N)
+	}
+	sdPercent := 100 * float64(noise.SD)
+	return fmt.Sprintf("sd of log(head/base) %.2f %%, head/base %.3f [%.3f, %.3f] n=%d",
+		sdPercent, noise.Ratio, noise.Low, noise.High, noise.N)
+}
+
+// saveNoiseFloor writes the noise of each metric to a YAML file in the session directory, and prints
+// the file's path.
 func (x *experiment) saveNoiseFloor(floor verdict.NoiseFloor) error {
 	var b strings.Builder
-	b.WriteString("# The noise of this machine: the standard deviation of log(head/base) when both are the same build.\nnoise_floor:\n")
+	b.WriteString("# The noise of this machine: the standard deviation of log(head/base) when both are the same build.\n")
+	b.WriteString("noise_floor:\n")
 	for _, key := range slices.Sorted(maps.Keys(floor)) {
 		fmt.Fprintf(&b, "  %s: %.5f\n", strconv.Quote(key), floor[key])
 	}

@@ -3,30 +3,31 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"felix/internal/cli"
 	"felix/internal/gate"
-	"felix/internal/host"
+	"felix/internal/phrase"
 	"felix/internal/session"
-	"felix/internal/verdict"
 	"felix/internal/workload"
 )
 
-// arm is one side of an A/B comparison: a build of the broker and the settings to run it with. For example,
+// arm is one side of an A/B comparison: a build of the broker and the settings to run it with. For
+// example,
 //
 //	matrix ab --base main --head-set payload=256
 //
-// has the arms base (commit main) and head (this checkout, with payload=256). The build is a binary of latencydemo, the
-// benchmark program, which contains the broker. Each arm has its own grid, a list of cells (benchmark cases).
+// has the arms base (commit main) and head (this checkout, with payload=256). The build is a binary
+// of latencydemo, the benchmark program, which contains the broker. Each arm has its own grid, a
+// list of benchmark cases. The cases are called cells.
 type arm struct {
 	session.Arm
-	source   session.Source
-	settings []string // applied to every cell, for example "payload=256"
-	commit   string   // with --repo: the commit whose server is measured
-	// fullGrid is the grid with all settings. With --bench head, Arm.Grid omits the broker settings; see setGrid.
+	source   session.Source // the commit or file that the arm's programs come from
+	settings []string       // applied to every cell, for example "payload=256"
+	commit   string         // with --repo: the commit whose server is measured
+
+	// fullGrid is the grid with all settings, from which setGrid derives Arm.Grid.
 	fullGrid *workload.Grid
 }
 
@@ -46,126 +47,145 @@ func (x *experiment) setArms() error {
 	return x.checkArms()
 }
 
-// armFlags holds the flag values that define one arm.
-type armFlags struct {
-	name         string
-	source       string   // a commit or the path of a latencydemo; "" means the binary given by --bin
-	sourceFlag   string   // flag that source came from, for error messages
-	settings     []string // unparsed lists of key=value
-	settingsFlag string   // flag that settings came from, for error messages
-}
-
-// flagsOfArms returns the flags of each arm: base and head, or the three or more arms given by --arm.
-func (o *abOptions) flagsOfArms() ([]armFlags, error) {
-	if len(o.arms) > 0 {
-		return parseArms(o.arms)
-	}
-	head := o.head
-	if o.aa {
-		head = o.base
-	}
-	return []armFlags{
-		{name: verdict.Base, source: o.base, sourceFlag: "--base", settings: o.baseSet, settingsFlag: "--base-set"},
-		{name: verdict.Head, source: head, sourceFlag: "--head", settings: o.headSet, settingsFlag: "--head-set"},
-	}, nil
-}
-
 // newArm resolves the arm's build, parses its settings and applies them to the gate's grid.
-func (x *experiment) newArm(f armFlags) (a *arm, err error) {
-	o := x.opts
-	a = &arm{Arm: session.Arm{Name: f.name}}
-	if o.hasRepo() {
-		// With --repo, f.source is a commit of the other repository, and all arms share one latencydemo.
-		repo := session.Repo{Dir: o.repo}
-		if a.commit, err = repo.Commit(cmp.Or(f.source, "HEAD")); err != nil {
-			return nil, err
-		}
+func (x *experiment) newArm(f armFlags) (*arm, error) {
+	a := &arm{Arm: session.Arm{Name: f.name}}
+	if err := a.resolveBuild(x.opts, f); err != nil {
+		return nil, err
 	}
-	if f.source != "" && !o.hasRepo() {
-		a.source, err = session.FindSource(f.sourceFlag, f.source)
-	} else {
-		a.source, err = session.FileSource("--bin", o.bin)
+	if err := a.resolveSettings(x.opts, f); err != nil {
+		return nil, err
 	}
+	grid, err := x.gate.Grid(findGrid, a.settings...)
 	if err != nil {
-		return nil, err
-	}
-	if a.settings, a.Env, err = parseSettings(f.settingsFlag, f.settings); err != nil {
-		return nil, err
-	}
-	if o.hasRepo() {
-		a.settings = append(o.serverSettings(), a.settings...)
-	}
-	if a.fullGrid, err = x.gate.Grid(findGrid, a.settings...); err != nil {
 		return nil, gridUsageError(fmt.Errorf("%s: %w", a.Name, err))
 	}
 	const hasLaunch = false // all trials run on this machine
-	if err := checkGrid(a.fullGrid, hasLaunch); err != nil {
+	if err := checkGrid(grid, hasLaunch); err != nil {
 		return nil, err
 	}
-	a.source.Systems = hasOtherSystems(a.fullGrid)
-	return a, a.setGrid(o.bench)
+	a.fullGrid = grid
+	a.source.Systems = hasOtherSystems(grid)
+	return a, a.setGrid(x.opts.bench)
 }
 
-// setGrid derives Arm.Grid, the grid that is actually run, from fullGrid. The two differ only with --bench head, where head's
-// latencydemo measures a separate broker process for each arm. That process receives the broker settings directly, so setGrid
-// removes them from the cells.
+// resolveBuild sets a.source and, with --repo, a.commit.
+func (a *arm) resolveBuild(o *abOptions, f armFlags) (err error) {
+	switch {
+	case o.hasRepo(): // f.source is a commit of the other repository, and all arms share one latencydemo
+		repo := session.Repo{Dir: o.repo}
+		a.commit, err = repo.Commit(cmp.Or(f.source, "HEAD"))
+		if err != nil {
+			return err
+		}
+		a.source, err = session.FileSource("--bin", o.bin)
+	case f.source != "":
+		a.source, err = session.FindSource(f.sourceFlag, f.source)
+	default:
+		a.source, err = session.FileSource("--bin", o.bin)
+	}
+	return err
+}
+
+// resolveSettings sets a.settings and a.Env.
+func (a *arm) resolveSettings(o *abOptions, f armFlags) error {
+	settings, env, err := parseSettings(f.settingsFlag, f.settings)
+	if err != nil {
+		return err
+	}
+	if o.hasRepo() {
+		settings = append(o.serverSettings(), settings...)
+	}
+	a.settings = settings
+	a.Env = env
+	return nil
+}
+
+// setGrid derives Arm.Grid, the grid that is actually run, from fullGrid. The two differ only with
+// --bench head, where head's latencydemo measures a separate broker process for each arm. That
+// process receives the broker's settings and CPUs directly, so setGrid removes them from the cells.
 func (a *arm) setGrid(bench string) error {
 	a.Grid = a.fullGrid
 	if bench != gate.BenchHead {
 		return nil
 	}
-	g := *a.fullGrid
-	g.Cells = slices.Clone(a.fullGrid.Cells)
+	grid := *a.fullGrid
+	grid.Cells = slices.Clone(a.fullGrid.Cells)
 	a.BrokerCPUs = nil
 	nameByKey := map[string]string{} // a cell's key lists all its settings
-	for i := range g.Cells {
-		c := &g.Cells[i]
-		if c.Case.Probe != workload.ProbeNone {
-			return cli.Usagef("leave the cell out with --only, or use --bench own",
-				"cell %q is a probe without a broker, and --bench head can only measure a broker", c.Name)
+	for i := range grid.Cells {
+		cell := &grid.Cells[i]
+		if err := checkHasBrokerProcess(cell); err != nil {
+			return err
 		}
-		if c.Case.Topology != workload.TopologyProcesses {
-			return cli.Usagef("leave the topology out of the grid, or use --bench own",
-				"cell %q has topology %s, but --bench head needs the broker in a process of its own", c.Name, c.Case.Topology)
-		}
-		a.BrokerCPUs = append(a.BrokerCPUs, c.Case.CPUs.Of(workload.RoleBroker))
-		c.Case.CPUs = c.Case.CPUs.Without(workload.RoleBroker)
-		c.Case.Topology, c.Case.BrokerSet = workload.TopologyExternal, nil
-		key := c.Key()
+		a.BrokerCPUs = append(a.BrokerCPUs, cell.Case.CPUs.Of(workload.RoleBroker))
+		useExternalBroker(cell)
+
+		key := cell.Key()
 		if other, duplicate := nameByKey[key]; duplicate {
 			return cli.Usagef("use --bench own",
-				"cells %q and %q differ only in settings of the broker, which --bench head cannot tell apart", other, c.Name)
+				"cells %q and %q differ only in settings of the broker, which --bench head cannot tell apart",
+				other, cell.Name)
 		}
-		nameByKey[key] = c.Name
+		nameByKey[key] = cell.Name
 	}
-	g.Digest = workload.Digest(g.Cells)
-	a.Grid = &g
+	grid.Digest = workload.Digest(grid.Cells)
+	a.Grid = &grid
 	return nil
 }
 
-// checkArms rejects arms with different numbers of cells. It also rejects identical arms, except in matrix aa and with
-// --canary, which compare a build with itself on purpose.
+// checkHasBrokerProcess rejects a cell that has no broker process for --bench head to replace.
+func checkHasBrokerProcess(cell *workload.Cell) error {
+	if cell.Case.Probe != workload.ProbeNone {
+		return cli.Usagef("leave the cell out with --only, or use --bench own",
+			"cell %q is a probe without a broker, and --bench head can only measure a broker", cell.Name)
+	}
+	if cell.Case.Topology != workload.TopologyProcesses {
+		return cli.Usagef("leave the topology out of the grid, or use --bench own",
+			"cell %q has topology %s, but --bench head needs the broker in a process of its own",
+			cell.Name, cell.Case.Topology)
+	}
+	return nil
+}
+
+// useExternalBroker changes cell so that latencydemo neither starts nor configures the broker.
+func useExternalBroker(cell *workload.Cell) {
+	cell.Case.CPUs = cell.Case.CPUs.Without(workload.RoleBroker)
+	cell.Case.Topology = workload.TopologyExternal
+	cell.Case.BrokerSet = nil
+}
+
+// checkArms rejects arms with different numbers of cells. It also rejects identical arms, except in
+// matrix aa and with --canary, which compare a build with itself on purpose.
 func (x *experiment) checkArms() error {
 	base := x.arms[0]
 	allSame := true
 	for _, a := range x.arms[1:] {
-		if b, h := len(base.Grid.Cells), len(a.Grid.Cells); b != h {
+		if len(a.Grid.Cells) != len(base.Grid.Cells) {
 			return cli.Usagef("set only factors that the gate's grids do not vary, or choose one level with --only",
 				"%s has %d cells, but %s has %d: a setting of one replaces a factor that the grid varies",
-				base.Name, b, a.Name, h)
+				base.Name, len(base.Grid.Cells), a.Name, len(a.Grid.Cells))
 		}
-		sameBuild := a.source == base.source && a.commit == base.commit
-		sameSettings := slices.Equal(a.settings, base.settings) && slices.Equal(a.Env, base.Env)
-		allSame = allSame && sameBuild && sameSettings
+		if !a.sameAs(base) {
+			allSame = false
+		}
 	}
-	sameOnPurpose := x.opts.aa || x.opts.slowBy > 0
-	switch {
-	case !allSame || sameOnPurpose:
+	isCanary := x.opts.slowBy > 0
+	if !allSame || x.opts.aa || isCanary {
 		return nil
-	case x.manyArms():
-		return cli.Usagef("give the arms different settings, as --arm NAME:k=v", "all arms are the same: %s", base.text())
 	}
-	return cli.Usagef("use matrix aa to measure a build against itself", "base and head are the same: %s", base.text())
+	if x.manyArms() {
+		return cli.Usagef("give the arms different settings, as --arm NAME:k=v",
+			"all arms are the same: %s", base.text())
+	}
+	return cli.Usagef("use matrix aa to measure a build against itself",
+		"base and head are the same: %s", base.text())
+}
+
+// sameAs reports whether a and other have the same build, settings and environment.
+func (a *arm) sameAs(other *arm) bool {
+	sameBuild := a.source == other.source && a.commit == other.commit
+	return sameBuild && slices.Equal(a.settings, other.settings) && slices.Equal(a.Env, other.Env)
 }
 
 // manyArms reports whether there are three or more arms, instead of base and head.
@@ -179,8 +199,9 @@ func (a *arm) findCell(key string) int {
 	return slices.IndexFunc(a.Grid.Cells, func(c workload.Cell) bool { return c.Key() == key })
 }
 
-// armFactors returns the sorted names of the settings in which the arms differ. For example, if a cell has the key "payload=256
-// batch=1" in base and "payload=256 batch=8" in head, the result is ["batch"].
+// armFactors returns the sorted names of the settings in which the arms differ. For example, if a
+// cell has the key "payload=256 batch=1" in base and "payload=256 batch=8" in head, the result is
+// ["batch"].
 func (x *experiment) armFactors() []string {
 	var factors []string
 	for i := range x.arms[0].Grid.Cells {
@@ -192,7 +213,8 @@ func (x *experiment) armFactors() []string {
 		}
 		for setting, n := range armsWith {
 			factor, _, _ := strings.Cut(setting, "=")
-			if n < len(x.arms) && !slices.Contains(factors, factor) {
+			inAllArms := n >= len(x.arms)
+			if !inAllArms && !slices.Contains(factors, factor) {
 				factors = append(factors, factor)
 			}
 		}
@@ -205,9 +227,10 @@ func (x *experiment) armFactors() []string {
 func (a *arm) text() string {
 	from := a.source.String()
 	if a.commit != "" {
-		from = "server of commit " + a.commit[:12]
+		from = "server of commit " + phrase.ShortHash(a.commit)
 	}
-	return strings.Join(append([]string{from}, a.allSettings()...), " ")
+	words := append([]string{from}, a.allSettings()...)
+	return strings.Join(words, " ")
 }
 
 // allSettings returns the arm's settings and environment variables as the user writes them.
@@ -217,60 +240,4 @@ func (a *arm) allSettings() []string {
 		all = append(all, "env."+e)
 	}
 	return all
-}
-
-var armName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
-
-// parseArms parses the values of --arm, each of the form NAME:k=v,k=v. A bare NAME or NAME: is an arm without settings.
-func parseArms(values []string) ([]armFlags, error) {
-	var arms []armFlags
-	for _, text := range values {
-		name, settings, _ := strings.Cut(text, ":")
-		if !armName.MatchString(name) {
-			return nil, cli.Usagef("write it as --arm fix:broker.subscriber_queue_capacity=8",
-				"--arm %q: want NAME:k=v,… with a name of letters, digits, '-', '_' and '.'", text)
-		}
-		if slices.ContainsFunc(arms, func(a armFlags) bool { return a.name == name }) {
-			return nil, cli.Usagef("give each arm a name of its own", "--arm %s is given twice", name)
-		}
-		a := armFlags{name: name, settingsFlag: "--arm " + name}
-		if settings != "" {
-			a.settings = []string{settings}
-		}
-		arms = append(arms, a)
-	}
-	return arms, nil
-}
-
-var envName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
-
-// parseSettings splits comma-separated lists of k=v into settings and environment variables. For example,
-// "payload=256,env.GOGC=off" yields the setting "payload=256" and the variable "GOGC=off". flag is used in error messages.
-func parseSettings(flag string, values []string) (settings, env []string, err error) {
-	seen := map[string]bool{}
-	for _, value := range values {
-		for _, setting := range strings.Split(value, ",") {
-			setting = strings.TrimSpace(setting)
-			k, v, ok := strings.Cut(setting, "=")
-			if !ok || k == "" || v == "" {
-				return nil, nil, cli.Usagef("write it as broker.subscriber_queue_capacity=8 or env.QUIC_GO_DISABLE_GSO=true",
-					"%s %q: want k=v", flag, setting)
-			}
-			if seen[k] {
-				return nil, nil, cli.Usagef("remove one of the two values", "%s: %s is set twice", flag, k)
-			}
-			seen[k] = true
-			name, isEnv := strings.CutPrefix(k, "env.")
-			if !isEnv {
-				settings = append(settings, setting)
-				continue
-			}
-			if !envName.MatchString(name) || name == host.LockHeldEnv { // LockHeldEnv is reserved for matrix
-				return nil, nil, cli.Usagef("write it as env.QUIC_GO_DISABLE_GSO=true",
-					"%s: variable %q cannot be set", flag, k)
-			}
-			env = append(env, name+"="+v)
-		}
-	}
-	return settings, env, nil
 }

@@ -4,73 +4,92 @@ import (
 	"slices"
 
 	"felix/internal/cli"
+	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
 )
 
-// decide checks whether an A/B comparison can stop, and if so stores the verdict in x.result. The comparison measures its arms
-// (usually the builds base and head) in pairs of one trial each. pair is the number of the pair just completed.
+// decide returns the verdict of an A/B comparison after the given pair, or nil if measuring should go on.
 //
-// The full statistical test runs only at fixed pair counts, called looks, for example after 12, 20 and 30 pairs. Between looks,
-// decide stops only if more pairs cannot help, for example because too many trials were invalid.
-func (x *experiment) decide(pair int) {
-	look := slices.Index(x.spec.Looks, pair) // -1 between looks
+// The compared builds, usually base and head, are called arms. A pair is one trial of each arm. The full
+// statistical test runs only at fixed pair counts, called looks: for example after 12, 20 and 30 pairs.
+// Between looks there is a verdict only if more pairs cannot help, as when too many trials were invalid.
+func (x *experiment) decide(pair int) gate.Result {
 	if x.manyArms() {
-		x.decideArms(look)
-		return
+		return x.decideManyArms(pair)
 	}
-	cells, err := verdict.Pairs(x.records(), x.armFactors()...)
-	if err != nil {
-		x.result = x.description.WithNotes(verdict.Broken(x.spec, err))
-		return
-	}
-	if look >= 0 {
-		if v := verdict.Judge(x.spec, cells, look); v.Outcome != verdict.Continue {
-			x.result = x.description.WithNotes(v)
-		}
-	} else if v, decided := verdict.Early(x.spec, cells); decided {
-		x.result = x.description.WithNotes(v)
-	}
+	return x.decideTwoArms(pair)
 }
 
-// decideArms is like decide for three or more arms. Each arm is compared with every other arm.
-func (x *experiment) decideArms(look int) {
+// decideTwoArms compares head with base.
+func (x *experiment) decideTwoArms(pair int) gate.Result {
+	cells, err := verdict.Pairs(x.records(), x.armFactors()...)
+	if err != nil {
+		return x.description.WithNotes(verdict.Broken(x.spec, err))
+	}
+	look, isLook := x.lookAfter(pair)
+	if !isLook {
+		v, decided := verdict.DecideEarly(x.spec, cells)
+		if !decided {
+			return nil
+		}
+		return x.description.WithNotes(v)
+	}
+	v := verdict.Judge(x.spec, cells, look)
+	if v.Outcome == verdict.Continue {
+		return nil
+	}
+	return x.description.WithNotes(v)
+}
+
+// decideManyArms compares each of three or more arms with every other arm.
+func (x *experiment) decideManyArms(pair int) gate.Result {
 	names := x.description.ArmNames()
 	cells, err := verdict.Rounds(x.records(), names, x.armFactors()...)
 	if err != nil {
-		x.result = x.description.ArmsWithNotes(verdict.BrokenArms(x.spec, names, err.Error()))
-		return
+		return x.description.ArmsWithNotes(verdict.BrokenArms(x.spec, names, err.Error()))
 	}
-	if look >= 0 {
-		if v := verdict.JudgeArms(x.spec, names, cells, look); v.Outcome != verdict.Continue {
-			x.result = x.description.ArmsWithNotes(v)
+	look, isLook := x.lookAfter(pair)
+	if !isLook {
+		v, decided := verdict.EarlyArms(x.spec, names, cells)
+		if !decided {
+			return nil
 		}
-	} else if v, decided := verdict.EarlyArms(x.spec, names, cells); decided {
-		x.result = x.description.ArmsWithNotes(v)
+		return x.description.ArmsWithNotes(v)
 	}
+	v := verdict.JudgeArms(x.spec, names, cells, look)
+	if v.Outcome == verdict.Continue {
+		return nil
+	}
+	return x.description.ArmsWithNotes(v)
 }
 
-// records returns the input of the verdict: the records of all trials, followed by the machine speed checks (sentinels).
+// lookAfter returns the index of the look that is due after the given pair, if there is one.
+func (x *experiment) lookAfter(pair int) (look int, isLook bool) {
+	look = slices.Index(x.spec.Looks, pair)
+	return look, look >= 0
+}
+
+// records returns the input of the verdict: the trials, followed by the checks of the machine's speed.
 func (x *experiment) records() []*runrecord.Record {
-	var out []*runrecord.Record
-	for _, d := range x.Done {
-		out = append(out, d.Record)
+	var records []*runrecord.Record
+	for _, trial := range x.Done {
+		records = append(records, trial.Record)
 	}
-	return append(out, x.Sentinels...)
+	return append(records, x.Sentinels...)
 }
 
-// checkMetrics returns an error if a cell (benchmark case) does not produce a metric that the verdict requires. It is called
-// after the first pair, so that no time is wasted on pairs that could never be judged.
+// checkMetrics returns an error if a benchmark case does not produce a metric that the verdict requires.
+// It is called after the first pair, so that no time is wasted on pairs that could never be judged.
 func (x *experiment) checkMetrics() error {
 	const hint = "send more messages in a trial (a percentile needs 10 samples beyond it), " +
 		"or change metrics or allow_missing in the gate's file"
-	cells := x.arms[0].Grid.Cells
-	for i := range cells {
-		c := &cells[i]
-		for _, m := range verdict.GatedMetrics(x.spec.Metrics, &runrecord.Case{Key: c.Key(), Case: c.Case}) {
-			required := !slices.Contains(x.spec.AllowMissing, string(m))
-			if required && x.lacksMetric(i, m) {
-				return cli.Usagef(hint, "%s: no valid trial has a value of %s", c.Name, m)
+	for i, cell := range x.arms[0].Grid.Cells {
+		benchCase := &runrecord.Case{Key: cell.Key(), Case: cell.Case}
+		for _, metric := range verdict.GatedMetrics(x.spec.Metrics, benchCase) {
+			required := !slices.Contains(x.spec.AllowMissing, string(metric))
+			if required && x.lacksMetric(i, metric) {
+				return cli.Usagef(hint, "%s: no valid trial has a value of %s", cell.Name, metric)
 			}
 		}
 	}
@@ -78,13 +97,13 @@ func (x *experiment) checkMetrics() error {
 }
 
 // lacksMetric reports whether the cell has valid trials, but none with a value of the metric.
-func (x *experiment) lacksMetric(cell int, m runrecord.Metric) bool {
+func (x *experiment) lacksMetric(cell int, metric runrecord.Metric) bool {
 	anyValid := false
-	for _, d := range x.Done {
-		if d.Cell != cell || !d.Record.Valid {
+	for _, trial := range x.Done {
+		if trial.Cell != cell || !trial.Record.Valid {
 			continue
 		}
-		if m.Value(d.Record) > 0 {
+		if metric.Value(trial.Record) > 0 { // a missing value is NaN
 			return false
 		}
 		anyValid = true

@@ -4,16 +4,26 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// bisectFlags lists the flags of matrix bisect. Each step of a bisection is an A/B comparison of two commits, so all flags are
-// borrowed from matrix ab and defined in newABFlags.
+// bisectFlags lists the flags of matrix bisect. Each step of a bisection is an A/B comparison of two
+// commits, so all flags are borrowed from matrix ab and defined in newABFlags. The help lists them in
+// this order.
 var bisectFlags = []string{
-	"bench", "allow-unknown", "gate", "noise-floor", "grid", "only", "timeout", "cooldown", "sentinel",
-	"results", "session-dir", "session-file", "resume", "markdown", "no-explain", "no-wait", "dry-run",
+	"bench", "allow-unknown", // which benchmark binary measures
+	"gate", "noise-floor", // what counts as worse
+	"grid", "only", // which cases are measured
+	"timeout", "cooldown", "sentinel", // the timing of a trial
+	"results", "session-dir", "session-file", "resume", // where the state is kept
+	"markdown", "no-explain", // the output
+	"no-wait", "dry-run", // whether to start
 }
 
-// resumedBisectFlags are the flags allowed with --resume. All other flags keep the values that the bisection started with.
+// resumedBisectFlags are the flags allowed with --resume. All other flags keep the values that the
+// bisection started with.
 var resumedBisectFlags = []string{
-	"resume", "session-file", "timeout", "cooldown", "sentinel", "markdown", "no-explain", "no-wait", "dry-run",
+	"timeout", "cooldown", "sentinel",
+	"session-file", "resume",
+	"markdown", "no-explain",
+	"no-wait", "dry-run",
 }
 
 // newBisectFlags returns the flag set of matrix bisect, which stores the parsed values in o.
@@ -27,7 +37,7 @@ func newBisectFlags(o *abOptions) *pflag.FlagSet {
 }
 
 // bisectHelp returns the help text. It always lists every flag, so --help-all makes no difference.
-func bisectHelp(bool) string {
+func bisectHelp(_ bool) string {
 	return `matrix bisect finds the commit that made something worse.
 
 usage: matrix bisect GOOD [BAD] [flags]

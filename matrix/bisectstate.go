@@ -13,8 +13,8 @@ import (
 	"felix/internal/verdict"
 )
 
-// bisectState is the progress of matrix bisect, which searches for the commit that caused a performance regression. The state
-// is saved after every step, so that an interrupted search can be resumed.
+// bisectState is the progress of matrix bisect, which searches for the commit that caused a performance
+// regression. The state is saved after every step, so that an interrupted search can be resumed.
 type bisectState struct {
 	Schema     string              `json:"schema"`
 	StartedAt  time.Time           `json:"started_at"`
@@ -36,8 +36,8 @@ type bisectStep struct {
 // String formats the step as one line of the output of matrix bisect.
 func (s *bisectStep) String() string {
 	if s.Side == verdict.SideUnknown {
-		why, _, _ := strings.Cut(s.Why, "\n")
-		return fmt.Sprintf("left out   %s (%s)", session.CommitTitle(s.Commit), why)
+		firstLine, _, _ := strings.Cut(s.Why, "\n")
+		return fmt.Sprintf("left out   %s (%s)", session.CommitTitle(s.Commit), firstLine)
 	}
 	return fmt.Sprintf("%-10s %s (%s)", s.Side, session.CommitTitle(s.Commit), s.Seen)
 }
@@ -48,6 +48,7 @@ const bisectFile = "bisect.json"
 // bisectSchema is the format version of bisectFile.
 const bisectSchema = "felix.bisect/1"
 
+// loadState reads the state from bisectFile. It rejects a file of another format version.
 func (b *bisection) loadState() error {
 	text, err := os.ReadFile(filepath.Join(b.dir, bisectFile))
 	if err != nil {
@@ -62,13 +63,14 @@ func (b *bisection) loadState() error {
 	return nil
 }
 
+// saveState writes the state to bisectFile.
 func (b *bisection) saveState() error {
 	b.Schema = bisectSchema
 	return writeJSON(b.dir, bisectFile, b.bisectState)
 }
 
 // knownGood returns the user's good commit, followed by the commits that the steps found to be good.
-func (b *bisection) knownGood() []string {
+func (b *bisectState) knownGood() []string {
 	good := []string{b.Good}
 	for _, s := range b.Steps {
 		if s.Side == verdict.SideGood {
@@ -78,9 +80,9 @@ func (b *bisection) knownGood() []string {
 	return good
 }
 
-// lastBad returns the most recently found bad commit, or the user's bad commit if no step has found one. The search continues
-// among its ancestors.
-func (b *bisection) lastBad() string {
+// lastBad returns the most recently found bad commit, or the user's bad commit if no step has found
+// one. The search continues among its ancestors.
+func (b *bisectState) lastBad() string {
 	bad := b.Bad
 	for _, s := range b.Steps {
 		if s.Side == verdict.SideBad {
@@ -91,6 +93,8 @@ func (b *bisection) lastBad() string {
 }
 
 // skipped reports whether the commit was measured, but could not be judged.
-func (b *bisection) skipped(commit string) bool {
-	return slices.ContainsFunc(b.Steps, func(s bisectStep) bool { return s.Commit == commit && s.Side == verdict.SideUnknown })
+func (b *bisectState) skipped(commit string) bool {
+	return slices.ContainsFunc(b.Steps, func(s bisectStep) bool {
+		return s.Commit == commit && s.Side == verdict.SideUnknown
+	})
 }

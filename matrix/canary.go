@@ -11,60 +11,92 @@ import (
 	"felix/internal/session"
 )
 
-// This file implements --canary, a self-test of the regression check. With --canary 20%, base and head are the same build, but
-// head is slowed down by 20 % on purpose. A check that still passes would miss a real regression too.
+// This file implements --canary, a self-test of the regression check. With --canary 20%, base and head
+// are the same build, but head is slowed down by 20 % on purpose. A check that still passes would miss
+// a real regression too.
 
-// slowHead sets the flags that slow head down in the cell (benchmark case) of the finished trial d. The slowdown is relative to
-// a reference trial: base's trial in the warm-up pair, which is never judged. slowHead is called after every trial and ignores
-// all trials but the reference.
-func (x *experiment) slowHead(d session.Done) error {
+// slowHead is called after every trial. If the trial is the reference of its benchmark case, slowHead derives
+// the slowdown from it, and sets the flags for the later trials of that case.
+func (x *experiment) slowHead(trial session.Done) error {
+	hasCanary := x.opts.slowBy != 0
+	if !hasCanary || !x.isCanaryReference(trial) {
+		return nil
+	}
+	headFlags, baseFlags, err := canaryFlags(trial.Record, x.opts.slowBy)
+	x.head().Flags[trial.Cell] = headFlags
+	if err != nil {
+		return err
+	}
+	if len(baseFlags) == 0 {
+		return nil
+	}
+	base := x.arms[0]
+	flag, value := baseFlags[0], baseFlags[1]
+	if base.Knows(x.Stop.Soft, flag, value) { // older builds lack the flag
+		base.Flags[trial.Cell] = baseFlags
+	}
+	return nil
+}
+
+// isCanaryReference reports whether the slowdown is relative to this trial. The reference is base's trial in
+// the warm-up pair, which is never judged.
+func (x *experiment) isCanaryReference(trial session.Done) bool {
+	if trial.Pair != warmUpPair || trial.Record.Interrupted {
+		return false
+	}
 	reference := x.arms[0]
 	if !x.usesGate() { // in matrix reproduce, base may run a different case, so head is its own reference
 		reference = x.head()
 	}
-	if x.opts.slowBy == 0 { // no --canary
-		return nil
-	}
-	isReferenceTrial := d.Pair == 0 && d.Arm.Name == reference.Name
-	if !isReferenceTrial || d.Record.Interrupted {
-		return nil
-	}
-	headFlags, baseFlags, err := canaryFlags(d.Record, x.opts.slowBy)
-	x.head().Flags[d.Cell] = headFlags
-	if len(baseFlags) > 0 && x.arms[0].Knows(x.Stop.Soft, baseFlags[0], baseFlags[1]) { // older builds lack the flag
-		x.arms[0].Flags[d.Cell] = baseFlags
-	}
-	return err
+	return trial.Arm.Name == reference.Name
 }
 
-// canaryFlags returns the benchmark flags that make head slower than the trial base by the given share (0.2 for 20 %). For
-// latency cases it also returns a flag and its value for base.
-func canaryFlags(base *runrecord.Record, share float64) (headFlags, baseFlags []string, err error) {
-	const hint = "run it again, or measure the case alone with matrix run"
-	if base.Case.MeasuresRate() {
-		// Throughput case: cap the publish rate. A delay would have no effect, because publishers already block on full queues.
-		rate := base.Rates.DeliveredMsgsPerSec
-		deliveries := float64(max(1, base.Case.Fanout)) // per published message
-		if base.Case.Ramp > 0 {
-			// A ramp searches for the capacity, which is already expressed in published messages.
-			rate, deliveries = base.Rates.CapacityMsgsPerSec, 1
+// canaryFlags returns the benchmark flags that make head slower than the reference trial by the given share,
+// such as 0.2 for 20 %. baseFlags is either empty, or one flag and its value.
+func canaryFlags(reference *runrecord.Record, share float64) (headFlags, baseFlags []string, err error) {
+	if reference.Case.MeasuresRate() {
+		// Cap the publish rate. A delay would have no effect, because publishers already block on full
+		// queues.
+		rate, ok := sustainedPublishRate(reference)
+		if !ok {
+			return nil, nil, unusableReference(reference, "rate")
 		}
-		if !base.Valid || rate == nil || *rate <= 0 {
-			return nil, nil, cli.Usagef(hint,
-				"canary: the first trial of base has no rate, so head cannot be slowed by a share of it: %s", base.Case.Key)
-		}
-		published := *rate / deliveries
-		return []string{"--canary-rate", fmt.Sprintf("%.1f", published/(1+share))}, nil, nil
+		limit := rate / (1 + share) // at 20 %, 120,000 messages/s become 100,000
+		return []string{"--canary-rate", fmt.Sprintf("%.1f", limit)}, nil, nil
 	}
-	p50 := runrecord.P50.Value(base)
-	if !base.Valid || !(p50 > 0) { // p50 is NaN if the record has no median
-		return nil, nil, cli.Usagef(hint,
-			"canary: the first trial of base has no median, so head cannot be slowed by a share of it: %s", base.Case.Key)
+
+	p50Ns := runrecord.P50.Value(reference)
+	hasMedian := p50Ns > 0 // false for NaN, which stands for a missing value
+	if !reference.Valid || !hasMedian {
+		return nil, nil, unusableReference(reference, "median")
 	}
-	// Latency case: head waits after timestamping each message, which adds to the latency. Waiting also keeps a processor busy,
-	// so base waits equally long, but before the timestamp.
-	wait := time.Duration(share * p50).String()
+	// Head waits after timestamping each message, which adds to the latency. Waiting also keeps a processor
+	// busy, so base waits equally long, but before the timestamp.
+	wait := time.Duration(share * p50Ns).String()
 	return []string{"--canary-delay", wait}, []string{"--canary-pause", wait}, nil
+}
+
+// sustainedPublishRate returns how many published messages per second the trial got through. ok is false if
+// the trial is invalid or has no rate.
+func sustainedPublishRate(r *runrecord.Record) (perSec float64, ok bool) {
+	rate := r.Rates.DeliveredMsgsPerSec
+	deliveriesPerMessage := max(1, r.Case.Fanout)
+	if r.Case.Ramp > 0 {
+		// A ramp searches for the capacity, which is already expressed in published messages.
+		rate = r.Rates.CapacityMsgsPerSec
+		deliveriesPerMessage = 1
+	}
+	if !r.Valid || rate == nil || *rate <= 0 {
+		return 0, false
+	}
+	return *rate / float64(deliveriesPerMessage), true
+}
+
+// unusableReference returns the error for a reference trial that lacks the named figure.
+func unusableReference(reference *runrecord.Record, figure string) error {
+	return cli.Usagef("run it again, or measure the case alone with matrix run",
+		"canary: the first trial of base has no %s, so head cannot be slowed by a share of it: %s",
+		figure, reference.Case.Key)
 }
 
 // parseShare parses the value of --canary, such as "20%" or "0.2", as a fraction.
@@ -75,7 +107,8 @@ func parseShare(text string) (float64, error) {
 	if isPercent {
 		share /= 100
 	}
-	if err != nil || !(share > 0 && share <= maxShare) { // the negation also rejects NaN
+	inRange := share > 0 && share <= maxShare // false for NaN
+	if err != nil || !inRange {
 		return 0, cli.Usagef("write it as --canary 20%", "--canary %q: want a share such as 20%%", text)
 	}
 	return share, nil

@@ -31,7 +31,7 @@ func fakeTrial(args []string) int {
 	f := pflag.NewFlagSet("fake", pflag.ContinueOnError)
 	f.ParseErrorsAllowlist.UnknownFlags = true
 	c := workload.NewCase()
-	for _, x := range c.Vars() {
+	for _, x := range c.Flags() {
 		f.Var(x.Value, x.Name, "")
 	}
 	seed := f.Uint64("seed", 0, "")

@@ -15,44 +15,59 @@ const (
 	orderListed = "listed"
 )
 
-// runOptions holds the command-line flags of matrix run, which measures each cell (benchmark case) of a grid several times and
-// prints a table. For example:
+// runOptions holds the command-line flags of matrix run, which measures each cell (benchmark case) of a
+// grid several times and prints a table. For example:
 //
 //	matrix run --grid fast --only preset=P1_hash --trials 3
 //
 // newRunFlags has the help text of each flag.
 type runOptions struct {
 	commonOptions
-	grid        string   // name of a built-in grid, or path of a YAML file
-	set         []string // parameter overrides, such as "payload=0,256"
-	trials      int      // measurements per cell; 0 means the grid's default
-	resume      bool
+
+	// What to measure.
+	grid   string   // name of a built-in grid, or path of a YAML file
+	set    []string // parameter overrides, such as "payload=0,256"
+	trials int      // measurements per cell; 0 means the grid's default
+	resume bool     // continue an earlier session instead of starting one
+
+	// How to run the trials.
 	order       string        // orderRandom or orderListed
 	waitQuiet   time.Duration // maximum wait for an idle machine before each trial
-	retries     int
-	repeatNoisy int    // maximum number of repeats of a trial that other programs disturbed
-	launch      string // command that starts a trial on several machines; "" means this machine
+	retries     int           // maximum number of retries of a trial that crashed or hung
+	repeatNoisy int           // maximum number of repeats of a trial that other programs disturbed
+	launch      string        // command that starts a trial on several machines; "" means this machine
 }
 
+// newRunFlags returns the flags of matrix run, bound to the fields of o.
 func newRunFlags(o *runOptions) *pflag.FlagSet {
 	f := newFlagSet("matrix run")
+
+	// What to measure.
 	f.StringVar(&o.grid, "grid", "", "built-in grid, or YAML file, that lists the cases to measure")
 	f.StringArrayVar(&o.set, "set", nil, "set `FACTOR=LEVELS` in the whole grid, as payload=0,256; repeatable")
 	f.StringArrayVar(&o.only, "only", nil, "measure only the cells with `FACTOR=LEVELS`; repeatable")
 	f.IntVar(&o.trials, "trials", 0, "trials of every cell (default: the number in the grid)")
+
+	// Where the results go.
 	f.StringVar(&o.sessionDir, "session-dir", "", "directory for the session (default: a new one in --results)")
 	f.StringVar(&o.results, "results", "results", "directory that holds the sessions")
 	f.StringVar(&o.sessionFile, "session-file", "", "write the path of the session's directory to this `FILE`")
 	f.BoolVar(&o.resume, "resume", false, "continue an earlier session; recorded trials are not run again")
+
+	// Order and timing of the trials.
 	f.StringVar(&o.order, "order", orderRandom, "order of cells: random, or listed as in the grid")
 	f.Uint64Var(&o.seed, "seed", 0, "seed of the random order (default: a new one)")
 	f.DurationVar(&o.timeout, "timeout", 0, "kill a trial after this time (default: 4 x estimate, at least 2m)")
 	f.DurationVar(&o.cooldown, "cooldown", 500*time.Millisecond, "pause before each trial")
 	f.DurationVar(&o.waitQuiet, "wait-quiet", 0, "before each trial, wait up to this long for a quiet machine")
 	f.DurationVar(&o.budget, "budget", 0, "limit for the total time; if short, every cell gets fewer trials")
+
+	// Protection against unreliable trials.
 	f.IntVar(&o.retries, "retries", 2, "retries of a trial that crashed, hung or left no record")
 	f.IntVar(&o.repeatNoisy, "repeat-noisy", 0, "at the end, repeat each noisy trial up to this many times")
 	f.BoolVar(&o.calibrate, "calibrate", false, "test the bench first, and mark trials outside its range")
+
+	// Whether, where and with which binary to start.
 	f.BoolVar(&o.noWait, "no-wait", false, "fail if another measurement is running, instead of waiting for it")
 	f.BoolVar(&o.dryRun, "dry-run", false, "print the cells and the estimated duration, but run nothing")
 	f.StringVar(&o.launch, "launch", "", "`COMMAND` that starts trials on several machines, as 'srun -N2 -n2'")
@@ -60,6 +75,7 @@ func newRunFlags(o *runOptions) *pflag.FlagSet {
 	return f
 }
 
+// runHelp returns the help text of matrix run. If all is set, it includes the rarely used flags.
 func runHelp(all bool) string {
 	return `matrix run runs every cell of a grid, several trials each, and ends with a table.
 
@@ -73,7 +89,8 @@ stops at once.
 `
 }
 
-// parseRun parses the command line of matrix run. It rejects unknown flags, invalid values and contradictory flags.
+// parseRun parses the command line of matrix run. It rejects unknown flags, invalid values and
+// contradictory flags.
 func parseRun(args []string) (*runOptions, error) {
 	o := &runOptions{}
 	f := newRunFlags(o)
@@ -84,35 +101,40 @@ func parseRun(args []string) (*runOptions, error) {
 		return nil, cli.Usagef("give flags only, which start with --; matrix run --help lists them",
 			"unexpected argument %q", f.Arg(0))
 	}
-	if o.order != orderRandom && o.order != orderListed {
-		return nil, cli.Usagef("leave --order out for a random order",
-			"--order %q: want %s or %s", o.order, orderRandom, orderListed)
-	}
+	o.launch = strings.TrimSpace(o.launch) // so that a blank command counts as empty
 	if err := o.checkValues(); err != nil {
 		return nil, err
 	}
 	if err := o.checkCombination(); err != nil {
 		return nil, err
 	}
+	if err := o.checkNotEmpty(); err != nil {
+		return nil, err
+	}
+	if err := o.checkLaunch(); err != nil {
+		return nil, err
+	}
 	return o, nil
 }
 
-// checkValues rejects numbers and durations that are too small.
+// checkValues rejects an unknown order, and numbers and durations that are too small.
 func (o *runOptions) checkValues() error {
-	for _, n := range []struct {
-		name           string
-		value, minimum int
-	}{
-		{"trials", o.trials, 1}, {"retries", o.retries, 0}, {"repeat-noisy", o.repeatNoisy, 0},
-	} {
-		if o.flags.Changed(n.name) && n.value < n.minimum {
-			return cli.Usagef("leave the flag out for the default", "--%s %d: want at least %d", n.name, n.value, n.minimum)
-		}
+	const hint = "leave the flag out for the default"
+	switch {
+	case o.order != orderRandom && o.order != orderListed:
+		return cli.Usagef("leave --order out for a random order",
+			"--order %q: want %s or %s", o.order, orderRandom, orderListed)
+	case o.flags.Changed("trials") && o.trials < 1:
+		return cli.Usagef(hint, "--trials %d: want at least 1", o.trials)
+	case o.retries < 0:
+		return cli.Usagef(hint, "--retries %d: want at least 0", o.retries)
+	case o.repeatNoisy < 0:
+		return cli.Usagef(hint, "--repeat-noisy %d: want at least 0", o.repeatNoisy)
 	}
 	return o.checkDurations()
 }
 
-// checkCombination rejects flags that are missing, empty or contradictory.
+// checkCombination rejects flags that are missing or contradictory.
 func (o *runOptions) checkCombination() error {
 	switch {
 	case o.grid == "" && !o.resume:
@@ -121,31 +143,30 @@ func (o *runOptions) checkCombination() error {
 		return cli.Usagef("add --grid, or leave --set and --only out to resume with the session's own grid",
 			"--set and --only need --grid")
 	case o.resume && o.bin != "":
-		return cli.Usagef("leave --bin out", "--bin cannot be used with --resume, which uses the session's own binary")
+		return cli.Usagef("leave --bin out",
+			"--bin cannot be used with --resume, which uses the session's own binary")
 	case o.resume && o.dryRun && o.sessionDir == "":
 		return cli.Usagef("add --session-dir DIR", "--resume with --dry-run needs --session-dir")
-	}
-	o.launch = strings.TrimSpace(o.launch) // so that a blank command counts as empty
-	if err := o.checkNotEmpty(); err != nil {
-		return err
-	}
-	if o.launch != "" {
-		return o.checkLaunch()
 	}
 	return nil
 }
 
-// checkLaunch rejects the flags that apply only to the local machine, and so have no meaning with --launch.
+// checkLaunch rejects --launch in combination with flags that apply only to the local machine.
 func (o *runOptions) checkLaunch() error {
-	for _, f := range []struct {
-		name  string
-		given bool
-	}{
-		{"wait-quiet", o.waitQuiet > 0}, {"calibrate", o.calibrate}, {"no-wait", o.noWait},
-	} {
-		if f.given {
-			return cli.Usagef("leave it out", "--%s concerns this machine, but --launch runs the trials on others", f.name)
-		}
+	if o.launch == "" {
+		return nil
 	}
-	return nil
+	var localFlag string
+	switch {
+	case o.waitQuiet > 0:
+		localFlag = "wait-quiet"
+	case o.calibrate:
+		localFlag = "calibrate"
+	case o.noWait:
+		localFlag = "no-wait"
+	default:
+		return nil
+	}
+	return cli.Usagef("leave it out",
+		"--%s concerns this machine, but --launch runs the trials on others", localFlag)
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"io/fs"
 	"os"
@@ -10,29 +9,31 @@ import (
 	"strings"
 
 	"felix/internal/cli"
-	"felix/internal/runrecord"
-	"felix/internal/session"
 	"felix/internal/settings"
 	"felix/internal/workload"
 	"felix/presets"
 )
 
-// loadGrid returns the benchmark cases that matrix run should measure. A list of cases is a grid, and each case is a cell.
-// loadGrid reads the grid given by --grid, overrides parameters with --set and filters the cells with --only. All errors are of
-// type *cli.UsageError.
+// loadGrid returns the benchmark cases that matrix run should measure. A list of cases is a grid, and
+// each case is a cell. loadGrid reads the grid given by --grid, overrides parameters with --set and
+// filters the cells with --only. All errors are of type *cli.UsageError.
 func loadGrid(o *runOptions) (*workload.Grid, error) {
 	g, err := findGrid(o.grid)
 	if err != nil {
 		return nil, gridUsageError(err)
 	}
-	set := o.set
-	if o.launch != "" { // each trial then runs on several machines
-		set = append(slices.Clone(set), "topology="+workload.TopologyCluster.String())
+	overrides := o.set
+	hasLaunch := o.launch != ""
+	if hasLaunch { // each trial then runs on several machines
+		overrides = append(slices.Clone(overrides), "topology="+workload.TopologyCluster.String())
 	}
-	if err := g.Select(set, o.only); err != nil {
+	if err := g.Select(overrides, o.only); err != nil {
 		return nil, gridUsageError(err)
 	}
-	return g, checkGrid(g, o.launch != "")
+	if err := checkGrid(g, hasLaunch); err != nil {
+		return nil, err
+	}
+	return g, nil
 }
 
 // findGrid returns the built-in grid with the given name or, if there is none, reads name as a YAML file.
@@ -41,17 +42,23 @@ func findGrid(name string) (*workload.Grid, error) {
 		return presets.Grid(name)
 	}
 	text, err := os.ReadFile(name)
-	if err == nil {
-		return presets.ParseGrid(name, text)
+	if errors.Is(err, fs.ErrNotExist) && !looksLikeGridFile(name) {
+		// Probably a misspelt built-in grid. presets.Grid fails with an error that suggests the closest name.
+		return presets.Grid(name)
 	}
-	hasDir := strings.ContainsRune(filepath.ToSlash(name), '/')
-	looksLikePath := hasDir || strings.HasSuffix(name, ".yml") || strings.HasSuffix(name, ".yaml")
-	if errors.Is(err, fs.ErrNotExist) && !looksLikePath {
-		return presets.Grid(name) // probably a misspelt built-in grid; this fails and suggests the closest name
+	if err != nil {
+		return nil, cli.Usagef(gridHint(), "--grid: %w", err)
 	}
-	return nil, cli.Usagef(gridHint(), "--grid: %w", err)
+	return presets.ParseGrid(name, text)
 }
 
+// looksLikeGridFile reports whether name has a directory or a YAML extension.
+func looksLikeGridFile(name string) bool {
+	hasDir := strings.ContainsRune(filepath.ToSlash(name), '/')
+	return hasDir || strings.HasSuffix(name, ".yml") || strings.HasSuffix(name, ".yaml")
+}
+
+// gridHint tells the user which values --grid accepts.
 func gridHint() string {
 	return "give --grid a YAML file or one of " + strings.Join(presets.GridNames(), ", ")
 }
@@ -69,8 +76,8 @@ func gridUsageError(err error) error {
 	return &cli.UsageError{Err: err, Hint: gridHint() + "; --dry-run shows the cells of a grid"}
 }
 
-// checkGrid rejects a grid that matrix cannot measure. hasLaunch reports whether --launch was given, which is required to start
-// cells that span several machines.
+// checkGrid rejects a grid that matrix cannot measure. hasLaunch reports whether --launch was given,
+// which is required to start cells that span several machines.
 func checkGrid(g *workload.Grid, hasLaunch bool) error {
 	if len(g.Cells) == 0 {
 		return cli.Usagef("give --only more levels, or leave it out", "grid %s: no cell is left to measure", g.Name)
@@ -80,8 +87,9 @@ func checkGrid(g *workload.Grid, hasLaunch bool) error {
 		c := &g.Cells[i]
 		key := c.Key()
 		if other, duplicate := nameByKey[key]; duplicate {
-			// Results identify their cell by key, so the two cells would be indistinguishable. The key includes the size of a
-			// trial (message count or duration) only if the grid varies the size.
+			// Results identify their cell by key, so the two cells would be indistinguishable. The key
+			// includes the size of a trial (message count or duration) only if the grid varies the
+			// size.
 			return cli.Usagef("remove one of them; to vary the size, make total or duration a factor",
 				"grid %s: cells %q and %q are the same case", g.Name, other, c.Name)
 		}
@@ -98,42 +106,8 @@ func checkGrid(g *workload.Grid, hasLaunch bool) error {
 	return nil
 }
 
-// hasOtherSystems reports whether g measures any broker other than ours (Felix), for example NATS. If so, the benchmark binary
-// must be built with the clients of the other systems.
+// hasOtherSystems reports whether g measures any broker other than ours (Felix), for example NATS. If
+// so, the benchmark binary must be built with the clients of the other systems.
 func hasOtherSystems(g *workload.Grid) bool {
 	return slices.ContainsFunc(g.Cells, func(c workload.Cell) bool { return c.Case.System != workload.SystemFelix })
-}
-
-// readSavedGrid reads the copy of the grid that was saved in the session directory dir. --resume uses the copy because the
-// original may have been edited since. It fails if the saved cells no longer match digest.
-func readSavedGrid(dir, digest string) (*workload.Grid, error) {
-	name := filepath.Join(dir, runrecord.GridFile)
-	text, err := os.ReadFile(name)
-	if err != nil {
-		return nil, cli.Usagef("name the grid with --grid", "read the session's grid: %w", err)
-	}
-	var g workload.Grid
-	if err := json.Unmarshal(text, &g); err != nil {
-		return nil, cli.Usagef("name the grid with --grid", "%s: %w", name, err)
-	}
-	if workload.Digest(g.Cells) != digest {
-		return nil, cli.Usagef("name the grid with --grid", "%s was changed after the session began", name)
-	}
-	return &g, nil
-}
-
-// sessionGrid returns the grid summary for session.json: the union of the cells of all arms (compared builds). Arms with
-// different settings have different cells.
-func sessionGrid(name, why string, arms []*session.Arm) *runrecord.SessionGrid {
-	grid := &runrecord.SessionGrid{Name: name, Digest: arms[0].Grid.Digest, Why: why}
-	seen := map[string]bool{}
-	for _, a := range arms {
-		for _, c := range a.Grid.Cells {
-			if key := c.Key(); !seen[key] {
-				seen[key] = true
-				grid.Cells = append(grid.Cells, runrecord.SessionCell{Name: c.Name, Key: key})
-			}
-		}
-	}
-	return grid
 }

@@ -1,13 +1,15 @@
-// Command matrix benchmarks a message broker across many cases, and compares builds to detect performance regressions.
+// Command matrix benchmarks a message broker across many cases, and compares builds to detect
+// performance regressions.
 //
 //	matrix run --grid quick   # measure a list of cases and print a table
 //	matrix ab --base main     # is this checkout slower than main?
 //
-// A grid is a list of benchmark cases, called cells. A trial is one measurement of one cell, in a fresh process of the
-// benchmark program latencydemo. Trials run in random order, so that a machine that slows down affects all cells alike.
+// A grid is a list of benchmark cases, called cells. A trial is one measurement of one cell, in a fresh
+// process of the benchmark program latencydemo. Trials run in random order, so that a machine that
+// slows down affects all cells alike.
 //
-// The results go into a directory, called a session. Each result is on disk before the next trial begins. If matrix is killed,
-// only the running trial is lost, and --resume continues the session.
+// The results go into a directory, called a session. Each result is on disk before the next trial
+// begins. If matrix is killed, only the running trial is lost, and --resume continues the session.
 //
 // See helpText for all commands and their exit codes.
 package main
@@ -27,8 +29,8 @@ import (
 	"felix/internal/settings"
 )
 
-// Exit codes of most commands. For ab, aa, bisect and reproduce, 2 means "no answer" for any reason, not only a usage error.
-// See helpText.
+// Exit codes of most commands. For ab, aa, bisect and reproduce, 2 means "no answer" for any reason,
+// not only a usage error. See helpText.
 const (
 	exitOK     = 0
 	exitFailed = 1 // a trial is invalid or failed, a build is worse, or a claim is not reproduced
@@ -36,6 +38,98 @@ const (
 )
 
 func main() { os.Exit(Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
+
+// Main runs matrix and returns its exit code. A failed write to stdout, for example to a full disk, makes the
+// code non-zero.
+func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	cmd, err := findCommand(args)
+	if err != nil {
+		cli.PrintError(stderr, "matrix", err)
+		return exitUsage
+	}
+	out := cli.NewOutput(stdout) // remembers failed writes
+	c := &console{stdin: stdin, stdout: out, stderr: stderr, live: cli.NewLive(stderr)}
+	code, err := cmd.run(c, args[1:])
+	switch {
+	case errors.Is(err, pflag.ErrHelp):
+		fmt.Fprint(out, cmd.help(slices.Contains(args, helpAllFlag)))
+		code = exitOK
+	case err != nil:
+		failureCode := cmd.fail(stderr, err)
+		if code == exitBisectSkip || code == exitBisectAbort { // git bisect run needs these codes unchanged
+			return code
+		}
+		return failureCode
+	}
+	if code == exitOK && out.Err() != nil {
+		return cmd.fail(stderr, fmt.Errorf("write to stdout: %w", out.Err()))
+	}
+	return code
+}
+
+// command is a subcommand of matrix. When adding a command, also add it to helpText.
+type command struct {
+	name string
+	// run returns the exit code, or an error for Main to print. If the error is pflag.ErrHelp, Main
+	// prints the help.
+	run    func(c *console, args []string) (code int, err error)
+	help   func(all bool) string // returns the help text; all includes the rarely used flags
+	judges bool                  // exit code 1 is reserved for a verdict, such as a regression
+}
+
+// fail prints err and returns the command's exit code for it.
+func (cmd command) fail(stderr io.Writer, err error) (code int) {
+	isUsage := cli.PrintError(stderr, "matrix", err)
+	switch {
+	case cmd.judges: // an error must not look like a regression
+		return exitCannotJudge
+	case isUsage:
+		return exitUsage
+	}
+	return exitFailed
+}
+
+var commands = []command{
+	{name: "run", run: runCommand, help: runHelp},
+	abCommand(gate.KindAB),
+	abCommand(gate.KindAA),
+	{name: "bisect", run: bisectCommand, help: bisectHelp, judges: true},
+	{name: "reproduce", run: reproduceCommand, help: reproduceHelp, judges: true},
+	{name: "sessions", run: sessionsCommand, help: sessionsHelp},
+	{name: "help", run: helpCommand},
+}
+
+// findCommand returns the command that the first argument names, or a usage error.
+func findCommand(args []string) (command, error) {
+	const want = "run, ab, aa, bisect, reproduce or sessions"
+	hint := "matrix --help shows the commands"
+	if len(args) == 0 {
+		return command{}, cli.Usagef(hint, "no command given: want %s", want)
+	}
+	name := args[0]
+	if name == "-h" || name == "--help" {
+		name = "help"
+	}
+	var known []string
+	for _, c := range commands {
+		if c.name == name {
+			return c, nil
+		}
+		known = append(known, c.name)
+	}
+	if nearest := settings.Nearest(strings.TrimLeft(name, "-"), known); nearest != "" {
+		hint = "did you mean " + nearest + "?"
+	}
+	return command{}, cli.Usagef(hint, "unknown command %q: want %s", name, want)
+}
+
+// helpCommand prints the overview of all commands.
+func helpCommand(c *console, _ []string) (int, error) {
+	fmt.Fprint(c.stdout, helpText)
+	fmt.Fprintf(c.stdout, "\nflags of run:\n%s", newRunFlags(&runOptions{}).FlagUsages())
+	fmt.Fprintf(c.stdout, "\nflags of sessions:\n%s", newSessionsFlags(&sessionsOptions{}).FlagUsages())
+	return exitOK, nil
+}
 
 const helpText = `matrix runs every cell of a grid, several trials each, and ends with a table.
 
@@ -61,104 +155,3 @@ exit codes of ab and aa: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive
 exit codes of bisect: 0 found; 2 cannot measure; 3 the bad commit is not certainly worse
 exit codes of reproduce: 0 reproduced; 1 not reproduced; 2 no claim; 3 cannot be judged here
 `
-
-// Main runs matrix and returns its exit code. A failed write to stdout, for example to a full disk, makes the code non-zero.
-func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	out := cli.NewOutput(stdout) // remembers failed writes
-	cmd, err := findCommand(args)
-	code := exitOK
-	if err == nil {
-		code, err = cmd.run(&console{stdin: stdin, stdout: out, stderr: stderr, live: cli.NewLive(stderr)}, args[1:])
-	}
-	if errors.Is(err, pflag.ErrHelp) {
-		fmt.Fprint(out, cmd.help(slices.Contains(args, helpAllFlag)))
-		code, err = exitOK, nil
-	}
-	if err == nil && code == exitOK && out.Err() != nil {
-		err = fmt.Errorf("write to stdout: %w", out.Err())
-	}
-	if err == nil {
-		return code
-	}
-	isUsage := cli.PrintError(stderr, "matrix", err)
-	switch {
-	case code == exitBisectSkip || code == exitBisectAbort: // git bisect run needs these codes unchanged
-		return code
-	case cmd.judges: // an error must not look like a regression
-		return exitCannotJudge
-	case isUsage:
-		return exitUsage
-	}
-	return exitFailed
-}
-
-// command is a subcommand of matrix. When adding a command, also add it to helpText.
-type command struct {
-	name string
-	// run returns the exit code, or an error for Main to print. If the error is pflag.ErrHelp, Main prints the help.
-	run    func(c *console, args []string) (code int, err error)
-	help   func(all bool) string // returns the help text; all includes the rarely used flags
-	judges bool                  // exit code 1 is reserved for a verdict, such as a regression
-}
-
-var commands = []command{
-	{name: "run", run: runCommand, help: runHelp},
-	abCommand(gate.KindAB),
-	abCommand(gate.KindAA),
-	{name: "bisect", run: bisectCommand, help: bisectHelp, judges: true},
-	{name: "reproduce", run: reproduceCommand, help: reproduceHelp, judges: true},
-	{name: "sessions", run: sessionsCommand, help: sessionsHelp},
-	{name: "help", run: helpCommand},
-}
-
-// findCommand returns the command that the first argument names.
-func findCommand(args []string) (command, error) {
-	const want = "run, ab, aa, bisect, reproduce or sessions"
-	hint := "matrix --help shows the commands"
-	if len(args) == 0 {
-		return command{}, cli.Usagef(hint, "no command given: want %s", want)
-	}
-	name := args[0]
-	if name == "-h" || name == "--help" {
-		name = "help"
-	}
-	var known []string
-	for _, c := range commands {
-		if c.name == name {
-			return c, nil
-		}
-		known = append(known, c.name)
-	}
-	if nearest := settings.Nearest(strings.TrimLeft(name, "-"), known); nearest != "" {
-		hint = "did you mean " + nearest + "?"
-	}
-	return command{}, cli.Usagef(hint, "unknown command %q: want %s", name, want)
-}
-
-func helpCommand(c *console, _ []string) (int, error) {
-	fmt.Fprintf(c.stdout, "%s\nflags of run:\n%s\nflags of sessions:\n%s", helpText,
-		newRunFlags(&runOptions{}).FlagUsages(), newSessionsFlags(&sessionsOptions{}).FlagUsages())
-	return exitOK, nil
-}
-
-// console holds a command's standard streams and its Ctrl-C state.
-type console struct {
-	stdin          io.Reader
-	stdout, stderr io.Writer
-	live           *cli.Live // status line on stderr, redrawn in place
-	stop           cli.Stops // set by watchStops
-}
-
-// say prints a message to stderr. It is safe for concurrent use.
-func (c *console) say(text string) { c.live.Println("matrix: " + text) }
-
-func (c *console) sayf(format string, args ...any) { c.say(fmt.Sprintf(format, args...)) }
-
-// watchStops installs the Ctrl-C handler, and returns a function that removes it. The first Ctrl-C cancels the context
-// c.stop.Soft, which lets the running trial finish. The second cancels c.stop.Hard, which kills the trial.
-func (c *console) watchStops() (release func()) {
-	c.stop, release = cli.WatchStops(func() {
-		c.say("interrupted: stopping after the running trial; press Ctrl-C again to stop at once")
-	})
-	return release
-}

@@ -12,40 +12,53 @@ import (
 	"felix/internal/workload"
 )
 
-// plan is the remaining work of matrix run, with an estimate of its duration. matrix run measures each cell (benchmark case) of
-// a grid several times, and each measurement is a trial.
+// plan is the remaining work of matrix run, with an estimate of its duration. matrix run measures each
+// cell (benchmark case) of a grid several times, and each measurement is a trial.
 type plan struct {
 	grid   *workload.Grid
-	model  *workload.Model // estimates how long a trial takes
+	model  *workload.DurationModel // estimates how long a trial takes
 	opts   *runOptions
 	trials int     // trials per cell, including recorded and dropped trials
 	seed   *uint64 // seed of the random order; nil if the cells run in grid order
 
-	// blocks holds the remaining trials, grouped by trial number: trial 1 of every cell that still needs it, then trial 2, and
-	// so on. A Slot identifies a trial by cell and number.
+	// blocks holds the remaining trials, grouped by trial number: trial 1 of every cell that still
+	// needs it, then trial 2, and so on. A Slot identifies a trial by cell and number.
 	blocks   [][]session.Slot
 	recorded int // number of trials completed before the session was resumed
 	dropped  int // number of blocks removed to fit --budget
 }
 
-// newPlan returns the plan for r's remaining trials. If they exceed the time budget, it drops blocks from the end, but always
-// keeps at least one block.
+// newPlan returns the plan for r's remaining trials, shortened to fit the time budget.
 func newPlan(r *runner) *plan {
-	r.design.Count(r.Done)
-	p := &plan{grid: r.grid, model: r.Model, opts: r.opts, trials: *r.Trials, seed: r.Seed}
-	for t := 1; t <= p.trials; t++ {
-		left := r.design.Left(t)
-		p.recorded += len(r.grid.Cells) - len(left)
-		if len(left) > 0 {
-			p.blocks = append(p.blocks, left)
+	p := &plan{
+		grid:   r.grid,
+		model:  r.Model,
+		opts:   r.opts,
+		trials: *r.Trials,
+		seed:   r.Seed,
+	}
+	r.design.Count(r.Done) // so that Left omits the trials that are already recorded
+	for trial := 1; trial <= p.trials; trial++ {
+		block := r.design.Left(trial)
+		p.recorded += len(r.grid.Cells) - len(block)
+		if len(block) > 0 {
+			p.blocks = append(p.blocks, block)
 		}
 	}
-	for r.opts.budget > 0 && len(p.blocks) > 1 && p.duration() > r.opts.budget {
+	p.fitToBudget()
+	return p
+}
+
+// fitToBudget drops blocks from the end until the plan fits --budget, but always keeps one block.
+func (p *plan) fitToBudget() {
+	for len(p.blocks) > 1 && p.exceedsBudget() {
 		p.blocks = p.blocks[:len(p.blocks)-1]
 		p.dropped++
 	}
-	return p
 }
+
+// exceedsBudget reports whether --budget is set and the remaining trials are expected to take longer.
+func (p *plan) exceedsBudget() bool { return p.opts.budget > 0 && p.duration() > p.opts.budget }
 
 // slots returns the remaining trials in the order in which they run.
 func (p *plan) slots() []session.Slot { return slices.Concat(p.blocks...) }
@@ -63,7 +76,10 @@ func (p *plan) timeFor(slots []session.Slot) time.Duration {
 }
 
 // lastTrial returns the highest trial number in the plan, which must not be empty.
-func (p *plan) lastTrial() int { return p.blocks[len(p.blocks)-1][0].Trial }
+func (p *plan) lastTrial() int {
+	lastBlock := p.blocks[len(p.blocks)-1]
+	return lastBlock[0].Trial
+}
 
 // countBlocksFrom returns the number of blocks whose trial number is at least trial.
 func (p *plan) countBlocksFrom(trial int) int {
@@ -78,40 +94,56 @@ func (p *plan) countBlocksFrom(trial int) int {
 
 // write prints the cells, the order of the trials and the estimated duration.
 func (p *plan) write(w io.Writer) {
+	p.writeCells(w)
+	p.writeOrder(w)
+	p.writeDuration(w)
+}
+
+func (p *plan) writeCells(w io.Writer) {
 	g := p.grid
 	fmt.Fprintf(w, "grid       %s (%s)\n", g.Name, phrase.ShortHash(g.Digest))
 	if g.Why != "" {
-		fmt.Fprintf(w, "why        %s\n", strings.Join(strings.Fields(g.Why), " "))
+		oneLine := strings.Join(strings.Fields(g.Why), " ")
+		fmt.Fprintf(w, "why        %s\n", oneLine)
 	}
 	fmt.Fprintf(w, "cells      %d\n", len(g.Cells))
-	width := 0
-	for i := range g.Cells {
-		width = max(width, len(g.Cells[i].Name))
+	nameWidth := 0
+	for _, cell := range g.Cells {
+		nameWidth = max(nameWidth, len(cell.Name))
 	}
 	for i := range g.Cells {
-		c := &g.Cells[i]
-		fmt.Fprintf(w, "  %3d  %-*s  %6s a trial\n", i+1, width, c.Name, about(p.model.Trial(c)))
+		cell := &g.Cells[i]
+		fmt.Fprintf(w, "  %3d  %-*s  %6s per trial\n", i+1, nameWidth, cell.Name, about(p.model.Trial(cell)))
 	}
+}
+
+func (p *plan) writeOrder(w io.Writer) {
 	fmt.Fprintf(w, "trials     %d of every cell, in blocks: trial 1 of all cells, then trial 2 …\n", p.trials)
 	if p.seed != nil {
 		fmt.Fprintf(w, "order      random within each block, seed %d\n", *p.seed)
 	} else {
 		fmt.Fprintf(w, "order      as listed: if the machine gets slower, the same cells suffer each time\n")
 	}
+}
+
+func (p *plan) writeDuration(w io.Writer) {
 	if p.recorded > 0 {
-		fmt.Fprintf(w, "recorded   %d of %d trials already\n", p.recorded, p.trials*len(g.Cells))
+		fmt.Fprintf(w, "recorded   %d of %d trials already\n", p.recorded, p.trials*len(p.grid.Cells))
 	}
-	duration, budget := p.duration(), p.opts.budget
-	fmt.Fprintf(w, "duration   about %s for %d trials\n", about(duration), len(p.slots()))
+	duration := about(p.duration())
+	fmt.Fprintf(w, "duration   about %s for %d trials\n", duration, len(p.slots()))
 	if p.dropped > 0 {
-		fmt.Fprintf(w, "budget     %v: the last %d of %d trials of every cell are dropped\n", budget, p.dropped, p.trials)
+		fmt.Fprintf(w, "budget     %v: the last %d of %d trials of every cell are dropped\n",
+			p.opts.budget, p.dropped, p.trials)
 	}
-	if budget > 0 && duration > budget {
-		fmt.Fprintf(w, "budget     %v: will be exceeded, because one trial of every cell takes about %s\n", budget, about(duration))
+	if p.exceedsBudget() {
+		fmt.Fprintf(w, "budget     %v: will be exceeded, because one trial of every cell takes about %s\n",
+			p.opts.budget, duration)
 	}
 }
 
-// about formats an estimated duration with a precision that suits its length: "2.5s", "45s", "12m" or "1h05m".
+// about formats an estimated duration with a precision that suits its length: "2.5s", "45s", "12m" or
+// "1h05m".
 func about(d time.Duration) string {
 	switch {
 	case d < 10*time.Second:

@@ -2,20 +2,19 @@ package main
 
 import (
 	"fmt"
-	"strings"
+	"strconv"
 	"sync"
 	"time"
 
 	"felix/internal/cli"
-	"felix/internal/runrecord"
 	"felix/internal/session"
-	"felix/internal/workload"
 )
 
-// progress displays the progress of matrix run, which performs a long series of trials (single benchmark measurements).
+// progress displays the progress of matrix run, which performs a long series of trials (single
+// benchmark measurements).
 //
-// On a terminal it redraws one status line in place, and prints a permanent line only for trials that are not valid. Without a
-// terminal it prints a permanent line for every trial.
+// On a terminal it redraws one status line in place, and prints a permanent line only for trials that
+// are not valid. Without a terminal it prints a permanent line for every trial.
 type progress struct {
 	plan *plan
 	live *cli.Live // the status line
@@ -23,7 +22,7 @@ type progress struct {
 	quit      chan struct{} // closed to stop the redraw goroutine
 	redrawing sync.WaitGroup
 
-	left []session.Slot // remaining trials, starting with the running trial
+	left []session.Slot // remaining trials, starting with the running trial; redraw does not use it
 
 	mu      sync.Mutex // guards the fields below, which redraw reads on its own goroutine
 	end     time.Time  // estimated time at which the last trial ends
@@ -36,8 +35,11 @@ type progress struct {
 // newProgress starts the display. The caller must call close.
 func newProgress(r *runner) *progress {
 	p := &progress{
-		plan: r.plan, live: r.live, left: r.plan.slots(), done: r.plan.recorded,
+		plan: r.plan,
+		live: r.live,
 		quit: make(chan struct{}),
+		left: r.plan.slots(),
+		done: r.plan.recorded,
 	}
 	p.total = p.done + len(p.left)
 	p.estimateEnd()
@@ -93,8 +95,9 @@ func (p *progress) text() string {
 // timeLeft formats the estimated remaining time. The caller must hold p.mu.
 func (p *progress) timeLeft() string { return about(max(0, time.Until(p.end))) }
 
-// estimateEnd updates p.end, using a model of how long trials have taken so far. The caller must hold p.mu, except during
-// construction. The redraw goroutine must not call estimateEnd, because the model is not safe for concurrent use.
+// estimateEnd updates p.end, using a model of how long trials have taken so far. The caller must hold
+// p.mu, except during construction. The redraw goroutine must not call estimateEnd, because the model
+// is not safe for concurrent use.
 func (p *progress) estimateEnd() { p.end = time.Now().Add(p.plan.timeFor(p.left)) }
 
 // start records that a trial has started.
@@ -102,7 +105,7 @@ func (p *progress) start(s session.Slot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.estimateEnd()
-	p.running = fmt.Sprintf("%s trial %d", p.plan.grid.Cells[s.Cell].Name, s.Trial)
+	p.running = p.trialName(s)
 }
 
 // finish displays the result of a trial. complete is false if the trial will be retried.
@@ -115,12 +118,25 @@ func (p *progress) finish(d session.Done, complete bool) {
 	}
 	p.estimateEnd()
 	p.last = mainResults(d.Record)
-	digits := len(fmt.Sprint(p.total))
-	line := fmt.Sprintf("[%*d/%d] %s trial %d: %s", digits, p.done, p.total,
-		p.plan.grid.Cells[d.Cell].Name, d.Slot.Trial, describeResult(d.Record))
-	if !p.live.Shown() || !d.Record.Valid {
-		p.live.Println(fmt.Sprintf("matrix: %s (%.1f s; eta %s)", line, d.Took.Seconds(), p.timeLeft()))
+	onTerminal := p.live.Shown()
+	if !onTerminal || !d.Record.Valid {
+		p.live.Println(p.permanentLine(d))
 	}
+}
+
+// permanentLine describes a finished trial. The caller must hold p.mu. For example:
+//
+//	matrix: [ 3/12] payload=64 trial 1: p50 41 us  p99 97 us (1.2 s; eta 15s)
+func (p *progress) permanentLine(d session.Done) string {
+	digits := len(strconv.Itoa(p.total))
+	count := fmt.Sprintf("[%*d/%d]", digits, p.done, p.total)
+	return fmt.Sprintf("matrix: %s %s: %s (%.1f s; eta %s)",
+		count, p.trialName(d.Slot), describeResult(d.Record), d.Took.Seconds(), p.timeLeft())
+}
+
+// trialName names a trial by its benchmark case and its number.
+func (p *progress) trialName(s session.Slot) string {
+	return fmt.Sprintf("%s trial %d", p.plan.grid.Cells[s.Cell].Name, s.Trial)
 }
 
 // add appends repeats of earlier trials to the remaining work.
@@ -139,56 +155,4 @@ func (p *progress) dropRest() {
 	p.total -= len(p.left)
 	p.left = nil
 	p.estimateEnd()
-}
-
-// describeResult returns the main results of a valid trial, or else what went wrong. If other programs disturbed the trial, it
-// appends the machine's noise grade.
-func describeResult(r *runrecord.Record) string {
-	var text string
-	outcome := session.OutcomeOf(r)
-	switch {
-	case outcome.Interrupted:
-		text = "INTERRUPTED"
-	case outcome.Failed:
-		firstLine, _, _ := strings.Cut(*r.Error, "\n")
-		text = "FAILED: " + firstLine
-	case !outcome.Valid:
-		text = "INVALID: " + strings.Join(r.Reasons, "; ")
-	default:
-		text = mainResults(r)
-	}
-	if outcome.Noisy {
-		text += " " + r.Host.Noise.Grade
-	}
-	return text
-}
-
-// mainResults formats the headline figures of a trial: throughput, capacity or latency, depending on what the case measures.
-// For example: "43.5k msg/s  178.0 MB/s".
-func mainResults(r *runrecord.Record) string {
-	var results []string
-	if r.Case.MeasuresThroughput() {
-		if rate := r.Rates.DeliveredMsgsPerSec; rate != nil {
-			results = append(results, fmt.Sprintf("%.1fk msg/s", *rate/1e3))
-		}
-		if rate := r.Rates.DeliveredBytesPerSec; rate != nil && r.Case.Payload > 0 {
-			results = append(results, fmt.Sprintf("%.1f MB/s", *rate/1e6))
-		}
-	} else if capacity := runrecord.CapacityMsgsPerSec.Value(r); capacity > 0 {
-		results = append(results, fmt.Sprintf("capacity %.1fk messages/s", capacity/1e3))
-	} else if latency := r.Latency.EndToEnd; latency != nil {
-		if latency.P50Ns != nil {
-			results = append(results, fmt.Sprintf("p50 %.0f us", float64(*latency.P50Ns)/1e3))
-		}
-		if latency.P99Ns != nil {
-			results = append(results, fmt.Sprintf("p99 %.0f us", float64(*latency.P99Ns)/1e3))
-		}
-	}
-	if r.SizeGrade == string(workload.GradeCapped) { // the trial ended early because it reached its delivery limit
-		results = append(results, "capped")
-	}
-	if len(results) == 0 {
-		return "no figures"
-	}
-	return strings.Join(results, "  ")
 }

@@ -23,21 +23,6 @@ import (
 //go:embed profiles.yml
 var profilesYAML []byte
 
-//go:embed publishers.yml
-var publishersYAML []byte
-
-//go:embed gate.yml
-var gateYAML []byte
-
-// GateName is the file name under which the built-in gate appears in error messages.
-const GateName = "presets/gate.yml"
-
-// Gate returns the YAML text of the built-in gate, which package gate parses.
-func Gate() []byte { return slices.Clone(gateYAML) }
-
-//go:embed brokers.yml ceiling.yml ci-capacity.yml ci-latency.yml ci-throughput.yml fast.yml latency-matrix.yml overload.yml quick.yml investigate
-var gridFiles embed.FS
-
 // Profile is a named set of settings. Its maps hold keys and values as they are written on the command line.
 type Profile struct {
 	Why       string            `yaml:"why"` // the purpose of the profile
@@ -48,20 +33,20 @@ type Profile struct {
 
 // loadProfiles parses profiles.yml on first use and returns the profiles by name.
 var loadProfiles = sync.OnceValues(func() (map[string]Profile, error) {
-	var p map[string]Profile
-	d := yaml.NewDecoder(bytes.NewReader(profilesYAML))
-	d.KnownFields(true)
-	if err := d.Decode(&p); err != nil {
+	var profiles map[string]Profile
+	decoder := yaml.NewDecoder(bytes.NewReader(profilesYAML))
+	decoder.KnownFields(true)
+	if err := decoder.Decode(&profiles); err != nil {
 		return nil, fmt.Errorf("presets/profiles.yml: %w", err)
 	}
-	return p, nil
+	return profiles, nil
 })
 
 // ProfileNames returns the names of the profiles in alphabetical order.
 func ProfileNames() []string {
 	all, err := loadProfiles()
 	if err != nil {
-		return nil
+		return nil // the embedded file is broken; LookupProfile reports the error
 	}
 	return slices.Sorted(maps.Keys(all))
 }
@@ -79,20 +64,32 @@ func LookupProfile(name string) (Profile, error) {
 	return p, nil
 }
 
-// sharedLevels returns the names that every grid may use without defining them: the profiles, and the publisher layouts in
-// publishers.yml, such as P4_hash.
-var sharedLevels = sync.OnceValues(func() (workload.Levels, error) {
-	levels, err := workload.ParseLevels("presets/publishers.yml", publishersYAML)
-	return levels.WithProfiles(ProfileNames()...), err
-})
+// Model returns a model that estimates how long benchmark runs take, using the flow-control windows of the built-in
+// profiles.
+func Model() *workload.DurationModel {
+	profiles, _ := loadProfiles() // empty if the embedded file is broken; LookupProfile reports the error
+	transportByProfile := map[string]map[string]string{}
+	for name, profile := range profiles {
+		transportByProfile[name] = profile.Transport
+	}
+	return workload.NewModel(transportByProfile)
+}
+
+// gridFiles holds one file per grid. The name of a grid is its path without gridSuffix.
+//
+//go:embed brokers.yml ceiling.yml fast.yml latency-matrix.yml overload.yml quick.yml
+//go:embed ci-capacity.yml ci-latency.yml ci-throughput.yml
+//go:embed investigate
+var gridFiles embed.FS
 
 const gridSuffix = ".yml"
 
 // GridNames returns the names of the built-in grids in alphabetical order, such as "quick" and "investigate/payload".
 func GridNames() []string {
 	var names []string
-	_ = fs.WalkDir(gridFiles, ".", func(name string, _ fs.DirEntry, _ error) error { // embedded files can always be read
-		if name, isGrid := strings.CutSuffix(name, gridSuffix); isGrid {
+	// Embedded files can always be read, so there are no errors to handle.
+	_ = fs.WalkDir(gridFiles, ".", func(path string, _ fs.DirEntry, _ error) error {
+		if name, isGrid := strings.CutSuffix(path, gridSuffix); isGrid {
 			names = append(names, name)
 		}
 		return nil
@@ -104,17 +101,22 @@ func GridNames() []string {
 // suggests the nearest one.
 func Grid(name string) (*workload.Grid, error) {
 	if names := GridNames(); !slices.Contains(names, name) {
-		suggestion := ""
-		if n := settings.Nearest(name, names); n != "" {
-			suggestion = fmt.Sprintf(" (nearest: %s)", n)
-		}
-		return nil, fmt.Errorf("grid %q: want one of %s, or a file%s", name, strings.Join(names, ", "), suggestion)
+		return nil, unknownGridError(name, names)
 	}
-	data, err := gridFiles.ReadFile(name + gridSuffix)
+	file := name + gridSuffix
+	data, err := gridFiles.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("grid %s: %w", name, err)
 	}
-	return ParseGrid("presets/"+name+gridSuffix, data)
+	return ParseGrid("presets/"+file, data)
+}
+
+func unknownGridError(name string, known []string) error {
+	suggestion := ""
+	if nearest := settings.Nearest(name, known); nearest != "" {
+		suggestion = fmt.Sprintf(" (nearest: %s)", nearest)
+	}
+	return fmt.Errorf("grid %q: want one of %s, or a file%s", name, strings.Join(known, ", "), suggestion)
 }
 
 // ParseGrid is like workload.ParseGrid, but the grid may also use the built-in publisher layouts and profiles. An unknown
@@ -127,14 +129,24 @@ func ParseGrid(name string, data []byte) (*workload.Grid, error) {
 	return workload.ParseGrid(name, data, levels)
 }
 
-// Model returns a model that estimates how long benchmark runs take, using the flow-control windows of the built-in
-// profiles.
-func Model() *workload.Model {
-	transport := map[string]map[string]string{}
-	for _, name := range ProfileNames() {
-		if p, err := LookupProfile(name); err == nil {
-			transport[name] = p.Transport
-		}
+//go:embed publishers.yml
+var publishersYAML []byte
+
+// sharedLevels returns the names that every grid may use without defining them: the profiles, and
+// the publisher layouts in publishers.yml, such as P4_hash.
+var sharedLevels = sync.OnceValues(func() (workload.Levels, error) {
+	layouts, err := workload.ParseLevels("presets/publishers.yml", publishersYAML)
+	if err != nil {
+		return workload.Levels{}, err
 	}
-	return workload.NewModel(transport)
-}
+	return layouts.WithProfiles(ProfileNames()...), nil
+})
+
+//go:embed gate.yml
+var gateYAML []byte
+
+// GateFileName is the file name under which the built-in gate appears in error messages.
+const GateFileName = "presets/gate.yml"
+
+// Gate returns the YAML text of the built-in gate, which package gate parses.
+func Gate() []byte { return slices.Clone(gateYAML) }

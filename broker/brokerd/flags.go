@@ -24,6 +24,9 @@ Without --stream, --dev registers the stream ` + service.DefaultDevStream + `.
 
 `
 
+// helpHint is the hint for a mistake that has no more specific one.
+const helpHint = "brokerd --help lists the flags"
+
 // command is brokerd's parsed command line.
 type command struct {
 	service.Request               // the broker's settings
@@ -35,48 +38,80 @@ type command struct {
 // maxTimerSlack is the upper limit for --timer-slack, which can delay every timer in the broker.
 const maxTimerSlack = 100 * time.Millisecond
 
-// parse parses the command-line arguments. Every error is a *cli.UsageError, built by cli.Usagef(hint,
-// format, args...), where hint tells the user how to fix the mistake.
-func parse(args []string) (c command, err error) {
-	r := &c.Request
+// parse parses and validates the command-line arguments. Every error is a *cli.UsageError, whose
+// hint tells the user how to fix the mistake.
+func parse(args []string) (command, error) {
+	var c command
+	fs := newFlagSet(&c)
+	err := fs.Parse(args)
+	if errors.Is(err, pflag.ErrHelp) {
+		c.help = usage + fs.FlagUsages()
+		return c, nil
+	}
+	if err != nil {
+		return c, &cli.UsageError{Err: errors.New(oneLine(err)), Hint: flagHint(fs, err)}
+	}
+	return c, validate(c, fs)
+}
+
+// newFlagSet returns brokerd's flags, which store their values in c. In a help text, pflag shows
+// the word in backquotes as the flag's argument.
+func newFlagSet(c *command) *pflag.FlagSet {
 	fs := pflag.NewFlagSet("brokerd", pflag.ContinueOnError)
 	fs.SortFlags = false
 	fs.Usage = func() {} // run prints the error and its hint
-	fs.StringVar(&r.Dev, "dev", "", "write a certificate, key and token to `DIR`; print how to measure")
-	fs.StringArrayVar(&r.Streams, "stream", nil, "register the stream `T/N/S` (tenant/namespace/stream); repeatable")
-	fs.StringArrayVar(&r.Caches, "cache", nil, "register the cache `T/N/C` (tenant/namespace/cache); repeatable")
-	fs.StringVar(&r.Config, "config", "", "read settings from this YAML `FILE` (default: $FELIX_BROKER_CONFIG)")
-	fs.StringArrayVar(&r.Sets, "set", nil, "change a setting, as `KEY=VALUE`; repeatable")
-	fs.StringVar(&r.QUICBind, "quic-bind", "", "listen on `HOST:PORT` (UDP); port 0: any free port")
-	fs.StringVar(&r.MetricsBind, "metrics-bind", "", "serve the admin pages on `HOST:PORT`, a loopback address")
-	fs.DurationVar(&c.timerSlack, "timer-slack", 0, "let the kernel wake threads up to this much later, as `2ms` (Linux)")
-	fs.BoolVar(&c.version, "version", false, "print the version of this build as JSON")
-	err = fs.Parse(args)
-	switch {
-	case errors.Is(err, pflag.ErrHelp):
-		c.help = usage + fs.FlagUsages()
-		return c, nil
-	case err != nil:
-		return c, cli.Usagef(flagHint(fs, err), "%s", oneLine(err))
-	case fs.NArg() > 0:
-		return c, cli.Usagef("give flags only, which start with --; brokerd --help lists them",
-			"unexpected argument %q", fs.Arg(0))
+
+	fs.StringVar(&c.Dev, "dev", "",
+		"write a certificate, key and token to `DIR`; print how to measure")
+	fs.StringArrayVar(&c.Streams, "stream", nil,
+		"register the stream `T/N/S` (tenant/namespace/stream); repeatable")
+	fs.StringArrayVar(&c.Caches, "cache", nil,
+		"register the cache `T/N/C` (tenant/namespace/cache); repeatable")
+	fs.StringVar(&c.Config, "config", "",
+		"read settings from this YAML `FILE` (default: $FELIX_BROKER_CONFIG)")
+	fs.StringArrayVar(&c.Sets, "set", nil,
+		"change a setting, as `KEY=VALUE`; repeatable")
+	fs.StringVar(&c.QUICBind, "quic-bind", "",
+		"listen on `HOST:PORT` (UDP); port 0: any free port")
+	fs.StringVar(&c.MetricsBind, "metrics-bind", "",
+		"serve the admin pages on `HOST:PORT`, a loopback address")
+	fs.DurationVar(&c.timerSlack, "timer-slack", 0,
+		"let the kernel wake threads up to this much later, as `2ms` (Linux)")
+	fs.BoolVar(&c.version, "version", false,
+		"print the version of this build as JSON")
+	return fs
+}
+
+// validate returns the first mistake in c, which fs has parsed.
+func validate(c command, fs *pflag.FlagSet) error {
+	if fs.NArg() > 0 {
+		return &cli.UsageError{
+			Err:  fmt.Errorf("unexpected argument %q", fs.Arg(0)),
+			Hint: "give flags only, which start with --; brokerd --help lists them",
+		}
 	}
-	for _, f := range []string{"dev", "config", "quic-bind", "metrics-bind"} { // single-valued string flags
-		if fs.Changed(f) && fs.Lookup(f).Value.String() == "" {
-			return c, cli.Usagef("give a value, or leave the flag out", "--%s is empty", f)
+	// service.Request treats an empty string as not given, so it would silently ignore these flags.
+	for _, name := range []string{"dev", "config", "quic-bind", "metrics-bind"} {
+		if fs.Changed(name) && fs.Lookup(name).Value.String() == "" {
+			return &cli.UsageError{
+				Err:  fmt.Errorf("--%s is empty", name),
+				Hint: "give a value, or leave the flag out",
+			}
 		}
 	}
 	if c.timerSlack < 0 || c.timerSlack > maxTimerSlack {
-		return c, cli.Usagef("use 2ms for more throughput, or leave --timer-slack out",
-			"--timer-slack %v: want 0 to %v", c.timerSlack, maxTimerSlack)
-	}
-	for _, scope := range slices.Concat(r.Streams, r.Caches) {
-		if scope == "" {
-			return c, cli.Usagef("write a name as t1/default/latency", "--stream or --cache is empty")
+		return &cli.UsageError{
+			Err:  fmt.Errorf("--timer-slack %v: want 0 to %v", c.timerSlack, maxTimerSlack),
+			Hint: "use 2ms for more throughput, or leave --timer-slack out",
 		}
 	}
-	return c, nil
+	if slices.Contains(c.Streams, "") || slices.Contains(c.Caches, "") {
+		return &cli.UsageError{
+			Err:  errors.New("--stream or --cache is empty"),
+			Hint: "write a name as t1/default/latency",
+		}
+	}
+	return nil
 }
 
 // oneLine returns the text of err on a single line. The text may quote an argument with line breaks.
@@ -93,5 +128,5 @@ func flagHint(fs *pflag.FlagSet, err error) string {
 			return fmt.Sprintf("did you mean --%s?", closest)
 		}
 	}
-	return "brokerd --help lists the flags"
+	return helpHint
 }

@@ -11,15 +11,13 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"os/signal"
-	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"felix/broker/metrics"
 	"felix/broker/service"
@@ -35,25 +33,40 @@ const (
 	exitNotStarted = 2 // the broker could not be started
 )
 
-func main() { os.Exit(run(context.Background(), os.Args[1:], os.Environ(), os.Stdout, os.Stderr)) }
+func main() {
+	os.Exit(run(context.Background(), os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
+}
 
-// run runs the broker until it stops, and returns the exit code.
+// run carries out the command line and returns the exit code.
 func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) int {
 	c, err := parse(args)
-	switch {
-	case err != nil:
+	if err != nil {
 		return fail(stderr, exitNotStarted, err)
-	case c.help != "" || c.version:
+	}
+	if c.help != "" || c.version {
 		return printInfo(c, stdout, stderr)
 	}
-	if c.timerSlack > 0 {
-		// Unless the timer slack already has this value, this re-executes the program with the same
-		// arguments.
-		if err := host.RestartWithTimerSlack(c.timerSlack); err != nil {
-			return fail(stderr, exitNotStarted, cli.Usagef("leave --timer-slack out", "--timer-slack %v: %v", c.timerSlack, err))
-		}
+	if err := applyTimerSlack(c.timerSlack); err != nil {
+		return fail(stderr, exitNotStarted, err)
 	}
 	c.Environ = environ
+	return serve(ctx, c, stderr)
+}
+
+// applyTimerSlack lets the kernel fire this process's timers up to slack late. If the process has a
+// different slack, this re-executes the program with the same arguments. A slack of 0 does nothing.
+func applyTimerSlack(slack time.Duration) error {
+	if slack <= 0 {
+		return nil
+	}
+	if err := host.RestartWithTimerSlack(slack); err != nil {
+		return cli.Usagef("leave --timer-slack out", "--timer-slack %v: %v", slack, err)
+	}
+	return nil
+}
+
+// serve runs the broker until it stops, and returns the exit code.
+func serve(ctx context.Context, c command, stderr io.Writer) int {
 	options, dev, err := c.Options() // dev is nil without --dev
 	if err != nil {
 		return fail(stderr, exitNotStarted, err)
@@ -62,89 +75,29 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	options.Metrics = metrics.Handler
 	options.Logger = newLogger(stderr)
 
-	ctx, stopAtOnce, release := watchSignals(ctx, stderr)
-	defer release()
+	signals := watchStopSignals(ctx, stderr)
+	defer signals.release()
+
 	hangups := make(chan os.Signal, 1) // buffered, so that a SIGHUP during startup is handled afterwards
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
-	var reloads sync.WaitGroup
-	defer reloads.Wait()
-	started := false
+	var reloader sync.WaitGroup
+	defer reloader.Wait()
+
+	failureCode := exitNotStarted // until the broker is ready
 	onReady := func(s *service.Service, r service.Ready) {
-		started = true
-		reloads.Go(func() { reloadAtHangups(s, hangups, stderr) })
+		failureCode = exitFailed
+		reloader.Go(func() { reloadOnHangup(s, hangups, stderr) })
 		if c.timerSlack > 0 {
 			say(stderr, "timer slack %v", c.timerSlack)
 		}
 		announce(stderr, s, r, dev)
 	}
-	report, err := service.Run(ctx, options, onReady, stopAtOnce)
-	switch {
-	case err != nil && !started:
-		return fail(stderr, exitNotStarted, err)
-	case err != nil:
-		return fail(stderr, exitFailed, err)
-	case !report.Drained:
-		say(stderr, "stopped before the drain was complete: %d deliveries discarded on close", report.DiscardedOnClose)
-		return exitFailed
+	report, err := service.Run(signals.drain, options, onReady, signals.stopNow)
+	if err != nil {
+		return fail(stderr, failureCode, err)
 	}
-	say(stderr, "drained in %.1f s: 0 deliveries discarded on close", report.Took.Seconds())
-	return exitOK
-}
-
-// printInfo prints the help text or the version, and returns the exit code.
-func printInfo(c command, stdout, stderr io.Writer) int {
-	out := cli.NewOutput(stdout) // keeps the error of a failed write
-	if c.help != "" {
-		fmt.Fprint(out, c.help)
-	} else {
-		_ = json.NewEncoder(out).Encode(build.Identify(""))
-	}
-	if err := out.Err(); err != nil {
-		return fail(stderr, exitFailed, err)
-	}
-	return exitOK
-}
-
-// watchSignals returns a context that is cancelled by the first SIGTERM or SIGINT, and a channel that
-// is closed by the second. Two signals in quick succession, as sent by timeout(1), count as one. The
-// caller must call release to stop watching.
-func watchSignals(ctx context.Context, stderr io.Writer) (_ context.Context, stopAtOnce <-chan struct{}, release func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	secondSignal := make(chan struct{})
-	stop := cli.WatchSignals(func(request int, sig os.Signal) {
-		switch request {
-		case 1:
-			say(stderr, "%v: draining (send it again to stop at once)", sig)
-			cancel()
-		case 2:
-			say(stderr, "%v: stopping at once", sig)
-			close(secondSignal)
-		}
-	}, syscall.SIGTERM, syscall.SIGINT)
-	return ctx, secondSignal, func() {
-		stop()
-		cancel()
-	}
-}
-
-// reloadAtHangups reloads the credentials on every SIGHUP, until the broker stops serving.
-func reloadAtHangups(s *service.Service, hangups <-chan os.Signal, stderr io.Writer) {
-	for {
-		select {
-		case <-hangups:
-		case <-s.Done():
-			return
-		}
-		switch reloaded, err := s.Reload(); {
-		case err != nil:
-			say(stderr, "hangup: reload failed, and the old files stay in use: %v", err)
-		case len(reloaded) == 0:
-			say(stderr, "hangup: nothing to reload, because tls_cert, tls_key and auth_jwks are not set")
-		default:
-			say(stderr, "hangup: reloaded the files of %s for new connections", strings.Join(reloaded, ", "))
-		}
-	}
+	return reportDrain(stderr, report)
 }
 
 // announce prints the addresses of a started broker, its memory limit and its warnings. With --dev
@@ -166,47 +119,28 @@ func announce(stderr io.Writer, s *service.Service, r service.Ready, dev *servic
 	}
 }
 
-// fail prints the error, with a hint if there is one, and returns code.
-func fail(stderr io.Writer, code int, err error) int {
-	hint := service.Hint(err)
-	hasOwnHint := errors.As(err, new(*cli.UsageError))
-	if hint == "" && !hasOwnHint && code == exitNotStarted {
-		hint = "brokerd --help lists the flags"
+// reportDrain prints whether the broker delivered everything before it stopped, and returns the
+// exit code.
+func reportDrain(stderr io.Writer, r service.Report) int {
+	if !r.Drained {
+		say(stderr, "stopped before the drain was complete: %d deliveries discarded on close",
+			r.DiscardedOnClose)
+		return exitFailed
 	}
-	if hint != "" {
-		err = &cli.HintedError{Err: err, Hint: hint}
-	}
-	cli.PrintError(stderr, "brokerd", err)
-	return code
+	say(stderr, "drained in %.1f s: 0 deliveries discarded on close", r.Took.Seconds())
+	return exitOK
 }
 
-// say prints one line, prefixed with the command's name.
-func say(w io.Writer, format string, args ...any) {
-	fmt.Fprintf(w, "brokerd: "+format+"\n", args...)
-}
-
-// newLogger returns a logger for warnings and errors. Its lines match the output of say: they start
-// with the command's name and have no timestamp.
-func newLogger(stderr io.Writer) *slog.Logger {
-	opts := &slog.HandlerOptions{Level: slog.LevelWarn, ReplaceAttr: withoutTime}
-	return slog.New(slog.NewTextHandler(prefixWriter{stderr}, opts))
-}
-
-// prefixWriter writes the command's name in front of each log line. The logger calls Write once for
-// each line.
-type prefixWriter struct{ w io.Writer }
-
-func (p prefixWriter) Write(line []byte) (int, error) {
-	if _, err := p.w.Write(append([]byte("brokerd: "), line...)); err != nil {
-		return 0, err
+// printInfo prints the help text or the version, and returns the exit code.
+func printInfo(c command, stdout, stderr io.Writer) int {
+	out := cli.NewOutput(stdout)
+	if c.help != "" {
+		fmt.Fprint(out, c.help)
+	} else {
+		_ = json.NewEncoder(out).Encode(build.Identify("")) // out.Err reports a failed write
 	}
-	return len(line), nil
-}
-
-// withoutTime is a slog ReplaceAttr function that removes the timestamp.
-func withoutTime(groups []string, a slog.Attr) slog.Attr {
-	if len(groups) == 0 && a.Key == slog.TimeKey {
-		return slog.Attr{}
+	if err := out.Err(); err != nil {
+		return fail(stderr, exitFailed, err)
 	}
-	return a
+	return exitOK
 }

@@ -27,10 +27,21 @@ const (
 )
 
 // AllPerms grants access to every stream and cache. Net.Token uses these permissions.
-var AllPerms = []string{"stream.publish:stream:*", "stream.subscribe:stream:*", "cache.read:cache:*", "cache.write:cache:*"}
+var AllPerms = []string{
+	"stream.publish:stream:*",
+	"stream.subscribe:stream:*",
+	"cache.read:cache:*",
+	"cache.write:cache:*",
+}
 
 // Demo is a stream that Start registers with every broker.
 var Demo = wire.Scope{Tenant: Tenant, Namespace: "default", Stream: "demo"}
+
+// Defaults for Options.
+const (
+	defaultLatency = time.Millisecond
+	defaultHosts   = 8
+)
 
 // Options configures a test network. The zero value is ready to use.
 type Options struct {
@@ -67,40 +78,70 @@ type Net struct {
 // but the test may call Close earlier.
 func Start(tb testing.TB, cfg broker.Config, o Options) *Net {
 	tb.Helper()
-	seed := sha256.Sum256([]byte("brokertest"))
-	n := &Net{TB: tb, Key: ed25519.NewKeyFromSeed(seed[:]), served: make(chan error, 1)}
+	if o.Latency == 0 {
+		o.Latency = defaultLatency
+	}
+	if o.Hosts == 0 {
+		o.Hosts = defaultHosts
+	}
+	seed := sha256.Sum256([]byte("brokertest")) // fixed, so that every Net has the same key
+	n := &Net{
+		TB:           tb,
+		Key:          ed25519.NewKeyFromSeed(seed[:]),
+		sim:          &simnet.Simnet{Router: &simnet.PerfectRouter{}},
+		clientConfig: o.Client,
+		served:       make(chan error, 1),
+	}
+	n.Broker = n.newBroker(cfg)
+
+	// The simulated network needs all endpoints before it starts, so create the client endpoints now.
+	link := simnet.NodeBiDiLinkSettings{Latency: o.Latency}
+	for i := range o.Hosts {
+		n.hosts = append(n.hosts, n.sim.NewEndpoint(clientAddr(i, o.OneAddress), link))
+	}
+	n.listen(o.Server, link)
+
+	go func() { n.served <- n.Broker.Serve(context.Background(), n.listener) }()
+	tb.Cleanup(n.Close)
+	return n
+}
+
+// newBroker returns a broker for cfg, with Demo and the default Verifier added.
+func (n *Net) newBroker(cfg broker.Config) *broker.Broker {
+	n.TB.Helper()
 	jwks, err := broker.JWKS(n.Key.Public().(ed25519.PublicKey), KeyID)
 	n.must(err)
 	cfg.Streams = append(cfg.Streams, Demo)
 	if cfg.Verifier == nil {
-		keys := make(map[string][]byte)
+		jwksByTenant := make(map[string][]byte)
 		for _, s := range cfg.Streams {
-			keys[s.Tenant] = jwks
+			jwksByTenant[s.Tenant] = jwks
 		}
-		cfg.Verifier, err = broker.NewKeyring(keys)
+		cfg.Verifier, err = broker.NewKeyring(jwksByTenant)
 		n.must(err)
 	}
-	n.Broker, err = broker.New(cfg)
+	b, err := broker.New(cfg)
 	n.must(err)
+	return b
+}
 
-	if o.Latency == 0 {
-		o.Latency = time.Millisecond
+// clientAddr returns the address of client endpoint i, counted from 0. The clients differ in their
+// IP address or, with oneAddress, in their port.
+func clientAddr(i int, oneAddress bool) *net.UDPAddr {
+	if oneAddress {
+		return &net.UDPAddr{IP: net.IPv4(1, 0, 0, 2), Port: 5002 + i}
 	}
-	if o.Hosts == 0 {
-		o.Hosts = 8
-	}
-	n.clientConfig = o.Client
-	n.sim = &simnet.Simnet{Router: &simnet.PerfectRouter{}}
-	// The simulated network needs all endpoints before it starts, so create the client endpoints now.
-	link := simnet.NodeBiDiLinkSettings{Latency: o.Latency}
-	for i := range o.Hosts {
-		addr := &net.UDPAddr{IP: net.IPv4(1, 0, 0, byte(2+i)), Port: 5000} // the broker is 1.0.0.1
-		if o.OneAddress {
-			addr = &net.UDPAddr{IP: net.IPv4(1, 0, 0, 2), Port: 5002 + i}
-		}
-		n.hosts = append(n.hosts, n.sim.NewEndpoint(addr, link))
-	}
+	return &net.UDPAddr{IP: net.IPv4(1, 0, 0, byte(2+i)), Port: 5000}
+}
 
+// brokerAddr returns the address of the broker's endpoint.
+func brokerAddr() *net.UDPAddr {
+	return &net.UDPAddr{IP: net.IPv4(1, 0, 0, 1), Port: 5000}
+}
+
+// listen opens the broker's listener with a new certificate. It sets n.listener, n.Addr and n.TLS.
+func (n *Net) listen(cfg transport.Config, link simnet.NodeBiDiLinkSettings) {
+	n.TB.Helper()
 	certPEM, keyPEM, err := transport.DevelopmentCertificate(time.Now())
 	n.must(err)
 	serverTLS, err := transport.ServerTLS(certPEM, keyPEM)
@@ -108,20 +149,17 @@ func Start(tb testing.TB, cfg broker.Config, o Options) *Net {
 	n.TLS, err = transport.ClientTLS(transport.ClientTLSOptions{CAPEM: certPEM})
 	n.must(err)
 
-	server := o.Server
-	server.ListenPacket = func(string, string) (net.PacketConn, error) {
-		return n.sim.NewEndpoint(&net.UDPAddr{IP: net.IPv4(1, 0, 0, 1), Port: 5000}, link), nil
+	addr := brokerAddr()
+	cfg.ListenPacket = func(string, string) (net.PacketConn, error) {
+		return n.sim.NewEndpoint(addr, link), nil
 	}
-	n.listener, err = transport.Listen("1.0.0.1:5000", serverTLS, server)
+	n.listener, err = transport.Listen(addr.String(), serverTLS, cfg)
 	n.must(err)
 	n.Addr = n.listener.Addr().String()
-	go func() { n.served <- n.Broker.Serve(context.Background(), n.listener) }()
-	tb.Cleanup(n.Close)
-	return n
 }
 
-// Close shuts down the clients, the broker and the network. It fails the test if a pooled buffer is still
-// in use.
+// Close shuts down the clients, the broker and the network. It fails the test if the broker has
+// leaked a batch, that is, has not returned a message buffer to its pool.
 func (n *Net) Close() {
 	n.mu.Lock()
 	conns := n.conns

@@ -15,14 +15,18 @@ import (
 	"felix/internal/wire"
 )
 
-// waitTimeout is how long Events and WantStopped wait for the broker.
+// waitTimeout is how long Net.Events and Stream.WantStopped wait for the broker.
 const waitTimeout = time.Minute
 
 // Stream is the client's side of a QUIC stream to the broker under test. It lets a test send raw
 // protocol frames and assert on the replies.
 //
-// Only Frame and Batch return errors. All other methods fail the test on an unexpected result, so they
-// must be called on the test's goroutine.
+// Only the methods Frame and Batch return errors. All others fail the test on an unexpected result,
+// so they must be called on the test's goroutine. A typical exchange on the Net n is:
+//
+//	s := n.Control(n.Dial())
+//	s.PublishAcked(1, Demo, "hello")
+//	s.Want(wire.PublishAck{RequestID: 1, OK: true})
 type Stream struct {
 	TB testing.TB
 	// Exactly one of Bidi, Send and Uni is set.
@@ -33,78 +37,44 @@ type Stream struct {
 	Recv io.Reader // Bidi or Uni; nil on a publish-only stream
 }
 
-// Open opens a bidirectional stream and does not authenticate.
-func (n *Net) Open(c *transport.Conn) *Stream {
-	n.TB.Helper()
-	s, err := c.OpenStreamSync(context.Background())
-	n.must(err)
-	return &Stream{TB: n.TB, Bidi: s, Recv: s}
-}
-
-// Control opens a bidirectional stream for requests and authenticates it with Token. It advertises all
-// protocol flags, so the broker includes base offsets in event frames.
-func (n *Net) Control(c *transport.Conn) *Stream {
-	n.TB.Helper()
-	s := n.Open(c)
-	flags := wire.KnownFlags
-	s.Message(wire.Auth{TenantID: Tenant, Token: n.Token(), ClientFlags: &flags})
-	if got := s.Next(); got != (wire.AuthOK{ServerFlags: wire.KnownFlags}) {
-		n.TB.Fatalf("auth: got %#v, want auth_ok", got)
-	}
-	return s
-}
-
-// ControlAs is like Control, but uses the given tenant and token, and advertises no flags.
-func (n *Net) ControlAs(c *transport.Conn, tenant, token string) *Stream {
-	n.TB.Helper()
-	s := n.Open(c)
-	s.Message(wire.Auth{TenantID: tenant, Token: token})
-	if got := s.Next(); got != (wire.OK{}) {
-		n.TB.Fatalf("auth: got %#v, want ok", got)
-	}
-	return s
-}
-
-// PublishOnly opens a unidirectional stream and sends its auth message.
-func (n *Net) PublishOnly(c *transport.Conn, token string) *Stream {
-	n.TB.Helper()
-	s, err := c.OpenUniStreamSync(context.Background())
-	n.must(err)
-	st := &Stream{TB: n.TB, Send: s}
-	st.Message(wire.Auth{TenantID: Tenant, Token: token})
-	return st
-}
-
-// Subscribe subscribes to scope, sending the request on the control stream. It returns the subscription
-// id and the event stream, whose opening hello message has already been consumed.
-func (n *Net) Subscribe(c *transport.Conn, control *Stream, scope wire.Scope, start *wire.Start) (uint64, *Stream) {
-	n.TB.Helper()
-	control.Message(wire.Subscribe{Scope: scope, Start: start})
-	reply := control.Next()
-	subscribed, ok := reply.(wire.Subscribed)
-	if !ok {
-		n.TB.Fatalf("subscribe: got %#v, want subscribed", reply)
-	}
-	ev := n.Events(c)
-	ev.Want(wire.EventStreamHello{SubscriptionID: subscribed.SubscriptionID})
-	return subscribed.SubscriptionID, ev
-}
-
-// Events accepts the next event stream. It fails the test if none arrives within a minute.
-func (n *Net) Events(c *transport.Conn) *Stream {
-	n.TB.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
-	defer cancel()
-	s, err := c.AcceptUniStream(ctx)
-	n.must(err)
-	return &Stream{TB: n.TB, Recv: s, Uni: s}
-}
-
 // Raw writes the bytes as they are, without adding a frame header.
 func (s *Stream) Raw(b []byte) {
 	s.TB.Helper()
 	if _, err := s.sender().Write(b); err != nil {
 		s.TB.Fatalf("write: %v", err)
+	}
+}
+
+// Message writes a JSON message.
+func (s *Stream) Message(m wire.Message) {
+	s.TB.Helper()
+	s.Raw(wire.AppendMessage(nil, m))
+}
+
+// Publish writes the payloads as one binary batch that the broker does not acknowledge.
+func (s *Stream) Publish(scope wire.Scope, payloads ...string) {
+	s.TB.Helper()
+	s.Raw(Batch(scope, payloads...))
+}
+
+// PublishAcked is like Publish, but asks for an acknowledgement with the request id given.
+func (s *Stream) PublishAcked(id uint64, scope wire.Scope, payloads ...string) {
+	s.TB.Helper()
+	b := wire.PublishBatch{
+		Acked:     true,
+		RequestID: id,
+		AckMode:   wire.AckPerBatch,
+		Scope:     scope,
+		Payloads:  Bytes(payloads),
+	}
+	s.Raw(b.Append(nil))
+}
+
+// CloseSend closes the write side of the stream.
+func (s *Stream) CloseSend() {
+	s.TB.Helper()
+	if err := s.sender().Close(); err != nil {
+		s.TB.Fatalf("close: %v", err)
 	}
 }
 
@@ -122,34 +92,7 @@ type sender interface {
 	Context() context.Context // done when the client closes the write side or the broker stops reading
 }
 
-// Message writes a JSON message.
-func (s *Stream) Message(m wire.Message) {
-	s.TB.Helper()
-	s.Raw(wire.AppendMessage(nil, m))
-}
-
-// Publish writes an unacked binary publish batch.
-func (s *Stream) Publish(scope wire.Scope, payloads ...string) {
-	s.TB.Helper()
-	s.Raw(Batch(scope, payloads...))
-}
-
-// PublishAcked writes an acked binary publish batch.
-func (s *Stream) PublishAcked(id uint64, scope wire.Scope, payloads ...string) {
-	s.TB.Helper()
-	b := wire.PublishBatch{Acked: true, RequestID: id, AckMode: wire.AckPerBatch, Scope: scope, Payloads: Bytes(payloads)}
-	s.Raw(b.Append(nil))
-}
-
-// CloseSend closes the write side of the stream.
-func (s *Stream) CloseSend() {
-	s.TB.Helper()
-	if err := s.sender().Close(); err != nil {
-		s.TB.Fatalf("close: %v", err)
-	}
-}
-
-// Batch encodes an unacked binary publish batch.
+// Batch returns the frame that Stream.Publish writes.
 func Batch(scope wire.Scope, payloads ...string) []byte {
 	b := wire.PublishBatch{Scope: scope, Payloads: Bytes(payloads)}
 	return b.Append(nil)
@@ -193,11 +136,50 @@ func (s *Stream) Next() any {
 	return m
 }
 
+// Batch reads one frame from an event stream, and returns the published messages in it.
+func (s *Stream) Batch() (wire.EventBatch, error) {
+	h, body, err := s.Frame()
+	if err != nil {
+		return wire.EventBatch{}, err
+	}
+	return wire.ParseEventBatch(h.Flags, body, nil)
+}
+
 // Want fails the test unless the next reply equals want.
 func (s *Stream) Want(want any) {
 	s.TB.Helper()
 	if got := s.Next(); !reflect.DeepEqual(got, want) {
 		s.TB.Fatalf("got reply %#v, want %#v", got, want)
+	}
+}
+
+// WantEvents reads event frames and fails the test unless they carry exactly the wanted payloads,
+// in order. If offset is not nil, it also checks that the events are numbered consecutively from
+// *offset, and advances *offset past them.
+func (s *Stream) WantEvents(offset *uint64, want ...string) {
+	s.TB.Helper()
+	seen := 0
+	for seen < len(want) {
+		b, err := s.Batch()
+		if err != nil {
+			s.TB.Fatalf("after %d of %d events: %v", seen, len(want), err)
+		}
+		if offset != nil {
+			if !b.HasOffset || b.BaseOffset != *offset {
+				s.TB.Fatalf("event %d: base offset %d (present: %v), want %d",
+					seen, b.BaseOffset, b.HasOffset, *offset)
+			}
+			*offset += uint64(len(b.Payloads))
+		}
+		for _, got := range b.Payloads {
+			if seen == len(want) {
+				s.TB.Fatalf("event %d of %d: got %.40q, want no more events", seen, len(want), got)
+			}
+			if string(got) != want[seen] {
+				s.TB.Fatalf("event %d of %d: got %.40q, want %.40q", seen, len(want), got, want[seen])
+			}
+			seen++
+		}
 	}
 }
 
@@ -233,45 +215,9 @@ func (s *Stream) WantStopped(code transport.ApplicationErrorCode) {
 // names the operation in the failure message.
 func WantStreamError(tb testing.TB, err error, code transport.ApplicationErrorCode, op string) {
 	tb.Helper()
-	var se *quic.StreamError
-	if !errors.As(err, &se) || !se.Remote || se.ErrorCode != quic.StreamErrorCode(code) {
+	var streamErr *quic.StreamError
+	fromBroker := errors.As(err, &streamErr) && streamErr.Remote
+	if !fromBroker || streamErr.ErrorCode != quic.StreamErrorCode(code) {
 		tb.Fatalf("%s: got %v, want the broker's error code %d", op, err, code)
-	}
-}
-
-// Batch reads one event frame.
-func (s *Stream) Batch() (wire.EventBatch, error) {
-	h, body, err := s.Frame()
-	if err != nil {
-		return wire.EventBatch{}, err
-	}
-	return wire.ParseEventBatch(h.Flags, body, nil)
-}
-
-// WantEvents reads event frames and fails the test unless they carry exactly the wanted payloads, in
-// order. If offset is not nil, each frame's base offset must equal *offset, which WantEvents then
-// advances past the frame's payloads.
-func (s *Stream) WantEvents(offset *uint64, want ...string) {
-	s.TB.Helper()
-	for next := 0; next < len(want); {
-		b, err := s.Batch()
-		if err != nil {
-			s.TB.Fatalf("after %d of %d events: %v", next, len(want), err)
-		}
-		if offset != nil {
-			if !b.HasOffset || b.BaseOffset != *offset {
-				s.TB.Fatalf("event %d: base offset %d (present: %v), want %d", next, b.BaseOffset, b.HasOffset, *offset)
-			}
-			*offset += uint64(len(b.Payloads))
-		}
-		for _, p := range b.Payloads {
-			if next == len(want) { // the last frame has more events than wanted
-				s.TB.Fatalf("event %d of %d: got %.40q, want %.40q", next, len(want), p, want[next-1])
-			}
-			if string(p) != want[next] {
-				s.TB.Fatalf("event %d of %d: got %.40q, want %.40q", next, len(want), p, want[next])
-			}
-			next++
-		}
 	}
 }

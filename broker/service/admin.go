@@ -20,27 +20,31 @@ type admin struct {
 	served chan error // receives the result of Serve
 }
 
-// startAdmin starts the HTTP server on addr. The endpoints have no authentication, so only loopback
-// addresses are allowed. Loading the settings also checks this, but only the bound listener shows what
-// a name such as localhost resolves to.
+// Limits of the admin server.
+const (
+	adminReadHeaderTimeout = 5 * time.Second
+	adminWriteTimeout      = 30 * time.Second // frees the response of a client that does not read it
+	adminIdleTimeout       = time.Minute
+	adminMaxHeaderBytes    = 8 << 10
+	adminGrace             = 2 * time.Second // how long stop waits for requests in progress
+)
+
+// startAdmin starts to serve h on addr, which must be a loopback address because the endpoints have
+// no authentication. Errors of the server, such as too many open files, are logged as warnings.
 func startAdmin(ctx context.Context, addr string, h http.Handler, log *slog.Logger) (*admin, error) {
-	var lc net.ListenConfig
-	l, err := lc.Listen(ctx, "tcp", addr)
+	l, err := listenLoopback(ctx, addr)
 	if err != nil {
-		return nil, fmt.Errorf("admin http: %w", err)
-	}
-	if tcp, ok := l.Addr().(*net.TCPAddr); !ok || !tcp.IP.IsLoopback() {
-		return nil, errors.Join(fmt.Errorf("admin http: %s is not a loopback address", l.Addr()), l.Close())
+		return nil, err
 	}
 	a := &admin{
 		url: "http://" + l.Addr().String(),
 		server: &http.Server{
 			Handler:           h,
-			ReadHeaderTimeout: 5 * time.Second,
-			WriteTimeout:      30 * time.Second, // or a client that does not read would pin its page for ever
-			MaxHeaderBytes:    8 << 10,
-			IdleTimeout:       time.Minute,
-			ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn), // for example: too many open files
+			ReadHeaderTimeout: adminReadHeaderTimeout,
+			WriteTimeout:      adminWriteTimeout,
+			IdleTimeout:       adminIdleTimeout,
+			MaxHeaderBytes:    adminMaxHeaderBytes,
+			ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 		},
 		served: make(chan error, 1),
 	}
@@ -48,8 +52,20 @@ func startAdmin(ctx context.Context, addr string, h http.Handler, log *slog.Logg
 	return a, nil
 }
 
-// adminGrace is how long stop waits for requests in progress.
-const adminGrace = 2 * time.Second
+// listenLoopback listens on the TCP address addr, and fails unless that is a loopback address. It
+// checks the bound listener, because only that shows what a name such as localhost resolves to.
+func listenLoopback(ctx context.Context, addr string) (net.Listener, error) {
+	var lc net.ListenConfig
+	l, err := lc.Listen(ctx, "tcp", addr)
+	if err != nil {
+		return nil, fmt.Errorf("admin http: %w", err)
+	}
+	if tcp, ok := l.Addr().(*net.TCPAddr); !ok || !tcp.IP.IsLoopback() {
+		err := fmt.Errorf("admin http: %s is not a loopback address", l.Addr())
+		return nil, errors.Join(err, l.Close())
+	}
+	return l, nil
+}
 
 // stop shuts the server down. Requests in progress may finish until adminGrace has elapsed or ctx is
 // done.
@@ -64,16 +80,21 @@ func (a *admin) stop(ctx context.Context) error {
 	return err
 }
 
-// handler returns the routes of the admin server.
-func (s *Service) handler() http.Handler {
+// adminHandler returns the routes of the admin server.
+func (s *Service) adminHandler() http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /live", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
+	mux.HandleFunc("GET /live", serveLive)
 	mux.HandleFunc("GET /ready", s.serveReady)
 	mux.HandleFunc("GET /stats", s.serveStats)
 	if s.opts.Metrics != nil {
 		mux.Handle("GET /metrics", s.opts.Metrics(s))
 	}
 	return mux
+}
+
+// serveLive always answers 200, to show that the process is running.
+func serveLive(w http.ResponseWriter, _ *http.Request) {
+	writeText(w, http.StatusOK, "ok")
 }
 
 // serveReady answers 200 while the broker accepts connections, and 503 otherwise.

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"log/slog"
 	"maps"
 	"os"
 	"sync"
@@ -15,7 +16,11 @@ import (
 )
 
 // credentials holds the broker's TLS certificate and the public keys that verify the tenants' tokens.
-// Reload replaces the whole set atomically.
+// A loaded set never changes: Reload replaces it as a whole.
+//
+// Both come from files that the settings name (tls_cert, tls_key and auth_jwks), or from memory
+// (Options.CertPEM, KeyPEM and JWKS). brokerd fills those options only for its --dev flag, so the
+// errors for a conflict between the two sources speak of --dev.
 type credentials struct {
 	certPEM []byte            // the certificate that clients must trust
 	tls     *tls.Config       // server configuration with the certificate and its private key
@@ -33,41 +38,48 @@ func (o *Options) loadCredentials() (*credentials, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &credentials{certPEM: certPEM}
-	if c.tls, err = transport.ServerTLS(certPEM, keyPEM); err != nil {
-		msg := err.Error()
-		if o.Broker.TLSCert != "" {
-			msg = fmt.Sprintf("tls_cert %s, tls_key %s: %v", o.Broker.TLSCert, o.Broker.TLSKey, err)
-		}
-		return nil, &settings.Error{What: msg, Hint: "tls_cert and tls_key must be PEM files that belong together"}
+	serverTLS, err := transport.ServerTLS(certPEM, keyPEM)
+	if err != nil {
+		return nil, o.keyPairError(err)
 	}
-	if c.leaf, err = x509.ParseCertificate(c.tls.Certificates[0].Certificate[0]); err != nil {
+	leafDER := serverTLS.Certificates[0].Certificate[0] // a chain starts with its leaf
+	leaf, err := x509.ParseCertificate(leafDER)
+	if err != nil {
 		return nil, fmt.Errorf("server certificate: %w", err)
 	}
 	jwks, err := o.loadKeys()
 	if err != nil {
 		return nil, err
 	}
-	c.hasKeys = len(jwks) > 0
-	c.keyring, err = broker.NewKeyring(jwks)
-	return c, err
+	keyring, err := broker.NewKeyring(jwks)
+	if err != nil {
+		return nil, err
+	}
+	return &credentials{
+		certPEM: certPEM,
+		tls:     serverTLS,
+		leaf:    leaf,
+		keyring: keyring,
+		hasKeys: len(jwks) > 0,
+	}, nil
 }
 
 // loadCertificate returns the certificate and key from the options, or else from the files tls_cert and
 // tls_key. If the user gave neither, Options.resolve has already generated a certificate.
 func (o *Options) loadCertificate() (certPEM, keyPEM []byte, err error) {
-	s := o.Broker
 	if len(o.CertPEM) > 0 {
-		if s.TLSCert != "" {
-			return nil, nil, &settings.Error{What: "tls_cert cannot be used with --dev, which makes its own certificate",
-				Hint: "leave out tls_cert and tls_key (FELIX_TLS_CERT, FELIX_TLS_KEY), or --dev"}
+		if o.Broker.TLSCert != "" {
+			return nil, nil, &settings.Error{
+				What: "tls_cert cannot be used with --dev, which makes its own certificate",
+				Hint: "leave out tls_cert and tls_key (FELIX_TLS_CERT, FELIX_TLS_KEY), or --dev",
+			}
 		}
 		return o.CertPEM, o.KeyPEM, nil
 	}
-	if certPEM, err = os.ReadFile(s.TLSCert); err != nil {
+	if certPEM, err = os.ReadFile(o.Broker.TLSCert); err != nil {
 		return nil, nil, fileError("tls_cert", err)
 	}
-	if keyPEM, err = os.ReadFile(s.TLSKey); err != nil {
+	if keyPEM, err = os.ReadFile(o.Broker.TLSKey); err != nil {
 		return nil, nil, fileError("tls_key", err)
 	}
 	return certPEM, keyPEM, nil
@@ -80,27 +92,52 @@ func (o *Options) loadKeys() (map[string][]byte, error) {
 	maps.Copy(jwks, o.JWKS)
 	for tenant, file := range o.Broker.AuthJWKS {
 		if _, duplicate := jwks[tenant]; duplicate {
-			return nil, &settings.Error{What: fmt.Sprintf("auth_jwks has keys for tenant %s, but --dev makes its own", tenant),
-				Hint: "leave the tenant out of auth_jwks (FELIX_AUTH_JWKS), or leave out --dev"}
+			return nil, &settings.Error{
+				What: fmt.Sprintf("auth_jwks has keys for tenant %s, but --dev makes its own", tenant),
+				Hint: "leave the tenant out of auth_jwks (FELIX_AUTH_JWKS), or leave out --dev",
+			}
 		}
-		doc, err := os.ReadFile(file)
+		doc, err := readJWKS(tenant, file)
 		if err != nil {
-			return nil, fileError("auth_jwks", err)
-		}
-		// Validate each file separately, so that the error can name the file.
-		if _, err := broker.NewKeyring(map[string][]byte{tenant: doc}); err != nil {
-			return nil, &settings.Error{What: fmt.Sprintf("auth_jwks %s: %v", file, err),
-				Hint: "give auth_jwks a JWKS document with Ed25519 keys (kty OKP)"}
+			return nil, err
 		}
 		jwks[tenant] = doc
 	}
 	return jwks, nil
 }
 
+// readJWKS reads one tenant's key file. It validates the file on its own, so that an error can
+// name the file.
+func readJWKS(tenant, file string) ([]byte, error) {
+	doc, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fileError("auth_jwks", err)
+	}
+	if _, err := broker.NewKeyring(map[string][]byte{tenant: doc}); err != nil {
+		return nil, &settings.Error{
+			What: fmt.Sprintf("auth_jwks %s: %v", file, err),
+			Hint: "give auth_jwks a JWKS document with Ed25519 keys (kty OKP)",
+		}
+	}
+	return doc, nil
+}
+
+// keyPairError describes a certificate and key that TLS rejected. It names their files, if any.
+func (o *Options) keyPairError(err error) error {
+	what := err.Error()
+	if o.Broker.TLSCert != "" {
+		what = fmt.Sprintf("tls_cert %s, tls_key %s: %v", o.Broker.TLSCert, o.Broker.TLSKey, err)
+	}
+	return &settings.Error{What: what, Hint: "tls_cert and tls_key must be PEM files that belong together"}
+}
+
 // fileError wraps a failure to read the file named by a setting, for example "tls_cert".
 func fileError(setting string, err error) error {
-	return &settings.Error{Err: err, What: fmt.Sprintf("%s: %v", setting, err),
-		Hint: setting + " must name a file that this process can read"}
+	return &settings.Error{
+		Err:  err,
+		What: fmt.Sprintf("%s: %v", setting, err),
+		Hint: setting + " must name a file that this process can read",
+	}
 }
 
 // dateProblem returns a message if the certificate has expired or is not yet valid, and "" otherwise.
@@ -121,15 +158,21 @@ func (s *Service) tlsConfig() *tls.Config {
 	conf.Certificates = nil // otherwise GetCertificate would not be called
 	conf.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		c := s.credentials.Load()
-		if problem := c.dateProblem(time.Now()); problem != "" {
-			c.warnOnce.Do(func() {
-				s.log.Warn(problem + ": clients refuse the connection; renew the files of tls_cert and tls_key" +
-					" and send SIGHUP, or restart a broker without such files")
-			})
-		}
+		c.warnIfOutOfDate(s.log)
 		return &c.tls.Certificates[0], nil
 	}
 	return conf
+}
+
+// warnIfOutOfDate logs a warning the first time it finds the certificate expired or not yet valid.
+func (c *credentials) warnIfOutOfDate(log *slog.Logger) {
+	problem := c.dateProblem(time.Now())
+	if problem == "" {
+		return
+	}
+	const advice = "clients refuse the connection; renew the files of tls_cert and tls_key" +
+		" and send SIGHUP, or restart a broker without such files"
+	c.warnOnce.Do(func() { log.Warn(problem + ": " + advice) })
 }
 
 // Reload rereads the files named by the settings tls_cert, tls_key and auth_jwks. New connections use
@@ -138,11 +181,11 @@ func (s *Service) tlsConfig() *tls.Config {
 // Reload returns the names of the settings it reloaded, or nil if none of them is set. If any file is
 // invalid, the error names the file and nothing changes.
 func (s *Service) Reload() (reloaded []string, err error) {
-	b := s.opts.Broker
-	if b.TLSCert != "" {
+	certFile := s.opts.Broker.TLSCert
+	if certFile != "" {
 		reloaded = append(reloaded, "tls_cert", "tls_key")
 	}
-	if len(b.AuthJWKS) > 0 {
+	if len(s.opts.Broker.AuthJWKS) > 0 {
 		reloaded = append(reloaded, "auth_jwks")
 	}
 	if len(reloaded) == 0 {
@@ -154,9 +197,10 @@ func (s *Service) Reload() (reloaded []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if b.TLSCert != "" { // an in-memory certificate cannot be renewed, so its expiry must not block the reload
+	// An in-memory certificate cannot be renewed, so its expiry must not block the reload.
+	if certFile != "" {
 		if problem := next.dateProblem(time.Now()); problem != "" {
-			return nil, fmt.Errorf("tls_cert %s: %s", b.TLSCert, problem)
+			return nil, fmt.Errorf("tls_cert %s: %s", certFile, problem)
 		}
 	}
 	s.broker.SetVerifier(next.keyring)

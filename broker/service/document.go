@@ -18,17 +18,23 @@ import (
 type Document struct {
 	At     time.Time    `json:"at"`
 	Broker broker.Stats `json:"broker"`
+
 	// Conns holds the latest statistics of the open and the most recently closed connections.
 	Conns []transport.ConnStats `json:"conns"`
 	// ConnsForgotten counts the older closed connections that Conns no longer includes.
-	ConnsForgotten uint64                       `json:"conns_forgotten"`
-	Socket         transport.SocketInfo         `json:"socket"`
-	Config         map[string]settings.Document `json:"config"`
-	// Memory holds the limits that determine how much memory the broker may currently use.
+	ConnsForgotten uint64 `json:"conns_forgotten"`
+	// Socket describes the listener's UDP socket. It is zero before Start.
+	Socket transport.SocketInfo `json:"socket"`
+
+	// Config holds the broker's settings, as given in Options.Config.
+	Config map[string]settings.Document `json:"config"`
+
+	// Memory is the memory budget for the current clients: what the broker may use, not what it uses.
 	Memory MemoryUse `json:"memory"`
-	// MemorySum is the resulting memory limit for the process, in bytes.
-	MemorySum int64   `json:"memory_sum_bytes"`
-	Process   Process `json:"process"`
+	// MemorySum is the total of that budget, in bytes.
+	MemorySum int64 `json:"memory_sum_bytes"`
+	// Process is what the broker's process actually uses.
+	Process Process `json:"process"`
 	// Machine identifies the kernel that the broker runs on; see the function Machine.
 	Machine string `json:"machine"`
 }
@@ -44,13 +50,13 @@ func (s *Service) Document() Document {
 		Conns:          []transport.ConnStats{}, // not nil, so that JSON shows [] rather than null
 		ConnsForgotten: s.monitor.Forgotten(),
 		Config:         s.opts.Config,
-		Memory:         s.memoryInUse(listener),
-		Process:        processNow(),
+		Memory:         s.currentBudget(listener),
+		Process:        readProcess(),
 		Machine:        Machine(),
 	}
 	d.MemorySum = d.Memory.Sum()
-	for _, t := range s.monitor.Finals() {
-		d.Conns = append(d.Conns, t.Final)
+	for _, timeline := range s.monitor.Finals() {
+		d.Conns = append(d.Conns, timeline.Final)
 	}
 	if listener != nil { // nil before Start
 		d.Socket = listener.SocketInfo()
@@ -61,37 +67,51 @@ func (s *Service) Document() Document {
 // Process describes the resource use of the broker's process. Times and event counts are cumulative
 // since the process started. A pointer field is nil if the operating system does not report the value.
 type Process struct {
-	Pid                 int    `json:"pid"`
-	UserNs              *int64 `json:"user_ns"`
-	SystemNs            *int64 `json:"system_ns"`
-	VoluntarySwitches   *int64 `json:"voluntary_switches"`
-	InvoluntarySwitches *int64 `json:"involuntary_switches"`
-	MaxRSSBytes         *int64 `json:"max_rss_bytes"`
-	GCCycles            uint32 `json:"gc_cycles"`
-	GCPauseNs           uint64 `json:"gc_pause_ns"`
-	Allocs              uint64 `json:"allocs"`        // allocated objects, freed ones included
-	AllocBytes          uint64 `json:"alloc_bytes"`   // allocated bytes, freed ones included
-	HeapBytes           uint64 `json:"heap_bytes"`    // in use, or not collected yet
-	MutexWaitNs         int64  `json:"mutex_wait_ns"` // sum over all goroutines
-	MemoryLimitBytes    int64  `json:"memory_limit_bytes"`
-	Goroutines          int    `json:"goroutines"`
-	GOMAXPROCS          int    `json:"gomaxprocs"`
+	Pid int `json:"pid"`
+
+	// Reported by the operating system.
+	UserNs              *int64 `json:"user_ns"`              // CPU time in user mode
+	SystemNs            *int64 `json:"system_ns"`            // CPU time in the kernel
+	VoluntarySwitches   *int64 `json:"voluntary_switches"`   // context switches because a thread blocked
+	InvoluntarySwitches *int64 `json:"involuntary_switches"` // context switches by preemption
+	MaxRSSBytes         *int64 `json:"max_rss_bytes"`        // peak resident memory
+
+	// Reported by the Go runtime.
+	GCCycles         uint32 `json:"gc_cycles"`
+	GCPauseNs        uint64 `json:"gc_pause_ns"`
+	Allocs           uint64 `json:"allocs"`        // allocated objects, freed ones included
+	AllocBytes       uint64 `json:"alloc_bytes"`   // allocated bytes, freed ones included
+	HeapBytes        uint64 `json:"heap_bytes"`    // in use, or not collected yet
+	MutexWaitNs      int64  `json:"mutex_wait_ns"` // sum over all goroutines
+	MemoryLimitBytes int64  `json:"memory_limit_bytes"`
+	Goroutines       int    `json:"goroutines"`
+	GOMAXPROCS       int    `json:"gomaxprocs"`
 }
 
-// processNow returns the current resource use of this process.
-func processNow() Process {
-	var m runtime.MemStats
+// readProcess returns the current resource use of this process.
+func readProcess() Process {
+	var mem runtime.MemStats
 	// ReadMemStats stops the world for about 20 us, which is harmless because /stats is seldom read.
-	runtime.ReadMemStats(&m)
+	runtime.ReadMemStats(&mem)
 	usage := host.ReadUsage()
 	return Process{
-		Pid: os.Getpid(), Goroutines: runtime.NumGoroutine(), GOMAXPROCS: runtime.GOMAXPROCS(0),
-		UserNs: usage.UserNs, SystemNs: usage.SystemNs, MaxRSSBytes: usage.MaxRSSBytes,
-		VoluntarySwitches: usage.VoluntarySwitches, InvoluntarySwitches: usage.InvoluntarySwitches,
-		GCCycles: m.NumGC, GCPauseNs: m.PauseTotalNs,
-		Allocs: m.Mallocs, AllocBytes: m.TotalAlloc, HeapBytes: m.HeapAlloc,
+		Pid: os.Getpid(),
+
+		UserNs:              usage.UserNs,
+		SystemNs:            usage.SystemNs,
+		VoluntarySwitches:   usage.VoluntarySwitches,
+		InvoluntarySwitches: usage.InvoluntarySwitches,
+		MaxRSSBytes:         usage.MaxRSSBytes,
+
+		GCCycles:         mem.NumGC,
+		GCPauseNs:        mem.PauseTotalNs,
+		Allocs:           mem.Mallocs,
+		AllocBytes:       mem.TotalAlloc,
+		HeapBytes:        mem.HeapAlloc,
 		MutexWaitNs:      usage.MutexWaitNs,
 		MemoryLimitBytes: debug.SetMemoryLimit(-1), // -1 only reads the limit
+		Goroutines:       runtime.NumGoroutine(),
+		GOMAXPROCS:       runtime.GOMAXPROCS(0),
 	}
 }
 
@@ -100,7 +120,7 @@ func processNow() Process {
 func Machine() string {
 	id, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {
-		return ""
+		return "" // only Linux has this file
 	}
 	return strings.TrimSpace(string(id))
 }

@@ -6,7 +6,6 @@ package service
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -15,7 +14,6 @@ import (
 	"felix/broker"
 	"felix/internal/settings"
 	"felix/internal/transport"
-	"felix/internal/wire"
 )
 
 // Options configures a Service. The zero value uses the default settings and a newly generated
@@ -66,14 +64,8 @@ func (o Options) resolve() (Options, error) {
 			return o, err
 		}
 	}
-	if (len(o.CertPEM) == 0) != (len(o.KeyPEM) == 0) {
-		return o, errors.New("a certificate and its key belong together: one is missing")
-	}
-	if len(o.CertPEM) == 0 && o.Broker.TLSCert == "" && o.Broker.TLSKey == "" {
-		var err error
-		if o.CertPEM, o.KeyPEM, err = transport.DevelopmentCertificate(time.Now()); err != nil {
-			return o, err
-		}
+	if err := o.ensureCertificate(); err != nil {
+		return o, err
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -81,108 +73,19 @@ func (o Options) resolve() (Options, error) {
 	return o, nil
 }
 
-// brokerConfig converts settings to a broker.Config. The caller adds Verifier, Logger and Trace.
-func brokerConfig(s *settings.Broker) (broker.Config, error) {
-	c := broker.Config{
-		MaxFrameBytes: s.MaxFrameBytes,
-		// Two settings limit the events of a frame. With fanout_batch_size 0 or 1, each event is
-		// sent in a frame of its own.
-		EventBatchMaxEvents:          min(s.EventBatchMaxEvents, max(1, s.FanoutBatchSize)),
-		SingleEvent:                  s.FanoutBatchSize <= 1,
-		EventBatchMaxBytes:           s.EventBatchMaxBytes,
-		EventBatchMaxDelay:           zeroIsNone(time.Duration(s.EventBatchMaxDelay) * time.Microsecond),
-		AckOnCommit:                  s.AckOnCommit,
-		AckWait:                      milliseconds(s.AckWaitTimeout),
-		PubIngressWait:               s.PubIngressWait,
-		PublishQueueWait:             milliseconds(s.PublishQueueWait),
-		PubConnInflightBytes:         s.PubConnInflight,
-		PubInflightBytes:             s.PubInflightBytes,
-		PubQueueDepth:                s.PubQueueDepth,
-		PubWorkers:                   s.PubWorkersPerConn,
-		CoreShards:                   s.CoreShards,
-		SubscriberQueueCapacity:      s.SubscriberQueueCapacity,
-		SubscriberQueueMaxBytes:      s.SubscriberQueueMaxBytes,
-		SubscriberQueueMaxBytesTotal: s.SubscriberQueueMaxTotal,
-		SubscriberLaneQueueDepth:     s.SubscriberLaneDepth,
-		SubscriberEgressMaxBytes:     s.SubscriberEgressMax,
-		MaxSubscriptionsPerConn:      s.MaxSubscriptionsPerConn,
-		MaxConns:                     s.MaxConns,
-		MaxConnsPerAddr:              s.MaxConnsPerAddr,
-		AuthTimeout:                  milliseconds(s.AuthTimeout),
-		LogRepeats:                   s.LogRepeats,
-		AuthFailuresPerAddr:          s.AuthFailuresPerAddr,
-		FrameTimeout:                 milliseconds(s.FrameTimeout),
-		UnfinishedMaxBytes:           s.UnfinishedMaxBytes,
-		LogCapacity:                  s.LogCapacity,
-		RingMaxBytes:                 s.RingMaxBytes,
-		RingMaxBytesTotal:            s.RingMaxBytesTotal,
+// ensureCertificate generates a development certificate unless o has a certificate or names files
+// for one.
+func (o *Options) ensureCertificate() error {
+	hasCert := len(o.CertPEM) > 0
+	hasKey := len(o.KeyPEM) > 0
+	if hasCert != hasKey {
+		return errors.New("a certificate and its key belong together: one is missing")
+	}
+	namesFiles := o.Broker.TLSCert != "" || o.Broker.TLSKey != ""
+	if hasCert || namesFiles {
+		return nil
 	}
 	var err error
-	if c.SubscriberQueuePolicy, err = broker.ParsePolicy(s.SubscriberQueuePolicy); err != nil {
-		return c, fmt.Errorf("subscriber_queue_policy: %w", err)
-	}
-	if c.SubscriberLaneQueuePolicy, err = broker.ParsePolicy(s.SubscriberLanePolicy); err != nil {
-		return c, fmt.Errorf("subscriber_lane_queue_policy: %w", err)
-	}
-	if c.Streams, err = parseScopes(s.Streams); err != nil {
-		return c, fmt.Errorf("streams: %w", err)
-	}
-	if c.Caches, err = parseScopes(s.Caches); err != nil {
-		return c, fmt.Errorf("caches: %w", err)
-	}
-	return c, nil
-}
-
-func parseScopes(texts []string) ([]wire.Scope, error) {
-	var scopes []wire.Scope
-	for _, t := range texts {
-		s, err := wire.ParseScope(t)
-		if err != nil {
-			return nil, err
-		}
-		scopes = append(scopes, s)
-	}
-	return scopes, nil
-}
-
-// TransportConfig converts settings to a transport.Config, for a broker or a client. The caller
-// adds Monitor, Role and Logger. With the setting "sockets: shared", all connections that are
-// dialled with the result, or with copies of it, share one socket.
-func TransportConfig(s *settings.Transport) transport.Config {
-	// These values were validated when the settings were loaded, so ParseOffload cannot fail.
-	gso, _ := transport.ParseOffload(s.GSO)
-	gro, _ := transport.ParseOffload(s.GRO)
-	merge, _ := transport.ParseOffload(s.GSOMerge)
-	c := transport.Config{
-		ConnRecvWindow:      s.ConnRecvWindow,
-		StreamRecvWindow:    s.StreamRecvWindow,
-		UDPSendBuffer:       s.UDPSendBuffer,
-		UDPRecvBuffer:       s.UDPRecvBuffer,
-		UDPBufferForce:      s.UDPBufferForce,
-		PacketSize:          s.PacketSize,
-		PacketSizeAnywhere:  s.PacketSizeAnywhere,
-		DisableMTUDiscovery: !s.MTUDiscovery,
-		IdleTimeout:         zeroIsNone(milliseconds(s.IdleTimeout)),
-		KeepAlive:           zeroIsNone(milliseconds(s.KeepAlive)),
-		GSO:                 gso,
-		GRO:                 gro,
-		GSOMerge:            merge,
-		RecvGateBytes:       s.RecvGateBytes,
-		Diagnose:            s.Diagnose,
-	}
-	if s.Sockets == "shared" {
-		c.Shared = new(transport.SharedSocket)
-	}
-	return c
-}
-
-func milliseconds(n int) time.Duration { return time.Duration(n) * time.Millisecond }
-
-// zeroIsNone translates between two conventions for "none" (no delay, no timeout). The settings use 0.
-// broker.Config and transport.Config use -1, because there 0 selects the default.
-func zeroIsNone[T int | time.Duration](v T) T {
-	if v == 0 {
-		return -1
-	}
-	return v
+	o.CertPEM, o.KeyPEM, err = transport.DevelopmentCertificate(time.Now())
+	return err
 }

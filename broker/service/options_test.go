@@ -109,8 +109,9 @@ func TestHandshakeSettings(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if s.tconf.MaxHandshakes != 5 || s.tconf.UnverifiedHandshakes != want {
-			t.Errorf("%s: %d handshakes, %d unverified a second; want 5 and %d", value, s.tconf.MaxHandshakes, s.tconf.UnverifiedHandshakes, want)
+		if s.listenerConfig.MaxHandshakes != 5 || s.listenerConfig.UnverifiedHandshakes != want {
+			t.Errorf("%s: %d handshakes, %d unverified a second; want 5 and %d",
+				value, s.listenerConfig.MaxHandshakes, s.listenerConfig.UnverifiedHandshakes, want)
 		}
 	}
 }

@@ -27,35 +27,50 @@ const DefaultDevStream = "t1/default/latency"
 // of precedence. If r.Dev is set, Options also generates and writes development credentials; otherwise
 // the returned *Dev is nil. An error that the user can correct is a *settings.Error.
 func (r Request) Options() (Options, *Dev, error) {
-	layers, err := settings.LayersFor(r.Config, r.Environ)
+	o, err := r.loadSettings()
 	if err != nil {
 		return Options{}, nil, err
 	}
-	if layers.Overrides, err = r.flags(); err != nil {
-		return Options{}, nil, err
-	}
-	var brokerSettings settings.Broker
-	var transportSettings settings.Transport
-	resolved, err := settings.LoadAll(layers, &brokerSettings, &transportSettings)
-	if err == nil && r.Dev != "" && len(brokerSettings.Streams) == 0 {
-		// A development broker needs a stream to measure: load again with the default stream.
-		stream := settings.Set{Key: "streams", Value: DefaultDevStream, From: "flag --dev"}
-		layers.Overrides = append(layers.Overrides, stream)
-		resolved, err = settings.LoadAll(layers, &brokerSettings, &transportSettings)
-	}
-	if err != nil {
-		return Options{}, nil, err
-	}
-	o := Options{Broker: &brokerSettings, Transport: &transportSettings, Config: resolved.Sections}
 	if r.Dev == "" {
 		return o, nil, nil
 	}
-	d, err := newDev(r.Dev, &o) // adds the credentials to o
-	return o, d, err
+	dev, err := newDev(r.Dev, &o) // adds the credentials to o
+	return o, dev, err
 }
 
-// flags returns the overrides given by flags. Later entries take precedence.
-func (r Request) flags() ([]settings.Set, error) {
+// loadSettings returns Options that hold the merged settings, and no credentials yet.
+func (r Request) loadSettings() (Options, error) {
+	layers, err := settings.LayersFor(r.Config, r.Environ)
+	if err != nil {
+		return Options{}, err
+	}
+	layers.Overrides, err = r.overrides()
+	if err != nil {
+		return Options{}, err
+	}
+	o := Options{Broker: new(settings.Broker), Transport: new(settings.Transport)}
+	resolved, err := settings.LoadAll(layers, o.Broker, o.Transport)
+	if err != nil {
+		return Options{}, err
+	}
+
+	// A development broker needs a stream to measure. Only the merged settings show whether it has
+	// one, so the default stream takes a second load.
+	if r.Dev != "" && len(o.Broker.Streams) == 0 {
+		defaultStream := settings.Set{Key: "streams", Value: DefaultDevStream, From: "flag --dev"}
+		layers.Overrides = append(layers.Overrides, defaultStream)
+		resolved, err = settings.LoadAll(layers, o.Broker, o.Transport)
+		if err != nil {
+			return Options{}, err
+		}
+	}
+	o.Config = resolved.Sections
+	return o, nil
+}
+
+// overrides returns the settings given by flags. Later entries take precedence, so a dedicated flag
+// such as --quic-bind wins over --set.
+func (r Request) overrides() ([]settings.Set, error) {
 	var sets []settings.Set
 	for _, text := range r.Sets {
 		s, err := settings.ParseSet(text)
@@ -65,12 +80,13 @@ func (r Request) flags() ([]settings.Set, error) {
 		s.From = "flag --set"
 		sets = append(sets, s)
 	}
-	for _, s := range []settings.Set{
+	dedicated := []settings.Set{
 		{Key: "quic_bind", Value: r.QUICBind, From: "flag --quic-bind"},
 		{Key: "metrics_bind", Value: r.MetricsBind, From: "flag --metrics-bind"},
 		{Key: "streams", Value: strings.Join(r.Streams, ","), From: "flag --stream"},
 		{Key: "caches", Value: strings.Join(r.Caches, ","), From: "flag --cache"},
-	} {
+	}
+	for _, s := range dedicated {
 		if s.Value != "" { // the flag was given
 			sets = append(sets, s)
 		}

@@ -17,32 +17,37 @@ func Run(ctx context.Context, o Options, onReady func(*Service, Ready), stopNow 
 	if err != nil {
 		return Report{}, err
 	}
-	addrs, err := s.Start(ctx)
+	ready, err := s.Start(ctx)
 	if err != nil {
 		return Report{}, err
 	}
 	if onReady != nil {
-		onReady(s, addrs)
+		onReady(s, ready)
 	}
 	select {
 	case <-ctx.Done():
 	case <-s.Done():
 	}
 
-	drainCtx, cancel := context.WithCancel(context.Background())
+	// Read the error before stopping: that also ends the serving, which is not a failure.
+	serveErr := s.Err()
+	report, stopErr := drain(s, stopNow)
+	return report, errors.Join(serveErr, stopErr)
+}
+
+// drain calls s.Stop with a context that stopNow cancels. It leaves no goroutine behind.
+func drain(s *Service, stopNow <-chan struct{}) (Report, error) {
+	ctx, cancel := context.WithCancel(context.Background())
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
 		select {
 		case <-stopNow:
 			cancel()
-		case <-drainCtx.Done():
+		case <-ctx.Done():
 		}
 	})
-	// Read the error before calling Stop: Stop also makes the broker stop serving, which is not a
-	// failure.
-	failure := s.Err()
-	report, err := s.Stop(drainCtx)
-	cancel()
+	report, err := s.Stop(ctx)
+	cancel() // ends the watcher
 	watcher.Wait()
-	return report, errors.Join(failure, err)
+	return report, err
 }

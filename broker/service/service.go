@@ -17,56 +17,37 @@ import (
 	"felix/internal/transport"
 )
 
-// Service runs one broker together with its QUIC listener and its admin HTTP server. A Service can be
-// started and stopped only once.
+// Service runs one broker together with its QUIC listener and its admin HTTP server. Create it with
+// New, then call Start and finally Stop; Run does all three. A Service cannot be restarted.
 type Service struct {
-	opts    Options
-	log     *slog.Logger
-	broker  *broker.Broker
-	tconf   transport.Config // configuration of the listener
-	monitor *transport.Monitor
+	// Set by New and never changed.
+	opts           Options
+	log            *slog.Logger
+	broker         *broker.Broker
+	listenerConfig transport.Config
+	monitor        *transport.Monitor
 
 	credentials atomic.Pointer[credentials] // the credentials used for new connections
 	reloadMu    sync.Mutex                  // serialises calls of Reload
 
+	// Set by Start while it holds mu.
 	mu           sync.Mutex
-	started      bool // set by a successful Start and by Stop; makes any later Start fail
+	used         bool // makes any later Start fail; Stop sets it too
 	listener     *transport.Listener
 	admin        *admin
 	restoreLimit func() // restores the process's memory limit; nil if Start did not change it
 
+	// The state of the serve goroutine.
 	ready    atomic.Bool   // reported by /ready; true from Start until Stop begins
 	served   chan struct{} // closed when the broker no longer serves
 	serveErr error         // why the broker stopped serving; may be read after served is closed
 
+	// Shared by all calls of Stop. The first call does the work, and any call can cut it short.
 	stopOnce    sync.Once
 	drainCtx    context.Context // cancelled to make Stop give up delivering queued messages
 	cancelDrain context.CancelFunc
 	report      Report // the results of Stop; may be read after stopOnce has run
 	stopErr     error
-}
-
-// Ready holds the addresses of a started broker. A broker that runs as a child process sends this value
-// to its parent as one line of JSON.
-type Ready struct {
-	Addr     string               `json:"addr"`  // UDP host:port, with the actual port if port 0 was requested
-	AdminURL string               `json:"admin"` // for example "http://127.0.0.1:8080"
-	Socket   transport.SocketInfo `json:"socket"`
-	// Warnings describes settings that make the broker useless or unsafe, such as missing keys.
-	// Warnings about the socket are in Socket.Warnings, and are also sent to the Logger.
-	Warnings []string `json:"warnings,omitempty"`
-}
-
-// Report describes how a broker stopped. Before stopping, a broker drains: it tries to deliver all the
-// messages that it has accepted.
-type Report struct {
-	// Drained is true if nothing was discarded: all accepted messages were written.
-	Drained bool `json:"drained"`
-	// DiscardedOnClose counts the deliveries that were discarded at the end of the drain. A
-	// delivery is one message for one subscription.
-	DiscardedOnClose uint64        `json:"discarded_on_close"`
-	Took             time.Duration `json:"took_ns"`
-	Broker           broker.Stats  `json:"broker"` // statistics after the stop
 }
 
 // New returns a Service that is ready to start. It reads the configured files and validates everything
@@ -85,25 +66,37 @@ func New(o Options) (*Service, error) {
 	if err != nil {
 		return nil, err
 	}
+	conf.Verifier = creds.keyring
+	conf.Logger = o.Logger
+	conf.Trace = o.Trace
+
 	s := &Service{opts: o, log: o.Logger, served: make(chan struct{})}
 	s.drainCtx, s.cancelDrain = context.WithCancel(context.Background())
 	s.credentials.Store(creds)
-	conf.Verifier, conf.Logger, conf.Trace = creds.keyring, o.Logger, o.Trace
 	if s.broker, err = broker.New(conf); err != nil {
 		return nil, err
 	}
 
 	// Create the monitor even if sampling is off (conn_stats_ms is 0), because it also keeps the final
 	// statistics of each connection.
-	s.monitor = transport.NewMonitor(zeroIsNone(milliseconds(o.Broker.ConnStats)))
-	t := TransportConfig(o.Transport)
-	t.Monitor, t.Role, t.Logger, t.ListenPacket = s.monitor, "broker", o.Logger, o.ListenPacket
-	t.MaxHandshakes = o.Broker.MaxHandshakes
-	t.UnverifiedHandshakes = zeroIsNone(o.Broker.HandshakeRate)
-	if s.tconf, err = t.Resolve(); err != nil {
+	sampleInterval := zeroIsNone(milliseconds(o.Broker.ConnStats))
+	s.monitor = transport.NewMonitor(sampleInterval)
+	if s.listenerConfig, err = newListenerConfig(o, s.monitor); err != nil {
 		return nil, err
 	}
 	return s, nil
+}
+
+// newListenerConfig returns the validated configuration of the QUIC listener.
+func newListenerConfig(o Options, monitor *transport.Monitor) (transport.Config, error) {
+	c := TransportConfig(o.Transport)
+	c.Monitor = monitor
+	c.Role = "broker"
+	c.Logger = o.Logger
+	c.ListenPacket = o.ListenPacket
+	c.MaxHandshakes = o.Broker.MaxHandshakes
+	c.UnverifiedHandshakes = zeroIsNone(o.Broker.HandshakeRate)
+	return c.Resolve()
 }
 
 // CertPEM returns the certificate that clients must trust.
@@ -115,43 +108,68 @@ func (s *Service) Monitor() *transport.Monitor { return s.monitor }
 // Stats returns the statistics of the broker.
 func (s *Service) Stats() broker.Stats { return s.broker.Stats() }
 
+// Ready holds the addresses of a started broker. A broker that runs as a child process sends this value
+// to its parent as one line of JSON.
+type Ready struct {
+	Addr     string               `json:"addr"`  // UDP host:port, with the actual port if port 0 was requested
+	AdminURL string               `json:"admin"` // for example "http://127.0.0.1:8080"
+	Socket   transport.SocketInfo `json:"socket"`
+	// Warnings describes settings that make the broker useless or unsafe, such as missing keys.
+	// Warnings about the socket are in Socket.Warnings, and are also sent to the Logger.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
 // Start opens the UDP socket and the admin HTTP server, and begins to serve in the background. ctx
 // applies only while the sockets are opened. After an error nothing is left open. If an address
 // cannot be used, the error is a *settings.Error.
 func (s *Service) Start(ctx context.Context) (Ready, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.started {
+	if s.used {
 		return Ready{}, errors.New("the broker was started already")
 	}
-	l, err := transport.Listen(s.opts.Broker.QUICBind, s.tlsConfig(), s.tconf)
+	listener, err := transport.Listen(s.opts.Broker.QUICBind, s.tlsConfig(), s.listenerConfig)
 	if err != nil {
-		return Ready{}, &settings.Error{Err: err, What: err.Error(),
-			Hint: "set quic_bind (--quic-bind, FELIX_QUIC_BIND) to a free UDP address of this machine; " +
-				"port 0 takes any free port"}
+		return Ready{}, bindError(err,
+			"set quic_bind (--quic-bind, FELIX_QUIC_BIND) to a free UDP address of this machine")
 	}
-	a, err := startAdmin(ctx, s.opts.Broker.MetricsBind, s.handler(), s.log)
+	adminServer, err := startAdmin(ctx, s.opts.Broker.MetricsBind, s.adminHandler(), s.log)
 	if err != nil {
-		err = &settings.Error{Err: err, What: err.Error(),
-			Hint: "set metrics_bind (--metrics-bind, FELIX_BROKER_METRICS_BIND) to a free TCP address of loopback; " +
-				"port 0 takes any free port"}
-		return Ready{}, errors.Join(err, l.Close())
+		err = bindError(err,
+			"set metrics_bind (--metrics-bind, FELIX_BROKER_METRICS_BIND) to a free TCP address of loopback")
+		return Ready{}, errors.Join(err, listener.Close())
 	}
-	s.started, s.listener, s.admin = true, l, a
+	s.used = true
+	s.listener = listener
+	s.admin = adminServer
 	if s.opts.LimitMemory && os.Getenv("GOMEMLIMIT") == "" {
-		s.restoreLimit = startMemoryLimit(func() int64 { return s.memoryInUse(l).Sum() })
+		s.restoreLimit = startMemoryLimit(func() int64 { return s.currentBudget(listener).Sum() })
 	}
-	s.ready.Store(true) // must precede the goroutine, which clears the flag when serving ends
-	go func() {
-		defer close(s.served)
-		// The broker must outlive ctx; only Stop shuts it down.
-		err := s.broker.Serve(context.WithoutCancel(ctx), l)
-		if err != nil && !errors.Is(err, net.ErrClosed) {
-			s.serveErr = fmt.Errorf("serve: %w", err)
-		}
-		s.ready.Store(false)
-	}()
-	return Ready{Addr: l.Addr().String(), AdminURL: a.url, Socket: l.SocketInfo(), Warnings: s.warnings()}, nil
+
+	s.ready.Store(true) // must precede serve, which clears the flag when it ends
+	// The broker must outlive ctx; only Stop shuts it down.
+	go s.serve(context.WithoutCancel(ctx), listener)
+	return Ready{
+		Addr:     listener.Addr().String(),
+		AdminURL: adminServer.url,
+		Socket:   listener.SocketInfo(),
+		Warnings: s.warnings(),
+	}, nil
+}
+
+// bindError adds a hint to the error of listening on an address.
+func bindError(err error, hint string) error {
+	return &settings.Error{Err: err, What: err.Error(), Hint: hint + "; port 0 takes any free port"}
+}
+
+// serve runs the broker until it is stopped or its socket fails.
+func (s *Service) serve(ctx context.Context, l *transport.Listener) {
+	defer close(s.served)
+	err := s.broker.Serve(ctx, l)
+	if err != nil && !errors.Is(err, net.ErrClosed) {
+		s.serveErr = fmt.Errorf("serve: %w", err)
+	}
+	s.ready.Store(false)
 }
 
 // warnings lists the configuration problems to report in Ready.Warnings.
@@ -188,6 +206,18 @@ func (s *Service) Err() error {
 	}
 }
 
+// Report describes how a broker stopped. Before stopping, a broker drains: it tries to deliver all the
+// messages that it has accepted.
+type Report struct {
+	// Drained is true if nothing was discarded: all accepted messages were written.
+	Drained bool `json:"drained"`
+	// DiscardedOnClose counts the deliveries that were discarded at the end of the drain. A
+	// delivery is one message for one subscription.
+	DiscardedOnClose uint64        `json:"discarded_on_close"`
+	Took             time.Duration `json:"took_ns"`
+	Broker           broker.Stats  `json:"broker"` // statistics after the stop
+}
+
 // Stop drains the broker and closes it. The broker stops accepting connections, fans out the publishes
 // already read, flushes all queues and ends the subscribers' streams. If this takes longer than
 // shutdown_drain_timeout_ms, or if ctx is done first, the remaining messages are discarded and counted
@@ -197,46 +227,51 @@ func (s *Service) Err() error {
 // second call waits for the first, and cuts the drain short if its own ctx is done.
 func (s *Service) Stop(ctx context.Context) (Report, error) {
 	s.mu.Lock()
-	s.started = true
-	serving := s.listener != nil
+	s.used = true
+	started := s.listener != nil
 	s.mu.Unlock()
+
 	unhook := context.AfterFunc(ctx, s.cancelDrain)
 	defer unhook()
 	s.stopOnce.Do(func() {
-		if serving {
-			s.report, s.stopErr = s.stop()
-			return
+		if started {
+			s.report, s.stopErr = s.drainAndClose()
+		} else {
+			s.stopErr = s.broker.Close()
+			close(s.served) // there is no serve goroutine to do it
 		}
-		s.stopErr = s.broker.Close()
-		close(s.served)
 	})
 	return s.report, s.stopErr
 }
 
-// stop does the work of Stop for a service that was started.
-func (s *Service) stop() (Report, error) {
+// drainAndClose does the work of Stop for a service that was started.
+func (s *Service) drainAndClose() (Report, error) {
 	began := time.Now()
 	s.ready.Store(false)
+
 	// A timeout of 0 is allowed: the context has then ended already, and everything queued is
 	// discarded.
 	ctx, cancel := context.WithTimeout(s.drainCtx, milliseconds(s.opts.Broker.ShutdownDrainTimeout))
 	defer cancel()
 	discarded, err := s.broker.Shutdown(ctx)
-	r := Report{DiscardedOnClose: discarded, Drained: err == nil && discarded == 0}
-	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		err = nil // the report says that the drain was not complete
+	report := Report{DiscardedOnClose: discarded, Drained: err == nil && discarded == 0}
+	cutShort := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+	if cutShort {
+		err = nil // report.Drained already says that the drain was not complete
 	}
+
 	err = errors.Join(err, s.broker.Close())
 	<-s.served
-	r.Broker = s.broker.Stats()
+	report.Broker = s.broker.Stats()
 	if closeErr := s.listener.Close(); closeErr != nil && !errors.Is(closeErr, net.ErrClosed) {
 		err = errors.Join(err, closeErr)
 	}
 	if s.restoreLimit != nil {
 		s.restoreLimit()
 	}
+
 	// The admin server stops last, so that /stats can be read during the drain.
 	err = errors.Join(err, s.admin.stop(s.drainCtx))
-	r.Took = time.Since(began)
-	return r, err
+	report.Took = time.Since(began)
+	return report, err
 }

@@ -63,7 +63,7 @@ var attacks = []attack{
 	{"abandoned", "streams that are filled and reset before the broker reads them", abandonedStreams},
 	{"retries", "handshakes that prove their address, and then fall silent", provenHandshakes},
 	{"fanout", "tiny publishes to 4 streams with 4,000 subscriptions each", wideFanout},
-	{"crumbs", "unread streams that are filled with 128 bytes per packet", crumbs},
+	{"crumbs", "unread streams that are filled in pieces of 128 bytes", crumbs},
 }
 
 // busyLoops uses as much processor time as an attack, but does nothing to the broker. Attacks are compared with it.
@@ -667,14 +667,13 @@ func crumbs(ctx context.Context, a *attacker) error {
 			}
 			streams = append(streams, s)
 		}
-		for {
+		for tick := time.Tick(5 * time.Millisecond); ; <-tick { // or QUIC would join the crumbs of a stream
 			for _, s := range streams {
 				if _, err := s.Write(crumb); err != nil {
 					return err
 				}
 			}
 			a.count(nil)
-			time.Sleep(5 * time.Millisecond)
 		}
 	})
 	return nil

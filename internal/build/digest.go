@@ -5,17 +5,15 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
 	"path"
-	"runtime"
 	"slices"
 	"strings"
 )
 
-// benchPackages lists the packages that do the measuring, as opposed to the broker and client being measured. If two
-// builds differ in these packages, a difference in their results may come from the benchmark itself.
+// benchPackages lists the packages that do the measuring, as opposed to the broker and client being
+// measured. If two builds differ in these packages, a difference in their results may come from the
+// benchmark itself.
 var benchPackages = []string{
 	"internal/alarm",
 	"internal/host",
@@ -30,47 +28,62 @@ var benchPackages = []string{
 	"internal/trial",
 }
 
-// benchDigestOf returns a SHA-256, in hex, of the benchPackages under root. It covers the paths and contents of their
-// non-test Go files and of their profiles for profile-guided optimisation (default.pgo).
+// benchDigestOf returns a SHA-256, in hex, of the benchPackages under root. It covers the paths and
+// contents of their non-test Go files and of their profiles for profile-guided optimisation.
 func benchDigestOf(root fs.FS) (string, error) {
-	var files []string
-	for _, dir := range benchPackages {
-		packageFiles, err := digestedFiles(root, dir)
+	files, err := benchFiles(root)
+	if err != nil {
+		return "", fmt.Errorf("bench digest: %w", err)
+	}
+	hash := sha256.New()
+	for _, name := range files {
+		content, err := fs.ReadFile(root, name)
 		if err != nil {
 			return "", fmt.Errorf("bench digest: %w", err)
+		}
+		// The name and the length mark where one file ends and the next begins.
+		fmt.Fprintf(hash, "%s\x00%d\x00", name, len(content))
+		hash.Write(content)
+	}
+	return hex.EncodeToString(hash.Sum(nil)), nil
+}
+
+// benchFiles returns the sorted paths of the files that benchDigestOf covers. It fails if there are
+// none.
+func benchFiles(root fs.FS) ([]string, error) {
+	var files []string
+	for _, dir := range benchPackages {
+		packageFiles, err := compilerInputs(root, dir)
+		if err != nil {
+			return nil, err
 		}
 		files = append(files, packageFiles...)
 	}
 	if len(files) == 0 {
-		return "", errors.New("bench digest: no measuring packages")
+		return nil, errors.New("no measuring packages")
 	}
 	slices.Sort(files)
-	h := sha256.New()
-	for _, name := range files {
-		b, err := fs.ReadFile(root, name)
-		if err != nil {
-			return "", fmt.Errorf("bench digest: %w", err)
-		}
-		fmt.Fprintf(h, "%s\x00%d\x00", name, len(b))
-		h.Write(b)
-	}
-	return hex.EncodeToString(h.Sum(nil)), nil
+	return files, nil
 }
 
-// digestedFiles returns the files in dir and below that benchDigestOf covers.
-func digestedFiles(root fs.FS, dir string) (files []string, err error) {
-	err = fs.WalkDir(root, dir, func(name string, d fs.DirEntry, err error) error {
-		switch {
-		case errors.Is(err, fs.ErrNotExist) && name == dir:
+// compilerInputs returns the non-test Go files and the profiles (default.pgo) in dir and below.
+func compilerInputs(root fs.FS, dir string) ([]string, error) {
+	var files []string
+	err := fs.WalkDir(root, dir, func(name string, entry fs.DirEntry, err error) error {
+		isTop := name == dir
+		if isTop && errors.Is(err, fs.ErrNotExist) {
 			return nil // this commit does not have the package
-		case err != nil:
+		}
+		if err != nil {
 			return err
-		case d.IsDir() && name != dir && ignoredByGo(d.Name()):
-			return fs.SkipDir
-		case d.IsDir():
+		}
+		if entry.IsDir() {
+			if !isTop && ignoredByGo(entry.Name()) {
+				return fs.SkipDir
+			}
 			return nil
 		}
-		if isSource(d.Name()) || d.Name() == "default.pgo" {
+		if isSource(entry.Name()) || entry.Name() == "default.pgo" {
 			files = append(files, name)
 		}
 		return nil
@@ -86,30 +99,4 @@ func isSource(name string) bool {
 // ignoredByGo reports whether the go command ignores files and folders with this name.
 func ignoredByGo(name string) bool {
 	return name == "testdata" || strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_")
-}
-
-// binarySHA256 returns the SHA-256 of the running binary.
-func binarySHA256() (string, error) {
-	name, err := os.Executable()
-	if err != nil {
-		return "", err
-	}
-	if runtime.GOOS == "linux" {
-		name = "/proc/self/exe" // still the running program if a rebuild has replaced the file
-	}
-	return FileSHA256(name)
-}
-
-// FileSHA256 returns the SHA-256 of a file, in hex.
-func FileSHA256(name string) (string, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	h := sha256.New()
-	if _, err := io.Copy(h, f); err != nil {
-		return "", err
-	}
-	return hex.EncodeToString(h.Sum(nil)), nil
 }

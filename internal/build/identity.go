@@ -11,33 +11,23 @@
 package build
 
 import (
-	"encoding/hex"
+	"fmt"
 	"os"
 	"runtime"
 	"runtime/debug"
-	"strconv"
-	"strings"
 )
 
 // modulePath is the module of this repository.
 const modulePath = "felix"
 
-// The linker sets these variables from -ldflags "-X felix/internal/build.commit=...". See LDFlags.
-var (
-	commit      string
-	dirty       string
-	treeDigest  string
-	benchDigest string
-)
-
 // Source says where the commit and the digests come from.
 type Source string
 
 const (
-	SourceLDFlags Source = "ldflags"
-	SourceStamp   Source = "stamp" // written into the binary by the go command
-	SourceGit     Source = "git"   // read from the checkout at run time
-	SourceNone    Source = "none"
+	SourceLDFlags Source = "ldflags" // passed to the linker by a build script
+	SourceStamp   Source = "stamp"   // written into the binary by the go command
+	SourceGit     Source = "git"     // read from the checkout at run time
+	SourceNone    Source = "none"    // the commit is unknown
 )
 
 // Identity describes a build. It is stored as "build" in the JSON record of a measurement. Nil fields are unknown.
@@ -55,8 +45,8 @@ type Identity struct {
 	BinarySHA256 *string `json:"binary_sha256"`
 	Source       Source  `json:"source"`
 
-	Go        string  `json:"go"`
-	QuicGo    *string `json:"quic_go"`
+	Go        string  `json:"go"`      // version of the toolchain
+	QuicGo    *string `json:"quic_go"` // version of the QUIC library
 	Race      bool    `json:"race"`
 	Optimized bool    `json:"optimized"` // false if -gcflags had -N or -l
 	PGO       bool    `json:"pgo"`       // compiled with a CPU profile (default.pgo)
@@ -65,10 +55,16 @@ type Identity struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// Identify returns the identity of the running binary. It is not cheap: it hashes the binary (about 20 MB) and, if the
-// build had no -ldflags, runs git in dir ("" is the working directory), with a timeout of 10 s per command.
+// Identify returns the identity of the running binary. It is not cheap: it hashes the binary (about
+// 20 MB) and, if the build had no -ldflags, runs git in dir ("" is the working directory), with a
+// timeout of 10 s per command.
 func Identify(dir string) Identity {
-	id := Identity{Source: SourceNone, Go: runtime.Version(), Race: raceEnabled, Optimized: true}
+	id := Identity{
+		Source:    SourceNone,
+		Go:        runtime.Version(),
+		Race:      raceEnabled,
+		Optimized: true,
+	}
 	info, ok := debug.ReadBuildInfo()
 	if ok {
 		id.fillFromBuildInfo(info)
@@ -80,142 +76,68 @@ func Identify(dir string) Identity {
 	} else {
 		id.BinarySHA256 = &sum
 	}
-	values := ldflagValues{commit: commit, dirty: dirty, treeDigest: treeDigest, benchDigest: benchDigest}
-	if values != (ldflagValues{}) {
+	id.fillCommit(dir, info)
+	return id
+}
+
+// fillCommit sets the commit and the digests from the first available source. info may be nil.
+func (id *Identity) fillCommit(dir string, info *debug.BuildInfo) {
+	if values, ok := linkedValues(); ok {
 		id.fillFromLDFlags(values)
-		return id
+		return
 	}
 	exe, err := os.Executable()
 	if err != nil {
-		id.warn("identity unknown: " + err.Error())
-		return id
+		id.warnUnknown(err)
+		return
 	}
 	b := binary{compiledFrom: sourceFile(), exe: exe}
 	if s, ok := stampOf(info); ok {
 		id.fillFromStamp(dir, s, b)
-	} else {
-		id.fillFromGit(dir, b)
+		return
 	}
-	return id
+	id.fillFromGit(dir, b)
+}
+
+// fillFromGit takes the identity from the checkout that contains dir, but only if b is known to have
+// been built from the files now in that checkout. A binary may be weeks older than the checkout.
+func (id *Identity) fillFromGit(dir string, b binary) {
+	c, err := openCheckout(dir)
+	if err != nil {
+		id.warnUnknown(fmt.Errorf("%w; %s", err, buildAdvice))
+		return
+	}
+	if err := id.fillFromCheckout(c, b); err != nil {
+		id.warnUnknown(err)
+	}
+}
+
+// fillFromCheckout sets the commit and the digests to those of c. On error it sets nothing.
+func (id *Identity) fillFromCheckout(c checkout, b binary) error {
+	if err := c.checkSourceOf(b); err != nil {
+		return err
+	}
+	commit, dirty, err := c.state()
+	if err != nil {
+		return err
+	}
+	d, err := c.currentDigests()
+	if err != nil {
+		return err
+	}
+	id.Source = SourceGit
+	id.Commit = &commit
+	id.Dirty = &dirty
+	id.setDigests(d)
+	return nil
+}
+
+func (id *Identity) setDigests(d digests) {
+	id.TreeDigest = &d.tree
+	id.BenchDigest = &d.bench
 }
 
 func (id *Identity) warn(text string) { id.Warnings = append(id.Warnings, text) }
 
-// fillFromBuildInfo sets the compiler options and the version of quic-go.
-func (id *Identity) fillFromBuildInfo(info *debug.BuildInfo) {
-	for _, s := range info.Settings {
-		switch s.Key {
-		case "-gcflags":
-			id.Optimized = optimized(s.Value)
-		case "-pgo":
-			id.PGO = s.Value != "" && s.Value != "off"
-		case "-cover":
-			id.Coverage = s.Value == "true"
-		case "-race":
-			if s.Value == "true" {
-				id.Race = true
-			}
-		case "-msan", "-asan":
-			if s.Value == "true" {
-				id.warn("built with " + s.Key)
-			}
-		}
-	}
-	for _, module := range info.Deps {
-		if folder := folderOf(module); folder != "" {
-			id.warn(module.Path + " was compiled from " + folder +
-				": the commit describes that code only if this folder lies in the checkout")
-		}
-		if module.Path == "github.com/quic-go/quic-go" {
-			version := module.Version
-			if r := module.Replace; r != nil {
-				version = strings.TrimSpace(version + " => " + r.Path + " " + r.Version)
-			}
-			id.QuicGo = &version
-		}
-	}
-}
-
-// folderOf describes the local folder from which a module was compiled, or returns "" for a versioned module. A module is
-// local if go.mod replaces it with a folder or if it belongs to a workspace.
-func folderOf(module *debug.Module) string {
-	const noVersion = "(devel)" // what the go command writes in place of a version
-	replacement := module.Replace
-	switch {
-	case replacement != nil && (replacement.Version == "" || replacement.Version == noVersion):
-		return "the folder " + replacement.Path
-	case replacement == nil && module.Version == noVersion:
-		return "a folder of the workspace"
-	}
-	return ""
-}
-
-// optimized reports whether gcflags leave both optimisation (disabled by -N) and inlining (disabled by -l) on.
-func optimized(gcflags string) bool {
-	for _, f := range strings.Fields(gcflags) {
-		// The first flag can follow a pattern of packages, as in all=-N.
-		if _, flag, ok := strings.Cut(f, "="); ok && !strings.HasPrefix(f, "-") {
-			f = flag
-		}
-		switch strings.Trim(f, `'"`) {
-		case "-N", "-l", "--N", "--l", "-N=1", "-N=true":
-			return false
-		}
-	}
-	return true
-}
-
-// ldflagValues holds the values that -ldflags gave to the variables of this package.
-type ldflagValues struct{ commit, dirty, treeDigest, benchDigest string }
-
-func (id *Identity) fillFromLDFlags(values ldflagValues) {
-	id.Source = SourceLDFlags
-	id.Commit = id.digestOrWarn("commit", values.commit)
-	id.TreeDigest = id.digestOrWarn("treeDigest", values.treeDigest)
-	id.BenchDigest = id.digestOrWarn("benchDigest", values.benchDigest)
-	if dirty, err := strconv.ParseBool(values.dirty); err == nil {
-		id.Dirty = &dirty
-	} else {
-		id.warn("-ldflags dirty=" + strconv.Quote(values.dirty) + " is neither true nor false")
-	}
-}
-
-// digestOrWarn returns text if it is a SHA-1 or SHA-256 in hex. Otherwise it returns nil and adds a warning.
-func (id *Identity) digestOrWarn(name, text string) *string {
-	if !isDigest(text) {
-		id.warn("-ldflags " + name + "=" + strconv.Quote(text) + " is not a digest")
-		return nil
-	}
-	return &text
-}
-
-// isDigest reports whether text is a SHA-1 or SHA-256 in hex.
-func isDigest(text string) bool {
-	const sha1Size, sha256Size = 20, 32
-	b, err := hex.DecodeString(text)
-	return err == nil && (len(b) == sha1Size || len(b) == sha256Size)
-}
-
-// LDFlags returns the value of -ldflags for a build of the checkout in dir ("" is the working directory). It fails if
-// the identity is uncertain: without git, without a commit, or outside a checkout of this module.
-func LDFlags(dir string) (string, error) {
-	c, err := openCheckout(dir)
-	if err != nil {
-		return "", err
-	}
-	commit, dirty, err := c.state()
-	if err != nil {
-		return "", err
-	}
-	d, err := c.currentDigests()
-	if err != nil {
-		return "", err
-	}
-	const set = "-X " + modulePath + "/internal/build." // tells the linker to set a variable of this package
-	return strings.Join([]string{
-		set + "commit=" + commit,
-		set + "dirty=" + strconv.FormatBool(dirty),
-		set + "treeDigest=" + d.tree,
-		set + "benchDigest=" + d.bench,
-	}, " "), nil
-}
+// warnUnknown records why the commit could not be determined.
+func (id *Identity) warnUnknown(reason error) { id.warn("identity unknown: " + reason.Error()) }

@@ -85,8 +85,8 @@ func only(t *testing.T, rs []*runrecord.Record) cells.Cell {
 
 func TestGroupThroughput(t *testing.T) {
 	c := only(t, floods(480, 490, 470, 500, 460))
-	if !c.Throughput || c.N != 5 || c.Main.N != 5 || !c.Publishable || len(c.Marks) != 0 || len(c.Caveats) != 0 {
-		t.Errorf("throughput %v, n %d, publishable %v, marks %v, caveats %v", c.Throughput, c.N, c.Publishable, c.Marks, c.Caveats)
+	if !c.MainIsRate || c.N != 5 || c.Main.N != 5 || !c.Publishable || len(c.Marks) != 0 || len(c.Caveats) != 0 {
+		t.Errorf("throughput %v, n %d, publishable %v, marks %v, caveats %v", c.MainIsRate, c.N, c.Publishable, c.Marks, c.Caveats)
 	}
 	want := cells.Figure{Metric: runrecord.DeliveredBytesPerSec, N: 5, Median: 480e6, Low: 460e6, High: 500e6, Coverage: 0.9375, Worst: 460e6, Spread: 496.0 / 464}
 	if got := c.Main; math.Abs(got.Spread-want.Spread) > 1e-9 || math.Abs(got.Coverage-want.Coverage) > 1e-9 {
@@ -109,7 +109,7 @@ func TestGroupLatency(t *testing.T) {
 		rs = append(rs, latency(workload.Case{Payload: 256}, us))
 	}
 	c := only(t, rs)
-	if c.Throughput || c.Main.Metric != runrecord.P50 || c.Main.Median != 182_500 || c.Main.Worst != 900_000 || c.P99.Median != 730_000 {
+	if c.MainIsRate || c.Main.Metric != runrecord.P50 || c.Main.Median != 182_500 || c.Main.Worst != 900_000 || c.P99.Median != 730_000 {
 		t.Errorf("main %+v, p99 %+v", c.Main, c.P99)
 	}
 	if c.SlowModes.K != 1 || !c.Trials[3].Slow || c.Trials[0].Slow {

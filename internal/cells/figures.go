@@ -5,11 +5,45 @@ import (
 	"felix/internal/stat"
 )
 
-// summarise computes the cell's statistics from its trials (repeated runs of one benchmark case): the counts by outcome, the
-// medians, and the marks that forbid publishing. The mixedSizes flag says that the trials differ in --total, --duration or
-// another run size.
+// summarise derives all statistics of the cell from its trials, the repeated runs of one benchmark
+// case. Each step uses the results of the steps before it. The mixedSizes flag says that the trials
+// differ in --total, --duration or another run size.
 func (c *Cell) summarise(mixedSizes bool) {
-	supersede(c.Trials) // first, because the figures leave out superseded trials
+	supersede(c.Trials)
+	c.countOutcomes()
+	c.computeFigures()
+	c.markSlowTrials()
+	c.setMarks(mixedSizes)
+}
+
+// supersede sets Superseded on each valid trial that ran on a busy machine and was repeated on a
+// quiet one. A repeat has the same session and trial number as the original.
+//
+// The decision depends only on machine noise, never on the measured value, so that results cannot
+// be cherry-picked.
+func supersede(trials []Trial) {
+	type trialID struct {
+		session string
+		number  int
+	}
+	hasQuietRun := map[trialID]bool{}
+	for i := range trials {
+		t := &trials[i]
+		hasID := t.Number >= 0 && t.Session != ""
+		if hasID && t.Valid && !t.Noisy() {
+			hasQuietRun[trialID{t.Session, t.Number}] = true
+		}
+	}
+	for i := range trials {
+		t := &trials[i]
+		repeated := hasQuietRun[trialID{t.Session, t.Number}]
+		t.Superseded = t.Valid && t.Noisy() && repeated
+	}
+}
+
+// countOutcomes counts each trial under exactly one outcome. Noisy is not an outcome, but a subset
+// of the N valid trials.
+func (c *Cell) countOutcomes() {
 	for i := range c.Trials {
 		t := &c.Trials[i]
 		switch {
@@ -28,32 +62,35 @@ func (c *Cell) summarise(mixedSizes bool) {
 			c.Interrupted++
 		}
 	}
-	c.Main = c.Figure(c.Case.ComparedMetrics()[0])
-	c.P50, c.P99 = c.Figure(runrecord.P50), c.Figure(runrecord.P99)
-	c.Rate, c.CPUPerGB = c.Figure(runrecord.DeliveredMsgsPerSec), c.Figure(runrecord.CPUSecondsPerGB)
-	c.markSlowTrials()
-	c.setMarks(mixedSizes)
 }
 
-// supersede sets Superseded on each valid trial that ran on a busy machine and was repeated on a quiet one. A repeat has the
-// same session and trial number as the original. The decision depends only on machine noise, never on the measured value, so
-// that results cannot be cherry-picked.
-func supersede(trials []Trial) {
-	type trialID struct {
-		session string
-		number  int
+func (c *Cell) computeFigures() {
+	mainMetric := c.Case.ComparedMetrics()[0]
+	c.Main = c.Figure(mainMetric)
+	c.P50 = c.Figure(runrecord.P50)
+	c.P99 = c.Figure(runrecord.P99)
+	c.Rate = c.Figure(runrecord.DeliveredMsgsPerSec)
+	c.CPUPerGB = c.Figure(runrecord.CPUSecondsPerGB)
+}
+
+// Figure returns the median, confidence interval, worst value and spread of m over the cell's trials.
+func (c *Cell) Figure(m runrecord.Metric) Figure {
+	values := c.Values(m)
+	// With too few values, the interval is their full range, and its Coverage shows that.
+	median, interval, _ := stat.MedianInterval(values, Confidence)
+	worstPercentile := 100.0
+	if m.HigherIsBetter() {
+		worstPercentile = 0
 	}
-	hasQuietRun := map[trialID]bool{}
-	for i := range trials {
-		t := &trials[i]
-		hasID := t.Number >= 0 && t.Session != ""
-		if hasID && t.Valid && !t.Noisy() {
-			hasQuietRun[trialID{t.Session, t.Number}] = true
-		}
-	}
-	for i := range trials {
-		t := &trials[i]
-		t.Superseded = t.Valid && t.Noisy() && hasQuietRun[trialID{t.Session, t.Number}]
+	return Figure{
+		Metric:   m,
+		N:        len(values),
+		Median:   median,
+		Low:      interval.Low,
+		High:     interval.High,
+		Coverage: interval.Coverage,
+		Worst:    stat.Quantile(values, worstPercentile),
+		Spread:   stat.Spread(values),
 	}
 }
 
@@ -68,32 +105,20 @@ func (c *Cell) Values(m runrecord.Metric) []float64 {
 	return values
 }
 
-// Figure returns the median, confidence interval, worst value and spread of m over the cell's trials.
-func (c *Cell) Figure(m runrecord.Metric) Figure {
-	values := c.Values(m)
-	median, interval, _ := stat.MedianInterval(values, Confidence)
-	worst := stat.Quantile(values, 100) // maximum
-	if m.HigherIsBetter() {
-		worst = stat.Quantile(values, 0) // minimum
-	}
-	return Figure{
-		Metric: m, N: len(values), Median: median, Low: interval.Low, High: interval.High, Coverage: interval.Coverage,
-		Worst: worst, Spread: stat.Spread(values),
-	}
-}
-
-// markSlowTrials flags the trials that are much slower than the fastest ones, and counts them in SlowModes. The median alone
-// would hide a system that is only sometimes slow.
+// markSlowTrials flags the trials that are much slower than the fastest ones, and counts them in
+// SlowModes. The median alone would hide a system that is only sometimes slow.
 func (c *Cell) markSlowTrials() {
-	speeds := c.Values(c.Main.Metric)
-	for i, x := range speeds {
-		speeds[i] = c.Main.Metric.Speed(x) // for a latency 1/x, so that higher is always better
+	metric := c.Main.Metric
+	var speeds []float64 // higher is always better: the speed of a latency x is 1/x
+	for _, value := range c.Values(metric) {
+		speeds = append(speeds, metric.Speed(value))
 	}
 	c.SlowModes = stat.SlowModes(speeds)
-	limit := stat.SlowLimit(speeds)
+
+	slowBelow := stat.SlowLimit(speeds)
 	for i := range c.Trials {
 		t := &c.Trials[i]
-		x, ok := t.Value(c.Main.Metric)
-		t.Slow = ok && c.Main.Metric.Speed(x) < limit
+		value, ok := t.Value(metric)
+		t.Slow = ok && metric.Speed(value) < slowBelow
 	}
 }

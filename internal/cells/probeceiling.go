@@ -11,72 +11,103 @@ import (
 	"felix/internal/workload"
 )
 
-// Ceiling tells how close a cell (the trials of one benchmark case) comes to the best result that any broker could reach on
-// the same machine. That limit is measured by a probe: a minimal relay that runs in place of the broker. For example, a
-// broker that delivers 126 MB/s where the relay delivers 200 MB/s reaches 63%.
+// Ceiling tells how close a measured broker comes to the best result that any broker could reach on
+// the same machine. That limit is measured by a probe: a minimal relay that runs in place of the
+// broker. For example, a broker that delivers 126 MB/s where the relay delivers 200 MB/s reaches 63%.
 type Ceiling struct {
-	// Share is the cell's median divided by the probe's median, or NaN if no probe matches. The latency probe measures round
-	// trips, so its median is halved first.
+	// Share is the broker's median divided by the probe's median, or NaN if there is no comparison.
 	Share float64
-	// Text is the table entry, such as "63%". It is "-" if no probe matches and "n/a" if a median is missing. If the cell
-	// is itself a probe, Text can also be "ceiling" or "one hop".
+	// Text is the table entry: Share as a percentage, or a short reason why there is no comparison.
 	Text string
 }
 
-// Ceilings returns the Ceiling of every cell, keyed by cell ID, or nil if no cell is a probe.
+// The values of Ceiling.Text if there is no comparison.
+const (
+	textOneHop    = "one hop"    // the cell is a probe that crosses one connection, not a broker's two
+	textIsCeiling = "ceiling"    // the cell is itself the limit
+	textNoProbe   = "-"          // no probe matches the cell
+	textNoMedian  = notAvailable // the cell or its probe lacks a usable median
+)
+
+// Ceilings returns the Ceiling of every cell, keyed by cell ID, or nil if no cell is a probe. A
+// cell holds the repeated trials of one benchmark, of either a broker or a probe.
 //
-// A probe matches a cell if it has the same payload, batch, fanout and topology, and ran in the same session on the same
-// machine. If several probes match, Ceilings uses the probe that shares the most other settings with the cell.
+// A probe matches a cell if it has the same payload, batch, fanout and topology, and ran in the
+// same session on the same machine. If several probes match, Ceilings uses the probe that shares
+// the most other settings with the cell.
 func Ceilings(cells []Cell) map[string]Ceiling {
 	if !slices.ContainsFunc(cells, func(c Cell) bool { return c.Case.Probe != workload.ProbeNone }) {
 		return nil
 	}
-	out := map[string]Ceiling{}
+	ceilings := map[string]Ceiling{}
 	for i := range cells {
-		out[cells[i].ID] = ceilingOf(&cells[i], cells)
+		c := &cells[i]
+		ceilings[c.ID] = ceilingOf(c, cells)
 	}
-	return out
+	return ceilings
 }
 
 func ceilingOf(c *Cell, all []Cell) Ceiling {
-	limitProbe := workload.ProbeRelay
-	if !c.Throughput {
-		limitProbe = workload.ProbeEchoRelay
+	if c.Case.Probe != workload.ProbeNone && c.Case.Probe.Hops() == 1 {
+		return noComparison(textOneHop)
 	}
-	isLimit := func(p *Cell) bool { return p.Case.Probe == limitProbe && p.Case.Transport == workload.TransportQUIC }
-	isDirectProbe := c.Case.Probe != workload.ProbeNone && c.Case.Probe.Hops() == 1
-	switch {
-	case isDirectProbe: // one connection instead of a broker's two, so the figures are not comparable
-		return Ceiling{math.NaN(), "one hop"}
-	case isLimit(c):
-		return Ceiling{math.NaN(), "ceiling"}
+	if measuresLimit(c, limitProbeFor(c)) {
+		return noComparison(textIsCeiling)
 	}
-	var probe *Cell
-	bestScore := -1
-	for i := range all {
-		candidate := &all[i]
-		if !isLimit(candidate) || !comparableWith(c, candidate) {
-			continue
-		}
-		if score := similarity(c, candidate); score > bestScore {
-			probe, bestScore = candidate, score
-		}
-	}
+	probe := closestProbe(c, all)
 	if probe == nil {
-		return Ceiling{math.NaN(), "-"}
+		return noComparison(textNoProbe)
 	}
 	share := shareOfProbe(c, probe)
 	if !optional.Finite(share) {
-		return Ceiling{math.NaN(), "n/a"}
+		return noComparison(textNoMedian)
 	}
-	return Ceiling{share, fmt.Sprintf("%.0f%%", 100*share)}
+	return Ceiling{Share: share, Text: fmt.Sprintf("%.0f%%", 100*share)}
 }
 
-// comparableWith reports whether probe ran the same workload as c, on the same machine and in a common session.
+func noComparison(reason string) Ceiling { return Ceiling{Share: math.NaN(), Text: reason} }
+
+// limitProbeFor returns the kind of probe that sets the limit for c: the relay for throughput, and
+// the echo relay for latency.
+func limitProbeFor(c *Cell) workload.Probe {
+	if c.MainIsRate {
+		return workload.ProbeRelay
+	}
+	return workload.ProbeEchoRelay
+}
+
+// measuresLimit reports whether c ran the given kind of probe over QUIC.
+func measuresLimit(c *Cell, kind workload.Probe) bool {
+	return c.Case.Probe == kind && c.Case.Transport == workload.TransportQUIC
+}
+
+// closestProbe returns the matching probe that is most similar to c, or nil if no probe matches.
+func closestProbe(c *Cell, all []Cell) *Cell {
+	kind := limitProbeFor(c)
+	var closest *Cell
+	bestScore := -1
+	for i := range all {
+		candidate := &all[i]
+		if !measuresLimit(candidate, kind) || !comparableWith(c, candidate) {
+			continue
+		}
+		if score := similarity(c, candidate); score > bestScore {
+			closest = candidate
+			bestScore = score
+		}
+	}
+	return closest
+}
+
+// comparableWith reports whether probe ran the same workload as c, on the same machine and in a
+// common session.
 func comparableWith(c, probe *Cell) bool {
-	a, b := &c.Case, &probe.Case
-	sameWorkload := a.Payload == b.Payload && a.Batch == b.Batch && a.Fanout == b.Fanout && a.Topology == b.Topology
-	return sameWorkload && c.Throughput == probe.Throughput && c.Host == probe.Host && len(commonSessions(c, probe)) > 0
+	sameWorkload := c.Case.Payload == probe.Case.Payload &&
+		c.Case.Batch == probe.Case.Batch &&
+		c.Case.Fanout == probe.Case.Fanout &&
+		c.Case.Topology == probe.Case.Topology &&
+		c.MainIsRate == probe.MainIsRate
+	return sameWorkload && c.Host == probe.Host && len(commonSessions(c, probe)) > 0
 }
 
 // commonSessions returns the sessions that have trials of both cells.
@@ -98,14 +129,20 @@ func commonSessions(a, b *Cell) []string {
 func similarity(c, probe *Cell) int {
 	// Parameters far outweigh transport settings, so that the settings only break ties.
 	const parameterWeight, settingWeight = 100, 1
+	parameterMatches := []bool{
+		c.Case.Publishers == probe.Case.Publishers,
+		c.Case.Streams == probe.Case.Streams,
+		c.Case.PubConns == probe.Case.PubConns,
+		c.Case.SubConns == probe.Case.SubConns,
+		c.Case.Inflight == probe.Case.Inflight,
+		c.Case.Rate == probe.Case.Rate,
+		c.Case.Profile == probe.Case.Profile,
+		c.Case.SendWindow == probe.Case.SendWindow,
+		c.Arm == probe.Arm,
+		optional.OrZero(c.Build.BinarySHA256) == optional.OrZero(probe.Build.BinarySHA256),
+	}
 	score := 0
-	for _, same := range []bool{
-		c.Case.Publishers == probe.Case.Publishers, c.Case.Streams == probe.Case.Streams,
-		c.Case.PubConns == probe.Case.PubConns, c.Case.SubConns == probe.Case.SubConns,
-		c.Case.Inflight == probe.Case.Inflight, c.Case.Rate == probe.Case.Rate,
-		c.Case.Profile == probe.Case.Profile, c.Case.SendWindow == probe.Case.SendWindow,
-		c.Arm == probe.Arm, optional.OrZero(c.Build.BinarySHA256) == optional.OrZero(probe.Build.BinarySHA256),
-	} {
+	for _, same := range parameterMatches {
 		if same {
 			score += parameterWeight
 		}
@@ -118,11 +155,13 @@ func similarity(c, probe *Cell) int {
 	return score
 }
 
-// shareOfProbe returns the cell's median divided by the probe's median. Only trials from their common sessions count.
+// shareOfProbe returns the cell's median divided by the probe's median. Only trials from their
+// common sessions count.
 func shareOfProbe(c, probe *Cell) float64 {
 	sessions := commonSessions(c, probe)
 	probeMedian := medianIn(sessions, probe, c.Main.Metric)
-	if isOneWayLatency := !c.Throughput && !c.Case.Probe.Echo(); isOneWayLatency {
+	isOneWayLatency := !c.MainIsRate && !c.Case.Probe.Echo()
+	if isOneWayLatency {
 		probeMedian /= 2 // the probe measures a round trip
 	}
 	return medianIn(sessions, c, c.Main.Metric) / probeMedian
@@ -139,8 +178,3 @@ func medianIn(sessions []string, c *Cell, m runrecord.Metric) float64 {
 	}
 	return stat.Median(values)
 }
-
-// ceilingLegend explains the table column that shows Ceiling.Text.
-const ceilingLegend = "of relay: the median divided by that of the relay probe with the same payload, batch, " +
-	"fanout and topology in the same session; latencies are divided by half the round trip of the echo-relay. " +
-	"one hop: only wire bytes are comparable."

@@ -1,20 +1,15 @@
 package cells
 
 import (
-	"cmp"
-	"fmt"
-	"maps"
-	"slices"
-	"strings"
-
 	"felix/internal/optional"
 	"felix/internal/workload"
 )
 
-// This file decides whether the result of a cell (the repeated trials of one benchmark case) is reliable enough to publish.
+// This file decides whether a benchmark result is reliable enough to publish. A Cell holds the
+// repeated trials of one benchmark. Each quality problem gives the cell a Mark, which either forbids
+// publishing (Cell.Marks) or must be printed with the result (Cell.Caveats).
 
-// A publishable cell needs at least MinTrials valid trials and a spread below MaxSpread. The Mark constants below list the
-// remaining conditions.
+// A publishable cell needs at least MinTrials valid trials and a spread below MaxSpread.
 const (
 	MinTrials = 5
 	MaxSpread = 1.5 // 90th percentile of the main metric divided by its 10th percentile
@@ -50,124 +45,65 @@ const (
 
 // setMarks sets the cell's Marks and Caveats. The cell is Publishable if it has no Marks.
 func (c *Cell) setMarks(mixedSizes bool) {
-	var undersized, capped, unknownNoise, uncalibrated, slowLink bool
-	for i := range c.Trials {
-		t := &c.Trials[i]
-		if !t.Used() {
-			continue
-		}
-		undersized = undersized || t.SizeGrade == workload.GradeUndersized || t.SizeGrade == workload.GradeBufferAbsorbed
-		capped = capped || t.SizeGrade == workload.GradeCapped
-		unknownNoise = unknownNoise || t.Noise == ""
-		uncalibrated = uncalibrated || t.Uncalibrated
-		slowLink = slowLink || t.SlowLink
-	}
-	steady := c.Main.Spread < MaxSpread // false for NaN, so an unknown spread is marked too
-	build := &c.Build
-	c.Marks = marksThatApply(
-		markIf{MarkFew, c.N < MinTrials},
-		markIf{MarkInvalid, c.Invalid > 0},
-		markIf{MarkFailed, c.Failed > 0},
-		markIf{MarkNoisy, c.Noisy > 0},
-		markIf{MarkSpread, c.Main.N >= 2 && !steady}, // a single trial has no spread
-		markIf{MarkMissing, c.Main.N < c.N},
-		markIf{MarkUndersized, undersized},
-		markIf{MarkPerturbed, len(c.Perturbed) > 0},
-		markIf{MarkBuild, len(DistortingFlags(build)) > 0},
-	)
-	c.Caveats = marksThatApply(
-		markIf{CaveatCapped, capped},
-		markIf{CaveatDirty, optional.OrZero(build.Dirty)},
-		markIf{CaveatNoBuild, build.TreeDigest == nil},
-		markIf{CaveatNoise, unknownNoise},
-		markIf{CaveatInterrupted, c.Interrupted > 0},
-		markIf{CaveatSizes, mixedSizes},
-		markIf{CaveatRange, uncalibrated},
-		markIf{CaveatLink, slowLink},
-	)
+	c.Marks = c.forbiddingMarks()
+	c.Caveats = c.caveatMarks(mixedSizes)
 	c.Publishable = len(c.Marks) == 0
 }
 
-// markIf pairs a mark with the condition under which a cell gets it.
-type markIf struct {
-	mark      Mark
-	condition bool
+func (c *Cell) forbiddingMarks() []Mark {
+	hasSpread := c.Main.N >= 2
+	steady := c.Main.Spread < MaxSpread // false for NaN, so an unknown spread is marked too
+
+	var marks markList
+	marks.addIf(MarkFew, c.N < MinTrials)
+	marks.addIf(MarkInvalid, c.Invalid > 0)
+	marks.addIf(MarkFailed, c.Failed > 0)
+	marks.addIf(MarkNoisy, c.Noisy > 0)
+	marks.addIf(MarkSpread, hasSpread && !steady)
+	marks.addIf(MarkMissing, c.Main.N < c.N)
+	marks.addIf(MarkUndersized, c.anyUsedTrial(wasUndersized))
+	marks.addIf(MarkPerturbed, len(c.Perturbed) > 0)
+	marks.addIf(MarkBuild, len(DistortingFlags(&c.Build)) > 0)
+	return marks
 }
 
-func marksThatApply(list ...markIf) []Mark {
-	var out []Mark
-	for _, m := range list {
-		if m.condition {
-			out = append(out, m.mark)
+func (c *Cell) caveatMarks(mixedSizes bool) []Mark {
+	var marks markList
+	marks.addIf(CaveatCapped, c.anyUsedTrial(wasCapped))
+	marks.addIf(CaveatDirty, optional.OrZero(c.Build.Dirty))
+	marks.addIf(CaveatNoBuild, c.Build.TreeDigest == nil)
+	marks.addIf(CaveatNoise, c.anyUsedTrial(hasUnknownNoise))
+	marks.addIf(CaveatInterrupted, c.Interrupted > 0)
+	marks.addIf(CaveatSizes, mixedSizes)
+	marks.addIf(CaveatRange, c.anyUsedTrial(wasUncalibrated))
+	marks.addIf(CaveatLink, c.anyUsedTrial(hadSlowLink))
+	return marks
+}
+
+type markList []Mark
+
+func (l *markList) addIf(m Mark, applies bool) {
+	if applies {
+		*l = append(*l, m)
+	}
+}
+
+// anyUsedTrial reports whether any trial that is part of the cell's figures has the problem.
+func (c *Cell) anyUsedTrial(hasProblem func(*Trial) bool) bool {
+	for i := range c.Trials {
+		t := &c.Trials[i]
+		if t.Used() && hasProblem(t) {
+			return true
 		}
 	}
-	return out
+	return false
 }
 
-// Quotable returns a sentence that says how many cells may be quoted (published), and why the others may not. For example:
-//
-//	4 of 7 cells may not be quoted: too few trials, failed trials (2)
-//
-// Reasons are sorted by frequency. A reason is followed by its count unless it applies to every rejected cell. Cells that
-// deliberately overload the system are ignored. The list must not be empty.
-func Quotable(list []Cell) string {
-	list = slices.DeleteFunc(slices.Clone(list), func(c Cell) bool { return c.Case.Overload })
-	if len(list) == 0 {
-		return "Overload on purpose: this shows what happens beyond the limit, not how fast the broker is"
-	}
-	rejected := 0
-	cellsWith := map[Mark]int{} // number of rejected cells per mark
-	for i := range list {
-		if !list[i].Publishable {
-			rejected++
-			for _, m := range list[i].Marks {
-				cellsWith[m]++
-			}
-		}
-	}
-	switch {
-	case rejected == 0 && len(list) == 1:
-		return "The figure may be quoted"
-	case rejected == 0:
-		return fmt.Sprintf("All %d cells may be quoted", len(list))
-	}
-	marks := slices.SortedFunc(maps.Keys(cellsWith), func(a, b Mark) int {
-		return cmp.Or(cmp.Compare(cellsWith[b], cellsWith[a]), cmp.Compare(a, b))
-	})
-	if len(list) == 1 {
-		return "The figure may not be quoted: " + WordsOf(marks)
-	}
-	var reasons []string
-	for _, m := range marks {
-		reason := m.Words()
-		if cellsWith[m] < rejected {
-			reason += fmt.Sprintf(" (%d)", cellsWith[m])
-		}
-		reasons = append(reasons, reason)
-	}
-	return fmt.Sprintf("%d of %d cells may not be quoted: %s", rejected, len(list), strings.Join(reasons, ", "))
+func wasUndersized(t *Trial) bool {
+	return t.SizeGrade == workload.GradeUndersized || t.SizeGrade == workload.GradeBufferAbsorbed
 }
 
-// WordsOf spells out several marks, as "too few trials, failed trials".
-func WordsOf(marks []Mark) string {
-	var words []string
-	for _, m := range marks {
-		words = append(words, m.Words())
-	}
-	return strings.Join(words, ", ")
-}
-
-// Words spells out a mark for readers who do not know the short labels: "n<5" becomes "too few trials".
-func (m Mark) Words() string { return cmp.Or(markWords[m], string(m)) }
-
-var markWords = map[Mark]string{
-	MarkFew:        "too few trials",
-	MarkInvalid:    "invalid trials",
-	MarkFailed:     "failed trials",
-	MarkNoisy:      "other programs used the machine",
-	MarkSpread:     "the trials differ too much",
-	MarkMissing:    "some trials lack the figure",
-	MarkUndersized: "runs were too short",
-	MarkPerturbed:  "profiling slowed the runs down",
-	MarkBuild:      "the build is not optimized",
-}
+func wasCapped(t *Trial) bool       { return t.SizeGrade == workload.GradeCapped }
+func hasUnknownNoise(t *Trial) bool { return t.Noise == "" }
+func wasUncalibrated(t *Trial) bool { return t.Uncalibrated }
+func hadSlowLink(t *Trial) bool     { return t.SlowLink }

@@ -10,41 +10,33 @@ import (
 	"felix/internal/runrecord"
 )
 
-// CheckPages verifies that the benchmark figures in Markdown documents are backed by measurements. Each path is a Markdown
-// file or a directory of such files.
+// CheckPages verifies that the benchmark figures in Markdown documents are backed by measurements.
+// Each path is a Markdown file or a directory of such files.
 //
-// A document quotes a claim (a saved figure) by name, and the claim is read from dir/NAME.json. Every quoted claim is in turn
-// checked against its session, the directory with the records of the original benchmark runs. CheckPages returns the problems
-// found and the number of distinct claims quoted.
+// The check has two steps. A figure in a document must match the claim that it names, which is a
+// saved result in dir/NAME.json. The claim must in turn match its session, the directory with the
+// records of the original benchmark runs.
+//
+// CheckPages returns the problems found and the number of distinct claims quoted.
 func CheckPages(dir string, paths ...string) (problems []Problem, quoted int, err error) {
-	pages, err := markdownFiles(paths)
+	files, err := markdownFiles(paths)
 	if err != nil {
 		return nil, 0, err
 	}
-	type result struct {
-		claim *Claim
-		err   error
-	}
-	cache := map[string]result{} // keyed by claim name, because many figures can quote one claim
-	find := func(name string) (*Claim, error) {
-		r, cached := cache[name]
-		if !cached {
-			r.claim, r.err = readChecked(filepath.Join(dir, name+".json"))
-			cache[name] = r
-		}
-		return r.claim, r.err
-	}
-	for _, page := range pages {
-		text, err := os.ReadFile(page)
+	claims := claimCache{dir: dir, byName: map[string]cachedClaim{}}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
 		if err != nil {
 			return nil, 0, err
 		}
-		problems = append(problems, Page{Name: page, Text: string(text)}.Check(find)...)
+		page := Page{Name: file, Text: string(text)}
+		problems = append(problems, page.Check(claims.find)...)
 	}
-	return problems, len(cache), nil
+	return problems, len(claims.byName), nil
 }
 
-// markdownFiles replaces each directory in paths with the *.md files in the directory. Other paths are returned unchanged.
+// markdownFiles replaces each directory in paths with the *.md files in the directory. Other paths
+// are returned unchanged.
 func markdownFiles(paths []string) ([]string, error) {
 	var files []string
 	for _, path := range paths {
@@ -65,7 +57,28 @@ func markdownFiles(paths []string) ([]string, error) {
 	return files, nil
 }
 
-// readChecked reads a claim and verifies it against the records of its session. An unreadable record is also an error.
+// claimCache reads and verifies each claim only once, because many figures can quote one claim.
+type claimCache struct {
+	dir    string
+	byName map[string]cachedClaim
+}
+
+type cachedClaim struct {
+	claim *Claim
+	err   error
+}
+
+func (c *claimCache) find(name string) (*Claim, error) {
+	entry, cached := c.byName[name]
+	if !cached {
+		entry.claim, entry.err = readChecked(filepath.Join(c.dir, name+".json"))
+		c.byName[name] = entry
+	}
+	return entry.claim, entry.err
+}
+
+// readChecked reads a claim and verifies it against the records of its session. An unreadable
+// record is also an error.
 func readChecked(file string) (*Claim, error) {
 	c, err := Read(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -74,47 +87,65 @@ func readChecked(file string) (*Claim, error) {
 	if err != nil {
 		return nil, err
 	}
-	session, err := runrecord.ReadSession(c.SessionDir(file))
+	records, skippedLines, err := readSessionRecords(c.SessionDir(file))
 	if err != nil {
 		return nil, err
 	}
-	var skipped []error
-	reader := runrecord.NewSessionReader(func(format string, args ...any) {
-		skipped = append(skipped, fmt.Errorf(format, args...))
-	})
-	var records []*runrecord.Record
-	_, err = reader.Records(session, session.RecordsPath(), func(_ int, r *runrecord.Record) error {
-		records = append(records, r)
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	return c, errors.Join(c.Check(records), errors.Join(skipped...))
+	mismatch := c.Check(records)
+	unreadable := errors.Join(skippedLines...)
+	return c, errors.Join(mismatch, unreadable)
 }
 
-// Check compares the claim with the records of its session. It returns an error if a run that the claim lists is
-// missing, is invalid or measured a different value.
-func (c *Claim) Check(records []*runrecord.Record) error {
-	byID := map[string]*runrecord.Record{}
-	for _, r := range records {
-		byID[r.RunID] = r
+// readSessionRecords returns the records of the session in dir, and an error for each line that had
+// to be skipped.
+func readSessionRecords(dir string) (records []*runrecord.Record, skippedLines []error, err error) {
+	session, err := runrecord.ReadSession(dir)
+	if err != nil {
+		return nil, nil, err
 	}
-	for _, s := range []*Side{&c.Head, c.Base} {
-		if s == nil { // a claim can lack a base
-			continue
+	onSkipped := func(format string, args ...any) {
+		skippedLines = append(skippedLines, fmt.Errorf(format, args...))
+	}
+	onRecord := func(_ int, r *runrecord.Record) error {
+		records = append(records, r)
+		return nil
+	}
+	reader := runrecord.NewSessionReader(onSkipped)
+	if _, err := reader.Records(session, session.RecordsPath(), onRecord); err != nil {
+		return nil, nil, err
+	}
+	return records, skippedLines, nil
+}
+
+// Check compares the claim with the records of its session. It returns an error if a run that the
+// claim lists is missing, is invalid or measured a different value.
+func (c *Claim) Check(records []*runrecord.Record) error {
+	byRunID := map[string]*runrecord.Record{}
+	for _, r := range records {
+		byRunID[r.RunID] = r
+	}
+	if err := c.Head.checkRuns(c.Metric, byRunID); err != nil {
+		return err
+	}
+	if c.Base == nil { // the claim compares nothing
+		return nil
+	}
+	return c.Base.checkRuns(c.Metric, byRunID)
+}
+
+func (s *Side) checkRuns(metric runrecord.Metric, byRunID map[string]*runrecord.Record) error {
+	for i, id := range s.Runs {
+		r := byRunID[id]
+		if r == nil {
+			return fmt.Errorf("the session lacks run %s of %s", id, s.Name)
 		}
-		for i, id := range s.Runs {
-			r := byID[id]
-			switch {
-			case r == nil:
-				return fmt.Errorf("the session lacks run %s of %s", id, s.Name)
-			case !r.Valid:
-				return fmt.Errorf("run %s of %s is invalid", id, s.Name)
-			case value(c.Metric, r) != s.Values[i]:
-				return fmt.Errorf("run %s of %s has %s %v, and the claim has %v",
-					id, s.Name, c.Metric, value(c.Metric, r), s.Values[i])
-			}
+		if !r.Valid {
+			return fmt.Errorf("run %s of %s is invalid", id, s.Name)
+		}
+		recorded, claimed := value(metric, r), s.Values[i]
+		if recorded != claimed {
+			return fmt.Errorf("run %s of %s has %s %v, and the claim has %v",
+				id, s.Name, metric, recorded, claimed)
 		}
 	}
 	return nil

@@ -1,30 +1,28 @@
-// Package claim makes the benchmark results in the documentation verifiable. A claim is a JSON file that holds one measured
-// figure, the raw values behind the figure and the conditions of the measurement. Documents quote claims by name, and the
-// command "matrix reproduce" measures a claim again.
+// Package claim makes the benchmark results in the documentation verifiable. A claim is a JSON file
+// that holds one measured figure, the raw values behind the figure and the conditions of the
+// measurement. Documents quote claims by name, and the command "matrix reproduce" measures a claim
+// again.
 package claim
 
 import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
-	"felix/internal/cells"
 	"felix/internal/runrecord"
-	"felix/internal/stat"
 	"felix/internal/workload"
 )
 
 // Schema is the format version of the claims that this code writes.
 const Schema = "felix.claim/1"
 
-// Claim is one measured figure. Usually the figure is the ratio of two sides, head and base (for example, a new and an old
-// build), measured in pairs: one trial (benchmark run) of each side. If Base is nil, the figure is the median of head.
+// Claim is one measured figure. Usually the figure is the ratio of two sides, head and base, such
+// as a new and an old build. The sides are measured in pairs of benchmark runs, or trials, with one
+// trial of each side per pair. If Base is nil, the figure is the median of head.
 type Claim struct {
 	Schema string           `json:"schema"`
 	Metric runrecord.Metric `json:"metric"`
@@ -72,113 +70,35 @@ func Read(file string) (*Claim, error) {
 	return c, nil
 }
 
-// Parse decodes a claim. It rejects unknown fields, and figures that do not follow from the values of the trials.
+// Parse decodes a claim. It rejects unknown fields, and figures that do not follow from the values
+// of the trials.
 func Parse(text []byte) (*Claim, error) {
-	// Check the schema first, because other schemas may have other fields. Unlike Decoder, Unmarshal also rejects trailing data.
-	var version struct {
-		Schema string `json:"schema"`
-	}
-	if err := json.Unmarshal(text, &version); err != nil {
+	// Check the schema first, because other schemas may have other fields.
+	if err := checkSchema(text); err != nil {
 		return nil, err
 	}
-	if version.Schema != Schema {
-		return nil, fmt.Errorf("schema %q: this build reads %q", version.Schema, Schema)
-	}
 	var c Claim
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&c); err != nil {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&c); err != nil {
 		return nil, err
 	}
 	return &c, c.check()
 }
 
-// check validates the claim by recomputing its figures from the raw values.
-func (c *Claim) check() error {
-	if !slices.Contains(runrecord.Metrics(), c.Metric) {
-		return fmt.Errorf("metric %q: want one of %v", c.Metric, runrecord.Metrics())
+// checkSchema verifies that text is a single JSON value with the supported Schema.
+func checkSchema(text []byte) error {
+	var header struct {
+		Schema string `json:"schema"`
 	}
-	if err := c.Head.check(); err != nil {
-		return fmt.Errorf("head: %w", err)
+	// Unlike a Decoder, Unmarshal also rejects trailing data.
+	if err := json.Unmarshal(text, &header); err != nil {
+		return err
 	}
-	computed := *c
-	if c.Base != nil {
-		if err := c.Base.check(); err != nil {
-			return fmt.Errorf("base: %w", err)
-		}
-		if len(c.Base.Values) != len(c.Head.Values) {
-			return fmt.Errorf("%d values of head and %d of base: want pairs", len(c.Head.Values), len(c.Base.Values))
-		}
-		base := *c.Base // a copy, because compute changes it
-		computed.Base = &base
-	}
-	computed.compute()
-	if !c.hasFiguresOf(&computed) {
-		return fmt.Errorf("the figure does not follow from the values of the trials: got %s, want %s",
-			c.Figure(), computed.Figure())
+	if header.Schema != Schema {
+		return fmt.Errorf("schema %q: this build reads %q", header.Schema, Schema)
 	}
 	return nil
-}
-
-// check verifies that the side has one positive, finite value per trial.
-func (s *Side) check() error {
-	if len(s.Values) == 0 || len(s.Values) != len(s.Runs) {
-		return fmt.Errorf("%d values of %d runs: want one of each run", len(s.Values), len(s.Runs))
-	}
-	for _, v := range s.Values {
-		if !(v > 0 && v <= math.MaxFloat64) {
-			return fmt.Errorf("value %v: want more than 0", v)
-		}
-	}
-	return nil
-}
-
-// compute sets Unit, N, Ratio, Interval and the medians of both sides from the values of the trials.
-func (c *Claim) compute() {
-	c.Unit = c.Metric.Unit()
-	c.N = len(c.Head.Values)
-	c.Ratio, c.Interval = nil, nil
-	var interval stat.Interval
-	var hasInterval bool // false if there are too few values
-	if c.Base == nil {
-		c.Head.Median, interval, hasInterval = stat.MedianInterval(c.Head.Values, cells.Confidence)
-	} else {
-		c.Head.Median, c.Base.Median = stat.Median(c.Head.Values), stat.Median(c.Base.Values)
-		var ratio float64
-		ratio, interval, hasInterval = stat.PairedRatio(c.logRatios(), cells.Confidence)
-		if !math.IsNaN(ratio) {
-			c.Ratio = &ratio
-		}
-	}
-	if hasInterval {
-		c.Interval = []float64{interval.Low, interval.High}
-	}
-}
-
-// logRatios returns log(head / base) for each pair.
-func (c *Claim) logRatios() []float64 {
-	logs := make([]float64, len(c.Head.Values))
-	for i, v := range c.Head.Values {
-		logs[i] = math.Log(v) - math.Log(c.Base.Values[i])
-	}
-	return logs
-}
-
-// hasFiguresOf reports whether c and other have equal figures, allowing for rounding differences between processors.
-func (c *Claim) hasFiguresOf(other *Claim) bool {
-	const relativeTolerance = 1e-9
-	equal := func(a, b float64) bool { return math.Abs(a-b) <= relativeTolerance*math.Abs(b) }
-	switch {
-	case c.Unit != other.Unit || c.N != other.N:
-		return false
-	case !slices.EqualFunc(c.Interval, other.Interval, equal):
-		return false
-	case (c.Ratio == nil) != (other.Ratio == nil):
-		return false
-	case c.Ratio != nil && !equal(*c.Ratio, *other.Ratio):
-		return false
-	}
-	return equal(c.Head.Median, other.Head.Median) && (c.Base == nil || equal(c.Base.Median, other.Base.Median))
 }
 
 // Write writes the claim to a file.
@@ -200,49 +120,6 @@ func (c *Claim) Encode() ([]byte, error) {
 		return nil, err
 	}
 	return b.Bytes(), nil
-}
-
-// Figure returns the figure as documents quote it: "0.996 [0.962, 1.042] n=12", or "115 us n=1".
-func (c *Claim) Figure() string {
-	var text string
-	var format func(float64) string
-	if c.Ratio != nil {
-		format = cells.Ratio
-		text = format(*c.Ratio)
-	} else {
-		unit := cells.UnitOf(c.Unit, c.Head.Median)
-		format = unit.Number
-		text = format(c.Head.Median) + " " + unit.Name
-	}
-	if len(c.Interval) == 2 {
-		text += fmt.Sprintf(" [%s, %s]", format(c.Interval[0]), format(c.Interval[1]))
-	}
-	return fmt.Sprintf("%s n=%d", text, c.N)
-}
-
-// String describes the workload and the result: "payload=256 ...: p50 head / base 0.95 [0.91, 0.99] n=12, 110 us / 116 us".
-func (c *Claim) String() string {
-	headCase := runrecord.Case{Case: c.Head.Case}
-	text := c.Head.Case.Key() + ": " + headCase.Label(c.Metric)
-	if c.Base == nil {
-		return text + " " + c.Figure()
-	}
-	return fmt.Sprintf("%s %s / %s %s, %s", text, c.Head.Name, c.Base.Name, c.Figure(), strings.Join(c.Medians(), " / ")) +
-		runrecord.UnequalWarning(c.Unequal)
-}
-
-// Medians formats the median of head and, if the claim has a base, the median of base, in a common unit.
-func (c *Claim) Medians() []string {
-	medians := []float64{c.Head.Median}
-	if c.Base != nil {
-		medians = append(medians, c.Base.Median)
-	}
-	unit := cells.UnitOf(c.Unit, slices.Max(medians))
-	var texts []string
-	for _, v := range medians {
-		texts = append(texts, unit.Number(v)+" "+unit.Name)
-	}
-	return texts
 }
 
 // SessionDir returns the directory of the trial records, given the path of the claim file.

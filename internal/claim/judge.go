@@ -1,14 +1,15 @@
 package claim
 
 import (
-	"cmp"
 	"math"
 
 	"felix/internal/stat"
 )
 
-// Answer is the outcome of trying to reproduce a claim, which is a published ratio between two benchmarked sides, head and
-// base. The evidence is a series of new pairs, each consisting of one run of head and one run of base.
+// Answer is the outcome of trying to reproduce a claim.
+//
+// A claim is a published ratio between two benchmarked sides, head and base. To reproduce it, the
+// caller measures new pairs of runs, one of each side, and passes them to Judge.
 type Answer int
 
 const (
@@ -17,73 +18,100 @@ const (
 	NotReproduced
 )
 
-// Looks lists the sample sizes, in pairs, at which to call Judge. Measuring stops at the first answer other than Undecided.
+// Looks lists the sample sizes, in pairs, at which to call Judge. Measuring stops at the first
+// answer other than Undecided.
 var Looks = []int{8, 12, 20, 30}
 
-// Judge tests whether the ratio of a new measurement lies within c.Range. Both claims must have a base.
-//
-// The probability of a wrong answer, summed over all Looks, is at most 5 %. The bound applies both to NotReproduced when the
-// true ratio is inside the range and to Reproduced when the true ratio is outside.
+const (
+	// margin is the maximum relative difference at which two ratios count as equivalent.
+	margin = 0.10
+	// maxErrorRate limits the probability of a wrong answer, summed over all Looks. It applies both
+	// to NotReproduced when the true ratio is inside the range and to Reproduced when it is outside.
+	maxErrorRate = 0.05
+)
+
+// Judge tests whether the ratio of a new measurement lies within c.Range.
+// Both claims must have a base.
 func (c *Claim) Judge(remeasured *Claim) Answer {
 	low, high := c.Range()
-	againstLow := stat.SignedRank(remeasured.logRatios(), math.Log(low))
-	againstHigh := stat.SignedRank(remeasured.logRatios(), math.Log(high))
-	const maxErrorRate = 0.05
-	alpha := maxErrorRate / float64(len(Looks)) // Bonferroni correction: every call of Judge is a chance to be wrong
+	logRatios := remeasured.logRatios()
+	againstLow := stat.SignedRank(logRatios, math.Log(low))
+	againstHigh := stat.SignedRank(logRatios, math.Log(high))
 
-	// Being inside the range requires both tests to be significant, so each test may use the full alpha.
-	inside := againstLow.Greater <= alpha && againstHigh.Less <= alpha
-	// Being outside requires only one of the tests, so each test gets half of alpha.
-	outside := againstLow.Less <= alpha/2 || againstHigh.Greater <= alpha/2
-	switch {
-	case inside:
+	// Every look is a chance to be wrong, so the looks share the error rate (Bonferroni correction).
+	alpha := maxErrorRate / float64(len(Looks))
+
+	// Being inside the range requires both tests to be significant, so each may use the full alpha.
+	aboveLow := againstLow.Greater <= alpha
+	belowHigh := againstHigh.Less <= alpha
+	if aboveLow && belowHigh {
 		return Reproduced
-	case outside:
+	}
+
+	// Being outside requires only one of the tests, so each gets half of alpha.
+	belowLow := againstLow.Less <= alpha/2
+	aboveHigh := againstHigh.Greater <= alpha/2
+	if belowLow || aboveHigh {
 		return NotReproduced
 	}
 	return Undecided
 }
 
-// margin is the maximum relative difference at which two ratios count as equivalent.
-const margin = 0.10
-
-// Range returns the range of ratios that count as reproducing the claim: 10 % on either side of the claimed ratio, widened if
-// necessary to include the claim's confidence interval.
+// Range returns the range of ratios that count as reproducing the claim: the margin on either side
+// of the claimed ratio, widened if necessary to include the claim's confidence interval.
+// The claim must have a base.
 func (c *Claim) Range() (low, high float64) {
-	low, high = *c.Ratio/(1+margin), *c.Ratio*(1+margin)
-	if len(c.Interval) == 2 {
-		low, high = min(low, c.Interval[0]), max(high, c.Interval[1])
+	low, high = marginAround(*c.Ratio)
+	if hasInterval := len(c.Interval) == 2; hasInterval {
+		low = min(low, c.Interval[0])
+		high = max(high, c.Interval[1])
 	}
 	return low, high
 }
 
-// Vague reports whether the claim's interval is so wide that a difference of 10 % could go unnoticed.
+// Vague reports whether the claim's interval is so wide that a difference as large as the margin
+// could go unnoticed.
 func (c *Claim) Vague() bool {
 	if c.Ratio == nil {
 		return false
 	}
 	low, high := c.Range()
-	return low < *c.Ratio/(1+margin) || high > *c.Ratio*(1+margin)
+	marginLow, marginHigh := marginAround(*c.Ratio)
+	return low < marginLow || high > marginHigh
 }
 
-// MissingOffload returns a message if c was measured with a UDP offload (GSO or GRO) that the new measurement lacked, and ""
-// otherwise. Both claims must have a base.
+// marginAround returns the range of ratios that are equivalent to ratio: 1.82 to 2.2 for 2.
+func marginAround(ratio float64) (low, high float64) {
+	return ratio / (1 + margin), ratio * (1 + margin)
+}
+
+// MissingOffload returns a message if c was measured with a UDP offload (GSO or GRO) that the new
+// measurement lacked, and "" otherwise. Both claims must have a base.
 func (c *Claim) MissingOffload(remeasured *Claim) string {
-	name := cmp.Or(c.Head.missingOffload(&remeasured.Head), c.Base.missingOffload(remeasured.Base))
+	name := c.Head.missingOffload(&remeasured.Head)
+	if name == "" {
+		name = c.Base.missingOffload(remeasured.Base)
+	}
 	if name == "" {
 		return ""
 	}
 	return "this machine has no UDP offload " + name + ", which the claim was measured with"
 }
 
+// missingOffload returns the name of an offload that was on for s and off for remeasured, or "".
 func (s *Side) missingOffload(remeasured *Side) string {
-	// A nil pointer means unknown, which never counts as missing.
-	isMissing := func(before, now *bool) bool { return before != nil && *before && now != nil && !*now }
 	switch {
-	case isMissing(s.GSO, remeasured.GSO):
+	case turnedOff(s.GSO, remeasured.GSO):
 		return "GSO"
-	case isMissing(s.GRO, remeasured.GRO):
+	case turnedOff(s.GRO, remeasured.GRO):
 		return "GRO"
 	}
 	return ""
+}
+
+// turnedOff reports whether a feature is known to have gone from on to off. Nil means unknown.
+func turnedOff(before, now *bool) bool {
+	wasOn := before != nil && *before
+	isOff := now != nil && !*now
+	return wasOn && isOff
 }

@@ -41,21 +41,28 @@ func (e *HintedError) Unwrap() error { return e.Err }
 //	latencydemo: hint: leave it out for one trial
 func PrintError(stderr io.Writer, command string, err error) (isUsage bool) {
 	fmt.Fprintf(stderr, "%s: %v\n", command, err)
-	var usageErr *UsageError
-	var hintedErr *HintedError
-	var filesErr *host.FilesError
-	hint := ""
-	isUsage = errors.As(err, &usageErr)
-	switch {
-	case errors.As(host.ExplainFiles(err, 0), &filesErr):
-		hint = filesErr.Hint // "too many open files" has the most useful hint, whichever operation failed
-	case isUsage:
-		hint = usageErr.Hint
-	case errors.As(err, &hintedErr):
-		hint = hintedErr.Hint
-	}
-	if hint != "" {
+	if hint := hintFor(err); hint != "" {
 		fmt.Fprintf(stderr, "%s: hint: %s\n", command, hint)
 	}
-	return isUsage
+	var usageErr *UsageError
+	return errors.As(err, &usageErr)
+}
+
+// hintFor returns the most useful hint that err carries, or "" if there is none.
+func hintFor(err error) string {
+	// "Too many open files" has the most useful hint, whichever operation failed.
+	const filesNeededUnknown = 0
+	var filesErr *host.FilesError
+	if errors.As(host.ExplainFileLimit(err, filesNeededUnknown), &filesErr) {
+		return filesErr.Hint
+	}
+	var usageErr *UsageError
+	if errors.As(err, &usageErr) {
+		return usageErr.Hint
+	}
+	var hintedErr *HintedError
+	if errors.As(err, &hintedErr) {
+		return hintedErr.Hint
+	}
+	return ""
 }

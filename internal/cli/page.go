@@ -3,25 +3,27 @@ package cli
 import (
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"unicode/utf8"
-
-	"golang.org/x/term"
 )
 
 // PageWidth is the column at which a Page wraps its lines.
 const PageWidth = 100
 
-// labelWidth is the length of the longest label, "INVALID RUN".
-const labelWidth = 11
+// Widths of the two columns of a Page.
+const (
+	labelWidth = len("INVALID RUN") // the longest label
+	textWidth  = PageWidth - labelWidth - len(" ")
+)
 
-// Page lays out a command's report for the terminal, with labels in the left column and text in the right:
+// Page lays out a command's report for the terminal, with labels in the left column and text in
+// the right:
 //
 //	valid       115 us   median latency of 10000 messages
 type Page struct {
 	// Wide disables wrapping at PageWidth.
-	Wide   bool
+	Wide bool
+
 	colour bool
 	lines  []string
 }
@@ -39,9 +41,14 @@ const (
 	Bad
 )
 
-// toneCodes maps each Tone to an ANSI escape sequence. The colours come from the terminal's own palette, so they suit its
-// background.
-var toneCodes = map[Tone]string{Plain: "\x1b[2m", Good: "\x1b[1;32m", Doubtful: "\x1b[33m", Bad: "\x1b[1;31m"}
+// toneCodes maps each Tone to an ANSI escape sequence. The colours come from the terminal's own
+// palette, so they suit its background.
+var toneCodes = map[Tone]string{
+	Plain:    "\x1b[2m",    // faint
+	Good:     "\x1b[1;32m", // bold green
+	Doubtful: "\x1b[33m",   // yellow
+	Bad:      "\x1b[1;31m", // bold red
+}
 
 const (
 	boldCode  = "\x1b[1m"
@@ -65,47 +72,49 @@ func (p *Page) Verdict(t Tone, label, figure, format string, args ...any) {
 
 // add wraps, colours and appends one entry. The figure is optional.
 func (p *Page) add(t Tone, label, figure, text string) {
+	entry := text
 	if figure != "" {
-		text = figure + "   " + text
+		entry = figure + "   " + text
 	}
-	lines := p.wrap(text)
-	column := fmt.Sprintf("%-*s", labelWidth, label)
-	if p.colour {
-		if label != "" {
-			column = toneCodes[t] + column + resetCode
-		}
-		if rest, ok := strings.CutPrefix(lines[0], figure); figure != "" && ok { // a figure that was wrapped is not made bold
-			lines[0] = boldCode + figure + resetCode + rest
-		}
+	entry = strings.ToValidUTF8(entry, "?")
+	lines := []string{entry}
+	if !p.Wide {
+		lines = wrapText(entry, textWidth)
 	}
-	for _, line := range lines {
-		p.lines = append(p.lines, strings.TrimRight(column+" "+line, " "))
-		column = strings.Repeat(" ", labelWidth) // only the first line has the label
+
+	p.addRow(p.labelColumn(t, label), p.boldPrefix(lines[0], figure))
+	for _, line := range lines[1:] {
+		p.addRow(strings.Repeat(" ", labelWidth), line)
 	}
 }
 
-// wrap breaks text at spaces, so that each line fits beside the label. A word that is too long stays whole.
-func (p *Page) wrap(text string) []string {
-	const width = PageWidth - labelWidth - 1
-	var lines []string
-	text = strings.ToValidUTF8(text, "?") // a conversion to runes would lengthen invalid bytes
-	for !p.Wide && utf8.RuneCountInString(text) > width {
-		prefix := string([]rune(text)[:width+1]) // one extra character, which may be a space right after a full line
-		space := strings.LastIndexByte(prefix, ' ')
-		if space <= 0 { // the first word is too long
-			space = strings.IndexByte(text, ' ')
-		}
-		if space < 0 { // the overlong word is also the last word
-			break
-		}
-		lines = append(lines, strings.TrimRight(text[:space], " "))
-		text = strings.TrimLeft(text[space:], " ")
-	}
-	return append(lines, text)
+func (p *Page) addRow(left, right string) {
+	p.lines = append(p.lines, strings.TrimRight(left+" "+right, " "))
 }
 
-// Limit truncates the page to n lines. If lines are cut, the last line gives their number, followed by hint, which should tell
-// the user how to see the rest.
+// labelColumn pads a label to labelWidth, and colours it if the page uses colour.
+func (p *Page) labelColumn(t Tone, label string) string {
+	padded := fmt.Sprintf("%-*s", labelWidth, label)
+	if !p.colour || label == "" {
+		return padded
+	}
+	return toneCodes[t] + padded + resetCode
+}
+
+// boldPrefix makes the figure at the start of line bold, if the page uses colour.
+func (p *Page) boldPrefix(line, figure string) string {
+	if !p.colour || figure == "" {
+		return line
+	}
+	rest, found := strings.CutPrefix(line, figure)
+	if !found { // the figure itself was wrapped
+		return line
+	}
+	return boldCode + figure + resetCode + rest
+}
+
+// Limit truncates the page to n lines. If lines are cut, the last line gives their number, followed
+// by hint, which should tell the user how to see the rest.
 func (p *Page) Limit(n int, hint string) {
 	if len(p.lines) <= n {
 		return
@@ -124,18 +133,29 @@ func (p *Page) String() string {
 	return strings.Join(p.lines, "\n") + "\n"
 }
 
-// hasColours reports whether w is a colour terminal and the user has not disabled colour (https://no-color.org).
-func hasColours(w io.Writer) bool {
-	return terminal(w) != nil && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+// wrapText breaks text at spaces into one or more lines of at most width characters. A word that
+// is too long stays whole. The text must be valid UTF-8.
+func wrapText(text string, width int) []string {
+	var lines []string
+	rest := text
+	for utf8.RuneCountInString(rest) > width {
+		space := breakPoint(rest, width)
+		if space < 0 {
+			break
+		}
+		lines = append(lines, strings.TrimRight(rest[:space], " "))
+		rest = strings.TrimLeft(rest[space:], " ")
+	}
+	return append(lines, rest)
 }
 
-// terminal returns the terminal to which w writes, directly or through an Output. It returns nil if w is not a terminal.
-func terminal(w io.Writer) *os.File {
-	if o, ok := w.(*Output); ok {
-		w = o.w
+// breakPoint returns the byte offset of the space at which to break a text that is longer than
+// width, or -1 if the text has no space.
+func breakPoint(text string, width int) int {
+	// Look at one extra character, which may be a space right after a full line.
+	start := string([]rune(text)[:width+1])
+	if space := strings.LastIndexByte(start, ' '); space > 0 {
+		return space
 	}
-	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		return f
-	}
-	return nil
+	return strings.IndexByte(text, ' ') // the first word is too long
 }

@@ -9,9 +9,11 @@ import (
 	"golang.org/x/term"
 )
 
-// Live is a status line at the bottom of a terminal, such as a progress bar, that is redrawn in place. Ordinary lines, written
-// with Println, scroll above the status line. If the output is not a terminal, only the ordinary lines are written.
-// A Live is safe for concurrent use.
+// Live is a status line at the bottom of a terminal, such as a progress bar, that is redrawn in
+// place. Ordinary lines, written with Println, scroll above the status line. If the output is not
+// a terminal, only the ordinary lines are written.
+//
+// A Live is safe for concurrent use. It does not report write errors.
 type Live struct {
 	out      io.Writer
 	terminal *os.File // nil if out is not a terminal
@@ -29,20 +31,30 @@ func (l *Live) Shown() bool { return l.terminal != nil }
 // clearLine is the ANSI sequence that moves the cursor to the first column and erases the line.
 const clearLine = "\r\x1b[K"
 
-// Show replaces the status line with text, truncated to the terminal width. An empty text removes the status line.
+// Show replaces the status line with text, truncated to the terminal width.
+// An empty text removes the status line.
 func (l *Live) Show(text string) {
 	if l.terminal == nil {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if width, _, err := term.GetSize(int(l.terminal.Fd())); err == nil && width > 0 {
-		if r := []rune(text); len(r) >= width { // clearLine cannot erase a line that has wrapped
-			text = string(r[:width-1])
-		}
+	l.text = l.truncate(text)
+	fmt.Fprint(l.terminal, clearLine+l.text)
+}
+
+// truncate makes text shorter than the terminal is wide, because clearLine cannot erase a line
+// that has wrapped.
+func (l *Live) truncate(text string) string {
+	width, _, err := term.GetSize(int(l.terminal.Fd()))
+	if err != nil || width <= 0 {
+		return text // the width is unknown
 	}
-	l.text = text
-	fmt.Fprint(l.terminal, clearLine+text)
+	runes := []rune(text)
+	if len(runes) < width {
+		return text
+	}
+	return string(runes[:width-1])
 }
 
 // Println writes an ordinary line above the status line.
@@ -53,5 +65,6 @@ func (l *Live) Println(text string) {
 		fmt.Fprintln(l.out, text)
 		return
 	}
+	// Overwrite the status line, then draw it again below.
 	fmt.Fprint(l.out, clearLine+text+"\n"+l.text)
 }

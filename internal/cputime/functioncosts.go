@@ -5,12 +5,13 @@ import (
 	"io"
 )
 
-// Costs breaks down the CPU profile of one process by function, so that a slowdown can be traced to the code that caused it.
+// Costs breaks down the CPU profile of one process by function, so that a slowdown can be traced to
+// the code that caused it.
 type Costs map[Spender]*Cost
 
-// Spender is a function together with a purpose (Group) on which it spent CPU time. For example, a function that both
-// computes and allocates appears as two Spenders. Time in the runtime, in system calls and in standard library helpers is
-// attributed to the calling function.
+// Spender is a function together with the purpose on which it spent CPU time. For example, a
+// function that both computes and allocates appears as two Spenders. Time in the runtime, in system
+// calls and in standard library helpers is attributed to the calling function.
 type Spender struct {
 	Function string // "" if no function is responsible, as for the garbage collector
 	Group    Group
@@ -19,7 +20,7 @@ type Spender struct {
 // Cost is the CPU time that one Spender took.
 type Cost struct {
 	Spent
-	lines map[string]int64 // number of samples per "file:line"
+	samplesByLine map[string]int64 // keyed by "file:line"
 }
 
 // ReadCosts reads a CPU profile and sums its samples per Spender. It fails if the input is not a CPU profile.
@@ -30,42 +31,53 @@ func ReadCosts(in io.Reader) (Costs, error) {
 	}
 	costs := Costs{}
 	for _, s := range stacks {
-		group, frame := classify(s.stack)
-		spender := Spender{Group: group}
-		if frame != nil {
-			spender.Function = frame.Function.Name
-		}
-		c := costs[spender]
-		if c == nil {
-			c = &Cost{lines: map[string]int64{}}
-			costs[spender] = c
-		}
-		c.Spent.add(s.Spent)
-		if frame != nil {
-			c.lines[fmt.Sprintf("%s:%d", frame.Function.Filename, frame.Line)] += s.Samples
-		}
+		costs.addStack(s)
 	}
 	return costs, nil
+}
+
+// addStack charges the time of one call stack to its Spender.
+func (c Costs) addStack(s stackTime) {
+	group, frame := classify(s.stack)
+	if frame == nil {
+		c.entry(Spender{Group: group}).Spent.add(s.Spent)
+		return
+	}
+	cost := c.entry(Spender{Function: frame.Function.Name, Group: group})
+	cost.Spent.add(s.Spent)
+	line := fmt.Sprintf("%s:%d", frame.Function.Filename, frame.Line)
+	cost.samplesByLine[line] += s.Samples
+}
+
+// entry returns the cost of spender, which it creates if necessary.
+func (c Costs) entry(spender Spender) *Cost {
+	if c[spender] == nil {
+		c[spender] = &Cost{samplesByLine: map[string]int64{}}
+	}
+	return c[spender]
 }
 
 // Add adds other, typically the cost of the same Spender in another run, to c.
 func (c *Cost) Add(other *Cost) {
 	c.Spent.add(other.Spent)
-	if c.lines == nil { // c may be a Cost{}
-		c.lines = map[string]int64{}
+	if c.samplesByLine == nil { // c may be a Cost{}
+		c.samplesByLine = map[string]int64{}
 	}
-	for line, samples := range other.lines {
-		c.lines[line] += samples
+	for line, samples := range other.samplesByLine {
+		c.samplesByLine[line] += samples
 	}
 }
 
-// Line returns the source line with the most samples, such as "felix/broker/stream.go:59", or "" if the profile has none.
+// Line returns the source line with the most samples, such as "felix/broker/stream.go:59",
+// or "" if the profile has none.
 func (c *Cost) Line() string {
-	best, maxSamples := "", int64(0)
-	for line, samples := range c.lines {
+	var best string
+	var maxSamples int64
+	for line, samples := range c.samplesByLine {
 		winsTie := samples == maxSamples && line < best // makes the result independent of map order
 		if samples > maxSamples || winsTie {
-			best, maxSamples = line, samples
+			best = line
+			maxSamples = samples
 		}
 	}
 	return best

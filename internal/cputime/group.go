@@ -1,19 +1,22 @@
-// Package cputime shows where a broker spends its CPU time, by sorting the samples of pprof profiles into groups such
-// as "crypto" or "scheduling". It reads profiles but does not record them.
+// Package cputime shows where a broker spends its CPU time, by sorting the samples of pprof
+// profiles into groups such as "crypto" or "scheduling". It reads profiles but does not record them.
 //
-// Each sample belongs to one group, chosen by the first rule that matches its stack. "Runtime frames" are the
-// consecutive frames of the Go runtime at the innermost end of the stack.
+// Each sample belongs to one group, chosen by the first rule that matches its stack. "Runtime
+// frames" are the consecutive frames of the Go runtime at the innermost end of the stack.
 //
-//  1. If a runtime frame allocates or collects garbage, the group is "allocation and GC". This includes clearing new memory.
-//  2. If the innermost frame copies or clears memory, the group is "memory copies", whoever called it.
-//  3. If a runtime frame parks, wakes or chooses goroutines, runs timers or polls the network, the group is "scheduling".
-//  4. Otherwise the package of the innermost frame outside the runtime decides. Helpers of the standard library, such
-//     as locks, buffers and sorting, have no group of their own. Their time belongs to the package that called them.
+//  1. If a runtime frame allocates or collects garbage, the group is "allocation and GC". This
+//     includes clearing new memory.
+//  2. If the innermost frame copies or clears memory, the group is "memory copies", whoever
+//     called it.
+//  3. If a runtime frame parks, wakes or chooses goroutines, runs timers or polls the network, the
+//     group is "scheduling".
+//  4. Otherwise the package of the innermost frame outside the runtime decides. Helpers of the
+//     standard library, such as locks, buffers and sorting, have no group of their own. Their time
+//     belongs to the package that called them.
 //  5. All other samples are in the group "other".
 package cputime
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -38,8 +41,15 @@ const (
 	Other      Group = "other"
 )
 
+// noGroup is the result of a rule that does not match.
+const noGroup Group = ""
+
 // Groups holds all groups in the order of a report's rows.
-var Groups = []Group{Crypto, Sockets, QUIC, Broker, Client, Transport, Wire, Bench, Copies, Memory, Scheduling, Other}
+var Groups = []Group{
+	Crypto, Sockets, QUIC,
+	Broker, Client, Transport, Wire, Bench,
+	Copies, Memory, Scheduling, Other,
+}
 
 // GroupOf returns the group of a sample with this stack.
 func GroupOf(stack []*profile.Location) Group {
@@ -47,11 +57,23 @@ func GroupOf(stack []*profile.Location) Group {
 	return group
 }
 
-// classify returns the group of a stack, and the frame to which its time is attributed. That frame is the innermost one
-// whose package has a group other than Sockets, so a system call is attributed to its caller. spender is nil if there is
-// no such frame, as for the garbage collector.
-func classify(stack []*profile.Location) (group Group, spender *profile.Line) {
-	var frames []*profile.Line // innermost first
+// classify returns the group of a stack, and the frame that is responsible for its time.
+// The frame is nil if there is none, as for the garbage collector.
+func classify(stack []*profile.Location) (Group, *profile.Line) {
+	frames := framesOf(stack)
+	runtimeFuncs := leadingRuntimeFuncs(frames)
+	callers := frames[len(runtimeFuncs):]
+
+	group := groupOfRuntime(runtimeFuncs)
+	if group == noGroup {
+		group = groupOfCallers(callers)
+	}
+	return group, responsibleFrame(callers)
+}
+
+// framesOf returns the frames of a stack, innermost first.
+func framesOf(stack []*profile.Location) []*profile.Line {
+	var frames []*profile.Line
 	for _, loc := range stack {
 		for i := range loc.Line { // several if functions were inlined
 			if loc.Line[i].Function != nil {
@@ -59,46 +81,23 @@ func classify(stack []*profile.Location) (group Group, spender *profile.Line) {
 			}
 		}
 	}
-	var runtimeFuncs []string // function names of the runtime frames
+	return frames
+}
+
+// leadingRuntimeFuncs returns the function names of the runtime frames, without their package.
+func leadingRuntimeFuncs(frames []*profile.Line) []string {
+	var names []string
 	for _, f := range frames {
-		pkg, name := split(f.Function.Name)
+		pkg, name := splitFuncName(f.Function.Name)
 		if !isRuntime(pkg) {
 			break
 		}
-		runtimeFuncs = append(runtimeFuncs, name)
+		names = append(names, name)
 	}
-	group = groupOfRuntime(runtimeFuncs)
-	for _, f := range frames[len(runtimeFuncs):] {
-		pkg, _ := split(f.Function.Name)
-		g := groupOfPackage(pkg)
-		group = cmp.Or(group, g) // keep the first group found
-		if g != "" && g != Sockets {
-			return group, f
-		}
-	}
-	return cmp.Or(group, Other), nil
+	return names
 }
 
-// Name prefixes of the functions in package runtime, by group.
-var (
-	memoryPrefixes = []string{
-		"mallocgc", "newobject", "makeslice", "growslice", "rawbyteslice", "rawstring", "newarray", "gc", "bgsweep", "bgscavenge",
-		"sweep", "scan", "greyobject", "markroot", "wbBuf", "(*mcache)", "(*mcentral)", "(*mheap)", "(*mspan)", "(*gcWork)",
-		"(*gcControllerState)", "(*sweepLocked)", "deductAssistCredit", "deductSweepCredit", "nextFreeFast", "profilealloc",
-	}
-	copyPrefixes       = []string{"memmove", "memclr", "typedmemmove", "bulkBarrierPreWrite"}
-	schedulingPrefixes = []string{
-		"mcall", "park_m", "gopark", "goready", "ready", "schedule", "findRunnable", "findrunnable", "execute", "gogo",
-		"stealWork", "runqgrab", "runqsteal", "runqget", "runqput", "globrunq", "wakep", "startm", "stopm", "mPark",
-		"handoffp", "acquirep", "releasep", "notesleep", "notetsleep", "notewakeup", "futex", "lock2", "unlock2", "osyield",
-		"procyield", "usleep", "resetspinning", "netpoll", "goschedImpl", "gosched_m", "gopreempt_m", "asyncPreempt",
-		"goexit0", "newproc", "mstart", "sysmon", "retake", "preempt", "selectgo", "chansend", "chanrecv", "send", "recv",
-		"semrelease", "semacquire", "notifyList", "(*timer", "(*timers)", "checkTimers", "goroutineReady",
-		"checkRunqs", "pidle", "dropg", "exitsyscall0",
-	}
-)
-
-// groupOfRuntime applies rules 1 to 3 to the runtime frames of a stack, innermost first. It returns "" if none matches.
+// groupOfRuntime applies rules 1 to 3 to the runtime frames of a stack, innermost first.
 func groupOfRuntime(runtimeFuncs []string) Group {
 	switch {
 	case anyHasPrefix(runtimeFuncs, memoryPrefixes):
@@ -108,7 +107,63 @@ func groupOfRuntime(runtimeFuncs []string) Group {
 	case anyHasPrefix(runtimeFuncs, schedulingPrefixes):
 		return Scheduling
 	}
-	return ""
+	return noGroup
+}
+
+// groupOfCallers applies rules 4 and 5 to the frames that follow the runtime frames.
+func groupOfCallers(callers []*profile.Line) Group {
+	for _, f := range callers {
+		if group := groupOfFrame(f); group != noGroup {
+			return group
+		}
+	}
+	return Other
+}
+
+// responsibleFrame returns the innermost frame whose package has a group, or nil. It skips the
+// group Sockets, so that a system call is attributed to its caller.
+func responsibleFrame(callers []*profile.Line) *profile.Line {
+	for _, f := range callers {
+		if group := groupOfFrame(f); group != noGroup && group != Sockets {
+			return f
+		}
+	}
+	return nil
+}
+
+// groupOfFrame returns the group of the package to which a frame belongs, or noGroup.
+func groupOfFrame(f *profile.Line) Group {
+	pkg, _ := splitFuncName(f.Function.Name)
+	for _, p := range packageGroups {
+		if pkg == p.path || strings.HasPrefix(pkg, p.path+"/") {
+			return p.group
+		}
+	}
+	return noGroup
+}
+
+// isRuntime reports whether pkg belongs to the runtime. That includes the runtime's raw system
+// calls, whose purpose only the calling frame reveals.
+func isRuntime(pkg string) bool {
+	switch pkg {
+	case "", "runtime", "internal/bytealg", "internal/abi":
+		return true
+	}
+	return strings.HasPrefix(pkg, "runtime/internal/") || strings.HasPrefix(pkg, "internal/runtime/")
+}
+
+// splitFuncName splits "felix/broker.(*stream).publish" into "felix/broker" and "(*stream).publish".
+// The package is "" for a function in assembly or C.
+func splitFuncName(function string) (pkg, name string) {
+	// The package ends at the first dot after the last slash. Type arguments can contain both.
+	withoutTypeArgs, _, _ := strings.Cut(function, "[")
+	afterSlash := strings.LastIndexByte(withoutTypeArgs, '/') + 1
+	dot := strings.IndexByte(withoutTypeArgs[afterSlash:], '.')
+	if dot < 0 {
+		return "", function
+	}
+	pkgEnd := afterSlash + dot
+	return function[:pkgEnd], function[pkgEnd+1:]
 }
 
 func anyHasPrefix(names, prefixes []string) bool {
@@ -124,46 +179,50 @@ var packageGroups = []struct {
 	path  string
 	group Group
 }{
-	{"crypto", Crypto}, {"vendor/golang.org/x/crypto", Crypto}, {"golang.org/x/crypto", Crypto},
-	{"syscall", Sockets}, {"internal/syscall", Sockets}, {"golang.org/x/sys", Sockets}, {"internal/poll", Sockets},
-	{"net", Sockets}, {"golang.org/x/net", Sockets},
+	{"crypto", Crypto},
+	{"vendor/golang.org/x/crypto", Crypto},
+	{"golang.org/x/crypto", Crypto},
+	{"syscall", Sockets},
+	{"internal/syscall", Sockets},
+	{"golang.org/x/sys", Sockets},
+	{"internal/poll", Sockets},
+	{"net", Sockets},
+	{"golang.org/x/net", Sockets},
 	{"github.com/quic-go", QUIC},
-	{"felix/broker", Broker}, {"felix/client", Client}, {"felix/internal/transport", Transport}, {"felix/internal/wire", Wire},
-	{"felix/internal/fifo", ""}, // attributed to its caller, the broker or the client
+	{"felix/broker", Broker},
+	{"felix/client", Client},
+	{"felix/internal/transport", Transport},
+	{"felix/internal/wire", Wire},
+	{"felix/internal/fifo", noGroup}, // attributed to its caller, the broker or the client
 	{"felix", Bench},
 }
 
-// groupOfPackage returns the group of a package, or "" if it has none.
-func groupOfPackage(pkg string) Group {
-	for _, p := range packageGroups {
-		if pkg == p.path || strings.HasPrefix(pkg, p.path+"/") {
-			return p.group
-		}
+// Name prefixes of the functions in package runtime, by group.
+var (
+	memoryPrefixes = []string{
+		// allocation
+		"mallocgc", "newobject", "makeslice", "growslice", "rawbyteslice", "rawstring", "newarray",
+		"(*mcache)", "(*mcentral)", "(*mheap)", "(*mspan)", "nextFreeFast", "profilealloc",
+		// garbage collection
+		"gc", "bgsweep", "bgscavenge", "sweep", "scan", "greyobject", "markroot", "wbBuf",
+		"(*gcWork)", "(*gcControllerState)", "(*sweepLocked)", "deductAssistCredit", "deductSweepCredit",
 	}
-	return ""
-}
+	copyPrefixes = []string{"memmove", "memclr", "typedmemmove", "bulkBarrierPreWrite"}
 
-// isRuntime reports whether pkg belongs to the runtime. That includes the runtime's raw system calls, whose purpose only
-// the calling frame reveals.
-func isRuntime(pkg string) bool {
-	switch pkg {
-	case "", "runtime", "internal/bytealg", "internal/abi":
-		return true
+	schedulingPrefixes = []string{
+		// starting, parking and preempting goroutines
+		"newproc", "goexit0", "mcall", "park_m", "gopark", "goready", "ready", "dropg", "exitsyscall0",
+		"goschedImpl", "gosched_m", "gopreempt_m", "asyncPreempt", "sysmon", "retake", "preempt",
+		// choosing the next goroutine
+		"schedule", "findRunnable", "findrunnable", "execute", "gogo", "stealWork",
+		"runqgrab", "runqsteal", "runqget", "runqput", "globrunq", "checkRunqs",
+		// threads and processors
+		"wakep", "startm", "stopm", "mPark", "mstart", "handoffp", "acquirep", "releasep", "pidle",
+		"notesleep", "notetsleep", "notewakeup", "futex", "lock2", "unlock2",
+		"osyield", "procyield", "usleep", "resetspinning",
+		// channels and semaphores
+		"selectgo", "chansend", "chanrecv", "send", "recv", "semrelease", "semacquire", "notifyList",
+		// timers and the network poller
+		"(*timer", "(*timers)", "checkTimers", "goroutineReady", "netpoll",
 	}
-	return strings.HasPrefix(pkg, "runtime/internal/") || strings.HasPrefix(pkg, "internal/runtime/")
-}
-
-// split separates the name of a function, such as felix/broker.(*stream).publish, into its package and the rest. The package
-// is "" for a function in assembly or C.
-func split(function string) (pkg, name string) {
-	path := function
-	if i := strings.IndexByte(path, '['); i >= 0 {
-		path = path[:i] // type arguments can contain slashes and dots
-	}
-	lastElement := strings.LastIndexByte(path, '/') + 1
-	dot := strings.IndexByte(path[lastElement:], '.')
-	if dot < 0 {
-		return "", function
-	}
-	return function[:lastElement+dot], function[lastElement+dot+1:]
-}
+)

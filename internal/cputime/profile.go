@@ -3,12 +3,14 @@ package cputime
 import (
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/google/pprof/profile"
 )
 
-// Suffix is the file name suffix of CPU profiles. The rest of the name identifies the process, as in "broker.cpu.pprof".
+// Suffix is the file name suffix of CPU profiles. The rest of the name identifies the process,
+// as in "broker.cpu.pprof".
 const Suffix = ".cpu.pprof"
 
 // Spent is an amount of CPU time, and the number of samples on which it is based.
@@ -34,15 +36,8 @@ func readProfile(in io.Reader) ([]stackTime, error) {
 	if err != nil {
 		return nil, err
 	}
-	countIndex, cpuIndex := -1, -1 // indexes into Sample.Value
-	for i, t := range p.SampleType {
-		switch {
-		case t.Type == "samples" && t.Unit == "count":
-			countIndex = i
-		case t.Type == "cpu" && t.Unit == "nanoseconds":
-			cpuIndex = i
-		}
-	}
+	countIndex := valueIndex(p, "samples", "count")
+	cpuIndex := valueIndex(p, "cpu", "nanoseconds")
 	if countIndex < 0 || cpuIndex < 0 {
 		return nil, errors.New("not a CPU profile")
 	}
@@ -52,4 +47,15 @@ func readProfile(in io.Reader) ([]stackTime, error) {
 		stacks = append(stacks, stackTime{stack: s.Location, Spent: spent})
 	}
 	return stacks, nil
+}
+
+// valueIndex returns the index in Sample.Value of the value with this type and unit, or -1 if the
+// profile has no such value.
+func valueIndex(p *profile.Profile, valueType, unit string) int {
+	for i, t := range slices.Backward(p.SampleType) {
+		if t.Type == valueType && t.Unit == unit {
+			return i
+		}
+	}
+	return -1
 }

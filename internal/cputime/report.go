@@ -7,13 +7,16 @@ import (
 	"time"
 )
 
-// Report sums the CPU profiles of one or more benchmark runs into a table, with one column per process and one row per
-// Group (a purpose such as "crypto" or "scheduling").
+// Report sums the CPU profiles of one or more benchmark runs into a table, with one column per
+// process and one row per Group, such as "crypto" or "scheduling".
+//
+// The zero value is an empty report. The caller passes each profile to Add, sets Runs and RunBytes,
+// and then calls one of the Write methods.
 type Report struct {
 	Processes []*Process // in the order in which they were added
 	Runs      int        // number of runs
-	// RunBytes is the total payload published during the measured part of all runs. If it is positive, the report shows
-	// CPU seconds per GB.
+	// RunBytes is the total payload published during the measured part of all runs. If it is
+	// positive, the report shows CPU seconds per GB.
 	RunBytes int64
 }
 
@@ -37,21 +40,30 @@ func (p *Process) add(g Group, s Spent) {
 	p.ByGroup[g].add(s)
 }
 
-// Add reads a CPU profile and adds it to the column of the named process. It fails if the input is not a CPU profile.
+// Add reads a CPU profile and adds it to the column of the named process.
+// It fails if the input is not a CPU profile.
 func (r *Report) Add(process string, in io.Reader) error {
 	stacks, err := readProfile(in)
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(r.Processes, func(p *Process) bool { return p.Name == process })
-	if i < 0 {
-		i = len(r.Processes)
-		r.Processes = append(r.Processes, newProcess(process))
-	}
+	column := r.column(process)
 	for _, s := range stacks {
-		r.Processes[i].add(GroupOf(s.stack), s.Spent)
+		column.add(GroupOf(s.stack), s.Spent)
 	}
 	return nil
+}
+
+// column returns the process with this name, which it adds to the report if necessary.
+func (r *Report) column(name string) *Process {
+	for _, p := range r.Processes {
+		if p.Name == name {
+			return p
+		}
+	}
+	p := newProcess(name)
+	r.Processes = append(r.Processes, p)
+	return p
 }
 
 // sum returns the sum of all processes, as a process with the name "all".
@@ -81,7 +93,7 @@ func (r *Report) caption() string {
 		runs = fmt.Sprintf("profiles of %d runs", r.Runs)
 	}
 	text := fmt.Sprintf("CPU time by purpose, %s: %.2f s in n=%d samples", runs, all.CPU.Seconds(), all.Samples)
-	if r.RunBytes > 0 {
+	if r.knowsBytes() {
 		text += fmt.Sprintf(", divided by the %.3f GB published", r.publishedGB())
 	}
 	return text
@@ -90,34 +102,36 @@ func (r *Report) caption() string {
 // rows returns the table: the heading, one line per group, then the sums.
 func (r *Report) rows() [][]string {
 	columns := r.columns()
-	head := []string{"group"}
-	for _, p := range columns {
-		head = append(head, p.Name)
-	}
-	rows := [][]string{head}
-	for _, g := range Groups {
-		row := []string{string(g)}
+	row := func(label string, cellOf func(*Process) string) []string {
+		texts := []string{label}
 		for _, p := range columns {
-			row = append(row, r.cell(p, p.ByGroup[g].CPU))
+			texts = append(texts, cellOf(p))
 		}
-		rows = append(rows, row)
+		return texts
 	}
-	total, samples := []string{"total"}, []string{"samples"}
-	for _, p := range columns {
-		total = append(total, r.cell(p, p.Total.CPU))
-		samples = append(samples, fmt.Sprintf("n=%d", p.Total.Samples))
+
+	heading := row("group", func(p *Process) string { return p.Name })
+	rows := [][]string{heading}
+	for _, g := range Groups {
+		groupRow := row(string(g), func(p *Process) string { return r.cell(p, p.ByGroup[g].CPU) })
+		rows = append(rows, groupRow)
 	}
+	total := row("total", func(p *Process) string { return r.cell(p, p.Total.CPU) })
+	samples := row("samples", func(p *Process) string { return fmt.Sprintf("n=%d", p.Total.Samples) })
 	return append(rows, total, samples)
 }
 
 // cell formats cpu, a part of p's CPU time, with its share of p's total: for example "1.20 s   35.0 %".
 func (r *Report) cell(p *Process, cpu time.Duration) string {
 	percent := 100 * share(cpu, p.Total.CPU)
-	if r.RunBytes > 0 {
+	if r.knowsBytes() {
 		return fmt.Sprintf("%.3f s/GB  %5.1f %%", r.perGB(cpu), percent)
 	}
 	return fmt.Sprintf("%.2f s  %5.1f %%", cpu.Seconds(), percent)
 }
+
+// knowsBytes reports whether CPU time can be given per published GB.
+func (r *Report) knowsBytes() bool { return r.RunBytes > 0 }
 
 // publishedGB returns RunBytes in GB (10^9 bytes).
 func (r *Report) publishedGB() float64 { return float64(r.RunBytes) / 1e9 }

@@ -17,20 +17,14 @@ const Schema = "felix.cpu/1"
 
 // WriteText writes the report as a table with aligned columns, for a terminal.
 func (r *Report) WriteText(w io.Writer) error {
-	rows := r.rows()
-	widths := make([]int, len(rows[0])) // per column, in characters
-	for _, row := range rows {
-		for i := range row {
-			row[i] = cells.Clean(row[i]) // process names come from file names and may contain control characters
-			widths[i] = max(widths[i], utf8.RuneCountInString(row[i]))
-		}
-	}
+	rows := r.printableRows()
+	widths := columnWidths(rows)
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n", r.caption())
 	for _, row := range rows {
-		fmt.Fprintf(&b, "%-*s", widths[0], row[0])
-		for i, text := range row[1:] {
-			fmt.Fprintf(&b, "   %*s", widths[i+1], text)
+		fmt.Fprintf(&b, "%-*s", widths[0], row[0]) // the label is left-aligned, the numbers are not
+		for i := 1; i < len(row); i++ {
+			fmt.Fprintf(&b, "   %*s", widths[i], row[i])
 		}
 		b.WriteByte('\n')
 	}
@@ -38,25 +32,54 @@ func (r *Report) WriteText(w io.Writer) error {
 	return err
 }
 
+// columnWidths returns the length of the longest text in each column, in characters.
+func columnWidths(rows [][]string) []int {
+	widths := make([]int, len(rows[0]))
+	for _, row := range rows {
+		for i, text := range row {
+			widths[i] = max(widths[i], utf8.RuneCountInString(text))
+		}
+	}
+	return widths
+}
+
 // WriteMarkdown writes the table as Markdown.
 func (r *Report) WriteMarkdown(w io.Writer) error {
+	rows := r.printableRows()
+	heading, body := rows[0], rows[1:]
 	var b strings.Builder
 	fmt.Fprintf(&b, "### CPU time\n\n%s\n\n", r.caption())
-	for i, row := range r.rows() {
-		for k := range row {
-			row[k] = strings.ReplaceAll(cells.Clean(row[k]), "|", `\|`)
-		}
-		fmt.Fprintf(&b, "| %s |\n", strings.Join(row, " | "))
-		if i == 0 {
-			fmt.Fprintf(&b, "| --- |%s\n", strings.Repeat(" ---: |", len(row)-1)) // right-align the numbers
-		}
+	b.WriteString(markdownRow(heading))
+	fmt.Fprintf(&b, "| --- |%s\n", strings.Repeat(" ---: |", len(heading)-1)) // right-align the numbers
+	for _, row := range body {
+		b.WriteString(markdownRow(row))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// figure is the CPU time that one process spent on one group (a purpose such as "crypto"). It is one row of the CSV
-// output and one element of "cells" in the JSON output.
+func markdownRow(row []string) string {
+	escaped := make([]string, len(row))
+	for i, text := range row {
+		escaped[i] = strings.ReplaceAll(text, "|", `\|`)
+	}
+	return "| " + strings.Join(escaped, " | ") + " |\n"
+}
+
+// printableRows returns the table without control characters, which process names may contain
+// because they come from file names.
+func (r *Report) printableRows() [][]string {
+	rows := r.rows()
+	for _, row := range rows {
+		for i := range row {
+			row[i] = cells.Clean(row[i])
+		}
+	}
+	return rows
+}
+
+// figure is the CPU time that one process spent on one group. It is one row of the CSV output and
+// one element of "cells" in the JSON output.
 type figure struct {
 	Process  string   `json:"process"`
 	Group    Group    `json:"group"`
@@ -66,14 +89,21 @@ type figure struct {
 	SecPerGB *float64 `json:"cpu_s_per_gb"` // null if the published bytes are unknown
 }
 
-// figures returns one figure per process and group. With several processes, their sum follows as the process "all".
+// figures returns one figure per process and group. With several processes, their sum follows
+// as the process "all".
 func (r *Report) figures() []figure {
 	var out []figure
 	for _, p := range r.columns() {
 		for _, g := range Groups {
 			s := p.ByGroup[g]
-			f := figure{Process: p.Name, Group: g, Samples: s.Samples, CPUNs: int64(s.CPU), Share: share(s.CPU, p.Total.CPU)}
-			if r.RunBytes > 0 {
+			f := figure{
+				Process: p.Name,
+				Group:   g,
+				Samples: s.Samples,
+				CPUNs:   int64(s.CPU),
+				Share:   share(s.CPU, p.Total.CPU),
+			}
+			if r.knowsBytes() {
 				perGB := r.perGB(s.CPU)
 				f.SecPerGB = &perGB
 			}
@@ -85,32 +115,44 @@ func (r *Report) figures() []figure {
 
 // WriteCSV writes one line per process and group.
 func (r *Report) WriteCSV(w io.Writer) error {
-	c := csv.NewWriter(w)
-	_ = c.Write([]string{"process", "group", "samples", "cpu_ns", "share", "cpu_s_per_gb"}) // c.Error reports a failed write
+	heading := []string{"process", "group", "samples", "cpu_ns", "share", "cpu_s_per_gb"}
+	rows := [][]string{heading}
 	for _, f := range r.figures() {
-		perGB := ""
-		if f.SecPerGB != nil {
-			perGB = strconv.FormatFloat(*f.SecPerGB, 'g', -1, 64)
-		}
-		_ = c.Write([]string{f.Process, string(f.Group), strconv.FormatInt(f.Samples, 10), strconv.FormatInt(f.CPUNs, 10),
-			strconv.FormatFloat(f.Share, 'g', -1, 64), perGB})
+		rows = append(rows, f.csvRow())
 	}
-	c.Flush()
-	return c.Error()
+	return csv.NewWriter(w).WriteAll(rows)
+}
+
+func (f figure) csvRow() []string {
+	perGB := ""
+	if f.SecPerGB != nil {
+		perGB = strconv.FormatFloat(*f.SecPerGB, 'g', -1, 64)
+	}
+	return []string{
+		f.Process,
+		string(f.Group),
+		strconv.FormatInt(f.Samples, 10),
+		strconv.FormatInt(f.CPUNs, 10),
+		strconv.FormatFloat(f.Share, 'g', -1, 64),
+		perGB,
+	}
+}
+
+// jsonReport is the document that WriteJSON writes.
+type jsonReport struct {
+	Schema   string   `json:"schema"`
+	Runs     int      `json:"runs"`
+	RunBytes *int64   `json:"run_bytes"` // null if unknown
+	Cells    []figure `json:"cells"`
 }
 
 // WriteJSON writes the report as one JSON document.
 func (r *Report) WriteJSON(w io.Writer) error {
+	doc := jsonReport{Schema: Schema, Runs: r.Runs, Cells: r.figures()}
+	if r.knowsBytes() {
+		doc.RunBytes = &r.RunBytes
+	}
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
-	var runBytes *int64 // null if unknown
-	if r.RunBytes > 0 {
-		runBytes = &r.RunBytes
-	}
-	return e.Encode(struct {
-		Schema   string   `json:"schema"`
-		Runs     int      `json:"runs"`
-		RunBytes *int64   `json:"run_bytes"`
-		Cells    []figure `json:"cells"`
-	}{Schema, r.Runs, runBytes, r.figures()})
+	return e.Encode(doc)
 }

@@ -8,11 +8,11 @@ import (
 	"felix/internal/stat"
 )
 
-// Busy names the bottleneck that limits the message rate, and the components that wait for it.
+// Bottleneck names the component that limits the message rate, and those that wait for it.
 //
-// When the publishers send as fast as they can, queues are full upstream of the bottleneck and empty downstream. The
-// bottleneck therefore comes right after the last component that is blocked.
-type Busy struct {
+// When the publishers send as fast as they can, queues are full upstream of the bottleneck and empty
+// downstream. The bottleneck therefore comes right after the last component that is blocked.
+type Bottleneck struct {
 	Place   string   `json:"place"`   // the bottleneck, for example "the broker's writers"
 	Waiting []Waiter `json:"waiting"` // in order from publishers to subscribers
 }
@@ -23,6 +23,16 @@ type Waiter struct {
 	Share float64 `json:"share"` // percentage of the time spent waiting
 }
 
+// String names the bottleneck, and lists how long each waiter is blocked.
+func (b *Bottleneck) String() string {
+	var waiting []string
+	for _, w := range b.Waiting {
+		percent := min(100, w.Share) // concurrent waits can exceed 100 %
+		waiting = append(waiting, fmt.Sprintf("%s %.0f %%", w.Name, percent))
+	}
+	return fmt.Sprintf("%s; share of the time spent waiting: %s", b.Place, strings.Join(waiting, ", "))
+}
+
 // waitingPlace is a point on the message path where one component can block on the next.
 type waitingPlace struct {
 	quantity string // name of the measurement that gives the percentage of time blocked
@@ -31,59 +41,41 @@ type waitingPlace struct {
 	waitsFor string // the component that it waits for
 }
 
-// waitingPlaces lists the points in order from publishers to subscribers. In the broker, a feeder passes the messages for
-// one subscriber to the writer of that subscriber's connection.
+// The components of the message path, in order, as the explanation names them.
+const (
+	pathPublishers   = "the publishers"
+	pathClient       = "the publishing client"
+	pathUplink       = "the connection to the broker, or the broker"
+	pathIngress      = "the broker's ingress"
+	pathPublishQueue = "the broker's publish queue"
+	pathFeeders      = "the broker's feeders" // each passes one subscriber's messages to a writer
+	pathWriters      = "the broker's writers" // each writes to a subscriber's connection
+	pathDownlink     = "the connections to the subscribers, or the subscribers"
+)
+
+// waitingPlaces lists the points in order from publishers to subscribers.
 var waitingPlaces = []waitingPlace{
-	{fullTime, "client admission", "the publishers", "the publishing client"},
-	{fullTime, "client queue", "the publishers", "the publishing client"},
-	{writeTime, toBroker, "the publishing client", "the connection to the broker, or the broker"},
-	{fullTime, "ingress admission", "the broker's ingress", "the broker's publish queue"},
-	{fullTime, "publish queue", "the broker's ingress", "the broker's publish queue"},
-	{fullTime, "subscriber queue", "the broker's publish queue", "the broker's feeders"},
-	{fullTime, "writer queue", "the broker's feeders", "the broker's writers"},
-	{writeTime, toSubscribers, "the broker's writers", "the connections to the subscribers, or the subscribers"},
+	{quantity: fullTime, at: "client admission", waiter: pathPublishers, waitsFor: pathClient},
+	{quantity: fullTime, at: "client queue", waiter: pathPublishers, waitsFor: pathClient},
+	{quantity: writeTime, at: toBroker, waiter: pathClient, waitsFor: pathUplink},
+	{quantity: fullTime, at: "ingress admission", waiter: pathIngress, waitsFor: pathPublishQueue},
+	{quantity: fullTime, at: "publish queue", waiter: pathIngress, waitsFor: pathPublishQueue},
+	{quantity: fullTime, at: "subscriber queue", waiter: pathPublishQueue, waitsFor: pathFeeders},
+	{quantity: fullTime, at: "writer queue", waiter: pathFeeders, waitsFor: pathWriters},
+	{quantity: writeTime, at: toSubscribers, waiter: pathWriters, waitsFor: pathDownlink},
 }
 
-// bottleneck returns the bottleneck of one side of the comparison, or nil if nothing is blocked for long. median selects
-// the side: it returns the Base or the Head of a Change.
-func (c *Cell) bottleneck(median func(*Change) Number) *Busy {
-	shares := make([]float64, len(waitingPlaces))
-	for i, p := range waitingPlaces {
-		if x := c.find(p.quantity, p.at); x != nil {
-			shares[i] = float64(median(x))
-		}
-	}
-	return findBottleneck(shares)
-}
+// minBlockedPercent is the share of the time from which a component counts as blocked.
+const minBlockedPercent = 50
 
-// bottleneckOf returns the bottleneck of the given benchmark runs, or nil if nothing was blocked for long.
-func bottleneckOf(records []*runrecord.Record) *Busy {
-	var all []reading
-	for _, r := range records {
-		all = append(all, readings(r)...)
-	}
-	shares := make([]float64, len(waitingPlaces))
-	for i, p := range waitingPlaces {
-		var values []float64
-		for _, x := range all {
-			if x.name == p.quantity && x.at == p.at {
-				values = append(values, x.value)
-			}
-		}
-		shares[i] = stat.Median(values) // NaN if no run has this measurement
-	}
-	return findBottleneck(shares)
-}
-
-// findBottleneck derives the bottleneck from shares, the percentage of time blocked at each of the waitingPlaces. It
-// returns nil if nothing is blocked for long, for example when the publishers themselves are the limit.
-func findBottleneck(shares []float64) *Busy {
-	const minBlockedPercent = 50
-	var b Busy
-	for i, p := range waitingPlaces {
-		if shares[i] >= minBlockedPercent {
+// findBottleneck derives the bottleneck from the percentage of time blocked at each place.
+// It returns nil if nothing is blocked, for example when the publishers themselves are the limit.
+func findBottleneck(blockedPercent func(waitingPlace) float64) *Bottleneck {
+	var b Bottleneck
+	for _, p := range waitingPlaces {
+		if percent := blockedPercent(p); percent >= minBlockedPercent {
 			b.Place = p.waitsFor // the last blocked place wins
-			b.Waiting = append(b.Waiting, Waiter{p.waiter, shares[i]})
+			b.Waiting = append(b.Waiting, Waiter{Name: p.waiter, Share: percent})
 		}
 	}
 	if len(b.Waiting) == 0 {
@@ -92,22 +84,51 @@ func findBottleneck(shares []float64) *Busy {
 	return &b
 }
 
-func (b *Busy) String() string {
-	var waiting []string
-	for _, w := range b.Waiting {
-		waiting = append(waiting, fmt.Sprintf("%s %.0f %%", w.Name, min(100, w.Share))) // concurrent waits can exceed 100 %
-	}
-	return fmt.Sprintf("%s; share of the time spent waiting: %s", b.Place, strings.Join(waiting, ", "))
+// setBottlenecks finds the bottleneck of each side of the comparison, from the medians in c.
+func (c *Cell) setBottlenecks() {
+	c.BaseBottleneck = c.bottleneckOfSide(func(x *Change) Number { return x.Base })
+	c.HeadBottleneck = c.bottleneckOfSide(func(x *Change) Number { return x.Head })
 }
 
-// limitSentences describes the bottleneck of each side, in a single sentence if both sides have the same bottleneck.
+func (c *Cell) bottleneckOfSide(medianOfSide func(*Change) Number) *Bottleneck {
+	return findBottleneck(func(p waitingPlace) float64 {
+		change := c.find(p.quantity, p.at)
+		if change == nil {
+			return 0 // not measured
+		}
+		return float64(medianOfSide(change))
+	})
+}
+
+// bottleneckOf returns the bottleneck of the given benchmark runs, or nil if nothing was blocked.
+func bottleneckOf(records []*runrecord.Record) *Bottleneck {
+	var all []reading
+	for _, r := range records {
+		all = append(all, readings(r)...)
+	}
+	return findBottleneck(func(p waitingPlace) float64 {
+		var percents []float64
+		for _, x := range all {
+			if x.name == p.quantity && x.at == p.at {
+				percents = append(percents, x.value)
+			}
+		}
+		return stat.Median(percents) // NaN, and so not blocked, if no run has this measurement
+	})
+}
+
+// limitSentences describes the bottleneck of each side, in a single sentence if both sides have
+// the same bottleneck.
 func (c *Cell) limitSentences() []string {
-	base, head := c.BaseBusy, c.HeadBusy
+	base, head := c.BaseBottleneck, c.HeadBottleneck
 	switch {
 	case base == nil || head == nil:
 		return nil
 	case base.Place == head.Place:
 		return []string{"the limit is " + head.String()}
 	}
-	return []string{fmt.Sprintf("the limit of %s is %s", c.Base, base), fmt.Sprintf("the limit of %s is %s", c.Head, head)}
+	return []string{
+		fmt.Sprintf("the limit of %s is %s", c.Base, base),
+		fmt.Sprintf("the limit of %s is %s", c.Head, head),
+	}
 }

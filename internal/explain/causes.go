@@ -4,210 +4,98 @@ import (
 	"cmp"
 	"math"
 	"slices"
-
-	"felix/internal/optional"
-	"felix/internal/runrecord"
 )
 
-// explain locates the cause of an effect: a change in the latency or rate of the cell (benchmark case) c. It fills c.Where
-// with the places that can account for the effect, such as a stage of the message path or a queue, and sorts the other
-// measurements into c.Moved, c.Same and c.Open. numCells is the number of cells that are explained together.
-func (t *Trials) explain(c *Cell, numCells int) {
-	c.fanout = max(1, float64(t.Case.Fanout))
-	if len(t.Head) > 0 {
-		_, c.unit = workOf(t.Head[0])
-	}
-	c.Unequal = t.unequalPromises(c.Base, c.Head)
-	if c.Code = compareProfiles(t.BaseProfiles, t.HeadProfiles); c.Code != nil {
-		c.Code.Unprofiled = t.unprofiled()
-	}
+// findCauses looks for the reason why the latency or rate of a benchmark case differs between two
+// sides. That difference is the effect, and c.Effects must already be tested.
+//
+// It fills c.Where with the places that can account for the effect, such as a stage of the message
+// path or a queue. numCells is the number of cases that are explained together.
+func (c *Cell) findCauses(t *Trials, numCells int) {
 	effect := c.mainEffect()
-	stages := t.stages(effect)
-	others := t.quantities()     // CPU times, packets, queues and so on
-	if effect.Finding == Moved { // the latency or rate changed significantly
-		setFindings(stages, alphaDetail)
-		setFindings(others, alphaDetail)
-		c.Where = c.places(effect, c.candidates(stages, others))
-		c.listRest(slices.Concat(stages, others))
-		if c.Throughput {
-			c.BaseBusy = c.bottleneck(func(x *Change) Number { return x.Base })
-			c.HeadBusy = c.bottleneck(func(x *Change) Number { return x.Head })
-		}
+	stages := t.compareStages(effect)
+	counters := t.compareCounters() // CPU times, packets, queues and so on
+	if effect.significant() {
+		c.explainEffect(effect, stages, counters)
+	} else {
+		c.searchBelowNoise(effect, stages, counters, numCells)
+	}
+}
+
+// explainEffect finds the places behind a significant effect.
+func (c *Cell) explainEffect(effect *Effect, stages, counters []Change) {
+	setFindings(stages, alphaDetail)
+	setFindings(counters, alphaDetail)
+	c.Where = c.likelyPlaces(effect, c.candidates(stages, counters))
+	c.listRest(slices.Concat(stages, counters))
+	if c.Throughput {
+		c.setBottlenecks()
+	}
+}
+
+// searchBelowNoise looks for a place that changed although the effect is not significant. There
+// can be one, because a single stage or the packet size varies much less than the overall result.
+func (c *Cell) searchBelowNoise(effect *Effect, stages, counters []Change, numCells int) {
+	// The more cells there are, the more places differ by chance, so the test is stricter here.
+	candidates := c.candidates(stages, counters)
+	setFindings(candidates, alphaPlace/float64(numCells))
+	c.Where = c.likelyPlaces(effect, candidates)
+	if len(c.Where) == 0 {
 		return
 	}
-	// The result shows no significant change, but a place still can, because a single stage or the packet size varies much
-	// less. The more cells there are, the more places differ by chance, so the significance level is stricter here.
-	tested := c.candidates(stages, others)
-	setFindings(tested, alphaPlace/float64(numCells))
-	c.Where = c.places(effect, tested)
-	if len(c.Where) > 0 {
-		setFindings(stages, alphaDetail)
-		setFindings(others, alphaDetail)
-		c.listRest(slices.Concat(stages, others))
-	}
+	setFindings(stages, alphaDetail)
+	setFindings(counters, alphaDetail)
+	c.listRest(slices.Concat(stages, counters))
 }
 
-// candidates returns copies of the changes that could account for the effect. A latency is the sum of its stages, so only
-// stages qualify. A rate can depend on anything.
-func (c *Cell) candidates(stages, others []Change) []Change {
-	if c.Throughput {
-		return slices.Concat(stages, others)
-	}
-	return slices.Clone(stages)
-}
-
-// places returns the candidates that changed significantly and can explain the effect, the most likely first.
-func (c *Cell) places(effect *Effect, candidates []Change) []Change {
-	significant := slices.DeleteFunc(candidates, func(x Change) bool { return x.Finding != Moved })
-	switch {
-	case c.Throughput:
-		return causes(effect, significant)
-	case effect.Finding == Moved:
-		slices.SortStableFunc(significant, func(a, b Change) int { // the largest part of the effect first
-			return cmp.Compare(math.Abs(float64(b.Delta)), math.Abs(float64(a.Delta)))
-		})
-	default:
-		slices.SortStableFunc(significant, bySignalToNoise)
-	}
-	return significant
-}
-
-// mainEffect returns the effect to explain. It prefers a significant effect. Between effects with the same
-// Finding, it prefers the higher signal-to-noise ratio.
+// mainEffect returns the effect to explain, or a zero Effect if the cell has none.
 func (c *Cell) mainEffect() *Effect {
 	if len(c.Effects) == 0 {
 		return &Effect{}
 	}
 	best := &c.Effects[0]
 	for i := range c.Effects {
-		e := &c.Effects[i]
-		firstSignificant := e.Finding == Moved && best.Finding != Moved
-		clearer := e.Finding == best.Finding && e.signalToNoise > best.signalToNoise
-		if firstSignificant || clearer {
+		if e := &c.Effects[i]; e.clearerThan(best) {
 			best = e
 		}
 	}
 	return best
 }
 
-// bySignalToNoise orders changes by descending signal-to-noise ratio.
-func bySignalToNoise(a, b Change) int { return cmp.Compare(b.signalToNoise, a.signalToNoise) }
-
-// stageTime is the name of the quantity that measures the time spent in a stage.
-const stageTime = "time"
-
-// stages compares how long messages spend in each stage of their path, such as "broker queue". It compares medians, or the
-// p99 if the effect is a significant change of the p99.
-func (t *Trials) stages(effect *Effect) []Change {
-	useP99 := effect.Metric == runrecord.P99 && effect.Finding == Moved
-	minDelta := 0.0 // smallest difference that matters, in microseconds
-	if !t.Case.MeasuresThroughput() {
-		const shareOfLatency, shareOfEffect = 0.01, 0.03
-		minDeltaNs := max(shareOfLatency*float64(effect.Base), shareOfEffect*math.Abs(float64(effect.Delta)))
-		minDelta = minDeltaNs / 1e3
+// clearerThan prefers a significant effect. Between effects with the same Finding, it prefers the
+// higher signal-to-noise ratio.
+func (e *Effect) clearerThan(other *Effect) bool {
+	if e.Finding == other.Finding {
+		return e.signalToNoise > other.signalToNoise
 	}
-	var names []string
-	for _, r := range slices.Concat(t.Base, t.Head) {
-		for i := range r.Stages {
-			if !slices.Contains(names, r.Stages[i].Name) {
-				names = append(names, r.Stages[i].Name)
-			}
-		}
-	}
-	var out []Change
-	for _, name := range names {
-		s := t.values(func(r *runrecord.Record) float64 {
-			i := slices.IndexFunc(r.Stages, func(s runrecord.Stage) bool { return s.Name == name })
-			switch {
-			case i < 0:
-				return math.NaN()
-			case useP99:
-				return optional.OrNaN(r.Stages[i].P99Ns) / 1e3
-			}
-			return optional.OrNaN(r.Stages[i].P50Ns) / 1e3
-		})
-		if s.n() > 0 {
-			q := quantity{name: stageTime, at: name, unit: "us", kind: Waiting, slower: ifHigher, minDelta: minDelta}
-			out = append(out, compare(q, s))
-		}
-	}
-	return out
+	return e.significant()
 }
 
-// causes returns the changes that can explain a change of a rate or of its cost, the most likely first.
-func causes(effect *Effect, significant []Change) []Change {
-	idle := comesFromIdling(effect, significant)
-	out := slices.DeleteFunc(significant, func(c Change) bool {
-		// Allocations cost CPU time, so they cannot make processors idle. If processors are idle, extra allocations are a
-		// side effect of full queues.
-		sideEffect := idle && c.quantity.topicOrName() == allocations
-		return !c.explains(effect) || sideEffect
-	})
-	slices.SortStableFunc(out, func(a, b Change) int {
-		if order := cmp.Compare(a.causalRank(), b.causalRank()); order != 0 {
-			return order
-		}
-		// A full queue blocks everything upstream, so the wait furthest along the path is closest to the cause.
-		if order := cmp.Compare(b.pathIndex(), a.pathIndex()); order != 0 {
-			return order
-		}
-		// Small writes stay small downstream, so the first writer on the path is the cause. Writers are already in path
-		// order.
-		if a.quantity.kind == Writing {
-			return 0
-		}
-		return bySignalToNoise(a, b)
-	})
-	return out
+// candidates returns copies of the changes that could account for the effect. A latency is the sum
+// of its stages, so only stages qualify. A rate can depend on anything.
+func (c *Cell) candidates(stages, counters []Change) []Change {
+	if c.Throughput {
+		return slices.Concat(stages, counters)
+	}
+	return slices.Clone(stages)
 }
 
-// comesFromIdling reports whether a rate changed mostly because the processors' idle time changed. A rate equals the number
-// of busy processors divided by the CPU time per byte, so the log ratios of these two factors add up to the log ratio of
-// the rate.
-func comesFromIdling(effect *Effect, significant []Change) bool {
-	i := slices.IndexFunc(significant, func(c Change) bool { return c.quantity.name == busyCPUs })
-	if i < 0 || effect.Finding != Moved || !effect.Metric.HigherIsBetter() {
-		return false
+// likelyPlaces returns the candidates that changed significantly and can explain the effect, the
+// most likely first. It overwrites candidates.
+func (c *Cell) likelyPlaces(effect *Effect, candidates []Change) []Change {
+	changed := slices.DeleteFunc(candidates, func(x Change) bool { return !x.significant() })
+	if c.Throughput {
+		return causesOfRate(effect, changed)
 	}
-	idleShare := math.Log(float64(significant[i].Ratio)) / math.Log(float64(effect.Ratio))
-	return idleShare > 0.5
+	if effect.significant() {
+		slices.SortStableFunc(changed, byDelta) // the largest part of the effect first
+	} else {
+		slices.SortStableFunc(changed, bySignalToNoise)
+	}
+	return changed
 }
 
-// explains reports whether the change can be a cause of the effect.
-func (c *Change) explains(effect *Effect) bool {
-	if c.quantity.slower == 0 {
-		return false // only a symptom of other changes
-	}
-	if effect.Finding != Moved {
-		return true // there is no significant effect to contradict
-	}
-	if c.worse() != effect.worse() {
-		return false
-	}
-	if !optional.Finite(float64(c.Ratio)) || !optional.Finite(float64(effect.Ratio)) {
-		return true
-	}
-	// The change must be at least as large as the effect: twice as many packets can make a system at most twice as slow.
-	minLogEffect := min(math.Abs(math.Log(float64(effect.RatioLow))), math.Abs(math.Log(float64(effect.RatioHigh))))
-	return math.Abs(math.Log(float64(c.Ratio))) >= minLogEffect
-}
-
-// causalRank returns the position of the change in the order from cause to effect.
-func (c *Change) causalRank() Kind {
-	if c.quantity.name == congestions {
-		return Packing // its kind is Loss, but it results from packet loss and packing
-	}
-	return c.quantity.kind
-}
-
-// pathIndex returns the position of the change in waitingPlaces, or -1 if the change is not a wait on the message path.
-func (c *Change) pathIndex() int {
-	return slices.IndexFunc(waitingPlaces, func(p waitingPlace) bool {
-		return p.quantity == c.quantity.name && p.at == c.quantity.at
-	})
-}
-
-// listRest puts the changes that are not in Where into the lists Moved, Same and Open.
+// listRest files each change that is not in c.Where under its Finding.
 func (c *Cell) listRest(all []Change) {
 	for _, x := range all {
 		if slices.ContainsFunc(c.Where, func(w Change) bool { return w.quantity == x.quantity }) {
@@ -219,8 +107,16 @@ func (c *Cell) listRest(all []Change) {
 		case Same:
 			c.Same = append(c.Same, x)
 		default:
-			c.Open = append(c.Open, x)
+			c.Unclear = append(c.Unclear, x)
 		}
 	}
 	slices.SortStableFunc(c.Moved, bySignalToNoise)
 }
+
+// byDelta orders changes by descending absolute difference.
+func byDelta(a, b Change) int {
+	return cmp.Compare(math.Abs(float64(b.Delta)), math.Abs(float64(a.Delta)))
+}
+
+// bySignalToNoise orders changes by descending signal-to-noise ratio.
+func bySignalToNoise(a, b Change) int { return cmp.Compare(b.signalToNoise, a.signalToNoise) }

@@ -2,10 +2,8 @@ package explain
 
 import (
 	"math"
-	"slices"
 
 	"felix/internal/optional"
-	"felix/internal/runrecord"
 	"felix/internal/stat"
 	"felix/internal/verdict"
 )
@@ -31,54 +29,90 @@ type Change struct {
 	Base Number `json:"base"` // median of base
 	Head Number `json:"head"` // median of head
 
-	Delta     Number `json:"delta"` // Hodges-Lehmann estimate of head - base, with its 95 % confidence interval
+	// Delta is the Hodges-Lehmann estimate of head - base, with its 95 % confidence interval.
+	Delta     Number `json:"delta"`
 	DeltaLow  Number `json:"delta_low"`
 	DeltaHigh Number `json:"delta_high"`
-	Ratio     Number `json:"ratio"` // estimate of head / base, with its interval; NaN unless all values are positive
+
+	// Ratio estimates head / base, with its interval. All three are NaN unless every value is positive.
+	Ratio     Number `json:"ratio"`
 	RatioLow  Number `json:"ratio_low"`
 	RatioHigh Number `json:"ratio_high"`
 
-	P       Number  `json:"p"` // two-sided p-value of any difference, corrected for all quantities that were tested together
+	// P is the two-sided p-value of any difference, corrected for all quantities tested together.
+	P       Number  `json:"p"`
 	Finding Finding `json:"finding"`
 
-	quantity quantity
-	same     bool // whether the sides passed the equivalence test; setFindings then reports Same
-	// signalToNoise is the difference divided by its uncertainty. It ranks the changes: a quantity that the cause affects
-	// directly varies less between trials than the side effects do.
+	quantity   quantity
+	equivalent bool // whether the sides passed the equivalence test; setFindings then reports Same
+	// signalToNoise is the difference divided by its uncertainty. It ranks the changes: a quantity
+	// that the cause affects directly varies less between trials than the side effects do.
 	signalToNoise float64
 }
 
-// compare estimates and tests the change of q. The caller must then pass the changes of all quantities to setFindings.
+// compare estimates and tests the change of q. The Finding stays Unclear until the caller passes
+// the changes of all quantities to setFindings.
 func compare(q quantity, s *sample) Change {
 	unknown := Number(math.NaN())
+	delta, interval := s.shift()
 	c := Change{
-		Name: q.name, At: q.at, Unit: q.unit, N: s.n(), Base: Number(stat.Median(s.base)), Head: Number(stat.Median(s.head)),
-		Ratio: unknown, RatioLow: unknown, RatioHigh: unknown, Finding: Unclear, quantity: q,
+		Name:      q.name,
+		At:        q.at,
+		Unit:      q.unit,
+		N:         s.n(),
+		Base:      Number(stat.Median(s.base)),
+		Head:      Number(stat.Median(s.head)),
+		Delta:     Number(delta),
+		DeltaLow:  Number(interval.Low),
+		DeltaHigh: Number(interval.High),
+		Ratio:     unknown,
+		RatioLow:  unknown,
+		RatioHigh: unknown,
+		Finding:   Unclear,
+		quantity:  q,
 	}
-	delta, iv := s.shift()
-	c.Delta, c.DeltaLow, c.DeltaHigh = Number(delta), Number(iv.Low), Number(iv.High)
-	if !s.positive() {
-		// There is no ratio, so measure the difference in units of the smallest difference that matters.
-		minDelta := max(q.minDelta, sameWithin*math.Abs(float64(c.Base)))
-		c.P = Number(s.test(0).TwoSided)
-		c.same = s.equivalent(minDelta)
-		c.signalToNoise = signalToNoise(delta/minDelta, stat.Interval{Low: iv.Low / minDelta, High: iv.High / minDelta})
-		return c
+	if s.positive() {
+		c.testRatio(s)
+	} else {
+		c.testDelta(s)
 	}
-	logs := s.logs()
-	logRatio, logInterval := logs.shift()
-	c.Ratio = Number(math.Exp(logRatio))
-	c.RatioLow, c.RatioHigh = Number(math.Exp(logInterval.Low)), Number(math.Exp(logInterval.High))
-	c.P = Number(logs.test(0).TwoSided)
-	c.same = logs.equivalent(math.Log1p(sameWithin))
-	if !c.same && q.minDelta > 0 { // a large relative change can still be negligible in absolute terms
-		c.same = s.equivalent(q.minDelta)
-	}
-	c.signalToNoise = signalToNoise(logRatio, logInterval)
 	return c
 }
 
-// signalToNoise returns |estimate| divided by the half-width of its confidence interval, or 0 if either is unknown.
+// testRatio estimates and tests head / base. All values in s must be positive.
+func (c *Change) testRatio(s *sample) {
+	logs := s.logs()
+	logRatio, logInterval := logs.shift()
+	c.Ratio = Number(math.Exp(logRatio))
+	c.RatioLow = Number(math.Exp(logInterval.Low))
+	c.RatioHigh = Number(math.Exp(logInterval.High))
+	c.P = Number(logs.test(0).TwoSided)
+	c.signalToNoise = signalToNoise(logRatio, logInterval)
+
+	c.equivalent = logs.equivalent(math.Log1p(sameWithin))
+	if !c.equivalent && c.quantity.minDelta > 0 {
+		// A large relative change can still be negligible in absolute terms.
+		c.equivalent = s.equivalent(c.quantity.minDelta)
+	}
+}
+
+// testDelta tests head - base, for a sample that has no ratio.
+func (c *Change) testDelta(s *sample) {
+	minDelta := max(c.quantity.minDelta, sameWithin*math.Abs(float64(c.Base)))
+	c.P = Number(s.test(0).TwoSided)
+	c.equivalent = s.equivalent(minDelta)
+
+	// Measure the difference in units of the smallest difference that matters.
+	scaledDelta := float64(c.Delta) / minDelta
+	scaledInterval := stat.Interval{
+		Low:  float64(c.DeltaLow) / minDelta,
+		High: float64(c.DeltaHigh) / minDelta,
+	}
+	c.signalToNoise = signalToNoise(scaledDelta, scaledInterval)
+}
+
+// signalToNoise returns |estimate| divided by the half-width of its confidence interval,
+// or 0 if either is unknown.
 func signalToNoise(estimate float64, iv stat.Interval) float64 {
 	const minHalfWidth = 1e-4 // a count that is equal in every trial has an interval of width 0
 	halfWidth := max((iv.High-iv.Low)/2, minHalfWidth)
@@ -88,8 +122,8 @@ func signalToNoise(estimate float64, iv stat.Interval) float64 {
 	return 0
 }
 
-// setFindings corrects the p-values of the changes for multiple comparisons and sets each Finding. alpha limits the
-// probability that any change is wrongly reported as Moved.
+// setFindings corrects the p-values of the changes for multiple comparisons and sets each Finding.
+// alpha limits the probability that any change is wrongly reported as Moved.
 func setFindings(all []Change, alpha float64) {
 	raw := make([]float64, len(all))
 	for i := range all {
@@ -99,7 +133,7 @@ func setFindings(all []Change, alpha float64) {
 		c := &all[i]
 		c.P = Number(p)
 		switch {
-		case c.same: // even if the small difference is statistically significant
+		case c.equivalent: // even if the small difference is statistically significant
 			c.Finding = Same
 		case p <= alpha:
 			c.Finding = Moved
@@ -107,33 +141,16 @@ func setFindings(all []Change, alpha float64) {
 	}
 }
 
-// worse reports whether the change goes in the direction that slows the system down.
-func (c *Change) worse() bool { return float64(c.quantity.slower)*float64(c.Delta) > 0 }
+// significant reports whether the sides were found to differ.
+func (c *Change) significant() bool { return c.Finding == Moved }
 
-// quantities compares every counter in the records, such as CPU times and packet counts, in order of first appearance.
-func (t *Trials) quantities() []Change {
-	values := map[quantity]map[*runrecord.Record]float64{}
-	var order []quantity
-	for _, r := range slices.Concat(t.Base, t.Head) {
-		for _, x := range readings(r) {
-			if values[x.quantity] == nil {
-				values[x.quantity] = map[*runrecord.Record]float64{}
-				order = append(order, x.quantity)
-			}
-			values[x.quantity][r] = x.value
-		}
+// worse reports whether the change goes in the direction that slows the system down.
+func (c *Change) worse() bool {
+	switch c.quantity.slower {
+	case ifHigher:
+		return c.Delta > 0
+	case ifLower:
+		return c.Delta < 0
 	}
-	var out []Change
-	for _, q := range order {
-		s := t.values(func(r *runrecord.Record) float64 {
-			if v, has := values[q][r]; has {
-				return v
-			}
-			return math.NaN()
-		})
-		if s.n() > 0 {
-			out = append(out, compare(q, s))
-		}
-	}
-	return out
+	return false
 }

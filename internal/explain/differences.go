@@ -12,8 +12,9 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Difference is a fact about the setup, such as a setting, the Go version or the kernel, that differs between the two sides
-// of a benchmark comparison. Any such difference may explain a change in the results.
+// Difference is a fact about the setup, such as a setting, the Go version or the kernel, that
+// differs between the two sides of a benchmark comparison. Any such difference may explain a change
+// in the results.
 type Difference struct {
 	Kind string `json:"kind"` // one of factKinds
 	Name string `json:"name"`
@@ -21,8 +22,16 @@ type Difference struct {
 	Head string `json:"head"` // value on the head side; "" if unset or unknown
 }
 
-// factKinds lists the kinds of fact in display order. A "case" fact is a workload parameter, such as the batch size.
-var factKinds = []string{"case", "setting", "build", "machine"}
+// The values of Difference.Kind.
+const (
+	caseFact    = "case" // a workload parameter, such as the batch size
+	settingFact = "setting"
+	buildFact   = "build"
+	machineFact = "machine"
+)
+
+// factKinds lists the kinds of fact in display order.
+var factKinds = []string{caseFact, settingFact, buildFact, machineFact}
 
 // differences compares the setup of the first trial (benchmark run) of each side.
 func (t *Trials) differences() []Difference {
@@ -38,14 +47,19 @@ func (t *Trials) differences() []Difference {
 			out = append(out, Difference{Kind: f.kind, Name: f.name, Base: base[f], Head: head[f]})
 		}
 	}
-	slices.SortFunc(out, func(a, b Difference) int {
-		return cmp.Or(slices.Index(factKinds, a.Kind)-slices.Index(factKinds, b.Kind), cmp.Compare(a.Name, b.Name))
-	})
+	slices.SortFunc(out, byKindAndName)
 	return out
 }
 
-// unequalPromises describes how the delivery guarantees of the two systems differ, or returns "" if they match. base and
-// head are the names of the sides.
+func byKindAndName(a, b Difference) int {
+	if a.Kind != b.Kind {
+		return cmp.Compare(slices.Index(factKinds, a.Kind), slices.Index(factKinds, b.Kind))
+	}
+	return cmp.Compare(a.Name, b.Name)
+}
+
+// unequalPromises describes how the delivery guarantees of the two systems differ, or returns ""
+// if they match. base and head are the names of the sides.
 func (t *Trials) unequalPromises(base, head string) string {
 	if len(t.Base) == 0 || len(t.Head) == 0 {
 		return ""
@@ -53,65 +67,37 @@ func (t *Trials) unequalPromises(base, head string) string {
 	return runrecord.PromiseDifference(t.Base[0].PromiseAs(base), t.Head[0].PromiseAs(head))
 }
 
+// fact identifies one property of a setup, such as the "kernel" of the "machine".
 type fact struct{ kind, name string }
 
 // facts holds the formatted value of each known fact.
 type facts map[fact]string
 
-// set records a fact, unless value is nil or formats as "".
-func (f facts) set(kind, name string, value any) {
-	if number, ok := value.(float64); ok { // JSON numbers are float64; print them without an exponent
-		value = strconv.FormatFloat(number, 'f', -1, 64)
-	}
-	if text := fmt.Sprint(value); value != nil && text != "" {
-		f[fact{kind, name}] = text
-	}
-}
-
 // factsOf extracts the setup of a trial from its record.
 func factsOf(r *runrecord.Record) facts {
 	f := facts{}
-	for _, word := range strings.Fields(r.Case.Key) { // such as "batch=64 transport.gso=on"
-		name, value, ok := strings.Cut(word, "=")
-		isSetting := strings.ContainsRune(name, '.') // settings are read from r.Config below
-		if ok && !isSetting {
-			f.set("case", name, value)
-		}
-	}
+	f.addCase(r.Case.Key)
 	f.addSettings("broker", r.Config.Broker)
 	f.addSettings("client", r.Config.Client)
 	f.addSettings("transport", r.Config.Transport)
 	f.addSettings("system", r.Config.System)
 	for i := range r.Config.Sockets {
-		s := &r.Config.Sockets[i]
-		socket := s.Role + " socket: "
-		f.set("setting", socket+"granted send buffer", deref(s.SendBufferBytes))
-		f.set("setting", socket+"granted receive buffer", deref(s.RecvBufferBytes))
-		f.set("setting", socket+"gso", deref(s.GSO))
-		f.set("setting", socket+"gro", deref(s.GRO))
+		f.addSocket(&r.Config.Sockets[i])
 	}
-	f.set("build", "go", r.Build.Go)
-	f.set("build", "quic-go", deref(r.Build.QuicGo))
-	f.set("build", "optimised by a profile", r.Build.PGO)
-	f.set("build", "measuring code", deref(r.Build.BenchDigest))
-	f.set("machine", "fingerprint", r.Host.Fingerprint)
-	f.set("machine", "kept awake by", deref(r.Host.AwakeBy))
-	if iface := r.Host.Interface; iface != nil {
-		f.set("machine", "network interface", iface.Name)
-		f.set("machine", "MTU of the network interface", iface.MTUBytes)
-	}
-	var machine map[string]any
-	if json.Unmarshal(r.Host.Facts, &machine) == nil {
-		for _, name := range []string{"kernel", "cpu", "cores", "gomaxprocs", "governor"} {
-			f.set("machine", name, machine[name])
-		}
-		if sysctls, ok := machine["sysctls"].(map[string]any); ok {
-			for name, value := range sysctls {
-				f.set("machine", name, value)
-			}
-		}
-	}
+	f.addBuild(&r.Build)
+	f.addHost(&r.Host)
 	return f
+}
+
+// addCase adds the parameters in a case's key, such as "batch=64 transport.gso=on". It skips the
+// names with a dot, which are settings and so are covered by addSettings.
+func (f facts) addCase(key string) {
+	for _, word := range strings.Fields(key) {
+		name, value, ok := strings.Cut(word, "=")
+		if ok && !strings.Contains(name, ".") {
+			f.set(caseFact, name, value)
+		}
+	}
 }
 
 // ignoredSettings are not compared, because they differ in every trial or only name files.
@@ -122,8 +108,61 @@ var ignoredSettings = []string{
 func (f facts) addSettings(component string, settings map[string]runrecord.Setting) {
 	for name, s := range settings {
 		if !slices.Contains(ignoredSettings, name) {
-			f.set("setting", component+"."+name, s.Value)
+			f.set(settingFact, component+"."+name, s.Value)
 		}
+	}
+}
+
+func (f facts) addSocket(s *runrecord.Socket) {
+	prefix := s.Role + " socket: "
+	f.set(settingFact, prefix+"granted send buffer", deref(s.SendBufferBytes))
+	f.set(settingFact, prefix+"granted receive buffer", deref(s.RecvBufferBytes))
+	f.set(settingFact, prefix+"gso", deref(s.GSO))
+	f.set(settingFact, prefix+"gro", deref(s.GRO))
+}
+
+func (f facts) addBuild(b *runrecord.Build) {
+	f.set(buildFact, "go", b.Go)
+	f.set(buildFact, "quic-go", deref(b.QuicGo))
+	f.set(buildFact, "optimised by a profile", b.PGO)
+	f.set(buildFact, "measuring code", deref(b.BenchDigest))
+}
+
+func (f facts) addHost(h *runrecord.Host) {
+	f.set(machineFact, "fingerprint", h.Fingerprint)
+	f.set(machineFact, "kept awake by", deref(h.AwakeBy))
+	if h.Interface != nil {
+		f.set(machineFact, "network interface", h.Interface.Name)
+		f.set(machineFact, "MTU of the network interface", h.Interface.MTUBytes)
+	}
+
+	var details map[string]any
+	if err := json.Unmarshal(h.Facts, &details); err != nil {
+		return // older records may have no h.Facts
+	}
+	for _, name := range []string{"kernel", "cpu", "cores", "gomaxprocs", "governor"} {
+		f.set(machineFact, name, details[name])
+	}
+	if sysctls, ok := details["sysctls"].(map[string]any); ok {
+		for name, value := range sysctls {
+			f.set(machineFact, name, value)
+		}
+	}
+}
+
+// set records a fact, unless value is nil or formats as "".
+func (f facts) set(kind, name string, value any) {
+	var text string
+	switch v := value.(type) {
+	case nil:
+		return
+	case float64: // JSON numbers are float64; print them without an exponent
+		text = strconv.FormatFloat(v, 'f', -1, 64)
+	default:
+		text = fmt.Sprint(v)
+	}
+	if text != "" {
+		f[fact{kind: kind, name: name}] = text
 	}
 }
 

@@ -1,12 +1,18 @@
-// Package explain says why one side of a benchmark comparison is slower than the other. From the run records of both sides,
-// base and head, it works out what changed, where, and what stayed the same. For example:
+// Package explain says why one side of a benchmark comparison is slower than the other. From the run
+// records of both sides, base and head, it works out what changed, where, and what stayed the same.
+// For example:
 //
 //	effect     p50 is 11.4 % higher [9.58, 13.4]: 202.8 -> 226.2 us
 //	where      broker ingress takes 20.3 us longer [20.2, 20.3], of 23.1 us in all: 1.06 -> 21.3 us
 //
-// It first tests whether the results differ, then looks for the place responsible (a stage of the message path, a
-// connection, a queue or a process), and last for other changes. Each step corrects for multiple comparisons, and a place
-// is named only if its change is statistically significant. Only ReadProfiles reads files.
+// It works in three steps:
+//
+//  1. Did a result, such as the median latency, change? Such a change is an effect.
+//  2. Which place is responsible? A place is a stage of the message path, a connection, a queue or
+//     a process. It is named only if its change is statistically significant.
+//  3. What else changed?
+//
+// Each step corrects for multiple comparisons. Only ReadProfiles reads files.
 package explain
 
 import (
@@ -33,36 +39,41 @@ type Explanation struct {
 	Base   string `json:"base"`  // name of the reference side
 	Head   string `json:"head"`  // name of the side compared with it
 	Cells  []Cell `json:"cells"` // one per benchmark case, clearest difference first
-	// Profile is the command that takes CPU profiles of both sides; "" if there is none.
-	Profile string `json:"profile"`
+	// ProfileCommand is the command that takes CPU profiles of both sides; "" if there is none.
+	ProfileCommand string `json:"profile"`
 }
 
-// Cell is the explanation for one benchmark case (one workload).
+// Cell is the explanation for one benchmark case, that is, for one workload.
 type Cell struct {
-	Name       string       `json:"name"`
-	Base       string       `json:"base"` // names of the sides
-	Head       string       `json:"head"`
-	Paired     bool         `json:"paired"`      // whether the trials (benchmark runs) ran in back-to-back pairs
-	BaseTrials int          `json:"base_trials"` // number of trials compared
-	HeadTrials int          `json:"head_trials"`
-	Throughput bool         `json:"throughput"`        // the results are rates, not latencies
-	Facts      []Difference `json:"differences"`       // settings, builds and machines that differ
-	Unequal    string       `json:"unequal,omitempty"` // how the delivery guarantees of the systems differ
-	Effects    []Effect     `json:"effects"`           // changes of the results, such as p50 and p99
-	Invalid    *Invalid     `json:"invalid"`           // nil if both sides have about as many invalid trials
-	// Where lists the places that can account for the effect, most likely first. It is empty if none changed significantly.
-	Where []Change `json:"where"`
-	// BaseBusy and HeadBusy name the bottleneck of each side in a throughput case. They are nil if nothing is blocked for
-	// long.
-	BaseBusy *Busy `json:"base_busy"`
-	HeadBusy *Busy `json:"head_busy"`
+	// What was compared. A trial is one benchmark run.
+	Name       string `json:"name"`
+	Base       string `json:"base"` // names of the sides
+	Head       string `json:"head"`
+	Paired     bool   `json:"paired"`      // whether the trials ran in back-to-back pairs
+	BaseTrials int    `json:"base_trials"` // number of trials compared
+	HeadTrials int    `json:"head_trials"`
+	Throughput bool   `json:"throughput"` // the results are rates, not latencies
 
-	Code  *Code    `json:"code"`    // nil without CPU profiles
-	Moved []Change `json:"moved"`   // other quantities that changed significantly
-	Same  []Change `json:"same"`    // quantities shown to be unchanged
-	Open  []Change `json:"unclear"` // quantities that need more trials
+	// How the setups of the sides differ.
+	SetupDifferences []Difference `json:"differences"`       // in settings, builds and machines
+	Unequal          string       `json:"unequal,omitempty"` // in delivery guarantees
 
-	TakeProfiles []string `json:"take_profiles,omitempty"` // as in Trials
+	// Step 1: how the results differ.
+	Effects []Effect `json:"effects"` // one per result, such as p50 and p99
+	Invalid *Invalid `json:"invalid"` // nil if both sides have about as many invalid trials
+
+	// Step 2: what is responsible. The bottlenecks are known only for a rate that changed.
+	Where          []Change    `json:"where"`     // places that can account for the effect, most likely first
+	BaseBottleneck *Bottleneck `json:"base_busy"` // nil if nothing is blocked for long
+	HeadBottleneck *Bottleneck `json:"head_busy"` // likewise
+	Code           *Code       `json:"code"`      // functions whose CPU time changed; nil without CPU profiles
+
+	// Step 3: the quantities that are not in Where.
+	Moved   []Change `json:"moved"`   // changed significantly
+	Same    []Change `json:"same"`    // shown to be unchanged
+	Unclear []Change `json:"unclear"` // need more trials
+
+	TakeProfiles []string `json:"take_profiles,omitempty"` // commands that would profile this case
 
 	fanout float64 // subscribers per message
 	unit   string  // unit of work for CPU times: "delivery" or "MB"
@@ -77,48 +88,73 @@ type Effect struct {
 
 // Certain reports whether any result of the cell changed significantly.
 func (c *Cell) Certain() bool {
-	return slices.ContainsFunc(c.Effects, func(e Effect) bool { return e.Finding == Moved })
+	return slices.ContainsFunc(c.Effects, func(e Effect) bool { return e.significant() })
+}
+
+// Explained reports whether the cell has any statistically significant finding: a result, a place
+// or invalid trials.
+func (c *Cell) Explained() bool { return c.Certain() || len(c.Where) > 0 || c.Invalid != nil }
+
+// find returns the change of the named quantity at the given place, or nil if there is none.
+func (c *Cell) find(name, at string) *Change {
+	for _, list := range [][]Change{c.Where, c.Moved, c.Same, c.Unclear} {
+		if i := slices.IndexFunc(list, func(x Change) bool { return x.Name == name && x.At == at }); i >= 0 {
+			return &list[i]
+		}
+	}
+	return nil
 }
 
 // Explain compares two sides, case by case. base and head are their names.
 func Explain(base, head string, cases []Trials) *Explanation {
-	x := &Explanation{Schema: Schema, Base: base, Head: head}
 	numResults := 0 // number of results that are tested together
 	for i := range cases {
 		numResults += len(cases[i].Case.ComparedMetrics())
 	}
+	alphaPerResult := alphaEffect / float64(numResults)
+
+	var cells []Cell
 	for i := range cases {
-		t := &cases[i]
-		x.Cells = append(x.Cells, Cell{
-			Name:         t.Name,
-			Base:         cmp.Or(t.BaseName, base),
-			Head:         cmp.Or(t.HeadName, head),
-			Invalid:      t.invalid(),
-			Paired:       t.Paired,
-			BaseTrials:   len(t.Base),
-			HeadTrials:   len(t.Head),
-			Throughput:   t.Case.MeasuresRate(),
-			TakeProfiles: t.TakeProfiles,
-			Facts:        t.differences(),
-			Effects:      t.effects(alphaEffect / float64(numResults)),
-		})
+		cells = append(cells, newCell(&cases[i], base, head, alphaPerResult))
 	}
-	findEffects(x.Cells)
-	for i := range x.Cells {
-		c := &x.Cells[i]
-		for k := range c.Effects {
-			if slices.Contains(cases[i].Failed, c.Effects[k].Metric) { // an earlier test already proved this regression
-				c.Effects[k].Finding = Moved
-			}
-		}
-		cases[i].explain(c, len(cases)) // fills the rest of the cell
+	setEffectFindings(cells)
+	for i := range cells {
+		cells[i].acceptRegressions(cases[i].KnownWorse)
+		cells[i].findCauses(&cases[i], len(cases))
 	}
-	slices.SortStableFunc(x.Cells, func(a, b Cell) int { return cmp.Compare(b.sortScore(), a.sortScore()) })
-	return x
+	slices.SortStableFunc(cells, func(a, b Cell) int { return cmp.Compare(b.sortScore(), a.sortScore()) })
+	return &Explanation{Schema: Schema, Base: base, Head: head, Cells: cells}
 }
 
-// effects compares the results by which the case is judged. alpha is the significance level per test, for
-// Effect.Detectable.
+// newCell returns a cell with everything that does not depend on the findings of the effects.
+func newCell(t *Trials, base, head string, alphaPerResult float64) Cell {
+	c := Cell{
+		Name:             t.Name,
+		Base:             cmp.Or(t.BaseName, base),
+		Head:             cmp.Or(t.HeadName, head),
+		Paired:           t.Paired,
+		BaseTrials:       len(t.Base),
+		HeadTrials:       len(t.Head),
+		Throughput:       t.Case.MeasuresRate(),
+		SetupDifferences: t.differences(),
+		Effects:          t.effects(alphaPerResult),
+		Invalid:          t.invalid(),
+		Code:             compareProfiles(t.BaseProfiles, t.HeadProfiles),
+		TakeProfiles:     t.TakeProfiles,
+		fanout:           max(1, float64(t.Case.Fanout)),
+	}
+	c.Unequal = t.unequalPromises(c.Base, c.Head)
+	if c.Code != nil {
+		c.Code.Unprofiled = t.unprofiled()
+	}
+	if len(t.Head) > 0 {
+		_, c.unit = workOf(t.Head[0])
+	}
+	return c
+}
+
+// effects compares the results by which the case is judged. alpha is the significance level per
+// test, for Effect.Detectable.
 func (t *Trials) effects(alpha float64) []Effect {
 	var out []Effect
 	for _, m := range t.Case.ComparedMetrics() {
@@ -132,38 +168,54 @@ func (t *Trials) effects(alpha float64) []Effect {
 		}
 		e := Effect{Metric: m, Change: compare(q, s), Detectable: Number(math.NaN())}
 		if s.positive() {
-			e.Detectable = Number(math.Expm1(s.logs().detectable(alpha)))
+			logRatio := s.logs().detectable(alpha)
+			e.Detectable = Number(math.Expm1(logRatio))
 		}
 		out = append(out, e)
 	}
 	return out
 }
 
-// findEffects sets the Finding of every effect. The more results are tested, the more of them differ by chance, so the
-// p-values of all cells are corrected together.
-func findEffects(cells []Cell) {
-	var all []Change
-	for i := range cells {
-		for _, e := range cells[i].Effects {
-			all = append(all, e.Change)
-		}
-	}
-	setFindings(all, alphaEffect)
+// setEffectFindings sets the Finding of every effect. The more results are tested, the more of them
+// differ by chance, so the p-values of all cells are corrected together.
+func setEffectFindings(cells []Cell) {
+	var effects []*Effect
+	var changes []Change // changes[i] is a copy of effects[i].Change
 	for i := range cells {
 		for k := range cells[i].Effects {
-			cells[i].Effects[k].Change, all = all[0], all[1:]
+			e := &cells[i].Effects[k]
+			effects = append(effects, e)
+			changes = append(changes, e.Change)
+		}
+	}
+	setFindings(changes, alphaEffect)
+	for i, e := range effects {
+		e.Change = changes[i]
+	}
+}
+
+// acceptRegressions marks as significant the effects that an earlier test has already proved.
+func (c *Cell) acceptRegressions(proved []runrecord.Metric) {
+	for i := range c.Effects {
+		if slices.Contains(proved, c.Effects[i].Metric) {
+			c.Effects[i].Finding = Moved
 		}
 	}
 }
 
-// sortScore ranks the cell by how clearly its sides differ. An excess of invalid trials on one side weighs most, then a
-// significant effect, then a significant place. The signal-to-noise ratio of the effects breaks ties.
+// sortScore ranks the cell by how clearly its sides differ. An excess of invalid trials on one side
+// weighs most, then a significant effect, then a significant place. The signal-to-noise ratio of
+// the effects breaks ties.
 func (c *Cell) sortScore() float64 {
-	const invalidWeight, effectWeight, placeWeight = 1e9, 1e6, 1e3
+	const (
+		invalidWeight = 1e9
+		effectWeight  = 1e6
+		placeWeight   = 1e3
+	)
 	score := 0.0
 	for i := range c.Effects {
 		effectScore := c.Effects[i].signalToNoise
-		if c.Effects[i].Finding == Moved {
+		if c.Effects[i].significant() {
 			effectScore += effectWeight
 		}
 		score = max(score, effectScore)

@@ -310,7 +310,7 @@ func TestProcessProfiledOnOneSide(t *testing.T) {
 func TestServerWithoutProfile(t *testing.T) {
 	m := newMachine(9)
 	all := pairs(20, func() *runrecord.Record { return m.latency(nil) }, func() *runrecord.Record { return m.latency(nil) })
-	all.Failed = []runrecord.Metric{runrecord.P50}
+	all.KnownWorse = []runrecord.Metric{runrecord.P50}
 	cost := &cputime.Cost{Spent: cputime.Spent{Samples: 100, CPU: time.Second}}
 	all.BaseProfiles = []explain.Profile{{Process: "clients", Work: 1000, Costs: cputime.Costs{{Function: "f"}: cost}}}
 	all.HeadProfiles = all.BaseProfiles
@@ -339,7 +339,7 @@ func TestMachinesDiffer(t *testing.T) {
 		{Kind: "machine", Name: "MTU of the network interface", Base: "1500", Head: "9000"},
 		{Kind: "machine", Name: "net.core.netdev_max_backlog", Base: "1000", Head: "16384"},
 	}
-	if got := x.Cells[0].Facts; !slices.Equal(got, want) {
+	if got := x.Cells[0].SetupDifferences; !slices.Equal(got, want) {
 		t.Errorf("differences %+v, want %+v", got, want)
 	}
 }

@@ -12,39 +12,59 @@ import (
 	"felix/internal/runrecord"
 )
 
-// ReadProfiles reads the CPU profiles that the given trials (benchmark runs) left in the session directory. Trials without
-// profiles are skipped. If a trial's profiles cannot be read, ReadProfiles reports the error through logf and skips the
-// trial.
+// Profile is the CPU profile of one process in one run.
+type Profile struct {
+	Process string
+	File    string  // path of the profile
+	Work    float64 // messages delivered in the run, or MB in a throughput benchmark
+	Costs   cputime.Costs
+}
+
+// ReadProfiles reads the CPU profiles that the given benchmark runs left in the session directory.
+// A run may have none. A run with an unreadable profile is reported through logf and skipped.
 func ReadProfiles(s *runrecord.Session, trials []*runrecord.Record, logf func(format string, args ...any)) []Profile {
 	var all []Profile
 	for _, r := range trials {
-		profiles, err := readTrialProfiles(s.RunDir(r.RunID), r)
+		work, _ := workOf(r)
+		profiles, err := readProfileDir(s.RunDir(r.RunID), work)
 		if err != nil {
 			logf("left out: %v", err)
+			continue
 		}
 		all = append(all, profiles...)
 	}
 	return all
 }
 
-// readTrialProfiles reads the CPU profiles of trial r from dir, which holds one file per profiled process.
-func readTrialProfiles(dir string, r *runrecord.Record) (profiles []Profile, err error) {
+// readProfileDir reads the profiles of one run, which did the given amount of work. dir holds one
+// file per profiled process, such as "broker.cpu.pprof".
+func readProfileDir(dir string, work float64) ([]Profile, error) {
 	fsys := os.DirFS(dir)
-	files, err := fs.Glob(fsys, "*"+cputime.Suffix)
+	names, err := fs.Glob(fsys, "*"+cputime.Suffix)
 	if err != nil {
 		return nil, err
 	}
-	work, _ := workOf(r)
-	for _, file := range files {
-		p := Profile{Process: strings.TrimSuffix(file, cputime.Suffix), File: path.Join(dir, file), Work: work}
-		content, err := fs.ReadFile(fsys, file)
-		if err == nil {
-			p.Costs, err = cputime.ReadCosts(bytes.NewReader(content))
-		}
+	var profiles []Profile
+	for _, name := range names {
+		file := path.Join(dir, name)
+		costs, err := readCosts(fsys, name)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", p.File, err)
+			return nil, fmt.Errorf("%s: %w", file, err)
 		}
-		profiles = append(profiles, p)
+		profiles = append(profiles, Profile{
+			Process: strings.TrimSuffix(name, cputime.Suffix),
+			File:    file,
+			Work:    work,
+			Costs:   costs,
+		})
 	}
 	return profiles, nil
+}
+
+func readCosts(fsys fs.FS, name string) (cputime.Costs, error) {
+	content, err := fs.ReadFile(fsys, name)
+	if err != nil {
+		return nil, err
+	}
+	return cputime.ReadCosts(bytes.NewReader(content))
 }

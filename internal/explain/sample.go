@@ -14,8 +14,12 @@ const (
 	sameWithin = 0.05
 )
 
-// sample holds the values of one quantity, such as a latency, on both sides of a benchmark comparison: base and head. Its
-// methods choose the paired or the unpaired form of each statistical test. All values are finite.
+// sample holds the values of one quantity, such as a latency, on both sides of a benchmark
+// comparison: base and head. All values are finite.
+//
+// Its methods estimate and test the shift, head - base, with rank-based methods. Each method picks
+// the paired or the unpaired form, so callers need not know how the values were measured. To work
+// with the ratio head / base instead, call the same methods on s.logs().
 type sample struct {
 	base, head []float64
 	paired     bool // if set, base[i] and head[i] form a pair, and the slices have equal length
@@ -24,13 +28,13 @@ type sample struct {
 // n returns the number of pairs, or the number of values on the smaller side.
 func (s *sample) n() int { return min(len(s.base), len(s.head)) }
 
-// positive reports whether both sides have values and all values are positive, so that the sides can be compared by ratio.
+// positive reports whether both sides have values and all values are positive, so that the sides
+// can be compared by ratio.
 func (s *sample) positive() bool {
-	notPositive := func(v float64) bool { return v <= 0 }
-	return s.n() > 0 && !slices.ContainsFunc(s.base, notPositive) && !slices.ContainsFunc(s.head, notPositive)
+	return s.n() > 0 && slices.Min(s.base) > 0 && slices.Min(s.head) > 0
 }
 
-// logs returns a copy of s with the logarithm of every value. A shift in the copy is the logarithm of a ratio in s.
+// logs returns a copy of s with the logarithm of every value. s must be positive.
 func (s *sample) logs() *sample {
 	return &sample{base: logarithms(s.base), head: logarithms(s.head), paired: s.paired}
 }
@@ -52,17 +56,18 @@ func (s *sample) differences() []float64 {
 	return ds
 }
 
-// shift estimates head - base, with a confidence interval.
-func (s *sample) shift() (estimate float64, iv stat.Interval) {
+// shift returns the Hodges-Lehmann estimate of head - base, with a confidence interval.
+func (s *sample) shift() (estimate float64, interval stat.Interval) {
 	if s.paired {
-		estimate, iv, _ = stat.HodgesLehmann(s.differences(), confidence)
+		estimate, interval, _ = stat.HodgesLehmann(s.differences(), confidence)
 	} else {
-		estimate, iv, _ = stat.Shift(s.base, s.head, confidence)
+		estimate, interval, _ = stat.Shift(s.base, s.head, confidence)
 	}
-	return estimate, iv
+	return estimate, interval
 }
 
-// test tests whether head - base is less or greater than shift.
+// test returns the p-values of "head - base is less than shift" and "is greater than shift".
+// test(0) therefore tests for any difference.
 func (s *sample) test(shift float64) stat.Test {
 	if s.paired {
 		return stat.SignedRank(s.differences(), shift)
@@ -74,21 +79,29 @@ func (s *sample) test(shift float64) stat.Test {
 	return stat.MannWhitney(shifted, s.base)
 }
 
-// equivalent reports whether head - base is significantly within (-limit, limit), using two one-sided tests.
+// equivalent reports whether head - base is significantly within (-limit, limit), using two
+// one-sided tests.
 func (s *sample) equivalent(limit float64) bool {
 	const alpha = 1 - confidence
-	return s.test(limit).Less <= alpha && s.test(-limit).Greater <= alpha
+	belowUpperLimit := s.test(limit).Less <= alpha
+	aboveLowerLimit := s.test(-limit).Greater <= alpha
+	return belowUpperLimit && aboveLowerLimit
 }
 
-// detectable returns the minimum shift that a two-sided test at level alpha would detect with 80 % probability.
+// detectable returns the minimum shift that a two-sided test at level alpha would detect with 80 %
+// probability.
 func (s *sample) detectable(alpha float64) float64 {
 	const power = 0.8
-	var sd float64
-	if s.paired {
-		sd = stat.StandardDeviation(s.differences())
-	} else {
-		sd = math.Hypot(stat.StandardDeviation(s.base), stat.StandardDeviation(s.head))
-	}
 	oneSidedAlpha := alpha / 2
-	return stat.DetectableShift(s.n(), sd, oneSidedAlpha, power)
+	return stat.DetectableShift(s.n(), s.differenceSD(), oneSidedAlpha, power)
+}
+
+// differenceSD returns the standard deviation of the difference between one value of head and one
+// of base.
+func (s *sample) differenceSD() float64 {
+	if s.paired {
+		return stat.StandardDeviation(s.differences())
+	}
+	// Unpaired values are independent, so their variances add up.
+	return math.Hypot(stat.StandardDeviation(s.base), stat.StandardDeviation(s.head))
 }

@@ -10,35 +10,48 @@ import (
 	"felix/internal/cells"
 )
 
-// WriteText writes the explanation of a benchmark slowdown for a terminal, with labels on the left and wrapped sentences on
-// the right:
+// Layout of the text for a terminal, in characters.
+const (
+	labelWidth = 11
+	lineWidth  = 118 // including the label
+)
+
+// WriteText writes the explanation of a benchmark slowdown for a terminal, with labels on the left
+// and wrapped sentences on the right:
 //
 //	effect     p50 is 11.4 % higher [9.58, 13.4]: 202.8 -> 226.2 us
 //	           p99 is 15.5 % higher [11.3, 20.5]: 455.6 -> 542.5 us
 //	where      broker ingress takes 20.3 us longer [20.2, 20.3], of 23.1 us in all: 1.06 -> 21.3 us
 func (x *Explanation) WriteText(w io.Writer) error {
-	const labelWidth, lineWidth = 11, 118
 	var b strings.Builder
-	for _, paragraph := range x.Words() {
-		label := paragraph.Label
-		for _, sentence := range paragraph.Lines {
-			sentence = cells.Clean(sentence)
-			lines := []string{sentence}
-			if paragraph.Label != nextLabel { // commands are not wrapped, so that they can be copied
-				lines = wrap(sentence, lineWidth-labelWidth)
-			}
-			for _, line := range lines {
-				fmt.Fprintf(&b, "%-*s%s\n", labelWidth, label, line)
-				label = "" // only the first line of a paragraph is labelled
-			}
+	for _, p := range x.Paragraphs() {
+		label := p.Label
+		for _, line := range p.terminalLines() {
+			fmt.Fprintf(&b, "%-*s%s\n", labelWidth, label, line)
+			label = "" // only the first line of a paragraph is labelled
 		}
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// wrap breaks text at spaces into lines of at most width runes, and indents all lines but the first. It never splits a
-// word.
+// terminalLines returns the paragraph's text, wrapped to fit beside the label. Commands are not
+// wrapped, so that they can be copied.
+func (p Paragraph) terminalLines() []string {
+	var lines []string
+	for _, sentence := range p.Lines {
+		text := cells.Clean(sentence)
+		if p.holdsCommands() {
+			lines = append(lines, text)
+		} else {
+			lines = append(lines, wrap(text, lineWidth-labelWidth)...)
+		}
+	}
+	return lines
+}
+
+// wrap breaks text at spaces into lines of at most width runes, and indents all lines but the
+// first. It never splits a word.
 func wrap(text string, width int) []string {
 	var lines []string
 	line := ""
@@ -56,27 +69,36 @@ func wrap(text string, width int) []string {
 	return append(lines, line)
 }
 
-// WriteMarkdown writes the explanation as a Markdown list, for the summary of a CI step.
+// WriteMarkdown writes the explanation for the summary of a CI step. Each paragraph is a list item,
+// with its further sentences nested under the first.
 func (x *Explanation) WriteMarkdown(w io.Writer) error {
 	var b strings.Builder
 	b.WriteString("\n### Why\n\n")
-	for _, paragraph := range x.Words() {
-		for i, sentence := range paragraph.Lines {
-			text := cells.Clean(sentence)
-			if paragraph.Label == nextLabel { // format commands as code
-				text = "`" + text + "`"
-			} else {
-				text = cells.Escape(text)
-			}
+	for _, p := range x.Paragraphs() {
+		for i, line := range p.markdownLines() {
 			if i == 0 {
-				fmt.Fprintf(&b, "- **%s** %s\n", paragraph.Label, text)
+				fmt.Fprintf(&b, "- **%s** %s\n", p.Label, line)
 			} else {
-				fmt.Fprintf(&b, "  - %s\n", text)
+				fmt.Fprintf(&b, "  - %s\n", line)
 			}
 		}
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// markdownLines returns the paragraph's text with Markdown syntax escaped, or its commands as code.
+func (p Paragraph) markdownLines() []string {
+	var lines []string
+	for _, sentence := range p.Lines {
+		text := cells.Clean(sentence)
+		if p.holdsCommands() {
+			lines = append(lines, "`"+text+"`")
+		} else {
+			lines = append(lines, cells.Escape(text))
+		}
+	}
+	return lines
 }
 
 // WriteJSON writes the explanation as one JSON document, including the details that the text omits.

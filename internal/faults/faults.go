@@ -1,13 +1,14 @@
-// Package faults keeps docs/reliability.md consistent with the tests. It lists the faults that can affect the broker,
-// its clients and the benchmark, each with the symptom that a user sees and the test that demonstrates it.
+// Package faults keeps docs/reliability.md consistent with the tests. Tables lists the faults that
+// can affect the broker, its clients and the benchmark, each with the symptom that a user sees and
+// the test that demonstrates it.
 //
-// The tables in the documentation are generated from this list, and Run checks a test's subtests against the same list,
-// so the documentation promises only tested behaviour. Only tests import this package.
+// Markdown generates the tables in the documentation from this list, and Run checks a test's
+// subtests against the same list, so the documentation promises only tested behaviour. Only tests
+// import this package.
 package faults
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -20,27 +21,38 @@ type Fault struct {
 	Test    string // name of the test function, which may cover several faults
 }
 
-// A Table is a group of related faults, shown as one table in docs/reliability.md. See Tables for the full list.
+// A Table is a group of related faults, shown as one table in docs/reliability.md.
 type Table struct {
 	Title  string
 	Faults []Fault
 }
 
-// Run runs one subtest for each fault that is listed for the calling test in package pkg, in table order. The subtests
-// map is keyed by Fault.Name. The test fails if a fault has no subtest, or a subtest has no fault.
+// Run runs one subtest for each fault that Tables lists for the calling test in package pkg, in
+// table order. subtests is keyed by Fault.Name:
+//
+//	func TestNetworkFaults(t *testing.T) {
+//		faults.Run(t, "latencydemo/internal/trial", map[string]func(*testing.T){
+//			"datagrams arrive twice": func(t *testing.T) { ... },
+//			...
+//		})
+//	}
+//
+// The test fails if a fault has no subtest, or a subtest has no fault.
 func Run(t *testing.T, pkg string, subtests map[string]func(*testing.T)) {
 	t.Helper()
-	faults := faultsOf(pkg, t.Name())
-	for _, f := range faults {
-		if subtest := subtests[f.Name]; subtest != nil {
-			t.Run(f.Name, subtest)
-		} else {
-			t.Errorf("internal/faults promises a test of %q: this one has none", f.Name)
+	listed := map[string]bool{}
+	for _, f := range faultsOf(pkg, t.Name()) {
+		listed[f.Name] = true
+		subtest := subtests[f.Name]
+		if subtest == nil {
+			t.Errorf("fault %q is listed in internal/faults but has no subtest", f.Name)
+			continue
 		}
+		t.Run(f.Name, subtest)
 	}
 	for name := range subtests {
-		if !slices.ContainsFunc(faults, func(f Fault) bool { return f.Name == name }) {
-			t.Errorf("%q is tested here and has no row in internal/faults", name)
+		if !listed[name] {
+			t.Errorf("subtest %q is not listed in internal/faults", name)
 		}
 	}
 }
@@ -62,9 +74,12 @@ func faultsOf(pkg, test string) []Fault {
 func Markdown() string {
 	var b strings.Builder
 	for _, table := range Tables {
-		fmt.Fprintf(&b, "### %s\n\n| fault | what you see | test |\n|---|---|---|\n", table.Title)
+		fmt.Fprintf(&b, "### %s\n\n", table.Title)
+		b.WriteString("| fault | what you see | test |\n")
+		b.WriteString("|---|---|---|\n")
 		for _, f := range table.Faults {
-			fmt.Fprintf(&b, "| %s | %s | `%s` in `%s/` |\n", escape(f.Name), escape(f.Seen), f.Test, f.Package)
+			test := fmt.Sprintf("`%s` in `%s/`", f.Test, f.Package)
+			fmt.Fprintf(&b, "| %s | %s | %s |\n", escape(f.Name), escape(f.Seen), test)
 		}
 		b.WriteString("\n")
 	}

@@ -9,7 +9,7 @@ import "math/bits"
 // The buffer doubles when full and never shrinks, so the caller must limit the number of elements.
 // Pointers returned by Front, Back and At are valid until the next Push or Pop.
 type Queue[T any] struct {
-	buf  []T // the length is 0 or a power of two, so an index wraps with &(len(buf)-1)
+	buf  []T // the length is 0 or a power of two
 	head int // index of the oldest element
 	n    int // number of elements
 }
@@ -29,13 +29,9 @@ func (q *Queue[T]) Len() int { return q.n }
 // Push adds v as the newest element.
 func (q *Queue[T]) Push(v T) {
 	if q.n == len(q.buf) {
-		bigger := make([]T, max(minCapacity, 2*len(q.buf)))
-		for i := range q.n {
-			bigger[i] = q.buf[(q.head+i)&(len(q.buf)-1)]
-		}
-		q.buf, q.head = bigger, 0
+		q.grow()
 	}
-	q.buf[(q.head+q.n)&(len(q.buf)-1)] = v
+	q.buf[q.index(q.n)] = v
 	q.n++
 }
 
@@ -44,7 +40,7 @@ func (q *Queue[T]) Pop() T {
 	var zero T
 	v := q.buf[q.head]
 	q.buf[q.head] = zero // drop the buffer's reference, for the garbage collector
-	q.head = (q.head + 1) & (len(q.buf) - 1)
+	q.head = q.index(1)
 	q.n--
 	return v
 }
@@ -53,7 +49,21 @@ func (q *Queue[T]) Pop() T {
 func (q *Queue[T]) Front() *T { return &q.buf[q.head] }
 
 // Back returns a pointer to the newest element. The queue must not be empty.
-func (q *Queue[T]) Back() *T { return &q.buf[(q.head+q.n-1)&(len(q.buf)-1)] }
+func (q *Queue[T]) Back() *T { return &q.buf[q.index(q.n-1)] }
 
 // At returns a pointer to the element at position i, where 0 is the oldest. i must be less than Len.
-func (q *Queue[T]) At(i int) *T { return &q.buf[(q.head+i)&(len(q.buf)-1)] }
+func (q *Queue[T]) At(i int) *T { return &q.buf[q.index(i)] }
+
+// index returns the index in buf of position i in the queue. The length of buf is a power of two,
+// so the mask wraps the index without a division.
+func (q *Queue[T]) index(i int) int { return (q.head + i) & (len(q.buf) - 1) }
+
+// grow doubles the buffer, and moves the oldest element to index 0.
+func (q *Queue[T]) grow() {
+	bigger := make([]T, max(minCapacity, 2*len(q.buf)))
+	for i := range q.n {
+		bigger[i] = q.buf[q.index(i)]
+	}
+	q.buf = bigger
+	q.head = 0
+}

@@ -9,13 +9,14 @@ import (
 	"felix/internal/verdict"
 )
 
-// Explain analyses a finished A/B benchmark to find out why head is slower than base. base and head name two of the arms
-// (program versions) that session s compared.
+// Explain analyses a finished A/B benchmark to find out why head is slower than base. base and head
+// name two of the arms, the program versions that session s compared.
 //
-// Regressions found by the gate (the pass/fail check) are taken as established. If the session has CPU profiles, the
-// explanation also names the functions responsible. Skipped input is reported through logf.
+// Regressions for which the benchmark failed are taken as established. If the session has CPU
+// profiles, the explanation also names the functions responsible. Skipped input is reported through
+// logf.
 func Explain(s *runrecord.Session, base, head string, logf func(format string, args ...any)) (*explain.Explanation, error) {
-	x, err := ReadExperiment(s.Dir)
+	experiment, err := ReadExperiment(s.Dir)
 	if err != nil {
 		return nil, err
 	}
@@ -23,113 +24,155 @@ func Explain(s *runrecord.Session, base, head string, logf func(format string, a
 	if err != nil {
 		return nil, err
 	}
-	names := x.ArmNames()
-	for _, name := range []string{base, head} {
-		if !slices.Contains(names, name) {
-			return nil, fmt.Errorf("%s has no arm %q: want two of %v", s.Dir, name, names)
+	in := &explainInput{session: s, experiment: experiment, base: base, head: head, logf: logf}
+	if err := in.checkArms(); err != nil {
+		return nil, err
+	}
+	if err := in.addTrials(records); err != nil {
+		return nil, err
+	}
+	if err := in.addProfiles(); err != nil {
+		return nil, err
+	}
+	in.addVerdict(Judge(experiment, experiment.Spec, records))
+
+	explanation := explain.Explain(base, head, in.cells)
+	explanation.ProfileCommand = "matrix ab --explain --resume " + s.Dir // the command that would add CPU profiles
+	return explanation, nil
+}
+
+// explainInput collects from a session what package explain needs to compare two arms.
+type explainInput struct {
+	session    *runrecord.Session
+	experiment *Experiment
+	base, head string // names of the arms
+	logf       func(format string, args ...any)
+
+	cells []explain.Trials // the result; a cell holds the trials of one workload
+}
+
+// checkArms returns an error unless the session has both arms.
+func (in *explainInput) checkArms() error {
+	arms := in.experiment.ArmNames()
+	for _, name := range []string{in.base, in.head} {
+		if !slices.Contains(arms, name) {
+			return fmt.Errorf("%s has no arm %q: want two of %v", in.session.Dir, name, arms)
 		}
 	}
-	cells, err := verdict.Rounds(x.Counted(records), names, x.ArmFactors...)
+	return nil
+}
+
+// addTrials groups the records into cells, and pairs the trials of base and head in each.
+func (in *explainInput) addTrials(records []*runrecord.Record) error {
+	x := in.experiment
+	cells, err := verdict.Rounds(x.Counted(records), x.ArmNames(), x.ArmFactors...)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var trials []explain.Trials // one element per cell (benchmark case)
 	for i := range cells {
-		pairs := cells[i].Between(base, head)
-		trials = append(trials, explain.PairsOf(&pairs))
+		pairs := cells[i].Between(in.base, in.head)
+		in.cells = append(in.cells, explain.PairsOf(&pairs))
 	}
-	if err := addProfiles(trials, s, x, base, head, logf); err != nil {
-		return nil, err
-	}
-	// Reuse the gate's verdict only if it answers the same question: is the second of two arms worse than the first? A verdict
-	// on three or more arms is reached differently.
-	if result, ok := Judge(x, x.Spec, records).(TwoArms); ok && base == names[0] {
-		markWorse(trials, result.Verdict)
-		trials = append(trials, slowVersusFast(trials, result.Verdict)...)
-	}
-	e := explain.Explain(base, head, trials)
-	e.Profile = "matrix ab --explain --resume " + s.Dir // the command that would add CPU profiles
-	return e, nil
+	return nil
 }
 
-// markWorse copies the gate's findings into trials: the metrics that regressed, and the cells in which only head has invalid
-// trials.
-func markWorse(trials []explain.Trials, v *verdict.Verdict) {
-	for _, m := range v.Metrics {
-		if m.Outcome == verdict.Fail {
-			t := trialsOf(trials, m.Cell)
-			t.Failed = append(t.Failed, m.Metric)
+// cell returns the cell with the given name, or nil if there is none.
+func (in *explainInput) cell(name string) *explain.Trials {
+	for i := range in.cells {
+		if in.cells[i].Name == name {
+			return &in.cells[i]
 		}
 	}
-	// A single cell may have too few invalid trials to be significant, so also test the sum over all cells.
-	var total verdict.CellDrops
-	for i := range v.Dropped {
-		total.Base.Invalid += v.Dropped[i].Base.Invalid
-		total.Head.Invalid += v.Dropped[i].Head.Invalid
-	}
-	for i := range v.Dropped {
-		d := &v.Dropped[i]
-		contributesToTotal := total.OnlyInHead() && d.Head.Invalid > 0
-		if d.OnlyInHead() || contributesToTotal {
-			trialsOf(trials, d.Cell).OnlyHeadInvalid = true
-		}
-	}
+	return nil
 }
 
-// trialsOf returns the trials of the named cell, which must exist. Every cell in the verdict does, because the verdict and
-// trials are computed from the same records.
-func trialsOf(trials []explain.Trials, cell string) *explain.Trials {
-	return &trials[slices.IndexFunc(trials, func(t explain.Trials) bool { return t.Name == cell })]
-}
-
-// slowVersusFast handles intermittent regressions, where some of head's trials are much slower than the rest and base has
-// hardly any such trials. For each affected cell it returns an extra comparison: head's slow trials against head's fast trials.
-func slowVersusFast(trials []explain.Trials, v *verdict.Verdict) []explain.Trials {
-	var out []explain.Trials
-	for _, m := range v.Modes {
-		if !m.Regression {
-			continue
-		}
-		cell := trialsOf(trials, m.Cell)
-		metric := cell.Case.ComparedMetrics()[0]    // the cell's main metric, to which m.Limit refers
-		slowBelow := metric.Speed(float64(m.Limit)) // Speed converts any metric so that higher is better
-		t := explain.Trials{
-			Name: cell.Name, Case: cell.Case, BaseName: "its fast trials", HeadName: "the slow trials of head",
-			Failed: []runrecord.Metric{metric},
-		}
-		for _, r := range cell.Head {
-			if metric.Speed(metric.Value(r)) < slowBelow {
-				t.Head = append(t.Head, r)
-			} else {
-				t.Base = append(t.Base, r)
-			}
-		}
-		out = append(out, t)
-	}
-	return out
-}
-
-// addProfiles attaches the session's CPU profiles of base and head to the matching cells. It skips unreadable profiles.
-func addProfiles(
-	trials []explain.Trials, s *runrecord.Session, x *Experiment, base, head string, logf func(format string, args ...any),
-) error {
-	records, err := runrecord.NewSessionReader(logf).All(s, runrecord.ProfiledFile)
+// addProfiles attaches the CPU profiles of base and head to their cells. It skips unreadable profiles.
+func (in *explainInput) addProfiles() error {
+	records, err := runrecord.NewSessionReader(in.logf).All(in.session, runrecord.ProfiledFile)
 	if err != nil {
 		return err
 	}
 	for _, r := range records {
-		cell := verdict.CellName(r, x.ArmFactors...)
-		i := slices.IndexFunc(trials, func(t explain.Trials) bool { return t.Name == cell })
-		if i < 0 || r.Arm == nil || !r.Valid {
+		cell := in.cell(verdict.CellName(r, in.experiment.ArmFactors...))
+		if cell == nil || r.Arm == nil || !r.Valid {
 			continue
 		}
-		profiles := explain.ReadProfiles(s, []*runrecord.Record{r}, logf)
+		profiles := explain.ReadProfiles(in.session, []*runrecord.Record{r}, in.logf)
 		switch *r.Arm {
-		case base:
-			trials[i].BaseProfiles = append(trials[i].BaseProfiles, profiles...)
-		case head:
-			trials[i].HeadProfiles = append(trials[i].HeadProfiles, profiles...)
+		case in.base:
+			cell.BaseProfiles = append(cell.BaseProfiles, profiles...)
+		case in.head:
+			cell.HeadProfiles = append(cell.HeadProfiles, profiles...)
 		}
 	}
 	return nil
+}
+
+// addVerdict adds the findings of the pass/fail check, but only if it answered the same question:
+// is the second of two arms worse than the first? A verdict on more arms is reached differently.
+//
+// Every cell that the verdict names exists in in.cells, because both come from the same records.
+func (in *explainInput) addVerdict(result Result) {
+	v, ok := result.(TwoArms)
+	if !ok || in.base != in.experiment.Arms[0].Name {
+		return
+	}
+	in.markFailedMetrics(v.Metrics)
+	in.markInvalidInHead(v.Dropped)
+	for _, mode := range v.Modes {
+		if mode.Regression {
+			extraCell := slowVersusFast(in.cell(mode.Cell), float64(mode.Limit))
+			in.cells = append(in.cells, extraCell)
+		}
+	}
+}
+
+func (in *explainInput) markFailedMetrics(metrics []verdict.MetricResult) {
+	for _, m := range metrics {
+		if m.Outcome == verdict.Fail {
+			cell := in.cell(m.Cell)
+			cell.KnownWorse = append(cell.KnownWorse, m.Metric)
+		}
+	}
+}
+
+// markInvalidInHead marks the cells in which only head has invalid trials. A single cell may have
+// too few of them to be significant, so the sum over all cells is tested too.
+func (in *explainInput) markInvalidInHead(drops []verdict.CellDrops) {
+	var total verdict.CellDrops
+	for _, d := range drops {
+		total.Base.Invalid += d.Base.Invalid
+		total.Head.Invalid += d.Head.Invalid
+	}
+	for _, d := range drops {
+		contributesToTotal := total.OnlyInHead() && d.Head.Invalid > 0
+		if d.OnlyInHead() || contributesToTotal {
+			in.cell(d.Cell).OnlyHeadInvalid = true
+		}
+	}
+}
+
+// slowVersusFast returns a comparison of head's slow trials with head's fast trials. It explains an
+// intermittent regression, in which only some trials are slow and the median hardly moves. A trial
+// is slow if the cell's main metric is worse than limit.
+func slowVersusFast(cell *explain.Trials, limit float64) explain.Trials {
+	mainMetric := cell.Case.ComparedMetrics()[0]
+	minSpeed := mainMetric.Speed(limit) // Speed converts any metric so that higher is better
+	var slow, fast []*runrecord.Record
+	for _, r := range cell.Head {
+		if mainMetric.Speed(mainMetric.Value(r)) < minSpeed {
+			slow = append(slow, r)
+		} else {
+			fast = append(fast, r)
+		}
+	}
+	return explain.Trials{
+		Name:       cell.Name,
+		Case:       cell.Case,
+		BaseName:   "its fast trials",
+		HeadName:   "the slow trials of head",
+		Base:       fast,
+		Head:       slow,
+		KnownWorse: []runrecord.Metric{mainMetric},
+	}
 }

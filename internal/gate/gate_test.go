@@ -20,7 +20,7 @@ import (
 var now = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 
 func TestBuiltInGate(t *testing.T) {
-	g, err := gate.Parse(presets.GateName, presets.Gate(), now)
+	g, err := gate.Parse(presets.GateFileName, presets.Gate(), now)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,8 @@
-// Package gate reads and writes the files of a performance gate, and formats its result. A gate compares two versions of a
-// program, base (old) and head (new), and fails if head is slower with statistical significance. The command matrix runs gates,
-// and the command analysis judges their saved records again. The statistics are in package verdict.
+// Package gate reads and writes the files of a performance gate, and formats its result.
+//
+// A gate compares an old version of a program, base, with a new version, head. It fails if head is
+// slower with statistical significance. The command matrix runs gates, and the command analysis
+// judges their saved records again. The statistics are in package verdict.
 package gate
 
 import (
@@ -9,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -20,7 +21,6 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/settings"
 	"felix/internal/verdict"
-	"felix/internal/workload"
 )
 
 // Gate is a parsed gate file, which says what to measure and when to fail. For example:
@@ -31,8 +31,8 @@ import (
 type Gate struct {
 	Name  string       // path of the file
 	Why   string       // purpose of the gate; may be empty
-	Grids []string     // built-in names or file paths of grids, which are lists of cells (benchmark cases)
-	Only  []string     // optional cell filters, such as "fanout=10" or "fanout=1,10"
+	Grids []string     // the lists of workloads to measure, by built-in name or file path
+	Only  []string     // optional workload filters, such as "fanout=10" or "fanout=1,10"
 	Spec  verdict.Spec // how to judge the results
 }
 
@@ -45,8 +45,9 @@ func Load(name string, now time.Time) (*Gate, error) {
 	return Parse(name, text, now)
 }
 
-// Parse parses a gate from YAML. Missing keys get the defaults of package verdict. Unknown keys, invalid values and waivers
-// that have expired by the time now are errors. Error messages are prefixed with name.
+// Parse parses a gate from YAML. Missing keys get the defaults of package verdict. Unknown keys,
+// invalid values and waivers that have expired by the time now are errors. Error messages are
+// prefixed with name.
 func Parse(name string, text []byte, now time.Time) (*Gate, error) {
 	g, err := parse(text, now)
 	if err != nil {
@@ -57,18 +58,11 @@ func Parse(name string, text []byte, now time.Time) (*Gate, error) {
 }
 
 func parse(text []byte, now time.Time) (*Gate, error) {
-	text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf")) // a byte order mark, which some editors write
-	d := yaml.NewDecoder(bytes.NewReader(text))
-	var doc yaml.Node
-	if err := d.Decode(&doc); errors.Is(err, io.EOF) {
-		return nil, errors.New("the file is empty: want at least grids")
-	} else if err != nil {
+	doc, err := singleDocument(text)
+	if err != nil {
 		return nil, err
 	}
-	if err := d.Decode(&yaml.Node{}); !errors.Is(err, io.EOF) {
-		return nil, errors.New("the file has more than one YAML document: want one")
-	}
-	if err := checkKeys(doc.Content[0], "a gate", keysOf(reflect.TypeFor[file]())); err != nil {
+	if err := checkKeys(doc.Content[0], "a gate", keysOf[file]()); err != nil {
 		return nil, err
 	}
 	var f file
@@ -82,10 +76,34 @@ func parse(text []byte, now time.Time) (*Gate, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Gate{Why: strings.Join(strings.Fields(f.Why), " "), Grids: f.Grids, Only: f.Only, Spec: spec}, nil
+	return &Gate{
+		Why:   strings.Join(strings.Fields(f.Why), " "), // on one line
+		Grids: f.Grids,
+		Only:  f.Only,
+		Spec:  spec,
+	}, nil
 }
 
-// file is the YAML form of a gate. Pointer fields distinguish an explicit zero from a missing key.
+// singleDocument parses text, which must hold exactly one YAML document.
+func singleDocument(text []byte) (*yaml.Node, error) {
+	const byteOrderMark = "\xef\xbb\xbf" // some editors write one
+	d := yaml.NewDecoder(bytes.NewReader(bytes.TrimPrefix(text, []byte(byteOrderMark))))
+	var doc yaml.Node
+	err := d.Decode(&doc)
+	if errors.Is(err, io.EOF) {
+		return nil, errors.New("the file is empty: want at least grids")
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := d.Decode(&yaml.Node{}); !errors.Is(err, io.EOF) {
+		return nil, errors.New("the file has more than one YAML document: want one")
+	}
+	return &doc, nil
+}
+
+// file is the YAML form of a gate. Its fields are documented in Gate and verdict.Spec. Pointer
+// fields distinguish an explicit zero from a missing key.
 type file struct {
 	Why              string             `yaml:"why"`
 	Grids            []string           `yaml:"grids"`
@@ -103,7 +121,7 @@ type file struct {
 	SentinelOptional bool               `yaml:"sentinel_optional"`
 }
 
-// waiver accepts a known regression of one metric in one cell until an expiry date.
+// waiver accepts a known regression of one metric in one workload until an expiry date.
 type waiver struct {
 	Metric  string  `yaml:"metric"`
 	Cell    string  `yaml:"cell"`
@@ -112,61 +130,27 @@ type waiver struct {
 	Expiry  string  `yaml:"expiry"` // first day on which the waiver no longer applies, such as 2027-01-31
 }
 
-// keysOf returns the YAML keys of a struct type. Every field must have a yaml tag.
-func keysOf(t reflect.Type) []string {
-	var keys []string
-	for i := range t.NumField() {
-		keys = append(keys, t.Field(i).Tag.Get("yaml"))
-	}
-	return keys
-}
-
-// checkKeys returns an error if the mapping n, or a waiver in it, has an unknown key. keys lists the valid keys of n. subject
-// describes n in error messages, for example "a gate".
-func checkKeys(n *yaml.Node, subject string, keys []string) error {
-	if n.Kind != yaml.MappingNode {
-		return fmt.Errorf("line %d: %s: want lines of key: value", n.Line, subject)
-	}
-	for i := 0; i+1 < len(n.Content); i += 2 { // keys and values alternate
-		k, v := n.Content[i], n.Content[i+1]
-		if !slices.Contains(keys, k.Value) {
-			hint := ""
-			if nearest := settings.Nearest(k.Value, keys); nearest != "" {
-				hint = fmt.Sprintf(" (nearest: %s)", nearest)
-			}
-			return fmt.Errorf("line %d: unknown key %q of %s%s", k.Line, k.Value, subject, hint)
-		}
-		if k.Value == "waivers" && v.Kind == yaml.SequenceNode {
-			for _, w := range v.Content {
-				if err := checkKeys(w, "a waiver", keysOf(reflect.TypeFor[waiver]())); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	return nil
-}
-
 // spec converts the file's pass/fail rules to a verdict.Spec and validates them.
 func (f *file) spec(now time.Time) (verdict.Spec, error) {
 	s := verdict.Spec{
-		Looks: f.Looks, AllowMissing: f.AllowMissing, NoiseFloor: f.NoiseFloor, SentinelOptional: f.SentinelOptional, Now: now,
+		Looks:            f.Looks,
+		AllowMissing:     f.AllowMissing,
+		NoiseFloor:       f.NoiseFloor,
+		SentinelOptional: f.SentinelOptional,
+		Now:              now,
 	}
-	for _, number := range []struct {
-		key   string
-		value *float64 // nil if the key is missing
-		field *float64 // destination in s
-	}{
-		{"alpha", f.Alpha, &s.Alpha}, {"fail_margin", f.FailMargin, &s.FailMargin},
-		{"pass_margin", f.PassMargin, &s.PassMargin}, {"max_dropped", f.MaxDropped, &s.MaxDropped},
-	} {
-		if number.value == nil {
-			continue // the field stays 0, which means the default
-		}
-		if *number.value == 0 {
-			return s, fmt.Errorf("%s 0: want more than 0", number.key)
-		}
-		*number.field = *number.value
+	var err error
+	if s.Alpha, err = nonZero("alpha", f.Alpha); err != nil {
+		return s, err
+	}
+	if s.FailMargin, err = nonZero("fail_margin", f.FailMargin); err != nil {
+		return s, err
+	}
+	if s.PassMargin, err = nonZero("pass_margin", f.PassMargin); err != nil {
+		return s, err
+	}
+	if s.MaxDropped, err = nonZero("max_dropped", f.MaxDropped); err != nil {
+		return s, err
 	}
 	for _, m := range f.Metrics {
 		s.Metrics = append(s.Metrics, runrecord.Metric(m))
@@ -176,62 +160,80 @@ func (f *file) spec(now time.Time) (verdict.Spec, error) {
 			return s, err
 		}
 	}
-	for i, w := range f.Waivers {
-		expiry, err := time.Parse(time.DateOnly, w.Expiry)
-		if err != nil {
-			return s, fmt.Errorf("waiver %d: expiry %q: want a day such as 2027-01-31", i+1, w.Expiry)
-		}
-		s.Waivers = append(s.Waivers, verdict.Waiver{
-			Metric: runrecord.Metric(w.Metric), Cell: w.Cell, Ceiling: w.Ceiling, Reason: w.Reason, Expiry: expiry,
-		})
+	if s.Waivers, err = parseWaivers(f.Waivers); err != nil {
+		return s, err
 	}
-	_, err := s.Resolve() // validate only; the defaults are filled in when the gate is judged
+	_, err = s.Resolve() // validate only; the defaults are filled in when the gate is judged
 	return s, err
 }
 
-// Grid merges the gate's grids into one grid of the cells that match g.Only. It fails if no cell matches. find loads a grid by
-// name or path. set holds overrides for all cells, such as "payload=256".
-func (g *Gate) Grid(find func(name string) (*workload.Grid, error), set ...string) (*workload.Grid, error) {
-	merged := &workload.Grid{Name: "gate", Why: g.Why}
-	var noMatch error
-	for _, name := range g.Grids {
-		grid, err := find(g.path(name))
-		if err != nil {
-			return nil, err
-		}
-		if err := grid.Select(set, nil); err != nil {
-			return nil, err
-		}
-		if err := grid.Select(nil, g.Only); err != nil {
-			noMatch = err // another grid may have a cell that matches
-			continue
-		}
-		for _, c := range grid.Cells {
-			if len(g.Grids) > 1 { // cells of different grids may have the same name
-				c.Name = grid.Name + " " + c.Name
-			}
-			merged.Cells = append(merged.Cells, c)
-		}
+// nonZero returns the value of an optional key, or 0 if the key is missing. A verdict.Spec reads 0
+// as "use the default", so an explicit 0 is an error.
+func nonZero(key string, value *float64) (float64, error) {
+	if value == nil {
+		return 0, nil
 	}
-	if len(merged.Cells) == 0 && noMatch != nil {
-		return nil, noMatch
+	if *value == 0 {
+		return 0, fmt.Errorf("%s 0: want more than 0", key)
 	}
-	if len(merged.Cells) == 0 {
-		return nil, errors.New("no cell matches the key only")
-	}
-	merged.Digest = workload.Digest(merged.Cells)
-	return merged, nil
+	return *value, nil
 }
 
-// path resolves the name of a grid file, first against the working directory and then against the gate file's directory. If
-// neither file exists, it returns name unchanged, because name may refer to a built-in grid.
-func (g *Gate) path(name string) string {
-	if _, err := os.Stat(name); err == nil || filepath.IsAbs(name) {
-		return name
+func parseWaivers(waivers []waiver) ([]verdict.Waiver, error) {
+	var parsed []verdict.Waiver
+	for i, w := range waivers {
+		expiry, err := time.Parse(time.DateOnly, w.Expiry)
+		if err != nil {
+			return nil, fmt.Errorf("waiver %d: expiry %q: want a day such as 2027-01-31", i+1, w.Expiry)
+		}
+		parsed = append(parsed, verdict.Waiver{
+			Metric:  runrecord.Metric(w.Metric),
+			Cell:    w.Cell,
+			Ceiling: w.Ceiling,
+			Reason:  w.Reason,
+			Expiry:  expiry,
+		})
 	}
-	nextToGate := filepath.Join(filepath.Dir(g.Name), name)
-	if _, err := os.Stat(nextToGate); err != nil {
-		return name
+	return parsed, nil
+}
+
+// checkKeys returns an error if the mapping n, or a waiver in it, has an unknown key. Unlike the
+// check of the YAML decoder, it suggests the nearest valid key. subject describes n in error
+// messages, for example "a gate".
+func checkKeys(n *yaml.Node, subject string, validKeys []string) error {
+	if n.Kind != yaml.MappingNode {
+		return fmt.Errorf("line %d: %s: want lines of key: value", n.Line, subject)
 	}
-	return nextToGate
+	for i := 0; i+1 < len(n.Content); i += 2 { // keys and values alternate
+		key, value := n.Content[i], n.Content[i+1]
+		if !slices.Contains(validKeys, key.Value) {
+			return unknownKeyError(key, subject, validKeys)
+		}
+		if key.Value == "waivers" && value.Kind == yaml.SequenceNode {
+			for _, w := range value.Content {
+				if err := checkKeys(w, "a waiver", keysOf[waiver]()); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func unknownKeyError(key *yaml.Node, subject string, validKeys []string) error {
+	hint := ""
+	if nearest := settings.Nearest(key.Value, validKeys); nearest != "" {
+		hint = fmt.Sprintf(" (nearest: %s)", nearest)
+	}
+	return fmt.Errorf("line %d: unknown key %q of %s%s", key.Line, key.Value, subject, hint)
+}
+
+// keysOf returns the YAML keys of the struct type T. Every field must have a yaml tag.
+func keysOf[T any]() []string {
+	t := reflect.TypeFor[T]()
+	var keys []string
+	for i := range t.NumField() {
+		keys = append(keys, t.Field(i).Tag.Get("yaml"))
+	}
+	return keys
 }

@@ -7,37 +7,46 @@ import (
 	"strings"
 )
 
-// writeMarkdown writes the result of a performance gate for a CI summary or a pull request comment. The output is a headline,
-// the main reasons, an optional text chart (picture) and an optional collapsed section with the full tables (figures). An empty
-// picture or figures is omitted.
-func writeMarkdown(w io.Writer, r Result, picture, figures string) error {
-	const maxReasonLines = 4
+// maxMarkdownBytes is the size beyond which tables and lists are cut short, because CI systems
+// reject very long summaries.
+const maxMarkdownBytes = 800 << 10
+
+// markdownReport is the result of a performance gate as a CI summary or a pull request comment.
+type markdownReport struct {
+	result  Result // gives the headline and the reasons
+	chart   string // optional preformatted text
+	details string // optional Markdown, collapsed until the reader opens it
+}
+
+func (r markdownReport) write(w io.Writer) error {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "### %s\n\n", escape(r.Headline()))
-	_, reasons := r.Why()
-	shown := reasons
-	if len(reasons) > maxReasonLines {
-		shown = reasons[:maxReasonLines-1] // leave one line for "and N more reasons"
+	fmt.Fprintf(&b, "### %s\n\n", escape(r.result.Headline()))
+	_, reasons := r.result.Why()
+	markdownReasons(&b, reasons)
+	if r.chart != "" {
+		fmt.Fprintf(&b, "\n```text\n%s```\n", r.chart)
 	}
-	for _, reason := range shown {
-		fmt.Fprintf(&b, "- %s\n", escape(reason))
-	}
-	if omitted := len(reasons) - len(shown); omitted > 0 {
-		fmt.Fprintf(&b, "- and %d more reasons\n", omitted)
-	}
-	if picture != "" {
-		fmt.Fprintf(&b, "\n```text\n%s```\n", picture)
-	}
-	if figures != "" {
-		fmt.Fprintf(&b, "\n<details><summary>All figures</summary>\n%s\n</details>\n", figures)
+	if r.details != "" {
+		fmt.Fprintf(&b, "\n<details><summary>All figures</summary>\n%s\n</details>\n", r.details)
 	}
 	_, err := w.Write(b.Bytes())
 	return err
 }
 
-// maxMarkdownBytes is the buffer size beyond which markdownTable and markdownList truncate their output, because CI systems
-// reject very long summaries.
-const maxMarkdownBytes = 800 << 10
+// markdownReasons appends the first few reasons to b as a list, and counts the rest.
+func markdownReasons(b *bytes.Buffer, reasons []string) {
+	const maxLines = 4
+	shown := reasons
+	if len(reasons) > maxLines {
+		shown = reasons[:maxLines-1] // leave one line for "and N more reasons"
+	}
+	for _, reason := range shown {
+		fmt.Fprintf(b, "- %s\n", escape(reason))
+	}
+	if omitted := len(reasons) - len(shown); omitted > 0 {
+		fmt.Fprintf(b, "- and %d more reasons\n", omitted)
+	}
+}
 
 // markdownTable appends title and a table to b. The first row is the header.
 func markdownTable(b *bytes.Buffer, title string, rows [][]string) {
@@ -52,14 +61,14 @@ func markdownTable(b *bytes.Buffer, title string, rows [][]string) {
 			fmt.Fprintf(b, " %s |", escape(text))
 		}
 		b.WriteString("\n")
-		if i == 0 {
+		if i == 0 { // underline the header
 			fmt.Fprintf(b, "|%s\n", strings.Repeat(" --- |", len(row)))
 		}
 	}
 }
 
-// markdownList appends lines to b as a bulleted list.
-func markdownList(b *bytes.Buffer, lines []string) {
+// markdownRemarks appends the footnotes of a report to b as a list.
+func markdownRemarks(b *bytes.Buffer, lines []string) {
 	if len(lines) > 0 {
 		b.WriteString("\n")
 	}
@@ -72,7 +81,12 @@ func markdownList(b *bytes.Buffer, lines []string) {
 	}
 }
 
-// escape makes s safe for a table cell or list item: it replaces newlines with spaces and escapes Markdown syntax.
-func escape(s string) string {
-	return strings.NewReplacer("|", "\\|", "<", "&lt;", "\n", " ", "*", "\\*").Replace(s)
-}
+// escape makes s safe for a table cell or list item.
+func escape(s string) string { return markdownEscaper.Replace(s) }
+
+var markdownEscaper = strings.NewReplacer(
+	"|", `\|`, // would end a table cell
+	"\n", " ", // would end a row or item
+	"<", "&lt;", // would start an HTML tag
+	"*", `\*`, // would start emphasis
+)

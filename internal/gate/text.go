@@ -5,16 +5,20 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 
 	"felix/internal/verdict"
 )
 
-// This file formats the parts of a performance gate's verdict on whether head (the new version) is slower than base (the old
-// version). The plain-text and Markdown reports share these helpers.
+// This file formats the parts of a performance gate's report, which says whether a new version,
+// head, is slower than the old one, base. In order, the parts are the headline, the reasons, the
+// tables and the footnotes. The plain-text and Markdown reports share most of them.
 
-// outcomeText returns the start of the headline, such as "PASS" or "FAIL: a regression". failure is the text after "FAIL: ".
+// outcomeText returns the start of the headline, such as "PASS" or "FAIL: a regression". failure is
+// the text after "FAIL: ".
 func outcomeText(o verdict.Outcome, failure string) string {
 	switch o {
 	case verdict.Pass:
@@ -29,13 +33,14 @@ func outcomeText(o verdict.Outcome, failure string) string {
 	return "CANNOT JUDGE"
 }
 
-// lookText describes when the gate decided, for example " at look 2 of 3, 20 pairs". A pair is one trial of each version, and a
-// look is a pair count at which the gate tries to decide. Before the first look, lookText returns "".
-func lookText(look, looks, n int, unit string) string {
+// lookText describes when the gate decided, for example " at look 2 of 3, 20 pairs". A pair is one
+// trial of each version, and a look is a pair count at which the gate tries to decide. Before the
+// first look, lookText returns "".
+func lookText(look, numLooks, numPairs int, pairsNoun string) string {
 	if look < 1 {
 		return ""
 	}
-	return fmt.Sprintf(" at look %d of %d, %d %s", look, looks, n, unit)
+	return fmt.Sprintf(" at look %d of %d, %d %s", look, numLooks, numPairs, pairsNoun)
 }
 
 // writeReasons writes the start of the plain-text report: the headline, the exit code and the reasons.
@@ -49,69 +54,104 @@ func writeReasons(b *bytes.Buffer, r Result) {
 
 // writeTable writes the rows with aligned columns.
 func writeTable(b *bytes.Buffer, rows [][]string) {
-	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
+	const columnGap = 2
+	t := tabwriter.NewWriter(b, 0, 0, columnGap, ' ', 0)
 	for _, row := range rows {
 		fmt.Fprintln(t, strings.Join(row, "\t"))
 	}
 	_ = t.Flush() // writes to memory, which cannot fail
 }
 
-// metricRows returns a table header, followed by one row per metric and cell (benchmark case). If judged is set, the metrics
-// count towards the verdict, and the table also shows their p-values and outcomes.
-func metricRows(metrics []verdict.MetricResult, judged bool) [][]string {
-	heading := []string{"cell", "metric", "base", "head", "head/base", "95 % interval", "n", "worse", "sd"}
-	if judged {
-		heading = append(heading, "MDE", "p_worse", "p_less", "outcome") // MDE is the minimum detectable effect
-	}
-	rows := [][]string{heading}
+// The columns of the tables. A cell is one workload, sd is the standard deviation of
+// log(head/base), and MDE is the minimum detectable effect.
+var (
+	estimateHeader = []string{"cell", "metric", "base", "head", "head/base", "95 % interval", "n", "worse", "sd"}
+	testHeader     = []string{"MDE", "p_worse", "p_less", "outcome"}
+)
+
+// shownRows returns the table of the metrics that do not count towards the verdict, header first.
+func shownRows(metrics []verdict.MetricResult) [][]string {
+	rows := [][]string{estimateHeader}
 	for i := range metrics {
-		m := &metrics[i]
-		row := []string{
-			m.Cell, string(m.Metric), valueText(m.BaseMedian, m.Unit), valueText(m.HeadMedian, m.Unit), ratioText(m.Ratio),
-			intervalText(m.Low, m.High), fmt.Sprint(m.N), percentText(m.Worse), percentText(m.SD),
-		}
-		if judged {
-			outcome := m.Outcome.String()
-			if m.Waived {
-				outcome += " (waived)"
-			}
-			row = append(row, percentText(m.MDE), numberText(m.PWorse, "%.2g"), numberText(m.PLess, "%.2g"), outcome)
-		}
-		rows = append(rows, row)
+		rows = append(rows, estimateColumns(&metrics[i]))
 	}
 	return rows
 }
 
-// remarks returns the footnotes of a report, one line each: unusually slow trials, changes in the machine's speed, discarded
-// pairs and general notes.
-func remarks(v *verdict.Verdict) []string {
-	var out []string
-	for i := range v.Modes { // a slow mode is a group of trials that are much slower than the rest
-		m := &v.Modes[i]
-		judged := ""
-		if !m.Judged {
-			judged = " (too few to judge)"
-		}
-		out = append(out, fmt.Sprintf("slow mode  %s: base %d, head %d of %d trials each, p=%s%s",
-			m.Cell, m.Base, m.Head, m.N, numberText(m.P, "%.2g"), judged))
+// judgedRows returns the table of the metrics that decide the verdict, header first.
+func judgedRows(metrics []verdict.MetricResult) [][]string {
+	rows := [][]string{slices.Concat(estimateHeader, testHeader)}
+	for i := range metrics {
+		m := &metrics[i]
+		rows = append(rows, slices.Concat(estimateColumns(m), testColumns(m)))
 	}
-	for i := range v.Sentinels { // speed checks of the machine, taken alongside the trials
-		s := &v.Sentinels[i]
-		out = append(out, fmt.Sprintf("machine    %s speed: head/base %s %s n=%d, changed: %v",
-			s.Name, ratioText(s.Ratio), intervalText(s.Low, s.High), s.N, s.Moved))
+	return rows
+}
+
+func estimateColumns(m *verdict.MetricResult) []string {
+	return []string{
+		m.Cell,
+		string(m.Metric),
+		valueText(m.BaseMedian, m.Unit),
+		valueText(m.HeadMedian, m.Unit),
+		ratioText(m.Ratio),
+		intervalText(m.Low, m.High),
+		strconv.Itoa(m.N),
+		percentText(m.Worse),
+		percentText(m.SD),
+	}
+}
+
+func testColumns(m *verdict.MetricResult) []string {
+	outcome := m.Outcome.String()
+	if m.Waived {
+		outcome += " (waived)"
+	}
+	return []string{percentText(m.MDE), pValueText(m.PWorse), pValueText(m.PLess), outcome}
+}
+
+// remarks returns the footnotes of a report, one line each, with an aligned label in front.
+func remarks(v *verdict.Verdict) []string {
+	var lines []string
+	add := func(label, text string) { lines = append(lines, fmt.Sprintf("%-10s %s", label, text)) }
+	for i := range v.Modes {
+		add("slow mode", slowModeText(&v.Modes[i]))
+	}
+	for i := range v.Sentinels {
+		add("machine", machineSpeedText(&v.Sentinels[i]))
 	}
 	for i := range v.Dropped {
-		d := &v.Dropped[i]
-		if d.Dropped == 0 {
-			continue
+		if drops := &v.Dropped[i]; drops.Dropped != 0 {
+			add("dropped", droppedPairsText(drops))
 		}
-		out = append(out, fmt.Sprintf("dropped    %s: %d of %d pairs; base: %s; head: %s",
-			d.Cell, d.Dropped, d.Pairs, cmp.Or(d.Base.String(), "none"), cmp.Or(d.Head.String(), "none")))
 	}
-	for _, n := range v.Notes {
-		out = append(out, "note       "+n)
+	for _, note := range v.Notes {
+		add("note", note)
 	}
-	return out
+	return lines
+}
+
+// slowModeText says how many trials of each version were much slower than the rest.
+func slowModeText(m *verdict.SlowModeResult) string {
+	text := fmt.Sprintf("%s: base %d, head %d of %d trials each, p=%s",
+		m.Cell, m.Base, m.Head, m.N, pValueText(m.P))
+	if !m.Judged {
+		text += " (too few to judge)"
+	}
+	return text
+}
+
+// machineSpeedText says whether the machine itself ran at a different speed for head than for base.
+func machineSpeedText(s *verdict.SentinelResult) string {
+	return fmt.Sprintf("%s speed: head/base %s %s n=%d, changed: %v",
+		s.Name, ratioText(s.Ratio), intervalText(s.Low, s.High), s.N, s.SpeedChanged)
+}
+
+// droppedPairsText says how many pairs of trials could not be used, and why.
+func droppedPairsText(d *verdict.CellDrops) string {
+	baseCauses := cmp.Or(d.Base.String(), "none")
+	headCauses := cmp.Or(d.Head.String(), "none")
+	return fmt.Sprintf("%s: %d of %d pairs; base: %s; head: %s", d.Cell, d.Dropped, d.Pairs, baseCauses, headCauses)
 }
 
 // numberText formats n with format, or returns "n/a" if n is NaN.
@@ -133,6 +173,8 @@ func ratioText(n verdict.Number) string {
 func intervalText(low, high verdict.Number) string {
 	return fmt.Sprintf("[%s, %s]", ratioText(low), ratioText(high))
 }
+
+func pValueText(p verdict.Number) string { return numberText(p, "%.2g") }
 
 func percentText(share verdict.Number) string { return numberText(100*share, "%.1f %%") }
 

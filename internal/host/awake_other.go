@@ -11,8 +11,8 @@ import (
 
 var errAwake = errors.New("processors cannot be kept awake on " + runtime.GOOS)
 
-// AskForAwake always returns an error on this system.
-func AskForAwake() (io.Closer, error) { return nil, errAwake }
+// DisableIdleHalt always returns an error on this system.
+func DisableIdleHalt() (io.Closer, error) { return nil, errAwake }
 
 // KeepAwake always returns an error on this system.
 func KeepAwake([]int) error { return errAwake }

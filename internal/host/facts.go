@@ -1,7 +1,6 @@
 package host
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -15,11 +14,11 @@ import (
 	"felix/internal/optional"
 )
 
-// Info describes the machine on which a benchmark ran. A field that could not be read is nil (null in JSON), and
-// Unavailable holds the reason under the field's JSON name.
+// Info describes the machine on which a benchmark ran. A field that could not be read is nil (null
+// in JSON), and Unavailable holds the reason under the field's JSON name.
 type Info struct {
-	// Fingerprint is a short hash of the facts that do not change between runs: OS, architecture, kernel, CPU, cores
-	// and memory. Results from hosts with different fingerprints are not compared.
+	// Fingerprint is a short hash of the facts that do not change between runs: OS, architecture,
+	// kernel, CPU, cores and memory. Results from hosts with different fingerprints are not compared.
 	Fingerprint string `json:"fingerprint"`
 
 	OS         string  `json:"os"`
@@ -30,8 +29,8 @@ type Info struct {
 	GOMAXPROCS int     `json:"gomaxprocs"`
 
 	MemoryBytes *uint64 `json:"memory_bytes"`
-	// CPUQuotaCores is the CPU limit of the cgroup, in cores. The kernel throttles a process that exceeds the limit until
-	// the current period ends, which looks like a stall.
+	// CPUQuotaCores is the CPU limit of the cgroup, in cores. The kernel throttles a process that
+	// exceeds the limit until the current period ends, which looks like a stall.
 	CPUQuotaCores  *float64 `json:"cpu_quota_cores"`
 	Virtualised    *bool    `json:"virtualised"`    // best effort, from CPU flags and firmware names
 	Virtualisation *string  `json:"virtualisation"` // name of the hypervisor or the virtual machine
@@ -39,8 +38,8 @@ type Info struct {
 	RmemMaxBytes *int64  `json:"rmem_max_bytes"` // net.core.rmem_max: maximum socket receive buffer
 	WmemMaxBytes *int64  `json:"wmem_max_bytes"` // net.core.wmem_max: maximum socket send buffer
 	Governor     *string `json:"governor"`       // frequency governor of CPU 0, such as "performance"
-	// Sysctls holds kernel settings that affect throughput or latency, by name (Linux only). An unreadable setting is
-	// listed in Unavailable as "sysctls.NAME".
+	// Sysctls holds kernel settings that affect throughput or latency, by name (Linux only). An
+	// unreadable setting is listed in Unavailable as "sysctls.NAME".
 	Sysctls map[string]string `json:"sysctls,omitempty"`
 
 	Unavailable map[string]string `json:"unavailable"`
@@ -60,9 +59,12 @@ func Facts() Info {
 	return i
 }
 
-// memoryStep is the unit to which the fingerprint rounds MemoryBytes. Rounding is needed because the memory that the
-// kernel reserves for itself varies by a few megabytes from boot to boot.
+// memoryStep is the unit to which the fingerprint rounds MemoryBytes. Rounding is needed because the
+// memory that the kernel reserves for itself varies by a few megabytes from boot to boot.
 const memoryStep = 256 << 20
+
+// fingerprintBytes is how much of the hash the fingerprint keeps: 12 hexadecimal digits.
+const fingerprintBytes = 6
 
 func (i *Info) fingerprint() string {
 	var memorySteps uint64
@@ -72,14 +74,23 @@ func (i *Info) fingerprint() string {
 	text := fmt.Sprintf("%s\n%s\n%s\n%s\n%d\n%d\n",
 		i.OS, i.Arch, optional.OrZero(i.Kernel), optional.OrZero(i.CPU), i.Cores, memorySteps)
 	sum := sha256.Sum256([]byte(text))
-	return hex.EncodeToString(sum[:6])
+	return hex.EncodeToString(sum[:fingerprintBytes])
 }
-
-// onlyLinux is the reason why most values are missing on other systems.
-const onlyLinux = "known only on Linux"
 
 // setUnavailable records why a fact is null. name is its JSON name.
 func (i *Info) setUnavailable(name, reason string) { i.Unavailable[name] = reason }
+
+// readLinux reads the facts that Linux shows in /proc and /sys below root.
+func (i *Info) readLinux(root fs.FS) {
+	i.Kernel = i.readLine(root, "kernel", "proc/sys/kernel/osrelease")
+	i.Governor = i.readLine(root, "governor", "sys/devices/system/cpu/cpu0/cpufreq/scaling_governor")
+	i.RmemMaxBytes = i.readNumber(root, "rmem_max_bytes", "proc/sys/net/core/rmem_max")
+	i.WmemMaxBytes = i.readNumber(root, "wmem_max_bytes", "proc/sys/net/core/wmem_max")
+	i.readSysctls(root)
+	i.readProcessor(root)
+	i.readMemory(root)
+	i.readQuota(root)
+}
 
 // sysctls lists the settings for Info.Sysctls.
 var sysctls = []string{
@@ -94,22 +105,24 @@ var sysctls = []string{
 	"kernel.timer_migration",              // 1: a timer may fire on another processor, which must wake up
 }
 
-// readLinux reads the facts that Linux shows in /proc and /sys below root.
-func (i *Info) readLinux(root fs.FS) {
-	i.Kernel = i.readLine(root, "kernel", "proc/sys/kernel/osrelease")
-	i.Governor = i.readLine(root, "governor", "sys/devices/system/cpu/cpu0/cpufreq/scaling_governor")
-	i.RmemMaxBytes = i.readNumber(root, "rmem_max_bytes", "proc/sys/net/core/rmem_max")
-	i.WmemMaxBytes = i.readNumber(root, "wmem_max_bytes", "proc/sys/net/core/wmem_max")
-
+// readSysctls sets Sysctls, which stays nil if no setting is readable.
+func (i *Info) readSysctls(root fs.FS) {
 	for _, name := range sysctls {
-		if text := i.readLine(root, "sysctls."+name, "proc/sys/"+strings.ReplaceAll(name, ".", "/")); text != nil {
-			if i.Sysctls == nil {
-				i.Sysctls = map[string]string{}
-			}
-			i.Sysctls[name] = strings.Join(strings.Fields(*text), " ")
+		file := "proc/sys/" + strings.ReplaceAll(name, ".", "/")
+		text := i.readLine(root, "sysctls."+name, file)
+		if text == nil {
+			continue
 		}
+		if i.Sysctls == nil {
+			i.Sysctls = map[string]string{}
+		}
+		values := strings.Fields(*text) // a setting may have several values, separated by tabs
+		i.Sysctls[name] = strings.Join(values, " ")
 	}
+}
 
+// readProcessor sets CPU, Virtualised and Virtualisation.
+func (i *Info) readProcessor(root fs.FS) {
 	cpuInfo, err := fs.ReadFile(root, "proc/cpuinfo")
 	model, hypervisorFlag := parseCPUInfo(cpuInfo)
 	switch {
@@ -120,60 +133,27 @@ func (i *Info) readLinux(root fs.FS) {
 	default:
 		i.CPU = &model
 	}
+	// Even without /proc/cpuinfo, the firmware may name a virtual machine.
 	i.readVirtualisation(root, cpuInfo, hypervisorFlag)
-
-	if b, err := fs.ReadFile(root, "proc/meminfo"); err != nil {
-		i.setUnavailable("memory_bytes", errorText(err))
-	} else if n, ok := parseKiB(b, "MemTotal"); ok {
-		i.MemoryBytes = &n
-	} else {
-		i.setUnavailable("memory_bytes", "/proc/meminfo has no MemTotal")
-	}
-
-	i.readQuota(root)
 }
 
-// readVirtualisation sets Virtualised and Virtualisation. cpuInfo is the content of /proc/cpuinfo, and hypervisorFlag
-// reports whether its CPU flags include "hypervisor".
-func (i *Info) readVirtualisation(root fs.FS, cpuInfo []byte, hypervisorFlag bool) {
-	for _, file := range []string{"sys/hypervisor/type", "sys/class/dmi/id/product_name", "sys/class/dmi/id/sys_vendor"} {
-		b, err := fs.ReadFile(root, file)
-		text := strings.TrimSpace(string(b))
-		if strings.HasSuffix(text, ".metal") {
-			break // a bare-metal cloud instance such as m5.metal, whose vendor name would match below
-		}
-		if err == nil && namesVirtualMachine(text) {
-			i.Virtualisation = &text
-			break
-		}
-	}
-	if i.Virtualisation == nil {
-		i.setUnavailable("virtualisation", "firmware and hypervisor do not name a virtual machine")
-	}
-
-	virtual := hypervisorFlag || i.Virtualisation != nil
-	// Only x86 CPUs have a "flags" line. arm64 CPUs never show "hypervisor", so a missing flag proves nothing.
-	hasFlags := bytes.Contains(cpuInfo, []byte("\nflags"))
-	if !virtual && !hasFlags {
-		i.setUnavailable("virtualised", "this CPU has no flag for virtual machines")
+// readMemory sets MemoryBytes.
+func (i *Info) readMemory(root fs.FS) {
+	memInfo, err := fs.ReadFile(root, "proc/meminfo")
+	if err != nil {
+		i.setUnavailable("memory_bytes", errorText(err))
 		return
 	}
-	i.Virtualised = &virtual
+	total, ok := parseKiB(memInfo, "MemTotal")
+	if !ok {
+		i.setUnavailable("memory_bytes", "/proc/meminfo has no MemTotal")
+		return
+	}
+	i.MemoryBytes = &total
 }
 
-// virtualMachines lists lower-case substrings of the names that hypervisors and clouds give to their virtual machines.
-var virtualMachines = []string{
-	"xen", "kvm", "qemu", "vmware", "virtualbox", "virtual machine", "hvm domu", "bochs", "google compute", "amazon ec2",
-	"firecracker", "parallels", "openstack", "droplet",
-}
-
-func namesVirtualMachine(text string) bool {
-	text = strings.ToLower(text)
-	return slices.ContainsFunc(virtualMachines, func(name string) bool { return strings.Contains(text, name) })
-}
-
-// readLine returns the trimmed content of a one-line file. If the file is empty or unreadable, readLine returns nil and
-// records the reason in Unavailable[name].
+// readLine returns the trimmed content of a one-line file. If the file is empty or unreadable,
+// readLine returns nil and records the reason in Unavailable[name].
 func (i *Info) readLine(root fs.FS, name, file string) *string {
 	b, err := fs.ReadFile(root, file)
 	if err != nil {
@@ -202,10 +182,8 @@ func (i *Info) readNumber(root fs.FS, name, file string) *int64 {
 	return &n
 }
 
-// errorText returns the text of err with an absolute path. An fs.FS names its files without the leading slash.
-func errorText(err error) string { return strings.ReplaceAll(err.Error(), "open ", "open /") }
-
-// parseCPUInfo parses /proc/cpuinfo. It returns the first model name, and whether the flags of a CPU include "hypervisor".
+// parseCPUInfo parses /proc/cpuinfo. It returns the first model name, and whether the flags of a CPU
+// include "hypervisor".
 func parseCPUInfo(b []byte) (model string, hypervisor bool) {
 	var implementer, part string
 	for line := range strings.Lines(string(b)) {
@@ -224,29 +202,13 @@ func parseCPUInfo(b []byte) (model string, hypervisor bool) {
 		case "CPU part":
 			part = value
 		case "flags":
-			hypervisor = hypervisor || slices.Contains(strings.Fields(value), "hypervisor")
+			if slices.Contains(strings.Fields(value), "hypervisor") {
+				hypervisor = true
+			}
 		}
 	}
 	if model == "" && implementer != "" && part != "" { // arm64 shows no model name
 		model = "arm implementer " + implementer + " part " + part
 	}
 	return model, hypervisor
-}
-
-// parseKiB finds the line "key:   123 kB" in a /proc file and returns its value in bytes.
-func parseKiB(b []byte, key string) (uint64, bool) {
-	for line := range strings.Lines(string(b)) {
-		name, value, ok := strings.Cut(line, ":")
-		if !ok || name != key {
-			continue
-		}
-		f := strings.Fields(value)
-		if len(f) != 2 || f[1] != "kB" {
-			return 0, false
-		}
-		const kibShift = 10
-		kib, err := strconv.ParseUint(f[0], 10, 64-kibShift) // the value in bytes must fit in 64 bits
-		return kib << kibShift, err == nil
-	}
-	return 0, false
 }

@@ -199,7 +199,7 @@ func FuzzParsers(f *testing.F) {
 		parseCPUMax(b)
 		parseSNMP6(b)
 		parseIRQOption(b)
-		for port := range parseDrops(b) {
+		for port := range dropsByPort(parseSocketTable(b)) {
 			if port < 0 || port > 65535 {
 				t.Errorf("port %d", port)
 			}

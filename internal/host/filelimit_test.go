@@ -11,19 +11,19 @@ import (
 
 func TestExplainFiles(t *testing.T) {
 	full := fmt.Errorf("open udp socket: %w", os.NewSyscallError("socket", syscall.EMFILE))
-	err := ExplainFiles(full, 1<<40)
+	err := ExplainFileLimit(full, 1<<40)
 	var files *FilesError
 	if !errors.As(err, &files) || err.Error() != full.Error() || !strings.Contains(files.Hint, fmt.Sprintf("needs about %d", 1<<40)) {
 		t.Fatalf("%v, hint %q", err, files.Hint)
 	}
-	if again := ExplainFiles(fmt.Errorf("subscribers: %w", err), 7); !errors.As(again, &files) || strings.Contains(files.Hint, "about 7") {
+	if again := ExplainFileLimit(fmt.Errorf("subscribers: %w", err), 7); !errors.As(again, &files) || strings.Contains(files.Hint, "about 7") {
 		t.Errorf("explained twice: %q", files.Hint)
 	}
-	if err := ExplainFiles(syscall.ENFILE, 0); !errors.As(err, &files) || !strings.Contains(files.Hint, "fs.file-max") {
+	if err := ExplainFileLimit(syscall.ENFILE, 0); !errors.As(err, &files) || !strings.Contains(files.Hint, "fs.file-max") {
 		t.Errorf("the machine's limit: %q", files.Hint)
 	}
 	for _, err := range []error{nil, os.ErrNotExist} {
-		if got := ExplainFiles(err, 7); got != err {
+		if got := ExplainFileLimit(err, 7); got != err {
 			t.Errorf("%v became %v", err, got)
 		}
 	}
@@ -39,7 +39,7 @@ func TestFilesHint(t *testing.T) {
 		{4096, 81, "the limit of open files is 4096 for a process: raise it with ulimit -n 8192,"},
 		{0, 0, "the limit of open files is reached: raise it with ulimit -n 1024,"},
 	} {
-		if got := filesHint(tt.limit, tt.need); !strings.HasPrefix(got, tt.want) {
+		if got := processLimitHint(tt.limit, tt.need); !strings.HasPrefix(got, tt.want) {
 			t.Errorf("limit %d, need %d: %q, want %q", tt.limit, tt.need, got, tt.want)
 		}
 	}

@@ -3,77 +3,113 @@ package host
 import (
 	"errors"
 	"io/fs"
+	"math"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
 )
 
-// cgroupMount is the mount point of Linux control groups (cgroups), through which a container or service can limit the
-// CPU time of a benchmark.
+// cgroupMount is the mount point of Linux control groups (cgroups), through which a container or
+// service can limit the CPU time of a benchmark.
 const cgroupMount = "sys/fs/cgroup"
 
-// readQuota sets CPUQuotaCores to the effective CPU limit of this process: the minimum over its cgroup and all ancestors.
+// unlimitedCores stands for the absence of a CPU limit. Every real limit is lower.
+const unlimitedCores = math.MaxFloat64
+
+// readQuota sets CPUQuotaCores to the CPU limit of this process, or records why there is none.
 func (i *Info) readQuota(root fs.FS) {
-	memberships, err := fs.ReadFile(root, "proc/self/cgroup")
-	if err == nil {
-		_, err = fs.Stat(root, cgroupMount)
-	}
-	if err != nil {
+	cores, err := effectiveCPULimit(root)
+	switch {
+	case err != nil:
 		i.setUnavailable("cpu_quota_cores", errorText(err))
-		return
-	}
-	for line := range strings.Lines(string(memberships)) {
-		// Each line is ID:CONTROLLERS:PATH, such as "4:cpu,cpuacct:/a/b" in cgroup v1 or "0::/a/b" in cgroup v2.
-		f := strings.SplitN(strings.TrimSpace(line), ":", 3)
-		if len(f) != 3 {
-			continue
-		}
-		controllers, cgroup := f[1], f[2]
-		version2 := controllers == ""
-		if !version2 && !slices.Contains(strings.Split(controllers, ","), "cpu") {
-			continue // this cgroup limits something else
-		}
-		// Walk up to and including "/": in a container, the container's own cgroup may be mounted as the root.
-		for group := path.Join("/", cgroup); ; group = path.Dir(group) {
-			cores, limited, err := cpuLimit(root, group, version2)
-			if err != nil { // discard any limit found so far, which may not be the minimum
-				i.CPUQuotaCores = nil
-				i.setUnavailable("cpu_quota_cores", errorText(err))
-				return
-			}
-			if limited && (i.CPUQuotaCores == nil || cores < *i.CPUQuotaCores) {
-				i.CPUQuotaCores = &cores
-			}
-			if group == "/" {
-				break
-			}
-		}
-	}
-	if i.CPUQuotaCores == nil {
+	case cores == unlimitedCores:
 		i.setUnavailable("cpu_quota_cores", "no limit is set")
+	default:
+		i.CPUQuotaCores = &cores
 	}
 }
 
-// cpuLimit returns the CPU limit set directly on one cgroup. limited is false if the cgroup has none.
-func cpuLimit(root fs.FS, group string, version2 bool) (cores float64, limited bool, err error) {
+// effectiveCPULimit returns the lowest CPU limit of this process's cgroup and all its ancestors. It
+// fails if one of the limits is unreadable, because that one might be the lowest.
+func effectiveCPULimit(root fs.FS) (cores float64, err error) {
+	memberships, err := fs.ReadFile(root, "proc/self/cgroup")
+	if err != nil {
+		return 0, err
+	}
+	// Without the mount every limit file is missing, which would pass for having no limit.
+	if _, err := fs.Stat(root, cgroupMount); err != nil {
+		return 0, err
+	}
+	lowest := unlimitedCores
+	for _, group := range cpuCgroups(memberships) {
+		limit, err := group.cpuLimit(root)
+		if err != nil {
+			return 0, err
+		}
+		lowest = min(lowest, limit)
+	}
+	return lowest, nil
+}
+
+// A cgroup identifies one control group.
+type cgroup struct {
+	path     string // within its hierarchy, such as "/a/b"
+	version2 bool
+}
+
+// cpuCgroups returns the cgroups that can limit a process's CPU time, given its /proc/self/cgroup.
+// Each line of that file is ID:CONTROLLERS:PATH, such as "4:cpu,cpuacct:/a/b" in cgroup v1 or
+// "0::/a/b" in cgroup v2.
+func cpuCgroups(memberships []byte) []cgroup {
+	var groups []cgroup
+	for line := range strings.Lines(string(memberships)) {
+		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)
+		if len(fields) != 3 {
+			continue
+		}
+		controllers := fields[1]
+		group := cgroup{path: path.Join("/", fields[2]), version2: controllers == ""}
+		if group.version2 || slices.Contains(strings.Split(controllers, ","), "cpu") {
+			groups = append(groups, group.withAncestors()...)
+		}
+	}
+	return groups
+}
+
+// withAncestors returns g and the cgroups above it: "/a/b", "/a" and "/". The root counts too,
+// because a container's own cgroup may be mounted as the root.
+func (g cgroup) withAncestors() []cgroup {
+	groups := []cgroup{g}
+	for g.path != "/" {
+		g.path = path.Dir(g.path)
+		groups = append(groups, g)
+	}
+	return groups
+}
+
+// cpuLimit returns the CPU limit set directly on g, or unlimitedCores.
+func (g cgroup) cpuLimit(root fs.FS) (cores float64, err error) {
 	var text []byte
-	if version2 {
-		text, err = fs.ReadFile(root, path.Join(cgroupMount, group, "cpu.max"))
+	if g.version2 {
+		text, err = fs.ReadFile(root, path.Join(cgroupMount, g.path, "cpu.max"))
 	} else {
-		text, err = readV1Limit(root, group)
+		text, err = readV1Limit(root, g.path)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return 0, false, nil // the cgroup has no limit of its own
+		return unlimitedCores, nil
 	}
 	if err != nil {
-		return 0, false, err
+		return 0, err
 	}
 	cores, limited, ok := parseCPUMax(text)
 	if !ok {
-		return 0, false, errors.New("the CPU limit of the cgroup has an unknown format")
+		return 0, errors.New("the CPU limit of the cgroup has an unknown format")
 	}
-	return cores, limited, nil
+	if !limited {
+		return unlimitedCores, nil
+	}
+	return cores, nil
 }
 
 // readV1Limit reads a cgroup v1 limit and converts it to the format of v2's cpu.max.
@@ -93,21 +129,22 @@ func readV1Limit(root fs.FS, group string) ([]byte, error) {
 	return slices.Concat(quota, []byte(" "), period), nil
 }
 
-// parseCPUMax parses the content of cpu.max: the quota and the period in microseconds. For example, "150000 100000" is
-// 1.5 cores, and "max 100000" is unlimited. ok is false if the content is malformed.
+// parseCPUMax parses the content of cpu.max: the quota and the period in microseconds. For example,
+// "150000 100000" is 1.5 cores, and "max 100000" is unlimited. ok is false if the content is malformed.
 func parseCPUMax(b []byte) (cores float64, limited, ok bool) {
-	f := strings.Fields(string(b))
-	if len(f) != 2 {
+	fields := strings.Fields(string(b))
+	if len(fields) != 2 {
 		return 0, false, false
 	}
-	period, err := strconv.ParseUint(f[1], 10, 32)
+	quotaText, periodText := fields[0], fields[1]
+	period, err := strconv.ParseUint(periodText, 10, 32)
 	if err != nil || period == 0 {
 		return 0, false, false
 	}
-	if f[0] == "max" {
+	if quotaText == "max" {
 		return 0, false, true
 	}
-	quota, err := strconv.ParseUint(f[0], 10, 63)
+	quota, err := strconv.ParseUint(quotaText, 10, 63)
 	if err != nil {
 		return 0, false, false
 	}

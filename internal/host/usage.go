@@ -7,8 +7,9 @@ import (
 	"slices"
 )
 
-// Usage is the resource usage of a process: CPU time, memory and Go runtime statistics. ReadUsage returns totals since
-// the process started, and Sub the difference between two readings. Pointer fields are nil if unknown.
+// Usage is the resource usage of a process: CPU time, memory and Go runtime statistics. ReadUsage
+// returns totals since the process started, and Sub the difference between two readings. Pointer
+// fields are nil if unknown.
 type Usage struct {
 	UserNs              *int64 `json:"user_ns"`
 	SystemNs            *int64 `json:"system_ns"`
@@ -21,8 +22,9 @@ type Usage struct {
 	Allocs     uint64 `json:"allocs"`      // number of heap objects allocated
 	AllocBytes uint64 `json:"alloc_bytes"`
 
-	// SchedLatencyP99Ns is the 99th percentile of the time that goroutines spent runnable before they ran, rounded up to
-	// a bucket edge of the runtime's histogram. It is nil if there are fewer than 1,000 samples.
+	// SchedLatencyP99Ns is the 99th percentile of the time that goroutines spent runnable before they
+	// ran, rounded up to a bucket edge of the runtime's histogram. It is nil if there are fewer than
+	// 1,000 samples.
 	SchedLatencyP99Ns *int64 `json:"sched_latency_p99_ns"`
 	SchedLatencyN     uint64 `json:"sched_latency_n"` // number of samples
 	// MutexWaitNs is how long goroutines were blocked on mutexes, summed over all of them.
@@ -33,41 +35,53 @@ type Usage struct {
 	schedLatency *metrics.Float64Histogram // in seconds; nil if unknown
 }
 
+const nsPerSecond = 1e9
+
 // ReadUsage returns the usage of this process. It takes a few microseconds and does not stop the world.
 func ReadUsage() Usage {
 	var u Usage
 	u.readRusage() // CPU time, context switches and memory; implemented per operating system
-
-	var gc debug.GCStats
-	debug.ReadGCStats(&gc)
-	u.GCCycles, u.GCPauseNs = gc.NumGC, int64(gc.PauseTotal)
-
-	samples := []metrics.Sample{
-		{Name: "/gc/heap/allocs:objects"},
-		{Name: "/gc/heap/allocs:bytes"},
-		{Name: "/sync/mutex/wait/total:seconds"},
-		{Name: "/sched/latencies:seconds"},
-	}
-	metrics.Read(samples)
-	allocs, allocBytes, mutexWait, schedLatency := samples[0], samples[1], samples[2], samples[3]
-	u.Allocs = uintOf(allocs)
-	u.AllocBytes = uintOf(allocBytes)
-	if v := mutexWait.Value; v.Kind() == metrics.KindFloat64 {
-		u.MutexWaitNs = int64(v.Float64() * 1e9)
-	}
-	if v := schedLatency.Value; v.Kind() == metrics.KindFloat64Histogram {
-		u.schedLatency = v.Float64Histogram()
-	}
+	u.readGCStats()
+	u.readRuntimeMetrics()
 	u.summariseSchedLatency()
 	return u
 }
 
-// uintOf returns the value of a metric, or 0 if this version of Go does not have it.
-func uintOf(s metrics.Sample) uint64 {
-	if s.Value.Kind() != metrics.KindUint64 {
-		return 0
+func (u *Usage) readGCStats() {
+	var gc debug.GCStats
+	debug.ReadGCStats(&gc)
+	u.GCCycles = gc.NumGC
+	u.GCPauseNs = int64(gc.PauseTotal)
+}
+
+// readRuntimeMetrics sets the fields that come from runtime/metrics. A field stays zero if this
+// version of Go does not have its metric.
+func (u *Usage) readRuntimeMetrics() {
+	const (
+		allocs = iota
+		allocBytes
+		mutexWait
+		schedLatency
+	)
+	samples := []metrics.Sample{
+		allocs:       {Name: "/gc/heap/allocs:objects"},
+		allocBytes:   {Name: "/gc/heap/allocs:bytes"},
+		mutexWait:    {Name: "/sync/mutex/wait/total:seconds"},
+		schedLatency: {Name: "/sched/latencies:seconds"},
 	}
-	return s.Value.Uint64()
+	metrics.Read(samples)
+	if v := samples[allocs].Value; v.Kind() == metrics.KindUint64 {
+		u.Allocs = v.Uint64()
+	}
+	if v := samples[allocBytes].Value; v.Kind() == metrics.KindUint64 {
+		u.AllocBytes = v.Uint64()
+	}
+	if v := samples[mutexWait].Value; v.Kind() == metrics.KindFloat64 {
+		u.MutexWaitNs = int64(v.Float64() * nsPerSecond)
+	}
+	if v := samples[schedLatency].Value; v.Kind() == metrics.KindFloat64Histogram {
+		u.schedLatency = v.Float64Histogram()
+	}
 }
 
 // Sub returns the usage between the earlier reading, before, and u. MaxRSSBytes is copied from u.
@@ -111,7 +125,7 @@ func subHistogram(now, before *metrics.Float64Histogram) *metrics.Float64Histogr
 	}
 	d := &metrics.Float64Histogram{Buckets: now.Buckets, Counts: slices.Clone(now.Counts)}
 	for i, n := range before.Counts {
-		d.Counts[i] -= min(n, d.Counts[i])
+		d.Counts[i] -= min(n, d.Counts[i]) // the counts are unsigned, so stop at 0
 	}
 	return d
 }
@@ -121,7 +135,8 @@ const minP99Samples = 1000
 
 // summariseSchedLatency sets SchedLatencyN and SchedLatencyP99Ns from the histogram.
 func (u *Usage) summariseSchedLatency() {
-	u.SchedLatencyN, u.SchedLatencyP99Ns = 0, nil
+	u.SchedLatencyN = 0
+	u.SchedLatencyP99Ns = nil
 	if u.schedLatency == nil {
 		return
 	}
@@ -131,19 +146,24 @@ func (u *Usage) summariseSchedLatency() {
 	if u.SchedLatencyN < minP99Samples {
 		return
 	}
-	rank := u.SchedLatencyN - u.SchedLatencyN/100 // 1-based position of the 99th percentile in sorted order
-	var cumulative uint64
-	for i, n := range u.schedLatency.Counts {
-		cumulative += n
-		if cumulative < rank {
-			continue
-		}
-		edge := u.schedLatency.Buckets[i+1]
-		if math.IsInf(edge, 1) { // the last bucket has no upper edge
-			edge = u.schedLatency.Buckets[i]
-		}
-		v := int64(edge * 1e9)
-		u.SchedLatencyP99Ns = &v
-		return
+	slowestPercent := u.SchedLatencyN / 100
+	p99Seconds := valueAtRank(u.schedLatency, u.SchedLatencyN-slowestPercent)
+	p99Ns := int64(p99Seconds * nsPerSecond)
+	u.SchedLatencyP99Ns = &p99Ns
+}
+
+// valueAtRank returns the rank-th smallest sample of h, rounded up to the upper edge of its bucket.
+// rank must be between 1 and the number of samples.
+func valueAtRank(h *metrics.Float64Histogram, rank uint64) float64 {
+	bucket := 0
+	samplesSoFar := h.Counts[0]
+	for samplesSoFar < rank {
+		bucket++
+		samplesSoFar += h.Counts[bucket]
 	}
+	lowerEdge, upperEdge := h.Buckets[bucket], h.Buckets[bucket+1]
+	if math.IsInf(upperEdge, 1) { // the last bucket is unbounded
+		return lowerEdge
+	}
+	return upperEdge
 }

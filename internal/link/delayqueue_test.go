@@ -17,9 +17,9 @@ type arrival struct {
 	at   time.Duration // since the start
 }
 
-// carry runs a line with simulated, exact time. put gives datagrams to the line. carry returns what arrives within an
-// hour.
-func carry(t *testing.T, path Path, put func(put func(data string), l *line)) (got []arrival, c Counts) {
+// carry runs a delay queue with simulated, exact time. put gives datagrams to the queue. carry returns what arrives within
+// an hour.
+func carry(t *testing.T, path Path, put func(put func(data string), l *delayQueue)) (got []arrival, c Counts) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		path, err := path.withDefaults()
@@ -27,13 +27,13 @@ func carry(t *testing.T, path Path, put func(put func(data string), l *line)) (g
 			t.Fatal(err)
 		}
 		began := time.Now()
-		l := startLine(newModel(path, 1, 0), alarm.NewPlain(), 0, func(train []datagram) int {
+		l := startDelayQueue(newModel(path, 1, 0), alarm.NewPlain(), 0, func(train []datagram) int {
 			for _, d := range train {
 				got = append(got, arrival{string(d.data), time.Since(began)})
 			}
 			return len(train)
 		})
-		put(func(data string) { l.take([]byte(data), 0, 0, nil) }, l)
+		put(func(data string) { l.admit([]byte(data), 0, 0, nil) }, l)
 		time.Sleep(time.Hour)
 		synctest.Wait()
 		c = l.stats()
@@ -46,7 +46,7 @@ func carry(t *testing.T, path Path, put func(put func(data string), l *line)) (g
 }
 
 func TestDelayIsExact(t *testing.T) {
-	got, _ := carry(t, Path{Delay: 5 * time.Millisecond}, func(put func(string), _ *line) {
+	got, _ := carry(t, Path{Delay: 5 * time.Millisecond}, func(put func(string), _ *delayQueue) {
 		put("a")
 		time.Sleep(time.Millisecond)
 		put("b")
@@ -59,7 +59,7 @@ func TestDelayIsExact(t *testing.T) {
 // A path with a rate of 1,000 bytes a second must send 100 bytes in 100 ms, one datagram after the other.
 func TestRateAndItsQueue(t *testing.T) {
 	data := strings.Repeat("x", 100)
-	got, c := carry(t, Path{Rate: 1000, Queue: 300, Delay: time.Millisecond}, func(put func(string), _ *line) {
+	got, c := carry(t, Path{Rate: 1000, Queue: 300, Delay: time.Millisecond}, func(put func(string), _ *delayQueue) {
 		for range 5 {
 			put(data)
 		}
@@ -77,7 +77,7 @@ func TestRateAndItsQueue(t *testing.T) {
 
 func TestJitterKeepsTheOrder(t *testing.T) {
 	const n = 1000
-	got, c := carry(t, Path{Delay: 10 * time.Millisecond, Jitter: 5 * time.Millisecond}, func(put func(string), _ *line) {
+	got, c := carry(t, Path{Delay: 10 * time.Millisecond, Jitter: 5 * time.Millisecond}, func(put func(string), _ *delayQueue) {
 		for i := range n {
 			put(string(rune(i + 1000)))
 			time.Sleep(time.Millisecond)
@@ -119,7 +119,7 @@ func TestJitterUnderLoad(t *testing.T) {
 
 func TestReorderAndDuplicate(t *testing.T) {
 	const n = 10_000
-	got, c := carry(t, Path{Reorder: 0.1, Duplicate: 0.05}, func(put func(string), _ *line) {
+	got, c := carry(t, Path{Reorder: 0.1, Duplicate: 0.05}, func(put func(string), _ *delayQueue) {
 		for range n {
 			put("x")
 			time.Sleep(400 * time.Microsecond) // ReorderBy is 1 ms by default, so two overtake
@@ -154,12 +154,12 @@ func TestLossAloneAndInBursts(t *testing.T) {
 }
 
 func TestChangesWhileItRuns(t *testing.T) {
-	got, c := carry(t, Path{}, func(put func(string), l *line) {
+	got, c := carry(t, Path{}, func(put func(string), l *delayQueue) {
 		put("before")
-		l.change(func(m *model) { m.path.MaxDatagram = 5 })
+		l.changeModel(func(m *model) { m.path.MaxDatagram = 5 })
 		put("larger")
 		put("small")
-		l.change(func(m *model) { m.cutUntil = time.Now().Add(3 * time.Second) })
+		l.changeModel(func(m *model) { m.cutUntil = time.Now().Add(3 * time.Second) })
 		time.Sleep(3*time.Second - 1)
 		put("cut")
 		time.Sleep(time.Nanosecond)
@@ -172,7 +172,7 @@ func TestChangesWhileItRuns(t *testing.T) {
 }
 
 func TestHeldBytesAreBounded(t *testing.T) {
-	_, c := carry(t, Path{Delay: time.Minute}, func(put func(string), l *line) {
+	_, c := carry(t, Path{Delay: time.Minute}, func(put func(string), l *delayQueue) {
 		l.heldLimit = 400
 		for range 7 {
 			put(strings.Repeat("x", 100))

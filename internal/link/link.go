@@ -1,10 +1,11 @@
-// Package link simulates a network between clients and one server. A Link is a UDP proxy that forwards datagrams
-// between real sockets with a configurable delay, rate limit, loss and other faults, and counts the outcomes. It is
-// independent of QUIC. A Device does the same for TCP packets, and requires root.
+// Package link simulates a network between clients and one server. A Link is a UDP proxy that
+// forwards datagrams between real sockets with a configurable delay, rate limit, loss and other
+// faults, and counts the outcomes. It is independent of QUIC. A Device does the same for TCP packets,
+// and requires root.
 //
-// The simulation degrades on a busy machine. Datagrams are then sent late, and Counts.LateNanos sums the lateness.
-// Datagrams that arrive faster than the link can read them wait in the socket buffers. When those buffers overflow, the
-// kernel drops datagrams that the link cannot count.
+// The simulation degrades on a busy machine. Datagrams are then sent late, and Counts.LateNanos sums
+// the lateness. Datagrams that arrive faster than the link can read them wait in the socket buffers.
+// When those buffers overflow, the kernel drops datagrams that the link cannot count.
 package link
 
 import (
@@ -42,26 +43,51 @@ type Dropped struct {
 }
 
 // A Link forwards UDP datagrams over a simulated network. Create one with Start and stop it with Close.
+//
+// All clients send to one listener. Towards the server, each client has a socket of its own, so that
+// the replies can be told apart:
+//
+//	client --> listener --> readClients --> up --> client.socket --> server
+//	client <-- listener <-- down <-- readServer <-- client.socket <-- server
 type Link struct {
 	server   *net.UDPAddr
-	listener *net.UDPConn   // the client-facing socket
-	up, down *line          // one delay queue per direction
+	listener *net.UDPConn
+	up, down *delayQueue
 	readers  sync.WaitGroup // one goroutine for each socket
 
-	mu      sync.Mutex
+	toServer  sender // used only by the goroutine of up
+	toClients sender // used only by the goroutine of down
+
+	mu      sync.Mutex // guards clients and closed
 	clients map[netip.AddrPort]*client
 	closed  bool
 }
 
-// A client is one source address seen by the link. Each client gets its own port towards the server, as behind a NAT.
+// A client is one source address seen by the link. It has its own port towards the server, as behind
+// a NAT.
 type client struct {
 	addr   netip.AddrPort
-	mu     sync.Mutex
+	mu     sync.Mutex   // guards socket
 	socket *net.UDPConn // connected to the server; Rebind replaces it
 }
 
-// wakeLatency is the typical time needed to wake a goroutine and send a datagram. Datagrams may be sent this much ahead of
-// schedule. Delays are then correct on average, and datagrams that are due close together share a system call.
+func (c *client) currentSocket() *net.UDPConn {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.socket
+}
+
+func (c *client) replaceSocket(socket *net.UDPConn) (old *net.UDPConn) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	old = c.socket
+	c.socket = socket
+	return old
+}
+
+// wakeLatency is the typical time needed to wake a goroutine and send a datagram. Datagrams may be
+// sent this much ahead of schedule. Delays are then correct on average, and datagrams that are due
+// close together share a system call.
 const wakeLatency = 50 * time.Microsecond
 
 // Start opens the link. It fails if an address or a path is invalid.
@@ -70,36 +96,46 @@ func Start(cfg Config) (*Link, error) {
 	if err != nil {
 		return nil, err
 	}
-	server, err := net.ResolveUDPAddr("udp", cfg.Server)
-	if err == nil && server.Port == 0 {
-		err = fmt.Errorf("%q has no port", cfg.Server)
-	}
+	server, err := resolveServer(cfg.Server)
 	if err != nil {
 		return nil, fmt.Errorf("link: server: %w", err)
 	}
-	if cfg.Listen == "" {
-		cfg.Listen = "127.0.0.1:0"
-	}
-	listenAddr, err := net.ResolveUDPAddr("udp", cfg.Listen)
+	listener, err := listenForClients(cfg.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("link: %w", err)
 	}
-	listener, err := net.ListenUDP("udp", listenAddr)
-	if err != nil {
-		return nil, fmt.Errorf("link: %w", err)
-	}
-	tuneSocket(listener)
 	l := &Link{server: server, listener: listener, clients: map[netip.AddrPort]*client{}}
-	// Each line passes its callback a train: datagrams of one client that fit into a single system call.
-	var toServer, toClients sender
-	l.up = startLine(newModel(up, cfg.Seed, upDirection), alarm.New(), wakeLatency, func(train []datagram) int {
-		return toServer.send(train[0].client.currentSocket(), train, netip.AddrPort{}) // connected socket: no address needed
-	})
-	l.down = startLine(newModel(down, cfg.Seed, downDirection), alarm.New(), wakeLatency, func(train []datagram) int {
-		return toClients.send(listener, train, train[0].client.addr)
-	})
+	l.up = startDelayQueue(newModel(up, cfg.Seed, upDirection), alarm.New(), wakeLatency, l.sendUp)
+	l.down = startDelayQueue(newModel(down, cfg.Seed, downDirection), alarm.New(), wakeLatency, l.sendDown)
 	l.readers.Go(l.readClients)
 	return l, nil
+}
+
+func resolveServer(hostPort string) (*net.UDPAddr, error) {
+	addr, err := net.ResolveUDPAddr("udp", hostPort)
+	if err != nil {
+		return nil, err
+	}
+	if addr.Port == 0 {
+		return nil, fmt.Errorf("%q has no port", hostPort)
+	}
+	return addr, nil
+}
+
+func listenForClients(hostPort string) (*net.UDPConn, error) {
+	if hostPort == "" {
+		hostPort = "127.0.0.1:0"
+	}
+	addr, err := net.ResolveUDPAddr("udp", hostPort)
+	if err != nil {
+		return nil, err
+	}
+	listener, err := net.ListenUDP("udp", addr)
+	if err != nil {
+		return nil, err
+	}
+	tuneSocket(listener)
+	return listener, nil
 }
 
 // Addr returns the address that clients must use in place of the server's.
@@ -111,20 +147,20 @@ func (l *Link) Set(up, down Path) error {
 	if err != nil {
 		return err
 	}
-	l.up.change(func(m *model) { m.path = up })
-	l.down.change(func(m *model) { m.path = down })
+	l.up.changeModel(func(m *model) { m.path = up })
+	l.down.changeModel(func(m *model) { m.path = down })
 	return nil
 }
 
 // Cut simulates an outage: every datagram received from either side within the duration d is dropped.
 func (l *Link) Cut(d time.Duration) {
 	until := time.Now().Add(d)
-	l.up.change(func(m *model) { m.cutUntil = until })
-	l.down.change(func(m *model) { m.cutUntil = until })
+	l.up.changeModel(func(m *model) { m.cutUntil = until })
+	l.down.changeModel(func(m *model) { m.cutUntil = until })
 }
 
-// Rebind gives every client a new port towards the server, like a NAT that has forgotten its clients. Datagrams that
-// the server sends to the old ports are lost.
+// Rebind gives every client a new port towards the server, like a NAT that has forgotten its clients.
+// Datagrams that the server sends to the old ports are lost.
 func (l *Link) Rebind() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -136,10 +172,7 @@ func (l *Link) Rebind() error {
 		if err != nil {
 			return err
 		}
-		c.mu.Lock()
-		old := c.socket
-		c.socket = socket
-		c.mu.Unlock()
+		old := c.replaceSocket(socket)
 		_ = old.Close() // stops the old socket's reader goroutine
 	}
 	return nil
@@ -171,7 +204,9 @@ func (l *Link) Close() error {
 	}
 	l.closed = true
 	l.mu.Unlock()
-	l.up.close() // close the lines before the sockets, or datagrams in flight would count as unsent
+
+	// Close the queues before the sockets, or datagrams in flight would count as unsent.
+	l.up.close()
 	l.down.close()
 	err := l.listener.Close()
 	for _, c := range l.clients { // no lock needed: the map does not change once l.closed is set
@@ -197,9 +232,10 @@ func (l *Link) readClients() {
 			l.up.countUnsent() // no server-facing port could be opened for a new client
 			continue
 		}
-		// One read can return several equal-sized datagrams. The control messages give their size and receive time.
+		// One read can return several equal-sized datagrams. The control messages give their size and
+		// receive time.
 		segmentSize, age := parseControlMessages(oob[:oobLen])
-		l.up.take(buf[:n], segmentSize, age, c)
+		l.up.admit(buf[:n], segmentSize, age, c)
 	}
 }
 
@@ -246,12 +282,17 @@ func (l *Link) readServer(socket *net.UDPConn, c *client) {
 			continue // nothing listens at the server's port at the moment
 		}
 		segmentSize, age := parseControlMessages(oob[:oobLen])
-		l.down.take(buf[:n], segmentSize, age, c)
+		l.down.admit(buf[:n], segmentSize, age, c)
 	}
 }
 
-func (c *client) currentSocket() *net.UDPConn {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.socket
+// sendUp sends a train, which is a sequence of datagrams of one client, to the server.
+func (l *Link) sendUp(train []datagram) (sent int) {
+	var noAddr netip.AddrPort // the socket is connected
+	return l.toServer.send(train[0].client.currentSocket(), train, noAddr)
+}
+
+// sendDown sends a train to its client.
+func (l *Link) sendDown(train []datagram) (sent int) {
+	return l.toClients.send(l.listener, train, train[0].client.addr)
 }

@@ -20,9 +20,46 @@ func tuneSocket(c *net.UDPConn) {
 	prepareReads(c)
 }
 
-// trainLen returns the length of the train at the start of due. A train is a sequence of datagrams that one system call
-// can send with UDP segmentation offload. All its datagrams belong to the same client and have the same size, except
-// that the last may be shorter (but not empty).
+// A sender transmits trains. A train is a sequence of datagrams that one system call can send with
+// UDP segmentation offload: the kernel receives one buffer and cuts it into datagrams of equal size.
+//
+// The zero value is ready to use. A sender reuses its buffers, so it is not safe for concurrent use.
+type sender struct {
+	payload []byte // the datagrams of a train, concatenated
+	oob     []byte // the control message that gives their size
+}
+
+// send transmits a train, as delimited by trainLen, and returns the number of datagrams sent. The
+// caller counts the rest as Counts.Unsent. For a connected socket, dst must be the zero AddrPort.
+func (s *sender) send(c *net.UDPConn, train []datagram, dst netip.AddrPort) (sent int) {
+	if len(train) > 1 {
+		if err := s.sendSegmented(c, train, dst); err == nil {
+			return len(train)
+		}
+		// Not every network device can segment, so fall back to one call per datagram.
+	}
+	for _, d := range train {
+		if _, _, err := c.WriteMsgUDPAddrPort(d.data, nil, dst); err == nil {
+			sent++
+		}
+	}
+	return sent
+}
+
+// sendSegmented transmits a whole train with one system call.
+func (s *sender) sendSegmented(c *net.UDPConn, train []datagram, dst netip.AddrPort) error {
+	s.payload = s.payload[:0]
+	for _, d := range train {
+		s.payload = append(s.payload, d.data...)
+	}
+	s.oob = appendSegmentSize(s.oob[:0], len(train[0].data))
+	_, _, err := c.WriteMsgUDPAddrPort(s.payload, s.oob, dst)
+	return err
+}
+
+// trainLen returns the length of the train at the start of due, which must not be empty. All
+// datagrams of a train belong to the same client and have the same size, except that the last may
+// be shorter (but not empty). For example, the sizes 1200, 1200, 300, 1200 start with a train of 3.
 func trainLen(due []datagram) int {
 	segmentSize := len(due[0].data)
 	totalBytes := segmentSize
@@ -40,29 +77,4 @@ func trainLen(due []datagram) int {
 		}
 	}
 	return maxLen
-}
-
-// A sender transmits trains, reusing its buffers between calls. It is not safe for concurrent use.
-type sender struct{ data, oob []byte }
-
-// send transmits a train and returns the number of datagrams sent. For a connected socket, dst must be the zero
-// AddrPort.
-func (s *sender) send(c *net.UDPConn, train []datagram, dst netip.AddrPort) (sent int) {
-	if len(train) > 1 {
-		s.data = s.data[:0]
-		for _, d := range train {
-			s.data = append(s.data, d.data...)
-		}
-		s.oob = appendSegmentSize(s.oob[:0], len(train[0].data))
-		if _, _, err := c.WriteMsgUDPAddrPort(s.data, s.oob, dst); err == nil {
-			return len(train)
-		}
-	}
-	// Send one by one: the train is a single datagram, or the network device could not segment it.
-	for _, d := range train {
-		if _, _, err := c.WriteMsgUDPAddrPort(d.data, nil, dst); err == nil {
-			sent++
-		}
-	}
-	return sent
 }

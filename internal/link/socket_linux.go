@@ -26,35 +26,54 @@ func prepareReads(c *net.UDPConn) {
 	})
 }
 
-// parseControlMessages decodes the control messages of one read. It returns the size of each datagram (0 if the read holds only
-// one) and the time since the kernel received the datagrams.
+// Sizes of the data in each kind of control message.
+const (
+	groDataLen       = 4                                   // UDP_GRO: the size of the received datagrams, as a C int
+	segmentDataLen   = 2                                   // UDP_SEGMENT: the size of the datagrams to send, as a uint16
+	timestampDataLen = int(unsafe.Sizeof(unix.Timespec{})) // SO_TIMESTAMPNS
+)
+
+// parseControlMessages decodes the control messages of one read; see cmsg(3). It returns the size of
+// each datagram, or 0 if the read holds only one, and the time since the kernel received them.
 func parseControlMessages(oob []byte) (segmentSize int, age time.Duration) {
 	for len(oob) >= unix.CmsgSpace(0) {
-		h, data, rest, err := unix.ParseOneSocketControlMessage(oob)
+		header, data, rest, err := unix.ParseOneSocketControlMessage(oob)
 		if err != nil {
-			break
+			break // without a valid header, the next message cannot be found
 		}
+		isSegmentSize := header.Level == unix.IPPROTO_UDP && header.Type == unix.UDP_GRO
+		isTimestamp := header.Level == unix.SOL_SOCKET && header.Type == unix.SO_TIMESTAMPNS
 		switch {
-		case h.Level == unix.IPPROTO_UDP && h.Type == unix.UDP_GRO && len(data) >= 4:
+		case isSegmentSize && len(data) >= groDataLen:
 			segmentSize = int(binary.NativeEndian.Uint32(data))
-		case h.Level == unix.SOL_SOCKET && h.Type == unix.SO_TIMESTAMPNS && len(data) >= int(unsafe.Sizeof(unix.Timespec{})):
-			receivedAt := (*unix.Timespec)(unsafe.Pointer(&data[0]))
-			age = time.Since(time.Unix(receivedAt.Unix()))
+		case isTimestamp && len(data) >= timestampDataLen:
+			age = time.Since(parseTimestamp(data))
 		}
 		oob = rest
 	}
 	return segmentSize, age
 }
 
+// parseTimestamp decodes a C struct timespec. The caller must check that data is long enough.
+func parseTimestamp(data []byte) time.Time {
+	timespec := (*unix.Timespec)(unsafe.Pointer(&data[0]))
+	sec, nsec := timespec.Unix()
+	return time.Unix(sec, nsec)
+}
+
 // appendSegmentSize appends a UDP_SEGMENT control message, which tells the kernel to split the sent buffer into
 // datagrams of size bytes.
 func appendSegmentSize(oob []byte, size int) []byte {
-	const dataLen = 2 // the size is a uint16
 	start := len(oob)
-	oob = append(oob, make([]byte, unix.CmsgSpace(dataLen))...)
-	h := (*unix.Cmsghdr)(unsafe.Pointer(&oob[start]))
-	h.Level, h.Type = unix.IPPROTO_UDP, unix.UDP_SEGMENT
-	h.SetLen(unix.CmsgLen(dataLen))
-	binary.NativeEndian.PutUint16(oob[start+unix.CmsgLen(0):], uint16(size))
+	oob = append(oob, make([]byte, unix.CmsgSpace(segmentDataLen))...)
+	message := oob[start:] // a header, the data, and padding
+
+	header := (*unix.Cmsghdr)(unsafe.Pointer(&message[0]))
+	header.Level = unix.IPPROTO_UDP
+	header.Type = unix.UDP_SEGMENT
+	header.SetLen(unix.CmsgLen(segmentDataLen))
+
+	headerLen := unix.CmsgLen(0)
+	binary.NativeEndian.PutUint16(message[headerLen:], uint16(size))
 	return oob
 }

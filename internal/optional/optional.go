@@ -1,5 +1,10 @@
-// Package optional converts values that may be unknown. In a record such a value is a pointer, which is nil if the value is
-// unknown. In arithmetic it is NaN, because then every result that depends on it is NaN too.
+// Package optional converts between the two forms of a value that may be unknown.
+//
+// In a JSON record, such a value is a pointer, and nil means unknown. In arithmetic it is a float64,
+// and NaN means unknown, so that every result that depends on it is unknown too. OrNaN converts to
+// the second form, and Number converts back:
+//
+//	rate := optional.Number(optional.OrNaN(bytes) / seconds) // nil if bytes is nil or seconds is 0
 package optional
 
 import (
@@ -7,21 +12,21 @@ import (
 	"math"
 )
 
-// Or returns the value, or otherwise if it is unknown.
-func Or[T any](p *T, otherwise T) T {
+// Or returns *p, or fallback if p is nil.
+func Or[T any](p *T, fallback T) T {
 	if p == nil {
-		return otherwise
+		return fallback
 	}
 	return *p
 }
 
-// OrZero returns the value, or 0, "" or false if it is unknown.
+// OrZero returns *p, or the zero value of T if p is nil.
 func OrZero[T any](p *T) T {
 	var zero T
 	return Or(p, zero)
 }
 
-// NonZero returns v for a record, or nil if v is 0 or "".
+// NonZero returns a pointer to v, or nil if v is the zero value of T.
 func NonZero[T comparable](v T) *T {
 	var zero T
 	if v == zero {
@@ -30,10 +35,10 @@ func NonZero[T comparable](v T) *T {
 	return &v
 }
 
-// Text returns the text for people, or "unknown" if it is unknown or empty.
+// Text returns *p for display, or "unknown" if p is nil or *p is empty.
 func Text(p *string) string { return cmp.Or(OrZero(p), "unknown") }
 
-// OrNaN returns the value for arithmetic.
+// OrNaN returns *p as a float64, or NaN if p is nil.
 func OrNaN[T int | int64 | float64](p *T) float64 {
 	if p == nil {
 		return math.NaN()
@@ -41,13 +46,13 @@ func OrNaN[T int | int64 | float64](p *T) float64 {
 	return float64(*p)
 }
 
-// Finite reports whether v is neither NaN nor infinite.
-func Finite(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }
-
-// Number returns a result of arithmetic for a record. It is nil unless v is finite, because JSON has no other numbers.
+// Number returns a pointer to v, or nil if v is NaN or infinite, which JSON cannot represent.
 func Number(v float64) *float64 {
 	if !Finite(v) {
 		return nil
 	}
 	return &v
 }
+
+// Finite reports whether v is neither NaN nor infinite.
+func Finite(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }

@@ -1,4 +1,4 @@
-// Package phrase makes small parts of messages for people: counts, short ids, lists and shell commands.
+// Package phrase formats the parts of user-facing messages: counts, short ids, lists and shell commands.
 package phrase
 
 import (
@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// Count returns "1 trial" or "2 trials".
+// Count returns n followed by the noun, with an "s" unless n is 1: "1 trial", "2 trials".
 func Count[T int | int64](n T, noun string) string { return Plural(n, noun, noun+"s") }
 
-// Plural is like Count, for words whose plural does not just add an s.
+// Plural is like Count, but takes both forms of the noun: "1 batch", "2 batches".
 func Plural[T int | int64](n T, one, many string) string {
 	if n == 1 {
 		return "1 " + one
@@ -18,37 +18,55 @@ func Plural[T int | int64](n T, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
-// ShortHash returns the first 12 characters of a commit id or a digest.
-func ShortHash(hash string) string { return hash[:min(len(hash), 12)] }
+// ShortHash abbreviates a commit id or a digest to at most 12 characters.
+func ShortHash(hash string) string {
+	const maxLen = 12
+	return hash[:min(len(hash), maxLen)]
+}
 
-// FirstFew returns the first n texts. If there are more, it adds one that says how many.
+// FirstFew shortens a list to its first n texts, followed by a text such as "and 3 more". A list of
+// at most n texts is returned as it is. FirstFew does not modify texts.
 func FirstFew(texts []string, n int) []string {
 	if len(texts) <= n {
 		return texts
 	}
-	return append(slices.Clone(texts[:n]), fmt.Sprintf("and %d more", len(texts)-n))
+	shown := slices.Clone(texts[:n])
+	return append(shown, fmt.Sprintf("and %d more", len(texts)-n))
 }
 
-// Distinct returns each text once, in their order. The result is never nil, so JSON shows it as a list.
+// Distinct returns texts without duplicates, in order of first appearance. The result is never nil,
+// so JSON encodes an empty result as [] and not as null.
 func Distinct(texts []string) []string {
-	out := []string{}
+	distinct := []string{}
 	for _, text := range texts {
-		if !slices.Contains(out, text) {
-			out = append(out, text)
+		if !slices.Contains(distinct, text) {
+			distinct = append(distinct, text)
 		}
 	}
-	return out
+	return distinct
 }
 
-// Shell joins words for a POSIX shell, in quotes where they need some.
+// Shell joins words into a command line for a POSIX shell, and quotes the words that need it. For
+// example, Shell("echo", "a b") returns "echo 'a b'".
 func Shell(words ...string) string {
-	const harmless = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:@%+,="
-	var quoted []string
-	for _, word := range words {
-		if word == "" || strings.Trim(word, harmless) != "" { // it has other characters
-			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-		quoted = append(quoted, word)
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = shellQuote(word)
 	}
 	return strings.Join(quoted, " ")
+}
+
+// shellQuote puts word in single quotes if it is empty or has a character that may be special.
+func shellQuote(word string) string {
+	if word != "" && !strings.ContainsFunc(word, needsQuoting) {
+		return word
+	}
+	// Nothing can be escaped inside single quotes. So to insert a quote, close the quotes, add an
+	// escaped quote, and open them again.
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+func needsQuoting(r rune) bool {
+	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:@%+,="
+	return !strings.ContainsRune(safe, r)
 }

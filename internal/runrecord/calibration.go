@@ -23,23 +23,25 @@ type Calibration struct {
 	LowestLatencyNs *float64 `json:"lowest_latency_ns"`
 	// HighestMsgsPerSec is the highest fixed rate at which the median message is published within 100 us of its schedule.
 	HighestMsgsPerSec *float64 `json:"highest_msgs_per_sec"`
+
 	// The benchmark's own CPU time per message, for single messages and for batches of 64.
 	CPUNsPerMsg        *float64 `json:"cpu_ns_per_msg"`
 	CPUNsPerMsgInBatch *float64 `json:"cpu_ns_per_msg_in_batch"`
 }
 
-// CalibrationCheck compares a measured value (Read) with the known true value (Truth).
+// CalibrationCheck compares one measured value with the true value, which is known in advance.
 type CalibrationCheck struct {
 	Name      string   `json:"name"`
 	Unit      string   `json:"unit"` // "ns", "msg/s" or "messages"
 	Truth     float64  `json:"truth"`
-	Read      *float64 `json:"read"`      // null if the run did not produce the value
-	Tolerance float64  `json:"tolerance"` // largest allowed difference between Truth and Read
+	Measured  *float64 `json:"read"`      // the measured value; null if the run did not produce it
+	Tolerance float64  `json:"tolerance"` // largest allowed difference between Truth and Measured
 	N         int64    `json:"n"`         // number of deliveries measured
 	OK        bool     `json:"ok"`
 }
 
-// ReadCalibration reads the calibration in the directory of s. It returns nil if there is no calibration.
+// ReadCalibration reads the calibration in the directory of s. It returns nil and no error if the
+// session has no calibration.
 func ReadCalibration(s *Session) (*Calibration, error) {
 	return readObject[Calibration](s.Dir, CalibrationFile, CalibrationSchema)
 }

@@ -7,6 +7,12 @@ import (
 	"path/filepath"
 )
 
+// CapacitySchema is the format version of the capacities that this code writes.
+const CapacitySchema = "felix.capacity/1"
+
+// CapacityDir is a subdirectory of a session that compares several systems. It holds one capacity search per system.
+const CapacityDir = "capacity"
+
 // Capacity is the highest rate at which a system meets a latency objective, for example "99 % of the messages arrive within
 // 5 ms, and none is lost". `latencydemo capacity` searches for this rate in a session of many short trials (benchmark runs).
 // Rates are in messages/s, summed over all publishers.
@@ -15,36 +21,34 @@ type Capacity struct {
 	SessionID string `json:"session_id"` // the session that holds the record of every trial
 	Dir       string `json:"dir"`        // directory of the session
 	Case      string `json:"case"`       // the workload, without its rate
-	Metric    Metric `json:"metric"`     // the latency percentile that the objective limits
-	MostNs    int64  `json:"most_ns"`    // upper limit for Metric
+
+	// The objective: the latency percentile Metric must be at most LatencyLimitNs.
+	Metric         Metric `json:"metric"`
+	LatencyLimitNs int64  `json:"most_ns"`
 
 	MsgsPerSec *float64 `json:"msgs_per_sec"` // highest rate at which a trial met the objective; null if no trial did
 	// Low and High are the 95 % interval of the true capacity. A bound is null if it lies outside the range of rates tried.
-	Low       *float64 `json:"low"`
-	High      *float64 `json:"high"`
-	Exact     bool     `json:"exact"`     // false if the search ended before the interval was at most 5 % wide
-	Trials    int      `json:"trials"`    // number of trials evaluated
-	Disturbed int      `json:"disturbed"` // trials that missed the objective while other programs used the machine
+	Low   *float64 `json:"low"`
+	High  *float64 `json:"high"`
+	Exact bool     `json:"exact"` // false if the search ended before the interval was at most 5 % wide
 
-	Beyond     *string `json:"beyond"`     // what goes wrong above the capacity; null if unknown
-	Checkpoint *int    `json:"checkpoint"` // number of the queue that fills up above the capacity; null if no queue does
+	Trials    int `json:"trials"`    // number of trials evaluated
+	Disturbed int `json:"disturbed"` // trials that missed the objective while other programs used the machine
+
+	LimitingCause *string `json:"beyond"`     // what goes wrong above the capacity; null if unknown
+	Checkpoint    *int    `json:"checkpoint"` // number of the queue that fills up above the capacity; null if no queue does
 
 	SystemPromise *Promise `json:"system_promise"` // rate-independent guarantees, such as the meaning of an ack
 }
 
-// CapacitySchema is the format version of the capacities that this code writes.
-const CapacitySchema = "felix.capacity/1"
-
 // Encode returns the capacity as one newline-terminated line of JSON.
 func (c *Capacity) Encode() ([]byte, error) { return encodeLine("capacity", c) }
 
-// ReadCapacity reads the result of the capacity search s. It returns nil if the search has not finished.
+// ReadCapacity reads the result of the capacity search s. It returns nil and no error if the
+// search has not finished.
 func ReadCapacity(s *Session) (*Capacity, error) {
 	return readObject[Capacity](s.Dir, CapacityFile, CapacitySchema)
 }
-
-// CapacityDir is a subdirectory of a session that compares several systems. It holds one capacity search per system.
-const CapacityDir = "capacity"
 
 // ReadCapacities reads the results in CapacityDir, sorted by directory name. It skips unfinished searches.
 func ReadCapacities(s *Session) ([]*Capacity, error) {
@@ -55,7 +59,8 @@ func ReadCapacities(s *Session) ([]*Capacity, error) {
 	}
 	var capacities []*Capacity
 	for _, file := range files {
-		c, err := readObject[Capacity](filepath.Join(s.Dir, filepath.Dir(file)), CapacityFile, CapacitySchema)
+		searchDir := filepath.Join(s.Dir, filepath.Dir(file))
+		c, err := readObject[Capacity](searchDir, CapacityFile, CapacitySchema)
 		if err != nil {
 			return nil, err
 		}

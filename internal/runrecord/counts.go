@@ -6,6 +6,73 @@ import (
 	"felix/internal/optional"
 )
 
+// Counts accounts for every message of a benchmark run. A delivery is one message to one subscriber,
+// so 10 messages to 3 subscribers are 30 expected deliveries.
+type Counts struct {
+	// Messages, as the publishers saw them.
+	Published int64            `json:"published"`
+	Refused   map[string]int64 `json:"refused"` // negative acks, by cause
+	Failed    map[string]int64 `json:"failed"`  // send errors, by cause
+
+	// Deliveries. Dropped and DiscardedOnClose are the known causes of those that are Lost.
+	Expected         int64   `json:"expected"`
+	Delivered        int64   `json:"delivered"` // without duplicates
+	Dropped          Dropped `json:"dropped"`
+	DiscardedOnClose *int64  `json:"discarded_on_close"` // still queued when a subscription ended
+	Lost             int64   `json:"lost"`               // Expected minus Delivered
+	Unaccounted      int64   `json:"unaccounted"`        // Lost minus Dropped and DiscardedOnClose; can be negative
+
+	// Deliveries that arrived, but not as expected.
+	Duplicate  int64 `json:"duplicate"`
+	Reordered  int64 `json:"reordered"`
+	Foreign    int64 `json:"foreign"` // belonged to another trial or stream
+	Corrupt    int64 `json:"corrupt"`
+	LateWarmup int64 `json:"late_warmup"` // warm-up messages that arrived after the warm-up
+
+	// ExpectedUnknown is set if the trial was cut short, so that the number of published messages is unknown. Expected, Lost
+	// and Unaccounted are then null in the JSON, and the per-subscriber values are lower bounds.
+	ExpectedUnknown bool `json:"-"`
+}
+
+// Dropped counts the deliveries dropped at each Checkpoint. A count is null if it could not be read, or if the measured
+// broker has no such counter.
+type Dropped struct {
+	Ingress    *int64 `json:"ingress"`    // checkpoints 3 and 4
+	Subscriber *int64 `json:"subscriber"` // checkpoint 5
+	Writer     *int64 `json:"writer"`     // checkpoint 6
+	Client     *int64 `json:"client"`     // checkpoint 7
+}
+
+// Flow counts the messages at each step from publisher to application. A difference between two steps shows where messages
+// were lost.
+type Flow struct {
+	Offered   int64  `json:"offered"`   // passed to the client
+	Written   *int64 `json:"written"`   // written to QUIC by the client
+	Received  *int64 `json:"received"`  // received by the broker
+	Accepted  *int64 `json:"accepted"`  // accepted by the broker's ingress
+	Published *int64 `json:"published"` // passed on to the subscriptions
+	Queued    *int64 `json:"queued"`    // deliveries put into the subscriber queues
+	Sent      *int64 `json:"sent"`      // deliveries written to the event streams
+	Delivered int64  `json:"delivered"` // deliveries that reached the application
+}
+
+// Known returns a pointer to n, or nil if ExpectedUnknown is set. Pass c.Expected, c.Lost or c.Unaccounted as n.
+func (c Counts) Known(n int64) *int64 {
+	if c.ExpectedUnknown {
+		return nil
+	}
+	return &n
+}
+
+// OfAllCauses returns the total of a per-cause map such as Counts.Refused or Counts.Failed.
+func OfAllCauses(byCause map[string]int64) int64 {
+	var total int64
+	for _, n := range byCause {
+		total += n
+	}
+	return total
+}
+
 // plainCounts is Counts without its JSON methods, so that the methods can call package json without recursing.
 type plainCounts Counts
 
@@ -38,21 +105,4 @@ func (c *Counts) UnmarshalJSON(text []byte) error {
 	c.Lost = optional.OrZero(decoded.Lost)
 	c.Unaccounted = optional.OrZero(decoded.Unaccounted)
 	return nil
-}
-
-// Known returns a pointer to n, or nil if ExpectedUnknown is set. Pass c.Expected, c.Lost or c.Unaccounted as n.
-func (c Counts) Known(n int64) *int64 {
-	if c.ExpectedUnknown {
-		return nil
-	}
-	return &n
-}
-
-// OfAllCauses returns the total of a per-cause map such as Counts.Refused or Counts.Failed.
-func OfAllCauses(byCause map[string]int64) int64 {
-	var total int64
-	for _, n := range byCause {
-		total += n
-	}
-	return total
 }

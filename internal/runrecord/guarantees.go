@@ -1,8 +1,6 @@
 package runrecord
 
 import (
-	"cmp"
-	"fmt"
 	"strings"
 
 	"felix/internal/workload"
@@ -14,7 +12,7 @@ type Promise struct {
 	Ack        string `json:"ack"`         // meaning of an ack: one of the Ack constants
 	SlowReader string `json:"slow_reader"` // handling of a slow subscriber: one of the Slow constants
 	Batch      string `json:"batch"`       // encoding of a batch: BatchOne or BatchMany
-	TLS        bool   `json:"tls"`
+	TLS        bool   `json:"tls"`         // whether the connections are encrypted
 }
 
 // Values of Promise.Ack, from the weakest guarantee to the strongest.
@@ -28,10 +26,10 @@ const (
 
 // Values of Promise.SlowReader.
 const (
-	SlowBlocks  = "publishers wait"
-	SlowDrops   = "dropped"       // the subscriber misses messages
-	SlowCutOff  = "cut off"       // the server closes the connection
-	SlowCatchUp = "read it later" // the server has stored the messages
+	SlowBlocks  = "publishers wait" // the subscriber slows the publishers down
+	SlowDrops   = "dropped"         // the subscriber misses messages
+	SlowCutOff  = "cut off"         // the server closes the connection
+	SlowCatchUp = "read it later"   // the server has stored the messages
 )
 
 // Values of Promise.Batch.
@@ -55,18 +53,8 @@ func (p *Promise) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// UnequalSuffix is appended to the headline of every result that compares unequal promises.
-const UnequalSuffix = ", between UNEQUAL promises"
-
-// UnequalWarning formats the result of PromiseDifference as a suffix for a headline. It returns "" if difference is empty.
-func UnequalWarning(difference string) string {
-	if difference == "" {
-		return ""
-	}
-	return UnequalSuffix + ": " + difference
-}
-
-// SidePromise is the promise of one side of a comparison.
+// SidePromise is the promise of one side of a comparison. A comparison measures a candidate, called
+// head, against a reference, called base.
 type SidePromise struct {
 	Side   string // name of the side, such as "base"
 	System workload.System
@@ -85,6 +73,24 @@ func PromiseDifference(base, head SidePromise) string {
 	if bothFelix || base.Text == head.Text {
 		return ""
 	}
-	baseText, headText := cmp.Or(base.Text, "nothing"), cmp.Or(head.Text, "nothing")
-	return fmt.Sprintf("%s promises: %s; %s promises: %s", base.Side, baseText, head.Side, headText)
+	return base.describe() + "; " + head.describe()
+}
+
+// describe returns a text such as "base promises: ack stored, slow readers: read it later".
+func (s SidePromise) describe() string {
+	if s.Text == "" {
+		return s.Side + " promises: nothing"
+	}
+	return s.Side + " promises: " + s.Text
+}
+
+// UnequalSuffix is appended to the headline of every result that compares unequal promises.
+const UnequalSuffix = ", between UNEQUAL promises"
+
+// UnequalWarning formats the result of PromiseDifference as a suffix for a headline. It returns "" if difference is empty.
+func UnequalWarning(difference string) string {
+	if difference == "" {
+		return ""
+	}
+	return UnequalSuffix + ": " + difference
 }

@@ -23,23 +23,51 @@ const (
 	MaxLatency           Metric = "max_ns"
 )
 
+// metricInfo defines one Metric.
 type metricInfo struct {
 	metric         Metric
 	label          string // human-readable name
 	unit           string
 	higherIsBetter bool
+	value          func(*Record) float64 // returns NaN if the record lacks the metric
 }
 
+// metrics defines every Metric. To add a metric, add a constant above and an entry here.
 var metrics = []metricInfo{
-	{DeliveredBytesPerSec, "delivered", "B/s", true},
-	{DeliveredMsgsPerSec, "delivered", "msg/s", true},
-	{CapacityMsgsPerSec, "capacity", "msg/s", true},
-	{CPUSecondsPerGB, "CPU", "s/GB", false},
-	{P50, "p50", "ns", false},
-	{P90, "p90", "ns", false},
-	{P99, "p99", "ns", false},
-	{P999, "p99.9", "ns", false},
-	{MaxLatency, "max", "ns", false},
+	rateMetric(DeliveredBytesPerSec, "delivered", "B/s", func(r *Rates) *float64 { return r.DeliveredBytesPerSec }),
+	rateMetric(DeliveredMsgsPerSec, "delivered", "msg/s", func(r *Rates) *float64 { return r.DeliveredMsgsPerSec }),
+	rateMetric(CapacityMsgsPerSec, "capacity", "msg/s", func(r *Rates) *float64 { return r.CapacityMsgsPerSec }),
+	{metric: CPUSecondsPerGB, label: "CPU", unit: "s/GB", value: cpuSecondsPerGB},
+	latencyMetric(P50, "p50", func(d *Distribution) *int64 { return d.P50Ns }),
+	latencyMetric(P90, "p90", func(d *Distribution) *int64 { return d.P90Ns }),
+	latencyMetric(P99, "p99", func(d *Distribution) *int64 { return d.P99Ns }),
+	latencyMetric(P999, "p99.9", func(d *Distribution) *int64 { return d.P999Ns }),
+	latencyMetric(MaxLatency, "max", func(d *Distribution) *int64 { return d.MaxNs }),
+}
+
+// latencyUnit is the unit of all latency metrics, and of no others.
+const latencyUnit = "ns"
+
+// rateMetric defines a metric that is a field of Record.Rates.
+func rateMetric(m Metric, label, unit string, field func(*Rates) *float64) metricInfo {
+	value := func(r *Record) float64 { return optional.OrNaN(field(&r.Rates)) }
+	return metricInfo{metric: m, label: label, unit: unit, higherIsBetter: true, value: value}
+}
+
+// latencyMetric defines a metric that is a field of Record.Latency.EndToEnd.
+func latencyMetric(m Metric, label string, field func(*Distribution) *int64) metricInfo {
+	value := func(r *Record) float64 {
+		if r.Latency.EndToEnd == nil {
+			return math.NaN()
+		}
+		return optional.OrNaN(field(r.Latency.EndToEnd))
+	}
+	return metricInfo{metric: m, label: label, unit: latencyUnit, value: value}
+}
+
+func cpuSecondsPerGB(r *Record) float64 {
+	cpuNs := r.UserNs() + r.SystemNs()
+	return cpuNs / r.DeliveredBytes() // ns per byte equal seconds per 10^9 bytes
 }
 
 // Metrics returns all metrics.
@@ -53,31 +81,11 @@ func Metrics() []Metric {
 
 // Value returns the metric of one trial, or NaN if the record lacks it.
 func (m Metric) Value(r *Record) float64 {
-	latency := r.Latency.EndToEnd
-	if latency == nil {
-		latency = &Distribution{} // every percentile is nil, which becomes NaN
+	value := m.info().value
+	if value == nil {
+		return math.NaN()
 	}
-	switch m {
-	case DeliveredBytesPerSec:
-		return optional.OrNaN(r.Rates.DeliveredBytesPerSec)
-	case DeliveredMsgsPerSec:
-		return optional.OrNaN(r.Rates.DeliveredMsgsPerSec)
-	case CapacityMsgsPerSec:
-		return optional.OrNaN(r.Rates.CapacityMsgsPerSec)
-	case CPUSecondsPerGB:
-		return (r.UserNs() + r.SystemNs()) / r.DeliveredBytes() // ns per byte equal seconds per 10^9 bytes
-	case P50:
-		return optional.OrNaN(latency.P50Ns)
-	case P90:
-		return optional.OrNaN(latency.P90Ns)
-	case P99:
-		return optional.OrNaN(latency.P99Ns)
-	case P999:
-		return optional.OrNaN(latency.P999Ns)
-	case MaxLatency:
-		return optional.OrNaN(latency.MaxNs)
-	}
-	return math.NaN()
+	return value(r)
 }
 
 // Label returns the metric's human-readable name. The two delivered rates share a label, because their units tell them
@@ -110,6 +118,7 @@ func (m Metric) Speed(value float64) float64 {
 	return math.NaN()
 }
 
+// info returns the definition of m, or the zero metricInfo if m is unknown.
 func (m Metric) info() metricInfo {
 	for i := range metrics {
 		if metrics[i].metric == m {
@@ -127,7 +136,7 @@ type Values []float64
 func (r *Record) Values() Values {
 	v := make(Values, len(metrics))
 	for i := range metrics {
-		v[i] = metrics[i].metric.Value(r)
+		v[i] = metrics[i].value(r)
 	}
 	return v
 }
@@ -158,50 +167,8 @@ func (c *Case) ComparedMetrics() []Metric {
 // Label is like m.Label, but returns for example "queueing p50" if the publishers of this case keep the queues full. Such a
 // latency is mostly time spent waiting in queues.
 func (c *Case) Label(m Metric) string {
-	if m.Unit() == "ns" && c.LatencyKind() == workload.KindQueueingDelay {
+	if m.Unit() == latencyUnit && c.LatencyKind() == workload.KindQueueingDelay {
 		return "queueing " + m.Label()
 	}
 	return m.Label()
-}
-
-// UserNs returns the total user-mode CPU time of all processes, or NaN if it is unknown.
-func (r *Record) UserNs() float64 {
-	return optional.OrNaN(r.SumOfProcesses(func(p *Process) *int64 { return p.UserNs }))
-}
-
-// SystemNs returns the total kernel-mode CPU time of all processes, or NaN if it is unknown.
-func (r *Record) SystemNs() float64 {
-	return optional.OrNaN(r.SumOfProcesses(func(p *Process) *int64 { return p.SystemNs }))
-}
-
-// DeliveredBytes returns how many payload bytes were delivered, or NaN if there were none.
-func (r *Record) DeliveredBytes() float64 {
-	bytes := float64(r.Counts.Delivered) * float64(r.Case.Payload)
-	if len(r.Case.PayloadMix) > 0 && r.Rates.DeliveredBytesPerSec != nil { // Payload is only the mean size
-		bytes = *r.Rates.DeliveredBytesPerSec * float64(r.Rates.WindowNs) / 1e9
-	}
-	if bytes > 0 {
-		return bytes
-	}
-	return math.NaN()
-}
-
-// SumOfProcesses sums value over all processes. It returns nil if there are no processes or if value returns nil for any
-// process. LinkProcess is excluded, because it only emulates the network.
-func (r *Record) SumOfProcesses(value func(*Process) *int64) *int64 {
-	if len(r.Processes) == 0 {
-		return nil
-	}
-	sum := int64(0)
-	for i := range r.Processes {
-		if r.Processes[i].Name == LinkProcess {
-			continue
-		}
-		n := value(&r.Processes[i])
-		if n == nil {
-			return nil
-		}
-		sum += *n
-	}
-	return &sum
 }

@@ -8,10 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
-
-	"github.com/google/uuid"
 )
 
 // SessionSchema is the format version of the session.json files that this code writes.
@@ -47,6 +44,7 @@ type Session struct {
 	StartedAt time.Time   `json:"started_at"`
 	EndedAt   *time.Time  `json:"ended_at"` // null while the session runs, after a kill, and always for kind single
 
+	// What the session plans to measure.
 	Grid   *SessionGrid `json:"grid"`   // null for kinds capacity and single
 	Trials *int         `json:"trials"` // planned number of trials per workload; null without a plan
 	Order  *string      `json:"order"`  // order of the trials: random | listed
@@ -84,30 +82,6 @@ type SessionCell struct {
 	Key  string `json:"key"` // Case.Key of the cell's records
 }
 
-// NewSessionID returns a new UUIDv7. The ids sort by creation time.
-func NewSessionID() string { return uuid.Must(uuid.NewV7()).String() }
-
-// shortIDLen is the number of trailing digits in a short id. The trailing digits of a UUIDv7 are random, whereas the leading
-// digits are a time stamp that all sessions started within about a minute share.
-const shortIDLen = 8
-
-// ShortID returns the last 8 digits of a session id. FindSession accepts it in place of the whole id.
-func ShortID(id string) string { return id[max(0, len(id)-shortIDLen):] }
-
-// SessionDirName returns the name of a new session's directory: <UTC time>-<name>-<short id>. The name is the grid's name,
-// or "single". Characters that are unsafe in a file name become "-".
-func SessionDirName(startedAt time.Time, name, id string) string {
-	name = strings.Map(func(r rune) rune {
-		isLetter := 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z'
-		isDigit := '0' <= r && r <= '9'
-		if isLetter || isDigit || r == '-' || r == '_' {
-			return r
-		}
-		return '-'
-	}, name)
-	return startedAt.UTC().Format("20060102T150405Z") + "-" + name + "-" + ShortID(id)
-}
-
 // RecordsPath returns the path of the session's records. The file may not exist yet.
 func (s *Session) RecordsPath() string { return filepath.Join(s.Dir, RecordsFile) }
 
@@ -130,7 +104,7 @@ func ReadSession(dir string) (*Session, error) {
 	b, err := os.ReadFile(filepath.Join(dir, SessionFile))
 	if err != nil {
 		var pathErr *fs.PathError
-		if errors.As(err, &pathErr) {
+		if errors.As(err, &pathErr) { // drop the full path, because SessionError names the directory
 			err = fmt.Errorf("%s: %w", SessionFile, pathErr.Err)
 		}
 		return nil, &SessionError{Dir: dir, Err: err}
@@ -190,27 +164,4 @@ func (s *Session) Encode() ([]byte, error) {
 		return nil, fmt.Errorf("encode session: %w", err)
 	}
 	return b.Bytes(), nil
-}
-
-// readObject decodes a file that holds a single JSON object, such as CapacityFile, and checks the object's schema. It
-// returns nil, nil if the file does not exist.
-func readObject[T any](dir, file, schema string) (*T, error) {
-	text, err := os.ReadFile(filepath.Join(dir, file))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("session %s: %w", dir, err)
-	}
-	var head struct {
-		Schema string `json:"schema"`
-	}
-	object := new(T)
-	if err := errors.Join(json.Unmarshal(text, &head), json.Unmarshal(text, object)); err != nil {
-		return nil, fmt.Errorf("%s in %s: %w", file, dir, err)
-	}
-	if head.Schema != schema {
-		return nil, fmt.Errorf("%s in %s: schema %q, want %q", file, dir, head.Schema, schema)
-	}
-	return object, nil
 }

@@ -35,7 +35,7 @@ func Sessions(root string) (sessions []*Session, broken []*SessionError, err err
 	}
 	for _, e := range entries {
 		dir := filepath.Join(root, e.Name())
-		if st, err := os.Stat(dir); err != nil || !st.IsDir() { // unlike e.IsDir, Stat follows symbolic links
+		if !isDir(dir) {
 			continue
 		}
 		s, err := ReadSession(dir)
@@ -43,20 +43,30 @@ func Sessions(root string) (sessions []*Session, broken []*SessionError, err err
 			sessions = append(sessions, s)
 			continue
 		}
-		if errors.Is(err, fs.ErrNotExist) {
-			if _, statErr := os.Stat(filepath.Join(dir, RecordsFile)); statErr != nil {
-				continue // neither session.json nor records: not a session directory
-			}
-		}
+		unrelated := errors.Is(err, fs.ErrNotExist) && !hasRecordsFile(dir)
 		var sessionErr *SessionError
-		if errors.As(err, &sessionErr) { // always true for errors from ReadSession
+		if !unrelated && errors.As(err, &sessionErr) { // every error from ReadSession is a *SessionError
 			broken = append(broken, sessionErr)
 		}
 	}
-	slices.SortStableFunc(sessions, func(a, b *Session) int {
-		return cmp.Or(b.StartedAt.Compare(a.StartedAt), strings.Compare(b.SessionID, a.SessionID))
-	})
+	slices.SortStableFunc(sessions, newestFirst)
 	return sessions, broken, nil
+}
+
+// isDir reports whether path is a directory. Unlike fs.DirEntry.IsDir, it follows symbolic links.
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+func hasRecordsFile(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, RecordsFile))
+	return err == nil
+}
+
+// newestFirst orders sessions by descending start time, and then by descending id.
+func newestFirst(a, b *Session) int {
+	return cmp.Or(b.StartedAt.Compare(a.StartedAt), strings.Compare(b.SessionID, a.SessionID))
 }
 
 // FindSession returns the session that query, typically a command-line argument, refers to. The query can be:
@@ -82,28 +92,44 @@ func FindSession(root, query string) (*Session, []*SessionError, error) {
 		return nil, nil, err
 	}
 	if query == Latest {
-		i := slices.IndexFunc(sessions, func(s *Session) bool { return s.Kind == SessionKindGrid }) // sorted newest first
-		if i < 0 {
-			return nil, broken, fmt.Errorf("%w: no grid session in %s%s", ErrNoSession, root, availableSessionsText(sessions))
-		}
-		return sessions[i], broken, nil
+		s, err := latestGridSession(root, sessions)
+		return s, broken, err
 	}
-	matches := matchSessions(sessions, query)
-	if len(matches) == 1 {
-		return matches[0], broken, nil
+	if s, err := findByIDOrName(sessions, broken, query); s != nil || err != nil {
+		return s, broken, err
 	}
-	if len(matches) > 1 {
-		return nil, broken, fmt.Errorf("%w: %q is the beginning of %s", ErrAmbiguousSession, query, sessionListText(matches))
-	}
-	for _, b := range broken {
-		if strings.HasPrefix(filepath.Base(b.Dir), query) {
-			return nil, broken, b // probably the intended session, so report why it cannot be read
-		}
-	}
-	if s, err := ReadSession(query); err == nil { // a path without a slash: a directory in the working directory
+	if s, err := ReadSession(query); err == nil { // a path without a slash, in the working directory
 		return s, nil, nil
 	}
 	return nil, broken, fmt.Errorf("%w: %q in %s%s", ErrNoSession, query, root, availableSessionsText(sessions))
+}
+
+// latestGridSession returns the first grid session in sessions, which are sorted newest first.
+func latestGridSession(root string, sessions []*Session) (*Session, error) {
+	for _, s := range sessions {
+		if s.Kind == SessionKindGrid {
+			return s, nil
+		}
+	}
+	return nil, fmt.Errorf("%w: no grid session in %s%s", ErrNoSession, root, availableSessionsText(sessions))
+}
+
+// findByIDOrName returns the one session that matches query. It fails if several sessions match, or
+// if only a broken directory does. It returns nil and no error if nothing matches.
+func findByIDOrName(sessions []*Session, broken []*SessionError, query string) (*Session, error) {
+	matches := matchSessions(sessions, query)
+	if len(matches) == 1 {
+		return matches[0], nil
+	}
+	if len(matches) > 1 {
+		return nil, fmt.Errorf("%w: %q is the beginning of %s", ErrAmbiguousSession, query, sessionListText(matches))
+	}
+	for _, sessionErr := range broken {
+		if strings.HasPrefix(filepath.Base(sessionErr.Dir), query) {
+			return nil, sessionErr // probably the intended session, so report why it cannot be read
+		}
+	}
+	return nil, nil
 }
 
 // matchSessions returns the sessions whose id or directory name starts with query, or whose short id equals query. An exact
@@ -115,7 +141,8 @@ func matchSessions(sessions []*Session, query string) []*Session {
 		if query == s.SessionID || query == dirName {
 			return []*Session{s}
 		}
-		if strings.HasPrefix(s.SessionID, query) || strings.HasPrefix(dirName, query) || query == ShortID(s.SessionID) {
+		isPrefix := strings.HasPrefix(s.SessionID, query) || strings.HasPrefix(dirName, query)
+		if isPrefix || query == ShortID(s.SessionID) {
 			matches = append(matches, s)
 		}
 	}

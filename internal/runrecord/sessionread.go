@@ -70,7 +70,7 @@ type decoder func(r io.Reader, name string, onRecord func(line int, r *Record) e
 // maxReportedBadLines is the maximum number of malformed lines per file that are reported individually.
 const maxReportedBadLines = 20
 
-// read implements Summaries and Records. It also sets Record.Uncalibrated.
+// read implements Summaries and Records.
 func (rd *SessionReader) read(
 	s *Session, path string, decode decoder, onRecord func(line int, r *Record) error,
 ) (tally SessionTally, err error) {
@@ -79,41 +79,64 @@ func (rd *SessionReader) read(
 		return tally, fmt.Errorf("read the session: %w", err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	calibration, err := ReadCalibration(s) // nil if the benchmark's accuracy was not tested for this session
+
+	// Without a calibration the records are still usable; none of them is marked as Uncalibrated.
+	calibration, err := ReadCalibration(s)
 	if err != nil {
 		rd.logf("%v", err)
 	}
-	filterRecord := func(line int, r *Record) error {
-		if r.SessionID == nil { // a record without a session id belongs to the session that stores it
-			r.SessionID = &s.SessionID
-		}
-		if *r.SessionID != s.SessionID {
-			tally.OtherSessions++
-			if tally.OtherSessions == 1 { // one example is enough; logTally reports the total
-				rd.logf("%s:%d: left out: the record belongs to session %s", path, line, *r.SessionID)
-			}
+	filter := &lineFilter{reader: rd, session: s, path: path}
+	onDecoded := func(line int, r *Record) error {
+		if !filter.accept(line, r) {
 			return nil
 		}
-		if seenBefore := rd.markSeen(r.RunID); seenBefore {
-			tally.Duplicates++
-			if tally.Duplicates == 1 {
-				rd.logf("%s:%d: left out: run %s was already read", path, line, r.RunID)
-			}
-			return nil
-		}
-		tally.Records++
 		r.Uncalibrated = calibration != nil && !calibration.Covers(r)
 		return onRecord(line, r)
 	}
-	onBadLine := func(e *SyntaxError) {
-		tally.Bad++
-		if tally.Bad <= maxReportedBadLines {
-			rd.logf("%v", e)
-		}
+	err = decode(f, path, onDecoded, filter.skipBadLine)
+	rd.logTally(path, filter.tally)
+	return filter.tally, err
+}
+
+// A lineFilter decides which lines of one file count, and tallies them. It logs only the first few
+// lines that it skips; logTally reports the totals.
+type lineFilter struct {
+	reader  *SessionReader
+	session *Session
+	path    string
+	tally   SessionTally
+}
+
+// accept reports whether r belongs to the session and has not been read before. A record without a
+// session id gets the id of the session that stores it.
+func (f *lineFilter) accept(line int, r *Record) bool {
+	if r.SessionID == nil {
+		r.SessionID = &f.session.SessionID
 	}
-	err = decode(f, path, filterRecord, onBadLine)
-	rd.logTally(path, tally)
-	return tally, err
+	if *r.SessionID != f.session.SessionID {
+		f.tally.OtherSessions++
+		if f.tally.OtherSessions == 1 {
+			f.reader.logf("%s:%d: left out: the record belongs to session %s", f.path, line, *r.SessionID)
+		}
+		return false
+	}
+	if seenBefore := f.reader.markSeen(r.RunID); seenBefore {
+		f.tally.Duplicates++
+		if f.tally.Duplicates == 1 {
+			f.reader.logf("%s:%d: left out: run %s was already read", f.path, line, r.RunID)
+		}
+		return false
+	}
+	f.tally.Records++
+	return true
+}
+
+// skipBadLine tallies a line that is not a record.
+func (f *lineFilter) skipBadLine(e *SyntaxError) {
+	f.tally.Bad++
+	if f.tally.Bad <= maxReportedBadLines {
+		f.reader.logf("%v", e)
+	}
 }
 
 // logTally reports how many lines of a file were read and skipped. It is silent if no line was skipped.
@@ -123,17 +146,16 @@ func (rd *SessionReader) logTally(path string, t SessionTally) {
 	}
 	var skipped []string
 	if t.Bad > 0 {
-		skipped = append(skipped, phrase.Plural(t.Bad, "line skipped", "lines skipped"))
+		skipped = append(skipped, phrase.Count(t.Bad, "line")+" skipped")
 	}
 	if t.OtherSessions > 0 {
-		skipped = append(skipped,
-			phrase.Plural(t.OtherSessions, "record of other sessions left out", "records of other sessions left out"))
+		skipped = append(skipped, phrase.Count(t.OtherSessions, "record")+" of other sessions left out")
 	}
 	if t.Duplicates > 0 {
-		skipped = append(skipped, phrase.Plural(t.Duplicates, "repeated record left out", "repeated records left out"))
+		skipped = append(skipped, phrase.Count(t.Duplicates, "repeated record")+" left out")
 	}
 	if len(skipped) > 0 {
-		rd.logf("%s: %s, %s", path, phrase.Plural(t.Records, "record read", "records read"), strings.Join(skipped, ", "))
+		rd.logf("%s: %s read, %s", path, phrase.Count(t.Records, "record"), strings.Join(skipped, ", "))
 	}
 }
 

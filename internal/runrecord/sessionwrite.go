@@ -8,11 +8,12 @@ import (
 	"path/filepath"
 )
 
-// ErrOtherSession means that a directory is already in use by a different session (a series of benchmark runs).
+// ErrOtherSession means that a directory is already in use by a different session.
 var ErrOtherSession = errors.New("the directory belongs to another session")
 
-// WriteSession writes dir/session.json, creating dir if needed, and sets s.Schema and s.Dir. An existing file of the same
-// session is replaced atomically, so that a kill or a full disk never leaves a partial file.
+// WriteSession stores s, the description of a series of benchmark runs, in dir/session.json. It
+// creates dir if needed, and sets s.Schema and s.Dir. An existing file of the same session is replaced
+// atomically, so that a kill or a full disk never leaves a partial file.
 //
 // WriteSession returns ErrOtherSession if dir holds another session, a broken session.json, or records without a
 // session.json. If two processes create session.json at once, the loser also gets ErrOtherSession. On a file system without
@@ -37,23 +38,17 @@ func WriteSession(dir string, s *Session) error {
 	if err := writeAndClose(tmp, content); err != nil {
 		return fmt.Errorf("write session: %w", err)
 	}
-	path := filepath.Join(dir, SessionFile)
-	linked := false
-	if !exists {
-		// Unlike a rename, a hard link fails if the target exists, which detects a concurrent creator.
-		err := os.Link(tmp.Name(), path)
-		if errors.Is(err, fs.ErrExist) {
-			return otherSessionError(dir, "a session that another process has just written")
-		}
-		linked = err == nil // false on a file system without hard links
+	if exists {
+		err = replaceSessionFile(dir, tmp.Name())
+	} else {
+		err = createSessionFile(dir, tmp.Name())
 	}
-	if !linked {
-		if err := os.Rename(tmp.Name(), path); err != nil {
-			return fmt.Errorf("write session: %w", err)
-		}
+	if err != nil {
+		return err
 	}
 	syncDir(dir)
-	s.Schema, s.Dir = SessionSchema, dir
+	s.Schema = SessionSchema
+	s.Dir = dir
 	return nil
 }
 
@@ -73,6 +68,28 @@ func holdsSession(dir, id string) (holds bool, err error) {
 		return false, otherSessionError(dir, RecordsFile+" without a "+SessionFile)
 	}
 	return false, nil
+}
+
+// createSessionFile makes the file at tmpPath the first session.json of dir. It uses a hard link,
+// which unlike a rename fails if the target exists, and so detects a concurrent creator.
+func createSessionFile(dir, tmpPath string) error {
+	err := os.Link(tmpPath, filepath.Join(dir, SessionFile))
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, fs.ErrExist):
+		return otherSessionError(dir, "a session that another process has just written")
+	default: // the file system may not support hard links
+		return replaceSessionFile(dir, tmpPath)
+	}
+}
+
+// replaceSessionFile atomically renames the file at tmpPath to dir/session.json.
+func replaceSessionFile(dir, tmpPath string) error {
+	if err := os.Rename(tmpPath, filepath.Join(dir, SessionFile)); err != nil {
+		return fmt.Errorf("write session: %w", err)
+	}
+	return nil
 }
 
 // otherSessionError wraps ErrOtherSession with a description of what dir holds.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 
@@ -16,22 +15,27 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Source says where the two programs of a benchmark session come from: latencydemo, which measures, and brokerd, the broker.
-// They are built from a commit or copied from existing binaries. The zero value builds the current checkout, including
-// uncommitted changes. In a comparison each arm (side) has its own Source.
+// Source says where the two programs of a benchmark session come from: latencydemo, which measures,
+// and brokerd, the broker. There are three kinds of Source:
+//
+//   - File is set: existing binaries are copied.
+//   - Commit is set: that commit is built.
+//   - Neither is set: the current checkout is built, including uncommitted changes.
+//
+// Each side of a comparison, called an arm, has its own Source.
 type Source struct {
-	Commit  string // full id of the commit to build
-	Typed   string // the commit as the user typed it, such as "main"
-	File    string // path of an existing latencydemo to copy
-	Systems bool   // latencydemo must include the clients of third-party messaging systems
-	Said    string // in a resumed session, the result of String when the session began
+	File             string // path of an existing latencydemo
+	Commit           string // full id of a commit
+	Typed            string // Commit as the user typed it, such as "main"
+	Systems          bool   // latencydemo must include the clients of third-party messaging systems
+	SavedDescription string // in a resumed session, the result of String when the session began
 }
 
 // String returns a human-readable description, such as "commit 1a2b3c4d5e6f (main)".
 func (s Source) String() string {
 	switch {
-	case s.Said != "":
-		return s.Said
+	case s.SavedDescription != "":
+		return s.SavedDescription
 	case s.Commit != "" && strings.HasPrefix(s.Commit, s.Typed):
 		return "commit " + phrase.ShortHash(s.Commit)
 	case s.Commit != "":
@@ -42,8 +46,9 @@ func (s Source) String() string {
 	return "this checkout as it is"
 }
 
-// FindSource interprets the value of a command-line flag as a Source. An empty value means the current checkout. The path of
-// an executable must be a latencydemo. Any other value must name a commit. The flag name is used only in errors.
+// FindSource interprets the value of a command-line flag as a Source. An empty value means the
+// current checkout. The path of an executable must be a latencydemo. Any other value must name a
+// commit. The flag name is used only in errors.
 func FindSource(flag, value string) (Source, error) {
 	switch {
 	case value == "":
@@ -75,55 +80,30 @@ func isExecutable(name string) bool {
 	return err == nil && st.Mode().IsRegular() && st.Mode()&0o111 != 0
 }
 
-// commandDirs maps the name of each program to its package directory.
-var commandDirs = map[string]string{BenchFile: "./latencydemo", BrokerFile: "./broker/brokerd"}
-
-// anonymousSuffix marks a second build of a program, without any embedded version information. It is made only for
-// comparisons: two arms have the same code if their anonymous binaries are byte-for-byte identical.
-const anonymousSuffix = ".anonymous"
-
-// Provide builds or copies the named commands into dir, and returns the build information of each command. The session uses
-// these binaries throughout, even if the checkout changes. The arm name is "" outside a comparison.
+// Provide builds or copies the named commands into dir, and returns the build information of each
+// command. The session uses these binaries throughout, even if the checkout changes. The arm name
+// is "" outside a comparison.
 func (s Source) Provide(
 	ctx context.Context, arm, dir string, say func(string), commands ...string,
 ) (map[string]runrecord.Build, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	dir, err := filepath.Abs(dir)
+	absDir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
 	}
-	switch {
-	case s.File != "":
-		err = s.copy(arm, dir, commands)
-	case s.Commit != "":
-		say(fmt.Sprintf("building %s: %s", arm, s))
-		err = s.buildCommit(ctx, arm, dir, commands)
-	default:
-		if arm != "" {
-			say(fmt.Sprintf("building %s: %s", arm, s))
-		} else {
-			say("building latencydemo")
-		}
-		err = s.buildCheckout(ctx, arm, dir, say, commands)
-	}
-	if err != nil {
+	if err := s.copyOrBuild(ctx, arm, absDir, say, commands); err != nil {
 		return nil, err
 	}
 	builds := map[string]runrecord.Build{}
 	for _, command := range commands {
-		file := filepath.Join(dir, command)
-		sum, err := build.FileSHA256(file)
+		b, err := inspectBinary(ctx, absDir, command, say)
 		if err != nil {
 			return nil, err
 		}
-		b := identityOf(ctx, command, file, sum, say)
-		if codeSum, err := build.FileSHA256(file + anonymousSuffix); err == nil {
-			b.CodeSHA256 = &codeSum
-			_ = os.Remove(file + anonymousSuffix) // a leftover file only wastes space
-		}
-		// Outside a comparison any build may run, even with the race detector. Its records are marked as perturbed.
+		// Outside a comparison any build may run, even with the race detector. Its records are
+		// marked as perturbed.
 		if arm != "" {
 			if err := refuseDistorting(arm, command, b); err != nil {
 				return nil, err
@@ -134,29 +114,55 @@ func (s Source) Provide(
 	return builds, nil
 }
 
-// copy copies the commands into dir. It locates each command relative to s.File.
-func (s Source) copy(arm, dir string, commands []string) error {
+func (s Source) copyOrBuild(ctx context.Context, arm, dir string, say func(string), commands []string) error {
+	if s.File != "" {
+		return s.copyCommands(arm, dir, commands)
+	}
+	progress := fmt.Sprintf("building %s: %s", arm, s)
+	if s.Commit != "" {
+		say(progress)
+		return s.buildCommit(ctx, arm, dir, commands)
+	}
+	if arm == "" {
+		progress = "building latencydemo"
+	}
+	say(progress)
+	return s.buildCheckout(ctx, arm, dir, say, commands)
+}
+
+// copyCommands copies the existing binary of each command into dir.
+func (s Source) copyCommands(arm, dir string, commands []string) error {
 	for _, command := range commands {
-		from := s.File
-		switch {
-		case command == BrokerFile:
-			from = filepath.Join(filepath.Dir(s.File), BrokerFile)
-			if !isExecutable(from) {
-				return cli.Usagef("put the brokerd of the same build beside it, name a commit, or use --bench own",
-					"%s: --bench head needs a brokerd, but there is none beside %s", arm, s.File)
-			}
-		case s.Systems:
-			from = WithSystems(s.File)
-			if !isExecutable(from) {
-				return cli.Usagef("build it with: go build -tags systems -o "+from+" ./latencydemo",
-					"%s: no latencydemo with the clients of other systems", from)
-			}
+		from, err := s.existingBinary(arm, command)
+		if err != nil {
+			return err
 		}
 		if err := copyBinary(from, filepath.Join(dir, command)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// existingBinary returns the path of the command's binary, which it derives from s.File.
+func (s Source) existingBinary(arm, command string) (string, error) {
+	switch {
+	case command == BrokerFile:
+		file := filepath.Join(filepath.Dir(s.File), BrokerFile)
+		if !isExecutable(file) {
+			return "", cli.Usagef("put the brokerd of the same build beside it, name a commit, or use --bench own",
+				"%s: --bench head needs a brokerd, but there is none beside %s", arm, s.File)
+		}
+		return file, nil
+	case s.Systems:
+		file := WithSystems(s.File)
+		if !isExecutable(file) {
+			return "", cli.Usagef("build it with: go build -tags systems -o "+file+" ./latencydemo",
+				"%s: no latencydemo with the clients of other systems", file)
+		}
+		return file, nil
+	}
+	return s.File, nil
 }
 
 // buildHint tells the user how to get a latencydemo.
@@ -182,86 +188,25 @@ func copyBinary(from, to string) error {
 	return nil
 }
 
-// buildCheckout builds commands from the checkout that contains the working directory, including uncommitted changes.
-func (s Source) buildCheckout(ctx context.Context, arm, dir string, say func(string), commands []string) error {
-	root, err := checkoutRoot(ctx)
+// inspectBinary returns the build information of a command in dir. If the command has an anonymous
+// build (see anonymousSuffix), inspectBinary keeps only the hash of that file.
+func inspectBinary(ctx context.Context, dir, command string, say func(string)) (runrecord.Build, error) {
+	file := filepath.Join(dir, command)
+	sum, err := build.FileSHA256(file)
 	if err != nil {
-		return cli.Usagef("run the command inside the checkout, or give --bin FILE (scripts/task build makes .bin/latencydemo)",
-			"cannot build latencydemo: %w", err)
+		return runrecord.Build{}, err
 	}
-	ldflags, err := build.LDFlags(root)
-	if err != nil {
-		say("warning: the records will not name the commit that is built: " + err.Error())
+	b := identityOf(ctx, command, file, sum, say)
+	anonymous := file + anonymousSuffix
+	if codeSum, err := build.FileSHA256(anonymous); err == nil {
+		b.CodeSHA256 = &codeSum
+		_ = os.Remove(anonymous) // a leftover file only wastes space
 	}
-	return s.buildCommands(ctx, arm, root, os.Environ(), ldflags, dir, commands)
+	return b, nil
 }
 
-// checkoutRoot returns the root of the checkout that contains the working directory.
-func checkoutRoot(ctx context.Context) (root string, err error) {
-	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}}\n{{.Dir}}").Output()
-	if err != nil {
-		return "", fmt.Errorf("no checkout of felix here: %w", err)
-	}
-	module, root, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
-	if module != "felix" {
-		return "", errors.New("no checkout of felix here")
-	}
-	return root, nil
-}
-
-// buildCommands runs go build for each command of the checkout at root. In a comparison it also builds the anonymous
-// binaries.
-func (s Source) buildCommands(
-	ctx context.Context, arm, root string, env []string, ldflags, dir string, commands []string,
-) error {
-	tags := ""
-	if s.Systems {
-		tags = "systems"
-	}
-	goBuild := func(command, file string, flags ...string) error {
-		args := append([]string{"build", "-trimpath", "-tags", tags, "-o", filepath.Join(dir, file)}, flags...)
-		cmd := exec.CommandContext(ctx, "go", append(args, commandDirs[command])...)
-		cmd.Dir, cmd.Env = root, env
-		out, err := cmd.CombinedOutput()
-		switch {
-		case err != nil && arm == "":
-			return fmt.Errorf("build %s: %w\n%s", command, err, strings.TrimSpace(string(out)))
-		case err != nil:
-			return doesNotBuild(arm, fmt.Errorf("%w: %s", err, lastLines(string(out), maxBuildErrorLines)))
-		}
-		return nil
-	}
-	for _, command := range commands {
-		if err := goBuild(command, command, "-ldflags", ldflags); err != nil { // ldflags embed the commit id
-			return err
-		}
-		if arm == "" {
-			continue
-		}
-		if err := goBuild(command, command+anonymousSuffix, "-buildvcs=false"); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// doesNotBuild returns the error for an arm whose source does not build. The hint names the arm's flag: --base or --head.
-func doesNotBuild(arm string, err error) error {
-	return cli.Usagef(fmt.Sprintf("choose a commit that builds, or give --%s a latencydemo that is built already", arm),
-		"%s does not build: %w", arm, err)
-}
-
-// maxBuildErrorLines is the number of lines of a failed build's output that an error message quotes.
-const maxBuildErrorLines = 12
-
-// lastLines returns the last n lines of text, joined with "; ".
-func lastLines(text string, n int) string {
-	lines := strings.Split(strings.TrimSpace(text), "\n")
-	return strings.Join(lines[max(0, len(lines)-n):], "; ")
-}
-
-// refuseDistorting returns an error for a binary that was built with -race, with coverage or without optimisation. Such a
-// binary makes a comparison meaningless.
+// refuseDistorting returns an error for a binary that was built with -race, with coverage or
+// without optimisation. Such a binary makes a comparison meaningless.
 func refuseDistorting(arm, command string, b runrecord.Build) error {
 	option := ""
 	switch {

@@ -15,8 +15,10 @@ import (
 	"felix/internal/subprocess"
 )
 
-// brokerd is a running broker process, started for one benchmark trial in a process group of its own. The caller of
-// startBroker must call stop.
+// brokerd is a running broker process, started for one benchmark trial in a process group of its
+// own. The caller of startBroker must call stop.
+//
+// Failures are described as text that starts with "its broker", for the record of the trial.
 type brokerd struct {
 	endpoints
 	cmd         *exec.Cmd
@@ -33,17 +35,22 @@ type endpoints struct {
 }
 
 const (
-	// startTimeout limits the wait for a broker to start listening. Its only start-up work is to generate a certificate.
+	// startTimeout limits the wait for a broker to start listening. Its only start-up work is to
+	// generate a certificate.
 	startTimeout = 20 * time.Second
-	// defaultStopTimeout limits the wait for a broker to exit after SIGTERM. Its settings allow two seconds for delivering
-	// the queued messages.
+	// defaultStopTimeout limits the wait for a broker to exit after SIGTERM. Its settings allow two
+	// seconds for delivering the queued messages.
 	defaultStopTimeout = 10 * time.Second
 )
 
-// startBroker starts a broker on free ports and waits until it is listening. It creates dir for the broker's files.
+// startBroker starts a broker on free ports and waits until it is listening. It creates dir for the
+// broker's files.
 //
-// A *startError means that the process started but never began to listen. After any error no process is left running.
-func startBroker(ctx context.Context, binary, dir string, settings []byte, streams []string, env []string) (*brokerd, error) {
+// A *startError means that the process started but never began to listen. After any error no
+// process is left running.
+func startBroker(
+	ctx context.Context, binary, dir string, settings []byte, streams, env []string,
+) (*brokerd, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -51,49 +58,63 @@ func startBroker(ctx context.Context, binary, dir string, settings []byte, strea
 	if err := os.WriteFile(config, settings, 0o600); err != nil {
 		return nil, err
 	}
-	args := []string{"--dev", dir, "--config", config, "--quic-bind", "127.0.0.1:0", "--metrics-bind", "127.0.0.1:0"}
-	for _, s := range streams {
-		args = append(args, "--stream", s)
-	}
 	printed := &brokerOutput{ready: make(chan endpoints, 1)}
-	cmd := exec.Command(binary, args...)
-	cmd.Env, cmd.Stdout, cmd.Stderr = withoutFelixVars(env), printed, printed
+	cmd := exec.Command(binary, brokerdArgs(dir, config, streams)...)
+	cmd.Env = withoutFelixVars(env)
+	cmd.Stdout = printed
+	cmd.Stderr = printed
 	exited, err := subprocess.Start(cmd)
 	if err != nil {
 		return nil, fmt.Errorf("start a broker: %w", err)
 	}
-	b := &brokerd{cmd: cmd, dir: dir, printed: printed, exited: exited, stopTimeout: defaultStopTimeout}
-	reason := ""
-	select {
-	case b.endpoints = <-printed.ready:
-		return b, nil
-	case <-exited:
-		reason = "its broker ended before it listened (" + b.exitStatus() + ")"
-	case <-time.After(startTimeout):
-		reason = fmt.Sprintf("its broker did not listen within %v: killed", startTimeout)
-	case <-ctx.Done():
-		reason = "its broker was stopped before it listened"
+	b := &brokerd{
+		cmd:         cmd,
+		dir:         dir,
+		printed:     printed,
+		exited:      exited,
+		stopTimeout: defaultStopTimeout,
 	}
-	b.cleanUp()
-	return nil, &startError{reason, printed.Bytes()}
+	if failure := b.waitUntilListening(ctx); failure != "" {
+		b.cleanUp()
+		return nil, &startError{reason: failure, printed: printed.Bytes()}
+	}
+	return b, nil
 }
 
-// cleanUp kills what is left of the broker's process group, and removes the broker's files.
-func (b *brokerd) cleanUp() {
-	subprocess.KillGroup(b.cmd.Process)
-	<-b.exited
-	_ = os.RemoveAll(b.dir) // if this fails, the next trial removes the directory
+// brokerdArgs returns the command line of a broker that creates its credentials in dir.
+func brokerdArgs(dir, config string, streams []string) []string {
+	const anyLocalPort = "127.0.0.1:0"
+	args := []string{"--dev", dir, "--config", config, "--quic-bind", anyLocalPort, "--metrics-bind", anyLocalPort}
+	for _, stream := range streams {
+		args = append(args, "--stream", stream)
+	}
+	return args
 }
 
-// withoutFelixVars returns env without the FELIX_* variables. They are broker settings, and this broker must get its
-// settings only from its file.
+// withoutFelixVars returns env without the FELIX_* variables. They are broker settings, and this
+// broker must get its settings only from its file.
 func withoutFelixVars(env []string) []string {
-	return slices.DeleteFunc(slices.Clone(env), func(kv string) bool { return strings.HasPrefix(kv, "FELIX_") })
+	isSetting := func(variable string) bool { return strings.HasPrefix(variable, "FELIX_") }
+	return slices.DeleteFunc(slices.Clone(env), isSetting)
 }
 
-// stop sends the broker SIGTERM, waits for it to exit and removes its files. It returns a description of the failure if the
-// broker had already died, had to be killed or exited abnormally, and "" otherwise. Closing quit kills the broker at once,
-// which does not count as a failure.
+// waitUntilListening sets b.endpoints and returns "", or describes why the broker is not listening.
+func (b *brokerd) waitUntilListening(ctx context.Context) (failure string) {
+	select {
+	case b.endpoints = <-b.printed.ready:
+		return ""
+	case <-b.exited:
+		return "its broker ended before it listened (" + b.exitStatus() + ")"
+	case <-time.After(startTimeout):
+		return fmt.Sprintf("its broker did not listen within %v: killed", startTimeout)
+	case <-ctx.Done():
+		return "its broker was stopped before it listened"
+	}
+}
+
+// stop sends the broker SIGTERM, waits for it to exit and removes its files. It returns a
+// description of the failure if the broker had already died, had to be killed or exited abnormally,
+// and "" otherwise. Closing quit kills the broker at once, which does not count as a failure.
 func (b *brokerd) stop(quit <-chan struct{}) (failure string) {
 	defer b.cleanUp()
 	select {
@@ -109,12 +130,20 @@ func (b *brokerd) stop(quit <-chan struct{}) (failure string) {
 	case <-quit:
 		return ""
 	}
-	// Undelivered messages are normal here, because the subscribers have already disconnected.
+	// brokerd exits with this code if messages were left undelivered. That is normal here, because
+	// the subscribers have already disconnected.
 	const exitUndelivered = 1
 	if code := b.cmd.ProcessState.ExitCode(); code != 0 && code != exitUndelivered {
 		return "its broker failed while stopping (" + b.exitStatus() + ")"
 	}
 	return ""
+}
+
+// cleanUp kills what is left of the broker's process group, and removes the broker's files.
+func (b *brokerd) cleanUp() {
+	subprocess.KillGroup(b.cmd.Process)
+	<-b.exited
+	_ = os.RemoveAll(b.dir) // if this fails, the next trial removes the directory
 }
 
 // exitStatus describes the signal or exit code with which the process ended.
@@ -140,10 +169,11 @@ func (e *startError) Error() string {
 
 // lastMessage returns the last line that is neither empty nor a hint.
 func lastMessage(printed []byte) string {
-	lines := strings.Split(strings.TrimSpace(strings.ToValidUTF8(string(printed), "?")), "\n")
-	for i := len(lines) - 1; i >= 0; i-- {
-		if line := strings.TrimPrefix(lines[i], BrokerFile+": "); line != "" && !strings.HasPrefix(line, "hint: ") {
-			return line
+	text := strings.TrimSpace(strings.ToValidUTF8(string(printed), "?"))
+	for _, line := range slices.Backward(strings.Split(text, "\n")) {
+		message := strings.TrimPrefix(line, BrokerFile+": ")
+		if message != "" && !strings.HasPrefix(message, "hint: ") {
+			return message
 		}
 	}
 	return ""
@@ -161,11 +191,12 @@ var listeningLine = regexp.MustCompile(`(?m)^brokerd: listening on (\S+), admin 
 
 func (o *brokerOutput) Write(p []byte) (int, error) {
 	n, err := o.Tail.Write(p)
-	if !o.sentReady {
-		if m := listeningLine.FindSubmatch(o.Bytes()); m != nil {
-			o.ready <- endpoints{addr: string(m[1]), admin: string(m[2])}
-			o.sentReady = true
-		}
+	if o.sentReady {
+		return n, err
+	}
+	if m := listeningLine.FindSubmatch(o.Bytes()); m != nil {
+		o.ready <- endpoints{addr: string(m[1]), admin: string(m[2])}
+		o.sentReady = true
 	}
 	return n, err
 }

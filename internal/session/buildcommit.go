@@ -13,41 +13,69 @@ import (
 	"felix/internal/phrase"
 )
 
-// buildCommit builds the named commands, such as latencydemo, from s.Commit into dir, for one arm (side) of a comparison. It
-// builds in a temporary git worktree, so the user's checkout is untouched. All arms use the toolchain and flags of the
-// current checkout, so that only the code differs.
+// buildCommit builds the named commands, such as latencydemo, from s.Commit into dir. It builds in
+// a temporary git worktree, so the user's checkout is untouched. arm names the side of the
+// comparison that the binaries are for.
 func (s Source) buildCommit(ctx context.Context, arm, dir string, commands []string) (err error) {
 	tmp, err := os.MkdirTemp("", "felix-ab-")
 	if err != nil {
 		return err
 	}
 	worktree := filepath.Join(tmp, arm)
-	defer func() {
-		_, _ = git("worktree", "remove", "--force", worktree) // fails if the worktree was not created
-		err = errors.Join(err, os.RemoveAll(tmp))
-		_, _ = git("worktree", "prune") // unregisters the worktree if "worktree remove" failed
-	}()
+	defer func() { err = errors.Join(err, removeWorktree(worktree, tmp)) }()
 	if _, err := git("worktree", "add", "--quiet", "--detach", "--force", worktree, s.Commit); err != nil {
 		return doesNotBuild(arm, err)
 	}
-	// An old commit may predate a command.
+	if err := s.checkHasCommands(arm, worktree, commands); err != nil {
+		return err
+	}
+	ldflags, err := build.LDFlags(worktree)
+	if err != nil {
+		return doesNotBuild(arm, err)
+	}
+	builder := goBuilder{
+		arm:     arm,
+		root:    worktree,
+		outDir:  dir,
+		env:     pinnedGoEnv(ctx),
+		ldflags: ldflags,
+		systems: s.Systems,
+	}
+	return builder.buildAll(ctx, commands)
+}
+
+// checkHasCommands returns an error if the commit in worktree predates one of the commands.
+func (s Source) checkHasCommands(arm, worktree string, commands []string) error {
+	commit := phrase.ShortHash(s.Commit)
 	for _, command := range commands {
 		if _, err := os.Stat(filepath.Join(worktree, commandDirs[command])); err == nil {
 			continue
 		}
 		if command == BrokerFile { // brokerd is newer than latencydemo, and --bench own works without it
 			return cli.Usagef("compare with a later commit, or use --bench own",
-				"%s: commit %s has no brokerd, which --bench head needs", arm, phrase.ShortHash(s.Commit))
+				"%s: commit %s has no brokerd, which --bench head needs", arm, commit)
 		}
-		return cli.Usagef("compare with a later commit", "%s: commit %s has no %s", arm, phrase.ShortHash(s.Commit), command)
+		return cli.Usagef("compare with a later commit", "%s: commit %s has no %s", arm, commit, command)
 	}
-	ldflags, err := build.LDFlags(worktree)
-	if err != nil {
-		return doesNotBuild(arm, err)
-	}
+	return nil
+}
+
+// pinnedGoEnv returns an environment that selects the toolchain of the current checkout, so that
+// the sides of a comparison differ only in their code. If the toolchain's version cannot be
+// determined, the choice is left to the go command.
+func pinnedGoEnv(ctx context.Context) []string {
 	env := append(os.Environ(), "GOWORK=off") // a go.work file could substitute code from outside the commit
-	if version, err := exec.CommandContext(ctx, "go", "env", "GOVERSION").Output(); err == nil {
-		env = append(env, "GOTOOLCHAIN="+strings.TrimSpace(string(version)))
+	version, err := exec.CommandContext(ctx, "go", "env", "GOVERSION").Output()
+	if err != nil {
+		return env
 	}
-	return s.buildCommands(ctx, arm, worktree, env, ldflags, dir, commands)
+	return append(env, "GOTOOLCHAIN="+strings.TrimSpace(string(version)))
+}
+
+// removeWorktree removes a worktree and the temporary directory that contains it.
+func removeWorktree(worktree, tmp string) error {
+	_, _ = git("worktree", "remove", "--force", worktree) // fails if the worktree was not created
+	err := os.RemoveAll(tmp)
+	_, _ = git("worktree", "prune") // unregisters the worktree if "worktree remove" failed
+	return err
 }

@@ -74,9 +74,9 @@ func TestBlocksResume(t *testing.T) {
 func TestBlocksOrder(t *testing.T) {
 	const cells = 20
 	first := map[int]bool{}
-	listed := cellOrder(true, 0, 0, cells)
+	listed := listedCells(cells)
 	for trial := 1; trial <= 50; trial++ {
-		order := cellOrder(false, 1, trial, cells)
+		order := shuffledCells(1, trial, cells)
 		first[order[0]] = true
 		slices.Sort(order)
 		if !slices.Equal(order, listed) {

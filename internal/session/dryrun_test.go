@@ -52,7 +52,7 @@ esac
 	}
 	a := testArm("", 1)
 	a.Binary = file
-	if err := a.Describe(t.Context()); err != nil || a.Plans[0].Config.Broker["log_capacity"].Value != "9" {
+	if err := a.DryRun(t.Context()); err != nil || a.Plans[0].Config.Broker["log_capacity"].Value != "9" {
 		t.Errorf("%v, plans %+v", err, a.Plans)
 	}
 }

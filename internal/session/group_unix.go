@@ -9,9 +9,12 @@ import (
 	"syscall"
 )
 
-// WriteInBackground lets this process and its children write to a terminal from a background process group. A benchmark
-// process started by Run is in such a group. Without this call, and after "stty tostop", the process would be suspended for
-// ever at its first line of output.
+// This file holds the package's Unix system calls, for terminals, disk space and file locks.
+// group_other.go has the stand-ins for other systems.
+
+// WriteInBackground lets this process and its children write to a terminal from a background
+// process group, which is where Process.Run puts a benchmark. On a terminal set to "stty tostop",
+// such a write raises SIGTTOU, which would suspend the benchmark for ever at its first output.
 func WriteInBackground() { signal.Ignore(syscall.SIGTTOU) }
 
 // isNoSpace reports whether err means that the disk is full or the user's quota is exhausted.
@@ -28,8 +31,8 @@ func freeSpace(dir string) (bytes uint64, known bool) {
 	return fs.Bavail * uint64(fs.Bsize), true
 }
 
-// tryLockFile takes an exclusive lock on path without blocking. The lock lasts until release is called or this process
-// exits. If another process has the lock, locked is false and err is nil.
+// tryLockFile takes an exclusive lock on path without blocking. The lock lasts until release is
+// called or this process exits. If another process has the lock, locked is false and err is nil.
 func tryLockFile(path string) (release func(), locked bool, err error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
@@ -42,5 +45,6 @@ func tryLockFile(path string) (release func(), locked bool, err error) {
 		}
 		return nil, false, err
 	}
-	return func() { _ = f.Close() }, true, nil // closing the file releases the lock
+	release = func() { _ = f.Close() } // closing the file releases the lock
+	return release, true, nil
 }

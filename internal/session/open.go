@@ -15,42 +15,8 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Open prepares a session (a series of benchmark runs) for exclusive use. It locks the session's directory and then the
-// machine, because concurrent measurements would disturb each other. If the machine is busy with another measurement, Open
-// blocks if wait is set and fails otherwise. With the locks held it calls begin, which creates or reopens the session.
-//
-// The release function unlocks both. After an error no lock is held, and the files of a new session have been removed.
-func (s *Session) Open(wait bool, begin func() error) (release func(), err error) {
-	releaseDir, err := HoldDir(s.Stop.Soft, s.Dir)
-	if err != nil {
-		return nil, err
-	}
-	releaseMachine := func() {}
-	if len(s.Launch) == 0 { // with a Launch command, each run locks the machines that it uses
-		releaseMachine, err = host.Lock(s.Stop.Soft, wait, s.Say)
-	}
-	machineLocked := err == nil
-	if machineLocked {
-		err = begin()
-	}
-	if err == nil {
-		return func() { releaseMachine(); releaseDir() }, nil
-	}
-	if s.Stop.Soft.Err() != nil {
-		err = errors.New("interrupted before anything was measured")
-	} else if errors.Is(err, host.ErrLocked) {
-		err = cli.Usagef("wait for it to end by leaving --no-wait out", "%w", err)
-	}
-	s.removeIfNotBegun() // before unlocking, so that another process's files cannot be deleted
-	if machineLocked {
-		releaseMachine()
-	}
-	releaseDir()
-	return nil, s.WithDiskHint(err)
-}
-
-// Names of entries in a session's directory, or in the subdirectory of an arm (one side of a comparison). Package runrecord
-// defines the names of the result files.
+// Names of entries in a session's directory, or in the subdirectory of an arm (one side of a
+// comparison). Package runrecord defines the names of the result files.
 const (
 	BenchFile  = "latencydemo" // the session's copy of the benchmark program
 	BrokerFile = "brokerd"
@@ -58,37 +24,116 @@ const (
 	lockFile   = "matrix.lock"
 )
 
-// CheckVacant returns an error if dir already holds a session or records. Call it early, so that the user does not wait for
-// a lock or a build in vain.
+// Open prepares a session (a series of benchmark runs) for exclusive use. It locks the session's
+// directory and then the machine, because concurrent measurements would disturb each other. If the
+// machine is busy with another measurement, Open blocks if wait is set and fails otherwise. With
+// the locks held it calls begin, which creates or reopens the session.
+//
+// The release function unlocks both. After an error no lock is held, and the files of a new session
+// have been removed.
+func (s *Session) Open(wait bool, begin func() error) (release func(), err error) {
+	releaseDir, err := HoldDir(s.Stop.Soft, s.Dir)
+	if err != nil {
+		return nil, err
+	}
+	releaseMachine, err := s.lockMachine(wait)
+	if err != nil {
+		defer releaseDir()
+		return nil, s.abandonOpen(err)
+	}
+	releaseBoth := func() {
+		releaseMachine()
+		releaseDir()
+	}
+	if err := begin(); err != nil {
+		defer releaseBoth()
+		return nil, s.abandonOpen(err)
+	}
+	return releaseBoth, nil
+}
+
+// lockMachine takes the lock that allows only one measurement at a time on this machine.
+func (s *Session) lockMachine(wait bool) (release func(), err error) {
+	if len(s.Launch) > 0 { // with a Launch command, each run locks the machines that it uses
+		return func() {}, nil
+	}
+	return host.Lock(s.Stop.Soft, wait, s.Say)
+}
+
+// abandonOpen cleans up after Open has failed with err, and returns the error to show to the user.
+// The directory must still be locked, so that another process's files cannot be deleted.
+func (s *Session) abandonOpen(err error) error {
+	switch {
+	case s.Stop.Soft.Err() != nil:
+		err = errors.New("interrupted before anything was measured")
+	case errors.Is(err, host.ErrLocked):
+		err = cli.Usagef("wait for it to end by leaving --no-wait out", "%w", err)
+	}
+	s.removeIfNotBegun()
+	return s.WithDiskHint(err)
+}
+
+// removeIfNotBegun removes the files of a new session if its session.json was never written. It
+// removes only the names that a session creates, because the directory may hold unrelated files.
+// Errors are ignored: a file may not exist, and a directory that is not empty must stay.
+func (s *Session) removeIfNotBegun() {
+	_, err := os.Stat(filepath.Join(s.Dir, runrecord.SessionFile))
+	if !errors.Is(err, fs.ErrNotExist) {
+		return
+	}
+	names := []string{BenchFile, BrokerFile}
+	for _, a := range s.Arms {
+		if a.Name == "" {
+			continue
+		}
+		_ = os.RemoveAll(filepath.Join(s.Dir, a.Name, ServerDir)) // a git clone, so removed recursively
+		names = append(names, filepath.Join(a.Name, BenchFile), filepath.Join(a.Name, BrokerFile))
+		names = append(names, a.Name) // after its files, because os.Remove needs a directory empty
+	}
+	names = append(names, runrecord.GridFile, runrecord.ExperimentFile, lockFile, runrecord.RunsDir)
+	for _, name := range names {
+		_ = os.Remove(filepath.Join(s.Dir, name))
+	}
+	_ = os.Remove(s.Dir)
+}
+
+// Advice for a --session-dir that cannot take a new session.
+const (
+	resumeOrStartNewHint = "continue it with --resume, or leave --session-dir out to start a new session"
+	otherDirHint         = "give another directory, or leave --session-dir out"
+)
+
+// CheckVacant returns an error if dir already holds a session or records. Call it early, so that
+// the user does not wait for a lock or a build in vain.
 func CheckVacant(dir string) error {
 	s, err := runrecord.ReadSession(dir)
 	if err == nil {
-		return cli.Usagef("continue it with --resume, or leave --session-dir out to start a new session",
+		return cli.Usagef(resumeOrStartNewHint,
 			"--session-dir %s: the directory already holds session %s", dir, s.SessionID)
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
-		return cli.Usagef("give another directory, or leave --session-dir out", "--session-dir: %w", err)
+		return cli.Usagef(otherDirHint, "--session-dir: %w", err)
 	}
 	if st, err := os.Stat(filepath.Join(dir, runrecord.RecordsFile)); err == nil && st.Size() > 0 {
-		return cli.Usagef("give another directory, or leave --session-dir out",
+		return cli.Usagef(otherDirHint,
 			"--session-dir %s: the directory already holds records, but no session.json", dir)
 	}
 	return nil
 }
 
-// Begin creates a new session by writing session.json. The build identifies the program under test.
-func (s *Session) Begin(build runrecord.Build) error {
+// Begin creates a new session by writing session.json. underTest identifies the measured program.
+func (s *Session) Begin(underTest runrecord.Build) error {
 	facts := host.Facts()
 	text, err := json.Marshal(facts)
 	if err != nil {
 		return fmt.Errorf("describe the host: %w", err)
 	}
 	s.Host = runrecord.Host{Fingerprint: facts.Fingerprint, Facts: text}
-	s.Build, s.BinarySHA256 = build, build.BinarySHA256
+	s.Build = underTest
+	s.BinarySHA256 = underTest.BinarySHA256
 	err = runrecord.WriteSession(s.Dir, s.Session)
 	if errors.Is(err, runrecord.ErrOtherSession) { // latencydemo --session may have created a session in the meantime
-		return cli.Usagef("continue it with --resume, or leave --session-dir out to start a new session",
-			"--session-dir: %w", err)
+		return cli.Usagef(resumeOrStartNewHint, "--session-dir: %w", err)
 	}
 	return err
 }
@@ -100,13 +145,14 @@ func (s *Session) End() error {
 	return runrecord.WriteSession(s.Dir, s.Session)
 }
 
-// HoldDir locks a session's directory for this process, because two processes would mix their records. It creates the directory
-// if needed.
+// HoldDir locks a session's directory for this process, because two processes would mix their
+// records. It creates the directory if needed.
 func HoldDir(ctx context.Context, dir string) (release func(), err error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, cli.Usagef("give a writable directory", "session directory: %w", err)
 	}
-	// Retry briefly: if the previous owner was killed while starting a child process, the child may still hold the lock.
+	// Retry briefly: if the previous owner was killed while starting a child process, the child may
+	// still hold the lock.
 	const (
 		retryTimeout  = 2 * time.Second
 		retryInterval = 20 * time.Millisecond
@@ -125,22 +171,4 @@ func HoldDir(ctx context.Context, dir string) (release func(), err error) {
 		}
 		pause(ctx, retryInterval)
 	}
-}
-
-// removeIfNotBegun removes the files of a new session if its session.json was never written.
-func (s *Session) removeIfNotBegun() {
-	if _, err := os.Stat(filepath.Join(s.Dir, runrecord.SessionFile)); !errors.Is(err, fs.ErrNotExist) {
-		return
-	}
-	names := []string{BenchFile, BrokerFile} // files precede their directory, because os.Remove needs it empty
-	for _, a := range s.Arms {
-		if a.Name != "" {
-			_ = os.RemoveAll(filepath.Join(s.Dir, a.Name, ServerDir)) // a git clone, so removed recursively
-			names = append(names, filepath.Join(a.Name, BenchFile), filepath.Join(a.Name, BrokerFile), a.Name)
-		}
-	}
-	for _, name := range append(names, runrecord.GridFile, runrecord.ExperimentFile, lockFile, runrecord.RunsDir) {
-		_ = os.Remove(filepath.Join(s.Dir, name)) // the file may not exist
-	}
-	_ = os.Remove(s.Dir) // fails, as intended, if the directory holds unrelated files
 }

@@ -2,8 +2,9 @@ package session
 
 import "bytes"
 
-// lastLine is an io.Writer that keeps only the last non-empty line written to it. It captures the JSON record that a
-// benchmark process prints at the end of its stdout. Lines longer than maxRecordLine are discarded.
+// lastLine is an io.Writer that keeps only the last non-empty line written to it. It captures the
+// JSON record that a benchmark process prints at the end of its stdout. Lines longer than
+// maxRecordLine are discarded.
 type lastLine struct {
 	current []byte // the incomplete line being written
 	last    []byte // the latest complete non-empty line, trimmed
@@ -13,22 +14,28 @@ type lastLine struct {
 // maxRecordLine is the maximum line length in bytes. Records are far smaller.
 const maxRecordLine = 8 << 20
 
+// Write accepts any part of the output: a line may be split across calls. It never fails.
 func (l *lastLine) Write(p []byte) (int, error) {
-	n := len(p)
-	for len(p) > 0 {
-		part, rest, hasNewline := bytes.Cut(p, []byte("\n"))
-		if len(l.current)+len(part) > maxRecordLine {
-			l.tooLong, l.current = true, l.current[:0]
-		}
-		if !l.tooLong {
-			l.current = append(l.current, part...)
-		}
+	for unread := p; len(unread) > 0; {
+		part, rest, hasNewline := bytes.Cut(unread, []byte("\n"))
+		l.extendLine(part)
 		if hasNewline {
 			l.finishLine()
 		}
-		p = rest
+		unread = rest
 	}
-	return n, nil
+	return len(p), nil
+}
+
+// extendLine adds part to the current line, or discards the line if it grows too long.
+func (l *lastLine) extendLine(part []byte) {
+	if len(l.current)+len(part) > maxRecordLine {
+		l.tooLong = true
+		l.current = l.current[:0]
+	}
+	if !l.tooLong {
+		l.current = append(l.current, part...)
+	}
 }
 
 // finishLine ends the current line, and saves it unless it is blank.
@@ -36,10 +43,12 @@ func (l *lastLine) finishLine() {
 	if line := bytes.TrimSpace(l.current); len(line) > 0 {
 		l.last = append(l.last[:0], line...)
 	}
-	l.current, l.tooLong = l.current[:0], false
+	l.current = l.current[:0]
+	l.tooLong = false
 }
 
-// Line returns the last non-empty line, even if the line is not yet terminated by a newline.
+// Line returns the last non-empty line, even if the line is not yet terminated by a newline. It
+// ends the current line, so call it after the last Write.
 func (l *lastLine) Line() []byte {
 	l.finishLine()
 	return l.last

@@ -6,21 +6,29 @@ import (
 	"felix/internal/verdict"
 )
 
-// Pairs schedules the trials (benchmark runs) of a comparison between arms, such as two builds. A pair is one trial of each
-// arm in one cell (combination of benchmark parameters), run back to back in balanced random order. All cells run pair 0,
-// then all cells run pair 1, and so on. Pair 0 only warms up the machine and is discarded later.
+// Pairs decides the order of the benchmark runs (trials) of a comparison. The sides of the
+// comparison, such as two builds, are its arms. Each combination of benchmark parameters is a cell.
+//
+// A pair is one trial of each arm in one cell, run back to back in balanced random order. All cells
+// run pair 0, then all cells run pair 1, and so on. Pair 0 only warms up the machine and is
+// discarded later. With the arms A and B and the cells x and y, one possible order is:
+//
+//	pair 0: yA yB xB xA
+//	pair 1: xA xB yB yA
+//	pair 2: yA yB xB xA
 type Pairs struct {
 	Arms  []*Arm // all arms must have the same number of cells
 	Pairs int    // number of pairs per cell, not counting pair 0
 	Seed  uint64 // seed of the random order
 	Only  []int  // indices of the cells to measure; nil = all
 
-	// InTurns reports whether the trials of a pair in this cell run concurrently and take turns publishing. If InTurns is
-	// nil, all trials run one after the other.
+	// InTurns reports whether the trials of a pair in this cell run concurrently and take turns
+	// publishing. If InTurns is nil, all trials run one after the other.
 	InTurns func(cell int) bool
 	// Before, if not nil, is called before the first trial of a pair. Returning false ends the session.
 	Before func(pair int) bool
-	// After, if not nil, is called when all cells have completed the pair. Returning false ends the session.
+	// After, if not nil, is called when all cells have completed the pair. Returning false ends the
+	// session.
 	After func(pair int) bool
 
 	finished     map[trialKey]bool // trials that ended without being interrupted
@@ -35,35 +43,60 @@ type trialKey struct {
 	cell, pair int
 }
 
-// Next implements Design. It returns the next trial, given all trials so far, or false if the comparison is over.
+// Next implements Design. It returns the next trial, given all trials so far, or false if the
+// comparison is over.
 func (p *Pairs) Next(done []Done) (t Trial, more bool) {
 	p.indexFinished(done)
 	for p.pair <= p.Pairs {
-		if !p.pairBegun {
-			p.pendingCells = p.cellsLeft()
-			if len(p.pendingCells) > 0 && p.Before != nil && !p.Before(p.pair) {
-				return Trial{}, false
-			}
-			p.pairBegun = true
-		}
-		for ; len(p.pendingCells) > 0; p.pendingCells = p.pendingCells[1:] {
-			if t, more := p.nextInCell(p.pendingCells[0]); more {
-				return t, true
-			}
-		}
-		if p.After != nil && !p.After(p.pair) {
+		if !p.pairBegun && !p.beginPair() {
 			return Trial{}, false
 		}
-		p.pair++
-		p.pairBegun = false
+		if next, found := p.nextInPair(); found {
+			return next, true
+		}
+		if !p.endPair() {
+			return Trial{}, false
+		}
 	}
 	return Trial{}, false
+}
+
+// beginPair queues the cells that need the current pair, and reports whether the comparison goes on.
+func (p *Pairs) beginPair() bool {
+	p.pendingCells = p.cellsLeft()
+	hasWork := len(p.pendingCells) > 0 // in a resumed session the pair may be complete already
+	if hasWork && p.Before != nil && !p.Before(p.pair) {
+		return false
+	}
+	p.pairBegun = true
+	return true
+}
+
+// nextInPair returns the next trial of the current pair, or false if all cells have completed it.
+func (p *Pairs) nextInPair() (t Trial, found bool) {
+	for len(p.pendingCells) > 0 {
+		if next, found := p.nextInCell(p.pendingCells[0]); found {
+			return next, true
+		}
+		p.pendingCells = p.pendingCells[1:]
+	}
+	return Trial{}, false
+}
+
+// endPair advances to the next pair, and reports whether the comparison goes on.
+func (p *Pairs) endPair() bool {
+	if p.After != nil && !p.After(p.pair) {
+		return false
+	}
+	p.pair++
+	p.pairBegun = false
+	return true
 }
 
 // cellsLeft returns the cells that still need the current pair, in random order.
 func (p *Pairs) cellsLeft() []int {
 	var left []int
-	for _, cell := range cellOrder(false, p.Seed, p.pair, len(p.Arms[0].Grid.Cells)) {
+	for _, cell := range shuffledCells(p.Seed, p.pair, len(p.Arms[0].Grid.Cells)) {
 		wanted := p.Only == nil || slices.Contains(p.Only, cell)
 		if wanted && !p.isComplete(cell, p.pair) {
 			left = append(left, cell)
@@ -72,15 +105,22 @@ func (p *Pairs) cellsLeft() []int {
 	return left
 }
 
-// nextInCell returns the next trial of the current pair in a cell, or false if the pair is complete. If the cell's trials
-// take turns (see InTurns), t.Others holds the trials to start together with t.
-func (p *Pairs) nextInCell(cell int) (t Trial, more bool) {
+// nextInCell returns the next trial of the current pair in a cell, or false if the pair is
+// complete. If the cell's trials take turns (see InTurns), t.Others holds the trials to start
+// together with t.
+func (p *Pairs) nextInCell(cell int) (t Trial, found bool) {
 	var left []Trial
 	for _, name := range p.Order(cell, p.pair) {
-		if !p.finished[trialKey{name, cell, p.pair}] {
-			arm := p.Arms[slices.IndexFunc(p.Arms, func(a *Arm) bool { return a.Name == name })]
-			left = append(left, Trial{Arm: arm, Slot: Slot{Cell: cell, Trial: p.pair + 1}, Attempt: 1, Attempts: 1, Pair: p.pair})
+		if p.finished[trialKey{name, cell, p.pair}] {
+			continue
 		}
+		left = append(left, Trial{
+			Arm:      p.armNamed(name),
+			Slot:     Slot{Cell: cell, Trial: p.pair + 1}, // trials count from 1, pairs from 0
+			Attempt:  1,
+			Attempts: 1,
+			Pair:     p.pair,
+		})
 	}
 	if len(left) == 0 {
 		return Trial{}, false
@@ -92,13 +132,21 @@ func (p *Pairs) nextInCell(cell int) (t Trial, more bool) {
 	return t, true
 }
 
+// armNamed returns the arm with the given name, which must exist.
+func (p *Pairs) armNamed(name string) *Arm {
+	i := slices.IndexFunc(p.Arms, func(a *Arm) bool { return a.Name == name })
+	return p.Arms[i]
+}
+
 // Order returns the names of the arms in running order, for one pair of one cell.
 func (p *Pairs) Order(cell, pair int) []string {
 	var names []string
 	for _, a := range p.Arms {
 		names = append(names, a.Name)
 	}
-	return verdict.Orders(names, pair+1, p.Seed+uint64(cell))[pair]
+	cellSeed := p.Seed + uint64(cell)
+	orderByPair := verdict.Orders(names, pair+1, cellSeed)
+	return orderByPair[pair]
 }
 
 // isComplete reports whether all arms have run their trial of a pair.
@@ -111,7 +159,8 @@ func (p *Pairs) isComplete(cell, pair int) bool {
 	return true
 }
 
-// CompletePairs returns the number of complete pairs, summed over all cells and including the warm-up pairs.
+// CompletePairs returns the number of complete pairs, summed over all cells and including the
+// warm-up pairs.
 func (p *Pairs) CompletePairs(done []Done) int {
 	p.indexFinished(done)
 	n := 0
@@ -125,8 +174,9 @@ func (p *Pairs) CompletePairs(done []Done) int {
 	return n
 }
 
-// OfIncompletePairs returns the finished trials whose pair is incomplete. These trials must run again, because the trials of
-// a pair must run back to back. Interrupted trials are omitted, because they never count anyway.
+// OfIncompletePairs returns the finished trials whose pair is incomplete. These trials must run
+// again, because the trials of a pair must run back to back. Interrupted trials are omitted,
+// because they never count anyway.
 func (p *Pairs) OfIncompletePairs(done []Done) []Done {
 	p.indexFinished(done)
 	return slices.DeleteFunc(slices.Clone(done), func(d Done) bool {

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -18,35 +17,45 @@ import (
 	"felix/internal/subprocess"
 )
 
-// Process describes one invocation of latencydemo, the benchmark program. The process runs one trial (measurement) and
-// prints the trial's record, a line of JSON with the results, as the last line of its stdout.
+// Process describes one invocation of latencydemo, the benchmark program. The process runs one
+// trial (measurement) and prints the trial's record, a line of JSON with the results, as the last
+// line of its stdout.
 type Process struct {
-	Binary  string   // path of latencydemo
-	Launch  []string // command that starts Binary on several machines, such as srun; nil = run locally
-	Args    []string // arguments, except --json and --out, which Run adds
-	Out     string   // optional directory for results that are too large for the record
-	Env     []string
+	Binary  string          // path of latencydemo
+	Launch  []string        // command that starts Binary on several machines, such as srun; nil = run locally
+	Args    []string        // arguments, except --json and --out, which Run adds
+	Out     string          // optional directory for results that are too large for the record
+	Env     []string        // the complete environment
 	Timeout time.Duration   // the process group is killed after this long; 0 = no timeout
 	Lost    <-chan struct{} // closed if the broker under test exits; the process is then killed
 	Stderr  io.Writer       // receives the process's stderr; if nil, stderr goes to Ending.Output
 }
 
+// TokenEnv names the environment variable that holds the secret shared by the processes of a
+// multi-machine trial. The name avoids the FELIX_ prefix, because FELIX_* variables are settings
+// and appear in records.
+const TokenEnv = "LATENCYDEMO_TOKEN"
+
 // Ending describes how a process ended.
 type Ending struct {
-	StartedAt     time.Time
-	Took          time.Duration
-	Record        *runrecord.Record // nil if the process printed no record
-	NoRecord      error             // why Record is nil
-	ExitCode      int               // -1 if a signal ended the process
-	Signal        string            // the name of that signal
-	TimedOut      bool              // killed at the timeout
-	Quit          bool              // killed because the user quit
-	BrokerFailure string            // failure of a broker that the caller started for the trial; "" = none
-	Output        []byte            // the last 64 KiB of the process's output
+	StartedAt time.Time
+	Took      time.Duration
+
+	// What the process printed.
+	Record   *runrecord.Record // nil if the process printed no record
+	NoRecord error             // why Record is nil
+	Output   []byte            // the last 64 KiB of the process's output
+
+	// Why it ended.
+	ExitCode      int    // -1 if a signal ended the process
+	Signal        string // the name of that signal
+	TimedOut      bool   // killed at the timeout
+	Quit          bool   // killed because the user quit
+	BrokerFailure string // failure of a broker that the caller started for the trial; "" = none
 }
 
-// Describe returns a short description of how the process ended, such as "exit code 1". Pass the process's Timeout as
-// timeout.
+// Describe returns a short description of how the process ended, such as "exit code 1". Pass the
+// process's Timeout as timeout.
 func (e *Ending) Describe(timeout time.Duration) string {
 	switch {
 	case e.BrokerFailure != "":
@@ -59,16 +68,18 @@ func (e *Ending) Describe(timeout time.Duration) string {
 	return fmt.Sprintf("exit code %d", e.ExitCode)
 }
 
-// Run starts the process in a new process group and waits for it to exit. It returns an error only if the process could not
-// be started.
+// Run starts the process in a new process group and waits for it to exit. It returns an error only
+// if the process could not be started.
 //
-// When stop.Soft is cancelled, the process gets one signal, stops publishing and waits for the messages in flight. At the
-// timeout, or when stop.Hard is cancelled, the whole group is killed.
+// When stop.Soft is cancelled, the process gets one signal, stops publishing and waits for the
+// messages in flight. At the timeout, or when stop.Hard is cancelled, the whole group is killed.
 func (p Process) Run(stop cli.Stops) (*Ending, error) {
 	var recordLine lastLine
 	var printed subprocess.Tail
 	cmd := p.command()
-	cmd.Env, cmd.Stdout, cmd.Stderr = p.Env, io.MultiWriter(&recordLine, &printed), p.Stderr
+	cmd.Env = p.Env
+	cmd.Stdout = io.MultiWriter(&recordLine, &printed)
+	cmd.Stderr = p.Stderr
 	if p.Stderr == nil {
 		cmd.Stderr = &printed
 	}
@@ -80,8 +91,10 @@ func (p Process) Run(stop cli.Stops) (*Ending, error) {
 	p.wait(stop, cmd.Process, exited, e)
 	subprocess.KillGroup(cmd.Process) // even after a normal exit, because child processes may remain
 	<-exited
+
 	e.Took = time.Since(e.StartedAt)
-	e.ExitCode, e.Signal = cmd.ProcessState.ExitCode(), subprocess.SignalName(cmd.ProcessState)
+	e.ExitCode = cmd.ProcessState.ExitCode()
+	e.Signal = subprocess.SignalName(cmd.ProcessState)
 	e.Output = printed.Bytes()
 	e.Record, e.NoRecord = parseRecord(recordLine.Line(), e.Output)
 	return e, nil
@@ -94,24 +107,17 @@ func (p Process) command() *exec.Cmd {
 		args = append(args, "--out", p.Out)
 	}
 	if len(p.Launch) > 0 {
-		return exec.Command(p.Launch[0], slices.Concat(p.Launch[1:], []string{p.Binary}, args)...)
+		commandLine := slices.Concat(p.Launch, []string{p.Binary}, args)
+		return exec.Command(commandLine[0], commandLine[1:]...)
 	}
 	cmd := exec.Command(p.Binary, args...)
-	cmd.Args[0] = filepath.Join(filepath.Dir(p.Binary), BenchFile) // argv[0] is always latencydemo, whatever the file name
+	// argv[0] is always latencydemo, whatever the file name.
+	cmd.Args[0] = filepath.Join(filepath.Dir(p.Binary), BenchFile)
 	return cmd
 }
 
-// softSignal returns the signal that asks the process to stop gracefully. A launcher needs SIGTERM: srun forwards SIGTERM to
-// all machines, whereas a single SIGINT only makes srun print the state of the job.
-func (p Process) softSignal() os.Signal {
-	if len(p.Launch) > 0 {
-		return syscall.SIGTERM
-	}
-	return os.Interrupt
-}
-
-// wait returns when the process has exited or must be killed: at the timeout, when the user quits, or when the broker is lost.
-// It sets e.TimedOut and e.Quit.
+// wait returns when the process has exited or must be killed: at the timeout, when the user quits,
+// or when the broker is lost. It sets e.TimedOut and e.Quit.
 func (p Process) wait(stop cli.Stops, process *os.Process, exited <-chan struct{}, e *Ending) {
 	var timeout <-chan time.Time
 	if p.Timeout > 0 {
@@ -120,26 +126,41 @@ func (p Process) wait(stop cli.Stops, process *os.Process, exited <-chan struct{
 	soft := stop.Soft.Done()
 	for {
 		select {
-		case <-exited:
 		case <-soft:
-			soft = nil                         // one signal is enough
+			soft = nil                         // one signal is enough; keep waiting for the exit
 			_ = process.Signal(p.softSignal()) // fails if the process has just exited
-			continue
+		case <-exited:
+			return
 		case <-timeout:
 			e.TimedOut = true
+			return
 		case <-stop.Hard.Done():
 			e.Quit = true
+			return
 		case <-p.Lost:
+			return
 		}
-		return
 	}
 }
 
-// parseRecord decodes line, the last line of stdout. If line is empty, the error quotes latencydemo's last error message
-// from output.
+// softSignal returns the signal that asks the process to stop gracefully. A launcher needs SIGTERM:
+// srun forwards SIGTERM to all machines, whereas a single SIGINT only makes srun print the state of
+// the job.
+func (p Process) softSignal() os.Signal {
+	if len(p.Launch) > 0 {
+		return syscall.SIGTERM
+	}
+	return os.Interrupt
+}
+
+// parseRecord decodes line, the last line of stdout. If line is empty, the error quotes
+// latencydemo's last error message from output.
 func parseRecord(line, output []byte) (*runrecord.Record, error) {
 	if len(line) == 0 {
-		return nil, errors.New(cmp.Or(lastErrorLine(output), "latencydemo printed no record"))
+		if message := lastErrorLine(output); message != "" {
+			return nil, errors.New(message)
+		}
+		return nil, errors.New("latencydemo printed no record")
 	}
 	rec, err := runrecord.Parse(line)
 	if err != nil {
@@ -148,17 +169,15 @@ func parseRecord(line, output []byte) (*runrecord.Record, error) {
 	return rec, nil
 }
 
-// lastErrorLine returns the last "latencydemo: ..." message in output that is not a hint, or "" if there is none.
+// lastErrorLine returns the last "latencydemo: ..." message in output that is not a hint, or "" if
+// there is none.
 func lastErrorLine(output []byte) string {
 	last := ""
 	for line := range strings.Lines(string(output)) {
-		if message, ok := strings.CutPrefix(line, "latencydemo: "); ok && !strings.HasPrefix(message, "hint: ") {
+		message, ok := strings.CutPrefix(line, "latencydemo: ")
+		if ok && !strings.HasPrefix(message, "hint: ") {
 			last = strings.TrimSpace(message)
 		}
 	}
 	return last
 }
-
-// TokenEnv names the environment variable that holds the secret shared by the processes of a multi-machine trial. The name
-// avoids the FELIX_ prefix, because FELIX_* variables are settings and appear in records.
-const TokenEnv = "LATENCYDEMO_TOKEN"

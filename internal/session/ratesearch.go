@@ -5,16 +5,16 @@ import (
 	"slices"
 	"strconv"
 
-	"felix/internal/host"
-	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
-// Capacity is a Design that searches for the limit of a system: the highest publish rate at which a workload keeps a
-// promise, such as a p99 latency of at most 5 ms. Each trial (benchmark run) tests one rate.
+// Capacity is a Design that searches for the limit of a system: the highest publish rate at which a
+// workload keeps a promise, such as a p99 latency of at most 5 ms. Each trial (benchmark run) tests
+// one rate.
 //
-// A plain binary search would be misled by a single noisy trial, so Capacity uses probabilistic bisection. Every candidate
-// limit has a probability, each trial updates the probabilities by Bayes' rule, and the next trial runs at the median.
+// A plain binary search would be misled by a single noisy trial, so Capacity uses probabilistic
+// bisection. Every candidate limit has a probability, each trial updates the probabilities by
+// Bayes' rule, and the next trial runs at the median.
 type Capacity struct {
 	Arm     *Arm                         // the binary that runs the trials; Arm.AtRate must be set
 	First   float64                      // rate of the first trial, in messages/s
@@ -42,166 +42,97 @@ func (c *Capacity) Next(done []Done) (t Trial, more bool) {
 	if found.Exact || !c.HasTime() {
 		return Trial{}, false
 	}
-	s := Slot{Cell: c.Arm.findOrAddCell(found.nextRate), Trial: 1}
+	slot := Slot{Cell: c.Arm.findOrAddCell(found.nextRate), Trial: 1}
 	for _, d := range done {
-		if d.Cell == s.Cell { // an earlier trial at the same rate
-			s.Trial = max(s.Trial, d.Slot.Trial+1)
+		if d.Cell == slot.Cell { // an earlier trial at the same rate
+			slot.Trial = max(slot.Trial, d.Slot.Trial+1)
 		}
 	}
-	return Trial{Arm: c.Arm, Slot: s, Attempt: 1, Attempts: 1}, true
+	return Trial{Arm: c.Arm, Slot: slot, Attempt: 1, Attempts: 1}, true
 }
 
-const (
-	lowQuantile, highQuantile = 0.025, 0.975 // bounds of the 95 % interval
-	maxExactRatio             = 1.05         // the search ends when the upper bound is within 5 % of the lower bound
-)
+// maxExactRatio ends the search when the interval's upper bound is within 5 % of its lower bound.
+const maxExactRatio = 1.05
 
 // Found estimates the limit from the finished trials.
 func (c *Capacity) Found(done []Done) CapacityFound {
+	belief, history := c.replay(done)
+	low, high := belief.interval95()
+	found := CapacityFound{
+		Rate:      highestUpTo(history.keptRates, high),
+		Trials:    len(history.rates),
+		Disturbed: history.disturbed,
+		nextRate:  c.First,
+	}
+	if found.Trials == 0 {
+		return found
+	}
+	found.Exact = high <= low*maxExactRatio
+	found.nextRate = max(c.Lowest, belief.median())
+	// A bound outside the range of rates tried is only a guess, so it stays 0.
+	if low >= slices.Min(history.rates) {
+		found.Low = low
+	}
+	if high <= slices.Max(history.rates) {
+		found.High = high
+	}
+	return found
+}
+
+// searchHistory sums up the trials of a search that were not interrupted.
+type searchHistory struct {
+	rates     []float64 // the rate of each trial
+	keptRates []float64 // the rate of each trial that kept the promise
+	disturbed int       // trials that broke the promise while the machine was busy or paused
+}
+
+// replay derives the state of the search from its trials. No state is carried from one trial to the
+// next, so a resumed search continues like one that was never stopped.
+func (c *Capacity) replay(done []Done) (limitBelief, searchHistory) {
 	if c.limits == nil {
 		c.limits = possibleLimits(c.Lowest)
 	}
-	// weights[i] is the unnormalised probability that the limit lies between limits[i] and limits[i+1].
-	weights := make([]float64, len(c.limits)-1)
-	for i := range weights {
-		weights[i] = min(1, c.First/c.limits[i]) // this prior roughly doubles the rate until a trial breaks the promise
-	}
-	var found CapacityFound
-	var keptRates []float64
-	minTried, maxTried := math.Inf(1), 0.0
+	belief := newLimitBelief(c.limits, c.First)
+	var history searchHistory
 	for _, d := range done {
 		r := d.Record
 		if r.Interrupted {
 			continue
 		}
-		found.Trials++
-		minTried, maxTried = min(minTried, r.Case.Rate), max(maxTried, r.Case.Rate)
-		kept := c.Kept(r)
-		if kept {
-			keptRates = append(keptRates, r.Case.Rate)
-		} else if disturbed(r) {
-			found.Disturbed++
+		history.rates = append(history.rates, r.Case.Rate)
+		if c.Kept(r) {
+			history.keptRates = append(history.keptRates, r.Case.Rate)
+			belief.update(keptEvidence(r))
+			continue
 		}
-		c.updateWeights(weights, r, kept)
+		if disturbed(r) {
+			history.disturbed++
+		}
+		belief.update(brokenEvidence(r))
 	}
-	low, high := c.limits[quantile(weights, lowQuantile)], c.limits[quantile(weights, highQuantile)+1]
-	found.Exact = found.Trials > 0 && high <= low*maxExactRatio
-	for _, rate := range keptRates {
-		if rate <= high {
-			found.Rate = max(found.Rate, rate)
+	return belief, history
+}
+
+// highestUpTo returns the highest of the rates that do not exceed ceiling, or 0 if there is none.
+func highestUpTo(rates []float64, ceiling float64) float64 {
+	highest := 0.0
+	for _, rate := range rates {
+		if rate <= ceiling {
+			highest = max(highest, rate)
 		}
 	}
-	// A bound outside the range of rates tried is only a guess, so it stays 0.
-	if low >= minTried {
-		found.Low = low
-	}
-	if high <= maxTried {
-		found.High = high
-	}
-	found.nextRate = c.First
-	if found.Trials > 0 {
-		found.nextRate = max(c.Lowest, c.limits[quantile(weights, 0.5)])
-	}
-	return found
+	return highest
 }
 
 // possibleLimits returns rates from just below lowest to 16 million times lowest, in steps of 1.4 %.
 func possibleLimits(lowest float64) []float64 {
 	const stepsPerDoubling, doublings = 50, 24
 	var limits []float64
-	for i := range stepsPerDoubling*doublings + 1 {
-		limits = append(limits, roundToThreeDigits(lowest*math.Exp2(float64(i-1)/stepsPerDoubling)))
+	for step := -1; step < stepsPerDoubling*doublings; step++ {
+		factor := math.Exp2(float64(step) / stepsPerDoubling)
+		limits = append(limits, roundToThreeDigits(lowest*factor))
 	}
 	return limits
-}
-
-// Probabilities of misleading results. Above the limit, queues grow, so a trial seldom keeps the promise by luck. Below the
-// limit, interference from other programs can break the promise.
-const (
-	pKeptAbove      = 0.05 // promise kept although the rate is above the limit
-	pBrokenBelow    = 0.1  // promise broken although the rate is below the limit, on a quiet machine
-	maxPBrokenBelow = 0.85 // cap on pBrokenBelow plus the allowance for a noisy machine
-	pCaughtUpAbove  = 0.3  // promise broken above the limit, but the deliveries caught up afterwards
-)
-
-// Steal is the share of time in which the host of a virtual machine ran other machines. Steal comes in pauses, and near the
-// limit one pause breaks the promise. A pause of 100 ms on one of two processors is a steal of only 3 % in a trial of 1.5 s.
-const (
-	brokenPerSteal     = 20   // each percent of steal breaks 20 % of the trials near the limit
-	minDisturbingSteal = 0.02 // a trial with at least this much steal is reported as disturbed
-)
-
-// updateWeights multiplies the weight of each candidate limit by the likelihood of the trial's result under that limit.
-func (c *Capacity) updateWeights(weights []float64, r *runrecord.Record, kept bool) {
-	othersCPU, steal := noiseOf(r)
-	// The likelihood of this result if the trial ran below the limit, and if it ran above the limit.
-	likelihoodBelow, likelihoodAbove := 1-pBrokenBelow, pKeptAbove
-	neededLimit := r.Case.Rate // the trial counts as below every candidate limit of at least neededLimit
-	if !kept {
-		const (
-			catchUpFactor  = 1.05 // an arrival rate this far above the publish rate means that a backlog was cleared
-			headroomFactor = 1.03 // the limit is assumed to be at most this far above the arrival rate, plus noise
-		)
-		likelihoodBelow, likelihoodAbove = min(pBrokenBelow+othersCPU+steal, maxPBrokenBelow), 1-pKeptAbove
-		arrival := arrivalRate(r)
-		// quietRate estimates the rate that the system could have carried without interference. Steal counts twice, because
-		// a pause of either the broker's CPU or the clients' CPU stops the messages.
-		quietRate := arrival * (headroomFactor + othersCPU + 2*steal)
-		switch {
-		case arrival > r.Case.Rate*catchUpFactor:
-			// The messages arrived faster than they were published, so they caught up after a pause. The system can carry
-			// the rate, and something else has broken the promise, probably another program.
-			likelihoodAbove = pCaughtUpAbove
-		case arrival > 0 && quietRate < r.Case.Rate:
-			neededLimit = quietRate // even on a quiet machine, the system would have fallen behind
-		default: // a pause alone may have broken the promise
-			likelihoodBelow = min(pBrokenBelow+othersCPU+brokenPerSteal*steal, maxPBrokenBelow)
-		}
-	}
-	for i := range weights {
-		if c.limits[i] >= neededLimit {
-			weights[i] *= likelihoodBelow
-		} else {
-			weights[i] *= likelihoodAbove
-		}
-	}
-	maxWeight := slices.Max(weights)
-	for i := range weights {
-		weights[i] /= maxWeight // rescale, or the weights would underflow to 0 after a few hundred trials
-	}
-}
-
-// noiseOf returns the shares of the machine that other programs and other virtual machines used in a trial; 0 if unknown.
-func noiseOf(r *runrecord.Record) (othersCPU, steal float64) {
-	if n := r.Host.Noise; n != nil {
-		return optional.OrZero(n.OthersCPU), optional.OrZero(n.Steal)
-	}
-	return 0, 0
-}
-
-// disturbed reports whether the machine paused during a trial, or other programs used much of the machine.
-func disturbed(r *runrecord.Record) bool {
-	_, steal := noiseOf(r)
-	contaminated := r.Host.Noise != nil && r.Host.Noise.Grade == string(host.Contaminated)
-	return steal >= minDisturbingSteal || contaminated
-}
-
-// arrivalRate returns the highest sustained rate at which a trial's messages arrived, or 0 if the rate is unknown. The unit
-// is published messages/s, so the result is comparable with the publish rate.
-func arrivalRate(r *runrecord.Record) float64 {
-	rates := &r.Rates
-	if rates.DeliveredBytesPerSec == nil || rates.DeliveredMsgsPerSec == nil {
-		return 0
-	}
-	maxBytesPerSec := *rates.DeliveredBytesPerSec
-	for _, rate := range []*float64{rates.SteadyBytesPerSec, rates.LastHalfBytesPerSec} {
-		if rate != nil {
-			maxBytesPerSec = max(maxBytesPerSec, *rate)
-		}
-	}
-	ratioToMean := maxBytesPerSec / *rates.DeliveredBytesPerSec
-	deliveriesPerSec := ratioToMean * *rates.DeliveredMsgsPerSec
-	return deliveriesPerSec / float64(max(1, r.Case.Fanout)) // each message is delivered to Fanout subscribers
 }
 
 // roundToThreeDigits rounds a rate to three significant digits, for readability.
@@ -210,19 +141,62 @@ func roundToThreeDigits(rate float64) float64 {
 	return rounded
 }
 
-// quantile returns the first index at which the cumulative weight reaches the given share of the total. Only half of
-// weights[i] counts towards the cumulative weight at i.
-func quantile(weights []float64, share float64) int {
-	sum := 0.0
-	for _, w := range weights {
-		sum += w
+// limitBelief is a probability distribution over the candidate limits.
+type limitBelief struct {
+	limits []float64 // in ascending order
+	// weights[i] is the unnormalised probability that the limit lies between limits[i] and limits[i+1].
+	weights []float64
+}
+
+// newLimitBelief returns the belief before any trial. Above firstRate the weights fall as 1/rate,
+// so the search roughly doubles the rate until a trial breaks the promise.
+func newLimitBelief(limits []float64, firstRate float64) limitBelief {
+	weights := make([]float64, len(limits)-1)
+	for i := range weights {
+		weights[i] = min(1, firstRate/limits[i])
 	}
-	remaining := sum * share
-	for i, w := range weights {
+	return limitBelief{limits: limits, weights: weights}
+}
+
+// update applies Bayes' rule: it multiplies the weight of each candidate limit by the likelihood of
+// a trial's result under that limit.
+func (b limitBelief) update(e rateEvidence) {
+	for i := range b.weights {
+		if b.limits[i] >= e.rate {
+			b.weights[i] *= e.ifWithinLimit
+		} else {
+			b.weights[i] *= e.ifAboveLimit
+		}
+	}
+	// Rescale, or the weights would underflow to 0 after a few hundred trials.
+	maxWeight := slices.Max(b.weights)
+	for i := range b.weights {
+		b.weights[i] /= maxWeight
+	}
+}
+
+// interval95 returns the rates between which the limit lies with a probability of 95 %.
+func (b limitBelief) interval95() (low, high float64) {
+	low = b.limits[b.quantileIndex(0.025)]
+	high = b.limits[b.quantileIndex(0.975)+1] // the upper end of that weight's range
+	return low, high
+}
+
+func (b limitBelief) median() float64 { return b.limits[b.quantileIndex(0.5)] }
+
+// quantileIndex returns the first index at which the cumulative weight reaches the given share of
+// the total. Only half of weights[i] counts towards the cumulative weight at i.
+func (b limitBelief) quantileIndex(share float64) int {
+	total := 0.0
+	for _, w := range b.weights {
+		total += w
+	}
+	remaining := total * share
+	for i, w := range b.weights {
 		if remaining <= w/2 {
 			return i
 		}
 		remaining -= w
 	}
-	return len(weights) - 1
+	return len(b.weights) - 1
 }

@@ -1,10 +1,8 @@
 package session
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"slices"
 
@@ -14,14 +12,13 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Resume loads the records of a stopped session, so that Run can continue with the remaining trials (benchmark runs). It
-// fails if the machine, the binaries or the relevant environment variables have changed, because old and new results would
-// not be comparable. Records whose run ids are in superseded are ignored, so their trials run again.
+// Resume loads the records of a stopped session, so that Run can continue with the remaining trials
+// (benchmark runs). It fails if the machine, the binaries or the relevant environment variables
+// have changed, because old and new results would not be comparable. Records whose run ids are in
+// superseded are ignored, so their trials run again.
 func (s *Session) Resume(superseded []string) error {
-	runsLocally := len(s.Launch) == 0 // Launch starts the trials on other machines
-	if fingerprint := host.Facts().Fingerprint; runsLocally && fingerprint != s.Host.Fingerprint {
-		return cli.Usagef("start a new session here",
-			"session %s was started on another machine (%s, not %s)", s.Dir, s.Host.Fingerprint, fingerprint)
+	if err := s.checkSameMachine(); err != nil {
+		return err
 	}
 	for _, a := range s.Arms {
 		if err := a.checkBinaries(); err != nil {
@@ -31,82 +28,26 @@ func (s *Session) Resume(superseded []string) error {
 	if err := errors.Join(s.ReadDone(superseded), s.readSentinels()); err != nil {
 		return err
 	}
-	for _, d := range s.Done {
-		if d.Record.Error != nil { // possibly a placeholder for a trial that crashed without a record
-			continue
-		}
-		if diff := environmentDiff(d.Record.Env, runrecord.MeasuredEnv(d.Arm.Environ())); diff != "" {
-			return cli.Usagef("restore the variable, or start a new session",
-				"an environment variable has changed since the session began: %s", diff)
-		}
-	}
-	return nil
+	return s.checkSameEnvironment()
 }
 
-// ReadDone fills s.Done from the records file, skipping the run ids in superseded. A missing file is treated as empty.
-//
-// A record that belongs to no planned trial is skipped with a message. In a comparison such a record is an error, because
-// the verdict would include it.
-func (s *Session) ReadDone(superseded []string) error {
-	s.Done, s.lastOrder = nil, 0
-	onRecord := func(line int, r *runrecord.Record) error {
-		s.lastOrder++
-		if r.Order != nil {
-			s.lastOrder = max(s.lastOrder, *r.Order) // new records continue the numbering
-		}
-		if slices.Contains(superseded, r.RunID) {
-			return nil
-		}
-		t, err := s.trialOf(r)
-		if err == nil {
-			s.Done = append(s.Done, Done{Trial: t, Record: r})
-			return nil
-		}
-		err = fmt.Errorf("%s:%d: record %s belongs to no planned trial: %w", s.recordsFile(), line, r.RunID, err)
-		if len(s.Arms) > 1 {
-			return cli.Usagef("remove the record from the file, or start a new session", "%w", err)
-		}
-		s.Say(err.Error())
+// checkSameMachine returns an error if the session began on another machine.
+func (s *Session) checkSameMachine() error {
+	fingerprint := host.Facts().Fingerprint
+	runsElsewhere := len(s.Launch) > 0 // Launch starts the trials on other machines
+	if runsElsewhere || fingerprint == s.Host.Fingerprint {
 		return nil
 	}
-	return readRecords(s.Session, s.recordsFile(), onRecord, s.Say)
+	return cli.Usagef("start a new session here",
+		"session %s was started on another machine (%s, not %s)", s.Dir, s.Host.Fingerprint, fingerprint)
 }
 
-// trialOf returns the planned trial that a record belongs to, or an error that explains why no trial matches.
-func (s *Session) trialOf(r *runrecord.Record) (Trial, error) {
-	armName, pair := "", 0
-	if r.Arm != nil && r.Pair != nil {
-		armName, pair = *r.Arm, *r.Pair
-	}
-	if r.Trial == nil {
-		return Trial{}, errors.New("it has no trial number")
-	}
-	i := slices.IndexFunc(s.Arms, func(a *Arm) bool { return a.Name == armName })
-	if i < 0 {
-		return Trial{}, fmt.Errorf("the session has no arm %q", armName)
-	}
-	a := s.Arms[i]
-	if a.AtRate != nil {
-		a.findOrAddCell(r.Case.Rate) // a rate search creates its cells (workloads) on demand, so recreate this cell
-	}
-	cell, ok := a.findCell(r.Case.Key)
-	if !ok {
-		return Trial{}, fmt.Errorf("the grid has no such case: %s", r.Case.Key)
-	}
-	return Trial{Arm: a, Slot: Slot{Cell: cell, Trial: *r.Trial}, Pair: pair}, nil
-}
-
-// readSentinels loads s.Sentinels, the machine speed readings taken before each trial. A missing file is treated as empty.
-func (s *Session) readSentinels() (err error) {
-	reader := runrecord.NewSessionReader(func(format string, args ...any) { s.Say(fmt.Sprintf(format, args...)) })
-	s.Sentinels, err = reader.All(s.Session, runrecord.SentinelsFile)
-	return err
-}
-
-// checkBinaries returns an error if the binaries of the arm (one side of a comparison, or the only build measured) have
-// changed since the session began.
+// checkBinaries returns an error if the arm's binaries have changed since the session began.
 func (a *Arm) checkBinaries() error {
-	benchBuild := cmp.Or(a.BenchBuild, &a.Build) // without a separate broker or server, a.Build describes a.Binary
+	benchBuild := a.BenchBuild
+	if benchBuild == nil { // without a separate broker or server, a.Build describes a.Binary
+		benchBuild = &a.Build
+	}
 	err := checkSHA256(a.Binary, benchBuild.BinarySHA256)
 	if a.Broker != nil {
 		err = errors.Join(err, checkSHA256(a.Broker.Binary, a.Build.BinarySHA256))
@@ -129,7 +70,24 @@ func checkSHA256(file string, want *string) error {
 	return nil
 }
 
-// environmentDiff describes the first variable, in alphabetical order, that differs. It returns "" if all are equal.
+// checkSameEnvironment returns an error if a finished trial recorded other environment variables
+// than its arm would have now.
+func (s *Session) checkSameEnvironment() error {
+	for _, d := range s.Done {
+		if d.Record.Error != nil { // possibly a placeholder for a trial that crashed without a record
+			continue
+		}
+		now := runrecord.MeasuredEnv(d.Arm.Environ())
+		if diff := environmentDiff(d.Record.Env, now); diff != "" {
+			return cli.Usagef("restore the variable, or start a new session",
+				"an environment variable has changed since the session began: %s", diff)
+		}
+	}
+	return nil
+}
+
+// environmentDiff describes the first variable, in alphabetical order, that differs. It returns ""
+// if all are equal.
 func environmentDiff(before, now map[string]string) string {
 	all := map[string]string{}
 	maps.Copy(all, before)
@@ -147,19 +105,4 @@ func environmentDiff(before, now map[string]string) string {
 		}
 	}
 	return ""
-}
-
-// ReadRecords calls onRecord for every record of a session, with the large fields omitted (see runrecord.ReadSummaries). It
-// reports skipped lines through say. A missing file is treated as empty.
-func ReadRecords(s *runrecord.Session, onRecord func(line int, r *runrecord.Record) error, say func(string)) error {
-	return readRecords(s, s.RecordsPath(), onRecord, say)
-}
-
-func readRecords(s *runrecord.Session, path string, onRecord func(line int, r *runrecord.Record) error, say func(string)) error {
-	reader := runrecord.NewSessionReader(func(format string, args ...any) { say(fmt.Sprintf(format, args...)) })
-	_, err := reader.Summaries(s, path, onRecord)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
 }

@@ -15,8 +15,9 @@ import (
 	"felix/internal/subprocess"
 )
 
-// Server is a third-party messaging server, built from one commit of its own repository. A comparison has one Server per
-// commit. A single build of the benchmark program, latencydemo, starts and measures all of them.
+// Server is a third-party messaging server, built from one commit of its own repository. A
+// comparison has one Server per commit. A single build of the benchmark program, latencydemo,
+// starts and measures all of them.
 type Server struct {
 	Command string // command that starts the server; see latencydemo --serve
 	Dir     string // the clone of the repository in which the server was built
@@ -41,41 +42,60 @@ func (r Repo) Commit(ref string) (string, error) {
 		"--repo %s: no such commit: %s", r.Dir, ref)
 }
 
-// Build clones the repository into dir, checks out commit and runs r.Command in the clone. The clone shares its git objects
-// with the original repository, which is not modified.
+// Build clones the repository into dir, checks out commit and runs r.Command in the clone. The
+// clone shares its git objects with the original repository, which is not modified.
 func (r Repo) Build(ctx context.Context, commit, dir string) (runrecord.Build, error) {
-	repoDir, err := filepath.Abs(r.Dir)
+	treeID, err := r.cloneAt(commit, dir)
 	if err != nil {
 		return runrecord.Build{}, err
 	}
-	if _, err := git("clone", "--quiet", "--shared", "--no-checkout", repoDir, dir); err != nil {
-		return runrecord.Build{}, fmt.Errorf("clone %s: %w", r.Dir, err)
-	}
-	if _, err := gitIn(dir, "checkout", "--quiet", "--detach", commit); err != nil {
-		return runrecord.Build{}, fmt.Errorf("check out %s: %w", phrase.ShortHash(commit), err)
-	}
-	treeID, err := gitIn(dir, "rev-parse", commit+"^{tree}")
-	if err != nil {
-		return runrecord.Build{}, err
-	}
-	// The build runs in its own process group, so that cmd.Cancel kills the compilers too. OwnGroup also makes the kernel
-	// kill the build when the starting thread exits, so pin this goroutine to its thread until the build is done.
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	cmd := exec.CommandContext(ctx, "sh", "-c", r.Command)
-	cmd.Dir, cmd.Env = dir, build.CleanEnv(os.Environ())
-	cmd.SysProcAttr, cmd.WaitDelay = subprocess.OwnGroup(), subprocess.OutputGrace
-	cmd.Cancel = func() error {
-		subprocess.KillGroup(cmd.Process)
-		return nil
-	}
-	if out, err := cmd.CombinedOutput(); err != nil {
+	if out, err := r.runBuildCommand(ctx, dir); err != nil {
 		if ctx.Err() != nil {
 			return runrecord.Build{}, ctx.Err()
 		}
 		return runrecord.Build{}, cli.Usagef("choose a commit that builds, or correct --build",
-			"commit %s does not build with %q: %w: %s", phrase.ShortHash(commit), r.Command, err,
-			lastLines(string(out), maxBuildErrorLines))
+			"commit %s does not build with %q: %w: %s",
+			phrase.ShortHash(commit), r.Command, err, lastLines(string(out), maxBuildErrorLines))
 	}
-	return runrecord.Build{Commit: &commit, Dirty: new(false), TreeDigest: &treeID, Source: "git", Optimized: true}, nil
+	return runrecord.Build{
+		Commit:     &commit,
+		Dirty:      new(false),
+		TreeDigest: &treeID,
+		Source:     "git",
+		Optimized:  true,
+	}, nil
+}
+
+// cloneAt clones the repository into dir, checks out commit, and returns the id of the commit's tree.
+func (r Repo) cloneAt(commit, dir string) (treeID string, err error) {
+	repoDir, err := filepath.Abs(r.Dir)
+	if err != nil {
+		return "", err
+	}
+	if _, err := git("clone", "--quiet", "--shared", "--no-checkout", repoDir, dir); err != nil {
+		return "", fmt.Errorf("clone %s: %w", r.Dir, err)
+	}
+	if _, err := gitIn(dir, "checkout", "--quiet", "--detach", commit); err != nil {
+		return "", fmt.Errorf("check out %s: %w", phrase.ShortHash(commit), err)
+	}
+	return gitIn(dir, "rev-parse", commit+"^{tree}")
+}
+
+// runBuildCommand runs r.Command in dir and returns its output. The command gets its own process
+// group, so that cancelling ctx kills the compilers too.
+func (r Repo) runBuildCommand(ctx context.Context, dir string) ([]byte, error) {
+	// OwnGroup also makes the kernel kill the command when the starting thread exits, so pin this
+	// goroutine to its thread until the command is done.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	cmd := exec.CommandContext(ctx, "sh", "-c", r.Command)
+	cmd.Dir = dir
+	cmd.Env = build.GitEnv(os.Environ())
+	cmd.SysProcAttr = subprocess.OwnGroup()
+	cmd.WaitDelay = subprocess.OutputGrace
+	cmd.Cancel = func() error {
+		subprocess.KillGroup(cmd.Process)
+		return nil
+	}
+	return cmd.CombinedOutput()
 }

@@ -1,23 +1,26 @@
-// Package session runs a series of benchmark trials and stores their records in one directory. A trial measures one workload
-// in a fresh process of the benchmark program, latencydemo. A Design decides which trial comes next. A stopped session can
-// be resumed from its records.
+// Package session runs a series of benchmark trials and stores their records in one directory.
+//
+// A trial measures one workload in a fresh process of the benchmark program, latencydemo. The
+// workloads form a grid, with one cell per combination of parameters. An Arm is a build to measure
+// on such a grid, and a Design decides which trial comes next.
+//
+// Session.Open locks the directory and the machine, and Session.Run runs the trials. A stopped
+// session can be continued from its records with Session.Resume.
 package session
 
 import (
 	"cmp"
 	"errors"
-	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"felix/internal/cli"
-	"felix/internal/host"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
 
-// Session runs trials and adds their records to its directory. Set the exported fields before Run.
+// Session runs trials and adds their records to its directory. Set the exported fields, except the
+// results, before Run.
 type Session struct {
 	*runrecord.Session              // the directory and the content of session.json
 	Arms               []*Arm       // the builds or configurations to measure; a single arm has no name
@@ -25,17 +28,20 @@ type Session struct {
 	Stop               cli.Stops    // Stop.Soft ends the session gracefully; Stop.Hard kills the running trial
 	Say                func(string) // prints a line for the user; must be safe for concurrent use
 
-	Model     *workload.Model // estimates how long trials take
-	Timeout   time.Duration   // per trial; 0 = four times the estimated duration, but at least two minutes
-	Cooldown  time.Duration   // pause before each trial
-	WaitQuiet time.Duration   // maximum wait for an idle machine before a trial; 0 = do not wait
-	Sentinel  time.Duration   // duration of each machine speed test before a trial; 0 = no tests
-	Calibrate bool            // test latencydemo's accuracy before the first trial, unless already done
-	File      string          // name of the file for the records; "" = runrecord.RecordsFile
+	// How trials are run.
+	Model     *workload.DurationModel // estimates how long trials take
+	Timeout   time.Duration           // per trial; 0 = four times the estimated duration, but at least two minutes
+	Cooldown  time.Duration           // pause before each trial
+	WaitQuiet time.Duration           // maximum wait for an idle machine before a trial; 0 = do not wait
+	Sentinel  time.Duration           // duration of each machine speed test before a trial; 0 = no tests
+	Calibrate bool                    // test latencydemo's accuracy before the first trial, unless already done
+	File      string                  // name of the file for the records; "" = runrecord.RecordsFile
 
+	// Progress callbacks.
 	Started func(Trial) // called before a trial's process starts; may be nil
 	Ended   func(Done)  // called after a trial's record was written; may be nil
 
+	// Results, filled by Resume and Run.
 	Done      []Done              // finished trials, in order, except superseded ones
 	Sentinels []*runrecord.Record // results of the machine speed tests
 
@@ -44,19 +50,21 @@ type Session struct {
 	runErr      error                  // set by FailOn; Run stops once it is non-nil
 }
 
-// Design decides which trial comes next. The answer depends only on the trials that have run, so a resumed session
-// continues like one that was never stopped.
+// Design decides which trial comes next. The answer depends only on the trials that have run, so a
+// resumed session continues like one that was never stopped.
 type Design interface {
 	Next(done []Done) (t Trial, more bool)
 }
 
-// Run runs trials until the design has no more, the user stops the session, or FailOn is called with an error. It returns
-// the errors passed to FailOn. A failed trial is not an error: the failure is stored in the trial's record.
+// Run runs trials until the design has no more, the user stops the session, or FailOn is called
+// with an error. It returns the errors passed to FailOn. A failed trial is not an error: the
+// failure is stored in the trial's record.
 func (s *Session) Run(d Design) error {
 	if s.Calibrate {
 		s.FailOn(s.calibrate())
 	}
-	s.calibration, _ = runrecord.ReadCalibration(s.Session) // SessionReader reports a damaged file later
+	// Trials can run without a calibration. SessionReader reports a damaged file later.
+	s.calibration, _ = runrecord.ReadCalibration(s.Session)
 	for s.runErr == nil && s.Stop.Soft.Err() == nil {
 		t, more := d.Next(s.Done)
 		if !more || s.runErr != nil { // Next may have called FailOn
@@ -67,15 +75,17 @@ func (s *Session) Run(d Design) error {
 	return s.runErr
 }
 
-// FailOn makes Run stop and return err. It does nothing if err is nil. Callbacks and designs may call FailOn during Run.
+// FailOn makes Run stop and return err. It does nothing if err is nil. Callbacks and designs may
+// call FailOn during Run.
 func (s *Session) FailOn(err error) { s.runErr = errors.Join(s.runErr, err) }
 
 // Trial is one attempt to measure a Slot.
 type Trial struct {
 	Arm *Arm
 	Slot
-	Attempt, Attempts int // 1-based number of this attempt, and the maximum number of attempts
-	Pair              int // in a comparison, the 0-based round (one trial per arm); Slot.Trial is Pair + 1
+	Attempt  int // 1-based number of this attempt
+	Attempts int // maximum number of attempts
+	Pair     int // in a comparison, the 0-based round (one trial per arm); Slot.Trial is Pair + 1
 
 	Others []Trial // trials that run concurrently with this trial and take turns publishing
 }
@@ -91,58 +101,6 @@ type Done struct {
 	Trial
 	Record *runrecord.Record
 	Took   time.Duration // 0 for trials that were loaded from the records file
-}
-
-// Arm is a binary to measure, with its environment and its grid of cells (combinations of benchmark parameters). A
-// comparison has one arm per side, such as the old and the new version of the broker.
-type Arm struct {
-	Name       string           // "" if nothing is compared
-	Binary     string           // absolute path of latencydemo
-	Build      runrecord.Build  // identifies the program under test: Binary, Broker or Server
-	BenchBuild *runrecord.Build // identifies Binary if the arm has a Broker or a Server; otherwise nil
-	Env        []string         // NAME=value entries added to this process's environment
-	Grid       *workload.Grid
-	Plans      []runrecord.Plan // per cell: the result of Binary's dry run
-	Flags      [][]string       // per cell: extra flags for Binary; may be nil
-	Broker     *Broker          // separate broker to measure; nil = Binary starts its own
-	BrokerCPUs [][]int          // per cell: the CPUs to which Broker is pinned; empty = not pinned
-	Server     *Server          // optional third-party server that Binary starts and measures
-
-	// AtRate returns the cell for a rate in messages/s. It is set only for designs that choose rates as they go. Plans then
-	// starts with a single plan that applies to all cells. If AtRate is nil, Grid has all its cells from the start.
-	AtRate func(rate float64) workload.Cell
-
-	knownFlags map[string]bool // cache for Knows: flag -> whether Binary accepts the flag
-	cellByKey  map[string]int  // cache for findCell: cell key -> index in Grid.Cells; nil = must be rebuilt
-}
-
-// Environ returns the environment of the arm's trials. It tells latencydemo that this process holds the machine's lock.
-func (a *Arm) Environ() []string {
-	return append(append(os.Environ(), host.LockHeldEnv+"="+host.LockHeld), a.Env...)
-}
-
-// findCell returns the index of the cell with the given key.
-func (a *Arm) findCell(key string) (i int, ok bool) {
-	if a.cellByKey == nil {
-		a.cellByKey = map[string]int{}
-		for i := range a.Grid.Cells {
-			a.cellByKey[a.Grid.Cells[i].Key()] = i
-		}
-	}
-	i, ok = a.cellByKey[key]
-	return i, ok
-}
-
-// findOrAddCell returns the index of the cell with the given rate. It adds the cell if needed.
-func (a *Arm) findOrAddCell(rate float64) int {
-	i := slices.IndexFunc(a.Grid.Cells, func(c workload.Cell) bool { return c.Case.Rate == rate })
-	if i >= 0 {
-		return i
-	}
-	a.Grid.Cells = append(a.Grid.Cells, a.AtRate(rate))
-	a.Plans = append(a.Plans, a.Plans[0])
-	a.cellByKey = nil
-	return len(a.Grid.Cells) - 1
 }
 
 // recordsFile returns the path of the file for the records.

@@ -9,53 +9,101 @@ import (
 	"felix/internal/runrecord"
 )
 
-// CanTakeTurns reports whether the arms (the sides of a comparison) can run their trials of one cell (workload)
-// concurrently, taking turns to publish.
+// turnFlag tells latencydemo its place among concurrent trials: "--turn 1/2" is the first of two.
+const turnFlag = "--turn"
+
+// CanTakeTurns reports whether the arms can run their trials of one cell of the grid concurrently,
+// taking turns to publish. Both the workload and each arm's latencydemo must support that.
 //
-// Taking turns exposes all arms to the same machine speed. A machine can become half as fast from one second to the next,
-// for example because another virtual machine uses the same core. Comparing a build with itself, the p50 latency of single
-// messages differed with a standard deviation of:
+// Taking turns exposes all arms of a comparison to the same machine speed. A machine can become
+// half as fast from one second to the next, for example because another virtual machine uses the
+// same core. Comparing a build with itself, the p50 latency of single messages differed with a
+// standard deviation of:
 //
 //   - 15 % over 12 pairs of trials that ran one after the other,
 //   - 11 % over 20 pairs that took turns, and
 //   - 0.7 % if, in addition, broker and clients each had their own CPU.
 func CanTakeTurns(ctx context.Context, cell int, arms ...*Arm) bool {
 	for _, a := range arms {
-		if !a.Grid.Cells[cell].Case.CanTakeTurns() || !a.Knows(ctx, "--turn", "1/2") {
+		if !a.Grid.Cells[cell].Case.CanTakeTurns() {
+			return false
+		}
+		if !a.Knows(ctx, turnFlag, "1/2") {
 			return false
 		}
 	}
 	return true
 }
 
-// runTogether runs the trials concurrently. Each trial publishes for a while and then waits for the other trials to take
-// their turns. A single trial runs normally, without turns.
+// runTogether runs the trials concurrently. Each trial publishes for a while and then waits for the
+// other trials to take their turns. A single trial runs normally, without turns.
 func (s *Session) runTogether(trials []Trial) ([]endedTrial, error) {
-	ended, errs := make([]endedTrial, len(trials)), make([]error, len(trials))
 	if len(trials) == 1 {
-		ended[0], errs[0] = s.runProcess(trials[0])
-		return ended, errs[0]
+		ended, err := s.runProcess(trials[0])
+		return []endedTrial{ended}, err
 	}
-	watch, cpuBeforeNs := host.StartNoise(), host.FamilyCPUNs()
+
+	// Measure the load of other programs here, because each trial would count its siblings as noise.
+	watch := host.StartNoise()
+	ownCPUBeforeNs := host.FamilyCPUNs()
+	ended, err := s.runInTurns(trials)
+	totalLoad := watch.Stop()
+	ownCPUNs := host.FamilyCPUNs() - ownCPUBeforeNs
+	if err != nil {
+		return nil, err
+	}
+	noise := totalLoad.Without(ownCPUNs)
+	for i := range ended {
+		ended[i].noise = noiseForRecord(noise)
+	}
+	shareAwakeBy(ended)
+	return ended, nil
+}
+
+// runInTurns starts a process for each trial and waits for all of them. It returns the error of the
+// first trial that has one.
+func (s *Session) runInTurns(trials []Trial) ([]endedTrial, error) {
+	ended := make([]endedTrial, len(trials))
+	errs := make([]error, len(trials))
 	var wg sync.WaitGroup
 	for i, t := range trials {
-		wg.Go(func() { ended[i], errs[i] = s.runProcess(t, "--turn", fmt.Sprintf("%d/%d", i+1, len(trials))) })
+		turn := fmt.Sprintf("%d/%d", i+1, len(trials))
+		wg.Go(func() {
+			ended[i], errs[i] = s.runProcess(t, turnFlag, turn)
+		})
 	}
 	wg.Wait()
-	// Measure the background noise here, because each trial would count the CPU time of its sibling trials as noise.
-	noise := watch.Stop().Without(host.FamilyCPUNs() - cpuBeforeNs)
-	for i := range ended {
-		if errs[i] != nil {
-			return nil, errs[i]
-		}
-		if r, first := ended[i].Record, ended[0].Record; r != nil && first != nil {
-			r.Host.AwakeBy = first.Host.AwakeBy // the first trial keeps the CPUs from halting on behalf of all trials
-		}
-		if noise.Grade != nil {
-			ended[i].noise = &runrecord.Noise{
-				Grade: string(*noise.Grade), OthersCPU: noise.OthersCPU, Steal: noise.Steal, Load: noise.Load,
-			}
+	for _, err := range errs {
+		if err != nil {
+			return nil, err
 		}
 	}
 	return ended, nil
+}
+
+// noiseForRecord converts n to the form that records store. It returns nil if the load is unknown.
+func noiseForRecord(n host.Noise) *runrecord.Noise {
+	if n.Grade == nil {
+		return nil
+	}
+	return &runrecord.Noise{
+		Grade:     string(*n.Grade),
+		OthersCPU: n.OthersCPU,
+		Steal:     n.Steal,
+		Load:      n.Load,
+	}
+}
+
+// shareAwakeBy copies Host.AwakeBy from the first trial's record to the other records, because the
+// first trial keeps the CPUs from halting on behalf of all trials.
+func shareAwakeBy(ended []endedTrial) {
+	first := ended[0].Record
+	if first == nil {
+		return
+	}
+	for _, t := range ended[1:] {
+		if t.Record != nil {
+			t.Record.Host.AwakeBy = first.Host.AwakeBy
+		}
+	}
 }

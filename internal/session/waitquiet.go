@@ -11,37 +11,52 @@ import (
 // quietWindow is the length of one sample of the machine's background load.
 const quietWindow = time.Second
 
-// waitQuiet delays a trial (benchmark run) until other programs leave the machine nearly idle. It gives up after limit or
-// when ctx is cancelled. After a timeout the trial runs anyway; its noise grade depends only on the load during the trial.
+// waitQuiet delays a trial until other programs leave the machine nearly idle. It gives up after
+// limit, when ctx is cancelled, or if the load cannot be measured, and uses say to tell the user.
+//
+// Giving up is not an error. The trial then runs anyway, and its noise grade depends only on the
+// load during the trial.
 func waitQuiet(ctx context.Context, limit time.Duration, say func(string)) {
 	if limit <= 0 {
 		return
 	}
 	deadline := time.Now().Add(limit)
-	for announced := false; ; announced = true {
-		watch := host.StartNoise()
-		pause(ctx, quietWindow)
-		noise := watch.Stop() // no need to subtract this process, which was asleep
-		switch {
-		case ctx.Err() != nil:
+	announced := false
+	for {
+		noise := sampleIdleNoise(ctx)
+		if ctx.Err() != nil {
 			return
-		case noise.Grade == nil:
+		}
+		if noise.Grade == nil {
 			say("cannot tell whether the machine is quiet: " + noise.Unavailable)
 			return
-		case *noise.Grade == host.Quiet:
+		}
+		if *noise.Grade == host.Quiet {
 			return
-		case !time.Now().Before(deadline):
+		}
+		if time.Until(deadline) <= 0 {
 			say(fmt.Sprintf("still %s after %v: the trial runs anyway", noiseText(noise), limit))
 			return
-		case !announced:
+		}
+		if !announced {
 			say(fmt.Sprintf("waiting up to %v for a quiet machine: %s", limit, noiseText(noise)))
+			announced = true
 		}
 	}
 }
 
-// noiseText describes the background load for a message. The load must be known: n.Grade must not be nil.
+// sampleIdleNoise sleeps for quietWindow and returns the machine's load during that time. As this
+// process is asleep, there is no need to subtract its own CPU time.
+func sampleIdleNoise(ctx context.Context) host.Noise {
+	watch := host.StartNoise()
+	pause(ctx, quietWindow)
+	return watch.Stop()
+}
+
+// noiseText describes the background load for a message. n.Grade must not be nil.
 func noiseText(n host.Noise) string {
-	othersPercent, stealPercent := 100*(*n.OthersCPU), 100*(*n.Steal)
+	othersPercent := *n.OthersCPU * 100
+	stealPercent := *n.Steal * 100
 	return fmt.Sprintf("%s (other programs use %.0f %% of the CPU, the hypervisor takes %.0f %%)",
 		*n.Grade, othersPercent, stealPercent)
 }

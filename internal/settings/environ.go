@@ -29,10 +29,15 @@ func (ld *loader) readEnviron(environ []string) error {
 			return unknownError("environment", "variable", name, Nearest(name, names))
 		}
 		origin := "env " + name
-		parse := func(k *Key) (any, error) { return k.parseText(value) }
-		// The section "" sets the key in every section that has it. If no loaded section has the key, the variable is
-		// ignored.
-		if _, err := ld.put("", key, origin, origin, parse); err != nil {
+		// If no loaded section has the key, the variable is ignored.
+		_, err := ld.put(assignment{
+			section:  anySection,
+			key:      key,
+			origin:   origin,
+			errorPos: origin,
+			parse:    func(k *Key) (any, error) { return k.parseText(value) },
+		})
+		if err != nil {
 			return err
 		}
 	}

@@ -8,7 +8,8 @@ import (
 	"sync"
 )
 
-// Key describes one setting. It is built from the struct tags of a field of Broker, Client or Transport, for example:
+// Key describes one setting. It is built from the struct tags of a field of Broker, Client or
+// Transport, for example:
 //
 //	LogCapacity int `key:"log_capacity" env:"FELIX_LOG_CAPACITY" default:"1024" min:"1" help:"..."`
 type Key struct {
@@ -23,13 +24,29 @@ type Key struct {
 
 	min, max    int64        // inclusive bounds of an integer
 	zeroAllowed bool         // 0 is allowed even if it is below min
-	form        string       // required format: "address", "loopback", "scopes" or "tenants"; "" = any
+	form        string       // required format, one of the form constants; "" = any
 	fieldName   string       // name of the struct field
 	goType      reflect.Type // type of the struct field
 }
 
-// Keys returns all keys of Broker, Client and Transport, in field order. A key that two structs share (max_frame_bytes) is
-// listed twice.
+// The formats that a form tag can require.
+const (
+	formAddress  = "address"  // host:port
+	formLoopback = "loopback" // host:port, where host is a loopback address
+	formScopes   = "scopes"   // a list of tenant/namespace/name
+	formTenants  = "tenants"  // a map from tenant to file
+)
+
+func (k *Key) isList() bool { return k.goType.Kind() == reflect.Slice }
+func (k *Key) isMap() bool  { return k.goType.Kind() == reflect.Map }
+func (k *Key) isInt() bool  { return k.goType.Kind() == reflect.Int || k.goType.Kind() == reflect.Int64 }
+func (k *Key) isBool() bool { return k.goType.Kind() == reflect.Bool }
+
+// isSize reports whether the setting is a number of bytes, which may be written as 64KiB.
+func (k *Key) isSize() bool { return k.Unit == "bytes" }
+
+// Keys returns all keys of Broker, Client and Transport, in field order. A key that two structs
+// share, such as max_frame_bytes, is listed twice.
 func Keys() []Key {
 	var all []Key
 	for _, t := range tables() {
@@ -64,31 +81,47 @@ var tables = sync.OnceValue(func() []*table {
 	}
 })
 
-// newTable builds the table from the tags of a struct. It does not report malformed min and max tags; a test in this
-// package catches them.
+// newTable builds the table from the tags of a struct.
 func newTable(typ reflect.Type) *table {
 	t := &table{section: strings.ToLower(typ.Name()), typ: typ}
 	for i := range typ.NumField() {
-		f := typ.Field(i)
-		k := Key{
-			Section: t.section, fieldName: f.Name, goType: f.Type,
-			Name: f.Tag.Get("key"), Env: f.Tag.Get("env"), Default: f.Tag.Get("default"),
-			Unit: f.Tag.Get("unit"), Help: f.Tag.Get("help"), form: f.Tag.Get("form"),
-			Secret: f.Tag.Get("secret") != "", zeroAllowed: f.Tag.Get("zero") != "",
-			min: math.MinInt64, max: math.MaxInt64,
-		}
-		if c := f.Tag.Get("choices"); c != "" {
-			k.Choices = strings.Split(c, ",")
-		}
-		if s, ok := f.Tag.Lookup("min"); ok {
-			k.min, _ = ParseSize(s)
-		}
-		if s, ok := f.Tag.Lookup("max"); ok {
-			k.max, _ = ParseSize(s)
-		}
-		t.keys = append(t.keys, k)
+		t.keys = append(t.keys, newKey(t.section, typ.Field(i)))
 	}
 	return t
+}
+
+// newKey builds the Key that the tags of a struct field describe.
+func newKey(section string, field reflect.StructField) Key {
+	tag := field.Tag
+	k := Key{
+		Section:     section,
+		Name:        tag.Get("key"),
+		Env:         tag.Get("env"),
+		Default:     tag.Get("default"),
+		Unit:        tag.Get("unit"),
+		Help:        tag.Get("help"),
+		Secret:      tag.Get("secret") != "",
+		min:         boundFromTag(tag, "min", math.MinInt64),
+		max:         boundFromTag(tag, "max", math.MaxInt64),
+		zeroAllowed: tag.Get("zero") != "",
+		form:        tag.Get("form"),
+		fieldName:   field.Name,
+		goType:      field.Type,
+	}
+	if choices := tag.Get("choices"); choices != "" {
+		k.Choices = strings.Split(choices, ",")
+	}
+	return k
+}
+
+// boundFromTag returns the number in the named tag, or ifAbsent if there is no such tag.
+func boundFromTag(tag reflect.StructTag, name string, ifAbsent int64) int64 {
+	text, ok := tag.Lookup(name)
+	if !ok {
+		return ifAbsent
+	}
+	bound, _ := ParseSize(text) // tags are fixed at compile time, and a test catches malformed ones
+	return bound
 }
 
 // tableOf returns the table of the struct that target points to.

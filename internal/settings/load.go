@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Layers holds the sources from which LoadAll reads settings. They are listed from lowest to highest precedence, and all of
-// them override the defaults.
+// Layers holds the sources from which LoadAll reads settings. They are listed from lowest to
+// highest precedence, and all of them override the defaults.
 type Layers struct {
 	Presets   []Layer  // built-in sets of settings, such as profiles; the last one wins
 	YAML      []byte   // contents of the user's file
@@ -43,13 +43,13 @@ type Origin struct {
 // Defaults fills the targets with the default values.
 func Defaults(targets ...any) (*Resolved, error) { return LoadAll(Layers{}, targets...) }
 
-// LoadAll fills the targets from the layers and returns every value with its origin. The targets are pointers to Broker,
-// Client and Transport, each at most once.
+// LoadAll fills the targets from the layers and returns every value with its origin. The targets
+// are pointers to Broker, Client and Transport, each at most once.
 //
 // LoadAll returns an *Error for:
 //   - a key in YAML or in a [Set] that no target has;
-//   - an unknown FELIX_* variable. Variables of sections that are not among the targets are ignored, because all programs
-//     share one environment;
+//   - an unknown FELIX_* variable. Variables of sections that are not among the targets are
+//     ignored, because all programs share one environment;
 //   - a value of the wrong type or outside its bounds.
 //
 // On error the targets are unchanged.
@@ -58,31 +58,21 @@ func LoadAll(l Layers, targets ...any) (*Resolved, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Each step overrides the values of the steps before it.
 	if err := ld.readDefaults(); err != nil {
 		return nil, err
 	}
-	for _, preset := range l.Presets {
-		origin := func(int) string { return preset.Name }
-		if err := ld.readYAML(preset.YAML, preset.Name, origin); err != nil {
-			return nil, err
-		}
+	if err := ld.readPresets(l.Presets); err != nil {
+		return nil, err
 	}
-	file := cmp.Or(l.YAMLName, "yaml")
-	origin := func(line int) string { return fmt.Sprintf("yaml %s:%d", file, line) }
-	if err := ld.readYAML(l.YAML, file, origin); err != nil {
+	if err := ld.readUserYAML(l.YAML, cmp.Or(l.YAMLName, "yaml")); err != nil {
 		return nil, err
 	}
 	if err := ld.readEnviron(l.Environ); err != nil {
 		return nil, err
 	}
-	for _, kv := range l.Sets {
-		s, err := ParseSet(kv)
-		if err != nil {
-			return nil, err
-		}
-		if err := ld.readSet(s); err != nil {
-			return nil, err
-		}
+	if err := ld.readFlags(l.Sets); err != nil {
+		return nil, err
 	}
 	for _, s := range l.Overrides {
 		if err := ld.readSet(s); err != nil {
@@ -92,20 +82,50 @@ func LoadAll(l Layers, targets ...any) (*Resolved, error) {
 	return ld.finish()
 }
 
+// readPresets applies the presets in order. The origin of each value is the name of its preset.
+func (ld *loader) readPresets(presets []Layer) error {
+	for _, preset := range presets {
+		originOf := func(int) string { return preset.Name }
+		if err := ld.readYAML(preset.YAML, preset.Name, originOf); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readUserYAML applies the user's file. The origin of each value names the file and the line.
+func (ld *loader) readUserYAML(data []byte, file string) error {
+	originOf := func(line int) string { return "yaml " + yamlPosition(file, line) }
+	return ld.readYAML(data, file, originOf)
+}
+
+// readFlags applies "key=value" assignments in order.
+func (ld *loader) readFlags(assignments []string) error {
+	for _, kv := range assignments {
+		s, err := ParseSet(kv)
+		if err != nil {
+			return err
+		}
+		if err := ld.readSet(s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // ConfigEnv is the variable that names the YAML file if no flag does.
 const ConfigEnv = "FELIX_BROKER_CONFIG"
 
-// LayersFor returns Layers with the environment and the user's YAML file. If file is "", the path is taken from the
-// ConfigEnv variable. If that is unset too, there is no YAML layer. A file that is named but cannot be read is an error.
-func LayersFor(file string, environ []string) (Layers, error) {
+// LayersFor returns Layers with the environment and the user's YAML file. If flagFile is "", the
+// path is taken from the ConfigEnv variable. If that is unset too, there is no YAML layer. A file
+// that is named but cannot be read is an error.
+func LayersFor(flagFile string, environ []string) (Layers, error) {
 	l := Layers{Environ: environ}
-	where := "" // for errors: ConfigEnv if the path came from that variable
-	if file == "" {
-		for _, kv := range environ {
-			if v, ok := strings.CutPrefix(kv, ConfigEnv+"="); ok {
-				file, where = v, ConfigEnv
-			}
-		}
+	file := flagFile
+	where := "" // position for errors
+	if flagFile == "" {
+		file = lastValue(environ, ConfigEnv)
+		where = ConfigEnv
 	}
 	if file == "" {
 		return l, nil
@@ -118,17 +138,32 @@ func LayersFor(file string, environ []string) (Layers, error) {
 		}
 		return l, &Error{Where: where, What: fmt.Sprintf("settings file: %v", err), Hint: hint}
 	}
-	l.YAML, l.YAMLName = data, file
+	l.YAML = data
+	l.YAMLName = file
 	return l, nil
+}
+
+// lastValue returns the last value that environ gives the named variable, or "" if there is none.
+func lastValue(environ []string, name string) string {
+	value := ""
+	for _, kv := range environ {
+		if v, ok := strings.CutPrefix(kv, name+"="); ok {
+			value = v
+		}
+	}
+	return value
 }
 
 // ParseSet splits "key=value" at the first '='. The value may be empty or contain further '='. The
 // key must not be empty or contain spaces.
 func ParseSet(kv string) (Set, error) {
 	key, value, ok := strings.Cut(kv, "=")
-	if !ok || key == "" || strings.ContainsFunc(key, func(r rune) bool { return r <= ' ' }) {
-		return Set{}, &Error{What: fmt.Sprintf("%q is no setting", kv),
-			Hint: "write key=value, such as subscriber_queue_capacity=512"}
+	isSpaceOrControl := func(r rune) bool { return r <= ' ' }
+	if !ok || key == "" || strings.ContainsFunc(key, isSpaceOrControl) {
+		return Set{}, &Error{
+			What: fmt.Sprintf("%q is no setting", kv),
+			Hint: "write key=value, such as subscriber_queue_capacity=512",
+		}
 	}
 	return Set{Key: key, Value: value}, nil
 }

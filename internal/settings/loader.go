@@ -1,26 +1,46 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 )
 
-// loader merges settings from several sources (defaults, YAML, environment, flags), with later values replacing earlier
-// ones. It writes to the caller's structs only in finish, so a failed load leaves them unchanged.
+// loader merges settings from several sources: defaults, YAML, environment and flags. Each source
+// has a read method, and later values replace earlier ones. The loader writes to the caller's
+// structs only in finish, so a failed load leaves them unchanged.
 type loader struct {
 	targets []target
 }
 
-// target is a struct that the caller wants filled: Broker, Client or Transport. Each struct is one section of the settings.
+// target is a struct that the caller wants filled: Broker, Client or Transport. Each struct is
+// one section of the settings.
 type target struct {
 	*table                   // the section's name and keys
 	dest   any               // pointer to the caller's struct
 	values map[string]Origin // the values collected so far, by key
 }
 
+// assignment is one value for one key, as a source gives it.
+type assignment struct {
+	section  string // may be anySection
+	key      string
+	origin   string // recorded with the value
+	errorPos string // reported if the value is invalid
+
+	// parse returns the validated value. It is called once for each section that has the key,
+	// because the key's bounds can differ between sections.
+	parse func(*Key) (any, error)
+}
+
+const (
+	anySection    = ""        // selects every section that is being loaded
+	originDefault = "default" // the origin of a value that no source has set
+)
+
+// newLoader returns a loader for targets, which must point to distinct settings structs.
 func newLoader(targets []any) (*loader, error) {
 	ld := &loader{}
 	for _, dest := range targets {
@@ -49,6 +69,18 @@ func (ld *loader) section(name string) *target {
 	return nil
 }
 
+// targetsIn returns the targets that section selects.
+func (ld *loader) targetsIn(section string) []target {
+	if section == anySection {
+		return ld.targets
+	}
+	if t := ld.section(section); t != nil {
+		return []target{*t}
+	}
+	return nil
+}
+
+// readDefaults gives every key its default value.
 func (ld *loader) readDefaults() error {
 	for _, t := range ld.targets {
 		for i := range t.keys {
@@ -57,7 +89,7 @@ func (ld *loader) readDefaults() error {
 			if err != nil {
 				return fmt.Errorf("default of %s: %w", k.Name, err)
 			}
-			t.values[k.Name] = Origin{Value: v, From: "default"}
+			t.values[k.Name] = Origin{Value: v, From: originDefault}
 		}
 	}
 	return nil
@@ -65,77 +97,43 @@ func (ld *loader) readDefaults() error {
 
 // readSet applies one key=value assignment. An unknown key is an error.
 func (ld *loader) readSet(s Set) error {
-	if s.From == "" {
-		s.From = "flag"
-	}
-	parse := func(k *Key) (any, error) { return k.parseText(s.Value) }
-	found, err := ld.put(s.Section, s.Key, s.From, s.From, parse)
-	if err == nil && !found {
-		err = ld.unknownKey(s.From, s.Section, s.Key)
-	}
-	return err
+	origin := cmp.Or(s.From, "flag")
+	return ld.putKnown(assignment{
+		section:  s.Section,
+		key:      s.Key,
+		origin:   origin,
+		errorPos: origin,
+		parse:    func(k *Key) (any, error) { return k.parseText(s.Value) },
+	})
 }
 
-// put stores a value for key in the given section or, if section is "", in every target that has the key. It reports
-// whether any target had the key.
-//
-// parse is called once per target, because a key can have different bounds in different sections. origin is recorded with
-// the value. errorPos is the position to report if parse fails.
-func (ld *loader) put(section, key, origin, errorPos string, parse func(*Key) (any, error)) (found bool, err error) {
-	for _, t := range ld.targets {
-		if section != "" && section != t.section {
-			continue
-		}
-		k := t.find(key)
+// putKnown is like put, but a key that no target has is an error.
+func (ld *loader) putKnown(a assignment) error {
+	found, err := ld.put(a)
+	if err != nil {
+		return err
+	}
+	if !found {
+		return ld.unknownKey(a.errorPos, a.section, a.key)
+	}
+	return nil
+}
+
+// put stores the value in every selected target that has the key, and reports whether there was one.
+func (ld *loader) put(a assignment) (found bool, err error) {
+	for _, t := range ld.targetsIn(a.section) {
+		k := t.find(a.key)
 		if k == nil {
 			continue
 		}
 		found = true
-		v, err := parse(k)
+		value, err := a.parse(k)
 		if err != nil {
-			return true, k.errorAt(errorPos, err)
+			return true, k.errorAt(a.errorPos, err)
 		}
-		t.values[key] = Origin{Value: v, From: origin}
+		t.values[a.key] = Origin{Value: value, From: a.origin}
 	}
 	return found, nil
-}
-
-// unknownKey returns the error for a key that put did not find. The error says that the key is deliberately unsupported, or
-// names the section that the key belongs to, or suggests a similar key.
-func (ld *loader) unknownKey(where, section, key string) error {
-	if reason := whyRefused(key, "FELIX_"+strings.ToUpper(key)); reason != "" {
-		return &Error{Where: where, What: reason, Hint: "leave " + key + " out"}
-	}
-	var sections, keys []string // the sections that put searched, and their keys
-	for _, t := range ld.targets {
-		if section != "" && section != t.section {
-			continue
-		}
-		sections = append(sections, t.section)
-		for _, k := range t.keys {
-			keys = append(keys, k.Name)
-		}
-	}
-	for _, t := range tables() {
-		if t.find(key) != nil {
-			searched := strings.Join(sections, " or ")
-			return &Error{Where: where,
-				What: fmt.Sprintf("%s is a %s setting, not one of %s", key, t.section, searched),
-				Hint: "leave it out here, or set it for the " + t.section}
-		}
-	}
-	return unknownError(where, "setting", key, Nearest(key, keys))
-}
-
-// unknownError returns the error for an unknown name. kind is "setting" or "variable". nearest is an optional suggestion.
-func unknownError(where, kind, name, nearest string) error {
-	e := &Error{Where: where, What: fmt.Sprintf("unknown %s %q", kind, name),
-		Hint: "see all settings with latencydemo --dry-run"}
-	if nearest != "" {
-		e.What += fmt.Sprintf(" (nearest: %s)", nearest)
-		e.Hint = fmt.Sprintf("did you mean %s?", nearest)
-	}
-	return e
 }
 
 // finish validates the combination of values and writes them to the targets.
@@ -143,9 +141,9 @@ func (ld *loader) finish() (*Resolved, error) {
 	if err := ld.crossCheck(); err != nil {
 		return nil, err
 	}
-	r := &Resolved{Origins: map[string]Origin{}, Sections: map[string]Document{}, withSecrets: map[string]Document{}}
+	r := newResolved()
 	for _, t := range ld.targets {
-		if err := t.assign(); err != nil {
+		if err := t.writeDest(); err != nil {
 			return nil, err
 		}
 		r.addSection(t.table, t.values)
@@ -153,8 +151,8 @@ func (ld *loader) finish() (*Resolved, error) {
 	return r, nil
 }
 
-// assign writes the values to the caller's struct. Empty lists and maps are stored as nil.
-func (t *target) assign() error {
+// writeDest writes the values to the caller's struct. Empty lists and maps are stored as nil.
+func (t *target) writeDest() error {
 	filled := reflect.New(t.typ).Elem()
 	for i := range t.keys {
 		k := &t.keys[i]
@@ -180,57 +178,4 @@ func (t *target) assign() error {
 	}
 	reflect.ValueOf(t.dest).Elem().Set(filled)
 	return nil
-}
-
-// crossCheck returns an error if individually valid values contradict each other.
-func (ld *loader) crossCheck() error {
-	if t := ld.section("transport"); t != nil {
-		if err := checkWindows(t.values); err != nil {
-			return err
-		}
-	}
-	if b := ld.section("broker"); b != nil {
-		if err := checkCertificate(b.values); err != nil {
-			return err
-		}
-		return checkBatches(b.values)
-	}
-	return nil
-}
-
-func checkWindows(values map[string]Origin) error {
-	conn, stream := values["conn_recv_window"], values["stream_recv_window"]
-	if c, s := conn.Value.(int64), stream.Value.(int64); c < s {
-		return &Error{Where: conn.From,
-			What: fmt.Sprintf("conn_recv_window of %s is below stream_recv_window of %s (%s)",
-				FormatSize(c), FormatSize(s), stream.From),
-			Hint: "set conn_recv_window to at least stream_recv_window, because it covers all streams"}
-	}
-	return nil
-}
-
-func checkCertificate(values map[string]Origin) error {
-	const hint = "give both, or neither for a development certificate"
-	cert, key := values["tls_cert"], values["tls_key"]
-	if cert.Value != "" && key.Value == "" {
-		return &Error{Where: cert.From, What: "tls_cert without tls_key", Hint: hint}
-	}
-	if cert.Value == "" && key.Value != "" {
-		return &Error{Where: key.From, What: "tls_key without tls_cert", Hint: hint}
-	}
-	return nil
-}
-
-// checkBatches rejects an event_batch_max_events above fanout_batch_size. Such a value would have no effect, because a
-// frame never holds more than fanout_batch_size events. The default is exempt, because the user did not choose it.
-func checkBatches(values map[string]Origin) error {
-	events, fanout := values["event_batch_max_events"], values["fanout_batch_size"]
-	maxEvents := max(1, fanout.Value.(int64)) // 0 also means one event
-	if events.From == "default" || events.Value.(int64) <= maxEvents {
-		return nil
-	}
-	return &Error{Where: events.From,
-		What: fmt.Sprintf("event_batch_max_events of %d has no effect, because fanout_batch_size is %d (%s)",
-			events.Value, fanout.Value, fanout.From),
-		Hint: "raise fanout_batch_size, or lower event_batch_max_events"}
 }

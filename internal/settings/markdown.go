@@ -9,50 +9,66 @@ import (
 	"strings"
 )
 
-// Markdown generates docs/configuration.md: a table of the settings in each section, and a table of the unsupported names.
-// TestMarkdownIsTheTable checks that the file is up to date, and regenerates it when run with -rewrite.
+// Markdown generates docs/configuration.md: a table of the settings in each section, and a table of
+// the unsupported names. TestMarkdownIsTheTable checks that the file is up to date, and regenerates
+// it when run with -rewrite.
 func Markdown() string {
 	var b strings.Builder
-	b.WriteString(`# Configuration
+	b.WriteString(pageIntro)
+	writeSection(&b, "broker", "Broker", "These apply to brokerd and to the broker of a trial.")
+	writeSection(&b, "client", "Client", "These apply to publishers and subscribers.")
+	writeSection(&b, "transport", "Transport", "These apply to the broker and to clients.")
+	writeUnsupported(&b)
+	return b.String()
+}
 
-<!-- Made of the settings table by: go test ./internal/settings -run TestMarkdown -rewrite -->
+// pageIntro is not a raw string, because it contains backquotes.
+const pageIntro = "# Configuration\n" +
+	"\n" +
+	"<!-- Made of the settings table by: go test ./internal/settings -run TestMarkdown -rewrite -->\n" +
+	"\n" +
+	"Every setting has a default, a key in YAML and an environment variable. " +
+	"Values come from the default, the YAML file\n" +
+	"(`--config FILE` or `" + ConfigEnv + "`), the environment and flags. " +
+	"A later one of these overrides an earlier\n" +
+	"one. The file has lines of `key: value`, without the sections below. " +
+	"An unknown name or an invalid value is an error.\n" +
+	"`/stats` of a broker and the record of every trial show the value of each setting, " +
+	"and where it came from.\n" +
+	"\n" +
+	"Sizes are bytes: `65536`, `64KiB`, `16MiB`, `10MB`. " +
+	"In a grid, a setting is the factor SECTION.KEY. On the command\n" +
+	"line of latencydemo, write `--SECTION-set KEY=VALUE`. " +
+	"[backpressure.md](backpressure.md) explains the checkpoints.\n"
 
-Every setting has a default, a key in YAML and an environment variable. Values come from the default, the YAML file
-(` + "`--config FILE`" + ` or ` + "`" + ConfigEnv + "`" + `), the environment and flags. A later one of these overrides an earlier
-one. The file has lines of ` + "`key: value`" + `, without the sections below. An unknown name or an invalid value is an error.
-` + "`/stats`" + ` of a broker and the record of every trial show the value of each setting, and where it came from.
-
-Sizes are bytes: ` + "`65536`, `64KiB`, `16MiB`, `10MB`" + `. In a grid, a setting is the factor SECTION.KEY. On the command
-line of latencydemo, write ` + "`--SECTION-set KEY=VALUE`" + `. [backpressure.md](backpressure.md) explains the checkpoints.
-`)
-	for _, s := range []struct{ section, heading string }{
-		{"broker", "## Broker\n\nThese apply to brokerd and to the broker of a trial."},
-		{"client", "## Client\n\nThese apply to publishers and subscribers."},
-		{"transport", "## Transport\n\nThese apply to the broker and to clients."},
-	} {
-		fmt.Fprintf(&b, "\n%s\n\n| key | variable | default | takes | meaning |\n|---|---|---|---|---|\n", s.heading)
-		for _, k := range Keys() {
-			if k.Section != s.section {
-				continue
-			}
-			fmt.Fprintf(&b, "| `%s` | `%s` | %s | %s | %s |\n",
-				k.Name, k.Env, escapeCell(codeOrDash(k.Default)), escapeCell(k.validValues()), escapeCell(k.Help))
+// writeSection writes a heading and the table of the settings in one section.
+func writeSection(b *strings.Builder, section, title, intro string) {
+	writeHeading(b, title, intro)
+	writeTableHead(b, "key", "variable", "default", "takes", "meaning")
+	for _, k := range Keys() {
+		if k.Section == section {
+			writeRow(b, inlineCode(k.Name), inlineCode(k.Env), codeOrDash(k.Default), k.validValues(), k.Help)
 		}
 	}
-	b.WriteString("\n## Names that are refused\n\n" +
-		"These settings of the original Felix are not supported with quic-go. Using one is an error in every layer, because a\n" +
-		"setting that is silently ignored would mislead whoever tunes it.\n\n| variable | instead |\n|---|---|\n")
+}
+
+// writeUnsupported writes a heading and the table of the variables that are refused.
+func writeUnsupported(b *strings.Builder) {
+	const intro = "These settings of the original Felix are not supported with quic-go. " +
+		"Using one is an error in every layer, because a\n" +
+		"setting that is silently ignored would mislead whoever tunes it."
+	writeHeading(b, "Names that are refused", intro)
+	writeTableHead(b, "variable", "instead")
 	for _, name := range slices.Sorted(maps.Keys(refused)) {
-		fmt.Fprintf(&b, "| `%s` | %s |\n", name, escapeCell(refused[name]))
+		writeRow(b, inlineCode(name), refused[name])
 	}
-	return b.String()
 }
 
 // validValues describes the values that the setting accepts, for example "ms, 1 to 3600000".
 func (k *Key) validValues() string {
 	switch {
 	case len(k.Choices) > 0:
-		return "`" + strings.Join(k.Choices, "`, `") + "`"
+		return inlineCode(strings.Join(k.Choices, "`, `"))
 	case k.isBool():
 		return "`true`, `false`"
 	case k.form != "":
@@ -67,16 +83,16 @@ func (k *Key) validValues() string {
 
 // formText describes each value of Key.form to the user.
 var formText = map[string]string{
-	"address":  "host:port",
-	"loopback": "host:port of loopback",
-	"scopes":   "list of tenant/namespace/name",
-	"tenants":  "tenant: file, or tenant:file in a variable",
+	formAddress:  "host:port",
+	formLoopback: "host:port of loopback",
+	formScopes:   "list of tenant/namespace/name",
+	formTenants:  "tenant: file, or tenant:file in a variable",
 }
 
 // bounds describes the range of an integer setting, for example "4KiB to 1GiB" or "at least 1".
 func (k *Key) bounds() string {
 	format := func(n int64) string {
-		if k.Unit == "bytes" {
+		if k.isSize() {
 			return FormatSize(n)
 		}
 		return strconv.FormatInt(n, 10)
@@ -91,13 +107,29 @@ func (k *Key) bounds() string {
 	return prefix + format(k.min) + " to " + format(k.max)
 }
 
+func writeHeading(b *strings.Builder, title, intro string) {
+	fmt.Fprintf(b, "\n## %s\n\n%s\n\n", title, intro)
+}
+
+func writeTableHead(b *strings.Builder, columns ...string) {
+	writeRow(b, columns...)
+	b.WriteString(strings.Repeat("|---", len(columns)) + "|\n")
+}
+
+// writeRow writes one row of a table, escaping any '|' within a cell.
+func writeRow(b *strings.Builder, cells ...string) {
+	for _, cell := range cells {
+		fmt.Fprintf(b, "| %s ", strings.ReplaceAll(cell, "|", `\|`))
+	}
+	b.WriteString("|\n")
+}
+
 // codeOrDash formats s as inline code, or returns a dash if s is empty.
 func codeOrDash(s string) string {
 	if s == "" {
 		return "–"
 	}
-	return "`" + s + "`"
+	return inlineCode(s)
 }
 
-// escapeCell escapes s for use in a Markdown table.
-func escapeCell(s string) string { return strings.ReplaceAll(s, "|", `\|`) }
+func inlineCode(s string) string { return "`" + s + "`" }

@@ -5,19 +5,22 @@ import (
 	"strings"
 )
 
-// Nearest returns the candidate that word most likely misspells, for "did you mean" suggestions. It returns "" if no
-// candidate is similar enough.
+// Nearest returns the candidate that word most likely misspells, for "did you mean" suggestions. It
+// returns "" if no candidate is similar enough.
 //
-// It allows one edit per three characters of word, and at least one edit. Case is ignored, and '-' equals '_'. Ties go to
-// the candidate that sorts first.
+// It allows one edit per three characters of word, and at least one edit. Case is ignored, and '-'
+// equals '_'. Ties go to the candidate that sorts first.
 func Nearest(word string, candidates []string) string {
 	const charsPerEdit = 3
-	word = normalise(word)
-	maxEdits := max(1, len(word)/charsPerEdit)
-	best, bestDistance := "", maxEdits+1
-	for _, c := range slices.Sorted(slices.Values(candidates)) {
-		if d := editDistance(word, normalise(c), bestDistance); d < bestDistance {
-			best, bestDistance = c, d
+	typed := normalise(word)
+	maxEdits := max(1, len(typed)/charsPerEdit)
+	best := ""
+	bestDistance := maxEdits + 1
+	for _, candidate := range slices.Sorted(slices.Values(candidates)) {
+		distance := editDistance(typed, normalise(candidate), bestDistance)
+		if distance < bestDistance {
+			best = candidate
+			bestDistance = distance
 		}
 	}
 	return best
@@ -25,32 +28,48 @@ func Nearest(word string, candidates []string) string {
 
 func normalise(s string) string { return strings.ReplaceAll(strings.ToLower(s), "-", "_") }
 
-// editDistance returns the number of byte insertions, deletions, substitutions and adjacent transpositions that turn a into
-// b (the optimal string alignment distance), capped at limit.
+// editDistance returns the number of edits that turn a into b, capped at limit. An edit inserts,
+// deletes or replaces a byte, or swaps two adjacent bytes. This is known as the optimal string
+// alignment distance.
 func editDistance(a, b string, limit int) int {
-	if len(a)-len(b) >= limit || len(b)-len(a) >= limit {
+	lengthGap := max(len(a)-len(b), len(b)-len(a))
+	if lengthGap >= limit { // each byte of the gap takes an edit
 		return limit
 	}
-	// row[j] is the distance between a[:i] and b[:j]. prev and prevPrev are the rows for i-1 and i-2.
-	var prevPrev, prev []int
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
+
+	// dist[i][j] is the distance between a[:i] and b[:j]. If one is empty, it is the other's length.
+	dist := make([][]int, len(a)+1)
+	for i := range dist {
+		dist[i] = make([]int, len(b)+1)
+		dist[i][0] = i
+	}
+	for j := range dist[0] {
+		dist[0][j] = j
 	}
 	for i := 1; i <= len(a); i++ {
-		prevPrev, prev, row = prev, row, make([]int, len(b)+1)
-		row[0] = i
 		for j := 1; j <= len(b); j++ {
-			d := prev[j-1]
+			byDeleting := dist[i-1][j] + 1
+			byInserting := dist[i][j-1] + 1
+			byReplacing := dist[i-1][j-1]
 			if a[i-1] != b[j-1] {
-				d++ // substitution
+				byReplacing++
 			}
-			d = min(d, prev[j]+1, row[j-1]+1) // deletion, insertion
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				d = min(d, prevPrev[j-2]+1) // transposition
+			dist[i][j] = min(byDeleting, byInserting, byReplacing)
+			if endsSwapped(a[:i], b[:j]) {
+				bySwapping := dist[i-2][j-2] + 1
+				dist[i][j] = min(dist[i][j], bySwapping)
 			}
-			row[j] = d
 		}
 	}
-	return min(row[len(b)], limit)
+	return min(dist[len(a)][len(b)], limit)
+}
+
+// endsSwapped reports whether a and b end in the same two bytes in opposite order, like "form" and
+// "fomr".
+func endsSwapped(a, b string) bool {
+	if len(a) < 2 || len(b) < 2 {
+		return false
+	}
+	endA, endB := a[len(a)-2:], b[len(b)-2:]
+	return endA[0] == endB[1] && endA[1] == endB[0]
 }

@@ -1,8 +1,12 @@
-// Package settings loads the configuration of broker, client and transport. The sources are, from lowest to highest
-// precedence: defaults, YAML, FELIX_* environment variables, flags. Unknown names and invalid values are errors in every
-// source. The origin of each value is recorded.
+// Package settings loads the configuration of broker, client and transport. The sources are, from
+// lowest to highest precedence: defaults, YAML, FELIX_* environment variables, flags. Unknown names
+// and invalid values are errors in every source. The origin of each value is recorded.
 //
-// The structs below define all settings through their field tags:
+//	var broker settings.Broker
+//	resolved, err := settings.LoadAll(settings.Layers{Environ: os.Environ()}, &broker)
+//
+// Each setting is one field of the structs below. Parsing, validation and docs/configuration.md are
+// all derived from the field's tags:
 //
 //	key       name in YAML and in flags
 //	env       environment variable
@@ -15,8 +19,17 @@
 //	secret    the value is hidden in output and errors
 //	help      description, also used for docs/configuration.md
 //
-// Some help texts mention a checkpoint. A checkpoint is a bounded place on a message's path where the message waits or is
-// dropped under load. See docs/backpressure.md.
+// After adding or changing a field, regenerate that page:
+//
+//	go test ./internal/settings -run TestMarkdown -rewrite
+//
+// Some help texts mention a checkpoint. That is a bounded place on a message's path where the
+// message waits or is dropped under load. docs/backpressure.md explains them:
+//
+//	1, 2  publishing client: admitted bytes, then the queue of a publish worker
+//	3, 4  broker ingress: admitted bytes, then the publish queue
+//	5, 6  broker delivery: the queue of a subscription, then that of its writer
+//	7     subscribing client: the queue of a subscription
 package settings
 
 // Broker contains the settings of the broker. Its zero value does not contain the defaults: fill it
@@ -26,6 +39,7 @@ type Broker struct {
 	QUICBind    string `key:"quic_bind" env:"FELIX_QUIC_BIND" default:"127.0.0.1:5000" form:"address" help:"address of the listener (UDP)"`
 	MetricsBind string `key:"metrics_bind" env:"FELIX_BROKER_METRICS_BIND" default:"127.0.0.1:8080" form:"loopback" help:"address of the admin HTTP: /live /ready /metrics /stats; loopback only"`
 
+	// Frame size and shutdown.
 	MaxFrameBytes        int `key:"max_frame_bytes" env:"FELIX_MAX_FRAME_BYTES" default:"16MiB" unit:"bytes" min:"4KiB" max:"1GiB" help:"largest frame body that is read, at both ends"`
 	ShutdownDrainTimeout int `key:"shutdown_drain_timeout_ms" env:"FELIX_SHUTDOWN_DRAIN_TIMEOUT_MS" default:"25000" unit:"ms" min:"0" max:"3600000" help:"how long a stop may drain; 0 closes at once"`
 
@@ -70,6 +84,7 @@ type Broker struct {
 	FrameTimeout        int   `key:"frame_timeout_ms" env:"FELIX_FRAME_TIMEOUT_MS" default:"20000" unit:"ms" min:"100" max:"3600000" help:"how long a client may send nothing in the middle of a frame"`
 	UnfinishedMaxBytes  int64 `key:"unfinished_max_bytes" env:"FELIX_UNFINISHED_MAX_BYTES" default:"512MiB" unit:"bytes" min:"1" help:"bytes of unfinished frames, over all connections; above that, the connection with most of them is closed. Never less than 2 x max_frame_bytes"`
 
+	// Streams and caches that are registered.
 	Streams []string `key:"streams" env:"FELIX_STREAMS" default:"" form:"scopes" help:"registered streams, each tenant/namespace/stream"`
 	Caches  []string `key:"caches" env:"FELIX_CACHES" default:"" form:"scopes" help:"registered caches, each tenant/namespace/cache"`
 
@@ -78,6 +93,7 @@ type Broker struct {
 	TLSKey   string            `key:"tls_key" env:"FELIX_TLS_KEY" default:"" unit:"file" help:"private key of tls_cert (PEM), read again on SIGHUP"`
 	AuthJWKS map[string]string `key:"auth_jwks" env:"FELIX_AUTH_JWKS" default:"" form:"tenants" help:"tenant: file with the tenant's public keys (JWKS), read again on SIGHUP"`
 
+	// Statistics.
 	ConnStats int `key:"conn_stats_ms" env:"FELIX_CONN_STATS_MS" default:"250" unit:"ms" min:"0" max:"3600000" help:"interval of connection statistics; 0: only when a connection closes"`
 }
 
@@ -95,6 +111,7 @@ type Client struct {
 	ClientSubQueueCapacity int    `key:"client_sub_queue_capacity" env:"FELIX_CLIENT_SUB_QUEUE_CAPACITY" default:"256" unit:"frames" min:"1" max:"1048576" help:"checkpoint 7: frames queued per subscription in the client"`
 	ClientSubQueuePolicy   string `key:"client_sub_queue_policy" env:"FELIX_CLIENT_SUB_QUEUE_POLICY" default:"drop_new" choices:"block,drop_new,drop_old" help:"checkpoint 7: what happens when the queue is full"`
 
+	// Timeout, frame size and authentication.
 	AckTimeout    int    `key:"ack_timeout_ms" env:"FELIX_ACK_TIMEOUT_MS" default:"30000" unit:"ms" min:"1" max:"3600000" help:"how long a publish may wait for its ack"`
 	MaxFrameBytes int    `key:"max_frame_bytes" env:"FELIX_MAX_FRAME_BYTES" default:"16MiB" unit:"bytes" min:"4KiB" max:"1GiB" help:"largest frame body that is read, at both ends"`
 	AuthTenantID  string `key:"auth_tenant_id" env:"FELIX_AUTH_TENANT" default:"" help:"tenant of auth_token"`
@@ -103,25 +120,31 @@ type Client struct {
 
 // Transport contains the QUIC and UDP settings that broker and client share. Fill it with [LoadAll] or [Defaults].
 type Transport struct {
+	// Flow control.
 	ConnRecvWindow   int64 `key:"conn_recv_window" env:"FELIX_CONN_RECV_WINDOW" default:"64MiB" unit:"bytes" min:"64KiB" max:"4GiB" help:"flow-control window of a connection; it never grows"`
 	StreamRecvWindow int64 `key:"stream_recv_window" env:"FELIX_STREAM_RECV_WINDOW" default:"16MiB" unit:"bytes" min:"64KiB" max:"4GiB" help:"flow-control window of a QUIC stream; it never grows"`
 
+	// Socket buffers.
 	UDPSendBuffer  int  `key:"udp_send_buffer" env:"FELIX_UDP_SEND_BUFFER" default:"8MiB" unit:"bytes" min:"4KiB" max:"1GiB" help:"socket send buffer to request; the system may grant less, which is reported"`
 	UDPRecvBuffer  int  `key:"udp_recv_buffer" env:"FELIX_UDP_RECV_BUFFER" default:"8MiB" unit:"bytes" min:"4KiB" max:"1GiB" help:"socket receive buffer to request; the system may grant less, which is reported"`
 	UDPBufferForce bool `key:"udp_buffer_force" env:"FELIX_UDP_BUFFER_FORCE" default:"false" help:"ask with SO_*BUFFORCE, which needs CAP_NET_ADMIN"`
 
+	// Packet size.
 	PacketSize         int  `key:"packet_size" env:"FELIX_PACKET_SIZE" default:"1200" unit:"bytes" min:"1200" max:"1452" zero:"true" help:"UDP payload of the first packets, and the least of later ones; 0: 1200, which works on every path"`
 	PacketSizeAnywhere bool `key:"packet_size_anywhere" env:"FELIX_PACKET_SIZE_ANYWHERE" default:"false" help:"allow packet_size above 1280 towards addresses that are not loopback"`
 	MTUDiscovery       bool `key:"mtu_discovery" env:"FELIX_MTU_DISCOVERY" default:"true" help:"path MTU discovery"`
 
+	// How packets pass to and from the kernel.
 	GSO           string `key:"gso" env:"FELIX_GSO" default:"auto" choices:"auto,on,off" help:"several packets a send call (UDP segmentation offload, Linux); auto: on"`
 	GRO           string `key:"gro" env:"FELIX_GRO" default:"auto" choices:"auto,on,off" help:"several packets a read (UDP receive offload, Linux); auto: on"`
 	GSOMerge      string `key:"gso_merge" env:"FELIX_GSO_MERGE" default:"auto" choices:"auto,on,off" help:"join full send calls of the library (20 KiB) up to what the kernel takes at once (64 KiB); auto: on"`
 	RecvGateBytes int64  `key:"recv_gate_bytes" env:"FELIX_RECV_GATE_BYTES" default:"0" unit:"bytes" min:"0" max:"1GiB" help:"packets stay in the kernel while a connection has more bytes than this in its receive queue; 0: never"`
 	Sockets       string `key:"sockets" env:"FELIX_SOCKETS" default:"own" choices:"own,shared" help:"own: a UDP socket for every dialled connection; shared: one per process and role"`
 
+	// Silent connections.
 	IdleTimeout int `key:"idle_timeout_ms" env:"FELIX_IDLE_TIMEOUT_MS" default:"30000" unit:"ms" min:"5000" max:"86400000" zero:"true" help:"silence after which a connection is closed, at least 5 s (a peer takes less for 5 s); 0: never"`
 	KeepAlive   int `key:"keep_alive_ms" env:"FELIX_KEEP_ALIVE_MS" default:"10000" unit:"ms" min:"0" max:"86400000" help:"silence after which a ping is sent; 0: none"`
 
+	// Diagnostics.
 	Diagnose bool `key:"diagnose" env:"FELIX_DIAGNOSE" default:"false" help:"record what holds each connection back from sending; costs about 16 % of the throughput"`
 }

@@ -13,45 +13,53 @@ type Share struct {
 	Low, High float64 // confidence interval of the true share
 }
 
-// ClopperPearson returns the proportion k/n with its exact two-sided confidence interval. level is the confidence level,
-// from 0 to 1. The interval is conservative: its coverage is at least level.
+// ClopperPearson returns the proportion k/n with its exact two-sided confidence interval. level is
+// the confidence level, from 0 to 1. The interval is conservative: its coverage is at least level.
 //
-// If n is 0, the share is NaN and the interval is [0, 1]. The share and both bounds are NaN if k is outside [0, n] or level
-// is outside [0, 1].
+// If n is 0, the share is NaN and the interval is [0, 1]. The share and both bounds are NaN if k is
+// outside [0, n] or level is outside [0, 1].
 //
-// Source: Clopper and Pearson, The Use of Confidence or Fiducial Limits Illustrated in the Case of the Binomial,
-// Biometrika 26 (1934).
+// Source: Clopper and Pearson, The Use of Confidence or Fiducial Limits Illustrated in the Case of
+// the Binomial, Biometrika 26 (1934).
 func ClopperPearson(k, n int, level float64) Share {
-	nan := math.NaN()
-	validLevel := level >= 0 && level <= 1 // false for NaN
-	if n < 0 || k < 0 || k > n || !validLevel {
-		return Share{K: k, N: n, Share: nan, Low: nan, High: nan}
-	}
-	s := Share{K: k, N: n, Share: nan, Low: 0, High: 1}
-	if n == 0 {
+	s := Share{K: k, N: n, Share: math.NaN(), Low: math.NaN(), High: math.NaN()}
+	if k < 0 || k > n || !isProbability(level) {
 		return s
 	}
-	s.Share = float64(k) / float64(n)
-	// Low is the true share at which P(count >= k) equals tail, and High is the share at which P(count <= k) equals tail.
-	// Both probabilities are incomplete beta functions of the share, so the inverse function gives the bounds.
-	tail := (1 - level) / 2
-	if k > 0 {
-		s.Low = mathext.InvRegIncBeta(float64(k), float64(n-k+1), tail)
+	if n > 0 {
+		s.Share = float64(k) / float64(n)
 	}
-	if k < n {
-		s.High = mathext.InvRegIncBeta(float64(k+1), float64(n-k), 1-tail)
-	}
+	tail := (1 - level) / 2 // probability that is left out on each side
+	s.Low = lowestShare(k, n, tail)
+	s.High = highestShare(k, n, tail)
 	return s
 }
 
-// BinomialCDF returns the probability of at most k successes in n trials that each succeed with probability p. It is
-// NaN if n is negative or p is outside 0 to 1.
-func BinomialCDF(k, n int, p float64) float64 {
-	validP := p >= 0 && p <= 1 // false for NaN
-	if n < 0 || !validP {
-		return math.NaN()
+// lowestShare returns the true share at which k or more successes in n trials have probability
+// tail. That probability is an incomplete beta function of the share, so the inverse gives the
+// share.
+func lowestShare(k, n int, tail float64) float64 {
+	if k == 0 {
+		return 0
 	}
+	return mathext.InvRegIncBeta(float64(k), float64(n-k+1), tail)
+}
+
+// highestShare returns the true share at which k or fewer successes in n trials have probability
+// tail.
+func highestShare(k, n int, tail float64) float64 {
+	if k == n {
+		return 1
+	}
+	return mathext.InvRegIncBeta(float64(k+1), float64(n-k), 1-tail)
+}
+
+// BinomialCDF returns the probability of at most k successes in n trials that each succeed with
+// probability p. It is NaN if n is negative or p is outside 0 to 1.
+func BinomialCDF(k, n int, p float64) float64 {
 	switch {
+	case n < 0 || !isProbability(p):
+		return math.NaN()
 	case k < 0:
 		return 0
 	case k >= n:
@@ -59,3 +67,6 @@ func BinomialCDF(k, n int, p float64) float64 {
 	}
 	return mathext.RegIncBeta(float64(n-k), float64(k+1), 1-p) // Abramowitz and Stegun, 26.5.24
 }
+
+// isProbability reports whether p is in [0, 1]. It is false for NaN.
+func isProbability(p float64) bool { return p >= 0 && p <= 1 }

@@ -5,51 +5,55 @@ import (
 	"slices"
 )
 
-// MannWhitney performs the Mann-Whitney U test on two unpaired samples. In the result, the p-value Greater is small if the
-// values of a tend to be greater than the values of b, and Less is small if they tend to be smaller.
+// MannWhitney performs the Mann-Whitney U test on two unpaired samples. In the result, the p-value
+// Greater is small if the values of a tend to be greater than the values of b, and Less is small if
+// they tend to be smaller.
 //
-// The statistic U is the number of pairs (x from a, y from b) with x > y. A tie counts as half a pair.
+// The statistic U is the number of pairs (x from a, y from b) with x > y. A tie counts as half a
+// pair.
 //
-// With up to 50 values per sample the p-values are exact, even with ties. Larger samples use the normal approximation,
-// corrected for ties and continuity. NaNs are ignored. Infinities rank as the largest and smallest values.
+// With up to 50 values per sample the p-values are exact, even with ties. Larger samples use the
+// normal approximation, corrected for ties and continuity. NaNs are ignored. Infinities rank as the
+// largest and smallest values.
 //
-// Sources: Mann and Whitney, On a Test of Whether One of Two Random Variables is Stochastically Larger than the Other,
-// Annals of Mathematical Statistics 18 (1947); for the approximation, Hollander and Wolfe, section 4.1.
+// Sources: Mann and Whitney, On a Test of Whether One of Two Random Variables is Stochastically
+// Larger than the Other, Annals of Mathematical Statistics 18 (1947); for the approximation,
+// Hollander and Wolfe, section 4.1.
 func MannWhitney(a, b []float64) Test {
 	a, b = sorted(a), sorted(b)
 	na, nb := len(a), len(b)
 	ranks := midranks(slices.Concat(a, b)) // ranks[:na] belong to a
-	rankSum := 0.0
-	for _, r := range ranks[:na] {
-		rankSum += r
-	}
-	u := rankSum - smallestRankSum(na) // each pair with x > y adds 1 to the rank sum
-	if na == 0 || nb == 0 {
-		return newTest(u, na+nb, 1, 1, true)
-	}
-	if na > exactLimit || nb > exactLimit {
+	// If every x is below every y, a has the lowest ranks. Each pair with x > y adds 1 to their sum.
+	u := sumOf(ranks[:na]) - smallestRankSum(na)
+	switch {
+	case na == 0 || nb == 0:
+		return newExactTest(u, na+nb, noEvidence)
+	case na > exactLimit || nb > exactLimit:
 		return mannWhitneyNormal(ranks, na, nb, u)
 	}
-	if nb < na { // counting for the smaller sample is cheaper
-		uOfB := float64(na*nb) - u
-		t := mannWhitneyExact(ranks, nb, uOfB)
-		return newTest(u, na+nb, t.Greater, t.Less, true)
-	}
-	return mannWhitneyExact(ranks, na, u)
+	return newExactTest(u, na+nb, mannWhitneyExact(ranks, na, nb, u))
 }
 
 // smallestRankSum returns 1 + 2 + ... + n.
 func smallestRankSum(n int) float64 { return float64(n) * float64(n+1) / 2 }
 
-// mannWhitneyExact returns the exact p-values of u for a sample of n values. Under the null hypothesis, the sample is
-// equally likely to hold any n of the ranks. A p-value is the fraction of these choices whose rank sum is at least as
-// extreme as the observed sum.
-func mannWhitneyExact(ranks []float64, n int, u float64) Test {
-	less, greater := exactTails(choiceSums(doubled(ranks), n), u+smallestRankSum(n))
-	return newTest(u, len(ranks), less, greater, true)
+// mannWhitneyExact returns the exact p-values of u. Under the null hypothesis, a sample of n values
+// is equally likely to hold any n of the ranks. A p-value is the fraction of these choices whose
+// rank sum is at least as extreme as the observed sum.
+func mannWhitneyExact(ranks []float64, na, nb int, u float64) tails {
+	if nb < na {
+		// Counting for the smaller sample is cheaper. b is high exactly when a is low.
+		uOfB := float64(na*nb) - u
+		ofB := mannWhitneyExact(ranks, nb, na, uOfB)
+		return tails{less: ofB.greater, greater: ofB.less}
+	}
+	counts := choiceSums(doubled(ranks), na)
+	return exactTails(counts, u+smallestRankSum(na))
 }
 
-// choiceSums returns a slice whose element s is the number of ways to choose n of the weights so that they sum to s.
+// choiceSums returns a slice whose element s is the number of ways to choose n of the weights so
+// that they sum to s. For example, two of the weights 1, 2, 3, 4 give the sums 3, 4, 6 and 7 in one
+// way each, and 5 in two ways.
 func choiceSums(weights []int, n int) []float64 {
 	total := 0
 	for _, w := range weights {
@@ -74,11 +78,13 @@ func choiceSums(weights []int, n int) []float64 {
 	return ways[n]
 }
 
-// mannWhitneyNormal approximates the p-values of u.
+// mannWhitneyNormal approximates the p-values of u. Without ties, U has the mean pairs/2 and the
+// variance pairs (n+1) / 12. Ties reduce the variance.
 func mannWhitneyNormal(ranks []float64, na, nb int, u float64) Test {
 	n := float64(na + nb)
 	pairs := float64(na) * float64(nb)
-	ties := tieTerm(ranks) / (n * math.Max(1, n-1))
-	variance := pairs / 12 * (n + 1 - ties)
-	return normalTest(u, pairs/2, variance, na+nb)
+	mean := pairs / 2
+	tieCorrection := tieTerm(ranks) / (n * math.Max(1, n-1))
+	variance := pairs / 12 * (n + 1 - tieCorrection)
+	return newTest(u, na+nb, normalTails(u, mean, variance))
 }

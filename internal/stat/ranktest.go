@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// Test is the result of a rank test, MannWhitney or SignedRank. If there was nothing to compare, all p-values are 1.
+// Test is the result of a rank test, MannWhitney or SignedRank. If there was nothing to compare,
+// all p-values are 1.
 type Test struct {
 	Statistic float64 // U for MannWhitney, W for SignedRank
 	N         int     // number of values used
@@ -16,30 +17,47 @@ type Test struct {
 	Exact     bool    // whether the p-values come from the exact distribution rather than the normal approximation
 }
 
-// exactLimit is the maximum sample size for which the exact distribution of the rank sum is computed. For larger samples,
-// the normal approximation is accurate to the third digit.
+// exactLimit is the maximum sample size for which the exact distribution of the rank sum is
+// computed. For larger samples, the normal approximation is accurate to the third digit.
 const exactLimit = 50
 
-func newTest(statistic float64, n int, less, greater float64, exact bool) Test {
-	return Test{Statistic: statistic, N: n, Less: less, Greater: greater, TwoSided: min(1, 2*min(less, greater)), Exact: exact}
+// tails holds the two one-sided p-values of a statistic.
+type tails struct {
+	less    float64 // probability of a statistic at most as large as the observed one
+	greater float64 // probability of one at least as large
 }
 
-// doubled returns twice each rank, so that rank sums can be used as indexes. The mean rank of tied values can end in .5,
-// but a doubled rank is always an integer.
-func doubled(ranks []float64) []int {
-	out := make([]int, len(ranks))
-	for i, r := range ranks {
-		out[i] = int(2 * r)
+// noEvidence is the result if there is nothing to compare.
+var noEvidence = tails{less: 1, greater: 1}
+
+// newTest returns the result for a statistic of n values whose p-values are approximate.
+func newTest(statistic float64, n int, p tails) Test {
+	smallerTail := min(p.less, p.greater)
+	return Test{
+		Statistic: statistic,
+		N:         n,
+		Less:      p.less,
+		Greater:   p.greater,
+		TwoSided:  min(1, 2*smallerTail),
 	}
-	return out
 }
 
-// exactTails returns P(sum <= rankSum) and P(sum >= rankSum). counts[s] is the number of equally likely outcomes whose
-// doubled ranks sum to s.
-func exactTails(counts []float64, rankSum float64) (atMost, atLeast float64) {
+// newExactTest is like newTest, for exact p-values.
+func newExactTest(statistic float64, n int, p tails) Test {
+	t := newTest(statistic, n, p)
+	t.Exact = true
+	return t
+}
+
+// exactTails returns the p-values of rankSum. counts[s] is the number of equally likely outcomes
+// whose doubled ranks sum to s.
+func exactTails(counts []float64, rankSum float64) tails {
 	observed := int(2 * rankSum)
-	all := sumOf(counts)
-	return sumOf(counts[:observed+1]) / all, sumOf(counts[observed:]) / all
+	outcomes := sumOf(counts)
+	return tails{
+		less:    sumOf(counts[:observed+1]) / outcomes,
+		greater: sumOf(counts[observed:]) / outcomes,
+	}
 }
 
 func sumOf(xs []float64) (sum float64) {
@@ -49,16 +67,19 @@ func sumOf(xs []float64) (sum float64) {
 	return sum
 }
 
-// normalTest returns the p-values of an approximately normal statistic. The statistic moves in steps of 1, so the
-// continuity correction is 0.5.
-func normalTest(statistic, mean, variance float64, n int) Test {
-	if !(variance > 0) { // all values are equal
-		return newTest(statistic, n, 1, 1, false)
+// continuityCorrection is half the step of a rank statistic, which moves in steps of 1.
+const continuityCorrection = 0.5
+
+// normalTails returns the p-values of an approximately normal statistic.
+func normalTails(statistic, mean, variance float64) tails {
+	if variance <= 0 || math.IsNaN(variance) { // all values are equal
+		return noEvidence
 	}
 	sd := math.Sqrt(variance)
-	less := normalCDF((statistic - mean + 0.5) / sd)
-	greater := normalCDF((mean - statistic + 0.5) / sd)
-	return newTest(statistic, n, less, greater, false)
+	return tails{
+		less:    normalCDF((statistic - mean + continuityCorrection) / sd),
+		greater: normalCDF((mean - statistic + continuityCorrection) / sd),
+	}
 }
 
 // normalCDF is the standard normal distribution function.
@@ -67,7 +88,8 @@ func normalCDF(z float64) float64 { return math.Erfc(-z/math.Sqrt2) / 2 }
 // normalQuantile is the inverse of normalCDF.
 func normalQuantile(p float64) float64 { return -math.Sqrt2 * math.Erfcinv(2*p) }
 
-// midranks returns the rank of each value, from 1. Tied values share their mean rank. The values must not contain NaN.
+// midranks returns the rank of each value, from 1. Tied values share their mean rank: the values
+// 30, 10, 30, 20 have the ranks 3.5, 1, 3.5, 2. The values must not contain NaN.
 func midranks(xs []float64) []float64 {
 	order := make([]int, len(xs)) // indexes in xs, smallest value first
 	for i := range order {
@@ -80,23 +102,44 @@ func midranks(xs []float64) []float64 {
 		for to < len(order) && xs[order[to]] == xs[order[from]] {
 			to++
 		}
-		for _, i := range order[from:to] { // equal values, with the ranks from+1 to to
-			ranks[i] = float64(from+1+to) / 2
+		// order[from:to] is a group of equal values.
+		firstRank, lastRank := from+1, to
+		for _, i := range order[from:to] {
+			ranks[i] = float64(firstRank+lastRank) / 2
 		}
 		from = to
 	}
 	return ranks
 }
 
-// tieTerm returns the term that corrects the variance of a rank sum for ties: the sum of t^3 - t over all groups of t equal
-// ranks. The ranks may be in any order.
+// doubled returns twice each rank, so that rank sums can be used as indexes. The mean rank of tied
+// values can end in .5, but a doubled rank is always an integer.
+func doubled(ranks []float64) []int {
+	out := make([]int, len(ranks))
+	for i, r := range ranks {
+		out[i] = int(2 * r)
+	}
+	return out
+}
+
+// untiedRanks returns the ranks of n distinct values: 1, 2, ..., n.
+func untiedRanks(n int) []int {
+	ranks := make([]int, n)
+	for i := range ranks {
+		ranks[i] = i + 1
+	}
+	return ranks
+}
+
+// tieTerm returns the term that corrects the variance of a rank sum for ties: the sum of t^3 - t
+// over all groups of t equal ranks. The ranks may be in any order.
 func tieTerm(ranks []float64) float64 {
-	groups := map[float64]float64{}
+	groupSizes := map[float64]float64{}
 	for _, r := range ranks {
-		groups[r]++
+		groupSizes[r]++
 	}
 	sum := 0.0
-	for _, t := range groups {
+	for _, t := range groupSizes {
 		sum += t*t*t - t
 	}
 	return sum

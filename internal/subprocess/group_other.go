@@ -10,8 +10,8 @@ import (
 // OwnGroup returns nil, because process groups are used only on Unix.
 func OwnGroup() *syscall.SysProcAttr { return nil }
 
-// EndGroup does nothing, because this system has no SIGTERM to send.
-func EndGroup(*os.Process) {}
+// TerminateGroup does nothing, because this system has no SIGTERM to send.
+func TerminateGroup(*os.Process) {}
 
 // KillGroup kills only p. Its children exit by themselves when their stdin closes.
 func KillGroup(p *os.Process) { _ = p.Kill() } // fails only if p has already exited

@@ -15,10 +15,14 @@ type buffer struct {
 	direction bufferDirection
 	asked     int
 	force     bool   // try to exceed the system's limit; see Config.UDPBufferForce
-	granted   int    // size reported by the kernel; -1 if unknown
+	granted   int    // size reported by the kernel, or unknownBufferSize
 	warning   string // describes a failed or capped request; empty if there was no problem
 }
 
+// unknownBufferSize is the granted size of a buffer whose size could not be read back.
+const unknownBufferSize = -1
+
+// A bufferDirection selects one of a socket's two buffers.
 type bufferDirection uint8
 
 const (
@@ -36,56 +40,86 @@ func (d bufferDirection) String() string {
 // requestBuffer asks the kernel for a buffer size and reads back the granted size. Problems become a
 // warning rather than an error, because a socket with a small buffer still works.
 func requestBuffer(conn *net.UDPConn, raw syscall.RawConn, d bufferDirection, asked int, force bool) buffer {
-	b := buffer{direction: d, asked: asked, force: force, granted: -1}
-	var err, forceErr error
+	b := buffer{
+		direction: d,
+		asked:     asked,
+		force:     force,
+		granted:   unknownBufferSize,
+	}
+	var forceErr, setErr error
 	if force {
-		forceErr = setBuffer(raw, d, asked, true)
+		forceErr = b.setBeyondLimit(raw, asked)
 	}
 	if !force || forceErr != nil {
-		err = b.set(conn)
+		setErr = b.setPortably(conn)
 	}
-	if n, getErr := getBuffer(raw, d); getErr == nil {
-		b.granted = n
-	}
-	var warnings []string
-	if err != nil {
-		warnings = append(warnings, fmt.Sprintf("udp %s buffer: asked for %d bytes: %v", d, asked, err))
-	} else if b.granted >= 0 && b.granted < asked {
-		warnings = append(warnings, fmt.Sprintf("udp %s buffer: asked for %d bytes, granted %d: set %s=%d",
-			d, asked, b.granted, d.limitName(), asked))
-	}
-	if forceErr != nil {
-		warnings = append(warnings, fmt.Sprintf("udp %s buffer: udp_buffer_force failed: %v", d, forceErr))
-	}
-	b.warning = strings.Join(warnings, "; ")
+	b.readGranted(raw)
+	b.warning = b.describeProblems(setErr, forceErr)
 	return b
 }
 
-// set requests the buffer size, subject to the system's limit. Unlike setBuffer, set is portable.
-func (b *buffer) set(conn *net.UDPConn) error {
+// describeProblems returns the warning for a request that failed or was capped, and otherwise "".
+func (b *buffer) describeProblems(setErr, forceErr error) string {
+	var problems []string
+	report := func(format string, args ...any) {
+		problems = append(problems, fmt.Sprintf("udp %s buffer: %s", b.direction, fmt.Sprintf(format, args...)))
+	}
+	capped := b.granted != unknownBufferSize && b.granted < b.asked
+	if setErr != nil {
+		report("asked for %d bytes: %v", b.asked, setErr)
+	} else if capped {
+		report("asked for %d bytes, granted %d: set %s=%d", b.asked, b.granted, b.direction.limitName(), b.asked)
+	}
+	if forceErr != nil {
+		report("udp_buffer_force failed: %v", forceErr)
+	}
+	return strings.Join(problems, "; ")
+}
+
+// restore resets the buffer to the granted size, because quic-go enlarges every buffer smaller than
+// 7 MiB. It must be called after quic-go has started to use the socket.
+func (b *buffer) restore(conn *net.UDPConn, raw syscall.RawConn) {
+	if b.granted == unknownBufferSize {
+		_ = b.setPortably(conn) // if this request fails, requestBuffer has already warned about it
+		return
+	}
+	current, err := getBuffer(raw, b.direction)
+	if err != nil || current == b.granted {
+		return // no change that is known to need undoing
+	}
+	var forceErr error
+	if b.force {
+		forceErr = b.setBeyondLimit(raw, b.granted)
+	}
+	if !b.force || forceErr != nil {
+		_ = b.setWithinLimit(raw, b.granted) // a failure shows in the size read back below
+	}
+	b.readGranted(raw)
+}
+
+// setPortably requests b.asked bytes, subject to the system's limit. It works on every system.
+func (b *buffer) setPortably(conn *net.UDPConn) error {
 	if b.direction == sendBuffer {
 		return conn.SetWriteBuffer(b.asked)
 	}
 	return conn.SetReadBuffer(b.asked)
 }
 
-// restore resets the buffer to the granted size, because quic-go enlarges every buffer smaller than
-// 7 MiB. It must be called after quic-go has started to use the socket.
-func (b *buffer) restore(conn *net.UDPConn, raw syscall.RawConn) {
-	if b.granted < 0 {
-		_ = b.set(conn) // requestBuffer has already reported an error
-		return
-	}
-	n, err := getBuffer(raw, b.direction)
-	if err != nil || n == b.granted {
-		return
-	}
-	forced := b.force && setBuffer(raw, b.direction, b.granted, true) == nil
-	if !forced {
-		_ = setBuffer(raw, b.direction, b.granted, false) // a failure shows in the size read back below
-	}
-	if n, err = getBuffer(raw, b.direction); err == nil {
-		b.granted = n
+// setWithinLimit requests a size, subject to the system's limit. It works only on Linux.
+func (b *buffer) setWithinLimit(raw syscall.RawConn, size int) error {
+	return setBuffer(raw, b.direction, size, false)
+}
+
+// setBeyondLimit requests a size regardless of the system's limit. It works only on Linux, and
+// requires CAP_NET_ADMIN.
+func (b *buffer) setBeyondLimit(raw syscall.RawConn, size int) error {
+	return setBuffer(raw, b.direction, size, true)
+}
+
+// readGranted updates b.granted, unless the kernel does not report the size.
+func (b *buffer) readGranted(raw syscall.RawConn) {
+	if size, err := getBuffer(raw, b.direction); err == nil {
+		b.granted = size
 	}
 }
 
@@ -94,6 +128,6 @@ func (b *buffer) restore(conn *net.UDPConn, raw syscall.RawConn) {
 var silenceBufferWarning = sync.OnceFunc(func() {
 	const name = "QUIC_GO_DISABLE_RECEIVE_BUFFER_WARNING"
 	if _, set := os.LookupEnv(name); !set {
-		_ = os.Setenv(name, "true")
+		_ = os.Setenv(name, "true") // at worst, quic-go prints its warning
 	}
 })

@@ -78,8 +78,7 @@ type Config struct {
 	// 1,000; if negative, every client is validated.
 	UnverifiedHandshakes int
 
-	// Diagnose records in ConnStats.Held why each connection was not sending. It reduces throughput by
-	// 16 %.
+	// Diagnose records in ConnStats.Held why each connection was not sending. It reduces throughput by 16 %.
 	Diagnose bool
 
 	// Monitor optionally records the connections' statistics over time. If nil, statistics are
@@ -98,6 +97,20 @@ type Config struct {
 	Logger *slog.Logger
 }
 
+// Defaults for the Config fields that are left zero.
+const (
+	defaultConnRecvWindow       = 64 << 20
+	defaultStreamRecvWindow     = 16 << 20
+	defaultUDPBuffer            = 8 << 20
+	defaultIdleTimeout          = 30 * time.Second
+	defaultKeepAlive            = 10 * time.Second
+	defaultMaxIncomingStreams   = 4096
+	defaultHandshakeTimeout     = 5 * time.Second
+	defaultProgressTimeout      = 10 * time.Second
+	defaultMaxHandshakes        = 2048
+	defaultUnverifiedHandshakes = 1000
+)
+
 const (
 	// quic-go accepts packet sizes from 1,200 bytes (the RFC 9000 minimum) to 1,452 (its buffer size).
 	// The default is 1,200, which every QUIC-capable path carries. quic-go's own default of 1,280 fails
@@ -105,33 +118,32 @@ const (
 	// discovery.
 	minPacketSize = 1200
 	maxPacketSize = 1452
-	// safePacketSize is the maximum PacketSize for non-loopback addresses, unless PacketSizeAnywhere is
-	// set.
+	// safePacketSize is the maximum PacketSize for non-loopback addresses, without PacketSizeAnywhere.
 	safePacketSize = 1280
 
 	maxUDPBuffer = 1 << 30
 
-	// noIdleTimeout stands in for "never". quic-go cannot disable the idle timeout: 0 selects its
-	// default.
+	// noIdleTimeout stands in for "never". quic-go cannot disable the idle timeout, and takes 0 to
+	// mean its default.
 	noIdleTimeout = 10 * 365 * 24 * time.Hour
 )
 
 // Resolve returns the configuration with all defaults filled in, or an error that names the invalid
 // field. Resolving a resolved configuration does not change it.
 func (c Config) Resolve() (Config, error) {
-	c.ConnRecvWindow = cmp.Or(c.ConnRecvWindow, 64<<20)
-	c.StreamRecvWindow = cmp.Or(c.StreamRecvWindow, 16<<20)
-	c.UDPSendBuffer = cmp.Or(c.UDPSendBuffer, 8<<20)
-	c.UDPRecvBuffer = cmp.Or(c.UDPRecvBuffer, 8<<20)
+	c.ConnRecvWindow = cmp.Or(c.ConnRecvWindow, defaultConnRecvWindow)
+	c.StreamRecvWindow = cmp.Or(c.StreamRecvWindow, defaultStreamRecvWindow)
+	c.UDPSendBuffer = cmp.Or(c.UDPSendBuffer, defaultUDPBuffer)
+	c.UDPRecvBuffer = cmp.Or(c.UDPRecvBuffer, defaultUDPBuffer)
 	c.PacketSize = cmp.Or(c.PacketSize, minPacketSize)
-	c.IdleTimeout = cmp.Or(c.IdleTimeout, 30*time.Second)
-	c.KeepAlive = cmp.Or(c.KeepAlive, 10*time.Second)
-	c.MaxIncomingStreams = cmp.Or(c.MaxIncomingStreams, 4096)
-	c.MaxIncomingUniStreams = cmp.Or(c.MaxIncomingUniStreams, 4096)
-	c.HandshakeTimeout = cmp.Or(c.HandshakeTimeout, 5*time.Second)
-	c.ProgressTimeout = cmp.Or(c.ProgressTimeout, 10*time.Second)
-	c.MaxHandshakes = cmp.Or(c.MaxHandshakes, 2048)
-	c.UnverifiedHandshakes = cmp.Or(c.UnverifiedHandshakes, 1000)
+	c.IdleTimeout = cmp.Or(c.IdleTimeout, defaultIdleTimeout)
+	c.KeepAlive = cmp.Or(c.KeepAlive, defaultKeepAlive)
+	c.MaxIncomingStreams = cmp.Or(c.MaxIncomingStreams, defaultMaxIncomingStreams)
+	c.MaxIncomingUniStreams = cmp.Or(c.MaxIncomingUniStreams, defaultMaxIncomingStreams)
+	c.HandshakeTimeout = cmp.Or(c.HandshakeTimeout, defaultHandshakeTimeout)
+	c.ProgressTimeout = cmp.Or(c.ProgressTimeout, defaultProgressTimeout)
+	c.MaxHandshakes = cmp.Or(c.MaxHandshakes, defaultMaxHandshakes)
+	c.UnverifiedHandshakes = cmp.Or(c.UnverifiedHandshakes, defaultUnverifiedHandshakes)
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -140,6 +152,16 @@ func (c Config) Resolve() (Config, error) {
 
 // check validates a configuration whose defaults have been filled in.
 func (c Config) check() error {
+	if err := c.checkWindows(); err != nil {
+		return err
+	}
+	if err := c.checkSocketSettings(); err != nil {
+		return err
+	}
+	return c.checkLimits()
+}
+
+func (c Config) checkWindows() error {
 	// A window must have room for one packet, or the connection could never transfer data.
 	if c.StreamRecvWindow < maxPacketSize {
 		return fmt.Errorf("stream receive window of %d bytes: want at least %d", c.StreamRecvWindow, maxPacketSize)
@@ -148,6 +170,10 @@ func (c Config) check() error {
 		return fmt.Errorf("connection receive window of %d bytes: want at least the stream receive window of %d",
 			c.ConnRecvWindow, c.StreamRecvWindow)
 	}
+	return nil
+}
+
+func (c Config) checkSocketSettings() error {
 	if c.UDPSendBuffer < 0 || c.UDPSendBuffer > maxUDPBuffer {
 		return fmt.Errorf("udp send buffer of %d bytes: want 1 to %d", c.UDPSendBuffer, maxUDPBuffer)
 	}
@@ -158,12 +184,17 @@ func (c Config) check() error {
 		return fmt.Errorf("packet size of %d bytes: want %d to %d, or 0 for %d",
 			c.PacketSize, minPacketSize, maxPacketSize, minPacketSize)
 	}
-	if c.GSO > OffloadOff || c.GRO > OffloadOff || c.GSOMerge > OffloadOff { // OffloadOff is the highest valid value
+	const lastValid = OffloadOff
+	if c.GSO > lastValid || c.GRO > lastValid || c.GSOMerge > lastValid {
 		return fmt.Errorf("gso %v, gro %v, gso_merge %v: want auto, on or off", c.GSO, c.GRO, c.GSOMerge)
 	}
 	if c.RecvGateBytes < 0 {
 		return fmt.Errorf("receive gate of %d bytes: want at least 1, or 0 for none", c.RecvGateBytes)
 	}
+	return nil
+}
+
+func (c Config) checkLimits() error {
 	if c.MaxIncomingStreams < 0 || c.MaxIncomingUniStreams < 0 {
 		return fmt.Errorf("at most %d bidirectional and %d unidirectional incoming streams: want at least 1 each",
 			c.MaxIncomingStreams, c.MaxIncomingUniStreams)
@@ -182,7 +213,8 @@ func (c Config) checkPacketSize(ip net.IP) error {
 	if c.PacketSize <= safePacketSize || c.PacketSizeAnywhere || ip.IsLoopback() {
 		return nil
 	}
-	return fmt.Errorf("packet size of %d bytes to %s: want at most %d, except to loopback addresses or with packet_size_anywhere",
+	return fmt.Errorf(
+		"packet size of %d bytes to %s: want at most %d, except to loopback addresses or with packet_size_anywhere",
 		c.PacketSize, ip, safePacketSize)
 }
 

@@ -17,52 +17,68 @@ import (
 type Conn struct {
 	*quic.Conn
 
-	id       string
-	pair     string // identifier that both endpoints share; see pairName
-	cfg      Config
-	remote   netip.AddrPort // the peer's address when the connection began
-	sock     *socket
-	peer     *peer      // the socket's counters for the remote address; nil if the socket has no counters
-	timeline *timeline  // periodic samples of the statistics; nil without Config.Monitor
-	held     *diagnosis // tracks why the connection is not sending; nil without Config.Diagnose
+	id     string // unique within the process
+	pair   string // the same at both ends of the connection, to match up their statistics
+	cfg    Config
+	remote netip.AddrPort // the peer's address when the connection began
+	sock   *socket
 
-	forget  func(*Conn)  // removes an accepted connection from its listener; nil if dialled
-	release func() error // releases the socket of a dialled connection; nil if accepted
+	// Optional parts of the statistics.
+	peer      *peer      // the socket's counters for the remote address; nil if the socket has none
+	timeline  *timeline  // periodic samples; nil without Config.Monitor
+	diagnosis *diagnosis // tracks why the connection is not sending; nil without Config.Diagnose
 
-	done     chan struct{} // closed when watch returns
-	closeErr error         // result of release; valid once done is closed
+	// Exactly one of these is set. It is called when the connection has ended.
+	leaveListener func(*Conn)  // for an accepted connection
+	releaseSocket func() error // for a dialled connection
+
+	done     chan struct{} // closed when run returns
+	closeErr error         // result of releaseSocket; valid once done is closed
 }
 
 var connNumber atomic.Uint64 // source of connection IDs
 
-// newConn wraps an established connection and starts a goroutine that runs until the connection
-// ends. Exactly one of forget and release must be set.
-func newConn(qc *quic.Conn, sock *socket, p *peer, cfg Config, forget func(*Conn), release func() error) *Conn {
-	c := &Conn{
-		Conn:    qc,
-		id:      fmt.Sprintf("c%d", connNumber.Add(1)),
-		pair:    pairName(qc),
-		cfg:     cfg,
-		remote:  addrPort(qc.RemoteAddr()),
-		sock:    sock,
-		peer:    p,
-		held:    diagnosisOf(qc.Context()),
-		forget:  forget,
-		release: release,
-		done:    make(chan struct{}),
+// newConn wraps an established connection. The caller must then call startAccepted or startDialled.
+func newConn(qc *quic.Conn, sock *socket, p *peer, cfg Config) *Conn {
+	return &Conn{
+		Conn:      qc,
+		id:        fmt.Sprintf("c%d", connNumber.Add(1)),
+		pair:      pairName(qc),
+		cfg:       cfg,
+		remote:    addrPort(qc.RemoteAddr()),
+		sock:      sock,
+		peer:      p,
+		diagnosis: diagnosisOf(qc.Context()),
+		done:      make(chan struct{}),
 	}
-	if p != nil {
-		sock.udp.peers.attach(p, c)
-		if c.held != nil {
-			c.held.watchSends(&p.sending)
+}
+
+// startAccepted starts a connection whose socket belongs to a listener.
+func (c *Conn) startAccepted(leaveListener func(*Conn)) {
+	c.leaveListener = leaveListener
+	c.start()
+}
+
+// startDialled starts a connection that must release its socket when it ends.
+func (c *Conn) startDialled(releaseSocket func() error) {
+	c.releaseSocket = releaseSocket
+	c.start()
+}
+
+// start links the connection to its counters and its monitor, and starts its goroutine.
+func (c *Conn) start() {
+	if c.peer != nil {
+		c.sock.udp.peers.attach(c.peer, c)
+		if c.diagnosis != nil {
+			c.diagnosis.watchSends(&c.peer.sending)
 		}
 	}
-	if cfg.Monitor != nil {
-		c.timeline = cfg.Monitor.open(c)
+	if c.cfg.Monitor != nil {
+		c.timeline = c.cfg.Monitor.open(c)
 	}
-	cfg.Logger.Debug("connection opened", "conn", c.id, "role", c.cfg.Role, "local", qc.LocalAddr(), "remote", qc.RemoteAddr())
-	go c.watch()
-	return c
+	c.cfg.Logger.Debug("connection opened",
+		"conn", c.id, "role", c.cfg.Role, "local", c.LocalAddr(), "remote", c.RemoteAddr())
+	go c.run()
 }
 
 // ReceiveWindow returns how many unread bytes the peer may send on all streams together.
@@ -97,51 +113,41 @@ func (c *Conn) Close(code ApplicationErrorCode, msg string) error {
 	return nil
 }
 
-// watch samples the connection until it ends. Then it records the final statistics and releases the
-// connection's resources, whichever end closed the connection.
-func (c *Conn) watch() {
+// run is the connection's goroutine. It samples the connection until either end closes it, and then
+// cleans up.
+func (c *Conn) run() {
 	defer close(c.done)
 	c.sampleUntilDone()
-	reason := context.Cause(c.Context())
-	if c.peer != nil {
-		if m := c.peer.merger.Load(); m != nil {
-			m.flush() // send buffered packets, so that the final statistics include them
-		}
-	}
-	if c.timeline != nil {
-		c.cfg.Monitor.close(c.timeline, c.Stats(), c.SocketInfo())
-	}
-	c.cfg.Logger.Debug("connection closed", "conn", c.id, "role", c.cfg.Role, "reason", reason)
-	if c.peer != nil {
-		c.sock.udp.peers.unregister(c.remote, c.peer, c)
-	}
-	if c.forget != nil { // accepted: the socket belongs to the listener
-		c.forget(c)
-		return
-	}
-	time.Sleep(c.lingerTime())
-	c.closeErr = c.release()
+	c.recordEnd()
+	c.release()
 }
 
 // sampleUntilDone records samples for the monitor until the connection ends. It also runs the watchdog,
 // and closes the connection if full-size packets no longer reach the peer.
 func (c *Conn) sampleUntilDone() {
-	var monitorTick, progressTick <-chan time.Time // a nil channel never fires
-	var ticker *time.Ticker
-	var interval time.Duration
+	var (
+		monitorTick   <-chan time.Time // stays nil, and so never fires, without periodic sampling
+		monitorTicker *time.Ticker
+		interval      time.Duration
+	)
 	if c.timeline != nil && c.timeline.interval > 0 {
 		interval = c.timeline.interval
-		ticker = time.NewTicker(interval)
-		defer ticker.Stop()
-		monitorTick = ticker.C
+		monitorTicker = time.NewTicker(interval)
+		defer monitorTicker.Stop()
+		monitorTick = monitorTicker.C
 	}
-	var progress *watchdog
+
+	var (
+		progressTick <-chan time.Time // stays nil without a watchdog
+		progress     *watchdog
+	)
 	if c.cfg.watched(c.sock) {
 		progress = newWatchdog(c.cfg.ProgressTimeout)
 		progressTicker := time.NewTicker(progress.interval())
 		defer progressTicker.Stop()
 		progressTick = progressTicker.C
 	}
+
 	for {
 		select {
 		case <-c.Context().Done():
@@ -155,10 +161,35 @@ func (c *Conn) sampleUntilDone() {
 			// The monitor lengthens the sampling interval as the connection ages.
 			if next := c.cfg.Monitor.add(c.timeline, c.Stats()); next != interval {
 				interval = next
-				ticker.Reset(interval)
+				monitorTicker.Reset(interval)
 			}
 		}
 	}
+}
+
+// recordEnd gives the final statistics to the monitor and logs why the connection ended.
+func (c *Conn) recordEnd() {
+	reason := context.Cause(c.Context())
+	if c.peer != nil {
+		c.peer.flush() // so that the final statistics include buffered packets
+	}
+	if c.timeline != nil {
+		c.cfg.Monitor.close(c.timeline, c.Stats(), c.SocketInfo())
+	}
+	c.cfg.Logger.Debug("connection closed", "conn", c.id, "role", c.cfg.Role, "reason", reason)
+}
+
+// release gives up the ended connection's counters, and its listener or socket.
+func (c *Conn) release() {
+	if c.peer != nil {
+		c.sock.udp.peers.unregister(c.remote, c.peer, c)
+	}
+	if c.leaveListener != nil {
+		c.leaveListener(c)
+		return
+	}
+	time.Sleep(c.lingerTime())
+	c.closeErr = c.releaseSocket()
 }
 
 // maxLinger limits how long the socket stays open after its connection was closed; see Close.
@@ -167,19 +198,22 @@ const maxLinger = 250 * time.Millisecond
 // lingerTime returns how long to keep the socket open after the connection has closed: three probe
 // timeouts (RFC 9000, section 10.2) if the close was local, and otherwise 0.
 func (c *Conn) lingerTime() time.Duration {
-	var (
-		app       *quic.ApplicationError
-		transport *quic.TransportError
-		reason    = context.Cause(c.Context())
-	)
-	localAppClose := errors.As(reason, &app) && !app.Remote
-	localTransportClose := errors.As(reason, &transport) && !transport.Remote
-	if !localAppClose && !localTransportClose {
+	if !closedLocally(context.Cause(c.Context())) {
 		return 0
 	}
 	s := c.ConnectionStats()
 	probeTimeout := s.SmoothedRTT + max(4*s.MeanDeviation, time.Millisecond) // after RFC 9002, section 6.2.1
 	return min(3*probeTimeout, maxLinger)
+}
+
+// closedLocally reports whether a connection that ended for this reason was closed by this end.
+func closedLocally(reason error) bool {
+	var appErr *quic.ApplicationError
+	if errors.As(reason, &appErr) && !appErr.Remote {
+		return true
+	}
+	var transportErr *quic.TransportError
+	return errors.As(reason, &transportErr) && !transportErr.Remote
 }
 
 // pairName returns a unique identifier for matching up the two endpoints of a connection. Both

@@ -6,6 +6,9 @@ import (
 	"time"
 )
 
+// mtuStatName is the key under which ConnStats.Unavailable explains a missing MTUBytes.
+const mtuStatName = "mtu_bytes"
+
 // Stats returns a snapshot of the connection's statistics, combining quic-go's counters with the UDP
 // socket's. It may be called at any time, even after the connection has ended. Locks are held only long
 // enough to copy counters.
@@ -29,7 +32,7 @@ func (c *Conn) Stats() ConnStats {
 		BytesReceived:   quicStats.BytesReceived,
 		BytesLost:       quicStats.BytesLost,
 		SharedSocket:    c.sock.shared,
-		Held:            c.held.result(),
+		Held:            c.diagnosis.result(),
 		Unavailable:     c.sock.connUnavailable,
 	}
 	if reason := context.Cause(c.Context()); reason != nil { // the connection has ended
@@ -43,22 +46,11 @@ func (c *Conn) Stats() ConnStats {
 	return s
 }
 
-// addSocketStats copies the socket's counters into s. The socket counts per remote address, not per
-// connection. If the counters cannot be attributed to this connection alone, addSocketStats omits them
-// and records the reason in s.Unavailable.
+// addSocketStats adds the socket's counters to s, or records in s.Unavailable why they are missing.
+// The socket counts per remote address, so its counters do not always describe this connection alone.
 func (c *Conn) addSocketStats(s *ConnStats) {
-	unavailableReason := c.sock.udp.peers.whyInexact(c.peer)
-	if unavailableReason == "" && addrPort(c.RemoteAddr()) != c.remote {
-		unavailableReason = "the peer moved to another address"
-	}
-	if unavailableReason != "" {
-		s.Unavailable = missingSocketStats(unavailableReason)
-		// Connections between the same two addresses share a network path, so the packet size is still
-		// valid.
-		if mtu := c.peer.mtu(); mtu > 0 && c.sock.udp.peers.isMixed(c.peer) {
-			s.MTUBytes = &mtu
-			delete(s.Unavailable, "mtu_bytes")
-		}
+	if reason := c.whySocketStatsInexact(); reason != "" {
+		c.omitSocketStats(s, reason)
 		return
 	}
 	s.DatagramsSent = new(c.peer.datagramsSent.Load())
@@ -71,9 +63,33 @@ func (c *Conn) addSocketStats(s *ConnStats) {
 	}
 	if mtu := c.peer.mtu(); mtu > 0 {
 		s.MTUBytes = &mtu
-	} else {
-		reasons := map[string]string{"mtu_bytes": "no full packet was sent yet"}
-		maps.Copy(reasons, s.Unavailable) // the original map is shared by all connections on the socket
-		s.Unavailable = reasons
+		return
+	}
+	// All connections on the socket share the map in s.Unavailable, so add the reason to a copy.
+	reasons := map[string]string{mtuStatName: "no full packet was sent yet"}
+	maps.Copy(reasons, s.Unavailable)
+	s.Unavailable = reasons
+}
+
+// whySocketStatsInexact returns the reason why the socket's counters cannot be attributed to this
+// connection, or "" if they can.
+func (c *Conn) whySocketStatsInexact() string {
+	if reason := c.sock.udp.peers.whyInexact(c.peer); reason != "" {
+		return reason
+	}
+	if addrPort(c.RemoteAddr()) != c.remote {
+		return "the peer moved to another address"
+	}
+	return ""
+}
+
+// omitSocketStats marks the socket's counters as unavailable. It keeps the packet size if several
+// connections were counted together: they share a network path, so the size is valid for each.
+func (c *Conn) omitSocketStats(s *ConnStats, reason string) {
+	s.Unavailable = missingSocketStats(reason)
+	mtu := c.peer.mtu()
+	if mtu > 0 && c.sock.udp.peers.isMixed(c.peer) {
+		s.MTUBytes = &mtu
+		delete(s.Unavailable, mtuStatName)
 	}
 }

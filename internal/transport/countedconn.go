@@ -12,6 +12,10 @@ import (
 // intercepts WriteMsgUDP and ReadBatch. Because *net.UDPConn is embedded, quic-go still uses
 // segmentation offload (GSO), ECN and batched reads. Counting costs a few atomic additions per call,
 // too little to show in a throughput measurement.
+//
+// Three optional features sit between quic-go and the kernel. A merger combines writes into fewer
+// system calls, a groReader splits the datagrams that the kernel has merged, and a recvGate delays
+// reads. Without them, writes and reads pass straight through to the socket.
 type countedConn struct {
 	*net.UDPConn
 	batch *ipv4.PacketConn // reads several datagrams per call; also works for IPv6
@@ -105,13 +109,22 @@ func (c *countedConn) read(ms []ipv4.Message, flags int) (int, error) {
 // readKernel makes one system call and records the number of datagrams and bytes read.
 func (c *countedConn) readKernel(ms []ipv4.Message, flags int) (int, error) {
 	if c.gro != nil {
-		datagrams, bytes, err := c.gro.read(flags)
-		if err != nil {
-			return 0, err
-		}
-		c.reads.Record(uint64(datagrams), uint64(bytes))
-		return c.gro.take(ms), nil
+		return c.readWithGRO(ms, flags)
 	}
+	return c.readWithoutGRO(ms, flags)
+}
+
+// readWithGRO may read more datagrams than ms holds. The rest stay in c.gro for the next read.
+func (c *countedConn) readWithGRO(ms []ipv4.Message, flags int) (int, error) {
+	datagrams, bytes, err := c.gro.read(flags)
+	if err != nil {
+		return 0, err
+	}
+	c.reads.Record(uint64(datagrams), uint64(bytes))
+	return c.gro.take(ms), nil
+}
+
+func (c *countedConn) readWithoutGRO(ms []ipv4.Message, flags int) (int, error) {
 	n, err := c.batch.ReadBatch(ms, flags)
 	if err != nil {
 		return n, err
@@ -128,7 +141,9 @@ func (c *countedConn) readKernel(ms []ipv4.Message, flags int) (int, error) {
 // consecutive datagrams from one address, so each such sequence is counted in a single update.
 func (c *countedConn) countReceived(ms []ipv4.Message) {
 	for len(ms) > 0 {
-		from, n, bytes := addrPort(ms[0].Addr), 1, ms[0].N
+		from := addrPort(ms[0].Addr)
+		bytes := ms[0].N
+		n := 1 // length of the sequence
 		for n < len(ms) && addrPort(ms[n].Addr) == from {
 			bytes += ms[n].N
 			n++

@@ -192,13 +192,13 @@ func TestPeerTable(t *testing.T) {
 	t.Run("a flood of addresses is bounded and admitted", func(t *testing.T) {
 		var table peerTable
 		kept := table.register(addr(0))
-		for i := range 3 * maxUnregisteredPeers {
+		for i := range 3 * maxUnclaimedPeers {
 			table.countReceived(addr(i+1), 1, 1200)
 		}
 		n := 0
 		table.byAddr.Range(func(any, any) bool { n++; return true })
-		if n > maxUnregisteredPeers+1 || n != table.unregistered+1 {
-			t.Errorf("%d addresses remembered, %d unregistered", n, table.unregistered)
+		if n > maxUnclaimedPeers+1 || n != table.unclaimed+1 {
+			t.Errorf("%d addresses remembered, %d unclaimed", n, table.unclaimed)
 		}
 		if table.whyInexact(kept) != "" || kept.removed.Load() {
 			t.Error("the flood took a connection's counters")
@@ -209,22 +209,22 @@ func TestPeerTable(t *testing.T) {
 	})
 	t.Run("old strays go without a trace", func(t *testing.T) {
 		var table peerTable
-		for i := range maxUnregisteredPeers {
+		for i := range maxUnclaimedPeers {
 			table.countReceived(addr(i), 1, 40)
 		}
 		table.byAddr.Range(func(_, p any) bool {
-			p.(*peer).created = time.Now().Add(-2 * unregisteredLife)
+			p.(*peer).created = time.Now().Add(-2 * unclaimedLife)
 			return true
 		})
 		p := table.register(addr(1 << 20))
-		if table.unregistered != 0 || table.whyInexact(p) != "" {
-			t.Errorf("%d unregistered, why %q", table.unregistered, table.whyInexact(p))
+		if table.unclaimed != 0 || table.whyInexact(p) != "" {
+			t.Errorf("%d unclaimed, why %q", table.unclaimed, table.whyInexact(p))
 		}
 	})
 	t.Run("late datagrams are not the next connection's", func(t *testing.T) {
 		var table peerTable
 		table.countReceived(addr(1), 1, 40)
-		table.getOrCreate(addr(1)).created = time.Now().Add(-2 * unregisteredLife)
+		table.getOrCreate(addr(1)).created = time.Now().Add(-2 * unclaimedLife)
 		if p := table.register(addr(1)); table.whyInexact(p) == "" {
 			t.Error("counted with a stranger's datagram")
 		}

@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"context"
 	"sync"
 	"time"
 
@@ -10,67 +9,27 @@ import (
 	"github.com/quic-go/quic-go/qlogwriter"
 )
 
-// Held breaks down a connection's lifetime by the reason that it was held back from sending. The
-// durations add up to the age of the connection. When several reasons apply at once, the time is
-// charged to the first one listed.
-type Held struct {
-	// Congestion is the time during which the congestion window was full, or the pacer was delaying
-	// packets to spread them over the round trip.
-	Congestion time.Duration `json:"congestion_ns"`
-	// ConnCredit and StreamCredit are the times spent waiting for flow control credit, which the peer
-	// grants as it reads, for the whole connection and per stream.
-	ConnCredit   time.Duration `json:"conn_credit_ns"`
-	StreamCredit time.Duration `json:"stream_credit_ns"`
-	// NothingToSend is the time without data to send, up to the most recent data sent. Idle is the time
-	// without data to send since then.
-	NothingToSend time.Duration `json:"nothing_to_send_ns"`
-	Idle          time.Duration `json:"idle_ns"`
-	// Socket is the time spent waiting for send system calls.
-	Socket time.Duration `json:"socket_ns"`
-	// Working is the remaining time, spent packing and encrypting packets or waiting for a processor.
-	Working time.Duration `json:"working_ns"`
-
-	DataBlocked       uint64 `json:"data_blocked"`        // DATA_BLOCKED frames sent
-	StreamDataBlocked uint64 `json:"stream_data_blocked"` // STREAM_DATA_BLOCKED frames sent
-	Timeouts          uint64 `json:"timeouts"`            // probe timeouts: an acknowledgement was late or lost
-}
-
-// Since returns the difference between h and an earlier snapshot of the same connection.
-func (h Held) Since(earlier Held) Held {
-	// If data was sent between the snapshots, earlier.Idle has since been moved into NothingToSend.
-	nothingToSend, idle := h.NothingToSend-earlier.NothingToSend-earlier.Idle, h.Idle
-	if nothingToSend < 0 { // no data was sent
-		nothingToSend, idle = 0, h.Idle-earlier.Idle
-	}
-	return Held{
-		Congestion:        h.Congestion - earlier.Congestion,
-		ConnCredit:        h.ConnCredit - earlier.ConnCredit,
-		StreamCredit:      h.StreamCredit - earlier.StreamCredit,
-		NothingToSend:     nothingToSend,
-		Idle:              idle,
-		Socket:            h.Socket - earlier.Socket,
-		Working:           h.Working - earlier.Working,
-		DataBlocked:       h.DataBlocked - earlier.DataBlocked,
-		StreamDataBlocked: h.StreamDataBlocked - earlier.StreamDataBlocked,
-		Timeouts:          h.Timeouts - earlier.Timeouts,
-	}
-}
-
 // A diagnosis derives Held from quic-go's tracer events. No event states why quic-go stops sending, so
 // the reason is inferred from the events that precede a pause:
 //   - The congestion window is full when the bytes in flight reach the window size.
 //   - Credit is exhausted from a DATA_BLOCKED or STREAM_DATA_BLOCKED frame until the peer grants more.
 //   - There is nothing more to send if the last packet was not full.
 //
+// It works like a set of stopwatches, one per duration in Held, of which exactly one is running. Each
+// event adds the elapsed time to the running one, updates the state, and chooses which runs next.
+//
 // quic-go emits an event per packet, which reduces throughput by 16 %.
 type diagnosis struct {
-	mu          sync.Mutex
-	held        Held
-	lastEvent   time.Time
-	reason      *time.Duration // the field of held to which the time since lastEvent is charged
-	timeInCalls time.Duration  // total time in send system calls as of lastEvent
-	sendCalls   *sendMeter     // source of timeInCalls; nil if the socket has no counters
+	mu        sync.Mutex
+	held      Held
+	reason    *time.Duration // the running stopwatch: points to a field of held
+	lastEvent time.Time      // held accounts for all time up to here
 
+	// Time spent in send system calls.
+	sendCalls   *sendMeter    // nil if the socket has no counters
+	timeInCalls time.Duration // the meter's total at lastEvent
+
+	// Sending state.
 	moreToSend bool      // the last packet was full, so there is probably more to send
 	lastData   time.Time // when new stream data was last sent
 	inFlight   int       // bytes sent but not acknowledged
@@ -82,9 +41,9 @@ type diagnosis struct {
 	streams       map[quic.StreamID]streamState // every stream seen so far
 
 	pacer pacer // predicts when quic-go delays packets although the window is not full
-	// clockRead estimates when quic-go last read its clock. quic-go reads the clock once and then packs
-	// all the packets that the pacer allows at that instant.
-	clockRead time.Time
+	// pacerNow is the current time as far as the pacer is concerned. quic-go reads its clock once and
+	// then packs all the packets that are allowed at that instant; this estimates when it last did so.
+	pacerNow time.Time
 }
 
 // streamState is the per-stream state needed to distinguish new frames from retransmissions.
@@ -107,7 +66,7 @@ func newDiagnosis() *diagnosis {
 	now := time.Now()
 	d := &diagnosis{
 		lastEvent:     now,
-		clockRead:     now,
+		pacerNow:      now,
 		streamBlocked: make(map[quic.StreamID]struct{}),
 		streams:       make(map[quic.StreamID]streamState),
 	}
@@ -116,39 +75,12 @@ func newDiagnosis() *diagnosis {
 	return d
 }
 
-type diagnosisKey struct{} // context key
-
-// withDiagnosis returns a context for a new connection, carrying a fresh diagnosis.
-func withDiagnosis(ctx context.Context) context.Context {
-	return context.WithValue(ctx, diagnosisKey{}, newDiagnosis())
-}
-
-// diagnosisOf returns the diagnosis stored in ctx, or nil.
-func diagnosisOf(ctx context.Context) *diagnosis {
-	d, _ := ctx.Value(diagnosisKey{}).(*diagnosis)
-	return d
-}
-
-// traceDiagnosis implements quic.Config.Tracer. quic-go calls it once per connection.
-func traceDiagnosis(ctx context.Context, _ bool, _ quic.ConnectionID) qlogwriter.Trace {
-	if d := diagnosisOf(ctx); d != nil {
-		return d
-	}
-	return nil // not d, because a nil *diagnosis would not be a nil Trace
-}
-
 // watchSends sets the meter from which the time spent in send system calls is read.
 func (d *diagnosis) watchSends(calls *sendMeter) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.sendCalls = calls
 }
-
-// AddProducer implements qlogwriter.Trace.
-func (d *diagnosis) AddProducer() qlogwriter.Recorder { return d }
-
-// Close does nothing: the result is still needed when the connection has ended.
-func (d *diagnosis) Close() error { return nil }
 
 // RecordEvent updates the diagnosis. quic-go calls it for every event.
 func (d *diagnosis) RecordEvent(e qlogwriter.Event) {
@@ -161,11 +93,13 @@ func (d *diagnosis) RecordEvent(e qlogwriter.Event) {
 		d.packetSent(e)
 	case qlog.PacketReceived:
 		d.packetReceived(e)
-		d.clockRead = now
+		d.pacerNow = now
 	case qlog.MetricsUpdated:
-		d.inFlight, d.pacer.window, d.pacer.rtt = e.BytesInFlight, e.CongestionWindow, e.SmoothedRTT
+		d.inFlight = e.BytesInFlight
+		d.pacer.window = e.CongestionWindow
+		d.pacer.rtt = e.SmoothedRTT
 	case qlog.CongestionStateUpdated:
-		d.pacer.enter(e.State)
+		d.pacer.setCongestionState(e.State)
 	case qlog.TimerUpdated:
 		if e.Type == qlog.TimerEventTypeExpired && e.TimerType == qlog.TimerTypePTO {
 			d.held.Timeouts++
@@ -179,60 +113,95 @@ func (d *diagnosis) countTime(now time.Time) {
 	elapsed := now.Sub(d.lastEvent)
 	paused := elapsed > maxPackingGap
 	timeInCalls := d.sendCalls.timeInCalls()
-	if paused && d.reason == &d.held.Working {
-		if now.Sub(d.lastData) > idleAfter {
-			d.reason = &d.held.Idle
-		} else { // the connection waited for send calls or for a processor
-			inCalls := min(elapsed, timeInCalls-d.timeInCalls)
-			d.held.Socket += inCalls
-			elapsed -= inCalls
-		}
+
+	// A pause is unexpected if nothing was known to hold the connection back.
+	unexpectedPause := paused && d.reason == &d.held.Working
+	switch {
+	case !unexpectedPause:
+		*d.reason += elapsed
+	case now.Sub(d.lastData) > idleAfter: // there was no more data after all
+		d.reason = &d.held.Idle
+		d.held.Idle += elapsed
+	default: // the connection waited for send calls or for a processor
+		inCalls := min(elapsed, timeInCalls-d.timeInCalls)
+		d.held.Socket += inCalls
+		d.held.Working += elapsed - inCalls
 	}
-	*d.reason += elapsed
+
 	if paused {
-		d.clockRead = now
+		d.pacerNow = now
 	}
-	d.lastEvent, d.timeInCalls = now, timeInCalls
+	d.lastEvent = now
+	d.timeInCalls = timeInCalls
 }
 
 // packetSent infers from an outgoing packet whether there is more data to send and whether credit is
 // exhausted. Stale frames, which quic-go retransmits after a loss, are ignored.
 func (d *diagnosis) packetSent(e qlog.PacketSent) {
-	newData, blocked := false, false
+	var newData, blocked bool
 	for _, f := range e.Frames {
 		switch f := f.Frame.(type) {
 		case *qlog.StreamFrame:
-			s := d.streams[f.StreamID]
-			if end := f.Offset + f.Length; end > s.sent {
-				s.sent, newData = end, true
+			if d.streamFrameSent(f) {
+				newData = true
 			}
-			s.ended = s.ended || f.Fin
-			d.streams[f.StreamID] = s
 		case *qlog.ResetStreamFrame:
-			s := d.streams[f.StreamID]
-			s.ended = true
-			d.streams[f.StreamID] = s
-			delete(d.streamBlocked, f.StreamID)
+			d.streamResetSent(f.StreamID)
 		case *qlog.DataBlockedFrame:
-			if int64(f.MaximumData) >= d.connCredit { // a lower limit marks a stale frame
-				d.connBlocked, blocked = true, true
+			stale := int64(f.MaximumData) < d.connCredit
+			if !stale {
+				blocked = true
+				d.connBlocked = true
 				d.held.DataBlocked++
 			}
 		case *qlog.StreamDataBlockedFrame:
-			if s := d.streams[f.StreamID]; !s.ended && int64(f.MaximumStreamData) >= s.credit {
-				d.streamBlocked[f.StreamID], blocked = struct{}{}, true
+			s := d.streams[f.StreamID]
+			stale := s.ended || int64(f.MaximumStreamData) < s.credit
+			if !stale {
+				blocked = true
+				d.streamBlocked[f.StreamID] = struct{}{}
 				d.held.StreamDataBlocked++
 			}
 		}
 	}
 	if newData {
-		d.lastData = d.lastEvent // countTime has just set lastEvent to the current time
-		d.held.NothingToSend += d.held.Idle
-		d.held.Idle = 0
-		d.pacer.packetSize = max(d.pacer.packetSize, e.Raw.Length) // the largest packet so far defines "full"
-		d.moreToSend = !blocked && e.Raw.Length == d.pacer.packetSize
+		d.newDataSent(e.Raw.Length, blocked)
 	}
-	d.pacer.sent(e.Raw.Length, d.clockRead)
+	d.pacer.sent(e.Raw.Length, d.pacerNow)
+}
+
+// streamFrameSent updates the stream's state, and reports whether f carries data not sent before.
+func (d *diagnosis) streamFrameSent(f *qlog.StreamFrame) (newData bool) {
+	s := d.streams[f.StreamID]
+	if end := f.Offset + f.Length; end > s.sent {
+		s.sent = end
+		newData = true
+	}
+	if f.Fin {
+		s.ended = true
+	}
+	d.streams[f.StreamID] = s
+	return newData
+}
+
+// streamResetSent ends a stream, which then no longer waits for credit.
+func (d *diagnosis) streamResetSent(id quic.StreamID) {
+	s := d.streams[id]
+	s.ended = true
+	d.streams[id] = s
+	delete(d.streamBlocked, id)
+}
+
+// newDataSent ends the idle period and predicts whether more data follows. blocked says whether the
+// same packet reported a lack of credit.
+func (d *diagnosis) newDataSent(packetSize int, blocked bool) {
+	d.lastData = d.lastEvent // countTime has just set lastEvent to the current time
+	d.held.NothingToSend += d.held.Idle
+	d.held.Idle = 0
+
+	d.pacer.packetSize = max(d.pacer.packetSize, packetSize) // the largest packet so far defines "full"
+	full := packetSize == d.pacer.packetSize
+	d.moreToSend = full && !blocked
 }
 
 // packetReceived records newly granted credit. A connection or stream that was blocked has more data to
@@ -241,8 +210,10 @@ func (d *diagnosis) packetReceived(e qlog.PacketReceived) {
 	for _, f := range e.Frames {
 		switch f := f.Frame.(type) {
 		case *qlog.MaxDataFrame:
-			d.moreToSend = d.moreToSend || d.connBlocked
-			d.connBlocked = false
+			if d.connBlocked {
+				d.moreToSend = true
+				d.connBlocked = false
+			}
 			d.connCredit = max(d.connCredit, int64(f.MaximumData))
 		case *qlog.MaxStreamDataFrame:
 			if _, waited := d.streamBlocked[f.StreamID]; waited {
@@ -268,7 +239,7 @@ func (d *diagnosis) currentReason() *time.Duration {
 		return &d.held.StreamCredit
 	case !d.moreToSend:
 		return &d.held.Idle
-	case d.pacer.delays(d.clockRead):
+	case d.pacer.delays(d.pacerNow):
 		return &d.held.Congestion
 	}
 	return &d.held.Working

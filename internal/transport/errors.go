@@ -37,44 +37,58 @@ var (
 // errDialTimeout is the context cause when Config.HandshakeTimeout expires.
 var errDialTimeout = errors.New("handshake timeout")
 
-// dialError turns a handshake failure into a one-line error that names the likely cause. The answered
-// flag says whether any packet was received from addr.
-func dialError(addr string, err error, cfg Config, answered bool) error {
-	timedOut := errors.Is(err, errDialTimeout) ||
-		errors.As(err, new(*quic.IdleTimeoutError)) ||
-		errors.As(err, new(*quic.HandshakeTimeoutError))
-	switch {
-	case timedOut:
-		if answered {
-			return fmt.Errorf("dial %s: %w: the handshake did not complete within %v",
-				addr, ErrNoAnswer, cfg.HandshakeTimeout)
-		}
-		sizeHint := ""
-		if cfg.PacketSize > minPacketSize { // the path may not carry such large packets
-			sizeHint = fmt.Sprintf(" to packets of %d bytes", cfg.PacketSize)
-		}
-		return fmt.Errorf("dial %s: %w within %v: nothing came back from that address%s",
-			addr, ErrNoAnswer, cfg.HandshakeTimeout, sizeHint)
-	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("dial %s: %w", addr, err) // the caller's context has ended
-	case errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("dial %s: %w: nobody listens there", addr, ErrRefused)
+// explainHandshakeError turns a handshake failure into a one-line error that names the likely cause.
+// answered says whether any packet was received from the server's address.
+func explainHandshakeError(err error, cfg Config, answered bool) error {
+	if handshakeTimedOut(err) {
+		return noAnswerError(cfg, answered)
+	}
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		return err // the caller's context has ended
+	}
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return fmt.Errorf("%w: nobody listens there", ErrRefused)
 	}
 	if cause := certificateError(err); cause != nil {
-		return fmt.Errorf("dial %s: %w: %w", addr, ErrUntrusted, cause)
+		return fmt.Errorf("%w: %w", ErrUntrusted, cause)
 	}
 	if refusedByServer(err) { // Dial has already retried until the timeout
-		return fmt.Errorf("dial %s: %w by the server for %v: it is stopping, or has too many handshakes in progress",
-			addr, ErrRefused, cfg.HandshakeTimeout)
+		return fmt.Errorf("%w by the server for %v: it is stopping, or has too many handshakes in progress",
+			ErrRefused, cfg.HandshakeTimeout)
 	}
-	return fmt.Errorf("dial %s: %w", addr, err)
+	return err
+}
+
+// handshakeTimedOut reports whether err comes from Dial's own timeout or from one of quic-go's.
+func handshakeTimedOut(err error) bool {
+	var (
+		idleErr      *quic.IdleTimeoutError
+		handshakeErr *quic.HandshakeTimeoutError
+	)
+	return errors.Is(err, errDialTimeout) || errors.As(err, &idleErr) || errors.As(err, &handshakeErr)
+}
+
+// noAnswerError describes a handshake that timed out.
+func noAnswerError(cfg Config, answered bool) error {
+	if answered {
+		return fmt.Errorf("%w: the handshake did not complete within %v", ErrNoAnswer, cfg.HandshakeTimeout)
+	}
+	sizeHint := ""
+	if cfg.PacketSize > minPacketSize { // the path may not carry such large packets
+		sizeHint = fmt.Sprintf(" to packets of %d bytes", cfg.PacketSize)
+	}
+	return fmt.Errorf("%w within %v: nothing came back from that address%s",
+		ErrNoAnswer, cfg.HandshakeTimeout, sizeHint)
 }
 
 // refusedByServer reports whether the server answered with a QUIC CONNECTION_REFUSED error. A closed
 // port does not count.
 func refusedByServer(err error) bool {
-	var t *quic.TransportError
-	return errors.As(err, &t) && t.Remote && t.ErrorCode == quic.ConnectionRefused
+	var transportErr *quic.TransportError
+	if !errors.As(err, &transportErr) {
+		return false
+	}
+	return transportErr.Remote && transportErr.ErrorCode == quic.ConnectionRefused
 }
 
 // certificateError extracts from err the reason why the client rejected the server's certificate. It

@@ -159,27 +159,27 @@ func TestHandshakesOfOneAddress(t *testing.T) {
 
 // Two addresses once took all places between them.
 func TestHandshakesOfSomeAddresses(t *testing.T) {
-	h := newHandshakes(Config{MaxHandshakes: 64, Logger: slog.New(slog.DiscardHandler)})
+	h := newHandshakeLimiter(Config{MaxHandshakes: 64, Logger: slog.New(slog.DiscardHandler)})
 	for host := range byte(4) {
-		for h.beginFrom(t, host, true) == nil {
+		for h.reserveFor(t, host, true) == nil {
 		}
 	}
-	if err := h.beginFrom(t, 9, true); err != nil {
+	if err := h.reserveFor(t, 9, true); err != nil {
 		t.Errorf("from another address, with %d of 64 in progress: %v", h.count(), err)
 	}
 }
 
-func (h *handshakes) beginFrom(t *testing.T, host byte, verified bool) error {
-	_, err := h.begin(t.Context(), &quic.ClientInfo{RemoteAddr: &net.UDPAddr{IP: net.IPv4(10, 0, 0, host), Port: 1}, AddrVerified: verified})
+func (h *handshakeLimiter) reserveFor(t *testing.T, host byte, verified bool) error {
+	_, err := h.reserve(t.Context(), &quic.ClientInfo{RemoteAddr: &net.UDPAddr{IP: net.IPv4(10, 0, 0, host), Port: 1}, AddrVerified: verified})
 	return err
 }
 
 // Packets with the forged address of a client once took all places of that client.
 func TestForgedAddressShutsNobodyOut(t *testing.T) {
-	h := newHandshakes(Config{MaxHandshakes: 64, Logger: slog.New(slog.DiscardHandler)})
-	for h.beginFrom(t, 1, false) == nil {
+	h := newHandshakeLimiter(Config{MaxHandshakes: 64, Logger: slog.New(slog.DiscardHandler)})
+	for h.reserveFor(t, 1, false) == nil {
 	}
-	if err := h.beginFrom(t, 1, true); err != nil {
+	if err := h.reserveFor(t, 1, true); err != nil {
 		t.Errorf("the client whose address was forged: %v", err)
 	}
 }

@@ -20,7 +20,7 @@ type Listener struct {
 	quic       *quic.Listener
 	sock       *socket
 	addr       *net.UDPAddr
-	handshakes *handshakes // limits the handshakes in progress
+	handshakes *handshakeLimiter
 
 	mu     sync.Mutex
 	conns  map[*Conn]struct{} // accepted and still open
@@ -30,26 +30,42 @@ type Listener struct {
 	closeErr  error
 }
 
+// shutdownMessage accompanies CodeShutdown when the listener closes a connection.
+const shutdownMessage = "shutting down"
+
 // Listen listens for QUIC connections on addr. With port 0, as in "127.0.0.1:0", a free port is chosen.
 func Listen(addr string, tlsConf *tls.Config, cfg Config) (*Listener, error) {
-	cfg, err := cfg.Resolve()
+	l, err := newListener(addr, tlsConf, cfg)
 	if err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", addr, err)
 	}
+	return l, nil
+}
+
+func newListener(addr string, tlsConf *tls.Config, cfg Config) (*Listener, error) {
+	cfg, err := cfg.Resolve()
+	if err != nil {
+		return nil, err
+	}
 	if err := checkTLS(tlsConf); err != nil {
-		return nil, fmt.Errorf("listen on %s: %w", addr, err)
+		return nil, err
 	}
 	sock, err := openSocket(addr, cfg)
 	if err != nil {
-		return nil, fmt.Errorf("listen on %s: %w", addr, err)
+		return nil, err
 	}
 	sock.shared = true
-	l := &Listener{cfg: cfg, sock: sock, handshakes: newHandshakes(cfg), conns: make(map[*Conn]struct{})}
+	l := &Listener{
+		cfg:        cfg,
+		sock:       sock,
+		handshakes: newHandshakeLimiter(cfg),
+		conns:      make(map[*Conn]struct{}),
+	}
 	sock.quic.VerifySourceAddress = l.handshakes.verifySourceAddress
 	sock.quic.ConnContext = l.connContext
 	if err := l.start(tlsConf); err != nil {
 		_ = sock.close() // err already says why listening failed
-		return nil, fmt.Errorf("listen on %s: %w", addr, err)
+		return nil, err
 	}
 	return l, nil
 }
@@ -75,7 +91,7 @@ func (l *Listener) start(tlsConf *tls.Config) error {
 // connContext returns the context of a new connection, or an error if the client is refused.
 // quic-go calls it before each handshake.
 func (l *Listener) connContext(ctx context.Context, client *quic.ClientInfo) (context.Context, error) {
-	ctx, err := l.handshakes.begin(ctx, client)
+	ctx, err := l.handshakes.reserve(ctx, client)
 	if err == nil && l.cfg.Diagnose {
 		ctx = withDiagnosis(ctx)
 	}
@@ -95,16 +111,17 @@ func (l *Listener) Accept(ctx context.Context) (*Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("accept: %w", l.acceptError(err))
 	}
-	l.handshakes.done(qc)
+	l.handshakes.releaseAccepted(qc)
 	// Hold the lock until the connection is in l.conns, so that a concurrent Close cannot miss it.
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
-		_ = qc.CloseWithError(CodeShutdown, "shutting down") // no caller gets this connection
+		_ = qc.CloseWithError(CodeShutdown, shutdownMessage) // no caller gets this connection
 		return nil, fmt.Errorf("accept: %w", net.ErrClosed)
 	}
 	p := l.sock.registerPeer(qc.RemoteAddr())
-	c := newConn(qc, l.sock, p, l.cfg, l.forget, nil)
+	c := newConn(qc, l.sock, p, l.cfg)
+	c.startAccepted(l.forget)
 	l.conns[c] = struct{}{}
 	return c, nil
 }
@@ -157,23 +174,23 @@ func (l *Listener) close() error {
 
 	err := l.quic.Close()
 	l.refuseWaiting()
-	// Keep the socket open briefly, so that quic-go can repeat lost closing packets.
 	var linger time.Duration
 	for _, c := range open {
-		_ = c.Close(CodeShutdown, "shutting down") // cannot fail: only a dialled connection closes a socket
+		_ = c.Close(CodeShutdown, shutdownMessage) // cannot fail: only a dialled connection closes a socket
 		linger = max(linger, c.lingerTime())
 	}
-	time.Sleep(linger)
+	time.Sleep(linger) // keep the socket open briefly, so that quic-go can repeat lost closing packets
 	return errors.Join(err, l.sock.close())
 }
 
-// refuseWaiting closes the connections that Accept has not returned.
+// refuseWaiting closes the connections that Accept has not returned. quic-go's listener must already
+// be closed, so that its Accept does not block.
 func (l *Listener) refuseWaiting() {
 	for {
 		qc, err := l.quic.Accept(context.Background())
 		if err != nil {
 			return // no more connections
 		}
-		_ = qc.CloseWithError(CodeShutdown, "shutting down") // there is no caller to report an error to
+		_ = qc.CloseWithError(CodeShutdown, shutdownMessage) // there is no caller to report an error to
 	}
 }

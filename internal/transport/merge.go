@@ -57,33 +57,47 @@ func (m *merger) write(b, oob []byte, addr *net.UDPAddr) error {
 	defer m.mu.Unlock()
 	to := addrPort(addr)
 	if len(m.pending) > 0 && !m.canJoin(b, oob, to) {
-		_ = m.flushLocked() // flush first, to preserve packet order
+		// Flush first, to preserve packet order. An error would belong to earlier writes, not to b.
+		_ = m.flushLocked()
 	}
-	segment := segmentSize(oob) // 0 for a single packet
-	// Only the last packet of a call may be shorter than the segment size, so a short packet ends the
-	// merge.
-	moreToCome := segment > 0 && len(b) >= minBurstBytes && len(b)%segment == 0
+	moreToCome := continuesBurst(b, oob)
 	if len(m.pending) == 0 {
-		if !moreToCome || m.disabled || len(b) > maxMergedBytes || !m.segmented() {
+		if !moreToCome || !m.mayBuffer(b) {
 			return m.send(b, oob, addr)
 		}
-		m.to, m.addr = to, addr
-		m.oob = append(m.oob[:0], oob...)
-		m.buf = mergeBuffers.Get().(*[maxMergedBytes]byte)
-		m.pending = m.buf[:0]
+		m.startBuffer(oob, to, addr)
 	}
 	m.pending = append(m.pending, b...)
-	if !moreToCome || !m.fits(len(b)) { // the burst has ended, or another write of this size would not fit
+	roomForAnother := m.fits(len(b)) // the next write of a burst is probably as large as this one
+	if !moreToCome || !roomForAnother {
 		return m.flushLocked() // the flush includes b, so its error belongs to this write
 	}
-	if m.wake == nil {
-		m.startFlushLoop()
-	}
-	select {
-	case m.wake <- struct{}{}:
-	default: // a wake-up is already pending
-	}
+	m.scheduleFlush()
 	return nil
+}
+
+// continuesBurst reports whether another write is likely to follow b and could be appended to it. Only
+// the last packet of a call may be shorter than the segment size, so a short packet ends the merge.
+func continuesBurst(b, oob []byte) bool {
+	segment := segmentSize(oob)
+	if segment <= 0 { // a single packet
+		return false
+	}
+	return len(b) >= minBurstBytes && len(b)%segment == 0
+}
+
+// mayBuffer reports whether b may become the first write of a merged call.
+func (m *merger) mayBuffer(b []byte) bool {
+	return !m.disabled && len(b) <= maxMergedBytes && m.segmented()
+}
+
+// startBuffer prepares an empty buffer for packets with these control messages and this destination.
+func (m *merger) startBuffer(oob []byte, to netip.AddrPort, addr *net.UDPAddr) {
+	m.to = to
+	m.addr = addr
+	m.oob = append(m.oob[:0], oob...)
+	m.buf = mergeBuffers.Get().(*[maxMergedBytes]byte)
+	m.pending = m.buf[:0]
 }
 
 // canJoin reports whether b can be sent in one call with the buffered packets.
@@ -94,11 +108,18 @@ func (m *merger) canJoin(b, oob []byte, to netip.AddrPort) bool {
 // fits reports whether n more bytes fit into one call.
 func (m *merger) fits(n int) bool { return len(m.pending)+n <= maxMergedBytes }
 
-// startFlushLoop starts the background goroutine. It is called lazily, because only addresses that are
-// sent bursts need one. The caller must hold m.mu.
-func (m *merger) startFlushLoop() {
-	m.wake, m.done = make(chan struct{}, 1), make(chan struct{})
-	go m.flushLoop()
+// scheduleFlush wakes the background goroutine. The goroutine is started on first use, because only
+// addresses that are sent bursts need one. The caller must hold m.mu.
+func (m *merger) scheduleFlush() {
+	if m.wake == nil {
+		m.wake = make(chan struct{}, 1)
+		m.done = make(chan struct{})
+		go m.flushLoop()
+	}
+	select {
+	case m.wake <- struct{}{}:
+	default: // a wake-up is already pending
+	}
 }
 
 func (m *merger) flushLoop() {
@@ -132,8 +153,8 @@ func (m *merger) flushLocked() error {
 // stop flushes the buffer and waits for the goroutine to exit. Later writes are sent immediately.
 func (m *merger) stop() {
 	m.mu.Lock()
-	_ = m.flushLocked()
-	m.disabled = true // keeps write from sending on the closed channel
+	_ = m.flushLocked() // the buffered writes have already returned
+	m.disabled = true   // keeps write from sending on the closed channel
 	done := m.done
 	if done != nil {
 		close(m.wake)

@@ -1,52 +1,68 @@
 package transport
 
-// setOffloads enables the optional socket features that cfg selects: segmentation offload, receive
-// offload and the receive gate. It must be called before quic-go uses the socket. An unavailable
-// feature is never an error. It causes a warning if it was requested explicitly rather than by
-// OffloadAuto.
+// Names of the optional socket features, as users write them in settings and read them in warnings.
+const (
+	settingGSO      = "gso"
+	settingGSOMerge = "gso_merge"
+	settingGRO      = "gro"
+	settingRecvGate = "recv_gate_bytes"
+)
+
+// setOffloads enables the optional socket features that cfg selects. It must be called before quic-go
+// uses the socket. An unavailable feature is never an error. It causes a warning if it was requested
+// explicitly rather than by OffloadAuto.
 func (s *socket) setOffloads(cfg Config) {
-	s.setGSO(cfg)
+	gsoActive := s.setGSO(cfg)
+	s.setGSOMerge(cfg, gsoActive)
 	s.setGRO(cfg)
 	s.setRecvGate(cfg)
 }
 
-// setGSO sets up segmentation offload (GSO), which sends several packets per system call, and the
-// merging of consecutive GSO calls.
-func (s *socket) setGSO(cfg Config) {
+// setGSO sets up segmentation offload (GSO), which sends several packets per system call. It reports
+// whether GSO is known to be in use.
+func (s *socket) setGSO(cfg Config) (active bool) {
 	wanted := cfg.GSO.on()
 	if !wanted {
 		s.udp.hideGSO = true // quic-go enables GSO whenever it detects support
 	}
-	supported, reason := probeGSO(s.raw) // supported is nil if unknown
-	active := wanted && supported != nil && *supported
-	if supported != nil {
-		s.gso = &active
+	supported, reason := probeGSO(s.raw)
+	if supported == nil { // support is unknown, so s.gso stays nil
+		s.setUnavailable("gso", reason)
 	} else {
-		s.setUnavailable("gso", reason) // s.gso stays nil, meaning unknown
+		active = wanted && *supported
+		s.gso = new(active)
 	}
 	if cfg.GSO == OffloadOn && !active {
-		s.warn("gso", reason)
+		s.warn(settingGSO, reason)
 	}
-	if active && cfg.GSOMerge.on() {
-		// Merge send calls separately for each remote address.
+	return active
+}
+
+// setGSOMerge sets up the merging of consecutive GSO calls to the same remote address.
+func (s *socket) setGSOMerge(cfg Config, gsoActive bool) {
+	if gsoActive && cfg.GSOMerge.on() {
 		s.udp.peers.newMerger = s.udp.newMerger
-	} else if cfg.GSOMerge == OffloadOn {
-		s.warn("gso_merge", "there is no segmentation offload")
+		return
+	}
+	if cfg.GSOMerge == OffloadOn {
+		s.warn(settingGSOMerge, "there is no segmentation offload")
 	}
 }
 
 // setGRO sets up receive offload (GRO), which reads several packets per system call.
 func (s *socket) setGRO(cfg Config) {
-	s.gro = new(false)
+	s.gro = new(false) // known to be off, whereas nil would mean unknown
 	if !cfg.GRO.on() {
 		return
 	}
-	if err := enableGRO(s.raw); err == nil {
-		s.gro = new(true)
-		s.udp.gro = newGROReader(s.udp.batch) // splits the merged datagrams for quic-go
-	} else if cfg.GRO == OffloadOn {
-		s.warn("gro", err.Error())
+	if err := enableGRO(s.raw); err != nil {
+		if cfg.GRO == OffloadOn {
+			s.warn(settingGRO, err.Error())
+		}
+		return
 	}
+	s.gro = new(true)
+	s.udp.gro = newGROReader(s.udp.batch) // splits the merged datagrams for quic-go
 }
 
 // setRecvGate sets up the receive gate, which pauses reading while quic-go's receive queue is too long.
@@ -54,7 +70,7 @@ func (s *socket) setRecvGate(cfg Config) {
 	if receiveCounted { // the gate works only on systems where quic-go calls s.udp.ReadBatch
 		s.udp.gate = newRecvGate(cfg.RecvGateBytes)
 	} else if cfg.RecvGateBytes > 0 {
-		s.warn("recv_gate_bytes", whyNoReadBatch)
+		s.warn(settingRecvGate, whyNoReadBatch)
 	}
 }
 
@@ -62,16 +78,16 @@ func (s *socket) setRecvGate(cfg Config) {
 // setOffloads when the packet connection is not a UDP socket.
 func (s *socket) warnNoEffect(cfg Config, reason string) {
 	if cfg.GSO == OffloadOn {
-		s.warn("gso", reason)
+		s.warn(settingGSO, reason)
 	}
 	if cfg.GSOMerge == OffloadOn {
-		s.warn("gso_merge", reason)
+		s.warn(settingGSOMerge, reason)
 	}
 	if cfg.GRO == OffloadOn {
-		s.warn("gro", reason)
+		s.warn(settingGRO, reason)
 	}
 	if cfg.RecvGateBytes > 0 {
-		s.warn("recv_gate_bytes", reason)
+		s.warn(settingRecvGate, reason)
 	}
 }
 

@@ -12,11 +12,13 @@ import (
 // hold a connection back although its window is not full.
 //
 // The model is a token bucket: a budget of bytes refills at the pacing rate, and each packet drains it.
+// For example, a window of 100 kB and a round trip of 10 ms give a rate of 12.5 kB per millisecond
+// outside slow start, and a bucket of 25 kB.
 type pacer struct {
-	window      int // congestion window in bytes
-	rtt         time.Duration
-	inSlowStart bool // congestion control is in slow start
-	packetSize  int  // size of a full packet, taken to be the largest packet so far
+	window      int           // congestion window in bytes
+	rtt         time.Duration // smoothed round-trip time
+	inSlowStart bool          // congestion control is in slow start
+	packetSize  int           // size of a full packet, taken to be the largest packet so far
 
 	budget   float64 // bytes left in the bucket at lastSent
 	lastSent time.Time
@@ -32,12 +34,12 @@ const (
 	slowStartPacingGain = 2.0
 )
 
-// enter records a change of congestion control state. The application-limited state, in which the
-// sender has little to send, leaves the pacing rate unchanged.
-func (p *pacer) enter(s qlog.CongestionState) {
-	if s != qlog.CongestionStateApplicationLimited {
-		p.inSlowStart = s == qlog.CongestionStateSlowStart
+// setCongestionState records a change of congestion control state.
+func (p *pacer) setCongestionState(s qlog.CongestionState) {
+	if s == qlog.CongestionStateApplicationLimited {
+		return // having little to send leaves the pacing rate unchanged
 	}
+	p.inSlowStart = s == qlog.CongestionStateSlowStart
 }
 
 // rate returns the pacing rate in bytes per nanosecond.
@@ -46,21 +48,30 @@ func (p *pacer) rate() float64 {
 	if p.inSlowStart {
 		gain = slowStartPacingGain
 	}
-	return gain * float64(p.window) / float64(max(p.rtt, time.Microsecond))
+	rtt := max(p.rtt, time.Microsecond) // p.rtt is 0 until quic-go reports it
+	return gain * float64(p.window) / float64(rtt)
+}
+
+// capacity returns the size of the bucket in bytes.
+func (p *pacer) capacity() float64 {
+	burstBytes := p.rate() * float64(pacerBurstTime)
+	minBytes := minBurstPackets * float64(p.packetSize)
+	return max(burstBytes, minBytes)
 }
 
 // available returns the number of bytes that may be sent at once at the given time.
 func (p *pacer) available(now time.Time) float64 {
-	maxBudget := max(p.rate()*float64(pacerBurstTime), minBurstPackets*float64(p.packetSize))
 	if p.lastSent.IsZero() {
-		return maxBudget
+		return p.capacity() // the bucket starts full
 	}
-	return min(maxBudget, p.budget+p.rate()*float64(now.Sub(p.lastSent)))
+	refill := p.rate() * float64(now.Sub(p.lastSent))
+	return min(p.capacity(), p.budget+refill)
 }
 
 // sent deducts a packet from the budget.
 func (p *pacer) sent(bytes int, now time.Time) {
-	p.budget, p.lastSent = max(0, p.available(now)-float64(bytes)), now
+	p.budget = max(0, p.available(now)-float64(bytes))
+	p.lastSent = now
 }
 
 // delays reports whether the next full packet must wait.

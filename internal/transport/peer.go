@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// A peer holds the traffic counters for one remote address on one UDP socket, and infers the packet
-// size in use. The receive counters are written only by the reader, the single goroutine that reads the
-// socket. Any goroutine may read the counters.
+// A peer holds the traffic counters for one remote address on one UDP socket. Any goroutine may read
+// the counters. Only the reader, the single goroutine that reads the socket, counts received datagrams.
 type peer struct {
 	// Receive side. Except for removed, these fields are written only by the reader.
 	received      atomic.Uint64 // datagrams
@@ -19,18 +18,14 @@ type peer struct {
 
 	_ [64]byte // padding: the reader and the senders run on different cores and should not share a cache line
 
+	// Send side.
 	sendCalls     atomic.Uint64 // successful send system calls
 	datagramsSent atomic.Uint64
 	sending       sendMeter
 	merger        atomic.Pointer[merger] // combines send calls; nil if merging is off
+	packetSize    packetSizeEstimate
 
-	// State for inferring the packet size; see mtu.
-	segment        atomic.Uint32 // latest UDP_SEGMENT size; 0 if never set
-	singleSize     atomic.Uint32 // largest confirmed size among datagrams sent without UDP_SEGMENT
-	candidateSize  atomic.Uint32 // unconfirmed larger size, possibly a path MTU probe
-	candidateCount atomic.Uint32 // number of datagrams sent with candidateSize
-
-	mu          sync.Mutex
+	errorsMu    sync.Mutex        // guards errorCounts
 	errorCounts map[string]uint64 // failed send calls by error name, such as EMSGSIZE; nil if none
 
 	conns atomic.Pointer[[]peerConn] // established connections to this address; copy-on-write
@@ -70,52 +65,31 @@ func (p *peer) countSent(n, segment int) {
 	p.sendCalls.Add(1)
 	if segment <= 0 {
 		p.datagramsSent.Add(1)
-		p.updateSingleSize(uint32(n))
+		p.packetSize.observeUnsegmented(uint32(n))
 		return
 	}
 	p.datagramsSent.Add(uint64((n + segment - 1) / segment)) // round up: the last datagram may be shorter
-	if p.segment.Load() != uint32(segment) {
-		p.segment.Store(uint32(segment))
-	}
-}
-
-// mtuProbeTries is the maximum number of probes that path MTU discovery sends for one packet size. A
-// size that is sent more often than that must be one that the path carries.
-const mtuProbeTries = 3
-
-// updateSingleSize infers the packet size from an unsegmented datagram of n bytes. The first full-size
-// datagram is trusted immediately, because quic-go never reduces the size. A larger size is trusted
-// only once it has been sent too often to be a probe.
-func (p *peer) updateSingleSize(n uint32) {
-	known := p.singleSize.Load()
-	switch {
-	case n <= known || n < minPacketSize: // not larger than the known size, or not a full packet
-	case known == 0:
-		p.singleSize.Store(n)
-	case p.candidateSize.Load() != n:
-		p.candidateSize.Store(n)
-		p.candidateCount.Store(1)
-	case p.candidateCount.Add(1) > mtuProbeTries:
-		p.singleSize.Store(n)
-	}
+	p.packetSize.observeSegmented(uint32(segment))
 }
 
 // segmented reports whether a send call with several packets has succeeded.
 func (p *peer) segmented() bool { return p.datagramsSent.Load() > p.sendCalls.Load() }
 
-// mtu returns the size of a full packet in bytes, or 0 if none has been sent. With segmentation
-// offload, quic-go passes exactly that size as the segment size.
-func (p *peer) mtu() int {
-	if seg := p.segment.Load(); seg > 0 {
-		return int(seg)
+// mtu returns the size of a full packet in bytes, or 0 if none has been sent.
+func (p *peer) mtu() int { return p.packetSize.bytes() }
+
+// flush sends the packets that the peer's merger has buffered, if any.
+func (p *peer) flush() {
+	if m := p.merger.Load(); m != nil {
+		m.flush()
 	}
-	return int(p.singleSize.Load())
 }
 
+// countSendError records a failed send call.
 func (p *peer) countSendError(err error) {
 	name := errnoName(err)
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	p.errorsMu.Lock()
+	defer p.errorsMu.Unlock()
 	if p.errorCounts == nil {
 		p.errorCounts = make(map[string]uint64)
 	}
@@ -124,7 +98,7 @@ func (p *peer) countSendError(err error) {
 
 // sendErrors returns a copy of the error counts, or nil if no call has failed.
 func (p *peer) sendErrors() map[string]uint64 {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	p.errorsMu.Lock()
+	defer p.errorsMu.Unlock()
 	return maps.Clone(p.errorCounts)
 }

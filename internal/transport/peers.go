@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"net"
 	"net/netip"
 	"slices"
 	"sync"
@@ -12,11 +11,14 @@ import (
 // the connections for an address.
 //
 // A connection calls register when it begins, attach after its handshake, and unregister when it ends.
-// The reader (the goroutine that reads the socket) also creates peers for unknown addresses, so that
-// the counters include the handshake.
+//
+// Datagrams can arrive before a connection registers. So that the counters include the handshake, the
+// reader (the goroutine that reads the socket) creates a peer for every unknown address. Such a peer is
+// "unclaimed" until a connection registers it. Anybody can send datagrams, so the number of unclaimed
+// peers is limited.
 type peerTable struct {
-	// sole is the only peer of an unshared dialled socket, and nil on other sockets. Packets from
-	// addresses other than soleAddr are counted as stray.
+	// A dialled socket that is not shared has only this peer, and does not use byAddr. On other sockets,
+	// sole is nil.
 	sole     *peer
 	soleAddr netip.AddrPort
 
@@ -24,10 +26,10 @@ type peerTable struct {
 	newMerger func(*peer) *merger
 
 	byAddr sync.Map // netip.AddrPort -> *peer; lookups take no lock
-	stray  peer     // catch-all for addresses without a peer
+	stray  peer     // counts the traffic of addresses that have no peer
 
 	mu           sync.Mutex
-	unregistered int       // number of peers in byAddr without a connection
+	unclaimed    int       // number of unclaimed peers in byAddr
 	inexactUntil time.Time // peers created before this time may have lost their first counts
 
 	// One-entry lookup cache, because bulk data arrives as consecutive datagrams from one address. Only
@@ -36,104 +38,18 @@ type peerTable struct {
 	last     *peer
 }
 
-// countReceived counts datagrams from addr and returns its peer. Only the reader may call it.
-func (t *peerTable) countReceived(addr netip.AddrPort, datagrams, bytes uint64) *peer {
-	p := t.forReceive(addr)
-	p.received.Add(datagrams)
-	p.receivedBytes.Add(bytes)
-	return p
-}
-
-// forReceive returns the peer for a source address, creating the peer if necessary.
-func (t *peerTable) forReceive(addr netip.AddrPort) *peer {
-	if t.sole != nil {
-		if addr != t.soleAddr {
-			return &t.stray
-		}
-		return t.sole
-	}
-	if t.last != nil && t.lastAddr == addr && !t.last.removed.Load() {
-		return t.last
-	}
-	p := t.getOrCreate(addr)
-	t.last, t.lastAddr = p, addr
-	return p
-}
-
-// forSend returns the peer for a destination address. It never creates a peer.
-func (t *peerTable) forSend(addr netip.AddrPort) *peer {
-	if t.sole != nil {
-		return t.sole
-	}
-	if p, ok := t.byAddr.Load(addr); ok {
-		return p.(*peer)
-	}
-	return &t.stray
-}
-
-func (t *peerTable) getOrCreate(addr netip.AddrPort) *peer {
-	if p, ok := t.byAddr.Load(addr); ok {
-		return p.(*peer)
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.createLocked(addr)
-}
-
-// createLocked returns the peer for addr, creating it if necessary. The caller must hold t.mu.
-func (t *peerTable) createLocked(addr netip.AddrPort) *peer {
-	if p, ok := t.byAddr.Load(addr); ok {
-		return p.(*peer)
-	}
-	now := time.Now()
-	if t.unregistered >= maxUnregisteredPeers {
-		t.sweepLocked(now)
-	}
-	p := &peer{created: now, inexact: now.Before(t.inexactUntil)}
-	t.byAddr.Store(addr, p)
-	t.unregistered++
-	return p
-}
-
 const (
-	// maxUnregisteredPeers limits the peers without a connection. A listener receives packets from
-	// addresses that have no connection yet, and that may never get one.
-	maxUnregisteredPeers = 4096
-	// unregisteredLife is the age at which a peer is no longer expected to get a connection, because
+	// maxUnclaimedPeers is the number of unclaimed peers at which the table is swept.
+	maxUnclaimedPeers = 4096
+	// unclaimedLife is the age at which a peer is no longer expected to get a connection, because
 	// any handshake would have finished.
-	unregisteredLife = 30 * time.Second
+	unclaimedLife = 30 * time.Second
 )
-
-// sweepLocked evicts expired peers that never got a connection. If many recent unregistered peers
-// remain, the socket is being flooded. They are then evicted as well, although some may still be in a
-// handshake and will lose their first counts.
-func (t *peerTable) sweepLocked(now time.Time) {
-	t.removeUnregisteredLocked(now, unregisteredLife)
-	if t.unregistered >= maxUnregisteredPeers/2 {
-		t.removeUnregisteredLocked(now, 0)
-		t.inexactUntil = now.Add(unregisteredLife)
-	}
-}
-
-// removeUnregisteredLocked removes the peers without a connection that are at least as old as age.
-func (t *peerTable) removeUnregisteredLocked(now time.Time, age time.Duration) {
-	t.byAddr.Range(func(addr, value any) bool {
-		if p := value.(*peer); p.connCount == 0 && now.Sub(p.created) >= age {
-			t.removeLocked(addr.(netip.AddrPort), p)
-			t.unregistered--
-		}
-		return true
-	})
-}
-
-func (t *peerTable) removeLocked(addr netip.AddrPort, p *peer) {
-	p.removed.Store(true)
-	t.byAddr.Delete(addr)
-}
 
 // setSole registers the only connection of an unshared dialled socket.
 func (t *peerTable) setSole(addr netip.AddrPort) *peer {
-	t.sole, t.soleAddr = &peer{connCount: 1}, addr
+	t.sole = &peer{connCount: 1}
+	t.soleAddr = addr
 	return t.sole
 }
 
@@ -141,12 +57,13 @@ func (t *peerTable) setSole(addr netip.AddrPort) *peer {
 func (t *peerTable) register(addr netip.AddrPort) *peer {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	p := t.createLocked(addr)
+	p := t.getOrCreateLocked(addr)
 	if p.connCount == 0 {
-		t.unregistered--
-		// A peer that is older than a handshake may have counted late packets of an earlier
-		// connection.
-		p.inexact = p.inexact || time.Since(p.created) >= unregisteredLife
+		t.unclaimed--
+		// A peer that is older than a handshake may have counted late packets of an earlier connection.
+		if time.Since(p.created) >= unclaimedLife {
+			p.inexact = true
+		}
 	} else {
 		p.mixed = true
 	}
@@ -179,14 +96,104 @@ func (t *peerTable) unregister(addr netip.AddrPort, p *peer, c peerConn) {
 		p.conns.Store(&remaining)
 	}
 	p.connCount--
-	last := p.connCount == 0
-	if last && p != t.sole { // the sole peer is not in byAddr
+	wasLastConn := p.connCount == 0
+	if wasLastConn && p != t.sole { // the sole peer is not in byAddr
 		t.removeLocked(addr, p)
 	}
 	t.mu.Unlock()
-	if m := p.merger.Load(); m != nil && last {
+	if m := p.merger.Load(); m != nil && wasLastConn {
 		m.stop() // outside the lock, because stop sends packets
 	}
+}
+
+// countReceived counts datagrams from addr and returns its peer. Only the reader may call it.
+func (t *peerTable) countReceived(addr netip.AddrPort, datagrams, bytes uint64) *peer {
+	p := t.forReceive(addr)
+	p.received.Add(datagrams)
+	p.receivedBytes.Add(bytes)
+	return p
+}
+
+// forReceive returns the peer for a source address, creating the peer if necessary.
+func (t *peerTable) forReceive(addr netip.AddrPort) *peer {
+	if t.sole != nil {
+		if addr != t.soleAddr {
+			return &t.stray
+		}
+		return t.sole
+	}
+	if t.last != nil && t.lastAddr == addr && !t.last.removed.Load() {
+		return t.last
+	}
+	p := t.getOrCreate(addr)
+	t.last = p
+	t.lastAddr = addr
+	return p
+}
+
+// forSend returns the peer for a destination address. It never creates a peer.
+func (t *peerTable) forSend(addr netip.AddrPort) *peer {
+	if t.sole != nil {
+		return t.sole
+	}
+	if p, ok := t.byAddr.Load(addr); ok {
+		return p.(*peer)
+	}
+	return &t.stray
+}
+
+// getOrCreate returns the peer for addr. It takes the lock only if it has to create the peer.
+func (t *peerTable) getOrCreate(addr netip.AddrPort) *peer {
+	if p, ok := t.byAddr.Load(addr); ok {
+		return p.(*peer)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.getOrCreateLocked(addr)
+}
+
+// getOrCreateLocked returns the peer for addr, creating it if necessary. The caller must hold t.mu.
+func (t *peerTable) getOrCreateLocked(addr netip.AddrPort) *peer {
+	if p, ok := t.byAddr.Load(addr); ok {
+		return p.(*peer)
+	}
+	now := time.Now()
+	if t.unclaimed >= maxUnclaimedPeers {
+		t.sweepLocked(now)
+	}
+	p := &peer{created: now, inexact: now.Before(t.inexactUntil)}
+	t.byAddr.Store(addr, p)
+	t.unclaimed++
+	return p
+}
+
+// sweepLocked evicts expired peers that never got a connection. If many recent unclaimed peers
+// remain, the socket is being flooded. They are then evicted as well, although some may still be in a
+// handshake and will lose their first counts.
+func (t *peerTable) sweepLocked(now time.Time) {
+	t.removeUnclaimedLocked(now, unclaimedLife)
+	flooded := t.unclaimed >= maxUnclaimedPeers/2
+	if flooded {
+		t.removeUnclaimedLocked(now, 0) // whatever their age
+		t.inexactUntil = now.Add(unclaimedLife)
+	}
+}
+
+// removeUnclaimedLocked removes the unclaimed peers that are at least as old as age.
+func (t *peerTable) removeUnclaimedLocked(now time.Time, age time.Duration) {
+	t.byAddr.Range(func(addr, value any) bool {
+		p := value.(*peer)
+		if p.connCount == 0 && now.Sub(p.created) >= age {
+			t.removeLocked(addr.(netip.AddrPort), p)
+			t.unclaimed--
+		}
+		return true
+	})
+}
+
+func (t *peerTable) removeLocked(addr netip.AddrPort, p *peer) {
+	p.removed.Store(true)
+	t.byAddr.Delete(addr)
 }
 
 // isMixed reports whether several connections were counted together.
@@ -208,15 +215,4 @@ func (t *peerTable) whyInexact(p *peer) string {
 		return "too many unknown addresses sent to the socket: the connection's first datagrams may not be counted"
 	}
 	return ""
-}
-
-// addrPort converts an address to a table key. An IPv4 address and its IPv4-mapped IPv6 form have the
-// same key.
-func addrPort(addr net.Addr) netip.AddrPort {
-	udp, ok := addr.(*net.UDPAddr)
-	if !ok {
-		return netip.AddrPort{}
-	}
-	ap := udp.AddrPort()
-	return netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port())
 }

@@ -8,6 +8,7 @@ import (
 // SendStats accumulates statistics over a connection's send system calls. The round-trip time and the
 // congestion window change constantly, so both are sampled at every call and weighted by the bytes
 // sent. For example, RTTSum / Bytes is the byte-weighted mean round-trip time in nanoseconds.
+// Keeping sums instead of means allows Sub to give the statistics of any interval.
 type SendStats struct {
 	Bytes   uint64 `json:"bytes"`
 	CallsNs uint64 `json:"calls_ns"` // total time spent in send calls
@@ -30,9 +31,9 @@ func (s *SendStats) Sub(earlier SendStats) {
 // A sendMeter accumulates SendStats for one remote address. Locking is negligible: it takes
 // nanoseconds, whereas a send call takes microseconds.
 type sendMeter struct {
-	mu    sync.Mutex
-	stats SendStats
-	cwnd  int64 // congestion window at the latest call
+	mu       sync.Mutex
+	stats    SendStats
+	lastCwnd int64 // congestion window at the latest call
 }
 
 // record adds a successful send call, given the connection's state after the call.
@@ -43,10 +44,10 @@ func (m *sendMeter) record(bytes int, elapsed time.Duration, state pathState) {
 	m.stats.CallsNs += uint64(elapsed)
 	m.stats.RTTSum += float64(bytes) * float64(state.rtt)
 	m.stats.CwndSum += float64(bytes) * float64(state.cwnd)
-	if state.cwnd < m.cwnd {
+	if state.cwnd < m.lastCwnd {
 		m.stats.CongestionEvents++
 	}
-	m.cwnd = state.cwnd
+	m.lastCwnd = state.cwnd
 }
 
 // timeInCalls returns the total duration of completed send calls, or 0 if m is nil.
@@ -57,6 +58,7 @@ func (m *sendMeter) timeInCalls() time.Duration {
 	return time.Duration(m.snapshot().CallsNs)
 }
 
+// snapshot returns the statistics so far.
 func (m *sendMeter) snapshot() SendStats {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -29,22 +29,30 @@ func (s *SharedSocket) acquire(remote *net.UDPAddr, cfg Config) (sock *socket, o
 		return nil, false, err
 	}
 	if s.sock == nil {
-		if s.sock, err = openSocket(local, cfg); err != nil {
+		if err := s.openLocked(local, cfg); err != nil {
 			return nil, false, err
 		}
-		s.sock.shared = true
-		s.sock.sharedAddr = local
 		opened = true
 	}
 	if s.sock.sharedAddr != local {
-		// The socket is bound to one local address, but the route to this peer starts from a different
-		// address.
-		return nil, false, fmt.Errorf(
-			"the shared socket has the address %s, but %s is reached from %s: use a socket for each connection (sockets: own)",
-			s.sock.sharedAddr, remote, local)
+		// A socket is bound to one local address, and the route to remote starts from another.
+		return nil, false, fmt.Errorf("the shared socket has the address %s, but %s is reached from %s: "+
+			"use a socket for each connection (sockets: own)", s.sock.sharedAddr, remote, local)
 	}
 	s.sock.users++
 	return s.sock, opened, nil
+}
+
+// openLocked opens s.sock on the local address. The caller must hold s.mu.
+func (s *SharedSocket) openLocked(local string, cfg Config) error {
+	sock, err := openSocket(local, cfg)
+	if err != nil {
+		return err
+	}
+	sock.shared = true
+	sock.sharedAddr = local
+	s.sock = sock
+	return nil
 }
 
 // release drops one reference to the socket, and closes the socket if no references remain.
@@ -56,7 +64,9 @@ func (s *SharedSocket) release(sock *socket) error {
 		s.sock = nil
 	}
 	s.mu.Unlock()
+
 	if last {
+		// Closing waits for quic-go's goroutines, so it happens outside the lock.
 		return sock.close()
 	}
 	return nil

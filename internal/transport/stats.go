@@ -2,42 +2,21 @@ package transport
 
 import "time"
 
-// SocketInfo describes a UDP socket as the kernel actually configured it, which may differ from the
-// requested Config.
-type SocketInfo struct {
-	// SendBufferGranted and RecvBufferGranted are the usable buffer sizes in bytes, or -1 if unknown.
-	// On Linux they are half the values that the kernel reports.
-	SendBufferGranted int `json:"send_buffer_granted"`
-	RecvBufferGranted int `json:"recv_buffer_granted"`
-	// Warnings describe requested settings that could not be applied, and possible remedies.
-	Warnings []string `json:"warnings,omitempty"`
-	// GSO reports whether a send call may carry several packets (UDP_SEGMENT). It is nil if unknown.
-	GSO *bool `json:"gso"`
-	// GRO reports whether the kernel may merge received packets (UDP_GRO). It is nil if unknown.
-	GRO *bool `json:"gro"`
-	// RecvGateBytes is the threshold of the receive gate, which pauses reading while a connection has
-	// more than this many bytes in quic-go's receive queue. It is 0 if there is no gate.
-	RecvGateBytes int64 `json:"recv_gate_bytes"`
-	// Shared is true if several connections may use the socket.
-	Shared bool `json:"shared"`
-	// Reads counts the wake-ups of the goroutine that reads the socket. Nil if they are not counted.
-	Reads *Wakeups `json:"reads,omitempty"`
-	// Gate counts the waits of the receive gate. Nil if there is no gate.
-	Gate *RecvGateStats `json:"gate,omitempty"`
-	// Unavailable maps the JSON name of each null or -1 field to the reason why the value is missing.
-	Unavailable map[string]string `json:"unavailable,omitempty"`
-}
-
 // ConnStats is a snapshot of a connection's statistics. Counters are cumulative since the connection
-// began. A nil pointer means that the value is not available; Unavailable gives the reason.
+// began.
+//
+// The values have two sources. Those from quic-go are always present. Those that this package counts
+// at the UDP socket may be missing, for example on a simulated network. A missing value is nil, and
+// Unavailable gives the reason.
 type ConnStats struct {
-	At     time.Time `json:"at"`
+	At     time.Time `json:"at"`   // when the snapshot was taken
 	ID     string    `json:"id"`   // unique in the process
 	Pair   string    `json:"pair"` // unique identifier shared by both endpoints of the connection
 	Role   string    `json:"role"` // Config.Role, such as "broker"
 	Local  string    `json:"local"`
 	Remote string    `json:"remote"`
-	Closed bool      `json:"closed"`
+
+	Closed bool `json:"closed"`
 	// CloseReason is the error that ended the connection. Empty while it is open.
 	CloseReason string `json:"close_reason,omitempty"`
 	// NoProgress reports whether the connection was closed because its full-size packets did not reach
@@ -64,8 +43,9 @@ type ConnStats struct {
 	BytesReceived   uint64 `json:"bytes_received"`
 	BytesLost       uint64 `json:"bytes_lost"`
 
-	// SendCalls counts successful send system calls, and DatagramsSent the datagrams they carried.
-	// SendErrors counts failed calls, which quic-go does not report, by error name, such as EMSGSIZE.
+	// Send counters from the socket. SendCalls counts successful system calls, and DatagramsSent the
+	// datagrams they carried. SendErrors counts failed calls by error name, such as EMSGSIZE; quic-go
+	// does not report those.
 	DatagramsSent *uint64           `json:"datagrams_sent"`
 	SendCalls     *uint64           `json:"send_calls"`
 	SendErrors    map[string]uint64 `json:"send_errors,omitempty"`
@@ -73,9 +53,9 @@ type ConnStats struct {
 	// handshake.
 	Sending *SendStats `json:"sending"`
 
-	// DatagramsReceived and BytesHandedOver count the datagrams and bytes read from the socket for this
-	// peer and passed to quic-go. They include packets that quic-go then dropped because its 256-packet
-	// queue was full; see ReceiveQueueBytes.
+	// Receive counters from the socket: the datagrams and bytes that were read for this peer and passed
+	// to quic-go. They include packets that quic-go then dropped because its 256-packet queue was full;
+	// see ReceiveQueueBytes.
 	DatagramsReceived *uint64 `json:"datagrams_received"`
 	BytesHandedOver   *uint64 `json:"bytes_handed_over"`
 

@@ -14,32 +14,44 @@ import (
 // This file holds the Linux-specific socket calls: buffer sizes, segmentation offload and ICMP errors.
 // sys_other.go has the fallbacks for other systems.
 
+// What this system can report.
+const (
+	// receiveCounted is true if quic-go reads through countedConn.ReadBatch, which counts the datagrams.
+	receiveCounted = true
+	// whyNoBufferSize is the reason why getBuffer is unsupported, or "" if it works.
+	whyNoBufferSize = ""
+)
+
 // setBuffer sets the size of a socket's send or receive buffer. If force is set, the system's limit is
 // bypassed.
 func setBuffer(raw syscall.RawConn, d bufferDirection, bytes int, force bool) error {
-	plain, forced := unix.SO_RCVBUF, unix.SO_RCVBUFFORCE
-	if d == sendBuffer {
-		plain, forced = unix.SO_SNDBUF, unix.SO_SNDBUFFORCE
-	}
+	option := d.sizeOption()
 	if force {
-		return setOption(raw, unix.SOL_SOCKET, forced, bytes)
+		option = d.forcedSizeOption()
 	}
-	return setOption(raw, unix.SOL_SOCKET, plain, bytes)
+	return setOption(raw, unix.SOL_SOCKET, option, bytes)
 }
 
 // getBuffer returns the usable buffer size. Linux reports twice that size, to account for its own
 // overhead.
 func getBuffer(raw syscall.RawConn, d bufferDirection) (int, error) {
-	option := unix.SO_RCVBUF
-	if d == sendBuffer {
-		option = unix.SO_SNDBUF
-	}
-	doubled, err := getOption(raw, unix.SOL_SOCKET, option)
+	doubled, err := getOption(raw, unix.SOL_SOCKET, d.sizeOption())
 	return doubled / 2, err
 }
 
-// whyNoBufferSize is the reason why getBuffer is unsupported. It is empty because getBuffer works on Linux.
-const whyNoBufferSize = ""
+func (d bufferDirection) sizeOption() int {
+	if d == sendBuffer {
+		return unix.SO_SNDBUF
+	}
+	return unix.SO_RCVBUF
+}
+
+func (d bufferDirection) forcedSizeOption() int {
+	if d == sendBuffer {
+		return unix.SO_SNDBUFFORCE
+	}
+	return unix.SO_RCVBUFFORCE
+}
 
 // limitName returns the sysctl that limits the buffer.
 func (d bufferDirection) limitName() string {
@@ -49,9 +61,11 @@ func (d bufferDirection) limitName() string {
 	return "net.core.rmem_max"
 }
 
-// probeGSO reports whether quic-go will use segmentation offload (GSO) on the socket; gso is nil if
-// that cannot be determined. If gso is nil or false, why gives the reason, with "" meaning that the
-// kernel lacks support.
+// probeGSO predicts whether quic-go will use segmentation offload (GSO) on the socket. It returns
+//   - true if it will;
+//   - false and a reason if GSO is turned off;
+//   - false and "" if the kernel lacks support;
+//   - nil and a reason if the answer is unknown.
 func probeGSO(raw syscall.RawConn) (gso *bool, why string) {
 	if off, err := strconv.ParseBool(os.Getenv("QUIC_GO_DISABLE_GSO")); err == nil && off {
 		return new(false), "QUIC_GO_DISABLE_GSO is set"
@@ -60,13 +74,21 @@ func probeGSO(raw syscall.RawConn) (gso *bool, why string) {
 	if err := unix.Uname(&uname); err != nil {
 		return nil, "uname: " + err.Error()
 	}
-	const minKernelMajor = 5 // quic-go does not use GSO on older kernels
-	major, _, _ := strings.Cut(unix.ByteSliceToString(uname.Release[:]), ".")
-	if n, err := strconv.Atoi(major); err != nil || n < minKernelMajor {
+	if !kernelAllowsGSO(unix.ByteSliceToString(uname.Release[:])) {
 		return new(false), ""
 	}
 	_, err := getOption(raw, unix.IPPROTO_UDP, unix.UDP_SEGMENT)
-	return new(err == nil), ""
+	supported := err == nil
+	return &supported, ""
+}
+
+// kernelAllowsGSO reports whether a kernel release, such as "6.1.0-18-amd64", is recent enough for
+// quic-go to use GSO.
+func kernelAllowsGSO(release string) bool {
+	const minMajor = 5
+	majorText, _, _ := strings.Cut(release, ".")
+	major, err := strconv.Atoi(majorText)
+	return err == nil && major >= minMajor
 }
 
 // segmentSize returns the datagram size (UDP_SEGMENT) in a send call's control messages, or 0 if there
@@ -78,16 +100,14 @@ func segmentSize(oob []byte) int {
 		if err != nil {
 			return 0
 		}
-		if header.Level == unix.IPPROTO_UDP && header.Type == unix.UDP_SEGMENT && len(data) >= 2 {
+		isSegmentSize := header.Level == unix.IPPROTO_UDP && header.Type == unix.UDP_SEGMENT
+		if isSegmentSize && len(data) >= 2 {
 			return int(binary.NativeEndian.Uint16(data))
 		}
 		oob = rest
 	}
 	return 0
 }
-
-// receiveCounted reports whether quic-go reads through countedConn.ReadBatch, which counts the datagrams.
-const receiveCounted = true
 
 // reportICMP turns the reporting of ICMP errors on or off. Turning it off also discards errors that
 // have not been read.
@@ -101,11 +121,13 @@ func reportICMP(raw syscall.RawConn, on bool) {
 	_ = setOption(raw, unix.IPPROTO_IPV6, unix.IPV6_RECVERR, value)
 }
 
+var temporaryICMPErrors = []syscall.Errno{
+	unix.EHOSTUNREACH, unix.ENETUNREACH, unix.EMSGSIZE, unix.EPROTO, unix.EHOSTDOWN,
+}
+
 // temporaryICMP reports whether a read failed because of an ICMP error that may be temporary.
 func temporaryICMP(err error) bool {
-	for _, errno := range []syscall.Errno{
-		unix.EHOSTUNREACH, unix.ENETUNREACH, unix.EMSGSIZE, unix.EPROTO, unix.EHOSTDOWN,
-	} {
+	for _, errno := range temporaryICMPErrors {
 		if errors.Is(err, errno) {
 			return true
 		}
@@ -127,7 +149,9 @@ func errnoName(err error) string {
 
 func setOption(raw syscall.RawConn, level, option, value int) error {
 	var err error
-	controlErr := raw.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), level, option, value) })
+	controlErr := raw.Control(func(fd uintptr) {
+		err = unix.SetsockoptInt(int(fd), level, option, value)
+	})
 	if controlErr != nil {
 		return controlErr
 	}
@@ -135,7 +159,9 @@ func setOption(raw syscall.RawConn, level, option, value int) error {
 }
 
 func getOption(raw syscall.RawConn, level, option int) (value int, err error) {
-	controlErr := raw.Control(func(fd uintptr) { value, err = unix.GetsockoptInt(int(fd), level, option) })
+	controlErr := raw.Control(func(fd uintptr) {
+		value, err = unix.GetsockoptInt(int(fd), level, option)
+	})
 	if controlErr != nil {
 		return 0, controlErr
 	}

@@ -21,114 +21,46 @@ type Timeline struct {
 	Final ConnStats `json:"final"`
 }
 
-// timeline is the compact, mutable form of a Timeline. Its fields are guarded by Monitor.mu.
+// timeline is what a Monitor stores for one connection, and converts to a Timeline on request. Its
+// fields are guarded by Monitor.mu.
 type timeline struct {
-	conn     *Conn  // nil after the connection has ended
-	seq      uint64 // creation order within the monitor
-	began    time.Time
+	conn  *Conn  // nil after the connection has ended
+	seq   uint64 // creation order within the monitor
+	began time.Time
+
 	interval time.Duration // changed only by the connection's goroutine
 	samples  []sample
 
-	lastCounts   ConnStats // latest snapshot that included the socket's counters
+	lastCounts ConnStats // latest snapshot that included the socket's counters, for Totals
+
+	// Set by Monitor.Mark.
 	marked       *ConnStats
 	socketMarked *SocketInfo
-	final        ConnStats  // set when the connection ends
-	socket       SocketInfo // set when the connection ends
+
+	// Set when the connection ends.
+	final  ConnStats
+	socket SocketInfo
 }
 
 const maxSamples = 2048
 
-// add appends a sample. If the timeline is full, add first drops every other sample and doubles the
-// interval.
+// add appends a sample, making room for it if the timeline is full.
 func (t *timeline) add(s ConnStats) {
 	if len(t.samples) >= maxSamples {
-		kept := t.samples[:0]
-		// Keeping the even indexes drops the newest sample, so s also follows at twice the old interval.
-		for i := 0; i < len(t.samples); i += 2 {
-			kept = append(kept, t.samples[i])
-		}
-		clear(t.samples[len(kept):])
-		t.samples = kept
-		t.interval *= 2
+		t.halveResolution()
 	}
 	t.samples = append(t.samples, t.compact(s))
 }
 
-// withLastCounts returns s with missing send counters replaced by their last known values, so that
-// totals never decrease. The counters go missing when the socket can no longer attribute datagrams to
-// this connection.
-func (t *timeline) withLastCounts(s ConnStats) ConnStats {
-	if s.SendCalls != nil {
-		t.lastCounts = s
-		return s
+// halveResolution drops every other sample and doubles the interval. The newest sample is among those
+// dropped, so the spacing stays even: of samples at 0, 1, 2 and 3 s, those at 0 and 2 s remain, and
+// the one being added is at 4 s.
+func (t *timeline) halveResolution() {
+	kept := t.samples[:0]
+	for i := 0; i < len(t.samples); i += 2 {
+		kept = append(kept, t.samples[i])
 	}
-	last := t.lastCounts
-	s.DatagramsSent, s.SendCalls, s.SendErrors = last.DatagramsSent, last.SendCalls, last.SendErrors
-	return s
-}
-
-// A sample is a ConnStats without the fields that never change. Including referenced data, it takes 190
-// bytes instead of 400.
-type sample struct {
-	offset                                    time.Duration // offset from timeline.began
-	cwnd                                      int64
-	rttMin, rttSmoothed, rttLatest            time.Duration
-	packetsSent, packetsReceived, packetsLost uint64
-	bytesSent, bytesReceived, bytesLost       uint64
-	sendErrors                                map[string]uint64
-	sending                                   *SendStats
-	held                                      *Held
-
-	// Socket counters. The two flags stand in for the nil pointers of ConnStats.
-	datagramsSent, sendCalls           uint64
-	datagramsReceived, bytesHandedOver uint64
-	sentKnown, receivedKnown           bool
-	mtu                                int32 // 0 if unknown
-}
-
-// compact converts a snapshot to its stored form.
-func (t *timeline) compact(s ConnStats) sample {
-	c := sample{
-		offset: s.At.Sub(t.began), cwnd: s.CwndBytes,
-		rttMin: s.RTTMin, rttSmoothed: s.RTTSmoothed, rttLatest: s.RTTLatest,
-		packetsSent: s.PacketsSent, packetsReceived: s.PacketsReceived, packetsLost: s.PacketsLost,
-		bytesSent: s.BytesSent, bytesReceived: s.BytesReceived, bytesLost: s.BytesLost,
-		sendErrors: s.SendErrors, sending: s.Sending, held: s.Held,
-	}
-	if s.MTUBytes != nil {
-		c.mtu = int32(*s.MTUBytes)
-	}
-	if s.DatagramsSent != nil {
-		c.sentKnown = true
-		c.datagramsSent, c.sendCalls = *s.DatagramsSent, *s.SendCalls
-	}
-	if s.DatagramsReceived != nil {
-		c.receivedKnown = true
-		c.datagramsReceived, c.bytesHandedOver = *s.DatagramsReceived, *s.BytesHandedOver
-	}
-	return c
-}
-
-// expand is the reverse of compact. The fields that never change come from final.
-func (t *timeline) expand(c sample, final ConnStats) ConnStats {
-	s := ConnStats{
-		At: t.began.Add(c.offset), CwndBytes: c.cwnd,
-		RTTMin: c.rttMin, RTTSmoothed: c.rttSmoothed, RTTLatest: c.rttLatest,
-		PacketsSent: c.packetsSent, PacketsReceived: c.packetsReceived, PacketsLost: c.packetsLost,
-		BytesSent: c.bytesSent, BytesReceived: c.bytesReceived, BytesLost: c.bytesLost,
-		SendErrors: c.sendErrors, Sending: c.sending, Held: c.held,
-
-		ID: final.ID, Pair: final.Pair, Role: final.Role, Local: final.Local, Remote: final.Remote,
-		SharedSocket: final.SharedSocket, Unavailable: final.Unavailable,
-	}
-	if c.mtu > 0 {
-		s.MTUBytes = new(int(c.mtu))
-	}
-	if c.sentKnown {
-		s.DatagramsSent, s.SendCalls = new(c.datagramsSent), new(c.sendCalls)
-	}
-	if c.receivedKnown {
-		s.DatagramsReceived, s.BytesHandedOver = new(c.datagramsReceived), new(c.bytesHandedOver)
-	}
-	return s
+	clear(t.samples[len(kept):])
+	t.samples = kept
+	t.interval *= 2
 }

@@ -2,18 +2,13 @@ package transport
 
 import (
 	"bytes"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/hex"
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"time"
 )
@@ -67,6 +62,18 @@ func ClientTLS(o ClientTLSOptions) (*tls.Config, error) {
 	return conf, nil
 }
 
+// checkTLS rejects configurations with which every handshake would fail, giving a clearer error than
+// the handshake would.
+func checkTLS(conf *tls.Config) error {
+	if conf == nil {
+		return errors.New("no TLS configuration: QUIC needs one")
+	}
+	if len(conf.NextProtos) > 0 {
+		return fmt.Errorf("TLS configuration offers the protocols %q: Felix uses no ALPN", conf.NextProtos)
+	}
+	return nil
+}
+
 // A PinError reports that the server's certificate does not match ClientTLSOptions.PinSHA256.
 type PinError struct {
 	Got, Want string // SHA-256 in hex; Got is "absent" if the server sent no certificate
@@ -76,8 +83,10 @@ func (e *PinError) Error() string {
 	return fmt.Sprintf("its SHA-256 is %s, but the pinned one is %s", e.Got, e.Want)
 }
 
+// parsePin decodes ClientTLSOptions.PinSHA256.
 func parsePin(pin string) ([]byte, error) {
-	sum, err := hex.DecodeString(strings.ReplaceAll(strings.TrimSpace(pin), ":", ""))
+	digits := strings.ReplaceAll(strings.TrimSpace(pin), ":", "")
+	sum, err := hex.DecodeString(digits)
 	if err != nil || len(sum) != sha256.Size {
 		return nil, fmt.Errorf("pinned digest %q: want the SHA-256 of a certificate, %d hex digits",
 			pin, 2*sha256.Size)
@@ -106,65 +115,23 @@ func verifyPin(state tls.ConnectionState, want []byte, now time.Time) error {
 // PinSHA256 returns the SHA-256 of the first certificate in certPEM, for
 // ClientTLSOptions.PinSHA256. It skips other PEM blocks, such as keys.
 func PinSHA256(certPEM []byte) (string, error) {
-	for {
-		var block *pem.Block
-		if block, certPEM = pem.Decode(certPEM); block == nil {
-			return "", errors.New("certificate to pin: no certificate in PEM form found")
-		}
-		if block.Type != "CERTIFICATE" {
-			continue
-		}
-		if _, err := x509.ParseCertificate(block.Bytes); err != nil {
-			return "", fmt.Errorf("certificate to pin: %w", err)
-		}
-		sum := sha256.Sum256(block.Bytes)
-		return hex.EncodeToString(sum[:]), nil
+	der, found := firstCertificate(certPEM)
+	if !found {
+		return "", errors.New("certificate to pin: no certificate in PEM form found")
 	}
+	if _, err := x509.ParseCertificate(der); err != nil {
+		return "", fmt.Errorf("certificate to pin: %w", err)
+	}
+	sum := sha256.Sum256(der)
+	return hex.EncodeToString(sum[:]), nil
 }
 
-// checkTLS rejects configurations with which every handshake would fail, giving a clearer error than
-// the handshake would.
-func checkTLS(conf *tls.Config) error {
-	if conf == nil {
-		return errors.New("no TLS configuration: QUIC needs one")
+// firstCertificate returns the contents of the first CERTIFICATE block in PEM data.
+func firstCertificate(data []byte) (der []byte, found bool) {
+	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			return block.Bytes, true
+		}
 	}
-	if len(conf.NextProtos) > 0 {
-		return fmt.Errorf("TLS configuration offers the protocols %q: Felix uses no ALPN", conf.NextProtos)
-	}
-	return nil
-}
-
-const developmentValidity = 365 * 24 * time.Hour
-
-// DevelopmentCertificate creates a PEM-encoded self-signed certificate and key for localhost,
-// 127.0.0.1, ::1 and extraIPs. The certificate is valid from one hour before now until one year after
-// now.
-func DevelopmentCertificate(now time.Time, extraIPs ...net.IP) (certPEM, keyPEM []byte, err error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, nil, fmt.Errorf("make development key: %w", err)
-	}
-	template := &x509.Certificate{ // CreateCertificate chooses a random serial number
-		Subject:     pkix.Name{CommonName: "felix development"},
-		NotBefore:   now.Add(-time.Hour),
-		NotAfter:    now.Add(developmentValidity),
-		KeyUsage:    x509.KeyUsageDigitalSignature,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-		// IsCA stays false, because other TLS libraries reject a CA certificate as a server
-		// certificate. This also keeps a stolen key from signing other certificates.
-		BasicConstraintsValid: true,
-		DNSNames:              []string{"localhost"},
-		IPAddresses:           append([]net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback}, extraIPs...),
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
-	if err != nil {
-		return nil, nil, fmt.Errorf("make development certificate: %w", err)
-	}
-	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return nil, nil, fmt.Errorf("encode development key: %w", err)
-	}
-	certPEM = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-	keyPEM = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})
-	return certPEM, keyPEM, nil
+	return nil, false
 }

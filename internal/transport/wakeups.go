@@ -27,21 +27,24 @@ func (w *Wakeups) Record(items, bytes uint64) {
 	w.BytesHist[bucketOf(bytes)]++
 }
 
-// WakeupWork is the running total for one wake-up, for goroutines that receive items one at a time. See
-// Wakeups.AddItem.
+// WakeupWork is the work done so far in one wake-up. See Wakeups.AddItem.
 type WakeupWork struct{ items, bytes uint64 }
 
-// AddItem adds one item to a wake-up that was started with Record(0, 0). It updates current, the
-// wake-up's running total, which must be zero before the first item.
+// AddItem adds one item to the current wake-up. It is for goroutines that receive items one at a time,
+// and so do not know the totals when they wake up:
+//
+//	w.Record(0, 0) // on waking up
+//	var current WakeupWork
+//	w.AddItem(&current, size) // for each item
+//
+// After every call, w is as if Record had been called with the totals so far.
 func (w *Wakeups) AddItem(current *WakeupWork, bytes uint64) {
 	w.Items++
 	w.Bytes += bytes
-	w.ItemsHist[bucketOf(current.items)]-- // the wake-up moves to the bucket of its new total
-	w.BytesHist[bucketOf(current.bytes)]--
+	w.ItemsHist.move(current.items, current.items+1)
+	w.BytesHist.move(current.bytes, current.bytes+bytes)
 	current.items++
 	current.bytes += bytes
-	w.ItemsHist[bucketOf(current.items)]++
-	w.BytesHist[bucketOf(current.bytes)]++
 }
 
 // Add adds the counts of v.
@@ -71,7 +74,17 @@ func (w *Wakeups) Sub(v Wakeups) {
 // larger amounts.
 type WorkHistogram [32]uint64
 
-func bucketOf(amount uint64) int { return min(bits.Len64(amount), len(WorkHistogram{})-1) }
+// bucketOf returns the index of the bucket for an amount: 0 for 0, 1 for 1, 2 for 2 and 3, and so on.
+func bucketOf(amount uint64) int {
+	const lastBucket = len(WorkHistogram{}) - 1
+	return min(bits.Len64(amount), lastBucket)
+}
+
+// move recounts one wake-up whose amount of work has changed.
+func (h *WorkHistogram) move(oldAmount, newAmount uint64) {
+	h[bucketOf(oldAmount)]--
+	h[bucketOf(newAmount)]++
+}
 
 // Buckets returns {lower bound, number of wake-ups} for each non-empty bucket.
 func (h *WorkHistogram) Buckets() [][2]int64 {

@@ -164,13 +164,13 @@ func TestWatchdogSigns(t *testing.T) {
 		got := false
 		for _, k := range tt.ticks {
 			s.at = s.at.Add(w.interval())
-			s.packets += uint64(k.full + k.acks)
-			s.bytes += uint64(k.full*size + k.acks*60)
-			s.received += uint64(k.heard)
+			s.sentPackets += uint64(k.full + k.acks)
+			s.sentBytes += uint64(k.full*size + k.acks*60)
+			s.receivedPackets += uint64(k.heard)
 			s.lostPackets += uint64(k.lost)
 			s.lostBytes += uint64(k.lost * size)
 			if k.acked {
-				s.rtt[0]++
+				s.rtt.latest++
 			}
 			got = got || w.addSample(s)
 		}

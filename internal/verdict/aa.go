@@ -2,56 +2,56 @@ package verdict
 
 import (
 	"fmt"
+	"math"
 
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 )
 
-// AAResult is the result of an A/A run, which checks the regression gate itself. Base and head, normally the old and the
-// new version, are the same build, so every failed gate is a false alarm.
+// AAResult is the result of an A/A run, which checks the regression gate itself. Base and head,
+// normally the old and the new version, are the same build, so every failed gate is a false alarm.
 type AAResult struct {
 	Gates      []Verdict `json:"gates"`       // consecutive gates, each on separate pairs of trials
 	Judged     int       `json:"judged"`      // number of gates whose outcome is not CannotJudge
 	FalseFails int       `json:"false_fails"` // number of gates that failed
 	Rate       Rate      `json:"rate"`        // FalseFails / Judged, with its exact 95 % confidence interval
 
-	Floors     []MetricNoise `json:"floors"`      // one per cell and metric
-	NoiseFloor NoiseFloor    `json:"noise_floor"` // for Spec.NoiseFloor: each SD of Floors, and the maximum per metric
+	// Floors holds the measured noise, one entry per cell and metric.
+	Floors []MetricNoise `json:"floors"`
+	// NoiseFloor holds the same noise in the form that Spec.NoiseFloor takes: the SD of each entry, and
+	// for each metric its largest SD.
+	NoiseFloor NoiseFloor `json:"noise_floor"`
 
 	Outcome Outcome  `json:"outcome"` // fail if any gate failed, pass if all passed
 	Reasons []string `json:"reasons"`
 }
 
-// MetricNoise describes how much a metric differs between two back-to-back trials (a pair) of the same build.
+// MetricNoise describes how much a metric differs within a pair: two back-to-back trials of one build.
 type MetricNoise struct {
 	Cell   string           `json:"cell"` // name of the benchmark case
 	Metric runrecord.Metric `json:"metric"`
 	N      int              `json:"n"`     // number of pairs
 	SD     Number           `json:"sd"`    // standard deviation of log(head/base)
-	Ratio  Number           `json:"ratio"` // head/base, which would be 1 without noise; Low and High are its interval
-	Low    Number           `json:"low"`
+	Ratio  Number           `json:"ratio"` // head/base, which would be 1 without noise
+	Low    Number           `json:"low"`   // Low and High bound the confidence interval of Ratio
 	High   Number           `json:"high"`
 }
 
-// AA measures the noise on this machine and how often the gate raises a false alarm. Base and head of every pair must be
-// the same build.
+// AA measures the noise on this machine and how often the gate raises a false alarm. Base and head of
+// every pair must be the same build.
 //
-// It splits the pairs into as many full-length gates as possible, and at least one. Leftover pairs still count towards the
-// noise floor. AA ignores spec.NoiseFloor, because it measures a new floor, and spec.Waivers, because nothing got worse.
+// It splits the pairs into as many full-length gates as possible, and at least one. For example, if
+// the last look needs 30 pairs, 70 pairs make two gates. The other 10 still count towards the noise.
 func AA(spec Spec, cells []Cell) AAResult {
-	spec.NoiseFloor, spec.Waivers = nil, nil
+	spec.NoiseFloor = nil // AA measures a new floor
+	spec.Waivers = nil    // nothing got worse
 	resolved, v, err := newVerdict(spec)
 	if err != nil {
 		return AAResult{Outcome: CannotJudge, Reasons: v.Reasons}
 	}
 	r := AAResult{NoiseFloor: NoiseFloor{}}
 	pairsPerGate := resolved.Looks[len(resolved.Looks)-1]
-	pairs := completePairs(cells)
-	for i := range max(1, pairs/pairsPerGate) {
-		gateCells := cells
-		if pairs > pairsPerGate {
-			gateCells = slicePairs(cells, i*pairsPerGate, (i+1)*pairsPerGate)
-		}
+	for _, gateCells := range splitIntoGates(cells, pairsPerGate) {
 		r.Gates = append(r.Gates, Gate(spec, gateCells))
 	}
 	r.countOutcomes()
@@ -59,50 +59,63 @@ func AA(spec Spec, cells []Cell) AAResult {
 	return r
 }
 
+// splitIntoGates returns the cells for each gate. If there are no more pairs than one gate needs, that
+// gate gets the cells unchanged.
+func splitIntoGates(cells []Cell, pairsPerGate int) [][]Cell {
+	pairs := completePairs(cells)
+	if pairs <= pairsPerGate {
+		return [][]Cell{cells}
+	}
+	var gates [][]Cell
+	for from := 0; from+pairsPerGate <= pairs; from += pairsPerGate {
+		gates = append(gates, slicePairs(cells, from, from+pairsPerGate))
+	}
+	return gates
+}
+
 // slicePairs returns copies of the cells that hold only the complete pairs in the index range [from, to).
 func slicePairs(cells []Cell, from, to int) []Cell {
-	var out []Cell
-	for i := range cells {
-		c := cells[i]
-		all := c.complete()
-		c.Pairs = nil
-		for k := from; k < min(to, len(all)); k++ {
-			c.Pairs = append(c.Pairs, *all[k])
+	var sliced []Cell
+	for _, cell := range cells {
+		complete := cell.complete()
+		cell.Pairs = nil
+		for i := from; i < min(to, len(complete)); i++ {
+			cell.Pairs = append(cell.Pairs, *complete[i])
 		}
-		out = append(out, c)
+		sliced = append(sliced, cell)
 	}
-	return out
+	return sliced
 }
 
 // countOutcomes tallies the outcomes of the gates and derives the overall outcome.
 func (r *AAResult) countOutcomes() {
-	passed := 0
+	var passed, unjudged int
 	for i := range r.Gates {
-		g := &r.Gates[i]
-		if g.Outcome != CannotJudge {
-			r.Judged++
-		}
-		switch g.Outcome {
-		case Fail:
-			r.FalseFails++
+		gate := &r.Gates[i]
+		switch gate.Outcome {
 		case Pass:
 			passed++
-		default:
-			r.Reasons = append(r.Reasons, g.Reasons...)
+		case Fail:
+			r.FalseFails++
+		case CannotJudge:
+			unjudged++
+			r.Reasons = append(r.Reasons, gate.Reasons...)
+		default: // inconclusive
+			r.Reasons = append(r.Reasons, gate.Reasons...)
 		}
 	}
+	r.Judged = len(r.Gates) - unjudged
 	r.Rate = rateOf(r.FalseFails, r.Judged)
+
 	switch {
-	case r.Judged == 0:
-		r.Outcome = CannotJudge
 	case r.FalseFails > 0:
 		r.Outcome = Fail
-		r.Reasons = append(r.Reasons, fmt.Sprintf("%d of %d gates failed although base and head are the same build",
-			r.FalseFails, r.Judged))
+		r.Reasons = append(r.Reasons, fmt.Sprintf(
+			"%d of %d gates failed although base and head are the same build", r.FalseFails, r.Judged))
+	case unjudged > 0: // no gate failed, but one that could not be judged might have
+		r.Outcome = CannotJudge
 	case passed == len(r.Gates):
 		r.Outcome = Pass
-	case r.Judged < len(r.Gates): // no gate failed, but one that could not be judged might have
-		r.Outcome = CannotJudge
 	default:
 		r.Outcome = Inconclusive
 	}
@@ -111,17 +124,25 @@ func (r *AAResult) countOutcomes() {
 // measureNoise fills r.Floors and r.NoiseFloor from all pairs.
 func (r *AAResult) measureNoise(s *Spec, cells []Cell) {
 	for i := range cells {
-		e := s.examine(&cells[i], allPairs)
-		for _, m := range e.gated {
-			values := valuesOf(&e, m)
+		examined := s.examine(&cells[i], allPairs)
+		for _, metric := range examined.gated {
+			values := valuesOf(&examined, metric)
 			sd := stat.StandardDeviation(values.changes)
-			noise := MetricNoise{Cell: values.cell, Metric: m, N: len(values.changes), SD: Number(sd)}
-			noise.Ratio, noise.Low, noise.High, _ = values.ratio()
-			r.Floors = append(r.Floors, noise)
-			if sd >= 0 { // sd is NaN with fewer than two pairs
-				r.NoiseFloor[CellMetric(values.cell, m)] = sd
-				r.NoiseFloor[string(m)] = max(sd, r.NoiseFloor[string(m)])
+			ratio, low, high, _ := values.ratio()
+			r.Floors = append(r.Floors, MetricNoise{
+				Cell:   values.cell,
+				Metric: metric,
+				N:      len(values.changes),
+				SD:     Number(sd),
+				Ratio:  ratio,
+				Low:    low,
+				High:   high,
+			})
+			if math.IsNaN(sd) { // fewer than two pairs
+				continue
 			}
+			r.NoiseFloor[CellMetric(values.cell, metric)] = sd
+			r.NoiseFloor[string(metric)] = max(sd, r.NoiseFloor[string(metric)])
 		}
 	}
 }

@@ -5,196 +5,203 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"felix/internal/runrecord"
-	"felix/internal/workload"
 )
 
-// This file checks that a comparison is fair before any statistics are computed. The two arms, base (the old version) and
-// head (the new version), must have run the same cells (benchmark cases) on the same host, with comparable builds.
+// This file checks that a comparison is fair before any statistics are computed. It has two arms: base,
+// the old version, and head, the new one. Both must have run the same benchmark cases, called cells, on
+// the same host and with comparable builds.
 
-// sharedCells returns the cells in which both arms have trials. Any other cell is an error, or only a note if
-// s.AllowMissing names the cell.
+// sharedCells returns the cells in which both arms have trials. Any other cell is an error, or only a
+// note if s.AllowMissing names the cell.
 func (s *Spec) sharedCells(cells []Cell) (shared []*Cell, notes []string, err error) {
 	var unshared []string
-	names := map[string]bool{}
+	seen := map[string]bool{}
 	for i := range cells {
 		c := &cells[i]
-		if names[c.Name] {
+		if seen[c.Name] {
 			return nil, nil, fmt.Errorf("cell %q occurs twice", c.Name)
 		}
-		names[c.Name] = true
-		text := ""
-		switch inBase, inHead := c.hasTrials(); {
-		case inBase && inHead:
+		seen[c.Name] = true
+
+		switch problem := whyUnshared(c); {
+		case problem == "":
 			shared = append(shared, c)
-			continue
-		case inBase:
-			text = fmt.Sprintf("%q only in base", c.Name)
-		case inHead:
-			text = fmt.Sprintf("%q only in head", c.Name)
+		case slices.Contains(s.AllowMissing, c.Name):
+			notes = append(notes, "not judged: cell "+problem+" (allowed by allow_missing)")
 		default:
-			text = fmt.Sprintf("%q in neither arm", c.Name)
-		}
-		if slices.Contains(s.AllowMissing, c.Name) {
-			notes = append(notes, "not judged: cell "+text+" (allowed by allow_missing)")
-		} else {
-			unshared = append(unshared, text)
+			unshared = append(unshared, problem)
 		}
 	}
-	switch {
-	case len(unshared) > 0:
-		return nil, notes, fmt.Errorf("base and head have different cells: %s; to leave a cell out, name it in allow_missing",
-			strings.Join(unshared, ", "))
-	case len(shared) == 0:
+	if len(unshared) > 0 {
+		return nil, notes, fmt.Errorf("base and head have different cells: %s; "+
+			"to leave a cell out, name it in allow_missing", strings.Join(unshared, ", "))
+	}
+	if len(shared) == 0 {
 		return nil, notes, errors.New("no cells: nothing was measured")
 	}
 	return shared, notes, nil
 }
 
-// armTrial is one valid benchmark run, labelled with its cell and arm. The matching run of the other arm may be invalid.
-type armTrial struct {
-	cell  string
-	gated []runrecord.Metric // the metrics that the gate judges in this cell
-	arm   string
-	*runrecord.Record
+// whyUnshared says which arm has trials in the cell, or returns "" if both have.
+func whyUnshared(c *Cell) string {
+	inBase, inHead := c.hasTrials()
+	switch {
+	case inBase && inHead:
+		return ""
+	case inBase:
+		return fmt.Sprintf("%q only in base", c.Name)
+	case inHead:
+		return fmt.Sprintf("%q only in head", c.Name)
+	}
+	return fmt.Sprintf("%q in neither arm", c.Name)
 }
 
+// armTrial is one valid benchmark run, labelled with its cell and arm.
+type armTrial struct {
+	*runrecord.Record
+	arm   string
+	cell  string
+	gated []runrecord.Metric // the metrics that the gate judges in this cell
+}
+
+// validTrials returns every valid trial, even if the other trial of its pair is invalid.
 func validTrials(cells []examinedCell) []armTrial {
-	var out []armTrial
+	var trials []armTrial
 	for _, e := range cells {
 		for _, p := range e.pairs {
 			if isValid(p.Base) {
-				out = append(out, armTrial{e.cell.Name, e.gated, Base, p.Base})
+				trials = append(trials, armTrial{Record: p.Base, arm: Base, cell: e.cell.Name, gated: e.gated})
 			}
 			if isValid(p.Head) {
-				out = append(out, armTrial{e.cell.Name, e.gated, Head, p.Head})
+				trials = append(trials, armTrial{Record: p.Head, arm: Head, cell: e.cell.Name, gated: e.gated})
 			}
 		}
 	}
-	return out
+	return trials
 }
 
-// notComparable returns the reasons why the trials cannot be compared whatever their results, for example different hosts
-// or a build with -race. It returns nil if there are none.
-func (s *Spec) notComparable(trials []armTrial) []string {
-	hosts, instruments, badBuilds := map[string]int{}, map[string]int{}, map[string]int{} // values are trial counts
-	builds, toolchains := newByArm(), newByArm()
-	metricMismatches := map[string]bool{}
+// whyNotComparable returns the reasons why the trials cannot be compared, whatever their results. Each
+// function that it calls looks for one kind of problem and returns nil if there is none.
+func (s *Spec) whyNotComparable(trials []armTrial) []string {
+	return slices.Concat(
+		differentHosts(trials),
+		disturbingInstruments(trials),
+		distortingBuilds(trials),
+		mixedBuilds(trials),
+		differentToolchains(trials),
+		s.differentMetrics(trials),
+	)
+}
+
+func differentHosts(trials []armTrial) []string {
+	trialsByHost := map[string]int{}
 	for _, t := range trials {
 		if t.Host.Fingerprint != "" {
-			hosts[t.Host.Fingerprint]++
+			trialsByHost[t.Host.Fingerprint]++
 		}
+	}
+	if len(trialsByHost) <= 1 {
+		return nil
+	}
+	return []string{"the trials ran on different hosts, which cannot be compared: " + formatCounts(trialsByHost)}
+}
+
+func disturbingInstruments(trials []armTrial) []string {
+	trialsByInstrument := map[string]int{}
+	for _, t := range trials {
 		for _, instrument := range t.Perturbed {
-			instruments[instrument]++
+			trialsByInstrument[instrument]++
 		}
+	}
+	if len(trialsByInstrument) == 0 {
+		return nil
+	}
+	return []string{"instruments disturbed the trials: " + formatCounts(trialsByInstrument)}
+}
+
+// distortingBuilds finds compiler options that change the performance of the program.
+func distortingBuilds(trials []armTrial) (reasons []string) {
+	trialsByProblem := map[string]int{}
+	for _, t := range trials {
 		if t.Build.Race {
-			badBuilds[t.arm+" is built with -race"]++
+			trialsByProblem[t.arm+" is built with -race"]++
 		}
 		if t.Build.Coverage {
-			badBuilds[t.arm+" is built with coverage"]++
+			trialsByProblem[t.arm+" is built with coverage"]++
 		}
 		if !t.Build.Optimized {
-			badBuilds[t.arm+" is built with -N (not optimised)"]++
+			trialsByProblem[t.arm+" is built with -N (not optimised)"]++
 		}
+	}
+	for _, problem := range slices.Sorted(maps.Keys(trialsByProblem)) {
+		reasons = append(reasons, fmt.Sprintf("%s, which distorts what is measured (%d trials)",
+			problem, trialsByProblem[problem]))
+	}
+	return reasons
+}
+
+// mixedBuilds finds arms whose trials do not all come from one build.
+func mixedBuilds(trials []armTrial) (reasons []string) {
+	builds := newByArm()
+	for _, t := range trials {
 		if id := buildID(&t.Build); id != "" {
-			builds[t.arm][id] = true
+			builds.add(t.arm, id)
 		}
-		toolchains[t.arm][t.Build.Go] = true
-		// The arms may differ in a setting, such as the batch size, that changes which metrics are meaningful.
-		if !slices.Equal(GatedMetrics(s.Metrics, &t.Case), t.gated) {
-			metricMismatches[fmt.Sprintf("%s: %s measured a case with other metrics (%s)", t.cell, t.arm, t.Case.Key)] = true
-		}
-	}
-	var problems []string
-	if len(hosts) > 1 {
-		problems = append(problems, "the trials ran on different hosts, which cannot be compared: "+formatCounts(hosts))
-	}
-	if len(instruments) > 0 {
-		problems = append(problems, "instruments disturbed the trials: "+formatCounts(instruments))
-	}
-	for _, text := range slices.Sorted(maps.Keys(badBuilds)) {
-		problems = append(problems, fmt.Sprintf("%s, which distorts what is measured (%d trials)", text, badBuilds[text]))
 	}
 	for _, arm := range []string{Base, Head} {
 		if n := len(builds[arm]); n > 1 {
-			problems = append(problems, fmt.Sprintf("%s has trials of %d different builds: %s", arm, n, builds.list(arm)))
+			reasons = append(reasons,
+				fmt.Sprintf("%s has trials of %d different builds: %s", arm, n, builds.list(arm)))
 		}
 	}
-	if toolchains.differ() {
-		problems = append(problems, fmt.Sprintf("base is built by %s and head by %s: build both with one toolchain",
-			toolchains.list(Base), toolchains.list(Head)))
-	}
-	return append(problems, slices.Sorted(maps.Keys(metricMismatches))...)
+	return reasons
 }
 
-// benchDiffers returns a reason if the arms were measured by different versions of the benchmark code, and "" otherwise.
-func benchDiffers(trials []armTrial) string {
+func differentToolchains(trials []armTrial) []string {
+	toolchains := newByArm()
+	for _, t := range trials {
+		toolchains.add(t.arm, t.Build.Go)
+	}
+	if !toolchains.differ() {
+		return nil
+	}
+	return []string{fmt.Sprintf("base is built by %s and head by %s: build both with one toolchain",
+		toolchains.list(Base), toolchains.list(Head))}
+}
+
+// differentMetrics finds trials whose meaningful metrics are not those of their cell. That happens when
+// the arms differ in a setting such as the batch size.
+func (s *Spec) differentMetrics(trials []armTrial) []string {
+	reasons := map[string]bool{} // a set, because many trials give the same reason
+	for _, t := range trials {
+		if !slices.Equal(GatedMetrics(s.Metrics, &t.Case), t.gated) {
+			reason := fmt.Sprintf("%s: %s measured a case with other metrics (%s)", t.cell, t.arm, t.Case.Key)
+			reasons[reason] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(reasons))
+}
+
+// benchCodeDiffers reports whether the arms were measured by different versions of the benchmark code.
+func benchCodeDiffers(trials []armTrial) bool {
 	digests := newByArm()
 	for _, t := range trials {
 		if t.Build.BenchDigest != nil {
-			digests[t.arm][*t.Build.BenchDigest] = true
+			digests.add(t.arm, *t.Build.BenchDigest)
 		}
 	}
-	if digests.differ() {
-		return "the measuring code differs between base and head (bench_digest): measure both with matrix ab --bench head"
-	}
-	return ""
+	return digests.differ()
 }
 
-// trialNotes returns warnings about the trials, such as a noisy machine. The warnings do not affect the outcome.
-func trialNotes(trials []armTrial) []string {
-	var unknownHost, unknownBench, noisy, undersized, uncalibrated, slowLink int
-	usesPGO := newByArm()
-	for _, t := range trials {
-		if t.Host.Fingerprint == "" {
-			unknownHost++
-		}
-		if t.Build.BenchDigest == nil {
-			unknownBench++
-		}
-		if n := t.Host.Noise; n != nil && (n.Grade == "noisy" || n.Grade == "contaminated") {
-			noisy++
-		}
-		if g := workload.Grade(t.SizeGrade); g == workload.GradeUndersized || g == workload.GradeBufferAbsorbed {
-			undersized++
-		}
-		if t.Uncalibrated {
-			uncalibrated++
-		}
-		if t.LinkWasSlow() {
-			slowLink++
-		}
-		usesPGO[t.arm][strconv.FormatBool(t.Build.PGO)] = true
-	}
-	var notes []string
-	for _, note := range []struct {
-		n    int
-		text string
-	}{
-		{unknownHost, "do not name their host"},
-		{unknownBench, "do not name the measuring code"},
-		{noisy, "ran while other programs used the machine"},
-		{undersized, "were too short for a rate: they show how fast buffers fill"},
-		{uncalibrated, "had a latency too low or a rate too high for the bench, according to its calibration"},
-		{slowLink, "overloaded the emulated link, so it delayed or dropped more than --link says"},
-	} {
-		if note.n > 0 {
-			notes = append(notes, fmt.Sprintf("%d of %d trials %s", note.n, len(trials), note.text))
-		}
-	}
-	if usesPGO.differ() {
-		notes = append(notes, "only one arm was compiled with a CPU profile (default.pgo), which can explain a difference")
-	}
-	return notes
-}
-
-// byArm maps each arm to the set of values that a property, such as the Go version, takes in the arm's trials.
+// byArm maps each arm to the set of values that a property, such as the Go version, has in its trials.
 type byArm map[string]map[string]bool
 
 func newByArm() byArm { return byArm{Base: {}, Head: {}} }
+
+func (b byArm) add(arm, value string) { b[arm][value] = true }
 
 // differ reports whether the arms have different values. An arm without any value is not compared.
 func (b byArm) differ() bool {
@@ -203,7 +210,8 @@ func (b byArm) differ() bool {
 
 func (b byArm) list(arm string) string { return strings.Join(slices.Sorted(maps.Keys(b[arm])), ", ") }
 
-// buildID identifies a build by the digest of its binary, or else of its source tree. It returns "" if both are unknown.
+// buildID identifies a build by the digest of its binary, or else of its source tree. It returns ""
+// if both are unknown.
 func buildID(b *runrecord.Build) string {
 	switch {
 	case b.BinarySHA256 != nil:

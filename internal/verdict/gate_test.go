@@ -269,7 +269,7 @@ func TestEarly(t *testing.T) {
 		{"hosts differ", 1, func(_ int, p *verdict.Pair) { p.Base.Host.Fingerprint = "x" }, verdict.CannotJudge, true},
 		{"head is under way", 1, func(_ int, p *verdict.Pair) { p.Head = nil }, 0, false},
 	} {
-		v, decided := verdict.Early(verdict.Spec{}, shifted(tt.pairs, 0, throughputCase).each(tt.change).cells)
+		v, decided := verdict.DecideEarly(verdict.Spec{}, shifted(tt.pairs, 0, throughputCase).each(tt.change).cells)
 		if decided != tt.decided || decided && v.Outcome != tt.want {
 			t.Errorf("%s: %v %v %q, want %v %v", tt.name, v.Outcome, decided, v.Reasons, tt.want, tt.decided)
 		}

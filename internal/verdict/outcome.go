@@ -1,17 +1,15 @@
-// Package verdict implements the performance gate: the decision whether a code change made a benchmark worse. It takes
-// pairs of run records and returns a verdict with reasons. It does no I/O, reads no clock and starts no processes.
+// Package verdict implements the performance gate: the decision whether a code change made a
+// benchmark worse. It takes pairs of run records and returns a verdict with reasons. It does no I/O,
+// reads no clock and starts no processes.
 //
-// The two versions being compared, base (old) and head (new), are called arms. A pair is one trial (benchmark run) of each
-// arm, run back to back. For each metric, a pair yields one change: log(head/base), with the sign chosen so that positive
-// is worse. At planned pair counts, called looks, the gate tests whether the typical change is significantly above the fail
-// margin (5 % by default) or significantly below the pass margin (10 % by default).
+// The two versions being compared are called arms: base is the old one and head the new one. A trial
+// is one benchmark run, and a pair is one trial of each arm, run back to back. For each metric, a
+// pair yields one change: log(head/base), with the sign chosen so that positive is worse.
+//
+// The gate evaluates the changes at planned pair counts, called looks. A metric fails if its typical
+// change is significantly above the fail margin (5 % by default), and passes if it is significantly
+// below the pass margin (10 % by default).
 package verdict
-
-import (
-	"fmt"
-	"slices"
-	"strings"
-)
 
 // Outcome is the result of a gate. The zero value is CannotJudge, so that an empty result never passes.
 type Outcome uint8
@@ -24,26 +22,43 @@ const (
 	Continue                    // still uncertain, and more looks follow
 )
 
-var outcomeTexts = []string{"cannot_judge", "pass", "fail", "inconclusive", "continue"}
+var outcomeTexts = []string{
+	CannotJudge:  "cannot_judge",
+	Pass:         "pass",
+	Fail:         "fail",
+	Inconclusive: "inconclusive",
+	Continue:     "continue",
+}
+
+// Exit codes of a process that runs the gate.
+const (
+	exitPass        = 0
+	exitFail        = 1
+	exitCannotJudge = 2
+	exitUndecided   = 3
+)
 
 // ExitCode returns 0 for Pass, 1 for Fail, 2 for CannotJudge, and 3 for Inconclusive and Continue.
 func (o Outcome) ExitCode() int {
 	switch o {
 	case Pass:
-		return 0
+		return exitPass
 	case Fail:
-		return 1
+		return exitFail
 	case Inconclusive, Continue:
-		return 3
+		return exitUndecided
+	default:
+		return exitCannotJudge
 	}
-	return 2
 }
 
 func (o Outcome) String() string { return textOf(outcomeTexts, int(o)) }
 
 func (o Outcome) MarshalText() ([]byte, error) { return []byte(o.String()), nil }
 
-func (o *Outcome) UnmarshalText(text []byte) error { return parse(o, "outcome", outcomeTexts, text) }
+func (o *Outcome) UnmarshalText(text []byte) error {
+	return parse(o, "outcome", outcomeTexts, text)
+}
 
 // OnInconclusive is the policy that chooses the exit code of an inconclusive gate.
 type OnInconclusive uint8
@@ -54,7 +69,11 @@ const (
 	PassInconclusive                       // exit code 0
 )
 
-var onInconclusiveTexts = []string{"neutral", "fail", "pass"}
+var onInconclusiveTexts = []string{
+	Neutral:          "neutral",
+	FailInconclusive: "fail",
+	PassInconclusive: "pass",
+}
 
 func (p OnInconclusive) String() string { return textOf(onInconclusiveTexts, int(p)) }
 
@@ -68,35 +87,9 @@ func (p *OnInconclusive) UnmarshalText(text []byte) error {
 func (p OnInconclusive) ExitCode(o Outcome) int {
 	switch {
 	case o == Inconclusive && p == FailInconclusive:
-		return Fail.ExitCode()
+		return exitFail
 	case o == Inconclusive && p == PassInconclusive:
-		return Pass.ExitCode()
+		return exitPass
 	}
 	return o.ExitCode()
-}
-
-// textOf returns texts[i], or a text such as "7?" for an invalid value.
-func textOf(texts []string, i int) string {
-	if i < len(texts) {
-		return texts[i]
-	}
-	return fmt.Sprintf("%d?", i)
-}
-
-// parse sets *value to the index of text in texts. If text is unknown, the error names the field and lists the valid texts.
-func parse[T ~uint8](value *T, field string, texts []string, text []byte) error {
-	i := slices.Index(texts, string(text))
-	if i < 0 {
-		return fmt.Errorf("%s %q: want %s", field, text, oneOf(texts))
-	}
-	*value = T(i)
-	return nil
-}
-
-// oneOf joins choices for a message: "a, b or c".
-func oneOf(texts []string) string {
-	if len(texts) < 2 {
-		return strings.Join(texts, "")
-	}
-	return strings.Join(texts[:len(texts)-1], ", ") + " or " + texts[len(texts)-1]
 }

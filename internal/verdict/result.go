@@ -1,19 +1,17 @@
 package verdict
 
 import (
-	"encoding/json"
 	"fmt"
 	"math"
 
-	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
 // Verdict says whether head, the new version of a program, is worse than base, the old version, and why.
 //
-// The gate that compares the versions measures pairs of trials (benchmark runs), one trial per version, in several cells
-// (benchmark cases). It evaluates the data at planned pair counts, called looks, and may stop early. A Verdict is the
-// result of one look.
+// A trial is one benchmark run, and a pair is one trial of each version. The gate that compares the
+// versions measures pairs in several benchmark cases, called cells. It evaluates the data at planned
+// pair counts, called looks, and may stop early. A Verdict is the result of one look.
 type Verdict struct {
 	Outcome Outcome  `json:"outcome"`
 	Reasons []string `json:"reasons"` // sentences that explain the outcome
@@ -25,15 +23,19 @@ type Verdict struct {
 	// Unequal describes how the guarantees of the compared systems differ, for example in acks. It is empty if they match.
 	Unequal string `json:"unequal,omitempty"`
 
+	// The evidence for the outcome.
 	Metrics   []MetricResult   `json:"metrics"`   // gated metrics, by cell and metric
 	Shown     []MetricResult   `json:"shown"`     // informational metrics, without p-values or outcome
 	Modes     []SlowModeResult `json:"modes"`     // how many trials were slow, by cell
 	Sentinels []SentinelResult `json:"sentinels"` // whether the speed of the machine changed
 	Dropped   []CellDrops      `json:"dropped"`   // invalid pairs; one entry per cell, even if nothing was dropped
 
-	Look         int            `json:"look"`  // number of this look, from 1; 0 before the first look
-	Looks        int            `json:"looks"` // number of planned looks
-	Pairs        int            `json:"pairs"` // pairs per cell, excluding the warm-up pair; 0 before the first look
+	// How far the measurement has got.
+	Look  int `json:"look"`  // number of this look, from 1; 0 before the first look
+	Looks int `json:"looks"` // number of planned looks
+	Pairs int `json:"pairs"` // pairs per cell, excluding the warm-up pair; 0 before the first look
+
+	// The thresholds that were applied; see Spec.
 	Tests        int            `json:"tests"` // number of tests that the p-values are corrected for
 	Level        float64        `json:"level"` // significance level of one look: alpha / looks
 	Alpha        float64        `json:"alpha"` // probability of a false alarm over all looks
@@ -52,6 +54,7 @@ type MetricResult struct {
 	Unit   string           `json:"unit"`
 	N      int              `json:"n"` // pairs in which both trials have the metric
 
+	// How large the change is.
 	BaseMedian Number `json:"base_median"` // over the N pairs
 	HeadMedian Number `json:"head_median"`
 	Ratio      Number `json:"ratio"` // Hodges-Lehmann estimate of head/base
@@ -64,62 +67,27 @@ type MetricResult struct {
 	// probability.
 	MDE Number `json:"mde"`
 
-	// The metric fails if Worse is significantly above FailMargin, and passes if Worse is significantly below PassMargin.
-	// The margins come from the Spec, adjusted for the metric's noise floor or waiver.
+	// The metric fails if Worse is significantly above FailMargin, and passes if it is significantly
+	// below PassMargin. The margins come from the Spec, adjusted for the metric's noise floor or waiver.
 	FailMargin float64 `json:"fail_margin"`
 	PassMargin float64 `json:"pass_margin"`
-	PWorse     Number  `json:"p_worse"`     // p-value of "worse by more than FailMargin", corrected for the number of tests
-	PWorseRaw  Number  `json:"p_worse_raw"` // PWorse before the correction
-	PLess      Number  `json:"p_less"`      // p-value of "worse by less than PassMargin", uncorrected
-	Waived     bool    `json:"waived"`      // whether a waiver's ceiling replaces the margins
-	Unneeded   bool    `json:"unneeded"`    // whether the metric would pass without its waiver
-	Outcome    Outcome `json:"outcome"`     // pass, fail or inconclusive; continue before the last look
+
+	// The p-values of these two tests.
+	PWorse    Number `json:"p_worse"`     // "worse by more than FailMargin", corrected for the number of tests
+	PWorseRaw Number `json:"p_worse_raw"` // PWorse before the correction
+	PLess     Number `json:"p_less"`      // "worse by less than PassMargin", uncorrected
+
+	Waived   bool    `json:"waived"`   // whether a waiver's ceiling replaces the margins
+	Unneeded bool    `json:"unneeded"` // whether the metric would pass without its waiver
+	Outcome  Outcome `json:"outcome"`  // pass, fail or inconclusive; continue before the last look
 }
 
 // String returns the metric in one line, with its ratio, interval and number of pairs.
 func (r *MetricResult) String() string {
 	change := "not known"
-	switch worse := float64(r.Worse); {
-	case worse < 0: // -0.2 means 20 % better
-		change = percent3(-worse) + " better"
-	case worse >= 0:
-		change = percent3(worse) + " worse"
+	if worse := float64(r.Worse); !math.IsNaN(worse) {
+		change = formatChange(worse)
 	}
-	return fmt.Sprintf("%s: %s head/base %.3f%s n=%d: %s", r.Cell, r.Metric, r.Ratio, formatInterval(r.Low, r.High), r.N, change)
+	return fmt.Sprintf("%s: %s head/base %.3f%s n=%d: %s",
+		r.Cell, r.Metric, r.Ratio, formatInterval(r.Low, r.High), r.N, change)
 }
-
-// formatInterval returns " [low, high]" with a leading space, or "" if a bound is unknown.
-func formatInterval(low, high Number) string {
-	if math.IsNaN(float64(low)) || math.IsNaN(float64(high)) {
-		return ""
-	}
-	return fmt.Sprintf(" [%.3f, %.3f]", low, high)
-}
-
-// percent formats a configured fraction, such as a margin, as a percentage.
-func percent(share float64) string { return fmt.Sprintf("%.4g %%", 100*share) }
-
-// percent3 formats a measured fraction as a percentage with three significant digits.
-func percent3(share float64) string { return fmt.Sprintf("%.3g %%", 100*share) }
-
-// Number is a float64 that may be unknown. NaN and infinities are encoded as null in JSON.
-type Number float64
-
-// MarshalJSON writes null for NaN and infinities.
-func (n Number) MarshalJSON() ([]byte, error) {
-	if !optional.Finite(float64(n)) {
-		return []byte("null"), nil
-	}
-	return json.Marshal(float64(n))
-}
-
-// UnmarshalJSON reads null as NaN.
-func (n *Number) UnmarshalJSON(b []byte) error {
-	if string(b) == "null" {
-		*n = unknown
-		return nil
-	}
-	return json.Unmarshal(b, (*float64)(n))
-}
-
-var unknown = Number(math.NaN())

@@ -7,22 +7,26 @@ import (
 	"felix/internal/stat"
 )
 
-// SlowModeResult says whether head, the new version, has more unusually slow trials (benchmark runs) than base, the old
-// version. A change that makes every fifth trial slow hardly moves the median, so such a "slow mode" needs a test of its
-// own.
+// SlowModeResult says whether head, the new version, has more unusually slow benchmark runs (trials)
+// than base, the old version. A change that makes every fifth trial slow hardly moves the median, so
+// such a "slow mode" needs a test of its own.
 //
 // A trial is slow if the fastest tenth of the same version's trials is more than 1.5 times as fast.
+// For example, if the fastest tenth reaches 900 MB/s, trials below 600 MB/s are slow.
 type SlowModeResult struct {
-	Cell       string  `json:"cell"`       // name of the benchmark case
-	N          int     `json:"n"`          // number of trials per version
-	Base       int     `json:"base"`       // number of slow trials of base
-	Head       int     `json:"head"`       // number of slow trials of head
-	P          Number  `json:"p"`          // one-sided p-value of "head has more slow trials", by Fisher's exact test
-	Judged     bool    `json:"judged"`     // false if there are too few trials, or the metric is not meaningful
-	Regression bool    `json:"regression"` // whether Judged is set and P is statistically significant
-	Limit      Number  `json:"limit"`      // value, in Unit, beyond which a trial of head is slow; see stat.SlowLimits
-	Unit       string  `json:"unit"`       // unit of the case's main metric
-	Shares     [2]Rate `json:"shares"`     // Base/N and Head/N
+	Cell string `json:"cell"` // name of the benchmark case
+	N    int    `json:"n"`    // number of trials per version
+	Base int    `json:"base"` // number of slow trials of base
+	Head int    `json:"head"` // number of slow trials of head
+
+	// Fisher's exact test of "head has more slow trials".
+	P          Number `json:"p"`          // one-sided p-value
+	Judged     bool   `json:"judged"`     // false if there are too few trials, or the metric is not meaningful
+	Regression bool   `json:"regression"` // whether Judged is set and P is statistically significant
+
+	Limit  Number  `json:"limit"`  // value, in Unit, beyond which a trial of head is slow; see stat.SlowLimits
+	Unit   string  `json:"unit"`   // unit of the case's main metric
+	Shares [2]Rate `json:"shares"` // Base/N and Head/N
 }
 
 // Rate is a fraction of trials with its exact 95 % confidence interval.
@@ -33,27 +37,38 @@ type Rate struct {
 }
 
 func (r *SlowModeResult) String() string {
-	return fmt.Sprintf("%s: slow trials: head %d of %d, base %d of %d (p=%.2g)", r.Cell, r.Head, r.N, r.Base, r.N, r.P)
+	return fmt.Sprintf("%s: slow trials: head %d of %d, base %d of %d (p=%.2g)",
+		r.Cell, r.Head, r.N, r.Base, r.N, r.P)
 }
 
 // compareSlowTrials compares the numbers of slow trials in a cell, by the main metric of the case.
 func (s *Spec) compareSlowTrials(e *examinedCell) SlowModeResult {
 	const minPairs = 8 // fewer trials show no pattern
-	metric := e.cell.Case.ComparedMetrics()[0]
+	metric := e.mainMetric()
 	values := valuesOf(e, metric)
-	base, head := speeds(metric, values.base), speeds(metric, values.head)
-	baseLimit, headLimit := stat.SlowLimits(base, head)
+	pairs := len(values.changes)
+
+	baseSpeeds := speeds(metric, values.base)
+	headSpeeds := speeds(metric, values.head)
+	baseLimit, headLimit := stat.SlowLimits(baseSpeeds, headSpeeds)
+	slowInBase := countBelow(baseSpeeds, baseLimit)
+	slowInHead := countBelow(headSpeeds, headLimit)
+
 	r := SlowModeResult{
-		Cell: e.cell.Name, N: len(values.changes), P: unknown,
-		Base: countBelow(base, baseLimit), Head: countBelow(head, headLimit),
-		Limit: Number(metric.Speed(headLimit)), Unit: metric.Unit(), // Speed is its own inverse
+		Cell:   e.cell.Name,
+		N:      pairs,
+		Base:   slowInBase,
+		Head:   slowInHead,
+		P:      unknown,
+		Limit:  Number(metric.Speed(headLimit)), // back in the metric's unit: Speed is its own inverse
+		Unit:   metric.Unit(),
+		Shares: [2]Rate{rateOf(slowInBase, pairs), rateOf(slowInHead, pairs)},
 	}
-	r.Shares = [2]Rate{rateOf(r.Base, r.N), rateOf(r.Head, r.N)}
-	if r.N > 0 {
-		r.P = Number(stat.FisherExact(r.Head, r.N, r.Base, r.N))
+	if pairs > 0 {
+		r.P = Number(stat.FisherExact(slowInHead, pairs, slowInBase, pairs))
 	}
-	r.Judged = r.N >= minPairs && meaningful(metric, &e.cell.Case)
-	r.Regression = r.Judged && float64(r.P) <= s.level()
+	r.Judged = pairs >= minPairs && meaningful(metric, &e.cell.Case)
+	r.Regression = r.Judged && s.significant(r.P)
 	return r
 }
 

@@ -10,17 +10,19 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Spec configures a gate: the decision whether head, the new version of a program, is worse than base, the old version. The
-// gate compares pairs of benchmark runs, one run of each version, in every cell (benchmark case). A zero field selects the
-// default.
+// Spec configures a gate: the decision whether head, the new version of a program, is worse than base,
+// the old version. The gate compares pairs of benchmark runs, one run of each version, in every
+// benchmark case, or cell. A zero field selects the default.
 type Spec struct {
-	// Looks are the pair counts at which the gate tries to reach a decision; default 12, 20, 30. The first pair is a
-	// warm-up and is not counted.
-	Looks      []int   `json:"looks"`
+	// Looks are the pair counts at which the gate tries to reach a decision; default 12, 20, 30. The
+	// first pair is a warm-up and is not counted.
+	Looks []int `json:"looks"`
+
 	Alpha      float64 `json:"alpha"`       // probability of a false alarm over all looks; default 0.05
 	FailMargin float64 `json:"fail_margin"` // a metric fails if it is significantly worse than this; default 0.05 (5 %)
 	PassMargin float64 `json:"pass_margin"` // a metric passes if its slowdown is significantly below this; default 0.10
 	MaxDropped float64 `json:"max_dropped"` // maximum fraction of pairs dropped as invalid; default 0.20
+
 	// Metrics are the metrics to judge. If nil, each case uses its own defaults; see GatedMetrics.
 	Metrics []runrecord.Metric `json:"metrics"`
 
@@ -28,9 +30,11 @@ type Spec struct {
 	Inconclusive OnInconclusive `json:"on_inconclusive"` // exit code policy for an inconclusive gate; default Neutral
 	Waivers      []Waiver       `json:"waivers"`         // accepted regressions
 	NoiseFloor   NoiseFloor     `json:"noise_floor"`     // a metric's fail margin is never below its noise floor
+
 	// SentinelOptional lets the gate judge even if too many pairs lack a sentinel, a measurement of the machine's own
 	// speed. By default the gate refuses, because a change of the machine would go unnoticed.
 	SentinelOptional bool `json:"sentinel_optional"`
+
 	// Now is the current time, used to check whether waivers have expired. It is required only with Waivers.
 	Now time.Time `json:"now"`
 }
@@ -43,44 +47,23 @@ const (
 	DefaultMaxDropped = 0.20
 )
 
+// Upper limits for the fields of Spec.
+const (
+	maxAlpha        = 0.5
+	maxMargin       = 10
+	maxDroppedShare = 0.9
+)
+
 // Resolve returns the spec with all defaults filled in, or an error if a value is invalid.
 func (s Spec) Resolve() (Spec, error) {
-	if len(s.Looks) == 0 {
-		s.Looks = []int{12, 20, 30}
+	if err := s.resolveLooks(); err != nil {
+		return s, err
 	}
-	for i, n := range s.Looks {
-		increasing := i == 0 || n > s.Looks[i-1]
-		if n < 1 || !increasing {
-			return s, fmt.Errorf("looks %v: want increasing numbers of pairs", s.Looks)
-		}
+	if err := s.resolveFractions(); err != nil {
+		return s, err
 	}
-	for _, f := range []struct {
-		name                   string
-		value                  *float64
-		defaultValue, maxValue float64
-	}{
-		{"alpha", &s.Alpha, DefaultAlpha, 0.5},
-		{"fail_margin", &s.FailMargin, DefaultFailMargin, 10},
-		{"pass_margin", &s.PassMargin, DefaultPassMargin, 10},
-		{"max_dropped", &s.MaxDropped, DefaultMaxDropped, 0.9},
-	} {
-		if *f.value == 0 {
-			*f.value = f.defaultValue
-		}
-		if !(*f.value > 0 && *f.value <= f.maxValue) { // rejects NaN too
-			return s, fmt.Errorf("%s %v: want more than 0 and at most %v", f.name, *f.value, f.maxValue)
-		}
-	}
-	if s.PassMargin < s.FailMargin {
-		return s, fmt.Errorf("pass_margin %v: want at least fail_margin, %v", s.PassMargin, s.FailMargin)
-	}
-	for i, m := range s.Metrics {
-		if err := checkGateable(m); err != nil {
-			return s, err
-		}
-		if slices.Contains(s.Metrics[:i], m) {
-			return s, fmt.Errorf("metric %s is named twice", m)
-		}
+	if err := s.checkMetrics(); err != nil {
+		return s, err
 	}
 	if int(s.Inconclusive) >= len(onInconclusiveTexts) {
 		return s, fmt.Errorf("on_inconclusive %v: want %s", s.Inconclusive, oneOf(onInconclusiveTexts))
@@ -91,17 +74,77 @@ func (s Spec) Resolve() (Spec, error) {
 	return s, s.checkWaivers()
 }
 
+func (s *Spec) resolveLooks() error {
+	if len(s.Looks) == 0 {
+		s.Looks = []int{12, 20, 30}
+	}
+	previous := 0
+	for _, pairs := range s.Looks {
+		if pairs <= previous {
+			return fmt.Errorf("looks %v: want increasing numbers of pairs", s.Looks)
+		}
+		previous = pairs
+	}
+	return nil
+}
+
+func (s *Spec) resolveFractions() error {
+	if err := resolveFraction("alpha", &s.Alpha, DefaultAlpha, maxAlpha); err != nil {
+		return err
+	}
+	if err := resolveFraction("fail_margin", &s.FailMargin, DefaultFailMargin, maxMargin); err != nil {
+		return err
+	}
+	if err := resolveFraction("pass_margin", &s.PassMargin, DefaultPassMargin, maxMargin); err != nil {
+		return err
+	}
+	if err := resolveFraction("max_dropped", &s.MaxDropped, DefaultMaxDropped, maxDroppedShare); err != nil {
+		return err
+	}
+	if s.PassMargin < s.FailMargin {
+		return fmt.Errorf("pass_margin %v: want at least fail_margin, %v", s.PassMargin, s.FailMargin)
+	}
+	return nil
+}
+
+// resolveFraction replaces a zero *value with its default, and then checks its range.
+func resolveFraction(name string, value *float64, defaultValue, maxValue float64) error {
+	if *value == 0 {
+		*value = defaultValue
+	}
+	inRange := *value > 0 && *value <= maxValue // false for NaN
+	if !inRange {
+		return fmt.Errorf("%s %v: want more than 0 and at most %v", name, *value, maxValue)
+	}
+	return nil
+}
+
+func (s *Spec) checkMetrics() error {
+	for i, m := range s.Metrics {
+		if err := checkGateable(m); err != nil {
+			return err
+		}
+		if slices.Contains(s.Metrics[:i], m) {
+			return fmt.Errorf("metric %s is named twice", m)
+		}
+	}
+	return nil
+}
+
 // level returns the significance level of one look. The looks share Alpha, because each can raise a false alarm.
 func (s *Spec) level() float64 { return s.Alpha / float64(len(s.Looks)) }
 
-// MinPairs returns the minimum number of pairs at which a look can fail, given the number of tests. The spec must come from
-// Resolve.
+// MinPairs returns the minimum number of pairs at which a look can fail, given the number of tests.
+// The spec must come from Resolve.
 //
-// The smallest p-value that n pairs can give is 2^-n, and the multiple-comparison correction multiplies it by up to tests.
+// The smallest p-value that n pairs can give is 2^-n, and the multiple-comparison correction multiplies
+// it by up to tests. For example, 4 tests at the default level of 0.05/3 need 8 pairs: 4/256 = 0.0156.
 func (s *Spec) MinPairs(tests int) int {
 	const maxPairs = 1074 // 2^-1074 is the smallest float64 above 0
+	correction := float64(max(1, tests))
+	smallestP := func(pairs int) float64 { return math.Ldexp(1, -pairs) * correction }
 	n := 1
-	for n < maxPairs && math.Ldexp(1, -n)*float64(max(1, tests)) > s.level() {
+	for n < maxPairs && smallestP(n) > s.level() {
 		n++
 	}
 	return n
@@ -115,7 +158,8 @@ func (s *Spec) CheckFeasible(tests int) error {
 	}
 	last := s.Looks[len(s.Looks)-1]
 	if need := s.MinPairs(tests); last < need {
-		return fmt.Errorf("too few pairs to find a regression: the last look needs %d, but has %d (alpha %v, %d looks, %d tests)",
+		return fmt.Errorf("too few pairs to find a regression: "+
+			"the last look needs %d, but has %d (alpha %v, %d looks, %d tests)",
 			need, last, s.Alpha, len(s.Looks), tests)
 	}
 	return nil
@@ -135,28 +179,3 @@ func (s Spec) Tests(cases []runrecord.Case) (tests int, err error) {
 
 var errNothingGated = errors.New("none of its metrics can be judged: latency needs batch 1, " +
 	"message rates need larger batches, and payload 0 has no byte rate")
-
-// NoiseFloor records how much each metric varies on this machine without any code change. Values are standard deviations of
-// log(head/base) in an A/A run, where base and head are the same code. A key is either a CellMetric name, or a bare metric
-// name that applies to all other cells.
-type NoiseFloor map[string]float64
-
-// CellMetric returns the name of a metric in a cell, for messages and as a key.
-func CellMetric(cell string, m runrecord.Metric) string { return cell + ": " + string(m) }
-
-// At returns the noise floor of a metric in a cell, or 0 if it is unknown.
-func (f NoiseFloor) At(cell string, m runrecord.Metric) float64 {
-	if sd, ok := f[CellMetric(cell, m)]; ok {
-		return sd
-	}
-	return f[string(m)]
-}
-
-func (f NoiseFloor) check() error {
-	for key, sd := range f {
-		if !(sd >= 0) || math.IsInf(sd, 0) { // rejects NaN too
-			return fmt.Errorf("noise floor of %s: %v: want a standard deviation, 0 or more", key, sd)
-		}
-	}
-	return nil
-}

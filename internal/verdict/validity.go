@@ -1,17 +1,16 @@
 package verdict
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"felix/internal/runrecord"
 )
 
-// examinedCell is a cell (benchmark case) with its usable measurements separated from the rest. A pair is one trial of each
-// arm: base, the old version, and head, the new version. A pair is dropped unless both trials are valid.
+// examinedCell is one benchmark case, or cell, with its usable measurements separated from the rest.
+// A pair is one trial of base, the old version, and one of head, the new version. A pair is dropped
+// unless both trials are valid.
+//
+// Dropped pairs can decide the gate before any metric is tested: see headInvalid and tooManyDropped.
 type examinedCell struct {
 	cell       *Cell
 	gated      []runrecord.Metric // the metrics that the gate judges
@@ -19,6 +18,9 @@ type examinedCell struct {
 	validPairs []*Pair            // the pairs that were not dropped
 	drops      CellDrops          // why the other pairs were dropped
 }
+
+// mainMetric returns the primary metric of the cell's case, such as p50 for a latency case.
+func (e *examinedCell) mainMetric() runrecord.Metric { return e.cell.Case.ComparedMetrics()[0] }
 
 // allPairs tells examine to take every pair.
 const allPairs = -1
@@ -47,119 +49,37 @@ func isValid(r *runrecord.Record) bool {
 	return r != nil && r.Valid && r.Error == nil && !r.Interrupted
 }
 
-// CellDrops counts the dropped pairs of a cell.
-type CellDrops struct {
-	Cell    string   `json:"cell"`
-	Pairs   int      `json:"pairs"`   // pairs examined
-	Dropped int      `json:"dropped"` // pairs dropped
-	Base    ArmDrops `json:"base"`    // the causes in base
-	Head    ArmDrops `json:"head"`    // the causes in head
-}
-
-// ArmDrops counts the trials of one arm that are not valid measurements.
-type ArmDrops struct {
-	Invalid     int            `json:"invalid"`     // ended normally but failed a check
-	Failed      int            `json:"failed"`      // left no result: crashed, killed or timed out
-	Interrupted int            `json:"interrupted"` // stopped from outside, for example by Ctrl-C
-	Missing     int            `json:"missing"`     // never ran, or left no record
-	Reasons     map[string]int `json:"reasons"`     // number of trials by reason; see reasonKind
-}
-
-// countIfInvalid adds r to the matching counter, unless r is a valid measurement.
-func (a *ArmDrops) countIfInvalid(r *runrecord.Record) {
-	switch {
-	case r == nil:
-		a.Missing++
-		return
-	case r.Interrupted:
-		a.Interrupted++
-		return
-	case r.Error != nil:
-		a.Failed++
-	case !r.Valid:
-		a.Invalid++
-	default:
-		return
-	}
-	if a.Reasons == nil {
-		a.Reasons = map[string]int{}
-	}
-	for _, reason := range reasonKinds(r) {
-		a.Reasons[reason]++
-	}
-}
-
-// reasonKinds returns the distinct kinds of reason why a trial is not valid, sorted.
-func reasonKinds(r *runrecord.Record) []string {
-	var out []string
-	for _, reason := range r.Reasons {
-		out = append(out, reasonKind(reason))
-	}
-	if len(out) == 0 && r.Error != nil {
-		out = append(out, reasonKind(*r.Error))
-	}
-	if len(out) == 0 {
-		out = append(out, "no reason given")
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
-}
-
-// reasonKind shortens "shortfall: 12 messages" to "shortfall", so that equal reasons can be counted.
-func reasonKind(reason string) string {
-	reason, _, _ = strings.Cut(reason, "\n")
-	if kind, _, ok := strings.Cut(reason, ":"); ok && kind != "" {
-		return kind
-	}
-	return reason
-}
-
-// String lists the reasons, the most frequent first: "unaccounted x5, shortfall x2".
-func (a *ArmDrops) String() string {
-	keys := slices.SortedFunc(maps.Keys(a.Reasons), func(x, y string) int {
-		return cmp.Or(cmp.Compare(a.Reasons[y], a.Reasons[x]), cmp.Compare(x, y))
-	})
-	var out []string
-	for _, k := range keys {
-		out = append(out, fmt.Sprintf("%s x%d", k, a.Reasons[k]))
-	}
-	if a.Interrupted > 0 {
-		out = append(out, fmt.Sprintf("interrupted x%d", a.Interrupted))
-	}
-	if a.Missing > 0 {
-		out = append(out, fmt.Sprintf("no record x%d", a.Missing))
-	}
-	return strings.Join(out, ", ")
-}
-
-// OnlyInHead reports whether head has at least five invalid trials and base has none.
-func (d *CellDrops) OnlyInHead() bool {
-	const minInvalid = 5 // the probability that five invalid trials all fall on head by chance is 1 in 32
-	return d.Head.Invalid >= minInvalid && d.Base.Invalid == 0
-}
-
-// headInvalid reports whether trials are invalid only in head, in one cell or summed over all cells. That is a regression:
-// for example, a trial is invalid if it loses messages. Trials without a result do not count, because a crash need not be
-// head's fault.
+// headInvalid reports whether trials are invalid only in head, in one cell or summed over all cells.
+// That is a regression: for example, a trial is invalid if it loses messages. Trials without a result
+// do not count, because a crash need not be head's fault.
 func headInvalid(cells []examinedCell) (reason string, found bool) {
-	total := CellDrops{Head: ArmDrops{Reasons: map[string]int{}}}
 	for i := range cells {
 		d := &cells[i].drops
 		if d.OnlyInHead() {
 			return fmt.Sprintf("invalid only in head: %s: %d of %d trials of head, none of base: %s",
 				d.Cell, d.Head.Invalid, d.Pairs, d.Head.String()), true
 		}
+	}
+	total := sumInvalid(cells)
+	if total.OnlyInHead() {
+		return fmt.Sprintf("invalid only in head: %d trials of head over %d cells, none of base: %s",
+			total.Head.Invalid, len(cells), total.Head.String()), true
+	}
+	return "", false
+}
+
+// sumInvalid adds up the invalid trials of both versions, and the reasons of head, over all cells.
+func sumInvalid(cells []examinedCell) CellDrops {
+	total := CellDrops{Head: ArmDrops{Reasons: map[string]int{}}}
+	for i := range cells {
+		d := &cells[i].drops
 		total.Base.Invalid += d.Base.Invalid
 		total.Head.Invalid += d.Head.Invalid
 		for reason, n := range d.Head.Reasons {
 			total.Head.Reasons[reason] += n
 		}
 	}
-	if total.OnlyInHead() {
-		return fmt.Sprintf("invalid only in head: %d trials of head over %d cells, none of base: %s",
-			total.Head.Invalid, len(cells), total.Head.String()), true
-	}
-	return "", false
+	return total
 }
 
 // tooManyDropped returns a reason for each cell in which too many of the planned pairs were dropped.
@@ -170,7 +90,8 @@ func (s *Spec) tooManyDropped(cells []examinedCell, planned int) []string {
 		if !s.exceedsMaxDropped(d.Dropped, planned) {
 			continue
 		}
-		text := fmt.Sprintf("%s: %d of %d pairs dropped, more than %s", d.Cell, d.Dropped, d.Pairs, percent(s.MaxDropped))
+		text := fmt.Sprintf("%s: %d of %d pairs dropped, more than %s",
+			d.Cell, d.Dropped, d.Pairs, percent(s.MaxDropped))
 		if why := d.Base.String(); why != "" {
 			text += "; base: " + why
 		}

@@ -3,15 +3,14 @@ package verdict
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"felix/internal/runrecord"
 )
 
-// Waiver lets a known regression in one metric of one benchmark case pass the regression gate. Until the waiver expires,
-// Ceiling replaces both the fail margin and the pass margin: the metric fails if it worsened by significantly more than
-// Ceiling, and passes if by significantly less.
+// Waiver lets a known regression in one metric of one benchmark case pass the regression gate. Until
+// the waiver expires, Ceiling replaces both the fail margin and the pass margin. With a Ceiling of
+// 0.25, the metric fails if it is significantly more than 25 % worse, and passes if significantly less.
 //
 // An expired or unneeded waiver is an error, so that accepted regressions cannot pile up unnoticed.
 type Waiver struct {
@@ -22,36 +21,10 @@ type Waiver struct {
 	Expiry  time.Time        `json:"expiry"`  // from this moment on the waiver is an error
 }
 
-// checkWaivers returns an error for the first waiver that is incomplete, invalid, expired or a duplicate.
-func (s *Spec) checkWaivers() error {
-	const maxCeiling = 100
-	for i, w := range s.Waivers {
-		name := CellMetric(w.Cell, w.Metric)
-		switch {
-		case w.Cell == "" || w.Metric == "":
-			return fmt.Errorf("waiver %d: want a cell and a metric", i+1)
-		case checkGateable(w.Metric) != nil:
-			return fmt.Errorf("waiver of %s: %w", name, checkGateable(w.Metric))
-		case w.Reason == "":
-			return fmt.Errorf("waiver of %s: want a reason", name)
-		case !(w.Ceiling > s.PassMargin && w.Ceiling <= maxCeiling): // rejects NaN too
-			return fmt.Errorf("waiver of %s: ceiling %v: want more than the pass margin, %v", name, w.Ceiling, s.PassMargin)
-		case w.Expiry.IsZero():
-			return fmt.Errorf("waiver of %s: want an expiry", name)
-		case s.Now.IsZero():
-			return errors.New("waivers: cannot tell whether they have expired: the current time is missing")
-		case !s.Now.Before(w.Expiry):
-			return fmt.Errorf("waiver of %s expired on %s: renew it or remove it (%s)",
-				name, w.Expiry.Format(time.DateOnly), w.Reason)
-		}
-		if slices.ContainsFunc(s.Waivers[:i], func(x Waiver) bool { return x.Cell == w.Cell && x.Metric == w.Metric }) {
-			return fmt.Errorf("waiver of %s is given twice", name)
-		}
-	}
-	return nil
-}
+// maxCeiling is the largest Ceiling that a waiver may have.
+const maxCeiling = 100
 
-// waiver returns the waiver of a metric in a cell, or nil if there is none.
+// waiver returns the first waiver of a metric in a cell, or nil if there is none.
 func (s *Spec) waiver(cell string, m runrecord.Metric) *Waiver {
 	for i := range s.Waivers {
 		if w := &s.Waivers[i]; w.Cell == cell && w.Metric == m {
@@ -60,3 +33,55 @@ func (s *Spec) waiver(cell string, m runrecord.Metric) *Waiver {
 	}
 	return nil
 }
+
+// checkWaivers returns an error for the first waiver that is incomplete, invalid, expired or a duplicate.
+func (s *Spec) checkWaivers() error {
+	for i := range s.Waivers {
+		w := &s.Waivers[i]
+		if w.Cell == "" || w.Metric == "" {
+			return fmt.Errorf("waiver %d: want a cell and a metric", i+1)
+		}
+		if err := w.checkTerms(s.PassMargin); err != nil {
+			return fmt.Errorf("waiver of %s: %w", w.name(), err)
+		}
+		if err := w.checkNotExpired(s.Now); err != nil {
+			return err
+		}
+		if first := s.waiver(w.Cell, w.Metric); first != w {
+			return fmt.Errorf("waiver of %s is given twice", w.name())
+		}
+	}
+	return nil
+}
+
+// checkTerms checks that w has a metric that the gate can judge, a reason, a valid ceiling and an expiry.
+func (w *Waiver) checkTerms(passMargin float64) error {
+	if err := checkGateable(w.Metric); err != nil {
+		return err
+	}
+	if w.Reason == "" {
+		return errors.New("want a reason")
+	}
+	inRange := w.Ceiling > passMargin && w.Ceiling <= maxCeiling // false for NaN
+	if !inRange {
+		return fmt.Errorf("ceiling %v: want more than the pass margin, %v", w.Ceiling, passMargin)
+	}
+	if w.Expiry.IsZero() {
+		return errors.New("want an expiry")
+	}
+	return nil
+}
+
+func (w *Waiver) checkNotExpired(now time.Time) error {
+	if now.IsZero() {
+		return errors.New("waivers: cannot tell whether they have expired: the current time is missing")
+	}
+	if !now.Before(w.Expiry) {
+		return fmt.Errorf("waiver of %s expired on %s: renew it or remove it (%s)",
+			w.name(), w.Expiry.Format(time.DateOnly), w.Reason)
+	}
+	return nil
+}
+
+// name identifies the waiver in messages.
+func (w *Waiver) name() string { return CellMetric(w.Cell, w.Metric) }

@@ -20,8 +20,14 @@ type PublishAck struct {
 const (
 	ackStatusOK    = 0
 	ackStatusError = 1
+)
 
-	ackHeadLen = 1 + 8 + 2 // status, request id, length of the error text
+// Positions of the fields in the body, in bytes.
+const (
+	ackStatusPos    = 0
+	ackRequestIDPos = ackStatusPos + 1
+	ackTextLenPos   = ackRequestIDPos + 8
+	ackHeadLen      = ackTextLenPos + 2 // the error text starts here
 )
 
 // Append appends the whole frame, header and body, to dst. Err is truncated at a character boundary to
@@ -35,7 +41,8 @@ func (a PublishAck) Append(dst []byte) []byte {
 	dst = Header{Flags: FlagPublishAck, Length: ackHeadLen + len(text)}.Append(dst)
 	dst = append(dst, status)
 	dst = binary.BigEndian.AppendUint64(dst, a.RequestID)
-	return appendName(dst, text)
+	dst = binary.BigEndian.AppendUint16(dst, uint16(len(text)))
+	return append(dst, text...)
 }
 
 // ParsePublishAck reads the body of a publish ack. Every error matches ErrMalformed. The text in
@@ -44,18 +51,21 @@ func ParsePublishAck(body []byte) (PublishAck, error) {
 	if len(body) < ackHeadLen {
 		return PublishAck{}, fmt.Errorf("malformed publish ack of %d bytes: %w", len(body), ErrShort)
 	}
-	status := body[0]
-	textLen := int(binary.BigEndian.Uint16(body[9:]))
+	status := body[ackStatusPos]
+	requestID := binary.BigEndian.Uint64(body[ackRequestIDPos:])
+	textLen := int(binary.BigEndian.Uint16(body[ackTextLenPos:]))
 	text := body[ackHeadLen:]
 	switch {
 	case status != ackStatusOK && status != ackStatusError:
-		return PublishAck{}, fmt.Errorf("malformed publish ack: status: %w %d: want 0 (ok) or 1 (error)", ErrValue, status)
+		return PublishAck{}, fmt.Errorf("malformed publish ack: status: %w %d: want 0 (ok) or 1 (error)",
+			ErrValue, status)
 	case len(text) < textLen:
-		return PublishAck{}, fmt.Errorf("malformed publish ack: message: %w: %d bytes of %d", ErrShort, len(text), textLen)
+		return PublishAck{}, fmt.Errorf("malformed publish ack: message: %w: %d bytes of %d",
+			ErrShort, len(text), textLen)
 	case len(text) > textLen:
 		return PublishAck{}, fmt.Errorf("malformed publish ack: %w: %d", ErrTrailing, len(text)-textLen)
 	}
-	return PublishAck{RequestID: binary.BigEndian.Uint64(body[1:]), Err: string(text), OK: status == ackStatusOK}, nil
+	return PublishAck{RequestID: requestID, Err: string(text), OK: status == ackStatusOK}, nil
 }
 
 // truncate cuts s to at most limit bytes without splitting a character.
@@ -63,8 +73,9 @@ func truncate(s string, limit int) string {
 	if len(s) <= limit {
 		return s
 	}
+	// Step back to the first byte of a character. Invalid UTF-8 may have none, so the search is bounded.
 	end := limit
-	for end > limit-utf8.UTFMax && !utf8.RuneStart(s[end]) { // UTFMax bytes are the longest character
+	for end > limit-utf8.UTFMax && !utf8.RuneStart(s[end]) {
 		end--
 	}
 	return s[:end]

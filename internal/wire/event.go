@@ -17,12 +17,20 @@ type EventBatch struct {
 	// id from event_stream_hello, the first message on its QUIC stream.
 	HasSubscriptionID bool
 	SubscriptionID    uint64
+
 	// HasOffset reports whether the frame contains BaseOffset, the offset of the first payload. The
 	// broker numbers the payloads of each logical stream (a Scope) from 0.
 	HasOffset  bool
 	BaseOffset uint64
-	Payloads   [][]byte
+
+	Payloads [][]byte
 }
+
+// Sizes of the optional fields of an event batch, in bytes.
+const (
+	subscriptionIDLen = 8
+	baseOffsetLen     = 8
+)
 
 // Flags returns the flags of the frame that Append writes.
 func (b *EventBatch) Flags() Flags {
@@ -40,10 +48,10 @@ func (b *EventBatch) Flags() Flags {
 func (b *EventBatch) FrameLen() int {
 	n := HeaderLen + TailLen(b.Payloads)
 	if b.HasSubscriptionID {
-		n += 8
+		n += subscriptionIDLen
 	}
 	if b.HasOffset {
-		n += 8
+		n += baseOffsetLen
 	}
 	return n
 }
@@ -66,14 +74,14 @@ func AppendEventHeader(dst []byte, tailLen int, hasOffset bool, baseOffset uint6
 	if !hasOffset {
 		return Header{Flags: FlagEventShared, Length: tailLen}.Append(dst)
 	}
-	dst = Header{Flags: FlagEventShared | FlagEventOffsets, Length: 8 + tailLen}.Append(dst)
+	dst = Header{Flags: FlagEventShared | FlagEventOffsets, Length: baseOffsetLen + tailLen}.Append(dst)
 	return binary.BigEndian.AppendUint64(dst, baseOffset)
 }
 
 // EventHeaderLen returns the number of bytes that AppendEventHeader appends.
 func EventHeaderLen(hasOffset bool) int {
 	if hasOffset {
-		return HeaderLen + 8
+		return HeaderLen + baseOffsetLen
 	}
 	return HeaderLen
 }
@@ -83,24 +91,29 @@ func EventHeaderLen(hasOffset bool) int {
 // may be nil. Errors match ErrMalformed or ErrUnsupportedFlags.
 func ParseEventBatch(flags Flags, body []byte, scratch [][]byte) (EventBatch, error) {
 	var b EventBatch
-	switch flags &^ FlagEventOffsets {
-	case FlagEventShared: // has no subscription id
-	case FlagEventPerSubscriber:
-		if len(body) < 8 {
-			return b, fmt.Errorf("malformed event batch: subscription_id: %w", ErrShort)
-		}
-		b.HasSubscriptionID, b.SubscriptionID, body = true, binary.BigEndian.Uint64(body), body[8:]
-	default:
+	kind := flags &^ FlagEventOffsets
+	if kind != FlagEventShared && kind != FlagEventPerSubscriber {
 		return b, fmt.Errorf("%w: %s is no event batch", ErrUnsupportedFlags, flags)
 	}
+	rest := body
+	if kind == FlagEventPerSubscriber {
+		if len(rest) < subscriptionIDLen {
+			return b, fmt.Errorf("malformed event batch: subscription_id: %w", ErrShort)
+		}
+		b.HasSubscriptionID = true
+		b.SubscriptionID = binary.BigEndian.Uint64(rest)
+		rest = rest[subscriptionIDLen:]
+	}
 	if flags.Has(FlagEventOffsets) {
-		if len(body) < 8 {
+		if len(rest) < baseOffsetLen {
 			return b, fmt.Errorf("malformed event batch: base_offset: %w", ErrShort)
 		}
-		b.HasOffset, b.BaseOffset, body = true, binary.BigEndian.Uint64(body), body[8:]
+		b.HasOffset = true
+		b.BaseOffset = binary.BigEndian.Uint64(rest)
+		rest = rest[baseOffsetLen:]
 	}
 	var err error
-	if b.Payloads, err = ParseTail(body, scratch); err != nil {
+	if b.Payloads, err = ParseTail(rest, scratch); err != nil {
 		return b, fmt.Errorf("malformed event batch: %w", err)
 	}
 	return b, nil

@@ -17,15 +17,27 @@ const (
 	FlagAcked              Flags = 0x0008 // with FlagPublish: the client requests an ack
 	FlagPublishAck         Flags = 0x0010 // ack of a publish batch, broker to client
 	FlagEventOffsets       Flags = 0x0020 // with an event flag: the body has the offset of its first payload
-
-	// KnownFlags is the set of all flags that this package supports.
-	KnownFlags Flags = 0x003F
-	// OriginalV1Flags is the set assumed for an older peer that does not announce its flags.
-	OriginalV1Flags Flags = 0x0007
 )
 
-// flagNames are ordered by bit, lowest first.
-var flagNames = [...]string{"publish", "event_per_subscriber", "event_shared", "acked", "publish_ack", "event_offsets"}
+// Sets of flags, for feature negotiation.
+const (
+	// OriginalV1Flags is the set assumed for an older peer that does not announce its flags.
+	OriginalV1Flags Flags = FlagPublish | FlagEventPerSubscriber | FlagEventShared
+	// KnownFlags is the set of all flags that this package supports.
+	KnownFlags Flags = OriginalV1Flags | FlagAcked | FlagPublishAck | FlagEventOffsets
+)
+
+var flagNames = [...]struct {
+	flag Flags
+	name string
+}{
+	{FlagPublish, "publish"},
+	{FlagEventPerSubscriber, "event_per_subscriber"},
+	{FlagEventShared, "event_shared"},
+	{FlagAcked, "acked"},
+	{FlagPublishAck, "publish_ack"},
+	{FlagEventOffsets, "event_offsets"},
+}
 
 // String returns the names of the bits, such as "publish|acked". It returns "json" for 0 and a
 // number such as "0x0040" for unknown bits.
@@ -34,9 +46,9 @@ func (f Flags) String() string {
 		return "json"
 	}
 	var parts []string
-	for i, name := range flagNames {
-		if f&(1<<i) != 0 {
-			parts = append(parts, name)
+	for _, known := range flagNames {
+		if f.Has(known.flag) {
+			parts = append(parts, known.name)
 		}
 	}
 	if unknown := f &^ KnownFlags; unknown != 0 {

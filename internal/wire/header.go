@@ -24,6 +24,13 @@ type Header struct {
 	Length int   // body length in bytes; must fit in 32 bits
 }
 
+// Positions of the fields that follow the magic number, in bytes.
+const (
+	headerVersionPos = 4
+	headerFlagsPos   = 6
+	headerLengthPos  = 8
+)
+
 // Append appends the header, HeaderLen bytes, to dst.
 func (h Header) Append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint32(dst, magic)
@@ -33,7 +40,9 @@ func (h Header) Append(dst []byte) []byte {
 }
 
 // Put overwrites the first HeaderLen bytes of dst with the header. dst must be at least that long.
-func (h Header) Put(dst []byte) { h.Append(dst[:0:HeaderLen]) }
+func (h Header) Put(dst []byte) {
+	h.Append(dst[:0:HeaderLen]) // an empty slice with room for the header, so Append writes in place
+}
 
 // ParseHeader parses the header at the start of src. It does not validate the flags. maxFrameBytes is the
 // maximum body length; 0 or less means DefaultMaxFrameBytes. Errors match ErrShort, ErrMagic, ErrVersion
@@ -45,14 +54,14 @@ func ParseHeader(src []byte, maxFrameBytes int) (Header, error) {
 	if m := binary.BigEndian.Uint32(src); m != magic {
 		return Header{}, fmt.Errorf("%w 0x%08x: want 0x%08x", ErrMagic, m, uint32(magic))
 	}
-	if v := binary.BigEndian.Uint16(src[4:]); v != version {
+	if v := binary.BigEndian.Uint16(src[headerVersionPos:]); v != version {
 		return Header{}, fmt.Errorf("%w %d: want %d", ErrVersion, v, version)
 	}
 	if maxFrameBytes <= 0 {
 		maxFrameBytes = DefaultMaxFrameBytes
 	}
-	flags := Flags(binary.BigEndian.Uint16(src[6:]))
-	length := binary.BigEndian.Uint32(src[8:])
+	flags := Flags(binary.BigEndian.Uint16(src[headerFlagsPos:]))
+	length := binary.BigEndian.Uint32(src[headerLengthPos:])
 	if uint64(length) > uint64(maxFrameBytes) {
 		return Header{}, fmt.Errorf("%w: %d bytes, at most %d", ErrFrameTooLarge, length, maxFrameBytes)
 	}
@@ -69,10 +78,6 @@ func ReadHeader(r io.Reader, maxFrameBytes int) (Header, error) {
 	return ParseHeader(b[:], maxFrameBytes)
 }
 
-// maxInitialAlloc is the maximum that ReadFrame allocates before any byte of the body has arrived. Without
-// this cap, an attacker could force an allocation of maxFrameBytes by sending only a header.
-const maxInitialAlloc = 64 << 10
-
 // ReadFrame reads one frame from r and returns its header and body. The body is stored in buf if buf has
 // enough capacity; buf may be nil. Errors are as for ReadHeader, plus io.ErrUnexpectedEOF if r ends within
 // the body.
@@ -81,21 +86,34 @@ func ReadFrame(r io.Reader, maxFrameBytes int, buf []byte) (Header, []byte, erro
 	if err != nil {
 		return Header{}, nil, err
 	}
+	body, err := readBody(r, h.Length, buf)
+	return h, body, err
+}
+
+// maxInitialAlloc is the most that readBody allocates before any byte of the body has arrived.
+const maxInitialAlloc = 64 << 10
+
+// readBody reads length bytes from r into buf. If buf is too small, it doubles the buffer as the bytes
+// arrive. Allocating length bytes at once would let an attacker force a large allocation by sending
+// only a header.
+func readBody(r io.Reader, length int, buf []byte) ([]byte, error) {
 	body := buf[:0]
-	for len(body) < h.Length {
+	for len(body) < length {
 		if len(body) == cap(body) {
-			grown := make([]byte, len(body), min(h.Length, max(maxInitialAlloc, 2*len(body))))
+			doubled := max(maxInitialAlloc, 2*len(body))
+			grown := make([]byte, len(body), min(length, doubled))
 			copy(grown, body)
 			body = grown
 		}
-		n, err := io.ReadFull(r, body[len(body):min(h.Length, cap(body))])
-		body = body[:len(body)+n]
-		if err == io.EOF { // r ended between two reads of the body
-			err = io.ErrUnexpectedEOF
+		end := min(length, cap(body))
+		_, err := io.ReadFull(r, body[len(body):end])
+		if err == io.EOF { // the header has promised more bytes
+			return nil, io.ErrUnexpectedEOF
 		}
 		if err != nil {
-			return h, nil, err
+			return nil, err
 		}
+		body = body[:end]
 	}
-	return h, body, nil
+	return body, nil
 }

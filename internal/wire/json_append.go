@@ -71,49 +71,51 @@ func appendBytes(dst, b []byte) []byte {
 	return append(dst, '"')
 }
 
-const hexDigits = "0123456789abcdef"
-
 // appendString appends s as a JSON string. It escapes only what RFC 8259 section 7 requires. Bytes
 // that are not UTF-8 become U+FFFD.
 func appendString(dst []byte, s string) []byte {
 	dst = append(dst, '"')
 	flushed := 0 // s[:flushed] has been appended; bytes that need no escape are copied in runs
 	for i := 0; i < len(s); {
-		c := s[i]
-		if c >= utf8.RuneSelf { // not ASCII
-			r, n := utf8.DecodeRuneInString(s[i:])
-			if r == utf8.RuneError && n == 1 { // not UTF-8
+		switch c := s[i]; {
+		case c >= utf8.RuneSelf: // not ASCII
+			r, size := utf8.DecodeRuneInString(s[i:])
+			if r == utf8.RuneError && size == 1 { // not UTF-8
 				dst = append(dst, s[flushed:i]...)
 				dst = append(dst, "\uFFFD"...)
 				flushed = i + 1
 			}
-			i += n
-			continue
-		}
-		if c >= ' ' && c != '"' && c != '\\' { // needs no escape
+			i += size
+		case c < ' ' || c == '"' || c == '\\':
+			dst = append(dst, s[flushed:i]...)
+			dst = appendEscape(dst, c)
 			i++
-			continue
-		}
-		dst = append(dst, s[flushed:i]...)
-		switch c {
-		case '"', '\\':
-			dst = append(dst, '\\', c)
-		case '\b':
-			dst = append(dst, '\\', 'b')
-		case '\f':
-			dst = append(dst, '\\', 'f')
-		case '\n':
-			dst = append(dst, '\\', 'n')
-		case '\r':
-			dst = append(dst, '\\', 'r')
-		case '\t':
-			dst = append(dst, '\\', 't')
+			flushed = i
 		default:
-			dst = append(dst, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&15])
+			i++
 		}
-		i++
-		flushed = i
 	}
 	dst = append(dst, s[flushed:]...)
 	return append(dst, '"')
+}
+
+// appendEscape appends the escape sequence for c, which is a quote, a backslash or a control character.
+func appendEscape(dst []byte, c byte) []byte {
+	switch c {
+	case '"', '\\':
+		return append(dst, '\\', c)
+	case '\b':
+		return append(dst, `\b`...)
+	case '\f':
+		return append(dst, `\f`...)
+	case '\n':
+		return append(dst, `\n`...)
+	case '\r':
+		return append(dst, `\r`...)
+	case '\t':
+		return append(dst, `\t`...)
+	}
+	const hexDigits = "0123456789abcdef"
+	dst = append(dst, `\u00`...)
+	return append(dst, hexDigits[c>>4], hexDigits[c&0xF])
 }

@@ -35,11 +35,15 @@ func (d *decoder) scan(src []byte) error {
 	if err != nil {
 		return err
 	}
-	if s.peek(); s.pos < len(src) {
+	s.skipSpace()
+	if s.pos < len(src) {
 		return fmt.Errorf("%w: %d after the object", ErrTrailing, len(src)-s.pos)
 	}
 	return nil
 }
+
+// errDuplicateField is the error for a field that a message has more than once.
+var errDuplicateField = fmt.Errorf("%w: field occurs twice", ErrValue)
 
 // fail records an error about field f, unless an earlier error is already recorded.
 func (d *decoder) fail(f field, err error) {
@@ -52,7 +56,7 @@ func (d *decoder) fail(f field, err error) {
 func (d *decoder) has(f field) bool {
 	v := &d.fields[f]
 	if v.duplicate {
-		d.fail(f, fmt.Errorf("%w: field occurs twice", ErrValue))
+		d.fail(f, errDuplicateField)
 	}
 	return v.kind != jsonMissing && v.kind != jsonNull
 }
@@ -60,14 +64,16 @@ func (d *decoder) has(f field) bool {
 // get returns the required field f, or sets d.err if f is missing, duplicated or not of the given kind.
 // want names the kind in error messages.
 func (d *decoder) get(f field, kind jsonKind, want string) (*value, bool) {
+	if d.err != nil {
+		return nil, false
+	}
 	v := &d.fields[f]
 	switch {
-	case d.err != nil: // only the first error counts
 	case v.kind == jsonMissing:
 		// Not d.fail, which would repeat the name: "request_id: missing field request_id".
 		d.err = fmt.Errorf("%w %s", ErrMissingField, fieldNames[f])
 	case v.duplicate:
-		d.fail(f, fmt.Errorf("%w: field occurs twice", ErrValue))
+		d.fail(f, errDuplicateField)
 	case v.kind != kind:
 		d.fail(f, fmt.Errorf("%w: want %s", ErrValue, want))
 	default:
@@ -97,8 +103,8 @@ func (d *decoder) scope(streamField field) Scope {
 	return makeScope(d.textBytes(fieldTenantID), d.textBytes(fieldNamespace), d.textBytes(streamField))
 }
 
-// uint decodes a required integer in the range 0 to limit.
-func (d *decoder) uint(f field, limit uint64) uint64 {
+// uintUpTo decodes a required integer in the range 0 to limit.
+func (d *decoder) uintUpTo(f field, limit uint64) uint64 {
 	v, ok := d.get(f, jsonNumber, "a number")
 	if !ok {
 		return 0
@@ -111,7 +117,7 @@ func (d *decoder) uint(f field, limit uint64) uint64 {
 	return n
 }
 
-func (d *decoder) uint64(f field) uint64 { return d.uint(f, math.MaxUint64) }
+func (d *decoder) uint64(f field) uint64 { return d.uintUpTo(f, math.MaxUint64) }
 
 func (d *decoder) optUint64(f field) *uint64 {
 	if !d.has(f) {
@@ -121,7 +127,7 @@ func (d *decoder) optUint64(f field) *uint64 {
 	return &n
 }
 
-func (d *decoder) flags(f field) Flags { return Flags(d.uint(f, math.MaxUint16)) }
+func (d *decoder) flags(f field) Flags { return Flags(d.uintUpTo(f, math.MaxUint16)) }
 
 func (d *decoder) optAckMode(f field) *AckMode {
 	if !d.has(f) {
@@ -173,9 +179,11 @@ func (d *decoder) bytesList(f field) [][]byte {
 			d.fail(f, fmt.Errorf("item %d: %w", i, err))
 			return nil
 		}
-		list = append(list, buf[start:len(buf):len(buf)])
-		s.peek() // skip white space
-		s.pos++  // skip the comma or bracket, which scan has checked
+		// The capacity is capped, so that appending to one payload cannot overwrite the next.
+		end := len(buf)
+		list = append(list, buf[start:end:end])
+		s.skipSpace()
+		s.pos++ // skip the comma or bracket, which scan has checked
 	}
 	return list
 }

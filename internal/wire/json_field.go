@@ -1,7 +1,9 @@
 package wire
 
 // field enumerates the field names of all JSON messages. Numbering them lets the decoder store a
-// message's fields in an array, which is faster than a map.
+// message's fields in an array, which is faster than a map. The numbers never appear on the wire.
+//
+// To add a field, add a constant here and its name to fieldNames.
 type field uint8
 
 const (

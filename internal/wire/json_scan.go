@@ -1,13 +1,6 @@
 package wire
 
-import (
-	"bytes"
-	"encoding/binary"
-	"fmt"
-	"math/bits"
-	"unicode/utf16"
-	"unicode/utf8"
-)
+import "fmt"
 
 // scanner checks the syntax of JSON text (RFC 8259) and finds the values in it. It is tuned for
 // protocol messages: small objects with long base64 strings. encoding/json is unsuitable because it
@@ -15,6 +8,10 @@ import (
 //   - accepts duplicate fields and uses the last one,
 //   - accepts strings that are not UTF-8,
 //   - cannot decode a message in one pass, because the type is only known after reading it.
+//
+// The scanner is a recursive-descent parser with one method per kind of value. Each method starts at
+// the first byte of its value and, on success, stops just after the last. Strings are read in
+// json_string.go.
 type scanner struct {
 	src []byte
 	pos int // index in src of the next byte to read
@@ -62,6 +59,18 @@ func (s *scanner) peek() byte {
 	return 0
 }
 
+// skipSpace advances to the next byte that is not white space.
+func (s *scanner) skipSpace() { s.peek() }
+
+// accept consumes the next byte if it is c, and reports whether it did. It does not skip white space.
+func (s *scanner) accept(c byte) bool {
+	if s.pos < len(s.src) && s.src[s.pos] == c {
+		s.pos++
+		return true
+	}
+	return false
+}
+
 // value reads one value. depth is the number of objects and arrays around it.
 func (s *scanner) value(depth int) (value, error) {
 	c := s.peek()
@@ -73,18 +82,22 @@ func (s *scanner) value(depth int) (value, error) {
 		return s.text()
 	case c == '{':
 		v.kind = jsonObject
-		err = s.object(depth, func([]byte, value) {})
+		err = s.object(depth, func([]byte, value) {}) // only checks the syntax
 	case c == '[':
 		v.kind = jsonArray
 		v.items, err = s.array(depth)
 	case c == 'n':
-		v.kind, err = jsonNull, s.literal("null")
+		v.kind = jsonNull
+		err = s.literal("null")
 	case c == 't':
-		v.kind, err = jsonBool, s.literal("true")
+		v.kind = jsonBool
+		err = s.literal("true")
 	case c == 'f':
-		v.kind, err = jsonBool, s.literal("false")
-	case c == '-' || '0' <= c && c <= '9':
-		v.kind, err = jsonNumber, s.number()
+		v.kind = jsonBool
+		err = s.literal("false")
+	case c == '-' || isDigit(c):
+		v.kind = jsonNumber
+		err = s.number()
 	case s.pos == len(s.src):
 		err = s.errorf("unexpected end")
 	default:
@@ -105,21 +118,10 @@ func (s *scanner) object(depth int, visit func(name []byte, v value)) error {
 		return nil
 	}
 	for {
-		if s.peek() != '"' {
-			return s.errorf("want a field name")
-		}
-		key, err := s.text()
+		name, err := s.fieldName()
 		if err != nil {
 			return err
 		}
-		name, err := key.unescaped()
-		if err != nil {
-			return err
-		}
-		if s.peek() != ':' {
-			return s.errorf("want ':'")
-		}
-		s.pos++
 		v, err := s.value(depth + 1)
 		if err != nil {
 			return err
@@ -135,6 +137,26 @@ func (s *scanner) object(depth int, visit func(name []byte, v value)) error {
 			return s.errorf("want ',' or '}'")
 		}
 	}
+}
+
+// fieldName reads the name of a field and the colon after it, and returns the unescaped name.
+func (s *scanner) fieldName() ([]byte, error) {
+	if s.peek() != '"' {
+		return nil, s.errorf("want a field name")
+	}
+	key, err := s.text()
+	if err != nil {
+		return nil, err
+	}
+	name, err := key.unescaped()
+	if err != nil {
+		return nil, err
+	}
+	if s.peek() != ':' {
+		return nil, s.errorf("want ':'")
+	}
+	s.pos++
+	return name, nil
 }
 
 // array reads an array and returns the number of its elements.
@@ -164,8 +186,10 @@ func (s *scanner) array(depth int) (items int, err error) {
 	}
 }
 
+// literal reads word, which is null, true or false.
 func (s *scanner) literal(word string) error {
-	if rest := s.src[s.pos:]; len(rest) < len(word) || string(rest[:len(word)]) != word {
+	rest := s.src[s.pos:]
+	if len(rest) < len(word) || string(rest[:len(word)]) != word {
 		return s.errorf("want %s", word)
 	}
 	s.pos += len(word)
@@ -174,24 +198,20 @@ func (s *scanner) literal(word string) error {
 
 // number reads an optional minus sign, an integer part, and an optional fraction and exponent.
 func (s *scanner) number() error {
-	if s.src[s.pos] == '-' {
-		s.pos++
-	}
-	if s.pos < len(s.src) && s.src[s.pos] == '0' {
-		s.pos++
-	} else if err := s.digits(); err != nil {
-		return err
-	}
-	if s.pos < len(s.src) && s.src[s.pos] == '.' {
-		s.pos++
+	s.accept('-')
+	if !s.accept('0') { // a leading 0 is the whole integer part
 		if err := s.digits(); err != nil {
 			return err
 		}
 	}
-	if s.pos < len(s.src) && (s.src[s.pos] == 'e' || s.src[s.pos] == 'E') {
-		s.pos++
-		if s.pos < len(s.src) && (s.src[s.pos] == '+' || s.src[s.pos] == '-') {
-			s.pos++
+	if s.accept('.') {
+		if err := s.digits(); err != nil {
+			return err
+		}
+	}
+	if s.accept('e') || s.accept('E') {
+		if !s.accept('+') {
+			s.accept('-')
 		}
 		return s.digits()
 	}
@@ -201,7 +221,7 @@ func (s *scanner) number() error {
 // digits reads one or more decimal digits.
 func (s *scanner) digits() error {
 	start := s.pos
-	for s.pos < len(s.src) && '0' <= s.src[s.pos] && s.src[s.pos] <= '9' {
+	for s.pos < len(s.src) && isDigit(s.src[s.pos]) {
 		s.pos++
 	}
 	if s.pos == start {
@@ -210,151 +230,4 @@ func (s *scanner) digits() error {
 	return nil
 }
 
-// text reads a string, starting at its opening quote. It checks the escapes but does not replace
-// them. Surrogate pairs are checked by unescape.
-func (s *scanner) text() (value, error) {
-	s.pos++
-	start := s.pos
-	v := value{kind: jsonString}
-	var nonASCII uint64 // OR of the high bits seen; while it is 0, UTF-8 validation can be skipped
-	for {
-		// Skip eight bytes at a time, because most of a publish message is one long base64 string.
-		// Stop at the first quote, backslash or control character.
-		for len(s.src)-s.pos >= 8 {
-			w := binary.LittleEndian.Uint64(s.src[s.pos:])
-			nonASCII |= w & highBits
-			if marks := markSpecial(w); marks != 0 {
-				s.pos += bits.TrailingZeros64(marks) / 8
-				break
-			}
-			s.pos += 8
-		}
-		if s.pos == len(s.src) {
-			return v, s.errorf("string without end")
-		}
-		switch c := s.src[s.pos]; {
-		case c == '"':
-			v.raw = s.src[start:s.pos]
-			s.pos++
-			if nonASCII != 0 && !utf8.Valid(v.raw) {
-				return v, s.errorf("string is not UTF-8")
-			}
-			return v, nil
-		case c == '\\':
-			v.escaped = true
-			if err := s.escape(); err != nil {
-				return v, err
-			}
-		case c < ' ':
-			return v, s.errorf("control character in string")
-		default:
-			nonASCII |= uint64(c) & highBits
-			s.pos++
-		}
-	}
-}
-
-const (
-	everyByte = 0x0101010101010101 // n*everyByte repeats the byte n eight times
-	highBits  = 0x8080808080808080 // the high bit of every byte
-)
-
-// markSpecial finds the first quote, backslash or control character among the eight bytes of w, and sets
-// the high bit of that byte in the result. Later bytes may be false positives, so only the lowest set bit
-// is meaningful.
-//
-// For each byte x, (x-n) &^ x has the high bit set if x < n: see "hasless" in Anderson's Bit Twiddling
-// Hacks. Control characters are less than ' '. XOR turns each quote or backslash into 0, which is less
-// than 1.
-func markSpecial(w uint64) uint64 {
-	quote, backslash := w^('"'*everyByte), w^('\\'*everyByte)
-	return ((quote-everyByte)&^quote | (backslash-everyByte)&^backslash | (w-' '*everyByte)&^w) & highBits
-}
-
-// escape reads one escape sequence.
-func (s *scanner) escape() error {
-	rest := s.src[s.pos:]
-	if len(rest) < 2 {
-		return s.errorf("string without end")
-	}
-	switch rest[1] {
-	case '"', '\\', '/', 'b', 'f', 'n', 'r', 't':
-		s.pos += 2
-		return nil
-	case 'u':
-		if len(rest) >= 6 && hex4(rest[2:6]) >= 0 {
-			s.pos += 6
-			return nil
-		}
-	}
-	return s.errorf("bad escape")
-}
-
-// unescaped returns the content of a string with its escapes resolved. If the string has no escapes, the
-// result aliases the source.
-func (v *value) unescaped() ([]byte, error) {
-	if !v.escaped {
-		return v.raw, nil
-	}
-	return unescape(v.raw)
-}
-
-// unescape returns a copy of raw without its escapes. raw must be a string that scanner.text has
-// accepted. An unpaired surrogate is an error.
-func unescape(raw []byte) ([]byte, error) {
-	var dst []byte
-	for {
-		i := bytes.IndexByte(raw, '\\')
-		if i < 0 {
-			return append(dst, raw...), nil
-		}
-		dst = append(dst, raw[:i]...)
-		c := raw[i+1]
-		raw = raw[i+2:]
-		switch c {
-		case 'b':
-			dst = append(dst, '\b')
-		case 'f':
-			dst = append(dst, '\f')
-		case 'n':
-			dst = append(dst, '\n')
-		case 'r':
-			dst = append(dst, '\r')
-		case 't':
-			dst = append(dst, '\t')
-		case 'u':
-			r := hex4(raw)
-			raw = raw[4:]
-			if utf16.IsSurrogate(r) {
-				if len(raw) < 6 || raw[0] != '\\' || raw[1] != 'u' {
-					return nil, fmt.Errorf("%w: lone surrogate", ErrSyntax)
-				}
-				if r = utf16.DecodeRune(r, hex4(raw[2:])); r == utf8.RuneError {
-					return nil, fmt.Errorf("%w: lone surrogate", ErrSyntax)
-				}
-				raw = raw[6:]
-			}
-			dst = utf8.AppendRune(dst, r)
-		default: // " \ /
-			dst = append(dst, c)
-		}
-	}
-}
-
-// hex4 returns the value of four hexadecimal digits, or -1 if they are invalid.
-func hex4(b []byte) rune {
-	var r rune
-	for _, c := range b[:4] {
-		lower := c | 0x20 // c in lower case, if it is a letter
-		switch {
-		case '0' <= c && c <= '9':
-			c -= '0'
-		case 'a' <= lower && lower <= 'f':
-			c = lower - 'a' + 10
-		default:
-			return -1
-		}
-		r = r<<4 | rune(c)
-	}
-	return r
-}
+func isDigit(c byte) bool { return '0' <= c && c <= '9' }

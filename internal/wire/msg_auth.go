@@ -1,5 +1,11 @@
 package wire
 
+// This file defines the JSON messages that open a QUIC stream. The client authenticates, and both
+// sides state which frame flags they support:
+//
+//	client: {"type":"auth","tenant_id":"t1","token":"...","client_flags":63}
+//	broker: {"type":"auth_ok","server_flags":63}
+
 const (
 	typeAuth   = "auth"
 	typeAuthOK = "auth_ok"
@@ -13,17 +19,8 @@ type Auth struct {
 	ClientFlags *Flags
 }
 
-// AuthOK is the broker's reply to an accepted Auth that has ClientFlags. Without ClientFlags the reply is OK.
-type AuthOK struct {
-	// ServerFlags are the frame flags that the broker supports.
-	ServerFlags Flags
-}
-
 // Type returns "auth".
 func (Auth) Type() string { return typeAuth }
-
-// Type returns "auth_ok".
-func (AuthOK) Type() string { return typeAuthOK }
 
 func (m Auth) appendFields(dst []byte) []byte {
 	dst = appendTextField(dst, fieldTenantID, m.TenantID)
@@ -34,15 +31,25 @@ func (m Auth) appendFields(dst []byte) []byte {
 	return dst
 }
 
-func (m AuthOK) appendFields(dst []byte) []byte {
-	return appendUintField(dst, fieldServerFlags, uint64(m.ServerFlags))
-}
-
 func parseAuth(d *decoder) Auth {
 	m := Auth{TenantID: d.text(fieldTenantID), Token: d.text(fieldToken)}
 	if d.has(fieldClientFlags) {
-		f := d.flags(fieldClientFlags)
-		m.ClientFlags = &f
+		flags := d.flags(fieldClientFlags)
+		m.ClientFlags = &flags
 	}
 	return m
+}
+
+// AuthOK is the broker's reply to an accepted Auth that has ClientFlags. An Auth without
+// ClientFlags is answered with the plain [OK] message instead.
+type AuthOK struct {
+	// ServerFlags are the frame flags that the broker supports.
+	ServerFlags Flags
+}
+
+// Type returns "auth_ok".
+func (AuthOK) Type() string { return typeAuthOK }
+
+func (m AuthOK) appendFields(dst []byte) []byte {
+	return appendUintField(dst, fieldServerFlags, uint64(m.ServerFlags))
 }

@@ -4,11 +4,12 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
-	"unicode/utf8"
 )
 
-// PublishBatch is the binary frame in which a client publishes payloads. The frame body is, in big-endian
-// order:
+// PublishBatch is the binary frame in which a client publishes payloads. To encode one, call Check
+// and then Append. ParsePublishBatch decodes it.
+//
+// The frame body is, in big-endian order:
 //
 //	request id (8 bytes) | ack mode (1)   only if Acked
 //	tenant | namespace | stream           each prefixed with its length (2)
@@ -18,7 +19,8 @@ type PublishBatch struct {
 	Acked     bool
 	RequestID uint64
 	// AckMode is AckPerMessage or AckPerBatch if Acked is true, otherwise AckNone.
-	AckMode  AckMode
+	AckMode AckMode
+
 	Scope    Scope
 	Payloads [][]byte
 	// PayloadSizes, if not nil, replaces Payloads and lets the caller write payloads directly into the
@@ -26,6 +28,13 @@ type PublishBatch struct {
 	// the last TailLenOfSizes(PayloadSizes) bytes of the frame.
 	PayloadSizes []int
 }
+
+// Sizes of the fixed-length fields of a publish batch, in bytes.
+const (
+	publishIDLen  = 8 // request id
+	ackModeLen    = 1
+	namePrefixLen = 2 // the length that precedes each name
+)
 
 // Flags returns the flags of the frame that Append writes.
 func (b *PublishBatch) Flags() Flags {
@@ -37,10 +46,13 @@ func (b *PublishBatch) Flags() Flags {
 
 // FrameLen returns the length of the whole frame in bytes.
 func (b *PublishBatch) FrameLen() int {
-	n := HeaderLen + 2 + len(b.Scope.Tenant) + 2 + len(b.Scope.Namespace) + 2 + len(b.Scope.Stream)
+	n := HeaderLen
 	if b.Acked {
-		n += 8 + 1 // request id and ack mode
+		n += publishIDLen + ackModeLen
 	}
+	n += namePrefixLen + len(b.Scope.Tenant)
+	n += namePrefixLen + len(b.Scope.Namespace)
+	n += namePrefixLen + len(b.Scope.Stream)
 	if b.PayloadSizes != nil {
 		return n + TailLenOfSizes(b.PayloadSizes)
 	}
@@ -66,10 +78,12 @@ func (b *PublishBatch) Check(maxFrameBytes int) error {
 	if err := CheckPayloadSizes(b.PayloadSizes, maxFrameBytes); err != nil {
 		return fmt.Errorf("publish batch: %w", err)
 	}
-	// The header has 32 bits for the length of the body.
-	if body := b.FrameLen() - HeaderLen; body > maxFrameBytes || uint64(body) > math.MaxUint32 {
+	bodyLen := b.FrameLen() - HeaderLen
+	overflowsHeader := uint64(bodyLen) > math.MaxUint32 // the header has 32 bits for the length
+	if bodyLen > maxFrameBytes || overflowsHeader {
 		count := max(len(b.Payloads), len(b.PayloadSizes)) // only one of the two lists is encoded
-		return fmt.Errorf("publish batch of %d payloads, %d bytes: %w: at most %d", count, body, ErrTooLong, maxFrameBytes)
+		return fmt.Errorf("publish batch of %d payloads, %d bytes: %w: at most %d",
+			count, bodyLen, ErrTooLong, maxFrameBytes)
 	}
 	return nil
 }
@@ -91,106 +105,15 @@ func (b *PublishBatch) Append(dst []byte) []byte {
 	} else {
 		dst = AppendTail(dst, b.Payloads)
 	}
-	Header{Flags: b.Flags(), Length: len(dst) - start - HeaderLen}.Put(dst[start:])
+	header := Header{Flags: b.Flags(), Length: len(dst) - start - HeaderLen}
+	header.Put(dst[start:])
 	return dst
 }
 
-// PublishHead is a parsed publish batch whose payloads remain encoded. The broker uses this form because
-// it is faster than building a slice per payload. All slices alias the frame body.
-type PublishHead struct {
-	Acked     bool
-	RequestID uint64
-	AckMode   AckMode
-	Tenant    []byte
-	Namespace []byte
-	Stream    []byte
-	// Tail is the encoded payload count and payloads. The broker can forward it unchanged to every
-	// subscriber of the stream.
-	Tail []byte
-	// Count is the number of payloads, and PayloadBytes the sum of their lengths.
-	Count, PayloadBytes int
-}
-
-// ParsePublishHead parses and validates the body of a publish batch, without allocating on success. flags
-// comes from the frame header and must be FlagPublish, with or without FlagAcked. Errors match ErrMalformed
-// or ErrUnsupportedFlags.
-//
-// If the body is malformed, the result holds the fields parsed before the error. Acked is then true only
-// if RequestID is valid, so that the broker can address its error reply.
-func ParsePublishHead(flags Flags, body []byte) (PublishHead, error) {
-	var h PublishHead
-	if flags&^FlagAcked != FlagPublish {
-		return h, fmt.Errorf("%w: %s is no publish batch", ErrUnsupportedFlags, flags)
-	}
-	fail := func(err error) (PublishHead, error) { return h, fmt.Errorf("malformed publish batch: %w", err) }
-	if flags.Has(FlagAcked) {
-		if len(body) < 8 {
-			return fail(fmt.Errorf("request_id: %w", ErrShort))
-		}
-		h.Acked = true
-		h.RequestID = binary.BigEndian.Uint64(body)
-		body = body[8:]
-		if len(body) < 1 {
-			return fail(fmt.Errorf("ack_mode: %w", ErrShort))
-		}
-		h.AckMode = AckMode(body[0])
-		body = body[1:]
-		if h.AckMode != AckPerMessage && h.AckMode != AckPerBatch {
-			return fail(fmt.Errorf("ack_mode: %w %d: want 1 (per_message) or 2 (per_batch)", ErrValue, uint8(h.AckMode)))
-		}
-	}
-	var err error
-	if h.Tenant, body, err = cutName(body, "tenant_id"); err != nil {
-		return fail(err)
-	}
-	if h.Namespace, body, err = cutName(body, "namespace"); err != nil {
-		return fail(err)
-	}
-	if h.Stream, body, err = cutName(body, "stream"); err != nil {
-		return fail(err)
-	}
-	if h.Count, h.PayloadBytes, err = CheckTail(body); err != nil {
-		return fail(err)
-	}
-	h.Tail = body
-	return h, nil
-}
-
-// Scope returns a copy of the tenant, namespace and stream names.
-func (h *PublishHead) Scope() Scope { return makeScope(h.Tenant, h.Namespace, h.Stream) }
-
-// ParsePublishBatch is like ParsePublishHead, including the partial result on error, but also splits the
-// tail into payloads. The payloads alias body.
-func ParsePublishBatch(flags Flags, body []byte) (PublishBatch, error) {
-	h, err := ParsePublishHead(flags, body)
-	b := PublishBatch{Acked: h.Acked, RequestID: h.RequestID, AckMode: h.AckMode, Scope: h.Scope()}
-	if err != nil {
-		return b, err
-	}
-	b.Payloads, err = ParseTail(h.Tail, nil)
-	return b, err
-}
-
-// appendName appends name with a 16-bit length prefix. A name that is too long is truncated.
+// appendName appends name with a 16-bit length prefix. It truncates a name that is too long, which
+// cannot happen after Check has passed.
 func appendName(dst []byte, name string) []byte {
 	name = name[:min(len(name), math.MaxUint16)]
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(name)))
 	return append(dst, name...)
-}
-
-// cutName splits a name with a 16-bit length prefix off the start of body. The name must be UTF-8, so
-// that JSON messages can address every scope. fieldName is used in errors.
-func cutName(body []byte, fieldName string) (name, rest []byte, err error) {
-	if len(body) < 2 {
-		return nil, body, fmt.Errorf("%s: %w", fieldName, ErrShort)
-	}
-	end := 2 + int(binary.BigEndian.Uint16(body))
-	if len(body) < end {
-		return nil, body, fmt.Errorf("%s: %w: %d bytes of %d", fieldName, ErrShort, len(body)-2, end-2)
-	}
-	name = body[2:end:end]
-	if !utf8.Valid(name) {
-		return nil, body, fmt.Errorf("%s: %w: not UTF-8", fieldName, ErrValue)
-	}
-	return name, body[end:], nil
 }

@@ -3,6 +3,7 @@ package wire
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -24,7 +25,7 @@ func (s Scope) String() string {
 // ParseScope parses TENANT/NAMESPACE/STREAM, such as "t1/default/demo". All three parts are required.
 func ParseScope(text string) (Scope, error) {
 	names := strings.Split(text, "/")
-	if len(names) != 3 || names[0] == "" || names[1] == "" || names[2] == "" {
+	if len(names) != 3 || slices.Contains(names, "") {
 		return Scope{}, fmt.Errorf("scope %q: want TENANT/NAMESPACE/STREAM, such as t1/default/demo", text)
 	}
 	s := Scope{Tenant: names[0], Namespace: names[1], Stream: names[2]}
@@ -43,11 +44,12 @@ func (s *Scope) UnmarshalText(text []byte) error {
 		*s = Scope{}
 		return nil
 	}
-	v, err := ParseScope(string(text))
-	if err == nil {
-		*s = v
+	parsed, err := ParseScope(string(text))
+	if err != nil {
+		return err
 	}
-	return err
+	*s = parsed
+	return nil
 }
 
 // check returns an error if a name cannot be encoded in a binary frame.
@@ -78,10 +80,13 @@ func makeScope(tenant, namespace, stream []byte) Scope {
 	all.Write(tenant)
 	all.Write(namespace)
 	all.Write(stream)
-	names, streamStart := all.String(), len(tenant)+len(namespace)
+	names := all.String()
+
+	namespaceStart := len(tenant)
+	streamStart := namespaceStart + len(namespace)
 	return Scope{
-		Tenant:    names[:len(tenant)],
-		Namespace: names[len(tenant):streamStart],
+		Tenant:    names[:namespaceStart],
+		Namespace: names[namespaceStart:streamStart],
 		Stream:    names[streamStart:],
 	}
 }

@@ -12,6 +12,11 @@ import (
 // without changing a byte. Integers are big-endian:
 //
 //	count (4 bytes) | length (4) | payload | length (4) | payload | ...
+//
+// There are two ways to write a tail. AppendTail copies existing payloads. ReserveTail only makes
+// room, and the caller then fills the slices that TailPayloads yields, which saves the copy.
+//
+// To read a tail, call ParseTail, or else CheckTail and then TailPayloads.
 
 // uint32Len is the encoded size of the count and of each length prefix.
 const uint32Len = 4
@@ -26,6 +31,15 @@ func AppendTail(dst []byte, payloads [][]byte) []byte {
 	return dst
 }
 
+// TailLen returns the length in bytes of a tail with these payloads.
+func TailLen(payloads [][]byte) int {
+	n := uint32Len
+	for _, p := range payloads {
+		n += uint32Len + len(p)
+	}
+	return n
+}
+
 // ReserveTail appends a tail with space for payloads of the given sizes, which must not be negative. The
 // space is not cleared, so the caller must overwrite every payload.
 func ReserveTail(dst []byte, sizes []int) []byte {
@@ -36,6 +50,15 @@ func ReserveTail(dst []byte, sizes []int) []byte {
 		dst = dst[:len(dst)+n] // Grow has made room
 	}
 	return dst
+}
+
+// TailLenOfSizes returns the length in bytes of a tail with payloads of these sizes.
+func TailLenOfSizes(sizes []int) int {
+	n := uint32Len
+	for _, size := range sizes {
+		n += uint32Len + size
+	}
+	return n
 }
 
 // CheckPayloadSizes returns an error if a size is negative, or ErrTooLong if the sizes add up to more
@@ -52,51 +75,6 @@ func CheckPayloadSizes(sizes []int, limit int) error {
 		remaining -= n
 	}
 	return nil
-}
-
-// TailLenOfSizes returns the length in bytes of a tail with payloads of these sizes.
-func TailLenOfSizes(sizes []int) int {
-	n := uint32Len
-	for _, size := range sizes {
-		n += uint32Len + size
-	}
-	return n
-}
-
-// TailLen returns the length in bytes of a tail with these payloads.
-func TailLen(payloads [][]byte) int {
-	n := uint32Len
-	for _, p := range payloads {
-		n += uint32Len + len(p)
-	}
-	return n
-}
-
-// CheckTail validates a tail and returns the number of payloads and their total length. It does not
-// allocate on success. Errors match ErrShort, ErrCount or ErrTrailing.
-func CheckTail(tail []byte) (count, payloadBytes int, err error) {
-	if len(tail) < uint32Len {
-		return 0, 0, fmt.Errorf("count: %w", ErrShort)
-	}
-	n, rest := binary.BigEndian.Uint32(tail), tail[uint32Len:]
-	if uint64(n) > uint64(len(rest)/uint32Len) { // even an empty payload needs 4 bytes, for its length
-		return 0, 0, fmt.Errorf("count %d, %d bytes: %w", n, len(rest), ErrCount)
-	}
-	for i := range n {
-		if len(rest) < uint32Len {
-			return 0, 0, fmt.Errorf("payload %d of %d: %w", i, n, ErrShort)
-		}
-		size := binary.BigEndian.Uint32(rest)
-		if uint64(size) > uint64(len(rest)-uint32Len) {
-			return 0, 0, fmt.Errorf("payload %d of %d: %w: %d bytes of %d", i, n, ErrShort, len(rest)-uint32Len, size)
-		}
-		payloadBytes += int(size)
-		rest = rest[uint32Len+int(size):]
-	}
-	if len(rest) > 0 {
-		return 0, 0, fmt.Errorf("%w: %d", ErrTrailing, len(rest))
-	}
-	return int(n), payloadBytes, nil
 }
 
 // ParseTail validates a tail like CheckTail and returns its payloads, which alias tail. To save an
@@ -116,6 +94,37 @@ func ParseTail(tail []byte, scratch [][]byte) ([][]byte, error) {
 	return payloads, nil
 }
 
+// CheckTail validates a tail and returns the number of payloads and their total length. It does not
+// allocate on success. Errors match ErrShort, ErrCount or ErrTrailing.
+func CheckTail(tail []byte) (count, payloadBytes int, err error) {
+	if len(tail) < uint32Len {
+		return 0, 0, fmt.Errorf("count: %w", ErrShort)
+	}
+	// Counts and lengths are compared as uint64, because they may not fit into a 32-bit int.
+	n := binary.BigEndian.Uint32(tail)
+	rest := tail[uint32Len:]
+	maxCount := len(rest) / uint32Len // even an empty payload has a length prefix
+	if uint64(n) > uint64(maxCount) {
+		return 0, 0, fmt.Errorf("count %d, %d bytes: %w", n, len(rest), ErrCount)
+	}
+	for i := range n {
+		if len(rest) < uint32Len {
+			return 0, 0, fmt.Errorf("payload %d of %d: %w", i, n, ErrShort)
+		}
+		size := binary.BigEndian.Uint32(rest)
+		available := len(rest) - uint32Len
+		if uint64(size) > uint64(available) {
+			return 0, 0, fmt.Errorf("payload %d of %d: %w: %d bytes of %d", i, n, ErrShort, available, size)
+		}
+		payloadBytes += int(size)
+		rest = rest[uint32Len+int(size):]
+	}
+	if len(rest) > 0 {
+		return 0, 0, fmt.Errorf("%w: %d", ErrTrailing, len(rest))
+	}
+	return int(n), payloadBytes, nil
+}
+
 // TailPayloads iterates over the payloads of a tail, which they alias. On malformed input the iteration
 // stops silently, so validate untrusted input with CheckTail first.
 func TailPayloads(tail []byte) iter.Seq[[]byte] {
@@ -123,8 +132,9 @@ func TailPayloads(tail []byte) iter.Seq[[]byte] {
 		if len(tail) < uint32Len {
 			return
 		}
-		n, rest := binary.BigEndian.Uint32(tail), tail[uint32Len:]
-		for range n {
+		count := binary.BigEndian.Uint32(tail)
+		rest := tail[uint32Len:]
+		for range count {
 			if len(rest) < uint32Len {
 				return
 			}
@@ -133,6 +143,7 @@ func TailPayloads(tail []byte) iter.Seq[[]byte] {
 				return
 			}
 			end := uint32Len + int(size)
+			// The capacity is capped, so that an append cannot overwrite the next payload.
 			if !yield(rest[uint32Len:end:end]) {
 				return
 			}

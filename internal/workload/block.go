@@ -7,29 +7,55 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// block parses one block of a grid file. A block lists factors (benchmark parameters) with their levels (values), and
-// stands for one benchmark case per combination. This block has four cases:
+// blockSpec is one block of a grid file. A block lists benchmark parameters, called factors, and
+// their values, called levels. It stands for one benchmark case per combination, so this block has
+// four cases:
 //
 //	why: what a larger batch changes
 //	base: {fanout: 10}                              # factors with one level
 //	factors: {payload: [256, 4096], batch: [1, 64]} # factors with several levels
-//
-// gridSizes holds the grid's run length and timeouts, which the block can override. levels validates the factors and
-// levels.
-func (d document) block(n *yaml.Node, gridSizes Sizes, levels Levels) (blockSpec, error) {
-	b := blockSpec{line: n.Line, sizes: gridSizes}
-	entries, err := d.mapping(n, "block", []string{"why", "sizes", "base", "factors", "answers"})
+type blockSpec struct {
+	line    int // line number in the file
+	why     string
+	sizes   Sizes        // run length and timeouts
+	factors []factorSpec // those of `base`, then those of `factors`
+
+	// A block can ask a question about one of its factors.
+	answers     map[Trend]string // the conclusion to draw from each trend in the results
+	askedFactor string           // the factor that the answers are about
+}
+
+// factorSpec is one factor of a block, with its levels.
+type factorSpec struct {
+	name      string
+	levels    []string          // as spelled in the file
+	spellings map[string]string // canonical spelling -> spelling in the file
+	where     string            // position for errors: "file:line", or the --set flag
+}
+
+// The two keys of a block that list factors.
+const (
+	baseKey    = "base"
+	factorsKey = "factors"
+)
+
+// parseBlock parses one block. The block inherits gridSizes and can override them. Its factors and
+// levels must be among those that valid accepts.
+func (d document) parseBlock(n *yaml.Node, gridSizes Sizes, valid Levels) (blockSpec, error) {
+	entries, err := d.mapping(n, "block", []string{"why", "sizes", baseKey, factorsKey, "answers"})
 	if err != nil {
-		return b, err
+		return blockSpec{}, err
 	}
-	// Parse base before factors, whatever their order in the file, because the generated case names follow this order.
-	for _, key := range []string{"base", "factors"} {
+	b := blockSpec{line: n.Line, sizes: gridSizes}
+
+	// base comes first, whatever the order in the file, because case names follow this order.
+	for _, key := range []string{baseKey, factorsKey} {
 		i := slices.IndexFunc(entries, func(e entry) bool { return e.key == key })
 		if i < 0 {
 			continue
 		}
-		if b.factors, err = d.factors(entries[i], b.factors, levels); err != nil {
-			return b, err
+		if err := d.addFactors(&b, entries[i], valid); err != nil {
+			return blockSpec{}, err
 		}
 	}
 	for _, e := range entries {
@@ -42,70 +68,75 @@ func (d document) block(n *yaml.Node, gridSizes Sizes, levels Levels) (blockSpec
 			b.answers, err = d.answers(e)
 		}
 		if err != nil {
-			return b, err
+			return blockSpec{}, err
 		}
 	}
 	return b, nil
 }
 
-// factors parses source, the block's `base` or `factors` entry, and appends its factors to specs.
-func (d document) factors(source entry, specs []factorSpec, levels Levels) ([]factorSpec, error) {
+// addFactors parses source, the block's `base` or `factors` entry, and adds its factors to b.
+func (d document) addFactors(b *blockSpec, source entry, valid Levels) error {
 	entries, err := d.mapping(source.value, source.key, nil)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, e := range entries {
-		if err := levels.checkName(e.key); err != nil {
-			return nil, d.errorAt(e.keyNode, "use a flag of latencydemo with underscores, a named set of levels, "+
-				"or broker.KEY, client.KEY or transport.KEY", "%s: %v", source.key, err)
+		if err := valid.checkName(e.key); err != nil {
+			const hint = "use a flag of latencydemo with underscores, a named set of levels, " +
+				"or broker.KEY, client.KEY or transport.KEY"
+			return d.errorAt(e.keyNode, hint, "%s: %v", source.key, err)
 		}
-		if slices.ContainsFunc(specs, func(f factorSpec) bool { return f.name == e.key }) {
-			return nil, d.errorAt(e.keyNode, "leave it out of one of them", "%s is in base and in factors", e.key)
+		if b.hasFactor(e.key) {
+			return d.errorAt(e.keyNode, "leave it out of one of them", "%s is in base and in factors", e.key)
 		}
-		values := []*yaml.Node{e.value}
-		if source.key == "factors" {
-			if values, err = d.list(e.value, e.key); err != nil {
-				return nil, err
+		levelNodes := []*yaml.Node{e.value} // in base, the value is the only level
+		if source.key == factorsKey {
+			if levelNodes, err = d.list(e.value, e.key); err != nil {
+				return err
 			}
 		}
-		f, err := d.factor(e, values, levels)
+		f, err := d.parseFactor(e, levelNodes, valid)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		specs = append(specs, f)
+		b.factors = append(b.factors, f)
 	}
-	return specs, nil
+	return nil
 }
 
-// factor parses and validates the levels of the factor named by e.
-func (d document) factor(e entry, values []*yaml.Node, levels Levels) (factorSpec, error) {
+func (b *blockSpec) hasFactor(name string) bool {
+	return slices.ContainsFunc(b.factors, func(f factorSpec) bool { return f.name == name })
+}
+
+// parseFactor parses and validates the levels of the factor named by e.
+func (d document) parseFactor(e entry, levelNodes []*yaml.Node, valid Levels) (factorSpec, error) {
 	f := factorSpec{name: e.key, where: d.position(e.keyNode)}
-	for _, v := range values {
-		text, err := d.scalar(v, f.name)
+	for _, n := range levelNodes {
+		level, err := d.scalar(n, f.name)
 		if err != nil {
-			return f, err
+			return factorSpec{}, err
 		}
-		if err := levels.check(f.name, text); err != nil {
-			return f, d.errorAt(v, "", "%v", err)
+		if err := valid.check(f.name, level); err != nil {
+			return factorSpec{}, d.errorAt(n, "", "%v", err)
 		}
-		if err := f.add(text, levels); err != nil {
-			return f, d.errorAt(v, "leave one of them out", "%v", err)
+		if err := f.add(level, valid); err != nil {
+			return factorSpec{}, d.errorAt(n, "leave one of them out", "%v", err)
 		}
 	}
 	return f, nil
 }
 
-// add appends a validated level. It returns an error if the factor already has that level, even in a different spelling,
-// such as 1e3 for 1000.
-func (f *factorSpec) add(text string, levels Levels) error {
-	canonical := levels.canonical(f.name, text)
+// add appends a validated level. It returns an error if the factor already has that level, even in
+// a different spelling, such as 1e3 for 1000.
+func (f *factorSpec) add(level string, valid Levels) error {
+	canonical := valid.canonical(f.name, level)
 	if earlier, duplicate := f.spellings[canonical]; duplicate {
-		return fmt.Errorf("%s: %s and %s are the same level", f.name, earlier, text)
+		return fmt.Errorf("%s: %s and %s are the same level", f.name, earlier, level)
 	}
 	if f.spellings == nil {
 		f.spellings = map[string]string{}
 	}
-	f.spellings[canonical] = text
-	f.levels = append(f.levels, text)
+	f.spellings[canonical] = level
+	f.levels = append(f.levels, level)
 	return nil
 }

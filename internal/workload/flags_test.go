@@ -15,7 +15,7 @@ func fromFlags(t *testing.T, flags []string) workload.Case {
 	t.Helper()
 	c := workload.NewCase()
 	values := map[string]workload.Value{}
-	for _, x := range c.Vars() {
+	for _, x := range c.Flags() {
 		values["--"+x.Name] = x.Value
 	}
 	for i := 0; i < len(flags); i++ {

@@ -12,8 +12,12 @@ import (
 	"felix/internal/settings"
 )
 
-// The types in this file adapt plain Go fields of a benchmark Case to the Value interface (a pflag.Value), so that flags and
-// YAML files can set them. In each type, String returns "" for an unset field, and Type names the type for the flag's help.
+// The types in this file adapt plain Go fields of a benchmark Case to pflag.Value, so that flags and
+// YAML files can set them. In each type:
+//
+//   - Set parses and validates a text. On error it leaves the field unchanged.
+//   - String returns the text form, or "" if the field is not set.
+//   - Type names the format, for the flag's help.
 
 // integer is an int field with a lower bound. If minimum is positive, a field value of 0 means "not set".
 type integer struct {
@@ -30,15 +34,16 @@ func (v integer) String() string {
 
 func (v integer) Set(s string) error {
 	n, err := parseNumber(s, int64(v.minimum))
-	if err == nil {
-		*v.field = int(n)
+	if err != nil {
+		return err
 	}
-	return err
+	*v.field = int(n)
+	return nil
 }
 
 func (v integer) Type() string { return "int" }
 
-// perSecond is a rate in messages/s.
+// perSecond is a positive, finite rate in messages/s. 0 means "not set".
 type perSecond float64
 
 func (v *perSecond) String() string {
@@ -49,11 +54,11 @@ func (v *perSecond) String() string {
 }
 
 func (v *perSecond) Set(s string) error {
-	r, err := strconv.ParseFloat(s, 64)
-	if err != nil || !(r > 0) || math.IsInf(r, 0) { // !(r > 0) also rejects NaN
+	rate, err := strconv.ParseFloat(s, 64)
+	if err != nil || rate <= 0 || math.IsNaN(rate) || math.IsInf(rate, 0) {
 		return errors.New("want messages per second, more than 0")
 	}
-	*v = perSecond(r)
+	*v = perSecond(rate)
 	return nil
 }
 
@@ -85,19 +90,24 @@ func (v *toggle) String() string {
 }
 
 func (v *toggle) Set(s string) error {
-	if s != "true" && s != "false" {
+	switch s {
+	case "true":
+		*v = true
+	case "false":
+		*v = false
+	default:
 		return errors.New("want true or false")
 	}
-	*v = s == "true"
 	return nil
 }
 
 func (v *toggle) Type() string { return "bool" }
 
-// Settings holds key=value overrides for one component, such as the broker. They take precedence over the case's profile (a
-// named set of settings).
+// Settings holds key=value overrides for one component, such as the broker. They take precedence
+// over the settings of the case's profile.
 type Settings map[string]string
 
+// String returns the settings as "a=1 b=2", sorted by key.
 func (v *Settings) String() string { return strings.Join(v.pairs(), " ") }
 
 // pairs returns the settings as KEY=VALUE, sorted by key.

@@ -10,8 +10,11 @@ import (
 	"felix/internal/settings"
 )
 
-// Link describes a simulated network between clients and broker, given as `--link rtt=20ms,rate=1gbit,loss=0.1%`. The link
-// is symmetric. The zero value disables the simulation.
+// Link describes a simulated network between the clients and the broker. It is the value of a flag:
+//
+//	--link rtt=20ms,rate=1gbit,loss=0.1%
+//
+// Both directions have the same properties. The zero value, "none", disables the simulation.
 type Link struct {
 	RTT    time.Duration // round-trip time without queueing; each direction takes half
 	Rate   int64         // bits/s of UDP payload in each direction; 0 = no limit
@@ -20,8 +23,8 @@ type Link struct {
 	Queue  int64         // bytes that may queue up behind Rate in each direction; 0 = see QueueBytes
 }
 
-// MaxLinkRate is the maximum rate of a link, in bits/s. One core can simulate this rate: 0.67 Gbit/s in both directions at
-// once took 0.45 of a core.
+// MaxLinkRate is the maximum rate of a link, in bits/s. One core can simulate this rate:
+// 0.67 Gbit/s in both directions at once took 0.45 of a core.
 const MaxLinkRate = 1_000_000_000
 
 const (
@@ -31,13 +34,28 @@ const (
 	maxLinkQueue = 128 << 20 // bytes
 )
 
+// BytesPerSec returns the rate in bytes/s, or 0 for no limit.
+func (l Link) BytesPerSec() int64 { return l.Rate / 8 }
+
+// QueueBytes returns the queue capacity of each direction, or 0 if the rate is unlimited. The
+// default is the bandwidth-delay product, but at least 64 KiB: 250 kB for rtt=20ms,rate=100mbit.
+func (l Link) QueueBytes() int64 {
+	if l.Queue > 0 || l.Rate == 0 {
+		return l.Queue
+	}
+	const minDefaultQueue = 64 << 10
+	bandwidthDelay := int64(l.RTT.Seconds() * float64(l.BytesPerSec()))
+	return max(minDefaultQueue, bandwidthDelay)
+}
+
+// String returns the text that Set can parse. It omits properties that are 0.
 func (l Link) String() string {
 	var words []string
 	if l.RTT != 0 {
 		words = append(words, "rtt="+shortDuration(l.RTT))
 	}
 	if l.Rate != 0 {
-		words = append(words, "rate="+formatBits(l.Rate))
+		words = append(words, "rate="+formatBitRate(l.Rate))
 	}
 	if l.Loss != 0 {
 		words = append(words, "loss="+strconv.FormatFloat(l.Loss, 'g', -1, 64)+"%")
@@ -67,6 +85,19 @@ func (l *Link) Set(s string) error {
 	return nil
 }
 
+// Type returns the format, for the flag's help.
+func (l Link) Type() string { return "none|rtt=…,rate=…" }
+
+// MarshalText returns the same text as String.
+func (l Link) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
+
+// UnmarshalText is like Set but does not check the limits, because the text may have been saved by
+// a version with different limits.
+func (l *Link) UnmarshalText(text []byte) (err error) {
+	*l, err = parseLink(string(text))
+	return err
+}
+
 // parseLink parses a link without checking its limits.
 func parseLink(s string) (Link, error) {
 	var l Link
@@ -75,7 +106,8 @@ func parseLink(s string) (Link, error) {
 	}
 	seen := map[string]bool{}
 	for _, word := range splitList(s) {
-		name, value, _ := strings.Cut(word, "=") // a missing "=" gives an empty value, which setProperty rejects
+		// Without "=", the value is empty, which setProperty rejects.
+		name, value, _ := strings.Cut(word, "=")
 		if seen[name] {
 			return l, fmt.Errorf("%q: %s is given twice", s, name)
 		}
@@ -97,34 +129,43 @@ func (l *Link) setProperty(name, value string) (err error) {
 	case "jitter":
 		l.Jitter, err = parseDuration(value, 0)
 	case "rate":
-		l.Rate, err = parseBits(value)
+		l.Rate, err = parseBitRate(value)
 	case "queue":
 		l.Queue, err = settings.ParseSize(value)
 	case "loss":
-		percent, ok := strings.CutSuffix(value, "%")
-		if l.Loss, err = strconv.ParseFloat(percent, 64); err != nil || !ok {
-			err = errors.New("want a percentage, as 0.1%")
-		}
+		l.Loss, err = parseLoss(value)
 	default:
 		err = errors.New("want one of rtt, rate, loss, jitter, queue")
 	}
 	return err
 }
 
+// parseLoss parses a percentage, which must have its percent sign: "0.1%" gives 0.1.
+func parseLoss(s string) (float64, error) {
+	number, hasPercentSign := strings.CutSuffix(s, "%")
+	percent, err := strconv.ParseFloat(number, 64)
+	if err != nil || !hasPercentSign {
+		err = errors.New("want a percentage, as 0.1%")
+	}
+	return percent, err
+}
+
 // check returns an error for a network that cannot be simulated.
 func (l Link) check() error {
+	oneWayDelay := l.RTT / 2
+	lossInRange := 0 <= l.Loss && l.Loss <= maxLinkLoss // false for NaN
 	switch {
 	case l.RTT < 0 || l.RTT > maxLinkRTT:
 		return fmt.Errorf("rtt=%v: want at most %v", l.RTT, maxLinkRTT)
-	case l.Jitter < 0 || l.Jitter > l.RTT/2:
+	case l.Jitter < 0 || l.Jitter > oneWayDelay:
 		return fmt.Errorf("jitter=%v: want at most half of the rtt, %v, which is the delay of one direction",
-			l.Jitter, l.RTT/2)
+			l.Jitter, oneWayDelay)
 	case l.Rate > MaxLinkRate:
-		return fmt.Errorf("rate=%s: want at most %s, the fastest simulated link; leave the rate out to measure without a limit",
-			formatBits(l.Rate), formatBits(MaxLinkRate))
+		return fmt.Errorf("rate=%s: want at most %s, the fastest simulated link; "+
+			"leave the rate out to measure without a limit", formatBitRate(l.Rate), formatBitRate(MaxLinkRate))
 	case l.Rate != 0 && l.Rate < minLinkRate:
-		return fmt.Errorf("rate=%s: want at least %s", formatBits(l.Rate), formatBits(minLinkRate))
-	case !(l.Loss >= 0 && l.Loss <= maxLinkLoss): // negated so that NaN is rejected too
+		return fmt.Errorf("rate=%s: want at least %s", formatBitRate(l.Rate), formatBitRate(minLinkRate))
+	case !lossInRange:
 		return fmt.Errorf("loss=%v%%: want 0 to %d%%", l.Loss, maxLinkLoss)
 	case l.Queue < 0 || l.Queue > maxLinkQueue:
 		return fmt.Errorf("queue=%d: want at most %s", l.Queue, settings.FormatSize(maxLinkQueue))
@@ -132,58 +173,4 @@ func (l Link) check() error {
 		return fmt.Errorf("queue=%s: want a rate too, or nothing waits", shortSize(l.Queue))
 	}
 	return nil
-}
-
-// Type returns the format, for the flag's help.
-func (l Link) Type() string { return "none|rtt=…,rate=…" }
-
-func (l Link) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
-
-// UnmarshalText does not check the limits, because the text may have been saved by a version with different limits.
-func (l *Link) UnmarshalText(text []byte) (err error) {
-	*l, err = parseLink(string(text))
-	return err
-}
-
-// BytesPerSec returns the rate in bytes/s, or 0 for no limit.
-func (l Link) BytesPerSec() int64 { return l.Rate / 8 }
-
-// QueueBytes returns the queue capacity of each direction, or 0 if the rate is unlimited. The default is the
-// bandwidth-delay product, but at least 64 KiB.
-func (l Link) QueueBytes() int64 {
-	if l.Queue > 0 || l.Rate == 0 {
-		return l.Queue
-	}
-	const minDefaultQueue = 64 << 10
-	bandwidthDelay := int64(l.RTT.Seconds() * float64(l.BytesPerSec()))
-	return max(minDefaultQueue, bandwidthDelay)
-}
-
-// bitUnits are the units of a rate, the largest first.
-var bitUnits = []struct {
-	name string
-	bits int64
-}{{"gbit", 1e9}, {"mbit", 1e6}, {"kbit", 1e3}, {"bit", 1}}
-
-// parseBits parses a rate such as "100mbit" and returns it in bits/s.
-func parseBits(s string) (int64, error) {
-	for _, u := range bitUnits {
-		if digits, ok := strings.CutSuffix(s, u.name); ok {
-			if n, err := parseNumber(digits, 1); err == nil && n <= MaxLinkRate { // so the product cannot overflow
-				return n * u.bits, nil
-			}
-			break
-		}
-	}
-	return 0, errors.New("want a whole number of kbit, mbit or gbit, as 100mbit")
-}
-
-// formatBits formats a rate in the largest unit that divides it evenly.
-func formatBits(n int64) string {
-	for _, u := range bitUnits {
-		if n%u.bits == 0 {
-			return strconv.FormatInt(n/u.bits, 10) + u.name
-		}
-	}
-	return "" // unreachable, because the last unit is 1
 }

@@ -1,12 +1,9 @@
 package workload
 
-import (
-	"fmt"
-	"strings"
-)
+import "strings"
 
-// Probe is a minimal stand-in for the broker, with its own publishers and subscribers. Benchmarking a probe gives a
-// baseline: the best result that any broker could achieve on this machine.
+// Probe is a minimal stand-in for the broker, with its own publishers and subscribers. Benchmarking
+// a probe gives a baseline: the best result that any broker could achieve on this machine.
 type Probe int
 
 const (
@@ -17,52 +14,37 @@ const (
 	ProbeEchoRelay              // like ProbeEcho, but through a relay
 )
 
-// Transport is the network protocol of a probe. A broker always uses QUIC.
-type Transport int
-
-const (
-	TransportQUIC Transport = iota
-	TransportTLS
-	TransportTCP
-)
-
-var (
-	probeTexts     = []string{"none", "raw", "relay", "echo", "echo-relay"}
-	transportTexts = []string{"quic", "tls", "tcp"}
-)
+var probeTexts = []string{"none", "raw", "relay", "echo", "echo-relay"}
 
 // Probes returns all probes except ProbeNone.
 func Probes() []Probe { return []Probe{ProbeRaw, ProbeRelay, ProbeEcho, ProbeEchoRelay} }
 
 // Hops returns the number of connections between a publisher and a subscriber.
 func (v Probe) Hops() int {
-	if v == ProbeRaw || v == ProbeEcho {
+	if v.isDirect() {
 		return 1
 	}
 	return 2
 }
 
+// isDirect reports whether publishers connect to subscribers, with no broker or relay in between.
+func (v Probe) isDirect() bool { return v == ProbeRaw || v == ProbeEcho }
+
 // Echo reports whether the probe measures round trips.
 func (v Probe) Echo() bool { return v == ProbeEcho || v == ProbeEchoRelay }
 
-func (v Probe) String() string     { return enumText(v, probeTexts) }
-func (v Transport) String() string { return enumText(v, transportTexts) }
-
-// Set parses the name of a value. The error lists the valid names.
-func (v *Probe) Set(s string) error     { return parseEnum(v, s, probeTexts) }
-func (v *Transport) Set(s string) error { return parseEnum(v, s, transportTexts) }
-
 // Type returns the valid names except "none", for the flag's help.
-func (v Probe) Type() string     { return strings.Join(probeTexts[1:], "|") }
-func (v Transport) Type() string { return strings.Join(transportTexts, "|") }
+func (v Probe) Type() string { return strings.Join(probeTexts[ProbeRaw:], "|") }
 
-func (v Probe) MarshalText() ([]byte, error)     { return []byte(v.String()), nil }
-func (v Transport) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
+// Flags and JSON spell a Probe by its name.
 
-func (v *Probe) UnmarshalText(b []byte) error     { return v.Set(string(b)) }
-func (v *Transport) UnmarshalText(b []byte) error { return v.Set(string(b)) }
+func (v Probe) String() string                { return enumText(v, probeTexts) }
+func (v *Probe) Set(s string) error           { return parseEnum(v, s, probeTexts) }
+func (v Probe) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
+func (v *Probe) UnmarshalText(b []byte) error { return v.Set(string(b)) }
 
-// Kind returns the label of the case in result records: "case" (the real broker), "raw", "relay" or "echo".
+// Kind returns the label of the case in result records: "case" for the real broker, otherwise
+// "raw", "relay" or "echo". Both echo probes have the same label.
 func (c Case) Kind() string {
 	switch c.Probe {
 	case ProbeNone:
@@ -73,124 +55,21 @@ func (c Case) Kind() string {
 	return c.Probe.String()
 }
 
-// defaultPubConns returns the default of --pub-conns. Over TCP, every stream of a publisher needs its own connection.
-func (c Case) defaultPubConns() int {
-	if c.Transport != TransportQUIC {
-		return c.publisherStreams()
-	}
-	return 1
-}
+// Transport is the network protocol of a probe. A broker always uses QUIC.
+type Transport int
 
-// publisherStreams counts the (publisher, stream) pairs. A stream that several publishers share counts once per publisher,
-// because each publisher opens its own QUIC stream.
-func (c Case) publisherStreams() int {
-	n := 0
-	for p := range c.Publishers {
-		n += len(c.StreamsOf(p))
-	}
-	return n
-}
+const (
+	TransportQUIC Transport = iota
+	TransportTLS            // TLS over TCP
+	TransportTCP            // unencrypted
+)
 
-// resolveProbe validates the case against c.Probe and sets the fields that the probe dictates. The counts must already be
-// resolved; Load and Acks may still be "auto".
-//
-// Parameters that the probe does not support are rejected rather than ignored. Otherwise two cases that behave identically
-// could have different keys (see Case.Key).
-func (c *Case) resolveProbe() error {
-	if c.Probe == ProbeNone {
-		if c.Transport != TransportQUIC {
-			return fmt.Errorf("--transport %s: want quic; only a probe can use another transport", c.Transport)
-		}
-		return nil
-	}
-	direct := c.Probe.Hops() == 1 // no relay between publishers and subscribers
-	switch {
-	case c.Topology == TopologyExternal:
-		return c.probeError("--topology external: a probe does not use a running broker")
-	case c.Topology == TopologyCluster && direct:
-		return c.probeError("--topology cluster: want a probe with a relay, relay or echo-relay; it runs where the broker would")
-	case c.Encoding != EncodingBinary:
-		return c.probeError("--encoding %s: a probe only sends binary frames", c.Encoding)
-	case c.Sharding != ShardingHashStream:
-		return c.probeError("--sharding %s: a probe has a QUIC stream for each stream of a publisher", c.Sharding)
-	case c.Policy != PolicyLossless:
-		return c.probeError("--policy %s: a probe never drops messages", c.Policy)
-	case c.PubStreamsPerConn != 1:
-		return c.probeError("--pub-streams-per-conn %d: a probe has a QUIC stream for each stream of a publisher",
-			c.PubStreamsPerConn)
-	case len(c.BrokerSet) > 0:
-		return c.probeError("--broker-set: a probe has no broker")
-	case len(c.ClientSet) > 0:
-		return c.probeError("--client-set: a probe does not use the client library")
-	case c.Probe != ProbeRelay && c.Fanout != 1:
-		return c.probeError("--fanout %d: want 1; only probe relay has several subscribers", c.Fanout)
-	case c.Probe != ProbeRelay && c.Publishers != c.Streams:
-		return c.probeError("--publishers %d with --streams %d: want one publisher for each stream", c.Publishers, c.Streams)
-	case c.Transport == TransportQUIC && c.PubConns > c.publisherStreams():
-		return c.probeError("--pub-conns %d: want at most %d, one for each publisher's stream", c.PubConns, c.publisherStreams())
-	case direct && c.SubConns != c.Subscribers():
-		return c.probeError("--sub-conns %d: publishers connect directly to subscribers; use --pub-conns", c.SubConns)
-	}
-	if c.Transport != TransportQUIC {
-		if err := c.resolveProbeOverTCP(); err != nil {
-			return err
-		}
-	}
-	if c.Probe.Echo() {
-		return c.resolveEcho()
-	}
-	switch {
-	case c.Acks != AcksAuto && c.Acks != AcksNone:
-		return c.probeError("--acks %s: this probe sends no acks; want none, or use probe echo-relay", c.Acks)
-	case c.Load == LoadClosed:
-		return c.probeError("--load closed: this probe sends no acks; want flood or open, or use probe echo-relay")
-	}
-	c.Acks = AcksNone
-	return nil
-}
+var transportTexts = []string{"quic", "tls", "tcp"}
 
-func (c *Case) probeError(format string, args ...any) error {
-	return fmt.Errorf(format+" (probe %s)", append(args, c.Probe)...)
-}
+// Flags and JSON spell a Transport by its name.
 
-// resolveProbeOverTCP validates a probe over TCP or TLS and sets PubConns. Each stream needs its own connection.
-func (c *Case) resolveProbeOverTCP() error {
-	switch {
-	case c.PubConns != 1 && c.PubConns != c.publisherStreams(): // 1 is the default
-		return c.probeError("--pub-conns %d over %s: each stream of a publisher has its own connection; "+
-			"leave --pub-conns out", c.PubConns, c.Transport)
-	case c.SubConns != c.Subscribers():
-		return c.probeError("--sub-conns %d over %s: each subscriber has its own connection; leave --sub-conns out",
-			c.SubConns, c.Transport)
-	case len(c.TransportSet) > 0:
-		return c.probeError("--transport-set over %s: these settings apply only to QUIC", c.Transport)
-	case c.Profile != "" && c.Profile != DefaultProfile:
-		return c.probeError("--profile %s over %s: a probe uses only the QUIC settings of a profile", c.Profile,
-			c.Transport)
-	}
-	c.PubConns = c.publisherStreams()
-	return nil
-}
-
-// resolveEcho sets Acks and Load for an echo probe. Publishers wait for the echo as they would for an ack.
-func (c *Case) resolveEcho() error {
-	acks := AcksPerBatch
-	if c.Batch == 1 {
-		acks = AcksPerMessage
-	}
-	// A publisher that sends several frames before it reads any echo must not fill the buffers of the return path.
-	const maxInFlightBytes = 1 << 20
-	const lengthPrefixBytes = 4
-	inFlightBytes := c.Inflight * c.Batch * (c.MessageBytes() + lengthPrefixBytes)
-	switch {
-	case c.Acks != AcksAuto && c.Acks != acks:
-		return c.probeError("--acks %s: want %s, because an echo answers every frame", c.Acks, acks)
-	case c.Rate > 0 || (c.Load != LoadAuto && c.Load != LoadClosed):
-		return c.probeError("--rate and --load cannot be used with an echo, which is always a closed loop")
-	case c.Inflight > 1 && inFlightBytes > maxInFlightBytes:
-		return c.probeError("--inflight %d: %s would be in flight, want at most %s", c.Inflight, MB(int64(inFlightBytes)),
-			MB(maxInFlightBytes))
-	}
-	c.Acks, c.Load = acks, LoadClosed
-	return nil
-}
+func (v Transport) String() string                { return enumText(v, transportTexts) }
+func (v *Transport) Set(s string) error           { return parseEnum(v, s, transportTexts) }
+func (v Transport) Type() string                  { return strings.Join(transportTexts, "|") }
+func (v Transport) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
+func (v *Transport) UnmarshalText(b []byte) error { return v.Set(string(b)) }

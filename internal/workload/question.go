@@ -2,20 +2,22 @@ package workload
 
 import (
 	"fmt"
-	"slices"
 
 	"felix/internal/settings"
 )
 
-// Question asks how a benchmark result changes with one factor (parameter), for example "does the rate depend on the
-// payload size?". It also states the conclusion to draw from each possible trend. Each block of a grid file can ask one
-// question.
+// Question asks how a benchmark result changes with one parameter, and states in advance what to
+// conclude from each possible trend. Each block of a grid file can ask one question:
+//
+//	why: does the throughput depend on the payload size?
+//	factors: {payload: [256, 1024, 4096]}
+//	answers: {flat: the limit is per byte, rises: each message has a fixed cost}
 type Question struct {
 	Text    string           `json:"asks"`
-	Factor  string           `json:"factor"`
-	Levels  []string         `json:"levels"`  // the values of the factor that are measured
-	Keys    []string         `json:"keys"`    // Keys[i] is the key of the cell (benchmark case) that measures Levels[i]
-	Answers map[Trend]string `json:"answers"` // each answer completes a sentence, such as "so the limit is per byte"
+	Factor  string           `json:"factor"`  // the parameter that varies
+	Levels  []string         `json:"levels"`  // its values
+	Keys    []string         `json:"keys"`    // Keys[i] identifies the benchmark that measures Levels[i]
+	Answers map[Trend]string `json:"answers"` // the conclusion to draw from each trend
 }
 
 // Trend tells how a result changes from the first level of a factor to the last.
@@ -30,39 +32,63 @@ const (
 	Unclear Trend = "unclear" // too few runs to tell
 )
 
-// questions returns one Question for each block that has answers. afterSelect is true if --set or --only has modified the
-// grid. Questions that no longer apply are then skipped instead of being reported as errors.
-func (g *Grid) questions(afterSelect bool) (all []Question, err error) {
+// questions returns one Question for each block that has answers. Such a block must vary exactly
+// one factor, which questions records in the block's askedFactor.
+//
+// afterSelect is true if --set or --only has modified the grid since the first call. A block that
+// no longer varies just the recorded factor is then skipped instead of being reported as an error.
+func (g *Grid) questions(afterSelect bool) ([]Question, error) {
+	var questions []Question
 	for i := range g.spec.blocks {
-		b := &g.spec.blocks[i]
-		if len(b.answers) == 0 {
+		block := &g.spec.blocks[i]
+		if len(block.answers) == 0 {
 			continue
 		}
-		var varied []string // factors with several levels
-		for _, f := range b.factors {
-			if len(f.levels) > 1 {
-				varied = append(varied, f.name)
+		varied := block.variedFactors()
+		stillApplies := len(varied) == 1 && varied[0] == block.askedFactor
+		if afterSelect && !stillApplies {
+			continue
+		}
+		if len(varied) != 1 || block.why == "" {
+			return nil, &settings.Error{
+				Where: g.spec.where(i),
+				What:  fmt.Sprintf("answers: the block varies %d factors", len(varied)),
+				Hint:  "a block with answers needs why, the question, and exactly one factor with several levels",
 			}
 		}
-		if afterSelect && !slices.Equal(varied, []string{b.askedFactor}) {
-			continue // --set has changed which factor varies
-		}
-		if len(varied) != 1 || b.why == "" {
-			return nil, &settings.Error{Where: g.spec.where(i), What: fmt.Sprintf("answers: the block varies %d factors", len(varied)),
-				Hint: "a block with answers needs why, the question, and exactly one factor with several levels"}
-		}
-		b.askedFactor = varied[0] // lets a later call detect that --set changed the varied factor
-		q := Question{Text: b.why, Factor: b.askedFactor, Answers: b.answers}
-		for k := range g.expanded { // cells are in the order of their levels
-			if c := &g.expanded[k]; c.block == i {
-				q.Levels, q.Keys = append(q.Levels, c.stated[q.Factor]), append(q.Keys, c.Key())
-			}
-		}
+		block.askedFactor = varied[0]
+
+		q := g.questionOf(i)
 		if len(q.Levels) > 1 { // a trend needs two levels, and --only may have left fewer
-			all = append(all, q)
+			questions = append(questions, q)
 		}
 	}
-	return all, nil
+	return questions, nil
+}
+
+// variedFactors returns the names of the block's factors that have several levels.
+func (b *blockSpec) variedFactors() []string {
+	var names []string
+	for _, f := range b.factors {
+		if len(f.levels) > 1 {
+			names = append(names, f.name)
+		}
+	}
+	return names
+}
+
+// questionOf returns a block's question, with the levels that remain in the grid, in their order.
+func (g *Grid) questionOf(blockIndex int) Question {
+	block := &g.spec.blocks[blockIndex]
+	q := Question{Text: block.why, Factor: block.askedFactor, Answers: block.answers}
+	for i := range g.expanded {
+		cell := &g.expanded[i]
+		if cell.block == blockIndex {
+			q.Levels = append(q.Levels, cell.stated[q.Factor])
+			q.Keys = append(q.Keys, cell.Key())
+		}
+	}
+	return q
 }
 
 // answerableTrends are the valid keys of a block's `answers`.
@@ -74,11 +100,13 @@ func (d document) answers(e entry) (map[Trend]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := map[Trend]string{}
-	for _, e := range entries {
-		if all[Trend(e.key)], err = d.prose(e); err != nil {
+	conclusions := map[Trend]string{}
+	for _, answer := range entries {
+		text, err := d.prose(answer)
+		if err != nil {
 			return nil, err
 		}
+		conclusions[Trend(answer.key)] = text
 	}
-	return all, nil
+	return conclusions, nil
 }

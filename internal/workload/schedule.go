@@ -3,57 +3,70 @@ package workload
 import (
 	"math"
 	"math/rand/v2"
+	"time"
 )
 
-// This file divides the work of a benchmark case among its publishers: which streams each publisher writes to, how many
-// messages it sends, and when. A case can have several tenants, each with c.Publishers publishers and c.Streams streams.
-// Publishers and streams are numbered consecutively: first all of tenant 0, then all of tenant 1, and so on.
+// This file divides the work of a benchmark case among its publishers: which streams each publisher
+// writes to, how many messages it sends, and when.
+//
+// A case can have several tenants, each with c.Publishers publishers and c.Streams streams. Both are
+// numbered consecutively: with 3 publishers per tenant, publisher 4 has index 1 in tenant 1.
 
-// StreamsOf returns the streams that a publisher writes to, round robin. They all belong to the publisher's tenant.
+func (c Case) tenantOfPublisher(publisher int) int { return publisher / c.Publishers }
+func (c Case) indexInTenant(publisher int) int     { return publisher % c.Publishers }
+
+// StreamsOf returns the streams that a publisher writes to. A tenant's streams are dealt out to its
+// publishers round robin:
+//
+//	3 publishers, 2 streams: [0] [1] [0]
+//	2 publishers, 5 streams: [0 2 4] [1 3]
 func (c Case) StreamsOf(publisher int) []int {
-	tenant := publisher / c.Publishers
-	publisher %= c.Publishers // index within the tenant
-	firstStream := tenant * c.Streams
+	firstStream := c.tenantOfPublisher(publisher) * c.Streams
+	index := c.indexInTenant(publisher)
 
 	if c.Publishers >= c.Streams { // one stream per publisher; publishers may share a stream
-		return []int{firstStream + publisher%c.Streams}
+		return []int{firstStream + index%c.Streams}
 	}
 	var streams []int // there are more streams than publishers, so no stream is shared
-	for s := publisher; s < c.Streams; s += c.Publishers {
+	for s := index; s < c.Streams; s += c.Publishers {
 		streams = append(streams, firstStream+s)
 	}
 	return streams
 }
 
-// Share returns how many of total messages a publisher sends. The shares of all publishers add up to total.
-//
-// Within a tenant, shares differ by at most one message. Across tenants, shares are proportional to the tenants' rates, so
-// that all tenants finish at the same time.
+// Share returns how many of total messages a publisher sends. The shares of all publishers add up
+// to total. Within a tenant, they differ by at most one message.
 func (c Case) Share(total, publisher int) int {
-	if len(c.Tenants) > 0 {
-		tenant := publisher / c.Publishers
-		total = c.cumulativeShare(tenant+1, total) - c.cumulativeShare(tenant, total)
-		publisher %= c.Publishers // index within the tenant
-	}
-	share := total / c.Publishers
-	if publisher < total%c.Publishers {
+	tenantTotal := c.tenantShare(total, c.tenantOfPublisher(publisher))
+	share := tenantTotal / c.Publishers
+	leftOver := tenantTotal % c.Publishers
+	if c.indexInTenant(publisher) < leftOver {
 		share++
 	}
 	return share
 }
 
-// cumulativeShare returns how many of total messages the first n tenants send together. Share takes differences of these
-// sums, because rounding each tenant's share separately could lose messages.
-func (c Case) cumulativeShare(n, total int) int {
+// tenantShare returns how many of total messages a tenant sends. The shares are proportional to the
+// tenants' rates, so that all tenants finish at the same time.
+func (c Case) tenantShare(total, tenant int) int {
+	if len(c.Tenants) == 0 {
+		return total
+	}
+	// Rounding each share separately could lose messages. Differences of running totals cannot.
+	return c.shareOfFirstTenants(total, tenant+1) - c.shareOfFirstTenants(total, tenant)
+}
+
+// shareOfFirstTenants returns how many of total messages the first n tenants send together.
+func (c Case) shareOfFirstTenants(total, n int) int {
 	if n == len(c.Tenants) {
 		return total
 	}
-	rate := c.Tenants[:n].rate()
-	return int(float64(total) * (rate / c.Rate)) // c.Rate is the rate of all tenants
+	fraction := c.Tenants[:n].totalRate() / c.Rate // c.Rate is the rate of all tenants
+	return int(float64(total) * fraction)
 }
 
-// Schedule generates the send times of a publisher that must keep a given rate. Each send time, or slot, is for one batch
-// of messages. A batch that is sent late does not delay the following slots.
+// Schedule generates the send times of a publisher that must keep a given rate. Each send time, or
+// slot, is for one batch of messages. A batch that is sent late does not delay the following slots.
 type Schedule struct {
 	start    int64      // in nanoseconds
 	next     float64    // nanoseconds from start to the next slot, before the ramp is applied
@@ -62,19 +75,28 @@ type Schedule struct {
 	random   *rand.Rand // source of Poisson arrivals; nil if the gaps are constant
 }
 
-// NewSchedule returns the schedule of one publisher, beginning at start (in nanoseconds). Equal seeds give equal random
-// times.
+// NewSchedule returns the schedule of one publisher, beginning at start, in nanoseconds. Equal seeds
+// give equal random times.
 func (c Case) NewSchedule(publisher int, start int64, seed uint64) *Schedule {
-	slotsPerSecond := c.rateOf(publisher) / float64(c.Batch)
-	s := &Schedule{start: start, interval: 1e9 / slotsPerSecond, ramp: c.Ramp}
+	slotsPerSecond := c.publisherRate(publisher) / float64(c.Batch)
+	s := &Schedule{start: start, interval: float64(time.Second) / slotsPerSecond, ramp: c.Ramp}
 	if c.Arrival == ArrivalPoisson {
 		s.random = rand.New(rand.NewPCG(seed, uint64(publisher)))
 		s.next = s.gap()
 		return s
 	}
-	// Stagger a tenant's publishers over one interval, so that they do not all send at the same moment.
-	s.next = s.interval * float64(publisher%c.Publishers) / float64(c.Publishers)
+	// Stagger a tenant's publishers over one interval, so that they do not all send at once.
+	s.next = s.interval * float64(c.indexInTenant(publisher)) / float64(c.Publishers)
 	return s
+}
+
+// publisherRate returns one publisher's equal part of its tenant's rate, in messages/s.
+func (c Case) publisherRate(publisher int) float64 {
+	tenantRate := c.Rate
+	if len(c.Tenants) > 0 {
+		tenantRate = c.Tenants[c.tenantOfPublisher(publisher)].Rate
+	}
+	return tenantRate / float64(c.Publishers)
 }
 
 // Next returns the time of the next slot, in nanoseconds, and advances the schedule.
@@ -89,7 +111,7 @@ func (s *Schedule) gap() float64 {
 	if s.random == nil {
 		return s.interval
 	}
-	// Poisson arrivals have exponentially distributed gaps. Float64 can return 0 but not 1, so the logarithm of
-	// 1-Float64 is finite.
+	// Poisson arrivals have exponentially distributed gaps. Float64 can return 0 but not 1, so
+	// the logarithm of 1-Float64 is finite.
 	return -math.Log(1-s.random.Float64()) * s.interval
 }

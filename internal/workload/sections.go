@@ -8,8 +8,11 @@ import (
 	"felix/internal/settings"
 )
 
-// Section is a group of settings that a benchmark case can override, such as the broker's. A setting is written as
-// `--broker-set log_capacity=8` on the command line, and as the factor (parameter) "broker.log_capacity" in a grid file.
+// Section is a group of settings that a benchmark case can override, such as the broker's. The same
+// override has two spellings:
+//
+//	--broker-set log_capacity=8   on the command line
+//	broker.log_capacity: 8        in a grid file, where it is called a factor
 type Section struct {
 	Name       string
 	Help       string                // help text of the flag --NAME-set
@@ -18,46 +21,73 @@ type Section struct {
 
 // Sections lists all sections, in the order of Case.Key.
 var Sections = []Section{
-	{"broker", "setting of the broker; repeatable", func(c *Case) *Settings { return (*Settings)(&c.BrokerSet) }},
-	{"client", "setting of the clients; repeatable", func(c *Case) *Settings { return (*Settings)(&c.ClientSet) }},
-	{"transport", "setting of the transport at both ends; repeatable",
-		func(c *Case) *Settings { return (*Settings)(&c.TransportSet) }},
-	{systemSection, "setting of a system of others; repeatable", func(c *Case) *Settings { return (*Settings)(&c.SystemSet) }},
+	{
+		Name:       "broker",
+		Help:       "setting of the broker; repeatable",
+		SettingsOf: func(c *Case) *Settings { return (*Settings)(&c.BrokerSet) },
+	},
+	{
+		Name:       "client",
+		Help:       "setting of the clients; repeatable",
+		SettingsOf: func(c *Case) *Settings { return (*Settings)(&c.ClientSet) },
+	},
+	{
+		Name:       "transport",
+		Help:       "setting of the transport at both ends; repeatable",
+		SettingsOf: func(c *Case) *Settings { return (*Settings)(&c.TransportSet) },
+	},
+	{
+		Name:       systemSection,
+		Help:       "setting of a third-party system; repeatable",
+		SettingsOf: func(c *Case) *Settings { return (*Settings)(&c.SystemSet) },
+	},
 }
 
-// systemSection holds the settings of third-party messaging systems, such as NATS. This package cannot validate them.
+// systemSection holds the settings of third-party messaging systems, such as NATS.
 const systemSection = "system"
 
-// settingFactor splits a factor name such as "broker.log_capacity". The section is nil if the name does not denote a
-// setting.
+// settingFactor splits a factor name such as "broker.log_capacity". The section is nil if the name
+// does not denote a setting.
 func settingFactor(name string) (section *Section, key string) {
-	prefix, key, dotted := strings.Cut(name, ".")
-	i := slices.IndexFunc(Sections, func(s Section) bool { return s.Name == prefix })
-	if !dotted || i < 0 {
+	sectionName, key, hasDot := strings.Cut(name, ".")
+	if !hasDot {
 		return nil, ""
 	}
-	return &Sections[i], key
+	for i := range Sections {
+		if Sections[i].Name == sectionName {
+			return &Sections[i], key
+		}
+	}
+	return nil, ""
 }
 
-// settingValue validates the value of one setting and returns its canonical spelling, so that 1MiB and 1024KiB compare
-// equal. If the key is unknown, the error suggests the nearest one.
+// settingValue validates the value of one setting and returns its canonical spelling, so that 1MiB
+// and 1024KiB compare equal. If the key is unknown, the error suggests the nearest one.
 func settingValue(section, key, text string) (string, error) {
 	if section == systemSection {
-		return text, nil
+		return text, nil // this package does not know the settings of third-party systems
 	}
-	set := settings.Set{Section: section, Key: key, Value: text, From: section + "." + key}
-	layers := settings.Layers{Overrides: append(slices.Clone(permissiveSettings), set)} // set comes last, so it wins
-	r, err := settings.LoadAll(layers, &settings.Broker{}, &settings.Client{}, &settings.Transport{})
+	// Load a whole configuration with the setting applied last, and read its value back.
+	setting := settings.Set{
+		Section: section,
+		Key:     key,
+		Value:   text,
+		From:    section + "." + key,
+	}
+	layers := settings.Layers{Overrides: append(slices.Clone(permissiveSettings), setting)}
+	loaded, err := settings.LoadAll(layers, &settings.Broker{}, &settings.Client{}, &settings.Transport{})
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprint(r.Sections[section][key].Value), nil
+	return fmt.Sprint(loaded.Sections[section][key].Value), nil
 }
 
-// permissiveSettings neutralises the constraints between settings, so that settingValue can validate one setting in
-// isolation. The real combination is validated when the benchmark runs.
+// permissiveSettings neutralises the constraints between settings, so that settingValue can validate
+// one setting in isolation. The real combination is validated when the benchmark runs.
 var permissiveSettings = []settings.Set{
-	{Section: "transport", Key: "conn_recv_window", Value: "4GiB"}, // must be at least stream_recv_window
+	// conn_recv_window must be at least stream_recv_window.
+	{Section: "transport", Key: "conn_recv_window", Value: "4GiB"},
 	{Section: "transport", Key: "stream_recv_window", Value: "64KiB"},
-	{Section: "broker", Key: "fanout_batch_size", Value: "1048576"}, // must be at least event_batch_max_events
+	// fanout_batch_size must be at least event_batch_max_events.
+	{Section: "broker", Key: "fanout_batch_size", Value: "1048576"},
 }

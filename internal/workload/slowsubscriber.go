@@ -2,99 +2,13 @@ package workload
 
 import (
 	"errors"
-	"fmt"
 	"strings"
-	"time"
 
 	"felix/internal/settings"
 )
 
-// Stall makes subscribers stop reading for a while, so that a benchmark can show how the broker copes. For example,
-// "0.3:1s:5s" pauses subscriber 3 of stream 0 for five seconds, starting one second into the measurement.
-type Stall struct {
-	Which SubscriberSet
-	At    time.Duration // start, counted from the end of the warm-up
-	For   time.Duration // length of the stall
-}
-
-// Stalls are all stalls of a case, given as `--stall SUB:AT:FOR`.
-type Stalls []Stall
-
-// maxStallTime is the upper limit for both At and For.
-const maxStallTime = 10 * time.Minute
-
-func parseStall(s string) (Stall, error) {
-	parts := strings.Split(s, ":")
-	if len(parts) != 3 {
-		return Stall{}, errors.New("want SUBSCRIBER:AT:FOR, as 0.3:1s:5s or *:500ms:2s")
-	}
-	which, err := ParseSubscriberSet(parts[0])
-	if err != nil {
-		return Stall{}, err
-	}
-	at, err := parseDuration(parts[1], 0)
-	if err != nil {
-		return Stall{}, fmt.Errorf("start of the stall: %w", err)
-	}
-	length, err := parseDuration(parts[2], time.Nanosecond)
-	if err != nil {
-		return Stall{}, fmt.Errorf("length of the stall: %w", err)
-	}
-	if at > maxStallTime || length > maxStallTime {
-		return Stall{}, fmt.Errorf("want at most %v", maxStallTime)
-	}
-	return Stall{which, at, length}, nil
-}
-
-// String returns the text that Set can parse.
-func (v Stall) String() string { return v.Which.String() + ":" + v.At.String() + ":" + v.For.String() }
-
-func (v Stalls) String() string { return joinList(v) }
-
-// Set appends to the list, because the flag is repeatable.
-func (v *Stalls) Set(s string) error {
-	all, err := parseList(*v, s, parseStall)
-	if err != nil {
-		return err
-	}
-	*v = all
-	return nil
-}
-
-// Type returns the format, for the flag's help.
-func (v Stalls) Type() string { return "SUB:AT:FOR" }
-
-func (v Stalls) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
-
-// UnmarshalText replaces all stalls.
-func (v *Stalls) UnmarshalText(b []byte) error {
-	var all Stalls
-	if err := all.Set(string(b)); err != nil {
-		return err
-	}
-	*v = all
-	return nil
-}
-
-// Until returns the time from the end of the warm-up to the end of the last stall, or 0 if there is none.
-func (v Stalls) Until() time.Duration {
-	var end time.Duration
-	for _, s := range v {
-		end = max(end, s.At+s.For)
-	}
-	return end
-}
-
-// Longest returns the duration of the longest stall, or 0 if there is none.
-func (v Stalls) Longest() time.Duration {
-	var longest time.Duration
-	for _, s := range v {
-		longest = max(longest, s.For)
-	}
-	return longest
-}
-
-// Slow limits how fast subscribers read after the warm-up. For example, "*:20MB" limits every subscriber to 20 MB/s.
+// Slow limits how fast subscribers read after the warm-up, so that a benchmark can show how the
+// broker copes. For example, "*:20MB" limits every subscriber to 20 MB/s.
 type Slow struct {
 	Which       SubscriberSet
 	BytesPerSec int64 // payload bytes per second, per subscriber
@@ -106,6 +20,7 @@ type Slows []Slow
 // maxSlowBytesPerSec is the upper limit for Slow.BytesPerSec.
 const maxSlowBytesPerSec = 1 << 40
 
+// parseSlow parses SUBSCRIBER:BYTES. The size may be followed by "/s".
 func parseSlow(s string) (Slow, error) {
 	subscribers, rate, ok := strings.Cut(s, ":")
 	if !ok {
@@ -122,12 +37,13 @@ func parseSlow(s string) (Slow, error) {
 	if bytesPerSec < 1 || bytesPerSec > maxSlowBytesPerSec {
 		return Slow{}, errors.New("want 1 byte to 1024GiB per second")
 	}
-	return Slow{which, bytesPerSec}, nil
+	return Slow{Which: which, BytesPerSec: bytesPerSec}, nil
 }
 
-// String returns the text that Set can parse.
+// String returns the text that parseSlow can parse.
 func (v Slow) String() string { return v.Which.String() + ":" + shortSize(v.BytesPerSec) }
 
+// String returns the text that Set can parse.
 func (v Slows) String() string { return joinList(v) }
 
 // Set appends to the list, because the flag is repeatable.
@@ -155,8 +71,8 @@ func (v *Slows) UnmarshalText(b []byte) error {
 	return nil
 }
 
-// Of returns the rate limit, in bytes/s, of the subscriber with the given index within a stream, or 0 if it is unlimited.
-// If several limits match, the last one wins.
+// Of returns the rate limit, in bytes/s, of the subscriber with the given index within a stream, or
+// 0 if it is unlimited. If several limits match, the last one wins.
 func (v Slows) Of(stream, index int) int64 {
 	var rate int64
 	for _, s := range v {

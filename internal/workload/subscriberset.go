@@ -7,8 +7,13 @@ import (
 	"strings"
 )
 
-// SubscriberSet selects subscribers of a benchmark case, for example to make them slow. It selects a single subscriber
-// ("0.3"), all subscribers of one stream ("2.*"), or all subscribers of all streams ("*").
+// SubscriberSet selects subscribers of a benchmark case, for example to make them slow. It is
+// written in one of these forms:
+//
+//	2.3   subscriber 3 of stream 2
+//	3     subscriber 3 of stream 0
+//	2.*   all subscribers of stream 2
+//	*     all subscribers of all streams
 type SubscriberSet struct {
 	Stream int // zero-based stream number, or All
 	Index  int // zero-based subscriber number within the stream, or All
@@ -17,28 +22,28 @@ type SubscriberSet struct {
 // All is the wildcard for Stream and Index.
 const All = -1
 
-var errSubscriberSet = errors.New("want a subscriber: STREAM.INDEX as in 0.3, INDEX alone for stream 0, STREAM.* or *")
+var errSubscriberSet = errors.New(
+	"want a subscriber: STREAM.INDEX as in 0.3, INDEX alone for stream 0, STREAM.* or *")
 
-// ParseSubscriberSet parses "0.3", "3" (subscriber 3 of stream 0), "2.*" or "*".
+// ParseSubscriberSet parses any of the forms listed at SubscriberSet.
 func ParseSubscriberSet(text string) (SubscriberSet, error) {
 	if text == "*" {
-		return SubscriberSet{All, All}, nil
+		return SubscriberSet{Stream: All, Index: All}, nil
 	}
-	stream, index, hasStream := strings.Cut(text, ".")
+	streamText, indexText, hasStream := strings.Cut(text, ".")
 	if !hasStream {
-		stream, index = "0", text
+		streamText = "0"
+		indexText = text
 	}
-	var s SubscriberSet
-	var err error
-	if s.Stream, err = parseIndex(stream); err != nil {
-		return s, err
+	stream, err := parseIndex(streamText)
+	if err != nil {
+		return SubscriberSet{}, err
 	}
-	if index == "*" {
-		s.Index = All
-		return s, nil
+	if indexText == "*" {
+		return SubscriberSet{Stream: stream, Index: All}, nil
 	}
-	s.Index, err = parseIndex(index)
-	return s, err
+	index, err := parseIndex(indexText)
+	return SubscriberSet{Stream: stream, Index: index}, err
 }
 
 // parseIndex parses a number without a sign or leading zeros.
@@ -70,12 +75,14 @@ func (s SubscriberSet) Has(stream, index int) bool {
 	return s.Stream == stream && (s.Index == All || s.Index == index)
 }
 
-// check returns an error if the set refers to a stream or subscriber that c does not have. flag is named in the error.
-func (s SubscriberSet) check(flag string, c *Case) error {
+// checkExists returns an error, naming the flag, if the set refers to a stream or subscriber that
+// c does not have. All is negative and therefore always passes.
+func (s SubscriberSet) checkExists(flag string, c *Case) error {
 	streams := c.AllStreams()
-	if s.Stream >= streams || s.Index >= c.Fanout { // Fanout is the number of subscribers per stream
-		return fmt.Errorf("--%s %s: no such subscriber: the case has %d for each of its streams, 0 to %d", flag, s,
-			c.Fanout, streams-1)
+	subscribersPerStream := c.Fanout
+	if s.Stream >= streams || s.Index >= subscribersPerStream {
+		return fmt.Errorf("--%s %s: no such subscriber: the case has %d for each of its streams, 0 to %d",
+			flag, s, subscribersPerStream, streams-1)
 	}
 	return nil
 }

@@ -5,34 +5,39 @@ import (
 	"time"
 )
 
-// TimerSlack is the time by which Linux may delay waking a sleeping thread. It applies to every process of a benchmark. 0
-// means auto; see Case.EffectiveTimerSlack.
+// TimerSlack is the time by which Linux may delay waking a sleeping thread. It applies to every
+// process of a benchmark. 0 means auto; see Case.EffectiveTimerSlack.
+//
+// It matters because in a busy process, the Go runtime's monitor thread sleeps for 20 us at a time.
+// The slack decides how often that thread really wakes. See docs/performance.md.
 type TimerSlack time.Duration
 
 const (
-	// KernelTimerSlack is the Linux default.
+	// KernelTimerSlack is the Linux default. The monitor thread wakes about every 80 us.
 	KernelTimerSlack = 50 * time.Microsecond
-	// longTimerSlack saves CPU time. In a busy process, the Go runtime's monitor thread sleeps for 20 us at a time. It
-	// wakes about every 80 us with KernelTimerSlack, but only every 2 ms with longTimerSlack. See docs/performance.md.
+
+	// longTimerSlack saves CPU time, because the monitor thread wakes only every 2 ms.
 	longTimerSlack = 2 * time.Millisecond
-	maxTimerSlack  = 100 * time.Millisecond
+
+	maxTimerSlack = 100 * time.Millisecond
 )
 
-// EffectiveTimerSlack returns the timer slack of a resolved case.
-//
-// Auto means longTimerSlack, except when publishers send single messages and wait for each ack (a closed loop). In such a
-// loop the processors go idle during every message, and waking them adds latency. The frequent wake-ups of the monitor
-// thread under KernelTimerSlack happen to keep the processors awake.
+// EffectiveTimerSlack returns the timer slack of a resolved case. Auto means longTimerSlack, except
+// when publishers send single messages and wait for each ack.
 func (c Case) EffectiveTimerSlack() time.Duration {
-	switch {
-	case c.TimerSlack != 0:
+	if c.TimerSlack != 0 {
 		return time.Duration(c.TimerSlack)
-	case c.Load == LoadClosed && !c.MeasuresThroughput():
+	}
+	waitsForEachMessage := c.Load == LoadClosed && !c.MeasuresThroughput()
+	if waitsForEachMessage {
+		// The processors would go idle during every message, and waking them adds latency. The
+		// frequent wake-ups of the monitor thread happen to keep them awake.
 		return KernelTimerSlack
 	}
 	return longTimerSlack
 }
 
+// String returns the text that Set can parse.
 func (t TimerSlack) String() string {
 	if t == 0 {
 		return "auto"

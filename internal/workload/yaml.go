@@ -10,9 +10,19 @@ import (
 	"felix/internal/settings"
 )
 
-// document provides strict accessors for the nodes of a YAML file, so that every mistake in the file is reported with its
-// position, as in "quick.yml:7: blocks: want a list, [one, two]". All errors are of type *settings.Error.
-type document struct{ name string }
+// document provides strict accessors for the nodes of a YAML file, so that every mistake in the
+// file is reported with its position:
+//
+//	quick.yml:7: blocks: want a list, [one, two]
+//
+// The accessors take a label, here "blocks", that names the node in errors. All errors are of type
+// *settings.Error.
+type document struct {
+	name string // of the file
+}
+
+// nullTag is the YAML tag of a missing value, "~" or "null".
+const nullTag = "!!null"
 
 // position returns "file:line" for a node.
 func (d document) position(n *yaml.Node) string { return fmt.Sprintf("%s:%d", d.name, n.Line) }
@@ -22,15 +32,17 @@ func (d document) errorAt(n *yaml.Node, hint, format string, args ...any) error 
 	return &settings.Error{Where: d.position(n), What: fmt.Sprintf(format, args...), Hint: hint}
 }
 
-const exampleHint = "see the example grids in presets/"
-
 // root returns the content of the only YAML document in data.
 func (d document) root(data []byte) (*yaml.Node, error) {
-	root, err := settings.YAMLRoot(data, d.name, exampleHint)
-	if err == nil && root == nil {
-		err = &settings.Error{Where: d.name, What: "the file is empty", Hint: exampleHint}
+	const hint = "see the example grids in presets/"
+	root, err := settings.YAMLRoot(data, d.name, hint)
+	if err != nil {
+		return nil, err
 	}
-	return root, err
+	if root == nil {
+		return nil, &settings.Error{Where: d.name, What: "the file is empty", Hint: hint}
+	}
+	return root, nil
 }
 
 // entry is one key of a mapping with its value.
@@ -40,29 +52,41 @@ type entry struct {
 	value   *yaml.Node
 }
 
-// mapping returns the entries of a mapping in file order, and rejects duplicate keys. label names the mapping in errors.
-// known lists the valid keys; nil allows any key.
+// mapping returns the entries of a mapping in file order, and rejects duplicate keys. known lists
+// the valid keys; nil allows any key.
 func (d document) mapping(n *yaml.Node, label string, known []string) ([]entry, error) {
 	if n.Kind != yaml.MappingNode {
 		return nil, d.errorAt(n, "", "%s: want a mapping, key: value", label)
 	}
 	var entries []entry
+	lineOfKey := map[string]int{}
 	for i := 0; i+1 < len(n.Content); i += 2 { // keys and values alternate
-		k := n.Content[i]
-		if k.Kind != yaml.ScalarNode || k.Tag == "!!null" || k.Value == "" {
-			return nil, d.errorAt(k, "", "%s: want a word as key", label)
+		keyNode := n.Content[i]
+		if err := d.checkKey(keyNode, label, known); err != nil {
+			return nil, err
 		}
-		if known != nil && !slices.Contains(known, k.Value) {
-			text := withSuggestion(fmt.Sprintf("%s: unknown key %q", label, k.Value), k.Value, known)
-			return nil, d.errorAt(k, "its keys are "+strings.Join(known, ", "), "%s", text)
+		key := keyNode.Value
+		if firstLine, duplicate := lineOfKey[key]; duplicate {
+			const hint = "leave one of them out"
+			return nil, d.errorAt(keyNode, hint, "%s: %s is given twice, first on line %d", label, key, firstLine)
 		}
-		if j := slices.IndexFunc(entries, func(e entry) bool { return e.key == k.Value }); j >= 0 {
-			return nil, d.errorAt(k, "leave one of them out", "%s: %s is given twice, first on line %d",
-				label, k.Value, entries[j].keyNode.Line)
-		}
-		entries = append(entries, entry{k.Value, k, n.Content[i+1]})
+		lineOfKey[key] = keyNode.Line
+		entries = append(entries, entry{key: key, keyNode: keyNode, value: n.Content[i+1]})
 	}
 	return entries, nil
+}
+
+// checkKey returns an error unless n is a valid key for a mapping with the known keys.
+func (d document) checkKey(n *yaml.Node, label string, known []string) error {
+	if n.Kind != yaml.ScalarNode || n.Tag == nullTag || n.Value == "" {
+		return d.errorAt(n, "", "%s: want a word as key", label)
+	}
+	if known == nil || slices.Contains(known, n.Value) {
+		return nil
+	}
+	message := fmt.Sprintf("%s: unknown key %q", label, n.Value)
+	hint := "its keys are " + strings.Join(known, ", ")
+	return d.errorAt(n, hint, "%s", withSuggestion(message, n.Value, known))
 }
 
 // list returns the items of a sequence, which must not be empty.
@@ -73,10 +97,10 @@ func (d document) list(n *yaml.Node, label string) ([]*yaml.Node, error) {
 	return n.Content, nil
 }
 
-// scalar returns the text of a single value as written in the file. It ignores the type that YAML would choose, so 010 is not
-// read as 8, nor yes as true.
+// scalar returns the text of a single value as written in the file. It ignores the type that YAML
+// would choose, so 010 is not read as 8, nor yes as true.
 func (d document) scalar(n *yaml.Node, label string) (string, error) {
-	if n.Kind != yaml.ScalarNode || n.Tag == "!!null" {
+	if n.Kind != yaml.ScalarNode || n.Tag == nullTag {
 		return "", d.errorAt(n, "", "%s: want one value", label)
 	}
 	return n.Value, nil

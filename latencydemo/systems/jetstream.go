@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -21,56 +19,81 @@ func init() { system.Register(workload.SystemJetStream, jetStream{}) }
 // acknowledges every message, and subscribers read from the store. Server setup and dialling are shared with natsCore.
 type jetStream struct{}
 
+// Names of the settings that JetStream adds to those of core NATS.
+const (
+	jetStreamStorage      = "storage"
+	jetStreamSyncInterval = "sync_interval"
+)
+
 func (jetStream) Settings() []system.Setting {
-	return append(natsCore{}.Settings(),
-		system.Setting{Name: "storage", Help: "where the server keeps messages",
-			Default: "file", Values: []string{"file", "memory"}},
-		system.Setting{Name: "sync_interval", Help: "how often files are synced to the disk, or always: before each ack",
-			Default: "2m"})
+	storage := system.Setting{
+		Name:    jetStreamStorage,
+		Help:    "where the server keeps messages",
+		Default: "file",
+		Values:  []string{"file", "memory"},
+	}
+	syncInterval := system.Setting{
+		Name:    jetStreamSyncInterval,
+		Help:    "how often files are synced to the disk, or always: before each ack",
+		Default: "2m",
+	}
+	return append(natsCore{}.Settings(), storage, syncInterval)
 }
 
+// Promise derives the meaning of an ack from the storage settings. It rejects workloads without acks.
 func (jetStream) Promise(t *system.Trial) (runrecord.Promise, error) {
 	p := runrecord.Promise{Ack: runrecord.AckStored, SlowReader: runrecord.SlowCatchUp, Batch: t.Batch()}
 	switch {
 	case t.Case.Acks == workload.AcksNone:
-		return p, fmt.Errorf("without acks the server may drop what it has no time to store: use --acks per_batch or per_message")
-	case t.Set["storage"] == "memory":
+		return p, errors.New("without acks the server may drop what it has no time to store: use --acks per_batch or per_message")
+	case t.Set[jetStreamStorage] == "memory":
 		p.Ack = runrecord.AckReceived
-	case t.Set["sync_interval"] == "always":
+	case t.Set[jetStreamSyncInterval] == "always":
 		p.Ack = runrecord.AckSynced
 	}
 	return p, nil
 }
 
 func (jetStream) Serve(t *system.Trial, at system.Listen) system.Command {
-	return natsServer(t, at, fmt.Sprintf("jetstream { store_dir: %q, sync_interval: %q }\n", at.Dir, t.Set["sync_interval"]))
+	conf := fmt.Sprintf("jetstream { store_dir: %q, sync_interval: %q }\n", at.Dir, t.Set[jetStreamSyncInterval])
+	return natsServer(t, at, conf)
 }
 
+// Publishers connects to the server and creates the streams that are missing.
 func (jetStream) Publishers(ctx context.Context, t *system.Trial, s *system.Server) (system.Publishers, error) {
-	conns, err := dialNATSConns(t.Case.PubConns, s, func(*nats.Conn, error) {})
+	natsConns, err := dialNATSPublishers(t, s)
 	if err != nil {
 		return nil, err
 	}
-	p := &jetStreamPublishers{natsConns: conns, subjects: s.Streams}
-	for _, c := range conns {
-		conn, err := newJetStreamConn(c, t.Case.Batch)
-		if err == nil {
-			err = p.created.addMissing(ctx, conn.js, t, s)
-		}
-		if err != nil {
-			closeNATS(conns)
-			return nil, err
-		}
-		p.conns = append(p.conns, conn)
+	p := &jetStreamPublishers{natsConns: natsConns, subjects: s.Streams}
+	if err := p.setUp(ctx, t, s); err != nil {
+		closeNATS(natsConns)
+		return nil, err
 	}
 	return p, nil
 }
 
+// jetStreamPublishers spreads the publishers of one process over its connections, round-robin.
 type jetStreamPublishers struct {
 	natsConns []*nats.Conn
 	conns     []*jetStreamConn // conns[i] wraps natsConns[i]
 	subjects  []string         // by stream
 	created   createdStreams
+}
+
+// setUp wraps each of p.natsConns for JetStream, and creates the streams that are missing.
+func (p *jetStreamPublishers) setUp(ctx context.Context, t *system.Trial, s *system.Server) error {
+	for _, natsConn := range p.natsConns {
+		conn, err := newJetStreamConn(natsConn, t.Case.Batch)
+		if err != nil {
+			return err
+		}
+		if err := p.created.addMissing(ctx, conn.js, t, s); err != nil {
+			return err
+		}
+		p.conns = append(p.conns, conn)
+	}
+	return nil
 }
 
 func (p *jetStreamPublishers) Publisher(i int) system.Publisher {
@@ -91,72 +114,14 @@ func (p *jetStreamPublishers) Close(ctx context.Context) error {
 	return errors.Join(p.Flush(ctx), p.created.delete(ctx))
 }
 
-// jetStreamConn publishes asynchronously over one connection and matches each ack to the batch of its message.
-type jetStreamConn struct {
-	js jetstream.JetStream
-
-	window  system.Window // limits the number of unacknowledged messages
-	enterMu sync.Mutex    // serialises window.Enter: two batches that each hold part of the window could deadlock
-
-	mu      sync.Mutex                   // guards unacked
-	unacked map[*nats.Msg]*system.Answer // maps each message to the Answer of its batch
-}
-
-// newJetStreamConn wraps an open connection for publishing batches of batchSize messages.
-func newJetStreamConn(conn *nats.Conn, batchSize int) (*jetStreamConn, error) {
-	const defaultWindow = 4000                  // the client library's default
-	windowSize := max(defaultWindow, batchSize) // a whole batch must fit
-	c := &jetStreamConn{unacked: map[*nats.Msg]*system.Answer{}, window: make(system.Window, windowSize)}
-	var err error
-	c.js, err = jetstream.New(conn,
-		jetstream.WithPublishAsyncMaxPending(2*windowSize), // high enough that c.window is the effective limit
-		jetstream.WithPublishAsyncTimeout(serverTimeout),   // without a timeout, a dead server would go unnoticed
-		jetstream.WithPublishAsyncAckHandler(func(_ jetstream.JetStream, m *nats.Msg, _ *jetstream.PubAck) { c.resolve(m, nil) }),
-		jetstream.WithPublishAsyncErrHandler(func(_ jetstream.JetStream, m *nats.Msg, err error) { c.resolve(m, err) }))
-	return c, err
-}
-
-// enter reserves room for n messages in the window, blocking until enough acks have arrived.
-func (c *jetStreamConn) enter(ctx context.Context, n int) error {
-	c.enterMu.Lock()
-	defer c.enterMu.Unlock()
-	return c.window.Enter(ctx, n)
-}
-
-// publish sends m without waiting for its ack. The outcome is reported to answer.
-func (c *jetStreamConn) publish(m *nats.Msg, answer *system.Answer) {
-	c.mu.Lock()
-	c.unacked[m] = answer
-	c.mu.Unlock()
-	// Disable retries, because the next batch overwrites the payload.
-	if _, err := c.js.PublishMsgAsync(m, jetstream.WithRetryAttempts(0), jetstream.WithStallWait(time.Minute)); err != nil {
-		c.resolve(m, err)
-	}
-}
-
-// resolve reports the outcome of m to its batch and frees its slot in the window. err is nil if the server stored m.
-func (c *jetStreamConn) resolve(m *nats.Msg, err error) {
-	c.mu.Lock()
-	answer := c.unacked[m]
-	delete(c.unacked, m)
-	c.mu.Unlock()
-	if answer == nil {
-		return // already resolved by a failed publish
-	}
-	if err != nil {
-		var refusal *jetstream.APIError
-		err = &system.PublishError{Cause: err.Error(), Refused: errors.As(err, &refusal), Err: err}
-	}
-	answer.Resolve(err)
-	c.window.Leave(1)
-}
-
 type jetStreamPublisher struct {
 	conn     *jetStreamConn
 	subjects []string
 	payloads system.Batch
 }
 
+// PublishFunc waits until the connection has room for the whole batch, and then sends each payload
+// as a message of its own.
 func (p *jetStreamPublisher) PublishFunc(
 	ctx context.Context, stream int, sizes []int, fill func([][]byte), _ workload.Acks,
 ) (system.Ack, error) {
@@ -170,26 +135,32 @@ func (p *jetStreamPublisher) PublishFunc(
 	return answer, nil
 }
 
+// Subscribers connects to the server and creates the streams that are missing.
 func (jetStream) Subscribers(ctx context.Context, t *system.Trial, s *system.Server) (system.Subscribers, error) {
 	connected, err := dialNATSSubscribers(t, s)
 	if err != nil {
 		return nil, err
 	}
 	subs := &jetStreamSubscribers{natsSubscribers: connected}
-	js, err := jetstream.New(subs.conns[0])
-	if err == nil {
-		err = subs.created.addMissing(ctx, js, t, s)
-	}
-	if err != nil {
+	if err := subs.createStreams(ctx, t, s); err != nil {
 		closeNATS(subs.conns)
 		return nil, err
 	}
 	return subs, nil
 }
 
+// jetStreamSubscribers uses the connections of core NATS, but subscribes through consumers.
 type jetStreamSubscribers struct {
 	*natsSubscribers
 	created createdStreams
+}
+
+func (subs *jetStreamSubscribers) createStreams(ctx context.Context, t *system.Trial, s *system.Server) error {
+	js, err := jetstream.New(subs.conns[0])
+	if err != nil {
+		return err
+	}
+	return subs.created.addMissing(ctx, js, t, s)
 }
 
 func (subs *jetStreamSubscribers) Close(ctx context.Context) error {
@@ -209,8 +180,8 @@ func (subs *jetStreamSubscribers) Subscribe(ctx context.Context, stream, i int) 
 		return nil, err
 	}
 	inbox := subs.newInbox(conn)
-	consumeCtx, err := consumer.Consume(func(m jetstream.Msg) { inbox.Put(m.Data()) },
-		jetstream.PullMaxMessages(prefetch(&subs.trial.Case)))
+	onMessage := func(m jetstream.Msg) { inbox.Put(m.Data()) }
+	consumeCtx, err := consumer.Consume(onMessage, jetstream.PullMaxMessages(prefetch(&subs.trial.Case)))
 	if err != nil {
 		return nil, err
 	}
@@ -220,8 +191,12 @@ func (subs *jetStreamSubscribers) Subscribe(ctx context.Context, stream, i int) 
 // prefetch returns the number of messages that a subscriber requests per pull: the client library's default, reduced for
 // large messages so that a pull stays within maxBytes.
 func prefetch(c *workload.Case) int {
-	const clientDefault, maxBytes = 500, 64 << 20
-	return max(1, min(clientDefault, maxBytes/c.LargestMessage()))
+	const (
+		clientDefault = 500
+		maxBytes      = 64 << 20
+	)
+	messagesThatFit := maxBytes / c.LargestMessage()
+	return max(1, min(clientDefault, messagesThatFit))
 }
 
 type jetStreamSubscription struct {
@@ -246,22 +221,28 @@ type createdStreams struct {
 // either side may connect first.
 func (c *createdStreams) addMissing(ctx context.Context, js jetstream.JetStream, t *system.Trial, s *system.Server) error {
 	storage := jetstream.FileStorage
-	if t.Set["storage"] == "memory" {
+	if t.Set[jetStreamStorage] == "memory" {
 		storage = jetstream.MemoryStorage
 	}
 	c.js = js
 	for _, name := range s.Streams {
-		_, err := js.Stream(ctx, name)
-		if errors.Is(err, jetstream.ErrStreamNotFound) {
-			_, err = js.CreateStream(ctx, jetstream.StreamConfig{Name: name, Subjects: []string{name}, Storage: storage})
-			if err == nil {
-				c.names = append(c.names, name)
-			}
-		}
-		if err != nil {
+		config := jetstream.StreamConfig{Name: name, Subjects: []string{name}, Storage: storage}
+		if err := c.addIfMissing(ctx, config); err != nil {
 			return fmt.Errorf("create stream %s: %w", name, err)
 		}
 	}
+	return nil
+}
+
+func (c *createdStreams) addIfMissing(ctx context.Context, config jetstream.StreamConfig) error {
+	_, err := c.js.Stream(ctx, config.Name)
+	if !errors.Is(err, jetstream.ErrStreamNotFound) {
+		return err // nil if the stream exists
+	}
+	if _, err := c.js.CreateStream(ctx, config); err != nil {
+		return err
+	}
+	c.names = append(c.names, config.Name)
 	return nil
 }
 

@@ -2,10 +2,8 @@ package systems
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"math"
 	"os/user"
 	"strconv"
 	"sync"
@@ -13,8 +11,6 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 	"github.com/eclipse/paho.golang/paho"
-	"github.com/eclipse/paho.golang/paho/session"
-	"github.com/eclipse/paho.golang/paho/session/state"
 
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -27,21 +23,41 @@ func init() { system.Register(workload.SystemMQTT, mqtt5{}) }
 // Workloads without acks use QoS 0. Workloads with acks use QoS 1, or QoS 2 if the "qos" setting asks for it.
 type mqtt5 struct{}
 
-// Names of settings.
+// Names of settings. All but mqttQoS are also keys of mosquitto's configuration file.
 const (
-	mqttMaxQueued = "max_queued_messages"
-	mqttQoS       = "qos"
+	mqttQoS         = "qos"
+	mqttMaxQueued   = "max_queued_messages"
+	mqttMaxInflight = "max_inflight_messages"
+	mqttNoDelay     = "set_tcp_nodelay"
 )
 
 func (mqtt5) Settings() []system.Setting {
 	return []system.Setting{
-		{Name: mqttQoS, Help: "quality of service with acks", Default: "1", Values: []string{"1", "2"}},
-		{Name: mqttMaxQueued, Help: "messages that wait for a subscriber before the server drops more; 0 = no limit",
-			Default: "1000", Lossless: "0"},
-		{Name: "max_inflight_messages", Help: "messages to a subscriber that wait for its acks; 0 = no limit",
-			Default: "20", Lossless: "0"},
-		{Name: "set_tcp_nodelay", Help: "without it, single messages may wait 40 ms",
-			Default: "false", Lossless: "true", Values: []string{"true", "false"}},
+		{
+			Name:    mqttQoS,
+			Help:    "quality of service with acks",
+			Default: "1",
+			Values:  []string{"1", "2"},
+		},
+		{
+			Name:     mqttMaxQueued,
+			Help:     "messages that wait for a subscriber before the server drops more; 0 = no limit",
+			Default:  "1000",
+			Lossless: "0",
+		},
+		{
+			Name:     mqttMaxInflight,
+			Help:     "messages to a subscriber that wait for its acks; 0 = no limit",
+			Default:  "20",
+			Lossless: "0",
+		},
+		{
+			Name:     mqttNoDelay,
+			Help:     "without it, single messages may wait 40 ms",
+			Default:  "false",
+			Lossless: "true",
+			Values:   []string{"true", "false"},
+		},
 	}
 }
 
@@ -56,6 +72,8 @@ func qos(t *system.Trial) byte {
 	return 1
 }
 
+// Promise derives the meaning of an ack from the QoS. A slow subscriber loses messages unless the
+// length of its queue is unlimited.
 func (mqtt5) Promise(t *system.Trial) (runrecord.Promise, error) {
 	ackByQoS := [...]string{runrecord.AckNone, runrecord.AckReceived, runrecord.AckOnce}
 	p := runrecord.Promise{Ack: ackByQoS[qos(t)], SlowReader: runrecord.SlowDrops, Batch: t.Batch()}
@@ -66,93 +84,42 @@ func (mqtt5) Promise(t *system.Trial) (runrecord.Promise, error) {
 }
 
 func (mqtt5) Serve(t *system.Trial, at system.Listen) system.Command {
+	return system.Command{
+		Args:    []string{"mosquitto", "-c", "mosquitto.conf"},
+		Files:   map[string]string{"mosquitto.conf": mosquittoConfig(t, at)},
+		Install: "install it with: apt-get install mosquitto",
+	}
+}
+
+func mosquittoConfig(t *system.Trial, at system.Listen) string {
 	conf := fmt.Sprintf("listener %d %s\n", at.Port, at.Host) +
-		"allow_anonymous true\npersistence false\nlog_dest stderr\nlog_type error\nlog_type warning\n" +
+		"allow_anonymous true\n" +
+		"persistence false\n" +
+		"log_dest stderr\n" +
+		"log_type error\n" +
+		"log_type warning\n" +
 		"sys_interval 1\n" + // publish server statistics every second, for Dropped
 		"max_queued_bytes 0\n" // unlimited, so that only max_queued_messages applies
 	// When started as root, mosquitto would switch to a user who cannot read the TLS key.
 	if me, err := user.Current(); err == nil {
 		conf += "user " + me.Username + "\n"
 	}
-	for _, name := range []string{mqttMaxQueued, "max_inflight_messages", "set_tcp_nodelay"} {
+	for _, name := range []string{mqttMaxQueued, mqttMaxInflight, mqttNoDelay} {
 		conf += name + " " + t.Set[name] + "\n"
 	}
 	if t.TLS {
-		conf += "certfile " + at.CertFile + "\nkeyfile " + at.KeyFile + "\n"
+		conf += "certfile " + at.CertFile + "\n"
+		conf += "keyfile " + at.KeyFile + "\n"
 	}
-	return system.Command{
-		Args:    []string{"mosquitto", "-c", "mosquitto.conf"},
-		Files:   map[string]string{"mosquitto.conf": conf},
-		Install: "install it with: apt-get install mosquitto",
-	}
-}
-
-// mqttConn is one connection. Several publishers may share it.
-type mqttConn struct {
-	*paho.Client
-	session   *ackSession
-	publishMu sync.Mutex // held while a batch is published; guards session.latest
-}
-
-// dialMQTT opens a connection that never reconnects. It calls onMessage for each incoming message, and onDisconnect if the
-// connection breaks.
-func dialMQTT(ctx context.Context, s *system.Server, onMessage func([]byte), onDisconnect func(error)) (*mqttConn, error) {
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
-	defer cancel()
-	conn, err := dialTCP(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	c := &mqttConn{session: &ackSession{SessionManager: state.NewInMemory()}}
-	c.Client = paho.NewClient(paho.ClientConfig{
-		Conn:          packets.NewThreadSafeConn(writeTimeoutConn{conn}),
-		Session:       c.session,
-		PacketTimeout: time.Minute,
-		OnPublishReceived: []func(paho.PublishReceived) (bool, error){func(p paho.PublishReceived) (bool, error) {
-			onMessage(p.Packet.Payload)
-			return true, nil
-		}},
-		OnClientError: onDisconnect,
-		OnServerDisconnect: func(d *paho.Disconnect) {
-			onDisconnect(fmt.Errorf("the server disconnected, reason %d", d.ReasonCode))
-		},
-	})
-	connack, err := c.Connect(ctx, &paho.Connect{
-		ClientID:   "latencydemo-" + rand.Text(),
-		CleanStart: true,
-		// Ping as rarely as possible. A slow subscriber would leave the response unread, and Paho would then disconnect.
-		KeepAlive:    math.MaxUint16,
-		Username:     s.User,
-		UsernameFlag: s.User != "",
-		Password:     []byte(s.Password),
-		PasswordFlag: s.Password != "",
-	})
-	if err != nil {
-		if connack != nil && connack.Properties != nil && connack.Properties.ReasonString != "" {
-			err = fmt.Errorf("%w: %s", err, connack.Properties.ReasonString)
-		}
-		return nil, errors.Join(err, conn.Close())
-	}
-	return c, nil
-}
-
-// ackSession wraps Paho's session to expose the acks of asynchronous publishes. Paho obtains an ack channel from the
-// session for each publish, but does not return the channel to its caller.
-type ackSession struct {
-	session.SessionManager
-	latest <-chan packets.ControlPacket // receives the ack of the most recent publish
-}
-
-func (s *ackSession) AddToSession(ctx context.Context, p session.Packet) (<-chan packets.ControlPacket, error) {
-	ack, err := s.SessionManager.AddToSession(ctx, p)
-	s.latest = ack
-	return ack, err
+	return conf
 }
 
 func (mqtt5) Publishers(ctx context.Context, t *system.Trial, s *system.Server) (system.Publishers, error) {
 	p := &mqttPublishers{topics: s.Streams, qos: qos(t)}
+	ignoreMessage := func([]byte) {}   // publishers subscribe to nothing
+	ignoreDisconnect := func(error) {} // publishes and acks report a broken connection
 	for range t.Case.PubConns {
-		c, err := dialMQTT(ctx, s, func([]byte) {}, func(error) {})
+		c, err := dialMQTT(ctx, s, ignoreMessage, ignoreDisconnect)
 		if err != nil {
 			return nil, errors.Join(err, p.Close(ctx))
 		}
@@ -161,6 +128,7 @@ func (mqtt5) Publishers(ctx context.Context, t *system.Trial, s *system.Server) 
 	return p, nil
 }
 
+// mqttPublishers spreads the publishers of one process over its connections, round-robin.
 type mqttPublishers struct {
 	topics     []string // by stream
 	qos        byte
@@ -228,27 +196,6 @@ func (p *mqttPublisher) PublishFunc(
 	return answer, nil
 }
 
-// ackError converts the server's response to a publish into an error. It returns nil if the server accepted the message.
-func ackError(response packets.ControlPacket) error {
-	const minErrorCode = 0x80 // MQTT 5 reason codes below this value indicate success
-	var code byte
-	switch content := response.Content.(type) {
-	case *packets.Puback: // QoS 1
-		code = content.ReasonCode
-	case *packets.Pubrec: // QoS 2, refused
-		code = content.ReasonCode
-	case *packets.Pubcomp: // QoS 2, accepted
-		code = content.ReasonCode
-	default:
-		return &system.PublishError{Cause: "connection lost", Err: errors.New("the connection ended before the ack")}
-	}
-	if code < minErrorCode {
-		return nil
-	}
-	err := fmt.Errorf("the server refused a publish with reason %d", code)
-	return &system.PublishError{Cause: err.Error(), Refused: true, Err: err}
-}
-
 func (mqtt5) Subscribers(_ context.Context, t *system.Trial, s *system.Server) (system.Subscribers, error) {
 	return &mqttSubscribers{server: s, qos: qos(t)}, nil
 }
@@ -259,6 +206,7 @@ type mqttSubscribers struct {
 	conns  []*mqttConn // one for each subscription
 }
 
+// Subscribe opens a connection for the new subscription. Close closes it.
 func (subs *mqttSubscribers) Subscribe(ctx context.Context, stream, _ int) (system.Subscription, error) {
 	inbox := system.NewInbox()
 	onDisconnect := func(err error) { inbox.End(fmt.Errorf("the subscriber lost its connection: %w", err)) }
@@ -267,8 +215,7 @@ func (subs *mqttSubscribers) Subscribe(ctx context.Context, stream, _ int) (syst
 		return nil, err
 	}
 	subs.conns = append(subs.conns, c)
-	topic := paho.SubscribeOptions{Topic: subs.server.Streams[stream], QoS: subs.qos}
-	_, err = c.Subscribe(ctx, &paho.Subscribe{Subscriptions: []paho.SubscribeOptions{topic}})
+	err = c.subscribeTo(ctx, subs.server.Streams[stream], subs.qos)
 	return mqttSubscription{inbox}, err
 }
 
@@ -286,23 +233,27 @@ func (mqttSubscription) Dropped() uint64 { return 0 } // only the server drops
 
 // Dropped implements system.DropCounter. It subscribes to the drop count that mosquitto publishes every second.
 func (mqtt5) Dropped(ctx context.Context, _ *system.Trial, s *system.Server) (uint64, error) {
+	const (
+		topic       = "$SYS/broker/publish/messages/dropped"
+		topicQoS    = 0
+		refreshWait = 1200 * time.Millisecond // the first count can be a second old, so wait for the next
+	)
 	counts := make(chan string, 16)
-	c, err := dialMQTT(ctx, s, func(text []byte) {
+	onCount := func(text []byte) {
 		select {
 		case counts <- string(text):
 		default: // Dropped has stopped receiving
 		}
-	}, func(error) {})
+	}
+	c, err := dialMQTT(ctx, s, onCount, func(error) {})
 	if err != nil {
 		return 0, err
 	}
 	defer func() { _ = c.Disconnect(&paho.Disconnect{}) }() // nothing was published, so an error loses nothing
-	const topic = "$SYS/broker/publish/messages/dropped"
-	if _, err := c.Subscribe(ctx, &paho.Subscribe{Subscriptions: []paho.SubscribeOptions{{Topic: topic}}}); err != nil {
+	if err := c.subscribeTo(ctx, topic, topicQoS); err != nil {
 		return 0, err
 	}
 	latest := "0"
-	const refreshWait = 1200 * time.Millisecond // the first count can be a second old, so wait for the next update
 	refreshed := time.After(refreshWait)
 	for {
 		select {

@@ -23,19 +23,35 @@ func init() { system.Register(workload.SystemNATS, natsCore{}) }
 // emulated with a flush: a PING/PONG round trip that confirms that the server has read everything sent so far.
 type natsCore struct{}
 
+// Names of settings. They are also keys of the server's configuration file.
+const (
+	natsMaxPending    = "max_pending"
+	natsWriteDeadline = "write_deadline"
+)
+
 func (natsCore) Settings() []system.Setting {
 	return []system.Setting{
-		{Name: "max_pending", Help: "bytes that may wait for a subscriber before the server cuts it off",
-			Default: "64MB", Lossless: "1GB"},
-		{Name: "write_deadline", Help: "how long the server waits for a subscriber before it cuts it off",
-			Default: "10s", Lossless: "60s"},
+		{
+			Name:     natsMaxPending,
+			Help:     "bytes that may wait for a subscriber before the server cuts it off",
+			Default:  "64MB",
+			Lossless: "1GB",
+		},
+		{
+			Name:     natsWriteDeadline,
+			Help:     "how long the server waits for a subscriber before it cuts it off",
+			Default:  "10s",
+			Lossless: "60s",
+		},
 	}
 }
 
+// Promise accepts a workload with acks only if it is a closed loop, in which they can be emulated.
 func (natsCore) Promise(t *system.Trial) (runrecord.Promise, error) {
 	p := runrecord.Promise{Ack: runrecord.AckNone, SlowReader: runrecord.SlowCutOff, Batch: t.Batch()}
 	if t.Case.Policy == workload.PolicyProduction {
-		p.SlowReader = runrecord.SlowDrops // the client library drops messages before the server notices a slow subscriber
+		// The client library drops messages before the server notices a slow subscriber.
+		p.SlowReader = runrecord.SlowDrops
 	}
 	if t.Case.Acks == workload.AcksNone {
 		return p, nil
@@ -55,8 +71,12 @@ func natsServer(t *system.Trial, at system.Listen, extraConfig string) system.Co
 	// max_pending.
 	const defaultMaxPayload = 1 << 20
 	maxPayload := max(defaultMaxPayload, t.Case.LargestMessage())
-	conf := fmt.Sprintf("listen: \"%s:%d\"\nmax_payload: %d\nmax_pending: %s\nwrite_deadline: \"%s\"\n%s",
-		at.Host, at.Port, maxPayload, t.Set["max_pending"], t.Set["write_deadline"], extraConfig)
+
+	conf := fmt.Sprintf("listen: \"%s:%d\"\n", at.Host, at.Port)
+	conf += fmt.Sprintf("max_payload: %d\n", maxPayload)
+	conf += fmt.Sprintf("max_pending: %s\n", t.Set[natsMaxPending])
+	conf += fmt.Sprintf("write_deadline: \"%s\"\n", t.Set[natsWriteDeadline])
+	conf += extraConfig
 	if t.TLS {
 		conf += fmt.Sprintf("tls { cert_file: %q, key_file: %q, timeout: 5 }\n", at.CertFile, at.KeyFile)
 	}
@@ -67,59 +87,15 @@ func natsServer(t *system.Trial, at system.Listen, extraConfig string) system.Co
 	}
 }
 
-// dialNATS opens a connection and arranges for onClosed to be called when it closes. Reconnection is disabled, because
-// messages would be lost silently during a reconnect.
-func dialNATS(s *system.Server, onClosed func(*nats.Conn, error)) (*nats.Conn, error) {
-	opts := nats.GetDefaultOptions()
-	opts.Servers = []string{"nats://" + s.Addr}
-	opts.AllowReconnect = false
-	opts.Timeout = connectTimeout
-	opts.Secure, opts.TLSConfig = s.TLS != nil, s.TLS
-	if s.User != "" {
-		opts.User, opts.Password = s.User, s.Password
-	} else {
-		opts.Token = s.Password
-	}
-	opts.ClosedCB = func(c *nats.Conn) {
-		err := c.LastError()
-		if err == nil {
-			err = errors.New("the server closed the connection")
-		}
-		onClosed(c, err)
-	}
-	// Silence the default handler. Dropped counts a slow subscriber's losses, and ClosedCB receives the other errors.
-	opts.AsyncErrorCB = func(*nats.Conn, *nats.Subscription, error) {}
-	return opts.Connect()
-}
-
-// dialNATSConns opens n connections. If any attempt fails, it closes the connections already opened.
-func dialNATSConns(n int, s *system.Server, onClosed func(*nats.Conn, error)) ([]*nats.Conn, error) {
-	var conns []*nats.Conn
-	for range n {
-		c, err := dialNATS(s, onClosed)
-		if err != nil {
-			closeNATS(conns)
-			return nil, err
-		}
-		conns = append(conns, c)
-	}
-	return conns, nil
-}
-
-func closeNATS(conns []*nats.Conn) {
-	for _, c := range conns {
-		c.Close()
-	}
-}
-
 func (natsCore) Publishers(_ context.Context, t *system.Trial, s *system.Server) (system.Publishers, error) {
-	conns, err := dialNATSConns(t.Case.PubConns, s, func(*nats.Conn, error) {})
+	conns, err := dialNATSPublishers(t, s)
 	return natsPublishers{conns: conns, subjects: s.Streams}, err
 }
 
+// natsPublishers spreads the publishers of one process over its connections, round-robin.
 type natsPublishers struct {
 	conns    []*nats.Conn
-	subjects []string
+	subjects []string // by stream
 }
 
 func (p natsPublishers) Publisher(i int) system.Publisher {
@@ -135,20 +111,13 @@ func (p natsPublishers) Flush(ctx context.Context) error {
 	return nil
 }
 
-// flushNATS waits until the server has read everything sent on c. If ctx has no deadline, the library's 10 s timeout
-// applies.
-func flushNATS(ctx context.Context, c *nats.Conn) error {
-	if _, hasDeadline := ctx.Deadline(); hasDeadline {
-		return c.FlushWithContext(ctx)
-	}
-	return c.Flush()
-}
-
 func (p natsPublishers) Close(ctx context.Context) error {
 	defer closeNATS(p.conns)
 	return p.Flush(ctx)
 }
 
+// natsPublisher numbers its batches, so that one flush can acknowledge all that were sent before it.
+// Only one goroutine may use a publisher and its acks.
 type natsPublisher struct {
 	conn     *nats.Conn
 	subjects []string // by stream
@@ -159,6 +128,8 @@ type natsPublisher struct {
 	confirmedAt time.Time // when the latest flush completed
 }
 
+// PublishFunc hands each payload to the client library, which buffers it. The flush that emulates
+// the ack is left to natsAck.Wait.
 func (p *natsPublisher) PublishFunc(
 	_ context.Context, stream int, sizes []int, fill func([][]byte), acks workload.Acks,
 ) (system.Ack, error) {
@@ -174,13 +145,13 @@ func (p *natsPublisher) PublishFunc(
 	return natsAck{publisher: p, batch: p.sent}, nil
 }
 
-// natsAck is the emulated ack of a batch. Wait flushes the connection, which confirms all of the publisher's batches so
-// far.
+// natsAck is the emulated ack of a batch.
 type natsAck struct {
 	publisher *natsPublisher
 	batch     int // 1-based number of the batch
 }
 
+// At returns the time of the latest flush, or the zero time if no flush has covered the batch yet.
 func (a natsAck) At() time.Time {
 	if a.publisher.confirmed < a.batch {
 		return time.Time{}
@@ -188,6 +159,8 @@ func (a natsAck) At() time.Time {
 	return a.publisher.confirmedAt
 }
 
+// Wait flushes the connection, unless an earlier flush has covered the batch. The flush confirms all
+// of the publisher's batches so far.
 func (a natsAck) Wait(ctx context.Context) error {
 	p := a.publisher
 	if p.confirmed >= a.batch {
@@ -197,7 +170,8 @@ func (a natsAck) Wait(ctx context.Context) error {
 	if err := flushNATS(ctx, p.conn); err != nil {
 		return err
 	}
-	p.confirmed, p.confirmedAt = sent, time.Now()
+	p.confirmed = sent
+	p.confirmedAt = time.Now()
 	return nil
 }
 
@@ -205,21 +179,22 @@ func (natsCore) Subscribers(_ context.Context, t *system.Trial, s *system.Server
 	return dialNATSSubscribers(t, s)
 }
 
+// natsSubscribers spreads the subscriptions of one process over a fixed set of connections.
+type natsSubscribers struct {
+	trial    *system.Trial
+	subjects []string // by stream
+	conns    []*nats.Conn
+
+	mu      sync.Mutex                     // guards inboxes
+	inboxes map[*nats.Conn][]*system.Inbox // one inbox per subscription, grouped by connection
+}
+
+// dialNATSSubscribers opens the subscribers' connections.
 func dialNATSSubscribers(t *system.Trial, s *system.Server) (*natsSubscribers, error) {
 	subs := &natsSubscribers{trial: t, subjects: s.Streams, inboxes: map[*nats.Conn][]*system.Inbox{}}
 	var err error
 	subs.conns, err = dialNATSConns(t.Case.SubConns, s, subs.connEnded)
 	return subs, err
-}
-
-// natsSubscribers spreads the subscriptions of one process over a fixed set of connections.
-type natsSubscribers struct {
-	trial    *system.Trial
-	subjects []string
-	conns    []*nats.Conn
-
-	mu      sync.Mutex                     // guards inboxes
-	inboxes map[*nats.Conn][]*system.Inbox // one inbox per subscription, grouped by connection
 }
 
 // connEnded ends every subscription on the closed connection c with an error.
@@ -246,6 +221,7 @@ func (subs *natsSubscribers) newInbox(c *nats.Conn) *system.Inbox {
 	return inbox
 }
 
+// Subscribe returns once the server has registered the subscription.
 func (subs *natsSubscribers) Subscribe(ctx context.Context, stream, i int) (system.Subscription, error) {
 	conn := subs.connOf(stream, i)
 	inbox := subs.newInbox(conn)
@@ -254,11 +230,12 @@ func (subs *natsSubscribers) Subscribe(ctx context.Context, stream, i int) (syst
 		return nil, err
 	}
 	if subs.trial.Case.Policy == workload.PolicyLossless {
-		if err := sub.SetPendingLimits(-1, -1); err != nil { // unlimited, so that the client library never drops messages
+		const unlimited = -1 // so that the client library never drops messages
+		if err := sub.SetPendingLimits(unlimited, unlimited); err != nil {
 			return nil, err
 		}
 	}
-	err = flushNATS(ctx, conn) // wait until the server has registered the subscription
+	err = flushNATS(ctx, conn)
 	return &natsSubscription{Inbox: inbox, sub: sub}, err
 }
 
@@ -273,8 +250,10 @@ type natsSubscription struct {
 	dropped atomic.Uint64 // the last count obtained from sub
 }
 
+// Dropped returns how many messages the client library has dropped. The library refuses to tell once
+// the subscription has ended, so Dropped then repeats the last count.
 func (s *natsSubscription) Dropped() uint64 {
-	if n, err := s.sub.Dropped(); err == nil { // fails once the subscription has ended
+	if n, err := s.sub.Dropped(); err == nil {
 		s.dropped.Store(uint64(n))
 	}
 	return s.dropped.Load()

@@ -3,6 +3,7 @@ package systems
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"net"
 	"time"
 
@@ -33,4 +34,12 @@ func (c writeTimeoutConn) Write(b []byte) (int, error) {
 		return 0, err
 	}
 	return c.Conn.Write(b)
+}
+
+// checkSubConns returns an error if subscribers would share connections.
+func checkSubConns(t *system.Trial) error {
+	if n := t.Case.Subscribers(); t.Case.SubConns != n {
+		return fmt.Errorf("--sub-conns %d: each of the %d subscribers needs its own connection", t.Case.SubConns, n)
+	}
+	return nil
 }

@@ -1,3 +1,9 @@
+// Package aggregate exports benchmark results as two tables, in CSV or JSON. The runs table has one
+// row per benchmark run. The cells table has one row per cell: a summary of all runs with the same
+// benchmark case, build, host and settings.
+//
+// Other programs read these tables, so the name and meaning of a column never change. Add new columns
+// at the end of a table.
 package aggregate
 
 import (
@@ -5,7 +11,6 @@ import (
 	"io"
 	"math"
 	"runtime"
-	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -14,11 +19,11 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Writer converts the records of benchmark runs to two tables. The runs table has one row per record and is written as the
-// records arrive. The cells table has one row per cell (all runs with the same benchmark case, build, host and settings) and
-// is written by Close.
+// Writer converts the records of benchmark runs to the two tables. The runs table is written as the
+// records arrive, and the cells table by Close.
 //
-// Call Add for each record, then pass the result of Cells to Close. A Writer is not safe for concurrent use.
+// Call Add for each record, then pass the result of Cells to Close. A Writer is not safe for
+// concurrent use.
 type Writer struct {
 	runsTable  *table[run]  // nil if not requested
 	cellsTable *table[cell] // nil if not requested
@@ -26,8 +31,8 @@ type Writer struct {
 	origins    map[string]*origin // case names and session ids, keyed by cell id
 }
 
-// NewWriter returns a Writer that writes the runs table to runsOut and the cells table to cellsOut. A nil writer omits its
-// table.
+// NewWriter returns a Writer that writes the runs table to runsOut and the cells table to cellsOut.
+// A nil writer omits its table.
 func NewWriter(runsOut, cellsOut io.Writer, format Format) *Writer {
 	w := &Writer{grouper: cells.NewGrouper(), origins: map[string]*origin{}}
 	w.grouper.KeepHistograms = cellsOut != nil // only the cells table uses histograms
@@ -42,29 +47,24 @@ func NewWriter(runsOut, cellsOut io.Writer, format Format) *Writer {
 
 // Add writes the record's row in the runs table, and adds the record to its cell.
 func (w *Writer) Add(r *load.Record) error {
-	id := w.grouper.Add(r.Record)
-	o := w.origins[id]
-	if o == nil {
-		o = &origin{}
-		w.origins[id] = o
+	cellID := w.grouper.Add(r.Record)
+	if w.origins[cellID] == nil {
+		w.origins[cellID] = &origin{}
 	}
-	if r.Cell != "" && !slices.Contains(o.names, r.Cell) { // r.Cell is the session's name for the case
-		o.names = append(o.names, r.Cell)
-	}
-	if s := r.Session.SessionID; !slices.Contains(o.sessions, s) {
-		o.sessions = append(o.sessions, s)
-	}
+	w.origins[cellID].add(r)
+
 	if w.runsTable == nil {
 		return nil
 	}
-	return w.runsTable.writeRow(run{Record: r, cellID: id})
+	return w.runsTable.writeRow(run{Record: r, cellID: cellID})
 }
 
 // Cells returns the cells of all records, in the order of their first records.
 func (w *Writer) Cells() []cells.Cell { return w.grouper.Cells() }
 
-// Close writes the cells table and flushes both tables. The argument must be the result of Cells, in the desired row order.
-// Close does not close the underlying writers.
+// Close writes the cells table and flushes both tables, without closing the underlying writers.
+// sorted must be the result of Cells, in the desired row order. A cell with damaged histograms is
+// reported through say, and its row lacks the merged latencies.
 func (w *Writer) Close(sorted []cells.Cell, say load.Say) error {
 	if w.cellsTable != nil {
 		if err := w.writeCells(sorted, say); err != nil {
@@ -80,16 +80,16 @@ func (w *Writer) Close(sorted []cells.Cell, say load.Say) error {
 	return nil
 }
 
-// writeCells writes one row per cell. Cells with damaged histograms are logged through say.
 func (w *Writer) writeCells(all []cells.Cell, say load.Say) error {
 	latencies := mergeLatencies(all, say)
-	// A ceiling compares a cell with a minimal relay, whose performance is an upper bound for any broker.
 	ceilings := cells.Ceilings(all)
 	for i := range all {
-		id := all[i].ID
-		row := cell{Cell: &all[i], origin: w.origins[id], endToEnd: latencies[i]}
-		if c, ok := ceilings[id]; ok && !math.IsNaN(c.Share) { // NaN if the cell has no relay to compare with
-			row.shareOfRelay = &c.Share
+		c := &all[i]
+		row := cell{
+			Cell:         c,
+			origin:       w.origins[c.ID],
+			endToEnd:     latencies[i],
+			shareOfRelay: shareOfRelay(ceilings, c.ID),
 		}
 		if err := w.cellsTable.writeRow(row); err != nil {
 			return err
@@ -98,20 +98,27 @@ func (w *Writer) writeCells(all []cells.Cell, say load.Say) error {
 	return nil
 }
 
-// mergeLatencies merges the latency histograms of each cell's runs, in parallel, and returns one distribution per cell. An
-// entry is nil if the histograms are missing or damaged. Damaged histograms are logged through say.
+// shareOfRelay returns a cell's result relative to that of a minimal relay, whose performance is a
+// ceiling for any broker. It returns nil if the cell has no relay to compare with.
+func shareOfRelay(ceilings map[string]cells.Ceiling, cellID string) *float64 {
+	ceiling, ok := ceilings[cellID]
+	if !ok || math.IsNaN(ceiling.Share) {
+		return nil
+	}
+	return &ceiling.Share
+}
+
+// mergeLatencies merges the latency histograms of each cell's runs, in parallel, and returns one
+// distribution per cell. An entry is nil if the histograms are missing or damaged. Failures are
+// reported through say, in the order of the cells.
 func mergeLatencies(all []cells.Cell, say load.Say) []*runrecord.Distribution {
 	merged := make([]*runrecord.Distribution, len(all))
-	errs := make([]error, len(all)) // reported at the end, in the order of the cells
+	errs := make([]error, len(all))
 	var g errgroup.Group
 	g.SetLimit(runtime.GOMAXPROCS(0)) // merging is CPU-bound
 	for i := range all {
 		g.Go(func() error {
-			if d, err := all[i].EndToEnd(); err != nil {
-				errs[i] = fmt.Errorf("cell %s: no merged histogram: %w", all[i].Key, err)
-			} else if d.N > 0 {
-				merged[i] = &d
-			}
+			merged[i], errs[i] = mergedLatency(&all[i])
 			return nil
 		})
 	}
@@ -122,4 +129,16 @@ func mergeLatencies(all []cells.Cell, say load.Say) []*runrecord.Distribution {
 		}
 	}
 	return merged
+}
+
+// mergedLatency returns the end-to-end latencies of the cell's runs, or nil if there are no samples.
+func mergedLatency(c *cells.Cell) (*runrecord.Distribution, error) {
+	latency, err := c.EndToEnd()
+	if err != nil {
+		return nil, fmt.Errorf("cell %s: no merged histogram: %w", c.Key, err)
+	}
+	if latency.N <= 0 {
+		return nil, nil
+	}
+	return &latency, nil
 }

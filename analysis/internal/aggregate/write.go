@@ -16,21 +16,24 @@ type Format string
 const (
 	// CSV starts with a line of column names. It follows RFC 4180, except that lines end with LF.
 	CSV Format = "csv"
-	// JSON is one object with two keys. "schema" names the layout. The other key, "runs" or "cells", holds the list of rows.
-	// Each row is an object on a line of its own.
+	// JSON is one object with two keys. "schema" names the layout. The other key, "runs" or "cells",
+	// holds the list of rows. Each row is an object on a line of its own.
 	JSON Format = "json"
 )
 
-// table streams rows as CSV or JSON. Write errors are sticky: the bufio.Writer keeps the first error, and a later writeRow or
-// close returns it.
+// table streams rows as CSV or JSON. Write errors are sticky: the buffer keeps the first error, and a
+// later writeRow or close returns it. That is why the encoders do not check every write.
 type table[Row any] struct {
 	columns []column[Row]
-	format  Format
-	w       *bufio.Writer
-	csv     *csv.Writer // writes to w; nil for JSON
-	fields  []string    // buffer for the current CSV row
-	object  []byte      // buffer for the current JSON row
-	rows    int         // number of rows so far, including the current row
+	out     *bufio.Writer
+	encoder rowEncoder // writes to out
+	values  []any      // reused for each row
+}
+
+// rowEncoder writes the rows of a table in one Format.
+type rowEncoder interface {
+	encode(values []any) error // writes one row, with a value per column
+	finish()                   // ends the table
 }
 
 // newTable returns a table and writes its header. The name is "runs" or "cells".
@@ -38,69 +41,95 @@ func newTable[Row any](w io.Writer, format Format, name string, columns []column
 	const bufferSize = 64 << 10
 	t := &table[Row]{
 		columns: columns,
-		format:  format,
-		w:       bufio.NewWriterSize(w, bufferSize),
-		fields:  make([]string, len(columns)),
+		out:     bufio.NewWriterSize(w, bufferSize),
+		values:  make([]any, len(columns)),
+	}
+	var columnNames []string
+	for _, c := range columns {
+		columnNames = append(columnNames, c.Name)
 	}
 	if format == JSON {
-		fmt.Fprintf(t.w, "{\"schema\":%q,%q:[", schemaOf(name), name)
-		return t
+		t.encoder = newJSONEncoder(t.out, name, columnNames)
+	} else {
+		t.encoder = newCSVEncoder(t.out, columnNames)
 	}
-	t.csv = csv.NewWriter(t.w)
-	for i, c := range columns {
-		t.fields[i] = c.Name
-	}
-	_ = t.csv.Write(t.fields) // an error is sticky and is reported later
 	return t
 }
 
 func (t *table[Row]) writeRow(r Row) error {
-	t.rows++
-	if t.format == JSON {
-		return t.writeObject(r)
-	}
 	for i, c := range t.columns {
-		t.fields[i] = valueText(c.value(r))
+		t.values[i] = c.value(r)
 	}
-	return t.csv.Write(t.fields)
-}
-
-// writeObject writes a row as a JSON object on its own line, with the keys in column order.
-func (t *table[Row]) writeObject(r Row) error {
-	b := t.object[:0]
-	if t.rows > 1 {
-		b = append(b, ',')
-	}
-	b = append(b, '\n', '{')
-	for i, c := range t.columns {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = append(appendString(b, c.Name), ':')
-		switch v := c.value(r).(type) {
-		case nil:
-			b = append(b, "null"...)
-		case string:
-			b = appendString(b, v)
-		default:
-			b = append(b, valueText(v)...)
-		}
-	}
-	b = append(b, '}')
-	t.object = b
-	_, err := t.w.Write(b)
-	return err
+	return t.encoder.encode(t.values)
 }
 
 // close finishes and flushes the table. It does not close the underlying writer.
 func (t *table[Row]) close() error {
-	if t.format == JSON {
-		fmt.Fprint(t.w, "\n]}\n")
-	} else {
-		t.csv.Flush()
-	}
-	return t.w.Flush()
+	t.encoder.finish()
+	return t.out.Flush()
 }
+
+type csvEncoder struct {
+	out    *csv.Writer
+	fields []string // reused for each row
+}
+
+func newCSVEncoder(out *bufio.Writer, columnNames []string) *csvEncoder {
+	e := &csvEncoder{out: csv.NewWriter(out), fields: make([]string, len(columnNames))}
+	_ = e.out.Write(columnNames) // an error is sticky and is reported later
+	return e
+}
+
+func (e *csvEncoder) encode(values []any) error {
+	for i, v := range values {
+		e.fields[i] = valueText(v)
+	}
+	return e.out.Write(e.fields)
+}
+
+func (e *csvEncoder) finish() { e.out.Flush() }
+
+// jsonEncoder builds each object by hand, so that its keys are in column order:
+//
+//	{"schema":"felix.runs/1","runs":[
+//	{"run_id":"...","session_id":"..."},
+//	{"run_id":"...","session_id":"..."}
+//	]}
+type jsonEncoder struct {
+	out      *bufio.Writer
+	keys     []string
+	wroteRow bool
+	buffer   []byte // reused for each row
+}
+
+func newJSONEncoder(out *bufio.Writer, tableName string, columnNames []string) *jsonEncoder {
+	fmt.Fprintf(out, `{"schema":%q,%q:[`, schemaOf(tableName), tableName)
+	return &jsonEncoder{out: out, keys: columnNames}
+}
+
+func (e *jsonEncoder) encode(values []any) error {
+	b := e.buffer[:0]
+	if e.wroteRow {
+		b = append(b, ',')
+	}
+	e.wroteRow = true
+
+	b = append(b, '\n', '{')
+	for i, v := range values {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = appendJSONString(b, e.keys[i])
+		b = append(b, ':')
+		b = appendJSONValue(b, v)
+	}
+	b = append(b, '}')
+	e.buffer = b
+	_, err := e.out.Write(b)
+	return err
+}
+
+func (e *jsonEncoder) finish() { fmt.Fprint(e.out, "\n]}\n") }
 
 // schemaOf returns the name and version of a table's JSON format.
 func schemaOf(table string) string { return "felix." + table + "/1" }
@@ -119,28 +148,54 @@ func valueText(v any) string {
 	case uint64:
 		return strconv.FormatUint(v, 10)
 	case float64:
-		// Use an exponent for the same magnitudes as encoding/json.
-		if abs := math.Abs(v); abs != 0 && (abs < 1e-6 || abs >= 1e21) {
-			return strconv.FormatFloat(v, 'e', -1, 64)
-		}
-		return strconv.FormatFloat(v, 'f', -1, 64)
+		return floatText(v)
 	}
 	return fmt.Sprint(v) // no column has other types
 }
 
-// appendString appends s as a JSON string. Almost all strings are printable ASCII that needs no escaping, so json.Marshal is
-// only the fallback.
-func appendString(b []byte, s string) []byte {
+// floatText formats v exactly, with an exponent for the same magnitudes as encoding/json.
+func floatText(v float64) string {
+	magnitude := math.Abs(v)
+	tiny := magnitude != 0 && magnitude < 1e-6
+	huge := magnitude >= 1e21
+	if tiny || huge {
+		return strconv.FormatFloat(v, 'e', -1, 64)
+	}
+	return strconv.FormatFloat(v, 'f', -1, 64)
+}
+
+func appendJSONValue(b []byte, v any) []byte {
+	switch v := v.(type) {
+	case nil:
+		return append(b, "null"...)
+	case string:
+		return appendJSONString(b, v)
+	default:
+		return append(b, valueText(v)...)
+	}
+}
+
+// appendJSONString appends s in quotes. Almost all strings are printable ASCII that needs no
+// escaping, so json.Marshal is only the fallback.
+func appendJSONString(b []byte, s string) []byte {
+	if isPlainASCII(s) {
+		b = append(b, '"')
+		b = append(b, s...)
+		return append(b, '"')
+	}
+	quoted, err := json.Marshal(s)
+	if err != nil { // unreachable: every string can be encoded
+		return append(b, "null"...)
+	}
+	return append(b, quoted...)
+}
+
+// isPlainASCII reports whether s is printable ASCII without quotation marks and backslashes.
+func isPlainASCII(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
-			quoted, err := json.Marshal(s)
-			if err != nil { // unreachable: every string can be encoded
-				return append(b, "null"...)
-			}
-			return append(b, quoted...)
+			return false
 		}
 	}
-	b = append(b, '"')
-	b = append(b, s...)
-	return append(b, '"')
+	return true
 }

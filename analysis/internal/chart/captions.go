@@ -10,25 +10,24 @@ import (
 	"felix/internal/workload"
 )
 
-// This file builds two lines of text that keep a picture meaningful when it is copied elsewhere: the source of its numbers,
-// and a description of the load under which they were measured.
+// This file builds two lines of text that keep a picture meaningful when it is copied elsewhere: the
+// source of its numbers, and a description of the load under which they were measured.
 
 // SourceOf returns the footer of a picture, which names the benchmark session, the commit and the host.
 func SourceOf(session string, b *runrecord.Build, host string) string {
 	const commitLen, hostIDLen = 12, 20
-	commit := "unknown"
-	if b.Commit != nil {
-		commit = shortDigest(cmp.Or(*b.Commit, "unknown"), commitLen)
-	}
+	commit := orUnknown(shortDigest(optional.OrZero(b.Commit), commitLen))
 	if optional.OrZero(b.Dirty) { // built with uncommitted changes
 		commit += " (DIRTY)"
 	}
-	host = shortDigest(cmp.Or(host, "unknown"), hostIDLen)
-	return fmt.Sprintf("session %s · commit %s · host %s", cmp.Or(session, "unknown"), commit, host)
+	shortHost := orUnknown(shortDigest(host, hostIDLen))
+	return fmt.Sprintf("session %s · commit %s · host %s", orUnknown(session), commit, shortHost)
 }
 
-// shortDigest truncates a hexadecimal digest to maxLen characters. A string with a space or a dash is taken to be a name,
-// and is returned unchanged.
+func orUnknown(s string) string { return cmp.Or(s, "unknown") }
+
+// shortDigest truncates a hexadecimal digest to maxLen characters. A string with a space or a dash is
+// taken to be a name, and is returned unchanged.
 func shortDigest(s string, maxLen int) string {
 	if len(s) > maxLen && !strings.ContainsAny(s, " -") {
 		return s[:maxLen]
@@ -37,31 +36,38 @@ func shortDigest(s string, maxLen int) string {
 }
 
 // Shape describes how the benchmark generated its load, which determines what the measured times mean.
+// If the generator keeps the queues full, the time from publish to delivery is mostly time spent in
+// queues, and must not be read as the latency of a single message.
 type Shape struct {
-	Queueing bool   // the generator kept the queues full, so the measured times are queueing delay, not latency
+	Queueing bool   // whether the generator kept the queues full
 	Load     string // description, such as "flood" or "a burst of 1,000 messages"; may be ""
 }
 
 // ShapeOf describes how a benchmark case generates its load.
 func ShapeOf(c *workload.Case) Shape {
-	s := Shape{Queueing: c.LatencyKind() == workload.KindQueueingDelay}
+	return Shape{
+		Queueing: c.LatencyKind() == workload.KindQueueingDelay,
+		Load:     describeLoad(c),
+	}
+}
+
+func describeLoad(c *workload.Case) string {
 	if c.Probe.Echo() {
-		s.Load = fmt.Sprintf("round trips of an echo, %d in flight", c.Inflight)
-		return s
+		return fmt.Sprintf("round trips of an echo, %d in flight", c.Inflight)
 	}
 	switch c.Load {
 	case workload.LoadOpen:
-		s.Load = fmt.Sprintf("open loop, %s msg/s, %s arrivals", withPrefix(c.Rate), c.Arrival)
+		return fmt.Sprintf("open loop, %s msg/s, %s arrivals", withPrefix(c.Rate), c.Arrival)
 	case workload.LoadClosed:
-		s.Load = fmt.Sprintf("closed loop, acks %s, %d in flight", strings.ReplaceAll(c.Acks.String(), "_", " "), c.Inflight)
+		acks := strings.ReplaceAll(c.Acks.String(), "_", " ") // "per_batch" becomes "per batch"
+		return fmt.Sprintf("closed loop, acks %s, %d in flight", acks, c.Inflight)
 	case workload.LoadFlood:
-		s.Load = "flood"
+		return "flood"
 	case workload.LoadBurst:
-		s.Load = "a burst of " + allDigits(int64(c.Burst)) + " messages"
+		return "a burst of " + allDigits(int64(c.Burst)) + " messages"
 	default:
-		s.Load = c.Load.String()
+		return c.Load.String()
 	}
-	return s
 }
 
 // Values for the showsTimes parameter of Shape.caveat.
@@ -70,27 +76,37 @@ const (
 	withoutTimes = false
 )
 
-// caveat returns the line above a plot that describes the load and says whether message times are latencies or queueing
-// delays. The result strong is true if the plot shows queueing delays, which readers could mistake for latencies.
-func (s Shape) caveat(showsTimes bool) (text string, strong bool) {
+// caveat returns the line above a plot, which describes the load and says what its message times mean.
+// The line is to be emphasised if the plot shows queueing delays, which look like latencies.
+func (s Shape) caveat(showsTimes bool) (text string, emphasise bool) {
 	if showsTimes {
-		text = "latency of single messages"
-		if s.Queueing {
-			text = "queueing delay (NOT per-message latency): the generator keeps the queues full"
-		}
-		if s.Load != "" {
-			text += " · " + s.Load
-		}
-		return text, s.Queueing
+		return s.timesThenLoad(), s.Queueing
 	}
-	text = "its times are latencies of single messages"
+	return s.loadThenTimes(), false
+}
+
+// timesThenLoad words the caveat for a plot of times, where their meaning matters most.
+func (s Shape) timesThenLoad() string {
+	times := "latency of single messages"
 	if s.Queueing {
-		text = "its times are queueing delay (NOT per-message latency)"
+		times = "queueing delay (NOT per-message latency): the generator keeps the queues full"
 	}
-	if s.Load != "" {
-		text = s.Load + " · " + text
+	if s.Load == "" {
+		return times
 	}
-	return text, false
+	return times + " · " + s.Load
+}
+
+// loadThenTimes words the caveat for a plot of other values, such as rates.
+func (s Shape) loadThenTimes() string {
+	times := "its times are latencies of single messages"
+	if s.Queueing {
+		times = "its times are queueing delay (NOT per-message latency)"
+	}
+	if s.Load == "" {
+		return times
+	}
+	return s.Load + " · " + times
 }
 
 // quantity returns the name of the measured times, for an axis label.

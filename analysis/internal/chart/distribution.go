@@ -5,17 +5,21 @@ import (
 	"math"
 	"slices"
 
-	hdr "github.com/HdrHistogram/hdrhistogram-go"
 	"gonum.org/v1/plot"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 
-	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
-// Distribution plots latency against percentile, from the fastest message to the slowest. To show the tail, the percentile
-// axis is scaled in "nines": 90 %, 99 %, 99.9 % and 99.99 % are equally far apart. The time axis is logarithmic.
+// Distribution plots latency against percentile, from the fastest message to the slowest. The time
+// axis is logarithmic. To show the tail, the percentile axis is scaled in "nines":
+//
+//	percentile  0   50   90   99   99.9
+//	nines       0  0.3    1    2      3
+//
+// In other words, one message in 10^x is slower than the point at x nines. A curve of N messages
+// therefore ends at log10(N) nines.
 type Distribution struct {
 	About
 	Curves []Curve
@@ -36,13 +40,17 @@ type Step struct {
 	Ns       float64
 }
 
+// empty reports whether the curve has no point that a logarithmic time axis can show.
 func (c Curve) empty() bool {
 	drawable := func(s Step) bool { return s.Ns > 0 && !math.IsInf(s.Ns, 0) }
 	return c.N <= 0 || !slices.ContainsFunc(c.Steps, drawable)
 }
 
-// nines converts a quantile to its x coordinate, the number of nines: 1 for 0.9, 2 for 0.99.
-func nines(q float64) float64 { return -math.Log10(max(1-q, 1e-15)) }
+// nines converts a quantile to its x coordinate: 1 for 0.9, 2 for 0.99.
+func nines(quantile float64) float64 {
+	const minTail = 1e-15 // keeps the result finite for the quantile 1
+	return -math.Log10(max(1-quantile, minTail))
+}
 
 // reliableNines returns the x coordinate of the highest percentile that has enough samples above it to be reliable.
 func (c Curve) reliableNines() float64 {
@@ -54,68 +62,80 @@ func (c Curve) lastNines() float64 { return math.Log10(float64(max(c.N, 2))) }
 
 // frame implements Figure.
 func (f *Distribution) frame(width vg.Length) (frame, string) {
+	const plotHeight = 330
 	if len(f.Curves) > MostLines {
 		return frame{}, fmt.Sprintf("%d curves, more than the %d that can be told apart", len(f.Curves), MostLines)
 	}
-	fr := frame{height: 330}
-	fr.caveat, fr.strongCaveat = f.Shape.caveat(withTimes)
-	var times []float64
-	maxNines, hasZeros := 1.0, false
-	minTrials, maxTrials := math.MaxInt, 0 // per curve
-	for i, c := range f.Curves {
-		st := styleOf(i)
-		if c.empty() {
-			greyedOut := draw.LineStyle{Color: light, Width: 1.6, Dashes: st.dashes}
-			fr.legend = append(fr.legend, legendItem{text: c.Name + ": no samples", style: greyedOut})
-			continue
-		}
-		name := fmt.Sprintf("%s (n=%s)", c.Name, withPrefix(float64(c.N)))
-		fr.legend = append(fr.legend, legendItem{text: name, style: st.line(1.6), glyph: st.glyph(true)})
-		maxNines = max(maxNines, c.lastNines())
-		minTrials, maxTrials = min(minTrials, c.Trials), max(maxTrials, c.Trials)
-		times = append(times, c.MaxNs)
-		for _, s := range c.Steps {
-			times = append(times, s.Ns)
-			hasZeros = hasZeros || s.Ns <= 0
-		}
-	}
-	if len(times) == 0 {
+	drawn := slices.DeleteFunc(slices.Clone(f.Curves), Curve.empty)
+	if len(drawn) == 0 {
 		return frame{}, "no latency histogram with samples"
 	}
-	const headroom = 1.03 // keeps the last marker inside the plot
-	x := scale{high: maxNines * headroom, to: 1}
-	y := logScale(times, 0, 1)
-	p := axes()
-	p.X.Label.Text = axisLabel(width,
-		"percentile of messages (%, log scale: each further nine is one step)", "percentile of messages (%, log scale)")
-	p.Y.Label.Text = fmt.Sprintf("%s (%s)", f.Shape.quantity(), Nanoseconds.axis("log scale"))
-	p.X.Tick.Marker = plot.ConstantTicks(ninesTicks(x))
-	p.Y.Tick.Marker = plot.ConstantTicks(y.ticks(Nanoseconds.tick, maxPlotLabels))
-	p.Add(grid(p), onPlot(func(c draw.Canvas) {
-		for i, curve := range f.Curves {
-			if !curve.empty() {
-				curve.draw(c, x, y, styleOf(i))
-			}
-		}
-	}))
-	fr.draw = p.Draw
-	fr.notes = append(fr.notes, fmt.Sprintf("Dotted: fewer than %d samples lie beyond. Hollow mark: the slowest message.",
-		runrecord.MinSamplesBeyond))
-	if hasZeros {
-		fr.notes = append(fr.notes, "Values of 0 ns are left out, because a log axis has no 0.")
+	x, y := curveScales(drawn)
+	fr := frame{
+		legend:     f.legend(),
+		notes:      f.footnotes(drawn, y),
+		sampleSize: curveSampleSize(drawn),
+		height:     plotHeight,
+		draw:       f.newPlot(width, x, y).Draw,
 	}
-	if clipped := clippedBelow(f.Curves, y); clipped != "" {
-		fr.notes = append(fr.notes, clipped)
-	}
-	fr.sampleSize = fmt.Sprintf("n = messages of %s a curve", countOf(maxTrials, "valid trial"))
-	if minTrials != maxTrials {
-		fr.sampleSize = fmt.Sprintf("n = messages of %d to %s a curve", minTrials, countOf(maxTrials, "valid trial"))
-	}
+	fr.caveat, fr.strongCaveat = f.Shape.caveat(withTimes)
 	return fr, ""
 }
 
-// clippedBelow returns a footnote if the fastest messages lie below the y axis, which spans at most maxDecades powers of
-// ten. Otherwise it returns "".
+// curveScales returns scales that cover the curves: x in nines, and y in nanoseconds.
+func curveScales(curves []Curve) (x, y scale) {
+	const headroom = 1.03 // keeps the last marker inside the plot
+	maxNines := 1.0
+	var times []float64
+	for _, c := range curves {
+		maxNines = max(maxNines, c.lastNines())
+		times = append(times, c.MaxNs)
+		for _, s := range c.Steps {
+			times = append(times, s.Ns)
+		}
+	}
+	return scale{high: maxNines * headroom, to: 1}, logScale(times, 0, 1)
+}
+
+// legend names every curve. An empty curve is greyed out.
+func (f *Distribution) legend() []legendItem {
+	const lineWidth = 1.6
+	var items []legendItem
+	for i, c := range f.Curves {
+		style := styleOf(i)
+		item := legendItem{style: style.line(lineWidth)}
+		if c.empty() {
+			item.text = c.Name + ": no samples"
+			item.style.Color = light
+		} else {
+			item.text = fmt.Sprintf("%s (n=%s)", c.Name, withPrefix(float64(c.N)))
+			item.glyph = style.glyph(true)
+		}
+		items = append(items, item)
+	}
+	return items
+}
+
+// footnotes explains the marks, and says what the y axis cannot show.
+func (f *Distribution) footnotes(drawn []Curve, y scale) []string {
+	notes := []string{fmt.Sprintf(
+		"Dotted: fewer than %d samples lie beyond. Hollow mark: the slowest message.",
+		runrecord.MinSamplesBeyond)}
+	if slices.ContainsFunc(drawn, Curve.hasZeroTime) {
+		notes = append(notes, "Values of 0 ns are left out, because a log axis has no 0.")
+	}
+	if clipped := clippedBelow(f.Curves, y); clipped != "" {
+		notes = append(notes, clipped)
+	}
+	return notes
+}
+
+func (c Curve) hasZeroTime() bool {
+	return slices.ContainsFunc(c.Steps, func(s Step) bool { return s.Ns <= 0 })
+}
+
+// clippedBelow returns a footnote if the fastest messages lie below the y axis, which spans at most
+// maxDecades powers of ten. Otherwise it returns "".
 func clippedBelow(curves []Curve, y scale) string {
 	for _, c := range curves {
 		for _, s := range c.Steps {
@@ -128,23 +148,55 @@ func clippedBelow(curves []Curve, y scale) string {
 	return ""
 }
 
-// ninesTicks returns the ticks of the percentile axis: labels at 0, 50, 90, 99, 99.9 and so on, with up to eight
-// unlabelled ticks between two nines.
+// curveSampleSize says how many trials the messages of each curve come from.
+func curveSampleSize(curves []Curve) string {
+	minTrials, maxTrials := math.MaxInt, 0
+	for _, c := range curves {
+		minTrials = min(minTrials, c.Trials)
+		maxTrials = max(maxTrials, c.Trials)
+	}
+	trials := countOf(maxTrials, "valid trial")
+	if minTrials != maxTrials {
+		trials = fmt.Sprintf("%d to %s", minTrials, trials)
+	}
+	return fmt.Sprintf("n = messages of %s per curve", trials)
+}
+
+// newPlot returns the axes, the grid and the curves for a picture of the given width.
+func (f *Distribution) newPlot(width vg.Length, x, y scale) *plot.Plot {
+	p := axes()
+	p.X.Label.Text = axisLabel(width,
+		"percentile of messages (%, log scale: each further nine is one step)",
+		"percentile of messages (%, log scale)")
+	p.Y.Label.Text = fmt.Sprintf("%s (%s)", f.Shape.quantity(), Nanoseconds.axis("log scale"))
+	p.X.Tick.Marker = plot.ConstantTicks(ninesTicks(x))
+	p.Y.Tick.Marker = plot.ConstantTicks(y.ticks(Nanoseconds.tick, maxPlotLabels))
+	p.Add(grid(p), onPlot(func(c draw.Canvas) {
+		for i, curve := range f.Curves {
+			if !curve.empty() {
+				curve.draw(c, x, y, styleOf(i))
+			}
+		}
+	}))
+	return p
+}
+
+// ninesLabels[n-1] is the percentile at n nines.
+var ninesLabels = []string{
+	"90", "99", "99.9", "99.99", "99.999", "99.9999", "99.99999", "99.999999", "99.9999999",
+}
+
+// ninesTicks returns the ticks of the percentile axis: labels at 0, 50, 90, 99, 99.9 and so on, with
+// up to eight unlabelled ticks between two nines.
 func ninesTicks(x scale) []plot.Tick {
 	ticks := []plot.Tick{{Value: x.at(0), Label: "0"}, {Value: x.at(nines(0.5)), Label: "50"}}
-	labels := []string{"90", "99", "99.9", "99.99", "99.999", "99.9999", "99.99999", "99.999999", "99.9999999"}
 	for n := 0; float64(n) <= x.high; n++ {
-		if n > 0 && n <= len(labels) {
-			t := plot.Tick{Value: x.at(float64(n))}
-			crowded := n > 3 && x.high > 8 // a long label on a long axis: only every second one fits
-			if !crowded || n%2 == 0 {
-				t.Label = labels[n-1]
-			}
-			ticks = append(ticks, t)
+		if n > 0 && n <= len(ninesLabels) {
+			ticks = append(ticks, plot.Tick{Value: x.at(float64(n)), Label: ninesLabel(n, x.high)})
 		}
 		for digit := 2; digit < 10; digit++ {
 			at := float64(n) + math.Log10(float64(digit))
-			isMedian := n == 0 && digit == 2 // already has the tick "50"
+			isMedian := n == 0 && digit == 2 // one message in 2, which already has the tick "50"
 			if at <= x.high && !isMedian {
 				ticks = append(ticks, plot.Tick{Value: x.at(at)})
 			}
@@ -153,17 +205,47 @@ func ninesTicks(x scale) []plot.Tick {
 	return ticks
 }
 
-// draw draws the curve, with a hollow marker for the slowest message. The line is dotted beyond reliableNines.
-func (c Curve) draw(canvas draw.Canvas, x, y scale, st lineStyle) {
-	var solid, dotted []vg.Point
+// ninesLabel returns the label at n nines, on an axis that ends at axisNines. On a long axis only
+// every second of the long labels fits, and the others are "".
+func ninesLabel(n int, axisNines float64) string {
+	const longestShortLabel, longestShortAxis = 3, 8 // in nines
+	crowded := n > longestShortLabel && axisNines > longestShortAxis
+	if crowded && n%2 == 1 {
+		return ""
+	}
+	return ninesLabels[n-1]
+}
+
+// draw draws the curve, with a hollow marker for the slowest message.
+func (c Curve) draw(canvas draw.Canvas, x, y scale, style lineStyle) {
+	const lineWidth, markerRadius = 1.7, 3
+	dots := draw.LineStyle{Color: style.color, Width: 1.1, Dashes: []vg.Length{1.2, 2.2}}
+	solid, dotted := c.points(canvas, x, y)
+	strokeLine(canvas, style.line(lineWidth), solid)
+	strokeLine(canvas, dots, dotted)
+
+	if math.IsNaN(c.MaxNs) || c.MaxNs <= 0 {
+		return
+	}
+	slowest := curvePoint(canvas, x.at(c.lastNines()), y.at(c.MaxNs))
+	if points := slices.Concat(solid, dotted); len(points) > 0 {
+		if last := points[len(points)-1]; last != slowest {
+			strokeLine(canvas, dots, []vg.Point{last, slowest})
+		}
+	}
+	drawGlyph(canvas, style.glyph(true), style.color, markerRadius, slowest.X, slowest.Y)
+}
+
+// points returns the steps in canvas coordinates: solid up to reliableNines, and dotted beyond.
+func (c Curve) points(canvas draw.Canvas, x, y scale) (solid, dotted []vg.Point) {
 	reliable, end := c.reliableNines(), c.lastNines()
 	for _, s := range c.Steps {
 		if s.Ns <= 0 || math.IsNaN(s.Ns) || y.at(s.Ns) < 0 { // cannot be plotted
 			continue
 		}
-		at := min(nines(s.Quantile), end)
-		pt := vg.Point{X: canvas.X(x.at(at)), Y: canvas.Y(min(y.at(s.Ns), 1))}
-		if at <= reliable {
+		stepNines := min(nines(s.Quantile), end)
+		pt := curvePoint(canvas, x.at(stepNines), y.at(s.Ns))
+		if stepNines <= reliable {
 			solid = append(solid, pt)
 			continue
 		}
@@ -172,44 +254,10 @@ func (c Curve) draw(canvas draw.Canvas, x, y scale, st lineStyle) {
 		}
 		dotted = append(dotted, pt)
 	}
-	dots := draw.LineStyle{Color: st.color, Width: 1.1, Dashes: []vg.Length{1.2, 2.2}}
-	strokeLine(canvas, st.line(1.7), solid)
-	strokeLine(canvas, dots, dotted)
-	if math.IsNaN(c.MaxNs) || c.MaxNs <= 0 {
-		return
-	}
-	slowest := vg.Point{X: canvas.X(x.at(end)), Y: canvas.Y(min(y.at(c.MaxNs), 1))}
-	if points := slices.Concat(solid, dotted); len(points) > 0 && points[len(points)-1] != slowest {
-		strokeLine(canvas, dots, []vg.Point{points[len(points)-1], slowest})
-	}
-	drawGlyph(canvas, st.glyph(true), st.color, 3, slowest.X, slowest.Y)
+	return solid, dotted
 }
 
-// curveStep is the distance between the points of a curve, in nines. A smaller distance would not be visible.
-const curveStep = 0.01
-
-// curveOf returns the curve of a merged histogram, or nil if the distribution has no histogram or no samples.
-func curveOf(name string, trials int, d *runrecord.Distribution) (*Curve, error) {
-	if d.HDR == nil || d.N <= 0 {
-		return nil, nil
-	}
-	h, err := hdr.Decode([]byte(*d.HDR))
-	if err != nil {
-		return nil, fmt.Errorf("histogram of %s: %w", name, err)
-	}
-	c := &Curve{Name: name, Trials: trials, N: h.TotalCount(), MaxNs: optional.OrNaN(d.MaxNs)}
-	var cumulative int64 // messages up to and including the current bucket
-	prevNines := math.Inf(-1)
-	for _, bucket := range h.Distribution() {
-		if bucket.Count == 0 {
-			continue
-		}
-		cumulative += bucket.Count
-		q := float64(cumulative) / float64(c.N)
-		if at := nines(q); at-prevNines >= curveStep || cumulative == c.N {
-			c.Steps = append(c.Steps, Step{Quantile: q, Ns: float64(bucket.To)})
-			prevNines = at
-		}
-	}
-	return c, nil
+// curvePoint converts positions on the axes to a point on the canvas, no higher than its top edge.
+func curvePoint(c draw.Canvas, xPosition, yPosition float64) vg.Point {
+	return vg.Point{X: c.X(xPosition), Y: c.Y(min(yPosition, 1))}
 }

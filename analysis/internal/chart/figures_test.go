@@ -186,7 +186,7 @@ func plateau(curve bool, rates int) *chart.Load {
 			Title: "Overload plateau", Caption: "payload=1024 batch=16 slow=*:20MB", Source: dirty,
 			Shape: chart.Shape{Load: "open loops"},
 		},
-		Curve: curve,
+		IsLoadCurve: curve,
 	}
 	for i := range rates {
 		offered := 2000 * math.Pow(2.6, float64(i))
@@ -287,7 +287,7 @@ func oneTrialRow(p chart.TrialPanel, c *cells.Cell) *chart.Trials {
 func stages(total ...float64) *chart.Bars {
 	f := &chart.Bars{
 		About: chart.About{Title: "Network out takes 51 % of the latency", Caption: "batch=1", Source: source, Shape: single},
-		Unit:  chart.Nanoseconds, N: "n = traced deliveries of 1 trial a row",
+		Unit:  chart.Nanoseconds, SampleSize: "n = traced deliveries, from 1 trial per row",
 	}
 	for i, ns := range total {
 		r := chart.BarRow{Name: fmt.Sprintf("fanout=%d", i+1), Text: fmt.Sprintf("%.0f µs  n=1.11 k", ns/1e3)}
@@ -314,7 +314,7 @@ func trialRows() *chart.Trials {
 	for i := range 9 {
 		base := 80e6 * float64(i+2)
 		name := fmt.Sprintf("batch=%d preset=P%d_hash", 1<<i, i+1)
-		c := &cells.Cell{Throughput: true, Main: of(base, 0.04, 5).Figure}
+		c := &cells.Cell{MainIsRate: true, Main: of(base, 0.04, 5).Figure}
 		c.Case.Payload = 4096
 		for j := range 5 {
 			c.Trials = append(c.Trials, trial(base*(1+0.02*float64((j*7+i)%5-2))))

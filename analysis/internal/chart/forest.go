@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"image/color"
 	"math"
+	"slices"
 	"strings"
 
 	"gonum.org/v1/plot"
@@ -12,7 +13,11 @@ import (
 )
 
 // Forest is a forest plot that compares two versions of the code or of its settings, called base and head. Each row shows
-// the ratio head / base of one metric in one benchmark case, with its confidence interval.
+// the ratio head / base of one metric in one benchmark case, with its confidence interval:
+//
+//	payload=256  p99     |  ---o---    1.150 [1.110, 1.190]  n=20
+//	payload=256  rate  --o--           1.000 [0.980, 1.020]  n=20
+//	                     1
 type Forest struct {
 	About             // Source describes head; Caption names the kind of comparison
 	BaseSource string // session, commit and host of base
@@ -24,143 +29,135 @@ type Forest struct {
 type ForestRow struct {
 	Cell, Metric   string
 	HigherIsBetter bool
-	Ratio          float64 // head / base; NaN if unknown
-	Low, High      float64 // confidence interval of Ratio; NaN if there is none
-	Few            bool    // N is too small for a 95 % interval
-	N              int     // number of base/head trial pairs; if unpaired, the smaller trial count
-	Note           string  // such as "new slow mode" or "missing in head"
-	Worse, Better  bool    // statistically significant change of head; both false if inconclusive
+
+	Ratio        float64 // head / base; NaN if unknown
+	Low, High    float64 // confidence interval of Ratio; NaN if there is none
+	N            int     // number of base/head trial pairs; if unpaired, the smaller trial count
+	TooFewTrials bool    // N is too small for a 95 % interval
+
+	Worse, Better bool   // statistically significant change of head; both false if inconclusive
+	Note          string // such as "new slow mode" or "missing in head"
 }
 
 func (r ForestRow) hasRatio() bool { return r.Ratio > 0 && !math.IsInf(r.Ratio, 0) }
 
 func (r ForestRow) hasInterval() bool { return !math.IsNaN(r.Low) && !math.IsNaN(r.High) }
 
-// maxRatio limits the x axis. Ratios above maxRatio or below 1/maxRatio are clipped.
-const maxRatio = 10.0
-
-// alwaysShownRatio and its inverse are always on the x axis, so that small differences look small.
-const alwaysShownRatio = 0.85
+// values returns the row's values on the x axis: the ratio and both ends of its interval.
+func (r ForestRow) values() []float64 { return []float64{r.Ratio, r.Low, r.High} }
 
 // frame implements Figure.
 func (f *Forest) frame(width vg.Length) (frame, string) {
-	if len(f.Rows) > MostRows {
-		return frame{}, fmt.Sprintf("%d rows, more than the %d of one picture", len(f.Rows), MostRows)
-	}
-	var texts []rowText
-	var anyWorse, anyBetter, anySolid, anyDashed bool // which marks and interval lines the legend must explain
-	minN, maxN := math.MaxInt, -1                     // over the rows that have a ratio
-	for _, r := range f.Rows {
-		texts = append(texts, r.text())
-		anyWorse, anyBetter = anyWorse || r.Worse, anyBetter || r.Better
-		if !r.hasRatio() {
-			continue
-		}
-		minN, maxN = min(minN, r.N), max(maxN, r.N)
-		if r.hasInterval() {
-			anySolid, anyDashed = anySolid || !r.Few, anyDashed || r.Few
-		}
-	}
 	switch {
+	case len(f.Rows) > MostRows:
+		return frame{}, fmt.Sprintf("%d rows, more than the %d of one picture", len(f.Rows), MostRows)
 	case len(f.Rows) == 0:
 		return frame{}, "nothing was compared"
-	case maxN < 0:
+	case len(f.rowsWithRatio()) == 0:
 		return frame{}, fmt.Sprintf("%s, none with a ratio", countOf(len(f.Rows), "row"))
 	}
-	rows := layoutRows(texts, width)
+	var labels []rowText
+	for _, r := range f.Rows {
+		labels = append(labels, r.text())
+	}
+	rows := layoutRows(labels, width)
 	fr := frame{
-		height: rows.totalHeight(), draw: func(c draw.Canvas) { f.draw(c, rows) },
+		legend:     f.legend(),
+		notes:      f.footnotes(),
+		sampleSize: f.sampleSize(),
+		height:     rows.totalHeight(),
+		draw:       func(c draw.Canvas) { f.draw(c, rows) },
 	}
 	fr.caveat, fr.strongCaveat = f.Shape.caveat(withoutTimes)
-	if anyWorse {
-		fr.legend = append(fr.legend, worseStyle.legend(f.Head+" is worse"))
-	}
-	if anyBetter {
-		fr.legend = append(fr.legend, betterStyle.legend(f.Head+" is better"))
-	}
-	if anySolid {
-		fr.legend = append(fr.legend, legendItem{text: "95 % interval", style: intervalLine(false)})
-	}
-	if anyDashed {
-		fr.legend = append(fr.legend, legendItem{text: "*: too few trials for 95 %", style: intervalLine(true)})
-	}
-	note := "The line at 1 is no difference."
-	if f.BaseSource != f.Source {
-		note += fmt.Sprintf(" %s: %s.", capitalised(f.Base), f.BaseSource)
-	}
-	fr.notes = append(fr.notes, note)
-	if f.clips() {
-		fr.notes = append(fr.notes, "Arrows: clipped at the edge of the axis; the numbers stand on the right.")
-	}
-	fr.sampleSize = fmt.Sprintf("n = %d a row", maxN)
-	if minN != maxN {
-		fr.sampleSize = fmt.Sprintf("n = %d to %d a row", minN, maxN)
-	}
 	return fr, ""
 }
 
-// forestStyle is the appearance of a row's verdict: worse, better or inconclusive. The marker's shape repeats the
-// information of the colour, for colour-blind readers.
-type forestStyle struct {
-	mark, text color.NRGBA
-	glyph      glyph
-}
-
-var (
-	worseStyle        = forestStyle{vermillion, warning, glyph{shape: triangleDown}}
-	betterStyle       = forestStyle{green, color.NRGBA{0x00, 0x74, 0x55, 0xff}, glyph{shape: triangle}} // darker green for text
-	inconclusiveStyle = forestStyle{black, black, glyph{shape: circle}}
-)
-
-func (l forestStyle) legend(text string) legendItem {
-	return legendItem{text: text, style: draw.LineStyle{Color: l.mark}, glyph: l.glyph}
-}
-
-func (r ForestRow) style() forestStyle {
-	switch {
-	case r.Worse:
-		return worseStyle
-	case r.Better:
-		return betterStyle
-	}
-	return inconclusiveStyle
-}
-
-// intervalLine returns the line style of a confidence interval: dashed if there are too few trials for 95 % coverage.
-func intervalLine(tooFewTrials bool) draw.LineStyle {
-	if tooFewTrials {
-		return draw.LineStyle{Color: black, Width: 1.2, Dashes: []vg.Length{2, 2}}
-	}
-	return draw.LineStyle{Color: black, Width: 1.6}
-}
-
-// scale returns the scale of the x axis, which covers all ratios and intervals within the limits of maxRatio.
-func (f *Forest) scale() scale {
-	low, high := alwaysShownRatio, 1/alwaysShownRatio
+// rowsWithRatio returns the rows that get a marker. The other rows show only their labels.
+func (f *Forest) rowsWithRatio() []ForestRow {
+	var rows []ForestRow
 	for _, r := range f.Rows {
-		if !r.hasRatio() {
-			continue
+		if r.hasRatio() {
+			rows = append(rows, r)
 		}
-		for _, v := range []float64{r.Ratio, r.Low, r.High} {
+	}
+	return rows
+}
+
+// legend explains the verdicts and the kinds of interval that occur in the rows.
+func (f *Forest) legend() []legendItem {
+	isWorse := func(r ForestRow) bool { return r.Worse }
+	isBetter := func(r ForestRow) bool { return r.Better }
+	isSolid := func(r ForestRow) bool { return r.hasInterval() && !r.TooFewTrials }
+	isDashed := func(r ForestRow) bool { return r.hasInterval() && r.TooFewTrials }
+
+	var items []legendItem
+	if slices.ContainsFunc(f.Rows, isWorse) {
+		items = append(items, worseStyle.legend(f.Head+" is worse"))
+	}
+	if slices.ContainsFunc(f.Rows, isBetter) {
+		items = append(items, betterStyle.legend(f.Head+" is better"))
+	}
+	if slices.ContainsFunc(f.rowsWithRatio(), isSolid) {
+		items = append(items, legendItem{text: "95 % interval", style: solidInterval})
+	}
+	if slices.ContainsFunc(f.rowsWithRatio(), isDashed) {
+		items = append(items, legendItem{text: "*: too few trials for 95 %", style: dashedInterval})
+	}
+	return items
+}
+
+func (f *Forest) footnotes() []string {
+	first := "The line at 1 is no difference."
+	if f.BaseSource != f.Source {
+		first += fmt.Sprintf(" %s: %s.", capitalised(f.Base), f.BaseSource)
+	}
+	notes := []string{first}
+	if f.clips() {
+		notes = append(notes, "Arrows: clipped at the edge of the axis; the numbers stand on the right.")
+	}
+	return notes
+}
+
+func (f *Forest) sampleSize() string {
+	minN, maxN := math.MaxInt, 0
+	for _, r := range f.rowsWithRatio() {
+		minN = min(minN, r.N)
+		maxN = max(maxN, r.N)
+	}
+	if minN == maxN {
+		return fmt.Sprintf("n = %d per row", maxN)
+	}
+	return fmt.Sprintf("n = %d to %d per row", minN, maxN)
+}
+
+// scale returns the scale of the x axis, which covers all ratios and intervals, within limits.
+func (f *Forest) scale() scale {
+	const (
+		alwaysShown  = 0.85 // this ratio and its inverse, so that small differences look small
+		maxRatio     = 10.0 // ratios above this or below its inverse are clipped
+		paddingShare = 0.04 // of the logarithmic range, added at each end
+	)
+	low, high := alwaysShown, 1/alwaysShown
+	for _, r := range f.rowsWithRatio() {
+		for _, v := range r.values() {
 			if v > 0 && !math.IsInf(v, 0) {
-				low, high = min(low, v), max(high, v)
+				low = min(low, v)
+				high = max(high, v)
 			}
 		}
 	}
-	low, high = max(low, 1/maxRatio), min(high, maxRatio)
-	padding := math.Pow(high/low, 0.04) // 4 % of the log range at each end
+	low = max(low, 1/maxRatio)
+	high = min(high, maxRatio)
+	padding := math.Pow(high/low, paddingShare)
 	return scale{low: low / padding, high: high * padding, to: 1, log: true}
 }
 
 // clips reports whether a ratio or an interval reaches beyond the axis.
 func (f *Forest) clips() bool {
 	x := f.scale()
-	for _, r := range f.Rows {
-		if !r.hasRatio() {
-			continue
-		}
-		for _, v := range []float64{r.Ratio, r.Low, r.High} {
-			if at := x.at(v); !math.IsNaN(v) && (at < 0 || at > 1) {
+	for _, r := range f.rowsWithRatio() {
+		for _, v := range r.values() {
+			if offAxis(x.at(v)) {
 				return true
 			}
 		}
@@ -168,31 +165,97 @@ func (f *Forest) clips() bool {
 	return false
 }
 
+// draw draws the axis and the rows, with their labels.
+func (f *Forest) draw(c draw.Canvas, rows rowLayout) {
+	x := f.scale()
+	drawRows := func(dataArea draw.Canvas) {
+		noDifference := dataArea.X(x.at(1))
+		for i, r := range f.Rows {
+			top, mid, bottom := rows.span(dataArea, i)
+			dataArea.StrokeLine2(noDifferenceLine, noDifference, top, noDifference, bottom)
+			r.draw(dataArea, x, mid)
+			rows.write(dataArea, i)
+		}
+	}
+	p := axes()
+	p.X.Label.Text = fmt.Sprintf("%s / %s (ratio, log scale)", f.Head, f.Base)
+	p.X.Tick.Marker = plot.ConstantTicks(x.ticks(ratioTick, maxRowLabels))
+	p.Y.Width = 0 // the labels of the rows replace the y axis
+	p.Y.Tick.Length = 0
+	p.Add(onPlot(rows.stripes), grid(p), onPlot(drawRows))
+	p.Draw(draw.Crop(c, rows.left, -rows.right, 0, 0))
+}
+
+// draw draws the ratio and its interval at height y. A value beyond the axis is drawn as an arrow at
+// the edge.
+func (r ForestRow) draw(c draw.Canvas, x scale, y vg.Length) {
+	const markerRadius = 3.4
+	if !r.hasRatio() {
+		return
+	}
+	if r.hasInterval() {
+		r.drawInterval(c, x, y)
+	}
+	style := r.style()
+	if at := x.at(r.Ratio); offAxis(at) {
+		drawSideArrow(c, style.mark, c.X(clampToAxis(at)), y, at > 1)
+	} else {
+		drawGlyph(c, style.glyph, style.mark, markerRadius, c.X(at), y)
+	}
+}
+
+// drawInterval draws the confidence interval as a line with a cross bar at each end.
+func (r ForestRow) drawInterval(c draw.Canvas, x scale, y vg.Length) {
+	const crossBarHalfHeight = 3
+	clr := r.style().mark
+	line := solidInterval
+	if r.TooFewTrials {
+		line = dashedInterval
+	}
+	line.Color = clr
+	low, high := x.at(r.Low), x.at(r.High)
+	c.StrokeLine2(line, c.X(clampToAxis(low)), y, c.X(clampToAxis(high)), y)
+
+	crossBar := draw.LineStyle{Color: clr, Width: 1.2}
+	for _, end := range []float64{low, high} {
+		if offAxis(end) {
+			drawSideArrow(c, clr, c.X(clampToAxis(end)), y, end > 1)
+		} else {
+			c.StrokeLine2(crossBar, c.X(end), y-crossBarHalfHeight, c.X(end), y+crossBarHalfHeight)
+		}
+	}
+}
+
 // text returns the row's labels: cell and metric on the left, ratio and note on the right.
 func (r ForestRow) text() rowText {
-	var ratio string
-	switch {
-	case r.hasRatio():
-		ratio = ratioText(r.Ratio)
-		if r.hasInterval() {
-			ratio += fmt.Sprintf(" [%s, %s]", ratioText(r.Low), ratioText(r.High))
-			if r.Few {
-				ratio += "*"
-			}
-		}
-	case r.Ratio == 0:
-		ratio = "0"
-	default:
-		ratio = "n/a"
-	}
 	direction := " (lower is better)"
 	if r.HigherIsBetter {
 		direction = " (higher is better)"
 	}
+	result := fmt.Sprintf("%s  n=%d", r.ratioLabel(), r.N)
+	verdictStyle := smallStyle.withColor(r.style().text)
 	return rowText{
 		left:  []styled{{labelStyle, r.Cell}, {smallStyle, r.Metric + direction}},
-		right: []styled{{labelStyle, fmt.Sprintf("%s  n=%d", ratio, r.N)}, {smallStyle.withColor(r.style().text), r.Note}},
+		right: []styled{{labelStyle, result}, {verdictStyle, r.Note}},
 	}
+}
+
+// ratioLabel formats the ratio with its interval, such as "1.150 [1.110, 1.190]". A star marks an
+// interval from too few trials.
+func (r ForestRow) ratioLabel() string {
+	switch {
+	case r.Ratio == 0:
+		return "0"
+	case !r.hasRatio():
+		return "n/a"
+	case !r.hasInterval():
+		return ratioText(r.Ratio)
+	}
+	label := fmt.Sprintf("%s [%s, %s]", ratioText(r.Ratio), ratioText(r.Low), ratioText(r.High))
+	if r.TooFewTrials {
+		label += "*"
+	}
+	return label
 }
 
 // ratioText formats a ratio with enough digits to show a difference of 0.1 %.
@@ -203,53 +266,46 @@ func ratioText(v float64) string {
 	return number(v)
 }
 
-func (f *Forest) draw(c draw.Canvas, rows rowLayout) {
-	x := f.scale()
-	p := axes()
-	p.X.Label.Text = fmt.Sprintf("%s / %s (ratio, log scale)", f.Head, f.Base)
-	p.X.Tick.Marker = plot.ConstantTicks(x.ticks(ratioTick, maxRowLabels))
-	p.Y.Width, p.Y.Tick.Length = 0, 0
-	p.Add(onPlot(rows.stripes), grid(p), onPlot(func(c draw.Canvas) {
-		for i, r := range f.Rows {
-			top, mid, bottom := rows.span(c, i)
-			c.StrokeLine2(draw.LineStyle{Color: black, Width: 1.2}, c.X(x.at(1)), top, c.X(x.at(1)), bottom)
-			r.draw(c, x, mid)
-			rows.write(c, i)
-		}
-	}))
-	p.Draw(draw.Crop(c, rows.left, -rows.right, 0, 0))
-}
-
 // ratioTick formats a ratio as a tick label, without trailing zeros.
 func ratioTick(v float64) string {
 	if v >= 0.1 && v < 10 {
-		return strings.TrimRight(strings.TrimRight(fmt.Sprintf("%.3f", v), "0"), ".")
+		trimmed := strings.TrimRight(ratioText(v), "0")
+		return strings.TrimSuffix(trimmed, ".")
 	}
 	return number(v)
 }
 
-// draw draws the ratio and its interval at height mid. A value beyond the axis is drawn as an arrow at the edge.
-func (r ForestRow) draw(c draw.Canvas, x scale, mid vg.Length) {
-	if !r.hasRatio() {
-		return
+var (
+	noDifferenceLine = draw.LineStyle{Color: black, Width: 1.2}
+	solidInterval    = draw.LineStyle{Color: black, Width: 1.6}
+	dashedInterval   = draw.LineStyle{Color: black, Width: 1.2, Dashes: []vg.Length{2, 2}}
+)
+
+// forestStyle is the appearance of a row's verdict: worse, better or inconclusive. The marker's shape repeats the
+// information of the colour, for colour-blind readers.
+type forestStyle struct {
+	mark, text color.NRGBA
+	glyph      glyph
+}
+
+var (
+	betterText = color.NRGBA{0x00, 0x74, 0x55, 0xff} // darker green for text
+
+	worseStyle        = forestStyle{mark: vermillion, text: warning, glyph: glyph{shape: triangleDown}}
+	betterStyle       = forestStyle{mark: green, text: betterText, glyph: glyph{shape: triangle}}
+	inconclusiveStyle = forestStyle{mark: black, text: black, glyph: glyph{shape: circle}}
+)
+
+func (s forestStyle) legend(text string) legendItem {
+	return legendItem{text: text, style: draw.LineStyle{Color: s.mark}, glyph: s.glyph}
+}
+
+func (r ForestRow) style() forestStyle {
+	switch {
+	case r.Worse:
+		return worseStyle
+	case r.Better:
+		return betterStyle
 	}
-	style := r.style()
-	clamp := func(v float64) float64 { return min(max(x.at(v), 0), 1) }
-	if r.hasInterval() {
-		line := intervalLine(r.Few)
-		line.Color = style.mark
-		c.StrokeLine2(line, c.X(clamp(r.Low)), mid, c.X(clamp(r.High)), mid)
-		for _, end := range []float64{r.Low, r.High} {
-			if at := x.at(end); at < 0 || at > 1 {
-				drawSideArrow(c, style.mark, c.X(clamp(end)), mid, at > 1)
-			} else {
-				c.StrokeLine2(draw.LineStyle{Color: style.mark, Width: 1.2}, c.X(at), mid-3, c.X(at), mid+3)
-			}
-		}
-	}
-	if at := x.at(r.Ratio); at < 0 || at > 1 {
-		drawSideArrow(c, style.mark, c.X(clamp(r.Ratio)), mid, at > 1)
-	} else {
-		drawGlyph(c, style.glyph, style.mark, 3.4, c.X(at), mid)
-	}
+	return inconclusiveStyle
 }

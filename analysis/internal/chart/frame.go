@@ -1,258 +1,165 @@
 package chart
 
 import (
-	"image/color"
 	"slices"
 	"strings"
 
-	"gonum.org/v1/plot"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// frame is the content that a Figure supplies for its picture: a plot, a legend and explanatory text. layOut adds the
-// title and the source, and arranges the parts from top to bottom: title, caption, caveat, legend, plot, notes, source.
+// frame is the content that a Figure supplies for its picture: a plot, a legend and explanatory
+// text. layOut adds the texts of the figure's About, and arranges everything from top to bottom:
+//
+//	title
+//	caption
+//	caveat
+//	legend
+//	plot
+//	notes
+//	source and sample size
+//
+// Lengths are in points. The y coordinate grows upwards, so drawing moves down the picture by
+// subtracting from it.
 type frame struct {
-	caveat       string // how to interpret the numbers, such as "queueing delay (NOT per-message latency)"
-	strongCaveat bool   // whether to emphasise the caveat
-	legend       []legendItem
-	notes        []string
-	sampleSize   string            // such as "n = 5 valid trials a row"
-	height       vg.Length         // height of the plot alone
-	draw         func(draw.Canvas) // draws the plot
+	// caveat says how to read the numbers, such as "queueing delay (NOT per-message latency)".
+	caveat       string
+	strongCaveat bool // whether to emphasise the caveat
+
+	legend     []legendItem
+	notes      []string
+	sampleSize string // such as "n = 5 valid trials per row"
+
+	height vg.Length         // height of the plot alone
+	draw   func(draw.Canvas) // draws the plot
 }
 
-// legendItem explains one mark: a line, a glyph, both, or a patch of colour.
-type legendItem struct {
-	text  string
-	style draw.LineStyle // no line if its width is 0
-	glyph draw.GlyphDrawer
-	fill  bool // whether to draw a patch in the colour of style
-}
-
+// Spacing between the parts of a picture.
 const (
-	margin            = vg.Length(12)
-	lineSpan          = vg.Length(20) // length of a line in the legend
-	legendGap         = vg.Length(14) // between legend items
-	markGap           = vg.Length(5)  // between a legend item's mark and its text
-	legendRowGap      = vg.Length(2)
-	legendGlyphRadius = vg.Length(2.8)
+	margin          = vg.Length(12) // on all four sides
+	gapBelowTitle   = vg.Length(1)
+	gapBelowCaption = vg.Length(1)
+	gapBelowCaveat  = vg.Length(3)
+	gapAbovePlot    = vg.Length(5)
+	gapBelowPlot    = vg.Length(7)
 )
-
-// block is a paragraph of text in one style, already broken into lines.
-type block struct {
-	style textStyle
-	lines []string
-	after vg.Length // space below the block
-}
-
-func (b block) totalHeight() vg.Length {
-	if len(b.lines) == 0 {
-		return 0
-	}
-	return vg.Length(len(b.lines))*b.style.lineHeight() + b.after
-}
 
 // figureLayout is a figure whose text has been wrapped to a given width, so that its height is known.
 type figureLayout struct {
 	frame
 	About
-	width        vg.Length
-	above, below []block // texts above and below the plot
-	legendRows   [][]legendItem
+	width      vg.Length
+	header     []paragraph // title, caption and caveat
+	legendRows [][]legendItem
+	footer     []paragraph // notes and source
 }
 
-// layOut arranges a figure for the given width. source is the text for the bottom line (session, commit and host). If
-// there is nothing to draw, layOut returns an *EmptyError.
+// layOut arranges a figure for the given width. source names the session, commit and host on the
+// bottom line, and may be empty. If there is nothing to draw, layOut returns an *EmptyError.
 func layOut(figure Figure, width vg.Length, source string) (*figureLayout, error) {
-	f, emptyReason := figure.frame(width)
+	content, emptyReason := figure.frame(width)
 	if emptyReason != "" {
-		return nil, &EmptyError{emptyReason}
+		return nil, &EmptyError{Reason: emptyReason}
 	}
 	textWidth := width - 2*margin
-	style := caveatStyle
-	if f.strongCaveat {
-		style = strongStyle
-	}
-	l := &figureLayout{frame: f, About: figure.about(), width: width}
-	l.above = []block{
-		{titleStyle, titleStyle.wrap(l.Title, textWidth), 1},
-		{captionStyle, captionStyle.wrap(l.Caption, textWidth), 1},
-		{style, style.wrap(f.caveat, textWidth), 3},
-	}
-	l.legendRows = wrapLegend(f.legend, textWidth)
-	for _, note := range slices.Concat(f.notes, l.Notes) {
-		l.below = append(l.below, block{noteStyle, noteStyle.wrap(note, textWidth), 0})
-	}
-	source = strings.TrimPrefix(source+" · "+f.sampleSize, " · ") // source is empty for a picture embedded in a page
-	l.below = append(l.below, block{smallStyle.withColor(black), smallStyle.wrap(source, textWidth), 0})
+	l := &figureLayout{frame: content, About: figure.about(), width: width}
+	l.header = l.wrapHeader(textWidth)
+	l.legendRows = wrapLegend(content.legend, textWidth)
+	l.footer = l.wrapFooter(source, textWidth)
 	return l, nil
 }
 
-// wrapLegend distributes the items over rows no wider than maxWidth.
-func wrapLegend(items []legendItem, maxWidth vg.Length) [][]legendItem {
-	var rows [][]legendItem
-	var row []legendItem
-	var rowWidth vg.Length
-	for _, item := range items {
-		if len(row) > 0 && rowWidth+item.width() > maxWidth {
-			rows = append(rows, row)
-			row, rowWidth = nil, 0
-		}
-		row = append(row, item)
-		rowWidth += item.width() + legendGap
+func (l *figureLayout) wrapHeader(width vg.Length) []paragraph {
+	styleOfCaveat := caveatStyle
+	if l.strongCaveat {
+		styleOfCaveat = strongStyle
 	}
-	if len(row) > 0 {
-		rows = append(rows, row)
+	return []paragraph{
+		newParagraph(l.Title, titleStyle, width, gapBelowTitle),
+		newParagraph(l.Caption, captionStyle, width, gapBelowCaption),
+		newParagraph(l.caveat, styleOfCaveat, width, gapBelowCaveat),
 	}
-	return rows
 }
 
-// markWidth returns the width of the mark to the left of the item's text.
-func (i legendItem) markWidth() vg.Length {
-	switch {
-	case i.style.Width > 0:
-		return lineSpan
-	case i.glyph != nil || i.fill:
-		return 10
+func (l *figureLayout) wrapFooter(source string, width vg.Length) []paragraph {
+	var footer []paragraph
+	for _, note := range slices.Concat(l.frame.notes, l.About.Notes) {
+		footer = append(footer, newParagraph(note, noteStyle, width, 0))
 	}
-	return 0
+	const separator = " · "
+	bottomLine := source + separator + l.sampleSize
+	bottomLine = strings.TrimPrefix(bottomLine, separator) // if source is empty
+	return append(footer, newParagraph(bottomLine, smallStyle.withColor(black), width, 0))
 }
-
-func (i legendItem) width() vg.Length { return legendStyle.width(i.text) + markGap + i.markWidth() }
-
-// Gaps between legend and plot, and between plot and notes.
-const (
-	aboveGap = vg.Length(5)
-	belowGap = vg.Length(7)
-)
 
 // totalHeight returns the height of the whole picture.
 func (l *figureLayout) totalHeight() vg.Length {
-	legendHeight := vg.Length(len(l.legendRows)) * (legendStyle.lineHeight() + legendRowGap)
-	h := 2*margin + l.height + aboveGap + belowGap + legendHeight
-	for _, b := range l.above {
-		h += b.totalHeight()
+	legendHeight := vg.Length(len(l.legendRows)) * legendRowHeight()
+	height := 2*margin + l.frame.height + gapAbovePlot + gapBelowPlot + legendHeight
+	for _, p := range slices.Concat(l.header, l.footer) {
+		height += p.totalHeight()
 	}
-	for _, b := range l.below {
-		h += b.totalHeight()
-	}
-	return h
+	return height
 }
 
 // drawOn draws the whole picture. The canvas must have the size of the layout.
 func (l *figureLayout) drawOn(c draw.Canvas) {
+	drawBackground(c)
+
+	// Each part is drawn below y, and returns the y at which the next part begins.
+	y := c.Max.Y - margin
+	y = drawParagraphs(c, y, l.header)
+	y = drawLegend(c, y, l.legendRows)
+	y = l.drawPlot(c, y)
+	drawParagraphs(c, y, l.footer)
+}
+
+// drawBackground fills the canvas and gives it a border, which keeps it visible on a white page.
+func drawBackground(c draw.Canvas) {
+	const borderWidth = 1
+	const inset = borderWidth / 2.0 // a line extends to both sides of its path
 	c.SetColor(white)
 	c.Fill(c.Rectangle.Path())
-	// The border keeps the picture visible on a white page.
-	c.SetLineStyle(draw.LineStyle{Color: faint, Width: 1})
-	c.Stroke(draw.Crop(c, 0.5, -0.5, 0.5, -0.5).Rectangle.Path())
+	c.SetLineStyle(draw.LineStyle{Color: faint, Width: borderWidth})
+	c.Stroke(draw.Crop(c, inset, -inset, inset, -inset).Rectangle.Path())
+}
 
-	y := c.Max.Y - margin
-	for _, b := range l.above {
-		y = b.draw(c, y)
-	}
-	for _, row := range l.legendRows {
-		x := c.Min.X + margin
-		for _, item := range row {
-			item.draw(c, x, y-legendStyle.face.Font.Size)
-			x += item.width() + legendGap
+func (l *figureLayout) drawPlot(c draw.Canvas, y vg.Length) (nextY vg.Length) {
+	top := y - gapAbovePlot
+	area := c
+	area.Min = vg.Point{X: c.Min.X + margin, Y: top - l.frame.height}
+	area.Max = vg.Point{X: c.Max.X - margin, Y: top}
+	l.frame.draw(area)
+	return top - (l.frame.height + gapBelowPlot)
+}
+
+func drawParagraphs(c draw.Canvas, y vg.Length, paragraphs []paragraph) (nextY vg.Length) {
+	for _, p := range paragraphs {
+		firstBaseline := y - p.style.face.Font.Size
+		for i, line := range p.lines {
+			baseline := firstBaseline - vg.Length(i)*p.style.lineHeight()
+			p.style.draw(c, c.Min.X+margin, baseline, left, line)
 		}
-		y -= legendStyle.lineHeight() + legendRowGap
+		y -= p.totalHeight()
 	}
-	y -= aboveGap
-	plotArea := c
-	plotArea.Min.X, plotArea.Max.X = c.Min.X+margin, c.Max.X-margin
-	plotArea.Max.Y, plotArea.Min.Y = y, y-l.height
-	l.draw(plotArea)
-	y -= l.height + belowGap
-	for _, b := range l.below {
-		y = b.draw(c, y)
-	}
+	return y
 }
 
-// draw draws the lines below y and returns the y at which the next block begins.
-func (b block) draw(c draw.Canvas, y vg.Length) vg.Length {
-	for i, line := range b.lines {
-		b.style.draw(c, c.Min.X+margin, y-b.style.face.Font.Size-vg.Length(i)*b.style.lineHeight(), left, line)
-	}
-	return y - b.totalHeight()
+// paragraph is a text in one style, already broken into lines.
+type paragraph struct {
+	style    textStyle
+	lines    []string
+	gapBelow vg.Length
 }
 
-// draw draws one item with its baseline at y.
-func (i legendItem) draw(c draw.Canvas, x, y vg.Length) {
-	mid := y + legendStyle.middle()
-	switch {
-	case i.style.Width > 0:
-		c.StrokeLine2(i.style, x, mid, x+lineSpan, mid)
-		if i.glyph != nil {
-			drawGlyph(c, i.glyph, i.style.Color, legendGlyphRadius, x+lineSpan/2, mid)
-		}
-	case i.fill:
-		fillRect(c, i.style.Color, x, mid-4, x+8, mid+4)
-	case i.glyph != nil:
-		drawGlyph(c, i.glyph, i.style.Color, legendGlyphRadius, x+4, mid)
-	}
-	legendStyle.draw(c, x+i.markWidth()+markGap, y, left, i.text)
+func newParagraph(text string, style textStyle, width, gapBelow vg.Length) paragraph {
+	return paragraph{style: style, lines: style.wrap(text, width), gapBelow: gapBelow}
 }
 
-// axes returns an empty plot in the common style. Both axes run from 0 to 1.
-func axes() *plot.Plot {
-	p := plot.New()
-	p.BackgroundColor = nil
-	p.X.Min, p.X.Max, p.Y.Min, p.Y.Max = 0, 1, 0, 1
-	for _, a := range []*plot.Axis{&p.X, &p.Y} {
-		a.Padding = 0
-		a.Color, a.Width = light, 0.8
-		a.Tick.Color, a.Tick.Width, a.Tick.Length = light, 0.8, 5
-		a.Tick.Label = labelStyle.forAxis(a.Tick.Label)
-		a.Label.TextStyle = labelStyle.withColor(grey).forAxis(a.Label.TextStyle)
-		a.Label.Padding = 3
-		a.Tick.Marker = plot.ConstantTicks(nil)
+// totalHeight returns the height of the lines and the gap below them. An empty paragraph has no gap.
+func (p paragraph) totalHeight() vg.Length {
+	if len(p.lines) == 0 {
+		return 0
 	}
-	return p
-}
-
-// axisLabel returns the first of texts that fits below the plot in a picture of the given width, or the last if none fits.
-func axisLabel(width vg.Length, texts ...string) string {
-	for _, text := range texts {
-		if labelStyle.width(text) <= width-2*margin-yAxisRoom {
-			return text
-		}
-	}
-	return texts[len(texts)-1]
-}
-
-// onPlot is a function that draws on the data area of a plot.
-type onPlot func(c draw.Canvas)
-
-// Plot implements plot.Plotter.
-func (f onPlot) Plot(c draw.Canvas, _ *plot.Plot) { f(c) }
-
-// grid returns a plotter that draws a line at every labelled tick of both axes.
-func grid(p *plot.Plot) onPlot {
-	return func(c draw.Canvas) {
-		sty := draw.LineStyle{Color: faint, Width: 0.7}
-		for _, t := range p.Y.Tick.Marker.Ticks(0, 1) {
-			if !t.IsMinor() {
-				c.StrokeLine2(sty, c.Min.X, c.Y(t.Value), c.Max.X, c.Y(t.Value))
-			}
-		}
-		for _, t := range p.X.Tick.Marker.Ticks(0, 1) {
-			if !t.IsMinor() {
-				c.StrokeLine2(sty, c.X(t.Value), c.Min.Y, c.X(t.Value), c.Max.Y)
-			}
-		}
-	}
-}
-
-// strokeLine draws a line through the points. A single point has no line.
-func strokeLine(c draw.Canvas, sty draw.LineStyle, pts []vg.Point) {
-	if len(pts) > 1 {
-		c.StrokeLines(sty, pts)
-	}
-}
-
-func fillRect(c draw.Canvas, clr color.Color, x1, y1, x2, y2 vg.Length) {
-	c.FillPolygon(clr, []vg.Point{{X: x1, Y: y1}, {X: x2, Y: y1}, {X: x2, Y: y2}, {X: x1, Y: y2}})
+	return vg.Length(len(p.lines))*p.style.lineHeight() + p.gapBelow
 }

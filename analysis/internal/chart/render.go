@@ -3,12 +3,8 @@ package chart
 import (
 	"bytes"
 	"fmt"
-	"html"
 	"image/png"
-	"regexp"
-	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
@@ -18,8 +14,11 @@ import (
 
 // Figure is a chart that Render can draw as SVG or PNG, such as *Levels or *Timeline.
 type Figure interface {
-	// frame lays out the chart for the given width. If there is nothing to draw, the string gives the reason.
-	frame(width vg.Length) (frame, string)
+	// frame returns the plot, legend and notes for a picture of the given width. If there is nothing
+	// to draw, it returns the reason instead.
+	frame(width vg.Length) (content frame, emptyReason string)
+
+	// about returns the surrounding text. A figure gets this method by embedding About.
 	about() About
 }
 
@@ -39,33 +38,28 @@ type EmptyError struct{ Reason string }
 
 func (e *EmptyError) Error() string { return "nothing to draw: " + e.Reason }
 
-// Render draws the figure at the width of a README and returns the encoded picture in each of formats, in order. The
-// output is deterministic. If there is nothing to draw, Render returns an *EmptyError.
+// Render draws the figure at the width of a README and returns the encoded picture in each of
+// formats, in order. The output is deterministic. If there is nothing to draw, Render returns an
+// *EmptyError.
 func Render(f Figure, formats ...Format) ([][]byte, error) {
-	l, err := layOut(f, Wide, f.about().Source)
+	layout, err := layOut(f, Wide, f.about().Source)
 	if err != nil {
 		return nil, err
 	}
-	out := make([][]byte, len(formats))
+	pictures := make([][]byte, len(formats))
 	for i, format := range formats {
-		switch format {
-		case SVG:
-			out[i], err = l.svg()
-		case PNG:
-			out[i], err = l.png()
-		default:
-			err = fmt.Errorf("picture format %q: want svg or png", format)
-		}
+		pictures[i], err = layout.encode(format)
 		if err != nil {
-			return nil, fmt.Errorf("draw %q: %w", l.Title, err)
+			return nil, fmt.Errorf("draw %q: %w", layout.Title, err)
 		}
 	}
-	return out, nil
+	return pictures, nil
 }
 
-// Format is a picture format.
+// Format is a picture format. Its value is also the extension of the file name.
 type Format string
 
+// The supported formats.
 const (
 	SVG Format = "svg"
 	PNG Format = "png"
@@ -77,18 +71,22 @@ func ParseFormat(s string) (Format, error) {
 	case SVG, PNG:
 		return f, nil
 	}
-	return "", fmt.Errorf("picture format %q: want svg or png", s)
+	return "", unknownFormatError(s)
 }
 
-// pngDPI is twice the 96 pixels per inch that browsers assume, so that text is sharp on high-resolution screens.
-const pngDPI = 2 * 96
+func unknownFormatError(name string) error {
+	return fmt.Errorf("picture format %q: want svg or png", name)
+}
 
-func (l *figureLayout) png() ([]byte, error) {
-	canvas := vgimg.NewWith(vgimg.UseWH(l.width, l.totalHeight()), vgimg.UseDPI(pngDPI))
-	l.drawOn(draw.New(canvas))
-	var b bytes.Buffer
-	err := (&png.Encoder{CompressionLevel: png.BestSpeed}).Encode(&b, canvas.Image())
-	return b.Bytes(), err
+// encode draws the picture and returns it in the given format.
+func (l *figureLayout) encode(format Format) ([]byte, error) {
+	switch format {
+	case SVG:
+		return l.svg()
+	case PNG:
+		return l.png()
+	}
+	return nil, unknownFormatError(string(format))
 }
 
 func (l *figureLayout) svg() ([]byte, error) {
@@ -98,51 +96,19 @@ func (l *figureLayout) svg() ([]byte, error) {
 	if _, err := canvas.WriteTo(&b); err != nil {
 		return nil, err
 	}
-	return portable(b.Bytes(), l.Title, l.Caption+". "+l.caveat+". "+l.Source), nil
+	description := l.Caption + ". " + l.caveat + ". " + l.Source
+	return portableSVG(b.Bytes(), l.Title, description), nil
 }
 
-// webFonts lists the font used for layout, followed by fallbacks with the same character widths. It replaces the single
-// font family that gonum writes, which layoutFont matches.
-const webFonts = "font-family:'Liberation Sans',Arial,Helvetica,sans-serif;"
+// pngDPI is twice the 96 pixels per inch that browsers assume, so that text is sharp on
+// high-resolution screens.
+const pngDPI = 2 * 96
 
-var (
-	layoutFont = regexp.MustCompile(`font-family:Liberation Sans;font-variant:normal;font-weight:(\w+);font-style:normal`)
-	svgHead    = regexp.MustCompile(`(?s)^(.*?<svg [^>]*)>`)
-	svgText    = regexp.MustCompile(`<text ([^>]*font-weight:(\w+)[^>]*font-size:([\d.]+)px[^>]*)>([^<]*)</text>`)
-)
-
-// portable makes an SVG usable on systems with other fonts, and adds a title and a description for screen readers.
-func portable(svg []byte, title, description string) []byte {
-	svg = layoutFont.ReplaceAll(svg, []byte(webFonts+"font-weight:$1"))
-	svg = fixedWidths(svg)
-	head := fmt.Sprintf("$1 role=\"img\">\n<title>%s</title>\n<desc>%s</desc>", escaped(title), escaped(description))
-	svg = svgHead.ReplaceAll(svg, []byte(head))
-	// Titles include names from flags and files, so they can contain characters that XML forbids.
-	return bytes.Map(func(r rune) rune {
-		isControl := r < ' ' && r != '\n' && r != '\t'
-		isNoncharacter := r == 0xFFFE || r == 0xFFFF
-		if isControl || isNoncharacter {
-			return utf8.RuneError
-		}
-		return r
-	}, svg)
+func (l *figureLayout) png() ([]byte, error) {
+	canvas := vgimg.NewWith(vgimg.UseWH(l.width, l.totalHeight()), vgimg.UseDPI(pngDPI))
+	l.drawOn(draw.New(canvas))
+	var b bytes.Buffer
+	encoder := png.Encoder{CompressionLevel: png.BestSpeed}
+	err := encoder.Encode(&b, canvas.Image())
+	return b.Bytes(), err
 }
-
-// fixedWidths pins every text element to the width that the layout assumed. Otherwise text would overlap or overflow the
-// picture on a system that has only wider fonts.
-func fixedWidths(svg []byte) []byte {
-	return svgText.ReplaceAllFunc(svg, func(element []byte) []byte {
-		m := svgText.FindSubmatch(element)
-		attributes, weight, text := m[1], string(m[2]), m[4]
-		size, err := strconv.ParseFloat(string(m[3]), 64)
-		if err != nil {
-			return element
-		}
-		font := newTextStyle(vg.Length(size), weight == "bold", black)
-		width := font.width(html.UnescapeString(string(text))).Points()
-		return fmt.Appendf(nil, `<text %s textLength="%.1f" lengthAdjust="spacingAndGlyphs">%s</text>`, attributes, width, text)
-	})
-}
-
-// escaped escapes s for XML, and for use in a regexp replacement.
-func escaped(s string) string { return strings.ReplaceAll(html.EscapeString(s), "$", "$$") }

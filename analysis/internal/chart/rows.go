@@ -12,12 +12,17 @@ import (
 //
 //	payload=256  |=======     |  310 us  n=5
 //
-// In a narrow picture they are stacked above the data of each row.
+// In a narrow picture they are stacked above the data of each row:
+//
+//	payload=256  310 us  n=5
+//	|=======               |
 type rowLayout struct {
-	left, right vg.Length // widths of the two label columns; 0 if the labels are stacked
-	height      vg.Length // height of each row
-	above       vg.Length // part of height taken by stacked labels; 0 if the labels are at the sides
-	rows        []rowText // labels, already wrapped
+	rows   []rowText // labels, already wrapped
+	height vg.Length // height of each row
+
+	// The room that the labels take. Either left and right are 0, or above is.
+	left, right vg.Length // widths of the two label columns
+	above       vg.Length // part of height taken by stacked labels
 }
 
 // rowText holds the left and right labels of one row, one element per line.
@@ -37,72 +42,96 @@ const (
 	maxRightWidth = vg.Length(150) // of the right label column
 	minDataWidth  = vg.Length(150) // with less room between the columns, the labels are stacked
 	sideGap       = vg.Length(8)   // between the labels and the data
+	stackPadding  = vg.Length(2)   // above and below stacked labels
 	axisSpace     = vg.Length(36)  // height of the axis below the rows
 )
 
 // layoutRows wraps the labels and computes the row layout for a picture of the given width.
 func layoutRows(rows []rowText, width vg.Length) rowLayout {
 	if width < maxLeftWidth+minDataWidth+maxRightWidth {
-		return stackRows(rows, width-2*margin)
+		return layoutLabelsAbove(rows, width-2*margin)
 	}
+	return layoutLabelsAtSides(rows)
+}
+
+// layoutLabelsAtSides returns the layout for a wide picture. Each label column is as wide as its
+// widest line, and all rows are as tall as the tallest label.
+func layoutLabelsAtSides(rows []rowText) rowLayout {
 	const padding = 5 // vertical space around the labels of a row
 	l := rowLayout{height: minRowHeight}
 	for _, r := range rows {
-		r = rowText{wrapAll(r.left, maxLeftWidth), wrapAll(r.right, maxRightWidth)}
-		for _, s := range r.left {
-			l.left = max(l.left, s.width())
-		}
-		for _, s := range r.right {
-			l.right = max(l.right, s.width())
-		}
-		l.height = max(l.height, linesHeight(r.left)+padding, linesHeight(r.right)+padding)
-		l.rows = append(l.rows, r)
+		wrapped := rowText{left: wrapAll(r.left, maxLeftWidth), right: wrapAll(r.right, maxRightWidth)}
+		l.rows = append(l.rows, wrapped)
+		l.left = max(l.left, linesWidth(wrapped.left))
+		l.right = max(l.right, linesWidth(wrapped.right))
+		labelHeight := max(linesHeight(wrapped.left), linesHeight(wrapped.right))
+		l.height = max(l.height, labelHeight+padding)
 	}
-	l.left, l.right = l.left+sideGap, l.right+sideGap
+	l.left += sideGap
+	l.right += sideGap
 	return l
 }
 
-// stackRows returns the layout for a narrow picture, with the labels above the data.
-func stackRows(rows []rowText, width vg.Length) rowLayout {
+// layoutLabelsAbove returns the layout for a narrow picture.
+func layoutLabelsAbove(rows []rowText, width vg.Length) rowLayout {
 	var l rowLayout
 	for _, r := range rows {
-		r = stacked(r, width)
-		l.above = max(l.above, linesHeight(r.left)+4)
-		l.rows = append(l.rows, r)
+		stacked := stackLabels(r, width)
+		l.rows = append(l.rows, stacked)
+		l.above = max(l.above, linesHeight(stacked.left)+2*stackPadding)
 	}
 	l.height = l.above + minRowHeight
 	return l
 }
 
-// stacked rearranges the labels of one row to go above its data. The first right label shares a line with the last left
-// label if both fit. The remaining right labels are joined and follow below, in small type.
-func stacked(r rowText, width vg.Length) rowText {
+// stackLabels rearranges the labels of one row to go above its data. The first right label shares a
+// line with the last left label if both fit. The other right labels follow below, in small type:
+//
+//	left[0]
+//	left[1]             right[0]
+//	right[1], right[2]
+//
+// In the result, left and right both start at the top line, and empty labels serve as padding.
+func stackLabels(r rowText, width vg.Length) rowText {
 	out := rowText{left: wrapAll(r.left, width)}
 	if len(r.right) == 0 {
 		return out
 	}
-	primary := r.right[0]
-	n := len(out.left)
-	needsOwnLine := n == 0 || out.left[n-1].width()+primary.width()+sideGap > width
-	if needsOwnLine {
-		out.left = append(out.left, styled{primary.style, ""})
+	primary, details := r.right[0], r.right[1:]
+	if !fitsOnLastLine(out.left, primary, width) {
+		out.left = append(out.left, styled{style: primary.style})
 	}
-	for _, s := range out.left[:len(out.left)-1] {
-		out.right = append(out.right, styled{s.style, ""}) // pad with empty lines to move primary to the last line
+	linesAbovePrimary := out.left[:len(out.left)-1]
+	for _, line := range linesAbovePrimary {
+		out.right = append(out.right, styled{style: line.style})
 	}
 	out.right = append(out.right, primary)
-	var remaining []string
-	for _, s := range r.right[1:] {
-		if s.text != "" {
-			remaining = append(remaining, s.text)
-		}
-	}
-	if len(remaining) > 0 {
-		out.left = append(out.left, wrapAll([]styled{{smallStyle, strings.Join(remaining, " · ")}}, width)...)
-	}
+	out.left = append(out.left, joinInSmallType(details, width)...)
 	return out
 }
 
+// fitsOnLastLine reports whether lines has a last line with enough room left for label.
+func fitsOnLastLine(lines []styled, label styled, width vg.Length) bool {
+	if len(lines) == 0 {
+		return false
+	}
+	last := lines[len(lines)-1]
+	return last.width()+label.width()+sideGap <= width
+}
+
+// joinInSmallType joins the labels that are not empty, and wraps the result to width.
+func joinInSmallType(labels []styled, width vg.Length) []styled {
+	var texts []string
+	for _, label := range labels {
+		if label.text != "" {
+			texts = append(texts, label.text)
+		}
+	}
+	joined := styled{style: smallStyle, text: strings.Join(texts, " · ")}
+	return wrapAll([]styled{joined}, width)
+}
+
+// wrapAll breaks the texts into lines no wider than maxWidth. An empty text gives no line.
 func wrapAll(texts []styled, maxWidth vg.Length) []styled {
 	var out []styled
 	for _, s := range texts {
@@ -111,6 +140,13 @@ func wrapAll(texts []styled, maxWidth vg.Length) []styled {
 		}
 	}
 	return out
+}
+
+func linesWidth(lines []styled) (w vg.Length) {
+	for _, s := range lines {
+		w = max(w, s.width())
+	}
+	return w
 }
 
 func linesHeight(lines []styled) (h vg.Length) {
@@ -139,22 +175,26 @@ func (l rowLayout) span(c draw.Canvas, i int) (top, mid, bottom vg.Length) {
 
 // write draws the labels of the i-th row. Side labels are drawn outside c, which is the data area.
 func (l rowLayout) write(c draw.Canvas, i int) {
+	labels := l.rows[i]
 	if l.above > 0 {
 		top, _ := l.row(c, i)
-		writeLines(c, c.Min.X, top-2, left, l.rows[i].left)
-		writeLines(c, c.Max.X, top-2, right, l.rows[i].right)
+		writeLines(c, c.Min.X, top-stackPadding, left, labels.left)
+		writeLines(c, c.Max.X, top-stackPadding, right, labels.right)
 		return
 	}
+	// Side labels are centred vertically, and aligned towards the data.
 	_, mid, _ := l.span(c, i)
-	writeLines(c, c.Min.X-sideGap, mid+linesHeight(l.rows[i].left)/2, right, l.rows[i].left)
-	writeLines(c, c.Max.X+sideGap, mid+linesHeight(l.rows[i].right)/2, left, l.rows[i].right)
+	writeLines(c, c.Min.X-sideGap, mid+linesHeight(labels.left)/2, right, labels.left)
+	writeLines(c, c.Max.X+sideGap, mid+linesHeight(labels.right)/2, left, labels.right)
 }
 
-// writeLines draws lines of text from the height y downwards.
+// writeLines draws lines of text from the height y downwards. align is left, centre or right.
 func writeLines(c draw.Canvas, x, y vg.Length, align float64, lines []styled) {
+	const descent = 0.25 // share of a line's height that lies below its baseline
 	for _, s := range lines {
 		y -= s.style.lineHeight()
-		s.style.draw(c, x, y+s.style.lineHeight()*0.25, align, s.text)
+		baseline := y + s.style.lineHeight()*descent
+		s.style.draw(c, x, baseline, align, s.text)
 	}
 }
 

@@ -1,24 +1,34 @@
 package chart
 
 import (
-	"bufio"
-	"bytes"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"slices"
 	"strings"
 
 	"felix/internal/runrecord"
 )
 
-// Run holds the two pictures of a single benchmark run: its metrics over time, and the flow of its messages from publisher
-// to subscriber.
+// Run holds the two pictures of a single benchmark run: its metrics over time, and the flow of its
+// messages from publisher to subscriber.
 type Run struct {
 	Timeline Timeline
 	Flow     Flow
+}
+
+// FromRecord builds the pictures of one run from its record, the run's JSON result. name becomes the
+// caption. files is the directory with the run's detail files, usually os.DirFS of Session.RunDir.
+//
+// The detail files are optional: if files is nil or a file is missing, the timeline lacks the backlog
+// or the busiest connection. If a file exists but cannot be read, FromRecord returns an error together
+// with a usable Run that lacks the file's data.
+func FromRecord(session, name string, r *runrecord.Record, files fs.FS) (Run, error) {
+	about := About{
+		Caption: name,
+		Source:  SourceOf(session, &r.Build, r.Host.String()),
+		Shape:   ShapeOf(&r.Case.Case),
+	}
+	timeline, err := timelineOf(about, r, files)
+	return Run{Timeline: timeline, Flow: flowOf(about, r)}, err
 }
 
 // Drawable reports whether the run has intervals or losses to show.
@@ -32,242 +42,137 @@ func (r Run) addTo(g *gallery) {
 	}
 }
 
-// FromRecord builds the pictures of one run from its record (the run's JSON result). name becomes the caption. files is
-// the directory with the run's detail files, usually os.DirFS of Session.RunDir.
-//
-// The detail files are optional: if files is nil or a file is missing, the timeline lacks the backlog or the busiest
-// connection. If a file exists but cannot be read, FromRecord returns an error together with a usable Run that lacks the
-// file's data.
-func FromRecord(session, name string, r *runrecord.Record, files fs.FS) (Run, error) {
-	about := About{Caption: name, Source: SourceOf(session, &r.Build, r.Host.String()), Shape: ShapeOf(&r.Case.Case)}
-	trial := trialText(r)
-	run := Run{
-		Timeline: Timeline{About: about, Trial: trial, Unit: BytesPerSec},
-		Flow:     Flow{About: about, Trial: trial},
-	}
-	run.Timeline.Title, run.Flow.Title = "A run over time", "Where a run's messages went"
-	run.Flow.setPath(r)
-	if c := &r.Counts; c.Lost > 0 && !c.ExpectedUnknown {
-		run.Flow.Title = fmt.Sprintf("%s of %s deliveries were lost", allDigits(c.Lost), allDigits(c.Expected))
-	}
-	timeline := &run.Timeline
-	if v := r.Rates.DeliveredBytesPerSec; v != nil && r.Case.MeasuresThroughput() && r.Case.Payload > 0 {
-		timeline.Title += ": " + BytesPerSec.text(*v) + " delivered"
-	}
+// timelineOf returns the picture of the run over time. It is usable even if there is an error.
+func timelineOf(about About, r *runrecord.Record, files fs.FS) (Timeline, error) {
+	f := Timeline{About: about, Trial: trialText(r), Unit: BytesPerSec}
+	f.Title = timelineTitle(r)
 	if r.Case.Payload == 0 {
-		timeline.Unit = MsgsPerSec
+		f.Unit = MsgsPerSec
 	}
-	for _, i := range r.Intervals {
-		timeline.Intervals = append(timeline.Intervals, Interval{Interval: i})
+	for _, interval := range r.Intervals {
+		f.Intervals = append(f.Intervals, Interval{Interval: interval})
 	}
-	var errs []error
+
+	var err error
 	if files != nil {
-		for _, err := range []error{timeline.readIntervals(files), timeline.readBusiestConn(r, files)} {
-			if err != nil && !errors.Is(err, fs.ErrNotExist) {
-				errs = append(errs, fmt.Errorf("run %s: %w", r.RunID, err))
-			}
-		}
+		err = f.readDetailFiles(r, files)
 	}
-	for i := range timeline.Intervals {
-		if interval := &timeline.Intervals[i]; interval.PublishedBytes == 0 { // older records lack this count
-			interval.PublishedBytes = interval.Published * int64(r.Case.MessageBytes())
-		}
-	}
-	if timeline.Intervals != nil && r.Rates.PeakBacklogBytes > 0 {
+	fillPublishedBytes(f.Intervals, int64(r.Case.MessageBytes()))
+
+	if len(f.Intervals) > 0 && r.Rates.PeakBacklogBytes > 0 {
 		peak := Bytes.text(float64(r.Rates.PeakBacklogBytes))
-		timeline.Notes = append(timeline.Notes, "Peak backlog of the slowest subscriber: "+peak+".")
+		f.Notes = append(f.Notes, "Peak backlog of the slowest subscriber: "+peak+".")
 	}
-	return run, errors.Join(errs...)
+	return f, err
+}
+
+func timelineTitle(r *runrecord.Record) string {
+	const title = "A run over time"
+	rate := r.Rates.DeliveredBytesPerSec
+	if rate != nil && r.Case.MeasuresThroughput() && r.Case.Payload > 0 {
+		return title + ": " + BytesPerSec.text(*rate) + " delivered"
+	}
+	return title
+}
+
+// fillPublishedBytes derives PublishedBytes from the number of messages, for older records that lack it.
+func fillPublishedBytes(intervals []Interval, messageBytes int64) {
+	for i := range intervals {
+		if intervals[i].PublishedBytes == 0 {
+			intervals[i].PublishedBytes = intervals[i].Published * messageBytes
+		}
+	}
+}
+
+// flowOf returns the picture of where the run's messages went.
+func flowOf(about About, r *runrecord.Record) Flow {
+	f := Flow{About: about, Trial: trialText(r), Stations: stationsOf(r), Losses: lossesOf(r)}
+	f.Title = flowTitle(&r.Counts)
+	f.Notes = []string{"Losses are counted in deliveries; refused and failed ones in messages."}
+	return f
+}
+
+func flowTitle(c *runrecord.Counts) string {
+	if c.Lost > 0 && !c.ExpectedUnknown {
+		return fmt.Sprintf("%s of %s deliveries were lost", allDigits(c.Lost), allDigits(c.Expected))
+	}
+	return "Where a run's messages went"
+}
+
+// The stations on the path of a message, as indexes into Flow.Stations.
+const (
+	atOffered = iota
+	atWritten
+	atReceived
+	atAccepted
+	atPublished
+	atQueued
+	atSent
+	atDelivered
+)
+
+// stationsOf returns the count at each station. The first stations count messages. The broker then
+// hands a message to every subscriber, so the later ones count deliveries: 100 messages for 3
+// subscribers are 300 deliveries.
+func stationsOf(r *runrecord.Record) []Station {
+	messages := func(name string, count *int64) Station {
+		return Station{Name: name, Count: count, Whole: r.Flow.Offered, Unit: "messages"}
+	}
+	deliveries := func(name string, count *int64) Station {
+		return Station{Name: name, Count: count, Whole: r.Counts.Expected, Unit: "deliveries"}
+	}
+	return []Station{
+		atOffered:   messages("offered", &r.Flow.Offered),
+		atWritten:   messages("written", r.Flow.Written),
+		atReceived:  messages("received", r.Flow.Received),
+		atAccepted:  messages("accepted", r.Flow.Accepted),
+		atPublished: messages("published", r.Flow.Published),
+		atQueued:    deliveries("queued", r.Flow.Queued),
+		atSent:      deliveries("sent", r.Flow.Sent),
+		atDelivered: deliveries("delivered", &r.Flow.Delivered),
+	}
+}
+
+// lossesOf returns the count of each kind of loss, with the station after which it occurs.
+func lossesOf(r *runrecord.Record) []Loss {
+	c := &r.Counts
+	offered := r.Flow.Offered
+	failed := runrecord.OfAllCauses(c.Failed)
+	refused := runrecord.OfAllCauses(c.Refused)
+	return []Loss{
+		// Counted in messages.
+		{Name: "failed to send", After: atOffered, Count: &failed, Whole: offered, Bad: true},
+		{Name: "refused", After: atReceived, Count: &refused, Whole: offered},
+
+		// Counted in deliveries.
+		{Name: "dropped at ingress", After: atReceived, Count: c.Dropped.Ingress, Whole: c.Expected},
+		{Name: "dropped by subscriber queues", After: atPublished, Count: c.Dropped.Subscriber, Whole: c.Expected},
+		{Name: "dropped by writers", After: atQueued, Count: c.Dropped.Writer, Whole: c.Expected},
+		{Name: "discarded on close", After: atQueued, Count: c.DiscardedOnClose, Whole: c.Expected},
+		{Name: "dropped by the client", After: atSent, Count: c.Dropped.Client, Whole: c.Expected},
+		{Name: "UNACCOUNTED", After: atSent, Count: c.Known(c.Unaccounted), Whole: c.Expected, Bad: true},
+	}
 }
 
 // trialText identifies the run and gives its status, such as "trial 3, run 05f82e89, valid".
 func trialText(r *runrecord.Record) string {
-	var parts []string
-	if r.Trial != nil {
-		parts = append(parts, fmt.Sprintf("trial %d", *r.Trial))
-	}
 	const idSuffixLen = 8
-	parts = append(parts, "run "+r.RunID[max(0, len(r.RunID)-idSuffixLen):])
+	idSuffix := r.RunID[max(0, len(r.RunID)-idSuffixLen):]
+	text := "run " + idSuffix + ", " + runStatus(r)
+	if r.Trial == nil {
+		return text
+	}
+	return fmt.Sprintf("trial %d, %s", *r.Trial, text)
+}
+
+func runStatus(r *runrecord.Record) string {
 	switch {
 	case r.Interrupted:
-		parts = append(parts, "INTERRUPTED")
+		return "INTERRUPTED"
 	case r.Error != nil:
-		parts = append(parts, "FAILED")
+		return "FAILED"
 	case !r.Valid:
-		parts = append(parts, "INVALID: "+strings.Join(r.Reasons, "; "))
-	default:
-		parts = append(parts, "valid")
+		return "INVALID: " + strings.Join(r.Reasons, "; ")
 	}
-	return strings.Join(parts, ", ")
-}
-
-const intervalsFile = "intervals.json"
-
-// readIntervals replaces f.Intervals by the intervals in intervalsFile, which also include the subscriber backlog.
-func (f *Timeline) readIntervals(files fs.FS) error {
-	b, err := fs.ReadFile(files, intervalsFile)
-	if err != nil {
-		return err
-	}
-	var all []Interval
-	if err := json.Unmarshal(b, &all); err != nil {
-		return fmt.Errorf("%s: %w", intervalsFile, err)
-	}
-	if len(all) > 0 {
-		f.Intervals = downsample(all)
-	}
-	return nil
-}
-
-// maxIntervals is the maximum number of intervals to draw. More cannot be told apart at the width of a picture.
-const maxIntervals = 600
-
-// downsample merges neighbouring intervals pairwise until at most maxIntervals remain. Counts are added. Percentiles
-// cannot be merged without their histograms, so the larger value is kept, which preserves peaks. The backlog is treated
-// likewise.
-func downsample(list []Interval) []Interval {
-	for len(list) > maxIntervals {
-		var out []Interval
-		for pair := range slices.Chunk(list, 2) {
-			sum := pair[0]
-			if len(pair) == 2 {
-				next := pair[1]
-				sum.AtNs = next.AtNs // AtNs is the end of an interval
-				sum.Published += next.Published
-				sum.PublishedBytes += next.PublishedBytes
-				sum.Delivered += next.Delivered
-				sum.DeliveredBytes += next.DeliveredBytes
-				sum.P50Ns = larger(sum.P50Ns, next.P50Ns)
-				sum.P99Ns = larger(sum.P99Ns, next.P99Ns)
-				sum.BacklogBytes = larger(sum.BacklogBytes, next.BacklogBytes)
-			}
-			out = append(out, sum)
-		}
-		list = out
-	}
-	return list
-}
-
-// larger returns the larger of two optional numbers, or nil if both are nil.
-func larger(a, b *int64) *int64 {
-	if a == nil || (b != nil && *b > *a) {
-		return b
-	}
-	return a
-}
-
-const connsFile = "connections.jsonl"
-
-// connLine is a line of connsFile, with only the fields that are drawn.
-type connLine struct {
-	ID      string       `json:"id"`
-	Samples []ConnSample `json:"samples"` // covers the whole run
-	Marked  *ConnSample  `json:"marked"`  // sample at the end of the warm-up; nil if the connection began later
-	Final   ConnSample   `json:"final"`
-}
-
-// readBusiestConn sets f.Conn and f.Samples from the busiest connection of the run, skipping the samples of the warm-up.
-func (f *Timeline) readBusiestConn(r *runrecord.Record, files fs.FS) error {
-	var conn runrecord.Conn
-	for _, c := range r.Conns {
-		if c.Busiest {
-			conn = c
-		}
-	}
-	if conn.ID == "" {
-		return nil
-	}
-	file, err := files.Open(connsFile)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	line, err := findConn(file, conn.ID)
-	if err != nil || line == nil || line.Marked == nil { // without Marked, the end of the warm-up is unknown
-		return err
-	}
-	f.Conn = fmt.Sprintf("%s (%s to %s)", conn.ID, conn.Role, conn.Remote)
-	f.Samples = []ConnSample{*line.Marked}
-	for _, s := range append(line.Samples, line.Final) {
-		if s.At.After(f.Samples[len(f.Samples)-1].At) {
-			f.Samples = append(f.Samples, s)
-		}
-	}
-	return nil
-}
-
-// maxLineBytes is the maximum length of a line of connsFile. A line has up to 2,048 samples of 700 bytes.
-const maxLineBytes = 8 << 20
-
-// findConn returns the line of file that describes the connection id, or nil if there is no such line.
-func findConn(file io.Reader, id string) (*connLine, error) {
-	lines := bufio.NewScanner(file)
-	lines.Buffer(make([]byte, 64<<10), maxLineBytes)
-	idPrefix := fmt.Appendf(nil, `{"id":%q`, id) // the wanted line usually starts like this, which saves decoding it twice
-	for n := 1; lines.Scan(); n++ {
-		if !bytes.HasPrefix(lines.Bytes(), idPrefix) {
-			var other struct {
-				ID string `json:"id"`
-			}
-			if err := json.Unmarshal(lines.Bytes(), &other); err != nil {
-				return nil, fmt.Errorf("%s:%d: %w", connsFile, n, err)
-			}
-			if other.ID != id {
-				continue
-			}
-		}
-		var line connLine
-		if err := json.Unmarshal(lines.Bytes(), &line); err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", connsFile, n, err)
-		}
-		return &line, nil
-	}
-	if err := lines.Err(); err != nil {
-		return nil, fmt.Errorf("%s: %w", connsFile, err)
-	}
-	return nil, nil
-}
-
-// setPath sets the stations on the path of the messages, and the losses between them.
-func (f *Flow) setPath(r *runrecord.Record) {
-	const (
-		offered = iota
-		written
-		received
-		accepted
-		published
-		queued // from here on, a message counts once for each subscriber
-		sent
-		delivered
-	)
-	flow, c := &r.Flow, &r.Counts
-	f.Stations = []Station{
-		offered:   {Name: "offered", Count: &flow.Offered},
-		written:   {Name: "written", Count: flow.Written},
-		received:  {Name: "received", Count: flow.Received},
-		accepted:  {Name: "accepted", Count: flow.Accepted},
-		published: {Name: "published", Count: flow.Published},
-		queued:    {Name: "queued", Count: flow.Queued},
-		sent:      {Name: "sent", Count: flow.Sent},
-		delivered: {Name: "delivered", Count: &flow.Delivered},
-	}
-	for i := range f.Stations {
-		s := &f.Stations[i]
-		s.Whole, s.Unit = flow.Offered, "messages"
-		if i >= queued {
-			s.Whole, s.Unit = c.Expected, "deliveries"
-		}
-	}
-	failed, refused := runrecord.OfAllCauses(c.Failed), runrecord.OfAllCauses(c.Refused)
-	f.Losses = []Loss{
-		{Name: "failed to send", After: offered, Count: &failed, Whole: flow.Offered, Bad: true},
-		{Name: "refused", After: received, Count: &refused, Whole: flow.Offered},
-		{Name: "dropped at ingress", After: received, Count: c.Dropped.Ingress, Whole: c.Expected},
-		{Name: "dropped by subscriber queues", After: published, Count: c.Dropped.Subscriber, Whole: c.Expected},
-		{Name: "dropped by writers", After: queued, Count: c.Dropped.Writer, Whole: c.Expected},
-		{Name: "discarded on close", After: queued, Count: c.DiscardedOnClose, Whole: c.Expected},
-		{Name: "dropped by the client", After: sent, Count: c.Dropped.Client, Whole: c.Expected},
-		{Name: "UNACCOUNTED", After: sent, Count: c.Known(c.Unaccounted), Whole: c.Expected, Bad: true},
-	}
-	f.Notes = []string{"Losses are counted in deliveries; refused and failed ones in messages."}
+	return "valid"
 }

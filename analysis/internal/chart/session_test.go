@@ -62,7 +62,7 @@ func TestSession(t *testing.T) {
 	if *look != "" {
 		dir = filepath.Join(*look, "session")
 	}
-	files, skipped, err := chart.Session(dir, in, chart.SVG)
+	files, skipped, err := chart.WriteSession(dir, in, chart.SVG)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +98,7 @@ func TestSession(t *testing.T) {
 func TestSessionWithFewLevels(t *testing.T) {
 	in := grid(t, 1, 1)
 	in.Cells = slices.DeleteFunc(in.Cells, func(c cells.Cell) bool { return c.Case.Fanout != 1 || c.Case.Payload > 256 })
-	files, _, err := chart.Session(t.TempDir(), in, chart.SVG)
+	files, _, err := chart.WriteSession(t.TempDir(), in, chart.SVG)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,7 +118,7 @@ func TestSessionTwice(t *testing.T) {
 	var all [2]map[string][]byte
 	for i := range all {
 		dir := t.TempDir()
-		files, _, err := chart.Session(dir, in)
+		files, _, err := chart.WriteSession(dir, in)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -146,7 +146,7 @@ func TestSessionLarge(t *testing.T) {
 	}
 	began := time.Now()
 	in := grid(t, 2, 12)
-	files, skipped, err := chart.Session(filepath.Join(*look, "large"), in)
+	files, skipped, err := chart.WriteSession(filepath.Join(*look, "large"), in)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -159,7 +159,7 @@ func TestSessionLarge(t *testing.T) {
 func TestSessionWithoutPayloads(t *testing.T) {
 	in := grid(t, 2, 2)
 	in.Cells = slices.DeleteFunc(in.Cells, func(c cells.Cell) bool { return c.Case.Payload != 256 })
-	files, _, err := chart.Session(t.TempDir(), in, chart.SVG)
+	files, _, err := chart.WriteSession(t.TempDir(), in, chart.SVG)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,7 +169,7 @@ func TestSessionWithoutPayloads(t *testing.T) {
 }
 
 func TestSessionEmpty(t *testing.T) {
-	files, skipped, err := chart.Session(t.TempDir(), chart.SessionData{})
+	files, skipped, err := chart.WriteSession(t.TempDir(), chart.SessionData{})
 	if len(files) > 0 || len(skipped) > 0 || err != nil {
 		t.Errorf("Session of nothing = %v, %v, %v", files, skipped, err)
 	}
@@ -180,7 +180,7 @@ func TestSessionUnwritable(t *testing.T) {
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := chart.Session(path, grid(t, 1, 1)); err == nil {
+	if _, _, err := chart.WriteSession(path, grid(t, 1, 1)); err == nil {
 		t.Error("no error for a directory that is a file")
 	}
 }

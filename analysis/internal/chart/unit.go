@@ -3,10 +3,15 @@ package chart
 import (
 	"math"
 	"strconv"
+	"strings"
 )
 
-// Unit is the unit of the values on an axis. It determines how the values are formatted, for example as "1.5 ms" or "178
-// MB/s".
+// Unit is the unit of the values on an axis, and determines how they are formatted. A rate has the same
+// unit along the whole axis, so the axis label names it. Times and sizes carry their unit on each tick:
+//
+//	Unit         value  tick      text        axis
+//	BytesPerSec  178e6  "178"     "178 MB/s"  "MB/s, log scale"
+//	Nanoseconds  1.5e6  "1.5 ms"  "1.5 ms"    "log scale"
 type Unit int
 
 const (
@@ -21,7 +26,7 @@ const (
 // higherIsBetter reports whether u is a rate. All other units measure times or costs.
 func (u Unit) higherIsBetter() bool { return u == BytesPerSec || u == MsgsPerSec }
 
-// axis returns the parenthesised part of an axis label, which names the unit and the scale: "MB/s, log scale".
+// axis returns the part of an axis label that names the unit and the scale.
 func (u Unit) axis(scale string) string {
 	switch u {
 	case Nanoseconds, Bytes, Count: // the tick labels carry the unit, if there is one
@@ -47,7 +52,7 @@ func (u Unit) tick(v float64) string {
 	return withPrefix(v)
 }
 
-// text formats v for use in a sentence, including the unit of a rate: "178 MB/s".
+// text formats v for use in a sentence. Unlike tick, it includes the unit of a rate.
 func (u Unit) text(v float64) string {
 	switch u {
 	case BytesPerSec:
@@ -58,8 +63,8 @@ func (u Unit) text(v float64) string {
 	return u.tick(v)
 }
 
-// number formats v with three significant digits, or as a whole number if it is 100 or more. It uses an exponent only
-// below 0.0001 and from 10 million upwards.
+// number formats v with three significant digits, or as a whole number if it is 100 or more. It uses an
+// exponent only below 0.0001 and from 10 million upwards.
 func number(v float64) string {
 	abs := math.Abs(v)
 	switch {
@@ -79,48 +84,62 @@ func withPrefix(v float64) string { return inThousands(v, "", " k", " M", " G") 
 // duration formats a time in the largest suitable unit: "12.5 ms".
 func duration(ns float64) string { return inThousands(ns, " ns", " µs", " ms", " s") }
 
-// inThousands formats v in the largest of units in which it is at least 1. Each unit is 1000 times the previous one.
+// inThousands formats v in the largest of units in which it is at least 1. Each unit is 1000 times the
+// previous one.
 func inThousands(v float64, units ...string) string {
 	if math.IsInf(v, 0) {
 		return "infinite"
 	}
 	const roundsToOne = 0.9995 // at three digits; 999.6 ms must become "1 s", not "1000 ms"
-	size, unit := 1.0, units[0]
-	for _, larger := range units[1:] {
-		if math.Abs(v) >= size*1000*roundsToOne {
-			size, unit = size*1000, larger
+	unit, unitSize := units[0], 1.0
+	for _, next := range units[1:] {
+		nextSize := unitSize * 1000
+		if math.Abs(v) >= nextSize*roundsToOne {
+			unit = next
+			unitSize = nextSize
 		}
 	}
-	return number(v/size) + unit
+	return number(v/unitSize) + unit
 }
 
-// sizeText formats a byte count. It uses KiB, MiB or GiB for exact multiples of those units, and otherwise B, kB, MB or
-// GB.
+// sizeText formats a byte count. A whole number of the largest binary unit that fits is given in that
+// unit, and any other count in a decimal one: 65536 is "64 KiB", but 65000 is "65 kB".
 func sizeText(v float64) string {
-	const kib, mib, gib = 1 << 10, 1 << 20, 1 << 30
-	isMultipleOf := func(unit float64) bool { return v >= unit && math.Mod(v, unit) == 0 }
+	if size, name := largestBinaryUnit(v); v >= size && math.Mod(v, size) == 0 {
+		return number(v/size) + name
+	}
+	const kilo, mega, giga = 1e3, 1e6, 1e9
 	switch {
-	case isMultipleOf(gib):
-		return number(v/gib) + " GiB"
-	case isMultipleOf(mib) && v < gib:
-		return number(v/mib) + " MiB"
-	case isMultipleOf(kib) && v < mib:
-		return number(v/kib) + " KiB"
-	case v >= 1e9:
-		return number(v/1e9) + " GB"
-	case v >= 1e6:
-		return number(v/1e6) + " MB"
-	case v >= 1e4:
-		return number(v/1e3) + " kB"
+	case v >= giga:
+		return number(v/giga) + " GB"
+	case v >= mega:
+		return number(v/mega) + " MB"
+	case v >= 10*kilo: // smaller counts keep all their digits: "1452 B"
+		return number(v/kilo) + " kB"
 	}
 	return number(v) + " B"
 }
 
+// largestBinaryUnit returns the largest of GiB and MiB that fits into v bytes, or else KiB.
+func largestBinaryUnit(v float64) (size float64, name string) {
+	const kib, mib, gib = 1 << 10, 1 << 20, 1 << 30
+	switch {
+	case v >= gib:
+		return gib, " GiB"
+	case v >= mib:
+		return mib, " MiB"
+	}
+	return kib, " KiB"
+}
+
 // allDigits formats n in full, with thousands separators: "1,234,567".
 func allDigits(n int64) string {
-	s := strconv.FormatInt(n, 10)
-	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
-		s = s[:i] + "," + s[i:]
+	digits := strings.TrimPrefix(strconv.FormatInt(n, 10), "-")
+	for i := len(digits) - 3; i > 0; i -= 3 {
+		digits = digits[:i] + "," + digits[i:]
 	}
-	return s
+	if n < 0 {
+		return "-" + digits
+	}
+	return digits
 }

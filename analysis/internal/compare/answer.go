@@ -3,127 +3,122 @@ package compare
 import (
 	"fmt"
 	"math"
-	"slices"
 
 	"felix/internal/cells"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
 
-// Answer describes how the main metric of a benchmark changes with one factor (parameter), for example whether throughput
-// rises with the number of publishers. The question is declared in the grid, the list of cases that the session measured.
+// Answer describes how the main metric of a benchmark changes with one parameter, the factor. For
+// example, a session measures publishers=1, 2 and 4 to learn whether throughput depends on the number
+// of publishers. These three values are the factor's levels, and the answer might be:
+//
+//	delivered rises by 52 % from publishers=1 (100.0 MB/s) to publishers=4 (152.0 MB/s) (n=7)
 type Answer struct {
 	Question workload.Question
 	Metric   runrecord.Metric
-	Levels   []AnswerLevel // values of the factor that have a valid trial (run), in grid order
+	Levels   []AnswerLevel // the levels that have a valid trial, in the question's order
 	Trend    workload.Trend
-	Text     string // one sentence with the trend, its figures, and the grid's conclusion for that trend
+	Text     string // one sentence with the trend, its figures, and the question's conclusion for it
 	Unequal  string // how the delivery guarantees differ between levels; "" if they are comparable
 }
 
-// AnswerLevel is the result at one level (value) of the factor.
+// AnswerLevel is the result at one level of the factor.
 type AnswerLevel struct {
 	Name   string
 	Figure cells.Figure // statistics of Answer.Metric
 	cell   *cells.Cell  // the trials at this level
 }
 
-// AnswerQuestions answers a grid's questions from the trials of its session. Because machine speed drifts over time, levels
-// are compared using pairs of trials that ran close together.
+// AnswerQuestions answers each question from the trials of the session. Because machine speed drifts
+// over time, levels are compared using pairs of trials that ran close together.
 func AnswerQuestions(questions []workload.Question, session Side) []Answer {
 	var answers []Answer
 	for _, q := range questions {
-		a := Answer{Question: q, Trend: workload.Unclear}
-		for i, key := range q.Keys { // q.Keys[i] identifies the cell of q.Levels[i]
-			k := slices.IndexFunc(session.Cells, func(c cells.Cell) bool { return c.Key == key && c.N > 0 })
-			if k < 0 {
-				continue // no valid trial at this level
-			}
-			c := &session.Cells[k]
-			a.Metric = c.Main.Metric
-			a.Levels = append(a.Levels, AnswerLevel{q.Levels[i], c.Main, c})
-		}
-		if len(a.Levels) < 2 {
-			a.Text = "Too few cases have a valid trial."
-		} else {
-			a.setTrend()
-			a.Unequal = a.unequalPromises()
-			a.Text += runrecord.UnequalWarning(a.Unequal)
-		}
-		answers = append(answers, a)
+		answers = append(answers, answerQuestion(q, session))
 	}
 	return answers
 }
 
-// unequalPromises describes the first level whose delivery guarantee differs from the first level's. It returns "" if all
-// levels are comparable.
-func (a *Answer) unequalPromises() string {
-	first := promiseOf(a.Levels[0].Name, a.Levels[0].cell)
-	for _, level := range a.Levels[1:] {
-		if difference := runrecord.PromiseDifference(first, promiseOf(level.Name, level.cell)); difference != "" {
-			return difference
+func answerQuestion(q workload.Question, session Side) Answer {
+	a := Answer{Question: q, Trend: workload.Unclear}
+	for i, key := range q.Keys { // q.Keys[i] identifies the cell of q.Levels[i]
+		if c := session.cellWithValidTrial(key); c != nil {
+			a.Metric = c.Main.Metric
+			a.Levels = append(a.Levels, AnswerLevel{Name: q.Levels[i], Figure: c.Main, cell: c})
 		}
 	}
-	return ""
+	if len(a.Levels) < 2 {
+		a.Text = "Too few cases have a valid trial."
+		return a
+	}
+	e := extremesOf(a.Levels)
+	a.Trend = a.classify(e)
+	a.Unequal = a.unequalPromises()
+	a.Text = a.sentence(e) + runrecord.UnequalWarning(a.Unequal)
+	return a
 }
 
-// setTrend classifies the trend and sets Trend and Text. It requires at least two levels.
-func (a *Answer) setTrend() {
-	first, last := &a.Levels[0], &a.Levels[len(a.Levels)-1]
-	highest, lowest := first, first
-	for i := range a.Levels {
-		level := &a.Levels[i]
-		if level.Figure.Median > highest.Figure.Median {
-			highest = level
-		}
-		if level.Figure.Median < lowest.Figure.Median {
-			lowest = level
+// cellWithValidTrial returns the first cell with the given key that has a valid trial, or nil.
+func (s Side) cellWithValidTrial(key string) *cells.Cell {
+	for i := range s.Cells {
+		if c := &s.Cells[i]; c.Key == key && c.N > 0 {
+			return c
 		}
 	}
-	metric := first.cell.Case.Label(a.Metric)
-	pairs := compareMain(first, last).Pairs
+	return nil
+}
+
+// extremes are the levels that determine the shape of a trend.
+type extremes struct {
+	first, last     *AnswerLevel
+	lowest, highest *AnswerLevel // by median
+}
+
+func extremesOf(levels []AnswerLevel) extremes {
+	first := &levels[0]
+	e := extremes{first: first, last: &levels[len(levels)-1], lowest: first, highest: first}
+	for i := range levels {
+		level := &levels[i]
+		if level.Figure.Median < e.lowest.Figure.Median {
+			e.lowest = level
+		}
+		if level.Figure.Median > e.highest.Figure.Median {
+			e.highest = level
+		}
+	}
+	return e
+}
+
+// classify returns the first trend that the trials support.
+func (a *Answer) classify(e extremes) workload.Trend {
 	switch {
 	case a.isFlat():
-		a.Trend = workload.Flat
-		a.Text = fmt.Sprintf("%s stays within %s from %s to %s",
-			metric, percentChange(lowest, highest), a.describe(first), a.describe(last))
-	case significantlyHigher(highest, first) && significantlyHigher(highest, last):
-		a.Trend = workload.Peaks
-		a.Text = fmt.Sprintf("%s is highest at %s: %s more than at %s, and %s more than at %s", metric, a.describe(highest),
-			percentChange(first, highest), a.describe(first), percentChange(last, highest), a.describe(last))
-	case significantlyHigher(first, lowest) && significantlyHigher(last, lowest):
-		a.Trend = workload.Dips
-		a.Text = fmt.Sprintf("%s is lowest at %s: %s less than at %s, and %s less than at %s", metric, a.describe(lowest),
-			percentChange(first, lowest), a.describe(first), percentChange(last, lowest), a.describe(last))
-	case significantlyHigher(last, first):
-		a.Trend = workload.Rises
-		a.Text = fmt.Sprintf("%s rises by %s from %s to %s",
-			metric, percentChange(first, last), a.describe(first), a.describe(last))
-	case significantlyHigher(first, last):
-		a.Trend = workload.Falls
-		a.Text = fmt.Sprintf("%s falls by %s from %s to %s",
-			metric, percentChange(first, last), a.describe(first), a.describe(last))
-	default:
-		a.Text = fmt.Sprintf("%s does not certainly change from %s to %s, but is not certainly within %d %% either (n=%d): "+
-			"measure it again with more --trials", metric, a.describe(first), a.describe(last), flatPercent, pairs)
-		return
+		return workload.Flat
+	case significantlyHigher(e.highest, e.first) && significantlyHigher(e.highest, e.last):
+		return workload.Peaks
+	case significantlyHigher(e.first, e.lowest) && significantlyHigher(e.last, e.lowest):
+		return workload.Dips
+	case significantlyHigher(e.last, e.first):
+		return workload.Rises
+	case significantlyHigher(e.first, e.last):
+		return workload.Falls
 	}
-	a.Text += fmt.Sprintf(" (n=%d)", pairs)
-	if conclusion := a.Question.Answers[a.Trend]; conclusion != "" {
-		a.Text += ", so " + conclusion
-	}
+	return workload.Unclear
 }
 
 // flatPercent is the maximum difference between any two levels of a flat trend.
 const flatPercent = 10
 
-// isFlat reports whether, for every two levels, the whole confidence interval of their ratio lies within flatPercent.
+// isFlat reports whether, for every two levels, the whole confidence interval of their ratio lies
+// within flatPercent.
 func (a *Answer) isFlat() bool {
 	const maxRatio = 1 + flatPercent/100.0
 	for i := range a.Levels {
 		for k := range i {
 			r := compareMain(&a.Levels[k], &a.Levels[i])
-			if !r.Enough || r.Interval.Low < 1/maxRatio || r.Interval.High > maxRatio {
+			mayDiffer := r.Interval.Low < 1/maxRatio || r.Interval.High > maxRatio
+			if !r.HasEnoughTrials || mayDiffer {
 				return false
 			}
 		}
@@ -131,25 +126,80 @@ func (a *Answer) isFlat() bool {
 	return true
 }
 
-// significantlyHigher reports whether the main metric of a exceeds that of b with statistical significance.
+// significantlyHigher reports whether the main metric of a is significantly higher than that of b.
 func significantlyHigher(a, b *AnswerLevel) bool {
 	r := compareMain(b, a)
-	return r.Enough && r.Interval.Low > 1
+	return r.HasEnoughTrials && r.Interval.Low > 1
 }
 
 // compareMain compares the main metric of two levels in pairs of trials.
 func compareMain(base, head *AnswerLevel) Row {
 	m := Matched{Base: base.cell, Head: head.cell}
-	return m.compareInPairs("")[0] // row 0 is the main metric; the factor only affects the count of slow trials
+	const anyFactor = "" // the factor only affects the count of slow trials, which answers do not use
+	rows := m.compareInPairs(anyFactor)
+	return rows[0] // the main metric comes first
+}
+
+// sentence puts a.Trend into words, followed by the conclusion that the question draws from it.
+func (a *Answer) sentence(e extremes) string {
+	metric := e.first.cell.Case.Label(a.Metric)
+	pairs := compareMain(e.first, e.last).Pairs
+	text := fmt.Sprintf("%s %s (n=%d)", metric, a.trendText(e), pairs)
+	if a.Trend == workload.Unclear {
+		return text + ": measure it again with more --trials"
+	}
+	if conclusion := a.Question.Answers[a.Trend]; conclusion != "" {
+		text += ", so " + conclusion
+	}
+	return text
+}
+
+// trendText says what the metric does, as "rises by 52 % from ... to ...".
+func (a *Answer) trendText(e extremes) string {
+	first, last := a.describe(e.first), a.describe(e.last)
+	switch a.Trend {
+	case workload.Flat:
+		return fmt.Sprintf("stays within %s from %s to %s", percentChange(e.lowest, e.highest), first, last)
+	case workload.Rises:
+		return fmt.Sprintf("rises by %s from %s to %s", percentChange(e.first, e.last), first, last)
+	case workload.Falls:
+		return fmt.Sprintf("falls by %s from %s to %s", percentChange(e.first, e.last), first, last)
+	case workload.Peaks:
+		return fmt.Sprintf("is highest at %s: %s more than at %s, and %s more than at %s",
+			a.describe(e.highest),
+			percentChange(e.first, e.highest), first,
+			percentChange(e.last, e.highest), last)
+	case workload.Dips:
+		return fmt.Sprintf("is lowest at %s: %s less than at %s, and %s less than at %s",
+			a.describe(e.lowest),
+			percentChange(e.first, e.lowest), first,
+			percentChange(e.last, e.lowest), last)
+	}
+	return fmt.Sprintf("shows no significant change from %s to %s, but may vary by more than %d %%",
+		first, last, flatPercent)
 }
 
 // percentChange formats the absolute change of the median between two levels, as "52 %".
 func percentChange(from, to *AnswerLevel) string {
-	return fmt.Sprintf("%.0f %%", 100*math.Abs(to.Figure.Median/from.Figure.Median-1))
+	ratio := to.Figure.Median / from.Figure.Median
+	return fmt.Sprintf("%.0f %%", 100*math.Abs(ratio-1))
 }
 
 // describe names a level with its median, as "publishers=4 (152.0 MB/s)".
 func (a *Answer) describe(l *AnswerLevel) string {
 	u := cells.UnitOf(a.Metric.Unit(), l.Figure.Median)
 	return fmt.Sprintf("%s=%s (%s %s)", a.Question.Factor, l.Name, u.Number(l.Figure.Median), u.Name)
+}
+
+// unequalPromises describes the first level whose delivery guarantee differs from the first level's. It
+// returns "" if all levels are comparable.
+func (a *Answer) unequalPromises() string {
+	first := promiseOf(a.Levels[0].Name, a.Levels[0].cell)
+	for _, level := range a.Levels[1:] {
+		difference := runrecord.PromiseDifference(first, promiseOf(level.Name, level.cell))
+		if difference != "" {
+			return difference
+		}
+	}
+	return ""
 }

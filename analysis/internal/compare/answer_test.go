@@ -34,7 +34,7 @@ func TestAnswerQuestions(t *testing.T) {
 			"highest at publishers=2 (150.0 MB/s): 50 % more than at publishers=1 (100.0 MB/s), and 25 % more than at publishers=4"},
 		{"dips", map[int][]float64{1: around(100), 2: around(50), 4: around(80)}, workload.Dips, "lowest at publishers=2"},
 		{"noisy", map[int][]float64{1: {100, 50, 120, 80, 100, 90, 70}, 2: {90, 120, 50, 70, 110, 100, 80}, 4: {60, 110, 90, 120, 70, 100, 95}}, workload.Unclear,
-			"does not certainly change"},
+			"shows no significant change"},
 		{"one trial", map[int][]float64{1: {100}, 2: {200}, 4: {300}}, workload.Unclear, "(n=1)"},
 		{"nothing valid", map[int][]float64{1: around(100)}, workload.Unclear, "Too few cases"},
 	} {

@@ -205,12 +205,12 @@ func TestFold(t *testing.T) {
 	crashed := flood(0, func(r *runrecord.Record) {
 		r.Valid, r.Error, r.Build, r.Rates = false, to("killed"), runrecord.Build{}, runrecord.Rates{}
 	})
-	list := compare.Fold(side("", floods(fast), []*runrecord.Record{crashed}).Cells)
+	list := compare.MergeCrashedTrials(side("", floods(fast), []*runrecord.Record{crashed}).Cells)
 	if len(list) != 1 || list[0].Failed != 1 || list[0].N != 6 || list[0].Publishable || !slices.Contains(list[0].Marks, cells.MarkFailed) || list[0].Reasons["killed"] != 1 {
 		t.Errorf("folded to %+v", list)
 	}
 	other := floods(fast, func(r *runrecord.Record) { r.Build.TreeDigest = to("other") })
-	if list := compare.Fold(side("", floods(fast), other, []*runrecord.Record{crashed}).Cells); len(list) != 3 {
+	if list := compare.MergeCrashedTrials(side("", floods(fast), other, []*runrecord.Record{crashed}).Cells); len(list) != 3 {
 		t.Errorf("%d cells, want the crash in one of its own", len(list))
 	}
 	if states := compare.States(side("", floods(fast), []*runrecord.Record{crashed}).Cells); len(states) != 1 {

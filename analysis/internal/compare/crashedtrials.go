@@ -7,33 +7,51 @@ import (
 	"felix/internal/cells"
 )
 
-// Fold attributes crashed trials (benchmark runs) to the cell they were meant for. Trials are grouped into cells partly by
-// their effective settings. A crashed trial reports no settings, so it ends up in a cell of its own. Without Fold, a session
-// with crashes would merely appear to have fewer trials.
+// MergeCrashedTrials attributes crashed trials to the cell that they were meant for. It does not modify list.
 //
-// Fold merges each cell that has no result into the cell with the same case (workload) and arm (side of an A/B comparison).
-// If there are several such cells, or none, the cell is left as it is. The input is not modified.
-func Fold(list []cells.Cell) []cells.Cell {
-	type armCase struct{ arm, caseID string }
-	measured := map[armCase][]*cells.Cell{} // cells that have a result
-	targetsOf := func(c *cells.Cell) []*cells.Cell { return measured[armCase{c.Arm, c.CaseID()}] }
-	shouldFold := func(c cells.Cell) bool { return !hasResult(&c) && len(targetsOf(&c)) == 1 }
-	out := slices.Clone(list)
-	for i := range out {
-		if c := &out[i]; hasResult(c) {
-			measured[armCase{c.Arm, c.CaseID()}] = append(targetsOf(c), c)
-		}
-	}
+// A cell holds the trials that share a benchmark case, an A/B arm and their effective settings. A
+// crashed trial reports no settings, so it ends up in a stray cell without any result. Without MergeCrashedTrials,
+// the intended cell would merely appear to have fewer trials.
+//
+// A stray cell is merged if exactly one cell of the same case and arm has a result. Otherwise the
+// intended cell is unknown, and the stray cell is kept.
+func MergeCrashedTrials(list []cells.Cell) []cells.Cell {
+	cellsWithResult := map[armCase]int{}
 	for _, c := range list {
-		if shouldFold(c) {
-			addTrials(targetsOf(&c)[0], &c)
+		if hasResult(&c) {
+			cellsWithResult[armCaseOf(&c)]++
 		}
 	}
-	return slices.DeleteFunc(out, shouldFold)
+
+	var kept []cells.Cell
+	strays := map[armCase][]cells.Cell{}
+	for _, c := range list {
+		key := armCaseOf(&c)
+		if !hasResult(&c) && cellsWithResult[key] == 1 {
+			strays[key] = append(strays[key], c)
+		} else {
+			kept = append(kept, c)
+		}
+	}
+
+	for i := range kept {
+		intended := &kept[i]
+		for _, stray := range strays[armCaseOf(intended)] {
+			addTrials(intended, &stray)
+		}
+	}
+	return kept
 }
 
-// addTrials adds the trials of src, which has no result, to dst. It copies slices and maps before changing them, because dst
-// shares them with the input of Fold.
+// armCase is what a stray cell has in common with the intended one.
+type armCase struct{ arm, caseID string }
+
+func armCaseOf(c *cells.Cell) armCase {
+	return armCase{arm: c.Arm, caseID: c.CaseID()}
+}
+
+// addTrials adds the trials of src, which has no result, to dst. It copies slices and maps before
+// changing them, because dst shares them with the input of MergeCrashedTrials.
 func addTrials(dst, src *cells.Cell) {
 	dst.Failed += src.Failed
 	dst.Interrupted += src.Interrupted

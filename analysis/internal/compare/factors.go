@@ -12,15 +12,21 @@ import (
 	"felix/internal/workload"
 )
 
-// This file finds the factors by which a session's results can be compared. A factor is a property in which cells (the
-// runs of one benchmark case) can differ, and a level is its value: in "payload=256", 256 is a level of the factor payload.
+// This file finds the factors by which the cells of a session can be compared. A cell holds the trials
+// of one benchmark case. A factor is a property in which cells can differ, and a level is its value:
+// the cell named "payload=256 fanout=10" has level 256 of the factor payload.
 
-// armFactor is the factor whose levels are a session's arms: the builds or settings that an A/B session alternates between.
+// armFactor is the factor whose levels are the arms of an A/B session, which are the builds or
+// settings that the session alternates between.
 const armFactor = "arm"
 
-// levelOf returns c's level of the named factor, and whether c has such a factor. The name is resolved in this order:
+// notInName is what cells.LevelInName returns for a factor that the name lacks.
+const notInName = "-"
+
+// levelOf returns c's level of a factor, and whether c has such a factor. The factor is the first of
+// these that applies:
 //   - armFactor
-//   - a factor in the cell's name (see Side.Names), such as preset
+//   - a factor in the cell's name, such as preset
 //   - a setting, as broker.KEY, client.KEY, transport.KEY or system.KEY
 //   - a property of the benchmark case, such as payload
 //   - an environment variable, in capital letters
@@ -28,7 +34,7 @@ func (s Side) levelOf(c *cells.Cell, factor string) (level string, ok bool) {
 	if factor == armFactor {
 		return c.Arm, c.Arm != ""
 	}
-	if level := cells.LevelInName(s.Names[c.Key], factor); level != "-" {
+	if level := cells.LevelInName(s.Names[c.Key], factor); level != notInName {
 		return level, true
 	}
 	for _, section := range workload.Sections {
@@ -40,26 +46,27 @@ func (s Side) levelOf(c *cells.Cell, factor string) (level string, ok bool) {
 	if level, ok := caseFactors(c)[factor]; ok {
 		return level, true
 	}
-	if factor == strings.ToUpper(factor) {
+	if isEnvVar := factor == strings.ToUpper(factor); isEnvVar {
 		return cmp.Or(c.Env[factor], "unset"), true
 	}
 	return "", false
 }
 
-// caseFactors returns the properties of c's case as a map from factor to level. Factors are named after the JSON fields of
-// the case, which match the command-line flags.
+// caseFactors returns the properties of c's case as a map from factor to level. It goes through JSON
+// because the JSON names of the properties match the command-line flags that users know.
 func caseFactors(c *cells.Cell) map[string]string {
-	text, err := json.Marshal(c.Case.Case)
+	encoded, err := json.Marshal(c.Case.Case)
 	if err != nil {
 		return nil // unreachable: a case holds only numbers and strings
 	}
 	fields := map[string]json.RawMessage{}
-	if json.Unmarshal(text, &fields) != nil {
-		return nil
+	if err := json.Unmarshal(encoded, &fields); err != nil {
+		return nil // unreachable: a case is encoded as an object
 	}
 	levels := map[string]string{"rate": "none"} // the JSON omits the rate unless it is fixed
 	for name, value := range fields {
-		if !bytes.HasPrefix(value, []byte("{")) { // skip nested objects: they hold settings, which are separate factors
+		isSettings := bytes.HasPrefix(value, []byte("{")) // each setting is a factor of its own
+		if !isSettings {
 			levels[name] = strings.Trim(string(value), `"`)
 		}
 	}
@@ -68,83 +75,106 @@ func caseFactors(c *cells.Cell) map[string]string {
 
 // varyingFactors returns the sorted names of the factors that have more than one level in the session.
 func varyingFactors(s Side) []string {
-	firstLevel := map[string]string{}
-	varying := map[string]bool{}
-	observe := func(factor, level string) {
-		first, seen := firstLevel[factor]
-		if !seen {
-			firstLevel[factor] = level
-		} else if level != first {
-			varying[factor] = true
-		}
-	}
-	// Collect the settings and environment variables of all cells first. A cell that lacks one of them still has a level for
-	// it, "default" or "unset".
-	optionalFactors := []string{armFactor}
-	for i := range s.Cells {
-		c := &s.Cells[i]
-		for _, section := range workload.Sections {
-			for key := range *section.SettingsOf(&c.Case.Case) {
-				optionalFactors = append(optionalFactors, section.Name+"."+key)
-			}
-		}
-		optionalFactors = slices.AppendSeq(optionalFactors, maps.Keys(c.Env))
-	}
+	// A cell that lacks another cell's setting or variable still has a level: "default" or "unset".
+	sessionFactors := append(settingsAndEnvVars(s.Cells), armFactor)
+	seen := levelSets{}
 	for i := range s.Cells {
 		c := &s.Cells[i]
 		for factor, level := range caseFactors(c) {
-			observe(factor, level)
+			seen.add(factor, level)
 		}
 		for _, word := range strings.Fields(s.Names[c.Key]) {
 			if factor, level, ok := strings.Cut(word, "="); ok {
-				observe(factor, level)
+				seen.add(factor, level)
 			}
 		}
-		for _, factor := range optionalFactors {
+		for _, factor := range sessionFactors {
 			if level, ok := s.levelOf(c, factor); ok {
-				observe(factor, level)
+				seen.add(factor, level)
 			}
 		}
 	}
-	return slices.Sorted(maps.Keys(varying))
+	return seen.varying()
 }
 
-// armFactors returns the factors in which the arms differ by design. A factor in the cells' names qualifies if no two arms
-// share a level of it.
-func armFactors(s Side) []string {
-	factors := map[string]bool{}
+// settingsAndEnvVars returns the factor of every setting and environment variable that any cell sets.
+// A factor may be listed more than once.
+func settingsAndEnvVars(all []cells.Cell) []string {
+	var factors []string
+	for i := range all {
+		c := &all[i]
+		for _, section := range workload.Sections {
+			for key := range *section.SettingsOf(&c.Case.Case) {
+				factors = append(factors, section.Name+"."+key)
+			}
+		}
+		factors = slices.AppendSeq(factors, maps.Keys(c.Env))
+	}
+	return factors
+}
+
+// levelSets holds the distinct levels of each factor.
+type levelSets map[string][]string
+
+func (sets levelSets) add(factor, level string) {
+	if !slices.Contains(sets[factor], level) {
+		sets[factor] = append(sets[factor], level)
+	}
+}
+
+// varying returns the sorted factors that have more than one level.
+func (sets levelSets) varying() []string {
+	var factors []string
+	for factor, levels := range sets {
+		if len(levels) > 1 {
+			factors = append(factors, factor)
+		}
+	}
+	slices.Sort(factors)
+	return factors
+}
+
+// factorsThatDefineArms returns the factors in the cells' names in which the arms differ by design.
+// For example, if base always has preset=a and head always has preset=b, preset is such a factor.
+func factorsThatDefineArms(s Side) []string {
+	named := map[string]bool{}
 	for i := range s.Cells {
 		for _, word := range strings.Fields(s.nameOf(&s.Cells[i])) {
 			factor, _, _ := strings.Cut(word, "=")
-			factors[factor] = true
+			named[factor] = true
 		}
 	}
-	var differing []string
-	for factor := range factors {
-		armByLevel := map[string]string{}
-		armsShareLevel := false
-		for i := range s.Cells {
-			c := &s.Cells[i]
-			level := cells.LevelInName(s.nameOf(c), factor)
-			if arm, seen := armByLevel[level]; seen && arm != c.Arm {
-				armsShareLevel = true
-			}
-			armByLevel[level] = c.Arm
-		}
-		if !armsShareLevel {
-			differing = append(differing, factor)
+	var factors []string
+	for factor := range named {
+		if !armsShareLevel(s, factor) {
+			factors = append(factors, factor)
 		}
 	}
-	return differing
+	return factors
 }
 
-// otherFactors returns the case properties, other than comparedFactor, that differ between base and head in any match.
-func otherFactors(matched []Matched, comparedFactor string) []string {
+// armsShareLevel reports whether some level of the factor occurs in more than one arm.
+func armsShareLevel(s Side, factor string) bool {
+	armByLevel := map[string]string{}
+	for i := range s.Cells {
+		c := &s.Cells[i]
+		level := cells.LevelInName(s.nameOf(c), factor)
+		if arm, seen := armByLevel[level]; seen && arm != c.Arm {
+			return true
+		}
+		armByLevel[level] = c.Arm
+	}
+	return false
+}
+
+// confoundingFactors returns the case properties, other than comparedFactor, that differ between base
+// and head in any match. One of them may be the real cause of a difference in the results.
+func confoundingFactors(matched []Matched, comparedFactor string) []string {
 	differing := map[string]bool{}
 	for _, m := range matched {
-		head := caseFactors(m.Head)
-		for factor, level := range caseFactors(m.Base) {
-			if factor != comparedFactor && head[factor] != level {
+		headLevels := caseFactors(m.Head)
+		for factor, baseLevel := range caseFactors(m.Base) {
+			if factor != comparedFactor && headLevels[factor] != baseLevel {
 				differing[factor] = true
 			}
 		}

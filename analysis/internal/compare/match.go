@@ -7,60 +7,97 @@ import (
 	"felix/internal/cells"
 )
 
-// Matched is a benchmark case that was measured on both sides of a comparison. Base and Head are the cells that hold each
-// side's runs of the case.
+// Matched is a benchmark case that was measured on both sides of a comparison. Base and Head are the
+// cells that hold each side's trials of the case.
 type Matched struct {
 	Name       string // human-readable name of the case
 	Base, Head *cells.Cell
 }
 
-// Match returns the cases that both sides measured. As a special case, if each side has exactly one cell, the two cells
+// Match returns the cases that both sides measured. If each side has exactly one cell, the two cells
 // match even if their cases differ.
 func Match(base, head Side) []Matched {
+	m := matcher{base: base, head: head}
 	if len(base.Cells) == 1 && len(head.Cells) == 1 {
-		return []Matched{{commonName(&base.Cells[0], base, head), &base.Cells[0], &head.Cells[0]}}
+		m.addMatch(&base.Cells[0], &head.Cells[0])
+	} else {
+		m.matchAllCases()
 	}
-	matched, _ := match(base, head)
-	return matched
+	return m.matched
 }
 
-// match pairs up the cells of base and head that have the same case. If either side has several cells of a case, their
-// settings must be equal too. Cells without a counterpart are returned as missing.
-func match(base, head Side) (matched []Matched, missing []Missing) {
-	const otherSettings = "not with these settings or instruments in "
-	addMissing := func(c *cells.Cell, why string) {
-		missing = append(missing, Missing{Cell: commonName(c, base, head), Key: c.Key, Why: why})
+// matchByCase pairs up the cells of base and head that have the same case. Cells without a counterpart
+// are returned as missing.
+func matchByCase(base, head Side) ([]Matched, []Missing) {
+	m := matcher{base: base, head: head}
+	m.matchAllCases()
+	return m.matched, m.missing
+}
+
+// matcher sorts the cells of two sides into matched and missing ones.
+type matcher struct {
+	base, head Side
+	matched    []Matched
+	missing    []Missing
+}
+
+func (m *matcher) matchAllCases() {
+	basesByCase, baseCaseIDs := byCase(m.base.Cells)
+	headsByCase, _ := byCase(m.head.Cells)
+	for _, caseID := range baseCaseIDs {
+		m.matchCase(basesByCase[caseID], headsByCase[caseID])
 	}
-	basesByCase, baseCases := byCase(base.Cells)
-	headsByCase, _ := byCase(head.Cells)
-	for _, caseID := range baseCases {
-		bases, heads := basesByCase[caseID], headsByCase[caseID]
-		if len(bases) == 1 && len(heads) == 1 { // settings may differ here, so that users can compare settings
-			matched = append(matched, Matched{commonName(bases[0], base, head), bases[0], heads[0]})
+	for i := range m.head.Cells {
+		c := &m.head.Cells[i]
+		if basesByCase[c.CaseID()] == nil {
+			m.addMissing(c, "not in "+m.base.Label)
+		}
+	}
+}
+
+// matchCase pairs up the cells of one case. A side has several such cells if it ran the case with
+// different settings.
+func (m *matcher) matchCase(bases, heads []*cells.Cell) {
+	switch {
+	case len(heads) == 0:
+		for _, base := range bases {
+			m.addMissing(base, "not in "+m.head.Label)
+		}
+	case len(bases) == 1 && len(heads) == 1:
+		m.addMatch(bases[0], heads[0]) // settings may differ, so that users can compare settings
+	default:
+		m.matchBySettings(bases, heads)
+	}
+}
+
+// matchBySettings pairs each base cell with the first unmatched head cell that has the same settings.
+func (m *matcher) matchBySettings(bases, heads []*cells.Cell) {
+	const otherSettings = "not with these settings or instruments in "
+	unmatched := slices.Clone(heads)
+	for _, base := range bases {
+		i := slices.IndexFunc(unmatched, func(head *cells.Cell) bool {
+			return settingsKey(head) == settingsKey(base)
+		})
+		if i < 0 {
+			m.addMissing(base, otherSettings+m.head.Label)
 			continue
 		}
-		for _, b := range bases {
-			i := slices.IndexFunc(heads, func(h *cells.Cell) bool { return settingsKey(h) == settingsKey(b) })
-			switch {
-			case i >= 0:
-				matched = append(matched, Matched{commonName(b, base, head), b, heads[i]})
-				heads = slices.Delete(heads, i, i+1)
-			case len(headsByCase[caseID]) == 0:
-				addMissing(b, "not in "+head.Label)
-			default:
-				addMissing(b, otherSettings+head.Label)
-			}
-		}
-		for _, h := range heads { // only unmatched head cells remain
-			addMissing(h, otherSettings+base.Label)
-		}
+		m.addMatch(base, unmatched[i])
+		unmatched = slices.Delete(unmatched, i, i+1)
 	}
-	for i := range head.Cells {
-		if c := &head.Cells[i]; basesByCase[c.CaseID()] == nil {
-			addMissing(c, "not in "+base.Label)
-		}
+	for _, head := range unmatched {
+		m.addMissing(head, otherSettings+m.base.Label)
 	}
-	return matched, missing
+}
+
+func (m *matcher) addMatch(base, head *cells.Cell) {
+	name := commonName(base, m.base, m.head)
+	m.matched = append(m.matched, Matched{Name: name, Base: base, Head: head})
+}
+
+func (m *matcher) addMissing(c *cells.Cell, why string) {
+	name := commonName(c, m.base, m.head)
+	m.missing = append(m.missing, Missing{Cell: name, Key: c.Key, Why: why})
 }
 
 // byCase groups cells by CaseID. It also returns the IDs in order of first appearance.
@@ -76,7 +113,8 @@ func byCase(all []cells.Cell) (groups map[string][]*cells.Cell, caseIDs []string
 	return groups, caseIDs
 }
 
-// settingsKey returns a key that is equal for cells with the same settings, environment and instruments, such as a profiler.
+// settingsKey returns a key that is equal for cells with the same settings, environment and
+// instruments, such as a profiler.
 func settingsKey(c *cells.Cell) string {
 	return fmt.Sprintf("%q %q %q %q", c.Perturbed, c.Env, c.Lossless, c.Config) // fmt sorts the keys of a map
 }

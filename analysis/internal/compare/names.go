@@ -8,23 +8,30 @@ import (
 	"felix/internal/cells"
 )
 
-// commonName returns the name under which a cell (the runs of one benchmark case) appears in a comparison. Names consist of
-// factor=value words, such as "payload=256 fanout=10". The name comes from the Names of either side. If neither side names
-// the cell, or the sides disagree, commonName falls back to the cell's key, which has the same form.
-func commonName(c *cells.Cell, base, head Side) string {
-	baseName, headName := base.Names[c.Key], head.Names[c.Key]
-	name := cmp.Or(baseName, headName, c.Key)
-	sidesDisagree := baseName != "" && headName != "" && baseName != headName
-	if sidesDisagree {
-		name = c.Key
-	}
-	return c.Qualify(name)
+// This file names the cells of a comparison. A cell holds the trials of one benchmark case, and its
+// name lists the parameters of the case as factor=value words, such as "payload=256 fanout=10".
+
+// nameOf returns the name that the side gives to c. The cell's key, which has the same form, is the
+// fallback.
+func (s Side) nameOf(c *cells.Cell) string {
+	return c.Qualify(cmp.Or(s.Names[c.Key], c.Key))
 }
 
-// nameOf returns the name of one of the side's cells.
-func (s Side) nameOf(c *cells.Cell) string { return commonName(c, s, s) }
+// commonName returns the name of c in a comparison of two sides. If they name it differently, neither
+// name is used, but the cell's key.
+func commonName(c *cells.Cell, base, head Side) string {
+	baseName, headName := base.Names[c.Key], head.Names[c.Key]
+	switch {
+	case baseName == "":
+		return head.nameOf(c)
+	case headName == "" || headName == baseName:
+		return base.nameOf(c)
+	}
+	return c.Qualify(c.Key)
+}
 
-// withoutFactors removes the given factors from name. For example, "payload=256 fanout=10" without payload is "fanout=10".
+// withoutFactors removes the given factors from name. For example, "payload=256 fanout=10" without
+// payload is "fanout=10".
 func withoutFactors(name string, factors []string) string {
 	words := slices.DeleteFunc(strings.Fields(name), func(word string) bool {
 		factor, _, _ := strings.Cut(word, "=")
@@ -33,7 +40,8 @@ func withoutFactors(name string, factors []string) string {
 	return strings.Join(words, " ")
 }
 
-// shortenNames removes the words that all cell names share from c.Rows and c.Missing, and stores them in c.Shared.
+// shortenNames removes the words that all cell names share from c.Rows and c.Missing, and stores them
+// in c.Shared.
 func (c *Comparison) shortenNames() {
 	var names []string
 	for _, r := range c.Rows {
@@ -43,11 +51,13 @@ func (c *Comparison) shortenNames() {
 		names = append(names, m.Cell)
 	}
 	short, shared := cells.ShortNames(names)
+	rowNames := short[:len(c.Rows)]
+	missingNames := short[len(c.Rows):]
 	for i := range c.Rows {
-		c.Rows[i].Cell = short[i]
+		c.Rows[i].Cell = rowNames[i]
 	}
 	for i := range c.Missing {
-		c.Missing[i].Cell = short[len(c.Rows)+i]
+		c.Missing[i].Cell = missingNames[i]
 	}
 	c.Shared = shared
 }

@@ -6,42 +6,58 @@ import (
 	"slices"
 )
 
-// sortRows puts the most informative rows of a comparison first. Statistically significant findings precede all others, and
-// within each rank, larger effects precede smaller ones.
+// sortRows puts the most informative rows of a comparison first. It orders them by the rank of their
+// finding, and within a rank by descending effect size.
 func (c *Comparison) sortRows() {
 	slices.SortStableFunc(c.Rows, func(a, b Row) int {
-		return cmp.Or(
-			cmp.Compare(a.findingRank(), b.findingRank()),
-			cmp.Compare(b.effectSize(), a.effectSize()), // descending
-		)
+		if a.rank() != b.rank() {
+			return cmp.Compare(a.rank(), b.rank())
+		}
+		return cmp.Compare(b.effectSize(), a.effectSize())
 	})
 }
 
-// findingRank returns the sort rank of the row's finding. Lower ranks come first.
-func (r *Row) findingRank() int {
+// findingRank orders findings by how much they tell the reader. Lower ranks come first.
+type findingRank int
+
+const (
+	rankSignificant findingRank = iota
+	rankInconclusive
+	rankNotJudged
+	rankNoRatio
+)
+
+func (r *Row) rank() findingRank {
 	switch r.Finding {
 	case Worse, Better:
-		return 0
+		return rankSignificant
 	case Unclear, Few:
-		return 1
+		return rankInconclusive
 	case NotJudged:
-		return 2
+		return rankNotJudged
 	}
-	return 3 // NoRatio
+	return rankNoRatio
 }
 
-// effectSize returns the absolute logarithm of the ratio head/base, so that halving and doubling count equally. It returns
-// -1 if the ratio is unknown.
+// unknownEffect is the effect size of a row without a ratio. It is less than any real effect size.
+const unknownEffect = -1
+
+// effectSize returns how far the ratio head/base is from 1.
 //
-// For a significant finding it uses the end of the confidence interval that is closest to 1. This keeps a large but
-// uncertain difference from outranking a smaller, precisely measured one.
+// For a significant finding it uses the end of the confidence interval that is closest to 1. A precise
+// ratio of 1.2 [1.18, 1.22] thus outranks a larger but uncertain one of 1.5 [1.05, 2.1].
 func (r *Row) effectSize() float64 {
-	d := math.Abs(math.Log(r.Ratio))
-	if r.Finding == Worse || r.Finding == Better {
-		d = min(math.Abs(math.Log(r.Interval.Low)), math.Abs(math.Log(r.Interval.High)))
+	size := distanceFromOne(r.Ratio)
+	if r.rank() == rankSignificant {
+		size = min(distanceFromOne(r.Interval.Low), distanceFromOne(r.Interval.High))
 	}
-	if math.IsNaN(d) {
-		return -1
+	if math.IsNaN(size) {
+		return unknownEffect
 	}
-	return d
+	return size
+}
+
+// distanceFromOne measures a ratio on a logarithmic scale, so that halving and doubling count equally.
+func distanceFromOne(ratio float64) float64 {
+	return math.Abs(math.Log(ratio))
 }

@@ -1,49 +1,51 @@
 package compare
 
 import (
-	"maps"
 	"math"
-	"slices"
 
 	"felix/internal/cells"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 )
 
-// compareInPairs compares the base and head cells using paired statistics, and returns one row per metric. A cell holds the
-// trials (runs) of one benchmark case. A base trial and a head trial form a pair if they have the same cells.Trial.Pair. The
-// two ran close together, so drift in the machine's speed barely affects their ratio.
+// compareInPairs compares the trials of base and head pair by pair, and returns one row per metric.
+// The factor is the property in which the two sides differ, such as "payload".
 //
-// The factor is the property in which the two cells differ, such as "payload".
+// A base trial and a head trial form a pair if they have the same pair number. The two ran close
+// together, so drift in the machine's speed barely affects their ratio.
 func (m *Matched) compareInPairs(factor string) []Row {
 	whyNotJudged := m.whyNotJudged()
+	judged := whyNotJudged == ""
+	// The arms of an A/B test should be equally fast, so head's slow trials are judged against base.
+	// Two payloads, for example, need not be, so there each side is judged on its own.
+	slowAgainstBase := judged && factor == armFactor
+
 	rows := m.newRows()
 	for i := range rows {
 		r := &rows[i]
 		logs, dropped := logRatios(m.Base, m.Head, r.Metric)
-		r.Pairs, r.DroppedPairs = len(logs), dropped
-		r.Ratio, r.Interval, r.Enough = stat.PairedRatio(logs, cells.Confidence)
-		if whyNotJudged == "" && len(logs) > 0 {
-			r.P = stat.SignedRank(logs, 0).TwoSided
+		r.Pairs = len(logs)
+		r.DroppedPairs = dropped
+		r.Ratio, r.Interval, r.HasEnoughTrials = stat.PairedRatio(logs, cells.Confidence)
+		if judged && r.Pairs > 0 {
+			const logRatioIfEqual = 0
+			r.P = stat.SignedRank(logs, logRatioIfEqual).TwoSided
 		}
-		// The arms of an A/B test should be equally fast, so head's slow trials are judged against base. For other factors,
-		// such as the payload, speeds may differ, so each side is judged on its own.
-		againstBase := whyNotJudged == "" && factor == armFactor
-		r.countSlow(againstBase)
+		r.countSlow(slowAgainstBase)
 		r.setFinding(whyNotJudged)
 	}
 	return rows
 }
 
-// logRatios returns log(head/base) for each pair, and the number of pairs that were dropped because a value is missing or 0.
+// logRatios returns log(head/base) for each pair, in the order of the pair numbers. It drops and counts
+// the pairs that lack a positive value on either side, because they have no such logarithm.
 func logRatios(base, head *cells.Cell, metric runrecord.Metric) (logs []float64, dropped int) {
-	baseValues, headValues := valuesByPair(base, metric), valuesByPair(head, metric)
-	allPairs := maps.Clone(baseValues)
-	maps.Copy(allPairs, headValues)
-	for _, pair := range slices.Sorted(maps.Keys(allPairs)) {
-		b, h := baseValues[pair], headValues[pair]
-		if b > 0 && h > 0 {
-			logs = append(logs, math.Log(h/b))
+	baseValues := valuesByPair(base, metric)
+	headValues := valuesByPair(head, metric)
+	for _, pair := range keysOfEither(baseValues, headValues) {
+		baseValue, headValue := baseValues[pair], headValues[pair]
+		if baseValue > 0 && headValue > 0 {
+			logs = append(logs, math.Log(headValue/baseValue))
 		} else {
 			dropped++
 		}
@@ -51,19 +53,23 @@ func logRatios(base, head *cells.Cell, metric runrecord.Metric) (logs []float64,
 	return logs, dropped
 }
 
-// valuesByPair maps each pair number to the metric's value in the cell's trial of that pair, or to 0 if the trial has no
-// value. If several trials share a pair number, the first with a positive value is used.
+// valuesByPair returns the metric of each of c's trials, by pair number. If several trials share a
+// number, the first with a positive value is used.
 func valuesByPair(c *cells.Cell, metric runrecord.Metric) map[int]float64 {
 	values := map[int]float64{}
 	for i := range c.Trials {
 		t := &c.Trials[i]
-		if t.Pair < 0 || values[t.Pair] > 0 { // the trial is unpaired, or the pair already has a value
+		if unpaired := t.Pair < 0; unpaired {
 			continue
 		}
-		values[t.Pair] = 0
-		if v, ok := t.Value(metric); ok {
-			values[t.Pair] = v
+		if values[t.Pair] > 0 {
+			continue
 		}
+		value, ok := t.Value(metric)
+		if !ok {
+			value = 0 // the pair must still be listed, so that it counts as dropped
+		}
+		values[t.Pair] = value
 	}
 	return values
 }

@@ -10,24 +10,30 @@ import (
 	"felix/internal/cells"
 )
 
-// This file formats the columns of a comparison table. Each row compares one metric of one benchmark case between a
-// baseline (base) and a candidate (head). Each side has several trials, which are repeated runs of the case.
+// This file formats the columns of a comparison table. Each row compares one metric of one benchmark
+// case between a baseline, base, and a candidate, head. Each side has several trials of the case.
 
-// medians formats both medians in a common unit, as "483", "471", "MB/s".
-func (r *Row) medians() (base, head, unit string) {
-	b, h := r.Base.Figure.Median, r.Head.Figure.Median
-	larger := math.Max(b, h)
-	if math.IsNaN(b) { // no trial of base has a value
-		larger = h
-	} else if math.IsNaN(h) {
-		larger = b
-	}
-	u := cells.UnitOf(r.Metric.Unit(), larger)
-	return u.Number(b), u.Number(h), u.Name
+// medians formats both medians in the unit that suits the larger one, as "483", "471", "MB/s".
+func (r *Row) medians() (base, head, unitName string) {
+	baseMedian, headMedian := r.Base.Figure.Median, r.Head.Figure.Median
+	unit := cells.UnitOf(r.Metric.Unit(), maxIgnoringNaN(baseMedian, headMedian))
+	return unit.Number(baseMedian), unit.Number(headMedian), unit.Name
 }
 
-// ratioText formats the ratio head/base with its confidence interval, as "0.975 [0.960, 0.991]". A trailing star means that
-// there are too few trials for 95 % confidence.
+func maxIgnoringNaN(a, b float64) float64 {
+	switch {
+	case math.IsNaN(a):
+		return b
+	case math.IsNaN(b):
+		return a
+	}
+	return math.Max(a, b)
+}
+
+// fewTrialsMark follows an interval that has too few trials for 95 % confidence.
+const fewTrialsMark = "*"
+
+// ratioText formats the ratio head/base with its confidence interval, as "0.975 [0.960, 0.991]".
 func (r *Row) ratioText() string {
 	if math.IsNaN(r.Ratio) {
 		return "n/a"
@@ -37,14 +43,14 @@ func (r *Row) ratioText() string {
 		return text // a single trial has no interval
 	}
 	text += fmt.Sprintf(" [%s, %s]", cells.Ratio(r.Interval.Low), cells.Ratio(r.Interval.High))
-	if !r.Enough {
-		text += "*"
+	if !r.HasEnoughTrials {
+		text += fewTrialsMark
 	}
 	return text
 }
 
-// countText formats the trial counts of base and head, as "5/5". For a paired comparison it formats the number of pairs
-// instead, as "12", or "12 (-1)" if one pair was dropped.
+// countText formats the trial counts of base and head, as "5/5". For a paired comparison it formats
+// the number of pairs instead, as "12", or "12 (-1)" if one pair was dropped.
 func (r *Row) countText(paired bool) string {
 	if !paired {
 		return fmt.Sprintf("%d/%d", len(r.Base.values), len(r.Head.values))
@@ -55,8 +61,9 @@ func (r *Row) countText(paired bool) string {
 	return strconv.Itoa(r.Pairs)
 }
 
-// slowText formats how many trials of base and of head were unusually slow, as "0/5 1/5". It returns "-" unless the row
-// shows the case's main metric.
+// slowText formats how many trials of base and of head were unusually slow, as "0/5 1/5". If head
+// has more of them and that was tested, the p-value follows. Only the row of the main metric has this
+// text; the others get "-".
 func (r *Row) slowText() string {
 	noTrials := r.Base.SlowOf == 0 && r.Head.SlowOf == 0
 	if !r.Main || noTrials {
@@ -69,13 +76,14 @@ func (r *Row) slowText() string {
 	return text
 }
 
-// remarks formats the reasons to distrust the row: why it is not judged, and the problems with each side's trials.
+// remarks formats the reasons to distrust the row: why it is not judged, and the problems with each
+// side's trials.
 func (r *Row) remarks() string {
 	var remarks []string
 	if r.Why != "" {
 		remarks = append(remarks, r.Why)
 	}
-	base, head := r.Base.remarks(), r.Head.remarks()
+	base, head := r.Base.problems(), r.Head.problems()
 	if base == head && base != "" {
 		return strings.Join(append(remarks, "both: "+base), "; ")
 	}
@@ -88,12 +96,12 @@ func (r *Row) remarks() string {
 	return strings.Join(remarks, "; ")
 }
 
-// remarks formats the problems with the side's trials, as "1 invalid, 2 noisy, spread".
-func (s *SideResult) remarks() string {
-	var remarks []string
+// problems formats what is wrong with the side's trials, as "1 invalid, 2 noisy, spread".
+func (s *SideResult) problems() string {
+	var problems []string
 	addCount := func(trials int, problem string) {
 		if trials > 0 {
-			remarks = append(remarks, fmt.Sprintf("%d %s", trials, problem))
+			problems = append(problems, fmt.Sprintf("%d %s", trials, problem))
 		}
 	}
 	addCount(s.Invalid, "invalid")
@@ -108,8 +116,8 @@ func (s *SideResult) remarks() string {
 		case cells.CaveatDirty, cells.CaveatNoBuild:
 			// already shown in the description of the build, above the table
 		default:
-			remarks = append(remarks, string(mark))
+			problems = append(problems, string(mark))
 		}
 	}
-	return strings.Join(remarks, ", ")
+	return strings.Join(problems, ", ")
 }

@@ -6,55 +6,82 @@ import (
 	"io"
 	"regexp"
 	"strconv"
+	"strings"
 
 	"felix/internal/cells"
 	"felix/internal/optional"
 )
 
-// WriteBench writes the results in the Go benchmark format (golang.org/design/14313-benchmark-format) and returns the number
-// of result lines. Each trial gets its own line, because benchstat needs the individual samples. The iteration count is the
-// number of delivered messages:
+// WriteBench writes the results in the Go benchmark format, which benchstat reads, and returns the
+// number of result lines. See golang.org/design/14313-benchmark-format.
+//
+// Each trial gets its own line, because benchstat needs the individual samples. The iteration count is
+// the number of delivered messages:
 //
 //	BenchmarkFelix/payload=4096/batch=64 90000 1.5e+08 B/s 2.1 cpu-sec/GB
-//
-// Host and toolchain are written as configuration lines. Benchstat makes one table per configuration, so it never mixes hosts.
-// The commit is only a comment, because benchstat would otherwise put each commit in a separate table too.
 func (s *Set) WriteBench(w io.Writer) (lines int, err error) {
 	b := bufio.NewWriter(w)
 	s.writeBenchUnits(b)
-	names := s.names()
-	// A header line applies until it is replaced, so write it only when it changes.
-	var lastHost, lastToolchain, lastSource string
-	for i := range s.Cells {
-		c := &s.Cells[i] // the trials of one benchmark case
-		if text := "host: " + optional.Text(&c.Host); text != lastHost {
-			lastHost = text
-			fmt.Fprintln(b, text)
-		}
-		if text := "go: " + optional.Text(&c.Build.Go) + "\nquic-go: " + optional.Text(c.Build.QuicGo); text != lastToolchain {
-			lastToolchain = text
-			fmt.Fprintln(b, text)
-		}
-		if text := "# " + sourceText(c); text != lastSource {
-			lastSource = text
-			fmt.Fprintln(b, text)
-		}
-		benchName := "BenchmarkFelix/" + trailingNumber.ReplaceAllString(oneWord(names[i], "/"), "${0}_")
-		for j := range c.Trials {
-			t := &c.Trials[j]
-			if !t.Used() { // invalid, or superseded by a rerun
-				continue
-			}
-			if figures := benchFigures(c, t); figures != "" {
-				fmt.Fprintf(b, "%s %d%s\n", benchName, max(1, s.Runs[t.RunID].Delivered), figures)
-				lines++
-			}
-		}
+	var header benchHeader
+	for i, name := range s.uniqueNames() {
+		c := &s.Cells[i]
+		previous := header
+		header = benchHeaderOf(c)
+		header.writeChanges(b, previous)
+		lines += s.writeBenchTrials(b, c, benchName(name))
 	}
 	return lines, b.Flush()
 }
 
-// writeBenchUnits declares for each unit whether higher or lower values are better. Otherwise benchstat would guess.
+// benchHeader holds the lines that describe the results below them.
+//
+// Host and toolchain are configuration lines. Benchstat makes one table per configuration, so it never
+// mixes hosts. The source is only a comment, or each commit would get a table of its own too.
+type benchHeader struct {
+	host, toolchain, source string
+}
+
+func benchHeaderOf(c *cells.Cell) benchHeader {
+	return benchHeader{
+		host:      "host: " + optional.Text(&c.Host),
+		toolchain: "go: " + optional.Text(&c.Build.Go) + "\nquic-go: " + optional.Text(c.Build.QuicGo),
+		source:    "# " + sourceText(c),
+	}
+}
+
+// writeChanges writes only what differs from the previous header: a line applies until it is replaced.
+func (h benchHeader) writeChanges(b *bufio.Writer, previous benchHeader) {
+	if h.host != previous.host {
+		fmt.Fprintln(b, h.host)
+	}
+	if h.toolchain != previous.toolchain {
+		fmt.Fprintln(b, h.toolchain)
+	}
+	if h.source != previous.source {
+		fmt.Fprintln(b, h.source)
+	}
+}
+
+// writeBenchTrials writes a result line for each usable trial of c, and returns the number of lines.
+func (s *Set) writeBenchTrials(b *bufio.Writer, c *cells.Cell, name string) (lines int) {
+	for i := range c.Trials {
+		t := &c.Trials[i]
+		if !t.Used() { // invalid, or superseded by a rerun
+			continue
+		}
+		figures := benchFigures(c, t)
+		if len(figures) == 0 {
+			continue
+		}
+		iterations := max(1, s.Runs[t.RunID].Delivered)
+		fmt.Fprintf(b, "%s %d %s\n", name, iterations, strings.Join(figures, " "))
+		lines++
+	}
+	return lines
+}
+
+// writeBenchUnits declares for each unit whether higher or lower values are better. Otherwise
+// benchstat would guess.
 func (s *Set) writeBenchUnits(b *bufio.Writer) {
 	used := map[column]bool{}
 	for i := range s.Cells {
@@ -69,17 +96,24 @@ func (s *Set) writeBenchUnits(b *bufio.Writer) {
 	}
 }
 
-// benchFigures formats the measurements of a trial as " 1.5e+08 B/s 2.1 cpu-sec/GB". It returns "" if there are none.
-func benchFigures(c *cells.Cell, t *cells.Trial) string {
-	text := ""
+// benchFigures formats each measurement of a trial with its unit, as "1.5e+08 B/s".
+func benchFigures(c *cells.Cell, t *cells.Trial) []string {
+	var figures []string
 	for _, col := range columnsOf(c) {
 		if value, ok := t.Value(col.metric); ok {
-			text += " " + strconv.FormatFloat(value, 'g', -1, 64) + " " + col.benchUnit
+			figures = append(figures, strconv.FormatFloat(value, 'g', -1, 64)+" "+col.benchUnit)
 		}
 	}
-	return text
+	return figures
 }
 
-// trailingNumber matches "-NUMBER" at the end of a name. Benchstat would mistake the number for GOMAXPROCS and hide it, so
-// WriteBench appends "_" to such names.
-var trailingNumber = regexp.MustCompile(`-[0-9]+$`)
+// benchName turns the cell name "payload=4096 batch=64" into "BenchmarkFelix/payload=4096/batch=64".
+func benchName(cellName string) string {
+	name := "BenchmarkFelix/" + oneWord(cellName, "/")
+	if gomaxprocsSuffix.MatchString(name) {
+		name += "_" // or benchstat would take the number for GOMAXPROCS and hide it
+	}
+	return name
+}
+
+var gomaxprocsSuffix = regexp.MustCompile(`-[0-9]+$`)

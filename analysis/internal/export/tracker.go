@@ -3,14 +3,16 @@ package export
 import (
 	"fmt"
 	"math"
+	"strings"
 
 	"felix/internal/cells"
 	"felix/internal/optional"
 	"felix/internal/workload"
 )
 
-// TrackerEntry is one result in the JSON input of github-action-benchmark, which tracks benchmarks across commits. The tool
-// uses this layout for its "customBiggerIsBetter" and "customSmallerIsBetter" formats.
+// TrackerEntry is one result in the JSON input of github-action-benchmark, a tool that tracks
+// benchmarks across commits. Its "customBiggerIsBetter" and "customSmallerIsBetter" formats both have
+// this layout.
 type TrackerEntry struct {
 	Name  string  `json:"name"`
 	Unit  string  `json:"unit"`
@@ -19,26 +21,15 @@ type TrackerEntry struct {
 	Extra string  `json:"extra,omitempty"` // free text
 }
 
-// Tracker returns the median of each exported metric of each cell (the trials of one benchmark case). The tool supports one
+// Tracker returns an entry with the median of each exported metric of each cell. The tool supports one
 // direction per file, so the entries are split by whether bigger or smaller values are better.
 func (s *Set) Tracker() (bigger, smaller []TrackerEntry) {
-	names := s.names()
-	for i := range s.Cells {
+	for i, name := range s.uniqueNames() {
 		c := &s.Cells[i]
 		for _, col := range columnsOf(c) {
-			figure := c.Figure(col.metric)
-			if figure.N == 0 || !optional.Finite(figure.Median) {
-				continue // no valid trial has this metric
-			}
-			inTrackerUnit := func(v float64) float64 { return sixDigits(v / col.trackerScale) }
-			entry := TrackerEntry{
-				Name:  names[i] + " " + col.trackerName,
-				Unit:  col.trackerUnit,
-				Value: inTrackerUnit(figure.Median),
-				Extra: trackerExtra(c, col, figure.N),
-			}
-			if optional.Finite(figure.Low) && optional.Finite(figure.High) { // the confidence interval is known
-				entry.Range = fmt.Sprintf("[%g, %g]", inTrackerUnit(figure.Low), inTrackerUnit(figure.High))
+			entry, ok := trackerEntryOf(c, name, col)
+			if !ok {
+				continue
 			}
 			if col.metric.HigherIsBetter() {
 				bigger = append(bigger, entry)
@@ -50,29 +41,53 @@ func (s *Set) Tracker() (bigger, smaller []TrackerEntry) {
 	return bigger, smaller
 }
 
-// trackerExtra returns the Extra text for a median of n trials: sample size, warnings, commit and host, on separate lines.
-func trackerExtra(c *cells.Cell, col column, n int) string {
-	text := fmt.Sprintf("n=%d", n)
-	if !c.Publishable {
-		text += "\nnot publishable: " + cells.JoinMarks(c.Marks, " ")
+// trackerEntryOf returns the entry for one metric of a cell, or false if no valid trial has the metric.
+func trackerEntryOf(c *cells.Cell, cellName string, col column) (TrackerEntry, bool) {
+	figure := c.Figure(col.metric)
+	if figure.N == 0 || !optional.Finite(figure.Median) {
+		return TrackerEntry{}, false
 	}
-	if col.kind == workload.KindQueueingDelay {
-		text += "\n" + latencyName(c)
+	unit := col.trackerUnit
+	entry := TrackerEntry{
+		Name:  cellName + " " + col.trackerName,
+		Unit:  unit.name,
+		Value: roundForTracker(figure.Median / unit.divisor),
+		Extra: trackerExtra(c, col, figure.N),
 	}
-	return text + "\n" + sourceText(c) + "\nhost " + optional.Text(&c.Host)
+	if optional.Finite(figure.Low) && optional.Finite(figure.High) {
+		low := roundForTracker(figure.Low / unit.divisor)
+		high := roundForTracker(figure.High / unit.divisor)
+		entry.Range = fmt.Sprintf("[%g, %g]", low, high)
+	}
+	return entry, true
 }
 
-// sixDigits rounds v to six significant digits, because the tool prints every digit that it is given. A value with more than
-// six integer digits is only rounded to an integer.
-func sixDigits(v float64) float64 {
+// trackerExtra returns the Extra text of an entry: the number of trials, any warnings, the commit and
+// the host, on separate lines.
+func trackerExtra(c *cells.Cell, col column, trials int) string {
+	lines := []string{fmt.Sprintf("n=%d", trials)}
+	if !c.Publishable {
+		lines = append(lines, "not publishable: "+cells.JoinMarks(c.Marks, " "))
+	}
+	if col.kind == workload.KindQueueingDelay {
+		lines = append(lines, latencyName(c)) // warns that this is not per-message latency
+	}
+	lines = append(lines, sourceText(c), "host "+optional.Text(&c.Host))
+	return strings.Join(lines, "\n")
+}
+
+// roundForTracker rounds v to six significant digits, because the tool prints every digit that it is
+// given. Integer digits are always kept: 123.45678 becomes 123.457, and 12345678.9 becomes 12345679.
+func roundForTracker(v float64) float64 {
 	if v == 0 || !optional.Finite(v) { // Log10 would not be finite
 		return v
 	}
-	const digits = 6
-	exponent := math.Floor(math.Log10(math.Abs(v))) // 2 for 123.4
-	scale := math.Pow(10, digits-1-exponent)
-	if scale > 1 {
-		return math.Round(v*scale) / scale
+	const significantDigits = 6
+	integerDigits := math.Floor(math.Log10(math.Abs(v))) + 1 // 3 for 123.4, and -1 for 0.012
+	decimals := significantDigits - integerDigits
+	if decimals <= 0 {
+		return math.Round(v)
 	}
-	return math.Round(v)
+	scale := math.Pow(10, decimals)
+	return math.Round(v*scale) / scale
 }

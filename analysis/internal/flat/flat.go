@@ -11,8 +11,8 @@ import (
 	"felix/internal/optional"
 )
 
-// Row is an ordered list of named values: one line in CSV, or one object in JSON. A nil value means unknown, and is written as
-// an empty field in CSV and as null in JSON.
+// Row is an ordered list of named values: one line in CSV, or one object in JSON. A nil value means
+// unknown, and is written as an empty field in CSV and as null in JSON.
 type Row []struct {
 	Name  string
 	Value any
@@ -35,31 +35,42 @@ func Text(s string) any {
 	return s
 }
 
-// Number converts v to a Row value, rounded to nine significant digits. Further digits are meaningless and differ between
-// processors. It returns nil (unknown) for NaN and infinities.
+// Number converts v to a Row value, rounded to nine significant digits. Further digits are meaningless
+// and differ between processors. It returns nil (unknown) for NaN and infinities.
 func Number(v float64) any {
-	v, err := strconv.ParseFloat(strconv.FormatFloat(v, 'g', 9, 64), 64)
-	if err != nil || !optional.Finite(v) {
+	const significantDigits = 9
+	decimal := strconv.FormatFloat(v, 'g', significantDigits, 64)
+	rounded, err := strconv.ParseFloat(decimal, 64)
+	if err != nil || !optional.Finite(rounded) {
 		return nil
 	}
-	return v
+	return rounded
 }
 
-// WriteCSV writes a header line followed by one line per row. Only the names of header are used, not its values.
+// WriteCSV writes a line with the names of header, followed by one line per row. The values of header
+// are ignored. Every row must have the same names as header, in the same order.
 func WriteCSV(w io.Writer, header Row, rows []Row) error {
-	var names []string
-	for _, field := range header {
-		names = append(names, field.Name)
-	}
-	lines := [][]string{names}
+	lines := [][]string{header.names()}
 	for _, row := range rows {
-		line := make([]string, len(row))
-		for i, field := range row {
-			line[i] = csvText(field.Value)
-		}
-		lines = append(lines, line)
+		lines = append(lines, row.csvValues())
 	}
 	return csv.NewWriter(w).WriteAll(lines)
+}
+
+func (r Row) names() []string {
+	names := make([]string, len(r))
+	for i, field := range r {
+		names[i] = field.Name
+	}
+	return names
+}
+
+func (r Row) csvValues() []string {
+	values := make([]string, len(r))
+	for i, field := range r {
+		values[i] = csvText(field.Value)
+	}
+	return values
 }
 
 func csvText(value any) string {

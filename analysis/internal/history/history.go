@@ -1,8 +1,9 @@
 // Package history tracks benchmark results across many sessions and detects when they changed.
 //
-// A session measures a set of cells. A cell holds the trials (repeated runs) of one benchmark case on one build and machine.
-// For each cell and metric, the package builds a time series with one median per session, and searches it for change points.
-// It gives no pass/fail verdict, because the machine itself may have changed between sessions.
+// A session measures a set of cells. A cell holds the repeated trials of one benchmark case on one build
+// and machine. For each cell and metric, the package builds a time series with one median per session,
+// and searches it for change points. It gives no pass/fail verdict, because the machine itself may have
+// changed between sessions.
 package history
 
 import (
@@ -18,8 +19,8 @@ import (
 	"felix/internal/stat"
 )
 
-// DefaultLevel is the default significance level for change points. A series needs about a dozen sessions before a change
-// can be significant at this level.
+// DefaultLevel is the default significance level for change points. A series needs about a dozen
+// sessions before a change can be significant at this level.
 const DefaultLevel = 0.01
 
 // Report holds the history of all cells and metrics.
@@ -30,17 +31,20 @@ type Report struct {
 	MinPoints int       // minimum series length at which a change can be significant
 	Series    []Series  // series with changes first
 	Hosts     int       // number of distinct machines
-	Disturbed int       // number of cells omitted because an instrument, such as a profiler, slowed their trials down
+	Disturbed int       // number of cells omitted because an instrument, such as a profiler, slowed them
 }
 
-// Series is one metric of one cell over time. Its points may differ in build and settings, but share the case, host and
-// environment.
+// Series is one metric of one cell over time. Its points may differ in build and settings, but share
+// the case, host and environment.
 type Series struct {
 	Cell    string // name of the cell, from the newest session that names it
 	Metric  runrecord.Metric
 	Points  []Point // oldest first; sessions without the cell have no point
 	Changes []Change
 }
+
+// Label returns the human-readable name of the series' metric.
+func (s *Series) Label() string { return s.Points[0].Case.Label(s.Metric) }
 
 // Point is the result of one session.
 type Point struct {
@@ -59,57 +63,110 @@ type Change struct {
 	Worse         bool
 }
 
-// Build creates the report for the sessions, which may be in any order. It detects changes at the given significance level.
+// Build creates the report for the sessions, which may be in any order. It detects changes at the given
+// significance level.
 func Build(sessions []compare.Side, level float64) *Report {
-	sessions = slices.Clone(sessions)
-	slices.SortStableFunc(sessions, func(a, b compare.Side) int {
-		return cmp.Or(a.Session.StartedAt.Compare(b.Session.StartedAt), cmp.Compare(a.Session.SessionID, b.Session.SessionID))
-	})
 	r := &Report{Sessions: len(sessions), Level: level, MinPoints: stat.ShortestChange(level)}
-	if len(sessions) > 0 {
-		r.From, r.To = sessions[0].Session.StartedAt, sessions[len(sessions)-1].Session.StartedAt
+	oldestFirst := slices.Clone(sessions)
+	slices.SortStableFunc(oldestFirst, byStartTime)
+	if len(oldestFirst) > 0 {
+		r.From = oldestFirst[0].Session.StartedAt
+		r.To = oldestFirst[len(oldestFirst)-1].Session.StartedAt
 	}
-	var all []*Series                    // in order of first appearance
-	seriesByKey := map[string]*Series{}  // by cellKey and metric
-	previous := map[string]*cells.Cell{} // most recent cell, by cellKey
-	hosts := map[string]bool{}
-	for _, s := range sessions {
-		for i := range s.Cells {
-			c := &s.Cells[i]
-			if len(c.Perturbed) > 0 {
-				r.Disturbed++
-				continue
-			}
-			hosts[c.Host] = true
-			key := cellKey(c)
-			newSettings := previous[key] != nil && !sameSettings(previous[key].Config, c.Config)
-			previous[key] = c
-			for _, m := range c.Case.ComparedMetrics() {
-				seriesKey := key + "\x00" + string(m)
-				series := seriesByKey[seriesKey]
-				if series == nil {
-					series = &Series{Metric: m}
-					seriesByKey[seriesKey] = series
-					all = append(all, series)
-				}
-				series.Cell = cmp.Or(s.Names[c.Key], series.Cell, c.Key)
-				point := Point{Session: s.Session, Cell: c, Figure: c.Figure(m), NewSettings: newSettings}
-				series.Points = append(series.Points, point)
-			}
-		}
+
+	collected := newCollector()
+	for _, session := range oldestFirst {
+		collected.addSession(session)
 	}
-	r.Hosts = len(hosts)
-	var steady []Series
-	for _, series := range all {
+	r.Hosts = len(collected.hosts)
+	r.Disturbed = collected.disturbed
+
+	var changed, steady []Series
+	for _, series := range collected.series {
 		series.findChanges(level)
 		if len(series.Changes) > 0 {
-			r.Series = append(r.Series, *series)
+			changed = append(changed, *series)
 		} else {
 			steady = append(steady, *series)
 		}
 	}
-	r.Series = append(r.Series, steady...)
+	r.Series = append(changed, steady...)
 	return r
+}
+
+func byStartTime(a, b compare.Side) int {
+	return cmp.Or(
+		a.Session.StartedAt.Compare(b.Session.StartedAt),
+		cmp.Compare(a.Session.SessionID, b.Session.SessionID),
+	)
+}
+
+// collector sorts the cells of sessions into series. Sessions must be added oldest first.
+type collector struct {
+	series      []*Series // in order of first appearance
+	seriesByKey map[seriesKey]*Series
+	latestCell  map[string]*cells.Cell // by cellKey
+	hosts       map[string]bool
+	disturbed   int // cells that were omitted
+}
+
+type seriesKey struct {
+	cell   string // see cellKey
+	metric runrecord.Metric
+}
+
+func newCollector() *collector {
+	return &collector{
+		seriesByKey: map[seriesKey]*Series{},
+		latestCell:  map[string]*cells.Cell{},
+		hosts:       map[string]bool{},
+	}
+}
+
+func (col *collector) addSession(session compare.Side) {
+	for i := range session.Cells {
+		c := &session.Cells[i]
+		if len(c.Perturbed) > 0 {
+			col.disturbed++
+			continue
+		}
+		col.hosts[c.Host] = true
+		col.addCell(session, c)
+	}
+}
+
+// addCell adds a point to the series of each of the cell's metrics.
+func (col *collector) addCell(session compare.Side, c *cells.Cell) {
+	key := cellKey(c)
+	previous := col.latestCell[key]
+	newSettings := previous != nil && !sameSettings(previous.Config, c.Config)
+	col.latestCell[key] = c
+
+	for _, metric := range c.Case.ComparedMetrics() {
+		series := col.seriesFor(seriesKey{cell: key, metric: metric})
+		if name := session.Names[c.Key]; name != "" {
+			series.Cell = name
+		} else if series.Cell == "" {
+			series.Cell = c.Key
+		}
+		series.Points = append(series.Points, Point{
+			Session:     session.Session,
+			Cell:        c,
+			Figure:      c.Figure(metric),
+			NewSettings: newSettings,
+		})
+	}
+}
+
+// seriesFor returns the series with the given key, which it creates if necessary.
+func (col *collector) seriesFor(key seriesKey) *Series {
+	series := col.seriesByKey[key]
+	if series == nil {
+		series = &Series{Metric: key.metric}
+		col.seriesByKey[key] = series
+		col.series = append(col.series, series)
+	}
+	return series
 }
 
 // cellKey returns a key that is equal for cells of different sessions that belong to the same series.
@@ -117,8 +174,8 @@ func cellKey(c *cells.Cell) string {
 	return fmt.Sprintf("%q %q %q %q", c.CaseID(), c.Host, c.Lossless, c.Env) // fmt sorts the keys of a map
 }
 
-// sameSettings reports whether a and b agree on all settings that both contain. A setting that was added in a newer version
-// therefore does not count as a change.
+// sameSettings reports whether a and b agree on all settings that both contain. A setting that was
+// added in a newer version therefore does not count as a change.
 func sameSettings(a, b map[string]string) bool {
 	for k, v := range a {
 		if w, ok := b[k]; ok && v != w {
@@ -128,30 +185,46 @@ func sameSettings(a, b map[string]string) bool {
 	return true
 }
 
-// findChanges sets s.Changes. It works on the logarithms of the medians, so that halving and doubling are equal steps.
+// findChanges sets s.Changes. It works on the logarithms of the medians, so that halving and doubling
+// are equal steps.
 func (s *Series) findChanges(level float64) {
 	logs := make([]float64, len(s.Points))
 	for i := range s.Points {
 		logs[i] = math.Log(s.Points[i].Figure.Median) // stat.Changes leaves out NaN and infinities
 	}
 	changePoints := stat.Changes(logs, level)
-	start := 0 // the points [start, end) surround the current change, up to its neighbours
 	for i, c := range changePoints {
-		end := len(s.Points)
+		// Compare the points on each side of the change, up to the neighbouring changes.
+		start, end := 0, len(s.Points)
+		if i > 0 {
+			start = changePoints[i-1].At
+		}
 		if i+1 < len(changePoints) {
 			end = changePoints[i+1].At
 		}
-		before, after := medianOf(s.Points[start:c.At]), medianOf(s.Points[c.At:end])
-		decreased := after < before
+		before := medianOf(s.Points[start:c.At])
+		after := medianOf(s.Points[c.At:end])
 		s.Changes = append(s.Changes, Change{
-			At: c.At, P: c.P, Before: before, After: after, Ratio: after / before,
-			Worse: decreased == s.Metric.HigherIsBetter(),
+			At:     c.At,
+			P:      c.P,
+			Before: before,
+			After:  after,
+			Ratio:  after / before,
+			Worse:  isWorse(s.Metric, before, after),
 		})
-		start = c.At
 	}
 }
 
-// medianOf returns the median of the points' medians. Like findChanges, it ignores medians without a finite logarithm.
+func isWorse(metric runrecord.Metric, before, after float64) bool {
+	decreased := after < before
+	if metric.HigherIsBetter() {
+		return decreased
+	}
+	return !decreased
+}
+
+// medianOf returns the median of the points' medians. Like findChanges, it ignores medians without a
+// finite logarithm.
 func medianOf(points []Point) float64 {
 	var medians []float64
 	for i := range points {
@@ -161,6 +234,3 @@ func medianOf(points []Point) float64 {
 	}
 	return stat.Median(medians)
 }
-
-// Label returns the human-readable name of the series' metric.
-func (s *Series) Label() string { return s.Points[0].Case.Label(s.Metric) }

@@ -58,9 +58,9 @@ func TestFind(t *testing.T) {
 			t.Errorf("Find(%q) = %+v, %v; want %s@%s", tt.word, got, err, tt.session, tt.state)
 		}
 	}
-	var several *load.SeveralError
+	var several *load.AmbiguousCommitError
 	if _, err := load.Find(root, b, func(string, ...any) {}); !errors.As(err, &several) {
-		t.Errorf("Find of a commit measured twice: %v, want a *SeveralError", err)
+		t.Errorf("Find of a commit measured twice: %v, want a *AmbiguousCommitError", err)
 	}
 }
 

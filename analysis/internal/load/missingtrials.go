@@ -9,64 +9,83 @@ import (
 	"felix/internal/runrecord"
 )
 
-// PlanCheck detects incomplete sessions by finding trials (benchmark runs) that were planned but not recorded. Only a
-// session that measures a grid (a list of benchmark cases) has a plan. Call Add for every record, then Report.
+// PlanCheck detects incomplete benchmark sessions. Call Add for every record, then Report.
+//
+// A session's plan is a grid of benchmark cases and a number of trials, that is, runs of each case.
+// A grid of 4 cases with 5 trials is complete when all 20 trials are recorded.
 type PlanCheck struct {
-	recorded map[plannedCase]map[int]bool // set of recorded trial numbers per case
+	recorded map[plannedCase]trialSet
 }
 
 // plannedCase identifies one case of one session.
 type plannedCase struct{ sessionID, key string }
 
-// NewPlanCheck returns a PlanCheck that has seen no records.
-func NewPlanCheck() *PlanCheck { return &PlanCheck{recorded: map[plannedCase]map[int]bool{}} }
+// trialSet is a set of trial numbers.
+type trialSet map[int]bool
 
-// Add notes that a trial was recorded. An interrupted trial does not count, because the matrix command runs it again.
+// NewPlanCheck returns a PlanCheck that has seen no records.
+func NewPlanCheck() *PlanCheck {
+	return &PlanCheck{recorded: map[plannedCase]trialSet{}}
+}
+
+// Add notes that a trial was recorded. An interrupted trial does not count, because the matrix
+// command runs it again.
 func (p *PlanCheck) Add(r *Record) {
 	inGrid := r.Cell != ""
 	if !inGrid || r.Interrupted {
 		return
 	}
-	c := plannedCase{r.Session.SessionID, r.Case.Key}
+	c := plannedCase{sessionID: r.Session.SessionID, key: r.Case.Key}
 	if p.recorded[c] == nil {
-		p.recorded[c] = map[int]bool{}
+		p.recorded[c] = trialSet{}
 	}
 	if r.Trial != nil {
 		p.recorded[c][*r.Trial] = true
 	}
 }
 
-// Report prints, for each incomplete session, how many of its planned trials were recorded and which cases have no record at
-// all.
+// Report prints, for each incomplete session, how many of its planned trials were recorded and
+// which cases have no record at all. It ignores sessions without a plan.
 func (p *PlanCheck) Report(sessions []*runrecord.Session, say Say) {
 	for _, s := range sessions {
-		if s.Grid == nil || s.Trials == nil {
-			continue // no plan
-		}
-		trialsPerCase := *s.Trials
-		var missing []string
-		recorded := 0
-		for _, c := range s.Grid.Cells {
-			trials, ok := p.recorded[plannedCase{s.SessionID, c.Key}]
-			if !ok {
-				missing = append(missing, c.Name)
-			}
-			recorded += min(len(trials), trialsPerCase) // extra trials of one case must not hide gaps in another
-		}
-		if planned := len(s.Grid.Cells) * trialsPerCase; recorded < planned {
-			say("%s: %d of %d planned trials recorded", filepath.Base(s.Dir), recorded, planned)
-		}
-		if len(missing) > 0 {
-			say("%s: no record of %s", filepath.Base(s.Dir), firstCases(missing))
+		hasPlan := s.Grid != nil && s.Trials != nil
+		if hasPlan {
+			p.reportSession(s, say)
 		}
 	}
 }
 
-// firstCases joins the first few names, and summarises the rest as "and N more cells".
-func firstCases(names []string) string {
+func (p *PlanCheck) reportSession(s *runrecord.Session, say Say) {
+	trialsPerCase := *s.Trials
+	plannedTrials := len(s.Grid.Cells) * trialsPerCase
+
+	recordedTrials := 0
+	var missingCases []string
+	for _, cell := range s.Grid.Cells {
+		trials, ok := p.recorded[plannedCase{sessionID: s.SessionID, key: cell.Key}]
+		if !ok {
+			missingCases = append(missingCases, cell.Name)
+		}
+		// Extra trials of one case must not hide gaps in another.
+		recordedTrials += min(len(trials), trialsPerCase)
+	}
+
+	sessionName := filepath.Base(s.Dir)
+	if recordedTrials < plannedTrials {
+		say("%s: %d of %d planned trials recorded", sessionName, recordedTrials, plannedTrials)
+	}
+	if len(missingCases) > 0 {
+		say("%s: no record of %s", sessionName, listCases(missingCases))
+	}
+}
+
+// listCases joins the first few names, and summarises the rest as "and N more cells".
+func listCases(names []string) string {
 	const maxListed = 5
 	if len(names) <= maxListed {
 		return strings.Join(names, "; ")
 	}
-	return fmt.Sprintf("%s; and %s", strings.Join(names[:maxListed], "; "), phrase.Count(len(names)-maxListed, "more cell"))
+	listed := strings.Join(names[:maxListed], "; ")
+	rest := phrase.Count(len(names)-maxListed, "more cell")
+	return fmt.Sprintf("%s; and %s", listed, rest)
 }

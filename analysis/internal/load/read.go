@@ -10,66 +10,94 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Record is the result of one benchmark run, together with the place it was read from. For speed, it lacks the large fields
-// that runrecord.ReadSummaries skips; use FullRecords to get them.
+// Record is the result of one benchmark run, together with the place it was read from. For speed,
+// it lacks the largest fields; use FullRecords to get them.
 type Record struct {
 	*runrecord.Record
 	Session *runrecord.Session
 	Line    int    // 1-based line number in the session's records file
-	Cell    string // name of the record's case in the session's grid (list of planned cases); "" if not listed
+	Cell    string // the name that the session's plan gives to the record's case; "" if unplanned
 }
 
 // Tally counts what Read has read and skipped.
 type Tally = runrecord.SessionTally
 
-// Read calls visit for every record of the sessions, in file order. It skips unreadable lines and files, and reports them
-// through say. It also reports sessions that have no records. If visit returns an error, Read stops and returns that error.
+// Read calls visit for every record of the sessions, in file order. It skips unreadable lines and
+// files, and reports them through say. It also reports sessions that have no records.
+//
+// Read fails only if visit does: it then stops and returns that error.
 func Read(sessions []*runrecord.Session, visit func(*Record) error, say Say) (Tally, error) {
 	var total Tally
-	reader := runrecord.NewSessionReader(say)
+	reader := runrecord.NewSessionReader(say) // shared, to detect duplicates across sessions
 	for _, s := range sessions {
-		cellNames := map[string]string{} // case key -> name
-		if s.Grid != nil {
-			for _, c := range s.Grid.Cells {
-				cellNames[c.Key] = c.Name
-			}
-		}
-		var visitErr error // ends Read, whereas other errors end only the current file
-		tally, err := reader.Summaries(s, s.RecordsPath(), func(line int, r *runrecord.Record) error {
-			if err := restoreHistogram(s, r); err != nil {
-				say("run %s: %v: distributions leave this trial out", r.RunID, err)
-			}
-			visitErr = visit(&Record{Record: r, Session: s, Line: line, Cell: cellNames[r.Case.Key]})
-			return visitErr
-		})
+		tally, err := readSession(reader, s, visit, say)
 		total.Records += tally.Records
 		total.Bad += tally.Bad
 		total.OtherSessions += tally.OtherSessions
 		total.Duplicates += tally.Duplicates
-		isEmpty := err == nil && tally == Tally{}
-		switch {
-		case visitErr != nil:
-			return total, visitErr
-		case errors.Is(err, fs.ErrNotExist), isEmpty:
-			say("%s: no records yet", s.RecordsPath())
-		case err != nil:
-			say("%v: reading stopped there", err)
+		if err != nil {
+			return total, err
 		}
 	}
 	return total, nil
 }
 
-// restoreHistogram reloads the end-to-end latency histogram of a record that was too large to hold it inline. Such
-// histograms are kept in a separate file. Ignoring them would bias the results, because the largest histograms contain the
-// slowest messages. If the file is missing, as in a session that was copied without it, the record is left unchanged.
+// readSession is Read for one session.
+func readSession(
+	reader *runrecord.SessionReader, s *runrecord.Session, visit func(*Record) error, say Say,
+) (Tally, error) {
+	cellNames := cellNamesByKey(s)
+	var visitErr error // kept apart, because the reader returns it like an error of its own
+	tally, readErr := reader.Summaries(s, s.RecordsPath(), func(line int, r *runrecord.Record) error {
+		if err := restoreHistogram(s, r); err != nil {
+			say("run %s: %v: distributions leave this trial out", r.RunID, err)
+		}
+		visitErr = visit(&Record{
+			Record:  r,
+			Session: s,
+			Line:    line,
+			Cell:    cellNames[r.Case.Key],
+		})
+		return visitErr
+	})
+	if visitErr != nil {
+		return tally, visitErr
+	}
+
+	fileMissing := errors.Is(readErr, fs.ErrNotExist)
+	fileEmpty := readErr == nil && tally == Tally{}
+	if fileMissing || fileEmpty {
+		say("%s: no records yet", s.RecordsPath())
+	} else if readErr != nil {
+		say("%v: reading stopped there", readErr)
+	}
+	return tally, nil
+}
+
+// cellNamesByKey maps the key of each case that the session planned to its name.
+func cellNamesByKey(s *runrecord.Session) map[string]string {
+	if s.Grid == nil {
+		return nil
+	}
+	names := map[string]string{}
+	for _, cell := range s.Grid.Cells {
+		names[cell.Key] = cell.Name
+	}
+	return names
+}
+
+// restoreHistogram reloads an end-to-end latency histogram that was too large for its record and
+// is kept in a separate file. Ignoring such histograms would bias the results, because the largest
+// ones contain the slowest messages.
 func restoreHistogram(s *runrecord.Session, r *runrecord.Record) error {
-	d := r.Latency.EndToEnd
-	if d == nil || d.N == 0 || d.HDR != nil {
+	latency := r.Latency.EndToEnd
+	hasSamples := latency != nil && latency.N != 0
+	if !hasSamples || latency.HDR != nil {
 		return nil
 	}
 	data, err := os.ReadFile(filepath.Join(s.RunDir(r.RunID), runrecord.HistogramsFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+		return nil // the session may have been copied without the file
 	}
 	if err != nil {
 		return err
@@ -79,7 +107,7 @@ func restoreHistogram(s *runrecord.Session, r *runrecord.Record) error {
 		return err
 	}
 	if saved.EndToEnd != nil {
-		d.HDR = saved.EndToEnd.HDR
+		latency.HDR = saved.EndToEnd.HDR
 	}
 	return nil
 }

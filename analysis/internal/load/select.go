@@ -22,21 +22,14 @@ const All = "all"
 // Say prints a message for the user. The format must not end with a newline.
 type Say func(format string, args ...any)
 
-// Select returns the sessions below root that name refers to, and reports the sessions that it leaves out. The name can be
-// "all" for every session, oldest first; "latest" for the newest session that ran a grid (a list of benchmark cases); or
-// anything else that runrecord.FindSession accepts.
+// Select returns the sessions below root that name refers to, and reports the sessions that it
+// leaves out. The name can be:
+//   - "all", for every session, oldest first;
+//   - "latest", for the newest session that ran a grid of benchmark cases;
+//   - anything else that runrecord.FindSession accepts.
 func Select(root, name string, say Say) ([]*runrecord.Session, error) {
 	if name == All {
-		sessions, broken, err := runrecord.Sessions(root)
-		if err != nil {
-			return nil, err
-		}
-		sayBroken(say, broken)
-		if len(sessions) == 0 {
-			return nil, fmt.Errorf("%w in %s", runrecord.ErrNoSession, root)
-		}
-		slices.Reverse(sessions) // Sessions returns the newest first
-		return sessions, nil
+		return selectAll(root, say)
 	}
 	chosen, broken, err := runrecord.FindSession(root, name)
 	if err != nil {
@@ -44,9 +37,24 @@ func Select(root, name string, say Say) ([]*runrecord.Session, error) {
 	}
 	sayBroken(say, broken)
 	if others := otherSessions(root, chosen); len(others) > 0 {
-		say("left out %s of %s: %s", phrase.Count(len(others), "other session"), root, firstNames(others))
+		count := phrase.Count(len(others), "other session")
+		say("left out %s of %s: %s", count, root, listSessions(others))
 	}
 	return []*runrecord.Session{chosen}, nil
+}
+
+// selectAll returns every readable session below root, oldest first.
+func selectAll(root string, say Say) ([]*runrecord.Session, error) {
+	sessions, broken, err := runrecord.Sessions(root)
+	if err != nil {
+		return nil, err
+	}
+	sayBroken(say, broken)
+	if len(sessions) == 0 {
+		return nil, fmt.Errorf("%w in %s", runrecord.ErrNoSession, root)
+	}
+	slices.Reverse(sessions) // Sessions returns the newest first
+	return sessions, nil
 }
 
 func sayBroken(say Say, broken []*runrecord.SessionError) {
@@ -55,16 +63,17 @@ func sayBroken(say Say, broken []*runrecord.SessionError) {
 	}
 }
 
-// otherSessions returns the sessions below root other than chosen, newest first. It returns nil if chosen is not below root,
-// because the user then did not choose among these sessions. It also returns nil if root cannot be listed.
+// otherSessions returns the sessions below root other than chosen, newest first.
 func otherSessions(root string, chosen *runrecord.Session) []*runrecord.Session {
 	sessions, _, err := runrecord.Sessions(root)
 	if err != nil {
-		return nil
+		return nil // the list is only for a notice, which is no reason to fail
 	}
-	i := slices.IndexFunc(sessions, func(s *runrecord.Session) bool { return sameFile(s.Dir, chosen.Dir) })
+	i := slices.IndexFunc(sessions, func(s *runrecord.Session) bool {
+		return sameFile(s.Dir, chosen.Dir)
+	})
 	if i < 0 {
-		return nil
+		return nil // chosen is not below root, so the user did not choose among these sessions
 	}
 	return slices.Delete(sessions, i, i+1)
 }
@@ -76,8 +85,8 @@ func sameFile(a, b string) bool {
 	return aErr == nil && bErr == nil && os.SameFile(aInfo, bInfo)
 }
 
-// firstNames joins the directory names of the first few sessions, and summarises the rest as "N more".
-func firstNames(sessions []*runrecord.Session) string {
+// listSessions joins the directory names of the first few sessions, and summarises the rest as "N more".
+func listSessions(sessions []*runrecord.Session) string {
 	const maxListed = 3
 	var names []string
 	for i, s := range sessions {
@@ -92,19 +101,23 @@ func firstNames(sessions []*runrecord.Session) string {
 
 // Describe returns a one-line summary of a session: what it measured and when it started.
 func Describe(s *runrecord.Session) string {
-	var b strings.Builder
-	b.WriteString(filepath.Base(s.Dir))
-	if s.Grid != nil {
-		fmt.Fprintf(&b, ": grid %s, %s", s.Grid.Name, phrase.Count(len(s.Grid.Cells), "cell"))
-		if s.Trials != nil {
-			fmt.Fprintf(&b, " x %s", phrase.Count(*s.Trials, "trial"))
-		}
-	} else {
-		fmt.Fprintf(&b, ": kind %s", s.Kind)
-	}
-	fmt.Fprintf(&b, ", started %s", s.StartedAt.UTC().Format("2006-01-02 15:04 UTC"))
+	started := s.StartedAt.UTC().Format("2006-01-02 15:04 UTC")
+	summary := fmt.Sprintf("%s: %s, started %s", filepath.Base(s.Dir), describePlan(s), started)
 	if s.EndedAt == nil && s.Kind != runrecord.SessionKindSingle {
-		b.WriteString(", not ended")
+		summary += ", not ended"
 	}
-	return b.String()
+	return summary
+}
+
+// describePlan returns a text such as "grid smoke, 4 cells x 5 trials". For a session without a
+// grid it returns the session's kind.
+func describePlan(s *runrecord.Session) string {
+	if s.Grid == nil {
+		return fmt.Sprintf("kind %s", s.Kind)
+	}
+	plan := fmt.Sprintf("grid %s, %s", s.Grid.Name, phrase.Count(len(s.Grid.Cells), "cell"))
+	if s.Trials != nil {
+		plan += " x " + phrase.Count(*s.Trials, "trial")
+	}
+	return plan
 }

@@ -98,7 +98,7 @@ func TestNobodyStandsBetween(t *testing.T) {
 			t.Error(err)
 			return
 		}
-		victim := tls.Server(raw, rank0.tls)
+		victim := tls.Server(raw, rank0.tlsConfig)
 		defer victim.Close()
 		to, err := tls.Dial("tcp", rank0.Addr(), &tls.Config{InsecureSkipVerify: true})
 		if err != nil {
@@ -133,13 +133,13 @@ func TestDialWaits(t *testing.T) {
 	}
 	addr := l.Addr()
 	l.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*dialEvery)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*redialDelay)
 	defer cancel()
 	if _, err := Dial(ctx, addr, secret, Hello{}); err == nil || !strings.Contains(err.Error(), addr) {
 		t.Errorf("%v, want an error that names %s", err, addr)
 	}
 	late := make(chan *Listener)
-	time.AfterFunc(2*dialEvery, func() {
+	time.AfterFunc(2*redialDelay, func() {
 		l, err := Listen(addr, secret, anyone)
 		if err != nil {
 			t.Errorf("listen again: %v", err)

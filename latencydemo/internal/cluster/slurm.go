@@ -6,54 +6,88 @@ import (
 	"strings"
 )
 
-// Slurm describes this process's place among the processes that the Slurm job scheduler started with one srun command.
+// Slurm describes this process's place among the processes that the Slurm job scheduler started
+// with one srun command.
 type Slurm struct {
-	Rank  int    // index of this process, from 0
-	Size  int    // total number of processes
-	First string // the host of rank 0
-	Host  string // the host of this process
+	Rank      int    // index of this process, from 0
+	Size      int    // total number of processes
+	Rank0Host string // the host of rank 0
+	Host      string // the host of this process
 }
 
-// FromSlurm reads the environment variables that srun sets. ok is false if this process was not started by srun, or if srun
-// started only a single process.
+// The environment variables that srun sets.
+const (
+	envRank     = "SLURM_PROCID"
+	envSize     = "SLURM_NTASKS"
+	envHostList = "SLURM_STEP_NODELIST"
+	envHost     = "SLURMD_NODENAME"
+)
+
+// FromSlurm reads the environment variables that srun sets. ok is false if this process was not
+// started by srun, or if srun started only a single process.
 func FromSlurm(getenv func(string) string) (s Slurm, ok bool, err error) {
-	startedBySrun := getenv("SLURM_PROCID") != "" && getenv("SLURM_NTASKS") != ""
-	if !startedBySrun || getenv("SLURM_NTASKS") == "1" {
-		return s, false, nil
+	startedBySrun := getenv(envRank) != "" && getenv(envSize) != ""
+	if !startedBySrun || getenv(envSize) == "1" {
+		return Slurm{}, false, nil
 	}
-	for name, field := range map[string]*int{"SLURM_PROCID": &s.Rank, "SLURM_NTASKS": &s.Size} {
-		if *field, err = strconv.Atoi(getenv(name)); err != nil {
-			return s, false, fmt.Errorf("%s=%q: want a number", name, getenv(name))
-		}
+	rank, err := intFromEnv(getenv, envRank)
+	if err != nil {
+		return Slurm{}, false, err
 	}
-	s.First, s.Host = firstHost(getenv("SLURM_STEP_NODELIST")), getenv("SLURMD_NODENAME")
-	if s.First == "" {
-		return s, false, fmt.Errorf("SLURM_STEP_NODELIST=%q: want a list of hosts", getenv("SLURM_STEP_NODELIST"))
+	size, err := intFromEnv(getenv, envSize)
+	if err != nil {
+		return Slurm{}, false, err
 	}
-	return s, true, nil
+	hostList := getenv(envHostList)
+	first := firstHost(hostList)
+	if first == "" {
+		return Slurm{}, false, fmt.Errorf("%s=%q: want a list of hosts", envHostList, hostList)
+	}
+	return Slurm{Rank: rank, Size: size, Rank0Host: first, Host: getenv(envHost)}, true, nil
 }
 
-// firstHost returns the first host of a Slurm host list, or "" if the list is malformed. For example, the first host of
-// "n[01-03,7]-ib,login" is "n01-ib".
-func firstHost(list string) string {
-	var host strings.Builder
-	for i := 0; i < len(list) && list[i] != ','; i++ {
-		if list[i] != '[' {
-			host.WriteByte(list[i])
-			continue
-		}
-		// Replace a bracketed set such as [01-03,7] with its first number.
-		end := strings.IndexByte(list[i:], ']')
-		if end < 0 {
-			return ""
-		}
-		set := list[i+1 : i+end]
-		number := set[:strings.IndexAny(set+",", ",-")] // the appended comma guarantees a match
-		if number == "" || strings.Trim(number, "0123456789") != "" {
-			return ""
-		}
-		host.WriteString(number)
-		i += end
+func intFromEnv(getenv func(string) string, name string) (int, error) {
+	text := getenv(name)
+	n, err := strconv.Atoi(text)
+	if err != nil {
+		return 0, fmt.Errorf("%s=%q: want a number", name, text)
 	}
-	return host.String()
+	return n, nil
+}
+
+// firstHost returns the first host of a Slurm host list, or "" if the list is malformed. Commas
+// separate the entries of the list, and brackets within an entry enclose a set of numbers:
+//
+//	a,b                  ->  a
+//	n[01-03,7]-ib,login  ->  n01-ib
+//	rack[2-3]-n[08-11]   ->  rack2-n08
+func firstHost(list string) string {
+	host := ""
+	rest := list
+	for {
+		literal, afterBracket, hasSet := strings.Cut(rest, "[")
+		name, _, entryEnds := strings.Cut(literal, ",")
+		host += name
+		if entryEnds || !hasSet {
+			return host
+		}
+		set, afterSet, closed := strings.Cut(afterBracket, "]")
+		number := firstNumber(set)
+		if !closed || number == "" {
+			return ""
+		}
+		host += number
+		rest = afterSet
+	}
+}
+
+// firstNumber returns the first number of a set such as "01-03,7", with its leading zeros. It
+// returns "" if the set does not begin with a number.
+func firstNumber(set string) string {
+	firstRange, _, _ := strings.Cut(set, ",")
+	number, _, _ := strings.Cut(firstRange, "-")
+	if onlyDigits := strings.Trim(number, "0123456789") == ""; !onlyDigits {
+		return ""
+	}
+	return number
 }

@@ -13,7 +13,7 @@ func TestFromSlurm(t *testing.T) {
 		ok               bool
 		err              string
 	}{
-		{"as srun sets them", "", "", Slurm{Rank: 2, Size: 3, First: "n1", Host: "n2"}, true, ""},
+		{"as srun sets them", "", "", Slurm{Rank: 2, Size: 3, Rank0Host: "n1", Host: "n2"}, true, ""},
 		{"srun has not started this process", "SLURM_PROCID", "", Slurm{}, false, ""},
 		{"a batch script, or a single task", "SLURM_NTASKS", "1", Slurm{}, false, ""},
 		{"no number", "SLURM_PROCID", "x", Slurm{}, false, `SLURM_PROCID="x"`},

@@ -2,29 +2,31 @@ package measure
 
 import "time"
 
-// Clock provides timestamps that can be compared between processes, so that one process can stamp a message and another can
-// compute its latency. Timestamps are nanoseconds on the machine's monotonic clock.
+// Clock provides timestamps that can be compared between processes, so that one process can stamp a
+// message and another can compute its latency. Timestamps are nanoseconds on the machine's
+// monotonic clock.
 //
-// A Clock reads the machine's clock once, in NewClock, and from then on adds the elapsed time that the Go runtime reports.
-// A timestamp therefore costs 0.03 us instead of the 1.4 us of a system call.
+// A Clock reads the machine's clock once, in NewClock, and from then on adds the elapsed time that
+// the Go runtime reports. A timestamp therefore costs 0.03 us instead of the 1.4 us of a system
+// call.
 //
-// The error between two processes is at most the sum of their ClockCheck.BaseErrorNs. Clocks on different machines are
-// comparable only after a call to Correct.
+// The error between two processes is at most the sum of their ClockCheck.BaseErrorNs. Clocks on
+// different machines are comparable only after a call to Correct.
 type Clock struct {
-	start       time.Time
-	startNs     int64 // start on the machine's clock, minus correctedNs
-	startError  int64 // maximum error of startNs
-	correctedNs int64 // total offset subtracted by Correct
+	start        time.Time
+	startNs      int64 // start on the machine's clock, minus correctedNs
+	startErrorNs int64 // maximum error of startNs
+	correctedNs  int64 // total offset subtracted by Correct
 }
 
 // NewClock returns a Clock that starts now.
 func NewClock() *Clock {
-	start, ns, maxErrorNs := readMachineClock()
-	return &Clock{start: start, startNs: ns, startError: maxErrorNs}
+	reading := readMachineClock()
+	return &Clock{start: reading.at, startNs: reading.ns, startErrorNs: reading.maxErrorNs}
 }
 
-// Correct aligns c with the clock of another machine. aheadNs is how far c is ahead of the other clock. Correct must be
-// called before the first call to Now.
+// Correct aligns c with the clock of another machine. aheadNs is how far c is ahead of the other
+// clock. Correct must be called before the first call to Now.
 func (c *Clock) Correct(aheadNs int64) {
 	c.startNs -= aheadNs
 	c.correctedNs += aheadNs
@@ -54,29 +56,41 @@ type ClockCheck struct {
 
 // Check reads the machine's clock again and compares it with c.
 func (c *Clock) Check() ClockCheck {
-	at, ns, maxErrorNs := readMachineClock()
+	reading := readMachineClock()
+	actualNs := reading.ns - c.correctedNs // an offset applied by Correct is not drift
 	return ClockCheck{
-		BaseErrorNs:  c.startError,
-		DriftNs:      ns - c.correctedNs - c.At(at),
-		CheckErrorNs: maxErrorNs,
+		BaseErrorNs:  c.startErrorNs,
+		DriftNs:      actualNs - c.At(reading.at),
+		CheckErrorNs: reading.maxErrorNs,
 		Source:       clockSource,
 	}
 }
 
-// readMachineClock returns one instant both as a Go time and as nanoseconds on the machine's clock, along with the maximum
-// error between the two.
-//
-// It brackets the reading with two calls to time.Now and takes their midpoint, so the error is at most half the time
-// between the calls. The goroutine can be interrupted between the calls, so the fastest of several attempts is used.
-func readMachineClock() (at time.Time, ns, maxErrorNs int64) {
+// clockReading is one instant, both as a Go time and as nanoseconds on the machine's clock.
+type clockReading struct {
+	at         time.Time
+	ns         int64
+	maxErrorNs int64 // how far apart at and ns can really be
+}
+
+// readMachineClock returns the most accurate of several readings, because the goroutine can be
+// interrupted during any one of them.
+func readMachineClock() clockReading {
 	const attempts = 5
-	for i := range attempts {
-		before := time.Now()
-		reading := monotonicNs()
-		elapsed := time.Since(before)
-		if half := int64(elapsed / 2); i == 0 || half < maxErrorNs {
-			at, ns, maxErrorNs = before.Add(elapsed/2), reading, half
+	best := readMachineClockOnce()
+	for range attempts - 1 {
+		if reading := readMachineClockOnce(); reading.maxErrorNs < best.maxErrorNs {
+			best = reading
 		}
 	}
-	return at, ns, maxErrorNs
+	return best
+}
+
+// readMachineClockOnce reads the machine's clock between two readings of Go's clock and takes their
+// midpoint, so the error is at most half the time between the two.
+func readMachineClockOnce() clockReading {
+	before := time.Now()
+	ns := monotonicNs()
+	half := time.Since(before) / 2
+	return clockReading{at: before.Add(half), ns: ns, maxErrorNs: int64(half)}
 }

@@ -92,7 +92,7 @@ func TestHistogramSurvivesProcessBoundary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	back, err := measure.Decode(text)
+	back, err := measure.DecodeHistogram(text)
 	if err != nil || back.N() != h.N() {
 		t.Errorf("Decode(Encode) has n = %d, %v, want %d", back.N(), err, h.N())
 	}
@@ -126,7 +126,7 @@ func TestDecodeRefusesOtherGeometry(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := measure.Decode(string(b)); err == nil || !strings.Contains(err.Error(), "another range") {
+		if _, err := measure.DecodeHistogram(string(b)); err == nil || !strings.Contains(err.Error(), "another range") {
 			t.Errorf("Decode of %d..%d, %d digits: %v", h.LowestTrackableValue(), h.HighestTrackableValue(), h.SignificantFigures(), err)
 		}
 	}
@@ -148,7 +148,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add("")
 	f.Add(text[:20])
 	f.Fuzz(func(t *testing.T, text string) {
-		h, err := measure.Decode(text)
+		h, err := measure.DecodeHistogram(text)
 		if err != nil {
 			return
 		}
@@ -156,7 +156,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		back, err := measure.Decode(again)
+		back, err := measure.DecodeHistogram(again)
 		if err != nil {
 			t.Fatal(err)
 		}

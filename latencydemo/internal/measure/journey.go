@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// Journey records when one message passed each Point on its way to one subscription, which shows where its latency was
-// spent. Journeys exist only for the sample of messages that are traced. Times are nanoseconds on the machine's monotonic
-// clock.
+// Journey records when one message passed each Point on its way to one subscription, which shows
+// where its latency was spent. Journeys exist only for the sample of messages that are traced.
+// Times are nanoseconds on the machine's monotonic clock.
 type Journey struct {
 	Publisher, Stream uint16
 	Seq               uint64
@@ -15,17 +15,18 @@ type Journey struct {
 	Due               int64  // scheduled send time, read from the message's Stamp
 
 	at    [numPoints]int64 // times, indexed by Point
-	known uint16           // bit p is set if at[p] is valid
+	known [numPoints]bool  // whether at[p] is valid
 }
 
 // At returns the time at which the message passed p, and reports whether the time is known.
-func (j *Journey) At(p Point) (int64, bool) { return j.at[p], j.known&(1<<p) != 0 }
+func (j *Journey) At(p Point) (int64, bool) { return j.at[p], j.known[p] }
 
 // EndToEnd returns the nanoseconds from the scheduled send time until the application received the message.
 func (j *Journey) EndToEnd() int64 { return j.at[PointReceived] - j.Due }
 
-// Takes returns the duration of stage s. ok is false if the start or the end of the stage is unknown. The clocks of two
-// processes differ slightly, so a negative duration is possible and is returned as 0.
+// Takes returns the duration of stage s. ok is false if the start or the end of the stage is unknown.
+// The clocks of two processes differ slightly, so a negative duration is possible and is returned
+// as 0.
 func (j *Journey) Takes(s Stage) (ns int64, ok bool) {
 	from, fromKnown := j.At(s.From)
 	to, toKnown := j.At(s.To)
@@ -38,31 +39,21 @@ func (j *Journey) sameMessage(other *Journey) bool {
 
 // set records the time at which the message passed p, unless a time is already recorded.
 func (j *Journey) set(p Point, at int64) {
-	if _, known := j.At(p); !known {
+	if !j.known[p] {
 		j.at[p] = at
-		j.known |= 1 << p
+		j.known[p] = true
 	}
 }
 
-// limitWrite caps the end time of a write at the time when the peer read the message. The writer records the end only once
-// it is scheduled again, which can be well after the write completed. The cap is the first of readPoints with a known time.
-func (j *Journey) limitWrite(written Point, readPoints ...Point) {
-	for _, p := range readPoints {
-		if at, known := j.At(p); known {
-			j.at[written] = min(j.at[written], at) // does not mark an unknown time as known
-			return
-		}
-	}
-}
-
-// JoinTraces combines the traces of all processes of a run into one Journey per delivery of a traced message. The journeys
-// are sorted by publisher, stream, sequence number and subscription. Nil traces are ignored.
+// JoinTraces combines the traces of all processes of a run into one Journey per delivery of a
+// traced message. The journeys are sorted by publisher, stream, sequence number and subscription.
+// Nil traces are ignored.
 //
-// The every argument is the initial sampling interval, TracerConfig.Every. A Tracer doubles the interval whenever its
-// buffer is full, and finalEvery is the largest interval that any Tracer reached. The lost result counts the events that
-// did not fit into a buffer even then.
+// The every argument is the initial sampling interval, TracerConfig.Every. A Tracer halves its
+// sample, which doubles the interval, whenever its buffer is full. finalEvery is the largest
+// interval that any Tracer reached, and lost counts the events that did not fit even then.
 func JoinTraces(every uint64, traces ...*TraceResult) (journeys []Journey, finalEvery, lost uint64) {
-	halvings := uint32(0) // maximum number of times that any Tracer halved its sample
+	var halvings uint32 // of the Tracer with the smallest sample
 	var events []traceEvent
 	for _, t := range traces {
 		if t == nil {
@@ -73,55 +64,106 @@ func JoinTraces(every uint64, traces ...*TraceResult) (journeys []Journey, final
 		events = append(events, t.events()...)
 	}
 
-	// Events up to PointFanout are shared by all deliveries of a message. Later events belong to a single delivery.
-	type delivery struct{ id, subscription uint64 }
-	messages := map[uint64]*Journey{} // by id
-	deliveries := map[delivery]*Journey{}
+	parts := journeyParts{
+		shared:      map[uint64]*Journey{},
+		perDelivery: map[deliveryKey]*Journey{},
+	}
 	for _, e := range events {
-		if !kept(e.id, halvings) || e.point > pointDue {
-			continue // another process stopped tracing the message, or the event is malformed
-		}
-		if e.point <= PointFanout {
-			if messages[e.id] == nil {
-				messages[e.id] = &Journey{}
-			}
-			messages[e.id].set(e.point, e.at)
-			continue
-		}
-		d := delivery{e.id, e.subscription}
-		if deliveries[d] == nil {
-			deliveries[d] = &Journey{}
-		}
-		if e.point == pointDue {
-			deliveries[d].Due = e.at
-		} else {
-			deliveries[d].set(e.point, e.at)
+		tracedByAll := kept(e.id, halvings)
+		wellFormed := e.point <= pointDue
+		if tracedByAll && wellFormed {
+			parts.add(e)
 		}
 	}
 
-	for d, j := range deliveries {
-		if _, received := j.At(PointReceived); !received {
+	journeys = parts.join(every)
+	slices.SortFunc(journeys, compareJourneys)
+	return journeys, every << halvings, lost
+}
+
+// journeyParts holds the two parts of each journey. A message travels once as far as PointFanout,
+// and from there once per subscription.
+type journeyParts struct {
+	shared      map[uint64]*Journey      // the points up to PointFanout, by the message's trace id
+	perDelivery map[deliveryKey]*Journey // the later points
+}
+
+type deliveryKey struct{ traceID, subscription uint64 }
+
+// add records an event in the part to which it belongs.
+func (parts journeyParts) add(e traceEvent) {
+	if e.point <= PointFanout {
+		if parts.shared[e.id] == nil {
+			parts.shared[e.id] = &Journey{}
+		}
+		parts.shared[e.id].set(e.point, e.at)
+		return
+	}
+	key := deliveryKey{traceID: e.id, subscription: e.subscription}
+	j := parts.perDelivery[key]
+	if j == nil {
+		j = &Journey{}
+		parts.perDelivery[key] = j
+	}
+	if e.point == pointDue {
+		j.Due = e.at
+	} else {
+		j.set(e.point, e.at)
+	}
+}
+
+// join returns the whole journey of each delivery that reached the application, in no particular
+// order. every is the initial sampling interval.
+func (parts journeyParts) join(every uint64) []Journey {
+	var journeys []Journey
+	for key, j := range parts.perDelivery {
+		if !j.known[PointReceived] {
 			continue // dropped on the way, or the run ended first
 		}
-		publisher, stream, index := splitID(d.id) // index refers to the initial sampling interval
-		j.Publisher, j.Stream, j.Seq, j.Subscription = publisher, stream, index*every, d.subscription
-		if m := messages[d.id]; m != nil { // copy the shared part of the path
-			for p := PointIntended; p <= PointFanout; p++ {
-				if at, known := m.At(p); known {
-					j.set(p, at)
-				}
-			}
+		publisher, stream, sampleIndex := splitID(key.traceID)
+		j.Publisher = publisher
+		j.Stream = stream
+		j.Seq = sampleIndex * every
+		j.Subscription = key.subscription
+		if shared := parts.shared[key.traceID]; shared != nil {
+			j.copySharedPoints(shared)
 		}
-		j.limitWrite(PointClientWritten, PointBrokerRead, PointArrived) // an external broker records no PointBrokerRead
-		j.limitWrite(PointBrokerWritten, PointArrived)
+		j.limitWriteEnds()
 		journeys = append(journeys, *j)
 	}
-	slices.SortFunc(journeys, func(a, b Journey) int {
-		return cmp.Or(
-			cmp.Compare(a.Publisher, b.Publisher),
-			cmp.Compare(a.Stream, b.Stream),
-			cmp.Compare(a.Seq, b.Seq),
-			cmp.Compare(a.Subscription, b.Subscription))
-	})
-	return journeys, every << halvings, lost
+	return journeys
+}
+
+func (j *Journey) copySharedPoints(shared *Journey) {
+	for p := PointIntended; p <= PointFanout; p++ {
+		if shared.known[p] {
+			j.set(p, shared.at[p])
+		}
+	}
+}
+
+// limitWriteEnds caps the end of each write at the time when the peer read the message. A writer
+// records the end only once it is scheduled again, which can be well after the write completed.
+func (j *Journey) limitWriteEnds() {
+	if j.known[PointBrokerRead] {
+		j.limit(PointClientWritten, PointBrokerRead)
+	} else { // an external broker records no PointBrokerRead
+		j.limit(PointClientWritten, PointArrived)
+	}
+	j.limit(PointBrokerWritten, PointArrived)
+}
+
+// limit moves the time of p back to the time of latest, if that is known and earlier.
+func (j *Journey) limit(p, latest Point) {
+	if j.known[latest] {
+		j.at[p] = min(j.at[p], j.at[latest])
+	}
+}
+
+func compareJourneys(a, b Journey) int {
+	return cmp.Or(
+		cmp.Compare(a.Publisher, b.Publisher),
+		cmp.Compare(a.Stream, b.Stream),
+		cmp.Compare(a.Seq, b.Seq),
+		cmp.Compare(a.Subscription, b.Subscription))
 }

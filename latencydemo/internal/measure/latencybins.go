@@ -2,60 +2,79 @@ package measure
 
 import "math/bits"
 
-// latencyBins is a sparse latency histogram that maps a bucket number to a sample count. The time series of a run needs one
-// histogram per 100 ms interval, and an HdrHistogram would take 270 KiB each.
+// latencyBins is a sparse latency histogram that maps a bin number to a sample count. The time
+// series of a run needs one histogram per 100 ms interval, and an HdrHistogram would take 270 KiB
+// each.
 //
-// Each power of two is divided into 32 buckets, so percentiles are accurate to 1.6 %.
+// Each doubling of the latency is divided into 32 bins of equal width. A bin stands for its
+// midpoint, so percentiles are accurate to 1/64, or 1.6 %.
+//
+//	latency in ns   bins        width of a bin
+//	  0 to  63        0 to  63  1 ns
+//	 64 to 127       64 to  95  2 ns
+//	128 to 255       96 to 127  4 ns, and so on
 type latencyBins map[int]uint64
 
 const (
-	latencyBits   = 42 // the buckets cover latencies up to 2^42 ns, or 73 minutes
-	binBits       = 5
-	binsPerDouble = 1 << binBits // buckets per power of two
-	binCount      = (latencyBits - binBits + 1) * binsPerDouble
+	latencyBits     = 42 // the bins cover latencies up to 2^42 ns, or 73 minutes
+	binBits         = 5
+	binsPerDoubling = 1 << binBits
+
+	// binCount allows one set of bins for each doubling from 2^binBits to 2^latencyBits, and one set
+	// for the latencies below.
+	binCount = (latencyBits - binBits + 1) * binsPerDoubling
 )
 
-// binOf returns the bucket of a latency. Latencies out of range go to the first or the last bucket.
+// binOf returns the bin of a latency. Latencies out of range go to the first or the last bin.
+//
+// Like a floating-point number, a bin keeps only the leading bits of the latency: ns is rounded
+// down to mantissa << shift, with a mantissa from 32 to 63. For example, 1000 ns is rounded down to
+// 62 << 4, so its bin is 4*32 + 62 = 190, which covers 992 to 1007 ns.
 func binOf(ns int64) int {
-	if ns < binsPerDouble { // one bucket per value
+	if ns < binsPerDoubling { // one bin per value
 		return int(max(ns, 0))
 	}
-	shift := bits.Len64(uint64(ns)) - (binBits + 1)
-	top := int(ns >> shift) // the 6 most significant bits of ns, a value from 32 to 63
-	return min(shift*binsPerDouble+top, binCount-1)
+	const mantissaBits = binBits + 1
+	shift := bits.Len64(uint64(ns)) - mantissaBits
+	mantissa := int(ns >> shift)
+	return min(shift*binsPerDoubling+mantissa, binCount-1)
 }
 
-// binValue returns the midpoint of a bucket, in nanoseconds.
+// binValue is the inverse of binOf. It returns the midpoint of a bin, in nanoseconds.
 func binValue(bin int) int64 {
-	if bin < binsPerDouble {
+	if bin < binsPerDoubling {
 		return int64(bin)
 	}
-	shift := bin/binsPerDouble - 1
-	top := int64(bin - shift*binsPerDouble)
+	shift := bin/binsPerDoubling - 1 // the mantissa, at 32 to 63, adds 1 to the quotient
+	mantissa := int64(bin - shift*binsPerDoubling)
 	width := int64(1) << shift
-	return top*width + width/2
+	return mantissa*width + width/2
 }
 
-// filledBin is a non-empty bucket and its sample count.
+// filledBin is a non-empty bin and its sample count.
 type filledBin struct {
 	bin   int
 	count uint64
 }
 
-func (b latencyBins) add(list []filledBin) {
-	for _, c := range list {
-		b[c.bin] += c.count
+func (b latencyBins) add(filled []filledBin) {
+	for _, f := range filled {
+		b[f.bin] += f.count
 	}
 }
 
-// perMille returns the p/1000 quantile by the nearest-rank method; for example, perMille(990) is the 99th percentile. It
-// returns nil if too few samples lie beyond the quantile.
-func (b latencyBins) perMille(p int64) *int64 {
+func (b latencyBins) sampleCount() uint64 {
 	var n uint64
-	for _, c := range b {
-		n += c
+	for _, count := range b {
+		n += count
 	}
-	rank, ok := percentileRank(int64(n), p)
+	return n
+}
+
+// perMille returns the p/1000 quantile by the nearest-rank method; for example, perMille(990) is
+// the 99th percentile. It returns nil if too few samples lie beyond the quantile.
+func (b latencyBins) perMille(p int64) *int64 {
+	rank, ok := percentileRank(int64(b.sampleCount()), p)
 	if !ok {
 		return nil
 	}

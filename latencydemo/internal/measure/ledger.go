@@ -1,8 +1,6 @@
 package measure
 
 import (
-	"fmt"
-
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
@@ -86,89 +84,101 @@ func LedgerOf(accounts []SubscriberAccount) Ledger {
 
 // accountOf builds the account of the subscriber that recorded r.
 func accountOf(r ReceiverResult, senders []SenderResult, reported Reported) SubscriberAccount {
-	a := SubscriberAccount{Result: r, Subscriber: runrecord.Subscriber{
-		ID:        r.ID,
-		Stream:    int(r.Stream),
-		Delivered: int64(r.Delivered),
-		Dropped:   reported.Subscribers[r.ID],
-		Duplicate: int64(r.Duplicate),
-	}}
-	if reported.Ingress != nil {
-		a.Dropped.Ingress = new(int64(reported.Ingress[r.Stream]))
-	}
-	if n, known := reported.Discarded[r.ID]; known {
-		a.Discarded = new(int64(n))
+	a := SubscriberAccount{
+		Result: r,
+		Subscriber: runrecord.Subscriber{
+			ID:        r.ID,
+			Stream:    int(r.Stream),
+			Delivered: int64(r.Delivered),
+			Duplicate: int64(r.Duplicate),
+		},
 	}
 	if r.EndToEnd != nil {
-		s := r.EndToEnd.Summary()
-		a.P50Ns, a.P99Ns = s.P50Ns, s.P99Ns
+		latency := r.EndToEnd.Summary()
+		a.P50Ns = latency.P50Ns
+		a.P99Ns = latency.P99Ns
 	}
-	missingIsExact := true // whether a.Missing lists every missing message and no others
-	for _, s := range senders {
-		for _, sent := range s.Streams {
-			if sent.Stream != r.Stream {
-				continue
-			}
-			a.Expected += int64(sent.Expected())
-			// Refused and failed messages were not expected, so they are not missing.
-			for _, gap := range subtract(r.missingOf(s.Publisher, sent.Offered), sent.Excluded) {
-				a.Missing = append(a.Missing, runrecord.Missing{
-					Publisher: int(s.Publisher), Stream: a.Stream, FirstSeq: gap.First, LastSeq: gap.Last,
-				})
-			}
-			missingIsExact = missingIsExact && sent.ExcludedLost == 0 // otherwise sent.Excluded is incomplete
-		}
-	}
-	for _, p := range r.Publishers {
-		missingIsExact = missingIsExact && p.Untracked == 0
-	}
+	a.setReportedDrops(reported)
+	missingIsExact := a.setExpectedAndMissing(senders)
+
 	a.Lost = a.Expected - a.Delivered
-	dropped := optional.OrZero(a.Dropped.Ingress) + optional.OrZero(a.Dropped.Subscriber) +
-		optional.OrZero(a.Dropped.Writer) + optional.OrZero(a.Dropped.Client)
-	a.Unaccounted = a.Lost - dropped - optional.OrZero(a.Discarded)
-	if !missingIsExact {
+	a.Unaccounted = a.Lost - a.explainedLosses()
+	if missingIsExact {
+		// Delivered includes the unexpected messages. If 3 messages are missing but Lost is only 2,
+		// then 1 unexpected message arrived.
+		a.Unexpected = max(0, a.missingCount()-a.Lost)
+	} else {
 		a.Unexpected = max(0, -a.Lost) // only a lower bound
-		return a
 	}
-	// Delivered includes unexpected messages, so Lost falls short of the number of missing messages by their count.
-	var missing int64
-	for _, m := range a.Missing {
-		missing += int64(m.LastSeq - m.FirstSeq + 1)
-	}
-	a.Unexpected = max(0, missing-a.Lost)
 	return a
 }
 
-// Faults returns one sentence for each problem that makes the run invalid, or nil if there is none. If lossless is true,
-// every lost message is a fault, even if its drop was reported.
-func (l Ledger) Faults(lossless bool) []string {
-	var faults []string
-	for _, a := range l.Subscribers {
-		addIfNonzero := func(n int64, what string) {
-			if n != 0 {
-				faults = append(faults, fmt.Sprintf("subscriber %s: %d %s", a.ID, n, what))
-			}
-		}
-		if l.ExpectedUnknown {
-			text := fmt.Sprintf("subscriber %s: delivered %d of an unknown number of messages", a.ID, a.Delivered)
-			faults = append(faults, text)
-			addIfNonzero(max(0, a.Lost), "or more messages missing")
-		} else {
-			addIfNonzero(a.Unaccounted, fmt.Sprintf("of %d expected messages unaccounted", a.Expected))
-			if lossless && a.Unaccounted == 0 { // otherwise the loss was reported just above
-				addIfNonzero(a.Lost, fmt.Sprintf("of %d expected messages lost in a lossless run", a.Expected))
-			}
-			addIfNonzero(a.Unexpected, "messages delivered that were refused, failed or never sent")
-		}
-		addIfNonzero(a.Duplicate, "duplicate messages")
-		if a.Result.OrderPromised {
-			addIfNonzero(int64(a.Result.Reordered), "messages reordered, though their order is promised")
-		}
-		addIfNonzero(int64(a.Result.Foreign), "messages of another run or stream")
-		addIfNonzero(int64(a.Result.Corrupt), "corrupt messages")
-		addIfNonzero(int64(a.Result.Ambiguous), "messages that were late or duplicate (too many gaps to tell which)")
+// setReportedDrops copies the counts that concern this subscriber. Unknown counts stay nil.
+func (a *SubscriberAccount) setReportedDrops(reported Reported) {
+	a.Dropped = reported.Subscribers[a.ID]
+	if reported.Ingress != nil {
+		a.Dropped.Ingress = new(int64(reported.Ingress[a.Result.Stream]))
 	}
-	return faults
+	if n, known := reported.Discarded[a.ID]; known {
+		a.Discarded = new(int64(n))
+	}
+}
+
+// setExpectedAndMissing compares what was sent to the subscriber's stream with what arrived. It
+// reports whether a.Missing lists every missing message and no others. That can be false because
+// senders and receivers keep only a limited number of ranges of sequence numbers.
+func (a *SubscriberAccount) setExpectedAndMissing(senders []SenderResult) (exact bool) {
+	exact = true
+	for _, sender := range senders {
+		for _, sent := range sender.Streams {
+			if sent.Stream != a.Result.Stream {
+				continue
+			}
+			a.Expected += int64(sent.Expected())
+			a.addMissing(sender.Publisher, sent)
+			if sent.ExcludedUnlisted != 0 { // the sender's list of refused and failed messages is incomplete
+				exact = false
+			}
+		}
+	}
+	for _, received := range a.Result.Publishers {
+		if received.Untracked != 0 { // the receiver's list of gaps is incomplete
+			exact = false
+		}
+	}
+	return exact
+}
+
+// addMissing lists the messages of one publisher that were expected but did not arrive.
+func (a *SubscriberAccount) addMissing(publisher uint16, sent SentStream) {
+	notArrived := a.Result.missingOf(publisher, sent.Offered)
+	// Refused and failed messages were not expected, so they are not missing.
+	for _, gap := range subtract(notArrived, sent.Excluded) {
+		a.Missing = append(a.Missing, runrecord.Missing{
+			Publisher: int(publisher),
+			Stream:    a.Stream,
+			FirstSeq:  gap.First,
+			LastSeq:   gap.Last,
+		})
+	}
+}
+
+// missingCount returns the number of messages in a.Missing.
+func (a *SubscriberAccount) missingCount() int64 {
+	var n int64
+	for _, m := range a.Missing {
+		n += int64(m.LastSeq - m.FirstSeq + 1)
+	}
+	return n
+}
+
+// explainedLosses returns the number of messages that are known to have been dropped or discarded.
+func (a *SubscriberAccount) explainedLosses() int64 {
+	return optional.OrZero(a.Dropped.Ingress) +
+		optional.OrZero(a.Dropped.Subscriber) +
+		optional.OrZero(a.Dropped.Writer) +
+		optional.OrZero(a.Dropped.Client) +
+		optional.OrZero(a.Discarded)
 }
 
 // knownSum adds up optional counts. The total is nil if any count was nil, or if no count was added.
@@ -180,8 +190,11 @@ type knownSum struct {
 
 func (k *knownSum) add(n *int64) {
 	k.nonEmpty = true
-	k.unknown = k.unknown || n == nil
-	k.sum += optional.OrZero(n)
+	if n == nil {
+		k.unknown = true
+		return
+	}
+	k.sum += *n
 }
 
 func (k *knownSum) total() *int64 {

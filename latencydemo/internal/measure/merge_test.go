@@ -77,7 +77,7 @@ func TestSteadyFlow(t *testing.T) {
 		if *m.Rates.DrainShare != 0 || m.Rates.PeakBacklogBytes != 0 || m.Rates.RunBytes != 300_000 {
 			t.Errorf("drain %v, backlog %d, run bytes %d, want 0, 0, 300000", *m.Rates.DrainShare, m.Rates.PeakBacklogBytes, m.Rates.RunBytes)
 		}
-		if text := m.Disagreement(); text != "" {
+		if text := m.UnsteadyFlowWarning(); text != "" {
 			t.Errorf("offset %d: %s", offset, text)
 		}
 		for _, iv := range m.Intervals {
@@ -113,7 +113,7 @@ func TestAbsorbedFlow(t *testing.T) {
 	if m.Rates.SteadyBytesPerSec != nil {
 		t.Errorf("steady = %v, but the backlog never stopped growing", *m.Rates.SteadyBytesPerSec)
 	}
-	if m.Disagreement() == "" {
+	if m.UnsteadyFlowWarning() == "" {
 		t.Error("headline and last half agree")
 	}
 }

@@ -3,8 +3,6 @@ package measure
 import (
 	"errors"
 	"fmt"
-	"math"
-	"slices"
 	"sync/atomic"
 )
 
@@ -34,26 +32,29 @@ type ReceiverConfig struct {
 type Receiver struct {
 	cfg ReceiverConfig
 
-	// Owned by the goroutine that calls RecordBatch. See ReceiverResult for the fields without a comment.
-	seqs       []seqSet // received sequence numbers of measured messages, by publisher
-	warmup     uint64   // warm-up messages received
-	delivered  uint64
-	bytes      uint64 // payload bytes of the delivered messages
-	missing    int64  // measured messages that were skipped and have not arrived since
-	foreign    uint64
-	corrupt    uint64
-	lateWarmup uint64
-	lastAt     int64
-	endToEnd   *Histogram
-	network    *Histogram
-	series     *receiverSeries
+	// Measured messages. Owned by the goroutine that calls RecordBatch.
+	seqs      []seqSet        // received sequence numbers, by publisher
+	delivered uint64          // excluding duplicates
+	bytes     uint64          // payload bytes of the delivered messages
+	missing   int64           // messages that were skipped and have not arrived since
+	lastAt    int64           // time of the latest delivery
+	endToEnd  *Histogram      // latency from the scheduled send time
+	network   *Histogram      // latency from the actual send time
+	series    *receiverSeries // deliveries over time
+
+	// Counts of all other messages. Owned by the same goroutine.
+	warmup     uint64
+	lateWarmup uint64 // the warm-up messages that arrived after Mark
+	foreign    uint64 // from another run or stream, or from an unknown publisher
+	corrupt    uint64 // wrong length, unreadable stamp or wrong content
 
 	markAt atomic.Int64 // start of the measure phase; 0 until Mark is called
 
-	// Copies of the counters above, through which Progress and Heads read them from other goroutines.
-	progressWarmup, progressMeasured, progressBytes atomic.Int64
-
-	progressHeads []atomic.Uint64 // by publisher
+	// Copies through which Progress and Heads read the counters from other goroutines.
+	progressWarmup   atomic.Int64
+	progressMeasured atomic.Int64
+	progressBytes    atomic.Int64
+	progressHeads    []atomic.Uint64 // by publisher
 }
 
 // NewReceiver returns a Receiver that has recorded nothing yet.
@@ -62,8 +63,8 @@ func NewReceiver(cfg ReceiverConfig) (*Receiver, error) {
 	if cfg.PayloadLen, err = checkPayloadLen(cfg.PayloadLen); err != nil {
 		return nil, err
 	}
-	if cfg.Publishers < 1 || cfg.Publishers > math.MaxUint16+1 {
-		return nil, fmt.Errorf("%d publishers: want 1 to %d", cfg.Publishers, math.MaxUint16+1)
+	if cfg.Publishers < 1 || cfg.Publishers > maxStampPublishers {
+		return nil, fmt.Errorf("%d publishers: want 1 to %d", cfg.Publishers, maxStampPublishers)
 	}
 	if len(cfg.Fillers) == 1 && cfg.Fillers[0].Len() != cfg.PayloadLen {
 		return nil, fmt.Errorf("filler of %d bytes for payloads of %d", cfg.Fillers[0].Len(), cfg.PayloadLen)
@@ -91,48 +92,66 @@ func (r *Receiver) RecordBatch(payloads [][]byte, now int64) {
 	r.storeProgress()
 }
 
-// record classifies a message as corrupt, foreign, warm-up or measured. Only measured messages count as delivered.
+// record classifies a message as corrupt, foreign, warm-up or measured. Only measured messages count
+// as delivered.
 func (r *Receiver) record(payload []byte, now int64) {
-	s, err := ParseStamp(payload)
+	stamp, err := ParseStamp(payload)
 	if errors.Is(err, ErrStampShort) {
 		r.corrupt++
 		return
 	}
-	if s.Tag != r.cfg.Tag || s.Stream != r.cfg.Stream || int(s.Publisher) >= len(r.seqs) {
+	// Any other error is ErrStampPhase. It leaves the fields set, so a foreign message is recognised.
+	knownPublisher := int(stamp.Publisher) < len(r.seqs)
+	if stamp.Tag != r.cfg.Tag || stamp.Stream != r.cfg.Stream || !knownPublisher {
 		r.foreign++
 		return
 	}
-	if err != nil || !r.intact(payload) { // err can only be ErrStampPhase here
+	if err != nil || !r.intact(payload) {
 		r.corrupt++
 		return
 	}
-
-	if s.Phase == PhaseWarmup {
-		r.warmup++
-		if mark := r.markAt.Load(); mark != 0 && now >= mark {
-			r.lateWarmup++
-		}
+	if stamp.Phase == PhaseWarmup {
+		r.recordWarmup(now)
 		return
 	}
 
-	set := &r.seqs[s.Publisher]
-	if !set.recordNext(s.Seq) { // slow path: a gap, a late message or a duplicate
-		missingBefore := set.missing()
-		if o := set.record(s.Seq); o == outcomeDuplicate || o == outcomeAmbiguous {
-			return // already counted by set.record
+	set := &r.seqs[stamp.Publisher]
+	if inSequence := set.recordNext(stamp.Seq); !inSequence {
+		if isNew := r.recordOutOfSequence(set, stamp.Seq); !isNew {
+			return
 		}
-		r.missing += int64(set.missing()) - int64(missingBefore)
 	}
 
+	size := uint64(len(payload))
+	latency := now - stamp.Intended
 	r.delivered++
-	r.bytes += uint64(len(payload))
+	r.bytes += size
 	r.lastAt = now
-	r.endToEnd.Record(now - s.Intended)
-	r.network.Record(now - s.Sent)
-	r.series.record(now, now-s.Intended, r.missing, uint64(len(payload)))
+	r.endToEnd.Record(latency)
+	r.network.Record(now - stamp.Sent)
+	r.series.record(now, latency, r.missing, size)
 	if r.cfg.Tracer != nil {
-		r.cfg.Tracer.recordDelivery(s, r.cfg.Subscription, now)
+		r.cfg.Tracer.recordDelivery(stamp, r.cfg.Subscription, now)
 	}
+}
+
+func (r *Receiver) recordWarmup(now int64) {
+	r.warmup++
+	if mark := r.markAt.Load(); mark != 0 && now >= mark {
+		r.lateWarmup++
+	}
+}
+
+// recordOutOfSequence is the slow path for a message that follows a gap, is late or is a duplicate. It
+// reports whether the message has certainly not arrived before.
+func (r *Receiver) recordOutOfSequence(set *seqSet, seq uint64) (isNew bool) {
+	missingBefore := set.missing()
+	arrival := set.record(seq)
+	if arrival == outcomeDuplicate || arrival == outcomeAmbiguous {
+		return false // set counts these itself
+	}
+	r.missing += int64(set.missing()) - int64(missingBefore)
+	return true
 }
 
 // intact reports whether payload has the expected length and content.
@@ -158,9 +177,10 @@ func (r *Receiver) storeProgress() {
 		r.progressMeasured.Store(n)
 		r.progressBytes.Store(int64(r.bytes))
 	}
-	for p := range r.seqs {
-		if head := r.seqs[p].head; r.progressHeads[p].Load() != head {
-			r.progressHeads[p].Store(head)
+	for publisher := range r.seqs {
+		head := r.seqs[publisher].head
+		if r.progressHeads[publisher].Load() != head {
+			r.progressHeads[publisher].Store(head)
 		}
 	}
 }
@@ -182,100 +202,4 @@ func (r *Receiver) Heads() []int64 {
 		heads[p] = int64(r.progressHeads[p].Load())
 	}
 	return heads
-}
-
-// ReceiverResult is what a Receiver recorded. Times are on the machine's monotonic clock.
-type ReceiverResult struct {
-	ID            string `json:"id"`
-	Stream        uint16 `json:"stream"`
-	OrderPromised bool   `json:"order_promised"`
-	PayloadLen    int    `json:"payload_len"`
-
-	Delivered      uint64 `json:"delivered"` // measured messages, excluding duplicates
-	DeliveredBytes uint64 `json:"delivered_bytes"`
-	Duplicate      uint64 `json:"duplicate"`
-	Reordered      uint64 `json:"reordered"` // arrived after a later message of the same publisher; counts as delivered
-	Foreign        uint64 `json:"foreign"`   // belongs to another run or stream, or to an unknown publisher
-	Corrupt        uint64 `json:"corrupt"`   // wrong length, unreadable stamp or wrong filler; does not count as delivered
-	// Ambiguous counts messages that were either late or duplicate, where the Receiver had seen too many gaps to tell
-	// which. Ambiguous messages do not count as delivered.
-	Ambiguous uint64 `json:"ambiguous"`
-
-	LateWarmup uint64 `json:"late_warmup"` // warm-up messages that arrived after Receiver.Mark
-
-	LastAt int64 `json:"last_at"` // time of the last measured delivery, or 0 if there was none
-
-	EndToEnd *Histogram `json:"end_to_end"` // latency from the scheduled send time
-	Network  *Histogram `json:"network"`    // latency from the actual send time
-
-	Publishers []Received `json:"publishers"` // publishers from which a measured message arrived
-	Series     []byte     `json:"series"`     // encoded time series, read by Merge
-}
-
-// Received says which messages of one publisher arrived in the measure phase: every sequence number below Head,
-// except those in Gaps.
-type Received struct {
-	Publisher uint16     `json:"publisher"`
-	Head      uint64     `json:"head"` // the highest sequence number that arrived, plus 1
-	Gaps      []SeqRange `json:"gaps,omitempty"`
-	// Untracked counts the missing messages omitted from Gaps, which holds at most 1,024 ranges.
-	Untracked uint64 `json:"untracked,omitempty"`
-}
-
-// Result returns everything recorded.
-func (r *Receiver) Result() ReceiverResult {
-	r.series.flush()
-	res := ReceiverResult{
-		ID:             r.cfg.ID,
-		Stream:         r.cfg.Stream,
-		OrderPromised:  r.cfg.OrderPromised,
-		PayloadLen:     r.cfg.PayloadLen,
-		Delivered:      r.delivered,
-		DeliveredBytes: r.bytes,
-		Foreign:        r.foreign,
-		Corrupt:        r.corrupt,
-		LateWarmup:     r.lateWarmup,
-		LastAt:         r.lastAt,
-		EndToEnd:       r.endToEnd,
-		Network:        r.network,
-		Series:         r.series.packed,
-	}
-	for p := range r.seqs {
-		set := &r.seqs[p]
-		res.Duplicate += set.duplicates
-		res.Reordered += set.late
-		res.Ambiguous += set.ambiguous
-		if set.head == 0 { // nothing arrived from this publisher
-			continue
-		}
-		gaps := set.gaps[:min(len(set.gaps), maxResultRanges)]
-		res.Publishers = append(res.Publishers, Received{
-			Publisher: uint16(p),
-			Head:      set.head,
-			Gaps:      slices.Clone(gaps),
-			Untracked: set.missing() - rangesLen(gaps),
-		})
-	}
-	return res
-}
-
-// missingOf returns the publisher's sequence numbers in [0, offered) that did not arrive, in order. Messages counted in
-// Received.Untracked are not included.
-func (r ReceiverResult) missingOf(publisher uint16, offered uint64) []SeqRange {
-	var got Received // Head stays 0 if nothing arrived
-	for _, p := range r.Publishers {
-		if p.Publisher == publisher {
-			got = p
-		}
-	}
-	var out []SeqRange
-	for _, g := range got.Gaps {
-		if g.First < offered {
-			out = append(out, SeqRange{First: g.First, Last: min(g.Last, offered-1)})
-		}
-	}
-	if got.Head < offered {
-		out = append(out, SeqRange{First: got.Head, Last: offered - 1})
-	}
-	return normalize(out)
 }

@@ -2,9 +2,6 @@ package measure
 
 import (
 	"fmt"
-	"maps"
-	"math"
-	"slices"
 	"sync/atomic"
 )
 
@@ -18,8 +15,16 @@ type SenderConfig struct {
 	PayloadLen int
 }
 
-// Sender writes a Stamp into each message of one publisher and records the outcome: accepted, acked, refused or failed.
-// Messages stamped before the call to Mark belong to the warm-up. Only later messages are measured.
+// Sender writes a Stamp into each message of one publisher and records what becomes of it. Messages
+// stamped before the call to Mark belong to the warm-up. Only later messages are measured.
+//
+// The caller gets a Batch from Stamp and then reports what the client library did with it:
+//
+//	Stamp -+-> Unsent           the client did not accept the batch
+//	       +-> Published        the client accepted it; one of these may follow:
+//	             +-> Acked      a positive ack arrived
+//	             +-> Refused    a negative ack arrived
+//	             +-> Failed     the client gave up
 //
 // To avoid locks, each method is restricted to a goroutine:
 //   - Stamp, Reserve, Published and Unsent: the publishing goroutine.
@@ -30,20 +35,20 @@ type Sender struct {
 
 	// Owned by the publishing goroutine.
 	phase         Phase
-	nextSeq       [PhaseMeasure + 1][]uint64 // the next sequence number, by Phase (1 or 2), then by stream
-	offeredBytes  int64                      // payload bytes of all measured messages
-	accepted      uint64                     // measured messages that the client accepted
-	acceptedBytes int64                      // payload bytes of the accepted messages
-	unsent        exclusions                 // messages that the client did not accept
-	firstAt       int64                      // see SenderResult.FirstAt
-	lastAt        int64                      // see SenderResult.LastAt
-	delay         *Histogram                 // see SenderResult.PublishDelay
-	series        *senderSeries              // published volume over time
+	nextSeq       [phaseArrayLen][]uint64 // the next sequence number, by Phase and then by stream
+	offeredBytes  int64                   // payload bytes of all measured messages
+	accepted      uint64                  // measured messages that the client accepted
+	acceptedBytes int64                   // payload bytes of the accepted messages
+	unsent        exclusions              // messages that the client did not accept
+	firstAt       int64                   // send time of the first accepted message
+	lastAt        int64                   // when the last message was accepted
+	publishDelay  *Histogram              // scheduled send time to actual send time
+	series        *senderSeries           // published volume over time
 
 	// Owned by the goroutine that handles acks.
 	refused exclusions
 	failed  exclusions
-	rtt     *Histogram
+	ackRTT  *Histogram // actual send time to arrival of the ack
 
 	// Copies of accepted and acceptedBytes, for Progress.
 	progressMeasured, progressBytes atomic.Int64
@@ -55,27 +60,29 @@ func NewSender(cfg SenderConfig) (*Sender, error) {
 	if cfg.PayloadLen, err = checkPayloadLen(cfg.PayloadLen); err != nil {
 		return nil, err
 	}
-	if cfg.Streams < 1 || cfg.Streams > math.MaxUint16+1 {
-		return nil, fmt.Errorf("%d streams: want 1 to %d", cfg.Streams, math.MaxUint16+1)
+	if cfg.Streams < 1 || cfg.Streams > maxStampStreams {
+		return nil, fmt.Errorf("%d streams: want 1 to %d", cfg.Streams, maxStampStreams)
 	}
 	s := &Sender{
-		cfg:     cfg,
-		phase:   PhaseWarmup,
-		unsent:  newExclusions(cfg.Streams),
-		refused: newExclusions(cfg.Streams),
-		failed:  newExclusions(cfg.Streams),
-		delay:   NewHistogram(),
-		rtt:     NewHistogram(),
-		series:  newSenderSeries(cfg.Streams),
+		cfg:          cfg,
+		phase:        PhaseWarmup,
+		unsent:       newExclusions(cfg.Streams),
+		refused:      newExclusions(cfg.Streams),
+		failed:       newExclusions(cfg.Streams),
+		publishDelay: NewHistogram(),
+		ackRTT:       NewHistogram(),
+		series:       newSenderSeries(cfg.Streams),
 	}
 	s.nextSeq[PhaseWarmup] = make([]uint64, cfg.Streams)
 	s.nextSeq[PhaseMeasure] = make([]uint64, cfg.Streams)
 	return s, nil
 }
 
-// checkPayloadLen validates a configured payload length and returns the effective length: StampLen if n is 0, otherwise n.
-func checkPayloadLen(n int) (int, error) {
-	if n = PayloadLen(n); n < StampLen {
+// checkPayloadLen validates a configured payload length and returns the effective length. A length of
+// 0 stands for StampLen.
+func checkPayloadLen(configured int) (int, error) {
+	n := PayloadLen(configured)
+	if n < StampLen {
 		return 0, fmt.Errorf("payload of %d bytes: want 0 or at least %d, for the stamp", n, StampLen)
 	}
 	return n, nil
@@ -169,7 +176,7 @@ func (s *Sender) Published(b Batch, now int64) {
 	s.accepted += uint64(b.Count)
 	s.acceptedBytes += b.Bytes
 	s.lastAt = now
-	s.delay.RecordN(b.Sent-b.Intended, int64(b.Count))
+	s.publishDelay.RecordN(b.Sent-b.Intended, int64(b.Count))
 	s.series.record(now, b.Stream, uint64(b.Count), uint64(b.Bytes))
 	s.progressMeasured.Store(int64(s.accepted))
 	s.progressBytes.Store(s.acceptedBytes)
@@ -183,7 +190,7 @@ func (s *Sender) Unsent(b Batch, cause string) { s.unsent.add(b, cause) }
 // size.
 func (s *Sender) Acked(b Batch, now int64) {
 	if b.Phase == PhaseMeasure && b.Count > 0 {
-		s.rtt.Record(now - b.Sent)
+		s.ackRTT.Record(now - b.Sent)
 	}
 }
 
@@ -213,7 +220,7 @@ type Progress struct {
 // called concurrently with publishing or ack handling.
 func (s *Sender) Expected(phase Phase) []uint64 {
 	out := make([]uint64, s.cfg.Streams)
-	if phase != PhaseWarmup && phase != PhaseMeasure {
+	if !phase.valid() {
 		return out
 	}
 	for stream, offered := range s.nextSeq[phase] {
@@ -223,126 +230,4 @@ func (s *Sender) Expected(phase Phase) []uint64 {
 		out[stream] = offered - unsent - refused - failed
 	}
 	return out
-}
-
-// SenderResult is what a Sender recorded. Times are on the machine's monotonic clock.
-type SenderResult struct {
-	Publisher  uint16 `json:"publisher"`
-	PayloadLen int    `json:"payload_len"`
-
-	// Offered counts the stamped messages. Published = Offered - Refused - Failed.
-	Offered   uint64            `json:"offered"`
-	Published uint64            `json:"published"`
-	Refused   map[string]uint64 `json:"refused"` // messages with a negative ack, by cause
-	Failed    map[string]uint64 `json:"failed"`  // messages with a send error, by cause
-	// PublishedBytes is the total payload size of the published messages.
-	PublishedBytes uint64 `json:"published_bytes"`
-
-	// FirstAt is the send time of the first measured message, and LastAt is when the client accepted the last one. Both are
-	// 0 if the client accepted no measured message.
-	FirstAt int64 `json:"first_at"`
-	LastAt  int64 `json:"last_at"`
-
-	PublishDelay *Histogram `json:"publish_delay"` // sent - intended, per message
-	AckRTT       *Histogram `json:"ack_rtt"`       // ack - sent, per ack
-
-	Streams []SentStream `json:"streams"` // streams with at least one message
-	Series  []byte       `json:"series"`  // encoded time series, read by Merge
-}
-
-// SentStream is what one publisher sent to one stream in the measure phase. The messages have the sequence numbers 0
-// to Offered-1.
-type SentStream struct {
-	Stream  uint16 `json:"stream"`
-	Offered uint64 `json:"offered"`
-	Refused uint64 `json:"refused"`
-	Failed  uint64 `json:"failed"`
-	// Excluded lists the sequence numbers of refused and failed messages. It holds at most 1,024 ranges each for unsent,
-	// refused and failed messages. ExcludedLost counts the messages omitted because of this limit.
-	Excluded     []SeqRange `json:"excluded,omitempty"`
-	ExcludedLost uint64     `json:"excluded_lost,omitempty"`
-}
-
-// Expected returns how many messages each subscriber of the stream should receive.
-func (s SentStream) Expected() uint64 { return s.Offered - min(s.Offered, s.Refused+s.Failed) }
-
-// Result returns everything recorded. Both of the Sender's goroutines must have stopped.
-func (s *Sender) Result() SenderResult {
-	s.series.flush()
-	r := SenderResult{
-		Publisher:    s.cfg.Publisher,
-		PayloadLen:   s.cfg.PayloadLen,
-		Refused:      maps.Clone(s.refused.causes),
-		Failed:       maps.Clone(s.failed.causes),
-		FirstAt:      s.firstAt,
-		LastAt:       s.lastAt,
-		PublishDelay: s.delay,
-		AckRTT:       s.rtt,
-		Series:       s.series.packed,
-
-		PublishedBytes: uint64(max(0, s.offeredBytes-s.unsent.bytes-s.refused.bytes-s.failed.bytes)),
-	}
-	for cause, n := range s.unsent.causes {
-		addCause(r.Failed, cause, n)
-	}
-	for stream, offered := range s.nextSeq[PhaseMeasure] {
-		if offered == 0 {
-			continue
-		}
-		unsent := &s.unsent.seqs[PhaseMeasure][stream]
-		refused := &s.refused.seqs[PhaseMeasure][stream]
-		failed := &s.failed.seqs[PhaseMeasure][stream]
-		sent := SentStream{
-			Stream:       uint16(stream),
-			Offered:      offered,
-			Refused:      refused.count,
-			Failed:       unsent.count + failed.count,
-			Excluded:     normalize(slices.Concat(unsent.ranges, refused.ranges, failed.ranges)),
-			ExcludedLost: unsent.unlisted + refused.unlisted + failed.unlisted,
-		}
-		r.Offered += offered
-		r.Published += sent.Expected()
-		r.Streams = append(r.Streams, sent)
-	}
-	return r
-}
-
-// exclusions tracks one kind of message that subscribers are not expected to receive: unsent, refused or failed.
-type exclusions struct {
-	seqs   [PhaseMeasure + 1][]rangeList // by Phase (1 or 2), then by stream
-	causes map[string]uint64             // measured messages by cause
-	bytes  int64                         // payload bytes of the measured messages
-}
-
-func newExclusions(streams int) exclusions {
-	e := exclusions{causes: map[string]uint64{}}
-	e.seqs[PhaseWarmup] = make([]rangeList, streams)
-	e.seqs[PhaseMeasure] = make([]rangeList, streams)
-	return e
-}
-
-func (e *exclusions) add(b Batch, cause string) {
-	validPhase := b.Phase == PhaseWarmup || b.Phase == PhaseMeasure
-	if b.Count <= 0 || !validPhase || int(b.Stream) >= len(e.seqs[b.Phase]) {
-		return // not a batch that Stamp or Reserve has filled in
-	}
-	e.seqs[b.Phase][b.Stream].add(SeqRange{First: b.FirstSeq, Last: b.FirstSeq + uint64(b.Count) - 1})
-	if b.Phase == PhaseMeasure {
-		addCause(e.causes, cause, uint64(b.Count))
-		e.bytes += b.Bytes
-	}
-}
-
-// To keep results small, at most maxCauses distinct causes are counted separately. Further causes are counted under
-// otherCauses.
-const (
-	maxCauses   = 64
-	otherCauses = "other causes"
-)
-
-func addCause(counts map[string]uint64, cause string, n uint64) {
-	if _, known := counts[cause]; !known && len(counts) >= maxCauses {
-		cause = otherCauses
-	}
-	counts[cause] += n
 }

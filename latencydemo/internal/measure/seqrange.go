@@ -41,48 +41,60 @@ func (l *rangeList) add(r SeqRange) {
 	l.ranges = append(l.ranges, r)
 }
 
-// normalize returns a sorted copy of ranges in which overlapping and adjacent ranges are merged.
+// normalize returns a sorted copy of ranges in which overlapping and adjacent ranges are merged. For
+// example, [7, 9] [1, 2] [3, 4] becomes [1, 4] [7, 9].
 func normalize(ranges []SeqRange) []SeqRange {
 	if len(ranges) == 0 {
 		return nil
 	}
 	sorted := slices.Clone(ranges)
 	slices.SortFunc(sorted, func(a, b SeqRange) int { return cmp.Compare(a.First, b.First) })
-	out := sorted[:1] // merge in place: out never overtakes the loop
+	merged := []SeqRange{sorted[0]}
 	for _, r := range sorted[1:] {
-		prev := &out[len(out)-1]
-		overlaps, adjacent := r.First <= prev.Last, r.First == prev.Last+1
+		previous := &merged[len(merged)-1]
+		overlaps := r.First <= previous.Last
+		adjacent := r.First == previous.Last+1
 		if overlaps || adjacent {
-			prev.Last = max(prev.Last, r.Last)
-			continue
+			previous.Last = max(previous.Last, r.Last)
+		} else {
+			merged = append(merged, r)
 		}
-		out = append(out, r)
 	}
-	return out
+	return merged
 }
 
-// subtract returns the sequence numbers in a that are not in b. Both must be normalized.
-func subtract(a, b []SeqRange) []SeqRange {
-	var out []SeqRange
-	a = slices.Clone(a) // the loop trims a[0] in place
-	for len(a) > 0 {
-		r := &a[0]
-		switch {
-		case len(b) == 0 || b[0].First > r.Last: // b does not overlap r
-			out = append(out, *r)
-			a = a[1:]
-		case b[0].Last < r.First: // b[0] lies before r
-			b = b[1:]
-		case b[0].First > r.First: // keep the part of r before b[0]
-			out = append(out, SeqRange{First: r.First, Last: b[0].First - 1})
-			r.First = b[0].First
-		case b[0].Last >= r.Last: // b[0] covers all of r
-			a = a[1:]
-		default: // b[0] covers the beginning of r
-			r.First = b[0].Last + 1
+// subtract returns the sequence numbers in ranges that are not in holes. Both lists must be results of
+// normalize. For example, [1, 9] minus [3, 4] is [1, 2] [5, 9].
+func subtract(ranges, holes []SeqRange) []SeqRange {
+	var remaining []SeqRange
+	ahead := holes // the holes that can still overlap a range
+	for _, r := range ranges {
+		for len(ahead) > 0 && ahead[0].Last < r.First {
+			ahead = ahead[1:]
 		}
+		remaining = append(remaining, r.without(ahead)...)
 	}
-	return out
+	return remaining
+}
+
+// without returns the parts of r that lie outside the holes. The holes must be sorted and disjoint,
+// and none may end before r begins.
+func (r SeqRange) without(holes []SeqRange) []SeqRange {
+	var parts []SeqRange
+	next := r.First // the lowest number of r that is not dealt with yet
+	for _, hole := range holes {
+		if hole.First > r.Last {
+			break
+		}
+		if next < hole.First {
+			parts = append(parts, SeqRange{First: next, Last: hole.First - 1})
+		}
+		if hole.Last >= r.Last {
+			return parts
+		}
+		next = hole.Last + 1
+	}
+	return append(parts, SeqRange{First: next, Last: r.Last})
 }
 
 // rangesLen returns the total number of sequence numbers in ranges.

@@ -16,7 +16,9 @@ type seqSet struct {
 	gaps      []SeqRange // missing numbers below head, in ascending order
 	limit     int        // maximum length of gaps; 0 means maxGaps
 
-	late, duplicates, ambiguous uint64 // count of arrivals with each outcome
+	late       uint64 // count of outcomeLate
+	duplicates uint64 // count of outcomeDuplicate
+	ambiguous  uint64 // count of outcomeAmbiguous
 
 	untracked     uint64 // count of missing numbers that did not fit into gaps
 	untrackedFrom uint64 // the lowest untracked number; valid if untracked > 0
@@ -75,18 +77,25 @@ func (s *seqSet) recordNext(seq uint64) bool {
 // missing returns how many numbers below head have not arrived.
 func (s *seqSet) missing() uint64 { return s.head - s.delivered }
 
+// addGap stores g as the newest gap, if there is room.
 func (s *seqSet) addGap(g SeqRange) {
 	if s.full() {
-		s.dropGap(g)
+		s.addUntracked(g)
 		return
 	}
 	s.gaps = append(s.gaps, g)
 }
 
-func (s *seqSet) full() bool { return len(s.gaps) >= cmp.Or(s.limit, maxGaps) }
+// full reports whether the set has no room for another gap.
+func (s *seqSet) full() bool {
+	if s.limit == 0 {
+		return len(s.gaps) >= maxGaps
+	}
+	return len(s.gaps) >= s.limit
+}
 
-// dropGap counts the numbers in g as untracked instead of storing g.
-func (s *seqSet) dropGap(g SeqRange) {
+// addUntracked counts the numbers in g as untracked instead of storing g.
+func (s *seqSet) addUntracked(g SeqRange) {
 	if s.untracked == 0 || g.First < s.untrackedFrom {
 		s.untrackedFrom = g.First
 	}
@@ -112,29 +121,35 @@ func (s *seqSet) findGap(seq uint64) (i int, found bool) {
 	return i, i >= 0 && seq <= s.gaps[i].Last
 }
 
-// removeFromGap removes seq from gap i, splitting the gap if necessary. If the set has no room for both parts, the shorter
-// part becomes untracked.
+// removeFromGap removes seq from gap i.
 func (s *seqSet) removeFromGap(i int, seq uint64) {
-	g := &s.gaps[i]
+	gap := &s.gaps[i]
 	switch {
-	case g.First == g.Last:
+	case gap.First == gap.Last:
 		s.gaps = slices.Delete(s.gaps, i, i+1)
-	case seq == g.First:
-		g.First++
-	case seq == g.Last:
-		g.Last--
+	case seq == gap.First:
+		gap.First++
+	case seq == gap.Last:
+		gap.Last--
 	default:
-		left, right := SeqRange{First: g.First, Last: seq - 1}, SeqRange{First: seq + 1, Last: g.Last}
-		switch {
-		case !s.full():
-			*g = left
-			s.gaps = slices.Insert(s.gaps, i+1, right)
-		case left.Len() >= right.Len():
-			*g = left
-			s.dropGap(right)
-		default:
-			*g = right
-			s.dropGap(left)
-		}
+		s.splitGap(i, seq)
+	}
+}
+
+// splitGap replaces gap i with its parts before and after seq. If the set has no room for both parts,
+// the shorter one becomes untracked.
+func (s *seqSet) splitGap(i int, seq uint64) {
+	before := SeqRange{First: s.gaps[i].First, Last: seq - 1}
+	after := SeqRange{First: seq + 1, Last: s.gaps[i].Last}
+	switch {
+	case !s.full():
+		s.gaps[i] = before
+		s.gaps = slices.Insert(s.gaps, i+1, after)
+	case before.Len() >= after.Len():
+		s.gaps[i] = before
+		s.addUntracked(after)
+	default:
+		s.gaps[i] = after
+		s.addUntracked(before)
 	}
 }

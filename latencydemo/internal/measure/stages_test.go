@@ -91,7 +91,7 @@ func TestStagesOfEverySubscriptionSumToItsEndToEnd(t *testing.T) {
 		}
 	}
 	sum := measure.SummariseStages(stages, journeys)
-	if sum.Messages != 30 || sum.Deliveries != 60 || sum.Whole != 60 || sum.MeanSumNs != 290 || sum.MeanEndToEndNs != 290 {
+	if sum.Messages != 30 || sum.Deliveries != 60 || sum.FullyTimedDeliveries != 60 || sum.MeanSumNs != 290 || sum.MeanEndToEndNs != 290 {
 		t.Errorf("%+v, want 60 deliveries of 30 messages, 290 ns in the mean", sum)
 	}
 	queue := sum.Stages[5]
@@ -154,12 +154,12 @@ func TestAMissingStageIsNamed(t *testing.T) {
 	}
 	journeys, _, _ := measure.JoinTraces(1, p.pub.Result(), p.subs.Result()) // the broker's trace is lost
 	sum := measure.SummariseStages(measure.Stages(false, true), journeys)
-	if got := strings.Join(sum.Missing(), ", "); got != "network in, broker ingress, broker queue, broker write, network out" || sum.Whole != 0 || sum.Deliveries != 25 {
-		t.Errorf("missing %q of %d, %d whole", got, sum.Deliveries, sum.Whole)
+	if got := strings.Join(sum.Missing(), ", "); got != "network in, broker ingress, broker queue, broker write, network out" || sum.FullyTimedDeliveries != 0 || sum.Deliveries != 25 {
+		t.Errorf("missing %q of %d, %d whole", got, sum.Deliveries, sum.FullyTimedDeliveries)
 	}
 	sum = measure.SummariseStages(measure.Stages(false, false), journeys) // as for an external broker
-	if len(sum.Missing()) > 0 || sum.Whole != 25 || sum.MeanSumNs != 120 {
-		t.Errorf("missing %q, %d whole, %v ns in the mean; want 120", sum.Missing(), sum.Whole, sum.MeanSumNs)
+	if len(sum.Missing()) > 0 || sum.FullyTimedDeliveries != 25 || sum.MeanSumNs != 120 {
+		t.Errorf("missing %q, %d whole, %v ns in the mean; want 120", sum.Missing(), sum.FullyTimedDeliveries, sum.MeanSumNs)
 	}
 }
 

@@ -29,38 +29,37 @@ type Stamp struct {
 // StampLen is the size of a stamp in bytes, and therefore the smallest payload.
 const StampLen = 32
 
-// MaxSeq is the largest sequence number that fits into a stamp: 56 bits.
-const MaxSeq = 1<<56 - 1
-
-// Phase is the part of a run that a message belongs to: the warm-up, or the measurement after it.
-type Phase uint8
-
-// Phases start at 1, so that an all-zero payload is not a valid stamp.
+// Offsets of the fields in an encoded stamp. Phase and Seq share one 64-bit word, in which Seq takes
+// the low seqBits bits.
 const (
-	PhaseWarmup  Phase = 1
-	PhaseMeasure Phase = 2
+	tagOffset       = 0
+	publisherOffset = 4
+	streamOffset    = 6
+	phaseSeqOffset  = 8
+	intendedOffset  = 16
+	sentOffset      = 24
+
+	seqBits = 56
 )
 
-// String returns "warmup" or "measure".
-func (p Phase) String() string {
-	switch p {
-	case PhaseWarmup:
-		return "warmup"
-	case PhaseMeasure:
-		return "measure"
-	}
-	return fmt.Sprintf("phase(%d)", uint8(p))
-}
+// MaxSeq is the largest sequence number that fits into a stamp.
+const MaxSeq = 1<<seqBits - 1
+
+// The number of publishers and streams that the 16-bit fields of a stamp can tell apart.
+const (
+	maxStampPublishers = 1 << 16
+	maxStampStreams    = 1 << 16
+)
 
 // Put writes s into the first StampLen bytes of dst. It panics if dst is shorter.
 func (s Stamp) Put(dst []byte) {
 	_ = dst[StampLen-1] // early bounds check
-	binary.BigEndian.PutUint32(dst, s.Tag)
-	binary.BigEndian.PutUint16(dst[4:], s.Publisher)
-	binary.BigEndian.PutUint16(dst[6:], s.Stream)
-	binary.BigEndian.PutUint64(dst[8:], uint64(s.Phase)<<56|s.Seq&MaxSeq)
-	binary.BigEndian.PutUint64(dst[16:], uint64(s.Intended))
-	binary.BigEndian.PutUint64(dst[24:], uint64(s.Sent))
+	binary.BigEndian.PutUint32(dst[tagOffset:], s.Tag)
+	binary.BigEndian.PutUint16(dst[publisherOffset:], s.Publisher)
+	binary.BigEndian.PutUint16(dst[streamOffset:], s.Stream)
+	binary.BigEndian.PutUint64(dst[phaseSeqOffset:], uint64(s.Phase)<<seqBits|(s.Seq&MaxSeq))
+	binary.BigEndian.PutUint64(dst[intendedOffset:], uint64(s.Intended))
+	binary.BigEndian.PutUint64(dst[sentOffset:], uint64(s.Sent))
 }
 
 // Errors returned by ParseStamp.
@@ -76,16 +75,41 @@ func ParseStamp(src []byte) (Stamp, error) {
 		return Stamp{}, ErrStampShort
 	}
 	s := Stamp{
-		Tag:       binary.BigEndian.Uint32(src),
-		Publisher: binary.BigEndian.Uint16(src[4:]),
-		Stream:    binary.BigEndian.Uint16(src[6:]),
-		Phase:     Phase(src[8]),
-		Seq:       binary.BigEndian.Uint64(src[8:]) & MaxSeq, // masks out the phase byte
-		Intended:  int64(binary.BigEndian.Uint64(src[16:])),
-		Sent:      int64(binary.BigEndian.Uint64(src[24:])),
+		Tag:       binary.BigEndian.Uint32(src[tagOffset:]),
+		Publisher: binary.BigEndian.Uint16(src[publisherOffset:]),
+		Stream:    binary.BigEndian.Uint16(src[streamOffset:]),
+		Phase:     Phase(src[phaseSeqOffset]),
+		Seq:       binary.BigEndian.Uint64(src[phaseSeqOffset:]) & MaxSeq, // masks out the phase byte
+		Intended:  int64(binary.BigEndian.Uint64(src[intendedOffset:])),
+		Sent:      int64(binary.BigEndian.Uint64(src[sentOffset:])),
 	}
 	if s.Phase != PhaseWarmup && s.Phase != PhaseMeasure {
 		return s, ErrStampPhase
 	}
 	return s, nil
+}
+
+// Phase is the part of a run that a message belongs to: the warm-up, or the measurement after it.
+type Phase uint8
+
+// Phases start at 1, so that an all-zero payload is not a valid stamp.
+const (
+	PhaseWarmup  Phase = 1
+	PhaseMeasure Phase = 2
+)
+
+// phaseArrayLen is the length of an array that is indexed by Phase. Element 0 is unused.
+const phaseArrayLen = PhaseMeasure + 1
+
+func (p Phase) valid() bool { return p == PhaseWarmup || p == PhaseMeasure }
+
+// String returns "warmup" or "measure".
+func (p Phase) String() string {
+	switch p {
+	case PhaseWarmup:
+		return "warmup"
+	case PhaseMeasure:
+		return "measure"
+	}
+	return fmt.Sprintf("phase(%d)", uint8(p))
 }

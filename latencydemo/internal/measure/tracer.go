@@ -4,34 +4,36 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
-	"math/bits"
 	"sync"
 	"sync/atomic"
 )
 
-// Point is a place on a message's path from publisher to subscriber at which a Tracer records the time. Tracing a sample of
-// the messages in this way shows where their latency is spent.
-type Point uint8
+// Tracer shows where the latency of a benchmark run is spent. It records the times at which a sample of
+// the messages pass each Point of their path, such as the client's write or the broker's read.
+//
+// The processes of a run do not need to coordinate: each decides from a message's Stamp whether it is
+// traced, and derives the same id for it. Call Sample once per message and, if it is traced, Event at
+// each point.
+//
+// A Tracer is safe for concurrent use. A message outside the sample costs neither a lock nor an
+// allocation.
+type Tracer struct {
+	tag      uint32
+	every    divisor
+	halvings atomic.Uint32 // number of times the sample has been halved
 
-// The points, in path order. A message passes the points up to PointFanout once, and the later points once per
-// subscription. The times of PointIntended and PointSent are taken from the message's Stamp.
-const (
-	PointIntended      Point = iota // the message was scheduled to be sent
-	PointSent                       // the message was handed to the client library
-	PointClientWrite                // the client begins to write the message to QUIC
-	PointClientWritten              // the client's write has returned
-	PointBrokerRead                 // the broker has read the whole frame
-	PointFanout                     // the broker begins to offer the message to subscriptions
-	PointBrokerWrite                // the broker begins to write the message to QUIC
-	PointBrokerWritten              // the broker's write has returned
-	PointArrived                    // the subscriber's client has read the whole frame
-	PointReceived                   // the application has the message
+	mu     sync.Mutex
+	events []traceEvent // its capacity is TracerConfig.Events and never grows
+	lost   uint64       // events dropped because the buffer was full
+}
 
-	// pointDue is a pseudo-point for the scheduled send time as read by the subscriber. It becomes Journey.Due.
-	pointDue
-
-	numPoints = int(PointReceived) + 1 // without pointDue
-)
+// traceEvent holds the arguments of one call to Event.
+type traceEvent struct {
+	id           uint64
+	subscription uint64
+	at           int64
+	point        Point
+}
 
 // TracerConfig selects the messages that a Tracer samples.
 type TracerConfig struct {
@@ -44,31 +46,17 @@ type TracerConfig struct {
 	Events int
 }
 
-// Tracer records when sampled messages pass each Point. It is safe for concurrent use. A message outside the sample costs
-// neither a lock nor an allocation.
-type Tracer struct {
-	tag      uint32
-	every    divisor
-	halvings atomic.Uint32 // number of times the sample has been halved
-
-	mu     sync.Mutex
-	events []traceEvent // its capacity is TracerConfig.Events and never grows
-	lost   uint64       // events dropped because the buffer was full
-}
-
-type traceEvent struct {
-	id, subscription uint64
-	at               int64
-	point            Point
-}
-
 // NewTracer returns a Tracer that has recorded nothing yet.
 func NewTracer(cfg TracerConfig) (*Tracer, error) {
 	if cfg.Every < 1 || cfg.Events < 1 {
-		return nil, fmt.Errorf("tracer: every %d messages, room for %d events: want at least 1 each", cfg.Every,
-			cfg.Events)
+		return nil, fmt.Errorf("tracer: every %d messages, room for %d events: want at least 1 each",
+			cfg.Every, cfg.Events)
 	}
-	return &Tracer{tag: cfg.Tag, every: newDivisor(cfg.Every), events: make([]traceEvent, 0, cfg.Events)}, nil
+	return &Tracer{
+		tag:    cfg.Tag,
+		every:  newDivisor(cfg.Every),
+		events: make([]traceEvent, 0, cfg.Events),
+	}, nil
 }
 
 // Sample reports whether the message is traced and, if so, returns its id. Warm-up messages and messages from other runs
@@ -78,7 +66,7 @@ func (t *Tracer) Sample(payload []byte) (id uint64, ok bool) {
 		return 0, false
 	}
 	// Most messages are outside the sample, so check the sequence number before parsing the whole stamp.
-	seq := binary.BigEndian.Uint64(payload[8:]) & MaxSeq
+	seq := binary.BigEndian.Uint64(payload[phaseSeqOffset:]) & MaxSeq
 	if !t.every.divides(seq) {
 		return 0, false
 	}
@@ -86,44 +74,20 @@ func (t *Tracer) Sample(payload []byte) (id uint64, ok bool) {
 	if err != nil || s.Tag != t.tag || s.Phase != PhaseMeasure {
 		return 0, false
 	}
-	return t.id(s)
+	return t.traceID(s)
 }
-
-// id returns the trace id of a message whose sequence number is a multiple of Every. The id is laid out as
-//
-//	publisher (16 bits) | stream (16 bits) | index = Seq / Every (32 bits)
-//
-// ok is false if the index overflows, or if halving has removed the message from the sample.
-func (t *Tracer) id(s Stamp) (id uint64, ok bool) {
-	index := s.Seq / t.every.value
-	if index > math.MaxUint32 {
-		return 0, false
-	}
-	id = uint64(s.Publisher)<<48 | uint64(s.Stream)<<32 | index
-	if !kept(id, t.halvings.Load()) {
-		return 0, false
-	}
-	return id, true
-}
-
-// splitID splits a trace id into the parts described at Tracer.id.
-func splitID(id uint64) (publisher, stream uint16, index uint64) {
-	return uint16(id >> 48), uint16(id >> 32), id & math.MaxUint32
-}
-
-// kept reports whether a message is still in the sample after the given number of halvings. After n halvings, only indexes
-// that are multiples of 2^n remain, so the lowest n bits of the id must be zero.
-func kept(id uint64, halvings uint32) bool { return id&(1<<halvings-1) == 0 }
 
 // SampleSent is like Sample, but also records PointIntended and PointSent from the stamp of a traced message. Call it when
 // the message is handed to the client.
 func (t *Tracer) SampleSent(payload []byte) (id uint64, ok bool) {
-	if id, ok = t.Sample(payload); ok {
-		s, _ := ParseStamp(payload) // Sample has checked the stamp
-		t.Event(id, PointIntended, 0, s.Intended)
-		t.Event(id, PointSent, 0, s.Sent)
+	id, ok = t.Sample(payload)
+	if !ok {
+		return 0, false
 	}
-	return id, ok
+	s, _ := ParseStamp(payload) // Sample has checked the stamp
+	t.Event(id, PointIntended, 0, s.Intended)
+	t.Event(id, PointSent, 0, s.Sent)
+	return id, true
 }
 
 // recordDelivery records a delivery, if the message is traced.
@@ -131,15 +95,11 @@ func (t *Tracer) recordDelivery(s Stamp, sub uint64, now int64) {
 	if !t.every.divides(s.Seq) {
 		return
 	}
-	if id, ok := t.id(s); ok {
+	if id, ok := t.traceID(s); ok {
 		t.Event(id, pointDue, sub, s.Intended)
 		t.Event(id, PointReceived, sub, now)
 	}
 }
-
-// maxHalvings is the width of the index in a trace id. After this many halvings only index 0 remains, the first message of
-// each publisher and stream.
-const maxHalvings = 32
 
 // Event records that the traced message id passed p at the given time on the machine's monotonic clock. sub is the
 // subscription id, or 0 for points up to PointFanout.
@@ -147,20 +107,24 @@ func (t *Tracer) Event(id uint64, p Point, sub uint64, at int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	// Make room by halving the sample. One halving may not free any events.
-	for len(t.events) == cap(t.events) && t.halvings.Load() < maxHalvings {
-		t.forgetHalf()
+	for t.full() && t.halvings.Load() < maxHalvings {
+		t.halveSample()
 	}
-	switch {
-	case !kept(id, t.halvings.Load()): // ignore: the message has left the sample since Sample returned its id
-	case len(t.events) == cap(t.events):
+	if !kept(id, t.halvings.Load()) {
+		return // the message has left the sample since Sample returned its id
+	}
+	if t.full() {
 		t.lost++
-	default:
-		t.events = append(t.events, traceEvent{id, sub, at, p})
+		return
 	}
+	t.events = append(t.events, traceEvent{id: id, subscription: sub, at: at, point: p})
 }
 
-// forgetHalf halves the sample and discards the events of the removed messages. The caller must hold t.mu.
-func (t *Tracer) forgetHalf() {
+// full reports whether the buffer has no room for another event. The caller must hold t.mu.
+func (t *Tracer) full() bool { return len(t.events) == cap(t.events) }
+
+// halveSample stops tracing every second message and discards its events. The caller must hold t.mu.
+func (t *Tracer) halveSample() {
 	halvings := t.halvings.Add(1)
 	n := 0
 	for _, e := range t.events {
@@ -172,71 +136,41 @@ func (t *Tracer) forgetHalf() {
 	t.events = t.events[:n]
 }
 
-// TraceResult is what a Tracer recorded.
-type TraceResult struct {
-	// Halvings is the number of times that the Tracer halved its sample.
-	Halvings uint32 `json:"halvings"`
-	// Lost counts events that were dropped because the Tracer's buffer was full and could not be thinned out any more.
-	Lost uint64 `json:"lost"`
-	// Packed holds the events, 25 bytes each: id of the message, subscription, time (8 bytes each, big-endian) and
-	// point. JoinTraces reads it.
-	Packed []byte `json:"packed"`
-}
+// A trace id identifies a traced message within a run. It is laid out as
+//
+//	publisher (16 bits) | stream (16 bits) | index = Seq / Every (32 bits)
+const (
+	idPublisherShift = 48
+	idStreamShift    = 32
+	maxTraceIndex    = math.MaxUint32
 
-const packedEventLen = 8 + 8 + 8 + 1 // see TraceResult.Packed
+	// maxHalvings is the width of the index. After this many halvings only index 0 remains, the first
+	// message of each publisher and stream.
+	maxHalvings = 32
+)
 
-// Result returns what was recorded so far, or nil if t is nil.
-func (t *Tracer) Result() *TraceResult {
-	if t == nil {
-		return nil
+// traceID returns the id of a message whose sequence number is a multiple of Every. ok is false if the
+// index overflows, or if halving has removed the message from the sample.
+func (t *Tracer) traceID(s Stamp) (id uint64, ok bool) {
+	index := s.Seq / t.every.value
+	if index > maxTraceIndex {
+		return 0, false
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	r := &TraceResult{Halvings: t.halvings.Load(), Lost: t.lost, Packed: make([]byte, 0, packedEventLen*len(t.events))}
-	for _, e := range t.events {
-		r.Packed = binary.BigEndian.AppendUint64(r.Packed, e.id)
-		r.Packed = binary.BigEndian.AppendUint64(r.Packed, e.subscription)
-		r.Packed = binary.BigEndian.AppendUint64(r.Packed, uint64(e.at))
-		r.Packed = append(r.Packed, byte(e.point))
+	id = uint64(s.Publisher)<<idPublisherShift | uint64(s.Stream)<<idStreamShift | index
+	if !kept(id, t.halvings.Load()) {
+		return 0, false
 	}
-	return r
+	return id, true
 }
 
-// events decodes r.Packed.
-func (r *TraceResult) events() []traceEvent {
-	events := make([]traceEvent, 0, len(r.Packed)/packedEventLen)
-	for p := r.Packed; len(p) >= packedEventLen; p = p[packedEventLen:] {
-		events = append(events, traceEvent{
-			id:           binary.BigEndian.Uint64(p),
-			subscription: binary.BigEndian.Uint64(p[8:]),
-			at:           int64(binary.BigEndian.Uint64(p[16:])),
-			point:        Point(p[24]),
-		})
-	}
-	return events
+// splitID splits a trace id into its parts.
+func splitID(id uint64) (publisher, stream uint16, index uint64) {
+	return uint16(id >> idPublisherShift), uint16(id >> idStreamShift), id & maxTraceIndex
 }
 
-// divisor tests for divisibility by a fixed number with a single multiplication (Granlund and Montgomery 1994, section 9).
-// Every received message is tested, and a division would cost ten times as much.
-type divisor struct {
-	value         uint64
-	inverse       uint64 // multiplicative inverse of the odd part of value, modulo 2^64
-	trailingZeros int    // trailing zero bits of value
-	maxQuotient   uint64 // math.MaxUint64 / value
-}
-
-func newDivisor(value uint64) divisor {
-	trailingZeros := bits.TrailingZeros64(value)
-	odd := value >> trailingZeros
-	inverse := odd // Newton's method: 3 bits are correct at first, and each step doubles the count
-	for range 5 {
-		inverse *= 2 - odd*inverse
-	}
-	return divisor{value: value, inverse: inverse, trailingZeros: trailingZeros, maxQuotient: math.MaxUint64 / value}
-}
-
-// divides reports whether n is a multiple of d.value. The rotated product equals n / d.value if n is a multiple, and
-// exceeds maxQuotient otherwise.
-func (d divisor) divides(n uint64) bool {
-	return bits.RotateLeft64(n*d.inverse, -d.trailingZeros) <= d.maxQuotient
+// kept reports whether a message is still in the sample after the given number of halvings. After n
+// halvings, only indexes that are multiples of 2^n remain, so the lowest n bits of the id must be zero.
+func kept(id uint64, halvings uint32) bool {
+	lowBits := uint64(1)<<halvings - 1
+	return id&lowBits == 0
 }

@@ -30,13 +30,18 @@ const (
 
 const (
 	helloMagic = 0x46505242 // "FPRB"
-	helloLen   = 4 + 1 + 2  // magic, party and logical stream
 	readyByte  = 'k'
+
+	// The layout of an encoded hello. The magic number is at offset 0.
+	helloPartyOffset  = 4
+	helloStreamOffset = 5
+	helloLen          = 7
 
 	// helloTimeout is how long a new stream may take to send its hello.
 	helloTimeout = 10 * time.Second
 )
 
+// append appends the encoding of h to dst.
 func (h hello) append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint32(dst, helloMagic)
 	dst = append(dst, byte(h.from))
@@ -45,7 +50,10 @@ func (h hello) append(dst []byte) []byte {
 
 // parseHello parses the first helloLen bytes of b.
 func parseHello(b []byte) (hello, error) {
-	h := hello{from: party(b[4]), logicalStream: binary.BigEndian.Uint16(b[5:])}
+	h := hello{
+		from:          party(b[helloPartyOffset]),
+		logicalStream: binary.BigEndian.Uint16(b[helloStreamOffset:]),
+	}
 	hasMagic := binary.BigEndian.Uint32(b) == helloMagic
 	knownParty := h.from == fromPublisher || h.from == fromSubscriber
 	if !hasMagic || !knownParty {
@@ -64,7 +72,7 @@ func sendHello(ctx context.Context, s stream, h hello) error {
 	var answer [1]byte
 	if _, err := io.ReadFull(s, answer[:]); err != nil {
 		if ctx.Err() != nil {
-			err = ctx.Err()
+			err = ctx.Err() // report the cancellation, not the deadline that interrupted the read
 		}
 		return fmt.Errorf("hello: %w", err)
 	}
@@ -91,9 +99,11 @@ func readHello(s stream, numStreams int) (hello, error) {
 	if int(h.logicalStream) >= numStreams {
 		return h, fmt.Errorf("hello: stream %d of %d", h.logicalStream, numStreams)
 	}
-	return h, s.SetReadDeadline(time.Time{})
+	err = s.SetReadDeadline(time.Time{}) // helloTimeout does not apply to the frames that follow
+	return h, err
 }
 
+// sendReady completes the handshake on the accepting side.
 func sendReady(s stream) error {
 	_, err := s.Write([]byte{readyByte})
 	return err

@@ -98,7 +98,7 @@ func open(t testing.TB, s shape) *bench {
 		dial.Addr = b.subs.Addr()
 	}
 	dial.Transport = s.endpoint()
-	if b.pubs, err = OpenPublishers(ctx, PublishersConfig{Config: dial, Streams: pairs, Echo: s.echo, Join: s.join}); err != nil {
+	if b.pubs, err = OpenPublishers(ctx, PublishersConfig{Config: dial, Streams: pairs, Echo: s.echo, CoalesceWrites: s.join}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {

@@ -32,13 +32,7 @@ func newDialer(cfg Config) *dialer {
 
 // open opens a stream, sends the greeting h and waits until the listener is ready. It must not be called concurrently.
 func (d *dialer) open(ctx context.Context, h hello) (stream, error) {
-	var s stream
-	var err error
-	if d.cfg.Network == QUIC {
-		s, err = d.dialQUIC(ctx)
-	} else {
-		s, err = d.dialTCP(ctx)
-	}
+	s, err := d.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -49,24 +43,40 @@ func (d *dialer) open(ctx context.Context, h hello) (stream, error) {
 	return s, nil
 }
 
-func (d *dialer) dialQUIC(ctx context.Context) (stream, error) {
-	i := d.quicStreams % len(d.quicConns)
-	d.quicStreams++
-	if d.quicConns[i] == nil {
-		c, err := transport.Dial(ctx, d.cfg.Addr, d.cfg.TLS, d.cfg.Transport)
-		if err != nil {
-			return nil, err
-		}
-		d.quicConns[i] = c
+func (d *dialer) dial(ctx context.Context) (stream, error) {
+	if d.cfg.Network == QUIC {
+		return d.dialQUIC(ctx)
 	}
-	conn := d.quicConns[i]
+	return d.dialTCP(ctx)
+}
+
+func (d *dialer) dialQUIC(ctx context.Context) (stream, error) {
+	conn, err := d.nextQUICConn(ctx)
+	if err != nil {
+		return nil, err
+	}
 	s, err := conn.OpenStreamSync(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("open a stream: %w", err)
 	}
-	return quicStream{s, conn}, nil
+	return quicStream{Stream: s, conn: conn}, nil
 }
 
+// nextQUICConn returns the connection whose turn it is, and dials it on first use.
+func (d *dialer) nextQUICConn(ctx context.Context) (*transport.Conn, error) {
+	i := d.quicStreams % len(d.quicConns)
+	d.quicStreams++
+	if d.quicConns[i] == nil {
+		conn, err := transport.Dial(ctx, d.cfg.Addr, d.cfg.TLS, d.cfg.Transport)
+		if err != nil {
+			return nil, err
+		}
+		d.quicConns[i] = conn
+	}
+	return d.quicConns[i], nil
+}
+
+// dialTCP opens a TCP connection and performs the TLS handshake if the network is TLS.
 func (d *dialer) dialTCP(ctx context.Context) (stream, error) {
 	var netDialer net.Dialer
 	c, err := netDialer.DialContext(ctx, "tcp", d.cfg.Addr)
@@ -77,7 +87,8 @@ func (d *dialer) dialTCP(ctx context.Context) (stream, error) {
 	if d.cfg.Network == TLS {
 		tlsConn := tls.Client(c, d.cfg.TLS)
 		if err := tlsConn.HandshakeContext(ctx); err != nil {
-			return nil, errors.Join(fmt.Errorf("dial %s: %w", d.cfg.Addr, err), c.Close())
+			closeErr := c.Close()
+			return nil, errors.Join(fmt.Errorf("dial %s: %w", d.cfg.Addr, err), closeErr)
 		}
 		s = tcpStream{tlsConn}
 	}
@@ -99,126 +110,4 @@ func (d *dialer) close() {
 	for _, s := range d.tcpStreams {
 		s.cancel()
 	}
-}
-
-// listener is the counterpart of dialer. It accepts streams and calls handle for each stream in a new goroutine.
-type listener struct {
-	handle func(stream)
-	quic   *transport.Listener // nil over TCP
-	tcp    net.Listener        // nil over QUIC
-	tls    *tls.Config         // nil without TLS
-
-	closeOnce sync.Once
-	closeErr  error
-
-	wg       sync.WaitGroup // tracks the accept loops and the handlers
-	mu       sync.Mutex     // guards closed and tcpConns
-	closed   bool
-	tcpConns map[net.Conn]struct{} // open connections, kept for close
-}
-
-// listen opens cfg.Addr and accepts streams in the background until the listener is closed.
-func listen(cfg Config, handle func(stream)) (*listener, error) {
-	l := &listener{handle: handle, tcpConns: map[net.Conn]struct{}{}}
-	var err error
-	if cfg.Network == QUIC {
-		if l.quic, err = transport.Listen(cfg.Addr, cfg.TLS, cfg.Transport); err != nil {
-			return nil, err
-		}
-		l.wg.Go(l.acceptQUIC)
-		return l, nil
-	}
-	if l.tcp, err = net.Listen("tcp", cfg.Addr); err != nil {
-		return nil, err
-	}
-	if cfg.Network == TLS {
-		l.tls = cfg.TLS
-	}
-	l.wg.Go(l.acceptTCP)
-	return l, nil
-}
-
-func (l *listener) addr() string {
-	if l.quic != nil {
-		return l.quic.Addr().String()
-	}
-	return l.tcp.Addr().String()
-}
-
-func (l *listener) acceptQUIC() {
-	for {
-		c, err := l.quic.Accept(context.Background())
-		if err != nil {
-			return // the listener is closed
-		}
-		l.wg.Go(func() { l.acceptStreams(c) })
-	}
-}
-
-func (l *listener) acceptStreams(c *transport.Conn) {
-	for {
-		s, err := c.AcceptStream(context.Background())
-		if err != nil {
-			return // the connection has ended
-		}
-		l.wg.Go(func() { l.handle(quicStream{s, c}) })
-	}
-}
-
-func (l *listener) acceptTCP() {
-	for {
-		c, err := l.tcp.Accept()
-		if err != nil {
-			return // the listener is closed
-		}
-		l.wg.Go(func() { l.serveTCP(c.(*net.TCPConn)) })
-	}
-}
-
-// serveTCP registers c for close, performs the TLS handshake if TLS is configured, and runs the handler.
-func (l *listener) serveTCP(c *net.TCPConn) {
-	l.mu.Lock()
-	if l.closed { // close has already gone through tcpConns
-		l.mu.Unlock()
-		_ = c.Close()
-		return
-	}
-	l.tcpConns[c] = struct{}{}
-	l.mu.Unlock()
-	defer func() {
-		l.mu.Lock()
-		delete(l.tcpConns, c)
-		l.mu.Unlock()
-		_ = c.Close() // may be closed already
-	}()
-	s := tcpStream{c}
-	if l.tls != nil {
-		tlsConn := tls.Server(c, l.tls)
-		ctx, cancel := context.WithTimeout(context.Background(), helloTimeout)
-		defer cancel()
-		if tlsConn.HandshakeContext(ctx) != nil {
-			return // not one of our dialers, or it rejected the certificate; the client sees the error too
-		}
-		s = tcpStream{tlsConn}
-	}
-	l.handle(s)
-}
-
-// close stops accepting, closes all connections and waits for the handlers. Later calls return the same error.
-func (l *listener) close() error {
-	l.closeOnce.Do(func() {
-		if l.quic != nil {
-			l.closeErr = l.quic.Close()
-		} else {
-			l.closeErr = l.tcp.Close()
-			l.mu.Lock()
-			l.closed = true
-			for c := range l.tcpConns {
-				_ = c.Close() // unblocks the connection's handler
-			}
-			l.mu.Unlock()
-		}
-		l.wg.Wait()
-	})
-	return l.closeErr
 }

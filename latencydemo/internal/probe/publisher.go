@@ -19,15 +19,15 @@ type PublishersConfig struct {
 	Streams [][]int
 	// Echo is true if the other side sends every frame back.
 	Echo bool
-	// Join lets PublishFunc return before its frame is written. A background goroutine then writes the accumulated frames
-	// together. Join is meant for high rates of small frames, where a write per frame would wake the transport every time.
+	// CoalesceWrites lets PublishFunc return before its frame is written. A background goroutine then writes the accumulated frames
+	// together. CoalesceWrites is meant for high rates of small frames, where a write per frame would wake the transport every time.
 	// It cannot be combined with Echo.
-	Join bool
+	CoalesceWrites bool
 }
 
 // Publishers owns the publishers of one process and their connections.
 type Publishers struct {
-	dial       *dialer
+	dialer     *dialer
 	publishers []*Publisher
 	streams    []*publisherStream // the streams of all publishers
 
@@ -37,25 +37,33 @@ type Publishers struct {
 
 // OpenPublishers connects all streams of all publishers.
 func OpenPublishers(ctx context.Context, cfg PublishersConfig) (*Publishers, error) {
-	p := &Publishers{dial: newDialer(cfg.Config)}
+	p := &Publishers{dialer: newDialer(cfg.Config)}
 	for _, logicalStreams := range cfg.Streams {
-		pub := &Publisher{streams: map[int]*publisherStream{}}
-		p.publishers = append(p.publishers, pub)
-		for _, logical := range logicalStreams {
-			conn, err := p.dial.open(ctx, hello{from: fromPublisher, logicalStream: uint16(logical)})
-			if err != nil {
-				p.abort()
-				return nil, fmt.Errorf("open publisher: %w", err)
-			}
-			s := newPublisherStream(conn, cfg.Echo)
-			if cfg.Join {
-				s.joiner = newJoiner(s)
-			}
-			pub.streams[logical] = s
-			p.streams = append(p.streams, s)
+		if err := p.addPublisher(ctx, cfg, logicalStreams); err != nil {
+			p.abort()
+			return nil, fmt.Errorf("open publisher: %w", err)
 		}
 	}
 	return p, nil
+}
+
+// addPublisher adds a publisher and opens a stream to each of its logical streams.
+func (p *Publishers) addPublisher(ctx context.Context, cfg PublishersConfig, logicalStreams []int) error {
+	pub := &Publisher{streams: map[int]*publisherStream{}}
+	p.publishers = append(p.publishers, pub)
+	for _, logical := range logicalStreams {
+		conn, err := p.dialer.open(ctx, hello{from: fromPublisher, logicalStream: uint16(logical)})
+		if err != nil {
+			return err
+		}
+		s := newPublisherStream(conn, cfg.Echo)
+		if cfg.CoalesceWrites {
+			s.coalescer = newWriteCoalescer(s)
+		}
+		pub.streams[logical] = s
+		p.streams = append(p.streams, s)
+	}
+	return nil
 }
 
 // Publisher returns the i-th publisher.
@@ -89,14 +97,14 @@ func (p *Publishers) abort() {
 	for _, s := range p.streams {
 		s.abort()
 	}
-	p.dial.close()
+	p.dialer.close()
 }
 
 // PublisherStats are the totals of all publishers in a process.
 type PublisherStats struct {
 	WrittenMsgs uint64            // messages passed to the transport
 	WriteNs     int64             // time spent in writes, which is mostly waiting
-	Writes      transport.Wakeups // writes of collected frames; 0 without Join
+	Writes      transport.Wakeups // writes of collected frames; 0 without CoalesceWrites
 	Echoes      transport.Wakeups // reads of echoed frames
 	// Streams maps a connection ID to the number of its streams that have carried at least one frame.
 	Streams map[string]int
@@ -129,9 +137,11 @@ type Publisher struct {
 // As in package client, fill writes directly into the frame. An extra copy would keep the probe from reaching the
 // transport's maximum throughput.
 //
-// PublishFunc blocks until the frame is written or ctx is done. With Join, it blocks only until the frame is buffered. The
-// returned Ack is nil unless Echo is set.
-func (p *Publisher) PublishFunc(ctx context.Context, stream int, sizes []int, fill func(payloads [][]byte)) (*Ack, error) {
+// PublishFunc blocks until the frame is written or ctx is done. With CoalesceWrites, it blocks only until the
+// frame is buffered. The returned Ack is nil unless Echo is set.
+func (p *Publisher) PublishFunc(
+	ctx context.Context, stream int, sizes []int, fill func(payloads [][]byte),
+) (*Ack, error) {
 	s := p.streams[stream]
 	if s == nil {
 		return nil, fmt.Errorf("publish: stream %d belongs to another publisher", stream)
@@ -140,29 +150,8 @@ func (p *Publisher) PublishFunc(ctx context.Context, stream int, sizes []int, fi
 	if bodyLen := c.frameLen() - wire.HeaderLen; bodyLen > maxFrameBytes {
 		return nil, fmt.Errorf("publish: %w: %d bytes, at most %d", wire.ErrTooLong, bodyLen, maxFrameBytes)
 	}
-	if s.joiner != nil {
-		return nil, s.joiner.publish(ctx, c)
+	if s.coalescer != nil {
+		return nil, s.coalescer.publish(ctx, c)
 	}
 	return s.publish(ctx, c)
-}
-
-// frameContent describes a frame that has not been encoded yet.
-type frameContent struct {
-	sizes []int
-	fill  func(payloads [][]byte)
-}
-
-func (c frameContent) frameLen() int { return wire.HeaderLen + wire.TailLenOfSizes(c.sizes) }
-
-// appendFrame appends the encoded frame to dst. It reuses *scratch for the list of payloads that it passes to c.fill.
-func (c frameContent) appendFrame(dst []byte, scratch *[][]byte) []byte {
-	bodyLen := wire.TailLenOfSizes(c.sizes)
-	dst = wire.AppendEventHeader(dst, bodyLen, false, 0) // false, 0: the frame carries no message numbers
-	dst = wire.ReserveTail(dst, c.sizes)
-	*scratch = (*scratch)[:0]
-	for payload := range wire.TailPayloads(dst[len(dst)-bodyLen:]) {
-		*scratch = append(*scratch, payload)
-	}
-	c.fill(*scratch)
-	return dst
 }

@@ -19,20 +19,26 @@ const (
 	payloadCountLen = 4
 )
 
-// reader splits a byte stream into chunks of whole, length-prefixed frames. A frame larger than chunkBytes forms a chunk of
-// its own and is read directly into a buffer that fits it, which avoids an extra copy.
+// reader splits a byte stream into chunks of whole frames. A frame is laid out as
+//
+//	header, with the body's length | payload count | payloads
+//
+// reader reads into a pooled buffer until the buffer holds at least one whole frame, and then hands
+// the buffer to the caller. A frame larger than chunkBytes is read directly into a buffer that fits
+// it, which avoids an extra copy.
 type reader struct {
-	src io.Reader
-	buf *buffer // the buffer being filled, or nil
-	n   int     // number of bytes in buf; buf always starts at a frame boundary
-	// limit is the offset in buf at which reads stop: the end of a large frame, or else chunkBytes. The value is kept until
-	// the next header is parsed, because the next frame probably has the same size.
-	limit int
+	src    io.Reader
+	buf    *buffer // the buffer being filled, or nil; always starts at a frame boundary
+	filled int     // number of bytes in buf
+	// readLimit is the offset in buf at which reads stop: the end of a large frame, or else chunkBytes.
+	// It is kept until the next header is parsed, because the next frame probably has the same size.
+	readLimit int
 
-	// Each read is reported to meter just before the following read, when the number of frames that it completed is known.
-	meter      *transport.WakeupMeter
-	lastFrames uint64 // frames that the last read completed
-	lastBytes  uint64 // bytes of the last read
+	// A read is reported to meter just before the following read, because only then is it known how
+	// many frames the read completed.
+	meter          *transport.WakeupMeter
+	lastReadFrames uint64
+	lastReadBytes  uint64
 }
 
 // chunk is one or more whole frames that arrived together. The caller of next must release buf.
@@ -44,7 +50,7 @@ type chunk struct {
 }
 
 func newReader(src io.Reader, m *transport.WakeupMeter) *reader {
-	return &reader{src: src, limit: chunkBytes, meter: m}
+	return &reader{src: src, readLimit: chunkBytes, meter: m}
 }
 
 // next blocks until at least one frame is complete and returns all complete frames. At the end of the stream it returns
@@ -52,16 +58,16 @@ func newReader(src io.Reader, m *transport.WakeupMeter) *reader {
 // without losing data.
 func (r *reader) next() (chunk, error) {
 	if r.buf == nil {
-		r.buf = getBuffer(r.limit)
+		r.buf = getBuffer(r.readLimit)
 	}
 	for {
-		if r.n >= wire.HeaderLen {
-			size, err := frameLen(r.buf.b[:r.n])
+		if r.filled >= wire.HeaderLen {
+			size, err := frameLen(r.buf.b[:r.filled])
 			if err != nil {
 				return chunk{}, err
 			}
-			r.limit = max(chunkBytes, size)
-			if r.n >= size {
+			r.readLimit = max(chunkBytes, size)
+			if r.filled >= size {
 				return r.takeFrames()
 			}
 			r.growBuffer()
@@ -70,6 +76,89 @@ func (r *reader) next() (chunk, error) {
 			return chunk{}, err
 		}
 	}
+}
+
+// growBuffer replaces r.buf with a larger buffer if r.buf is shorter than r.readLimit.
+func (r *reader) growBuffer() {
+	if r.readLimit <= len(r.buf.b) {
+		return
+	}
+	larger := getBuffer(r.readLimit)
+	copy(larger.b, r.buf.b[:r.filled])
+	r.buf.release()
+	r.buf = larger
+}
+
+// read performs a single Read and appends the data to r.buf.
+func (r *reader) read() error {
+	r.reportLastRead()
+	n, err := r.src.Read(r.buf.b[r.filled:r.readLimit])
+	r.lastReadFrames = 0
+	r.lastReadBytes = uint64(n)
+	r.filled += n
+	switch {
+	case n > 0: // ignore err for now; the next Read returns it again
+		return nil
+	case err == io.EOF && r.filled > 0:
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}
+
+func (r *reader) reportLastRead() {
+	if r.lastReadBytes > 0 {
+		r.meter.Record(r.lastReadFrames, r.lastReadBytes)
+	}
+}
+
+// takeFrames hands r.buf over to a chunk of all whole frames. A partial frame after them is copied to
+// a new buffer.
+func (r *reader) takeFrames() (chunk, error) {
+	c, err := wholeFrames(r.buf, r.filled)
+	if err != nil {
+		return chunk{}, err
+	}
+	r.lastReadFrames += uint64(c.count)
+
+	partial := r.buf.b[len(c.frames):r.filled]
+	r.buf = nil
+	r.filled = 0
+	if len(partial) > 0 {
+		r.buf = getBuffer(max(r.readLimit, len(partial)))
+		r.filled = copy(r.buf.b, partial)
+	}
+	return c, nil
+}
+
+// stop reports the last read and releases the buffer. The reader must not be used afterwards.
+func (r *reader) stop() {
+	r.reportLastRead()
+	if r.buf != nil {
+		r.buf.release()
+		r.buf = nil
+	}
+}
+
+// wholeFrames returns the chunk of all frames that end within the first filled bytes of buf.
+func wholeFrames(buf *buffer, filled int) (chunk, error) {
+	c := chunk{buf: buf}
+	rest := buf.b[:filled]
+	for len(rest) >= wire.HeaderLen {
+		size, err := frameLen(rest)
+		if err != nil {
+			return chunk{}, err
+		}
+		if len(rest) < size {
+			break
+		}
+		if body := rest[wire.HeaderLen:size]; len(body) >= payloadCountLen {
+			c.messages += int(binary.BigEndian.Uint32(body))
+		}
+		c.count++
+		rest = rest[size:]
+	}
+	c.frames = buf.b[:filled-len(rest)]
+	return c, nil
 }
 
 // frameLen returns the length of the frame at the start of b. b must contain the frame's header.
@@ -82,74 +171,4 @@ func frameLen(b []byte) (int, error) {
 		return 0, fmt.Errorf("%w: %s: a probe does not send such frames", wire.ErrUnsupportedFlags, h.Flags)
 	}
 	return wire.HeaderLen + h.Length, nil
-}
-
-// growBuffer replaces r.buf with a larger buffer if r.buf is shorter than r.limit.
-func (r *reader) growBuffer() {
-	if r.limit <= len(r.buf.b) {
-		return
-	}
-	larger := getBuffer(r.limit)
-	copy(larger.b, r.buf.b[:r.n])
-	r.buf.release()
-	r.buf = larger
-}
-
-// read performs a single Read and appends the data to r.buf.
-func (r *reader) read() error {
-	r.countLastRead()
-	n, err := r.src.Read(r.buf.b[r.n:r.limit])
-	r.lastFrames, r.lastBytes = 0, uint64(n)
-	r.n += n
-	switch {
-	case n > 0: // ignore err for now; the next Read returns it again
-		return nil
-	case err == io.EOF && r.n > 0:
-		return io.ErrUnexpectedEOF
-	}
-	return err
-}
-
-func (r *reader) countLastRead() {
-	if r.lastBytes > 0 {
-		r.meter.Record(r.lastFrames, r.lastBytes)
-	}
-}
-
-// takeFrames hands r.buf over to a chunk of all complete frames. A trailing partial frame is copied to a new buffer.
-func (r *reader) takeFrames() (chunk, error) {
-	c := chunk{buf: r.buf}
-	end := 0
-	for r.n-end >= wire.HeaderLen {
-		size, err := frameLen(r.buf.b[end:r.n])
-		if err != nil {
-			return chunk{}, err
-		}
-		if r.n-end < size {
-			break
-		}
-		if size >= wire.HeaderLen+payloadCountLen {
-			c.messages += int(binary.BigEndian.Uint32(r.buf.b[end+wire.HeaderLen:]))
-		}
-		c.count++
-		end += size
-	}
-	c.frames = r.buf.b[:end]
-	r.lastFrames += uint64(c.count)
-	partial := r.buf.b[end:r.n]
-	r.buf, r.n = nil, 0
-	if len(partial) > 0 {
-		r.buf = getBuffer(max(r.limit, len(partial)))
-		r.n = copy(r.buf.b, partial)
-	}
-	return c, nil
-}
-
-// stop counts the last read and releases the buffer. The reader must not be used afterwards.
-func (r *reader) stop() {
-	r.countLastRead()
-	if r.buf != nil {
-		r.buf.release()
-		r.buf = nil
-	}
 }

@@ -4,10 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 )
 
 // RelayConfig configures a Relay, a minimal stand-in for a broker. A benchmark of the relay shows the best result that a
@@ -31,25 +29,13 @@ type Relay struct {
 	listen *listener
 	groups []group // indexed by logical stream
 
-	received, sent, unheard atomic.Uint64 // messages; see Stats
-
-	writeNs       atomic.Int64
-	reads, writes meters
-}
-
-// relayQueue is the capacity of a subscriber's queue, in chunks. It is large enough to absorb brief speed differences
-// between subscribers, but small compared with a QUIC send window.
-const relayQueue = 4
-
-// MaxHeld returns the maximum number of bytes that a relay buffers for one subscriber, given the number of subscribers per
-// logical stream and the frame size.
-func MaxHeld(fanout, frameBytes int) int64 {
-	chunkSize := int64(max(chunkBytes, frameBytes))
-	inTransit := 2 * chunkSize // one chunk is being read and one written
-	if fanout == 1 {
-		return inTransit // there is no queue
-	}
-	return inTransit + relayQueue*chunkSize
+	// Counters for Stats.
+	received atomic.Uint64 // messages read from publishers
+	sent     atomic.Uint64 // messages written, once per subscriber
+	unheard  atomic.Uint64 // messages dropped for lack of a subscriber
+	writeNs  atomic.Int64
+	reads    meters
+	writes   meters
 }
 
 // StartRelay starts a relay, which runs until Close.
@@ -83,8 +69,23 @@ func (r *Relay) Stats() Stats {
 	}
 }
 
+// relayQueue is the capacity of a subscriber's queue, in chunks. It is large enough to absorb brief speed differences
+// between subscribers, but small compared with a QUIC send window.
+const relayQueue = 4
+
+// MaxHeld returns the maximum number of bytes that a relay buffers for one subscriber, given the number of subscribers per
+// logical stream and the frame size.
+func MaxHeld(fanout, frameBytes int) int64 {
+	chunkSize := int64(max(chunkBytes, frameBytes))
+	inTransit := 2 * chunkSize // one chunk is being read and one written
+	if fanout == 1 {
+		return inTransit // there is no queue
+	}
+	return inTransit + relayQueue*chunkSize
+}
+
 // serve reads the handshake of an accepted stream and then serves the stream as a publisher or a subscriber until it
-// closes.
+// closes. The relay keeps no log, so it reports an error only by cancelling the stream.
 func (r *Relay) serve(s stream) {
 	h, err := readHello(s, r.cfg.Streams)
 	if err != nil {
@@ -96,11 +97,12 @@ func (r *Relay) serve(s stream) {
 		r.serveSubscriber(g, s)
 		return
 	}
-	if r.servePublisher(g, s) != nil {
+	if err := r.servePublisher(g, s); err != nil {
 		s.cancel()
 	}
 }
 
+// servePublisher handles a publisher until its stream ends.
 func (r *Relay) servePublisher(g *group, s stream) error {
 	if r.cfg.Echo {
 		g.publisher.Store(&s)
@@ -152,10 +154,7 @@ func (r *Relay) drop(c chunk) {
 
 // serveSubscriber handles a subscriber until its stream ends.
 func (r *Relay) serveSubscriber(g *group, s stream) {
-	sub := &relaySubscriber{relay: r, stream: s, ended: make(chan struct{})}
-	if r.cfg.Fanout > 1 {
-		sub.queue = make(chan chunk, relayQueue)
-	}
+	sub := newRelaySubscriber(r, s)
 	var writer sync.WaitGroup
 	defer func() {
 		g.remove(sub)
@@ -163,13 +162,7 @@ func (r *Relay) serveSubscriber(g *group, s stream) {
 		s.cancel() // unblocks a pending write
 		writer.Wait()
 	}()
-	// The subscriber must receive every frame published after the ready byte, so add it to the group before sending that
-	// byte. Holding sub.mu keeps frames from being written ahead of the ready byte.
-	sub.mu.Lock()
-	g.add(sub)
-	err := sendReady(s)
-	sub.mu.Unlock()
-	if err != nil {
+	if err := sub.join(g); err != nil {
 		return
 	}
 	if sub.queue != nil {
@@ -191,118 +184,7 @@ func (r *Relay) returnEchoes(g *group, s stream) {
 		if err != nil {
 			return
 		}
-		if p := g.publisher.Load(); p != nil {
-			_, _ = (*p).Write(c.frames) // a publisher that has disconnected is no longer waiting for echoes
-		}
+		g.echoToPublisher(c.frames)
 		c.buf.release()
-	}
-}
-
-// group contains the clients of one logical stream.
-type group struct {
-	mu        sync.Mutex                         // serialises updates of subs
-	subs      atomic.Pointer[[]*relaySubscriber] // copy-on-write, so readers need no lock
-	publisher atomic.Pointer[stream]             // used only with Echo, where each logical stream has one publisher
-}
-
-func (g *group) subscribers() []*relaySubscriber {
-	if subs := g.subs.Load(); subs != nil {
-		return *subs
-	}
-	return nil
-}
-
-func (g *group) add(s *relaySubscriber) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	subs := append(slices.Clone(g.subscribers()), s)
-	g.subs.Store(&subs)
-}
-
-func (g *group) remove(s *relaySubscriber) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	subs := slices.DeleteFunc(slices.Clone(g.subscribers()), func(o *relaySubscriber) bool { return o == s })
-	g.subs.Store(&subs)
-}
-
-// relaySubscriber is the relay's end of one subscriber's stream.
-type relaySubscriber struct {
-	relay   *Relay
-	stream  stream
-	mu      sync.Mutex    // serialises direct writes, because a logical stream can have several publishers
-	queue   chan chunk    // feeds writeLoop; nil if the publishers' goroutines write directly
-	ended   chan struct{} // closed by end
-	endOnce sync.Once
-}
-
-// send queues c, or writes it directly if the subscriber has no queue. It takes over one reference to c.buf.
-func (s *relaySubscriber) send(c chunk) {
-	if s.queue == nil {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.write(c)
-		return
-	}
-	select {
-	case s.queue <- c:
-	case <-s.ended:
-		s.relay.drop(c)
-	}
-}
-
-// write writes a chunk and releases its buffer.
-func (s *relaySubscriber) write(c chunk) {
-	select {
-	case <-s.ended:
-		s.relay.drop(c)
-		return
-	default:
-	}
-	start := time.Now()
-	_, err := s.stream.Write(c.frames)
-	s.relay.writeNs.Add(int64(time.Since(start)))
-	if err != nil {
-		s.relay.drop(c)
-		s.end()
-		return
-	}
-	s.relay.sent.Add(uint64(c.messages))
-	c.buf.release()
-}
-
-// end marks the subscriber as disconnected. Queued and future chunks for it are dropped.
-func (s *relaySubscriber) end() { s.endOnce.Do(func() { close(s.ended) }) }
-
-// writeLoop writes queued chunks until the subscriber has ended.
-func (s *relaySubscriber) writeLoop() {
-	wakeups := s.relay.writes.newMeter()
-	for {
-		var c chunk
-		select {
-		case c = <-s.queue:
-		case <-s.ended:
-			s.dropQueue()
-			return
-		}
-		frames, bytes := uint64(0), uint64(0) // totals for this wake-up
-		for {
-			frames += uint64(c.count)
-			bytes += uint64(len(c.frames))
-			s.write(c)
-			if len(s.queue) == 0 {
-				break
-			}
-			c = <-s.queue // does not block, because no other goroutine receives
-		}
-		wakeups.Record(frames, bytes)
-	}
-}
-
-// dropQueue drops the queued chunks. A publisher's goroutine may still queue a chunk afterwards. Such a chunk is not
-// counted, and its buffer is left to the garbage collector.
-func (s *relaySubscriber) dropQueue() {
-	for len(s.queue) > 0 {
-		s.relay.drop(<-s.queue)
 	}
 }

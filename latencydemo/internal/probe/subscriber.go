@@ -2,15 +2,8 @@ package probe
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"net"
 	"sync"
-	"sync/atomic"
-
-	"felix/internal/transport"
-	"felix/internal/wire"
 )
 
 // SubscribersConfig configures the receiving side of a probe, a minimal pub/sub system that measures what the transport
@@ -28,11 +21,12 @@ type SubscribersConfig struct {
 
 // Subscribers owns the subscriptions of one process and their connections.
 type Subscribers struct {
-	cfg       SubscribersConfig
-	dial      *dialer         // nil with Listen
-	listen    *listener       // nil without Listen
-	subs      []*Subscription // subscriber i of a logical stream is subs[stream*Fanout+i]
-	closed    chan struct{}
+	cfg    SubscribersConfig
+	dial   *dialer         // nil with Listen
+	listen *listener       // nil without Listen
+	subs   []*Subscription // subscriber i of a logical stream is subs[stream*Fanout+i]
+
+	closed    chan struct{} // closed by Close
 	closeOnce sync.Once
 	closeErr  error
 }
@@ -47,25 +41,33 @@ func OpenSubscribers(ctx context.Context, cfg SubscribersConfig) (*Subscribers, 
 	}
 	s := &Subscribers{cfg: cfg, closed: make(chan struct{})}
 	for range cfg.Streams * cfg.Fanout {
-		s.subs = append(s.subs, &Subscription{echo: cfg.Echo, closed: s.closed, connected: make(chan struct{})})
+		s.subs = append(s.subs, newSubscription(cfg.Echo, s.closed))
 	}
 	var err error
 	if cfg.Listen {
-		if s.listen, err = listen(cfg.Config, s.accept); err != nil {
-			return nil, fmt.Errorf("subscribe: %w", err)
-		}
-		return s, nil
+		s.listen, err = listen(cfg.Config, s.accept)
+	} else {
+		err = s.dialRelay(ctx)
 	}
-	s.dial = newDialer(cfg.Config)
+	if err != nil {
+		return nil, fmt.Errorf("subscribe: %w", err)
+	}
+	return s, nil
+}
+
+// dialRelay opens one stream to the relay for each subscription. If one fails, it closes them all.
+func (s *Subscribers) dialRelay(ctx context.Context) error {
+	s.dial = newDialer(s.cfg.Config)
 	for i, sub := range s.subs {
-		st, err := s.dial.open(ctx, hello{from: fromSubscriber, logicalStream: uint16(i / cfg.Fanout)})
+		logicalStream := uint16(i / s.cfg.Fanout)
+		st, err := s.dial.open(ctx, hello{from: fromSubscriber, logicalStream: logicalStream})
 		if err != nil {
 			s.dial.close()
-			return nil, fmt.Errorf("subscribe: %w", err)
+			return err
 		}
 		sub.connect(st)
 	}
-	return s, nil
+	return nil
 }
 
 // accept attaches a publisher's incoming stream to its subscription and keeps the stream open until Close.
@@ -79,9 +81,10 @@ func (s *Subscribers) accept(st stream) {
 	if !sub.connect(st) {
 		return // the logical stream already has a publisher
 	}
-	if sendReady(st) == nil {
-		<-s.closed // returning earlier would cancel the stream
+	if err := sendReady(st); err != nil {
+		return
 	}
+	<-s.closed // returning earlier would cancel the stream
 }
 
 // Addr returns the address on which the subscribers listen, or "" without Listen.
@@ -93,7 +96,9 @@ func (s *Subscribers) Addr() string {
 }
 
 // Subscription returns the i-th subscriber of a logical stream.
-func (s *Subscribers) Subscription(stream, i int) *Subscription { return s.subs[stream*s.cfg.Fanout+i] }
+func (s *Subscribers) Subscription(stream, i int) *Subscription {
+	return s.subs[stream*s.cfg.Fanout+i]
+}
 
 // Close closes all connections and waits for their goroutines to exit. Subscription.Next must not be called during or after
 // Close.
@@ -111,124 +116,3 @@ func (s *Subscribers) Close() error {
 	})
 	return s.closeErr
 }
-
-// Subscription receives the frames of one logical stream. Next must not be called concurrently.
-type Subscription struct {
-	echo      bool
-	closed    <-chan struct{} // closed by Subscribers.Close
-	claimed   atomic.Bool     // set by the first call to connect
-	connected chan struct{}   // closed when the fields below are set
-
-	stream      stream
-	reader      *reader
-	interrupter interrupter // unblocks reads when the context of Next is done
-	reads       transport.WakeupMeter
-
-	chunk       chunk    // the most recently read frames
-	unread      []byte   // frames in chunk that Next has not returned yet
-	echoPending bool     // chunk has yet to be sent back
-	payloads    [][]byte // reused for the result of Next
-}
-
-// connect attaches st to the subscription. It returns false if a stream is already attached.
-func (s *Subscription) connect(st stream) bool {
-	if !s.claimed.CompareAndSwap(false, true) {
-		return false
-	}
-	s.stream = st
-	s.reader = newReader(st, &s.reads)
-	s.interrupter.setDeadline = st.SetReadDeadline
-	close(s.connected)
-	return true
-}
-
-// Next returns the payloads of the next frame. It blocks until a frame arrives or ctx is done. The payloads are valid until
-// the next call.
-//
-// With Echo, a frame is not sent back until a later call to Next, so that the echo does not delay the caller in recording
-// the arrival.
-//
-// After the publisher has finished, Next blocks until ctx is done.
-func (s *Subscription) Next(ctx context.Context) ([][]byte, error) {
-	select {
-	case <-s.connected:
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-s.closed:
-		return nil, net.ErrClosed
-	}
-	if len(s.unread) == 0 {
-		if err := s.readChunk(ctx); err != nil {
-			return nil, err
-		}
-	}
-	n, err := frameLen(s.unread)
-	if err != nil {
-		return nil, err
-	}
-	if s.payloads, err = wire.ParseTail(s.unread[wire.HeaderLen:n], s.payloads); err != nil {
-		return nil, fmt.Errorf("malformed frame: %w", err)
-	}
-	s.unread = s.unread[n:]
-	return s.payloads, nil
-}
-
-// readChunk reads the next chunk of one or more frames. With Echo, it first sends the previous chunk back.
-func (s *Subscription) readChunk(ctx context.Context) error {
-	if s.echoPending {
-		if _, err := s.stream.Write(s.chunk.frames); err != nil {
-			return fmt.Errorf("echo: %w", err)
-		}
-	}
-	s.releaseChunk()
-	s.interrupter.watch(ctx)
-	c, err := s.reader.next()
-	switch {
-	case err == nil:
-		s.chunk, s.unread, s.echoPending = c, c.frames, s.echo
-		return nil
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case !errors.Is(err, io.EOF):
-		return err
-	}
-	// The publisher has closed its side of the stream and is waiting for this side to close too.
-	_ = s.stream.closeWrite()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-s.closed:
-		return net.ErrClosed
-	}
-}
-
-func (s *Subscription) releaseChunk() {
-	if s.chunk.buf != nil {
-		s.chunk.buf.release()
-	}
-	s.chunk, s.echoPending = chunk{}, false
-}
-
-// stop releases the subscription's buffers and stops watching its context. It does nothing if no stream was ever attached.
-func (s *Subscription) stop() {
-	select {
-	case <-s.connected:
-		s.interrupter.unwatch()
-		s.releaseChunk()
-		s.reader.stop()
-	default:
-	}
-}
-
-// LocalAddr returns the local address of the connection, or "" if there is none yet.
-func (s *Subscription) LocalAddr() string {
-	select {
-	case <-s.connected:
-		return s.stream.localAddr()
-	default:
-		return ""
-	}
-}
-
-// Wakeups returns statistics about the reads so far, counting each frame as one item. It is safe for concurrent use.
-func (s *Subscription) Wakeups() transport.Wakeups { return s.reads.Snapshot() }

@@ -6,130 +6,141 @@ import (
 	"sync"
 )
 
-// maxCollected is the maximum number of bytes that a joiner buffers while a write is in progress. The write has a buffer of
-// its own, so a publisher can be up to twice this amount ahead of the stream.
-const maxCollected = 128 << 10
+// maxBufferedBytes is how much a writeCoalescer buffers while a write is in progress. The write has a
+// buffer of its own, so a publisher can be up to twice this amount ahead of the stream.
+const maxBufferedBytes = 128 << 10
 
-// joiner coalesces small frames into fewer, larger writes. publish appends frames to a buffer and returns, while writeLoop
-// writes the accumulated frames to the stream in the background.
-type joiner struct {
+// writeCoalescer joins small frames into fewer, larger writes. It has two buffers: publish appends
+// frames to one and returns, while writeLoop writes the other to the stream in the background.
+//
+// The first failed write ends writeLoop. From then on, publish and flush return its error.
+type writeCoalescer struct {
 	stream   *publisherStream
 	loopDone chan struct{} // closed when writeLoop returns
 
-	mu       sync.Mutex
-	changed  sync.Cond // broadcast when the state below changes
-	buf      []byte    // encoded frames waiting to be written
-	spare    []byte    // swapped with buf, so that publish can fill one buffer while the other is written
-	payloads [][]byte  // reused for the payloads of each new frame
-	frames   int       // number of frames in buf
-	messages int       // number of messages in buf
-	writing  bool      // a write is in progress
-	stopped  bool      // stop has been called
-	err      error     // the write error that ended writeLoop
+	mu      sync.Mutex // guards all fields below
+	changed sync.Cond  // wakes publish, flush and writeLoop to check their conditions again
+
+	buf      []byte // encoded frames waiting to be written
+	frames   int    // number of frames in buf
+	messages int    // number of messages in buf
+
+	spare    []byte   // the other buffer, which replaces buf when a write begins
+	payloads [][]byte // reused for the payloads of each new frame
+
+	writing bool  // a write is in progress
+	stopped bool  // stop has been called
+	err     error // the write error that ended writeLoop
 }
 
-func newJoiner(s *publisherStream) *joiner {
-	j := &joiner{stream: s, loopDone: make(chan struct{})}
-	j.changed.L = &j.mu
-	go j.writeLoop()
-	return j
+// newWriteCoalescer starts a coalescer for s. The caller must call stop to end its goroutine.
+func newWriteCoalescer(s *publisherStream) *writeCoalescer {
+	w := &writeCoalescer{stream: s, loopDone: make(chan struct{})}
+	w.changed.L = &w.mu
+	go w.writeLoop()
+	return w
 }
 
-// publish adds a frame to the buffer. It blocks while there is no room. A frame larger than maxCollected waits until
+// publish adds a frame to the buffer. It blocks while there is no room. A frame larger than maxBufferedBytes waits until
 // the buffer is empty.
-func (j *joiner) publish(ctx context.Context, c frameContent) error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.stopped {
+func (w *writeCoalescer) publish(ctx context.Context, c frameContent) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.stopped {
 		return net.ErrClosed
 	}
-	hasRoom := func() bool { return len(j.buf) == 0 || len(j.buf)+c.frameLen() <= maxCollected }
-	if err := j.wait(ctx, hasRoom); err != nil {
+	hasRoom := func() bool { return len(w.buf) == 0 || len(w.buf)+c.frameLen() <= maxBufferedBytes }
+	if err := w.wait(ctx, hasRoom); err != nil {
 		return err
 	}
-	j.buf = c.appendFrame(j.buf, &j.payloads)
-	j.frames++
-	j.messages += len(c.sizes)
-	if !j.writing { // otherwise writeLoop checks buf again after its write
-		j.changed.Broadcast()
+	w.buf = c.appendFrame(w.buf, &w.payloads)
+	w.frames++
+	w.messages += len(c.sizes)
+	if !w.writing { // otherwise writeLoop checks buf again after its write
+		w.changed.Broadcast()
 	}
 	return nil
 }
 
 // flush blocks until all buffered frames are written, a write fails or ctx is done.
-func (j *joiner) flush(ctx context.Context) error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.wait(ctx, func() bool { return len(j.buf) == 0 && !j.writing })
+func (w *writeCoalescer) flush(ctx context.Context) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.wait(ctx, func() bool { return len(w.buf) == 0 && !w.writing })
 }
 
-// wait blocks until ready returns true, a write fails or ctx is done. The caller must hold j.mu.
-func (j *joiner) wait(ctx context.Context, ready func() bool) error {
-	if j.err == nil && ctx.Err() == nil && ready() {
+// wait blocks until ready returns true, a write fails or ctx is done. The caller must hold w.mu.
+func (w *writeCoalescer) wait(ctx context.Context, ready func() bool) error {
+	if w.err == nil && ctx.Err() == nil && ready() {
 		return nil
 	}
-	// Register with ctx only on this slow path. Even at full speed, only one publish in a hundred has to wait.
+	// A sync.Cond cannot wait for a context, so a callback wakes it. Registering the callback is left
+	// to this slow path: even at full speed, only one publish in a hundred has to wait.
 	stop := context.AfterFunc(ctx, func() {
-		j.mu.Lock()
-		defer j.mu.Unlock()
-		j.changed.Broadcast()
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.changed.Broadcast()
 	})
 	defer stop()
-	for j.err == nil && ctx.Err() == nil {
+	for w.err == nil && ctx.Err() == nil {
 		if ready() {
 			return nil
 		}
-		j.changed.Wait()
+		w.changed.Wait()
 	}
-	if j.err != nil {
-		return j.err
+	if w.err != nil {
+		return w.err
 	}
 	return ctx.Err()
 }
 
-// writeLoop writes buffered frames until a write fails, or until the joiner is stopped and the buffer is empty.
-func (j *joiner) writeLoop() {
-	defer close(j.loopDone)
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	for j.err == nil {
-		for len(j.buf) == 0 && !j.stopped {
-			j.changed.Wait()
+// writeLoop writes buffered frames until a write fails, or until the coalescer is stopped and the buffer is empty.
+func (w *writeCoalescer) writeLoop() {
+	defer close(w.loopDone)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for w.err == nil {
+		for len(w.buf) == 0 && !w.stopped {
+			w.changed.Wait()
 		}
-		if len(j.buf) == 0 {
+		if len(w.buf) == 0 {
 			return
 		}
-		frames, bytes := uint64(0), uint64(0) // totals for this wake-up
-		for len(j.buf) > 0 && j.err == nil {
-			frames += uint64(j.frames)
-			bytes += uint64(len(j.buf))
-			j.writeCollected()
+		var frames, bytes uint64 // totals for this wake-up
+		for len(w.buf) > 0 && w.err == nil {
+			frames += uint64(w.frames)
+			bytes += uint64(len(w.buf))
+			w.writeBuffered()
 		}
-		j.stream.writes.Record(frames, bytes)
+		w.stream.writes.Record(frames, bytes)
 	}
 }
 
-// writeCollected swaps the buffers and writes the filled one. The caller must hold j.mu, which is released during the
+// writeBuffered swaps the buffers and writes the filled one. The caller must hold w.mu, which is released during the
 // write.
-func (j *joiner) writeCollected() {
-	buf, messages := j.buf, j.messages
-	j.buf, j.frames, j.messages = j.spare[:0], 0, 0
-	j.writing = true
-	j.changed.Broadcast()
-	j.mu.Unlock()
-	err := j.stream.write(buf, messages)
-	j.mu.Lock()
-	j.spare = buf
-	j.writing = false
-	j.err = err
-	j.changed.Broadcast()
+func (w *writeCoalescer) writeBuffered() {
+	filled, messages := w.buf, w.messages
+	w.buf = w.spare[:0]
+	w.frames = 0
+	w.messages = 0
+	w.writing = true
+	w.changed.Broadcast() // there is room in buf again
+
+	w.mu.Unlock()
+	err := w.stream.write(filled, messages)
+	w.mu.Lock()
+
+	w.spare = filled
+	w.writing = false
+	w.err = err
+	w.changed.Broadcast()
 }
 
 // stop tells writeLoop to exit, and waits until the remaining frames are written or a write fails.
-func (j *joiner) stop() {
-	j.mu.Lock()
-	j.stopped = true
-	j.changed.Broadcast()
-	j.mu.Unlock()
-	<-j.loopDone
+func (w *writeCoalescer) stop() {
+	w.mu.Lock()
+	w.stopped = true
+	w.changed.Broadcast()
+	w.mu.Unlock()
+	<-w.loopDone
 }

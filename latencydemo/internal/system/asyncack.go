@@ -8,6 +8,14 @@ import (
 
 // Answer implements Ack for client libraries that report the outcome of each published message asynchronously. It combines
 // the outcomes of all messages in a batch: the publisher calls Wait, and the library's callback calls Resolve.
+//
+//	answer := NewAnswer(len(batch))
+//	for _, msg := range batch {
+//		client.PublishAsync(msg, answer.Resolve)
+//	}
+//	err := answer.Wait(ctx)
+//
+// An Answer is safe for concurrent use.
 type Answer struct {
 	mu         sync.Mutex
 	unresolved int           // messages whose outcome is not known yet
@@ -17,7 +25,9 @@ type Answer struct {
 }
 
 // NewAnswer returns an Answer for a batch with the given number of messages. Resolve must be called once per message.
-func NewAnswer(messages int) *Answer { return &Answer{unresolved: messages, done: make(chan struct{})} }
+func NewAnswer(messages int) *Answer {
+	return &Answer{unresolved: messages, done: make(chan struct{})}
+}
 
 // Resolve records the outcome of one message; err is nil if the server accepted the message. The first non-nil error
 // becomes the outcome of the batch.
@@ -45,43 +55,8 @@ func (a *Answer) At() time.Time {
 func (a *Answer) Wait(ctx context.Context) error {
 	select {
 	case <-a.done:
-		return a.err
+		return a.err // needs no lock: the last Resolve has set it before closing done
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-// Window is a counting semaphore that limits the number of unacknowledged messages. The channel's capacity is the limit,
-// for example make(Window, 4000).
-type Window chan struct{}
-
-// Enter acquires n slots, blocking until they are free. If ctx is done first, Enter releases the slots that it has
-// acquired. Enter must not be called concurrently: two callers that each hold some of their slots could deadlock.
-func (w Window) Enter(ctx context.Context, n int) error {
-	for acquired := range n {
-		select {
-		case w <- struct{}{}:
-		case <-ctx.Done():
-			w.Leave(acquired)
-			return ctx.Err()
-		}
-	}
-	return nil
-}
-
-// Leave releases n slots.
-func (w Window) Leave(n int) {
-	for range n {
-		<-w
-	}
-}
-
-// Drain waits until all slots are free, that is, until no message is unacknowledged. It must not run concurrently with
-// Enter.
-func (w Window) Drain(ctx context.Context) error {
-	if err := w.Enter(ctx, cap(w)); err != nil {
-		return err
-	}
-	w.Leave(cap(w))
-	return nil
 }

@@ -10,6 +10,10 @@ import (
 	"felix/internal/workload"
 )
 
+// To add a system, implement Publishers and Subscribers for its client library. The benchmark calls
+// Publisher.PublishFunc for each batch of messages, and learns the outcome from the returned Ack. It
+// receives the messages through Subscription.Run.
+
 // Publishers is the set of publishers in one process, connected to the server.
 type Publishers interface {
 	// Publisher returns the publisher with this index. The publishers of a process may share connections.
@@ -60,6 +64,7 @@ type Subscribers interface {
 	// Subscribe creates the i-th subscription to a stream. It must not return until the server has confirmed the
 	// subscription, so that every message published afterwards is received.
 	Subscribe(ctx context.Context, stream, i int) (Subscription, error)
+	// Close closes the connections of all subscriptions.
 	Close(ctx context.Context) error
 }
 
@@ -75,7 +80,7 @@ type Subscription interface {
 }
 
 // Accepted is an Ack that has already succeeded. Return it from PublishFunc if the protocol has no acknowledgements.
-var Accepted Ack = accepted{time.Now()}
+var Accepted Ack = accepted{at: time.Now()}
 
 type accepted struct{ at time.Time }
 

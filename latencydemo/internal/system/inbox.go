@@ -8,7 +8,11 @@ import (
 // Inbox implements Subscription.Run for client libraries that deliver messages through a callback. The callback calls Put,
 // which passes the message to the deliver function given to Run.
 //
-// Inbox has no queue. Instead, it holds its mutex from NewInbox until Run starts, which makes early calls to Put wait.
+// Inbox has no queue. What Put does with a message depends on the state of Run:
+//
+//	before Run   Put blocks, because mu is locked from NewInbox until Run starts
+//	during Run   Put calls deliver
+//	after Run    Put discards the message
 type Inbox struct {
 	mu      sync.Mutex     // serialises calls to deliver
 	deliver func([][]byte) // non-nil only while Run is active
@@ -22,7 +26,7 @@ type Inbox struct {
 // NewInbox returns an Inbox whose Put method blocks until Run is called.
 func NewInbox() *Inbox {
 	b := &Inbox{ended: make(chan struct{})}
-	b.mu.Lock()
+	b.mu.Lock() // unlocked by Run
 	return b
 }
 
@@ -49,15 +53,21 @@ func (b *Inbox) End(err error) {
 func (b *Inbox) Run(ctx context.Context, deliver func([][]byte)) error {
 	b.deliver = deliver
 	b.mu.Unlock() // locked by NewInbox
-	var err error
-	select {
-	case <-ctx.Done():
-		err = ctx.Err()
-	case <-b.ended:
-		err = b.err
-	}
+
+	err := b.waitForEnd(ctx)
+
 	b.mu.Lock() // wait for any Put that is still in progress
 	defer b.mu.Unlock()
 	b.deliver = nil
 	return err
+}
+
+// waitForEnd blocks until End is called or ctx is done, and returns the reason.
+func (b *Inbox) waitForEnd(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-b.ended:
+		return b.err
+	}
 }

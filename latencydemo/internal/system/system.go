@@ -3,9 +3,6 @@ package system
 import (
 	"context"
 	"crypto/tls"
-	"fmt"
-	"slices"
-	"strings"
 
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -42,23 +39,13 @@ type Trial struct {
 	TLS  bool              // whether connections are encrypted
 }
 
-// Batch returns the value of runrecord.Promise.Batch for a system that sends each message of a batch separately.
+// Batch describes what a batch of this trial is on the wire, for a system that sends each message
+// separately: one message or many. Such a system reports the result as runrecord.Promise.Batch.
 func (t *Trial) Batch() string {
 	if t.Case.Batch == 1 {
 		return runrecord.BatchOne
 	}
 	return runrecord.BatchMany
-}
-
-// Setting is one setting that users can change with --system-set.
-type Setting struct {
-	Name, Help string
-	// Default is the default value according to the system's own documentation.
-	Default string
-	// Lossless, if not empty, replaces Default under --policy lossless. Use it to raise a limit that would otherwise
-	// disconnect subscribers or drop messages.
-	Lossless string
-	Values   []string // the valid values; nil allows any value
 }
 
 // Listen specifies the address on which a server must listen and the files that it may use.
@@ -86,6 +73,7 @@ type Server struct {
 	Streams        []string    // the name of each stream: its subject, topic or channel
 }
 
+// registered needs no lock, because only init functions write to it.
 var registered = map[workload.System]System{}
 
 // Register makes a system known to this program. Call it from an init function.
@@ -93,31 +81,3 @@ func Register(name workload.System, s System) { registered[name] = s }
 
 // Find returns the system registered under name, or nil if the program was built without it.
 func Find(name workload.System) System { return registered[name] }
-
-// Configure returns the effective value of every setting in s.Settings() and extra, by name. A value in overrides, which
-// comes from the user, takes precedence over the default for the given policy. Configure returns an error if overrides
-// contains an unknown name or an invalid value.
-func Configure(s System, policy workload.LossPolicy, overrides map[string]string, extra ...Setting) (map[string]string, error) {
-	values := map[string]string{}
-	var names []string
-	for _, setting := range slices.Concat(s.Settings(), extra) {
-		name := setting.Name
-		names = append(names, name)
-		values[name] = setting.Default
-		if policy == workload.PolicyLossless && setting.Lossless != "" {
-			values[name] = setting.Lossless
-		}
-		if value, ok := overrides[name]; ok {
-			if len(setting.Values) > 0 && !slices.Contains(setting.Values, value) {
-				return nil, fmt.Errorf("%s=%s: want %s", name, value, strings.Join(setting.Values, " or "))
-			}
-			values[name] = value
-		}
-	}
-	for name := range overrides {
-		if _, known := values[name]; !known {
-			return nil, fmt.Errorf("unknown setting %q: want one of %s", name, strings.Join(names, ", "))
-		}
-	}
-	return values, nil
-}

@@ -3,16 +3,11 @@
 package systemtest
 
 import (
-	"bytes"
-	"fmt"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -22,128 +17,15 @@ import (
 	"felix/latencydemo/internal/trial"
 )
 
-// Contract checks the adapter registered under name in five subtests:
-//   - deliver: every message arrives, and the result includes latencies, settings and the server's CPU time.
-//   - order: messages from several publishers and streams arrive once and in order.
-//   - slow reader: a subscriber that pauses loses nothing, and the pause shows in the latency.
-//   - lost server: killing the server makes the run invalid.
-//   - known delay: the measured latency matches a simulated network delay.
+// Contract checks the adapter registered under name. The package that calls it needs a TestMain that
+// calls Main.
 func Contract(t *testing.T, name workload.System) {
-	baseCase := workload.Case{System: name, Payload: 256} // one message at a time
-	t.Run("deliver", func(t *testing.T) {
-		c := baseCase
-		c.Fanout = 3
-		r := Run(t, c, nil)
-		mustBeComplete(t, r)
-		if r.Latency.EndToEnd == nil || r.Latency.AckRTT == nil {
-			t.Errorf("latency %+v: want that of the messages and that of the acks", r.Latency)
-		}
-		if r.Promise == nil || r.Promise.Ack == runrecord.AckNone {
-			t.Errorf("promise %+v: want a promise to answer every publish", r.Promise)
-		}
-		if _, has := r.Config.System["tls"]; !has {
-			t.Errorf("settings %v: want those of the system", r.Config.System)
-		}
-		if server := findProcess(t, r, "broker"); server.UserNs == nil {
-			t.Errorf("process %+v: want the server's CPU time", server)
-		}
-	})
-	t.Run("order", func(t *testing.T) {
-		// The publishers share one connection and do not wait for acks. Each stream has its own subscribers.
-		r := Run(t, workload.Case{System: name, Payload: 1024, Batch: 16, Publishers: 4, Streams: 2, Fanout: 2}, nil)
-		mustBeComplete(t, r)
-		if got, want := findProcess(t, r, "clients").GOMAXPROCS, runtime.GOMAXPROCS(0); got == nil {
-			t.Error("the GOMAXPROCS of the clients is not known")
-		} else if *got != want {
-			t.Errorf("the clients of a flood run with GOMAXPROCS %d, want %d", *got, want)
-		}
-	})
-	t.Run("slow reader", func(t *testing.T) {
-		c := baseCase
-		c.Rate, c.Overload = 1000, true
-		if err := c.Stall.Set("0:200ms:500ms"); err != nil { // after 200 ms, subscriber 0 reads nothing for 500 ms
-			t.Fatal(err)
-		}
-		r := Run(t, c, func(s *trial.Spec) { s.Sizes.Total = 1000 })
-		mustBeComplete(t, r)
-		if worst := r.Latency.EndToEnd.MaxNs; worst == nil || time.Duration(*worst) < 400*time.Millisecond {
-			t.Errorf("worst latency %v, want about 500 ms: the subscriber read nothing for that time", worst)
-		}
-	})
-	t.Run("lost server", func(t *testing.T) { testLostServer(t, baseCase) })
-	t.Run("known delay", func(t *testing.T) {
-		if err := link.CheckDevice(); err != nil {
-			t.Skipf("no network device to delay TCP: %v", err)
-		}
-		c := baseCase
-		c.Link.RTT = 20 * time.Millisecond
-		r := Run(t, c, func(s *trial.Spec) { s.Sizes.Total = 50 })
-		mustBeComplete(t, r)
-		// A message goes to the server and from there to the subscriber, so it takes one round trip.
-		p50 := r.Latency.EndToEnd.P50Ns
-		if p50 == nil || time.Duration(*p50) < c.Link.RTT || time.Duration(*p50) > 2*c.Link.RTT {
-			t.Errorf("median latency %v over a link of %v", p50, c.Link.RTT)
-		}
-	})
-}
-
-// findProcess returns the named process of a trial, and fails the test if there is none.
-func findProcess(t *testing.T, r *runrecord.Record, name string) runrecord.Process {
-	i := slices.IndexFunc(r.Processes, func(p runrecord.Process) bool { return p.Name == name })
-	if i < 0 {
-		t.Fatalf("processes %+v: want one with the name %s", r.Processes, name)
-	}
-	return r.Processes[i]
-}
-
-// testLostServer kills the server early in a one-minute trial. The trial must end early, be invalid, and name the server as
-// the reason.
-func testLostServer(t *testing.T, c workload.Case) {
-	const maxElapsed = 40 * time.Second
-	c.Rate = 500
-	var once sync.Once
-	start := time.Now()
-	r := Run(t, c, func(s *trial.Spec) {
-		s.Sizes.Total, s.Sizes.Duration = 0, time.Minute
-		s.Progress = func(p trial.Progress) {
-			if p.Phase == "measure" && p.Published > 100 {
-				once.Do(func() { killServer(t) })
-			}
-		}
-	})
-	blamesServer := strings.Contains(strings.Join(r.Reasons, "\n"), "server")
-	if elapsed := time.Since(start); r.Valid || !blamesServer || elapsed > maxElapsed {
-		t.Errorf("after %v: valid %v, reasons %q; want an invalid run soon, which blames the server", elapsed, r.Valid, r.Reasons)
-	}
-}
-
-// killServer kills the server of the running trial. It identifies the server through /proc as a grandchild of this process.
-func killServer(t *testing.T) {
-	parentOf := map[int]int{}
-	files, _ := filepath.Glob("/proc/[0-9]*/stat") // fails only for a malformed pattern
-	for _, file := range files {
-		stat, err := os.ReadFile(file)
-		if err != nil {
-			continue // the process has exited since Glob
-		}
-		// The format is "pid (name) state ppid ...", and the name may itself contain parentheses.
-		var state string
-		var parent int
-		afterName := string(stat[bytes.LastIndexByte(stat, ')')+1:])
-		if _, err := fmt.Sscan(afterName, &state, &parent); err != nil {
-			t.Error(err)
-		}
-		if pid, err := strconv.Atoi(filepath.Base(filepath.Dir(file))); err == nil {
-			parentOf[pid] = parent
-		}
-	}
-	for pid, parent := range parentOf {
-		if parentOf[parent] == os.Getpid() {
-			_ = syscall.Kill(pid, syscall.SIGKILL) // fails only if the process has just exited
-			return
-		}
-	}
-	t.Error("no process of a server found")
+	oneAtATime := workload.Case{System: name, Payload: 256}
+	t.Run("deliver", func(t *testing.T) { testDeliver(t, oneAtATime) })
+	t.Run("order", func(t *testing.T) { testOrder(t, name) })
+	t.Run("slow reader", func(t *testing.T) { testSlowReader(t, oneAtATime) })
+	t.Run("lost server", func(t *testing.T) { testLostServer(t, oneAtATime) })
+	t.Run("known delay", func(t *testing.T) { testKnownDelay(t, oneAtATime) })
 }
 
 // Run runs a trial of 2000 messages with the workload c and returns its result. If edit is not nil, Run calls it first to
@@ -175,6 +57,99 @@ func Main(m *testing.M) int {
 	return m.Run()
 }
 
+// testDeliver checks that every message arrives, and that the result includes latencies, settings and
+// the server's CPU time.
+func testDeliver(t *testing.T, c workload.Case) {
+	c.Fanout = 3
+	r := Run(t, c, nil)
+	mustBeComplete(t, r)
+	if r.Latency.EndToEnd == nil || r.Latency.AckRTT == nil {
+		t.Errorf("latency %+v: want that of the messages and that of the acks", r.Latency)
+	}
+	if r.Promise == nil || r.Promise.Ack == runrecord.AckNone {
+		t.Errorf("promise %+v: want a promise to answer every publish", r.Promise)
+	}
+	if _, has := r.Config.System["tls"]; !has {
+		t.Errorf("settings %v: want those of the system", r.Config.System)
+	}
+	if server := findProcess(t, r, "broker"); server.UserNs == nil {
+		t.Errorf("process %+v: want the server's CPU time", server)
+	}
+}
+
+// testOrder checks that messages from several publishers and streams arrive once and in order. The
+// publishers share one connection and do not wait for acks. Each stream has its own subscribers.
+func testOrder(t *testing.T, name workload.System) {
+	c := workload.Case{System: name, Payload: 1024, Batch: 16, Publishers: 4, Streams: 2, Fanout: 2}
+	r := Run(t, c, nil)
+	mustBeComplete(t, r)
+
+	got := findProcess(t, r, "clients").GOMAXPROCS
+	if got == nil {
+		t.Fatal("the GOMAXPROCS of the clients is not known")
+	}
+	if want := runtime.GOMAXPROCS(0); *got != want {
+		t.Errorf("the clients of a flood run with GOMAXPROCS %d, want %d", *got, want)
+	}
+}
+
+// testSlowReader checks that a subscriber that pauses loses nothing, and that the pause shows in the
+// latency.
+func testSlowReader(t *testing.T, c workload.Case) {
+	const stall = "0:200ms:500ms" // after 200 ms, subscriber 0 reads nothing for 500 ms
+	c.Rate = 1000
+	c.Overload = true
+	if err := c.Stall.Set(stall); err != nil {
+		t.Fatal(err)
+	}
+	r := Run(t, c, func(s *trial.Spec) { s.Sizes.Total = 1000 })
+	mustBeComplete(t, r)
+	if worst := r.Latency.EndToEnd.MaxNs; worst == nil || time.Duration(*worst) < 400*time.Millisecond {
+		t.Errorf("worst latency %v, want about 500 ms: the subscriber read nothing for that time", worst)
+	}
+}
+
+// testLostServer kills the server early in a one-minute trial. The trial must end early, be invalid,
+// and name the server as the reason.
+func testLostServer(t *testing.T, c workload.Case) {
+	const maxElapsed = 40 * time.Second
+	c.Rate = 500
+	var once sync.Once
+	killWhileMeasuring := func(p trial.Progress) {
+		if p.Phase == "measure" && p.Published > 100 {
+			once.Do(func() { killServer(t) })
+		}
+	}
+	start := time.Now()
+	r := Run(t, c, func(s *trial.Spec) {
+		s.Sizes.Total = 0 // no limit on the number of messages
+		s.Sizes.Duration = time.Minute
+		s.Progress = killWhileMeasuring
+	})
+	elapsed := time.Since(start)
+	blamesServer := strings.Contains(strings.Join(r.Reasons, "\n"), "server")
+	if r.Valid || !blamesServer || elapsed > maxElapsed {
+		t.Errorf("after %v: valid %v, reasons %q; want an invalid run soon, which blames the server",
+			elapsed, r.Valid, r.Reasons)
+	}
+}
+
+// testKnownDelay checks that the measured latency matches a simulated network delay. A message goes to
+// the server and from there to the subscriber, so it takes one round trip.
+func testKnownDelay(t *testing.T, c workload.Case) {
+	if err := link.CheckDevice(); err != nil {
+		t.Skipf("no network device to delay TCP: %v", err)
+	}
+	const rtt = 20 * time.Millisecond
+	c.Link.RTT = rtt
+	r := Run(t, c, func(s *trial.Spec) { s.Sizes.Total = 50 })
+	mustBeComplete(t, r)
+	p50 := r.Latency.EndToEnd.P50Ns
+	if p50 == nil || time.Duration(*p50) < rtt || time.Duration(*p50) > 2*rtt {
+		t.Errorf("median latency %v over a link of %v", p50, rtt)
+	}
+}
+
 // mustBeComplete fails the test unless every message arrived exactly once and in order.
 func mustBeComplete(t *testing.T, r *runrecord.Record) {
 	t.Helper()
@@ -185,7 +160,17 @@ func mustBeComplete(t *testing.T, r *runrecord.Record) {
 		kind, _, _ := strings.Cut(reason, ":")
 		return slices.Contains(tolerated, kind)
 	})
-	if len(faults) > 0 || r.Counts.Expected == 0 || r.Counts.Delivered != r.Counts.Expected {
-		t.Fatalf("delivered %d of %d: %q, warnings %q", r.Counts.Delivered, r.Counts.Expected, faults, r.Warnings)
+	delivered, expected := r.Counts.Delivered, r.Counts.Expected
+	if len(faults) > 0 || expected == 0 || delivered != expected {
+		t.Fatalf("delivered %d of %d: %q, warnings %q", delivered, expected, faults, r.Warnings)
 	}
+}
+
+// findProcess returns the named process of a trial, and fails the test if there is none.
+func findProcess(t *testing.T, r *runrecord.Record, name string) runrecord.Process {
+	i := slices.IndexFunc(r.Processes, func(p runrecord.Process) bool { return p.Name == name })
+	if i < 0 {
+		t.Fatalf("processes %+v: want one with the name %s", r.Processes, name)
+	}
+	return r.Processes[i]
 }

@@ -10,28 +10,41 @@ import (
 	"felix/internal/host"
 )
 
-// awake keeps idle processors from halting during a trial, so that their wake-up time does not inflate the latencies. It first
-// asks the kernel, which requires root. Otherwise it starts a child process that runs busy loops.
+// awake keeps idle processors from halting during a trial, so that their wake-up time does not inflate
+// the latencies. It first asks the kernel, which requires root. Otherwise it starts a child process
+// that runs busy loops. The p50 latency of single messages, as the median of 8 trials each:
 //
-// Over 8 trials each, the median p50 latency of single messages was 183 us with halting processors, 156 us with the kernel
-// request and 149 us with busy loops. Only the busy loops reduced throughput.
+//	halting processors   183 us
+//	kernel request       156 us
+//	busy loops           149 us, but only this method reduced throughput
 type awake struct {
-	how    string        // the method in use, for the record: "kernel", "busy loops", or "" for neither
+	how    string        // awakeByKernel, awakeByLoops, or "" if neither is in use
 	kernel io.Closer     // withdraws the kernel request; nil unless that method is in use
 	loops  *localProcess // runs the busy loops; nil unless that method is in use
 }
 
-// start keeps the processors awake until stop is called. A trial on several machines consists of several instances of this
-// program (ranks). onlyRank is true if no other rank shares this machine.
+// The names of the two methods in a trial's record.
+const (
+	awakeByKernel = "kernel"
+	awakeByLoops  = "busy loops"
+)
+
+// awakeRole is the command-line argument that makes this program run playAwake.
+const awakeRole = "awake"
+
+// start keeps the processors awake until stop is called. A trial on several machines consists of
+// several instances of this program, called ranks. onlyRank is true if no other rank shares this machine.
 func (a *awake) start(onlyRank bool) error {
-	kernel, kernelErr := host.AskForAwake()
+	kernel, kernelErr := host.DisableIdleHalt()
 	if kernelErr == nil {
-		a.how, a.kernel = "kernel", kernel
+		a.how = awakeByKernel
+		a.kernel = kernel
 		return nil
 	}
 	if !onlyRank {
-		// The kernel divides CPU time between sessions and between cgroups, regardless of the priority of their threads. Even at
-		// the lowest priority, the busy loops of one rank would take half of the CPU time from another rank.
+		// The kernel divides CPU time between sessions and between cgroups, regardless of the priority
+		// of their threads. Even at the lowest priority, the busy loops of one rank would take half of
+		// the CPU time from another rank.
 		return fmt.Errorf("%w; busy loops would take time from the other ranks on this machine", kernelErr)
 	}
 	if quota := host.Facts().CPUQuotaCores; quota != nil {
@@ -40,18 +53,17 @@ func (a *awake) start(onlyRank bool) error {
 	return a.startLoops()
 }
 
-// awakeRole is the command-line argument that makes this program run playAwake.
-const awakeRole = "awake"
-
+// startLoops starts the busy-loop process, and waits for the line that it prints once the loops run.
 func (a *awake) startLoops() error {
 	loops, err := startLocalRole(awakeRole, os.Stderr)
 	if err != nil {
 		return err
 	}
-	if _, err := bufio.NewReader(loops).ReadByte(); err != nil { // the process prints a line when the loops run
+	if _, err := bufio.NewReader(loops).ReadByte(); err != nil {
 		return errors.Join(fmt.Errorf("start busy loops: %w", err), loops.Close(), loops.Wait())
 	}
-	a.how, a.loops = "busy loops", loops
+	a.how = awakeByLoops
+	a.loops = loops
 	return nil
 }
 
@@ -70,8 +82,8 @@ func (a *awake) stop() {
 		_ = a.kernel.Close() // no buffered data can be lost
 	}
 	if a.loops != nil {
-		_ = a.loops.Close()
-		_ = a.loops.Wait() // the exit status is irrelevant
+		_ = a.loops.Close() // closes its stdin, which makes it exit
+		_ = a.loops.Wait()  // the exit status is irrelevant
 	}
 }
 
@@ -86,6 +98,6 @@ func playAwake(stdin io.Reader, stdout, stderr io.Writer) int {
 		return 1
 	}
 	fmt.Fprintln(stdout, "awake")
-	_, _ = io.Copy(io.Discard, stdin)
+	_, _ = io.Copy(io.Discard, stdin) // blocks until the parent closes stdin or dies
 	return 0
 }

@@ -5,29 +5,49 @@ import (
 	"fmt"
 	"time"
 
-	"felix/broker"
 	"felix/broker/service"
 	"felix/internal/runrecord"
 	"felix/internal/transport"
-	"felix/internal/wire"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/measure"
 )
 
-const (
-	// brokerDrainTimeout limits how long the broker may flush its queues at shutdown. The queues are empty by then, unless
-	// messages are stuck.
-	brokerDrainTimeout = 2 * time.Second
-	// tokenLifetime is how long the clients' authentication tokens are valid.
-	tokenLifetime = 24 * time.Hour
-)
+// tokenLifetime is how long the clients' authentication tokens are valid.
+const tokenLifetime = 24 * time.Hour
 
-// startBroker starts the Felix broker of a trial, either in this process or in a child process. It returns the broker and the
-// address and credentials that clients need. If the user named an already running broker, it starts nothing.
+// startBroker provides the Felix broker of a trial, in one of three ways:
+//   - If the user named a broker that is already running, it starts nothing.
+//   - In the topology "inprocess", it starts the broker in this process.
+//   - Otherwise it starts the broker in a child process.
+//
+// It returns the broker, and the address and credentials with which clients reach it.
 func (t *trial) startBroker(ctx context.Context) (brokerSide, *access, error) {
 	if t.External != nil {
 		return t.findExternalBroker(ctx)
 	}
+	doc, clientAccess, err := t.newBrokerCredentials()
+	if err != nil {
+		return nil, nil, err
+	}
+	if t.Case.Topology == workload.TopologyInprocess {
+		const ownProcess = false
+		local, err := openBroker(ctx, t.Plan, *doc, t.tag, t.proc.clock, ownProcess)
+		if err != nil {
+			return nil, nil, err
+		}
+		clientAccess.Addr = local.addr()
+		return local, clientAccess, nil
+	}
+	brokerProcess, ready, err := t.startChild(ctx, processBroker, roleDoc{Broker: doc})
+	if err != nil {
+		return nil, nil, fmt.Errorf("broker: %w", err)
+	}
+	clientAccess.Addr = t.dialAddr(ready.Addr)
+	return brokerProcess, clientAccess, nil
+}
+
+// newBrokerCredentials creates a certificate and tokens for this trial alone. It returns the broker's
+// part and the clients' part, in which the broker's address is still missing.
+func (t *trial) newBrokerCredentials() (*brokerDoc, *access, error) {
 	certPEM, keyPEM, err := transport.DevelopmentCertificate(time.Now())
 	if err != nil {
 		return nil, nil, fmt.Errorf("make the broker's certificate: %w", err)
@@ -36,47 +56,50 @@ func (t *trial) startBroker(ctx context.Context) (brokerSide, *access, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("make the broker's keys: %w", err)
 	}
-	a := &access{CAPEM: certPEM, Tenant: ownTenant, Token: creds.Tokens[ownTenant], Scopes: t.scopes()}
+	clientAccess := &access{
+		CAPEM:  certPEM,
+		Tenant: ownTenant,
+		Token:  creds.Tokens[ownTenant],
+		Scopes: t.scopes(),
+	}
 	if len(t.Case.Tenants) > 0 {
-		a.Tokens = creds.Tokens
+		clientAccess.Tokens = creds.Tokens
 	}
-	doc := brokerDoc{CertPEM: certPEM, KeyPEM: keyPEM, JWKS: creds.JWKS}
-	if t.Case.Topology == workload.TopologyInprocess {
-		b, err := openBroker(ctx, t.Plan, doc, t.tag, t.proc.clock, false)
-		if err != nil {
-			return nil, nil, err
-		}
-		a.Addr = b.addr()
-		return b, a, nil
-	}
-	c, ready, err := t.startChild(ctx, "broker", roleDoc{Broker: &doc})
-	if err != nil {
-		return nil, nil, fmt.Errorf("broker: %w", err)
-	}
-	a.Addr = t.dialAddr(ready.Addr)
-	return c, a, nil
+	return &brokerDoc{CertPEM: certPEM, KeyPEM: keyPEM, JWKS: creds.JWKS}, clientAccess, nil
 }
 
-// findExternalBroker prepares the trial to use an already running broker. If the user gave the address of the broker's admin
-// page, it reads the broker's settings from that page to learn whether the broker may drop messages.
+// findExternalBroker prepares the trial to use a broker that is already running. The broker's settings
+// are known only if the user gave the address of its admin page.
 func (t *trial) findExternalBroker(ctx context.Context) (brokerSide, *access, error) {
-	external := t.External
-	a := &access{
-		Addr: external.Addr, ServerName: external.ServerName, CAPEM: external.CAPEM, PinSHA256: external.PinSHA256,
-		Tenant: external.Tenant, Token: external.Token, Scopes: t.scopes(),
+	given := t.External
+	clientAccess := &access{
+		Addr:       given.Addr,
+		ServerName: given.ServerName,
+		CAPEM:      given.CAPEM,
+		PinSHA256:  given.PinSHA256,
+		Tenant:     given.Tenant,
+		Token:      given.Token,
+		Scopes:     t.scopes(),
 	}
-	b := &externalBroker{admin: external.Admin, scopes: a.Scopes}
-	page, err := b.fetch(ctx)
+	external := &externalBroker{admin: given.Admin, scopes: clientAccess.Scopes}
+	page, err := external.fetch(ctx)
 	if err != nil {
 		return nil, nil, adminError(err)
 	}
-	if page == nil {
-		return b, a, nil // without an admin page, nothing is known about the broker
+	if page != nil {
+		t.adoptExternalSettings(page)
 	}
+	return external, clientAccess, nil
+}
+
+// adoptExternalSettings records the settings on a broker's admin page, and derives from them whether
+// the broker may drop messages. It warns if the user might not expect such drops.
+func (t *trial) adoptExternalSettings(page *service.Document) {
 	t.externalConfig = page.Config
-	dropConfig := dropSettingsOnPage(page.Config["broker"])
-	t.Lossless = losslessOf(dropConfig, t.Client.ClientSubQueuePolicy)
-	dropsUnacked := dropConfig.unackedWait != nil && !*dropConfig.unackedWait
+	drops := dropSettingsOnPage(page.Config["broker"])
+	t.Lossless = losslessOf(drops, t.Client.ClientSubQueuePolicy)
+
+	dropsUnacked := drops.unackedWait != nil && !*drops.unackedWait
 	if t.Lossless == runrecord.LosslessAlmost && dropsUnacked {
 		t.warn("%s", service.NotLossless)
 	}
@@ -86,60 +109,4 @@ func (t *trial) findExternalBroker(ctx context.Context) (brokerSide, *access, er
 			"To prevent drops, start it with brokerd --set subscriber_queue_policy=block " +
 			"--set subscriber_lane_queue_policy=block --set pub_ingress_wait=true")
 	}
-	return b, a, nil
-}
-
-// localBroker is a broker inside this process.
-type localBroker struct {
-	svc    *service.Service
-	ready  service.Ready
-	scopes []wire.Scope
-	tracer *measure.Tracer // nil if tracing is off
-}
-
-// openBroker starts a broker in this process. tag identifies the messages of the trial, so that the broker can trace them.
-// ownProcess is true if the process runs nothing else, which allows the broker to set the process's memory limit.
-func openBroker(
-	ctx context.Context, p *Plan, doc brokerDoc, tag uint32, clock *measure.Clock, ownProcess bool,
-) (*localBroker, error) {
-	tracer, err := p.newTracer(tag)
-	if err != nil {
-		return nil, err
-	}
-	var trace broker.Trace
-	if tracer != nil {
-		trace = brokerTrace{tracer, clock}
-	}
-	brokerSettings, transportSettings := p.Broker, p.BrokerTransport()
-	svc, err := service.New(service.Options{
-		Broker: &brokerSettings, Transport: &transportSettings, Config: p.Settings.Sections,
-		CertPEM: doc.CertPEM, KeyPEM: doc.KeyPEM, JWKS: doc.JWKS, LimitMemory: ownProcess, Trace: trace,
-	})
-	if err != nil {
-		return nil, fmt.Errorf("broker: %w", err)
-	}
-	ready, err := svc.Start(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("broker: %w", err)
-	}
-	return &localBroker{svc: svc, ready: ready, scopes: p.scopes(), tracer: tracer}, nil
-}
-
-func (b *localBroker) addr() string { return b.ready.Addr }
-
-// mark takes a snapshot of the connection statistics at the end of the warm-up.
-func (b *localBroker) mark(context.Context, int64) error {
-	b.svc.Monitor().Mark()
-	return nil
-}
-
-func (b *localBroker) counters(context.Context) (*serverCounts, error) {
-	stats := b.svc.Stats()
-	return countsOf(&stats, b.scopes), nil
-}
-
-func (b *localBroker) stop(ctx context.Context) (*roleResult, error) {
-	_, err := b.svc.Stop(ctx)
-	counts, _ := b.counters(ctx) // read after Stop to include the messages that Stop discarded
-	return &roleResult{Server: counts, Conns: b.svc.Monitor().Timelines(), Traces: b.tracer.Result()}, err
 }

@@ -50,6 +50,11 @@ func TestCanaryFitsItsCase(t *testing.T) {
 	}{
 		{"a delay in a flood", workload.Case{Payload: 256, Batch: 16}, trial.Canary{Delay: time.Millisecond}, "use --canary-rate"},
 		{"a rate in a closed loop", workload.Case{Payload: 256}, trial.Canary{Rate: 10}, "use --canary-delay"},
+		{ // tenants have unequal rates, whereas a canary gives all publishers the same
+			"a rate with tenants",
+			workload.Case{Payload: 256, Batch: 16, Tenants: workload.Tenants{{Name: "a", Rate: 2000}, {Name: "b", Rate: 1000}}},
+			trial.Canary{Rate: 10}, "use --canary-delay",
+		},
 		{"a negative delay", workload.Case{Payload: 256}, trial.Canary{Delay: -1}, "more than 0"},
 		{"a pause in a flood", workload.Case{Payload: 256, Batch: 16}, trial.Canary{Pause: time.Millisecond}, "use --canary-rate"},
 		{"a negative pause", workload.Case{Payload: 256}, trial.Canary{Pause: -1}, "more than 0"},

@@ -10,9 +10,31 @@ import (
 	"felix/internal/workload"
 )
 
-// checkpoints returns the statistics of Felix's checkpoints, the bounded queues in which a message can wait or be dropped. They
-// are numbered along the path of a message: 1 and 2 are in the publishing client, 3 to 6 in the broker, and 7 in the subscribing
-// client.
+// A checkpoint is a bounded queue in which a message can wait or be dropped. Felix has seven, numbered
+// along the path of a message.
+const (
+	checkpointClientAdmission = 1 // in the publishing client
+	checkpointClientQueue     = 2
+	checkpointBrokerAdmission = 3 // in the broker
+	checkpointPublishQueue    = 4
+	checkpointSubscriberQueue = 5
+	checkpointWriterQueue     = 6
+	checkpointReceiveQueue    = 7 // in the subscribing client
+)
+
+// queuedItems says what the queue of each checkpoint holds.
+var queuedItems = map[int]string{
+	checkpointClientAdmission: "batches",
+	checkpointClientQueue:     "batches",
+	checkpointBrokerAdmission: "publishes",
+	checkpointPublishQueue:    "publishes",
+	checkpointSubscriberQueue: "batches",
+	checkpointWriterQueue:     "frames",
+	checkpointReceiveQueue:    "frames",
+}
+
+// checkpoints returns the limits and statistics of the checkpoints, ordered by number. It leaves out
+// those of a process that reported no result. It never returns nil, which JSON would show as null.
 func (t *trial) checkpoints() []runrecord.Checkpoint {
 	if t.Case.Probe != workload.ProbeNone || t.otherSystem != nil {
 		return []runrecord.Checkpoint{} // the trial did not measure Felix
@@ -30,7 +52,7 @@ func (t *trial) checkpoints() []runrecord.Checkpoint {
 	return out
 }
 
-// publisherCheckpoints returns checkpoints 1 and 2.
+// publisherCheckpoints returns the two checkpoints of the publishing client.
 func (t *trial) publisherCheckpoints() []runrecord.Checkpoint {
 	p := t.results.pubs
 	if p == nil || p.Publisher == nil {
@@ -40,16 +62,25 @@ func (t *trial) publisherCheckpoints() []runrecord.Checkpoint {
 	maxBytes := t.Client.PublishInflightBytes
 	maxBatches := int64(t.Client.PublishQueueDepth)
 	queueHighWater := int64(counts.QueueHighWater)
-	return []runrecord.Checkpoint{
-		{
-			Number: 1, Name: "client admission", Policy: "wait", Bound: boundText(1, nil, &maxBytes),
-			BoundBytes: &maxBytes, HighWaterBytes: &counts.AdmittedHighWaterBytes, BlockedNs: &counts.BlockedAdmissionNs,
-		},
-		{
-			Number: 2, Name: "client queue", Policy: "wait", Bound: boundText(2, &maxBatches, nil),
-			BoundItems: &maxBatches, HighWater: &queueHighWater, BlockedNs: &counts.BlockedQueueNs,
-		},
+	admission := runrecord.Checkpoint{
+		Number:         checkpointClientAdmission,
+		Name:           "client admission",
+		Policy:         "wait",
+		Bound:          boundText(checkpointClientAdmission, nil, &maxBytes),
+		BoundBytes:     &maxBytes,
+		HighWaterBytes: &counts.AdmittedHighWaterBytes,
+		BlockedNs:      &counts.BlockedAdmissionNs,
 	}
+	queue := runrecord.Checkpoint{
+		Number:     checkpointClientQueue,
+		Name:       "client queue",
+		Policy:     "wait",
+		Bound:      boundText(checkpointClientQueue, &maxBatches, nil),
+		BoundItems: &maxBatches,
+		HighWater:  &queueHighWater,
+		BlockedNs:  &counts.BlockedQueueNs,
+	}
+	return []runrecord.Checkpoint{admission, queue}
 }
 
 // brokerCheckpoint returns c, whose counters run from the start of the broker, with the warm-up subtracted. High-water marks are
@@ -71,7 +102,7 @@ func (t *trial) brokerCheckpoint(c runrecord.Checkpoint) runrecord.Checkpoint {
 	return c
 }
 
-// subscriberCheckpoint returns checkpoint 7, combined over all subscriptions.
+// subscriberCheckpoint returns the checkpoint of the subscribing client, combined over all subscriptions.
 func (t *trial) subscriberCheckpoint(receivers []receiverResult) runrecord.Checkpoint {
 	var dropped, highWater int64
 	for _, r := range receivers {
@@ -79,19 +110,21 @@ func (t *trial) subscriberCheckpoint(receivers []receiverResult) runrecord.Check
 		highWater = max(highWater, int64(r.Counts.QueueHighWater))
 	}
 	policy := t.Client.ClientSubQueuePolicy
-	c := runrecord.Checkpoint{Number: 7, Name: "client subscription queue", Policy: policy, Dropped: &dropped}
+	c := runrecord.Checkpoint{
+		Number:  checkpointReceiveQueue,
+		Name:    "client subscription queue",
+		Policy:  policy,
+		Dropped: &dropped,
+	}
 	if policy == "block" {
 		c.Bound = "QUIC flow control" // the client has no queue of its own
 		return c
 	}
 	maxFrames := int64(t.Client.ClientSubQueueCapacity)
-	c.BoundItems, c.HighWater, c.Bound = &maxFrames, &highWater, boundText(7, &maxFrames, nil)
+	c.Bound = boundText(checkpointReceiveQueue, &maxFrames, nil)
+	c.BoundItems = &maxFrames
+	c.HighWater = &highWater
 	return c
-}
-
-// queuedItems maps a checkpoint number to the unit in which its queue is measured.
-var queuedItems = map[int]string{
-	1: "batches", 2: "batches", 3: "publishes", 4: "publishes", 5: "batches", 6: "frames", 7: "frames",
 }
 
 // boundText describes the limits of a checkpoint, for example as "64 batches". A nil limit is left out.

@@ -17,16 +17,19 @@ import (
 	"felix/latencydemo/internal/cluster"
 )
 
-// Cluster describes a trial that spans several machines. The user starts this program on each machine, and each such instance is
-// called a rank. A rank starts child processes for its roles, such as the publishers or the subscribers. Rank 0 runs the broker
-// and leads the trial. The other ranks connect to rank 0 and forward its commands to their roles.
+// Cluster describes a trial that spans several machines. The user starts this program on each machine,
+// and each such instance is called a rank. A rank starts child processes for its roles, such as the
+// publishers or the subscribers.
+//
+// Rank 0 runs the broker and leads the trial. The other ranks connect to rank 0 over TCP, and forward
+// its commands to their roles.
 type Cluster struct {
 	Rank        int           // number of this rank, from 0
 	Layout      Layout        // the roles of each rank
 	Coordinator string        // HOST:PORT of rank 0: TCP for the ranks, UDP for the broker
 	Token       cluster.Token // shared secret of the ranks
 	Host        string        // name of this machine in the record
-	Patience    time.Duration // how long to wait for all ranks to connect
+	JoinTimeout time.Duration // how long to wait for all ranks to connect
 }
 
 // connNames returns the names of the connections from a rank to rank 0: one per role, one for clock comparisons, and one for
@@ -38,19 +41,20 @@ func (c *Cluster) connNames(rank int) []string {
 func rankName(rank int) string      { return fmt.Sprintf("rank %d", rank) }
 func clockConnName(rank int) string { return fmt.Sprintf("clock %d", rank) }
 
-func (c *Cluster) coordinatorAddr() (host, port string) {
-	host, port, _ = net.SplitHostPort(c.Coordinator) // validated when --coordinator was parsed
-	return host, port
+func (c *Cluster) coordinatorAddr() (hostname, port string) {
+	hostname, port, _ = net.SplitHostPort(c.Coordinator) // validated when --coordinator was parsed
+	return hostname, port
 }
 
 // brokerAddr returns the address at which all machines reach the broker, or the relay that replaces the broker.
-func (p *Plan) brokerAddr() (host, port string) {
-	host, port = p.Cluster.coordinatorAddr()
-	if !p.overQUIC() { // the ranks occupy the coordinator's TCP port, so the broker uses the next port
-		n, _ := strconv.Atoi(port)
-		port = strconv.Itoa(n + 1)
+// A broker that uses TCP cannot share the port of the ranks, so it takes the next one.
+func (p *Plan) brokerAddr() (hostname, port string) {
+	hostname, port = p.Cluster.coordinatorAddr()
+	if p.overQUIC() {
+		return hostname, port // QUIC runs over UDP, so the ranks' TCP port of the same number is no obstacle
 	}
-	return host, port
+	ranksPort, _ := strconv.Atoi(port) // validated when --coordinator was parsed
+	return hostname, strconv.Itoa(ranksPort + 1)
 }
 
 // listenAddr returns the address at which the broker or the relay must listen.
@@ -70,25 +74,44 @@ func (p *Plan) dialAddr(localAddr string) string {
 	return net.JoinHostPort(p.brokerAddr())
 }
 
-// hello returns the greeting that this rank sends to rank 0. It includes a digest of the case, the settings and the layout, so
-// that rank 0 can refuse a rank that was started with different flags.
+// hello returns the greeting that this rank sends to rank 0. Rank 0 compares it with its own, to
+// detect a rank that was started with different flags or from a different build.
 func (p *Plan) hello() (cluster.Hello, error) {
-	c := p.Cluster
-	task, err := json.Marshal([]any{p.Describe(), p.Sizes, c.Layout.String()})
+	task, err := p.taskDigest()
 	if err != nil {
 		return cluster.Hello{}, err
 	}
+	binary := identify()
+	build := runtime.GOOS + "/" + runtime.GOARCH
+	if binary.BinarySHA256 != nil {
+		build += " " + *binary.BinarySHA256
+	}
+	return cluster.Hello{
+		Rank:   p.Cluster.Rank,
+		Host:   p.Cluster.describeHost(),
+		Task:   task,
+		Build:  build,
+		Commit: optional.OrZero(binary.Commit),
+	}, nil
+}
+
+// taskDigest returns a hash of what all ranks must agree on: the case, the settings, the sizes and
+// the layout.
+func (p *Plan) taskDigest() (string, error) {
+	task, err := json.Marshal([]any{p.Describe(), p.Sizes, p.Cluster.Layout.String()})
+	if err != nil {
+		return "", err
+	}
 	digest := sha256.Sum256(task)
-	h := cluster.Hello{
-		Rank: c.Rank, Host: cluster.Host{Name: c.Host, Machine: service.Machine()},
-		Task: hex.EncodeToString(digest[:]), Build: runtime.GOOS + "/" + runtime.GOARCH,
-		Commit: optional.OrZero(identify().Commit),
-	}
+	return hex.EncodeToString(digest[:]), nil
+}
+
+// describeHost describes the machine of this rank. CPUs stays empty, for "unknown", if the system does
+// not say which processors the rank may use.
+func (c *Cluster) describeHost() cluster.Host {
+	h := cluster.Host{Name: c.Host, Machine: service.Machine()}
 	if cpus, err := host.Affinity(); err == nil {
-		h.Host.CPUs = workload.FormatCPUs(cpus)
+		h.CPUs = workload.FormatCPUs(cpus)
 	}
-	if id := identify(); id.BinarySHA256 != nil {
-		h.Build += " " + *id.BinarySHA256
-	}
-	return h, nil
+	return h
 }

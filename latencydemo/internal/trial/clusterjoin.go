@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"felix/internal/cli"
-	"felix/internal/host"
 	"felix/latencydemo/internal/cluster"
 	"felix/latencydemo/internal/measure"
 )
@@ -27,11 +26,8 @@ func Join(ctx context.Context, p *Plan) error {
 	}
 	var running sync.WaitGroup
 	defer running.Wait() // runs after the connections are closed, which ends the goroutines
-	defer func() {
-		for _, conn := range conns {
-			_ = conn.NetConn().Close() // rank 0 has read everything it needs
-		}
-	}()
+	defer closeRankConns(conns)
+
 	rank := p.Cluster.Rank
 	for _, name := range p.Cluster.Layout.processes(rank) { // such as "publisher"
 		process, err := startLocalRole(name, p.Stderr)
@@ -40,15 +36,26 @@ func Join(ctx context.Context, p *Plan) error {
 		}
 		running.Go(func() { forward(conns[name], process) })
 	}
-	control := conns[rankName(rank)] // carries the commands for this rank itself; see machineKeeper
+
+	clock := conns[clockConnName(rank)]
+	control := conns[rankName(rank)]
 	running.Go(func() {
-		_ = cluster.AnswerClock(conns[clockConnName(rank)], measure.NewClock().Now, clockTimeout)
-		_ = control.NetConn().Close() // rank 0 has ended the trial or died, so make r.play return
+		// AnswerClock returns when rank 0 has ended the trial or died. Either way, obeyRank0 must end.
+		_ = cluster.AnswerClock(clock, measure.NewClock().Now, clockTimeout)
+		_ = control.NetConn().Close()
 	})
-	r := &role{name: rankName(rank), out: json.NewEncoder(control)}
-	defer context.AfterFunc(ctx, func() { r.print(line{Signal: "a signal to end"}) })()
-	err = r.play(context.WithoutCancel(ctx), control)
-	if !r.stopped {
+	return p.obeyRank0(ctx, control)
+}
+
+// obeyRank0 executes the commands for this rank itself, such as reserving its machine, until rank 0
+// stops it. Only rank 0 ends a trial, so the cancellation of ctx is merely reported to rank 0.
+func (p *Plan) obeyRank0(ctx context.Context, control *cluster.Conn) error {
+	self := &role{name: rankName(p.Cluster.Rank), out: json.NewEncoder(control)}
+	stopReporting := context.AfterFunc(ctx, func() { self.print(line{Signal: "a signal to end"}) })
+	defer stopReporting()
+
+	err := self.play(context.WithoutCancel(ctx), control)
+	if !self.stopped {
 		return fmt.Errorf("rank 0 at %s is gone, or has given up", p.Cluster.Coordinator)
 	}
 	return err
@@ -61,85 +68,82 @@ func (p *Plan) dialRank0(ctx context.Context) (map[string]*cluster.Conn, error) 
 	if err != nil {
 		return nil, err
 	}
-	dialCtx, cancel := context.WithTimeout(ctx, c.Patience)
+	dialCtx, cancel := context.WithTimeout(ctx, c.JoinTimeout)
 	defer cancel()
 	conns := map[string]*cluster.Conn{}
 	for _, name := range c.connNames(c.Rank) {
 		hello.Part = name
 		conn, err := cluster.Dial(dialCtx, c.Coordinator, c.Token, hello)
-		if err == nil {
-			conns[name] = conn
-			continue
+		if err != nil {
+			closeRankConns(conns)
+			if ctx.Err() != nil {
+				return nil, ctx.Err()
+			}
+			return nil, c.explainDialError(err)
 		}
-		for _, conn := range conns {
-			_ = conn.NetConn().Close() // no data has been exchanged yet
-		}
-		switch {
-		case ctx.Err() != nil:
-			return nil, ctx.Err()
-		case errors.Is(err, cluster.ErrToken):
-			return nil, cli.Usagef("give all ranks the same token", "%s: %w", rankName(c.Rank), err)
-		case errors.As(err, new(*cluster.RefusedError)):
-			return nil, cli.Usagef("start the same command on every machine, and change only --rank", "%w", err)
-		}
-		_, port := c.coordinatorAddr()
-		return nil, cli.Usagef(fmt.Sprintf("start rank 0, and let its machine accept TCP and UDP on port %s", port), "%w", err)
+		conns[name] = conn
 	}
 	return conns, nil
 }
 
-// forward copies the input and output of a child process from and to rank 0. When the process ends, it sends the exit status.
+// explainDialError adds advice for the user to an error of cluster.Dial.
+func (c *Cluster) explainDialError(err error) error {
+	var refused *cluster.RefusedError
+	switch {
+	case errors.Is(err, cluster.ErrToken):
+		return cli.Usagef("give all ranks the same token", "%s: %w", rankName(c.Rank), err)
+	case errors.As(err, &refused):
+		return cli.Usagef("start the same command on every machine, and change only --rank", "%w", err)
+	default:
+		_, port := c.coordinatorAddr()
+		hint := fmt.Sprintf("start rank 0, and let its machine accept TCP and UDP on port %s", port)
+		return cli.Usagef(hint, "%w", err)
+	}
+}
+
+// closeRankConns closes the connections to rank 0. Errors do not matter: either the trial has not
+// begun, or rank 0 has read everything it needs.
+func closeRankConns(conns map[string]*cluster.Conn) {
+	for _, conn := range conns {
+		_ = conn.NetConn().Close()
+	}
+}
+
+// forward connects a child process to rank 0, until the process has ended and the connection is
+// closed. An I/O error means that one of the two is gone, and is treated like the end of its data.
 func forward(conn *cluster.Conn, process roleProcess) {
 	var input sync.WaitGroup
 	defer input.Wait()
 	ended := make(chan struct{})
-	input.Go(func() {
-		_, _ = io.Copy(process, conn)
-		_ = process.Close() // rank 0 has finished or died; a healthy process exits at the end of its input
-		select {
-		case <-ended:
-		case <-time.After(orphanCloseTimeout + stopMargin):
-			process.Kill()
-		}
-		_, _ = io.Copy(io.Discard, conn) // until rank 0 has closed the connection
-	})
+	input.Go(func() { forwardInput(conn, process, ended) })
+
 	_, _ = io.Copy(conn, process)
-	exit := "exit status 0"
+	exit := cleanExitText
 	if err := process.Wait(); err != nil {
 		exit = err.Error()
 	}
 	close(ended)
+	sendExitStatus(conn, exit)
+}
+
+// forwardInput copies the commands of rank 0 to the process. When there are no more, it closes the
+// input of the process, which makes a healthy process exit. Unless ended is closed in time, it then
+// kills the process.
+func forwardInput(conn *cluster.Conn, process roleProcess, ended <-chan struct{}) {
+	_, _ = io.Copy(process, conn)
+	_ = process.Close()
+	select {
+	case <-ended:
+	case <-time.After(orphanCloseTimeout + stopMargin):
+		process.Kill()
+	}
+	_, _ = io.Copy(io.Discard, conn) // until rank 0 has closed the connection
+}
+
+// sendExitStatus tells rank 0 how a process has ended, as the last line on its connection. It starts a
+// new line first, because the process's own last line may be incomplete.
+func sendExitStatus(conn *cluster.Conn, exit string) {
 	text, _ := json.Marshal(line{Exit: exit}) // cannot fail: plain data
-	_, _ = fmt.Fprintf(conn, "\n%s\n", text)  // start a new line, because the process's last line may be incomplete
+	_, _ = fmt.Fprintf(conn, "\n%s\n", text)
 	_ = conn.CloseWrite()
-}
-
-// machineKeeper handles the commands for the rank itself: it reserves and monitors the rank's machine.
-type machineKeeper struct {
-	plan    *Plan
-	machine *machineWatch
-	release func() // unlocks the machine; nil if another rank has reserved the machine
-}
-
-// reserve locks the machine against other measurements, and prepares the machine for the trial. onlyRank is true if no other
-// rank shares the machine.
-func (k *machineKeeper) reserve(ctx context.Context, onlyRank bool) error {
-	release, err := host.Lock(ctx, true, func(text string) { fmt.Fprintf(k.plan.Stderr, "latencydemo: %s\n", text) })
-	if err != nil {
-		return err
-	}
-	k.release = release
-	k.machine.prepare(k.plan, onlyRank)
-	return nil
-}
-
-// mark does nothing, because process.mark has already started the machineWatch.
-func (k *machineKeeper) mark(context.Context, int64) error { return nil }
-
-func (k *machineKeeper) stop(context.Context) (*roleResult, error) {
-	k.machine.awake.stop()
-	if k.release != nil {
-		k.release()
-	}
-	return &roleResult{}, nil
 }

@@ -14,28 +14,32 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// ranks is the leader's view of a trial that spans several machines. The user starts this program on each machine, and each such
-// instance is called a rank. Rank 0 is the leader. The other ranks start child processes for their roles, such as the
-// publishers, and connect those processes to rank 0.
+// ranks is the leader's view of a trial that spans several machines. The user starts this program
+// on each machine, and each such instance is called a rank. Rank 0 is the leader.
+//
+// Every other rank opens several connections to the leader: one for commands to the rank itself,
+// one to compare clocks, and one for each role that it runs, such as the publishers.
+// connectRanks sets up these connections, and close ends them.
 type ranks struct {
 	*Cluster
 	self   cluster.Hello // the identity of rank 0
 	others []*member     // ranks 1 and up, in order
 
-	mu    sync.Mutex
-	conns map[string]*cluster.Conn // keyed by name, such as "publisher", "rank 1" or "clock 1"; see connNames
+	mu    sync.Mutex               // guards conns
+	conns map[string]*cluster.Conn // keyed by name, such as "rank 1", "clock 1" or "publisher"
 }
 
 // member is a rank other than rank 0.
 type member struct {
 	rank   int
-	host   cluster.Host
-	clock  *remoteClock
-	child  *child // the rank's own process, which monitors its machine; nil until it is ready
-	result *roleResult
+	host   cluster.Host // known once the rank has opened a connection
+	clock  *remoteClock // nil until the rank has opened its clock connection
+	child  *child       // the rank's own process, which monitors its machine; nil until it is ready
+	result *roleResult  // what that process reported at the end; nil if it has reported nothing
 }
 
-// connectRanks waits until all ranks have connected, and reserves their machines. It does nothing for a trial on one machine.
+// connectRanks sets t.ranks, waits until all ranks have connected, and reserves their machines.
+// It does nothing for a trial on one machine.
 func (t *trial) connectRanks(ctx context.Context) error {
 	if t.Cluster == nil {
 		return nil
@@ -44,54 +48,75 @@ func (t *trial) connectRanks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	plan := *t.Plan // copied because several trials may share a plan, and TraceEvery may change below
+	plan := *t.Plan // copied because several trials may share a plan, and disableTracing changes it
 	t.Plan = &plan
-	t.ranks = &ranks{Cluster: t.Cluster, self: self, conns: map[string]*cluster.Conn{}}
-	for rank := 1; rank < len(t.Cluster.Layout); rank++ {
-		t.ranks.others = append(t.ranks.others, &member{rank: rank})
-	}
-	ctx, cancel := context.WithTimeout(ctx, t.Cluster.Patience)
+	t.ranks = newRanks(t.Cluster, self)
+
+	ctx, cancel := context.WithTimeout(ctx, t.Cluster.JoinTimeout)
 	defer cancel()
 	if err := t.ranks.awaitAll(ctx, t.proc.clock); err != nil {
 		return err
 	}
-	if t.ranks.clockOf("publisher") != t.ranks.clockOf("subscriber") { // tracing needs a common clock
-		if t.Sizes.TraceEvery > 0 {
-			t.warn("--trace-every %d has no effect: publishers and subscribers have different clocks", t.Sizes.TraceEvery)
-		}
-		t.Sizes.TraceEvery = -1 // trace nothing
+	if !t.ranks.clientsShareClock() {
+		t.disableTracing()
 	}
 	return t.reserveRanks(ctx)
+}
+
+func newRanks(c *Cluster, self cluster.Hello) *ranks {
+	r := &ranks{Cluster: c, self: self, conns: map[string]*cluster.Conn{}}
+	for rank := 1; rank < len(c.Layout); rank++ {
+		r.others = append(r.others, &member{rank: rank})
+	}
+	return r
+}
+
+// disableTracing turns off the tracing of messages, which needs publishers and subscribers to read
+// the same clock. It warns if the user asked for tracing.
+func (t *trial) disableTracing() {
+	if t.Sizes.TraceEvery > 0 {
+		t.warn("--trace-every %d has no effect: publishers and subscribers have different clocks",
+			t.Sizes.TraceEvery)
+	}
+	const traceNothing = -1
+	t.Sizes.TraceEvery = traceNothing
 }
 
 // awaitAll returns when every other rank has opened all its connections.
 func (r *ranks) awaitAll(ctx context.Context, clock *measure.Clock) error {
 	_, port := r.coordinatorAddr()
-	l, err := cluster.Listen(":"+port, r.Token, r.checkHello)
+	listener, err := cluster.Listen(":"+port, r.Token, r.checkHello)
 	if err != nil {
 		return cli.Usagef("give --coordinator another port", "--coordinator %s: %w", r.Coordinator, err)
 	}
-	defer l.Close()
+	defer listener.Close()
 	for {
 		missing := r.missing()
 		if len(missing) == 0 {
 			return nil
 		}
-		c, err := l.Accept(ctx)
-		switch {
-		case errors.Is(err, context.DeadlineExceeded):
-			return fmt.Errorf("%s did not come within %v", strings.Join(missing, " and "), r.Patience)
-		case err != nil:
+		conn, err := listener.Accept(ctx)
+		if errors.Is(err, context.DeadlineExceeded) {
+			return fmt.Errorf("%s did not come within %v", strings.Join(missing, " and "), r.JoinTimeout)
+		}
+		if err != nil {
 			return err
 		}
-		r.mu.Lock()
-		r.conns[c.Hello.Part] = c
-		r.mu.Unlock()
-		m := r.others[c.Hello.Rank-1] // checkHello has validated the rank
-		m.host = c.Hello.Host
-		if c.Hello.Part == clockConnName(m.rank) {
-			m.clock = watchClock(c, clock)
-		}
+		r.addConn(conn, clock)
+	}
+}
+
+// addConn registers a connection that checkHello has accepted. clock is the clock of rank 0.
+func (r *ranks) addConn(conn *cluster.Conn, clock *measure.Clock) {
+	name := conn.Hello.Part
+	r.mu.Lock()
+	r.conns[name] = conn
+	r.mu.Unlock()
+
+	m := r.others[conn.Hello.Rank-1]
+	m.host = conn.Hello.Host
+	if name == clockConnName(m.rank) {
+		m.clock = watchClock(conn, clock)
 	}
 }
 
@@ -103,7 +128,8 @@ func (r *ranks) missing() []string {
 	notConnected := func(conn string) bool { return r.conns[conn] == nil }
 	for _, m := range r.others {
 		if slices.ContainsFunc(r.connNames(m.rank), notConnected) {
-			names = append(names, fmt.Sprintf("%s (%s)", rankName(m.rank), strings.Join(r.Layout.processes(m.rank), " and ")))
+			roles := strings.Join(r.Layout.processes(m.rank), " and ")
+			names = append(names, fmt.Sprintf("%s (%s)", rankName(m.rank), roles))
 		}
 	}
 	return names
@@ -113,14 +139,12 @@ func (r *ranks) missing() []string {
 func (r *ranks) checkHello(h cluster.Hello) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	ourPlatform, _, _ := strings.Cut(r.self.Build, " ") // Build is "GOOS/GOARCH HASH"
-	theirPlatform, _, _ := strings.Cut(h.Build, " ")
 	switch {
 	case h.Rank < 1 || h.Rank >= len(r.Layout):
 		return fmt.Errorf("--rank %d: want 1 to %d", h.Rank, len(r.Layout)-1)
-	case h.Build != r.self.Build && theirPlatform == ourPlatform: // builds for different platforms necessarily differ
+	case buildsConflict(h.Build, r.self.Build):
 		return fmt.Errorf("rank %d runs another build of latencydemo", h.Rank)
-	case h.Commit != r.self.Commit && h.Commit != "" && r.self.Commit != "":
+	case commitsConflict(h.Commit, r.self.Commit):
 		return fmt.Errorf("rank %d runs commit %s of latencydemo, not %s",
 			h.Rank, phrase.ShortHash(h.Commit), phrase.ShortHash(r.self.Commit))
 	case h.Task != r.self.Task || !slices.Contains(r.connNames(h.Rank), h.Part):
@@ -133,11 +157,24 @@ func (r *ranks) checkHello(h cluster.Hello) error {
 	return nil
 }
 
-// reserveRanks compares each rank's clock with the local clock and sends the rank its configuration. It then has one rank per
-// machine lock that machine against other measurements and, if requested, keep its processors from halting.
+// buildsConflict reports whether two builds, each given as "GOOS/GOARCH HASH", are different
+// binaries for the same platform. Binaries for different platforms necessarily differ.
+func buildsConflict(a, b string) bool {
+	platformA, _, _ := strings.Cut(a, " ")
+	platformB, _, _ := strings.Cut(b, " ")
+	return platformA == platformB && a != b
+}
+
+// commitsConflict reports whether two commits are both known, and differ.
+func commitsConflict(a, b string) bool {
+	return a != "" && b != "" && a != b
+}
+
+// reserveRanks compares each rank's clock with the local clock and sends the rank its
+// configuration. It then has the first rank on each machine reserve that machine.
 func (t *trial) reserveRanks(ctx context.Context) error {
 	r := t.ranks
-	reserved := map[string]bool{r.self.Host.Hardware(): true} // the machine of rank 0 is already reserved
+	reserved := map[string]bool{r.self.Host.Hardware(): true} // rank 0 has reserved its own machine
 	for _, m := range r.others {
 		if err := m.clock.compareBefore(); err != nil {
 			return fmt.Errorf("%s on %s: %w", rankName(m.rank), m.host.Name, err)
@@ -147,19 +184,25 @@ func (t *trial) reserveRanks(ctx context.Context) error {
 			return err
 		}
 		m.child = c
-		if reserved[m.host.Hardware()] {
-			continue
-		}
-		reserved[m.host.Hardware()] = true
-		command := wordReserve
-		if r.onlyRankOn(m.host) {
-			command += " 1" // tells the rank that it has the machine to itself
-		}
-		if _, err := c.ask(ctx, command); err != nil {
-			return err
+		if machine := m.host.Hardware(); !reserved[machine] {
+			reserved[machine] = true
+			if err := r.reserveMachineOf(ctx, m); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// reserveMachineOf has m lock its machine against other measurements and, if the plan asks for
+// that, keep the processors from halting.
+func (r *ranks) reserveMachineOf(ctx context.Context, m *member) error {
+	command := wordReserve
+	if r.onlyRankOn(m.host) {
+		command += " 1" // the argument 1 tells the rank that it has the machine to itself
+	}
+	_, err := m.child.ask(ctx, command)
+	return err
 }
 
 // close closes all connections, which makes the remote processes exit.
@@ -172,71 +215,6 @@ func (r *ranks) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, conn := range r.conns {
-		_ = conn.NetConn().Close() // all results have been received
+		_ = conn.NetConn().Close() // nothing more is read from it, so an error does not matter
 	}
-}
-
-// connTo returns the connection to the named process of another rank, or nil if rank 0 runs that process.
-func (r *ranks) connTo(name string) *cluster.Conn {
-	if r == nil {
-		return nil
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.conns[name]
-}
-
-// children returns the own processes of the other ranks that are ready. It excludes the processes of their roles.
-func (r *ranks) children() []*child {
-	if r == nil {
-		return nil
-	}
-	var out []*child
-	for _, m := range r.others {
-		if m.child != nil {
-			out = append(out, m.child)
-		}
-	}
-	return out
-}
-
-// remoteHost returns the name of the machine that runs the named process, or "" for a process of rank 0.
-func (r *ranks) remoteHost(process string) string {
-	if r.connTo(process) == nil {
-		return ""
-	}
-	return r.hostOf(process).Name
-}
-
-// hostOf returns the host that runs the named process.
-func (r *ranks) hostOf(process string) cluster.Host {
-	for _, m := range r.others {
-		if slices.Contains(r.connNames(m.rank), process) {
-			return m.host
-		}
-	}
-	return r.self.Host
-}
-
-// onlyRankOn reports whether exactly one rank runs on the hardware of h. Several hosts, such as containers, can share hardware.
-func (r *ranks) onlyRankOn(h cluster.Host) bool {
-	n := 0
-	for rank := range r.Layout {
-		if r.hostOf(rankName(rank)).Hardware() == h.Hardware() {
-			n++
-		}
-	}
-	return n == 1
-}
-
-// rolesOnSameCPUs returns the number of roles that run on the same processors as the named process, including that process.
-func (r *ranks) rolesOnSameCPUs(process string) (n int) {
-	for rank := range r.Layout {
-		for _, other := range r.Layout.processes(rank) {
-			if r.hostOf(other) == r.hostOf(process) {
-				n++
-			}
-		}
-	}
-	return n
 }

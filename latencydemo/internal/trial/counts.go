@@ -1,24 +1,27 @@
 package trial
 
 import (
-	"context"
-	"slices"
-	"time"
-
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 )
 
-// This file defines the counters that a trial collects from the clients and the broker. The trial reports their increase from
-// the end of the warm-up (the mark) to the end of the trial. A checkpoint is a numbered, bounded queue in which a message can
-// wait or be dropped: 1 and 2 are in the publishing client, 3 to 6 in the broker, and 7 in the subscribing client.
+// This file defines the counters that a trial collects from the clients and the broker. The trial
+// reports their increase from the end of the warm-up (the mark) to the end of the trial.
+//
+// Most counters belong to a checkpoint: a bounded place where a message can wait or be dropped.
+//
+//	publishing client   1 byte budget, 2 queue
+//	broker              3 byte budget, 4 publish queue, 5 subscription's queue, 6 writer's queue
+//	subscribing client  7 queue
 
 // publisherCounts holds the combined counters of all publishing clients in a process.
 type publisherCounts struct {
-	Written            uint64 `json:"written"`              // messages passed to the transport
-	BlockedAdmissionNs int64  `json:"blocked_admission_ns"` // time that publishes waited for the byte budget (checkpoint 1)
-	BlockedQueueNs     int64  `json:"blocked_queue_ns"`     // time that publishes waited for room in the queue (checkpoint 2)
-	BlockedWriteNs     int64  `json:"blocked_write_ns"`     // time spent in writes, which is mostly waiting
+	Written uint64 `json:"written"` // messages passed to the transport
+
+	// Time that publishes spent waiting.
+	BlockedAdmissionNs int64 `json:"blocked_admission_ns"` // for the byte budget (checkpoint 1)
+	BlockedQueueNs     int64 `json:"blocked_queue_ns"`     // for room in the queue (checkpoint 2)
+	BlockedWriteNs     int64 `json:"blocked_write_ns"`     // in writes, which mostly wait
 
 	// High-water marks since the start of the process.
 	AdmittedHighWaterBytes int64 `json:"admitted_high_water_bytes"`
@@ -50,14 +53,20 @@ type subscriptionCounts struct {
 
 // serverCounts holds a broker's counters since its start.
 type serverCounts struct {
-	Flow runrecord.Flow `json:"flow"` // only the fields that the broker itself counts
-	// Ingress counts the messages that the broker dropped before passing them on to the subscriptions, per stream index.
-	Ingress       map[uint16]uint64      `json:"ingress"`
-	Subscriptions []brokerSubscription   `json:"subscriptions"`
-	Checkpoints   []runrecord.Checkpoint `json:"checkpoints"`
-	// Dropped is the total number of deliveries dropped by a server other than Felix. Such a server sets no other field.
-	Dropped uint64       `json:"dropped"`
-	Loops   []loopCounts `json:"loops"`
+	// Flow has only the fields that the broker itself counts.
+	Flow runrecord.Flow `json:"flow"`
+	// Ingress counts, per stream index, the messages that the broker dropped before passing them on
+	// to the subscriptions.
+	Ingress map[uint16]uint64 `json:"ingress"`
+	// Subscriptions may include subscriptions that have ended.
+	Subscriptions []brokerSubscription `json:"subscriptions"`
+	// Checkpoints describes the broker's checkpoints, 3 to 6.
+	Checkpoints []runrecord.Checkpoint `json:"checkpoints"`
+	// Dropped is the total number of deliveries dropped by a server other than Felix. Such a server
+	// sets no other field.
+	Dropped uint64 `json:"dropped"`
+	// Loops counts the wake-ups of the broker's goroutines.
+	Loops []loopCounts `json:"loops"`
 }
 
 // brokerSubscription holds the broker's counters for one subscription, in messages.
@@ -91,6 +100,19 @@ func (c *serverCounts) subscription(id uint64, remote string) *brokerSubscriptio
 	return nil
 }
 
+// writeNsTo returns the time that the broker spent writing to the client at remote, or 0 if c is nil.
+func (c *serverCounts) writeNsTo(remote string) (ns int64) {
+	if c == nil {
+		return 0
+	}
+	for _, s := range c.Subscriptions {
+		if s.Remote == remote {
+			ns += s.WriteNs
+		}
+	}
+	return ns
+}
+
 // ingressDropsSince returns the increase of Ingress since the snapshot base, per stream index.
 func (c *serverCounts) ingressDropsSince(base *serverCounts) map[uint16]uint64 {
 	out := map[uint16]uint64{}
@@ -98,44 +120,4 @@ func (c *serverCounts) ingressDropsSince(base *serverCounts) map[uint16]uint64 {
 		out[stream] = n - base.Ingress[stream]
 	}
 	return out
-}
-
-const (
-	// settleTimeout limits the wait for final counters. Counters settle within milliseconds, unless the broker still holds
-	// messages for a subscriber that does not read.
-	settleTimeout = 5 * time.Second
-	settleEvery   = 5 * time.Millisecond // polling interval
-)
-
-// settledCounters polls the broker's counters until the broker holds no more messages, or settleTimeout has passed. Polling is
-// necessary because a message can reach its subscriber before the broker counts it as written. It returns nil, nil if the broker
-// does not report counters.
-func settledCounters(ctx context.Context, b brokerSide) (*serverCounts, error) {
-	counts, err := b.counters(ctx)
-	if err != nil {
-		return counts, err
-	}
-	end := time.Now().Add(settleTimeout)
-	for counts != nil && counts.anyHeld() && time.Now().Before(end) {
-		sleep(ctx, settleEvery)
-		newer, err := b.counters(ctx)
-		if err != nil {
-			break // keep the previous counters
-		}
-		counts = newer
-	}
-	return counts, nil
-}
-
-// anyHeld reports whether the broker still holds messages for a subscription.
-func (c *serverCounts) anyHeld() bool {
-	return slices.ContainsFunc(c.Subscriptions, func(s brokerSubscription) bool { return s.Held > 0 })
-}
-
-// minus returns now-was, or nil if either value is nil (unknown).
-func minus(now, was *int64) *int64 {
-	if now == nil || was == nil {
-		return nil
-	}
-	return new(*now - *was)
 }

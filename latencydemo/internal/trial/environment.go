@@ -10,60 +10,95 @@ import (
 	"felix/internal/workload"
 )
 
-// recordBuildAndHost adds to r which build was measured and on which machine, so that a result can be reproduced. Build options
-// that slow the program down, such as the race detector, are listed in r.Perturbed.
+// recordBuildAndHost adds to r which build was measured and on which machine, so that a result can
+// be reproduced.
 func (t *trial) recordBuildAndHost(r *runrecord.Record) {
 	id := identify()
-	r.Build = runrecord.Build{
-		Commit: id.Commit, Dirty: id.Dirty, TreeDigest: id.TreeDigest, BenchDigest: id.BenchDigest, BinarySHA256: id.BinarySHA256,
-		Source: string(id.Source), Go: id.Go, QuicGo: id.QuicGo,
-		Race: id.Race, Optimized: id.Optimized, PGO: id.PGO, Coverage: id.Coverage,
-	}
+	r.Build = buildRecord(id)
+	r.Perturbed = append(r.Perturbed, slowBuildOptions(id)...)
 	t.warnings = append(t.warnings, id.Warnings...)
-	if id.Race {
-		r.Perturbed = append(r.Perturbed, "race")
-	}
-	if id.Coverage {
-		r.Perturbed = append(r.Perturbed, "coverage")
-	}
-	if !id.Optimized {
-		r.Perturbed = append(r.Perturbed, "not optimized")
-	}
+
 	r.Host = t.hostRecord(host.Facts(), t.thisMachine())
-	r.Host.Fingerprint = t.ranks.fingerprint(r.Host.Fingerprint)
+	r.Host.Fingerprint = t.ranks.fingerprint(r.Host.Fingerprint) // covers the other machines, if any
 }
 
 // identify returns the identity of this binary. The result is cached, because computing it hashes the binary and runs git.
 var identify = sync.OnceValue(func() build.Identity { return build.Identify("") })
 
-// configRecord returns the value and the source (default, file, flag and so on) of every setting in effect.
+func buildRecord(id build.Identity) runrecord.Build {
+	return runrecord.Build{
+		Commit:       id.Commit,
+		Dirty:        id.Dirty,
+		TreeDigest:   id.TreeDigest,
+		BenchDigest:  id.BenchDigest,
+		BinarySHA256: id.BinarySHA256,
+		Source:       string(id.Source),
+		Go:           id.Go,
+		QuicGo:       id.QuicGo,
+		Race:         id.Race,
+		Optimized:    id.Optimized,
+		PGO:          id.PGO,
+		Coverage:     id.Coverage,
+	}
+}
+
+// slowBuildOptions lists the options of a build that slow the program down.
+func slowBuildOptions(id build.Identity) []string {
+	var options []string
+	if id.Race {
+		options = append(options, "race")
+	}
+	if id.Coverage {
+		options = append(options, "coverage")
+	}
+	if !id.Optimized {
+		options = append(options, "not optimized")
+	}
+	return options
+}
+
+// configRecord returns the value and the source (default, file, flag and so on) of every setting in
+// effect.
 func (t *trial) configRecord() runrecord.Config {
 	if t.otherSystem != nil { // not Felix
 		return runrecord.Config{System: t.otherSystem.settings(t.Serve), Sockets: []runrecord.Socket{}}
 	}
-	c := runrecord.Config{
-		Broker:    settingRecords(t.Settings.Sections["broker"]),
+	return runrecord.Config{
+		Broker:    t.brokerSettingRecords(),
 		Client:    settingRecords(t.Settings.Sections["client"]),
-		Transport: settingRecords(t.Settings.Sections["transport"]),
+		Transport: t.transportSettingRecords(),
 		Sockets:   t.socketRecords(),
 	}
-	if t.External != nil {
-		c.Broker = nil // unknown, unless the broker's admin page shows it
-		if t.externalConfig != nil {
-			c.Broker = settingRecords(t.externalConfig["broker"])
-		}
+}
+
+// brokerSettingRecords returns the broker's settings, or nil if they are unknown. The settings of a
+// broker that the user started are known only if its admin page shows them.
+func (t *trial) brokerSettingRecords() map[string]runrecord.Setting {
+	switch {
+	case t.External == nil:
+		return settingRecords(t.Settings.Sections["broker"])
+	case t.externalConfig != nil:
+		return settingRecords(t.externalConfig["broker"])
 	}
-	// --send-window changes the receive windows of the listening end only, so those windows get separate keys.
-	if listening := t.BrokerTransport(); listening != t.Transport {
-		end := "broker"
-		if t.Case.Probe != workload.ProbeNone { // a probe measures the bare transport, without a broker
-			end = "listening end"
-		}
-		const from = "flag --send-window"
-		c.Transport["conn_recv_window ("+end+")"] = runrecord.Setting{Value: listening.ConnRecvWindow, From: from}
-		c.Transport["stream_recv_window ("+end+")"] = runrecord.Setting{Value: listening.StreamRecvWindow, From: from}
+	return nil
+}
+
+// transportSettingRecords returns the transport's settings. --send-window changes the receive
+// windows of the listening end only, so those get keys of their own: "conn_recv_window (broker)".
+func (t *trial) transportSettingRecords() map[string]runrecord.Setting {
+	records := settingRecords(t.Settings.Sections["transport"])
+	listening := t.BrokerTransport()
+	if listening == t.Transport {
+		return records
 	}
-	return c
+	suffix := " (broker)"
+	if t.Case.Probe != workload.ProbeNone { // a probe measures the bare transport, without a broker
+		suffix = " (listening end)"
+	}
+	const from = "flag --send-window"
+	records["conn_recv_window"+suffix] = runrecord.Setting{Value: listening.ConnRecvWindow, From: from}
+	records["stream_recv_window"+suffix] = runrecord.Setting{Value: listening.StreamRecvWindow, From: from}
+	return records
 }
 
 func settingRecords(section settings.Document) map[string]runrecord.Setting {

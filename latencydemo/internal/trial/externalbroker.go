@@ -17,53 +17,70 @@ import (
 	"felix/internal/wire"
 )
 
-// externalBroker is a Felix broker that the user started before the trial. Its counters are available only if the user gave the
-// address of its HTTP admin page.
+// externalBroker is a Felix broker that the user started before the trial. The trial calls
+// afterConnect once its clients have connected, mark at the end of the warm-up, and stop at the end.
+//
+// The broker's counters are available only if the user gave the address of its HTTP admin page.
+// Without that page, only the resource usage of a broker on this machine can be measured.
 type externalBroker struct {
-	admin   *url.URL        // nil without an admin page
-	scopes  []wire.Scope    // the streams of the trial
-	server  string          // the broker's address if clients reach it through a simulated network, otherwise ""
-	remotes map[string]bool // addresses of our connections as the broker sees them; empty without an admin page
+	admin  *url.URL     // nil without an admin page
+	scopes []wire.Scope // the streams of the trial
+	server string       // the broker's address if a simulated network is in between, otherwise ""
 
+	// Learnt from the admin page, and nil without one.
+	remotes    map[string]bool   // addresses of our connections as the broker sees them
+	pageAtMark *service.Document // the page at the end of the warm-up; nil until then
 	lastPage   *service.Document // the most recent page that counters fetched
-	pageAtMark *service.Document // the page at the end of the warm-up (the mark); nil until then
 
-	process watchedProcess // the broker's process if it is local; not looked up if the admin page names the machine
+	process watchedProcess // the broker's process; not looked up if the admin page names the machine
 }
 
-// afterConnect verifies that the admin page belongs to the broker that our clients connected to: the page must list all of our
-// connections. Both ends derive a connection's identifier from its session keys, so identical certificates, restarts and address
-// translation cannot fool the check. If necessary, afterConnect also looks up the broker's process.
+// afterConnect verifies that the admin page, if any, belongs to the broker that our clients
+// connected to. Unless the page says on which machine the broker runs, afterConnect also looks for
+// the broker's process on this machine.
 func (b *externalBroker) afterConnect(ctx context.Context, ours []transport.Timeline) error {
-	ours = slices.DeleteFunc(ours, func(c transport.Timeline) bool { return c.Final.Closed })
-	if len(ours) == 0 {
+	open := slices.DeleteFunc(ours, func(c transport.Timeline) bool { return c.Final.Closed })
+	if len(open) == 0 {
 		return nil // the trial will fail with a more specific error
 	}
-	addr := cmp.Or(b.server, ours[0].Final.Remote)
+	addr := cmp.Or(b.server, open[0].Final.Remote)
 	if b.admin != nil {
 		page, err := b.fetch(ctx)
 		if err != nil {
 			return adminError(err)
 		}
-		b.remotes = map[string]bool{}
-		listed := 0
-		for _, c := range ours {
-			i := slices.IndexFunc(page.Conns, func(theirs transport.ConnStats) bool { return sameConn(c.Final, theirs) })
-			if i >= 0 {
-				listed++
-				b.remotes[page.Conns[i].Remote] = true
-			}
-		}
-		if listed < len(ours) {
-			return cli.Usagef("give the admin address that this broker printed at its start, or leave --broker-admin out",
-				"--broker-admin %s belongs to another broker: it lists %d of our %d connections to %s",
-				b.admin, listed, len(ours), addr)
+		if err := b.matchConns(page, open, addr); err != nil {
+			return err
 		}
 		if page.Machine != "" {
-			return nil // the page has all that processUsage needs
+			return nil
 		}
 	}
 	b.process.find("udp", addr)
+	return nil
+}
+
+// matchConns finds our connections to addr on the admin page and sets b.remotes. It returns an error
+// unless the page lists all of them. Both ends derive a connection's identifier from its session
+// keys, so identical certificates, restarts and address translation cannot fool the check.
+func (b *externalBroker) matchConns(page *service.Document, ours []transport.Timeline, addr string) error {
+	b.remotes = map[string]bool{}
+	listed := 0
+	for _, c := range ours {
+		for _, theirs := range page.Conns {
+			if sameConn(c.Final, theirs) {
+				listed++
+				b.remotes[theirs.Remote] = true
+				break
+			}
+		}
+	}
+	if listed < len(ours) {
+		const hint = "give the admin address that this broker printed at its start, or leave --broker-admin out"
+		return cli.Usagef(hint,
+			"--broker-admin %s belongs to another broker: it lists %d of our %d connections to %s",
+			b.admin, listed, len(ours), addr)
+	}
 	return nil
 }
 
@@ -78,8 +95,11 @@ func (b *externalBroker) mark(ctx context.Context, _ int64) (err error) {
 // page. Messages held for unrelated clients are left out, because the trial must not wait for them.
 func (b *externalBroker) counters(ctx context.Context) (*serverCounts, error) {
 	page, err := b.fetch(ctx)
-	if page == nil {
+	if err != nil {
 		return nil, err
+	}
+	if page == nil {
+		return nil, nil
 	}
 	b.lastPage = page
 	c := countsOf(&page.Broker, b.scopes)
@@ -104,26 +124,46 @@ func (b *externalBroker) stop(ctx context.Context) (*roleResult, error) {
 		atMark = b.pageAtMark
 		r.Process = b.processUsage()
 	}
-	for _, c := range b.lastPage.Conns {
-		history := transport.Timeline{Final: c, Socket: b.lastPage.Socket, SocketMarked: &atMark.Socket}
+	r.Conns = connTimelines(b.lastPage, atMark)
+	return r, nil
+}
+
+// connTimelines pairs each connection on the final admin page with its state at the mark.
+func connTimelines(final, atMark *service.Document) []transport.Timeline {
+	var timelines []transport.Timeline
+	for _, c := range final.Conns {
+		timeline := transport.Timeline{Final: c, Socket: final.Socket, SocketMarked: &atMark.Socket}
 		for i := range atMark.Conns {
 			if atMark.Conns[i].ID == c.ID {
-				history.Marked = &atMark.Conns[i]
+				timeline.Marked = &atMark.Conns[i]
 			}
 		}
-		r.Conns = append(r.Conns, history)
+		timelines = append(timelines, timeline)
 	}
-	return r, nil
+	return timelines
 }
 
 // processUsage returns the resource usage of the broker's process since the mark, according to the admin page.
 func (b *externalBroker) processUsage() processResult {
-	now, atMark := b.lastPage.Process, b.pageAtMark.Process
-	// Only brokers on Linux name their machine. For other brokers, afterConnect has searched for a local process.
+	return processResult{
+		Name:       "broker",
+		Pid:        b.lastPage.Process.Pid,
+		GOMAXPROCS: b.lastPage.Process.GOMAXPROCS,
+		Elsewhere:  !b.runsOnThisMachine(),
+		Usage:      usageBetween(b.pageAtMark.Process, b.lastPage.Process),
+	}
+}
+
+// runsOnThisMachine reports whether the broker is local. Only brokers on Linux name their machine.
+// For other brokers, afterConnect has searched for a local process.
+func (b *externalBroker) runsOnThisMachine() bool {
 	foundLocally := b.process.pid != 0
 	sameMachine := b.lastPage.Machine != "" && b.lastPage.Machine == service.Machine()
-	remote := !foundLocally && !sameMachine
-	return processResult{Name: "broker", Pid: now.Pid, GOMAXPROCS: now.GOMAXPROCS, Elsewhere: remote, Usage: host.Usage{
+	return foundLocally || sameMachine
+}
+
+func usageBetween(atMark, now service.Process) host.Usage {
+	return host.Usage{
 		UserNs:              minus(now.UserNs, atMark.UserNs),
 		SystemNs:            minus(now.SystemNs, atMark.SystemNs),
 		VoluntarySwitches:   minus(now.VoluntarySwitches, atMark.VoluntarySwitches),
@@ -134,7 +174,7 @@ func (b *externalBroker) processUsage() processResult {
 		Allocs:              now.Allocs - atMark.Allocs,
 		AllocBytes:          now.AllocBytes - atMark.AllocBytes,
 		MutexWaitNs:         now.MutexWaitNs - atMark.MutexWaitNs,
-	}}
+	}
 }
 
 // maxStatsPage is the maximum number of bytes read from an admin page.

@@ -10,7 +10,7 @@ import (
 // watchedProcess measures the CPU time and memory of a local server that does not report them itself, by asking the kernel. Call
 // find first, mark at the end of the warm-up, and result at the end of the trial.
 type watchedProcess struct {
-	pid       int        // 0 if the process was not found
+	pid       int        // 0 if the process was not found, or mark could not read its usage
 	lookupErr error      // why the process or its usage is unavailable
 	atMark    host.Usage // usage at the time of mark
 }
@@ -31,8 +31,10 @@ func (w *watchedProcess) mark() {
 		return
 	}
 	var err error
-	if w.atMark, err = host.UsageOf(w.pid); err != nil {
-		w.pid, w.lookupErr = 0, err
+	w.atMark, err = host.UsageOf(w.pid)
+	if err != nil {
+		w.pid = 0 // without a baseline, result must not report a usage
+		w.lookupErr = err
 	}
 }
 

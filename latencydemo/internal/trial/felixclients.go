@@ -13,7 +13,9 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// This file adapts the Felix client to the interfaces of package system, through which a trial drives every messaging system.
+// This file adapts the Felix client to the interfaces of package system, through which a trial
+// drives every messaging system. Publishers and subscribers each dial one client per tenant.
+// Package system identifies a stream by its index, and the Felix client by its wire.Scope.
 
 // felixPublishers implements system.Publishers. The publishers of one tenant share a client and its connection pool.
 type felixPublishers struct {
@@ -23,6 +25,7 @@ type felixPublishers struct {
 	perTenant int                 // number of publishers per tenant
 }
 
+// connectFelixPublishers dials the broker and opens a publisher pool for each tenant.
 func connectFelixPublishers(
 	ctx context.Context, p *Plan, a *access, monitor *transport.Monitor, trace client.Trace,
 ) (system.Publishers, error) {
@@ -41,10 +44,13 @@ func connectFelixPublishers(
 	return f, nil
 }
 
+// Publisher returns publisher i. The publishers are numbered tenant by tenant.
 func (f felixPublishers) Publisher(i int) system.Publisher {
-	return felixPublisher{f.pools[i/f.perTenant], f.scopes}
+	tenant := i / f.perTenant
+	return felixPublisher{pool: f.pools[tenant], scopes: f.scopes}
 }
 
+// Flush flushes the pools in turn, and stops at the first error.
 func (f felixPublishers) Flush(ctx context.Context) error {
 	for _, pool := range f.pools {
 		if err := pool.Flush(ctx); err != nil {
@@ -54,12 +60,14 @@ func (f felixPublishers) Flush(ctx context.Context) error {
 	return nil
 }
 
+// Close closes all pools and then all clients, even if some of them fail.
 func (f felixPublishers) Close(ctx context.Context) error {
 	var errs []error
 	for _, pool := range f.pools {
 		errs = append(errs, pool.Close(ctx))
 	}
-	return errors.Join(append(errs, closeAll(ctx, f.clients))...)
+	errs = append(errs, closeAll(ctx, f.clients))
+	return errors.Join(errs...)
 }
 
 // counts combines the statistics of all tenants' pools.
@@ -88,20 +96,24 @@ type felixPublisher struct {
 	scopes []wire.Scope
 }
 
+// ackModes maps a workload.Acks to the ack mode of the protocol.
 var ackModes = [...]wire.AckMode{
-	workload.AcksNone: wire.AckNone, workload.AcksPerMessage: wire.AckPerMessage, workload.AcksPerBatch: wire.AckPerBatch,
+	workload.AcksNone:       wire.AckNone,
+	workload.AcksPerMessage: wire.AckPerMessage,
+	workload.AcksPerBatch:   wire.AckPerBatch,
 }
 
 func (f felixPublisher) PublishFunc(
 	ctx context.Context, stream int, sizes []int, fill func([][]byte), acks workload.Acks,
 ) (system.Ack, error) {
-	a, err := f.pool.PublishFunc(ctx, f.scopes[stream], sizes, fill, ackModes[acks])
+	ack, err := f.pool.PublishFunc(ctx, f.scopes[stream], sizes, fill, ackModes[acks])
 	if err != nil {
 		return nil, publishError(err)
 	}
-	return felixAck{a}, nil
+	return felixAck{ack}, nil
 }
 
+// felixAck implements system.Ack.
 type felixAck struct{ *client.Ack }
 
 func (a felixAck) Wait(ctx context.Context) error { return publishError(a.Ack.Wait(ctx)) }
@@ -127,6 +139,7 @@ type felixSubscribers struct {
 	tenantOf func(stream int) int
 }
 
+// connectFelixSubscribers dials the broker. It does not subscribe yet.
 func connectFelixSubscribers(
 	ctx context.Context, p *Plan, a *access, monitor *transport.Monitor, trace client.Trace,
 ) (system.Subscribers, error) {
@@ -134,11 +147,13 @@ func connectFelixSubscribers(
 	if err != nil {
 		return nil, err
 	}
-	return felixSubscribers{clients, a.Scopes, p.Case.TenantOfStream}, nil
+	return felixSubscribers{clients: clients, scopes: a.Scopes, tenantOf: p.Case.TenantOfStream}, nil
 }
 
+// Subscribe subscribes to a stream through the client of the stream's tenant.
 func (f felixSubscribers) Subscribe(ctx context.Context, stream, _ int) (system.Subscription, error) {
-	s, err := f.clients[f.tenantOf(stream)].Subscribe(ctx, f.scopes[stream], client.SubscribeOptions{})
+	c := f.clients[f.tenantOf(stream)]
+	s, err := c.Subscribe(ctx, f.scopes[stream], client.SubscribeOptions{})
 	if err != nil {
 		return nil, err
 	}
@@ -150,6 +165,8 @@ func (f felixSubscribers) Close(ctx context.Context) error { return closeAll(ctx
 // felixSubscription implements system.Subscription.
 type felixSubscription struct{ *client.Subscription }
 
+// Run passes each batch of messages to deliver until reading fails. It always returns an error: a
+// trial does not expect the broker to end a subscription.
 func (f felixSubscription) Run(ctx context.Context, deliver func([][]byte)) error {
 	for {
 		events, err := f.Next(ctx)
@@ -174,21 +191,15 @@ func (f felixSubscription) counts() subscriptionCounts {
 func dialAll(
 	ctx context.Context, p *Plan, a *access, role string, monitor *transport.Monitor, trace client.Trace,
 ) ([]*client.Client, error) {
-	var tenants []string
-	for _, t := range p.Case.Tenants {
-		tenants = append(tenants, t.Name)
-	}
-	if len(tenants) == 0 {
-		tenants = []string{a.Tenant}
-	}
 	// All clients use the same transport configuration, so they share one socket if the settings ask for that.
 	cfg, err := p.clientConfig(a, role, monitor, trace)
 	if err != nil {
 		return nil, err
 	}
 	var clients []*client.Client
-	for _, tenant := range tenants {
-		cfg.Tenant, cfg.Token = tenant, cmp.Or(a.Tokens[tenant], a.Token)
+	for _, tenant := range tenantsToDial(p, a) {
+		cfg.Tenant = tenant
+		cfg.Token = cmp.Or(a.Tokens[tenant], a.Token) // the tenant's own token, if it has one
 		c, err := client.Dial(ctx, cfg)
 		if err != nil {
 			return nil, errors.Join(err, closeAll(ctx, clients))
@@ -196,6 +207,18 @@ func dialAll(
 		clients = append(clients, c)
 	}
 	return clients, nil
+}
+
+// tenantsToDial returns the tenants of the benchmark case, or a.Tenant if the case names none.
+func tenantsToDial(p *Plan, a *access) []string {
+	if len(p.Case.Tenants) == 0 {
+		return []string{a.Tenant}
+	}
+	var names []string
+	for _, tenant := range p.Case.Tenants {
+		names = append(names, tenant.Name)
+	}
+	return names
 }
 
 func closeAll(ctx context.Context, clients []*client.Client) error {

@@ -6,28 +6,18 @@ import (
 	"felix/internal/wire"
 )
 
-// countsOf converts the statistics of a Felix broker to the counters that a benchmark trial records. scopes lists the streams
-// that the trial uses, in the order of their indexes.
+// countsOf converts the statistics of a Felix broker to the counters that a benchmark trial records.
+// scopes lists the streams that the trial uses, in the order of their indexes.
 func countsOf(s *broker.Stats, scopes []wire.Scope) *serverCounts {
-	count := func(n uint64) *int64 { return new(int64(n)) }
-	c := &serverCounts{
-		Flow: runrecord.Flow{
-			Received: count(s.Flow.ReceivedMsgs), Accepted: count(s.Flow.AcceptedMsgs), Published: count(s.Flow.PublishedMsgs),
-			Queued: count(s.Flow.QueuedMsgs), Sent: count(s.Flow.SentMsgs),
-		},
-		Ingress: map[uint16]uint64{},
-	}
-	droppedByScope := map[string]uint64{}
-	for _, stream := range s.Streams {
-		droppedByScope[stream.Scope] = stream.IngressDroppedMsgs
-	}
-	for i, scope := range scopes {
-		c.Ingress[uint16(i)] = droppedByScope[scope.String()]
-	}
+	c := &serverCounts{Flow: flowOf(s.Flow), Ingress: ingressDropsOf(s, scopes)}
 	for _, sub := range s.Subscriptions {
 		counts := brokerSubscription{
-			ID: sub.ID, Remote: sub.Remote, DroppedQueue: sub.DroppedQueue, DroppedWriter: sub.DroppedWriter,
-			Discarded: sub.DiscardedClosed, WriteNs: sub.WriteNs,
+			ID:            sub.ID,
+			Remote:        sub.Remote,
+			DroppedQueue:  sub.DroppedQueue,
+			DroppedWriter: sub.DroppedWriter,
+			Discarded:     sub.DiscardedClosed,
+			WriteNs:       sub.WriteNs,
 		}
 		if sub.Live { // a subscription that has ended holds nothing
 			counts.Held = sub.Queued + sub.QueuedWriter
@@ -38,34 +28,77 @@ func countsOf(s *broker.Stats, scopes []wire.Scope) *serverCounts {
 		c.Checkpoints = append(c.Checkpoints, checkpointOf(s, checkpoint))
 	}
 	for _, loop := range s.Wakeups {
-		c.Loops = append(c.Loops, loopCounts{loop.Place, loop.Wakeups})
+		c.Loops = append(c.Loops, loopCounts{Place: loop.Place, Wakeups: loop.Wakeups})
 	}
 	return c
 }
 
-// checkpointOf converts the statistics of one checkpoint, a bounded queue in the broker where messages wait or are dropped. A
-// limit of 0 means unlimited, and is left out of the result.
+// flowOf converts the number of messages that reached each stage in the broker. The record uses
+// pointers because nil stands for a count that is unknown.
+func flowOf(f broker.Flow) runrecord.Flow {
+	return runrecord.Flow{
+		Received:  new(int64(f.ReceivedMsgs)),
+		Accepted:  new(int64(f.AcceptedMsgs)),
+		Published: new(int64(f.PublishedMsgs)),
+		Queued:    new(int64(f.QueuedMsgs)),
+		Sent:      new(int64(f.SentMsgs)),
+	}
+}
+
+// ingressDropsOf returns, per index in scopes, how many messages the broker dropped before they
+// reached that stream.
+func ingressDropsOf(s *broker.Stats, scopes []wire.Scope) map[uint16]uint64 {
+	byScope := map[string]uint64{}
+	for _, stream := range s.Streams {
+		byScope[stream.Scope] = stream.IngressDroppedMsgs
+	}
+	byIndex := map[uint16]uint64{}
+	for i, scope := range scopes {
+		byIndex[uint16(i)] = byScope[scope.String()]
+	}
+	return byIndex
+}
+
+// checkpointOf converts the statistics of one checkpoint, a bounded queue in the broker where
+// messages wait or are dropped. A limit of 0 means unlimited, and is left out of the result.
 func checkpointOf(s *broker.Stats, c broker.Checkpoint) runrecord.Checkpoint {
-	dropped := int64(c.Dropped)
-	r := runrecord.Checkpoint{Number: c.Number, Name: c.Name, Policy: c.Policy, BlockedNs: &c.BlockedNs, Dropped: &dropped}
+	r := runrecord.Checkpoint{
+		Number:    c.Number,
+		Name:      c.Name,
+		Policy:    c.Policy,
+		BlockedNs: &c.BlockedNs,
+		Dropped:   new(int64(c.Dropped)),
+	}
 	if c.Bound > 0 {
-		r.BoundItems, r.HighWater = &c.Bound, &c.HighWater
+		r.BoundItems = &c.Bound
+		r.HighWater = &c.HighWater
 	}
 	if c.BoundBytes > 0 {
-		r.BoundBytes, r.HighWaterBytes = &c.BoundBytes, &c.HighWaterBytes
+		r.BoundBytes = &c.BoundBytes
+		r.HighWaterBytes = &c.HighWaterBytes
 	}
 	if c.ConnBoundBytes > 0 {
-		r.ConnBoundBytes, r.ConnHighWaterBytes = &c.ConnBoundBytes, &c.ConnHighWaterBytes
+		r.ConnBoundBytes = &c.ConnBoundBytes
+		r.ConnHighWaterBytes = &c.ConnHighWaterBytes
 	}
 	// Only these two checkpoints can reject a publish.
-	const admission, publishQueue = 3, 4
+	const (
+		admission    = 3
+		publishQueue = 4
+	)
 	if c.Number == admission || c.Number == publishQueue {
-		r.Rejected = new(int64)
-		for _, refused := range s.Ingress.Counts {
-			if refused.Checkpoint == c.Number {
-				*r.Rejected += int64(refused.RejectedMsgs)
-			}
-		}
+		r.Rejected = new(messagesRejectedAt(s, c.Number))
 	}
 	return r
+}
+
+// messagesRejectedAt returns how many messages the broker rejected at the numbered checkpoint.
+func messagesRejectedAt(s *broker.Stats, checkpoint int) int64 {
+	var total int64
+	for _, count := range s.Ingress.Counts {
+		if count.Checkpoint == checkpoint {
+			total += int64(count.RejectedMsgs)
+		}
+	}
+	return total
 }

@@ -2,7 +2,6 @@ package trial
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -13,30 +12,36 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// generator is one publisher of a benchmark. It publishes batches of messages at the configured pace and collects their acks. It
-// is not safe for concurrent use, except that any goroutine may set stop.
+// generator is one publisher of a benchmark. Each call of run publishes batches of messages for one
+// phase, and collects their acks. The load of the benchmark case sets the pace:
+//
+//   - An open loop sends each batch at the time that a schedule gives it.
+//   - A closed loop sends a batch whenever fewer than plan.Inflight batches await their ack.
+//   - Any other load sends as fast as the client accepts batches.
+//
+// A generator is not safe for concurrent use, except that any goroutine may set stop.
 type generator struct {
-	plan       *workload.Case // what to publish, how often, and with which acks
-	index      int            // number of this publisher
-	pub        system.Publisher
-	clock      *measure.Clock
-	sender     *measure.Sender // timestamps the messages and records their outcomes
-	streams    []int           // the streams to publish to, round robin
-	nextStream int             // index in streams
-	seed       uint64
-	canary     Canary // slows the publisher on purpose, in tests of the benchmark itself
-	turn       Turn   // this trial's time slice, if concurrent trials take turns
+	// Configuration.
+	plan    *workload.Case // what to publish, how often, and with which acks
+	index   int            // number of this publisher
+	seed    uint64         // for random send times and message sizes
+	streams []int          // the streams to publish to, round robin
+	shapes  []batchShape   // one per message size
+	canary  Canary         // slows the publisher on purpose, in tests of the benchmark itself
+	turn    Turn           // when to publish, if several trials run at once and take turns
 
-	shapes  []batchShape // one per message size
-	current currentBatch
-	fill    func([][]byte) // g.write, cached because creating the method value would allocate once per batch
-	pending fifo           // publishes whose outcome is not known yet
+	pub    system.Publisher // the client of the system under test
+	sender *measure.Sender  // timestamps the messages and records their outcomes
+	clock  *measure.Clock   // all times in this file are ns on this clock
+	alarm  *alarm.Alarm     // precise timer for sleepUntil; reopened for each phase
+	fill   func([][]byte)   // g.write, cached because creating the method value would allocate per batch
 
-	alarm *alarm.Alarm // precise timer for sleepUntil; reopened for each phase
-
-	blocked int64 // total ns spent in PublishFunc calls that exceeded blockedThresholdNs
-
-	stop atomic.Bool // ends the phase after the current batch
+	// Progress.
+	nextStream int // index in streams
+	current    currentBatch
+	pending    pendingQueue
+	blocked    int64       // total ns spent in PublishFunc calls that exceeded blockedThresholdNs
+	stop       atomic.Bool // ends the phase after the current batch
 }
 
 // batchShape is what all batches with messages of one size have in common.
@@ -48,7 +53,7 @@ type batchShape struct {
 // currentBatch is the batch being passed to the client. The client calls write for the payloads once it has room for them.
 type currentBatch struct {
 	stream   int
-	intended int64 // when the batch was due, in ns on generator.clock
+	intended int64 // when the batch was due
 	sent     int64 // when the generator passed the batch to the client
 	filler   *measure.Filler
 	stamped  measure.Batch // zero until the messages are written
@@ -63,7 +68,7 @@ const blockedThresholdNs = 100_000
 type limit struct {
 	maxMessages int64
 	minMessages int64
-	endAt       int64 // in ns on generator.clock; math.MaxInt64 = never
+	endAt       int64 // math.MaxInt64 = never
 	// duration, if not 0, replaces endAt with a deadline relative to the start of the publisher, so that a slow start does not
 	// shorten the phase.
 	duration time.Duration
@@ -77,9 +82,20 @@ func (l limit) reached(sent, now int64) bool {
 func newGenerator(
 	c *workload.Case, index int, pub system.Publisher, clock *measure.Clock, sender *measure.Sender, seed uint64,
 ) *generator {
-	g := &generator{plan: c, index: index, pub: pub, clock: clock, sender: sender, streams: c.StreamsOf(index), seed: seed}
+	g := &generator{
+		plan:    c,
+		index:   index,
+		seed:    seed,
+		streams: c.StreamsOf(index),
+		pub:     pub,
+		sender:  sender,
+		clock:   clock,
+	}
 	for _, size := range c.PayloadSizes() {
-		g.shapes = append(g.shapes, batchShape{slices.Repeat([]int{size}, c.Batch), measure.NewFiller(seed, size)})
+		g.shapes = append(g.shapes, batchShape{
+			sizes:  slices.Repeat([]int{size}, c.Batch),
+			filler: measure.NewFiller(seed, size),
+		})
 	}
 	g.fill = g.write
 	return g
@@ -108,66 +124,107 @@ func (g *generator) caseIn(phase measure.Phase) workload.Case {
 	return c
 }
 
-// publish sends batches one by one, each at its due time, until the phase ends. c is the result of caseIn.
+// publishState is the state of a generator that lasts for one phase.
+type publishState struct {
+	limit    limit
+	acks     workload.Acks
+	schedule *workload.Schedule // nil unless the load is an open loop
+	mix      *workload.MixDraw  // draws the message sizes
+	brake    brake              // applies the generator's canary
+
+	published int64 // messages so far
+	lastSent  int64 // when the latest batch was sent; at first, when the phase began
+}
+
+// publish sends batches one by one until the phase ends. c is the result of caseIn.
 func (g *generator) publish(ctx context.Context, c workload.Case, lim limit) error {
-	var schedule *workload.Schedule // nil if batches are sent as soon as possible
+	state := &publishState{limit: lim, acks: c.Acks}
 	if c.Load == workload.LoadOpen {
-		schedule = c.NewSchedule(g.index, g.clock.Now(), g.seed)
+		state.schedule = c.NewSchedule(g.index, g.clock.Now(), g.seed)
 	}
-	mix := g.plan.NewMixDraw(g.index, g.seed) // draws the message sizes
-	brake := g.newBrake()                     // applies g.canary
+	state.mix = g.plan.NewMixDraw(g.index, g.seed)
+	state.brake = g.newBrake()
 	g.alarm = alarm.New()
 	defer g.alarm.Close()
-	lastSent := g.clock.Now()
+	state.lastSent = g.clock.Now()
 	if lim.duration > 0 {
-		lim.endAt = lastSent + int64(lim.duration)
+		state.limit.endAt = state.lastSent + int64(lim.duration)
 	}
-	// endAt is compared with lastSent rather than the current time. So the final batch is sent at or after endAt, and the phase
-	// is never shorter than requested.
-	for published := int64(0); !g.stop.Load() && !lim.reached(published, lastSent); {
+
+	// The limit is compared with lastSent rather than the current time. So the final batch is sent at
+	// or after endAt, and the phase is never shorter than requested.
+	for !g.stop.Load() && !state.limit.reached(state.published, state.lastSent) {
 		var intended int64
-		if schedule != nil {
-			intended = schedule.Next()
-			if intended >= lim.endAt && published >= lim.minMessages {
-				return nil // due after the end
+		switch c.Load {
+		case workload.LoadOpen:
+			intended = state.schedule.Next()
+			if due, err := g.sleepUntilDue(ctx, state, intended); !due {
+				return err
 			}
-			if !g.sleepUntil(ctx, intended-brake.pause) { // pauseBefore waits for the remainder
-				return ctx.Err()
-			}
-			if g.stop.Load() && g.clock.Now() < intended {
-				return nil // stopped before the batch was due
-			}
-		}
-		// A closed loop limits the number of unacknowledged batches.
-		for c.Load == workload.LoadClosed && g.pending.len() >= g.plan.Inflight {
-			if !g.settleOldest(ctx) {
+		case workload.LoadClosed:
+			if !g.waitForInflightRoom(ctx) {
 				return ctx.Err()
 			}
 		}
-		stream := g.streams[g.nextStream]
-		g.nextStream = (g.nextStream + 1) % len(g.streams)
-		shape := &g.shapes[mix.Next()]
-		sizes := shape.sizes[:min(int64(len(shape.sizes)), lim.maxMessages-published)]
-		if !g.turn.wait(ctx, g) || !brake.waitForRate(ctx, g, len(sizes)) {
-			return ctx.Err()
-		}
-		brake.pauseBefore(g)
-		sent := g.clock.Now()
-		if schedule == nil {
-			intended = sent
-		}
-		g.current = currentBatch{stream: stream, intended: intended, sent: sent, filler: shape.filler}
-		brake.delayAfter(g, sent)
-		if err := g.send(ctx, sizes, c.Acks); err != nil {
+		if err := g.publishBatch(ctx, state, intended); err != nil {
 			return err
 		}
-		lastSent = sent
-		published += int64(len(sizes))
-		// Record the outcomes that are already known. This does not block.
-		for g.pending.len() > 0 && !g.pending.front().ack.At().IsZero() {
-			g.settleOldest(ctx)
+		g.settleFinished(ctx)
+	}
+	return nil
+}
+
+// sleepUntilDue waits for the intended time of a scheduled batch. It returns false if the phase ends
+// first, together with an error if ctx ended it.
+func (g *generator) sleepUntilDue(ctx context.Context, state *publishState, intended int64) (bool, error) {
+	if intended >= state.limit.endAt && state.published >= state.limit.minMessages {
+		return false, nil
+	}
+	// Wake early by the canary's pause, which publishBatch adds.
+	if !g.sleepUntil(ctx, intended-state.brake.pause) {
+		return false, ctx.Err()
+	}
+	stoppedEarly := g.stop.Load() && g.clock.Now() < intended
+	return !stoppedEarly, nil
+}
+
+// waitForInflightRoom waits until fewer than plan.Inflight batches are pending. It returns false if
+// ctx ended the wait.
+func (g *generator) waitForInflightRoom(ctx context.Context) bool {
+	for g.pending.len() >= g.plan.Inflight {
+		if !g.settleOldest(ctx) {
+			return false
 		}
 	}
+	return true
+}
+
+// publishBatch chooses the stream and the message size of the next batch, and sends the batch.
+// intended is ignored if there is no schedule: such a batch is due at the moment that it is sent.
+func (g *generator) publishBatch(ctx context.Context, state *publishState, intended int64) error {
+	stream := g.streams[g.nextStream]
+	g.nextStream = (g.nextStream + 1) % len(g.streams)
+	shape := &g.shapes[state.mix.Next()]
+	messagesLeft := state.limit.maxMessages - state.published
+	messages := min(int64(len(shape.sizes)), messagesLeft)
+
+	// The turn and the brake hold the batch back only if g.turn or g.canary is set.
+	if !g.turn.wait(ctx, g) || !state.brake.waitForRate(ctx, g, int(messages)) {
+		return ctx.Err()
+	}
+	state.brake.pauseBefore(g)
+	sent := g.clock.Now()
+	g.current = currentBatch{stream: stream, intended: intended, sent: sent, filler: shape.filler}
+	if state.schedule == nil {
+		g.current.intended = sent
+	}
+	state.brake.delayAfter(g, sent)
+
+	if err := g.send(ctx, shape.sizes[:messages], state.acks); err != nil {
+		return err
+	}
+	state.lastSent = sent
+	state.published += messages
 	return nil
 }
 
@@ -179,7 +236,7 @@ func (g *generator) send(ctx context.Context, sizes []int, acks workload.Acks) e
 		if b.stamped.Count == 0 { // the client never called write
 			b.stamped = g.sender.Reserve(uint16(b.stream), sizes, b.intended, b.sent)
 		}
-		g.sender.Unsent(b.stamped, cause(err))
+		g.sender.Unsent(b.stamped, publishFailureCause(err))
 		return err
 	}
 	now := g.clock.Now()
@@ -187,7 +244,7 @@ func (g *generator) send(ctx context.Context, sizes []int, acks workload.Acks) e
 	if took := now - b.sent; took > blockedThresholdNs {
 		g.blocked += took
 	}
-	g.pending.push(outstanding{ack, b.stamped, acks != workload.AcksNone})
+	g.pending.push(pendingPublish{ack: ack, batch: b.stamped, wantsAck: acks != workload.AcksNone})
 	return nil
 }
 
@@ -200,92 +257,25 @@ func (g *generator) write(payloads [][]byte) {
 	b.stamped = g.sender.Stamp(uint16(b.stream), payloads, b.intended, b.sent)
 }
 
-// settleOldest waits for the outcome of the oldest pending publish and records the outcome. If ctx ends the wait, the publish
-// counts as failed and settleOldest returns false.
-func (g *generator) settleOldest(ctx context.Context) bool {
-	o := *g.pending.front() // a copy, because pop clears the original
-	err := o.ack.Wait(ctx)
-	g.pending.pop()
-	if err != nil {
-		if failed, ok := errors.AsType[*system.PublishError](err); ok && failed.Refused {
-			g.sender.Refused(o.batch, failed.Cause)
-			return true
-		}
-		g.sender.Failed(o.batch, cause(err))
-		return ctx.Err() == nil
-	}
-	if o.wantsAck {
-		g.sender.Acked(o.batch, g.clock.At(o.ack.At()))
-	}
-	return true
-}
-
 // sleepUntil waits until g.clock reaches deadline or g.stop is set. It returns false if ctx is done.
 func (g *generator) sleepUntil(ctx context.Context, deadline int64) bool {
 	// An ordinary timer can fire a millisecond late, so the last 5 ms use the precise alarm. A load with a fixed rate would
 	// otherwise report the timer's lateness as publish delay: a median of 453 us at 5,000 messages/s.
-	const coarse = 5 * time.Millisecond
+	const alarmSpan = 5 * time.Millisecond
+	const checkStopEvery = 50 * time.Millisecond
 	for {
 		left := time.Duration(deadline - g.clock.Now())
 		switch {
 		case left <= 0 || g.stop.Load():
 			return ctx.Err() == nil
-		case left <= coarse:
+		case left <= alarmSpan:
 			g.alarm.Set(left)
 			g.alarm.Wait()
 		default:
-			sleep(ctx, min(left-coarse/2, 50*time.Millisecond))
+			sleep(ctx, min(left-alarmSpan/2, checkStopEvery))
 			if ctx.Err() != nil {
 				return false
 			}
 		}
-	}
-}
-
-// cause returns the name under which an error is counted.
-func cause(err error) string {
-	var failed *system.PublishError
-	switch {
-	case errors.As(err, &failed):
-		return failed.Cause
-	case errors.Is(err, context.Canceled):
-		return "interrupted"
-	case errors.Is(err, context.DeadlineExceeded):
-		return "deadline"
-	}
-	return err.Error()
-}
-
-// outstanding is a publish whose outcome is not known yet.
-type outstanding struct {
-	ack      system.Ack
-	batch    measure.Batch
-	wantsAck bool
-}
-
-// fifo is a queue of pending publishes. It reuses its array, so that publishing at full speed does not allocate. It is
-// deliberately separate from package fifo, so that tuning the broker's and client's queue cannot change the measuring code.
-type fifo struct {
-	items []outstanding
-	head  int
-}
-
-func (f *fifo) len() int            { return len(f.items) - f.head }
-func (f *fifo) front() *outstanding { return &f.items[f.head] }
-
-func (f *fifo) push(o outstanding) {
-	if f.head > 0 && len(f.items) == cap(f.items) {
-		n := copy(f.items, f.items[f.head:])
-		clear(f.items[n:])
-		f.items, f.head = f.items[:n], 0
-	}
-	f.items = append(f.items, o)
-}
-
-func (f *fifo) pop() {
-	f.items[f.head] = outstanding{}
-	f.head++
-	if f.head == len(f.items) {
-		f.items, f.head = f.items[:0], 0
 	}
 }

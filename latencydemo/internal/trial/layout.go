@@ -13,8 +13,15 @@ import (
 // *Layout is a flag value. For example, "broker,pub+sub" puts the broker on rank 0 and all clients on rank 1.
 type Layout [][]workload.Role
 
-// LayoutFor returns the default layout for 2 or 3 ranks. Rank 0 runs the broker. Publishers and subscribers share rank 1, unless
-// there is a third rank. There is no default layout for more than 3 ranks.
+// processNames maps every valid role to the name of its process.
+var processNames = map[workload.Role]string{
+	workload.RoleBroker:     "broker",
+	workload.RolePublisher:  "publisher",
+	workload.RoleSubscriber: "subscriber",
+}
+
+// LayoutFor returns the default layout: "broker,pub+sub" for 2 ranks, and "broker,pub,sub" for 3.
+// Any other number also gets the layout for 3 ranks, so the caller must check the number.
 func LayoutFor(ranks int) Layout {
 	if ranks == 2 {
 		return Layout{{workload.RoleBroker}, {workload.RolePublisher, workload.RoleSubscriber}}
@@ -36,21 +43,22 @@ func (l Layout) String() string {
 }
 
 // Set parses the roles of each rank, with a comma between ranks and a plus between the roles of one rank.
+// Every role must occur exactly once, and the broker must be on rank 0.
 func (l *Layout) Set(s string) error {
 	var parsed Layout
 	rankOf := map[workload.Role]int{}
 	for rank, words := range strings.Split(s, ",") {
 		var roles []workload.Role
 		for _, word := range strings.Split(words, "+") {
-			r := workload.Role(word)
-			if processNames[r] == "" {
+			role := workload.Role(word)
+			if _, valid := processNames[role]; !valid {
 				return fmt.Errorf("%q: want broker, pub or sub for each rank, as broker,pub+sub", s)
 			}
-			if _, twice := rankOf[r]; twice {
-				return fmt.Errorf("%q: %s is there twice", s, r)
+			if _, twice := rankOf[role]; twice {
+				return fmt.Errorf("%q: %s is there twice", s, role)
 			}
-			rankOf[r] = rank
-			roles = append(roles, r)
+			rankOf[role] = rank
+			roles = append(roles, role)
 		}
 		parsed = append(parsed, roles)
 	}
@@ -64,11 +72,6 @@ func (l *Layout) Set(s string) error {
 
 // Type returns the format, for the flag's help.
 func (l Layout) Type() string { return "role+role,role,…" }
-
-// processNames maps every valid role to the name of its process.
-var processNames = map[workload.Role]string{
-	workload.RoleBroker: "broker", workload.RolePublisher: "publisher", workload.RoleSubscriber: "subscriber",
-}
 
 // processes returns the process names of a rank's roles.
 func (l Layout) processes(rank int) []string {

@@ -6,8 +6,12 @@ import (
 	"felix/internal/workload"
 )
 
-// A trial is lossless if every queue between publisher and subscriber blocks when it is full, instead of dropping messages. This
-// file derives that property from the broker and client settings. The answer is yes, almost or no.
+// A trial is lossless if every queue between publisher and subscriber blocks when it is full,
+// instead of dropping messages. This file derives that property from the broker and client settings:
+//
+//	LosslessNo      a subscriber queue in the broker or the client may drop messages
+//	LosslessAlmost  the broker may drop unacknowledged publishes, or one of its settings is unknown
+//	LosslessYes     everything blocks
 
 // expectLossless returns whether the trial is lossless, judging by the plan alone. For an external broker, the answer is refined
 // later from the settings on the broker's admin page.
@@ -19,7 +23,8 @@ func (p *Plan) expectLossless() runrecord.Lossless {
 		return p.otherSystem.lossless()
 	}
 	if p.External != nil {
-		return losslessOf(dropSettings{}, p.Client.ClientSubQueuePolicy)
+		unknown := dropSettings{}
+		return losslessOf(unknown, p.Client.ClientSubQueuePolicy)
 	}
 	return losslessOf(ownDropSettings(&p.Broker), p.Client.ClientSubQueuePolicy)
 }
@@ -31,8 +36,13 @@ type dropSettings struct {
 	unackedWait  *bool   // whether unacknowledged publishes wait for room in the broker
 }
 
+// ownDropSettings returns the settings of a broker that the trial starts itself. All are known.
 func ownDropSettings(b *settings.Broker) dropSettings {
-	return dropSettings{&b.SubscriberQueuePolicy, &b.SubscriberLanePolicy, &b.PubIngressWait}
+	return dropSettings{
+		queuePolicy:  &b.SubscriberQueuePolicy,
+		writerPolicy: &b.SubscriberLanePolicy,
+		unackedWait:  &b.PubIngressWait,
+	}
 }
 
 // dropSettingsOnPage reads the settings from the configuration that a broker shows on its admin page.
@@ -50,8 +60,8 @@ func dropSettingsOnPage(config settings.Document) dropSettings {
 	return s
 }
 
-// losslessOf returns LosslessNo if a subscriber queue in the broker or the client may drop messages. Otherwise it returns
-// LosslessAlmost if a setting is unknown or the broker may drop unacknowledged publishes, and LosslessYes if not.
+// losslessOf judges a broker with the settings b, together with a client whose subscriber queue has
+// the policy clientPolicy.
 func losslessOf(b dropSettings, clientPolicy string) runrecord.Lossless {
 	anyUnknown := b.queuePolicy == nil || b.writerPolicy == nil || b.unackedWait == nil
 	drops := func(policy *string) bool { return policy != nil && *policy != "block" }
@@ -64,9 +74,16 @@ func losslessOf(b dropSettings, clientPolicy string) runrecord.Lossless {
 	return runrecord.LosslessYes
 }
 
-// promisesLossless reports whether any lost message is a fault. That is so if the user chose the lossless policy, except for a
-// server that the user configured and that is known to drop messages. Such a server only has to count its drops.
+// promisesLossless reports whether any lost message is a fault.
 func (p *Plan) promisesLossless() bool {
-	configuredByUs := p.External == nil && p.Serve.Command == ""
-	return p.Case.Policy == workload.PolicyLossless && (configuredByUs || p.Lossless != runrecord.LosslessNo)
+	if p.Case.Policy != workload.PolicyLossless {
+		return false
+	}
+	// A server that the user configured may be known to drop messages despite the lossless policy.
+	// Such a server only has to count its drops.
+	configuredByUser := p.External != nil || p.Serve.Command != ""
+	if configuredByUser && p.Lossless == runrecord.LosslessNo {
+		return false
+	}
+	return true
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
-	"time"
 
 	"felix/internal/runrecord"
 	"felix/latencydemo/internal/cluster"
@@ -20,18 +19,24 @@ func (t *trial) recordMachines(r *runrecord.Record) {
 		return
 	}
 	here := t.ranks.self.Host
-	r.Machines = []runrecord.Machine{{Name: here.Name, Host: r.Host, UDP: r.UDP, ClockErrorNs: new(int64)}}
-	hosts := []cluster.Host{here} // parallel to r.Machines
+	r.Machines = []runrecord.Machine{{
+		Name:         here.Name,
+		Host:         r.Host,
+		UDP:          r.UDP,
+		ClockErrorNs: new(int64), // 0, because this machine's clock is the reference
+	}}
+	hosts := []cluster.Host{here} // hosts[i] is the host of r.Machines[i]
 	for rank := range t.Cluster.Layout {
 		h := t.ranks.hostOf(rankName(rank))
 		i := slices.IndexFunc(hosts, h.SameClock)
-		if i < 0 {
+		if i < 0 { // the first rank on this machine
 			i = len(hosts)
 			hosts = append(hosts, h)
 			r.Machines = append(r.Machines, t.machineRecord(h, rankName(rank)))
 		}
-		r.Machines[i].Ranks = append(r.Machines[i].Ranks, rank)
-		r.Machines[i].Processes = append(r.Machines[i].Processes, t.Cluster.Layout.processes(rank)...)
+		machine := &r.Machines[i]
+		machine.Ranks = append(machine.Ranks, rank)
+		machine.Processes = append(machine.Processes, t.Cluster.Layout.processes(rank)...)
 	}
 }
 
@@ -49,7 +54,8 @@ func (t *trial) machineRecord(h cluster.Host, process string) runrecord.Machine 
 	m.Host = t.hostRecord(result.Facts, result)
 	if t.reachedMeasuring() {
 		m.UDP = udpRecord(result.UDP)
-		m.Noise = t.noiseOf(h.Name, result.Noise.Without(t.cpuNsOn(h)))
+		otherPrograms := result.Noise.Without(t.cpuNsOn(h))
+		m.Noise = t.noiseOf(h.Name, otherPrograms)
 	}
 	return m
 }
@@ -96,52 +102,13 @@ func (r *ranks) fingerprint(local string) string {
 	text := local + " " + r.Layout.String()
 	for _, m := range r.others {
 		if result := r.resultOn(m.host); result != nil {
-			text += fmt.Sprintf("\n%s %v", result.Facts.Fingerprint, m.host.SameClock(r.self.Host))
+			onLeadersMachine := m.host.SameClock(r.self.Host)
+			text += fmt.Sprintf("\n%s %v", result.Facts.Fingerprint, onLeadersMachine)
 		}
 	}
+	const fingerprintBytes = 6
 	sum := sha256.Sum256([]byte(text))
-	return hex.EncodeToString(sum[:6])
-}
-
-// removeTimesAcrossClocks removes the publisher-to-subscriber latencies from r if publishers and subscribers used different
-// clocks. The distribution is kept as Latency.OneWay if the clock error is at most 10 % of the median.
-func (t *trial) removeTimesAcrossClocks(r *runrecord.Record) {
-	if t.ranks == nil || t.ranks.clockOf("publisher") == t.ranks.clockOf("subscriber") {
-		return
-	}
-	l, echo := &r.Latency, t.Case.Probe.Echo()
-	oneWay := l.Network
-	if !echo { // an echo measures a round trip, which needs only one clock
-		oneWay, l.EndToEnd = l.EndToEnd, nil
-	}
-	l.Network = nil
-	for i := range r.Subscribers {
-		r.Subscribers[i].P50Ns, r.Subscribers[i].P99Ns = nil, nil
-	}
-	for i := range r.Intervals {
-		r.Intervals[i].P50Ns, r.Intervals[i].P99Ns = nil, nil
-	}
-	for i := range r.Tenants {
-		r.Tenants[i].P50Ns, r.Tenants[i].P99Ns = nil, nil
-	}
-	if oneWay == nil {
-		return
-	}
-	const maxErrorShare = 0.1
-	errorNs, known := t.ranks.clockError("publisher", "subscriber")
-	if known && oneWay.P50Ns != nil && float64(errorNs) <= maxErrorShare*float64(*oneWay.P50Ns) {
-		l.OneWay = oneWay
-		return
-	}
-	switch {
-	case echo: // no warning, because the round-trip times are the result
-	case known:
-		t.warn("no one-way times: publishers and subscribers run on different machines, whose clocks are compared to within %v. "+
-			"That is more than 10 %% of the median. Run them on one machine to measure latency",
-			time.Duration(errorNs).Round(time.Microsecond))
-	default:
-		t.warn("no one-way times: the clocks of the machines could not be compared after the run")
-	}
+	return hex.EncodeToString(sum[:fingerprintBytes])
 }
 
 // addRankProcesses appends the results of the other ranks' own processes, and sets Elsewhere in every result from a process on

@@ -3,7 +3,6 @@ package trial
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"strings"
 
@@ -27,19 +26,16 @@ var tlsSetting = system.Setting{
 }
 
 // chooseSystem sets p.otherSystem according to the flags. The field stays nil if the trial measures Felix.
-func (p *Plan) chooseSystem() (err error) {
-	if err = p.checkServe(); err != nil {
+func (p *Plan) chooseSystem() error {
+	if err := p.checkServe(); err != nil {
 		return err
 	}
-	if p.Serve.withoutTLS() {
-		// The server gets no certificate, so the clients must not use TLS. This is equivalent to --system-set tls=off.
-		set := map[string]string{}
-		maps.Copy(set, p.Case.SystemSet) // other plans may share the map
-		set[tlsSetting.Name] = "off"
-		p.Case.SystemSet = set
+	if p.Serve.withoutTLS() { // the server gets no certificate, so the clients must not use TLS
+		p.Case.SystemSet = withTLSOff(p.Case.SystemSet)
 	}
 	userManagedServer := p.Serve.Command != "" || p.External != nil
-	p.otherSystem, err = findOtherSystem(&p.Case, userManagedServer)
+	other, err := findOtherSystem(&p.Case, userManagedServer)
+	p.otherSystem = other
 	return err
 }
 
@@ -66,30 +62,52 @@ func (p *Plan) checkServe() error {
 	return nil
 }
 
-// findOtherSystem looks up and configures the system that c names. It returns nil for Felix. userManagedServer is true if the
-// server is already running or is started by the user's own command.
+// withTLSOff returns the given settings plus tls=off. It copies the map, which other plans may share.
+func withTLSOff(given map[string]string) map[string]string {
+	set := map[string]string{}
+	maps.Copy(set, given)
+	set[tlsSetting.Name] = "off"
+	return set
+}
+
+// findOtherSystem looks up and configures the system that c names. It returns nil for Felix.
+// userManagedServer is true if the server is already running or is started by the user's own command.
 func findOtherSystem(c *workload.Case, userManagedServer bool) (*otherSystem, error) {
 	if c.System == workload.SystemFelix {
 		return nil, nil
 	}
-	o := &otherSystem{system: system.Find(c.System), trial: system.Trial{Case: *c}, limitsPolicy: c.Policy}
-	if userManagedServer {
-		o.limitsPolicy = workload.PolicyProduction // the trial cannot raise the limits of this server
-	}
-	if o.system == nil {
+	found := system.Find(c.System)
+	if found == nil {
 		return nil, cli.Usagef("build it with: go build -tags systems ./latencydemo",
 			"--system %s: this latencydemo was built without the clients of other systems", c.System)
 	}
-	var err error
-	if o.trial.Set, err = system.Configure(o.system, o.limitsPolicy, c.SystemSet, tlsSetting); err != nil {
-		return nil, cli.Usagef("latencydemo --dry-run --system NAME lists the settings of a system", "--system-set: %w", err)
+	o := &otherSystem{system: found, trial: system.Trial{Case: *c}, limitsPolicy: c.Policy}
+	if userManagedServer {
+		o.limitsPolicy = workload.PolicyProduction // the trial cannot raise the limits of this server
 	}
-	o.trial.TLS = o.trial.Set[tlsSetting.Name] == "on"
-	if o.promise, err = o.system.Promise(&o.trial); err != nil { // depends on the settings above
-		return nil, cli.Usagef("docs/other-systems.md says what each system can do", "--system %s: %w", c.System, err)
+	if err := o.configure(); err != nil {
+		return nil, err
+	}
+	return o, nil
+}
+
+// configure gives every setting its value, and then asks the system what it guarantees with those values.
+func (o *otherSystem) configure() error {
+	values, err := system.Configure(o.system, o.limitsPolicy, o.trial.Case.SystemSet, tlsSetting)
+	if err != nil {
+		return cli.Usagef("latencydemo --dry-run --system NAME lists the settings of a system",
+			"--system-set: %w", err)
+	}
+	o.trial.Set = values
+	o.trial.TLS = values[tlsSetting.Name] == "on"
+
+	o.promise, err = o.system.Promise(&o.trial)
+	if err != nil {
+		return cli.Usagef("docs/other-systems.md says what each system can do",
+			"--system %s: %w", o.trial.Case.System, err)
 	}
 	o.promise.TLS = o.trial.TLS
-	return o, nil
+	return nil
 }
 
 // lossless returns whether the system delivers every message in the absence of failures.
@@ -107,7 +125,8 @@ func (o *otherSystem) lossless() runrecord.Lossless {
 func (o *otherSystem) server(a *access) (*system.Server, error) {
 	s := &system.Server{Addr: a.Addr, Password: a.Token}
 	if user, password, found := strings.Cut(a.Token, ":"); found { // the token is USER:PASSWORD
-		s.User, s.Password = user, password
+		s.User = user
+		s.Password = password
 	}
 	for _, scope := range a.Scopes {
 		s.Streams = append(s.Streams, scope.Stream)
@@ -150,50 +169,23 @@ func (o *otherSystem) connectError(a *access, err error) error {
 
 // settings returns the value and the source of each of the system's settings, for the trial's record.
 func (o *otherSystem) settings(serve Serve) map[string]runrecord.Setting {
-	out := map[string]runrecord.Setting{}
+	records := map[string]runrecord.Setting{}
 	for _, s := range append(o.system.Settings(), tlsSetting) {
-		from := "default"
-		if s.Name == tlsSetting.Name && serve.withoutTLS() {
-			from = "flag --serve"
-		} else if _, given := o.trial.Case.SystemSet[s.Name]; given {
-			from = "flag --system-set"
-		} else if o.limitsPolicy == workload.PolicyLossless && s.Lossless != "" {
-			from = "policy lossless, default " + cmp.Or(s.Default, "none")
-		}
-		out[s.Name] = runrecord.Setting{Value: o.trial.Set[s.Name], From: from}
+		records[s.Name] = runrecord.Setting{Value: o.trial.Set[s.Name], From: o.sourceOf(s, serve)}
 	}
-	return out
+	return records
 }
 
-// runningServer is a running server of an otherSystem. Its resource usage is known only through the kernel.
-type runningServer struct {
-	*otherSystem
-	target  *system.Server // how clients reach it
-	process watchedProcess // measures its CPU time and memory
-}
-
-// mark starts measuring the server's resource usage at the end of the warm-up.
-func (s *runningServer) mark(context.Context, int64) error {
-	s.process.mark()
-	return nil
-}
-
-// counters asks the server for its number of dropped messages. It returns nil if the server never drops or does not count drops.
-func (s *runningServer) counters(ctx context.Context) (*serverCounts, error) {
-	counting, ok := s.system.(system.DropCounter)
-	if !ok || s.lossless() != runrecord.LosslessNo {
-		return nil, nil
+// sourceOf says where the value of s came from. The cases are in order of precedence.
+func (o *otherSystem) sourceOf(s system.Setting, serve Serve) string {
+	_, givenByUser := o.trial.Case.SystemSet[s.Name]
+	switch {
+	case s.Name == tlsSetting.Name && serve.withoutTLS():
+		return "flag --serve"
+	case givenByUser:
+		return "flag --system-set"
+	case o.limitsPolicy == workload.PolicyLossless && s.Lossless != "":
+		return "policy lossless, default " + cmp.Or(s.Default, "none")
 	}
-	n, err := counting.Dropped(ctx, &s.trial, s.target)
-	if err != nil {
-		return nil, fmt.Errorf("ask the server how much it dropped: %w", err)
-	}
-	return &serverCounts{Dropped: n}, nil
-}
-
-// stop returns the server's counters and resource usage. The server itself keeps running.
-func (s *runningServer) stop(ctx context.Context) (*roleResult, error) {
-	counts, err := s.counters(ctx)
-	const noHint = ""
-	return &roleResult{Server: counts, Process: s.process.result(noHint)}, err
+	return "default"
 }

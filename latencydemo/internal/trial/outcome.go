@@ -27,72 +27,80 @@ const (
 	tracesFile     = "traces.jsonl" // every traced delivery
 )
 
+// outcome builds the extra files from the complete record r, and then trims r to size. merged is
+// nil if nothing was measured.
+func (t *trial) outcome(r *runrecord.Record, merged *measure.Merged) (*Outcome, error) {
+	extras, err := t.extraFiles(r, merged)
+	if err != nil {
+		return nil, err
+	}
+	err = trim(r)
+	return &Outcome{Record: r, Extras: extras}, err
+}
+
+// extraFiles returns the contents of the files to store beside r, by name.
+func (t *trial) extraFiles(r *runrecord.Record, merged *measure.Merged) (map[string][]byte, error) {
+	files := map[string][]byte{}
+	var err error
+	if files[connsFile], err = t.connLines(); err != nil {
+		return nil, fmt.Errorf("connection time lines: %w", err)
+	}
+	if merged != nil {
+		if files[intervalsFile], err = json.Marshal(merged.Intervals); err != nil {
+			return nil, fmt.Errorf("intervals: %w", err)
+		}
+	}
+	if len(t.journeys) > 0 {
+		if files[tracesFile], err = t.tracesLines(); err != nil {
+			return nil, err
+		}
+	}
+	if files[histogramsFile], err = json.Marshal(r.Latency); err != nil {
+		return nil, fmt.Errorf("histograms: %w", err)
+	}
+	profiles, err := t.profileFiles()
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(files, profiles)
+	return files, nil
+}
+
 // connLine is a line of connsFile. It describes one end of a connection.
 type connLine struct {
 	ID string `json:"id"` // matches an ID in Record.Conns
 	transport.Timeline
 }
 
-// outcome builds the extra files from the complete record r, and then trims r to size. merged is nil if nothing was measured.
-func (t *trial) outcome(r *runrecord.Record, merged *measure.Merged) (*Outcome, error) {
-	o := &Outcome{Record: r, Extras: map[string][]byte{}}
-	var conns bytes.Buffer
-	e := json.NewEncoder(&conns)
+// connLines returns the contents of connsFile.
+func (t *trial) connLines() ([]byte, error) {
+	var lines bytes.Buffer
+	encoder := json.NewEncoder(&lines)
 	for _, end := range t.ends() {
-		if err := e.Encode(connLine{ID: end.process + "/" + end.Final.ID, Timeline: end.Timeline}); err != nil {
-			return nil, fmt.Errorf("connection time lines: %w", err)
-		}
-	}
-	o.Extras[connsFile] = conns.Bytes()
-	if merged != nil {
-		var err error
-		if o.Extras[intervalsFile], err = json.Marshal(merged.Intervals); err != nil {
-			return nil, fmt.Errorf("intervals: %w", err)
-		}
-	}
-	if len(t.journeys) > 0 {
-		var err error
-		if o.Extras[tracesFile], err = t.tracesLines(); err != nil {
+		line := connLine{ID: end.process + "/" + end.Final.ID, Timeline: end.Timeline}
+		if err := encoder.Encode(line); err != nil {
 			return nil, err
 		}
 	}
-	histograms, err := json.Marshal(r.Latency)
-	if err != nil {
-		return nil, fmt.Errorf("histograms: %w", err)
-	}
-	o.Extras[histogramsFile] = histograms
-	profiles, err := t.profileFiles()
-	if err != nil {
-		return nil, err
-	}
-	maps.Copy(o.Extras, profiles)
-	return o, trim(r)
+	return lines.Bytes(), nil
 }
 
-// trim removes details from r, least important first, until its JSON line fits in runrecord.MaxBytes. Each removal is listed in
-// r.Trimmed, along with the extra file that still has the data, if there is such a file.
+// trimSteps are the ways to make a record smaller, starting with the least important details.
+var trimSteps = []struct {
+	note   string // for Record.Trimmed: what was removed, and which extra file still has it, if any
+	remove func(*runrecord.Record)
+}{
+	{"histograms of network, publish_delay and ack_rtt: " + histogramsFile, dropSecondaryHistograms},
+	{"intervals joined in twos: " + intervalsFile, joinIntervals},
+	{"connections beyond the 12 busiest: " + connsFile, keepBusiestConns},
+	{"histogram of end_to_end: " + histogramsFile, dropEndToEndHistogram},
+	{"intervals joined in fours: " + intervalsFile, joinIntervals}, // joins the twos from above
+	{"missing ranges beyond the first of each subscriber", keepFirstMissingRanges},
+}
+
+// trim applies trimSteps to r until its JSON line fits in runrecord.MaxBytes.
 func trim(r *runrecord.Record) error {
-	steps := []struct {
-		removed string
-		remove  func()
-	}{
-		{"histograms of network, publish_delay and ack_rtt: " + histogramsFile, func() {
-			dropHistogram(r.Latency.Network)
-			dropHistogram(r.Latency.PublishDelay)
-			dropHistogram(r.Latency.AckRTT)
-		}},
-		{"intervals joined in twos: " + intervalsFile, func() { joinIntervals(r) }},
-		{"connections beyond the 12 busiest: " + connsFile, func() { r.Conns = r.Conns[:min(len(r.Conns), 12)] }},
-		{"histogram of end_to_end: " + histogramsFile, func() { dropHistogram(r.Latency.EndToEnd) }},
-		{"intervals joined in fours: " + intervalsFile, func() { joinIntervals(r) }}, // joins the twos from above
-		{"missing ranges beyond the first of each subscriber", func() {
-			for i := range r.Subscribers {
-				s := &r.Subscribers[i]
-				s.Missing = s.Missing[:min(len(s.Missing), 1)]
-			}
-		}},
-	}
-	for _, step := range steps {
+	for _, step := range trimSteps {
 		line, err := r.Encode()
 		if err != nil {
 			return err
@@ -100,15 +108,42 @@ func trim(r *runrecord.Record) error {
 		if len(line) <= runrecord.MaxBytes {
 			return nil
 		}
-		step.remove()
-		r.Trimmed = append(r.Trimmed, step.removed)
+		step.remove(r)
+		r.Trimmed = append(r.Trimmed, step.note)
 	}
 	return nil // the line may still be too long, because subscribers are never removed
+}
+
+func dropSecondaryHistograms(r *runrecord.Record) {
+	dropHistogram(r.Latency.Network)
+	dropHistogram(r.Latency.PublishDelay)
+	dropHistogram(r.Latency.AckRTT)
+}
+
+func dropEndToEndHistogram(r *runrecord.Record) {
+	dropHistogram(r.Latency.EndToEnd)
 }
 
 func dropHistogram(d *runrecord.Distribution) {
 	if d != nil {
 		d.HDR = nil
+	}
+}
+
+// keepBusiestConns shortens r.Conns, which is ordered with the busiest connections first.
+func keepBusiestConns(r *runrecord.Record) {
+	const keep = 12 // the note in trimSteps quotes this number
+	if len(r.Conns) > keep {
+		r.Conns = r.Conns[:keep]
+	}
+}
+
+func keepFirstMissingRanges(r *runrecord.Record) {
+	for i := range r.Subscribers {
+		s := &r.Subscribers[i]
+		if len(s.Missing) > 1 {
+			s.Missing = s.Missing[:1]
+		}
 	}
 }
 
@@ -129,5 +164,6 @@ func joinIntervals(r *runrecord.Record) {
 		}
 		out = append(out, iv)
 	}
-	r.Intervals, r.IntervalNs = out, 2*r.IntervalNs
+	r.Intervals = out
+	r.IntervalNs *= 2
 }

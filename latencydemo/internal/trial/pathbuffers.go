@@ -38,8 +38,7 @@ func (t *trial) buffersOnPath(sendWindow int64) *pathBuffers {
 		// A probe measures the bare transport: its clients have no queues, and a simple relay or nothing replaces the broker.
 		buffers = pathBuffers{publishWindow: sendWindow, eventWindow: buffers.eventWindow}
 		if !t.oneHop() {
-			const lengthBytes = 4 // the length prefix of each message
-			buffers.queue = probe.MaxHeld(t.Case.Fanout, t.Case.Batch*(t.Case.MessageBytes()+lengthBytes))
+			buffers.queue = probe.MaxHeld(t.Case.Fanout, probeBatchBytes(&t.Case))
 		}
 	}
 	for _, s := range t.socketRecords() {
@@ -50,52 +49,91 @@ func (t *trial) buffersOnPath(sendWindow int64) *pathBuffers {
 	return &buffers
 }
 
-// felixBuffers computes the buffer sizes of the Felix broker and client from the plan's settings, excluding kernel buffers.
+// felixBuffers computes the buffer sizes of the Felix broker and client from the plan's settings,
+// excluding kernel buffers.
 func (p *Plan) felixBuffers(sendWindow int64) pathBuffers {
-	c, broker := &p.Case, &p.Broker
-	tenants, streams := int64(c.TenantCount()), int64(c.AllStreams())
-	batchBytes := int64(c.Batch * c.LargestMessage())
-	// A byte budget always admits one batch, even a batch that is larger than the whole budget.
-	atLeastBatch := func(budget int64) int64 { return max(budget, batchBytes) }
-
-	pubConns := tenants * int64(c.PubConns)
-	// The broker queues at least PubQueueDepth publishes of each tenant.
-	queuedPublishes := max(int64(broker.PubQueueDepth)*int64(broker.PubWorkersPerConn), int64(broker.PubQueueDepth)*tenants)
-	admittedBytes := min(
-		atLeastBatch(broker.PubInflightBytes),
-		pubConns*atLeastBatch(broker.PubConnInflight),
-		queuedPublishes*batchBytes,
-	)
-	// Each QUIC stream of a publisher also holds the batch that waits to be admitted.
-	waitingBytes := min(streams, pubConns*int64(c.PubStreamsPerConn)) * batchBytes
-
-	queue := min(atLeastBatch(broker.SubscriberQueueMaxBytes), int64(broker.SubscriberQueueCapacity)*batchBytes)
-	// The broker joins batches into frames of at most EventBatchMaxBytes. A larger batch is sent unsplit.
-	frameBytes := max(batchBytes, int64(broker.EventBatchMaxBytes))
-	subConns := int64(c.SubConns)
-	subscriptionsPerConn := (int64(c.Fanout*c.Streams) + subConns - 1) / subConns // rounded up
-	egress := min(
-		atLeastBatch(broker.SubscriberEgressMax/subscriptionsPerConn),
-		int64(broker.SubscriberLaneDepth)*frameBytes+frameBytes, // the queued frames, plus the frame being written
-	)
-
-	out := pathBuffers{
+	tenants := int64(p.Case.TenantCount())
+	streams := int64(p.Case.AllStreams())
+	buffers := pathBuffers{
 		clientAdmission: tenants * p.Client.PublishInflightBytes,
 		publishWindow:   sendWindow,
-		ingress:         admittedBytes + waitingBytes,
-		queue:           streams * queue,
-		egress:          streams * egress,
-		eventWindow:     min(tenants*subConns*p.Transport.ConnRecvWindow, streams*p.Transport.StreamRecvWindow),
+		ingress:         p.ingressBytes(),
+		queue:           streams * p.queueBytesPerSubscription(),
+		egress:          streams * p.egressBytesPerSubscription(),
+		eventWindow:     p.eventWindowBytes(),
 	}
-	// SubscriberQueueMaxTotal bounds queue and egress together: a batch counts until it is written.
-	if out.queue+out.egress > broker.SubscriberQueueMaxTotal {
-		out.queue = max(0, broker.SubscriberQueueMaxTotal-out.egress)
-		out.egress = min(out.egress, broker.SubscriberQueueMaxTotal)
+	// One more limit bounds queue and egress together, because a batch counts until it is written.
+	sharedLimit := p.Broker.SubscriberQueueMaxTotal
+	if buffers.queue+buffers.egress > sharedLimit {
+		buffers.egress = min(buffers.egress, sharedLimit)
+		buffers.queue = sharedLimit - buffers.egress
 	}
 	if p.Client.ClientSubQueuePolicy != "block" { // with "block" the client has no queue
-		out.clientQueue = streams * int64(p.Client.ClientSubQueueCapacity) * frameBytes
+		queuedFrames := streams * int64(p.Client.ClientSubQueueCapacity)
+		buffers.clientQueue = queuedFrames * p.largestFrameBytes()
 	}
-	return out
+	return buffers
+}
+
+// ingressBytes returns what the broker can hold before the fanout: the batches that it has admitted,
+// plus one batch on each publishing QUIC stream that waits to be admitted.
+func (p *Plan) ingressBytes() int64 {
+	tenants := int64(p.Case.TenantCount())
+	conns := tenants * int64(p.Case.PubConns)
+
+	// The broker queues at least PubQueueDepth publishes of each tenant.
+	queueShares := max(int64(p.Broker.PubWorkersPerConn), tenants)
+	queueSlots := queueShares * int64(p.Broker.PubQueueDepth)
+
+	queueLimit := queueSlots * p.largestBatchBytes()
+	brokerLimit := p.atLeastOneBatch(p.Broker.PubInflightBytes)
+	connsLimit := conns * p.atLeastOneBatch(p.Broker.PubConnInflight)
+	admitted := min(queueLimit, brokerLimit, connsLimit)
+
+	quicStreams := conns * int64(p.Case.PubStreamsPerConn)
+	waitingBatches := min(int64(p.Case.AllStreams()), quicStreams)
+	return admitted + waitingBatches*p.largestBatchBytes()
+}
+
+func (p *Plan) queueBytesPerSubscription() int64 {
+	byteLimit := p.atLeastOneBatch(p.Broker.SubscriberQueueMaxBytes)
+	batchLimit := int64(p.Broker.SubscriberQueueCapacity)
+	return min(byteLimit, batchLimit*p.largestBatchBytes())
+}
+
+// egressBytesPerSubscription assumes that the subscriptions of a connection share its budget equally.
+// For example, four subscriptions on a connection with 16 MiB get 4 MiB each.
+func (p *Plan) egressBytesPerSubscription() int64 {
+	subscriptions := int64(p.Case.Fanout * p.Case.Streams)
+	conns := int64(p.Case.SubConns)
+	subscriptionsPerConn := (subscriptions + conns - 1) / conns // rounded up
+	byteLimit := p.atLeastOneBatch(p.Broker.SubscriberEgressMax / subscriptionsPerConn)
+	frameLimit := int64(p.Broker.SubscriberLaneDepth) + 1 // those queued, plus the one being written
+	return min(byteLimit, frameLimit*p.largestFrameBytes())
+}
+
+// eventWindowBytes returns what QUIC's flow control lets the broker send ahead of the subscribers.
+func (p *Plan) eventWindowBytes() int64 {
+	conns := int64(p.Case.TenantCount()) * int64(p.Case.SubConns)
+	connWindows := conns * p.Transport.ConnRecvWindow
+	streamWindows := int64(p.Case.AllStreams()) * p.Transport.StreamRecvWindow
+	return min(connWindows, streamWindows)
+}
+
+// atLeastOneBatch returns what a budget of bytes really holds. A budget always admits one batch, even
+// a batch that is larger than the whole budget.
+func (p *Plan) atLeastOneBatch(budget int64) int64 {
+	return max(budget, p.largestBatchBytes())
+}
+
+func (p *Plan) largestBatchBytes() int64 {
+	return int64(p.Case.Batch * p.Case.LargestMessage())
+}
+
+// largestFrameBytes returns the size of the largest frame that a subscriber receives. The broker joins
+// batches into frames of at most EventBatchMaxBytes, but sends a larger batch unsplit.
+func (p *Plan) largestFrameBytes() int64 {
+	return max(p.largestBatchBytes(), int64(p.Broker.EventBatchMaxBytes))
 }
 
 // delayBound returns the maximum time, in ns, that a message may take from the broker's fanout to its subscriber: the time to

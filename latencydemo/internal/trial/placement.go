@@ -18,19 +18,20 @@ type placement struct {
 	procs int   // GOMAXPROCS; 0 = unchanged
 }
 
-// place applies the placement that the benchmark case c specifies for this process, and returns the previous values of whatever
-// it changed. Call it before the process starts any work. process is the name of this process, such as "broker". sharing is
-// described at autoProcs.
+const cpusHint = "leave --cpus out, or name processors that this process may use"
+
+// place applies the placement that c specifies for this process, and returns the previous values of
+// whatever it changed. Call it before the process starts any work.
+//
+// process is the name of this process, such as "broker". In a trial on several machines, sharing is the
+// number of the trial's processes that run on the same processors as this one. Otherwise it is 0.
 func place(c *workload.Case, process string, sharing int) (before placement, err error) {
-	want := placement{assignedCPUs(c, process), int(c.Procs)}
+	want := placement{cpus: assignedCPUs(c, process), procs: int(c.Procs)}
 	if want.procs == 0 {
 		want.procs = autoProcs(c, len(want.cpus), runtime.GOMAXPROCS(0), sharing)
 	}
 	if len(want.cpus) > 0 {
-		before.cpus, err = host.Affinity()
-		if err == nil {
-			err = host.SetAffinity(want.cpus)
-		}
+		before.cpus, err = swapAffinity(want.cpus)
 		if err != nil {
 			return placement{}, cli.Usagef(cpusHint, "--cpus %s for the %s: %w", c.CPUs, process, err)
 		}
@@ -39,6 +40,15 @@ func place(c *workload.Case, process string, sharing int) (before placement, err
 		before.procs = runtime.GOMAXPROCS(want.procs)
 	}
 	return before, nil
+}
+
+// swapAffinity confines this process to cpus, and returns the processors that it could use before.
+func swapAffinity(cpus []int) ([]int, error) {
+	previous, err := host.Affinity()
+	if err != nil {
+		return nil, err
+	}
+	return previous, host.SetAffinity(cpus)
 }
 
 // placeRunnerIf calls place for the process that leads the trial (the runner), if the runner has the given name.
@@ -74,41 +84,56 @@ func assignedCPUs(c *workload.Case, process string) []int {
 	return nil
 }
 
-// autoProcs returns the default GOMAXPROCS of a process, or 0 to leave the choice to Go. assignedCount is the number of
-// processors assigned to the process, and totalCount is the number on the machine. sharing is the number of the trial's
-// processes on those processors, and is known only in a trial on several machines.
+// autoProcs returns the default GOMAXPROCS of a process, or 0 to leave the choice to Go. assignedCount
+// is the number of processors assigned to the process, and totalCount is the number on the machine.
 //
-// Processes that share a machine get equal shares. A process that may use every processor also wakes its goroutines on the
-// processor that its neighbour is using. On two processors, GOMAXPROCS 1 instead of 2 reduced the p50 of single messages to 0.87
-// of its value, the p99 to 0.32, and the CPU time to 0.75 (8 pairs of trials).
+// Processes that share a machine get equal shares, because a process that may use every processor also
+// wakes its goroutines on the processor that its neighbour is using. Measured with single messages on
+// two processors, GOMAXPROCS 1 instead of 2 reduced the p50 to 0.87 of its value, the p99 to 0.32, and
+// the CPU time to 0.75 (8 pairs of trials).
 func autoProcs(c *workload.Case, assignedCount, totalCount, sharing int) int {
-	switch {
-	case os.Getenv("GOMAXPROCS") != "":
+	if os.Getenv("GOMAXPROCS") != "" {
 		return 0
-	case assignedCount > 0:
+	}
+	if assignedCount > 0 {
 		return assignedCount
-	case c.System != workload.SystemFelix && c.Load == workload.LoadFlood:
-		// The clients of other systems read the socket in one goroutine and handle messages in another. On two processors, NATS
-		// delivered 1.27 times as much with GOMAXPROCS 2 as with 1, and Felix 0.89 times as much (12 pairs).
+	}
+	if c.System != workload.SystemFelix && c.Load == workload.LoadFlood {
+		// The clients of other systems read the socket in one goroutine and handle messages in another.
+		// On two processors, NATS delivered 1.27 times as much with GOMAXPROCS 2 as with 1, and Felix
+		// 0.89 times as much (12 pairs).
 		return 0
-	case c.Topology == workload.TopologyProcesses:
-		return max(1, totalCount/2) // two processes: the broker and the clients
-	case c.Topology == workload.TopologyInprocess && c.LatencyKind() == workload.KindLatency:
-		// With two threads on two processors, the kernel often leaves a woken thread on the waker's processor, although the
-		// other processor is idle. The woken thread's goroutines then wait for the next kernel tick. The p99 of single messages
-		// was 4.1 ms with two threads and 0.12 ms with one (6 pairs).
-		return max(1, totalCount/2)
-	case c.Topology == workload.TopologySplit && c.Probe != workload.ProbeNone && c.Probe.Hops() == 1:
-		return max(1, totalCount/2) // two processes: publishers and subscribers, connected directly
-	case c.Topology == workload.TopologySplit:
-		return max(1, totalCount/3) // three processes: publishers, subscribers, and the broker or relay
-	case c.Topology == workload.TopologyCluster && sharing > 0:
-		return max(1, totalCount/sharing)
+	}
+	shares := processorShares(c, sharing)
+	if shares <= 0 {
+		return 0
+	}
+	return max(1, totalCount/shares)
+}
+
+// processorShares returns the number of equal shares into which the machine's processors are divided,
+// or 0 if they are not divided.
+func processorShares(c *workload.Case, sharing int) int {
+	switch c.Topology {
+	case workload.TopologyProcesses:
+		return 2 // the broker and the clients
+	case workload.TopologySplit:
+		if c.Probe != workload.ProbeNone && c.Probe.Hops() == 1 {
+			return 2 // publishers and subscribers, connected directly
+		}
+		return 3 // publishers, subscribers, and the broker or relay
+	case workload.TopologyCluster:
+		return sharing
+	case workload.TopologyInprocess:
+		if c.LatencyKind() == workload.KindLatency {
+			// With two threads on two processors, the kernel often leaves a woken thread on the waker's
+			// processor, although the other one is idle. Its goroutines then wait for the next kernel tick.
+			// The p99 of single messages was 4.1 ms with two threads and 0.12 ms with one (6 pairs).
+			return 2
+		}
 	}
 	return 0 // one process carries the whole load, or the broker runs elsewhere
 }
-
-const cpusHint = "leave --cpus out, or name processors that this process may use"
 
 // checkPlacement returns an error if the case names processors that this process may not use.
 func checkPlacement(c *workload.Case) error {

@@ -4,16 +4,13 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"maps"
 	"net"
-	"slices"
 	"time"
 
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/probe"
-	"felix/latencydemo/internal/system"
 )
 
 // A probe replaces Felix with minimal senders and receivers. It measures what the bare transport can carry, as a baseline for
@@ -54,9 +51,9 @@ func (t *trial) startProbe(ctx context.Context) (brokerSide, *access, error) {
 // noRelay takes the place of the relay in a one-hop probe.
 type noRelay struct{}
 
-func (noRelay) mark(context.Context, int64) error                  { return nil }
-func (noRelay) counters(context.Context) (*serverCounts, error)    { return nil, nil }
-func (noRelay) stop(context.Context) (result *roleResult, _ error) { return nil, nil }
+func (noRelay) mark(context.Context, int64) error               { return nil }
+func (noRelay) counters(context.Context) (*serverCounts, error) { return nil, nil }
+func (noRelay) stop(context.Context) (*roleResult, error)       { return nil, nil }
 
 // localRelay is a relay inside this process.
 type localRelay struct {
@@ -65,6 +62,7 @@ type localRelay struct {
 	atMark  probe.Stats // the relay's counters at the end of the warm-up
 }
 
+// openRelay starts a relay with the certificate and the listening host in doc.
 func openRelay(p *Plan, doc brokerDoc) (*localRelay, error) {
 	r := &localRelay{monitor: transport.NewMonitor(p.Sizes.ConnStats)}
 	cfg, err := p.listenConfig(&doc, "relay", r.monitor)
@@ -72,7 +70,10 @@ func openRelay(p *Plan, doc brokerDoc) (*localRelay, error) {
 		return nil, err
 	}
 	r.relay, err = probe.StartRelay(probe.RelayConfig{
-		Config: cfg, Streams: p.Case.Streams, Fanout: p.Case.Fanout, Echo: p.Case.Probe.Echo(),
+		Config:  cfg,
+		Streams: p.Case.Streams,
+		Fanout:  p.Case.Fanout,
+		Echo:    p.Case.Probe.Echo(),
 	})
 	return r, err
 }
@@ -87,21 +88,27 @@ func (r *localRelay) mark(context.Context, int64) error {
 // counters returns nil, because only a broker has such counters.
 func (r *localRelay) counters(context.Context) (*serverCounts, error) { return nil, nil }
 
+// stop closes the relay and returns what it has counted since the warm-up.
 func (r *localRelay) stop(context.Context) (*roleResult, error) {
-	stats, warmup := r.relay.Stats(), r.atMark
+	stats := r.statsSinceMark()
 	err := r.relay.Close()
-	stats.ReceivedMsgs -= warmup.ReceivedMsgs
-	stats.SentMsgs -= warmup.SentMsgs
-	stats.UnheardMsgs -= warmup.UnheardMsgs
-	stats.WriteNs -= warmup.WriteNs
-	stats.Reads.Sub(warmup.Reads)
-	stats.Writes.Sub(warmup.Writes)
-	res := &roleResult{Relay: &stats, Conns: r.monitor.Timelines()}
+	result := &roleResult{Relay: &stats, Conns: r.monitor.Timelines()}
 	if stats.UnheardMsgs > 0 {
-		res.Warn = append(res.Warn,
+		result.Warn = append(result.Warn,
 			fmt.Sprintf("relay: %d deliveries were lost because their subscriber was missing", stats.UnheardMsgs))
 	}
-	return res, err
+	return result, err
+}
+
+func (r *localRelay) statsSinceMark() probe.Stats {
+	stats := r.relay.Stats()
+	stats.ReceivedMsgs -= r.atMark.ReceivedMsgs
+	stats.SentMsgs -= r.atMark.SentMsgs
+	stats.UnheardMsgs -= r.atMark.UnheardMsgs
+	stats.WriteNs -= r.atMark.WriteNs
+	stats.Reads.Sub(r.atMark.Reads)
+	stats.Writes.Sub(r.atMark.Writes)
+	return stats
 }
 
 // network returns the trial's transport as a probe.Network.
@@ -113,12 +120,16 @@ func (p *Plan) listenConfig(doc *brokerDoc, role string, monitor *transport.Moni
 	if err != nil {
 		return probe.Config{}, err
 	}
-	tr := p.BrokerTransport()
 	addr := p.Broker.QUICBind
 	if doc.Host != "" {
 		addr = net.JoinHostPort(doc.Host, "0")
 	}
-	return probe.Config{Network: p.network(), Addr: addr, TLS: tlsConf, Transport: transportConfig(tr, role, monitor)}, nil
+	return probe.Config{
+		Network:   p.network(),
+		Addr:      addr,
+		TLS:       tlsConf,
+		Transport: transportConfig(p.BrokerTransport(), role, monitor),
+	}, nil
 }
 
 // dialConfig returns the configuration of a probe's dialling end.
@@ -131,155 +142,63 @@ func (p *Plan) dialConfig(a *access, role string, conns int, monitor *transport.
 		}
 	}
 	return probe.Config{
-		Network: p.network(), Addr: a.Addr, TLS: tlsConf, Transport: transportConfig(p.Transport, role, monitor), Conns: conns,
+		Network:   p.network(),
+		Addr:      a.Addr,
+		TLS:       tlsConf,
+		Transport: transportConfig(p.Transport, role, monitor),
+		Conns:     conns,
 	}, nil
 }
 
-func connectProbePublishers(ctx context.Context, p *Plan, a *access, monitor *transport.Monitor) (system.Publishers, error) {
-	c := &p.Case
-	cfg, err := p.dialConfig(a, "publisher", c.PubConns, monitor)
-	if err != nil {
-		return nil, err
-	}
-	// When publishing at full speed (a flood), the Felix client coalesces small batches into one write. The probe imitates it.
-	const (
-		lengthBytes = 4        // the length prefix of each message
-		smallBatch  = 16 << 10 // bytes
-	)
-	batchBytes := c.Batch * (c.MessageBytes() + lengthBytes)
-	join := c.Load == workload.LoadFlood && batchBytes < smallBatch
-	var streams [][]int
-	for i := range c.Publishers {
-		streams = append(streams, c.StreamsOf(i))
-	}
-	pc := probe.PublishersConfig{Config: cfg, Streams: streams, Echo: c.Probe.Echo(), Join: join}
-	pubs, err := probe.OpenPublishers(ctx, pc)
-	if err != nil {
-		return nil, err
-	}
-	return probePublishers{pubs, join}, nil
-}
-
-// probePublishers adapts the publishers of a probe to system.Publishers.
-type probePublishers struct {
-	*probe.Publishers
-	join bool // whether small batches are coalesced into one write
-}
-
-func (p probePublishers) Publisher(i int) system.Publisher {
-	return probePublisher{p.Publishers.Publisher(i)}
-}
-
-// counts returns the counters that a probe keeps. The other fields are zero.
-func (p probePublishers) counts() publisherCounts {
-	stats := p.Stats()
-	c := publisherCounts{
-		Written: stats.WrittenMsgs, BlockedWriteNs: stats.WriteNs, WriterWakeups: stats.Writes, AckWakeups: stats.Echoes,
-	}
-	if !p.join { // the publisher itself waits for the write
-		c.BlockedQueueNs = stats.WriteNs
-	}
-	for _, conn := range slices.Sorted(maps.Keys(stats.Streams)) {
-		c.StreamsUsed = append(c.StreamsUsed, stats.Streams[conn])
-	}
-	return c
-}
-
-type probePublisher struct{ pub *probe.Publisher }
-
-func (p probePublisher) PublishFunc(
-	ctx context.Context, stream int, sizes []int, fill func([][]byte), _ workload.Acks,
-) (system.Ack, error) {
-	echo, err := p.pub.PublishFunc(ctx, stream, sizes, fill)
-	switch {
-	case err != nil:
-		return nil, err
-	case echo == nil: // not an echo probe
-		return system.Accepted, nil
-	}
-	return echo, nil
-}
-
-func connectProbeSubscribers(ctx context.Context, p *Plan, a *access, monitor *transport.Monitor) (system.Subscribers, error) {
-	var cfg probe.Config
-	var err error
-	if a.Listen != nil {
-		cfg, err = p.listenConfig(a.Listen, "subscriber", monitor)
-	} else {
-		cfg, err = p.dialConfig(a, "subscriber", p.Case.SubConns, monitor)
-	}
-	if err != nil {
-		return nil, err
-	}
-	subs, err := probe.OpenSubscribers(ctx, probe.SubscribersConfig{
-		Config: cfg, Listen: a.Listen != nil, Streams: p.Case.Streams, Fanout: p.Case.Fanout, Echo: p.Case.Probe.Echo(),
-	})
-	if err != nil {
-		return nil, err
-	}
-	return probeSubscribers{subs}, nil
-}
-
-// probeSubscribers adapts the subscribers of a probe to system.Subscribers.
-type probeSubscribers struct{ subs *probe.Subscribers }
-
-func (s probeSubscribers) Subscribe(_ context.Context, stream, i int) (system.Subscription, error) {
-	return probeSubscription{s.subs.Subscription(stream, i)}, nil
-}
-
-func (s probeSubscribers) addr() string                { return s.subs.Addr() }
-func (s probeSubscribers) Close(context.Context) error { return s.subs.Close() }
-
-type probeSubscription struct{ *probe.Subscription }
-
-func (s probeSubscription) Run(ctx context.Context, deliver func([][]byte)) error {
-	for {
-		payloads, err := s.Next(ctx)
-		if err != nil {
-			return err
-		}
-		deliver(payloads)
-	}
-}
-
-func (s probeSubscription) Dropped() uint64 { return 0 } // a probe never drops
-func (s probeSubscription) ID() uint64      { return 0 } // no counter refers to a probe's subscription
-func (s probeSubscription) counts() subscriptionCounts {
-	return subscriptionCounts{Wakeups: s.Wakeups()}
-}
-
-// recordProbe records which probe ran, and which fields of the record a probe cannot fill.
+// recordProbe records which probe ran, and clears the fields of r that a probe cannot fill.
+// r.Probe.Unavailable gives the reason for each such field.
 func (t *trial) recordProbe(r *runrecord.Record) {
 	c := &t.Case
 	if c.Probe == workload.ProbeNone {
 		return
 	}
-	p := &runrecord.Probe{
-		Name: c.Probe.String(), Transport: c.Transport.String(), Hops: c.Probe.Hops(), RTT: c.Probe.Echo(),
-		Unavailable: map[string]string{}, // the reason, per field name
+	r.Probe = &runrecord.Probe{
+		Name:      c.Probe.String(),
+		Transport: c.Transport.String(),
+		Hops:      c.Probe.Hops(),
+		RTT:       c.Probe.Echo(),
+		Unavailable: map[string]string{
+			"config.broker": "a probe has no broker",
+			"config.client": "a probe has no client of the broker",
+		},
 	}
-	r.Probe = p
-	p.Unavailable["config.broker"] = "a probe has no broker"
-	p.Unavailable["config.client"] = "a probe has no client of the broker"
-	r.Config.Broker, r.Config.Client = nil, nil
+	r.Config.Broker = nil
+	r.Config.Client = nil
 	if c.Probe.Echo() {
-		// The subscribers measured one-way times, which would be misread next to the round-trip result.
-		for i := range r.Intervals {
-			r.Intervals[i].P50Ns, r.Intervals[i].P99Ns = nil, nil
-		}
-		for i := range r.Subscribers {
-			r.Subscribers[i].P50Ns, r.Subscribers[i].P99Ns = nil, nil
-		}
-		const why = "an echo measures round trips, in latency.end_to_end; " +
-			"latency.network is the way to the answering end"
-		p.Unavailable["intervals.p50_ns"], p.Unavailable["subscribers.p50_ns"] = why, why
+		clearOneWayPercentiles(r)
 	}
 	if !t.overQUIC() {
-		r.Config.Transport = nil
-		r.UDP = nil
-		p.Unavailable["config.transport"] = "these settings apply only to QUIC"
-		p.Unavailable["udp"] = "the probe sends no UDP"
-		p.Unavailable["conns"] = "TCP: latencydemo does not read the kernel's connection statistics"
-		p.Unavailable["rates.wire_bytes_sent"] = "TCP: latencydemo does not read the kernel's connection statistics"
+		clearQUICFields(r)
 	}
+}
+
+// clearOneWayPercentiles removes the times that the subscribers of an echo probe measured. They would
+// be misread next to the round-trip result.
+func clearOneWayPercentiles(r *runrecord.Record) {
+	for i := range r.Intervals {
+		r.Intervals[i].P50Ns, r.Intervals[i].P99Ns = nil, nil
+	}
+	for i := range r.Subscribers {
+		r.Subscribers[i].P50Ns, r.Subscribers[i].P99Ns = nil, nil
+	}
+	const why = "an echo measures round trips, in latency.end_to_end; " +
+		"latency.network is the way to the answering end"
+	r.Probe.Unavailable["intervals.p50_ns"] = why
+	r.Probe.Unavailable["subscribers.p50_ns"] = why
+}
+
+// clearQUICFields removes what does not apply to a probe over TCP.
+func clearQUICFields(r *runrecord.Record) {
+	r.Config.Transport = nil
+	r.UDP = nil
+	const noConnStats = "TCP: latencydemo does not read the kernel's connection statistics"
+	r.Probe.Unavailable["config.transport"] = "these settings apply only to QUIC"
+	r.Probe.Unavailable["udp"] = "the probe sends no UDP"
+	r.Probe.Unavailable["conns"] = noConnStats
+	r.Probe.Unavailable["rates.wire_bytes_sent"] = noConnStats
 }

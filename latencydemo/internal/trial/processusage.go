@@ -11,21 +11,25 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// process measures the resources that this process uses during a trial: from the end of the warm-up (mark) until the last
-// messages have arrived (freeze).
+// process measures the resources that this process uses during a trial. Its methods are called in this
+// order, possibly from different goroutines:
+//
+//	mark    when the warm-up is over
+//	freeze  when the last messages have arrived
+//	result  to read what was used between the two
 type process struct {
 	name     string
 	clock    *measure.Clock
-	machine  *machineWatch // nil if another process monitors the machine
-	profiler *profiler     // nil if profiling is off
+	machine  *machineWatch // nil if another process monitors the machine; its methods accept that
+	profiler *profiler     // nil if profiling is off; its methods accept that
 
-	mu       sync.Mutex
-	before   host.Usage     // usage at the time of mark
+	mu       sync.Mutex     // guards the fields below
+	before   host.Usage     // usage at the time of mark; until then, at the start of the process
 	gapWatch *host.GapWatch // detects periods in which the process does not run; nil before mark
 
 	// Set by freeze.
-	after      *host.Usage
-	gaps       []gapLine
+	after      *host.Usage // nil until then
+	gaps       []gapLine   // what gapWatch found
 	gomaxprocs int
 	cpus       *string // the CPU affinity; nil if the operating system does not report it
 	timerSlack *int64  // in ns; nil if the operating system has no timer slack
@@ -57,6 +61,15 @@ func (p *process) freeze() {
 	usage := host.ReadUsage()
 	p.after = &usage
 	p.machine.freeze()
+	p.readSchedulingSettings()
+	if p.gapWatch != nil {
+		p.gaps = p.gapLines(p.gapWatch.Stop())
+	}
+	p.profiler.end()
+}
+
+// readSchedulingSettings notes how this process is scheduled. A setting that cannot be read stays nil.
+func (p *process) readSchedulingSettings() {
 	p.gomaxprocs = runtime.GOMAXPROCS(0)
 	if cpus, err := host.Affinity(); err == nil {
 		p.cpus = new(workload.FormatCPUs(cpus))
@@ -64,10 +77,6 @@ func (p *process) freeze() {
 	if slack, err := host.TimerSlack(); err == nil {
 		p.timerSlack = new(slack.Nanoseconds())
 	}
-	if p.gapWatch != nil {
-		p.gaps = p.gapLines(p.gapWatch.Stop())
-	}
-	p.profiler.end()
 }
 
 // result returns the measurements. It calls freeze first, in case the accounting is still running.
@@ -76,30 +85,41 @@ func (p *process) result() processResult {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return processResult{
-		Name: p.name, Pid: os.Getpid(), GOMAXPROCS: p.gomaxprocs, CPUs: p.cpus, TimerSlack: p.timerSlack,
-		Usage: p.after.Sub(p.before), Clock: p.clock.Check(), Gaps: p.gaps, Warn: p.profiler.warnings(),
-		Machine: p.machine.resultIfAny(),
+		Name:       p.name,
+		Pid:        os.Getpid(),
+		GOMAXPROCS: p.gomaxprocs,
+		CPUs:       p.cpus,
+		TimerSlack: p.timerSlack,
+		Usage:      p.after.Sub(p.before),
+		Clock:      p.clock.Check(),
+		Gaps:       p.gaps,
+		Warn:       p.profiler.warnings(),
+		Machine:    p.machine.resultIfAny(),
 	}
 }
 
-// freezeAll freezes this process and the processes that monitor other machines. If profiling is on, it freezes all child
-// processes. Any other process freezes when it is told to stop.
+// freezeAll freezes this process and, at the same time, those of childrenToFreeze.
 func (t *trial) freezeAll() {
 	if !t.reachedMeasuring() {
 		return
 	}
-	others := t.ranks.children()
-	if t.profiling != nil {
-		others = t.children()
-	}
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	var wg sync.WaitGroup
-	for _, c := range others {
+	for _, c := range t.childrenToFreeze() {
 		wg.Go(func() {
 			_, _ = c.ask(ctx, wordFreeze) // the failure of a process that cannot answer is reported elsewhere
 		})
 	}
 	t.proc.freeze()
 	wg.Wait()
+}
+
+// childrenToFreeze returns the processes that monitor other machines or, if profiling is on, all child
+// processes. Any other process freezes when it is told to stop.
+func (t *trial) childrenToFreeze() []*child {
+	if t.profiling != nil {
+		return t.children()
+	}
+	return t.ranks.children()
 }

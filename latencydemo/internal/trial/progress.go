@@ -30,48 +30,78 @@ func (t *trial) report(p Progress) {
 		return
 	}
 	p.Elapsed = time.Since(t.started)
-	if n := len(t.lastSubs); n > 0 {
-		p.Delivered = t.lastSubs[0].Measured
-		for _, s := range t.lastSubs {
-			p.Delivered = min(p.Delivered, s.Measured)
+	for i, s := range t.lastSubs {
+		if i == 0 || s.Measured < p.Delivered {
+			p.Delivered = s.Measured
 		}
 	}
 	t.Progress(p)
 }
 
-// measureLimits returns the limits of the measure phase. The phase ends after maxMessages, or after duration provided that
-// minMessages were sent. Zero means no limit. Without any limit, the trial itself decides when it has enough data.
-func (p *Plan) measureLimits() (maxMessages, minMessages int64, duration time.Duration) {
-	maxMessages, duration = p.Sizes.Total, p.Sizes.Duration
-	if p.Case.Burst > 0 {
-		maxMessages = int64(p.Case.Burst)
-	}
-	if maxMessages == 0 && duration == 0 && !p.Case.MeasuresRate() { // a latency trial has default limits
-		return workload.AutoLatencyMessages, workload.MinLatencyMessages, workload.AutoLatencyMeasureTime
-	}
-	return maxMessages, 0, duration
+// phaseLimits say when the measure phase ends: after maxMessages, or after duration provided that
+// minMessages were sent. Zero means no limit.
+type phaseLimits struct {
+	maxMessages int64
+	minMessages int64
+	duration    time.Duration
 }
 
-// measuredShare estimates the fraction of the measure phase that is complete.
-func (p *Plan) measuredShare(s workload.Sizing, reached workload.Reached, published int64) float64 {
-	maxMessages, minMessages, duration := p.measureLimits()
-	noLimit := maxMessages == 0 && duration == 0
-	if noLimit && p.Case.Ramp > 0 { // the rate doubles every Case.Ramp until the system falls behind
+// openEnded reports whether there is no limit, so that the trial itself decides when it has enough data.
+func (l phaseLimits) openEnded() bool {
+	return l.maxMessages == 0 && l.duration == 0
+}
+
+// measureLimits returns the limits that the user has set. A latency trial without any gets defaults.
+func (p *Plan) measureLimits() phaseLimits {
+	limits := phaseLimits{maxMessages: p.Sizes.Total, duration: p.Sizes.Duration}
+	if p.Case.Burst > 0 {
+		limits.maxMessages = int64(p.Case.Burst)
+	}
+	if limits.openEnded() && !p.Case.MeasuresRate() {
+		return phaseLimits{
+			maxMessages: workload.AutoLatencyMessages,
+			minMessages: workload.MinLatencyMessages,
+			duration:    workload.AutoLatencyMeasureTime,
+		}
+	}
+	return limits
+}
+
+// measuredShare estimates the fraction of the measure phase that is complete. Where either of two
+// conditions ends the phase, the larger fraction counts. Where both must hold, the smaller one counts.
+func (p *Plan) measuredShare(sizing workload.Sizing, reached workload.RunProgress, published int64) float64 {
+	limits := p.measureLimits()
+	switch {
+	case !limits.openEnded():
+		return limits.shareDone(published, reached.Elapsed)
+	case p.Case.Ramp > 0:
+		// The rate doubles every Case.Ramp until the system falls behind, so the end can only be guessed.
 		const usualDoublings = 6
 		return fraction(reached.Elapsed, usualDoublings*time.Duration(p.Case.Ramp))
+	default:
+		return throughputShareDone(sizing, reached)
 	}
-	if noLimit { // a throughput trial needs both a minimum size and a minimum time
-		sizeShare := max(fraction(reached.RunBytes, s.NeedBytes()), fraction(reached.Deliveries, s.MaxDeliveries))
-		return min(sizeShare, fraction(reached.Elapsed, workload.MinThroughputTime))
+}
+
+func (l phaseLimits) shareDone(published int64, elapsed time.Duration) float64 {
+	var byCount, byTime float64
+	if l.maxMessages > 0 {
+		byCount = fraction(published, l.maxMessages)
 	}
-	share := 0.0
-	if maxMessages > 0 {
-		share = fraction(published, maxMessages)
+	if l.duration > 0 {
+		byTime = min(fraction(elapsed, l.duration), fraction(published, l.minMessages))
 	}
-	if duration > 0 {
-		share = max(share, min(fraction(reached.Elapsed, duration), fraction(published, minMessages)))
-	}
-	return share
+	return max(byCount, byTime)
+}
+
+// throughputShareDone is for a throughput trial without limits. Such a trial needs a minimum time, and
+// also a minimum size in either bytes or deliveries.
+func throughputShareDone(sizing workload.Sizing, reached workload.RunProgress) float64 {
+	byBytes := fraction(reached.RunBytes, sizing.NeedBytes())
+	byDeliveries := fraction(reached.Deliveries, sizing.MaxDeliveries)
+	bySize := max(byBytes, byDeliveries)
+	byTime := fraction(reached.Elapsed, workload.MinThroughputTime)
+	return min(bySize, byTime)
 }
 
 // fraction returns done/whole, capped at 1. It returns 1 if whole is not positive.

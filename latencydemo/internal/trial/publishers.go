@@ -15,16 +15,17 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// publishers runs all publishers of a trial in one process. They publish a warm-up first, and then the messages to measure. The
-// moment between the two phases is called the mark.
+// publishers runs all publishers of a trial in one process. The trial calls warmup, mark, measure and
+// stop, in this order. mark separates the warm-up from the messages that count. While warmup or measure
+// runs, another goroutine may call progress and end.
 type publishers struct {
 	plan       *Plan
 	clock      *measure.Clock
-	system     system.Publishers
-	monitor    *transport.Monitor
-	generators []*generator    // one per publisher
-	tracer     *measure.Tracer // nil if tracing is off
-	atMark     publisherCounts // the clients' counters at the mark
+	system     system.Publishers  // the clients of the messaging system under test
+	monitor    *transport.Monitor // collects the statistics of their connections
+	generators []*generator       // one per publisher
+	tracer     *measure.Tracer    // nil if tracing is off
+	atMark     publisherCounts    // the clients' counters at the mark
 }
 
 // openPublishers connects and authenticates every publisher. tag is embedded in every message to identify the trial.
@@ -38,18 +39,30 @@ func openPublishers(ctx context.Context, p *Plan, a *access, tag uint32, clock *
 		return nil, err
 	}
 	for i := range p.Case.AllPublishers() {
-		sender, err := measure.NewSender(measure.SenderConfig{
-			Tag: tag, Publisher: uint16(i), Streams: p.Case.AllStreams(), PayloadLen: p.Case.MessageBytes(),
-		})
-		if err != nil {
+		if err := s.addGenerator(i, tag); err != nil {
 			return nil, errors.Join(err, s.system.Close(ctx))
 		}
-		g := newGenerator(&p.Case, i, s.system.Publisher(i), clock, sender, p.Sizes.Seed)
-		g.canary = p.Sizes.Canary // a deliberate slowdown, for tests of the benchmark
-		g.turn = p.Sizes.Turn     // the time slice, if concurrent trials take turns
-		s.generators = append(s.generators, g)
 	}
 	return s, nil
+}
+
+// addGenerator creates the generator that produces the load of one publisher.
+func (s *publishers) addGenerator(publisher int, tag uint32) error {
+	c, sizes := &s.plan.Case, &s.plan.Sizes
+	sender, err := measure.NewSender(measure.SenderConfig{
+		Tag:        tag,
+		Publisher:  uint16(publisher),
+		Streams:    c.AllStreams(),
+		PayloadLen: c.MessageBytes(),
+	})
+	if err != nil {
+		return err
+	}
+	g := newGenerator(c, publisher, s.system.Publisher(publisher), s.clock, sender, sizes.Seed)
+	g.canary = sizes.Canary
+	g.turn = sizes.Turn
+	s.generators = append(s.generators, g)
+	return nil
 }
 
 // Defaults of the warm-up. They give MTU discovery and the congestion window time to settle.
@@ -60,22 +73,31 @@ const (
 	warmupMinBytes    = 16 << 20 // for throughput trials
 )
 
-// unlimited is a message count that is never reached. It is half of MaxInt64, so that rounding in share cannot overflow.
-const unlimited = math.MaxInt64 / 2
+// Values for the parts of a limit that do not apply.
+const (
+	unlimited  = math.MaxInt64 / 2 // messages; halved so that rounding in share cannot overflow
+	noDeadline = math.MaxInt64
+)
 
 // warmup publishes the number of warm-up messages that the user asked for. By default it publishes until both the minimum time
 // and the minimum volume are reached, but no longer than warmupMaxTime.
 func (s *publishers) warmup(ctx context.Context) (*published, error) {
 	if want := s.plan.Sizes.Warmup; want >= 0 { // negative means the default
-		return s.run(ctx, measure.PhaseWarmup, limit{maxMessages: want, endAt: math.MaxInt64})
+		return s.run(ctx, measure.PhaseWarmup, limit{maxMessages: want, endAt: noDeadline})
 	}
 	minMessages := int64(warmupMinMessages)
 	if s.plan.Case.MeasuresThroughput() {
 		minMessages = int64(warmupMinBytes / s.plan.Case.MessageBytes())
 	}
-	defer time.AfterFunc(warmupMaxTime, s.end).Stop() // if the timer fires too late, the next phase clears the stop flags
+	// If the timer fires just after the warm-up, it does no harm: run clears the stop flags.
+	timeout := time.AfterFunc(warmupMaxTime, s.end)
+	defer timeout.Stop()
 	earliestEnd := s.clock.Now() + int64(warmupMinTime)
-	return s.run(ctx, measure.PhaseWarmup, limit{maxMessages: unlimited, minMessages: minMessages, endAt: earliestEnd})
+	return s.run(ctx, measure.PhaseWarmup, limit{
+		maxMessages: unlimited,
+		minMessages: minMessages,
+		endAt:       earliestEnd,
+	})
 }
 
 // mark ends the warm-up. Everything counted so far is excluded from the results.
@@ -93,40 +115,33 @@ func (s *publishers) mark(context.Context, int64) error {
 
 // measure publishes the messages to measure, within the limits of Plan.measureLimits.
 func (s *publishers) measure(ctx context.Context) (*published, error) {
-	maxMessages, minMessages, duration := s.plan.measureLimits()
-	if maxMessages == 0 { // the phase ends by time, or when the trial has enough data
-		maxMessages = unlimited
+	limits := s.plan.measureLimits()
+	if limits.maxMessages == 0 { // the phase ends by time, or when the trial has enough data
+		limits.maxMessages = unlimited
 	}
-	lim := limit{maxMessages: maxMessages, minMessages: minMessages, endAt: math.MaxInt64}
-	lim.duration = duration // if not 0, overrides endAt
-	return s.run(ctx, measure.PhaseMeasure, lim)
+	return s.run(ctx, measure.PhaseMeasure, limit{
+		maxMessages: limits.maxMessages,
+		minMessages: limits.minMessages,
+		endAt:       noDeadline,
+		duration:    limits.duration, // if not 0, overrides endAt
+	})
 }
 
-// share returns the part of a total number of messages that one publisher sends.
-func (s *publishers) share(messages int64, publisher int) int64 {
-	return int64(s.plan.Case.Share(int(messages), publisher))
-}
-
-// run runs all generators for one phase, then waits until the clients have written everything. The message counts in lim are
-// totals over all publishers. Cancellation of ctx is not an error.
-func (s *publishers) run(ctx context.Context, phase measure.Phase, lim limit) (*published, error) {
+// run runs all generators for one phase, then waits until the clients have written everything. The
+// message counts in total are for all publishers together. Cancellation of ctx is not an error.
+func (s *publishers) run(ctx context.Context, phase measure.Phase, total limit) (*published, error) {
 	errs := make([]error, len(s.generators))
 	var wg sync.WaitGroup
 	for i, g := range s.generators {
-		own := lim
-		own.maxMessages, own.minMessages = s.share(lim.maxMessages, i), s.share(lim.minMessages, i)
+		own := total
+		own.maxMessages = s.share(total.maxMessages, i)
+		own.minMessages = s.share(total.minMessages, i)
 		g.stop.Store(false)
 		wg.Go(func() { errs[i] = g.run(ctx, phase, own) })
 	}
 	wg.Wait()
-	done := &published{StreamsUse: s.streamsInUse()}
-	for i, g := range s.generators {
-		counts := g.sender.Expected(phase)
-		done.Counts = append(done.Counts, make([]int64, len(counts)))
-		for stream, n := range counts {
-			done.Counts[i][stream] = int64(n)
-		}
-	}
+
+	done := s.publishedIn(phase)
 	if ctx.Err() != nil { // any errors in errs are consequences of the cancellation
 		return done, nil
 	}
@@ -141,6 +156,25 @@ func (s *publishers) run(ctx context.Context, phase measure.Phase, lim limit) (*
 	return done, nil
 }
 
+// share returns the part of a total number of messages that one publisher sends.
+func (s *publishers) share(messages int64, publisher int) int64 {
+	return int64(s.plan.Case.Share(int(messages), publisher))
+}
+
+// publishedIn returns how many messages of the phase the subscribers must expect, per publisher and stream.
+func (s *publishers) publishedIn(phase measure.Phase) *published {
+	p := &published{StreamsUse: s.streamsInUse()}
+	for _, g := range s.generators {
+		expected := g.sender.Expected(phase)
+		perStream := make([]int64, len(expected))
+		for stream, n := range expected {
+			perStream[stream] = int64(n)
+		}
+		p.Counts = append(p.Counts, perStream)
+	}
+	return p
+}
+
 // end ends the current phase. Every generator finishes its current batch first.
 func (s *publishers) end() {
 	for _, g := range s.generators {
@@ -148,6 +182,7 @@ func (s *publishers) end() {
 	}
 }
 
+// progress returns how much has been published since the mark.
 func (s *publishers) progress() roleProgress {
 	var p roleProgress
 	for _, g := range s.generators {

@@ -12,6 +12,10 @@ import (
 
 // A ramp finds the capacity of a system: the highest message rate that the system can keep up with. The publishers send faster
 // and faster, doubling their rate every Case.Ramp, until the system falls behind.
+//
+// While the trial runs, rampWatch decides when to stop. Afterwards, recordCapacity reads the capacity
+// from the time series. Two checks reject a capacity that is not the system's own: judgeRamp if the
+// publishers were too slow, and judgeCapacity if other programs delayed the messages.
 
 const (
 	// maxMedianLatency is the highest median latency at which the system still counts as keeping up.
@@ -33,7 +37,8 @@ func (w *rampWatch) fellBehind(elapsed time.Duration, delivered int64) bool {
 	if w.c.Ramp == 0 {
 		return false
 	}
-	nextDue := w.c.Due(delivered + int64(w.c.Batch*w.c.AllPublishers())) // allows for one more batch per publisher
+	oneBatchEach := int64(w.c.Batch * w.c.AllPublishers()) // allows for one more batch per publisher
+	nextDue := w.c.Due(delivered + oneBatchEach)
 	if elapsed < nextDue+maxLateness {
 		w.lastOnTime = elapsed
 	}
@@ -48,37 +53,46 @@ func (t *trial) recordCapacity(r *runrecord.Record, series []measure.Interval) {
 	for lastOnTime >= 0 && !t.onTime(&series[lastOnTime]) {
 		lastOnTime--
 	}
-	onTimeAtEnd := lastOnTime >= len(series)-2 // the final interval is partial, so it does not count as late
-	switch {
-	case lastOnTime < 0:
+	if lastOnTime < 0 {
 		t.invalidate("no capacity: the system was late from the start: begin the ramp with a lower --rate")
 		return
-	case onTimeAtEnd || !t.fellBehind: // a few late intervals alone do not show a limit: other programs cause them too
+	}
+	late := series[lastOnTime+1:]
+	onTimeAtEnd := len(late) <= 1 // the final interval is partial, so it does not count as late
+	// A few late intervals alone do not show a limit: rampWatch must have seen the system fall behind.
+	if onTimeAtEnd || !t.fellBehind {
 		t.invalidate("no capacity: the system followed until the end: give the ramp more time, " +
 			"or begin it with a higher --rate")
 		return
 	}
-	t.judgeRamp(series[lastOnTime+1:])
-	r.Rates.CapacityMsgsPerSec = new(t.Case.RateAt(crossingTime(&series[lastOnTime], &series[lastOnTime+1])))
+	t.judgeRamp(late)
+	crossedAt := crossingTime(&series[lastOnTime], &late[0])
+	r.Rates.CapacityMsgsPerSec = new(t.Case.RateAt(crossedAt))
 }
 
-// onTime reports whether the system kept up during interval i.
-func (t *trial) onTime(i *measure.Interval) bool {
+// onTime reports whether the system kept up during the interval.
+func (t *trial) onTime(interval *measure.Interval) bool {
 	const minDeliveredShare = 0.9
-	fastEnough := i.P50Ns != nil && *i.P50Ns <= int64(maxMedianLatency)
-	return fastEnough && float64(i.Delivered) > minDeliveredShare*float64(i.Published)*float64(t.Case.Fanout)
+	minDelivered := minDeliveredShare * float64(interval.Published) * float64(t.Case.Fanout)
+	fastEnough := interval.P50Ns != nil && *interval.P50Ns <= int64(maxMedianLatency)
+	return fastEnough && float64(interval.Delivered) > minDelivered
 }
 
-// crossingTime estimates when the median latency crossed maxMedianLatency, between the last interval that was on time and the
-// next interval. It interpolates logarithmically, because the latency grows roughly exponentially.
+// crossingTime estimates when the median latency crossed maxMedianLatency, between the last interval that
+// was on time and the next one. It interpolates logarithmically, because the latency grows roughly
+// exponentially. For example, between medians of 1 ms and 25 ms, 5 ms lies halfway.
 func crossingTime(onTime, next *measure.Interval) time.Duration {
-	part := 1.0 // position between the two intervals; stays 1 if next failed only for lack of deliveries
+	position := 1.0 // from 0 at onTime to 1 at next; stays 1 if next failed only for lack of deliveries
 	if next.P50Ns != nil && *next.P50Ns > int64(maxMedianLatency) {
-		before := float64(max(1, *onTime.P50Ns))
-		part = math.Log(float64(maxMedianLatency)/before) / math.Log(float64(*next.P50Ns)/before)
+		medianBefore := float64(max(1, *onTime.P50Ns))
+		growthToLimit := float64(maxMedianLatency) / medianBefore
+		growthToNext := float64(*next.P50Ns) / medianBefore
+		position = math.Log(growthToLimit) / math.Log(growthToNext)
 	}
-	// AtNs is the end of an interval, but the median represents its middle. Hence the shift by half an interval.
-	return time.Duration(float64(onTime.AtNs) + (part-0.5)*float64(next.AtNs-onTime.AtNs))
+	// AtNs is the end of an interval, but the median represents its middle, half an interval earlier.
+	intervalNs := float64(next.AtNs - onTime.AtNs)
+	offsetNs := (position - 0.5) * intervalNs
+	return time.Duration(float64(onTime.AtNs) + offsetNs)
 }
 
 // judgeRamp invalidates the trial if the benchmark itself could not publish fast enough. late holds the intervals beyond the
@@ -87,21 +101,38 @@ func (t *trial) judgeRamp(late []measure.Interval) {
 	if t.Sizes.Canary.Rate > 0 {
 		return // slow on purpose, to test the benchmark
 	}
-	from := time.Duration(late[0].AtNs) // the start of the second late interval
-	to, published := from, 0.0
-	// The last interval with publishes is left out, because the publishers were told to stop in the middle of it.
-	for i := 1; i+1 < len(late) && late[i+1].Published > 0; i++ {
-		to = time.Duration(late[i].AtNs)
-		published += float64(late[i].Published)
-	}
-	// The number of messages due is the integral of the exponentially growing rate.
-	due := (t.Case.RateAt(to) - t.Case.RateAt(from)) * time.Duration(t.Case.Ramp).Seconds() / math.Ln2
-	const minPublishedShare = 0.8
-	systemBlocked := t.publishersBlocked() >= (to-from)/5 // for at least 20 % of the time
+	const (
+		minPublishedShare = 0.8
+		blockedOneIn      = 5 // publishers that waited for a fifth of the time count as blocked
+	)
+	from, to, published := publishedWhileLate(late)
+	due := t.dueOnRamp(from, to)
+	systemBlocked := t.publishersBlocked() >= (to-from)/blockedOneIn
 	if published < minPublishedShare*due && !systemBlocked {
 		t.invalidate("generator-bound: beyond this rate only %.0f of %.0f messages were published, "+
 			"although no queue was full: the bench itself is too slow", published, due)
 	}
+}
+
+// publishedWhileLate returns a period that starts with the second late interval, and the number of
+// messages published in it. The period leaves out the last interval with publishes, because the
+// publishers were told to stop in the middle of that one.
+func publishedWhileLate(late []measure.Interval) (from, to time.Duration, messages float64) {
+	from = time.Duration(late[0].AtNs)
+	to = from
+	for i := 1; i+1 < len(late) && late[i+1].Published > 0; i++ {
+		to = time.Duration(late[i].AtNs)
+		messages += float64(late[i].Published)
+	}
+	return from, to, messages
+}
+
+// dueOnRamp returns the number of messages that the ramp schedules between two times. That is the
+// integral of the rate. For a rate that doubles every T seconds, it equals the rate's increase x T/ln 2.
+func (t *trial) dueOnRamp(from, to time.Duration) float64 {
+	rateIncrease := t.Case.RateAt(to) - t.Case.RateAt(from)
+	doublingSeconds := time.Duration(t.Case.Ramp).Seconds()
+	return rateIncrease * doublingSeconds / math.Ln2
 }
 
 // judgeCapacity invalidates a capacity that may be the work of other programs. If they take much of the machine, messages wait
@@ -112,21 +143,29 @@ func (t *trial) judgeCapacity(r *runrecord.Record) {
 		return
 	}
 	capacity := *r.Rates.CapacityMsgsPerSec
-	var deliveries, ns int64 // while the ramp was beyond the capacity
-	for i := 1; i < len(r.Intervals); i++ {
-		start, end := r.Intervals[i-1].AtNs, r.Intervals[i].AtNs
+	laterRate, known := t.deliveredRateBeyond(capacity, r.Intervals)
+	const maxExcess = 1.25
+	if known && laterRate > maxExcess*capacity {
+		t.invalidate("busy machine: messages were late from %.0f messages/s on, "+
+			"but the system then delivered %.0f messages/s: "+
+			"other programs may have delayed them: run it again on a quiet machine", capacity, laterRate)
+	}
+}
+
+// deliveredRateBeyond returns the messages per second that a subscriber received, on average, while the
+// ramp's rate was at or above capacity. known is false if no interval began at such a rate.
+func (t *trial) deliveredRateBeyond(capacity float64, series []runrecord.Interval) (rate float64, known bool) {
+	var deliveries, ns int64
+	for i := 1; i < len(series); i++ {
+		start, end := series[i-1].AtNs, series[i].AtNs
 		if t.Case.RateAt(time.Duration(start)) >= capacity {
-			deliveries += r.Intervals[i].Delivered
+			deliveries += series[i].Delivered
 			ns += end - start
 		}
 	}
 	if ns == 0 {
-		return
+		return 0, false
 	}
-	laterRate := float64(deliveries) / float64(t.Case.Fanout) / time.Duration(ns).Seconds()
-	const maxExcess = 1.25
-	if laterRate > maxExcess*capacity {
-		t.invalidate("busy machine: messages were late from %.0f a second on, but the system then delivered %.0f a second: "+
-			"other programs may have delayed them: run it again on a quiet machine", capacity, laterRate)
-	}
+	messages := float64(deliveries) / float64(t.Case.Fanout)
+	return messages / time.Duration(ns).Seconds(), true
 }

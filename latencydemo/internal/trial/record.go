@@ -14,201 +14,97 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// maxIntervals is the maximum length of the time series in a record. The full series is stored in a separate file.
-const maxIntervals = 100
-
-// record builds the trial's record: the JSON summary of what was measured and whether the result is valid. It also returns the
-// merged measurements of publishers and subscribers, or nil if there are none.
+// record builds the trial's record: the JSON summary of what was measured and whether the result is
+// valid. It also returns the merged measurements of publishers and subscribers, or nil if there are none.
+//
+// Methods named recordX fill in a part of the record, and methods named judgeX check the result. Both
+// kinds may invalidate the trial or add a warning, so recordVerdict comes after all of them.
 func (t *trial) record() (*runrecord.Record, *measure.Merged) {
-	r := &runrecord.Record{
-		Schema: runrecord.Schema, RunID: uuid.Must(uuid.NewV7()).String(), StartedAt: t.started.UTC(), Kind: t.Case.Kind(),
-		Case: t.caseRecord(), Command: t.Args, Env: runrecord.MeasuredEnv(os.Environ()), Rerun: runrecord.Rerun(t.Args),
-		Lossless: t.Lossless, Interrupted: t.interrupted, SizeGrade: string(workload.GradeNone),
-		Perturbed: []string{}, Stages: []runrecord.Stage{}, Trimmed: []string{}, Files: []runrecord.File{},
-	}
+	r := t.newRecord()
 	t.recordBuildAndHost(r)
-	r.Latency.Kind, r.Latency.Inflight = t.Case.LatencyKind(), t.Case.Inflight
+
 	var merged *measure.Merged
-	if !t.reachedMeasuring() {
-		if len(t.reasons) == 0 {
-			t.invalidate("nothing was measured")
-		}
-	} else {
+	if t.reachedMeasuring() {
 		t.judgeGaps()
 		merged = t.recordMeasurements(r)
 		t.removeTimesAcrossClocks(r)
 		t.recordStages(r, merged)
+	} else if len(t.reasons) == 0 {
+		t.invalidate("nothing was measured")
 	}
-	// The order matters. recordConnections needs the rates, and judgeCapacity needs the noise from recordCosts. recordMachines
-	// copies the record of this machine. recordProbe clears the fields that do not apply to a measurement of the bare transport.
-	t.recordConnections(r)
+
+	t.recordConnections(r) // needs the rates from recordMeasurements
 	t.recordLink(r)
 	t.recordCosts(r)
-	t.judgeCapacity(r)
-	t.recordMachines(r)
+	t.judgeCapacity(r)  // needs the noise from recordCosts
+	t.recordMachines(r) // copies what r says about this machine
 	r.Config = t.configRecord()
 	r.Promise = t.promiseRecord()
-	t.recordProbe(r)
+	t.recordProbe(r) // clears those of the fields above that do not apply to a probe
 	r.Perturbed = append(r.Perturbed, t.Pprof.perturbed()...)
+
+	t.recordVerdict(r)
+	t.recordDurations(r)
+	return r, merged
+}
+
+// newRecord returns a record that identifies the trial but has no results yet.
+func (t *trial) newRecord() *runrecord.Record {
+	r := &runrecord.Record{
+		Schema:      runrecord.Schema,
+		RunID:       uuid.Must(uuid.NewV7()).String(),
+		StartedAt:   t.started.UTC(),
+		Kind:        t.Case.Kind(),
+		Case:        t.caseRecord(),
+		Command:     t.Args,
+		Env:         runrecord.MeasuredEnv(os.Environ()),
+		Rerun:       runrecord.Rerun(t.Args),
+		Lossless:    t.Lossless,
+		Interrupted: t.interrupted,
+		SizeGrade:   string(workload.GradeNone),
+
+		// Empty lists are encoded as [] rather than null.
+		Perturbed: []string{},
+		Stages:    []runrecord.Stage{},
+		Trimmed:   []string{},
+		Files:     []runrecord.File{},
+	}
+	r.Latency.Kind = t.Case.LatencyKind()
+	r.Latency.Inflight = t.Case.Inflight
+	return r
+}
+
+// recordVerdict records the warnings of all sides, whether the result is valid, and whether the trial
+// itself went wrong.
+func (t *trial) recordVerdict(r *runrecord.Record) {
 	for _, side := range []*roleResult{t.results.broker, t.results.subs, t.results.pubs, t.results.link} {
 		if side != nil {
 			t.warnings = append(t.warnings, side.Warn...)
 		}
 	}
-	r.Reasons, r.Warnings = phrase.Distinct(t.reasons), phrase.Distinct(t.warnings)
+	r.Reasons = phrase.Distinct(t.reasons)
+	r.Warnings = phrase.Distinct(t.warnings)
 	r.Valid = len(r.Reasons) == 0
-	cutOffBySystem := t.clientCutOff && t.reachedMeasuring() // a system that disconnects its clients is a result, not a failure
+
+	// A system that disconnects its clients is a result, not a failure.
+	cutOffBySystem := t.clientCutOff && t.reachedMeasuring()
 	failed := t.aborted && !cutOffBySystem
 	signalled := t.interrupted || t.endSignal != "" // this process or a child was told to end
 	if failed || signalled || t.suspended {
 		r.Error = new(strings.Join(r.Reasons, "; "))
 	}
+}
+
+// recordDurations records how long the whole trial took, and the period that its CPU and memory figures cover.
+func (t *trial) recordDurations(r *runrecord.Record) {
 	r.DurationNs = int64(time.Since(t.started))
 	if t.reachedMeasuring() && t.drainEnd > t.measureStart {
-		r.CostNs = new(t.drainEnd - t.measureStart) // the period that the CPU and memory figures cover
-	}
-	return r, merged
-}
-
-// recordMeasurements merges the results of publishers and subscribers into r, and invalidates the trial if they show a fault. It
-// returns nil if the results are inconsistent.
-func (t *trial) recordMeasurements(r *runrecord.Record) *measure.Merged {
-	receivers := t.receiverResults()
-	senders := t.senderResults(receivers)
-	received := make([]measure.ReceiverResult, len(receivers)) // receivers, without the clients' own counters
-	for i := range receivers {
-		received[i] = receivers[i].ReceiverResult
-	}
-	merged, err := measure.Merge(senders, received)
-	if err != nil {
-		t.invalidate("the results of the processes do not fit together: %v", err)
-		return nil
-	}
-	ledger := t.ledger(senders, received, t.reportedDrops(receivers))
-	// A publish that was cut off may or may not have arrived. So the number of expected messages is unknown.
-	cutOff := t.interrupted || t.aborted || t.endSignal != ""
-	cutOffMayHaveArrived := cutOff && ledger.Unexpected > 0
-	ledger.ExpectedUnknown = t.results.pubs == nil || cutOffMayHaveArrived
-	t.reasons = append(t.reasons, ledger.Faults(t.promisesLossless())...)
-
-	r.Counts = countsRecord(merged, ledger)
-	r.Flow = t.flowRecord(merged)
-	r.Subscribers = t.subscriberRecords(ledger)
-	r.Tenants = t.tenantRecords(senders, ledger)
-	t.recordRates(r, merged, ledger)
-	t.recordLatency(r, merged)
-	recordIntervals(r, merged.Series(maxIntervals))
-	if merged.Delivered == 0 {
-		t.invalidate("nothing was delivered")
-	}
-	t.judgeOpenLoop(r, merged)
-	t.warnAboutFigures(r, merged.Window)
-	return &merged
-}
-
-func recordIntervals(r *runrecord.Record, series []measure.Interval) {
-	for _, iv := range series {
-		r.Intervals = append(r.Intervals, runrecord.Interval{
-			AtNs: iv.AtNs, Published: int64(iv.Published), PublishedBytes: int64(iv.PublishedBytes),
-			Delivered: int64(iv.Delivered), DeliveredBytes: int64(iv.DeliveredBytes), P50Ns: iv.P50Ns, P99Ns: iv.P99Ns,
-		})
-	}
-	if len(r.Intervals) > 1 {
-		r.IntervalNs = r.Intervals[1].AtNs - r.Intervals[0].AtNs
+		r.CostNs = new(t.drainEnd - t.measureStart)
 	}
 }
 
-// warnAboutFigures warns about conditions that could mislead a reader of the results.
-func (t *trial) warnAboutFigures(r *runrecord.Record, w measure.Window) {
-	if r.Counts.Lost > 0 && r.Counts.Expected > 0 {
-		t.warn("latencies cover only delivered messages: %.1f %% of the expected deliveries were lost",
-			100*float64(r.Counts.Lost)/float64(r.Counts.Expected))
-	}
-	lasted := time.Duration(max(w.LastPublishAt, w.LastDeliveryAt) - w.FirstPublishAt)
-	for _, s := range t.Case.Stall { // deliberate subscriber pauses
-		if s.At >= lasted {
-			t.warn("--stall %v had no effect: the run was over %v after its first publish", s, lasted.Round(time.Millisecond))
-		}
-	}
-	if r.Counts.LateWarmup > 0 {
-		t.warn("%d warm-up deliveries arrived after the measurement had begun", r.Counts.LateWarmup)
-	}
-}
-
-func countsRecord(m measure.Merged, l measure.Ledger) runrecord.Counts {
-	c := l.Counts
-	c.Published, c.Refused, c.Failed = int64(m.Offered), m.Refused, m.Failed
-	if c.ExpectedUnknown {
-		c.Expected, c.Lost, c.Unaccounted = 0, 0, 0 // encoded as null in JSON, which decodes as 0
-	}
-	return c
-}
-
-// flowRecord returns the number of messages that reached each point on the path to the subscribers, excluding the warm-up.
-func (t *trial) flowRecord(m measure.Merged) runrecord.Flow {
-	f := runrecord.Flow{Offered: int64(m.Offered), Delivered: int64(m.Delivered)}
-	if p := t.results.pubs; p != nil && p.Publisher != nil {
-		f.Written = new(int64(p.Publisher.Written))
-	}
-	if b := t.results.broker; b != nil && b.Relay != nil { // a relay took the place of the broker
-		received, sent := int64(b.Relay.ReceivedMsgs), int64(b.Relay.SentMsgs)
-		f.Received, f.Sent = &received, &sent
-	}
-	if final, warmup := t.results.counters, t.warmupCounters; final != nil && warmup != nil {
-		f.Received = minus(final.Flow.Received, warmup.Flow.Received)
-		f.Accepted = minus(final.Flow.Accepted, warmup.Flow.Accepted)
-		f.Published = minus(final.Flow.Published, warmup.Flow.Published)
-		f.Queued = minus(final.Flow.Queued, warmup.Flow.Queued)
-		f.Sent = minus(final.Flow.Sent, warmup.Flow.Sent)
-	}
-	return f
-}
-
-// maxMissingRanges is the maximum number of ranges of missing messages that the record lists per subscriber.
-const maxMissingRanges = 8
-
-func (t *trial) subscriberRecords(l measure.Ledger) []runrecord.Subscriber {
-	out := make([]runrecord.Subscriber, 0, len(l.Subscribers))
-	for _, a := range l.Subscribers {
-		if l.ExpectedUnknown { // record lower bounds: every delivered message must have been expected
-			a.Expected, a.Lost, a.Unaccounted = max(a.Expected, a.Delivered), max(0, a.Lost), max(0, a.Unaccounted)
-		}
-		if excess := len(a.Missing) - maxMissingRanges; excess > 0 {
-			t.warn("subscriber %s: the record leaves out %d more ranges of missing messages", a.ID, excess)
-			a.Missing = a.Missing[:maxMissingRanges]
-		}
-		if a.Missing == nil {
-			a.Missing = []runrecord.Missing{} // encode as [] rather than null
-		}
-		out = append(out, a.Subscriber)
-	}
-	return out
-}
-
-func (t *trial) recordLatency(r *runrecord.Record, m measure.Merged) {
-	r.Latency.EndToEnd = distribution(m.EndToEnd)
-	r.Latency.Network = distribution(m.Network)
-	r.Latency.PublishDelay = distribution(m.PublishDelay)
-	r.Latency.AckRTT = distribution(m.AckRTT)
-	if t.Case.Probe.Echo() { // subscribers send messages back, and the publisher measures the round trip
-		r.Latency.EndToEnd = r.Latency.AckRTT
-	}
-}
-
-// distribution converts a histogram to the record format. It returns nil if h is nil or empty.
-func distribution(h *measure.Histogram) *runrecord.Distribution {
-	if h == nil || h.N() == 0 {
-		return nil
-	}
-	d := h.Summary()
-	if text, err := h.Encode(); err == nil {
-		d.HDR = &text
-	}
-	return &d
-}
-
-// Failed returns an invalid record for a trial whose process ended without producing a record.
-func (p *Plan) Failed(why error) *Outcome {
+// FailedOutcome returns an invalid record for a trial whose process ended without producing a record.
+func (p *Plan) FailedOutcome(why error) *Outcome {
 	t := &trial{Plan: p, started: time.Now(), proc: newProcess(p.runnerName()), aborted: true}
 	t.proc.machine = &machineWatch{}
 	t.invalidate("no result: %v", why)
@@ -221,16 +117,24 @@ func (p *Plan) Failed(why error) *Outcome {
 func (p *Plan) Describe() runrecord.Plan {
 	t := &trial{Plan: p}
 	return runrecord.Plan{
-		Schema: runrecord.PlanSchema, Case: t.caseRecord(), Lossless: p.Lossless,
-		Promise: p.promiseRecord(), Config: t.configRecord(),
+		Schema:   runrecord.PlanSchema,
+		Case:     t.caseRecord(),
+		Lossless: p.Lossless,
+		Promise:  p.promiseRecord(),
+		Config:   t.configRecord(),
 	}
 }
 
+// caseRecord returns what the trial was asked to run.
 func (t *trial) caseRecord() runrecord.Case {
 	sizes := t.Sizes
 	c := runrecord.Case{
-		Key: t.Case.Key(), Case: t.Case, SendWindow: t.brokerConnWindow(), MaxDeliveries: sizes.MaxDeliveries,
-		IdleTimeoutNs: int64(sizes.IdleTimeout), Seed: sizes.Seed,
+		Key:           t.Case.Key(),
+		Case:          t.Case,
+		SendWindow:    t.brokerConnWindow(),
+		MaxDeliveries: sizes.MaxDeliveries,
+		IdleTimeoutNs: int64(sizes.IdleTimeout),
+		Seed:          sizes.Seed,
 	}
 	// Limits that the user did not set stay null.
 	c.Total = optional.NonZero(sizes.Total)

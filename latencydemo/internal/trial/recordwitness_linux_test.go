@@ -91,7 +91,7 @@ func observe(t *testing.T, run recordedRun) *witness {
 	}
 	for _, d := range []*runrecord.Distribution{w.whole.EndToEnd, w.whole.Network, w.whole.PublishDelay, w.whole.AckRTT} {
 		if d != nil && d.HDR != nil {
-			h, err := measure.Decode(*d.HDR)
+			h, err := measure.DecodeHistogram(*d.HDR)
 			if err != nil {
 				t.Fatal(err)
 			}

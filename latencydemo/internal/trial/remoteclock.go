@@ -12,6 +12,9 @@ import (
 // Latencies between machines are only as accurate as the offset between their clocks is known. A trial on several machines runs
 // one instance of this program (a rank) on each. Rank 0 measures the offset of every other rank's clock twice: before the trial
 // to correct the timestamps, and afterwards to bound the error.
+//
+// For example, a clock is 500 us ahead before the trial and 503 us ahead afterwards, each to within
+// 20 us. Its timestamps are corrected by 500 us, and may then be wrong by 20 + 3 us.
 
 const (
 	// clockRoundTrips is the number of round trips in one comparison, about 10 ms in all. Only the fastest round trip is used.
@@ -36,21 +39,31 @@ type remoteClock struct {
 // watchClock begins to ping the rank at the other end of conn. The caller must call stop.
 func watchClock(conn *cluster.Conn, clock *measure.Clock) *remoteClock {
 	c := &remoteClock{conn: conn, now: clock.Now, quit: make(chan struct{})}
-	c.pings.Go(func() {
-		tick := time.NewTicker(pingEvery)
-		defer tick.Stop()
-		for {
-			select {
-			case <-c.quit:
-				return
-			case <-tick.C:
-				if _, err := c.compare(1); err != nil {
-					return // the rank is gone; the trial notices that on the rank's other connections
-				}
+	c.pings.Go(c.keepAlive)
+	return c
+}
+
+// keepAlive queries the clock every pingEvery, until stop is called or a query fails.
+func (c *remoteClock) keepAlive() {
+	tick := time.NewTicker(pingEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-c.quit:
+			return
+		case <-tick.C:
+			if _, err := c.compare(1); err != nil {
+				return // the rank is gone; the trial notices that on the rank's other connections
 			}
 		}
-	})
-	return c
+	}
+}
+
+// stop ends the pings and closes the connection.
+func (c *remoteClock) stop() {
+	close(c.quit)
+	_ = c.conn.NetConn().Close() // no buffered data can be lost
+	c.pings.Wait()
 }
 
 // compare measures the clock offset with the given number of round trips.
@@ -61,9 +74,33 @@ func (c *remoteClock) compare(roundTrips int) (cluster.Offset, error) {
 	return cluster.MeasureClock(c.conn, c.now, roundTrips)
 }
 
+// compareBefore measures the offset by which the trial corrects the timestamps of this clock.
 func (c *remoteClock) compareBefore() (err error) {
 	c.before, err = c.compare(clockRoundTrips)
 	return err
+}
+
+// compareAfter measures the offset again after the trial. If that fails, c.after stays nil, and maxError
+// reports the error of this clock as unknown.
+func (c *remoteClock) compareAfter() {
+	if offset, err := c.compare(clockRoundTrips); err == nil {
+		c.after = &offset
+	}
+}
+
+// maxError returns by how much a corrected timestamp of this clock can be wrong: the uncertainty of a
+// comparison, which is half a round trip, plus the drift between the two comparisons. A nil c stands for
+// the clock of rank 0, which is the reference and so has no error.
+func (c *remoteClock) maxError() (ns int64, known bool) {
+	if c == nil {
+		return 0, true
+	}
+	if c.after == nil {
+		return 0, false
+	}
+	uncertainty := max(c.before.BoundNs, c.after.BoundNs)
+	drift := abs(c.after.Ns - c.before.Ns)
+	return uncertainty + drift, true
 }
 
 // compareClocks measures all clock offsets again after the trial, skipping ranks that were lost.
@@ -72,11 +109,8 @@ func (r *ranks) compareClocks() {
 		return
 	}
 	for _, m := range r.others {
-		if m.child.broken != nil {
-			continue
-		}
-		if o, err := m.clock.compare(clockRoundTrips); err == nil {
-			m.clock.after = &o
+		if m.child.broken == nil {
+			m.clock.compareAfter()
 		}
 	}
 }
@@ -103,28 +137,14 @@ func (r *ranks) clockAhead(process string) int64 {
 // clockError returns the maximum error of a time measured between the processes named a and b. known is false if one of their
 // clocks was not compared after the trial.
 func (r *ranks) clockError(a, b string) (ns int64, known bool) {
-	from, to := r.clockOf(a), r.clockOf(b)
-	if from == to {
+	clockA, clockB := r.clockOf(a), r.clockOf(b)
+	if clockA == clockB {
 		return 0, true
 	}
-	for _, c := range []*remoteClock{from, to} {
-		if c == nil {
-			continue // the clock of rank 0 is the reference, so it has no error
-		}
-		if c.after == nil {
-			return 0, false
-		}
-		// Processes correct their timestamps by the first offset. The remaining error is the uncertainty of a comparison
-		// (half a round trip) plus the drift since the first comparison.
-		uncertainty := max(c.before.BoundNs, c.after.BoundNs)
-		drift := abs(c.after.Ns - c.before.Ns)
-		ns += uncertainty + drift
+	errorA, knownA := clockA.maxError()
+	errorB, knownB := clockB.maxError()
+	if !knownA || !knownB {
+		return 0, false
 	}
-	return ns, true
-}
-
-func (c *remoteClock) stop() {
-	close(c.quit)
-	_ = c.conn.NetConn().Close() // no buffered data can be lost
-	c.pings.Wait()
+	return errorA + errorB, true
 }

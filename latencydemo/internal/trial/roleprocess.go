@@ -28,7 +28,7 @@ type roleProcess interface {
 // already running, and startRole returns the connection to that process.
 func (t *trial) startRole(name string) (roleProcess, error) {
 	if conn := t.ranks.connTo(name); conn != nil {
-		return remoteProcess{conn}, nil
+		return remoteProcess{Conn: conn}, nil
 	}
 	return startLocalRole(name, t.Stderr)
 }
@@ -42,7 +42,7 @@ func startLocalRole(name string, stderr io.Writer) (*localProcess, error) {
 	cmd := exec.Command(binary, roleArg, name)
 	cmd.Stderr = stderr
 	// The runner has already applied the FELIX_* variables to the settings that it sends. They must not apply twice.
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "FELIX_") })
+	cmd.Env = slices.DeleteFunc(os.Environ(), isFelixVariable)
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -54,8 +54,10 @@ func startLocalRole(name string, stderr io.Writer) (*localProcess, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start the %s: %w", name, err)
 	}
-	return &localProcess{stdout, stdin, cmd}, nil
+	return &localProcess{Reader: stdout, WriteCloser: stdin, cmd: cmd}, nil
 }
+
+func isFelixVariable(entry string) bool { return strings.HasPrefix(entry, "FELIX_") }
 
 // localProcess is a child of this process. The child exits when its stdin closes, so it cannot outlive the runner: if the runner
 // is killed, the kernel closes the pipe.
@@ -73,9 +75,11 @@ func (l localProcess) Kill() { _ = l.cmd.Process.Kill() } // fails only if the p
 // process's stdin and stdout over the connection.
 type remoteProcess struct{ *cluster.Conn }
 
+// Close closes only the sending half of the connection, so the role's last lines can still be read.
 func (r remoteProcess) Close() error { return r.CloseWrite() }
 
-// Wait always returns an error. If the process exited by itself, its last line has already reported the exit status.
+// Wait closes the connection and always returns an error, because a connection has no exit status.
+// If the process exited by itself, its last line has already reported the status.
 func (r remoteProcess) Wait() error {
 	r.Kill()
 	return errors.New("the connection is lost")

@@ -4,23 +4,23 @@ import (
 	"crypto/tls"
 	"encoding/json"
 
-	"felix/internal/host"
-	"felix/internal/link"
 	"felix/internal/transport"
 	"felix/internal/wire"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/measure"
-	"felix/latencydemo/internal/probe"
 )
 
-// This file defines the protocol between the process that drives a trial (the runner) and its child processes (the roles:
-// broker, publisher, subscriber and so on). The runner sends one JSON document and then one command, called a word, per line.
-// The role answers with one JSON object per line. An abridged example:
+// This file defines the protocol between the process that drives a trial (the runner) and its child
+// processes (the roles: broker, publisher, subscriber and so on). The runner sends a roleDoc and
+// then one command, called a word, per line. The role answers with lines of JSON. An abridged example:
 //
 //	stdin                 stdout
 //	{"case":{...},...}    {"ready":{}}
 //	warmup                {"done":{"word":"warmup","published":{...}}}
+//	mark 123456789        {"done":{"word":"mark"}}
+//	measure               {"done":{"word":"measure","published":{...}}}
 //	stop 10000            {"result":{...}}
+//
+// "The mark" below is the moment at which the warm-up ends and the measurement begins.
 
 // roleDoc is the first line that a role reads. It holds the role's whole configuration.
 type roleDoc struct {
@@ -39,44 +39,66 @@ type roleDoc struct {
 	ClockAheadNs int64 `json:"clock_ahead_ns,omitempty"` // the role's clock minus the runner's clock
 }
 
-// brokerDoc configures the process that accepts connections: a broker, a relay in its place, or the subscribers if the
-// publishers connect to them directly (a one-hop probe).
+// brokerDoc configures the process that accepts connections. That is usually the broker. A probe,
+// which measures the bare transport, has a relay instead (two hops), or lets the publishers connect
+// directly to the subscribers (one hop).
 type brokerDoc struct {
 	CertPEM []byte            `json:"cert_pem"`
 	KeyPEM  []byte            `json:"key_pem"`
-	JWKS    map[string][]byte `json:"jwks"`
+	JWKS    map[string][]byte `json:"jwks"`           // the keys that verify the clients' tokens
 	Host    string            `json:"host,omitempty"` // listening host of a probe or third-party server; "" = as configured
 }
 
 // access holds the address and the credentials with which a client reaches the broker.
 type access struct {
-	Addr       string `json:"addr"`
+	Addr   string       `json:"addr"`
+	Scopes []wire.Scope `json:"scopes"` // the full name of each stream
+
+	// How the client verifies the broker's certificate.
 	ServerName string `json:"server_name"`
 	CAPEM      []byte `json:"ca_pem"`
 	PinSHA256  string `json:"pin_sha256"`
-	Tenant     string `json:"tenant"`
-	Token      string `json:"token"`
-	// Tokens maps each tenant, including Tenant, to its token. It is set only if the benchmark configures tenants.
-	Tokens     map[string]string `json:"tokens,omitempty"`
-	Scopes     []wire.Scope      `json:"scopes"`
-	Listen     *brokerDoc        `json:"listen,omitempty"` // the subscribers' listener configuration; one-hop probes only
-	simulation *simulation       // an in-process fake that replaces the broker; nil = none
+
+	// How the client authenticates. Tokens maps each tenant, including Tenant, to its token. It is
+	// set only if the benchmark configures tenants.
+	Tenant string            `json:"tenant"`
+	Token  string            `json:"token"`
+	Tokens map[string]string `json:"tokens,omitempty"`
+
+	// Replacements for the broker; usually nil.
+	Listen     *brokerDoc  `json:"listen,omitempty"` // the subscribers' own listener in a one-hop probe
+	simulation *simulation // an in-process fake
 }
 
+// clientTLS returns the TLS configuration with which a client verifies the broker.
 func (a *access) clientTLS() (*tls.Config, error) {
-	return transport.ClientTLS(transport.ClientTLSOptions{ServerName: a.ServerName, CAPEM: a.CAPEM, PinSHA256: a.PinSHA256})
+	return transport.ClientTLS(transport.ClientTLSOptions{
+		ServerName: a.ServerName,
+		CAPEM:      a.CAPEM,
+		PinSHA256:  a.PinSHA256,
+	})
 }
 
-// The commands. Some take a numeric argument, separated by a space.
+// Commands without an argument.
 const (
 	wordWarmup   = "warmup"   // publish the warm-up
-	wordMark     = "mark"     // end the warm-up and start counting; argument: the start time, identical for all roles
 	wordMeasure  = "measure"  // publish the messages to measure
 	wordEnd      = "end"      // stop publishing
 	wordCounters = "counters" // report the broker's counters
-	wordReserve  = "reserve"  // lock the machine against other measurements; argument: 1 if no other rank runs on it
 	wordFreeze   = "freeze"   // end CPU accounting and profiles; implied by stop
-	wordStop     = "stop"     // shut down and print the result; argument: the timeout in milliseconds
+)
+
+// Commands with a numeric argument, which follows after a space.
+const (
+	// wordMark ends the warm-up and starts counting. The argument is the start time of the
+	// measurement, which is identical for all roles.
+	wordMark = "mark"
+	// wordReserve locks the machine against other measurements. The argument is 1 if no other
+	// instance of this program runs on the machine.
+	wordReserve = "reserve"
+	// wordStop shuts the role down and makes it print its result. The argument is the timeout in
+	// milliseconds.
+	wordStop = "stop"
 )
 
 // line is one line of a role's output. Exactly one field is set.
@@ -90,11 +112,13 @@ type line struct {
 	Exit     string        `json:"exit,omitempty"`   // exit status of a role on another machine
 }
 
+// readyLine reports that the role has started and accepts commands.
 type readyLine struct {
 	Addr   string `json:"addr,omitempty"`   // address that clients dial; has no port if Listen is set
 	Listen string `json:"listen,omitempty"` // host on which the server behind a simulated TCP link must listen
 }
 
+// doneLine reports that the command Word has ended.
 type doneLine struct {
 	Word      string        `json:"word"`
 	Error     string        `json:"error,omitempty"`
@@ -102,13 +126,14 @@ type doneLine struct {
 	Counters  *serverCounts `json:"counters,omitempty"`
 }
 
+// errorLine holds an error and advice for the user, which may be empty.
 type errorLine struct {
 	Text string `json:"text"`
 	Hint string `json:"hint"`
 }
 
-// published counts the messages that the publishers of one process handed to the client during the warm-up or the measurement,
-// excluding refused messages.
+// published counts the messages that the publishers of one process handed to the client during the
+// warm-up or the measurement, excluding refused messages.
 type published struct {
 	Counts     [][]int64 `json:"counts"`      // [publisher][stream] messages
 	StreamsUse []int     `json:"streams_use"` // per connection, the number of QUIC streams used
@@ -127,11 +152,12 @@ func (p *published) perStream(streams int) []int64 {
 
 // roleProgress is a snapshot of a role's progress. It is cheap enough to send every few milliseconds.
 type roleProgress struct {
-	Published      int64                `json:"published,omitempty"` // messages since the end of the warm-up (the mark)
+	Published      int64                `json:"published,omitempty"` // messages since the mark
 	PublishedBytes int64                `json:"published_bytes,omitempty"`
 	Subs           []subscriberProgress `json:"subs,omitempty"`
 }
 
+// subscriberProgress is the progress of one subscription.
 type subscriberProgress struct {
 	Warmup   int64   `json:"warmup"`   // warm-up messages received
 	Measured int64   `json:"measured"` // messages since the mark, without duplicates
@@ -140,48 +166,4 @@ type subscriberProgress struct {
 	// Dropped counts messages that the client's own queue dropped since the mark. Before the mark, it counts from the start.
 	Dropped int64  `json:"dropped,omitempty"`
 	Err     string `json:"err,omitempty"`
-}
-
-// roleResult is the final report of a role. Each role sets only the fields that apply to it.
-type roleResult struct {
-	Process processResult `json:"process"`
-
-	Senders   []measure.SenderResult `json:"senders,omitempty"`
-	BlockedNs int64                  `json:"blocked_ns,omitempty"` // how long the system blocked the publishers
-	Publisher *publisherCounts       `json:"publisher,omitempty"`  // since the mark; nil if unknown
-
-	Receivers []receiverResult `json:"receivers,omitempty"`
-
-	Server *serverCounts `json:"server,omitempty"` // nil if unknown
-	Relay  *probe.Stats  `json:"relay,omitempty"`  // since the mark
-	Link   *link.Stats   `json:"link,omitempty"`   // since the mark
-
-	Traces *measure.TraceResult `json:"traces,omitempty"` // nil if tracing is off
-
-	Conns []transport.Timeline `json:"conns"`
-	Warn  []string             `json:"warn,omitempty"`
-}
-
-type receiverResult struct {
-	measure.ReceiverResult
-	Subscription uint64             `json:"subscription"`
-	LocalAddr    string             `json:"local_addr"`
-	Counts       subscriptionCounts `json:"counts"` // since the mark
-}
-
-// processResult holds the resource usage and the environment of one process.
-type processResult struct {
-	Name       string             `json:"name"`
-	Pid        int                `json:"pid"`
-	GOMAXPROCS int                `json:"gomaxprocs"`
-	CPUs       *string            `json:"cpus"`
-	TimerSlack *int64             `json:"timer_slack_ns"`
-	Usage      host.Usage         `json:"usage"` // since the mark
-	Clock      measure.ClockCheck `json:"clock"`
-	Gaps       []gapLine          `json:"gaps"`              // periods in which the process did not run
-	Machine    *machineResult     `json:"machine,omitempty"` // nil if another process monitors the machine
-	Warn       []string           `json:"warn,omitempty"`
-
-	Elsewhere   bool `json:"-"`                      // ran on another machine, so its CPU time is not counted for this machine
-	FromOutside bool `json:"from_outside,omitempty"` // observed through the kernel, so Go runtime statistics are unknown
 }

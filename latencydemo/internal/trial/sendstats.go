@@ -6,12 +6,13 @@ import (
 	"felix/internal/runrecord"
 )
 
-// This file records the sending statistics of each end of a QUIC connection, which show what limited the sender. The counters in
-// connEnd.Final include the warm-up, so the snapshot from the end of the warm-up (connEnd.atMark) is subtracted.
+// This file records the sending statistics of each end of a QUIC connection, which show what
+// limited the sender. The counters in connEnd.Final include the warm-up, so the snapshot from the
+// end of the warm-up (connEnd.atMark) is subtracted.
 
-// recordSending records e's time in send calls, its mean round-trip time and congestion window, and the bytes queued on the
-// path. Unknown values stay null: all of them if the socket has no counters, and the means if nothing was sent. measuredNs is
-// the length of the measurement.
+// recordSending records e's time in send calls, its mean round-trip time and congestion window, and
+// the bytes queued on the path. Unknown values stay null: all of them if the socket has no
+// counters, and the means if nothing was sent. measuredNs is the length of the measurement.
 func recordSending(e *connEnd, measuredNs int64) {
 	if e.Final.Sending == nil {
 		return
@@ -20,18 +21,26 @@ func recordSending(e *connEnd, measuredNs int64) {
 	if warmup := e.atMark().Sending; warmup != nil {
 		sent.Sub(*warmup)
 	}
-	callsNs, congestions := int64(sent.CallsNs), int64(sent.CongestionEvents)
-	e.record.SendCallsNs, e.record.CongestionEvents = &callsNs, &congestions
+	e.record.SendCallsNs = new(int64(sent.CallsNs))
+	e.record.CongestionEvents = new(int64(sent.CongestionEvents))
 	if sent.Bytes == 0 {
 		return
 	}
-	rtt, cwnd := int64(sent.RTTSum/float64(sent.Bytes)), int64(sent.CwndSum/float64(sent.Bytes)) // means, weighted by bytes sent
-	e.record.RTTMeanNs, e.record.CwndMeanBytes = &rtt, &cwnd
+
+	// Both sums are weighted by the bytes sent, so dividing by the bytes gives the means.
+	sentBytes := float64(sent.Bytes)
+	meanRTTNs := int64(sent.RTTSum / sentBytes)
+	meanCwndBytes := int64(sent.CwndSum / sentBytes)
+	e.record.RTTMeanNs = &meanRTTNs
+	e.record.CwndMeanBytes = &meanCwndBytes
+
 	if measuredNs > 0 {
-		// Little's law: queued bytes = rate * waiting time. Any round-trip time above the minimum is waiting time.
-		waitNs := max(0, float64(rtt)-float64(e.record.RTTMinNs))
-		bytesPerNs := float64(sent.Bytes) / float64(measuredNs)
-		e.record.StandingQueueBytes = new(int64(math.Round(bytesPerNs * waitNs)))
+		// Little's law: queued bytes = rate * waiting time. Any round-trip time above the minimum
+		// is waiting time. For example, 100 MB/s at 2 ms above the minimum means 200 kB queued.
+		waitNs := max(0, float64(meanRTTNs)-float64(e.record.RTTMinNs))
+		bytesPerNs := sentBytes / float64(measuredNs)
+		queuedBytes := int64(math.Round(bytesPerNs * waitNs))
+		e.record.StandingQueueBytes = &queuedBytes
 	}
 }
 
@@ -45,20 +54,28 @@ func heldRecord(e *connEnd) *runrecord.Held {
 		h = h.Since(*warmup)
 	}
 	return &runrecord.Held{
-		NothingToSendNs: int64(h.NothingToSend), CongestionNs: int64(h.Congestion), ConnCreditNs: int64(h.ConnCredit),
-		StreamCreditNs: int64(h.StreamCredit), SocketNs: int64(h.Socket), WorkingNs: int64(h.Working),
-		DataBlocked: int64(h.DataBlocked), StreamDataBlocked: int64(h.StreamDataBlocked), Timeouts: int64(h.Timeouts),
+		NothingToSendNs:   int64(h.NothingToSend),
+		CongestionNs:      int64(h.Congestion),
+		ConnCreditNs:      int64(h.ConnCredit),
+		StreamCreditNs:    int64(h.StreamCredit),
+		SocketNs:          int64(h.Socket),
+		WorkingNs:         int64(h.Working),
+		DataBlocked:       int64(h.DataBlocked),
+		StreamDataBlocked: int64(h.StreamDataBlocked),
+		Timeouts:          int64(h.Timeouts),
 	}
 }
 
-// judgeDiagnosis lists diagnosis in r.Perturbed if any connection used it, because diagnosis slows the trial. It warns if
-// --diagnose had no effect on an external broker, which has its own settings.
+// judgeDiagnosis lists diagnosis in r.Perturbed if any connection used it, because diagnosis slows
+// the trial. It warns if --diagnose had no effect on an external broker, which has its own settings.
 func (t *trial) judgeDiagnosis(r *runrecord.Record, ends []*connEnd) {
 	diagnosed, brokerDiagnosed := false, false
 	for _, e := range ends {
 		if e.record.Held != nil {
 			diagnosed = true
-			brokerDiagnosed = brokerDiagnosed || e.Final.Role == "broker"
+			if e.Final.Role == "broker" {
+				brokerDiagnosed = true
+			}
 		}
 	}
 	if diagnosed {
@@ -70,32 +87,44 @@ func (t *trial) judgeDiagnosis(r *runrecord.Record, ends []*connEnd) {
 	}
 }
 
-// compareWithKernel warns if packets that QUIC counts as sent never left this machine. That can happen because quic-go ignores
-// some socket errors, and because the kernel can drop a datagram after accepting it. udp holds the kernel's counters and may be
-// nil. compareWithKernel also sets udp.SendCalls.
+// compareWithKernel warns if packets that QUIC counts as sent never left this machine. They can
+// vanish at two steps:
+//
+//   - The kernel does not accept them, and quic-go ignores the socket error.
+//   - The kernel accepts them, and then drops them.
+//
+// udp holds the kernel's counters and may be nil. compareWithKernel also sets udp.SendCalls.
 func (t *trial) compareWithKernel(udp *runrecord.UDP, ends []*connEnd) {
-	// A few differences are normal: path MTU discovery tries packets that the kernel refuses, and the last
-	// acknowledgements are sent after the kernel's counters were read.
-	const tolerance = 32 // packets per connection; a further 1 % of all packets is tolerated
-	var calls, allowed int64
+	var sendCalls, conns int64
 	for _, e := range ends {
 		c := &e.record
 		if c.SendCalls == nil || !e.here { // no counters, or the end is on another machine
 			continue
 		}
-		calls += *c.SendCalls
-		allowed += tolerance
-		if missing := c.PacketsSent - *c.DatagramsSent; missing > tolerance+c.PacketsSent/100 {
-			t.warn("connection %s: QUIC sent %d packets, but the kernel accepted only %d of them", c.ID, c.PacketsSent,
-				*c.DatagramsSent)
+		sendCalls += *c.SendCalls
+		conns++
+		notAccepted := c.PacketsSent - *c.DatagramsSent
+		if notAccepted > toleratedShortfall(c.PacketsSent, 1) {
+			t.warn("connection %s: QUIC sent %d packets, but the kernel accepted only %d of them",
+				c.ID, c.PacketsSent, *c.DatagramsSent)
 		}
 	}
-	if udp == nil || allowed == 0 {
+	if udp == nil || conns == 0 {
 		return
 	}
-	udp.SendCalls = &calls
-	if calls-udp.OutDatagrams > allowed+calls/100 {
-		t.warn("the kernel accepted %d send calls, but sent only %d datagrams: the queue of the network interface was full",
-			calls, udp.OutDatagrams)
+	udp.SendCalls = &sendCalls
+	dropped := sendCalls - udp.OutDatagrams // the kernel counts each call as one datagram
+	if dropped > toleratedShortfall(sendCalls, conns) {
+		t.warn("the kernel accepted %d send calls, but sent only %d datagrams: "+
+			"the queue of the network interface was full", sendCalls, udp.OutDatagrams)
 	}
+}
+
+// toleratedShortfall returns how many of the packets that conns connections sent may be missing
+// from the kernel's counts. A few are normal: path MTU discovery tries packets that the kernel
+// refuses, and the last acknowledgements are sent after the kernel's counters were read.
+func toleratedShortfall(sent, conns int64) int64 {
+	const perConn = 32
+	onePercent := sent / 100
+	return conns*perConn + onePercent
 }

@@ -1,7 +1,6 @@
 package trial
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -25,20 +23,9 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// This file starts and stops the server of a third-party system, such as NATS, that a trial measures in place of Felix.
-
-// Serve is a user-supplied command that starts the server, for example "./server --port {port}". The zero value selects the
-// system's built-in command.
-type Serve struct {
-	// Command may contain {host}, {port}, {dir}, {cert} and {key}. Without {cert}, clients and server use no TLS.
-	Command string `json:"command"`
-	Dir     string `json:"dir"` // working directory; "" = the current directory
-}
-
-// withoutTLS reports whether the user's command gives the server no certificate.
-func (serve Serve) withoutTLS() bool {
-	return serve.Command != "" && !strings.Contains(serve.Command, "{cert}")
-}
+// This file starts and stops the server of a third-party system, such as NATS, that a trial measures
+// in place of Felix. Three processes take part: the process that leads the trial calls
+// startOtherSystem, which starts a child, and that child calls startServerProcess to run the server.
 
 const (
 	// serverStartTimeout is how long a server may take to accept clients. It is shorter than childStartTimeout, so that the
@@ -51,28 +38,24 @@ const (
 // startOtherSystem starts a child process that in turn starts the server. It returns the server and the address and credentials
 // that clients need. If the user named an already running server, it starts nothing.
 func (t *trial) startOtherSystem(ctx context.Context) (brokerSide, *access, error) {
-	a := &access{Scopes: t.scopes()}
-	if x := t.External; x != nil {
-		a.Addr, a.ServerName, a.CAPEM, a.PinSHA256, a.Token = x.Addr, x.ServerName, x.CAPEM, x.PinSHA256, x.Token
-		target, err := t.otherSystem.server(a)
-		if err != nil {
-			return nil, nil, err
-		}
-		s := &runningServer{otherSystem: t.otherSystem, target: target}
-		s.process.find("tcp", a.Addr)
-		return s, a, nil
+	if t.External != nil {
+		return t.useExternalServer()
 	}
+	a := &access{Scopes: t.scopes()}
 	doc := &brokerDoc{Host: "127.0.0.1"}
 	a.ServerName = doc.Host // for the certificate: some clients accept only the address that they dial
 	if t.tcpLink != nil {   // clients dial one end of the simulated network, and the server listens at the other
-		doc.Host, a.ServerName = t.tcpLink.Listen, t.tcpLink.Addr
+		doc.Host = t.tcpLink.Listen
+		a.ServerName = t.tcpLink.Addr
 	}
-	var err error
-	doc.CertPEM, doc.KeyPEM, err = transport.DevelopmentCertificate(time.Now(), net.ParseIP(doc.Host), net.ParseIP(a.ServerName))
+	cert, key, err := transport.DevelopmentCertificate(time.Now(), net.ParseIP(doc.Host), net.ParseIP(a.ServerName))
 	if err != nil {
 		return nil, nil, fmt.Errorf("make the server's certificate: %w", err)
 	}
-	a.CAPEM = doc.CertPEM
+	doc.CertPEM = cert
+	doc.KeyPEM = key
+	a.CAPEM = cert
+
 	c, ready, err := t.startChild(ctx, "broker", roleDoc{Access: a, Broker: doc, Serve: t.Serve})
 	if err != nil {
 		return nil, nil, err
@@ -81,14 +64,36 @@ func (t *trial) startOtherSystem(ctx context.Context) (brokerSide, *access, erro
 	return c, a, nil
 }
 
+// useExternalServer is startOtherSystem for a server that is already running.
+func (t *trial) useExternalServer() (brokerSide, *access, error) {
+	a := &access{
+		Scopes:     t.scopes(),
+		Addr:       t.External.Addr,
+		ServerName: t.External.ServerName,
+		CAPEM:      t.External.CAPEM,
+		PinSHA256:  t.External.PinSHA256,
+		Token:      t.External.Token,
+	}
+	target, err := t.otherSystem.server(a)
+	if err != nil {
+		return nil, nil, err
+	}
+	s := &runningServer{otherSystem: t.otherSystem, target: target}
+	s.process.find("tcp", a.Addr)
+	return s, a, nil
+}
+
 // serverProcess is a server that this process has started.
 type serverProcess struct {
 	runningServer
-	cmd      *exec.Cmd // nil if the server was not started
-	dir      string    // temporary directory for the server's files
-	lifeline io.Closer // write end of a pipe that closes when this process dies; nil for a built-in command
-	output   subprocess.Tail
-	exited   <-chan struct{}
+	cmd    *exec.Cmd       // nil if the server was not started
+	dir    string          // temporary directory for the server's files
+	output subprocess.Tail // the end of the server's stdout and stderr
+	exited <-chan struct{} // closed when the server has exited and its output has ended
+
+	// lifeline is the write end of a pipe that closes when this process dies. The shell around a
+	// user's command then kills the server. It is nil for a built-in command.
+	lifeline io.Closer
 }
 
 // startServerProcess starts a server and waits until a client can connect. It calls onExit when the server exits.
@@ -122,74 +127,72 @@ func (s *serverProcess) start(serve Serve, doc *brokerDoc, a *access) (err error
 		return err
 	}
 	a.Addr = net.JoinHostPort(listen.Host, strconv.Itoa(listen.Port))
+
+	command, err := s.prepareCommand(serve, doc, listen)
+	if err != nil {
+		return err
+	}
+	return s.launch(serve, command)
+}
+
+// prepareCommand returns the command that starts the server, which is the user's or the system's
+// built-in one. It writes the files that the command needs into s.dir.
+func (s *serverProcess) prepareCommand(serve Serve, doc *brokerDoc, listen system.Listen) (system.Command, error) {
+	const certFile, keyFile = "cert.pem", "key.pem"
 	files := map[string]string{}
 	if s.trial.TLS {
-		files["cert.pem"], files["key.pem"] = string(doc.CertPEM), string(doc.KeyPEM)
-		listen.CertFile, listen.KeyFile = filepath.Join(s.dir, "cert.pem"), filepath.Join(s.dir, "key.pem")
+		files[certFile] = string(doc.CertPEM)
+		files[keyFile] = string(doc.KeyPEM)
+		listen.CertFile = filepath.Join(s.dir, certFile)
+		listen.KeyFile = filepath.Join(s.dir, keyFile)
 	}
-	var c system.Command
-	customCommand := serve.Command != ""
-	if customCommand {
-		c = serve.shellCommand(listen)
+	var command system.Command
+	if serve.Command != "" {
+		command = serve.shellCommand(listen)
 	} else {
-		c = s.system.Serve(&s.trial, listen)
-		maps.Copy(files, c.Files)
+		command = s.system.Serve(&s.trial, listen)
+		maps.Copy(files, command.Files)
 	}
 	for name, text := range files {
 		if err := os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o600); err != nil {
-			return err
+			return system.Command{}, err
 		}
 	}
-	program, err := findProgram(c.Args[0])
+	return command, nil
+}
+
+// launch starts the server's process. It sets s.cmd only if it succeeds.
+func (s *serverProcess) launch(serve Serve, command system.Command) error {
+	program, err := findProgram(command.Args[0])
 	if err != nil {
-		return cli.Usagef(c.Install, "--system %s: %w", s.trial.Case.System, err)
+		return cli.Usagef(command.Install, "--system %s: %w", s.trial.Case.System, err)
 	}
-	s.cmd = exec.Command(program, c.Args[1:]...)
-	s.cmd.Dir = s.dir
-	if customCommand {
-		s.cmd.Dir = serve.Dir
-		r, w, err := os.Pipe()
+	cmd := exec.Command(program, command.Args[1:]...)
+	cmd.Dir = s.dir
+	cmd.Stdout = &s.output
+	cmd.Stderr = &s.output
+	// A server written in Go gets as many processors as the Felix broker would.
+	cmd.Env = append(os.Environ(), "GOMAXPROCS="+strconv.Itoa(runtime.GOMAXPROCS(0)))
+	if serve.Command != "" {
+		cmd.Dir = serve.Dir
+		shellEnd, ownEnd, err := os.Pipe()
 		if err != nil {
-			s.cmd = nil
 			return err
 		}
-		defer r.Close() // the shell has its own copy
-		s.cmd.ExtraFiles, s.lifeline = []*os.File{r}, w
+		defer shellEnd.Close() // the shell has its own copy
+		cmd.ExtraFiles = []*os.File{shellEnd}
+		s.lifeline = ownEnd
 	}
-	s.cmd.Stdout, s.cmd.Stderr = &s.output, &s.output
-	// A server written in Go gets as many processors as the Felix broker would.
-	s.cmd.Env = append(os.Environ(), "GOMAXPROCS="+strconv.Itoa(runtime.GOMAXPROCS(0)))
-	if s.exited, err = subprocess.Start(s.cmd); err != nil {
-		s.cmd = nil
+	if s.exited, err = subprocess.Start(cmd); err != nil {
 		return fmt.Errorf("start the server: %w", err)
 	}
+	s.cmd = cmd
 	return nil
 }
 
-// shellCommand fills in the placeholders of the user's command, and wraps the result in "sh -c".
-func (serve Serve) shellCommand(listen system.Listen) system.Command {
-	quote := func(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
-	text := strings.NewReplacer(
-		"{host}", listen.Host, "{port}", strconv.Itoa(listen.Port),
-		"{dir}", quote(listen.Dir), "{cert}", quote(listen.CertFile), "{key}", quote(listen.KeyFile),
-	).Replace(serve.Command)
-	return system.Command{Args: []string{"sh", "-c", shellPrelude + text}}
-}
-
-// shellPrelude runs before the user's command and solves two problems.
-//
-// First, the shell must outlive the server and reap it, or the kernel attributes the server's CPU time to no process. The trap
-// makes the shell survive the SIGTERM that both receive.
-//
-// Second, if this process is killed, the kernel kills only the shell. A background process therefore waits until the lifeline
-// pipe (file descriptor 3) closes, and then kills the server too.
-const shellPrelude = `( (read -r x; kill -KILL 0) <&3 3<&- >/dev/null 2>&1 & )
-exec 3<&-
-trap : TERM
-`
-
 // waitUntilReady retries connecting a client until it succeeds, the server exits, or serverStartTimeout has passed.
 func (s *serverProcess) waitUntilReady(ctx context.Context, a *access) error {
+	const retryEvery = 20 * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, serverStartTimeout)
 	defer cancel()
 	var err error
@@ -205,8 +208,9 @@ func (s *serverProcess) waitUntilReady(ctx context.Context, a *access) error {
 		case <-s.exited:
 			return s.startFailed("the server ended before clients could connect: " + s.howEnded())
 		case <-ctx.Done():
-			return s.startFailed(fmt.Sprintf("no client could connect to the server within %v: %v", serverStartTimeout, err))
-		case <-time.After(20 * time.Millisecond):
+			text := fmt.Sprintf("no client could connect to the server within %v: %v", serverStartTimeout, err)
+			return s.startFailed(text)
+		case <-time.After(retryEvery):
 		}
 	}
 }
@@ -214,13 +218,15 @@ func (s *serverProcess) waitUntilReady(ctx context.Context, a *access) error {
 // startFailed prints the last lines of the server's output, and returns text as a usage error.
 func (s *serverProcess) startFailed(text string) error {
 	fmt.Fprintf(os.Stderr, "output of the server:\n%s\n", strings.Join(s.lastLines(), "\n"))
-	return cli.Usagef("see what the server printed; it must listen on 127.0.0.1 at the port that it is given", "%s", text)
+	const hint = "see what the server printed; it must listen on 127.0.0.1 at the port that it is given"
+	return cli.Usagef(hint, "%s", text)
 }
 
 // lastLines returns the tail of the server's output. The result has at least one line, which may be empty.
 func (s *serverProcess) lastLines() []string {
 	const maxLines = 20
-	lines := strings.Split(strings.TrimSpace(strings.ToValidUTF8(string(s.output.Bytes()), "?")), "\n")
+	output := strings.ToValidUTF8(string(s.output.Bytes()), "?")
+	lines := strings.Split(strings.TrimSpace(output), "\n")
 	if len(lines) > maxLines {
 		return append([]string{"…"}, lines[len(lines)-maxLines:]...)
 	}
@@ -229,7 +235,10 @@ func (s *serverProcess) lastLines() []string {
 
 // howEnded describes the server's exit status and its last line of output.
 func (s *serverProcess) howEnded() string {
-	text := cmp.Or(subprocess.SignalName(s.cmd.ProcessState), fmt.Sprintf("exit code %d", s.cmd.ProcessState.ExitCode()))
+	text := subprocess.SignalName(s.cmd.ProcessState)
+	if text == "" {
+		text = fmt.Sprintf("exit code %d", s.cmd.ProcessState.ExitCode())
+	}
 	lines := s.lastLines()
 	if last := lines[len(lines)-1]; last != "" {
 		text += ": " + last
@@ -248,21 +257,8 @@ func (s *serverProcess) stop(ctx context.Context) (*roleResult, error) {
 	var r *roleResult
 	var err error
 	if s.cmd != nil {
-		if s.target != nil { // the startup got far enough for clients to try connecting
-			r, err = s.runningServer.stop(ctx)
-		}
-		if s.hasEnded() { // the server exited by itself, so its output may explain why
-			<-s.exited // takes at most WaitDelay
-			r = cmp.Or(r, &roleResult{})
-			r.Warn = append(r.Warn, "the last lines that the server printed: "+strings.Join(s.lastLines(), " | "))
-		}
-		subprocess.EndGroup(s.cmd.Process)
-		select {
-		case <-s.exited:
-		case <-time.After(serverStopTimeout):
-		}
-		subprocess.KillGroup(s.cmd.Process) // also kills any processes that the server started
-		<-s.exited
+		r, err = s.collectResult(ctx)
+		s.terminate()
 	}
 	if s.lifeline != nil {
 		_ = s.lifeline.Close() // the reader is gone
@@ -270,10 +266,42 @@ func (s *serverProcess) stop(ctx context.Context) (*roleResult, error) {
 	return r, errors.Join(err, os.RemoveAll(s.dir))
 }
 
+// collectResult returns the server's counters and resource usage. If the server has exited by
+// itself, the result also holds its last lines, which may explain why.
+func (s *serverProcess) collectResult(ctx context.Context) (r *roleResult, err error) {
+	if s.target != nil { // the startup got far enough for clients to try connecting
+		r, err = s.runningServer.stop(ctx)
+	}
+	if !s.hasEnded() {
+		return r, err
+	}
+	<-s.exited // takes at most subprocess.OutputGrace
+	if r == nil {
+		r = &roleResult{}
+	}
+	r.Warn = append(r.Warn, "the last lines that the server printed: "+strings.Join(s.lastLines(), " | "))
+	return r, err
+}
+
+// terminate asks the server to exit, gives it serverStopTimeout to do so, and kills what is left.
+func (s *serverProcess) terminate() {
+	subprocess.TerminateGroup(s.cmd.Process)
+	select {
+	case <-s.exited:
+	case <-time.After(serverStopTimeout):
+	}
+	subprocess.KillGroup(s.cmd.Process) // also kills any processes that the server started
+	<-s.exited
+}
+
 // freePort returns a TCP port on which nothing listens. The port is below the kernel's ephemeral range, so no outgoing
 // connection can take it before the server does.
 func freePort(host string) (int, error) {
-	const firstPort, numPorts, maxAttempts = 20_000, 12_000, 100
+	const (
+		firstPort   = 20_000
+		numPorts    = 12_000
+		maxAttempts = 100
+	)
 	var err error
 	for range maxAttempts {
 		port := firstPort + rand.IntN(numPorts)
@@ -283,33 +311,4 @@ func freePort(host string) (int, error) {
 		}
 	}
 	return 0, fmt.Errorf("find a free port: %w", err)
-}
-
-// findProgram returns the path of a server program. It searches PATH, then ./.bin (where scripts/tool installs), the directory
-// of this program and its parent, the directories of go install, and the directories where Debian puts servers.
-func findProgram(name string) (string, error) {
-	path, err := exec.LookPath(name)
-	if err == nil || filepath.Base(name) != name {
-		return path, err
-	}
-	var dirs []string
-	if here, err := os.Getwd(); err == nil {
-		dirs = append(dirs, filepath.Join(here, ".bin"))
-	}
-	if self, err := os.Executable(); err == nil {
-		dirs = append(dirs, filepath.Dir(self), filepath.Dir(filepath.Dir(self))) // this program may be in a systems subdirectory
-	}
-	if bin := os.Getenv("GOBIN"); bin != "" {
-		dirs = append(dirs, bin)
-	}
-	if home, err := os.UserHomeDir(); err == nil {
-		dirs = append(dirs, filepath.Join(home, "go", "bin"))
-	}
-	// The sbin directories are on PATH only for root.
-	for _, dir := range slices.Concat(dirs, []string{"/usr/sbin", "/usr/local/sbin"}) {
-		if path, err := exec.LookPath(filepath.Join(dir, name)); err == nil {
-			return path, nil
-		}
-	}
-	return "", err
 }

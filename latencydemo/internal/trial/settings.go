@@ -3,37 +3,37 @@ package trial
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
-	"time"
 
-	"felix/broker/service"
-	"felix/client"
 	"felix/internal/cli"
 	"felix/internal/settings"
-	"felix/internal/transport"
 	"felix/internal/workload"
 	"felix/presets"
 )
 
-// loadSettings resolves every setting of the broker, the clients and their transport. The sources are, from lowest to highest
-// priority: the defaults, the benchmark case, the user's YAML file, the environment, flags, and the trial itself.
+// loadSettings resolves every setting of the broker, the clients and their transport. The sources
+// are, from lowest to highest priority: the defaults, the benchmark case, the user's YAML file, the
+// environment, flags, and the trial itself.
 func (p *Plan) loadSettings() error {
 	profile, err := presets.LookupProfile(p.Case.Profile)
 	if err != nil {
 		return cli.Usagef("choose a profile from presets/profiles.yml", "--profile: %w", err)
 	}
-	layers := settings.Layers{Presets: caseLayers(&p.Case, &profile), YAML: p.YAML, YAMLName: p.YAMLName, Environ: p.Environ}
-	for _, set := range []struct {
-		section string
-		values  map[string]string
-	}{{"broker", p.Case.BrokerSet}, {"client", p.Case.ClientSet}, {"transport", p.Case.TransportSet}} {
-		for k, v := range set.values {
-			from := "flag --" + set.section + "-set"
-			layers.Overrides = append(layers.Overrides, settings.Set{Section: set.section, Key: k, Value: v, From: from})
-		}
+	layers := settings.Layers{
+		Presets:  caseLayers(&p.Case, &profile),
+		YAML:     p.YAML,
+		YAMLName: p.YAMLName,
+		Environ:  p.Environ,
+		Overrides: slices.Concat(
+			flagOverrides("broker", p.Case.BrokerSet),
+			flagOverrides("client", p.Case.ClientSet),
+			flagOverrides("transport", p.Case.TransportSet),
+		),
 	}
-	// Load twice: first to check the user's settings for reserved keys, then with the trial's own values for those keys.
+
+	// Load the user's settings alone first, to see whether they touch a reserved key.
 	loaded, err := settings.LoadAll(layers, &p.Broker, &p.Client, &p.Transport)
 	if err != nil {
 		return settingsUsage(err)
@@ -41,6 +41,8 @@ func (p *Plan) loadSettings() error {
 	if err := p.checkReserved(loaded); err != nil {
 		return err
 	}
+
+	// Load again, now with the trial's own values for the reserved keys.
 	layers.Overrides = append(layers.Overrides, p.ownSettings()...)
 	if p.Settings, err = settings.LoadAll(layers, &p.Broker, &p.Client, &p.Transport); err != nil {
 		return settingsUsage(err)
@@ -48,35 +50,43 @@ func (p *Plan) loadSettings() error {
 	return nil
 }
 
-// BrokerTransport returns the transport settings of the listening end. --send-window changes the windows of that end only.
-func (p *Plan) BrokerTransport() settings.Transport {
-	s := p.Transport
-	if p.Sizes.SendWindow > 0 && p.External == nil {
-		s.ConnRecvWindow = p.Sizes.SendWindow
-		s.StreamRecvWindow = max(1, p.Sizes.SendWindow/4) // the ratio of the default settings
+// flagOverrides converts the values of the flag --SECTION-set, such as --broker-set.
+func flagOverrides(section string, values map[string]string) []settings.Set {
+	from := "flag --" + section + "-set"
+	var sets []settings.Set
+	for key, value := range values {
+		sets = append(sets, settings.Set{Section: section, Key: key, Value: value, From: from})
 	}
-	return s
+	return sets
 }
 
-// caseLayers returns the settings implied by the case's loss policy and its profile (a named set of settings). The profile
-// overrides the policy because it is the more deliberate choice: for example, the high_memory profile keeps its large queues
-// under the lossless policy.
+// caseLayers returns the settings implied by the case's loss policy and its profile, which is a
+// named set of settings. The profile overrides the policy because it is the more deliberate choice:
+// for example, the high_memory profile keeps its large queues under the lossless policy.
 func caseLayers(c *workload.Case, profile *presets.Profile) []settings.Layer {
-	// Subscribers must see every event that reached the client, whatever the broker's policy. A drop in the client's own queue
-	// would be the benchmark's fault.
-	layers := []settings.Layer{layer("policy "+c.Policy.String(), map[string]string{"client_sub_queue_policy": "block"})}
+	layers := []settings.Layer{namedLayer("policy "+c.Policy.String(), everyPolicySettings)}
 	if c.Policy == workload.PolicyLossless {
-		// Every queue blocks. The queues are small, so that the path cannot buffer a whole trial.
-		layers = append(layers, layer("policy lossless", map[string]string{
-			"pub_ingress_wait": "true", "subscriber_queue_policy": "block", "subscriber_lane_queue_policy": "block",
-			"subscriber_queue_max_bytes": "8MiB", "subscriber_egress_max_bytes": "16MiB",
-		}))
+		layers = append(layers, namedLayer("policy lossless", losslessPolicySettings))
 	}
-	return append(layers, layer("profile "+c.Profile, profile.Broker, profile.Client, profile.Transport))
+	return append(layers, namedLayer("profile "+c.Profile, profile.Broker, profile.Client, profile.Transport))
 }
 
-// layer merges key-value maps into one named settings layer.
-func layer(name string, sections ...map[string]string) settings.Layer {
+// everyPolicySettings lets subscribers see every event that reached the client, whatever the
+// broker's policy. A drop in the client's own queue would be the benchmark's fault.
+var everyPolicySettings = map[string]string{"client_sub_queue_policy": "block"}
+
+// losslessPolicySettings makes every queue block. The queues are small, so that the path cannot
+// buffer a whole trial.
+var losslessPolicySettings = map[string]string{
+	"pub_ingress_wait":             "true",
+	"subscriber_queue_policy":      "block",
+	"subscriber_lane_queue_policy": "block",
+	"subscriber_queue_max_bytes":   "8MiB",
+	"subscriber_egress_max_bytes":  "16MiB",
+}
+
+// namedLayer merges key-value maps into one layer. Package settings expects a layer as YAML text.
+func namedLayer(name string, sections ...map[string]string) settings.Layer {
 	var yaml strings.Builder
 	for _, values := range sections {
 		for k, v := range values {
@@ -86,9 +96,9 @@ func layer(name string, sections ...map[string]string) settings.Layer {
 	return settings.Layer{Name: name, YAML: []byte(yaml.String())}
 }
 
-// reserved maps each setting that a trial controls itself to the flag that the user should use instead, or to "" if there is no
-// such flag.
-var reserved = map[string]string{
+// reservedSettings maps each setting that a trial controls itself to the flag that the user should
+// use instead, or to "" if there is no such flag.
+var reservedSettings = map[string]string{
 	"publish_conn_pool":         "--pub-conns",
 	"publish_streams_per_conn":  "--pub-streams-per-conn",
 	"publish_sharding":          "--sharding",
@@ -109,7 +119,7 @@ var reserved = map[string]string{
 
 // checkReserved returns an error if the user has set one of the reserved settings, because the trial would ignore the value.
 func (p *Plan) checkReserved(loaded *settings.Resolved) error {
-	for key, flag := range reserved {
+	for key, flag := range reservedSettings {
 		from := loaded.Origins[key].From
 		// For an external broker, credentials from the environment are allowed: p.External already holds them.
 		externalAuth := p.External != nil && strings.HasPrefix(from, "env FELIX_AUTH_")
@@ -157,35 +167,4 @@ func settingsUsage(err error) error {
 		return &cli.UsageError{Err: err, Hint: e.Hint}
 	}
 	return &cli.UsageError{Err: err, Hint: "latencydemo --dry-run lists every key with its FELIX_* variable"}
-}
-
-// clientConfig returns the Felix client configuration for role, which is "publisher" or "subscriber". The caller fills in the
-// tenant and the token.
-func (p *Plan) clientConfig(a *access, role string, monitor *transport.Monitor, trace client.Trace) (client.Config, error) {
-	tlsConf, err := a.clientTLS()
-	if err != nil {
-		return client.Config{}, err
-	}
-	cfg := client.Config{
-		Addr: a.Addr, TLS: tlsConf,
-		PublishConnPool: p.Client.PublishConnPool, PublishStreamsPerConn: p.Client.PublishStreamsPerConn,
-		PublishQueueDepth: p.Client.PublishQueueDepth, PublishInflightBytes: p.Client.PublishInflightBytes,
-		EventConnPool: p.Client.EventConnPool, SubQueueCapacity: p.Client.ClientSubQueueCapacity,
-		AckTimeout: time.Duration(p.Client.AckTimeout) * time.Millisecond, MaxFrameBytes: p.Client.MaxFrameBytes,
-		Transport: transportConfig(p.Transport, role, monitor), Trace: trace,
-	}
-	if p.Case.Sharding == workload.ShardingRR {
-		cfg.PublishSharding = client.ShardRoundRobin
-	}
-	if p.Case.Encoding == workload.EncodingJSON {
-		cfg.Encoding = client.EncodingJSON
-	}
-	cfg.SubQueuePolicy, err = client.ParsePolicy(p.Client.ClientSubQueuePolicy)
-	return cfg, err
-}
-
-func transportConfig(s settings.Transport, role string, monitor *transport.Monitor) transport.Config {
-	c := service.TransportConfig(&s)
-	c.Monitor, c.Role = monitor, role
-	return c
 }

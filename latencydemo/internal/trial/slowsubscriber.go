@@ -1,6 +1,7 @@
 package trial
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync/atomic"
@@ -9,18 +10,21 @@ import (
 	"felix/internal/workload"
 )
 
-// hold simulates a slow or stalled subscriber by blocking the subscriber whenever messages arrive. The unread messages fill the
-// QUIC stream's window, then the broker's writer queue, and so on back towards the publisher. A hold has no effect during the
-// warm-up, so that the warm-up ends quickly.
+// hold simulates a slow or stalled subscriber by blocking the subscriber whenever messages arrive.
+// The unread messages fill the QUIC stream's window, then the broker's writer queue, and so on back
+// towards the publisher.
+//
+// The subscriber calls wait before each read and countRead after it. Both have no effect until
+// start is called, so that the warm-up ends quickly. All times are nanoseconds on the trial's clock.
 type hold struct {
 	rate      int64            // payload bytes per second; 0 = no limit
 	stalls    []workload.Stall // periods without reading, sorted by start time
-	startedAt atomic.Int64     // start of the measurement, in ns; 0 during the warm-up
-	due       int64            // earliest time of the next read; used only by the subscriber's goroutine
+	startedAt atomic.Int64     // start of the measurement; 0 during the warm-up
+	nextRead  int64            // when the rate allows the next read; used only by the subscriber's goroutine
 }
 
-// maxCatchUp is the maximum lateness that a subscriber may make up for by reading faster. It covers late timers and a busy
-// machine. It is short because time without messages also counts as lateness.
+// maxCatchUp is the maximum lateness that a subscriber may make up for by reading faster. It covers
+// late timers and a busy machine. It is short because time without messages also counts as lateness.
 const maxCatchUp = 20 * time.Millisecond
 
 // newHold returns the hold that the benchmark case c configures for subscriber number index of a stream. It returns nil if that
@@ -35,7 +39,7 @@ func newHold(c *workload.Case, stream, index int) *hold {
 	if h.rate == 0 && len(h.stalls) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(h.stalls, func(a, b workload.Stall) int { return int(a.At - b.At) })
+	slices.SortStableFunc(h.stalls, func(a, b workload.Stall) int { return cmp.Compare(a.At, b.At) })
 	return h
 }
 
@@ -49,36 +53,58 @@ func (h *hold) wait(ctx context.Context, now func() int64) bool {
 	if started == 0 {
 		return ctx.Err() == nil
 	}
-	h.due = max(h.due, started) // nothing to catch up on from before the start
-	readAt := max(h.due, now())
-	for _, s := range h.stalls { // stalls may overlap
-		if stallStart := started + int64(s.At); readAt >= stallStart {
-			readAt = max(readAt, stallStart+int64(s.For))
-		}
-	}
+	h.nextRead = max(h.nextRead, started) // nothing to catch up on from before the start
+	readAt := max(h.nextRead, now())
+	readAt = h.skipStalls(readAt, started)
 	if left := readAt - now(); left > 0 {
 		sleep(ctx, time.Duration(left))
 	}
 	return ctx.Err() == nil
 }
 
-// countRead records a read of the given payload size at time readAt, and schedules the next read. Call it after each read.
-func (h *hold) countRead(bytes int, readAt int64) {
-	if h.rate > 0 && h.startedAt.Load() > 0 {
-		costNs := int64(float64(bytes) / float64(h.rate) * 1e9)
-		h.due = max(h.due, readAt-int64(maxCatchUp)) + costNs
+// skipStalls returns the earliest time from at onwards that lies in no stall. Stalls may overlap,
+// but one pass is enough because they are sorted by their start.
+func (h *hold) skipStalls(at, started int64) int64 {
+	earliest := at
+	for _, s := range h.stalls {
+		stallStart := started + int64(s.At)
+		stallEnd := stallStart + int64(s.For)
+		if stallStart <= earliest && earliest < stallEnd {
+			earliest = stallEnd
+		}
 	}
+	return earliest
 }
 
-// longestPause returns the longest time for which any subscriber deliberately reads nothing. The trial adds this time to its
-// idle timeout, so that such a pause is not mistaken for a hang.
-func (p *Plan) longestPause() time.Duration {
-	// A slow subscriber reads a whole frame at once, and then pauses until its rate allows the next one.
-	largestFrame := float64(max(p.Case.Batch*p.Case.LargestMessage(), p.Broker.EventBatchMaxBytes))
-	pause := p.Case.Stall.Longest()
-	for _, s := range p.Case.Slow {
-		seconds := min(largestFrame/float64(s.BytesPerSec), time.Hour.Seconds()) // even at a tiny rate, a stuck run must end
-		pause = max(pause, time.Duration(seconds*1e9))
+// countRead records a read of the given payload size at time readAt, and schedules the next read.
+// For example, reading 1 MB at a rate of 20 MB/s postpones the next read by 50 ms.
+func (h *hold) countRead(bytes int, readAt int64) {
+	if h.rate <= 0 || h.startedAt.Load() <= 0 {
+		return
 	}
-	return pause
+	pauseSeconds := float64(bytes) / float64(h.rate)
+	pauseNs := int64(pauseSeconds * float64(time.Second))
+	// The pause counts from when this read was due, so that a late read does not lower the rate.
+	// It starts at most maxCatchUp in the past.
+	pauseStart := max(h.nextRead, readAt-int64(maxCatchUp))
+	h.nextRead = pauseStart + pauseNs
+}
+
+// longestPause returns the longest time for which any subscriber deliberately reads nothing. The
+// trial adds this time to its idle timeout, so that such a pause is not mistaken for a hang.
+func (p *Plan) longestPause() time.Duration {
+	const maxSlowPause = time.Hour // even at a tiny rate, a stuck run must end
+
+	// A slow subscriber reads a whole frame at once, and then pauses until its rate allows the next.
+	largestBatch := p.Case.Batch * p.Case.LargestMessage()
+	largestFrame := max(largestBatch, p.Broker.EventBatchMaxBytes)
+
+	longest := p.Case.Stall.Longest()
+	for _, slow := range p.Case.Slow {
+		seconds := float64(largestFrame) / float64(slow.BytesPerSec)
+		seconds = min(seconds, maxSlowPause.Seconds())
+		pause := time.Duration(seconds * float64(time.Second))
+		longest = max(longest, pause)
+	}
+	return longest
 }

@@ -5,68 +5,94 @@ import (
 	"felix/internal/transport"
 )
 
-// socketWakeups reports how well UDP reads were batched during the measurement. For each role (publisher, subscriber, broker),
-// it returns how often the socket readers woke up and how many datagrams each system call returned.
+// This file summarises the UDP sockets of a trial for its record. The input is one report for each
+// end of a connection. Connections that share a socket all report that socket, so duplicates are
+// skipped. Counters include the warm-up, so the snapshot from its end (SocketMarked) is subtracted.
+
+// socketWakeups reports how well UDP reads were batched during the measurement. For each role
+// (publisher, subscriber, broker), it returns how often the socket readers woke up and how many
+// datagrams each system call returned.
 func (t *trial) socketWakeups() []runrecord.Wakeup {
-	sums := map[string]*transport.Wakeups{}
-	var places []string // the keys of sums, in insertion order
-	seen := map[string]bool{}
+	type socketID struct{ process, addr string }
+	seen := map[socketID]bool{}
+	readsByRole := map[string]*transport.Wakeups{}
+	var roles []string // the keys of readsByRole, in order of appearance
 	for _, e := range t.ends() {
-		reads := e.Socket.Reads
-		// Connections that share a socket all report that socket's counters, so count each socket only once.
-		socket := e.process + " " + e.Final.Local
-		if reads == nil || seen[socket] {
+		id := socketID{process: e.process, addr: e.Final.Local}
+		if e.Socket.Reads == nil || seen[id] {
 			continue
 		}
-		seen[socket] = true
-		place := "socket read (" + e.Final.Role + ")"
-		if sums[place] == nil {
-			sums[place] = &transport.Wakeups{}
-			places = append(places, place)
+		seen[id] = true
+
+		role := e.Final.Role
+		reads := readsByRole[role]
+		if reads == nil {
+			reads = &transport.Wakeups{}
+			readsByRole[role] = reads
+			roles = append(roles, role)
 		}
-		sums[place].Add(*reads)
+		reads.Add(*e.Socket.Reads)
 		if warmup := e.SocketMarked; warmup != nil && warmup.Reads != nil {
-			sums[place].Sub(*warmup.Reads)
+			reads.Sub(*warmup.Reads)
 		}
 	}
-	var out []runrecord.Wakeup
-	for _, place := range places {
-		out = append(out, wakeupRecord(place, *sums[place]))
+
+	var records []runrecord.Wakeup
+	for _, role := range roles {
+		records = append(records, wakeupRecord("socket read ("+role+")", *readsByRole[role]))
 	}
-	return out
+	return records
 }
 
-// socketRecords returns the socket configuration (buffer sizes, offloads), once per process and role. It also adds the sockets'
-// warnings to the trial.
+// socketRecords describes the first socket of each role in each process. It also adds the warnings
+// of those sockets to the trial.
 func (t *trial) socketRecords() []runrecord.Socket {
-	var out []runrecord.Socket
-	seen := map[string]bool{}
+	type socketOwner struct{ process, role string }
+	seen := map[socketOwner]bool{}
+	var records []runrecord.Socket
 	for _, e := range t.ends() {
-		key := e.process + "/" + e.Final.Role
-		if seen[key] {
+		owner := socketOwner{process: e.process, role: e.Final.Role}
+		if seen[owner] {
 			continue
 		}
-		seen[key] = true
-		s := runrecord.Socket{
-			Process: e.process, Role: e.Final.Role, GSO: e.Socket.GSO, GRO: e.Socket.GRO,
-			Shared: e.Socket.Shared, RecvGateBytes: e.Socket.RecvGateBytes,
-		}
-		// The receive gate pauses socket reads while QUIC's own queue is full, which leaves the packets in the kernel.
-		if gate := e.Socket.Gate; gate != nil {
-			s.GateWaits, s.GateWaitNs = int64(gate.Waits), int64(gate.WaitNs)
-			if warmup := e.SocketMarked; warmup != nil && warmup.Gate != nil {
-				s.GateWaits -= int64(warmup.Gate.Waits)
-				s.GateWaitNs -= int64(warmup.Gate.WaitNs)
-			}
-		}
-		if n := e.Socket.SendBufferGranted; n >= 0 { // negative if unknown
-			s.SendBufferBytes = &n
-		}
-		if n := e.Socket.RecvBufferGranted; n >= 0 {
-			s.RecvBufferBytes = &n
-		}
-		out = append(out, s)
+		seen[owner] = true
+		records = append(records, socketRecord(e))
 		t.warnings = append(t.warnings, e.Socket.Warnings...)
 	}
-	return out
+	return records
+}
+
+// socketRecord returns the buffer sizes and offloads of e's socket, and the waits of its receive
+// gate. The gate pauses socket reads while QUIC's own queue is full, which leaves the packets in
+// the kernel.
+func socketRecord(e *connEnd) runrecord.Socket {
+	s := runrecord.Socket{
+		Process:         e.process,
+		Role:            e.Final.Role,
+		SendBufferBytes: bufferSizeIfKnown(e.Socket.SendBufferGranted),
+		RecvBufferBytes: bufferSizeIfKnown(e.Socket.RecvBufferGranted),
+		GSO:             e.Socket.GSO,
+		GRO:             e.Socket.GRO,
+		Shared:          e.Socket.Shared,
+		RecvGateBytes:   e.Socket.RecvGateBytes,
+	}
+	gate := e.Socket.Gate
+	if gate == nil {
+		return s
+	}
+	s.GateWaits = int64(gate.Waits)
+	s.GateWaitNs = int64(gate.WaitNs)
+	if warmup := e.SocketMarked; warmup != nil && warmup.Gate != nil {
+		s.GateWaits -= int64(warmup.Gate.Waits)
+		s.GateWaitNs -= int64(warmup.Gate.WaitNs)
+	}
+	return s
+}
+
+// bufferSizeIfKnown returns nil for a negative size, which is how package transport says "unknown".
+func bufferSizeIfKnown(bytes int) *int {
+	if bytes < 0 {
+		return nil
+	}
+	return &bytes
 }

@@ -1,30 +1,13 @@
-// Package trial runs one benchmark case (one combination of parameters) once, and judges whether the result can be trusted. It
-// is the only package that knows both the system under test and the benchmark, and the only package that produces measured
-// records. Callers fill in a Spec, resolve it to a Plan, and pass the Plan to Run.
-//
-// A trial has a broker, subscribers and publishers. The topology says which of them run in separate processes. The process that
-// drives the trial is called the runner. A trial has four phases: a warm-up; a barrier, at which publishing stops until
-// everything has arrived; the measure phase; and a drain, which waits for the last deliveries. Every wait has a timeout, so a
-// lost message never hangs a trial.
-//
-// The mark is the moment at which the warm-up ends and measuring begins. Counts since the mark leave out the warm-up.
-//
-// Checkpoints are the places on the path where messages wait in a bounded queue or budget. They are numbered: 1 and 2
-// are the publishing client's admission and queue, 3 and 4 the broker's admission and publish queue, 5 and 6 the
-// broker's subscriber queue and writer queue, and 7 is the subscribing client's queue.
 package trial
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"net/url"
 	"strconv"
-	"time"
 
 	"felix/broker/service"
 	"felix/internal/cli"
-	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/settings"
 	"felix/internal/transport"
@@ -32,55 +15,30 @@ import (
 	"felix/internal/workload"
 )
 
-// Spec holds the caller's choices for a trial. Resolve validates a Spec and turns it into a Plan.
+// Spec holds the caller's choices for a trial, which is one run of one benchmark case. Resolve
+// validates a Spec and turns it into a Plan, which can be passed to Run.
 type Spec struct {
-	Case      workload.Case
-	Sizes     Sizes
+	Case  workload.Case // what to measure: one combination of parameters
+	Sizes Sizes         // for how long
+
+	// Alternatives to a Felix broker that the trial starts on this machine. All are optional.
 	External  *External        // an already running broker; set only for the external topology
 	Serve     Serve            // how to start the server of a system other than Felix
-	Simulated *SimulatedBroker // a fake that replaces the broker; nil = none
-	Cluster   *Cluster         // the machines of the cluster topology; optional for Resolve
-	YAML      []byte           // content of the settings file
-	YAMLName  string           // name of the settings file
-	Environ   []string         // FELIX_* settings
-	Args      []string         // the command line, for the record
-	Stderr    io.Writer        // receives the warnings of the child processes; nil = discard
-	Progress  func(Progress)   // called periodically while the trial runs; optional
+	Simulated *SimulatedBroker // a fake that replaces the broker
+	Cluster   *Cluster         // the machines of the cluster topology; Resolve does not need it
+
+	// The user's settings.
+	YAML     []byte   // content of the settings file
+	YAMLName string   // name of the settings file
+	Environ  []string // FELIX_* settings
+
+	Args     []string       // the command line, for the record
+	Stderr   io.Writer      // receives the warnings of the child processes; nil = discard
+	Progress func(Progress) // called periodically while the trial runs; optional
 
 	// Pprof and Diagnose slow the trial, so the record lists them as perturbations.
 	Pprof    Profiles // profiles to take in every process; the files are returned in Outcome.Extras
 	Diagnose bool     // record what limited each QUIC sender
-}
-
-// Sizes holds the length and the timeouts of a trial. Trials of the same case may have different sizes.
-type Sizes struct {
-	Total           int64         // messages to measure, over all publishers; 0 = no limit, or auto if Duration is 0 too
-	Duration        time.Duration // length of the measurement; 0 = no limit
-	Warmup          int64         // messages over all publishers; < 0 = auto
-	SendWindow      int64         // the broker's receive window in bytes; 0 = as configured, or 64 MiB if that is unknown
-	MaxDeliveries   int64         // ends a measurement that has no other limit; 0 = 3,000,000
-	AllowUndersized bool          // only warn if a throughput trial is too small
-	IdleTimeout     time.Duration // longest wait without a delivery; 0 = 5 s
-	Seed            uint64        // seeds the payloads and the random arrival times
-	ConnStats       time.Duration // sampling interval of connection statistics; 0 = 250 ms, < 0 = only at the end
-	TraceEvery      int64         // trace one in every TraceEvery messages; 0 = auto, < 0 = none
-	Canary          Canary        // a deliberate slowdown; zero value = none
-	Turn            Turn          // the time slice for publishing, if trials run concurrently; zero value = always
-}
-
-// Take copies the user's sizes into z, leaving Canary and Turn unchanged. It translates the optional fields of given, in which
-// nil means the default and 0 means none, to the conventions of Sizes.
-func (z *Sizes) Take(given workload.Sizes) {
-	z.Total, z.Duration, z.SendWindow = given.Total, given.Duration, given.SendWindow
-	z.MaxDeliveries, z.AllowUndersized, z.IdleTimeout = given.MaxDeliveries, given.AllowUndersized, given.IdleTimeout
-	z.Warmup = optional.Or(given.Warmup, -1)
-	z.Seed = optional.Or(given.Seed, workload.DefaultSeed)
-	if given.ConnStats != nil {
-		z.ConnStats = cmp.Or(*given.ConnStats, -1)
-	}
-	if given.TraceEvery != nil {
-		z.TraceEvery = cmp.Or(*given.TraceEvery, -1)
-	}
 }
 
 // External holds the address and the credentials of a broker that is already running.
@@ -99,7 +57,7 @@ type External struct {
 // Plan is a validated Spec with every setting resolved.
 type Plan struct {
 	Spec
-	Settings    *settings.Resolved
+	Settings    *settings.Resolved // the value and the origin of each setting in the next three fields
 	Broker      settings.Broker
 	Client      settings.Client
 	Transport   settings.Transport // the clients' transport; see BrokerTransport for the listening end
@@ -115,29 +73,14 @@ func (s Spec) Resolve() (*Plan, error) {
 		return nil, cli.Usagef("latencydemo --help-all lists the flags and their values", "%w", err)
 	}
 	s.Case = c
-	if err := s.Sizes.Canary.check(&c); err != nil {
+	if err := s.checkAgainstCase(); err != nil {
 		return nil, err
 	}
-	if err := s.Sizes.Turn.check(&c); err != nil {
-		return nil, err
-	}
-	if c.Burst > 0 && (s.Sizes.Total > 0 || s.Sizes.Duration > 0) {
-		return nil, cli.Usagef("leave --total and --duration out", "--burst %d cannot be used with --total or --duration",
-			c.Burst)
-	}
-	if err := checkPlacement(&c); err != nil {
-		return nil, err
-	}
-	measuresFelix := c.Probe == workload.ProbeNone && c.System == workload.SystemFelix
-	if s.Sizes.TraceEvery > 0 && !measuresFelix {
-		return nil, cli.Usagef("leave --trace-every out", "--trace-every %d: only Felix reports its stages", s.Sizes.TraceEvery)
-	}
-	s.Sizes.IdleTimeout = cmp.Or(s.Sizes.IdleTimeout, workload.DefaultIdleTimeout)
-	s.Sizes.MaxDeliveries = cmp.Or(s.Sizes.MaxDeliveries, workload.DefaultMaxDeliveries)
-	s.Sizes.ConnStats = cmp.Or(s.Sizes.ConnStats, workload.DefaultConnStats)
+	s.Sizes.setDefaults()
 	if s.Stderr == nil {
 		s.Stderr = io.Discard
 	}
+
 	p := &Plan{Spec: s}
 	if err := p.chooseSystem(); err != nil {
 		return nil, err
@@ -155,6 +98,38 @@ func (s Spec) Resolve() (*Plan, error) {
 		return nil, err
 	}
 	p.Lossless = p.expectLossless()
+	p.addPlanWarnings()
+	return p, nil
+}
+
+// checkAgainstCase returns an error if the resolved case contradicts the sizes, or names processors
+// that this process may not use.
+func (s *Spec) checkAgainstCase() error {
+	c := &s.Case
+	if err := s.Sizes.Canary.check(c); err != nil {
+		return err
+	}
+	if err := s.Sizes.Turn.check(c); err != nil {
+		return err
+	}
+	hasLength := s.Sizes.Total > 0 || s.Sizes.Duration > 0
+	if c.Burst > 0 && hasLength {
+		return cli.Usagef("leave --total and --duration out",
+			"--burst %d cannot be used with --total or --duration", c.Burst)
+	}
+	if err := checkPlacement(c); err != nil {
+		return err
+	}
+	measuresFelix := c.Probe == workload.ProbeNone && c.System == workload.SystemFelix
+	if s.Sizes.TraceEvery > 0 && !measuresFelix {
+		return cli.Usagef("leave --trace-every out",
+			"--trace-every %d: only Felix reports its stages", s.Sizes.TraceEvery)
+	}
+	return nil
+}
+
+// addPlanWarnings adds the warnings that are known before the trial runs.
+func (p *Plan) addPlanWarnings() {
 	ownFelixBroker := p.External == nil && p.otherSystem == nil
 	if p.Lossless == runrecord.LosslessAlmost && ownFelixBroker {
 		p.Warnings = append(p.Warnings, service.NotLossless)
@@ -164,25 +139,28 @@ func (s Spec) Resolve() (*Plan, error) {
 			p.Warnings = append(p.Warnings, text)
 		}
 	}
-	return p, nil
 }
 
-// inflightWarning returns a warning if the client's byte budget is too small for the batches that --inflight asks for. Otherwise
-// it returns "".
+// inflightWarning returns a warning if the client's byte budget is too small for the batches that
+// --inflight asks for. Otherwise it returns "".
 func (p *Plan) inflightWarning() string {
 	c := p.Case
 	if c.Inflight == 1 || c.Probe != workload.ProbeNone { // the default, or the Felix client is not used
 		return ""
 	}
-	const lengthBytes = 4 // the length prefix of each message
-	batchBytes := int64(c.Batch * (c.LargestMessage() + lengthBytes))
-	fit, wanted := p.Client.PublishInflightBytes/batchBytes, int64(c.Inflight)*int64(c.Publishers)
-	if fit >= wanted {
+	const lengthPrefixBytes = 4
+	messageBytes := c.LargestMessage() + lengthPrefixBytes
+	batchBytes := int64(c.Batch * messageBytes)
+	budget := p.Client.PublishInflightBytes
+
+	batchesThatFit := budget / batchBytes
+	batchesWanted := int64(c.Inflight) * int64(c.Publishers)
+	if batchesThatFit >= batchesWanted {
 		return ""
 	}
 	return fmt.Sprintf("only %d of %d batches in flight fit into publish_inflight_bytes (%s): "+
 		"raise it with --client-set",
-		fit, wanted, settings.FormatSize(p.Client.PublishInflightBytes))
+		batchesThatFit, batchesWanted, settings.FormatSize(budget))
 }
 
 // checkExternal returns an error if the flags for an external broker are invalid or contradict the topology.
@@ -201,8 +179,11 @@ func (p *Plan) checkExternal() error {
 		return cli.Usagef("start the broker with brokerd --set KEY=VALUE instead",
 			"--broker-set cannot change a broker that is already running")
 	}
-	x := p.External
-	trust := transport.ClientTLSOptions{ServerName: x.ServerName, CAPEM: x.CAPEM, PinSHA256: x.PinSHA256}
+	trust := transport.ClientTLSOptions{
+		ServerName: p.External.ServerName,
+		CAPEM:      p.External.CAPEM,
+		PinSHA256:  p.External.PinSHA256,
+	}
 	if _, err := transport.ClientTLS(trust); err != nil {
 		return cli.Usagef("give --tls-ca a PEM file with a certificate, or --tls-pin the 64 hex digits of its SHA-256",
 			"certificate to trust: %w", err)
@@ -228,19 +209,20 @@ const (
 
 // scopes returns the full name of each stream, for example t1/default/latency, t1/default/latency-1 and so on.
 func (p *Plan) scopes() []wire.Scope {
-	tenant, ns, stream := ownTenant, ownNamespace, ownStream
+	first := wire.Scope{Tenant: ownTenant, Namespace: ownNamespace, Stream: ownStream}
 	if x := p.External; x != nil {
-		tenant, ns, stream = x.Tenant, x.Namespace, x.Stream
+		first = wire.Scope{Tenant: x.Tenant, Namespace: x.Namespace, Stream: x.Stream}
 	}
 	scopes := make([]wire.Scope, p.Case.AllStreams())
 	for i := range scopes {
-		scopes[i] = wire.Scope{Tenant: tenant, Namespace: ns, Stream: stream}
+		scope := first
 		if len(p.Case.Tenants) > 0 {
-			scopes[i].Tenant = p.Case.Tenants[p.Case.TenantOfStream(i)].Name
+			scope.Tenant = p.Case.Tenants[p.Case.TenantOfStream(i)].Name
 		}
-		if n := i % p.Case.Streams; n > 0 {
-			scopes[i].Stream += "-" + strconv.Itoa(n)
+		if indexInTenant := i % p.Case.Streams; indexInTenant > 0 {
+			scope.Stream += "-" + strconv.Itoa(indexInTenant)
 		}
+		scopes[i] = scope
 	}
 	return scopes
 }

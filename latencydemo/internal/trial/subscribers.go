@@ -14,7 +14,9 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// subscribers runs all subscriptions of a trial in one process, and records the latency of every message that they receive.
+// subscribers runs all subscriptions of a trial in one process, and records the latency of every
+// message that they receive. Each subscription is read by a goroutine of its own. The trial calls
+// mark at the end of the warm-up, progress periodically, and stop to collect the results.
 type subscribers struct {
 	plan    *Plan
 	system  system.Subscribers
@@ -25,6 +27,125 @@ type subscribers struct {
 	cancel  context.CancelFunc // ends every read
 
 	lastDropPoll time.Time // when progress last read the subscriptions' drop counters
+}
+
+// openSubscribers connects, makes Case.Fanout subscriptions per stream, and starts receiving. tag
+// identifies the messages of this trial. ctx limits only the setup: receiving goes on until stop.
+func openSubscribers(ctx context.Context, p *Plan, a *access, tag uint32, clock *measure.Clock) (*subscribers, error) {
+	s := &subscribers{plan: p, monitor: transport.NewMonitor(p.Sizes.ConnStats)}
+	var err error
+	s.tracer, err = p.newTracer(tag)
+	if err != nil {
+		return nil, err
+	}
+	s.system, err = connectSubscribers(ctx, p, a, s.monitor, subscriberTrace(s.tracer, clock))
+	if err != nil {
+		return nil, err
+	}
+	if err := s.subscribeAll(ctx, tag); err != nil {
+		return nil, errors.Join(err, s.system.Close(ctx))
+	}
+
+	readCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	s.cancel = cancel
+	for _, sub := range s.subs {
+		s.wg.Go(func() { sub.receive(readCtx, clock) })
+	}
+	return s, nil
+}
+
+// subscribeAll makes every subscription and stores it in s.subs.
+func (s *subscribers) subscribeAll(ctx context.Context, tag uint32) error {
+	c := &s.plan.Case
+	var fillers []*measure.Filler // the expected content of a payload of each size
+	for _, size := range c.PayloadSizes() {
+		fillers = append(fillers, measure.NewFiller(s.plan.Sizes.Seed, size))
+	}
+	for stream := range c.AllStreams() {
+		for index := range c.Fanout {
+			sub, err := s.subscribe(ctx, stream, index, tag, fillers)
+			if err != nil {
+				return err
+			}
+			s.subs = append(s.subs, sub)
+		}
+	}
+	return nil
+}
+
+// subscribe makes subscription number index of a stream.
+func (s *subscribers) subscribe(
+	ctx context.Context, stream, index int, tag uint32, fillers []*measure.Filler,
+) (*subscriber, error) {
+	subscription, err := s.system.Subscribe(ctx, stream, index)
+	if err != nil {
+		return nil, fmt.Errorf("subscriber %d.%d: %w", stream, index, err)
+	}
+	c := &s.plan.Case
+	sub := &subscriber{subscription: subscription, hold: newHold(c, stream, index)}
+	id, _ := sub.idAndAddr()
+	sub.receiver, err = measure.NewReceiver(measure.ReceiverConfig{
+		ID:            fmt.Sprintf("%d.%d", stream, index),
+		Tag:           tag,
+		Stream:        uint16(stream),
+		Publishers:    c.AllPublishers(),
+		OrderPromised: c.OrderPromised(),
+		PayloadLen:    c.MessageBytes(),
+		Fillers:       fillers,
+		Tracer:        s.tracer,
+		Subscription:  id,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return sub, nil
+}
+
+// mark ends the warm-up. startNs is the time at which the measurement began.
+func (s *subscribers) mark(_ context.Context, startNs int64) error {
+	for _, sub := range s.subs {
+		sub.mark(startNs)
+	}
+	s.monitor.Mark()
+	return nil
+}
+
+// progress returns a snapshot of every subscription. It must be called from one goroutine only.
+//
+// The drop counters are refreshed only every askDropsEvery, because reading them costs a microsecond
+// per subscription and progress is called 50 times a second.
+func (s *subscribers) progress() roleProgress {
+	mayDrop := s.plan.Client.ClientSubQueuePolicy != "block"
+	askForDrops := mayDrop && time.Since(s.lastDropPoll) >= askDropsEvery
+	if askForDrops {
+		s.lastDropPoll = time.Now()
+	}
+	p := roleProgress{Subs: make([]subscriberProgress, len(s.subs))}
+	for i, sub := range s.subs {
+		p.Subs[i] = sub.progress(askForDrops)
+	}
+	return p
+}
+
+// stop ends all subscriptions and returns what they recorded.
+func (s *subscribers) stop(ctx context.Context) (*roleResult, error) {
+	r := &roleResult{Conns: s.monitor.Timelines()}
+	s.cancel()
+	s.wg.Wait()
+	for _, sub := range s.subs {
+		r.Receivers = append(r.Receivers, sub.result())
+	}
+	r.Traces = s.tracer.Result()
+	r.Warn = closeWarning("subscribers", s.system.Close(ctx))
+	return r, nil
+}
+
+// addr returns the address at which publishers connect directly to the subscribers, or "" if there is a broker or a relay.
+func (s *subscribers) addr() string {
+	if listening, ok := s.system.(listeningSubscribers); ok {
+		return listening.addr()
+	}
+	return ""
 }
 
 // subscriber is one subscription and its measurements.
@@ -40,53 +161,6 @@ type subscriber struct {
 	warmupDropped atomic.Uint64
 }
 
-// openSubscribers connects, makes Case.Fanout subscriptions per stream, and starts receiving. tag identifies the messages of
-// this trial.
-func openSubscribers(ctx context.Context, p *Plan, a *access, tag uint32, clock *measure.Clock) (_ *subscribers, err error) {
-	s := &subscribers{plan: p, monitor: transport.NewMonitor(p.Sizes.ConnStats)}
-	if s.tracer, err = p.newTracer(tag); err != nil {
-		return nil, err
-	}
-	if s.system, err = connectSubscribers(ctx, p, a, s.monitor, subscriberTrace(s.tracer, clock)); err != nil {
-		return nil, err
-	}
-	readCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	s.cancel = cancel
-	defer func() {
-		if err != nil {
-			cancel()
-			err = errors.Join(err, s.system.Close(ctx))
-		}
-	}()
-	var fillers []*measure.Filler // used to verify the payloads
-	for _, size := range p.Case.PayloadSizes() {
-		fillers = append(fillers, measure.NewFiller(p.Sizes.Seed, size))
-	}
-	for stream := range p.Case.AllStreams() {
-		for i := range p.Case.Fanout {
-			subscription, err := s.system.Subscribe(ctx, stream, i)
-			if err != nil {
-				return nil, fmt.Errorf("subscriber %d.%d: %w", stream, i, err)
-			}
-			sub := &subscriber{subscription: subscription, hold: newHold(&p.Case, stream, i)}
-			id, _ := sub.names()
-			sub.receiver, err = measure.NewReceiver(measure.ReceiverConfig{
-				ID: fmt.Sprintf("%d.%d", stream, i), Tag: tag, Stream: uint16(stream), Publishers: p.Case.AllPublishers(),
-				OrderPromised: p.Case.OrderPromised(), PayloadLen: p.Case.MessageBytes(), Fillers: fillers,
-				Tracer: s.tracer, Subscription: id,
-			})
-			if err != nil {
-				return nil, err
-			}
-			s.subs = append(s.subs, sub)
-		}
-	}
-	for _, sub := range s.subs {
-		s.wg.Go(func() { sub.receive(readCtx, clock) })
-	}
-	return s, nil
-}
-
 // receive records every message until the subscription ends. The clock is read once per frame, right after the frame
 // arrived.
 func (s *subscriber) receive(ctx context.Context, clock *measure.Clock) {
@@ -97,7 +171,8 @@ func (s *subscriber) receive(ctx context.Context, clock *measure.Clock) {
 			s.recordSlowly(ctx, clock, payloads)
 		}
 	})
-	if ctx.Err() == nil && !errors.Is(err, net.ErrClosed) {
+	closedLocally := ctx.Err() != nil || errors.Is(err, net.ErrClosed)
+	if !closedLocally {
 		s.err.Store(&err)
 	}
 }
@@ -107,12 +182,58 @@ func (s *subscriber) recordSlowly(ctx context.Context, clock *measure.Clock, pay
 	if !s.hold.wait(ctx, clock.Now) {
 		return
 	}
-	now, bytes := clock.Now(), 0
+	now := clock.Now()
+	bytes := 0
 	for _, p := range payloads {
 		bytes += len(p)
 	}
 	s.receiver.RecordBatch(payloads, now)
 	s.hold.countRead(bytes, now)
+}
+
+// mark starts the measurement, and keeps the counters of the warm-up so that they can be subtracted.
+func (s *subscriber) mark(startNs int64) {
+	s.receiver.Mark(startNs)
+	if s.hold != nil {
+		s.hold.start(startNs)
+	}
+	counts := s.counts()
+	s.warmupWakeups = counts.Wakeups
+	s.warmupDropped.Store(counts.Dropped)
+}
+
+// progress returns what has arrived so far. Unless askForDrops is true, it reuses the previous
+// reading of the drop counter.
+func (s *subscriber) progress(askForDrops bool) subscriberProgress {
+	received := s.receiver.Progress()
+	p := subscriberProgress{
+		Warmup:   received.Warmup,
+		Measured: received.Measured,
+		Bytes:    received.Bytes,
+		Next:     s.receiver.Heads(),
+	}
+	if askForDrops {
+		s.dropped = s.subscription.Dropped()
+	}
+	p.Dropped = int64(s.dropped - s.warmupDropped.Load())
+	if err := s.err.Load(); err != nil {
+		p.Err = (*err).Error()
+	}
+	return p
+}
+
+// result returns the measurements since the warm-up. Call it after receive has returned.
+func (s *subscriber) result() receiverResult {
+	counts := s.counts()
+	counts.Dropped -= s.warmupDropped.Load()
+	counts.Wakeups.Sub(s.warmupWakeups)
+	id, localAddr := s.idAndAddr()
+	return receiverResult{
+		ReceiverResult: s.receiver.Result(),
+		Subscription:   id,
+		LocalAddr:      localAddr,
+		Counts:         counts,
+	}
 }
 
 // counts returns the client's counters for the subscription. Some messaging systems count only drops.
@@ -123,75 +244,11 @@ func (s *subscriber) counts() subscriptionCounts {
 	return subscriptionCounts{Dropped: s.subscription.Dropped()}
 }
 
-// names returns the broker's id for the subscription and the local address of its connection. For third-party systems, it
-// returns 0 and "".
-func (s *subscriber) names() (id uint64, localAddr string) {
+// idAndAddr returns the broker's id for the subscription and the local address of its connection.
+// For third-party systems, it returns 0 and "".
+func (s *subscriber) idAndAddr() (id uint64, localAddr string) {
 	if counting, ok := s.subscription.(countingSubscription); ok {
 		return counting.ID(), counting.LocalAddr()
 	}
 	return 0, ""
-}
-
-// mark ends the warm-up. startNs is the time at which the measurement began.
-func (s *subscribers) mark(_ context.Context, startNs int64) error {
-	for _, sub := range s.subs {
-		sub.receiver.Mark(startNs)
-		if sub.hold != nil {
-			sub.hold.start(startNs)
-		}
-		counts := sub.counts()
-		sub.warmupWakeups = counts.Wakeups
-		sub.warmupDropped.Store(counts.Dropped)
-	}
-	s.monitor.Mark()
-	return nil
-}
-
-// progress returns a snapshot of every subscription. It must be called from one goroutine only. The drop counters are refreshed
-// only every 200 ms, because reading them costs a microsecond per subscription and progress is called 50 times a second.
-func (s *subscribers) progress() roleProgress {
-	mayDrop := s.plan.Client.ClientSubQueuePolicy != "block"
-	askForDrops := mayDrop && time.Since(s.lastDropPoll) >= askDropsEvery
-	if askForDrops {
-		s.lastDropPoll = time.Now()
-	}
-	p := roleProgress{Subs: make([]subscriberProgress, len(s.subs))}
-	for i, sub := range s.subs {
-		got := sub.receiver.Progress()
-		p.Subs[i] = subscriberProgress{Warmup: got.Warmup, Measured: got.Measured, Bytes: got.Bytes, Next: sub.receiver.Heads()}
-		if askForDrops {
-			sub.dropped = sub.subscription.Dropped()
-		}
-		p.Subs[i].Dropped = int64(sub.dropped - sub.warmupDropped.Load())
-		if err := sub.err.Load(); err != nil {
-			p.Subs[i].Err = (*err).Error()
-		}
-	}
-	return p
-}
-
-// stop ends all subscriptions and returns what they recorded.
-func (s *subscribers) stop(ctx context.Context) (*roleResult, error) {
-	r := &roleResult{Conns: s.monitor.Timelines()}
-	s.cancel()
-	s.wg.Wait()
-	for _, sub := range s.subs {
-		counts := sub.counts()
-		counts.Dropped -= sub.warmupDropped.Load()
-		counts.Wakeups.Sub(sub.warmupWakeups)
-		id, localAddr := sub.names()
-		res := receiverResult{ReceiverResult: sub.receiver.Result(), Subscription: id, LocalAddr: localAddr, Counts: counts}
-		r.Receivers = append(r.Receivers, res)
-	}
-	r.Traces = s.tracer.Result()
-	r.Warn = closeWarning("subscribers", s.system.Close(ctx))
-	return r, nil
-}
-
-// addr returns the address at which publishers connect directly to the subscribers, or "" if there is a broker or a relay.
-func (s *subscribers) addr() string {
-	if listening, ok := s.system.(listeningSubscribers); ok {
-		return listening.addr()
-	}
-	return ""
 }

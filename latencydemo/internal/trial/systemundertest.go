@@ -10,29 +10,20 @@ import (
 	"felix/latencydemo/internal/system"
 )
 
-// This file selects what a trial measures: Felix, a third-party system such as NATS, a simulated broker, or a probe (minimal
-// senders and receivers that show what the machine itself can do). The rest of the trial reaches the selected system through the
-// interfaces of package system and the interfaces below.
+// This file selects what a trial measures. Each function chooses among the same four systems:
+//
+//   - a simulated broker, with which the benchmark tests itself;
+//   - a probe: minimal senders and receivers that show what the machine itself can do;
+//   - a third-party system, such as NATS;
+//   - Felix, this repository's broker, which is the default.
+//
+// The rest of the trial reaches the selected system through the interfaces of package system and
+// the interfaces below.
 
 // brokerSide is the component between publishers and subscribers: a broker, the relay of a probe, or nothing.
 type brokerSide interface {
 	side
 	counters(ctx context.Context) (*serverCounts, error) // returns nil, nil if there are no counters
-}
-
-// startBrokerSide starts the broker or the relay, and returns it with the address and credentials that clients need.
-func (t *trial) startBrokerSide(ctx context.Context) (brokerSide, *access, error) {
-	if t.Simulated != nil { // a test of the benchmark itself
-		s := newSimulation(t.Plan)
-		return s, &access{simulation: s}, nil
-	}
-	if t.Case.Probe != workload.ProbeNone {
-		return t.startProbe(ctx)
-	}
-	if t.otherSystem != nil {
-		return t.startOtherSystem(ctx)
-	}
-	return t.startBroker(ctx)
 }
 
 // countingPublishers is implemented by publishers that keep more counters than system.Publishers requires.
@@ -53,6 +44,22 @@ type countingSubscription interface {
 type listeningSubscribers interface {
 	system.Subscribers
 	addr() string // the listening address; "" if there is a relay
+}
+
+// startBrokerSide starts the broker or the relay, and returns it with the address and credentials
+// that clients need.
+func (t *trial) startBrokerSide(ctx context.Context) (brokerSide, *access, error) {
+	if t.Simulated != nil {
+		s := newSimulation(t.Plan)
+		return s, &access{simulation: s}, nil
+	}
+	if t.Case.Probe != workload.ProbeNone {
+		return t.startProbe(ctx)
+	}
+	if t.otherSystem != nil {
+		return t.startOtherSystem(ctx)
+	}
+	return t.startBroker(ctx)
 }
 
 // connectPublishers connects the publishers of this process. Only the Felix client uses trace.
@@ -87,21 +94,31 @@ func connectSubscribers(
 	return connectFelixSubscribers(ctx, p, a, monitor, trace)
 }
 
-// promiseRecord returns the delivery guarantees of the measured system, such as what an ack means and what happens to a slow
-// subscriber. It returns nil for a probe or a simulated broker.
+// promiseRecord returns the delivery guarantees of the measured system, such as what an ack means
+// and what happens to a slow subscriber. It returns nil for a simulated broker or a probe.
 func (p *Plan) promiseRecord() *runrecord.Promise {
-	switch {
-	case p.Case.Probe != workload.ProbeNone || p.Simulated != nil:
+	if p.Simulated != nil || p.Case.Probe != workload.ProbeNone {
 		return nil
-	case p.otherSystem != nil:
+	}
+	if p.otherSystem != nil {
 		return &p.otherSystem.promise
 	}
-	felix := runrecord.Promise{Ack: runrecord.AckReceived, SlowReader: runrecord.SlowBlocks, Batch: runrecord.BatchOne, TLS: true}
+	return p.felixPromise()
+}
+
+// felixPromise returns the guarantees that Felix gives with the settings of p.
+func (p *Plan) felixPromise() *runrecord.Promise {
+	promise := &runrecord.Promise{
+		Ack:        runrecord.AckReceived,
+		SlowReader: runrecord.SlowBlocks,
+		Batch:      runrecord.BatchOne,
+		TLS:        true,
+	}
 	if p.Case.Acks == workload.AcksNone {
-		felix.Ack = runrecord.AckNone
+		promise.Ack = runrecord.AckNone
 	}
 	if p.Lossless == runrecord.LosslessNo {
-		felix.SlowReader = runrecord.SlowDrops
+		promise.SlowReader = runrecord.SlowDrops
 	}
-	return &felix
+	return promise
 }

@@ -2,48 +2,69 @@ package trial
 
 import "felix/internal/workload"
 
-// A trial has three roles: broker, publisher and subscriber. Its topology says which roles share a process. Each process is
-// named after its contents: a role's name, "clients" (publishers and subscribers), "all", or "runner" (no role). Whatever its
-// name, the process that leads the trial is called the runner.
+// A trial has three roles: broker, publisher and subscriber. Its topology says which roles share a
+// process. The process that leads the trial is called the runner, and it may play roles too. Each
+// process is named after the roles that it plays:
+//
+//	topology             name of the runner   other processes
+//	inprocess            all                  none
+//	processes            clients              broker
+//	processes, one hop   publisher            subscriber
+//	split, cluster       runner               broker, publisher, subscriber
+
+// Names of processes. A process with a single role has the name of that role.
+const (
+	processBroker     = "broker"
+	processRelay      = "relay" // takes the broker's place in a probe, which measures the bare transport
+	processPublisher  = "publisher"
+	processSubscriber = "subscriber"
+	processClients    = "clients" // publishers and subscribers
+	processAll        = "all"     // every role
+	processRunner     = "runner"  // no role
+)
 
 // runnerName returns the process name of the runner.
 func (p *Plan) runnerName() string {
 	switch {
+	case p.Case.Topology == workload.TopologyInprocess:
+		return processAll
 	case p.Case.Topology.HasClientProcesses():
-		return "runner" // each role has a process of its own
-	case p.Case.Topology == workload.TopologyInprocess:
-		return "all"
+		return processRunner
 	case p.oneHop():
-		return "publisher" // the subscribers listen in a child process
+		return processPublisher // the subscribers listen in a child process
+	default:
+		return processClients
 	}
-	return "clients" // publishers and subscribers
 }
 
-// processOf returns the name of the process that a role runs in.
+// processOf returns the name of the process that plays role: "broker", "publisher" or "subscriber".
 func (p *Plan) processOf(role string) string {
-	if role == "broker" && p.Case.Probe != workload.ProbeNone {
-		role = "relay" // a probe measures the bare transport, with a relay in place of the broker
+	if p.Case.Topology == workload.TopologyInprocess {
+		return processAll
 	}
-	switch {
-	case p.Case.Topology == workload.TopologyInprocess:
-		return "all"
-	case p.Case.Topology.HasClientProcesses(), p.oneHop(), role == "broker", role == "relay":
-		return role
+	if role == processBroker {
+		if p.Case.Probe != workload.ProbeNone {
+			return processRelay
+		}
+		return processBroker
 	}
-	return "clients"
+	if p.clientsInRunner() {
+		return processClients
+	}
+	return role
 }
 
-// clientsInRunner reports whether both publishers and subscribers run in the runner. If so, their progress is always current,
-// whereas a child process reports only periodically.
+// clientsInRunner reports whether both publishers and subscribers run in the runner. If so, their
+// progress is always current, whereas a child process reports only periodically.
 func (p *Plan) clientsInRunner() bool {
-	if p.Case.Topology == workload.TopologyInprocess {
-		return true
-	}
-	return !p.Case.Topology.HasClientProcesses() && !p.oneHop()
+	name := p.runnerName()
+	return name == processAll || name == processClients
 }
 
 // oneHop reports whether publishers connect directly to subscribers, which only a probe can do.
-func (p *Plan) oneHop() bool { return p.Case.Probe != workload.ProbeNone && p.Case.Probe.Hops() == 1 }
+func (p *Plan) oneHop() bool {
+	return p.Case.Probe != workload.ProbeNone && p.Case.Probe.Hops() == 1
+}
 
 // overQUIC reports whether QUIC carries the messages.
 func (p *Plan) overQUIC() bool {

@@ -11,44 +11,67 @@ import (
 	"felix/internal/workload"
 )
 
-// Turn makes concurrent trials publish in alternating time slices of turnTime, so that they can be compared fairly. The speed of
-// a machine can change within a second, for example because another virtual machine shares the core. Trials that take turns
-// experience the same changes. The zero value is a trial that runs alone.
+// Turn makes concurrent trials publish in alternating time slices, so that they can be compared
+// fairly. The speed of a machine can change within a second, for example because another virtual
+// machine shares the core. Trials that take turns experience the same changes.
+//
+// The trials need not talk to each other, because all trials on a machine read the same clock. With
+// two trials, a round lasts 100 ms: trial 1/2 publishes from 1 to 50 ms of every round, and trial
+// 2/2 from 51 to 100 ms.
+//
+// The zero value is a trial that runs alone. *Turn is the value of the flag --turn.
 type Turn struct {
 	Number int `json:"number"` // position of this trial, from 1
 	Of     int `json:"of"`     // number of trials that take turns
 }
 
 const (
+	// turnTime is the length of one trial's turn, including turnPause.
 	turnTime = 50 * time.Millisecond
-	// turnPause is an idle period at the start of each turn, in which the last messages of the previous turn can arrive.
+	// turnPause is an idle period at the start of each turn, in which the last messages of the
+	// previous turn can arrive.
 	turnPause = time.Millisecond
-	maxTrials = 100 // upper limit for Turn.Of
+	// maxTrials is the upper limit for Turn.Of.
+	maxTrials = 100
 )
 
-// wait blocks the publisher g until it is this trial's turn or g is stopped. It returns false if ctx is done.
+// wait blocks the publisher g until it is this trial's turn or g is stopped. It returns false if
+// ctx is done. A trial that runs alone never waits and always gets true.
 func (t Turn) wait(ctx context.Context, g *generator) bool {
 	if t.Of < 2 {
 		return true
 	}
-	round := int64(t.Of) * int64(turnTime)                        // one turn of every trial
-	begin := int64(t.Number-1)*int64(turnTime) + int64(turnPause) // offset of this trial's turn within a round
 	for !g.stop.Load() {
-		now := g.clock.Now() // all trials on this machine read the same clock
-		sinceBegin := (now - begin) % round
-		if sinceBegin < int64(turnTime-turnPause) {
+		now := g.clock.Now()
+		next := t.nextPublishTime(now)
+		if next == now {
 			break
 		}
-		nextBegin := now - sinceBegin + round
-		if !g.sleepUntil(ctx, nextBegin) {
+		if !g.sleepUntil(ctx, next) {
 			return false
 		}
 	}
 	return ctx.Err() == nil
 }
 
-// check returns an error if the benchmark case c cannot take turns. Only a publisher that waits for each ack leaves the machine
-// idle when its turn is over.
+// nextPublishTime returns now if this trial may publish now, and otherwise the time at which it may
+// begin again. Times are in nanoseconds.
+func (t Turn) nextPublishTime(now int64) int64 {
+	const publishingTime = int64(turnTime - turnPause)
+	round := int64(t.Of) * int64(turnTime)
+	earlierTurns := int64(t.Number-1) * int64(turnTime)
+	beginInRound := earlierTurns + int64(turnPause)
+
+	sinceBegin := (now - beginInRound) % round
+	if sinceBegin < publishingTime {
+		return now
+	}
+	lastBegin := now - sinceBegin
+	return lastBegin + round
+}
+
+// check returns an error if the benchmark case c cannot take turns. Only a publisher that waits for
+// each ack leaves the machine idle when its turn is over.
 func (t Turn) check(c *workload.Case) error {
 	if t.Of > 0 && !c.CanTakeTurns() {
 		return cli.Usagef("leave --turn out", "--turn %s needs a closed loop of single messages", &t)

@@ -9,57 +9,88 @@ import (
 	"felix/internal/runrecord"
 )
 
-// Each child process of a trial plays one role by running a worker: a broker, a relay, a simulated network (link), the
-// publishers or the subscribers. The parent process sends one-line commands, called words. This file creates the worker and
-// dispatches each command to one of the worker's methods.
+// Each child process of a trial plays one role by running a worker: a broker, a relay, a simulated
+// network (link), the publishers or the subscribers. The parent process sends one-line commands,
+// called words. This file creates the worker and dispatches each word to one of its methods.
 
-// openWorker starts the worker for r.name. The returned readyLine holds the address that the worker listens on, if any.
+// openWorker starts the worker for r.name. The returned readyLine holds the address that the worker
+// listens on, if any.
 func (r *role) openWorker(ctx context.Context) (side, *readyLine, error) {
 	switch r.name {
-	case "broker":
+	case processBroker:
 		if r.plan.otherSystem != nil {
-			s, err := startServerProcess(ctx, r.plan.otherSystem, r.doc.Serve, r.doc.Broker, *r.doc.Access, r.endWithError)
-			if err != nil {
-				return nil, nil, err
-			}
-			return s, &readyLine{Addr: s.target.Addr}, nil
+			return r.openThirdPartyServer(ctx)
 		}
-		const ownProcess = true
-		b, err := openBroker(ctx, r.plan, *r.doc.Broker, r.doc.Tag, r.proc.clock, ownProcess)
-		if err != nil {
-			return nil, nil, err
-		}
-		return b, &readyLine{Addr: b.addr()}, nil
-	case "relay":
-		relay, err := openRelay(r.plan, *r.doc.Broker)
-		if err != nil {
-			return nil, nil, err
-		}
-		return relay, &readyLine{Addr: relay.relay.Addr()}, nil
+		return r.openFelixBroker(ctx)
+	case processRelay:
+		return r.openRelayWorker()
 	case runrecord.LinkProcess:
 		return r.openLink()
-	case "publisher":
-		s, err := openPublishers(ctx, r.plan, r.doc.Access, r.doc.Tag, r.proc.clock)
-		if err != nil {
-			return nil, nil, err
-		}
-		return s, &readyLine{}, nil
-	case "subscriber":
-		s, err := openSubscribers(ctx, r.plan, r.doc.Access, r.doc.Tag, r.proc.clock)
-		if err != nil {
-			return nil, nil, err
-		}
-		return s, &readyLine{Addr: s.addr()}, nil
+	case processPublisher:
+		return r.openPublisherWorker(ctx)
+	case processSubscriber:
+		return r.openSubscriberWorker(ctx)
 	}
-	if r.doc.Rank { // in a trial on several machines, this process only reserves and monitors its machine
-		r.proc.machine = &machineWatch{result: machineResult{Facts: host.Facts()}}
-		return &machineKeeper{plan: r.plan, machine: r.proc.machine}, &readyLine{}, nil
+	if r.doc.Rank {
+		return r.openMachineKeeper(), &readyLine{}, nil
 	}
 	return nil, nil, fmt.Errorf("role %q: want broker, relay, link, publisher or subscriber", r.name)
 }
 
-// answer executes the command word with its numeric argument arg, and prints the answer. It may block for a long time, and calls
-// may overlap: for example, "end" arrives while "measure" is running.
+func (r *role) openThirdPartyServer(ctx context.Context) (side, *readyLine, error) {
+	doc := &r.doc
+	server, err := startServerProcess(ctx, r.plan.otherSystem, doc.Serve, doc.Broker, *doc.Access, r.endWithError)
+	if err != nil {
+		return nil, nil, err
+	}
+	return server, &readyLine{Addr: server.target.Addr}, nil
+}
+
+func (r *role) openFelixBroker(ctx context.Context) (side, *readyLine, error) {
+	const ownProcess = true
+	broker, err := openBroker(ctx, r.plan, *r.doc.Broker, r.doc.Tag, r.proc.clock, ownProcess)
+	if err != nil {
+		return nil, nil, err
+	}
+	return broker, &readyLine{Addr: broker.addr()}, nil
+}
+
+func (r *role) openRelayWorker() (side, *readyLine, error) {
+	worker, err := openRelay(r.plan, *r.doc.Broker)
+	if err != nil {
+		return nil, nil, err
+	}
+	return worker, &readyLine{Addr: worker.relay.Addr()}, nil
+}
+
+func (r *role) openPublisherWorker(ctx context.Context) (side, *readyLine, error) {
+	pubs, err := openPublishers(ctx, r.plan, r.doc.Access, r.doc.Tag, r.proc.clock)
+	if err != nil {
+		return nil, nil, err
+	}
+	return pubs, &readyLine{}, nil
+}
+
+func (r *role) openSubscriberWorker(ctx context.Context) (side, *readyLine, error) {
+	subs, err := openSubscribers(ctx, r.plan, r.doc.Access, r.doc.Tag, r.proc.clock)
+	if err != nil {
+		return nil, nil, err
+	}
+	return subs, &readyLine{Addr: subs.addr()}, nil
+}
+
+// openMachineKeeper returns the worker of a process that only reserves and monitors its machine, in
+// a trial on several machines.
+func (r *role) openMachineKeeper() *machineKeeper {
+	r.proc.machine = &machineWatch{result: machineResult{Facts: host.Facts()}}
+	return &machineKeeper{plan: r.plan, machine: r.proc.machine}
+}
+
+// answer executes the command word with its numeric argument arg, and prints the answer. A word
+// that the worker does not support is answered with an error.
+//
+// answer may block for a long time, and calls may overlap: for example, "end" arrives while
+// "measure" is running.
 func (r *role) answer(ctx context.Context, worker side, word string, arg int64) {
 	pubs, isPublisher := worker.(publisherSide)
 	broker, isBroker := worker.(brokerSide)
@@ -68,10 +99,7 @@ func (r *role) answer(ctx context.Context, worker side, word string, arg int64) 
 	var err error
 	switch {
 	case word == wordMark:
-		if _, isServer := worker.(*serverProcess); !isServer { // for a third-party server, measure its process instead
-			r.proc.mark()
-		}
-		err = worker.mark(ctx, arg)
+		err = r.markWorker(ctx, worker, arg)
 	case word == wordFreeze:
 		r.proc.freeze()
 	case word == wordWarmup && isPublisher:
@@ -84,8 +112,8 @@ func (r *role) answer(ctx context.Context, worker side, word string, arg int64) 
 	case word == wordCounters && isBroker:
 		done.Counters, err = broker.counters(ctx)
 	case word == wordReserve && isKeeper:
-		onlyRank := arg == 1 // no other instance of this program shares the machine
-		err = keeper.reserve(ctx, onlyRank)
+		aloneOnMachine := arg == 1 // no other instance of this program shares the machine
+		err = keeper.reserve(ctx, aloneOnMachine)
 	default:
 		err = errors.New("unknown word")
 	}
@@ -93,4 +121,13 @@ func (r *role) answer(ctx context.Context, worker side, word string, arg int64) 
 		done.Error = err.Error()
 	}
 	r.print(line{Done: &done})
+}
+
+// markWorker ends the warm-up: the worker and the accounting of this process start counting.
+func (r *role) markWorker(ctx context.Context, worker side, startTime int64) error {
+	// A third-party server is a process of its own, which is measured instead of this one.
+	if _, isThirdParty := worker.(*serverProcess); !isThirdParty {
+		r.proc.mark()
+	}
+	return worker.mark(ctx, startTime)
 }

@@ -1,0 +1,171 @@
+package broker
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"felix/internal/transport"
+)
+
+// Shutdown stops the broker gracefully. It stops accepting connections and requests, fans out the
+// publishes already read, and flushes and finishes the stream of every subscription. It then gives
+// clients up to a second to read, and closes all connections with transport.CodeShutdown. If ctx
+// leaves too little time, Shutdown discards the remaining messages and returns the context's error.
+//
+// discarded counts the lost deliveries: messages in a subscription's queues or in an unfinished
+// write, and messages of accepted publishes that were not fanned out.
+func (b *Broker) Shutdown(ctx context.Context) (discarded uint64, err error) {
+	b.beginStop()
+	b.mu.Lock()
+	b.closed = true
+	before := b.discarded
+	b.mu.Unlock()
+	open := b.openConns()
+
+	err = b.drain(ctx, open)
+	b.Close()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.discarded - before, err
+}
+
+// Close closes all connections immediately, with transport.CodeShutdown, and waits until all their
+// goroutines have ended. It discards queued messages and counts them.
+func (b *Broker) Close() error {
+	b.beginStop()
+	b.mu.Lock()
+	b.closed = true
+	b.mu.Unlock()
+	allServed := b.serving.close()
+	b.abandonPublishes()
+	var closing sync.WaitGroup
+	for _, c := range b.openConns() {
+		closing.Go(func() { c.quic.Close(transport.CodeShutdown, errShuttingDown.Error()) })
+	}
+	closing.Wait()
+	<-allServed
+	<-b.ingress.whenEmpty() // no publish can be blocked now, because all subscriptions have ended
+	b.stopShards()
+	b.awaitWatchEnd()
+	b.warnings.close()
+	b.clearRings()
+	return nil
+}
+
+// shutdownLinger is how long Shutdown keeps connections open after it has written everything. Closing
+// a connection discards data that the peer has received but not yet read, and QUIC does not report
+// when the peer has read everything. The wait ends early if the peers close their connections.
+const shutdownLinger = time.Second
+
+// maxFlushReserve caps the part of Shutdown's deadline that is reserved for flushing subscriptions.
+const maxFlushReserve = 2 * time.Second
+
+// drain finishes the pending publishes and flushes the subscriptions, so that Shutdown can close
+// the connections without losing messages.
+func (b *Broker) drain(ctx context.Context, open []*conn) error {
+	// Stop all connections before waiting for any: a publish of one connection may be blocked by a
+	// subscription of another.
+	for _, c := range open {
+		c.stopReading()
+	}
+	publishCtx, cancel := withFlushReserve(ctx)
+	defer cancel()
+	publishErr := b.finishPublishes(publishCtx, open)
+	if publishErr != nil {
+		b.abandonPublishes()
+	}
+	for _, c := range open {
+		c.drainSubscriptions() // start all before the next loop waits for any
+	}
+	for _, c := range open {
+		if err := await(ctx, c.drainSubscriptions()); err != nil {
+			return err
+		}
+	}
+	lingerForClients(ctx, open)
+	return publishErr
+}
+
+// withFlushReserve returns a context that ends before ctx does. A client that reads no acks, or a
+// subscriber that does not read, can block a publish until the deadline. So the last quarter of the
+// time, up to maxFlushReserve, is reserved for the subscriptions.
+func withFlushReserve(ctx context.Context) (context.Context, context.CancelFunc) {
+	deadline, hasDeadline := ctx.Deadline()
+	if !hasDeadline {
+		return ctx, func() {}
+	}
+	reserved := min(maxFlushReserve, time.Until(deadline)/4)
+	return context.WithDeadline(ctx, deadline.Add(-reserved))
+}
+
+// lingerForClients waits until the clients have closed their connections, for shutdownLinger at most.
+func lingerForClients(ctx context.Context, open []*conn) {
+	linger, cancel := context.WithTimeout(ctx, shutdownLinger)
+	defer cancel()
+	for _, c := range open {
+		if await(linger, c.gone) != nil {
+			return // the time is up for all connections
+		}
+	}
+}
+
+// finishPublishes waits until every publish that was read has been fanned out.
+func (b *Broker) finishPublishes(ctx context.Context, open []*conn) error {
+	for _, c := range open {
+		if err := await(ctx, c.stopReading()); err != nil {
+			return err
+		}
+	}
+	return await(ctx, b.ingress.whenEmpty())
+}
+
+// await waits until done is closed or ctx ends. If both have happened, it returns nil.
+func await(ctx context.Context, done <-chan struct{}) error {
+	select {
+	case <-done:
+		return nil
+	default:
+	}
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// awaitWatchEnd waits until the watch goroutine has exited, if it was ever started.
+func (b *Broker) awaitWatchEnd() {
+	b.mu.Lock()
+	watchEnded := b.watchEnded
+	b.mu.Unlock()
+	if watchEnded != nil {
+		<-watchEnded
+	}
+}
+
+// abandonPublishes makes the streams discard all further publishes, and count them as discarded.
+func (b *Broker) abandonPublishes() {
+	for _, s := range b.streamList {
+		s.abandon()
+	}
+}
+
+// clearRings drops the messages that the streams keep for replay.
+func (b *Broker) clearRings() {
+	for _, s := range b.streamList {
+		s.mu.Lock()
+		before := s.ring.bytes.Load()
+		s.ring.clear()
+		b.countRingBytes(s, -before)
+		s.mu.Unlock()
+	}
+}
+
+// countDiscarded counts the deliveries lost when an accepted publish is abandoned during shutdown.
+func (b *Broker) countDiscarded(deliveries uint64) {
+	b.mu.Lock()
+	b.discarded += deliveries
+	b.mu.Unlock()
+}

@@ -1,0 +1,107 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"felix/internal/transport"
+)
+
+// Close shuts the Publisher down gracefully. It sends the queued batches, closes the client's half of
+// every stream, and waits for the broker to read everything, send all acks and close the other half.
+// Then it closes the connections. If ctx is done first, the remaining batches fail. When Close returns,
+// all goroutines of the Publisher have exited.
+//
+// Close returns an *UnconfirmedError if the outcome of any batch is unknown: the batch was neither
+// acked nor refused or, without acks, the broker is not known to have read it. A second call waits for
+// the first and returns the same error. If the context of either call is done, both calls return.
+func (p *Publisher) Close(ctx context.Context) error {
+	alreadyBegun := p.closeBegun.Swap(true)
+	if alreadyBegun {
+		return p.awaitFirstClose(ctx)
+	}
+	p.stopCalls(ctx)
+	p.drainWorkers(ctx)
+	closeConns(p.conns)
+	for _, w := range p.workers {
+		w.ackTimer.Stop()
+	}
+	p.closeErr = p.unconfirmed()
+	p.client.removePublisher(p)
+	close(p.closed)
+	return p.closeErr
+}
+
+// awaitFirstClose waits for the first call of Close to end and returns its error.
+func (p *Publisher) awaitFirstClose(ctx context.Context) error {
+	// Check p.closed first: if ctx is also done, waitOrAbort could fail the finished workers.
+	select {
+	case <-p.closed:
+	default:
+		p.waitOrAbort(ctx, p.closed)
+	}
+	return p.closeErr
+}
+
+// stopCalls rejects new calls of Publish and Flush, and waits for those in progress.
+func (p *Publisher) stopCalls(ctx context.Context) {
+	close(p.closing)
+	p.calls.shut()
+	p.waitOrAbort(ctx, p.calls.idle)
+}
+
+// drainWorkers closes the workers' queues and waits for their goroutines to exit. It must follow
+// stopCalls, so that nothing is sent to a closed queue.
+func (p *Publisher) drainWorkers(ctx context.Context) {
+	for _, w := range p.workers {
+		close(w.queue)
+	}
+	loopsEnded := make(chan struct{})
+	go func() {
+		p.loops.Wait()
+		close(loopsEnded)
+	}()
+	p.waitOrAbort(ctx, loopsEnded)
+}
+
+// waitOrAbort waits until done is closed. If ctx ends first, it fails every worker. This ends their
+// goroutines and frees the byte budget, so that done closes soon.
+func (p *Publisher) waitOrAbort(ctx context.Context, done <-chan struct{}) {
+	select {
+	case <-done:
+	case <-ctx.Done():
+		for _, w := range p.workers {
+			w.fail(CauseClosed, fmt.Errorf("close: %w", context.Cause(ctx)))
+		}
+		<-done
+	}
+}
+
+// unconfirmed returns an *UnconfirmedError if the outcome of any batch is unknown.
+func (p *Publisher) unconfirmed() error {
+	var sum tally
+	var cause error // the error of the first worker with unconfirmed batches
+	for _, w := range p.workers {
+		t, err := w.unconfirmed()
+		sum = sum.plus(t)
+		if cause == nil && t.batches > 0 {
+			cause = err
+		}
+	}
+	if sum.batches == 0 {
+		return nil
+	}
+	return &UnconfirmedError{Batches: sum.batches, Messages: sum.messages, Cause: cause}
+}
+
+// closeConns closes the connections concurrently and waits for all of them. It skips nil entries.
+func closeConns(conns []*transport.Conn) {
+	var wg sync.WaitGroup
+	for _, c := range conns {
+		if c != nil {
+			wg.Go(func() { c.Close(transport.CodeDone, "") })
+		}
+	}
+	wg.Wait()
+}

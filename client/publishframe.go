@@ -1,0 +1,171 @@
+package client
+
+import (
+	"encoding/base64"
+	"fmt"
+	"slices"
+
+	"felix/internal/wire"
+)
+
+// publishFrame is a batch of messages about to be encoded as one frame, in binary or JSON.
+//
+// Publish supplies the payloads. PublishFunc supplies only their sizes; encode then reserves the memory
+// and lets the caller's fill function write the payloads.
+type publishFrame struct {
+	scope        wire.Scope
+	payloads     [][]byte // set by Publish, or by encode for PublishFunc
+	payloadSizes []int    // non-nil only for PublishFunc
+	ackMode      wire.AckMode
+	json         bool // encode as JSON instead of binary
+}
+
+// inPlace reports whether the caller writes the payloads with a fill function.
+func (f *publishFrame) inPlace() bool { return f.payloadSizes != nil }
+
+// wantsAck reports whether the broker is to acknowledge the batch.
+func (f *publishFrame) wantsAck() bool { return f.ackMode != wire.AckNone }
+
+// messages returns the number of payloads.
+func (f *publishFrame) messages() int {
+	if f.inPlace() {
+		return len(f.payloadSizes)
+	}
+	return len(f.payloads)
+}
+
+// payloadBytes returns the total size of the payloads.
+func (f *publishFrame) payloadBytes() int {
+	sum := 0
+	if f.inPlace() {
+		for _, n := range f.payloadSizes {
+			sum += n
+		}
+		return sum
+	}
+	for _, p := range f.payloads {
+		sum += len(p)
+	}
+	return sum
+}
+
+// frameBytes returns the size of the encoded frame. It is exact for binary and an upper bound for
+// JSON. It must be called before encode.
+func (f *publishFrame) frameBytes() int {
+	if f.json {
+		return f.maxJSONBytes()
+	}
+	batch := f.wireBatch(0) // the request id does not affect the size
+	return batch.FrameLen()
+}
+
+// maxJSONBytes returns an upper bound for the size of the frame as JSON, with its header.
+func (f *publishFrame) maxJSONBytes() int {
+	const (
+		maxFieldBytes   = 200 // upper bound for the field names, the request id and the ack mode
+		maxEscapeBytes  = 6   // worst case for one byte of a name: \u00XX
+		payloadOverhead = 3   // quotes and a comma
+	)
+	nameBytes := len(f.scope.Tenant) + len(f.scope.Namespace) + len(f.scope.Stream)
+	size := wire.HeaderLen + maxFieldBytes + maxEscapeBytes*nameBytes
+	for _, p := range f.payloads {
+		size += base64.StdEncoding.EncodedLen(len(p)) + payloadOverhead
+	}
+	for _, n := range f.payloadSizes {
+		size += base64.StdEncoding.EncodedLen(n) + payloadOverhead
+	}
+	return size
+}
+
+// check returns an error if the frame cannot be encoded or exceeds the maximum size.
+func (f *publishFrame) check(maxFrameBytes int) error {
+	if f.ackMode > wire.AckPerBatch {
+		return fmt.Errorf("ack mode %d: want none, per_message or per_batch", f.ackMode)
+	}
+	if !f.json {
+		batch := f.wireBatch(0)
+		return batch.Check(maxFrameBytes)
+	}
+	// Check the individual sizes first, because the sum of invalid sizes could overflow.
+	if err := wire.CheckPayloadSizes(f.payloadSizes, maxFrameBytes); err != nil {
+		return err
+	}
+	size := f.maxJSONBytes()
+	bodyBytes := size - wire.HeaderLen
+	if bodyBytes > maxFrameBytes {
+		return fmt.Errorf("JSON of up to %d bytes: %w: at most %d", size, wire.ErrTooLong, maxFrameBytes)
+	}
+	return nil
+}
+
+// encode appends the frame to buf. For PublishFunc it calls fill to write the payloads.
+func (f *publishFrame) encode(buf *buffer, requestID uint64, fill func([][]byte)) {
+	if f.json {
+		f.encodeJSON(buf, requestID, fill)
+	} else {
+		f.encodeBinary(buf, requestID, fill)
+	}
+}
+
+func (f *publishFrame) encodeBinary(buf *buffer, requestID uint64, fill func([][]byte)) {
+	batch := f.wireBatch(requestID)
+	buf.b = batch.Append(buf.b)
+	if !f.inPlace() {
+		return
+	}
+	// Append has only reserved room for the payloads, at the end of the frame. fill writes them there.
+	tailStart := len(buf.b) - wire.TailLenOfSizes(f.payloadSizes)
+	buf.payloads = appendPayloads(buf.payloads[:0], buf.b[tailStart:])
+	f.payloads = buf.payloads
+	fill(f.payloads)
+}
+
+// appendPayloads appends to dst the payloads in tail, the final section of an encoded frame. The
+// appended slices alias tail.
+func appendPayloads(dst [][]byte, tail []byte) [][]byte {
+	for p := range wire.TailPayloads(tail) {
+		dst = append(dst, p)
+	}
+	return dst
+}
+
+// wireBatch converts f to a wire.PublishBatch, which implements the binary encoding.
+func (f *publishFrame) wireBatch(requestID uint64) wire.PublishBatch {
+	return wire.PublishBatch{
+		Acked:        f.wantsAck(),
+		AckMode:      f.ackMode,
+		RequestID:    requestID,
+		Scope:        f.scope,
+		Payloads:     f.payloads,
+		PayloadSizes: f.payloadSizes,
+	}
+}
+
+func (f *publishFrame) encodeJSON(buf *buffer, requestID uint64, fill func([][]byte)) {
+	if f.inPlace() {
+		// JSON needs base64, so fill writes to separate memory first.
+		f.payloads = make([][]byte, len(f.payloadSizes))
+		for i, n := range f.payloadSizes {
+			f.payloads[i] = make([]byte, n)
+		}
+		fill(slices.Clone(f.payloads)) // a clone: fill must not be able to replace a payload
+	}
+	buf.b = f.appendJSON(buf.b, requestID)
+}
+
+// appendJSON appends the JSON form of the frame to dst. It is separate from encode so that its
+// variables escape to the heap only when JSON is used.
+func (f *publishFrame) appendJSON(dst []byte, id uint64) []byte {
+	// Always send the ack mode: if it is missing, the broker assumes that an ack is wanted.
+	ack := f.ackMode
+	var requestID *uint64
+	if ack != wire.AckNone {
+		requestID = &id
+	}
+	if len(f.payloads) == 1 {
+		m := wire.Publish{Scope: f.scope, Payload: f.payloads[0], RequestID: requestID, Ack: &ack}
+		return wire.AppendMessage(dst, m)
+	}
+	m := wire.PublishMany{Scope: f.scope, Payloads: f.payloads, RequestID: requestID, Ack: &ack}
+	return wire.AppendMessage(dst, m)
+}

@@ -1,0 +1,57 @@
+package client
+
+import "felix/internal/wire"
+
+// Sharding decides how a Publisher distributes batches among its workers. Each worker sends over its
+// own QUIC stream.
+type Sharding uint8
+
+const (
+	// ShardHashStream sends all batches of a logical stream (a wire.Scope) through the same worker,
+	// which preserves their order.
+	ShardHashStream Sharding = iota
+	// ShardRoundRobin sends each batch through the next live worker. Batches may be reordered.
+	ShardRoundRobin
+)
+
+var shardingNames = enumNames[Sharding]{
+	kind: "sharding",
+	names: []string{
+		ShardHashStream: "hash_stream",
+		ShardRoundRobin: "rr",
+	},
+}
+
+// ParseSharding returns the Sharding with this name. Its error lists the valid names.
+func ParseSharding(name string) (Sharding, error) { return shardingNames.parse(name) }
+
+// String returns the name that ParseSharding accepts.
+func (s Sharding) String() string { return shardingNames.nameOf(s) }
+
+// MarshalText implements encoding.TextMarshaler.
+func (s Sharding) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (s *Sharding) UnmarshalText(text []byte) (err error) {
+	*s, err = ParseSharding(string(text))
+	return err
+}
+
+// The parameters of the 64-bit FNV-1a hash.
+const (
+	fnvOffsetBasis = 14695981039346656037
+	fnvPrime       = 1099511628211
+)
+
+// WorkerFor returns the index of the worker to which ShardHashStream assigns scope, given the number of
+// workers. The index is the 64-bit FNV-1a hash of "tenant/namespace/stream" modulo that number.
+func WorkerFor(scope wire.Scope, workers int) int {
+	hash := uint64(fnvOffsetBasis)
+	for _, part := range [...]string{scope.Tenant, "/", scope.Namespace, "/", scope.Stream} {
+		for i := range len(part) {
+			hash ^= uint64(part[i])
+			hash *= fnvPrime
+		}
+	}
+	return int(hash % uint64(workers))
+}

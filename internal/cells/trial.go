@@ -1,0 +1,73 @@
+package cells
+
+import (
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// Trial is one run of a case, reduced to the parts of its record that the analysis needs.
+type Trial struct {
+	// Which run it was.
+	RunID   string
+	Session string
+	Number  int // number of the trial in its session; -1 if unknown
+	Pair    int // trials with the same Pair ran close together and are compared; -1 if unknown
+
+	// How far it can be trusted.
+	Outcome      Outcome
+	Valid        bool   // Outcome == Valid
+	Noise        string // "quiet", "noisy" or "contaminated"; "" if unknown
+	SizeGrade    workload.Grade
+	Superseded   bool // noisy, and repeated on a quiet machine; not part of the figures
+	Slow         bool // much slower than the fastest trials of the cell; see stat.SlowModes
+	Uncalibrated bool // latency too low or rate too high to measure accurately, according to the session's calibration
+	SlowLink     bool // the emulated link could not keep up
+
+	// What it measured.
+	Values runrecord.Values
+	// DroppedShare is the fraction of the expected deliveries that was dropped at each of DropPlaces. An entry is NaN if the
+	// record lacks the count.
+	DroppedShare [4]float64
+	// DeliveredShare is the fraction of the expected deliveries that arrived, or NaN if unknown.
+	DeliveredShare float64
+	Lost           int64   // expected deliveries that did not arrive
+	LostUnknown    bool    // the trial ended too early to determine Lost
+	CouldLose      bool    // false if the trial failed before it published anything
+	BrokerPeakRSS  float64 // peak resident memory of the broker process; NaN if unknown
+
+	histogram *trialHistogram // end-to-end latency; nil if the record has no histogram or it was not kept
+}
+
+// Outcome is how a trial ended.
+type Outcome string
+
+const (
+	Valid       Outcome = "valid"
+	Invalid     Outcome = "invalid"
+	Failed      Outcome = "failed"
+	Interrupted Outcome = "interrupted"
+)
+
+// Noisy reports whether other programs kept the machine busy.
+func (t *Trial) Noisy() bool { return t.Noise == "noisy" || t.Noise == "contaminated" }
+
+// Used reports whether the trial is part of the cell's figures.
+func (t *Trial) Used() bool { return t.Valid && !t.Superseded }
+
+// Value returns the trial's value of m. The boolean is false if the trial is not Used or lacks the metric.
+func (t *Trial) Value(m runrecord.Metric) (value float64, ok bool) {
+	value = t.Values.Of(m)
+	return value, t.Used() && optional.Finite(value)
+}
+
+// Dropped returns the total fraction of the expected deliveries that was dropped. Unknown counts are ignored.
+func (t *Trial) Dropped() float64 {
+	total := 0.0
+	for _, share := range t.DroppedShare {
+		if share > 0 { // false if it is NaN
+			total += share
+		}
+	}
+	return total
+}

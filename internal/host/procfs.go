@@ -1,0 +1,35 @@
+package host
+
+import (
+	"strconv"
+	"strings"
+)
+
+// This file holds what the readers of Linux's /proc and /sys have in common. They read through an
+// fs.FS rooted at "/", so that tests can substitute the files of another machine.
+
+// onlyLinux is the reason why most values are missing on other systems.
+const onlyLinux = "known only on Linux"
+
+// errorText returns the text of err with an absolute path. An fs.FS names its files without the
+// leading slash.
+func errorText(err error) string { return strings.ReplaceAll(err.Error(), "open ", "open /") }
+
+// parseKiB finds the line "key:   123 kB" in a /proc file and returns its value in bytes.
+func parseKiB(b []byte, key string) (uint64, bool) {
+	const kibShift = 10
+	const maxKiBBits = 64 - kibShift // the value in bytes must fit in 64 bits
+	for line := range strings.Lines(string(b)) {
+		name, value, ok := strings.Cut(line, ":")
+		if !ok || name != key {
+			continue
+		}
+		fields := strings.Fields(value)
+		if len(fields) != 2 || fields[1] != "kB" {
+			return 0, false
+		}
+		kib, err := strconv.ParseUint(fields[0], 10, maxKiBBits)
+		return kib << kibShift, err == nil
+	}
+	return 0, false
+}

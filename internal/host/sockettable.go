@@ -1,0 +1,88 @@
+package host
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"strconv"
+	"strings"
+)
+
+// A socketRow describes one socket in the kernel's tables /proc/net/tcp, tcp6, udp and udp6.
+type socketRow struct {
+	local netip.AddrPort
+	state string // in hexadecimal, such as tcpListening
+	inode string
+	drops string // in decimal; meaningful only for UDP
+}
+
+// tcpListening is the state of a TCP socket that accepts connections.
+const tcpListening = "0A"
+
+// readSockets lists the sockets of network, which is "udp" or "tcp": first IPv4, then IPv6.
+func readSockets(root fs.FS, network string) []socketRow {
+	var rows []socketRow
+	for _, file := range []string{"proc/net/" + network, "proc/net/" + network + "6"} {
+		table, err := fs.ReadFile(root, file)
+		if err != nil {
+			continue // without IPv6 the second file is missing
+		}
+		rows = append(rows, parseSocketTable(table)...)
+	}
+	return rows
+}
+
+// parseSocketTable parses one table, which has a heading and then one line per socket.
+func parseSocketTable(table []byte) []socketRow {
+	const (
+		localColumn = 1
+		stateColumn = 3
+		inodeColumn = 9
+		minColumns  = 13
+	)
+	var rows []socketRow
+	for line := range strings.Lines(string(table)) {
+		columns := strings.Fields(line)
+		if len(columns) < minColumns {
+			continue // not a socket
+		}
+		local, err := parseSocketAddr(columns[localColumn])
+		if err != nil {
+			continue // the heading
+		}
+		rows = append(rows, socketRow{
+			local: local,
+			state: columns[stateColumn],
+			inode: columns[inodeColumn],
+			drops: columns[len(columns)-1],
+		})
+	}
+	return rows
+}
+
+// parseSocketAddr parses an address such as "0100007F:1388", which is 127.0.0.1:5000. The IP address
+// is a sequence of 32-bit words in hexadecimal, each in native byte order.
+func parseSocketAddr(s string) (netip.AddrPort, error) {
+	const digitsPerWord = 8
+	hexIP, hexPort, _ := strings.Cut(s, ":")
+	port, err := strconv.ParseUint(hexPort, 16, 16)
+	if err != nil {
+		return netip.AddrPort{}, err
+	}
+	var ipBytes []byte
+	rest := hexIP
+	for len(rest) >= digitsPerWord {
+		word, err := strconv.ParseUint(rest[:digitsPerWord], 16, 32)
+		if err != nil {
+			return netip.AddrPort{}, err
+		}
+		ipBytes = binary.NativeEndian.AppendUint32(ipBytes, uint32(word))
+		rest = rest[digitsPerWord:]
+	}
+	ip, ok := netip.AddrFromSlice(ipBytes)
+	if !ok || rest != "" {
+		return netip.AddrPort{}, fmt.Errorf("address %q: want host:port", s)
+	}
+	return netip.AddrPortFrom(ip.Unmap(), uint16(port)), nil
+}

@@ -1,0 +1,84 @@
+package runrecord
+
+import "felix/internal/optional"
+
+// Process holds the resource usage of one process during the measurement and the drain.
+type Process struct {
+	Name string `json:"name"`
+	// For a broker that was already running, only the values from its admin page or from the kernel are known.
+	Pid        *int `json:"pid"`
+	GOMAXPROCS *int `json:"gomaxprocs"`
+	// CPUs are the processors on which the process may run, as "0-1". Null if the system does not tell.
+	CPUs *string `json:"cpus"`
+	// TimerSlackNs is how late the kernel may wake the threads. Null if the system has no such setting, and in older
+	// records.
+	TimerSlackNs *int64 `json:"timer_slack_ns"`
+
+	// From the kernel.
+	UserNs              *int64 `json:"user_ns"`
+	SystemNs            *int64 `json:"system_ns"`
+	VoluntarySwitches   *int64 `json:"voluntary_switches"`
+	InvoluntarySwitches *int64 `json:"involuntary_switches"`
+	MaxRSSBytes         *int64 `json:"max_rss_bytes"` // peak over the life of the process
+
+	// From the Go runtime.
+	GCCycles          *int64 `json:"gc_cycles"`
+	GCPauseNs         *int64 `json:"gc_pause_ns"`
+	Allocs            *int64 `json:"allocs"`
+	AllocBytes        *int64 `json:"alloc_bytes"`
+	SchedLatencyP99Ns *int64 `json:"sched_latency_p99_ns"`
+	MutexWaitNs       *int64 `json:"mutex_wait_ns"`
+
+	// Gaps lists the ten longest pauses of the whole process that lasted at least 50 ms. Null in older records.
+	Gaps []Gap `json:"gaps"`
+}
+
+// Gap is a period in which a whole process did not run: the process was stopped by a signal, frozen or starved by the
+// hypervisor, or the machine was suspended.
+type Gap struct {
+	AtNs      int64 `json:"at_ns"` // since the end of the warm-up
+	Ns        int64 `json:"ns"`
+	Continued bool  `json:"continued"` // whether SIGCONT ended the pause
+}
+
+// UDP holds the kernel's machine-wide UDP counters for the measurement and the drain.
+type UDP struct {
+	InDatagrams  int64 `json:"in_datagrams"`
+	OutDatagrams int64 `json:"out_datagrams"`
+	InErrors     int64 `json:"in_errors"`
+	RcvbufErrors int64 `json:"rcvbuf_errors"`
+	SndbufErrors int64 `json:"sndbuf_errors"`
+	// SendCalls is the number of successful send calls of all connections on this machine, and so a lower bound for
+	// OutDatagrams. The kernel counts a call as one datagram, however many packets the call carries.
+	SendCalls *int64 `json:"send_calls"`
+}
+
+// UserNs returns the total user-mode CPU time of all processes, or NaN if it is unknown.
+func (r *Record) UserNs() float64 {
+	return optional.OrNaN(r.SumOfProcesses(func(p *Process) *int64 { return p.UserNs }))
+}
+
+// SystemNs returns the total kernel-mode CPU time of all processes, or NaN if it is unknown.
+func (r *Record) SystemNs() float64 {
+	return optional.OrNaN(r.SumOfProcesses(func(p *Process) *int64 { return p.SystemNs }))
+}
+
+// SumOfProcesses sums value over all processes. It returns nil if there are no processes or if value returns nil for any
+// process. LinkProcess is excluded, because it only emulates the network.
+func (r *Record) SumOfProcesses(value func(*Process) *int64) *int64 {
+	if len(r.Processes) == 0 {
+		return nil
+	}
+	sum := int64(0)
+	for i := range r.Processes {
+		if r.Processes[i].Name == LinkProcess {
+			continue
+		}
+		n := value(&r.Processes[i])
+		if n == nil {
+			return nil
+		}
+		sum += *n
+	}
+	return &sum
+}

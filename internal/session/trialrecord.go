@@ -1,0 +1,157 @@
+package session
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// recordOf returns the record to store for an ended trial. Normally that is the record which
+// latencydemo printed. If it printed none, or that of a different workload, the result is a
+// substitute that describes the failure.
+//
+// The record is nil if the user stopped the trial before anything was measured. The only error is
+// a full disk.
+func (s *Session) recordOf(t *endedTrial) (*runrecord.Record, error) {
+	cell := t.gridCell()
+	ending := t.Describe(t.process.Timeout)
+	r := t.Record
+	switch {
+	case r == nil && s.stoppedByUser(t):
+		return nil, nil
+	case r == nil:
+		if err := s.fullDiskError(t.Ending); err != nil {
+			return nil, err
+		}
+		r = s.substitute(t, fmt.Sprintf("%s: %s", ending, t.NoRecord))
+	case r.Case.Key != cell.Case.Key():
+		r = s.substitute(t, fmt.Sprintf("%s: latencydemo recorded another case: %s", ending, r.Case.Key))
+	case t.failedAfterRecord():
+		failure := "after its record: " + ending
+		r.Valid = false
+		r.Error = &failure
+		r.Reasons = append(r.Reasons, failure)
+	}
+	r.Case.Key = cell.Key() // the cell's key also names the varied sizes, which latencydemo does not know
+	t.setBuilds(r)
+	return r, nil
+}
+
+// stoppedByUser reports whether t ended because the user stopped the session.
+func (s *Session) stoppedByUser(t *endedTrial) bool {
+	stoppedGracefully := s.Stop.Soft.Err() != nil && !t.TimedOut
+	return t.Quit || stoppedGracefully
+}
+
+// failedAfterRecord reports whether the trial failed in a way that its record cannot know about.
+// t.Record must not be nil.
+func (t *endedTrial) failedAfterRecord() bool {
+	unexplainedExit := t.Record.Valid && t.ExitCode != 0
+	return t.TimedOut || t.BrokerFailure != "" || unexplainedExit
+}
+
+// setBuilds handles an arm with a separate broker or server, where two programs take part. It makes
+// r.Build describe the program under test, and r.BenchBuild the latencydemo that measured it.
+func (t *endedTrial) setBuilds(r *runrecord.Record) {
+	bench := t.Arm.BenchBuild
+	if bench == nil {
+		return
+	}
+	if r == t.Record { // not a substitute, so r.Build is latencydemo's own build
+		bench = new(r.Build)
+	}
+	r.Bench = new("head") // the arm whose latencydemo measures all arms
+	r.BenchBuild = bench
+	r.Build = Measured(t.Arm.Build, *bench)
+}
+
+// substitute creates a placeholder for a trial that left no usable record. It holds the failure, an
+// excerpt of the output, and what is needed to run the trial again.
+func (s *Session) substitute(t *endedTrial, failure string) *runrecord.Record {
+	message := fmt.Sprintf("no result: attempt %d of %d: %s", t.Attempt, t.Attempts, failure)
+	if output := excerpt(t.Output); output != "" {
+		message += "\n" + output
+	}
+	r := newRecord(t.StartedAt, t.Took)
+	r.Error = &message
+	r.Reasons = []string{"no result: " + t.Describe(t.process.Timeout)}
+	r.SizeGrade = string(workload.GradeNone)
+
+	r.Command = t.process.Args
+	r.Rerun = runrecord.Rerun(t.process.Args)
+	r.Env = runrecord.MeasuredEnv(t.Arm.Environ())
+	r.Build = t.Arm.Build
+	r.Host = s.Host
+
+	s.describeWorkload(r, t.Trial)
+	return r
+}
+
+// describeWorkload fills in what t should have measured, so that the failure in the placeholder r
+// is attributed to the right workload. Each of the three sources overrides the one before it.
+func (s *Session) describeWorkload(r *runrecord.Record, t Trial) {
+	// The plan is the result of latencydemo's dry run.
+	plan := &t.Arm.Plans[t.Cell]
+	r.Case = plan.Case
+	r.Lossless = plan.Lossless
+	r.Promise = plan.Promise
+	r.Config = plan.Config
+
+	// Completed trials of the same workload have more details than the plan.
+	for _, d := range s.Done {
+		earlier := d.Record
+		sameWorkload := d.Arm == t.Arm && d.Cell == t.Cell
+		if !sameWorkload || !OutcomeOf(earlier).measured() {
+			continue
+		}
+		r.Case = earlier.Case
+		r.Lossless = earlier.Lossless
+		r.Build = earlier.Build
+		if len(earlier.Config.Broker) > 0 {
+			r.Config = earlier.Config
+		}
+	}
+
+	// The grid has the last word: a binary from another commit may spell the workload differently.
+	cell := t.gridCell()
+	r.Kind = cell.Case.Kind()
+	r.Latency.Kind = cell.Case.LatencyKind()
+	r.Latency.Inflight = cell.Case.Inflight
+	r.Case.Key = cell.Key()
+	r.Case.Case = cell.Case
+	if cell.Sizes.Seed == nil {
+		r.Case.Seed = uint64(t.Slot.Trial)
+	}
+}
+
+// newRecord returns the skeleton of a record that does not come from latencydemo. Its slices are
+// empty rather than nil, so that they are encoded as [].
+func newRecord(began time.Time, took time.Duration) *runrecord.Record {
+	return &runrecord.Record{
+		Schema:     runrecord.Schema,
+		RunID:      runrecord.NewSessionID(),
+		StartedAt:  began.UTC(),
+		DurationNs: int64(took),
+		Reasons:    []string{},
+		Warnings:   []string{},
+		Perturbed:  []string{},
+		Stages:     []runrecord.Stage{},
+		Trimmed:    []string{},
+		Files:      []runrecord.File{},
+	}
+}
+
+// excerpt shortens output to about 2 KiB by keeping the beginning and the end. The cause of a crash
+// is printed at the beginning, and the cause of other failures at the end.
+func excerpt(output []byte) string {
+	const maxBytes = 2 << 10
+	text := strings.TrimSpace(strings.ToValidUTF8(string(output), "?"))
+	if len(text) > maxBytes {
+		head, tail := text[:maxBytes/2], text[len(text)-maxBytes/2:]
+		text = strings.ToValidUTF8(head, "") + "\n…\n" + strings.ToValidUTF8(tail, "") // the cuts may split a rune
+	}
+	return text
+}

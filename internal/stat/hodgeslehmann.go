@@ -1,0 +1,77 @@
+package stat
+
+import (
+	"math"
+	"slices"
+)
+
+// HodgesLehmann estimates the centre of the paired differences ds as the median of all their
+// pairwise averages. The confidence interval contains every shift that a two-sided SignedRank test
+// does not reject. level is the confidence level, from 0 to 1.
+//
+// The interval assumes that the differences come from one symmetric distribution. Coverage is exact
+// for up to 50 differences, and a normal approximation for larger samples. With ties, Coverage is a
+// lower bound.
+//
+// If there are too few differences to reach level (fewer than 6 at 0.95), ok is false and the
+// interval is the full range of ds, with its actual Coverage. With a single difference the interval
+// is NaN. With no differences the estimate is NaN too. NaNs are ignored. The average of opposite
+// infinities counts as 0.
+//
+// Sources: Hodges and Lehmann, Estimates of Location Based on Rank Tests, Annals of Mathematical
+// Statistics 34 (1963); for the interval, which is Tukey's, Hollander and Wolfe, section 3.3.
+func HodgesLehmann(ds []float64, level float64) (estimate float64, iv Interval, ok bool) {
+	xs := sorted(ds)
+	n := len(xs)
+	if n < 2 {
+		return medianSorted(xs), noInterval(), false
+	}
+	averages := walshAverages(xs)
+	k, coverage := walshRank(n, level)
+	return medianSorted(averages), intervalAtRank(averages, k, coverage), coverage >= level
+}
+
+// PairedRatio estimates the typical ratio of paired values from logs, which holds the logarithm of
+// each pair's ratio. It applies HodgesLehmann to logs and exponentiates the estimate and the
+// interval.
+func PairedRatio(logs []float64, level float64) (ratio float64, iv Interval, ok bool) {
+	centre, iv, ok := HodgesLehmann(logs, level)
+	iv.Low = math.Exp(iv.Low)
+	iv.High = math.Exp(iv.High)
+	return math.Exp(centre), iv, ok
+}
+
+// walshAverages returns (xs[i]+xs[j])/2 for all i <= j, in ascending order.
+func walshAverages(xs []float64) []float64 {
+	n := len(xs)
+	averages := make([]float64, 0, n*(n+1)/2)
+	for i, a := range xs {
+		for _, b := range xs[i:] {
+			average := a/2 + b/2 // a+b can overflow
+			if math.IsNaN(average) {
+				average = 0 // opposite infinities
+			}
+			averages = append(averages, average)
+		}
+	}
+	slices.Sort(averages)
+	return averages
+}
+
+// walshRank returns the largest k for which the interval from the k-th smallest to the k-th largest
+// Walsh average of n differences reaches level, or 1 if there is no such k. The coverage is
+// 1 - 2 P(W < k), where W is the statistic of SignedRank.
+func walshRank(n int, level float64) (k int, coverage float64) {
+	if n > exactLimit {
+		return walshRankNormal(n, level)
+	}
+	subsets := math.Ldexp(1, n) // 2^n
+	return intervalRankExact(subsetSums(untiedRanks(n)), subsets, level)
+}
+
+// walshRankNormal is walshRank by the normal approximation of W.
+func walshRankNormal(n int, level float64) (k int, coverage float64) {
+	mean := float64(n) * float64(n+1) / 4
+	variance := mean * float64(2*n+1) / 6
+	return intervalRankNormal(mean, math.Sqrt(variance), level)
+}

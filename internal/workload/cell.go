@@ -1,0 +1,68 @@
+package workload
+
+import (
+	"errors"
+	"slices"
+)
+
+// Cell is one benchmark case of a grid, with its name and run length.
+//
+// A grid can vary three kinds of factor, and each is stored in a different place:
+//   - a field of the case, such as "payload";
+//   - a setting of the case, such as "broker.log_capacity";
+//   - a field of Sizes, such as "duration".
+type Cell struct {
+	Name   string `json:"name"`             // unique in the grid, for example "payload=256 batch=64"
+	Case   Case   `json:"case"`             // with all defaults filled in
+	Sizes  Sizes  `json:"sizes"`            // run length and timeouts; the block's values override the grid's
+	Preset string `json:"preset,omitempty"` // level of the "preset" factor; "" = none
+	Why    string `json:"why,omitempty"`    // the purpose of the cell's block
+	// Varied names the fields of Sizes that the grid uses as factors, for example "duration". Key includes them.
+	Varied []string `json:"varied,omitempty"`
+}
+
+// Key identifies the cell within its grid. It is the case's key, followed by name=level for each
+// entry of Varied.
+func (c *Cell) Key() string {
+	key := c.Case.Key()
+	for _, factor := range SizeFactors {
+		if slices.Contains(c.Varied, factor) {
+			key += " " + factor + "=" + c.level(factor)
+		}
+	}
+	return key
+}
+
+// Args returns the arguments with which latencydemo, the benchmark command, runs the cell once.
+func (c *Cell) Args() []string { return append(c.Case.Args(), c.Sizes.Args()...) }
+
+// set sets one factor of the cell to a level. The error does not contain the factor's name. The
+// value of a setting is not validated here, but by Levels.check.
+func (c *Cell) set(factor, level string) error {
+	if f := findFactor(factor); f != nil {
+		return f.value(&c.Case).Set(level)
+	}
+	if section, key := settingFactor(factor); section != nil {
+		return section.SettingsOf(&c.Case).Set(key + "=" + level)
+	}
+	if !slices.Contains(SizeFactors, factor) {
+		return errors.New("no such factor")
+	}
+	c.Varied = append(c.Varied, factor) // makes the factor part of Key
+	return c.Sizes.lookup(factor).Set(level)
+}
+
+// level returns the level of a factor, or "" if it is not set.
+func (c *Cell) level(factor string) string {
+	if f := findFactor(factor); f != nil {
+		return f.Level(&c.Case)
+	}
+	if section, key := settingFactor(factor); section != nil {
+		overrides := *section.SettingsOf(&c.Case)
+		return overrides[key]
+	}
+	if slices.Contains(c.Varied, factor) {
+		return c.Sizes.level(factor)
+	}
+	return ""
+}

@@ -1,0 +1,162 @@
+package workload
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"felix/internal/optional"
+)
+
+// Resolve returns the case with all defaults and "auto" values filled in. If a factor is invalid,
+// the error names its flag.
+func (c Case) Resolve() (Case, error) {
+	// Each step relies on the fields that the earlier steps resolved. A "resolve" step may set
+	// fields; a "check" step only validates them.
+	steps := []func(*Case) error{
+		(*Case).resolveCounts,
+		(*Case).resolveOverload,
+		(*Case).resolveSubConns,
+		(*Case).checkPayload,
+		(*Case).checkRate,
+		// The system and the probe may dictate the load and the acks, so they precede resolveLoad.
+		(*Case).resolveSystem,
+		(*Case).resolveProbe,
+		(*Case).resolveLoad,
+		(*Case).checkLink,
+		(*Case).resolvePlacement,
+	}
+	for _, step := range steps {
+		if err := step(&c); err != nil {
+			return c, err
+		}
+	}
+	c.resolveAwake()
+	if c.Profile == "" {
+		c.Profile = DefaultProfile
+	}
+	return c, nil
+}
+
+// resolveCounts defaults each count to 1 and checks its range.
+func (c *Case) resolveCounts() error {
+	counts := []struct {
+		flag  string
+		count *int
+		max   int
+	}{
+		{"batch", &c.Batch, 1 << 20},
+		{"fanout", &c.Fanout, 4096},
+		{"inflight", &c.Inflight, 1 << 16},
+		{"publishers", &c.Publishers, 4096},
+		{"streams", &c.Streams, 4096},
+		{"pub-conns", &c.PubConns, 1024},
+		{"pub-streams-per-conn", &c.PubStreamsPerConn, 1024},
+	}
+	for _, f := range counts {
+		if *f.count == 0 {
+			*f.count = 1
+		}
+		if *f.count < 1 || *f.count > f.max {
+			return fmt.Errorf("--%s %d: want 1 to %d", f.flag, *f.count, f.max)
+		}
+	}
+	return nil
+}
+
+// resolveSubConns defaults to one connection per subscriber, which is also the maximum.
+func (c *Case) resolveSubConns() error {
+	subscribers := c.Fanout * c.Streams
+	if c.SubConns == 0 {
+		c.SubConns = subscribers
+	}
+	if c.SubConns < 1 || c.SubConns > subscribers {
+		return fmt.Errorf("--sub-conns %d: want 1 to fanout x streams = %d", c.SubConns, subscribers)
+	}
+	return nil
+}
+
+// checkPayload checks the size of a message, and that a whole batch fits into a frame.
+func (c *Case) checkPayload() error {
+	switch {
+	case c.Payload < 0 || c.Payload > MaxPayload:
+		return fmt.Errorf("--payload %d: want 0 or %d to %d bytes", c.Payload, StampBytes, MaxPayload)
+	case c.Payload > 0 && c.Payload < StampBytes:
+		return fmt.Errorf("--payload %d: every message carries a stamp of %d bytes: "+
+			"want 0, for the stamp alone, or at least %d", c.Payload, StampBytes, StampBytes)
+	}
+	const lengthBytes = 4 // length prefix of each message in a publish frame
+	const maxPublishBytes = MaxPayload + lengthBytes
+	largest := c.LargestMessage()
+	publishBytes := c.Batch * (largest + lengthBytes)
+	if publishBytes > maxPublishBytes {
+		return fmt.Errorf("--batch %d with --payload %d: a publish would have %d bytes, "+
+			"want at most %d (16 MiB minus names)", c.Batch, largest, publishBytes, maxPublishBytes)
+	}
+	return nil
+}
+
+// checkRate accepts a positive rate, or 0 for no fixed rate.
+func (c *Case) checkRate() error {
+	if !optional.Finite(c.Rate) || c.Rate < 0 {
+		return fmt.Errorf("--rate %v: want messages per second, more than 0", c.Rate)
+	}
+	return nil
+}
+
+// resolveLoad replaces "auto" in Acks and Load.
+func (c *Case) resolveLoad() error {
+	if c.Acks == AcksAuto {
+		c.Acks = AcksNone
+		if c.Batch == 1 {
+			c.Acks = AcksPerMessage
+		}
+	}
+	if c.Load == LoadAuto {
+		switch {
+		case c.Rate > 0:
+			c.Load = LoadOpen
+		case c.Acks != AcksNone:
+			c.Load = LoadClosed
+		default:
+			c.Load = LoadFlood
+		}
+	}
+	return c.checkFactorsFitLoad()
+}
+
+// checkFactorsFitLoad rejects the factors that do not apply to the resolved load.
+func (c *Case) checkFactorsFitLoad() error {
+	openLoop := c.Load == LoadOpen
+	canRamp := openLoop && len(c.Tenants) == 0
+	ramp := time.Duration(c.Ramp)
+	rampInRange := minRamp <= ramp && ramp <= maxRamp
+	switch {
+	case openLoop && c.Rate == 0:
+		return errors.New("--load open needs --rate, in messages per second")
+	case !openLoop && c.Rate > 0:
+		return fmt.Errorf("--rate %v cannot be used with --load %s, only with --load open", c.Rate, c.Load)
+	case ramp > 0 && !canRamp:
+		return fmt.Errorf("--ramp %s needs --rate, the messages per second at its start, "+
+			"and cannot be used with --tenants", c.Ramp)
+	case ramp != 0 && !rampInRange:
+		return fmt.Errorf("--ramp %s: want %v to %v", c.Ramp, minRamp, maxRamp)
+	case !openLoop && c.Arrival != ArrivalConstant:
+		return fmt.Errorf("--arrival %s cannot be used with --load %s, only with --rate", c.Arrival, c.Load)
+	case c.Load != LoadClosed && c.Inflight != 1:
+		return fmt.Errorf("--inflight %d cannot be used with --load %s, only with --load closed",
+			c.Inflight, c.Load)
+	}
+	return nil
+}
+
+// checkLink validates the simulated network, which is only available on a single machine.
+func (c *Case) checkLink() error {
+	if err := c.Link.check(); err != nil {
+		return fmt.Errorf("--link %w", err)
+	}
+	if c.Link != (Link{}) && c.Topology == TopologyCluster {
+		return fmt.Errorf("--link %s with --topology cluster: a real network lies between the machines", c.Link)
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+package system
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"felix/internal/workload"
+)
+
+// Setting is an option of a third-party messaging system. Users change it with --system-set NAME=VALUE.
+type Setting struct {
+	Name, Help string
+	// Default is the default value according to the system's own documentation.
+	Default string
+	// Lossless, if not empty, replaces Default under --policy lossless. Use it to raise a limit that would otherwise
+	// disconnect subscribers or drop messages.
+	Lossless string
+	Values   []string // the valid values; nil allows any value
+}
+
+// Configure returns the effective value of every setting in s.Settings() and extra, by name. A value in
+// overrides, which comes from the user, takes precedence over the default for the given policy.
+// Configure returns an error if overrides contains an unknown name or an invalid value.
+func Configure(
+	s System, policy workload.LossPolicy, overrides map[string]string, extra ...Setting,
+) (map[string]string, error) {
+	values := map[string]string{}
+	var names []string
+	for _, setting := range slices.Concat(s.Settings(), extra) {
+		value, overridden := overrides[setting.Name]
+		if !overridden {
+			value = setting.defaultUnder(policy)
+		} else if err := setting.check(value); err != nil {
+			return nil, err
+		}
+		values[setting.Name] = value
+		names = append(names, setting.Name)
+	}
+	for name := range overrides {
+		if _, known := values[name]; !known {
+			return nil, fmt.Errorf("unknown setting %q: want one of %s", name, strings.Join(names, ", "))
+		}
+	}
+	return values, nil
+}
+
+// defaultUnder returns the value that applies unless the user gives one.
+func (s Setting) defaultUnder(policy workload.LossPolicy) string {
+	if policy == workload.PolicyLossless && s.Lossless != "" {
+		return s.Lossless
+	}
+	return s.Default
+}
+
+// check returns an error if the setting does not allow value.
+func (s Setting) check(value string) error {
+	if len(s.Values) == 0 || slices.Contains(s.Values, value) {
+		return nil
+	}
+	return fmt.Errorf("%s=%s: want %s", s.Name, value, strings.Join(s.Values, " or "))
+}

@@ -1,0 +1,54 @@
+package systemtest
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"testing"
+)
+
+// killServer kills the third-party server of the running trial. The trial starts a child process,
+// which in turn starts the server. So the server is a grandchild of this process.
+func killServer(t *testing.T) {
+	parentOf := readParents(t)
+	for pid, parent := range parentOf {
+		if grandparent := parentOf[parent]; grandparent == os.Getpid() {
+			_ = syscall.Kill(pid, syscall.SIGKILL) // fails only if the process has just exited
+			return
+		}
+	}
+	t.Error("no process of a server found")
+}
+
+// readParents maps the ID of every process in /proc to the ID of its parent.
+func readParents(t *testing.T) map[int]int {
+	parentOf := map[int]int{}
+	files, _ := filepath.Glob("/proc/[0-9]*/stat") // fails only for a malformed pattern
+	for _, file := range files {
+		stat, err := os.ReadFile(file)
+		if err != nil {
+			continue // the process has exited since Glob
+		}
+		parent, err := parseParent(stat)
+		if err != nil {
+			t.Error(err)
+		}
+		dirName := filepath.Base(filepath.Dir(file))
+		if pid, err := strconv.Atoi(dirName); err == nil {
+			parentOf[pid] = parent
+		}
+	}
+	return parentOf
+}
+
+// parseParent returns the parent's ID from the content of /proc/PID/stat. The format is
+// "pid (name) state ppid ...", and the name may itself contain parentheses.
+func parseParent(stat []byte) (parent int, err error) {
+	afterName := stat[bytes.LastIndexByte(stat, ')')+1:]
+	var state string
+	_, err = fmt.Sscan(string(afterName), &state, &parent)
+	return parent, err
+}

@@ -1,0 +1,67 @@
+package trial
+
+import (
+	"time"
+
+	"felix/broker/service"
+	"felix/client"
+	"felix/internal/settings"
+	"felix/internal/transport"
+	"felix/internal/workload"
+)
+
+// This file converts the resolved settings of a Plan to the configurations that the Felix client
+// and the QUIC transport expect.
+
+// clientConfig returns the Felix client configuration for role, which is "publisher" or
+// "subscriber". The caller fills in the tenant and the token.
+func (p *Plan) clientConfig(
+	a *access, role string, monitor *transport.Monitor, trace client.Trace,
+) (client.Config, error) {
+	tlsConf, err := a.clientTLS()
+	if err != nil {
+		return client.Config{}, err
+	}
+	cfg := client.Config{
+		Addr:                  a.Addr,
+		TLS:                   tlsConf,
+		PublishConnPool:       p.Client.PublishConnPool,
+		PublishStreamsPerConn: p.Client.PublishStreamsPerConn,
+		PublishQueueDepth:     p.Client.PublishQueueDepth,
+		PublishInflightBytes:  p.Client.PublishInflightBytes,
+		EventConnPool:         p.Client.EventConnPool,
+		SubQueueCapacity:      p.Client.ClientSubQueueCapacity,
+		AckTimeout:            time.Duration(p.Client.AckTimeout) * time.Millisecond,
+		MaxFrameBytes:         p.Client.MaxFrameBytes,
+		Transport:             transportConfig(p.Transport, role, monitor),
+		Trace:                 trace,
+	}
+	if p.Case.Sharding == workload.ShardingRR {
+		cfg.PublishSharding = client.ShardRoundRobin
+	}
+	if p.Case.Encoding == workload.EncodingJSON {
+		cfg.Encoding = client.EncodingJSON
+	}
+	cfg.SubQueuePolicy, err = client.ParsePolicy(p.Client.ClientSubQueuePolicy)
+	return cfg, err
+}
+
+// transportConfig returns the configuration for the connections of role, which report to monitor.
+func transportConfig(s settings.Transport, role string, monitor *transport.Monitor) transport.Config {
+	c := service.TransportConfig(&s)
+	c.Monitor = monitor
+	c.Role = role
+	return c
+}
+
+// BrokerTransport returns the transport settings of the listening end. They differ from those of
+// the clients only by --send-window, which sets the receive windows of that end.
+func (p *Plan) BrokerTransport() settings.Transport {
+	const streamWindowsPerConn = 4 // the ratio of the default settings
+	s := p.Transport
+	if p.Sizes.SendWindow > 0 && p.External == nil {
+		s.ConnRecvWindow = p.Sizes.SendWindow
+		s.StreamRecvWindow = max(1, p.Sizes.SendWindow/streamWindowsPerConn)
+	}
+	return s
+}

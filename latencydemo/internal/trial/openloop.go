@@ -1,0 +1,87 @@
+package trial
+
+import (
+	"math"
+	"time"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/measure"
+)
+
+// An open loop publishes on a fixed schedule, without waiting for answers. Its results describe the
+// requested rate only if the publishers kept that schedule. If they did not, the time for which they were
+// blocked tells whether the system under test or the benchmark itself was too slow.
+
+// Limits within which an open loop counts as having kept its schedule.
+const (
+	minShareOfRate    = 0.98                 // lower limit for the achieved rate divided by the requested rate
+	maxGeneratorDelay = 5 * time.Millisecond // upper limit for the median publish delay
+)
+
+// judgeOpenLoop invalidates the trial if an open loop missed its rate, or published late although nothing
+// blocked it. If the trial overloads the system on purpose, these findings are only warnings.
+func (t *trial) judgeOpenLoop(r *runrecord.Record, m measure.Merged) {
+	fixedRate := t.Case.Load == workload.LoadOpen && t.Case.Ramp <= 0
+	rateKnown := r.Rates.PublishedMsgsPerSec != nil && m.Published >= 2
+	if !fixedRate || !rateKnown {
+		return
+	}
+	report := t.invalidate
+	if t.Case.Overload {
+		report = t.warn
+	}
+	window := time.Duration(r.Rates.WindowNs)
+	blocked := t.publishersBlocked()
+	blockedLimit := window / 20 // if the publishers were blocked for less, a low rate is the benchmark's fault
+
+	medianDelay := m.PublishDelay.Summary().P50Ns // nil if unknown
+	publishedLate := medianDelay != nil && time.Duration(*medianDelay) > maxGeneratorDelay
+	// Publishers with random arrivals end at different times, which lowers the rate. So the rate does not
+	// count as missed if the median delay is below 1 % of the window.
+	onSchedule := medianDelay != nil && time.Duration(*medianDelay) < window/100
+
+	rate := *r.Rates.PublishedMsgsPerSec
+	missedRate := rate < t.minAcceptableRate(m.Published) && !onSchedule
+	switch {
+	case missedRate && blocked > blockedLimit:
+		report("rate-not-achieved: only %.0f of %.0f messages/s were published, "+
+			"because full queues blocked the publishers for %v",
+			rate, t.Case.Rate, blocked.Round(time.Millisecond))
+	case missedRate:
+		report("generator-bound: only %.0f of %.0f messages/s were published, although no queue was full: "+
+			"the bench itself is too slow for this rate", rate, t.Case.Rate)
+	case publishedLate && blocked < blockedLimit:
+		report("generator-bound: half of the messages were published at least %v late, although no queue was full",
+			time.Duration(*medianDelay).Round(time.Microsecond))
+	}
+}
+
+// minAcceptableRate returns the lowest rate, in messages/s, that counts as the requested rate.
+func (t *trial) minAcceptableRate(published uint64) float64 {
+	minRate := minShareOfRate * t.Case.Rate
+	if t.Case.Arrival != workload.ArrivalPoisson {
+		return minRate
+	}
+	// The number of Poisson arrivals varies by chance. For n batches, its standard deviation is 1/sqrt(n)
+	// of the mean: 1 % for 10,000 batches.
+	const allowedDeviations = 3
+	batches := float64(published) / float64(t.Case.Batch)
+	allowedShare := allowedDeviations / math.Sqrt(batches)
+	return minRate - allowedShare*t.Case.Rate
+}
+
+// publishersBlocked returns the average time for which the system blocked a publisher. The total is divided by the number of
+// publishers per tenant, so that unblocked tenants cannot hide a blocked tenant.
+func (t *trial) publishersBlocked() time.Duration {
+	p := t.results.pubs
+	if p == nil {
+		return 0
+	}
+	ns := p.BlockedNs
+	// The Felix client measures the time more precisely. A probe (the bare transport) has no client queues.
+	if p.Publisher != nil && t.Case.Probe == workload.ProbeNone {
+		ns = p.Publisher.BlockedAdmissionNs + p.Publisher.BlockedQueueNs
+	}
+	return time.Duration(ns / int64(t.Case.Publishers))
+}

@@ -1,0 +1,51 @@
+package trial
+
+import (
+	"strconv"
+	"strings"
+
+	"felix/latencydemo/internal/system"
+)
+
+// Serve is a user-supplied command that starts the server, for example "./server --port {port}". The zero value selects the
+// system's built-in command.
+type Serve struct {
+	// Command may contain {host}, {port}, {dir}, {cert} and {key}. Without {cert}, clients and server use no TLS.
+	Command string `json:"command"`
+	Dir     string `json:"dir"` // working directory; "" = the current directory
+}
+
+// withoutTLS reports whether the user's command gives the server no certificate.
+func (serve Serve) withoutTLS() bool {
+	return serve.Command != "" && !strings.Contains(serve.Command, "{cert}")
+}
+
+// shellCommand fills in the placeholders of the user's command, and wraps the result in "sh -c".
+func (serve Serve) shellCommand(listen system.Listen) system.Command {
+	placeholders := strings.NewReplacer(
+		"{host}", listen.Host,
+		"{port}", strconv.Itoa(listen.Port),
+		"{dir}", quoteForShell(listen.Dir),
+		"{cert}", quoteForShell(listen.CertFile),
+		"{key}", quoteForShell(listen.KeyFile),
+	)
+	script := shellPrelude + placeholders.Replace(serve.Command)
+	return system.Command{Args: []string{"sh", "-c", script}}
+}
+
+// quoteForShell puts s in single quotes, so that the shell reads it as one literal word.
+func quoteForShell(s string) string {
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}
+
+// shellPrelude runs before the user's command and solves two problems.
+//
+// First, the shell must outlive the server and reap it, or the kernel attributes the server's CPU time to no process. The trap
+// makes the shell survive the SIGTERM that both receive.
+//
+// Second, if this process is killed, the kernel kills only the shell. A background process therefore waits until the lifeline
+// pipe (file descriptor 3) closes, and then kills the server too.
+const shellPrelude = `( (read -r x; kill -KILL 0) <&3 3<&- >/dev/null 2>&1 & )
+exec 3<&-
+trap : TERM
+`

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"felix/internal/cli"
+	"felix/internal/host"
+)
+
+// A machine-wide lock keeps measurements from disturbing each other. A process that runs trials in
+// child processes takes the lock once for all of them, and tells them so in the environment variable
+// host.LockHeldEnv. The variable is therefore also how a process knows that it is such a child.
+
+// lock acquires the machine-wide lock. It waits for the lock, or fails with --no-wait. The error is a
+// *cli.UsageError unless ctx was cancelled.
+func (o *options) lock(ctx context.Context, stderr io.Writer) (release func(), err error) {
+	if o.hasParent() && o.cluster == nil { // the parent holds the lock, except on several machines
+		return func() {}, nil
+	}
+	logLine := func(text string) { fmt.Fprintf(stderr, "latencydemo: %s\n", text) }
+	release, err = host.Lock(ctx, !o.noWait, logLine)
+	switch {
+	case err == nil || ctx.Err() != nil:
+		return release, err
+	case errors.Is(err, host.ErrLocked):
+		return nil, cli.Usagef("leave --no-wait out to wait until the other measurement ends", "%w", err)
+	default:
+		return nil, cli.Usagef("set TMPDIR to a writable directory", "%w", err)
+	}
+}
+
+// hasParent reports whether latencydemo or matrix started this process. The parent prints the results.
+func (o *options) hasParent() bool { return o.lockHeld != "" }
+
+// isChildProcess is like options.hasParent, for code that has no parsed options.
+func isChildProcess() bool { return os.Getenv(host.LockHeldEnv) != "" }
+
+// readLockHeld reads the variable into o.lockHeld, and rejects a value that no parent would set.
+func (o *options) readLockHeld() error {
+	o.lockHeld, _ = lookupEnv(o.environ, host.LockHeldEnv)
+	if o.lockHeld != "" && o.lockHeld != host.LockHeld {
+		return cli.Usagef(
+			"unset this variable: only matrix and latencydemo may set it, for the processes that they start",
+			"%s=%q: want %q", host.LockHeldEnv, o.lockHeld, host.LockHeld)
+	}
+	return nil
+}

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"math"
+	"slices"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// figure is a quantity, such as the median latency, by which --against compares the real broker with
+// a probe. A probe is a minimal stand-in for the broker, such as a relay.
+type figure struct {
+	name      string
+	unit      string // of the values that read returns
+	read      recordReader
+	roundTrip bool // the probe measures round trips, so its value must be halved
+	display   displayUnit
+}
+
+// recordReader extracts a value from the record of a benchmark run. It returns NaN if it is unknown.
+type recordReader func(*runrecord.Record) float64
+
+// displayUnit says how a figure is printed.
+type displayUnit struct {
+	name   string
+	scale  float64 // printed value = value * scale
+	format string  // fmt verb for the printed value
+}
+
+// comparedFigures returns the figures by which to compare the workload c with probe, the most
+// important one first.
+func comparedFigures(c, probe workload.Case) []figure {
+	wire := byteRateFigure("wire", wireRate)
+	if probe.Probe.Hops() == 1 {
+		// This probe connects publisher and subscriber directly. A message crosses the wire once,
+		// but twice through a broker, so only the bytes on the wire are comparable.
+		return append([]figure{wire}, costFigures(wireBytes, " of wire")...)
+	}
+	rates := []figure{byteRateFigure("payload", payloadRate), wire}
+	costs := costFigures((*runrecord.Record).DeliveredBytes, "")
+	latencies := []figure{latencyFigure(runrecord.P50, probe), latencyFigure(runrecord.P99, probe)}
+	if c.MeasuresThroughput() {
+		return slices.Concat(rates, costs, latencies)
+	}
+	return slices.Concat(latencies, rates, costs)
+}
+
+func byteRateFigure(name string, read recordReader) figure {
+	return figure{
+		name:    name,
+		unit:    "B/s",
+		read:    read,
+		display: displayUnit{name: "MB/s", scale: 1e-6, format: "%.1f"},
+	}
+}
+
+func latencyFigure(m runrecord.Metric, probe workload.Case) figure {
+	return figure{
+		name:      m.Label(),
+		unit:      m.Unit(),
+		read:      m.Value,
+		roundTrip: probe.Probe.Echo(),
+		display:   displayUnit{name: "us", scale: 1e-3, format: "%.1f"},
+	}
+}
+
+// costFigures returns the CPU time and the scheduler events per byte. byteCount selects the bytes to
+// divide by, and unitSuffix names them in the printed unit.
+func costFigures(byteCount recordReader, unitSuffix string) []figure {
+	perByte := func(total recordReader) recordReader {
+		return func(r *runrecord.Record) float64 { return total(r) / byteCount(r) }
+	}
+	secondsPerGB := displayUnit{name: "s/GB" + unitSuffix, scale: 1, format: "%.3g"} // equals ns/B
+	eventsPerMB := displayUnit{name: "per MB" + unitSuffix, scale: 1e6, format: "%.3g"}
+	return []figure{
+		{name: "CPU user", unit: "ns/B", read: perByte((*runrecord.Record).UserNs), display: secondsPerGB},
+		{name: "CPU system", unit: "ns/B", read: perByte((*runrecord.Record).SystemNs), display: secondsPerGB},
+		{name: "switches", unit: "1/B", read: perByte(contextSwitches), display: eventsPerMB},
+		{name: "wake-ups", unit: "1/B", read: perByte(wakeups), display: eventsPerMB},
+	}
+}
+
+func payloadRate(r *runrecord.Record) float64 {
+	if r.Case.Payload == 0 {
+		return math.NaN()
+	}
+	return runrecord.DeliveredBytesPerSec.Value(r)
+}
+
+func wireRate(r *runrecord.Record) float64 { return optional.OrNaN(r.Rates.WireBytesPerSec) }
+
+func wireBytes(r *runrecord.Record) float64 {
+	if n := r.Rates.WireBytesSent; n != nil && *n > 0 {
+		return float64(*n)
+	}
+	return math.NaN()
+}
+
+func contextSwitches(r *runrecord.Record) float64 {
+	voluntary := r.SumOfProcesses(func(p *runrecord.Process) *int64 { return p.VoluntarySwitches })
+	involuntary := r.SumOfProcesses(func(p *runrecord.Process) *int64 { return p.InvoluntarySwitches })
+	return optional.OrNaN(voluntary) + optional.OrNaN(involuntary)
+}
+
+func wakeups(r *runrecord.Record) float64 {
+	if len(r.Wakeups) == 0 {
+		return math.NaN()
+	}
+	n := 0.0
+	for _, w := range r.Wakeups {
+		n += float64(w.Count)
+	}
+	return n
+}

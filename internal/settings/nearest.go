@@ -64,8 +64,8 @@ func editDistance(a, b string, limit int) int {
 	return min(dist[len(a)][len(b)], limit)
 }
 
-// endsSwapped reports whether a and b end in the same two bytes in opposite order, like "form" and
-// "fomr".
+// endsSwapped reports whether a and b end in the same two bytes in opposite order, like "ab" and
+// "ba".
 func endsSwapped(a, b string) bool {
 	if len(a) < 2 || len(b) < 2 {
 		return false

@@ -14,7 +14,7 @@ import (
 //   - It publishes several send windows of data; see NeedBytes.
 //   - Its subscribers keep up; see BacklogProblem.
 //
-// Enough tells a run in progress when to stop, and Grade judges a finished run.
+// MayStop tells a run in progress when to stop, and Grade judges a finished run.
 type Sizing struct {
 	WindowBytes     int64 // the send window of all publishers together
 	MessageBytes    int

@@ -2,11 +2,11 @@
 // are legible for colour-blind readers, and on both light and dark pages.
 //
 // Most pictures plot the medians and confidence intervals of a cells.Cell, which summarises the repeated trials of one
-// benchmark case. Pictures of a single run are built from the run's record. Session chooses and writes the pictures for a
+// benchmark case. Pictures of a single run are built from the run's record. WriteSession chooses and writes the pictures for a
 // whole benchmark session; Render draws one Figure.
 //
 // A missing value is never drawn as a point at the bottom of an axis. Zero, "not a number", "all trials invalid" and "not
-// measured" each have their own mark beside the plot. A picture with nothing to show is skipped, and Session returns the
+// measured" each have their own mark beside the plot. A picture with nothing to show is skipped, and WriteSession returns the
 // reason. Each picture names the source of its numbers (session, commit, host, sample size) and says whether its times are
 // latencies or queueing delays.
 package chart

@@ -13,7 +13,7 @@ type Picture struct {
 	Figure Figure
 }
 
-// PicturesOf returns the pictures that Session draws, the most important first, and those it skips. An
+// PicturesOf returns the pictures that WriteSession draws, the most important first, and those it skips. An
 // overview shows every trial; other pictures are chosen only if they add information. A returned
 // picture may still turn out to be empty when it is drawn.
 func PicturesOf(in SessionData) ([]Picture, []Skipped) {

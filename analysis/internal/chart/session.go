@@ -14,7 +14,7 @@ import (
 	"felix/internal/cells"
 )
 
-// SessionData is the input of Session: the results of a series of benchmark runs that were recorded
+// SessionData is the input of WriteSession: the results of a series of benchmark runs that were recorded
 // together. All fields are optional.
 type SessionData struct {
 	Name        string            // name of the session
@@ -26,7 +26,7 @@ type SessionData struct {
 	Trends      []*Trend          // histories over several sessions
 }
 
-// File describes a picture file that Session wrote. Each format of a picture is a separate File.
+// File describes a picture file that WriteSession wrote. Each format of a picture is a separate File.
 type File struct {
 	Name    string // file name within the output directory
 	Title   string

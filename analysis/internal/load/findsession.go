@@ -99,7 +99,7 @@ func findByCommit(root, name string, noSession error, say Say) (Found, error) {
 	case len(states) == 1:
 		return Found{Session: states[0].session, State: states[0].name()}, nil
 	case len(states) > 1:
-		return Found{}, newSeveralError(commit, states)
+		return Found{}, newAmbiguousCommitError(commit, states)
 	case isCommitID:
 		return Found{}, fmt.Errorf("%w; no session measured a commit of this name either", noSession)
 	}
@@ -107,7 +107,7 @@ func findByCommit(root, name string, noSession error, say Say) (Found, error) {
 		runrecord.ErrNoSession, root, phrase.ShortHash(commit), name)
 }
 
-func newSeveralError(commit string, candidates []sourceState) *AmbiguousCommitError {
+func newAmbiguousCommitError(commit string, candidates []sourceState) *AmbiguousCommitError {
 	e := &AmbiguousCommitError{Commit: commit}
 	for _, state := range candidates {
 		e.List = append(e.List, state.String())

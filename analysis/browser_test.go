@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"felix/internal/racetest"
 )
 
 // browser is a headless Chromium, driven by chromedriver with the WebDriver protocol.
@@ -22,7 +24,7 @@ type browser struct {
 // startBrowser starts a Chromium that ends with the test. It skips the test if the programs are missing.
 func startBrowser(t *testing.T) *browser {
 	t.Helper()
-	if raceEnabled {
+	if racetest.Enabled {
 		t.Skip("the race detector sees nothing of a browser")
 	}
 	for _, program := range []string{"chromium", "chromedriver"} {

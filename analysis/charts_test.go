@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"felix/internal/host"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -21,7 +22,7 @@ func TestChartsLarge(t *testing.T) {
 	payloads := []int{0, 64, 256, 1024, 4096, 8192, 16384, 65536, 262144, 1048576}
 	publisherCounts := []int{1, 2, 4, 8, 16}
 	switch {
-	case raceEnabled:
+	case racetest.Enabled:
 		payloads, publisherCounts = payloads[2:4], publisherCounts[:1]
 	case !*full:
 		publisherCounts = publisherCounts[:1]
@@ -41,7 +42,7 @@ func TestChartsLarge(t *testing.T) {
 	root := filepath.Join(t.TempDir(), "results")
 	comparedSession{day: 1, cases: cases, names: names, trials: 5, build: buildOf("a", false), speed: usual}.write(t, root)
 	formats := "svg,png"
-	if raceEnabled {
+	if racetest.Enabled {
 		formats = "svg" // drawing pixels is 30 times slower with -race
 	}
 	var stdout, stderr bytes.Buffer
@@ -51,7 +52,7 @@ func TestChartsLarge(t *testing.T) {
 	}
 	took := time.Duration(host.ReadUsage().CPUNs() - before)
 	t.Logf("%d cells, %d files: %v of CPU", len(cases), strings.Count(stdout.String(), "\n"), took.Round(time.Millisecond))
-	if took > 30*time.Second && !raceEnabled {
+	if took > 30*time.Second && !racetest.Enabled {
 		t.Errorf("%v for %d cells, want less than 30 s of CPU", took, len(cases))
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -41,7 +42,7 @@ const largeFixed = 128 << 20
 func TestAggregateLarge(t *testing.T) {
 	records := largeRecords
 	switch {
-	case raceEnabled: // 20 times slower
+	case racetest.Enabled: // 20 times slower
 		records /= 100
 	case !*full:
 		records /= 10
@@ -68,14 +69,14 @@ func TestAggregateLarge(t *testing.T) {
 	t.Logf("%d records, %d MB: %.1f s, %.1f s of CPU, %d MiB at most", records, size/1_000_000, took.Seconds(), cpu.Seconds(), peak>>20)
 
 	memory := int64(largeFixed + (largeMemory-largeFixed)*records/largeRecords)
-	if raceEnabled { // the race detector needs much memory itself
+	if racetest.Enabled { // the race detector needs much memory itself
 		memory = largeMemory
 	}
 	if peak >= memory {
 		t.Errorf("peak memory of %d MiB, want less than %d", peak>>20, memory>>20)
 	}
 	limit := largeTime * time.Duration(records) / largeRecords
-	if cpu > largeCores*limit && !raceEnabled {
+	if cpu > largeCores*limit && !racetest.Enabled {
 		t.Errorf("%v of CPU, want less than %d x %v", cpu, largeCores, limit)
 	}
 	// All records must have been read once.

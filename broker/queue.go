@@ -13,7 +13,7 @@ import (
 // it can leave. The queue holds one reference to each batch in any of the three places.
 //
 // The queue knows only its own limits. The subscription applies the policy, and charges the batches
-// to the memory budget that all subscriptions share; see offer.go.
+// to the memory budget that all subscriptions share; see subscriberoverflow.go.
 type queue struct {
 	// Immutable.
 	capacity int   // maximum number of batches in items

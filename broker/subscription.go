@@ -15,7 +15,7 @@ import (
 //
 // A published batch passes three stages:
 //
-//	queue   the batch waits for its turn (offer.go; checkpoint 5 in the statistics)
+//	queue   the batch waits for its turn (subscriberoverflow.go; checkpoint 5 in the statistics)
 //	outbox  the feeder has joined it with other small batches into a frame (feeder.go; checkpoint 6)
 //	group   the writer is writing it, together with other small frames (writer.go)
 //

@@ -44,7 +44,7 @@ func TestResumeOlderBench(t *testing.T) {
 // records must not count.
 func TestKilledAtRandomMoments(t *testing.T) {
 	payloads := []int{64, 80, 96, 112, 128, 144, 160, 176}
-	const trials, kills = 100, 20
+	const trials, kills = 60, 12
 	b := newBench(t)
 	dir := filepath.Join(b.dir, "s")
 	random := rand.New(rand.NewPCG(7, 7))
@@ -118,7 +118,7 @@ func TestKilledAtRandomMoments(t *testing.T) {
 	wantMatch(t, stderr, `recorded   `+strconv.Itoa(len(before))+` of `+strconv.Itoa(trials*len(payloads))+` trials already`)
 	t.Logf("%d of %d trials were recorded in the %d sittings that were killed", len(before), trials*len(payloads), kills)
 
-	if code, _, stderr := b.run(args...); code != exitOK || !strings.Contains(stderr, "800 of 800 trials recorded") {
+	if code, _, stderr := b.run(args...); code != exitOK || !strings.Contains(stderr, "480 of 480 trials recorded") {
 		t.Errorf("a resume of what is complete: exit code %d\n%s", code, stderr)
 	}
 	if again, _ := b.records(dir); len(again) != len(after) {

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"gopkg.in/yaml.v3"
+
+	"felix/internal/racetest"
 )
 
 // shBlock is one block of shell commands in a Markdown text.
@@ -42,6 +44,9 @@ var foreign = []string{"gh", "benchstat", "srun", "docker", "kubectl", "scp"}
 func TestReadme(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs programs for some seconds")
+	}
+	if racetest.Enabled {
+		t.Skip("the commands build their programs without the race detector, so this would only repeat the plain run")
 	}
 	pages, err := filepath.Glob(filepath.Join("docs", "*.md"))
 	if err != nil || len(pages) == 0 {

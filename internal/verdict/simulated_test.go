@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/racetest"
 	"felix/internal/verdict"
 )
 
@@ -13,7 +14,7 @@ import (
 // those that only illustrate an effect. The race detector makes each gate ten times slower.
 func gates(bar bool) int {
 	switch {
-	case raceEnabled || testing.Short():
+	case racetest.Enabled || testing.Short():
 		return 150
 	case !bar:
 		return 500

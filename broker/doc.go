@@ -7,16 +7,16 @@
 // numbered 1 to 7. Checkpoints 1, 2 and 7 are in the client. In the broker, a message passes
 // through these files:
 //
-//	frames.go              read a frame into a pooled buffer
-//	admission.go           3: limit the bytes per connection and per tenant
-//	lane.go                4: queue the publish in its lane (one queue per stream)
-//	executor.go            take publishes from the lanes and fan them out
-//	stream.go              set the offset, keep for replay, offer to every subscription
+//	framereader.go         read a frame into a pooled buffer
+//	inflightbudget.go      3: limit the bytes per connection and per tenant
+//	fairscheduler.go       4: queue the publish in its lane (one queue per stream)
+//	publishexecutor.go     take publishes from the lanes and fan them out
+//	streamfanout.go        set the offset, keep for replay, offer to every subscription
 //	subscriberoverflow.go  apply the policy if the subscriber queue is full
-//	queue.go               5: the subscriber queue
-//	feeder.go              join batches into frames, within the connection's limit on unwritten bytes
-//	outbox.go              6: the writer's queue of the subscription
-//	writer.go              write to the subscription's QUIC stream
+//	subscriberqueue.go     5: the subscriber queue
+//	eventbatching.go       join batches into frames, within the connection's limit on unwritten bytes
+//	writerqueue.go         6: the writer's queue of the subscription
+//	subscriberwriter.go    write to the subscription's QUIC stream
 //
 // A publish that finds no room at checkpoint 3 or 4 is dropped, is refused or waits; see enqueuePolicy.
 //

@@ -9,7 +9,7 @@ import (
 //
 //  1. submit admits the publish if the byte budgets have room and the queue has a free slot. The
 //     publish then joins its stream's lane, a FIFO queue.
-//  2. An executor (executor.go) offers the publish to every subscription of the stream. If a full
+//  2. An executor (publishexecutor.go) offers the publish to every subscription of the stream. If a full
 //     subscriber queue blocks the publish, it is parked, and the executor moves on.
 //  3. finishPublish returns the bytes, which may admit publishes that wait for room.
 //

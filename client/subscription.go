@@ -18,9 +18,9 @@ import (
 // Subscription receives the messages of one logical stream. The broker delivers them on a dedicated
 // QUIC stream, the event stream. Config.SubQueuePolicy selects one of two ways to read it:
 //
-//   - With PolicyBlock, Next reads the event stream directly (subdirect.go).
+//   - With PolicyBlock, Next reads the event stream directly (subscriptiondirectread.go).
 //   - With the other policies, a goroutine reads ahead into a bounded queue and drops frames when
-//     the queue is full (subqueue.go).
+//     the queue is full (subscriptionqueue.go).
 //
 // Only one goroutine at a time may call Next. The other methods may be called from any goroutine.
 type Subscription struct {

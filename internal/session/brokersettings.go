@@ -2,12 +2,18 @@ package session
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"felix/internal/cli"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -98,4 +104,131 @@ func (c *brokerCell) yaml(omit []string) []byte {
 		}
 	}
 	return b.Bytes()
+}
+
+// Broker runs the broker program, brokerd, as a separate process for one side (arm) of a
+// comparison. One build of the benchmark program, latencydemo, can then measure the brokers of all
+// arms, so even a commit that changes the measuring code can be evaluated.
+//
+// When latencydemo starts its own broker, it overrides some settings: the policy, the profile, the
+// windows, and whatever the user set. Broker passes the same overrides to brokerd. All other
+// settings keep the defaults of the arm's brokerd, because the defaults are part of what is compared.
+//
+// Call Session.PrepareBroker before the first benchmark run (trial). Each trial gets a fresh process.
+type Broker struct {
+	Binary  string   // path of brokerd
+	Without []string // settings that are left out because this brokerd does not know them
+
+	cells []brokerCell // one per combination of benchmark parameters; set by PrepareBroker
+}
+
+// PrepareBroker derives the broker settings for each cell from a.Plans, which show how latencydemo would
+// configure its own broker. It starts the broker once per distinct configuration, so that an
+// unknown setting is found before the first trial.
+//
+// An unknown setting is an error unless allowUnknown lists it. PrepareBroker adds a listed setting to
+// Without and reports the omission through note.
+func (s *Session) PrepareBroker(ctx context.Context, a *Arm, allowUnknown []string, note func(string)) error {
+	b := a.Broker
+	b.cells = nil
+	accepted := map[string]bool{} // settings files with which the broker has started
+	for i := range a.Plans {
+		cell := brokerCellOf(&a.Plans[i], &a.Grid.Cells[i])
+		if err := s.omitUnknownSettings(ctx, a, cell, accepted, allowUnknown, note); err != nil {
+			return err
+		}
+		b.cells = append(b.cells, cell)
+	}
+	return nil
+}
+
+// omitUnknownSettings extends a.Broker.Without until the broker starts with the cell's settings
+// file, and adds that file to accepted. It takes a loop, because brokerd reports only one unknown
+// setting at a time.
+func (s *Session) omitUnknownSettings(
+	ctx context.Context, a *Arm, cell brokerCell, accepted map[string]bool, allowUnknown []string, note func(string),
+) error {
+	for {
+		settings := string(cell.yaml(a.Broker.Without))
+		if accepted[settings] {
+			return nil
+		}
+		unknown, err := s.tryBroker(ctx, a, cell, allowUnknown)
+		if err != nil {
+			return err
+		}
+		if unknown == "" {
+			accepted[settings] = true
+			return nil
+		}
+		a.Broker.Without = append(a.Broker.Without, unknown)
+		note(fmt.Sprintf("%s: its brokerd lacks the setting %s and runs without it (--allow-unknown)",
+			a.Name, unknown))
+	}
+}
+
+// tryBroker starts and stops an arm's broker to check that the broker accepts the settings of a
+// cell. If the broker rejects a setting that allowUnknown lists, tryBroker returns the name of the
+// setting. Any other unknown setting is an error.
+func (s *Session) tryBroker(
+	ctx context.Context, a *Arm, cell brokerCell, allowUnknown []string,
+) (unknown string, err error) {
+	dir := s.brokerDir(a)
+	defer func() { _ = os.RemoveAll(dir) }() // if this fails, the first trial removes the directory
+	b, err := startBroker(ctx, a.Broker.Binary, dir, cell.yaml(a.Broker.Without), cell.streams, a.Environ())
+	if err == nil {
+		if failure := b.stop(s.Stop.Hard.Done()); failure != "" {
+			return "", cli.Usagef("fix the brokerd, or use --bench own", "%s", failure)
+		}
+		return "", nil
+	}
+	var startErr *startError
+	if !errors.As(err, &startErr) {
+		return "", err
+	}
+	if ctx.Err() != nil {
+		return "", ctx.Err()
+	}
+	return a.Broker.settingToOmit(startErr, allowUnknown)
+}
+
+// unknownSetting matches the error of a brokerd that does not know a setting.
+var unknownSetting = regexp.MustCompile(`unknown setting "([^"]+)"`)
+
+// settingToOmit returns the unknown setting that kept the broker from starting. It returns an error
+// if there was another cause, or if the setting may not be left out.
+func (b *Broker) settingToOmit(startErr *startError, allowUnknown []string) (string, error) {
+	m := unknownSetting.FindSubmatch(startErr.printed)
+	if m == nil {
+		return "", cli.Usagef("choose a commit whose brokerd starts, or use --bench own",
+			"brokerd does not start with the settings of latencydemo: %w", startErr)
+	}
+	key := string(m[1])
+	if slices.Contains(allowUnknown, key) && !slices.Contains(b.Without, key) {
+		return key, nil
+	}
+	hint := fmt.Sprintf("choose a later commit, run this one without the setting (--allow-unknown %s), or use --bench own",
+		key)
+	return "", cli.Usagef(hint, "its brokerd lacks the setting %s, which the latencydemo of head uses", key)
+}
+
+// brokerDir returns the directory for the certificate, token and settings of an arm's running broker.
+func (s *Session) brokerDir(a *Arm) string {
+	dir := filepath.Join(s.Dir, runrecord.RunsDir, "broker-in-flight"+a.Name)
+	abs, err := filepath.Abs(dir)
+	if err != nil {
+		return dir // the relative path works too: the child processes inherit the working directory
+	}
+	return abs
+}
+
+// Measured returns the build to record when a separate latencydemo (bench) measured a broker. The
+// result is the broker's build with latencydemo's digest of the measuring code. It is marked as
+// built with -race, with coverage or without optimisation if either program was.
+func Measured(broker, bench runrecord.Build) runrecord.Build {
+	broker.BenchDigest = bench.BenchDigest
+	broker.Race = broker.Race || bench.Race
+	broker.Coverage = broker.Coverage || bench.Coverage
+	broker.Optimized = broker.Optimized && bench.Optimized
+	return broker
 }

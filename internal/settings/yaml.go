@@ -1,8 +1,12 @@
 package settings
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
+	"regexp"
+	"strings"
 
 	"gopkg.in/yaml.v3"
 )
@@ -161,3 +165,58 @@ func unalias(n *yaml.Node) *yaml.Node {
 	}
 	return n
 }
+
+// YAMLRoot returns the root node of the single YAML document in data, or nil if data is empty or
+// contains only comments. Errors are of type *Error and mention name. Syntax errors also carry
+// syntaxHint.
+func YAMLRoot(data []byte, name, syntaxHint string) (*yaml.Node, error) {
+	dec := yaml.NewDecoder(bytes.NewReader(data))
+	var doc, second yaml.Node
+	err := dec.Decode(&doc)
+	if errors.Is(err, io.EOF) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, syntaxError(name, syntaxHint, err)
+	}
+
+	// The input must end here.
+	err = dec.Decode(&second)
+	if err == nil {
+		return nil, &Error{
+			Where: yamlPosition(name, second.Line),
+			What:  "the file has more than one YAML document",
+			Hint:  "write everything in one document, without ---",
+		}
+	}
+	if !errors.Is(err, io.EOF) {
+		return nil, syntaxError(name, syntaxHint, err)
+	}
+
+	if doc.Kind != yaml.DocumentNode || len(doc.Content) != 1 {
+		return nil, nil
+	}
+	root := doc.Content[0]
+	if root.Kind == yaml.ScalarNode && root.Tag == tagNull {
+		return nil, nil
+	}
+	return root, nil
+}
+
+// yamlLinePrefix matches the start of a YAML library error that has a line number.
+var yamlLinePrefix = regexp.MustCompile(`^yaml: line (\d+): `)
+
+// syntaxError converts an error from the YAML library to an *Error, moving its line number, if any,
+// into Where.
+func syntaxError(name, hint string, err error) error {
+	where := name
+	what := err.Error()
+	if match := yamlLinePrefix.FindStringSubmatch(what); match != nil {
+		prefix, line := match[0], match[1]
+		where = name + ":" + line
+		what = strings.TrimPrefix(what, prefix)
+	}
+	return &Error{Where: where, What: "not YAML: " + strings.TrimPrefix(what, "yaml: "), Hint: hint}
+}
+
+func yamlPosition(name string, line int) string { return fmt.Sprintf("%s:%d", name, line) }

@@ -75,3 +75,66 @@ func walshRankNormal(n int, level float64) (k int, coverage float64) {
 	variance := mean * float64(2*n+1) / 6
 	return intervalRankNormal(mean, math.Sqrt(variance), level)
 }
+
+// Shift estimates by how much the values of head exceed the values of base, for unpaired samples.
+// The estimate is the median of all differences between a head value and a base value (the
+// Hodges-Lehmann estimator). The confidence interval contains every shift that a two-sided
+// MannWhitney test does not reject. level is the confidence level, from 0 to 1.
+//
+// The interval assumes that the two distributions differ only by the shift. Coverage is exact for
+// up to 50 values per sample, and a normal approximation for larger samples. With ties, Coverage is
+// a lower bound.
+//
+// If there are too few values to reach level (for example 3 per sample at 0.95), ok is false and
+// the interval is the full range of the differences, with its actual Coverage. With one value per
+// sample the interval is NaN. If a sample is empty, the estimate is NaN too. NaNs are ignored. The
+// samples must not contain infinities.
+//
+// Source: Hollander and Wolfe, Nonparametric Statistical Methods, sections 4.2 and 4.3.
+func Shift(base, head []float64, level float64) (estimate float64, iv Interval, ok bool) {
+	base, head = sorted(base), sorted(head)
+	diffs := pairwiseDifferences(base, head)
+	estimate = medianSorted(diffs)
+	if len(diffs) < 2 {
+		return estimate, noInterval(), false
+	}
+	k, coverage := shiftRank(len(base), len(head), level)
+	return estimate, intervalAtRank(diffs, k, coverage), coverage >= level
+}
+
+// pairwiseDifferences returns h - b for every h in head and b in base, in ascending order.
+func pairwiseDifferences(base, head []float64) []float64 {
+	diffs := make([]float64, 0, len(base)*len(head))
+	for _, h := range head {
+		for _, b := range base {
+			diffs = append(diffs, h-b)
+		}
+	}
+	slices.Sort(diffs)
+	return diffs
+}
+
+// shiftRank returns the largest k for which the interval from the k-th smallest to the k-th largest
+// difference reaches level, or 1 if there is no such k. The coverage is 1 - 2 P(U < k), where U is
+// the Mann-Whitney statistic for samples of na and nb values.
+func shiftRank(na, nb int, level float64) (k int, coverage float64) {
+	if na > exactLimit || nb > exactLimit {
+		pairs := float64(na) * float64(nb)
+		mean := pairs / 2
+		variance := pairs * float64(na+nb+1) / 12
+		return intervalRankNormal(mean, math.Sqrt(variance), level)
+	}
+	counts := countsOfU(na, nb)
+	return intervalRankExact(counts, sumOf(counts), level)
+}
+
+// countsOfU returns the null distribution of U without ties. Element u, from 0 to na*nb, is the
+// number of ways to divide the ranks between the samples so that the statistic is u.
+func countsOfU(na, nb int) []float64 {
+	n := min(na, nb) // U has the same distribution for both samples, and the smaller is cheaper
+	byRankSum := choiceSums(untiedRanks(na+nb), n)
+	// U is the amount by which the sample's rank sum exceeds 1 + 2 + ... + n.
+	minRankSum := n * (n + 1) / 2
+	maxRankSum := minRankSum + na*nb
+	return byRankSum[minRankSum : maxRankSum+1]
+}

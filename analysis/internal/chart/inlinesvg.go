@@ -129,7 +129,7 @@ func (s *Sheet) CSS() string {
 }
 
 // theme maps each colour that must change in dark mode to a CSS variable. Figures are drawn in the
-// light colours, which addStyle then replaces, so these must equal the palette in style.go. Colours
+// light colours, which addStyle then replaces, so these must equal the palette in colorsandsizes.go. Colours
 // that are not listed are legible in both modes.
 var theme = []struct{ name, light, dark string }{
 	{"paper", "#FFFFFF", "#16191C"},

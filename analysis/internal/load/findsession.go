@@ -1,3 +1,8 @@
+// Package load finds the benchmark sessions that the user names, and streams their records. A session is a directory of
+// results, with one JSON record per benchmark run.
+//
+// The package reports everything that it skips: other sessions, broken sessions, malformed lines, duplicate records, and
+// records that belong to another session.
 package load
 
 import (
@@ -5,14 +10,123 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
+
+// All is the name that makes Select return every session.
+const All = "all"
+
+// Say prints a message for the user. The format must not end with a newline.
+type Say func(format string, args ...any)
+
+// Select returns the sessions below root that name refers to, and reports the sessions that it
+// leaves out. The name can be:
+//   - "all", for every session, oldest first;
+//   - "latest", for the newest session that ran a grid of benchmark cases;
+//   - anything else that runrecord.FindSession accepts.
+func Select(root, name string, say Say) ([]*runrecord.Session, error) {
+	if name == All {
+		return selectAll(root, say)
+	}
+	chosen, broken, err := runrecord.FindSession(root, name)
+	if err != nil {
+		return nil, err
+	}
+	sayBroken(say, broken)
+	if others := otherSessions(root, chosen); len(others) > 0 {
+		count := phrase.Count(len(others), "other session")
+		say("left out %s of %s: %s", count, root, listSessions(others))
+	}
+	return []*runrecord.Session{chosen}, nil
+}
+
+// selectAll returns every readable session below root, oldest first.
+func selectAll(root string, say Say) ([]*runrecord.Session, error) {
+	sessions, broken, err := runrecord.Sessions(root)
+	if err != nil {
+		return nil, err
+	}
+	sayBroken(say, broken)
+	if len(sessions) == 0 {
+		return nil, fmt.Errorf("%w in %s", runrecord.ErrNoSession, root)
+	}
+	slices.Reverse(sessions) // Sessions returns the newest first
+	return sessions, nil
+}
+
+func sayBroken(say Say, broken []*runrecord.SessionError) {
+	for _, b := range broken {
+		say("left out: %v", b)
+	}
+}
+
+// otherSessions returns the sessions below root other than chosen, newest first.
+func otherSessions(root string, chosen *runrecord.Session) []*runrecord.Session {
+	sessions, _, err := runrecord.Sessions(root)
+	if err != nil {
+		return nil // the list is only for a notice, which is no reason to fail
+	}
+	i := slices.IndexFunc(sessions, func(s *runrecord.Session) bool {
+		return sameFile(s.Dir, chosen.Dir)
+	})
+	if i < 0 {
+		return nil // chosen is not below root, so the user did not choose among these sessions
+	}
+	return slices.Delete(sessions, i, i+1)
+}
+
+// sameFile reports whether the paths a and b lead to the same file or directory.
+func sameFile(a, b string) bool {
+	aInfo, aErr := os.Stat(a)
+	bInfo, bErr := os.Stat(b)
+	return aErr == nil && bErr == nil && os.SameFile(aInfo, bInfo)
+}
+
+// listSessions joins the directory names of the first few sessions, and summarises the rest as "N more".
+func listSessions(sessions []*runrecord.Session) string {
+	const maxListed = 3
+	var names []string
+	for i, s := range sessions {
+		if i == maxListed {
+			names = append(names, fmt.Sprintf("%d more", len(sessions)-maxListed))
+			break
+		}
+		names = append(names, filepath.Base(s.Dir))
+	}
+	return strings.Join(names, ", ")
+}
+
+// Describe returns a one-line summary of a session: what it measured and when it started.
+func Describe(s *runrecord.Session) string {
+	started := s.StartedAt.UTC().Format("2006-01-02 15:04 UTC")
+	summary := fmt.Sprintf("%s: %s, started %s", filepath.Base(s.Dir), describePlan(s), started)
+	if s.EndedAt == nil && s.Kind != runrecord.SessionKindSingle {
+		summary += ", not ended"
+	}
+	return summary
+}
+
+// describePlan returns a text such as "grid smoke, 4 cells x 5 trials". For a session without a
+// grid it returns the session's kind.
+func describePlan(s *runrecord.Session) string {
+	if s.Grid == nil {
+		return fmt.Sprintf("kind %s", s.Kind)
+	}
+	plan := fmt.Sprintf("grid %s, %s", s.Grid.Name, phrase.Count(len(s.Grid.Cells), "cell"))
+	if s.Trials != nil {
+		plan += " x " + phrase.Count(*s.Trials, "trial")
+	}
+	return plan
+}
 
 // Found is the benchmark session that a command-line argument refers to. A session can measure several
 // states of the source, such as the two arms of an A/B comparison. State selects one of them.

@@ -1,0 +1,174 @@
+package service
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"felix/broker"
+	"felix/internal/phrase"
+	"felix/internal/transport"
+	"felix/internal/wire"
+)
+
+// Dev describes the throwaway credentials that brokerd --dev generates, so that a developer can run and
+// benchmark a broker without setting up certificates or tokens.
+type Dev struct {
+	Dir    string     // absolute path of the directory that holds the credentials
+	Stream wire.Scope // the stream that Command measures
+}
+
+// The files in Dev.Dir.
+const (
+	devCertFile  = "cert.pem"  // the broker's TLS certificate
+	devKeyFile   = "key.pem"   // the certificate's private key
+	devJWKSFile  = "jwks.json" // the public key that verifies the tokens
+	devTokenFile = "token"     // the token for Dev.Stream; other tenants get "token-TENANT"
+)
+
+// Permissions of the files and of their directory.
+const (
+	devDirMode = 0o700
+	secretMode = 0o600
+	publicMode = 0o644
+)
+
+// devTokenTTL is how long the tokens are valid.
+const devTokenTTL = 24 * time.Hour
+
+// newDev generates a certificate, and a token for every tenant that has a stream or cache. It
+// writes them to dir, which it creates if necessary, and configures o to use them. It overwrites
+// files left by an earlier --dev, but fails rather than overwrite any other file.
+func newDev(dir string, o *Options) (*Dev, error) {
+	scopes, err := parseScopes(slices.Concat(o.Broker.Streams, o.Broker.Caches))
+	if err != nil {
+		return nil, err
+	}
+	absDir, err := filepath.Abs(dir) // so that the result of Command works in any directory
+	if err != nil {
+		return nil, devError(err)
+	}
+	if err := os.MkdirAll(absDir, devDirMode); err != nil {
+		return nil, devError(err)
+	}
+
+	now := time.Now()
+	creds, err := NewDevCredentials(now, devTokenTTL, scopes...) // fails if scopes is empty
+	if err != nil {
+		return nil, err
+	}
+	certPEM, keyPEM, err := transport.DevelopmentCertificate(now)
+	if err != nil {
+		return nil, err
+	}
+	d := &Dev{Dir: absDir, Stream: scopes[0]}
+	if err := writeDevFiles(d.Dir, d.files(certPEM, keyPEM, creds)); err != nil {
+		return nil, err
+	}
+
+	o.CertPEM = certPEM
+	o.KeyPEM = keyPEM
+	o.JWKS = creds.JWKS
+	return d, nil
+}
+
+// files lists the files that hold the credentials.
+func (d *Dev) files(certPEM, keyPEM []byte, creds *DevCredentials) []devFile {
+	jwks := creds.JWKS[d.Stream.Tenant] // all tenants share one key
+	files := []devFile{
+		{name: devKeyFile, mode: secretMode, data: keyPEM},
+		{name: devCertFile, mode: publicMode, data: certPEM},
+		{name: devJWKSFile, mode: publicMode, data: append(jwks, '\n')},
+	}
+	for tenant, token := range creds.Tokens {
+		name := devTokenFile
+		if tenant != d.Stream.Tenant {
+			name += "-" + tenant
+		}
+		files = append(files, devFile{name: name, mode: secretMode, data: []byte(token + "\n")})
+	}
+	return files
+}
+
+// Command returns the latencydemo command line that measures the broker, quoted for a POSIX shell.
+func (d *Dev) Command(r Ready) string {
+	return phrase.Shell("latencydemo",
+		"--topology", "external",
+		"--broker", dialableAddr(r.Addr),
+		"--tenant", d.Stream.Tenant,
+		"--namespace", d.Stream.Namespace,
+		"--stream", d.Stream.Stream,
+		"--token", filepath.Join(d.Dir, devTokenFile),
+		"--tls-ca", filepath.Join(d.Dir, devCertFile),
+		"--broker-admin", r.AdminURL,
+	)
+}
+
+// dialableAddr replaces an unspecified host such as 0.0.0.0, which clients cannot dial, by
+// 127.0.0.1. It returns any other addr unchanged.
+func dialableAddr(addr string) string {
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return addr
+	}
+	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
+		return net.JoinHostPort("127.0.0.1", port)
+	}
+	return addr
+}
+
+// developmentKeyID names the public key in the JWKS document and in the tokens.
+const developmentKeyID = "felix-dev"
+
+// DevCredentials holds the public key and the tokens of a development key pair. Each token grants full
+// access to its tenant's streams and caches.
+type DevCredentials struct {
+	JWKS   map[string][]byte // by tenant, for Options.JWKS; all tenants share one key
+	Tokens map[string]string // by tenant
+}
+
+// NewDevCredentials generates a key pair and signs a token for every tenant in scopes. The tokens are
+// valid until now+ttl. The private key is discarded, so no further tokens can be signed.
+func NewDevCredentials(now time.Time, ttl time.Duration, scopes ...wire.Scope) (*DevCredentials, error) {
+	if len(scopes) == 0 {
+		return nil, errors.New("development credentials: no tenant")
+	}
+	public, private, err := ed25519.GenerateKey(rand.Reader)
+	if err != nil {
+		return nil, fmt.Errorf("make development key: %w", err)
+	}
+	doc, err := broker.JWKS(public, developmentKeyID)
+	if err != nil {
+		return nil, err
+	}
+	c := &DevCredentials{JWKS: map[string][]byte{}, Tokens: map[string]string{}}
+	for _, scope := range scopes {
+		tenant := scope.Tenant
+		if c.Tokens[tenant] != "" {
+			continue
+		}
+		token, err := broker.MintToken(private, developmentKeyID, tenant, fullAccess(tenant), now, ttl)
+		if err != nil {
+			return nil, err
+		}
+		c.JWKS[tenant] = doc
+		c.Tokens[tenant] = token
+	}
+	return c, nil
+}
+
+// fullAccess returns the permissions for all streams and caches of a tenant.
+func fullAccess(tenant string) []string {
+	return []string{
+		"stream.publish:stream:" + tenant + "/*",
+		"stream.subscribe:stream:" + tenant + "/*",
+		"cache.read:cache:" + tenant + "/*",
+		"cache.write:cache:" + tenant + "/*",
+	}
+}

@@ -1,0 +1,244 @@
+package broker
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/quic-go/quic-go"
+
+	"felix/internal/transport"
+	"felix/internal/wire"
+)
+
+// This file adds subscriptions to a connection and removes them. A subscription starts in two
+// steps, so that the `subscribed` reply is written before its first message: subscribe sets it up,
+// and startSubscription lets it send. unsubscribe is called when it has ended.
+
+var (
+	errTooManySubscriptions = errors.New("max subscriptions per connection exceeded")
+	errShuttingDown         = errors.New("shutting down")
+)
+
+// subscribe creates a subscription to st, with a QUIC stream of its own. chosenID is nil if the
+// client leaves the id to the broker. subscribe does not block, and leaves nothing open if it fails.
+func (c *conn) subscribe(st *stream, chosenID *uint64, start *wire.Start, offsets bool) (*subscription, error) {
+	if err := st.checkStart(start); err != nil {
+		return nil, err // st.subscribe checks again; failing early avoids opening a QUIC stream
+	}
+	id, err := c.reserveID(chosenID)
+	if err != nil {
+		return nil, err
+	}
+	send, err := c.quic.OpenUniStream()
+	if err != nil {
+		c.releaseID(id)
+		return nil, explainOpenError(err)
+	}
+	// The Write does not block: a new stream has enough flow-control credit for the hello.
+	hello := wire.AppendMessage(nil, wire.EventStreamHello{SubscriptionID: id})
+	if _, err := send.Write(hello); err != nil {
+		c.abortSubscribe(id, send)
+		return nil, fmt.Errorf("write hello: %w", err)
+	}
+	sub := newSubscription(c, st, id, send, offsets)
+	if err := st.subscribe(sub, start); err != nil {
+		sub.close()
+		c.abortSubscribe(id, send)
+		return nil, err
+	}
+	c.mu.Lock()
+	c.subs[id] = sub
+	c.egress.add(1) // each subscription has an equal share, so the others' shares shrink
+	c.mu.Unlock()
+	c.broker.addSubscription(sub)
+	sub.watch() // closes the subscription when the client stops its QUIC stream
+	return sub, nil
+}
+
+// explainOpenError returns the error for a client whose event stream could not be opened.
+func explainOpenError(err error) error {
+	var limitErr *quic.StreamLimitReachedError
+	if errors.As(err, &limitErr) {
+		return errTooManySubscriptions
+	}
+	return fmt.Errorf("open event stream: %w", err)
+}
+
+// abortSubscribe frees the id and resets the QUIC stream of a subscription that could not be set up.
+func (c *conn) abortSubscribe(id uint64, send sink) {
+	c.releaseID(id)
+	send.CancelWrite(quic.StreamErrorCode(transport.CodeProtocol))
+}
+
+// startSubscription lets a subscription send messages. The caller has written the `subscribed`
+// reply.
+func (c *conn) startSubscription(sub *subscription) {
+	if !c.writers.add() {
+		// The broker is shutting down and has already ended the subscriptions.
+		sub.close()
+		sub.finish()
+		return
+	}
+	sub.startFeeding()
+	go func() {
+		defer c.writers.done()
+		sub.writeLoop()
+	}()
+}
+
+// reserveID reserves an id for a new subscription. If chosen is nil, it picks an id that no live
+// subscription of this broker has.
+func (c *conn) reserveID(chosen *uint64) (uint64, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if chosen != nil {
+		if c.idInUse(*chosen) {
+			return 0, fmt.Errorf("subscription id %d is in use", *chosen)
+		}
+		delete(c.subs, *chosen) // a stopped subscription with this id no longer counts against the limit
+	}
+	if len(c.subs) >= c.broker.cfg.MaxSubscriptionsPerConn {
+		return 0, errTooManySubscriptions
+	}
+	var id uint64
+	if chosen != nil {
+		id = *chosen
+	} else {
+		id = c.unusedID()
+	}
+	c.subs[id] = nil // reserved
+	return id, nil
+}
+
+// idInUse reports whether the id is reserved or belongs to a running subscription. An id can be used
+// again as soon as the client has stopped the subscription's stream, even if the writer goroutine
+// has not ended yet. The caller must hold c.mu.
+func (c *conn) idInUse(id uint64) bool {
+	sub, taken := c.subs[id]
+	if !taken {
+		return false
+	}
+	if sub == nil {
+		return true // reserved
+	}
+	stopped := sub.send.Context().Err() != nil
+	return !stopped
+}
+
+// unusedID returns an id that no live subscription of this broker has, and that is not reserved on
+// this connection. The caller must hold c.mu.
+func (c *conn) unusedID() uint64 {
+	for {
+		id := c.broker.nextSubscriptionID()
+		if _, taken := c.subs[id]; !taken {
+			return id
+		}
+	}
+}
+
+// releaseID frees a reserved id.
+func (c *conn) releaseID(id uint64) {
+	c.mu.Lock()
+	delete(c.subs, id)
+	c.mu.Unlock()
+}
+
+// unsubscribe removes an ended subscription. The remaining subscriptions get a larger share of the
+// egress budget, so unsubscribe resumes any that were waiting for room in their share.
+func (c *conn) unsubscribe(sub *subscription) {
+	c.mu.Lock()
+	if c.subs[sub.id] == sub {
+		delete(c.subs, sub.id)
+	}
+	c.egress.add(-1)
+	var waiting []*subscription
+	for _, other := range c.subs {
+		if other != nil && other.wantsShare.Load() {
+			waiting = append(waiting, other)
+		}
+	}
+	c.mu.Unlock()
+	for _, other := range waiting {
+		other.runFeeder() // retry with the larger share
+	}
+}
+
+// subscribe executes a subscribe request. The subscription starts sending only after the
+// `subscribed` reply has been handed to QUIC.
+func (s *clientStream) subscribe(m wire.Subscribe) error {
+	b := s.conn.broker
+	if r := s.allowed(ActionSubscribe, m.Scope); r != nil {
+		b.subscribesRefused.Add(1)
+		return r
+	}
+	// Write all earlier replies first. They may have to wait for a fan-out, and the new
+	// subscription's queue would fill up during that wait.
+	if _, err := s.replies.drain(); err != nil {
+		return err
+	}
+	st := b.streams[m.Scope]
+	if st == nil {
+		b.subscribesRefused.Add(1)
+		s.replies.add(wire.Error{Message: streamNotFound(m.Scope)})
+		return nil
+	}
+	sub, err := s.conn.subscribe(st, m.SubscriptionID, m.Start, s.offsets)
+	if err != nil {
+		b.subscribesRefused.Add(1)
+		if cursor, ok := errors.AsType[*cursorError](err); ok {
+			s.replies.add(wire.SubscribeCursorError(*cursor))
+		} else {
+			s.replies.add(wire.Error{Message: err.Error()})
+		}
+		return nil
+	}
+	b.subscribesAccepted.Add(1)
+	s.replies.add(wire.Subscribed{SubscriptionID: sub.id})
+	_, err = s.replies.drain()
+	if err != nil {
+		sub.close()
+	}
+	s.conn.startSubscription(sub) // even after close, because this is what removes the subscription
+	return err
+}
+
+func streamNotFound(scope wire.Scope) string {
+	return "stream not found: tenant=" + scope.Tenant + " namespace=" + scope.Namespace + " stream=" + scope.Stream
+}
+
+// The functions below keep the broker's list of live subscriptions, and hand out their ids.
+
+// nextSubscriptionID returns an id that no live subscription of this broker has.
+func (b *Broker) nextSubscriptionID() uint64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for {
+		b.lastSubID++
+		if b.liveSubIDs[b.lastSubID] == 0 {
+			return b.lastSubID
+		}
+	}
+}
+
+func (b *Broker) addSubscription(s *subscription) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.liveSubs[s] = struct{}{}
+	b.liveSubIDs[s.id]++
+}
+
+// removeSubscription removes an ended subscription and keeps its statistics for Stats.
+func (b *Broker) removeSubscription(s *subscription) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.liveSubs, s)
+	b.liveSubIDs[s.id]--
+	if b.liveSubIDs[s.id] == 0 {
+		delete(b.liveSubIDs, s.id)
+	}
+	st := b.past.addSubscription(s)
+	if b.closed {
+		b.discarded += st.DiscardedClosed
+	}
+	b.keepEnded(s.stream.tenant, st)
+}

@@ -1,0 +1,301 @@
+package client
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quic-go/quic-go"
+
+	"felix/internal/fifo"
+	"felix/internal/wire"
+)
+
+const (
+	// smallFrameBytes is the size below which frames are joined into one write. A larger frame is
+	// written on its own: joining would cost a copy, and quic-go packs a large write just as well.
+	smallFrameBytes = 16 << 10
+	// joinLimitBytes is the size at which no more frames are added to a joined write. Each Write is a
+	// round trip to the connection's goroutine (tens of microseconds if that goroutine is asleep), so
+	// with a backlog, fewer and larger writes are faster.
+	joinLimitBytes = 64 << 10
+)
+
+// worker sends a Publisher's batches of messages over one QUIC stream. A batch takes three steps:
+//
+//  1. enqueue puts it into the worker's queue.
+//  2. writeLoop writes it to the stream, joined with other small batches if any are waiting.
+//  3. If the batch wants an acknowledgement (ack), readLoop reads it; see ackreader.go.
+//
+// Throughout, a batch is represented by its *Ack, which holds the encoded frame and later the
+// outcome. If the stream fails, the worker ends for good; see publishworkerfailure.go.
+//
+// Write blocks for as long as the broker does not read. Acks must be handled meanwhile, so mu is
+// never held during a Write.
+type worker struct {
+	publisher *Publisher
+	index     int // position in Publisher.workers
+	stream    *quic.Stream
+	flags     wire.Flags    // the binary frame types that the broker supports
+	in        *frameReader  // reads the acks
+	slab      ackSlab       // creates an Ack for each batch
+	lastID    atomic.Uint64 // the most recently assigned request id
+
+	queue chan *Ack     // batches and flush markers; closed after the last Publish has returned
+	ended chan struct{} // closed when the worker fails
+
+	// Owned by writeLoop.
+	group         []*Ack // the batches of the current write
+	joined        []byte // buffer for a write of several frames
+	heldBack      *Ack   // taken from the queue, but left for the next write
+	wakeupBatches uint64 // batches written since writeLoop last waited for work
+	wakeupBytes   uint64 // bytes written in the same period
+
+	mu          sync.Mutex
+	streamState // guarded by mu
+
+	workerCounters // for Publisher.Stats
+}
+
+// streamState is what writeLoop, readLoop and the ack timer share about a worker's stream.
+type streamState struct {
+	outstanding fifo.Queue[*Ack] // requests that wait for an ack, including those being written
+	err         *WorkerError     // why the worker ended; nil while it runs
+	// sentAll is true when every accepted batch is written and the client's half of the stream is
+	// about to close. Only then may the broker end its half.
+	sentAll bool
+
+	ackTimerSet bool
+	ackTimer    *time.Timer // runs checkAckTimeout while ackTimerSet
+
+	// From these counts, Close learns how many batches may not have reached the broker.
+	noAckSent tally // batches without acks that were passed to Write
+	noAckRead tally // the part of noAckSent that the broker is known to have read
+	lost      tally // batches that failed and are not in noAckSent
+}
+
+func newWorker(p *Publisher, index int, s *authStream) *worker {
+	w := &worker{
+		publisher: p,
+		index:     index,
+		stream:    s.stream,
+		flags:     s.flags,
+		in:        s.in,
+		queue:     make(chan *Ack, p.cfg.PublishQueueDepth),
+		ended:     make(chan struct{}),
+	}
+	w.outstanding = fifo.WithRoom[*Ack](64) // initial capacity; the byte budget bounds its growth
+	w.in.measure(&w.ackWakeups)
+	w.ackTimer = time.AfterFunc(time.Hour, w.checkAckTimeout)
+	w.ackTimer.Stop() // created stopped; setAckTimer starts the timer
+	return w
+}
+
+// enqueue puts a batch into the worker's queue. It blocks while the queue is full, until ctx is
+// done, the Publisher closes or the worker ends.
+func (w *worker) enqueue(ctx context.Context, a *Ack) error {
+	select {
+	case w.queue <- a:
+		raise(&w.queueHighWater, int64(len(w.queue)))
+		return nil
+	default: // the queue is full
+	}
+	raise(&w.queueHighWater, int64(cap(w.queue)))
+	start := time.Now()
+	defer func() { w.queueWaitNs.Add(int64(time.Since(start))) }()
+	select {
+	case w.queue <- a:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-w.publisher.closing:
+		return errPublisherClosed
+	case <-w.ended:
+		return w.failure()
+	}
+}
+
+// writeLoop writes batches until the queue is closed. Then it closes the client's half of the
+// stream. After the worker has failed, writeLoop still empties the queue and fails each batch,
+// because a call of Publish may be adding one.
+func (w *worker) writeLoop() {
+	for first := w.dequeue(); first != nil; first = w.dequeue() {
+		if first.flushMarker {
+			w.recordWakeup() // now, because the caller of Flush may read the statistics next
+			w.passMarker(first)
+			continue
+		}
+		frames := w.gather(first)
+		w.wakeupBatches += uint64(len(w.group))
+		w.wakeupBytes += uint64(len(frames))
+		w.write(frames)
+	}
+	w.recordWakeup()
+	w.closeSendSide()
+}
+
+// dequeue returns the next batch or marker. It blocks while the queue is empty, and returns nil
+// when the queue is closed.
+func (w *worker) dequeue() *Ack {
+	if a := w.heldBack; a != nil {
+		w.heldBack = nil
+		return a
+	}
+	select {
+	case a := <-w.queue:
+		return a
+	default:
+		w.recordWakeup() // there is nothing to do until the next batch
+		return <-w.queue
+	}
+}
+
+// recordWakeup records one wake-up of writeLoop in the statistics, with the batches and bytes written
+// since the previous record.
+func (w *worker) recordWakeup() {
+	if w.wakeupBatches > 0 {
+		w.writerWakeups.Record(w.wakeupBatches, w.wakeupBytes)
+		w.wakeupBatches, w.wakeupBytes = 0, 0
+	}
+}
+
+// passMarker handles a flush marker, which Flush queues in order to wait for all earlier batches. If no
+// batch is waiting for an ack, the marker resolves immediately. Otherwise it joins the outstanding
+// queue, and resolveOldest resolves it after the last of those acks.
+func (w *worker) passMarker(marker *Ack) {
+	w.mu.Lock()
+	if err := w.err; err != nil {
+		w.mu.Unlock()
+		marker.resolve(err, time.Now())
+		return
+	}
+	if w.outstanding.Len() > 0 {
+		w.outstanding.Push(marker)
+		w.mu.Unlock()
+		return
+	}
+	w.mu.Unlock()
+	marker.resolve(nil, time.Now())
+}
+
+// gather builds the next write. It collects the given batch and any small batches queued behind it in
+// w.group, and returns their concatenated frames. It never waits for more batches: a lone frame is sent
+// at once, without a copy.
+func (w *worker) gather(first *Ack) (frames []byte) {
+	w.group = append(w.group[:0], first)
+	frames = first.frame.b
+	if len(frames) >= smallFrameBytes {
+		return frames
+	}
+	for len(frames) < joinLimitBytes {
+		a := w.tryDequeue()
+		if a == nil {
+			break
+		}
+		if a.flushMarker || len(a.frame.b) >= smallFrameBytes {
+			w.heldBack = a
+			break
+		}
+		if len(w.group) == 1 { // frames still aliases the first batch's buffer: switch to w.joined
+			frames = append(w.joined[:0], frames...)
+		}
+		frames = append(frames, a.frame.b...)
+		w.joined = frames
+		w.group = append(w.group, a)
+	}
+	return frames
+}
+
+// tryDequeue returns the next batch or marker in the queue, or nil if the queue is empty or closed.
+func (w *worker) tryDequeue() *Ack {
+	select {
+	case a := <-w.queue:
+		return a
+	default:
+		return nil
+	}
+}
+
+// write sends frames, the encoded batches in w.group.
+func (w *worker) write(frames []byte) {
+	if workerErr := w.beginWrite(); workerErr != nil {
+		w.failUnsent(workerErr)
+		return
+	}
+	start := time.Now()
+	_, err := w.stream.Write(frames)
+	end := time.Now()
+	w.writeNs.Add(int64(end.Sub(start)))
+	w.writeCalls.Add(1)
+	if err != nil {
+		w.failWrite(err, end)
+		return
+	}
+	w.wireBytes.Add(uint64(len(frames)))
+	w.finishWrite(start, end)
+}
+
+// beginWrite records the batches in w.group as sent. It must precede Write, because an ack can
+// arrive before Write returns. If the worker has ended, beginWrite records the batches as lost
+// instead and returns the worker's error.
+func (w *worker) beginWrite() *WorkerError {
+	w.mu.Lock()
+	workerErr := w.err
+	for _, a := range w.group {
+		switch {
+		case workerErr != nil:
+			w.lost.add(a)
+		case a.wantsAck:
+			a.noAckBefore = w.noAckSent
+			w.outstanding.Push(a)
+		default:
+			w.noAckSent.add(a)
+		}
+	}
+	w.mu.Unlock()
+	return workerErr
+}
+
+// finishWrite follows a successful Write of w.group. It starts the ack timeout for the batches that
+// want an ack, and resolves the others.
+func (w *worker) finishWrite(start, end time.Time) {
+	w.mu.Lock()
+	for _, a := range w.group {
+		a.sentAt = end
+	}
+	w.setAckTimer(w.publisher.cfg.AckTimeout)
+	w.mu.Unlock()
+
+	for _, a := range w.group {
+		if a.traced {
+			w.traceWrite(a, start, end)
+		}
+		w.written.add(a)
+		w.release(a)
+		if !a.wantsAck {
+			a.resolve(nil, end)
+		}
+	}
+}
+
+// release frees a batch's frame after Write. For a batch without acks it also returns the bytes to the
+// Publisher's budget. A batch that expects an ack keeps its bytes until it resolves.
+func (w *worker) release(a *Ack) {
+	putBuffer(a.frame)
+	a.frame = nil
+	if !a.wantsAck {
+		w.publisher.admission.release(a.budgetBytes)
+	}
+}
+
+// closeSendSide tells the broker that no more batches will follow, unless the worker has failed.
+func (w *worker) closeSendSide() {
+	w.mu.Lock()
+	sentAll := w.err == nil
+	w.sentAll = sentAll
+	w.mu.Unlock()
+	if sentAll {
+		w.stream.Close() // ends only the client's half
+	}
+}

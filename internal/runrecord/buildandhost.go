@@ -1,0 +1,109 @@
+package runrecord
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+)
+
+// This file describes where a trial ran: the binary, the machines and their clocks.
+
+// Build identifies the measured binary.
+type Build struct {
+	Commit       *string `json:"commit"`
+	Dirty        *bool   `json:"dirty"`        // built with uncommitted changes
+	TreeDigest   *string `json:"tree_digest"`  // git tree id of the sources, including such changes
+	BenchDigest  *string `json:"bench_digest"` // SHA-256 of the packages that do the measuring
+	BinarySHA256 *string `json:"binary_sha256"`
+	// CodeSHA256 is the SHA-256 of the binary built without its commit and digests, so identical code gives identical
+	// hashes. Only matrix ab sets the field, for the arms that it builds itself.
+	CodeSHA256 *string `json:"code_sha256,omitempty"`
+	Source     string  `json:"source"` // origin of Commit: ldflags | stamp | git | none
+	Go         string  `json:"go"`
+	QuicGo     *string `json:"quic_go"`
+	Race       bool    `json:"race"`
+	Optimized  bool    `json:"optimized"`
+	PGO        bool    `json:"pgo"` // optimised with a CPU profile; false in older records, which lack the field
+	Coverage   bool    `json:"coverage"`
+}
+
+// Host describes the machine. Fingerprint identifies the machine by the facts that do not change between trials.
+type Host struct {
+	Fingerprint string          `json:"fingerprint"`
+	Facts       json.RawMessage `json:"facts"`
+	Noise       *Noise          `json:"noise"`
+	Interface   *Interface      `json:"interface"` // carried the clients' datagrams; null if unknown
+	AwakeBy     *string         `json:"awake_by"`  // what kept idle CPUs from halting: kernel | busy loops | null
+	WakeNs      *int64          `json:"wake_ns"`   // median cross-CPU thread wake-up time, measured before the trial
+}
+
+// Interface is a network interface.
+type Interface struct {
+	Name     string `json:"name"`
+	MTUBytes int    `json:"mtu_bytes"`
+}
+
+// Noise is the load from unrelated processes during the trial, as fractions of the whole machine.
+type Noise struct {
+	Grade     string   `json:"grade"` // quiet | noisy | contaminated
+	OthersCPU *float64 `json:"others_cpu"`
+	Steal     *float64 `json:"steal"`
+	Load      *float64 `json:"load"` // one-minute load average at the end of the trial
+}
+
+// Machine describes one machine of a trial that ran on several machines.
+type Machine struct {
+	Name      string   `json:"name"`
+	Ranks     []int    `json:"ranks"` // numbers of its processes, unique across machines
+	Processes []string `json:"processes"`
+	Host
+	UDP *UDP `json:"udp"`
+	// ClockAheadNs is the offset of this machine's clock from the first machine's clock. All times in the record are already
+	// corrected for the offset.
+	ClockAheadNs int64 `json:"clock_ahead_ns"`
+	// ClockErrorNs bounds the error that remains after the correction; null if unknown.
+	ClockErrorNs *int64 `json:"clock_error_ns"`
+}
+
+// Clock bounds the error of the time stamps.
+type Clock struct {
+	Source      string `json:"source"`        // name of the machine's clock that was read
+	BaseErrorNs int64  `json:"base_error_ns"` // at the start of the process, for the worst process
+	DriftNs     int64  `json:"drift_ns"`      // added since the start, for the worst process
+}
+
+// hostFacts is the subset of Host.Facts that identifies a machine to a human reader.
+type hostFacts struct {
+	CPU    string `json:"cpu"`
+	Cores  int    `json:"cores"`
+	Kernel string `json:"kernel"`
+}
+
+// facts decodes h.Facts. Missing facts keep their zero values.
+func (h *Host) facts() (f hostFacts) {
+	_ = json.Unmarshal(h.Facts, &f) // older records may have no facts
+	return f
+}
+
+// Cores returns the number of processors, or 0 if it is unknown.
+func (h *Host) Cores() int { return h.facts().Cores }
+
+// String describes the machine, for example "AMD EPYC, 2 cores, kernel 6.18.44". If none of these facts is known, it returns
+// the fingerprint.
+func (h *Host) String() string {
+	f := h.facts()
+	var parts []string
+	if f.CPU != "" {
+		parts = append(parts, f.CPU)
+	}
+	if f.Cores > 0 {
+		parts = append(parts, fmt.Sprintf("%d cores", f.Cores))
+	}
+	if f.Kernel != "" {
+		parts = append(parts, "kernel "+f.Kernel)
+	}
+	if len(parts) == 0 {
+		return h.Fingerprint
+	}
+	return strings.Join(parts, ", ")
+}

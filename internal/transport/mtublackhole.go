@@ -1,0 +1,194 @@
+package transport
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/quic-go/quic-go"
+)
+
+// A watchdog detects an MTU black hole: a network path that still carries small packets but has started
+// to drop full-size ones. quic-go never reduces its packet size, so small packets would keep such a
+// connection open for ever while its streams make no progress.
+//
+// quic-go does not report which packets were acked. The watchdog therefore samples the connection's
+// counters and looks for either of two symptoms over the whole timeout:
+//   - Unanswered: no ack arrived, although full packets were sent and the peer has sent something
+//     since. Acks are detected by their effect on the measured round-trip time.
+//   - Lossy: acks arrived, but at least three quarters of the bytes sent were lost, mostly in full
+//     packets. The acks were for small packets.
+//
+// A path that carries no packets at all is left to the idle timeout.
+type watchdog struct {
+	timeout    time.Duration
+	samples    []watchSample // sliding window that covers one timeout, oldest first
+	badSamples int           // number of consecutive samples that showed a symptom
+
+	lastAck   watchSample // the sample that detected the latest ack, or the first sample
+	peerAlive bool        // since lastAck, the peer has sent something after full packets
+}
+
+// A watchSample is a snapshot of a connection's round-trip times and cumulative counters.
+type watchSample struct {
+	at              time.Time
+	rtt             rttEstimates
+	sentPackets     uint64
+	sentBytes       uint64
+	lostPackets     uint64
+	lostBytes       uint64
+	receivedPackets uint64
+}
+
+// rttEstimates holds quic-go's measurements of the round-trip time. Every ack changes them.
+type rttEstimates struct {
+	latest, smoothed, deviation time.Duration
+}
+
+const (
+	samplesPerTimeout = 10
+	windowSamples     = samplesPerTimeout + 1 // a sample at each end of the timeout
+
+	minUnanswered = 3  // unacked full packets needed to call a connection unanswered
+	minLost       = 16 // lost packets needed to call a connection lossy
+
+	// minBadSamples is the number of consecutive samples that must show a symptom. One sample could
+	// misjudge a peer that was paused, because its data may arrive before its ack.
+	minBadSamples = 2
+)
+
+func newWatchdog(timeout time.Duration) *watchdog { return &watchdog{timeout: timeout} }
+
+// interval returns the time between two samples.
+func (w *watchdog) interval() time.Duration {
+	return max(w.timeout/samplesPerTimeout, time.Millisecond)
+}
+
+// addSample records the next sample and reports whether the connection is stuck.
+func (w *watchdog) addSample(s watchSample) (stuck bool) {
+	w.trackAcks(s)
+	w.samples = append(w.samples, s)
+	if len(w.samples) > windowSamples {
+		w.samples = w.samples[1:]
+	}
+	if w.unanswered(s) || w.lossy(s) {
+		w.badSamples++
+	} else {
+		w.badSamples = 0
+	}
+	return w.badSamples >= minBadSamples
+}
+
+// trackAcks updates w.lastAck and w.peerAlive. It must be called before s is added to w.samples.
+func (w *watchdog) trackAcks(s watchSample) {
+	acked := s.rtt != w.lastAck.rtt
+	if acked || len(w.samples) == 0 {
+		w.lastAck = s
+		w.peerAlive = false
+		return
+	}
+	previous := w.samples[len(w.samples)-1]
+	ackWasDue := previous.minFullSince(w.lastAck) >= minUnanswered
+	heardFromPeer := s.receivedPackets > previous.receivedPackets
+	if ackWasDue && heardFromPeer {
+		w.peerAlive = true
+	}
+}
+
+// unanswered reports whether a live peer has acked nothing for the whole timeout.
+func (w *watchdog) unanswered(s watchSample) bool {
+	return w.peerAlive && s.at.Sub(w.lastAck.at) >= w.timeout
+}
+
+// lossy reports whether most bytes sent during the timeout were lost, in full packets.
+func (w *watchdog) lossy(s watchSample) bool {
+	if len(w.samples) < windowSamples {
+		return false // the samples do not cover the whole timeout yet
+	}
+	first := w.samples[0]
+	// Compare before subtracting: quic-go's loss counters decrease when a packet that was declared
+	// lost arrives after all.
+	if s.lostPackets < first.lostPackets+minLost || s.lostBytes < first.lostBytes {
+		return false
+	}
+	sentBytes := s.sentBytes - first.sentBytes
+	lostBytes := s.lostBytes - first.lostBytes
+	lostPackets := s.lostPackets - first.lostPackets
+
+	const nearlyFull = minPacketSize * 9 / 10 // a full packet has at least minPacketSize bytes
+	mostLostWereFull := lostBytes/lostPackets > nearlyFull
+	threeQuartersLost := 4*lostBytes >= 3*sentBytes
+	return threeQuartersLost && mostLostWereFull
+}
+
+// minFullSince returns a lower bound on the number of full packets sent since the earlier sample,
+// assuming that all other packets contain only an ack.
+//
+// For example, 10 packets with 6,200 bytes are 3,640 bytes more than 10 acks could have. A full packet
+// has at most 1,196 bytes more than the largest ack, so at least 3 of the 10 were full.
+func (s watchSample) minFullSince(earlier watchSample) int {
+	const (
+		maxAckSize      = 256 // usually an ack has a few dozen bytes, after losses more
+		maxExtraPerFull = maxPacketSize - maxAckSize
+	)
+	bytes := int(s.sentBytes - earlier.sentBytes)
+	packets := int(s.sentPackets - earlier.sentPackets)
+	extraBytes := bytes - maxAckSize*packets
+	return extraBytes / maxExtraPerFull
+}
+
+// This file connects a Conn to its watchdog, which detects that full-size packets no longer reach the
+// peer. Such a connection is closed with CodeNoProgress.
+
+// IsNoProgress reports whether err means that either endpoint closed the connection because its full
+// packets were not arriving for Config.ProgressTimeout. To connect over a path that carries only small
+// packets, dial again with PacketSize 1200 and DisableMTUDiscovery.
+func IsNoProgress(err error) bool {
+	var app *quic.ApplicationError
+	return errors.As(err, &app) && app.ErrorCode == CodeNoProgress
+}
+
+// watched reports whether connections on the socket need a watchdog. Connections that never exceed the
+// minimum packet size do not.
+func (c Config) watched(sock *socket) bool {
+	if c.ProgressTimeout < 0 {
+		return false // turned off
+	}
+	if simulated := sock.udp == nil; simulated {
+		// On a simulated network, every round trip can take exactly the same time, which looks as if
+		// no ack arrived. So only tests that ask for large packets get a watchdog.
+		return c.PacketSize > safePacketSize
+	}
+	return !c.DisableMTUDiscovery || c.PacketSize > minPacketSize
+}
+
+// newWatchSample reads the connection's counters for the watchdog.
+func (c *Conn) newWatchSample() watchSample {
+	stats := c.ConnectionStats()
+	return watchSample{
+		at: time.Now(),
+		rtt: rttEstimates{
+			latest:    stats.LatestRTT,
+			smoothed:  stats.SmoothedRTT,
+			deviation: stats.MeanDeviation,
+		},
+		sentPackets:     stats.PacketsSent,
+		sentBytes:       stats.BytesSent,
+		lostPackets:     stats.PacketsLost,
+		lostBytes:       stats.BytesLost,
+		receivedPackets: stats.PacketsReceived,
+	}
+}
+
+// closeForNoProgress closes a stuck connection with a message that suggests a workaround.
+func (c *Conn) closeForNoProgress() {
+	mtu := c.cfg.PacketSize
+	if c.peer != nil {
+		mtu = max(mtu, c.peer.mtu())
+	}
+	text := fmt.Sprintf("no progress for %v: the peer answers, but full packets (%d bytes) "+
+		"do not seem to reach it (MTU black hole?); "+
+		"dial again with packet_size 1200 and mtu_discovery false", c.cfg.ProgressTimeout, mtu)
+	c.cfg.Logger.Warn("connection closed: "+text, "conn", c.id, "role", c.cfg.Role)
+	_ = c.CloseWithError(CodeNoProgress, text) // an error means that the connection has ended already
+}

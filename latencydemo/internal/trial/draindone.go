@@ -1,0 +1,131 @@
+package trial
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"felix/internal/runrecord"
+)
+
+// A drain need not wait for messages that were dropped. This file decides whether the drop counters
+// explain everything that is still missing in a phase.
+
+// missingWereDropped reports whether the drops counted by the broker and the clients equal the
+// deliveries missing in this phase. It does not ask the broker if the settings forbid drops. idle is
+// the idleWatch of the phase, and published holds the messages of each stream.
+func (t *trial) missingWereDropped(idle *idleWatch, subs []subscriberProgress, published []int64) bool {
+	if t.Lossless == runrecord.LosslessYes {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), t.Sizes.IdleTimeout)
+	defer cancel()
+	asked := time.Now()
+	counters, err := t.broker.counters(ctx)
+	dropsKnown := err == nil && counters != nil
+	if dropsKnown && t.dropsEqualMissing(counters, subs, published) {
+		return true
+	}
+
+	// The drain continues. An idleWatch ignores long intervals between polls, but the time spent asking
+	// must count as idle.
+	took := time.Since(asked)
+	idle.countAsIdle(took)
+	for _, c := range t.children() {
+		c.silence.countAsIdle(took)
+	}
+	return false
+}
+
+// dropsEqualMissing reports whether deliveries are missing, and exactly as many were dropped.
+func (t *trial) dropsEqualMissing(counters *serverCounts, subs []subscriberProgress, published []int64) bool {
+	var missing, droppedByClients int64
+	for i, s := range subs {
+		received := s.Warmup
+		if t.reachedMeasuring() {
+			received = s.Measured
+		}
+		stream := i / t.Case.Fanout
+		missing += published[stream] - received
+		droppedByClients += s.Dropped
+	}
+	return missing > 0 && missing == t.droppedInPhase(counters)+droppedByClients
+}
+
+// droppedInPhase returns how many deliveries the broker dropped in the current phase. current holds the broker's counters.
+func (t *trial) droppedInPhase(current *serverCounts) int64 {
+	before := t.warmupCounters
+	if before == nil { // still in the warm-up, or the counts were unknown
+		before = &serverCounts{}
+	}
+	n := int64(current.Dropped - before.Dropped)
+	for _, dropped := range current.ingressDropsSince(before) {
+		n += int64(dropped) * int64(t.Case.Fanout) // dropped before the fanout, so lost to every subscriber
+	}
+	for _, s := range current.Subscriptions {
+		n += int64(s.DroppedQueue + s.DroppedWriter)
+	}
+	for _, s := range before.Subscriptions {
+		n -= int64(s.DroppedQueue + s.DroppedWriter)
+	}
+	return n
+}
+
+// The functions in this file sum up the progress of the subscribers. subs is ordered by stream, with
+// fanout subscribers per stream. published holds the number of messages of each stream.
+
+// arrived returns how many measured messages have arrived, counted once for each subscriber.
+func arrived(subs []subscriberProgress) (n int64) {
+	for _, s := range subs {
+		n += s.Measured
+	}
+	return n
+}
+
+// warmupArrived is like arrived for the warm-up messages.
+func warmupArrived(subs []subscriberProgress) (n int64) {
+	for _, s := range subs {
+		n += s.Warmup
+	}
+	return n
+}
+
+// warmupComplete reports whether every subscriber has received all its warm-up messages.
+func warmupComplete(subs []subscriberProgress, published []int64, fanout int) bool {
+	if len(subs) == 0 { // the subscribers have not reported yet
+		return false
+	}
+	for i, s := range subs {
+		if s.Warmup < published[i/fanout] {
+			return false
+		}
+	}
+	return true
+}
+
+// notYetArrived returns how many measured messages are still missing, counted once for each subscriber.
+func notYetArrived(subs []subscriberProgress, published []int64, fanout int) (n int64) {
+	for i, s := range subs {
+		n += max(0, published[i/fanout]-s.Measured)
+	}
+	return n
+}
+
+// finishedByAll returns the number of messages that every subscriber of their stream has received or skipped as dropped, summed
+// over the streams. fanout is the number of subscribers per stream.
+func finishedByAll(subs []subscriberProgress, fanout int) int64 {
+	var sum int64
+	for stream := range slices.Chunk(subs, fanout) {
+		slowest := int64(math.MaxInt64)
+		for _, s := range stream {
+			var finished int64
+			for _, next := range s.Next { // per publisher, the next expected sequence number, from 0
+				finished += next
+			}
+			slowest = min(slowest, finished)
+		}
+		sum += slowest
+	}
+	return sum
+}

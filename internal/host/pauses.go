@@ -106,34 +106,40 @@ func (w *GapWatch) run() {
 // checkClocks records a candidate if at least MinGap since the previous check is unexplained.
 func (w *GapWatch) checkClocks() {
 	before := w.last
-	now := readClocks()
-	w.last = now
+	w.last = readClocks()
+	processors := min(runtime.GOMAXPROCS(0), runtime.NumCPU())
+	if gap, found := gapBetween(before, w.last, processors, w.waits.recent); found {
+		w.candidates = append(w.candidates, gap)
+	}
+}
 
+// gapBetween returns the time between two readings of the clocks that neither running nor waiting
+// for a CPU explains, if that is at least MinGap. It calls recentWaits only if it needs to.
+func gapBetween(before, now clocks, processors int, recentWaits func() (time.Duration, bool)) (Gap, bool) {
 	elapsed := now.at.Sub(before.at)
 	elapsedWithSuspend := now.boot - before.boot
 	suspended := max(0, elapsedWithSuspend-elapsed)
 
 	// The process can starve this goroutine only by using all its processors. With four of them,
 	// 100 ms of CPU time explain a delay of 25 ms.
-	processors := min(runtime.GOMAXPROCS(0), runtime.NumCPU())
 	running := (now.cpu - before.cpu) / time.Duration(processors)
 
 	notRunning := elapsed + suspended - running
 	if notRunning < MinGap {
-		return
+		return Gap{}, false
 	}
-	waited, waitsKnown := w.waits.recent()
+	waited, waitsKnown := recentWaits()
 	unexplained := notRunning - waited
 	if unexplained < MinGap {
-		return
+		return Gap{}, false
 	}
-	w.candidates = append(w.candidates, Gap{
+	return Gap{
 		End:             now.at,
 		Length:          unexplained,
 		lengthWithWaits: notRunning,
 		// If the kernel does not report waits, only a suspend rules out a scheduling delay.
 		proven: waitsKnown || suspended >= MinGap,
-	})
+	}, true
 }
 
 // awaitLateSignal gives the SIGCONT of a gap that has only just ended the time to arrive.

@@ -136,6 +136,34 @@ func TestBusyMachineIsNoGap(t *testing.T) {
 	}
 }
 
+// Real processes show only that a long stop is noticed. These readings pin the arithmetic. All times are in ms.
+func TestGapBetweenReadings(t *testing.T) {
+	const ms = time.Millisecond
+	const unknown = -1
+	for _, tt := range []struct {
+		name                            string
+		elapsed, suspended, cpu, waited time.Duration
+		want                            time.Duration // 0: no gap
+		proven                          bool
+	}{
+		{name: "just too short", elapsed: 49},
+		{name: "just long enough", elapsed: 50, want: 50, proven: true},
+		{name: "all processors were busy", elapsed: 100, cpu: 400},
+		{name: "one processor of four was busy", elapsed: 100, cpu: 100, want: 75, proven: true},
+		{name: "waited for a CPU", elapsed: 100, waited: 51},
+		{name: "waited for a part", elapsed: 100, waited: 30, want: 70, proven: true},
+		{name: "waits are unknown", elapsed: 100, waited: unknown, want: 100},
+		{name: "the machine slept", elapsed: 10, suspended: 50, waited: unknown, want: 60, proven: true},
+	} {
+		before := clocks{at: time.Now(), boot: time.Hour, cpu: time.Minute}
+		now := clocks{at: before.at.Add(tt.elapsed * ms), boot: before.boot + (tt.elapsed+tt.suspended)*ms, cpu: before.cpu + tt.cpu*ms}
+		gap, found := gapBetween(before, now, 4, func() (time.Duration, bool) { return max(0, tt.waited) * ms, tt.waited != unknown })
+		if found != (tt.want > 0) || gap.Length != tt.want*ms || gap.proven != tt.proven {
+			t.Errorf("%s: found %v, %+v; want %v, proven %v", tt.name, found, gap, tt.want*ms, tt.proven)
+		}
+	}
+}
+
 func BenchmarkGapLook(b *testing.B) {
 	w := &GapWatch{last: readClocks()}
 	for b.Loop() {

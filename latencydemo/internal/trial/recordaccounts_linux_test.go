@@ -290,22 +290,19 @@ func (w *witness) intervals(c *claims) {
 	c.claim(len(r.Intervals) > 0 && r.IntervalNs%int64(100*time.Millisecond) == 0, "%d intervals of %d ns", len(r.Intervals), r.IntervalNs)
 	c.claim((r.IntervalNs > 0) == (len(r.Intervals) > 1), "%d intervals of %d ns", len(r.Intervals), r.IntervalNs)
 	var sum runrecord.Interval
-	percentiles := 0
 	for i, iv := range r.Intervals {
 		if i > 0 && i < len(r.Intervals)-1 {
 			c.claim(iv.AtNs-r.Intervals[i-1].AtNs == r.IntervalNs, "interval %d at %d ns", i, iv.AtNs)
 		}
 		sum.Published, sum.PublishedBytes = sum.Published+iv.Published, sum.PublishedBytes+iv.PublishedBytes
 		sum.Delivered, sum.DeliveredBytes = sum.Delivered+iv.Delivered, sum.DeliveredBytes+iv.DeliveredBytes
-		if iv.P50Ns != nil && iv.P99Ns != nil && *iv.P50Ns > 0 && *iv.P50Ns <= *iv.P99Ns {
-			percentiles++
+		if w.grade == workload.GradeSized { // a percentile needs 10 samples beyond it
+			c.claim(iv.Delivered < 30 || iv.P50Ns != nil, "interval %d: no p50 of %d deliveries", i, iv.Delivered)
+			c.claim(iv.Delivered < 1200 || iv.P99Ns != nil, "interval %d: no p99 of %d deliveries", i, iv.Delivered)
 		}
 		c.claim(iv.P50Ns == nil || *iv.P50Ns > 0, "interval %d: p50 0", i)
 		c.claim(iv.P99Ns == nil || *iv.P99Ns >= int64(num(iv.P50Ns)), "interval %d: p50 %v, p99 %v", i, num(iv.P50Ns), num(iv.P99Ns))
 	}
 	c.claim(sum.Published == r.Counts.Published && sum.PublishedBytes == sum.Published*payload, "intervals hold %+v, published were %d", sum, r.Counts.Published)
 	c.claim(sum.Delivered == r.Counts.Delivered && sum.DeliveredBytes == sum.Delivered*payload, "intervals hold %+v, delivered were %d", sum, r.Counts.Delivered)
-	if w.grade == workload.GradeSized {
-		c.claim(percentiles > 0, "no interval has percentiles")
-	}
 }

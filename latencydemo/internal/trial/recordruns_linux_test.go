@@ -165,7 +165,8 @@ var unclaimed = map[string]string{
 	"udp.in_datagrams: swapped with udp.out_datagrams": "what goes out comes in on loopback; TestUDPCounters in internal/host",
 
 	"latency.ack_rtt.p999_ns": "it takes 10,000 samples; end_to_end has them", "latency.publish_delay.p999_ns": "it takes 10,000 samples; end_to_end has them",
-	"tenants[].p99_ns": "it takes 1,000 deliveries, which an overloaded tenant does not get here",
+	"intervals[].p99_ns": "claimed of every interval with 1,200 deliveries, but a busy machine may have none",
+	"tenants[].p99_ns":   "it takes 1,000 deliveries, which an overloaded tenant does not get here",
 
 	"clock.drift_ns": "the clocks agree to some nanoseconds, and may agree to all; latencydemo/internal/measure tests the check",
 	"clock.base_error_ns: swapped with clock.drift_ns": "both are some nanoseconds",

@@ -138,12 +138,12 @@ func TestBusyMachineIsNoGap(t *testing.T) {
 
 // Real processes show only that a long stop is noticed. These readings pin the arithmetic. All times are in ms.
 func TestGapBetweenReadings(t *testing.T) {
-	const ms = time.Millisecond
+	ms := func(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 	const unknown = -1
 	for _, tt := range []struct {
 		name                            string
-		elapsed, suspended, cpu, waited time.Duration
-		want                            time.Duration // 0: no gap
+		elapsed, suspended, cpu, waited int
+		want                            int // 0: no gap
 		proven                          bool
 	}{
 		{name: "just too short", elapsed: 49},
@@ -156,10 +156,10 @@ func TestGapBetweenReadings(t *testing.T) {
 		{name: "the machine slept", elapsed: 10, suspended: 50, waited: unknown, want: 60, proven: true},
 	} {
 		before := clocks{at: time.Now(), boot: time.Hour, cpu: time.Minute}
-		now := clocks{at: before.at.Add(tt.elapsed * ms), boot: before.boot + (tt.elapsed+tt.suspended)*ms, cpu: before.cpu + tt.cpu*ms}
-		gap, found := gapBetween(before, now, 4, func() (time.Duration, bool) { return max(0, tt.waited) * ms, tt.waited != unknown })
-		if found != (tt.want > 0) || gap.Length != tt.want*ms || gap.proven != tt.proven {
-			t.Errorf("%s: found %v, %+v; want %v, proven %v", tt.name, found, gap, tt.want*ms, tt.proven)
+		now := clocks{at: before.at.Add(ms(tt.elapsed)), boot: before.boot + ms(tt.elapsed+tt.suspended), cpu: before.cpu + ms(tt.cpu)}
+		gap, found := gapBetween(before, now, 4, func() (time.Duration, bool) { return ms(max(0, tt.waited)), tt.waited != unknown })
+		if found != (tt.want > 0) || gap.Length != ms(tt.want) || gap.proven != tt.proven {
+			t.Errorf("%s: found %v, %+v; want %v, proven %v", tt.name, found, gap, ms(tt.want), tt.proven)
 		}
 	}
 }

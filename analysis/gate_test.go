@@ -95,7 +95,9 @@ func TestGateExitCodes(t *testing.T) {
 		{"no such gate", 0, nil, []string{"--gate", "none.yml"}, 2, "none.yml"},
 		{"no such session", 0, nil, []string{"nope"}, 2, "no such session"},
 		{"two sessions", 0, nil, []string{"a", "b"}, 2, "want one"},
-		{"no such session, for git bisect", 0, nil, []string{"nope", "--bisect-exit"}, 125, "no such session"},
+		{"no such session, for git bisect", 0, nil, []string{"nope", "--bisect-exit"}, 128, "no such session"},
+		{"no such gate, for git bisect", 0, nil, []string{"--gate", "none.yml", "--bisect-exit"}, 128, "none.yml"},
+		{"no session yet, for git bisect", 0, nil, []string{"--results", ".", "--bisect-exit"}, 125, "no session"},
 		{"two sessions, for git bisect", 0, nil, []string{"a", "b", "--bisect-exit"}, 128, "want one"},
 		{"no such flag, for git bisect", 0, nil, []string{"--bisect-exit", "--nope"}, 128, "unknown flag"},
 	} {

@@ -21,12 +21,16 @@ const (
 	bisectAbort = 128 // stop bisecting: a wrong flag or a full disk would make every commit look bad
 )
 
+// errNoABSession means that nothing was measured, for example because the commit does not build.
+var errNoABSession = errors.New("no session of matrix ab")
+
 const gateHint = "name a session of matrix ab: analysis gate SESSION"
 
 const gateHelp = `analysis gate [SESSION] judges the records of matrix ab again, by default those of the newest
 session. It repeats every look (interim analysis) for which there are enough pairs of trials.
 Exit codes: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive, unless the gate's file says
-otherwise.`
+otherwise. With --bisect-exit, a wrong flag, session name or gate file gives 128, which stops
+git bisect.`
 
 // runGate implements "analysis gate", which decides from recorded trials whether a change caused a
 // performance regression.
@@ -52,7 +56,7 @@ func runGate(args []string, stdout io.Writer, say func(string, ...any)) error {
 	result, err := judge(resultsDir, f.Arg(0), gateFile, say)
 	if err != nil && bisect {
 		say("%v", err)
-		return exitCodeError(bisectSkip)
+		return exitCodeError(bisectCodeOf(err))
 	}
 	if err != nil {
 		return err
@@ -62,6 +66,16 @@ func runGate(args []string, stdout io.Writer, say func(string, ...any)) error {
 		return err
 	}
 	return verdictExitError(result.ExitCode(), bisect)
+}
+
+// bisectCodeOf returns the exit code for git bisect after judge has failed. A wrong session name or gate
+// file aborts the bisection, because it would fail at every commit. Other errors skip the commit.
+func bisectCodeOf(err error) int {
+	var usageErr *cli.UsageError
+	if errors.As(err, &usageErr) && !errors.Is(err, errNoABSession) {
+		return bisectAbort
+	}
+	return bisectSkip
 }
 
 // verdictExitError returns the error that makes the command exit with the verdict's code. With bisect
@@ -138,7 +152,7 @@ func newestABSession(resultsDir string) (*runrecord.Session, *gate.Experiment, e
 			return s, experiment, nil
 		}
 	}
-	return nil, nil, fmt.Errorf("no session of matrix ab in %s", resultsDir)
+	return nil, nil, fmt.Errorf("%w in %s", errNoABSession, resultsDir)
 }
 
 // judgesAChange reports whether an experiment comes from "matrix ab". The commands "matrix aa" and

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -82,6 +83,9 @@ func runABCommand(c *console, args []string, aa bool) (int, error) {
 		return 0, err
 	}
 	code, err := runExperiment(c, o)
+	if o.bisectExit && errors.Is(err, session.ErrNoSuchCommit) { // a mistyped name would skip every commit
+		return exitBisectAbort, err
+	}
 	passedOrFailed := err == nil && (code == exitOK || code == exitFailed)
 	if o.bisectExit && !passedOrFailed {
 		return exitBisectSkip, err

@@ -39,7 +39,7 @@ func (r Repo) Commit(ref string) (string, error) {
 		return "", cli.Usagef("give the directory of a checkout", "--repo %s: %w", r.Dir, err)
 	}
 	return "", cli.Usagef("give a branch, a tag or a commit of that repository; git fetch gets missing commits",
-		"--repo %s: no such commit: %s", r.Dir, ref)
+		"--repo %s: %w: %s", r.Dir, ErrNoSuchCommit, ref)
 }
 
 // Build clones the repository into dir, checks out commit and runs r.Command in the clone. The

@@ -30,19 +30,22 @@ func findCommit(ref string) (string, error) {
 	return commit, nil
 }
 
+// ErrNoSuchCommit is wrapped by the errors for a branch, tag or commit that git does not know.
+var ErrNoSuchCommit = errors.New("no such commit")
+
 // noSuchCommit returns the error for a ref that git cannot resolve. Its git queries only select the
 // hint, so their errors are ignored.
 func noSuchCommit() error {
 	if shallow, _ := git("rev-parse", "--is-shallow-repository"); shallow == "true" {
 		return cli.Usagef("fetch all commits with git fetch --unshallow (in CI: fetch-depth: 0)",
-			"no such commit in this shallow clone")
+			"%w in this shallow clone", ErrNoSuchCommit)
 	}
 	if commitCount, _ := git("rev-list", "--count", "HEAD"); commitCount == "1" {
 		return cli.Usagef("commit a change first: comparing needs two commits",
-			"no such commit: this repository has only its first one")
+			"%w: this repository has only its first one", ErrNoSuchCommit)
 	}
 	return cli.Usagef("give a branch, a tag, a commit or the path of a latencydemo; git fetch gets missing commits",
-		"no such commit")
+		"%w", ErrNoSuchCommit)
 }
 
 // git runs git in the working directory and returns its trimmed stdout. On failure, the error text

@@ -35,6 +35,8 @@ func TestBrokerThatWillNotEnd(t *testing.T) {
 	for _, tt := range []struct{ trap, want string }{
 		{"", "did not end within 100ms of SIGTERM: killed"},
 		{"exit 3", "failed while stopping (exit code 3)"},
+		{`echo "brokerd: accept: broken" >&2; exit 1`, "failed while stopping (exit code 1)"},
+		{`echo "brokerd: stopped before the drain was complete: 3 deliveries discarded on close" >&2; exit 1`, ""},
 		{"exit 0", ""},
 	} {
 		dir := filepath.Join(t.TempDir(), "broker")

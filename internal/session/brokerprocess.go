@@ -130,13 +130,18 @@ func (b *brokerd) stop(quit <-chan struct{}) (failure string) {
 	case <-quit:
 		return ""
 	}
-	// brokerd exits with this code if messages were left undelivered. That is normal here, because
-	// the subscribers have already disconnected.
-	const exitUndelivered = 1
-	if code := b.cmd.ProcessState.ExitCode(); code != 0 && code != exitUndelivered {
+	if !b.cmd.ProcessState.Success() && !b.onlyLeftUndelivered() {
 		return "its broker failed while stopping (" + b.exitStatus() + ")"
 	}
 	return ""
+}
+
+// onlyLeftUndelivered reports whether undelivered messages are the only reason for the broker's exit
+// code. They are normal after a trial, because the subscribers have already disconnected.
+func (b *brokerd) onlyLeftUndelivered() bool {
+	// brokerd also exits with 1 after a failure, but then it prints the error instead of this line.
+	const exitCode, line = 1, "brokerd: stopped before the drain was complete"
+	return b.cmd.ProcessState.ExitCode() == exitCode && strings.Contains(string(b.printed.Bytes()), line)
 }
 
 // cleanUp kills what is left of the broker's process group, and removes the broker's files.

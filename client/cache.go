@@ -36,7 +36,8 @@ func (c *Client) CachePut(
 
 // ceilMilliseconds returns d in milliseconds, rounded up.
 func ceilMilliseconds(d time.Duration) uint64 {
-	return uint64((d + time.Millisecond - 1) / time.Millisecond)
+	const ms = uint64(time.Millisecond) // unsigned, so that the sum cannot overflow
+	return (uint64(d) + ms - 1) / ms
 }
 
 // CacheGet returns the value stored under key. The boolean is false if the key does not exist or has

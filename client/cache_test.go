@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"math"
 	"testing"
 	"time"
 
@@ -58,4 +59,14 @@ func TestCache(t *testing.T) {
 			t.Errorf("CachePut to an unknown cache = %v", err)
 		}
 	})
+}
+
+func TestCeilMilliseconds(t *testing.T) {
+	for d, want := range map[time.Duration]uint64{
+		1: 1, time.Millisecond: 1, time.Millisecond + 1: 2, math.MaxInt64: 9_223_372_036_855,
+	} {
+		if got := ceilMilliseconds(d); got != want {
+			t.Errorf("%v: %d ms, want %d", d, got, want)
+		}
+	}
 }

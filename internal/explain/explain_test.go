@@ -120,6 +120,24 @@ func TestStageBelowTheNoise(t *testing.T) {
 	}
 }
 
+// The result of a ramp is a rate. It must not be read as a latency that makes a change of a stage look small.
+func TestStageOfARamp(t *testing.T) {
+	m := newMachine(2)
+	ramp := func(extra map[string]float64) func() *runrecord.Record {
+		return func() *runrecord.Record {
+			r := m.latency(extra)
+			capacity := float64(*m.vary(1e6, 0.05))
+			r.Case.Ramp, r.Rates.CapacityMsgsPerSec = 2, &capacity
+			return r
+		}
+	}
+	all := pairs(16, ramp(nil), ramp(map[string]float64{"broker queue": 3}))
+	x := explain.Explain("base", "head", []explain.Trials{all})
+	if c := &x.Cells[0]; len(c.Where) == 0 || c.Where[0].At != "broker queue" {
+		t.Errorf("where %+v, want broker queue", c.Where)
+	}
+}
+
 // The packets of a flood became smaller, and the rate varies too much to show it. The explanation once named a queueing time,
 // which only follows from that.
 func TestPacketsBelowTheNoise(t *testing.T) {

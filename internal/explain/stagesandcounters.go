@@ -36,9 +36,9 @@ func (t *Trials) compareStages(effect *Effect) []Change {
 }
 
 // minStageDelta returns the smallest change of a stage that matters, in microseconds: 1 % of the
-// latency or 3 % of its change, whichever is larger. A throughput case has no such minimum.
+// latency or 3 % of its change, whichever is larger. A case that measures a rate has no minimum.
 func (t *Trials) minStageDelta(effect *Effect) float64 {
-	if t.Case.MeasuresThroughput() {
+	if t.Case.MeasuresRate() {
 		return 0
 	}
 	const shareOfLatency, shareOfEffect = 0.01, 0.03

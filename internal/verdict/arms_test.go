@@ -84,6 +84,7 @@ func TestArmsOutcomes(t *testing.T) {
 		{"no cells", verdict.Spec{}, threeArms, nil, verdict.CannotJudge, []string{"nothing was measured"}},
 		{"one arm", verdict.Spec{}, threeArms[:1], quiet(30), verdict.CannotJudge, []string{"want two or more"}},
 		{"an arm twice", verdict.Spec{}, []string{"fix", "fix"}, quiet(30), verdict.CannotJudge, []string{"two have the same name"}},
+		{"an arm without a name", verdict.Spec{}, []string{"fix", ""}, quiet(30), verdict.CannotJudge, []string{"arm 2 has no name"}},
 		{"an arm that never ran", verdict.Spec{}, []string{"before", "fix", "gone"}, quiet(30), verdict.CannotJudge, []string{"gone against before", "only in base"}},
 		{"too few rounds", verdict.Spec{}, threeArms, quiet(11), verdict.CannotJudge, []string{"11 of the 12 rounds"}},
 		{"a family too large", verdict.Spec{Looks: []int{8}}, threeArms, quiet(30), verdict.CannotJudge, []string{"too few pairs to find a regression: the last look needs 9"}},

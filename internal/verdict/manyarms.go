@@ -121,7 +121,10 @@ func checkArmsInput(s *Spec, arms []string, look int) error {
 		return fmt.Errorf("look %d: want 0 or more", look)
 	}
 	for i, arm := range arms {
-		if arm == "" || slices.Contains(arms[:i], arm) {
+		if arm == "" {
+			return fmt.Errorf("arms %q: arm %d has no name", arms, i+1)
+		}
+		if slices.Contains(arms[:i], arm) {
 			return fmt.Errorf("arms %q: two have the same name", arms)
 		}
 	}

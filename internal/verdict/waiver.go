@@ -64,7 +64,8 @@ func (w *Waiver) checkTerms(passMargin float64) error {
 	}
 	inRange := w.Ceiling > passMargin && w.Ceiling <= maxCeiling // false for NaN
 	if !inRange {
-		return fmt.Errorf("ceiling %v: want more than the pass margin, %v", w.Ceiling, passMargin)
+		return fmt.Errorf("ceiling %v: want more than the pass margin, %v, and at most %v",
+			w.Ceiling, passMargin, maxCeiling)
 	}
 	if w.Expiry.IsZero() {
 		return errors.New("want an expiry")

@@ -37,6 +37,7 @@ func TestWaivers(t *testing.T) {
 		{"no reason", with(func(w *verdict.Waiver) { w.Reason = "" }), 1.2, verdict.CannotJudge, []string{"want a reason"}},
 		{"no expiry", with(func(w *verdict.Waiver) { w.Expiry = time.Time{} }), 1.2, verdict.CannotJudge, []string{"want an expiry"}},
 		{"ceiling too low", with(func(w *verdict.Waiver) { w.Ceiling = 0.1 }), 1.2, verdict.CannotJudge, []string{"ceiling 0.1"}},
+		{"ceiling too high", with(func(w *verdict.Waiver) { w.Ceiling = 101 }), 1.2, verdict.CannotJudge, []string{"ceiling 101", "at most 100"}},
 		{"no metric", with(func(w *verdict.Waiver) { w.Metric = "" }), 1.2, verdict.CannotJudge, []string{"want a cell and a metric"}},
 		{"unknown metric", with(func(w *verdict.Waiver) { w.Metric = "speed" }), 1.2, verdict.CannotJudge, []string{"speed", "unknown metric"}},
 		{"twice", []verdict.Waiver{good, good}, 1.2, verdict.CannotJudge, []string{"is given twice"}},

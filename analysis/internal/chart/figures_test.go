@@ -36,7 +36,7 @@ func between(median, low, high float64, n int) chart.Value {
 }
 
 func line(name string, xs []float64, f func(x float64) chart.Value) chart.Line {
-	l := chart.Line{Name: name}
+	l := chart.Line{Name: name, RepeatsTrials: name == "p99"}
 	for _, x := range xs {
 		l.Points = append(l.Points, chart.Point{X: x, Value: f(x)})
 	}

@@ -77,6 +77,7 @@ func (t textStyle) forAxis(axis text.Style) text.Style {
 // wrap breaks s into lines no wider than maxWidth. It breaks at spaces, and inside a word only if the
 // word is too wide.
 func (t textStyle) wrap(s string, maxWidth vg.Length) []string {
+	s = strings.ToValidUTF8(s, "\uFFFD") // otherwise fittingPrefix could return more bytes than it got
 	var lines []string
 	line := ""
 	for rest := s; rest != ""; {

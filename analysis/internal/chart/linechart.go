@@ -24,6 +24,10 @@ type Levels struct {
 type Line struct {
 	Name   string
 	Points []Point
+
+	// RepeatsTrials is set if an earlier line shows the same trials, as p50 does for p99. The chart
+	// then leaves this line out of its count of invalid trials.
+	RepeatsTrials bool
 }
 
 // Point is a value at one level.
@@ -116,13 +120,10 @@ func (f *Levels) legend() []legendItem {
 // sampleSize says how many trials stand behind each point, and how many were invalid.
 func (l *levelsPlot) sampleSize() string {
 	var values []Value
-	for i, line := range l.Lines {
-		// The lines of a latency chart are taken to be percentiles of the same trials, so only the
-		// first line counts the invalid ones.
-		repeatsTrials := l.Unit == Nanoseconds && i > 0
+	for _, line := range l.Lines {
 		for _, level := range l.x.levels {
 			v := line.at(level)
-			if repeatsTrials {
+			if line.RepeatsTrials {
 				v.Invalid = 0
 			}
 			values = append(values, v)

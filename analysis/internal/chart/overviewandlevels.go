@@ -246,6 +246,7 @@ func (s *cellSet) addP99IfSingleLine(f *Levels, list []cell) {
 		return
 	}
 	f.Lines[0].Name = "p50"
+	f.Lines = append(f.Lines, Line{Name: "p99", RepeatsTrials: true})
 	for _, c := range list {
 		f.addPoint("p99", s.xOf(c), valueOf(c.Cell, c.P99))
 	}

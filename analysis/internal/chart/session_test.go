@@ -296,3 +296,25 @@ func TestEveryPictureSays(t *testing.T) {
 		t.Errorf("a dirty build is not called DIRTY: %v", err)
 	}
 }
+
+// A line chart counts each invalid trial once, whether its lines are percentiles or levels of a factor.
+func TestLineChartCountsInvalidTrials(t *testing.T) {
+	for _, fanouts := range [][]int{{1}, {1, 4}} { // one fanout gives the lines p50 and p99
+		in := grid(t, 1, 1)
+		in.Cells = slices.DeleteFunc(in.Cells, func(c cells.Cell) bool { return !slices.Contains(fanouts, c.Case.Fanout) })
+		for i := range in.Cells {
+			in.Cells[i].Invalid = 1
+		}
+		dir := t.TempDir()
+		if _, _, err := chart.WriteSession(dir, in, chart.SVG); err != nil {
+			t.Fatal(err)
+		}
+		svg, err := os.ReadFile(filepath.Join(dir, "latency.svg"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if want := fmt.Sprintf("(%d invalid", len(in.Cells)); !bytes.Contains(svg, []byte(want)) {
+			t.Errorf("fanouts %v: latency.svg lacks %q", fanouts, want)
+		}
+	}
+}

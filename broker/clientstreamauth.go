@@ -77,33 +77,6 @@ func (s *clientStream) refuseMissingAuth(problem error) error {
 	return &refusal{code: transport.CodeAuth, message: "auth required"}
 }
 
-// failureDelay delays the reply to a failed authentication once the client's address has exceeded
-// Config.AuthFailuresPerAddr.
-const failureDelay = time.Second
-
-// handleAuthFailure counts and logs a refused authentication. If the client's address has failed
-// too often, handleAuthFailure sleeps for failureDelay and then closes the connection, unless
-// another stream of the connection has authenticated.
-//
-// Clients with valid tokens are not slowed down, even if they share the address with an attacker.
-// Streams that have authenticated stay open, even if their token has expired since.
-func (s *clientStream) handleAuthFailure(tenant string, err error) {
-	b := s.conn.broker
-	b.authFailures.Add(1)
-	b.warn("authentication refused", "remote", s.conn.remote, "tenant", tenant, "cause", err)
-	if !b.connLimits.countAuthFailure(s.conn) {
-		return
-	}
-	select {
-	case <-time.After(failureDelay):
-		if s.conn.tenant.Load() == nil {
-			s.conn.closeOverLimit(transport.CodeAuth, "max failed authentications per address exceeded")
-		}
-	case <-s.conn.gone:
-	case <-b.stopping.Done():
-	}
-}
-
 // allowed returns nil if the client may perform the action on the scope, and a refusal otherwise.
 func (s *clientStream) allowed(action Action, scope wire.Scope) *refusal {
 	switch {

@@ -41,9 +41,6 @@ type host struct {
 	windowStart   time.Time      // start of the current failureWindow
 }
 
-// failureWindow is the period in which failed authentications are counted.
-const failureWindow = time.Minute
-
 // The reasons that a client is given when its connection is closed or refused.
 const (
 	tooManyConns        = "max connections exceeded"
@@ -172,21 +169,6 @@ func (l *connLimits) returnSlot(tenant string) {
 	if hasShare {
 		l.tenants[tenant]--
 	}
-}
-
-// countAuthFailure counts a failed authentication and reports whether the address of c has exceeded
-// maxFailures.
-func (l *connLimits) countAuthFailure(c *conn) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	h := l.hosts[c.host]
-	now := time.Now()
-	if now.Sub(h.windowStart) >= failureWindow {
-		h.failures = 0
-		h.windowStart = now
-	}
-	h.failures++
-	return h.failures > l.maxFailures
 }
 
 // agePending adds elapsed to the age of every pending connection, and returns the connections that

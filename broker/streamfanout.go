@@ -180,7 +180,7 @@ func (s *stream) stats() StreamStats {
 		FirstOffset:   s.ring.first(),
 		RingBytes:     s.ring.bytes.Load(),
 		RingBatches:   s.ring.batches.Len(),
-		Subscriptions: len(s.subs),
+		Subscriptions: int(s.lane.subscriptions.Load()),
 	}
 }
 

@@ -1,6 +1,7 @@
 package brokertest
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -73,5 +74,49 @@ func TestAbandonedStreams(t *testing.T) {
 			s.WantEnd()
 		}
 		wantOpen(t, c, "a client that only closed its streams")
+	})
+}
+
+// CloseMostUnread must close the connections that pile up unread data, and spare those that only send much.
+func TestCloseMostUnread(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := Start(t, broker.Config{}, Options{Server: transport.Config{StreamRecvWindow: 256 << 10, ConnRecvWindow: 512 << 10}})
+		// pileUp sends bytes on a stream that the broker does not read, because 16 others are authenticating.
+		pileUp := func(c *transport.Conn, bytes int) {
+			for range 16 {
+				n.Open(c)
+			}
+			n.Open(c).Raw(large(bytes))
+			wait(100)
+		}
+		busy := n.Control(n.Dial())
+		publish := func(id uint64) {
+			busy.PublishAcked(id, Demo, strings.Repeat("x", 200_000))
+			busy.Want(wire.PublishAck{RequestID: id, OK: true})
+		}
+		for id := range uint64(5) {
+			publish(id + 1)
+		}
+		strangers := []*transport.Conn{n.Dial(), n.Dial()}
+		for _, c := range strangers {
+			pileUp(c, 100_000)
+		}
+		member := n.Dial()
+		n.Control(member)
+		pileUp(member, 150_000) // more than each stranger, but less than both
+
+		const message = "max memory for unread data exceeded"
+		n.Broker.CloseMostUnread()
+		for _, c := range strangers {
+			wantClosed(t, c, transport.CodeLimit, message)
+		}
+		wait(100)
+		if member.Context().Err() != nil {
+			t.Fatal("the first call closed the connections of two tenants")
+		}
+		n.Broker.CloseMostUnread()
+		wantClosed(t, member, transport.CodeLimit, message)
+		n.Broker.CloseMostUnread()
+		publish(6)
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"felix/broker"
+	"felix/internal/racetest"
 	"felix/internal/transport"
 	"felix/internal/wire"
 )
@@ -257,6 +258,7 @@ func TestRepeatedWarnings(t *testing.T) {
 
 // The default limits must leave room for a bench with fanout 500, whose clients all connect from one address.
 func TestDefaultsAdmitFanout500(t *testing.T) {
+	racetest.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		const clients = 500 + 1
 		n := Start(t, broker.Config{}, Options{Hosts: clients, OneAddress: true})

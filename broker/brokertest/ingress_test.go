@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"felix/broker"
+	"felix/internal/racetest"
 	"felix/internal/transport"
 	"felix/internal/wire"
 )
@@ -155,6 +156,7 @@ func TestBurst(t *testing.T) {
 // TestBurstOfLargeBatches publishes batches of 64 payloads of 4 KiB. With such large batches
 // checkpoint 3 is full before checkpoint 4.
 func TestBurstOfLargeBatches(t *testing.T) {
+	racetest.Slow(t)
 	const batches, each = 400, 64
 	payloads := make([]string, each)
 	for i := range payloads {

@@ -2,41 +2,10 @@ package service
 
 import (
 	"fmt"
-	"runtime/debug"
 	"strings"
-	"sync"
-	"time"
 
 	"felix/internal/transport"
 )
-
-// memoryLimitInterval is how often the memory limit is recomputed. Between updates the limit may be too
-// low, which costs extra garbage collection but never makes an allocation fail.
-const memoryLimitInterval = time.Second
-
-// startMemoryLimit sets the Go runtime's memory limit to limit(), immediately and then every
-// memoryLimitInterval. Calling restore stops the updates and restores the previous limit.
-func startMemoryLimit(limit func() int64) (restore func()) {
-	previous := debug.SetMemoryLimit(limit())
-	quit := make(chan struct{})
-	var updater sync.WaitGroup
-	updater.Go(func() {
-		tick := time.Tick(memoryLimitInterval)
-		for {
-			select {
-			case <-tick:
-				debug.SetMemoryLimit(limit())
-			case <-quit:
-				return
-			}
-		}
-	})
-	return func() {
-		close(quit)
-		updater.Wait()
-		debug.SetMemoryLimit(previous)
-	}
-}
 
 // MemoryUse is the broker's memory budget: the configured limits and the current client counts from
 // which Sum derives a memory limit for the process. It describes how much memory the broker may use,
@@ -89,6 +58,10 @@ const (
 func (m MemoryUse) Sum() int64 {
 	return m.withoutClients() + m.unread() + m.ingress() + m.Egress() + m.overhead()
 }
+
+// ordinary returns the most memory that clients use if they behave. They fill only one of the two
+// receive windows that Sum allows for a connection. The Go runtime is told to stay below this.
+func (m MemoryUse) ordinary() int64 { return m.Sum() - m.unread()/2 }
 
 // withoutClients returns the part of the limit that does not depend on the clients.
 func (m MemoryUse) withoutClients() int64 {

@@ -36,9 +36,9 @@ type Options struct {
 	// Metrics creates the handler for /metrics. If nil, the admin server does not serve /metrics.
 	Metrics func(*Service) http.Handler
 
-	// LimitMemory sets the memory limit of the whole Go process to MemoryUse.Sum, and updates the limit
-	// as clients come and go. It has no effect if GOMEMLIMIT is set. Use it only in processes that run
-	// one broker and nothing else.
+	// LimitMemory keeps the whole Go process within MemoryUse.Sum, which changes as clients come and
+	// go. Near that limit, the broker closes connections with much unread data. It has no effect if
+	// GOMEMLIMIT is set. Use it only in processes that run one broker and nothing else.
 	LimitMemory bool
 
 	// ListenPacket replaces the UDP socket; see transport.Config.

@@ -63,7 +63,7 @@ var attacks = []attack{
 	{"abandoned", "streams that are filled and reset before the broker reads them", abandonedStreams},
 	{"retries", "handshakes that prove their address, and then fall silent", provenHandshakes},
 	{"fanout", "tiny publishes to 4 streams with 4,000 subscriptions each", wideFanout},
-	{"crumbs", "unread streams that are filled in pieces of 128 bytes", crumbs},
+	{"crumbs", "unread streams on 8 connections that are filled in pieces of 128 bytes", crumbs},
 }
 
 // busyLoops uses as much processor time as an attack, but does nothing to the broker. Attacks are compared with it.
@@ -584,14 +584,17 @@ func emptyStreams(ctx context.Context, a *attacker) error {
 	return nil
 }
 
-// dialUnread opens a connection whose next streams the broker does not read for 10 s. The broker lets only 16 streams
-// authenticate at a time, and waits 5 s for each.
+// dialUnread opens a connection whose next streams the broker does not read for 30 s. The broker lets only 16 streams
+// authenticate at a time, and waits 5 s for each. One stream does authenticate, or the broker would close the connection.
 func (a *attacker) dialUnread(ctx context.Context) (*quic.Conn, error) {
 	c, err := a.dial(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
-	for range 32 {
+	if _, err := a.open(ctx, c); err != nil {
+		return nil, err
+	}
+	for range 6 * 16 {
 		s, err := c.OpenStreamSync(ctx)
 		if err != nil {
 			return nil, err
@@ -651,30 +654,38 @@ func wideFanout(ctx context.Context, a *attacker) error {
 	return nil
 }
 
+// crumbs relies on quic-go keeping a whole packet buffer for each piece of a stream. Two connections stay within the limit
+// all the same, because it has room for unfinished frames.
 func crumbs(ctx context.Context, a *attacker) error {
-	crumb := make([]byte, 128)
-	a.flood(ctx, func(ctx context.Context) error {
-		c, err := a.dialUnread(ctx)
+	var all sync.WaitGroup
+	for range 8 / attackWorkers {
+		all.Go(func() { a.flood(ctx, a.sendCrumbs) })
+	}
+	all.Wait()
+	return nil
+}
+
+func (a *attacker) sendCrumbs(ctx context.Context) error {
+	c, err := a.dialUnread(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.CloseWithError(0, "")
+	var streams []*quic.Stream
+	for range 900 {
+		s, err := c.OpenStreamSync(ctx)
 		if err != nil {
 			return err
 		}
-		defer c.CloseWithError(0, "")
-		var streams []*quic.Stream
-		for range 1000 {
-			s, err := c.OpenStreamSync(ctx)
-			if err != nil {
+		streams = append(streams, s)
+	}
+	crumb := make([]byte, 128)
+	for tick := time.Tick(25 * time.Millisecond); ; <-tick { // or QUIC would join the crumbs of a stream
+		for _, s := range streams {
+			if _, err := s.Write(crumb); err != nil {
 				return err
 			}
-			streams = append(streams, s)
 		}
-		for tick := time.Tick(5 * time.Millisecond); ; <-tick { // or QUIC would join the crumbs of a stream
-			for _, s := range streams {
-				if _, err := s.Write(crumb); err != nil {
-					return err
-				}
-			}
-			a.count(nil)
-		}
-	})
-	return nil
+		a.count(nil)
+	}
 }

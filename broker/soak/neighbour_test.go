@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/wire"
 )
@@ -38,6 +39,7 @@ var guest = wire.Scope{Tenant: "a", Namespace: "default", Stream: "latency"}
 // In runs of 10 s or more, the test also reports the guest's latencies without a neighbour and beside busyLoops. Among the
 // ordinary tests, one attack runs for a second.
 func TestNeighbour(t *testing.T) {
+	racetest.Slow(t)
 	only, err := regexp.Compile(*neighbourOnly)
 	if err != nil {
 		t.Fatalf("-attack: %v", err)

@@ -10,12 +10,14 @@ import (
 	"testing"
 
 	"felix/internal/host"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 )
 
 // The bench reads known systems correctly. With --canary-delay, every stamp is 200 us older than its message, and the
 // calibration notices.
 func TestCalibrate(t *testing.T) {
+	racetest.Slow(t)
 	t.Setenv("TMPDIR", t.TempDir()) // the machine's lock lies there, so this run waits for nobody
 	short := []string{"delay 10us", "delay 100us", "lost", "duplicate", "reordered"}
 	defer func(all func() []plannedCheck) { calibrationChecks = all }(calibrationChecks)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 )
 
@@ -19,6 +20,7 @@ import (
 // but the interval holds it. The promise alone would allow 2,500 messages/s in trials of 1.5 s, while a queue grows. A
 // resumed search continues from there. If it is interrupted, the session has no result.
 func TestCapacity(t *testing.T) {
+	racetest.Slow(t)
 	const truth = 1500
 	t.Setenv("TMPDIR", t.TempDir()) // the machine's lock lies there, so this run waits for nobody
 	dir := filepath.Join(t.TempDir(), "my session")

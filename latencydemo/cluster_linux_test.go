@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"felix/internal/faults"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 )
@@ -118,6 +119,7 @@ func TestClusterOfTwo(t *testing.T) {
 
 // Slurm starts the ranks on two hosts, which have networks of their own, and tells the ranks all that they need.
 func TestClusterUnderSlurm(t *testing.T) {
+	racetest.Slow(t)
 	const hosts = "../scripts/slurm-two-hosts"
 	if out, err := exec.Command(hosts, "true").CombinedOutput(); err != nil {
 		t.Skipf("no Slurm here: %s", out)
@@ -155,6 +157,7 @@ func TestClusterUnderSlurm(t *testing.T) {
 // The clock of the subscribers' machine is 5 ms behind. The record must say so. Each message takes at least 3 ms, because
 // its publisher waits. Without a correction, it would seem to arrive before it was sent.
 func TestClusterClocks(t *testing.T) {
+	racetest.Slow(t)
 	const behind, wait = 5 * time.Millisecond, 3 * time.Millisecond
 	x := startRanks(t, 2, 3, "--total", "1000", "--warmup", "50", "--canary-delay", wait.String())
 	inTimeNamespace(t, -behind, func() { x.start(2) })

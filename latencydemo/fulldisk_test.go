@@ -9,12 +9,14 @@ import (
 	"testing"
 
 	"felix/internal/faults"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 )
 
 // On a full disk, latencydemo must say so and still print the summary. If only the histograms do not fit, the record must
 // still be written. Once it was lost too.
 func TestFullDisk(t *testing.T) {
+	racetest.Slow(t)
 	const full = "/dev/full"
 	if _, err := os.Stat(full); err != nil {
 		t.Skip("no " + full + " here")

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"felix/internal/host"
+	"felix/internal/racetest"
 )
 
 // command returns a short run of latencydemo, in the environment of the test.
@@ -78,6 +79,7 @@ func TestWaitsForTheOther(t *testing.T) {
 
 // latencydemo takes no lock if its parent process holds it, or if it only prints a plan or its version.
 func TestNoLockIsTaken(t *testing.T) {
+	racetest.Slow(t)
 	holdMachine(t)
 	for _, tt := range []struct {
 		name string

@@ -144,6 +144,7 @@ func TestSequenceInATerminal(t *testing.T) {
 
 // On a terminal, the verdict has a colour, and a live line shows the phase while the run lasts.
 func TestColoursOnATerminal(t *testing.T) {
+	racetest.Slow(t)
 	for _, tt := range []struct {
 		noColour string
 		want     string

@@ -6,11 +6,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"felix/internal/racetest"
 )
 
 // If stdout cannot be written, the exit code must be 1. Otherwise a script would not notice that the plan or the version is
 // missing.
 func TestAnswersThatCannotBeWritten(t *testing.T) {
+	racetest.Slow(t)
 	disk, full := io.Pipe()
 	disk.CloseWithError(syscall.ENOSPC)
 	for _, args := range [][]string{

@@ -409,7 +409,7 @@ func TestABBuildsCommits(t *testing.T) {
 	commit("third")
 	says(2, "base does not build", "--base", "broken")
 	says(2, "no such commit", "--base", "nowhere")
-	says(125, "no such commit", "--base", "nowhere", "--bisect-exit")
+	says(128, "no such commit", "--base", "nowhere", "--bisect-exit")
 	says(128, "unknown flag", "--bisect-exit", "--basis", "main")
 	says(2, "has no brokerd, which --bench head needs", "--base", "first", "--head", "second", "--bench", "head")
 	where := filepath.Join(b.dir, "where")

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"felix/internal/gate"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 )
@@ -67,6 +68,7 @@ func (b *bench) brokersGone() {
 
 // With --bench head, one latencydemo measures the brokers of both arms. Both brokers get the same settings.
 func TestABBenchHead(t *testing.T) {
+	racetest.Slow(t)
 	b := newBench(t, "FAKE_AB=head:slow all:bench", "FELIX_KEEP_ALIVE_MS=9")
 	code, stdout, stderr := b.ab("ab", append(b.twoBuilds(), "--base-set", "broker.log_capacity=9", "--head-set", "broker.log_capacity=9", "--no-explain")...)
 	if code != 1 || !strings.Contains(stdout, "FAIL: a regression") || !strings.Contains(stdout, "the latencydemo of head measured the broker of each arm") {

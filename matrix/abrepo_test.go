@@ -9,12 +9,14 @@ import (
 	"testing"
 
 	"felix/internal/gate"
+	"felix/internal/racetest"
 	"felix/internal/session"
 )
 
 // matrix ab --repo must build both commits of another repository, let one latencydemo measure both servers, and judge them
 // like our own commits.
 func TestABJudgesAnotherRepository(t *testing.T) {
+	racetest.Slow(t)
 	b := newBench(t, "FAKE_AB=none")
 	r := newRepo(b)
 	for _, speed := range []string{"usual", "slow", "broken"} {

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"felix/internal/gate"
+	"felix/internal/racetest"
 
 	"felix/internal/session"
 	"felix/internal/verdict"
@@ -176,6 +177,7 @@ func TestABResumeRefuses(t *testing.T) {
 
 // matrix aa measures the noise floor of the machine. With --noise-floor, a gate uses this as its smallest margin.
 func TestABNoiseFloor(t *testing.T) {
+	racetest.Slow(t)
 	b := newBench(t, "FAKE_AB=all:jitter")
 	aa := filepath.Join(b.dir, "aa")
 	if code, stdout, stderr := b.ab("aa", "--base", executable(t), "--gate", b.gateFile(""), "--session-dir", aa); code != 0 {
@@ -214,6 +216,7 @@ func TestABNoiseFloor(t *testing.T) {
 // A canary slows head by a share of what base did in the discarded pair. If base's trial has no result, the experiment ends
 // at once and does not measure the other cells first. --resume runs this pair again.
 func TestABCanaryWithoutBase(t *testing.T) {
+	racetest.Slow(t)
 	seed := uint64(1) // becomes a seed with which base runs first in the discarded pairs of both cells
 	first := func(seed uint64) string { return verdict.Orders([]string{verdict.Base, verdict.Head}, 1, seed)[0][0] }
 	for first(seed) != verdict.Base || first(seed+1) != verdict.Base {

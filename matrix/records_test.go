@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 )
 
@@ -36,6 +37,7 @@ func (b *bench) mix(dir, other string) {
 // All commands that read a session must count the same trials and say what they leave out. Once, the table at the end of
 // matrix run counted the records of another session.
 func TestAllCountTheSameTrials(t *testing.T) {
+	racetest.Slow(t)
 	b := newBench(t)
 	dir, other := filepath.Join(b.dir, "s"), filepath.Join(b.dir, "strange")
 	grid := b.grid(2, 64, 96)

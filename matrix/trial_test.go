@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 )
 
@@ -188,6 +189,7 @@ func TestRepeatNoisy(t *testing.T) {
 // Each trial of this session is slower than the one before. In listed order, the last cells look slower than the first
 // ones. In random order, all cells are affected about equally.
 func TestDriftIsSpreadOverTheCells(t *testing.T) {
+	racetest.Slow(t)
 	payloads := []int{64, 80, 96, 112, 128, 144, 160, 176}
 	const trials = 12
 	means := func(order ...string) (lowest, highest float64) {

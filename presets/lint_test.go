@@ -23,7 +23,7 @@ var latencydemo = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	bin := filepath.Join(dir, "latencydemo")
-	if out, err := exec.Command("go", "build", "-tags", "systems", "-o", bin, "felix/latencydemo").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-pgo=off", "-tags", "systems", "-o", bin, "felix/latencydemo").CombinedOutput(); err != nil {
 		return dir, fmt.Errorf("go build: %w\n%s", err, out)
 	}
 	return dir, nil

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"felix/internal/build"
+	"felix/internal/racetest"
 )
 
 // TestScriptsCISteps checks that each step of .ci/run does what its name says. Without this test, nobody would notice if
@@ -38,7 +39,7 @@ func TestScriptsCISteps(t *testing.T) {
 		"build":    "scripts/task build",
 		"test":     "go test ./...",
 		"pods":     "go -C scripts/kubernetes test .",
-		"race":     "go test -race -pgo=off -vet=off ./...",
+		"race":     "go test -race -short -pgo=off -vet=off ./...",
 		"fuzz":     "scripts/fuzz 3s",
 	} {
 		if steps[name] != want {
@@ -84,6 +85,7 @@ func TestScriptsAreShell(t *testing.T) {
 // TestScriptsBuildIdentity checks that a binary built by scripts/build names the same commit and digests as one built by
 // our Go code. Otherwise the same source would look like two builds.
 func TestScriptsBuildIdentity(t *testing.T) {
+	racetest.Slow(t)
 	flags, err := build.LDFlags(".")
 	if err != nil {
 		t.Skipf("no certain identity here: %v", err)

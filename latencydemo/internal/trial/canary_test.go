@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/racetest"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
 )
 
 // A canary must show in the figure that a gate compares: a delayed message in EndToEnd, and a limited generator in the rate.
 func TestCanarySlows(t *testing.T) {
+	racetest.Slow(t)
 	const wait = 50 * time.Millisecond // much more than a busy machine adds
 	p50 := func(y trial.Canary, says string) time.Duration {
 		s := small(workload.Case{Payload: 256, Rate: 10}) // every message is alone

@@ -19,6 +19,7 @@ import (
 
 	"felix/broker/service"
 	"felix/internal/cli"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/settings"
 	"felix/internal/transport"
@@ -115,6 +116,7 @@ func TestExternalBroker(t *testing.T) {
 // The admin page of another broker must be refused, even if both brokers have the same certificate or the clients
 // share a socket. Earlier it was accepted, and a valid record said "received 0 -> … -> delivered 601".
 func TestAdminOfAnotherBrokerIsRefused(t *testing.T) {
+	racetest.Slow(t)
 	id := newBrokerIdentity(t)
 	x, other := id.start(t), id.start(t)
 	for _, sockets := range []string{"own", "shared"} {
@@ -141,6 +143,7 @@ func TestAdminOfAnotherBrokerIsRefused(t *testing.T) {
 // must recognise the broker behind the tunnel, match the broker's counters to our subscriptions, and record packets
 // that fit.
 func TestBrokerBehindANarrowTunnel(t *testing.T) {
+	racetest.Slow(t)
 	const most = 1252
 	x := startBroker(t)
 	x.Addr = startTunnel(t, x.Addr, most)
@@ -208,6 +211,7 @@ func startTunnel(t *testing.T, broker string, most int) (addr string) {
 // The CPU time of an external broker on this machine is a cost of the run. Earlier it was noise, and every such run
 // was called contaminated.
 func TestExternalBrokerIsACost(t *testing.T) {
+	racetest.Slow(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux tells")
 	}

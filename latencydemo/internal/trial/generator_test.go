@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/system"
@@ -57,6 +58,7 @@ func newFlood(t *testing.T, payload, batch int, k *taker) (*generator, *measure.
 
 // The generator must not allocate in a flood. Its allocations would look like those of the broker or the client.
 func TestGeneratorDoesNotAllocate(t *testing.T) {
+	racetest.Slow(t)
 	g, _, _ := newFlood(t, 4096, 64, &taker{})
 	flood := func(batches int64) float64 {
 		return testing.AllocsPerRun(20, func() {

@@ -10,6 +10,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"felix/internal/link"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -26,6 +27,7 @@ func linkOf(t *testing.T, text string) (l workload.Link) {
 // A lone message must take longer by the round trip of the link, within 5 %. The test compares the fastest messages. On a
 // busy machine, the median also tells how long a datagram waits until the link's process gets a processor.
 func TestLinkDelaysMessages(t *testing.T) {
+	racetest.Slow(t)
 	const rtt = 50 * time.Millisecond
 	fastest := func(link string, rate float64) time.Duration {
 		s := small(workload.Case{Payload: 64, Rate: rate, Acks: workload.AcksPerMessage, Link: linkOf(t, link)})
@@ -47,6 +49,7 @@ func TestLinkDelaysMessages(t *testing.T) {
 
 // Goodput must stay below the rate of the link, and below one receive window in each round trip.
 func TestLinkLimitsGoodput(t *testing.T) {
+	racetest.Slow(t)
 	for _, tt := range []struct {
 		link, window string
 		most         float64 // bytes/s
@@ -74,6 +77,7 @@ func TestLinkLimitsGoodput(t *testing.T) {
 // What the link drops of a connection, the sender must count as lost. Only acknowledgements may get lost unnoticed, so the
 // test looks at the ends that send messages.
 func TestLinkLosesPackets(t *testing.T) {
+	racetest.Slow(t)
 	s := small(workload.Case{Payload: 1024, Batch: 8, Link: linkOf(t, "rtt=1ms,loss=5%")})
 	s.Sizes.Total = 8000
 	r := run(t, t.Context(), s)

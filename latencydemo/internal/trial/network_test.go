@@ -38,6 +38,13 @@ func outcomeOf(t *testing.T, r *runrecord.Record) outcome {
 		}
 		return named
 	}
+	checkMissingRanges(t, r)
+	return invalid
+}
+
+// checkMissingRanges fails the test unless the record lists every lost message in a range.
+func checkMissingRanges(t *testing.T, r *runrecord.Record) {
+	t.Helper()
 	for _, sub := range r.Subscribers {
 		var missing int64
 		for _, m := range sub.Missing {
@@ -47,7 +54,6 @@ func outcomeOf(t *testing.T, r *runrecord.Record) outcome {
 			t.Errorf("subscriber %s lost %d messages, and its missing ranges hold %d: %+v", sub.ID, sub.Lost, missing, sub.Missing)
 		}
 	}
-	return invalid
 }
 
 // networkFault is what a network does to a run, and how the run must end.

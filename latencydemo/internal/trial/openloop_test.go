@@ -7,11 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/workload"
 )
 
 // An open loop that keeps its schedule is valid, however the publishers share it.
 func TestOpenLoopKeepsItsRate(t *testing.T) {
+	racetest.Slow(t)
 	for _, c := range []workload.Case{
 		{Payload: 100, Rate: 500, Publishers: 50, Acks: workload.AcksNone},
 		{Payload: 100, Rate: 5000, Batch: 700, Acks: workload.AcksNone}, // the last batch is a short one

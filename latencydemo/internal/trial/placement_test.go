@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"felix/internal/host"
+	"felix/internal/racetest"
 	"felix/internal/workload"
 )
 
 func TestPlacementHoldsAndIsPutBack(t *testing.T) {
+	racetest.Slow(t)
 	before, err := host.Affinity()
 	if err != nil {
 		t.Skip(err)

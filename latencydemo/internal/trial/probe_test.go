@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"felix/internal/cli"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
@@ -101,6 +102,7 @@ func TestProbeEchoLatencies(t *testing.T) {
 
 // The relay must copy each message to every subscriber of its stream, whoever published it.
 func TestProbeRelayShapes(t *testing.T) {
+	racetest.Slow(t)
 	for _, c := range []workload.Case{
 		{Fanout: 10, Payload: 1024, Batch: 16},
 		{Publishers: 4, PubConns: 4, Payload: 64, Batch: 4, Fanout: 2, SubConns: 1},

@@ -65,6 +65,7 @@ func (f processFault) does(t *testing.T, topology workload.Topology, role string
 	if c := r.Counts; f.whole && (c.Expected == 0 || c.Delivered != c.Expected || c.Unaccounted != 0) {
 		t.Errorf("the run did not drain: %+v", c)
 	}
+	checkMissingRanges(t, r)
 	if c := r.Counts; role == "publisher" && c.ExpectedUnknown == f.whole {
 		t.Errorf("the number of expected messages is unknown: %v", c.ExpectedUnknown)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/workload"
 )
 
@@ -17,6 +18,7 @@ import (
 // claims. It changes one field of the records after the other to a wrong value, and a claim must fail each time. So a
 // new field of the record fails this test until a run gives it a value and a claim checks that value.
 func TestEveryFieldOfTheRecordIsHeld(t *testing.T) {
+	racetest.Slow(t)
 	identity := identityOfBuild(t)
 	if identity.Race {
 		t.Skip("268 MB take minutes under the race detector, and the other tests of this package run the same code")

@@ -171,24 +171,6 @@ func (p *Publisher) takeBudget(ctx context.Context, n int64) error {
 	return p.admission.acquire(ctx, n)
 }
 
-// pickWorker returns the worker for a batch. It returns an error if that worker has ended or, with
-// ShardRoundRobin, if all workers have ended.
-func (p *Publisher) pickWorker(scope wire.Scope) (*worker, error) {
-	if p.cfg.PublishSharding == ShardHashStream {
-		w := p.workers[WorkerFor(scope, len(p.workers))]
-		return w, w.failure()
-	}
-	var err error
-	for range p.workers {
-		turn := p.nextWorker.Add(1) - 1
-		w := p.workers[turn%uint64(len(p.workers))]
-		if err = w.failure(); err == nil {
-			return w, nil
-		}
-	}
-	return nil, err
-}
-
 // Flush blocks until all batches accepted before the call are done, or until ctx is done. A batch
 // is done when it is acked or refused. A batch without acks is done when it has been written to
 // QUIC; only Close also waits until the broker has read it.

@@ -55,3 +55,21 @@ func WorkerFor(scope wire.Scope, workers int) int {
 	}
 	return int(hash % uint64(workers))
 }
+
+// pickWorker returns the worker for a batch. It returns an error if that worker has ended or, with
+// ShardRoundRobin, if all workers have ended.
+func (p *Publisher) pickWorker(scope wire.Scope) (*worker, error) {
+	if p.cfg.PublishSharding == ShardHashStream {
+		w := p.workers[WorkerFor(scope, len(p.workers))]
+		return w, w.failure()
+	}
+	var err error
+	for range p.workers {
+		turn := p.nextWorker.Add(1) - 1
+		w := p.workers[turn%uint64(len(p.workers))]
+		if err = w.failure(); err == nil {
+			return w, nil
+		}
+	}
+	return nil, err
+}

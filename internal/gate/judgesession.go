@@ -47,21 +47,6 @@ func (x *Experiment) Counted(records []*runrecord.Record) []*runrecord.Record {
 	return slices.DeleteFunc(slices.Clone(records), superseded)
 }
 
-// SameCode reports whether base and head are known to run identical code with identical settings,
-// so that measuring can be skipped. It is always false for experiments that test the gate itself.
-func (x *Experiment) SameCode() bool {
-	testsGate := x.Kind != KindAB || x.Canary > 0
-	if testsGate || len(x.Arms) != 2 || len(x.ArmFactors) > 0 {
-		return false
-	}
-	base, head := &x.Arms[0], &x.Arms[1]
-	if len(base.Set) > 0 || len(head.Set) > 0 {
-		return false
-	}
-	baseCode, headCode := base.Build.CodeSHA256, head.Build.CodeSHA256
-	return baseCode != nil && headCode != nil && *baseCode == *headCode
-}
-
 // WithNotes returns v as a Result, annotated with any caveats about how base and head were measured.
 func (x *Experiment) WithNotes(v verdict.Verdict) TwoArms {
 	v.Unequal = x.Unequal

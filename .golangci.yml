@@ -1,5 +1,5 @@
 # A short list: each linter here finds mistakes of a kind that this code can make, and a finding is
-# an error. gofmt and go vet stand in .ci/run as well, so that they work without this tool.
+# an error. .ci/run relies on govet here, and does not run go vet itself.
 version: "2"
 
 linters:

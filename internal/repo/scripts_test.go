@@ -31,7 +31,6 @@ func TestScriptsCISteps(t *testing.T) {
 		"verify":   "go mod verify",
 		"tidy":     "go mod tidy -diff",
 		"format":   "scripts/gofmt",
-		"vet":      "go vet ./...",
 		"lint":     ".bin/golangci-lint run ./...",
 		"stats":    "scripts/tool benchstat",   // without benchstat, a test of the exports is skipped
 		"nats":     "scripts/tool nats-server", // without the servers, tests of other systems are skipped
@@ -39,7 +38,7 @@ func TestScriptsCISteps(t *testing.T) {
 		"build":    "scripts/task build",
 		"test":     "go test ./...",
 		"pods":     "go -C scripts/kubernetes test .",
-		"race":     "go test -race -short -pgo=off -vet=off ./...",
+		"race":     "go test -race -short -pgo=off ./...",
 		"fuzz":     "scripts/fuzz 3s",
 	} {
 		if steps[name] != want {

@@ -28,6 +28,20 @@ func ciBlocks(t *testing.T, language string) []string {
 	return blocks
 }
 
+// ciYAML returns the workflows that docs/ci.md links to, and the steps that it shows.
+func ciYAML(t *testing.T) []string {
+	t.Helper()
+	texts := ciBlocks(t, "yaml")
+	for _, name := range []string{"pull-request-gate.yml", "nightly.yml"} {
+		text, err := os.ReadFile("../scripts/github-workflows/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		texts = append(texts, string(text))
+	}
+	return texts
+}
+
 // People copy these workflows. They must be valid YAML, every job must have a time limit, and the tasks that they run
 // must exist.
 func TestCIWorkflows(t *testing.T) {
@@ -51,7 +65,7 @@ func TestCIWorkflows(t *testing.T) {
 		} `yaml:"jobs"`
 	}
 	workflows, tasks := 0, map[string]bool{}
-	for _, block := range ciBlocks(t, "yaml") {
+	for _, block := range ciYAML(t) {
 		d := yaml.NewDecoder(strings.NewReader(block))
 		d.KnownFields(true)
 		if strings.HasPrefix(block, "- ") { // steps to add to a job
@@ -102,7 +116,7 @@ func TestCIWorkflows(t *testing.T) {
 func TestCICommands(t *testing.T) {
 	flags := regexp.MustCompile(`--[a-z][a-z-]*`)
 	checked := 0
-	for _, block := range append(ciBlocks(t, "sh"), ciBlocks(t, "yaml")...) {
+	for _, block := range append(ciBlocks(t, "sh"), ciYAML(t)...) {
 		for _, line := range strings.Split(block, "\n") {
 			_, rest, ok := strings.Cut(line, ".bin/analysis ")
 			if !ok {

@@ -1,0 +1,119 @@
+name: performance, nightly
+
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: performance-nightly
+
+jobs:
+  aa:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - uses: actions/cache@v4
+        with:
+          path: .bin/task
+          key: task-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('scripts/tool') }}
+
+      - name: A/A, which must not fail
+        run: |
+          code=0
+          scripts/task perf:aa || code=$?
+          if [ "$code" -eq 3 ]; then
+            echo '::warning title=A/A::inconclusive: this machine is too noisy to pass identical builds'
+            code=0
+          fi
+          exit "$code"
+
+      - name: Keep the records
+        if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: aa-${{ github.sha }}
+          path: |
+            results/*Z-*
+            !results/**/latencydemo
+            !results/**/brokerd
+          retention-days: 90
+          if-no-files-found: ignore
+
+  canary:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - uses: actions/cache@v4
+        with:
+          path: .bin/task
+          key: task-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('scripts/tool') }}
+
+      - name: A head that is 20 % slower, which must fail
+        run: |
+          code=0
+          scripts/task perf:aa -- --canary 20% || code=$?
+          if [ "$code" -ne 1 ]; then
+            echo "::error title=canary::exit code $code, want 1: the gate would miss a regression of 20 %"
+            exit 1
+          fi
+
+      - name: Keep the records
+        if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: canary-${{ github.sha }}
+          path: |
+            results/*Z-*
+            !results/**/latencydemo
+            !results/**/brokerd
+          retention-days: 90
+          if-no-files-found: ignore
+
+  history:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - uses: actions/cache@v4
+        with:
+          path: .bin/task
+          key: task-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('scripts/tool') }}
+
+      - name: Measure the quick grid
+        run: |
+          scripts/task perf:quick
+          scripts/build ./analysis
+          .bin/analysis table --format md >> "$GITHUB_STEP_SUMMARY"
+          .bin/analysis export --bench results/bench.txt --tracker results/tracker
+
+      - name: Keep the records
+        if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: history-${{ github.sha }}
+          path: |
+            results/*Z-*
+            results/bench.txt
+            !results/**/latencydemo
+            !results/**/brokerd
+          retention-days: 90
+          if-no-files-found: ignore

@@ -1,0 +1,78 @@
+name: performance gate
+
+on:
+  pull_request:
+
+permissions:
+  contents: read
+  actions: read
+  pull-requests: write
+
+concurrency:
+  group: gate-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  gate:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          ref: ${{ github.event.pull_request.head.sha }}
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - uses: actions/cache@v4
+        with:
+          path: .bin/task
+          key: task-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('scripts/tool') }}
+
+      - name: Find the old commit, its gate, and the noise of the machine
+        env:
+          TARGET: ${{ github.event.pull_request.base.sha }}
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          base=$(git merge-base "$TARGET" HEAD)
+          echo "BASE=$base" >> "$GITHUB_ENV"
+          git show "$base:presets/gate.yml" > "$RUNNER_TEMP/gate.yml" || cp presets/gate.yml "$RUNNER_TEMP/gate.yml"
+          night=$(gh run list --workflow nightly.yml --status success --limit 1 --json databaseId --jq '.[].databaseId') || night=
+          if [ -n "$night" ] && gh run download "$night" --pattern 'aa-*' --dir "$RUNNER_TEMP/night"; then
+            floor=$(find "$RUNNER_TEMP/night" -name noise-floor.yml | head -n 1)
+            echo "FLOOR=$floor" >> "$GITHUB_ENV"
+          fi
+
+      - name: Gate
+        run: |
+          code=0
+          scripts/task perf:gate -- --gate "$RUNNER_TEMP/gate.yml" ${FLOOR:+--noise-floor "$FLOOR"} \
+            --markdown "$GITHUB_STEP_SUMMARY" || code=$?
+          scripts/build ./analysis
+          .bin/analysis gate --format github || true
+          .bin/analysis gate --format comment > "$RUNNER_TEMP/comment.md" || true
+          if [ "$code" -eq 3 ]; then
+            code=0
+          fi
+          exit "$code"
+
+      - name: Comment
+        if: always() && github.event.pull_request.head.repo.full_name == github.repository
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          if [ -s "$RUNNER_TEMP/comment.md" ]; then
+            gh pr comment ${{ github.event.number }} --edit-last --create-if-none --body-file "$RUNNER_TEMP/comment.md"
+          fi
+
+      - name: Keep the records
+        if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: gate-${{ github.event.pull_request.head.sha }}
+          path: |
+            results/*Z-*
+            !results/**/latencydemo
+            !results/**/brokerd
+          retention-days: 30
+          if-no-files-found: ignore

@@ -24,8 +24,8 @@ const (
 // CloseMostUnread frees the memory that QUIC holds for unread data. Call it when the process uses more
 // memory than the limits in Config explain.
 //
-// It finds the connections that may hold more than a receive window of memory, and closes those of the
-// tenant with the most unread data. Connections that have not authenticated count as one tenant.
+// It finds the connections that pile up unread data, and closes those of the tenant with the most.
+// Connections that have not authenticated count as one tenant.
 //
 // A closed connection still counts until it has ended, so that a second call does not blame another
 // tenant for its memory.
@@ -33,8 +33,7 @@ func (b *Broker) CloseMostUnread() {
 	suspects := make(map[string][]*conn) // by tenant
 	unread := make(map[string]int64)     // by tenant
 	for _, c := range b.openConns() {
-		n := c.estimateUnread()
-		if n*maxUnreadCost > c.quic.ReceiveWindow() {
+		if n := c.estimateUnread(); c.pilesUp(n) {
 			tenant := c.tenantName()
 			suspects[tenant] = append(suspects[tenant], c)
 			unread[tenant] += n
@@ -51,8 +50,20 @@ func (b *Broker) CloseMostUnread() {
 	}
 }
 
-// estimateUnread returns how many bytes of stream data have arrived but have not been read. The
-// estimate is too low rather than too high, and can be negative.
+// pilesUp reports whether the connection may be closed for its unread bytes. In doubt it is not: ordinary
+// publishers have unread data too, and a hostile client must not be able to get them closed.
+func (c *conn) pilesUp(unread int64) bool {
+	if c.waitingPublishes.Load() > 0 {
+		return false // the broker itself has stopped reading, to slow the publisher down
+	}
+	if unread <= c.bytesRead.Load() {
+		return false // most of its data was read, so the client is only ahead of the broker
+	}
+	return unread*maxUnreadCost > c.quic.ReceiveWindow()
+}
+
+// estimateUnread returns roughly how many bytes of stream data have arrived but have not been read. The
+// error grows with the number of packets, and the result can be negative.
 func (c *conn) estimateUnread() int64 {
 	stats := c.quic.ConnectionStats()
 	arrived := int64(stats.BytesReceived) - packetOverhead*int64(stats.PacketsReceived)

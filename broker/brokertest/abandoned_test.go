@@ -77,7 +77,7 @@ func TestAbandonedStreams(t *testing.T) {
 	})
 }
 
-// CloseMostUnread must close the connections that pile up unread data, and spare those that only send much.
+// CloseMostUnread must close the connections that pile up unread data, and spare those that are only ahead of the broker.
 func TestCloseMostUnread(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := Start(t, broker.Config{}, Options{Server: transport.Config{StreamRecvWindow: 256 << 10, ConnRecvWindow: 512 << 10}})
@@ -89,7 +89,8 @@ func TestCloseMostUnread(t *testing.T) {
 			n.Open(c).Raw(large(bytes))
 			wait(100)
 		}
-		busy := n.Control(n.Dial())
+		busyConn := n.Dial()
+		busy := n.Control(busyConn)
 		publish := func(id uint64) {
 			busy.PublishAcked(id, Demo, strings.Repeat("x", 200_000))
 			busy.Want(wire.PublishAck{RequestID: id, OK: true})
@@ -97,6 +98,7 @@ func TestCloseMostUnread(t *testing.T) {
 		for id := range uint64(5) {
 			publish(id + 1)
 		}
+		pileUp(busyConn, 240_000) // more than the strangers, but less than the broker has read
 		strangers := []*transport.Conn{n.Dial(), n.Dial()}
 		for _, c := range strangers {
 			pileUp(c, 100_000)
@@ -118,5 +120,25 @@ func TestCloseMostUnread(t *testing.T) {
 		wantClosed(t, member, transport.CodeLimit, message)
 		n.Broker.CloseMostUnread()
 		publish(6)
+	})
+}
+
+// A lossless publisher has unread data because the broker holds it up. Closing it would lose messages.
+func TestCloseMostUnreadSparesWaitingPublishers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := stalling(broker.Config{PubIngressWait: true, PubConnInflightBytes: 1000})
+		n := Start(t, cfg, Options{Server: transport.Config{StreamRecvWindow: 256 << 10, ConnRecvWindow: 512 << 10}})
+		stall(t, n, n.Control(n.Dial()), Demo)
+		c := n.Dial()
+		s := n.Control(c)
+		for range 100 {
+			s.Raw(large(2000))
+		}
+		wait(100)
+		n.Broker.CloseMostUnread()
+		wait(100)
+		if err := c.Context().Err(); err != nil {
+			t.Error("the waiting publisher was closed")
+		}
 	})
 }

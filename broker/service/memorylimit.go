@@ -59,8 +59,8 @@ func (m MemoryUse) Sum() int64 {
 	return m.withoutClients() + m.unread() + m.ingress() + m.Egress() + m.overhead()
 }
 
-// ordinary returns the most memory that clients use if they behave. They fill only one of the two
-// receive windows that Sum allows for a connection. The Go runtime is told to stay below this.
+// ordinary returns the memory limit for the Go runtime. It leaves out the second receive window of
+// each connection, which only hostile clients fill. That leaves time to act before Sum is reached.
 func (m MemoryUse) ordinary() int64 { return m.Sum() - m.unread()/2 }
 
 // withoutClients returns the part of the limit that does not depend on the clients.

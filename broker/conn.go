@@ -50,7 +50,6 @@ type conn struct {
 
 	// Activity of the readers.
 	reads            transport.WakeupMeter // counts the Reads of all client streams
-	bytesRead        atomic.Int64          // from all client streams
 	waitingPublishes atomic.Int32          // publishes that wait for room, holding up their readers
 
 	mu       sync.Mutex

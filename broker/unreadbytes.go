@@ -38,7 +38,6 @@ func (m *unreadMeter) Read(p []byte) (int, error) {
 	m.addRead(len(p))
 	n, err := m.receiver.Read(p)
 	m.addRead(n - len(p))
-	m.conn.bytesRead.Add(int64(n))
 	return n, err
 }
 

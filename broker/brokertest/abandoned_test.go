@@ -1,6 +1,7 @@
 package brokertest
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -18,7 +19,7 @@ func TestAbandonedStreams(t *testing.T) {
 	withSmallWindows := func(name string, cfg broker.Config, f func(*testing.T, *Net, *transport.Conn)) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := Start(t, cfg, Options{Server: transport.Config{StreamRecvWindow: 256 << 10, ConnRecvWindow: 512 << 10}})
+				n := Start(t, cfg, smallWindows)
 				f(t, n, n.Dial())
 			})
 		})
@@ -77,68 +78,103 @@ func TestAbandonedStreams(t *testing.T) {
 	})
 }
 
-// CloseMostUnread must close the connections that pile up unread data, and spare those that are only ahead of the broker.
+// smallWindows let the unread data of a connection take 768 KiB of memory. That is 472 pieces of 128 bytes or more.
+var smallWindows = Options{Server: transport.Config{StreamRecvWindow: 256 << 10, ConnRecvWindow: 512 << 10}}
+
+const tooMuchUnread = "max memory for unread data exceeded"
+
+// sendPieces sends pieces of a size on streams that the broker does not read, because 16 others are authenticating. The
+// number of pieces must be a multiple of 100.
+func sendPieces(n *Net, c *transport.Conn, pieces, size int) {
+	var streams []*Stream
+	for range 16 + 100 {
+		streams = append(streams, n.Open(c))
+	}
+	for range pieces / 100 {
+		for _, s := range streams[16:] {
+			s.Raw(make([]byte, size))
+		}
+		wait(20) // or QUIC would join the pieces of a stream
+	}
+	wait(100)
+}
+
+// Each call of CloseMostUnread must close the connections of one tenant, and only those that take too much.
 func TestCloseMostUnread(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := Start(t, broker.Config{}, Options{Server: transport.Config{StreamRecvWindow: 256 << 10, ConnRecvWindow: 512 << 10}})
-		// pileUp sends bytes on a stream that the broker does not read, because 16 others are authenticating.
-		pileUp := func(c *transport.Conn, bytes int) {
-			for range 16 {
-				n.Open(c)
-			}
-			n.Open(c).Raw(large(bytes))
-			wait(100)
-		}
-		busyConn := n.Dial()
-		busy := n.Control(busyConn)
-		publish := func(id uint64) {
-			busy.PublishAcked(id, Demo, strings.Repeat("x", 200_000))
-			busy.Want(wire.PublishAck{RequestID: id, OK: true})
-		}
-		for id := range uint64(5) {
-			publish(id + 1)
-		}
-		pileUp(busyConn, 240_000) // more than the strangers, but less than the broker has read
+		n := Start(t, broker.Config{}, smallWindows)
 		strangers := []*transport.Conn{n.Dial(), n.Dial()}
 		for _, c := range strangers {
-			pileUp(c, 100_000)
+			sendPieces(n, c, 1000, 128)
 		}
-		member := n.Dial()
+		member, modest := n.Dial(), n.Dial()
 		n.Control(member)
-		pileUp(member, 150_000) // more than each stranger, but less than both
+		sendPieces(n, member, 1200, 128) // further over than each stranger, but less than both
+		n.Control(modest)
+		sendPieces(n, modest, 400, 128)
 
-		const message = "max memory for unread data exceeded"
-		n.Broker.CloseMostUnread()
-		for _, c := range strangers {
-			wantClosed(t, c, transport.CodeLimit, message)
-		}
+		const excess = (1000+1000+1200)*1664 - 3*768<<10 // bytes over the allowances
+		n.Broker.CloseMostUnread(excess * 11 / 10)
 		wait(100)
-		if member.Context().Err() != nil {
-			t.Fatal("the first call closed the connections of two tenants")
+		wantOpen(t, strangers[0], "a connection whose excess is tolerated")
+		n.Broker.CloseMostUnread(excess * 9 / 10)
+		wait(100)
+		wantOpen(t, member, "the second tenant")
+		for _, c := range strangers {
+			wantClosed(t, c, transport.CodeLimit, tooMuchUnread)
 		}
-		n.Broker.CloseMostUnread()
-		wantClosed(t, member, transport.CodeLimit, message)
-		n.Broker.CloseMostUnread()
-		publish(6)
+		n.Broker.CloseMostUnread(0)
+		wantClosed(t, member, transport.CodeLimit, tooMuchUnread)
+		n.Broker.CloseMostUnread(0)
+		wait(100)
+		wantOpen(t, modest, "a connection within its limit")
 	})
 }
 
-// A lossless publisher has unread data because the broker holds it up. Closing it would lose messages.
-func TestCloseMostUnreadSparesWaitingPublishers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cfg := stalling(broker.Config{PubIngressWait: true, PubConnInflightBytes: 1000})
-		n := Start(t, cfg, Options{Server: transport.Config{StreamRecvWindow: 256 << 10, ConnRecvWindow: 512 << 10}})
-		stall(t, n, n.Control(n.Dial()), Demo)
-		c := n.Dial()
+// A client once could hide its pieces behind ordinary data or a waiting publish. But a lossless publisher, which has unread
+// data because the broker holds it up, must stay: closing it would lose messages.
+func TestCloseMostUnreadTellsPiecesFromPublishes(t *testing.T) {
+	withStalledStream := func(name string, f func(*testing.T, *Net, *transport.Conn)) {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cfg := broker.Config{PubIngressWait: true, PubConnInflightBytes: 1000, Streams: []wire.Scope{scope(1)}}
+				n := Start(t, stalling(cfg), smallWindows)
+				stall(t, n, n.Control(n.Dial()), Demo)
+				f(t, n, n.Dial())
+			})
+		})
+	}
+	wantCaught := func(t *testing.T, n *Net, c *transport.Conn) {
+		t.Helper()
+		n.Broker.CloseMostUnread(0)
+		wantClosed(t, c, transport.CodeLimit, tooMuchUnread)
+	}
+	withStalledStream("pieces after ordinary data", func(t *testing.T, n *Net, c *transport.Conn) {
 		s := n.Control(c)
-		for range 100 {
-			s.Raw(large(2000))
+		s.PublishAcked(1, scope(1), strings.Repeat("x", 200_000))
+		s.Want(wire.PublishAck{RequestID: 1, OK: true})
+		sendPieces(n, c, 1000, 128)
+		wantCaught(t, n, c)
+	})
+	withStalledStream("pieces beside a waiting publish", func(t *testing.T, n *Net, c *transport.Conn) {
+		s := n.Control(c)
+		s.Raw(large(2000))
+		s.Raw(large(2000))
+		sendPieces(n, c, 1000, 128)
+		wantCaught(t, n, c)
+	})
+	withStalledStream("single bytes", func(t *testing.T, n *Net, c *transport.Conn) {
+		n.Control(c)
+		sendPieces(n, c, 10_000, 1)
+		wantCaught(t, n, c)
+	})
+	withStalledStream("a window full of waiting publishes", func(t *testing.T, n *Net, c *transport.Conn) {
+		for _, s := range []*Stream{n.Control(c), n.Control(c)} {
+			s.Raw(bytes.Repeat(large(2000), 126))
 		}
 		wait(100)
-		n.Broker.CloseMostUnread()
+		n.Broker.CloseMostUnread(0)
 		wait(100)
-		if err := c.Context().Err(); err != nil {
-			t.Error("the waiting publisher was closed")
-		}
+		wantOpen(t, c, "the waiting publisher")
 	})
 }

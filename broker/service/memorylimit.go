@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"felix/broker"
 	"felix/internal/transport"
 )
 
@@ -59,9 +60,11 @@ func (m MemoryUse) Sum() int64 {
 	return m.withoutClients() + m.unread() + m.ingress() + m.Egress() + m.overhead()
 }
 
-// ordinary returns the memory limit for the Go runtime. It leaves out the second receive window of
-// each connection, which only hostile clients fill. That leaves time to act before Sum is reached.
-func (m MemoryUse) ordinary() int64 { return m.Sum() - m.unread()/2 }
+// ordinary returns the memory limit for the Go runtime. For unread data, it counts only the allowance of
+// each connection. The runtime can pass its limit for a moment, and must still stay below Sum.
+func (m MemoryUse) ordinary() int64 {
+	return m.Sum() - m.unread() + m.sendingConns()*broker.UnreadAllowance(m.ReceiveWindow)
+}
 
 // withoutClients returns the part of the limit that does not depend on the clients.
 func (m MemoryUse) withoutClients() int64 {
@@ -69,11 +72,10 @@ func (m MemoryUse) withoutClients() int64 {
 }
 
 // unread returns the maximum number of bytes that QUIC has received but the broker has not read.
-func (m MemoryUse) unread() int64 {
-	// A connection without client streams cannot fill its receive window.
-	connsWithStreams := min(m.Connections, m.Streams)
-	return int64(connsWithStreams) * m.unreadPerConn()
-}
+func (m MemoryUse) unread() int64 { return m.sendingConns() * m.unreadPerConn() }
+
+// sendingConns returns how many connections can fill their receive window. That takes a client stream.
+func (m MemoryUse) sendingConns() int64 { return int64(min(m.Connections, m.Streams)) }
 
 // unreadPerConn returns the maximum number of bytes that QUIC keeps for one connection: a receive
 // window for its open streams, and another for those that the client has reset.

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
@@ -23,9 +22,7 @@ const (
 type memoryWatch struct {
 	service  *Service
 	listener *transport.Listener
-
-	limit      int64 // the runtime's memory limit, in bytes
-	cleanAfter int64 // number of collections after which the heap holds no large garbage
+	limit    int64 // the runtime's memory limit, in bytes
 }
 
 // startMemoryWatch sets the Go runtime's memory limit and keeps it up to date. Calling restore ends
@@ -62,48 +59,27 @@ func (w *memoryWatch) run(quit <-chan struct{}) {
 
 // updateLimit sets the runtime's memory limit for the current clients.
 func (w *memoryWatch) updateLimit() {
-	limit := w.service.currentBudget(w.listener).ordinary()
-	if clientsLeft := limit < w.limit-w.limit/100; clientsLeft {
-		w.expectGarbage()
-	}
-	w.limit = limit
-	debug.SetMemoryLimit(limit)
+	w.limit = w.service.currentBudget(w.listener).ordinary()
+	debug.SetMemoryLimit(w.limit)
 }
 
-// expectGarbage notes that much memory has just been given up.
-func (w *memoryWatch) expectGarbage() {
-	w.cleanAfter = readMetric(collections) + 2 // a collection that is under way does not free it
-}
-
-// checkHeap closes connections if the heap is above the limit. The runtime collects garbage early enough
-// to stay below its limit, so such a heap is really in use.
+// checkHeap closes connections if the heap is nearly full and unread data is a large part of the cause.
 //
-// There are two exceptions: the limit is out of date, or the runtime has had no time to collect. Only
-// in that last case does checkHeap wait for a collection, because an attack goes on meanwhile.
+// It must act well below the limit. The memory of a closed connection comes back only with a garbage
+// collection. During that time an attack on 8 connections added up to 576 MiB, to a limit of 2,611.
 func (w *memoryWatch) checkHeap() {
-	if !w.aboveLimit() {
+	if !w.nearlyFull() {
 		return
 	}
-	w.updateLimit()
-	if w.aboveLimit() && readMetric(collections) < w.cleanAfter {
-		runtime.GC()
-	}
-	if w.aboveLimit() {
-		w.service.broker.CloseMostUnread()
-		w.expectGarbage()
+	w.updateLimit() // clients may have come since the last update
+	if w.nearlyFull() {
+		w.service.broker.CloseMostUnread(w.limit / 8)
 	}
 }
 
-func (w *memoryWatch) aboveLimit() bool { return readMetric(heapBytes) > w.limit }
-
-// Names in runtime/metrics.
-const (
-	heapBytes   = "/memory/classes/heap/objects:bytes" // includes garbage
-	collections = "/gc/cycles/total:gc-cycles"
-)
-
-func readMetric(name string) int64 {
-	sample := []metrics.Sample{{Name: name}}
-	metrics.Read(sample)
-	return int64(sample[0].Value.Uint64())
+// nearlyFull reports whether the heap, with its garbage, is above three quarters of the limit.
+func (w *memoryWatch) nearlyFull() bool {
+	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	metrics.Read(heap)
+	return int64(heap[0].Value.Uint64()) > w.limit/4*3
 }

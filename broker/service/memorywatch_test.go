@@ -2,6 +2,7 @@ package service_test
 
 import (
 	"context"
+	"io"
 	"os"
 	"runtime"
 	"strings"
@@ -12,21 +13,21 @@ import (
 	"felix/internal/transport"
 )
 
-// A client with unread data may stay while the heap is within the limit, and must go when it is not. The test fills the heap
-// itself. The attack "crumbs" of scripts/task neighbour does it with unread data.
+// A client with too much unread data may stay while the heap has room, and must go when it is full. The test fills
+// the heap itself. The attack "crumbs" of scripts/task neighbour does it with unread data.
 func TestFullHeapClosesUnreadConnections(t *testing.T) {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		t.Skip("GOMEMLIMIT is set")
 	}
-	o, _ := newOptions(t, "ring_max_bytes=16MiB", "max_frame_bytes=1MiB", "unfinished_max_bytes=2MiB",
-		"conn_recv_window=1MiB", "stream_recv_window=1MiB", "auth_timeout_ms=60000")
+	o, _ := newOptions(t, "ring_max_bytes=128MiB", "max_frame_bytes=1MiB", "unfinished_max_bytes=2MiB",
+		"conn_recv_window=6MiB", "stream_recv_window=1MiB", "auth_timeout_ms=60000")
 	o.LimitMemory = true
 	s, ready := start(t, o)
 	c := dialUnread(t, s, ready)
 
 	select {
 	case <-c.Context().Done():
-		t.Fatalf("closed with an empty heap: %v", context.Cause(c.Context()))
+		t.Fatalf("closed although the heap has room: %v", context.Cause(c.Context()))
 	case <-time.After(300 * time.Millisecond):
 	}
 
@@ -42,8 +43,8 @@ func TestFullHeapClosesUnreadConnections(t *testing.T) {
 	}
 }
 
-// dialUnread opens a connection and sends data that the broker does not read for a minute. The broker lets only 16 streams
-// authenticate at a time, and waits 5 s for each.
+// dialUnread opens a connection and sends small pieces that the broker does not read for a minute. The broker lets only 16
+// streams authenticate at a time, and waits 5 s for each.
 func dialUnread(t *testing.T, s *service.Service, ready service.Ready) *transport.Conn {
 	t.Helper()
 	tlsConf, err := transport.ClientTLS(transport.ClientTLSOptions{CAPEM: s.CertPEM()})
@@ -55,17 +56,26 @@ func dialUnread(t *testing.T, s *service.Service, ready service.Ready) *transpor
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close(transport.CodeDone, "") })
-	const streams = 12*16 + 1
-	for i := range streams {
+	const blockers, filled = 12 * 16, 200
+	var streams []io.Writer
+	for range blockers + filled {
 		stream, err := c.OpenStreamSync(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if i < streams-1 {
-			continue // the last stream opens all before it
+		streams = append(streams, stream)
+	}
+	// The pieces take 64 MiB. The broker tolerates about 40: the allowance, and an eighth of its limit.
+	for range 200 {
+		sent := c.ConnectionStats().BytesSent
+		for _, stream := range streams[blockers:] {
+			if _, err := stream.Write(make([]byte, 128)); err != nil {
+				t.Fatal(err)
+			}
 		}
-		if _, err := stream.Write(make([]byte, 200_000)); err != nil {
-			t.Fatal(err)
+		// QUIC joins the pieces of a stream unless it has sent the earlier one.
+		for c.ConnectionStats().BytesSent < sent+filled*128 && c.Context().Err() == nil {
+			time.Sleep(time.Millisecond)
 		}
 	}
 	return c

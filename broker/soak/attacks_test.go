@@ -63,7 +63,8 @@ var attacks = []attack{
 	{"abandoned", "streams that are filled and reset before the broker reads them", abandonedStreams},
 	{"retries", "handshakes that prove their address, and then fall silent", provenHandshakes},
 	{"fanout", "tiny publishes to 4 streams with 4,000 subscriptions each", wideFanout},
-	{"crumbs", "unread streams on 8 connections that are filled in pieces of 128 bytes", crumbs},
+	{"crumbs", "unread streams on 8 connections that are filled in pieces of 128 bytes", crumbs(0)},
+	{"latecrumbs", "the same, after 40 MiB of ordinary publishes on each connection", crumbs(40)},
 }
 
 // busyLoops uses as much processor time as an attack, but does nothing to the broker. Attacks are compared with it.
@@ -586,13 +587,21 @@ func emptyStreams(ctx context.Context, a *attacker) error {
 
 // dialUnread opens a connection whose next streams the broker does not read for 30 s. The broker lets only 16 streams
 // authenticate at a time, and waits 5 s for each. One stream does authenticate, or the broker would close the connection.
-func (a *attacker) dialUnread(ctx context.Context) (*quic.Conn, error) {
+// It publishes ordinaryMiB.
+func (a *attacker) dialUnread(ctx context.Context, ordinaryMiB int) (*quic.Conn, error) {
 	c, err := a.dial(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := a.open(ctx, c); err != nil {
+	first, err := a.open(ctx, c)
+	if err != nil {
 		return nil, err
+	}
+	batch := wire.PublishBatch{Scope: hostile, Payloads: [][]byte{make([]byte, 1<<20)}}
+	for range ordinaryMiB {
+		if _, err := first.Write(batch.Append(nil)); err != nil {
+			return nil, err
+		}
 	}
 	for range 6 * 16 {
 		s, err := c.OpenStreamSync(ctx)
@@ -610,7 +619,7 @@ func (a *attacker) dialUnread(ctx context.Context) (*quic.Conn, error) {
 func abandonedStreams(ctx context.Context, a *attacker) error {
 	data := make([]byte, 15<<20)
 	a.flood(ctx, func(ctx context.Context) error {
-		c, err := a.dialUnread(ctx)
+		c, err := a.dialUnread(ctx, 0)
 		if err != nil {
 			return err
 		}
@@ -655,18 +664,20 @@ func wideFanout(ctx context.Context, a *attacker) error {
 }
 
 // crumbs relies on quic-go keeping a whole packet buffer for each piece of a stream. Two connections stay within the limit
-// all the same, because it has room for unfinished frames.
-func crumbs(ctx context.Context, a *attacker) error {
-	var all sync.WaitGroup
-	for range 8 / attackWorkers {
-		all.Go(func() { a.flood(ctx, a.sendCrumbs) })
+// all the same, because it has room for unfinished frames. Each connection first publishes ordinaryMiB, to look harmless.
+func crumbs(ordinaryMiB int) func(context.Context, *attacker) error {
+	return func(ctx context.Context, a *attacker) error {
+		var all sync.WaitGroup
+		for range 8 / attackWorkers {
+			all.Go(func() { a.flood(ctx, func(ctx context.Context) error { return a.sendCrumbs(ctx, ordinaryMiB) }) })
+		}
+		all.Wait()
+		return nil
 	}
-	all.Wait()
-	return nil
 }
 
-func (a *attacker) sendCrumbs(ctx context.Context) error {
-	c, err := a.dialUnread(ctx)
+func (a *attacker) sendCrumbs(ctx context.Context, ordinaryMiB int) error {
+	c, err := a.dialUnread(ctx, ordinaryMiB)
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,8 @@ func (t *Trials) compareStages(effect *Effect) []Change {
 }
 
 // minStageDelta returns the smallest change of a stage that matters, in microseconds: 1 % of the
-// latency or 3 % of its change, whichever is larger. A case that measures a rate has no minimum.
+// latency or 3 % of its change, whichever is larger. If the result of the case is a throughput, there
+// is no latency to compare with, and every change matters.
 func (t *Trials) minStageDelta(effect *Effect) float64 {
 	if t.Case.MeasuresRate() {
 		return 0

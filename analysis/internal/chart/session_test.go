@@ -297,7 +297,7 @@ func TestEveryPictureSays(t *testing.T) {
 	}
 }
 
-// A line chart counts each invalid trial once, whether its lines are percentiles or levels of a factor.
+// A line chart counts each invalid trial once, whether it has a line for each percentile or for each fanout.
 func TestLineChartCountsInvalidTrials(t *testing.T) {
 	for _, fanouts := range [][]int{{1}, {1, 4}} { // one fanout gives the lines p50 and p99
 		in := grid(t, 1, 1)

@@ -167,7 +167,7 @@ tasks:
       - go test ./broker/soak -run '^TestSoak$' -count 1 -timeout 0 -v -soak {{.CLI_ARGS | default "5m"}}
 
   neighbour:
-    desc: 'Measures one tenant beside another that attacks the broker, 16 s each way, a quarter of an hour in all (-- -attack cache -runs 3)'
+    desc: 'Measures one tenant beside another that attacks the broker, 16 s each way, 20 minutes in all (-- -attack cache -runs 3)'
     cmds:
       - go test ./broker/soak -run '^TestNeighbour$' -count 1 -timeout 0 -v -neighbour 16s -attack . {{.CLI_ARGS}}
 

@@ -3,6 +3,8 @@ package broker
 import (
 	"net/netip"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"felix/internal/wire"
 )
@@ -56,5 +58,53 @@ func TestPlacesOfEndedConnections(t *testing.T) {
 	}
 	if g.lent != 0 || g.tenants["t1"] != 0 {
 		t.Errorf("%d places lent, %d taken, and nobody is there", g.lent, g.tenants["t1"])
+	}
+}
+
+// Clients can come from ever new addresses, so the broker must forget them. But reconnecting must not
+// clear the failures of an address.
+func TestAddressesAreForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newConnLimits(&Config{MaxConns: 8, MaxConnsPerAddr: 8, AuthFailuresPerAddr: 1})
+		join := func() *conn {
+			c := &conn{host: netip.MustParsePrefix("10.0.0.1/32")}
+			g.add(c)
+			return c
+		}
+		wantHosts := func(want int, when string) {
+			t.Helper()
+			g.agePending(0, time.Hour)
+			if got := len(g.hosts); got != want {
+				t.Fatalf("%s: %d addresses are known, want %d", when, got, want)
+			}
+		}
+		g.remove(join())
+		wantHosts(0, "after a connection has ended")
+
+		c := join()
+		g.countAuthFailure(c)
+		g.remove(c)
+		time.Sleep(failureWindow - time.Nanosecond)
+		wantHosts(1, "within a minute of a failure")
+		time.Sleep(time.Nanosecond)
+		wantHosts(0, "a minute after a failure")
+	})
+}
+
+func TestPlacesOfOneAddress(t *testing.T) {
+	g := newConnLimits(&Config{MaxConns: 8, MaxConnsPerAddr: 2})
+	join := func() (c *conn, admitted bool) {
+		c = &conn{host: netip.MustParsePrefix("10.0.0.1/32")}
+		g.add(c)
+		return c, g.admit(c, "t1") == ""
+	}
+	first, _ := join()
+	join()
+	g.remove(first)
+	if _, admitted := join(); !admitted {
+		t.Error("the place of an ended connection is not free")
+	}
+	if _, admitted := join(); admitted {
+		t.Error("the end of one connection freed two places")
 	}
 }

@@ -46,7 +46,11 @@ func TestAbandonedStreams(t *testing.T) {
 		stall(t, n, n.Control(c), Demo)
 		streams := []*Stream{n.Control(c), n.Control(c), n.Control(c), n.Control(c)}
 		for _, s := range streams {
-			_, _ = s.Bidi.Write(large(2000)) // the broker reads no further
+			for _, b := range large(2000)[:50] { // a short read must count only the bytes that it got
+				_, _ = s.Bidi.Write([]byte{b})
+				wait(20)
+			}
+			_, _ = s.Bidi.Write(large(2000)[50:]) // the broker reads no further
 			abandon(s)
 		}
 		wantClosed(t, c, transport.CodeLimit, message)

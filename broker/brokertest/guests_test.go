@@ -2,6 +2,7 @@ package brokertest
 
 import (
 	"bytes"
+	"context"
 	"log/slog"
 	"runtime"
 	"strings"
@@ -220,6 +221,21 @@ func TestStreamsThatAuthenticate(t *testing.T) {
 		wait(100)
 		if got := n.Broker.Stats().ClientStreams; got > 16 {
 			t.Errorf("%d streams are being read, want at most 16", got)
+		}
+	})
+	run(t, "waiting at a shutdown", broker.Config{}, func(t *testing.T, n *Net) {
+		c := n.Dial()
+		for range 50 {
+			n.Open(c).Raw([]byte("F"))
+			publishOnly, err := c.OpenUniStreamSync(t.Context())
+			n.must(err)
+			publishOnly.Write([]byte("F"))
+		}
+		wait(100)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if _, err := n.Broker.Shutdown(ctx); err != nil {
+			t.Errorf("Shutdown: %v", err)
 		}
 	})
 	run(t, "honest", broker.Config{}, func(t *testing.T, n *Net) {

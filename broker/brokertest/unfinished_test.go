@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -102,6 +103,30 @@ func TestFramesThatStandStill(t *testing.T) {
 			t.Errorf("ended after %v, want it within a minute", took)
 		}
 	})
+	run(t, "a byte now and then after a large frame", broker.Config{}, func(t *testing.T, n *Net) {
+		s := n.PublishOnly(n.Dial(), n.Token())
+		s.Raw(large(3 * mib)) // earns no time for the next frame
+		began := time.Now()
+		for i := 0; time.Since(began) < time.Minute; i++ {
+			if _, err := s.Send.Write(frame[i : i+1]); err != nil {
+				s.WantStopped(transport.CodeLimit)
+				return
+			}
+			pass(4 * time.Second)
+		}
+		t.Error("the stream is still open after a minute")
+	})
+	run(t, "each frame has its own time", broker.Config{}, func(t *testing.T, n *Net) {
+		s, small := n.Control(n.Dial()), large(100)
+		s.Raw(small[:20])
+		for range 10 { // the reader is always inside a frame
+			pass(15 * time.Second)
+			s.Raw(slices.Concat(small[20:], small[:20]))
+		}
+		s.Raw(small[20:])
+		s.PublishAcked(1, Demo, "x")
+		s.Want(wire.PublishAck{RequestID: 1, OK: true})
+	})
 	run(t, "another timeout", broker.Config{FrameTimeout: time.Minute}, func(t *testing.T, n *Net) {
 		s := n.Control(n.Dial())
 		s.Raw(frame[:20])
@@ -181,6 +206,7 @@ func TestUnfinishedBudget(t *testing.T) {
 		honest := n.Dial()
 		mine := n.ControlAs(honest, Tenant, "good")
 		frame := large(3 * mib)
+		mine.Raw(frame) // a finished frame no longer counts against its sender
 		mine.Raw(frame[:2*mib])
 		settle()
 		var others []*transport.Conn

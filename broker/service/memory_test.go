@@ -90,3 +90,22 @@ func TestMemoryOfManyTenants(t *testing.T) {
 		}
 	}
 }
+
+// brokerd prints this text as its promise. Each figure differs from the others, so that a swap shows.
+func TestMemoryText(t *testing.T) {
+	const kib, mib = 1 << 10, 1 << 20
+	m := service.MemoryUse{
+		RingBytes: 3 * mib, CacheBytes: 1 * mib, SubscriberQueueSize: 2 * mib, SubscriberEgress: 3 * mib, SubscriberTotal: 4 * mib,
+		ConnIngressBytes: 5 * mib, IngressBytes: 6 * mib, ReceiveWindow: 4 * mib, UnfinishedBytes: 9 * mib,
+		ConnBytes: 10 * kib, StreamBytes: 11 * kib, SubscriptionBytes: 12 * kib, HandshakeBytes: 13 * kib,
+	}
+	const want = "memory limit 100 MiB" +
+		", plus 2 MiB per subscription and 3 MiB per connection with subscriptions (at most 4 MiB)" +
+		", plus 5 MiB of publishes per connection (at most 6 MiB)" +
+		", plus 8 MiB of unread data per connection" +
+		", plus 9 MiB of unfinished frames while there is a connection" +
+		", plus 10 KiB per connection, 11 KiB per client stream, 12 KiB per subscription and 13 KiB per handshake"
+	if got := m.String(); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}

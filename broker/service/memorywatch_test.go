@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -43,6 +44,26 @@ func TestFullHeapClosesUnreadConnections(t *testing.T) {
 	}
 }
 
+// The runtime's limit must follow the clients, and stay half a window per connection below the limit that brokerd prints.
+func TestMemoryLimitFollowsTheClients(t *testing.T) {
+	if os.Getenv("GOMEMLIMIT") != "" {
+		t.Skip("GOMEMLIMIT is set")
+	}
+	o, _ := newOptions(t, "conn_recv_window=100MiB", "auth_timeout_ms=60000")
+	o.LimitMemory = true
+	s, ready := start(t, o)
+	dialUnread(t, s, ready)
+	m := s.Memory()
+	m.Connections, m.Streams = 1, 16
+	want := m.Sum() - 50<<20
+	end := time.Now().Add(30 * time.Second)
+	for poll := time.Tick(10 * time.Millisecond); debug.SetMemoryLimit(-1) != want; <-poll {
+		if time.Now().After(end) {
+			t.Fatalf("limit %d, want %d", debug.SetMemoryLimit(-1), want)
+		}
+	}
+}
+
 // dialUnread opens a connection and sends small pieces that the broker does not read for a minute. The broker lets only 16
 // streams authenticate at a time, and waits 5 s for each.
 func dialUnread(t *testing.T, s *service.Service, ready service.Ready) *transport.Conn {
@@ -66,6 +87,7 @@ func dialUnread(t *testing.T, s *service.Service, ready service.Ready) *transpor
 		streams = append(streams, stream)
 	}
 	// The pieces take 64 MiB. The broker tolerates about 40: the allowance, and an eighth of its limit.
+	poll := time.Tick(time.Millisecond)
 	for range 200 {
 		sent := c.ConnectionStats().BytesSent
 		for _, stream := range streams[blockers:] {
@@ -75,7 +97,7 @@ func dialUnread(t *testing.T, s *service.Service, ready service.Ready) *transpor
 		}
 		// QUIC joins the pieces of a stream unless it has sent the earlier one.
 		for c.ConnectionStats().BytesSent < sent+filled*128 && c.Context().Err() == nil {
-			time.Sleep(time.Millisecond)
+			<-poll
 		}
 	}
 	return c

@@ -199,3 +199,11 @@ func TestExpired(t *testing.T) {
 		}
 	})
 }
+
+func TestReloadWithoutFiles(t *testing.T) {
+	o, _ := newOptions(t)
+	s, _ := start(t, o)
+	if reloaded, err := s.Reload(); reloaded != nil || err != nil {
+		t.Errorf("Reload = %q, %v; want nothing", reloaded, err)
+	}
+}

@@ -350,7 +350,8 @@ func TestMemoryLimitFollowsTheBounds(t *testing.T) {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		t.Skip("GOMEMLIMIT is set")
 	}
-	before := debug.SetMemoryLimit(-1)
+	const before = 1 << 50
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(before))
 	o, _ := newOptions(t, "ring_max_bytes=32MiB")
 	o.LimitMemory = true
 	s, _ := start(t, o)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -161,6 +162,46 @@ func TestGapBetweenReadings(t *testing.T) {
 		if found != (tt.want > 0) || gap.Length != ms(tt.want) || gap.proven != tt.proven {
 			t.Errorf("%s: found %v, %+v; want %v, proven %v", tt.name, found, gap, ms(tt.want), tt.proven)
 		}
+	}
+}
+
+// The kernel's total of waits is small in a test. A sample of minus one hour therefore means an hour of waits since.
+func TestGapWatchSamplesMoreOftenWhenBusy(t *testing.T) {
+	if _, known := waitedForCPU(); !known {
+		t.Skip("the kernel does not report waits for a CPU")
+	}
+	for elapsed, want := range map[time.Duration]int{10 * time.Hour: checksPerBusySample, 40 * time.Hour: checksPerQuietSample} {
+		s := waitSamples{latest: -time.Hour, latestAt: time.Now().Add(-elapsed)}
+		if got := s.sample(); got != want {
+			t.Errorf("an hour of waits in %v: next sample after %d checks, want %d", elapsed, got, want)
+		}
+		if waited, _ := s.recent(); waited < time.Hour {
+			t.Errorf("recent waits are %v, want them to include the hour before the latest sample", waited)
+		}
+	}
+}
+
+// Without new samples, all waits since the start would be taken off a gap, and could hide it.
+func TestGapWatchKeepsSampling(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		w := &GapWatch{quit: make(chan struct{}), done: make(chan struct{}), last: readClocks(), waits: firstWaitSample(start)}
+		go w.run()
+		time.Sleep(1090 * time.Millisecond)
+		w.Stop()
+		if got := w.waits.latestAt.Sub(start); got < time.Second || got > 1050*time.Millisecond {
+			t.Errorf("the latest sample is from %v after the start, want one after a second", got)
+		}
+	})
+}
+
+func TestGapGetsItsLateSignal(t *testing.T) {
+	w := &GapWatch{sigcont: make(chan os.Signal, 1), last: readClocks()}
+	w.candidates = []Gap{{End: w.last.at}}
+	w.sigcont <- syscall.SIGCONT
+	w.awaitLateSignal()
+	if !w.candidates[0].Continued {
+		t.Error("a SIGCONT that came after the last check was missed")
 	}
 }
 

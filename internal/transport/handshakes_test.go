@@ -169,6 +169,19 @@ func TestHandshakesOfSomeAddresses(t *testing.T) {
 	}
 }
 
+// A host must not clear its count by finishing one of its handshakes.
+func TestHandshakeThatEndsFreesOnePlace(t *testing.T) {
+	h := newHandshakeLimiter(Config{MaxHandshakes: 64, Logger: slog.New(slog.DiscardHandler)})
+	for h.reserveFor(t, 1, true) == nil {
+	}
+	h.release(HostOf(&net.UDPAddr{IP: net.IPv4(10, 0, 0, 1)}))
+	for h.reserveFor(t, 1, true) == nil {
+	}
+	if got := h.count(); got != 32 {
+		t.Errorf("one host has %d of 64 places, want half", got)
+	}
+}
+
 func (h *handshakeLimiter) reserveFor(t *testing.T, host byte, verified bool) error {
 	_, err := h.reserve(t.Context(), &quic.ClientInfo{RemoteAddr: &net.UDPAddr{IP: net.IPv4(10, 0, 0, host), Port: 1}, AddrVerified: verified})
 	return err

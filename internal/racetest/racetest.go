@@ -1,4 +1,4 @@
-// Package racetest helps tests that start processes or depend on the race detector.
+// Package racetest helps tests that start processes, need other programs or depend on the race detector.
 package racetest
 
 import (

@@ -67,6 +67,11 @@ type Loop struct {
 	transport.Wakeups
 }
 
+// Wakeup is another name of Loop.
+//
+// Deprecated: Use Loop.
+type Wakeup = Loop
+
 // Flow counts messages and payload bytes since the start of the broker. A delivery is one message
 // for one subscription.
 //

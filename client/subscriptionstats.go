@@ -53,3 +53,7 @@ func (c *SubscriptionStats) countFrame(ev Events) {
 		c.Bytes += uint64(len(p))
 	}
 }
+
+// Wakeups counts how often a goroutine woke up, and how many items and bytes it handled each time. It is
+// the type of the wake-up counts in PublisherStats and SubscriptionStats.
+type Wakeups = transport.Wakeups

@@ -102,3 +102,8 @@ func Hint(err error) string {
 	}
 	return ""
 }
+
+// Nearest returns the candidate that word most likely misspells, or "" if no candidate is close.
+//
+// Deprecated: Nearest is unrelated to running a broker. Errors in settings already suggest the nearest key.
+func Nearest(word string, candidates []string) string { return settings.Nearest(word, candidates) }

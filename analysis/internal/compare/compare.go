@@ -1,23 +1,10 @@
-// Package compare computes how benchmark results differ between a baseline, "base", and a candidate,
-// "head".
-//
-// A trial is one run of a benchmark case, and a session is a series of trials. A cell holds the trials
-// of one case on one build and host. The package compares cell by cell, in one of two ways:
-//
-//   - Sessions compares two sessions, for example from before and after a commit.
-//   - Levels compares the values of one parameter within a session, such as payload=256 and
-//     payload=4096. The parameter is called a factor, and its values levels.
-//
-// Each metric of each cell gives a Row, with the ratio head/base, its confidence interval, and any data
-// quality problems.
-//
-// The package gives no pass/fail verdict. A verdict needs pairs of trials that ran close together, and
-// is the job of the command "analysis gate".
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"felix/internal/cells"
 	"felix/internal/runrecord"
@@ -120,4 +107,55 @@ func (c *Comparison) notePromises(matched []Matched) {
 // promiseOf returns the delivery guarantee of the system that a cell measures.
 func promiseOf(side string, c *cells.Cell) runrecord.SidePromise {
 	return runrecord.SidePromise{Side: side, System: c.Case.System, Text: c.Promise}
+}
+
+// nameOf returns the name that the side gives to c, such as "payload=256 fanout=10". The cell's key, which
+// has the same form, is the fallback.
+func (s Side) nameOf(c *cells.Cell) string {
+	return c.Qualify(cmp.Or(s.Names[c.Key], c.Key))
+}
+
+// commonName returns the name of c in a comparison of two sides. If they name it differently, neither
+// name is used, but the cell's key.
+func commonName(c *cells.Cell, base, head Side) string {
+	baseName, headName := base.Names[c.Key], head.Names[c.Key]
+	switch {
+	case baseName == "":
+		return head.nameOf(c)
+	case headName == "" || headName == baseName:
+		return base.nameOf(c)
+	}
+	return c.Qualify(c.Key)
+}
+
+// withoutFactors removes the given factors from name. For example, "payload=256 fanout=10" without
+// payload is "fanout=10".
+func withoutFactors(name string, factors []string) string {
+	words := slices.DeleteFunc(strings.Fields(name), func(word string) bool {
+		factor, _, _ := strings.Cut(word, "=")
+		return slices.Contains(factors, factor)
+	})
+	return strings.Join(words, " ")
+}
+
+// shortenNames removes the words that all cell names share from c.Rows and c.Missing, and stores them
+// in c.Shared.
+func (c *Comparison) shortenNames() {
+	var names []string
+	for _, r := range c.Rows {
+		names = append(names, r.Cell)
+	}
+	for _, m := range c.Missing {
+		names = append(names, m.Cell)
+	}
+	short, shared := cells.ShortNames(names)
+	rowNames := short[:len(c.Rows)]
+	missingNames := short[len(c.Rows):]
+	for i := range c.Rows {
+		c.Rows[i].Cell = rowNames[i]
+	}
+	for i := range c.Missing {
+		c.Missing[i].Cell = missingNames[i]
+	}
+	c.Shared = shared
 }

@@ -12,10 +12,6 @@ import (
 	"felix/internal/workload"
 )
 
-// This file finds the factors by which the cells of a session can be compared. A cell holds the trials
-// of one benchmark case. A factor is a property in which cells can differ, and a level is its value:
-// the cell named "payload=256 fanout=10" has level 256 of the factor payload.
-
 // armFactor is the factor whose levels are the arms of an A/B session, which are the builds or
 // settings that the session alternates between.
 const armFactor = "arm"

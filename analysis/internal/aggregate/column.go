@@ -1,0 +1,199 @@
+package aggregate
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"felix/internal/optional"
+)
+
+// Column describes a column of an exported table.
+type Column struct {
+	Name string
+	Type string // text | integer | number | boolean | time
+	Unit string // "" if there is none
+	Doc  string // description for WriteColumns
+}
+
+// column is a Column with a function that extracts its value from a row. The value is a string,
+// int64, uint64, float64 or bool. An unknown value is nil, which becomes an empty field in CSV and
+// null in JSON, never 0.
+//
+// There is one constructor per value type. The maybe variants read a pointer, where nil is unknown:
+//
+//	integer("published", "messages", "...", func(r run) int64 { return r.Counts.Published })
+//	maybeInteger("flow_sent", "deliveries", "...", func(r run) *int64 { return r.Flow.Sent })
+type column[Row any] struct {
+	Column
+	value func(Row) any
+}
+
+// descriptions returns the columns without their value functions.
+func descriptions[Row any](columns []column[Row]) []Column {
+	list := make([]Column, len(columns))
+	for i, c := range columns {
+		list[i] = c.Column
+	}
+	return list
+}
+
+// text returns a column of strings. An empty string is unknown.
+func text[Row any](name, doc string, get func(Row) string) column[Row] {
+	return column[Row]{
+		Column: Column{Name: name, Type: "text", Doc: doc},
+		value: func(r Row) any {
+			if s := get(r); s != "" {
+				return s
+			}
+			return nil
+		},
+	}
+}
+
+// timestamp returns a column of times, as RFC 3339 in UTC. The zero time is unknown.
+func timestamp[Row any](name, doc string, get func(Row) time.Time) column[Row] {
+	return column[Row]{
+		Column: Column{Name: name, Type: "time", Doc: doc},
+		value: func(r Row) any {
+			if t := get(r); !t.IsZero() {
+				return t.UTC().Format(time.RFC3339Nano)
+			}
+			return nil
+		},
+	}
+}
+
+func boolean[Row any](name, doc string, get func(Row) bool) column[Row] {
+	return column[Row]{
+		Column: Column{Name: name, Type: "boolean", Doc: doc},
+		value:  func(r Row) any { return get(r) },
+	}
+}
+
+func maybeBoolean[Row any](name, doc string, get func(Row) *bool) column[Row] {
+	return column[Row]{
+		Column: Column{Name: name, Type: "boolean", Doc: doc},
+		value: func(r Row) any {
+			if v := get(r); v != nil {
+				return *v
+			}
+			return nil
+		},
+	}
+}
+
+func integer[Row any, Int int | int64](name, unit, doc string, get func(Row) Int) column[Row] {
+	return column[Row]{
+		Column: Column{Name: name, Type: "integer", Unit: unit, Doc: doc},
+		value:  func(r Row) any { return int64(get(r)) },
+	}
+}
+
+func maybeInteger[Row any, Int int | int64](name, unit, doc string, get func(Row) *Int) column[Row] {
+	return column[Row]{
+		Column: Column{Name: name, Type: "integer", Unit: unit, Doc: doc},
+		value: func(r Row) any {
+			if v := get(r); v != nil {
+				return int64(*v)
+			}
+			return nil
+		},
+	}
+}
+
+// unsigned is like integer, for values that may not fit in an int64.
+func unsigned[Row any](name, unit, doc string, get func(Row) uint64) column[Row] {
+	return column[Row]{
+		Column: Column{Name: name, Type: "integer", Unit: unit, Doc: doc},
+		value:  func(r Row) any { return get(r) },
+	}
+}
+
+func number[Row any](name, unit, doc string, get func(Row) float64) column[Row] {
+	return column[Row]{
+		Column: Column{Name: name, Type: "number", Unit: unit, Doc: doc},
+		value:  func(r Row) any { return finiteOrNil(get(r)) },
+	}
+}
+
+func maybeNumber[Row any](name, unit, doc string, get func(Row) *float64) column[Row] {
+	return column[Row]{
+		Column: Column{Name: name, Type: "number", Unit: unit, Doc: doc},
+		value: func(r Row) any {
+			if v := get(r); v != nil {
+				return finiteOrNil(*v)
+			}
+			return nil
+		},
+	}
+}
+
+// finiteOrNil treats NaN and infinity as unknown. JSON cannot represent them, and they would corrupt
+// an average.
+func finiteOrNil(v float64) any {
+	if !optional.Finite(v) {
+		return nil
+	}
+	return v
+}
+
+// partColumns adapts columns that are defined on a part of a row, such as its build, to the whole
+// row. If partOf returns nil for a row, all of the values are unknown.
+func partColumns[Row, Part any](columns []column[*Part], partOf func(Row) *Part) []column[Row] {
+	adapted := make([]column[Row], len(columns))
+	for i, c := range columns {
+		value := func(r Row) any {
+			part := partOf(r)
+			if part == nil {
+				return nil
+			}
+			return c.value(part)
+		}
+		adapted[i] = column[Row]{Column: c.Column, value: value}
+	}
+	return adapted
+}
+
+// joined formats a list as a single field, separated by semicolons.
+func joined(list []string) string { return strings.Join(list, "; ") }
+
+// assignments formats a map as "KEY=VALUE" strings, sorted by key, with prefix prepended to each key.
+func assignments(prefix string, values map[string]string) []string {
+	var list []string
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		list = append(list, prefix+key+"="+values[key])
+	}
+	return list
+}
+
+// WriteColumns writes a description of all columns of both tables, as Markdown.
+func WriteColumns(w io.Writer) error {
+	const (
+		intro      = "A value that is not known is an empty field in CSV and null in JSON, never 0.\n"
+		aboutRuns  = "One row per run, in the order of the records."
+		aboutCells = "One row per cell. A cell has all runs with the same case, build, host, settings, " +
+			"environment variables, instruments and arm."
+	)
+	var b strings.Builder
+	b.WriteString(intro)
+	describeTable(&b, "runs", aboutRuns, RunColumns())
+	describeTable(&b, "cells", aboutCells, CellColumns())
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// describeTable writes the Markdown section for one table.
+func describeTable(b *strings.Builder, name, about string, columns []Column) {
+	fmt.Fprintf(b, "\n# %s (%s)\n\n", name, schemaOf(name))
+	fmt.Fprintf(b, "%s\n\n", about)
+	b.WriteString("| column | type | unit | meaning |\n")
+	b.WriteString("|---|---|---|---|\n")
+	for _, c := range columns {
+		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", c.Name, c.Type, cmp.Or(c.Unit, "-"), c.Doc)
+	}
+}

@@ -1,0 +1,339 @@
+package chart
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"felix/internal/cells"
+	"felix/internal/workload"
+)
+
+// metricKind classifies the main metric of a cell, such as latency or throughput. Different kinds cannot share an axis.
+type metricKind struct {
+	measure string // panel heading
+	short   string // short name for use in titles
+	unit    Unit
+}
+
+var (
+	latencies      = metricKind{"Latency, median", "latency", Nanoseconds}
+	queueingDelays = metricKind{"Queueing delay, median", "queueing delay", Nanoseconds}
+	capacities     = metricKind{"Capacity", "capacity", MsgsPerSec}
+	byteRates      = metricKind{"Delivered to all subscribers", "delivered", BytesPerSec}
+	messageRates   = metricKind{"Delivered to all subscribers", "delivered", MsgsPerSec}
+)
+
+// metricKinds lists all kinds, in the order of their panels.
+var metricKinds = []metricKind{latencies, queueingDelays, capacities, byteRates, messageRates}
+
+func (c cell) metricKind() metricKind {
+	switch {
+	case !c.MainIsRate && c.shape.Queueing:
+		return queueingDelays
+	case !c.MainIsRate:
+		return latencies
+	case c.Case.Ramp > 0: // the offered rate rose until the system could not follow
+		return capacities
+	case c.Case.Payload > 0:
+		return byteRates
+	}
+	return messageRates // empty messages carry only a time stamp, so bytes/s would mislead
+}
+
+// overview adds the picture that shows every trial of every cell. Its title gives the range of each kind of metric.
+func (s *cellSet) overview(g *gallery) {
+	if len(s.cells) == 0 {
+		return
+	}
+	f := &Trials{About: About{Title: "Every trial", Caption: s.overviewCaption(), Source: s.source()}}
+	var ranges []string
+	for _, kind := range metricKinds {
+		list := s.ofKind(kind)
+		if len(list) == 0 {
+			continue
+		}
+		if len(list) > MostRows {
+			f.Notes = append(f.Notes, fmt.Sprintf(
+				"%s: %d of %d cells, from the lowest to the highest. The table has all of them.",
+				kind.measure, MostRows, len(list)))
+			list = sampleEvenly(list, MostRows)
+		}
+		f.Panels = append(f.Panels, kind.panelOf(list))
+		if text := kind.rangeOf(list); text != "" {
+			ranges = append(ranges, text)
+		}
+	}
+	if len(ranges) > 0 {
+		f.Title = capitalised(strings.Join(ranges, "; "))
+	}
+	f.Notes = append(f.Notes, promiseNotes(s.cells)...)
+	g.add("overview", f)
+}
+
+// overviewCaption says how many cells are reliable enough to quote, and which factors all cells share.
+func (s *cellSet) overviewCaption() string {
+	caption := quotableText(s.cells)
+	sharedFactors := s.cells[0].text(s.varies...)
+	if sharedFactors != "" && len(s.cells) > 1 {
+		caption += " All cells: " + sharedFactors + "."
+	}
+	return caption
+}
+
+// ofKind returns the cells whose main metric is of the given kind.
+func (s *cellSet) ofKind(kind metricKind) []cell {
+	var list []cell
+	for _, c := range s.cells {
+		if c.metricKind() == kind {
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+// panelOf returns a panel of the overview, with one row per cell.
+func (k metricKind) panelOf(list []cell) TrialPanel {
+	panel := TrialPanel{Shape: sharedShape(list), Measure: k.measure, Unit: k.unit}
+	names := namesOf(list)
+	for i, c := range list {
+		panel.Rows = append(panel.Rows, TrialRow{Name: names[i], Cell: c.Cell, Ceiling: c.ceiling})
+	}
+	return panel
+}
+
+// namesOf returns a short label for each cell, without the factors that all cells share.
+func namesOf(list []cell) []string {
+	var names []string
+	for _, c := range list {
+		names = append(names, c.text())
+	}
+	shortNames, _ := cells.ShortNames(names)
+	return shortNames
+}
+
+// sharedShape returns the load shape of the first cell, without the load description if that differs between the cells.
+func sharedShape(list []cell) Shape {
+	shape := list[0].shape
+	if slices.ContainsFunc(list, func(c cell) bool { return c.shape.Load != shape.Load }) {
+		shape.Load = ""
+	}
+	return shape
+}
+
+// sampleEvenly returns at most n cells. If list has more, it sorts them by their main metric and picks n at even
+// distances, including the lowest and the highest.
+func sampleEvenly(list []cell, n int) []cell {
+	if len(list) <= n {
+		return list
+	}
+	sorted := slices.Clone(list)
+	slices.SortStableFunc(sorted, func(a, b cell) int { return cmp.Compare(a.Main.Median, b.Main.Median) })
+	last := len(sorted) - 1
+	sample := make([]cell, n)
+	for i := range sample {
+		sample[i] = sorted[i*last/(n-1)]
+	}
+	return sample
+}
+
+// rangeOf formats the lowest and the highest median of the cells, such as "latency 1.2 ms to 3.1 ms".
+// It returns "" if no median is positive.
+func (k metricKind) rangeOf(list []cell) string {
+	var medians []float64
+	for _, c := range preferBrokers(list) {
+		if c.Main.Median > 0 {
+			medians = append(medians, c.Main.Median)
+		}
+	}
+	if len(medians) == 0 {
+		return ""
+	}
+	low, high := k.unit.text(slices.Min(medians)), k.unit.text(slices.Max(medians))
+	if low == high {
+		return k.short + " " + low
+	}
+	return fmt.Sprintf("%s %s to %s", k.short, low, high)
+}
+
+// preferBrokers returns the cells that measure a broker rather than a probe, which is a minimal
+// stand-in for one. If there are only probes, it returns them.
+func preferBrokers(list []cell) []cell {
+	isProbe := func(c cell) bool { return c.Case.Probe != workload.ProbeNone }
+	if brokers := slices.DeleteFunc(slices.Clone(list), isProbe); len(brokers) > 0 {
+		return brokers
+	}
+	return list
+}
+
+// quotableText returns a sentence that says how many cells are reliable enough to quote, and why the others are not.
+func quotableText(list []cell) string {
+	var all []cells.Cell
+	for _, c := range list {
+		all = append(all, *c.Cell)
+	}
+	return cells.QuotabilitySummary(all) + "."
+}
+
+// minLevels is the number of levels that a factor needs to become an x axis. With fewer, the picture
+// would add nothing to the overview.
+const minLevels = 3
+
+// againstFactor adds pictures that plot latency or throughput against s.xFactor.
+func (s *cellSet) againstFactor(g *gallery) {
+	if len(s.levels[s.xFactor]) < minLevels {
+		return
+	}
+	if s.xFactor == rateFactor {
+		return // the Load pictures plot against the rate
+	}
+	lineFactor := s.lineFactor()
+	shapeKey := func(c cell) string { return fmt.Sprint(c.shape) }
+	for _, kind := range metricKinds {
+		isOfKind := func(c cell) bool { return c.metricKind() == kind }
+		for _, grp := range s.groups(isOfKind, shapeKey, s.xFactor, lineFactor) {
+			f := s.levelsChart(grp, kind, lineFactor)
+			if len(f.distinctLevels()) < minLevels {
+				continue
+			}
+			if kind.unit == Nanoseconds {
+				s.addP99IfSingleLine(f, grp.cells)
+				g.add("latency", f)
+			} else {
+				g.add("rate", f)
+			}
+		}
+	}
+}
+
+// levelsChart plots the main metric of the group's cells, with one line per level of lineFactor. If
+// lineFactor is "", all cells share one line.
+func (s *cellSet) levelsChart(grp *group, kind metricKind, lineFactor string) *Levels {
+	first := grp.cells[0]
+	f := &Levels{
+		About: About{
+			Title:   kind.measure + ", against " + s.xFactor,
+			Caption: grp.caption,
+			Source:  first.source,
+			Shape:   first.shape,
+			Notes:   promiseNotes(grp.cells),
+		},
+		Measure: strings.ToLower(kind.measure),
+		Unit:    kind.unit,
+		Factor:  s.xFactor,
+		XUnit:   s.xUnit(),
+	}
+	for _, c := range grp.cells {
+		line := "all"
+		if lineFactor != "" {
+			line = lineFactor + "=" + c.level(lineFactor)
+		}
+		f.addPoint(line, s.xOf(c), valueOf(c.Cell, c.Main))
+	}
+	return f
+}
+
+// addP99IfSingleLine adds the 99th percentile to a latency chart whose single line leaves room for it.
+func (s *cellSet) addP99IfSingleLine(f *Levels, list []cell) {
+	if len(f.Lines) != 1 {
+		return
+	}
+	f.Lines[0].Name = "p50"
+	f.Lines = append(f.Lines, Line{Name: "p99", RepeatsTrials: true})
+	for _, c := range list {
+		f.addPoint("p99", s.xOf(c), valueOf(c.Cell, c.P99))
+	}
+}
+
+// outcomes adds the stacked bar chart that splits the messages sent to an overloaded broker into those that
+// were delivered and those that were dropped at each place on their path. It has one row per overload scenario
+// that lost messages. If none did, it shows all scenarios, but only when the gallery is still empty.
+func (s *cellSet) outcomes(g *gallery) {
+	measured, lossy := s.lossyCells()
+	shown := lossy
+	if len(lossy) == 0 && len(g.pictures) == 0 {
+		shown = measured
+	}
+	if len(shown) == 0 {
+		return
+	}
+	shown = shown[:min(len(shown), MostRows)]
+
+	f := &Bars{
+		About:      outcomesAbout(s.source(), len(lossy), len(measured)),
+		Unit:       Percent,
+		SampleSize: "median of the valid trials",
+	}
+	var names []string
+	for _, c := range shown {
+		f.Rows = append(f.Rows, outcomeRow(c))
+		names = append(names, c.text())
+	}
+	f.nameRows(names)
+	g.add("outcomes", f)
+}
+
+// lossyCells returns the cells whose share of delivered messages is known, and those of them that
+// visibly lost messages.
+func (s *cellSet) lossyCells() (measured, lossy []cell) {
+	const roundsTo100 = 99.95 // from here on, a percentage is printed as 100.0
+	for _, c := range s.cells {
+		arrived := c.Arrived()
+		if arrived.N == 0 {
+			continue
+		}
+		measured = append(measured, c)
+		if arrived.Median < roundsTo100 {
+			lossy = append(lossy, c)
+		}
+	}
+	return measured, lossy
+}
+
+// outcomesAbout returns the texts of the chart, given the numbers of lossy and of all scenarios.
+func outcomesAbout(source string, lossy, total int) About {
+	about := About{Title: "Every message arrived", Source: source, Shape: Shape{Load: "overload on purpose"}}
+	if lossy > 0 {
+		about.Title = fmt.Sprintf("Messages were dropped in %d of %d scenarios", lossy, total)
+		if lossy < total {
+			about.Notes = append(about.Notes, "In all other scenarios, every message arrived.")
+		}
+	}
+	about.Notes = append(about.Notes,
+		"Numbers in brackets identify checkpoints. p99: 99 % of the delivered messages took no longer.")
+	return about
+}
+
+// Names of the parts of an outcome bar. They are also keys of barColors.
+const (
+	deliveredPart     = "delivered"
+	lostElsewherePart = "lost elsewhere"
+)
+
+func droppedPart(place int) string { return "dropped: " + cells.DropPlaces[place] }
+
+// outcomeRow returns the bar for one scenario: the percentages of its messages that were delivered,
+// dropped at each place, or lost elsewhere.
+func outcomeRow(c cell) BarRow {
+	arrived := c.Arrived().Median
+	row := BarRow{
+		Parts: []BarPart{{Name: deliveredPart, Value: arrived}},
+		Text:  fmt.Sprintf("n=%d", c.N),
+	}
+	if c.P99.Median > 0 {
+		row.Text = "p99 " + duration(c.P99.Median) + "  " + row.Text
+	}
+	unexplained := 100 - arrived
+	for place := range cells.DropPlaces {
+		if share := c.DroppedAt(place).Median; share > 0 {
+			row.Parts = append(row.Parts, BarPart{Name: droppedPart(place), Value: share})
+			unexplained -= share
+		}
+	}
+	const negligiblePercent = 0.1
+	if unexplained > negligiblePercent {
+		row.Parts = append(row.Parts, BarPart{Name: lostElsewherePart, Value: unexplained})
+	}
+	return row
+}

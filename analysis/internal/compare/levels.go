@@ -1,0 +1,267 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"felix/internal/cells"
+	"felix/internal/runrecord"
+)
+
+// Levels compares the values of one parameter within a session, such as payload=256 and payload=4096.
+// It returns one comparison for each level other than the reference level. If reference is "", the
+// session's first level is used.
+//
+// Only cells that differ in nothing but the factor are compared, in pairs of trials that ran close
+// together. Such cells form a group:
+//
+//	group "fanout=1":   payload=256 fanout=1    payload=4096 fanout=1
+//	group "fanout=10":  payload=256 fanout=10   payload=4096 fanout=10
+//
+// For each group, best holds a sentence about its best level.
+func Levels(session Side, factor, reference string) (comparisons []*Comparison, best []string, err error) {
+	groups, levels := groupCells(session, factor)
+	if len(levels) < 2 {
+		return nil, nil, constantFactorError(session, factor)
+	}
+	if reference == "" {
+		reference = levels[0]
+	}
+	if !slices.Contains(levels, reference) {
+		available := strings.Join(levels, ", ")
+		return nil, nil, fmt.Errorf("no cell has %s=%s: there is %s", factor, reference, available)
+	}
+	for _, level := range levels {
+		if level != reference {
+			comparisons = append(comparisons, compareLevels(session, groups, factor, reference, level))
+		}
+	}
+	for _, g := range groups {
+		if sentence := g.describeBestLevel(levels, factor, reference); sentence != "" {
+			best = append(best, sentence)
+		}
+	}
+	return comparisons, best, nil
+}
+
+// constantFactorError says that the factor does not vary, and suggests those that do.
+func constantFactorError(session Side, factor string) error {
+	varying := varyingFactors(session)
+	if len(varying) == 0 {
+		return fmt.Errorf("%s does not vary in this session, nor does any other factor", factor)
+	}
+	return fmt.Errorf("%s does not vary in this session: want one of %s", factor, strings.Join(varying, ", "))
+}
+
+// compareLevels compares headLevel with baseLevel, in every group that has both.
+func compareLevels(session Side, groups []*group, factor, baseLevel, headLevel string) *Comparison {
+	c := &Comparison{Factor: factor, Base: session, Head: session}
+	c.Base.Label = factor + "=" + baseLevel
+	c.Head.Label = factor + "=" + headLevel
+
+	var matched []Matched
+	for _, g := range groups {
+		base, head := g.cells[baseLevel], g.cells[headLevel]
+		switch {
+		case base == nil && head == nil: // the group has only other levels
+		case base == nil:
+			why := g.whyMissing(baseLevel, c.Base.Label)
+			c.Missing = append(c.Missing, Missing{Cell: g.name, Key: head.Key, Why: why})
+		case head == nil:
+			why := g.whyMissing(headLevel, c.Head.Label)
+			c.Missing = append(c.Missing, Missing{Cell: g.name, Key: base.Key, Why: why})
+		default:
+			m := Matched{Name: g.name, Base: base, Head: head}
+			matched = append(matched, m)
+			c.Rows = append(c.Rows, m.compareInPairs(factor)...)
+		}
+	}
+
+	if others := confoundingFactors(matched, factor); len(others) > 0 {
+		sentence := "other factors change together with " + factor + ": " + strings.Join(others, ", ")
+		c.Differences = append(c.Differences, sentence)
+	}
+	c.Differences = append(c.Differences, differences(matched)...)
+	c.notePromises(matched)
+	c.sortRows()
+	c.shortenNames()
+	return c
+}
+
+// group holds the cells that differ only in the compared factor.
+type group struct {
+	name      string                 // the cells' name without that factor
+	cells     map[string]*cells.Cell // by level
+	ambiguous map[string]bool        // levels that have several cells, and are therefore not compared
+}
+
+func newGroup(name string) *group {
+	return &group{name: name, cells: map[string]*cells.Cell{}, ambiguous: map[string]bool{}}
+}
+
+// add makes c the cell of a level. A second cell at the same level makes the level ambiguous.
+func (g *group) add(level string, c *cells.Cell) {
+	if g.cells[level] != nil || g.ambiguous[level] {
+		g.ambiguous[level] = true
+		delete(g.cells, level)
+		return
+	}
+	g.cells[level] = c
+}
+
+// whyMissing explains why the group has no cell at a level. The label is "factor=level".
+func (g *group) whyMissing(level, label string) string {
+	if g.ambiguous[level] {
+		return "two cells with different settings at " + label
+	}
+	return "not at " + label
+}
+
+// groupCells groups the cells that differ only in the factor. It also returns the factor's levels in
+// order of appearance.
+func groupCells(s Side, factor string) (groups []*group, levels []string) {
+	ignored := []string{factor}
+	if factor == armFactor {
+		// The arms of an A/B session differ in settings by design, which must not split groups.
+		ignored = append(ignored, factorsThatDefineArms(s)...)
+	}
+	byKey := map[string]*group{}
+	for i := range s.Cells {
+		c := &s.Cells[i]
+		level, ok := s.levelOf(c, factor)
+		if !ok {
+			continue
+		}
+		if !slices.Contains(levels, level) {
+			levels = append(levels, level)
+		}
+		name := withoutFactors(s.nameOf(c), ignored)
+		key := groupKey(c, name, factor)
+		if byKey[key] == nil {
+			byKey[key] = newGroup(name)
+			groups = append(groups, byKey[key])
+		}
+		byKey[key].add(level, c)
+	}
+	return groups, levels
+}
+
+// groupKey returns a key that all cells of a group share, and no others.
+func groupKey(c *cells.Cell, groupName, factor string) string {
+	parts := []string{
+		groupName,
+		strconv.FormatBool(c.MainIsRate),
+		string(c.Case.LatencyKind()),
+		c.Host,
+		strings.Join(c.Perturbed, "+"),
+	}
+	if factor != armFactor { // arms may differ in environment variables
+		env := maps.Clone(c.Env)
+		delete(env, factor) // the factor may itself be a variable
+		parts = append(parts, c.Arm, fmt.Sprintf("%q", env))
+	}
+	return strings.Join(parts, "\x00")
+}
+
+// describeBestLevel returns a sentence about the group's level with the best median of the main metric,
+// or "" if the group has fewer than two levels or no median.
+//
+// Among many levels, one often comes out on top by chance. The sentence therefore calls a level the
+// best only if it is significantly better than its rivals: its neighbours and the reference level.
+func (g *group) describeBestLevel(sessionLevels []string, factor, reference string) string {
+	levels := g.presentLevels(sessionLevels)
+	if len(levels) < 2 {
+		return ""
+	}
+	sortIfNumeric(levels) // so that neighbours have similar values
+	first := g.cells[levels[0]]
+	topIndex := g.indexOfBestMedian(levels, first.Main.Metric)
+	if topIndex < 0 {
+		return ""
+	}
+	top := levels[topIndex]
+	rivals := rivalsOf(levels, topIndex, reference)
+
+	metricLabel := first.Case.Label(first.Main.Metric)
+	subject := factor
+	if g.name != "" {
+		subject += " of " + g.name
+	}
+	for _, rival := range rivals {
+		m := Matched{Base: g.cells[rival], Head: g.cells[top]}
+		mainRow := m.compareInPairs(factor)[0]
+		if mainRow.Finding != Better {
+			return fmt.Sprintf("no best %s: %s has the best median %s, but is not surely better than %s (n=%d pairs)",
+				subject, top, metricLabel, rival, mainRow.Pairs)
+		}
+	}
+	return fmt.Sprintf("best %s: %s, by %s; surely better than %s",
+		subject, top, metricLabel, strings.Join(rivals, " and "))
+}
+
+// presentLevels returns those of the levels at which the group has a cell.
+func (g *group) presentLevels(levels []string) []string {
+	var present []string
+	for _, level := range levels {
+		if g.cells[level] != nil {
+			present = append(present, level)
+		}
+	}
+	return present
+}
+
+// indexOfBestMedian returns the index of the level with the best median, or -1 if none has a median.
+func (g *group) indexOfBestMedian(levels []string, metric runrecord.Metric) int {
+	best := -1
+	var bestMedian float64
+	for i, level := range levels {
+		median := g.cells[level].Figure(metric).Median
+		if math.IsNaN(median) {
+			continue
+		}
+		better := median > bestMedian
+		if !metric.HigherIsBetter() {
+			better = median <= bestMedian // on a tie, the last level wins
+		}
+		if best < 0 || better {
+			best = i
+			bestMedian = median
+		}
+	}
+	return best
+}
+
+// rivalsOf returns the levels that levels[i] must beat: its neighbours, and the reference level if
+// that is among the other levels.
+func rivalsOf(levels []string, i int, reference string) []string {
+	var rivals []string
+	if i > 0 {
+		rivals = append(rivals, levels[i-1])
+	}
+	if i+1 < len(levels) {
+		rivals = append(rivals, levels[i+1])
+	}
+	isOtherLevel := reference != levels[i] && slices.Contains(levels, reference)
+	if isOtherLevel && !slices.Contains(rivals, reference) {
+		rivals = append(rivals, reference)
+	}
+	return rivals
+}
+
+// sortIfNumeric sorts the levels by numeric value, unless one of them is not a number.
+func sortIfNumeric(levels []string) {
+	values := map[string]float64{}
+	for _, level := range levels {
+		v, err := strconv.ParseFloat(level, 64)
+		if err != nil {
+			return
+		}
+		values[level] = v
+	}
+	slices.SortFunc(levels, func(a, b string) int { return cmp.Compare(values[a], values[b]) })
+}

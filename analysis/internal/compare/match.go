@@ -1,0 +1,156 @@
+package compare
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"felix/internal/cells"
+)
+
+// Matched is a benchmark case that was measured on both sides of a comparison. Base and Head are the
+// cells that hold each side's trials of the case.
+type Matched struct {
+	Name       string // human-readable name of the case
+	Base, Head *cells.Cell
+}
+
+// Match returns the cases that both sides measured. If each side has exactly one cell, the two cells
+// match even if their cases differ.
+func Match(base, head Side) []Matched {
+	m := matcher{base: base, head: head}
+	if len(base.Cells) == 1 && len(head.Cells) == 1 {
+		m.addMatch(&base.Cells[0], &head.Cells[0])
+	} else {
+		m.matchAllCases()
+	}
+	return m.matched
+}
+
+// matchByCase pairs up the cells of base and head that have the same case. Cells without a counterpart
+// are returned as missing.
+func matchByCase(base, head Side) ([]Matched, []Missing) {
+	m := matcher{base: base, head: head}
+	m.matchAllCases()
+	return m.matched, m.missing
+}
+
+// matcher sorts the cells of two sides into matched and missing ones.
+type matcher struct {
+	base, head Side
+	matched    []Matched
+	missing    []Missing
+}
+
+func (m *matcher) matchAllCases() {
+	basesByCase, baseCaseIDs := byCase(m.base.Cells)
+	headsByCase, _ := byCase(m.head.Cells)
+	for _, caseID := range baseCaseIDs {
+		m.matchCase(basesByCase[caseID], headsByCase[caseID])
+	}
+	for i := range m.head.Cells {
+		c := &m.head.Cells[i]
+		if basesByCase[c.CaseID()] == nil {
+			m.addMissing(c, "not in "+m.base.Label)
+		}
+	}
+}
+
+// matchCase pairs up the cells of one case. A side has several such cells if it ran the case with
+// different settings.
+func (m *matcher) matchCase(bases, heads []*cells.Cell) {
+	switch {
+	case len(heads) == 0:
+		for _, base := range bases {
+			m.addMissing(base, "not in "+m.head.Label)
+		}
+	case len(bases) == 1 && len(heads) == 1:
+		m.addMatch(bases[0], heads[0]) // settings may differ, so that users can compare settings
+	default:
+		m.matchBySettings(bases, heads)
+	}
+}
+
+// matchBySettings pairs each base cell with the first unmatched head cell that has the same settings.
+func (m *matcher) matchBySettings(bases, heads []*cells.Cell) {
+	const otherSettings = "not with these settings or instruments in "
+	unmatched := slices.Clone(heads)
+	for _, base := range bases {
+		i := slices.IndexFunc(unmatched, func(head *cells.Cell) bool {
+			return settingsKey(head) == settingsKey(base)
+		})
+		if i < 0 {
+			m.addMissing(base, otherSettings+m.head.Label)
+			continue
+		}
+		m.addMatch(base, unmatched[i])
+		unmatched = slices.Delete(unmatched, i, i+1)
+	}
+	for _, head := range unmatched {
+		m.addMissing(head, otherSettings+m.base.Label)
+	}
+}
+
+func (m *matcher) addMatch(base, head *cells.Cell) {
+	name := commonName(base, m.base, m.head)
+	m.matched = append(m.matched, Matched{Name: name, Base: base, Head: head})
+}
+
+func (m *matcher) addMissing(c *cells.Cell, why string) {
+	name := commonName(c, m.base, m.head)
+	m.missing = append(m.missing, Missing{Cell: name, Key: c.Key, Why: why})
+}
+
+// byCase groups cells by CaseID. It also returns the IDs in order of first appearance.
+func byCase(all []cells.Cell) (groups map[string][]*cells.Cell, caseIDs []string) {
+	groups = map[string][]*cells.Cell{}
+	for i := range all {
+		id := all[i].CaseID()
+		if groups[id] == nil {
+			caseIDs = append(caseIDs, id)
+		}
+		groups[id] = append(groups[id], &all[i])
+	}
+	return groups, caseIDs
+}
+
+// settingsKey returns a key that is equal for cells with the same settings, environment and
+// instruments, such as a profiler.
+func settingsKey(c *cells.Cell) string {
+	return fmt.Sprintf("%q %q %q %q", c.Perturbed, c.Env, c.Lossless, c.Config) // fmt sorts the keys of a map
+}
+
+// whyNotJudged returns the reason why the ratio of the two cells must not be called better or worse,
+// or "" if the cells are comparable. They are comparable if both ran on the same host, and neither an
+// instrument, such as a profiler, nor a build flag distorted their figures.
+func (m *Matched) whyNotJudged() string {
+	base, head := m.Base, m.Head
+	switch {
+	case base.Host == "" || head.Host == "":
+		return "a host is not known"
+	case base.Host != head.Host:
+		return "hosts differ"
+	case len(base.Perturbed) > 0 || len(head.Perturbed) > 0:
+		return "perturbed by instruments"
+	}
+	return describeDistortingFlags(base, head)
+}
+
+// describeDistortingFlags returns a text such as "built with race", or "" if both builds are plain.
+func describeDistortingFlags(base, head *cells.Cell) string {
+	baseFlags, headFlags := distortingFlags(base), distortingFlags(head)
+	switch {
+	case baseFlags == "" && headFlags == "":
+		return ""
+	case baseFlags == "" || baseFlags == headFlags:
+		return "built with " + headFlags
+	case headFlags == "":
+		return "built with " + baseFlags
+	}
+	return "built with " + baseFlags + " or " + headFlags
+}
+
+// distortingFlags names the build flags that distort figures, as "race+coverage", or returns "".
+func distortingFlags(c *cells.Cell) string {
+	return strings.Join(cells.DistortingFlags(&c.Build), "+")
+}

@@ -1,0 +1,155 @@
+package compare
+
+import (
+	"io"
+	"slices"
+
+	"felix/analysis/internal/flat"
+	"felix/internal/cells"
+)
+
+// Schema is the format version of the JSON document.
+const Schema = "felix.compare/1"
+
+// WriteCSV writes a header line followed by one line per row, in report order.
+func (r *Report) WriteCSV(w io.Writer) error {
+	var rows []flat.Row
+	for _, c := range r.Comparisons {
+		rows = append(rows, c.flatRows()...)
+	}
+	return flat.WriteCSV(w, csvHeader(), rows)
+}
+
+// csvHeader returns the fields of a blank row, so that even a report without rows has column names.
+func csvHeader() flat.Row {
+	blank := SideResult{Cell: &cells.Cell{}}
+	return fieldsOf(&Comparison{}, &Row{Base: blank, Head: blank})
+}
+
+// WriteJSON writes the report as one JSON document. Empty lists are written as [], never as null.
+func (r *Report) WriteJSON(w io.Writer) error {
+	doc := jsonReport{
+		Schema:      Schema,
+		Comparisons: make([]jsonComparison, len(r.Comparisons)),
+		Best:        emptyIfNil(r.Best),
+	}
+	for i, c := range r.Comparisons {
+		doc.Comparisons[i] = jsonComparisonOf(c)
+	}
+	return flat.WriteJSON(w, doc)
+}
+
+type jsonReport struct {
+	Schema      string           `json:"schema"`
+	Comparisons []jsonComparison `json:"comparisons"`
+	Best        []string         `json:"best"`
+}
+
+type jsonComparison struct {
+	Base        jsonSide   `json:"base"`
+	Head        jsonSide   `json:"head"`
+	PairedBy    any        `json:"paired_by"` // the compared parameter; null for two sessions
+	Method      string     `json:"how"`
+	Differences []string   `json:"differences"`
+	Shared      string     `json:"shared"`
+	Rows        []flat.Row `json:"rows"`
+	Missing     []Missing  `json:"missing"`
+}
+
+type jsonSide struct {
+	Label       string  `json:"label"`
+	SessionID   *string `json:"session_id"`
+	Description string  `json:"is"` // session, build and host
+}
+
+func jsonComparisonOf(c *Comparison) jsonComparison {
+	return jsonComparison{
+		Base:        jsonSideOf(&c.Base),
+		Head:        jsonSideOf(&c.Head),
+		PairedBy:    flat.Text(c.Factor),
+		Method:      c.How(),
+		Differences: emptyIfNil(c.Differences),
+		Shared:      c.Shared,
+		Rows:        c.flatRows(),
+		Missing:     emptyIfNil(c.Missing),
+	}
+}
+
+func jsonSideOf(s *Side) jsonSide {
+	side := jsonSide{Label: s.Label, Description: s.description()}
+	if s.Session != nil {
+		side.SessionID = &s.Session.SessionID
+	}
+	return side
+}
+
+func emptyIfNil[T any](list []T) []T {
+	if list == nil {
+		return []T{}
+	}
+	return list
+}
+
+func (c *Comparison) flatRows() []flat.Row {
+	rows := make([]flat.Row, len(c.Rows))
+	for i := range c.Rows {
+		rows[i] = fieldsOf(c, &c.Rows[i])
+	}
+	return rows
+}
+
+// fieldsOf returns the fields of a row in column order. Other programs depend on these fields: never
+// rename one, and add new ones at the end.
+func fieldsOf(c *Comparison, r *Row) flat.Row {
+	var pairs, droppedPairs any // nil unless the trials were compared in pairs
+	if c.Paired() {
+		pairs = r.Pairs
+		droppedPairs = r.DroppedPairs
+	}
+	fields := flat.Row{
+		{"base", c.Base.Label},
+		{"head", c.Head.Label},
+		{"paired_by", flat.Text(c.Factor)},
+		{"cell", r.Cell},
+		{"key", r.Key},
+		{"metric", string(r.Metric)},
+		{"unit", r.Metric.Unit()},
+		{"better", r.Metric.Better()},
+		{"finding", string(r.Finding)},
+		{"why", flat.Text(r.Why)},
+		{"ratio", flat.Number(r.Ratio)},
+		{"ratio_low", flat.Number(r.Interval.Low)},
+		{"ratio_high", flat.Number(r.Interval.High)},
+		{"coverage", flat.Number(r.Interval.Coverage)},
+		{"enough", r.HasEnoughTrials},
+		{"pairs", pairs},
+		{"pairs_dropped", droppedPairs},
+		{"p_two_sided", flat.Number(r.P)},
+		{"p_more_slow", flat.Number(r.SlowP)},
+	}
+	lastFields := flat.Row{
+		{"unequal_promises", flat.Text(c.Unequal)},
+	}
+	return slices.Concat(fields, sideFields("base_", &r.Base), sideFields("head_", &r.Head), lastFields)
+}
+
+// sideFields returns the fields that describe one side of a row. The prefix is "base_" or "head_".
+func sideFields(prefix string, s *SideResult) flat.Row {
+	marks := cells.JoinMarks(slices.Concat(s.Marks, s.Caveats), "; ")
+	return flat.Row{
+		{prefix + "cell_id", s.ID},
+		{prefix + "n", len(s.values)},
+		{prefix + "median", flat.Number(s.Figure.Median)},
+		{prefix + "low", flat.Number(s.Figure.Low)},
+		{prefix + "high", flat.Number(s.Figure.High)},
+		{prefix + "spread", flat.Number(s.Figure.Spread)},
+		{prefix + "valid", s.N},
+		{prefix + "invalid", s.Invalid},
+		{prefix + "failed", s.Failed},
+		{prefix + "interrupted", s.Interrupted},
+		{prefix + "noisy", s.Noisy},
+		{prefix + "slow", s.Slow},
+		{prefix + "slow_of", s.SlowOf},
+		{prefix + "marks", flat.Text(marks)},
+	}
+}

@@ -1,0 +1,296 @@
+package compare
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"felix/internal/cells"
+	"felix/internal/runrecord"
+	"felix/internal/stat"
+)
+
+// Row compares one metric of one cell.
+type Row struct {
+	Cell   string // name of the cell, without the factors that all cells share
+	Key    string // identifies the case; the base's key if levels are compared
+	Metric runrecord.Metric
+	Label  string // human-readable name of the metric
+	Main   bool   // whether this is the main metric of the cell, such as the delivered rate
+
+	Base, Head SideResult
+
+	// The ratio head/base.
+	Ratio           float64       // NaN if unknown
+	Interval        stat.Interval // confidence interval of the ratio; all NaN if unavailable
+	HasEnoughTrials bool          // whether there are enough trials or pairs for a 95 % interval
+
+	// Both counts are 0 unless trials are compared in pairs.
+	Pairs        int // pairs of trials that were compared
+	DroppedPairs int // pairs in which a trial is not valid or lacks the metric
+
+	// P-values, each NaN if not tested.
+	P     float64 // "the sides differ"; two-sided Mann-Whitney, or signed-rank if paired
+	SlowP float64 // "head has more slow trials"; one-sided Fisher's exact test
+
+	Finding Finding
+	Why     string // why the row is not judged or has no ratio
+}
+
+// SideResult is one side's measurement of a row's metric.
+type SideResult struct {
+	*cells.Cell
+	Figure cells.Figure
+	Slow   int       // number of slow trials; see countSlow
+	SlowOf int       // number of trials that were checked for slowness
+	values []float64 // one per valid trial that has the metric
+}
+
+// Finding summarises a row for the reader. It is not a pass/fail verdict.
+type Finding string
+
+const (
+	Worse     Finding = "worse"       // the interval excludes 1, on the worse side
+	Better    Finding = "better"      // the interval excludes 1, on the better side
+	Unclear   Finding = "unclear"     // the interval includes 1
+	Few       Finding = "n too small" // too few trials for a 95 % interval
+	NotJudged Finding = "not judged"  // for example because the hosts differ
+	NoRatio   Finding = "no ratio"
+)
+
+// newRows returns one row per metric, main metric first. The caller fills in the ratio and the finding.
+func (m *Matched) newRows() []Row {
+	var rows []Row
+	for i, metric := range m.Base.Case.ComparedMetrics() {
+		rows = append(rows, Row{
+			Cell:   m.Name,
+			Key:    m.Base.Key,
+			Metric: metric,
+			Label:  m.Base.Case.Label(metric),
+			Main:   i == 0,
+			Base:   resultOf(m.Base, metric),
+			Head:   resultOf(m.Head, metric),
+			P:      math.NaN(),
+			SlowP:  math.NaN(),
+		})
+	}
+	return rows
+}
+
+func resultOf(c *cells.Cell, m runrecord.Metric) SideResult {
+	return SideResult{Cell: c, Figure: c.Figure(m), values: c.Values(m)}
+}
+
+// countSlow counts the trials of each side that are much slower than the side's fastest trials.
+//
+// If againstBase is set, a head trial counts only if it is also slow relative to base, and countSlow
+// tests whether head has more slow trials.
+func (r *Row) countSlow(againstBase bool) {
+	base, head := r.speeds(r.Base.values), r.speeds(r.Head.values)
+	if !againstBase {
+		r.Base.countSlowerThan(stat.SlowLimit(base), base)
+		r.Head.countSlowerThan(stat.SlowLimit(head), head)
+		return
+	}
+	baseLimit, headLimit := stat.SlowLimits(base, head)
+	r.Base.countSlowerThan(baseLimit, base)
+	r.Head.countSlowerThan(headLimit, head)
+
+	// With fewer trials per side, most head trials would have to be slow for a significant result.
+	const minTrials = 8
+	if len(base) >= minTrials && len(head) >= minTrials {
+		r.SlowP = stat.FisherExact(r.Head.Slow, r.Head.SlowOf, r.Base.Slow, r.Base.SlowOf)
+	}
+}
+
+// countSlowerThan sets Slow and SlowOf from the speeds of the side's trials.
+func (s *SideResult) countSlowerThan(limit float64, speeds []float64) {
+	s.SlowOf = len(speeds)
+	s.Slow = 0
+	for _, speed := range speeds {
+		if speed < limit {
+			s.Slow++
+		}
+	}
+}
+
+// speeds converts values of the metric so that higher is better. It omits latencies of 0, which have no
+// reciprocal.
+func (r *Row) speeds(values []float64) []float64 {
+	var speeds []float64
+	for _, v := range values {
+		if speed := r.Metric.Speed(v); !math.IsNaN(speed) {
+			speeds = append(speeds, speed)
+		}
+	}
+	return speeds
+}
+
+// setFinding sets Finding and Why. A non-empty whyNotJudged is the reason to withhold judgement.
+func (r *Row) setFinding(whyNotJudged string) {
+	switch {
+	case math.IsNaN(r.Ratio):
+		r.Finding = NoRatio
+		r.Why = r.whyNoRatio()
+	case whyNotJudged != "":
+		r.Finding = NotJudged
+		r.Why = whyNotJudged
+	case !r.HasEnoughTrials:
+		r.Finding = Few
+	default:
+		r.Finding = r.findingOfInterval()
+	}
+}
+
+// findingOfInterval says on which side of 1 the confidence interval lies.
+func (r *Row) findingOfInterval() Finding {
+	ifHigher, ifLower := Worse, Better
+	if r.Metric.HigherIsBetter() {
+		ifHigher, ifLower = Better, Worse
+	}
+	switch {
+	case r.Interval.Low > 1:
+		return ifHigher
+	case r.Interval.High < 1:
+		return ifLower
+	}
+	return Unclear
+}
+
+func (r *Row) whyNoRatio() string {
+	switch base, head := len(r.Base.values), len(r.Head.values); {
+	case base == 0 && head == 0:
+		return "no valid trial has a value"
+	case base == 0:
+		return "no valid trial of base has a value"
+	case head == 0:
+		return "no valid trial of head has a value"
+	case r.Pairs == 0 && r.DroppedPairs > 0:
+		return "no pair has a value on both sides"
+	case r.Base.Figure.Median > 0: // unnumbered trials cannot be paired
+		return "no trial is in a pair"
+	}
+	return "the base is zero"
+}
+
+// compareInPairs compares the trials of base and head pair by pair, and returns one row per metric.
+// The factor is the property in which the two sides differ, such as "payload".
+//
+// A base trial and a head trial form a pair if they have the same pair number. The two ran close
+// together, so drift in the machine's speed barely affects their ratio.
+func (m *Matched) compareInPairs(factor string) []Row {
+	whyNotJudged := m.whyNotJudged()
+	judged := whyNotJudged == ""
+	// The arms of an A/B test should be equally fast, so head's slow trials are judged against base.
+	// Two payloads, for example, need not be, so there each side is judged on its own.
+	slowAgainstBase := judged && factor == armFactor
+
+	rows := m.newRows()
+	for i := range rows {
+		r := &rows[i]
+		logs, dropped := logRatios(m.Base, m.Head, r.Metric)
+		r.Pairs = len(logs)
+		r.DroppedPairs = dropped
+		r.Ratio, r.Interval, r.HasEnoughTrials = stat.PairedRatio(logs, cells.Confidence)
+		if judged && r.Pairs > 0 {
+			const logRatioIfEqual = 0
+			r.P = stat.SignedRank(logs, logRatioIfEqual).TwoSided
+		}
+		r.countSlow(slowAgainstBase)
+		r.setFinding(whyNotJudged)
+	}
+	return rows
+}
+
+// logRatios returns log(head/base) for each pair, in the order of the pair numbers. It drops and counts
+// the pairs that lack a positive value on either side, because they have no such logarithm.
+func logRatios(base, head *cells.Cell, metric runrecord.Metric) (logs []float64, dropped int) {
+	baseValues := valuesByPair(base, metric)
+	headValues := valuesByPair(head, metric)
+	for _, pair := range keysOfEither(baseValues, headValues) {
+		baseValue, headValue := baseValues[pair], headValues[pair]
+		if baseValue > 0 && headValue > 0 {
+			logs = append(logs, math.Log(headValue/baseValue))
+		} else {
+			dropped++
+		}
+	}
+	return logs, dropped
+}
+
+// valuesByPair returns the metric of each of c's trials, by pair number. If several trials share a
+// number, the first with a positive value is used.
+func valuesByPair(c *cells.Cell, metric runrecord.Metric) map[int]float64 {
+	values := map[int]float64{}
+	for i := range c.Trials {
+		t := &c.Trials[i]
+		if unpaired := t.Pair < 0; unpaired {
+			continue
+		}
+		if values[t.Pair] > 0 {
+			continue
+		}
+		value, ok := t.Value(metric)
+		if !ok {
+			value = 0 // the pair must still be listed, so that it counts as dropped
+		}
+		values[t.Pair] = value
+	}
+	return values
+}
+
+// sortRows puts the most informative rows of a comparison first. It orders them by the rank of their
+// finding, and within a rank by descending effect size.
+func (c *Comparison) sortRows() {
+	slices.SortStableFunc(c.Rows, func(a, b Row) int {
+		if a.rank() != b.rank() {
+			return cmp.Compare(a.rank(), b.rank())
+		}
+		return cmp.Compare(b.effectSize(), a.effectSize())
+	})
+}
+
+// findingRank orders findings by how much they tell the reader. Lower ranks come first.
+type findingRank int
+
+const (
+	rankSignificant findingRank = iota
+	rankInconclusive
+	rankNotJudged
+	rankNoRatio
+)
+
+func (r *Row) rank() findingRank {
+	switch r.Finding {
+	case Worse, Better:
+		return rankSignificant
+	case Unclear, Few:
+		return rankInconclusive
+	case NotJudged:
+		return rankNotJudged
+	}
+	return rankNoRatio
+}
+
+// unknownEffect is the effect size of a row without a ratio. It is less than any real effect size.
+const unknownEffect = -1
+
+// effectSize returns how far the ratio head/base is from 1.
+//
+// For a significant finding it uses the end of the confidence interval that is closest to 1. A precise
+// ratio of 1.2 [1.18, 1.22] thus outranks a larger but uncertain one of 1.5 [1.05, 2.1].
+func (r *Row) effectSize() float64 {
+	size := distanceFromOne(r.Ratio)
+	if r.rank() == rankSignificant {
+		size = min(distanceFromOne(r.Interval.Low), distanceFromOne(r.Interval.High))
+	}
+	if math.IsNaN(size) {
+		return unknownEffect
+	}
+	return size
+}
+
+// distanceFromOne measures a ratio on a logarithmic scale, so that halving and doubling count equally.
+func distanceFromOne(ratio float64) float64 {
+	return math.Abs(math.Log(ratio))
+}

@@ -13,7 +13,7 @@ import (
 
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/load"
-	"felix/internal/cells"
+	"felix/internal/cells/table"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -70,11 +70,11 @@ func (all answers) WriteText(w io.Writer) error {
 			b.WriteString("\n")
 		}
 		fmt.Fprintf(&b, "%s\n%s\n", a.Question.Text, a.Text)
-		table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+		aligned := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 		for _, l := range a.Levels {
-			fmt.Fprintf(table, "  %s=%s\t%s\tn=%d\n", a.Question.Factor, l.Name, l.Figure.String(), l.Figure.N)
+			fmt.Fprintf(aligned, "  %s=%s\t%s\tn=%d\n", a.Question.Factor, l.Name, l.Figure.String(), l.Figure.N)
 		}
-		_ = table.Flush() // writes to memory, which cannot fail
+		_ = aligned.Flush() // writes to memory, which cannot fail
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -87,10 +87,10 @@ func (all answers) WriteMarkdown(w io.Writer) error {
 		if i > 0 {
 			b.WriteString("\n")
 		}
-		fmt.Fprintf(&b, "### %s\n\n%s\n\n", cells.Escape(a.Question.Text), cells.Escape(a.Text))
+		fmt.Fprintf(&b, "### %s\n\n%s\n\n", table.Escape(a.Question.Text), table.Escape(a.Text))
 		fmt.Fprintf(&b, "| %s | median | n |\n| --- | --- | --- |\n", a.Question.Factor)
 		for _, l := range a.Levels {
-			fmt.Fprintf(&b, "| %s | %s | %d |\n", cells.Escape(l.Name), l.Figure.String(), l.Figure.N)
+			fmt.Fprintf(&b, "| %s | %s | %d |\n", table.Escape(l.Name), l.Figure.String(), l.Figure.N)
 		}
 	}
 	_, err := io.WriteString(w, b.String())

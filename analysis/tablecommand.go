@@ -7,6 +7,7 @@ import (
 
 	"felix/analysis/internal/load"
 	"felix/internal/cells"
+	"felix/internal/cells/table"
 )
 
 // runTable implements "analysis table", which prints the results of a benchmark session. Each row summarises one cell: the
@@ -34,9 +35,9 @@ func runTable(args []string, stdout io.Writer, say func(string, ...any)) error {
 	allCells := grouper.Cells()
 	sortCells(allCells, sessions)
 	sayTrialCounts(allCells, say)
-	table := cells.Table{Cells: allCells, Names: gridNames(sessions)}
+	t := table.Table{Cells: allCells, Names: gridNames(sessions)}
 	if format.name == "md" {
-		table.Format = cells.Markdown
+		t.Format = table.Markdown
 	}
-	return table.Write(stdout)
+	return t.Write(stdout)
 }

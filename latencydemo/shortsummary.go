@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/cells/hist"
 	"felix/internal/cli"
 	"felix/internal/host"
 	"felix/internal/optional"
@@ -140,7 +141,7 @@ func knownPercentiles(d *runrecord.Distribution) []string {
 // latencySparkline draws the histogram of d, from the fastest message to the slowest.
 func (s *summary) latencySparkline(d *runrecord.Distribution) {
 	const columns = 50
-	bins, err := cells.BinsOf(d, columns)
+	bins, err := hist.BinsOf(d, columns)
 	if err != nil || bins == nil {
 		return // the histogram is damaged or absent; the percentiles do not depend on it
 	}

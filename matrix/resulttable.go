@@ -4,6 +4,7 @@ import (
 	"io"
 
 	"felix/internal/cells"
+	"felix/internal/cells/table"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 )
@@ -33,5 +34,5 @@ func writeTable(w io.Writer, s *runrecord.Session) error {
 		}
 	}
 	cells.SortByKeys(rows, keys) // the trials ran in random order
-	return cells.Table{Cells: rows, Names: names}.Write(w)
+	return table.Table{Cells: rows, Names: names}.Write(w)
 }

@@ -2,9 +2,8 @@ package cells
 
 import (
 	"math"
-	"slices"
-	"strings"
 
+	"felix/internal/cells/hist"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -19,7 +18,7 @@ type Trial struct {
 	Pair    int // trials with the same Pair ran close together and are compared; -1 if unknown
 
 	// How far it can be trusted.
-	Outcome      Outcome
+	Outcome      runrecord.Outcome
 	Valid        bool   // Outcome == Valid
 	Noise        string // "quiet", "noisy" or "contaminated"; "" if unknown
 	SizeGrade    workload.Grade
@@ -40,18 +39,8 @@ type Trial struct {
 	CouldLose      bool    // false if the trial failed before it published anything
 	BrokerPeakRSS  float64 // peak resident memory of the broker process; NaN if unknown
 
-	histogram *trialHistogram // end-to-end latency; nil if the record has no histogram or it was not kept
+	histogram *hist.Histogram // end-to-end latency; nil if the record has no histogram or it was not kept
 }
-
-// Outcome is how a trial ended.
-type Outcome string
-
-const (
-	Valid       Outcome = "valid"
-	Invalid     Outcome = "invalid"
-	Failed      Outcome = "failed"
-	Interrupted Outcome = "interrupted"
-)
 
 // Noisy reports whether other programs kept the machine busy.
 func (t *Trial) Noisy() bool { return t.Noise == "noisy" || t.Noise == "contaminated" }
@@ -79,7 +68,7 @@ func (t *Trial) Dropped() float64 {
 // newTrial reduces the record of one benchmark run to the parts that the analysis needs.
 func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 	number := optional.Or(r.Trial, -1)
-	outcome := outcomeOf(r)
+	outcome := r.Outcome()
 	t := Trial{
 		RunID:   r.RunID,
 		Session: g.intern(optional.OrZero(r.SessionID)),
@@ -89,7 +78,7 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		Pair: optional.Or(r.Pair, number),
 
 		Outcome:      outcome,
-		Valid:        outcome == Valid,
+		Valid:        outcome == runrecord.Valid,
 		SizeGrade:    workload.Grade(g.intern(r.SizeGrade)),
 		Uncalibrated: r.Uncalibrated,
 		SlowLink:     r.LinkWasSlow(),
@@ -108,21 +97,9 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		t.Noise = g.intern(r.Host.Noise.Grade)
 	}
 	if g.KeepHistograms && t.Valid {
-		t.histogram = histogramOf(r.Latency.EndToEnd)
+		t.histogram = hist.Of(r.RunID, r.Latency.EndToEnd)
 	}
 	return t
-}
-
-func outcomeOf(r *runrecord.Record) Outcome {
-	switch {
-	case r.Interrupted:
-		return Interrupted
-	case r.Error != nil:
-		return Failed
-	case !r.Valid:
-		return Invalid
-	}
-	return Valid
 }
 
 // droppedShare returns the fraction of the expected deliveries that was dropped at each of
@@ -147,31 +124,4 @@ func brokerPeakBytes(r *runrecord.Record) float64 {
 		}
 	}
 	return peak
-}
-
-// failureReasons returns the distinct reasons why a record is not valid. It strips the details,
-// so that the same reason can be counted across trials.
-func failureReasons(r *runrecord.Record) []string {
-	var kinds []string
-	for _, reason := range r.Reasons {
-		kinds = append(kinds, kindOfReason(reason))
-	}
-	if len(kinds) == 0 && r.Error != nil {
-		kinds = append(kinds, kindOfReason(*r.Error))
-	}
-	if len(kinds) == 0 {
-		kinds = append(kinds, "no reason given")
-	}
-	slices.Sort(kinds)
-	return slices.Compact(kinds)
-}
-
-// kindOfReason returns the first line of a reason, up to the first colon if there is one. For
-// example, "undersized: 12.0 MB published" becomes "undersized".
-func kindOfReason(reason string) string {
-	reason, _, _ = strings.Cut(reason, "\n")
-	if kind, _, ok := strings.Cut(reason, ":"); ok && kind != "" {
-		return kind
-	}
-	return reason
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"felix/internal/cells"
+	"felix/internal/cells/table"
 )
 
 // Schema identifies the format and version of the document that WriteJSON writes.
@@ -72,7 +72,7 @@ func (r *Report) printableRows() [][]string {
 	rows := r.rows()
 	for _, row := range rows {
 		for i := range row {
-			row[i] = cells.Clean(row[i])
+			row[i] = table.Clean(row[i])
 		}
 	}
 	return rows

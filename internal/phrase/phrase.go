@@ -2,7 +2,9 @@
 package phrase
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -69,4 +71,11 @@ func shellQuote(word string) string {
 func needsQuoting(r rune) bool {
 	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:@%+,="
 	return !strings.ContainsRune(safe, r)
+}
+
+// MostFrequentFirst returns the keys of counts by falling count, and alphabetically within a count.
+func MostFrequentFirst[K ~string](counts map[K]int) []K {
+	keys := slices.Sorted(maps.Keys(counts))
+	slices.SortStableFunc(keys, func(a, b K) int { return cmp.Compare(counts[b], counts[a]) })
+	return keys
 }

@@ -69,12 +69,17 @@ var packageRules = []packageRule{
 	{path: "internal/workload", floor: ground, imports: []string{"internal/settings", "internal/host"}},
 	{path: "internal/runrecord", floor: ground, imports: []string{"internal/workload"}},
 	{path: "internal/stat", floor: ground},
+	{path: "internal/cells/hist", floor: ground, imports: []string{"internal/runrecord"}},
 	{path: "internal/cells", floor: ground,
-		imports: []string{"internal/runrecord", "internal/workload", "internal/stat"}},
-	{path: "internal/cputime", floor: ground, imports: []string{"internal/cells"}},
+		imports: []string{"internal/cells/hist", "internal/runrecord", "internal/workload", "internal/stat"}},
+	{path: "internal/cells/table", floor: ground,
+		imports: []string{"internal/cells", "internal/runrecord", "internal/workload", "internal/stat"}},
+	// Records for the tests of cells and of their table. No other code imports it.
+	{path: "internal/cells/cellstest", floor: ground, imports: []string{"internal/runrecord", "internal/workload"}},
+	{path: "internal/cputime", floor: ground, imports: []string{"internal/cells/table"}},
 	// Says why one side of a comparison is slower. analysis explain uses it, and matrix ab when a gate fails.
 	{path: "internal/explain", floor: ground, imports: []string{
-		"internal/cells", "internal/cputime", "internal/runrecord", "internal/stat", "internal/verdict", "internal/workload"}},
+		"internal/cells", "internal/cells/table", "internal/cputime", "internal/runrecord", "internal/stat", "internal/verdict", "internal/workload"}},
 	{path: "presets", floor: ground, imports: []string{"internal/workload", "internal/settings"}},
 
 	{path: "broker", floor: system, quic: true, imports: []string{"internal/fifo", "internal/wire", "internal/transport"}},
@@ -126,18 +131,18 @@ var packageRules = []packageRule{
 		"broker/metrics", "broker/service", "internal/cli", "internal/build", "internal/host", "internal/settings"}},
 	{path: "latencydemo", floor: mains, quic: true, imports: []string{
 		"latencydemo/internal/trial", "latencydemo/internal/cluster", "latencydemo/internal/system", "internal/settings", "internal/workload", "internal/runrecord", "internal/stat",
-		"internal/host", "internal/cli", "internal/build", "internal/session", "internal/verdict", "internal/cells",
+		"internal/host", "internal/cli", "internal/build", "internal/session", "internal/verdict", "internal/cells", "internal/cells/hist",
 		"presets"}},
 	{path: "matrix", floor: mains, imports: []string{
-		"internal/claim", "internal/stat", "internal/session", "internal/workload", "internal/runrecord", "internal/cells", "internal/verdict", "internal/gate", "internal/host",
+		"internal/claim", "internal/stat", "internal/session", "internal/workload", "internal/runrecord", "internal/cells", "internal/cells/table", "internal/verdict", "internal/gate", "internal/host",
 		"internal/settings", "internal/cli", "presets"}},
 	// Tests of matrix and analysis with real measurements. No package imports it.
 	{path: "matrix/planted", floor: mains},
 	{path: "analysis", floor: mains, imports: []string{
-		"analysis/internal/...", "internal/claim", "internal/explain", "internal/cputime", "internal/verdict", "internal/gate", "internal/cells", "internal/stat", "internal/runrecord", "internal/workload",
+		"analysis/internal/...", "internal/claim", "internal/explain", "internal/cputime", "internal/verdict", "internal/gate", "internal/cells", "internal/cells/table", "internal/stat", "internal/runrecord", "internal/workload",
 		"internal/cli"}},
 	{path: "analysis/internal/...", floor: mains, imports: []string{
-		"analysis/internal/...", "internal/verdict", "internal/cells", "internal/stat", "internal/runrecord", "internal/workload"}},
+		"analysis/internal/...", "internal/verdict", "internal/cells", "internal/cells/table", "internal/stat", "internal/runrecord", "internal/workload"}},
 }
 
 // dependencyRules says which packages may import a dependency directly. Tests may import any.

@@ -1,12 +1,10 @@
 package verdict
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -50,7 +48,7 @@ func (s *Spec) examine(c *Cell, n int) examinedCell {
 
 // isValid reports whether r is a valid measurement. A nil r stands for a missing trial.
 func isValid(r *runrecord.Record) bool {
-	return r != nil && r.Valid && r.Error == nil && !r.Interrupted
+	return r != nil && r.Outcome() == runrecord.Valid
 }
 
 // headInvalid reports whether trials are invalid only in head, in one cell or summed over all cells.
@@ -136,20 +134,22 @@ type ArmDrops struct {
 	Failed      int            `json:"failed"`      // left no result: crashed, killed or timed out
 	Interrupted int            `json:"interrupted"` // stopped from outside, for example by Ctrl-C
 	Missing     int            `json:"missing"`     // never ran, or left no record
-	Reasons     map[string]int `json:"reasons"`     // number of trials by reason; see reasonKind
+	Reasons     map[string]int `json:"reasons"`     // number of trials by reason; see runrecord.Record.ReasonKinds
 }
 
 // countIfInvalid adds r to the matching counter, unless r is a valid measurement.
 func (a *ArmDrops) countIfInvalid(r *runrecord.Record) {
-	switch {
-	case r == nil:
+	if r == nil {
 		a.Missing++
-	case r.Interrupted:
+		return
+	}
+	switch r.Outcome() {
+	case runrecord.Interrupted:
 		a.Interrupted++
-	case r.Error != nil:
+	case runrecord.Failed:
 		a.Failed++
 		a.countReasons(r)
-	case !r.Valid:
+	case runrecord.Invalid:
 		a.Invalid++
 		a.countReasons(r)
 	}
@@ -159,42 +159,15 @@ func (a *ArmDrops) countReasons(r *runrecord.Record) {
 	if a.Reasons == nil {
 		a.Reasons = map[string]int{}
 	}
-	for _, reason := range reasonKinds(r) {
+	for _, reason := range r.ReasonKinds() {
 		a.Reasons[reason]++
 	}
 }
 
-// reasonKinds returns the distinct kinds of reason why a trial is not valid, sorted.
-func reasonKinds(r *runrecord.Record) []string {
-	var out []string
-	for _, reason := range r.Reasons {
-		out = append(out, reasonKind(reason))
-	}
-	if len(out) == 0 && r.Error != nil {
-		out = append(out, reasonKind(*r.Error))
-	}
-	if len(out) == 0 {
-		out = append(out, "no reason given")
-	}
-	slices.Sort(out)
-	return slices.Compact(out)
-}
-
-// reasonKind shortens "shortfall: 12 messages" to "shortfall", so that equal reasons can be counted.
-func reasonKind(reason string) string {
-	firstLine, _, _ := strings.Cut(reason, "\n")
-	if kind, _, ok := strings.Cut(firstLine, ":"); ok && kind != "" {
-		return kind
-	}
-	return firstLine
-}
-
 // String lists the reasons, the most frequent first: "unaccounted x5, shortfall x2".
 func (a *ArmDrops) String() string {
-	reasons := slices.Sorted(maps.Keys(a.Reasons)) // equally frequent reasons stay in this order
-	slices.SortStableFunc(reasons, func(x, y string) int { return cmp.Compare(a.Reasons[y], a.Reasons[x]) })
 	var out []string
-	for _, reason := range reasons {
+	for _, reason := range phrase.MostFrequentFirst(a.Reasons) {
 		out = append(out, fmt.Sprintf("%s x%d", reason, a.Reasons[reason]))
 	}
 	if a.Interrupted > 0 {

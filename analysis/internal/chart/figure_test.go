@@ -269,18 +269,18 @@ func trial(v float64) cells.Trial {
 		ns := int64(v)
 		r.Latency.EndToEnd = &runrecord.Distribution{P50Ns: &ns}
 	}
-	return cells.Trial{Outcome: cells.Valid, Valid: true, Values: r.Values()}
+	return cells.Trial{Outcome: runrecord.Valid, Valid: true, Values: r.Values()}
 }
 
 func invalid(v float64) cells.Trial {
 	t := trial(v)
-	t.Outcome, t.Valid = cells.Invalid, false
+	t.Outcome, t.Valid = runrecord.Invalid, false
 	return t
 }
 
 func failed() cells.Trial {
 	t := invalid(nan)
-	t.Outcome = cells.Failed
+	t.Outcome = runrecord.Failed
 	return t
 }
 

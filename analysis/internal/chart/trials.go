@@ -12,6 +12,7 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 
 	"felix/internal/cells"
+	"felix/internal/runrecord"
 )
 
 // Trials is a dot plot that shows every trial, so that spread and outliers are visible.
@@ -164,7 +165,7 @@ var trialStyles = [numTrialKinds]struct {
 
 func kindOf(t *cells.Trial) trialKind {
 	switch {
-	case t.Outcome == cells.Failed || t.Outcome == cells.Interrupted:
+	case t.Outcome == runrecord.Failed || t.Outcome == runrecord.Interrupted:
 		return trialFailed
 	case !t.Valid:
 		return trialInvalid

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/cells/table"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 )
@@ -24,13 +25,13 @@ type Report struct {
 }
 
 // WriteText writes the report for a terminal. Lines have at most 140 characters, unless a word is longer.
-func (r *Report) WriteText(w io.Writer) error { return r.write(w, cells.Text) }
+func (r *Report) WriteText(w io.Writer) error { return r.write(w, table.Text) }
 
 // WriteMarkdown writes the report for a web page or a CI summary.
-func (r *Report) WriteMarkdown(w io.Writer) error { return r.write(w, cells.Markdown) }
+func (r *Report) WriteMarkdown(w io.Writer) error { return r.write(w, table.Markdown) }
 
-func (r *Report) write(w io.Writer, format cells.Format) error {
-	p := &page{cells.Page{Format: format}}
+func (r *Report) write(w io.Writer, format table.Format) error {
+	p := &page{table.Page{Format: format}}
 	for _, c := range r.Comparisons {
 		c.write(p)
 	}
@@ -140,20 +141,20 @@ func describeTrialCounts(all []cells.Cell) string {
 // with numbers and lists the names below the table.
 func (c *Comparison) writeTable(p *page) {
 	const minRemarksWidth = 16 // longer remarks can wrap
-	table := c.table()
-	if p.Format == cells.Markdown || table.Fits(minRemarksWidth) {
-		p.Table(table)
+	t := c.table()
+	if p.Format == table.Markdown || t.Fits(minRemarksWidth) {
+		p.Table(t)
 		return
 	}
-	names := numberCells(table.Rows)
-	p.Table(table)
+	names := numberCells(t.Rows)
+	p.Table(t)
 	for i, name := range names {
 		p.item("cell "+strconv.Itoa(i+1), name)
 	}
 }
 
 // table formats c.Rows. The first column holds the name of the cell.
-func (c *Comparison) table() cells.TextTable {
+func (c *Comparison) table() table.TextTable {
 	countHeading := "n"
 	if c.Paired() {
 		countHeading = "pairs"
@@ -174,20 +175,20 @@ func (c *Comparison) table() cells.TextTable {
 		{heading: "slow base head", alignLeft: true},
 		{heading: "remarks", alignLeft: true},
 	}
-	table := cells.TextTable{Tight: true}
+	t := table.TextTable{Tight: true}
 	for _, column := range columns {
-		table.Heads = append(table.Heads, column.heading)
-		table.Left = append(table.Left, column.alignLeft)
+		t.Heads = append(t.Heads, column.heading)
+		t.Left = append(t.Left, column.alignLeft)
 	}
 	for i := range c.Rows {
 		r := &c.Rows[i]
 		base, head, unit := r.medians()
-		table.Rows = append(table.Rows, []string{
+		t.Rows = append(t.Rows, []string{
 			r.Cell, r.Label, base, head, unit, r.ratioText(), string(r.Finding),
 			r.countText(c.Paired()), cells.PValue(r.P), r.slowText(), r.remarks(),
 		})
 	}
-	return table
+	return t
 }
 
 // numberCells replaces the cell name that starts each row with a number, counting from 1. It returns
@@ -203,15 +204,15 @@ func numberCells(rows [][]string) (names []string) {
 	return names
 }
 
-// page builds a comparison report as either terminal text or Markdown. It extends cells.Page with paragraphs and labelled
+// page builds a comparison report as either terminal text or Markdown. It extends table.Page with paragraphs and labelled
 // list items.
-type page struct{ cells.Page }
+type page struct{ table.Page }
 
 // prose writes a paragraph. In Markdown, a blank line follows it.
 func (p *page) prose(text string) {
-	text = cells.Clean(text)
-	if p.Format == cells.Markdown {
-		p.WriteString(cells.Escape(text) + "\n\n")
+	text = table.Clean(text)
+	if p.Format == table.Markdown {
+		p.WriteString(table.Escape(text) + "\n\n")
 		return
 	}
 	p.Paragraph("", text)
@@ -220,9 +221,9 @@ func (p *page) prose(text string) {
 // item writes a labelled list entry. In Markdown it is a bullet, "- label: text". In terminal text the label is padded, so
 // that consecutive entries line up.
 func (p *page) item(label, text string) {
-	text = cells.Clean(text)
-	if p.Format == cells.Markdown {
-		p.WriteString("- " + label + ": " + cells.Escape(text) + "\n")
+	text = table.Clean(text)
+	if p.Format == table.Markdown {
+		p.WriteString("- " + label + ": " + table.Escape(text) + "\n")
 		return
 	}
 	p.Paragraph(fmt.Sprintf("%-8s ", label), text)

@@ -12,6 +12,7 @@ import (
 
 	"felix/analysis/internal/flat"
 	"felix/internal/cells"
+	"felix/internal/cells/table"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -26,12 +27,12 @@ func (r *Report) WriteText(w io.Writer) error {
 	const columnGap = 2
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n%s\n\n", r.summary(), caveat)
-	table := tabwriter.NewWriter(&b, 0, 0, columnGap, ' ', 0)
-	fmt.Fprintln(table, textLine(headings))
+	aligned := tabwriter.NewWriter(&b, 0, 0, columnGap, ' ', 0)
+	fmt.Fprintln(aligned, textLine(headings))
 	for _, row := range r.tableRows() {
-		fmt.Fprintln(table, textLine(row))
+		fmt.Fprintln(aligned, textLine(row))
 	}
-	_ = table.Flush() // writes to memory, which cannot fail
+	_ = aligned.Flush() // writes to memory, which cannot fail
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -39,7 +40,7 @@ func (r *Report) WriteText(w io.Writer) error {
 func textLine(row tableRow) string {
 	entries := row.entries()
 	for i, entry := range entries {
-		entries[i] = cells.Clean(entry)
+		entries[i] = table.Clean(entry)
 	}
 	return strings.Join(entries, "\t")
 }
@@ -47,7 +48,7 @@ func textLine(row tableRow) string {
 // WriteMarkdown writes the history as a Markdown table.
 func (r *Report) WriteMarkdown(w io.Writer) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "### History\n\n%s\n\n%s\n\n", cells.Escape(r.summary()), cells.Escape(caveat))
+	fmt.Fprintf(&b, "### History\n\n%s\n\n%s\n\n", table.Escape(r.summary()), table.Escape(caveat))
 	fmt.Fprintln(&b, markdownLine(headings))
 	fmt.Fprintln(&b, "|"+strings.Repeat(" --- |", len(headings.entries())))
 	for _, row := range r.tableRows() {
@@ -60,7 +61,7 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 func markdownLine(row tableRow) string {
 	entries := row.entries()
 	for i, entry := range entries {
-		entries[i] = cells.Escape(cells.Clean(entry))
+		entries[i] = table.Escape(table.Clean(entry))
 	}
 	return "| " + strings.Join(entries, " | ") + " |"
 }

@@ -1,0 +1,94 @@
+package cells
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"felix/internal/stat"
+	"felix/internal/workload"
+)
+
+const bytesPerMB = 1e6
+
+// MeasuresOtherSystems reports whether any cell measures a system other than Felix. If so, tables
+// get extra columns for each system's delivery guarantee, resource use and lost messages.
+func MeasuresOtherSystems(cells []Cell) bool {
+	return slices.ContainsFunc(cells, func(c Cell) bool { return c.Case.System != workload.SystemFelix })
+}
+
+// BrokerMBText returns the text of the "broker MB" column: the peak memory of the broker process, as
+// the median over the cell's trials. It returns "-" if no trial measured the memory.
+func (c *Cell) BrokerMBText() string {
+	var peaks []float64
+	for i := range c.Trials {
+		t := &c.Trials[i]
+		if t.Used() && !math.IsNaN(t.BrokerPeakRSS) {
+			peaks = append(peaks, t.BrokerPeakRSS)
+		}
+	}
+	if len(peaks) == 0 {
+		return "-"
+	}
+	return fmt.Sprintf("%.0f", stat.Median(peaks)/bytesPerMB)
+}
+
+// LostText returns the text of the "lost" column, which covers all trials, including invalid ones:
+//
+//   - "?" if any trial ended too early to count its losses;
+//   - "-" if every trial failed before it published anything, so that nothing could be lost;
+//   - otherwise the total number of lost deliveries.
+func (c *Cell) LostText() string {
+	var lost int64
+	couldLose := false
+	for i := range c.Trials {
+		t := &c.Trials[i]
+		if t.LostUnknown {
+			return "?"
+		}
+		lost += t.Lost
+		if t.CouldLose {
+			couldLose = true
+		}
+	}
+	if !couldLose {
+		return "-"
+	}
+	return fmt.Sprint(lost)
+}
+
+// DropPlaces names the places where messages can be dropped, in the order of Trial.DroppedShare.
+// The numbers in parentheses refer to the checkpoints in docs/backpressure.md.
+var DropPlaces = [4]string{"ingress (3, 4)", "subscriber queue (5)", "writer (6)", "client (7)"}
+
+// Offered returns the deliveries per second that a fixed-rate case demands, or 0 if the case has no fixed rate.
+func (c *Cell) Offered() float64 { return c.Case.Rate * float64(c.Case.Fanout) }
+
+// Arrived returns the percentage of the expected deliveries that arrived, as the median and range over the trials.
+func (c *Cell) Arrived() Figure {
+	return c.percentage(func(t *Trial) float64 { return t.DeliveredShare })
+}
+
+// DroppedAt is like Arrived, but returns the percentage that was dropped at DropPlaces[place].
+func (c *Cell) DroppedAt(place int) Figure {
+	return c.percentage(func(t *Trial) float64 { return t.DroppedShare[place] })
+}
+
+// percentage summarises shareOf over the trials for which it is known, in percent. Low and High are
+// the minimum and maximum, not a confidence interval.
+func (c *Cell) percentage(shareOf func(*Trial) float64) Figure {
+	var percents []float64
+	for i := range c.Trials {
+		t := &c.Trials[i]
+		share := shareOf(t)
+		if t.Used() && !math.IsNaN(share) {
+			percents = append(percents, 100*share)
+		}
+	}
+	f := Figure{N: len(percents), Median: stat.Median(percents), Low: math.NaN(), High: math.NaN()}
+	if len(percents) > 1 {
+		f.Low = slices.Min(percents)
+		f.High = slices.Max(percents)
+	}
+	return f
+}

@@ -1,0 +1,153 @@
+package cells
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"felix/internal/optional"
+)
+
+// NotAvailable is printed in place of a number that was not measured or is not finite.
+const NotAvailable = "n/a"
+
+// Unit is the display unit for the numbers in one row of a results table. All numbers of a row use
+// the same unit, so that they are easy to compare by eye.
+type Unit struct {
+	Name        string  // for example "MB/s" or "us"
+	divisor     float64 // converts from the metric's own unit to the display unit
+	abbreviated bool    // if true, 118000 is printed as 118.0k
+}
+
+// UnitOf chooses the display unit for a metric that is measured in metricUnit, such as "B/s",
+// "msg/s" or "ns". The median of the row selects the scale. For a row with two medians, pass the
+// larger.
+func UnitOf(metricUnit string, median float64) Unit {
+	switch metricUnit {
+	case "B/s":
+		return Unit{Name: "MB/s", divisor: 1e6}
+	case "msg/s":
+		return Unit{Name: "msg/s", divisor: 1, abbreviated: true}
+	case "ns":
+		return timeUnit(median)
+	}
+	return Unit{Name: metricUnit, divisor: 1}
+}
+
+// timeUnit chooses microseconds below 10 ms, milliseconds below 1 s, and seconds from there on.
+func timeUnit(ns float64) Unit {
+	const microsecond, millisecond, second = 1e3, 1e6, 1e9
+	switch {
+	case math.IsNaN(ns) || ns < 10*millisecond:
+		return Unit{Name: "us", divisor: microsecond}
+	case ns < second:
+		return Unit{Name: "ms", divisor: millisecond}
+	}
+	return Unit{Name: "s", divisor: second}
+}
+
+// Number converts v from the metric's own unit to u, and formats it without the unit name,
+// typically with three or four digits. It returns "n/a" for NaN and infinities.
+func (u Unit) Number(v float64) string {
+	if !optional.Finite(v) {
+		return NotAvailable
+	}
+	scaled := v / u.divisor
+	if u.abbreviated {
+		return abbreviatedNumber(scaled)
+	}
+	return roundedNumber(scaled)
+}
+
+// abbreviatedNumber formats v as "9500", "118.0k" or "12.5M".
+func abbreviatedNumber(v float64) string {
+	const thousand, million = 1e3, 1e6
+	switch magnitude := math.Abs(v); {
+	case magnitude >= 10*million:
+		return roundedNumber(v/million) + "M"
+	case magnitude >= 10*thousand:
+		return roundedNumber(v/thousand) + "k"
+	}
+	return withDecimals(v, 0)
+}
+
+// roundedNumber formats v with fewer decimals the larger it is: "0.123", "1.23", "123.4", "1234".
+func roundedNumber(v float64) string {
+	switch magnitude := math.Abs(v); {
+	case magnitude == 0 || magnitude >= 1000:
+		return withDecimals(v, 0)
+	case magnitude >= 10:
+		return withDecimals(v, 1)
+	case magnitude >= 1:
+		return withDecimals(v, 2)
+	}
+	return withSignificantDigits(v, 3)
+}
+
+// Ratio formats a ratio. Near 1, it prints enough digits to show a difference of 0.1 %.
+func Ratio(v float64) string {
+	switch {
+	case !optional.Finite(v):
+		return NotAvailable
+	case v >= 0.1 && v < 10:
+		return withDecimals(v, 3)
+	}
+	return withSignificantDigits(v, 3)
+}
+
+// PValue formats a p-value. It returns "-" for NaN.
+func PValue(p float64) string {
+	switch {
+	case math.IsNaN(p):
+		return "-"
+	case p < 0.001:
+		return "<0.001"
+	}
+	return withDecimals(p, 3)
+}
+
+// Percent formats a percentage. It prints 0 % and 100 % only for these exact values, never as a
+// result of rounding.
+func Percent(percent float64) string {
+	switch {
+	case percent == 0 || percent == 100:
+		return fmt.Sprintf("%.0f %%", percent)
+	case percent < 0.1:
+		return "<0.1 %"
+	case percent > 99.9:
+		return ">99.9 %"
+	}
+	return fmt.Sprintf("%.1f %%", percent)
+}
+
+func withDecimals(v float64, n int) string { return strconv.FormatFloat(v, 'f', n, 64) }
+
+func withSignificantDigits(v float64, n int) string { return strconv.FormatFloat(v, 'g', n, 64) }
+
+// String returns the median, its unit and its confidence interval, as "182 us [170, 195]".
+func (f Figure) String() string {
+	if f.N == 0 {
+		return NotAvailable
+	}
+	u := f.Unit()
+	return strings.TrimSpace(u.Number(f.Median) + " " + u.Name + " " + f.IntervalText())
+}
+
+// IntervalText returns the confidence interval, as "[170, 195]", or "" if there are fewer than two
+// trials. A trailing star means that there are too few trials to reach Confidence, and the interval
+// is simply the range of all trials.
+func (f Figure) IntervalText() string {
+	if math.IsNaN(f.Low) {
+		return ""
+	}
+	u := f.Unit()
+	text := fmt.Sprintf("[%s, %s]", u.Number(f.Low), u.Number(f.High))
+	if f.Coverage < Confidence {
+		text += "*"
+	}
+	return text
+}
+
+// Unit returns the display unit of the figure.
+func (f Figure) Unit() Unit { return UnitOf(f.Metric.Unit(), f.Median) }

@@ -1,0 +1,212 @@
+package table
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Format is the output format of a table.
+type Format int
+
+const (
+	Text     Format = iota // aligned columns, at most Width characters wide
+	Markdown               // for a web page or a CI summary
+)
+
+// Width is the maximum line length of text output, in characters.
+const Width = 140
+
+// Page builds a report from titles, paragraphs and tables, as either plain text or Markdown. The
+// zero value is an empty text page. Call String to get the result.
+type Page struct {
+	strings.Builder
+	Format Format
+}
+
+// Blank writes a blank line, unless the page is empty or already ends with a blank line.
+func (p *Page) Blank() {
+	if p.Len() > 0 && !strings.HasSuffix(p.String(), "\n\n") {
+		p.WriteByte('\n')
+	}
+}
+
+// Title starts a section.
+func (p *Page) Title(text string) {
+	p.Blank()
+	if p.Format == Markdown {
+		p.WriteString("### " + Escape(Clean(text)) + "\n\n")
+		return
+	}
+	p.Paragraph("", text)
+}
+
+// line writes one formatted line without wrapping it.
+func (p *Page) line(format string, args ...any) {
+	text := Clean(fmt.Sprintf(format, args...))
+	if p.Format == Markdown {
+		text = Escape(text) + "  " // two trailing spaces force a line break in Markdown
+	}
+	p.WriteString(text + "\n")
+}
+
+// Paragraph writes indent followed by text. Plain text is wrapped at spaces to fit Width.
+func (p *Page) Paragraph(indent, text string) {
+	p.list(indent, strings.Fields(text), " ")
+}
+
+// list writes a label followed by the items. Markdown is not wrapped. Plain text is wrapped between
+// items to fit Width, and continuation lines are aligned with the first item:
+//
+//	label: first item; second item;
+//	       third item
+func (p *Page) list(label string, items []string, separator string) {
+	if p.Format == Markdown {
+		p.line("%s%s", strings.TrimLeft(label, " "), strings.Join(items, separator))
+		return
+	}
+	indent := strings.Repeat(" ", textWidth(label))
+	line := label
+	for i, rawItem := range items {
+		item := Clean(rawItem)
+		switch {
+		case i == 0:
+			line += item
+		case textWidth(line+separator+item) <= Width:
+			line += separator + item
+		default:
+			p.writeTrimmedLine(line + separator)
+			line = indent + item
+		}
+	}
+	p.writeTrimmedLine(line)
+}
+
+func (p *Page) writeTrimmedLine(line string) {
+	p.WriteString(strings.TrimRight(line, " ") + "\n")
+}
+
+// textWidth returns the length of text in characters, as opposed to bytes.
+func textWidth(text string) int { return utf8.RuneCountInString(text) }
+
+// TextTable is a table whose entries are already formatted as strings.
+type TextTable struct {
+	Heads []string
+	Left  []bool // per column: true to align left, false to align right (for numbers)
+	Rows  [][]string
+	Tight bool // omit the spaces in the Markdown rule below the headings
+}
+
+const columnGap = "  "
+
+// Table writes t in the page's format. It applies Clean to the entries of t in place, before it
+// measures their widths.
+func (p *Page) Table(t TextTable) {
+	for _, row := range t.Rows {
+		for i := range row {
+			row[i] = Clean(row[i])
+		}
+	}
+	if p.Format == Markdown {
+		p.markdownTable(t)
+	} else {
+		p.plainTable(t)
+	}
+}
+
+func (p *Page) plainTable(t TextTable) {
+	widths := t.columnWidths()
+	p.plainRow(t.Heads, widths, t.Left)
+	for _, row := range t.Rows {
+		p.plainRow(row, widths, t.Left)
+	}
+}
+
+// plainRow pads every entry but the last to the width of its column. The last entry is written as a
+// paragraph with the others as its indent, so that a long text wraps within its column.
+func (p *Page) plainRow(row []string, widths []int, alignLeft []bool) {
+	last := len(widths) - 1
+	var padded strings.Builder
+	for i, text := range row[:last] {
+		padding := strings.Repeat(" ", widths[i]-textWidth(text))
+		if alignLeft[i] {
+			padded.WriteString(text + padding + columnGap)
+		} else {
+			padded.WriteString(padding + text + columnGap)
+		}
+	}
+	p.Paragraph(padded.String(), row[last])
+}
+
+func (p *Page) markdownTable(t TextTable) {
+	rule := "|"
+	for _, left := range t.Left {
+		if left {
+			rule += " --- |"
+		} else {
+			rule += " ---: |"
+		}
+	}
+	if t.Tight {
+		rule = strings.ReplaceAll(rule, " ", "")
+	}
+	p.markdownRow(t.Heads)
+	p.WriteString(rule + "\n")
+	for _, row := range t.Rows {
+		p.markdownRow(row)
+	}
+	p.WriteString("\n")
+}
+
+func (p *Page) markdownRow(texts []string) {
+	p.WriteString("|")
+	for _, text := range texts {
+		p.WriteString(" " + Escape(text) + " |")
+	}
+	p.WriteString("\n")
+}
+
+// Fits reports whether the table fits into Width as plain text. The last column can wrap, so it
+// counts as at most lastColumnWidth characters.
+func (t TextTable) Fits(lastColumnWidth int) bool {
+	widths := t.columnWidths()
+	last := len(widths) - 1
+	width := min(widths[last], lastColumnWidth)
+	for _, w := range widths[:last] {
+		width += w + len(columnGap)
+	}
+	return width <= Width
+}
+
+func (t TextTable) columnWidths() []int {
+	widths := make([]int, len(t.Heads))
+	for i, head := range t.Heads {
+		widths[i] = textWidth(head)
+	}
+	for _, row := range t.Rows {
+		for i, text := range row {
+			widths[i] = max(widths[i], textWidth(text))
+		}
+	}
+	return widths
+}
+
+// Clean makes text safe to print by replacing control characters with spaces. Reports include text read from files, which
+// could otherwise break a table's lines or send escape sequences to the terminal.
+func Clean(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, text)
+}
+
+// Escape escapes the characters that Markdown would interpret, so that text is rendered literally.
+func Escape(text string) string {
+	return strings.NewReplacer(
+		"&", "&amp;", "<", "&lt;",
+		"|", `\|`, "*", `\*`, "_", `\_`, "[", `\[`, "]", `\]`, "`", "\\`",
+	).Replace(text)
+}

@@ -1,0 +1,288 @@
+package table
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"felix/internal/cells"
+	"felix/internal/workload"
+)
+
+// section is one part of a results Table, such as all throughput results or all latency results:
+//
+//	payload  fanout  p50 [95 %]         ...
+//	    256       1  182 us [170, 195]  ...
+type section struct {
+	kind  sectionKind
+	cells []cells.Cell
+
+	// The same in every section of a Table.
+	nameFactors   []factor                 // factors in Table.Names; nil if any cell is unnamed
+	commonCaveats []cells.Mark             // warnings that apply to every cell, and are omitted from the rows
+	ceilings      map[string]cells.Ceiling // comparison with the best possible result, by cell ID; may be nil
+}
+
+type sectionKind int
+
+// The sections are printed in this order.
+const (
+	throughputSection sectionKind = iota
+	latencySection
+	queueingSection
+	overloadSection
+	capacitySection
+)
+
+var sectionTitles = [...]string{
+	throughputSection: "throughput: payload delivered, all subscribers together",
+	latencySection:    "latency: end to end",
+	queueingSection:   "queueing delay, end to end (NOT per-message latency: the generator keeps the queues full)",
+	overloadSection:   "overload: what became of the messages",
+	capacitySection:   "capacity: the highest rate that the system followed, of all publishers together",
+}
+
+// sections divides the cells into sections by kind, omitting empty sections.
+func sections(list []cells.Cell) []section {
+	all := make([]section, len(sectionTitles))
+	for i := range all {
+		all[i].kind = sectionKind(i)
+	}
+	for i := range list {
+		kind := kindOf(&list[i])
+		all[kind].cells = append(all[kind].cells, list[i])
+	}
+	return slices.DeleteFunc(all, func(s section) bool { return len(s.cells) == 0 })
+}
+
+func kindOf(c *cells.Cell) sectionKind {
+	switch {
+	case c.Case.Overload:
+		return overloadSection
+	case c.Case.Ramp > 0: // the offered rate rises until the system can't follow
+		return capacitySection
+	case c.MainIsRate:
+		return throughputSection
+	case c.Case.LatencyKind() == workload.KindLatency:
+		return latencySection
+	}
+	return queueingSection
+}
+
+// write writes the section's title, table and footnotes. The given factors are those that differ
+// anywhere in the Table. One that also differs within this section becomes a column, and the others
+// go into the title.
+func (s *section) write(p *Page, factors []factor) {
+	shared, varying := sharedAndVarying(s.cells, factors)
+	p.Title(s.title(shared))
+	if s.kind == overloadSection {
+		s.writeOverload(p, varying)
+		return
+	}
+	factorColumns, nameNotes := s.useGridNames(varying)
+	table, fitNotes := s.fit(p.Format, factorColumns)
+	p.Table(table)
+	for _, note := range slices.Concat(nameNotes, fitNotes) {
+		p.Paragraph("  ", note)
+	}
+}
+
+// title returns the section's title, followed by the shared factors that have an unusual level.
+func (s *section) title(shared []factor) string {
+	anyCell := &s.cells[0]
+	var unusual []factor
+	for _, f := range shared {
+		if f.levelOf(anyCell) != f.usual {
+			unusual = append(unusual, f)
+		}
+	}
+	if len(unusual) == 0 {
+		return sectionTitles[s.kind]
+	}
+	return sectionTitles[s.kind] + " (" + levelsOf(anyCell, unusual) + ")"
+}
+
+// promiseFactor names the factor for a system's delivery guarantee. Its levels are full sentences.
+const promiseFactor = "promise"
+
+// useGridNames replaces the workload factors with the factors in the names that the benchmark plan,
+// or grid, gave to the cells. One such factor can stand for several workload factors. The notes
+// spell these out, as in "preset P1_hash: publishers=1 streams=1".
+func (s *section) useGridNames(varying []factor) (columns []factor, notes []string) {
+	if s.nameFactors == nil {
+		return varying, nil
+	}
+	var replaced, kept []factor
+	for _, f := range varying {
+		if f.describesCase {
+			replaced = append(replaced, f)
+		} else {
+			kept = append(kept, f)
+		}
+	}
+	_, named := sharedAndVarying(s.cells, s.nameFactors)
+	columns = slices.Concat(named, kept)
+	for _, f := range columns {
+		notes = append(notes, s.explainLevels(f, replaced)...)
+	}
+	return columns, notes
+}
+
+// explainLevels returns one note per level of f, with the levels of the replaced factors that it
+// stands for. It returns nil if f needs no explanation.
+func (s *section) explainLevels(f factor, replaced []factor) (notes []string) {
+	isWorkloadFactor := slices.ContainsFunc(replaced, func(r factor) bool { return r.name == f.name })
+	if isWorkloadFactor || f.name == promiseFactor {
+		return nil
+	}
+	var standsFor []factor
+	for _, r := range replaced {
+		if _, ok := determines(s.cells, f, r); ok {
+			standsFor = append(standsFor, r)
+		}
+	}
+	if len(standsFor) == 0 {
+		return nil
+	}
+	for _, c := range s.firstCellPerLevel(f) {
+		notes = append(notes, fmt.Sprintf("%s %s: %s", f.name, f.levelOf(c), levelsOf(c, standsFor)))
+	}
+	return notes
+}
+
+// firstCellPerLevel returns one cell for each distinct level of f, in order of appearance.
+func (s *section) firstCellPerLevel(f factor) []*cells.Cell {
+	var firsts []*cells.Cell
+	seen := map[string]bool{}
+	for i := range s.cells {
+		c := &s.cells[i]
+		if level := f.levelOf(c); !seen[level] {
+			seen[level] = true
+			firsts = append(firsts, c)
+		}
+	}
+	return firsts
+}
+
+// levelsOf describes a cell by some of its factors, as "publishers=1 streams=1".
+func levelsOf(c *cells.Cell, factors []factor) string {
+	var words []string
+	for _, f := range factors {
+		words = append(words, f.name+"="+f.levelOf(c))
+	}
+	return strings.Join(words, " ")
+}
+
+// fit builds the section's table, with a column for each factor followed by the measured figures.
+//
+// A plain-text table that exceeds Width is narrowed step by step until it fits. The notes hold the
+// information that was moved out of the table.
+func (s *section) fit(format Format, factors []factor) (t TextTable, notes []string) {
+	const lastColumnWidth = 24 // the last column may wrap beyond this width
+	figures := s.figureColumns()
+	t = s.factorTable(factors, figures)
+	if format == Markdown || t.Fits(lastColumnWidth) {
+		return t, nil
+	}
+
+	independent, notes := s.moveRedundantToNotes(factors)
+	t = s.factorTable(independent, figures)
+	if t.Fits(lastColumnWidth) {
+		return t, notes
+	}
+
+	lettered, letterNotes := s.useLetters(independent)
+	notes = append(notes, letterNotes...)
+	t = s.factorTable(lettered, figures)
+	if t.Fits(lastColumnWidth) {
+		return t, notes
+	}
+
+	essentialFigures := slices.DeleteFunc(figures, func(c column) bool { return c.droppable })
+	t = s.factorTable(lettered, essentialFigures)
+	if t.Fits(lastColumnWidth) {
+		return t, notes
+	}
+
+	return s.numberedTable(factors, essentialFigures)
+}
+
+// moveRedundantToNotes removes each factor whose level follows from an earlier column, and
+// describes it in notes instead.
+func (s *section) moveRedundantToNotes(factors []factor) (kept []factor, notes []string) {
+	for _, f := range factors {
+		if explanation, ok := s.explainBy(kept, f); ok {
+			notes = append(notes, explanation...)
+		} else {
+			kept = append(kept, f)
+		}
+	}
+	return kept, notes
+}
+
+// explainBy describes f in terms of the first source that determines its level. It reports false if
+// no source does.
+func (s *section) explainBy(sources []factor, f factor) (notes []string, ok bool) {
+	for _, source := range sources {
+		if mapping, ok := determines(s.cells, source, f); ok {
+			return mappingNotes(source, f, mapping), true
+		}
+	}
+	return nil, false
+}
+
+// mappingNotes says how f follows from source: "streams: 1 at publishers=1, 4 at publishers=8".
+func mappingNotes(source, f factor, mapping []impliedLevel) (notes []string) {
+	if f.name == promiseFactor { // a promise is a full sentence, so each level gets its own note
+		for _, m := range mapping {
+			notes = append(notes, fmt.Sprintf("promise of %s=%s: %s", source.name, m.sourceLevel, m.level))
+		}
+		return notes
+	}
+	var parts []string
+	for _, m := range mapping {
+		parts = append(parts, fmt.Sprintf("%s at %s=%s", m.level, source.name, m.sourceLevel))
+	}
+	return []string{f.name + ": " + strings.Join(parts, ", ")}
+}
+
+// useLetters abbreviates the levels of a factor to A, B, C and so on if any level is long. The notes
+// explain the letters.
+func (s *section) useLetters(factors []factor) (out []factor, notes []string) {
+	const maxLevelLen, alphabetSize = 24, 26
+	isLong := func(level string) bool { return len(level) > maxLevelLen }
+	for _, f := range factors {
+		var levels []string
+		for _, c := range s.firstCellPerLevel(f) {
+			levels = append(levels, f.levelOf(c))
+		}
+		if !slices.ContainsFunc(levels, isLong) || len(levels) > alphabetSize {
+			out = append(out, f)
+			continue
+		}
+		letterOf := map[string]string{}
+		for i, level := range levels {
+			letterOf[level] = string(rune('A' + i))
+			notes = append(notes, fmt.Sprintf("%s %s: %s", f.name, letterOf[level], level))
+		}
+		lettered := f
+		lettered.levelOf = func(c *cells.Cell) string { return letterOf[f.levelOf(c)] }
+		out = append(out, lettered)
+	}
+	return out, notes
+}
+
+// numberedTable is the last resort. It replaces all factor columns with a row number, and lists each
+// row's factors in a note.
+func (s *section) numberedTable(factors []factor, figures []column) (t TextTable, notes []string) {
+	t = s.table(figures)
+	t.Heads = slices.Insert(t.Heads, 0, "cell")
+	t.Left = slices.Insert(t.Left, 0, false)
+	for i := range t.Rows {
+		number := strconv.Itoa(i + 1)
+		t.Rows[i] = slices.Insert(t.Rows[i], 0, number)
+		notes = append(notes, number+": "+levelsOf(&s.cells[i], factors))
+	}
+	return t, notes
+}

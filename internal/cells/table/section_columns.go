@@ -1,0 +1,189 @@
+package table
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"felix/internal/cells"
+	"felix/internal/optional"
+	"felix/internal/stat"
+)
+
+// column is one column of a results table.
+type column struct {
+	head      string
+	left      bool // aligned left
+	droppable bool // may be left out if the table is too wide
+	text      func(*cells.Cell) string
+}
+
+// figureColumns returns the columns of measured results, from left to right.
+func (s *section) figureColumns() []column {
+	// A comparison with other brokers needs extra columns, so more of the usual ones become droppable.
+	otherSystems := cells.MeasuresOtherSystems(s.cells)
+
+	columns := []column{{head: s.mainHead(), left: true, text: mainText}}
+	if s.ceilings != nil {
+		columns = append(columns, column{head: "of relay", text: s.ceilingText})
+	}
+	columns = append(columns,
+		column{head: "slowest", droppable: otherSystems, text: slowestText},
+		column{head: "spread", text: mainSpreadText},
+		column{head: "n", text: validCountText},
+		column{head: "inv", text: invalidCountText},
+		column{head: "noisy", droppable: otherSystems, text: noisyCountText},
+		column{head: "slow modes", left: true, droppable: otherSystems, text: slowModesText},
+	)
+	if s.kind == latencySection || s.kind == queueingSection {
+		columns = append(columns, column{head: "p99", text: p99Text})
+	}
+	if s.kind != capacitySection {
+		columns = append(columns, column{head: "msg/s", droppable: true, text: rateText})
+	}
+	if s.kind == throughputSection || otherSystems {
+		columns = append(columns, column{head: "CPU s/GB", text: cpuText})
+	}
+	if otherSystems {
+		columns = append(columns,
+			column{head: "broker MB", text: (*cells.Cell).BrokerMBText},
+			column{head: "lost", text: (*cells.Cell).LostText},
+		)
+	}
+	return append(columns, column{head: "publishable", left: true, text: s.publishableText})
+}
+
+// mainHead returns the heading of the main figure and its confidence interval.
+func (s *section) mainHead() string {
+	switch s.kind {
+	case throughputSection:
+		return "delivered [95 %]"
+	case capacitySection:
+		return "capacity [95 %]"
+	}
+	return "p50 [95 %]"
+}
+
+func mainText(c *cells.Cell) string         { return c.Main.String() }
+func slowestText(c *cells.Cell) string      { return c.Main.Unit().Number(c.Main.Worst) }
+func mainSpreadText(c *cells.Cell) string   { return spreadText(c.Main.Spread) }
+func validCountText(c *cells.Cell) string   { return trialsText(c.Main, c.N) }
+func invalidCountText(c *cells.Cell) string { return strconv.Itoa(c.Invalid + c.Failed) }
+func noisyCountText(c *cells.Cell) string   { return strconv.Itoa(c.Noisy) }
+func slowModesText(c *cells.Cell) string    { return shareText(c.SlowModes) }
+func p50Text(c *cells.Cell) string          { return medianWithUnit(c.P50, c.N) }
+func p99Text(c *cells.Cell) string          { return medianWithUnit(c.P99, c.N) }
+func rateText(c *cells.Cell) string         { return medianText(c.Rate, c.N) }
+func cpuText(c *cells.Cell) string          { return medianText(c.CPUPerGB, c.N) }
+
+func (s *section) ceilingText(c *cells.Cell) string     { return s.ceilings[c.ID].Text }
+func (s *section) publishableText(c *cells.Cell) string { return verdictText(c, s.commonCaveats) }
+
+// factorTable returns a table with a column for each factor, such as the payload, followed by the
+// figures.
+func (s *section) factorTable(factors []factor, figures []column) TextTable {
+	var columns []column
+	for _, f := range factors {
+		columns = append(columns, column{
+			head: cmp.Or(f.head, f.name),
+			left: !s.isNumeric(f),
+			text: f.levelOf,
+		})
+	}
+	return s.table(append(columns, figures...))
+}
+
+// table returns a table with one row for each cell.
+func (s *section) table(columns []column) TextTable {
+	var t TextTable
+	for _, col := range columns {
+		t.Heads = append(t.Heads, col.head)
+		t.Left = append(t.Left, col.left)
+	}
+	for i := range s.cells {
+		var row []string
+		for _, col := range columns {
+			row = append(row, col.text(&s.cells[i]))
+		}
+		t.Rows = append(t.Rows, row)
+	}
+	return t
+}
+
+// isNumeric reports whether every level of f is either a number or "-" (not set).
+func (s *section) isNumeric(f factor) bool {
+	for i := range s.cells {
+		level := f.levelOf(&s.cells[i])
+		if _, err := strconv.ParseFloat(level, 64); err != nil && level != cells.NoLevel {
+			return false
+		}
+	}
+	return true
+}
+
+// medianText formats the median without its unit, as "182" or "182 (n=4)".
+func medianText(f cells.Figure, validTrials int) string {
+	return withCount(f.Unit().Number(f.Median), f, validTrials)
+}
+
+// medianWithUnit formats the median with its unit, as "182 us" or "182 us (n=4)".
+func medianWithUnit(f cells.Figure, validTrials int) string {
+	u := f.Unit()
+	return withCount(u.Number(f.Median)+" "+u.Name, f, validTrials)
+}
+
+// withCount appends the sample size to text if only some of the valid trials measured f. It
+// returns "n/a" if no trial did.
+func withCount(text string, f cells.Figure, validTrials int) string {
+	switch {
+	case f.N == 0:
+		return cells.NotAvailable
+	case f.N == validTrials:
+		return text
+	}
+	return fmt.Sprintf("%s (n=%d)", text, f.N)
+}
+
+func spreadText(v float64) string {
+	if !optional.Finite(v) {
+		return cells.NotAvailable
+	}
+	return strconv.FormatFloat(v, 'f', 2, 64)
+}
+
+// shareText formats a proportion of trials with its confidence interval, as "1/5 [1-72 %]".
+func shareText(s stat.Share) string {
+	if s.N == 0 {
+		return cells.NotAvailable
+	}
+	return fmt.Sprintf("%d/%d [%.0f-%.0f %%]", s.K, s.N, 100*s.Low, 100*s.High)
+}
+
+// trialsText formats how many of the valid trials measured f, as "5" or "4 of 5".
+func trialsText(f cells.Figure, validTrials int) string {
+	if f.N == validTrials {
+		return strconv.Itoa(validTrials)
+	}
+	return fmt.Sprintf("%d of %d", f.N, validTrials)
+}
+
+// verdictText formats the "publishable" column of the cell's row, as "yes" or "no: noisy". Caveats,
+// which do not forbid publishing, follow in parentheses: "yes (dirty)". The common caveats are
+// omitted, because they are printed once above the table.
+func verdictText(c *cells.Cell, common []cells.Mark) string {
+	text := "yes"
+	if !c.Publishable {
+		text = "no: " + cells.JoinMarks(c.Marks, " ")
+	}
+	if caveats := cells.JoinMarks(ownCaveats(c, common), " "); caveats != "" {
+		text += " (" + caveats + ")"
+	}
+	return text
+}
+
+// ownCaveats returns the caveats of the cell, except for the common ones.
+func ownCaveats(c *cells.Cell, common []cells.Mark) []cells.Mark {
+	isCommon := func(m cells.Mark) bool { return slices.Contains(common, m) }
+	return slices.DeleteFunc(slices.Clone(c.Caveats), isCommon)
+}

@@ -1,0 +1,90 @@
+package table
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"felix/internal/cells"
+)
+
+const overloadLegend = "offered, delivered: deliveries/s to all subscribers. " +
+	"arrived and the drop columns: share of the expected deliveries; the numbers in their headings are checkpoints. " +
+	"p50, p99: latency of the deliveries that arrived."
+
+// writeOverload writes the overload table. A row shows the offered load, the share that arrived,
+// where the rest was dropped, and the latency. The last column names the row by the varying
+// factors, which are the parameters in which the cells differ.
+func (s *section) writeOverload(p *Page, varying []factor) {
+	columns := []column{
+		{head: "offered", text: offeredText},
+		{head: "delivered", text: rateText},
+		{head: "arrived", text: arrivedText},
+	}
+	for place := range cells.DropPlaces {
+		if s.hasDropsAt(place) {
+			columns = append(columns, dropColumn(place))
+		}
+	}
+	columns = append(columns,
+		column{head: "p50", text: p50Text},
+		column{head: "p99", text: p99Text},
+		column{head: "n", text: func(c *cells.Cell) string { return strconv.Itoa(c.N) }},
+		column{head: "inv", text: invalidCountText},
+		column{head: "case", left: true, text: func(c *cells.Cell) string { return overloadName(c, varying) }},
+	)
+	p.Table(s.table(columns))
+	p.Paragraph("  ", overloadLegend)
+}
+
+// hasDropsAt reports whether any cell typically dropped messages at DropPlaces[place].
+func (s *section) hasDropsAt(place int) bool {
+	return slices.ContainsFunc(s.cells, func(c cells.Cell) bool { return c.DroppedAt(place).Median > 0 })
+}
+
+// dropColumn shows the percentage that was dropped at DropPlaces[place], or "-" for none.
+func dropColumn(place int) column {
+	text := func(c *cells.Cell) string {
+		if percent := c.DroppedAt(place).Median; percent > 0 {
+			return cells.Percent(percent)
+		}
+		return "-"
+	}
+	return column{head: cells.DropPlaces[place], text: text}
+}
+
+func arrivedText(c *cells.Cell) string {
+	arrived := c.Arrived()
+	if arrived.N == 0 {
+		return cells.NotAvailable
+	}
+	return cells.Percent(arrived.Median)
+}
+
+// offeredText formats the offered load: the size of the burst or the deliveries per second.
+func offeredText(c *cells.Cell) string {
+	switch {
+	case c.Case.Burst > 0:
+		return fmt.Sprintf("%d at once", c.Case.Burst)
+	case c.Offered() > 0:
+		return cells.UnitOf("msg/s", c.Offered()).Number(c.Offered())
+	}
+	return "-"
+}
+
+// overloadName names a cell by its varying factors, as "policy=drop fanout=10". It omits default
+// values, and factors that other columns already show.
+func overloadName(c *cells.Cell, varying []factor) string {
+	// The "offered" column shows rate and burst, which in turn imply load and awake.
+	shown := []string{"rate", "burst", "load", "awake"}
+	var words []string
+	for _, f := range varying {
+		level := f.levelOf(c)
+		isUnusual := level != f.usual && level != cells.NoLevel
+		if isUnusual && !slices.Contains(shown, f.name) {
+			words = append(words, f.name+"="+level)
+		}
+	}
+	return cells.WithoutDefaults(strings.Join(words, " "))
+}

@@ -1,0 +1,298 @@
+package table_test
+
+import (
+	"bytes"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"felix/internal/cells"
+	"felix/internal/cells/cellstest"
+	"felix/internal/cells/table"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+var update = flag.Bool("update", false, "write the golden tables anew; look at them before they are committed")
+
+// presets are numbers of publishers with names, as grids have them.
+var presets = []struct {
+	name string
+	c    workload.Case
+}{
+	{"P1_hash", workload.Case{Publishers: 1}},
+	{"P4_hash", workload.Case{Publishers: 4, Streams: 4, PubConns: 2, PubStreamsPerConn: 2}},
+	{"P8_hash_1stream", workload.Case{Publishers: 8, PubConns: 4, PubStreamsPerConn: 2}},
+	{"P8_rr", workload.Case{Publishers: 8, PubConns: 4, PubStreamsPerConn: 2, Sharding: workload.ShardingRR}},
+}
+
+// trials returns n trials of a case with small differences, which are the same in every run of the test.
+func trials(n int, of func(workload.Case, float64, ...func(*runrecord.Record)) *runrecord.Record, c workload.Case, figure float64, edits ...func(*runrecord.Record)) []*runrecord.Record {
+	var rs []*runrecord.Record
+	for i := range n {
+		rs = append(rs, of(c, figure*(1+0.01*float64((i*3)%5)), edits...))
+	}
+	return rs
+}
+
+// gridRecords returns records for a matrix with both kinds of cells, and the names that a grid gives them.
+func gridRecords() (rs []*runrecord.Record, names map[string]string) {
+	names = map[string]string{}
+	for _, batch := range []int{1, 64} {
+		for _, payload := range []int{0, 256, 4096} {
+			for _, p := range presets {
+				c := p.c
+				c.Payload, c.Batch = payload, batch
+				resolved, _ := c.Resolve()
+				names[resolved.Key()] = fmt.Sprintf("payload=%d batch=%d preset=%s", payload, batch, p.name)
+				if batch == 1 {
+					rs = append(rs, trials(5, cellstest.Latency, c, 180+float64(payload)/100+10*float64(c.Publishers))...)
+				} else {
+					rs = append(rs, trials(5, cellstest.Record, c, 30+float64(payload)/8*(1+0.1*float64(c.Publishers)))...)
+				}
+			}
+		}
+	}
+	return rs, names
+}
+
+// degenerate returns one cell for each flaw that a cell can have. Their payloads tell them apart.
+func degenerate() []*runrecord.Record {
+	at := func(payload int) workload.Case { return workload.Case{Payload: payload, Batch: 64} }
+	noRates := func(r *runrecord.Record) { r.Rates, r.Latency = runrecord.Rates{}, runrecord.Latency{} }
+	rs := trials(6, cellstest.Record, at(64), 500)
+	rs = append(rs, cellstest.Record(at(100), 483.2))                                          // one trial
+	rs = append(rs, trials(5, cellstest.Record, at(101), 0)...)                                // a rate of 0
+	rs = append(rs, trials(5, cellstest.Record, at(102), 480, cellstest.Invalid("lost 5"))...) // all invalid
+	rs = append(rs, trials(5, cellstest.Record, at(103), 480, noRates)...)                     // no figure at all
+	rs = append(rs, trials(4, cellstest.Record, at(104), 480)...)                              // one trial lacks the figure
+	rs = append(rs, cellstest.Record(at(104), 480, noRates))                                   //
+	rs = append(rs, trials(5, cellstest.Record, at(0), 32)...)                                 // payload 0: messages
+	rs = append(rs, trials(4, cellstest.Record, at(105), 480)...)                              // a slow mode
+	rs = append(rs, cellstest.Record(at(105), 87))                                             //
+	rs = append(rs, trials(3, cellstest.Record, at(106), 480)...)                              // everything at once
+	rs = append(rs, cellstest.Record(at(106), 100, cellstest.Noise("noisy"), cellstest.Invalid("undersized: 3 MB"), func(r *runrecord.Record) { r.Host.Noise.Grade = "noisy" }))
+	rs = append(rs, cellstest.Record(at(106), 100, cellstest.Noise("noisy")))
+	rs = append(rs, cellstest.Record(at(106), 480, func(r *runrecord.Record) { r.Valid, r.Error = false, to("timeout: no answer in 30 s") }))
+	rs = append(rs, cellstest.Record(at(106), 480, func(r *runrecord.Record) { r.Valid, r.Interrupted = false, true }))
+	rs = append(rs, cellstest.Record(at(106), 480, func(r *runrecord.Record) { r.SizeGrade = "capped" }))
+	rs = append(rs, trials(5, cellstest.Record, at(107), 12_345)...) // five figures of MB/s
+	rs = append(rs, trials(5, cellstest.Record, at(108), 0.00123)...)
+	return rs
+}
+
+// latencies returns latency cells whose times need different units. It adds a probe with too few samples, and a cell
+// that shows queueing delay.
+func latencies() []*runrecord.Record {
+	var rs []*runrecord.Record
+	for i, us := range []float64{2.5, 182, 45_000, 2_500_000} {
+		rs = append(rs, trials(5, cellstest.Latency, workload.Case{Payload: 64 << i}, us)...)
+	}
+	few := func(r *runrecord.Record) { r.Latency.EndToEnd.P99Ns = nil }
+	rs = append(rs, trials(5, cellstest.Latency, workload.Case{Payload: 1024}, 200, few)...)
+	rs = append(rs, trials(5, cellstest.Latency, workload.Case{Payload: 256, Rate: 5000}, 150)...)
+	rs = append(rs, trials(5, cellstest.Latency, workload.Case{Payload: 256, Acks: workload.AcksNone, Load: workload.LoadClosed}, 900)...)
+	return rs
+}
+
+// builds returns several cells with the same case key, which differ in other ways.
+func builds() []*runrecord.Record {
+	var rs []*runrecord.Record
+	for _, edit := range []func(*runrecord.Record){
+		func(*runrecord.Record) {},
+		func(r *runrecord.Record) {
+			r.Build.Dirty, r.Build.TreeDigest, r.Build.BinarySHA256 = to(true), to("77aa00112233"), to("0123456789abcdef")
+		},
+		func(r *runrecord.Record) { r.Build = runrecord.Build{Go: "go1.26.8", Optimized: true} },
+		func(r *runrecord.Record) { r.Env = map[string]string{"QUIC_GO_DISABLE_GSO": "true"} },
+		func(r *runrecord.Record) { r.Perturbed = []string{"pprof cpu", "qlog"} },
+		func(r *runrecord.Record) {
+			r.Config.Broker = map[string]runrecord.Setting{"log_capacity": {Value: 7.0}}
+		},
+	} {
+		rs = append(rs, trials(5, cellstest.Record, cellstest.Flood, 480, edit)...)
+	}
+	return rs
+}
+
+// wide returns cells with more factors, and longer levels, than fit on a line.
+func wide() []*runrecord.Record {
+	var rs []*runrecord.Record
+	for i := range 4 {
+		c := workload.Case{Payload: 4096, Batch: 1 << i, Fanout: 1 + i%3, Publishers: 8 - i, Load: workload.LoadFlood, Acks: workload.AcksNone,
+			Streams: 1 + i/2, BrokerSet: map[string]string{"event_batch_max_bytes": fmt.Sprint(65536 * (1 + i%2)), "log_capacity": fmt.Sprint(1 + i/3)},
+			TransportSet: map[string]string{"stream_recv_window": fmt.Sprint(16777216 / (1 + (i+1)%2))}}
+		rs = append(rs, cellstest.Record(c, 123_456.7, cellstest.Noise("noisy"), func(r *runrecord.Record) { r.SizeGrade = "undersized" }), cellstest.Record(c, 12.3),
+			cellstest.Record(c, 480, cellstest.Invalid("x")), cellstest.Record(c, 480, func(r *runrecord.Record) { r.Valid, r.Error = false, to("killed") }),
+			cellstest.Record(c, 480, func(r *runrecord.Record) { r.Rates = runrecord.Rates{} }))
+	}
+	rs[0].SizeGrade = "capped"
+	return rs
+}
+
+func TestTableGolden(t *testing.T) {
+	grid, names := gridRecords()
+	names["a key that no record has"] = "payload=65536 batch=64 preset=P1_hash"
+	for _, tt := range []struct {
+		name    string
+		records []*runrecord.Record
+		names   map[string]string
+	}{
+		{"grid", grid, nil},
+		{"named", grid, names},
+		{"degenerate", degenerate(), nil},
+		{"latency", latencies(), nil},
+		{"builds", builds(), nil},
+		{"wide", wide(), nil},
+		{"single", trials(3, cellstest.Record, cellstest.Flood, 480, func(r *runrecord.Record) { r.Build.Dirty = to(true) }), nil},
+		{"empty", nil, nil},
+	} {
+		for ext, format := range map[string]table.Format{"txt": table.Text, "md": table.Markdown} {
+			var got bytes.Buffer
+			if err := (table.Table{Cells: cells.Group(tt.records), Format: format, Names: tt.names}).Write(&got); err != nil {
+				t.Fatal(err)
+			}
+			golden(t, tt.name+"."+ext, got.Bytes())
+			if format != table.Text {
+				continue
+			}
+			for _, line := range strings.Split(got.String(), "\n") {
+				if n := utf8.RuneCountInString(line); n > table.Width {
+					t.Errorf("%s: a line of %d: %s", tt.name, n, line)
+				}
+				if strings.TrimRight(line, " ") != line {
+					t.Errorf("%s: spaces at the end of %q", tt.name, line)
+				}
+			}
+			if bytes.Contains(got.Bytes(), []byte("NaN")) || bytes.Contains(got.Bytes(), []byte("Inf")) {
+				t.Errorf("%s: a number that is none", tt.name)
+			}
+		}
+	}
+}
+
+func golden(t *testing.T, name string, got []byte) {
+	t.Helper()
+	path := filepath.Join("testdata", name)
+	if *update {
+		if err := os.MkdirAll("testdata", 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, got, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
+	want, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !bytes.Equal(got, want) {
+		t.Errorf("%s differs; -update writes it anew.\ngot:\n%s\nwant:\n%s", path, got, want)
+	}
+}
+
+// full fails every write, like a full disk.
+type full struct{}
+
+var errFull = errors.New("no space left")
+
+func (full) Write([]byte) (int, error) { return 0, errFull }
+
+func TestTableWriteError(t *testing.T) {
+	for _, records := range [][]*runrecord.Record{nil, cellstest.Floods(480)} {
+		if err := (table.Table{Cells: cells.Group(records)}).Write(full{}); !errors.Is(err, errFull) {
+			t.Errorf("%d records: %v, want the error of the writer", len(records), err)
+		}
+	}
+}
+
+// A table of several systems must tell what each costs and loses. Losses of invalid trials count too.
+func TestTableOfSystems(t *testing.T) {
+	uses := func(mb int64) func(*runrecord.Record) {
+		return func(r *runrecord.Record) {
+			r.Processes = append(r.Processes, runrecord.Process{Name: "broker", MaxRSSBytes: to(mb * 1e6)})
+		}
+	}
+	loses := func(n int64) func(*runrecord.Record) {
+		return func(r *runrecord.Record) { r.Counts.Lost = n }
+	}
+	redis, nats, mqtt := workload.Case{System: workload.SystemRedis}, workload.Case{System: workload.SystemNATS}, workload.Case{System: workload.SystemMQTT}
+	all := []*runrecord.Record{
+		cellstest.Latency(workload.Case{}, 100, uses(34)),
+		cellstest.Latency(redis, 100, uses(11)), cellstest.Latency(redis, 100, uses(13)), cellstest.Latency(redis, 100, uses(60), loses(77), cellstest.Invalid("lost: 77")),
+		cellstest.Latency(mqtt, 100, cellstest.Invalid("no result"), func(r *runrecord.Record) { r.Error = to("no mosquitto") }),
+		cellstest.Latency(nats, 100), cellstest.Latency(nats, 100, cellstest.Invalid("cut short"), func(r *runrecord.Record) { r.Counts.ExpectedUnknown = true }),
+	}
+	var b strings.Builder
+	if err := (table.Table{Cells: cells.Group(all)}).Write(&b); err != nil {
+		t.Fatal(err)
+	}
+	want := map[string][]string{"felix": {"34", "0"}, "redis": {"12", "77"}, "nats": {"-", "?"}, "mqtt": {"-", "-"}}
+	var heads []string
+	for line := range strings.Lines(b.String()) {
+		words := strings.Fields(strings.ReplaceAll(line, "broker MB", "broker_MB"))
+		if len(words) > 0 && words[0] == "system" {
+			heads = words
+		}
+		if len(words) == 0 || want[words[0]] == nil {
+			continue
+		}
+		if !strings.Contains(strings.Join(words, " "), strings.Join(want[words[0]], " ")) {
+			t.Errorf("%s: %s, want memory and losses %q", words[0], line, want[words[0]])
+		}
+		delete(want, words[0])
+	}
+	if !strings.Contains(strings.Join(heads, " "), "broker_MB lost") || len(want) > 0 {
+		t.Errorf("no row of %v, or no column for the memory:\n%s", want, &b)
+	}
+}
+
+// Promises are long. In a table they must not push out the names of the cells.
+func TestLongPromisesBecomeLetters(t *testing.T) {
+	var all []*runrecord.Record
+	for _, system := range []workload.System{workload.SystemFelix, workload.SystemRedis} {
+		for _, c := range []workload.Case{{System: system, Fanout: 10}, {System: system, Payload: 1024, Rate: 2000}} {
+			all = append(all, cellstest.Latency(c, 100, func(r *runrecord.Record) {
+				r.Promise = &runrecord.Promise{Ack: runrecord.AckReceived, SlowReader: runrecord.SlowBlocks}
+				if system == workload.SystemRedis && c.Rate > 0 {
+					r.Promise.Ack = runrecord.AckStored
+				}
+			}))
+		}
+	}
+	var b strings.Builder
+	if err := (table.Table{Cells: cells.Group(all)}).Write(&b); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"promise A: ack received, slow readers: publishers wait", "promise B: ack stored, slow readers: publishers wait", "system", "fanout"} {
+		if !strings.Contains(b.String(), want) {
+			t.Errorf("the table has no %q:\n%s", want, &b)
+		}
+	}
+}
+
+func TestTableOfCeilings(t *testing.T) {
+	relay := workload.Case{Probe: workload.ProbeRelay, Payload: 4096, Batch: 64}
+	cs := cells.Group([]*runrecord.Record{cellstest.Record(cellstest.Flood, 126), cellstest.Record(relay, 200)})
+	var b bytes.Buffer
+	if err := (table.Table{Cells: cs}).Write(&b); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"of relay", "63%", "ceiling", "same payload, batch, fanout and topology"} {
+		if !strings.Contains(b.String(), want) {
+			t.Errorf("the table lacks %q:\n%s", want, b.String())
+		}
+	}
+	b.Reset()
+	if err := (table.Table{Cells: cs[:1]}).Write(&b); err != nil || strings.Contains(b.String(), "relay") {
+		t.Errorf("a table without probes speaks of one (%v):\n%s", err, b.String())
+	}
+}
+
+func to[T any](v T) *T { return &v }

@@ -78,6 +78,8 @@ func (o *options) readExternal() error {
 		PinSHA256:  e.pin,
 		ServerName: e.serverName,
 		Admin:      admin,
+
+		StreamNamed: o.flags.Changed("stream"),
 	}
 	return nil
 }

@@ -154,7 +154,7 @@ func flagRows(t *testing.T) []flagRow {
 		{"broker", "127.0.0.1:9", external, func(g *given) { g.External.Addr = "127.0.0.1:9" }},
 		{"tenant", "t9", external, func(g *given) { g.External.Tenant = "t9" }},
 		{"namespace", "n9", external, func(g *given) { g.External.Namespace = "n9" }},
-		{"stream", "s9", external, func(g *given) { g.External.Stream = "s9" }},
+		{"stream", "s9", external, func(g *given) { g.External.Stream, g.External.StreamNamed = "s9", true }},
 		{"token", ca, external, func(g *given) { g.External.Token = "PEM" }},
 		{"tls-ca", ca, external, func(g *given) { g.External.CAPEM = []byte("PEM") }},
 		{"tls-pin", "ab12", external, func(g *given) { g.External.PinSHA256 = "ab12" }},

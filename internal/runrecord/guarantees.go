@@ -13,7 +13,14 @@ type Promise struct {
 	SlowReader string `json:"slow_reader"` // handling of a slow subscriber: one of the Slow constants
 	Batch      string `json:"batch"`       // encoding of a batch: BatchOne or BatchMany
 	TLS        bool   `json:"tls"`         // whether the connections are encrypted
+
+	// A guarantee is assumed if it follows from a setting that the user's server does not tell.
+	AckAssumed        bool `json:"ack_assumed,omitempty"`
+	SlowReaderAssumed bool `json:"slow_reader_assumed,omitempty"`
 }
+
+// assumedSuffix marks an assumed guarantee in the text of a Promise.
+const assumedSuffix = " (assumed)"
 
 // Values of Promise.Ack, from the weakest guarantee to the strongest.
 const (
@@ -44,6 +51,12 @@ func (p *Promise) String() string {
 		return ""
 	}
 	parts := []string{"ack " + p.Ack, "slow readers: " + p.SlowReader}
+	if p.AckAssumed {
+		parts[0] += assumedSuffix
+	}
+	if p.SlowReaderAssumed {
+		parts[1] += assumedSuffix
+	}
 	if p.Batch == BatchMany {
 		parts = append(parts, "each message of a batch by itself")
 	}
@@ -70,7 +83,8 @@ func (r *Record) PromiseAs(side string) SidePromise {
 // measure Felix, this project's broker, are always comparable, because the user chose the settings in which they differ.
 func PromiseDifference(base, head SidePromise) string {
 	bothFelix := base.System == workload.SystemFelix && head.System == workload.SystemFelix
-	if bothFelix || base.Text == head.Text {
+	stated := func(s SidePromise) string { return strings.ReplaceAll(s.Text, assumedSuffix, "") }
+	if bothFelix || stated(base) == stated(head) {
 		return ""
 	}
 	return base.describe() + "; " + head.describe()

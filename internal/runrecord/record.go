@@ -50,6 +50,8 @@ type Record struct {
 	Bench      *string `json:"bench"`
 	BenchBuild *Build  `json:"bench_build"`
 	Host       Host    `json:"host"`
+	// Versions is set only for a third-party system, and is missing in older records.
+	Versions *Versions `json:"versions,omitempty"`
 	// Machines is set only if the trial ran on several machines. The first entry is Host.
 	Machines []Machine `json:"machines,omitempty"`
 

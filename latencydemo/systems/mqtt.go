@@ -38,6 +38,8 @@ func (mqtt5) Settings() []system.Setting {
 			Help:    "quality of service with acks",
 			Default: "1",
 			Values:  []string{"1", "2"},
+
+			ByClient: true,
 		},
 		{
 			Name:     mqttMaxQueued,

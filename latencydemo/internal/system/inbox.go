@@ -2,7 +2,10 @@ package system
 
 import (
 	"context"
+	"net"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 // Inbox implements Subscription.Run for client libraries that deliver messages through a callback. The callback calls Put,
@@ -13,6 +16,8 @@ import (
 //	before Run   Put blocks, because mu is locked from NewInbox until Run starts
 //	during Run   Put calls deliver
 //	after Run    Put discards the message
+//
+// If the client library goes on reading while its callback blocks, give it a connection from LimitReads.
 type Inbox struct {
 	mu      sync.Mutex     // serialises calls to deliver
 	deliver func([][]byte) // non-nil only while Run is active
@@ -70,4 +75,48 @@ func (b *Inbox) waitForEnd(ctx context.Context) error {
 	case <-b.ended:
 		return b.err
 	}
+}
+
+// InboxBytes returns how many bytes of received messages may wait for the subscribers of one connection: 8 MiB, or less
+// if all connections together would hold more than 256 MiB.
+func (t *Trial) InboxBytes() int {
+	const least, most, total = 64 << 10, 8 << 20, 256 << 20
+	return max(least, min(most, total/max(1, t.Case.SubConns)))
+}
+
+// LimitReads returns a connection whose Read blocks while queued returns more than limit. queued must return the bytes of
+// the complete messages that the client library has read from conn and not yet delivered. A slow subscriber then pushes
+// back on the server, as it would with a library that has no queue, and the benchmark's memory stays bounded.
+//
+// queued is called from Read, once per eighth of limit, so the queue can exceed limit by that much plus one read.
+// Close ends a blocked Read.
+func LimitReads(conn net.Conn, limit int, queued func() int) net.Conn {
+	return &limitedConn{Conn: conn, limit: limit, queued: queued}
+}
+
+type limitedConn struct {
+	net.Conn
+	limit     int
+	queued    func() int
+	unchecked int // bytes read since the last call of queued
+	closed    atomic.Bool
+}
+
+func (c *limitedConn) Read(b []byte) (int, error) {
+	// Polling costs the delivery of a message nothing. In 1 ms, no subscriber empties a queue of 8 MiB.
+	const pollEvery = time.Millisecond
+	if c.unchecked >= c.limit/8 {
+		c.unchecked = 0
+		for !c.closed.Load() && c.queued() > c.limit {
+			time.Sleep(pollEvery)
+		}
+	}
+	n, err := c.Conn.Read(b)
+	c.unchecked += n
+	return n, err
+}
+
+func (c *limitedConn) Close() error {
+	c.closed.Store(true)
+	return c.Conn.Close()
 }

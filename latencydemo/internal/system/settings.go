@@ -17,6 +17,9 @@ type Setting struct {
 	// disconnect subscribers or drop messages.
 	Lossless string
 	Values   []string // the valid values; nil allows any value
+	// ByClient is true if the clients apply the setting, so that it holds on any server. The value of any other setting
+	// is only assumed on the user's server, unless Inspect reports it.
+	ByClient bool
 }
 
 // Configure returns the effective value of every setting in s.Settings() and extra, by name. A value in

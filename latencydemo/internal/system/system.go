@@ -3,6 +3,8 @@ package system
 import (
 	"context"
 	"crypto/tls"
+	"net/url"
+	"slices"
 
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -12,11 +14,13 @@ import (
 // server, which guarantees the system gives, and how clients connect.
 //
 // A System must be stateless, because one trial (a single run of the benchmark) calls its methods in several processes.
+// It may also implement Preparer, Inspector and DropCounter.
 type System interface {
 	// Settings lists the options that users can change with --system-set.
 	Settings() []Setting
 	// Promise returns the system's guarantees for the trial, for example what an ack means and what happens to a slow
-	// subscriber. It returns an error if the system cannot run the trial.
+	// subscriber. It returns an error if the system cannot run the trial. It is called before the server runs, and
+	// again with the Facts in t.Set. A guarantee that follows from a value that is t.Assumed must be marked as assumed.
 	Promise(t *Trial) (runrecord.Promise, error)
 	// Serve returns the command that starts a server.
 	Serve(t *Trial, at Listen) Command
@@ -26,17 +30,22 @@ type System interface {
 	Subscribers(ctx context.Context, t *Trial, s *Server) (Subscribers, error)
 }
 
-// DropCounter is an optional interface for a System whose server counts the messages that it drops.
-type DropCounter interface {
-	// Dropped returns how many deliveries the server has dropped since its start.
-	Dropped(ctx context.Context, t *Trial, s *Server) (uint64, error)
-}
-
 // Trial holds the parameters of a trial that are relevant to a System.
 type Trial struct {
 	Case workload.Case     // the load: message sizes, rates, numbers of clients
-	Set  map[string]string // the value of every setting that Settings lists, by name
+	Set  map[string]string // the value of every setting that Settings lists, and of Facts.Set, by name
 	TLS  bool              // whether connections are encrypted
+
+	// UsersServer is true if the server already runs or the user's own command starts it. The benchmark then cannot
+	// configure the server.
+	UsersServer bool
+	// Unconfirmed names the values of Set that are assumptions about the user's server.
+	Unconfirmed []string
+}
+
+// Assumed reports whether any of the named settings is only assumed to have the value that t.Set holds.
+func (t *Trial) Assumed(names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return slices.Contains(t.Unconfirmed, name) })
 }
 
 // Batch describes what a batch of this trial is on the wire, for a system that sends each message
@@ -71,6 +80,12 @@ type Server struct {
 	TLS            *tls.Config // nil if the server does not use TLS
 	User, Password string      // optional credentials
 	Streams        []string    // the name of each stream: its subject, topic or channel
+
+	// For Prepare and Inspect.
+	StreamsNamed bool     // whether the user chose the names in Streams, with --stream
+	Admin        *url.URL // the server's HTTP interface, from --broker-admin; nil if not given
+	Dir          string   // Listen.Dir, if the command of Serve started the server; otherwise ""
+	Pid          int      // the server's process; 0 if it was not found on this machine
 }
 
 // registered needs no lock, because only init functions write to it.

@@ -101,6 +101,7 @@ func (t *trial) completeRoleDoc(name string, doc *roleDoc) error {
 	doc.Sizes = t.Sizes
 	doc.Tag = t.tag
 	doc.Profile = t.profiling
+	doc.UsersServer = t.otherSystem != nil && t.otherSystem.trial.UsersServer
 	if name == processBroker && !t.brokerTraced() {
 		doc.Sizes.TraceEvery = -1 // trace nothing
 	}

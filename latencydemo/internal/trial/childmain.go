@@ -134,8 +134,11 @@ func (r *role) readDoc(in *bufio.Reader) error {
 	if err != nil {
 		return err
 	}
-	userManagedServer := r.doc.Serve.Command != ""
-	if r.plan.otherSystem, err = findOtherSystem(&r.doc.Case, userManagedServer); err != nil {
+	r.plan.otherSystem, err = findOtherSystem(&r.doc.Case, r.doc.UsersServer)
+	if a := r.doc.Access; err == nil && a != nil && a.Prepared != nil {
+		r.plan.otherSystem, err = r.plan.otherSystem.withFacts(&a.Prepared.Facts)
+	}
+	if err != nil {
 		return r.failToStart(err)
 	}
 	return nil

@@ -33,6 +33,8 @@ type roleDoc struct {
 	Tag      uint32          `json:"tag"` // embedded in every message of this trial
 	Profile  *profileDoc     `json:"profile,omitempty"`
 
+	UsersServer bool `json:"users_server,omitempty"` // see system.Trial
+
 	// Set only in a trial on several machines.
 	Rank         bool  `json:"rank,omitempty"`           // the process has no role and only monitors its machine
 	Sharing      int   `json:"sharing,omitempty"`        // number of roles on the same processors, including this role
@@ -64,6 +66,8 @@ type access struct {
 	Tenant string            `json:"tenant"`
 	Token  string            `json:"token"`
 	Tokens map[string]string `json:"tokens,omitempty"`
+
+	Prepared *prepared `json:"prepared,omitempty"` // for a third-party server, once it has been asked
 
 	// Replacements for the broker; usually nil.
 	Listen     *brokerDoc  `json:"listen,omitempty"` // the subscribers' own listener in a one-hop probe
@@ -116,6 +120,8 @@ type line struct {
 type readyLine struct {
 	Addr   string `json:"addr,omitempty"`   // address that clients dial; has no port if Listen is set
 	Listen string `json:"listen,omitempty"` // host on which the server behind a simulated TCP link must listen
+
+	Prepared *prepared `json:"prepared,omitempty"` // set by the role that starts a third-party server
 }
 
 // doneLine reports that the command Word has ended.

@@ -43,7 +43,7 @@ func (r *role) openThirdPartyServer(ctx context.Context) (side, *readyLine, erro
 	if err != nil {
 		return nil, nil, err
 	}
-	return server, &readyLine{Addr: server.target.Addr}, nil
+	return server, &readyLine{Addr: server.target.Addr, Prepared: server.prepared}, nil
 }
 
 func (r *role) openFelixBroker(ctx context.Context) (side, *readyLine, error) {

@@ -23,6 +23,9 @@ func (t *trial) missingWereDropped(idle *idleWatch, subs []subscriberProgress, p
 	defer cancel()
 	asked := time.Now()
 	counters, err := t.broker.counters(ctx)
+	if err == nil && counters == nil && t.otherSystem != nil {
+		counters = &serverCounts{} // the drops of the client library may explain everything
+	}
 	dropsKnown := err == nil && counters != nil
 	if dropsKnown && t.dropsEqualMissing(counters, subs, published) {
 		return true

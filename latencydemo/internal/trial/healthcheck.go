@@ -37,7 +37,7 @@ func (t *trial) noteEndSignal(c *child) {
 func (t *trial) awaitLostProcess() bool {
 	deadline := time.Now().Add(2 * time.Second)
 	for !t.abortIfProcessLost() {
-		if t.interrupted || time.Now().After(deadline) {
+		if t.interrupted || len(t.children()) == 0 || time.Now().After(deadline) {
 			return false
 		}
 		sleep(context.Background(), pollEvery)

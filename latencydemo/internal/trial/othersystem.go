@@ -3,11 +3,14 @@ package trial
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"felix/internal/cli"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/system"
@@ -19,11 +22,13 @@ type otherSystem struct {
 	trial        system.Trial        // the input for system: the load and the value of each setting
 	promise      runrecord.Promise   // the delivery guarantees that apply to this trial
 	limitsPolicy workload.LossPolicy // selects the server's default limits; PolicyLossless raises some of them
+	facts        *system.Facts       // what the running server has told; nil until it was asked
 }
 
 // tlsSetting is a setting that all other systems have. Felix always uses TLS.
 var tlsSetting = system.Setting{
 	Name: "tls", Help: "whether clients and server use TLS", Default: "on", Values: []string{"on", "off"},
+	ByClient: true,
 }
 
 // chooseSystem sets p.otherSystem according to the flags. The field stays nil if the trial measures Felix.
@@ -82,7 +87,7 @@ func findOtherSystem(c *workload.Case, userManagedServer bool) (*otherSystem, er
 		return nil, cli.Usagef("build it with: go build -tags systems ./latencydemo",
 			"--system %s: this latencydemo was built without the clients of other systems", c.System)
 	}
-	o := &otherSystem{system: found, trial: system.Trial{Case: *c}, limitsPolicy: c.Policy}
+	o := &otherSystem{system: found, trial: system.Trial{Case: *c, UsersServer: userManagedServer}, limitsPolicy: c.Policy}
 	if userManagedServer {
 		o.limitsPolicy = workload.PolicyProduction // the trial cannot raise the limits of this server
 	}
@@ -92,12 +97,38 @@ func findOtherSystem(c *workload.Case, userManagedServer bool) (*otherSystem, er
 	return o, nil
 }
 
+// withFacts returns a copy of o in which the facts replace the assumptions.
+func (o *otherSystem) withFacts(facts *system.Facts) (*otherSystem, error) {
+	informed := *o
+	informed.facts = facts
+	return &informed, informed.configure()
+}
+
+// told returns the values that the server has reported, by name.
+func (o *otherSystem) told() map[string]string {
+	if o.facts == nil {
+		return nil
+	}
+	return o.facts.Set
+}
+
 // configure gives every setting its value, and then asks the system what it guarantees with those values.
 func (o *otherSystem) configure() error {
 	values, err := system.Configure(o.system, o.limitsPolicy, o.trial.Case.SystemSet, tlsSetting)
 	if err != nil {
 		return cli.Usagef("latencydemo --dry-run --system NAME lists the settings of a system",
 			"--system-set: %w", err)
+	}
+	for name, value := range o.told() {
+		if value != "" {
+			values[name] = value
+		}
+	}
+	o.trial.Unconfirmed = nil
+	for _, s := range o.system.Settings() {
+		if o.trial.UsersServer && !s.ByClient && o.told()[s.Name] == "" {
+			o.trial.Unconfirmed = append(o.trial.Unconfirmed, s.Name)
+		}
 	}
 	o.trial.Set = values
 	o.trial.TLS = values[tlsSetting.Name] == "on"
@@ -131,6 +162,9 @@ func (o *otherSystem) server(a *access) (*system.Server, error) {
 	}
 	for _, scope := range a.Scopes {
 		s.Streams = append(s.Streams, scope.Stream)
+	}
+	if a.Prepared != nil {
+		s.Streams = a.Prepared.Streams
 	}
 	if !o.trial.TLS {
 		return s, nil
@@ -171,10 +205,43 @@ func (o *otherSystem) connectError(a *access, err error) error {
 // settings returns the value and the source of each of the system's settings, for the trial's record.
 func (o *otherSystem) settings(serve Serve) map[string]runrecord.Setting {
 	records := map[string]runrecord.Setting{}
+	for name, value := range o.told() {
+		records[name] = runrecord.Setting{Value: value, From: "server"}
+		if value == "" {
+			records[name] = runrecord.Setting{From: "unknown"}
+		}
+	}
 	for _, s := range append(o.system.Settings(), tlsSetting) {
-		records[s.Name] = runrecord.Setting{Value: o.trial.Set[s.Name], From: o.sourceOf(s, serve)}
+		from := o.sourceOf(s, serve)
+		switch {
+		case o.trial.Assumed(s.Name):
+			from = "assumed: " + from
+		case o.trial.UsersServer && o.told()[s.Name] != "":
+			from = "server"
+		}
+		records[s.Name] = runrecord.Setting{Value: o.trial.Set[s.Name], From: from}
 	}
 	return records
+}
+
+// versions returns the versions of server and client library. It returns nil if o is nil or the server was not asked.
+func (o *otherSystem) versions() *runrecord.Versions {
+	if o == nil || o.facts == nil {
+		return nil
+	}
+	return &runrecord.Versions{Server: optional.NonZero(o.facts.Server), Client: optional.NonZero(o.facts.Client)}
+}
+
+// contradictions returns a warning for each value of --system-set that the user's server has reported otherwise.
+func (o *otherSystem) contradictions() []string {
+	var warnings []string
+	given := o.trial.Case.SystemSet
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		if told := o.told()[name]; o.trial.UsersServer && told != "" && !strings.EqualFold(told, given[name]) {
+			warnings = append(warnings, fmt.Sprintf("--system-set %s=%s: the server reports %s", name, given[name], told))
+		}
+	}
+	return warnings
 }
 
 // sourceOf says where the value of s came from. The cases are in order of precedence.
@@ -196,6 +263,60 @@ type runningServer struct {
 	*otherSystem
 	target  *system.Server // how clients reach it
 	process watchedProcess // measures its CPU time and memory
+
+	prepared     *prepared                   // set by prepare
+	remove       func(context.Context) error // deletes what prepare has created on the server; may be nil
+	dropsUnknown error                       // why the server does not tell its drops; nil if it does or was not asked
+}
+
+// prepared is the outcome of runningServer.prepare, which the other processes of the trial need.
+type prepared struct {
+	Streams []string     `json:"streams"` // replace the names of access.Scopes
+	Facts   system.Facts `json:"facts"`
+}
+
+// prepare lets the system create what the trial needs on the server, and then asks the server about itself. The caller
+// must call stop or cleanUp even if prepare fails.
+func (s *runningServer) prepare(ctx context.Context) (err error) {
+	s.process.find("tcp", s.target.Addr)
+	s.target.Pid = s.process.pid
+	if preparer, ok := s.system.(system.Preparer); ok {
+		var streams []string
+		if streams, s.remove, err = preparer.Prepare(ctx, &s.trial, s.target); err != nil {
+			return s.prepareError(err)
+		}
+		s.target.Streams = streams
+	}
+	s.prepared = &prepared{Streams: s.target.Streams}
+	if inspector, ok := s.system.(system.Inspector); ok {
+		if s.prepared.Facts, err = inspector.Inspect(ctx, &s.trial, s.target); err != nil {
+			return s.prepareError(err)
+		}
+	}
+	s.otherSystem, err = s.withFacts(&s.prepared.Facts)
+	return err
+}
+
+// prepareError adds advice to an error of Prepare or Inspect.
+func (s *runningServer) prepareError(err error) error {
+	if hinted, ok := errors.AsType[*system.HintError](err); ok {
+		return cli.Usagef(hinted.Hint, "%s at %s: %w", s.trial.Case.System, s.target.Addr, err)
+	}
+	return s.connectError(&access{Addr: s.target.Addr}, err)
+}
+
+// cleanUp deletes what prepare has created on the server. It has a timeout of its own, because it must also work after
+// an interrupt or a failure.
+func (s *runningServer) cleanUp(ctx context.Context) []string {
+	if s.remove == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+	defer cancel()
+	if err := s.remove(ctx); err != nil {
+		return []string{"cleaning up on the server: " + strings.ReplaceAll(err.Error(), "\n", "; ")}
+	}
+	return nil
 }
 
 // mark starts measuring the server's resource usage at the end of the warm-up.
@@ -204,22 +325,31 @@ func (s *runningServer) mark(context.Context, int64) error {
 	return nil
 }
 
-// counters asks the server for its number of dropped messages. It returns nil if the server never drops or does not count drops.
+// counters asks the server for its number of dropped messages. It returns nil if the server never drops or does not tell.
 func (s *runningServer) counters(ctx context.Context) (*serverCounts, error) {
 	counting, ok := s.system.(system.DropCounter)
-	if !ok || s.lossless() != runrecord.LosslessNo {
+	if !ok || s.lossless() != runrecord.LosslessNo || s.dropsUnknown != nil {
 		return nil, nil
 	}
 	n, err := counting.Dropped(ctx, &s.trial, s.target)
+	if errors.Is(err, system.ErrUnknown) {
+		s.dropsUnknown = err
+		return nil, nil
+	}
 	if err != nil {
 		return nil, fmt.Errorf("ask the server how much it dropped: %w", err)
 	}
 	return &serverCounts{Dropped: n}, nil
 }
 
-// stop returns the server's counters and resource usage. The server itself keeps running.
+// stop returns the server's counters and resource usage, and cleans up. The server itself keeps running.
 func (s *runningServer) stop(ctx context.Context) (*roleResult, error) {
 	counts, err := s.counters(ctx)
 	const noHint = ""
-	return &roleResult{Server: counts, Process: s.process.result(noHint)}, err
+	r := &roleResult{Server: counts, Process: s.process.result(noHint)}
+	if s.dropsUnknown != nil {
+		r.Warn = append(r.Warn, fmt.Sprintf("the server's drops are unknown: %v", s.dropsUnknown))
+	}
+	r.Warn = append(r.Warn, s.cleanUp(ctx)...)
+	return r, err
 }

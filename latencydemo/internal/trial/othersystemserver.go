@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -39,7 +40,7 @@ const (
 // that clients need. If the user named an already running server, it starts nothing.
 func (t *trial) startOtherSystem(ctx context.Context) (brokerSide, *access, error) {
 	if t.External != nil {
-		return t.useExternalServer()
+		return t.useExternalServer(ctx)
 	}
 	a := &access{Scopes: t.scopes()}
 	doc := &brokerDoc{Host: "127.0.0.1"}
@@ -61,11 +62,24 @@ func (t *trial) startOtherSystem(ctx context.Context) (brokerSide, *access, erro
 		return nil, nil, err
 	}
 	a.Addr = ready.Addr
-	return c, a, nil
+	return c, a, t.adoptFacts(a, ready.Prepared)
+}
+
+// adoptFacts replaces the plan's assumptions with what the server has told, and passes that on to the clients through a.
+func (t *trial) adoptFacts(a *access, p *prepared) error {
+	informed, err := t.otherSystem.withFacts(&p.Facts)
+	if err != nil {
+		return err
+	}
+	a.Prepared = p
+	t.otherSystem = informed
+	t.Lossless = informed.lossless()
+	t.warnings = slices.Concat(t.warnings, p.Facts.Warnings, informed.contradictions())
+	return nil
 }
 
 // useExternalServer is startOtherSystem for a server that is already running.
-func (t *trial) useExternalServer() (brokerSide, *access, error) {
+func (t *trial) useExternalServer(ctx context.Context) (brokerSide, *access, error) {
 	a := &access{
 		Scopes:     t.scopes(),
 		Addr:       t.External.Addr,
@@ -78,9 +92,16 @@ func (t *trial) useExternalServer() (brokerSide, *access, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	target.StreamsNamed = t.External.StreamNamed
+	target.Admin = t.External.Admin
 	s := &runningServer{otherSystem: t.otherSystem, target: target}
-	s.process.find("tcp", a.Addr)
-	return s, a, nil
+	if err := s.prepare(ctx); err != nil {
+		for _, warning := range s.cleanUp(ctx) {
+			fmt.Fprintln(t.Stderr, warning) // there may be no record to hold it
+		}
+		return nil, nil, err
+	}
+	return s, a, t.adoptFacts(a, s.prepared)
 }
 
 // serverProcess is a server that this process has started.
@@ -105,11 +126,16 @@ func startServerProcess(
 	if err == nil {
 		err = s.waitUntilReady(ctx, &a)
 	}
+	if err == nil {
+		err = s.prepare(ctx)
+	}
 	if err != nil {
 		_, _ = s.stop(ctx) // the first error is the informative one
 		return nil, err
 	}
-	s.process.find("tcp", a.Addr)
+	if !o.trial.UsersServer {
+		s.remove = nil // everything that this server stores goes with s.dir
+	}
 	go func() {
 		<-s.exited
 		onExit(fmt.Errorf("the server ended: %s", s.howEnded()))
@@ -198,6 +224,9 @@ func (s *serverProcess) waitUntilReady(ctx context.Context, a *access) error {
 	var err error
 	if s.target, err = s.server(a); err != nil {
 		return err
+	}
+	if !s.trial.UsersServer {
+		s.target.Dir = s.dir
 	}
 	for {
 		pubs, err := s.system.Publishers(ctx, &s.trial, s.target)

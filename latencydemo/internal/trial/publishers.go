@@ -129,14 +129,42 @@ func (s *publishers) measure(ctx context.Context) (*published, error) {
 
 // run runs all generators for one phase, then waits until the clients have written everything. The
 // message counts in total are for all publishers together. Cancellation of ctx is not an error.
+// An asynchronous error of the clients ends the phase at once.
 func (s *publishers) run(ctx context.Context, phase measure.Phase, total limit) (*published, error) {
+	for _, g := range s.generators {
+		g.stop.Store(false)
+	}
+	failer, ok := s.system.(system.Failer)
+	if !ok {
+		return s.runGenerators(ctx, phase, total)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		select {
+		case <-failer.Failed():
+			cancel()
+			s.end()
+		case <-ctx.Done():
+		}
+	})
+	done, err := s.runGenerators(ctx, phase, total)
+	cancel()
+	watching.Wait()
+	if failure := failer.Err(); failure != nil {
+		return done, failure
+	}
+	return done, err
+}
+
+// runGenerators is run without the watch for asynchronous errors.
+func (s *publishers) runGenerators(ctx context.Context, phase measure.Phase, total limit) (*published, error) {
 	errs := make([]error, len(s.generators))
 	var wg sync.WaitGroup
 	for i, g := range s.generators {
 		own := total
 		own.maxMessages = s.share(total.maxMessages, i)
 		own.minMessages = s.share(total.minMessages, i)
-		g.stop.Store(false)
 		wg.Go(func() { errs[i] = g.run(ctx, phase, own) })
 	}
 	wg.Wait()

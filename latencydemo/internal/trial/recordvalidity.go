@@ -40,6 +40,7 @@ func (t *trial) record() (*runrecord.Record, *measure.Merged) {
 	t.recordMachines(r) // copies what r says about this machine
 	r.Config = t.configRecord()
 	r.Promise = t.promiseRecord()
+	r.Versions = t.otherSystem.versions()
 	t.recordProbe(r) // clears those of the fields above that do not apply to a probe
 	r.Perturbed = append(r.Perturbed, t.Pprof.perturbed()...)
 

@@ -33,7 +33,8 @@ func (t *trial) dropTotalExplains(unaccounted int64) bool {
 		return false
 	}
 	dropped := int64(final.Dropped - warmup.Dropped)
-	return dropped != 0 && dropped == unaccounted
+	reportsTotal := dropped != 0 || t.otherSystem != nil // so that a known 0 differs from unknown
+	return reportsTotal && dropped == unaccounted
 }
 
 // reportedDrops returns the drops that the broker and the clients counted after the warm-up. They

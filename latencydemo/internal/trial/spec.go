@@ -52,6 +52,8 @@ type External struct {
 	PinSHA256  string
 	ServerName string
 	Admin      *url.URL // the broker's admin page; nil if unknown, in which case there are no broker counters
+
+	StreamNamed bool // whether the user chose Stream; only then may a trial write to an existing JetStream stream
 }
 
 // Plan is a validated Spec with every setting resolved.

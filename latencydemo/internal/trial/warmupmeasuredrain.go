@@ -23,6 +23,9 @@ func (t *trial) warmupPhase(ctx context.Context) bool {
 	endIfStalled := func() (end bool) {
 		t.report(Progress{Phase: PhaseWarmup})
 		subs := t.subs.progress().Subs
+		if t.abortIfServerEndedSubscriber(subs) {
+			return true
+		}
 		if !idle.stalled(warmupArrived(subs)) {
 			stalledSince = time.Time{}
 			return false
@@ -41,6 +44,17 @@ func (t *trial) warmupPhase(ctx context.Context) bool {
 	return !t.wasCutShort() && t.warmupPublished != nil
 }
 
+// abortIfServerEndedSubscriber ends the warm-up of a third-party system if a subscription has ended, for example
+// because a permission is missing. It reports whether it did.
+func (t *trial) abortIfServerEndedSubscriber(subs []subscriberProgress) bool {
+	if t.otherSystem == nil || !t.invalidateIfSubscriberEnded(subs) {
+		return false
+	}
+	t.aborted = true
+	t.clientCutOff = true
+	return true
+}
+
 // wasCutShort reports whether the user, a failure or a signal to a child process has ended the trial.
 func (t *trial) wasCutShort() bool {
 	return t.interrupted || t.aborted || t.endSignal != ""
@@ -53,6 +67,9 @@ func (t *trial) drainWarmup(ctx context.Context) {
 	idle := t.watchPhase()
 	for ctx.Err() == nil && !t.abortIfProcessLost() && t.endSignal == "" {
 		subs := t.subs.progress().Subs
+		if t.abortIfServerEndedSubscriber(subs) {
+			return
+		}
 		if warmupComplete(subs, published, t.Case.Fanout) || t.missingWereDropped(idle, subs, published) {
 			return
 		}

@@ -1,0 +1,75 @@
+package system
+
+import (
+	"context"
+	"errors"
+	"runtime/debug"
+)
+
+// The benchmark calls the optional interfaces of a System once the server runs, whoever started it:
+//
+//	Prepare, Inspect, Promise (again, with the facts), Subscribers, Publishers, ... Dropped, the remove of Prepare
+
+// Preparer is an optional interface for a System that must create something on the server before clients connect.
+type Preparer interface {
+	// Prepare returns the names that replace s.Streams for the rest of the trial. The benchmark calls remove, unless it is
+	// nil, after the clients have closed: also after a failure or an interrupt, and also if Prepare returns an error.
+	Prepare(ctx context.Context, t *Trial, s *Server) (streams []string, remove func(context.Context) error, err error)
+}
+
+// Inspector is an optional interface for a System that can ask a running server about itself.
+type Inspector interface {
+	// Inspect leaves out of the Facts whatever the server does not tell. An error ends the trial before it begins, so
+	// return one only if the server is unreachable or cannot run the trial.
+	Inspect(ctx context.Context, t *Trial, s *Server) (Facts, error)
+}
+
+// Facts is what a running server has told about itself. It holds no assumptions.
+type Facts struct {
+	Server string `json:"server"` // name and version, such as "nats-server 2.15.3"; "" if unknown
+	Client string `json:"client"` // the client library, from ModuleVersion
+	// Set holds values by name. They replace those of Trial.Set and go into the record. A name that Settings does not list
+	// adds a limit that users cannot set, such as "replicas"; for such a name, the value "" is recorded as unknown.
+	// Values must be equal from run to run, because comparisons report every difference.
+	Set      map[string]string `json:"set"`
+	Warnings []string          `json:"warnings"` // for the record
+}
+
+// DropCounter is an optional interface for a System whose server counts the messages that it drops.
+type DropCounter interface {
+	// Dropped returns how many deliveries the server has dropped since its start. If the server does not tell, the error
+	// must wrap ErrUnknown. The benchmark then records the drops as unknown and stops asking.
+	Dropped(ctx context.Context, t *Trial, s *Server) (uint64, error)
+}
+
+// ErrUnknown means that a server works but does not tell, for example because the client lacks a permission.
+var ErrUnknown = errors.New("the server does not tell")
+
+// ModuleVersion returns the path and the version of a Go module that this program links, such as
+// "github.com/nats-io/nats.go v1.56.0". It returns "" if the program does not know the version.
+func ModuleVersion(path string) string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return ""
+	}
+	for _, module := range info.Deps {
+		if module.Path != path {
+			continue
+		}
+		if module.Replace != nil {
+			module = module.Replace
+		}
+		return module.Path + " " + module.Version
+	}
+	return ""
+}
+
+// HintError is an error of Prepare or Inspect that the user can correct. The benchmark reports any other error of these
+// methods as a failure to connect.
+type HintError struct {
+	Err  error
+	Hint string // what to do, such as "leave --stream out"
+}
+
+func (e *HintError) Error() string { return e.Err.Error() }
+func (e *HintError) Unwrap() error { return e.Err }

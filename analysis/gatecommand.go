@@ -111,7 +111,7 @@ func judge(resultsDir, name, gateFile string, say func(string, ...any)) (gate.Re
 	}
 	say("session %s in %s", s.SessionID, s.Dir)
 	for _, arm := range experiment.Arms {
-		originAndSettings := append([]string{arm.From}, arm.Set...)
+		originAndSettings := append([]string{arm.From}, arm.MaskedSet()...)
 		say("%s: %s", arm.Name, strings.Join(originAndSettings, " "))
 	}
 	records, err := gate.ReadRecords(s, say)

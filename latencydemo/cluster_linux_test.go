@@ -18,7 +18,7 @@ import (
 	"felix/internal/faults"
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
-	"felix/internal/session"
+	"felix/internal/secret"
 )
 
 // ranks is a trial on several machines, of which this one plays all.
@@ -33,7 +33,7 @@ type ranks struct {
 // on. In reality they meet on loopback.
 func startRanks(t *testing.T, started, size int, args ...string) *ranks {
 	t.Helper()
-	t.Setenv(session.TokenEnv, "the token of the tests")
+	t.Setenv(secret.ClusterTokenEnv, "the token of the tests")
 	x := &ranks{t: t, file: filepath.Join(t.TempDir(), "record.jsonl")}
 	x.args = append([]string{"cluster", "--coordinator", freePort(t), "--size", strconv.Itoa(size), "--idle-timeout", "20s", "--json", x.file}, args...)
 	for rank := range started {
@@ -125,7 +125,7 @@ func TestClusterUnderSlurm(t *testing.T) {
 		t.Skipf("no Slurm here: %s", out)
 	}
 	t.Setenv(asCommand, "1")
-	t.Setenv(session.TokenEnv, "the token of the tests")
+	t.Setenv(secret.ClusterTokenEnv, "the token of the tests")
 	cases := []string{"--total 1000 --warmup 50", "--payload 4096 --batch 64 --total 32000 --allow-undersized", "--fanout 10 --total 500 --warmup 50"}
 	self, err := os.Executable()
 	if err != nil {

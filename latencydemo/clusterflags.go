@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
-	"felix/internal/session"
+	"felix/internal/secret"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/cluster"
 	"felix/latencydemo/internal/trial"
@@ -187,20 +187,20 @@ func isCoordinatorAddress(address string) bool {
 // readClusterToken reads the secret that all ranks share from file, or from the environment if file
 // is "".
 func readClusterToken(file string) (cluster.Token, error) {
-	const hint = "write the same long secret to a file on each machine, or to " + session.TokenEnv +
+	const hint = "write the same long secret to a file on each machine, or to " + secret.ClusterTokenEnv +
 		"; head -c 24 /dev/urandom | base64 makes one"
-	text := os.Getenv(session.TokenEnv)
-	source := session.TokenEnv
+	text := os.Getenv(secret.ClusterTokenEnv)
+	source := secret.ClusterTokenEnv
 	if file != "" {
-		content, err := os.ReadFile(file)
+		content, err := secret.ReadFile(file)
 		if err != nil {
 			return "", cli.Usagef(hint, "--token: %w", err)
 		}
-		text = string(content)
+		text = content
 		source = "--token " + file
 	}
 	if strings.TrimSpace(text) == "" {
-		return "", cli.Usagef(hint, "the ranks need a token: give --token FILE, or set %s", session.TokenEnv)
+		return "", cli.Usagef(hint, "the ranks need a token: give --token FILE, or set %s", secret.ClusterTokenEnv)
 	}
 	token, err := cluster.ParseToken(text)
 	if err != nil {

@@ -3,11 +3,11 @@ package main
 import (
 	"net/url"
 	"os"
-	"strings"
 
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/secret"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
 )
@@ -60,7 +60,7 @@ func (o *options) readExternal() error {
 	if o.workload.System != workload.SystemFelix && e.adminURL != "" {
 		return cli.Usagef("leave it out", "--broker-admin: only Felix has an admin page")
 	}
-	token, err := o.readTenantToken()
+	address, token, err := o.readAddressAndToken()
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (o *options) readExternal() error {
 		return err
 	}
 	o.external = &trial.External{
-		Addr:       e.address,
+		Addr:       address,
 		Tenant:     o.externalTenant(),
 		Token:      token,
 		Namespace:  e.namespace,
@@ -123,19 +123,40 @@ func (o *options) externalTenant() string {
 	return o.externalFlags.tenant
 }
 
-// readTenantToken returns the token from the --token file, or else from the environment. Only our own
-// broker, Felix, requires one.
-func (o *options) readTenantToken() (string, error) {
+// readAddressAndToken returns the address of --broker without its credentials, and the token for that broker. The token of
+// another system may stand in the address, as USER:PASSWORD@HOST:PORT.
+func (o *options) readAddressAndToken() (address, token string, err error) {
+	scheme, credentials, host := secret.SplitAddress(o.externalFlags.address)
+	address = scheme + host
+	switch {
+	case credentials == "":
+		token, err = o.readTenantToken()
+		return address, token, err
+	case o.workload.System == workload.SystemFelix:
+		return "", "", cli.Usagef("give the tenant's token with --token FILE",
+			"--broker: Felix takes no credentials in its address")
+	case o.tokenFile != "":
+		return "", "", cli.Usagef("leave one of them out", "--token cannot be used with credentials in --broker")
+	}
+	if decoded, err := url.PathUnescape(credentials); err == nil { // as in a URL, %40 stands for @
+		credentials = decoded
+	}
+	return address, credentials, nil
+}
+
+// readTenantToken returns the token from the --token file. Only our own broker, Felix, requires one, and only Felix
+// gets the token from the environment.
+func (o *options) readTenantToken() (token string, err error) {
 	const hint = "give the tenant's token; brokerd --dev DIR writes it to DIR/token"
-	token, _ := lookupEnv(o.environ, "FELIX_AUTH_TOKEN")
+	isFelix := o.workload.System == workload.SystemFelix
 	if o.tokenFile != "" {
-		content, err := os.ReadFile(o.tokenFile)
-		if err != nil {
+		if token, err = secret.ReadFile(o.tokenFile); err != nil {
 			return "", cli.Usagef(hint, "--token: %w", err)
 		}
-		token = strings.TrimSpace(string(content))
+	} else if isFelix {
+		token, _ = lookupEnv(o.environ, secret.FelixTokenEnv)
 	}
-	if token == "" && o.workload.System == workload.SystemFelix {
+	if token == "" && isFelix {
 		return "", cli.Usagef(hint, "--topology external needs --token FILE")
 	}
 	return token, nil

@@ -24,6 +24,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/secret"
 	"felix/internal/session"
 	"felix/latencydemo/internal/trial"
 )
@@ -48,6 +49,11 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	if code, isRole := trial.Role(args, stdin, stdout, stderr); isRole {
 		return code
 	}
+	args, err := secret.Unpack(args)
+	if err != nil {
+		return failWith(stderr, exitUsage, err)
+	}
+	secret.Learn(args...)
 	// The matrix command and latencydemo --repeat run each trial in a child process.
 	isChild := isChildProcess()
 	if isChild {

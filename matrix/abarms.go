@@ -9,6 +9,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/gate"
 	"felix/internal/phrase"
+	"felix/internal/secret"
 	"felix/internal/session"
 	"felix/internal/workload"
 )
@@ -229,7 +230,10 @@ func (a *arm) text() string {
 	if a.commit != "" {
 		from = "server of commit " + phrase.ShortHash(a.commit)
 	}
-	words := append([]string{from}, a.allSettings()...)
+	words := []string{from}
+	for _, setting := range a.allSettings() {
+		words = append(words, secret.Variable(setting))
+	}
 	return strings.Join(words, " ")
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"github.com/spf13/pflag"
+	"slices"
 
 	"felix/internal/cli"
 	"felix/internal/gate"
@@ -172,13 +173,23 @@ var resumeFlags = []string{
 
 // checkResume rejects flags and arguments that would change a resumed session.
 func (o *abOptions) checkResume() error {
-	if name := firstDisallowedFlag(o.flags, resumeFlags); name != "" {
-		return cli.Usagef("leave --"+name+" out",
-			"--%s cannot be used with --resume: the session keeps its settings", name)
+	allowed := slices.Clone(resumeFlags)
+	for _, flag := range givenFlags(o.flags) {
+		if slices.Contains(flagsWithSecrets, flag.Name) && holdsSecret(flag) { // restoreSecrets checks its value
+			allowed = append(allowed, flag.Name)
+		}
+	}
+	if name := firstDisallowedFlag(o.flags, allowed); name != "" {
+		return keepsSettings(name)
 	}
 	if o.flags.NArg() > 0 {
 		return cli.Usagef("give only the directory of the session",
 			"unexpected argument %q with --resume", o.flags.Arg(0))
 	}
 	return nil
+}
+
+// keepsSettings returns the error for a flag that would change a resumed session.
+func keepsSettings(name string) error {
+	return cli.Usagef("leave --"+name+" out", "--%s cannot be used with --resume: the session keeps its settings", name)
 }

@@ -55,6 +55,9 @@ func resumeAB(c *console, o *abOptions) (*experiment, error) {
 		}
 		x.arms = append(x.arms, a)
 	}
+	if err := x.restoreSecrets(); err != nil {
+		return nil, err
+	}
 	if err := x.countTests(); err != nil {
 		return nil, cli.Usagef(hintStartAnew, "--resume: %w", err)
 	}

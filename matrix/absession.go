@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,7 +35,7 @@ func (x *experiment) prepareSession() {
 	info := x.sessionInfo()
 	x.Session = &session.Session{
 		Session:       info,
-		ResumeCommand: "matrix " + x.opts.kind() + " --resume " + phrase.Shell(info.Dir),
+		ResumeCommand: "matrix " + x.opts.kind() + " --resume " + phrase.Shell(slices.Concat([]string{info.Dir}, x.secretFlags())...),
 		Stop:          x.stop,
 		Say:           x.say,
 		Model:         x.model,

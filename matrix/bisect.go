@@ -15,6 +15,7 @@ import (
 	"felix/internal/gate"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
+	"felix/internal/secret"
 	"felix/internal/session"
 	"felix/internal/verdict"
 )
@@ -88,7 +89,7 @@ func (b *bisection) begin(f *pflag.FlagSet) error {
 	}
 	b.bisectState = bisectState{
 		StartedAt: time.Now().UTC(),
-		Args:      b.opts.args,
+		Args:      secret.Args(b.opts.args),
 		Good:      goodID,
 		Bad:       badID,
 	}

@@ -10,6 +10,7 @@ import (
 
 	"felix/internal/gate"
 	"felix/internal/runrecord"
+	"felix/internal/secret"
 	"felix/internal/session"
 	"felix/internal/verdict"
 	"felix/internal/workload"
@@ -30,6 +31,7 @@ func (b *bisection) measureStep(commit string) error {
 	} else if err != nil {
 		return err
 	}
+	step.Why = secret.Hide(step.Why)
 	b.Steps = append(b.Steps, step)
 	b.say(step.String())
 	return b.saveState()

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"felix/internal/cli"
+	"felix/internal/secret"
 )
 
 // console holds a command's standard streams and its Ctrl-C state.
@@ -15,8 +16,8 @@ type console struct {
 	stop           cli.Stops // set by watchStops
 }
 
-// say prints a message to stderr. It is safe for concurrent use.
-func (c *console) say(text string) { c.live.Println("matrix: " + text) }
+// say prints a message to stderr, with secrets masked. It is safe for concurrent use.
+func (c *console) say(text string) { c.live.Println("matrix: " + secret.Hide(text)) }
 
 func (c *console) sayf(format string, args ...any) { c.say(fmt.Sprintf(format, args...)) }
 

@@ -26,6 +26,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/gate"
+	"felix/internal/secret"
 	"felix/internal/settings"
 )
 
@@ -42,6 +43,7 @@ func main() { os.Exit(Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
 // Main runs matrix and returns its exit code. A failed write to stdout, for example to a full disk, makes the
 // code non-zero.
 func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	secret.Learn(args...)
 	cmd, err := findCommand(args)
 	if err != nil {
 		cli.PrintError(stderr, "matrix", err)

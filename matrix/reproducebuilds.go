@@ -8,6 +8,7 @@ import (
 	"felix/internal/claim"
 	"felix/internal/cli"
 	"felix/internal/runrecord"
+	"felix/internal/secret"
 	"felix/internal/session"
 	"felix/internal/verdict"
 	"felix/internal/workload"
@@ -61,7 +62,9 @@ func claimArm(name string, side *claim.Side, source session.Source) *arm {
 	source.Systems = hasOtherSystems(grid)
 	a := &arm{Arm: session.Arm{Name: name, Grid: grid}, source: source, fullGrid: grid}
 	for _, variable := range slices.Sorted(maps.Keys(side.Env)) {
-		a.Env = append(a.Env, variable+"="+side.Env[variable])
+		if value := side.Env[variable]; !secret.IsMasked(value) { // a secret comes from this process's environment
+			a.Env = append(a.Env, variable+"="+value)
+		}
 	}
 	return a
 }

@@ -11,6 +11,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
+	"felix/internal/secret"
 	"felix/internal/workload"
 )
 
@@ -162,6 +163,8 @@ func applyResumeFlags(s *runrecord.Session, o *runOptions) error {
 				"session %s measures on one machine: --launch cannot continue it", s.Dir)
 		}
 		s.Launch = strings.Fields(o.launch)
+	} else if launch := strings.Join(s.Launch, " "); secret.IsMasked(launch) && !o.dryRun {
+		return secretsMissing(s.Dir, []string{"--launch", launch})
 	}
 	return nil
 }
@@ -176,4 +179,12 @@ func (r *runner) reopenSession() error {
 	}
 	r.EndedAt = nil
 	return runrecord.WriteSession(r.Dir, r.Session.Session)
+}
+
+// launchSecrets returns the flag that --resume needs again if the launch command of s holds a secret.
+func launchSecrets(s *runrecord.Session) []string {
+	if masked := secret.Command(strings.Join(s.Launch, " ")); secret.IsMasked(masked) {
+		return []string{"--launch", masked}
+	}
+	return nil
 }

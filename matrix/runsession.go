@@ -4,10 +4,12 @@ import (
 	"crypto/rand"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
+	"felix/internal/secret"
 	"felix/internal/session"
 	"felix/internal/workload"
 	"felix/presets"
@@ -64,15 +66,15 @@ func prepareNewRun(c *console, o *runOptions, g *workload.Grid) (*runner, error)
 func newRunner(c *console, o *runOptions, s *runrecord.Session, g *workload.Grid) *runner {
 	// An arm is a benchmark binary with its cells. matrix run has one arm; only comparisons have several.
 	a := &session.Arm{Grid: g, Build: s.Build}
-	if len(s.Launch) > 0 && os.Getenv(session.TokenEnv) == "" {
+	if len(s.Launch) > 0 && os.Getenv(secret.ClusterTokenEnv) == "" {
 		// The processes of a trial run on several machines, and authenticate each other with a shared secret.
-		a.Env = []string{session.TokenEnv + "=" + rand.Text()}
+		a.Env = []string{secret.ClusterTokenEnv + "=" + rand.Text()}
 	}
 	r := &runner{console: c, opts: o, grid: g}
 	r.Session = &session.Session{
 		Session:       s,
 		Arms:          []*session.Arm{a},
-		ResumeCommand: "matrix run --resume --session-dir " + phrase.Shell(s.Dir),
+		ResumeCommand: "matrix run --resume --session-dir " + phrase.Shell(slices.Concat([]string{s.Dir}, launchSecrets(s))...),
 		Say:           r.say,
 		Model:         presets.Model(),
 		Timeout:       o.timeout,

@@ -8,7 +8,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
+	"felix/internal/secret"
 )
 
 // commonOptions holds the command-line flags shared by the subcommands that run benchmarks (run, ab,
@@ -102,4 +104,10 @@ func (o *commonOptions) newSession(kind runrecord.SessionKind, command, name str
 		Seed:      new(o.seed),
 		Command:   append([]string{"matrix", command}, o.args...),
 	}
+}
+
+// secretsMissing returns the error for a --resume of the session in dir that lacks the given flags, whose secrets are masked.
+func secretsMissing(dir string, flags []string) error {
+	return cli.Usagef("add, with the secrets in place of "+secret.Mask+": "+phrase.Shell(flags...),
+		"--resume: session %s stores no secrets, so it needs them again", dir)
 }

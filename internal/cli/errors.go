@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"felix/internal/host"
+	"felix/internal/secret"
 )
 
 // UsageError reports incorrect use of a command, such as an invalid flag. The command prints the error and the hint, and exits
@@ -35,14 +36,15 @@ type HintedError struct {
 func (e *HintedError) Error() string { return e.Err.Error() }
 func (e *HintedError) Unwrap() error { return e.Err }
 
-// PrintError prints err and its hint, if any, and reports whether err is or wraps a *UsageError. For example:
+// PrintError prints err and its hint, if any, with secrets masked. It reports whether err is or wraps a *UsageError.
+// For example:
 //
 //	latencydemo: --repeat 0: want at least 1
 //	latencydemo: hint: leave it out for one trial
 func PrintError(stderr io.Writer, command string, err error) (isUsage bool) {
-	fmt.Fprintf(stderr, "%s: %v\n", command, err)
+	fmt.Fprintf(stderr, "%s: %s\n", command, secret.Hide(err.Error()))
 	if hint := hintFor(err); hint != "" {
-		fmt.Fprintf(stderr, "%s: hint: %s\n", command, hint)
+		fmt.Fprintf(stderr, "%s: hint: %s\n", command, secret.Hide(hint))
 	}
 	var usageErr *UsageError
 	return errors.As(err, &usageErr)

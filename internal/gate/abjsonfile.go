@@ -7,8 +7,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"felix/internal/runrecord"
+	"felix/internal/secret"
 	"felix/internal/verdict"
 	"felix/internal/workload"
 )
@@ -95,10 +97,25 @@ type Arm struct {
 	ServeDir   string           `json:"serve_dir,omitempty"`   // working directory of the server
 }
 
-// Write sets Schema, and writes the experiment to ab.json in the session's directory.
+// MaskedSet returns a.Set with the secrets masked.
+func (a *Arm) MaskedSet() []string {
+	masked := slices.Clone(a.Set)
+	for i, setting := range a.Set {
+		masked[i] = secret.Variable(setting)
+	}
+	return masked
+}
+
+// Write sets Schema, and writes the experiment to ab.json in the session's directory. The file holds no secrets.
 func (x *Experiment) Write(dir string) error {
 	x.Schema = Schema
-	text, err := json.MarshalIndent(x, "", "  ")
+	stored := *x
+	stored.Arms = slices.Clone(x.Arms)
+	for i := range stored.Arms {
+		a := &stored.Arms[i]
+		a.Set, a.Serve = a.MaskedSet(), secret.Command(a.Serve)
+	}
+	text, err := json.MarshalIndent(&stored, "", "  ")
 	if err != nil {
 		return fmt.Errorf("write %s: %w", runrecord.ExperimentFile, err)
 	}

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"felix/internal/secret"
 )
 
 // holder identifies the process that holds the machine-wide lock (see Lock). It is stored in the
@@ -33,7 +35,7 @@ func (h holder) String() string {
 func writeHolder(f *os.File) {
 	b, err := json.Marshal(holder{
 		PID:       os.Getpid(),
-		Command:   commandLine(os.Args),
+		Command:   commandLine(secret.Args(os.Args)),
 		StartedAt: time.Now().UTC().Truncate(time.Second),
 	})
 	if err != nil {

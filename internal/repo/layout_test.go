@@ -44,7 +44,7 @@ type packageRule struct {
 }
 
 // forAll are small packages without imports of this module. Every package may import them.
-var forAll = []string{"internal/optional", "internal/phrase"}
+var forAll = []string{"internal/optional", "internal/phrase", "internal/secret"}
 
 // packageRules has a rule for each package. docs/architecture.md must have a row for each of them. Tests may import any
 // package that is not on a higher floor.
@@ -53,6 +53,7 @@ var packageRules = []packageRule{
 
 	{path: "internal/optional", floor: ground},
 	{path: "internal/phrase", floor: ground},
+	{path: "internal/secret", floor: ground},
 	{path: "internal/fifo", floor: ground},
 	{path: "internal/wire", floor: ground},
 	{path: "internal/transport", floor: ground, quic: true},

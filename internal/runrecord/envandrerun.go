@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"felix/internal/phrase"
+	"felix/internal/secret"
 )
 
 // MeasuredEnv returns the environment variables that can affect a measurement, for Record.Env. The entries of environ have
@@ -11,9 +12,8 @@ import (
 func MeasuredEnv(environ []string) map[string]string {
 	env := map[string]string{}
 	for _, kv := range environ {
-		name, value, _ := strings.Cut(kv, "=")
-		if isRecordedVariable(name) {
-			env[name] = value
+		if name, _, _ := strings.Cut(kv, "="); isRecordedVariable(name) {
+			_, env[name], _ = strings.Cut(secret.Variable(kv), "=")
 		}
 	}
 	return env
@@ -21,8 +21,8 @@ func MeasuredEnv(environ []string) map[string]string {
 
 // isRecordedVariable reports whether the named environment variable belongs in a record.
 func isRecordedVariable(name string) bool {
-	if strings.Contains(name, "TOKEN") {
-		return false // a secret
+	if secret.IsName(name) {
+		return false
 	}
 	switch name {
 	case "QUIC_GO_DISABLE_RECEIVE_BUFFER_WARNING":

@@ -67,7 +67,11 @@ func endsMidLine(f *os.File, size int64) (bool, error) {
 }
 
 // Encode returns the record as one newline-terminated line of JSON.
-func (r *Record) Encode() ([]byte, error) { return encodeLine("run record", r) }
+func (r *Record) Encode() ([]byte, error) {
+	stored := *r
+	stored.HideSecrets()
+	return encodeLine("run record", &stored)
+}
 
 // SyntaxError reports a line that is not a record of this schema. Readers skip the line and continue.
 type SyntaxError struct {
@@ -107,6 +111,7 @@ func Parse(line []byte) (*Record, error) {
 	if err := r.Case.check(); err != nil {
 		return nil, err
 	}
+	r.HideSecrets() // an older latencydemo has left them in
 	return &r, nil
 }
 

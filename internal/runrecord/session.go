@@ -131,6 +131,7 @@ func ParseSession(b []byte) (*Session, error) {
 	if err := s.check(); err != nil {
 		return nil, err
 	}
+	s.hideSecrets() // an older matrix has left them in
 	return &s, nil
 }
 
@@ -153,6 +154,8 @@ func (s *Session) check() error {
 func (s *Session) Encode() ([]byte, error) {
 	stored := *s
 	stored.Schema = SessionSchema
+	stored.hideSecrets()
+	stored.Launch = maskLaunch(s.Launch)
 	if err := stored.check(); err != nil {
 		return nil, fmt.Errorf("encode session: %w", err)
 	}

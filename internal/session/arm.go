@@ -36,6 +36,8 @@ type Arm struct {
 	// is nil, Grid has all its cells from the start.
 	AtRate func(rate float64) workload.Cell
 
+	secretsInArgs bool // see Process.SecretsInArgs; set by Session.Run
+
 	knownFlags map[string]bool // cache for Knows: flag -> whether Binary accepts the flag
 	cellByKey  map[string]int  // cache for findCell: cell key -> index in Grid.Cells; nil = must be rebuilt
 }

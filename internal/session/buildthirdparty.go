@@ -12,6 +12,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
+	"felix/internal/secret"
 	"felix/internal/subprocess"
 )
 
@@ -55,7 +56,8 @@ func (r Repo) Build(ctx context.Context, commit, dir string) (runrecord.Build, e
 		}
 		return runrecord.Build{}, cli.Usagef("choose a commit that builds, or correct --build",
 			"commit %s does not build with %q: %w: %s",
-			phrase.ShortHash(commit), r.Command, err, lastLines(string(out), maxBuildErrorLines))
+			phrase.ShortHash(commit), secret.Command(r.Command), err,
+			lastLines(secret.Hide(string(out), "--build", r.Command), maxBuildErrorLines))
 	}
 	return runrecord.Build{
 		Commit:     &commit,
@@ -88,9 +90,10 @@ func (r Repo) runBuildCommand(ctx context.Context, dir string) ([]byte, error) {
 	// goroutine to its thread until the command is done.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	cmd := exec.CommandContext(ctx, "sh", "-c", r.Command)
+	script, scriptEnv := secret.Script(r.Command)
+	cmd := exec.CommandContext(ctx, "sh", "-c", script)
 	cmd.Dir = dir
-	cmd.Env = build.GitEnv(os.Environ())
+	cmd.Env = append(secret.WithoutOurs(build.GitEnv(os.Environ())), scriptEnv...)
 	cmd.SysProcAttr = subprocess.OwnGroup()
 	cmd.WaitDelay = subprocess.OutputGrace
 	cmd.Cancel = func() error {

@@ -13,6 +13,7 @@ import (
 	"felix/internal/build"
 	"felix/internal/cli"
 	"felix/internal/runrecord"
+	"felix/internal/secret"
 	"felix/internal/subprocess"
 )
 
@@ -32,6 +33,20 @@ func (a *Arm) Knows(ctx context.Context, flag, value string) bool {
 	}
 	a.knownFlags[flag] = known
 	return known
+}
+
+// checkSecrets finds the arms whose latencydemo is too old to take the secrets of --serve from its environment, and warns
+// of them.
+func (s *Session) checkSecrets() {
+	for _, a := range s.Arms {
+		if a.Server == nil || secret.Command(a.Server.Command) == a.Server.Command {
+			continue
+		}
+		_, _, err := queryBinary(s.Stop.Soft, a.Binary, nil, "--serve", a.Server.Command, "--version")
+		if a.secretsInArgs = err != nil && s.Stop.Soft.Err() == nil; a.secretsInArgs {
+			s.Say("warning: " + a.Name + ": this latencydemo is older, so ps shows the secrets of --serve")
+		}
+	}
 }
 
 // identityOf asks a latencydemo or a brokerd what it was built from. Unknown fields stay nil.
@@ -89,11 +104,13 @@ func queryBinary(
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	var outText, errText strings.Builder
+	args, secrets := secret.Pack(args)
 	cmd := exec.CommandContext(ctx, binary, args...)
 	// Inside a checkout, a binary without an embedded commit id would report the checkout's commit
 	// as its own.
 	cmd.Dir = os.TempDir()
 	cmd.Env = env
+	cmd.Env = append(cmd.Environ(), secrets...)
 	cmd.Stdout = &outText
 	cmd.Stderr = &errText
 	cmd.WaitDelay = subprocess.OutputGrace

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"felix/internal/runrecord"
+	"felix/internal/secret"
 	"felix/internal/workload"
 )
 
@@ -65,6 +66,8 @@ func (s *Session) runProcess(t Trial, extraFlags ...string) (endedTrial, error) 
 		Out:     outDir,
 		Env:     t.Arm.Environ(),
 		Timeout: s.timeout(t.gridCell()),
+
+		SecretsInArgs: t.Arm.secretsInArgs,
 	}
 	var ending *Ending
 	var err error
@@ -72,6 +75,9 @@ func (s *Session) runProcess(t Trial, extraFlags ...string) (endedTrial, error) 
 		ending, err = t.Arm.Broker.runTrial(s, t, &p) // adds the broker's address to p.Args
 	} else {
 		ending, err = p.Run(s.Stop)
+	}
+	if t.Arm.Broker != nil && ending != nil { // Run has masked only the output of latencydemo
+		ending.Output = []byte(secret.Hide(string(ending.Output)))
 	}
 	return endedTrial{Trial: t, process: p, Ending: ending}, err
 }

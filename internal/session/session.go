@@ -60,6 +60,7 @@ type Design interface {
 // with an error. It returns the errors passed to FailOn. A failed trial is not an error: the
 // failure is stored in the trial's record.
 func (s *Session) Run(d Design) error {
+	s.checkSecrets()
 	if s.Calibrate {
 		s.FailOn(s.calibrate())
 	}

@@ -14,6 +14,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/runrecord"
+	"felix/internal/secret"
 	"felix/internal/subprocess"
 )
 
@@ -29,12 +30,11 @@ type Process struct {
 	Timeout time.Duration   // the process group is killed after this long; 0 = no timeout
 	Lost    <-chan struct{} // closed if the broker under test exits; the process is then killed
 	Stderr  io.Writer       // receives the process's stderr; if nil, stderr goes to Ending.Output
-}
 
-// TokenEnv names the environment variable that holds the secret shared by the processes of a
-// multi-machine trial. The name avoids the FELIX_ prefix, because FELIX_* variables are settings
-// and appear in records.
-const TokenEnv = "LATENCYDEMO_TOKEN"
+	// SecretsInArgs leaves secrets in the process's arguments, for a Binary that is too old to take them from its
+	// environment.
+	SecretsInArgs bool
+}
 
 // Ending describes how a process ended.
 type Ending struct {
@@ -77,7 +77,6 @@ func (p Process) Run(stop cli.Stops) (*Ending, error) {
 	var recordLine lastLine
 	var printed subprocess.Tail
 	cmd := p.command()
-	cmd.Env = p.Env
 	cmd.Stdout = io.MultiWriter(&recordLine, &printed)
 	cmd.Stderr = p.Stderr
 	if p.Stderr == nil {
@@ -95,7 +94,7 @@ func (p Process) Run(stop cli.Stops) (*Ending, error) {
 	e.Took = time.Since(e.StartedAt)
 	e.ExitCode = cmd.ProcessState.ExitCode()
 	e.Signal = subprocess.SignalName(cmd.ProcessState)
-	e.Output = printed.Bytes()
+	e.Output = []byte(secret.Hide(string(printed.Bytes()), p.Args...))
 	e.Record, e.NoRecord = parseRecord(recordLine.Line(), e.Output)
 	return e, nil
 }
@@ -106,13 +105,17 @@ func (p Process) command() *exec.Cmd {
 	if p.Out != "" {
 		args = append(args, "--out", p.Out)
 	}
-	if len(p.Launch) > 0 {
-		commandLine := slices.Concat(p.Launch, []string{p.Binary}, args)
-		return exec.Command(commandLine[0], commandLine[1:]...)
+	var secrets []string
+	if !p.SecretsInArgs {
+		args, secrets = secret.Pack(args)
 	}
-	cmd := exec.Command(p.Binary, args...)
-	// argv[0] is always latencydemo, whatever the file name.
-	cmd.Args[0] = filepath.Join(filepath.Dir(p.Binary), BenchFile)
+	commandLine := slices.Concat(p.Launch, []string{p.Binary}, args)
+	cmd := exec.Command(commandLine[0], commandLine[1:]...)
+	cmd.Env = p.Env
+	cmd.Env = append(cmd.Environ(), secrets...)
+	if len(p.Launch) == 0 { // argv[0] is always latencydemo, whatever the file name
+		cmd.Args[0] = filepath.Join(filepath.Dir(p.Binary), BenchFile)
+	}
 	return cmd
 }
 

@@ -70,6 +70,7 @@ type Listen struct {
 // Command describes how to start a server.
 type Command struct {
 	Args    []string          // the program and its arguments
+	Env     []string          // NAME=value entries added to the server's environment
 	Files   map[string]string // files to create in Listen.Dir, as a map from name to content
 	Install string            // instructions for installing the program
 }

@@ -12,6 +12,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
+	"felix/internal/secret"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/system"
 )
@@ -60,10 +61,10 @@ func (p *Plan) checkServe() error {
 		return cli.Usagef("leave one of them out", "--serve cannot be used with --topology external")
 	case !strings.Contains(command, "{port}"):
 		return cli.Usagef("write it as: --serve './server --port {port}'",
-			"--serve %q: the server must listen at {port}", command)
+			"--serve %q: the server must listen at {port}", secret.Command(command))
 	case p.Serve.withoutTLS() && p.Case.SystemSet[tlsSetting.Name] == "on":
 		return cli.Usagef("write {cert} and {key} where the command names the files",
-			"--system-set tls=on: --serve %q takes no certificate", command)
+			"--system-set tls=on: --serve %q takes no certificate", secret.Command(command))
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/secret"
 	"felix/internal/subprocess"
 	"felix/internal/transport"
 	"felix/latencydemo/internal/system"
@@ -198,7 +199,9 @@ func (s *serverProcess) launch(serve Serve, command system.Command) error {
 	cmd.Stdout = &s.output
 	cmd.Stderr = &s.output
 	// A server written in Go gets as many processors as the Felix broker would.
-	cmd.Env = append(os.Environ(), "GOMAXPROCS="+strconv.Itoa(runtime.GOMAXPROCS(0)))
+	cmd.Env = append(secret.WithoutOurs(os.Environ()), "GOMAXPROCS="+strconv.Itoa(runtime.GOMAXPROCS(0)))
+	cmd.Env = append(cmd.Env, command.Env...)
+	secret.Learn("--serve", serve.Command) // the server may print them
 	if serve.Command != "" {
 		cmd.Dir = serve.Dir
 		shellEnd, ownEnd, err := os.Pipe()
@@ -254,7 +257,7 @@ func (s *serverProcess) startFailed(text string) error {
 // lastLines returns the tail of the server's output. The result has at least one line, which may be empty.
 func (s *serverProcess) lastLines() []string {
 	const maxLines = 20
-	output := strings.ToValidUTF8(string(s.output.Bytes()), "?")
+	output := strings.ToValidUTF8(secret.Hide(string(s.output.Bytes())), "?")
 	lines := strings.Split(strings.TrimSpace(output), "\n")
 	if len(lines) > maxLines {
 		return append([]string{"…"}, lines[len(lines)-maxLines:]...)

@@ -46,6 +46,7 @@ func (t *trial) record() (*runrecord.Record, *measure.Merged) {
 
 	t.recordVerdict(r)
 	t.recordDurations(r)
+	r.HideSecrets()
 	return r, merged
 }
 

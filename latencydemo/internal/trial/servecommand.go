@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"felix/internal/secret"
 	"felix/latencydemo/internal/system"
 )
 
@@ -29,8 +30,8 @@ func (serve Serve) shellCommand(listen system.Listen) system.Command {
 		"{cert}", quoteForShell(listen.CertFile),
 		"{key}", quoteForShell(listen.KeyFile),
 	)
-	script := shellPrelude + placeholders.Replace(serve.Command)
-	return system.Command{Args: []string{"sh", "-c", script}}
+	script, env := secret.Script(placeholders.Replace(serve.Command))
+	return system.Command{Args: []string{"sh", "-c", shellPrelude + script}, Env: env}
 }
 
 // quoteForShell puts s in single quotes, so that the shell reads it as one literal word.

@@ -1,0 +1,133 @@
+package secret_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"felix/internal/phrase"
+	"felix/internal/secret"
+)
+
+func TestCommand(t *testing.T) {
+	for command, want := range map[string]string{
+		"./server --port {port} --pass s3cret -v":        "./server --port {port} --pass *** -v",
+		"./server --auth=s3cret --user alice":            "./server --auth=*** --user alice",
+		"redis-server --requirepass 'two words' & wait":  "redis-server --requirepass *** & wait",
+		"./server -token -9xY":                           "./server -token ***",
+		"./server --pass \\\n s3cret":                    "./server --pass \\\n ***",
+		"./server --pass '$literal'":                     "./server --pass ***",
+		`API_SECRET="a b" ./server`:                      "API_SECRET=*** ./server",
+		"docker run -e PGPASSWORD=s3cret pg":             "docker run -e PGPASSWORD=*** pg",
+		`sh -c "./server --pass s3cret"`:                 "sh -c './server --pass ***'",
+		"./server --routes nats://a:b1@h:1,nats://c:d@i": "./server --routes nats://***@h:1,nats://***@i",
+		"./server --peer alice:p@ss@{host}:{port}":       "./server --peer ***@{host}:{port}",
+		"./server --peer=t0ken@localhost:4222":           "./server --peer=***@localhost:4222",
+		"./server --set a=1,token=s3cret,b=2":            "./server --set a=1,token=***,b=2",
+		"./server --url 'http://h/?a=1&token=s3cret'":    "./server --url 'http://h/?a=1&token=***'",
+		`./server --config '{"password": "s3cret"}'`:     `./server --config '{"password": "***"}'`,
+	} {
+		if got := secret.Command(command); got != want {
+			t.Errorf("Command(%q) = %q, want %q", command, got, want)
+		}
+	}
+}
+
+func TestCommandLeavesTheRest(t *testing.T) {
+	for _, command := range []string{
+		"nats-server  -p {port} --tlscert {cert} --tlskey '{key}'",
+		`./server --pass "$PW" --token ${T} --auth $(cat file) --secret "$(cat file)" --peer "nats://a:$PW@h"`,
+		"./server --no-auth --port {port}", "./server -auth -port {port}", "./server --auth; echo done",
+		"./server --auth=false --password-file users --auth {dir}/users",
+		"go run example.com/server@v1.2.3", "git clone git@example.com:a/b", "docker run nats:2@sha256:0123",
+		"GIT_AUTHOR_NAME=alice make --bypass cache",
+	} {
+		if got := secret.Command(command); got != command {
+			t.Errorf("Command(%q) = %q, want it unchanged", command, got)
+		}
+	}
+}
+
+func TestArgs(t *testing.T) {
+	for args, want := range map[string]string{
+		"--broker alice:s/3@cret@127.0.0.1:1 --token file": "--broker ***@127.0.0.1:1 --token file",
+		"--broker=t0ken@h --token=file":                    "--broker=***@h --token=file",
+		"--broker alice:1@h":                               "--broker ***@h",
+		"--broker-admin http://alice:s3cret@h:8080":        "--broker-admin http://***@h:8080",
+		"--head-set payload=1,env.DB_PASS=s3cret,batch=2":  "--head-set payload=1,env.DB_PASS=***,batch=2",
+		"--arm=auth:env.URL=nats://a:s3cret@h":             "--arm=auth:env.URL=nats://***@h",
+		"--arm auth:payload=256 --base HEAD@{1}":           "--arm auth:payload=256 --base HEAD@{1}",
+		"--client-set auth_token=s3cret":                   "--client-set auth_token=***",
+		"--serve=TOKEN=s3cret --build PASS=x --launch A=b": "--serve=TOKEN=*** --build PASS=*** --launch A=b",
+	} {
+		if got := secret.Args(strings.Fields(args)); !slices.Equal(got, strings.Fields(want)) {
+			t.Errorf("Args(%s) = %s, want %s", args, got, want)
+		}
+	}
+}
+
+// randomSecret returns a secret with characters that are special to a shell or in an address. Its beginning and end are
+// marks that nothing else in a test has.
+func randomSecret(r *rand.Rand) string {
+	special := []rune(` '"\$@:/=&;|<>(){}*#%?-é` + "`")
+	text := "Qx7"
+	for range r.IntN(8) {
+		text += string(special[r.IntN(len(special))])
+	}
+	return text + "Zq9"
+}
+
+// Wherever a secret stands and whatever its characters are, no part of it survives, and the child gets all of it.
+func TestNoSecretSurvives(t *testing.T) {
+	r := rand.New(rand.NewPCG(28, 2))
+	for range 2000 {
+		value := randomSecret(r)
+		name := []string{"token", "auth", "requirepass", "client_secret", "PASSWORD"}[r.IntN(5)]
+		quoted := phrase.Shell(value)
+		command := []string{
+			fmt.Sprintf("./server --%s %s --port {port}", name, quoted),
+			fmt.Sprintf("./server -p {port} -%s=%s", name, quoted),
+			fmt.Sprintf("cd x && %s=%s ./server {port}", name, quoted),
+		}[r.IntN(3)]
+		for range r.IntN(3) {
+			command = phrase.Shell("sh", "-c", command)
+		}
+		args := [][]string{
+			{"--serve", command}, {"--build=" + command}, {"--broker", "alice:" + value + "@h:1"},
+			{"--head-set", "batch=2,env." + name + "=" + value},
+		}[r.IntN(4)]
+
+		argv, env := secret.Pack(args)
+		shown := fmt.Sprint(argv, secret.Hide(fmt.Sprintf("bad %s (%q)", value, value), args...))
+		if strings.Contains(shown, "Qx7") || strings.Contains(shown, "Zq9") {
+			t.Fatalf("%q shows as %s", args, shown)
+		}
+		for _, variable := range env {
+			name, value, _ := strings.Cut(variable, "=")
+			t.Setenv(name, value)
+		}
+		if got, err := secret.Unpack(argv); err != nil || !slices.Equal(got, args) {
+			t.Fatalf("%q is unpacked as %q, %v", args, got, err)
+		}
+		if masked := secret.Args(args); !slices.Equal(secret.Args(masked), masked) {
+			t.Fatalf("%q changes when it is masked again: %q", masked, secret.Args(masked))
+		}
+	}
+}
+
+// No input makes the package panic, a command changes only by getting a mask, and Words undoes phrase.Shell.
+func FuzzCommand(f *testing.F) {
+	f.Add(`A_TOKEN=x sh -c "./server --pass 'a b' nats://u:p@h:1" --auth=\`)
+	f.Add(`'{"secret": "x"}' --pass "$(cat f`)
+	f.Fuzz(func(t *testing.T, command string) {
+		if masked := secret.Command(command); masked != command && !secret.IsMasked(masked) {
+			t.Errorf("Command(%q) = %q: changed, but without a mask", command, masked)
+		}
+		secret.Hide(command, "--serve", command, command)
+		if got := secret.Words(phrase.Shell("a", command)); !slices.Equal(got, []string{"a", command}) {
+			t.Errorf("Words(Shell(%q)) = %q", command, got)
+		}
+	})
+}

@@ -82,7 +82,7 @@ func (sr *sessionReport) addCapacityRanking(p *report.Page) error {
 
 // objectiveText describes the objective of a search, for example "p99 latency is at most 5ms".
 func objectiveText(search *runrecord.Capacity) string {
-	return fmt.Sprintf("%s is at most %v", metricName(search.Metric), time.Duration(search.LatencyLimitNs))
+	return fmt.Sprintf("%s is at most %v", search.Metric.Info().PlainName, time.Duration(search.LatencyLimitNs))
 }
 
 // formatCapacity formats the result of a search for display.

@@ -57,7 +57,7 @@ func addTwoArmDetails(p *report.Page, v *verdict.Verdict) {
 	if anyFailed {
 		worst := metrics[0]
 		change := changeText(float64(worst.Ratio))
-		p.Verdict = fmt.Sprintf("Head is worse: the %s is %s", metricName(worst.Metric), change)
+		p.Verdict = fmt.Sprintf("Head is worse: the %s is %s", worst.Metric.Info().PlainName, change)
 	}
 
 	// In these two cases, the gate's reasons in p.Trust only repeat the verdict and the headline
@@ -101,7 +101,7 @@ func gateFigures(metrics []verdict.MetricResult) []report.Figure {
 		low := percentChange(float64(m.Low))
 		high := percentChange(float64(m.High))
 		figures = append(figures, report.Figure{
-			What:     metricName(m.Metric) + ", " + shortNames[i],
+			What:     m.Metric.Info().PlainName + ", " + shortNames[i],
 			Value:    changeText(float64(m.Ratio)),
 			Interval: fmt.Sprintf("95 %% interval %s to %s, n=%d pairs", low, high, m.N),
 			Tone:     metricTone(m),

@@ -87,7 +87,7 @@ func addComparison(p *report.Page, c *compare.Comparison) {
 // comparisonFigure formats the change in one metric as a headline number, such as "38 % higher".
 func comparisonFigure(row *compare.Row) report.Figure {
 	figure := report.Figure{
-		What:  metricName(row.Metric) + ", " + row.Cell,
+		What:  row.Metric.Info().PlainName + ", " + row.Cell,
 		Value: changeText(row.Ratio),
 	}
 	sampleSizes := fmt.Sprintf("n=%d and %d", row.Base.Figure.N, row.Head.Figure.N)

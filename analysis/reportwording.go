@@ -14,21 +14,6 @@ import (
 
 // This file words metrics, values and changes for the readers of the HTML report.
 
-// metricName returns a plain-language name for a metric, such as "median latency".
-func metricName(m runrecord.Metric) string {
-	switch m {
-	case runrecord.P50:
-		return "median latency"
-	case runrecord.DeliveredBytesPerSec, runrecord.DeliveredMsgsPerSec:
-		return "delivered rate"
-	case runrecord.CPUSecondsPerGB:
-		return "CPU time per GB"
-	case runrecord.CapacityMsgsPerSec:
-		return "capacity"
-	}
-	return m.Label() + " latency"
-}
-
 // changeText formats a head/base ratio in words: 1.38 becomes "38 % higher".
 func changeText(ratio float64) string {
 	const negligibleChange = 0.0005 // 0.05 %

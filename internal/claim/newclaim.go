@@ -182,7 +182,7 @@ func (s *Side) add(m runrecord.Metric, r *runrecord.Record) {
 // value returns the metric of a trial, or NaN unless the metric is positive and finite.
 func value(m runrecord.Metric, r *runrecord.Record) float64 {
 	v := m.Value(r)
-	if m.Unit() == "ns" && r.Case.Probe.Echo() {
+	if m.Info().Kind == runrecord.LatencyMetric && r.Case.Probe.Echo() {
 		v /= 2 // an echo probe measures round trips, but the latency through a broker is one-way
 	}
 	if v <= 0 || !optional.Finite(v) {

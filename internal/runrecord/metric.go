@@ -23,46 +23,140 @@ const (
 	MaxLatency           Metric = "max_ns"
 )
 
-// metricInfo defines one Metric.
-type metricInfo struct {
-	metric         Metric
-	label          string // human-readable name
-	unit           string
-	higherIsBetter bool
-	value          func(*Record) float64 // returns NaN if the record lacks the metric
+// MetricKind says what a metric measures. It decides which direction is better, and how a change is worded.
+type MetricKind int
+
+const (
+	UnknownMetric MetricKind = iota // the kind of a metric that this build does not know
+	RateMetric                      // work done per second; higher is better
+	CostMetric                      // resources used per unit of work; lower is better
+	LatencyMetric                   // time that messages take, in ns; lower is better
+)
+
+// MetricInfo defines one Metric.
+type MetricInfo struct {
+	Metric    Metric
+	Kind      MetricKind
+	Label     string // short name for tables, such as "p50"
+	PlainName string // name for sentences, such as "median latency"
+	Unit      string
+	Value     func(*Record) float64 // returns NaN if the record lacks the metric
+
+	// Compared reports whether the metric is a result of the case. Tables, comparisons and exports then show it, and a
+	// gate judges it by default. If nil, the metric is the result of no case.
+	Compared func(*Case) bool
+	// Meaningful reports whether a gate may set the metric of two builds side by side in the case.
+	Meaningful func(*Case) bool
+	// OnlyShown keeps a gate from judging the metric.
+	OnlyShown bool
+
+	Export MetricExport
 }
 
-// metrics defines every Metric. To add a metric, add a constant above and an entry here.
-var metrics = []metricInfo{
-	rateMetric(DeliveredBytesPerSec, "delivered", "B/s", func(r *Rates) *float64 { return r.DeliveredBytesPerSec }),
-	rateMetric(DeliveredMsgsPerSec, "delivered", "msg/s", func(r *Rates) *float64 { return r.DeliveredMsgsPerSec }),
-	rateMetric(CapacityMsgsPerSec, "capacity", "msg/s", func(r *Rates) *float64 { return r.CapacityMsgsPerSec }),
-	{metric: CPUSecondsPerGB, label: "CPU", unit: "s/GB", value: cpuSecondsPerGB},
-	latencyMetric(P50, "p50", func(d *Distribution) *int64 { return d.P50Ns }),
-	latencyMetric(P90, "p90", func(d *Distribution) *int64 { return d.P90Ns }),
-	latencyMetric(P99, "p99", func(d *Distribution) *int64 { return d.P99Ns }),
-	latencyMetric(P999, "p99.9", func(d *Distribution) *int64 { return d.P999Ns }),
-	latencyMetric(MaxLatency, "max", func(d *Distribution) *int64 { return d.MaxNs }),
+// MetricExport holds the names under which other tools get a metric.
+type MetricExport struct {
+	// Column names the metric in the tables of "analysis aggregate", and Doc describes it there. If Column is "", the
+	// table of cells has no statistics of the metric.
+	Column, Doc string
+
+	// BenchUnit is the unit in the Go benchmark format; benchstat reads times in ns and prints seconds.
+	// QueueingBenchUnit replaces it for a latency that is mostly queueing delay.
+	BenchUnit, QueueingBenchUnit string
+
+	// Name and Unit are for github-action-benchmark. Divisor converts a recorded value to Unit.
+	Name, Unit string
+	Divisor    float64
 }
 
-// latencyUnit is the unit of all latency metrics, and of no others.
-const latencyUnit = "ns"
-
-// rateMetric defines a metric that is a field of Record.Rates.
-func rateMetric(m Metric, label, unit string, field func(*Rates) *float64) metricInfo {
-	value := func(r *Record) float64 { return optional.OrNaN(field(&r.Rates)) }
-	return metricInfo{metric: m, label: label, unit: unit, higherIsBetter: true, value: value}
+// MetricInfos defines every Metric. A new metric is one more row. The first row that is Compared in a case is the
+// primary metric of the case.
+var MetricInfos = []MetricInfo{
+	{
+		Metric: DeliveredBytesPerSec, Kind: RateMetric, Label: "delivered", PlainName: "delivered rate", Unit: "B/s",
+		Value:    func(r *Record) float64 { return optional.OrNaN(r.Rates.DeliveredBytesPerSec) },
+		Compared: movesPayload, Meaningful: movesBatches,
+		Export: MetricExport{BenchUnit: "B/s", Name: "delivered bytes", Unit: "MB/s", Divisor: 1e6},
+	},
+	{
+		Metric: DeliveredMsgsPerSec, Kind: RateMetric, Label: "delivered", PlainName: "delivered rate", Unit: "msg/s",
+		Value:    func(r *Record) float64 { return optional.OrNaN(r.Rates.DeliveredMsgsPerSec) },
+		Compared: movesOnlyStamps, Meaningful: movesBatches,
+		Export: MetricExport{
+			Column: "delivered_msgs_per_sec", Doc: "all subscribers together",
+			BenchUnit: "msgs/s", Name: "delivered messages", Unit: "msg/s", Divisor: 1,
+		},
+	},
+	{
+		Metric: CapacityMsgsPerSec, Kind: RateMetric, Label: "capacity", PlainName: "capacity", Unit: "msg/s",
+		Value:    func(r *Record) float64 { return optional.OrNaN(r.Rates.CapacityMsgsPerSec) },
+		Compared: ramps, Meaningful: ramps,
+		Export: MetricExport{BenchUnit: "capacity-msgs/s", Name: "capacity", Unit: "msg/s", Divisor: 1},
+	},
+	{
+		Metric: CPUSecondsPerGB, Kind: CostMetric, Label: "CPU", PlainName: "CPU time per GB", Unit: "s/GB",
+		Value:    cpuSecondsPerGB,
+		Compared: movesPayload, Meaningful: hasPayload,
+		Export: MetricExport{
+			Column: "cpu_seconds_per_gb", Doc: "CPU of all processes per 10^9 delivered bytes",
+			BenchUnit: "cpu-sec/GB", Name: "CPU", Unit: "CPU s/GB", Divisor: 1,
+		},
+	},
+	latencyMetric(P50, "p50", "median latency", func(d *Distribution) *int64 { return d.P50Ns }).asResult(),
+	latencyMetric(P90, "p90", "p90 latency", func(d *Distribution) *int64 { return d.P90Ns }),
+	latencyMetric(P99, "p99", "p99 latency", func(d *Distribution) *int64 { return d.P99Ns }).asResult(),
+	latencyMetric(P999, "p99.9", "p99.9 latency", func(d *Distribution) *int64 { return d.P999Ns }).asExtreme(),
+	latencyMetric(MaxLatency, "max", "max latency", func(d *Distribution) *int64 { return d.MaxNs }).asExtreme(),
 }
 
 // latencyMetric defines a metric that is a field of Record.Latency.EndToEnd.
-func latencyMetric(m Metric, label string, field func(*Distribution) *int64) metricInfo {
+func latencyMetric(m Metric, label, plainName string, field func(*Distribution) *int64) MetricInfo {
 	value := func(r *Record) float64 {
 		if r.Latency.EndToEnd == nil {
 			return math.NaN()
 		}
 		return optional.OrNaN(field(r.Latency.EndToEnd))
 	}
-	return metricInfo{metric: m, label: label, unit: latencyUnit, value: value}
+	return MetricInfo{
+		Metric: m, Kind: LatencyMetric, Label: label, PlainName: plainName, Unit: "ns",
+		Value: value, Meaningful: timesSingleMessages,
+		Export: MetricExport{
+			BenchUnit: label + "-latency-ns", QueueingBenchUnit: label + "-queueing-ns",
+			Name: label, Unit: "us", Divisor: 1e3,
+		},
+	}
+}
+
+// asResult makes a latency a result of the cases that measure no rate.
+func (i MetricInfo) asResult() MetricInfo {
+	i.Compared = func(c *Case) bool { return !c.MeasuresRate() }
+	i.Export.Column = "end_to_end_" + string(i.Metric)
+	i.Export.Doc = i.Label + " end to end of each trial"
+	return i
+}
+
+// asExtreme marks a latency that is only shown, because it depends more on the machine than on the code.
+func (i MetricInfo) asExtreme() MetricInfo {
+	i.OnlyShown = true
+	return i
+}
+
+// ramps reports whether the rate rises until the system falls behind. Only such a case finds the capacity.
+func ramps(c *Case) bool { return c.Ramp > 0 }
+
+// hasPayload reports whether there are bytes to divide by. Without payload, messages carry only the benchmark's time stamp,
+// so per-byte figures would mislead.
+func hasPayload(c *Case) bool { return c.Payload > 0 }
+
+func movesPayload(c *Case) bool    { return !ramps(c) && c.MeasuresThroughput() && hasPayload(c) }
+func movesOnlyStamps(c *Case) bool { return !ramps(c) && c.MeasuresThroughput() && !hasPayload(c) }
+
+// movesBatches leaves out batch size 1, at which the rate only mirrors the latency, with more noise.
+func movesBatches(c *Case) bool { return c.MeasuresThroughput() && c.Batch > 1 }
+
+// timesSingleMessages leaves out overload, under which latencies mostly measure queueing, and larger batches, with which
+// they describe only the last message of each batch.
+func timesSingleMessages(c *Case) bool {
+	return !c.MeasuresThroughput() && c.LatencyKind() == workload.KindLatency && c.Batch == 1
 }
 
 func cpuSecondsPerGB(r *Record) float64 {
@@ -72,31 +166,40 @@ func cpuSecondsPerGB(r *Record) float64 {
 
 // Metrics returns all metrics.
 func Metrics() []Metric {
-	all := make([]Metric, len(metrics))
-	for i := range metrics {
-		all[i] = metrics[i].metric
+	all := make([]Metric, len(MetricInfos))
+	for i := range MetricInfos {
+		all[i] = MetricInfos[i].Metric
 	}
 	return all
 }
 
-// Value returns the metric of one trial, or NaN if the record lacks it.
-func (m Metric) Value(r *Record) float64 {
-	value := m.info().value
-	if value == nil {
-		return math.NaN()
+// Info returns the definition of m. A metric that this build does not know, as in a file of a later version, is of the
+// kind UnknownMetric: it goes by its own name, has no value, and is meaningful in no case.
+func (m Metric) Info() *MetricInfo {
+	for i := range MetricInfos {
+		if MetricInfos[i].Metric == m {
+			return &MetricInfos[i]
+		}
 	}
-	return value(r)
+	return &MetricInfo{
+		Metric: m, Label: string(m), PlainName: string(m),
+		Value:      func(*Record) float64 { return math.NaN() },
+		Meaningful: func(*Case) bool { return false },
+	}
 }
+
+// Value returns the metric of one trial, or NaN if the record lacks it.
+func (m Metric) Value(r *Record) float64 { return m.Info().Value(r) }
 
 // Label returns the metric's human-readable name. The two delivered rates share a label, because their units tell them
 // apart.
-func (m Metric) Label() string { return m.info().label }
+func (m Metric) Label() string { return m.Info().Label }
 
-// Unit returns "B/s", "msg/s", "s/GB" or "ns", or "" for an unknown metric.
-func (m Metric) Unit() string { return m.info().unit }
+// Unit returns a unit such as "B/s" or "ns", or "" for an unknown metric.
+func (m Metric) Unit() string { return m.Info().Unit }
 
 // HigherIsBetter reports whether a larger value is an improvement, as for a rate.
-func (m Metric) HigherIsBetter() bool { return m.info().higherIsBetter }
+func (m Metric) HigherIsBetter() bool { return m.Info().Kind == RateMetric }
 
 // Better returns "higher" or "lower".
 func (m Metric) Better() string {
@@ -118,25 +221,15 @@ func (m Metric) Speed(value float64) float64 {
 	return math.NaN()
 }
 
-// info returns the definition of m, or the zero metricInfo if m is unknown.
-func (m Metric) info() metricInfo {
-	for i := range metrics {
-		if metrics[i].metric == m {
-			return metrics[i]
-		}
-	}
-	return metricInfo{}
-}
-
 // Values holds every metric of a trial, in the order of Metrics. It is a compact stand-in for a Record, for programs that
 // keep many trials in memory.
 type Values []float64
 
 // Values returns every metric of the trial.
 func (r *Record) Values() Values {
-	v := make(Values, len(metrics))
-	for i := range metrics {
-		v[i] = metrics[i].value(r)
+	v := make(Values, len(MetricInfos))
+	for i := range MetricInfos {
+		v[i] = MetricInfos[i].Value(r)
 	}
 	return v
 }
@@ -144,7 +237,7 @@ func (r *Record) Values() Values {
 // Of returns the value of m, or NaN if the record lacked the metric.
 func (v Values) Of(m Metric) float64 {
 	for i := range v {
-		if metrics[i].metric == m {
+		if MetricInfos[i].Metric == m {
 			return v[i]
 		}
 	}
@@ -153,21 +246,19 @@ func (v Values) Of(m Metric) float64 {
 
 // ComparedMetrics returns the metrics by which trials of the case are compared, primary metric first.
 func (c *Case) ComparedMetrics() []Metric {
-	switch {
-	case c.Ramp > 0: // the rate rises until the system falls behind
-		return []Metric{CapacityMsgsPerSec}
-	case !c.MeasuresThroughput():
-		return []Metric{P50, P99}
-	case c.Payload == 0: // messages carry only the benchmark's time stamp, so per-byte figures would mislead
-		return []Metric{DeliveredMsgsPerSec}
+	var compared []Metric
+	for i := range MetricInfos {
+		if info := &MetricInfos[i]; info.Compared != nil && info.Compared(c) {
+			compared = append(compared, info.Metric)
+		}
 	}
-	return []Metric{DeliveredBytesPerSec, CPUSecondsPerGB}
+	return compared
 }
 
 // Label is like m.Label, but returns for example "queueing p50" if the publishers of this case keep the queues full. Such a
 // latency is mostly time spent waiting in queues.
 func (c *Case) Label(m Metric) string {
-	if m.Unit() == latencyUnit && c.LatencyKind() == workload.KindQueueingDelay {
+	if m.Info().Kind == LatencyMetric && c.LatencyKind() == workload.KindQueueingDelay {
 		return "queueing " + m.Label()
 	}
 	return m.Label()

@@ -35,16 +35,43 @@ func TestMetricValues(t *testing.T) {
 		if got := m.Value(&runrecord.Record{}); !math.IsNaN(got) {
 			t.Errorf("%s of an empty record = %v, want NaN", m, got)
 		}
-		if m.Label() == "" || m.Unit() == "" {
-			t.Errorf("%s: label %q, unit %q", m, m.Label(), m.Unit())
-		}
 		delete(want, m)
 	}
 	if len(want) > 0 {
 		t.Errorf("Metrics lacks %v", want)
 	}
-	if m := runrecord.Metric("mtu_bytes"); !math.IsNaN(m.Value(measured())) || m.Unit() != "" {
-		t.Errorf("%s is known", m)
+}
+
+func TestMetricRowsAreComplete(t *testing.T) {
+	for _, m := range runrecord.MetricInfos {
+		x := m.Export
+		isLatency := m.Kind == runrecord.LatencyMetric
+		for what, missing := range map[string]bool{
+			"a kind":                      m.Kind == runrecord.UnknownMetric,
+			"a label, plain name or unit": m.Label == "" || m.PlainName == "" || m.Unit == "",
+			"Value or Meaningful":         m.Value == nil || m.Meaningful == nil,
+			"a name or unit for exports":  x.BenchUnit == "" || x.Name == "" || x.Unit == "" || x.Divisor <= 0,
+			"a description of its column": x.Column != "" && x.Doc == "",
+			"the units of a latency":      isLatency && (m.Unit != "ns" || x.QueueingBenchUnit == ""),
+		} {
+			if missing {
+				t.Errorf("the row of %s lacks %s", m.Metric, what)
+			}
+		}
+	}
+}
+
+// A file of a later version can name a metric that this build lacks. It must not pass for a latency.
+func TestUnknownMetric(t *testing.T) {
+	m := runrecord.Metric("mtu_bytes")
+	queueing := &runrecord.Case{Case: workload.Case{Load: workload.LoadFlood}}
+	latency := &runrecord.Case{Case: workload.Case{Load: workload.LoadOpen, Batch: 1}}
+	info := m.Info()
+	if info.Kind != runrecord.UnknownMetric || info.Meaningful(latency) || !math.IsNaN(m.Value(measured())) || m.Unit() != "" {
+		t.Errorf("%s is known: %+v", m, info)
+	}
+	if info.PlainName != "mtu_bytes" || queueing.Label(m) != "mtu_bytes" {
+		t.Errorf("plain name %q, label %q, want the metric's own name", info.PlainName, queueing.Label(m))
 	}
 }
 

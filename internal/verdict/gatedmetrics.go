@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"felix/internal/runrecord"
-	"felix/internal/workload"
 )
 
 // GatedMetrics returns the metrics that the regression gate judges for the benchmark case c: the
@@ -21,37 +20,16 @@ func GatedMetrics(requested []runrecord.Metric, c *runrecord.Case) []runrecord.M
 	}
 	var gated []runrecord.Metric
 	for _, m := range gateableMetrics() {
-		if slices.Contains(wanted, m) && meaningful(m, c) {
+		if slices.Contains(wanted, m) && m.Info().Meaningful(c) {
 			gated = append(gated, m)
 		}
 	}
 	return gated
 }
 
-// meaningful reports whether comparing m makes sense for the case c.
-func meaningful(m runrecord.Metric, c *runrecord.Case) bool {
-	switch m {
-	case runrecord.CapacityMsgsPerSec:
-		return c.Ramp > 0 // only cases with a rising rate find the capacity
-	case runrecord.DeliveredBytesPerSec, runrecord.DeliveredMsgsPerSec:
-		// With batch size 1, the rate only mirrors the latency, with more noise.
-		return c.MeasuresThroughput() && c.Batch > 1
-	case runrecord.CPUSecondsPerGB:
-		return c.Payload > 0 // without payload, there are no bytes to divide by
-	default: // all other metrics are latencies
-		// Under overload, latencies mostly measure queueing. With larger batches, they describe only the
-		// last message of each batch.
-		isLatencyCase := !c.MeasuresThroughput() && c.LatencyKind() == workload.KindLatency
-		return isLatencyCase && c.Batch == 1
-	}
-}
-
-// gateableMetrics returns the metrics that gates can judge. Extreme latencies are only shown, because
-// they depend more on the machine than on the code.
+// gateableMetrics returns the metrics that gates can judge.
 func gateableMetrics() []runrecord.Metric {
-	return slices.DeleteFunc(runrecord.Metrics(), func(m runrecord.Metric) bool {
-		return m == runrecord.P999 || m == runrecord.MaxLatency
-	})
+	return slices.DeleteFunc(runrecord.Metrics(), func(m runrecord.Metric) bool { return m.Info().OnlyShown })
 }
 
 // checkGateable returns an error if m is unknown, or is a metric that is only shown and never judged.

@@ -154,7 +154,7 @@ func (v *Verdict) addShownMetrics(examined []examinedCell) {
 	for i := range examined {
 		e := &examined[i]
 		for _, m := range runrecord.Metrics() {
-			if slices.Contains(e.gated, m) || !meaningful(m, &e.cell.Case) {
+			if slices.Contains(e.gated, m) || !m.Info().Meaningful(&e.cell.Case) {
 				continue
 			}
 			if values := valuesOf(e, m); len(values.changes) > 0 {

@@ -46,10 +46,13 @@ func inconclusiveMetricReason(r *MetricResult) string {
 
 // worseWord returns the adjective that describes a regression in m.
 func worseWord(m runrecord.Metric) string {
-	if m == runrecord.CPUSecondsPerGB {
+	switch m.Info().Kind {
+	case runrecord.CostMetric:
 		return "costlier"
+	case runrecord.RateMetric, runrecord.LatencyMetric:
+		return "slower"
 	}
-	return "slower"
+	return "worse"
 }
 
 // addSlowModeReasons adds a reason for each cell in which head has significantly more slow trials.

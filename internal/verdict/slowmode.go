@@ -67,7 +67,7 @@ func (s *Spec) compareSlowTrials(e *examinedCell) SlowModeResult {
 	if pairs > 0 {
 		r.P = Number(stat.FisherExact(slowInHead, pairs, slowInBase, pairs))
 	}
-	r.Judged = pairs >= minPairs && meaningful(metric, &e.cell.Case)
+	r.Judged = pairs >= minPairs && metric.Info().Meaningful(&e.cell.Case)
 	r.Regression = r.Judged && s.significant(r.P)
 	return r
 }

@@ -37,10 +37,10 @@ func NewWriter(runsOut, cellsOut io.Writer, format Format) *Writer {
 	w := &Writer{grouper: cells.NewGrouper(), origins: map[string]*origin{}}
 	w.grouper.KeepHistograms = cellsOut != nil // only the cells table uses histograms
 	if runsOut != nil {
-		w.runsTable = newTable(runsOut, format, "runs", runColumns)
+		w.runsTable = newTable(runsOut, format, "runs", runColumns())
 	}
 	if cellsOut != nil {
-		w.cellsTable = newTable(cellsOut, format, "cells", cellColumns)
+		w.cellsTable = newTable(cellsOut, format, "cells", cellColumns())
 	}
 	return w
 }
@@ -88,6 +88,7 @@ func (w *Writer) writeCells(all []cells.Cell, say load.Say) error {
 		row := cell{
 			Cell:         c,
 			origin:       w.origins[c.ID],
+			figures:      figuresOf(c),
 			endToEnd:     latencies[i],
 			shareOfRelay: shareOfRelay(ceilings, c.ID),
 		}

@@ -16,6 +16,7 @@ import (
 type cell struct {
 	*cells.Cell
 	origin       *origin
+	figures      map[runrecord.Metric]*cells.Figure
 	endToEnd     *runrecord.Distribution // merged latencies of the valid trials; nil without histograms
 	shareOfRelay *float64                // main metric relative to a minimal relay; nil if none matches
 }
@@ -37,28 +38,30 @@ func (o *origin) add(r *load.Record) {
 }
 
 // CellColumns describes the columns of the cells table.
-func CellColumns() []Column { return descriptions(cellColumns) }
+func CellColumns() []Column { return descriptions(cellColumns()) }
 
 // cellColumns defines the cells table, from left to right. Each entry of a group gives the column's
 // name, its unit if it is numeric, its description for "analysis aggregate --columns", and a function
 // that extracts its value from a row.
-var cellColumns = slices.Concat(
-	// What was measured, and whether the results can be trusted.
-	cellIdentityColumns,
-	partColumns(caseColumns, func(c cell) *runrecord.Case { return &c.Case }),
-	sendWindowColumns,
-	partColumns(buildColumns, func(c cell) *runrecord.Build { return &c.Build }),
-	conditionColumns,
-	trustColumns,
+func cellColumns() []column[cell] {
+	return slices.Concat(
+		// What was measured, and whether the results can be trusted.
+		cellIdentityColumns,
+		partColumns(caseColumns, func(c cell) *runrecord.Case { return &c.Case }),
+		sendWindowColumns,
+		partColumns(buildColumns, func(c cell) *runrecord.Build { return &c.Build }),
+		conditionColumns,
+		trustColumns,
 
-	// The results.
-	mainMetricColumns,
-	statisticColumns,
-	slowModeColumns,
-	mergedLatencyColumns,
+		// The results.
+		mainMetricColumns,
+		statisticColumns(),
+		slowModeColumns,
+		mergedLatencyColumns,
 
-	configColumns,
-)
+		configColumns,
+	)
+}
 
 var cellIdentityColumns = []column[cell]{
 	text("cell_id",
@@ -127,20 +130,38 @@ var mainMetricColumns = []column[cell]{
 		func(c cell) string { return c.Main.Metric.Unit() }),
 }
 
-// statisticColumns summarise each metric across the valid trials.
-var statisticColumns = slices.Concat(
-	partColumns(figureColumns("main", "",
+// statisticColumns summarise each metric across the valid trials: the main metric, the latencies, then the others.
+func statisticColumns() []column[cell] {
+	main := partColumns(figureColumns("main", "",
 		"main figure of the cell: delivered payload (at payload 0: messages), capacity, or p50 end to end"),
-		func(c cell) *cells.Figure { return &c.Main }),
-	partColumns(figureColumns("end_to_end_p50_ns", "ns", "p50 end to end of each trial"),
-		func(c cell) *cells.Figure { return &c.P50 }),
-	partColumns(figureColumns("end_to_end_p99_ns", "ns", "p99 end to end of each trial"),
-		func(c cell) *cells.Figure { return &c.P99 }),
-	partColumns(figureColumns("delivered_msgs_per_sec", "msg/s", "all subscribers together"),
-		func(c cell) *cells.Figure { return &c.Rate }),
-	partColumns(figureColumns("cpu_seconds_per_gb", "s/GB", "CPU of all processes per 10^9 delivered bytes"),
-		func(c cell) *cells.Figure { return &c.CPUPerGB }),
-)
+		func(c cell) *cells.Figure { return &c.Main })
+	var latencies, others []column[cell]
+	for _, info := range runrecord.MetricInfos {
+		if info.Export.Column == "" {
+			continue
+		}
+		columns := partColumns(figureColumns(info.Export.Column, info.Unit, info.Export.Doc),
+			func(c cell) *cells.Figure { return c.figures[info.Metric] })
+		if info.Kind == runrecord.LatencyMetric {
+			latencies = append(latencies, columns...)
+		} else {
+			others = append(others, columns...)
+		}
+	}
+	return slices.Concat(main, latencies, others)
+}
+
+// figuresOf returns the statistics of each metric that has columns.
+func figuresOf(c *cells.Cell) map[runrecord.Metric]*cells.Figure {
+	figures := map[runrecord.Metric]*cells.Figure{}
+	for _, info := range runrecord.MetricInfos {
+		if info.Export.Column != "" {
+			figure := c.Figure(info.Metric)
+			figures[info.Metric] = &figure
+		}
+	}
+	return figures
+}
 
 // slowModeColumns say how often a trial was much slower than the fastest ones.
 var slowModeColumns = []column[cell]{

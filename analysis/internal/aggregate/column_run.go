@@ -17,27 +17,41 @@ type run struct {
 }
 
 // RunColumns describes the columns of the runs table.
-func RunColumns() []Column { return descriptions(runColumns) }
+func RunColumns() []Column { return descriptions(runColumns()) }
 
 // runColumns defines the runs table, from left to right. Each entry of a group gives the column's
 // name, its unit if it is numeric, its description for "analysis aggregate --columns", and a function
 // that extracts its value from a row.
-var runColumns = slices.Concat(
-	// What ran, where, and whether it can be trusted.
-	runIdentityColumns,
-	verdictColumns,
-	partColumns(caseColumns, func(r run) *runrecord.Case { return &r.Case }),
-	sizeColumns,
-	partColumns(buildColumns, func(r run) *runrecord.Build { return &r.Build }),
-	hostColumns,
+func runColumns() []column[run] {
+	return withMetricColumns(slices.Concat(
+		// What ran, where, and whether it can be trusted.
+		runIdentityColumns,
+		verdictColumns,
+		partColumns(caseColumns, func(r run) *runrecord.Case { return &r.Case }),
+		sizeColumns,
+		partColumns(buildColumns, func(r run) *runrecord.Build { return &r.Build }),
+		hostColumns,
 
-	// What it measured.
-	countColumns,
-	flowColumns,
-	rateColumns,
-	latencyColumns,
-	costColumns,
-)
+		// What it measured.
+		countColumns,
+		flowColumns,
+		rateColumns,
+		latencyColumns,
+		costColumns,
+	))
+}
+
+// withMetricColumns appends a column for each metric that names one, unless columns has it already.
+func withMetricColumns(columns []column[run]) []column[run] {
+	for _, info := range runrecord.MetricInfos {
+		name := info.Export.Column
+		if name != "" && !slices.ContainsFunc(columns, func(c column[run]) bool { return c.Name == name }) {
+			columns = append(columns, number(name, info.Unit, info.Export.Doc,
+				func(r run) float64 { return info.Value(r.Record.Record) }))
+		}
+	}
+	return columns
+}
 
 // runIdentityColumns locate the run within its session, the series of runs recorded together.
 var runIdentityColumns = []column[run]{

@@ -89,9 +89,9 @@ func (s *Set) writeBenchUnits(b *bufio.Writer) {
 			used[col] = true
 		}
 	}
-	for _, col := range columns {
+	for _, col := range columns() {
 		if used[col] {
-			fmt.Fprintf(b, "Unit %s better=%s\n", col.benchUnit, col.metric.Better())
+			fmt.Fprintf(b, "Unit %s better=%s\n", col.BenchUnit, col.metric.Better())
 		}
 	}
 }
@@ -101,7 +101,7 @@ func benchFigures(c *cells.Cell, t *cells.Trial) []string {
 	var figures []string
 	for _, col := range columnsOf(c) {
 		if value, ok := t.Value(col.metric); ok {
-			figures = append(figures, strconv.FormatFloat(value, 'g', -1, 64)+" "+col.benchUnit)
+			figures = append(figures, strconv.FormatFloat(value, 'g', -1, 64)+" "+col.BenchUnit)
 		}
 	}
 	return figures

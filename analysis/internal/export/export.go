@@ -53,80 +53,23 @@ func RunOf(r *runrecord.Record, keepHistogram bool) Run {
 type column struct {
 	metric runrecord.Metric
 	kind   workload.LatencyKind // latency and queueing delay get separate columns; "" for other metrics
-
-	benchUnit string // in the Go benchmark format; benchstat reads times in ns and prints seconds
-
-	trackerName string // in github-action-benchmark
-	trackerUnit scaledUnit
+	runrecord.MetricExport
 }
 
-// scaledUnit is a multiple of the unit in which a metric is recorded.
-type scaledUnit struct {
-	name    string
-	divisor float64 // converts a recorded value to this unit
-}
-
-var (
-	megabytesPerSec = scaledUnit{name: "MB/s", divisor: 1e6}
-	messagesPerSec  = scaledUnit{name: "msg/s", divisor: 1}
-	cpuSecondsPerGB = scaledUnit{name: "CPU s/GB", divisor: 1}
-	microseconds    = scaledUnit{name: "us", divisor: 1e3}
-)
-
-// columns lists everything that can be exported, in output order.
-var columns = []column{
-	{
-		metric:      runrecord.DeliveredBytesPerSec,
-		benchUnit:   "B/s",
-		trackerName: "delivered bytes",
-		trackerUnit: megabytesPerSec,
-	},
-	{
-		metric:      runrecord.DeliveredMsgsPerSec,
-		benchUnit:   "msgs/s",
-		trackerName: "delivered messages",
-		trackerUnit: messagesPerSec,
-	},
-	{
-		metric:      runrecord.CapacityMsgsPerSec,
-		benchUnit:   "capacity-msgs/s",
-		trackerName: "capacity",
-		trackerUnit: messagesPerSec,
-	},
-	{
-		metric:      runrecord.CPUSecondsPerGB,
-		benchUnit:   "cpu-sec/GB",
-		trackerName: "CPU",
-		trackerUnit: cpuSecondsPerGB,
-	},
-	{
-		metric:      runrecord.P50,
-		kind:        workload.KindLatency,
-		benchUnit:   "p50-latency-ns",
-		trackerName: "p50",
-		trackerUnit: microseconds,
-	},
-	{
-		metric:      runrecord.P99,
-		kind:        workload.KindLatency,
-		benchUnit:   "p99-latency-ns",
-		trackerName: "p99",
-		trackerUnit: microseconds,
-	},
-	{
-		metric:      runrecord.P50,
-		kind:        workload.KindQueueingDelay,
-		benchUnit:   "p50-queueing-ns",
-		trackerName: "p50",
-		trackerUnit: microseconds,
-	},
-	{
-		metric:      runrecord.P99,
-		kind:        workload.KindQueueingDelay,
-		benchUnit:   "p99-queueing-ns",
-		trackerName: "p99",
-		trackerUnit: microseconds,
-	},
+// columns lists everything that can be exported, in output order: queueing delays come last.
+func columns() []column {
+	var all, queueing []column
+	for _, info := range runrecord.MetricInfos {
+		col := column{metric: info.Metric, MetricExport: info.Export}
+		if info.Kind == runrecord.LatencyMetric {
+			delay := col
+			delay.kind, delay.BenchUnit = workload.KindQueueingDelay, col.QueueingBenchUnit
+			queueing = append(queueing, delay)
+			col.kind = workload.KindLatency
+		}
+		all = append(all, col)
+	}
+	return append(all, queueing...)
 }
 
 // columnsOf returns the columns to export for a cell: the metrics by which its case is compared, plus
@@ -137,7 +80,7 @@ func columnsOf(c *cells.Cell) []column {
 		metrics = append(metrics, runrecord.DeliveredMsgsPerSec)
 	}
 	var found []column
-	for _, col := range columns {
+	for _, col := range columns() {
 		kindMatches := col.kind == "" || col.kind == c.Case.LatencyKind()
 		if kindMatches && slices.Contains(metrics, col.metric) {
 			found = append(found, col)

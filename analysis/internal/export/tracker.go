@@ -47,16 +47,15 @@ func trackerEntryOf(c *cells.Cell, cellName string, col column) (TrackerEntry, b
 	if figure.N == 0 || !optional.Finite(figure.Median) {
 		return TrackerEntry{}, false
 	}
-	unit := col.trackerUnit
 	entry := TrackerEntry{
-		Name:  cellName + " " + col.trackerName,
-		Unit:  unit.name,
-		Value: roundForTracker(figure.Median / unit.divisor),
+		Name:  cellName + " " + col.Name,
+		Unit:  col.Unit,
+		Value: roundForTracker(figure.Median / col.Divisor),
 		Extra: trackerExtra(c, col, figure.N),
 	}
 	if optional.Finite(figure.Low) && optional.Finite(figure.High) {
-		low := roundForTracker(figure.Low / unit.divisor)
-		high := roundForTracker(figure.High / unit.divisor)
+		low := roundForTracker(figure.Low / col.Divisor)
+		high := roundForTracker(figure.High / col.Divisor)
 		entry.Range = fmt.Sprintf("[%g, %g]", low, high)
 	}
 	return entry, true

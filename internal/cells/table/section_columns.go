@@ -8,6 +8,7 @@ import (
 
 	"felix/internal/cells"
 	"felix/internal/optional"
+	"felix/internal/runrecord"
 	"felix/internal/stat"
 )
 
@@ -45,6 +46,7 @@ func (s *section) figureColumns() []column {
 	if s.kind == throughputSection || otherSystems {
 		columns = append(columns, column{head: "CPU s/GB", text: cpuText})
 	}
+	columns = append(columns, s.furtherMetricColumns()...)
 	if otherSystems {
 		columns = append(columns,
 			column{head: "broker MB", text: (*cells.Cell).BrokerMBText},
@@ -52,6 +54,22 @@ func (s *section) figureColumns() []column {
 		)
 	}
 	return append(columns, column{head: "publishable", left: true, text: s.publishableText})
+}
+
+// furtherMetricColumns returns a column for each result of the section's cases that has no column yet.
+func (s *section) furtherMetricColumns() []column {
+	var columns []column
+	shown := []runrecord.Metric{runrecord.P99, runrecord.CPUSecondsPerGB}
+	for i := range s.cells {
+		for _, m := range s.cells[i].Case.ComparedMetrics()[1:] {
+			if !slices.Contains(shown, m) {
+				shown = append(shown, m)
+				text := func(c *cells.Cell) string { return medianWithUnit(c.Figure(m), c.N) }
+				columns = append(columns, column{head: m.Label(), text: text})
+			}
+		}
+	}
+	return columns
 }
 
 // mainHead returns the heading of the main figure and its confidence interval.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os/user"
 	"strconv"
 	"sync"
-	"time"
 
 	"github.com/eclipse/paho.golang/packets"
 	"github.com/eclipse/paho.golang/paho"
@@ -34,11 +34,10 @@ const (
 func (mqtt5) Settings() []system.Setting {
 	return []system.Setting{
 		{
-			Name:    mqttQoS,
-			Help:    "quality of service with acks",
-			Default: "1",
-			Values:  []string{"1", "2"},
-
+			Name:     mqttQoS,
+			Help:     "quality of service with acks",
+			Default:  "1",
+			Values:   []string{"1", "2"},
 			ByClient: true,
 		},
 		{
@@ -49,9 +48,10 @@ func (mqtt5) Settings() []system.Setting {
 		},
 		{
 			Name:     mqttMaxInflight,
-			Help:     "messages to a subscriber that wait for its acks; 0 = no limit",
+			Help:     "messages to a subscriber that wait for its acks; 0 = as many as fit into its buffer",
 			Default:  "20",
 			Lossless: "0",
+			ByClient: true, // see receiveMaximum
 		},
 		{
 			Name:     mqttNoDelay,
@@ -79,10 +79,32 @@ func qos(t *system.Trial) byte {
 func (mqtt5) Promise(t *system.Trial) (runrecord.Promise, error) {
 	ackByQoS := [...]string{runrecord.AckNone, runrecord.AckReceived, runrecord.AckOnce}
 	p := runrecord.Promise{Ack: ackByQoS[qos(t)], SlowReader: runrecord.SlowDrops, Batch: t.Batch()}
-	if t.Set[mqttMaxQueued] == "0" {
+	p.SlowReaderAssumed = t.Assumed(mqttMaxQueued) // MQTT has no way to ask for it
+	maxQueued, err := strconv.ParseUint(t.Set[mqttMaxQueued], 10, 31)
+	if err != nil {
+		return p, fmt.Errorf("%s=%s: want 0 to %d", mqttMaxQueued, t.Set[mqttMaxQueued], math.MaxInt32)
+	}
+	if maxQueued == 0 {
 		p.SlowReader = runrecord.SlowCatchUp
 	}
+	if _, err := strconv.ParseUint(t.Set[mqttMaxInflight], 10, 16); err != nil {
+		return p, fmt.Errorf("%s=%s: want 0 to %d", mqttMaxInflight, t.Set[mqttMaxInflight], math.MaxUint16)
+	}
 	return p, checkSubConns(t)
+}
+
+// receiveMaximum returns the Receive Maximum that the clients send in CONNECT: the number of messages that the server may
+// send ahead of their acks. Paho makes its queue of received messages that long, for QoS 0 too, and stops reading when the
+// queue is full. So the value also bounds the benchmark's memory.
+//
+// mosquitto takes it in place of max_inflight_messages. Without it, max_inflight_messages 0 would leave every message in
+// flight, and max_queued_messages would never apply.
+func receiveMaximum(t *system.Trial) uint16 {
+	if n, err := strconv.ParseUint(t.Set[mqttMaxInflight], 10, 16); err == nil && n > 0 {
+		return uint16(n)
+	}
+	const overhead = 256 // bytes of Paho's structures for a message
+	return uint16(min(max(1, t.InboxBytes()/(t.Case.MessageBytes()+overhead)), math.MaxUint16))
 }
 
 func (mqtt5) Serve(t *system.Trial, at system.Listen) system.Command {
@@ -100,7 +122,7 @@ func mosquittoConfig(t *system.Trial, at system.Listen) string {
 		"log_dest stderr\n" +
 		"log_type error\n" +
 		"log_type warning\n" +
-		"sys_interval 1\n" + // publish server statistics every second, for Dropped
+		"sys_interval 1\n" + // publish server statistics as often as possible, for Dropped
 		"max_queued_bytes 0\n" // unlimited, so that only max_queued_messages applies
 	// When started as root, mosquitto would switch to a user who cannot read the TLS key.
 	if me, err := user.Current(); err == nil {
@@ -117,11 +139,16 @@ func mosquittoConfig(t *system.Trial, at system.Listen) string {
 }
 
 func (mqtt5) Publishers(ctx context.Context, t *system.Trial, s *system.Server) (system.Publishers, error) {
-	p := &mqttPublishers{topics: s.Streams, qos: qos(t)}
-	ignoreMessage := func([]byte) {}   // publishers subscribe to nothing
-	ignoreDisconnect := func(error) {} // publishes and acks report a broken connection
+	p := &mqttPublishers{topics: s.Streams, qos: qos(t), Failure: system.NewFailure()}
+	ignoreMessage := func(*paho.Publish) {} // publishers subscribe to nothing
+	onDisconnect := func(err error) {
+		// Publishes and acks report a broken connection, but not the reason in a DISCONNECT packet.
+		if _, hasReason := errors.AsType[*mqttRefusal](err); hasReason {
+			p.Fail(err)
+		}
+	}
 	for range t.Case.PubConns {
-		c, err := dialMQTT(ctx, s, ignoreMessage, ignoreDisconnect)
+		c, err := dialMQTT(ctx, t, s, ignoreMessage, onDisconnect)
 		if err != nil {
 			return nil, errors.Join(err, p.Close(ctx))
 		}
@@ -132,6 +159,7 @@ func (mqtt5) Publishers(ctx context.Context, t *system.Trial, s *system.Server) 
 
 // mqttPublishers spreads the publishers of one process over its connections, round-robin.
 type mqttPublishers struct {
+	*system.Failure
 	topics     []string // by stream
 	qos        byte
 	conns      []*mqttConn
@@ -175,36 +203,33 @@ type mqttPublisher struct {
 func (p *mqttPublisher) PublishFunc(
 	ctx context.Context, stream int, sizes []int, fill func([][]byte), _ workload.Acks,
 ) (system.Ack, error) {
-	p.conn.publishMu.Lock()
-	defer p.conn.publishMu.Unlock()
-	answer := system.NewAnswer(len(sizes))
-	acks := make([]<-chan packets.ControlPacket, 0, len(sizes))
-	for _, payload := range p.payloads.Make(sizes, fill) {
-		message := &paho.Publish{Topic: p.topics[stream], QoS: p.qos, Payload: payload}
-		_, err := p.conn.PublishWithOptions(ctx, message, paho.PublishOptions{Method: paho.PublishMethod_AsyncSend})
-		if err != nil {
-			return nil, err
-		}
-		acks = append(acks, p.conn.session.latest) // set by the publish above, except with QoS 0
+	acks, err := p.conn.publish(ctx, p.topics[stream], p.qos, func() [][]byte { return p.payloads.Make(sizes, fill) })
+	if err != nil {
+		return nil, err
 	}
 	if p.qos == 0 {
 		return system.Accepted, nil
 	}
+	answer := system.NewAnswer(len(sizes))
 	p.ackWaiters.Go(func() {
 		for _, ack := range acks {
-			answer.Resolve(ackError(<-ack))
+			err := ackError(<-ack)
+			if refusal, ok := errors.AsType[*mqttRefusal](err); ok && refusal.code == packets.PubackNotAuthorized {
+				p.Fail(err)
+			}
+			answer.Resolve(err)
 		}
 	})
 	return answer, nil
 }
 
 func (mqtt5) Subscribers(_ context.Context, t *system.Trial, s *system.Server) (system.Subscribers, error) {
-	return &mqttSubscribers{server: s, qos: qos(t)}, nil
+	return &mqttSubscribers{trial: t, server: s}, nil
 }
 
 type mqttSubscribers struct {
+	trial  *system.Trial
 	server *system.Server
-	qos    byte
 	conns  []*mqttConn // one for each subscription
 }
 
@@ -212,12 +237,13 @@ type mqttSubscribers struct {
 func (subs *mqttSubscribers) Subscribe(ctx context.Context, stream, _ int) (system.Subscription, error) {
 	inbox := system.NewInbox()
 	onDisconnect := func(err error) { inbox.End(fmt.Errorf("the subscriber lost its connection: %w", err)) }
-	c, err := dialMQTT(ctx, subs.server, inbox.Put, onDisconnect)
+	onMessage := func(m *paho.Publish) { inbox.Put(m.Payload) }
+	c, err := dialMQTT(ctx, subs.trial, subs.server, onMessage, onDisconnect)
 	if err != nil {
 		return nil, err
 	}
 	subs.conns = append(subs.conns, c)
-	err = c.subscribeTo(ctx, subs.server.Streams[stream], subs.qos)
+	err = c.subscribeTo(ctx, subs.server.Streams[stream], qos(subs.trial), skipRetained)
 	return mqttSubscription{inbox}, err
 }
 
@@ -232,38 +258,3 @@ func (subs *mqttSubscribers) Close(context.Context) error {
 type mqttSubscription struct{ *system.Inbox }
 
 func (mqttSubscription) Dropped() uint64 { return 0 } // only the server drops
-
-// Dropped implements system.DropCounter. It subscribes to the drop count that mosquitto publishes every second.
-func (mqtt5) Dropped(ctx context.Context, _ *system.Trial, s *system.Server) (uint64, error) {
-	const (
-		topic       = "$SYS/broker/publish/messages/dropped"
-		topicQoS    = 0
-		refreshWait = 1200 * time.Millisecond // the first count can be a second old, so wait for the next
-	)
-	counts := make(chan string, 16)
-	onCount := func(text []byte) {
-		select {
-		case counts <- string(text):
-		default: // Dropped has stopped receiving
-		}
-	}
-	c, err := dialMQTT(ctx, s, onCount, func(error) {})
-	if err != nil {
-		return 0, err
-	}
-	defer func() { _ = c.Disconnect(&paho.Disconnect{}) }() // nothing was published, so an error loses nothing
-	if err := c.subscribeTo(ctx, topic, topicQoS); err != nil {
-		return 0, err
-	}
-	latest := "0"
-	refreshed := time.After(refreshWait)
-	for {
-		select {
-		case latest = <-counts:
-		case <-refreshed:
-			return strconv.ParseUint(latest, 10, 64)
-		case <-ctx.Done():
-			return 0, ctx.Err()
-		}
-	}
-}

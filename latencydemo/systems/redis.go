@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strconv"
+	"strings"
 
 	"github.com/redis/go-redis/v9"
 
@@ -28,8 +30,8 @@ const redisOutputBuffer = "output_buffer"
 func (redisPubSub) Settings() []system.Setting {
 	return []system.Setting{{
 		Name:     redisOutputBuffer,
-		Help:     "bytes that may wait for a subscriber before the server cuts it off; 0 = no limit",
-		Default:  "32mb",
+		Help:     "bytes that may wait for a subscriber before it is cut off, as HARD or 'HARD SOFT SECONDS'; 0 = no limit",
+		Default:  "32mb 8mb 60",
 		Lossless: "0",
 	}}
 }
@@ -40,9 +42,14 @@ func (redisPubSub) Promise(t *system.Trial) (runrecord.Promise, error) {
 	if t.Case.Acks == workload.AcksNone {
 		p.Ack = runrecord.AckNone
 	}
-	if t.Set[redisOutputBuffer] == "0" {
+	limit, err := parseRedisLimit(t.Set[redisOutputBuffer])
+	if err != nil {
+		return p, fmt.Errorf("%s=%s: %w", redisOutputBuffer, t.Set[redisOutputBuffer], err)
+	}
+	if limit.hard == 0 && limit.soft == 0 {
 		p.SlowReader = runrecord.SlowCatchUp
 	}
+	p.SlowReaderAssumed = t.Assumed(redisOutputBuffer)
 	return p, checkSubConns(t)
 }
 
@@ -56,22 +63,88 @@ func (redisPubSub) Serve(t *system.Trial, at system.Listen) system.Command {
 
 // redisConfig returns the configuration file of a server that stores nothing on disk.
 func redisConfig(t *system.Trial, at system.Listen) string {
-	limit := t.Set[redisOutputBuffer]
+	limit, _ := parseRedisLimit(t.Set[redisOutputBuffer]) // Promise has checked it
 	conf := fmt.Sprintf("bind %s\n", at.Host) +
 		"protected-mode no\n" +
 		"save \"\"\n" +
 		"appendonly no\n" +
-		fmt.Sprintf("dir %s\n", at.Dir) +
-		fmt.Sprintf("client-output-buffer-limit pubsub %s %s 60\n", limit, limit) // hard, soft, soft seconds
+		fmt.Sprintf("dir %s\n", redisQuote(at.Dir)) +
+		fmt.Sprintf("client-output-buffer-limit pubsub %d %d %d\n", limit.hard, limit.soft, limit.seconds)
 	if !t.TLS {
 		return conf + fmt.Sprintf("port %d\n", at.Port)
 	}
 	return conf +
 		"port 0\n" + // no unencrypted port
 		fmt.Sprintf("tls-port %d\n", at.Port) +
-		fmt.Sprintf("tls-cert-file %s\n", at.CertFile) +
-		fmt.Sprintf("tls-key-file %s\n", at.KeyFile) +
+		fmt.Sprintf("tls-cert-file %s\n", redisQuote(at.CertFile)) +
+		fmt.Sprintf("tls-key-file %s\n", redisQuote(at.KeyFile)) +
 		"tls-auth-clients no\n"
+}
+
+// redisQuote returns text as one argument in a configuration file, where \xHH stands for any byte between double quotes.
+func redisQuote(text string) string {
+	var quoted strings.Builder
+	for _, c := range []byte(text) {
+		if c < ' ' || c == '"' || c == '\\' {
+			fmt.Fprintf(&quoted, `\x%02x`, c)
+		} else {
+			quoted.WriteByte(c)
+		}
+	}
+	return `"` + quoted.String() + `"`
+}
+
+// redisLimit is a client-output-buffer-limit. The server disconnects a client whose unsent bytes reach hard, or stay at
+// soft or above for more than the given seconds. A limit of 0 is off.
+type redisLimit struct{ hard, soft, seconds uint64 }
+
+// redisUnits are the units of sizes in Redis's configuration, with the binary ones first and in falling order.
+var redisUnits = []struct {
+	suffix string
+	bytes  uint64
+}{{"gb", 1 << 30}, {"mb", 1 << 20}, {"kb", 1 << 10}, {"g", 1e9}, {"m", 1e6}, {"k", 1e3}, {"b", 1}}
+
+// parseRedisLimit parses "HARD" or "HARD SOFT SECONDS".
+func parseRedisLimit(text string) (redisLimit, error) {
+	fields := strings.Fields(strings.ToLower(text))
+	if len(fields) == 1 {
+		fields = append(fields, "0", "0")
+	}
+	if len(fields) == 3 {
+		hard, hardErr := parseRedisSize(fields[0])
+		soft, softErr := parseRedisSize(fields[1])
+		seconds, secondsErr := strconv.ParseUint(fields[2], 10, 31)
+		if errors.Join(hardErr, softErr, secondsErr) == nil {
+			return redisLimit{hard, soft, seconds}, nil
+		}
+	}
+	return redisLimit{}, errors.New("want a size, as 32mb, or hard limit, soft limit and seconds, as '32mb 8mb 60'")
+}
+
+func parseRedisSize(text string) (uint64, error) {
+	for _, unit := range redisUnits {
+		if number, found := strings.CutSuffix(text, unit.suffix); found {
+			n, err := strconv.ParseUint(number, 10, 33) // so that the product has at most 63 bits
+			return n * unit.bytes, err
+		}
+	}
+	return strconv.ParseUint(text, 10, 63)
+}
+
+// String returns the shortest form that parseRedisLimit reads.
+func (l redisLimit) String() string {
+	size := func(n uint64) string {
+		for _, unit := range redisUnits[:3] {
+			if n > 0 && n%unit.bytes == 0 {
+				return fmt.Sprint(n/unit.bytes, unit.suffix)
+			}
+		}
+		return fmt.Sprint(n)
+	}
+	if l.soft == 0 {
+		return size(l.hard)
+	}
+	return fmt.Sprintf("%s %s %d", size(l.hard), size(l.soft), l.seconds)
 }
 
 // dialRedis connects to s and pings it. It returns the client and the client's underlying connection.
@@ -87,15 +160,16 @@ func dialRedis(ctx context.Context, s *system.Server) (*redis.Client, net.Conn, 
 		return conn, err
 	}
 	c := redis.NewClient(&redis.Options{
-		Dialer:          dial,
-		Addr:            s.Addr,
-		Username:        s.User,
-		Password:        s.Password,
-		Protocol:        2,
-		DisableIdentity: true,
-		PoolSize:        1,
-		DialerRetries:   1,
-		MaxRetries:      -1, // never retry: a repeated publish would be a duplicate
+		Dialer:           dial,
+		Addr:             s.Addr,
+		Username:         s.User,
+		Password:         s.Password,
+		Protocol:         2,
+		DisableIdentity:  true,
+		PoolSize:         1,
+		PipelinePoolSize: -1, // otherwise pipelines open up to ten more connections
+		DialerRetries:    1,
+		MaxRetries:       -1, // never retry: a repeated publish would be a duplicate
 		// go-redis ignores context cancellation, so calls need timeouts in case the server stops answering.
 		ReadTimeout:           serverTimeout,
 		WriteTimeout:          serverTimeout,
@@ -103,17 +177,21 @@ func dialRedis(ctx context.Context, s *system.Server) (*redis.Client, net.Conn, 
 	})
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	if err := c.Ping(ctx).Err(); err != nil {
+	// A user may be allowed to publish and subscribe, but not to ping.
+	if err := c.Ping(ctx).Err(); err != nil && !isRedisNoPerm(err) {
 		return nil, nil, errors.Join(err, c.Close())
 	}
 	return c, first, nil
 }
 
-// Publishers returns synchronous publishers if each has only one batch in flight and so waits for
-// the replies anyway. Otherwise it returns asynchronous publishers.
+// isRedisNoPerm reports whether err is the server's reply to a command or channel that the user's ACL does not allow.
+func isRedisNoPerm(err error) bool { return err != nil && strings.HasPrefix(err.Error(), "NOPERM") }
+
+// Publishers returns synchronous publishers if each has a connection of its own and only one batch in flight, and so waits
+// for the replies anyway. Otherwise it returns asynchronous publishers.
 func (redisPubSub) Publishers(ctx context.Context, t *system.Trial, s *system.Server) (system.Publishers, error) {
 	oneBatchInFlight := t.Case.Load == workload.LoadClosed && t.Case.Inflight == 1
-	if oneBatchInFlight {
+	if oneBatchInFlight && t.Case.Publishers <= t.Case.PubConns {
 		return dialRedisSyncPublishers(ctx, s, t.Case.PubConns)
 	}
 	return dialRedisAsyncPublishers(ctx, s, t.Case.PubConns)

@@ -33,6 +33,8 @@ type Facts struct {
 	// Values must be equal from run to run, because comparisons report every difference.
 	Set      map[string]string `json:"set"`
 	Warnings []string          `json:"warnings"` // for the record
+	// DroppedBefore is the count of a DropCounter before the trial. The benchmark subtracts it from later counts.
+	DroppedBefore uint64 `json:"dropped_before"`
 }
 
 // DropCounter is an optional interface for a System whose server counts the messages that it drops.

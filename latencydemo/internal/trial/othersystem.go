@@ -340,6 +340,9 @@ func (s *runningServer) counters(ctx context.Context) (*serverCounts, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ask the server how much it dropped: %w", err)
 	}
+	if s.facts != nil && s.facts.DroppedBefore <= n { // a lower count means that the server has restarted
+		n -= s.facts.DroppedBefore
+	}
 	return &serverCounts{Dropped: n}, nil
 }
 

@@ -25,6 +25,7 @@ import (
 //  3. readLoop takes the note from sent, reads the replies and reports the outcome.
 type redisConn struct {
 	client  *redis.Client
+	failure *system.Failure       // receives a refusal for lack of permission
 	conn    net.Conn              // the client's only connection, which the client leaves idle while the loops run
 	free    chan *redisBatch      // unused batches, for publishers to fill
 	queue   chan *redisBatch      // input of writeLoop; has room for every batch plus a flush marker
@@ -49,17 +50,18 @@ type sentBatch struct {
 }
 
 // startRedisConn takes over conn, the connection of c, and starts writeLoop and readLoop.
-func startRedisConn(c *redis.Client, conn net.Conn) *redisConn {
+func startRedisConn(c *redis.Client, conn net.Conn, failure *system.Failure) *redisConn {
 	const (
 		maxQueued     = 64   // batches waiting to be written
 		maxUnanswered = 4096 // batches waiting for their replies
 	)
 	r := &redisConn{
-		client: c,
-		conn:   conn,
-		free:   make(chan *redisBatch, maxQueued),
-		queue:  make(chan *redisBatch, maxQueued+1),
-		sent:   make(chan sentBatch, maxUnanswered),
+		client:  c,
+		failure: failure,
+		conn:    conn,
+		free:    make(chan *redisBatch, maxQueued),
+		queue:   make(chan *redisBatch, maxQueued+1),
+		sent:    make(chan sentBatch, maxUnanswered),
 	}
 	for range maxQueued {
 		r.free <- &redisBatch{}
@@ -152,8 +154,7 @@ func (r *redisConn) readReplies(in *bufio.Reader, messages int) error {
 		if err != nil {
 			r.abort(err)
 		} else if line[0] == '-' { // a RESP error reply
-			serverErr := errors.New(strings.TrimSpace(string(line[1:])))
-			refusal = &system.PublishError{Cause: serverErr.Error(), Refused: true, Err: serverErr}
+			refusal = redisRefusal(errors.New(strings.TrimSpace(string(line[1:]))), r.failure)
 		}
 		if r.broken.Load() != nil {
 			break
@@ -163,6 +164,15 @@ func (r *redisConn) readReplies(in *bufio.Reader, messages int) error {
 		return *err
 	}
 	return refusal
+}
+
+// redisRefusal returns the outcome of a batch to which the server replied with an error. If a permission is missing, every
+// later publish would be refused too, so it also ends the trial through failure.
+func redisRefusal(reply error, failure *system.Failure) error {
+	if isRedisNoPerm(reply) {
+		failure.Fail(fmt.Errorf("the server refused a publish: %w", reply))
+	}
+	return &system.PublishError{Cause: reply.Error(), Refused: true, Err: reply}
 }
 
 // abort marks the connection as broken and closes it. Only the first error is reported to publishers.

@@ -19,12 +19,13 @@ import (
 //     batches can be in flight.
 
 type redisSyncPublishers struct {
+	*system.Failure
 	channels []string        // by stream
 	clients  []*redis.Client // one per connection
 }
 
 func dialRedisSyncPublishers(ctx context.Context, s *system.Server, conns int) (system.Publishers, error) {
-	p := &redisSyncPublishers{channels: s.Streams}
+	p := &redisSyncPublishers{channels: s.Streams, Failure: system.NewFailure()}
 	for range conns {
 		client, _, err := dialRedis(ctx, s)
 		if err != nil {
@@ -36,7 +37,7 @@ func dialRedisSyncPublishers(ctx context.Context, s *system.Server, conns int) (
 }
 
 func (p *redisSyncPublishers) Publisher(i int) system.Publisher {
-	return &redisSyncPublisher{channels: p.channels, client: p.clients[i%len(p.clients)]}
+	return &redisSyncPublisher{channels: p.channels, client: p.clients[i%len(p.clients)], failure: p.Failure}
 }
 
 // Flush has nothing to wait for, because PublishFunc leaves no batch unanswered.
@@ -53,6 +54,7 @@ func (p *redisSyncPublishers) Close(context.Context) error {
 type redisSyncPublisher struct {
 	channels []string // by stream
 	client   *redis.Client
+	failure  *system.Failure
 	payloads system.Batch
 }
 
@@ -67,24 +69,30 @@ func (p *redisSyncPublisher) PublishFunc(
 		}
 		return nil
 	})
+	if _, replied := errors.AsType[redis.Error](err); replied {
+		err = redisRefusal(err, p.failure)
+	} else if err != nil {
+		return nil, err
+	}
 	answer := system.NewAnswer(1)
 	answer.Resolve(err)
-	return answer, err
+	return answer, nil
 }
 
 type redisAsyncPublishers struct {
+	*system.Failure
 	channels []string // by stream
 	conns    []*redisConn
 }
 
 func dialRedisAsyncPublishers(ctx context.Context, s *system.Server, conns int) (system.Publishers, error) {
-	p := &redisAsyncPublishers{channels: s.Streams}
+	p := &redisAsyncPublishers{channels: s.Streams, Failure: system.NewFailure()}
 	for range conns {
 		client, conn, err := dialRedis(ctx, s)
 		if err != nil {
 			return nil, errors.Join(err, p.Close(ctx))
 		}
-		p.conns = append(p.conns, startRedisConn(client, conn))
+		p.conns = append(p.conns, startRedisConn(client, conn, p.Failure))
 	}
 	return p, nil
 }

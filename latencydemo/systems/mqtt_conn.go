@@ -1,0 +1,313 @@
+package systems
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/eclipse/paho.golang/packets"
+	"github.com/eclipse/paho.golang/paho"
+	"github.com/eclipse/paho.golang/paho/session"
+	"github.com/eclipse/paho.golang/paho/session/state"
+
+	"felix/latencydemo/internal/system"
+)
+
+// mqttConn is a connection to an MQTT 5 server, through the Paho client. Several publishers may
+// share it.
+type mqttConn struct {
+	*paho.Client
+	socket  *packetConn
+	session *ackSession
+	limits  paho.ConnackProperties // what the server announced in CONNACK
+
+	publishMu sync.Mutex // held while a batch is published; guards session.latest
+}
+
+// dialMQTT opens a connection that never reconnects. It calls onMessage for each incoming message, and onDisconnect if the
+// connection breaks.
+func dialMQTT(
+	ctx context.Context, t *system.Trial, s *system.Server, onMessage func(*paho.Publish), onDisconnect func(error),
+) (*mqttConn, error) {
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	conn, err := dialTCP(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	c := newMQTTConn(conn, onMessage, onDisconnect)
+	if err := c.logIn(ctx, s, receiveMaximum(t)); err != nil {
+		return nil, err // Paho has closed conn
+	}
+	return c, nil
+}
+
+// newMQTTConn creates a Paho client on conn. It sends nothing yet.
+func newMQTTConn(conn net.Conn, onMessage func(*paho.Publish), onDisconnect func(error)) *mqttConn {
+	onPublish := func(p paho.PublishReceived) (handled bool, err error) {
+		onMessage(p.Packet)
+		return true, nil
+	}
+	onServerDisconnect := func(d *paho.Disconnect) {
+		packet := d.Packet()
+		onDisconnect(newRefusal("disconnected the client", d.ReasonCode, packet.Properties, packet.Reason()))
+	}
+	c := &mqttConn{socket: newPacketConn(conn), session: &ackSession{SessionManager: state.NewInMemory()}}
+	c.Client = paho.NewClient(paho.ClientConfig{
+		Conn:               c.socket,
+		Session:            c.session,
+		PacketTimeout:      time.Minute,
+		OnPublishReceived:  []func(paho.PublishReceived) (bool, error){onPublish},
+		OnClientError:      onDisconnect,
+		OnServerDisconnect: onServerDisconnect,
+	})
+	return c
+}
+
+// logIn sends CONNECT and waits for the answer. An error includes the server's reason, if it gave one.
+func (c *mqttConn) logIn(ctx context.Context, s *system.Server, receiveMaximum uint16) error {
+	connack, err := c.Connect(ctx, &paho.Connect{
+		ClientID:   "latencydemo-" + rand.Text(),
+		CleanStart: true,
+		// Ping as rarely as possible. A slow subscriber would leave the response unread, and Paho
+		// would then disconnect.
+		KeepAlive:    math.MaxUint16,
+		Username:     s.User,
+		UsernameFlag: s.User != "",
+		Password:     []byte(s.Password),
+		PasswordFlag: s.Password != "",
+		Properties:   &paho.ConnectProperties{ReceiveMaximum: &receiveMaximum, RequestProblemInfo: true},
+	})
+	if connack == nil {
+		return err
+	}
+	if connack.Properties != nil {
+		c.limits = *connack.Properties
+	}
+	if connack.ReasonCode >= minErrorCode {
+		packet := packets.Connack{ReasonCode: connack.ReasonCode}
+		return newRefusal("refused the client", packet.ReasonCode, &packets.Properties{ReasonString: c.limits.ReasonString}, packet.Reason())
+	}
+	return err
+}
+
+// Values of the subscription option Retain Handling (MQTT 5, section 3.8.3.1).
+const (
+	sendRetained = 0
+	skipRetained = 2
+)
+
+// subscribeTo subscribes to one topic and waits for the server's confirmation. It fails if the server grants a lower QoS,
+// because messages would then travel with a weaker guarantee than the record states.
+func (c *mqttConn) subscribeTo(ctx context.Context, topic string, qos, retainHandling byte) error {
+	options := paho.SubscribeOptions{Topic: topic, QoS: qos, RetainHandling: retainHandling}
+	suback, err := c.Subscribe(ctx, &paho.Subscribe{Subscriptions: []paho.SubscribeOptions{options}})
+	if suback == nil {
+		return err
+	}
+	if len(suback.Reasons) != 1 {
+		return fmt.Errorf("the server answered one subscription with %d reason codes", len(suback.Reasons))
+	}
+	switch code := suback.Reasons[0]; {
+	case code >= minErrorCode:
+		packet := suback.Packet()
+		return newRefusal("refused the subscription to "+topic, code, packet.Properties, packet.Reason(0))
+	case code < qos:
+		return &lowQoSError{granted: code, wanted: qos}
+	}
+	return nil
+}
+
+// lowQoSError reports that the server does not offer the QoS of the trial.
+type lowQoSError struct{ granted, wanted byte }
+
+func (e *lowQoSError) Error() string {
+	return fmt.Sprintf("the server grants QoS %d, and the run needs QoS %d", e.granted, e.wanted)
+}
+
+// sendQuota returns how many publishes with QoS 1 or 2 the server allows to be unacknowledged.
+func (c *mqttConn) sendQuota() int {
+	if c.limits.ReceiveMaximum == nil {
+		return math.MaxUint16
+	}
+	return int(*c.limits.ReceiveMaximum)
+}
+
+// publish sends each payload of a batch as a PUBLISH packet, in as few writes as the server's Receive Maximum allows. It
+// calls batch once the connection is free. With QoS 1 or 2 it returns a channel for the answer to each packet.
+func (c *mqttConn) publish(
+	ctx context.Context, topic string, qos byte, batch func() [][]byte,
+) (acks []<-chan packets.ControlPacket, err error) {
+	c.publishMu.Lock()
+	defer c.publishMu.Unlock()
+	payloads := batch()
+	c.socket.hold()
+	defer func() { err = cmp.Or(err, c.socket.release()) }()
+	for _, payload := range payloads {
+		// Paho blocks while the quota is used up, and the server cannot acknowledge packets that are held back.
+		if qos > 0 && int(c.session.unacked.Load()) >= c.sendQuota() {
+			if err := c.socket.release(); err != nil {
+				return nil, err
+			}
+			c.socket.hold()
+		}
+		message := &paho.Publish{Topic: topic, QoS: qos, Payload: payload}
+		if _, err := c.PublishWithOptions(ctx, message, paho.PublishOptions{Method: paho.PublishMethod_AsyncSend}); err != nil {
+			return nil, err
+		}
+		if qos > 0 {
+			c.session.unacked.Add(1)
+			acks = append(acks, c.session.latest) // set by the publish above
+		}
+	}
+	return acks, nil
+}
+
+// packetConn buffers the reads and writes of Paho, which reads and writes each packet in three pieces. Paho locks a
+// connection that is a sync.Locker while it writes a packet, so Unlock marks the end of a packet and sends it.
+type packetConn struct {
+	net.Conn
+	in *bufio.Reader
+
+	mu   sync.Mutex
+	out  []byte // whole packets that are not sent yet
+	held bool   // whether Unlock leaves packets in out
+	err  error  // of the write that failed
+}
+
+// packetBufferSize is the size of a read, and the number of held bytes at which a packetConn writes.
+const packetBufferSize = 64 << 10
+
+func newPacketConn(conn net.Conn) *packetConn {
+	return &packetConn{Conn: writeTimeoutConn{conn}, in: bufio.NewReaderSize(conn, packetBufferSize)}
+}
+
+func (c *packetConn) Read(b []byte) (int, error) { return c.in.Read(b) }
+
+func (c *packetConn) Lock() { c.mu.Lock() }
+
+// Write takes a piece of a packet. The caller must hold the lock.
+func (c *packetConn) Write(b []byte) (int, error) {
+	if c.err != nil {
+		return 0, c.err
+	}
+	c.out = append(c.out, b...)
+	return len(b), nil
+}
+
+func (c *packetConn) Unlock() {
+	if !c.held || len(c.out) >= packetBufferSize {
+		c.flush()
+	}
+	c.mu.Unlock()
+}
+
+// hold collects packets until release is called, so that they share a write.
+func (c *packetConn) hold() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.held = true
+}
+
+// release sends the collected packets. It returns the error of any write so far.
+func (c *packetConn) release() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.held = false
+	c.flush()
+	return c.err
+}
+
+func (c *packetConn) flush() {
+	if len(c.out) > 0 && c.err == nil {
+		if _, c.err = c.Conn.Write(c.out); c.err != nil {
+			_ = c.Close() // Unlock cannot return the error, so let Paho's read fail
+		}
+	}
+	c.out = c.out[:0]
+}
+
+// ackSession wraps Paho's session to expose the acks of asynchronous publishes. Paho obtains an ack channel from the
+// session for each publish, but does not return the channel to its caller.
+type ackSession struct {
+	session.SessionManager
+	latest <-chan packets.ControlPacket // receives the ack of the most recent publish
+	// unacked counts publishes without a final answer. It falls only after Paho has released their quota.
+	unacked atomic.Int32
+}
+
+// AddToSession is called by Paho for each publish with QoS 1 or 2. It keeps the ack channel.
+func (s *ackSession) AddToSession(ctx context.Context, p session.Packet) (<-chan packets.ControlPacket, error) {
+	ack, err := s.SessionManager.AddToSession(ctx, p)
+	s.latest = ack
+	return ack, err
+}
+
+// PacketReceived is called by Paho for each packet that belongs to the session. It counts the final answers to publishes.
+func (s *ackSession) PacketReceived(p *packets.ControlPacket, messages chan<- *packets.Publish) error {
+	err := s.SessionManager.PacketReceived(p, messages)
+	switch content := p.Content.(type) {
+	case *packets.Puback, *packets.Pubcomp:
+		s.unacked.Add(-1)
+	case *packets.Pubrec:
+		if content.ReasonCode >= minErrorCode {
+			s.unacked.Add(-1)
+		}
+	}
+	return err
+}
+
+// minErrorCode is the lowest MQTT 5 reason code that indicates a failure.
+const minErrorCode = 0x80
+
+// ackError converts the server's response to a publish into an error. It returns nil if the server accepted the message.
+func ackError(response packets.ControlPacket) error {
+	var code byte
+	var properties *packets.Properties
+	var meaning func() string
+	switch content := response.Content.(type) {
+	case *packets.Puback: // QoS 1
+		code, properties, meaning = content.ReasonCode, content.Properties, content.Reason
+	case *packets.Pubrec: // QoS 2, refused
+		code, properties, meaning = content.ReasonCode, content.Properties, content.Reason
+	case *packets.Pubcomp: // QoS 2, accepted
+		code, properties, meaning = content.ReasonCode, content.Properties, content.Reason
+	default:
+		return &system.PublishError{Cause: "connection lost", Err: errors.New("the connection ended before the ack")}
+	}
+	if code < minErrorCode {
+		return nil
+	}
+	err := newRefusal("refused a publish", code, properties, meaning())
+	return &system.PublishError{Cause: err.Error(), Refused: true, Err: err}
+}
+
+// mqttRefusal is a packet in which the server reports a failure.
+type mqttRefusal struct {
+	what   string // what the server did
+	code   byte
+	reason string
+}
+
+// newRefusal takes the reason from the server's own Reason String. Without one it takes meaning, which is Paho's text for
+// the code, up to the explanation that follows a dash.
+func newRefusal(what string, code byte, properties *packets.Properties, meaning string) *mqttRefusal {
+	reason, _, _ := strings.Cut(meaning, " - ")
+	if properties != nil && properties.ReasonString != "" {
+		reason = properties.ReasonString
+	}
+	return &mqttRefusal{what: what, code: code, reason: strings.TrimSuffix(reason, ".")}
+}
+
+func (r *mqttRefusal) Error() string {
+	return fmt.Sprintf("the server %s: %s (reason code 0x%02X)", r.what, cmp.Or(r.reason, "no reason"), r.code)
+}

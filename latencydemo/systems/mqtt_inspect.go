@@ -1,0 +1,215 @@
+package systems
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/eclipse/paho.golang/paho"
+
+	"felix/latencydemo/internal/system"
+)
+
+// Topics on which mosquitto publishes facts about itself, as retained messages. They are no part of MQTT.
+const (
+	sysVersion = "$SYS/broker/version"
+	sysUptime  = "$SYS/broker/uptime"
+	sysDropped = "$SYS/broker/publish/messages/dropped"
+)
+
+// mqttInspection is a connection for questions to the server.
+type mqttInspection struct {
+	*mqttConn
+	messages chan *paho.Publish
+	patience time.Duration // how long a retained message may take after its SUBACK
+}
+
+func dialMQTTInspection(ctx context.Context, t *system.Trial, s *system.Server) (*mqttInspection, error) {
+	in := &mqttInspection{messages: make(chan *paho.Publish, 64), patience: serverTimeout}
+	if t.UsersServer { // it may never send one; Nagle's algorithm can delay one by a delayed ACK and a round trip
+		in.patience = time.Second
+	}
+	onMessage := func(m *paho.Publish) {
+		select {
+		case in.messages <- m:
+		default: // nobody waits for a message
+		}
+	}
+	var err error
+	in.mqttConn, err = dialMQTT(ctx, t, s, onMessage, func(error) {})
+	return in, err
+}
+
+func (in *mqttInspection) close() { _ = in.Disconnect(&paho.Disconnect{}) } // every answer has arrived
+
+// next waits for a message on topic. If none arrives within the given time, it returns system.ErrUnknown.
+func (in *mqttInspection) next(ctx context.Context, topic string, within time.Duration) (*paho.Publish, error) {
+	timeout := time.After(within)
+	for {
+		select {
+		case m := <-in.messages:
+			if m.Topic == topic {
+				return m, nil
+			}
+		case <-timeout:
+			return nil, fmt.Errorf("%w: no message on %s within %v", system.ErrUnknown, topic, within)
+		case <-in.Done():
+			return nil, fmt.Errorf("%w: it closed the connection that subscribed to %s", system.ErrUnknown, topic)
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// retained subscribes to topic and returns its retained message. Some servers refuse a subscription that their ACL
+// forbids, and some disconnect. mosquitto confirms it and sends nothing. In all these cases the error is system.ErrUnknown.
+func (in *mqttInspection) retained(ctx context.Context, topic string) (string, error) {
+	if err := in.subscribeTo(ctx, topic, 0, sendRetained); err != nil {
+		if ctx.Err() != nil {
+			return "", err
+		}
+		return "", fmt.Errorf("%w: %w", system.ErrUnknown, err)
+	}
+	m, err := in.next(ctx, topic, in.patience)
+	if err != nil {
+		return "", err
+	}
+	return string(m.Payload), nil
+}
+
+// Inspect implements system.Inspector. It reads the limits in CONNACK and mosquitto's version. On the user's server it also
+// checks that messages can be published and received.
+func (mqtt5) Inspect(ctx context.Context, t *system.Trial, s *system.Server) (system.Facts, error) {
+	facts := system.Facts{Client: system.ModuleVersion("github.com/eclipse/paho.golang")}
+	in, err := dialMQTTInspection(ctx, t, s)
+	if err != nil {
+		return facts, err
+	}
+	defer in.close()
+	facts.Set = map[string]string{"receive_maximum": strconv.Itoa(in.sendQuota())}
+	if err := in.checkLimits(t, s.Streams); err != nil {
+		return facts, withMQTTHint(err)
+	}
+	if t.UsersServer {
+		for _, topic := range s.Streams {
+			if err := in.checkTopic(ctx, topic, qos(t)); err != nil {
+				return facts, withMQTTHint(err)
+			}
+		}
+	}
+	version, err := in.retained(ctx, sysVersion)                 // last, because it may cost the connection
+	facts.Server = strings.Replace(version, " version ", " ", 1) // "mosquitto version 2.0.11"
+	if err == nil && t.UsersServer {
+		facts.DroppedBefore, err = in.dropped(ctx)
+	}
+	if errors.Is(err, system.ErrUnknown) {
+		err = nil
+	}
+	return facts, err
+}
+
+// checkLimits returns an error if the limits in CONNACK rule the trial out.
+func (in *mqttInspection) checkLimits(t *system.Trial, topics []string) error {
+	if most := in.limits.MaximumQoS; most != nil && *most < qos(t) {
+		return &lowQoSError{granted: *most, wanted: qos(t)}
+	}
+	largest := t.Case.MessageBytes()
+	for _, share := range t.Case.PayloadMix {
+		largest = max(largest, share.Bytes)
+	}
+	// The smallest header of a PUBLISH: type, remaining length, length of the topic, length of the properties.
+	packet := 1 + 1 + 2 + 1 + len(topics[0]) + largest
+	if most := in.limits.MaximumPacketSize; most != nil && packet > int(*most) {
+		return &system.HintError{
+			Err:  fmt.Errorf("the server takes packets of at most %d bytes, and a message needs %d or more", *most, packet),
+			Hint: "choose a smaller --payload, or raise the server's limit",
+		}
+	}
+	return nil
+}
+
+// checkTopic sends an empty message through topic. A server says nothing when it discards a message with QoS 0, or when
+// its ACL keeps a message from a subscriber. So only such a probe shows a missing permission before the trial.
+func (in *mqttInspection) checkTopic(ctx context.Context, topic string, qos byte) error {
+	if err := in.subscribeTo(ctx, topic, qos, skipRetained); err != nil {
+		return err
+	}
+	if most := in.limits.MaximumQoS; most == nil || *most > 0 {
+		qos = 1 // so that the server answers
+	}
+	acks, err := in.publish(ctx, topic, qos, func() [][]byte { return [][]byte{nil} })
+	if err != nil {
+		return err
+	}
+	for _, ack := range acks {
+		select {
+		case response := <-ack:
+			if err := ackError(response); err != nil {
+				return fmt.Errorf("topic %s: %w", topic, err)
+			}
+		case <-time.After(serverTimeout):
+			return fmt.Errorf("topic %s: no ack within %v", topic, serverTimeout)
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	_, err = in.next(ctx, topic, connectTimeout)
+	if errors.Is(err, system.ErrUnknown) {
+		return &system.HintError{
+			Err:  fmt.Errorf("topic %s: the server took a subscription and a message, but delivered nothing in %v", topic, connectTimeout),
+			Hint: mqttACLHint,
+		}
+	}
+	return err
+}
+
+const mqttACLHint = "allow the user to read and write the topic, or name another topic with --stream"
+
+// withMQTTHint adds a hint to the errors that the user can correct.
+func withMQTTHint(err error) error {
+	if _, refused := errors.AsType[*mqttRefusal](err); refused {
+		return &system.HintError{Err: err, Hint: mqttACLHint}
+	}
+	if _, low := errors.AsType[*lowQoSError](err); low {
+		return &system.HintError{Err: err, Hint: "--system-set qos=1 uses QoS 1, and --acks none uses QoS 0"}
+	}
+	return err
+}
+
+// Dropped implements system.DropCounter. mosquitto renews its statistics together, once in each sys_interval, and the
+// uptime changes every time. So Dropped waits for the next uptime, and then reads a count that is newer than the call.
+func (mqtt5) Dropped(ctx context.Context, t *system.Trial, s *system.Server) (uint64, error) {
+	const renewedWithin = 12 * time.Second // the default of sys_interval is 10 s, and mosquitto takes up to 1 s more
+	in, err := dialMQTTInspection(ctx, t, s)
+	if err != nil {
+		return 0, err
+	}
+	defer in.close()
+	if _, err := in.retained(ctx, sysUptime); err != nil {
+		return 0, err
+	}
+	within := renewedWithin
+	if deadline, ok := ctx.Deadline(); ok { // an unknown count is better than an error
+		within = min(within, time.Until(deadline)*9/10).Round(time.Millisecond)
+	}
+	if _, err := in.next(ctx, sysUptime, within); err != nil {
+		return 0, fmt.Errorf("%w; mosquitto needs a short sys_interval", err)
+	}
+	return in.dropped(ctx)
+}
+
+// dropped returns the count that mosquitto has published last.
+func (in *mqttInspection) dropped(ctx context.Context) (uint64, error) {
+	text, err := in.retained(ctx, sysDropped)
+	if err != nil {
+		return 0, err
+	}
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("%w: %s is %q", system.ErrUnknown, sysDropped, text)
+	}
+	return n, nil
+}

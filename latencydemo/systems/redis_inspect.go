@@ -1,0 +1,83 @@
+package systems
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+
+	"felix/latencydemo/internal/system"
+)
+
+// Inspect implements system.Inspector. It asks for the version and the limit of a subscriber's output buffer, which a
+// server may refuse to tell. On the user's server it also checks that the user may publish and subscribe.
+func (redisPubSub) Inspect(ctx context.Context, t *system.Trial, s *system.Server) (system.Facts, error) {
+	facts := system.Facts{Client: system.ModuleVersion("github.com/redis/go-redis/v9")}
+	c, _, err := dialRedis(ctx, s)
+	if err != nil {
+		return facts, err
+	}
+	defer func() { _ = c.Close() }() // every reply has been read
+	facts.Server = redisVersion(ctx, c)
+	if !t.UsersServer {
+		return facts, nil
+	}
+	if limit, told := redisPubSubLimit(ctx, c); told {
+		value := limit.String()
+		if given, err := parseRedisLimit(t.Set[redisOutputBuffer]); err == nil && given == limit {
+			value = t.Set[redisOutputBuffer] // another spelling is no contradiction
+		}
+		facts.Set = map[string]string{redisOutputBuffer: value}
+	}
+	return facts, checkRedisChannels(ctx, c, s.Streams)
+}
+
+// redisVersion returns the name and version of the server, or "" if it does not tell. No ACL can forbid HELLO, but servers
+// before Redis 6 know only INFO.
+func redisVersion(ctx context.Context, c *redis.Client) string {
+	if hello, err := c.Do(ctx, "HELLO", 2).Slice(); err == nil {
+		fields := map[any]any{}
+		for pair := range slices.Chunk(hello, 2) {
+			if name, ok := pair[0].(string); ok && len(pair) == 2 {
+				fields[name] = pair[1]
+			}
+		}
+		if name, version := fields["server"], fields["version"]; name != nil && version != nil {
+			return fmt.Sprintf("%v %v", name, version)
+		}
+	}
+	if version := c.InfoMap(ctx, "server").Item("Server", "redis_version"); version != "" {
+		return "redis " + version
+	}
+	return ""
+}
+
+// redisPubSubLimit asks for the output buffer limit of subscribers. Hosted servers often refuse CONFIG.
+func redisPubSubLimit(ctx context.Context, c *redis.Client) (limit redisLimit, told bool) {
+	const key = "client-output-buffer-limit"
+	// The value has a class and three numbers for each kind of client.
+	for class := range slices.Chunk(strings.Fields(c.ConfigGet(ctx, key).Val()[key]), 4) {
+		if class[0] == "pubsub" {
+			limit, err := parseRedisLimit(strings.Join(class[1:], " "))
+			return limit, err == nil
+		}
+	}
+	return redisLimit{}, false
+}
+
+// checkRedisChannels subscribes to the channels and leaves them again. Publishers learn of a missing permission from the
+// reply to their first message.
+func checkRedisChannels(ctx context.Context, c *redis.Client, channels []string) error {
+	sub := c.Subscribe(ctx, channels...)
+	_, err := sub.ReceiveTimeout(ctx, serverTimeout)
+	if isRedisNoPerm(err) {
+		err = &system.HintError{
+			Err:  fmt.Errorf("the server refused the subscription to %s: %w", channels[0], err),
+			Hint: "allow the user +subscribe, +publish and the channel, or name another channel with --stream",
+		}
+	}
+	return errors.Join(err, sub.Close())
+}

@@ -93,8 +93,8 @@ func TestBudget(t *testing.T) {
 			for _, h := range holders {
 				held += h.size
 			}
-			if held != b.held || held > b.max && len(holders) > 1 || b.line.n != len(line) {
-				t.Fatalf("seed %d, step %d: %d held by %d, counted %d of %d; %d in line, counted %d", seed, step, held, len(holders), b.held, b.max, len(line), b.line.n)
+			if held != b.held || held > b.max && len(holders) > 1 || b.line.Len() != len(line) {
+				t.Fatalf("seed %d, step %d: %d held by %d, counted %d of %d; %d in line, counted %d", seed, step, held, len(holders), b.held, b.max, len(line), b.line.Len())
 			}
 			if len(line) > 0 && b.fits(b.held, line[0].batch.ingress.held) {
 				t.Fatalf("seed %d, step %d: %d held of %d, and %d waits", seed, step, b.held, b.max, line[0].batch.ingress.held)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"sync/atomic"
 
+	"felix/broker/internal/chain"
 	"felix/internal/wire"
 )
 
@@ -55,10 +56,10 @@ type inFlightPublish struct {
 	tenantOvertook uint64 // the same for tenant
 
 	// It then waits in the publish queue of its stream, called a lane.
-	cost  int64          // what executing the batch takes of its tenant's turn; see bytesPerTurn
-	slot  slotState      // whether the batch holds a slot in the publish queue
-	link  link[batch]    // entry in the lane
-	waits *admissionWait // set if the publisher had to wait for a slot
+	cost  int64             // what executing the batch takes of its tenant's turn; see bytesPerTurn
+	slot  slotState         // whether the batch holds a slot in the publish queue
+	link  chain.Link[batch] // entry in the lane
+	waits *admissionWait    // set if the publisher had to wait for a slot
 
 	ack deferredAck // sent once all subscriptions have been offered the batch
 }

@@ -2,12 +2,10 @@ package broker
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"testing"
-	"testing/iotest"
 
-	"felix/internal/transport"
+	"felix/broker/internal/frames"
 	"felix/internal/wire"
 )
 
@@ -73,73 +71,6 @@ func b2u(b bool) uint64 {
 	return 0
 }
 
-// TestFrameReader checks that frames are read correctly however their bytes are divided among the
-// reads.
-func TestFrameReader(t *testing.T) {
-	var all []byte
-	var sizes []int
-	for size := 0; size < 200_000; size = size*2 + 37 {
-		all = wire.Header{Flags: 1, Length: size}.Append(all)
-		all = append(all, bytes.Repeat([]byte{byte(size)}, size)...)
-		sizes = append(sizes, size)
-	}
-	for name, src := range map[string]io.Reader{
-		"whole":            bytes.NewReader(all),
-		"byte by byte":     iotest.OneByteReader(bytes.NewReader(all)),
-		"half":             iotest.HalfReader(bytes.NewReader(all)),
-		"error with bytes": iotest.DataErrReader(bytes.NewReader(all)),
-	} {
-		for _, skip := range []bool{false, true} {
-			if s, ok := src.(io.Seeker); ok {
-				_, _ = s.Seek(0, io.SeekStart)
-			} else if skip {
-				continue
-			}
-			var wakeups transport.WakeupMeter
-			f := frameReader{src: src, maxBytes: 1 << 20, wakeups: &wakeups, beforeRead: func() error { return nil }}
-			for _, size := range sizes {
-				h, err := f.header()
-				if err != nil || h.Length != size {
-					t.Fatalf("%s: header %+v, %v; want %d bytes", name, h, err, size)
-				}
-				if skip {
-					err = f.discard(size)
-				} else {
-					got := make([]byte, size)
-					err = f.body(got)
-					if !bytes.Equal(got, bytes.Repeat([]byte{byte(size)}, size)) {
-						t.Fatalf("%s: body of %d differs", name, size)
-					}
-				}
-				if err != nil {
-					t.Fatalf("%s: body of %d: %v", name, size, err)
-				}
-			}
-			if _, err := f.header(); err != io.EOF {
-				t.Errorf("%s: at the end: %v", name, err)
-			}
-			f.close()
-		}
-	}
-	// End the stream after each byte of a short sequence.
-	short := append(wire.Header{Length: 3}.Append(nil), "abc"...)
-	for cut := range len(short) {
-		f := frameReader{src: bytes.NewReader(short[:cut]), maxBytes: 10, wakeups: &transport.WakeupMeter{}, beforeRead: func() error { return nil }}
-		h, err := f.header()
-		if err == nil {
-			err = f.body(make([]byte, h.Length))
-		}
-		if want := io.ErrUnexpectedEOF; (cut > 0 && err != want) || (cut == 0 && err != io.EOF) {
-			t.Errorf("cut at %d: %v", cut, err)
-		}
-		f.close()
-	}
-	f := frameReader{src: bytes.NewReader(all), maxBytes: 10, wakeups: &transport.WakeupMeter{}, beforeRead: func() error { return errReply }}
-	if _, err := f.header(); !errors.Is(err, errReply) {
-		t.Errorf("before read: %v", err)
-	}
-}
-
 // TestPublishAllocs checks that a publish allocates nothing from the read of its frame to the write
 // to the subscriber.
 func TestPublishAllocs(t *testing.T) {
@@ -154,10 +85,10 @@ func TestPublishAllocs(t *testing.T) {
 	s := &clientStream{conn: &conn{broker: b, publishBudget: budget{max: 1 << 20}}, grant: NewGrant("t1", []string{"stream.publish:stream:*"})}
 	s.admission.admitted = make(chan struct{}, 1)
 	src := bytes.NewReader(frame)
-	s.in = frameReader{src: src, maxBytes: 1 << 20, wakeups: &s.conn.reads, beforeRead: s.replies.flush}
+	s.in = frames.Reader{Src: src, MaxBytes: 1 << 20, Wakeups: &s.conn.reads, BeforeRead: s.replies.flush}
 	step := func() {
 		_, _ = src.Seek(0, io.SeekStart)
-		h, err := s.in.header()
+		h, err := s.in.Header()
 		if err == nil {
 			err = s.publishBinary(h)
 		}

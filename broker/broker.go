@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"felix/broker/internal/cache"
+	"felix/broker/internal/chain"
 	"felix/internal/transport"
 	"felix/internal/wire"
 )
@@ -28,7 +30,7 @@ type Broker struct {
 
 	ingress  *ingress // queues publishes and fans them out to the subscriptions
 	shards   []*shard // fan-out threads (Config.CoreShards); immutable after the first Serve
-	cache    *cache
+	cache    *cache.Store
 	warnings warnings // rate-limited log of client errors
 
 	connLimits *connLimits              // decides which connections may stay open
@@ -61,9 +63,9 @@ type Broker struct {
 
 	// Subscriptions of all connections.
 	liveSubs   map[*subscription]struct{}
-	liveSubIDs map[uint64]int           // live subscriptions per id; clients may choose equal ids
-	lastSubID  uint64                   // the last id that nextSubscriptionID has returned
-	endedSubs  chain[endedSubscription] // recently ended subscriptions, oldest first
+	liveSubIDs map[uint64]int                // live subscriptions per id; clients may choose equal ids
+	lastSubID  uint64                        // the last id that nextSubscriptionID has returned
+	endedSubs  chain.List[endedSubscription] // recently ended subscriptions, oldest first
 
 	// Counts that outlive connections and subscriptions.
 	past      totals // counters of ended connections and subscriptions
@@ -81,7 +83,7 @@ func New(cfg Config) (*Broker, error) {
 		cfg:        cfg,
 		startedAt:  time.Now(),
 		streams:    make(map[wire.Scope]*stream, len(cfg.Streams)),
-		cache:      newCache(cfg.Caches),
+		cache:      cache.New(cfg.Caches),
 		open:       make(map[*conn]struct{}),
 		liveSubs:   make(map[*subscription]struct{}),
 		liveSubIDs: make(map[uint64]int),

@@ -3,6 +3,7 @@ package broker
 import (
 	"encoding/base64"
 
+	"felix/broker/internal/cache"
 	"felix/internal/wire"
 )
 
@@ -12,8 +13,8 @@ func (s *clientStream) cachePut(m wire.CachePut) error {
 	if r := s.allowed(ActionCacheWrite, m.Scope); r != nil {
 		return r
 	}
-	cache := s.conn.broker.cache
-	if !cache.registered(m.Scope) {
+	store := s.conn.broker.cache
+	if !store.Registered(m.Scope) {
 		s.replies.add(cacheNotFound(m.Scope))
 		return nil
 	}
@@ -21,7 +22,7 @@ func (s *clientStream) cachePut(m wire.CachePut) error {
 	if value == nil {
 		value = []byte{}
 	}
-	if !cache.put(cacheKey{scope: m.Scope, key: m.Key}, value, m.TTLMs) {
+	if !store.Put(cache.Key{Scope: m.Scope, Name: m.Key}, value, m.TTLMs) {
 		s.replies.add(wire.Error{Message: "cache value too large"})
 		return nil
 	}
@@ -38,12 +39,12 @@ func (s *clientStream) cacheGet(m wire.CacheGet) error {
 	if r := s.allowed(ActionCacheRead, m.Scope); r != nil {
 		return r
 	}
-	cache := s.conn.broker.cache
-	if !cache.registered(m.Scope) {
+	store := s.conn.broker.cache
+	if !store.Registered(m.Scope) {
 		s.replies.add(cacheNotFound(m.Scope))
 		return nil
 	}
-	value := cache.get(cacheKey{scope: m.Scope, key: m.Key})
+	value := store.Get(cache.Key{Scope: m.Scope, Name: m.Key})
 	if size := base64.StdEncoding.EncodedLen(len(value)); size > smallBody {
 		// A large reply counts against Config.UnfinishedMaxBytes until it is written.
 		if err := s.takeBytes(size); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
+	"felix/broker/internal/frames"
 	"felix/internal/transport"
 	"felix/internal/wire"
 )
@@ -27,8 +28,8 @@ import (
 type clientStream struct {
 	conn *conn
 	recv *unreadMeter
-	send *quic.Stream // nil on a publish-only stream
-	in   frameReader  // reads recv
+	send *quic.Stream  // nil on a publish-only stream
+	in   frames.Reader // reads recv
 
 	replies replies // collects the replies and writes them to send
 	scratch []byte  // buffer for small JSON bodies
@@ -36,7 +37,7 @@ type clientStream struct {
 
 	wasReset bool // the broker has reset both directions
 
-	watched frameWatch              // detects stalled frames; used only by Broker.watch
+	watched frames.Watch            // detects stalled frames; used only by Broker.watch
 	tooSlow atomic.Pointer[refusal] // set when Broker.watch ends the stream of a slow client
 
 	grant   *Grant // what the client's token allows; nil before authentication
@@ -63,18 +64,18 @@ func newClientStream(c *conn, recv *unreadMeter, send *quic.Stream) *clientStrea
 	if send != nil {
 		s.replies.send = send // an interface holding a nil *quic.Stream would not be nil
 	}
-	s.in = frameReader{
-		src:        recv,
-		maxBytes:   min(authFrameBytes, cfg.MaxFrameBytes), // raised after authentication
-		wakeups:    &c.reads,
-		beforeRead: s.replies.flush,
+	s.in = frames.Reader{
+		Src:        recv,
+		MaxBytes:   min(authFrameBytes, cfg.MaxFrameBytes), // raised after authentication
+		Wakeups:    &c.reads,
+		BeforeRead: s.replies.flush,
 	}
 	if cfg.AckOnCommit && send != nil {
 		// The fan-out completes acks from other goroutines. This stream's goroutine still writes
 		// the replies, except while it is blocked.
 		s.replies.ackOnCommit = true
 		s.replies.readerWrites = true
-		s.in.afterRead = s.replies.takeOver
+		s.in.AfterRead = s.replies.takeOver
 	}
 	return s
 }
@@ -84,7 +85,7 @@ func newClientStream(c *conn, recv *unreadMeter, send *quic.Stream) *clientStrea
 func (s *clientStream) serve() {
 	defer s.conn.readers.done()
 	defer s.conn.removeStream(s)
-	defer s.in.close()
+	defer s.in.Close()
 	defer s.returnAllBytes()
 	if s.replies.ackOnCommit {
 		// Replies may have to wait for a fan-out. The end of the connection ends these waits too.
@@ -112,14 +113,14 @@ func (s *clientStream) authenticateAndServe() error {
 	}
 	// Lift the limits on time and frame size that apply to unauthenticated clients.
 	s.conn.setReadDeadline(s, time.Time{})
-	s.in.maxBytes = s.conn.broker.cfg.MaxFrameBytes
+	s.in.MaxBytes = s.conn.broker.cfg.MaxFrameBytes
 	return s.serveRequests()
 }
 
 // serveRequests executes frames until the stream ends. It always returns an error.
 func (s *clientStream) serveRequests() error {
 	for {
-		h, err := s.in.header()
+		h, err := s.in.Header()
 		if err != nil {
 			return headerError(err)
 		}
@@ -163,7 +164,7 @@ func (s *clientStream) execute(h wire.Header) error {
 		return s.executeMessage(h)
 	}
 	// The flags are unknown, or only a broker sends such frames.
-	if err := s.in.discard(h.Length); err != nil {
+	if err := s.in.Discard(h.Length); err != nil {
 		return err
 	}
 	if s.send == nil {
@@ -215,7 +216,7 @@ func (s *clientStream) readSmallMessage(n int) (wire.Message, error) {
 		s.scratch = make([]byte, n)
 	}
 	body := s.scratch[:n]
-	if err := s.in.body(body); err != nil {
+	if err := s.in.Body(body); err != nil {
 		return nil, err
 	}
 	return parseRequest(body)

@@ -61,7 +61,7 @@ func (s *clientStream) readAuth() (wire.Auth, error) {
 
 // readFirstMessage reads the message in the first frame. The message is nil if the frame is binary.
 func (s *clientStream) readFirstMessage() (wire.Message, error) {
-	h, err := s.in.header()
+	h, err := s.in.Header()
 	if err != nil {
 		return nil, headerError(err)
 	}

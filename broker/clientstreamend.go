@@ -133,7 +133,7 @@ const finishTimeout = 5 * time.Second
 // finishTimeout, awaitEnd tells it to stop.
 func (s *clientStream) awaitEnd() {
 	s.conn.setReadDeadline(s, time.Now().Add(finishTimeout))
-	if err := s.in.fill(1); !errors.Is(err, io.EOF) {
+	if err := s.in.Fill(1); !errors.Is(err, io.EOF) {
 		s.recv.CancelRead(quic.StreamErrorCode(transport.CodeDone))
 	}
 }

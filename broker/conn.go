@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"felix/broker/internal/chain"
 	"felix/internal/transport"
 	"felix/internal/wire"
 )
@@ -37,9 +38,9 @@ type conn struct {
 	tenant    atomic.Pointer[string] // set when the first stream has authenticated; nil before
 
 	// The connection is pending until tenant is set. These fields are guarded by connLimits.mu.
-	pendingLink     link[conn]    // entry in the list of all pending connections
-	hostPendingLink link[conn]    // entry in the list of the host's pending connections
-	pendingFor      time.Duration // how long the connection has been pending
+	pendingLink     chain.Link[conn] // entry in the list of all pending connections
+	hostPendingLink chain.Link[conn] // entry in the list of the host's pending connections
+	pendingFor      time.Duration    // how long the connection has been pending
 
 	// Limits on the memory that the client can occupy.
 	publishBudget budget       // in-flight publish bytes; guarded by ingress.mu

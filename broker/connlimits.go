@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"felix/broker/internal/chain"
 )
 
 // connLimits caps the number of connections, so that no single address or tenant can lock the other
@@ -27,18 +29,18 @@ type connLimits struct {
 
 	mu      sync.Mutex
 	hosts   map[netip.Prefix]*host
-	pending chain[conn]    // oldest first, linked by conn.pendingLink
-	tenants map[string]int // authenticated connections of each tenant that has a share
-	lent    int            // authenticated connections that are beyond their tenant's share
+	pending chain.List[conn] // oldest first, linked by conn.pendingLink
+	tenants map[string]int   // authenticated connections of each tenant that has a share
+	lent    int              // authenticated connections that are beyond their tenant's share
 }
 
 // A host is one client address: an IPv4 address or an IPv6 /64.
 type host struct {
-	open          int            // connections, including those that are being closed
-	pending       chain[conn]    // oldest first, linked by conn.hostPendingLink
-	authenticated map[string]int // number of connections by tenant
-	failures      int            // failed authentications in the current failureWindow
-	windowStart   time.Time      // start of the current failureWindow
+	open          int              // connections, including those that are being closed
+	pending       chain.List[conn] // oldest first, linked by conn.hostPendingLink
+	authenticated map[string]int   // number of connections by tenant
+	failures      int              // failed authentications in the current failureWindow
+	windowStart   time.Time        // start of the current failureWindow
 }
 
 // The reasons that a client is given when its connection is closed or refused.
@@ -82,23 +84,23 @@ func (l *connLimits) add(c *conn) (oldest *conn, why string) {
 	}
 	h.open++
 	switch {
-	case h.pending.n >= l.maxPerAddr:
-		oldest, why = h.pending.first(), tooManyConnsPerAddr
-	case l.pending.n >= l.maxConns:
-		oldest, why = l.pending.first(), tooManyConns
+	case h.pending.Len() >= l.maxPerAddr:
+		oldest, why = h.pending.First(), tooManyConnsPerAddr
+	case l.pending.Len() >= l.maxConns:
+		oldest, why = l.pending.First(), tooManyConns
 	}
 	if oldest != nil {
 		oldest.unlinkPending()
 	}
-	l.pending.pushBack(c, &c.pendingLink)
-	h.pending.pushBack(c, &c.hostPendingLink)
+	l.pending.PushBack(c, &c.pendingLink)
+	h.pending.PushBack(c, &c.hostPendingLink)
 	return oldest, why
 }
 
 // unlinkPending removes c from both pending lists, if it is in them. The caller must hold connLimits.mu.
 func (c *conn) unlinkPending() {
-	c.pendingLink.unlink()
-	c.hostPendingLink.unlink()
+	c.pendingLink.Unlink()
+	c.hostPendingLink.Unlink()
 }
 
 // admit moves a pending connection to the tenant's count after one of its streams has
@@ -110,7 +112,7 @@ func (l *connLimits) admit(c *conn, tenant string) (whyRefused string) {
 	if c.tenant.Load() != nil {
 		return "" // another stream has authenticated before, so the connection is counted
 	}
-	if !c.pendingLink.linked() {
+	if !c.pendingLink.Linked() {
 		return tooManyConns // add has already evicted this connection
 	}
 	h := l.hosts[c.host]
@@ -176,8 +178,8 @@ func (l *connLimits) returnSlot(tenant string) {
 func (l *connLimits) agePending(elapsed, timeout time.Duration) (expired []*conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for p := l.pending.head; p != nil; p = p.next {
-		c := p.owner
+	for p := l.pending.Head(); p != nil; p = p.Next() {
+		c := p.Owner()
 		c.pendingFor += elapsed
 		if c.pendingFor > timeout {
 			expired = append(expired, c)

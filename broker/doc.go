@@ -7,7 +7,7 @@
 // numbered 1 to 7. Checkpoints 1, 2 and 7 are in the client. In the broker, a message passes
 // through these files:
 //
-//	framereader.go         read a frame into a pooled buffer
+//	readpublishbody.go     read a frame into a pooled buffer
 //	inflightbudget.go      3: limit the bytes per connection and per tenant
 //	fairscheduler.go       4: queue the publish in its lane (one queue per stream)
 //	publishexecutor.go     take publishes from the lanes and fan them out

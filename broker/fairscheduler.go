@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"felix/broker/internal/chain"
 	"felix/internal/transport"
 )
 
@@ -19,8 +20,8 @@ import (
 // ingress.mu guards everything in this file.
 type workQueue struct {
 	tenants  []*tenantLanes
-	active   chain[tenantLanes] // tenants with a ready lane; it is the first tenant's turn
-	numReady int                // ready lanes of all tenants
+	active   chain.List[tenantLanes] // tenants with a ready lane; it is the first tenant's turn
+	numReady int                     // ready lanes of all tenants
 
 	slotPool // bounds the number of queued batches
 
@@ -48,8 +49,8 @@ type lane struct {
 
 	subscriptions atomic.Int64 // how many the stream has; set by the stream, without ingress.mu
 
-	link    link[lane]   // entry in tenant.readyLanes
-	batches chain[batch] // queued batches, oldest first
+	link    chain.Link[lane]  // entry in tenant.readyLanes
+	batches chain.List[batch] // queued batches, oldest first
 	state   laneState
 
 	current   *batch // the batch that is being executed or is parked
@@ -77,14 +78,14 @@ type tenantLanes struct {
 	counts *tenantCounts
 	bytes  *budget // limits the tenant's in-flight bytes
 
-	link       link[tenantLanes] // entry in workQueue.active while a lane is ready
-	readyLanes chain[lane]
+	link       chain.Link[tenantLanes] // entry in workQueue.active while a lane is ready
+	readyLanes chain.List[lane]
 	backlog    int   // batches queued in all lanes of the tenant
 	bytesLeft  int64 // remaining allowance in this turn
 	turnPaused bool  // the turn was interrupted because no lane was ready; it resumes when one is
 
-	slots    int                  // slots held by the tenant's batches
-	slotLine chain[admissionWait] // the clients whose batches wait for a slot
+	slots    int                       // slots held by the tenant's batches
+	slotLine chain.List[admissionWait] // the clients whose batches wait for a slot
 }
 
 // bytesPerTurn is a tenant's allowance per turn. It is a compromise. Longer turns would mean fewer
@@ -107,7 +108,7 @@ func (q *workQueue) push(l *lane, b *batch) {
 	t.backlog++
 	fanOutCost := bytesPerSubscription * l.subscriptions.Load()
 	b.ingress.cost = b.ingress.held + fanOutCost
-	l.batches.pushBack(b, &b.ingress.link)
+	l.batches.PushBack(b, &b.ingress.link)
 	if l.state == laneIdle {
 		q.makeReady(l)
 	}
@@ -117,8 +118,8 @@ func (q *workQueue) push(l *lane, b *batch) {
 // bytes, and the lanes of a tenant take turns batch by batch. pick returns nil if no lane is ready.
 func (q *workQueue) pick() (*lane, *batch) {
 	skipped := 0 // consecutive tenants whose next batch exceeded their allowance
-	for q.active.n > 0 {
-		t := q.active.first()
+	for q.active.Len() > 0 {
+		t := q.active.First()
 		l, b := t.next()
 		if b.ingress.cost <= t.bytesLeft {
 			t.bytesLeft -= b.ingress.cost
@@ -127,7 +128,7 @@ func (q *workQueue) pick() (*lane, *batch) {
 			l.begin(b)
 			return l, b
 		}
-		if skipped == q.active.n { // a full round without progress
+		if skipped == q.active.Len() { // a full round without progress
 			q.skipTurns()
 			skipped = 0
 		}
@@ -139,26 +140,26 @@ func (q *workQueue) pick() (*lane, *batch) {
 
 // next returns the batch that the tenant executes next, and its lane. The tenant must be active.
 func (t *tenantLanes) next() (*lane, *batch) {
-	l := t.readyLanes.first()
-	return l, l.batches.first()
+	l := t.readyLanes.First()
+	return l, l.batches.First()
 }
 
 // endTurn tops up the tenant's allowance for its next turn, and moves the tenant to the back.
 func (q *workQueue) endTurn(t *tenantLanes) {
 	t.bytesLeft += bytesPerTurn
-	t.link.unlink()
-	q.active.pushBack(t, &t.link)
+	t.link.Unlink()
+	q.active.PushBack(t, &t.link)
 }
 
 // skipTurns fast-forwards over the rounds in which no tenant's next batch would fit its allowance.
 // Without it, a batch of 16 MiB would take 256 rounds of pick's loop. Some tenant must be active.
 func (q *workQueue) skipTurns() {
 	turns := int64(math.MaxInt64)
-	for at := q.active.head; at != nil; at = at.next {
-		turns = min(turns, at.owner.idleTurns())
+	for at := q.active.Head(); at != nil; at = at.Next() {
+		turns = min(turns, at.Owner().idleTurns())
 	}
-	for at := q.active.head; at != nil; at = at.next {
-		at.owner.bytesLeft += turns * bytesPerTurn
+	for at := q.active.Head(); at != nil; at = at.Next() {
+		at.Owner().bytesLeft += turns * bytesPerTurn
 	}
 }
 
@@ -176,14 +177,14 @@ func (t *tenantLanes) idleTurns() int64 {
 // withdraw removes a queued batch from its lane, because its client no longer waits for a slot.
 func (q *workQueue) withdraw(l *lane, b *batch) {
 	l.remove(b)
-	if l.state == laneReady && l.batches.n == 0 {
+	if l.state == laneReady && l.batches.Len() == 0 {
 		l.state = laneIdle
 		q.makeUnready(l)
 	}
 }
 
 func (l *lane) remove(b *batch) {
-	b.ingress.link.unlink()
+	b.ingress.link.Unlink()
 	l.tenant.backlog--
 }
 
@@ -197,27 +198,27 @@ func (l *lane) begin(b *batch) {
 func (q *workQueue) makeReady(l *lane) {
 	t := l.tenant
 	l.state = laneReady
-	t.readyLanes.pushBack(l, &l.link)
+	t.readyLanes.PushBack(l, &l.link)
 	q.numReady++
-	if t.link.linked() {
+	if t.link.Linked() {
 		return // the tenant is active already
 	}
 	if t.turnPaused {
-		q.active.pushFront(t, &t.link) // resume the interrupted turn
+		q.active.PushFront(t, &t.link) // resume the interrupted turn
 	} else {
-		q.active.pushBack(t, &t.link)
+		q.active.PushBack(t, &t.link)
 	}
 }
 
 // makeUnready removes a lane from its tenant's ready list. The caller sets the lane's new state.
 func (q *workQueue) makeUnready(l *lane) {
 	t := l.tenant
-	l.link.unlink()
+	l.link.Unlink()
 	q.numReady--
-	if t.readyLanes.n == 0 {
-		hasTurn := q.active.first() == t        // can be false when called from withdraw
+	if t.readyLanes.Len() == 0 {
+		hasTurn := q.active.First() == t        // can be false when called from withdraw
 		t.turnPaused = hasTurn && t.backlog > 0 // any backlog is in running or parked lanes
-		t.link.unlink()
+		t.link.Unlink()
 	}
 }
 

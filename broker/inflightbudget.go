@@ -1,6 +1,11 @@
 package broker
 
-import "time"
+import (
+	"time"
+
+	"felix/broker/internal/chain"
+	"felix/broker/internal/shares"
+)
 
 // A budget caps the bytes of in-flight publishes for one connection or one tenant, so that no client
 // can fill the broker's memory. A publish must fit into both budgets. It is in flight from when its
@@ -24,18 +29,18 @@ type budget struct {
 
 	held int64 // bytes in flight
 
-	line       chain[admissionWait] // waiting publishes, oldest first
-	overtaking int64                // the part of held that overtook the current head
-	headID     uint64               // identifies the current head; incremented when the head changes
+	line       chain.List[admissionWait] // waiting publishes, oldest first
+	overtaking int64                     // the part of held that overtook the current head
+	headID     uint64                    // identifies the current head; incremented when the head changes
 }
 
 // sharedBytes limits the bytes of all tenants together.
 type sharedBytes struct {
-	max      int64
-	division       // splits max into a share per tenant and a common pool to borrow from
-	lent     int64 // bytes that all tenants hold beyond their shares
-	held     int64
-	high     int64 // high-water mark of held
+	max             int64
+	shares.Division       // splits max into a share per tenant and a common pool to borrow from
+	lent            int64 // bytes that all tenants hold beyond their shares
+	held            int64
+	high            int64 // high-water mark of held
 }
 
 // mayTake reports whether a publish that is not in the line may take n bytes now.
@@ -44,7 +49,7 @@ func (b *budget) mayTake(n int64) bool { return b.fits(b.held, n) && b.mayOverta
 // mayOvertake reports whether publishes that fit may overtake the line. It returns false if only
 // the overtaking bytes keep the head waiting.
 func (b *budget) mayOvertake() bool {
-	head := b.line.first()
+	head := b.line.First()
 	if head == nil {
 		return true
 	}
@@ -60,9 +65,9 @@ func (b *budget) fits(assumedHeld, n int64) bool {
 		return assumedHeld == 0 || assumedHeld+n <= b.max
 	}
 	// shared.lent includes what this tenant really borrows. Swap that for what it would borrow.
-	lentToOthers := shared.lent - shared.division.borrowed(b.held)
-	assumedLent := lentToOthers + shared.division.borrowed(assumedHeld)
-	return shared.division.fits(assumedHeld, n, assumedLent)
+	lentToOthers := shared.lent - shared.Division.Borrowed(b.held)
+	assumedLent := lentToOthers + shared.Division.Borrowed(assumedHeld)
+	return shared.Division.Fits(assumedHeld, n, assumedLent)
 }
 
 // take adds n bytes to the budget. The caller has checked that they fit. take returns the headID of
@@ -70,7 +75,7 @@ func (b *budget) fits(assumedHeld, n int64) bool {
 // to release, which can then tell whether the bytes still count as overtaking.
 func (b *budget) take(n int64) (overtook uint64) {
 	b.addHeld(n)
-	if b.line.n == 0 {
+	if b.line.Len() == 0 {
 		return 0
 	}
 	b.overtaking += n
@@ -81,7 +86,7 @@ func (b *budget) take(n int64) (overtook uint64) {
 // for those bytes.
 func (b *budget) release(n int64, overtook uint64) {
 	b.addHeld(-n)
-	overtookCurrentHead := b.line.n > 0 && overtook == b.headID
+	overtookCurrentHead := b.line.Len() > 0 && overtook == b.headID
 	if overtookCurrentHead {
 		b.overtaking -= n
 	}
@@ -90,8 +95,8 @@ func (b *budget) release(n int64, overtook uint64) {
 // addHeld changes the held bytes by delta, and keeps the totals of all tenants in step.
 func (b *budget) addHeld(delta int64) {
 	if shared := b.shared; shared != nil {
-		borrowedBefore := shared.division.borrowed(b.held)
-		borrowedAfter := shared.division.borrowed(b.held + delta)
+		borrowedBefore := shared.Division.Borrowed(b.held)
+		borrowedAfter := shared.Division.Borrowed(b.held + delta)
 		shared.lent += borrowedAfter - borrowedBefore
 		shared.held += delta
 		shared.high = max(shared.high, shared.held)
@@ -101,16 +106,16 @@ func (b *budget) addHeld(delta int64) {
 
 // joinLine adds a waiting publish at the end of the line.
 func (b *budget) joinLine(a *admissionWait) {
-	if b.line.n == 0 {
+	if b.line.Len() == 0 {
 		b.headChanged()
 	}
-	b.line.pushBack(a, &a.link)
+	b.line.PushBack(a, &a.link)
 }
 
 // leaveLine removes a waiting publish from the line.
 func (b *budget) leaveLine(a *admissionWait) {
-	wasHead := b.line.first() == a
-	a.link.unlink()
+	wasHead := b.line.First() == a
+	a.link.Unlink()
 	if wasHead {
 		b.headChanged()
 	}
@@ -126,7 +131,7 @@ func (b *budget) headChanged() {
 // publish's bytes and removes the publish from the line. It returns nil if no publish can proceed.
 // The caller must pass overtook to release.
 func (b *budget) grantNext() (a *admissionWait, overtook uint64) {
-	head := b.line.first()
+	head := b.line.First()
 	if head == nil {
 		return nil, 0
 	}
@@ -138,8 +143,8 @@ func (b *budget) grantNext() (a *admissionWait, overtook uint64) {
 	if !b.mayOvertake() {
 		return nil, 0
 	}
-	for behind := b.line.head.next; behind != nil; behind = behind.next {
-		waiter := behind.owner
+	for behind := b.line.Head().Next(); behind != nil; behind = behind.Next() {
+		waiter := behind.Owner()
 		if b.fits(b.held, waiter.bytes()) {
 			b.leaveLine(waiter)
 			return waiter, b.take(waiter.bytes())
@@ -151,12 +156,12 @@ func (b *budget) grantNext() (a *admissionWait, overtook uint64) {
 // An admissionWait is the state of a client stream whose latest publish is waiting for room. The broker
 // stops reading the stream during the wait. All fields except admitted are guarded by ingress.mu.
 type admissionWait struct {
-	link  link[admissionWait] // entry in the line for limit
-	batch *batch              // the waiting publish
-	lane  *lane               // the queue of the publish's stream
-	limit reason              // the limit that is full; reasonNone if no publish is waiting
-	began time.Time           // start of the whole wait
-	since time.Time           // start of the wait for limit
+	link  chain.Link[admissionWait] // entry in the line for limit
+	batch *batch                    // the waiting publish
+	lane  *lane                     // the queue of the publish's stream
+	limit reason                    // the limit that is full; reasonNone if no publish is waiting
+	began time.Time                 // start of the whole wait
+	since time.Time                 // start of the wait for limit
 	// admitted receives a value when the publish is admitted. Its capacity is 1.
 	admitted chan struct{}
 }

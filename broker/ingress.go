@@ -3,6 +3,8 @@ package broker
 import (
 	"sync"
 	"time"
+
+	"felix/broker/internal/shares"
 )
 
 // An ingress applies backpressure to publishers. A publish passes it in three steps:
@@ -79,7 +81,7 @@ func (in *ingress) ensureTenant(q *workQueue, name string) *tenantLanes {
 	if overall == nil {
 		overall = &tenantIngress{bytes: budget{shared: &in.all}}
 		in.tenants[name] = overall
-		in.all.division = divide(in.all.max, len(in.tenants))
+		in.all.Division = shares.Divide(in.all.max, len(in.tenants))
 	}
 	t := &tenantLanes{name: name, counts: &overall.tenantCounts, bytes: &overall.bytes}
 	q.tenants = append(q.tenants, t)
@@ -225,7 +227,7 @@ func (in *ingress) finishPublish(l *lane) deferredAck {
 	ack := b.ingress.ack // saved first, because returnConnBytes clears it
 	l.current = nil
 	l.state = laneIdle
-	if l.batches.n > 0 {
+	if l.batches.Len() > 0 {
 		l.queue.makeReady(l)
 	}
 	in.returnTenantBytes(b)

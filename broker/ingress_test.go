@@ -90,21 +90,21 @@ func (b *bench) wantEmpty(t *testing.T, conns ...*budget) {
 		t.Errorf("%d bytes held, %d lent, %d waiting; want nothing", b.all.held, b.all.lent, b.counts.waiting)
 	}
 	for name, tn := range b.tenants {
-		if tn.bytes.held != 0 || tn.bytes.line.n != 0 {
-			t.Errorf("tenant %s: %d bytes held, %d in line", name, tn.bytes.held, tn.bytes.line.n)
+		if tn.bytes.held != 0 || tn.bytes.line.Len() != 0 {
+			t.Errorf("tenant %s: %d bytes held, %d in line", name, tn.bytes.held, tn.bytes.line.Len())
 		}
 	}
 	for i, c := range conns {
-		if c.held != 0 || c.line.n != 0 {
-			t.Errorf("connection %d: %d bytes held, %d in line", i, c.held, c.line.n)
+		if c.held != 0 || c.line.Len() != 0 {
+			t.Errorf("connection %d: %d bytes held, %d in line", i, c.held, c.line.Len())
 		}
 	}
 	for i, q := range b.queues {
-		if q.slotsInUse+q.lent+q.numReady+q.running+q.starting+q.direct+q.slotWaiters+q.active.n != 0 {
+		if q.slotsInUse+q.lent+q.numReady+q.running+q.starting+q.direct+q.slotWaiters+q.active.Len() != 0 {
 			t.Errorf("queue %d: %+v", i, q)
 		}
 		for _, tn := range q.tenants {
-			if tn.slots+tn.backlog+tn.slotLine.n+tn.readyLanes.n != 0 {
+			if tn.slots+tn.backlog+tn.slotLine.Len()+tn.readyLanes.Len() != 0 {
 				t.Errorf("queue %d, tenant %s: %+v", i, tn.name, tn)
 			}
 		}

@@ -117,7 +117,7 @@ func (b *bench) check(t *testing.T) {
 			slots += tn.slots
 			lent += max(0, tn.slots-q.slotsPerTenant)
 			backlog += tn.backlog
-			if tn.slotLine.n > 0 && q.hasSlotFor(tn) {
+			if tn.slotLine.Len() > 0 && q.hasSlotFor(tn) {
 				t.Errorf("tenant %s waits for a slot that is free", tn.name)
 			}
 		}
@@ -131,9 +131,9 @@ func (b *bench) check(t *testing.T) {
 	held, lent := int64(0), int64(0)
 	for name, tn := range b.tenants {
 		held += tn.bytes.held
-		lent += b.all.borrowed(tn.bytes.held)
-		if first := tn.bytes.line.first(); first != nil && tn.bytes.fits(tn.bytes.held, first.batch.ingress.held) {
-			t.Errorf("tenant %s: %d bytes held, %d of %d lent, and one of %d waits", name, tn.bytes.held, b.all.lent, b.all.common, first.batch.ingress.held)
+		lent += b.all.Borrowed(tn.bytes.held)
+		if first := tn.bytes.line.First(); first != nil && tn.bytes.fits(tn.bytes.held, first.batch.ingress.held) {
+			t.Errorf("tenant %s: %d bytes held, %d of %d lent, and one of %d waits", name, tn.bytes.held, b.all.lent, b.all.Common, first.batch.ingress.held)
 		}
 	}
 	if held != b.all.held || lent != b.all.lent {

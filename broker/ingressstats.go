@@ -88,7 +88,7 @@ func (in *ingress) fillStats(st *Stats, streams []*stream) (checkpoints []Checkp
 	for i := range st.Tenants {
 		t := &st.Tenants[i]
 		t.IngressHeldBytes = in.tenants[t.Tenant].bytes.held
-		t.IngressShareBytes = in.all.share
+		t.IngressShareBytes = in.all.Share
 	}
 	st.Wakeups = append(st.Wakeups,
 		Loop{Place: "publish_inline", Wakeups: in.counts.inlineRuns},

@@ -67,7 +67,7 @@ func (in *ingress) acquireSlot(a *admissionWait) {
 	} else {
 		b.ingress.waits = a
 		in.setLimit(a, reasonItems)
-		l.tenant.slotLine.pushBack(a, &a.link)
+		l.tenant.slotLine.PushBack(a, &a.link)
 		q.slotWaiters++
 	}
 	q.push(l, b)
@@ -116,8 +116,8 @@ func (in *ingress) grantSlots(q *workQueue, t *tenantLanes) {
 
 // grantSlotsOf admits the waiting publishes of tenant t, oldest first, while slots are available.
 func (in *ingress) grantSlotsOf(q *workQueue, t *tenantLanes) {
-	for t.slotLine.n > 0 && q.hasSlotFor(t) {
-		a := t.slotLine.first()
+	for t.slotLine.Len() > 0 && q.hasSlotFor(t) {
+		a := t.slotLine.First()
 		q.leaveSlotLine(a)
 		q.takeSlot(t)
 		a.batch.ingress.slot = slotHeld
@@ -128,7 +128,7 @@ func (in *ingress) grantSlotsOf(q *workQueue, t *tenantLanes) {
 
 // leaveSlotLine removes a publish from its tenant's line for a slot.
 func (q *workQueue) leaveSlotLine(a *admissionWait) {
-	a.link.unlink()
+	a.link.Unlink()
 	q.slotWaiters--
 }
 

@@ -1,5 +1,10 @@
 package broker
 
+import (
+	"felix/broker/internal/cache"
+	"felix/broker/internal/shares"
+)
+
 // The ceilings are the most memory that each part of a broker can hold under a given Config.
 
 // IngressBytesCeiling returns the maximum number of bytes that all publishes together can hold at
@@ -17,7 +22,7 @@ func (c *Config) CacheBytesCeiling() int64 {
 	if len(c.Caches) == 0 {
 		return 0
 	}
-	return cacheMaxBytes
+	return cache.MaxBytes
 }
 
 // ceiling returns the most that all tenants can hold of a budget of total bytes. A tenant that holds
@@ -26,7 +31,7 @@ func (c *Config) CacheBytesCeiling() int64 {
 // ceiling is 64 + 4 x 8 = 96 MiB.
 func (c *Config) ceiling(total int64) int64 {
 	tenants := len(c.tenants())
-	shares := divide(total, tenants)
-	excessPerTenant := shares.borrowed(int64(c.MaxFrameBytes))
+	division := shares.Divide(total, tenants)
+	excessPerTenant := division.Borrowed(int64(c.MaxFrameBytes))
 	return total + int64(max(1, tenants))*excessPerTenant
 }

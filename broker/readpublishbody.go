@@ -25,7 +25,7 @@ func (s *clientStream) readBatch(bodyLen int) (*batch, error) {
 	b := s.conn.broker.pool.get(size)
 	filled := 0
 	for {
-		if err := s.in.body(b.body(size)[filled:]); err != nil {
+		if err := s.in.Body(b.body(size)[filled:]); err != nil {
 			b.release()
 			return nil, err
 		}

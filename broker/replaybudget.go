@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"sync/atomic"
+
+	"felix/broker/internal/chain"
 )
 
 // A tenantUse tracks one tenant's use of three shared resources, so that no tenant can crowd out
@@ -26,14 +28,14 @@ type tenantUse struct {
 
 	ringBytes atomic.Int64 // memory that the replay rings of the tenant's streams use
 
-	ended chain[endedSubscription] // ended subscriptions, oldest first; guarded by Broker.mu
+	ended chain.List[endedSubscription] // ended subscriptions, oldest first; guarded by Broker.mu
 }
 
 func (t *tenantUse) stats() TenantStats {
 	return TenantStats{
 		Tenant:               t.tenant,
 		SubscriberHeldBytes:  t.subscribers.held.Load(),
-		SubscriberShareBytes: t.subscribers.budget.share,
+		SubscriberShareBytes: t.subscribers.budget.Share,
 		BudgetDroppedMsgs:    t.budgetDrops.Load(),
 		RingBytes:            t.ringBytes.Load(),
 	}
@@ -99,25 +101,25 @@ const maxEndedSubscriptions = 4096
 // An endedSubscription holds the statistics of a subscription that has ended.
 type endedSubscription struct {
 	stats    SubscriptionStats
-	inAll    link[endedSubscription] // in Broker.endedSubs
-	inTenant link[endedSubscription] // in tenantUse.ended
+	inAll    chain.Link[endedSubscription] // in Broker.endedSubs
+	inTenant chain.Link[endedSubscription] // in tenantUse.ended
 }
 
 // keepEnded keeps the statistics of an ended subscription for Stats. Above maxEndedSubscriptions,
 // it evicts the oldest entry of the tenant with the most entries. The caller must hold b.mu.
 func (b *Broker) keepEnded(t *tenantUse, st SubscriptionStats) {
 	e := &endedSubscription{stats: st}
-	b.endedSubs.pushBack(e, &e.inAll)
-	t.ended.pushBack(e, &e.inTenant)
-	if b.endedSubs.n > maxEndedSubscriptions {
-		oldest := b.tenantWithMostEnded().ended.first()
-		oldest.inAll.unlink()
-		oldest.inTenant.unlink()
+	b.endedSubs.PushBack(e, &e.inAll)
+	t.ended.PushBack(e, &e.inTenant)
+	if b.endedSubs.Len() > maxEndedSubscriptions {
+		oldest := b.tenantWithMostEnded().ended.First()
+		oldest.inAll.Unlink()
+		oldest.inTenant.Unlink()
 	}
 }
 
 func (b *Broker) tenantWithMostEnded() *tenantUse {
 	return slices.MaxFunc(b.tenants, func(x, y *tenantUse) int {
-		return cmp.Compare(x.ended.n, y.ended.n)
+		return cmp.Compare(x.ended.Len(), y.ended.Len())
 	})
 }

@@ -236,16 +236,16 @@ func (b *Broker) fillClientStats(st *Stats) totals {
 	}
 	// Hold the lock across both lists, so that a subscription that is ending right now appears in
 	// exactly one of them and is counted once.
-	st.Subscriptions = make([]SubscriptionStats, 0, b.endedSubs.n+len(b.liveSubs))
-	for ended := b.endedSubs.head; ended != nil; ended = ended.next {
-		st.Subscriptions = append(st.Subscriptions, ended.owner.stats)
+	st.Subscriptions = make([]SubscriptionStats, 0, b.endedSubs.Len()+len(b.liveSubs))
+	for ended := b.endedSubs.Head(); ended != nil; ended = ended.Next() {
+		st.Subscriptions = append(st.Subscriptions, ended.Owner().stats)
 	}
 	for s := range b.liveSubs {
 		sub := total.addSubscription(s)
 		sub.Live = true
 		st.Subscriptions = append(st.Subscriptions, sub)
 	}
-	live := st.Subscriptions[b.endedSubs.n:]
+	live := st.Subscriptions[b.endedSubs.Len():]
 	b.mu.Unlock()
 
 	// The live subscriptions come from a map. Sort them in place, so that their order is stable.

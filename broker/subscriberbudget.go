@@ -3,16 +3,18 @@ package broker
 import (
 	"sync"
 	"sync/atomic"
+
+	"felix/broker/internal/shares"
 )
 
 // A totalBudget caps the memory that all subscriptions together hold for undelivered messages. A
 // batch counts from when it enters a subscriber queue until it is written or dropped. Each tenant
-// has a reserved share and can borrow from a common pool; see division.
+// has a reserved share and can borrow from a common pool; see shares.Division.
 //
 // A subscription uses the totalShare of its tenant: it takes bytes with tryTake and returns them
 // with giveBack. Under PolicyBlock it can also wait in line for bytes; see subscriberbudgetwait.go.
 type totalBudget struct {
-	division
+	shares.Division
 	shares []*totalShare // one per tenant; immutable
 
 	waiters atomic.Int32 // length of waiting, so that wake needs no lock while nobody waits
@@ -44,7 +46,7 @@ type totalShare struct {
 
 // newTotalBudget divides maxBytes among the tenants.
 func newTotalBudget(maxBytes int64, tenants int) *totalBudget {
-	t := &totalBudget{division: divide(maxBytes, tenants)}
+	t := &totalBudget{Division: shares.Divide(maxBytes, tenants)}
 	for range tenants {
 		t.shares = append(t.shares, &totalShare{budget: t})
 	}
@@ -81,7 +83,7 @@ func (s *totalShare) tryTake(size int64) bool {
 func (s *totalShare) takeWithinShare(size int64) bool {
 	for {
 		held := s.held.Load()
-		if held+size > s.budget.share {
+		if held+size > s.budget.Share {
 			return false
 		}
 		if s.held.CompareAndSwap(held, held+size) {
@@ -96,7 +98,7 @@ func (s *totalShare) takeOrBorrow(size int64) bool {
 	t := s.budget
 	for {
 		held := s.held.Load()
-		if !t.fits(held, size, t.lent.Load()) {
+		if !t.Fits(held, size, t.lent.Load()) {
 			return false
 		}
 		loan := t.loanFor(held, size)
@@ -117,7 +119,7 @@ func (s *totalShare) fitsAfterFreeing(size, freedBytes int64) bool {
 	heldAfter := s.held.Load() - freedBytes
 	repaid := t.loanFor(heldAfter, freedBytes)
 	lentAfter := t.lent.Load() - repaid
-	return t.fits(heldAfter, size, lentAfter)
+	return t.Fits(heldAfter, size, lentAfter)
 }
 
 // giveBack returns size bytes to the budget. If mustWake is true, a subscription may be waiting for
@@ -136,5 +138,5 @@ func (s *totalShare) giveBack(size int64) (mustWake bool) {
 // loanFor returns how many of size bytes come from the common pool when a tenant holds them on top
 // of held bytes. For example, with a share of 8 and 6 bytes held, 3 of 5 more bytes are a loan.
 func (t *totalBudget) loanFor(held, size int64) int64 {
-	return t.borrowed(held+size) - t.borrowed(held)
+	return t.Borrowed(held+size) - t.Borrowed(held)
 }

@@ -54,7 +54,7 @@ func (s *totalShare) takeOutOfTurn(size int64) bool {
 // mayOvertake reports whether the tenant's oldest waiting batch may still be overtaken. To prevent
 // starvation, that stops once the overtaking batches add up to the most that a tenant can hold.
 func (s *totalShare) mayOvertake() bool {
-	maxPerTenant := s.budget.share + s.budget.common
+	maxPerTenant := s.budget.Share + s.budget.Common
 	return s.overtakingBytes < maxPerTenant
 }
 
@@ -113,7 +113,7 @@ func (t *totalBudget) runnable() []*subscription {
 			continue
 		}
 		s.earlierWaits = true
-		if t.fits(s.expected, w.size, expectedLent) {
+		if t.Fits(s.expected, w.size, expectedLent) {
 			expectedLent += t.loanFor(s.expected, w.size)
 			s.expected += w.size
 			subs = append(subs, w.sub)

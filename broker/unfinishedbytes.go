@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/broker/internal/frames"
 	"felix/internal/transport"
 )
 
@@ -25,7 +26,7 @@ import (
 const (
 	// smallBody is the largest body size that is exempt from the limit. Such a body is part of the
 	// fixed memory cost of a stream; see service.MemoryUse.
-	smallBody = largeReadBuffer
+	smallBody = frames.LargeReadBuffer
 	// maxClosingWait limits the wait in awaitClosing. Closing usually takes milliseconds.
 	maxClosingWait = 5 * time.Second
 )

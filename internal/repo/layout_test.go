@@ -83,7 +83,12 @@ var packageRules = []packageRule{
 		"internal/cells", "internal/cells/table", "internal/cputime", "internal/runrecord", "internal/stat", "internal/verdict", "internal/workload"}},
 	{path: "presets", floor: ground, imports: []string{"internal/workload", "internal/settings"}},
 
-	{path: "broker", floor: system, quic: true, imports: []string{"internal/fifo", "internal/wire", "internal/transport"}},
+	{path: "broker/internal/chain", floor: system},
+	{path: "broker/internal/shares", floor: system},
+	{path: "broker/internal/cache", floor: system, imports: []string{"internal/wire"}},
+	{path: "broker/internal/frames", floor: system, quic: true, imports: []string{"internal/wire", "internal/transport"}},
+	{path: "broker", floor: system, quic: true, imports: []string{"internal/fifo", "internal/wire", "internal/transport",
+		"broker/internal/chain", "broker/internal/shares", "broker/internal/cache", "broker/internal/frames"}},
 	{path: "client", floor: system, quic: true, imports: []string{"internal/fifo", "internal/wire", "internal/transport"}},
 	{path: "broker/service", floor: system, quic: true,
 		imports: []string{"broker", "internal/transport", "internal/settings", "internal/wire", "internal/cli", "internal/host"}},
@@ -174,8 +179,9 @@ var sourceRules = []struct {
 	why      string
 }{
 	{
-		packages: []string{"broker", "client", "internal/fifo"},
-		imports:  []string{"flag", "log", "os/exec", "os/signal", "path/filepath", "embed", "testing"},
+		packages: []string{"broker", "client", "internal/fifo",
+			"broker/internal/chain", "broker/internal/shares", "broker/internal/cache", "broker/internal/frames"},
+		imports: []string{"flag", "log", "os/exec", "os/signal", "path/filepath", "embed", "testing"},
 		uses: []string{"os.*", "fmt.Print", "fmt.Printf", "fmt.Println",
 			"slog.Default", "slog.SetDefault", "slog.Debug", "slog.Info", "slog.Warn", "slog.Error", "slog.Log"},
 		why: "the system under test knows no flags, environment, files or global loggers: it has a Config",

@@ -1,4 +1,4 @@
-package broker
+package frames
 
 import "sync"
 
@@ -11,16 +11,16 @@ type readBuffer struct {
 	data       []byte
 	start, end int                    // data[start:end] is not consumed yet
 	filled     bool                   // the last Read reached the end of data
-	large      *[largeReadBuffer]byte // pooled backing array of data; nil while the buffer is small
+	large      *[LargeReadBuffer]byte // pooled backing array of data; nil while the buffer is small
 }
 
 // The two sizes of a readBuffer.
 const (
 	smallReadBuffer = 4 << 10
-	largeReadBuffer = 32 << 10
+	LargeReadBuffer = 32 << 10
 )
 
-var largeBuffers = sync.Pool{New: func() any { return new([largeReadBuffer]byte) }}
+var largeBuffers = sync.Pool{New: func() any { return new([LargeReadBuffer]byte) }}
 
 // bytes returns the unconsumed bytes. They are valid until the next makeRoom or release.
 func (b *readBuffer) bytes() []byte { return b.data[b.start:b.end] }
@@ -40,7 +40,7 @@ func (b *readBuffer) makeRoom() []byte {
 	case b.data == nil:
 		b.data = make([]byte, smallReadBuffer)
 	case b.filled && b.large == nil:
-		b.large = largeBuffers.Get().(*[largeReadBuffer]byte)
+		b.large = largeBuffers.Get().(*[LargeReadBuffer]byte)
 		b.moveTo(b.large[:])
 	case b.start > 0:
 		b.moveTo(b.data)

@@ -1,4 +1,6 @@
-package broker
+// Package frames reads the frames that a client sends on a QUIC stream, and detects a client that stalls
+// in the middle of a frame. It does not interpret their bodies.
+package frames
 
 import (
 	"errors"
@@ -9,21 +11,21 @@ import (
 	"felix/internal/wire"
 )
 
-// frameReader reads frames from a QUIC stream with few Read calls and little copying. Small frames
+// Reader reads frames from a QUIC stream with few Read calls and little copying. Small frames
 // are buffered, so one Read can fetch many of them. A large body is read directly into its
 // destination, except for the part that arrived with the header.
 //
-// For each frame, call header, and then consume the whole body with body or discard. Call close
+// For each frame, call Header, and then consume the whole body with Body or Discard. Call Close
 // after the last frame. Only one goroutine may call these methods.
-type frameReader struct {
-	src      io.Reader
-	maxBytes int                    // maximum size of a frame's body
-	wakeups  *transport.WakeupMeter // counts the Reads from all streams of the connection
-	// beforeRead is called before every Read. It writes outstanding replies, because the Read may
+type Reader struct {
+	Src      io.Reader
+	MaxBytes int                    // maximum size of a frame's body
+	Wakeups  *transport.WakeupMeter // counts the Reads from all streams of the connection
+	// BeforeRead is called before every Read. It writes outstanding replies, because the Read may
 	// block.
-	beforeRead func() error
-	afterRead  func() // called after every Read; may be nil
-	// progress lets Broker.watch detect a client that stalls in the middle of a frame.
+	BeforeRead func() error
+	AfterRead  func() // called after every Read; may be nil
+	// progress lets a Watch detect a client that stalls in the middle of a frame.
 	progress progress
 
 	buf        readBuffer
@@ -38,22 +40,22 @@ type frameReader struct {
 // readStats describes one Read. It is recorded just before the next Read, because only then is the
 // number of frames known.
 type readStats struct {
-	unrecorded bool   // the Read has not been added to wakeups yet
+	unrecorded bool   // the Read has not been added to Wakeups yet
 	bytes      int    // bytes that it returned
 	frames     uint64 // headers consumed since
 }
 
-// header reads the next frame's header. It returns io.EOF only if the stream ends between two
+// Header reads the next frame's header. It returns io.EOF only if the stream ends between two
 // frames, and an error of package wire for an invalid header.
-func (f *frameReader) header() (wire.Header, error) {
+func (f *Reader) Header() (wire.Header, error) {
 	f.frameNumber++
-	if err := f.fill(wire.HeaderLen); err != nil {
+	if err := f.Fill(wire.HeaderLen); err != nil {
 		if errors.Is(err, io.EOF) && f.buf.len() > 0 {
 			err = io.ErrUnexpectedEOF
 		}
 		return wire.Header{}, err
 	}
-	h, err := wire.ParseHeader(f.buf.bytes(), f.maxBytes)
+	h, err := wire.ParseHeader(f.buf.bytes(), f.MaxBytes)
 	if err != nil {
 		return wire.Header{}, err
 	}
@@ -62,8 +64,8 @@ func (f *frameReader) header() (wire.Header, error) {
 	return h, nil
 }
 
-// body reads the next len(dst) bytes of the body into dst.
-func (f *frameReader) body(dst []byte) error {
+// Body reads the next len(dst) bytes of the body into dst.
+func (f *Reader) Body(dst []byte) error {
 	f.inBody = true
 	defer func() { f.inBody = false }()
 	for {
@@ -75,7 +77,7 @@ func (f *frameReader) body(dst []byte) error {
 		}
 		if 2*len(dst) < f.buf.size() {
 			// Little is missing. Use the buffer, so that the Read can fetch the next frames too.
-			if err := f.fill(len(dst)); err != nil {
+			if err := f.Fill(len(dst)); err != nil {
 				return unexpectedEOF(err)
 			}
 			continue
@@ -93,8 +95,8 @@ func (f *frameReader) body(dst []byte) error {
 	}
 }
 
-// discard skips n bytes of the body.
-func (f *frameReader) discard(n int) error {
+// Discard skips n bytes of the body.
+func (f *Reader) Discard(n int) error {
 	f.inBody = true
 	defer func() { f.inBody = false }()
 	for {
@@ -104,7 +106,7 @@ func (f *frameReader) discard(n int) error {
 		if n == 0 {
 			return nil
 		}
-		if err := f.fill(1); err != nil {
+		if err := f.Fill(1); err != nil {
 			return unexpectedEOF(err)
 		}
 	}
@@ -118,9 +120,9 @@ func unexpectedEOF(err error) error {
 	return err
 }
 
-// fill reads until n bytes are buffered. n must not exceed the size of the buffer, which is at least
+// Fill reads until n bytes are buffered. n must not exceed the size of the buffer, which is at least
 // smallReadBuffer.
-func (f *frameReader) fill(n int) error {
+func (f *Reader) Fill(n int) error {
 	for f.buf.len() < n {
 		got, err := f.read(f.buf.makeRoom())
 		f.buf.extend(got)
@@ -136,18 +138,18 @@ func (f *frameReader) fill(n int) error {
 
 // keepError saves an error that arrived along with the requested data, so that the next read returns
 // it. A deadline error is not saved, because the deadline may be extended before the next read.
-func (f *frameReader) keepError(err error) {
+func (f *Reader) keepError(err error) {
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		f.pendingErr = err
 	}
 }
 
-// read is the only method that calls src.Read, and so the only one that may block.
-func (f *frameReader) read(dst []byte) (int, error) {
+// read is the only method that calls Src.Read, and so the only one that may block.
+func (f *Reader) read(dst []byte) (int, error) {
 	if f.pendingErr != nil {
 		return 0, f.pendingErr
 	}
-	if err := f.beforeRead(); err != nil {
+	if err := f.BeforeRead(); err != nil {
 		return 0, err
 	}
 	f.recordLastRead()
@@ -155,29 +157,29 @@ func (f *frameReader) read(dst []byte) (int, error) {
 	if midFrame {
 		f.progress.frame.Store(f.frameNumber)
 	}
-	n, err := f.src.Read(dst)
+	n, err := f.Src.Read(dst)
 	if midFrame {
 		f.progress.bytes.Add(uint64(n))
 		f.progress.frame.Store(noFrame)
 	}
-	if f.afterRead != nil {
-		f.afterRead()
+	if f.AfterRead != nil {
+		f.AfterRead()
 	}
 	f.lastRead.bytes = n
 	f.lastRead.unrecorded = true
 	return n, err
 }
 
-// recordLastRead adds the last Read to wakeups, unless that has been done already.
-func (f *frameReader) recordLastRead() {
+// recordLastRead adds the last Read to Wakeups, unless that has been done already.
+func (f *Reader) recordLastRead() {
 	if f.lastRead.unrecorded {
-		f.wakeups.Record(f.lastRead.frames, uint64(f.lastRead.bytes))
+		f.Wakeups.Record(f.lastRead.frames, uint64(f.lastRead.bytes))
 		f.lastRead = readStats{}
 	}
 }
 
-// close records the last Read and releases the buffer.
-func (f *frameReader) close() {
+// Close records the last Read and releases the buffer.
+func (f *Reader) Close() {
 	f.recordLastRead()
 	f.buf.release()
 }

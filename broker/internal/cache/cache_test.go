@@ -1,4 +1,4 @@
-package broker
+package cache
 
 import (
 	"strconv"
@@ -14,18 +14,18 @@ func TestExpiredValuesMakeRoom(t *testing.T) { synctest.Test(t, expiredValuesMak
 
 func expiredValuesMakeRoom(t *testing.T) {
 	scope := wire.Scope{Tenant: "t1", Namespace: "default", Stream: "c"}
-	c := newCache([]wire.Scope{scope})
-	key := func(name string) cacheKey { return cacheKey{scope: scope, key: name} }
-	c.put(key("kept"), []byte("x"), nil)
+	c := New([]wire.Scope{scope})
+	key := func(name string) Key { return Key{Scope: scope, Name: name} }
+	c.Put(key("kept"), []byte("x"), nil)
 	soon, value := uint64(1), make([]byte, 1<<20)
-	for i := range cacheMaxBytes>>20 - 1 {
-		c.put(key(strconv.Itoa(i)), value, &soon)
+	for i := range MaxBytes>>20 - 1 {
+		c.Put(key(strconv.Itoa(i)), value, &soon)
 	}
 	time.Sleep(2 * time.Millisecond)
 	for i := range 5 {
-		c.put(key("new "+strconv.Itoa(i)), value, nil)
+		c.Put(key("new "+strconv.Itoa(i)), value, nil)
 	}
-	if c.get(key("kept")) == nil || c.get(key("new 0")) == nil {
+	if c.Get(key("kept")) == nil || c.Get(key("new 0")) == nil {
 		t.Error("a value without an end had to make room for expired ones")
 	}
 }

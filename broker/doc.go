@@ -9,14 +9,14 @@
 //
 //	readpublishbody.go     read a frame into a pooled buffer
 //	inflightbudget.go      3: limit the bytes per connection and per tenant
-//	fairscheduler.go       4: queue the publish in its lane (one queue per stream)
+//	ingress_schedule.go       4: queue the publish in its lane (one queue per stream)
 //	publishexecutor.go     take publishes from the lanes and fan them out
-//	streamfanout.go        set the offset, keep for replay, offer to every subscription
+//	stream.go        set the offset, keep for replay, offer to every subscription
 //	subscriberoverflow.go  apply the policy if the subscriber queue is full
-//	subscriberqueue.go     5: the subscriber queue
-//	eventbatching.go       join batches into frames, within the connection's limit on unwritten bytes
+//	subscription_queue.go     5: the subscriber queue
+//	subscription_frames.go       join batches into frames, within the connection's limit on unwritten bytes
 //	writerqueue.go         6: the writer's queue of the subscription
-//	subscriberwriter.go    write to the subscription's QUIC stream
+//	subscription_writer.go    write to the subscription's QUIC stream
 //
 // A publish that finds no room at checkpoint 3 or 4 is dropped, is refused or waits; see enqueuePolicy.
 //
@@ -25,7 +25,7 @@
 // goroutine, so a slow subscriber slows down only the publishers of its own stream, as long as the
 // byte limits have room.
 //
-// Acks are sent in request order (replies.go). A publish is acked when it is accepted or, with
+// Acks are sent in request order (request_reply.go). A publish is acked when it is accepted or, with
 // AckOnCommit, when it has been fanned out.
 //
 // The package reads no flags, environment variables or files. It logs only to the logger in Config.

@@ -16,8 +16,8 @@ import (
 // A published batch passes three stages:
 //
 //	queue   the batch waits for its turn (subscriberoverflow.go; checkpoint 5 in the statistics)
-//	outbox  the feeder has joined it with other small batches into a frame (eventbatching.go; checkpoint 6)
-//	group   the writer is writing it, together with other small frames (subscriberwriter.go)
+//	outbox  the feeder has joined it with other small batches into a frame (subscription_frames.go; checkpoint 6)
+//	group   the writer is writing it, together with other small frames (subscription_writer.go)
 //
 // One mutex guards all stages, so a batch on an idle stream takes only one lock, and at any time
 //

@@ -6,8 +6,8 @@ import (
 	"felix/internal/fifo"
 )
 
-// An outbox is the queue of frames waiting to be written to one subscriber. The feeder (eventbatching.go)
-// fills it with batches from the subscriber queue, and the writer (subscriberwriter.go) empties it. The
+// An outbox is the queue of frames waiting to be written to one subscriber. The feeder (subscription_frames.go)
+// fills it with batches from the subscriber queue, and the writer (subscription_writer.go) empties it. The
 // statistics call it checkpoint 6. It is guarded by subscription.mu.
 //
 // While the writer is busy, the newest frame may stay open for up to EventBatchMaxDelay, so that

@@ -20,7 +20,7 @@ import (
 //
 //   - With PolicyBlock, Next reads the event stream directly (subscriptiondirectread.go).
 //   - With the other policies, a goroutine reads ahead into a bounded queue and drops frames when
-//     the queue is full (subscriptionqueue.go).
+//     the queue is full (subscription_queue.go).
 //
 // Only one goroutine at a time may call Next. The other methods may be called from any goroutine.
 type Subscription struct {

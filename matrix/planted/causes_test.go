@@ -62,28 +62,28 @@ var causes = []cause{
 	{
 		name:   "a loop in the ingress",
 		cell:   single,
-		edits:  []edit{{"broker/streamfanout.go", "\ts.published += uint64(b.count)\n", "\ts.published += uint64(b.count)\n\tspin(20)\n"}},
+		edits:  []edit{{"broker/stream.go", "\ts.published += uint64(b.count)\n", "\ts.published += uint64(b.count)\n\tspin(20)\n"}},
 		places: []string{"broker ingress"},
 	},
 	{
 		name:   "a sleep before each write",
 		cell:   single,
-		edits:  []edit{{"broker/subscriberwriter.go", "\tif s.send.TryWriteAll(out) != nil {\n", "\tpause(50)\n\tif s.send.TryWriteAll(out) != nil {\n"}},
+		edits:  []edit{{"broker/subscription_writer.go", "\tif s.send.TryWriteAll(out) != nil {\n", "\tpause(50)\n\tif s.send.TryWriteAll(out) != nil {\n"}},
 		places: []string{"broker write"},
 	},
 	{
 		name: "one message in each write to a subscriber",
 		cell: small,
 		edits: []edit{
-			{"broker/eventbatching.go", "o.open = !s.singleEvent && items < joinBelow &&", "o.open = false && items < joinBelow &&"},
-			{"broker/subscriberwriter.go", "if size > 0 && (f.size >= joinBelow || size+f.size > maxJoin) {", "if size > 0 {"},
+			{"broker/subscription_frames.go", "o.open = !s.singleEvent && items < joinBelow &&", "o.open = false && items < joinBelow &&"},
+			{"broker/subscription_writer.go", "if size > 0 && (f.size >= joinBelow || size+f.size > maxJoin) {", "if size > 0 {"},
 		},
 		places: []string{"writer"},
 	},
 	{
 		name:   "eight extra copies",
 		cell:   flood,
-		edits:  []edit{{"broker/streamfanout.go", "\ts.published += uint64(b.count)\n", "\ts.published += uint64(b.count)\n\tcopies(8, b.frame)\n"}},
+		edits:  []edit{{"broker/stream.go", "\ts.published += uint64(b.count)\n", "\ts.published += uint64(b.count)\n\tcopies(8, b.frame)\n"}},
 		places: []string{"broker ingress", "broker: CPU time"},
 	},
 	{

@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-// This file holds the fallbacks for the Linux-specific socket calls in socketoptions_linux.go, in the same order.
+// This file holds the fallbacks for the Linux-specific socket calls in socket_linux.go, in the same order.
 // Connections work without those calls, but send one datagram per system call and report less.
 
 // What this system can report.

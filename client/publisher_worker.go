@@ -26,7 +26,7 @@ const (
 //
 //  1. enqueue puts it into the worker's queue.
 //  2. writeLoop writes it to the stream, joined with other small batches if any are waiting.
-//  3. If the batch wants an acknowledgement (ack), readLoop reads it; see ackreader.go.
+//  3. If the batch wants an acknowledgement (ack), readLoop reads it; see publisher_ack.go.
 //
 // Throughout, a batch is represented by its *Ack, which holds the encoded frame and later the
 // outcome. If the stream fails, the worker ends for good; see publishworkerfailure.go.

@@ -12,7 +12,7 @@ import (
 )
 
 // This file holds the Linux-specific socket calls: buffer sizes, segmentation offload and ICMP errors.
-// socketoptions_other.go has the fallbacks for other systems.
+// socket_other.go has the fallbacks for other systems.
 
 // What this system can report.
 const (

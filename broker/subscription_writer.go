@@ -3,7 +3,7 @@ package broker
 import "time"
 
 // This file decides when a subscription's messages are written to the client, and by whom. The
-// feeder (eventbatching.go) has queued them in the outbox as event frames. Each write has three steps:
+// feeder (subscription_frames.go) has queued them in the outbox as event frames. Each write has three steps:
 // fillGroup takes frames from the outbox, they are written to the QUIC stream, and endWrite counts
 // and releases them.
 //

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"runtime"
 	"slices"
@@ -235,4 +236,164 @@ func (b *Broker) openConns() []*conn {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Collect(maps.Keys(b.open))
+}
+
+// A group is like a sync.WaitGroup that can be closed to new goroutines. Shutdown needs this: add
+// and close may be called concurrently, and add fails once the group is closed.
+type group struct {
+	mu     sync.Mutex
+	n      int // running goroutines
+	closed bool
+	idle   chan struct{} // created by the close method; closed once n reaches 0
+}
+
+// add counts one more goroutine. It returns false if the group is closed.
+func (g *group) add() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.closed {
+		return false
+	}
+	g.n++
+	return true
+}
+
+// done marks the end of a goroutine for which add returned true.
+func (g *group) done() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.n--
+	if g.n == 0 && g.closed {
+		close(g.idle)
+	}
+}
+
+// close closes the group. The returned channel is closed when all goroutines have called done.
+func (g *group) close() <-chan struct{} {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.closed {
+		g.closed = true
+		g.idle = make(chan struct{})
+		if g.n == 0 {
+			close(g.idle)
+		}
+	}
+	return g.idle
+}
+
+// warnings is a rate-limited log for client errors, so that misbehaving clients cannot flood the
+// broker's log. For each message text it logs the first maxLogged warnings of a period,
+// and then one summary line with the number of suppressed warnings.
+type warnings struct {
+	log       *slog.Logger
+	maxLogged int // Config.LogRepeats
+
+	mu      sync.Mutex
+	periods map[string]*warningPeriod // by text
+}
+
+// A warningPeriod counts the warnings with one text during periodDuration, starting at the first
+// such warning.
+type warningPeriod struct {
+	logged     int         // warnings that were logged
+	suppressed int         // warnings that were only counted
+	lastArgs   []any       // arguments of the last suppressed warning
+	timer      *time.Timer // calls endPeriod
+}
+
+const periodDuration = 10 * time.Second
+
+// warn logs a warning about a client, unless the rate limit for its text has been reached. text
+// must be one of a few fixed strings; details belong in args.
+func (b *Broker) warn(text string, args ...any) { b.warnings.add(text, args) }
+
+// add logs the warning, or only counts it if its text has reached the limit for this period.
+func (w *warnings) add(text string, args []any) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	p := w.periods[text]
+	if p == nil {
+		p = w.startPeriod(text)
+	}
+	if p.logged < w.maxLogged {
+		p.logged++
+		w.log.Warn(text, args...)
+		return
+	}
+	p.suppressed++
+	p.lastArgs = args
+}
+
+// startPeriod starts a period for a text that has none. The caller must hold w.mu.
+func (w *warnings) startPeriod(text string) *warningPeriod {
+	if w.periods == nil {
+		w.periods = make(map[string]*warningPeriod)
+	}
+	timer := time.AfterFunc(periodDuration, func() { w.endPeriod(text) })
+	p := &warningPeriod{timer: timer}
+	w.periods[text] = p
+	return p
+}
+
+// endPeriod ends the period of a text and logs the number of suppressed warnings, if any.
+func (w *warnings) endPeriod(text string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	p := w.periods[text]
+	if p == nil {
+		return // close and the timer have both called endPeriod
+	}
+	delete(w.periods, text)
+	p.timer.Stop()
+	if p.suppressed > 0 {
+		args := []any{"repeated", p.suppressed, "within", periodDuration}
+		args = append(args, p.lastArgs...)
+		w.log.Warn(text, args...)
+	}
+}
+
+// close ends the periods of all texts, in alphabetical order.
+func (w *warnings) close() {
+	w.mu.Lock()
+	texts := slices.Sorted(maps.Keys(w.periods))
+	w.mu.Unlock()
+	for _, text := range texts {
+		w.endPeriod(text)
+	}
+}
+
+// nextSubscriptionID returns an id that no live subscription of this broker has.
+func (b *Broker) nextSubscriptionID() uint64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for {
+		b.lastSubID++
+		if b.liveSubIDs[b.lastSubID] == 0 {
+			return b.lastSubID
+		}
+	}
+}
+
+func (b *Broker) addSubscription(s *subscription) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.liveSubs[s] = struct{}{}
+	b.liveSubIDs[s.id]++
+}
+
+// removeSubscription removes an ended subscription and keeps its statistics for Stats.
+func (b *Broker) removeSubscription(s *subscription) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.liveSubs, s)
+	b.liveSubIDs[s.id]--
+	if b.liveSubIDs[s.id] == 0 {
+		delete(b.liveSubIDs, s.id)
+	}
+	st := b.past.addSubscription(s)
+	if b.closed {
+		b.discarded += st.DiscardedClosed
+	}
+	b.keepEnded(s.stream.tenant, st)
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"felix/broker/internal/cache"
+	"felix/broker/internal/shares"
 	"felix/internal/wire"
 )
 
@@ -298,4 +300,94 @@ func (c *Config) tenants() []string {
 // length prefixes. It is EventBatchMaxBytes, or less if the frame would exceed MaxFrameBytes.
 func (c *Config) joinBytes() int {
 	return min(c.EventBatchMaxBytes, c.MaxFrameBytes-eventHeadBytes)
+}
+
+// A Policy says what happens to a new batch when a subscriber is too slow and one of its two queues
+// is full: the subscriber queue, or the writer's queue that follows it.
+type Policy uint8
+
+const (
+	// PolicyDropNew drops the new batch for this subscriber.
+	PolicyDropNew Policy = iota
+	// PolicyDropOld drops the oldest batches until the new one fits.
+	PolicyDropOld
+	// PolicyBlock makes the new batch wait for room. A full subscriber queue then also blocks the
+	// stream's publishers.
+	PolicyBlock
+)
+
+var policyNames = [...]string{
+	PolicyDropNew: "drop_new",
+	PolicyDropOld: "drop_old",
+	PolicyBlock:   "block",
+}
+
+// policyChoices lists policyNames for error messages.
+const policyChoices = "drop_new, drop_old or block"
+
+// String returns the policy's name as used in settings and records, such as "drop_new".
+func (p Policy) String() string {
+	if int(p) < len(policyNames) {
+		return policyNames[p]
+	}
+	return fmt.Sprintf("Policy(%d)", uint8(p))
+}
+
+// MarshalText returns the policy's name. It fails for an unknown policy.
+func (p Policy) MarshalText() ([]byte, error) {
+	if int(p) >= len(policyNames) {
+		return nil, fmt.Errorf("policy %d: want %s", uint8(p), policyChoices)
+	}
+	return []byte(policyNames[p]), nil
+}
+
+// UnmarshalText parses a policy name; see ParsePolicy.
+func (p *Policy) UnmarshalText(text []byte) error {
+	v, err := ParsePolicy(string(text))
+	if err != nil {
+		return err
+	}
+	*p = v
+	return nil
+}
+
+// ParsePolicy returns the policy with this name. Its error lists the valid names.
+func ParsePolicy(text string) (Policy, error) {
+	for i, name := range policyNames {
+		if name == text {
+			return Policy(i), nil
+		}
+	}
+	return 0, fmt.Errorf("policy %q: want %s", text, policyChoices)
+}
+
+// The ceilings are the most memory that each part of a broker can hold under a given Config.
+
+// IngressBytesCeiling returns the maximum number of bytes that all publishes together can hold at
+// checkpoint 3. This is normally PubInflightBytes. It is higher if a tenant's share is smaller than
+// MaxFrameBytes, because a tenant that holds nothing may exceed its share by one frame.
+func (c *Config) IngressBytesCeiling() int64 { return c.ceiling(c.PubInflightBytes) }
+
+// SubscriberBytesCeiling returns the maximum number of bytes that all subscriptions together can
+// hold, from checkpoint 5 until they are written. This is SubscriberQueueMaxBytesTotal, or more for
+// the reason given at IngressBytesCeiling.
+func (c *Config) SubscriberBytesCeiling() int64 { return c.ceiling(c.SubscriberQueueMaxBytesTotal) }
+
+// CacheBytesCeiling returns the maximum number of bytes that all caches together can hold.
+func (c *Config) CacheBytesCeiling() int64 {
+	if len(c.Caches) == 0 {
+		return 0
+	}
+	return cache.MaxBytes
+}
+
+// ceiling returns the most that all tenants can hold of a budget of total bytes. A tenant that holds
+// nothing may always take one frame, so each tenant adds the part of a frame that exceeds its share.
+// For example, 64 MiB for four tenants gives shares of 8 MiB. With frames of up to 16 MiB, the
+// ceiling is 64 + 4 x 8 = 96 MiB.
+func (c *Config) ceiling(total int64) int64 {
+	tenants := len(c.tenants())
+	division := shares.Divide(total, tenants)
+	excessPerTenant := division.Borrowed(int64(c.MaxFrameBytes))
+	return total + int64(max(1, tenants))*excessPerTenant
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"felix/broker/internal/chain"
+	"felix/broker/internal/frames"
+	"felix/internal/transport"
 )
 
 // connLimits caps the number of connections, so that no single address or tenant can lock the other
@@ -204,4 +206,125 @@ func (h *host) removeAuthenticated(tenant string) {
 // idle reports whether the host can be forgotten: it has no connections and no recent failures.
 func (h *host) idle() bool {
 	return h.open == 0 && time.Since(h.windowStart) >= failureWindow
+}
+
+// failureWindow is the period in which failed authentications are counted.
+const failureWindow = time.Minute
+
+// failureDelay delays the reply to a failed authentication once the client's address has exceeded
+// Config.AuthFailuresPerAddr.
+const failureDelay = time.Second
+
+// handleAuthFailure counts and logs a refused authentication. If the client's address has failed
+// too often, handleAuthFailure sleeps for failureDelay and then closes the connection, unless
+// another stream of the connection has authenticated.
+//
+// Clients with valid tokens are not slowed down, even if they share the address with an attacker.
+// Streams that have authenticated stay open, even if their token has expired since.
+func (s *clientStream) handleAuthFailure(tenant string, err error) {
+	b := s.conn.broker
+	b.authFailures.Add(1)
+	b.warn("authentication refused", "remote", s.conn.remote, "tenant", tenant, "cause", err)
+	if !b.connLimits.countAuthFailure(s.conn) {
+		return
+	}
+	select {
+	case <-time.After(failureDelay):
+		if s.conn.tenant.Load() == nil {
+			s.conn.closeOverLimit(transport.CodeAuth, "max failed authentications per address exceeded")
+		}
+	case <-s.conn.gone:
+	case <-b.stopping.Done():
+	}
+}
+
+// countAuthFailure counts a failed authentication and reports whether the address of c has exceeded
+// maxFailures.
+func (l *connLimits) countAuthFailure(c *conn) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	h := l.hosts[c.host]
+	now := time.Now()
+	if now.Sub(h.windowStart) >= failureWindow {
+		h.failures = 0
+		h.windowStart = now
+	}
+	h.failures++
+	return h.failures > l.maxFailures
+}
+
+// startWatch starts the watchdog goroutine, which enforces two timeouts: AuthTimeout for
+// connections that do not authenticate, and FrameTimeout for clients that stall in the middle of a
+// frame. A single polling goroutine avoids a timer per stream. It exits when Shutdown or Close
+// begins. The caller must hold b.mu.
+func (b *Broker) startWatch() {
+	if b.watchEnded != nil {
+		return // already started for another listener
+	}
+	b.watchEnded = make(chan struct{})
+	go func() {
+		defer close(b.watchEnded)
+		b.watch()
+	}()
+}
+
+// checksPerTimeout is the number of checks during the shorter of the two timeouts. A timeout is
+// therefore detected at most an eighth of that period late.
+const checksPerTimeout = 8
+
+// watch is the watchdog goroutine.
+func (b *Broker) watch() {
+	// Each check counts as one interval, however much time has really passed. Otherwise clients
+	// would be blamed for the time in which the broker itself was suspended.
+	interval := min(b.cfg.FrameTimeout, b.cfg.AuthTimeout) / checksPerTimeout
+	tick := time.NewTicker(interval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-b.stopping.Done():
+			return
+		case <-tick.C:
+		}
+		b.closeUnauthenticated(interval)
+		for _, c := range b.openConns() {
+			c.endSlowStreams(interval)
+		}
+	}
+}
+
+// closeUnauthenticated closes the connections that have not authenticated within AuthTimeout.
+// elapsed is the time since the last call.
+func (b *Broker) closeUnauthenticated(elapsed time.Duration) {
+	timeout := b.cfg.AuthTimeout
+	overdue := b.connLimits.agePending(elapsed, timeout)
+	for _, c := range overdue {
+		c.closeOverLimit(transport.CodeAuth, "not authenticated within "+timeout.String())
+	}
+}
+
+// endSlowStreams ends the streams whose client has stalled in the middle of a frame. elapsed is the
+// time since the last call.
+func (c *conn) endSlowStreams(elapsed time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.waitingPublishes.Load() > 0 {
+		// While a publish waits for room, its stream is not read. All streams of the connection
+		// share the flow-control credit, so the client may be unable to send on the others too.
+		for s := range c.streams {
+			s.watched = frames.Watch{} // restart the timeout
+		}
+		return
+	}
+	for s := range c.streams {
+		why := s.watched.Look(&s.in, elapsed, c.broker.cfg.FrameTimeout)
+		if why == "" {
+			continue // the client is fast enough
+		}
+		if c.draining {
+			continue // shutdown has already stopped the readers
+		}
+		// Set tooSlow first: the expired deadline wakes the reader, which then reads tooSlow.
+		s.tooSlow.Store(&refusal{code: transport.CodeLimit, message: why})
+		s.recv.SetReadDeadline(longAgo)
+	}
 }

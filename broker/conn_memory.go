@@ -2,14 +2,16 @@ package broker
 
 import (
 	"cmp"
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"felix/broker/internal/frames"
 	"felix/internal/transport"
 )
 
-// This file enforces Config.UnfinishedMaxBytes, which stops clients from exhausting memory with
+// Config.UnfinishedMaxBytes stops clients from exhausting memory with
 // half-sent frames or unread replies. A frame counts from its first bytes until its request is
 // done, including any time that a publish waits for room. A large reply counts until it is written.
 //
@@ -137,4 +139,115 @@ func (c *conn) closingConnsOfTenant() []*conn {
 		}
 	}
 	return closing
+}
+
+// An unreadMeter is the receiving side of a client's QUIC stream. Once the client has ended the
+// stream, the meter charges the bytes that are still unread to the connection.
+//
+// Flow control alone does not limit that memory. When a stream is reset, QUIC lets the client send
+// as much again, but keeps the unread data for as long as the stream exists. A client could fill
+// and reset one stream after the other while the broker is not reading them.
+//
+// So the broker closes a connection whose ended streams hold more than its receive window. A client
+// that ends its streams in order never gets there, because their data counts in that window.
+type unreadMeter struct {
+	receiver
+	conn *conn
+
+	mu        sync.Mutex
+	read      int64 // bytes read, plus the size of the buffer of a Read in progress
+	finalSize int64 // length of the stream; 0 until the client has ended it
+	released  bool  // QUIC no longer keeps the data
+	charged   int64 // this stream's part of conn.unread
+}
+
+func newUnreadMeter(c *conn, recv receiver) *unreadMeter {
+	m := &unreadMeter{receiver: recv, conn: c}
+	recv.SetReceiveFinalSizeCallback(m.setFinalSize)
+	return m
+}
+
+// Read reads from the stream. It counts all of p as read beforehand, because QUIC gives the client
+// new credit before Read returns. The charge must never include bytes that have left the window.
+func (m *unreadMeter) Read(p []byte) (int, error) {
+	m.addRead(len(p))
+	n, err := m.receiver.Read(p)
+	m.addRead(n - len(p))
+	return n, err
+}
+
+func (m *unreadMeter) addRead(n int) {
+	m.mu.Lock()
+	m.read += int64(n)
+	m.updateCharge()
+	m.mu.Unlock()
+}
+
+// setFinalSize is called by QUIC's event loop, and must not block.
+func (m *unreadMeter) setFinalSize(size int64) {
+	m.mu.Lock()
+	m.finalSize = size
+	m.updateCharge()
+	m.mu.Unlock()
+
+	c := m.conn
+	if c.unread.Load() > c.quic.ReceiveWindow() && !c.overLimit.Load() {
+		go c.closeOverLimit(transport.CodeLimit, "max unread bytes of ended streams exceeded")
+	}
+}
+
+// release ends the charge. The caller has ended the stream in a way that makes QUIC forget it.
+func (m *unreadMeter) release() {
+	m.mu.Lock()
+	m.released = true
+	m.updateCharge()
+	m.mu.Unlock()
+}
+
+// updateCharge brings conn.unread up to date. The caller must hold m.mu.
+func (m *unreadMeter) updateCharge() {
+	unread := max(0, m.finalSize-m.read)
+	if m.released {
+		unread = 0
+	}
+	if unread != m.charged {
+		m.conn.unread.Add(unread - m.charged)
+		m.charged = unread
+	}
+}
+
+// UnreadAllowance returns how much memory the unread data of a connection may take. It is what a receive
+// window takes when it is filled with full packets.
+func UnreadAllowance(receiveWindow int64) int64 { return receiveWindow * 3 / 2 }
+
+// CloseMostUnread frees the memory that QUIC holds for unread data. Call it when memory is short. Data
+// that came in small pieces takes more than the limits in Config explain; see transport.Conn.UnreadMemory.
+//
+// It finds the connections that are over their UnreadAllowance. If together they are over by more than
+// tolerated bytes, it closes those of the tenant that is furthest over. Connections that have not
+// authenticated count as one tenant.
+//
+// A closed connection still counts until it has ended, so that a second call does not blame another
+// tenant for its memory.
+func (b *Broker) CloseMostUnread(tolerated int64) {
+	over := make(map[string][]*conn) // by tenant
+	excess := make(map[string]int64) // by tenant, in bytes
+	var total int64
+	for _, c := range b.openConns() {
+		if n := c.quic.UnreadMemory() - UnreadAllowance(c.quic.ReceiveWindow()); n > 0 {
+			tenant := c.tenantName()
+			over[tenant] = append(over[tenant], c)
+			excess[tenant] += n
+			total += n
+		}
+	}
+	if len(over) == 0 || total <= tolerated {
+		return
+	}
+	worst := slices.MaxFunc(slices.Collect(maps.Keys(over)), func(x, y string) int {
+		return cmp.Compare(excess[x], excess[y])
+	})
+	for _, c := range over[worst] {
+		c.closeOverLimit(transport.CodeLimit, "max memory for unread data exceeded")
+	}
 }

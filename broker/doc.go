@@ -7,16 +7,14 @@
 // numbered 1 to 7. Checkpoints 1, 2 and 7 are in the client. In the broker, a message passes
 // through these files:
 //
-//	readpublishbody.go     read a frame into a pooled buffer
-//	inflightbudget.go      3: limit the bytes per connection and per tenant
-//	ingress_schedule.go       4: queue the publish in its lane (one queue per stream)
-//	publishexecutor.go     take publishes from the lanes and fan them out
-//	stream.go        set the offset, keep for replay, offer to every subscription
-//	subscriberoverflow.go  apply the policy if the subscriber queue is full
-//	subscription_queue.go     5: the subscriber queue
-//	subscription_frames.go       join batches into frames, within the connection's limit on unwritten bytes
-//	writerqueue.go         6: the writer's queue of the subscription
-//	subscription_writer.go    write to the subscription's QUIC stream
+//	request.go              read the header of a frame
+//	request_publish.go      read its body into a pooled buffer
+//	ingress_admit.go        3: limit the bytes per connection and per tenant
+//	ingress_schedule.go     4: queue the publish in its lane (one queue per stream), then take it to the fan-out
+//	stream.go               set the offset, keep for replay, offer to every subscription
+//	subscription_queue.go   5: the subscriber queue, and the policy if it is full
+//	subscription_frames.go  6: join batches into frames in the writer's queue, within the limit on unwritten bytes
+//	subscription_writer.go  write to the subscription's QUIC stream
 //
 // A publish that finds no room at checkpoint 3 or 4 is dropped, is refused or waits; see enqueuePolicy.
 //

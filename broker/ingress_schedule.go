@@ -17,7 +17,7 @@ import (
 // each batch is paid for from it, and what is left carries over to the next turn. A batch that
 // costs 100 KiB therefore goes in its tenant's second turn, and leaves 28 KiB.
 //
-// ingress.mu guards everything in this file.
+// ingress.mu guards a workQueue, and its lanes and slots.
 type workQueue struct {
 	tenants  []*tenantLanes
 	active   chain.List[tenantLanes] // tenants with a ready lane; it is the first tenant's turn
@@ -227,4 +227,209 @@ func (q *workQueue) makeUnready(l *lane) {
 func (q *workQueue) executesNow(l *lane) bool {
 	nothingAhead := l.state == laneIdle && q.numReady == 0
 	return nothingAhead && q.running+q.direct < q.permits
+}
+
+// A slotPool bounds the number of batches in a workQueue (checkpoint 4 in the statistics). Each
+// tenant has some slots reserved, and may borrow from the unreserved rest. The pool is guarded by
+// ingress.mu.
+//
+// A queued batch normally holds a slot. If no slot is free, the batch is either refused or queued
+// without a slot. In the second case its client waits until the batch gets a slot or is executed.
+// A batch that is executed immediately needs no slot.
+type slotPool struct {
+	slotsPerTenant int // slots reserved for each tenant
+	reserved       int // slots reserved for all tenants together
+	lendable       int // unreserved slots, which any tenant may borrow
+
+	lent           int // slots currently borrowed
+	slotsInUse     int // reserved and borrowed slots in use
+	peakSlotsInUse int // high-water mark of slotsInUse
+	slotWaiters    int // batches of all tenants that wait for a slot
+}
+
+// A slotState says whether a batch holds a slot.
+type slotState uint8
+
+const (
+	slotNone   slotState = iota // no slot: the client is waiting for one, or the batch is executed immediately
+	slotHeld                    // the batch holds a slot
+	slotDirect                  // no slot needed, because an idle shard takes the batch next
+)
+
+// divideSlots reserves slotsPerTenant slots for each of the tenants, even if that is more than total.
+// What is left of total can be borrowed.
+func (p *slotPool) divideSlots(total, tenants int) {
+	p.reserved = p.slotsPerTenant * tenants
+	p.lendable = max(0, total-p.reserved)
+}
+
+// totalSlots returns the number of slots, reserved and unreserved.
+func (p *slotPool) totalSlots() int { return p.reserved + p.lendable }
+
+// hasSlotFor reports whether there is a slot for a batch of the tenant.
+func (p *slotPool) hasSlotFor(t *tenantLanes) bool {
+	return t.slots < p.slotsPerTenant || p.lent < p.lendable
+}
+
+// takeSlot takes a slot for a batch of the tenant. The caller has checked that there is one.
+func (p *slotPool) takeSlot(t *tenantLanes) {
+	if t.slots >= p.slotsPerTenant { // the reserved slots are all in use, so borrow one
+		p.lent++
+	}
+	t.slots++
+	p.slotsInUse++
+	p.peakSlotsInUse = max(p.peakSlotsInUse, p.slotsInUse)
+}
+
+// freeSlot undoes takeSlot. A borrowed slot is returned before a reserved one.
+func (p *slotPool) freeSlot(t *tenantLanes) {
+	t.slots--
+	p.slotsInUse--
+	if t.slots >= p.slotsPerTenant {
+		p.lent--
+	}
+}
+
+// An executor takes publishes from a workQueue and offers each to all subscriptions of its stream.
+// There are three kinds:
+//
+//	executeInline  a reader, the goroutine that reads a client's stream
+//	runExecutor    a goroutine that is started on demand and ends when no publish is ready
+//	shardStep      a shard, a permanent goroutine with a thread of its own
+//
+// All of them release in.mu while they execute a publish or complete its ack. An ack is completed
+// with "", which means success.
+
+// executeInline executes a publish in the goroutine of a reader. The caller has counted it in
+// q.running, and must not hold in.mu.
+func (in *ingress) executeInline(l *lane, b *batch) {
+	parked := l.execute(b, &l.wait)
+	q := l.queue
+	in.mu.Lock()
+	ack := in.afterExecute(l, parked)
+	if q.needsExecutor() {
+		// The reader goes back to reading. The new goroutine inherits its count in q.running.
+		in.startExecutor(q)
+	} else {
+		q.running--
+	}
+	in.mu.Unlock()
+	ack.complete("")
+}
+
+// executeOther makes the calling reader execute one ready publish of q. It returns false if no
+// publish is ready, q has a shard, or all executors are busy. The caller must hold in.mu, which is
+// released during the execution.
+func (in *ingress) executeOther(q *workQueue) bool {
+	if q.shard != nil || q.running == q.permits {
+		return false
+	}
+	l, b := in.takeNext(q)
+	if l == nil {
+		return false
+	}
+	in.counts.inlineRuns.Record(1, uint64(b.ingress.held))
+	q.running++
+	in.mu.Unlock()
+	in.executeInline(l, b)
+	in.mu.Lock()
+	return true
+}
+
+// ensureExecutor wakes or starts an executor for the ready publishes of q, if one is needed. It
+// does nothing if the maximum number of executors is running, because the last executor does not
+// stop while a publish is ready.
+func (in *ingress) ensureExecutor(q *workQueue) {
+	if !q.needsExecutor() {
+		return
+	}
+	switch {
+	case q.shard != nil:
+		q.shard.wake()
+	case q.running < q.permits:
+		q.running++
+		in.startExecutor(q)
+	}
+}
+
+// needsExecutor reports whether more lanes are ready than executors are about to start.
+func (q *workQueue) needsExecutor() bool { return q.numReady > q.starting }
+
+// startExecutor starts an executor goroutine. The caller has counted it in q.running.
+func (in *ingress) startExecutor(q *workQueue) {
+	q.starting++
+	in.executors++
+	go q.executor()
+}
+
+// runExecutor is the body of an executor goroutine. It executes ready publishes until there are none.
+func (in *ingress) runExecutor(q *workQueue) {
+	in.mu.Lock()
+	q.starting--
+	in.counts.executorRuns.Record(0, 0) // count the wake-up; AddItem adds its publishes
+	var found transport.WakeupWork
+	var ack deferredAck // of the previous publish; completed as soon as in.mu is released
+	for {
+		l, b := in.takeNext(q)
+		if l == nil {
+			break
+		}
+		in.counts.executorRuns.AddItem(&found, uint64(b.ingress.held))
+		in.mu.Unlock()
+		ack.complete("")
+		parked := l.execute(b, &l.wait)
+		in.mu.Lock()
+		ack = in.afterExecute(l, parked)
+	}
+	q.running--
+	in.executors--
+	in.signalIfEmpty()
+	in.mu.Unlock()
+	ack.complete("")
+}
+
+// shardStep executes one publish on a shard. It returns false if none is ready. woken is true for
+// the first call after the shard starts or wakes up.
+func (in *ingress) shardStep(q *workQueue, woken bool) (worked bool) {
+	in.mu.Lock()
+	if woken {
+		in.counts.executorRuns.Record(0, 0) // count the wake-up; AddItem adds its publishes
+		q.found = transport.WakeupWork{}
+	}
+	l, b := in.takeNext(q)
+	if l == nil {
+		in.mu.Unlock()
+		return false
+	}
+	in.counts.executorRuns.AddItem(&q.found, uint64(b.ingress.held))
+	q.running++
+	in.mu.Unlock()
+	q.shard.callHook(stepPublish, l.stream)
+	parked := l.execute(b, &l.wait)
+	in.mu.Lock()
+	q.running--
+	ack := in.afterExecute(l, parked)
+	in.mu.Unlock()
+	ack.complete("")
+	return true
+}
+
+// takeNext removes the next batch from the queue and returns it with its lane, or nil if no batch
+// is ready. If the batch held a slot, the slot goes to a waiting publish.
+func (in *ingress) takeNext(q *workQueue) (*lane, *batch) {
+	l, b := q.pick()
+	if l == nil {
+		return nil, nil
+	}
+	switch b.ingress.slot {
+	case slotHeld:
+		q.freeSlot(l.tenant)
+		in.grantSlots(q, l.tenant)
+	case slotDirect:
+		q.direct--
+	case slotNone: // picked while still waiting for a slot, so admit it without one
+		q.leaveSlotLine(b.ingress.waits)
+		in.admit(b.ingress.waits)
+	}
+	return l, b
 }

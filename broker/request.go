@@ -3,13 +3,16 @@ package broker
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"errors"
 	"io"
+	"os"
 	"sync/atomic"
 	"time"
 
 	"github.com/quic-go/quic-go"
 
+	"felix/broker/internal/cache"
 	"felix/broker/internal/frames"
 	"felix/internal/transport"
 	"felix/internal/wire"
@@ -254,4 +257,264 @@ func parseRequest(body []byte) (wire.Message, error) {
 		err = protocolError(err)
 	}
 	return m, err
+}
+
+const (
+	// authTimeout limits the time from the start of a stream until its auth frame has been read completely.
+	authTimeout = 5 * time.Second
+	// authFrameBytes limits a frame before authentication. It leaves room for a token with many
+	// permissions, but stops unauthenticated clients from making the broker hold megabytes.
+	authFrameBytes = 32 << 10
+)
+
+// authenticate reads the first frame, which must be an auth message, and answers it.
+func (s *clientStream) authenticate() error {
+	auth, err := s.readAuth()
+	if err != nil {
+		return err
+	}
+	grant, err := s.conn.verifyToken(auth)
+	if err != nil {
+		s.handleAuthFailure(auth.TenantID, err)
+		return &refusal{code: transport.CodeAuth, message: "auth failed"}
+	}
+	if why := s.conn.broker.connLimits.admit(s.conn, grant.Tenant()); why != "" {
+		s.conn.closeOverLimit(transport.CodeLimit, why)
+		return errGone
+	}
+	s.grant = grant
+	if auth.ClientFlags == nil {
+		s.replies.add(wire.OK{})
+		return nil
+	}
+	s.replies.add(wire.AuthOK{ServerFlags: wire.KnownFlags})
+	s.offsets = auth.ClientFlags.Has(wire.FlagEventOffsets)
+	return nil
+}
+
+// readAuth reads the auth message. Any other frame, or a timeout, counts as a failed authentication.
+func (s *clientStream) readAuth() (wire.Auth, error) {
+	m, err := s.readFirstMessage()
+	timedOut := errors.Is(err, os.ErrDeadlineExceeded) && !s.conn.isDraining() // shutdown also expires the deadline
+	if timedOut {
+		return wire.Auth{}, s.refuseMissingAuth(errors.New("no auth frame in time"))
+	}
+	if err != nil && !errors.Is(err, wire.ErrUnknownType) { // unknown types are refused below
+		return wire.Auth{}, err
+	}
+	auth, isAuth := m.(wire.Auth)
+	if !isAuth {
+		return wire.Auth{}, s.refuseMissingAuth(errors.New("first frame is no auth"))
+	}
+	return auth, nil
+}
+
+// readFirstMessage reads the message in the first frame. The message is nil if the frame is binary.
+func (s *clientStream) readFirstMessage() (wire.Message, error) {
+	h, err := s.in.Header()
+	if err != nil {
+		return nil, headerError(err)
+	}
+	if h.Flags != jsonFrameFlags {
+		return nil, nil
+	}
+	return s.readMessage(h)
+}
+
+// refuseMissingAuth counts a failed authentication, and returns the refusal that ends the stream.
+func (s *clientStream) refuseMissingAuth(problem error) error {
+	s.handleAuthFailure("", problem)
+	return &refusal{code: transport.CodeAuth, message: "auth required"}
+}
+
+// allowed returns nil if the client may perform the action on the scope, and a refusal otherwise.
+func (s *clientStream) allowed(action Action, scope wire.Scope) *refusal {
+	switch {
+	case scope.Tenant != s.grant.Tenant():
+		return &refusal{code: transport.CodeAuth, message: wire.MessageTenantMismatch}
+	case !s.grant.Allows(action, scope):
+		return &refusal{code: transport.CodeAuth, message: wire.MessageForbidden}
+	}
+	return nil
+}
+
+// These errors end one stream but leave the connection open.
+type (
+	// A refusal ends the stream after an error message, or after a publish_error if request is set.
+	// A publish-only stream has no replies, so its client sees only the code.
+	refusal struct {
+		code    transport.ApplicationErrorCode
+		message string
+		request *uint64
+	}
+	// A violation resets both directions without a message, because the broker cannot tell what the
+	// client meant.
+	violation struct {
+		code transport.ApplicationErrorCode
+		err  error
+	}
+)
+
+func (r *refusal) Error() string   { return r.message }
+func (v *violation) Error() string { return v.err.Error() }
+
+var (
+	// errFinished ends a stream whose last request has been answered, as the protocol demands.
+	errFinished = errors.New("finished")
+	// errGone means that the connection has ended or is being closed.
+	errGone = errors.New("connection ended")
+	// errReply means that a reply could not be written.
+	errReply = errors.New("client stopped reading replies")
+)
+
+func protocolError(err error) error { return &violation{transport.CodeProtocol, err} }
+
+// end writes the outstanding replies and closes both directions of the stream. cause decides
+// whether the stream is finished normally, refused with a message, or reset.
+func (s *clientStream) end(cause error) {
+	if slow := s.tooSlow.Load(); slow != nil && errors.Is(cause, os.ErrDeadlineExceeded) {
+		s.conn.broker.warn("stream ended", "remote", s.conn.remote, "tenant", s.conn.tenantName(), "cause", slow.message)
+		cause = slow
+	}
+	var refused *refusal
+	var invalid *violation
+	switch {
+	case errors.Is(cause, io.EOF):
+		// The client has ended the stream. Ending our side tells the client that we read
+		// everything.
+		s.finish()
+	case errors.Is(cause, errFinished):
+		s.finish()
+		s.awaitEnd()
+	case errors.As(cause, &refused):
+		s.refuse(refused)
+	case errors.As(cause, &invalid):
+		s.logReset(cause)
+		s.reset(invalid.code)
+	case errors.Is(cause, io.ErrUnexpectedEOF):
+		s.logReset(cause)
+		s.reset(transport.CodeProtocol)
+	case errors.Is(cause, os.ErrDeadlineExceeded):
+		// The broker is shutting down. The sending side stays open until the connection closes,
+		// because ending it would tell the client that we read everything.
+		_, _ = s.replies.drain() // there is nobody to report an error to
+		s.recv.CancelRead(quic.StreamErrorCode(transport.CodeShutdown))
+	default: // the client stopped reading replies, or the connection has ended
+		s.reset(transport.CodeDone)
+	}
+}
+
+func (s *clientStream) logReset(cause error) {
+	s.conn.broker.cfg.Logger.Debug("stream reset", "remote", s.conn.remote, "cause", cause)
+}
+
+// finish writes the outstanding replies and ends the sending side.
+func (s *clientStream) finish() {
+	if s.send == nil {
+		return
+	}
+	if _, err := s.replies.drain(); err != nil {
+		s.send.CancelWrite(quic.StreamErrorCode(transport.CodeDone))
+		return
+	}
+	s.send.Close()
+}
+
+// refuse tells the client why the stream ends, and ends both directions.
+func (s *clientStream) refuse(r *refusal) {
+	if r.request != nil {
+		s.replies.add(wire.PublishError{RequestID: *r.request, Message: r.message})
+	} else {
+		s.replies.add(wire.Error{Message: r.message})
+	}
+	s.recv.CancelRead(quic.StreamErrorCode(r.code))
+	s.finish()
+}
+
+// resetLinger is how long reset waits between writing the last replies and resetting the stream.
+const resetLinger = 200 * time.Millisecond
+
+// reset writes the outstanding replies and resets both directions.
+func (s *clientStream) reset(code transport.ApplicationErrorCode) {
+	s.recv.CancelRead(quic.StreamErrorCode(code))
+	if s.send == nil {
+		return
+	}
+	if hadReplies, err := s.replies.drain(); hadReplies && err == nil {
+		// A reset makes the client discard received data that it has not read. The requests before
+		// the invalid one were good, so give the client time to read their replies.
+		select {
+		case <-time.After(resetLinger):
+		case <-s.conn.gone:
+		}
+	}
+	s.send.CancelWrite(quic.StreamErrorCode(code))
+	s.wasReset = true
+}
+
+// finishTimeout limits the wait for the client to end its side, after the broker has ended its own.
+const finishTimeout = 5 * time.Second
+
+// awaitEnd waits until the client ends its side. If the client sends more data or takes longer than
+// finishTimeout, awaitEnd tells it to stop.
+func (s *clientStream) awaitEnd() {
+	s.conn.setReadDeadline(s, time.Now().Add(finishTimeout))
+	if err := s.in.Fill(1); !errors.Is(err, io.EOF) {
+		s.recv.CancelRead(quic.StreamErrorCode(transport.CodeDone))
+	}
+}
+
+// cachePut executes a cache_put request. A request without an id must be the last on its stream, so
+// cachePut returns errFinished to end the stream after the reply.
+func (s *clientStream) cachePut(m wire.CachePut) error {
+	if r := s.allowed(ActionCacheWrite, m.Scope); r != nil {
+		return r
+	}
+	store := s.conn.broker.cache
+	if !store.Registered(m.Scope) {
+		s.replies.add(cacheNotFound(m.Scope))
+		return nil
+	}
+	value := m.Value
+	if value == nil {
+		value = []byte{}
+	}
+	if !store.Put(cache.Key{Scope: m.Scope, Name: m.Key}, value, m.TTLMs) {
+		s.replies.add(wire.Error{Message: "cache value too large"})
+		return nil
+	}
+	if m.RequestID == nil {
+		s.replies.add(wire.OK{})
+		return errFinished
+	}
+	s.replies.add(wire.CacheOK{RequestID: *m.RequestID})
+	return nil
+}
+
+// cacheGet executes a cache_get request. See cachePut for errFinished.
+func (s *clientStream) cacheGet(m wire.CacheGet) error {
+	if r := s.allowed(ActionCacheRead, m.Scope); r != nil {
+		return r
+	}
+	store := s.conn.broker.cache
+	if !store.Registered(m.Scope) {
+		s.replies.add(cacheNotFound(m.Scope))
+		return nil
+	}
+	value := store.Get(cache.Key{Scope: m.Scope, Name: m.Key})
+	if size := base64.StdEncoding.EncodedLen(len(value)); size > smallBody {
+		// A large reply counts against Config.UnfinishedMaxBytes until it is written.
+		if err := s.takeBytes(size); err != nil {
+			return err
+		}
+	}
+	s.replies.add(wire.CacheValue{Scope: m.Scope, Key: m.Key, Value: value, RequestID: m.RequestID})
+	if m.RequestID == nil {
+		return errFinished
+	}
+	return nil
+}
+
+func cacheNotFound(scope wire.Scope) wire.Error {
+	return wire.Error{Message: "cache scope not found: " + scope.String()}
 }

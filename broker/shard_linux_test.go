@@ -5,6 +5,8 @@ import (
 	"sync"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"felix/internal/wire"
 )
 
@@ -51,3 +53,5 @@ func TestShardsArePinned(t *testing.T) {
 		}
 	}
 }
+
+func threadID() int { return unix.Gettid() }

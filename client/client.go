@@ -1,16 +1,3 @@
-// Package client publishes to a Felix broker and subscribes from it over QUIC.
-//
-// A Client talks to one broker on behalf of one tenant. It opens publishers and subscriptions:
-//   - A Publisher is a pool of connections and QUIC streams. It sends batches without waiting for
-//     the acknowledgements (acks) of earlier ones, up to a limit in bytes. Publish copies the
-//     payloads; PublishFunc lets the caller write them straight into the frame.
-//   - A Subscription receives the messages of one logical stream, a wire.Scope. The application
-//     reads them with Next.
-//
-// Every queue is bounded and has a policy for when it is full. The Stats methods count the messages
-// that were dropped, refused or failed.
-//
-// The package reads no flags, environment variables or files. It logs only to Config.Logger.
 package client
 
 import (
@@ -21,6 +8,8 @@ import (
 	"net"
 	"slices"
 	"sync"
+
+	"github.com/quic-go/quic-go"
 
 	"felix/internal/transport"
 )
@@ -148,3 +137,72 @@ func (c *Client) removePublisher(p *Publisher) {
 	defer c.mu.Unlock()
 	delete(c.publishers, p)
 }
+
+// dialConn opens a connection and authenticates its first stream. role labels the connection in the
+// statistics, unless Config.Transport sets another label.
+func (c *Client) dialConn(ctx context.Context, role string) (*authStream, error) {
+	transportCfg := c.cfg.Transport
+	if transportCfg.Role == "" {
+		transportCfg.Role = role
+	}
+	conn, err := transport.Dial(ctx, c.cfg.Addr, c.cfg.TLS, transportCfg)
+	if err != nil {
+		return nil, dialError(err)
+	}
+	s, err := c.openStream(ctx, conn)
+	if err != nil {
+		conn.Close(transport.CodeDone, "")
+		return nil, fmt.Errorf("%s: %w", c.cfg.Addr, err)
+	}
+	return s, nil
+}
+
+// dialError classifies an error from transport.Dial as ErrUnreachable, ErrCertificate or ErrHandshake.
+// A cancellation by the caller is returned unchanged.
+func dialError(err error) error {
+	switch {
+	case errors.Is(err, context.Canceled):
+		return err
+	case errors.Is(err, transport.ErrUntrusted):
+		return &kindError{kind: ErrCertificate, err: err}
+	case handshakeRefused(err):
+		return &kindError{kind: ErrHandshake, err: err}
+	}
+	return &kindError{kind: ErrUnreachable, err: err}
+}
+
+// handshakeRefused reports whether err means that the peer answered but the QUIC or TLS handshake
+// failed.
+func handshakeRefused(err error) bool {
+	var transportErr *quic.TransportError
+	if errors.As(err, &transportErr) && transportErr.ErrorCode.IsCryptoError() {
+		return true
+	}
+	return errors.As(err, new(*quic.ApplicationError)) ||
+		errors.As(err, new(*quic.VersionNegotiationError))
+}
+
+// kindError makes errors.Is match kind, such as ErrUnreachable, without changing the text of err.
+type kindError struct{ kind, err error }
+
+func (e *kindError) Error() string   { return e.err.Error() }
+func (e *kindError) Unwrap() []error { return []error{e.kind, e.err} }
+
+// ctxMutex is a mutex whose waiters can give up when their context is done. It is a channel of
+// capacity 1: a send locks it, and a receive unlocks it. Create one with newCtxMutex.
+type ctxMutex chan struct{}
+
+func newCtxMutex() ctxMutex { return make(ctxMutex, 1) }
+
+// lock blocks until it holds the mutex. If ctx is done first, it returns ctx's error.
+func (m ctxMutex) lock(ctx context.Context) error {
+	select {
+	case m <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// unlock releases the mutex. It need not be called by the goroutine that locked it.
+func (m ctxMutex) unlock() { <-m }

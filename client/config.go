@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 	"time"
 
 	"felix/internal/transport"
@@ -148,3 +150,107 @@ func (c *Config) validate() []error {
 	require(c.MaxFrameBytes > 0, "frames of at most %d bytes: want at least 1", c.MaxFrameBytes)
 	return errs
 }
+
+// Policy decides what a subscription does when the application reads more slowly than messages arrive.
+//
+// Messages arrive in frames, each of which holds a batch. With the two dropping policies, frames wait
+// for Subscription.Next in a queue of Config.SubQueueCapacity frames. Subscription.Stats counts what
+// is dropped.
+type Policy uint8
+
+const (
+	// PolicyDropNew drops the newly arrived frame when the queue is full.
+	PolicyDropNew Policy = iota
+	// PolicyDropOld drops the oldest queued frame when the queue is full.
+	PolicyDropOld
+	// PolicyBlock has no queue: Next reads the QUIC stream directly. If the application is slow,
+	// flow control makes the broker wait.
+	PolicyBlock
+)
+
+var policyNames = enumNames[Policy]{
+	kind: "policy",
+	names: []string{
+		PolicyDropNew: "drop_new",
+		PolicyDropOld: "drop_old",
+		PolicyBlock:   "block",
+	},
+}
+
+// ParsePolicy returns the Policy with this name. Its error lists the valid names.
+func ParsePolicy(name string) (Policy, error) { return policyNames.parse(name) }
+
+// String returns the name that ParsePolicy accepts.
+func (p Policy) String() string { return policyNames.nameOf(p) }
+
+// MarshalText implements encoding.TextMarshaler.
+func (p Policy) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (p *Policy) UnmarshalText(text []byte) (err error) {
+	*p, err = ParsePolicy(string(text))
+	return err
+}
+
+// Encoding is the format in which a Publisher sends batches of messages to the broker.
+type Encoding uint8
+
+const (
+	// EncodingBinary sends binary batches, or JSON where the broker cannot decode the binary form.
+	EncodingBinary Encoding = iota
+	// EncodingJSON sends JSON messages: publish for one payload, publish_batch for several.
+	EncodingJSON
+)
+
+var encodingNames = enumNames[Encoding]{
+	kind: "encoding",
+	names: []string{
+		EncodingBinary: "binary",
+		EncodingJSON:   "json",
+	},
+}
+
+// ParseEncoding returns the Encoding with this name. Its error lists the valid names.
+func ParseEncoding(name string) (Encoding, error) { return encodingNames.parse(name) }
+
+// String returns the name that ParseEncoding accepts.
+func (e Encoding) String() string { return encodingNames.nameOf(e) }
+
+// MarshalText implements encoding.TextMarshaler.
+func (e Encoding) MarshalText() ([]byte, error) { return []byte(e.String()), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (e *Encoding) UnmarshalText(text []byte) (err error) {
+	*e, err = ParseEncoding(string(text))
+	return err
+}
+
+// enumNames converts between the values of an enumeration, such as Policy, and their names. The
+// values must be numbered from 0 without gaps.
+type enumNames[T ~uint8] struct {
+	kind  string   // what messages call the type, such as "policy"
+	names []string // indexed by value
+}
+
+// has reports whether value is one of the enumeration's values.
+func (e enumNames[T]) has(value T) bool { return int(value) < len(e.names) }
+
+// nameOf returns the name of value, or a form such as "policy(7)" if value is out of range.
+func (e enumNames[T]) nameOf(value T) string {
+	if !e.has(value) {
+		return fmt.Sprintf("%s(%d)", e.kind, int(value))
+	}
+	return e.names[int(value)]
+}
+
+// parse returns the value with the given name. Its error lists the valid names.
+func (e enumNames[T]) parse(name string) (T, error) {
+	i := slices.Index(e.names, name)
+	if i < 0 {
+		return 0, fmt.Errorf("%s %q: want one of %s", e.kind, name, e.choices())
+	}
+	return T(i), nil
+}
+
+// choices lists the valid names, for error messages.
+func (e enumNames[T]) choices() string { return strings.Join(e.names, ", ") }

@@ -2,7 +2,10 @@ package client
 
 import (
 	"errors"
+	"fmt"
 	"io"
+	"math/bits"
+	"sync"
 
 	"felix/internal/transport"
 	"felix/internal/wire"
@@ -160,3 +163,133 @@ func errorInFrame(err error) error {
 	}
 	return err
 }
+
+// eventDecoder turns the frames that the broker sends to one subscription into Events, the batches of
+// messages that the application receives.
+type eventDecoder struct {
+	id       uint64     // subscription id
+	scope    wire.Scope // the subscribed stream, for error messages
+	payloads [][]byte   // the previous frame's payloads; reused to avoid an allocation per frame
+}
+
+// decode decodes one frame, binary or JSON. The result is valid until the next call. The payloads
+// of a binary frame point into body.
+func (d *eventDecoder) decode(h wire.Header, body []byte) (Events, error) {
+	var ev Events
+	var err error
+	if h.Flags == jsonFlags {
+		ev, err = d.decodeJSON(body)
+	} else {
+		ev, err = d.decodeBinary(h.Flags, body)
+	}
+	if err != nil {
+		return Events{}, fmt.Errorf("subscription %d of %s: %w", d.id, d.scope, err)
+	}
+	d.payloads = ev.Payloads
+	return ev, nil
+}
+
+// decodeBinary decodes a binary batch. It rejects a batch that is addressed to another subscription.
+func (d *eventDecoder) decodeBinary(flags wire.Flags, body []byte) (Events, error) {
+	batch, err := wire.ParseEventBatch(flags, body, d.payloads[:0])
+	if err != nil {
+		return Events{}, err
+	}
+	if batch.HasSubscriptionID && batch.SubscriptionID != d.id {
+		return Events{}, fmt.Errorf("event batch of subscription %d", batch.SubscriptionID)
+	}
+	return Events{
+		Payloads:   batch.Payloads,
+		BaseOffset: batch.BaseOffset,
+		HasOffset:  batch.HasOffset,
+	}, nil
+}
+
+// decodeJSON decodes a JSON message that carries one event or several.
+func (d *eventDecoder) decodeJSON(body []byte) (Events, error) {
+	m, err := wire.ParseMessage(body)
+	if err != nil {
+		return Events{}, err
+	}
+	var ev Events
+	var offset *uint64 // of the first event; nil if the broker sent none
+	switch m := m.(type) {
+	case wire.Event:
+		ev.Payloads = append(d.payloads[:0], m.Payload)
+		offset = m.Offset
+	case wire.EventMany:
+		ev.Payloads = m.Payloads
+		offset = m.BaseOffset
+	default:
+		return Events{}, fmt.Errorf("%q message on an event stream", m.Type())
+	}
+	if offset != nil {
+		ev.BaseOffset = *offset
+		ev.HasOffset = true
+	}
+	return ev, nil
+}
+
+// buffer is a pooled byte slice that holds one frame, so that sending or queueing a frame normally does
+// not allocate. There is one pool per power-of-two size class, so that a small frame does not occupy a
+// large buffer.
+type buffer struct {
+	b        []byte   // the frame
+	payloads [][]byte // slices of b, used while PublishFunc's fill writes them
+}
+
+// A buffer of size class c has a capacity of at least 1<<c bytes.
+const (
+	minSizeClass = 9  // 512 B
+	maxSizeClass = 25 // 32 MiB: holds a frame of the default maximum size (16 MiB) with its header
+)
+
+// maxKeptPayloads is the maximum capacity of a pooled buffer's payloads slice. Each entry takes 24 bytes.
+const maxKeptPayloads = 1 << 10
+
+var bufferPools [maxSizeClass - minSizeClass + 1]sync.Pool
+
+func poolOfClass(class int) *sync.Pool { return &bufferPools[class-minSizeClass] }
+
+// getBuffer returns an empty buffer with a capacity of at least n bytes. It rounds n up to a size
+// class: a request for 600 bytes is served from the pool of 1024-byte buffers.
+func getBuffer(n int) *buffer {
+	class := max(ceilLog2(n), minSizeClass)
+	if class > maxSizeClass {
+		return &buffer{b: make([]byte, 0, n)}
+	}
+	if b, ok := poolOfClass(class).Get().(*buffer); ok {
+		return b
+	}
+	return &buffer{b: make([]byte, 0, 1<<class)}
+}
+
+// putBuffer returns a buffer to its pool. A buffer that fits no pool is left to the garbage
+// collector. A nil buffer is ignored.
+func putBuffer(b *buffer) {
+	if b == nil {
+		return
+	}
+	// append may have grown the buffer to any capacity. Round down, so that the buffer is large
+	// enough for every request that its pool serves.
+	class := floorLog2(cap(b.b))
+	if class < minSizeClass || class > maxSizeClass {
+		return
+	}
+	b.b = b.b[:0]
+	if cap(b.payloads) > maxKeptPayloads {
+		b.payloads = nil
+	}
+	poolOfClass(class).Put(b)
+}
+
+// ceilLog2 returns log2(n), rounded up. It returns 0 if n is less than 1.
+func ceilLog2(n int) int {
+	if n < 1 {
+		return 0
+	}
+	return bits.Len(uint(n - 1))
+}
+
+// floorLog2 returns log2(n), rounded down. It returns -1 if n is 0.
+func floorLog2(n int) int { return bits.Len(uint(n)) - 1 }

@@ -169,3 +169,13 @@ func (f *publishFrame) appendJSON(dst []byte, id uint64) []byte {
 	m := wire.PublishMany{Scope: f.scope, Payloads: f.payloads, RequestID: requestID, Ack: &ack}
 	return wire.AppendMessage(dst, m)
 }
+
+// useJSON reports whether a batch must be sent as JSON, either because Config.Encoding says so or
+// because the broker does not support the required binary frame.
+func (w *worker) useJSON(acked bool) bool {
+	need := wire.FlagPublish
+	if acked {
+		need |= wire.FlagAcked
+	}
+	return w.publisher.cfg.Encoding == EncodingJSON || !w.flags.Has(need)
+}

@@ -3,6 +3,7 @@ package client
 import (
 	"maps"
 	"sync/atomic"
+	"time"
 
 	"felix/internal/transport"
 )
@@ -149,4 +150,112 @@ type atomicTally struct{ batches, messages atomic.Uint64 }
 func (t *atomicTally) add(a *Ack) {
 	t.batches.Add(1)
 	t.messages.Add(a.messages)
+}
+
+// SubscriptionStats holds the counters of one subscription, accumulated since it began.
+//
+// The message counts are read together under a lock, so they always add up:
+//
+//	Messages = DeliveredMsgs + DroppedMsgs + QueuedMsgs + DiscardedMsgs
+type SubscriptionStats struct {
+	ID    uint64 `json:"id"`
+	Local string `json:"local"` // see Subscription.LocalAddr
+	Scope string `json:"scope"` // the subscribed stream, as tenant/namespace/stream
+
+	// Totals read from the QUIC stream. A frame carries one or more messages.
+	Frames   uint64 `json:"frames"`
+	Messages uint64 `json:"messages"`
+	Bytes    uint64 `json:"bytes"` // payload bytes
+
+	// What became of the messages.
+	DeliveredMsgs uint64 `json:"delivered_msgs"` // returned by Next
+	DroppedMsgs   uint64 `json:"dropped_msgs"`   // dropped by the policy, because the queue was full
+	DroppedFrames uint64 `json:"dropped_frames"` // the frames that held DroppedMsgs
+	QueuedMsgs    uint64 `json:"queued_msgs"`    // currently waiting for Next
+	DiscardedMsgs uint64 `json:"discarded_msgs"` // still queued when Close was called
+
+	// QueueHighWater is the peak number of queued frames. It is 0 under PolicyBlock, which has no
+	// queue.
+	QueueHighWater int `json:"queue_high_water"`
+
+	// Wakeups counts how often the goroutine that reads the QUIC stream woke up, and how many frames
+	// (Items) and bytes (Bytes) it received.
+	Wakeups transport.Wakeups `json:"wakeups"`
+}
+
+// Stats returns the totals so far. It may be called at any time, even after Close.
+func (s *Subscription) Stats() SubscriptionStats {
+	s.mu.Lock()
+	st := s.stats
+	s.mu.Unlock()
+	st.ID = s.id
+	st.Local = s.localAddr
+	st.Scope = s.scope.String()
+	st.Wakeups = s.wakeups.Snapshot()
+	return st
+}
+
+// countFrame counts a frame that was read from the QUIC stream.
+func (c *SubscriptionStats) countFrame(ev Events) {
+	c.Frames++
+	c.Messages += uint64(len(ev.Payloads))
+	for _, p := range ev.Payloads {
+		c.Bytes += uint64(len(p))
+	}
+}
+
+// Wakeups counts how often a goroutine woke up, and how many items and bytes it handled each time. It is
+// the type of the wake-up counts in PublisherStats and SubscriptionStats.
+type Wakeups = transport.Wakeups
+
+// Trace follows individual batches of messages through the client, for example to find out where time
+// is spent. Its methods are called concurrently and on the message path, so they must not block.
+type Trace interface {
+	// Sample reports whether to trace the batch that payload belongs to, and returns an id for the
+	// batch. The payload is valid only during the call.
+	//
+	// A publisher calls Sample once per batch, with the first payload. A subscriber calls Sample for
+	// every payload, because a received frame can hold several batches or part of a batch.
+	Sample(payload []byte) (id uint64, ok bool)
+	// Event records the time at which a traced batch reached a stage. For StageArrived, subscription is
+	// the id of the receiving subscription; for the other stages it is 0.
+	Event(id uint64, stage Stage, subscription uint64, at time.Time)
+}
+
+// Stage is a point on a batch's path through the client.
+type Stage uint8
+
+// The stages, in order. Before StageWrite, the batch waits in Publish and in the worker's queue.
+// After StageArrived, it waits until the application calls Next.
+const (
+	StageWrite   Stage = iota + 1 // the write to QUIC that contains the batch begins
+	StageWritten                  // the write has returned
+	StageArrived                  // the event frame has been read completely and decoded
+)
+
+// traceWrite reports the start and end times of the write that contained a traced batch.
+func (w *worker) traceWrite(a *Ack, begin, end time.Time) {
+	const noSubscription = 0
+	t := w.publisher.cfg.Trace
+	t.Event(a.traceID, StageWrite, noSubscription, begin)
+	t.Event(a.traceID, StageWritten, noSubscription, end)
+}
+
+// traceArrival reports StageArrived for each traced payload in a frame that has just been decoded.
+func (s *Subscription) traceArrival(ev Events) {
+	t := s.client.cfg.Trace
+	if t == nil {
+		return
+	}
+	var at time.Time // the clock is read only if the frame has a traced payload
+	for _, p := range ev.Payloads {
+		id, traced := t.Sample(p)
+		if !traced {
+			continue
+		}
+		if at.IsZero() {
+			at = time.Now()
+		}
+		t.Event(id, StageArrived, s.id, at)
+	}
 }

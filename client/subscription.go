@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 
@@ -18,7 +19,7 @@ import (
 // Subscription receives the messages of one logical stream. The broker delivers them on a dedicated
 // QUIC stream, the event stream. Config.SubQueuePolicy selects one of two ways to read it:
 //
-//   - With PolicyBlock, Next reads the event stream directly (subscriptiondirectread.go).
+//   - With PolicyBlock, Next reads the event stream directly (nextDirect).
 //   - With the other policies, a goroutine reads ahead into a bounded queue and drops frames when
 //     the queue is full (subscription_queue.go).
 //
@@ -148,4 +149,132 @@ func (s *Subscription) streamError(err error) error {
 		return &ResetError{SubscriptionID: s.id, Scope: s.scope, Code: uint64(reset.ErrorCode)}
 	}
 	return fmt.Errorf("subscription %d of %s: %w", s.id, s.scope, markLost(err))
+}
+
+// SubscribeOptions are the options of Subscribe.
+type SubscribeOptions struct {
+	// Start selects the first message to deliver. The zero value selects the next message published.
+	Start wire.Start
+}
+
+// Subscribe starts a subscription. It returns when the broker has confirmed the subscription and
+// its event stream has arrived. From then on every published message is delivered, unless a queue
+// policy drops it.
+//
+// Subscribe blocks for one round trip, or longer if another Subscribe is in progress on the same
+// connection. It stops when ctx is done. If the broker refuses, the error is a *BrokerError or
+// *CursorError.
+func (c *Client) Subscribe(ctx context.Context, scope wire.Scope, o SubscribeOptions) (*Subscription, error) {
+	s, err := c.subscribe(ctx, scope, o)
+	if err != nil {
+		return nil, fmt.Errorf("subscribe %s: %w", scope, err)
+	}
+	return s, nil
+}
+
+func (c *Client) subscribe(ctx context.Context, scope wire.Scope, o SubscribeOptions) (*Subscription, error) {
+	conn, err := c.events.nextConn(ctx)
+	if err != nil {
+		return nil, err
+	}
+	request := wire.Subscribe{Scope: scope}
+	if o.Start != (wire.Start{}) {
+		request.Start = &o.Start
+	}
+	events, err := conn.subscribe(ctx, request)
+	if err != nil {
+		return nil, c.orClosed(err)
+	}
+	s := &Subscription{
+		client:    c,
+		conn:      conn,
+		id:        events.id,
+		scope:     scope,
+		stream:    events.stream,
+		in:        events.in,
+		localAddr: conn.quicConn.LocalAddr().String(),
+		decoder:   eventDecoder{id: events.id, scope: scope},
+	}
+	s.in.measure(&s.wakeups)
+	if c.cfg.SubQueuePolicy != PolicyBlock {
+		s.startReadingAhead(c.cfg.SubQueueCapacity, c.cfg.SubQueuePolicy)
+	}
+	if !c.events.addSubscription(s) { // Client.Close was called in the meantime
+		s.Close()
+		return nil, errClientClosed
+	}
+	return s, nil
+}
+
+// nextDirect reads the next frame straight from the QUIC stream. It is how Next works under
+// PolicyBlock, which has no queue.
+func (s *Subscription) nextDirect(ctx context.Context) (Events, error) {
+	for {
+		if !s.in.ready() { // the read below may block
+			s.watchContext(ctx)
+		}
+		h, body, err := s.in.next()
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			if err := ctx.Err(); err != nil {
+				return Events{}, err
+			}
+			continue // the deadline belonged to the context of an earlier call
+		}
+		if err != nil {
+			s.cancelRead()
+			return Events{}, s.streamError(err)
+		}
+		ev, err := s.decoder.decode(h, body)
+		if err != nil {
+			s.cancelRead()
+			return Events{}, err
+		}
+		s.traceArrival(ev)
+		s.mu.Lock()
+		s.stats.countFrame(ev)
+		s.stats.DeliveredMsgs += uint64(len(ev.Payloads))
+		s.mu.Unlock()
+		return ev, nil
+	}
+}
+
+// watchContext makes reads fail when ctx is done, by setting the read deadline. The watch stays in
+// place across calls of Next, because most callers pass the same context every time.
+func (s *Subscription) watchContext(ctx context.Context) {
+	w := &s.watch
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	done := ctx.Done()
+	if done == w.done {
+		return
+	}
+	w.stopLocked()
+	w.done = done
+	if done != nil && !s.closed.Load() { // after Close, nobody would call unwatch
+		w.unwatch = interrupt(ctx, s.stream.SetReadDeadline)
+	}
+}
+
+// contextWatch remembers which context can interrupt a subscription's reads. The zero value watches
+// none.
+type contextWatch struct {
+	mu      sync.Mutex
+	done    <-chan struct{} // Done channel of the watched context, or nil
+	unwatch func()          // nil if no context is watched
+}
+
+// stop ends the watch, if there is one.
+func (w *contextWatch) stop() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stopLocked()
+}
+
+// stopLocked is stop for a caller that holds w.mu.
+func (w *contextWatch) stopLocked() {
+	if w.unwatch != nil {
+		w.unwatch()
+		w.unwatch = nil
+	}
+	w.done = nil
 }

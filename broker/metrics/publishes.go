@@ -1,9 +1,11 @@
 package metrics
 
 import (
-	"felix/broker"
+	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"felix/broker"
 )
 
 // Metrics for publishes and for the memory that they occupy. Each stream keeps its newest messages
@@ -38,4 +40,71 @@ func batchesOutsideRings(stats broker.Stats) int64 {
 	// Stats counts the buffers first and the rings later. A batch that arrives in between is counted
 	// only in its ring, so the difference can be negative.
 	return max(0, n)
+}
+
+// Metrics for ingress, the path by which a publish enters the broker. The broker numbers the places
+// where a message can wait or be dropped, and calls them checkpoints. Ingress has two:
+//
+//   - checkpoint 3 limits the bytes that have been read but not yet passed to subscribers;
+//   - checkpoint 4 is the queue of publishes that wait to be executed.
+//
+// A message that finds no room there is rejected if the publisher asked for an acknowledgement,
+// and otherwise silently dropped. See docs/backpressure.md.
+var (
+	ingressDropped = newMetric(counter, "felix_broker_ingress_dropped_total",
+		"Unacked messages dropped at checkpoint 3 or 4. "+
+			"The reason is gone if the connection ended while they waited there.",
+		"checkpoint", "reason", "tenant")
+	ingressRejected = newMetric(counter, "felix_broker_ingress_rejected_total",
+		"Acked messages refused as overloaded at checkpoint 3 or 4.",
+		"checkpoint", "reason", "tenant")
+	ingressWaitedPublishes = newMetric(counter, "felix_broker_ingress_waited_total",
+		"Publishes that waited for room at checkpoint 3 or 4.")
+	ingressWaitTime = newHistogram("felix_broker_ingress_wait_seconds",
+		"How long publishes waited at checkpoints 3 and 4 together.")
+	ingressQueueDepth = newMetric(gauge, "felix_broker_ingress_queue_depth",
+		"Publishes queued at checkpoint 4.")
+	ingressHeldBytes = newMetric(gauge, "felix_broker_ingress_held_bytes",
+		"Bytes held at checkpoint 3.")
+)
+
+// collectIngress sends the ingress metrics. It omits dropped and rejected counters that are 0, so that
+// unaffected tenants add no time series.
+func collectIngress(ch chan<- prometheus.Metric, stats broker.IngressStats) {
+	for _, c := range stats.Counts {
+		checkpoint := strconv.Itoa(c.Checkpoint)
+		if c.DroppedMsgs > 0 {
+			ingressDropped.send(ch, float64(c.DroppedMsgs), checkpoint, c.Reason, c.Tenant)
+		}
+		if c.RejectedMsgs > 0 {
+			ingressRejected.send(ch, float64(c.RejectedMsgs), checkpoint, c.Reason, c.Tenant)
+		}
+	}
+	ingressWaitedPublishes.send(ch, float64(stats.WaitedPublishes))
+	ingressWaitTime.sendHistogram(ch, stats.WaitHist)
+	ingressQueueDepth.send(ch, float64(stats.QueueDepth))
+	ingressHeldBytes.send(ch, float64(stats.HeldBytes))
+}
+
+// The broker numbers the places where a message can wait or be dropped, and calls them checkpoints.
+// See docs/backpressure.md.
+const (
+	inflightBytesCheckpoint   = 3 // bytes that have been read but not yet passed to subscribers
+	publishQueueCheckpoint    = 4 // publishes that wait to be executed
+	subscriberQueueCheckpoint = 5 // messages queued for one subscription
+	writerQueueCheckpoint     = 6 // frames queued for one subscription's writer
+)
+
+var checkpointWaitTime = newHistogram("felix_broker_checkpoint_blocked_seconds",
+	"How long publishes (at checkpoint 6: feeders) waited at a checkpoint.", "checkpoint")
+
+// collectCheckpointWaits sends one histogram of waiting times per checkpoint.
+func collectCheckpointWaits(ch chan<- prometheus.Metric, stats broker.Stats) {
+	send := func(checkpoint int, waits broker.WaitHistogram) {
+		checkpointWaitTime.sendHistogram(ch, waits, strconv.Itoa(checkpoint))
+	}
+	send(inflightBytesCheckpoint, stats.Ingress.Blocked3)
+	send(publishQueueCheckpoint, stats.Ingress.Blocked4)
+	send(subscriberQueueCheckpoint, stats.Ingress.Blocked5)
+	send(writerQueueCheckpoint, stats.WriterBlocked)
 }

@@ -263,3 +263,64 @@ func (q *delayQueue) close() {
 	<-q.done
 	q.alarm.Close()
 }
+
+// byArrival is a min-heap of datagrams, ordered by arrival time and then by sequence number. It
+// implements heap.Interface for a delayQueue.
+type byArrival []datagram
+
+// earliest returns when the next datagram arrives, or the zero time if there is none.
+func (h byArrival) earliest() time.Time {
+	if len(h) == 0 {
+		return time.Time{}
+	}
+	return h[0].arrives
+}
+
+func (h byArrival) Len() int { return len(h) }
+
+func (h byArrival) Less(i, j int) bool {
+	if h[i].arrives.Equal(h[j].arrives) {
+		return h[i].seq < h[j].seq
+	}
+	return h[i].arrives.Before(h[j].arrives)
+}
+
+func (h byArrival) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+
+func (h *byArrival) Push(x any) { *h = append(*h, x.(datagram)) }
+
+func (h *byArrival) Pop() any {
+	old := *h
+	last := len(old) - 1
+	d := old[last]
+	old[last] = datagram{} // let the payload be garbage collected
+	*h = old[:last]
+	return d
+}
+
+// Counts holds the counters for one direction of a link. They always satisfy
+//
+//	Received + Duplicated == Forwarded + Dropped() + Held
+type Counts struct {
+	Received  uint64 `json:"received"`  // datagrams received
+	Forwarded uint64 `json:"forwarded"` // datagrams sent on, including duplicates
+	Bytes     uint64 `json:"bytes"`     // UDP payload bytes sent on
+
+	Lost      uint64 `json:"lost"`       // dropped by Path.Loss
+	TooLarge  uint64 `json:"too_large"`  // dropped by Path.MaxDatagram
+	QueueFull uint64 `json:"queue_full"` // dropped by Path.Queue, or because the link held 256 MiB
+	Cut       uint64 `json:"cut"`        // dropped during an outage; see Link.Cut
+	Unsent    uint64 `json:"unsent"`     // the send failed, or no socket could be opened for a new client
+
+	Duplicated uint64 `json:"duplicated"` // copies made
+	Reordered  uint64 `json:"reordered"`  // datagrams overtaken by a later datagram
+
+	Held         uint64 `json:"held"`            // datagrams currently in flight
+	MaxQueue     int64  `json:"max_queue_bytes"` // peak number of bytes waiting behind Path.Rate
+	DelayNanos   int64  `json:"delay_ns"`        // total time from receiving to sending
+	LateNanos    int64  `json:"late_ns"`         // total time by which datagrams were sent behind schedule
+	MaxLateNanos int64  `json:"max_late_ns"`     // maximum lateness of one datagram
+}
+
+// Dropped returns the number of datagrams that were received but will never be forwarded.
+func (c Counts) Dropped() uint64 { return c.Lost + c.TooLarge + c.QueueFull + c.Cut + c.Unsent }

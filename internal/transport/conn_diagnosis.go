@@ -10,6 +10,55 @@ import (
 	"github.com/quic-go/quic-go/qlogwriter"
 )
 
+// Held breaks down a connection's lifetime by the reason that it was held back from sending. The
+// durations add up to the age of the connection. When several reasons apply at once, the time is
+// charged to the first one listed.
+type Held struct {
+	// Congestion is the time during which the congestion window was full, or the pacer was delaying
+	// packets to spread them over the round trip.
+	Congestion time.Duration `json:"congestion_ns"`
+	// ConnCredit and StreamCredit are the times spent waiting for flow control credit, which the peer
+	// grants as it reads, for the whole connection and per stream.
+	ConnCredit   time.Duration `json:"conn_credit_ns"`
+	StreamCredit time.Duration `json:"stream_credit_ns"`
+	// NothingToSend is the time without data to send, up to the most recent data sent. Idle is the time
+	// without data to send since then.
+	NothingToSend time.Duration `json:"nothing_to_send_ns"`
+	Idle          time.Duration `json:"idle_ns"`
+	// Socket is the time spent waiting for send system calls.
+	Socket time.Duration `json:"socket_ns"`
+	// Working is the remaining time, spent packing and encrypting packets or waiting for a processor.
+	Working time.Duration `json:"working_ns"`
+
+	DataBlocked       uint64 `json:"data_blocked"`        // DATA_BLOCKED frames sent
+	StreamDataBlocked uint64 `json:"stream_data_blocked"` // STREAM_DATA_BLOCKED frames sent
+	Timeouts          uint64 `json:"timeouts"`            // probe timeouts: an acknowledgement was late or lost
+}
+
+// Since returns the difference between h and an earlier snapshot of the same connection.
+func (h Held) Since(earlier Held) Held {
+	// Sending data moves the Idle time so far into NothingToSend. If that happened between the
+	// snapshots, h.NothingToSend includes earlier.Idle, and all of h.Idle is new.
+	nothingToSend := h.NothingToSend - earlier.NothingToSend - earlier.Idle
+	idle := h.Idle
+	if nothingToSend < 0 { // no data was sent
+		nothingToSend = 0
+		idle = h.Idle - earlier.Idle
+	}
+	return Held{
+		Congestion:        h.Congestion - earlier.Congestion,
+		ConnCredit:        h.ConnCredit - earlier.ConnCredit,
+		StreamCredit:      h.StreamCredit - earlier.StreamCredit,
+		NothingToSend:     nothingToSend,
+		Idle:              idle,
+		Socket:            h.Socket - earlier.Socket,
+		Working:           h.Working - earlier.Working,
+		DataBlocked:       h.DataBlocked - earlier.DataBlocked,
+		StreamDataBlocked: h.StreamDataBlocked - earlier.StreamDataBlocked,
+		Timeouts:          h.Timeouts - earlier.Timeouts,
+	}
+}
+
 // A diagnosis derives Held from quic-go's tracer events. No event states why quic-go stops sending, so
 // the reason is inferred from the events that precede a pause:
 //   - The congestion window is full when the bytes in flight reach the window size.
@@ -257,7 +306,7 @@ func (d *diagnosis) result() *Held {
 	return new(d.held)
 }
 
-// This file installs a diagnosis as a connection's tracer. The diagnosis travels in the connection's
+// A diagnosis is installed as a connection's tracer. The diagnosis travels in the connection's
 // context, where both quic-go's tracer hook and newConn can find it.
 
 type diagnosisKey struct{} // context key
@@ -286,3 +335,74 @@ func (d *diagnosis) AddProducer() qlogwriter.Recorder { return d }
 
 // Close does nothing: the result is still needed when the connection has ended.
 func (d *diagnosis) Close() error { return nil }
+
+// A pacer mirrors quic-go's internal pacer, which emits no events, in order to predict when packets are
+// being delayed. Rather than send a whole congestion window at once, quic-go spreads the packets over
+// the round trip, at a rate somewhat above one window per round trip. Congestion control can therefore
+// hold a connection back although its window is not full.
+//
+// The model is a token bucket: a budget of bytes refills at the pacing rate, and each packet drains it.
+// For example, a window of 100 kB and a round trip of 10 ms give a rate of 12.5 kB per millisecond
+// outside slow start, and a bucket of 25 kB.
+type pacer struct {
+	window      int           // congestion window in bytes
+	rtt         time.Duration // smoothed round-trip time
+	inSlowStart bool          // congestion control is in slow start
+	packetSize  int           // size of a full packet, taken to be the largest packet so far
+
+	budget   float64 // bytes left in the bucket at lastSent
+	lastSent time.Time
+}
+
+const (
+	// The bucket holds the bytes that accrue in pacerBurstTime, but at least minBurstPackets full packets.
+	pacerBurstTime  = 2 * time.Millisecond
+	minBurstPackets = 10
+
+	// The pacing rate, in congestion windows per round trip.
+	normalPacingGain    = 1.25
+	slowStartPacingGain = 2.0
+)
+
+// setCongestionState records a change of congestion control state.
+func (p *pacer) setCongestionState(s qlog.CongestionState) {
+	if s == qlog.CongestionStateApplicationLimited {
+		return // having little to send leaves the pacing rate unchanged
+	}
+	p.inSlowStart = s == qlog.CongestionStateSlowStart
+}
+
+// rate returns the pacing rate in bytes per nanosecond.
+func (p *pacer) rate() float64 {
+	gain := normalPacingGain
+	if p.inSlowStart {
+		gain = slowStartPacingGain
+	}
+	rtt := max(p.rtt, time.Microsecond) // p.rtt is 0 until quic-go reports it
+	return gain * float64(p.window) / float64(rtt)
+}
+
+// capacity returns the size of the bucket in bytes.
+func (p *pacer) capacity() float64 {
+	burstBytes := p.rate() * float64(pacerBurstTime)
+	minBytes := minBurstPackets * float64(p.packetSize)
+	return max(burstBytes, minBytes)
+}
+
+// available returns the number of bytes that may be sent at once at the given time.
+func (p *pacer) available(now time.Time) float64 {
+	if p.lastSent.IsZero() {
+		return p.capacity() // the bucket starts full
+	}
+	refill := p.rate() * float64(now.Sub(p.lastSent))
+	return min(p.capacity(), p.budget+refill)
+}
+
+// sent deducts a packet from the budget.
+func (p *pacer) sent(bytes int, now time.Time) {
+	p.budget = max(0, p.available(now)-float64(bytes))
+	p.lastSent = now
+}
+
+// delays reports whether the next full packet must wait.
+func (p *pacer) delays(now time.Time) bool { return p.available(now) < float64(p.packetSize) }

@@ -137,7 +137,7 @@ func (s watchSample) minFullSince(earlier watchSample) int {
 	return extraBytes / maxExtraPerFull
 }
 
-// This file connects a Conn to its watchdog, which detects that full-size packets no longer reach the
+// A Conn's watchdog detects that full-size packets no longer reach the
 // peer. Such a connection is closed with CodeNoProgress.
 
 // IsNoProgress reports whether err means that either endpoint closed the connection because its full

@@ -1,11 +1,162 @@
 package transport
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
+
+// A peer holds the traffic counters for one remote address on one UDP socket. Any goroutine may read
+// the counters. Only the reader, the single goroutine that reads the socket, counts received datagrams.
+type peer struct {
+	// Receive side. Except for removed, these fields are written only by the reader.
+	received      atomic.Uint64 // datagrams
+	receivedBytes atomic.Uint64
+	removed       atomic.Bool   // deleted from the peerTable; later datagrams belong to a new peer
+	queue         queueEstimate // backlog in quic-go, for recvGate; used only by the reader
+
+	_ [64]byte // padding: the reader and the senders run on different cores and should not share a cache line
+
+	// Send side.
+	sendCalls     atomic.Uint64 // successful send system calls
+	datagramsSent atomic.Uint64
+	sending       sendMeter
+	merger        atomic.Pointer[merger] // combines send calls; nil if merging is off
+	packetSize    packetSizeEstimate
+
+	errorsMu    sync.Mutex        // guards errorCounts
+	errorCounts map[string]uint64 // failed send calls by error name, such as EMSGSIZE; nil if none
+
+	conns atomic.Pointer[[]peerConn] // established connections to this address; copy-on-write
+
+	// Guarded by the lock of the peerTable.
+	created   time.Time
+	connCount int  // includes connections whose handshake is in progress
+	inexact   bool // datagrams may be missing, or belong to an earlier connection
+	mixed     bool // several connections have used this peer at the same time
+}
+
+// peerConn is the subset of Conn that a peer uses.
+type peerConn interface {
+	bytesTaken() int64 // bytes consumed from quic-go's receive queue
+	path() pathState
+}
+
+// pathState is a snapshot of a connection's congestion control state.
+type pathState struct {
+	cwnd int64         // congestion window in bytes
+	rtt  time.Duration // smoothed round-trip time
+}
+
+// path returns the state of the peer's only connection. ok is false before the handshake completes, and
+// when several connections share the peer's address.
+func (p *peer) path() (state pathState, ok bool) {
+	conns := p.conns.Load()
+	if conns == nil || len(*conns) != 1 {
+		return pathState{}, false
+	}
+	return (*conns)[0].path(), true
+}
+
+// countSent records a successful send call of n bytes. The call was split into datagrams of segment
+// bytes each, or was a single datagram if segment is 0.
+func (p *peer) countSent(n, segment int) {
+	p.sendCalls.Add(1)
+	if segment <= 0 {
+		p.datagramsSent.Add(1)
+		p.packetSize.observeUnsegmented(uint32(n))
+		return
+	}
+	p.datagramsSent.Add(uint64((n + segment - 1) / segment)) // round up: the last datagram may be shorter
+	p.packetSize.observeSegmented(uint32(segment))
+}
+
+// segmented reports whether a send call with several packets has succeeded.
+func (p *peer) segmented() bool { return p.datagramsSent.Load() > p.sendCalls.Load() }
+
+// mtu returns the size of a full packet in bytes, or 0 if none has been sent.
+func (p *peer) mtu() int { return p.packetSize.bytes() }
+
+// flush sends the packets that the peer's merger has buffered, if any.
+func (p *peer) flush() {
+	if m := p.merger.Load(); m != nil {
+		m.flush()
+	}
+}
+
+// countSendError records a failed send call.
+func (p *peer) countSendError(err error) {
+	name := errnoName(err)
+	p.errorsMu.Lock()
+	defer p.errorsMu.Unlock()
+	if p.errorCounts == nil {
+		p.errorCounts = make(map[string]uint64)
+	}
+	p.errorCounts[name]++
+}
+
+// sendErrors returns a copy of the error counts, or nil if no call has failed.
+func (p *peer) sendErrors() map[string]uint64 {
+	p.errorsMu.Lock()
+	defer p.errorsMu.Unlock()
+	return maps.Clone(p.errorCounts)
+}
+
+// A packetSizeEstimate infers the size of a full packet from the send calls to one remote address.
+//
+// With segmentation offload, quic-go passes exactly that size as the segment size. Without it, the
+// size is that of the largest datagram. However, path MTU discovery also sends larger probes, which
+// may never arrive, so a larger size counts only once it has been sent too often to be a probe.
+type packetSizeEstimate struct {
+	segment atomic.Uint32 // latest UDP_SEGMENT size; 0 if never set
+
+	// Sizes of datagrams sent without UDP_SEGMENT.
+	confirmed      atomic.Uint32 // largest size that was not a probe
+	candidate      atomic.Uint32 // a larger size that may still be a probe
+	candidateCount atomic.Uint32 // number of datagrams sent with the candidate size
+}
+
+// mtuProbeTries is the maximum number of probes that path MTU discovery sends for one packet size. A
+// size that is sent more often than that must be one that the path carries.
+const mtuProbeTries = 3
+
+// bytes returns the size of a full packet, or 0 if none has been sent.
+func (e *packetSizeEstimate) bytes() int {
+	if segment := e.segment.Load(); segment > 0 {
+		return int(segment)
+	}
+	return int(e.confirmed.Load())
+}
+
+// observeSegmented records the segment size of a send call.
+func (e *packetSizeEstimate) observeSegmented(segment uint32) {
+	if e.segment.Load() != segment {
+		e.segment.Store(segment)
+	}
+}
+
+// observeUnsegmented records the size of a datagram that was sent without a segment size.
+func (e *packetSizeEstimate) observeUnsegmented(size uint32) {
+	confirmed := e.confirmed.Load()
+	if size <= confirmed || size < minPacketSize {
+		return // nothing new, or not a full packet
+	}
+	if confirmed == 0 { // trust the first full packet at once, because quic-go never reduces the size
+		e.confirmed.Store(size)
+		return
+	}
+	if e.candidate.Load() != size {
+		e.candidate.Store(size)
+		e.candidateCount.Store(1)
+		return
+	}
+	if e.candidateCount.Add(1) > mtuProbeTries {
+		e.confirmed.Store(size)
+	}
+}
 
 // A peerTable maps the remote addresses of one UDP socket to peers, which hold the traffic counters and
 // the connections for an address.

@@ -3,6 +3,7 @@ package transport
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"os"
 	"strconv"
 	"strings"
@@ -166,4 +167,61 @@ func getOption(raw syscall.RawConn, level, option int) (value int, err error) {
 		return 0, controlErr
 	}
 	return value, err
+}
+
+// enableGRO turns on generic receive offload, with which the kernel merges consecutive datagrams from
+// one sender into a single read. It requires Linux 5.0.
+func enableGRO(raw syscall.RawConn) error {
+	if err := setOption(raw, unix.IPPROTO_UDP, unix.UDP_GRO, 1); err != nil {
+		return fmt.Errorf("UDP_GRO: %w", err)
+	}
+	return nil
+}
+
+// splitControl separates the UDP_GRO message from the other control messages in oob. It returns the
+// size of the merged datagrams (0 without a UDP_GRO message), and dst with the other messages appended.
+// Parsing stops at the first malformed message, which quic-go would treat as fatal for the socket.
+func splitControl(dst, oob []byte) (segment int, control []byte) {
+	for len(oob) >= unix.SizeofCmsghdr { // the parser reads a whole header without checking the length
+		header, data, rest, err := unix.ParseOneSocketControlMessage(oob)
+		if err != nil {
+			break
+		}
+		isGRO := header.Level == unix.IPPROTO_UDP && header.Type == unix.UDP_GRO
+		switch {
+		case !isGRO:
+			dst = append(dst, oob[:len(oob)-len(rest)]...)
+		case len(data) >= 4: // the segment size is a C int
+			segment = int(int32(binary.NativeEndian.Uint32(data)))
+		}
+		oob = rest
+	}
+	return segment, dst
+}
+
+// unsegmented wraps a socket so that quic-go does not use UDP segmentation offload (GSO) on it.
+// quic-go's only switch for GSO is an environment variable, which would affect every socket in the
+// process.
+//
+// quic-go detects GSO support through a call to Control, so the wrapper makes that call fail. The call
+// is recognized by its position: it is the first one after quic-go has enabled the reception of ECN
+// bits (IP_RECVTOS).
+type unsegmented struct{ syscall.RawConn }
+
+var errUnsegmented = errors.New("segmentation offload is off")
+
+// Control runs f, unless IP_RECVTOS is already enabled, in which case it returns errUnsegmented.
+func (u unsegmented) Control(f func(fd uintptr)) error {
+	refused := false
+	err := u.RawConn.Control(func(fd uintptr) {
+		recvTOS, err := unix.GetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_RECVTOS)
+		refused = err == nil && recvTOS != 0
+		if !refused {
+			f(fd)
+		}
+	})
+	if err == nil && refused {
+		return errUnsegmented
+	}
+	return err
 }

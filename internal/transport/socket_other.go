@@ -52,3 +52,16 @@ func errnoName(err error) string {
 	}
 	return "errno " + strconv.Itoa(int(errno))
 }
+
+// enableGRO always fails: generic receive offload (UDP_GRO) is specific to Linux.
+func enableGRO(syscall.RawConn) error {
+	return errors.New("no UDP receive offload on " + runtime.GOOS)
+}
+
+// splitControl appends all control messages to dst. The segment size is always 0, because this system
+// never merges datagrams.
+func splitControl(dst, oob []byte) (segment int, control []byte) { return 0, append(dst, oob...) }
+
+// unsegmented hides UDP segmentation offload from quic-go on Linux. Other systems have no such offload,
+// so here the wrapper changes nothing.
+type unsegmented struct{ syscall.RawConn }

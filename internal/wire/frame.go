@@ -2,8 +2,10 @@ package wire
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
+	"strings"
 )
 
 const (
@@ -117,3 +119,101 @@ func readBody(r io.Reader, length int, buf []byte) ([]byte, error) {
 	}
 	return body, nil
 }
+
+// Flags is the flags field of a frame header, which identifies the kind of body: 0 for a JSON message,
+// otherwise a binary batch or ack. Flags also serves for feature negotiation: client and broker exchange
+// the flags they support in the auth and auth_ok messages.
+type Flags uint16
+
+const (
+	FlagPublish            Flags = 0x0001 // batch of payloads, client to broker
+	FlagEventPerSubscriber Flags = 0x0002 // batch of payloads, broker to client, with a subscription id
+	FlagEventShared        Flags = 0x0004 // like FlagEventPerSubscriber without the id, so subscribers can share the frame
+	FlagAcked              Flags = 0x0008 // with FlagPublish: the client requests an ack
+	FlagPublishAck         Flags = 0x0010 // ack of a publish batch, broker to client
+	FlagEventOffsets       Flags = 0x0020 // with an event flag: the body has the offset of its first payload
+)
+
+// Sets of flags, for feature negotiation.
+const (
+	// OriginalV1Flags is the set assumed for an older peer that does not announce its flags.
+	OriginalV1Flags Flags = FlagPublish | FlagEventPerSubscriber | FlagEventShared
+	// KnownFlags is the set of all flags that this package supports.
+	KnownFlags Flags = OriginalV1Flags | FlagAcked | FlagPublishAck | FlagEventOffsets
+)
+
+var flagNames = [...]struct {
+	flag Flags
+	name string
+}{
+	{FlagPublish, "publish"},
+	{FlagEventPerSubscriber, "event_per_subscriber"},
+	{FlagEventShared, "event_shared"},
+	{FlagAcked, "acked"},
+	{FlagPublishAck, "publish_ack"},
+	{FlagEventOffsets, "event_offsets"},
+}
+
+// String returns the names of the bits, such as "publish|acked". It returns "json" for 0 and a
+// number such as "0x0040" for unknown bits.
+func (f Flags) String() string {
+	if f == 0 {
+		return "json"
+	}
+	var parts []string
+	for _, known := range flagNames {
+		if f.Has(known.flag) {
+			parts = append(parts, known.name)
+		}
+	}
+	if unknown := f &^ KnownFlags; unknown != 0 {
+		parts = append(parts, fmt.Sprintf("0x%04x", uint16(unknown)))
+	}
+	return strings.Join(parts, "|")
+}
+
+// Has reports whether all bits of want are set.
+func (f Flags) Has(want Flags) bool { return f&want == want }
+
+// ErrMalformed matches (with errors.Is) every error about the content of a frame body. Such an error
+// is recoverable: the frame has been read completely, so the stream can continue with the next frame.
+var ErrMalformed = errors.New("malformed")
+
+// The kinds of malformed content. Each matches ErrMalformed.
+var (
+	// ErrShort means that the input ends before a field is complete.
+	ErrShort error = &malformed{"too short"}
+	// ErrTrailing means that bytes remain after the last field.
+	ErrTrailing error = &malformed{"trailing bytes"}
+	// ErrCount means that a batch declares more items than the remaining bytes can hold.
+	ErrCount error = &malformed{"count exceeds the bytes that follow"}
+	// ErrValue means that a field has an invalid value, such as ack mode 7.
+	ErrValue error = &malformed{"bad value"}
+	// ErrSyntax means that a JSON message is not valid JSON, not UTF-8 or not an object.
+	ErrSyntax error = &malformed{"bad JSON"}
+	// ErrMissingField means that a JSON message lacks a required field.
+	ErrMissingField error = &malformed{"missing field"}
+	// ErrUnknownType means that the protocol has no JSON message of this type.
+	ErrUnknownType error = &malformed{"unknown message type"}
+)
+
+// Errors in a frame header. ErrMagic, ErrVersion and ErrFrameTooLarge are fatal for the stream, because
+// the start of the next frame is unknown.
+var (
+	ErrMagic         = errors.New("bad frame magic")
+	ErrVersion       = errors.New("unsupported frame version")
+	ErrFrameTooLarge = errors.New("frame too large")
+	// ErrUnsupportedFlags means that the flags contain unknown bits or an invalid combination. The
+	// body can be skipped, so the stream remains usable.
+	ErrUnsupportedFlags = errors.New("unsupported frame flags")
+)
+
+// ErrTooLong means that a value does not fit its length field, or that a frame exceeds the size limit.
+var ErrTooLong = errors.New("too long")
+
+// malformed is an error that matches ErrMalformed without repeating its text, because callers add a
+// prefix such as "malformed publish batch: ".
+type malformed struct{ text string }
+
+func (e *malformed) Error() string        { return e.text }
+func (e *malformed) Is(target error) bool { return target == ErrMalformed }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -137,4 +139,143 @@ func (p *publisherStream) unwatchContexts() {
 	if p.echoes != nil {
 		p.echoes.interrupter.unwatch()
 	}
+}
+
+// maxBufferedBytes is how much a writeCoalescer buffers while a write is in progress. The write has a
+// buffer of its own, so a publisher can be up to twice this amount ahead of the stream.
+const maxBufferedBytes = 128 << 10
+
+// writeCoalescer joins small frames into fewer, larger writes. It has two buffers: publish appends
+// frames to one and returns, while writeLoop writes the other to the stream in the background.
+//
+// The first failed write ends writeLoop. From then on, publish and flush return its error.
+type writeCoalescer struct {
+	stream   *publisherStream
+	loopDone chan struct{} // closed when writeLoop returns
+
+	mu      sync.Mutex // guards all fields below
+	changed sync.Cond  // wakes publish, flush and writeLoop to check their conditions again
+
+	buf      []byte // encoded frames waiting to be written
+	frames   int    // number of frames in buf
+	messages int    // number of messages in buf
+
+	spare    []byte   // the other buffer, which replaces buf when a write begins
+	payloads [][]byte // reused for the payloads of each new frame
+
+	writing bool  // a write is in progress
+	stopped bool  // stop has been called
+	err     error // the write error that ended writeLoop
+}
+
+// newWriteCoalescer starts a coalescer for s. The caller must call stop to end its goroutine.
+func newWriteCoalescer(s *publisherStream) *writeCoalescer {
+	w := &writeCoalescer{stream: s, loopDone: make(chan struct{})}
+	w.changed.L = &w.mu
+	go w.writeLoop()
+	return w
+}
+
+// publish adds a frame to the buffer. It blocks while there is no room. A frame larger than maxBufferedBytes waits until
+// the buffer is empty.
+func (w *writeCoalescer) publish(ctx context.Context, c frameContent) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.stopped {
+		return net.ErrClosed
+	}
+	hasRoom := func() bool { return len(w.buf) == 0 || len(w.buf)+c.frameLen() <= maxBufferedBytes }
+	if err := w.wait(ctx, hasRoom); err != nil {
+		return err
+	}
+	w.buf = c.appendFrame(w.buf, &w.payloads)
+	w.frames++
+	w.messages += len(c.sizes)
+	if !w.writing { // otherwise writeLoop checks buf again after its write
+		w.changed.Broadcast()
+	}
+	return nil
+}
+
+// flush blocks until all buffered frames are written, a write fails or ctx is done.
+func (w *writeCoalescer) flush(ctx context.Context) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.wait(ctx, func() bool { return len(w.buf) == 0 && !w.writing })
+}
+
+// wait blocks until ready returns true, a write fails or ctx is done. The caller must hold w.mu.
+func (w *writeCoalescer) wait(ctx context.Context, ready func() bool) error {
+	if w.err == nil && ctx.Err() == nil && ready() {
+		return nil
+	}
+	// A sync.Cond cannot wait for a context, so a callback wakes it. Registering the callback is left
+	// to this slow path: even at full speed, only one publish in a hundred has to wait.
+	stop := context.AfterFunc(ctx, func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.changed.Broadcast()
+	})
+	defer stop()
+	for w.err == nil && ctx.Err() == nil {
+		if ready() {
+			return nil
+		}
+		w.changed.Wait()
+	}
+	if w.err != nil {
+		return w.err
+	}
+	return ctx.Err()
+}
+
+// writeLoop writes buffered frames until a write fails, or until the coalescer is stopped and the buffer is empty.
+func (w *writeCoalescer) writeLoop() {
+	defer close(w.loopDone)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for w.err == nil {
+		for len(w.buf) == 0 && !w.stopped {
+			w.changed.Wait()
+		}
+		if len(w.buf) == 0 {
+			return
+		}
+		var frames, bytes uint64 // totals for this wake-up
+		for len(w.buf) > 0 && w.err == nil {
+			frames += uint64(w.frames)
+			bytes += uint64(len(w.buf))
+			w.writeBuffered()
+		}
+		w.stream.writes.Record(frames, bytes)
+	}
+}
+
+// writeBuffered swaps the buffers and writes the filled one. The caller must hold w.mu, which is released during the
+// write.
+func (w *writeCoalescer) writeBuffered() {
+	filled, messages := w.buf, w.messages
+	w.buf = w.spare[:0]
+	w.frames = 0
+	w.messages = 0
+	w.writing = true
+	w.changed.Broadcast() // there is room in buf again
+
+	w.mu.Unlock()
+	err := w.stream.write(filled, messages)
+	w.mu.Lock()
+
+	w.spare = filled
+	w.writing = false
+	w.err = err
+	w.changed.Broadcast()
+}
+
+// stop tells writeLoop to exit, and waits until the remaining frames are written or a write fails.
+func (w *writeCoalescer) stop() {
+	w.mu.Lock()
+	w.stopped = true
+	w.changed.Broadcast()
+	w.mu.Unlock()
+	<-w.loopDone
 }

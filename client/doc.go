@@ -1,0 +1,14 @@
+// Package client publishes to a Felix broker and subscribes from it over QUIC.
+//
+// A Client talks to one broker on behalf of one tenant. It opens publishers and subscriptions:
+//   - A Publisher is a pool of connections and QUIC streams. It sends batches without waiting for
+//     the acknowledgements (acks) of earlier ones, up to a limit in bytes. Publish copies the
+//     payloads; PublishFunc lets the caller write them straight into the frame.
+//   - A Subscription receives the messages of one logical stream, a wire.Scope. The application
+//     reads them with Next.
+//
+// Every queue is bounded and has a policy for when it is full. The Stats methods count the messages
+// that were dropped, refused or failed.
+//
+// The package reads no flags, environment variables or files. It logs only to Config.Logger.
+package client

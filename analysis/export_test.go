@@ -15,6 +15,7 @@ import (
 
 	hdr "github.com/HdrHistogram/hdrhistogram-go"
 
+	"felix/analysis/internal/input"
 	"felix/internal/cells"
 	"felix/internal/runrecord"
 )
@@ -196,7 +197,7 @@ func cellMedians(t *testing.T, root, session string) map[string]float64 {
 	if err != nil {
 		t.Fatal(err)
 	}
-	names := gridNames([]*runrecord.Session{s})
+	names := input.GridNames([]*runrecord.Session{s})
 	out := map[string]float64{}
 	for _, c := range cells.Group(records(t, s.RecordsPath())) {
 		name := "Felix/" + strings.ReplaceAll(names[c.Key], " ", "/") + " "

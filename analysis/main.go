@@ -5,6 +5,9 @@
 //	analysis table --session latest
 //	analysis compare BASE HEAD
 //
+// A trial is one run of a benchmark case. A cell holds the trials of one case on one build and machine.
+// Most sessions measure a grid: a named list of cases.
+//
 // Run "analysis --help" for all subcommands and their exit codes. If part of the input is unreadable,
 // a warning on stderr names the skipped part, and the exit code is still 0.
 package main

@@ -211,7 +211,7 @@ func TestReportInABrowser(t *testing.T) {
 
 // The report once looked for settings in the first 24 cells only, and then said that all were at their defaults.
 func TestReportHasTheSettingsOfEveryCell(t *testing.T) {
-	const cellCount = maxTypicalRuns + 1
+	const cellCount = 25
 	rng := rand.New(rand.NewPCG(1, 1))
 	s := &runrecord.Session{
 		SessionID: sampleID(1, 1), Kind: runrecord.SessionKindGrid, StartedAt: time.Date(2026, 11, 30, 9, 0, 0, 0, time.UTC),

@@ -144,11 +144,39 @@ var packageRules = []packageRule{
 		"internal/settings", "internal/cli", "presets"}},
 	// Tests of matrix and analysis with real measurements. No package imports it.
 	{path: "matrix/planted", floor: mains},
+	// The parts of analysis. Each imports only those before it.
+	{path: "analysis/internal/flat", floor: mains},
+	{path: "analysis/internal/load", floor: mains, imports: []string{"internal/runrecord"}},
+	{path: "analysis/internal/compare", floor: mains, imports: []string{
+		"analysis/internal/flat", "internal/cells", "internal/cells/table", "internal/runrecord", "internal/stat",
+		"internal/workload"}},
+	{path: "analysis/internal/history", floor: mains, imports: []string{
+		"analysis/internal/compare", "analysis/internal/flat", "internal/cells", "internal/cells/table", "internal/runrecord",
+		"internal/stat"}},
+	{path: "analysis/internal/chart", floor: mains, imports: []string{
+		"internal/cells", "internal/cells/table", "internal/runrecord", "internal/workload"}},
+	{path: "analysis/internal/aggregate", floor: mains, imports: []string{
+		"analysis/internal/load", "internal/cells", "internal/runrecord", "internal/workload"}},
+	{path: "analysis/internal/export", floor: mains, imports: []string{"internal/cells", "internal/runrecord", "internal/workload"}},
+	{path: "analysis/internal/input", floor: mains, imports: []string{
+		"analysis/internal/compare", "analysis/internal/load", "internal/cells", "internal/cli", "internal/gate",
+		"internal/runrecord"}},
+	{path: "analysis/internal/view", floor: mains, imports: []string{
+		"analysis/internal/chart", "analysis/internal/compare", "analysis/internal/history", "analysis/internal/input",
+		"analysis/internal/load", "internal/cells", "internal/cli", "internal/runrecord", "internal/workload"}},
+	{path: "analysis/internal/why", floor: mains, imports: []string{
+		"analysis/internal/compare", "analysis/internal/input", "analysis/internal/load", "internal/cells",
+		"internal/cells/table", "internal/cli", "internal/explain", "internal/gate", "internal/runrecord", "internal/stat",
+		"internal/workload"}},
+	{path: "analysis/internal/report", floor: mains, imports: []string{
+		"analysis/internal/chart", "analysis/internal/compare", "analysis/internal/input", "analysis/internal/load",
+		"analysis/internal/view", "analysis/internal/why", "internal/cells", "internal/cli", "internal/explain",
+		"internal/gate", "internal/runrecord", "internal/verdict", "internal/workload"}},
 	{path: "analysis", floor: mains, imports: []string{
-		"analysis/internal/...", "internal/claim", "internal/explain", "internal/cputime", "internal/verdict", "internal/gate", "internal/cells", "internal/cells/table", "internal/stat", "internal/runrecord", "internal/workload",
-		"internal/cli"}},
-	{path: "analysis/internal/...", floor: mains, imports: []string{
-		"analysis/internal/...", "internal/verdict", "internal/cells", "internal/cells/table", "internal/stat", "internal/runrecord", "internal/workload"}},
+		"analysis/internal/aggregate", "analysis/internal/chart", "analysis/internal/compare", "analysis/internal/export",
+		"analysis/internal/flat", "analysis/internal/history", "analysis/internal/input", "analysis/internal/load",
+		"analysis/internal/report", "analysis/internal/view", "analysis/internal/why", "internal/cells", "internal/cells/table",
+		"internal/claim", "internal/cli", "internal/cputime", "internal/gate", "internal/runrecord", "internal/verdict"}},
 }
 
 // dependencyRules says which packages may import a dependency directly. Tests may import any.

@@ -12,22 +12,22 @@ import (
 	"felix/internal/workload"
 )
 
-// armFactor is the factor whose levels are the arms of an A/B session, which are the builds or
+// ArmFactor is the factor whose levels are the arms of an A/B session, which are the builds or
 // settings that the session alternates between.
-const armFactor = "arm"
+const ArmFactor = "arm"
 
 // notInName is what cells.LevelInName returns for a factor that the name lacks.
 const notInName = "-"
 
 // levelOf returns c's level of a factor, and whether c has such a factor. The factor is the first of
 // these that applies:
-//   - armFactor
+//   - ArmFactor
 //   - a factor in the cell's name, such as preset
 //   - a setting, as broker.KEY, client.KEY, transport.KEY or system.KEY
 //   - a property of the benchmark case, such as payload
 //   - an environment variable, in capital letters
 func (s Side) levelOf(c *cells.Cell, factor string) (level string, ok bool) {
-	if factor == armFactor {
+	if factor == ArmFactor {
 		return c.Arm, c.Arm != ""
 	}
 	if level := cells.LevelInName(s.Names[c.Key], factor); level != notInName {
@@ -72,7 +72,7 @@ func caseFactors(c *cells.Cell) map[string]string {
 // varyingFactors returns the sorted names of the factors that have more than one level in the session.
 func varyingFactors(s Side) []string {
 	// A cell that lacks another cell's setting or variable still has a level: "default" or "unset".
-	sessionFactors := append(settingsAndEnvVars(s.Cells), armFactor)
+	sessionFactors := append(settingsAndEnvVars(s.Cells), ArmFactor)
 	seen := levelSets{}
 	for i := range s.Cells {
 		c := &s.Cells[i]

@@ -126,7 +126,7 @@ func (g *group) whyMissing(level, label string) string {
 // order of appearance.
 func groupCells(s Side, factor string) (groups []*group, levels []string) {
 	ignored := []string{factor}
-	if factor == armFactor {
+	if factor == ArmFactor {
 		// The arms of an A/B session differ in settings by design, which must not split groups.
 		ignored = append(ignored, factorsThatDefineArms(s)...)
 	}
@@ -160,7 +160,7 @@ func groupKey(c *cells.Cell, groupName, factor string) string {
 		c.Host,
 		strings.Join(c.Perturbed, "+"),
 	}
-	if factor != armFactor { // arms may differ in environment variables
+	if factor != ArmFactor { // arms may differ in environment variables
 		env := maps.Clone(c.Env)
 		delete(env, factor) // the factor may itself be a variable
 		parts = append(parts, c.Arm, fmt.Sprintf("%q", env))

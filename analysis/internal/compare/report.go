@@ -81,7 +81,7 @@ func (c *Comparison) How() string {
 			"Mann-Whitney's p is only a hint: if the speed of the machine changes, " +
 			"it is below 0.05 for 21 to 44 % of identical builds. " +
 			"To be sure, compare the builds with matrix ab."
-	case c.Factor == armFactor:
+	case c.Factor == ArmFactor:
 		return "Paired: the trials of a pair ran close together. Pair 0 is left out. " +
 			"For a verdict, run analysis gate."
 	}
@@ -394,7 +394,7 @@ func (r *Report) columnLegend() string {
 // judgesSlowTrialsPerSide reports whether c's sides may differ in speed by design, as two payloads do.
 // The slow trials of head are then not judged against base.
 func judgesSlowTrialsPerSide(c *Comparison) bool {
-	return c.Paired() && c.Factor != armFactor
+	return c.Paired() && c.Factor != ArmFactor
 }
 
 func hasFewTrialsMark(r Row) bool {

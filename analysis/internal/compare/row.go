@@ -183,7 +183,7 @@ func (m *Matched) compareInPairs(factor string) []Row {
 	judged := whyNotJudged == ""
 	// The arms of an A/B test should be equally fast, so head's slow trials are judged against base.
 	// Two payloads, for example, need not be, so there each side is judged on its own.
-	slowAgainstBase := judged && factor == armFactor
+	slowAgainstBase := judged && factor == ArmFactor
 
 	rows := m.newRows()
 	for i := range rows {

@@ -298,8 +298,7 @@ func statesOf(s *runrecord.Session) []sourceState {
 		return nil
 	}
 	// Warnings can wait until the chosen session is read again. Read fails only if addState does.
-	silent := func(string, ...any) {}
-	_, _ = Read([]*runrecord.Session{s}, addState, silent)
+	_, _ = Read([]*runrecord.Session{s}, addState, SayNothing)
 	return states
 }
 
@@ -333,3 +332,6 @@ func (s sourceState) String() string {
 	sessionID := runrecord.ShortID(s.session.SessionID)
 	return fmt.Sprintf("%s@%s (%s, commit %s)", sessionID, name, filepath.Base(s.session.Dir), commit)
 }
+
+// SayNothing discards messages. It is for reading records a second time, when their problems have been reported.
+func SayNothing(string, ...any) {}

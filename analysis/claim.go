@@ -1,0 +1,233 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/spf13/pflag"
+
+	"felix/analysis/internal/input"
+	"felix/analysis/internal/load"
+	"felix/internal/claim"
+	"felix/internal/cli"
+	"felix/internal/gate"
+	"felix/internal/runrecord"
+)
+
+const claimHelp = `analysis claim SESSION | RUN… saves one figure in a file, with everything needed to check it.
+A session of latencydemo --against or matrix ab gives a ratio, which matrix reproduce can measure
+again. Single runs give their median: an absolute figure, which cannot be checked on another machine.`
+
+// claimOptions holds the flags of "analysis claim".
+type claimOptions struct {
+	choice      claim.Choice // selects one of the session's results
+	resultsDir  string
+	outFile     string // "" means stdout
+	keepRecords bool
+}
+
+// runClaim implements "analysis claim". A claim is a file that holds one benchmark result, such as a
+// latency ratio, and the information needed to verify it. Documentation pages cite claims by name.
+//
+// The result is computed from individual benchmark runs, or from a session.
+func runClaim(args []string, stdout io.Writer, say func(string, ...any)) error {
+	var opts claimOptions
+	f := opts.flagSet()
+	if done, err := parseFlags(f, args, claimHelp, stdout); done || err != nil {
+		return err
+	}
+	if err := opts.validate(); err != nil {
+		return err
+	}
+	session, records, err := input.FindRecords(opts.resultsDir, f.Args(), say)
+	if err != nil {
+		return err
+	}
+	c, err := computeClaim(session, records, opts.choice)
+	if err != nil {
+		return err
+	}
+	say("%s", c)
+	if c.Vague() {
+		say("the interval reaches beyond 10 %%: a difference of 10 %% could go unnoticed; measure more pairs")
+	}
+	if opts.outFile == "" {
+		return printClaim(stdout, c, session)
+	}
+	return opts.saveClaim(c, session, say)
+}
+
+func (o *claimOptions) flagSet() *pflag.FlagSet {
+	f := pflag.NewFlagSet("claim", pflag.ContinueOnError)
+	f.StringVar(&o.outFile, "out", "", "write the claim to this `FILE` (default: stdout)")
+	f.BoolVar(&o.keepRecords, "keep", false,
+		"copy the trials beside the claim, so that the session may be deleted")
+	f.StringVar((*string)(&o.choice.Metric), "metric", "",
+		"the metric, as p99_ns (default: the main one of the case)")
+	f.StringArrayVar(&o.choice.Words, "only", nil,
+		"the case with this `FACTOR=LEVEL`, or with this whole key; repeatable")
+	f.StringVar(&o.choice.Arms, "arms", "",
+		"of three or more arms, the two that are compared, as `FIX/BEFORE`")
+	f.StringVar(&o.resultsDir, "results", "results", "directory that holds the sessions")
+	return f
+}
+
+func (o *claimOptions) validate() error {
+	if o.keepRecords && o.outFile == "" {
+		return cli.Usagef("add --out FILE", "--keep needs --out")
+	}
+	if metric := o.choice.Metric; metric != "" && !slices.Contains(runrecord.Metrics(), metric) {
+		return cli.Usagef("", "--metric %s: want one of %v", metric, runrecord.Metrics())
+	}
+	return nil
+}
+
+// computeClaim computes the chosen result from records, which belong to session s.
+func computeClaim(s *runrecord.Session, records []*runrecord.Record, choice claim.Choice) (*claim.Claim, error) {
+	experiment, err := pairedExperiment(s, records)
+	if err != nil {
+		return nil, err
+	}
+	c, err := claim.New(records, experiment, choice)
+	if errors.As(err, new(claim.ChoiceError)) {
+		return nil, &cli.UsageError{Err: err, Hint: "choose one figure with --only, --metric or --arms"}
+	}
+	return c, err
+}
+
+// pairedExperiment returns the description of the A/B comparison in which the records ran as pairs.
+// It returns nil for all other records.
+func pairedExperiment(s *runrecord.Session, records []*runrecord.Record) (*gate.Experiment, error) {
+	paired := slices.ContainsFunc(records, func(r *runrecord.Record) bool { return r.Pair != nil })
+	if !paired || s.Kind != runrecord.SessionKindAB {
+		return nil, nil
+	}
+	return gate.ReadExperiment(s.Dir)
+}
+
+// printClaim writes c to stdout. The claim refers to the session's own directory.
+func printClaim(stdout io.Writer, c *claim.Claim, s *runrecord.Session) error {
+	c.Session = filepath.ToSlash(s.Dir)
+	text, err := c.Encode()
+	if err != nil {
+		return err
+	}
+	_, err = stdout.Write(text)
+	return err
+}
+
+// saveClaim writes c to the --out file. The claim refers to its session by a path relative to that file.
+// With --keep, the session is first copied next to the file, and the claim refers to the copy.
+func (o *claimOptions) saveClaim(c *claim.Claim, s *runrecord.Session, say load.Say) error {
+	outDir := filepath.Dir(o.outFile)
+	sessionDir := s.Dir
+	if o.keepRecords {
+		sessionDir = filepath.Join(outDir, filepath.Base(s.Dir))
+		if err := copySession(s, sessionDir, say); err != nil {
+			return err
+		}
+	}
+	sessionPath, err := relativePath(outDir, sessionDir)
+	if err != nil {
+		return err
+	}
+	c.Session = sessionPath
+	if err := c.Write(o.outFile); err != nil {
+		return err
+	}
+	say("quote it as %s<!-- claim %s -->", c.Figure(), claim.Name(o.outFile))
+	return nil
+}
+
+// relativePath returns the slash-separated path of toDir relative to fromDir.
+func relativePath(fromDir, toDir string) (string, error) {
+	absFrom, err := filepath.Abs(fromDir)
+	if err != nil {
+		return "", err
+	}
+	absTo, err := filepath.Abs(toDir)
+	if err != nil {
+		return "", err
+	}
+	path, err := filepath.Rel(absFrom, absTo)
+	return filepath.ToSlash(path), err
+}
+
+// copySession implements "analysis claim --keep". It copies a session, the directory of benchmark records
+// behind a claim, into dir, so that the claim can still be checked after the original is deleted. The copy
+// omits binaries, timelines and histograms, which account for most of the size.
+func copySession(s *runrecord.Session, dir string, say load.Say) error {
+	if isSameDir(dir, s.Dir) {
+		return nil // the session is already in place
+	}
+	records, err := runrecord.NewSessionReader(say).All(s, runrecord.RecordsFile)
+	if err != nil {
+		return err
+	}
+	copied := *s // WriteSession overwrites the Dir field
+	if err := runrecord.WriteSession(dir, &copied); err != nil {
+		return fmt.Errorf("--keep: %w", err)
+	}
+	if err := writeTrimmedRecords(dir, records); err != nil {
+		return err
+	}
+	return copyExperimentFile(s.Dir, dir)
+}
+
+// isSameDir reports whether both paths exist and name the same directory.
+func isSameDir(a, b string) bool {
+	aInfo, err := os.Stat(a)
+	if err != nil {
+		return false
+	}
+	bInfo, err := os.Stat(b)
+	return err == nil && os.SameFile(aInfo, bInfo)
+}
+
+// writeTrimmedRecords writes the records file of the copy in dir.
+func writeTrimmedRecords(dir string, records []*runrecord.Record) error {
+	var lines []byte
+	for _, r := range records {
+		line, err := trimForClaim(r).Encode()
+		if err != nil {
+			return err
+		}
+		lines = append(lines, line...)
+	}
+	return os.WriteFile(filepath.Join(dir, runrecord.RecordsFile), lines, 0o644)
+}
+
+// trimForClaim reduces a record to the data needed to check a claim and the validity of the run.
+// The caller must not use r afterwards, because default settings are deleted from its maps.
+func trimForClaim(r *runrecord.Record) *runrecord.Record {
+	short := input.WithoutHistograms(r.Summary()) // Summary drops timelines and connections
+	deleteDefaultSettings(short.Config.Broker)
+	deleteDefaultSettings(short.Config.Client)
+	deleteDefaultSettings(short.Config.Transport)
+	short.Files = []runrecord.File{} // copySession does not copy the run's files
+	short.Trimmed = append(short.Trimmed,
+		"time lines, connections, histograms and settings at their default: left out by analysis claim --keep")
+	return short
+}
+
+func deleteDefaultSettings(settings map[string]runrecord.Setting) {
+	maps.DeleteFunc(settings, func(_ string, s runrecord.Setting) bool { return s.From == "default" })
+}
+
+// copyExperimentFile copies the description of an A/B comparison, if the session has one.
+func copyExperimentFile(fromDir, toDir string) error {
+	data, err := os.ReadFile(filepath.Join(fromDir, runrecord.ExperimentFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(toDir, runrecord.ExperimentFile), data, 0o644)
+}

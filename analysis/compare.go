@@ -1,0 +1,190 @@
+package main
+
+import (
+	"errors"
+	"io"
+
+	"github.com/spf13/pflag"
+
+	"felix/analysis/internal/chart"
+	"felix/analysis/internal/compare"
+	"felix/analysis/internal/input"
+	"felix/analysis/internal/load"
+	"felix/analysis/internal/view"
+	"felix/internal/cli"
+	"felix/internal/runrecord"
+)
+
+const compareHelp = `analysis compare BASE HEAD [HEAD…] compares each head with the base, cell by cell: the ratio of
+medians with its interval, the clearest differences first. BASE and HEAD are sessions (see analysis
+table --help), or commits that a session measured. SESSION@STATE chooses one of several builds or
+arms of a session: by the beginning of its tree, commit or binary, or by the arm's name.
+
+analysis compare [SESSION] --by FACTOR compares the levels of a factor within one session, by
+default the latest. FACTOR is a flag that describes the case, such as payload, or broker.KEY,
+client.KEY, transport.KEY, system.KEY, an environment variable, a word in the names of the grid's
+cells, or arm.
+
+The exit code does not depend on the differences.`
+
+// compareOptions holds the flags of "analysis compare".
+type compareOptions struct {
+	format       *formatFlag
+	factor       string // the parameter whose values are compared; "" compares sessions instead
+	baseLevel    string // the value of factor that the others are compared with; "" means the first
+	chartsDir    string
+	allowUnequal bool // compare systems even if their delivery guarantees differ
+	resultsDir   string
+}
+
+// runCompare implements "analysis compare", which reports the ratios between sets of benchmark results:
+//
+//	analysis compare BASE HEAD     # two sessions
+//	analysis compare --by payload  # the values of one parameter within a session
+func runCompare(args []string, stdout io.Writer, say func(string, ...any)) error {
+	opts := compareOptions{format: newReportFormat()}
+	f := opts.flagSet()
+	if done, err := parseFlags(f, args, compareHelp, stdout); done || err != nil {
+		return err
+	}
+	var report *compare.Report
+	var err error
+	if opts.factor == "" {
+		report, err = opts.compareSessions(f.Args(), say)
+	} else {
+		report, err = opts.compareLevels(f.Args(), say)
+	}
+	if err != nil {
+		return err
+	}
+	if !opts.allowUnequal {
+		if err := requireEqualGuarantees(report); err != nil {
+			return err
+		}
+	}
+
+	if opts.chartsDir != "" {
+		if err := drawComparisons(opts.chartsDir, report, say); err != nil {
+			return err
+		}
+	}
+	if err := writeReport(stdout, opts.format, report); err != nil {
+		return err
+	}
+	if !hasRatio(report) {
+		return errors.New("nothing to compare: no cell has valid trials on both sides")
+	}
+	return nil
+}
+
+func (o *compareOptions) flagSet() *pflag.FlagSet {
+	f := pflag.NewFlagSet("compare", pflag.ContinueOnError)
+	f.Var(o.format, "format", "format of the report")
+	f.StringVar(&o.factor, "by", "", "compare the levels of this `FACTOR` within one session")
+	f.StringVar(&o.baseLevel, "against", "", "with --by: compare with this level (default: first of the grid)")
+	f.StringVar(&o.chartsDir, "charts", "", "also draw the comparison, as SVG files, in this `DIR`")
+	f.BoolVar(&o.allowUnequal, "unequal", false, "compare systems that promise different things for a message")
+	f.StringVar(&o.resultsDir, "results", "results", "directory that holds the sessions")
+	return f
+}
+
+// compareSessions compares the first session with each of the others.
+func (o *compareOptions) compareSessions(names []string, say load.Say) (*compare.Report, error) {
+	if len(names) < 2 {
+		return nil, cli.Usagef(input.CompareHint, "want at least two sessions or commits")
+	}
+	if o.baseLevel != "" {
+		return nil, cli.Usagef(input.CompareHint, "--against needs --by")
+	}
+	var sides []compare.Side
+	for _, name := range names {
+		side, err := input.ReadSingleStateSide(o.resultsDir, name, say)
+		if err != nil {
+			return nil, err
+		}
+		sides = append(sides, side)
+	}
+	base := sides[0]
+	report := &compare.Report{}
+	for _, head := range sides[1:] {
+		if holdSameTrials(base, head) {
+			return nil, cli.Usagef(input.CompareHint, "%s and %s are the same trials", base.Label, head.Label)
+		}
+		c, err := compare.Sessions(base, head)
+		if err != nil {
+			return nil, err
+		}
+		report.Comparisons = append(report.Comparisons, c)
+	}
+	return report, nil
+}
+
+// holdSameTrials reports whether two sides are the same build or variant of the same session. All cells
+// of a side share one build or variant, so checking the first cell is enough.
+func holdSameTrials(a, b compare.Side) bool {
+	sameState := compare.StateOf(&a.Cells[0]) == compare.StateOf(&b.Cells[0])
+	return sameState && a.Session.SessionID == b.Session.SessionID
+}
+
+// compareLevels compares the values of one parameter, such as the payload sizes, within the named
+// session. Without a name it uses the latest session.
+func (o *compareOptions) compareLevels(names []string, say load.Say) (*compare.Report, error) {
+	if len(names) > 1 {
+		return nil, cli.Usagef(input.CompareHint, "--by compares within one session: %d are given", len(names))
+	}
+	name := runrecord.Latest
+	if len(names) == 1 {
+		name = names[0]
+	}
+	side, err := input.ReadNamedSide(o.resultsDir, name, say)
+	if err != nil {
+		return nil, err
+	}
+	byArm := o.factor == compare.ArmFactor
+	if states := compare.States(side.Cells); !byArm && len(states) > 1 {
+		return nil, input.SeveralStatesError(name, side.Session, states)
+	}
+	comparisons, best, err := compare.Levels(side, o.factor, o.baseLevel)
+	if err != nil {
+		return nil, &cli.UsageError{Err: err, Hint: "see the factors in analysis compare --help"}
+	}
+	if byArm {
+		best = nil // analysis gate decides which arm is better
+	}
+	return &compare.Report{Comparisons: comparisons, Best: best}, nil
+}
+
+// requireEqualGuarantees fails if the report compares systems with different delivery guarantees.
+func requireEqualGuarantees(r *compare.Report) error {
+	for _, c := range r.Comparisons {
+		if c.Unequal != "" {
+			return cli.Usagef("add --unequal to compare them all the same", "unequal promises: %s", c.Unequal)
+		}
+	}
+	return nil
+}
+
+// hasRatio reports whether at least one metric was measured on both sides of a comparison.
+func hasRatio(r *compare.Report) bool {
+	for _, c := range r.Comparisons {
+		for i := range c.Rows {
+			if c.Rows[i].Finding != compare.NoRatio {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// drawComparisons draws each comparison in the report as a forest plot, in a file under dir.
+//
+// A comparison has two sides, base and head. Each side has one cell of results per combination of
+// benchmark parameters. The plot has a row per cell and metric, which shows the ratio head/base with its
+// confidence interval.
+func drawComparisons(dir string, r *compare.Report, say load.Say) error {
+	var data chart.SessionData
+	for _, c := range r.Comparisons {
+		data.Comparisons = append(data.Comparisons, view.ForestOf(c))
+	}
+	return drawFiles(dir, data, say)
+}

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"io"
+
+	"github.com/spf13/pflag"
+
+	"felix/analysis/internal/load"
+	"felix/analysis/internal/why"
+	"felix/internal/cli"
+)
+
+const explainHelp = `analysis explain [A] [B] says why B is slower or faster than A: where, and what changed there.
+By default it compares the arms of the newest matrix ab. A and B can be runs, sessions or commits.
+SESSION@ARM names one arm of a matrix ab.
+
+analysis explain --slow [SESSION] compares the slow trials of each case with the fast ones.
+
+analysis explain SESSION answers the questions of a grid, if the session's grid has any, as the
+grids under investigate/ do.
+
+Only significant differences are reported. The exit code does not depend on them.`
+
+// runExplain implements "analysis explain", which says why one set of benchmark trials is slower than
+// another. The arguments select the two sets:
+//
+//	analysis explain A B               # two runs, commits or sessions
+//	analysis explain [SESSION]         # the two variants of an A/B session
+//	analysis explain --slow [SESSION]  # the slow and the fast trials of one session
+func runExplain(args []string, stdout io.Writer, say func(string, ...any)) error {
+	format := newFormatFlag("text", "md", "json")
+	var resultsDir string
+	var slowVsFast bool
+	f := pflag.NewFlagSet("explain", pflag.ContinueOnError)
+	f.Var(format, "format", "format of the explanation")
+	f.BoolVar(&slowVsFast, "slow", false, "compare the slow trials of a session with its fast ones")
+	f.StringVar(&resultsDir, "results", "results", "directory that holds the sessions")
+	if done, err := parseFlags(f, args, explainHelp, stdout); done || err != nil {
+		return err
+	}
+	maxArgs := 2
+	if slowVsFast {
+		maxArgs = 1
+	}
+	if f.NArg() > maxArgs {
+		return cli.Usagef(why.Hint, "%d arguments are too many", f.NArg())
+	}
+
+	var result explanation
+	var err error
+	switch {
+	case slowVsFast:
+		result, err = why.Slow(resultsDir, f.Arg(0), say)
+	case f.NArg() == 2:
+		result, err = why.Two(resultsDir, f.Arg(0), f.Arg(1), say)
+	default:
+		result, err = explainSession(resultsDir, f.Arg(0), say)
+	}
+	if err != nil {
+		return err
+	}
+	return writeExplanation(stdout, format, result)
+}
+
+// explanation is the printable result of the subcommand: an *explain.Explanation, or answers.
+type explanation interface {
+	WriteText(w io.Writer) error
+	WriteMarkdown(w io.Writer) error
+	WriteJSON(w io.Writer) error
+}
+
+func writeExplanation(w io.Writer, format *formatFlag, e explanation) error {
+	switch format.name {
+	case "md":
+		return e.WriteMarkdown(w)
+	case "json":
+		return e.WriteJSON(w)
+	}
+	return e.WriteText(w)
+}
+
+// explainSession explains a single session. If the session was set up to answer questions, such as how
+// latency changes with payload size, the result is their answers. Otherwise it compares the A/B arms.
+func explainSession(resultsDir, name string, say load.Say) (explanation, error) {
+	if name != "" {
+		gridAnswers, err := why.AnswerGrid(resultsDir, name, say)
+		if err != nil {
+			return nil, err
+		}
+		if gridAnswers != nil {
+			return gridAnswers, nil
+		}
+	}
+	return why.Arms(resultsDir, name, say)
+}

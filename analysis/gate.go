@@ -1,0 +1,263 @@
+package main
+
+import (
+	"encoding/json"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/pflag"
+
+	"felix/analysis/internal/input"
+	"felix/internal/cli"
+	"felix/internal/gate"
+	"felix/internal/verdict"
+)
+
+// Exit codes that "analysis gate --bisect-exit" returns for git bisect run.
+const (
+	bisectSkip  = 125 // skip the commit, because it cannot be judged
+	bisectAbort = 128 // stop bisecting: a wrong flag or a full disk would make every commit look bad
+)
+
+const gateHelp = `analysis gate [SESSION] judges the records of matrix ab again, by default those of the newest
+session. It repeats every look (interim analysis) for which there are enough pairs of trials.
+Exit codes: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive, unless the gate's file says
+otherwise. With --bisect-exit, a wrong flag, session name or gate file gives 128, which stops
+git bisect.`
+
+// runGate implements "analysis gate", which decides from recorded trials whether a change caused a
+// performance regression.
+//
+// The input is an A/B session, in which "matrix ab" measured two or more builds or settings alternately.
+// These are called arms. The gate is the set of metrics and limits that the arms are judged by.
+func runGate(args []string, stdout io.Writer, say func(string, ...any)) error {
+	format := newFormatFlag("text", "md", "comment", "json", "junit", "github")
+	var resultsDir, gateFile string
+	var bisect bool
+	f := pflag.NewFlagSet("gate", pflag.ContinueOnError)
+	f.Var(format, "format", "verdict format; comment is a short md, and github means annotations")
+	f.StringVar(&gateFile, "gate", "", "YAML file of the gate (default: the gate of the session)")
+	f.StringVar(&resultsDir, "results", "results", "directory that holds the sessions")
+	f.BoolVar(&bisect, "bisect-exit", false, "exit with 125 instead of 2 or 3, for git bisect run")
+	if done, err := parseFlags(f, args, gateHelp, stdout); done || err != nil {
+		return err
+	}
+	if f.NArg() > 1 {
+		return cli.Usagef(input.GateHint, "%d sessions: want one", f.NArg())
+	}
+
+	result, err := input.Judge(resultsDir, f.Arg(0), gateFile, say)
+	if err != nil && bisect {
+		say("%v", err)
+		return exitCodeError(bisectCodeOf(err))
+	}
+	if err != nil {
+		return err
+	}
+	// The exit code must carry the verdict even if the reader has closed the pipe.
+	if err := writeResult(stdout, result, format); err != nil && !errors.Is(err, syscall.EPIPE) {
+		return err
+	}
+	return verdictExitError(result.ExitCode(), bisect)
+}
+
+// bisectCodeOf returns the exit code for git bisect after judge has failed. A wrong session name or gate
+// file aborts the bisection, because it would fail at every commit. Other errors skip the commit.
+func bisectCodeOf(err error) int {
+	var usageErr *cli.UsageError
+	if errors.As(err, &usageErr) && !errors.Is(err, input.ErrNoABSession) {
+		return bisectAbort
+	}
+	return bisectSkip
+}
+
+// verdictExitError returns the error that makes the command exit with the verdict's code. With bisect
+// set, "cannot judge" and "inconclusive" make git bisect skip the commit.
+func verdictExitError(code int, bisect bool) error {
+	switch {
+	case code == exitOK:
+		return nil
+	case bisect && code > exitRegression:
+		return exitCodeError(bisectSkip)
+	default:
+		return exitCodeError(code)
+	}
+}
+
+// exitRegression is the exit code of a failed performance regression gate.
+const exitRegression = 1
+
+// writeResult writes the verdict of the gate, which decides whether a change made a benchmark slower.
+// Two of the formats are meant for CI services: "junit" for test reports, and "github" for GitHub
+// Actions annotations.
+func writeResult(w io.Writer, r gate.Result, format *formatFlag) error {
+	switch format.name {
+	case "md":
+		return r.WriteMarkdown(w)
+	case "comment":
+		return r.WriteComment(w)
+	case "json":
+		e := json.NewEncoder(w)
+		e.SetIndent("", "  ")
+		return e.Encode(r)
+	case "junit":
+		return writeJUnit(w, r)
+	case "github":
+		return writeAnnotations(w, r)
+	}
+	return r.WriteText(w)
+}
+
+// maxAnnotations is the number of annotations that GitHub displays per workflow step.
+const maxAnnotations = 10
+
+// writeAnnotations writes each reason for the verdict as a GitHub workflow command, which GitHub displays
+// as an annotation:
+//
+//	::error title=TITLE::REASON
+func writeAnnotations(w io.Writer, r gate.Result) error {
+	messageEscaper := strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A")
+	// The title is a property of the command, where ":" and "," are separators too.
+	titleEscaper := strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A", ":", "%3A", ",", "%2C")
+
+	level := annotationLevel(r)
+	title := titleEscaper.Replace("felix gate: " + r.Headline())
+	for _, message := range annotationMessages(r) {
+		_, err := fmt.Fprintf(w, "::%s title=%s::%s\n", level, title, messageEscaper.Replace(message))
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// annotationLevel returns the severity with which GitHub displays the verdict.
+func annotationLevel(r gate.Result) string {
+	outcome, _ := r.Why()
+	switch {
+	case outcome == verdict.Pass:
+		return "notice"
+	case outcome == verdict.Inconclusive && r.ExitCode() != exitRegression:
+		return "warning" // this gate tolerates inconclusive results
+	default:
+		return "error"
+	}
+}
+
+// annotationMessages returns the reasons for the verdict, or its headline if there are none. If the
+// reasons exceed maxAnnotations, the last message counts those that were left out.
+func annotationMessages(r gate.Result) []string {
+	_, reasons := r.Why()
+	if len(reasons) == 0 {
+		return []string{r.Headline()}
+	}
+	if len(reasons) <= maxAnnotations {
+		return reasons
+	}
+	shown := slices.Clone(reasons[:maxAnnotations-1])
+	return append(shown, fmt.Sprintf("and %d more reasons", len(reasons)-len(shown)))
+}
+
+// writeJUnit writes the verdict of a performance regression gate as a JUnit XML file. The file has one
+// test for the overall verdict, and one test per metric and benchmark case.
+//
+// With more than two arms (the versions being compared), the metric tests are repeated for every pair of
+// arms. Such a test fails if the second arm is worse than the first.
+func writeJUnit(w io.Writer, result gate.Result) error {
+	suite := junitSuite{Name: "felix gate"}
+	switch r := result.(type) {
+	case gate.TwoArms:
+		suite.onInconclusive = r.Inconclusive
+		suite.addVerdict(result)
+		for i := range r.Metrics {
+			metric := &r.Metrics[i]
+			suite.addMetric(metric.Cell, metric)
+		}
+	case gate.ManyArms:
+		suite.onInconclusive = r.Inconclusive
+		suite.addVerdict(result)
+		for _, pair := range r.Comparisons {
+			for i := range pair.Metrics {
+				metric := &pair.Metrics[i].Result
+				class := fmt.Sprintf("%s against %s: %s", pair.B, pair.A, metric.Cell)
+				suite.addMetric(class, metric)
+			}
+		}
+	default:
+		suite.addVerdict(result)
+	}
+	text, err := xml.MarshalIndent(&suite, "", "  ")
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(w, "%s%s\n", xml.Header, text)
+	return err
+}
+
+// junitSuite is the root element of a JUnit file.
+type junitSuite struct {
+	XMLName  xml.Name    `xml:"testsuite"`
+	Name     string      `xml:"name,attr"`
+	Tests    int         `xml:"tests,attr"`
+	Failures int         `xml:"failures,attr"`
+	Errors   int         `xml:"errors,attr"`
+	Skipped  int         `xml:"skipped,attr"`
+	Cases    []junitCase `xml:"testcase"`
+
+	// onInconclusive decides whether an inconclusive test passes, fails or is skipped.
+	onInconclusive verdict.OnInconclusive
+}
+
+// junitCase is one test. The test passed if Failure, Error and Skipped are all nil.
+type junitCase struct {
+	Class   string     `xml:"classname,attr"`
+	Name    string     `xml:"name,attr"`
+	Failure *junitText `xml:"failure"`
+	Error   *junitText `xml:"error"`
+	Skipped *junitText `xml:"skipped"`
+}
+
+// junitText holds the message of a failed, erroneous or skipped test.
+type junitText struct {
+	Message string `xml:"message,attr"`
+}
+
+// addVerdict appends the test for the gate as a whole.
+func (s *junitSuite) addVerdict(r gate.Result) {
+	outcome, reasons := r.Why()
+	s.add("verdict", r.Headline(), outcome, strings.Join(reasons, "; "))
+}
+
+// addMetric appends the test for one metric of one benchmark case.
+func (s *junitSuite) addMetric(class string, m *verdict.MetricResult) {
+	outcome := m.Outcome
+	if outcome == verdict.CannotJudge { // the test for the whole gate already reports the error
+		outcome = verdict.Inconclusive
+	}
+	s.add(class, string(m.Metric), outcome, m.String())
+}
+
+// add appends a test with the given outcome. The message is omitted if the test passed.
+func (s *junitSuite) add(class, name string, outcome verdict.Outcome, message string) {
+	test := junitCase{Class: class, Name: name}
+	text := &junitText{Message: message}
+	exitCode := s.onInconclusive.ExitCode(outcome)
+	switch {
+	case outcome == verdict.CannotJudge:
+		test.Error = text
+		s.Errors++
+	case exitCode == exitRegression:
+		test.Failure = text
+		s.Failures++
+	case exitCode != exitOK:
+		test.Skipped = text
+		s.Skipped++
+	}
+	s.Cases = append(s.Cases, test)
+	s.Tests++
+}

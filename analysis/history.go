@@ -1,0 +1,216 @@
+package main
+
+import (
+	"errors"
+	"io"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"felix/analysis/internal/chart"
+	"felix/analysis/internal/compare"
+	"felix/analysis/internal/history"
+	"felix/analysis/internal/input"
+	"felix/analysis/internal/load"
+	"felix/analysis/internal/view"
+	"felix/internal/cells"
+	"felix/internal/cli"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+)
+
+const historyHint = "run analysis history [SESSION…] [--grid NAME] [--last N]"
+
+const historyHelp = `analysis history [SESSION…] shows how the medians of every cell change from session to session,
+oldest first. It finds changes with E-divisive and a permutation test. By default it reads all
+sessions that measured a grid. The exit code does not depend on the changes that it finds.`
+
+// historyOptions holds the flags of "analysis history".
+type historyOptions struct {
+	format       *formatFlag
+	grid         string // read only the sessions of this grid; "" means any
+	lastN        int    // read only the newest lastN sessions; 0 means all
+	significance float64
+	chartsDir    string
+	resultsDir   string
+}
+
+// runHistory implements "analysis history". It tracks benchmark results across sessions and reports the
+// sessions at which a metric changed significantly.
+func runHistory(args []string, stdout io.Writer, say func(string, ...any)) error {
+	opts := historyOptions{format: newReportFormat()}
+	f := opts.flagSet()
+	if done, err := parseFlags(f, args, historyHelp, stdout); done || err != nil {
+		return err
+	}
+	if err := opts.validate(f); err != nil {
+		return err
+	}
+	sessions, err := opts.selectSessions(f.Args(), say)
+	if err != nil {
+		return err
+	}
+	results, err := readEachSession(sessions, say)
+	if err != nil {
+		return err
+	}
+	report := history.Build(results, opts.significance)
+	if len(report.Series) == 0 {
+		return input.ErrNoRecord
+	}
+	if opts.chartsDir != "" {
+		if err := drawHistory(opts.chartsDir, report, say); err != nil {
+			return err
+		}
+	}
+	return writeReport(stdout, opts.format, report)
+}
+
+func (o *historyOptions) flagSet() *pflag.FlagSet {
+	f := pflag.NewFlagSet("history", pflag.ContinueOnError)
+	f.Var(o.format, "format", "format of the report")
+	f.StringVar(&o.grid, "grid", "", "read only the sessions of this `GRID`")
+	f.IntVar(&o.lastN, "last", 0, "read only the newest `N` sessions")
+	f.Float64Var(&o.significance, "level", history.DefaultLevel,
+		"significance level; smaller ones need more sessions")
+	f.StringVar(&o.chartsDir, "charts", "", "also draw each cell and metric, as SVG files, in this `DIR`")
+	f.StringVar(&o.resultsDir, "results", "results", "directory that holds the sessions")
+	return f
+}
+
+// validate checks the values that f has parsed into o.
+func (o *historyOptions) validate(f *pflag.FlagSet) error {
+	if f.Changed("last") && o.lastN < 1 {
+		return cli.Usagef(historyHint, "--last %d: want at least 1", o.lastN)
+	}
+	inRange := o.significance > 0 && o.significance < 1 // false for NaN too
+	if !inRange {
+		const hint = "leave --level out for 0.01"
+		return cli.Usagef(hint, "--level %v: want more than 0 and less than 1", o.significance)
+	}
+	return nil
+}
+
+// selectSessions returns the sessions to analyse, oldest first: the named ones, or else all that measured
+// a grid, narrowed down by --grid and --last.
+func (o *historyOptions) selectSessions(names []string, say load.Say) ([]*runrecord.Session, error) {
+	var sessions []*runrecord.Session
+	var err error
+	if len(names) == 0 {
+		sessions, err = allGridSessions(o.resultsDir, say)
+	} else {
+		sessions, err = namedSessions(o.resultsDir, names, say)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if o.grid != "" {
+		if sessions, err = sessionsOfGrid(sessions, o.grid); err != nil {
+			return nil, err
+		}
+	}
+	slices.SortStableFunc(sessions, func(a, b *runrecord.Session) int {
+		return a.StartedAt.Compare(b.StartedAt)
+	})
+	if o.lastN > 0 && len(sessions) > o.lastN {
+		say("left out the oldest %s", phrase.Count(len(sessions)-o.lastN, "session"))
+		sessions = sessions[len(sessions)-o.lastN:]
+	}
+	if len(sessions) == 0 {
+		return nil, cli.Usagef(historyHint, "no session to read")
+	}
+	return sessions, nil
+}
+
+// allGridSessions returns all sessions that measured a grid. Other kinds are of little use for a history:
+// single runs are too few to show a trend, and A/B sessions compare builds on a single day.
+func allGridSessions(resultsDir string, say load.Say) ([]*runrecord.Session, error) {
+	all, err := load.Select(resultsDir, load.All, say)
+	if errors.Is(err, runrecord.ErrNoSession) {
+		return nil, &cli.UsageError{Err: err, Hint: historyHint + "; " + input.ResultsDirHint}
+	}
+	if err != nil {
+		return nil, err
+	}
+	var sessions []*runrecord.Session
+	for _, s := range all {
+		if s.Kind == runrecord.SessionKindGrid {
+			sessions = append(sessions, s)
+		}
+	}
+	if others := len(all) - len(sessions); others > 0 {
+		say("left out %s that measured no grid", phrase.Count(others, "session"))
+	}
+	return sessions, nil
+}
+
+// namedSessions resolves session names and drops duplicates. It rejects A/B sessions and names of the
+// form SESSION@STATE.
+func namedSessions(resultsDir string, names []string, say load.Say) ([]*runrecord.Session, error) {
+	var sessions []*runrecord.Session
+	seen := map[string]bool{} // by session id
+	for _, name := range names {
+		found, err := input.FindSession(resultsDir, name, say)
+		if err != nil {
+			return nil, err
+		}
+		if found.State != "" { // the name selects only one of the session's builds
+			return nil, cli.Usagef(historyHint, "%s: want a whole session, without @STATE", name)
+		}
+		if found.Session.Kind == runrecord.SessionKindAB {
+			return nil, cli.Usagef("analysis compare shows the difference between its arms",
+				"%s: an A/B session compares arms, not dates", name)
+		}
+		if id := found.Session.SessionID; !seen[id] {
+			seen[id] = true
+			sessions = append(sessions, found.Session)
+		}
+	}
+	return sessions, nil
+}
+
+// sessionsOfGrid returns the sessions that measured the named grid. If only other grids were measured, it
+// returns an error that lists their names.
+func sessionsOfGrid(sessions []*runrecord.Session, grid string) ([]*runrecord.Session, error) {
+	byGrid := map[string][]*runrecord.Session{}
+	for _, s := range sessions {
+		if s.Grid != nil {
+			byGrid[s.Grid.Name] = append(byGrid[s.Grid.Name], s)
+		}
+	}
+	if len(byGrid) > 0 && len(byGrid[grid]) == 0 {
+		known := slices.Sorted(maps.Keys(byGrid))
+		return nil, cli.Usagef(historyHint, "--grid %s: no session measured this grid: want one of %s",
+			grid, strings.Join(known, ", "))
+	}
+	return byGrid[grid], nil
+}
+
+// readEachSession returns the summarised results of each session. It skips sessions without records.
+func readEachSession(sessions []*runrecord.Session, say load.Say) ([]compare.Side, error) {
+	var results []compare.Side
+	for _, s := range sessions {
+		result, err := input.ReadCells(cells.NewGrouper(), s, input.IgnoreRecord, say)
+		if errors.Is(err, input.ErrNoRecord) {
+			say("left out %s: %v", filepath.Base(s.Dir), err)
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		results = append(results, result)
+	}
+	return results, nil
+}
+
+// drawHistory draws one chart per series into dir.
+func drawHistory(dir string, r *history.Report, say load.Say) error {
+	var data chart.SessionData
+	for i := range r.Series {
+		data.Trends = append(data.Trends, view.TrendOf(&r.Series[i]))
+	}
+	return drawFiles(dir, data, say)
+}

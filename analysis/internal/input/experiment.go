@@ -1,0 +1,88 @@
+package input
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"felix/internal/cli"
+	"felix/internal/gate"
+	"felix/internal/runrecord"
+)
+
+// ErrNoABSession means that nothing was measured, for example because the commit does not build.
+var ErrNoABSession = errors.New("no session of matrix ab")
+
+const GateHint = "name a session of matrix ab: analysis gate SESSION"
+
+// Judge evaluates the named A/B session against the gate in gateFile. If gateFile is empty, it uses the
+// gate saved with the session.
+func Judge(resultsDir, name, gateFile string, say func(string, ...any)) (gate.Result, error) {
+	s, experiment, err := FindABSession(resultsDir, name)
+	if err != nil {
+		return nil, &cli.UsageError{Err: err, Hint: GateHint}
+	}
+	spec := experiment.Spec
+	if gateFile != "" {
+		g, err := gate.Load(gateFile, time.Now())
+		if err != nil {
+			return nil, &cli.UsageError{Err: err, Hint: "see the example presets/gate.yml"}
+		}
+		spec = g.Spec
+	} else if len(spec.Waivers) > 0 {
+		// A waiver tolerates a regression until a given date, which may have passed since the session ran.
+		spec.Now = time.Now()
+	}
+	say("session %s in %s", s.SessionID, s.Dir)
+	for _, arm := range experiment.Arms {
+		originAndSettings := append([]string{arm.From}, arm.MaskedSet()...)
+		say("%s: %s", arm.Name, strings.Join(originAndSettings, " "))
+	}
+	records, err := gate.ReadRecords(s, say)
+	if err != nil {
+		return nil, err
+	}
+	return gate.Judge(experiment, spec, records), nil
+}
+
+// FindABSession returns the named session and its experiment, which describes the arms and the gate.
+// An empty name selects the newest session of "matrix ab".
+func FindABSession(resultsDir, name string) (*runrecord.Session, *gate.Experiment, error) {
+	if name == "" {
+		return newestABSession(resultsDir)
+	}
+	s, _, err := runrecord.FindSession(resultsDir, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	experiment, err := gate.ReadExperiment(s.Dir)
+	return s, experiment, err
+}
+
+func newestABSession(resultsDir string) (*runrecord.Session, *gate.Experiment, error) {
+	sessions, _, err := runrecord.Sessions(resultsDir)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, s := range sessions { // newest first
+		if s.Kind != runrecord.SessionKindAB {
+			continue
+		}
+		experiment, err := gate.ReadExperiment(s.Dir)
+		if err != nil {
+			return nil, nil, err
+		}
+		if judgesAChange(experiment) {
+			return s, experiment, nil
+		}
+	}
+	return nil, nil, fmt.Errorf("%w in %s", ErrNoABSession, resultsDir)
+}
+
+// judgesAChange reports whether an experiment comes from "matrix ab". The commands "matrix aa" and
+// "matrix reproduce" record sessions of the same kind, but do not judge a change.
+func judgesAChange(e *gate.Experiment) bool {
+	const reproduceGateName = "claim" // the name that matrix reproduce gives its gate
+	return e.Kind == gate.KindAB && e.Gate != reproduceGateName
+}

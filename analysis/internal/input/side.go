@@ -1,0 +1,145 @@
+package input
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"felix/analysis/internal/compare"
+	"felix/analysis/internal/load"
+	"felix/internal/cells"
+	"felix/internal/cli"
+	"felix/internal/runrecord"
+)
+
+const CompareHint = "run analysis compare BASE HEAD [HEAD…], or analysis compare [SESSION] --by FACTOR"
+
+// ReadSingleStateSide reads the side that name selects, and fails if it mixes several states.
+func ReadSingleStateSide(resultsDir, name string, say load.Say) (compare.Side, error) {
+	side, err := ReadNamedSide(resultsDir, name, say)
+	if err != nil {
+		return compare.Side{}, err
+	}
+	if states := compare.States(side.Cells); len(states) > 1 {
+		return compare.Side{}, SeveralStatesError(name, side.Session, states)
+	}
+	return side, nil
+}
+
+// ReadNamedSide reads the side that name selects, which may mix several states.
+func ReadNamedSide(resultsDir, name string, say load.Say) (compare.Side, error) {
+	found, err := FindSession(resultsDir, name, say)
+	if err != nil {
+		return compare.Side{}, err
+	}
+	return ReadSide(name, found, say)
+}
+
+// FindSession resolves a name, such as "latest", a commit or SESSION@STATE, to a session. It is load.Find
+// with usage hints added to the errors.
+func FindSession(resultsDir, name string, say load.Say) (load.Found, error) {
+	found, err := load.Find(resultsDir, name, say)
+	var several *load.AmbiguousCommitError
+	switch {
+	case errors.As(err, &several):
+		return found, &cli.UsageError{Err: err, Hint: "copy one of these names from the list: SESSION@STATE"}
+	case errors.Is(err, runrecord.ErrNoSession), errors.Is(err, runrecord.ErrAmbiguousSession):
+		return found, &cli.UsageError{Err: err, Hint: CompareHint + "; " + ResultsDirHint}
+	}
+	return found, err
+}
+
+// ReadSide reads a side whose session has already been found. It fails if the side has no cells.
+func ReadSide(label string, found load.Found, say load.Say) (compare.Side, error) {
+	side, err := ReadSideWithGrouper(cells.NewGrouper(), label, found, IgnoreRecord, say)
+	if err != nil {
+		return side, err
+	}
+	if len(side.Cells) == 0 {
+		const hint = "matrix ab --resume DIR goes on with a session"
+		return side, cli.Usagef(hint, "%s has no trial that counts", label)
+	}
+	return side, nil
+}
+
+// IgnoreRecord is the visit function for callers that need only the cells.
+func IgnoreRecord(*load.Record) {}
+
+// ReadSideWithGrouper reads the cells of found.Session and keeps those of found.State, if it is set. The
+// grouper decides what the cells retain, such as histograms, and visit is called for each record. The
+// result may have no cells.
+func ReadSideWithGrouper(
+	grouper *cells.Grouper, label string, found load.Found, visit func(*load.Record), say load.Say,
+) (compare.Side, error) {
+	side, err := ReadCells(grouper, found.Session, visit, say)
+	if err != nil {
+		return side, fmt.Errorf("%s: %w", label, err)
+	}
+	side.Label = label
+	if found.State != "" {
+		side.Cells, err = cellsOfState(label, side.Cells, found.State)
+		if err != nil {
+			return side, err
+		}
+	}
+	SayTrialCounts(side.Cells, say)
+	return side, nil
+}
+
+// ReadCells groups the trials of a session into sorted cells and calls visit for each record.
+// The returned side has no label.
+func ReadCells(
+	grouper *cells.Grouper, s *runrecord.Session, visit func(*load.Record), say load.Say,
+) (compare.Side, error) {
+	sessions := []*runrecord.Session{s}
+	err := readSessions(sessions, func(r *load.Record) error {
+		visit(r)
+		grouper.Add(r.Record)
+		return nil
+	}, say)
+	if err != nil {
+		return compare.Side{}, err
+	}
+	all := compare.MergeCrashedTrials(grouper.Cells()) // merges crashed trials into the cell of their case
+	SortCells(all, sessions)
+	return compare.Side{Session: s, Cells: all, Names: GridNames(sessions)}, nil
+}
+
+// cellsOfState returns the cells of the one state that matches name, which is an arm name or a prefix of
+// a commit or digest.
+func cellsOfState(label string, all []cells.Cell, name string) ([]cells.Cell, error) {
+	states := compare.States(all)
+	var matching []compare.State
+	for _, state := range states {
+		if state.Matches(name) {
+			matching = append(matching, state)
+		}
+	}
+	if len(matching) != 1 {
+		const hint = "write SESSION@ and the beginning of one tree, commit or binary, or the name of an arm"
+		return nil, cli.Usagef(hint, "%s: %q matches %d of the session's builds and arms: want one of %s",
+			label, name, len(matching), describeStates(states))
+	}
+	return compare.CellsOf(all, matching[0]), nil
+}
+
+// SeveralStatesError returns a usage error that lists the states of a session and says how to select one.
+func SeveralStatesError(label string, s *runrecord.Session, states []compare.State) error {
+	id := runrecord.ShortID(s.SessionID)
+	hint := fmt.Sprintf("choose one build as %s@TREE, @COMMIT or @BINARY", id)
+	allAreArms := !slices.ContainsFunc(states, func(state compare.State) bool { return state.Arm == "" })
+	if allAreArms {
+		hint = fmt.Sprintf("run analysis compare %s --by arm, or choose one as %s@%s", id, id, states[0].Arm)
+	}
+	return cli.Usagef(hint, "%s has %d different builds or arms: %s",
+		label, len(states), describeStates(states))
+}
+
+func describeStates(states []compare.State) string {
+	var descriptions []string
+	for _, state := range states {
+		descriptions = append(descriptions, state.String())
+	}
+	return strings.Join(descriptions, "; ")
+}

@@ -1,0 +1,164 @@
+package input
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"felix/analysis/internal/load"
+	"felix/internal/cells"
+	"felix/internal/cli"
+	"felix/internal/gate"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+)
+
+// ResultsDirHint ends the hint of an error about a session that was not found.
+const ResultsDirHint = "--results DIR names another directory of sessions"
+
+// Source holds the flags with which a subcommand selects its input sessions.
+type Source struct {
+	Session    string // --session: "latest", "all", an id or a directory
+	ResultsDir string // --results: the directory that holds the sessions
+}
+
+// Find returns the selected sessions. Skipped sessions are logged through say.
+func (s *Source) Find(say load.Say) ([]*runrecord.Session, error) {
+	sessions, err := load.Select(s.ResultsDir, s.Session, say)
+	if errors.Is(err, runrecord.ErrNoSession) || errors.Is(err, runrecord.ErrAmbiguousSession) {
+		const hint = "give --session latest, all, or enough of an id to name one session; " + ResultsDirHint
+		return nil, &cli.UsageError{Err: err, Hint: hint}
+	}
+	return sessions, err
+}
+
+// Read finds the selected sessions, passes their records to visit, and returns the sessions.
+func (s *Source) Read(visit func(*load.Record) error, say load.Say) ([]*runrecord.Session, error) {
+	sessions, err := s.Find(say)
+	if err != nil {
+		return nil, err
+	}
+	return sessions, readSessions(sessions, visit, say)
+}
+
+// ErrNoRecord is returned if the sessions have no readable record.
+var ErrNoRecord = errors.New("no record could be read")
+
+// readSessions calls visit for each record of the sessions, and logs what it reads and skips.
+//
+// An A/B session runs its trials in pairs, one trial per build. Two kinds of pairs are skipped: the
+// first pair, which only warms up the machine, and pairs that were interrupted and later rerun.
+func readSessions(sessions []*runrecord.Session, visit func(*load.Record) error, say load.Say) error {
+	superseded := map[*runrecord.Session][]string{} // ids of the runs in interrupted pairs
+	for _, session := range sessions {
+		say("%s", load.Describe(session))
+		superseded[session] = supersededRunIDs(session)
+	}
+
+	planCheck := load.NewPlanCheck() // finds trials that were planned, but have no record
+	warmUps := 0
+	visitUnlessSkipped := func(r *load.Record) error {
+		planCheck.Add(r)
+		if slices.Contains(superseded[r.Session], r.RunID) {
+			return nil
+		}
+		if isWarmUpTrial(r) {
+			warmUps++
+			return nil
+		}
+		return visit(r)
+	}
+	tally, err := load.Read(sessions, visitUnlessSkipped, say)
+	if err != nil {
+		return err
+	}
+
+	if warmUps > 0 {
+		say("left out %s of the first pair, which only warms up the machine", phrase.Count(warmUps, "trial"))
+	}
+	if tally.Records == 0 {
+		return ErrNoRecord
+	}
+	planCheck.Report(sessions, say)
+	return nil
+}
+
+// isWarmUpTrial reports whether r belongs to the first pair of its session.
+func isWarmUpTrial(r *load.Record) bool {
+	return r.Pair != nil && *r.Pair == 0
+}
+
+// supersededRunIDs returns the ids of the runs whose pair was interrupted and later rerun.
+func supersededRunIDs(s *runrecord.Session) []string {
+	if s.Kind != runrecord.SessionKindAB {
+		return nil // only A/B sessions rerun pairs
+	}
+	experiment, err := gate.ReadExperiment(s.Dir)
+	if err != nil {
+		return nil // without the experiment file, no run is known to be superseded
+	}
+	return experiment.Superseded
+}
+
+// SortCells sorts the cells of a single session in the order of its grid. Without a grid, or with several
+// sessions, it sorts them by their parameters.
+func SortCells(all []cells.Cell, sessions []*runrecord.Session) {
+	var keys []string // case keys in grid order; nil sorts by parameters
+	if len(sessions) == 1 && sessions[0].Grid != nil {
+		for _, c := range sessions[0].Grid.Cells {
+			keys = append(keys, c.Key)
+		}
+	}
+	cells.SortByKeys(all, keys)
+}
+
+// GridNames maps case keys to the display names that the sessions' grids define. It omits cases with
+// conflicting names.
+func GridNames(sessions []*runrecord.Session) map[string]string {
+	names := map[string]string{}
+	ambiguous := map[string]bool{}
+	for _, s := range sessions {
+		if s.Grid == nil {
+			continue
+		}
+		for _, c := range s.Grid.Cells {
+			if name, ok := names[c.Key]; ok && name != c.Name {
+				ambiguous[c.Key] = true
+			}
+			names[c.Key] = c.Name
+		}
+	}
+	for key := range ambiguous {
+		delete(names, key)
+	}
+	return names
+}
+
+// SayTrialCounts logs how many trials the statistics are based on and how many were excluded:
+//
+//	4 cells of 19 valid trials, 1 invalid (1 trials are not in the figures)
+func SayTrialCounts(all []cells.Cell, say load.Say) {
+	var valid, invalid, failed, interrupted, repeated int
+	for i := range all {
+		c := &all[i]
+		valid += c.N
+		invalid += c.Invalid
+		failed += c.Failed
+		interrupted += c.Interrupted
+		repeated += c.Superseded
+	}
+	text := fmt.Sprintf("%d cells of %d valid trials", len(all), valid)
+	add := func(n int, label string) {
+		if n > 0 {
+			text += fmt.Sprintf(", %d %s", n, label)
+		}
+	}
+	add(invalid, "invalid")
+	add(failed, "failed")
+	add(interrupted, "interrupted")
+	add(repeated, "repeated because of noise")
+	if leftOut := invalid + failed + interrupted + repeated; leftOut > 0 {
+		text += fmt.Sprintf(" (%d trials are not in the figures)", leftOut)
+	}
+	say("%s", text)
+}

@@ -1,0 +1,91 @@
+package report
+
+import (
+	"strings"
+
+	"felix/analysis/internal/load"
+	"felix/analysis/internal/why"
+	"felix/internal/explain"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// addExplanation fills in the prose section of the HTML report:
+//
+//   - for a comparison of exactly two sides, what changed between them and why;
+//   - for a single grid session, the answers to the grid's questions;
+//   - otherwise nothing.
+//
+// The section is optional, so a failure is reported through say and the page goes without it.
+func (sr *Report) addExplanation(p *Page, say load.Say) {
+	isSingleGrid := len(sr.sessions) == 1 && sr.sessions[0].Session.Kind == runrecord.SessionKindGrid
+	switch {
+	case len(sr.comparisons) == 1:
+		if err := sr.addChanges(p); err != nil {
+			say("no explanation: %v", err)
+		}
+	case isSingleGrid:
+		if err := sr.addAnswers(p); err != nil {
+			say("no answers: %v", err)
+		}
+	}
+}
+
+// addChanges says what changed between the two sides of the report's comparison, and why.
+func (sr *Report) addChanges(p *Page) error {
+	changes, err := sr.explainComparison()
+	if err != nil {
+		return err
+	}
+	p.Explanation.Title = "What changed, and why"
+	for _, paragraph := range changes.Paragraphs() {
+		part := Part{Label: paragraph.Label}
+		for _, line := range paragraph.Lines {
+			part.Lines = append(part.Lines, withSymbols(line))
+		}
+		p.Explanation.Parts = append(p.Explanation.Parts, part)
+	}
+	return nil
+}
+
+// explainComparison analyses the two sides, which are either two sessions or the two versions that
+// a single A/B session measured.
+func (sr *Report) explainComparison() (*explain.Explanation, error) {
+	first := sr.sessions[0]
+	if len(sr.sessions) == 2 {
+		second := sr.sessions[1]
+		return why.Two(sr.resultsDir, first.Label, second.Label, load.SayNothing)
+	}
+	return why.Arms(sr.resultsDir, first.Session.Dir, load.SayNothing)
+}
+
+// addAnswers answers the questions of the session's grid. A grid is a list of benchmark cases, and
+// may ask, for example, how latency changes with payload size. It may also attach a conclusion to
+// each possible answer. The conclusions that apply replace the page's verdict.
+func (sr *Report) addAnswers(p *Page) error {
+	gridAnswers, err := why.AnswerGrid(sr.resultsDir, sr.sessions[0].Session.Dir, load.SayNothing)
+	if err != nil {
+		return err
+	}
+	p.Explanation.Title = "Questions and answers"
+	var conclusions []string
+	for _, answer := range gridAnswers {
+		p.Explanation.Parts = append(p.Explanation.Parts, Part{
+			Label: answer.Question.Text,
+			Lines: []string{asSentence(answer.Text)},
+		})
+
+		conclusion := answer.Question.Answers[answer.Trend]
+		if conclusion == "" || answer.Trend == workload.Unclear {
+			continue
+		}
+		if answer.Unequal != "" { // the compared systems give different delivery guarantees
+			conclusion += runrecord.UnequalSuffix
+		}
+		conclusions = append(conclusions, asSentence(conclusion))
+	}
+	if len(conclusions) > 0 {
+		p.Verdict = strings.Join(conclusions, " ")
+	}
+	return nil
+}

@@ -1,0 +1,178 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"felix/analysis/internal/view"
+	"felix/internal/cells"
+	"felix/internal/workload"
+)
+
+// mainFigures picks up to maxFigures headline numbers for the HTML report of a session that is not a
+// comparison. Each number comes from one cell.
+func mainFigures(s *view.Session) []Figure {
+	all := withShortNames(s)
+	if onlyOverload(s.Cells) {
+		return overloadFigures(all)
+	}
+	latencyCells, rateCells, capacityCells := splitByMainMetric(all)
+	fastest, slowest := extremes(latencyCells)
+	lowestRate, highestRate := extremes(rateCells)
+	_, highestCapacity := extremes(capacityCells)
+
+	var figures []Figure
+	addIfMeasured := func(label string, c namedCell, f cells.Figure) {
+		if f.N > 0 {
+			figures = append(figures, figureOf(label+", "+c.name, f))
+		}
+	}
+	// In order of importance. The later numbers appear only if earlier ones were not measured.
+	addIfMeasured("lowest median latency", fastest, fastest.Main)
+	addIfMeasured("99 of 100 messages within", fastest, fastest.P99)
+	addIfMeasured("capacity", highestCapacity, highestCapacity.Main)
+	addIfMeasured("highest rate", highestRate, highestRate.Main)
+	if slowest != fastest {
+		addIfMeasured("highest median latency", slowest, slowest.Main)
+	}
+	if lowestRate != highestRate {
+		addIfMeasured("lowest rate", lowestRate, lowestRate.Main)
+	}
+	addIfMeasured("CPU time per GB", highestRate, highestRate.CPUPerGB)
+	return figures[:min(maxFigures, len(figures))]
+}
+
+// namedCell is a cell and its name on the page.
+type namedCell struct {
+	*cells.Cell
+	name string
+}
+
+// withShortNames names the cells of a session by the parameters in which they differ.
+func withShortNames(s *view.Session) []namedCell {
+	var fullNames []string
+	for i := range s.Cells {
+		fullNames = append(fullNames, fullCaseName(s, &s.Cells[i]))
+	}
+	shortNames, _ := cells.ShortNames(fullNames)
+	named := make([]namedCell, len(s.Cells))
+	for i := range s.Cells {
+		named[i] = namedCell{Cell: &s.Cells[i], name: shortNames[i]}
+	}
+	return named
+}
+
+// splitByMainMetric groups the cells that have a result by what they measure. Probes, which are
+// minimal stand-ins for the broker, are included only if no real broker was measured.
+func splitByMainMetric(all []namedCell) (latencies, rates, capacities []namedCell) {
+	isRealBroker := func(c namedCell) bool { return c.Case.Probe == workload.ProbeNone }
+	skipProbes := slices.ContainsFunc(all, isRealBroker)
+	for _, c := range all {
+		if skipProbes && !isRealBroker(c) {
+			continue
+		}
+		if c.Main.N == 0 {
+			continue
+		}
+		switch {
+		case c.Case.Ramp > 0: // the rate grew until the broker could not follow
+			capacities = append(capacities, c)
+		case c.MainIsRate:
+			rates = append(rates, c)
+		default:
+			latencies = append(latencies, c)
+		}
+	}
+	return latencies, rates, capacities
+}
+
+// extremes returns the cells with the lowest and the highest median of their main metric. For an
+// empty list, both are a blank cell in which nothing was measured.
+func extremes(list []namedCell) (lowest, highest namedCell) {
+	if len(list) == 0 {
+		blank := namedCell{Cell: &cells.Cell{}}
+		return blank, blank
+	}
+	byMedian := func(a, b namedCell) int { return cmp.Compare(a.Main.Median, b.Main.Median) }
+	return slices.MinFunc(list, byMedian), slices.MaxFunc(list, byMedian)
+}
+
+// figureOf formats a median with its 95 % confidence interval. With too few trials for that
+// confidence, the interval is labelled as the range of all trials.
+func figureOf(label string, f cells.Figure) Figure {
+	interval := fmt.Sprintf("n=%d", f.N)
+	if !math.IsNaN(f.Low) {
+		kind := "95 % interval"
+		if f.Coverage < cells.Confidence {
+			kind = "all trials"
+		}
+		unit := cells.UnitOf(f.Metric.Unit(), f.Median)
+		interval = fmt.Sprintf("%s %s to %s, n=%d", kind, unit.Number(f.Low), unit.Number(f.High), f.N)
+	}
+	return Figure{What: label, Value: withUnit(f.Metric, f.Median), Interval: interval}
+}
+
+// onlyOverload reports whether every cell belongs to an overload case.
+func onlyOverload(list []cells.Cell) bool {
+	for i := range list {
+		if !list[i].Case.Overload {
+			return false
+		}
+	}
+	return true
+}
+
+// overloadFigures picks the headline numbers: the highest delivered rate, the lowest share of
+// messages that arrived, and the highest p99 latency. It omits a number that no cell has. Under
+// overload, the share of the messages that arrived matters more than their latency.
+func overloadFigures(list []namedCell) []Figure {
+	rates := knownFigures(list, func(c *cells.Cell) cells.Figure { return c.Rate })
+	arrivedShares := knownFigures(list, (*cells.Cell).Arrived)
+	p99s := knownFigures(list, func(c *cells.Cell) cells.Figure { return c.P99 })
+	byMedian := func(a, b cellFigure) int { return cmp.Compare(a.Median, b.Median) }
+
+	var figures []Figure
+	if len(rates) > 0 {
+		best := slices.MaxFunc(rates, byMedian)
+		value := figureValue(best.Figure).Text
+		figures = append(figures, best.headline("highest delivered rate", value))
+	}
+	if len(arrivedShares) > 0 {
+		worst := slices.MinFunc(arrivedShares, byMedian)
+		value := cells.Percent(worst.Median)
+		figures = append(figures, worst.headline("fewest messages that arrived", value))
+	}
+	if len(p99s) > 0 {
+		worst := slices.MaxFunc(p99s, byMedian)
+		value := figureValue(worst.Figure).Text
+		figures = append(figures, worst.headline("slowest: 99 of 100 messages within", value))
+	}
+	return figures
+}
+
+// cellFigure is the summary of one metric over the trials of the named cell.
+type cellFigure struct {
+	cells.Figure
+	cellName string
+}
+
+// knownFigures returns the figure that pick selects in each cell, except those without a median.
+func knownFigures(list []namedCell, pick func(*cells.Cell) cells.Figure) []cellFigure {
+	var known []cellFigure
+	for _, c := range list {
+		if f := pick(c.Cell); !math.IsNaN(f.Median) {
+			known = append(known, cellFigure{Figure: f, cellName: c.name})
+		}
+	}
+	return known
+}
+
+func (f cellFigure) headline(label, value string) Figure {
+	return Figure{
+		What:     label + ", " + f.cellName,
+		Value:    value,
+		Interval: fmt.Sprintf("median, n=%d", f.N),
+	}
+}

@@ -1,0 +1,139 @@
+package report
+
+import (
+	"encoding/json"
+	"html/template"
+)
+
+// Page is the content of a report. The fields are in display order.
+type Page struct {
+	Title string // shown in the browser's tab
+	When  string // subtitle with session name, date and machine
+
+	// The summary at the top of the page.
+	Verdict string // the result in a sentence
+	Tone    Tone   // whether the verdict is good or bad news
+	Trust   string // whether the verdict can be trusted, and why
+	Figures []Figure
+
+	// The sections between the summary and the results table.
+	Explanation Explanation
+	Limits      []Limit
+	LimitsNote  string // the latency limit, and the parameters that all Limits share
+	Charts      []Chart
+	Runs        []Run // timelines of single trials
+
+	// The results table has one row per benchmark case. Clicking a row shows the trials of the case.
+	Columns   []Column
+	Rows      [][]Value
+	Trials    [][]Trial // Trials[i] belongs to Rows[i]
+	TableNote string    // explains the columns
+
+	// The end of the page says how the results were measured.
+	Facts   []Fact // the test setup
+	Command string // shell command that reruns the session
+	Notes   []string
+
+	// Records holds the raw trial records, most important first. If the page would exceed MaxBytes,
+	// Write drops records from the end and adds a note to the page.
+	Records []Record
+}
+
+// Tone says whether a figure or a verdict is good news.
+type Tone string
+
+const (
+	Plain Tone = ""
+	Good  Tone = "good"
+	Bad   Tone = "bad"
+)
+
+// Explanation is a prose section, such as "What changed, and why". It is omitted if Parts is empty.
+type Explanation struct {
+	Title string
+	Parts []Part
+}
+
+// Part is one paragraph of an Explanation.
+type Part struct {
+	Label string // heading or question
+	Lines []string
+}
+
+// Figure is a headline number, shown below the verdict.
+type Figure struct {
+	What     string // for example "lowest median latency", with the name of the case
+	Value    string
+	Interval string // uncertainty and sample size
+	Tone     Tone
+}
+
+// Limit is the highest message rate at which a case meets its latency limit.
+type Limit struct {
+	Name     string // name of the case
+	Rate     string
+	Interval string // uncertainty of Rate
+	Beyond   string // what goes wrong at higher rates
+	Promise  string // the system's delivery guarantee
+}
+
+// Chart is an inline SVG chart, rendered for wide and for narrow screens.
+type Chart struct {
+	Kind   string
+	Wide   template.HTML
+	Narrow template.HTML
+}
+
+// Run is the timeline of a single trial, plotted by the page's script.
+type Run struct {
+	Name   string  `json:"-"`
+	End    float64 `json:"end"` // in seconds
+	Panels []Panel `json:"panels"`
+}
+
+// Panel holds the lines of a run that share an axis.
+type Panel struct {
+	Name  string    `json:"name"`
+	Unit  string    `json:"unit"`  // ns, B/s, msg/s, B, or "" for a count
+	Log   bool      `json:"log"`   // the axis is logarithmic
+	Steps bool      `json:"steps"` // each value holds until the next one
+	X     []float64 `json:"x"`     // in seconds
+	Lines []Line    `json:"lines"`
+}
+
+// Line is one curve of a Panel. It has a value for each X of the panel. Unknown values are nil.
+type Line struct {
+	Name string     `json:"name"`
+	Y    []*float64 `json:"y"`
+}
+
+// Column is a heading in the results table. Minor columns are hidden on phones.
+type Column struct {
+	Text  string
+	Minor bool
+}
+
+// Value is one entry in the results table.
+type Value struct {
+	Text  string
+	Extra string // shown after Text; hidden on phones
+	Sort  string // the number to sort by; "" to sort by Text
+}
+
+// Trial is one line in the list of trials that opens from a row of the results table.
+type Trial struct {
+	Run  string `json:"run"` // run id
+	Name string `json:"name"`
+	Main string `json:"main"` // value of the main metric
+	Tail string `json:"tail"` // tail latency; optional
+	Note string `json:"note"`
+}
+
+// Fact is one item of the test setup, such as the machine.
+type Fact struct{ Name, Value string }
+
+// Record is the record of a trial, as JSON.
+type Record struct {
+	Run  string // run id
+	JSON json.RawMessage
+}

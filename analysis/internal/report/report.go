@@ -1,0 +1,263 @@
+package report
+
+import (
+	"errors"
+	"fmt"
+	"html/template"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"felix/analysis/internal/chart"
+	"felix/analysis/internal/compare"
+	"felix/analysis/internal/input"
+	"felix/analysis/internal/load"
+	"felix/analysis/internal/view"
+	"felix/internal/cells"
+	"felix/internal/cli"
+	"felix/internal/runrecord"
+)
+
+const reportHint = "run analysis report [SESSION…] --out report.html"
+
+// Report holds the data from which a report page is built.
+type Report struct {
+	resultsDir string          // directory that holds the sessions
+	sessions   []*view.Session // never empty
+
+	// comparisons compares each later session with the first. For a single A/B session, it compares
+	// the versions that the session measured. For any other single session, it is empty.
+	comparisons []*compare.Comparison
+}
+
+// Load reads and compares the named sessions. If names is empty, it reads the newest session.
+func Load(resultsDir string, names []string, say load.Say) (*Report, error) {
+	found, err := findReportSessions(resultsDir, names, say)
+	if err != nil {
+		return nil, err
+	}
+	sr := &Report{resultsDir: resultsDir}
+	for _, f := range found {
+		s, err := view.LoadSession(f, say)
+		if err != nil {
+			return nil, err
+		}
+		sr.sessions = append(sr.sessions, s)
+	}
+
+	first := sr.sessions[0]
+	switch {
+	case len(sr.sessions) > 1:
+		for i, s := range sr.sessions {
+			s.Label = names[i]
+		}
+		if err := sr.compareWithFirst(); err != nil {
+			return nil, err
+		}
+		sr.labelCellsAndRuns()
+	case first.Session.Kind == runrecord.SessionKindAB:
+		sr.comparisons = first.CompareArms(say)
+	}
+	return sr, nil
+}
+
+// findReportSessions returns one session per name, or the newest session if there are no names.
+func findReportSessions(resultsDir string, names []string, say load.Say) ([]load.Found, error) {
+	if len(names) == 0 {
+		newestFirst, _, err := runrecord.Sessions(resultsDir)
+		if err != nil {
+			return nil, err
+		}
+		if len(newestFirst) == 0 {
+			return nil, cli.Usagef(reportHint, "no session in %s", resultsDir)
+		}
+		return []load.Found{{Session: newestFirst[0]}}, nil
+	}
+	var found []load.Found
+	for _, name := range names {
+		f, err := input.FindSession(resultsDir, name, say)
+		if err != nil {
+			return nil, err
+		}
+		found = append(found, f)
+	}
+	return found, nil
+}
+
+// compareWithFirst adds a comparison of each later session with the first.
+func (sr *Report) compareWithFirst() error {
+	base := sr.sessions[0]
+	for _, s := range sr.sessions[1:] {
+		c, err := compare.Sessions(base.Side, s.Side)
+		if err != nil {
+			return cli.Usagef(reportHint, "%w", err)
+		}
+		sr.comparisons = append(sr.comparisons, c)
+	}
+	return nil
+}
+
+// labelCellsAndRuns tags each cell and run with the label of its session, so that charts and tables
+// can show all sessions together.
+func (sr *Report) labelCellsAndRuns() {
+	for _, s := range sr.sessions {
+		s.Cells = slices.Clone(s.Cells) // sr.comparisons still refers to the original cells
+		for i := range s.Cells {
+			s.Cells[i].Arm = s.Label // charts distinguish otherwise equal cells by Arm
+		}
+		for i := range s.Runs {
+			s.Runs[i].Name += " " + s.Label
+		}
+	}
+}
+
+// Dir returns the directory of the first session.
+func (sr *Report) Dir() string { return sr.sessions[0].Session.Dir }
+
+// cells returns the cells of all sessions.
+func (sr *Report) cells() []cells.Cell {
+	var all []cells.Cell
+	for _, s := range sr.sessions {
+		all = append(all, s.Cells...)
+	}
+	return all
+}
+
+// maxCharts is the maximum number of charts per page. Nobody scrolls through more, and each chart
+// adds about 40 kB.
+const maxCharts = 10
+
+// Page assembles the HTML report, section by section from the top. It also returns the style sheet
+// that the charts share. Charts that cannot be drawn for lack of data are reported through say.
+func (sr *Report) Page(say load.Say) (p *Page, chartCSS string, err error) {
+	pictures, err := sr.pictures(say)
+	if err != nil {
+		return nil, "", err
+	}
+	p = &Page{
+		When:      sr.subtitle(),
+		Notes:     sr.sessions[0].Session.Notes,
+		TableNote: "[ ] is the 95 % interval of the median, or with * the range of all trials.",
+	}
+	if err := sr.addSummary(p, pictures, say); err != nil {
+		return nil, "", err
+	}
+	chartCSS, err = addCharts(p, pictures, say)
+	if err != nil {
+		return nil, "", err
+	}
+	sr.addTable(p)
+	if err := sr.addRuns(p, say); err != nil {
+		return nil, "", err
+	}
+	if err := sr.addSetup(p); err != nil {
+		return nil, "", err
+	}
+	return p, chartCSS, nil
+}
+
+// pictures selects the charts for all sessions together. Timelines of single runs are not among
+// them, because the page's script draws those.
+func (sr *Report) pictures(say load.Say) ([]chart.Picture, error) {
+	merged := chart.SessionData{Names: map[string]string{}}
+	for _, s := range sr.sessions {
+		data, err := s.ChartData([]string{view.RunsNone}, say)
+		if err != nil {
+			return nil, err
+		}
+		merged.Cells = append(merged.Cells, data.Cells...)
+		merged.Stages = append(merged.Stages, data.Stages...)
+		maps.Copy(merged.Names, data.Names)
+	}
+	for _, c := range sr.comparisons {
+		merged.Comparisons = append(merged.Comparisons, view.ForestOf(c))
+	}
+
+	pictures, skipped := chart.PicturesOf(merged)
+	for _, s := range skipped {
+		say("not drawn: %s: %s", s.Name, s.Reason)
+	}
+	return pictures, nil
+}
+
+// subtitle returns a line with the session names and the start time and machine of the first session.
+func (sr *Report) subtitle() string {
+	var names []string
+	for _, s := range sr.sessions {
+		names = append(names, filepath.Base(s.Session.Dir))
+	}
+	first := sr.sessions[0]
+	started := first.Session.StartedAt.Format("2 January 2006, 15:04 MST")
+	host := "unknown machine"
+	for i := range first.Cells {
+		if name := first.Cells[i].HostName; name != "" {
+			host = name
+			break
+		}
+	}
+	return strings.Join(names, ", ") + " · " + started + " · " + host
+}
+
+// addSummary fills in everything above the charts. The order matters: the explanation may replace
+// the verdict, the warning extends it, and the title quotes the result.
+func (sr *Report) addSummary(p *Page, pictures []chart.Picture, say load.Say) error {
+	if err := sr.addVerdict(p, pictures, say); err != nil {
+		return err
+	}
+	if err := sr.addCapacityRanking(p); err != nil {
+		return err
+	}
+	sr.addExplanation(p, say)
+	sr.warnOfUnequalPromises(p)
+	p.Title = p.Verdict + " · " + filepath.Base(sr.sessions[0].Session.Dir)
+	return nil
+}
+
+// addCharts renders up to maxCharts pictures, each for wide and for narrow screens. It returns the
+// style sheet that they share.
+func addCharts(p *Page, pictures []chart.Picture, say load.Say) (css string, err error) {
+	if len(pictures) > maxCharts {
+		note := fmt.Sprintf("This page has the first %d of %d charts. analysis charts draws all of them.",
+			maxCharts, len(pictures))
+		p.Notes = append(slices.Clone(p.Notes), note) // the original slice belongs to the session
+		pictures = pictures[:maxCharts]
+	}
+	var sheet chart.Sheet
+	for _, picture := range pictures {
+		figure := withoutVerdict(picture.Figure)
+		wide, err := sheet.Draw(figure, chart.Wide)
+		var empty *chart.EmptyError
+		if errors.As(err, &empty) {
+			say("not drawn: %s: %s", picture.Name, empty.Reason)
+			continue
+		}
+		if err != nil {
+			return "", err
+		}
+		narrow, err := sheet.Draw(figure, chart.Narrow)
+		if err != nil {
+			return "", err
+		}
+		// template.HTML is safe here: package chart generates the SVG and escapes all text in it.
+		p.Charts = append(p.Charts, Chart{
+			Kind:   picture.Kind,
+			Wide:   template.HTML(wide),
+			Narrow: template.HTML(narrow),
+		})
+	}
+	return sheet.CSS(), nil
+}
+
+// withoutVerdict gives the chart of all trials a neutral title, because its own title and caption
+// would repeat the verdict of the page. Other figures are returned unchanged.
+func withoutVerdict(figure chart.Figure) chart.Figure {
+	trials, ok := figure.(*chart.Trials)
+	if !ok {
+		return figure
+	}
+	retitled := *trials
+	retitled.Title = "Every trial"
+	retitled.Caption = ""
+	return &retitled
+}

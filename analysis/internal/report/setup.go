@@ -1,0 +1,141 @@
+package report
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"felix/internal/cells"
+	"felix/internal/optional"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+)
+
+// addSetup adds the section of the HTML report that says how the results were measured: machine,
+// builds, environment, changed settings and command line. Items without a value are omitted.
+func (sr *Report) addSetup(p *Page) error {
+	settings, err := sr.userSettings()
+	if err != nil {
+		return err
+	}
+	items := []Fact{
+		{Name: "Machine", Value: sr.joinDistinct(func(c *cells.Cell) string { return c.HostName })},
+		{Name: "Commit", Value: sr.joinDistinct(commitText)},
+		{Name: "Built with", Value: sr.joinDistinct(toolchainText)},
+		{Name: "Environment", Value: sr.joinDistinct(environmentText)},
+		{Name: "Settings", Value: settings},
+		{Name: "Trials", Value: trialsPerCellText(sr.sessions[0].Session)},
+	}
+	for _, item := range items {
+		if item.Value != "" {
+			p.Facts = append(p.Facts, item)
+		}
+	}
+	p.Command = sr.commandLines()
+	return nil
+}
+
+// joinDistinct applies textOf to every cell and joins the distinct, non-empty results with
+// semicolons. Cells usually agree, for example on the machine, which then appears once.
+func (sr *Report) joinDistinct(textOf func(*cells.Cell) string) string {
+	var texts []string
+	for _, c := range sr.cells() {
+		text := textOf(&c)
+		if text != "" && !slices.Contains(texts, text) {
+			texts = append(texts, text)
+		}
+	}
+	return strings.Join(texts, "; ")
+}
+
+// commitText describes the commit that a cell measured. In a comparison, the name of the side comes
+// first: "head: 4f2c1a9e".
+func commitText(c *cells.Cell) string {
+	commit := optional.OrZero(c.Build.Commit)
+	if commit != "" && optional.OrZero(c.Build.Dirty) {
+		commit += " with uncommitted changes"
+	}
+	if c.Arm == "" {
+		return commit
+	}
+	return strings.TrimSpace(c.Arm + ": " + commit)
+}
+
+func toolchainText(c *cells.Cell) string {
+	return c.Build.Go + ", quic-go " + optional.OrZero(c.Build.QuicGo)
+}
+
+// environmentText lists the recorded environment variables as "NAME=VALUE ...", sorted by name.
+func environmentText(c *cells.Cell) string {
+	var variables []string
+	for _, name := range slices.Sorted(maps.Keys(c.Env)) {
+		variables = append(variables, name+"="+c.Env[name])
+	}
+	return strings.Join(variables, " ")
+}
+
+func trialsPerCellText(s *runrecord.Session) string {
+	if s.Trials == nil {
+		return ""
+	}
+	return fmt.Sprintf("%d of each cell, each in a fresh process", *s.Trials)
+}
+
+// commandLines returns the shell commands that started the sessions, one per line.
+func (sr *Report) commandLines() string {
+	var lines []string
+	for _, s := range sr.sessions {
+		if len(s.Session.Command) > 0 {
+			lines = append(lines, phrase.Shell(s.Session.Command...))
+		}
+	}
+	return strings.TrimSpace(strings.Join(lines, "\n"))
+}
+
+// userSettings lists the distinct settings that the user changed, as "broker.KEY=VALUE ...". It
+// reads them from one typical run per cell.
+func (sr *Report) userSettings() (string, error) {
+	var changed []string
+	for _, s := range sr.sessions {
+		typical := s.TypicalRuns(len(s.Cells))
+		records, err := s.FullRecords(typical)
+		if err != nil {
+			return "", err
+		}
+		for _, run := range typical {
+			config := &records[run.Line].Config
+			changed = appendUserSettings(changed, "broker", config.Broker)
+			changed = appendUserSettings(changed, "client", config.Client)
+			changed = appendUserSettings(changed, "transport", config.Transport)
+			changed = appendUserSettings(changed, "system", config.System)
+		}
+	}
+	if len(changed) == 0 {
+		return "all at their defaults", nil
+	}
+	return strings.Join(changed, " "), nil
+}
+
+// appendUserSettings appends "section.KEY=VALUE" for each setting that the user chose, unless list
+// already contains it.
+func appendUserSettings(list []string, section string, settings map[string]runrecord.Setting) []string {
+	for _, key := range slices.Sorted(maps.Keys(settings)) {
+		setting := settings[key]
+		text := fmt.Sprintf("%s.%s=%v", section, key, setting.Value)
+		if setByUser(setting) && !slices.Contains(list, text) {
+			list = append(list, text)
+		}
+	}
+	return list
+}
+
+// setByUser reports whether the user chose a setting. Defaults do not count, nor do values that the
+// benchmark itself sets for a case, trial or policy.
+func setByUser(s runrecord.Setting) bool {
+	switch s.From {
+	case "default", "case", "trial":
+		return false
+	}
+	return !strings.HasPrefix(s.From, "policy ")
+}

@@ -1,0 +1,264 @@
+package report
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"felix/analysis/internal/view"
+	"felix/internal/cells"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// addTable builds the results table of the HTML report. It has one row per cell. Each row carries the
+// list of its trials, which a click reveals. Columns without any value are omitted.
+func (sr *Report) addTable(p *Page) {
+	all := sr.cells()
+	columns := withoutEmptyColumns(tableColumnsFor(all), all)
+	p.Columns = []Column{{Text: "case"}}
+	for _, column := range columns {
+		p.Columns = append(p.Columns, Column{Text: column.heading, Minor: column.hideOnPhones})
+	}
+
+	// The parameters that all cases share appear once in a note, not in every row.
+	shortNames, sharedParameters := cells.ShortNames(sr.rowNames())
+	if sharedParameters != "" {
+		p.TableNote += " All cases: " + sharedParameters + "."
+	}
+
+	for i := range all {
+		c := &all[i]
+		row := []Value{{Text: shortNames[i]}}
+		for _, column := range columns {
+			row = append(row, column.value(c))
+		}
+		p.Rows = append(p.Rows, row)
+		p.Trials = append(p.Trials, trialsOf(c))
+	}
+}
+
+// withoutEmptyColumns returns the columns in which at least one of the cells has a value.
+func withoutEmptyColumns(columns []tableColumn, all []cells.Cell) []tableColumn {
+	var kept []tableColumn
+	for _, column := range columns {
+		hasValue := func(c cells.Cell) bool { return column.value(&c) != noValue }
+		if slices.ContainsFunc(all, hasValue) {
+			kept = append(kept, column)
+		}
+	}
+	return kept
+}
+
+// rowNames returns the full name of each cell, in the order of sr.cells. In a comparison, a name
+// ends with the cell's side: "payload=256 head".
+func (sr *Report) rowNames() []string {
+	var names []string
+	for _, s := range sr.sessions {
+		for i := range s.Cells {
+			c := &s.Cells[i]
+			names = append(names, strings.TrimSpace(fullCaseName(s, c)+" "+c.Arm))
+		}
+	}
+	return names
+}
+
+// fullCaseName returns the session's name for the cell's case, or the case's key if it has no name.
+func fullCaseName(s *view.Session, c *cells.Cell) string {
+	if name := s.Names[c.Key]; name != "" {
+		return name
+	}
+	return c.Key
+}
+
+// trialsOf lists the trials of a cell.
+func trialsOf(c *cells.Cell) []Trial {
+	var list []Trial
+	for i := range c.Trials {
+		t := &c.Trials[i]
+		row := Trial{
+			Run:  t.RunID,
+			Name: trialDisplayName(t),
+			Main: withUnit(c.Main.Metric, c.MainOf(t)),
+			Note: trialRemarks(t),
+		}
+		if !c.MainIsRate {
+			row.Tail = "p99 " + withUnit(runrecord.P99, t.Values.Of(runrecord.P99))
+		}
+		list = append(list, row)
+	}
+	return list
+}
+
+// trialDisplayName names a trial by its number or, if that is unknown, by the end of its run id.
+func trialDisplayName(t *cells.Trial) string {
+	if t.Number >= 0 {
+		return fmt.Sprintf("trial %d", t.Number)
+	}
+	const idSuffixLen = 8
+	suffixStart := max(0, len(t.RunID)-idSuffixLen)
+	return "run …" + t.RunID[suffixStart:]
+}
+
+// trialRemarks lists what is unusual about a trial, separated by commas.
+func trialRemarks(t *cells.Trial) string {
+	var remarks []string
+	if !t.Valid {
+		remarks = append(remarks, string(t.Outcome))
+	}
+	if t.Slow {
+		remarks = append(remarks, "slow")
+	}
+	if t.Superseded {
+		remarks = append(remarks, "repeated")
+	}
+	if t.Noisy() {
+		remarks = append(remarks, "other programs used the machine")
+	}
+	return strings.Join(remarks, ", ")
+}
+
+// tableColumn is a column of the results table in the HTML report.
+type tableColumn struct {
+	heading      string
+	value        func(*cells.Cell) Value
+	hideOnPhones bool
+}
+
+// noValue is the placeholder for a missing or meaningless value.
+var noValue = Value{Text: "–"}
+
+// tableColumnsFor returns the columns that follow the case name, chosen by what the cells measured.
+func tableColumnsFor(all []cells.Cell) []tableColumn {
+	switch {
+	case onlyOverload(all):
+		return overloadColumns
+	case cells.MeasuresOtherSystems(all):
+		return multiSystemColumns
+	default:
+		return standardColumns
+	}
+}
+
+var standardColumns = []tableColumn{
+	{heading: "latency, median", value: unlessThroughput(p50Value)},
+	{heading: "p99", value: unlessThroughput(p99Value), hideOnPhones: true},
+	{heading: "delivered", value: deliveredValue},
+	{heading: "trials", value: trialCountValue, hideOnPhones: true},
+	{heading: "may be quoted", value: quotableValue, hideOnPhones: true},
+}
+
+// multiSystemColumns also compare messaging systems by cost, losses and delivery guarantees.
+var multiSystemColumns = []tableColumn{
+	{heading: "latency, median", value: unlessThroughput(p50Value)},
+	{heading: "p99", value: unlessThroughput(p99Value), hideOnPhones: true},
+	{heading: "delivered", value: deliveredValue},
+	{heading: "CPU s/GB", value: cpuValue, hideOnPhones: true},
+	{heading: "broker MB", value: brokerMemoryValue, hideOnPhones: true},
+	{heading: "lost", value: lostValue},
+	{heading: "trials", value: trialCountValue, hideOnPhones: true},
+	{heading: "promise", value: promiseValue, hideOnPhones: true},
+	{heading: "may be quoted", value: quotableValue, hideOnPhones: true},
+}
+
+// overloadColumns centre on the share of messages that arrived, which matters most under overload.
+var overloadColumns = []tableColumn{
+	{heading: "offered", value: offeredValue, hideOnPhones: true},
+	{heading: "delivered", value: rateValue},
+	{heading: "arrived", value: arrivedValue},
+	{heading: "latency, median", value: p50Value, hideOnPhones: true},
+	{heading: "p99", value: p99Value, hideOnPhones: true},
+	{heading: "trials", value: trialCountValue, hideOnPhones: true},
+}
+
+func p50Value(c *cells.Cell) Value          { return figureValue(c.P50) }
+func p99Value(c *cells.Cell) Value          { return figureValue(c.P99) }
+func rateValue(c *cells.Cell) Value         { return figureValue(c.Rate) }
+func brokerMemoryValue(c *cells.Cell) Value { return textValue(c.BrokerMBText()) }
+func lostValue(c *cells.Cell) Value         { return textValue(c.LostText()) }
+func promiseValue(c *cells.Cell) Value      { return textValue(c.Promise) }
+
+// unlessThroughput hides a latency for throughput cells, whose messages mostly wait in full queues.
+func unlessThroughput(latency func(*cells.Cell) Value) func(*cells.Cell) Value {
+	return func(c *cells.Cell) Value {
+		if c.MainIsRate {
+			return noValue
+		}
+		return latency(c)
+	}
+}
+
+// deliveredValue returns the rate at which messages reached the subscribers.
+func deliveredValue(c *cells.Cell) Value {
+	if c.MainIsRate {
+		return figureValue(c.Main)
+	}
+	if c.Case.Load == workload.LoadClosed {
+		return noValue // the publisher waits for acks, so the rate only mirrors the latency
+	}
+	return figureValue(c.Rate)
+}
+
+// offeredValue returns the deliveries per second that the cell demands: publish rate times fanout.
+func offeredValue(c *cells.Cell) Value {
+	if c.Offered() == 0 { // the case has no fixed rate
+		return noValue
+	}
+	return figureValue(cells.Figure{
+		Metric: runrecord.DeliveredMsgsPerSec,
+		N:      1,
+		Median: c.Offered(),
+		Low:    math.NaN(), // a configured rate has no interval
+	})
+}
+
+// arrivedValue returns the share of the messages that arrived.
+func arrivedValue(c *cells.Cell) Value {
+	share := c.Arrived()
+	if share.N == 0 {
+		return noValue
+	}
+	return Value{Text: cells.Percent(share.Median), Sort: fmt.Sprint(share.Median)}
+}
+
+// cpuValue returns the CPU seconds per GB, without interval and unit. The heading has the unit.
+func cpuValue(c *cells.Cell) Value {
+	cpu := figureValue(c.CPUPerGB)
+	return Value{Text: strings.TrimSuffix(cpu.Text, " s/GB"), Sort: cpu.Sort}
+}
+
+func trialCountValue(c *cells.Cell) Value {
+	count := strconv.Itoa(c.N)
+	return Value{Text: count, Sort: count}
+}
+
+// quotableValue says whether the cell's results are fit to publish and, if not, why.
+func quotableValue(c *cells.Cell) Value {
+	if c.Publishable {
+		return Value{Text: "yes"}
+	}
+	return Value{Text: "no: " + cells.WordsOf(c.Marks)}
+}
+
+// textValue returns text as a table value, or noValue if text is empty or "-".
+func textValue(text string) Value {
+	if text == "" || text == "-" {
+		return noValue
+	}
+	return Value{Text: text}
+}
+
+// figureValue formats a median with its confidence interval. A * marks an interval that is only
+// the range of all trials.
+func figureValue(f cells.Figure) Value {
+	if f.N == 0 {
+		return noValue
+	}
+	return Value{
+		Text:  withUnit(f.Metric, f.Median),
+		Extra: f.IntervalText(),
+		Sort:  strconv.FormatFloat(f.Median, 'g', 6, 64),
+	}
+}

@@ -1,0 +1,242 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"felix/analysis/internal/chart"
+	"felix/analysis/internal/compare"
+	"felix/analysis/internal/input"
+	"felix/analysis/internal/load"
+	"felix/analysis/internal/view"
+	"felix/internal/cells"
+	"felix/internal/gate"
+	"felix/internal/runrecord"
+	"felix/internal/verdict"
+)
+
+// maxFigures is the number of headline numbers that fit below the verdict.
+const maxFigures = 3
+
+// addVerdict fills in the top of the HTML report:
+//
+//   - p.Verdict, the result in one sentence;
+//   - p.Trust, a note on how reliable the result is;
+//   - p.Figures, the headline numbers.
+//
+// Their content depends on the number and kind of the benchmark sessions in the report.
+func (sr *Report) addVerdict(p *Page, pictures []chart.Picture, say load.Say) error {
+	first := sr.sessions[0]
+	switch {
+	case len(sr.sessions) > 1:
+		addComparison(p, sr.comparisons[0])
+		p.Trust = "The sessions ran at different times, so the machine may have changed between them. " +
+			"matrix ab decides with pairs of trials."
+	case first.Session.Kind == runrecord.SessionKindAB:
+		return sr.addABVerdict(p, say)
+	case first.Session.Kind == runrecord.SessionKindCapacity:
+		search, err := runrecord.ReadCapacity(first.Session)
+		if err != nil {
+			return err
+		}
+		addCapacityVerdict(p, search)
+	default:
+		if len(pictures) > 0 {
+			p.Verdict = pictures[0].Title // the first picture sums up the session
+		}
+		p.Trust = cells.QuotabilitySummary(first.Cells) + "."
+		p.Figures = mainFigures(first)
+	}
+	return nil
+}
+
+// addABVerdict sets the verdict for an A/B session, which measured two or more versions alternately.
+// The verdict comes from the regression gate saved with the session. If the gate cannot be evaluated,
+// for example because the session has none, the page falls back to a plain comparison.
+func (sr *Report) addABVerdict(p *Page, say load.Say) error {
+	const (
+		noResultsDir = "" // not needed for a session that is named by its path
+		savedGate    = ""
+	)
+	result, err := input.Judge(noResultsDir, sr.sessions[0].Session.Dir, savedGate, say)
+	if err == nil {
+		addGateResult(p, result)
+		return nil
+	}
+	if len(sr.comparisons) == 0 { // nothing to fall back to
+		return err
+	}
+	say("no verdict: %v", err)
+	addComparison(p, sr.comparisons[0])
+	p.Trust = "Trials of one pair are compared. The session does not say how to judge them."
+	return nil
+}
+
+// addComparison sets the verdict and the headline numbers from c, without deciding on pass or fail.
+func addComparison(p *Page, c *compare.Comparison) {
+	p.Verdict = view.ComparisonTitle(c)
+	for i := range c.Rows { // the clearest differences come first
+		if len(p.Figures) == maxFigures {
+			break
+		}
+		row := &c.Rows[i]
+		if math.IsNaN(row.Ratio) { // for example because one side lacks the metric
+			continue
+		}
+		p.Figures = append(p.Figures, comparisonFigure(row))
+	}
+}
+
+// comparisonFigure formats the change in one metric as a headline number, such as "38 % higher".
+func comparisonFigure(row *compare.Row) Figure {
+	figure := Figure{
+		What:  row.Metric.Info().PlainName + ", " + row.Cell,
+		Value: changeText(row.Ratio),
+	}
+	sampleSizes := fmt.Sprintf("n=%d and %d", row.Base.Figure.N, row.Head.Figure.N)
+	if row.HasEnoughTrials {
+		low := percentChange(row.Interval.Low)
+		high := percentChange(row.Interval.High)
+		figure.Interval = fmt.Sprintf("95 %% interval %s to %s, %s trials", low, high, sampleSizes)
+	} else {
+		figure.Interval = "too few trials for a 95 % interval, " + sampleSizes
+	}
+	switch row.Finding {
+	case compare.Worse:
+		figure.Tone = Bad
+	case compare.Better:
+		figure.Tone = Good
+	}
+	return figure
+}
+
+// warnOfUnequalPromises extends the verdict with a warning if the compared systems give different
+// delivery guarantees.
+func (sr *Report) warnOfUnequalPromises(p *Page) {
+	differences := ""
+	for _, c := range sr.comparisons {
+		if c.Unequal != "" {
+			differences += c.Unequal + ". "
+		}
+	}
+	if differences != "" {
+		p.Verdict += runrecord.UnequalSuffix
+		p.Trust = differences + p.Trust
+	}
+}
+
+// addGateResult puts the outcome of a regression gate at the top of the HTML report. The gate judges
+// pairs of trials of two versions, base and head, or rounds of three or more versions, called arms.
+func addGateResult(p *Page, result gate.Result) {
+	outcome, reasons := result.Why()
+	p.Verdict, p.Tone = outcomeHeadline(outcome)
+	p.Trust = strings.Join(reasons, ". ") + "."
+
+	switch r := result.(type) {
+	case gate.TwoArms:
+		addTwoArmDetails(p, r.Verdict)
+	case gate.ManyArms: // there is no head: every arm is compared with the first
+		if outcome == verdict.Fail && len(r.Arms) > 0 {
+			p.Verdict = "An arm is worse than " + r.Arms[0]
+		}
+	}
+}
+
+func outcomeHeadline(outcome verdict.Outcome) (string, Tone) {
+	switch outcome {
+	case verdict.Pass:
+		return "No regression", Good
+	case verdict.Fail:
+		return "Head is worse", Bad
+	case verdict.Inconclusive:
+		return "Not decided: the pairs vary too much", Plain
+	case verdict.Continue:
+		return "Not decided yet", Plain
+	case verdict.CannotJudge:
+		return "The records cannot be judged", Plain
+	}
+	return "", Plain
+}
+
+// addTwoArmDetails adds the metrics in which base and head differ most, and the gate's notes. If a
+// metric failed, the verdict names the worst one.
+func addTwoArmDetails(p *Page, v *verdict.Verdict) {
+	metrics := slices.Clone(v.Metrics)
+	slices.SortStableFunc(metrics, failedThenLargestFirst)
+	p.Figures = append(p.Figures, gateFigures(metrics)...)
+
+	anyFailed := len(metrics) > 0 && metrics[0].Outcome == verdict.Fail
+	if anyFailed {
+		worst := metrics[0]
+		change := changeText(float64(worst.Ratio))
+		p.Verdict = fmt.Sprintf("Head is worse: the %s is %s", worst.Metric.Info().PlainName, change)
+	}
+
+	// In these two cases, the gate's reasons in p.Trust only repeat the verdict and the headline
+	// numbers, so the notes take their place. Otherwise the notes join those of the page.
+	if v.Outcome == verdict.Pass || anyFailed {
+		p.Trust = fmt.Sprintf("Judged from %d pairs of trials, measured close together.", v.Pairs)
+		for _, note := range v.Notes {
+			p.Trust += " " + strings.ToUpper(note[:1]) + note[1:] + "."
+		}
+	} else {
+		p.Notes = append(slices.Clone(p.Notes), v.Notes...)
+	}
+}
+
+// failedThenLargestFirst orders failed metrics before the others, and each group by the size of the
+// change. Size is measured on a logarithmic scale, where halving and doubling are equally large.
+func failedThenLargestFirst(a, b verdict.MetricResult) int {
+	aFailed := a.Outcome == verdict.Fail
+	bFailed := b.Outcome == verdict.Fail
+	switch {
+	case aFailed && !bFailed:
+		return -1
+	case bFailed && !aFailed:
+		return 1
+	}
+	aSize := math.Abs(math.Log(float64(a.Ratio)))
+	bSize := math.Abs(math.Log(float64(b.Ratio)))
+	return cmp.Compare(bSize, aSize)
+}
+
+// gateFigures formats the first maxFigures metrics as headline numbers.
+func gateFigures(metrics []verdict.MetricResult) []Figure {
+	var cellNames []string
+	for _, m := range metrics {
+		cellNames = append(cellNames, m.Cell)
+	}
+	shortNames, _ := cells.ShortNames(cellNames)
+
+	var figures []Figure
+	for i, m := range metrics[:min(maxFigures, len(metrics))] {
+		low := percentChange(float64(m.Low))
+		high := percentChange(float64(m.High))
+		figures = append(figures, Figure{
+			What:     m.Metric.Info().PlainName + ", " + shortNames[i],
+			Value:    changeText(float64(m.Ratio)),
+			Interval: fmt.Sprintf("95 %% interval %s to %s, n=%d pairs", low, high, m.N),
+			Tone:     metricTone(m),
+		})
+	}
+	return figures
+}
+
+// metricTone returns Bad for a failed metric and Good for a significant improvement, which means that
+// the whole interval of the head/base ratio lies on the better side of 1.
+func metricTone(m verdict.MetricResult) Tone {
+	if m.Outcome == verdict.Fail {
+		return Bad
+	}
+	improved := m.High < 1
+	if m.Metric.HigherIsBetter() {
+		improved = m.Low > 1
+	}
+	if improved {
+		return Good
+	}
+	return Plain
+}

@@ -1,0 +1,57 @@
+package report
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"felix/internal/cells"
+	"felix/internal/runrecord"
+)
+
+// changeText formats a head/base ratio in words: 1.38 becomes "38 % higher".
+func changeText(ratio float64) string {
+	const negligibleChange = 0.0005 // 0.05 %
+	switch {
+	case math.IsNaN(ratio):
+		return "unknown"
+	case math.Abs(ratio-1) < negligibleChange:
+		return "the same"
+	case ratio > 1:
+		return fmt.Sprintf("%.3g %% higher", 100*(ratio-1))
+	}
+	return fmt.Sprintf("%.3g %% lower", 100*(1-ratio))
+}
+
+// percentChange formats a ratio as a signed percentage: 1.38 becomes "+38 %".
+func percentChange(ratio float64) string {
+	if math.IsNaN(ratio) {
+		return "?"
+	}
+	return fmt.Sprintf("%+.0f %%", 100*(ratio-1))
+}
+
+// withUnit formats a value of a metric with a suitable unit.
+func withUnit(m runrecord.Metric, value float64) string {
+	unit := cells.UnitOf(m.Unit(), value)
+	return unit.Number(value) + " " + withSymbols(unit.Name)
+}
+
+var microseconds = regexp.MustCompile(`\bus\b`)
+
+// withSymbols replaces the ASCII spellings of terminal output, "->" and "us", with the symbols that
+// the charts use.
+func withSymbols(text string) string {
+	withArrows := strings.ReplaceAll(text, " -> ", " → ")
+	return microseconds.ReplaceAllString(withArrows, "µs")
+}
+
+// asSentence capitalises the first letter of text and makes sure that text ends with a full stop.
+func asSentence(text string) string {
+	first, size := utf8.DecodeRuneInString(text)
+	capitalised := string(unicode.ToUpper(first)) + text[size:]
+	return strings.TrimSuffix(capitalised, ".") + "."
+}

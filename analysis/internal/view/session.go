@@ -1,0 +1,137 @@
+// Package view selects what the charts show. It converts sessions, comparisons and histories to the data of
+// package chart, for "analysis charts", the --charts flag and the HTML report. It draws nothing.
+package view
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"felix/analysis/internal/chart"
+	"felix/analysis/internal/compare"
+	"felix/analysis/internal/input"
+	"felix/analysis/internal/load"
+	"felix/internal/cells"
+	"felix/internal/runrecord"
+)
+
+// Session is a session that was loaded for drawing charts and reports. It holds summaries and latency
+// histograms. Full records are read on demand, by FullRecords.
+type Session struct {
+	compare.Side // the runs, grouped into cells
+	Runs         []Run
+}
+
+// Run locates the full record of one run. Package cells calls a run a trial.
+type Run struct {
+	ID     string
+	Line   int    // line number in the session's records file
+	Name   string // name of the run's cell
+	Reason string // why NotableRuns chose the run, such as "A slow run"; empty for all other runs
+}
+
+// LoadSession reads the runs of a session, including their latency histograms.
+func LoadSession(found load.Found, say load.Say) (*Session, error) {
+	grouper := cells.NewGrouper()
+	grouper.KeepHistograms = true
+	label := filepath.Base(found.Session.Dir)
+	s := &Session{}
+	side, err := input.ReadSideWithGrouper(grouper, label, found, s.addRun, say)
+	s.Side = side
+	return s, err
+}
+
+// addRun remembers where the record r can be read again.
+func (s *Session) addRun(r *load.Record) {
+	name := cmp.Or(r.Cell, r.Case.Key)
+	if r.Arm != nil { // in an A/B session: "base", "head" or another variant
+		name += " " + *r.Arm
+	}
+	s.Runs = append(s.Runs, Run{ID: r.RunID, Line: r.Line, Name: name})
+}
+
+// ChartData collects the data for all charts of the session. runSelectors holds the values of the --run
+// flag, which select the runs to plot as timelines.
+func (s *Session) ChartData(runSelectors []string, say load.Say) (chart.SessionData, error) {
+	data := chart.SessionData{Name: s.DirName(), Cells: s.Cells, Names: s.Names}
+	chosen, err := s.chooseRuns(runSelectors, say)
+	if err != nil {
+		return data, err
+	}
+	typical := s.TypicalRuns(chart.MostRows)
+	records, err := s.FullRecords(slices.Concat(typical, chosen))
+	if err != nil {
+		return data, err
+	}
+	data.Stages = s.stageCharts(typical, records)
+	data.Runs = s.timelineCharts(chosen, records, say)
+	if s.Session.Kind == runrecord.SessionKindAB {
+		for _, c := range s.CompareArms(say) {
+			data.Comparisons = append(data.Comparisons, ForestOf(c))
+		}
+	}
+	return data, nil
+}
+
+// DirName returns the name by which charts refer to the session.
+func (s *Session) DirName() string { return filepath.Base(s.Session.Dir) }
+
+// RecordsByLine holds full records, keyed by Run.line.
+type RecordsByLine = map[int]*runrecord.Record
+
+// FullRecords reads the full records of the given runs.
+func (s *Session) FullRecords(runs []Run) (RecordsByLine, error) {
+	var lines []int
+	for _, run := range runs {
+		lines = append(lines, run.Line)
+	}
+	return load.FullRecords(s.Session, lines)
+}
+
+// stageCharts returns the latency breakdown of each run that recorded one.
+func (s *Session) stageCharts(runs []Run, records RecordsByLine) []chart.RunStages {
+	var charts []chart.RunStages
+	for _, run := range runs {
+		record := records[run.Line]
+		if record.Case.Overload {
+			continue // overload runs have a chart of their own
+		}
+		if stages, ok := chart.StagesOf(s.DirName(), run.Name, record); ok {
+			charts = append(charts, stages)
+		}
+	}
+	return charts
+}
+
+// timelineCharts returns the charts that show single runs over time.
+func (s *Session) timelineCharts(runs []Run, records RecordsByLine, say load.Say) []chart.Run {
+	var charts []chart.Run
+	for _, run := range runs {
+		runFiles := os.DirFS(s.Session.RunDir(run.ID))
+		runChart, err := chart.FromRecord(s.DirName(), run.Name, records[run.Line], runFiles)
+		if err != nil {
+			say("%v", err) // the run is still drawn, without the unreadable file
+		}
+		if chosenAutomatically := run.Reason != ""; chosenAutomatically {
+			if !runChart.Drawable() {
+				continue
+			}
+			// The reason replaces the title's opening words: "A run ..." becomes "A slow run ...".
+			runChart.Timeline.Title = run.Reason + strings.TrimPrefix(runChart.Timeline.Title, "A run")
+		}
+		charts = append(charts, runChart)
+	}
+	return charts
+}
+
+// CompareArms compares the arms of an A/B session: the builds or settings that it measured alternately.
+// A failure is only logged, so that the other charts can still be drawn.
+func (s *Session) CompareArms(say load.Say) []*compare.Comparison {
+	comparisons, _, err := compare.Levels(s.Side, compare.ArmFactor, "")
+	if err != nil {
+		say("not compared: %v", err)
+	}
+	return comparisons
+}

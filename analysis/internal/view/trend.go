@@ -1,0 +1,66 @@
+package view
+
+import (
+	"path/filepath"
+
+	"felix/analysis/internal/chart"
+	"felix/analysis/internal/history"
+	"felix/internal/cells"
+	"felix/internal/phrase"
+)
+
+// TrendOf converts a series to a chart with one point per session and a mark at each significant change.
+func TrendOf(s *history.Series) *chart.Trend {
+	newest := &s.Points[len(s.Points)-1]
+	unit, measure := trendAxis(s)
+	trend := &chart.Trend{
+		About: chart.About{
+			Title:   s.Label() + " through " + phrase.Count(len(s.Points), "session"),
+			Caption: s.Cell,
+			Source:  chart.SourceOf(filepath.Base(newest.Session.Dir), &newest.Build, newest.HostName),
+			Shape:   chart.ShapeOf(&newest.Case.Case),
+			Notes:   []string{"A change can come from the machine. To be sure, compare the builds with matrix ab."},
+		},
+		Measure: measure,
+		Unit:    unit,
+	}
+	for i := range s.Points {
+		trend.Points = append(trend.Points, trendPointOf(&s.Points[i]))
+	}
+	for _, change := range s.Changes {
+		trend.Changes = append(trend.Changes, chart.TrendChange{
+			At:     change.At,
+			Before: change.Before,
+			After:  change.After,
+			Text:   "x" + cells.Ratio(change.Ratio),
+			Worse:  change.Worse,
+		})
+	}
+	return trend
+}
+
+// trendAxis returns the unit and the label of the value axis.
+func trendAxis(s *history.Series) (chart.Unit, string) {
+	switch unit := s.Metric.Unit(); unit {
+	case "ns":
+		return chart.Nanoseconds, s.Label()
+	case "B/s":
+		return chart.BytesPerSec, s.Label()
+	case "msg/s":
+		return chart.MsgsPerSec, s.Label()
+	default: // plot a plain number, and name the unit in the label
+		return chart.Count, s.Label() + " " + unit
+	}
+}
+
+// trendPointOf converts the result of one session. Its label is month, day and commit: "03-14 1a2b3c4".
+func trendPointOf(p *history.Point) chart.TrendPoint {
+	const shortCommitLen = 7
+	label := p.Session.StartedAt.UTC().Format("01-02")
+	if p.Build.Commit != nil {
+		commit := *p.Build.Commit
+		label += " " + commit[:min(shortCommitLen, len(commit))]
+	}
+	value := chart.Value{Figure: p.Figure, Invalid: p.Invalid + p.Failed, Doubtful: len(p.Marks) > 0}
+	return chart.TrendPoint{Label: label, Value: value}
+}

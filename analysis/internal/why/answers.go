@@ -1,0 +1,150 @@
+package why
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"text/tabwriter"
+
+	"felix/analysis/internal/compare"
+	"felix/analysis/internal/input"
+	"felix/analysis/internal/load"
+	"felix/internal/cells/table"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// answers is what "analysis explain" prints for a session whose grid has questions.
+//
+// A grid is the list of benchmark cases that a session measured. A question asks how a metric changes
+// with one parameter, the factor: for example, how latency changes with payload size. Each value of the
+// factor is called a level.
+type answers []compare.Answer
+
+// AnswerGrid answers the grid questions of the named session. It returns nil answers and no error if
+// there is nothing to answer: the session has no questions, or name does not identify one session.
+func AnswerGrid(resultsDir, name string, say load.Say) (answers, error) {
+	found, err := load.Find(resultsDir, name, load.SayNothing) // warnings about other sessions do not matter here
+	if err != nil {
+		return nil, nil // the caller falls back to another explanation, which reports the bad name
+	}
+	questions, err := readGridQuestions(found.Session.Dir)
+	if err != nil {
+		return nil, fmt.Errorf("read the grid of the session: %w", err)
+	}
+	if len(questions) == 0 {
+		return nil, nil
+	}
+	session, err := input.ReadSide(name, found, say)
+	if err != nil {
+		return nil, err
+	}
+	return compare.AnswerQuestions(questions, session), nil
+}
+
+// readGridQuestions returns the questions in a session's grid file. A session without a grid has none.
+func readGridQuestions(sessionDir string) ([]workload.Question, error) {
+	data, err := os.ReadFile(filepath.Join(sessionDir, runrecord.GridFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	var grid workload.Grid
+	if err := json.Unmarshal(data, &grid); err != nil {
+		return nil, err
+	}
+	return grid.Questions, nil
+}
+
+// WriteText writes each question and its answer, followed by the measured value at each level.
+func (all answers) WriteText(w io.Writer) error {
+	var b strings.Builder
+	for i, a := range all {
+		if i > 0 {
+			b.WriteString("\n")
+		}
+		fmt.Fprintf(&b, "%s\n%s\n", a.Question.Text, a.Text)
+		aligned := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+		for _, l := range a.Levels {
+			fmt.Fprintf(aligned, "  %s=%s\t%s\tn=%d\n", a.Question.Factor, l.Name, l.Figure.String(), l.Figure.N)
+		}
+		_ = aligned.Flush() // writes to memory, which cannot fail
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// WriteMarkdown writes one section per question, with the answer and a table of the levels.
+func (all answers) WriteMarkdown(w io.Writer) error {
+	var b strings.Builder
+	for i, a := range all {
+		if i > 0 {
+			b.WriteString("\n")
+		}
+		fmt.Fprintf(&b, "### %s\n\n%s\n\n", table.Escape(a.Question.Text), table.Escape(a.Text))
+		fmt.Fprintf(&b, "| %s | median | n |\n| --- | --- | --- |\n", a.Question.Factor)
+		for _, l := range a.Levels {
+			fmt.Fprintf(&b, "| %s | %s | %d |\n", table.Escape(l.Name), l.Figure.String(), l.Figure.N)
+		}
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// WriteJSON writes an array with one answerJSON per question.
+func (all answers) WriteJSON(w io.Writer) error {
+	list := []answerJSON{} // encodes as [] rather than null
+	for _, a := range all {
+		list = append(list, newAnswerJSON(a))
+	}
+	encoder := json.NewEncoder(w)
+	encoder.SetIndent("", "  ")
+	return encoder.Encode(list)
+}
+
+// answerJSON is the JSON form of one answer.
+type answerJSON struct {
+	Question string           `json:"question"`
+	Factor   string           `json:"factor"`
+	Metric   runrecord.Metric `json:"metric"`
+	Trend    workload.Trend   `json:"trend"`
+	Answer   string           `json:"answer"`
+	Levels   []levelJSON      `json:"levels"`
+}
+
+// levelJSON is the measurement at one level. Low and High bound the confidence interval of the median.
+// They are null if there was only one trial.
+type levelJSON struct {
+	Level  string   `json:"level"`
+	Median float64  `json:"median"`
+	Low    *float64 `json:"low"`
+	High   *float64 `json:"high"`
+	N      int      `json:"n"` // number of trials
+}
+
+func newAnswerJSON(a compare.Answer) answerJSON {
+	levels := []levelJSON{} // encodes as [] rather than null
+	for _, l := range a.Levels {
+		level := levelJSON{Level: l.Name, Median: l.Figure.Median, N: l.Figure.N}
+		if l.Figure.N > 1 {
+			level.Low = &l.Figure.Low
+			level.High = &l.Figure.High
+		}
+		levels = append(levels, level)
+	}
+	return answerJSON{
+		Question: a.Question.Text,
+		Factor:   a.Question.Factor,
+		Metric:   a.Metric,
+		Trend:    a.Trend,
+		Answer:   a.Text,
+		Levels:   levels,
+	}
+}

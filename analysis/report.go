@@ -1,0 +1,50 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+
+	"github.com/spf13/pflag"
+
+	"felix/analysis/internal/report"
+)
+
+const reportHelp = `analysis report [SESSION…] writes one HTML page about a session: the verdict, the most important
+figures, charts, single runs over time, every cell and trial, and how it was measured. The page
+needs no network. By default it is about the newest session. With several sessions, the page
+compares each with the first one. Sessions are named as in analysis compare.`
+
+// runReport implements "analysis report". It writes a self-contained HTML page about one or more
+// recorded benchmark sessions, and prints the path of the page.
+func runReport(args []string, stdout io.Writer, say func(string, ...any)) error {
+	var resultsDir, outFile string
+	f := pflag.NewFlagSet("report", pflag.ContinueOnError)
+	f.StringVar(&outFile, "out", "",
+		"write the page to this `FILE` (default: report.html in the session's directory)")
+	f.StringVar(&resultsDir, "results", "results", "directory that holds the sessions")
+	if done, err := parseFlags(f, args, reportHelp, stdout); done || err != nil {
+		return err
+	}
+
+	sr, err := report.Load(resultsDir, f.Args(), say)
+	if err != nil {
+		return err
+	}
+	page, chartCSS, err := sr.Page(say)
+	if err != nil {
+		return err
+	}
+
+	if outFile == "" {
+		outFile = filepath.Join(sr.Dir(), "report.html")
+	}
+	writePage := func(w io.Writer) error { return page.Write(w, chartCSS) }
+	if err := writeOutput(outFile, stdout, writePage); err != nil {
+		return err
+	}
+	if outFile != "-" { // "-" sends the page itself to stdout
+		fmt.Fprintln(stdout, outFile)
+	}
+	return nil
+}

@@ -1,0 +1,44 @@
+package main
+
+import (
+	"io"
+
+	"github.com/spf13/pflag"
+
+	"felix/analysis/internal/input"
+	"felix/analysis/internal/load"
+	"felix/internal/cells"
+	"felix/internal/cells/table"
+)
+
+// runTable implements "analysis table", which prints the results of a benchmark session. Each row summarises one cell.
+// Diagnostics go to stderr through say.
+func runTable(args []string, stdout io.Writer, say func(string, ...any)) error {
+	var src input.Source
+	format := newFormatFlag("text", "md")
+	f := pflag.NewFlagSet("table", pflag.ContinueOnError)
+	addSourceFlags(f, &src)
+	f.Var(format, "format", "format: text for a terminal, or Markdown")
+	const about = "analysis table prints the cells of a session: medians with intervals, the slowest trial, spread,\n" +
+		"slow modes, and whether a figure may be published. Name a session with latest (the newest one of a\n" +
+		"grid), its id, its directory's name, the beginning of either, or its path."
+	if done, err := parseFlagsOnly(f, args, about, stdout); done || err != nil {
+		return err
+	}
+	grouper := cells.NewGrouper()
+	sessions, err := src.Read(func(r *load.Record) error {
+		grouper.Add(r.Record)
+		return nil
+	}, say)
+	if err != nil {
+		return err
+	}
+	allCells := grouper.Cells()
+	input.SortCells(allCells, sessions)
+	input.SayTrialCounts(allCells, say)
+	t := table.Table{Cells: allCells, Names: input.GridNames(sessions)}
+	if format.name == "md" {
+		t.Format = table.Markdown
+	}
+	return t.Write(stdout)
+}

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
 )
 
 // findCauses looks for the reason why the latency or rate of a benchmark case differs between two
@@ -120,3 +123,186 @@ func byDelta(a, b Change) int {
 
 // bySignalToNoise orders changes by descending signal-to-noise ratio.
 func bySignalToNoise(a, b Change) int { return cmp.Compare(b.signalToNoise, a.signalToNoise) }
+
+// causesOfRate selects the changes that can explain the effect, which is a change of a message rate
+// or of its cost. It returns the most likely cause first, and overwrites significant.
+func causesOfRate(effect *Effect, significant []Change) []Change {
+	idle := comesFromIdling(effect, significant)
+	causes := slices.DeleteFunc(significant, func(c Change) bool {
+		// Allocations cost CPU time, so they cannot make processors idle. If processors are idle,
+		// extra allocations are a side effect of full queues.
+		sideEffect := idle && c.quantity.topicOrName() == allocations
+		return sideEffect || !c.explains(effect)
+	})
+	slices.SortStableFunc(causes, byCausalOrder)
+	return causes
+}
+
+// comesFromIdling reports whether a rate changed mostly because the processors' idle time changed.
+//
+// A rate equals the number of busy processors divided by the CPU time per byte, so the log ratios
+// of these two factors add up to the log ratio of the rate. For example, if the rate halves and
+// 0.6 times as many processors are busy, idling accounts for log 0.6 / log 0.5 = 74 % of the effect.
+func comesFromIdling(effect *Effect, significant []Change) bool {
+	if !effect.significant() || !effect.Metric.HigherIsBetter() {
+		return false
+	}
+	i := slices.IndexFunc(significant, func(c Change) bool { return c.quantity.name == busyCPUs })
+	if i < 0 {
+		return false
+	}
+	busyLogRatio := math.Log(float64(significant[i].Ratio))
+	rateLogRatio := math.Log(float64(effect.Ratio))
+	return busyLogRatio/rateLogRatio > 0.5
+}
+
+// explains reports whether the change can be a cause of the effect.
+func (c *Change) explains(effect *Effect) bool {
+	if c.quantity.slower == onlySymptom {
+		return false
+	}
+	if !effect.significant() {
+		return true // there is no effect to contradict
+	}
+	if c.worse() != effect.worse() {
+		return false
+	}
+	if !optional.Finite(float64(c.Ratio)) || !optional.Finite(float64(effect.Ratio)) {
+		return true // the sizes cannot be compared
+	}
+	// The change must be at least as large as the effect: twice as many packets can make a system
+	// at most twice as slow.
+	smallestEffect := min(sizeOfRatio(effect.RatioLow), sizeOfRatio(effect.RatioHigh))
+	return sizeOfRatio(c.Ratio) >= smallestEffect
+}
+
+// sizeOfRatio measures how far a ratio is from 1, so that doubling and halving have the same size.
+func sizeOfRatio(ratio Number) float64 { return math.Abs(math.Log(float64(ratio))) }
+
+// byCausalOrder orders changes from cause to effect.
+func byCausalOrder(a, b Change) int {
+	if order := cmp.Compare(a.causalRank(), b.causalRank()); order != 0 {
+		return order
+	}
+	// A full queue blocks everything upstream, so the wait furthest along the path is closest to
+	// the cause.
+	if order := cmp.Compare(b.pathIndex(), a.pathIndex()); order != 0 {
+		return order
+	}
+	// Small writes stay small downstream, so the first writer on the path is the cause. Writers are
+	// already in path order.
+	if a.quantity.kind == Writing {
+		return 0
+	}
+	return bySignalToNoise(a, b)
+}
+
+// causalRank returns the position of the change in the order from cause to effect.
+func (c *Change) causalRank() Kind {
+	if c.quantity.name == congestions {
+		return Packing // its kind is Loss, but it results from packet loss and packing
+	}
+	return c.quantity.kind
+}
+
+// pathIndex returns the position of the change in waitingPlaces, or -1 if the change is not a wait
+// on the message path.
+func (c *Change) pathIndex() int {
+	return slices.IndexFunc(waitingPlaces, func(p waitingPlace) bool {
+		return p.quantity == c.quantity.name && p.at == c.quantity.at
+	})
+}
+
+// stageTime is the name of the quantity that measures the time spent in a stage.
+const stageTime = "time"
+
+// compareStages compares how long messages spend in each stage of their path, such as "broker
+// queue". It compares medians, or the p99 if the effect is a significant change of the p99.
+func (t *Trials) compareStages(effect *Effect) []Change {
+	useP99 := effect.Metric == runrecord.P99 && effect.significant()
+	minDelta := t.minStageDelta(effect)
+	var changes []Change
+	for _, name := range t.stageNames() {
+		s := t.values(func(r *runrecord.Record) float64 { return stageMicros(r, name, useP99) })
+		if s.n() == 0 {
+			continue
+		}
+		q := quantity{
+			name:     stageTime,
+			at:       name,
+			unit:     "us",
+			kind:     Waiting,
+			slower:   ifHigher,
+			minDelta: minDelta,
+		}
+		changes = append(changes, compare(q, s))
+	}
+	return changes
+}
+
+// minStageDelta returns the smallest change of a stage that matters, in microseconds: 1 % of the
+// latency or 3 % of its change, whichever is larger. If the result of the case is a throughput, there
+// is no latency to compare with, and every change matters.
+func (t *Trials) minStageDelta(effect *Effect) float64 {
+	if t.Case.MeasuresRate() {
+		return 0
+	}
+	const shareOfLatency, shareOfEffect = 0.01, 0.03
+	latencyNs := float64(effect.Base)
+	effectNs := math.Abs(float64(effect.Delta))
+	return max(shareOfLatency*latencyNs, shareOfEffect*effectNs) / 1e3
+}
+
+// stageNames returns the names of the stages in all trials, in order of first appearance.
+func (t *Trials) stageNames() []string {
+	var names []string
+	for _, r := range slices.Concat(t.Base, t.Head) {
+		for i := range r.Stages {
+			if !slices.Contains(names, r.Stages[i].Name) {
+				names = append(names, r.Stages[i].Name)
+			}
+		}
+	}
+	return names
+}
+
+// stageMicros returns the median or p99 of a stage in microseconds, or NaN if the trial has none.
+func stageMicros(r *runrecord.Record, name string, useP99 bool) float64 {
+	i := slices.IndexFunc(r.Stages, func(s runrecord.Stage) bool { return s.Name == name })
+	if i < 0 {
+		return math.NaN()
+	}
+	if useP99 {
+		return optional.OrNaN(r.Stages[i].P99Ns) / 1e3
+	}
+	return optional.OrNaN(r.Stages[i].P50Ns) / 1e3
+}
+
+// compareCounters compares every counter in the records, such as CPU times and packet counts, in
+// order of first appearance.
+func (t *Trials) compareCounters() []Change {
+	values := map[quantity]map[*runrecord.Record]float64{}
+	var order []quantity
+	for _, r := range slices.Concat(t.Base, t.Head) {
+		for _, x := range readings(r) {
+			if values[x.quantity] == nil {
+				values[x.quantity] = map[*runrecord.Record]float64{}
+				order = append(order, x.quantity)
+			}
+			values[x.quantity][r] = x.value
+		}
+	}
+	var out []Change
+	for _, q := range order {
+		s := t.values(func(r *runrecord.Record) float64 {
+			if v, has := values[q][r]; has {
+				return v
+			}
+			return math.NaN()
+		})
+		if s.n() > 0 {
+			out = append(out, compare(q, s))
+		}
+	}
+	return out
+}

@@ -1,10 +1,6 @@
 package gate_test
 
 import (
-	"bytes"
-	"encoding/json"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -125,61 +121,4 @@ func FuzzParse(f *testing.F) {
 			t.Error("a gate without grids")
 		}
 	})
-}
-
-func TestExperimentIsReadBack(t *testing.T) {
-	dir := t.TempDir()
-	if _, err := gate.ReadExperiment(dir); err == nil || !strings.Contains(err.Error(), "is not a session of matrix ab") {
-		t.Errorf("of an empty directory: %v", err)
-	}
-	x := &gate.Experiment{Kind: gate.KindAB, ArmFactors: []string{"batch"}, Arms: []gate.Arm{{Name: "base"}}, Spec: verdict.Spec{Looks: []int{8}, Now: now}}
-	if err := x.Write(dir); err != nil {
-		t.Fatal(err)
-	}
-	back, err := gate.ReadExperiment(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if d := cmp.Diff(x, back); d != "" {
-		t.Error(d)
-	}
-	for text, want := range map[string]string{"{": "ab.json", `{"schema":"felix.ab/9"}`: "felix.ab/9"} {
-		if err := os.WriteFile(filepath.Join(dir, "ab.json"), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := gate.ReadExperiment(dir); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v", text, err)
-		}
-	}
-}
-
-// Texts must be readable even if numbers are unknown, and must fit on a CI page.
-func TestTexts(t *testing.T) {
-	var unknown verdict.Number
-	if err := json.Unmarshal([]byte("null"), &unknown); err != nil {
-		t.Fatal(err)
-	}
-	v := verdict.Verdict{Outcome: verdict.Inconclusive, Look: 1, Looks: 1, Pairs: 20, Tests: 2, Level: 0.05, Reasons: []string{"a|b <c>"}, Notes: []string{"a note"}}
-	m := verdict.MetricResult{Cell: "payload=256", Metric: runrecord.P50, Unit: "ns", N: 20, BaseMedian: 150e3, HeadMedian: 165e3, Ratio: 1.1, Low: 1.05, High: 1.15,
-		Worse: 0.1, SD: 0.05, MDE: 0.12, PWorse: 0.03, PLess: unknown, Outcome: verdict.Inconclusive}
-	v.Metrics = append(v.Metrics, m)
-	v.Shown = append(v.Shown, verdict.MetricResult{Cell: "c", Metric: runrecord.MaxLatency, Unit: "ns", BaseMedian: unknown, HeadMedian: unknown, Ratio: unknown, Low: unknown, High: unknown, Worse: unknown, SD: unknown})
-	var text, md bytes.Buffer
-	if err := (gate.TwoArms{Verdict: &v}).WriteText(&text); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{"INCONCLUSIVE at look 1 of 1, 20 pairs (exit code 3)", "  - a|b <c>", "150.0 us", "1.100", "[1.050, 1.150]", "5.0 %", "n/a", "note       a note"} {
-		if !strings.Contains(text.String(), want) {
-			t.Errorf("no %q in:\n%s", want, text.String())
-		}
-	}
-	for range 20_000 {
-		v.Metrics = append(v.Metrics, m)
-	}
-	if err := (gate.TwoArms{Verdict: &v}).WriteMarkdown(&md); err != nil {
-		t.Fatal(err)
-	}
-	if md.Len() > 900<<10 || !strings.Contains(md.String(), "left out: ") || !strings.Contains(md.String(), `a\|b &lt;c>`) {
-		t.Errorf("%d bytes of Markdown:\n%.300s", md.Len(), md.String())
-	}
 }

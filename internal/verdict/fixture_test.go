@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 
 	"felix/internal/runrecord"
@@ -133,5 +135,15 @@ func outcome(t *testing.T, v verdict.Verdict, want verdict.Outcome) {
 	}
 	if len(v.Reasons) == 0 && v.Outcome != verdict.Continue {
 		t.Errorf("outcome %v without a reason", v.Outcome)
+	}
+}
+
+// mentions fails the test unless one of the texts contains all the words.
+func mentions(t *testing.T, texts []string, words ...string) {
+	t.Helper()
+	if !slices.ContainsFunc(texts, func(text string) bool {
+		return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(text, w) })
+	}) {
+		t.Errorf("got %q, want one with %q", texts, words)
 	}
 }

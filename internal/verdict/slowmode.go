@@ -7,9 +7,8 @@ import (
 	"felix/internal/stat"
 )
 
-// SlowModeResult says whether head, the new version, has more unusually slow benchmark runs (trials)
-// than base, the old version. A change that makes every fifth trial slow hardly moves the median, so
-// such a "slow mode" needs a test of its own.
+// SlowModeResult says whether head has more unusually slow trials than base. A change that makes
+// every fifth trial slow hardly moves the median, so such a "slow mode" needs a test of its own.
 //
 // A trial is slow if the fastest tenth of the same version's trials is more than 1.5 times as fast.
 // For example, if the fastest tenth reaches 900 MB/s, trials below 600 MB/s are slow.

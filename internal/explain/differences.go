@@ -1,0 +1,175 @@
+package explain
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"felix/internal/runrecord"
+)
+
+// Difference is a fact about the setup, such as a setting, the Go version or the kernel, that
+// differs between the two sides of a benchmark comparison. Any such difference may explain a change
+// in the results.
+type Difference struct {
+	Kind string `json:"kind"` // one of factKinds
+	Name string `json:"name"`
+	Base string `json:"base"` // value on the base side; "" if unset or unknown
+	Head string `json:"head"` // value on the head side; "" if unset or unknown
+}
+
+// The values of Difference.Kind.
+const (
+	caseFact    = "case" // a workload parameter, such as the batch size
+	settingFact = "setting"
+	buildFact   = "build"
+	machineFact = "machine"
+)
+
+// factKinds lists the kinds of fact in display order.
+var factKinds = []string{caseFact, settingFact, buildFact, machineFact}
+
+// differences compares the setup of the first trial of each side.
+func (t *Trials) differences() []Difference {
+	if len(t.Base) == 0 || len(t.Head) == 0 {
+		return nil
+	}
+	base, head := factsOf(t.Base[0]), factsOf(t.Head[0])
+	all := maps.Clone(base)
+	maps.Copy(all, head)
+	var out []Difference
+	for f := range all {
+		if base[f] != head[f] {
+			out = append(out, Difference{Kind: f.kind, Name: f.name, Base: base[f], Head: head[f]})
+		}
+	}
+	slices.SortFunc(out, byKindAndName)
+	return out
+}
+
+func byKindAndName(a, b Difference) int {
+	if a.Kind != b.Kind {
+		return cmp.Compare(slices.Index(factKinds, a.Kind), slices.Index(factKinds, b.Kind))
+	}
+	return cmp.Compare(a.Name, b.Name)
+}
+
+// unequalPromises describes how the delivery guarantees of the two systems differ, or returns ""
+// if they match. base and head are the names of the sides.
+func (t *Trials) unequalPromises(base, head string) string {
+	if len(t.Base) == 0 || len(t.Head) == 0 {
+		return ""
+	}
+	return runrecord.PromiseDifference(t.Base[0].PromiseAs(base), t.Head[0].PromiseAs(head))
+}
+
+// fact identifies one property of a setup, such as the "kernel" of the "machine".
+type fact struct{ kind, name string }
+
+// facts holds the formatted value of each known fact.
+type facts map[fact]string
+
+// factsOf extracts the setup of a trial from its record.
+func factsOf(r *runrecord.Record) facts {
+	f := facts{}
+	f.addCase(r.Case.Key)
+	f.addSettings("broker", r.Config.Broker)
+	f.addSettings("client", r.Config.Client)
+	f.addSettings("transport", r.Config.Transport)
+	f.addSettings("system", r.Config.System)
+	for i := range r.Config.Sockets {
+		f.addSocket(&r.Config.Sockets[i])
+	}
+	f.addBuild(&r.Build)
+	f.addHost(&r.Host)
+	return f
+}
+
+// addCase adds the parameters in a case's key, such as "batch=64 transport.gso=on". It skips the
+// names with a dot, which are settings and so are covered by addSettings.
+func (f facts) addCase(key string) {
+	for _, word := range strings.Fields(key) {
+		name, value, ok := strings.Cut(word, "=")
+		if ok && !strings.Contains(name, ".") {
+			f.set(caseFact, name, value)
+		}
+	}
+}
+
+// ignoredSettings are not compared, because they differ in every trial or only name files.
+var ignoredSettings = []string{
+	"quic_bind", "metrics_bind", "tls_cert", "tls_key", "auth_jwks", "auth_token", "streams", "caches",
+}
+
+func (f facts) addSettings(component string, settings map[string]runrecord.Setting) {
+	for name, s := range settings {
+		if !slices.Contains(ignoredSettings, name) {
+			f.set(settingFact, component+"."+name, s.Value)
+		}
+	}
+}
+
+func (f facts) addSocket(s *runrecord.Socket) {
+	prefix := s.Role + " socket: "
+	f.set(settingFact, prefix+"granted send buffer", deref(s.SendBufferBytes))
+	f.set(settingFact, prefix+"granted receive buffer", deref(s.RecvBufferBytes))
+	f.set(settingFact, prefix+"gso", deref(s.GSO))
+	f.set(settingFact, prefix+"gro", deref(s.GRO))
+}
+
+func (f facts) addBuild(b *runrecord.Build) {
+	f.set(buildFact, "go", b.Go)
+	f.set(buildFact, "quic-go", deref(b.QuicGo))
+	f.set(buildFact, "optimised by a profile", b.PGO)
+	f.set(buildFact, "measuring code", deref(b.BenchDigest))
+}
+
+func (f facts) addHost(h *runrecord.Host) {
+	f.set(machineFact, "fingerprint", h.Fingerprint)
+	f.set(machineFact, "kept awake by", deref(h.AwakeBy))
+	if h.Interface != nil {
+		f.set(machineFact, "network interface", h.Interface.Name)
+		f.set(machineFact, "MTU of the network interface", h.Interface.MTUBytes)
+	}
+
+	var details map[string]any
+	if err := json.Unmarshal(h.Facts, &details); err != nil {
+		return // older records may have no h.Facts
+	}
+	for _, name := range []string{"kernel", "cpu", "cores", "gomaxprocs", "governor"} {
+		f.set(machineFact, name, details[name])
+	}
+	if sysctls, ok := details["sysctls"].(map[string]any); ok {
+		for name, value := range sysctls {
+			f.set(machineFact, name, value)
+		}
+	}
+}
+
+// set records a fact, unless value is nil or formats as "".
+func (f facts) set(kind, name string, value any) {
+	var text string
+	switch v := value.(type) {
+	case nil:
+		return
+	case float64: // JSON numbers are float64; print them without an exponent
+		text = strconv.FormatFloat(v, 'f', -1, 64)
+	default:
+		text = fmt.Sprint(v)
+	}
+	if text != "" {
+		f[fact{kind: kind, name: name}] = text
+	}
+}
+
+// deref returns *v, or nil if v is nil.
+func deref[T any](v *T) any {
+	if v == nil {
+		return nil
+	}
+	return *v
+}

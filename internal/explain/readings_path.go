@@ -1,0 +1,304 @@
+package explain
+
+import (
+	"math"
+	"strings"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+)
+
+// These quantities describe the path of a message: the connections, the queues, and the goroutines
+// that read and write.
+
+// Topics that several read methods share.
+const (
+	lossTopic   = "losses"
+	wakeupTopic = "sizes of reads and writes"
+)
+
+// readDirection adds the statistics of the connections to the broker, or of those to the subscribers.
+func (t *trialReader) readDirection(d *direction) {
+	t.readPacketLoss(d)
+	t.readPacking(d)
+	t.readRoundTrips(d)
+}
+
+func (t *trialReader) readPacketLoss(d *direction) {
+	addLoss := func(name string, lost float64) {
+		t.add(amount{1000 * lost / d.packets, "per 1000"}, quantity{
+			name:     name,
+			topic:    lossTopic,
+			kind:     Loss,
+			slower:   ifHigher,
+			minDelta: 0.5,
+		})
+	}
+	addLoss("packets lost in the receiving kernel", d.lostInKernel)
+	addLoss("packets lost in the receiver's own queue", d.lostInOwnQueue)
+	addLoss("packets lost on the path", d.lostOnPath)
+	t.add(t.countPerSecond(d.congestions), quantity{
+		name:     congestions,
+		topic:    lossTopic,
+		kind:     Loss,
+		slower:   ifHigher,
+		minDelta: 2,
+	})
+}
+
+func (t *trialReader) readPacking(d *direction) {
+	const topic = "packets"
+	t.add(inBytes(d.mtu), quantity{
+		name:   "MTU",
+		topic:  topic,
+		kind:   Packing,
+		slower: ifLower,
+	})
+	t.add(inBytes(d.bytes/d.datagrams), quantity{
+		name:   "bytes a datagram",
+		topic:  topic,
+		kind:   Packing,
+		slower: ifLower,
+	})
+	t.add(amount{value: d.datagrams / d.sendCalls}, quantity{
+		name:   "datagrams a send call",
+		topic:  topic,
+		kind:   Packing,
+		slower: ifLower,
+	})
+	t.add(t.bytesPerWork(d.bytes), quantity{
+		name:   "bytes on the wire",
+		topic:  topic,
+		kind:   Packing,
+		slower: ifHigher,
+	})
+	t.add(t.timePerWork(d.sendCallsNs), quantity{
+		name:   "time in send calls",
+		topic:  topic,
+		kind:   Work,
+		slower: ifHigher,
+	})
+}
+
+func (t *trialReader) readRoundTrips(d *direction) {
+	const topic = "round trips and windows"
+	t.add(t.percentOfTime(d.writeNs), quantity{
+		name:     writeTime,
+		topic:    topic,
+		kind:     Waiting,
+		slower:   onlySymptom,
+		minDelta: 3,
+	})
+	t.add(inKilobytes(d.cwnd), quantity{
+		name:     "congestion window",
+		topic:    topic,
+		kind:     Standing,
+		slower:   onlySymptom,
+		minDelta: 20,
+	})
+	t.add(inMicroseconds(d.rttNs), quantity{
+		name:     "round trip",
+		topic:    topic,
+		kind:     Standing,
+		slower:   onlySymptom,
+		minDelta: 20,
+	})
+	t.add(inKilobytes(d.queued), quantity{
+		name:     "queued on the way",
+		topic:    topic,
+		kind:     Standing,
+		slower:   onlySymptom,
+		minDelta: 20,
+	})
+}
+
+// readQueue adds how many messages a queue lost, how long it blocked, and how full it got.
+func (t *trialReader) readQueue(c *runrecord.Checkpoint) {
+	const topic = "queues"
+	t.add(t.countPerWork(optional.OrNaN(c.Dropped)), quantity{
+		name:     "messages dropped",
+		topic:    lossTopic,
+		kind:     Loss,
+		slower:   ifHigher,
+		minDelta: 0.001,
+	})
+	t.add(t.countPerWork(optional.OrNaN(c.Rejected)), quantity{
+		name:     "messages refused",
+		topic:    lossTopic,
+		kind:     Loss,
+		slower:   ifHigher,
+		minDelta: 0.001,
+	})
+	t.add(t.percentOfTime(optional.OrNaN(c.BlockedNs)), quantity{
+		name:     fullTime,
+		topic:    topic,
+		kind:     Waiting,
+		slower:   ifHigher,
+		minDelta: 3,
+	})
+	t.add(amount{100 * highestLevel(c), "% of its size"}, quantity{
+		name:     "highest level",
+		topic:    topic,
+		kind:     Standing,
+		slower:   onlySymptom,
+		minDelta: 10,
+	})
+}
+
+// highestLevel returns how full a queue got, as a fraction of its bound. A queue can be bounded in
+// items, in bytes, or both, and the level that came closer to its bound counts.
+func highestLevel(c *runrecord.Checkpoint) float64 {
+	itemLevel := optional.OrNaN(c.HighWater) / optional.OrNaN(c.BoundItems)
+	byteLevel := optional.OrNaN(c.HighWaterBytes) / optional.OrNaN(c.BoundBytes)
+	if math.IsNaN(itemLevel) || byteLevel > itemLevel {
+		return byteLevel
+	}
+	return itemLevel
+}
+
+// readWakeups adds how much data a reader or writer goroutine handles each time it wakes up.
+func (t *trialReader) readWakeups(w *runrecord.Wakeup) {
+	if strings.Contains(w.Place, "read") {
+		t.readReaderWakeups(w)
+	} else {
+		t.readWriterWakeups(w)
+	}
+}
+
+// readReaderWakeups adds the size of reads. A reader takes whatever has arrived, so the size depends
+// on timing and has the kind Waiting.
+func (t *trialReader) readReaderWakeups(w *runrecord.Wakeup) {
+	t.add(inBytes(optional.OrNaN(w.BytesPerWakeup)), quantity{
+		name:   "bytes at once",
+		topic:  wakeupTopic,
+		kind:   Waiting,
+		slower: ifLower,
+	})
+}
+
+// readWriterWakeups adds the size of writes. A writer's own code decides the size, which therefore
+// has the kind Writing.
+func (t *trialReader) readWriterWakeups(w *runrecord.Wakeup) {
+	// Cap the size, because larger writes save nothing. A writer that always has work never sleeps,
+	// and would appear to write the whole trial's data at once.
+	const largeWrite = 64 << 10
+	size := min(optional.OrNaN(w.BytesPerWakeup), largeWrite)
+	t.add(inBytes(size), quantity{
+		name:   "bytes at once",
+		topic:  wakeupTopic,
+		kind:   Writing,
+		slower: ifLower,
+	})
+	if w.ItemsHist == nil {
+		return
+	}
+	singleItemWakeups := float64(w.ItemsHist.Of(1))
+	t.add(amount{100 * singleItemWakeups / float64(w.Count), "%"}, quantity{
+		name:     "wake-ups for a single item",
+		topic:    wakeupTopic,
+		kind:     Writing,
+		slower:   ifHigher,
+		minDelta: 10,
+	})
+}
+
+// direction aggregates the statistics of the QUIC connections that carry messages one way: from the
+// publishers to the broker, or from the broker to the subscribers.
+//
+// Unknown values are NaN. A total is therefore unknown if any connection lacks the value.
+type direction struct {
+	name string // toBroker or toSubscribers
+
+	// Totals over the sending ends of all connections.
+	bytes          float64
+	packets        float64
+	datagrams      float64
+	sendCalls      float64
+	sendCallsNs    float64 // time spent in send calls
+	lostInKernel   float64 // packets dropped by the receiver's kernel
+	lostInOwnQueue float64 // packets dropped from the receiver's own queue
+	lostOnPath     float64 // packets lost in the network
+	congestions    float64 // congestion events
+	queued         float64 // average bytes waiting on the way to the receiver
+
+	// Values that cannot be summed are taken from the connection that sent the most bytes.
+	busiestBytes float64 // bytes sent by that connection
+	writeNs      float64 // time blocked in writes
+	mtu          float64 // in bytes
+	cwnd         float64 // congestion window, in bytes
+	rttNs        float64 // round-trip time
+}
+
+// Values of runrecord.Conn.Role, which says whose end of a connection the statistics describe.
+const (
+	publisherEnd  = "publisher"
+	brokerEnd     = "broker"
+	subscriberEnd = "subscriber"
+)
+
+// directions aggregates the connections of one benchmark run by direction. It omits a direction
+// that sent no packets.
+func directions(r *runrecord.Record) []direction {
+	roleByID := map[string]string{}
+	for i := range r.Conns {
+		roleByID[r.Conns[i].ID] = r.Conns[i].Role
+	}
+
+	up := direction{name: toBroker}
+	down := direction{name: toSubscribers}
+	for i := range r.Conns {
+		conn := &r.Conns[i]
+		peerIsSubscriber := conn.Peer != nil && roleByID[*conn.Peer] == subscriberEnd
+		switch {
+		case conn.Role == publisherEnd:
+			up.add(conn)
+		case conn.Role == brokerEnd && peerIsSubscriber:
+			down.add(conn)
+		}
+	}
+
+	var used []direction
+	for _, d := range []direction{up, down} {
+		if d.packets > 0 {
+			used = append(used, d)
+		}
+	}
+	return used
+}
+
+// add includes the statistics of c, the sending end of a connection.
+func (d *direction) add(c *runrecord.Conn) {
+	d.bytes += float64(c.BytesSent)
+	d.packets += float64(c.PacketsSent)
+	d.datagrams += optional.OrNaN(c.DatagramsSent)
+	d.sendCalls += optional.OrNaN(c.SendCalls)
+	d.sendCallsNs += optional.OrNaN(c.SendCallsNs)
+	d.congestions += optional.OrNaN(c.CongestionEvents)
+	d.queued += optional.OrNaN(c.StandingQueueBytes)
+
+	var lost runrecord.LostBy // all counts unknown
+	if c.LostBy != nil {
+		lost = *c.LostBy
+	}
+	d.lostInKernel += optional.OrNaN(lost.Kernel)
+	d.lostInOwnQueue += optional.OrNaN(lost.OwnQueue)
+	d.lostOnPath += optional.OrNaN(lost.Path)
+
+	if float64(c.BytesSent) > d.busiestBytes {
+		d.setBusiest(c)
+	}
+}
+
+// setBusiest takes the values that cannot be summed from c.
+func (d *direction) setBusiest(c *runrecord.Conn) {
+	d.busiestBytes = float64(c.BytesSent)
+	d.writeNs = optional.OrNaN(c.WriteBlockedNs)
+	d.mtu = optional.OrNaN(c.MTUBytes)
+	if c.CwndMeanBytes != nil && c.RTTMeanNs != nil {
+		d.cwnd = float64(*c.CwndMeanBytes)
+		d.rttNs = float64(*c.RTTMeanNs)
+	} else { // older records have no averages, only the final values
+		d.cwnd = float64(c.CwndBytes)
+		d.rttNs = float64(c.RTTSmoothedNs)
+	}
+}

@@ -1,0 +1,123 @@
+package explain
+
+import (
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+)
+
+// These quantities describe the machine and the processes of a trial.
+
+// readMachine adds how busy the benchmark kept the machine, and how much else disturbed it.
+func (t *trialReader) readMachine(r *runrecord.Record) {
+	const topic = "the rest of the machine"
+	if noise := r.Host.Noise; noise != nil {
+		t.add(inPercent(optional.OrNaN(noise.OthersCPU)), quantity{
+			name:     "processor time that other programs used",
+			topic:    topic,
+			kind:     Machine,
+			slower:   ifHigher,
+			minDelta: 5,
+		})
+		t.add(inPercent(optional.OrNaN(noise.Steal)), quantity{
+			name:     "processor time that other virtual machines took",
+			topic:    topic,
+			kind:     Machine,
+			slower:   ifHigher,
+			minDelta: 2,
+		})
+	}
+	cpuSeconds := (r.UserNs() + r.SystemNs()) / 1e9
+	t.add(amount{value: cpuSeconds / t.seconds}, quantity{
+		name:   busyCPUs,
+		kind:   Waiting,
+		slower: ifLower,
+	})
+	t.add(inMicroseconds(optional.OrNaN(r.Host.WakeNs)), quantity{
+		name:     "time to wake a thread",
+		topic:    topic,
+		kind:     Machine,
+		slower:   ifHigher,
+		minDelta: 10,
+	})
+}
+
+// readProcess adds the resources that one process used.
+func (t *trialReader) readProcess(p *runrecord.Process) {
+	t.readCPUTime(p)
+	t.readAllocations(p)
+	t.readScheduling(p)
+	t.add(inMegabytes(optional.OrNaN(p.MaxRSSBytes)), quantity{
+		name:     "peak memory",
+		topic:    "memory",
+		kind:     Standing,
+		slower:   onlySymptom,
+		minDelta: 5,
+	})
+}
+
+func (t *trialReader) readCPUTime(p *runrecord.Process) {
+	userNs := optional.OrNaN(p.UserNs)
+	systemNs := optional.OrNaN(p.SystemNs)
+	t.add(t.timePerWork(userNs+systemNs), quantity{
+		name:   cpuTime,
+		kind:   Work,
+		slower: ifHigher,
+	})
+	t.add(t.timePerWork(systemNs), quantity{
+		name:   "CPU time in the kernel",
+		topic:  cpuTime,
+		kind:   Work,
+		slower: ifHigher,
+	})
+}
+
+func (t *trialReader) readAllocations(p *runrecord.Process) {
+	t.add(t.countPerWork(optional.OrNaN(p.Allocs)), quantity{
+		name:   allocations,
+		kind:   Work,
+		slower: ifHigher,
+	})
+	t.add(t.bytesPerWork(optional.OrNaN(p.AllocBytes)), quantity{
+		name:   "allocated memory",
+		topic:  allocations,
+		kind:   Work,
+		slower: ifHigher,
+	})
+	t.add(t.timePerSecond(optional.OrNaN(p.GCPauseNs)), quantity{
+		name:     "pauses for garbage collection",
+		topic:    "garbage collection",
+		kind:     Work,
+		slower:   ifHigher,
+		minDelta: 1,
+	})
+}
+
+func (t *trialReader) readScheduling(p *runrecord.Process) {
+	t.add(t.countPerWork(optional.OrNaN(p.VoluntarySwitches)), quantity{
+		name:   "context switches because it waited",
+		topic:  "context switches",
+		kind:   Waiting,
+		slower: ifHigher,
+	})
+	t.add(t.countPerWork(optional.OrNaN(p.InvoluntarySwitches)), quantity{
+		name:     "context switches because another program ran",
+		topic:    "context switches",
+		kind:     Waiting,
+		slower:   ifHigher,
+		minDelta: 0.05,
+	})
+	t.add(inMicroseconds(optional.OrNaN(p.SchedLatencyP99Ns)), quantity{
+		name:     "p99 of the wait of a goroutine for a processor",
+		topic:    "waits for a processor",
+		kind:     Waiting,
+		slower:   ifHigher,
+		minDelta: 20,
+	})
+	t.add(t.timePerSecond(optional.OrNaN(p.MutexWaitNs)), quantity{
+		name:     "waiting for locks",
+		topic:    "locks",
+		kind:     Waiting,
+		slower:   ifHigher,
+		minDelta: 10,
+	})
+}

@@ -1,0 +1,233 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+
+	"felix/internal/cputime"
+	"felix/internal/runrecord"
+)
+
+// placeSentences names the places that account for a change in a benchmark result, the most likely
+// first. For a latency, the places are stages of the message path. For a rate, they can also be
+// connections, queues or processes.
+func (c *Cell) placeSentences() []string {
+	if c.Throughput {
+		return firstFew(c.Where, (*Change).sentence)
+	}
+	latency := c.mainEffect()
+	return firstFew(c.Where, func(stage *Change) string { return stageSentence(stage, latency) })
+}
+
+// sentence says what changed, and where.
+func (c *Change) sentence() string { return fmt.Sprintf("%s: %s %s", c.At, c.Name, c.medians()) }
+
+// stageSentence gives a stage's part of the change in latency. For example:
+//
+//	broker ingress takes 20.3 us longer [20.2, 20.3], of 23.1 us in all: 1.06 -> 21.3 us
+func stageSentence(stage *Change, latency *Effect) string {
+	longerOrShorter := "longer"
+	low, high := float64(stage.DeltaLow), float64(stage.DeltaHigh)
+	if stage.Delta < 0 { // a decrease is given as a positive amount, so its interval is mirrored
+		longerOrShorter = "shorter"
+		low, high = -high, -low
+	}
+	stageUs := math.Abs(float64(stage.Delta))
+	text := fmt.Sprintf("%s takes %s us %s [%s, %s]",
+		stage.At, digits(stageUs), longerOrShorter, digits(low), digits(high))
+
+	sameDirection := (stage.Delta < 0) == (latency.Delta < 0)
+	if latency.significant() && sameDirection {
+		totalUs := math.Abs(float64(latency.Delta)) / 1e3 // a latency is in nanoseconds
+		text += fmt.Sprintf(", of %s us in all", digits(totalUs))
+	}
+	return text + ": " + stage.medians()
+}
+
+// workOrWait says whether the extra time is spent computing or waiting. It returns nil if the
+// measurements cannot tell.
+func (c *Cell) workOrWait() []string {
+	if c.Throughput {
+		return c.workOrWaitForRate()
+	}
+	return c.workOrWaitForLatency()
+}
+
+// workOrWaitForLatency says whether extra CPU time accounts for more or for less than half of the
+// extra time in the most likely stage. Either must hold over the whole of both confidence intervals.
+func (c *Cell) workOrWaitForLatency() []string {
+	cpu := c.cpuOfFirstStage()
+	if cpu == nil || c.Where[0].Delta <= 0 {
+		return nil
+	}
+	stage := &c.Where[0]
+	// CPU time is measured per delivery, but a stage can include the work for all deliveries of a
+	// message.
+	minExtraCPU := float64(cpu.DeltaLow) * c.fanout
+	maxExtraCPU := float64(cpu.DeltaHigh) * c.fanout
+	evidence := fmt.Sprintf("the CPU time of the process %s went %s", cpu.At, cpu.medians())
+	switch {
+	case maxExtraCPU < float64(stage.DeltaLow)/2:
+		return []string{"it waits there and does not compute: " + evidence}
+	case minExtraCPU > float64(stage.DeltaHigh)/2:
+		return []string{"it computes there: " + evidence}
+	}
+	return nil
+}
+
+// workOrWaitForRate says whether a lower rate comes from more work per byte or from idle processors.
+func (c *Cell) workOrWaitForRate() []string {
+	busy := c.find(busyCPUs, wholeMachine)
+	i := slices.IndexFunc(c.Effects, func(e Effect) bool { return e.Metric == runrecord.CPUSecondsPerGB })
+	if busy == nil || i < 0 {
+		return nil
+	}
+	cpuPerByte := &c.Effects[i]
+	moreWork := cpuPerByte.significant() && cpuPerByte.Delta > 0
+	moreIdle := busy.significant() && busy.Delta < 0
+	switch {
+	case moreWork && busy.Finding == Same:
+		return []string{"each byte takes more work, and the processors are as busy as before: " + busy.medians()}
+	case moreIdle && !moreWork:
+		return []string{"something is waiting: the busy processors went " + busy.medians() +
+			", with no significant rise in the work per byte"}
+	}
+	return nil
+}
+
+// processesOf maps the first word of a stage name to the processes that can run the stage. A process
+// is named after what it hosts: "clients" has the publishers and subscribers, and "all" has the
+// broker too.
+var processesOf = map[string][]string{
+	"broker":    {"broker", "all"},
+	"client":    {"publisher", "clients", "all"},
+	"publish":   {"publisher", "clients", "all"},
+	"hand-over": {"subscriber", "clients", "all"},
+}
+
+// cpuOfFirstStage returns the change in CPU time of the process that runs the stage c.Where[0], or
+// nil if it is unknown.
+func (c *Cell) cpuOfFirstStage() *Change {
+	if len(c.Where) == 0 {
+		return nil
+	}
+	firstWord, _, _ := strings.Cut(c.Where[0].At, " ")
+	for _, process := range processesOf[firstWord] {
+		if cpu := c.find(cpuTime, process); cpu != nil {
+			return cpu
+		}
+	}
+	return nil
+}
+
+// furtherChanges returns c.Moved, without the CPU time if workOrWait already reports it.
+func (c *Cell) furtherChanges() []Change {
+	if c.Throughput || len(c.workOrWaitForLatency()) == 0 {
+		return c.Moved
+	}
+	reported := c.cpuOfFirstStage().quantity
+	return slices.DeleteFunc(slices.Clone(c.Moved), func(x Change) bool { return x.quantity == reported })
+}
+
+// codeSentences turns the comparison of CPU profiles into text: one sentence per function whose CPU
+// time changed, and one per process that has no profile. It returns nil if no profiles were compared.
+func (c *Cell) codeSentences() []string {
+	if c.Code == nil {
+		return nil
+	}
+	unit := cmp.Or(c.unit, "delivery") // c.unit is empty if head has no valid trial
+	sampleSize := fmt.Sprintf("n=%d and %d profiled trials", c.Code.BaseRuns, c.Code.HeadRuns)
+	unprofiled := c.Code.unprofiledSentences()
+	if len(c.Code.Functions) == 0 {
+		noChange := fmt.Sprintf("%s (%s)", c.Code.noChangeSentence(unit), sampleSize)
+		return append(unprofiled, noChange)
+	}
+	changed := firstFew(c.Code.Functions, func(f *Function) string { return f.sentence(unit) })
+	changed[0] += "; " + sampleSize // stated once, after the largest change
+	return append(changed, unprofiled...)
+}
+
+func (c *Code) unprofiledSentences() []string {
+	var lines []string
+	for _, process := range c.Unprofiled {
+		lines = append(lines, "no profile of the process "+process+", so its functions are unknown")
+	}
+	return lines
+}
+
+// noChangeSentence says that no function changed, and how large a change would have had to be.
+func (c *Code) noChangeSentence(unit string) string {
+	subject := "no function"
+	if len(c.Unprofiled) > 0 {
+		subject = "no function in the other processes"
+	}
+	return fmt.Sprintf("%s changed significantly; a new cost of %s us per %s would have been found",
+		subject, digits(float64(c.Detectable)), unit)
+}
+
+// sentence describes the change in CPU time per unit of work, which is "delivery" or "MB". For example:
+//
+//	felix/broker.checksum (broker/checksum.go:7) takes 18.1 us more CPU time a delivery [13.7, 22.4]: 0 -> 18.1 us
+func (f *Function) sentence(unit string) string {
+	moreOrLess := "more"
+	low, high := f.Low, f.High
+	if f.Delta < 0 { // a decrease is given as a positive amount, so its interval is mirrored
+		moreOrLess = "less"
+		low, high = -f.High, -f.Low
+	}
+	size := digits(math.Abs(float64(f.Delta)))
+	interval := fmt.Sprintf("[%s, %s]", digits(float64(low)), digits(float64(high)))
+	baseToHead := fmt.Sprintf("%s -> %s us", digits(float64(f.Base)), digits(float64(f.Head)))
+	text := fmt.Sprintf("%s takes %s us %s CPU time a %s %s: %s",
+		f.label(), size, moreOrLess, unit, interval, baseToHead)
+	switch {
+	case f.Counterpart != "" && f.Delta > 0:
+		text += "; moved from " + f.Counterpart
+	case f.Counterpart != "":
+		text += "; moved to " + f.Counterpart
+	}
+	return text
+}
+
+// label returns the display name of the function, followed by its hottest source line. It also
+// names the kind of work if the time went to sockets, copying, memory management or scheduling
+// rather than to the function's own code.
+func (f *Function) label() string {
+	var details []string
+	switch f.Purpose {
+	case cputime.Sockets, cputime.Copies, cputime.Memory, cputime.Scheduling:
+		details = append(details, string(f.Purpose))
+	}
+	if f.Line != "" {
+		details = append(details, strings.TrimPrefix(f.Line, "felix/"))
+	}
+	name := cmp.Or(f.Name, "the Go runtime")
+	if len(details) == 0 {
+		return name
+	}
+	return fmt.Sprintf("%s (%s)", name, strings.Join(details, ", "))
+}
+
+// nextCommands suggests what the user should run next. Without profiles, it returns the commands
+// that take them. With profiles, it returns a pprof command that shows the callers of the function
+// that changed most. The result may be empty.
+func (x *Explanation) nextCommands(c *Cell) []string {
+	if c.Code == nil {
+		if c.Paired && x.ProfileCommand != "" {
+			return []string{x.ProfileCommand}
+		}
+		return c.TakeProfiles
+	}
+	if len(c.Code.Functions) == 0 {
+		return nil
+	}
+	largest := &c.Code.Functions[0]
+	if largest.Name == "" || largest.file == "" {
+		return nil
+	}
+	return []string{fmt.Sprintf("go tool pprof -peek '^%s$' %s", regexp.QuoteMeta(largest.Name), largest.file)}
+}

@@ -1,0 +1,240 @@
+package gate
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"felix/internal/runrecord"
+	"felix/internal/secret"
+	"felix/internal/verdict"
+	"felix/internal/workload"
+)
+
+// Schema is the format version of the ab.json files that this code writes.
+const Schema = "felix.ab/1"
+
+// Experiment describes an A/B benchmark, so that it can be resumed or judged again later. It is
+// stored as ab.json in the session directory, next to the records of the trials.
+type Experiment struct {
+	Schema string `json:"schema"`
+
+	// What is compared.
+	Kind string `json:"kind"` // KindAB or KindAA
+	Arms []Arm  `json:"arms"` // base and head, or three or more
+	// ArmFactors names the workload parameters in which the arms differ on purpose, such as "batch".
+	ArmFactors []string `json:"arm_factors"`
+	// Canary is a deliberate slowdown of head that tests the gate: 0.2 for 20 %, or 0 for none.
+	Canary float64 `json:"canary"`
+	Bench  string  `json:"bench"` // BenchOwn or BenchHead; "" means BenchOwn
+
+	// The gate: the rules that decide whether head is worse.
+	Gate string       `json:"gate"` // name of the gate file
+	Spec verdict.Spec `json:"spec"` // its rules
+
+	// How the trials are run.
+	Seed uint64 `json:"seed"` // decides which arm runs first in each pair of trials
+	Plan *Plan  `json:"plan"` // settings needed to resume; nil in sessions from older versions
+
+	// Superseded lists the run ids of trials that no longer count, because the process was killed in
+	// the middle of their pair and the whole pair was run again.
+	Superseded []string `json:"superseded"`
+
+	// Unequal describes how the arms' delivery guarantees differ, for example if only one arm writes
+	// messages to disk. It is "" if the guarantees are equal.
+	Unequal string `json:"unequal,omitempty"`
+}
+
+// Values of Experiment.Kind.
+const (
+	KindAB = "ab" // compares different arms
+	KindAA = "aa" // compares an arm with itself, to measure the machine's noise
+)
+
+// Values of Experiment.Bench. The program latencydemo generates the load and measures the result,
+// and Bench selects which build of it to use.
+const (
+	BenchOwn  = "own"  // each arm is measured by its own latencydemo
+	BenchHead = "head" // head's latencydemo measures all arms
+)
+
+// Plan holds the scheduling parameters that are needed to resume a session.
+type Plan struct {
+	Pairs      int    `json:"pairs"`       // pairs per workload, not counting the discarded warm-up pair
+	CooldownNs int64  `json:"cooldown_ns"` // pause between trials
+	SentinelNs int64  `json:"sentinel_ns"` // duration of each speed check of the machine; 0 disables the checks
+	Why        string `json:"why"`         // purpose of the gate, from its file
+}
+
+// Arm is one side of the comparison. Its paths are relative to the session directory.
+//
+// What an arm measures takes one of three forms:
+//
+//   - Its own latencydemo. Build describes Binary, and the optional fields are empty.
+//   - With BenchHead, its own broker. Build describes Broker.
+//   - A server from another repository. Build describes the server that Serve starts.
+type Arm struct {
+	Name   string          `json:"name"`
+	From   string          `json:"from"` // origin of the build: the user's argument and what it resolved to
+	Set    []string        `json:"set"`  // settings of this arm only: factor=level or env.NAME=value
+	Build  runrecord.Build `json:"build"`
+	Binary string          `json:"binary"` // path of the latencydemo
+	Grid   *workload.Grid  `json:"grid"`   // the workloads, with this arm's settings applied
+
+	// Optional fields.
+	Broker     string           `json:"broker,omitempty"`      // path of the standalone broker binary
+	BenchBuild *runrecord.Build `json:"bench_build,omitempty"` // describes Binary if Build does not
+	Without    []string         `json:"without,omitempty"`     // settings omitted because Broker lacks them
+	Serve      string           `json:"serve,omitempty"`       // command that starts the server
+	ServeDir   string           `json:"serve_dir,omitempty"`   // working directory of the server
+}
+
+// MaskedSet returns a.Set with the secrets masked.
+func (a *Arm) MaskedSet() []string {
+	masked := slices.Clone(a.Set)
+	for i, setting := range a.Set {
+		masked[i] = secret.Variable(setting)
+	}
+	return masked
+}
+
+// Write sets Schema, and writes the experiment to ab.json in the session's directory. The file holds no secrets.
+func (x *Experiment) Write(dir string) error {
+	x.Schema = Schema
+	stored := *x
+	stored.Arms = slices.Clone(x.Arms)
+	for i := range stored.Arms {
+		a := &stored.Arms[i]
+		a.Set, a.Serve = a.MaskedSet(), secret.Command(a.Serve)
+	}
+	text, err := json.MarshalIndent(&stored, "", "  ")
+	if err != nil {
+		return fmt.Errorf("write %s: %w", runrecord.ExperimentFile, err)
+	}
+	name := filepath.Join(dir, runrecord.ExperimentFile)
+	if err := os.WriteFile(name, append(text, '\n'), 0o644); err != nil {
+		return fmt.Errorf("write %s: %w", runrecord.ExperimentFile, err)
+	}
+	return nil
+}
+
+// ReadExperiment reads ab.json from a session's directory. It fails if the session did not compare arms.
+func ReadExperiment(dir string) (*Experiment, error) {
+	name := filepath.Join(dir, runrecord.ExperimentFile)
+	text, err := os.ReadFile(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%s is not a session of matrix ab: it has no %s", dir, runrecord.ExperimentFile)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var x Experiment
+	if err := json.Unmarshal(text, &x); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	if x.Schema != Schema {
+		return nil, fmt.Errorf("%s: schema %q: this build reads %q", name, x.Schema, Schema)
+	}
+	return &x, nil
+}
+
+// ArmNames returns the names of the arms, in their order.
+func (x *Experiment) ArmNames() []string {
+	names := make([]string, len(x.Arms))
+	for i := range x.Arms {
+		names[i] = x.Arms[i].Name
+	}
+	return names
+}
+
+// SameCode reports whether base and head are known to run identical code with identical settings,
+// so that measuring can be skipped. It is always false for experiments that test the gate itself.
+func (x *Experiment) SameCode() bool {
+	testsGate := x.Kind != KindAB || x.Canary > 0
+	if testsGate || len(x.Arms) != 2 || len(x.ArmFactors) > 0 {
+		return false
+	}
+	base, head := &x.Arms[0], &x.Arms[1]
+	if len(base.Set) > 0 || len(head.Set) > 0 {
+		return false
+	}
+	baseCode, headCode := base.Build.CodeSHA256, head.Build.CodeSHA256
+	return baseCode != nil && headCode != nil && *baseCode == *headCode
+}
+
+// Judge decides from the records of an A/B benchmark whether the new version is worse than the old,
+// by the rules in spec. Like the original session, it tests at each pair count in spec.Looks and
+// stops at the first conclusive result.
+func Judge(x *Experiment, spec verdict.Spec, records []*runrecord.Record) Result {
+	if len(records) == 0 && x.SameCode() {
+		return x.WithNotes(verdict.SameCode(spec))
+	}
+	counted := x.Counted(records)
+	if len(x.Arms) > 2 {
+		return x.judgeManyArms(spec, counted)
+	}
+	return x.judgeTwoArms(spec, counted)
+}
+
+// judgeTwoArms compares head with base.
+func (x *Experiment) judgeTwoArms(spec verdict.Spec, records []*runrecord.Record) TwoArms {
+	cells, err := verdict.Pairs(records, x.ArmFactors...)
+	if err != nil {
+		return x.WithNotes(verdict.Broken(spec, err))
+	}
+	return x.WithNotes(verdict.Gate(spec, cells))
+}
+
+// judgeManyArms compares each of three or more arms with every other.
+func (x *Experiment) judgeManyArms(spec verdict.Spec, records []*runrecord.Record) ManyArms {
+	names := x.ArmNames()
+	cells, err := verdict.Rounds(records, names, x.ArmFactors...)
+	if err != nil {
+		return x.ArmsWithNotes(verdict.BrokenArms(spec, names, err.Error()))
+	}
+	return x.ArmsWithNotes(verdict.GateArms(spec, names, cells))
+}
+
+// Counted returns a copy of records without the superseded trials.
+func (x *Experiment) Counted(records []*runrecord.Record) []*runrecord.Record {
+	superseded := func(r *runrecord.Record) bool { return slices.Contains(x.Superseded, r.RunID) }
+	return slices.DeleteFunc(slices.Clone(records), superseded)
+}
+
+// WithNotes returns v as a Result, annotated with any caveats about how base and head were measured.
+func (x *Experiment) WithNotes(v verdict.Verdict) TwoArms {
+	v.Unequal = x.Unequal
+	if x.Bench == BenchHead {
+		v.Notes = append(v.Notes, "the latencydemo of head measured the broker of each arm")
+	}
+	for _, a := range x.Arms {
+		for _, key := range a.Without {
+			note := fmt.Sprintf("the broker of %s lacks the setting %s and ran without it", a.Name, key)
+			v.Notes = append(v.Notes, note)
+		}
+	}
+	return TwoArms{&v}
+}
+
+// ArmsWithNotes is like WithNotes for three or more arms. It adds only the differences in delivery guarantees.
+func (x *Experiment) ArmsWithNotes(v verdict.ArmsVerdict) ManyArms {
+	v.Unequal = x.Unequal
+	return ManyArms{&v}
+}
+
+// ReadRecords reads all the data needed to judge an A/B benchmark from the session directory of s. It returns the records of
+// the trials (the measurements), followed by the sentinel records (checks of the machine's speed taken alongside the trials).
+// Skipped input is reported through logf.
+func ReadRecords(s *runrecord.Session, logf func(format string, args ...any)) ([]*runrecord.Record, error) {
+	reader := runrecord.NewSessionReader(logf)
+	trials, err := reader.All(s, runrecord.RecordsFile)
+	if err != nil || len(trials) == 0 { // sentinels are meaningless without trials
+		return nil, err
+	}
+	sentinels, err := reader.All(s, runrecord.SentinelsFile)
+	return append(trials, sentinels...), err
+}

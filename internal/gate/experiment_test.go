@@ -1,0 +1,39 @@
+package gate_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"felix/internal/gate"
+	"felix/internal/verdict"
+)
+
+func TestExperimentIsReadBack(t *testing.T) {
+	dir := t.TempDir()
+	if _, err := gate.ReadExperiment(dir); err == nil || !strings.Contains(err.Error(), "is not a session of matrix ab") {
+		t.Errorf("of an empty directory: %v", err)
+	}
+	x := &gate.Experiment{Kind: gate.KindAB, ArmFactors: []string{"batch"}, Arms: []gate.Arm{{Name: "base"}}, Spec: verdict.Spec{Looks: []int{8}, Now: now}}
+	if err := x.Write(dir); err != nil {
+		t.Fatal(err)
+	}
+	back, err := gate.ReadExperiment(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if d := cmp.Diff(x, back); d != "" {
+		t.Error(d)
+	}
+	for text, want := range map[string]string{"{": "ab.json", `{"schema":"felix.ab/9"}`: "felix.ab/9"} {
+		if err := os.WriteFile(filepath.Join(dir, "ab.json"), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := gate.ReadExperiment(dir); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}

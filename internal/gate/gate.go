@@ -1,0 +1,333 @@
+package gate
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"gopkg.in/yaml.v3"
+
+	"felix/internal/runrecord"
+	"felix/internal/settings"
+	"felix/internal/verdict"
+	"felix/internal/workload"
+)
+
+// Gate is a parsed gate file, which says what to measure and when to fail. For example:
+//
+//	grids: [ci-latency, ci-throughput]
+//	looks: [20]       # judge after 20 pairs of measurements
+//	fail_margin: 0.05 # fail if head is more than 5 % worse
+type Gate struct {
+	Name  string       // path of the file
+	Why   string       // purpose of the gate; may be empty
+	Grids []string     // the lists of workloads to measure, by built-in name or file path
+	Only  []string     // optional workload filters, such as "fanout=10" or "fanout=1,10"
+	Spec  verdict.Spec // how to judge the results
+}
+
+// Load reads and parses the named gate file. See Parse.
+func Load(name string, now time.Time) (*Gate, error) {
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return nil, fmt.Errorf("gate: %w", err)
+	}
+	return Parse(name, text, now)
+}
+
+// Parse parses a gate from YAML. Missing keys get the defaults of package verdict. Unknown keys,
+// invalid values and waivers that have expired by the time now are errors. Error messages are
+// prefixed with name.
+func Parse(name string, text []byte, now time.Time) (*Gate, error) {
+	g, err := parse(text, now)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	g.Name = name
+	return g, nil
+}
+
+func parse(text []byte, now time.Time) (*Gate, error) {
+	doc, err := singleDocument(text)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkKeys(doc.Content[0], "a gate", keysOf[file]()); err != nil {
+		return nil, err
+	}
+	var f file
+	if err := doc.Decode(&f); err != nil {
+		return nil, err
+	}
+	if len(f.Grids) == 0 {
+		return nil, errors.New("grids is missing: want the names of the grids to measure")
+	}
+	spec, err := f.spec(now)
+	if err != nil {
+		return nil, err
+	}
+	return &Gate{
+		Why:   strings.Join(strings.Fields(f.Why), " "), // on one line
+		Grids: f.Grids,
+		Only:  f.Only,
+		Spec:  spec,
+	}, nil
+}
+
+// singleDocument parses text, which must hold exactly one YAML document.
+func singleDocument(text []byte) (*yaml.Node, error) {
+	const byteOrderMark = "\xef\xbb\xbf" // some editors write one
+	d := yaml.NewDecoder(bytes.NewReader(bytes.TrimPrefix(text, []byte(byteOrderMark))))
+	var doc yaml.Node
+	err := d.Decode(&doc)
+	if errors.Is(err, io.EOF) {
+		return nil, errors.New("the file is empty: want at least grids")
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := d.Decode(&yaml.Node{}); !errors.Is(err, io.EOF) {
+		return nil, errors.New("the file has more than one YAML document: want one")
+	}
+	return &doc, nil
+}
+
+// file is the YAML form of a gate. Its fields are documented in Gate and verdict.Spec. Pointer
+// fields distinguish an explicit zero from a missing key.
+type file struct {
+	Why              string             `yaml:"why"`
+	Grids            []string           `yaml:"grids"`
+	Only             []string           `yaml:"only"`
+	Looks            []int              `yaml:"looks"`
+	Alpha            *float64           `yaml:"alpha"`
+	FailMargin       *float64           `yaml:"fail_margin"`
+	PassMargin       *float64           `yaml:"pass_margin"`
+	MaxDropped       *float64           `yaml:"max_dropped"`
+	Metrics          []string           `yaml:"metrics"`
+	AllowMissing     []string           `yaml:"allow_missing"`
+	Inconclusive     string             `yaml:"on_inconclusive"`
+	Waivers          []waiver           `yaml:"waivers"`
+	NoiseFloor       map[string]float64 `yaml:"noise_floor"`
+	SentinelOptional bool               `yaml:"sentinel_optional"`
+}
+
+// waiver accepts a known regression of one metric in one workload until an expiry date.
+type waiver struct {
+	Metric  string  `yaml:"metric"`
+	Cell    string  `yaml:"cell"`
+	Ceiling float64 `yaml:"ceiling"` // largest accepted regression: 0.3 means 30 % worse
+	Reason  string  `yaml:"reason"`
+	Expiry  string  `yaml:"expiry"` // first day on which the waiver no longer applies, such as 2027-01-31
+}
+
+// spec converts the file's pass/fail rules to a verdict.Spec and validates them.
+func (f *file) spec(now time.Time) (verdict.Spec, error) {
+	s := verdict.Spec{
+		Looks:            f.Looks,
+		AllowMissing:     f.AllowMissing,
+		NoiseFloor:       f.NoiseFloor,
+		SentinelOptional: f.SentinelOptional,
+		Now:              now,
+	}
+	var err error
+	if s.Alpha, err = nonZero("alpha", f.Alpha); err != nil {
+		return s, err
+	}
+	if s.FailMargin, err = nonZero("fail_margin", f.FailMargin); err != nil {
+		return s, err
+	}
+	if s.PassMargin, err = nonZero("pass_margin", f.PassMargin); err != nil {
+		return s, err
+	}
+	if s.MaxDropped, err = nonZero("max_dropped", f.MaxDropped); err != nil {
+		return s, err
+	}
+	for _, m := range f.Metrics {
+		s.Metrics = append(s.Metrics, runrecord.Metric(m))
+	}
+	if f.Inconclusive != "" {
+		if err := s.Inconclusive.UnmarshalText([]byte(f.Inconclusive)); err != nil {
+			return s, err
+		}
+	}
+	if s.Waivers, err = parseWaivers(f.Waivers); err != nil {
+		return s, err
+	}
+	_, err = s.Resolve() // validate only; the defaults are filled in when the gate is judged
+	return s, err
+}
+
+// nonZero returns the value of an optional key, or 0 if the key is missing. A verdict.Spec reads 0
+// as "use the default", so an explicit 0 is an error.
+func nonZero(key string, value *float64) (float64, error) {
+	if value == nil {
+		return 0, nil
+	}
+	if *value == 0 {
+		return 0, fmt.Errorf("%s 0: want more than 0", key)
+	}
+	return *value, nil
+}
+
+func parseWaivers(waivers []waiver) ([]verdict.Waiver, error) {
+	var parsed []verdict.Waiver
+	for i, w := range waivers {
+		expiry, err := time.Parse(time.DateOnly, w.Expiry)
+		if err != nil {
+			return nil, fmt.Errorf("waiver %d: expiry %q: want a day such as 2027-01-31", i+1, w.Expiry)
+		}
+		parsed = append(parsed, verdict.Waiver{
+			Metric:  runrecord.Metric(w.Metric),
+			Cell:    w.Cell,
+			Ceiling: w.Ceiling,
+			Reason:  w.Reason,
+			Expiry:  expiry,
+		})
+	}
+	return parsed, nil
+}
+
+// checkKeys returns an error if the mapping n, or a waiver in it, has an unknown key. Unlike the
+// check of the YAML decoder, it suggests the nearest valid key. subject describes n in error
+// messages, for example "a gate".
+func checkKeys(n *yaml.Node, subject string, validKeys []string) error {
+	if n.Kind != yaml.MappingNode {
+		return fmt.Errorf("line %d: %s: want lines of key: value", n.Line, subject)
+	}
+	for i := 0; i+1 < len(n.Content); i += 2 { // keys and values alternate
+		key, value := n.Content[i], n.Content[i+1]
+		if !slices.Contains(validKeys, key.Value) {
+			return unknownKeyError(key, subject, validKeys)
+		}
+		if key.Value == "waivers" && value.Kind == yaml.SequenceNode {
+			for _, w := range value.Content {
+				if err := checkKeys(w, "a waiver", keysOf[waiver]()); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func unknownKeyError(key *yaml.Node, subject string, validKeys []string) error {
+	hint := ""
+	if nearest := settings.Nearest(key.Value, validKeys); nearest != "" {
+		hint = fmt.Sprintf(" (nearest: %s)", nearest)
+	}
+	return fmt.Errorf("line %d: unknown key %q of %s%s", key.Line, key.Value, subject, hint)
+}
+
+// keysOf returns the YAML keys of the struct type T. Every field must have a yaml tag.
+func keysOf[T any]() []string {
+	t := reflect.TypeFor[T]()
+	var keys []string
+	for i := range t.NumField() {
+		keys = append(keys, t.Field(i).Tag.Get("yaml"))
+	}
+	return keys
+}
+
+// Grid returns the cells that the gate measures. It merges the gate's grids into one, and keeps the
+// cells that match g.Only. It fails if no cell matches.
+//
+// find loads a grid by name or path. set holds overrides for all cells, such as "payload=256".
+func (g *Gate) Grid(find func(name string) (*workload.Grid, error), set ...string) (*workload.Grid, error) {
+	merged := &workload.Grid{Name: "gate", Why: g.Why}
+	noMatch := errors.New("no cell matches the key only")
+	for _, name := range g.Grids {
+		grid, err := find(g.gridPath(name))
+		if err != nil {
+			return nil, err
+		}
+		if err := grid.Select(set, nil); err != nil {
+			return nil, err
+		}
+		if err := grid.Select(nil, g.Only); err != nil {
+			noMatch = err // reported only if no other grid has a cell that matches
+			continue
+		}
+		for _, c := range grid.Cells {
+			if len(g.Grids) > 1 { // cells of different grids may have the same name
+				c.Name = grid.Name + " " + c.Name
+			}
+			merged.Cells = append(merged.Cells, c)
+		}
+	}
+	if len(merged.Cells) == 0 {
+		return nil, noMatch
+	}
+	merged.Digest = workload.Digest(merged.Cells)
+	return merged, nil
+}
+
+// gridPath resolves the name of a grid file, first against the working directory and then against
+// the gate file's directory. If neither file exists, it returns name unchanged, because name may
+// refer to a built-in grid.
+func (g *Gate) gridPath(name string) string {
+	if filepath.IsAbs(name) || exists(name) {
+		return name
+	}
+	if nextToGate := filepath.Join(filepath.Dir(g.Name), name); exists(nextToGate) {
+		return nextToGate
+	}
+	return name
+}
+
+func exists(name string) bool {
+	_, err := os.Stat(name)
+	return err == nil
+}
+
+// NoiseFloorFile is the name of the file that records how much each metric varies on a machine when
+// the code has not changed. A gate that is given the file tolerates differences within this noise.
+//
+// The command "matrix aa" measures the noise by comparing a build with itself, and writes the file
+// to the directory of its results.
+const NoiseFloorFile = "noise-floor.yml"
+
+// LoadNoiseFloor reads a noise floor. name is either the file or the directory that contains it.
+func LoadNoiseFloor(name string) (verdict.NoiseFloor, error) {
+	filename := name
+	if info, err := os.Stat(name); err == nil && info.IsDir() {
+		filename = filepath.Join(name, NoiseFloorFile)
+	}
+	text, err := os.ReadFile(filename)
+	if err != nil {
+		return nil, err
+	}
+	floor, err := parseNoiseFloor(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", filename, err)
+	}
+	return floor, nil
+}
+
+// parseNoiseFloor parses and validates the YAML form of a noise floor. The only key allowed is
+// noise_floor, so that the text can also be pasted into a gate file.
+func parseNoiseFloor(text []byte) (verdict.NoiseFloor, error) {
+	var doc struct {
+		NoiseFloor map[string]float64 `yaml:"noise_floor"`
+	}
+	d := yaml.NewDecoder(bytes.NewReader(text))
+	d.KnownFields(true)
+	if err := d.Decode(&doc); err != nil && !errors.Is(err, io.EOF) { // an empty file is reported below
+		return nil, err
+	}
+	if len(doc.NoiseFloor) == 0 {
+		return nil, errors.New("noise_floor is missing")
+	}
+	// Validate the values by the same rules as in a gate file.
+	spec := verdict.Spec{NoiseFloor: doc.NoiseFloor}
+	if _, err := spec.Resolve(); err != nil {
+		return nil, err
+	}
+	return spec.NoiseFloor, nil
+}

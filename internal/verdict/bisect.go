@@ -1,0 +1,246 @@
+package verdict
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"felix/internal/runrecord"
+	"felix/internal/stat"
+)
+
+// A bisection is the search for the commit that caused a Regression. Each step measures one commit
+// against the good commit, in pairs. In each pair, base is the good commit and head is the commit
+// under test. StepLooks plans how many pairs to run, and SideOf evaluates them.
+
+// Side says whether a commit is good or bad, that is, whether it has the regression.
+type Side uint8
+
+const (
+	SideUnknown Side = iota // too few pairs to say
+	SideGood
+	SideBad
+)
+
+var sideTexts = []string{SideUnknown: "unknown", SideGood: "good", SideBad: "bad"}
+
+func (s Side) String() string { return textOf(sideTexts, int(s)) }
+
+func (s Side) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+
+func (s *Side) UnmarshalText(text []byte) error { return parse(s, "side", sideTexts, text) }
+
+// StepLooks plans a bisection over the given number of commits. Each step is evaluated at each pair
+// count in looks, at the returned significance level.
+//
+// The whole bisection may err with a probability of 5 %, which all steps and looks share equally. The
+// bound does not hold for a commit that performs halfway between good and bad. For example, 16 commits
+// take 4 steps of 6 looks, so the level is 0.05/24 and the first look comes after 9 pairs.
+func StepLooks(commits int) (looks []int, level float64) {
+	extraPairs := []int{0, 2, 5, 9, 14, 20} // added to the first look
+	steps := math.Ceil(math.Log2(float64(max(2, commits))))
+	level = DefaultAlpha / steps / float64(len(extraPairs))
+	first := int(math.Ceil(-math.Log2(level))) // n pairs cannot give a smaller p-value than 2^-n
+	for _, n := range extraPairs {
+		looks = append(looks, first+n)
+	}
+	return looks, level
+}
+
+// SideOf classifies the commit under test. The answer is wrong with a probability of at most level.
+// summary describes the measurements, for example "2 of 9 trials slow".
+func (r *Regression) SideOf(cells []Cell, level float64) (side Side, summary string) {
+	i := slices.IndexFunc(cells, func(c Cell) bool { return c.Name == r.Cell })
+	if i < 0 {
+		return SideUnknown, "no trial"
+	}
+	var defaults Spec
+	e := defaults.examine(&cells[i], allPairs)
+	if r.Metric != "" {
+		return r.sideOfMetric(&e, level)
+	}
+	return r.sideOfFaults(&e, level)
+}
+
+// sideOfMetric is SideOf for a metric that got worse. It tests whether head is significantly above or
+// below the point halfway between the good and the bad commit.
+func (r *Regression) sideOfMetric(e *examinedCell, level float64) (side Side, summary string) {
+	values := valuesOf(e, r.Metric)
+	worse := float64(values.untestedResult().Worse)
+	summary = fmt.Sprintf("%s %s, n=%d", r.Metric, formatChange(worse), len(values.changes))
+
+	halfway := math.Log1p(r.Worse) / 2 // changes are on a logarithmic scale
+	test := stat.SignedRank(values.changes, halfway)
+	switch {
+	case test.Greater <= level:
+		return SideBad, summary
+	case test.Less <= level:
+		return SideGood, summary
+	}
+	return SideUnknown, summary
+}
+
+// sideOfFaults is SideOf for faulty (slow or invalid) trials. It tests whether head's trials are much
+// more likely at the fault rate of the bad commit than at that of the good commit, or the reverse.
+//
+// Source: the sequential probability ratio test; Wald, Sequential Tests of Statistical Hypotheses,
+// Annals of Mathematical Statistics 16 (1945).
+func (r *Regression) sideOfFaults(e *examinedCell, level float64) (side Side, summary string) {
+	faulty, total := r.countFaulty(e)
+	fault := "invalid"
+	if r.SlowFrom > 0 {
+		fault = "slow"
+	}
+	summary = fmt.Sprintf("%d of %d trials %s", faulty, total, fault)
+
+	// Evidence is the logarithm of a likelihood ratio. It is positive if it points to a bad commit.
+	good, bad := r.faultRates()
+	perFaultyTrial := math.Log(bad / good)
+	perSoundTrial := math.Log((1 - bad) / (1 - good))
+	evidence := float64(faulty)*perFaultyTrial + float64(total-faulty)*perSoundTrial
+	threshold := -math.Log(level)
+	switch {
+	case evidence >= threshold:
+		return SideBad, summary
+	case evidence <= -threshold:
+		return SideGood, summary
+	}
+	return SideUnknown, summary
+}
+
+// CanBeRuledOut reports whether the given number of pairs can show that a commit is good. It is false
+// if faults are so rare that even a bad commit might have no faulty trial.
+func (r *Regression) CanBeRuledOut(pairs int, level float64) bool {
+	if r.Metric != "" {
+		return true
+	}
+	good, bad := r.faultRates()
+	evidenceWithoutFaults := float64(pairs) * math.Log((1-good)/(1-bad))
+	return evidenceWithoutFaults >= -math.Log(level)
+}
+
+// faultRates returns the fraction of faulty trials at the good and at the bad commit. The rates are
+// kept away from 0 and 1, where a single trial would decide the test.
+func (r *Regression) faultRates() (good, bad float64) {
+	const minRate, maxRate = 0.05, 0.95
+	return max(r.FaultyGood, minRate), min(r.FaultyBad, maxRate)
+}
+
+// countFaulty returns how many trials of head were faulty, and how many could have been.
+func (r *Regression) countFaulty(e *examinedCell) (faulty, total int) {
+	metric := e.mainMetric()
+	for _, p := range e.pairs {
+		trial := p.Head
+		switch {
+		case trial == nil || trial.Interrupted || trial.Error != nil:
+			continue
+		case r.SlowFrom == 0: // the fault is an invalid trial
+			total++
+			if !trial.Valid {
+				faulty++
+			}
+		case trial.Valid: // only the speed of a valid trial counts
+			total++
+			if metric.Speed(metric.Value(trial)) < metric.Speed(r.SlowFrom) {
+				faulty++
+			}
+		}
+	}
+	return faulty, total
+}
+
+// Regression describes the difference between a good and a bad commit, so that a bisection can look
+// for it in the commits between them. Verdict.Regression creates one, and SideOf tests a commit for it.
+//
+// There are three kinds:
+//
+//   - Metric is set: that metric got worse.
+//   - SlowFrom is set: more trials are unusually slow.
+//   - Neither is set: more trials are invalid.
+//
+// In the last two kinds, a slow or invalid trial is called faulty.
+type Regression struct {
+	Cell   string           `json:"cell"` // the benchmark case that shows the regression
+	Metric runrecord.Metric `json:"metric,omitempty"`
+	Worse  float64          `json:"worse,omitempty"` // 0.2 means that the bad commit is 20 % worse in Metric
+
+	FaultyBad  float64 `json:"faulty_bad,omitempty"`  // fraction of faulty trials at the bad commit
+	FaultyGood float64 `json:"faulty_good,omitempty"` // fraction of faulty trials at the good commit
+	SlowFrom   float64 `json:"slow_from,omitempty"`   // value of the case's main metric beyond which a trial is slow
+}
+
+func (r *Regression) String() string {
+	switch {
+	case r.Metric != "":
+		return fmt.Sprintf("%s: %s %s worse", r.Cell, r.Metric, percent3(r.Worse))
+	case r.SlowFrom > 0:
+		return fmt.Sprintf("%s: %s of the trials are slow, and %s before",
+			r.Cell, percent3(r.FaultyBad), percent3(r.FaultyGood))
+	}
+	return fmt.Sprintf("%s: %s of the trials are invalid", r.Cell, percent3(r.FaultyBad))
+}
+
+// Regression picks the regression of a failed verdict that is easiest to detect again: preferably a
+// metric, then slow trials, then invalid trials. It returns false if the verdict has no regression.
+func (v *Verdict) Regression() (r Regression, found bool) {
+	if v.Outcome != Fail {
+		return Regression{}, false
+	}
+	if r, found = clearestFailedMetric(v.Metrics); found {
+		return r, true
+	}
+	if r, found = firstNewSlowMode(v.Modes); found {
+		return r, true
+	}
+	return mostInvalidTrials(v.Dropped)
+}
+
+// clearestFailedMetric picks the failed metric whose change is largest relative to its noise, because
+// that one takes the fewest trials to detect.
+func clearestFailedMetric(metrics []MetricResult) (r Regression, found bool) {
+	const minSD = 1e-3 // avoids dividing by zero
+	maxEffectSize := 0.0
+	for i := range metrics {
+		m := &metrics[i]
+		change := math.Log1p(float64(m.Worse)) // on the same logarithmic scale as SD
+		noise := max(float64(m.SD), minSD)
+		effectSize := change / noise
+		if m.Outcome == Fail && effectSize > maxEffectSize {
+			maxEffectSize = effectSize
+			r = Regression{Cell: m.Cell, Metric: m.Metric, Worse: float64(m.Worse)}
+			found = true
+		}
+	}
+	return r, found
+}
+
+// firstNewSlowMode picks the first cell in which the bad commit has significantly more slow trials.
+func firstNewSlowMode(modes []SlowModeResult) (r Regression, found bool) {
+	for i := range modes {
+		m := &modes[i]
+		if !m.Regression {
+			continue
+		}
+		good, bad := m.Shares[0], m.Shares[1]
+		return Regression{
+			Cell:       m.Cell,
+			FaultyBad:  float64(bad.Share),
+			FaultyGood: float64(good.Share),
+			SlowFrom:   float64(m.Limit),
+		}, true
+	}
+	return Regression{}, false
+}
+
+// mostInvalidTrials picks the cell in which the bad commit has the largest fraction of invalid trials.
+func mostInvalidTrials(cells []CellDrops) (r Regression, found bool) {
+	for i := range cells {
+		d := &cells[i]
+		invalidShare := float64(d.Head.Invalid) / float64(max(1, d.Pairs))
+		if invalidShare > r.FaultyBad {
+			r = Regression{Cell: d.Cell, FaultyBad: invalidShare}
+			found = true
+		}
+	}
+	return r, found
+}

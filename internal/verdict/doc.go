@@ -1,0 +1,14 @@
+// Package verdict implements the performance gate: the decision whether a code change made a
+// benchmark worse. It takes pairs of run records and returns a verdict with reasons. It does no I/O,
+// reads no clock and starts no processes.
+//
+// The two versions being compared are called arms: base is the old one and head the new one. A trial
+// is one benchmark run, and a pair is one trial of each arm, run back to back. With more than two
+// arms, one trial of each is called a round. A cell is one benchmark case, such as "payload=4096
+// batch=64", with its pairs. For each metric, a pair yields one change: log(head/base), with the
+// sign chosen so that positive is worse.
+//
+// The gate evaluates the changes at planned pair counts, called looks. A metric fails if its typical
+// change is significantly above the fail margin (5 % by default), and passes if it is significantly
+// below the pass margin (10 % by default).
+package verdict

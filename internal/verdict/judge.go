@@ -1,0 +1,318 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+
+	"felix/internal/runrecord"
+	"felix/internal/stat"
+)
+
+// Judge decides whether head is worse than base.
+//
+// Judge uses the first spec.Looks[look] pairs of each cell, and ignores the results of earlier looks.
+// At or beyond the last look, the outcome is never Continue.
+//
+// The first of these rules that applies decides the outcome:
+//
+//  1. The trials are not comparable, for example because they ran on different hosts: CannotJudge.
+//  2. Base and head were measured by different benchmark code: Inconclusive.
+//  3. Trials are invalid only in head: Fail.
+//  4. Too many pairs were dropped: CannotJudge.
+//  5. The machine changed speed between base and head: Inconclusive.
+//  6. A metric is significantly worse, or head has significantly more slow trials: Fail.
+//  7. Every metric is significantly below the pass margin: Pass.
+//  8. Otherwise: Continue, or Inconclusive at the last look.
+func Judge(spec Spec, cells []Cell, look int) Verdict {
+	resolved, v, err := newVerdict(spec)
+	if err != nil {
+		return v
+	}
+	if look < 0 {
+		return v.cannotJudge(fmt.Sprintf("look %d: want 0 or more", look))
+	}
+	lookIndex := min(look, len(resolved.Looks)-1)
+	lookNumber := lookIndex + 1 // verdicts and messages count from 1
+	plannedPairs := resolved.Looks[lookIndex]
+
+	examined, decided := v.examineCells(&resolved, cells, plannedPairs)
+	if decided {
+		return v
+	}
+	for i := range examined {
+		if n := len(examined[i].pairs); n < plannedPairs {
+			return v.cannotJudge(fmt.Sprintf("%s: has %d of the %d pairs that look %d needs",
+				examined[i].cell.Name, n, plannedPairs, lookNumber))
+		}
+	}
+	v.Look = lookNumber
+	v.Pairs = plannedPairs
+	v.judgeMetrics(&resolved, examined)
+	return v
+}
+
+// Broken returns the verdict CannotJudge with err as its reason, for input that cannot be judged.
+func Broken(spec Spec, err error) Verdict {
+	_, v, specErr := newVerdict(spec)
+	if specErr != nil {
+		return v
+	}
+	return v.cannotJudge(err.Error())
+}
+
+// SameCode returns the verdict Pass for a base and a head that run the same code. It is the only way
+// to pass without measuring.
+func SameCode(spec Spec) Verdict {
+	_, v, err := newVerdict(spec)
+	if err != nil {
+		return v
+	}
+	v.Outcome = Pass
+	v.Reasons = append(v.Reasons,
+		"nothing was measured: without their commit ids, the binaries of base and head are equal to the last byte")
+	return v
+}
+
+// newVerdict resolves the spec and returns it with an initial verdict. If the spec is invalid, the
+// verdict is CannotJudge and gives the error as its reason.
+func newVerdict(spec Spec) (Spec, Verdict, error) {
+	resolved, err := spec.Resolve()
+	v := Verdict{
+		Looks:        len(resolved.Looks),
+		Alpha:        resolved.Alpha,
+		FailMargin:   resolved.FailMargin,
+		PassMargin:   resolved.PassMargin,
+		Inconclusive: resolved.Inconclusive,
+	}
+	if err != nil {
+		return resolved, v.cannotJudge(err.Error()), err
+	}
+	v.Level = resolved.level()
+	return resolved, v, nil
+}
+
+// cannotJudge sets the outcome to CannotJudge, appends the reasons and returns a copy of v.
+func (v *Verdict) cannotJudge(reasons ...string) Verdict {
+	v.Outcome = CannotJudge
+	v.Reasons = append(v.Reasons, reasons...)
+	return *v
+}
+
+// judgeMetrics tests the metrics of cells that examineCells has accepted, and sets the outcome.
+func (v *Verdict) judgeMetrics(s *Spec, examined []examinedCell) {
+	values, decided := v.collectValues(s, examined)
+	if decided {
+		return
+	}
+	v.testMetrics(s, values)
+	v.addSlowModes(s, examined)
+	v.addShownMetrics(examined)
+	if v.checkMachineSpeed(s, examined) {
+		return
+	}
+	if v.isLastLook() && v.checkEnoughValidPairs(s) {
+		return
+	}
+	v.setOutcomes()
+	if v.Outcome != Continue {
+		v.finish(s)
+	}
+}
+
+func (v *Verdict) isLastLook() bool { return v.Look == v.Looks }
+
+// testMetrics tests every metric, and corrects the p-values for the number of tests.
+func (v *Verdict) testMetrics(s *Spec, values []pairedValues) {
+	v.Tests = len(values)
+	uncorrected := make([]float64, len(values))
+	for i := range values {
+		result := s.testMetric(&values[i])
+		s.setMDE(&result, v.Tests)
+		uncorrected[i] = float64(result.PWorseRaw)
+		v.Metrics = append(v.Metrics, result)
+	}
+	for i, p := range stat.Holm(uncorrected) {
+		v.Metrics[i].PWorse = Number(p)
+	}
+}
+
+// addSlowModes compares, for each cell, how many trials of base and of head were unusually slow.
+func (v *Verdict) addSlowModes(s *Spec, examined []examinedCell) {
+	for i := range examined {
+		v.Modes = append(v.Modes, s.compareSlowTrials(&examined[i]))
+	}
+}
+
+// hasNewSlowMode reports whether head has significantly more slow trials than base in some cell.
+func (v *Verdict) hasNewSlowMode() bool {
+	return slices.ContainsFunc(v.Modes, func(mode SlowModeResult) bool { return mode.Regression })
+}
+
+// addShownMetrics adds the metrics that are printed but not judged.
+func (v *Verdict) addShownMetrics(examined []examinedCell) {
+	for i := range examined {
+		e := &examined[i]
+		for _, m := range runrecord.Metrics() {
+			if slices.Contains(e.gated, m) || !m.Info().Meaningful(&e.cell.Case) {
+				continue
+			}
+			if values := valuesOf(e, m); len(values.changes) > 0 {
+				v.Shown = append(v.Shown, values.untestedResult())
+			}
+		}
+	}
+}
+
+// setOutcomes sets the outcome of each metric from its p-values, and the outcome of the gate from its
+// metrics and slow modes.
+func (v *Verdict) setOutcomes() {
+	undecided := Continue
+	if v.isLastLook() {
+		undecided = Inconclusive
+	}
+	var anyFailed, anyUndecided bool
+	for i := range v.Metrics {
+		r := &v.Metrics[i]
+		switch {
+		case float64(r.PWorse) <= v.Level: // significantly above the fail margin
+			r.Outcome = Fail
+			anyFailed = true
+		case float64(r.PLess) <= v.Level: // significantly below the pass margin
+			r.Outcome = Pass
+		default:
+			r.Outcome = undecided
+			anyUndecided = true
+		}
+	}
+	switch {
+	case anyFailed || v.hasNewSlowMode():
+		v.Outcome = Fail
+	case anyUndecided:
+		v.Outcome = undecided
+	default:
+		v.Outcome = Pass
+	}
+}
+
+// Gate decides whether head is worse than base.
+//
+// spec.Looks lists the pair counts at which to attempt a decision, such as 12, 20 and 30. Gate calls
+// Judge at each of these looks and returns the first verdict that is not Continue.
+//
+// If the pairs run out before the last look, for example because time is up, the outcome is
+// Inconclusive, with the results of the last complete look. If not even the first look is complete,
+// the outcome is CannotJudge.
+func Gate(spec Spec, cells []Cell) Verdict {
+	resolved, v, err := newVerdict(spec)
+	if err != nil {
+		return v
+	}
+	pairs := completePairs(cells)
+	if firstLook := resolved.Looks[0]; pairs < firstLook {
+		if _, decided := v.examineCells(&resolved, cells, firstLook); decided {
+			return v // there is a worse problem than too few pairs
+		}
+		v.TooEarly = true
+		return v.cannotJudge(fmt.Sprintf("too few pairs: %d, but the first look needs %d", pairs, firstLook))
+	}
+
+	for look, plannedPairs := range resolved.Looks {
+		if pairs < plannedPairs {
+			break
+		}
+		v = Judge(resolved, cells, look)
+		if v.Outcome != Continue {
+			return v
+		}
+	}
+
+	// The pairs ran out between two looks. Those after the last complete look may still decide.
+	if early, decided := DecideEarly(resolved, cells); decided {
+		return early
+	}
+	v.Outcome = Inconclusive
+	v.Reasons = append(v.Reasons, fmt.Sprintf("measuring ended after look %d of %d", v.Look, v.Looks))
+	v.finish(&resolved)
+	return v
+}
+
+// DecideEarly reports whether the pairs so far already decide the gate, so that the caller can stop measuring
+// before the next look. If decided is true, v is the final verdict. The gate ends early if:
+//
+//   - the spec is invalid,
+//   - the trials cannot be compared, for example because they ran on different hosts,
+//   - at least five trials are invalid in head and none in base, or
+//   - so many pairs were dropped that the next look cannot be judged.
+//
+// If DecideEarly returns false, Judge may still refuse at the next look for other reasons.
+func DecideEarly(spec Spec, cells []Cell) (v Verdict, decided bool) {
+	resolved, v, err := newVerdict(spec)
+	if err != nil {
+		return v, true
+	}
+	var examined []examinedCell
+	mostPairs := 0
+	for i := range cells {
+		e := resolved.examine(&cells[i], allPairs)
+		if len(e.pairs) == 0 {
+			continue
+		}
+		examined = append(examined, e)
+		v.Dropped = append(v.Dropped, e.drops)
+		mostPairs = max(mostPairs, len(e.pairs))
+	}
+	if v.checkComparable(&resolved, examined) || v.checkHeadValid(examined) {
+		return v, true
+	}
+
+	lookPairs := resolved.pairsAtNextLook(mostPairs)
+	for i := range examined {
+		if resolved.dropsEndGate(&examined[i].drops, lookPairs) {
+			reasons := resolved.tooManyDropped(examined, lookPairs)
+			return v.cannotJudge(reasons...), true
+		}
+	}
+	return v, false
+}
+
+// pairsAtNextLook returns the pair count of the first look that needs at least the given number of
+// pairs, or else that of the last look.
+func (s *Spec) pairsAtNextLook(pairs int) int {
+	for _, plannedPairs := range s.Looks {
+		if plannedPairs >= pairs {
+			return plannedPairs
+		}
+	}
+	return s.Looks[len(s.Looks)-1]
+}
+
+// dropsEndGate reports whether a cell has dropped so many pairs that measuring should stop before the
+// look at lookPairs.
+func (s *Spec) dropsEndGate(d *CellDrops, lookPairs int) bool {
+	if !s.exceedsMaxDropped(d.Dropped, max(lookPairs, d.Pairs)) {
+		return false
+	}
+	// If invalid trials of head are the only cause, keep measuring until the look: a few more would fail
+	// the gate, and Fail is more informative than CannotJudge.
+	onlyHeadInvalid := d.Base.Invalid == 0 && !d.Base.lacksResults() && !d.Head.lacksResults()
+	lookReached := d.Pairs >= lookPairs
+	return lookReached || !onlyHeadInvalid
+}
+
+// lacksResults reports whether a trial of the arm left no result, as opposed to an invalid one.
+func (a *ArmDrops) lacksResults() bool { return a.Failed > 0 || a.Interrupted > 0 || a.Missing > 0 }
+
+// completePairs returns the minimum number of complete pairs in any cell. It skips cells that lack
+// trials of base or of head.
+func completePairs(cells []Cell) int {
+	var counts []int
+	for i := range cells {
+		if inBase, inHead := cells[i].hasTrials(); inBase && inHead {
+			counts = append(counts, len(cells[i].complete()))
+		}
+	}
+	if len(counts) == 0 {
+		return 0
+	}
+	return slices.Min(counts)
+}

@@ -1,0 +1,176 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// finish completes a verdict whose metrics have been tested and after which no look follows. It adds
+// the sentences that explain the outcome, and checks that every waiver was needed.
+func (v *Verdict) finish(s *Spec) {
+	for i := range v.Metrics {
+		r := &v.Metrics[i]
+		if r.Outcome == Continue { // measuring ended before the last look
+			r.Outcome = Inconclusive
+		}
+		switch {
+		case r.Outcome == Fail:
+			v.Reasons = append(v.Reasons, v.failedMetricReason(r))
+		case r.Outcome == Inconclusive && v.Outcome == Inconclusive:
+			v.Reasons = append(v.Reasons, inconclusiveMetricReason(r))
+		}
+	}
+	v.addSlowModeReasons()
+	if v.Outcome == Pass {
+		v.Reasons = append(v.Reasons, fmt.Sprintf(
+			"all %d metrics are less than %s worse, or than what their waiver accepts, each at level %.3g, n=%d pairs",
+			v.Tests, percent(s.PassMargin), v.Level, v.Pairs))
+	}
+	v.rejectUnneededWaivers(s)
+}
+
+func (v *Verdict) failedMetricReason(r *MetricResult) string {
+	return fmt.Sprintf("%s: %s, surely more than %s (p=%.2g, corrected for %d tests, level %.3g)",
+		worseWord(r.Metric), r.String(), percent(r.FailMargin), r.PWorse, v.Tests, v.Level)
+}
+
+func inconclusiveMetricReason(r *MetricResult) string {
+	notFailed := fmt.Sprintf("not surely more than %s worse (p=%.2g)", percent(r.FailMargin), r.PWorse)
+	notPassed := fmt.Sprintf("nor surely less than %s (p=%.2g)", percent(r.PassMargin), r.PLess)
+	noise := fmt.Sprintf("sd %s, smallest change that the gate can find %s",
+		percent3(float64(r.SD)), percent3(float64(r.MDE)))
+	return fmt.Sprintf("%s: %s, %s; %s", r.String(), notFailed, notPassed, noise)
+}
+
+// worseWord returns the adjective that describes a regression in m.
+func worseWord(m runrecord.Metric) string {
+	switch m.Info().Kind {
+	case runrecord.CostMetric:
+		return "costlier"
+	case runrecord.RateMetric, runrecord.LatencyMetric:
+		return "slower"
+	}
+	return "worse"
+}
+
+// addSlowModeReasons adds a reason for each cell in which head has significantly more slow trials.
+func (v *Verdict) addSlowModeReasons() {
+	for i := range v.Modes {
+		if mode := &v.Modes[i]; mode.Regression {
+			v.Reasons = append(v.Reasons, "a new slow mode: "+mode.String())
+		}
+	}
+}
+
+// rejectUnneededWaivers sets CannotJudge if a waiver accepts a regression that does not exist. A failed
+// gate keeps its outcome and only gets a note, because the regression matters more.
+func (v *Verdict) rejectUnneededWaivers(s *Spec) {
+	var unneeded []string
+	for i := range s.Waivers {
+		if reason := v.whyUnneeded(&s.Waivers[i]); reason != "" {
+			unneeded = append(unneeded, reason)
+		}
+	}
+	if len(unneeded) == 0 {
+		return
+	}
+	if v.Outcome == Fail {
+		v.Notes = append(v.Notes, unneeded...)
+		return
+	}
+	v.cannotJudge(unneeded...)
+}
+
+// whyUnneeded returns the reason why the waiver is not needed, or "" if it is.
+func (v *Verdict) whyUnneeded(w *Waiver) string {
+	name := CellMetric(w.Cell, w.Metric)
+	i := slices.IndexFunc(v.Metrics, func(r MetricResult) bool {
+		return r.Cell == w.Cell && r.Metric == w.Metric
+	})
+	switch {
+	case i < 0:
+		return fmt.Sprintf("waiver of %s: the gate does not judge this metric", name)
+	case v.Metrics[i].Unneeded:
+		return fmt.Sprintf("waiver of %s is not needed, because the metric passes without it: remove the waiver", name)
+	}
+	return ""
+}
+
+// trialNotes returns warnings about the trials, such as "3 of 24 trials do not name their host". The
+// warnings do not affect the outcome.
+func trialNotes(trials []armTrial) []string {
+	var notes []string
+	for _, warning := range trialWarnings {
+		affected := 0
+		for _, t := range trials {
+			if warning.appliesTo(t) {
+				affected++
+			}
+		}
+		if affected > 0 {
+			notes = append(notes, fmt.Sprintf("%d of %d trials %s", affected, len(trials), warning.text))
+		}
+	}
+	if pgoDiffers(trials) {
+		notes = append(notes,
+			"only one arm was compiled with a CPU profile (default.pgo), which can explain a difference")
+	}
+	return notes
+}
+
+// trialWarnings lists the conditions that make a valid trial less trustworthy, in the order of the notes.
+var trialWarnings = []struct {
+	text      string // continues "3 of 24 trials ..."
+	appliesTo func(armTrial) bool
+}{
+	{
+		text:      "do not name their host",
+		appliesTo: func(t armTrial) bool { return t.Host.Fingerprint == "" },
+	},
+	{
+		text:      "do not name the measuring code",
+		appliesTo: func(t armTrial) bool { return t.Build.BenchDigest == nil },
+	},
+	{
+		text:      "ran while other programs used the machine",
+		appliesTo: ranOnNoisyHost,
+	},
+	{
+		text:      "were too short for a rate: they show how fast buffers fill",
+		appliesTo: tooShortForRate,
+	},
+	{
+		text:      "had a latency too low or a rate too high for the bench, according to its calibration",
+		appliesTo: func(t armTrial) bool { return t.Uncalibrated },
+	},
+	{
+		text:      "overloaded the emulated link, so it delayed or dropped more than --link says",
+		appliesTo: func(t armTrial) bool { return t.LinkWasSlow() },
+	},
+}
+
+func ranOnNoisyHost(t armTrial) bool {
+	noise := t.Host.Noise
+	if noise == nil {
+		return false
+	}
+	return noise.Grade == "noisy" || noise.Grade == "contaminated"
+}
+
+func tooShortForRate(t armTrial) bool {
+	grade := workload.Grade(t.SizeGrade)
+	return grade == workload.GradeUndersized || grade == workload.GradeBufferAbsorbed
+}
+
+// pgoDiffers reports whether the arms differ in their use of profile-guided optimisation.
+func pgoDiffers(trials []armTrial) bool {
+	usesPGO := newByArm()
+	for _, t := range trials {
+		usesPGO.add(t.arm, strconv.FormatBool(t.Build.PGO))
+	}
+	return usesPGO.differ()
+}

@@ -1,0 +1,277 @@
+package verdict
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// Each trial of an A/B session measures one arm and produces one record. Pairs groups the records
+// so that they can be compared:
+//
+//	Cell             one benchmark case, such as "payload=4096 batch=64"
+//	  Pair 0         warm-up, discarded
+//	  Pair 1, 2 ...  one record of base and one of head
+
+// The names of the two arms.
+const (
+	Base = "base" // the old version
+	Head = "head" // the new version
+)
+
+// Pair is one trial of each arm. The two trials ran back to back, so that both saw the machine in the same state.
+type Pair struct {
+	Index     int               `json:"index"`     // from 0
+	Discarded bool              `json:"discarded"` // true for pair 0, which only warms up the machine
+	Base      *runrecord.Record `json:"base"`      // nil if the trial is missing
+	Head      *runrecord.Record `json:"head"`
+	Sentinels []Sentinel        `json:"sentinels"` // readings of the machine's own speed, taken next to the two trials
+}
+
+func (p *Pair) lacksTrial() bool { return p.Base == nil || p.Head == nil }
+
+// Cell holds all pairs that ran one benchmark case, such as one message size at one rate.
+type Cell struct {
+	Name  string         `json:"name"`  // see CellName
+	Case  runrecord.Case `json:"case"`  // the case of base, or that of head if base has no trial
+	Pairs []Pair         `json:"pairs"` // ordered by index
+}
+
+// Pairs groups the records of an A/B session into cells, in order of first appearance. It keeps cells
+// and pairs that only one arm has, so that Judge can report them.
+//
+// armFactors names the settings in which the arms differ on purpose, such as "batch" or
+// "broker.subscriber_queue_capacity". These settings are left out of the cell name, so that both arms
+// share a cell. Any other difference makes two cells.
+//
+// Duplicate records count once. If an interrupted trial was repeated, only the repeat counts. Pairs
+// fails if there are no records, if a record has no pair index or an unknown arm, or if an arm has
+// two trials in one pair.
+func Pairs(records []*runrecord.Record, armFactors ...string) ([]Cell, error) {
+	cells, err := Rounds(records, []string{Base, Head}, armFactors...)
+	return between(cells, Base, Head), err
+}
+
+// CellName returns the name of the cell to which a record belongs: the key of its case, such as "payload=4096 batch=64",
+// without the settings in armFactors.
+func CellName(r *runrecord.Record, armFactors ...string) string {
+	settings := slices.DeleteFunc(strings.Fields(r.Case.Key), func(setting string) bool {
+		factor, _, _ := strings.Cut(setting, "=")
+		return slices.Contains(armFactors, factor)
+	})
+	// A probe needs a cell of its own. Old records name the probe only in Kind, not in the case.
+	if isProbeKind(r.Kind) && r.Case.Probe == workload.ProbeNone {
+		settings = slices.Insert(settings, 0, r.Kind)
+	}
+	return strings.Join(settings, " ")
+}
+
+// isProbeKind reports whether a record of this kind measured a probe, a stand-in for the broker.
+func isProbeKind(kind string) bool {
+	const realBrokerKind = "case"
+	return kind != "" && kind != realBrokerKind && kind != SentinelKind
+}
+
+// complete returns the pairs of the cell ordered by index. It omits discarded pairs, and the last pair if one of its trials
+// is still missing.
+func (c *Cell) complete() []*Pair {
+	var out []*Pair
+	for i := range c.Pairs {
+		if p := &c.Pairs[i]; !p.Discarded {
+			out = append(out, p)
+		}
+	}
+	slices.SortStableFunc(out, func(a, b *Pair) int { return cmp.Compare(a.Index, b.Index) })
+	if last := len(out) - 1; last >= 0 && out[last].lacksTrial() {
+		out = out[:last]
+	}
+	return out
+}
+
+// hasTrials reports which arms have any trial in the cell.
+func (c *Cell) hasTrials() (base, head bool) {
+	for i := range c.Pairs {
+		base = base || c.Pairs[i].Base != nil
+		head = head || c.Pairs[i].Head != nil
+	}
+	return base, head
+}
+
+// ArmCell holds all measurements of one benchmark case, for any number of arms. Between reduces an
+// ArmCell to a Cell, which has exactly two arms.
+type ArmCell struct {
+	Name   string
+	Case   runrecord.Case
+	Rounds []Round // ordered by index
+}
+
+// Round is one trial of each arm. With two arms, it is called a Pair.
+type Round struct {
+	Index     int
+	Trials    map[string]*runrecord.Record  // by arm
+	Sentinels map[string]map[string]float64 // machine speed by arm, then by sentinel name
+}
+
+// Rounds groups records as Pairs does, but for two or more arms with any names.
+func Rounds(records []*runrecord.Record, arms []string, armFactors ...string) ([]ArmCell, error) {
+	if len(records) == 0 {
+		return nil, errors.New("no records: nothing was measured")
+	}
+	var cells []*ArmCell // in order of first appearance
+	byName := map[string]*ArmCell{}
+	for _, r := range distinctRecords(records) {
+		if err := checkArmAndPair(r, arms); err != nil {
+			return nil, err
+		}
+		name := CellName(r, armFactors...)
+		c := byName[name]
+		if c == nil {
+			c = &ArmCell{Name: name}
+			byName[name] = c
+			cells = append(cells, c)
+		}
+		if err := c.round(*r.Pair).add(r); err != nil {
+			return nil, fmt.Errorf("%s: pair %d: %w", name, *r.Pair, err)
+		}
+	}
+	out := make([]ArmCell, 0, len(cells))
+	for _, c := range cells {
+		slices.SortFunc(c.Rounds, func(a, b Round) int { return cmp.Compare(a.Index, b.Index) })
+		c.setCase(arms)
+		out = append(out, *c)
+	}
+	return out, nil
+}
+
+// distinctRecords returns records without nil entries and without repeats of a run id. Records that
+// have no run id are all kept.
+func distinctRecords(records []*runrecord.Record) []*runrecord.Record {
+	var out []*runrecord.Record
+	seen := map[string]bool{}
+	for _, r := range records {
+		if r == nil {
+			continue
+		}
+		if r.RunID == "" || !seen[r.RunID] {
+			out = append(out, r)
+		}
+		seen[r.RunID] = true
+	}
+	return out
+}
+
+// checkArmAndPair returns an error unless r has a pair index and belongs to one of arms.
+func checkArmAndPair(r *runrecord.Record, arms []string) error {
+	if r.Arm == nil || r.Pair == nil || *r.Pair < 0 {
+		return fmt.Errorf("record %s has no arm or no pair: it does not belong to a session of matrix ab",
+			r.RunID)
+	}
+	if !slices.Contains(arms, *r.Arm) {
+		return fmt.Errorf("record %s: arm %q: want %s", r.RunID, *r.Arm, oneOf(arms))
+	}
+	return nil
+}
+
+// round returns the round with the given index, creating it if necessary.
+func (c *ArmCell) round(index int) *Round {
+	i := slices.IndexFunc(c.Rounds, func(r Round) bool { return r.Index == index })
+	if i < 0 {
+		i = len(c.Rounds)
+		c.Rounds = append(c.Rounds, Round{
+			Index:     index,
+			Trials:    map[string]*runrecord.Record{},
+			Sentinels: map[string]map[string]float64{},
+		})
+	}
+	return &c.Rounds[i]
+}
+
+// add stores r as the trial or the sentinel reading of its arm. It fails if the arm would have two
+// uninterrupted trials.
+func (round *Round) add(r *runrecord.Record) error {
+	arm := *r.Arm
+	if r.Kind == SentinelKind {
+		round.Sentinels[arm] = sentinelRates(r) // a repeated trial replaces the earlier reading
+		return nil
+	}
+	existing := round.Trials[arm]
+	if existing == nil || existing.Interrupted {
+		round.Trials[arm] = r
+		return nil
+	}
+	if r.Interrupted {
+		return nil // keep the trial that ran to its end
+	}
+	return fmt.Errorf("two trials of %s (%s, %s): do the records come from different sessions?",
+		arm, existing.RunID, r.RunID)
+}
+
+// setCase takes the case from the first arm that has a trial.
+func (c *ArmCell) setCase(arms []string) {
+	for _, arm := range arms {
+		for _, round := range c.Rounds {
+			if r := round.Trials[arm]; r != nil {
+				c.Case = r.Case
+				return
+			}
+		}
+	}
+}
+
+// Between reduces the cell to the two named arms, turning each round into a pair.
+func (c *ArmCell) Between(base, head string) Cell {
+	out := Cell{Name: c.Name, Case: c.Case}
+	for i := range c.Rounds {
+		out.Pairs = append(out.Pairs, c.Rounds[i].pair(base, head))
+	}
+	return out
+}
+
+// pair reduces the round to the two named arms.
+func (round *Round) pair(base, head string) Pair {
+	p := Pair{
+		Index:     round.Index,
+		Discarded: round.Index == 0, // the warm-up
+		Base:      round.Trials[base],
+		Head:      round.Trials[head],
+	}
+	for _, name := range []string{cpuSentinel, loopbackSentinel} {
+		s := Sentinel{Name: name, Base: round.Sentinels[base][name], Head: round.Sentinels[head][name]}
+		if s.Base > 0 || s.Head > 0 {
+			p.Sentinels = append(p.Sentinels, s)
+		}
+	}
+	return p
+}
+
+// Orders returns, for each round of a comparison, the order in which the arms (the versions being
+// compared) run. The same seed gives the same orders.
+//
+// Round 0 is the discarded warm-up and gets a random order. Later rounds come in blocks of two: a
+// random order, then its reverse. That way neither drift of the machine nor the position within a
+// round favours an arm. For example:
+//
+//	round  0    1    2    3    4
+//	order  BAC  CAB  BAC  ABC  CBA
+func Orders(arms []string, rounds int, seed uint64) [][]string {
+	const fixedSeed = 0x0bde5 // changing this would change the orders of every seed
+	rng := rand.New(rand.NewPCG(seed, fixedSeed))
+	var out [][]string
+	for len(out) < rounds {
+		order := slices.Clone(arms)
+		rng.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
+		out = append(out, order)
+		if len(out) > 1 { // round 0 has no reverse
+			reverse := slices.Clone(order)
+			slices.Reverse(reverse)
+			out = append(out, reverse)
+		}
+	}
+	return out[:max(0, rounds)] // the last reverse may be one order too many
+}

@@ -1,0 +1,177 @@
+package verdict
+
+import (
+	"fmt"
+	"strings"
+
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+)
+
+// examinedCell is a cell with its usable measurements separated from the rest. A pair is dropped
+// unless both trials are valid.
+//
+// Dropped pairs can decide the gate before any metric is tested: see headInvalid and tooManyDropped.
+type examinedCell struct {
+	cell       *Cell
+	gated      []runrecord.Metric // the metrics that the gate judges
+	pairs      []*Pair            // all examined pairs
+	validPairs []*Pair            // the pairs that were not dropped
+	drops      CellDrops          // why the other pairs were dropped
+}
+
+// mainMetric returns the primary metric of the cell's case, such as p50 for a latency case.
+func (e *examinedCell) mainMetric() runrecord.Metric { return e.cell.Case.ComparedMetrics()[0] }
+
+// allPairs tells examine to take every pair.
+const allPairs = -1
+
+// examine checks the first n pairs of a cell, not counting the warm-up pair.
+func (s *Spec) examine(c *Cell, n int) examinedCell {
+	e := examinedCell{cell: c, pairs: c.complete(), gated: GatedMetrics(s.Metrics, &c.Case)}
+	if n != allPairs && n < len(e.pairs) {
+		e.pairs = e.pairs[:n]
+	}
+	e.drops = CellDrops{Cell: c.Name, Pairs: len(e.pairs)}
+	for _, p := range e.pairs {
+		e.drops.Base.countIfInvalid(p.Base)
+		e.drops.Head.countIfInvalid(p.Head)
+		if isValid(p.Base) && isValid(p.Head) {
+			e.validPairs = append(e.validPairs, p)
+		} else {
+			e.drops.Dropped++
+		}
+	}
+	return e
+}
+
+// isValid reports whether r is a valid measurement. A nil r stands for a missing trial.
+func isValid(r *runrecord.Record) bool {
+	return r != nil && r.Outcome() == runrecord.Valid
+}
+
+// headInvalid reports whether trials are invalid only in head, in one cell or summed over all cells.
+// That is a regression: for example, a trial is invalid if it loses messages. Trials without a result
+// do not count, because a crash need not be head's fault.
+func headInvalid(cells []examinedCell) (reason string, found bool) {
+	for i := range cells {
+		d := &cells[i].drops
+		if d.OnlyInHead() {
+			return fmt.Sprintf("invalid only in head: %s: %d of %d trials of head, none of base: %s",
+				d.Cell, d.Head.Invalid, d.Pairs, d.Head.String()), true
+		}
+	}
+	total := sumInvalid(cells)
+	if total.OnlyInHead() {
+		return fmt.Sprintf("invalid only in head: %d trials of head over %d cells, none of base: %s",
+			total.Head.Invalid, len(cells), total.Head.String()), true
+	}
+	return "", false
+}
+
+// sumInvalid adds up the invalid trials of both versions, and the reasons of head, over all cells.
+func sumInvalid(cells []examinedCell) CellDrops {
+	total := CellDrops{Head: ArmDrops{Reasons: map[string]int{}}}
+	for i := range cells {
+		d := &cells[i].drops
+		total.Base.Invalid += d.Base.Invalid
+		total.Head.Invalid += d.Head.Invalid
+		for reason, n := range d.Head.Reasons {
+			total.Head.Reasons[reason] += n
+		}
+	}
+	return total
+}
+
+// tooManyDropped returns a reason for each cell in which too many of the planned pairs were dropped.
+func (s *Spec) tooManyDropped(cells []examinedCell, planned int) []string {
+	var out []string
+	for i := range cells {
+		d := &cells[i].drops
+		if !s.exceedsMaxDropped(d.Dropped, planned) {
+			continue
+		}
+		text := fmt.Sprintf("%s: %d of %d pairs dropped, more than %s",
+			d.Cell, d.Dropped, d.Pairs, percent(s.MaxDropped))
+		if why := d.Base.String(); why != "" {
+			text += "; base: " + why
+		}
+		if why := d.Head.String(); why != "" {
+			text += "; head: " + why
+		}
+		out = append(out, text)
+	}
+	return out
+}
+
+// exceedsMaxDropped reports whether dropped/total is above s.MaxDropped.
+func (s *Spec) exceedsMaxDropped(dropped, total int) bool {
+	const tolerance = 1e-9 // absorbs rounding errors
+	return float64(dropped) > s.MaxDropped*float64(total)+tolerance
+}
+
+// CellDrops counts the pairs that were dropped from one cell, and says why.
+type CellDrops struct {
+	Cell    string   `json:"cell"`
+	Pairs   int      `json:"pairs"`   // pairs examined
+	Dropped int      `json:"dropped"` // pairs dropped
+	Base    ArmDrops `json:"base"`    // the causes in base
+	Head    ArmDrops `json:"head"`    // the causes in head
+}
+
+// OnlyInHead reports whether head has at least five invalid trials and base has none.
+func (d *CellDrops) OnlyInHead() bool {
+	const minInvalid = 5 // the probability that five invalid trials all fall on head by chance is 1 in 32
+	return d.Head.Invalid >= minInvalid && d.Base.Invalid == 0
+}
+
+// ArmDrops counts the trials of one arm that are not valid measurements.
+type ArmDrops struct {
+	Invalid     int            `json:"invalid"`     // ended normally but failed a check
+	Failed      int            `json:"failed"`      // left no result: crashed, killed or timed out
+	Interrupted int            `json:"interrupted"` // stopped from outside, for example by Ctrl-C
+	Missing     int            `json:"missing"`     // never ran, or left no record
+	Reasons     map[string]int `json:"reasons"`     // number of trials by reason; see runrecord.Record.ReasonKinds
+}
+
+// countIfInvalid adds r to the matching counter, unless r is a valid measurement.
+func (a *ArmDrops) countIfInvalid(r *runrecord.Record) {
+	if r == nil {
+		a.Missing++
+		return
+	}
+	switch r.Outcome() {
+	case runrecord.Interrupted:
+		a.Interrupted++
+	case runrecord.Failed:
+		a.Failed++
+		a.countReasons(r)
+	case runrecord.Invalid:
+		a.Invalid++
+		a.countReasons(r)
+	}
+}
+
+func (a *ArmDrops) countReasons(r *runrecord.Record) {
+	if a.Reasons == nil {
+		a.Reasons = map[string]int{}
+	}
+	for _, reason := range r.ReasonKinds() {
+		a.Reasons[reason]++
+	}
+}
+
+// String lists the reasons, the most frequent first: "unaccounted x5, shortfall x2".
+func (a *ArmDrops) String() string {
+	var out []string
+	for _, reason := range phrase.MostFrequentFirst(a.Reasons) {
+		out = append(out, fmt.Sprintf("%s x%d", reason, a.Reasons[reason]))
+	}
+	if a.Interrupted > 0 {
+		out = append(out, fmt.Sprintf("interrupted x%d", a.Interrupted))
+	}
+	if a.Missing > 0 {
+		out = append(out, fmt.Sprintf("no record x%d", a.Missing))
+	}
+	return strings.Join(out, ", ")
+}

@@ -1,0 +1,119 @@
+package verdict
+
+import (
+	"fmt"
+	"math"
+
+	"felix/internal/runrecord"
+	"felix/internal/stat"
+)
+
+// Sentinel guards a benchmark comparison against a machine that changes speed. It holds two readings
+// of a probe, a small fixed workload. One was taken next to a trial of base and one next to the
+// paired trial of head. No commit changes the probe, so any difference comes from the machine.
+type Sentinel struct {
+	Name string  `json:"name"` // the probe: cpuSentinel or loopbackSentinel
+	Base float64 `json:"base"` // a rate, so higher is faster; 0 or NaN if there is no reading
+	Head float64 `json:"head"`
+}
+
+// The names of the probes.
+const (
+	cpuSentinel      = "cpu"
+	loopbackSentinel = "loopback"
+)
+
+// SentinelKind is the Kind of a record that holds probe readings instead of benchmark results. The record has the same arm,
+// pair and case as the trial that it accompanies.
+const SentinelKind = "sentinel"
+
+// sentinelRates returns the readings of a sentinel record by probe name. Such a record reuses the
+// delivery rate fields: "messages" are iterations of the CPU probe, and bytes are those of the
+// loopback probe.
+func sentinelRates(r *runrecord.Record) map[string]float64 {
+	rates := map[string]float64{}
+	if r.Error != nil {
+		return rates
+	}
+	if cpu := runrecord.DeliveredMsgsPerSec.Value(r); positive(cpu) {
+		rates[cpuSentinel] = cpu
+	}
+	if loopback := runrecord.DeliveredBytesPerSec.Value(r); positive(loopback) {
+		rates[loopbackSentinel] = loopback
+	}
+	return rates
+}
+
+// SentinelResult says whether the machine ran at a different speed for head than for base. If so, the two cannot be
+// compared.
+type SentinelResult struct {
+	Name         string `json:"name"`
+	N            int    `json:"n"`     // number of pairs, over all benchmark cases
+	Ratio        Number `json:"ratio"` // head/base of the probe's rate, estimated as for metrics
+	Low          Number `json:"low"`   // Low and High bound the confidence interval of Ratio
+	High         Number `json:"high"`
+	SD           Number `json:"sd"`       // standard deviation of log(head/base)
+	PSlower      Number `json:"p_slower"` // p-value of "slower for head by more than the fail margin"
+	PFaster      Number `json:"p_faster"` // p-value of "faster for head by more than the fail margin"
+	SpeedChanged bool   `json:"moved"`    // whether PSlower or PFaster is statistically significant
+}
+
+func (r *SentinelResult) String() string {
+	return fmt.Sprintf("the machine did not run base and head at the same speed: %s head/base %.3f%s n=%d",
+		r.Name, r.Ratio, formatInterval(r.Low, r.High), r.N)
+}
+
+// sentinelReadings pools the readings of all valid pairs by probe. It mixes the benchmark cases,
+// because they all ran on one machine. It also returns how many pairs it considered, and how many of
+// them have no probe with both readings.
+func sentinelReadings(cells []examinedCell) (byProbe map[string]*pairedValues, missing, pairs int) {
+	byProbe = map[string]*pairedValues{}
+	for i := range cells {
+		for _, p := range cells[i].validPairs {
+			// Trials that ran at the same time share one reading. The resulting ratio of 1 would
+			// hide a change that the other pairs show.
+			if p.ranTogether() {
+				continue
+			}
+			pairs++
+			if added := addReadings(byProbe, p.Sentinels); added == 0 {
+				missing++
+			}
+		}
+	}
+	return byProbe, missing, pairs
+}
+
+// ranTogether reports whether the two trials of a valid pair ran at the same time.
+func (p *Pair) ranTogether() bool { return p.Base.Together != nil && p.Head.Together != nil }
+
+// addReadings adds each sentinel that has both readings to byProbe, and returns how many it added.
+func addReadings(byProbe map[string]*pairedValues, sentinels []Sentinel) (added int) {
+	for _, s := range sentinels {
+		if !positive(s.Base) || !positive(s.Head) {
+			continue
+		}
+		if byProbe[s.Name] == nil {
+			byProbe[s.Name] = &pairedValues{sign: signHigherIsBetter}
+		}
+		byProbe[s.Name].add(s.Base, s.Head)
+		added++
+	}
+	return added
+}
+
+// testSentinel tests both directions, because a machine that was faster for head also distorts the comparison.
+func (s *Spec) testSentinel(probe string, readings *pairedValues) SentinelResult {
+	changes := readings.changes // logarithms; positive if the machine was slower for head
+	margin := math.Log1p(s.FailMargin)
+	r := SentinelResult{
+		Name:    probe,
+		N:       len(changes),
+		SD:      Number(stat.StandardDeviation(changes)),
+		PSlower: Number(stat.SignedRank(changes, margin).Greater),
+		PFaster: Number(stat.SignedRank(changes, -margin).Less),
+	}
+	r.Ratio, r.Low, r.High, _ = readings.ratio()
+	r.SpeedChanged = s.significant(min(r.PSlower, r.PFaster))
+	return r
+}

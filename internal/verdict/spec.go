@@ -1,0 +1,300 @@
+package verdict
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"felix/internal/runrecord"
+)
+
+// Spec configures a gate: the decision whether head is worse than base. A zero field selects the
+// default.
+type Spec struct {
+	// Looks are the pair counts at which the gate tries to reach a decision; default 12, 20, 30. The
+	// first pair is a warm-up and is not counted.
+	Looks []int `json:"looks"`
+
+	Alpha      float64 `json:"alpha"`       // probability of a false alarm over all looks; default 0.05
+	FailMargin float64 `json:"fail_margin"` // a metric fails if it is significantly worse than this; default 0.05 (5 %)
+	PassMargin float64 `json:"pass_margin"` // a metric passes if its slowdown is significantly below this; default 0.10
+	MaxDropped float64 `json:"max_dropped"` // maximum fraction of pairs dropped as invalid; default 0.20
+
+	// Metrics are the metrics to judge. If nil, each case uses its own defaults; see GatedMetrics.
+	Metrics []runrecord.Metric `json:"metrics"`
+
+	AllowMissing []string       `json:"allow_missing"`   // metrics or cells that are skipped if one version lacks them
+	Inconclusive OnInconclusive `json:"on_inconclusive"` // exit code policy for an inconclusive gate; default Neutral
+	Waivers      []Waiver       `json:"waivers"`         // accepted regressions
+	NoiseFloor   NoiseFloor     `json:"noise_floor"`     // a metric's fail margin is never below its noise floor
+
+	// SentinelOptional lets the gate judge even if too many pairs lack a sentinel, a measurement of the machine's own
+	// speed. By default the gate refuses, because a change of the machine would go unnoticed.
+	SentinelOptional bool `json:"sentinel_optional"`
+
+	// Now is the current time, used to check whether waivers have expired. It is required only with Waivers.
+	Now time.Time `json:"now"`
+}
+
+// Defaults for the fields of Spec.
+const (
+	DefaultAlpha      = 0.05
+	DefaultFailMargin = 0.05
+	DefaultPassMargin = 0.10
+	DefaultMaxDropped = 0.20
+)
+
+// Upper limits for the fields of Spec.
+const (
+	maxAlpha        = 0.5
+	maxMargin       = 10
+	maxDroppedShare = 0.9
+)
+
+// Resolve returns the spec with all defaults filled in, or an error if a value is invalid.
+func (s Spec) Resolve() (Spec, error) {
+	if err := s.resolveLooks(); err != nil {
+		return s, err
+	}
+	if err := s.resolveFractions(); err != nil {
+		return s, err
+	}
+	if err := s.checkMetrics(); err != nil {
+		return s, err
+	}
+	if int(s.Inconclusive) >= len(onInconclusiveTexts) {
+		return s, fmt.Errorf("on_inconclusive %v: want %s", s.Inconclusive, oneOf(onInconclusiveTexts))
+	}
+	if err := s.NoiseFloor.check(); err != nil {
+		return s, err
+	}
+	return s, s.checkWaivers()
+}
+
+func (s *Spec) resolveLooks() error {
+	if len(s.Looks) == 0 {
+		s.Looks = []int{12, 20, 30}
+	}
+	previous := 0
+	for _, pairs := range s.Looks {
+		if pairs <= previous {
+			return fmt.Errorf("looks %v: want increasing numbers of pairs", s.Looks)
+		}
+		previous = pairs
+	}
+	return nil
+}
+
+func (s *Spec) resolveFractions() error {
+	if err := resolveFraction("alpha", &s.Alpha, DefaultAlpha, maxAlpha); err != nil {
+		return err
+	}
+	if err := resolveFraction("fail_margin", &s.FailMargin, DefaultFailMargin, maxMargin); err != nil {
+		return err
+	}
+	if err := resolveFraction("pass_margin", &s.PassMargin, DefaultPassMargin, maxMargin); err != nil {
+		return err
+	}
+	if err := resolveFraction("max_dropped", &s.MaxDropped, DefaultMaxDropped, maxDroppedShare); err != nil {
+		return err
+	}
+	if s.PassMargin < s.FailMargin {
+		return fmt.Errorf("pass_margin %v: want at least fail_margin, %v", s.PassMargin, s.FailMargin)
+	}
+	return nil
+}
+
+// resolveFraction replaces a zero *value with its default, and then checks its range.
+func resolveFraction(name string, value *float64, defaultValue, maxValue float64) error {
+	if *value == 0 {
+		*value = defaultValue
+	}
+	inRange := *value > 0 && *value <= maxValue // false for NaN
+	if !inRange {
+		return fmt.Errorf("%s %v: want more than 0 and at most %v", name, *value, maxValue)
+	}
+	return nil
+}
+
+func (s *Spec) checkMetrics() error {
+	for i, m := range s.Metrics {
+		if err := checkGateable(m); err != nil {
+			return err
+		}
+		if slices.Contains(s.Metrics[:i], m) {
+			return fmt.Errorf("metric %s is named twice", m)
+		}
+	}
+	return nil
+}
+
+// level returns the significance level of one look. The looks share Alpha, because each can raise a false alarm.
+func (s *Spec) level() float64 { return s.Alpha / float64(len(s.Looks)) }
+
+// MinPairs returns the minimum number of pairs at which a look can fail, given the number of tests.
+// The spec must come from Resolve.
+//
+// The smallest p-value that n pairs can give is 2^-n, and the multiple-comparison correction multiplies
+// it by up to tests. For example, 4 tests at the default level of 0.05/3 need 8 pairs: 4/256 = 0.0156.
+func (s *Spec) MinPairs(tests int) int {
+	const maxPairs = 1074 // 2^-1074 is the smallest float64 above 0
+	correction := float64(max(1, tests))
+	smallestP := func(pairs int) float64 { return math.Ldexp(1, -pairs) * correction }
+	n := 1
+	for n < maxPairs && smallestP(n) > s.level() {
+		n++
+	}
+	return n
+}
+
+// CheckFeasible returns an error if the last look has too few pairs to ever prove a regression. More tests need more pairs,
+// and the error says how many. The spec must come from Resolve.
+func (s *Spec) CheckFeasible(tests int) error {
+	if tests < 1 {
+		return errors.New("nothing to judge: no metric")
+	}
+	last := s.Looks[len(s.Looks)-1]
+	if need := s.MinPairs(tests); last < need {
+		return fmt.Errorf("too few pairs to find a regression: "+
+			"the last look needs %d, but has %d (alpha %v, %d looks, %d tests)",
+			need, last, s.Alpha, len(s.Looks), tests)
+	}
+	return nil
+}
+
+// Tests returns the number of statistical tests: one per gated metric and case. It fails if a case has no gated metric.
+func (s Spec) Tests(cases []runrecord.Case) (tests int, err error) {
+	for i := range cases {
+		n := len(GatedMetrics(s.Metrics, &cases[i]))
+		if n == 0 {
+			return 0, fmt.Errorf("%s: %w", cases[i].Key, errNothingGated)
+		}
+		tests += n
+	}
+	return tests, nil
+}
+
+var errNothingGated = errors.New("none of its metrics can be judged: latency needs batch 1, " +
+	"message rates need larger batches, and payload 0 has no byte rate")
+
+// GatedMetrics returns the metrics that the regression gate judges for the benchmark case c: the
+// requested metrics that are meaningful for c. If requested is empty, it starts from the main metrics
+// of the case, such as p50 and p99 for a latency case.
+//
+// The result can be empty: rates need a batch size above 1, latencies need batch size 1, and CPU time
+// per GB needs a payload.
+func GatedMetrics(requested []runrecord.Metric, c *runrecord.Case) []runrecord.Metric {
+	wanted := requested
+	if len(wanted) == 0 {
+		wanted = c.ComparedMetrics()
+	}
+	var gated []runrecord.Metric
+	for _, m := range gateableMetrics() {
+		if slices.Contains(wanted, m) && m.Info().Meaningful(c) {
+			gated = append(gated, m)
+		}
+	}
+	return gated
+}
+
+// gateableMetrics returns the metrics that gates can judge.
+func gateableMetrics() []runrecord.Metric {
+	return slices.DeleteFunc(runrecord.Metrics(), func(m runrecord.Metric) bool { return m.Info().OnlyShown })
+}
+
+// checkGateable returns an error if m is unknown, or is a metric that is only shown and never judged.
+func checkGateable(m runrecord.Metric) error {
+	gateable := gateableMetrics()
+	if slices.Contains(gateable, m) {
+		return nil
+	}
+	var names []string
+	for _, choice := range gateable {
+		names = append(names, string(choice))
+	}
+	if slices.Contains(runrecord.Metrics(), m) {
+		return fmt.Errorf("metric %s is only shown and cannot be judged: want %s", m, oneOf(names))
+	}
+	return fmt.Errorf("unknown metric %q: want %s", m, oneOf(names))
+}
+
+// Waiver lets a known regression in one metric of one benchmark case pass the regression gate. Until
+// the waiver expires, Ceiling replaces both the fail margin and the pass margin. With a Ceiling of
+// 0.25, the metric fails if it is significantly more than 25 % worse, and passes if significantly less.
+//
+// An expired or unneeded waiver is an error, so that accepted regressions cannot pile up unnoticed.
+type Waiver struct {
+	Metric  runrecord.Metric `json:"metric"`
+	Cell    string           `json:"cell"`    // name of the benchmark case; see CellName
+	Ceiling float64          `json:"ceiling"` // 0.25 accepts up to 25 % worse; must be above the pass margin
+	Reason  string           `json:"reason"`  // why the regression is accepted; required
+	Expiry  time.Time        `json:"expiry"`  // from this moment on the waiver is an error
+}
+
+// maxCeiling is the largest Ceiling that a waiver may have.
+const maxCeiling = 100
+
+// waiver returns the first waiver of a metric in a cell, or nil if there is none.
+func (s *Spec) waiver(cell string, m runrecord.Metric) *Waiver {
+	for i := range s.Waivers {
+		if w := &s.Waivers[i]; w.Cell == cell && w.Metric == m {
+			return w
+		}
+	}
+	return nil
+}
+
+// checkWaivers returns an error for the first waiver that is incomplete, invalid, expired or a duplicate.
+func (s *Spec) checkWaivers() error {
+	for i := range s.Waivers {
+		w := &s.Waivers[i]
+		if w.Cell == "" || w.Metric == "" {
+			return fmt.Errorf("waiver %d: want a cell and a metric", i+1)
+		}
+		if err := w.checkTerms(s.PassMargin); err != nil {
+			return fmt.Errorf("waiver of %s: %w", w.name(), err)
+		}
+		if err := w.checkNotExpired(s.Now); err != nil {
+			return err
+		}
+		if first := s.waiver(w.Cell, w.Metric); first != w {
+			return fmt.Errorf("waiver of %s is given twice", w.name())
+		}
+	}
+	return nil
+}
+
+// checkTerms checks that w has a metric that the gate can judge, a reason, a valid ceiling and an expiry.
+func (w *Waiver) checkTerms(passMargin float64) error {
+	if err := checkGateable(w.Metric); err != nil {
+		return err
+	}
+	if w.Reason == "" {
+		return errors.New("want a reason")
+	}
+	inRange := w.Ceiling > passMargin && w.Ceiling <= maxCeiling // false for NaN
+	if !inRange {
+		return fmt.Errorf("ceiling %v: want more than the pass margin, %v, and at most %v",
+			w.Ceiling, passMargin, maxCeiling)
+	}
+	if w.Expiry.IsZero() {
+		return errors.New("want an expiry")
+	}
+	return nil
+}
+
+func (w *Waiver) checkNotExpired(now time.Time) error {
+	if now.IsZero() {
+		return errors.New("waivers: cannot tell whether they have expired: the current time is missing")
+	}
+	if !now.Before(w.Expiry) {
+		return fmt.Errorf("waiver of %s expired on %s: renew it or remove it (%s)",
+			w.name(), w.Expiry.Format(time.DateOnly), w.Reason)
+	}
+	return nil
+}
+
+// name identifies the waiver in messages.
+func (w *Waiver) name() string { return CellMetric(w.Cell, w.Metric) }

@@ -1,0 +1,135 @@
+package verdict
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+)
+
+// Verdict says whether head is worse than base, and why. It is the result of one look.
+type Verdict struct {
+	Outcome Outcome  `json:"outcome"`
+	Reasons []string `json:"reasons"` // sentences that explain the outcome
+	Notes   []string `json:"notes"`   // warnings that did not affect the outcome
+
+	// TooEarly is set if the only problem is that measuring ended before the first look.
+	TooEarly bool `json:"-"`
+
+	// Unequal describes how the guarantees of the compared systems differ, for example in acks. It is empty if they match.
+	Unequal string `json:"unequal,omitempty"`
+
+	// The evidence for the outcome.
+	Metrics   []MetricResult   `json:"metrics"`   // gated metrics, by cell and metric
+	Shown     []MetricResult   `json:"shown"`     // informational metrics, without p-values or outcome
+	Modes     []SlowModeResult `json:"modes"`     // how many trials were slow, by cell
+	Sentinels []SentinelResult `json:"sentinels"` // whether the speed of the machine changed
+	Dropped   []CellDrops      `json:"dropped"`   // invalid pairs; one entry per cell, even if nothing was dropped
+
+	// How far the measurement has got.
+	Look  int `json:"look"`  // number of this look, from 1; 0 before the first look
+	Looks int `json:"looks"` // number of planned looks
+	Pairs int `json:"pairs"` // pairs per cell, excluding the warm-up pair; 0 before the first look
+
+	// The thresholds that were applied; see Spec.
+	Tests        int            `json:"tests"` // number of tests that the p-values are corrected for
+	Level        float64        `json:"level"` // significance level of one look: alpha / looks
+	Alpha        float64        `json:"alpha"` // probability of a false alarm over all looks
+	FailMargin   float64        `json:"fail_margin"`
+	PassMargin   float64        `json:"pass_margin"`
+	Inconclusive OnInconclusive `json:"on_inconclusive"`
+}
+
+// ExitCode returns the process exit code for v.Outcome. For an inconclusive outcome, v.Inconclusive chooses the code.
+func (v *Verdict) ExitCode() int { return v.Inconclusive.ExitCode(v.Outcome) }
+
+// MetricResult is the result for one metric of one cell. A Number is NaN if there are too few pairs to compute it.
+type MetricResult struct {
+	Cell   string           `json:"cell"`
+	Metric runrecord.Metric `json:"metric"`
+	Unit   string           `json:"unit"`
+	N      int              `json:"n"` // pairs in which both trials have the metric
+
+	// How large the change is.
+	BaseMedian Number `json:"base_median"` // over the N pairs
+	HeadMedian Number `json:"head_median"`
+	Ratio      Number `json:"ratio"` // Hodges-Lehmann estimate of head/base
+	Low        Number `json:"low"`   // Low and High bound the Wilcoxon confidence interval of Ratio
+	High       Number `json:"high"`
+	Coverage   Number `json:"coverage"` // confidence level of the interval; below 0.95 if N is too small
+	Worse      Number `json:"worse"`    // 0.10 means 10 % worse, whichever direction is better; negative means better
+	SD         Number `json:"sd"`       // standard deviation of log(head/base) over the pairs
+	// MDE is the minimum detectable effect, 0.10 for 10 %. A regression of this size would fail this look with 80 %
+	// probability.
+	MDE Number `json:"mde"`
+
+	// The metric fails if Worse is significantly above FailMargin, and passes if it is significantly
+	// below PassMargin. The margins come from the Spec, adjusted for the metric's noise floor or waiver.
+	FailMargin float64 `json:"fail_margin"`
+	PassMargin float64 `json:"pass_margin"`
+
+	// The p-values of these two tests.
+	PWorse    Number `json:"p_worse"`     // "worse by more than FailMargin", corrected for the number of tests
+	PWorseRaw Number `json:"p_worse_raw"` // PWorse before the correction
+	PLess     Number `json:"p_less"`      // "worse by less than PassMargin", uncorrected
+
+	Waived   bool    `json:"waived"`   // whether a waiver's ceiling replaces the margins
+	Unneeded bool    `json:"unneeded"` // whether the metric would pass without its waiver
+	Outcome  Outcome `json:"outcome"`  // pass, fail or inconclusive; continue before the last look
+}
+
+// String returns the metric in one line, with its ratio, interval and number of pairs.
+func (r *MetricResult) String() string {
+	change := "not known"
+	if worse := float64(r.Worse); !math.IsNaN(worse) {
+		change = formatChange(worse)
+	}
+	return fmt.Sprintf("%s: %s head/base %.3f%s n=%d: %s",
+		r.Cell, r.Metric, r.Ratio, formatInterval(r.Low, r.High), r.N, change)
+}
+
+// Number is a float64 that may be unknown. NaN and infinities are encoded as null in JSON.
+type Number float64
+
+var unknown = Number(math.NaN())
+
+// MarshalJSON writes null for NaN and infinities.
+func (n Number) MarshalJSON() ([]byte, error) {
+	if !optional.Finite(float64(n)) {
+		return []byte("null"), nil
+	}
+	return json.Marshal(float64(n))
+}
+
+// UnmarshalJSON reads null as NaN.
+func (n *Number) UnmarshalJSON(b []byte) error {
+	if string(b) == "null" {
+		*n = unknown
+		return nil
+	}
+	return json.Unmarshal(b, (*float64)(n))
+}
+
+// formatChange returns "20 % worse" for 0.2, and "20 % better" for -0.2.
+func formatChange(worse float64) string {
+	if worse < 0 {
+		return percent3(-worse) + " better"
+	}
+	return percent3(worse) + " worse"
+}
+
+// formatInterval returns " [low, high]" with a leading space, or "" if a bound is unknown.
+func formatInterval(low, high Number) string {
+	if math.IsNaN(float64(low)) || math.IsNaN(float64(high)) {
+		return ""
+	}
+	return fmt.Sprintf(" [%.3f, %.3f]", low, high)
+}
+
+// percent formats a configured fraction, such as a margin, as a percentage.
+func percent(share float64) string { return fmt.Sprintf("%.4g %%", 100*share) }
+
+// percent3 formats a measured fraction as a percentage with three significant digits.
+func percent3(share float64) string { return fmt.Sprintf("%.3g %%", 100*share) }

@@ -17,6 +17,7 @@ import (
 var benchPackages = []string{
 	"internal/alarm",
 	"internal/host",
+	"internal/link",
 	"internal/optional",
 	"internal/runrecord",
 	"internal/stat",

@@ -23,7 +23,7 @@ import (
 func main() { _ = json.NewEncoder(os.Stdout).Encode(build.Identify("")) }
 `
 
-// built is a repo with a copy of this package. Its program prints its own identity.
+// built is a repo with a copy of this package and of the one that it imports. Its program prints its own identity.
 type built struct {
 	repo
 	exe string
@@ -39,7 +39,7 @@ func newBuilt(t *testing.T) built {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range sources {
+	for _, name := range append(sources, "../git/git.go") {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}

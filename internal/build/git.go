@@ -1,15 +1,14 @@
 package build
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
-	"time"
+
+	"felix/internal/git"
 )
 
 // checkout is a git working tree of this module. Its methods ask git which code the tree contains,
@@ -32,7 +31,7 @@ func openCheckout(dir string) (checkout, error) {
 	if _, err := exec.LookPath("git"); err != nil {
 		return checkout{}, fmt.Errorf("%w: %w", ErrNoGit, err)
 	}
-	out, err := git(dir, "rev-parse", "--show-toplevel")
+	out, err := checkout{root: dir}.git().Run("rev-parse", "--show-toplevel")
 	if err != nil {
 		return checkout{}, fmt.Errorf("%s: %w: %w", dir, ErrNotCheckout, err)
 	}
@@ -74,66 +73,16 @@ func (c checkout) state() (commit string, dirty bool, err error) {
 	if err != nil {
 		return "", false, fmt.Errorf("%w: %w", ErrNoCommit, err)
 	}
-	status, err := git(c.root, "status", "--porcelain", "--untracked-files=all", "--", ".", exceptResults)
+	status, err := c.git().Run("status", "--porcelain", "--untracked-files=all", "--", ".", exceptResults)
 	return commit, status != "", err
 }
 
 // head returns the commit that is checked out.
 func (c checkout) head() (string, error) {
-	return git(c.root, "rev-parse", "--verify", "HEAD^{commit}")
+	return c.git().Commit("HEAD")
 }
 
-// gitTimeout is the timeout for each git command.
-const gitTimeout = 10 * time.Second
-
-// git runs a git command in dir and returns its output without trailing newlines.
-func git(dir string, args ...string) (string, error) {
-	return gitWithEnv(dir, nil, args...)
-}
-
-// gitWithEnv is like git, but adds env to the command's environment.
-func gitWithEnv(dir string, env []string, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), gitTimeout)
-	defer cancel()
-	// Disable core.fsmonitor, which would start an arbitrary user-configured program.
-	fullArgs := append([]string{"-c", "core.fsmonitor=false", "-c", "core.quotePath=true"}, args...)
-	cmd := exec.CommandContext(ctx, "git", fullArgs...)
-	cmd.Dir = dir
-	cmd.Env = append(GitEnv(os.Environ()), env...)
-	var stderr strings.Builder
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if ctx.Err() != nil {
-		err = ctx.Err() // report the timeout rather than the signal that killed git
-	}
-	if err != nil {
-		firstLine, _, _ := strings.Cut(strings.TrimSpace(stderr.String()), "\n")
-		return "", fmt.Errorf("git %s: %w: %s", args[0], err, firstLine)
-	}
-	return strings.TrimRight(string(out), "\r\n"), nil
-}
-
-// GitEnv returns a copy of env that makes git behave predictably. It removes variables that select
-// another repository or change how paths are matched. It also selects the C locale and disables
-// optional locks and prompts.
-func GitEnv(env []string) []string {
-	var clean []string
-	for _, entry := range env {
-		name, _, _ := strings.Cut(entry, "=")
-		if !slices.Contains(unwantedEnv, name) {
-			clean = append(clean, entry)
-		}
-	}
-	return append(clean, "LC_ALL=C", "GIT_OPTIONAL_LOCKS=0", "GIT_TERMINAL_PROMPT=0")
-}
-
-// unwantedEnv lists the variables that GitEnv removes.
-var unwantedEnv = []string{
-	// These select another repository, as happens inside a git hook.
-	"GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_COMMON_DIR", "GIT_NAMESPACE", "GIT_PREFIX",
-	"GIT_OBJECT_DIRECTORY", "GIT_ALTERNATE_OBJECT_DIRECTORIES",
-	// These change how paths are matched.
-	"GIT_LITERAL_PATHSPECS", "GIT_GLOB_PATHSPECS", "GIT_NOGLOB_PATHSPECS", "GIT_ICASE_PATHSPECS",
-	// GitEnv sets its own locale.
-	"LC_ALL",
+// git returns a runner for the checkout, with env added to git's environment.
+func (c checkout) git(env ...string) git.Runner {
+	return git.Runner{Dir: c.root, Env: env, Timeout: git.QueryTimeout}
 }

@@ -78,7 +78,7 @@ func (c checkout) withTempIndex(commit string, use func(tempIndex) error) (err e
 
 // newTempIndex prepares an empty index in the empty directory dir.
 func (c checkout) newTempIndex(dir string) (tempIndex, error) {
-	existingObjects, err := git(c.root, "rev-parse", "--path-format=absolute", "--git-path", "objects")
+	existingObjects, err := c.git().Run("rev-parse", "--path-format=absolute", "--git-path", "objects")
 	if err != nil {
 		return tempIndex{}, err
 	}
@@ -99,7 +99,7 @@ func (c checkout) newTempIndex(dir string) (tempIndex, error) {
 
 // git runs a git command on the index.
 func (x tempIndex) git(args ...string) (string, error) {
-	return gitWithEnv(x.root, x.env, args...)
+	return checkout{root: x.root}.git(x.env...).Run(args...)
 }
 
 // export writes the files of the index that lie in or below paths to a new directory inside x.dir,

@@ -74,7 +74,7 @@ func digestsOfStampedBuild(dir string, s stamp, b binary) (digests, error) {
 // changes of a build on that commit are gone. checkSourceOf can miss this: it only compares
 // modification times, and a copied binary looks newer than it is.
 func (c checkout) checkNotReverted(commit string) error {
-	status, err := git(c.root, "status", "--porcelain")
+	status, err := c.git().Run("status", "--porcelain")
 	if err != nil {
 		return err
 	}

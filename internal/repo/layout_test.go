@@ -58,7 +58,8 @@ var packageRules = []packageRule{
 	{path: "internal/wire", floor: ground},
 	{path: "internal/transport", floor: ground, quic: true},
 	{path: "internal/settings", floor: ground},
-	{path: "internal/build", floor: ground},
+	{path: "internal/git", floor: ground},
+	{path: "internal/build", floor: ground, imports: []string{"internal/git"}},
 	{path: "internal/alarm", floor: ground},
 	// A simulated network with faults. It carries datagrams of any protocol, so it does not link QUIC.
 	{path: "internal/link", floor: ground, imports: []string{"internal/alarm"}},
@@ -122,7 +123,7 @@ var packageRules = []packageRule{
 	// Runs many trials, for grids, pairs and repeats. It starts the latencydemo binary, and links none of the code that
 	// latencydemo measures.
 	{path: "internal/session", floor: ground, imports: []string{
-		"internal/subprocess", "internal/cli", "internal/runrecord", "internal/workload", "internal/verdict", "internal/host", "internal/build"}},
+		"internal/subprocess", "internal/cli", "internal/runrecord", "internal/workload", "internal/verdict", "internal/host", "internal/build", "internal/git"}},
 	{path: "internal/verdict", floor: ground, imports: []string{"internal/stat", "internal/runrecord", "internal/workload"}},
 	// Reads the file of a gate and writes its verdict. matrix uses it after measuring, and analysis to judge a session
 	// again.
@@ -146,7 +147,7 @@ var packageRules = []packageRule{
 	{path: "matrix/planted", floor: mains},
 	// The parts of analysis. Each imports only those before it.
 	{path: "analysis/internal/flat", floor: mains},
-	{path: "analysis/internal/load", floor: mains, imports: []string{"internal/runrecord"}},
+	{path: "analysis/internal/load", floor: mains, imports: []string{"internal/git", "internal/runrecord"}},
 	{path: "analysis/internal/compare", floor: mains, imports: []string{
 		"analysis/internal/flat", "internal/cells", "internal/cells/table", "internal/runrecord", "internal/stat",
 		"internal/workload"}},

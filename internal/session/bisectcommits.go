@@ -19,7 +19,7 @@ func CommitRange(good, bad string) (goodID, badID string, err error) {
 	if badID, err = findCommit(bad); err != nil {
 		return "", "", err
 	}
-	mergeBase, err := git("merge-base", goodID, badID)
+	mergeBase, err := here.Run("merge-base", goodID, badID)
 	switch {
 	case err != nil:
 		return "", "", cli.Usagef("name two commits of one history", "%s and %s have no common ancestor", good, bad)
@@ -58,7 +58,7 @@ func listSuspects(bad string, good []string, orderFlags ...string) ([]string, er
 	args = append(args, orderFlags...)
 	args = append(args, bad, "--not")
 	args = append(args, good...)
-	out, err := git(args...)
+	out, err := here.Run(args...)
 	if err != nil {
 		return nil, err
 	}
@@ -75,7 +75,7 @@ func listSuspects(bad string, good []string, orderFlags ...string) ([]string, er
 // CommitTitle returns the short id and the subject of a commit, or only the id if git cannot show
 // the commit.
 func CommitTitle(id string) string {
-	title, err := git("show", "--no-patch", "--format=%s", id)
+	title, err := here.Run("show", "--no-patch", "--format=%s", id)
 	if err != nil {
 		return phrase.ShortHash(id)
 	}
@@ -84,6 +84,6 @@ func CommitTitle(id string) string {
 
 // Parent returns the first parent of a commit, or "" if it has none.
 func Parent(id string) string {
-	parent, _ := git("rev-parse", "--verify", "--quiet", id+"^1") // prints nothing if it fails
+	parent, _ := here.Commit(id + "^1") // "" if it fails
 	return parent
 }

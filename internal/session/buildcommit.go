@@ -23,7 +23,7 @@ func (s Source) buildCommit(ctx context.Context, arm, dir string, commands []str
 	}
 	worktree := filepath.Join(tmp, arm)
 	defer func() { err = errors.Join(err, removeWorktree(worktree, tmp)) }()
-	if _, err := git("worktree", "add", "--quiet", "--detach", "--force", worktree, s.Commit); err != nil {
+	if _, err := here.Run("worktree", "add", "--quiet", "--detach", "--force", worktree, s.Commit); err != nil {
 		return doesNotBuild(arm, err)
 	}
 	if err := s.checkHasCommands(arm, worktree, commands); err != nil {
@@ -74,8 +74,8 @@ func pinnedGoEnv(ctx context.Context) []string {
 
 // removeWorktree removes a worktree and the temporary directory that contains it.
 func removeWorktree(worktree, tmp string) error {
-	_, _ = git("worktree", "remove", "--force", worktree) // fails if the worktree was not created
+	_, _ = here.Run("worktree", "remove", "--force", worktree) // fails if the worktree was not created
 	err := os.RemoveAll(tmp)
-	_, _ = git("worktree", "prune") // unregisters the worktree if "worktree remove" failed
+	_, _ = here.Run("worktree", "prune") // unregisters the worktree if "worktree remove" failed
 	return err
 }

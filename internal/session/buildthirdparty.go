@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"runtime"
 
-	"felix/internal/build"
 	"felix/internal/cli"
+	"felix/internal/git"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/secret"
@@ -32,11 +32,12 @@ type Repo struct {
 
 // Commit returns the full id of the commit that ref names.
 func (r Repo) Commit(ref string) (string, error) {
-	commit, err := gitIn(r.Dir, "rev-parse", "--verify", "--quiet", "--end-of-options", ref+"^{commit}")
+	repo := git.Runner{Dir: r.Dir}
+	commit, err := repo.Commit(ref)
 	if err == nil {
 		return commit, nil
 	}
-	if _, err := gitIn(r.Dir, "rev-parse", "--git-dir"); err != nil { // r.Dir is not a repository
+	if _, err := repo.Run("rev-parse", "--git-dir"); err != nil { // r.Dir is not a repository
 		return "", cli.Usagef("give the directory of a checkout", "--repo %s: %w", r.Dir, err)
 	}
 	return "", cli.Usagef("give a branch, a tag or a commit of that repository; git fetch gets missing commits",
@@ -74,13 +75,14 @@ func (r Repo) cloneAt(commit, dir string) (treeID string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if _, err := git("clone", "--quiet", "--shared", "--no-checkout", repoDir, dir); err != nil {
+	if _, err := here.Run("clone", "--quiet", "--shared", "--no-checkout", repoDir, dir); err != nil {
 		return "", fmt.Errorf("clone %s: %w", r.Dir, err)
 	}
-	if _, err := gitIn(dir, "checkout", "--quiet", "--detach", commit); err != nil {
+	clone := git.Runner{Dir: dir}
+	if _, err := clone.Run("checkout", "--quiet", "--detach", commit); err != nil {
 		return "", fmt.Errorf("check out %s: %w", phrase.ShortHash(commit), err)
 	}
-	return gitIn(dir, "rev-parse", commit+"^{tree}")
+	return clone.Run("rev-parse", commit+"^{tree}")
 }
 
 // runBuildCommand runs r.Command in dir and returns its output. The command gets its own process
@@ -93,7 +95,7 @@ func (r Repo) runBuildCommand(ctx context.Context, dir string) ([]byte, error) {
 	script, scriptEnv := secret.Script(r.Command)
 	cmd := exec.CommandContext(ctx, "sh", "-c", script)
 	cmd.Dir = dir
-	cmd.Env = append(secret.WithoutOurs(build.GitEnv(os.Environ())), scriptEnv...)
+	cmd.Env = append(secret.WithoutOurs(git.Env(os.Environ())), scriptEnv...)
 	cmd.SysProcAttr = subprocess.OwnGroup()
 	cmd.WaitDelay = subprocess.OutputGrace
 	cmd.Cancel = func() error {

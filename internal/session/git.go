@@ -2,12 +2,10 @@ package session
 
 import (
 	"errors"
-	"os"
-	"os/exec"
 	"strings"
 
-	"felix/internal/build"
 	"felix/internal/cli"
+	"felix/internal/git"
 )
 
 // findCommit resolves a branch, a tag or a commit to a full commit id. If ref cannot be resolved,
@@ -16,14 +14,14 @@ func findCommit(ref string) (string, error) {
 	if strings.HasPrefix(ref, "-") {
 		return "", cli.Usagef("give a branch, a tag or a commit", "%q is not a commit", ref)
 	}
-	if _, err := git("rev-parse", "--show-toplevel"); err != nil {
+	if _, err := here.Run("rev-parse", "--show-toplevel"); err != nil {
 		return "", cli.Usagef("run the command inside the checkout, or give the path of a latencydemo",
 			"cannot look for a commit: no checkout here: %w", err)
 	}
-	if _, err := git("rev-parse", "--verify", "--quiet", "HEAD^{commit}"); err != nil {
+	if _, err := here.Commit("HEAD"); err != nil {
 		return "", cli.Usagef("commit your work first: comparing needs two commits", "this repository has no commit")
 	}
-	commit, err := git("rev-parse", "--verify", "--quiet", "--end-of-options", ref+"^{commit}")
+	commit, err := here.Commit(ref)
 	if err != nil {
 		return "", noSuchCommit()
 	}
@@ -36,11 +34,11 @@ var ErrNoSuchCommit = errors.New("no such commit")
 // noSuchCommit returns the error for a ref that git cannot resolve. Its git queries only select the
 // hint, so their errors are ignored.
 func noSuchCommit() error {
-	if shallow, _ := git("rev-parse", "--is-shallow-repository"); shallow == "true" {
+	if shallow, _ := here.Run("rev-parse", "--is-shallow-repository"); shallow == "true" {
 		return cli.Usagef("fetch all commits with git fetch --unshallow (in CI: fetch-depth: 0)",
 			"%w in this shallow clone", ErrNoSuchCommit)
 	}
-	if commitCount, _ := git("rev-list", "--count", "HEAD"); commitCount == "1" {
+	if commitCount, _ := here.Run("rev-list", "--count", "HEAD"); commitCount == "1" {
 		return cli.Usagef("commit a change first: comparing needs two commits",
 			"%w: this repository has only its first one", ErrNoSuchCommit)
 	}
@@ -48,21 +46,5 @@ func noSuchCommit() error {
 		"%w", ErrNoSuchCommit)
 }
 
-// git runs git in the working directory and returns its trimmed stdout. On failure, the error text
-// is git's stderr, if any.
-func git(args ...string) (string, error) { return gitIn("", args...) }
-
-// gitIn is like git, but runs in dir.
-func gitIn(dir string, args ...string) (string, error) {
-	var stderr strings.Builder
-	cmd := exec.Command("git", args...)
-	cmd.Dir = dir
-	cmd.Env = build.GitEnv(os.Environ())
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	complaint := strings.TrimSpace(stderr.String())
-	if err != nil && complaint != "" {
-		return "", errors.New(strings.ReplaceAll(complaint, "\n", ": "))
-	}
-	return strings.TrimSpace(string(out)), err
-}
+// here runs git in the working directory.
+var here git.Runner

@@ -7,18 +7,16 @@ package load
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
+	"felix/internal/git"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -238,20 +236,8 @@ var commitID = regexp.MustCompile(`^[0-9a-f]{7,40}$`)
 // resolveGitName asks git, in the current directory, for the ID of the commit that name refers to. It
 // returns "" if git fails or does not know the name.
 func resolveGitName(name string) string {
-	if strings.HasPrefix(name, "-") { // git would parse the name as an option
-		return ""
-	}
-	const gitTimeout = 10 * time.Second
-	ctx, cancel := context.WithTimeout(context.Background(), gitTimeout)
-	defer cancel()
-	out, err := exec.CommandContext(ctx, "git", "rev-parse", "--verify", "--quiet", name+"^{commit}").Output()
-	if err != nil {
-		return ""
-	}
-	if id := strings.TrimSpace(string(out)); commitID.MatchString(id) {
-		return id
-	}
-	return ""
+	id, _ := git.Runner{Timeout: git.QueryTimeout}.Commit(name) // "" if it fails
+	return id
 }
 
 // sourceState is one state of the source that a session measured.

@@ -7,6 +7,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/runrecord"
 	"felix/internal/session"
+	"felix/internal/session/design"
 	"felix/internal/verdict"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
@@ -61,13 +62,13 @@ func (x *comparison) run(stop cli.Stops) int {
 }
 
 // design returns the sequence of trials, with the command line for each side of a pair.
-func (x *comparison) design() *session.Pairs {
+func (x *comparison) design() *design.Pairs {
 	o := x.options
 	caseArgs := withoutFlags(o.flags, o.args, slices.Concat(parentFlags, againstFlags)...)
 	sharedArgs := onlyFlags(o.flags, o.args, probeFlags...)
 	probeArgs := append(x.probe.Args(), sharedArgs...)
 	probeName := x.probe.Probe.String()
-	return &session.Pairs{
+	return &design.Pairs{
 		Pairs: o.pairs,
 		Seed:  o.sizes.Seed,
 		Arms: []*session.Arm{

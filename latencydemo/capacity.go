@@ -12,6 +12,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/runrecord"
 	"felix/internal/session"
+	"felix/internal/session/design"
 	"felix/internal/settings"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
@@ -43,8 +44,8 @@ type capacitySearch struct {
 	resumed   *runrecord.Session // the session in resumeDir; nil for a new search
 
 	// Set by prepare.
-	session *session.Session  // runs the trials and saves their records
-	rates   *session.Capacity // chooses the rate of each trial
+	session *session.Session // runs the trials and saves their records
+	rates   *design.Capacity // chooses the rate of each trial
 	stderr  io.Writer
 	live    *cli.Live // shows the latest trial on stderr
 
@@ -107,7 +108,7 @@ func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer
 	if err := s.prepareSession(stop, args, arm); err != nil {
 		return err
 	}
-	s.rates = &session.Capacity{
+	s.rates = &design.Capacity{
 		Arm:     arm,
 		First:   startRate,
 		Lowest:  minRate,

@@ -12,6 +12,7 @@ import (
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
+	"felix/internal/session/builds"
 	"felix/presets"
 )
 
@@ -25,7 +26,7 @@ func (s *capacitySearch) prepareSession(stop cli.Stops, args []string, arm *sess
 	if description == nil {
 		description = newCapacitySession(s.dir, args)
 	}
-	binary, err := filepath.Abs(filepath.Join(description.Dir, session.BenchFile))
+	binary, err := filepath.Abs(filepath.Join(description.Dir, builds.BenchFile))
 	if err != nil {
 		return err
 	}
@@ -68,13 +69,13 @@ func (s *capacitySearch) createSession() error {
 	if err != nil {
 		return fmt.Errorf("find the binary that runs a trial: %w", err)
 	}
-	source := session.Source{File: exe}
-	builds, err := source.Provide(s.session.Stop.Soft, "", dir, s.say, session.BenchFile)
+	source := builds.Source{File: exe}
+	built, err := source.Provide(s.session.Stop.Soft, "", dir, s.say, builds.BenchFile)
 	if err != nil {
 		return err
 	}
 	arm := s.session.Arms[0]
-	arm.Build = builds[session.BenchFile]
+	arm.Build = built[builds.BenchFile]
 	return s.session.Begin(arm.Build)
 }
 

@@ -13,7 +13,7 @@ import (
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
-	"felix/internal/session"
+	"felix/internal/session/design"
 	"felix/internal/workload"
 )
 
@@ -54,7 +54,7 @@ func (s *capacitySearch) report(stdout io.Writer) int {
 }
 
 // result combines the rate that the search found with the reason why higher rates break the promise.
-func (s *capacitySearch) result(found session.CapacityFound) (*runrecord.Capacity, error) {
+func (s *capacitySearch) result(found design.CapacityFound) (*runrecord.Capacity, error) {
 	withoutRate := s.options.workload
 	withoutRate.Rate = 0
 	result := &runrecord.Capacity{

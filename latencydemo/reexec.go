@@ -8,7 +8,7 @@ import (
 	"syscall"
 
 	"felix/internal/cli"
-	"felix/internal/session"
+	"felix/internal/session/builds"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/system"
 )
@@ -43,13 +43,13 @@ func binaryWithClients(ctx context.Context, wanted workload.System, stderr io.Wr
 	if err != nil {
 		return "", fmt.Errorf("find the clients of %s: %w", wanted, err)
 	}
-	prebuilt := session.WithSystems(exe)
+	prebuilt := builds.WithSystems(exe)
 	if isChildProcess() {
 		// This process runs one benchmark of a series, and must use the binary built for the series.
 		return prebuilt, nil
 	}
 	logLine := func(text string) { fmt.Fprintf(stderr, "latencydemo: %s\n", text) }
-	built, err := session.BuildSystems(ctx, logLine)
+	built, err := builds.BuildSystems(ctx, logLine)
 	if err != nil {
 		return "", fmt.Errorf("the clients of %s: %w", wanted, err)
 	}

@@ -7,6 +7,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/runrecord"
 	"felix/internal/session"
+	"felix/internal/session/design"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
 )
@@ -43,7 +44,7 @@ func newTrials(o *options, plan *trial.Plan, stdout, stderr io.Writer) *trials {
 func (x *trials) repeat(stop cli.Stops) int {
 	o := x.options
 	childFlags := withoutFlags(o.flags, o.args, parentFlags...)
-	design := &session.Blocks{Arm: newArm("", x.plan.Case, childFlags), Trials: o.repeat}
+	design := &design.Blocks{Arm: newArm("", x.plan.Case, childFlags), Trials: o.repeat}
 	if o.session != "" {
 		var err error
 		if x.lastSaved, err = lastTrial(o.session); err != nil {

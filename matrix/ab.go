@@ -7,6 +7,8 @@ import (
 
 	"felix/internal/gate"
 	"felix/internal/session"
+	"felix/internal/session/builds"
+	"felix/internal/session/design"
 	"felix/internal/verdict"
 	"felix/internal/workload"
 )
@@ -45,7 +47,7 @@ type experiment struct {
 	stopAfter func(pair int) bool
 
 	// The state of the run.
-	design      *session.Pairs   // decides which trial comes next
+	design      *design.Pairs    // decides which trial comes next
 	description *gate.Experiment // saved as ab.json, so that the session can be resumed and judged again
 	began       time.Time        // when the clock for --budget started
 	budgetSpent bool             // --budget leaves no time for another pair
@@ -83,7 +85,7 @@ func runABCommand(c *console, args []string, aa bool) (int, error) {
 		return 0, err
 	}
 	code, err := runExperiment(c, o)
-	if o.bisectExit && errors.Is(err, session.ErrNoSuchCommit) { // a mistyped name would skip every commit
+	if o.bisectExit && errors.Is(err, builds.ErrNoSuchCommit) { // a mistyped name would skip every commit
 		return exitBisectAbort, err
 	}
 	passedOrFailed := err == nil && (code == exitOK || code == exitFailed)

@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/runrecord"
-	"felix/internal/session"
+	"felix/internal/session/builds"
 	"felix/internal/workload"
 )
 
@@ -25,7 +25,7 @@ import (
 // The words in FAKE_AB, as ARM:BEHAVIOUR, say what the trials of an arm do. A trial belongs to head if its binary lies in a
 // directory head, if it has ARM=head in its environment, or if it measures head's broker.
 func init() {
-	if filepath.Base(os.Args[0]) == session.BenchFile && os.Getenv("FAKE_AB") != "" {
+	if filepath.Base(os.Args[0]) == builds.BenchFile && os.Getenv("FAKE_AB") != "" {
 		os.Exit(fakePair(os.Args[1:]))
 	}
 }

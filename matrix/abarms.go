@@ -11,6 +11,7 @@ import (
 	"felix/internal/phrase"
 	"felix/internal/secret"
 	"felix/internal/session"
+	"felix/internal/session/builds"
 	"felix/internal/workload"
 )
 
@@ -24,9 +25,9 @@ import (
 // list of benchmark cases. The cases are called cells.
 type arm struct {
 	session.Arm
-	source   session.Source // the commit or file that the arm's programs come from
-	settings []string       // applied to every cell, for example "payload=256"
-	commit   string         // with --repo: the commit whose server is measured
+	source   builds.Source // the commit or file that the arm's programs come from
+	settings []string      // applied to every cell, for example "payload=256"
+	commit   string        // with --repo: the commit whose server is measured
 
 	// fullGrid is the grid with all settings, from which setGrid derives Arm.Grid.
 	fullGrid *workload.Grid
@@ -74,16 +75,16 @@ func (x *experiment) newArm(f armFlags) (*arm, error) {
 func (a *arm) resolveBuild(o *abOptions, f armFlags) (err error) {
 	switch {
 	case o.hasRepo(): // f.source is a commit of the other repository, and all arms share one latencydemo
-		repo := session.Repo{Dir: o.repo}
+		repo := builds.Repo{Dir: o.repo}
 		a.commit, err = repo.Commit(cmp.Or(f.source, "HEAD"))
 		if err != nil {
 			return err
 		}
-		a.source, err = session.FileSource("--bin", o.bin)
+		a.source, err = builds.FileSource("--bin", o.bin)
 	case f.source != "":
-		a.source, err = session.FindSource(f.sourceFlag, f.source)
+		a.source, err = builds.FindSource(f.sourceFlag, f.source)
 	default:
-		a.source, err = session.FileSource("--bin", o.bin)
+		a.source, err = builds.FileSource("--bin", o.bin)
 	}
 	return err
 }

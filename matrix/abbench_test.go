@@ -15,7 +15,7 @@ import (
 	"felix/internal/gate"
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
-	"felix/internal/session"
+	"felix/internal/session/builds"
 )
 
 // twoBuilds returns the flags for two binaries with a brokerd beside each, and those for --bench head.
@@ -27,7 +27,7 @@ func (b *bench) twoBuilds() []string {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			b.t.Fatal(err)
 		}
-		for _, name := range []string{session.BenchFile, session.BrokerFile} {
+		for _, name := range []string{builds.BenchFile, builds.BrokerFile} {
 			// A hard link is enough, because matrix makes its own copies. Copies here would take 100 MB.
 			if os.Link(executable(b.t), filepath.Join(dir, name)) == nil {
 				continue
@@ -36,7 +36,7 @@ func (b *bench) twoBuilds() []string {
 				b.t.Fatal(err)
 			}
 		}
-		args = append(args, "--"+arm, filepath.Join(dir, session.BenchFile))
+		args = append(args, "--"+arm, filepath.Join(dir, builds.BenchFile))
 	}
 	return append(args, "--bench", "head", "--gate", b.gateFile(""), "--session-dir", filepath.Join(b.dir, "s"))
 }
@@ -179,7 +179,7 @@ func TestABBenchHeadFails(t *testing.T) {
 	// A latencydemo without a brokerd beside it is refused.
 	b := newBench(t, "FAKE_AB=none")
 	args := b.twoBuilds()
-	if err := os.Remove(filepath.Join(b.dir, "builds", "base", session.BrokerFile)); err != nil {
+	if err := os.Remove(filepath.Join(b.dir, "builds", "base", builds.BrokerFile)); err != nil {
 		t.Fatal(err)
 	}
 	if code, _, stderr := b.ab("ab", args...); code != 2 || !strings.Contains(stderr, "base: --bench head needs a brokerd, but there is none beside") {

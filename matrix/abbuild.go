@@ -8,6 +8,7 @@ import (
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
+	"felix/internal/session/builds"
 )
 
 // provideBinaries builds or copies the programs of each arm into the session directory. An arm is one
@@ -60,14 +61,14 @@ func (x *experiment) armsShareSource() bool {
 func (x *experiment) provideSharedPrograms(root string) (runrecord.Build, error) {
 	base := x.arms[0]
 	programs := x.programsOf(x.head()) // head needs every program that any arm needs
-	builds, err := base.source.Provide(x.Stop.Soft, base.Name, root, x.say, programs...)
+	built, err := base.source.Provide(x.Stop.Soft, base.Name, root, x.say, programs...)
 	if err != nil {
 		return runrecord.Build{}, err
 	}
 	for _, a := range x.arms {
-		x.assignPrograms(a, root, builds)
+		x.assignPrograms(a, root, built)
 	}
-	return builds[session.BenchFile], nil
+	return built[builds.BenchFile], nil
 }
 
 // provideProgramsPerArm puts the programs of each arm into a subdirectory of root. It returns the
@@ -76,13 +77,13 @@ func (x *experiment) provideProgramsPerArm(root string) (runrecord.Build, error)
 	var bench runrecord.Build
 	for _, a := range x.arms {
 		dir := filepath.Join(root, a.Name)
-		builds, err := a.source.Provide(x.Stop.Soft, a.Name, dir, x.say, x.programsOf(a)...)
+		built, err := a.source.Provide(x.Stop.Soft, a.Name, dir, x.say, x.programsOf(a)...)
 		if err != nil {
 			return runrecord.Build{}, err
 		}
-		x.assignPrograms(a, dir, builds)
+		x.assignPrograms(a, dir, built)
 		if a == x.head() {
-			bench = builds[session.BenchFile]
+			bench = built[builds.BenchFile]
 		}
 	}
 	return bench, nil
@@ -91,23 +92,23 @@ func (x *experiment) provideProgramsPerArm(root string) (runrecord.Build, error)
 // programsOf returns the names of the programs that are needed from a's source.
 func (x *experiment) programsOf(a *arm) []string {
 	if x.opts.bench != gate.BenchHead {
-		return []string{session.BenchFile}
+		return []string{builds.BenchFile}
 	}
 	if a == x.head() {
-		return []string{session.BenchFile, session.BrokerFile}
+		return []string{builds.BenchFile, builds.BrokerFile}
 	}
-	return []string{session.BrokerFile}
+	return []string{builds.BrokerFile}
 }
 
 // assignPrograms makes a use the programs in dir. builds describes them, by name. a.Build becomes
 // the build of the program that contains the broker under test.
-func (x *experiment) assignPrograms(a *arm, dir string, builds map[string]runrecord.Build) {
-	a.Binary = filepath.Join(dir, session.BenchFile)
+func (x *experiment) assignPrograms(a *arm, dir string, built map[string]runrecord.Build) {
+	a.Binary = filepath.Join(dir, builds.BenchFile)
 	if x.opts.bench == gate.BenchHead {
-		a.Broker = &session.Broker{Binary: filepath.Join(dir, session.BrokerFile)}
-		a.Build = builds[session.BrokerFile]
+		a.Broker = &session.Broker{Binary: filepath.Join(dir, builds.BrokerFile)}
+		a.Build = built[builds.BrokerFile]
 	} else {
-		a.Build = builds[session.BenchFile]
+		a.Build = built[builds.BenchFile]
 	}
 }
 
@@ -124,7 +125,7 @@ func (x *experiment) measureAllWithHead(bench runrecord.Build) {
 // root. Arms with the same commit share one server. bench is the build of the latencydemo that
 // measures the servers.
 func (x *experiment) buildServers(root string, bench runrecord.Build) error {
-	repo := session.Repo{Dir: x.opts.repo, Command: x.opts.build}
+	repo := builds.Repo{Dir: x.opts.repo, Command: x.opts.build}
 	base := x.arms[0] // with --repo, the only other arm is head
 	for _, a := range x.arms {
 		a.BenchBuild = &bench
@@ -133,7 +134,7 @@ func (x *experiment) buildServers(root string, bench runrecord.Build) error {
 			a.Build = base.Build
 			continue
 		}
-		a.Server = &session.Server{Command: x.opts.serve, Dir: filepath.Join(root, a.Name, session.ServerDir)}
+		a.Server = &builds.Server{Command: x.opts.serve, Dir: filepath.Join(root, a.Name, builds.ServerDir)}
 		x.sayf("building %s: commit %s of %s", a.Name, phrase.ShortHash(a.commit), x.opts.repo)
 		build, err := repo.Build(x.Stop.Soft, a.commit, a.Server.Dir)
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"felix/internal/gate"
-	"felix/internal/session"
+	"felix/internal/session/builds"
 	"felix/internal/verdict"
 )
 
@@ -102,8 +102,8 @@ func TestABArms(t *testing.T) {
 // executableWithSystems returns a link to the test binary. A second link stands for the latencydemo that drives other systems.
 func executableWithSystems(t *testing.T) string {
 	t.Helper()
-	plain := filepath.Join(t.TempDir(), session.BenchFile)
-	second := session.WithSystems(plain)
+	plain := filepath.Join(t.TempDir(), builds.BenchFile)
+	second := builds.WithSystems(plain)
 	err := errors.Join(os.Mkdir(filepath.Dir(second), 0o755), os.Symlink(executable(t), plain), os.Symlink(executable(t), second))
 	if err != nil {
 		t.Fatal(err)

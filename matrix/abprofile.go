@@ -9,6 +9,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/runrecord"
 	"felix/internal/session"
+	"felix/internal/session/design"
 	"felix/internal/stat"
 	"felix/internal/verdict"
 	"felix/internal/workload"
@@ -37,7 +38,7 @@ func (x *experiment) profileCell(name, base, head string) error {
 	if err := s.ReadDone(nil); err != nil { // nil: exclude no records
 		return err
 	}
-	design := &session.Pairs{
+	design := &design.Pairs{
 		Arms:  s.Arms,
 		Pairs: profiledPairs - 1, // the design adds a warm-up pair, whose profiles are usable too
 		Seed:  x.opts.seed,

@@ -10,7 +10,7 @@ import (
 
 	"felix/internal/gate"
 	"felix/internal/racetest"
-	"felix/internal/session"
+	"felix/internal/session/builds"
 )
 
 // matrix ab --repo must build both commits of another repository, let one latencydemo measure both servers, and judge them
@@ -27,8 +27,8 @@ func TestABJudgesAnotherRepository(t *testing.T) {
 	r.write("page", "changed")
 	r.commit("page")
 
-	bench := filepath.Join(b.dir, "bin", session.BenchFile)
-	for _, file := range []string{bench, session.WithSystems(bench)} {
+	bench := filepath.Join(b.dir, "bin", builds.BenchFile)
+	for _, file := range []string{bench, builds.WithSystems(bench)} {
 		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 			t.Fatal(err)
 		}

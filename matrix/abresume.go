@@ -10,6 +10,7 @@ import (
 	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/session"
+	"felix/internal/session/builds"
 	"felix/presets"
 )
 
@@ -205,7 +206,7 @@ func restoreArm(dir string, stored *gate.Arm, bench string) (*arm, error) {
 			Build:      stored.Build,
 			BenchBuild: stored.BenchBuild,
 		},
-		source:   session.Source{SavedDescription: stored.From},
+		source:   builds.Source{SavedDescription: stored.From},
 		fullGrid: stored.Grid,
 	}
 	a.restoreSettings(stored.Set)
@@ -217,7 +218,7 @@ func restoreArm(dir string, stored *gate.Arm, bench string) (*arm, error) {
 	switch {
 	case hasServer:
 		a.commit = strings.TrimPrefix(stored.From, fromCommitPrefix)
-		a.Server = &session.Server{Command: stored.Serve, Dir: absolute(stored.ServeDir)}
+		a.Server = &builds.Server{Command: stored.Serve, Dir: absolute(stored.ServeDir)}
 	case bench == gate.BenchHead:
 		if stored.BenchBuild == nil || stored.Broker == "" {
 			return nil, cli.Usagef(hintStartAnew,

@@ -15,8 +15,7 @@ import (
 
 	"felix/internal/gate"
 	"felix/internal/racetest"
-
-	"felix/internal/session"
+	"felix/internal/session/builds"
 	"felix/internal/verdict"
 )
 
@@ -159,7 +158,7 @@ func TestABResumeRefuses(t *testing.T) {
 	b.env = append(b.env, "GOGC=50")
 	refuses(`an environment variable has changed since the session began: GOGC is "50" and was not set`, "ab", "--resume", dir)
 	b.env = env
-	if err := os.WriteFile(filepath.Join(dir, "head", session.BenchFile), []byte("other"), 0o755); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "head", builds.BenchFile), []byte("other"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	refuses("has changed since the session began: its SHA-256 is", "ab", "--resume", dir)

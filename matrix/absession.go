@@ -11,6 +11,7 @@ import (
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
+	"felix/internal/session/design"
 )
 
 // openSession makes an A/B comparison ready for its first trial. It locks the session directory and the
@@ -49,7 +50,7 @@ func (x *experiment) prepareSession() {
 	for _, a := range x.arms {
 		x.Session.Arms = append(x.Session.Arms, &a.Arm)
 	}
-	x.design = &session.Pairs{
+	x.design = &design.Pairs{
 		Arms:    x.Session.Arms,
 		Pairs:   x.pairs,
 		Seed:    x.opts.seed,

@@ -16,7 +16,7 @@ import (
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/secret"
-	"felix/internal/session"
+	"felix/internal/session/builds"
 	"felix/internal/verdict"
 )
 
@@ -58,7 +58,7 @@ func bisectCommand(c *console, args []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	suspects, err := session.Suspects(b.Bad, []string{b.Good})
+	suspects, err := builds.Suspects(b.Bad, []string{b.Good})
 	if err != nil {
 		return 0, err
 	}
@@ -83,7 +83,7 @@ func (b *bisection) begin(f *pflag.FlagSet) error {
 		return cli.Usagef("matrix bisect --help shows how to call it",
 			"want a good commit and a bad one, not %d words", f.NArg())
 	}
-	goodID, badID, err := session.CommitRange(f.Arg(0), bad)
+	goodID, badID, err := builds.CommitRange(f.Arg(0), bad)
 	if err != nil {
 		return err
 	}
@@ -124,8 +124,8 @@ func (b *bisection) resume(f *pflag.FlagSet) error {
 // writePlan prints the range of commits, and an estimate of how many of them will be measured.
 func (b *bisection) writePlan() {
 	steps := int(math.Ceil(math.Log2(float64(b.suspectCount)))) // each step halves the suspects
-	fmt.Fprintf(b.stderr, "good       %s\n", session.CommitTitle(b.Good))
-	fmt.Fprintf(b.stderr, "bad        %s\n", session.CommitTitle(b.Bad))
+	fmt.Fprintf(b.stderr, "good       %s\n", builds.CommitTitle(b.Good))
+	fmt.Fprintf(b.stderr, "bad        %s\n", builds.CommitTitle(b.Bad))
 	fmt.Fprintf(b.stderr, "commits    %d, about %d of them are measured after the bad one\n",
 		b.suspectCount, steps)
 }
@@ -199,7 +199,7 @@ func (b *bisection) compareBadWithGood() (gate.TwoArms, error) {
 // returns the exit code.
 func (b *bisection) narrowSuspects() (code int, err error) {
 	for {
-		suspects, err := session.Suspects(b.lastBad(), b.knownGood())
+		suspects, err := builds.Suspects(b.lastBad(), b.knownGood())
 		if err != nil {
 			return 0, err
 		}
@@ -207,7 +207,7 @@ func (b *bisection) narrowSuspects() (code int, err error) {
 		if !ok {
 			return exitOK, b.answer()
 		}
-		b.sayf("%d commits left; next: %s", len(suspects), session.CommitTitle(commit))
+		b.sayf("%d commits left; next: %s", len(suspects), builds.CommitTitle(commit))
 		if err := b.measureStep(commit); err != nil {
 			return 0, err
 		}

@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"strings"
 
-	"felix/internal/session"
+	"felix/internal/session/builds"
 )
 
 // answer finishes a bisection: it prints the commit that caused the performance regression, and then
 // explains what became slower. Several suspects remain if some commits could not be judged. The last
 // suspect is always known to be bad.
 func (b *bisection) answer() error {
-	suspects, err := session.SuspectsInOrder(b.lastBad(), b.knownGood())
+	suspects, err := builds.SuspectsInOrder(b.lastBad(), b.knownGood())
 	if err != nil {
 		return err
 	}
@@ -33,13 +33,13 @@ func (b *bisection) answer() error {
 func (b *bisection) printAnswer(suspects []string) error {
 	var text strings.Builder
 	if len(suspects) == 1 {
-		fmt.Fprintf(&text, "FOUND: %s\n", session.CommitTitle(suspects[0]))
+		fmt.Fprintf(&text, "FOUND: %s\n", builds.CommitTitle(suspects[0]))
 	} else {
 		unjudged := len(suspects) - 1
 		fmt.Fprintf(&text, "FOUND: one of %d commits, because %d of them could not be judged\n",
 			len(suspects), unjudged)
 		for _, id := range suspects {
-			fmt.Fprintf(&text, "  - %s\n", session.CommitTitle(id))
+			fmt.Fprintf(&text, "  - %s\n", builds.CommitTitle(id))
 		}
 	}
 	fmt.Fprintf(&text, "\n%s\n", b.Regression)
@@ -91,7 +91,7 @@ func (b *bisection) explain(suspects []string) error {
 // suspects remain, the most recently found good commit.
 func (b *bisection) commitBefore(suspects []string) string {
 	if len(suspects) == 1 {
-		return session.Parent(b.lastBad())
+		return builds.Parent(b.lastBad())
 	}
 	good := b.knownGood()
 	return good[len(good)-1]

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"felix/internal/session"
+	"felix/internal/session/builds"
 	"felix/internal/verdict"
 )
 
@@ -37,9 +37,9 @@ type bisectStep struct {
 func (s *bisectStep) String() string {
 	if s.Side == verdict.SideUnknown {
 		firstLine, _, _ := strings.Cut(s.Why, "\n")
-		return fmt.Sprintf("left out   %s (%s)", session.CommitTitle(s.Commit), firstLine)
+		return fmt.Sprintf("left out   %s (%s)", builds.CommitTitle(s.Commit), firstLine)
 	}
-	return fmt.Sprintf("%-10s %s (%s)", s.Side, session.CommitTitle(s.Commit), s.Seen)
+	return fmt.Sprintf("%-10s %s (%s)", s.Side, builds.CommitTitle(s.Commit), s.Seen)
 }
 
 // bisectFile is the name of the state file in the bisection's directory.

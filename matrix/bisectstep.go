@@ -11,7 +11,7 @@ import (
 	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/secret"
-	"felix/internal/session"
+	"felix/internal/session/builds"
 	"felix/internal/verdict"
 	"felix/internal/workload"
 )
@@ -92,7 +92,7 @@ func (b *bisection) goodBuild() string {
 	if needsBrokerBinary || needsOtherClients {
 		return b.Good
 	}
-	return filepath.Join(b.dir, stepDirName(b.Bad), verdict.Base, session.BenchFile)
+	return filepath.Join(b.dir, stepDirName(b.Bad), verdict.Base, builds.BenchFile)
 }
 
 // planComparison plans a comparison of two builds in the subdirectory dirName. If a session already exists

@@ -20,7 +20,7 @@ import (
 
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
-	"felix/internal/session"
+	"felix/internal/session/builds"
 )
 
 // asCommand is the environment variable that makes the test binary run as matrix. So the tests can send signals to a real
@@ -30,9 +30,9 @@ const asCommand = "MATRIX_TEST_AS_COMMAND"
 
 func TestMain(m *testing.M) {
 	switch {
-	case filepath.Base(os.Args[0]) == session.BrokerFile:
+	case filepath.Base(os.Args[0]) == builds.BrokerFile:
 		os.Exit(fakeBroker(os.Args[1:]))
-	case filepath.Base(os.Args[0]) == session.BenchFile, slices.Equal(os.Args[1:], []string{"--version"}):
+	case filepath.Base(os.Args[0]) == builds.BenchFile, slices.Equal(os.Args[1:], []string{"--version"}):
 		os.Exit(fakeTrial(os.Args[1:]))
 	case os.Getenv(asCommand) != "":
 		main()

@@ -11,6 +11,7 @@ import (
 	"felix/internal/host"
 	"felix/internal/runrecord"
 	"felix/internal/session"
+	"felix/internal/session/builds"
 	"felix/internal/verdict"
 	"felix/presets"
 )
@@ -99,7 +100,7 @@ func (r *reproduction) machineObstacle() string {
 }
 
 // newExperiment returns an experiment that measures the two sides of the claim until judge stops it.
-func (r *reproduction) newExperiment(c *console, o *abOptions, base, head session.Source) (*experiment, error) {
+func (r *reproduction) newExperiment(c *console, o *abOptions, base, head builds.Source) (*experiment, error) {
 	x := &experiment{
 		console: c,
 		opts:    o,

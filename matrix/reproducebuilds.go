@@ -10,18 +10,19 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/secret"
 	"felix/internal/session"
+	"felix/internal/session/builds"
 	"felix/internal/verdict"
 	"felix/internal/workload"
 )
 
 // findBuilds returns the sources of the base and head builds. Normally both are the build given by --build. If the claim
 // compares two commits, those commits are used, and a non-empty obstacle says why they cannot be built here.
-func (r *reproduction) findBuilds(o *abOptions) (base, head session.Source, obstacle string, err error) {
+func (r *reproduction) findBuilds(o *abOptions) (base, head builds.Source, obstacle string, err error) {
 	claimedBase, claimedHead := &r.claimed.Base.Build, &r.claimed.Head.Build
 	baseSum, headSum := claimedBase.BinarySHA256, claimedHead.BinarySHA256
 	comparesTwoBuilds := baseSum != nil && headSum != nil && *baseSum != *headSum
 	if !comparesTwoBuilds {
-		base, err = session.FindSource("--build", o.bin)
+		base, err = builds.FindSource("--build", o.bin)
 		return base, base, "", err
 	}
 	if o.bin != "" {
@@ -39,11 +40,11 @@ func (r *reproduction) findBuilds(o *abOptions) (base, head session.Source, obst
 }
 
 // findCommit looks up the commit of build b in this repository. name is "base" or "head".
-func findCommit(name string, b *runrecord.Build) (session.Source, error) {
+func findCommit(name string, b *runrecord.Build) (builds.Source, error) {
 	if b.Commit == nil || b.Dirty == nil || *b.Dirty {
-		return session.Source{}, errors.New("one of its two builds is no commit, so nobody else can build it")
+		return builds.Source{}, errors.New("one of its two builds is no commit, so nobody else can build it")
 	}
-	return session.FindSource(name, *b.Commit)
+	return builds.FindSource(name, *b.Commit)
 }
 
 // textWithHint returns the message of err, followed by its usage hint, if any.
@@ -56,7 +57,7 @@ func textWithHint(err error) string {
 }
 
 // claimArm converts one side of a claim to an arm, the form in which an experiment measures it.
-func claimArm(name string, side *claim.Side, source session.Source) *arm {
+func claimArm(name string, side *claim.Side, source builds.Source) *arm {
 	cell := workload.Cell{Name: side.Name, Case: side.Case, Sizes: side.Sizes}
 	grid := &workload.Grid{Name: "claim", Cells: []workload.Cell{cell}}
 	source.Systems = hasOtherSystems(grid)

@@ -19,7 +19,7 @@ import (
 
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
-	"felix/internal/session"
+	"felix/internal/session/builds"
 )
 
 // An older latencydemo cannot keep processors awake, so its session measures a changed grid. It must run, and be found again by
@@ -322,7 +322,7 @@ func TestResumeRefuses(t *testing.T) {
 	records, _ := b.records(dir)
 	once(t, records, 1, 64, 96)
 
-	f, err := os.OpenFile(filepath.Join(dir, session.BenchFile), os.O_APPEND|os.O_WRONLY, 0)
+	f, err := os.OpenFile(filepath.Join(dir, builds.BenchFile), os.O_APPEND|os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

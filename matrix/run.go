@@ -8,6 +8,8 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/session"
+	"felix/internal/session/builds"
+	"felix/internal/session/design"
 	"felix/internal/workload"
 )
 
@@ -40,10 +42,10 @@ type runner struct {
 	*console         // provides say, stdout and stderr
 
 	opts    *runOptions
-	grid    *workload.Grid  // the cells to measure
-	design  *session.Blocks // decides which trial comes next
-	source  session.Source  // origin of the benchmark binary, for a new session
-	resumed bool            // set by --resume
+	grid    *workload.Grid // the cells to measure
+	design  *design.Blocks // decides which trial comes next
+	source  builds.Source  // origin of the benchmark binary, for a new session
+	resumed bool           // set by --resume
 
 	// Set once the session is open.
 	began            time.Time // when the clock for --budget started

@@ -11,6 +11,8 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/secret"
 	"felix/internal/session"
+	"felix/internal/session/builds"
+	"felix/internal/session/design"
 	"felix/internal/workload"
 	"felix/presets"
 )
@@ -36,7 +38,7 @@ func prepareRun(c *console, o *runOptions) (*runner, error) {
 
 // prepareNewRun returns the runner for a new session that measures g.
 func prepareNewRun(c *console, o *runOptions, g *workload.Grid) (*runner, error) {
-	source, err := session.FileSource("--bin", o.bin)
+	source, err := builds.FileSource("--bin", o.bin)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +86,7 @@ func newRunner(c *console, o *runOptions, s *runrecord.Session, g *workload.Grid
 		Started:       func(t session.Trial) { r.progress.start(t.Slot) },
 		Ended:         r.trialEnded,
 	}
-	r.design = &session.Blocks{
+	r.design = &design.Blocks{
 		Arm:         a,
 		Trials:      *s.Trials,
 		Listed:      *s.Order == orderListed,
@@ -106,12 +108,12 @@ func (r *runner) createSession() error {
 		return err
 	}
 	const noName = "" // only the arms of a comparison have names
-	builds, err := r.source.Provide(r.Stop.Soft, noName, r.Dir, r.say, session.BenchFile)
+	built, err := r.source.Provide(r.Stop.Soft, noName, r.Dir, r.say, builds.BenchFile)
 	if err != nil {
 		return err
 	}
 	a := r.Arms[0]
-	a.Build = builds[session.BenchFile]
+	a.Build = built[builds.BenchFile]
 	if a.Binary, err = benchPath(r.Dir); err != nil {
 		return err
 	}
@@ -131,7 +133,7 @@ func (r *runner) createSession() error {
 
 // benchPath returns the absolute path of latencydemo in the session directory dir.
 func benchPath(dir string) (string, error) {
-	return filepath.Abs(filepath.Join(dir, session.BenchFile))
+	return filepath.Abs(filepath.Join(dir, builds.BenchFile))
 }
 
 // sessionGrid returns the grid summary for session.json: the union of the cells of all arms (compared

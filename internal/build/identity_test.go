@@ -9,7 +9,6 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
-	"testing/fstest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -288,21 +287,6 @@ func TestEnvironmentOfHooks(t *testing.T) {
 	wantKnown(t, r.identify(), commit, false)
 }
 
-func TestFromLDFlags(t *testing.T) {
-	id := strings.Repeat("0a", 20)
-	sha := strings.Repeat("0b", 32)
-	var i Identity
-	i.fillFromLDFlags(ldflagValues{commit: id, dirty: "false", treeDigest: id, benchDigest: sha})
-	if i.Source != SourceLDFlags || *i.Commit != id || *i.Dirty || *i.TreeDigest != id || *i.BenchDigest != sha || i.Warnings != nil {
-		t.Errorf("identity = %+v", i)
-	}
-	i = Identity{}
-	i.fillFromLDFlags(ldflagValues{commit: "HEAD", dirty: "maybe", treeDigest: id})
-	if i.Commit != nil || i.Dirty != nil || *i.TreeDigest != id || i.BenchDigest != nil || len(i.Warnings) != 3 {
-		t.Errorf("identity = %+v, want what is no digest null, with a warning each", i)
-	}
-}
-
 func TestBuildInfo(t *testing.T) {
 	for _, tt := range []struct {
 		gcflags string
@@ -330,51 +314,6 @@ func TestBuildInfo(t *testing.T) {
 	})
 	if !i.Coverage || !i.Race || len(i.Warnings) != 2 || !strings.Contains(i.Warnings[1], "compiled from the folder ../quic") || *i.QuicGo != "v0.65.0 => ../quic" {
 		t.Errorf("identity = %+v", i)
-	}
-}
-
-func TestBenchDigest(t *testing.T) {
-	base := func() fstest.MapFS {
-		return fstest.MapFS{
-			"latencydemo/internal/measure/a.go":      {Data: []byte("a")},
-			"latencydemo/internal/measure/b.go":      {Data: []byte("b")},
-			"latencydemo/main.go":                    {Data: []byte("main")},
-			"internal/transport/x.go":                {Data: []byte("x")},
-			"latencydemo/internal/measure/a_test.go": {Data: []byte("test")},
-		}
-	}
-	digest := func(root fstest.MapFS) string {
-		t.Helper()
-		d, err := benchDigestOf(root)
-		if err != nil || !isDigest(d) {
-			t.Fatalf("digest %q, %v", d, err)
-		}
-		return d
-	}
-	want := digest(base())
-	for _, tt := range []struct {
-		name, file, text string
-		same             bool
-	}{
-		{"a measuring file", "latencydemo/internal/measure/a.go", "A", false},
-		{"a new measuring file", "latencydemo/internal/trial/t.go", "t", false},
-		{"content moved between files", "latencydemo/internal/measure/b.go", "", false},
-		{"a file in a folder below", "latencydemo/internal/trial/roles/r.go", "r", false},
-		{"the emulated network", "internal/link/link.go", "l", false},
-		{"the system under test", "internal/transport/x.go", "X", true},
-		{"a test", "latencydemo/internal/measure/a_test.go", "TEST", true},
-		{"test data", "latencydemo/internal/measure/testdata/fuzz/x.go", "x", true},
-		{"a profile that the compiler uses", "latencydemo/default.pgo", "p", false},
-		{"a profile", "latencydemo/cpu.pprof", "p", true},
-	} {
-		root := base()
-		root[tt.file] = &fstest.MapFile{Data: []byte(tt.text)}
-		if same := digest(root) == want; same != tt.same {
-			t.Errorf("%s: digest stays %v, want %v", tt.name, same, tt.same)
-		}
-	}
-	if _, err := benchDigestOf(fstest.MapFS{"go.mod": {}}); err == nil {
-		t.Error("a digest of nothing")
 	}
 }
 

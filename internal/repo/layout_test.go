@@ -122,8 +122,13 @@ var packageRules = []packageRule{
 	{path: "latencydemo/systems", floor: assembly, imports: []string{"latencydemo/internal/system", "internal/runrecord", "internal/workload"}},
 	// Runs many trials, for grids, pairs and repeats. It starts the latencydemo binary, and links none of the code that
 	// latencydemo measures.
+	{path: "internal/session/builds", floor: ground, imports: []string{
+		"internal/build", "internal/cli", "internal/git", "internal/runrecord", "internal/subprocess"}},
 	{path: "internal/session", floor: ground, imports: []string{
-		"internal/subprocess", "internal/cli", "internal/runrecord", "internal/workload", "internal/verdict", "internal/host", "internal/build", "internal/git"}},
+		"internal/build", "internal/cli", "internal/host", "internal/runrecord", "internal/session/builds",
+		"internal/subprocess", "internal/verdict", "internal/workload"}},
+	{path: "internal/session/design", floor: ground, imports: []string{
+		"internal/host", "internal/runrecord", "internal/session", "internal/verdict"}},
 	{path: "internal/verdict", floor: ground, imports: []string{"internal/stat", "internal/runrecord", "internal/workload"}},
 	// Reads the file of a gate and writes its verdict. matrix uses it after measuring, and analysis to judge a session
 	// again.
@@ -138,10 +143,10 @@ var packageRules = []packageRule{
 		"broker/metrics", "broker/service", "internal/cli", "internal/build", "internal/host", "internal/settings"}},
 	{path: "latencydemo", floor: mains, quic: true, imports: []string{
 		"latencydemo/internal/trial", "latencydemo/internal/cluster", "latencydemo/internal/system", "internal/settings", "internal/workload", "internal/runrecord", "internal/stat",
-		"internal/host", "internal/cli", "internal/build", "internal/session", "internal/verdict", "internal/cells", "internal/cells/hist",
+		"internal/host", "internal/cli", "internal/build", "internal/session", "internal/session/builds", "internal/session/design", "internal/verdict", "internal/cells", "internal/cells/hist",
 		"presets"}},
 	{path: "matrix", floor: mains, imports: []string{
-		"internal/claim", "internal/stat", "internal/session", "internal/workload", "internal/runrecord", "internal/cells", "internal/cells/table", "internal/verdict", "internal/gate", "internal/host",
+		"internal/claim", "internal/stat", "internal/session", "internal/session/builds", "internal/session/design", "internal/workload", "internal/runrecord", "internal/cells", "internal/cells/table", "internal/verdict", "internal/gate", "internal/host",
 		"internal/settings", "internal/cli", "presets"}},
 	// Tests of matrix and analysis with real measurements. No package imports it.
 	{path: "matrix/planted", floor: mains},

@@ -1,17 +1,18 @@
 package session
 
 import (
+	"context"
 	"os"
 	"slices"
 
 	"felix/internal/host"
 	"felix/internal/runrecord"
+	"felix/internal/session/builds"
 	"felix/internal/workload"
 )
 
-// Arm is something to measure: a build of the benchmark program, latencydemo, with its environment
-// and its workloads. A comparison has one arm per side, such as the old and the new version of the
-// broker. Any other session has a single arm.
+// Arm is something to measure: a build of latencydemo with its environment and its workloads. A comparison has
+// one arm per side, such as the old and the new version of the broker. Any other session has a single arm.
 type Arm struct {
 	Name   string   // "" if nothing is compared
 	Binary string   // absolute path of latencydemo
@@ -20,7 +21,7 @@ type Arm struct {
 	// The program under test is Broker or Server if one is set. Otherwise it is the broker that
 	// Binary starts itself.
 	Broker     *Broker          // a separate broker process
-	Server     *Server          // a third-party server, which Binary starts
+	Server     *builds.Server   // a third-party server, which Binary starts
 	Build      runrecord.Build  // identifies the program under test
 	BenchBuild *runrecord.Build // identifies Binary if Broker or Server is set; otherwise nil
 
@@ -61,8 +62,8 @@ func (a *Arm) findCell(key string) (i int, ok bool) {
 	return i, ok
 }
 
-// findOrAddCell returns the index of the cell with the given rate. It adds the cell if needed.
-func (a *Arm) findOrAddCell(rate float64) int {
+// FindOrAddCell returns the index of the cell with the given rate. It adds the cell if needed.
+func (a *Arm) FindOrAddCell(rate float64) int {
 	i := slices.IndexFunc(a.Grid.Cells, func(c workload.Cell) bool { return c.Case.Rate == rate })
 	if i >= 0 {
 		return i
@@ -71,4 +72,56 @@ func (a *Arm) findOrAddCell(rate float64) int {
 	a.Plans = append(a.Plans, a.Plans[0]) // one plan applies to all rates
 	a.cellByKey = nil
 	return len(a.Grid.Cells) - 1
+}
+
+// awakeFlag controls whether latencydemo keeps idle CPUs from halting, which saves wake-up time. A latencydemo
+// of an older commit lacks the flag.
+const awakeFlag = "--awake"
+
+// EqualiseAwake makes all sides of a comparison treat idle CPUs alike. A side that lacks --awake would
+// look slower than the others, so if there is one, EqualiseAwake turns the feature off for all. It
+// reports whether any setting changed.
+func EqualiseAwake(ctx context.Context, arms ...*Arm) (changed bool) {
+	lacksFlag := func(a *Arm) bool { return !a.knowsAwake(ctx) }
+	if !slices.ContainsFunc(arms, lacksFlag) {
+		return false
+	}
+	for _, a := range arms {
+		if a.Grid.DisableAwake() {
+			changed = true
+		}
+		a.cellByKey = nil // invalidate the cache: the keys include the awake setting
+	}
+	return changed
+}
+
+// withoutAwake removes "--awake off" from args if the arm's latencydemo does not know the flag.
+// Such a latencydemo lets idle CPUs halt anyway.
+func (a *Arm) withoutAwake(args []string) []string {
+	flagAt := slices.Index(args, awakeFlag)
+	if flagAt < 0 {
+		return args
+	}
+	valueAt := flagAt + 1
+	if args[valueAt] != workload.AwakeOff.String() || a.knowsAwake(context.Background()) {
+		return args
+	}
+	return slices.Delete(args, flagAt, valueAt+1)
+}
+
+func (a *Arm) knowsAwake(ctx context.Context) bool { return a.Knows(ctx, awakeFlag, "off") }
+
+// Knows reports whether the arm's latencydemo accepts flag with the given value. It runs the binary
+// once per flag and caches the answer.
+func (a *Arm) Knows(ctx context.Context, flag, value string) bool {
+	if known, cached := a.knownFlags[flag]; cached {
+		return known
+	}
+	_, _, err := builds.Query(ctx, a.Binary, nil, flag, value, "--version")
+	known := err == nil
+	if a.knownFlags == nil {
+		a.knownFlags = map[string]bool{}
+	}
+	a.knownFlags[flag] = known
+	return known
 }

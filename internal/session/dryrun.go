@@ -1,23 +1,28 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"golang.org/x/sync/errgroup"
 
 	"felix/internal/cli"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
+	"felix/internal/session/builds"
 	"felix/internal/workload"
 )
 
-// DryRun validates the arm before any benchmark runs. It runs "latencydemo --dry-run" for each
-// cell of the arm's grid, that is, for each combination of benchmark parameters. A dry run prints a
-// plan: the settings that the benchmark would use. DryRun stores the plans in a.Plans.
+// DryRun validates the arm before any benchmark runs. It runs "latencydemo --dry-run" for each cell of the
+// arm's grid. A dry run prints a plan: the settings that the benchmark would use. DryRun stores the plans in
+// a.Plans.
 //
 // It fails if a cell has an unknown setting, or if the grid varies a parameter that has no effect.
 func (a *Arm) DryRun(ctx context.Context) error {
@@ -52,7 +57,7 @@ func (a *Arm) plan(ctx context.Context, c *workload.Cell) (runrecord.Plan, error
 	jsonArgs := append(slices.Clone(textArgs), "--json", "-")
 
 	var p runrecord.Plan
-	stdout, stderr, err := queryBinary(ctx, a.Binary, a.Environ(), jsonArgs...)
+	stdout, stderr, err := builds.Query(ctx, a.Binary, a.Environ(), jsonArgs...)
 	if err == nil && json.Unmarshal([]byte(stdout), &p) == nil && p.Schema == runrecord.PlanSchema {
 		return p, nil
 	}
@@ -61,7 +66,7 @@ func (a *Arm) plan(ctx context.Context, c *workload.Cell) (runrecord.Plan, error
 	ignoredJSON := err == nil
 	refusedJSON := strings.Contains(stderr, "--dry-run with --json")
 	if ignoredJSON || refusedJSON {
-		stdout, stderr, err = queryBinary(ctx, a.Binary, a.Environ(), textArgs...)
+		stdout, stderr, err = builds.Query(ctx, a.Binary, a.Environ(), textArgs...)
 		if err == nil {
 			return oldPlan(stdout, c), nil
 		}
@@ -78,7 +83,7 @@ func dryRunError(cell string, err error, stderr string) error {
 	message := err.Error()
 	hint := "see the cells with matrix run --dry-run"
 	for line := range strings.Lines(stderr) {
-		line = strings.TrimPrefix(strings.TrimSpace(line), BenchFile+": ")
+		line = strings.TrimPrefix(strings.TrimSpace(line), builds.BenchFile+": ")
 		if printedHint, isHint := strings.CutPrefix(line, "hint: "); isHint {
 			hint = printedHint
 		} else if line != "" {
@@ -121,20 +126,86 @@ func effectiveConfig(c *workload.Cell, p *runrecord.Plan) string {
 	return b.String()
 }
 
-// SayWarnings prints the warnings from the dry runs of all arms. Each distinct warning is printed
-// once, for the first cell that has it.
-func (s *Session) SayWarnings() {
-	printed := map[string]bool{}
-	for _, a := range s.Arms {
-		for cell := range a.Plans {
-			for _, warning := range a.Plans[cell].Warnings {
-				if printed[warning] {
-					continue
-				}
-				printed[warning] = true
-				where := strings.TrimSpace(a.Name + " " + a.Grid.Cells[cell].Name)
-				s.Say("warning: " + where + ": " + warning)
-			}
+// oldPlan parses the output of latencydemo --dry-run for the workload c. The text supplies the
+// settings and the "lossless" line. The rest of the plan comes from c.
+func oldPlan(text string, c *workload.Cell) runrecord.Plan {
+	p := runrecord.Plan{Case: plannedCase(c), Config: oldConfig(text)}
+	for line := range strings.Lines(text) {
+		if value, ok := strings.CutPrefix(line, "lossless "); ok {
+			p.Lossless = runrecord.Lossless(strings.TrimSpace(value))
 		}
 	}
+	if p.Case.SendWindow == 0 {
+		p.Case.SendWindow = oldConnWindow(p.Config)
+	}
+	return p
+}
+
+// plannedCase returns the part of a plan that follows from the workload alone.
+func plannedCase(c *workload.Cell) runrecord.Case {
+	sizes := &c.Sizes
+	planned := runrecord.Case{
+		Key:           c.Key(),
+		Case:          c.Case,
+		Total:         optional.NonZero(sizes.Total),
+		Warmup:        sizes.Warmup,
+		SendWindow:    sizes.SendWindow,
+		MaxDeliveries: cmp.Or(sizes.MaxDeliveries, workload.DefaultMaxDeliveries),
+		IdleTimeoutNs: int64(sizes.IdleTimeout),
+	}
+	if sizes.Seed != nil {
+		planned.Seed = *sizes.Seed
+	}
+	if sizes.Duration > 0 {
+		planned.DurationNs = new(int64(sizes.Duration))
+	}
+	return planned
+}
+
+// oldSetting matches a setting in a dry run, for example:
+//
+//	broker     log_capacity = 9  (flag --broker-set)
+var oldSetting = regexp.MustCompile(
+	`^(?P<section>broker|client|transport) +(?P<key>\S+) = (?P<value>.*)  \((?P<origin>.*)\)$`)
+
+// oldConfig collects the settings in the output of a dry run. It ignores all other lines.
+func oldConfig(text string) runrecord.Config {
+	sections := map[string]map[string]runrecord.Setting{"broker": {}, "client": {}, "transport": {}}
+	for line := range strings.Lines(text) {
+		m := oldSetting.FindStringSubmatch(strings.TrimRight(line, "\n"))
+		if m == nil {
+			continue
+		}
+		group := func(name string) string { return m[oldSetting.SubexpIndex(name)] }
+		section := sections[group("section")]
+		section[group("key")] = runrecord.Setting{Value: oldValue(group("value")), From: group("origin")}
+	}
+	return runrecord.Config{
+		Broker:    sections["broker"],
+		Client:    sections["client"],
+		Transport: sections["transport"],
+	}
+}
+
+// oldValue converts the printed value of a setting. Numbers and booleans stay strings, which is
+// enough for comparing values.
+func oldValue(text string) any {
+	switch text {
+	case "map[]":
+		return map[string]any{}
+	case "[]":
+		return []any{}
+	}
+	return text
+}
+
+// oldConnWindow returns the connection receive window in config, or 0 if the setting is missing or
+// not a number.
+func oldConnWindow(config runrecord.Config) int64 {
+	text, _ := config.Transport["conn_recv_window"].Value.(string)
+	window, err := strconv.ParseInt(text, 10, 64)
+	if err != nil {
+		return 0
+	}
+	return window
 }

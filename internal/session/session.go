@@ -1,21 +1,18 @@
-// Package session runs a series of benchmark trials and stores their records in one directory.
-//
-// A trial measures one workload in a fresh process of the benchmark program, latencydemo. The
-// workloads form a grid, with one cell per combination of parameters. An Arm is a build to measure
-// on such a grid, and a Design decides which trial comes next.
-//
-// Session.Open locks the directory and the machine, and Session.Run runs the trials. A stopped
-// session can be continued from its records with Session.Resume.
 package session
 
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"felix/internal/cli"
 	"felix/internal/runrecord"
+	"felix/internal/secret"
+	"felix/internal/session/builds"
 	"felix/internal/workload"
 )
 
@@ -116,4 +113,65 @@ func (s *Session) ResumeHint() string { return "resume with: " + s.ResumeCommand
 func (s *Session) Note(text string) error {
 	s.Notes = append(s.Notes, text)
 	return runrecord.WriteSession(s.Dir, s.Session)
+}
+
+// calibrate runs "latencydemo calibrate", which tests how accurately the benchmark measures on this machine, and stores the
+// result in the session's directory. A failed accuracy test is not an error: the stored calibration then marks every result
+// as uncalibrated.
+func (s *Session) calibrate() error {
+	file := filepath.Join(s.Dir, runrecord.CalibrationFile)
+	if _, err := os.Stat(file); err == nil {
+		return nil // already calibrated
+	}
+	s.Say("calibrating the bench")
+	// In a comparison use the last side, head, because the latencydemo of an old base may lack the subcommand.
+	head := s.Arms[len(s.Arms)-1]
+	var stderr strings.Builder
+	p := Process{
+		Binary: head.Binary, Args: []string{"calibrate"}, Out: file, Env: head.Environ(), Timeout: minTimeout, Stderr: &stderr,
+	}
+	ending, err := p.Run(s.Stop)
+	if err != nil || s.Stop.Soft.Err() != nil {
+		return err
+	}
+	message := strings.TrimSpace(stderr.String())
+	if _, err := os.Stat(file); err != nil {
+		return cli.Usagef("leave --calibrate out", "calibrate the bench: %s: %s", ending.Describe(p.Timeout), message)
+	}
+	if ending.ExitCode != 0 {
+		s.Say(fmt.Sprintf("calibration: %s", message))
+	}
+	return nil
+}
+
+// checkSecrets finds the arms whose latencydemo is too old to take the secrets of --serve from its environment, and warns
+// of them.
+func (s *Session) checkSecrets() {
+	for _, a := range s.Arms {
+		if a.Server == nil || secret.Command(a.Server.Command) == a.Server.Command {
+			continue
+		}
+		_, _, err := builds.Query(s.Stop.Soft, a.Binary, nil, "--serve", a.Server.Command, "--version")
+		if a.secretsInArgs = err != nil && s.Stop.Soft.Err() == nil; a.secretsInArgs {
+			s.Say("warning: " + a.Name + ": this latencydemo is older, so ps shows the secrets of --serve")
+		}
+	}
+}
+
+// SayWarnings prints the warnings from the dry runs of all arms. Each distinct warning is printed
+// once, for the first cell that has it.
+func (s *Session) SayWarnings() {
+	printed := map[string]bool{}
+	for _, a := range s.Arms {
+		for cell := range a.Plans {
+			for _, warning := range a.Plans[cell].Warnings {
+				if printed[warning] {
+					continue
+				}
+				printed[warning] = true
+				where := strings.TrimSpace(a.Name + " " + a.Grid.Cells[cell].Name)
+				s.Say("warning: " + where + ": " + warning)
+			}
+		}
+	}
 }

@@ -1,0 +1,51 @@
+package build
+
+import (
+	"testing"
+	"testing/fstest"
+)
+
+func TestBenchDigest(t *testing.T) {
+	base := func() fstest.MapFS {
+		return fstest.MapFS{
+			"latencydemo/internal/measure/a.go":      {Data: []byte("a")},
+			"latencydemo/internal/measure/b.go":      {Data: []byte("b")},
+			"latencydemo/main.go":                    {Data: []byte("main")},
+			"internal/transport/x.go":                {Data: []byte("x")},
+			"latencydemo/internal/measure/a_test.go": {Data: []byte("test")},
+		}
+	}
+	digest := func(root fstest.MapFS) string {
+		t.Helper()
+		d, err := benchDigestOf(root)
+		if err != nil || !isDigest(d) {
+			t.Fatalf("digest %q, %v", d, err)
+		}
+		return d
+	}
+	want := digest(base())
+	for _, tt := range []struct {
+		name, file, text string
+		same             bool
+	}{
+		{"a measuring file", "latencydemo/internal/measure/a.go", "A", false},
+		{"a new measuring file", "latencydemo/internal/trial/t.go", "t", false},
+		{"content moved between files", "latencydemo/internal/measure/b.go", "", false},
+		{"a file in a folder below", "latencydemo/internal/trial/roles/r.go", "r", false},
+		{"the emulated network", "internal/link/link.go", "l", false},
+		{"the system under test", "internal/transport/x.go", "X", true},
+		{"a test", "latencydemo/internal/measure/a_test.go", "TEST", true},
+		{"test data", "latencydemo/internal/measure/testdata/fuzz/x.go", "x", true},
+		{"a profile that the compiler uses", "latencydemo/default.pgo", "p", false},
+		{"a profile", "latencydemo/cpu.pprof", "p", true},
+	} {
+		root := base()
+		root[tt.file] = &fstest.MapFile{Data: []byte(tt.text)}
+		if same := digest(root) == want; same != tt.same {
+			t.Errorf("%s: digest stays %v, want %v", tt.name, same, tt.same)
+		}
+	}
+	if _, err := benchDigestOf(fstest.MapFS{"go.mod": {}}); err == nil {
+		t.Error("a digest of nothing")
+	}
+}

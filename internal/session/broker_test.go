@@ -1,0 +1,36 @@
+package session
+
+import (
+	"encoding/json"
+	"testing"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// A broker gets the same settings, whether latencydemo prints its plan as JSON or, like older commits, as text.
+func TestBrokerSettings(t *testing.T) {
+	const want = "# The settings that latencydemo gives to a broker that it starts.\nconn_recv_window: 1099511627776\ngso: false\nlog_capacity: 9\nsubscriber_queue_policy: block\n"
+	var p runrecord.Plan
+	err := json.Unmarshal([]byte(`{"config":{"broker":{
+		"log_capacity":{"value":9,"from":"flag --broker-set"}, "subscriber_queue_policy":{"value":"block","from":"policy lossless"},
+		"streams":{"value":["t/n/s"],"from":"trial"}, "quic_bind":{"value":"127.0.0.1:0","from":"trial"}, "max_conns":{"value":5,"from":"default"}
+	},"transport":{"gso":{"value":false,"from":"env FELIX_GSO"}, "conn_recv_window":{"value":1099511627776,"from":"profile x"}}}}`), &p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	old := oldPlan(`broker     log_capacity = 9  (flag --broker-set)
+broker     subscriber_queue_policy = block  (policy lossless)
+broker     streams = [t/n/s]  (trial)
+broker     quic_bind = 127.0.0.1:0  (trial)
+broker     max_conns = 5  (default)
+transport  gso = false  (env FELIX_GSO)
+transport  conn_recv_window = 1099511627776  (profile x)
+`, &workload.Cell{})
+	for from, plan := range map[string]*runrecord.Plan{"JSON": &p, "text": &old} {
+		c := brokerCellOf(plan, &workload.Cell{})
+		if got := string(c.yaml(nil)); got != want || c.window != "1099511627776" {
+			t.Errorf("%s: window %s, settings\n%s\nwant\n%s", from, c.window, got, want)
+		}
+	}
+}

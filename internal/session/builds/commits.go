@@ -1,0 +1,129 @@
+package builds
+
+import (
+	"errors"
+	"strings"
+
+	"felix/internal/cli"
+	"felix/internal/git"
+	"felix/internal/phrase"
+)
+
+// CommitRange resolves the two ends of a bisection to full commit ids. It fails unless good is an
+// ancestor of bad, because otherwise the first bad commit need not lie between them.
+func CommitRange(good, bad string) (goodID, badID string, err error) {
+	if goodID, err = findCommit(good); err != nil {
+		return "", "", err
+	}
+	if badID, err = findCommit(bad); err != nil {
+		return "", "", err
+	}
+	mergeBase, err := here.Run("merge-base", goodID, badID)
+	switch {
+	case err != nil:
+		return "", "", cli.Usagef("name two commits of one history", "%s and %s have no common ancestor", good, bad)
+	case goodID == badID:
+		return "", "", cli.Usagef("name an older commit first", "%s and %s are the same commit", good, bad)
+	case mergeBase == badID:
+		return "", "", cli.Usagef("write the good commit first: matrix bisect "+bad+" "+good,
+			"%s is older than %s", bad, good)
+	case mergeBase != goodID:
+		return "", "", cli.Usagef("begin at the last common commit, "+phrase.ShortHash(mergeBase),
+			"%s is not an ancestor of %s", good, bad)
+	}
+	return goodID, badID, nil
+}
+
+// Suspects returns the commits that may have caused the regression: the commits reachable from bad
+// but not from any good commit. The first element is the best bisection point and should be tested
+// next. The last element is bad itself.
+//
+// Commits that do not descend from a good commit, such as the commits of an older branch, are
+// omitted, because they cannot be compared with a good commit. The branch's merge commit represents
+// them.
+func Suspects(bad string, good []string) ([]string, error) {
+	return listSuspects(bad, good, "--bisect-all")
+}
+
+// SuspectsInOrder returns the same commits as Suspects in topological order, parents first.
+func SuspectsInOrder(bad string, good []string) ([]string, error) {
+	return listSuspects(bad, good, "--topo-order", "--reverse")
+}
+
+// listSuspects lists the suspects in the order that orderFlags select for git rev-list, and moves
+// bad to the end.
+func listSuspects(bad string, good []string, orderFlags ...string) ([]string, error) {
+	args := []string{"rev-list", "--ancestry-path"}
+	args = append(args, orderFlags...)
+	args = append(args, bad, "--not")
+	args = append(args, good...)
+	out, err := here.Run(args...)
+	if err != nil {
+		return nil, err
+	}
+	var suspects []string
+	for line := range strings.Lines(out) {
+		id, _, _ := strings.Cut(strings.TrimSpace(line), " ") // --bisect-all prints "<id> (dist=3)"
+		if id != bad {
+			suspects = append(suspects, id)
+		}
+	}
+	return append(suspects, bad), nil
+}
+
+// CommitTitle returns the short id and the subject of a commit, or only the id if git cannot show
+// the commit.
+func CommitTitle(id string) string {
+	title, err := here.Run("show", "--no-patch", "--format=%s", id)
+	if err != nil {
+		return phrase.ShortHash(id)
+	}
+	return phrase.ShortHash(id) + " " + title
+}
+
+// Parent returns the first parent of a commit, or "" if it has none.
+func Parent(id string) string {
+	parent, _ := here.Commit(id + "^1") // "" if it fails
+	return parent
+}
+
+// findCommit resolves a branch, a tag or a commit to a full commit id. If ref cannot be resolved,
+// the error carries a hint for the most likely cause.
+func findCommit(ref string) (string, error) {
+	if strings.HasPrefix(ref, "-") {
+		return "", cli.Usagef("give a branch, a tag or a commit", "%q is not a commit", ref)
+	}
+	if _, err := here.Run("rev-parse", "--show-toplevel"); err != nil {
+		return "", cli.Usagef("run the command inside the checkout, or give the path of a latencydemo",
+			"cannot look for a commit: no checkout here: %w", err)
+	}
+	if _, err := here.Commit("HEAD"); err != nil {
+		return "", cli.Usagef("commit your work first: comparing needs two commits", "this repository has no commit")
+	}
+	commit, err := here.Commit(ref)
+	if err != nil {
+		return "", noSuchCommit()
+	}
+	return commit, nil
+}
+
+// ErrNoSuchCommit is wrapped by the errors for a branch, tag or commit that git does not know.
+var ErrNoSuchCommit = errors.New("no such commit")
+
+// noSuchCommit returns the error for a ref that git cannot resolve. Its git queries only select the
+// hint, so their errors are ignored.
+func noSuchCommit() error {
+	if shallow, _ := here.Run("rev-parse", "--is-shallow-repository"); shallow == "true" {
+		return cli.Usagef("fetch all commits with git fetch --unshallow (in CI: fetch-depth: 0)",
+			"%w in this shallow clone", ErrNoSuchCommit)
+	}
+	if commitCount, _ := here.Run("rev-list", "--count", "HEAD"); commitCount == "1" {
+		return cli.Usagef("commit a change first: comparing needs two commits",
+			"%w: this repository has only its first one", ErrNoSuchCommit)
+	}
+	return cli.Usagef("give a branch, a tag, a commit or the path of a latencydemo; git fetch gets missing commits",
+		"%w", ErrNoSuchCommit)
+}
+
+// here runs git in the working directory.
+var here git.Runner

@@ -1,0 +1,216 @@
+package builds
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"felix/internal/build"
+	"felix/internal/cli"
+	"felix/internal/phrase"
+)
+
+// commandDirs maps the name of each program to its package directory.
+var commandDirs = map[string]string{BenchFile: "./latencydemo", BrokerFile: "./broker/brokerd"}
+
+// anonymousSuffix marks a second build of a program, without any embedded version information. It
+// is made only for comparisons: two sides have the same code if their anonymous binaries are
+// byte-for-byte identical.
+const anonymousSuffix = ".anonymous"
+
+// buildCheckout builds the named commands into dir, from the checkout that contains the working
+// directory, including uncommitted changes. arm names the side of a comparison, and is "" if
+// nothing is compared.
+func (s Source) buildCheckout(ctx context.Context, arm, dir string, say func(string), commands []string) error {
+	root, err := checkoutRoot(ctx)
+	if err != nil {
+		const hint = "run the command inside the checkout, or give --bin FILE (scripts/task build makes .bin/latencydemo)"
+		return cli.Usagef(hint, "cannot build latencydemo: %w", err)
+	}
+	ldflags, err := build.LDFlags(root)
+	if err != nil {
+		say("warning: the records will not name the commit that is built: " + err.Error())
+	}
+	builder := goBuilder{
+		arm:     arm,
+		root:    root,
+		outDir:  dir,
+		env:     os.Environ(),
+		ldflags: ldflags,
+		systems: s.Systems,
+	}
+	return builder.buildAll(ctx, commands)
+}
+
+// checkoutRoot returns the root of the checkout that contains the working directory.
+func checkoutRoot(ctx context.Context) (root string, err error) {
+	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}}\n{{.Dir}}").Output()
+	if err != nil {
+		return "", fmt.Errorf("no checkout of felix here: %w", err)
+	}
+	module, root, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
+	if module != "felix" {
+		return "", errors.New("no checkout of felix here")
+	}
+	return root, nil
+}
+
+// goBuilder runs go build in one source tree.
+type goBuilder struct {
+	arm     string   // the side of a comparison; "" if nothing is compared
+	root    string   // root of the source tree
+	outDir  string   // receives the binaries
+	env     []string // environment of the go command
+	ldflags string   // linker flags that embed the commit id
+	systems bool     // include the clients of third-party messaging systems
+}
+
+// buildAll builds each command. In a comparison it also builds the anonymous binaries.
+func (g goBuilder) buildAll(ctx context.Context, commands []string) error {
+	for _, command := range commands {
+		if err := g.buildOne(ctx, command, command, "-ldflags", g.ldflags); err != nil {
+			return err
+		}
+		if g.arm == "" {
+			continue
+		}
+		if err := g.buildOne(ctx, command, command+anonymousSuffix, "-buildvcs=false"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// buildOne builds command into the file outName in g.outDir.
+func (g goBuilder) buildOne(ctx context.Context, command, outName string, flags ...string) error {
+	tags := ""
+	if g.systems {
+		tags = "systems"
+	}
+	args := []string{"build", "-trimpath", "-tags", tags, "-o", filepath.Join(g.outDir, outName)}
+	args = append(args, flags...)
+	args = append(args, commandDirs[command])
+	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd.Dir = g.root
+	cmd.Env = g.env
+	out, err := cmd.CombinedOutput()
+	if err == nil {
+		return nil
+	}
+	if g.arm == "" {
+		return fmt.Errorf("build %s: %w\n%s", command, err, strings.TrimSpace(string(out)))
+	}
+	return doesNotBuild(g.arm, fmt.Errorf("%w: %s", err, lastLines(string(out), maxBuildErrorLines)))
+}
+
+// doesNotBuild returns the error for an arm whose source does not build. The hint names the arm's
+// flag: --base or --head.
+func doesNotBuild(arm string, err error) error {
+	hint := fmt.Sprintf("choose a commit that builds, or give --%s a latencydemo that is built already", arm)
+	return cli.Usagef(hint, "%s does not build: %w", arm, err)
+}
+
+// maxBuildErrorLines is the number of lines of a failed build's output that an error message quotes.
+const maxBuildErrorLines = 12
+
+// lastLines returns the last n lines of text, joined with "; ".
+func lastLines(text string, n int) string {
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	return strings.Join(lines[max(0, len(lines)-n):], "; ")
+}
+
+// buildCommit builds the named commands, such as latencydemo, from s.Commit into dir. It builds in
+// a temporary git worktree, so the user's checkout is untouched. arm names the side of the
+// comparison that the binaries are for.
+func (s Source) buildCommit(ctx context.Context, arm, dir string, commands []string) (err error) {
+	tmp, err := os.MkdirTemp("", "felix-ab-")
+	if err != nil {
+		return err
+	}
+	worktree := filepath.Join(tmp, arm)
+	defer func() { err = errors.Join(err, removeWorktree(worktree, tmp)) }()
+	if _, err := here.Run("worktree", "add", "--quiet", "--detach", "--force", worktree, s.Commit); err != nil {
+		return doesNotBuild(arm, err)
+	}
+	if err := s.checkHasCommands(arm, worktree, commands); err != nil {
+		return err
+	}
+	ldflags, err := build.LDFlags(worktree)
+	if err != nil {
+		return doesNotBuild(arm, err)
+	}
+	builder := goBuilder{
+		arm:     arm,
+		root:    worktree,
+		outDir:  dir,
+		env:     pinnedGoEnv(ctx),
+		ldflags: ldflags,
+		systems: s.Systems,
+	}
+	return builder.buildAll(ctx, commands)
+}
+
+// checkHasCommands returns an error if the commit in worktree predates one of the commands.
+func (s Source) checkHasCommands(arm, worktree string, commands []string) error {
+	commit := phrase.ShortHash(s.Commit)
+	for _, command := range commands {
+		if _, err := os.Stat(filepath.Join(worktree, commandDirs[command])); err == nil {
+			continue
+		}
+		if command == BrokerFile { // brokerd is newer than latencydemo, and --bench own works without it
+			return cli.Usagef("compare with a later commit, or use --bench own",
+				"%s: commit %s has no brokerd, which --bench head needs", arm, commit)
+		}
+		return cli.Usagef("compare with a later commit", "%s: commit %s has no %s", arm, commit, command)
+	}
+	return nil
+}
+
+// pinnedGoEnv returns an environment that selects the toolchain of the current checkout, so that
+// the sides of a comparison differ only in their code. If the toolchain's version cannot be
+// determined, the choice is left to the go command.
+func pinnedGoEnv(ctx context.Context) []string {
+	env := append(os.Environ(), "GOWORK=off") // a go.work file could substitute code from outside the commit
+	version, err := exec.CommandContext(ctx, "go", "env", "GOVERSION").Output()
+	if err != nil {
+		return env
+	}
+	return append(env, "GOTOOLCHAIN="+strings.TrimSpace(string(version)))
+}
+
+// removeWorktree removes a worktree and the temporary directory that contains it.
+func removeWorktree(worktree, tmp string) error {
+	_, _ = here.Run("worktree", "remove", "--force", worktree) // fails if the worktree was not created
+	err := os.RemoveAll(tmp)
+	_, _ = here.Run("worktree", "prune") // unregisters the worktree if "worktree remove" failed
+	return err
+}
+
+// WithSystems returns the path of the variant of latencydemo that includes the clients of third-party messaging
+// systems (NATS, MQTT and Redis). For example, ".bin/latencydemo" gives ".bin/systems/latencydemo".
+func WithSystems(benchPath string) string {
+	return filepath.Join(filepath.Dir(benchPath), "systems", BenchFile)
+}
+
+// BuildSystems builds .bin/systems/latencydemo in the checkout that contains the working directory, and returns the path of
+// the binary. Outside a checkout it returns "" and no error. The first build takes about a minute; later calls hit the Go
+// build cache.
+func BuildSystems(ctx context.Context, say func(string)) (file string, err error) {
+	root, err := checkoutRoot(ctx)
+	if err != nil {
+		return "", nil // not in a checkout: the caller looks next to its own executable instead
+	}
+	file = WithSystems(filepath.Join(root, ".bin", BenchFile))
+	if !isExecutable(file) {
+		say("building the clients of other systems: once, in about a minute")
+	}
+	dir := filepath.Dir(file)
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return "", err
+	}
+	return file, Source{Systems: true}.buildCheckout(ctx, "", dir, say, []string{BenchFile})
+}

@@ -1,0 +1,232 @@
+package builds
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"felix/internal/build"
+	"felix/internal/cli"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+)
+
+// Names of entries in a session's directory, or in the subdirectory of an arm. Package runrecord defines the
+// names of the result files.
+const (
+	BenchFile  = "latencydemo" // the session's copy of the benchmark program
+	BrokerFile = "brokerd"
+	ServerDir  = "server" // the git clone in which a third-party server is built
+)
+
+// Source says where the two programs of a benchmark session come from: latencydemo, which measures,
+// and brokerd, the broker. There are three kinds of Source:
+//
+//   - File is set: existing binaries are copied.
+//   - Commit is set: that commit is built.
+//   - Neither is set: the current checkout is built, including uncommitted changes.
+//
+// Each arm has its own Source.
+type Source struct {
+	File             string // path of an existing latencydemo
+	Commit           string // full id of a commit
+	Typed            string // Commit as the user typed it, such as "main"
+	Systems          bool   // latencydemo must include the clients of third-party messaging systems
+	SavedDescription string // in a resumed session, the result of String when the session began
+}
+
+// String returns a human-readable description, such as "commit 1a2b3c4d5e6f (main)".
+func (s Source) String() string {
+	switch {
+	case s.SavedDescription != "":
+		return s.SavedDescription
+	case s.Commit != "" && strings.HasPrefix(s.Commit, s.Typed):
+		return "commit " + phrase.ShortHash(s.Commit)
+	case s.Commit != "":
+		return fmt.Sprintf("commit %s (%s)", phrase.ShortHash(s.Commit), s.Typed)
+	case s.File != "":
+		return "binary " + s.File
+	}
+	return "this checkout as it is"
+}
+
+// FindSource interprets the value of a command-line flag as a Source. An empty value means the
+// current checkout. The path of an executable must be a latencydemo. Any other value must name a
+// commit. The flag name is used only in errors.
+func FindSource(flag, value string) (Source, error) {
+	switch {
+	case value == "":
+		return Source{}, nil
+	case isExecutable(value):
+		return FileSource(flag, value)
+	}
+	if st, err := os.Stat(value); err == nil && st.Mode().IsRegular() {
+		return Source{}, cli.Usagef("give a commit, or an executable latencydemo",
+			"%s %s: not an executable file", flag, value)
+	}
+	commit, err := findCommit(value)
+	if err != nil {
+		return Source{}, fmt.Errorf("%s %s: %w", flag, value, err)
+	}
+	return Source{Commit: commit, Typed: value}, nil
+}
+
+// FileSource is like FindSource, for a flag that accepts only the path of a latencydemo.
+func FileSource(flag, file string) (Source, error) {
+	if file == "" {
+		return Source{}, nil
+	}
+	return Source{File: file}, checkBench(flag, file)
+}
+
+func isExecutable(name string) bool {
+	st, err := os.Stat(name)
+	return err == nil && st.Mode().IsRegular() && st.Mode()&0o111 != 0
+}
+
+// Provide builds or copies the named commands into dir, and returns the build information of each
+// command. The session uses these binaries throughout, even if the checkout changes. The arm name
+// is "" outside a comparison.
+func (s Source) Provide(
+	ctx context.Context, arm, dir string, say func(string), commands ...string,
+) (map[string]runrecord.Build, error) {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return nil, err
+	}
+	absDir, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.copyOrBuild(ctx, arm, absDir, say, commands); err != nil {
+		return nil, err
+	}
+	builds := map[string]runrecord.Build{}
+	for _, command := range commands {
+		b, err := inspectBinary(ctx, absDir, command, say)
+		if err != nil {
+			return nil, err
+		}
+		// Outside a comparison any build may run, even with the race detector. Its records are
+		// marked as perturbed.
+		if arm != "" {
+			if err := refuseDistorting(arm, command, b); err != nil {
+				return nil, err
+			}
+		}
+		builds[command] = b
+	}
+	return builds, nil
+}
+
+func (s Source) copyOrBuild(ctx context.Context, arm, dir string, say func(string), commands []string) error {
+	if s.File != "" {
+		return s.copyCommands(arm, dir, commands)
+	}
+	progress := fmt.Sprintf("building %s: %s", arm, s)
+	if s.Commit != "" {
+		say(progress)
+		return s.buildCommit(ctx, arm, dir, commands)
+	}
+	if arm == "" {
+		progress = "building latencydemo"
+	}
+	say(progress)
+	return s.buildCheckout(ctx, arm, dir, say, commands)
+}
+
+// copyCommands copies the existing binary of each command into dir.
+func (s Source) copyCommands(arm, dir string, commands []string) error {
+	for _, command := range commands {
+		from, err := s.existingBinary(arm, command)
+		if err != nil {
+			return err
+		}
+		if err := copyBinary(from, filepath.Join(dir, command)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// existingBinary returns the path of the command's binary, which it derives from s.File.
+func (s Source) existingBinary(arm, command string) (string, error) {
+	switch {
+	case command == BrokerFile:
+		file := filepath.Join(filepath.Dir(s.File), BrokerFile)
+		if !isExecutable(file) {
+			return "", cli.Usagef("put the brokerd of the same build beside it, name a commit, or use --bench own",
+				"%s: --bench head needs a brokerd, but there is none beside %s", arm, s.File)
+		}
+		return file, nil
+	case s.Systems:
+		file := WithSystems(s.File)
+		if !isExecutable(file) {
+			return "", cli.Usagef("build it with: go build -tags systems -o "+file+" ./latencydemo",
+				"%s: no latencydemo with the clients of other systems", file)
+		}
+		return file, nil
+	}
+	return s.File, nil
+}
+
+// buildHint tells the user how to get a latencydemo.
+const buildHint = "build .bin/latencydemo with scripts/task build"
+
+func copyBinary(from, to string) error {
+	if !isExecutable(from) {
+		return cli.Usagef(buildHint, "%s: not an executable file", from)
+	}
+	src, err := os.Open(from)
+	if err != nil {
+		return cli.Usagef(buildHint, "%w", err)
+	}
+	defer src.Close()
+	dst, err := os.OpenFile(to, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o755)
+	if err != nil {
+		return fmt.Errorf("copy the binary: %w", err)
+	}
+	_, err = io.Copy(dst, src)
+	if err = errors.Join(err, dst.Close()); err != nil {
+		return fmt.Errorf("copy the binary: %w", err)
+	}
+	return nil
+}
+
+// inspectBinary returns the build information of a command in dir. If the command has an anonymous
+// build (see anonymousSuffix), inspectBinary keeps only the hash of that file.
+func inspectBinary(ctx context.Context, dir, command string, say func(string)) (runrecord.Build, error) {
+	file := filepath.Join(dir, command)
+	sum, err := build.FileSHA256(file)
+	if err != nil {
+		return runrecord.Build{}, err
+	}
+	b := identityOf(ctx, command, file, sum, say)
+	anonymous := file + anonymousSuffix
+	if codeSum, err := build.FileSHA256(anonymous); err == nil {
+		b.CodeSHA256 = &codeSum
+		_ = os.Remove(anonymous) // a leftover file only wastes space
+	}
+	return b, nil
+}
+
+// refuseDistorting returns an error for a binary that was built with -race, with coverage or
+// without optimisation. Such a binary makes a comparison meaningless.
+func refuseDistorting(arm, command string, b runrecord.Build) error {
+	option := ""
+	switch {
+	case b.Race:
+		option = "-race"
+	case b.Coverage:
+		option = "coverage"
+	case !b.Optimized:
+		option = "-N or -l"
+	default:
+		return nil
+	}
+	return cli.Usagef("build it without that option",
+		"%s: %s is built with %s, which distorts what is measured", arm, command, option)
+}

@@ -1,0 +1,27 @@
+package builds
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// A comparison refuses a binary whose own identity shows a build that distorts its results.
+func TestUnfitBuild(t *testing.T) {
+	for _, tt := range []struct{ identity, want string }{
+		{`{"optimized":true}`, ""},
+		{`{"optimized":true,"race":true}`, "-race"},
+		{`{"optimized":true,"coverage":true}`, "coverage"},
+		{`{"optimized":false}`, "-N"},
+	} {
+		file := filepath.Join(t.TempDir(), BenchFile)
+		if err := os.WriteFile(file, []byte("#!/bin/sh\necho '"+tt.identity+"'\n"), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		_, err := Source{File: file}.Provide(t.Context(), "head", t.TempDir(), func(text string) { t.Error(text) }, BenchFile)
+		if refused := err != nil; refused != (tt.want != "") || refused && !strings.Contains(err.Error(), tt.want) {
+			t.Errorf("%s: error %v, want %q", tt.identity, err, tt.want)
+		}
+	}
+}

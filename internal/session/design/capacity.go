@@ -1,0 +1,202 @@
+package design
+
+import (
+	"math"
+	"slices"
+	"strconv"
+
+	"felix/internal/runrecord"
+	"felix/internal/session"
+)
+
+// Capacity is a Design that searches for the limit of a system: the highest publish rate at which a workload
+// keeps a promise, such as a p99 latency of at most 5 ms. Each trial tests one rate.
+//
+// A plain binary search would be misled by a single noisy trial, so Capacity uses probabilistic
+// bisection. Every candidate limit has a probability, each trial updates the probabilities by
+// Bayes' rule, and the next trial runs at the median.
+type Capacity struct {
+	Arm     *session.Arm                 // the binary that runs the trials; Arm.AtRate must be set
+	First   float64                      // rate of the first trial, in messages/s
+	Lowest  float64                      // lowest rate to try
+	Kept    func(*runrecord.Record) bool // reports whether a trial kept the promise
+	HasTime func() bool                  // called before each trial; if it returns false, the search ends
+
+	limits []float64 // candidate limits in ascending order; limits[0] represents every rate below Lowest
+}
+
+// CapacityFound is the current estimate of the limit. Rates are in messages/s.
+type CapacityFound struct {
+	Rate      float64 // highest rate that kept the promise, ignoring lucky trials above High; 0 = none
+	Low, High float64 // 95 % interval of the limit; 0 if the bound lies outside the rates tried
+	Exact     bool    // the interval is at most 5 % wide, so the search ends
+	Trials    int     // number of trials, not counting interrupted trials
+	Disturbed int     // trials that broke the promise while the machine was busy or paused
+
+	nextRate float64 // rate of the next trial
+}
+
+// Next returns the next trial, given all trials so far, or false if the search is over.
+func (c *Capacity) Next(done []session.Done) (t session.Trial, more bool) {
+	found := c.Found(done)
+	if found.Exact || !c.HasTime() {
+		return session.Trial{}, false
+	}
+	slot := session.Slot{Cell: c.Arm.FindOrAddCell(found.nextRate), Trial: 1}
+	for _, d := range done {
+		if d.Cell == slot.Cell { // an earlier trial at the same rate
+			slot.Trial = max(slot.Trial, d.Slot.Trial+1)
+		}
+	}
+	return session.Trial{Arm: c.Arm, Slot: slot, Attempt: 1, Attempts: 1}, true
+}
+
+// maxExactRatio ends the search when the interval's upper bound is within 5 % of its lower bound.
+const maxExactRatio = 1.05
+
+// Found estimates the limit from the finished trials.
+func (c *Capacity) Found(done []session.Done) CapacityFound {
+	belief, history := c.replay(done)
+	low, high := belief.interval95()
+	found := CapacityFound{
+		Rate:      highestUpTo(history.keptRates, high),
+		Trials:    len(history.rates),
+		Disturbed: history.disturbed,
+		nextRate:  c.First,
+	}
+	if found.Trials == 0 {
+		return found
+	}
+	found.Exact = high <= low*maxExactRatio
+	found.nextRate = max(c.Lowest, belief.median())
+	// A bound outside the range of rates tried is only a guess, so it stays 0.
+	if low >= slices.Min(history.rates) {
+		found.Low = low
+	}
+	if high <= slices.Max(history.rates) {
+		found.High = high
+	}
+	return found
+}
+
+// searchHistory sums up the trials of a search that were not interrupted.
+type searchHistory struct {
+	rates     []float64 // the rate of each trial
+	keptRates []float64 // the rate of each trial that kept the promise
+	disturbed int       // trials that broke the promise while the machine was busy or paused
+}
+
+// replay derives the state of the search from its trials. No state is carried from one trial to the
+// next, so a resumed search continues like one that was never stopped.
+func (c *Capacity) replay(done []session.Done) (limitBelief, searchHistory) {
+	if c.limits == nil {
+		c.limits = possibleLimits(c.Lowest)
+	}
+	belief := newLimitBelief(c.limits, c.First)
+	var history searchHistory
+	for _, d := range done {
+		r := d.Record
+		if r.Interrupted {
+			continue
+		}
+		history.rates = append(history.rates, r.Case.Rate)
+		if c.Kept(r) {
+			history.keptRates = append(history.keptRates, r.Case.Rate)
+			belief.update(keptEvidence(r))
+			continue
+		}
+		if disturbed(r) {
+			history.disturbed++
+		}
+		belief.update(brokenEvidence(r))
+	}
+	return belief, history
+}
+
+// highestUpTo returns the highest of the rates that do not exceed ceiling, or 0 if there is none.
+func highestUpTo(rates []float64, ceiling float64) float64 {
+	highest := 0.0
+	for _, rate := range rates {
+		if rate <= ceiling {
+			highest = max(highest, rate)
+		}
+	}
+	return highest
+}
+
+// possibleLimits returns rates from just below lowest to 16 million times lowest, in steps of 1.4 %.
+func possibleLimits(lowest float64) []float64 {
+	const stepsPerDoubling, doublings = 50, 24
+	var limits []float64
+	for step := -1; step < stepsPerDoubling*doublings; step++ {
+		factor := math.Exp2(float64(step) / stepsPerDoubling)
+		limits = append(limits, roundToThreeDigits(lowest*factor))
+	}
+	return limits
+}
+
+// roundToThreeDigits rounds a rate to three significant digits, for readability.
+func roundToThreeDigits(rate float64) float64 {
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(rate, 'g', 3, 64), 64) // cannot fail
+	return rounded
+}
+
+// limitBelief is a probability distribution over the candidate limits.
+type limitBelief struct {
+	limits []float64 // in ascending order
+	// weights[i] is the unnormalised probability that the limit lies between limits[i] and limits[i+1].
+	weights []float64
+}
+
+// newLimitBelief returns the belief before any trial. Above firstRate the weights fall as 1/rate,
+// so the search roughly doubles the rate until a trial breaks the promise.
+func newLimitBelief(limits []float64, firstRate float64) limitBelief {
+	weights := make([]float64, len(limits)-1)
+	for i := range weights {
+		weights[i] = min(1, firstRate/limits[i])
+	}
+	return limitBelief{limits: limits, weights: weights}
+}
+
+// update applies Bayes' rule: it multiplies the weight of each candidate limit by the likelihood of
+// a trial's result under that limit.
+func (b limitBelief) update(e rateEvidence) {
+	for i := range b.weights {
+		if b.limits[i] >= e.rate {
+			b.weights[i] *= e.ifWithinLimit
+		} else {
+			b.weights[i] *= e.ifAboveLimit
+		}
+	}
+	// Rescale, or the weights would underflow to 0 after a few hundred trials.
+	maxWeight := slices.Max(b.weights)
+	for i := range b.weights {
+		b.weights[i] /= maxWeight
+	}
+}
+
+// interval95 returns the rates between which the limit lies with a probability of 95 %.
+func (b limitBelief) interval95() (low, high float64) {
+	low = b.limits[b.quantileIndex(0.025)]
+	high = b.limits[b.quantileIndex(0.975)+1] // the upper end of that weight's range
+	return low, high
+}
+
+func (b limitBelief) median() float64 { return b.limits[b.quantileIndex(0.5)] }
+
+// quantileIndex returns the first index at which the cumulative weight reaches the given share of
+// the total. Only half of weights[i] counts towards the cumulative weight at i.
+func (b limitBelief) quantileIndex(share float64) int {
+	total := 0.0
+	for _, w := range b.weights {
+		total += w
+	}
+	remaining := total * share
+	for i, w := range b.weights {
+		if remaining <= w/2 {
+			return i
+		}
+		remaining -= w
+	}
+	return len(b.weights) - 1
+}

@@ -1,0 +1,239 @@
+package session
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"felix/internal/cli"
+	"felix/internal/runrecord"
+	"felix/internal/secret"
+	"felix/internal/session/builds"
+	"felix/internal/subprocess"
+)
+
+// Process describes one invocation of latencydemo. The process runs one trial and prints the trial's record, a
+// line of JSON with the results, as the last line of its stdout.
+type Process struct {
+	Binary  string          // path of latencydemo
+	Launch  []string        // command that starts Binary on several machines, such as srun; nil = run locally
+	Args    []string        // arguments, except --json and --out, which Run adds
+	Out     string          // optional directory for results that are too large for the record
+	Env     []string        // the complete environment
+	Timeout time.Duration   // the process group is killed after this long; 0 = no timeout
+	Lost    <-chan struct{} // closed if the broker under test exits; the process is then killed
+	Stderr  io.Writer       // receives the process's stderr; if nil, stderr goes to Ending.Output
+
+	// SecretsInArgs leaves secrets in the process's arguments, for a Binary that is too old to take them from its
+	// environment.
+	SecretsInArgs bool
+}
+
+// Ending describes how a process ended.
+type Ending struct {
+	StartedAt time.Time
+	Took      time.Duration
+
+	// What the process printed.
+	Record   *runrecord.Record // nil if the process printed no record
+	NoRecord error             // why Record is nil
+	Output   []byte            // the last 64 KiB of the process's output
+
+	// Why it ended.
+	ExitCode      int    // -1 if a signal ended the process
+	Signal        string // the name of that signal
+	TimedOut      bool   // killed at the timeout
+	Quit          bool   // killed because the user quit
+	BrokerFailure string // failure of a broker that the caller started for the trial; "" = none
+}
+
+// Describe returns a short description of how the process ended, such as "exit code 1". Pass the
+// process's Timeout as timeout.
+func (e *Ending) Describe(timeout time.Duration) string {
+	switch {
+	case e.BrokerFailure != "":
+		return e.BrokerFailure
+	case e.TimedOut:
+		return fmt.Sprintf("killed at the timeout of %v (%s)", timeout, e.Signal)
+	case e.Signal != "":
+		return "ended by " + e.Signal
+	}
+	return fmt.Sprintf("exit code %d", e.ExitCode)
+}
+
+// Run starts the process in a new process group and waits for it to exit. It returns an error only
+// if the process could not be started.
+//
+// When stop.Soft is cancelled, the process gets one signal, stops publishing and waits for the
+// messages in flight. At the timeout, or when stop.Hard is cancelled, the whole group is killed.
+func (p Process) Run(stop cli.Stops) (*Ending, error) {
+	var recordLine lastLine
+	var printed subprocess.Tail
+	cmd := p.command()
+	cmd.Stdout = io.MultiWriter(&recordLine, &printed)
+	cmd.Stderr = p.Stderr
+	if p.Stderr == nil {
+		cmd.Stderr = &printed
+	}
+	e := &Ending{StartedAt: time.Now()}
+	exited, err := subprocess.Start(cmd)
+	if err != nil {
+		return nil, fmt.Errorf("start a trial: %w", err)
+	}
+	p.wait(stop, cmd.Process, exited, e)
+	subprocess.KillGroup(cmd.Process) // even after a normal exit, because child processes may remain
+	<-exited
+
+	e.Took = time.Since(e.StartedAt)
+	e.ExitCode = cmd.ProcessState.ExitCode()
+	e.Signal = subprocess.SignalName(cmd.ProcessState)
+	e.Output = []byte(secret.Hide(string(printed.Bytes()), p.Args...))
+	e.Record, e.NoRecord = parseRecord(recordLine.Line(), e.Output)
+	return e, nil
+}
+
+// command returns the command that runs the trial, through p.Launch if set.
+func (p Process) command() *exec.Cmd {
+	args := append(slices.Clone(p.Args), "--json", "-") // print the record as the last line of stdout
+	if p.Out != "" {
+		args = append(args, "--out", p.Out)
+	}
+	var secrets []string
+	if !p.SecretsInArgs {
+		args, secrets = secret.Pack(args)
+	}
+	commandLine := slices.Concat(p.Launch, []string{p.Binary}, args)
+	cmd := exec.Command(commandLine[0], commandLine[1:]...)
+	cmd.Env = p.Env
+	cmd.Env = append(cmd.Environ(), secrets...)
+	if len(p.Launch) == 0 { // argv[0] is always latencydemo, whatever the file name
+		cmd.Args[0] = filepath.Join(filepath.Dir(p.Binary), builds.BenchFile)
+	}
+	return cmd
+}
+
+// wait returns when the process has exited or must be killed: at the timeout, when the user quits,
+// or when the broker is lost. It sets e.TimedOut and e.Quit.
+func (p Process) wait(stop cli.Stops, process *os.Process, exited <-chan struct{}, e *Ending) {
+	var timeout <-chan time.Time
+	if p.Timeout > 0 {
+		timeout = time.After(p.Timeout)
+	}
+	soft := stop.Soft.Done()
+	for {
+		select {
+		case <-soft:
+			soft = nil                         // one signal is enough; keep waiting for the exit
+			_ = process.Signal(p.softSignal()) // fails if the process has just exited
+		case <-exited:
+			return
+		case <-timeout:
+			e.TimedOut = true
+			return
+		case <-stop.Hard.Done():
+			e.Quit = true
+			return
+		case <-p.Lost:
+			return
+		}
+	}
+}
+
+// softSignal returns the signal that asks the process to stop gracefully. A launcher needs SIGTERM:
+// srun forwards SIGTERM to all machines, whereas a single SIGINT only makes srun print the state of
+// the job.
+func (p Process) softSignal() os.Signal {
+	if len(p.Launch) > 0 {
+		return syscall.SIGTERM
+	}
+	return os.Interrupt
+}
+
+// parseRecord decodes line, the last line of stdout. If line is empty, the error quotes
+// latencydemo's last error message from output.
+func parseRecord(line, output []byte) (*runrecord.Record, error) {
+	if len(line) == 0 {
+		if message := lastErrorLine(output); message != "" {
+			return nil, errors.New(message)
+		}
+		return nil, errors.New("latencydemo printed no record")
+	}
+	rec, err := runrecord.Parse(line)
+	if err != nil {
+		return nil, fmt.Errorf("the last line that latencydemo printed is not a record: %w", err)
+	}
+	return rec, nil
+}
+
+// lastErrorLine returns the last "latencydemo: ..." message in output that is not a hint, or "" if
+// there is none.
+func lastErrorLine(output []byte) string {
+	last := ""
+	for line := range strings.Lines(string(output)) {
+		message, ok := strings.CutPrefix(line, "latencydemo: ")
+		if ok && !strings.HasPrefix(message, "hint: ") {
+			last = strings.TrimSpace(message)
+		}
+	}
+	return last
+}
+
+// lastLine is an io.Writer that keeps only the last non-empty line written to it. It captures the
+// JSON record that a benchmark process prints at the end of its stdout. Lines longer than
+// maxRecordLine are discarded.
+type lastLine struct {
+	current []byte // the incomplete line being written
+	last    []byte // the latest complete non-empty line, trimmed
+	tooLong bool   // the current line has exceeded maxRecordLine and is being discarded
+}
+
+// maxRecordLine is the maximum line length in bytes. Records are far smaller.
+const maxRecordLine = 8 << 20
+
+// Write accepts any part of the output: a line may be split across calls. It never fails.
+func (l *lastLine) Write(p []byte) (int, error) {
+	for unread := p; len(unread) > 0; {
+		part, rest, hasNewline := bytes.Cut(unread, []byte("\n"))
+		l.extendLine(part)
+		if hasNewline {
+			l.finishLine()
+		}
+		unread = rest
+	}
+	return len(p), nil
+}
+
+// extendLine adds part to the current line, or discards the line if it grows too long.
+func (l *lastLine) extendLine(part []byte) {
+	if len(l.current)+len(part) > maxRecordLine {
+		l.tooLong = true
+		l.current = l.current[:0]
+	}
+	if !l.tooLong {
+		l.current = append(l.current, part...)
+	}
+}
+
+// finishLine ends the current line, and saves it unless it is blank.
+func (l *lastLine) finishLine() {
+	if line := bytes.TrimSpace(l.current); len(line) > 0 {
+		l.last = append(l.last[:0], line...)
+	}
+	l.current = l.current[:0]
+	l.tooLong = false
+}
+
+// Line returns the last non-empty line, even if the line is not yet terminated by a newline. It
+// ends the current line, so call it after the last Write.
+func (l *lastLine) Line() []byte {
+	l.finishLine()
+	return l.last
+}

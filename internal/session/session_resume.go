@@ -1,0 +1,199 @@
+package session
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+
+	"felix/internal/build"
+	"felix/internal/cli"
+	"felix/internal/host"
+	"felix/internal/runrecord"
+)
+
+// Resume loads the records of a stopped session, so that Run can continue with the remaining trials. It fails
+// if the machine, the binaries or the relevant environment variables have changed, because old and new results
+// would not be comparable. Records whose run ids are in superseded are ignored, so their trials run again.
+func (s *Session) Resume(superseded []string) error {
+	if err := s.checkSameMachine(); err != nil {
+		return err
+	}
+	for _, a := range s.Arms {
+		if err := a.checkBinaries(); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(s.ReadDone(superseded), s.readSentinels()); err != nil {
+		return err
+	}
+	return s.checkSameEnvironment()
+}
+
+// checkSameMachine returns an error if the session began on another machine.
+func (s *Session) checkSameMachine() error {
+	fingerprint := host.Facts().Fingerprint
+	runsElsewhere := len(s.Launch) > 0 // Launch starts the trials on other machines
+	if runsElsewhere || fingerprint == s.Host.Fingerprint {
+		return nil
+	}
+	return cli.Usagef("start a new session here",
+		"session %s was started on another machine (%s, not %s)", s.Dir, s.Host.Fingerprint, fingerprint)
+}
+
+// checkBinaries returns an error if the arm's binaries have changed since the session began.
+func (a *Arm) checkBinaries() error {
+	benchBuild := a.BenchBuild
+	if benchBuild == nil { // without a separate broker or server, a.Build describes a.Binary
+		benchBuild = &a.Build
+	}
+	err := checkSHA256(a.Binary, benchBuild.BinarySHA256)
+	if a.Broker != nil {
+		err = errors.Join(err, checkSHA256(a.Broker.Binary, a.Build.BinarySHA256))
+	}
+	return err
+}
+
+func checkSHA256(file string, want *string) error {
+	if want == nil {
+		return cli.Usagef("start a new session", "session.json does not name the binary of the session")
+	}
+	sum, err := build.FileSHA256(file)
+	if err != nil {
+		return cli.Usagef("start a new session", "the session's binary: %w", err)
+	}
+	if sum != *want {
+		return cli.Usagef("start a new session",
+			"%s has changed since the session began: its SHA-256 is %s, not %s", file, sum, *want)
+	}
+	return nil
+}
+
+// checkSameEnvironment returns an error if a finished trial recorded other environment variables
+// than its arm would have now.
+func (s *Session) checkSameEnvironment() error {
+	for _, d := range s.Done {
+		if d.Record.Error != nil { // possibly a placeholder for a trial that crashed without a record
+			continue
+		}
+		now := runrecord.MeasuredEnv(d.Arm.Environ())
+		if diff := environmentDiff(d.Record.Env, now); diff != "" {
+			return cli.Usagef("restore the variable, or start a new session",
+				"an environment variable has changed since the session began: %s", diff)
+		}
+	}
+	return nil
+}
+
+// environmentDiff describes the first variable, in alphabetical order, that differs. It returns ""
+// if all are equal.
+func environmentDiff(before, now map[string]string) string {
+	all := map[string]string{}
+	maps.Copy(all, before)
+	maps.Copy(all, now)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		oldValue, wasSet := before[name]
+		value, isSet := now[name]
+		switch {
+		case !isSet:
+			return fmt.Sprintf("%s was %q and is not set", name, oldValue)
+		case !wasSet:
+			return fmt.Sprintf("%s is %q and was not set", name, value)
+		case value != oldValue:
+			return fmt.Sprintf("%s is %q and was %q", name, value, oldValue)
+		}
+	}
+	return ""
+}
+
+// ReadDone fills s.Done from the records file, which has one record per finished trial. It skips the run ids in
+// superseded. A missing file is treated as empty.
+//
+// A record that belongs to no planned trial is skipped with a message. In a comparison such a
+// record is an error, because the verdict would include it.
+func (s *Session) ReadDone(superseded []string) error {
+	s.Done = nil
+	s.lastOrder = 0
+	onRecord := func(line int, r *runrecord.Record) error {
+		s.lastOrder++
+		if r.Order != nil {
+			s.lastOrder = max(s.lastOrder, *r.Order) // new records continue the numbering
+		}
+		if slices.Contains(superseded, r.RunID) {
+			return nil
+		}
+		return s.addDone(line, r)
+	}
+	return readRecords(s.Session, s.recordsFile(), onRecord, s.Say)
+}
+
+// addDone appends the trial of r, the record in the given line of the records file, to s.Done.
+func (s *Session) addDone(line int, r *runrecord.Record) error {
+	t, err := s.trialOf(r)
+	if err == nil {
+		s.Done = append(s.Done, Done{Trial: t, Record: r})
+		return nil
+	}
+	stray := fmt.Errorf("%s:%d: record %s belongs to no planned trial: %w", s.recordsFile(), line, r.RunID, err)
+	if isComparison := len(s.Arms) > 1; isComparison {
+		return cli.Usagef("remove the record from the file, or start a new session", "%w", stray)
+	}
+	s.Say(stray.Error())
+	return nil
+}
+
+// trialOf returns the planned trial that a record belongs to, or an error that explains why no
+// trial matches.
+func (s *Session) trialOf(r *runrecord.Record) (Trial, error) {
+	armName, pair := "", 0
+	if r.Arm != nil && r.Pair != nil {
+		armName, pair = *r.Arm, *r.Pair
+	}
+	if r.Trial == nil {
+		return Trial{}, errors.New("it has no trial number")
+	}
+	i := slices.IndexFunc(s.Arms, func(a *Arm) bool { return a.Name == armName })
+	if i < 0 {
+		return Trial{}, fmt.Errorf("the session has no arm %q", armName)
+	}
+	a := s.Arms[i]
+	if a.AtRate != nil {
+		a.FindOrAddCell(r.Case.Rate) // a rate search creates its cells (workloads) on demand, so recreate this cell
+	}
+	cell, ok := a.findCell(r.Case.Key)
+	if !ok {
+		return Trial{}, fmt.Errorf("the grid has no such case: %s", r.Case.Key)
+	}
+	return Trial{Arm: a, Slot: Slot{Cell: cell, Trial: *r.Trial}, Pair: pair}, nil
+}
+
+// readSentinels loads s.Sentinels, the machine speed readings taken before each trial. A missing
+// file is treated as empty.
+func (s *Session) readSentinels() (err error) {
+	s.Sentinels, err = runrecord.NewSessionReader(printfTo(s.Say)).All(s.Session, runrecord.SentinelsFile)
+	return err
+}
+
+// ReadRecords calls onRecord for every record of a session, with the large fields omitted (see
+// runrecord.ReadSummaries). It reports skipped lines through say. A missing file is treated as
+// empty.
+func ReadRecords(s *runrecord.Session, onRecord func(line int, r *runrecord.Record) error, say func(string)) error {
+	return readRecords(s, s.RecordsPath(), onRecord, say)
+}
+
+func readRecords(
+	s *runrecord.Session, path string, onRecord func(line int, r *runrecord.Record) error, say func(string),
+) error {
+	reader := runrecord.NewSessionReader(printfTo(say))
+	_, err := reader.Summaries(s, path, onRecord)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// printfTo returns a Printf-like function that passes its text to say.
+func printfTo(say func(string)) func(format string, args ...any) {
+	return func(format string, args ...any) { say(fmt.Sprintf(format, args...)) }
+}

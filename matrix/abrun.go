@@ -108,12 +108,11 @@ func (x *experiment) pairEnded(pair int) (more bool) {
 	case !x.usesGate():
 		return !x.stopAfter(pair)
 	}
-	x.result = x.decide(pair)
+	x.result = gate.Decide(x.description, x.spec, x.records(), pair)
 	if x.result != nil {
 		return false
 	}
-	// A look is a pair count at which the gate tries to decide.
-	if look, isLook := x.lookAfter(pair); isLook {
+	if look := slices.Index(x.spec.Looks, pair); look >= 0 {
 		x.sayf("look %d of %d, %d pairs: not decided yet", look+1, len(x.spec.Looks), pair)
 	}
 	return true
@@ -177,67 +176,6 @@ func (x *experiment) interrupted() bool { return x.Stop.Soft.Err() != nil }
 // usesGate reports whether the gate decides when to stop. Commands such as matrix reproduce set
 // x.stopAfter instead, and print their own progress.
 func (x *experiment) usesGate() bool { return x.stopAfter == nil }
-
-// decide returns the verdict of an A/B comparison after the given pair, or nil if measuring should go on.
-//
-// The compared builds, usually base and head, are called arms. A pair is one trial of each arm. The full
-// statistical test runs only at fixed pair counts, called looks: for example after 12, 20 and 30 pairs.
-// Between looks there is a verdict only if more pairs cannot help, as when too many trials were invalid.
-func (x *experiment) decide(pair int) gate.Result {
-	if x.manyArms() {
-		return x.decideManyArms(pair)
-	}
-	return x.decideTwoArms(pair)
-}
-
-// decideTwoArms compares head with base.
-func (x *experiment) decideTwoArms(pair int) gate.Result {
-	cells, err := verdict.Pairs(x.records(), x.armFactors()...)
-	if err != nil {
-		return x.description.WithNotes(verdict.Broken(x.spec, err))
-	}
-	look, isLook := x.lookAfter(pair)
-	if !isLook {
-		v, decided := verdict.DecideEarly(x.spec, cells)
-		if !decided {
-			return nil
-		}
-		return x.description.WithNotes(v)
-	}
-	v := verdict.Judge(x.spec, cells, look)
-	if v.Outcome == verdict.Continue {
-		return nil
-	}
-	return x.description.WithNotes(v)
-}
-
-// decideManyArms compares each of three or more arms with every other arm.
-func (x *experiment) decideManyArms(pair int) gate.Result {
-	names := x.description.ArmNames()
-	cells, err := verdict.Rounds(x.records(), names, x.armFactors()...)
-	if err != nil {
-		return x.description.ArmsWithNotes(verdict.BrokenArms(x.spec, names, err.Error()))
-	}
-	look, isLook := x.lookAfter(pair)
-	if !isLook {
-		v, decided := verdict.EarlyArms(x.spec, names, cells)
-		if !decided {
-			return nil
-		}
-		return x.description.ArmsWithNotes(v)
-	}
-	v := verdict.JudgeArms(x.spec, names, cells, look)
-	if v.Outcome == verdict.Continue {
-		return nil
-	}
-	return x.description.ArmsWithNotes(v)
-}
-
-// lookAfter returns the index of the look that is due after the given pair, if there is one.
-func (x *experiment) lookAfter(pair int) (look int, isLook bool) {
-	look = slices.Index(x.spec.Looks, pair)
-	return look, look >= 0
-}
 
 // records returns the input of the verdict: the trials, followed by the checks of the machine's speed.
 func (x *experiment) records() []*runrecord.Record {

@@ -171,32 +171,73 @@ func (x *Experiment) SameCode() bool {
 // stops at the first conclusive result.
 func Judge(x *Experiment, spec verdict.Spec, records []*runrecord.Record) Result {
 	if len(records) == 0 && x.SameCode() {
-		return x.WithNotes(verdict.SameCode(spec))
+		return x.withNotes(verdict.SameCode(spec))
 	}
-	counted := x.Counted(records)
-	if len(x.Arms) > 2 {
-		return x.judgeManyArms(spec, counted)
-	}
-	return x.judgeTwoArms(spec, counted)
+	return x.judgeOf(spec, records).allLooks()
 }
 
-// judgeTwoArms compares head with base.
-func (x *Experiment) judgeTwoArms(spec verdict.Spec, records []*runrecord.Record) TwoArms {
+// Decide returns the verdict of a running session after the given pair, or nil if measuring should go on.
+//
+// The full statistical test runs only at the looks. Between looks there is a verdict only if more pairs cannot help, as
+// when too many trials were invalid.
+func Decide(x *Experiment, spec verdict.Spec, records []*runrecord.Record, pair int) Result {
+	j := x.judgeOf(spec, records)
+	if look := slices.Index(spec.Looks, pair); look >= 0 {
+		result := j.atLook(look)
+		if outcome, _ := result.Why(); outcome != verdict.Continue {
+			return result
+		}
+	} else if result, decided := j.early(); decided {
+		return result
+	}
+	return nil
+}
+
+// judge applies the rules to the records of a session, whatever the number of its arms.
+type judge struct {
+	allLooks func() Result
+	atLook   func(look int) Result
+	early    func() (result Result, decided bool)
+}
+
+// judgeOf returns the judge that compares head with base, or each of three or more arms with every other.
+func (x *Experiment) judgeOf(spec verdict.Spec, records []*runrecord.Record) judge {
+	records = x.Counted(records)
+	if names := x.ArmNames(); len(names) > 2 {
+		cells, err := verdict.Rounds(records, names, x.ArmFactors...)
+		if err != nil {
+			return always(x.armsWithNotes(verdict.BrokenArms(spec, names, err.Error())))
+		}
+		return judge{
+			allLooks: func() Result { return x.armsWithNotes(verdict.GateArms(spec, names, cells)) },
+			atLook:   func(look int) Result { return x.armsWithNotes(verdict.JudgeArms(spec, names, cells, look)) },
+			early: func() (Result, bool) {
+				v, decided := verdict.EarlyArms(spec, names, cells)
+				return x.armsWithNotes(v), decided
+			},
+		}
+	}
 	cells, err := verdict.Pairs(records, x.ArmFactors...)
 	if err != nil {
-		return x.WithNotes(verdict.Broken(spec, err))
+		return always(x.withNotes(verdict.Broken(spec, err)))
 	}
-	return x.WithNotes(verdict.Gate(spec, cells))
+	return judge{
+		allLooks: func() Result { return x.withNotes(verdict.Gate(spec, cells)) },
+		atLook:   func(look int) Result { return x.withNotes(verdict.Judge(spec, cells, look)) },
+		early: func() (Result, bool) {
+			v, decided := verdict.DecideEarly(spec, cells)
+			return x.withNotes(v), decided
+		},
+	}
 }
 
-// judgeManyArms compares each of three or more arms with every other.
-func (x *Experiment) judgeManyArms(spec verdict.Spec, records []*runrecord.Record) ManyArms {
-	names := x.ArmNames()
-	cells, err := verdict.Rounds(records, names, x.ArmFactors...)
-	if err != nil {
-		return x.ArmsWithNotes(verdict.BrokenArms(spec, names, err.Error()))
+// always returns the judge of records that cannot be compared.
+func always(result Result) judge {
+	return judge{
+		allLooks: func() Result { return result },
+		atLook:   func(int) Result { return result },
+		early:    func() (Result, bool) { return result, true },
 	}
-	return x.ArmsWithNotes(verdict.GateArms(spec, names, cells))
 }
 
 // Counted returns a copy of records without the superseded trials.
@@ -205,8 +246,8 @@ func (x *Experiment) Counted(records []*runrecord.Record) []*runrecord.Record {
 	return slices.DeleteFunc(slices.Clone(records), superseded)
 }
 
-// WithNotes returns v as a Result, annotated with any caveats about how base and head were measured.
-func (x *Experiment) WithNotes(v verdict.Verdict) TwoArms {
+// withNotes returns v as a Result, annotated with any caveats about how base and head were measured.
+func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
 	v.Unequal = x.Unequal
 	if x.Bench == BenchHead {
 		v.Notes = append(v.Notes, "the latencydemo of head measured the broker of each arm")
@@ -220,8 +261,8 @@ func (x *Experiment) WithNotes(v verdict.Verdict) TwoArms {
 	return TwoArms{&v}
 }
 
-// ArmsWithNotes is like WithNotes for three or more arms. It adds only the differences in delivery guarantees.
-func (x *Experiment) ArmsWithNotes(v verdict.ArmsVerdict) ManyArms {
+// armsWithNotes is like withNotes for three or more arms. It adds only the differences in delivery guarantees.
+func (x *Experiment) armsWithNotes(v verdict.ArmsVerdict) ManyArms {
 	v.Unequal = x.Unequal
 	return ManyArms{&v}
 }

@@ -106,7 +106,7 @@ func testServe(u *user) {
 	u.write("server", talkativeServer)
 	demo := "unset FELIX_AUTH_TOKEN; DB_SECRET=" + variable + " latencydemo " + shortTrial
 	u.run(0, "trial 2", demo+serveFlag+" --repeat 2 --session s")
-	u.wantServers("--pass "+password+" "+variable)
+	u.wantServers("--pass " + password + " " + variable)
 	u.run(2, "--pass ***", demo+"--serve './server --pass "+password+"'")
 	u.write("broken", "")
 	u.run(2, "--pass *** ***", demo+serveFlag)
@@ -128,7 +128,7 @@ func testRepository(u *user) {
 	ab = "unset FELIX_AUTH_TOKEN; " + ab + secrets + " --build true --session-dir s"
 	u.run(0, "env.DB_SECRET=***", ab+" --dry-run")
 	u.run(2, "head FAILED", ab)
-	u.wantServers("--pass "+password+" "+variable)
+	u.wantServers("--pass " + password + " " + variable)
 
 	// Without its records, the session must run its pairs again.
 	resume := "unset FELIX_AUTH_TOKEN; matrix ab --resume s"
@@ -138,7 +138,7 @@ func testRepository(u *user) {
 	u.run(2, "keeps its settings", resume+strings.Replace(secrets, "{port}", "{port} -v", 1))
 	u.run(2, "keeps its settings", resume+secrets+",payload=64")
 	u.run(2, "head FAILED", resume+secrets)
-	u.wantServers("--pass "+password+" "+variable)
+	u.wantServers("--pass " + password + " " + variable)
 }
 
 // user runs the commands in dir. Only files in private may hold secrets.

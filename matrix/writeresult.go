@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"felix/internal/markup"
 )
 
 // printResult writes plain text to stdout. If markdownFile is not "", it also appends the text to that file,
@@ -19,7 +21,7 @@ func printResult(stdout io.Writer, markdownFile, text string) error {
 		return nil
 	}
 	return appendMarkdown(markdownFile, func(w io.Writer) error {
-		_, err := fmt.Fprintf(w, "```text\n%s```\n", text)
+		_, err := io.WriteString(w, markup.CodeBlock(text))
 		return err
 	})
 }

@@ -1,17 +1,15 @@
 package cputime
 
 import (
-	"encoding/csv"
 	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
 
-	"felix/internal/cells/table"
+	"felix/internal/markup"
 )
 
 // Report sums the CPU profiles of one or more benchmark runs into a table, with one column per
@@ -191,21 +189,14 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 	heading, body := rows[0], rows[1:]
 	var b strings.Builder
 	fmt.Fprintf(&b, "### CPU time\n\n%s\n\n", r.caption())
-	b.WriteString(markdownRow(heading))
-	fmt.Fprintf(&b, "| --- |%s\n", strings.Repeat(" ---: |", len(heading)-1)) // right-align the numbers
+	isNumber := func(column int) bool { return column > 0 }
+	lines := markup.Table{Escape: markup.EscapeSparingly, Right: isNumber}
+	b.WriteString(lines.Head(heading...))
 	for _, row := range body {
-		b.WriteString(markdownRow(row))
+		b.WriteString(lines.Row(row...))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
-}
-
-func markdownRow(row []string) string {
-	escaped := make([]string, len(row))
-	for i, text := range row {
-		escaped[i] = strings.ReplaceAll(text, "|", `\|`)
-	}
-	return "| " + strings.Join(escaped, " | ") + " |\n"
 }
 
 // printableRows returns the table without control characters, which process names may contain
@@ -214,7 +205,7 @@ func (r *Report) printableRows() [][]string {
 	rows := r.rows()
 	for _, row := range rows {
 		for i := range row {
-			row[i] = table.Clean(row[i])
+			row[i] = markup.Clean(row[i])
 		}
 	}
 	return rows
@@ -257,27 +248,16 @@ func (r *Report) figures() []figure {
 
 // WriteCSV writes one line per process and group.
 func (r *Report) WriteCSV(w io.Writer) error {
-	heading := []string{"process", "group", "samples", "cpu_ns", "share", "cpu_s_per_gb"}
-	rows := [][]string{heading}
+	out := markup.NewCSV(w)
+	_ = out.Head("process", "group", "samples", "cpu_ns", "share", "cpu_s_per_gb") // Flush returns the errors
 	for _, f := range r.figures() {
-		rows = append(rows, f.csvRow())
+		var perGB any
+		if f.SecPerGB != nil {
+			perGB = *f.SecPerGB
+		}
+		_ = out.Row(f.Process, f.Group, f.Samples, f.CPUNs, f.Share, perGB)
 	}
-	return csv.NewWriter(w).WriteAll(rows)
-}
-
-func (f figure) csvRow() []string {
-	perGB := ""
-	if f.SecPerGB != nil {
-		perGB = strconv.FormatFloat(*f.SecPerGB, 'g', -1, 64)
-	}
-	return []string{
-		f.Process,
-		string(f.Group),
-		strconv.FormatInt(f.Samples, 10),
-		strconv.FormatInt(f.CPUNs, 10),
-		strconv.FormatFloat(f.Share, 'g', -1, 64),
-		perGB,
-	}
+	return out.Flush()
 }
 
 // jsonReport is the document that WriteJSON writes.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"felix/internal/cells/table"
+	"felix/internal/markup"
 )
 
 // Layout of the text for a terminal, in characters.
@@ -40,7 +40,7 @@ func (x *Explanation) WriteText(w io.Writer) error {
 func (p Paragraph) terminalLines() []string {
 	var lines []string
 	for _, sentence := range p.Lines {
-		text := table.Clean(sentence)
+		text := markup.Clean(sentence)
 		if p.holdsCommands() {
 			lines = append(lines, text)
 		} else {
@@ -91,11 +91,10 @@ func (x *Explanation) WriteMarkdown(w io.Writer) error {
 func (p Paragraph) markdownLines() []string {
 	var lines []string
 	for _, sentence := range p.Lines {
-		text := table.Clean(sentence)
 		if p.holdsCommands() {
-			lines = append(lines, "`"+text+"`")
+			lines = append(lines, markup.Code(sentence))
 		} else {
-			lines = append(lines, table.Escape(text))
+			lines = append(lines, markup.Block(markup.Escape(sentence)))
 		}
 	}
 	return lines

@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"felix/internal/markup"
 )
 
 // A Fault is one failure scenario, such as "datagrams arrive twice".
@@ -72,19 +74,16 @@ func faultsOf(pkg, test string) []Fault {
 
 // Markdown renders the tables exactly as they must appear in docs/reliability.md.
 func Markdown() string {
+	lines := markup.Table{Escape: markup.EscapePipes, Tight: true}
 	var b strings.Builder
 	for _, table := range Tables {
 		fmt.Fprintf(&b, "### %s\n\n", table.Title)
-		b.WriteString("| fault | what you see | test |\n")
-		b.WriteString("|---|---|---|\n")
+		b.WriteString(lines.Head("fault", "what you see", "test"))
 		for _, f := range table.Faults {
 			test := fmt.Sprintf("`%s` in `%s/`", f.Test, f.Package)
-			fmt.Fprintf(&b, "| %s | %s | %s |\n", escape(f.Name), escape(f.Seen), test)
+			b.WriteString(lines.Row(f.Name, f.Seen, test))
 		}
 		b.WriteString("\n")
 	}
 	return b.String()
 }
-
-// escape escapes the pipe characters in s, which would otherwise end a Markdown table cell.
-func escape(s string) string { return strings.ReplaceAll(s, "|", `\|`) }

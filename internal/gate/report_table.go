@@ -11,6 +11,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"felix/internal/markup"
 	"felix/internal/verdict"
 )
 
@@ -208,7 +209,7 @@ func (r markdownReport) write(w io.Writer) error {
 	_, reasons := r.result.Why()
 	markdownReasons(&b, reasons)
 	if r.chart != "" {
-		fmt.Fprintf(&b, "\n```text\n%s```\n", r.chart)
+		b.WriteString("\n" + markup.CodeBlock(r.chart))
 	}
 	if r.details != "" {
 		fmt.Fprintf(&b, "\n<details><summary>All figures</summary>\n%s\n</details>\n", r.details)
@@ -235,18 +236,16 @@ func markdownReasons(b *bytes.Buffer, reasons []string) {
 // markdownTable appends title and a table to b. The first row is the header.
 func markdownTable(b *bytes.Buffer, title string, rows [][]string) {
 	fmt.Fprintf(b, "\n%s\n\n", escape(title))
+	lines := markup.Table{Escape: markup.EscapeSparingly}
 	for i, row := range rows {
 		if b.Len() > maxMarkdownBytes {
 			fmt.Fprintf(b, "\nleft out: %d more rows\n", len(rows)-i)
 			return
 		}
-		b.WriteString("|")
-		for _, text := range row {
-			fmt.Fprintf(b, " %s |", escape(text))
-		}
-		b.WriteString("\n")
-		if i == 0 { // underline the header
-			fmt.Fprintf(b, "|%s\n", strings.Repeat(" --- |", len(row)))
+		if i == 0 {
+			b.WriteString(lines.Head(row...))
+		} else {
+			b.WriteString(lines.Row(row...))
 		}
 	}
 }
@@ -265,12 +264,5 @@ func markdownRemarks(b *bytes.Buffer, lines []string) {
 	}
 }
 
-// escape makes s safe for a table cell or list item.
-func escape(s string) string { return markdownEscaper.Replace(s) }
-
-var markdownEscaper = strings.NewReplacer(
-	"|", `\|`, // would end a table cell
-	"\n", " ", // would end a row or item
-	"<", "&lt;", // would start an HTML tag
-	"*", `\*`, // would start emphasis
-)
+// escape makes s safe for a heading, paragraph or list item.
+func escape(s string) string { return markup.Block(markup.EscapeSparingly(s)) }

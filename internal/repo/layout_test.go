@@ -44,7 +44,7 @@ type packageRule struct {
 }
 
 // forAll are small packages without imports of this module. Every package may import them.
-var forAll = []string{"internal/optional", "internal/phrase", "internal/secret"}
+var forAll = []string{"internal/markup", "internal/optional", "internal/phrase", "internal/secret"}
 
 // packageRules has a rule for each package. docs/architecture.md must have a row for each of them. Tests may import any
 // package that is not on a higher floor.
@@ -53,6 +53,7 @@ var packageRules = []packageRule{
 
 	{path: "internal/optional", floor: ground},
 	{path: "internal/phrase", floor: ground},
+	{path: "internal/markup", floor: ground},
 	{path: "internal/secret", floor: ground},
 	{path: "internal/fifo", floor: ground},
 	{path: "internal/wire", floor: ground},
@@ -78,10 +79,10 @@ var packageRules = []packageRule{
 		imports: []string{"internal/cells", "internal/runrecord", "internal/workload", "internal/stat"}},
 	// Records for the tests of cells and of their table. No other code imports it.
 	{path: "internal/cells/cellstest", floor: ground, imports: []string{"internal/runrecord", "internal/workload"}},
-	{path: "internal/cputime", floor: ground, imports: []string{"internal/cells/table"}},
+	{path: "internal/cputime", floor: ground},
 	// Says why one side of a comparison is slower. analysis explain uses it, and matrix ab when a gate fails.
 	{path: "internal/explain", floor: ground, imports: []string{
-		"internal/cells", "internal/cells/table", "internal/cputime", "internal/runrecord", "internal/stat", "internal/verdict", "internal/workload"}},
+		"internal/cells", "internal/cputime", "internal/runrecord", "internal/stat", "internal/verdict", "internal/workload"}},
 	{path: "presets", floor: ground, imports: []string{"internal/workload", "internal/settings"}},
 
 	{path: "broker/internal/chain", floor: system},
@@ -157,10 +158,10 @@ var packageRules = []packageRule{
 		"analysis/internal/flat", "internal/cells", "internal/cells/table", "internal/runrecord", "internal/stat",
 		"internal/workload"}},
 	{path: "analysis/internal/history", floor: mains, imports: []string{
-		"analysis/internal/compare", "analysis/internal/flat", "internal/cells", "internal/cells/table", "internal/runrecord",
+		"analysis/internal/compare", "analysis/internal/flat", "internal/cells", "internal/runrecord",
 		"internal/stat"}},
 	{path: "analysis/internal/chart", floor: mains, imports: []string{
-		"internal/cells", "internal/cells/table", "internal/runrecord", "internal/workload"}},
+		"internal/cells", "internal/runrecord", "internal/workload"}},
 	{path: "analysis/internal/aggregate", floor: mains, imports: []string{
 		"analysis/internal/load", "internal/cells", "internal/runrecord", "internal/workload"}},
 	{path: "analysis/internal/export", floor: mains, imports: []string{"internal/cells", "internal/runrecord", "internal/workload"}},
@@ -171,8 +172,7 @@ var packageRules = []packageRule{
 		"analysis/internal/chart", "analysis/internal/compare", "analysis/internal/history", "analysis/internal/input",
 		"analysis/internal/load", "internal/cells", "internal/cli", "internal/runrecord", "internal/workload"}},
 	{path: "analysis/internal/why", floor: mains, imports: []string{
-		"analysis/internal/compare", "analysis/internal/input", "analysis/internal/load", "internal/cells",
-		"internal/cells/table", "internal/cli", "internal/explain", "internal/gate", "internal/runrecord", "internal/stat",
+		"analysis/internal/compare", "analysis/internal/input", "analysis/internal/load", "internal/cells", "internal/cli", "internal/explain", "internal/gate", "internal/runrecord", "internal/stat",
 		"internal/workload"}},
 	{path: "analysis/internal/report", floor: mains, imports: []string{
 		"analysis/internal/chart", "analysis/internal/compare", "analysis/internal/input", "analysis/internal/load",
@@ -200,6 +200,7 @@ var dependencyRules = []struct {
 	{"github.com/nats-io/", []string{"latencydemo/systems"}, "latencydemo must compile fast"},
 	{"github.com/eclipse/paho.golang", []string{"latencydemo/systems"}, "latencydemo must compile fast"},
 	{"github.com/redis/", []string{"latencydemo/systems"}, "latencydemo must compile fast"},
+	{"encoding/csv", []string{"internal/markup"}, "its writer keeps text from becoming a formula in a spreadsheet"},
 	{"gonum.org/v1/plot", []string{"analysis/internal/chart"}, "pictures are drawn in one place"},
 }
 

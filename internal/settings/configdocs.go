@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"felix/internal/markup"
 )
 
 // Markdown generates docs/configuration.md: a table of the settings in each section, and a table of
@@ -44,10 +46,10 @@ const pageIntro = "# Configuration\n" +
 // writeSection writes a heading and the table of the settings in one section.
 func writeSection(b *strings.Builder, section, title, intro string) {
 	writeHeading(b, title, intro)
-	writeTableHead(b, "key", "variable", "default", "takes", "meaning")
+	b.WriteString(tableLines.Head("key", "variable", "default", "takes", "meaning"))
 	for _, k := range Keys() {
 		if k.Section == section {
-			writeRow(b, inlineCode(k.Name), inlineCode(k.Env), codeOrDash(k.Default), k.validValues(), k.Help)
+			b.WriteString(tableLines.Row(inlineCode(k.Name), inlineCode(k.Env), codeOrDash(k.Default), k.validValues(), k.Help))
 		}
 	}
 }
@@ -58,9 +60,9 @@ func writeUnsupported(b *strings.Builder) {
 		"Using one is an error in every layer, because a\n" +
 		"setting that is silently ignored would mislead whoever tunes it."
 	writeHeading(b, "Names that are refused", intro)
-	writeTableHead(b, "variable", "instead")
+	b.WriteString(tableLines.Head("variable", "instead"))
 	for _, name := range slices.Sorted(maps.Keys(refused)) {
-		writeRow(b, inlineCode(name), refused[name])
+		b.WriteString(tableLines.Row(inlineCode(name), refused[name]))
 	}
 }
 
@@ -111,18 +113,7 @@ func writeHeading(b *strings.Builder, title, intro string) {
 	fmt.Fprintf(b, "\n## %s\n\n%s\n\n", title, intro)
 }
 
-func writeTableHead(b *strings.Builder, columns ...string) {
-	writeRow(b, columns...)
-	b.WriteString(strings.Repeat("|---", len(columns)) + "|\n")
-}
-
-// writeRow writes one row of a table, escaping any '|' within a cell.
-func writeRow(b *strings.Builder, cells ...string) {
-	for _, cell := range cells {
-		fmt.Fprintf(b, "| %s ", strings.ReplaceAll(cell, "|", `\|`))
-	}
-	b.WriteString("|\n")
-}
+var tableLines = markup.Table{Escape: markup.EscapePipes, Tight: true}
 
 // codeOrDash formats s as inline code, or returns a dash if s is empty.
 func codeOrDash(s string) string {

@@ -12,10 +12,15 @@ import (
 	"felix/internal/runrecord"
 )
 
-// odd holds values that a table must write without damage.
-var odd = []any{
-	nil, "", "a,b", "say \"x\"", "two\nlines", "tab\t", "ünï", "</script>", "\x00", int64(math.MinInt64), uint64(math.MaxUint64),
-	true, 0.0, 1e-9, 123456789.125, 1e300, -2.5,
+// odd holds values that a table must write without damage, each with its CSV field.
+var odd = []struct {
+	value any
+	field string
+}{
+	{nil, ""}, {"", ""}, {"a,b", "a,b"}, {`say "x"`, `say "x"`}, {"two\nlines", "two\nlines"}, {"tab\t", "tab\t"}, {"ünï", "ünï"},
+	{"</script>", "</script>"}, {"\x00", "\x00"}, {"=cmd", "'=cmd"},
+	{int64(math.MinInt64), "-9223372036854775808"}, {uint64(math.MaxUint64), "18446744073709551615"},
+	{true, "true"}, {0.0, "0"}, {1e-9, "1e-09"}, {123456789.125, "123456789.125"}, {1e300, "1e+300"}, {-2.5, "-2.5"},
 }
 
 func write(t *testing.T, format Format) string {
@@ -27,7 +32,7 @@ func write(t *testing.T, format Format) string {
 	}
 	table := newTable(&b, format, "runs", columns)
 	for _, v := range odd {
-		if err := table.writeRow(v); err != nil {
+		if err := table.writeRow(v.value); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -53,8 +58,8 @@ func TestOddValues(t *testing.T) {
 	if len(rows) != len(odd)+1 || len(doc.Runs) != len(odd) {
 		t.Fatalf("%d lines of CSV and %d objects, want %d of each", len(rows)-1, len(doc.Runs), len(odd))
 	}
-	for i, v := range odd {
-		want := valueText(v)
+	for i, tt := range odd {
+		v, want := tt.value, tt.field
 		if got := rows[i+1][0]; got != want {
 			t.Errorf("CSV of %#v: %q, want %q", v, got, want)
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/markup"
 	"felix/internal/optional"
 )
 
@@ -191,9 +192,9 @@ func WriteColumns(w io.Writer) error {
 func describeTable(b *strings.Builder, name, about string, columns []Column) {
 	fmt.Fprintf(b, "\n# %s (%s)\n\n", name, schemaOf(name))
 	fmt.Fprintf(b, "%s\n\n", about)
-	b.WriteString("| column | type | unit | meaning |\n")
-	b.WriteString("|---|---|---|---|\n")
+	lines := markup.Table{Escape: markup.EscapePipes, Tight: true}
+	b.WriteString(lines.Head("column", "type", "unit", "meaning"))
 	for _, c := range columns {
-		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", c.Name, c.Type, cmp.Or(c.Unit, "-"), c.Doc)
+		b.WriteString(lines.Row(c.Name, c.Type, cmp.Or(c.Unit, "-"), c.Doc))
 	}
 }

@@ -2,19 +2,20 @@ package aggregate
 
 import (
 	"bufio"
-	"encoding/csv"
 	"encoding/json"
 	"fmt"
 	"io"
 	"math"
 	"strconv"
+
+	"felix/internal/markup"
 )
 
 // Format is the output format of a table.
 type Format string
 
 const (
-	// CSV starts with a line of column names. It follows RFC 4180, except that lines end with LF.
+	// CSV starts with a line of column names. See markup.CSV for the format.
 	CSV Format = "csv"
 	// JSON is one object with two keys. "schema" names the layout. The other key, "runs" or "cells",
 	// holds the list of rows. Each row is an object on a line of its own.
@@ -69,25 +70,18 @@ func (t *table[Row]) close() error {
 	return t.out.Flush()
 }
 
-type csvEncoder struct {
-	out    *csv.Writer
-	fields []string // reused for each row
-}
+type csvEncoder struct{ out *markup.CSV }
 
 func newCSVEncoder(out *bufio.Writer, columnNames []string) *csvEncoder {
-	e := &csvEncoder{out: csv.NewWriter(out), fields: make([]string, len(columnNames))}
-	_ = e.out.Write(columnNames) // an error is sticky and is reported later
+	e := &csvEncoder{out: markup.NewCSV(out)}
+	e.out.FormatFloat = floatText
+	_ = e.out.Head(columnNames...) // an error is sticky and is reported later
 	return e
 }
 
-func (e *csvEncoder) encode(values []any) error {
-	for i, v := range values {
-		e.fields[i] = valueText(v)
-	}
-	return e.out.Write(e.fields)
-}
+func (e *csvEncoder) encode(values []any) error { return e.out.Row(values...) }
 
-func (e *csvEncoder) finish() { e.out.Flush() }
+func (e *csvEncoder) finish() { _ = e.out.Flush() }
 
 // jsonEncoder builds each object by hand, so that its keys are in column order:
 //
@@ -134,25 +128,6 @@ func (e *jsonEncoder) finish() { fmt.Fprint(e.out, "\n]}\n") }
 // schemaOf returns the name and version of a table's JSON format.
 func schemaOf(table string) string { return "felix." + table + "/1" }
 
-// valueText formats a value as a CSV field. For numbers and booleans the result is also valid JSON.
-func valueText(v any) string {
-	switch v := v.(type) {
-	case nil:
-		return ""
-	case string:
-		return v
-	case bool:
-		return strconv.FormatBool(v)
-	case int64:
-		return strconv.FormatInt(v, 10)
-	case uint64:
-		return strconv.FormatUint(v, 10)
-	case float64:
-		return floatText(v)
-	}
-	return fmt.Sprint(v) // no column has other types
-}
-
 // floatText formats v exactly, with an exponent for the same magnitudes as encoding/json.
 func floatText(v float64) string {
 	magnitude := math.Abs(v)
@@ -170,8 +145,10 @@ func appendJSONValue(b []byte, v any) []byte {
 		return append(b, "null"...)
 	case string:
 		return appendJSONString(b, v)
-	default:
-		return append(b, valueText(v)...)
+	case float64:
+		return append(b, floatText(v)...)
+	default: // an integer or a boolean
+		return fmt.Append(b, v)
 	}
 }
 

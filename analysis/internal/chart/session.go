@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"felix/internal/cells"
-	"felix/internal/cells/table"
+	"felix/internal/markup"
 )
 
 // SessionData is the input of WriteSession: the results of a series of benchmark runs that were recorded
@@ -133,18 +133,18 @@ func (p Picture) write(dir string, formats []Format) ([]File, error) {
 // indexPage returns the contents of IndexFile: each picture in its first format, then the skipped ones.
 func indexPage(session string, files []File, skipped []Skipped) []byte {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# %s\n", table.Escape(cmp.Or(session, "Pictures")))
+	fmt.Fprintf(&b, "# %s\n", markup.Block(markup.Escape(cmp.Or(session, "Pictures"))))
 	for i, f := range files {
 		if i > 0 && files[i-1].picture == f.picture {
 			continue // another format of the same picture
 		}
-		title := table.Escape(f.Title)
-		fmt.Fprintf(&b, "\n## %s\n\n![%s](%s)\n", title, title, f.Name)
+		title := markup.Escape(f.Title)
+		fmt.Fprintf(&b, "\n## %s\n\n![%s](%s)\n", markup.Block(title), title, f.Name)
 	}
 	if len(skipped) > 0 {
 		b.WriteString("\n## Not drawn\n\n")
 		for _, s := range skipped {
-			fmt.Fprintf(&b, "- %s: %s\n", table.Escape(s.Name), table.Escape(s.Reason))
+			fmt.Fprintf(&b, "- %s: %s\n", markup.Escape(s.Name), markup.Escape(s.Reason))
 		}
 	}
 	return []byte(b.String())

@@ -11,6 +11,7 @@ import (
 
 	"felix/internal/cells"
 	"felix/internal/cells/table"
+	"felix/internal/markup"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 )
@@ -210,9 +211,9 @@ type page struct{ table.Page }
 
 // prose writes a paragraph. In Markdown, a blank line follows it.
 func (p *page) prose(text string) {
-	text = table.Clean(text)
+	text = markup.Clean(text)
 	if p.Format == table.Markdown {
-		p.WriteString(table.Escape(text) + "\n\n")
+		p.WriteString(markup.Block(markup.Escape(text)) + "\n\n")
 		return
 	}
 	p.Paragraph("", text)
@@ -221,9 +222,9 @@ func (p *page) prose(text string) {
 // item writes a labelled list entry. In Markdown it is a bullet, "- label: text". In terminal text the label is padded, so
 // that consecutive entries line up.
 func (p *page) item(label, text string) {
-	text = table.Clean(text)
+	text = markup.Clean(text)
 	if p.Format == table.Markdown {
-		p.WriteString("- " + label + ": " + table.Escape(text) + "\n")
+		p.WriteString("- " + label + ": " + markup.Escape(text) + "\n")
 		return
 	}
 	p.Paragraph(fmt.Sprintf("%-8s ", label), text)

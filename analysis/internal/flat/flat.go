@@ -2,12 +2,11 @@
 package flat
 
 import (
-	"encoding/csv"
 	"encoding/json"
-	"fmt"
 	"io"
 	"strconv"
 
+	"felix/internal/markup"
 	"felix/internal/optional"
 )
 
@@ -50,11 +49,12 @@ func Number(v float64) any {
 // WriteCSV writes a line with the names of header, followed by one line per row. The values of header
 // are ignored. Every row must have the same names as header, in the same order.
 func WriteCSV(w io.Writer, header Row, rows []Row) error {
-	lines := [][]string{header.names()}
+	out := markup.NewCSV(w)
+	_ = out.Head(header.names()...) // Flush returns the errors
 	for _, row := range rows {
-		lines = append(lines, row.csvValues())
+		_ = out.Row(row.values()...)
 	}
-	return csv.NewWriter(w).WriteAll(lines)
+	return out.Flush()
 }
 
 func (r Row) names() []string {
@@ -65,22 +65,12 @@ func (r Row) names() []string {
 	return names
 }
 
-func (r Row) csvValues() []string {
-	values := make([]string, len(r))
+func (r Row) values() []any {
+	values := make([]any, len(r))
 	for i, field := range r {
-		values[i] = csvText(field.Value)
+		values[i] = field.Value
 	}
 	return values
-}
-
-func csvText(value any) string {
-	switch value := value.(type) {
-	case nil:
-		return ""
-	case float64:
-		return strconv.FormatFloat(value, 'g', -1, 64)
-	}
-	return fmt.Sprint(value)
 }
 
 // WriteJSON writes document as indented JSON.

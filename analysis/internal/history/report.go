@@ -12,7 +12,7 @@ import (
 
 	"felix/analysis/internal/flat"
 	"felix/internal/cells"
-	"felix/internal/cells/table"
+	"felix/internal/markup"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -40,7 +40,7 @@ func (r *Report) WriteText(w io.Writer) error {
 func textLine(row tableRow) string {
 	entries := row.entries()
 	for i, entry := range entries {
-		entries[i] = table.Clean(entry)
+		entries[i] = markup.Clean(entry)
 	}
 	return strings.Join(entries, "\t")
 }
@@ -48,22 +48,14 @@ func textLine(row tableRow) string {
 // WriteMarkdown writes the history as a Markdown table.
 func (r *Report) WriteMarkdown(w io.Writer) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "### History\n\n%s\n\n%s\n\n", table.Escape(r.summary()), table.Escape(caveat))
-	fmt.Fprintln(&b, markdownLine(headings))
-	fmt.Fprintln(&b, "|"+strings.Repeat(" --- |", len(headings.entries())))
+	fmt.Fprintf(&b, "### History\n\n%s\n\n%s\n\n", markup.Escape(r.summary()), markup.Escape(caveat))
+	lines := markup.Table{Escape: markup.Escape}
+	b.WriteString(lines.Head(headings.entries()...))
 	for _, row := range r.tableRows() {
-		fmt.Fprintln(&b, markdownLine(row))
+		b.WriteString(lines.Row(row.entries()...))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
-}
-
-func markdownLine(row tableRow) string {
-	entries := row.entries()
-	for i, entry := range entries {
-		entries[i] = table.Escape(table.Clean(entry))
-	}
-	return "| " + strings.Join(entries, " | ") + " |"
 }
 
 // summary returns a line that describes the sessions and the method of change detection.

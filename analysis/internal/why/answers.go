@@ -8,13 +8,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
-	"felix/internal/cells/table"
+	"felix/internal/markup"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -88,10 +89,12 @@ func (all answers) WriteMarkdown(w io.Writer) error {
 		if i > 0 {
 			b.WriteString("\n")
 		}
-		fmt.Fprintf(&b, "### %s\n\n%s\n\n", table.Escape(a.Question.Text), table.Escape(a.Text))
-		fmt.Fprintf(&b, "| %s | median | n |\n| --- | --- | --- |\n", a.Question.Factor)
+		question, answer := markup.Escape(a.Question.Text), markup.Escape(a.Text)
+		fmt.Fprintf(&b, "### %s\n\n%s\n\n", markup.Block(question), markup.Block(answer))
+		var lines markup.Table
+		b.WriteString(lines.Head(markup.EscapeSparingly(a.Question.Factor), "median", "n"))
 		for _, l := range a.Levels {
-			fmt.Fprintf(&b, "| %s | %s | %d |\n", table.Escape(l.Name), l.Figure.String(), l.Figure.N)
+			b.WriteString(lines.Row(markup.Escape(l.Name), l.Figure.String(), strconv.Itoa(l.Figure.N)))
 		}
 	}
 	_, err := io.WriteString(w, b.String())

@@ -3,8 +3,9 @@ package table
 import (
 	"fmt"
 	"strings"
-	"unicode"
 	"unicode/utf8"
+
+	"felix/internal/markup"
 )
 
 // Format is the output format of a table.
@@ -36,7 +37,7 @@ func (p *Page) Blank() {
 func (p *Page) Title(text string) {
 	p.Blank()
 	if p.Format == Markdown {
-		p.WriteString("### " + Escape(Clean(text)) + "\n\n")
+		p.WriteString("### " + markup.Block(markup.Escape(text)) + "\n\n")
 		return
 	}
 	p.Paragraph("", text)
@@ -44,9 +45,9 @@ func (p *Page) Title(text string) {
 
 // line writes one formatted line without wrapping it.
 func (p *Page) line(format string, args ...any) {
-	text := Clean(fmt.Sprintf(format, args...))
+	text := markup.Clean(fmt.Sprintf(format, args...))
 	if p.Format == Markdown {
-		text = Escape(text) + "  " // two trailing spaces force a line break in Markdown
+		text = markup.Block(markup.Escape(text)) + "  " // two trailing spaces force a line break in Markdown
 	}
 	p.WriteString(text + "\n")
 }
@@ -69,7 +70,7 @@ func (p *Page) list(label string, items []string, separator string) {
 	indent := strings.Repeat(" ", textWidth(label))
 	line := label
 	for i, rawItem := range items {
-		item := Clean(rawItem)
+		item := markup.Clean(rawItem)
 		switch {
 		case i == 0:
 			line += item
@@ -100,12 +101,12 @@ type TextTable struct {
 
 const columnGap = "  "
 
-// Table writes t in the page's format. It applies Clean to the entries of t in place, before it
+// Table writes t in the page's format. It applies markup.Clean to the entries of t in place, before it
 // measures their widths.
 func (p *Page) Table(t TextTable) {
 	for _, row := range t.Rows {
 		for i := range row {
-			row[i] = Clean(row[i])
+			row[i] = markup.Clean(row[i])
 		}
 	}
 	if p.Format == Markdown {
@@ -140,29 +141,10 @@ func (p *Page) plainRow(row []string, widths []int, alignLeft []bool) {
 }
 
 func (p *Page) markdownTable(t TextTable) {
-	rule := "|"
-	for _, left := range t.Left {
-		if left {
-			rule += " --- |"
-		} else {
-			rule += " ---: |"
-		}
-	}
-	if t.Tight {
-		rule = strings.ReplaceAll(rule, " ", "")
-	}
-	p.markdownRow(t.Heads)
-	p.WriteString(rule + "\n")
+	lines := markup.Table{Escape: markup.Escape, Right: func(column int) bool { return !t.Left[column] }, Tight: t.Tight}
+	p.WriteString(lines.Head(t.Heads...))
 	for _, row := range t.Rows {
-		p.markdownRow(row)
-	}
-	p.WriteString("\n")
-}
-
-func (p *Page) markdownRow(texts []string) {
-	p.WriteString("|")
-	for _, text := range texts {
-		p.WriteString(" " + Escape(text) + " |")
+		p.WriteString(lines.Row(row...))
 	}
 	p.WriteString("\n")
 }
@@ -190,23 +172,4 @@ func (t TextTable) columnWidths() []int {
 		}
 	}
 	return widths
-}
-
-// Clean makes text safe to print by replacing control characters with spaces. Reports include text read from files, which
-// could otherwise break a table's lines or send escape sequences to the terminal.
-func Clean(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return ' '
-		}
-		return r
-	}, text)
-}
-
-// Escape escapes the characters that Markdown would interpret, so that text is rendered literally.
-func Escape(text string) string {
-	return strings.NewReplacer(
-		"&", "&amp;", "<", "&lt;",
-		"|", `\|`, "*", `\*`, "_", `\_`, "[", `\[`, "]", `\]`, "`", "\\`",
-	).Replace(text)
 }

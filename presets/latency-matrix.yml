@@ -15,7 +15,9 @@ blocks:
   - why: >-
       Unacknowledged batches as fast as they go: the sustained rate. The percentiles are queueing delay. So many
       deliveries are allowed that small messages to ten subscribers are sized by bytes too, and not cut short.
-    sizes: {max_deliveries: 40000000}
+    # A run must publish four times its backlog. With eight streams the buffers hold up to 330 MB, which makes
+    # 410 million deliveries of 32 B to ten subscribers.
+    sizes: {max_deliveries: 600000000}
     base: {batch: 64}
     factors:
       payload: [0, 256, 1024, 4096]
@@ -24,6 +26,7 @@ blocks:
   - why: >-
       What publishing as JSON costs. Delivery is binary in any case, so one publisher and one subscriber show all of
       it, against the same cells in binary.
+    sizes: {max_deliveries: 600000000}
     base: {encoding: json, fanout: 1, preset: P1_hash}
     factors:
       payload: [0, 256, 1024, 4096]

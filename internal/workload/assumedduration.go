@@ -100,8 +100,11 @@ func (m *DurationModel) throughputMessages(c *Cell) float64 {
 	}
 	// The lag of the slowest subscriber may be at most MaxBacklogShare of the run. With a share of
 	// a quarter, the assumed lag of 8 MiB calls for a run of 32 MiB.
-	const assumedBacklog = 8 << 20
-	const bytesToOutweighBacklog = assumedBacklog / MaxBacklogShare
+	assumedBacklog := int64(8 << 20)
+	if !c.Case.OrderPromised() { // round robin fills the window of every QUIC stream
+		assumedBacklog = sizing.WindowBytes
+	}
+	bytesToOutweighBacklog := float64(assumedBacklog) / MaxBacklogShare
 
 	neededBytes := max(float64(sizing.NeedBytes()), bytesToOutweighBacklog)
 	neededMessages := neededBytes / float64(sizing.MessageBytes)
@@ -110,19 +113,10 @@ func (m *DurationModel) throughputMessages(c *Cell) float64 {
 }
 
 // sendWindowBytes estimates how far QUIC flow control lets the publishers send ahead of the
-// subscribers. It assumes that logical streams are spread evenly over QUIC streams, and QUIC streams
-// evenly over connections. An uneven spread in a real trial makes the window smaller.
+// subscribers.
 func (m *DurationModel) sendWindowBytes(c *Cell) int64 {
-	streamsInUse := c.Case.PubConns * c.Case.PubStreamsPerConn
-	if c.Case.Sharding == ShardingHashStream { // each logical stream stays on one QUIC stream
-		streamsInUse = min(streamsInUse, c.Case.Streams)
-	}
-	streamsPerConn := make([]int, c.Case.PubConns)
-	for i := range streamsInUse {
-		streamsPerConn[i%len(streamsPerConn)]++
-	}
 	connWindow, streamWindow := m.receiveWindows(c)
-	return Window(connWindow, streamWindow, streamsPerConn)
+	return Window(connWindow, streamWindow, c.Case.QUICStreamsPerConn())
 }
 
 // receiveWindows returns the flow-control windows of one connection and one QUIC stream, in bytes.

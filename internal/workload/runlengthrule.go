@@ -46,7 +46,7 @@ func (s Sizing) MayStop(r RunProgress) bool {
 	switch {
 	case r.Elapsed < MinThroughputTime:
 		return false
-	case s.reachedMaxDeliveries(r):
+	case s.ReachedMaxDeliveries(r):
 		return true
 	case r.RunBytes < s.NeedBytes():
 		return false
@@ -55,7 +55,8 @@ func (s Sizing) MayStop(r RunProgress) bool {
 	return subscribersKeptUp || s.backlogKeepsGrowing(r)
 }
 
-func (s Sizing) reachedMaxDeliveries(r RunProgress) bool {
+// ReachedMaxDeliveries reports whether the run has reached its limit of deliveries.
+func (s Sizing) ReachedMaxDeliveries(r RunProgress) bool {
 	return s.MaxDeliveries > 0 && r.Deliveries >= s.MaxDeliveries
 }
 
@@ -86,7 +87,7 @@ const (
 func (s Sizing) Grade(r RunProgress) (grade Grade, reason string) {
 	longEnough := r.Elapsed >= MinThroughputTime
 	largeEnough := r.RunBytes >= s.NeedBytes()
-	stoppedByCap := longEnough && s.reachedMaxDeliveries(r)
+	stoppedByCap := longEnough && s.ReachedMaxDeliveries(r)
 
 	if !largeEnough && !stoppedByCap {
 		return GradeUndersized, fmt.Sprintf("undersized: %s published, want at least %s "+
@@ -129,6 +130,20 @@ func (s Sizing) BacklogProblem(r RunProgress) string {
 		problem += "; offer a --rate that the subscribers can follow (latencydemo capacity finds it)"
 	}
 	return problem
+}
+
+// QUICStreamsPerConn returns how many QUIC streams each publishing connection of a tenant uses, if logical streams are
+// spread evenly over QUIC streams, and QUIC streams evenly over connections. An uneven spread makes the Window smaller.
+func (c Case) QUICStreamsPerConn() []int {
+	streamsInUse := c.PubConns * c.PubStreamsPerConn
+	if c.Sharding == ShardingHashStream { // each logical stream stays on one QUIC stream
+		streamsInUse = min(streamsInUse, c.Streams)
+	}
+	streamsPerConn := make([]int, c.PubConns)
+	for i := range streamsInUse {
+		streamsPerConn[i%len(streamsPerConn)]++
+	}
+	return streamsPerConn
 }
 
 // Window returns the combined send window of all publishers. QUIC limits each connection, and also

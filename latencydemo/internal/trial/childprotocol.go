@@ -173,3 +173,11 @@ type subscriberProgress struct {
 	Dropped int64  `json:"dropped,omitempty"`
 	Err     string `json:"err,omitempty"`
 }
+
+// passed returns the number of messages that the subscriber has received or skipped.
+func (s subscriberProgress) passed() (n int64) {
+	for _, next := range s.Next {
+		n += next
+	}
+	return n
+}

@@ -118,15 +118,16 @@ func notYetArrived(subs []subscriberProgress, published []int64, fanout int) (n 
 // finishedByAll returns the number of messages that every subscriber of their stream has received or skipped as dropped, summed
 // over the streams. fanout is the number of subscribers per stream.
 func finishedByAll(subs []subscriberProgress, fanout int) int64 {
+	return sumOfSlowest(subs, fanout, subscriberProgress.passed)
+}
+
+// sumOfSlowest returns the lowest count among the subscribers of each stream, summed over the streams.
+func sumOfSlowest(subs []subscriberProgress, fanout int, count func(subscriberProgress) int64) int64 {
 	var sum int64
 	for stream := range slices.Chunk(subs, fanout) {
 		slowest := int64(math.MaxInt64)
 		for _, s := range stream {
-			var finished int64
-			for _, next := range s.Next { // per publisher, the next expected sequence number, from 0
-				finished += next
-			}
-			slowest = min(slowest, finished)
+			slowest = min(slowest, count(s))
 		}
 		sum += slowest
 	}

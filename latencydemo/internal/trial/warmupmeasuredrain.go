@@ -117,17 +117,14 @@ func (t *trial) startMeasuring() bool {
 func (t *trial) measurePhase(ctx context.Context) {
 	idle := t.watchPhase()
 	idle.timeout += t.longestGap()
-	sizing := t.sizing()
-	userSetLimit := t.Sizes.Total != 0 || t.Sizes.Duration != 0
-	endsBySize := !userSetLimit && t.Case.MeasuresThroughput()
+	sizing := t.sizingAhead()
 	ramp := rampWatch{c: &t.Case}
-	meter := newSizeMeter(&t.Case)
+	meter := newSizeMeter(t.Plan, sizing.WindowBytes)
 
 	poll := func() (end bool) {
 		pub, subs := t.pubs.progress(), t.subs.progress().Subs
 		t.lastSubs = subs
-		finished := finishedByAll(subs, t.Case.Fanout)
-		reached := meter.update(pub, finished, t.proc.clock.Now())
+		reached := meter.update(pub, subs, t.proc.clock.Now())
 		t.report(Progress{
 			Phase:     PhaseMeasure,
 			Published: pub.Published,
@@ -143,18 +140,17 @@ func (t *trial) measurePhase(ctx context.Context) {
 			t.invalidate("stalled: nothing could be published for %v", t.Sizes.IdleTimeout)
 			return true
 		}
-		largeEnough := endsBySize && sizing.MayStop(reached)
+		largeEnough := t.endsBySize() && sizing.MayStop(reached)
 		if !t.fellBehind {
-			t.fellBehind = ramp.fellBehind(reached.Elapsed, finished)
+			t.fellBehind = ramp.fellBehind(reached.Elapsed, meter.finished(subs))
 		}
 		return largeEnough || t.fellBehind
 	}
 	t.measuredPublished = t.publishPhase(ctx, t.pubs.measure, poll)
 
 	if t.clientsInRunner() { // progress reports from child processes are too infrequent to compute a backlog
-		pub, subs := t.pubs.progress(), t.subs.progress().Subs
-		finalBacklog := meter.backlog(pub, finishedByAll(subs, t.Case.Fanout))
-		t.peakBacklog = max(meter.peakBacklog, finalBacklog)
+		meter.update(t.pubs.progress(), t.subs.progress().Subs, t.proc.clock.Now())
+		t.peakBacklog = meter.peakBacklog
 	}
 	if t.measuredPublished == nil {
 		t.aborted = true // the publisher process died or failed; any partial data arrives with its result

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// setBacklog computes the backlog of a benchmark run at the end of each 100 ms interval. The backlog
+// setBacklog computes the backlog of a benchmark run at the end of each interval. The backlog
 // is the number of bytes by which the slowest subscriber of a stream lags behind the publishers,
 // summed over all streams.
 func (t *timeline) setBacklog(sent []senderInterval, received []subscriberTraffic) {
@@ -36,7 +36,7 @@ func (t *timeline) setBacklog(sent []senderInterval, received []subscriberTraffi
 func (t *timeline) cumulativePublished(sent []senderInterval) map[uint16][]int64 {
 	byStream := map[uint16][]int64{}
 	for _, interval := range sent {
-		i := interval.number - t.firstNumber
+		i := t.indexOf(interval.number)
 		for _, s := range interval.byStream {
 			if byStream[s.stream] == nil {
 				byStream[s.stream] = make([]int64, t.numIntervals())
@@ -61,8 +61,7 @@ func (t *timeline) settledBytes(intervals []receiverInterval) []int64 {
 	var deliveredSoFar, missingNow int64
 	unread := intervals // has no element for an interval without deliveries
 	for i := range settled {
-		number := t.firstNumber + int64(i)
-		for len(unread) > 0 && unread[0].number == number {
+		for len(unread) > 0 && t.indexOf(unread[0].number) == i {
 			deliveredSoFar += int64(unread[0].bytes)
 			missingNow = unread[0].missing
 			unread = unread[1:]

@@ -51,16 +51,10 @@ func binValue(bin int) int64 {
 	return mantissa*width + width/2
 }
 
-// filledBin is a non-empty bin and its sample count.
-type filledBin struct {
-	bin   int
-	count uint64
-}
-
-func (b latencyBins) add(filled []filledBin) {
-	for _, f := range filled {
-		b[f.bin] += f.count
-	}
+// add adds the samples of a receiverInterval.
+func (b latencyBins) add(packedBins []byte) {
+	d := seriesDecoder{unread: packedBins}
+	d.readBins(func(bin int, count uint64) { b[bin] += count })
 }
 
 func (b latencyBins) sampleCount() uint64 {

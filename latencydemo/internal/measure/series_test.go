@@ -1,8 +1,10 @@
 package measure
 
 import (
+	"math"
 	"math/rand/v2"
 	"testing"
+	"time"
 )
 
 func TestBinsAreWithinTwoPercent(t *testing.T) {
@@ -27,29 +29,85 @@ func TestBinsAreWithinTwoPercent(t *testing.T) {
 	}
 }
 
-func TestSeriesIsBounded(t *testing.T) {
-	s := newReceiverSeries()
-	const n = maxIntervals + 500
-	for i := range int64(n) {
-		s.record(i*intervalNs, 5, 0, 100)
+// After an hour, a series put all further messages into its last interval. Rates over time, backlog and percentiles of a
+// longer run were wrong, and nothing said so.
+func TestRunOfDays(t *testing.T) {
+	const (
+		second = int64(time.Second)
+		day    = 86_400 * second
+		begin  = 12_345*second + 678
+		size   = 100
+		lag    = 5 * second
+	)
+	// One message a second for two days, then two a second for a day, each delivered 5 s later.
+	sent, received := newSenderSeries(1), newReceiverSeries()
+	var messages uint64
+	for at := begin; at < begin+3*day; at += second {
+		perSecond, latency := int64(1), int64(1000)
+		if at >= begin+2*day {
+			perSecond, latency = 2, 8000
+		}
+		for range perSecond {
+			sent.record(at, 0, 1, size)
+			received.record(at+lag, latency, 0, size)
+			messages++
+		}
 	}
-	s.flush()
-	cells, err := parseReceiverSeries(s.packed)
-	if err != nil || len(cells) != maxIntervals {
-		t.Fatalf("%d intervals, %v, want %d", len(cells), err, maxIntervals)
+	sent.flush()
+	received.flush()
+	if n := len(sent.packed) + len(received.packed); n > 1<<20 {
+		t.Errorf("three days take %d bytes, want less than 1 MiB", n)
 	}
-	if got := cells[len(cells)-1].messages; got != 501 {
-		t.Errorf("the last interval holds %d messages, want the rest, 501", got)
+	m, err := Merge(
+		[]SenderResult{{PayloadLen: size, Series: sent.packed, FirstAt: begin, LastAt: begin + 3*day - second}},
+		[]ReceiverResult{{PayloadLen: size, Series: received.packed, LastAt: begin + 3*day - second + lag}})
+	if err != nil {
+		t.Fatal(err)
 	}
 
-	p := newSenderSeries(1)
-	for i := range int64(n) {
-		p.record(i*intervalNs, 0, 1, 100)
+	const length = 51_200 * int64(time.Millisecond)
+	if got, want := len(m.Intervals), int(3*day/length); got < want || got > want+2 {
+		t.Fatalf("%d intervals, want %d of 51.2 s", got, want)
 	}
-	p.flush()
-	sent, err := parseSenderSeries(p.packed)
-	if err != nil || len(sent) != maxIntervals || sent[len(sent)-1].byStream[0].messages != 501 {
-		t.Errorf("sender: %d intervals, %v", len(sent), err)
+	var published, delivered uint64
+	for i, interval := range m.Intervals {
+		published += interval.Published
+		delivered += interval.Delivered
+		atChange := interval.AtNs > 2*day && interval.AtNs < 2*day+length+lag
+		if i < 2 || i >= len(m.Intervals)-2 || atChange {
+			continue
+		}
+		perSecond, latency := uint64(1), int64(1000)
+		if interval.AtNs > 2*day {
+			perSecond, latency = 2, 8000
+		}
+		plausible := func(n uint64) bool { return n == 51*perSecond || n == 52*perSecond }
+		if interval.AtNs-m.Intervals[i-1].AtNs != length || !plausible(interval.Published) || !plausible(interval.Delivered) ||
+			interval.BacklogBytes != int64(5*perSecond*size) || *interval.P50Ns != binValue(binOf(latency)) {
+			t.Fatalf("interval %d: %+v, want %d messages a second with a median of %d ns", i, interval, perSecond, latency)
+		}
+	}
+	if published != messages || delivered != messages {
+		t.Errorf("%d published and %d delivered, want %d", published, delivered, messages)
+	}
+	// The last half has half a day at 100 B/s, and a day at 200 B/s.
+	if got := *m.Rates.LastHalfBytesPerSec; math.Abs(got-500.0/3) > 0.1 {
+		t.Errorf("last half: %.1f B/s, want 166.7", got)
+	}
+}
+
+func TestSeriesIsBounded(t *testing.T) {
+	s := newSenderSeries(1)
+	for at := int64(0); at/intervalNs < maxIntervalNumber; at = s.end { // a message in every interval, for 146 years
+		s.record(at, 0, 1, 100)
+	}
+	s.flush()
+	intervals, err := parseSenderSeries(s.packed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := intervals[fineIntervals-1].number; got != fineIntervals-1 {
+		t.Errorf("the last interval of the first hour has the number %d, want intervals of 100 ms", got)
 	}
 }
 
@@ -92,10 +150,9 @@ func TestSeriesRoundTrip(t *testing.T) {
 	}
 	for _, g := range got {
 		w := want[g.number]
-		var binned uint64
-		for _, b := range g.bins {
-			binned += b.count
-		}
+		bins := latencyBins{}
+		bins.add(g.packedBins)
+		binned := bins.sampleCount()
 		if w == nil || g.messages != w.got || g.bytes != w.bytes || g.missing != w.skipped || binned != w.got {
 			t.Fatalf("interval %d: got %+v, want %+v", g.number, g, w)
 		}

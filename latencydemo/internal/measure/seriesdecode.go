@@ -14,8 +14,8 @@ import (
 // sum over 65,536 publishers fits into an int64.
 const maxPacked = math.MaxInt64 >> 16
 
-// maxIntervalNumber is the last interval whose end time fits into an int64.
-const maxIntervalNumber = math.MaxInt64/intervalNs - 1
+// maxIntervalNumber is low enough that the end time of an interval of any length fits into an int64.
+const maxIntervalNumber = math.MaxInt64 / intervalNs / 2
 
 // errSeries is returned for malformed packed intervals.
 var errSeries = errors.New("malformed interval series")
@@ -26,7 +26,8 @@ type receiverInterval struct {
 	messages uint64
 	bytes    uint64
 	missing  int64 // messages missing as of the interval's last delivery
-	bins     []filledBin
+	// packedBins is the latency histogram, checked but still packed: unpacked, it would take eight times the memory.
+	packedBins []byte
 }
 
 // senderInterval is an unpacked interval of a senderSeries.
@@ -52,7 +53,9 @@ func parseReceiverSeries(packed []byte) ([]receiverInterval, error) {
 		interval.messages = d.readAtMost(maxPacked)
 		interval.bytes = d.readAtMost(maxPacked)
 		interval.missing = previous.missing + d.readSigned()
-		interval.bins = d.readBins()
+		atBins := d.unread
+		d.readBins(func(int, uint64) {})
+		interval.packedBins = atBins[:len(atBins)-len(d.unread)]
 		if d.malformed || len(intervals) >= maxIntervals {
 			return nil, errSeries
 		}
@@ -91,20 +94,18 @@ func (d *seriesDecoder) readIntervalNumber(previous int64) int64 {
 	return previous + int64(d.readAtMost(maxDelta))
 }
 
-// readBins reads the latency histogram of a receiverInterval.
-func (d *seriesDecoder) readBins() []filledBin {
-	var bins []filledBin
+// readBins reads the latency histogram of a receiverInterval, and calls each for every non-empty bin.
+func (d *seriesDecoder) readBins(each func(bin int, count uint64)) {
 	var bin uint64
 	for range d.readAtMost(binCount) {
 		bin += d.read()
-		count := d.readAtMost(math.MaxUint32)
+		count := d.readAtMost(maxPacked)
 		if d.malformed || bin >= binCount {
 			d.fail()
-			return nil
+			return
 		}
-		bins = append(bins, filledBin{bin: int(bin), count: count})
+		each(int(bin), count)
 	}
-	return bins
 }
 
 // readStreamCounts reads the volume of each stream in a senderInterval.

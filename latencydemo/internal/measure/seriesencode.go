@@ -2,7 +2,7 @@ package measure
 
 import (
 	"encoding/binary"
-	"math"
+	"math/bits"
 	"slices"
 )
 
@@ -13,28 +13,44 @@ import (
 // intervalNs is the length of an interval: 100 ms.
 const intervalNs = 100_000_000
 
-// maxIntervals is the maximum length of a series: one hour of intervals. Empty intervals are not stored and do not count.
-const maxIntervals = 36_000
+// A series has intervals of 100 ms for its first hour. Its second hour has intervals of 800 ms, and from then on their length
+// doubles whenever the age of the series does. So each doubling adds only 4,500 intervals, and nothing is rewritten while
+// messages arrive. Merge gives the whole run the length of its last interval.
+const (
+	fineIntervals       = 36_000
+	firstCoarseDoubling = 3
+)
+
+// maxIntervals is more than any series can have. Empty intervals are not stored and do not count.
+const maxIntervals = fineIntervals + 23*(fineIntervals>>firstCoarseDoubling+1)
+
+// doublingsAt returns how often the length of an interval has doubled when a series is age x 100 ms old.
+func doublingsAt(age int64) int {
+	if age < fineIntervals {
+		return 0
+	}
+	return firstCoarseDoubling + bits.Len64(uint64(age/fineIntervals)) - 1
+}
 
 // packedIntervals is the state common to receiverSeries and senderSeries. To save memory, finished intervals are packed
 // into a byte slice as varints. The current interval is packed when the first message of a later interval is recorded.
 type packedIntervals struct {
-	number     int64  // number of the current interval
-	end        int64  // end time of the current interval; 0 before the first interval
-	begun      int    // count of intervals begun so far
-	packed     []byte // the finished intervals
-	lastPacked int64  // number of the last interval in packed
+	number      int64  // number of the current interval
+	end         int64  // end time of the current interval; 0 before the first interval
+	firstNumber int64  // number of the first interval
+	packed      []byte // the finished intervals
+	lastPacked  int64  // number of the last interval in packed
 }
 
-// begin starts the interval that contains the time now. Once the series reaches maxIntervals, the last interval never ends
-// and absorbs all further messages.
+// begin starts an interval at the time now. An interval that is longer than 100 ms takes the number of its first 100 ms with a
+// message. It ends at a multiple of its length, so that it lies within one interval of any longer length.
 func (s *packedIntervals) begin(now int64) {
-	s.begun++
 	s.number = max(now, 0) / intervalNs
-	s.end = (s.number + 1) * intervalNs
-	if s.begun >= maxIntervals {
-		s.end = math.MaxInt64
+	if s.end == 0 {
+		s.firstNumber = s.number
 	}
+	doublings := doublingsAt(s.number - s.firstNumber)
+	s.end = (s.number>>doublings + 1) << doublings * intervalNs
 }
 
 // packNumber appends the number of the current interval, as a delta from the previous packed interval.
@@ -57,7 +73,7 @@ type receiverSeries struct {
 	// The current interval.
 	messages   uint64
 	bytes      uint64
-	bins       [binCount]uint32 // latency histogram, indexed by binOf
+	bins       [binCount]uint64 // latency histogram, indexed by binOf
 	lowestBin  int              // lowest non-empty bin, or binCount if there is none
 	highestBin int              // highest non-empty bin, or -1 if there is none
 
@@ -121,7 +137,7 @@ func (s *receiverSeries) flushBins() {
 			continue
 		}
 		s.pack(uint64(bin - previous))
-		s.pack(uint64(s.bins[bin]))
+		s.pack(s.bins[bin])
 		previous = bin
 		s.bins[bin] = 0
 	}

@@ -7,12 +7,13 @@ import (
 )
 
 // timeline is the traffic of a benchmark run over time, summed over all publishers and subscribers. Merge derives the time
-// series, the backlog and the steady-state rate from it. Each slice has one element per 100 ms interval, from the first to
+// series, the backlog and the steady-state rate from it. Each slice has one element per interval, from the first to
 // the last interval with any traffic.
 type timeline struct {
-	// Intervals are numbered by the machine's monotonic clock: number k begins at k x intervalNs.
+	// Intervals are numbered by the machine's monotonic clock: number k begins at k x their length.
 	// Element i of each slice below describes the interval with the number firstNumber + i.
 	firstNumber int64
+	doublings   int // an interval lasts intervalNs << doublings
 
 	payloadLen int    // mean length of a message
 	window     Window // from the first publish to the last delivery
@@ -24,9 +25,6 @@ type timeline struct {
 	latencies      []latencyBins
 	backlog        []int64 // bytes published but not yet received at the end of the interval
 }
-
-// maxSpan is the maximum number of intervals in a timeline, about 28 hours.
-const maxSpan = 1_000_000
 
 // ErrMismatch is returned for results that cannot come from the same run.
 var ErrMismatch = errors.New("results of different trials")
@@ -47,12 +45,9 @@ func newTimeline(senders []SenderResult, receivers []ReceiverResult, w Window) (
 	if !hasTraffic {
 		return t, nil
 	}
-	span := last - first + 1
-	if span > maxSpan {
-		return timeline{}, fmt.Errorf("series of %d intervals: %w", span, ErrMismatch)
-	}
-	t.firstNumber = first
-	t.allocate(span)
+	t.doublings = doublingsAt(last - first) // no single series is older, so none has longer intervals
+	t.firstNumber = first >> t.doublings
+	t.allocate(t.indexOf(last) + 1)
 
 	t.addSent(sent)
 	t.addReceived(received)
@@ -125,7 +120,7 @@ func intervalRange(sent []senderInterval, received []subscriberTraffic) (first, 
 	return first, last, last >= 0
 }
 
-func (t *timeline) allocate(intervals int64) {
+func (t *timeline) allocate(intervals int) {
 	t.published = make([]uint64, intervals)
 	t.publishedBytes = make([]uint64, intervals)
 	t.delivered = make([]uint64, intervals)
@@ -136,7 +131,7 @@ func (t *timeline) allocate(intervals int64) {
 
 func (t *timeline) addSent(sent []senderInterval) {
 	for _, interval := range sent {
-		i := interval.number - t.firstNumber
+		i := t.indexOf(interval.number)
 		for _, stream := range interval.byStream {
 			t.published[i] += stream.messages
 			t.publishedBytes[i] += stream.bytes
@@ -147,20 +142,25 @@ func (t *timeline) addSent(sent []senderInterval) {
 func (t *timeline) addReceived(received []subscriberTraffic) {
 	for _, subscriber := range received {
 		for _, interval := range subscriber.intervals {
-			i := interval.number - t.firstNumber
+			i := t.indexOf(interval.number)
 			t.delivered[i] += interval.messages
 			t.deliveredBytes[i] += interval.bytes
 			if t.latencies[i] == nil {
 				t.latencies[i] = latencyBins{}
 			}
-			t.latencies[i].add(interval.bins)
+			t.latencies[i].add(interval.packedBins)
 		}
 	}
 }
 
-func (t *timeline) numIntervals() int         { return len(t.published) }
-func (t *timeline) intervalStart(i int) int64 { return (t.firstNumber + int64(i)) * intervalNs }
-func (t *timeline) intervalEnd(i int) int64   { return t.intervalStart(i + 1) }
+// indexOf returns the index of the interval that contains the 100 ms with the given number.
+func (t *timeline) indexOf(number int64) int { return int(number>>t.doublings - t.firstNumber) }
+
+func (t *timeline) numIntervals() int { return len(t.published) }
+func (t *timeline) intervalStart(i int) int64 {
+	return (t.firstNumber + int64(i)) << t.doublings * intervalNs
+}
+func (t *timeline) intervalEnd(i int) int64 { return t.intervalStart(i + 1) }
 
 // deliveredBetween returns the number of bytes delivered in the period (from, to], clipped to
 // t.window. It assumes that deliveries are spread evenly within each interval.
@@ -192,7 +192,8 @@ func (t *timeline) shareWithin(i int, from, to int64) float64 {
 	return 0
 }
 
-// Interval is one point of a run's time series. It covers 100 ms, or a multiple of 100 ms if Series has joined intervals.
+// Interval is one point of a run's time series. It covers 100 ms, or a multiple of 100 ms if the run lasted more than an hour
+// or Series has joined intervals.
 type Interval struct {
 	AtNs           int64  `json:"at_ns"` // end of the interval, relative to the first measured publish
 	Published      uint64 `json:"published"`

@@ -20,7 +20,7 @@ func BenchmarkReceiver(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				b.StopTimer()
-				s.Stamp(0, buffers, now, now)
+				write(s, 0, buffers, now, now)
 				now += 50_000
 				b.StartTimer()
 				r.RecordBatch(buffers, now)
@@ -38,7 +38,7 @@ func BenchmarkSender(b *testing.B) {
 	now := start
 	b.ReportAllocs()
 	for b.Loop() {
-		x := s.Stamp(0, buffers, now, now)
+		x := write(s, 0, buffers, now, now)
 		now += 50_000
 		s.Published(x, now)
 	}

@@ -34,7 +34,7 @@ func (f flow) play(t *testing.T) ([]measure.SenderResult, []measure.ReceiverResu
 		at := start + f.offset + int64(i)*10*ms
 		if n := f.publish(i); n > 0 {
 			b := payloads(n, f.payload)
-			s.Published(s.Stamp(0, b, at, at), at)
+			s.Published(write(s, 0, b, at, at), at)
 			sent = append(sent, b...)
 		}
 		for k, r := range receivers {
@@ -167,7 +167,7 @@ func TestLostMessagesAreNoBacklog(t *testing.T) {
 		at := start
 		for range 200 {
 			b := payloads(10, 100)
-			s.Published(s.Stamp(0, b, at, at), at)
+			s.Published(write(s, 0, b, at, at), at)
 			r.RecordBatch(b[5:], at)
 			held = append(held, b[:5]...)
 			at += 10 * ms
@@ -255,7 +255,7 @@ func TestAccount(t *testing.T) {
 	s.Mark()
 	all := payloads(100, 0)
 	for i := 0; i < 100; i += 10 {
-		b := s.Stamp(0, all[i:i+10], start, start)
+		b := write(s, 0, all[i:i+10], start, start)
 		s.Published(b, start)
 		if i == 10 {
 			s.Refused(b, "overloaded")
@@ -332,7 +332,7 @@ func TestUnaccountedDoesNotCancel(t *testing.T) {
 	s := newSender(t, 0, 1, 0)
 	s.Mark()
 	b := payloads(10, 0)
-	s.Published(s.Stamp(0, b, start, start), start)
+	s.Published(write(s, 0, b, start, start), start)
 	x, y := newReceiver(t, "x", 0, 1, 0), newReceiver(t, "y", 0, 1, 0)
 	x.RecordBatch(b[:5], start)
 	y.RecordBatch(b, start)

@@ -22,7 +22,7 @@ func TestMixedSizesAreCountedAsTheyAre(t *testing.T) {
 	r.Mark(start)
 	publish := func(size, n int, at int64) (measure.Batch, [][]byte) {
 		batch := payloads(n, size)
-		b := s.Stamp(0, batch, at, at)
+		b := write(s, 0, batch, at, at)
 		s.Published(b, at)
 		return b, batch
 	}
@@ -33,7 +33,7 @@ func TestMixedSizesAreCountedAsTheyAre(t *testing.T) {
 	r.RecordBatch(second, at+interval+ms)
 	refused, _ := publish(large, 4, at+interval)
 	s.Refused(refused, "overloaded")
-	unsent := s.Stamp(0, payloads(1, small), at+interval, at+interval)
+	unsent := write(s, 0, payloads(1, small), at+interval, at+interval)
 	s.Unsent(unsent, "closed")
 
 	if got := s.Progress(); got.Measured != 9 || got.Bytes != 3*small+6*large {
@@ -64,6 +64,7 @@ func TestMixedSizesAreCountedAsTheyAre(t *testing.T) {
 	copy(odd, first[0][:measure.StampLen])
 	damaged := payloads(1, large)[0]
 	copy(damaged, second[0][:measure.StampLen])
+	fillerOf(damaged).Fill(damaged)
 	damaged[large-1] ^= 1
 	r.RecordBatch([][]byte{odd}, at)
 	r.RecordBatch([][]byte{damaged}, at)

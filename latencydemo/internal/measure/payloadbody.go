@@ -1,17 +1,18 @@
 package measure
 
 import (
-	"bytes"
 	"encoding/binary"
+	"math/bits"
 	"math/rand/v2"
 )
 
 // Filler generates and verifies the body of a benchmark message. A payload is a Stamp of StampLen
-// bytes, which differs for each message, followed by the body. Every message of a run has the same
-// body, so Fill is one copy and Check is one comparison.
+// bytes followed by the body.
 //
-// The bytes are pseudo-random so that a transport that compresses data or skips zero pages does not
-// look faster than it is. A Filler is immutable and safe for concurrent use.
+// The body is a pseudo-random template, XORed with a key. The key derives from the message's identity in the stamp,
+// and changes every blockLen bytes. So no two messages share a run of bytes, and a system that compresses batches,
+// connections or files does not look faster than it is. A receiver computes the key again and compares every byte.
+// A Filler is immutable and safe for concurrent use.
 type Filler struct {
 	template []byte // a whole payload; the first StampLen bytes are not used
 }
@@ -25,7 +26,6 @@ func NewFiller(seed uint64, payloadLen int) *Filler {
 
 // pseudoRandomBytes returns n bytes that depend only on seed and n.
 func pseudoRandomBytes(seed uint64, n int) []byte {
-	const wordLen = 8
 	rng := rand.NewPCG(seed, uint64(n))
 	buf := make([]byte, 0, n+wordLen) // the last word may extend past n
 	for len(buf) < n {
@@ -37,18 +37,89 @@ func pseudoRandomBytes(seed uint64, n int) []byte {
 // Len returns the length of a whole payload.
 func (f *Filler) Len() int { return len(f.template) }
 
-// Fill writes the body into the payload dst, leaving the first StampLen bytes unchanged. If len(dst)
-// differs from f.Len(), Fill copies as much as fits.
-func (f *Filler) Fill(dst []byte) {
-	if len(dst) > StampLen {
-		copy(dst[StampLen:], f.template[StampLen:])
+// blockLen is the number of bytes that share a key. Fill and Check spell out the eight words of a block, because the
+// compiler does not unroll loops.
+const blockLen = 64
+
+// Fill writes the body into payload, which must already have its stamp. If len(payload) differs from f.Len(), Fill
+// writes as much as fits.
+func (f *Filler) Fill(payload []byte) {
+	n := min(len(payload), len(f.template))
+	if n <= StampLen {
+		return
+	}
+	key := firstKey(payload)
+	body, template := payload[StampLen:n], f.template[StampLen:n]
+	i := 0
+	for ; i <= len(body)-blockLen; i += blockLen {
+		b, t := body[i:i+blockLen:i+blockLen], template[i:i+blockLen:i+blockLen]
+		putWord(b[0:], word(t[0:])^key)
+		putWord(b[8:], word(t[8:])^key)
+		putWord(b[16:], word(t[16:])^key)
+		putWord(b[24:], word(t[24:])^key)
+		putWord(b[32:], word(t[32:])^key)
+		putWord(b[40:], word(t[40:])^key)
+		putWord(b[48:], word(t[48:])^key)
+		putWord(b[56:], word(t[56:])^key)
+		key = nextKey(key)
+	}
+	for ; i+wordLen <= len(body); i += wordLen {
+		putWord(body[i:i+wordLen], word(template[i:i+wordLen])^key)
+	}
+	for ; i < len(body); i++ {
+		body[i] = template[i] ^ byte(key)
+		key >>= 8
 	}
 }
 
-// Check reports whether payload has the expected length and body.
+// Check reports whether payload has the expected length, and the body that belongs to its stamp.
 func (f *Filler) Check(payload []byte) bool {
-	return len(payload) == len(f.template) && bytes.Equal(payload[StampLen:], f.template[StampLen:])
+	if len(payload) != len(f.template) {
+		return false
+	}
+	if len(payload) == StampLen {
+		return true
+	}
+	key := firstKey(payload)
+	body, template := payload[StampLen:], f.template[StampLen:len(payload)]
+	i := 0
+	for ; i <= len(body)-blockLen; i += blockLen {
+		b, t := body[i:i+blockLen:i+blockLen], template[i:i+blockLen:i+blockLen]
+		if word(b[0:])^word(t[0:]) != key || word(b[8:])^word(t[8:]) != key ||
+			word(b[16:])^word(t[16:]) != key || word(b[24:])^word(t[24:]) != key ||
+			word(b[32:])^word(t[32:]) != key || word(b[40:])^word(t[40:]) != key ||
+			word(b[48:])^word(t[48:]) != key || word(b[56:])^word(t[56:]) != key {
+			return false
+		}
+		key = nextKey(key)
+	}
+	var wrongBits uint64
+	for ; i+wordLen <= len(body); i += wordLen {
+		wrongBits |= word(body[i:i+wordLen]) ^ word(template[i:i+wordLen]) ^ key
+	}
+	for ; i < len(body); i++ {
+		wrongBits |= uint64(body[i] ^ template[i] ^ byte(key))
+		key >>= 8
+	}
+	return wrongBits == 0
 }
+
+// firstKey returns the key of the first block. It hashes the stamp without its times.
+func firstKey(payload []byte) uint64 {
+	sender, seq := word(payload[tagOffset:]), binary.BigEndian.Uint64(payload[phaseSeqOffset:])
+	return nextKey(nextKey(nextKey(nextKey(sender)) ^ seq))
+}
+
+// nextKey scrambles key. Different keys give different results.
+func nextKey(key uint64) uint64 {
+	const goldenRatio = 0x9e3779b97f4a7c15 // odd, so the multiplication loses no bit
+	return bits.RotateLeft64(key*goldenRatio, 32)
+}
+
+const wordLen = 8
+
+func word(b []byte) uint64       { return binary.LittleEndian.Uint64(b) }
+func putWord(b []byte, w uint64) { binary.LittleEndian.PutUint64(b, w) }
 
 // PayloadLen converts a configured payload size to the actual message length in bytes. A size of 0
 // stands for a message that consists of the stamp alone.

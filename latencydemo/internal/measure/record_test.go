@@ -40,15 +40,33 @@ func newReceiver(t testing.TB, id string, stream uint16, publishers, payload int
 	return r
 }
 
-// payloads returns n payloads with their filler.
+// payloads returns n empty payloads.
 func payloads(n, payload int) [][]byte {
-	f := measure.NewFiller(1, payload)
 	out := make([][]byte, n)
 	for i := range out {
-		out[i] = make([]byte, f.Len())
-		f.Fill(out[i])
+		out[i] = make([]byte, measure.PayloadLen(payload))
 	}
 	return out
+}
+
+// fillers holds the Filler of each length that fillerOf has been asked for.
+var fillers = map[int]*measure.Filler{}
+
+func fillerOf(payload []byte) *measure.Filler {
+	if fillers[len(payload)] == nil {
+		fillers[len(payload)] = measure.NewFiller(1, len(payload))
+	}
+	return fillers[len(payload)]
+}
+
+// write stamps and fills a batch of payloads of one length, as a publisher does.
+func write(s *measure.Sender, stream uint16, batch [][]byte, intended, sent int64) measure.Batch {
+	b := s.Stamp(stream, batch, intended, sent)
+	f := fillerOf(batch[0])
+	for _, p := range batch {
+		f.Fill(p)
+	}
+	return b
 }
 
 // cross encodes v as JSON and decodes it, as happens to results that pass to another process.
@@ -91,6 +109,7 @@ func TestReceiverSortsMessages(t *testing.T) {
 		s := stamp
 		change(&s)
 		s.Put(p)
+		fillerOf(p).Fill(p)
 		return p
 	}
 	damaged := with(func(*measure.Stamp) {})
@@ -149,12 +168,12 @@ func TestPhasesAreToldByStamps(t *testing.T) {
 	s := newSender(t, 0, 1, 0)
 	r := newReceiver(t, "s", 0, 1, 0)
 	batch := payloads(3, 0)
-	b := s.Stamp(0, batch, start, start)
+	b := write(s, 0, batch, start, start)
 	s.Published(b, start)
 	r.RecordBatch(batch[:2], start+ms)
 	s.Mark()
 	measured := payloads(2, 0)
-	m := s.Stamp(0, measured, start+3*ms, start+4*ms)
+	m := write(s, 0, measured, start+3*ms, start+4*ms)
 	if m.FirstSeq != 0 || m.Phase != measure.PhaseMeasure {
 		t.Errorf("first measured batch = %+v, want numbers from 0 in the measure phase", m)
 	}
@@ -195,7 +214,7 @@ func TestSenderExcludesWhatFailed(t *testing.T) {
 	buffers := payloads(4, 0)
 	batches := make([]measure.Batch, 5)
 	for i := range batches {
-		batches[i] = s.Stamp(1, buffers, start, start)
+		batches[i] = write(s, 1, buffers, start, start)
 		if i != 4 {
 			s.Published(batches[i], start+ms)
 		}
@@ -233,7 +252,7 @@ func TestCausesAreBounded(t *testing.T) {
 	buffers := payloads(1, 0)
 	const n = 500
 	for i := range n {
-		s.Failed(s.Stamp(0, buffers, start, start), fmt.Sprint("cause ", i))
+		s.Failed(write(s, 0, buffers, start, start), fmt.Sprint("cause ", i))
 	}
 	got := s.Result()
 	var sum uint64
@@ -247,7 +266,7 @@ func TestCausesAreBounded(t *testing.T) {
 
 func TestOutOfRangeCallsAreHarmless(t *testing.T) {
 	s := newSender(t, 0, 1, 0)
-	if b := s.Stamp(9, payloads(1, 0), start, start); b != (measure.Batch{}) {
+	if b := write(s, 9, payloads(1, 0), start, start); b != (measure.Batch{}) {
 		t.Errorf("Stamp of an unknown stream = %+v, want nothing", b)
 	}
 	s.Published(measure.Batch{}, start)
@@ -267,7 +286,7 @@ func TestRecordPathsDoNotAllocate(t *testing.T) {
 	buffers := payloads(batch, payload)
 	now := start
 	allocs := testing.AllocsPerRun(2000, func() { // 20 s, 200 intervals
-		b := s.Stamp(0, buffers, now, now)
+		b := write(s, 0, buffers, now, now)
 		s.Published(b, now)
 		s.Acked(b, now+ms)
 		now += 10 * ms
@@ -301,7 +320,7 @@ func TestTrialAgainstModel(t *testing.T) {
 			for i := range 60 {
 				k := key{p, uint16(r.IntN(streams))}
 				buffers := payloads(1+r.IntN(4), payload)
-				b := senders[p].Stamp(k.stream, buffers, start+int64(i)*ms, start+int64(i)*ms)
+				b := write(senders[p], k.stream, buffers, start+int64(i)*ms, start+int64(i)*ms)
 				senders[p].Published(b, start+int64(i)*ms)
 				if refused[k] == nil {
 					refused[k] = map[uint64]bool{}

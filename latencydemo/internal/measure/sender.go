@@ -106,7 +106,7 @@ type Batch struct {
 }
 
 // Stamp assigns sequence numbers to a batch of payloads and writes their stamps. The bytes after each stamp are left
-// unchanged (see Filler.Fill). All messages of a batch share the same intended and sent times. If stream is out of range,
+// unchanged: call Filler.Fill next. All messages of a batch share the same intended and sent times. If stream is out of range,
 // Stamp does nothing and returns an empty Batch.
 func (s *Sender) Stamp(stream uint16, payloads [][]byte, intended, sent int64) Batch {
 	bytes := int64(0)

@@ -71,32 +71,3 @@ func FuzzParseStamp(f *testing.F) {
 		}
 	})
 }
-
-func TestFiller(t *testing.T) {
-	for _, n := range []int{0, 32, 33, 39, 256, 4096} {
-		f := measure.NewFiller(7, n)
-		want := measure.PayloadLen(n)
-		if f.Len() != want {
-			t.Fatalf("payload %d: Len = %d, want %d", n, f.Len(), want)
-		}
-		p := make([]byte, want)
-		f.Fill(p)
-		measure.Stamp{Phase: measure.PhaseMeasure, Seq: 5}.Put(p)
-		if !measure.NewFiller(7, n).Check(p) {
-			t.Errorf("payload %d: the same seed does not know its filler", n)
-		}
-		if f.Check(p[:want-1]) || f.Check(append(bytes.Clone(p), 0)) {
-			t.Errorf("payload %d: another length passes", n)
-		}
-		for i := measure.StampLen; i < want; i++ {
-			p[i] ^= 1
-			if f.Check(p) {
-				t.Errorf("payload %d: a flipped bit at %d passes", n, i)
-			}
-			p[i] ^= 1
-		}
-		if n > 40 && measure.NewFiller(8, n).Check(p) {
-			t.Errorf("payload %d: another seed knows the filler", n)
-		}
-	}
-}

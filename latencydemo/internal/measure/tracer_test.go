@@ -206,7 +206,7 @@ func BenchmarkReceiverTracing(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				b.StopTimer()
-				s.Stamp(0, buffers, now, now)
+				write(s, 0, buffers, now, now)
 				now += 50_000
 				b.StartTimer()
 				r.RecordBatch(buffers, now)

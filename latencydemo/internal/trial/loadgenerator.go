@@ -248,13 +248,13 @@ func (g *generator) send(ctx context.Context, sizes []int, acks workload.Acks) e
 	return nil
 }
 
-// write fills and timestamps the payloads of the current batch. Like a real application, it builds every message afresh.
+// write timestamps and fills the payloads of the current batch. Like a real application, it builds every message afresh.
 func (g *generator) write(payloads [][]byte) {
 	b := &g.current
+	b.stamped = g.sender.Stamp(uint16(b.stream), payloads, b.intended, b.sent)
 	for _, p := range payloads {
 		b.filler.Fill(p)
 	}
-	b.stamped = g.sender.Stamp(uint16(b.stream), payloads, b.intended, b.sent)
 }
 
 // sleepUntil waits until g.clock reaches deadline or g.stop is set. It returns false if ctx is done.

@@ -118,7 +118,8 @@ var packageRules = []packageRule{
 		"internal/cli", "presets"}},
 	// Tests of the clients of other systems, in real trials.
 	{path: "latencydemo/internal/systemtest", floor: assembly, quic: true, imports: []string{
-		"latencydemo/internal/trial", "internal/link", "internal/runrecord", "internal/workload"}},
+		"latencydemo/internal/trial", "latencydemo/internal/system", "internal/link", "internal/racetest", "internal/runrecord",
+		"internal/subprocess", "internal/workload"}},
 	// The clients of other systems. Only a latencydemo that is built with -tags systems links them.
 	{path: "latencydemo/systems", floor: assembly, imports: []string{"latencydemo/internal/system", "internal/runrecord", "internal/workload"}},
 	// Runs many trials, for grids, pairs and repeats. It starts the latencydemo binary, and links none of the code that

@@ -37,6 +37,10 @@ const (
 	SlowDrops   = "dropped"         // the subscriber misses messages
 	SlowCutOff  = "cut off"         // the server closes the connection
 	SlowCatchUp = "read it later"   // the server has stored the messages
+
+	// SlowThrottles means that the server pauses the publishers, but only for a limited time per message. It closes the
+	// connection of a subscriber that still falls behind.
+	SlowThrottles = "publishers slowed, else cut off"
 )
 
 // Values of Promise.Batch.

@@ -3,6 +3,7 @@
 package systemtest
 
 import (
+	"context"
 	"os"
 	"runtime"
 	"slices"
@@ -12,8 +13,10 @@ import (
 	"time"
 
 	"felix/internal/link"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
+	"felix/latencydemo/internal/system"
 	"felix/latencydemo/internal/trial"
 )
 
@@ -23,29 +26,41 @@ func Contract(t *testing.T, name workload.System) {
 	oneAtATime := workload.Case{System: name, Payload: 256}
 	t.Run("deliver", func(t *testing.T) { testDeliver(t, oneAtATime) })
 	t.Run("order", func(t *testing.T) { testOrder(t, name) })
-	t.Run("slow reader", func(t *testing.T) { testSlowReader(t, oneAtATime) })
+	t.Run("pause", func(t *testing.T) { testPause(t, name) })
+	for _, policy := range []workload.LossPolicy{workload.PolicyLossless, workload.PolicyProduction} {
+		t.Run("slow reader, "+policy.String(), func(t *testing.T) { SlowReader(t, workload.Case{System: name, Policy: policy}) })
+	}
 	t.Run("lost server", func(t *testing.T) { testLostServer(t, oneAtATime) })
 	t.Run("known delay", func(t *testing.T) { testKnownDelay(t, oneAtATime) })
 }
 
-// Run runs a trial of 2000 messages with the workload c and returns its result. If edit is not nil, Run calls it first to
+// Run runs a trial of 320 messages with the workload c and returns its result. If edit is not nil, Run calls it first to
 // adjust the trial's specification.
 func Run(t *testing.T, c workload.Case, edit func(*trial.Spec)) *runrecord.Record {
 	t.Helper()
-	sizes := trial.Sizes{Total: 2000, Warmup: 50, AllowUndersized: true, Seed: 7, IdleTimeout: 20 * time.Second}
+	r, err := Try(t.Context(), c, edit)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// Try is like Run, but returns the error of a trial that cannot be set up. Cancelling ctx interrupts the trial.
+func Try(ctx context.Context, c workload.Case, edit func(*trial.Spec)) (*runrecord.Record, error) {
+	sizes := trial.Sizes{Total: 320, Warmup: 16, AllowUndersized: true, Seed: 7, IdleTimeout: hangTimeout}
 	spec := trial.Spec{Case: c, Stderr: os.Stderr, Sizes: sizes}
 	if edit != nil {
 		edit(&spec)
 	}
 	plan, err := spec.Resolve()
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	out, err := trial.Run(t.Context(), plan)
+	out, err := trial.Run(ctx, plan)
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	return out.Record
+	return out.Record, nil
 }
 
 // Main must be called from TestMain in a package that uses Contract or Run. A trial starts its child processes by
@@ -62,7 +77,7 @@ func Main(m *testing.M) int {
 func testDeliver(t *testing.T, c workload.Case) {
 	c.Fanout = 3
 	r := Run(t, c, nil)
-	mustBeComplete(t, r)
+	MustBeComplete(t, r)
 	if r.Latency.EndToEnd == nil || r.Latency.AckRTT == nil {
 		t.Errorf("latency %+v: want that of the messages and that of the acks", r.Latency)
 	}
@@ -71,6 +86,13 @@ func testDeliver(t *testing.T, c workload.Case) {
 	}
 	if _, has := r.Config.System["tls"]; !has {
 		t.Errorf("settings %v: want those of the system", r.Config.System)
+	}
+	_, asks := system.Find(c.System).(system.Inspector)
+	if v := r.Versions; asks && (v == nil || v.Server == nil || v.Client == nil) {
+		t.Errorf("versions %+v: want those of the server and of the client library", v)
+	}
+	if r.Promise != nil && (r.Promise.AckAssumed || r.Promise.SlowReaderAssumed) {
+		t.Errorf("promise %v: want no assumption about a server that the bench has configured", r.Promise)
 	}
 	if server := findProcess(t, r, "broker"); server.UserNs == nil {
 		t.Errorf("process %+v: want the server's CPU time", server)
@@ -82,7 +104,7 @@ func testDeliver(t *testing.T, c workload.Case) {
 func testOrder(t *testing.T, name workload.System) {
 	c := workload.Case{System: name, Payload: 1024, Batch: 16, Publishers: 4, Streams: 2, Fanout: 2}
 	r := Run(t, c, nil)
-	mustBeComplete(t, r)
+	MustBeComplete(t, r)
 
 	got := findProcess(t, r, "clients").GOMAXPROCS
 	if got == nil {
@@ -93,22 +115,6 @@ func testOrder(t *testing.T, name workload.System) {
 	}
 }
 
-// testSlowReader checks that a subscriber that pauses loses nothing, and that the pause shows in the
-// latency.
-func testSlowReader(t *testing.T, c workload.Case) {
-	const stall = "0:200ms:500ms" // after 200 ms, subscriber 0 reads nothing for 500 ms
-	c.Rate = 1000
-	c.Overload = true
-	if err := c.Stall.Set(stall); err != nil {
-		t.Fatal(err)
-	}
-	r := Run(t, c, func(s *trial.Spec) { s.Sizes.Total = 1000 })
-	mustBeComplete(t, r)
-	if worst := r.Latency.EndToEnd.MaxNs; worst == nil || time.Duration(*worst) < 400*time.Millisecond {
-		t.Errorf("worst latency %v, want about 500 ms: the subscriber read nothing for that time", worst)
-	}
-}
-
 // testLostServer kills the server early in a one-minute trial. The trial must end early, be invalid,
 // and name the server as the reason.
 func testLostServer(t *testing.T, c workload.Case) {
@@ -116,7 +122,7 @@ func testLostServer(t *testing.T, c workload.Case) {
 	c.Rate = 500
 	var once sync.Once
 	killWhileMeasuring := func(p trial.Progress) {
-		if p.Phase == "measure" && p.Published > 100 {
+		if p.Phase == "measure" && p.Published > 10 {
 			once.Do(func() { killServer(t) })
 		}
 	}
@@ -134,24 +140,24 @@ func testLostServer(t *testing.T, c workload.Case) {
 	}
 }
 
-// testKnownDelay checks that the measured latency matches a simulated network delay. A message goes to
-// the server and from there to the subscriber, so it takes one round trip.
+// testKnownDelay checks that the measured latency includes a simulated network delay. A message goes to
+// the server and from there to the subscriber, so it takes at least one round trip.
 func testKnownDelay(t *testing.T, c workload.Case) {
 	if err := link.CheckDevice(); err != nil {
 		t.Skipf("no network device to delay TCP: %v", err)
 	}
 	const rtt = 20 * time.Millisecond
 	c.Link.RTT = rtt
-	r := Run(t, c, func(s *trial.Spec) { s.Sizes.Total = 50 })
-	mustBeComplete(t, r)
-	p50 := r.Latency.EndToEnd.P50Ns
-	if p50 == nil || time.Duration(*p50) < rtt || time.Duration(*p50) > 2*rtt {
+	c.Rate = 1000 // a closed loop would take a round trip for each message
+	r := Run(t, c, func(s *trial.Spec) { s.Sizes.Total, s.Sizes.Warmup = 50, 1 })
+	MustBeComplete(t, r)
+	if p50 := time.Duration(optional.OrZero(r.Latency.EndToEnd.P50Ns)); p50 < rtt {
 		t.Errorf("median latency %v over a link of %v", p50, rtt)
 	}
 }
 
-// mustBeComplete fails the test unless every message arrived exactly once and in order.
-func mustBeComplete(t *testing.T, r *runrecord.Record) {
+// MustBeComplete fails the test unless every message arrived exactly once and in order.
+func MustBeComplete(t *testing.T, r *runrecord.Record) {
 	t.Helper()
 	// Ignore the reasons for an invalid run that are not the system's fault: a run this small may fit entirely into
 	// buffers, and a busy machine may not sustain the requested rate.

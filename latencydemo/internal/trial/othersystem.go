@@ -148,7 +148,7 @@ func (o *otherSystem) lossless() runrecord.Lossless {
 	switch o.promise.SlowReader {
 	case runrecord.SlowBlocks, runrecord.SlowCatchUp:
 		return runrecord.LosslessYes
-	case runrecord.SlowCutOff: // a slow subscriber loses its connection, which makes the run invalid
+	case runrecord.SlowCutOff, runrecord.SlowThrottles: // a slow subscriber loses its connection, which makes the run invalid
 		return runrecord.LosslessAlmost
 	}
 	return runrecord.LosslessNo

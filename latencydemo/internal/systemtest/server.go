@@ -1,0 +1,119 @@
+package systemtest
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"felix/internal/racetest"
+	"felix/internal/subprocess"
+	"felix/latencydemo/internal/system"
+)
+
+// hangTimeout is how long a test waits for something that must happen. It only catches a hang.
+const hangTimeout = time.Minute
+
+// StartServer starts the command as a server on 127.0.0.1, without TLS, and waits until it accepts connections. Trials
+// can then use it as an external server. It ends with the test, which is skipped if the program is not installed.
+func StartServer(t *testing.T, command func(at system.Listen) system.Command) *system.Server {
+	t.Helper()
+	at := system.Listen{Host: "127.0.0.1", Port: FreePort(t), Dir: t.TempDir()}
+	c := command(at)
+	if _, err := exec.LookPath(c.Args[0]); err != nil {
+		racetest.Missing(t, c.Args[0]+": "+c.Install)
+	}
+	for name, text := range c.Files {
+		if err := os.WriteFile(filepath.Join(at.Dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var output subprocess.Tail
+	cmd := exec.Command(c.Args[0], c.Args[1:]...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = at.Dir, &output, &output
+	exited, err := subprocess.Start(cmd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		subprocess.KillGroup(cmd.Process)
+		<-exited
+	})
+
+	s := &system.Server{Addr: net.JoinHostPort(at.Host, strconv.Itoa(at.Port)), Dir: at.Dir, Pid: cmd.Process.Pid}
+	hung := time.After(hangTimeout)
+	for {
+		conn, err := net.Dial("tcp", s.Addr)
+		if err == nil {
+			_ = conn.Close() // nothing was written
+			return s
+		}
+		select {
+		case <-exited:
+			t.Fatalf("%s ended: %s", c.Args[0], output.Bytes())
+		case <-hung:
+			t.Fatalf("%s does not listen: %v", c.Args[0], err)
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+}
+
+// FreePort returns a TCP port of 127.0.0.1 on which nothing listens.
+func FreePort(t *testing.T) int {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	return l.Addr().(*net.TCPAddr).Port
+}
+
+// killServer kills the third-party server of the running trial. The trial starts a child process,
+// which in turn starts the server. So the server is a grandchild of this process.
+func killServer(t *testing.T) {
+	parentOf := readParents(t)
+	for pid, parent := range parentOf {
+		if grandparent := parentOf[parent]; grandparent == os.Getpid() {
+			_ = syscall.Kill(pid, syscall.SIGKILL) // fails only if the process has just exited
+			return
+		}
+	}
+	t.Error("no process of a server found")
+}
+
+// readParents maps the ID of every process in /proc to the ID of its parent.
+func readParents(t *testing.T) map[int]int {
+	parentOf := map[int]int{}
+	files, _ := filepath.Glob("/proc/[0-9]*/stat") // fails only for a malformed pattern
+	for _, file := range files {
+		stat, err := os.ReadFile(file)
+		if err != nil {
+			continue // the process has exited since Glob
+		}
+		parent, err := parseParent(stat)
+		if err != nil {
+			t.Error(err)
+		}
+		dirName := filepath.Base(filepath.Dir(file))
+		if pid, err := strconv.Atoi(dirName); err == nil {
+			parentOf[pid] = parent
+		}
+	}
+	return parentOf
+}
+
+// parseParent returns the parent's ID from the content of /proc/PID/stat. The format is
+// "pid (name) state ppid ...", and the name may itself contain parentheses.
+func parseParent(stat []byte) (parent int, err error) {
+	afterName := stat[bytes.LastIndexByte(stat, ')')+1:]
+	var state string
+	_, err = fmt.Sscan(string(afterName), &state, &parent)
+	return parent, err
+}

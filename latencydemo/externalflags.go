@@ -3,6 +3,7 @@ package main
 import (
 	"net/url"
 	"os"
+	"slices"
 
 	"github.com/spf13/pflag"
 
@@ -40,7 +41,7 @@ func (o *options) declareExternalFlags(f *pflag.FlagSet) {
 	f.StringVar(&e.caFile, "tls-ca", "", "`FILE` with the certificate to trust (PEM)")
 	f.StringVar(&e.pin, "tls-pin", "", "SHA-256 of the certificate to trust, in hex, instead of --tls-ca")
 	f.StringVar(&e.serverName, "server-name", "", "host name in the broker's certificate (default localhost)")
-	f.StringVar(&e.adminURL, "broker-admin", "", "`URL` of the broker's admin page, to read how much it dropped")
+	f.StringVar(&e.adminURL, "broker-admin", "", "`URL` of the broker's admin page, to read its drops and limits")
 }
 
 // readExternal validates the flags and sets o.external, which stays nil without --topology external.
@@ -57,8 +58,9 @@ func (o *options) readExternal() error {
 	if err != nil {
 		return err
 	}
-	if o.workload.System != workload.SystemFelix && e.adminURL != "" {
-		return cli.Usagef("leave it out", "--broker-admin: only Felix has an admin page")
+	withAdminPage := []workload.System{workload.SystemFelix, workload.SystemNATS, workload.SystemJetStream}
+	if e.adminURL != "" && !slices.Contains(withAdminPage, o.workload.System) {
+		return cli.Usagef("leave it out", "--broker-admin: only Felix and NATS have an admin page")
 	}
 	address, token, err := o.readAddressAndToken()
 	if err != nil {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"strings"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -31,6 +33,8 @@ func (jetStream) Settings() []system.Setting {
 		Help:    "where the server keeps messages",
 		Default: "file",
 		Values:  []string{"file", "memory"},
+
+		ByClient: true,
 	}
 	syncInterval := system.Setting{
 		Name:    jetStreamSyncInterval,
@@ -40,16 +44,26 @@ func (jetStream) Settings() []system.Setting {
 	return append(natsCore{}.Settings(), storage, syncInterval)
 }
 
-// Promise derives the meaning of an ack from the storage settings. It rejects workloads without acks.
+// Promise derives the meaning of an ack from the streams' storage and the file system, and the fate of a slow subscriber
+// from the streams' limits. It rejects workloads without acks.
 func (jetStream) Promise(t *system.Trial) (runrecord.Promise, error) {
 	p := runrecord.Promise{Ack: runrecord.AckStored, SlowReader: runrecord.SlowCatchUp, Batch: t.Batch()}
-	switch {
-	case t.Case.Acks == workload.AcksNone:
+	if t.Case.Acks == workload.AcksNone {
 		return p, errors.New("without acks the server may drop what it has no time to store: use --acks per_batch or per_message")
-	case t.Set[jetStreamStorage] == "memory":
+	}
+	fileSystem := t.Set[jetStreamFileSystem]
+	if fileSystem == "" && !t.UsersServer { // the server does not run yet
+		fileSystem = fileSystemOf(os.TempDir())
+	}
+	switch {
+	case anyStream(t, jetStreamStorage, "memory") || anyStream(t, jetStreamPersistMode, "async"):
 		p.Ack = runrecord.AckReceived
-	case t.Set[jetStreamSyncInterval] == "always":
+	case t.Set[jetStreamSyncInterval] == "always" && !inMemory(fileSystem):
 		p.Ack = runrecord.AckSynced
+		p.AckAssumed = t.Assumed(jetStreamSyncInterval) || fileSystem == ""
+	}
+	if streamsDiscard(t) {
+		p.SlowReader = runrecord.SlowDrops
 	}
 	return p, nil
 }
@@ -59,41 +73,29 @@ func (jetStream) Serve(t *system.Trial, at system.Listen) system.Command {
 	return natsServer(t, at, conf)
 }
 
-// Publishers connects to the server and creates the streams that are missing.
-func (jetStream) Publishers(ctx context.Context, t *system.Trial, s *system.Server) (system.Publishers, error) {
-	natsConns, err := dialNATSPublishers(t, s)
-	if err != nil {
+func (jetStream) Publishers(_ context.Context, t *system.Trial, s *system.Server) (system.Publishers, error) {
+	p := &jetStreamPublishers{Failure: system.NewFailure(), subjects: s.Streams}
+	var err error
+	if p.natsConns, err = dialNATSPublishers(t, s, p.Failure); err != nil {
 		return nil, err
 	}
-	p := &jetStreamPublishers{natsConns: natsConns, subjects: s.Streams}
-	if err := p.setUp(ctx, t, s); err != nil {
-		closeNATS(natsConns)
-		return nil, err
+	for _, natsConn := range p.natsConns {
+		conn, err := newJetStreamConn(natsConn, t.Case.Batch, p.Failure)
+		if err != nil {
+			closeNATS(p.natsConns)
+			return nil, err
+		}
+		p.conns = append(p.conns, conn)
 	}
 	return p, nil
 }
 
 // jetStreamPublishers spreads the publishers of one process over its connections, round-robin.
 type jetStreamPublishers struct {
+	*system.Failure
 	natsConns []*nats.Conn
 	conns     []*jetStreamConn // conns[i] wraps natsConns[i]
 	subjects  []string         // by stream
-	created   createdStreams
-}
-
-// setUp wraps each of p.natsConns for JetStream, and creates the streams that are missing.
-func (p *jetStreamPublishers) setUp(ctx context.Context, t *system.Trial, s *system.Server) error {
-	for _, natsConn := range p.natsConns {
-		conn, err := newJetStreamConn(natsConn, t.Case.Batch)
-		if err != nil {
-			return err
-		}
-		if err := p.created.addMissing(ctx, conn.js, t, s); err != nil {
-			return err
-		}
-		p.conns = append(p.conns, conn)
-	}
-	return nil
 }
 
 func (p *jetStreamPublishers) Publisher(i int) system.Publisher {
@@ -111,7 +113,10 @@ func (p *jetStreamPublishers) Flush(ctx context.Context) error {
 
 func (p *jetStreamPublishers) Close(ctx context.Context) error {
 	defer closeNATS(p.natsConns)
-	return errors.Join(p.Flush(ctx), p.created.delete(ctx))
+	if p.Err() != nil {
+		return nil // the trial has reported the failure, and the missing acks will not come
+	}
+	return p.Flush(ctx)
 }
 
 type jetStreamPublisher struct {
@@ -135,51 +140,61 @@ func (p *jetStreamPublisher) PublishFunc(
 	return answer, nil
 }
 
-// Subscribers connects to the server and creates the streams that are missing.
-func (jetStream) Subscribers(ctx context.Context, t *system.Trial, s *system.Server) (system.Subscribers, error) {
-	connected, err := dialNATSSubscribers(t, s)
+func (jetStream) Subscribers(_ context.Context, t *system.Trial, s *system.Server) (system.Subscribers, error) {
+	const pushBack = false // a consumer asks only for as many messages as it has room for
+	connected, err := dialNATSSubscribers(t, s, pushBack)
 	if err != nil {
 		return nil, err
 	}
-	subs := &jetStreamSubscribers{natsSubscribers: connected}
-	if err := subs.createStreams(ctx, t, s); err != nil {
-		closeNATS(subs.conns)
-		return nil, err
-	}
-	return subs, nil
+	return &jetStreamSubscribers{natsSubscribers: connected, server: s, streams: map[string]string{}}, nil
 }
 
 // jetStreamSubscribers uses the connections of core NATS, but subscribes through consumers.
 type jetStreamSubscribers struct {
 	*natsSubscribers
-	created createdStreams
+	server  *system.Server
+	streams map[string]string // the name of each stream, by subject
+
+	// guests are the consumers on streams that --stream has named. The others go with their streams.
+	guests []jetstream.Consumer
 }
 
-func (subs *jetStreamSubscribers) createStreams(ctx context.Context, t *system.Trial, s *system.Server) error {
-	js, err := jetstream.New(subs.conns[0])
-	if err != nil {
+// Close deletes the consumers on the user's streams, which the server would otherwise keep for five minutes.
+func (subs *jetStreamSubscribers) Close(ctx context.Context) error {
+	if err := subs.natsSubscribers.Close(ctx); err != nil || len(subs.guests) == 0 {
 		return err
 	}
-	return subs.created.addMissing(ctx, js, t, s)
-}
-
-func (subs *jetStreamSubscribers) Close(ctx context.Context) error {
-	return errors.Join(subs.created.delete(ctx), subs.natsSubscribers.Close(ctx))
+	return askJetStream(ctx, subs.server, func(ctx context.Context, js jetstream.JetStream) error {
+		for _, consumer := range subs.guests {
+			info := consumer.CachedInfo()
+			if info == nil { // the library is replacing this consumer
+				continue
+			}
+			if err := js.DeleteConsumer(ctx, info.Stream, info.Name); err != nil && !errors.Is(err, jetstream.ErrConsumerNotFound) {
+				return fmt.Errorf("delete consumer %s: %w", info.Name, causeOf(ctx, err))
+			}
+		}
+		return nil
+	})
 }
 
 // Subscribe creates an ordered consumer that receives every message stored from now on.
 func (subs *jetStreamSubscribers) Subscribe(ctx context.Context, stream, i int) (system.Subscription, error) {
 	conn := subs.connOf(stream, i)
-	js, err := jetstream.New(conn)
+	inbox := conn.newInbox()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() { // a request that the user may not make gets no reply
+		select {
+		case <-conn.failure.Failed():
+			cancel(conn.failure.Err())
+		case <-ctx.Done():
+		}
+	}()
+	consumer, err := subs.newConsumer(ctx, conn.Conn, subs.subjects[stream])
 	if err != nil {
-		return nil, err
+		return nil, causeOf(ctx, err)
 	}
-	fromNowOn := jetstream.OrderedConsumerConfig{DeliverPolicy: jetstream.DeliverNewPolicy}
-	consumer, err := js.OrderedConsumer(ctx, subs.subjects[stream], fromNowOn)
-	if err != nil {
-		return nil, err
-	}
-	inbox := subs.newInbox(conn)
 	onMessage := func(m jetstream.Msg) { inbox.Put(m.Data()) }
 	consumeCtx, err := consumer.Consume(onMessage, jetstream.PullMaxMessages(prefetch(&subs.trial.Case)))
 	if err != nil {
@@ -188,14 +203,40 @@ func (subs *jetStreamSubscribers) Subscribe(ctx context.Context, stream, i int) 
 	return jetStreamSubscription{Inbox: inbox, consumeCtx: consumeCtx}, nil
 }
 
-// prefetch returns the number of messages that a subscriber requests per pull: the client library's default, reduced for
-// large messages so that a pull stays within maxBytes.
+// newConsumer creates a consumer for the subject, on the stream that stores it.
+func (subs *jetStreamSubscribers) newConsumer(ctx context.Context, conn *nats.Conn, subject string) (jetstream.Consumer, error) {
+	js, err := jetstream.New(conn)
+	if err != nil {
+		return nil, err
+	}
+	stream := subs.streams[subject]
+	if stream == "" {
+		if stream, err = streamNameOf(ctx, js, subject); err != nil {
+			return nil, err
+		}
+		subs.streams[subject] = stream
+	}
+	config := jetstream.OrderedConsumerConfig{DeliverPolicy: jetstream.DeliverNewPolicy}
+	if strings.HasPrefix(stream, ownNATSPrefix) {
+		return js.OrderedConsumer(ctx, stream, config)
+	}
+	config.FilterSubjects = []string{subject} // the user's stream may have other subjects too
+	consumer, err := js.OrderedConsumer(ctx, stream, config)
+	if err == nil {
+		subs.guests = append(subs.guests, consumer)
+	}
+	return consumer, err
+}
+
+// prefetch returns the number of messages that a subscriber requests per pull: the client library's default, reduced so
+// that the messages that wait for one subscriber stay within maxEach, and those for all within maxTotal.
 func prefetch(c *workload.Case) int {
 	const (
 		clientDefault = 500
-		maxBytes      = 64 << 20
+		maxEach       = 16 << 20
+		maxTotal      = 1 << 30
 	)
-	messagesThatFit := maxBytes / c.LargestMessage()
+	messagesThatFit := min(maxEach, maxTotal/c.Subscribers()) / c.LargestMessage()
 	return max(1, min(clientDefault, messagesThatFit))
 }
 
@@ -210,49 +251,3 @@ func (s jetStreamSubscription) Run(ctx context.Context, deliver func([][]byte)) 
 }
 
 func (s jetStreamSubscription) Dropped() uint64 { return 0 } // consumers read from the store and drop nothing
-
-// createdStreams tracks the JetStream streams that this process created, so that it can delete them afterwards.
-type createdStreams struct {
-	js    jetstream.JetStream
-	names []string
-}
-
-// addMissing creates each stream in s.Streams that does not exist yet. Both publishers and subscribers call it, because
-// either side may connect first.
-func (c *createdStreams) addMissing(ctx context.Context, js jetstream.JetStream, t *system.Trial, s *system.Server) error {
-	storage := jetstream.FileStorage
-	if t.Set[jetStreamStorage] == "memory" {
-		storage = jetstream.MemoryStorage
-	}
-	c.js = js
-	for _, name := range s.Streams {
-		config := jetstream.StreamConfig{Name: name, Subjects: []string{name}, Storage: storage}
-		if err := c.addIfMissing(ctx, config); err != nil {
-			return fmt.Errorf("create stream %s: %w", name, err)
-		}
-	}
-	return nil
-}
-
-func (c *createdStreams) addIfMissing(ctx context.Context, config jetstream.StreamConfig) error {
-	_, err := c.js.Stream(ctx, config.Name)
-	if !errors.Is(err, jetstream.ErrStreamNotFound) {
-		return err // nil if the stream exists
-	}
-	if _, err := c.js.CreateStream(ctx, config); err != nil {
-		return err
-	}
-	c.names = append(c.names, config.Name)
-	return nil
-}
-
-// delete removes the created streams and their messages, so that the benchmark leaves nothing behind on an external server.
-func (c *createdStreams) delete(ctx context.Context) error {
-	var errs []error
-	for _, name := range c.names {
-		if err := c.js.DeleteStream(ctx, name); !errors.Is(err, jetstream.ErrStreamNotFound) {
-			errs = append(errs, err)
-		}
-	}
-	return errors.Join(errs...)
-}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -32,10 +30,11 @@ const (
 func (natsCore) Settings() []system.Setting {
 	return []system.Setting{
 		{
-			Name:     natsMaxPending,
-			Help:     "bytes that may wait for a subscriber before the server cuts it off",
-			Default:  "64MB",
-			Lossless: "1GB",
+			// A lossless run does not raise this limit. That would also move the point at which the server slows the
+			// publishers down, and a flood would measure the server's memory.
+			Name:    natsMaxPending,
+			Help:    "bytes that may wait for a subscriber; from 75 % on, the server slows publishers",
+			Default: "64MB",
 		},
 		{
 			Name:     natsWriteDeadline,
@@ -48,10 +47,13 @@ func (natsCore) Settings() []system.Setting {
 
 // Promise accepts a workload with acks only if it is a closed loop, in which they can be emulated.
 func (natsCore) Promise(t *system.Trial) (runrecord.Promise, error) {
-	p := runrecord.Promise{Ack: runrecord.AckNone, SlowReader: runrecord.SlowCutOff, Batch: t.Batch()}
+	p := runrecord.Promise{Ack: runrecord.AckNone, SlowReader: runrecord.SlowThrottles, Batch: t.Batch()}
 	if t.Case.Policy == workload.PolicyProduction {
 		// The client library drops messages before the server notices a slow subscriber.
 		p.SlowReader = runrecord.SlowDrops
+	} else {
+		// With the option no_fast_producer_stall, the server drops messages instead. It does not report that option.
+		p.SlowReaderAssumed = t.UsersServer
 	}
 	if t.Case.Acks == workload.AcksNone {
 		return p, nil
@@ -88,12 +90,14 @@ func natsServer(t *system.Trial, at system.Listen, extraConfig string) system.Co
 }
 
 func (natsCore) Publishers(_ context.Context, t *system.Trial, s *system.Server) (system.Publishers, error) {
-	conns, err := dialNATSPublishers(t, s)
-	return natsPublishers{conns: conns, subjects: s.Streams}, err
+	failure := system.NewFailure()
+	conns, err := dialNATSPublishers(t, s, failure)
+	return natsPublishers{Failure: failure, conns: conns, subjects: s.Streams}, err
 }
 
 // natsPublishers spreads the publishers of one process over its connections, round-robin.
 type natsPublishers struct {
+	*system.Failure
 	conns    []*nats.Conn
 	subjects []string // by stream
 }
@@ -113,6 +117,9 @@ func (p natsPublishers) Flush(ctx context.Context) error {
 
 func (p natsPublishers) Close(ctx context.Context) error {
 	defer closeNATS(p.conns)
+	if p.Err() != nil {
+		return nil // the trial has reported the failure
+	}
 	return p.Flush(ctx)
 }
 
@@ -161,100 +168,21 @@ func (a natsAck) At() time.Time {
 
 // Wait flushes the connection, unless an earlier flush has covered the batch. The flush confirms all
 // of the publisher's batches so far.
-func (a natsAck) Wait(ctx context.Context) error {
+func (a natsAck) Wait(context.Context) error {
 	p := a.publisher
 	if p.confirmed >= a.batch {
 		return nil
 	}
 	sent := p.sent // read before the flush, which may not cover later batches
-	if err := flushNATS(ctx, p.conn); err != nil {
+	// Unlike flushNATS, this makes no context for each message of a closed loop.
+	if err := p.conn.FlushTimeout(serverTimeout); err != nil {
+		return err
+	}
+	answeredAt := time.Now()
+	if err := lastNATSError(p.conn); err != nil { // the server answers the PING even if it has refused the message
 		return err
 	}
 	p.confirmed = sent
-	p.confirmedAt = time.Now()
+	p.confirmedAt = answeredAt
 	return nil
-}
-
-func (natsCore) Subscribers(_ context.Context, t *system.Trial, s *system.Server) (system.Subscribers, error) {
-	return dialNATSSubscribers(t, s)
-}
-
-// natsSubscribers spreads the subscriptions of one process over a fixed set of connections.
-type natsSubscribers struct {
-	trial    *system.Trial
-	subjects []string // by stream
-	conns    []*nats.Conn
-
-	mu      sync.Mutex                     // guards inboxes
-	inboxes map[*nats.Conn][]*system.Inbox // one inbox per subscription, grouped by connection
-}
-
-// dialNATSSubscribers opens the subscribers' connections.
-func dialNATSSubscribers(t *system.Trial, s *system.Server) (*natsSubscribers, error) {
-	subs := &natsSubscribers{trial: t, subjects: s.Streams, inboxes: map[*nats.Conn][]*system.Inbox{}}
-	var err error
-	subs.conns, err = dialNATSConns(t.Case.SubConns, s, subs.connEnded)
-	return subs, err
-}
-
-// connEnded ends every subscription on the closed connection c with an error.
-func (subs *natsSubscribers) connEnded(c *nats.Conn, err error) {
-	subs.mu.Lock()
-	defer subs.mu.Unlock()
-	for _, inbox := range subs.inboxes[c] {
-		inbox.End(fmt.Errorf("the server cut the subscriber off: %w", err))
-	}
-}
-
-// connOf returns the connection for the i-th subscriber of a stream. Connections are assigned round-robin.
-func (subs *natsSubscribers) connOf(stream, i int) *nats.Conn {
-	subscriber := stream*subs.trial.Case.Fanout + i // index among the subscribers of all streams
-	return subs.conns[subscriber%len(subs.conns)]
-}
-
-// newInbox returns the inbox for a new subscription on c, and registers the inbox for connEnded.
-func (subs *natsSubscribers) newInbox(c *nats.Conn) *system.Inbox {
-	subs.mu.Lock()
-	defer subs.mu.Unlock()
-	inbox := system.NewInbox()
-	subs.inboxes[c] = append(subs.inboxes[c], inbox)
-	return inbox
-}
-
-// Subscribe returns once the server has registered the subscription.
-func (subs *natsSubscribers) Subscribe(ctx context.Context, stream, i int) (system.Subscription, error) {
-	conn := subs.connOf(stream, i)
-	inbox := subs.newInbox(conn)
-	sub, err := conn.Subscribe(subs.subjects[stream], func(m *nats.Msg) { inbox.Put(m.Data) })
-	if err != nil {
-		return nil, err
-	}
-	if subs.trial.Case.Policy == workload.PolicyLossless {
-		const unlimited = -1 // so that the client library never drops messages
-		if err := sub.SetPendingLimits(unlimited, unlimited); err != nil {
-			return nil, err
-		}
-	}
-	err = flushNATS(ctx, conn)
-	return &natsSubscription{Inbox: inbox, sub: sub}, err
-}
-
-func (subs *natsSubscribers) Close(context.Context) error {
-	closeNATS(subs.conns)
-	return nil
-}
-
-type natsSubscription struct {
-	*system.Inbox
-	sub     *nats.Subscription
-	dropped atomic.Uint64 // the last count obtained from sub
-}
-
-// Dropped returns how many messages the client library has dropped. The library refuses to tell once
-// the subscription has ended, so Dropped then repeats the last count.
-func (s *natsSubscription) Dropped() uint64 {
-	if n, err := s.sub.Dropped(); err == nil {
-		s.dropped.Store(uint64(n))
-	}
-	return s.dropped.Load()
 }

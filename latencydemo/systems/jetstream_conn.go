@@ -3,6 +3,7 @@ package systems
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -18,7 +19,8 @@ import (
 // A publisher calls enter once per batch, and then publish for each message. The client library
 // calls resolve when the message is acknowledged or has failed.
 type jetStreamConn struct {
-	js jetstream.JetStream
+	js      jetstream.JetStream
+	failure *system.Failure // ends the trial
 
 	window  system.Window // limits the number of unacknowledged messages
 	enterMu sync.Mutex    // serialises window.Enter: two batches that each hold part of the window could deadlock
@@ -28,10 +30,11 @@ type jetStreamConn struct {
 }
 
 // newJetStreamConn wraps an open connection for publishing batches of batchSize messages.
-func newJetStreamConn(conn *nats.Conn, batchSize int) (*jetStreamConn, error) {
+func newJetStreamConn(conn *nats.Conn, batchSize int, failure *system.Failure) (*jetStreamConn, error) {
 	const defaultWindow = 4000                  // the client library's default
 	windowSize := max(defaultWindow, batchSize) // a whole batch must fit
 	c := &jetStreamConn{
+		failure: failure,
 		window:  make(system.Window, windowSize),
 		unacked: map[*nats.Msg]*system.Answer{},
 	}
@@ -73,6 +76,9 @@ func (c *jetStreamConn) resolve(m *nats.Msg, err error) {
 	c.mu.Unlock()
 	if answer == nil {
 		return // already resolved by a failed publish
+	}
+	if errors.Is(err, jetstream.ErrNoStreamResponse) { // the stream is gone, so every later message would fail too
+		c.failure.Fail(fmt.Errorf("publish to %s: %w", m.Subject, err))
 	}
 	if err != nil {
 		var serverErr *jetstream.APIError

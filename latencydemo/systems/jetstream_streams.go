@@ -1,0 +1,264 @@
+package systems
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"felix/latencydemo/internal/system"
+)
+
+// Names of the facts that Promise needs beside the settings. If the streams of a trial differ, a fact lists each value,
+// with commas between them.
+const (
+	jetStreamFileSystem  = "file_system"
+	jetStreamPersistMode = "persist_mode"
+	jetStreamDiscard     = "discard"
+	jetStreamMaxAge      = "max_age"
+	jetStreamMaxBytes    = "max_bytes"
+	jetStreamMaxMsgs     = "max_msgs"
+	jetStreamMaxSubject  = "max_msgs_per_subject"
+
+	noLimit = "none" // the value of a limit that is not set
+)
+
+// askJetStream is askNATS for the JetStream API.
+func askJetStream(ctx context.Context, s *system.Server, ask func(context.Context, jetstream.JetStream) error) error {
+	return askNATS(ctx, s, func(ctx context.Context, conn *nats.Conn) error {
+		js, err := jetstream.New(conn)
+		if err != nil {
+			return err
+		}
+		return ask(ctx, js)
+	})
+}
+
+// streamError adds a hint to the error of a request about a stream.
+func streamError(ctx context.Context, verb, name string, err error) error {
+	hint := "the user needs JetStream and the right to publish to $JS.API.>; --stream names an existing stream"
+	if errors.Is(err, nats.ErrNoResponders) || errors.Is(err, jetstream.ErrJetStreamNotEnabled) {
+		hint = "start nats-server with --jetstream, or use --system nats"
+	}
+	return &system.HintError{Err: fmt.Errorf("%s stream %s: %w", verb, name, causeOf(ctx, err)), Hint: hint}
+}
+
+// Prepare creates streams with names of the trial's own. If the user has named the streams, it creates only those that
+// are missing. It returns the subject for each stream, and a function that deletes the created streams.
+func (jetStream) Prepare(
+	ctx context.Context, t *system.Trial, s *system.Server,
+) (subjects []string, remove func(context.Context) error, err error) {
+	names := s.Streams
+	if !s.StreamsNamed {
+		names = ownNATSNames(len(names))
+	}
+	storage := jetstream.FileStorage
+	if t.Set[jetStreamStorage] == "memory" {
+		storage = jetstream.MemoryStorage
+	}
+	var created []string
+	err = askJetStream(ctx, s, func(ctx context.Context, js jetstream.JetStream) error {
+		for _, name := range names {
+			if s.StreamsNamed {
+				existing, err := js.Stream(ctx, name)
+				if err == nil {
+					subject, err := subjectOf(t, &existing.CachedInfo().Config)
+					if err != nil {
+						return &system.HintError{Err: fmt.Errorf("stream %s: %w", name, err), Hint: "leave --stream out"}
+					}
+					subjects = append(subjects, subject)
+					continue
+				}
+				if !errors.Is(err, jetstream.ErrStreamNotFound) {
+					return streamError(ctx, "look up", name, err)
+				}
+			}
+			_, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: name, Subjects: []string{name}, Storage: storage})
+			// Only an answer proves that there is no stream: after an interrupt, the server may still create it.
+			_, answered := errors.AsType[*jetstream.APIError](err)
+			refused := answered || errors.Is(err, nats.ErrNoResponders) || errors.Is(causeOf(ctx, err), nats.ErrPermissionViolation)
+			if !refused {
+				created = append(created, name)
+			}
+			if err != nil {
+				return streamError(ctx, "create", name, err)
+			}
+			subjects = append(subjects, name)
+		}
+		return nil
+	})
+	return subjects, func(ctx context.Context) error { return deleteStreams(ctx, s, created) }, err
+}
+
+// deleteStreams removes the streams and their messages.
+func deleteStreams(ctx context.Context, s *system.Server, names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	left := names
+	err := askJetStream(ctx, s, func(ctx context.Context, js jetstream.JetStream) error {
+		for ; len(left) > 0; left = left[1:] {
+			if err := js.DeleteStream(ctx, left[0]); err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("%d of %d streams are left, from %s on: %w", len(left), len(names), left[0], err)
+	}
+	return nil
+}
+
+// subjectOf returns the subject with which the trial publishes into an existing stream: the stream's first subject, with
+// "latencydemo" for each wildcard. It returns an error if the trial cannot use the stream.
+func subjectOf(t *system.Trial, c *jetstream.StreamConfig) (string, error) {
+	switch largest := t.Case.LargestMessage(); {
+	case len(c.Subjects) == 0 || c.Sealed:
+		return "", errors.New("it takes no messages from publishers")
+	case c.NoAck:
+		return "", errors.New("it sends no acks")
+	case c.Retention == jetstream.WorkQueuePolicy:
+		return "", errors.New("it is a work queue, whose messages are for the user's own consumers")
+	case c.SubjectTransform != nil:
+		return "", errors.New("it changes the subjects of messages")
+	case c.MaxMsgSize > 0 && largest > int(c.MaxMsgSize):
+		return "", fmt.Errorf("messages of %d bytes: its max_msg_size is %d", largest, c.MaxMsgSize)
+	}
+	tokens := strings.Split(c.Subjects[0], ".")
+	for i, token := range tokens {
+		if token == "*" || token == ">" {
+			tokens[i] = "latencydemo"
+		}
+	}
+	return strings.Join(tokens, "."), nil
+}
+
+// streamNameOf returns the name of the stream that stores a subject from Prepare.
+func streamNameOf(ctx context.Context, js jetstream.JetStream, subject string) (string, error) {
+	if strings.HasPrefix(subject, ownNATSPrefix) {
+		return subject, nil
+	}
+	return js.StreamNameBySubject(ctx, subject)
+}
+
+// Inspect reads the storage, the replicas and the limits of the trial's streams, and finds out where their files are.
+func (jetStream) Inspect(ctx context.Context, t *system.Trial, s *system.Server) (facts system.Facts, err error) {
+	err = askJetStream(ctx, s, func(ctx context.Context, js jetstream.JetStream) error {
+		var page *varz
+		if facts, page, err = natsFacts(ctx, t, s, js.Conn()); err != nil {
+			return err
+		}
+		var name string
+		for _, subject := range s.Streams {
+			if name, err = streamNameOf(ctx, js, subject); err != nil {
+				return streamError(ctx, "look up", subject, err)
+			}
+			stream, err := js.Stream(ctx, name)
+			if err != nil {
+				return streamError(ctx, "look up", name, err)
+			}
+			addStreamFacts(facts.Set, &stream.CachedInfo().Config)
+		}
+		if facts.Set[jetStreamStorage] == "memory" {
+			return nil
+		}
+		facts.Set[jetStreamFileSystem] = ""
+		if js.Conn().ConnectedClusterName() == "" { // in a cluster, other servers may hold the files
+			addFileFacts(&facts, t, s, page, name)
+		}
+		return nil
+	})
+	return facts, err
+}
+
+// addStreamFacts adds the configuration of one stream to set.
+func addStreamFacts(set map[string]string, c *jetstream.StreamConfig) {
+	limit := func(n int64) string {
+		if n <= 0 {
+			return noLimit
+		}
+		return strconv.FormatInt(n, 10)
+	}
+	maxAge := noLimit
+	if c.MaxAge > 0 {
+		maxAge = c.MaxAge.String()
+	}
+	discard := "old"
+	if c.Discard == jetstream.DiscardNew {
+		discard = "new"
+	}
+	persistMode := "default"
+	if c.PersistMode == jetstream.AsyncPersistMode {
+		persistMode = "async"
+	}
+	for name, value := range map[string]string{
+		jetStreamStorage:     strings.ToLower(c.Storage.String()),
+		"replicas":           strconv.Itoa(c.Replicas),
+		"retention":          strings.ToLower(c.Retention.String()),
+		jetStreamPersistMode: persistMode,
+		jetStreamDiscard:     discard,
+		jetStreamMaxAge:      maxAge,
+		jetStreamMaxBytes:    limit(c.MaxBytes),
+		jetStreamMaxMsgs:     limit(c.MaxMsgs),
+		jetStreamMaxSubject:  limit(c.MaxMsgsPerSubject),
+	} {
+		if set[name] == "" {
+			set[name] = value
+		} else if !slices.Contains(strings.Split(set[name], ","), value) {
+			set[name] += "," + value
+		}
+	}
+}
+
+// addFileFacts adds how often the server syncs its files, and on which file system they are, as far as that can be found
+// out. page may be nil. stream is the name of one of the trial's streams.
+func addFileFacts(facts *system.Facts, t *system.Trial, s *system.Server, page *varz, stream string) {
+	storeDir := ""
+	syncInterval := t.Set[jetStreamSyncInterval]
+	if page != nil && page.JetStream.Config != nil {
+		config := page.JetStream.Config
+		storeDir = config.StoreDir
+		syncInterval = spelledAs(syncInterval, config.SyncInterval)
+		if config.SyncAlways {
+			syncInterval = "always"
+		}
+		facts.Set[jetStreamSyncInterval] = syncInterval
+	}
+	var fileSystem string
+	switch {
+	case s.Dir != "":
+		fileSystem = fileSystemOf(s.Dir)
+	case s.Pid != 0 && filepath.IsAbs(storeDir):
+		fileSystem = fileSystemOf(pathInProcess(s.Pid, storeDir))
+	case s.Pid != 0:
+		fileSystem = fileSystemOfOpenFile(s.Pid, "/streams/"+stream+"/")
+	}
+	facts.Set[jetStreamFileSystem] = fileSystem
+	if syncInterval == "always" && inMemory(fileSystem) {
+		warning := fmt.Sprintf("sync_interval=always reaches no disk: the server's files are on %s", fileSystem)
+		if s.Dir != "" {
+			warning += "; set TMPDIR to a directory on a disk"
+		}
+		facts.Warnings = append(facts.Warnings, warning)
+	}
+}
+
+// anyStream reports whether a fact has the value for any of the trial's streams.
+func anyStream(t *system.Trial, fact, value string) bool {
+	return slices.Contains(strings.Split(t.Set[fact], ","), value)
+}
+
+// streamsDiscard reports whether a limit can make a stream discard messages that a subscriber has not read. With the
+// policy "new", a full stream refuses publishes instead, but still discards by age and per subject.
+func streamsDiscard(t *system.Trial) bool {
+	limited := func(fact string) bool { return t.Set[fact] != "" && t.Set[fact] != noLimit }
+	discardsWhenFull := anyStream(t, jetStreamDiscard, "old") && (limited(jetStreamMaxMsgs) || limited(jetStreamMaxBytes))
+	return discardsWhenFull || limited(jetStreamMaxAge) || limited(jetStreamMaxSubject)
+}

@@ -1,0 +1,124 @@
+package systems
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/nats-io/nats.go"
+
+	"felix/latencydemo/internal/system"
+)
+
+// natsHooks customises a connection to nats-server.
+type natsHooks struct {
+	onError  func(error)             // gets an error that the server reports on an open connection, such as a denied subject
+	onClosed func(error)             // gets the reason when the connection closes
+	wrap     func(net.Conn) net.Conn // replaces the TCP connection; may be nil
+}
+
+// Dial implements nats.CustomDialer.
+func (h natsHooks) Dial(network, addr string) (net.Conn, error) {
+	conn, err := net.DialTimeout(network, addr, connectTimeout)
+	if err != nil || h.wrap == nil {
+		return conn, err
+	}
+	return h.wrap(conn), nil
+}
+
+// dialNATS opens a connection, for core NATS or for JetStream. Reconnection is disabled, because messages would be lost
+// silently during a reconnect.
+func dialNATS(s *system.Server, hooks natsHooks) (*nats.Conn, error) {
+	opts := nats.GetDefaultOptions()
+	opts.Servers = []string{"nats://" + s.Addr}
+	opts.AllowReconnect = false
+	opts.Timeout = connectTimeout
+	opts.CustomDialer = hooks
+	opts.Secure = s.TLS != nil
+	opts.TLSConfig = s.TLS
+	if s.User != "" {
+		opts.User = s.User
+		opts.Password = s.Password
+	} else {
+		opts.Token = s.Password
+	}
+	opts.ClosedCB = func(c *nats.Conn) {
+		err := lastNATSError(c)
+		if err == nil {
+			err = errors.New("the server closed the connection")
+		}
+		hooks.onClosed(err)
+	}
+	opts.AsyncErrorCB = func(_ *nats.Conn, _ *nats.Subscription, err error) {
+		if !errors.Is(err, nats.ErrSlowConsumer) { // a subscription counts the messages that it drops itself
+			hooks.onError(err)
+		}
+	}
+	return opts.Connect()
+}
+
+// lastNATSError returns the latest error of c, unless it only says that the client library has dropped messages.
+func lastNATSError(c *nats.Conn) error {
+	if err := c.LastError(); !errors.Is(err, nats.ErrSlowConsumer) {
+		return err
+	}
+	return nil
+}
+
+// dialNATSPublishers opens the publishers' connections, which report their errors to failure. If any attempt fails, it
+// closes the connections already opened.
+func dialNATSPublishers(t *system.Trial, s *system.Server, failure *system.Failure) ([]*nats.Conn, error) {
+	hooks := natsHooks{
+		onError:  failure.Fail,
+		onClosed: func(err error) { failure.Fail(fmt.Errorf("the connection to the server ended: %w", err)) },
+	}
+	var conns []*nats.Conn
+	for range t.Case.PubConns {
+		c, err := dialNATS(s, hooks)
+		if err != nil {
+			closeNATS(conns)
+			return nil, err
+		}
+		conns = append(conns, c)
+	}
+	return conns, nil
+}
+
+// askNATS calls ask with a connection of its own. The server answers a request that the user may not make with an error
+// on the connection, and never with a reply. So such an error cancels the context of ask, and askNATS returns it.
+func askNATS(ctx context.Context, s *system.Server, ask func(context.Context, *nats.Conn) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	conn, err := dialNATS(s, natsHooks{onError: cancel, onClosed: cancel})
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return causeOf(ctx, ask(ctx, conn))
+}
+
+// causeOf returns err, or the cause with which ctx was cancelled if err is only a result of that.
+func causeOf(ctx context.Context, err error) error {
+	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+func closeNATS(conns []*nats.Conn) {
+	for _, c := range conns {
+		c.Close()
+	}
+}
+
+// flushNATS waits until the server has read everything sent on c. It returns any error that the server has reported by
+// then, which the connection's hooks may not have seen yet.
+func flushNATS(ctx context.Context, c *nats.Conn) error {
+	ctx, cancel := context.WithTimeout(ctx, serverTimeout)
+	defer cancel()
+	if err := c.FlushWithContext(ctx); err != nil {
+		return err
+	}
+	return lastNATSError(c)
+}

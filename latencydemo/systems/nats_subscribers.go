@@ -1,0 +1,155 @@
+package systems
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+
+	"github.com/nats-io/nats.go"
+
+	"felix/internal/workload"
+	"felix/latencydemo/internal/system"
+)
+
+func (natsCore) Subscribers(_ context.Context, t *system.Trial, s *system.Server) (system.Subscribers, error) {
+	pushBack := t.Case.Policy != workload.PolicyProduction
+	return dialNATSSubscribers(t, s, pushBack)
+}
+
+// natsSubscribers spreads the subscriptions of one process over a fixed set of connections.
+type natsSubscribers struct {
+	trial    *system.Trial
+	subjects []string // by stream
+	conns    []*natsSubscriberConn
+
+	// The client library reads all that arrives, however slow a subscriber is. With pushBack, a connection is not read while
+	// its queues are full. Without, the library drops what a full queue cannot take.
+	pushBack bool
+}
+
+// dialNATSSubscribers opens the subscribers' connections.
+func dialNATSSubscribers(t *system.Trial, s *system.Server, pushBack bool) (*natsSubscribers, error) {
+	subs := &natsSubscribers{trial: t, subjects: s.Streams, pushBack: pushBack}
+	for range t.Case.SubConns {
+		c := &natsSubscriberConn{failure: system.NewFailure()}
+		hooks := natsHooks{
+			onError:  c.end,
+			onClosed: func(err error) { c.end(fmt.Errorf("the server cut the subscriber off: %w", err)) },
+		}
+		if pushBack {
+			hooks.wrap = func(conn net.Conn) net.Conn { return system.LimitReads(conn, t.InboxBytes(), c.queuedBytes) }
+		}
+		var err error
+		if c.Conn, err = dialNATS(s, hooks); err != nil {
+			return nil, errors.Join(err, subs.Close(context.Background()))
+		}
+		subs.conns = append(subs.conns, c)
+	}
+	return subs, nil
+}
+
+// connOf returns the connection for the i-th subscriber of a stream. Connections are assigned round-robin.
+func (subs *natsSubscribers) connOf(stream, i int) *natsSubscriberConn {
+	subscriber := stream*subs.trial.Case.Fanout + i // index among the subscribers of all streams
+	return subs.conns[subscriber%len(subs.conns)]
+}
+
+// Subscribe returns once the server has registered the subscription.
+func (subs *natsSubscribers) Subscribe(ctx context.Context, stream, i int) (system.Subscription, error) {
+	conn := subs.connOf(stream, i)
+	inbox := conn.newInbox()
+	sub, err := conn.Subscribe(subs.subjects[stream], func(m *nats.Msg) { inbox.Put(m.Data) })
+	if err != nil {
+		return nil, err
+	}
+	if err := sub.SetPendingLimits(subs.pendingLimits()); err != nil {
+		return nil, err
+	}
+	conn.mu.Lock()
+	conn.subs = append(conn.subs, sub)
+	conn.mu.Unlock()
+	err = flushNATS(ctx, conn.Conn)
+	return &natsSubscription{Inbox: inbox, sub: sub}, err
+}
+
+// pendingLimits returns the size of a subscription's queue at which the client library drops messages. These are the
+// library's defaults, 500,000 messages and 64 MiB, which more than 16 subscriptions share as if they were 16.
+func (subs *natsSubscribers) pendingLimits() (messages, bytes int) {
+	const unlimited, fullQueues = -1, 16
+	if subs.pushBack {
+		return unlimited, unlimited
+	}
+	c := &subs.trial.Case
+	sharing := max(fullQueues, c.Subscribers())
+	messages = nats.DefaultSubPendingMsgsLimit * fullQueues / sharing
+	bytes = nats.DefaultSubPendingBytesLimit * fullQueues / sharing
+	return max(1, messages), max(c.LargestMessage(), bytes)
+}
+
+func (subs *natsSubscribers) Close(context.Context) error {
+	for _, c := range subs.conns {
+		c.Close()
+	}
+	return nil
+}
+
+// natsSubscriberConn is a connection and the subscriptions on it.
+type natsSubscriberConn struct {
+	*nats.Conn
+	failure *system.Failure // the first argument of end
+
+	mu      sync.Mutex // guards the slices
+	inboxes []*system.Inbox
+	subs    []*nats.Subscription // of core NATS
+}
+
+// newInbox returns the inbox for a new subscription, and registers the inbox for end.
+func (c *natsSubscriberConn) newInbox() *system.Inbox {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	inbox := system.NewInbox()
+	c.inboxes = append(c.inboxes, inbox)
+	return inbox
+}
+
+// end ends every subscription on the connection with err.
+func (c *natsSubscriberConn) end(err error) {
+	c.failure.Fail(err)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, inbox := range c.inboxes {
+		inbox.End(err)
+	}
+}
+
+// queuedBytes returns the memory of the messages that the client library has read and not yet delivered.
+func (c *natsSubscriberConn) queuedBytes() int {
+	const perMessage = 160 // a nats.Msg and its subject
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	total := 0
+	for _, sub := range c.subs {
+		if messages, bytes, err := sub.Pending(); err == nil { // a subscription that has ended holds nothing
+			total += bytes + messages*perMessage
+		}
+	}
+	return total
+}
+
+type natsSubscription struct {
+	*system.Inbox
+	sub     *nats.Subscription
+	dropped atomic.Uint64 // the last count obtained from sub
+}
+
+// Dropped returns how many messages the client library has dropped. The library refuses to tell once
+// the subscription has ended, so Dropped then repeats the last count.
+func (s *natsSubscription) Dropped() uint64 {
+	if n, err := s.sub.Dropped(); err == nil {
+		s.dropped.Store(uint64(n))
+	}
+	return s.dropped.Load()
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime/debug"
+	"strings"
 )
 
 // The benchmark calls the optional interfaces of a System once the server runs, whoever started it:
@@ -54,14 +55,18 @@ func ModuleVersion(path string) string {
 	if !ok {
 		return ""
 	}
-	for _, module := range info.Deps {
+	return versionAmong(info.Deps, path)
+}
+
+func versionAmong(modules []*debug.Module, path string) string {
+	for _, module := range modules {
 		if module.Path != path {
 			continue
 		}
 		if module.Replace != nil {
 			module = module.Replace
 		}
-		return module.Path + " " + module.Version
+		return strings.TrimSpace(module.Path + " " + module.Version)
 	}
 	return ""
 }

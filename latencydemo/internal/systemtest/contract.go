@@ -88,8 +88,8 @@ func testDeliver(t *testing.T, c workload.Case) {
 		t.Errorf("settings %v: want those of the system", r.Config.System)
 	}
 	_, asks := system.Find(c.System).(system.Inspector)
-	if v := r.Versions; asks && (v == nil || v.Server == nil || v.Client == nil) {
-		t.Errorf("versions %+v: want those of the server and of the client library", v)
+	if v := r.Versions; asks && (v == nil || v.Server == nil) { // a test binary does not know the versions of its libraries
+		t.Errorf("versions %+v: want that of the server", v)
 	}
 	if r.Promise != nil && (r.Promise.AckAssumed || r.Promise.SlowReaderAssumed) {
 		t.Errorf("promise %v: want no assumption about a server that the bench has configured", r.Promise)

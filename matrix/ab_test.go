@@ -11,13 +11,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
-	"felix/internal/cli"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
+	"felix/matrix/internal/cmd"
 )
 
 // gateFile writes a gate's file for a latency case and a throughput case, and returns its path. more is added to the file.
@@ -216,27 +217,19 @@ func TestABBudget(t *testing.T) {
 		t.Errorf("exit code %d\n%s", code, stderr)
 	}
 
-	t.Setenv("FAKE_AB", "none")
-	o, err := parseAB(append(args, "--budget", "1h"), false)
+	// A resumed session accepts any budget, and this one is used up at once.
+	b.stopped(syscall.SIGINT, args...)
+	dir := filepath.Join(b.dir, "s")
+	before, _ := b.records(dir)
+	code, stdout, stderr := b.call("ab", "--resume", dir, "--budget", "1ns")
+	if after, _ := b.records(dir); code != 3 || !strings.Contains(stdout, "INCONCLUSIVE") || len(after) != len(before) {
+		t.Errorf("exit code %d, want 3; %d records, want %d\n%s%s", code, len(after), len(before), stdout, stderr)
+	}
+	s, err := runrecord.ReadSession(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var said bytes.Buffer
-	c := &console{stdout: &said, stderr: &said, live: cli.NewLive(&said), stop: cli.Stops{Soft: t.Context(), Hard: t.Context()}}
-	x, err := prepareAB(c, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	x.prepareSession()
-	if err := x.createSession(); err != nil {
-		t.Fatal(err)
-	}
-	x.began = time.Now().Add(-time.Hour)
-	err = x.measure()
-	v := x.result.(gate.TwoArms)
-	if err != nil || v.Outcome != verdict.Inconclusive || len(x.records()) != 4 || len(x.Notes) != 1 || !strings.Contains(x.Notes[0], "budget 1h0m0s: stopping, because 60m are used") && !strings.Contains(x.Notes[0], "budget 1h0m0s: stopping, because 1h00m are used") {
-		t.Errorf("verdict %v %q, %v, %d records, notes %q", v.Outcome, v.Reasons, err, len(x.records()), x.Notes)
-	}
+	wantMatch(t, s.Notes[len(s.Notes)-1], `^budget 1ns: stopping, because \S+ are used`)
 }
 
 // Ctrl-C lets the running trial drain. Then the recorded pairs are judged. Here there are too few of them.
@@ -438,8 +431,8 @@ func TestABJudgesCapacity(t *testing.T) {
 	b := newBench(t, "FAKE_AB=head:slow")
 	code, stdout, stderr := b.ab("ab", "--gate", b.gateFile(""), "--grid", "ci-capacity", "--only", "fanout=1",
 		"--bin", executable(t), "--head-set", "env.ARM=head", "--no-explain")
-	if code != exitFailed {
-		t.Fatalf("exit code %d, want %d:\n%s%s", code, exitFailed, stdout, stderr)
+	if code != cmd.ExitFailed {
+		t.Fatalf("exit code %d, want %d:\n%s%s", code, cmd.ExitFailed, stdout, stderr)
 	}
 	wantMatch(t, stdout, `capacity_msgs_per_sec\s+head/base\s+0\.[45]`)
 }

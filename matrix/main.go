@@ -28,14 +28,12 @@ import (
 	"felix/internal/gate"
 	"felix/internal/secret"
 	"felix/internal/settings"
-)
-
-// Exit codes of most commands. For ab, aa, bisect and reproduce, 2 means "no answer" for any reason,
-// not only a usage error. See helpText.
-const (
-	exitOK     = 0
-	exitFailed = 1 // a trial is invalid or failed, a build is worse, or a claim is not reproduced
-	exitUsage  = 2 // wrong flags, grid or session
+	"felix/matrix/internal/ab"
+	"felix/matrix/internal/bisect"
+	"felix/matrix/internal/cmd"
+	"felix/matrix/internal/reproduce"
+	"felix/matrix/internal/run"
+	"felix/matrix/internal/sessions"
 )
 
 func main() { os.Exit(Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
@@ -44,27 +42,27 @@ func main() { os.Exit(Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
 // code non-zero.
 func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	secret.Learn(args...)
-	cmd, err := findCommand(args)
+	found, err := findCommand(args)
 	if err != nil {
 		cli.PrintError(stderr, "matrix", err)
-		return exitUsage
+		return cmd.ExitUsage
 	}
 	out := cli.NewOutput(stdout) // remembers failed writes
-	c := &console{stdin: stdin, stdout: out, stderr: stderr, live: cli.NewLive(stderr)}
-	code, err := cmd.run(c, args[1:])
+	c := &cmd.Console{Stdin: stdin, Stdout: out, Stderr: stderr, Live: cli.NewLive(stderr)}
+	code, err := found.run(c, args[1:])
 	switch {
 	case errors.Is(err, pflag.ErrHelp):
-		fmt.Fprint(out, cmd.help(slices.Contains(args, helpAllFlag)))
-		code = exitOK
+		fmt.Fprint(out, found.help(slices.Contains(args, cmd.HelpAllFlag)))
+		code = cmd.ExitOK
 	case err != nil:
-		failureCode := cmd.fail(stderr, err)
-		if code == exitBisectSkip || code == exitBisectAbort { // git bisect run needs these codes unchanged
+		failureCode := found.fail(stderr, err)
+		if code == ab.ExitBisectSkip || code == ab.ExitBisectAbort { // git bisect run needs these codes unchanged
 			return code
 		}
 		return failureCode
 	}
-	if code == exitOK && out.Err() != nil {
-		return cmd.fail(stderr, fmt.Errorf("write to stdout: %w", out.Err()))
+	if code == cmd.ExitOK && out.Err() != nil {
+		return found.fail(stderr, fmt.Errorf("write to stdout: %w", out.Err()))
 	}
 	return code
 }
@@ -74,30 +72,30 @@ type command struct {
 	name string
 	// run returns the exit code, or an error for Main to print. If the error is pflag.ErrHelp, Main
 	// prints the help.
-	run    func(c *console, args []string) (code int, err error)
+	run    func(c *cmd.Console, args []string) (code int, err error)
 	help   func(all bool) string // returns the help text; all includes the rarely used flags
 	judges bool                  // exit code 1 is reserved for a verdict, such as a regression
 }
 
 // fail prints err and returns the command's exit code for it.
-func (cmd command) fail(stderr io.Writer, err error) (code int) {
+func (found command) fail(stderr io.Writer, err error) (code int) {
 	isUsage := cli.PrintError(stderr, "matrix", err)
 	switch {
-	case cmd.judges: // an error must not look like a regression
-		return exitCannotJudge
+	case found.judges: // an error must not look like a regression
+		return cmd.ExitCannotJudge
 	case isUsage:
-		return exitUsage
+		return cmd.ExitUsage
 	}
-	return exitFailed
+	return cmd.ExitFailed
 }
 
 var commands = []command{
-	{name: "run", run: runCommand, help: runHelp},
+	{name: "run", run: run.Command, help: run.Help},
 	abCommand(gate.KindAB),
 	abCommand(gate.KindAA),
-	{name: "bisect", run: bisectCommand, help: bisectHelp, judges: true},
-	{name: "reproduce", run: reproduceCommand, help: reproduceHelp, judges: true},
-	{name: "sessions", run: sessionsCommand, help: sessionsHelp},
+	{name: "bisect", run: bisect.Command, help: bisect.Help, judges: true},
+	{name: "reproduce", run: reproduce.Command, help: reproduce.Help, judges: true},
+	{name: "sessions", run: sessions.Command, help: sessions.Help},
 	{name: "help", run: helpCommand},
 }
 
@@ -126,11 +124,11 @@ func findCommand(args []string) (command, error) {
 }
 
 // helpCommand prints the overview of all commands.
-func helpCommand(c *console, _ []string) (int, error) {
-	fmt.Fprint(c.stdout, helpText)
-	fmt.Fprintf(c.stdout, "\nflags of run:\n%s", newRunFlags(&runOptions{}).FlagUsages())
-	fmt.Fprintf(c.stdout, "\nflags of sessions:\n%s", newSessionsFlags(&sessionsOptions{}).FlagUsages())
-	return exitOK, nil
+func helpCommand(c *cmd.Console, _ []string) (int, error) {
+	fmt.Fprint(c.Stdout, helpText)
+	fmt.Fprintf(c.Stdout, "\nflags of run:\n%s", run.FlagUsages())
+	fmt.Fprintf(c.Stdout, "\nflags of sessions:\n%s", sessions.FlagUsages())
+	return cmd.ExitOK, nil
 }
 
 const helpText = `matrix runs every cell of a grid, several trials each, and ends with a table.
@@ -157,3 +155,14 @@ exit codes of ab and aa: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive
 exit codes of bisect: 0 found; 2 cannot measure; 3 the bad commit is not certainly worse
 exit codes of reproduce: 0 reproduced; 1 not reproduced; 2 no claim; 3 cannot be judged here
 `
+
+// abCommand returns the command matrix ab or matrix aa.
+func abCommand(name string) command {
+	aa := name == gate.KindAA
+	return command{
+		name:   name,
+		run:    func(c *cmd.Console, args []string) (int, error) { return ab.Command(c, args, aa) },
+		help:   func(all bool) string { return ab.Help(aa, all) },
+		judges: true,
+	}
+}

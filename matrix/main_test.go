@@ -6,12 +6,14 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -21,6 +23,7 @@ import (
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/session/builds"
+	"felix/matrix/internal/cmd"
 )
 
 // asCommand is the environment variable that makes the test binary run as matrix. So the tests can send signals to a real
@@ -237,6 +240,22 @@ func waitFor(t *testing.T, name string) {
 		case <-tick.C:
 		case <-deadline:
 			t.Fatalf("no %s after a minute", name)
+		}
+	}
+}
+
+// If stdout cannot be written, the command must fail. Otherwise a script would not notice that the plan or the list is
+// missing.
+func TestAnswersThatCannotBeWritten(t *testing.T) {
+	disk, full := io.Pipe()
+	disk.CloseWithError(syscall.ENOSPC)
+	for args, want := range map[string]int{
+		"--help": cmd.ExitFailed, "run --help": cmd.ExitFailed, "run --grid quick --dry-run": cmd.ExitFailed, "sessions --help": cmd.ExitFailed,
+		"ab --help": cmd.ExitCannotJudge, "ab --base HEAD --dry-run --grid ci-latency": cmd.ExitCannotJudge,
+	} {
+		var stderr bytes.Buffer
+		if code := Main(strings.Fields(args), strings.NewReader(""), full, &stderr); code != want || !strings.Contains(stderr.String(), "no space left on device") {
+			t.Errorf("%s: exit code %d, want %d\n%s", args, code, want, &stderr)
 		}
 	}
 }

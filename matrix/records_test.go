@@ -12,6 +12,7 @@ import (
 
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
+	"felix/matrix/internal/cmd"
 )
 
 // mix adds lines to a session's records that do not belong there: the records of another session, a repeated record, a line
@@ -44,7 +45,7 @@ func TestAllCountTheSameTrials(t *testing.T) {
 	var table string
 	for _, dir := range []string{other, dir} {
 		code, stdout, stderr := b.run("--grid", grid, "--session-dir", dir, "--bin", executable(t))
-		if code != exitOK {
+		if code != cmd.ExitOK {
 			t.Fatalf("exit code %d\n%s", code, stderr)
 		}
 		table = stdout

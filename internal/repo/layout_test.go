@@ -147,9 +147,27 @@ var packageRules = []packageRule{
 		"latencydemo/internal/trial", "latencydemo/internal/cluster", "latencydemo/internal/system", "internal/settings", "internal/workload", "internal/runrecord", "internal/stat",
 		"internal/host", "internal/cli", "internal/build", "internal/session", "internal/session/builds", "internal/session/design", "internal/verdict", "internal/cells", "internal/cells/hist",
 		"presets"}},
+	{path: "matrix/internal/cmd", floor: mains, imports: []string{
+		"internal/cells", "internal/cells/table", "internal/cli", "internal/runrecord", "internal/session",
+		"internal/settings", "internal/workload", "presets"}},
+	{path: "matrix/internal/sessions", floor: mains, imports: []string{
+		"internal/cli", "internal/runrecord", "internal/session", "internal/settings", "matrix/internal/cmd"}},
+	{path: "matrix/internal/run", floor: mains, imports: []string{
+		"internal/cli", "internal/runrecord", "internal/session", "internal/session/builds", "internal/session/design",
+		"internal/workload", "matrix/internal/cmd", "presets"}},
+	{path: "matrix/internal/ab", floor: mains, imports: []string{
+		"internal/claim", "internal/cli", "internal/gate", "internal/host", "internal/runrecord", "internal/session",
+		"internal/session/builds", "internal/session/design", "internal/stat", "internal/verdict", "internal/workload",
+		"matrix/internal/cmd", "presets"}},
+	{path: "matrix/internal/bisect", floor: mains, imports: []string{
+		"internal/cli", "internal/gate", "internal/runrecord", "internal/session/builds", "internal/verdict",
+		"matrix/internal/ab", "matrix/internal/cmd"}},
+	{path: "matrix/internal/reproduce", floor: mains, imports: []string{
+		"internal/claim", "internal/cli", "internal/host", "internal/runrecord", "internal/session",
+		"internal/session/builds", "internal/verdict", "matrix/internal/ab", "matrix/internal/cmd"}},
 	{path: "matrix", floor: mains, imports: []string{
-		"internal/claim", "internal/stat", "internal/session", "internal/session/builds", "internal/session/design", "internal/workload", "internal/runrecord", "internal/cells", "internal/cells/table", "internal/verdict", "internal/gate", "internal/host",
-		"internal/settings", "internal/cli", "presets"}},
+		"internal/cli", "internal/gate", "internal/settings", "matrix/internal/ab", "matrix/internal/bisect",
+		"matrix/internal/cmd", "matrix/internal/reproduce", "matrix/internal/run", "matrix/internal/sessions"}},
 	// Tests of matrix and analysis with real measurements. No package imports it.
 	{path: "matrix/planted", floor: mains},
 	// The parts of analysis. Each imports only those before it.
@@ -192,7 +210,9 @@ var dependencyRules = []struct {
 	only   []string
 	why    string
 }{
-	{"github.com/spf13/pflag", []string{"latencydemo", "matrix", "analysis", "broker/brokerd"}, "flags belong to commands"},
+	{"github.com/spf13/pflag", []string{"latencydemo", "matrix", "analysis", "broker/brokerd",
+		"matrix/internal/cmd", "matrix/internal/run", "matrix/internal/ab", "matrix/internal/bisect", "matrix/internal/reproduce",
+		"matrix/internal/sessions"}, "flags belong to commands"},
 	{"gopkg.in/yaml.v3", []string{"internal/settings", "internal/workload", "internal/gate", "presets"}, "settings, grids, gates and profiles are the only YAML"},
 	{"github.com/prometheus/", []string{"broker/metrics"}, "only brokerd exports metrics, and latencydemo must compile fast"},
 	{"github.com/golang-jwt/", []string{"broker"}, "the broker checks tokens, nobody else"},

@@ -1,0 +1,73 @@
+//go:build unix
+
+package main
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/pprof/profile"
+
+	"felix/internal/runrecord"
+)
+
+// fakeProfile writes a CPU profile with the given number of samples in each function.
+func fakeProfile(file string, samples map[string]int64) (err error) {
+	p := &profile.Profile{SampleType: []*profile.ValueType{{Type: "samples", Unit: "count"}, {Type: "cpu", Unit: "nanoseconds"}}}
+	for name, n := range samples {
+		f := &profile.Function{ID: uint64(len(p.Function) + 1), Name: name, Filename: "felix/broker/stream.go"}
+		l := &profile.Location{ID: f.ID, Line: []profile.Line{{Function: f, Line: 7}}}
+		p.Function, p.Location = append(p.Function, f), append(p.Location, l)
+		p.Sample = append(p.Sample, &profile.Sample{Location: []*profile.Location{l}, Value: []int64{max(0, n), 1e7 * max(0, n)}})
+	}
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		return err
+	}
+	to, err := os.Create(file)
+	if err != nil {
+		return err
+	}
+	return errors.Join(p.Write(to), to.Close())
+}
+
+// A gate that fails must name the stage and the function. The trials with profiles must not count in the verdict, and a
+// second call must not repeat them.
+func TestABExplains(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "FAKE_AB=head:slow")
+	dir, summary := filepath.Join(b.dir, "s"), filepath.Join(b.dir, "summary.md")
+	profiled := func() (n int) {
+		f, err := os.Open(filepath.Join(dir, runrecord.ProfiledFile))
+		if err != nil {
+			return 0
+		}
+		defer f.Close()
+		if err := runrecord.Read(f, "profiled", func(*runrecord.Record) error { n++; return nil }, nil); err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+	args := append(twoBinaries(b), "--gate", b.gateFile(""), "--only", "batch=1", "--session-dir", dir)
+	code, stdout, stderr := b.ab("ab", append(args, "--no-explain")...)
+	if code != 1 || strings.Contains(stdout, "where ") || strings.Contains(stderr, "explains") || profiled() > 0 {
+		t.Fatalf("exit code %d, %d profiled trials:\n%s%s", code, profiled(), stdout, stderr)
+	}
+	records, _ := b.records(dir)
+	for range 2 {
+		code, stdout, stderr = b.ab0("ab", "--resume", dir, "--markdown", summary)
+		for _, want := range []string{"FAIL: a regression", "\nwhere      broker ingress takes", "felix/broker.checksum (broker/stream.go:7) takes", "n=5 and 5 profiled trials"} {
+			if code != 1 || !strings.Contains(stdout, want) {
+				t.Errorf("exit code %d, want %q in:\n%s%s", code, want, stdout, stderr)
+			}
+		}
+		if now, _ := b.records(dir); profiled() != 2*5 || len(now) != len(records) {
+			t.Errorf("%d profiled trials and %d others, want %d and %d", profiled(), len(now), 2*5, len(records))
+		}
+	}
+	if text, err := os.ReadFile(summary); err != nil || !strings.Contains(string(text), "### Why") || !strings.Contains(string(text), "broker ingress takes") {
+		t.Errorf("summary %s, %v", text, err)
+	}
+}

@@ -1,0 +1,280 @@
+package ab
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"felix/internal/cli"
+	"felix/internal/gate"
+	"felix/internal/phrase"
+	"felix/internal/secret"
+	"felix/internal/session"
+	"felix/internal/session/builds"
+	"felix/internal/workload"
+	"felix/matrix/internal/cmd"
+)
+
+// arm is one side of an A/B comparison: a build of the broker and the settings to run it with. For
+// example,
+//
+//	matrix ab --base main --head-set payload=256
+//
+// has the arms base (commit main) and head (this checkout, with payload=256). The build is a binary of
+// latencydemo, which contains the broker. Each arm has its own grid.
+type arm struct {
+	session.Arm
+	source   builds.Source // the commit or file that the arm's programs come from
+	settings []string      // applied to every cell, for example "payload=256"
+	commit   string        // with --repo: the commit whose server is measured
+
+	// fullGrid is the grid with all settings, from which setGrid derives Arm.Grid.
+	fullGrid *workload.Grid
+}
+
+// setArms creates the arms from the flags. All arms have the same number of cells, and cells are compared by index.
+func (x *Experiment) setArms() error {
+	flags, err := x.opts.flagsOfArms()
+	if err != nil {
+		return err
+	}
+	for _, f := range flags {
+		a, err := x.newArm(f)
+		if err != nil {
+			return err
+		}
+		x.arms = append(x.arms, a)
+	}
+	return x.checkArms()
+}
+
+// newArm resolves the arm's build, parses its settings and applies them to the gate's grid.
+func (x *Experiment) newArm(f armFlags) (*arm, error) {
+	a := &arm{Arm: session.Arm{Name: f.name}}
+	if err := a.resolveBuild(x.opts, f); err != nil {
+		return nil, err
+	}
+	if err := a.resolveSettings(x.opts, f); err != nil {
+		return nil, err
+	}
+	grid, err := x.gate.Grid(cmd.FindGrid, a.settings...)
+	if err != nil {
+		return nil, cmd.GridUsageError(fmt.Errorf("%s: %w", a.Name, err))
+	}
+	const hasLaunch = false // all trials run on this machine
+	if err := cmd.CheckGrid(grid, hasLaunch); err != nil {
+		return nil, err
+	}
+	a.fullGrid = grid
+	a.source.Systems = cmd.HasOtherSystems(grid)
+	return a, a.setGrid(x.opts.Bench)
+}
+
+// resolveBuild sets a.source and, with --repo, a.commit.
+func (a *arm) resolveBuild(o *Options, f armFlags) (err error) {
+	switch {
+	case o.hasRepo(): // f.source is a commit of the other repository, and all arms share one latencydemo
+		repo := builds.Repo{Dir: o.repo}
+		a.commit, err = repo.Commit(cmp.Or(f.source, "HEAD"))
+		if err != nil {
+			return err
+		}
+		a.source, err = builds.FileSource("--bin", o.Bin)
+	case f.source != "":
+		a.source, err = builds.FindSource(f.sourceFlag, f.source)
+	default:
+		a.source, err = builds.FileSource("--bin", o.Bin)
+	}
+	return err
+}
+
+// resolveSettings sets a.settings and a.Env.
+func (a *arm) resolveSettings(o *Options, f armFlags) error {
+	settings, env, err := parseSettings(f.settingsFlag, f.settings)
+	if err != nil {
+		return err
+	}
+	if o.hasRepo() {
+		settings = append(o.serverSettings(), settings...)
+	}
+	a.settings = settings
+	a.Env = env
+	return nil
+}
+
+// setGrid derives Arm.Grid, the grid that is actually run, from fullGrid. The two differ only with
+// --bench head, where head's latencydemo measures a separate broker process for each arm. That
+// process receives the broker's settings and CPUs directly, so setGrid removes them from the cells.
+func (a *arm) setGrid(bench string) error {
+	a.Grid = a.fullGrid
+	if bench != gate.BenchHead {
+		return nil
+	}
+	grid := *a.fullGrid
+	grid.Cells = slices.Clone(a.fullGrid.Cells)
+	a.BrokerCPUs = nil
+	nameByKey := map[string]string{} // a cell's key lists all its settings
+	for i := range grid.Cells {
+		cell := &grid.Cells[i]
+		if err := checkHasBrokerProcess(cell); err != nil {
+			return err
+		}
+		a.BrokerCPUs = append(a.BrokerCPUs, cell.Case.CPUs.Of(workload.RoleBroker))
+		useExternalBroker(cell)
+
+		key := cell.Key()
+		if other, duplicate := nameByKey[key]; duplicate {
+			return cli.Usagef("use --bench own",
+				"cells %q and %q differ only in settings of the broker, which --bench head cannot tell apart",
+				other, cell.Name)
+		}
+		nameByKey[key] = cell.Name
+	}
+	grid.Digest = workload.Digest(grid.Cells)
+	a.Grid = &grid
+	return nil
+}
+
+// checkHasBrokerProcess rejects a cell that has no broker process for --bench head to replace.
+func checkHasBrokerProcess(cell *workload.Cell) error {
+	if cell.Case.Probe != workload.ProbeNone {
+		return cli.Usagef("leave the cell out with --only, or use --bench own",
+			"cell %q is a probe without a broker, and --bench head can only measure a broker", cell.Name)
+	}
+	if cell.Case.Topology != workload.TopologyProcesses {
+		return cli.Usagef("leave the topology out of the grid, or use --bench own",
+			"cell %q has topology %s, but --bench head needs the broker in a process of its own",
+			cell.Name, cell.Case.Topology)
+	}
+	return nil
+}
+
+// useExternalBroker changes cell so that latencydemo neither starts nor configures the broker.
+func useExternalBroker(cell *workload.Cell) {
+	cell.Case.CPUs = cell.Case.CPUs.Without(workload.RoleBroker)
+	cell.Case.Topology = workload.TopologyExternal
+	cell.Case.BrokerSet = nil
+}
+
+// checkArms rejects arms with different numbers of cells. It also rejects identical arms, except in
+// matrix aa and with --canary, which compare a build with itself on purpose.
+func (x *Experiment) checkArms() error {
+	base := x.arms[0]
+	allSame := true
+	for _, a := range x.arms[1:] {
+		if len(a.Grid.Cells) != len(base.Grid.Cells) {
+			return cli.Usagef("set only factors that the gate's grids do not vary, or choose one level with --only",
+				"%s has %d cells, but %s has %d: a setting of one replaces a factor that the grid varies",
+				base.Name, len(base.Grid.Cells), a.Name, len(a.Grid.Cells))
+		}
+		if !a.sameAs(base) {
+			allSame = false
+		}
+	}
+	isCanary := x.opts.SlowBy > 0
+	if !allSame || x.opts.aa || isCanary {
+		return nil
+	}
+	if x.manyArms() {
+		return cli.Usagef("give the arms different settings, as --arm NAME:k=v",
+			"all arms are the same: %s", base.text())
+	}
+	return cli.Usagef("use matrix aa to measure a build against itself",
+		"base and head are the same: %s", base.text())
+}
+
+// sameAs reports whether a and other have the same build, settings and environment.
+func (a *arm) sameAs(other *arm) bool {
+	sameBuild := a.source == other.source && a.commit == other.commit
+	return sameBuild && slices.Equal(a.settings, other.settings) && slices.Equal(a.Env, other.Env)
+}
+
+// manyArms reports whether there are three or more arms, instead of base and head.
+func (x *Experiment) manyArms() bool { return len(x.arms) > 2 }
+
+// head returns the last arm, whose build is recorded in the session. With --bench head, its latencydemo measures all arms.
+func (x *Experiment) head() *arm { return x.arms[len(x.arms)-1] }
+
+// findCell returns the index of the cell with the given key, or -1.
+func (a *arm) findCell(key string) int {
+	return slices.IndexFunc(a.Grid.Cells, func(c workload.Cell) bool { return c.Key() == key })
+}
+
+// armFactors returns the sorted names of the settings in which the arms differ. For example, if a
+// cell has the key "payload=256 batch=1" in base and "payload=256 batch=8" in head, the result is
+// ["batch"].
+func (x *Experiment) armFactors() []string {
+	var factors []string
+	for i := range x.arms[0].Grid.Cells {
+		armsWith := map[string]int{} // number of arms per name=value
+		for _, a := range x.arms {
+			for _, setting := range strings.Fields(a.Grid.Cells[i].Key()) {
+				armsWith[setting]++
+			}
+		}
+		for setting, n := range armsWith {
+			factor, _, _ := strings.Cut(setting, "=")
+			inAllArms := n >= len(x.arms)
+			if !inAllArms && !slices.Contains(factors, factor) {
+				factors = append(factors, factor)
+			}
+		}
+	}
+	slices.Sort(factors)
+	return factors
+}
+
+// text describes the arm for display: the origin of its build, followed by its settings.
+func (a *arm) text() string {
+	from := a.source.String()
+	if a.commit != "" {
+		from = "server of commit " + phrase.ShortHash(a.commit)
+	}
+	words := []string{from}
+	for _, setting := range a.allSettings() {
+		words = append(words, secret.Variable(setting))
+	}
+	return strings.Join(words, " ")
+}
+
+// allSettings returns the arm's settings and environment variables as the user writes them.
+func (a *arm) allSettings() []string {
+	all := slices.Clone(a.settings)
+	for _, e := range a.Env {
+		all = append(all, "env."+e)
+	}
+	return all
+}
+
+// KeepOnlyCell reduces the experiment to the cell with the given key. The last of the looks is the maximum number of pairs.
+func (x *Experiment) KeepOnlyCell(key string, looks []int) error {
+	x.Spec.Looks = looks
+	x.Pairs = looks[len(looks)-1]
+	for _, a := range x.arms {
+		if err := a.keepOnlyCell(key, x.opts.Bench); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// KeepOnlyCell reduces the arm's grid to the cell with the given key. bench is the value of --bench.
+func (a *arm) keepOnlyCell(key, bench string) error {
+	i := a.findCell(key)
+	if i < 0 {
+		// The key has awake=off if it was recorded with a build too old to keep processors awake.
+		i = slices.IndexFunc(a.Grid.Cells, func(c workload.Cell) bool {
+			c.Case.Awake = workload.AwakeOff
+			return c.Key() == key
+		})
+	}
+	if i < 0 {
+		return fmt.Errorf("%s: its grid has no cell %s", a.Name, key)
+	}
+	reduced := *a.fullGrid
+	reduced.Cells = reduced.Cells[i : i+1]
+	reduced.Digest = workload.Digest(reduced.Cells)
+	a.fullGrid = &reduced
+	return a.setGrid(bench)
+}

@@ -1,0 +1,57 @@
+package ab
+
+import (
+	"maps"
+	"slices"
+
+	"felix/internal/claim"
+	"felix/internal/gate"
+	"felix/internal/runrecord"
+	"felix/internal/secret"
+	"felix/internal/session"
+	"felix/internal/session/builds"
+	"felix/internal/verdict"
+	"felix/internal/workload"
+	"felix/matrix/internal/cmd"
+	"felix/presets"
+)
+
+// PrepareClaim returns an experiment that measures the two sides of a claim. The caller must set StopAfter.
+func PrepareClaim(c *cmd.Console, o *Options, claimed *claim.Claim, base, head builds.Source) (*Experiment, error) {
+	o.unequal = true // allow different delivery guarantees: the claim dictates what is compared
+	x := &Experiment{
+		Console: c,
+		opts:    o,
+		model:   presets.Model(),
+		Pairs:   claim.Looks[len(claim.Looks)-1], // Looks lists the pair counts at which a claim is judged
+		arms: []*arm{
+			claimArm(verdict.Base, claimed.Base, base),
+			claimArm(verdict.Head, &claimed.Head, head),
+		},
+		gate: &gate.Gate{Name: "claim", Why: "Whether a claim can be reproduced: " + claimed.String()},
+	}
+	// Only the claimed metric matters, so allow any metric to be missing.
+	for _, metric := range runrecord.Metrics() {
+		x.Spec.AllowMissing = append(x.Spec.AllowMissing, string(metric))
+	}
+	spec, err := x.Spec.Resolve()
+	if err != nil {
+		return nil, err
+	}
+	x.Spec = spec
+	return x, nil
+}
+
+// claimArm converts one side of a claim to an arm, the form in which an experiment measures it.
+func claimArm(name string, side *claim.Side, source builds.Source) *arm {
+	cell := workload.Cell{Name: side.Name, Case: side.Case, Sizes: side.Sizes}
+	grid := &workload.Grid{Name: "claim", Cells: []workload.Cell{cell}}
+	source.Systems = cmd.HasOtherSystems(grid)
+	a := &arm{Arm: session.Arm{Name: name, Grid: grid}, source: source, fullGrid: grid}
+	for _, variable := range slices.Sorted(maps.Keys(side.Env)) {
+		if value := side.Env[variable]; !secret.IsMasked(value) { // a secret comes from this process's environment
+			a.Env = append(a.Env, variable+"="+value)
+		}
+	}
+	return a
+}

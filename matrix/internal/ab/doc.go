@@ -1,0 +1,11 @@
+// Package ab implements matrix ab and matrix aa: it plans a comparison, measures it in pairs and reports the verdict.
+// Packages bisect and reproduce run such comparisons too. The rules of the verdict are in internal/verdict.
+//
+// The terms used throughout are:
+//
+//   - arm: one of the compared builds, with its settings; usually base (old) or head (new).
+//   - cell: one benchmark case.
+//   - pair: one trial of each arm on the same cell. The first pair warms up and is discarded.
+//   - gate: the rules, from a YAML file, that decide whether head is worse.
+//   - look: a number of pairs after which the gate tries to decide, for example 12, 20 and 30.
+package ab

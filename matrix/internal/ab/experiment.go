@@ -1,0 +1,274 @@
+package ab
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"felix/internal/cli"
+	"felix/internal/gate"
+	"felix/internal/runrecord"
+	"felix/internal/session"
+	"felix/internal/session/builds"
+	"felix/internal/session/design"
+	"felix/internal/verdict"
+	"felix/internal/workload"
+	"felix/matrix/internal/cmd"
+)
+
+// Experiment answers whether a change has made the message broker slower. It holds the state of one
+// invocation of matrix ab or matrix aa, for example:
+//
+//	matrix ab --base main
+//
+// Prepare creates an experiment, and measureAndJudge runs it.
+type Experiment struct {
+	*session.Session // runs the trials and records them
+	*cmd.Console
+
+	// The plan.
+	opts    *Options
+	arms    []*arm                  // base and head, or three or more arms from --arm
+	gate    *gate.Gate              // the parsed gate file
+	Spec    verdict.Spec            // the gate's rules, with overrides from the flags
+	tests   int                     // number of statistical tests that the gate makes
+	Pairs   int                     // maximum number of pairs per cell, not counting the warm-up pair
+	model   *workload.DurationModel // estimates how long a trial takes
+	resumed bool                    // set by --resume
+
+	// StopAfter, if not nil, replaces the gate as the stopping rule: it reports whether to stop after
+	// the given pair. Commands that set it, such as matrix reproduce, print their own progress, so
+	// the plan and the line for each pair are then not printed.
+	StopAfter func(pair int) bool
+
+	// The state of the run.
+	design      *design.Pairs    // decides which trial comes next
+	Description *gate.Experiment // saved as ab.json, so that the session can be resumed and judged again
+	began       time.Time        // when the clock for --budget started
+	budgetSpent bool             // --budget leaves no time for another pair
+	pairLine    string           // progress line of the current pair, printed when the pair ends
+	Result      gate.Result      // nil until there is a verdict
+}
+
+// With --bisect-exit, these exit codes tell git bisect run what to do.
+const (
+	ExitBisectSkip  = 125 // skip this commit, which cannot be judged
+	ExitBisectAbort = 128 // abort the bisection; a wrong flag would make every commit look bad
+)
+
+// Command parses the arguments of matrix ab, or of matrix aa if aa is set, and runs the
+// experiment. It returns the exit code.
+func Command(c *cmd.Console, args []string, aa bool) (int, error) {
+	o, err := parseAB(args, aa)
+	if err != nil {
+		if slices.Contains(args, "--bisect-exit") { // o is unusable after a parse error
+			return ExitBisectAbort, err
+		}
+		return 0, err
+	}
+	code, err := runExperiment(c, o)
+	if o.bisectExit && errors.Is(err, builds.ErrNoSuchCommit) { // a mistyped name would skip every commit
+		return ExitBisectAbort, err
+	}
+	passedOrFailed := err == nil && (code == cmd.ExitOK || code == cmd.ExitFailed)
+	if o.bisectExit && !passedOrFailed {
+		return ExitBisectSkip, err
+	}
+	return code, err
+}
+
+// runExperiment measures the arms and judges them, or only prints the plan if --dry-run is given.
+// It returns the exit code.
+func runExperiment(c *cmd.Console, o *Options) (int, error) {
+	x, err := Prepare(c, o)
+	if err != nil {
+		return 0, err
+	}
+	if o.DryRun {
+		return x.showPlanOnly()
+	}
+	release := c.WatchStops()
+	defer release()
+	return x.measureAndJudge()
+}
+
+// showPlanOnly prints the plan and returns the exit code.
+func (x *Experiment) showPlanOnly() (int, error) {
+	x.prepareSession()
+	if x.resumed { // the plan shows how many pairs are already recorded
+		if err := x.ReadDone(x.Description.Superseded); err != nil {
+			return 0, err
+		}
+	}
+	x.writePlan(x.Stdout)
+	return cmd.ExitOK, nil
+}
+
+// sayAndNote prints text for the user and adds it to the session's notes.
+func (x *Experiment) sayAndNote(text string) {
+	x.Log(text)
+	x.Notes = append(x.Notes, text)
+}
+
+// warmUpPair is the number of the first pair. It only warms up the machine, and is never judged.
+const warmUpPair = 0
+
+// measureAndJudge runs an A/B comparison from start to finish. It prints whether the new build, head, is
+// worse than the old build, base, and returns the exit code.
+//
+// Measuring continues until the gate reaches a verdict. The embedded session runs and records the trials, and
+// asks checkBudget and pairEnded whether to go on.
+func (x *Experiment) measureAndJudge() (code int, err error) {
+	release, err := x.OpenSession()
+	if err != nil {
+		return 0, err
+	}
+	defer release()
+	if err := cmd.WriteSessionFile(x.opts.SessionFile, x.Dir); err != nil {
+		return 0, err
+	}
+	fmt.Fprintf(x.Stderr, "session    %s\n", x.Dir)
+	if err := x.Measure(); err != nil {
+		return 0, err
+	}
+	if x.interrupted() {
+		x.Log(x.ResumeHint())
+	}
+	if x.opts.aa {
+		return x.reportAA()
+	}
+	return x.reportVerdict(x.Result)
+}
+
+// Measure runs pairs until there is a verdict, the maximum number of pairs is reached, the time budget runs out
+// or the user interrupts. On success x.Result is set, except in matrix aa.
+func (x *Experiment) Measure() error {
+	var runErr error
+	skipTrials := x.usesGate() && x.Description.SameCode() // identical code cannot regress
+	if !skipTrials {
+		runErr = x.Run(x.design)
+	}
+	x.Live.Show("") // clear the status line
+	if x.interrupted() {
+		x.Notes = append(x.Notes, "interrupted")
+	}
+	endErr := x.End()
+	if err := x.WithDiskHint(errors.Join(runErr, endErr)); err != nil {
+		return err
+	}
+	if x.Result == nil && !x.opts.aa {
+		x.Result = x.finalVerdict()
+	}
+	return nil
+}
+
+// finalVerdict judges a session that ended before the gate reached a verdict. It never returns nil.
+func (x *Experiment) finalVerdict() gate.Result {
+	result := gate.Judge(x.Description, x.Spec, x.Records())
+	twoArms, ok := result.(gate.TwoArms)
+	if ok && twoArms.TooEarly && x.budgetSpent {
+		// Nothing is wrong with the records. The budget just ran out before the gate could judge.
+		twoArms.Outcome = verdict.Inconclusive
+		return twoArms
+	}
+	return result
+}
+
+// checkBudget is called before each pair. It reports whether --budget leaves time for one more pair of every
+// cell. If not, it records why the session ends.
+func (x *Experiment) checkBudget(pair int) (more bool) {
+	if x.opts.Budget == 0 || pair == warmUpPair { // a budget of 0 means no limit
+		return true
+	}
+	cost := x.pairTime()
+	used := time.Since(x.began)
+	if used+cost <= x.opts.Budget {
+		return true
+	}
+	x.sayAndNote(fmt.Sprintf(
+		"budget %v: stopping, because %s are used and one more pair of every cell takes about %s",
+		x.opts.Budget, cmd.About(used), cmd.About(cost)))
+	x.budgetSpent = true
+	return false
+}
+
+// pairEnded is called when every cell has completed the given pair. It reports whether more pairs are needed.
+// If the gate reaches a verdict, pairEnded stores it in x.Result.
+func (x *Experiment) pairEnded(pair int) (more bool) {
+	switch {
+	case pair == warmUpPair:
+		x.FailOn(x.checkMetrics()) // ends the session if there is an error
+		return true
+	case x.opts.aa: // matrix aa judges only after all pairs have run
+		return true
+	case !x.usesGate():
+		return !x.StopAfter(pair)
+	}
+	x.Result = gate.Decide(x.Description, x.Spec, x.Records(), pair)
+	if x.Result != nil {
+		return false
+	}
+	if look := slices.Index(x.Spec.Looks, pair); look >= 0 {
+		x.Logf("look %d of %d, %d pairs: not decided yet", look+1, len(x.Spec.Looks), pair)
+	}
+	return true
+}
+
+// interrupted reports whether the user has pressed Ctrl-C.
+func (x *Experiment) interrupted() bool { return x.Stop.Soft.Err() != nil }
+
+// usesGate reports whether the gate decides when to stop. Commands such as matrix reproduce set
+// x.StopAfter instead, and print their own progress.
+func (x *Experiment) usesGate() bool { return x.StopAfter == nil }
+
+// Records returns the input of the verdict: the trials, followed by the checks of the machine's speed.
+func (x *Experiment) Records() []*runrecord.Record {
+	var records []*runrecord.Record
+	for _, trial := range x.Done {
+		records = append(records, trial.Record)
+	}
+	return append(records, x.Sentinels...)
+}
+
+// checkMetrics returns an error if a benchmark case does not produce a metric that the verdict requires.
+// It is called after the first pair, so that no time is wasted on pairs that could never be judged.
+func (x *Experiment) checkMetrics() error {
+	const hint = "send more messages in a trial (a percentile needs 10 samples beyond it), " +
+		"or change metrics or allow_missing in the gate's file"
+	for i, cell := range x.arms[0].Grid.Cells {
+		benchCase := &runrecord.Case{Key: cell.Key(), Case: cell.Case}
+		for _, metric := range verdict.GatedMetrics(x.Spec.Metrics, benchCase) {
+			required := !slices.Contains(x.Spec.AllowMissing, string(metric))
+			if required && x.lacksMetric(i, metric) {
+				return cli.Usagef(hint, "%s: no valid trial has a value of %s", cell.Name, metric)
+			}
+		}
+	}
+	return nil
+}
+
+// lacksMetric reports whether the cell has valid trials, but none with a value of the metric.
+func (x *Experiment) lacksMetric(cell int, metric runrecord.Metric) bool {
+	anyValid := false
+	for _, trial := range x.Done {
+		if trial.Cell != cell || !trial.Record.Valid {
+			continue
+		}
+		if metric.Value(trial.Record) > 0 { // a missing value is NaN
+			return false
+		}
+		anyValid = true
+	}
+	return anyValid
+}
+
+// OpenAndMeasure runs a planned comparison, and holds the session's locks while it does so.
+func (x *Experiment) OpenAndMeasure() error {
+	release, err := x.OpenSession()
+	if err != nil {
+		return err
+	}
+	defer release()
+	return x.Measure()
+}

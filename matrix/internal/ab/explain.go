@@ -1,0 +1,214 @@
+package ab
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"felix/internal/cli"
+	"felix/internal/gate"
+	"felix/internal/runrecord"
+	"felix/internal/session"
+	"felix/internal/session/design"
+	"felix/internal/stat"
+	"felix/internal/verdict"
+	"felix/internal/workload"
+	"felix/matrix/internal/cmd"
+)
+
+// ExplainVerdict prints why one arm of a comparison is slower than another.
+//
+// The trials already recorded show which part of the system slowed down. Naming the functions takes CPU
+// profiles. Profiling distorts measurements, so it runs in extra trials that never count towards the verdict.
+func (x *Experiment) ExplainVerdict(v gate.Result) error {
+	base, head := x.armsToExplain(v)
+	explanation, err := gate.Explain(x.Session.Session, base, head, x.Logf)
+	if err != nil {
+		return err
+	}
+
+	// Profile only the first cell, which has the clearest difference. An unpaired cell compares head's slow trials
+	// with its fast trials, which profiles of base and head cannot explain.
+	cells := explanation.Cells
+	worthProfiling := len(cells) > 0 && cells[0].Paired && cells[0].Explained()
+	if worthProfiling && !x.interrupted() {
+		if err := x.profileCell(cells[0].Name, base, head); err != nil {
+			return err
+		}
+		// Explain again, now that the session directory holds the profiles.
+		explanation, err = gate.Explain(x.Session.Session, base, head, x.Logf)
+		if err != nil {
+			return err
+		}
+	}
+
+	if err := cmd.WriteJSON(x.Dir, "explanation.json", explanation); err != nil {
+		return err
+	}
+	fmt.Fprintln(x.Stdout)
+	if err := explanation.WriteText(x.Stdout); err != nil {
+		return err
+	}
+	if x.opts.Markdown != "" {
+		return cmd.AppendMarkdown(x.opts.Markdown, explanation.WriteMarkdown)
+	}
+	return nil
+}
+
+// shouldExplain reports whether to print an explanation of v.
+func (x *Experiment) shouldExplain(v gate.Result) bool {
+	if x.opts.explain { // --explain asks for one whatever the outcome
+		return true
+	}
+	outcome, _ := v.Why()
+	return outcome == verdict.Fail && x.explainsFailures()
+}
+
+// explainsFailures reports whether a failing verdict gets an explanation.
+func (x *Experiment) explainsFailures() bool {
+	if x.opts.explain {
+		return true
+	}
+	causeKnown := x.opts.SlowBy > 0   // --canary slows head on purpose
+	exitCodeOnly := x.opts.bisectExit // git bisect reads only the exit code
+	return !x.opts.NoExplain && !causeKnown && !exitCodeOnly
+}
+
+// armsToExplain returns the names of the two arms to contrast: by default the first and the last. With
+// three or more arms, it prefers an arm that was judged worse than the first.
+func (x *Experiment) armsToExplain(v gate.Result) (base, head string) {
+	names := x.Description.ArmNames()
+	base = names[0]
+	if many, ok := v.(gate.ManyArms); ok {
+		for _, comparison := range many.Comparisons {
+			if comparison.A == base && comparison.Verdict.Outcome == verdict.Fail {
+				return base, comparison.B
+			}
+		}
+	}
+	return base, names[len(names)-1]
+}
+
+const (
+	// profiledPairs is the number of pairs to profile. It is enough to find a function that adds 2 % to the
+	// CPU time per message.
+	profiledPairs = 5
+	// profiledTime is the duration of a profiled latency trial. The profiler takes one sample per 10 ms, so
+	// the usual one-second trial yields too few samples.
+	profiledTime = 3 * time.Second
+)
+
+// profileCell profiles the arms base and head on the named cell. Profiled pairs from an earlier invocation
+// are reused.
+func (x *Experiment) profileCell(name, base, head string) error {
+	cell := x.indexOfReportedCell(name)
+	if cell < 0 {
+		return fmt.Errorf("the grid has no cell %q", name)
+	}
+	s := x.newProfilingSession(x.profiledArms(cell, base, head))
+	if err := s.ReadDone(nil); err != nil { // nil: exclude no records
+		return err
+	}
+	order := &design.Pairs{
+		Arms:  s.Arms,
+		Pairs: profiledPairs - 1, // the design adds a warm-up pair, whose profiles are usable too
+		Seed:  x.opts.Seed,
+		Only:  []int{cell},
+	}
+	if order.CompletePairs(s.Done) < profiledPairs {
+		cellName := x.arms[0].Grid.Cells[cell].Name
+		x.Logf("taking CPU profiles of %s, in about %s", cellName, cmd.About(x.profilingTime(cell)))
+	}
+	err := s.Run(order)
+	x.Live.Show("") // clear the status line
+	return s.WithDiskHint(err)
+}
+
+// indexOfReportedCell returns the index of the cell that reports call name, or -1. Such a name omits the
+// settings in which the arms differ.
+func (x *Experiment) indexOfReportedCell(name string) int {
+	return slices.IndexFunc(x.arms[0].Grid.Cells, func(c workload.Cell) bool {
+		record := runrecord.Record{Case: runrecord.Case{Key: c.Key(), Case: c.Case}}
+		return verdict.CellName(&record, x.armFactors()...) == name
+	})
+}
+
+// profiledArms returns copies of the arms base and head that take a CPU profile in the cell.
+func (x *Experiment) profiledArms(cell int, base, head string) []*session.Arm {
+	profileFlags := append([]string{"--pprof", "cpu"}, x.longerTrialFlags(cell)...)
+	cellCount := len(x.arms[0].Grid.Cells)
+	var arms []*session.Arm
+	for _, a := range x.arms {
+		if a.Name != base && a.Name != head {
+			continue
+		}
+		profiled := a.Arm
+		profiled.Flags = make([][]string, cellCount)
+		profiled.Flags[cell] = slices.Concat(a.Flags[cell], profileFlags) // keeps a slowdown from --canary
+		arms = append(arms, &profiled)
+	}
+	return arms
+}
+
+// longerTrialFlags returns the flags that extend a latency trial to profiledTime, or nil to leave the trial
+// unchanged. Throughput trials are long enough already.
+func (x *Experiment) longerTrialFlags(cell int) []string {
+	c := &x.arms[0].Grid.Cells[cell]
+	hasExplicitSize := c.Sizes.Total > 0 || c.Sizes.Duration > 0
+	if c.Case.MeasuresThroughput() || hasExplicitSize {
+		return nil
+	}
+	messages := x.medianPublishRate(cell) * profiledTime.Seconds()
+	if messages > 0 { // false for NaN
+		return []string{"--total", strconv.FormatInt(int64(messages), 10)}
+	}
+	return nil
+}
+
+// medianPublishRate returns the messages per second of the cell's valid trials, or NaN if none has a rate.
+func (x *Experiment) medianPublishRate(cell int) float64 {
+	var rates []float64
+	for _, trial := range x.Done {
+		rate := trial.Record.Rates.PublishedMsgsPerSec
+		if trial.Cell == cell && trial.Record.Valid && rate != nil {
+			rates = append(rates, *rate)
+		}
+	}
+	return stat.Median(rates)
+}
+
+// newProfilingSession returns a session that shares the comparison's directory, but records its trials in a
+// separate file.
+func (x *Experiment) newProfilingSession(arms []*session.Arm) *session.Session {
+	return &session.Session{
+		Session:       x.Session.Session,
+		Arms:          arms,
+		File:          runrecord.ProfiledFile,
+		ResumeCommand: x.ResumeCommand,
+		Stop:          x.Stop,
+		Say:           x.Log,
+		Model:         x.model,
+		Timeout:       x.opts.Timeout,
+		Cooldown:      x.opts.Cooldown,
+		Started:       x.showProfiledTrial,
+	}
+}
+
+// showProfiledTrial updates the terminal's status line when a profiled trial starts.
+func (x *Experiment) showProfiledTrial(t session.Trial) {
+	shareDone := float64(t.Pair) / profiledPairs
+	x.Live.Show(fmt.Sprintf("%-11s %s  pair %d of %d, with CPU profiles   %s",
+		"explain", cli.Bar(shareDone, cmd.ProgressBarWidth), t.Pair+1, profiledPairs, t.Arm.Name))
+}
+
+// profilingTime estimates how long the profiled pairs of a cell take.
+func (x *Experiment) profilingTime(cell int) time.Duration {
+	c := &x.arms[0].Grid.Cells[cell]
+	trial := x.opts.Cooldown + x.model.Trial(c)
+	if !c.Case.MeasuresThroughput() {
+		trial += profiledTime
+	}
+	const trialsPerPair = 2
+	return trialsPerPair * profiledPairs * trial
+}

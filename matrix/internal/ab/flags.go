@@ -1,0 +1,176 @@
+package ab
+
+import (
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"felix/internal/gate"
+	"felix/internal/session"
+	"felix/matrix/internal/cmd"
+)
+
+// Options holds the command-line flags of two commands. matrix ab checks whether a new build (head) is slower
+// than an old build (base), and matrix aa compares a build with itself.
+//
+// This file defines the flags and the help. parseAB checks how the flags are combined.
+type Options struct {
+	cmd.Options
+	repoFlags
+	aa bool // the command is matrix aa
+
+	// What is compared.
+	Base, Head       string   // commit or binary
+	baseSet, headSet []string // key=value settings of each side
+	arms             []string // three or more variants to compare, instead of base and head
+	Bench            string   // whose latencydemo measures: gate.BenchOwn or gate.BenchHead
+	allowUnknown     []string // broker settings that an older brokerd may lack
+	unequal          bool     // allow sides with different delivery guarantees
+	Canary           string   // deliberate slowdown of head, such as "20%"
+	SlowBy           float64  // canary as a fraction, such as 0.2
+
+	// How it is measured and judged.
+	gate       string        // file with the pass/fail rules
+	noiseFloor string        // file with the noise that the gate tolerates
+	grids      []string      // lists of benchmark cases (cells)
+	looks      []int         // numbers of pairs after which the gate tries to decide
+	pairs      int           // number of pairs; 0 means up to the last look
+	sentinel   time.Duration // duration of each speed check of the machine
+
+	// Session and output.
+	Resume     string // directory of the session to continue
+	Markdown   string // file to append the verdict to
+	explain    bool   // explain a difference even if the gate does not fail
+	NoExplain  bool   // do not explain even a failure
+	bisectExit bool   // use the exit codes of git bisect run
+}
+
+// kind returns the name of the subcommand: "ab" or "aa".
+func (o *Options) kind() string {
+	if o.aa {
+		return gate.KindAA
+	}
+	return gate.KindAB
+}
+
+// NewFlags returns the command's flags, bound to the fields of o. The help lists the rare flags in
+// the order of their definition.
+func NewFlags(o *Options) *pflag.FlagSet {
+	f := cmd.NewFlagSet("matrix " + o.kind())
+	o.defineSideFlags(f)
+	o.defineBuildFlags(f)
+	o.defineGateFlags(f)
+	o.defineTimingFlags(f)
+	o.defineSessionFlags(f)
+	return f
+}
+
+// defineSideFlags defines the flags that name the sides of the comparison.
+func (o *Options) defineSideFlags(f *pflag.FlagSet) {
+	if o.aa {
+		f.StringVar(&o.Base, "base", "", "commit or latencydemo binary to measure (default: this checkout)")
+		f.IntVar(&o.pairs, "pairs", 0, "pairs to run; more pairs test the gate repeatedly (default: once)")
+	} else {
+		f.StringVar(&o.Base, "base", "", "commit or latencydemo binary to compare with (default: see --bin)")
+		f.StringVar(&o.Head, "head", "", "commit or latencydemo binary to judge (default: this checkout)")
+		f.StringArrayVar(&o.baseSet, "base-set", nil, "settings of base, as `KEY=VALUE`; repeatable")
+		f.StringArrayVar(&o.headSet, "head-set", nil, "settings of head, as `KEY=VALUE`; repeatable")
+		f.StringArrayVar(&o.arms, "arm", nil, "one of three or more variants to compare, as `NAME:KEY=VALUE`")
+	}
+}
+
+// defineBuildFlags defines the flags that say how the sides are built and run.
+func (o *Options) defineBuildFlags(f *pflag.FlagSet) {
+	f.StringVar(&o.Bench, "bench", gate.BenchOwn, "latencydemo that measures: own, or head for all")
+	f.StringSliceVar(&o.allowUnknown, "allow-unknown", nil,
+		"with --bench head: broker settings that an older brokerd may lack")
+	f.StringVar(&o.repo, "repo", "", "compare the servers of two commits of another repository, in `DIR`")
+	f.StringVar(&o.build, "build", "", "with --repo: shell `COMMAND` that builds a server")
+	f.StringVar(&o.serve, "serve", "", "with --repo: `COMMAND` that starts a server on {port}")
+	f.StringVar(&o.system, "system", "", "with --repo: the protocol that the server speaks, as nats")
+	f.BoolVar(&o.unequal, "unequal", false, "compare systems that promise different things for a message")
+	f.StringVar(&o.Canary, "canary", "", "slow head by a share, as 20%, to test that the gate then fails")
+	f.StringVar(&o.Bin, "bin", "", "latencydemo whose settings are compared (default: this checkout)")
+}
+
+// defineGateFlags defines the flags that select the gate or override parts of it.
+func (o *Options) defineGateFlags(f *pflag.FlagSet) {
+	f.StringVar(&o.gate, "gate", "", "YAML file of the gate (default: the built-in presets/gate.yml)")
+	f.StringVar(&o.noiseFloor, "noise-floor", "", "tolerate the noise in this `FILE`, which matrix aa has written")
+	f.StringArrayVar(&o.grids, "grid", nil, "measure this `GRID` instead of the gate's; repeatable")
+	f.StringArrayVar(&o.Only, "only", nil, "measure only the cells with `FACTOR=LEVELS`; repeatable")
+	f.IntSliceVar(&o.looks, "looks", nil, "judge after so many pairs, as 12,20 (default: the gate's)")
+}
+
+// defineTimingFlags defines the flags for the timing and order of the trials.
+func (o *Options) defineTimingFlags(f *pflag.FlagSet) {
+	f.DurationVar(&o.Budget, "budget", 0, "limit for the total time; without a verdict by then: inconclusive")
+	f.DurationVar(&o.Timeout, "timeout", 0, "kill a trial after this time (default: 4 x estimate, at least 2m)")
+	f.DurationVar(&o.Cooldown, "cooldown", 200*time.Millisecond, "pause before each trial")
+	f.DurationVar(&o.sentinel, "sentinel", session.SentinelTime, "time of each speed check of the machine; 0: none")
+	f.Uint64Var(&o.Seed, "seed", 0, "seed of the random order (default: a new one)")
+}
+
+// defineSessionFlags defines the flags for how the session starts and what it reports.
+func (o *Options) defineSessionFlags(f *pflag.FlagSet) {
+	f.StringVar(&o.SessionDir, "session-dir", "", "directory for the session (default: a new one in --results)")
+	f.StringVar(&o.SessionFile, "session-file", "", "write the path of the session's directory to this `FILE`")
+	f.StringVar(&o.Resume, "resume", "", "continue the session in this `DIR`; recorded pairs are kept")
+	f.StringVar(&o.Results, "results", "results", "directory that holds the sessions")
+	f.StringVar(&o.Markdown, "markdown", "", "append the verdict as Markdown to this `FILE`")
+	if !o.aa {
+		f.BoolVar(&o.explain, "explain", false, "say why head differs, even if the gate does not fail")
+		f.BoolVar(&o.NoExplain, "no-explain", false, "only judge; do not say why the gate fails")
+	}
+	f.BoolVar(&o.Calibrate, "calibrate", false, "test the bench first, and mark trials outside its range")
+	f.BoolVar(&o.NoWait, "no-wait", false, "fail if another measurement is running, instead of waiting for it")
+	f.BoolVar(&o.DryRun, "dry-run", false, "print the plan, but build and run nothing")
+	f.BoolVar(&o.bisectExit, "bisect-exit", false, "exit with 125 instead of 2 or 3, for git bisect run")
+}
+
+// Help returns the help of matrix ab, or of matrix aa if aa is set. It lists the rare flags only if
+// all is set.
+func Help(aa, all bool) string {
+	flags := cmd.GroupedFlags(NewFlags(&Options{aa: aa}), all)
+	if aa {
+		return aaHelpIntro + flags + abHelpFooter
+	}
+	return abHelpIntro + flags + abHelpSettings + abHelpFooter
+}
+
+const abHelpIntro = `matrix ab measures two builds, or two settings of one build, in pairs. Then it judges whether head
+is worse than base.
+
+usage: matrix ab --base REF|BIN [--head REF|BIN] [flags], or matrix ab BASE [HEAD] [flags]
+       matrix ab [--base-set k=v,…] --head-set k=v,… [flags]
+       matrix ab --arm before: --arm fix:k=v,… --arm reverted: [--arm …] [flags]
+       matrix ab --canary 20% [flags]
+       matrix ab --repo DIR --build COMMAND --serve COMMAND --system NAME BASE HEAD
+       matrix ab --resume DIR [--budget 20m]
+
+`
+
+const aaHelpIntro = `matrix aa measures one build against itself. It shows how often the gate fails without a cause, and
+how much each metric varies.
+
+usage: matrix aa [--base REF|BIN] [flags]
+       matrix aa --resume DIR
+       matrix aa --canary 20% [flags]       slows head, to test that the gate notices
+
+`
+
+const abHelpSettings = `
+A KEY is a flag that describes the case, such as payload, or broker.KEY, client.KEY, transport.KEY
+or env.NAME. Separate several settings by commas. With --arm, every two variants are compared, and
+the first one is the baseline.
+`
+
+const abHelpFooter = `
+With --bench own, each build measures itself. With --bench head, the latencydemo of head measures
+the brokerd of every build. Use it if the measuring code has changed.
+
+Each pair is one trial of each build or setting, in balanced random order. If a case publishes one
+message at a time, both run at the same time and take turns. The first pair of every cell is
+discarded.
+exit codes: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive
+`

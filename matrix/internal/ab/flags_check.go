@@ -1,0 +1,273 @@
+package ab
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"felix/internal/cli"
+	"felix/internal/gate"
+	"felix/matrix/internal/cmd"
+)
+
+// parseAB parses the command line of matrix ab, or of matrix aa if aa is set. It rejects unknown
+// flags, extra arguments and contradictory flags.
+//
+// What is compared can be given in one of these ways:
+//
+//   - two builds or two sets of settings: --base, --head, --base-set and --head-set;
+//   - three or more sets of settings for one build: --arm;
+//   - one build and a slowed copy of it: --canary;
+//   - whatever an earlier session compared: --resume.
+func parseAB(args []string, aa bool) (*Options, error) {
+	o := &Options{aa: aa}
+	if err := o.Parse(NewFlags(o), args); err != nil {
+		return nil, err
+	}
+	if err := o.takeBuildArguments(); err != nil {
+		return nil, err
+	}
+	if o.explain && o.NoExplain {
+		return nil, cli.Usagef("leave one of them out", "--explain and --no-explain contradict each other")
+	}
+	if o.Resume != "" {
+		return o, o.checkResume()
+	}
+	if err := o.checkNewSession(); err != nil {
+		return nil, err
+	}
+	if o.Canary != "" {
+		if err := o.setCanary(); err != nil {
+			return nil, err
+		}
+	} else if !aa {
+		if err := o.checkComparison(); err != nil {
+			return nil, err
+		}
+	}
+	return o, nil
+}
+
+// Parse parses args with f, whose flags must be bound to the fields of o. It rejects negative
+// durations and empty values.
+func (o *Options) Parse(f *pflag.FlagSet, args []string) error {
+	if err := o.Options.Parse(f, args); err != nil {
+		return err
+	}
+	if err := o.CheckDurations(); err != nil {
+		return err
+	}
+	return o.CheckNotEmpty()
+}
+
+// takeBuildArguments reads "matrix ab BASE [HEAD]" as --base BASE [--head HEAD]. It rejects any
+// other argument, and one whose flag is given too.
+func (o *Options) takeBuildArguments() error {
+	for i, word := range o.Flags.Args() {
+		switch {
+		case !o.aa && i == 0 && o.Base == "":
+			o.Base = word
+		case !o.aa && i == 1 && o.Head == "":
+			o.Head = word
+		default:
+			hint := "flags start with --; " + o.Flags.Name() + " --help-all lists the flags"
+			return cli.Usagef(hint, "unexpected argument %q", word)
+		}
+	}
+	return nil
+}
+
+// checkNewSession rejects invalid values and combinations of the flags that describe a new session.
+func (o *Options) checkNewSession() error {
+	if err := o.checkBenchFlags(); err != nil {
+		return err
+	}
+	if err := o.checkRepo(); err != nil {
+		return err
+	}
+	if len(o.arms) > 0 {
+		if err := o.checkArmFlags(); err != nil {
+			return err
+		}
+	}
+	if o.Flags.Changed("pairs") && o.pairs < 1 {
+		return cli.Usagef("leave --pairs out to run as many as the gate's last look needs",
+			"--pairs %d: want at least 1", o.pairs)
+	}
+	// With --repo, base and head are servers, and --bin is the latencydemo that measures them.
+	if o.Bin != "" && o.hasBaseOrHead() && !o.hasRepo() {
+		return cli.Usagef("compare two builds with --base and --head, or settings of one build with --bin",
+			"--bin cannot be used with --base or --head")
+	}
+	return nil
+}
+
+func (o *Options) hasBaseOrHead() bool { return o.Base != "" || o.Head != "" }
+
+func (o *Options) hasSideSettings() bool { return len(o.baseSet) > 0 || len(o.headSet) > 0 }
+
+// checkBenchFlags checks --bench and the flag that depends on it.
+func (o *Options) checkBenchFlags() error {
+	if o.Bench != gate.BenchOwn && o.Bench != gate.BenchHead {
+		return cli.Usagef("leave --bench out for own",
+			"--bench %q: want %s or %s", o.Bench, gate.BenchOwn, gate.BenchHead)
+	}
+	if len(o.allowUnknown) > 0 && o.Bench != gate.BenchHead {
+		return cli.Usagef("add --bench head, or leave --allow-unknown out", "--allow-unknown needs --bench head")
+	}
+	return nil
+}
+
+// setCanary configures --canary, a self-test of the gate: head is the same build as base, slowed down on purpose.
+func (o *Options) setCanary() error {
+	share, err := ParseShare(o.Canary)
+	if err != nil {
+		return err
+	}
+	otherBuild := o.Head != "" || (o.Base != "" && !o.aa) // matrix aa allows --base, which names its only build
+	if otherBuild || o.hasSideSettings() {
+		return cli.Usagef("leave out --base, --head, --base-set and --head-set",
+			"--canary compares one binary with itself: it allows no other builds or settings")
+	}
+	if o.Flags.Changed("pairs") {
+		return cli.Usagef("set the numbers of pairs with --looks 12,20,30", "--pairs cannot be used with --canary")
+	}
+	o.SlowBy = share
+	o.Head = o.Base
+	o.aa = false // the arms now differ, so they are judged as in matrix ab
+	return nil
+}
+
+// checkComparison returns an error if matrix ab has nothing to compare: neither two builds nor any settings.
+func (o *Options) checkComparison() error {
+	switch {
+	case o.Base != "": // head defaults to this checkout
+		return nil
+	case o.Head != "":
+		return cli.Usagef("run matrix ab --base main --head "+o.Head, "--head needs --base")
+	case !o.hasSideSettings() && len(o.arms) == 0:
+		return cli.Usagef("run matrix ab --base main, or matrix ab --head-set broker.KEY=VALUE",
+			"nothing to compare: neither --base nor settings are given")
+	}
+	return nil
+}
+
+// checkArmFlags requires at least three arms, and rejects the flags that apply only to base and head.
+func (o *Options) checkArmFlags() error {
+	switch {
+	case len(o.arms) < 3:
+		return cli.Usagef("compare two variants with --base-set and --head-set",
+			"--arm is given %d times: want three or more", len(o.arms))
+	case o.hasBaseOrHead() || o.hasSideSettings():
+		return cli.Usagef("--arm compares settings of one binary: name the binary with --bin",
+			"--arm cannot be used with --base, --head, --base-set or --head-set")
+	case o.Canary != "":
+		return cli.Usagef("leave --canary out", "--canary cannot be used with --arm")
+	}
+	return nil
+}
+
+// resumeFlags are the flags allowed with --resume. All other settings come from the saved session.
+var resumeFlags = []string{
+	"resume", "budget", "timeout", "markdown", "session-file",
+	"no-wait", "dry-run", "bisect-exit", "explain", "no-explain",
+}
+
+// checkResume rejects flags and arguments that would change a resumed session.
+func (o *Options) checkResume() error {
+	allowed := slices.Clone(resumeFlags)
+	for _, flag := range cmd.GivenFlags(o.Flags) {
+		if slices.Contains(flagsWithSecrets, flag.Name) && holdsSecret(flag) { // restoreSecrets checks its value
+			allowed = append(allowed, flag.Name)
+		}
+	}
+	if name := cmd.FirstDisallowedFlag(o.Flags, allowed); name != "" {
+		return keepsSettings(name)
+	}
+	if o.Flags.NArg() > 0 {
+		return cli.Usagef("give only the directory of the session",
+			"unexpected argument %q with --resume", o.Flags.Arg(0))
+	}
+	return nil
+}
+
+// keepsSettings returns the error for a flag that would change a resumed session.
+func keepsSettings(name string) error {
+	return cli.Usagef("leave --"+name+" out", "--%s cannot be used with --resume: the session keeps its settings", name)
+}
+
+// repoFlags holds the flags that let matrix ab compare two commits of a third-party message broker, for
+// example:
+//
+//	matrix ab --repo ../mybroker --build 'make server' --serve './server --port {port}' --system nats v1 v2
+//
+// The server is built from each commit, then started and measured. The benchmark has clients for
+// several well-known protocols, and --system selects one. repoFlags is embedded in Options, which
+// holds all flags of matrix ab.
+type repoFlags struct {
+	repo   string // directory of the repository; "" if --repo is not used
+	build  string // shell command that builds a server; "" if there is nothing to build
+	serve  string // command that starts a server on {port}, optionally with the TLS certificate {cert}
+	system string // protocol that the server speaks, such as "nats"
+}
+
+func (o *Options) hasRepo() bool { return o.repo != "" }
+
+// repoExample is the hint for a command line that lacks a part.
+const repoExample = "write it as: matrix ab --repo ../mybroker --build 'make server' " +
+	"--serve './server --port {port}' --system nats BASE HEAD"
+
+// checkRepo rejects incomplete or contradictory uses of the repoFlags.
+func (o *Options) checkRepo() error {
+	if o.hasRepo() {
+		return o.checkWithRepo()
+	}
+	return o.checkWithoutRepo()
+}
+
+// checkWithRepo requires the flags that --repo needs, and rejects those that it cannot honour.
+func (o *Options) checkWithRepo() error {
+	if o.serve == "" {
+		return cli.Usagef(repoExample, "--repo needs --serve")
+	}
+	if o.system == "" {
+		return cli.Usagef(repoExample, "--repo needs --system")
+	}
+	// --arm compares settings, not commits. --bench and --allow-unknown apply only to our own broker.
+	for _, name := range []string{"arm", "bench", "allow-unknown"} {
+		if o.Flags.Changed(name) {
+			return cli.Usagef("leave --"+name+" out", "--%s cannot be used with --repo", name)
+		}
+	}
+	if o.aa { // matrix aa measures one commit against itself
+		return nil
+	}
+	if o.Base == "" || o.Head == "" {
+		return cli.Usagef(repoExample, "--repo needs two commits, BASE and HEAD")
+	}
+	return nil
+}
+
+// checkWithoutRepo rejects the flags that have a meaning only with --repo.
+func (o *Options) checkWithoutRepo() error {
+	switch {
+	case o.build != "":
+		return cli.Usagef(repoExample, "--build needs --repo")
+	case o.serve != "":
+		return cli.Usagef(repoExample, "--serve needs --repo")
+	case o.system != "":
+		return cli.Usagef(repoExample, "--system needs --repo")
+	}
+	return nil
+}
+
+// serverSettings returns the settings to add to every benchmark case so that it can connect to the
+// third-party server.
+func (o *Options) serverSettings() []string {
+	settings := []string{"system=" + o.system}
+	if !strings.Contains(o.serve, "{cert}") { // a server that gets no certificate cannot use TLS
+		settings = append(settings, "system.tls=off")
+	}
+	return settings
+}

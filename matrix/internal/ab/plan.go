@@ -1,0 +1,250 @@
+package ab
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"felix/internal/cli"
+	"felix/internal/gate"
+	"felix/internal/runrecord"
+	"felix/internal/session"
+	"felix/internal/verdict"
+	"felix/matrix/internal/cmd"
+	"felix/presets"
+)
+
+// Prepare plans the experiment that the flags describe, or restores an earlier experiment for
+// --resume. It neither builds binaries nor writes files.
+func Prepare(c *cmd.Console, o *Options) (*Experiment, error) {
+	if o.Resume != "" {
+		return resumeAB(c, o)
+	}
+	g, err := loadGate(o.gate, time.Now())
+	if err != nil {
+		return nil, cli.Usagef("see the example presets/gate.yml", "%w", err)
+	}
+	if len(o.grids) > 0 {
+		g.Grids = o.grids
+	}
+	g.Only = append(slices.Clone(g.Only), o.Only...)
+	x := &Experiment{
+		Console: c,
+		opts:    o,
+		gate:    g,
+		Spec:    g.Spec,
+		model:   presets.Model(),
+	}
+	if err := x.applyRuleFlags(); err != nil {
+		return nil, err
+	}
+	if err := x.setMaxPairs(); err != nil {
+		return nil, err
+	}
+	if err := x.setArms(); err != nil {
+		return nil, err
+	}
+	if len(o.Only) > 0 || len(o.grids) > 0 {
+		x.dropUnusedWaivers()
+	}
+	return x, x.checkPlan()
+}
+
+// loadGate reads the gate from a file, or the built-in gate if name is empty.
+func loadGate(name string, now time.Time) (*gate.Gate, error) {
+	if name == "" {
+		return gate.Parse(presets.GateFileName, presets.Gate(), now)
+	}
+	return gate.Load(name, now)
+}
+
+// applyRuleFlags overrides the gate's rules with the flags, and fills in the defaults.
+func (x *Experiment) applyRuleFlags() (err error) {
+	if len(x.opts.looks) > 0 {
+		x.Spec.Looks = x.opts.looks
+	}
+	if x.opts.noiseFloor != "" {
+		if err := x.applyNoiseFloor(); err != nil {
+			return err
+		}
+	}
+	if x.Spec, err = x.Spec.Resolve(); err != nil {
+		return cli.Usagef("give increasing numbers of pairs, as --looks 12,20,30", "%w", err)
+	}
+	if len(x.opts.arms) > 0 && len(x.Spec.Waivers) > 0 {
+		return cli.Usagef("remove the waivers from the gate's file",
+			"%s has waivers, which cannot be used with --arm", x.gate.Name)
+	}
+	if x.opts.sentinel == 0 { // the machine speed checks are turned off, so the gate must not require them
+		x.Spec.SentinelOptional = true
+	}
+	return nil
+}
+
+// applyNoiseFloor makes the gate tolerate the noise in the file given by --noise-floor.
+func (x *Experiment) applyNoiseFloor() error {
+	if len(x.Spec.NoiseFloor) > 0 {
+		return cli.Usagef("leave --noise-floor out, or remove noise_floor from the gate's file",
+			"--noise-floor: %s already has a noise_floor", x.gate.Name)
+	}
+	floor, err := gate.LoadNoiseFloor(x.opts.noiseFloor)
+	if err != nil {
+		return cli.Usagef("give the noise-floor.yml, or the session's directory, of a matrix aa",
+			"--noise-floor: %w", err)
+	}
+	x.Spec.NoiseFloor = floor
+	return nil
+}
+
+// setMaxPairs sets x.Pairs to --pairs or, by default, to the gate's last look.
+func (x *Experiment) setMaxPairs() error {
+	looks := x.Spec.Looks
+	if x.opts.pairs <= 0 {
+		x.Pairs = looks[len(looks)-1]
+		return nil
+	}
+	if x.opts.pairs < looks[0] {
+		return cli.Usagef("give more --pairs, or an earlier first look with --looks",
+			"--pairs %d: the gate's first look needs %d", x.opts.pairs, looks[0])
+	}
+	x.Pairs = x.opts.pairs
+	return nil
+}
+
+// dropUnusedWaivers removes the waivers of cells that will not be measured, which the gate would
+// report as errors. A waiver accepts a known regression in one cell.
+func (x *Experiment) dropUnusedWaivers() {
+	isUnused := func(w verdict.Waiver) bool { return x.arms[0].findCell(w.Cell) < 0 }
+	x.Spec.Waivers = slices.DeleteFunc(slices.Clone(x.Spec.Waivers), isUnused)
+}
+
+// checkPlan rejects an experiment that cannot succeed: there are too few pairs ever to detect a
+// regression, the budget ends before the first look, or the directory already holds a session.
+func (x *Experiment) checkPlan() error {
+	if err := x.countTests(); err != nil {
+		return cli.Usagef("choose other cells with --grid or --only, or other metrics in the gate's file", "%w", err)
+	}
+	if err := x.Spec.CheckFeasible(x.tests); err != nil {
+		return cli.Usagef("give the last look more pairs, or use fewer looks or fewer cells", "%w", err)
+	}
+	timeToFirstLook := x.TimeFor(min(x.Spec.Looks[0], x.Pairs))
+	if x.opts.Budget > 0 && timeToFirstLook > x.opts.Budget {
+		return cli.Usagef("give a larger --budget, or select fewer cells with --only",
+			"budget %v is too short: the first look takes about %s", x.opts.Budget, cmd.About(timeToFirstLook))
+	}
+	if x.opts.SessionDir != "" && !x.opts.DryRun {
+		return session.CheckVacant(x.opts.SessionDir)
+	}
+	return nil
+}
+
+// countTests sets x.tests. The gate makes one test per metric and cell. The more tests, the more pairs it needs.
+func (x *Experiment) countTests() (err error) {
+	cells := x.arms[0].Grid.Cells
+	var cases []runrecord.Case
+	for i := range cells {
+		cases = append(cases, runrecord.Case{Key: cells[i].Key(), Case: cells[i].Case})
+	}
+	x.tests, err = x.Spec.Tests(cases)
+	if x.manyArms() {
+		n := len(x.arms)
+		x.tests *= n * (n - 1) // each arm is compared with every other one, in both directions
+	}
+	return err
+}
+
+// writePlan prints what will be measured, how long it will take, and how many pairs are needed to
+// find a regression.
+func (x *Experiment) writePlan(w io.Writer) {
+	x.writePlannedGate(w)
+	x.writePlannedArms(w)
+	x.writePlannedCells(w)
+	x.writePlannedPairs(w)
+	if x.opts.aa { // matrix aa always runs all pairs
+		fmt.Fprintf(w, "duration   about %s\n", cmd.About(x.TimeFor(x.Pairs)))
+		return
+	}
+	x.writePlannedTimes(w)
+	fmt.Fprintf(w, "at least   %d valid pairs are needed to find a regression\n", x.Spec.MinPairs(x.tests))
+}
+
+func (x *Experiment) writePlannedGate(w io.Writer) {
+	failPercent := 100 * x.Spec.FailMargin
+	passPercent := 100 * x.Spec.PassMargin
+	fmt.Fprintf(w, "gate       %s: fails if head is surely more than %v %% worse, "+
+		"passes if surely less than %v %% (alpha %v, %d tests)\n",
+		x.gate.Name, failPercent, passPercent, x.Spec.Alpha, x.tests)
+}
+
+func (x *Experiment) writePlannedArms(w io.Writer) {
+	for _, a := range x.arms {
+		fmt.Fprintf(w, "%-10s %s\n", a.Name, a.text())
+	}
+	if x.opts.Bench == gate.BenchHead {
+		fmt.Fprintf(w, "bench      head: the latencydemo of head measures the brokerd of each arm\n")
+	}
+}
+
+func (x *Experiment) writePlannedCells(w io.Writer) {
+	cells := x.arms[0].Grid.Cells
+	fmt.Fprintf(w, "cells      %d\n", len(cells))
+	for i := range cells {
+		trialTime := x.model.Trial(&cells[i])
+		fmt.Fprintf(w, "  %3d  %s  %s per trial\n", i+1, cells[i].Name, cmd.About(trialTime))
+	}
+}
+
+func (x *Experiment) writePlannedPairs(w io.Writer) {
+	if x.resumed {
+		pairsPerCell := x.Pairs + 1 // with the warm-up pair
+		total := len(x.arms[0].Grid.Cells) * pairsPerCell
+		if done := x.design.CompletePairs(x.Done); done > 0 {
+			fmt.Fprintf(w, "recorded   %d of %d pairs already\n", done, total)
+		}
+	}
+	fmt.Fprintf(w, "pairs      %d of every cell, after one that is discarded, in balanced random order, seed %d\n",
+		x.Pairs, x.opts.Seed)
+}
+
+// writePlannedTimes prints when the gate will try to decide, and what can make the experiment longer
+// or shorter.
+func (x *Experiment) writePlannedTimes(w io.Writer) {
+	for i, pairs := range x.Spec.Looks {
+		fmt.Fprintf(w, "look %-5d %d pairs: after about %s\n", i+1, pairs, cmd.About(x.TimeFor(pairs)))
+	}
+	if x.explainsFailures() {
+		fmt.Fprintf(w, "explains   a failure, from CPU profiles that take up to %s more (not with --no-explain)\n",
+			cmd.About(x.longestProfilingTime()))
+	}
+	if x.opts.Budget > 0 {
+		fmt.Fprintf(w, "budget     %v: the result is inconclusive if the gate cannot decide by then\n", x.opts.Budget)
+	}
+}
+
+// longestProfilingTime estimates how long it takes, at most, to profile one cell.
+func (x *Experiment) longestProfilingTime() time.Duration {
+	var longest time.Duration
+	for cell := range x.arms[0].Grid.Cells {
+		longest = max(longest, x.profilingTime(cell))
+	}
+	return longest
+}
+
+// TimeFor estimates how long the given number of pairs and the warm-up pair take for all cells.
+func (x *Experiment) TimeFor(pairs int) time.Duration {
+	return time.Duration(pairs+1) * x.pairTime()
+}
+
+// pairTime estimates how long one pair takes for all cells.
+func (x *Experiment) pairTime() time.Duration {
+	// Each trial is preceded by a pause and two speed checks of the machine (sentinels).
+	beforeTrial := x.opts.Cooldown + 2*x.opts.sentinel
+	var total time.Duration
+	for _, a := range x.arms {
+		for i := range a.Grid.Cells {
+			total += beforeTrial + x.model.Trial(&a.Grid.Cells[i])
+		}
+	}
+	return total
+}

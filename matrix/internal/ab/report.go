@@ -1,0 +1,219 @@
+package ab
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"felix/internal/cli"
+	"felix/internal/gate"
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/internal/session"
+	"felix/internal/verdict"
+	"felix/matrix/internal/cmd"
+)
+
+// A status line shows the running trial, and every pair leaves a permanent line:
+//
+//	pair 3 of 30  payload=64    base p50 41.2 us  head p50 43.0 us
+
+// showTrial updates the status line. The session calls it when a trial starts.
+func (x *Experiment) showTrial(t session.Trial) {
+	shareDone := float64(t.Pair) / float64(x.Pairs+1) // x.pairs does not include the warm-up pair
+	bar := cli.Bar(shareDone, cmd.ProgressBarWidth)
+	timeLeft := time.Duration(x.Pairs-t.Pair) * x.pairTime()
+	cellName := x.arms[0].Grid.Cells[t.Cell].Name
+	x.Live.Show(fmt.Sprintf("%-11s %s  at most %s left   pair %d of %d   %s %s",
+		x.opts.kind(), bar, cmd.About(timeLeft), t.Pair, x.Pairs, cellName, t.Arm.Name))
+}
+
+// trialEnded adds a trial's result to the line of its pair, and prints the line once the pair is over. The
+// session calls it after each trial.
+func (x *Experiment) trialEnded(trial session.Done) {
+	armOrder := x.design.Order(trial.Cell, trial.Pair)
+	if trial.Arm.Name == armOrder[0] {
+		x.pairLine = x.pairHeading(trial.Cell, trial.Pair)
+	}
+	x.pairLine += fmt.Sprintf("  %s %s", trial.Arm.Name, trialSummary(trial.Record))
+
+	// With --canary, the first trial determines how much head is slowed down. An error ends the session.
+	x.FailOn(x.slowHead(trial))
+
+	pairIsOver := trial.Arm.Name == armOrder[len(armOrder)-1] || x.interrupted()
+	if pairIsOver && x.usesGate() { // without the gate, the calling command prints its own progress
+		x.Log(x.pairLine)
+	}
+}
+
+// pairHeading returns the start of a pair's line: its number and the name of its benchmark case.
+func (x *Experiment) pairHeading(cell, pair int) string {
+	cellName := x.arms[0].Grid.Cells[cell].Name
+	if pair == warmUpPair {
+		return fmt.Sprintf("pair 0, discarded  %s  ", cellName)
+	}
+	return fmt.Sprintf("pair %d of %d  %s  ", pair, x.Pairs, cellName)
+}
+
+// trialSummary describes the result of a trial in a few words.
+func trialSummary(r *runrecord.Record) string {
+	switch {
+	case r.Interrupted:
+		return "interrupted"
+	case r.Error != nil:
+		return "FAILED"
+	case !r.Valid && len(r.Reasons) > 0:
+		return "INVALID: " + r.Reasons[0]
+	case !r.Valid:
+		return "INVALID"
+	}
+	// A metric that the record lacks is NaN, and so fails its comparison below.
+	bytesPerSec := runrecord.DeliveredBytesPerSec.Value(r)
+	capacity := runrecord.CapacityMsgsPerSec.Value(r)
+	p50Ns := runrecord.P50.Value(r)
+	switch {
+	case r.Case.MeasuresThroughput() && bytesPerSec > 0:
+		return fmt.Sprintf("%.1f MB/s", bytesPerSec/1e6)
+	case capacity > 0:
+		return fmt.Sprintf("capacity %.1fk messages/s", capacity/1e3)
+	case p50Ns > 0:
+		return fmt.Sprintf("p50 %.1f us", p50Ns/1e3)
+	}
+	return "valid"
+}
+
+// matrix aa shows how reliable the gate is on this machine. Base and head are the same build, so every
+// regression that the gate finds is a false alarm, and every difference between them is noise.
+
+// reportAA prints the result, saves it as verdict.json and returns the exit code. It also saves the
+// measured noise, for use with --noise-floor.
+func (x *Experiment) reportAA() (int, error) {
+	r := x.judgeAA()
+	if err := cmd.WriteJSON(x.Dir, "verdict.json", &r); err != nil {
+		return 0, err
+	}
+	code := x.Spec.Inconclusive.ExitCode(r.Outcome)
+	if err := cmd.PrintResult(x.Stdout, x.opts.Markdown, aaText(&r, code)); err != nil {
+		return 0, err
+	}
+	if len(r.NoiseFloor) == 0 {
+		return code, nil
+	}
+	return code, x.saveNoiseFloor(r.NoiseFloor)
+}
+
+// judgeAA runs the gate on the recorded trials. If they cannot be arranged in pairs of one base and
+// one head trial, the outcome is CannotJudge.
+func (x *Experiment) judgeAA() verdict.AAResult {
+	cells, err := verdict.Pairs(x.Records(), x.armFactors()...)
+	if err != nil {
+		return verdict.AAResult{Outcome: verdict.CannotJudge, Reasons: []string{err.Error()}}
+	}
+	return verdict.AA(x.Spec, cells)
+}
+
+// aaText formats the outcome, the rate of false alarms, and the noise of each metric.
+func aaText(r *verdict.AAResult, code int) string {
+	w := &strings.Builder{}
+	fmt.Fprintf(w, "A/A: %s (exit code %d)\n", strings.ToUpper(r.Outcome.String()), code)
+	for _, reason := range r.Reasons {
+		fmt.Fprintf(w, "  - %s\n", reason)
+	}
+	if r.Judged > 0 {
+		lowPercent := 100 * float64(r.Rate.Low)
+		highPercent := 100 * float64(r.Rate.High)
+		fmt.Fprintf(w, "false fails  %d of %d gates, 95 %% interval [%.1f %%, %.1f %%] (Clopper-Pearson)\n",
+			r.FalseFails, r.Judged, lowPercent, highPercent)
+	}
+	for _, noise := range r.Floors {
+		fmt.Fprintf(w, "noise        %s: %s %s\n", noise.Cell, noise.Metric, metricNoiseText(noise))
+	}
+	return w.String()
+}
+
+// metricNoiseText describes the noise of one metric in one benchmark case: its standard deviation,
+// the ratio of head to base with its interval, and the number of pairs. For example:
+//
+//	sd of log(head/base) 0.85 %, head/base 1.002 [0.997, 1.007] n=16
+func metricNoiseText(noise verdict.MetricNoise) string {
+	if noise.N < 2 {
+		return fmt.Sprintf("n=%d: at least two pairs are needed", noise.N)
+	}
+	sdPercent := 100 * float64(noise.SD)
+	return fmt.Sprintf("sd of log(head/base) %.2f %%, head/base %.3f [%.3f, %.3f] n=%d",
+		sdPercent, noise.Ratio, noise.Low, noise.High, noise.N)
+}
+
+// saveNoiseFloor writes the noise of each metric to a YAML file in the session directory, and prints
+// the file's path.
+func (x *Experiment) saveNoiseFloor(floor verdict.NoiseFloor) error {
+	var b strings.Builder
+	b.WriteString("# The noise of this machine: the standard deviation of log(head/base) when both are the same build.\n")
+	b.WriteString("noise_floor:\n")
+	for _, key := range slices.Sorted(maps.Keys(floor)) {
+		fmt.Fprintf(&b, "  %s: %.5f\n", strconv.Quote(key), floor[key])
+	}
+	path := filepath.Join(x.Dir, gate.NoiseFloorFile)
+	if err := os.WriteFile(path, []byte(b.String()), 0o644); err != nil {
+		return err
+	}
+	x.Log("noise floor, for --noise-floor or a gate's file: " + path)
+	return nil
+}
+
+// reportVerdict stores the verdict, prints it and returns its exit code.
+func (x *Experiment) reportVerdict(v gate.Result) (int, error) {
+	if err := cmd.WriteJSON(x.Dir, "verdict.json", v); err != nil {
+		return 0, err
+	}
+	if err := v.WriteText(x.Stdout); err != nil {
+		return 0, err
+	}
+	if x.opts.Markdown != "" {
+		if err := cmd.AppendMarkdown(x.opts.Markdown, v.WriteMarkdown); err != nil {
+			return 0, err
+		}
+	}
+	x.printVerdictRemarks()
+	if x.shouldExplain(v) {
+		if err := x.ExplainVerdict(v); err != nil {
+			x.Logf("no explanation: %v", err) // not fatal: the verdict is still valid
+		}
+	}
+	x.Logf("to judge the records again: analysis gate %s", x.Dir)
+	return v.ExitCode(), nil
+}
+
+// printVerdictRemarks points out circumstances in which the verdict may surprise the user.
+func (x *Experiment) printVerdictRemarks() {
+	if commit := x.sameCommit(); commit != "" { // the user probably committed the change to the base branch
+		fmt.Fprintf(x.Stdout,
+			"base       is the same commit as head, %.12s: for the one before, use --base HEAD~1\n", commit)
+	}
+	if x.opts.SlowBy > 0 {
+		fmt.Fprintf(x.Stdout,
+			"canary     head was slowed by %.3g %% on purpose: the gate should fail\n", 100*x.opts.SlowBy)
+	}
+}
+
+// sameCommit returns the commit id if measuring was skipped because base and head are the same commit, and
+// "" otherwise.
+func (x *Experiment) sameCommit() string {
+	if len(x.Done) > 0 || !x.Description.SameCode() {
+		return ""
+	}
+	base, head := &x.arms[0].Build, &x.head().Build
+	if base.Commit == nil || head.Commit == nil {
+		return ""
+	}
+	headHasChanges := optional.OrZero(head.Dirty)
+	if headHasChanges || *base.Commit != *head.Commit {
+		return ""
+	}
+	return *base.Commit
+}

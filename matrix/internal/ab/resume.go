@@ -1,0 +1,340 @@
+package ab
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"felix/internal/cli"
+	"felix/internal/gate"
+	"felix/internal/runrecord"
+	"felix/internal/secret"
+	"felix/internal/session"
+	"felix/internal/session/builds"
+	"felix/matrix/internal/cmd"
+	"felix/presets"
+)
+
+// resumeAB restores an interrupted A/B comparison from the directory given by --resume.
+//
+// The file ab.json in that directory lists the arms, which are the compared builds with their settings,
+// and the gate, which is the set of pass/fail rules. The recorded trials are read later, by reopenSession.
+func resumeAB(c *cmd.Console, o *Options) (*Experiment, error) {
+	s, err := runrecord.ReadSession(o.Resume)
+	if err != nil {
+		return nil, cli.Usagef(cmd.HintFindSession, "--resume: %w", err)
+	}
+	stored, err := readResumable(o)
+	if err != nil {
+		return nil, err
+	}
+	o.restore(s.Dir, stored)
+	x := &Experiment{
+		Session:     &session.Session{Session: s},
+		Console:     c,
+		opts:        o,
+		gate:        &gate.Gate{Name: stored.Gate, Why: stored.Plan.Why, Spec: stored.Spec},
+		Spec:        stored.Spec,
+		Pairs:       stored.Plan.Pairs,
+		model:       presets.Model(),
+		Description: stored,
+		resumed:     true,
+	}
+	if len(x.Spec.Waivers) > 0 {
+		// A waiver accepts a known regression for a limited time. It may have expired by now.
+		x.Spec.Now = time.Now()
+	}
+	for i := range stored.Arms {
+		a, err := restoreArm(s.Dir, &stored.Arms[i], stored.Bench)
+		if err != nil {
+			return nil, err
+		}
+		x.arms = append(x.arms, a)
+	}
+	if err := x.restoreSecrets(); err != nil {
+		return nil, err
+	}
+	if err := x.countTests(); err != nil {
+		return nil, cli.Usagef(cmd.HintStartAnew, "--resume: %w", err)
+	}
+	return x, nil
+}
+
+// readResumable reads ab.json, and checks that the running command can continue what it describes.
+func readResumable(o *Options) (*gate.Experiment, error) {
+	stored, err := gate.ReadExperiment(o.Resume)
+	if err != nil {
+		return nil, cli.Usagef(cmd.HintFindSession, "--resume: %w", err)
+	}
+	if stored.Plan == nil || len(stored.Arms) < 2 {
+		return nil, cli.Usagef(cmd.HintStartAnew,
+			"--resume %s: an older version of matrix began this session, and it cannot be resumed", o.Resume)
+	}
+	begunAsAA := stored.Kind == gate.KindAA
+	if o.aa != begunAsAA {
+		return nil, cli.Usagef("run matrix "+stored.Kind+" --resume "+o.Resume,
+			"--resume %s: this is a session of matrix %s", o.Resume, stored.Kind)
+	}
+	return stored, nil
+}
+
+// restore sets the options to the values with which the session in dir began.
+func (o *Options) restore(dir string, stored *gate.Experiment) {
+	o.SessionDir = dir
+	o.Seed = stored.Seed
+	o.Bench = stored.Bench
+	o.SlowBy = stored.Canary
+	o.Cooldown = time.Duration(stored.Plan.CooldownNs)
+	o.sentinel = time.Duration(stored.Plan.SentinelNs)
+}
+
+// reopenSession loads the trials recorded so far and prepares the session to continue.
+func (x *Experiment) reopenSession() error {
+	if err := x.Resume(x.Description.Superseded); err != nil {
+		return err
+	}
+	for _, a := range x.arms {
+		if err := x.loadPlans(a); err != nil {
+			return err
+		}
+	}
+	if x.usesGate() { // otherwise the calling command prints its own plan
+		x.writePlan(x.Stderr)
+	}
+	if err := x.supersedeIncompletePairs(); err != nil {
+		return err
+	}
+	// The slowdown that --canary applies to head is not saved. Recompute it from the first pair.
+	for _, trial := range x.Done {
+		if err := x.slowHead(trial); err != nil {
+			return err
+		}
+	}
+	x.EndedAt = nil
+	return x.Note("resumed at " + time.Now().UTC().Format(time.RFC3339))
+}
+
+// supersedeIncompletePairs makes interrupted pairs run again in full. The trials of a pair must run back to
+// back. The old trials stay on disk, but no longer count.
+func (x *Experiment) supersedeIncompletePairs() error {
+	incomplete := x.design.OfIncompletePairs(x.Done)
+	if len(incomplete) == 0 {
+		return nil
+	}
+	for _, trial := range incomplete {
+		x.Description.Superseded = append(x.Description.Superseded, trial.Record.RunID)
+		cellName := trial.Arm.Grid.Cells[trial.Cell].Name
+		x.Logf("pair %d of %s was interrupted and is run again: trial %s of %s no longer counts",
+			trial.Pair, cellName, trial.Record.RunID, trial.Arm.Name)
+	}
+	x.Done = slices.DeleteFunc(x.Done, func(trial session.Done) bool {
+		return slices.Contains(x.Description.Superseded, trial.Record.RunID)
+	})
+	return x.Description.Write(x.Dir)
+}
+
+// For --resume, an arm is saved as a gate.Arm in the file ab.json of the session directory. Paths are saved
+// relative to that directory, so that the directory can be moved.
+//
+// An arm's benchmark binary measures one of three things:
+//   - by default, a broker that the binary starts itself;
+//   - with --bench head, a separate broker binary, Arm.Broker;
+//   - with --repo, a server built from a commit of another repository, Arm.Server.
+
+// fromCommitPrefix precedes the commit id in gate.Arm.From if the arm has a Server.
+const fromCommitPrefix = "commit "
+
+// storedArm converts an arm to its form in ab.json. restoreArm is the inverse.
+func (x *Experiment) storedArm(a *arm) gate.Arm {
+	stored := gate.Arm{
+		Name:       a.Name,
+		From:       a.source.String(),
+		Set:        a.allSettings(),
+		Build:      a.Build,
+		BenchBuild: a.BenchBuild,
+		Binary:     x.relative(a.Binary),
+		Grid:       a.fullGrid,
+	}
+	if a.Server != nil {
+		stored.From = fromCommitPrefix + a.commit
+		stored.Serve = a.Server.Command
+		stored.ServeDir = x.relative(a.Server.Dir)
+	}
+	if a.Broker != nil {
+		stored.Broker = x.relative(a.Broker.Binary)
+		stored.Without = a.Broker.Without
+	}
+	return stored
+}
+
+// relative returns the slash-separated path of file, relative to the session directory. If there is no such
+// path, it returns the path as given.
+func (x *Experiment) relative(file string) string {
+	dir, err := filepath.Abs(x.Dir)
+	if err != nil {
+		return filepath.ToSlash(file)
+	}
+	path, err := filepath.Rel(dir, file)
+	if err != nil {
+		return filepath.ToSlash(file)
+	}
+	return filepath.ToSlash(path)
+}
+
+// restoreArm converts an entry of ab.json back to an arm. dir is the session directory, and bench is the
+// value of --bench.
+func restoreArm(dir string, stored *gate.Arm, bench string) (*arm, error) {
+	if stored.Grid == nil || len(stored.Grid.Cells) == 0 {
+		return nil, cli.Usagef(cmd.HintStartAnew, "--resume %s: the session has no grid for %s", dir, stored.Name)
+	}
+	root, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, err
+	}
+	absolute := func(path string) string { return filepath.Join(root, filepath.FromSlash(path)) }
+
+	a := &arm{
+		Arm: session.Arm{
+			Name:       stored.Name,
+			Binary:     absolute(stored.Binary),
+			Build:      stored.Build,
+			BenchBuild: stored.BenchBuild,
+		},
+		source:   builds.Source{SavedDescription: stored.From},
+		fullGrid: stored.Grid,
+	}
+	a.restoreSettings(stored.Set)
+	if err := a.setGrid(bench); err != nil {
+		return nil, err
+	}
+
+	hasServer := stored.Serve != "" && stored.BenchBuild != nil
+	switch {
+	case hasServer:
+		a.commit = strings.TrimPrefix(stored.From, fromCommitPrefix)
+		a.Server = &builds.Server{Command: stored.Serve, Dir: absolute(stored.ServeDir)}
+	case bench == gate.BenchHead:
+		if stored.BenchBuild == nil || stored.Broker == "" {
+			return nil, cli.Usagef(cmd.HintStartAnew,
+				"--resume %s: the session has no broker for %s", dir, stored.Name)
+		}
+		a.Broker = &session.Broker{Binary: absolute(stored.Broker), Without: stored.Without}
+	}
+	return a, nil
+}
+
+// restoreSettings is the inverse of allSettings. It separates environment variables, such as
+// "env.GOGC=off", from other settings, such as "payload=256".
+func (a *arm) restoreSettings(all []string) {
+	for _, setting := range all {
+		if variable, isEnv := strings.CutPrefix(setting, "env."); isEnv {
+			a.Env = append(a.Env, variable)
+		} else {
+			a.settings = append(a.settings, setting)
+		}
+	}
+}
+
+// flagsWithSecrets are the flags whose secrets an arm needs. ab.json holds them masked, so --resume takes these flags again.
+var flagsWithSecrets = []string{"serve", "base-set", "head-set", "arm"}
+
+// holdsSecret reports whether a value of the flag holds a secret.
+func holdsSecret(flag *pflag.Flag) bool {
+	values := []string{flag.Value.String()}
+	if list, ok := flag.Value.(pflag.SliceValue); ok {
+		values = list.GetSlice()
+	}
+	return slices.ContainsFunc(values, func(value string) bool {
+		return secret.Args([]string{"--" + flag.Name, value})[1] != value
+	})
+}
+
+// secretFlags returns the flags that --resume needs again, with their secrets masked.
+func (x *Experiment) secretFlags() []string {
+	var flags []string
+	serve := x.opts.serve
+	if server := x.head().Server; server != nil {
+		serve = server.Command
+	}
+	if masked := secret.Command(serve); secret.IsMasked(masked) {
+		flags = append(flags, "--serve", masked)
+	}
+	for _, a := range x.arms {
+		var variables []string
+		for _, variable := range a.Env {
+			if masked := secret.Variable(variable); secret.IsMasked(masked) {
+				variables = append(variables, "env."+masked)
+			}
+		}
+		switch list := strings.Join(variables, ","); {
+		case list == "":
+		case x.manyArms():
+			flags = append(flags, "--arm", a.Name+":"+list)
+		default:
+			flags = append(flags, "--"+a.Name+"-set", list)
+		}
+	}
+	return flags
+}
+
+// restoreSecrets puts the secrets of the flags back into the resumed arms. Apart from their secrets, the flags must say what
+// the session has stored.
+func (x *Experiment) restoreSecrets() error {
+	needed := x.secretFlags()
+	if serve := x.opts.serve; serve != "" {
+		for _, a := range x.arms {
+			if a.Server == nil || secret.Command(a.Server.Command) != secret.Command(serve) {
+				return keepsSettings("serve")
+			}
+			a.Server.Command = serve
+		}
+	}
+	flags, err := x.opts.flagsOfArms()
+	if err != nil {
+		return err
+	}
+	for _, f := range flags {
+		if err := x.restoreVariables(f); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(x.arms, (*arm).lacksSecret) && !x.opts.DryRun {
+		return cmd.SecretsMissing(x.Dir, needed)
+	}
+	return nil
+}
+
+// restoreVariables replaces the masked variables of the arm that f names by those of f.
+func (x *Experiment) restoreVariables(f armFlags) error {
+	settings, env, err := parseSettings(f.settingsFlag, f.settings)
+	if err != nil || len(f.settings) == 0 {
+		return err
+	}
+	changed := keepsSettings(strings.TrimPrefix(f.settingsFlag, "--"))
+	named := slices.IndexFunc(x.arms, func(a *arm) bool { return a.Name == f.name })
+	if named < 0 {
+		return changed
+	}
+	a := x.arms[named]
+	for _, setting := range settings {
+		if !slices.Contains(a.settings, setting) {
+			return changed
+		}
+	}
+	for _, variable := range env {
+		i := slices.IndexFunc(a.Env, func(stored string) bool { return secret.Variable(stored) == secret.Variable(variable) })
+		if i < 0 {
+			return changed
+		}
+		a.Env[i] = variable
+	}
+	return nil
+}
+
+// lacksSecret reports whether the arm's server command or one of its variables is still masked.
+func (a *arm) lacksSecret() bool {
+	return slices.ContainsFunc(a.Env, secret.IsMasked) || a.Server != nil && secret.IsMasked(a.Server.Command)
+}

@@ -1,0 +1,100 @@
+package bisect
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"felix/internal/session/builds"
+	"felix/matrix/internal/ab"
+	"felix/matrix/internal/cmd"
+)
+
+// answer finishes a bisection: it prints the commit that caused the performance regression, and then
+// explains what became slower. Several suspects remain if some commits could not be judged. The last
+// suspect is always known to be bad.
+func (b *bisection) answer() error {
+	suspects, err := builds.SuspectsInOrder(b.lastBad(), b.knownGood())
+	if err != nil {
+		return err
+	}
+	if err := b.printAnswer(suspects); err != nil {
+		return err
+	}
+	if b.opts.NoExplain {
+		return nil
+	}
+	if err := b.explain(suspects); err != nil {
+		b.Logf("no explanation: %v", err) // not fatal: the answer is still valid
+	}
+	return nil
+}
+
+// printAnswer prints the remaining suspects, the regression and the result of each step. With
+// --markdown, it also appends the text to that file.
+func (b *bisection) printAnswer(suspects []string) error {
+	var text strings.Builder
+	if len(suspects) == 1 {
+		fmt.Fprintf(&text, "FOUND: %s\n", builds.CommitTitle(suspects[0]))
+	} else {
+		unjudged := len(suspects) - 1
+		fmt.Fprintf(&text, "FOUND: one of %d commits, because %d of them could not be judged\n",
+			len(suspects), unjudged)
+		for _, id := range suspects {
+			fmt.Fprintf(&text, "  - %s\n", builds.CommitTitle(id))
+		}
+	}
+	fmt.Fprintf(&text, "\n%s\n", b.Regression)
+	for _, s := range b.Steps {
+		fmt.Fprintln(&text, s.String())
+	}
+	return cmd.PrintResult(b.Stdout, b.opts.Markdown, text.String())
+}
+
+// explainedPairs is the number of pairs measured for the explanation. They only have to show what became
+// slower, because the slowdown itself is already established.
+const explainedPairs = 12
+
+// explain measures the bad commit against the commit before, and prints what became slower.
+func (b *bisection) explain(suspects []string) error {
+	before := b.commitBefore(suspects)
+	x, err := b.planCellComparison("explanation", before, b.lastBad(), []int{explainedPairs})
+	if err != nil {
+		return err
+	}
+	x.StopAfter = func(int) bool { return false } // never stop early
+	b.Logf("measuring what became slower, in %d pairs", explainedPairs)
+
+	release, err := x.OpenSession()
+	if _, unmeasurable := errors.AsType[ab.UnmeasurableError](err); unmeasurable {
+		b.Logf("no explanation, because the commit before does not run: %v", err)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer release() // keep the locks during ExplainVerdict, which runs more trials
+
+	err = x.Measure()
+	if b.reportIfInterrupted() { // takes precedence over err
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	// Of the bisection's many sessions, --session-file names this one, which is the most useful for a report.
+	if err := cmd.WriteSessionFile(b.opts.SessionFile, x.Dir); err != nil {
+		return err
+	}
+	return x.ExplainVerdict(x.Result)
+}
+
+// commitBefore returns the baseline of the explanation: the parent of the only suspect or, if several
+// suspects remain, the most recently found good commit.
+func (b *bisection) commitBefore(suspects []string) string {
+	if len(suspects) == 1 {
+		return builds.Parent(b.lastBad())
+	}
+	good := b.knownGood()
+	return good[len(good)-1]
+}

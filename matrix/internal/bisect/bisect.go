@@ -1,0 +1,239 @@
+package bisect
+
+import (
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"felix/internal/cli"
+	"felix/internal/gate"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+	"felix/internal/secret"
+	"felix/internal/session/builds"
+	"felix/internal/verdict"
+	"felix/matrix/internal/ab"
+	"felix/matrix/internal/cmd"
+)
+
+// bisection finds the commit that caused a performance regression, as git bisect does for a bug. It
+// holds the state of one invocation of
+//
+//	matrix bisect GOOD [BAD]
+//
+// Each step measures one commit against the good commit, in pairs, until the commit can be classified as good
+// or bad with statistical confidence. Every step records its trials in its own session (a subdirectory). The
+// results are saved after each step, so an interrupted bisection can be resumed.
+type bisection struct {
+	bisectState
+	*cmd.Console
+	opts         *ab.Options // the flags, a subset of those of matrix ab
+	dir          string      // holds the saved state and the sessions of the steps
+	suspectCount int         // number of commits that may have caused the regression
+}
+
+// exitNotFound is the exit code of matrix bisect if there is no regression that it can search for, or
+// if the user interrupts.
+const exitNotFound = 3
+
+// Command runs matrix bisect and returns the exit code.
+func Command(c *cmd.Console, args []string) (int, error) {
+	o := &ab.Options{}
+	f := newBisectFlags(o)
+	err := o.Parse(f, args)
+	if err != nil {
+		return 0, err
+	}
+	b := &bisection{Console: c, opts: o}
+	if o.Resume != "" {
+		err = b.resume(f)
+	} else {
+		err = b.begin(f)
+	}
+	if err != nil {
+		return 0, err
+	}
+	suspects, err := builds.Suspects(b.Bad, []string{b.Good})
+	if err != nil {
+		return 0, err
+	}
+	b.suspectCount = len(suspects)
+	b.writePlan()
+	if o.DryRun {
+		return cmd.ExitOK, nil
+	}
+	release := c.WatchStops()
+	defer release()
+	return b.search()
+}
+
+// begin sets up a new bisection: it resolves the GOOD and BAD arguments and chooses the directory.
+func (b *bisection) begin(f *pflag.FlagSet) error {
+	bad := "HEAD"
+	switch f.NArg() {
+	case 1: // BAD defaults to HEAD
+	case 2:
+		bad = f.Arg(1)
+	default:
+		return cli.Usagef("matrix bisect --help shows how to call it",
+			"want a good commit and a bad one, not %d words", f.NArg())
+	}
+	goodID, badID, err := builds.CommitRange(f.Arg(0), bad)
+	if err != nil {
+		return err
+	}
+	b.bisectState = bisectState{
+		StartedAt: time.Now().UTC(),
+		Args:      secret.Args(b.opts.Args),
+		Good:      goodID,
+		Bad:       badID,
+	}
+	b.dir = b.opts.NewDir(b.StartedAt, "bisect", runrecord.NewSessionID())
+	if _, err := os.Stat(filepath.Join(b.dir, bisectFile)); err == nil {
+		return cli.Usagef("continue it with --resume "+b.dir+", or give another directory",
+			"--session-dir %s: the directory already holds a bisection", b.dir)
+	}
+	return nil
+}
+
+// resume loads the bisection given by --resume, and reapplies the flags with which it was started.
+func (b *bisection) resume(f *pflag.FlagSet) error {
+	disallowed := cmd.FirstDisallowedFlag(f, resumedBisectFlags)
+	if f.NArg() > 0 || disallowed != "" {
+		extra := f.Arg(0)
+		if extra == "" {
+			extra = "--" + disallowed
+		}
+		return cli.Usagef("give only the directory",
+			"--resume cannot be used with %s: the bisection keeps its settings", extra)
+	}
+	b.dir = b.opts.Resume
+	if err := b.loadState(); err != nil {
+		return cli.Usagef("name the directory that matrix bisect has printed", "--resume: %w", err)
+	}
+	args := slices.Concat(b.Args, b.opts.Args) // if a flag is repeated, the later value wins
+	b.opts = &ab.Options{}
+	return b.opts.Parse(newBisectFlags(b.opts), args)
+}
+
+// writePlan prints the range of commits, and an estimate of how many of them will be measured.
+func (b *bisection) writePlan() {
+	steps := int(math.Ceil(math.Log2(float64(b.suspectCount)))) // each step halves the suspects
+	fmt.Fprintf(b.Stderr, "good       %s\n", builds.CommitTitle(b.Good))
+	fmt.Fprintf(b.Stderr, "bad        %s\n", builds.CommitTitle(b.Bad))
+	fmt.Fprintf(b.Stderr, "commits    %d, about %d of them are measured after the bad one\n",
+		b.suspectCount, steps)
+}
+
+// search first determines what regressed, then which commit caused the regression. It returns the exit code.
+func (b *bisection) search() (code int, err error) {
+	if err := os.MkdirAll(b.dir, 0o755); err != nil {
+		return 0, cli.Usagef("give a writable directory", "--session-dir: %w", err)
+	}
+	fmt.Fprintf(b.Stderr, "session    %s\n", b.dir)
+	if err := b.saveState(); err != nil {
+		return 0, err
+	}
+	if b.Regression == nil { // may already be known after --resume
+		found, err := b.findRegression()
+		if err != nil {
+			return 0, err
+		}
+		if !found {
+			return exitNotFound, nil
+		}
+	}
+	return b.narrowSuspects()
+}
+
+// findRegression compares the bad commit with the good commit, as matrix ab does. If the bad commit is worse,
+// it saves the affected benchmark case and metric in b.Regression. Later steps measure only that case.
+func (b *bisection) findRegression() (found bool, err error) {
+	result, err := b.compareBadWithGood()
+	if b.reportIfInterrupted() { // takes precedence over err
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	if result.Outcome == verdict.CannotJudge {
+		return false, fmt.Errorf("the bad commit cannot be judged: %s", strings.Join(result.Reasons, "; "))
+	}
+	regression, found := result.Regression()
+	if !found {
+		fmt.Fprintln(b.Stdout, "NOTHING TO FIND: the bad commit is not certainly worse than the good one")
+		return false, result.WriteText(b.Stdout)
+	}
+
+	// A step is judged at the looks. The last look must suffice to clear a good commit.
+	looks, significance := verdict.StepLooks(b.suspectCount)
+	maxPairs := looks[len(looks)-1]
+	if !regression.CanBeRuledOut(maxPairs, significance) {
+		fmt.Fprintf(b.Stdout, "CANNOT BE SEARCHED: %s. That is too rare to see in the %d pairs of a step\n",
+			&regression, maxPairs)
+		return false, nil
+	}
+	b.Regression = &regression
+	b.Logf("found: %s", regression.String())
+	return true, b.saveState()
+}
+
+// compareBadWithGood measures all benchmark cases, with the good commit as base and the bad commit as head.
+func (b *bisection) compareBadWithGood() (gate.TwoArms, error) {
+	x, err := b.planComparison(stepDirName(b.Bad), b.Good, b.Bad)
+	if err != nil {
+		return gate.TwoArms{}, err
+	}
+	if err := x.OpenAndMeasure(); err != nil {
+		return gate.TwoArms{}, err
+	}
+	return x.Result.(gate.TwoArms), nil
+}
+
+// narrowSuspects measures one suspect after another until none is left to measure, and prints the answer. It
+// returns the exit code.
+func (b *bisection) narrowSuspects() (code int, err error) {
+	for {
+		suspects, err := builds.Suspects(b.lastBad(), b.knownGood())
+		if err != nil {
+			return 0, err
+		}
+		commit, ok := b.nextSuspect(suspects)
+		if !ok {
+			return cmd.ExitOK, b.answer()
+		}
+		b.Logf("%d commits left; next: %s", len(suspects), builds.CommitTitle(commit))
+		if err := b.measureStep(commit); err != nil {
+			return 0, err
+		}
+		if b.reportIfInterrupted() {
+			return exitNotFound, nil
+		}
+	}
+}
+
+// nextSuspect returns the commit to measure next, if any. suspects starts with the best midpoint and ends
+// with the commit that is known to be bad, which is never measured again.
+func (b *bisection) nextSuspect(suspects []string) (commit string, ok bool) {
+	for _, suspect := range suspects[:len(suspects)-1] {
+		if !b.skipped(suspect) {
+			return suspect, true
+		}
+	}
+	return "", false
+}
+
+// reportIfInterrupted reports whether the user has pressed Ctrl-C. If so, it prints how to resume.
+func (b *bisection) reportIfInterrupted() bool {
+	if b.Stops.Soft.Err() == nil {
+		return false
+	}
+	b.Logf("resume with: matrix bisect --resume %s", phrase.Shell(b.dir))
+	return true
+}

@@ -1,0 +1,122 @@
+package bisect
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"felix/internal/gate"
+	"felix/internal/runrecord"
+	"felix/internal/secret"
+	"felix/internal/session/builds"
+	"felix/internal/verdict"
+	"felix/matrix/internal/ab"
+	"felix/matrix/internal/cmd"
+)
+
+// measureStep performs one step of matrix bisect: it classifies a commit as good or bad, and saves the
+// result. A commit that does not build or cannot be judged is saved as unknown.
+//
+// The commit is measured against the good commit in pairs, on the one cell that regressed. It is judged at the
+// looks.
+func (b *bisection) measureStep(commit string) error {
+	step, err := b.classify(commit)
+	if b.Stops.Soft.Err() != nil { // interrupted: do not save an incomplete step
+		return nil
+	}
+	if _, unmeasurable := errors.AsType[ab.UnmeasurableError](err); unmeasurable {
+		step.Why = err.Error()
+	} else if err != nil {
+		return err
+	}
+	step.Why = secret.Hide(step.Why)
+	b.Steps = append(b.Steps, step)
+	b.Log(step.String())
+	return b.saveState()
+}
+
+// classify measures pairs until the commit's side is certain or the last look has passed. The step names the
+// commit even if there is an error.
+func (b *bisection) classify(commit string) (bisectStep, error) {
+	step := bisectStep{Commit: commit}
+	looks, _ := verdict.StepLooks(b.suspectCount)
+	x, err := b.planCellComparison(stepDirName(commit), b.goodBuild(), commit, looks)
+	if err != nil {
+		return step, err
+	}
+	x.StopAfter = func(pair int) bool { return b.judgeStep(&step, x, pair) }
+	if err := x.OpenAndMeasure(); err != nil {
+		return step, err
+	}
+	if step.Side == verdict.SideUnknown && step.Why == "" {
+		step.Why = fmt.Sprintf("not certain after %d pairs: %s", x.Pairs, step.Seen)
+	}
+	return step, nil
+}
+
+// judgeStep updates step from the pairs measured so far, and reports whether measuring can stop.
+func (b *bisection) judgeStep(step *bisectStep, x *ab.Experiment, pair int) (stop bool) {
+	cells, err := verdict.Pairs(x.Records())
+	if err != nil {
+		step.Why = err.Error()
+		return true
+	}
+	looks, significance := verdict.StepLooks(b.suspectCount)
+	if slices.Contains(looks, pair) {
+		step.Side, step.Seen = b.Regression.SideOf(cells, significance)
+	}
+	// Give up early if too many trials are unusable. A regression without a metric is exempt: invalid or
+	// slow trials are then the very symptom being searched for.
+	if b.Regression.Metric != "" {
+		if v, decided := verdict.DecideEarly(x.Spec, cells); decided && v.Outcome == verdict.CannotJudge {
+			step.Why = v.Reasons[0]
+			return true
+		}
+	}
+	return step.Side != verdict.SideUnknown
+}
+
+// stepDirName returns the name of the session directory in which a commit is measured: its abbreviated id.
+func stepDirName(commit string) string {
+	const abbreviatedLength = 12
+	return commit[:abbreviatedLength]
+}
+
+// goodBuild returns the baseline for the steps. Where possible this is the binary that findRegression has
+// already built from the good commit. Otherwise it is the commit itself.
+func (b *bisection) goodBuild() string {
+	needsBrokerBinary := b.opts.Bench == gate.BenchHead
+	needsOtherClients := strings.Contains(b.Regression.Cell, "system=") // the cell measures another broker
+	if needsBrokerBinary || needsOtherClients {
+		return b.Good
+	}
+	return filepath.Join(b.dir, stepDirName(b.Bad), verdict.Base, builds.BenchFile)
+}
+
+// planComparison plans a comparison of two builds in the subdirectory dirName. If a session already exists
+// there, it is resumed.
+func (b *bisection) planComparison(dirName, base, head string) (*ab.Experiment, error) {
+	o := *b.opts
+	o.Base = base
+	o.Head = head
+	o.Seed = cmd.NewSeed()
+	o.SessionDir = filepath.Join(b.dir, dirName)
+	o.Resume = "" // --resume refers to the bisection, not to this session
+	if _, err := os.Stat(filepath.Join(o.SessionDir, runrecord.ExperimentFile)); err == nil {
+		o.Resume = o.SessionDir
+	}
+	return ab.Prepare(b.Console, &o)
+}
+
+// planCellComparison is like planComparison, but only for the cell that regressed. The last of the looks is
+// the maximum number of pairs.
+func (b *bisection) planCellComparison(dirName, base, head string, looks []int) (*ab.Experiment, error) {
+	x, err := b.planComparison(dirName, base, head)
+	if err != nil {
+		return nil, err
+	}
+	return x, x.KeepOnlyCell(b.Regression.Cell, looks)
+}

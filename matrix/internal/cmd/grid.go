@@ -1,0 +1,109 @@
+package cmd
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"felix/internal/cli"
+	"felix/internal/runrecord"
+	"felix/internal/session"
+	"felix/internal/settings"
+	"felix/internal/workload"
+	"felix/presets"
+)
+
+// FindGrid returns the built-in grid with the given name or, if there is none, reads name as a YAML file.
+func FindGrid(name string) (*workload.Grid, error) {
+	if slices.Contains(presets.GridNames(), name) {
+		return presets.Grid(name)
+	}
+	text, err := os.ReadFile(name)
+	if errors.Is(err, fs.ErrNotExist) && !looksLikeGridFile(name) {
+		// Probably a misspelt built-in grid. presets.Grid fails with an error that suggests the closest name.
+		return presets.Grid(name)
+	}
+	if err != nil {
+		return nil, cli.Usagef(GridHint(), "--grid: %w", err)
+	}
+	return presets.ParseGrid(name, text)
+}
+
+// looksLikeGridFile reports whether name has a directory or a YAML extension.
+func looksLikeGridFile(name string) bool {
+	hasDir := strings.ContainsRune(filepath.ToSlash(name), '/')
+	return hasDir || strings.HasSuffix(name, ".yml") || strings.HasSuffix(name, ".yaml")
+}
+
+// GridHint tells the user which values --grid accepts.
+func GridHint() string {
+	return "give --grid a YAML file or one of " + strings.Join(presets.GridNames(), ", ")
+}
+
+// GridUsageError converts an error in a grid to a *cli.UsageError, preserving any hint.
+func GridUsageError(err error) error {
+	var usage *cli.UsageError
+	if errors.As(err, &usage) {
+		return err
+	}
+	var setting *settings.Error
+	if errors.As(err, &setting) && setting.Hint != "" {
+		return &cli.UsageError{Err: err, Hint: setting.Hint}
+	}
+	return &cli.UsageError{Err: err, Hint: GridHint() + "; --dry-run shows the cells of a grid"}
+}
+
+// CheckGrid rejects a grid that matrix cannot measure. hasLaunch reports whether --launch was given,
+// which is required to start cells that span several machines.
+func CheckGrid(g *workload.Grid, hasLaunch bool) error {
+	if len(g.Cells) == 0 {
+		return cli.Usagef("give --only more levels, or leave it out", "grid %s: no cell is left to measure", g.Name)
+	}
+	nameByKey := map[string]string{}
+	for i := range g.Cells {
+		c := &g.Cells[i]
+		key := c.Key()
+		if other, duplicate := nameByKey[key]; duplicate {
+			// Results identify their cell by key, so the two cells would be indistinguishable. The key
+			// includes the size of a trial (message count or duration) only if the grid varies the
+			// size.
+			return cli.Usagef("remove one of them; to vary the size, make total or duration a factor",
+				"grid %s: cells %q and %q are the same case", g.Name, other, c.Name)
+		}
+		nameByKey[key] = c.Name
+		if c.Case.Topology == workload.TopologyExternal {
+			return cli.Usagef("measure a running broker with latencydemo --session DIR",
+				"grid %s: cell %q needs a running broker, but matrix starts its own", g.Name, c.Name)
+		}
+		if c.Case.Topology == workload.TopologyCluster && !hasLaunch {
+			return cli.Usagef("say how to start its processes: matrix run --launch 'srun -N2 -n3 -O'",
+				"grid %s: cell %q needs several machines", g.Name, c.Name)
+		}
+	}
+	return nil
+}
+
+// HasOtherSystems reports whether g measures any broker other than ours (Felix), for example NATS. If
+// so, the benchmark binary must be built with the clients of the other systems.
+func HasOtherSystems(g *workload.Grid) bool {
+	return slices.ContainsFunc(g.Cells, func(c workload.Cell) bool { return c.Case.System != workload.SystemFelix })
+}
+
+// SessionGrid returns the grid summary for session.json: the union of the cells of all arms. Arms with
+// different settings have different cells.
+func SessionGrid(name, why string, arms []*session.Arm) *runrecord.SessionGrid {
+	grid := &runrecord.SessionGrid{Name: name, Digest: arms[0].Grid.Digest, Why: why}
+	seen := map[string]bool{}
+	for _, a := range arms {
+		for _, c := range a.Grid.Cells {
+			if key := c.Key(); !seen[key] {
+				seen[key] = true
+				grid.Cells = append(grid.Cells, runrecord.SessionCell{Name: c.Name, Key: key})
+			}
+		}
+	}
+	return grid
+}

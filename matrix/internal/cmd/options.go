@@ -1,0 +1,124 @@
+package cmd
+
+import (
+	"math/rand/v2"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"felix/internal/cli"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+	"felix/internal/secret"
+)
+
+// Options holds the command-line flags shared by the subcommands that run benchmarks (run, ab, aa, bisect and
+// reproduce).
+type Options struct {
+	Only        []string      // filters for the benchmark cases, such as "fanout=1"
+	Bin         string        // benchmark binary; "" means build it from this checkout
+	Seed        uint64        // seed for the random order of the trials
+	Timeout     time.Duration // per trial; 0 means four times the estimated duration, but at least 2 minutes
+	Cooldown    time.Duration // pause before each trial
+	Budget      time.Duration // limit on the total time; 0 means no limit
+	Results     string        // parent directory of new sessions
+	SessionDir  string        // session directory; "" means a new directory in results
+	SessionFile string        // optional file that receives the path of the session directory
+	Calibrate   bool          // test the accuracy of the benchmark first
+	NoWait      bool          // fail instead of waiting if another measurement is running
+	DryRun      bool          // only print the plan
+
+	Flags *pflag.FlagSet // records which flags the user set
+	Args  []string       // the command line, for session.json
+}
+
+// Parse parses args with f, whose flags must be bound to the fields of o. The seed is random unless
+// --seed is given.
+func (o *Options) Parse(f *pflag.FlagSet, args []string) error {
+	o.Flags = f
+	o.Args = args
+	o.Seed = NewSeed()
+	return ParseFlags(f, args)
+}
+
+// NewSeed returns a random seed of only 32 bits, so that it is short enough to type.
+func NewSeed() uint64 { return rand.Uint64N(1 << 32) }
+
+// CheckDurations rejects negative durations, and an explicit zero for --timeout or --budget.
+func (o *Options) CheckDurations() error {
+	const hint = "write a duration as 500ms, 10s or 2h"
+	for _, name := range []string{"timeout", "budget"} {
+		if d := o.durationFlag(name); o.Flags.Changed(name) && d <= 0 {
+			return cli.Usagef(hint, "--%s %v: want more than 0", name, d)
+		}
+	}
+	for _, name := range []string{"cooldown", "sentinel", "wait-quiet"} {
+		if d := o.durationFlag(name); d < 0 {
+			return cli.Usagef(hint, "--%s %v: want at least 0", name, d)
+		}
+	}
+	return nil
+}
+
+// durationFlag returns the value of the named flag, or 0 if the running command does not define it.
+func (o *Options) durationFlag(name string) time.Duration {
+	d, err := o.Flags.GetDuration(name)
+	if err != nil {
+		return 0
+	}
+	return d
+}
+
+// CheckNotEmpty rejects flags that were set to an empty value.
+func (o *Options) CheckNotEmpty() error {
+	for _, flag := range GivenFlags(o.Flags) {
+		if flag.Value.String() == "" {
+			return cli.Usagef(o.Flags.Name()+" --help-all lists the flags", "--%s is empty", flag.Name)
+		}
+	}
+	return nil
+}
+
+// NewDir returns the directory of a new session: the value of --session-dir, or else a new directory in
+// --results.
+func (o *Options) NewDir(at time.Time, name, id string) string {
+	if o.SessionDir != "" {
+		return o.SessionDir
+	}
+	return filepath.Join(o.Results, runrecord.SessionDirName(at, name, id))
+}
+
+// NewSession returns the contents of session.json for a new session whose trials run in random order.
+// name becomes part of the directory name.
+func (o *Options) NewSession(kind runrecord.SessionKind, command, name string) *runrecord.Session {
+	now := time.Now().UTC()
+	id := runrecord.NewSessionID()
+	return &runrecord.Session{
+		SessionID: id,
+		Kind:      kind,
+		StartedAt: now,
+		Dir:       o.NewDir(now, name, id),
+		Order:     new(OrderRandom),
+		Seed:      new(o.Seed),
+		Command:   append([]string{"matrix", command}, o.Args...),
+	}
+}
+
+// SecretsMissing returns the error for a --resume of the session in dir that lacks the given flags, whose secrets are masked.
+func SecretsMissing(dir string, flags []string) error {
+	return cli.Usagef("add, with the secrets in place of "+secret.Mask+": "+phrase.Shell(flags...),
+		"--resume: session %s stores no secrets, so it needs them again", dir)
+}
+
+// The values of --order.
+const (
+	OrderRandom = "random"
+	OrderListed = "listed"
+)
+
+// Hints for the errors of --resume.
+const (
+	HintFindSession = "find the session with matrix sessions list, or leave --resume out to start a new one"
+	HintStartAnew   = "start a new session"
+)

@@ -1,0 +1,38 @@
+package cmd
+
+import (
+	"io"
+
+	"felix/internal/cells"
+	"felix/internal/cells/table"
+	"felix/internal/runrecord"
+	"felix/internal/session"
+)
+
+// WriteTable prints the session's results, one row per cell. It skips unreadable records silently, because the user has already
+// been warned about them.
+func WriteTable(w io.Writer, s *runrecord.Session) error {
+	group := cells.NewGrouper()
+	empty := true
+	addRecord := func(_ int, r *runrecord.Record) error {
+		group.Add(r)
+		empty = false
+		return nil
+	}
+	discardWarning := func(string) {}
+	err := session.ReadRecords(s, addRecord, discardWarning)
+	if err != nil || empty {
+		return err
+	}
+	rows := group.Cells()
+	var keys []string            // cell keys, in grid order
+	names := map[string]string{} // cell names by key
+	if s.Grid != nil {
+		for _, c := range s.Grid.Cells {
+			keys = append(keys, c.Key)
+			names[c.Key] = c.Name
+		}
+	}
+	cells.SortByKeys(rows, keys) // the trials ran in random order
+	return table.Table{Cells: rows, Names: names}.Write(w)
+}

@@ -1,0 +1,67 @@
+package reproduce
+
+import (
+	"fmt"
+
+	"github.com/spf13/pflag"
+
+	"felix/internal/claim"
+	"felix/internal/cli"
+	"felix/matrix/internal/ab"
+	"felix/matrix/internal/cmd"
+)
+
+// parseReproduce parses the command line of matrix reproduce, and reads the claim that it names.
+func parseReproduce(args []string) (*ab.Options, *claim.Claim, error) {
+	o := &ab.Options{}
+	f := newReproduceFlags(o)
+	err := o.Parse(f, args)
+	if err != nil {
+		return nil, nil, err
+	}
+	if f.NArg() != 1 {
+		const hint = "matrix reproduce --help shows how to call it"
+		return nil, nil, cli.Usagef(hint, "want one claim, not %d words", f.NArg())
+	}
+	if o.Canary != "" {
+		if o.SlowBy, err = ab.ParseShare(o.Canary); err != nil {
+			return nil, nil, err
+		}
+	}
+	claimed, err := claim.Read(f.Arg(0))
+	if err != nil {
+		return nil, nil, cli.Usagef("analysis claim writes such a file", "%w", err)
+	}
+	return o, claimed, nil
+}
+
+// reproduceFlags lists the flags that matrix reproduce borrows from matrix ab.
+var reproduceFlags = []string{"timeout", "cooldown", "results", "session-dir", "canary", "no-wait", "dry-run"}
+
+func newReproduceFlags(o *ab.Options) *pflag.FlagSet {
+	f := cmd.NewFlagSet("matrix reproduce")
+	f.StringVar(&o.Bin, "build", "", "commit or latencydemo binary to measure (default: this checkout)")
+	abFlags := ab.NewFlags(o)
+	for _, name := range reproduceFlags {
+		f.AddFlag(abFlags.Lookup(name))
+	}
+	return f
+}
+
+func Help(bool) string {
+	return fmt.Sprintf(`matrix reproduce measures a claim again, on this machine.
+
+usage: matrix reproduce CLAIM.json [flags]
+
+A claim is a figure that analysis claim has written into a file. Only ratios can be judged: those of
+a case to its relay, or of two builds or settings. The claim is reproduced if the ratio of this
+machine is certainly within 10 %% of the claimed one, or within the claim's interval. That takes %d to
+%d pairs of trials.
+
+By default this checkout is measured. If the claim compares two commits, these are built and
+measured.
+
+%s
+exit codes: 0 reproduced; 1 not reproduced; 2 wrong flags, or no claim; 3 cannot be judged here
+`, claim.Looks[0], claim.Looks[len(claim.Looks)-1], newReproduceFlags(&ab.Options{}).FlagUsages())
+}

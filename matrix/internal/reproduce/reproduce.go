@@ -1,0 +1,264 @@
+package reproduce
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"felix/internal/claim"
+	"felix/internal/cli"
+	"felix/internal/host"
+	"felix/internal/optional"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+	"felix/internal/session"
+	"felix/internal/session/builds"
+	"felix/internal/verdict"
+	"felix/matrix/internal/ab"
+	"felix/matrix/internal/cmd"
+)
+
+// reproduction holds the state of one invocation of
+//
+//	matrix reproduce claim.json
+//
+// which checks whether a published benchmark result, called a claim, also holds on this machine.
+//
+// Only ratios can be reproduced, such as the latency of head divided by the latency of base. Each side of the
+// ratio is a build with its settings. The sides are measured in pairs, until the ratio is precise enough to
+// judge.
+//
+// A reproduction ends with an answer or with an obstacle, such as too few processors. An obstacle
+// is a regular result with its own exit code, so it is kept apart from errors.
+type reproduction struct {
+	claimed    *claim.Claim   // the published figure
+	experiment *ab.Experiment // measures the pairs; set by prepare
+
+	measured *claim.Claim // the figure measured on this machine; nil until there are enough pairs
+	answer   claim.Answer // whether measured confirms claimed
+	obstacle string       // why the claim cannot be judged on this machine; "" if it can
+}
+
+// Command runs matrix reproduce and returns the exit code.
+func Command(c *cmd.Console, args []string) (int, error) {
+	o, claimed, err := parseReproduce(args)
+	if err != nil {
+		return 0, err
+	}
+	r := &reproduction{claimed: claimed}
+	r.obstacle, err = r.prepare(c, o)
+	if err != nil {
+		return 0, err
+	}
+	fmt.Fprintf(c.Stderr, "claim      %s\n", claimed)
+	if o.DryRun {
+		return cmd.ExitOK, nil
+	}
+	if r.obstacle == "" {
+		release := c.WatchStops()
+		defer release()
+		if err := r.measure(); err != nil {
+			return 0, err
+		}
+	}
+	return r.printAnswer(c.Stdout), nil
+}
+
+// prepare sets up the experiment and prints its plan. If the claim cannot be judged on this
+// machine, it returns the reason instead.
+func (r *reproduction) prepare(c *cmd.Console, o *ab.Options) (obstacle string, err error) {
+	if obstacle := r.machineObstacle(); obstacle != "" {
+		return obstacle, nil
+	}
+	base, head, obstacle, err := r.findBuilds(o)
+	if err != nil || obstacle != "" {
+		return obstacle, err
+	}
+	o.SessionDir = o.NewDir(time.Now(), "reproduce", runrecord.NewSessionID())
+	x, err := ab.PrepareClaim(c, o, r.claimed, base, head)
+	if err != nil {
+		return "", err
+	}
+	x.StopAfter = r.judge // replaces the stopping rule of matrix ab
+	r.experiment = x
+	minPairs := claim.Looks[0]
+	fmt.Fprintf(c.Stderr, "build      %s\npairs      %d to %d: at most %s\n",
+		head, minPairs, x.Pairs, cmd.About(x.TimeFor(x.Pairs)))
+	return "", session.CheckVacant(o.SessionDir)
+}
+
+// machineObstacle returns why this machine is unfit to measure the claim, or "" if it is fit.
+func (r *reproduction) machineObstacle() string {
+	if r.claimed.Base == nil {
+		return "it is an absolute figure, which depends on the machine; " +
+			"latencydemo --against compares a case with its relay"
+	}
+	cores := host.Facts().Cores
+	claimedCores := r.claimed.Host.Cores()
+	if cores < claimedCores {
+		return fmt.Sprintf("it was measured with %d processors, and this machine has %d", claimedCores, cores)
+	}
+	return ""
+}
+
+// measure runs pairs until judge stops the experiment. On success, r.answer or r.obstacle is set.
+func (r *reproduction) measure() error {
+	x := r.experiment
+	release, err := x.OpenSession()
+	// A side is unmeasurable if, for example, its build does not support a setting.
+	if _, unmeasurable := errors.AsType[ab.UnmeasurableError](err); unmeasurable {
+		r.obstacle = textWithHint(err)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer release()
+	fmt.Fprintf(x.Stderr, "session    %s\n", x.Dir)
+	if err := x.Measure(); err != nil {
+		return err
+	}
+	switch {
+	case x.Stops.Soft.Err() != nil:
+		r.obstacle = "the command was interrupted"
+	case r.answer == claim.Undecided && r.obstacle == "":
+		r.obstacle = fmt.Sprintf("after %d pairs the ratio is not certain enough", r.measured.N)
+	}
+	return nil
+}
+
+// giveUpAfterPairs is the number of pairs after which judge gives up if no trial has been valid.
+const giveUpAfterPairs = 3
+
+// judge is called after each pair, with the number of pairs so far. It updates r.measured, r.answer
+// and r.obstacle. It stops the experiment once the answer is statistically significant, or when
+// more pairs cannot help.
+func (r *reproduction) judge(pairs int) (stop bool) {
+	x := r.experiment
+	hopeless := pairs >= giveUpAfterPairs && !hasValidTrial(x.Records())
+	timeToJudge := slices.Contains(claim.Looks, pairs)
+	if !timeToJudge && !hopeless {
+		return false
+	}
+	measured, err := claim.New(x.Records(), x.Description, claim.Choice{Metric: r.claimed.Metric})
+	if err != nil {
+		// There are too few valid pairs. If more pairs help, a later call clears the obstacle.
+		r.obstacle = err.Error()
+		lastPair := pairs == x.Pairs
+		return hopeless || lastPair
+	}
+	r.measured = measured
+	r.obstacle = r.claimed.MissingOffload(measured) // a UDP feature that this machine lacks, if any
+	if r.obstacle != "" {
+		return true
+	}
+	r.answer = r.claimed.Judge(measured)
+	if r.answer == claim.Undecided {
+		x.Logf("%d pairs: %s, not decided yet", pairs, measured.Figure())
+		return false
+	}
+	return true
+}
+
+// hasValidTrial reports whether any record is that of a valid trial. Sentinel records do not count:
+// they are speed checks of the machine.
+func hasValidTrial(records []*runrecord.Record) bool {
+	return slices.ContainsFunc(records, func(record *runrecord.Record) bool {
+		return record.Valid && record.Kind != verdict.SentinelKind
+	})
+}
+
+// findBuilds returns the sources of the base and head builds. Normally both are the build given by --build. If the claim
+// compares two commits, those commits are used, and a non-empty obstacle says why they cannot be built here.
+func (r *reproduction) findBuilds(o *ab.Options) (base, head builds.Source, obstacle string, err error) {
+	claimedBase, claimedHead := &r.claimed.Base.Build, &r.claimed.Head.Build
+	baseSum, headSum := claimedBase.BinarySHA256, claimedHead.BinarySHA256
+	comparesTwoBuilds := baseSum != nil && headSum != nil && *baseSum != *headSum
+	if !comparesTwoBuilds {
+		base, err = builds.FindSource("--build", o.Bin)
+		return base, base, "", err
+	}
+	if o.Bin != "" {
+		return base, head, "", cli.Usagef("leave --build out", "--build: this claim compares two builds")
+	}
+	base, err = findCommit(verdict.Base, claimedBase)
+	if err != nil {
+		return base, head, textWithHint(err), nil
+	}
+	head, err = findCommit(verdict.Head, claimedHead)
+	if err != nil {
+		return base, head, textWithHint(err), nil
+	}
+	return base, head, "", nil
+}
+
+// findCommit looks up the commit of build b in this repository. name is "base" or "head".
+func findCommit(name string, b *runrecord.Build) (builds.Source, error) {
+	if b.Commit == nil || b.Dirty == nil || *b.Dirty {
+		return builds.Source{}, errors.New("one of its two builds is no commit, so nobody else can build it")
+	}
+	return builds.FindSource(name, *b.Commit)
+}
+
+// textWithHint returns the message of err, followed by its usage hint, if any.
+func textWithHint(err error) string {
+	var usageErr *cli.UsageError
+	if errors.As(err, &usageErr) && usageErr.Hint != "" {
+		return err.Error() + "; " + usageErr.Hint
+	}
+	return err.Error()
+}
+
+// exitClaimNotJudged is the exit code of matrix reproduce if the claim cannot be judged on this machine.
+const exitClaimNotJudged = 3
+
+// printAnswer prints whether the claim is reproduced, and both figures. It returns the exit code.
+func (r *reproduction) printAnswer(w io.Writer) (code int) {
+	text, code := r.conclusion()
+	fmt.Fprintf(w, "%s%s (exit code %d)\n\n", text, runrecord.UnequalWarning(r.claimed.Unequal), code)
+	table := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
+	if r.claimed.Base != nil {
+		base, head := r.claimed.Base.Name, r.claimed.Head.Name
+		fmt.Fprintf(table, "\t%s / %s\t%s\t%s\tbuild\tmachine\n", head, base, head, base)
+	}
+	printFigure(table, "claimed", r.claimed)
+	if r.measured != nil {
+		printFigure(table, "here", r.measured)
+	}
+	_ = table.Flush() // Main notices failed writes
+	return code
+}
+
+// conclusion returns the answer in words, and its exit code.
+func (r *reproduction) conclusion() (text string, code int) {
+	if r.obstacle != "" {
+		return "CANNOT BE JUDGED HERE: " + r.obstacle, exitClaimNotJudged
+	}
+	low, high := r.claimed.Range()
+	inRange := fmt.Sprintf("between %.3f and %.3f", low, high)
+	if r.answer == claim.NotReproduced {
+		return "NOT REPRODUCED: the ratio certainly does not lie " + inRange, cmd.ExitFailed
+	}
+	return "REPRODUCED: the ratio certainly lies " + inRange, cmd.ExitOK
+}
+
+// printFigure writes one row of the table that compares the claimed figure with the measured figure.
+func printFigure(table io.Writer, name string, c *claim.Claim) {
+	fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n",
+		name, c.Figure(), strings.Join(c.Medians(), "\t"), buildName(&c.Head.Build), &c.Host)
+}
+
+func buildName(b *runrecord.Build) string {
+	if b.Commit == nil {
+		return "unknown"
+	}
+	name := phrase.ShortHash(*b.Commit)
+	if optional.OrZero(b.Dirty) {
+		name += " with changes"
+	}
+	return name
+}

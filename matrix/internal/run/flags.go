@@ -1,0 +1,170 @@
+package run
+
+import (
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"felix/internal/cli"
+	"felix/matrix/internal/cmd"
+)
+
+// runOptions holds the command-line flags of matrix run, which measures each cell of a grid several times and
+// prints a table. For example:
+//
+//	matrix run --grid fast --only preset=P1_hash --trials 3
+//
+// newRunFlags has the help text of each flag.
+type runOptions struct {
+	cmd.Options
+
+	// What to measure.
+	grid   string   // name of a built-in grid, or path of a YAML file
+	set    []string // parameter overrides, such as "payload=0,256"
+	trials int      // measurements per cell; 0 means the grid's default
+	resume bool     // continue an earlier session instead of starting one
+
+	// How to run the trials.
+	order       string        // OrderRandom or OrderListed
+	waitQuiet   time.Duration // maximum wait for an idle machine before each trial
+	retries     int           // maximum number of retries of a trial that crashed or hung
+	repeatNoisy int           // maximum number of repeats of a trial that other programs disturbed
+	launch      string        // command that starts a trial on several machines; "" means this machine
+}
+
+// newRunFlags returns the flags of matrix run, bound to the fields of o.
+func newRunFlags(o *runOptions) *pflag.FlagSet {
+	f := cmd.NewFlagSet("matrix run")
+
+	// What to measure.
+	f.StringVar(&o.grid, "grid", "", "built-in grid, or YAML file, that lists the cases to measure")
+	f.StringArrayVar(&o.set, "set", nil, "set `FACTOR=LEVELS` in the whole grid, as payload=0,256; repeatable")
+	f.StringArrayVar(&o.Only, "only", nil, "measure only the cells with `FACTOR=LEVELS`; repeatable")
+	f.IntVar(&o.trials, "trials", 0, "trials of every cell (default: the number in the grid)")
+
+	// Where the results go.
+	f.StringVar(&o.SessionDir, "session-dir", "", "directory for the session (default: a new one in --results)")
+	f.StringVar(&o.Results, "results", "results", "directory that holds the sessions")
+	f.StringVar(&o.SessionFile, "session-file", "", "write the path of the session's directory to this `FILE`")
+	f.BoolVar(&o.resume, "resume", false, "continue an earlier session; recorded trials are not run again")
+
+	// Order and timing of the trials.
+	f.StringVar(&o.order, "order", cmd.OrderRandom, "order of cells: random, or listed as in the grid")
+	f.Uint64Var(&o.Seed, "seed", 0, "seed of the random order (default: a new one)")
+	f.DurationVar(&o.Timeout, "timeout", 0, "kill a trial after this time (default: 4 x estimate, at least 2m)")
+	f.DurationVar(&o.Cooldown, "cooldown", 500*time.Millisecond, "pause before each trial")
+	f.DurationVar(&o.waitQuiet, "wait-quiet", 0, "before each trial, wait up to this long for a quiet machine")
+	f.DurationVar(&o.Budget, "budget", 0, "limit for the total time; if short, every cell gets fewer trials")
+
+	// Protection against unreliable trials.
+	f.IntVar(&o.retries, "retries", 2, "retries of a trial that crashed, hung or left no record")
+	f.IntVar(&o.repeatNoisy, "repeat-noisy", 0, "at the end, repeat each noisy trial up to this many times")
+	f.BoolVar(&o.Calibrate, "calibrate", false, "test the bench first, and mark trials outside its range")
+
+	// Whether, where and with which binary to start.
+	f.BoolVar(&o.NoWait, "no-wait", false, "fail if another measurement is running, instead of waiting for it")
+	f.BoolVar(&o.DryRun, "dry-run", false, "print the cells and the estimated duration, but run nothing")
+	f.StringVar(&o.launch, "launch", "", "`COMMAND` that starts trials on several machines, as 'srun -N2 -n2'")
+	f.StringVar(&o.Bin, "bin", "", "latencydemo binary to use (default: built from this checkout)")
+	return f
+}
+
+// FlagUsages lists all flags, for the overview of matrix --help.
+func FlagUsages() string { return newRunFlags(&runOptions{}).FlagUsages() }
+
+// Help returns the help text of matrix run. If all is set, it includes the rarely used flags.
+func Help(all bool) string {
+	return `matrix run runs every cell of a grid, several trials each, and ends with a table.
+
+usage: matrix run --grid NAME|FILE [flags]
+       matrix run --resume [--session-dir DIR] [flags]
+
+` + cmd.GroupedFlags(newRunFlags(&runOptions{}), all) + `
+The first Ctrl-C finishes and records the running trial, and prints how to resume. The second one
+stops at once.
+--resume repeats interrupted trials, and failed ones that have retries left. All records are kept.
+`
+}
+
+// parseRun parses the command line of matrix run. It rejects unknown flags, invalid values and
+// contradictory flags.
+func parseRun(args []string) (*runOptions, error) {
+	o := &runOptions{}
+	f := newRunFlags(o)
+	if err := o.Parse(f, args); err != nil {
+		return nil, err
+	}
+	if f.NArg() > 0 {
+		return nil, cli.Usagef("give flags only, which start with --; matrix run --help lists them",
+			"unexpected argument %q", f.Arg(0))
+	}
+	o.launch = strings.TrimSpace(o.launch) // so that a blank command counts as empty
+	if err := o.checkValues(); err != nil {
+		return nil, err
+	}
+	if err := o.checkCombination(); err != nil {
+		return nil, err
+	}
+	if err := o.CheckNotEmpty(); err != nil {
+		return nil, err
+	}
+	if err := o.checkLaunch(); err != nil {
+		return nil, err
+	}
+	return o, nil
+}
+
+// checkValues rejects an unknown order, and numbers and durations that are too small.
+func (o *runOptions) checkValues() error {
+	const hint = "leave the flag out for the default"
+	switch {
+	case o.order != cmd.OrderRandom && o.order != cmd.OrderListed:
+		return cli.Usagef("leave --order out for a random order",
+			"--order %q: want %s or %s", o.order, cmd.OrderRandom, cmd.OrderListed)
+	case o.Flags.Changed("trials") && o.trials < 1:
+		return cli.Usagef(hint, "--trials %d: want at least 1", o.trials)
+	case o.retries < 0:
+		return cli.Usagef(hint, "--retries %d: want at least 0", o.retries)
+	case o.repeatNoisy < 0:
+		return cli.Usagef(hint, "--repeat-noisy %d: want at least 0", o.repeatNoisy)
+	}
+	return o.CheckDurations()
+}
+
+// checkCombination rejects flags that are missing or contradictory.
+func (o *runOptions) checkCombination() error {
+	switch {
+	case o.grid == "" && !o.resume:
+		return cli.Usagef(cmd.GridHint(), "--grid is missing")
+	case o.grid == "" && (len(o.set) > 0 || len(o.Only) > 0):
+		return cli.Usagef("add --grid, or leave --set and --only out to resume with the session's own grid",
+			"--set and --only need --grid")
+	case o.resume && o.Bin != "":
+		return cli.Usagef("leave --bin out",
+			"--bin cannot be used with --resume, which uses the session's own binary")
+	case o.resume && o.DryRun && o.SessionDir == "":
+		return cli.Usagef("add --session-dir DIR", "--resume with --dry-run needs --session-dir")
+	}
+	return nil
+}
+
+// checkLaunch rejects --launch in combination with flags that apply only to the local machine.
+func (o *runOptions) checkLaunch() error {
+	if o.launch == "" {
+		return nil
+	}
+	var localFlag string
+	switch {
+	case o.waitQuiet > 0:
+		localFlag = "wait-quiet"
+	case o.Calibrate:
+		localFlag = "calibrate"
+	case o.NoWait:
+		localFlag = "no-wait"
+	default:
+		return nil
+	}
+	return cli.Usagef("leave it out",
+		"--%s concerns this machine, but --launch runs the trials on others", localFlag)
+}

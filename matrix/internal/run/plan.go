@@ -1,0 +1,143 @@
+package run
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"felix/internal/phrase"
+	"felix/internal/session"
+	"felix/internal/workload"
+	"felix/matrix/internal/cmd"
+)
+
+// plan is the remaining work of matrix run, with an estimate of its duration.
+type plan struct {
+	grid   *workload.Grid
+	model  *workload.DurationModel // estimates how long a trial takes
+	opts   *runOptions
+	trials int     // trials per cell, including recorded and dropped trials
+	seed   *uint64 // seed of the random order; nil if the cells run in grid order
+
+	// blocks holds the remaining trials, grouped by trial number: trial 1 of every cell that still
+	// needs it, then trial 2, and so on. A Slot identifies a trial by cell and number.
+	blocks   [][]session.Slot
+	recorded int // number of trials completed before the session was resumed
+	dropped  int // number of blocks removed to fit --budget
+}
+
+// newPlan returns the plan for r's remaining trials, shortened to fit the time budget.
+func newPlan(r *runner) *plan {
+	p := &plan{
+		grid:   r.grid,
+		model:  r.Model,
+		opts:   r.opts,
+		trials: *r.Trials,
+		seed:   r.Seed,
+	}
+	r.design.Count(r.Done) // so that Left omits the trials that are already recorded
+	for trial := 1; trial <= p.trials; trial++ {
+		block := r.design.Left(trial)
+		p.recorded += len(r.grid.Cells) - len(block)
+		if len(block) > 0 {
+			p.blocks = append(p.blocks, block)
+		}
+	}
+	p.fitToBudget()
+	return p
+}
+
+// fitToBudget drops blocks from the end until the plan fits --budget, but always keeps one block.
+func (p *plan) fitToBudget() {
+	for len(p.blocks) > 1 && p.exceedsBudget() {
+		p.blocks = p.blocks[:len(p.blocks)-1]
+		p.dropped++
+	}
+}
+
+// exceedsBudget reports whether --budget is set and the remaining trials are expected to take longer.
+func (p *plan) exceedsBudget() bool { return p.opts.Budget > 0 && p.duration() > p.opts.Budget }
+
+// slots returns the remaining trials in the order in which they run.
+func (p *plan) slots() []session.Slot { return slices.Concat(p.blocks...) }
+
+// duration estimates the total time of the remaining trials.
+func (p *plan) duration() time.Duration { return p.timeFor(p.slots()) }
+
+// TimeFor estimates the total time of the given trials, including the pause before each trial.
+func (p *plan) timeFor(slots []session.Slot) time.Duration {
+	var d time.Duration
+	for _, s := range slots {
+		d += p.opts.Cooldown + p.model.Trial(&p.grid.Cells[s.Cell])
+	}
+	return d
+}
+
+// lastTrial returns the highest trial number in the plan, which must not be empty.
+func (p *plan) lastTrial() int {
+	lastBlock := p.blocks[len(p.blocks)-1]
+	return lastBlock[0].Trial
+}
+
+// countBlocksFrom returns the number of blocks whose trial number is at least trial.
+func (p *plan) countBlocksFrom(trial int) int {
+	n := 0
+	for _, b := range p.blocks {
+		if b[0].Trial >= trial { // all trials of a block have the same number
+			n++
+		}
+	}
+	return n
+}
+
+// write prints the cells, the order of the trials and the estimated duration.
+func (p *plan) write(w io.Writer) {
+	p.writeCells(w)
+	p.writeOrder(w)
+	p.writeDuration(w)
+}
+
+func (p *plan) writeCells(w io.Writer) {
+	g := p.grid
+	fmt.Fprintf(w, "grid       %s (%s)\n", g.Name, phrase.ShortHash(g.Digest))
+	if g.Why != "" {
+		oneLine := strings.Join(strings.Fields(g.Why), " ")
+		fmt.Fprintf(w, "why        %s\n", oneLine)
+	}
+	fmt.Fprintf(w, "cells      %d\n", len(g.Cells))
+	nameWidth := 0
+	for _, cell := range g.Cells {
+		nameWidth = max(nameWidth, len(cell.Name))
+	}
+	for i := range g.Cells {
+		cell := &g.Cells[i]
+		fmt.Fprintf(w, "  %3d  %-*s  %6s per trial\n", i+1, nameWidth, cell.Name, cmd.About(p.model.Trial(cell)))
+	}
+}
+
+func (p *plan) writeOrder(w io.Writer) {
+	fmt.Fprintf(w, "trials     %d of every cell, in blocks: trial 1 of all cells, then trial 2 …\n", p.trials)
+	if p.seed != nil {
+		fmt.Fprintf(w, "order      random within each block, seed %d\n", *p.seed)
+	} else {
+		fmt.Fprintf(w, "order      as listed: if the machine gets slower, the same cells suffer each time\n")
+	}
+}
+
+func (p *plan) writeDuration(w io.Writer) {
+	if p.recorded > 0 {
+		fmt.Fprintf(w, "recorded   %d of %d trials already\n", p.recorded, p.trials*len(p.grid.Cells))
+	}
+	duration := cmd.About(p.duration())
+	fmt.Fprintf(w, "duration   about %s for %d trials\n", duration, len(p.slots()))
+	if p.dropped > 0 {
+		fmt.Fprintf(w, "budget     %v: the last %d of %d trials of every cell are dropped\n",
+			p.opts.Budget, p.dropped, p.trials)
+	}
+	if p.exceedsBudget() {
+		fmt.Fprintf(w, "budget     %v: will be exceeded, because one trial of every cell takes about %s\n",
+			p.opts.Budget, duration)
+	}
+}

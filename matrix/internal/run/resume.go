@@ -1,0 +1,190 @@
+package run
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"felix/internal/cli"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+	"felix/internal/secret"
+	"felix/internal/workload"
+	"felix/matrix/internal/cmd"
+)
+
+// A session can continue only with the same grid, as identified by its digest.
+//
+// One difference is tolerated. If a session's binary is too old to keep processors awake, its grid was saved
+// with awake=off. So a grid that does not match is tried again after DisableAwake.
+
+// prepareResumed finds the session to resume and checks that it is consistent with the flags. requested is
+// the grid given by --grid, or nil.
+func prepareResumed(c *cmd.Console, o *runOptions, requested *workload.Grid) (*runner, error) {
+	s, err := findSession(o, requested)
+	if err != nil {
+		return nil, cli.Usagef(cmd.HintFindSession, "--resume: %w", err)
+	}
+	if s.Kind != runrecord.SessionKindGrid || s.Trials == nil || s.Order == nil {
+		return nil, cli.Usagef("matrix sessions list shows the sessions",
+			"session %s is of kind %s: matrix run can only resume kind grid", s.Dir, s.Kind)
+	}
+	g, err := gridToResume(s, requested)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkSameOrder(s, o); err != nil {
+		return nil, err
+	}
+	if err := applyResumeFlags(s, o); err != nil {
+		return nil, err
+	}
+	r := newRunner(c, o, s, g)
+	r.resumed = true
+	a := r.Arms[0]
+	a.Build.BinarySHA256 = s.BinarySHA256 // lets reopenSession detect a changed binary
+	if a.Binary, err = benchPath(s.Dir); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// findSession returns the session in --session-dir, or else the newest session that measures g. If g is nil,
+// any grid matches.
+func findSession(o *runOptions, g *workload.Grid) (*runrecord.Session, error) {
+	if o.SessionDir != "" {
+		return runrecord.ReadSession(o.SessionDir)
+	}
+	if g == nil {
+		s, _, err := runrecord.FindSession(o.Results, runrecord.Latest)
+		return s, err
+	}
+	s, err := newestSessionOf(o.Results, g)
+	if err != nil && g.DisableAwake() {
+		return newestSessionOf(o.Results, g)
+	}
+	return s, err
+}
+
+// newestSessionOf returns the newest session in the directory results that measures g.
+func newestSessionOf(results string, g *workload.Grid) (*runrecord.Session, error) {
+	sessions, _, err := runrecord.Sessions(results) // newest first
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range sessions {
+		if s.Kind == runrecord.SessionKindGrid && s.Grid.Digest == g.Digest {
+			return s, nil
+		}
+	}
+	return nil, fmt.Errorf("no session of grid %s (%s) in %s", g.Name, phrase.ShortHash(g.Digest), results)
+}
+
+// gridToResume returns the grid with which s continues. It prefers the saved grid, because requested may list
+// the same cases in another order, which would change the shuffled order of the trials.
+func gridToResume(s *runrecord.Session, requested *workload.Grid) (*workload.Grid, error) {
+	if requested == nil {
+		return readSavedGrid(s.Dir, s.Grid.Digest)
+	}
+	if err := checkSameGrid(s, requested); err != nil {
+		return nil, err
+	}
+	saved, err := readSavedGrid(s.Dir, s.Grid.Digest)
+	if err != nil {
+		return requested, nil // it has the session's digest, so it can stand in for the saved grid
+	}
+	return saved, nil
+}
+
+// checkSameGrid returns an error unless s measures g. It may set awake=off in g to make it match.
+func checkSameGrid(s *runrecord.Session, g *workload.Grid) error {
+	if g.Digest != s.Grid.Digest {
+		g.DisableAwake() // also updates g.Digest
+	}
+	if g.Digest == s.Grid.Digest {
+		return nil
+	}
+	return cli.Usagef(
+		"leave --grid, --set and --only out to resume with the session's own grid, or start a new session",
+		"session %s measures another grid: %s (%s), not %s (%s)",
+		s.Dir, s.Grid.Name, phrase.ShortHash(s.Grid.Digest), g.Name, phrase.ShortHash(g.Digest))
+}
+
+// readSavedGrid reads the copy of the grid that was saved in the session directory dir. --resume uses
+// the copy because the original may have been edited since. It fails if the saved cells no longer match
+// digest.
+func readSavedGrid(dir, digest string) (*workload.Grid, error) {
+	const hint = "name the grid with --grid"
+	name := filepath.Join(dir, runrecord.GridFile)
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return nil, cli.Usagef(hint, "read the session's grid: %w", err)
+	}
+	var g workload.Grid
+	if err := json.Unmarshal(text, &g); err != nil {
+		return nil, cli.Usagef(hint, "%s: %w", name, err)
+	}
+	if workload.Digest(g.Cells) != digest {
+		return nil, cli.Usagef(hint, "%s was changed after the session began", name)
+	}
+	return &g, nil
+}
+
+// checkSameOrder rejects an --order or a --seed other than the session's.
+func checkSameOrder(s *runrecord.Session, o *runOptions) error {
+	if o.Flags.Changed("order") && o.order != *s.Order {
+		return cli.Usagef("leave --order out", "session %s has order %s", s.Dir, *s.Order)
+	}
+	if !o.Flags.Changed("seed") {
+		return nil
+	}
+	if s.Seed == nil {
+		return cli.Usagef("leave --seed out", "session %s has no seed", s.Dir)
+	}
+	if o.Seed != *s.Seed {
+		return cli.Usagef("leave --seed out", "session %s has seed %d", s.Dir, *s.Seed)
+	}
+	return nil
+}
+
+// applyResumeFlags applies what a resumed session may change: the number of trials and the launch command.
+func applyResumeFlags(s *runrecord.Session, o *runOptions) error {
+	if o.trials > 0 && o.trials != *s.Trials {
+		s.Notes = append(s.Notes, fmt.Sprintf("resumed at %s with %d trials of every cell instead of %d",
+			time.Now().UTC().Format(time.RFC3339), o.trials, *s.Trials))
+		s.Trials = &o.trials
+	}
+	if o.launch != "" {
+		if len(s.Launch) == 0 {
+			return cli.Usagef(cmd.HintStartAnew,
+				"session %s measures on one machine: --launch cannot continue it", s.Dir)
+		}
+		s.Launch = strings.Fields(o.launch)
+	} else if launch := strings.Join(s.Launch, " "); secret.IsMasked(launch) && !o.DryRun {
+		return cmd.SecretsMissing(s.Dir, []string{"--launch", launch})
+	}
+	return nil
+}
+
+// reopenSession loads the records of a resumed session and clears its end time.
+func (r *runner) reopenSession() error {
+	if err := r.Resume(nil); err != nil { // nil: exclude no records
+		return err
+	}
+	if err := r.Arms[0].DryRun(r.Stop.Soft); err != nil {
+		return cmd.GridUsageError(err)
+	}
+	r.EndedAt = nil
+	return runrecord.WriteSession(r.Dir, r.Session.Session)
+}
+
+// launchSecrets returns the flag that --resume needs again if the launch command of s holds a secret.
+func launchSecrets(s *runrecord.Session) []string {
+	if masked := secret.Command(strings.Join(s.Launch, " ")); secret.IsMasked(masked) {
+		return []string{"--launch", masked}
+	}
+	return nil
+}

@@ -1,0 +1,217 @@
+package run
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"felix/internal/session"
+	"felix/internal/session/builds"
+	"felix/internal/session/design"
+	"felix/internal/workload"
+	"felix/matrix/internal/cmd"
+)
+
+// Command implements matrix run and returns the exit code.
+func Command(c *cmd.Console, args []string) (int, error) {
+	o, err := parseRun(args)
+	if err != nil {
+		return 0, err
+	}
+	r, err := prepareRun(c, o)
+	if err != nil {
+		return 0, err
+	}
+	if o.DryRun {
+		return cmd.ExitOK, r.dryRun()
+	}
+	release := c.WatchStops()
+	defer release()
+	r.Stop = c.Stops
+	return r.run()
+}
+
+// runner holds the state of one invocation of matrix run.
+type runner struct {
+	*session.Session // runs the trials and records them in a directory
+	*cmd.Console     // provides say, stdout and stderr
+
+	opts    *runOptions
+	grid    *workload.Grid // the cells to measure
+	design  *design.Blocks // decides which trial comes next
+	source  builds.Source  // origin of the benchmark binary, for a new session
+	resumed bool           // set by --resume
+
+	// Set once the session is open.
+	began            time.Time // when the clock for --budget started
+	plan             *plan     // the trials that remained when this invocation began
+	progress         *progress
+	repeatsAnnounced bool // the message about repeating noisy trials has been printed
+}
+
+// DryRun prints the plan. For a resumed session it prints only what is left to run.
+func (r *runner) dryRun() error {
+	if r.resumed {
+		if err := r.ReadDone(nil); err != nil { // nil: exclude no records
+			return err
+		}
+	}
+	newPlan(r).write(r.Stdout)
+	return nil
+}
+
+// run measures the trials and prints the table. Failed or invalid trials are reported through the exit code. An error means
+// that the session itself cannot be used or written.
+func (r *runner) run() (code int, err error) {
+	release, err := r.openSession()
+	if err != nil {
+		return 0, err
+	}
+	defer release()
+	if err := cmd.WriteSessionFile(r.opts.SessionFile, r.Dir); err != nil {
+		return 0, err
+	}
+	r.planTrials()
+	if err := r.runTrials(); err != nil {
+		r.summarise() // the error decides the exit code
+		return 0, r.WithDiskHint(err)
+	}
+	aborted := r.Stop.Hard.Err() != nil // by a second Ctrl-C
+	if !aborted {
+		metadata := r.Session.Session // the contents of session.json
+		if err := cmd.WriteTable(r.Stdout, metadata); err != nil {
+			return 0, err
+		}
+	}
+	return r.summarise(), nil
+}
+
+// OpenSession locks the session's directory and the machine, and creates or reopens the session.
+func (r *runner) openSession() (release func(), err error) {
+	waitForMachine := !r.opts.NoWait
+	if r.resumed {
+		return r.Open(waitForMachine, r.reopenSession)
+	}
+	return r.Open(waitForMachine, r.createSession)
+}
+
+// planTrials starts the clock for --budget, decides which trials to run, and prints the plan.
+func (r *runner) planTrials() {
+	r.began = time.Now()
+	r.plan = newPlan(r)
+	fmt.Fprintf(r.Stderr, "session    %s\n", r.Dir)
+	r.plan.write(r.Stderr)
+	r.dropTrialsBeyondPlan()
+}
+
+// runTrials runs the planned trials and shows their progress. It ends the session even after an error.
+func (r *runner) runTrials() error {
+	r.progress = newProgress(r)
+	runErr := r.Run(r.design)
+	endErr := r.End()
+	r.progress.close()
+	return errors.Join(runErr, endErr)
+}
+
+// trialEnded displays the result of a trial and announces a retry, if any. The session calls it after each trial.
+func (r *runner) trialEnded(trial session.Done) {
+	r.design.Count(r.Done)                  // brings the design up to date with the finished trials
+	complete := r.design.Filled(trial.Slot) // the trial was measured, or has no retries left
+	r.progress.finish(trial, complete)
+	failed := session.OutcomeOf(trial.Record).Failed
+	if !complete && failed && !r.stopRequested() {
+		cell := r.grid.Cells[trial.Cell]
+		maxAttempts := r.opts.retries + 1
+		r.Logf("%s, trial %d: trying again, attempt %d of %d",
+			cell.Name, trial.Slot.Trial, r.design.Attempt(trial.Slot), maxAttempts)
+	}
+}
+
+// stopRequested reports whether the command has been asked to stop, as by a first Ctrl-C.
+func (r *runner) stopRequested() bool { return r.Stop.Soft.Err() != nil }
+
+// summarise prints how many trials were valid, invalid or failed, and how many of them were noisy:
+// disturbed by other programs. It returns the exit code.
+func (r *runner) summarise() (code int) {
+	r.design.Count(r.Done)
+	trials, attempts, failedAttempts := r.design.Totals()
+	trialsPerCell := *r.Trials
+	planned := trialsPerCell * len(r.grid.Cells)
+	recorded := trials.Valid + trials.Invalid + trials.Failed
+	text := fmt.Sprintf("%d of %d trials recorded: %d valid, %d invalid, %d failed, %d noisy",
+		recorded, planned, trials.Valid, trials.Invalid, trials.Failed, trials.Noisy)
+	if failedAttempts > 0 {
+		percent := 100 * float64(failedAttempts) / float64(attempts)
+		text += fmt.Sprintf("; %d of %d attempts failed (%.1f %%)", failedAttempts, attempts, percent)
+	}
+	r.Log(text)
+	r.Log("session " + r.SessionID + " in " + r.Dir)
+	if recorded < planned {
+		r.Log(r.ResumeHint())
+	}
+	// Missing trials are a failure only after an interruption, not if the budget dropped them.
+	interrupted := r.stopRequested() && recorded < planned
+	if interrupted || trials.Invalid > 0 || trials.Failed > 0 {
+		return cmd.ExitFailed
+	}
+	return cmd.ExitOK
+}
+
+// addNote adds text to the notes in session.json. If the write fails, the session stops and Run returns the error.
+func (r *runner) addNote(text string) { r.FailOn(r.Note(text)) }
+
+// Trials that cannot fit into --budget are dropped before the start, and more are dropped on the way if the
+// others take longer than estimated.
+
+// dropTrialsBeyondPlan makes the session skip the trials for which the plan found no time.
+func (r *runner) dropTrialsBeyondPlan() {
+	if r.plan.dropped == 0 {
+		return
+	}
+	r.addNote(fmt.Sprintf("budget %v: the last %d of %d trials of every cell were dropped before the start",
+		r.opts.Budget, r.plan.dropped, r.plan.trials))
+	r.design.Trials = r.plan.lastTrial()
+}
+
+// checkBudget reports whether the time budget allows the trials in next to run. If not, it tells the user.
+//
+// next holds one trial of every cell or, if repeats is set, repeats of noisy trials (trials that other programs disturbed). The
+// session runs or drops next as a whole, so that all cells keep the same number of trials.
+func (r *runner) checkBudget(next []session.Slot, repeats bool) bool {
+	needed := r.plan.timeFor(next)
+	fits := r.opts.Budget == 0 || time.Since(r.began)+needed <= r.opts.Budget
+	switch {
+	case repeats:
+		r.announceRepeats(next, fits)
+	case !fits:
+		r.dropTrials(next[0].Trial, needed)
+	}
+	return fits
+}
+
+// announceRepeats tells the user that noisy trials will be repeated, or that the budget leaves no time for the repeats.
+func (r *runner) announceRepeats(noisy []session.Slot, enoughTime bool) {
+	if !r.repeatsAnnounced {
+		r.repeatsAnnounced = true
+		text := fmt.Sprintf("repeating noisy trials until they are quiet, each at most %d times; "+
+			"the results do not influence this, and all records are kept", r.opts.repeatNoisy)
+		r.Log(text)
+		r.addNote(text)
+	}
+	if !enoughTime {
+		r.Logf("budget %v: no time is left to repeat %d noisy trials", r.opts.Budget, len(noisy))
+		return
+	}
+	r.progress.add(noisy)
+}
+
+// dropTrials tells the user that the trials numbered firstDropped and higher do not fit the budget. needed is the estimated
+// time for one more trial of every cell.
+func (r *runner) dropTrials(firstDropped int, needed time.Duration) {
+	text := fmt.Sprintf("budget %v: %s are used, and one more trial of every cell takes about %s: "+
+		"the last %d of %d trials of every cell are dropped",
+		r.opts.Budget, cmd.About(time.Since(r.began)), cmd.About(needed), r.plan.countBlocksFrom(firstDropped), r.plan.trials)
+	r.Log(text)
+	r.progress.dropRest()
+	r.addNote(text)
+}

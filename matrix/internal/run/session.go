@@ -1,0 +1,156 @@
+package run
+
+import (
+	"crypto/rand"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+	"felix/internal/secret"
+	"felix/internal/session"
+	"felix/internal/session/builds"
+	"felix/internal/session/design"
+	"felix/internal/workload"
+	"felix/matrix/internal/cmd"
+	"felix/presets"
+)
+
+// prepareRun returns the runner for matrix run. It plans a new session or, with --resume, finds an existing
+// one. It writes no files.
+func prepareRun(c *cmd.Console, o *runOptions) (*runner, error) {
+	var g *workload.Grid
+	if o.grid != "" { // --grid is optional with --resume
+		var err error
+		if g, err = loadGrid(o); err != nil {
+			return nil, err
+		}
+	}
+	if o.resume {
+		return prepareResumed(c, o, g)
+	}
+	return prepareNewRun(c, o, g)
+}
+
+// prepareNewRun returns the runner for a new session that measures g.
+func prepareNewRun(c *cmd.Console, o *runOptions, g *workload.Grid) (*runner, error) {
+	source, err := builds.FileSource("--bin", o.Bin)
+	if err != nil {
+		return nil, err
+	}
+	source.Systems = cmd.HasOtherSystems(g)
+	if o.SessionDir != "" && !o.DryRun {
+		if err := session.CheckVacant(o.SessionDir); err != nil {
+			return nil, err
+		}
+	}
+	trials := o.trials
+	if trials == 0 {
+		trials = g.Trials
+	}
+	s := o.NewSession(runrecord.SessionKindGrid, "run", g.Name)
+	s.Trials = &trials
+	s.Launch = strings.Fields(o.launch)
+	if o.order == cmd.OrderListed {
+		s.Order = &o.order
+		s.Seed = nil // nothing is shuffled
+	}
+	r := newRunner(c, o, s, g)
+	r.source = source
+	return r, nil
+}
+
+// newRunner returns the runner of a new or a resumed session.
+func newRunner(c *cmd.Console, o *runOptions, s *runrecord.Session, g *workload.Grid) *runner {
+	// An arm is a benchmark binary with its cells. matrix run has one arm; only comparisons have several.
+	a := &session.Arm{Grid: g, Build: s.Build}
+	if len(s.Launch) > 0 && os.Getenv(secret.ClusterTokenEnv) == "" {
+		// The processes of a trial run on several machines, and authenticate each other with a shared secret.
+		a.Env = []string{secret.ClusterTokenEnv + "=" + rand.Text()}
+	}
+	r := &runner{Console: c, opts: o, grid: g}
+	r.Session = &session.Session{
+		Session:       s,
+		Arms:          []*session.Arm{a},
+		ResumeCommand: "matrix run --resume --session-dir " + phrase.Shell(slices.Concat([]string{s.Dir}, launchSecrets(s))...),
+		Say:           r.Log,
+		Model:         presets.Model(),
+		Timeout:       o.Timeout,
+		Cooldown:      o.Cooldown,
+		WaitQuiet:     o.waitQuiet,
+		Calibrate:     o.Calibrate,
+		Started:       func(t session.Trial) { r.progress.start(t.Slot) },
+		Ended:         r.trialEnded,
+	}
+	r.design = &design.Blocks{
+		Arm:         a,
+		Trials:      *s.Trials,
+		Listed:      *s.Order == cmd.OrderListed,
+		Retries:     o.retries,
+		RepeatNoisy: o.repeatNoisy,
+		HasTime:     r.checkBudget,
+	}
+	if s.Seed != nil {
+		r.design.Seed = *s.Seed
+	}
+	return r
+}
+
+// createSession builds or copies the benchmark binary (latencydemo), checks that it supports the
+// settings of every cell, and writes the files of a new session.
+func (r *runner) createSession() error {
+	// Check again: another process may have used the directory while we waited for the lock.
+	if err := session.CheckVacant(r.Dir); err != nil {
+		return err
+	}
+	const noName = "" // only the arms of a comparison have names
+	built, err := r.source.Provide(r.Stop.Soft, noName, r.Dir, r.Log, builds.BenchFile)
+	if err != nil {
+		return err
+	}
+	a := r.Arms[0]
+	a.Build = built[builds.BenchFile]
+	if a.Binary, err = benchPath(r.Dir); err != nil {
+		return err
+	}
+	if changed := session.EqualiseAwake(r.Stop.Soft, a); changed {
+		r.Log("this latencydemo is older and cannot keep processors awake: awake=off")
+	}
+	if err := a.DryRun(r.Stop.Soft); err != nil {
+		return cmd.GridUsageError(err)
+	}
+	r.SayWarnings()
+	if err := cmd.WriteJSON(r.Dir, runrecord.GridFile, r.grid); err != nil {
+		return err
+	}
+	r.Grid = cmd.SessionGrid(r.grid.Name, r.grid.Why, r.Arms)
+	return r.Begin(a.Build)
+}
+
+// benchPath returns the absolute path of latencydemo in the session directory dir.
+func benchPath(dir string) (string, error) {
+	return filepath.Abs(filepath.Join(dir, builds.BenchFile))
+}
+
+// loadGrid returns the benchmark cases that matrix run should measure. It reads the grid given by --grid,
+// overrides parameters with --set and filters the cells with --only. All errors are of type *cli.UsageError.
+func loadGrid(o *runOptions) (*workload.Grid, error) {
+	g, err := cmd.FindGrid(o.grid)
+	if err != nil {
+		return nil, cmd.GridUsageError(err)
+	}
+	overrides := o.set
+	hasLaunch := o.launch != ""
+	if hasLaunch { // each trial then runs on several machines
+		overrides = append(slices.Clone(overrides), "topology="+workload.TopologyCluster.String())
+	}
+	if err := g.Select(overrides, o.Only); err != nil {
+		return nil, cmd.GridUsageError(err)
+	}
+	if err := cmd.CheckGrid(g, hasLaunch); err != nil {
+		return nil, err
+	}
+	return g, nil
+}

@@ -1,0 +1,246 @@
+package sessions
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/pflag"
+
+	"felix/internal/cli"
+	"felix/internal/runrecord"
+	"felix/internal/session"
+	"felix/internal/settings"
+	"felix/matrix/internal/cmd"
+)
+
+// Command implements matrix sessions, which lists, shows and removes stored benchmark
+// results. It returns the exit code.
+func Command(c *cmd.Console, args []string) (int, error) {
+	o := &sessionsOptions{}
+	f := newSessionsFlags(o)
+	if err := cmd.ParseFlags(f, args); err != nil {
+		return 0, err
+	}
+	subcommand := f.Arg(0)
+	if f.Changed("yes") && subcommand != "remove" {
+		return 0, cli.Usagef("leave --yes out", "--yes works only with remove")
+	}
+	if subcommand == "" {
+		return 0, cli.Usagef(sessionsUsageHint, "sessions: want list, show or remove")
+	}
+	ids := f.Args()[1:]
+	return cmd.ExitOK, runSessionsSubcommand(c, o, subcommand, ids)
+}
+
+const sessionsUsageHint = "matrix sessions --help shows the commands"
+
+// runSessionsSubcommand runs list, show or remove on the sessions that ids name.
+func runSessionsSubcommand(c *cmd.Console, o *sessionsOptions, name string, ids []string) error {
+	switch name {
+	case "list":
+		if len(ids) != 0 {
+			return idCountError(name, ids)
+		}
+		return listSessions(o, c.Stdout, c.Stderr)
+	case "show":
+		if len(ids) != 1 {
+			return idCountError(name, ids)
+		}
+		return showSession(o, ids[0], c.Stdout, c.Stderr)
+	case "remove":
+		if len(ids) == 0 {
+			return idCountError(name, ids)
+		}
+		return removeSessions(o, ids, c.Stdin, c.Stdout)
+	}
+	hint := sessionsUsageHint
+	if nearest := settings.Nearest(name, []string{"list", "show", "remove"}); nearest != "" {
+		hint = "did you mean " + nearest + "?"
+	}
+	return cli.Usagef(hint, "sessions %s: want list, show or remove", name)
+}
+
+func idCountError(subcommand string, ids []string) error {
+	return cli.Usagef(sessionsUsageHint, "sessions %s: wrong number of ids: %d", subcommand, len(ids))
+}
+
+// sessionsOptions holds the flags of matrix sessions.
+type sessionsOptions struct {
+	results string
+	yes     bool
+}
+
+func newSessionsFlags(o *sessionsOptions) *pflag.FlagSet {
+	f := cmd.NewFlagSet("matrix sessions")
+	f.StringVar(&o.results, "results", "results", "directory that holds the sessions")
+	f.BoolVar(&o.yes, "yes", false, "remove without asking")
+	return f
+}
+
+func Help(bool) string {
+	return `matrix sessions lists, shows and removes sessions.
+
+usage: matrix sessions list [--results DIR]
+       matrix sessions show ID [--results DIR]
+       matrix sessions remove ID... [--yes]
+
+ID is a session's id or its beginning, its short id (the last 8 digits), the beginning of its
+directory's name, a directory, or "latest", the newest session of a grid.
+
+` + newSessionsFlags(&sessionsOptions{}).FlagUsages()
+}
+
+// listSessions prints a table of all sessions, the newest first.
+func listSessions(o *sessionsOptions, stdout, stderr io.Writer) error {
+	all, broken, err := runrecord.Sessions(o.results)
+	if err != nil {
+		return cli.Usagef("name the directory that holds the sessions with --results", "%w", err)
+	}
+	printBroken(stderr, broken)
+	if len(all) == 0 {
+		fmt.Fprintf(stderr, "matrix: no session in %s\n", o.results)
+		return nil
+	}
+	w := tabwriter.NewWriter(stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "id\tstarted\tkind\tgrid\tlines\tplanned\tsize\tdirectory")
+	for _, s := range all {
+		printSessionRow(w, s)
+	}
+	return w.Flush()
+}
+
+// printSessionRow writes the row of s in the table of listSessions.
+func printSessionRow(table io.Writer, s *runrecord.Session) {
+	id := runrecord.ShortID(s.SessionID)
+	started := s.StartedAt.Local().Format("2006-01-02 15:04")
+	grid := "-"
+	if s.Grid != nil {
+		grid = s.Grid.Name
+	}
+	lines := countLines(s.RecordsPath())
+	planned := "-"
+	if n := plannedTrials(s); n > 0 {
+		planned = fmt.Sprint(n)
+	}
+	fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%.1f MB\t%s\n",
+		id, started, s.Kind, grid, lines, planned, megabytes(s.Dir), s.Dir)
+}
+
+// removeSessions deletes the given sessions. Unless --yes is given, it asks for confirmation of
+// each deletion and stops at the first "no".
+func removeSessions(o *sessionsOptions, ids []string, stdin io.Reader, stdout io.Writer) error {
+	var found []*runrecord.Session
+	for _, id := range ids { // find all sessions first, so that a wrong id deletes nothing
+		s, _, err := runrecord.FindSession(o.results, id)
+		if err != nil {
+			return withSessionsHint(err)
+		}
+		found = append(found, s)
+	}
+	answers := bufio.NewReader(stdin)
+	for _, s := range found {
+		if !o.yes && !confirmRemoval(s, answers, stdout) {
+			return fmt.Errorf("%s is left as it is", s.Dir)
+		}
+		if err := removeSession(s); err != nil {
+			return err
+		}
+		fmt.Fprintf(stdout, "removed %s\n", s.Dir)
+	}
+	return nil
+}
+
+// confirmRemoval asks the user whether s may be deleted.
+func confirmRemoval(s *runrecord.Session, answers *bufio.Reader, stdout io.Writer) bool {
+	fmt.Fprintf(stdout, "remove session %s, %s, with %s lines of records (%.1f MB)? [y/N] ",
+		s.SessionID, s.Dir, countLines(s.RecordsPath()), megabytes(s.Dir))
+	line, _ := answers.ReadString('\n') // no answer means no
+	fmt.Fprintln(stdout)
+	answer := strings.ToLower(strings.TrimSpace(line))
+	return answer == "y" || answer == "yes"
+}
+
+// removeSession deletes a session, unless another matrix process is using its directory.
+func removeSession(s *runrecord.Session) error {
+	release, err := session.HoldDir(context.Background(), s.Dir)
+	if err != nil {
+		return err
+	}
+	defer release()
+	if err := os.RemoveAll(s.Dir); err != nil {
+		return fmt.Errorf("remove session: %w", err)
+	}
+	return nil
+}
+
+func withSessionsHint(err error) error {
+	return cli.Usagef("matrix sessions list shows the sessions", "%w", err)
+}
+
+// printBroken warns about directories whose session.json cannot be read.
+func printBroken(stderr io.Writer, broken []*runrecord.SessionError) {
+	for _, b := range broken {
+		fmt.Fprintf(stderr, "matrix: %v\n", b)
+	}
+}
+
+// plannedTrials returns the number of trials planned for the whole session, or 0 if it has no plan.
+func plannedTrials(s *runrecord.Session) int {
+	if s.Grid == nil || s.Trials == nil {
+		return 0
+	}
+	return *s.Trials * len(s.Grid.Cells)
+}
+
+// countLines returns the number of lines in file, formatted for display, or "?" if the file cannot
+// be read. Counting lines is faster than parsing the records.
+func countLines(file string) string {
+	f, err := os.Open(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "0"
+	}
+	if err != nil {
+		return "?"
+	}
+	defer f.Close()
+	lines := 0
+	buf := make([]byte, 256<<10)
+	for {
+		n, err := f.Read(buf)
+		lines += bytes.Count(buf[:n], []byte("\n"))
+		switch {
+		case errors.Is(err, io.EOF):
+			return fmt.Sprint(lines)
+		case err != nil:
+			return "?"
+		}
+	}
+}
+
+// megabytes returns the total size of the files under dir, in MB. It skips files that cannot be read.
+func megabytes(dir string) float64 {
+	size := int64(0)
+	// WalkDir cannot fail, because the callback never returns an error.
+	_ = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
+		if err != nil || !d.Type().IsRegular() {
+			return nil
+		}
+		if info, err := d.Info(); err == nil {
+			size += info.Size()
+		}
+		return nil
+	})
+	return float64(size) / 1e6
+}
+
+// FlagUsages lists all flags, for the overview of matrix --help.
+func FlagUsages() string { return newSessionsFlags(&sessionsOptions{}).FlagUsages() }

@@ -1,0 +1,36 @@
+package main
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"felix/internal/runrecord"
+	"felix/matrix/internal/cmd"
+)
+
+// A session of single runs never ends. If a session of a grid has no end time, matrix still runs or was killed.
+func TestShowSaysWhetherItEnded(t *testing.T) {
+	for _, tt := range []struct {
+		kind runrecord.SessionKind
+		want string
+	}{
+		{runrecord.SessionKindSingle, "ended      never: latencydemo --session can add runs at any time\n"},
+		{runrecord.SessionKindGrid, "ended      not yet: it is running, or was killed\n"},
+	} {
+		dir := filepath.Join(t.TempDir(), "s")
+		s := &runrecord.Session{SessionID: runrecord.NewSessionID(), Kind: tt.kind, StartedAt: time.Now().UTC()}
+		if tt.kind == runrecord.SessionKindGrid {
+			s.Grid = &runrecord.SessionGrid{Name: "g"}
+		}
+		if err := runrecord.WriteSession(dir, s); err != nil {
+			t.Fatal(err)
+		}
+		var stdout, stderr strings.Builder
+		code := Main([]string{"sessions", "show", dir}, strings.NewReader(""), &stdout, &stderr)
+		if code != cmd.ExitOK || !strings.Contains(stdout.String(), tt.want) {
+			t.Errorf("%s: exit code %d, want %q:\n%s%s", tt.kind, code, tt.want, &stdout, &stderr)
+		}
+	}
+}

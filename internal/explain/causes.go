@@ -18,10 +18,16 @@ func (c *Cell) findCauses(t *Trials, numCells int) {
 	effect := c.mainEffect()
 	stages := t.compareStages(effect)
 	counters := t.compareCounters() // CPU times, packets, queues and so on
+	if c.OnlyServersDiffer {
+		counters = t.serverCounters(counters)
+	}
 	if effect.significant() {
 		c.explainEffect(effect, stages, counters)
 	} else {
 		c.searchBelowNoise(effect, stages, counters, numCells)
+	}
+	if c.OnlyServersDiffer {
+		c.putServerFirst(effect, counters)
 	}
 }
 
@@ -77,6 +83,9 @@ func (e *Effect) clearerThan(other *Effect) bool {
 // candidates returns copies of the changes that could account for the effect. A latency is the sum
 // of its stages, so only stages qualify. A rate can depend on anything.
 func (c *Cell) candidates(stages, counters []Change) []Change {
+	if c.OnlyServersDiffer {
+		return c.serverCandidates(stages, counters)
+	}
 	if c.Throughput {
 		return slices.Concat(stages, counters)
 	}

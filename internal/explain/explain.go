@@ -43,6 +43,10 @@ type Cell struct {
 	SetupDifferences []Difference `json:"differences"`       // in settings, builds and machines
 	Unequal          string       `json:"unequal,omitempty"` // in delivery guarantees
 
+	// OnlyServersDiffer is set if both sides run the same clients against different servers. The clients are then never
+	// named as a cause, and CPU profiles are not used, because they cover only the clients.
+	OnlyServersDiffer bool `json:"only_servers_differ,omitempty"`
+
 	// Step 1: how the results differ.
 	Effects []Effect `json:"effects"` // one per result, such as p50 and p99
 	Invalid *Invalid `json:"invalid"` // nil if both sides have about as many invalid trials
@@ -52,6 +56,9 @@ type Cell struct {
 	BaseBottleneck *Bottleneck `json:"base_busy"` // nil if nothing is blocked for long
 	HeadBottleneck *Bottleneck `json:"head_busy"` // likewise
 	Code           *Code       `json:"code"`      // functions whose CPU time changed; nil without CPU profiles
+
+	// ServerCPU is the server's CPU time per delivery. It is nil unless OnlyServersDiffer is set and the time is known.
+	ServerCPU *Change `json:"server_cpu,omitempty"`
 
 	// Step 3: the quantities that are not in Where.
 	Moved   []Change `json:"moved"`   // changed significantly
@@ -79,6 +86,10 @@ func (c *Cell) Certain() bool {
 // Explained reports whether the cell has any statistically significant finding: a result, a place
 // or invalid trials.
 func (c *Cell) Explained() bool { return c.Certain() || len(c.Where) > 0 || c.Invalid != nil }
+
+// WorthProfiling reports whether CPU profiles of further pairs can add to the explanation. They cannot explain an unpaired
+// cell, which in an A/B session compares head's slow trials with its fast trials.
+func (c *Cell) WorthProfiling() bool { return c.Paired && c.Explained() && !c.OnlyServersDiffer }
 
 // find returns the change of the named quantity at the given place, or nil if there is none.
 func (c *Cell) find(name, at string) *Change {
@@ -114,21 +125,24 @@ func Explain(base, head string, cases []Trials) *Explanation {
 // newCell returns a cell with everything that does not depend on the findings of the effects.
 func newCell(t *Trials, base, head string, alphaPerResult float64) Cell {
 	c := Cell{
-		Name:             t.Name,
-		Base:             cmp.Or(t.BaseName, base),
-		Head:             cmp.Or(t.HeadName, head),
-		Paired:           t.Paired,
-		BaseTrials:       len(t.Base),
-		HeadTrials:       len(t.Head),
-		Throughput:       t.Case.MeasuresRate(),
-		SetupDifferences: t.differences(),
-		Effects:          t.effects(alphaPerResult),
-		Invalid:          t.invalid(),
-		Code:             compareProfiles(t.BaseProfiles, t.HeadProfiles),
-		TakeProfiles:     t.TakeProfiles,
-		fanout:           max(1, float64(t.Case.Fanout)),
+		Name:              t.Name,
+		Base:              cmp.Or(t.BaseName, base),
+		Head:              cmp.Or(t.HeadName, head),
+		Paired:            t.Paired,
+		BaseTrials:        len(t.Base),
+		HeadTrials:        len(t.Head),
+		Throughput:        t.Case.MeasuresRate(),
+		SetupDifferences:  t.differences(),
+		Effects:           t.effects(alphaPerResult),
+		Invalid:           t.invalid(),
+		OnlyServersDiffer: t.onlyServersDiffer(),
+		fanout:            max(1, float64(t.Case.Fanout)),
 	}
 	c.Unequal = t.unequalPromises(c.Base, c.Head)
+	if !c.OnlyServersDiffer {
+		c.Code = compareProfiles(t.BaseProfiles, t.HeadProfiles)
+		c.TakeProfiles = t.TakeProfiles
+	}
 	if c.Code != nil {
 		c.Code.Unprofiled = t.unprofiled()
 	}

@@ -16,11 +16,17 @@ import (
 // first. For a latency, the places are stages of the message path. For a rate, they can also be
 // connections, queues or processes.
 func (c *Cell) placeSentences() []string {
+	var server []string
+	places := c.Where
+	if c.OnlyServersDiffer {
+		server = []string{c.serverSentence()}
+		places = slices.DeleteFunc(slices.Clone(places), func(x Change) bool { return x.isServerCPU() })
+	}
 	if c.Throughput {
-		return firstFew(c.Where, (*Change).sentence)
+		return append(server, firstFew(places, (*Change).sentence)...)
 	}
 	latency := c.mainEffect()
-	return firstFew(c.Where, func(stage *Change) string { return stageSentence(stage, latency) })
+	return append(server, firstFew(places, func(stage *Change) string { return stageSentence(stage, latency) })...)
 }
 
 // sentence says what changed, and where.
@@ -51,6 +57,9 @@ func stageSentence(stage *Change, latency *Effect) string {
 // workOrWait says whether the extra time is spent computing or waiting. It returns nil if the
 // measurements cannot tell.
 func (c *Cell) workOrWait() []string {
+	if c.OnlyServersDiffer {
+		return nil // serverSentence says it
+	}
 	if c.Throughput {
 		return c.workOrWaitForRate()
 	}
@@ -124,8 +133,11 @@ func (c *Cell) cpuOfFirstStage() *Change {
 	return nil
 }
 
-// furtherChanges returns c.Moved, without the CPU time if workOrWait already reports it.
+// furtherChanges returns c.Moved, without the CPU time if another sentence already reports it.
 func (c *Cell) furtherChanges() []Change {
+	if c.OnlyServersDiffer {
+		return slices.DeleteFunc(slices.Clone(c.Moved), func(x Change) bool { return x.isServerCPU() })
+	}
 	if c.Throughput || len(c.workOrWaitForLatency()) == 0 {
 		return c.Moved
 	}
@@ -136,6 +148,9 @@ func (c *Cell) furtherChanges() []Change {
 // codeSentences turns the comparison of CPU profiles into text: one sentence per function whose CPU
 // time changed, and one per process that has no profile. It returns nil if no profiles were compared.
 func (c *Cell) codeSentences() []string {
+	if c.OnlyServersDiffer {
+		return []string{serverCodeSentence}
+	}
 	if c.Code == nil {
 		return nil
 	}
@@ -217,7 +232,7 @@ func (f *Function) label() string {
 // that changed most. The result may be empty.
 func (x *Explanation) nextCommands(c *Cell) []string {
 	if c.Code == nil {
-		if c.Paired && x.ProfileCommand != "" {
+		if c.WorthProfiling() && x.ProfileCommand != "" {
 			return []string{x.ProfileCommand}
 		}
 		return c.TakeProfiles

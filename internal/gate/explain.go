@@ -37,7 +37,9 @@ func Explain(s *runrecord.Session, base, head string, logf func(format string, a
 	in.addVerdict(Judge(experiment, experiment.Spec, records))
 
 	explanation := explain.Explain(base, head, in.cells)
-	explanation.ProfileCommand = "matrix ab --explain --resume " + s.Dir // the command that would add CPU profiles
+	if cells := explanation.Cells; len(cells) == 0 || !cells[0].OnlyServersDiffer {
+		explanation.ProfileCommand = "matrix ab --explain --resume " + s.Dir // the command that would add CPU profiles
+	}
 	return explanation, nil
 }
 

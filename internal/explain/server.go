@@ -1,0 +1,174 @@
+package explain
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// Two sides can run the same clients against different servers, as matrix ab does with --repo and with --bench head.
+// The clients then behave differently too: against a slower server they wait, wake up and flush more often. But that
+// follows from the server, so the explanation looks for the cause outside the clients.
+
+// serverProcess is the name of the server in a record.
+const serverProcess = "broker"
+
+// onlyServersDiffer reports whether both sides run the same clients, with the same work and settings, against servers
+// that are programs of their own.
+func (t *Trials) onlyServersDiffer() bool {
+	baseTrials, headTrials := slices.Concat(t.Base, t.BaseInvalid), slices.Concat(t.Head, t.HeadInvalid)
+	if len(baseTrials) == 0 || len(headTrials) == 0 {
+		return false
+	}
+	base, head := baseTrials[0], headTrials[0]
+	if !hasSeparateServer(base) || !hasSeparateServer(head) || !sameClients(base, head) {
+		return false
+	}
+	// Slow and fast trials of one side have the same server too, so the clients can be what makes some trials slow.
+	// But a session that judges the commits of another repository asks only about their server.
+	oneSide := base.SessionID != nil && optional.OrZero(head.SessionID) == *base.SessionID &&
+		optional.OrZero(base.Arm) == optional.OrZero(head.Arm)
+	otherRepository := head.BenchBuild != nil && head.Case.System != workload.SystemFelix
+	return !oneSide || otherRepository
+}
+
+// hasSeparateServer reports whether the server of a trial is another program than the latencydemo with the clients.
+func hasSeparateServer(r *runrecord.Record) bool {
+	return r.Case.System != workload.SystemFelix || r.BenchBuild != nil || r.Case.Topology == workload.TopologyExternal
+}
+
+// sameClients reports whether the clients of two trials are known to have the same code, work and settings.
+func sameClients(a, b *runrecord.Record) bool {
+	return sameCode(clientBuild(a), clientBuild(b)) && maps.Equal(a.Env, b.Env) && maps.Equal(clientFacts(a), clientFacts(b))
+}
+
+func clientBuild(r *runrecord.Record) *runrecord.Build {
+	if r.BenchBuild != nil {
+		return r.BenchBuild
+	}
+	return &r.Build
+}
+
+func sameCode(a, b *runrecord.Build) bool {
+	equal := func(x, y *string) bool { return x != nil && y != nil && *x == *y }
+	return equal(a.BinarySHA256, b.BinarySHA256) || equal(a.CodeSHA256, b.CodeSHA256)
+}
+
+// clientFacts returns the workload and the settings that decide what the clients do.
+func clientFacts(r *runrecord.Record) facts {
+	f := facts{}
+	f.addCase(r.Case.Key)
+	f.addSettings("client", r.Config.Client)
+	f.addSettings("transport", r.Config.Transport)
+	for _, name := range []string{"tls", "qos"} { // the other settings of a system are those of its server
+		f.set(settingFact, "system."+name, r.Config.System[name].Value)
+	}
+	for _, word := range r.Command {
+		if strings.HasPrefix(word, "--canary") { // slows the publishers on purpose
+			f.set(settingFact, word, true)
+		}
+	}
+	return f
+}
+
+// serverCounters returns counters without the resources that the processes of the clients used. The server's CPU time
+// comes first, and is per delivery in every case, because a server does most of its work per message.
+func (t *Trials) serverCounters(counters []Change) []Change {
+	counters = slices.DeleteFunc(counters, func(x Change) bool {
+		isClientProcess := slices.Contains([]string{"clients", "publisher", "subscriber", "runner"}, x.At)
+		return isClientProcess || x.isServerCPU()
+	})
+	s := t.values(serverMicrosPerDelivery)
+	if s.n() == 0 {
+		return counters
+	}
+	q := quantity{name: cpuTime, at: serverProcess, unit: "us a delivery", kind: Work, slower: ifHigher}
+	return slices.Insert(counters, 0, compare(q, s))
+}
+
+// serverMicrosPerDelivery returns the CPU time of the server, or NaN if it is unknown.
+func serverMicrosPerDelivery(r *runrecord.Record) float64 {
+	for i := range r.Processes {
+		if p := &r.Processes[i]; p.Name == serverProcess {
+			return (optional.OrNaN(p.UserNs) + optional.OrNaN(p.SystemNs)) / 1e3 / float64(r.Counts.Delivered)
+		}
+	}
+	return math.NaN()
+}
+
+func (c *Change) isServerCPU() bool { return c.Name == cpuTime && c.At == serverProcess }
+
+// clientPlaces holds how the names of the stages, queues, loops and connections that the clients run begin.
+var clientPlaces = []string{
+	"client ", "publish delay", "hand-over", toBroker,
+	"publish writer", "ack reader", "event reader", "socket read (publisher", "socket read (subscriber",
+}
+
+func (c *Change) isInClients() bool {
+	return slices.ContainsFunc(clientPlaces, func(place string) bool { return strings.HasPrefix(c.At, place) })
+}
+
+// serverCandidates is like Cell.candidates, for sides that differ only in their servers. The server's CPU time can
+// account for a latency too, because the server of another project reports no stages.
+func (c *Cell) serverCandidates(stages, counters []Change) []Change {
+	return slices.DeleteFunc(slices.Concat(stages, counters), func(x Change) bool {
+		qualifies := c.Throughput || x.Name == stageTime || x.isServerCPU()
+		return !qualifies || x.isInClients()
+	})
+}
+
+// putServerFirst sets c.ServerCPU. It makes the server's CPU time the first of c.Where if it changed in the direction
+// of the effect, even if it changed less than the effect did: a server also keeps its clients waiting.
+func (c *Cell) putServerFirst(effect *Effect, counters []Change) {
+	if len(counters) == 0 || !counters[0].isServerCPU() {
+		return
+	}
+	cpu := counters[0] // its Finding stays Unclear if nothing in the cell was significant
+	if tested := c.find(cpuTime, serverProcess); tested != nil {
+		cpu = *tested
+	}
+	c.ServerCPU = &cpu
+	if !cpu.significant() {
+		return
+	}
+	isCPU := func(x Change) bool { return x.isServerCPU() }
+	c.Where, c.Moved = slices.DeleteFunc(c.Where, isCPU), slices.DeleteFunc(c.Moved, isCPU)
+	if effect.significant() && cpu.worse() != effect.worse() {
+		c.Moved = slices.Insert(c.Moved, 0, cpu)
+	} else {
+		c.Where = slices.Insert(c.Where, 0, cpu)
+	}
+}
+
+// serverSentence says how the server's CPU time changed. For example:
+//
+//	the server's CPU time went from 35.0 to 62.0 us a delivery: 27 us more [25.1, 29.3]
+func (c *Cell) serverSentence() string {
+	cpu := c.ServerCPU
+	if cpu == nil {
+		return "the server's CPU time is unknown"
+	}
+	text := "the server's CPU time went from " + strings.Replace(cpu.medians(), " -> ", " to ", 1)
+	switch {
+	case cpu.significant():
+		moreOrLess, low, high := "more", float64(cpu.DeltaLow), float64(cpu.DeltaHigh)
+		if cpu.Delta < 0 { // a decrease is given as a positive amount, so its interval is mirrored
+			moreOrLess, low, high = "less", -high, -low
+		}
+		return fmt.Sprintf("%s: %s us %s [%s, %s]",
+			text, digits(math.Abs(float64(cpu.Delta))), moreOrLess, digits(low), digits(high))
+	case cpu.Finding == Same:
+		return text + ", the same within 5 %: it does as much work as before"
+	}
+	return text + ", which is no significant change"
+}
+
+// serverCodeSentence stands in place of the functions.
+const serverCodeSentence = "both sides run the same clients, so the cause is not in them; " +
+	"to find the function, profile the server with its own tools"

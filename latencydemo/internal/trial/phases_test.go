@@ -60,7 +60,7 @@ func (f *steadyFlow) measure(ctx context.Context) (*published, error) {
 func (f *steadyFlow) progress() roleProgress {
 	n := f.published()
 	arrived := min(f.most, max(0, n-f.behind))
-	return roleProgress{Published: n, PublishedBytes: n * f.messageBytes, Subs: []subscriberProgress{{Warmup: arrived, Measured: arrived, Next: []int64{arrived}, Dropped: f.dropped}}}
+	return roleProgress{Published: n, PublishedBytes: n * f.messageBytes, Subs: []subscriberProgress{{Warmup: arrived, Measured: arrived, Bytes: arrived * f.messageBytes, Next: []int64{arrived}, Dropped: f.dropped}}}
 }
 
 func flowTrial(t *testing.T, c workload.Case, z Sizes, f *steadyFlow) *trial {
@@ -85,7 +85,7 @@ func TestAutoEndsByTheSizeRule(t *testing.T) {
 	}{
 		{"4 x 64 MiB at 100 MB/s", 1000, 100_000, 0, 0, 2684 * time.Millisecond},
 		{"2 s at least, however fast", 1000, 1_000_000, 0, 0, 2 * time.Second},
-		{"a backlog of 100 MB is a quarter of 400 MB", 1000, 100_000, 100_000, 0, 4 * time.Second},
+		{"a backlog of 100 MB, and 4 MB more until the stop, is a quarter of 416 MB", 1000, 100_000, 100_000, 0, 4160 * time.Millisecond},
 		{"bytes say nothing of tiny messages", 0, 1000, 0, 0, 2 * time.Second},
 		{"the limit of deliveries ends it", 1000, 1000, 0, 3000, 3 * time.Second},
 	} {

@@ -100,7 +100,9 @@ var packageRules = []packageRule{
 	{path: "latencydemo/internal/cluster", floor: system, quic: true, imports: []string{"internal/transport"}}, // for its certificates
 	// What every measured system implements. The clients of others import it too, so it does not link QUIC.
 	{path: "latencydemo/internal/system", floor: system, imports: []string{"internal/runrecord", "internal/workload"}},
-	{path: "latencydemo/internal/measure", floor: system, imports: []string{"internal/runrecord"}},
+	{path: "latencydemo/internal/measure/clock", floor: system},
+	{path: "latencydemo/internal/measure/hist", floor: system, imports: []string{"internal/runrecord"}},
+	{path: "latencydemo/internal/measure", floor: system, imports: []string{"internal/runrecord", "latencydemo/internal/measure/hist"}},
 	{path: "internal/host", floor: ground},
 	{path: "internal/cli", floor: ground, imports: []string{"internal/host"}},
 
@@ -114,6 +116,7 @@ var packageRules = []packageRule{
 	{path: "latencydemo/internal/trial", floor: assembly, quic: true, imports: []string{
 		"internal/subprocess", "internal/alarm", "internal/link",
 		"broker", "broker/service", "client", "internal/transport", "internal/wire", "internal/settings",
+		"latencydemo/internal/measure/clock", "latencydemo/internal/measure/hist",
 		"latencydemo/internal/cluster", "latencydemo/internal/measure", "latencydemo/internal/probe", "latencydemo/internal/system", "internal/host", "internal/runrecord", "internal/workload", "internal/build",
 		"internal/cli", "presets"}},
 	// Tests of the clients of other systems, in real trials.

@@ -4,9 +4,6 @@ import (
 	"math"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
-	"felix/internal/runrecord"
 	"felix/latencydemo/internal/measure"
 )
 
@@ -247,102 +244,69 @@ func TestMergeRefusesStrangers(t *testing.T) {
 	}
 }
 
-func ptr(n int64) *int64 { return &n }
-
-func TestAccount(t *testing.T) {
-	// 100 messages were offered. Those with the numbers 10 to 19 were refused.
-	s := newSender(t, 0, 1, 0)
-	s.Mark()
-	all := payloads(100, 0)
-	for i := 0; i < 100; i += 10 {
-		b := write(s, 0, all[i:i+10], start, start)
-		s.Published(b, start)
-		if i == 10 {
-			s.Refused(b, "overloaded")
-		}
-	}
-	senders := []measure.SenderResult{s.Result()}
-	due := append(append([][]byte{}, all[:10]...), all[20:]...)
-	missing := func(first, last uint64) []runrecord.Missing {
-		return []runrecord.Missing{{FirstSeq: first, LastSeq: last}}
-	}
-	for _, tt := range []struct {
-		name     string
-		arrived  [][]byte
-		reported measure.Reported
-		lossless bool
-
-		lost, unaccounted int64
-		unexpected        int64
-		missing           []runrecord.Missing
-		faults            int
-	}{
-		{name: "all arrived", arrived: due, lossless: true},
-		{name: "nothing known of drops: lost is unaccounted", arrived: due[:80], lost: 10, unaccounted: 10, missing: missing(90, 99), faults: 1},
-		{
-			name: "dropped at named checkpoints", arrived: due[:80], lost: 10, missing: missing(90, 99),
-			reported: measure.Reported{
-				Ingress:     map[uint16]uint64{0: 1},
-				Subscribers: map[string]runrecord.Dropped{"a": {Subscriber: ptr(2), Writer: ptr(3), Client: ptr(0)}},
-				Discarded:   map[string]uint64{"a": 4},
-			},
-		},
-		{
-			name: "explained, but it was to be lossless", arrived: due[:80], lost: 10, missing: missing(90, 99), lossless: true, faults: 1,
-			reported: measure.Reported{Subscribers: map[string]runrecord.Dropped{"a": {Subscriber: ptr(10)}}},
-		},
-		{
-			name: "more drops than missing", arrived: due[:80], lost: 10, unaccounted: -5, missing: missing(90, 99), faults: 1,
-			reported: measure.Reported{Subscribers: map[string]runrecord.Dropped{"a": {Subscriber: ptr(15)}}},
-		},
-		{
-			// 10 messages got lost, and 10 refused ones arrived anyway. The sums agree, but the run is wrong.
-			name: "refused messages hide lost ones", arrived: all[:90], unexpected: 10, missing: missing(90, 99), faults: 1,
-		},
-		{name: "the subscriber died", lost: 90, unaccounted: 90, missing: []runrecord.Missing{{FirstSeq: 0, LastSeq: 9}, {FirstSeq: 20, LastSeq: 99}}, faults: 1},
-		{name: "a duplicate", arrived: append(append([][]byte{}, due...), due[3]), faults: 1},
-		{name: "order broken", arrived: append(append([][]byte{}, due[1:]...), due[0]), faults: 1},
-		{name: "foreign and corrupt", arrived: append(append([][]byte{}, due...), make([]byte, 32), []byte("x")), faults: 2},
-	} {
-		r := newReceiver(t, "a", 0, 1, 0)
-		r.RecordBatch(tt.arrived, start+ms)
-		l := measure.Account(senders, []measure.ReceiverResult{cross(t, r.Result())}, tt.reported)
-		a := l.Subscribers[0]
-		if a.Expected != 90 || a.Lost != tt.lost || a.Unaccounted != tt.unaccounted || a.Unexpected != tt.unexpected {
-			t.Errorf("%s: expected %d lost %d unaccounted %d unexpected %d, want 90 %d %d %d", tt.name,
-				a.Expected, a.Lost, a.Unaccounted, a.Unexpected, tt.lost, tt.unaccounted, tt.unexpected)
-		}
-		if d := cmp.Diff(tt.missing, a.Missing); d != "" {
-			t.Errorf("%s: missing: %s", tt.name, d)
-		}
-		if faults := l.Faults(tt.lossless); len(faults) != tt.faults {
-			t.Errorf("%s: faults %q, want %d", tt.name, faults, tt.faults)
-		}
-		if l.Lost != a.Lost || l.Unaccounted != a.Unaccounted || l.Expected != a.Expected {
-			t.Errorf("%s: totals %+v differ from the only subscriber's", tt.name, l)
-		}
-		if tt.reported.Subscribers == nil && (l.Dropped.Subscriber != nil || l.Dropped.Ingress != nil || l.DiscardedOnClose != nil) {
-			t.Errorf("%s: drops that nobody reported are %+v, want null", tt.name, l.Dropped)
-		}
-	}
-}
-
-// 5 unaccounted messages at one subscriber and -5 at another are two faults. They must not cancel out.
-func TestUnaccountedDoesNotCancel(t *testing.T) {
-	s := newSender(t, 0, 1, 0)
-	s.Mark()
-	b := payloads(10, 0)
-	s.Published(write(s, 0, b, start, start), start)
-	x, y := newReceiver(t, "x", 0, 1, 0), newReceiver(t, "y", 0, 1, 0)
-	x.RecordBatch(b[:5], start)
-	y.RecordBatch(b, start)
-	l := measure.Account([]measure.SenderResult{s.Result()}, []measure.ReceiverResult{x.Result(), y.Result()}, measure.Reported{
-		Subscribers: map[string]runrecord.Dropped{"y": {Subscriber: ptr(5)}},
+// Messages of several sizes must be counted with their real bytes: in the sender, the receiver, the rates, the
+// intervals and the backlog. Earlier, the mean size was multiplied by the number of messages.
+func TestMixedSizesAreCountedAsTheyAre(t *testing.T) {
+	const small, large, mean = 100, 4000, 490 // 90 and 10 %
+	s := newSender(t, 0, 1, mean)
+	r, err := measure.NewReceiver(measure.ReceiverConfig{
+		ID: "0.0", Tag: tag, Publishers: 1, OrderPromised: true, PayloadLen: mean,
+		Fillers: []*measure.Filler{measure.NewFiller(1, small), measure.NewFiller(1, large)},
 	})
-	if l.Unaccounted != 0 || len(l.Faults(false)) != 2 {
-		t.Errorf("unaccounted %d, faults %q, want 0 and two", l.Unaccounted, l.Faults(false))
+	if err != nil {
+		t.Fatal(err)
 	}
-	if l.Dropped.Subscriber != nil {
-		t.Errorf("dropped = %d, want null: not known for x", *l.Dropped.Subscriber)
+	s.Mark()
+	r.Mark(start)
+	publish := func(size, n int, at int64) (measure.Batch, [][]byte) {
+		batch := payloads(n, size)
+		b := write(s, 0, batch, at, at)
+		s.Published(b, at)
+		return b, batch
+	}
+	at := start + ms
+	_, first := publish(small, 3, at)
+	r.RecordBatch(first, at+ms)
+	_, second := publish(large, 2, at+interval)
+	r.RecordBatch(second, at+interval+ms)
+	refused, _ := publish(large, 4, at+interval)
+	s.Refused(refused, "overloaded")
+	unsent := write(s, 0, payloads(1, small), at+interval, at+interval)
+	s.Unsent(unsent, "closed")
+
+	if got := s.Progress(); got.Measured != 9 || got.Bytes != 3*small+6*large {
+		t.Errorf("sender's progress %+v", got)
+	}
+	if got := r.Progress(); got.Measured != 5 || got.Bytes != 3*small+2*large {
+		t.Errorf("receiver's progress %+v", got)
+	}
+	sent, received := cross(t, s.Result()), cross(t, r.Result())
+	if sent.PublishedBytes != 3*small+2*large {
+		t.Errorf("published %d bytes, want those of what was neither refused nor unsent, %d", sent.PublishedBytes, 3*small+2*large)
+	}
+	if received.DeliveredBytes != 3*small+2*large || received.Corrupt != 0 {
+		t.Errorf("received %d bytes, %d corrupt", received.DeliveredBytes, received.Corrupt)
+	}
+	m, err := measure.Merge([]measure.SenderResult{sent}, []measure.ReceiverResult{received})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if m.Rates.RunBytes != 3*small+2*large || m.DeliveredBytes != 3*small+2*large {
+		t.Errorf("run of %d bytes, %d delivered", m.Rates.RunBytes, m.DeliveredBytes)
+	}
+	if len(m.Intervals) != 2 || m.Intervals[0].DeliveredBytes != 3*small || m.Intervals[1].DeliveredBytes != 2*large || m.Intervals[0].PublishedBytes != 3*small {
+		t.Errorf("intervals %+v", m.Intervals)
+	}
+	// A message is corrupt if no message of the run has its length, or if its bytes do not fit its length.
+	odd := payloads(1, 200)[0]
+	copy(odd, first[0][:measure.StampLen])
+	damaged := payloads(1, large)[0]
+	copy(damaged, second[0][:measure.StampLen])
+	fillerOf(damaged).Fill(damaged)
+	damaged[large-1] ^= 1
+	r.RecordBatch([][]byte{odd}, at)
+	r.RecordBatch([][]byte{damaged}, at)
+	if got := r.Result(); got.Corrupt != 2 {
+		t.Errorf("%d corrupt, want 2", got.Corrupt)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/hist"
 )
 
 // side is the tracer of one process, in a run that traces every message.
@@ -62,7 +63,7 @@ func (p *path) join(t *testing.T) []measure.Journey {
 
 func TestStagesOfEverySubscriptionSumToItsEndToEnd(t *testing.T) {
 	p := newPath(t, 7, 8)
-	all := measure.NewHistogram()
+	all := hist.New()
 	for seq := range uint64(30) {
 		p.carry(seq, map[uint64]int64{7: 100, 8: 300})
 		all.Record(20 + 60 + 100 + 10)
@@ -171,14 +172,14 @@ func TestWhatWasNotDeliveredHasNoStages(t *testing.T) {
 	if journeys := p.join(t); len(journeys) != 1 || journeys[0].Seq != 0 {
 		t.Errorf("journeys %v, want that of message 0", journeys)
 	}
-	if sum := measure.SummariseStages(measure.Stages(false, true), nil); len(sum.Missing()) > 0 || len(sum.Doubts(measure.NewHistogram())) > 0 || sum.Stages[0].MeanNs != nil {
+	if sum := measure.SummariseStages(measure.Stages(false, true), nil); len(sum.Missing()) > 0 || len(sum.Doubts(hist.New())) > 0 || sum.Stages[0].MeanNs != nil {
 		t.Errorf("of nothing: %+v", sum)
 	}
 }
 
 func TestTracesThatDoNotAddUpAreDoubted(t *testing.T) {
-	all := func(ns ...int64) *measure.Histogram {
-		h := measure.NewHistogram()
+	all := func(ns ...int64) *hist.Histogram {
+		h := hist.New()
 		for _, n := range ns {
 			h.RecordN(n, 1000)
 		}
@@ -206,7 +207,7 @@ func TestTracesThatDoNotAddUpAreDoubted(t *testing.T) {
 	for _, tt := range []struct {
 		name     string
 		messages uint64
-		all      *measure.Histogram
+		all      *hist.Histogram
 		doubted  bool
 	}{
 		{"the same median", 400, all(140), false},

@@ -8,7 +8,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/optional"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 )
 
 // Canary is a deliberate slowdown of known size. It tests the comparison of two builds: a comparison
@@ -112,7 +112,7 @@ func (b *brake) pauseBefore(g *generator) {
 }
 
 // spinUntil busy-waits until clock reaches deadline. A timer would not be precise enough.
-func spinUntil(clock *measure.Clock, deadline int64) {
+func spinUntil(clock *clock.Clock, deadline int64) {
 	for clock.Now() < deadline {
 	}
 }

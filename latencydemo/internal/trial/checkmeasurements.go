@@ -5,6 +5,7 @@ import (
 
 	"felix/internal/runrecord"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/hist"
 )
 
 // maxIntervals is the maximum length of the time series in a record. The full series is stored in a separate file.
@@ -144,7 +145,7 @@ func (t *trial) recordLatency(r *runrecord.Record, m measure.Merged) {
 }
 
 // distribution converts a histogram to the record format. It returns nil if h is nil or empty.
-func distribution(h *measure.Histogram) *runrecord.Distribution {
+func distribution(h *hist.Histogram) *runrecord.Distribution {
 	if h == nil || h.N() == 0 {
 		return nil
 	}

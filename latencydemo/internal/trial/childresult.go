@@ -5,6 +5,7 @@ import (
 	"felix/internal/link"
 	"felix/internal/transport"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/probe"
 )
 
@@ -41,16 +42,16 @@ type receiverResult struct {
 
 // processResult holds the resource usage and the environment of one process.
 type processResult struct {
-	Name       string             `json:"name"`
-	Pid        int                `json:"pid"`
-	GOMAXPROCS int                `json:"gomaxprocs"`
-	CPUs       *string            `json:"cpus"`
-	TimerSlack *int64             `json:"timer_slack_ns"`
-	Usage      host.Usage         `json:"usage"` // since the warm-up
-	Clock      measure.ClockCheck `json:"clock"`
-	Gaps       []gapLine          `json:"gaps"`              // periods in which the process did not run
-	Machine    *machineResult     `json:"machine,omitempty"` // nil if another process monitors the machine
-	Warn       []string           `json:"warn,omitempty"`
+	Name       string         `json:"name"`
+	Pid        int            `json:"pid"`
+	GOMAXPROCS int            `json:"gomaxprocs"`
+	CPUs       *string        `json:"cpus"`
+	TimerSlack *int64         `json:"timer_slack_ns"`
+	Usage      host.Usage     `json:"usage"` // since the warm-up
+	Clock      clock.Check    `json:"clock"`
+	Gaps       []gapLine      `json:"gaps"`              // periods in which the process did not run
+	Machine    *machineResult `json:"machine,omitempty"` // nil if another process monitors the machine
+	Warn       []string       `json:"warn,omitempty"`
 
 	Elsewhere   bool `json:"-"`                      // ran on another machine, so its CPU time is not counted for this machine
 	FromOutside bool `json:"from_outside,omitempty"` // observed through the kernel, so Go runtime statistics are unknown

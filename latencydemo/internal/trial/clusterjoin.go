@@ -11,7 +11,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/latencydemo/internal/cluster"
-	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 )
 
 // Join makes this machine take part in a trial that spans several machines, and returns when the trial ends. The user starts
@@ -37,11 +37,11 @@ func Join(ctx context.Context, p *Plan) error {
 		running.Go(func() { forward(conns[name], process) })
 	}
 
-	clock := conns[clockConnName(rank)]
+	clk := conns[clockConnName(rank)]
 	control := conns[rankName(rank)]
 	running.Go(func() {
 		// AnswerClock returns when rank 0 has ended the trial or died. Either way, obeyRank0 must end.
-		_ = cluster.AnswerClock(clock, measure.NewClock().Now, clockTimeout)
+		_ = cluster.AnswerClock(clk, clock.New().Now, clockTimeout)
 		_ = control.NetConn().Close()
 	})
 	return p.obeyRank0(ctx, control)

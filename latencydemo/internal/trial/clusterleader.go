@@ -11,7 +11,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/phrase"
 	"felix/latencydemo/internal/cluster"
-	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 )
 
 // ranks is the leader's view of a trial that spans several machines. The user starts this program
@@ -83,7 +83,7 @@ func (t *trial) disableTracing() {
 }
 
 // awaitAll returns when every other rank has opened all its connections.
-func (r *ranks) awaitAll(ctx context.Context, clock *measure.Clock) error {
+func (r *ranks) awaitAll(ctx context.Context, clock *clock.Clock) error {
 	_, port := r.coordinatorAddr()
 	listener, err := cluster.Listen(":"+port, r.Token, r.checkHello)
 	if err != nil {
@@ -107,7 +107,7 @@ func (r *ranks) awaitAll(ctx context.Context, clock *measure.Clock) error {
 }
 
 // addConn registers a connection that checkHello has accepted. clock is the clock of rank 0.
-func (r *ranks) addConn(conn *cluster.Conn, clock *measure.Clock) {
+func (r *ranks) addConn(conn *cluster.Conn, clock *clock.Clock) {
 	name := conn.Hello.Part
 	r.mu.Lock()
 	r.conns[name] = conn

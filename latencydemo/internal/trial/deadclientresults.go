@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/hist"
 )
 
 // The subscribers and the publishers report their results at the end of a trial. If their process
@@ -31,8 +32,8 @@ func (t *trial) reconstructReceiver(i int) measure.ReceiverResult {
 		ID:         fmt.Sprintf("%d.%d", stream, indexInStream),
 		Stream:     uint16(stream),
 		PayloadLen: t.Case.MessageBytes(),
-		EndToEnd:   measure.NewHistogram(),
-		Network:    measure.NewHistogram(),
+		EndToEnd:   hist.New(),
+		Network:    hist.New(),
 	}
 	if i >= len(t.lastSubs) {
 		return result // no progress was reported
@@ -85,8 +86,8 @@ func (t *trial) reconstructSender(publisher int, perStream []uint64) measure.Sen
 	sender := measure.SenderResult{
 		Publisher:    uint16(publisher),
 		PayloadLen:   t.Case.MessageBytes(),
-		PublishDelay: measure.NewHistogram(),
-		AckRTT:       measure.NewHistogram(),
+		PublishDelay: hist.New(),
+		AckRTT:       hist.New(),
 	}
 	for stream, n := range perStream {
 		if n == 0 {

@@ -9,6 +9,7 @@ import (
 	"felix/internal/racetest"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/system"
 )
 
@@ -38,7 +39,7 @@ func (k *taker) At() time.Time              { return k.at }
 func (k *taker) Wait(context.Context) error { return nil }
 
 // newFlood returns a generator that publishes batches of the given shape as fast as k accepts them.
-func newFlood(t *testing.T, payload, batch int, k *taker) (*generator, *measure.Sender, *measure.Clock) {
+func newFlood(t *testing.T, payload, batch int, k *taker) (*generator, *measure.Sender, *clock.Clock) {
 	t.Helper()
 	c, err := workload.Case{Payload: payload, Batch: batch, Load: workload.LoadFlood}.Resolve()
 	if err != nil {
@@ -52,7 +53,7 @@ func newFlood(t *testing.T, payload, batch int, k *taker) (*generator, *measure.
 	for i := range k.rooms {
 		k.rooms[i] = make([]byte, payload)
 	}
-	clock := measure.NewClock()
+	clock := clock.New()
 	return newGenerator(&c, 0, k, clock, sender, 1), sender, clock
 }
 

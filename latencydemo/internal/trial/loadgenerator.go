@@ -9,6 +9,7 @@ import (
 	"felix/internal/alarm"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/system"
 )
 
@@ -32,7 +33,7 @@ type generator struct {
 
 	pub    system.Publisher // the client of the system under test
 	sender *measure.Sender  // timestamps the messages and records their outcomes
-	clock  *measure.Clock   // all times in this file are ns on this clock
+	clock  *clock.Clock     // all times in this file are ns on this clock
 	alarm  *alarm.Alarm     // precise timer for sleepUntil; reopened for each phase
 	fill   func([][]byte)   // g.write, cached because creating the method value would allocate per batch
 
@@ -80,7 +81,7 @@ func (l limit) reached(sent, now int64) bool {
 }
 
 func newGenerator(
-	c *workload.Case, index int, pub system.Publisher, clock *measure.Clock, sender *measure.Sender, seed uint64,
+	c *workload.Case, index int, pub system.Publisher, clock *clock.Clock, sender *measure.Sender, seed uint64,
 ) *generator {
 	g := &generator{
 		plan:    c,

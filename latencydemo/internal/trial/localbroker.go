@@ -9,6 +9,7 @@ import (
 	"felix/broker/service"
 	"felix/internal/wire"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 )
 
 // brokerDrainTimeout limits how long the broker may flush its queues at shutdown. The queues are empty
@@ -27,7 +28,7 @@ type localBroker struct {
 // openBroker starts a broker in this process. tag identifies the messages of the trial, so that the broker can trace them.
 // ownProcess is true if the process runs nothing else, which allows the broker to set the process's memory limit.
 func openBroker(
-	ctx context.Context, p *Plan, doc brokerDoc, tag uint32, clock *measure.Clock, ownProcess bool,
+	ctx context.Context, p *Plan, doc brokerDoc, tag uint32, clock *clock.Clock, ownProcess bool,
 ) (*localBroker, error) {
 	tracer, err := p.newTracer(tag)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"felix/internal/transport"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/system"
 )
 
@@ -20,7 +21,7 @@ import (
 // runs, another goroutine may call progress and end.
 type publishers struct {
 	plan       *Plan
-	clock      *measure.Clock
+	clock      *clock.Clock
 	system     system.Publishers  // the clients of the messaging system under test
 	monitor    *transport.Monitor // collects the statistics of their connections
 	generators []*generator       // one per publisher
@@ -29,7 +30,7 @@ type publishers struct {
 }
 
 // openPublishers connects and authenticates every publisher. tag is embedded in every message to identify the trial.
-func openPublishers(ctx context.Context, p *Plan, a *access, tag uint32, clock *measure.Clock) (*publishers, error) {
+func openPublishers(ctx context.Context, p *Plan, a *access, tag uint32, clock *clock.Clock) (*publishers, error) {
 	s := &publishers{plan: p, clock: clock, monitor: transport.NewMonitor(p.Sizes.ConnStats)}
 	var err error
 	if s.tracer, err = p.newTracer(tag); err != nil {

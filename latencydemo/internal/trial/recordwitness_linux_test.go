@@ -16,7 +16,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/hist"
 	"felix/latencydemo/internal/trial"
 )
 
@@ -91,7 +91,7 @@ func observe(t *testing.T, run recordedRun) *witness {
 	}
 	for _, d := range []*runrecord.Distribution{w.whole.EndToEnd, w.whole.Network, w.whole.PublishDelay, w.whole.AckRTT} {
 		if d != nil && d.HDR != nil {
-			h, err := measure.DecodeHistogram(*d.HDR)
+			h, err := hist.Decode(*d.HDR)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"felix/latencydemo/internal/cluster"
-	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 )
 
 // Latencies between machines are only as accurate as the offset between their clocks is known. A trial on several machines runs
@@ -37,7 +37,7 @@ type remoteClock struct {
 }
 
 // watchClock begins to ping the rank at the other end of conn. The caller must call stop.
-func watchClock(conn *cluster.Conn, clock *measure.Clock) *remoteClock {
+func watchClock(conn *cluster.Conn, clock *clock.Clock) *remoteClock {
 	c := &remoteClock{conn: conn, now: clock.Now, quit: make(chan struct{})}
 	c.pings.Go(c.keepAlive)
 	return c

@@ -12,7 +12,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 )
 
 // recordCosts adds to r what the trial used: the CPU time and memory of each process, the queues on the
@@ -183,7 +183,7 @@ func wakeupRecord(place string, w transport.Wakeups) runrecord.Wakeup {
 //	result  to read what was used between the two
 type process struct {
 	name     string
-	clock    *measure.Clock
+	clock    *clock.Clock
 	machine  *machineWatch // nil if another process monitors the machine; its methods accept that
 	profiler *profiler     // nil if profiling is off; its methods accept that
 
@@ -201,7 +201,7 @@ type process struct {
 
 // newProcess starts the clock. Call it at the start of the process.
 func newProcess(name string) *process {
-	return &process{name: name, clock: measure.NewClock(), before: host.ReadUsage()}
+	return &process{name: name, clock: clock.New(), before: host.ReadUsage()}
 }
 
 // mark starts the accounting and the profiles.

@@ -5,7 +5,7 @@ import (
 
 	"felix/internal/host"
 	"felix/internal/runrecord"
-	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 )
 
 // The CPU time of a broker on another machine is not the trial's own on this machine. Earlier it counted as such, and
@@ -26,7 +26,7 @@ func TestOwnCPUIsOfThisMachine(t *testing.T) {
 func TestExternalBrokerIsNoNoise(t *testing.T) {
 	machine := &machineWatch{}
 	machine.result.Noise = host.Noise{Steal: new(0.0), BusyNs: 1e9, CapacityNs: 2e9}
-	x := &trial{Plan: &Plan{}, proc: &process{clock: measure.NewClock(), machine: machine}}
+	x := &trial{Plan: &Plan{}, proc: &process{clock: clock.New(), machine: machine}}
 	broker := processResult{Name: "broker", FromOutside: true, Usage: host.Usage{UserNs: new(int64(0.95e9)), SystemNs: new(int64(0))}}
 	var r runrecord.Record
 	x.recordNoise(&r, []processResult{broker})

@@ -19,6 +19,7 @@ import (
 	"felix/internal/wire"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 )
 
 const testTag = 77
@@ -64,7 +65,7 @@ func TestStagesSumToEndToEnd(t *testing.T) {
 
 // run publishes to all subscribers and returns the traced journeys.
 func (c simulated) run(t *testing.T) []measure.Journey {
-	clock, ctx := measure.NewClock(), t.Context()
+	clock, ctx := clock.New(), t.Context()
 	pub, mid, sub := testTracer(t, uint64(c.every)), testTracer(t, uint64(c.every)), testTracer(t, uint64(c.every))
 	n := brokertest.Start(t, broker.Config{Trace: brokerTrace{mid, clock}, SubscriberQueuePolicy: broker.PolicyBlock}, brokertest.Options{Latency: hop})
 	dial := func(trace client.Trace) *client.Client {
@@ -99,7 +100,7 @@ func (c simulated) run(t *testing.T) []measure.Journey {
 }
 
 // publish sends the batches so far apart that none waits for another.
-func (c simulated) publish(t *testing.T, publisher *client.Client, clock *measure.Clock) {
+func (c simulated) publish(t *testing.T, publisher *client.Client, clock *clock.Clock) {
 	p, err := publisher.NewPublisher(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -123,7 +124,7 @@ func (c simulated) publish(t *testing.T, publisher *client.Client, clock *measur
 }
 
 // subscribe starts the subscribers. wait returns when they have received everything.
-func (c simulated) subscribe(t *testing.T, subscriber *client.Client, tracer *measure.Tracer, clock *measure.Clock) (wait func()) {
+func (c simulated) subscribe(t *testing.T, subscriber *client.Client, tracer *measure.Tracer, clock *clock.Clock) (wait func()) {
 	var all sync.WaitGroup
 	for i := range simulatedFanout {
 		s, err := subscriber.Subscribe(t.Context(), brokertest.Demo, client.SubscribeOptions{Start: wire.Start{Kind: wire.StartEarliest}})

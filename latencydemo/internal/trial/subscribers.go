@@ -11,6 +11,7 @@ import (
 
 	"felix/internal/transport"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/system"
 )
 
@@ -31,7 +32,7 @@ type subscribers struct {
 
 // openSubscribers connects, makes Case.Fanout subscriptions per stream, and starts receiving. tag
 // identifies the messages of this trial. ctx limits only the setup: receiving goes on until stop.
-func openSubscribers(ctx context.Context, p *Plan, a *access, tag uint32, clock *measure.Clock) (*subscribers, error) {
+func openSubscribers(ctx context.Context, p *Plan, a *access, tag uint32, clock *clock.Clock) (*subscribers, error) {
 	s := &subscribers{plan: p, monitor: transport.NewMonitor(p.Sizes.ConnStats)}
 	var err error
 	s.tracer, err = p.newTracer(tag)
@@ -163,7 +164,7 @@ type subscriber struct {
 
 // receive records every message until the subscription ends. The clock is read once per frame, right after the frame
 // arrived.
-func (s *subscriber) receive(ctx context.Context, clock *measure.Clock) {
+func (s *subscriber) receive(ctx context.Context, clock *clock.Clock) {
 	err := s.subscription.Run(ctx, func(payloads [][]byte) {
 		if s.hold == nil {
 			s.receiver.RecordBatch(payloads, clock.Now())
@@ -178,7 +179,7 @@ func (s *subscriber) receive(ctx context.Context, clock *measure.Clock) {
 }
 
 // recordSlowly waits until s.hold allows a read, and then records the messages.
-func (s *subscriber) recordSlowly(ctx context.Context, clock *measure.Clock, payloads [][]byte) {
+func (s *subscriber) recordSlowly(ctx context.Context, clock *clock.Clock, payloads [][]byte) {
 	if !s.hold.wait(ctx, clock.Now) {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"felix/broker"
 	"felix/client"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 )
 
 // The Felix client and the broker each report timestamps through a Trace interface of their own.
@@ -15,12 +16,12 @@ import (
 // clientTrace implements client.Trace by forwarding events to a tracer.
 type clientTrace struct {
 	tracer    *measure.Tracer
-	clock     *measure.Clock
+	clock     *clock.Clock
 	publisher bool
 }
 
 // publisherTrace returns the client.Trace for publishers. If t is nil, it returns a nil interface, which turns tracing off.
-func publisherTrace(t *measure.Tracer, clock *measure.Clock) client.Trace {
+func publisherTrace(t *measure.Tracer, clock *clock.Clock) client.Trace {
 	if t == nil {
 		return nil
 	}
@@ -28,7 +29,7 @@ func publisherTrace(t *measure.Tracer, clock *measure.Clock) client.Trace {
 }
 
 // subscriberTrace is like publisherTrace for subscribers.
-func subscriberTrace(t *measure.Tracer, clock *measure.Clock) client.Trace {
+func subscriberTrace(t *measure.Tracer, clock *clock.Clock) client.Trace {
 	if t == nil {
 		return nil
 	}
@@ -56,7 +57,7 @@ func (t clientTrace) Event(id uint64, stage client.Stage, subscription uint64, a
 // brokerTrace implements broker.Trace by forwarding events to a tracer.
 type brokerTrace struct {
 	tracer *measure.Tracer
-	clock  *measure.Clock
+	clock  *clock.Clock
 }
 
 // brokerPoints maps each broker.Stage to the tracer's name for it.

@@ -8,13 +8,14 @@ import (
 
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/system"
 )
 
 // diary is a publisher that takes a millisecond for a batch, and writes down when it began.
 type diary struct {
 	taker
-	clock *measure.Clock
+	clock *clock.Clock
 	times []int64
 }
 

@@ -1,15 +1,15 @@
-package measure_test
+package clock_test
 
 import (
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
 )
 
 func TestClockOnThisMachine(t *testing.T) {
-	a, b := measure.NewClock(), measure.NewClock()
+	a, b := clock.New(), clock.New()
 	// The time of b must lie between two times of a, except for the error of both.
 	slack := a.Check().BaseErrorNs + b.Check().BaseErrorNs
 	before, x, after := a.Now(), b.Now(), a.Now()
@@ -30,7 +30,7 @@ func TestClockOnThisMachine(t *testing.T) {
 
 func TestClockFollowsTheBubble(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := measure.NewClock()
+		c := clock.New()
 		start, at := c.Now(), time.Now()
 		time.Sleep(3 * time.Second) // fake time
 		if got := c.Now() - start; got != int64(3*time.Second) {

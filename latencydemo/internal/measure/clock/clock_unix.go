@@ -1,6 +1,6 @@
 //go:build linux || freebsd || netbsd || openbsd || dragonfly
 
-package measure
+package clock
 
 import "golang.org/x/sys/unix"
 

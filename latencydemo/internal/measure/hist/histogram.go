@@ -1,4 +1,6 @@
-package measure
+// Package hist records durations in histograms, which can be merged and passed to another process. It reports a
+// percentile only if enough samples lie beyond it.
+package hist
 
 import (
 	"fmt"
@@ -10,7 +12,7 @@ import (
 )
 
 // Histogram records the distribution of latencies, in nanoseconds. It wraps an HdrHistogram and also tracks the exact
-// maximum. The zero value is not usable; call NewHistogram. A Histogram is not safe for concurrent use.
+// maximum. The zero value is not usable; call New. A Histogram is not safe for concurrent use.
 //
 // A Histogram is marshalled to JSON as {"n", "max_ns", "hdr"}, without loss.
 type Histogram struct {
@@ -26,8 +28,8 @@ const (
 	histogramDigits    = 3
 )
 
-// NewHistogram returns an empty histogram.
-func NewHistogram() *Histogram {
+// New returns an empty histogram.
+func New() *Histogram {
 	return &Histogram{buckets: hdr.New(histogramLowestNs, histogramHighestNs, histogramDigits)}
 }
 
@@ -67,10 +69,10 @@ func (h *Histogram) Merge(other *Histogram) error {
 func (h *Histogram) Summary() runrecord.Distribution {
 	s := runrecord.Distribution{
 		N:      h.N(),
-		P50Ns:  h.perMille(500),
-		P90Ns:  h.perMille(900),
-		P99Ns:  h.perMille(990),
-		P999Ns: h.perMille(999),
+		P50Ns:  h.PerMille(500),
+		P90Ns:  h.PerMille(900),
+		P99Ns:  h.PerMille(990),
+		P999Ns: h.PerMille(999),
 	}
 	if s.N > 0 {
 		s.MaxNs = new(h.max)
@@ -78,10 +80,10 @@ func (h *Histogram) Summary() runrecord.Distribution {
 	return s
 }
 
-// perMille returns the p/1000 quantile by the nearest-rank method; for example, perMille(990) is
+// PerMille returns the p/1000 quantile by the nearest-rank method; for example, PerMille(990) is
 // the 99th percentile. It returns nil if too few samples lie beyond the quantile.
-func (h *Histogram) perMille(p int64) *int64 {
-	rank, ok := percentileRank(h.N(), p)
+func (h *Histogram) PerMille(p int64) *int64 {
+	rank, ok := PercentileRank(h.N(), p)
 	if !ok {
 		return nil
 	}
@@ -99,10 +101,10 @@ func (h *Histogram) bucketTopAt(rank int64) int64 {
 	return h.buckets.ValueAtPercentile(percent)
 }
 
-// percentileRank returns the 1-based position of the p/1000 quantile among n sorted samples. ok
+// PercentileRank returns the 1-based position of the p/1000 quantile among n sorted samples. ok
 // reports whether enough samples lie beyond that position for the quantile to be meaningful. For
 // example, the 99th percentile of 1,000 samples has rank 990, with 10 samples beyond it.
-func percentileRank(n, p int64) (rank int64, ok bool) {
+func PercentileRank(n, p int64) (rank int64, ok bool) {
 	const scale = 1000
 	if n <= 0 || n > math.MaxInt64/scale { // empty, or the products below would overflow
 		return 0, false

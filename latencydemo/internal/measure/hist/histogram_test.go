@@ -1,4 +1,4 @@
-package measure_test
+package hist_test
 
 import (
 	"encoding/json"
@@ -12,7 +12,7 @@ import (
 	hdr "github.com/HdrHistogram/hdrhistogram-go"
 	"github.com/google/go-cmp/cmp"
 
-	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/hist"
 )
 
 // nearestRank returns a percentile by its definition: the smallest value with at least p/1000 of the samples at or
@@ -24,7 +24,7 @@ func nearestRank(sorted []int64, p int) int64 {
 func TestPercentilesAreWithinATenthOfAPercent(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, n := range []int{20, 21, 100, 999, 1000, 1001, 1060, 10_000, 54_321} {
-		h := measure.NewHistogram()
+		h := hist.New()
 		values := make([]int64, n)
 		for i := range values {
 			values[i] = int64(math.Exp(r.NormFloat64()*3 + 12)) // spread over several orders of magnitude around 100 us
@@ -56,7 +56,7 @@ func TestPercentilesAreWithinATenthOfAPercent(t *testing.T) {
 }
 
 func TestHistogramClamps(t *testing.T) {
-	h := measure.NewHistogram()
+	h := hist.New()
 	h.Record(-5)
 	h.RecordN(int64(2*time.Hour), 3)
 	h.RecordN(7, 0)
@@ -65,13 +65,13 @@ func TestHistogramClamps(t *testing.T) {
 	if s.N != 4 || *s.MaxNs != int64(2*time.Hour) {
 		t.Errorf("n = %d, max = %d, want 4 and the true maximum", s.N, *s.MaxNs)
 	}
-	if e := measure.NewHistogram().Summary(); e.MaxNs != nil || e.P50Ns != nil {
+	if e := hist.New().Summary(); e.MaxNs != nil || e.P50Ns != nil {
 		t.Errorf("empty Summary = %+v, want nulls", e)
 	}
 }
 
 func TestHistogramSurvivesProcessBoundary(t *testing.T) {
-	h := measure.NewHistogram()
+	h := hist.New()
 	for i := range int64(5000) {
 		h.Record(i * i)
 	}
@@ -81,7 +81,7 @@ func TestHistogramSurvivesProcessBoundary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var got measure.Histogram
+	var got hist.Histogram
 	if err := json.Unmarshal(b, &got); err != nil {
 		t.Fatal(err)
 	}
@@ -92,14 +92,14 @@ func TestHistogramSurvivesProcessBoundary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	back, err := measure.DecodeHistogram(text)
+	back, err := hist.Decode(text)
 	if err != nil || back.N() != h.N() {
 		t.Errorf("Decode(Encode) has n = %d, %v, want %d", back.N(), err, h.N())
 	}
 }
 
 func TestMergeEqualsRecordingTogether(t *testing.T) {
-	all, a, b := measure.NewHistogram(), measure.NewHistogram(), measure.NewHistogram()
+	all, a, b := hist.New(), hist.New(), hist.New()
 	for i := range int64(10_000) {
 		v := i * 997
 		all.Record(v)
@@ -126,18 +126,18 @@ func TestDecodeRefusesOtherGeometry(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := measure.DecodeHistogram(string(b)); err == nil || !strings.Contains(err.Error(), "another range") {
+		if _, err := hist.Decode(string(b)); err == nil || !strings.Contains(err.Error(), "another range") {
 			t.Errorf("Decode of %d..%d, %d digits: %v", h.LowestTrackableValue(), h.HighestTrackableValue(), h.SignificantFigures(), err)
 		}
 	}
-	var h measure.Histogram
+	var h hist.Histogram
 	if err := json.Unmarshal([]byte(`{"n":1,"hdr":""}`), &h); err == nil {
 		t.Error("an empty hdr decodes")
 	}
 }
 
 func FuzzDecode(f *testing.F) {
-	h := measure.NewHistogram()
+	h := hist.New()
 	h.RecordN(1000, 3)
 	h.Record(1 << 40)
 	text, err := h.Encode()
@@ -148,7 +148,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add("")
 	f.Add(text[:20])
 	f.Fuzz(func(t *testing.T, text string) {
-		h, err := measure.DecodeHistogram(text)
+		h, err := hist.Decode(text)
 		if err != nil {
 			return
 		}
@@ -156,7 +156,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		back, err := measure.DecodeHistogram(again)
+		back, err := hist.Decode(again)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -164,4 +164,13 @@ func FuzzDecode(f *testing.F) {
 			t.Error(d)
 		}
 	})
+}
+
+// BenchmarkHistogram records durations that are spread as latencies are.
+func BenchmarkHistogram(b *testing.B) {
+	h := hist.New()
+	b.ReportAllocs()
+	for ns := int64(50_000); b.Loop(); ns += 7_919 {
+		h.Record(50_000 + ns%5_000_000)
+	}
 }

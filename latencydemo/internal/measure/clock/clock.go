@@ -1,4 +1,5 @@
-package measure
+// Package clock provides timestamps that the processes of a trial can compare, at the cost of reading Go's own clock.
+package clock
 
 import "time"
 
@@ -6,11 +7,11 @@ import "time"
 // message and another can compute its latency. Timestamps are nanoseconds on the machine's
 // monotonic clock.
 //
-// A Clock reads the machine's clock once, in NewClock, and from then on adds the elapsed time that
+// A Clock reads the machine's clock once, in New, and from then on adds the elapsed time that
 // the Go runtime reports. A timestamp therefore costs 0.03 us instead of the 1.4 us of a system
 // call.
 //
-// The error between two processes is at most the sum of their ClockCheck.BaseErrorNs. Clocks on
+// The error between two processes is at most the sum of their Check.BaseErrorNs. Clocks on
 // different machines are comparable only after a call to Correct.
 type Clock struct {
 	start        time.Time
@@ -19,8 +20,8 @@ type Clock struct {
 	correctedNs  int64 // total offset subtracted by Correct
 }
 
-// NewClock returns a Clock that starts now.
-func NewClock() *Clock {
+// New returns a Clock that starts now.
+func New() *Clock {
 	reading := readMachineClock()
 	return &Clock{start: reading.at, startNs: reading.ns, startErrorNs: reading.maxErrorNs}
 }
@@ -42,11 +43,11 @@ func (c *Clock) At(t time.Time) int64 {
 	return c.startNs + int64(t.Sub(c.start))
 }
 
-// ClockCheck describes the accuracy of a Clock.
-type ClockCheck struct {
+// Check describes the accuracy of a Clock.
+type Check struct {
 	// BaseErrorNs is the maximum error of the initial reading, which is half the duration of that reading.
 	BaseErrorNs int64 `json:"base_error_ns"`
-	// DriftNs is the error accumulated since NewClock: a second reading of the machine's clock minus the Clock's time.
+	// DriftNs is the error accumulated since New: a second reading of the machine's clock minus the Clock's time.
 	DriftNs int64 `json:"drift_ns"`
 	// CheckErrorNs is the maximum error of the second reading.
 	CheckErrorNs int64 `json:"check_error_ns"`
@@ -55,10 +56,10 @@ type ClockCheck struct {
 }
 
 // Check reads the machine's clock again and compares it with c.
-func (c *Clock) Check() ClockCheck {
+func (c *Clock) Check() Check {
 	reading := readMachineClock()
 	actualNs := reading.ns - c.correctedNs // an offset applied by Correct is not drift
-	return ClockCheck{
+	return Check{
 		BaseErrorNs:  c.startErrorNs,
 		DriftNs:      actualNs - c.At(reading.at),
 		CheckErrorNs: reading.maxErrorNs,

@@ -1,6 +1,6 @@
 //go:build !(linux || freebsd || netbsd || openbsd || dragonfly || darwin)
 
-package measure
+package clock
 
 import "time"
 

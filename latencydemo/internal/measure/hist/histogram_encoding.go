@@ -1,4 +1,4 @@
-package measure
+package hist
 
 import (
 	"bytes"
@@ -13,7 +13,7 @@ import (
 	hdr "github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// A Histogram has two serialised forms. Encode and DecodeHistogram use the standard HdrHistogram format,
+// A Histogram has two serialised forms. Encode and Decode use the standard HdrHistogram format,
 // which holds only the buckets. The JSON form wraps that text and adds the exact maximum.
 
 // Encode returns the counts in the compressed HdrHistogram V2 format, encoded as base64.
@@ -25,13 +25,13 @@ func (h *Histogram) Encode() (string, error) {
 	return string(b), nil
 }
 
-// ErrHistogramGeometry is returned for an encoded histogram whose range or precision differs
-// from NewHistogram's.
-var ErrHistogramGeometry = errors.New("histogram has another range or precision")
+// ErrGeometry is returned for an encoded histogram whose range or precision differs
+// from New's.
+var ErrGeometry = errors.New("histogram has another range or precision")
 
-// DecodeHistogram parses the output of Encode. The maximum of the result is only accurate to one bucket; use
+// Decode parses the output of Encode. The maximum of the result is only accurate to one bucket; use
 // the JSON form to preserve the exact maximum.
-func DecodeHistogram(text string) (*Histogram, error) {
+func Decode(text string) (*Histogram, error) {
 	if err := checkGeometry(text); err != nil {
 		return nil, fmt.Errorf("decode histogram: %w", err)
 	}
@@ -56,7 +56,7 @@ func checkGeometry(text string) error {
 	sameRange := header.Lowest == histogramLowestNs && header.Highest == histogramHighestNs
 	if !sameRange || header.Digits != histogramDigits {
 		return fmt.Errorf("%w: %d to %d ns, %d digits",
-			ErrHistogramGeometry, header.Lowest, header.Highest, header.Digits)
+			ErrGeometry, header.Lowest, header.Highest, header.Digits)
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func (h *Histogram) UnmarshalJSON(b []byte) error {
 	if err := json.Unmarshal(b, &j); err != nil {
 		return err
 	}
-	d, err := DecodeHistogram(j.HDR)
+	d, err := Decode(j.HDR)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package measure
+package clock
 
 import "golang.org/x/sys/unix"
 

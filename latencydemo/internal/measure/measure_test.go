@@ -1,0 +1,118 @@
+package measure_test
+
+import (
+	"encoding/json"
+	"testing"
+
+	"felix/latencydemo/internal/measure"
+)
+
+const (
+	tag      = 0xfe11
+	ms       = int64(1_000_000)
+	interval = 100 * ms
+	start    = 5_000 * ms // on the clock; a multiple of the interval
+)
+
+func newSender(t testing.TB, publisher uint16, streams, payload int) *measure.Sender {
+	t.Helper()
+	s, err := measure.NewSender(measure.SenderConfig{Tag: tag, Publisher: publisher, Streams: streams, PayloadLen: payload})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func newReceiver(t testing.TB, id string, stream uint16, publishers, payload int) *measure.Receiver {
+	t.Helper()
+	r, err := measure.NewReceiver(measure.ReceiverConfig{
+		ID: id, Tag: tag, Stream: stream, Publishers: publishers, OrderPromised: true,
+		PayloadLen: payload, Fillers: []*measure.Filler{measure.NewFiller(1, payload)},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// payloads returns n empty payloads.
+func payloads(n, payload int) [][]byte {
+	out := make([][]byte, n)
+	for i := range out {
+		out[i] = make([]byte, measure.PayloadLen(payload))
+	}
+	return out
+}
+
+// fillers holds the Filler of each length that fillerOf has been asked for.
+var fillers = map[int]*measure.Filler{}
+
+func fillerOf(payload []byte) *measure.Filler {
+	if fillers[len(payload)] == nil {
+		fillers[len(payload)] = measure.NewFiller(1, len(payload))
+	}
+	return fillers[len(payload)]
+}
+
+// write stamps and fills a batch of payloads of one length, as a publisher does.
+func write(s *measure.Sender, stream uint16, batch [][]byte, intended, sent int64) measure.Batch {
+	b := s.Stamp(stream, batch, intended, sent)
+	f := fillerOf(batch[0])
+	for _, p := range batch {
+		f.Fill(p)
+	}
+	return b
+}
+
+// cross encodes v as JSON and decodes it, as happens to results that pass to another process.
+func cross[T any](t testing.TB, v T) T {
+	t.Helper()
+	b, err := json.Marshal(v)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out T
+	if err := json.Unmarshal(b, &out); err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+func TestConfigsAreChecked(t *testing.T) {
+	for _, c := range []measure.SenderConfig{
+		{Streams: 0}, {Streams: 65_537}, {Streams: 1, PayloadLen: 5}, {Streams: 1, PayloadLen: -1},
+	} {
+		if _, err := measure.NewSender(c); err == nil {
+			t.Errorf("NewSender(%+v) succeeds", c)
+		}
+	}
+	for _, c := range []measure.ReceiverConfig{
+		{Publishers: 0}, {Publishers: 65_537}, {Publishers: 1, PayloadLen: 31},
+		{Publishers: 1, PayloadLen: 64, Fillers: []*measure.Filler{measure.NewFiller(1, 65)}},
+	} {
+		if _, err := measure.NewReceiver(c); err == nil {
+			t.Errorf("NewReceiver(%+v) succeeds", c)
+		}
+	}
+}
+
+func TestRecordPathsDoNotAllocate(t *testing.T) {
+	const payload, batch = 256, 64
+	s := newSender(t, 0, 1, payload)
+	r := newReceiver(t, "s", 0, 1, payload)
+	s.Mark()
+	buffers := payloads(batch, payload)
+	now := start
+	allocs := testing.AllocsPerRun(2000, func() { // 20 s, 200 intervals
+		b := write(s, 0, buffers, now, now)
+		s.Published(b, now)
+		s.Acked(b, now+ms)
+		now += 10 * ms
+		r.RecordBatch(buffers, now)
+		r.RecordBatch([][]byte{buffers[0]}, now) // duplicate
+		_, _ = s.Progress(), r.Progress()
+	})
+	if allocs != 0 {
+		t.Errorf("%.1f allocations a batch, want 0", allocs)
+	}
+}

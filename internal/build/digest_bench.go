@@ -13,17 +13,28 @@ import (
 
 // benchPackages lists the packages that do the measuring, as opposed to the broker and client being
 // measured. If two builds differ in these packages, a difference in their results may come from the
-// benchmark itself.
+// benchmark itself. Each entry includes the packages below it. Together they cover all that
+// latencydemo links, except the system under test.
 var benchPackages = []string{
 	"internal/alarm",
+	"internal/build",
+	"internal/cells",
+	"internal/cli",
+	"internal/git",
 	"internal/host",
 	"internal/link",
+	"internal/markup",
 	"internal/optional",
+	"internal/phrase",
 	"internal/runrecord",
+	"internal/secret",
+	"internal/session",
 	"internal/stat",
+	"internal/subprocess",
 	"internal/verdict",
 	"internal/workload",
 	"latencydemo",
+	"presets",
 	// Former locations of parts of latencydemo, needed for older commits.
 	"internal/measure",
 	"internal/trial",

@@ -1,6 +1,9 @@
 package build
 
 import (
+	"os/exec"
+	"slices"
+	"strings"
 	"testing"
 	"testing/fstest"
 )
@@ -47,5 +50,30 @@ func TestBenchDigest(t *testing.T) {
 	}
 	if _, err := benchDigestOf(fstest.MapFS{"go.mod": {}}); err == nil {
 		t.Error("a digest of nothing")
+	}
+}
+
+// The emulated network was once missing in benchPackages, so a change to it would have been blamed on the broker.
+func TestEveryLinkedPackageIsBenchOrSystem(t *testing.T) {
+	underTest := []string{"broker", "client", "internal/fifo", "internal/settings", "internal/transport", "internal/wire"}
+	list := exec.CommandContext(t.Context(), "go", "list", "-pgo=off", "-tags", "systems", "-deps", "felix/latencydemo")
+	out, err := list.Output()
+	if err != nil {
+		t.Fatalf("%s: %v", list, err)
+	}
+	linked := 0
+	for _, imported := range strings.Fields(string(out)) {
+		dir, ours := strings.CutPrefix(imported, "felix/")
+		if !ours {
+			continue
+		}
+		linked++
+		holds := func(top string) bool { return dir == top || strings.HasPrefix(dir, top+"/") }
+		if bench, system := slices.ContainsFunc(benchPackages, holds), slices.ContainsFunc(underTest, holds); bench == system {
+			t.Errorf("latencydemo links %s: want it in exactly one of benchPackages and the system under test", dir)
+		}
+	}
+	if linked < len(underTest) {
+		t.Errorf("go list names only %d of our packages:\n%s", linked, out)
 	}
 }

@@ -1,6 +1,7 @@
 package cputime_test
 
 import (
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -29,6 +30,41 @@ func TestGroupOf(t *testing.T) {
 	}
 }
 
+// Profiles outlive moves of code, so a function must keep its group under its former and its present package.
+func TestGroupOfMovedPackages(t *testing.T) {
+	for want, functions := range map[cputime.Group][]string{
+		cputime.Broker: {
+			"felix/broker.(*frameReader).next", "felix/broker/internal/frames.(*Reader).Next",
+			"felix/broker/internal/chain.(*List[go.shape.*felix/client.T]).PushBack",
+		},
+		cputime.Bench: {
+			"felix/internal/measure.(*Receiver).Add", "felix/latencydemo/internal/measure/hist.(*Histogram).Record",
+			"felix/internal/trial.(*publishers).run", "felix/latencydemo/internal/trial/drive.(*Publishers).run",
+			"felix/internal/link.(*Link).carry",
+		},
+	} {
+		for _, function := range functions {
+			if got := cputime.GroupOf(locations(function + ";felix/client.(*worker).run")); got != want {
+				t.Errorf("GroupOf(%s) = %q, want %q", function, got, want)
+			}
+		}
+	}
+}
+
+// Code that moves out of the broker or the client into a package of its own must not count as the bench.
+func TestSystemUnderTestIsNoBench(t *testing.T) {
+	list := exec.CommandContext(t.Context(), "go", "list", "-deps", "felix/broker", "felix/client")
+	out, err := list.Output()
+	if err != nil || !strings.Contains(string(out), "felix/internal/wire\n") {
+		t.Fatalf("%s: %v\n%s", list, err, out)
+	}
+	for _, pkg := range strings.Fields(string(out)) {
+		if cputime.GroupOf(locations(pkg+".f;felix/broker.(*stream).publish")) == cputime.Bench {
+			t.Errorf("broker or client link %s, whose time counts as %q: add it to packageGroups", pkg, cputime.Bench)
+		}
+	}
+}
+
 // locations converts such a text to the stack of a sample.
 func locations(stack string) []*profile.Location {
 	var out []*profile.Location
@@ -40,4 +76,32 @@ func locations(stack string) []*profile.Location {
 		out = append(out, l)
 	}
 	return out
+}
+
+// stacks holds stacks with their expected group. The innermost frame comes first. ";" separates locations, and ","
+// separates the inlined frames of one location.
+var stacks = []struct {
+	stack string
+	want  cputime.Group
+	why   string
+}{
+	{"crypto/internal/fips140/aes/gcm.gcmAesEnc;crypto/cipher.gcmAesGCM.Seal;github.com/quic-go/quic-go/internal/handshake.(*sealer).Seal", cputime.Crypto, "cipher called by quic-go"},
+	{"internal/runtime/syscall/linux.Syscall6;syscall.RawSyscall6;golang.org/x/sys/unix.Sendmsg;felix/internal/transport.(*conn).WriteMsgUDP", cputime.Sockets, "sendmsg"},
+	{"runtime.casgstatus;runtime.reentersyscall;runtime.entersyscall;syscall.Syscall;internal/poll.(*FD).ReadMsg", cputime.Sockets, "the runtime's way into a system call is part of it"},
+	{"github.com/quic-go/quic-go.(*Conn).run", cputime.QUIC, "plain"},
+	{"internal/sync.(*Mutex).Lock,sync.(*Mutex).Lock;github.com/quic-go/quic-go.(*SendStream).Write;felix/client.(*worker).run", cputime.QUIC, "a lock belongs to whoever takes it"},
+	{"slices.SortFunc[go.shape.[]felix/internal/wire.Message];felix/internal/fifo.(*Queue[go.shape.int]).Push;felix/broker.(*stream).publish", cputime.Broker, "type arguments are no package; a queue counts for its user"},
+	{"runtime.mapaccess1_fast64;felix/broker/service.(*Service).lookup", cputime.Broker, "a map belongs to whoever asks it"},
+	{"felix/client.(*Publisher).Publish;felix/latencydemo/internal/trial.(*publishers).run", cputime.Client, "innermost first"},
+	{"felix/internal/transport.(*gate).wait", cputime.Transport, "plain"},
+	{"felix/internal/wire.(*Batch).Append;felix/client.(*worker).run", cputime.Wire, "plain"},
+	{"felix/latencydemo/internal/measure.(*Receiver).Add", cputime.Bench, "plain"},
+	{"main.main", cputime.Other, "of no known module"},
+	{"runtime.memmove;bytes.(*Buffer).Write;felix/broker.(*writer).write", cputime.Copies, "copying is a group of its own"},
+	{"runtime.memclrNoHeapPointers;runtime.mallocgc;runtime.makeslice;felix/broker.(*conn).read", cputime.Memory, "clearing what is allocated"},
+	{"runtime.scanobject;runtime.gcDrain;runtime.gcBgMarkWorker.func2;runtime.systemstack;runtime.gcBgMarkWorker", cputime.Memory, "the collector"},
+	{"runtime.futex;runtime.futexsleep;runtime.notesleep;runtime.mPark;runtime.stopm;runtime.findRunnable;runtime.schedule;runtime.park_m;runtime.mcall", cputime.Scheduling, "going to sleep"},
+	{"internal/runtime/syscall/linux.Syscall6;internal/runtime/syscall/linux.EpollWait;runtime.netpoll;runtime.findRunnable;runtime.schedule", cputime.Scheduling, "polling is no socket call"},
+	{"runtime.ready;runtime.goready;runtime.send;runtime.chansend;runtime.chansend1;felix/broker.(*queue).offer", cputime.Scheduling, "waking another"},
+	{"runtime._ExternalCode", cputime.Other, "nobody's"},
 }

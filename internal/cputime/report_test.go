@@ -17,34 +17,6 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files anew")
 
-// stacks holds stacks with their expected group. The innermost frame comes first. ";" separates locations, and ","
-// separates the inlined frames of one location.
-var stacks = []struct {
-	stack string
-	want  cputime.Group
-	why   string
-}{
-	{"crypto/internal/fips140/aes/gcm.gcmAesEnc;crypto/cipher.gcmAesGCM.Seal;github.com/quic-go/quic-go/internal/handshake.(*sealer).Seal", cputime.Crypto, "cipher called by quic-go"},
-	{"internal/runtime/syscall/linux.Syscall6;syscall.RawSyscall6;golang.org/x/sys/unix.Sendmsg;felix/internal/transport.(*conn).WriteMsgUDP", cputime.Sockets, "sendmsg"},
-	{"runtime.casgstatus;runtime.reentersyscall;runtime.entersyscall;syscall.Syscall;internal/poll.(*FD).ReadMsg", cputime.Sockets, "the runtime's way into a system call is part of it"},
-	{"github.com/quic-go/quic-go.(*Conn).run", cputime.QUIC, "plain"},
-	{"internal/sync.(*Mutex).Lock,sync.(*Mutex).Lock;github.com/quic-go/quic-go.(*SendStream).Write;felix/client.(*worker).run", cputime.QUIC, "a lock belongs to whoever takes it"},
-	{"slices.SortFunc[go.shape.[]felix/internal/wire.Message];felix/internal/fifo.(*Queue[go.shape.int]).Push;felix/broker.(*stream).publish", cputime.Broker, "type arguments are no package; a queue counts for its user"},
-	{"runtime.mapaccess1_fast64;felix/broker/service.(*Service).lookup", cputime.Broker, "a map belongs to whoever asks it"},
-	{"felix/client.(*Publisher).Publish;felix/latencydemo/internal/trial.(*publishers).run", cputime.Client, "innermost first"},
-	{"felix/internal/transport.(*gate).wait", cputime.Transport, "plain"},
-	{"felix/internal/wire.(*Batch).Append;felix/client.(*worker).run", cputime.Wire, "plain"},
-	{"felix/latencydemo/internal/measure.(*Receiver).Add", cputime.Bench, "plain"},
-	{"main.main", cputime.Other, "of no known module"},
-	{"runtime.memmove;bytes.(*Buffer).Write;felix/broker.(*writer).write", cputime.Copies, "copying is a group of its own"},
-	{"runtime.memclrNoHeapPointers;runtime.mallocgc;runtime.makeslice;felix/broker.(*conn).read", cputime.Memory, "clearing what is allocated"},
-	{"runtime.scanobject;runtime.gcDrain;runtime.gcBgMarkWorker.func2;runtime.systemstack;runtime.gcBgMarkWorker", cputime.Memory, "the collector"},
-	{"runtime.futex;runtime.futexsleep;runtime.notesleep;runtime.mPark;runtime.stopm;runtime.findRunnable;runtime.schedule;runtime.park_m;runtime.mcall", cputime.Scheduling, "going to sleep"},
-	{"internal/runtime/syscall/linux.Syscall6;internal/runtime/syscall/linux.EpollWait;runtime.netpoll;runtime.findRunnable;runtime.schedule", cputime.Scheduling, "polling is no socket call"},
-	{"runtime.ready;runtime.goready;runtime.send;runtime.chansend;runtime.chansend1;felix/broker.(*queue).offer", cputime.Scheduling, "waking another"},
-	{"runtime._ExternalCode", cputime.Other, "nobody's"},
-}
-
 // made returns a CPU profile with one sample per stack, starting with the stack at index first. The i-th sample has i+1
 // times 10 ms.
 func made(t *testing.T, first int) io.Reader {

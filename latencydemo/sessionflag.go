@@ -91,7 +91,7 @@ func createSession(dir string, first *runrecord.Record, args []string) (*runreco
 		Build:        first.Build,
 		BinarySHA256: first.Build.BinarySHA256,
 	}
-	s.Host.Noise = nil // the background load applies to one trial, not to the whole session
+	s.Host.Noise, s.Host.Throttling = nil, nil // they apply to one trial, not to the whole session
 
 	err := runrecord.WriteSession(dir, s)
 	if errors.Is(err, runrecord.ErrOtherSession) {

@@ -142,7 +142,7 @@ func (c *comparison) emptyClaim(metric runrecord.Metric, first verdict.Pair) (*C
 		Host:       first.Head.Host,
 		MeasuredAt: first.Head.StartedAt,
 	}
-	out.Host.Noise = nil // the noise level applies to the first trial only
+	out.Host.Noise, out.Host.Throttling = nil, nil // they apply to the first trial only
 	if first.Base == nil {
 		return out, nil
 	}

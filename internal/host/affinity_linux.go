@@ -19,10 +19,10 @@ const callingThread = 0
 
 // Affinity returns the CPUs on which this process may run, in ascending order. Linux keeps an
 // affinity mask per thread; Affinity reads the mask of the calling thread.
-func Affinity() ([]int, error) { return affinityOf(callingThread) }
+func Affinity() ([]int, error) { return AffinityOf(callingThread) }
 
-// affinityOf returns the CPUs on which the main thread of pid, or callingThread, may run.
-func affinityOf(pid int) ([]int, error) {
+// AffinityOf returns the CPUs on which the main thread of the process pid may run.
+func AffinityOf(pid int) ([]int, error) {
 	var set unix.CPUSet
 	if err := unix.SchedGetaffinity(pid, &set); err != nil {
 		return nil, fmt.Errorf("sched_getaffinity: %w", err)
@@ -51,7 +51,7 @@ func SetAffinityOf(pid int, cpus []int) error {
 		return err
 	}
 	// Verify the result: the kernel silently drops unavailable CPUs, and fails only if none is left.
-	got, err := affinityOf(pid)
+	got, err := AffinityOf(pid)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,9 @@ var errAffinity = errors.New("choosing the processors of a process is not suppor
 // Affinity always returns an error, because this system cannot bind a process to processors.
 func Affinity() ([]int, error) { return nil, errAffinity }
 
+// AffinityOf always returns an error, because this system cannot bind a process to processors.
+func AffinityOf(int) ([]int, error) { return nil, errAffinity }
+
 // SetAffinity always returns an error, because this system cannot bind a process to processors.
 func SetAffinity([]int) error { return errAffinity }
 

@@ -39,7 +39,7 @@ func TestKeepAwake(t *testing.T) {
 		t.Error(err)
 	}
 	d := after.sub(before)
-	if idle := float64(d.idle) / float64(d.total()); idle > 0.02 {
+	if idle := float64(d.all.idle) / float64(d.all.total()); idle > 0.02 {
 		t.Errorf("the processors were idle for %.0f %% of the time", 100*idle)
 	}
 }

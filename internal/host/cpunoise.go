@@ -15,19 +15,17 @@ import (
 //
 //	sampler := StartNoise()
 //	// ... run the trial ...
-//	noise := sampler.Stop().Without(trialCPUNs)
+//	noise := sampler.Stop().On(trialCPUs).Without(trialCPUNs)
 //
-// Shares are fractions, from 0 to 1, of the CPU time of the whole machine. Unknown values are nil,
-// and Unavailable gives the reason.
+// Shares are fractions, from 0 to 1, of the time of the CPUs given to On, or else of the whole machine.
+// Unknown values are nil, and Unavailable gives the reason.
 type Noise struct {
 	Grade *Grade `json:"grade"`
 	// OthersCPU is the share used by everything except the trial. It excludes interrupts, because the
 	// trial's own datagrams cause most of them. It is a lower bound if the kernel's interrupt
 	// accounting is unknown.
 	OthersCPU *float64 `json:"others_cpu"`
-	Steal     *float64 `json:"steal"`      // share that the hypervisor took
-	StealPeak *float64 `json:"steal_peak"` // maximum of Steal over intervals of about 250 ms
-	IRQ       *float64 `json:"irq"`        // share of hard and soft interrupts, whatever caused them
+	Steal     *float64 `json:"steal"` // share that the hypervisor took
 	// Load is the maximum one-minute load average. It does not affect Grade, because it includes the
 	// trial's own processes and the minute before the trial.
 	Load *float64 `json:"load"`
@@ -35,8 +33,17 @@ type Noise struct {
 	// OthersCPU is BusyNs / CapacityNs.
 	BusyNs     int64 `json:"busy_ns"`
 	CapacityNs int64 `json:"capacity_ns"`
+	// ByCPU holds the times of each CPU, by its number. Without leaves them unchanged.
+	ByCPU map[int]CPUTime `json:"by_cpu,omitempty"`
 
 	Unavailable string `json:"unavailable,omitempty"`
+}
+
+// CPUTime tells how one CPU, or several together, spent the sampling period.
+type CPUTime struct {
+	BusyNs     int64 `json:"busy_ns"`
+	StealNs    int64 `json:"steal_ns"`
+	CapacityNs int64 `json:"capacity_ns"`
 }
 
 // Grade rates how much noise may have disturbed a trial, based on the larger of OthersCPU and Steal.
@@ -49,14 +56,14 @@ const (
 	Contaminated Grade = "contaminated" // more than ContaminatedShare
 )
 
-// Thresholds of the grades, as shares of the machine's CPU time.
+// Thresholds of the grades, as shares of CPU time.
 const (
 	NoisyShare        = 0.05
 	ContaminatedShare = 0.15
 )
 
 const (
-	noiseInterval = 250 * time.Millisecond // sampling interval for Load and StealPeak
+	noiseInterval = 250 * time.Millisecond // sampling interval for Load
 	minNoiseTime  = 300 * time.Millisecond // a shorter period has too few ticks to be graded
 )
 
@@ -66,12 +73,10 @@ type Sampler struct {
 	// irqInProcessTime is set if the kernel charges an interrupt to the process that it interrupts.
 	irqInProcessTime bool
 
-	atStart    cpuTimes
-	lastSample cpuTimes
-	atEnd      cpuTimes // set by Freeze
-	err        error    // set if atStart or atEnd could not be read
+	atStart procStat
+	atEnd   procStat // set by Freeze
+	err     error    // set if atStart or atEnd could not be read
 
-	stealPeak float64
 	loadPeak  float64
 	loadKnown bool
 
@@ -90,7 +95,6 @@ func StartNoise() *Sampler {
 func startNoise(root fs.FS) *Sampler {
 	s := &Sampler{root: root, quit: make(chan struct{}), done: make(chan struct{})}
 	s.atStart, s.err = readCPU(root)
-	s.lastSample = s.atStart
 	irqSeparate, known := irqAccounting(root)
 	s.irqInProcessTime = known && !irqSeparate
 	s.sampleLoad()
@@ -107,24 +111,9 @@ func (s *Sampler) run() {
 		case <-s.quit:
 			return
 		case <-t.C:
-			s.sample()
+			s.sampleLoad()
 		}
 	}
-}
-
-// sample updates the peaks of load and steal.
-func (s *Sampler) sample() {
-	s.sampleLoad()
-	now, err := readCPU(s.root)
-	if err != nil {
-		return // Freeze reads again, and keeps the error
-	}
-	interval := now.sub(s.lastSample)
-	if total := interval.total(); total > 0 {
-		steal := float64(interval.steal) / float64(total)
-		s.stealPeak = max(s.stealPeak, steal)
-	}
-	s.lastSample = now
 }
 
 func (s *Sampler) sampleLoad() {
@@ -147,7 +136,7 @@ func (s *Sampler) Freeze() {
 	close(s.quit)
 	<-s.done
 	s.quit = nil
-	s.sample()
+	s.sampleLoad()
 	atEnd, err := readCPU(s.root)
 	if s.err == nil { // do not overwrite an error from the start
 		s.atEnd = atEnd
@@ -167,39 +156,71 @@ func (s *Sampler) Stop() Noise {
 		n.Unavailable = s.err.Error()
 		return n
 	}
-	n = n.withTimes(s.atEnd.sub(s.atStart), s.irqInProcessTime)
-	if n.Unavailable == "" {
-		n.StealPeak = &s.stealPeak
-	}
-	return n
+	return n.withTimes(s.atEnd.sub(s.atStart), s.irqInProcessTime)
 }
 
 // withTimes returns n with the shares and the grade computed from the CPU ticks of the whole
 // sampling period. If the ticks cannot be graded, it sets Unavailable instead.
-func (n Noise) withTimes(ticks cpuTimes, irqInProcessTime bool) Noise {
+func (n Noise) withTimes(ticks procStat, irqInProcessTime bool) Noise {
 	const maxTicks = uint64(math.MaxInt64 / cpuTick) // more would overflow a time.Duration
-	total := ticks.total()
+	total := ticks.all.total()
 	if total > maxTicks {
 		n.Unavailable = "the CPU times in /proc/stat jumped by centuries"
 		return n
 	}
 	capacity := time.Duration(total) * cpuTick // of all CPUs together
-	period := capacity / time.Duration(max(ticks.cpus, 1))
+	period := capacity / time.Duration(max(len(ticks.byCPU), 1))
 	if period < minNoiseTime {
 		n.Unavailable = fmt.Sprintf("measured for only %v, but CPU times have steps of %v", period, cpuTick)
 		return n
 	}
-	busy := ticks.user + ticks.system
-	if irqInProcessTime {
-		busy += ticks.irq // because the process times that Without subtracts include interrupts
+	n.ByCPU = map[int]CPUTime{}
+	for cpu, t := range ticks.byCPU {
+		n.ByCPU[cpu] = t.inNs(irqInProcessTime)
 	}
-	steal := float64(ticks.steal) / float64(total)
-	irq := float64(ticks.irq) / float64(total)
-	n.Steal = &steal
-	n.IRQ = &irq
-	n.BusyNs = int64(busy) * int64(cpuTick)
-	n.CapacityNs = int64(capacity)
+	return n.of(ticks.all.inNs(irqInProcessTime))
+}
+
+func (c cpuTimes) inNs(irqInProcessTime bool) CPUTime {
+	busy := c.user + c.system
+	if irqInProcessTime {
+		busy += c.irq // because the process times that Without subtracts include interrupts
+	}
+	ns := func(ticks uint64) int64 { return int64(ticks) * int64(cpuTick) }
+	return CPUTime{BusyNs: ns(busy), StealNs: ns(c.steal), CapacityNs: ns(c.total())}
+}
+
+// of returns n with the shares and the grade of t.
+func (n Noise) of(t CPUTime) Noise {
+	n.Steal = new(float64(t.StealNs) / float64(t.CapacityNs))
+	n.BusyNs = t.BusyNs
+	n.CapacityNs = t.CapacityNs
 	return n.graded()
+}
+
+// On returns the noise of the given CPUs alone. Call it before Without. It returns n unchanged if cpus is
+// empty, or if /proc/stat has no times for one of them: a container may number its CPUs anew there.
+func (n Noise) On(cpus []int) Noise {
+	if len(cpus) == 0 {
+		return n
+	}
+	var sum CPUTime
+	for _, cpu := range cpus {
+		t := n.ByCPU[cpu]
+		if t.CapacityNs <= 0 {
+			return n
+		}
+		sum.BusyNs += t.BusyNs
+		sum.StealNs += t.StealNs
+		sum.CapacityNs += t.CapacityNs
+	}
+	return n.of(sum)
+}
+
+// OnAllowedCPUs is On for the CPUs that this process may use.
+func (n Noise) OnAllowedCPUs() Noise {
+	cpus, _ := Affinity() // nil if unknown, which stands for the whole machine
+	return n.On(cpus)
 }
 
 // Without returns n with the trial's own CPU time subtracted and the grade recomputed. cpuNs is the

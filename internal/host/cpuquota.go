@@ -4,10 +4,12 @@ import (
 	"errors"
 	"io/fs"
 	"math"
+	"os"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // cgroupMount is the mount point of Linux control groups (cgroups), through which a container or
@@ -88,13 +90,21 @@ func (g cgroup) withAncestors() []cgroup {
 	return groups
 }
 
+// dir returns the directory with the files of g's CPU controller.
+func (g cgroup) dir() string {
+	if g.version2 {
+		return path.Join(cgroupMount, g.path)
+	}
+	return path.Join(cgroupMount, "cpu", g.path) // "cpu" also exists where the mount is called "cpu,cpuacct"
+}
+
 // cpuLimit returns the CPU limit set directly on g, or unlimitedCores.
 func (g cgroup) cpuLimit(root fs.FS) (cores float64, err error) {
 	var text []byte
 	if g.version2 {
-		text, err = fs.ReadFile(root, path.Join(cgroupMount, g.path, "cpu.max"))
+		text, err = fs.ReadFile(root, path.Join(g.dir(), "cpu.max"))
 	} else {
-		text, err = readV1Limit(root, g.path)
+		text, err = readV1Limit(root, g.dir())
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return unlimitedCores, nil
@@ -113,8 +123,7 @@ func (g cgroup) cpuLimit(root fs.FS) (cores float64, err error) {
 }
 
 // readV1Limit reads a cgroup v1 limit and converts it to the format of v2's cpu.max.
-func readV1Limit(root fs.FS, group string) ([]byte, error) {
-	dir := path.Join(cgroupMount, "cpu", group) // "cpu" also exists where the mount is called "cpu,cpuacct"
+func readV1Limit(root fs.FS, dir string) ([]byte, error) {
 	quota, err := fs.ReadFile(root, dir+"/cpu.cfs_quota_us")
 	if err != nil {
 		return nil, err
@@ -149,4 +158,75 @@ func parseCPUMax(b []byte) (cores float64, limited, ok bool) {
 		return 0, false, false
 	}
 	return float64(quota) / float64(period), true, true
+}
+
+// Throttling tells how the kernel enforced the CPU limit of a cgroup.
+type Throttling struct {
+	LimitCores float64 `json:"limit_cores"`
+	Periods    int64   `json:"periods"`      // in which the cgroup reached its limit
+	Ns         int64   `json:"throttled_ns"` // for which its threads were stopped, summed over the CPUs
+}
+
+// ThrottleCounts holds the Throttling, since their creation, of the cgroups that limit this process. The key
+// is the directory of the cgroup.
+type ThrottleCounts map[string]Throttling
+
+// ReadThrottleCounts reads the counters. The result is empty if no limit is set or none can be read.
+func ReadThrottleCounts() ThrottleCounts { return readThrottleCounts(os.DirFS("/")) }
+
+func readThrottleCounts(root fs.FS) ThrottleCounts {
+	counts := ThrottleCounts{}
+	memberships, _ := fs.ReadFile(root, "proc/self/cgroup") // Facts reports an error
+	for _, group := range cpuCgroups(memberships) {
+		limit, err := group.cpuLimit(root)
+		if err != nil || limit == unlimitedCores {
+			continue
+		}
+		if stat, err := fs.ReadFile(root, path.Join(group.dir(), "cpu.stat")); err == nil {
+			t := parseThrottling(stat)
+			t.LimitCores = limit
+			counts[group.dir()] = t
+		}
+	}
+	return counts
+}
+
+// parseThrottling parses cpu.stat, whose lines are a name and a number.
+func parseThrottling(stat []byte) Throttling {
+	var t Throttling
+	for line := range strings.Lines(string(stat)) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		n, err := strconv.ParseInt(value, 10, 64)
+		if err != nil {
+			continue
+		}
+		switch name {
+		case "nr_throttled":
+			t.Periods = n
+		case "throttled_usec": // cgroup v2
+			t.Ns = n * int64(time.Microsecond)
+		case "throttled_time": // cgroup v1
+			t.Ns = n
+		}
+	}
+	return t
+}
+
+// Since returns the throttling between before and c, or nil if no limit was in force. Of several limits it
+// reports the one that stopped threads for the longest time, or else the lowest. An ancestor with a higher
+// limit can be the one, because its other cgroups use up its time too.
+func (c ThrottleCounts) Since(before ThrottleCounts) *Throttling {
+	var worst *Throttling
+	for dir, t := range c {
+		then, ok := before[dir]
+		if !ok {
+			continue
+		}
+		t.Periods = max(0, t.Periods-then.Periods)
+		t.Ns = max(0, t.Ns-then.Ns)
+		if worst == nil || t.Ns > worst.Ns || t.Ns == worst.Ns && t.LimitCores < worst.LimitCores {
+			worst = &t
+		}
+	}
+	return worst
 }

@@ -11,11 +11,25 @@ import (
 // cpuTick is the unit of CPU times in /proc. USER_HZ is 100 on every Linux that Go runs on.
 const cpuTick = 10 * time.Millisecond
 
-// cpuTimes holds the CPU times of the whole machine since it started, in ticks (cpuTick).
-type cpuTimes struct {
-	user, system, idle, irq, steal uint64
-	cpus                           int
+// procStat holds the CPU times that /proc/stat lists.
+type procStat struct {
+	all   cpuTimes         // of the whole machine
+	byCPU map[int]cpuTimes // by the number of the CPU
 }
+
+// sub returns the ticks from before to s. It leaves out a CPU that was offline at one of the two times.
+func (s procStat) sub(before procStat) procStat {
+	d := procStat{all: s.all.sub(before.all), byCPU: map[int]cpuTimes{}}
+	for cpu, now := range s.byCPU {
+		if then, ok := before.byCPU[cpu]; ok {
+			d.byCPU[cpu] = now.sub(then)
+		}
+	}
+	return d
+}
+
+// cpuTimes holds CPU times since the machine started, in ticks (cpuTick).
+type cpuTimes struct{ user, system, idle, irq, steal uint64 }
 
 func (c cpuTimes) total() uint64 { return c.user + c.system + c.idle + c.irq + c.steal }
 
@@ -28,45 +42,44 @@ func (c cpuTimes) sub(before cpuTimes) cpuTimes {
 		idle:   c.idle - min(c.idle, before.idle),
 		irq:    c.irq - min(c.irq, before.irq),
 		steal:  c.steal - min(c.steal, before.steal),
-		cpus:   c.cpus,
 	}
 }
 
-func readCPU(root fs.FS) (cpuTimes, error) {
+func readCPU(root fs.FS) (procStat, error) {
 	b, err := fs.ReadFile(root, "proc/stat")
 	if err != nil {
-		return cpuTimes{}, errors.New(errorText(err))
+		return procStat{}, errors.New(errorText(err))
 	}
-	c, ok := parseStat(b)
+	s, ok := parseStat(b)
 	if !ok {
-		return cpuTimes{}, errors.New("/proc/stat has an unknown format")
+		return procStat{}, errors.New("/proc/stat has an unknown format")
 	}
-	return c, nil
+	return s, nil
 }
 
-// parseStat reads the machine's totals from the "cpu" line of /proc/stat, and counts the "cpuN" lines.
-func parseStat(b []byte) (times cpuTimes, ok bool) {
-	cpus := 0
+// parseStat reads the machine's totals from the "cpu" line of /proc/stat, and each CPU's from its "cpuN" line.
+func parseStat(b []byte) (s procStat, ok bool) {
+	s.byCPU = map[int]cpuTimes{}
 	for line := range strings.Lines(string(b)) {
 		fields := strings.Fields(line)
 		if len(fields) == 0 {
 			continue
 		}
-		label, columns := fields[0], fields[1:]
-		switch {
-		case label == "cpu":
-			if times, ok = parseCPUColumns(columns); !ok {
-				return cpuTimes{}, false
-			}
-		case strings.HasPrefix(label, "cpu"):
-			cpus++
+		number, isCPU := strings.CutPrefix(fields[0], "cpu")
+		if !isCPU {
+			continue
+		}
+		times, valid := parseCPUColumns(fields[1:])
+		if number == "" {
+			s.all, ok = times, valid
+		} else if cpu, err := strconv.Atoi(number); err == nil {
+			s.byCPU[cpu] = times // zero if malformed
 		}
 	}
-	times.cpus = cpus
-	return times, ok
+	return s, ok
 }
 
-// parseCPUColumns parses the numbers on the "cpu" line of /proc/stat.
+// parseCPUColumns parses the numbers on a "cpu" line of /proc/stat.
 func parseCPUColumns(columns []string) (cpuTimes, bool) {
 	// The guest columns, which follow these, are already included in user and nice.
 	const (

@@ -120,39 +120,64 @@ func UsageOf(pid int) (Usage, error) {
 
 func usageOf(root fs.FS, pid int) (Usage, error) {
 	procDir := fmt.Sprintf("proc/%d", pid)
-	userTicks, systemTicks, err := processTicks(root, procDir)
+	ticks, err := statNumbers(root, procDir, utimeField, stimeField)
 	if err != nil {
 		return Usage{}, err
 	}
-	userNs := userTicks * int64(cpuTick)
-	systemNs := systemTicks * int64(cpuTick)
+	userNs := ticks[0] * int64(cpuTick)
+	systemNs := ticks[1] * int64(cpuTick)
 	return Usage{UserNs: &userNs, SystemNs: &systemNs, MaxRSSBytes: peakMemory(root, procDir)}, nil
 }
 
-// processTicks returns the CPU time of a process in units of cpuTick. Its stat file looks like
+// CPUNsByCPU returns the CPU time of a process by the number of the CPU, or nil if it is unknown. It charges
+// each thread to the CPU on which it ran last, so it is exact for threads that are pinned to one CPU.
+func CPUNsByCPU(pid int) map[int]int64 { return cpuNsByCPU(os.DirFS("/"), pid) }
+
+func cpuNsByCPU(root fs.FS, pid int) map[int]int64 {
+	const processorField = 36
+	taskDir := fmt.Sprintf("proc/%d/task", pid)
+	threads, err := fs.ReadDir(root, taskDir)
+	if err != nil {
+		return nil
+	}
+	ns := map[int]int64{}
+	for _, thread := range threads {
+		// An error means that the thread has exited.
+		if n, err := statNumbers(root, taskDir+"/"+thread.Name(), utimeField, stimeField, processorField); err == nil {
+			user, system, cpu := n[0], n[1], int(n[2])
+			ns[cpu] += (user + system) * int64(cpuTick)
+		}
+	}
+	return ns
+}
+
+// The fields of a stat file that hold CPU times, in units of cpuTick.
+const (
+	utimeField = 11
+	stimeField = 12
+)
+
+// statNumbers returns the given fields of the stat file of a process or thread. The file looks like
 // "42 (my server) S 1 ...". The name may contain spaces, so fields are counted from the last ")".
-func processTicks(root fs.FS, procDir string) (user, system int64, err error) {
-	const (
-		utimeField  = 11
-		stimeField  = 12
-		maxTickBits = 48
-	)
+func statNumbers(root fs.FS, procDir string, indexes ...int) ([]int64, error) {
+	const maxBits = 48
 	b, err := fs.ReadFile(root, procDir+"/stat")
 	if err != nil {
-		return 0, 0, errors.New(errorText(err))
+		return nil, errors.New(errorText(err))
 	}
 	stat := string(b)
 	nameEnd := strings.LastIndexByte(stat, ')')
 	fields := strings.Fields(stat[nameEnd+1:])
-	if len(fields) <= stimeField {
-		return 0, 0, fmt.Errorf("/%s/stat has an unknown format", procDir)
+	if len(fields) <= slices.Max(indexes) {
+		return nil, fmt.Errorf("/%s/stat has an unknown format", procDir)
 	}
-	user, userErr := strconv.ParseInt(fields[utimeField], 10, maxTickBits)
-	system, systemErr := strconv.ParseInt(fields[stimeField], 10, maxTickBits)
-	if err := errors.Join(userErr, systemErr); err != nil {
-		return 0, 0, fmt.Errorf("/%s/stat has an unknown format: %w", procDir, err)
+	numbers := make([]int64, len(indexes))
+	for i, index := range indexes {
+		if numbers[i], err = strconv.ParseInt(fields[index], 10, maxBits); err != nil {
+			return nil, fmt.Errorf("/%s/stat has an unknown format: %w", procDir, err)
+		}
 	}
-	return user, system, nil
+	return numbers, nil
 }
 
 // peakMemory returns the peak resident memory of a process in bytes, or nil if unknown.

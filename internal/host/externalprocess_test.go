@@ -1,7 +1,9 @@
 package host
 
 import (
+	"fmt"
 	"io/fs"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
@@ -88,5 +90,18 @@ func TestUsageFromOutside(t *testing.T) {
 		if _, err := usageOf(root, pid); err == nil {
 			t.Errorf("process %d: no error", pid)
 		}
+	}
+}
+
+func TestCPUNsByCPU(t *testing.T) {
+	thread := func(user, system, cpu int) string {
+		return fmt.Sprintf("7 (a b) R 1 7 7 0 -1 0 0 0 0 0 %d %d 0 0 20 0 3 0 5 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 17 %d 0 5\n", user, system, cpu)
+	}
+	proc := files(map[string]string{
+		"proc/7/task/7/stat": thread(1, 1, 0), "proc/7/task/8/stat": thread(30, 0, 0), "proc/7/task/9/stat": thread(40, 2, 5),
+		"proc/7/task/10/stat": "",
+	})
+	if got, want := cpuNsByCPU(proc, 7), (map[int]int64{0: 320e6, 5: 420e6}); !maps.Equal(got, want) {
+		t.Errorf("%v, want %v", got, want)
 	}
 }

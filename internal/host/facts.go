@@ -18,7 +18,8 @@ import (
 // in JSON), and Unavailable holds the reason under the field's JSON name.
 type Info struct {
 	// Fingerprint is a short hash of the facts that do not change between runs: OS, architecture,
-	// kernel, CPU, cores and memory. Results from hosts with different fingerprints are not compared.
+	// kernel, CPU, cores, memory and the CPU limit, if one is set. Results from hosts with different
+	// fingerprints are not compared.
 	Fingerprint string `json:"fingerprint"`
 
 	OS         string  `json:"os"`
@@ -73,6 +74,9 @@ func (i *Info) fingerprint() string {
 	}
 	text := fmt.Sprintf("%s\n%s\n%s\n%s\n%d\n%d\n",
 		i.OS, i.Arch, optional.OrZero(i.Kernel), optional.OrZero(i.CPU), i.Cores, memorySteps)
+	if i.CPUQuotaCores != nil { // only then, so that stored fingerprints of hosts without a limit stay valid
+		text += fmt.Sprintf("%g\n", *i.CPUQuotaCores)
+	}
 	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:fingerprintBytes])
 }

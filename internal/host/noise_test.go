@@ -93,6 +93,54 @@ func TestNoiseGrades(t *testing.T) {
 	}
 }
 
+// On a machine of 64 CPUs, a program that takes half of the trial's two CPUs uses only 1.6 % of the machine. And a
+// build on the other CPUs takes nothing from the trial.
+func TestNoiseIsOfTheCPUsOfTheTrial(t *testing.T) {
+	const cpus, ticks = 64, 100
+	stat := func(elapsed int, used func(cpu int) (busy, steal int)) map[string]string {
+		var lines string
+		var allBusy, allSteal int
+		for cpu := range cpus {
+			busy, steal := used(cpu)
+			lines += fmt.Sprintf("cpu%d %d 0 0 %d 0 0 0 %d 0 0\n", cpu, busy, elapsed-busy-steal, steal)
+			allBusy, allSteal = allBusy+busy, allSteal+steal
+		}
+		all := fmt.Sprintf("cpu  %d 0 0 %d 0 0 0 %d 0 0\n", allBusy, cpus*elapsed-allBusy-allSteal, allSteal)
+		return map[string]string{"proc/stat": all + lines}
+	}
+	only := func(first, last, busy, steal int) func(int) (int, int) {
+		return func(cpu int) (int, int) {
+			if cpu < first || cpu > last {
+				return 0, 0
+			}
+			return busy, steal
+		}
+	}
+	for _, tt := range []struct {
+		name          string
+		used          func(cpu int) (busy, steal int)
+		on            []int
+		own           time.Duration
+		others, steal float64
+		grade         Grade
+	}{
+		{"a neighbour on the same CPUs", only(2, 3, 100, 0), []int{2, 3}, time.Second, 0.5, 0, Contaminated},
+		{"a build on the other CPUs", only(4, 63, 100, 0), []int{2, 3}, 0, 0, 0, Quiet},
+		{"steal on one of them", only(3, 3, 0, 20), []int{2, 3}, 0, 0, 0.1, Noisy},
+		{"unknown CPUs stand for all", only(0, 31, 100, 0), nil, 0, 0.5, 0, Contaminated},
+		{"a CPU that /proc/stat lacks", only(0, 31, 100, 0), []int{63, 64}, 0, 0.5, 0, Contaminated},
+	} {
+		m := &machine{}
+		m.set(0, 0, 0, 0, 0, "0", stat(0, only(0, 0, 0, 0)))
+		s := startNoise(m)
+		m.set(0, 0, 0, 0, 0, "0", stat(ticks, tt.used))
+		n := s.Stop().On(tt.on).Without(int64(tt.own))
+		if *n.Grade != tt.grade || *n.OthersCPU != tt.others || *n.Steal != tt.steal {
+			t.Errorf("%s: %s, others %v, steal %v, want %s, %v, %v", tt.name, *n.Grade, *n.OthersCPU, *n.Steal, tt.grade, tt.others, tt.steal)
+		}
+	}
+}
+
 func TestNoiseUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &machine{}

@@ -35,6 +35,15 @@ type Host struct {
 	Interface   *Interface      `json:"interface"` // carried the clients' datagrams; null if unknown
 	AwakeBy     *string         `json:"awake_by"`  // what kept idle CPUs from halting: kernel | busy loops | null
 	WakeNs      *int64          `json:"wake_ns"`   // median cross-CPU thread wake-up time, measured before the trial
+	// Throttling is absent unless the cgroup of the trial has a CPU limit.
+	Throttling *Throttling `json:"throttling,omitempty"`
+}
+
+// Throttling tells how the kernel enforced a cgroup's CPU limit during the trial.
+type Throttling struct {
+	LimitCores float64 `json:"limit_cores"`
+	Periods    int64   `json:"periods"`      // in which the cgroup reached its limit
+	Ns         int64   `json:"throttled_ns"` // for which its threads were stopped, summed over the CPUs
 }
 
 // Interface is a network interface.
@@ -43,7 +52,7 @@ type Interface struct {
 	MTUBytes int    `json:"mtu_bytes"`
 }
 
-// Noise is the load from unrelated processes during the trial, as fractions of the whole machine.
+// Noise is the load from unrelated processes during the trial, as fractions of the CPUs that the trial may use.
 type Noise struct {
 	Grade     string   `json:"grade"` // quiet | noisy | contaminated
 	OthersCPU *float64 `json:"others_cpu"`

@@ -50,7 +50,7 @@ func waitQuiet(ctx context.Context, limit time.Duration, say func(string)) {
 func sampleIdleNoise(ctx context.Context) host.Noise {
 	watch := host.StartNoise()
 	pause(ctx, quietWindow)
-	return watch.Stop()
+	return watch.Stop().OnAllowedCPUs()
 }
 
 // noiseText describes the background load for a message. n.Grade must not be nil.

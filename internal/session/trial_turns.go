@@ -52,7 +52,7 @@ func (s *Session) runTogether(trials []Trial) ([]endedTrial, error) {
 	if err != nil {
 		return nil, err
 	}
-	noise := totalLoad.Without(ownCPUNs)
+	noise := totalLoad.OnAllowedCPUs().Without(ownCPUNs)
 	for i := range ended {
 		ended[i].noise = noiseForRecord(noise)
 	}

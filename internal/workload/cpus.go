@@ -15,8 +15,8 @@ import (
 type CPUs string
 
 // CPUsApart pins the broker to the first processor that this process may use, and the clients to
-// the second. Case.Resolve replaces it with the processor numbers, or with "" if only one processor
-// is available or the affinity is unknown.
+// one on another core. Case.Resolve replaces it with the processor numbers, or with "" if only one
+// processor is available or the affinity is unknown.
 const CPUsApart CPUs = "apart"
 
 // Role is a participant in a benchmark run that can be pinned to its own processors.

@@ -50,8 +50,8 @@ func TestCPUsApart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	may, err := host.Affinity()
-	if err != nil || len(may) < 2 {
+	may, ok := host.TwoCores()
+	if !ok {
 		if c.CPUs != "" {
 			t.Errorf("on a system where roles cannot have a processor each: %q", c.CPUs)
 		}
@@ -59,7 +59,7 @@ func TestCPUsApart(t *testing.T) {
 	}
 	for role, want := range map[workload.Role]int{workload.RoleBroker: may[0], workload.RolePublisher: may[1], workload.RoleSubscriber: may[1]} {
 		if got := c.CPUs.Of(role); !slices.Equal(got, []int{want}) {
-			t.Errorf("%s: %v, want %d, because this process may use %v", role, got, want, may)
+			t.Errorf("%s: %v, want %d, because the first two cores are %v", role, got, want, may)
 		}
 	}
 }

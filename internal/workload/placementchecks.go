@@ -34,14 +34,13 @@ func (c *Case) resolvePlacement() error {
 }
 
 // pinBrokerApart gives the broker the first processor that this process may use, and the clients
-// the second. It pins nothing unless two processors are known to be available.
+// one on another core. It pins nothing unless two processors are known to be available.
 func pinBrokerApart() CPUs {
-	allowed, err := host.Affinity()
-	if err != nil || len(allowed) < 2 {
+	cpus, ok := host.TwoCores()
+	if !ok {
 		return ""
 	}
-	brokerCPU := allowed[0]
-	clientCPU := allowed[1]
+	brokerCPU, clientCPU := cpus[0], cpus[1]
 	return CPUs(fmt.Sprintf("broker=%d,pub=%d,sub=%d", brokerCPU, clientCPU, clientCPU))
 }
 

@@ -67,13 +67,12 @@ func (a *awake) startLoops() error {
 	return nil
 }
 
-// cpuNs returns the CPU time that the busy loops have used so far, in ns, or 0 if there are no busy loops.
-func (a *awake) cpuNs() int64 {
+// cpuNs returns the CPU time that the busy loops have used so far, in ns by CPU, or nil if there are no busy loops.
+func (a *awake) cpuNs() map[int]int64 {
 	if a.loops == nil {
-		return 0
+		return nil
 	}
-	usage, _ := host.UsageOf(a.loops.cmd.Process.Pid) // fails only after stop
-	return usage.CPUNs()
+	return host.CPUNsByCPU(a.loops.cmd.Process.Pid)
 }
 
 // stop lets the processors halt again.

@@ -45,7 +45,7 @@ type processResult struct {
 	Name       string         `json:"name"`
 	Pid        int            `json:"pid"`
 	GOMAXPROCS int            `json:"gomaxprocs"`
-	CPUs       *string        `json:"cpus"`
+	CPUs       []int          `json:"cpus"` // nil if unknown
 	TimerSlack *int64         `json:"timer_slack_ns"`
 	Usage      host.Usage     `json:"usage"` // since the warm-up
 	Clock      clock.Check    `json:"clock"`

@@ -54,25 +54,17 @@ func (t *trial) machineRecord(h cluster.Host, process string) runrecord.Machine 
 	m.Host = t.hostRecord(result.Facts, result)
 	if t.reachedMeasuring() {
 		m.UDP = udpRecord(result.UDP)
-		otherPrograms := result.Noise.Without(t.cpuNsOn(h))
-		m.Noise = t.noiseOf(h.Name, otherPrograms)
+		m.Noise = t.noiseOf(h.Name, otherPrograms(result.Noise, t.processesOn(h)))
+		m.Throttling = t.throttlingOf(h.Name, result.Throttling)
 	}
 	return m
 }
 
-// cpuNsOn returns the CPU time that the trial used on the hardware of h. Several hosts, such as containers, can share hardware.
-func (t *trial) cpuNsOn(h cluster.Host) int64 {
-	ns := int64(0)
-	for _, p := range t.processResults() {
-		if t.ranks.hostOf(p.Name).Hardware() != h.Hardware() {
-			continue
-		}
-		ns += p.Usage.CPUNs()
-		if p.Machine != nil {
-			ns += p.Machine.AwakeNs // spent to keep the processors awake
-		}
-	}
-	return ns
+// processesOn returns the processes of the trial on the hardware of h. Several hosts, such as containers, can share hardware.
+func (t *trial) processesOn(h cluster.Host) []processResult {
+	return slices.DeleteFunc(t.processResults(), func(p processResult) bool {
+		return t.ranks.hostOf(p.Name).Hardware() != h.Hardware()
+	})
 }
 
 // machineResultOf returns the observations of the machine that runs the named process, or nil if that machine's rank was lost.

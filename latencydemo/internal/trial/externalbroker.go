@@ -149,6 +149,7 @@ func (b *externalBroker) processUsage() processResult {
 		Name:       "broker",
 		Pid:        b.lastPage.Process.Pid,
 		GOMAXPROCS: b.lastPage.Process.GOMAXPROCS,
+		CPUs:       b.process.cpus(),
 		Elsewhere:  !b.runsOnThisMachine(),
 		Usage:      usageBetween(b.pageAtMark.Process, b.lastPage.Process),
 	}

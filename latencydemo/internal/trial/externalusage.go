@@ -38,6 +38,15 @@ func (w *watchedProcess) mark() {
 	}
 }
 
+// cpus returns the processors that the process may use, or nil if they are unknown.
+func (w *watchedProcess) cpus() []int {
+	if w.pid == 0 {
+		return nil
+	}
+	cpus, _ := host.AffinityOf(w.pid)
+	return cpus
+}
+
 // result returns the resource usage of the process since mark. If the usage is unavailable, the result has a warning instead.
 // hint is appended to that warning, to tell the user how to obtain the figures.
 func (w *watchedProcess) result(hint string) processResult {
@@ -46,6 +55,7 @@ func (w *watchedProcess) result(hint string) processResult {
 		now, err := host.UsageOf(w.pid)
 		if err == nil {
 			r.Usage = now.Sub(w.atMark)
+			r.CPUs = w.cpus()
 			return r
 		}
 		w.lookupErr = err

@@ -14,23 +14,25 @@ import (
 // Call prepare before the trial, mark at the end of the warm-up, and freeze when the last messages
 // have arrived. One process per machine owns the watch. In the other processes the pointer is nil.
 type machineWatch struct {
-	awake       awake         // keeps the processors from halting
-	awakeBefore int64         // CPU time, in ns, that awake had used when the measurement began
-	udpBefore   host.UDP      // the kernel's UDP counters when the measurement began
-	noise       *host.Sampler // samples the machine's load; nil until the measurement begins
-	result      machineResult
+	awake          awake               // keeps the processors from halting
+	awakeBefore    map[int]int64       // CPU time, in ns by CPU, that awake had used when the measurement began
+	udpBefore      host.UDP            // the kernel's UDP counters when the measurement began
+	throttleBefore host.ThrottleCounts // of the cgroups when the measurement began
+	noise          *host.Sampler       // samples the machine's load; nil until the measurement begins
+	result         machineResult
 }
 
 // machineResult holds the observations of a machineWatch. Counters cover the time from the end of the warm-up until the last
 // messages have arrived.
 type machineResult struct {
-	Facts   host.Info  `json:"facts"`              // set only for remote machines
-	AwakeBy string     `json:"awake_by,omitempty"` // the method that kept the processors awake; "" for none
-	AwakeNs int64      `json:"awake_ns,omitempty"` // CPU time used by that method, counted neither as trial cost nor as noise
-	WakeNs  *int64     `json:"wake_ns"`            // how long one processor takes to wake another; nil if unknown
-	Noise   host.Noise `json:"noise"`              // load on the machine, including the trial's own processes
-	UDP     host.UDP   `json:"udp"`
-	Warn    []string   `json:"warn,omitempty"`
+	Facts      host.Info        `json:"facts"`              // set only for remote machines
+	AwakeBy    string           `json:"awake_by,omitempty"` // the method that kept the processors awake; "" for none
+	AwakeNs    map[int]int64    `json:"awake_ns,omitempty"` // CPU time of that method by CPU, counted neither as cost nor as noise
+	WakeNs     *int64           `json:"wake_ns"`            // how long one processor takes to wake another; nil if unknown
+	Noise      host.Noise       `json:"noise"`              // load on the machine, including the trial's own processes
+	UDP        host.UDP         `json:"udp"`
+	Throttling *host.Throttling `json:"throttling,omitempty"` // nil without a CPU limit
+	Warn       []string         `json:"warn,omitempty"`
 }
 
 // prepare keeps the processors awake if the plan asks for that, and measures their wake-up time.
@@ -59,11 +61,11 @@ func mustKeepAwake(p *Plan) bool {
 // measureWakeNs returns how long one processor takes to wake another. It returns nil if that cannot
 // be measured, for example on a single processor.
 func measureWakeNs() *int64 {
-	cpus, err := host.Affinity()
-	if err != nil || len(cpus) < 2 {
+	cpus, ok := host.TwoCores()
+	if !ok {
 		return nil
 	}
-	wakeTime, err := host.WakeTime([2]int{cpus[0], cpus[1]})
+	wakeTime, err := host.WakeTime(cpus)
 	if err != nil {
 		return nil
 	}
@@ -78,6 +80,7 @@ func (m *machineWatch) mark() {
 	m.noise = host.StartNoise()
 	m.awakeBefore = m.awake.cpuNs()
 	m.udpBefore = host.ReadUDP()
+	m.throttleBefore = host.ReadThrottleCounts()
 }
 
 // freeze ends the measurement and stores the figures in m.result. It does nothing if m is nil or mark was not called.
@@ -87,7 +90,11 @@ func (m *machineWatch) freeze() {
 	}
 	m.result.UDP = host.ReadUDP().Sub(m.udpBefore)
 	m.result.Noise = m.noise.Stop()
-	m.result.AwakeNs = m.awake.cpuNs() - m.awakeBefore
+	m.result.Throttling = host.ReadThrottleCounts().Since(m.throttleBefore)
+	m.result.AwakeNs = m.awake.cpuNs()
+	for cpu := range m.result.AwakeNs {
+		m.result.AwakeNs[cpu] -= m.awakeBefore[cpu]
+	}
 }
 
 // resultIfAny returns the observations, or nil if m is nil.

@@ -46,7 +46,7 @@ func processRecord(p processResult) runrecord.Process {
 	r := runrecord.Process{
 		Name:                p.Name,
 		Pid:                 optional.NonZero(p.Pid),
-		CPUs:                p.CPUs,
+		CPUs:                optional.NonZero(workload.FormatCPUs(p.CPUs)),
 		TimerSlackNs:        p.TimerSlack,
 		UserNs:              usage.UserNs,
 		SystemNs:            usage.SystemNs,
@@ -84,17 +84,6 @@ func (t *trial) recordClock(r *runrecord.Record, processes []processResult) {
 }
 
 func abs(n int64) int64 { return max(n, -n) }
-
-// ownCPU returns the CPU time, in ns, that the trial used on this machine.
-func ownCPU(processes []processResult) int64 {
-	var ns int64
-	for _, p := range processes {
-		if !p.Elsewhere {
-			ns += p.Usage.CPUNs()
-		}
-	}
-	return ns
-}
 
 // wakeups returns, for each kind of goroutine on the message path, the number of wake-ups and the work
 // done per wake-up.
@@ -195,8 +184,8 @@ type process struct {
 	after      *host.Usage // nil until then
 	gaps       []gapLine   // what gapWatch found
 	gomaxprocs int
-	cpus       *string // the CPU affinity; nil if the operating system does not report it
-	timerSlack *int64  // in ns; nil if the operating system has no timer slack
+	cpus       []int  // the CPU affinity; nil if the operating system does not report it
+	timerSlack *int64 // in ns; nil if the operating system has no timer slack
 }
 
 // newProcess starts the clock. Call it at the start of the process.
@@ -235,9 +224,7 @@ func (p *process) freeze() {
 // readSchedulingSettings notes how this process is scheduled. A setting that cannot be read stays nil.
 func (p *process) readSchedulingSettings() {
 	p.gomaxprocs = runtime.GOMAXPROCS(0)
-	if cpus, err := host.Affinity(); err == nil {
-		p.cpus = new(workload.FormatCPUs(cpus))
-	}
+	p.cpus, _ = host.Affinity()
 	if slack, err := host.TimerSlack(); err == nil {
 		p.timerSlack = new(slack.Nanoseconds())
 	}

@@ -1,6 +1,8 @@
 package trial
 
 import (
+	"reflect"
+	"strings"
 	"testing"
 
 	"felix/internal/host"
@@ -8,17 +10,58 @@ import (
 	"felix/latencydemo/internal/measure/clock"
 )
 
-// The CPU time of a broker on another machine is not the trial's own on this machine. Earlier it counted as such, and
-// a noisy machine looked quiet.
-func TestOwnCPUIsOfThisMachine(t *testing.T) {
-	used := func(user, system int64) host.Usage { return host.Usage{UserNs: &user, SystemNs: &system} }
-	got := ownCPU([]processResult{
-		{Name: "clients", Usage: used(3, 4)},
-		{Name: "broker", Usage: used(100, 200), Elsewhere: true},
-		{Name: "broker"}, // its CPU time is unknown
-	})
-	if got != 7 {
-		t.Errorf("own CPU time %d ns, want 7", got)
+// Of four CPUs, the trial's processes and busy loops used 0.9 s of CPUs 0 and 1 each, and another program 0.1 s. On
+// CPUs 2 and 3, the busy loops used 0.4 s each, and a build 0.6 s.
+func TestNoiseIsOfTheCPUsOfTheTrial(t *testing.T) {
+	full := host.CPUTime{BusyNs: 1e9, CapacityNs: 1e9}
+	machine := &machineWatch{result: machineResult{
+		Noise:   host.Noise{Steal: new(0.0), BusyNs: 4e9, CapacityNs: 4e9, ByCPU: map[int]host.CPUTime{0: full, 1: full, 2: full, 3: full}},
+		AwakeNs: map[int]int64{0: 0.4e9, 1: 0.4e9, 2: 0.4e9, 3: 0.4e9},
+	}}
+	half := host.Usage{UserNs: new(int64(0.3e9)), SystemNs: new(int64(0.2e9))}
+	clients := processResult{Name: "clients", CPUs: []int{1}, Usage: half, Machine: &machine.result}
+	broker := processResult{Name: "broker", CPUs: []int{0}, Usage: half}
+	for _, tt := range []struct {
+		name   string
+		others []processResult // than the clients
+		want   float64
+	}{
+		{"pinned", []processResult{broker}, 0.1},
+		{"the runner is not pinned", []processResult{broker, {Name: "runner", CPUs: []int{0, 1, 2, 3}}}, 0.1},
+		{"the broker is not pinned", []processResult{{Name: "broker", CPUs: []int{0, 1, 2, 3}, Usage: half}}, 0.35},
+		{"the broker ran on unknown CPUs", []processResult{{Name: "broker", Usage: half}}, 0.35},
+		{"/proc/stat lacks the broker's CPU", []processResult{{Name: "broker", CPUs: []int{9}, Usage: half}}, 0.35},
+		{"nothing is known of the broker", []processResult{{Name: "broker"}}, 0.1},
+		{"the broker is on another machine", []processResult{{Name: "broker", Usage: half, Elsewhere: true}}, 0.1},
+	} {
+		x := &trial{Plan: &Plan{}, proc: &process{machine: machine}}
+		var r runrecord.Record
+		x.recordNoise(&r, append(tt.others, clients))
+		if got := *r.Host.Noise.OthersCPU; got != tt.want {
+			t.Errorf("%s: other programs used %v, want %v", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestThrottlingIsReported(t *testing.T) {
+	for _, tt := range []struct {
+		throttling *host.Throttling
+		warning    string
+	}{
+		{nil, ""},
+		{&host.Throttling{LimitCores: 2}, ""},
+		{&host.Throttling{LimitCores: 0.5, Periods: 3, Ns: 120e6}, "reached the limit of 0.5 CPUs in 3 periods, and threads waited for 120ms"},
+	} {
+		quiet := host.Noise{Steal: new(0.0), CapacityNs: 1e9}
+		x := &trial{Plan: &Plan{}, proc: &process{machine: &machineWatch{result: machineResult{Noise: quiet, Throttling: tt.throttling}}}}
+		var r runrecord.Record
+		x.recordNoise(&r, nil)
+		if !reflect.DeepEqual((*host.Throttling)(r.Host.Throttling), tt.throttling) {
+			t.Errorf("recorded %+v, want %+v", r.Host.Throttling, tt.throttling)
+		}
+		if got := strings.Join(x.warnings, "\n"); !strings.Contains(got, tt.warning) || (got == "") != (tt.warning == "") {
+			t.Errorf("%+v: warnings %q, want %q", tt.throttling, got, tt.warning)
+		}
 	}
 }
 

@@ -92,7 +92,10 @@ func machineText(r *runrecord.Record) string {
 }
 
 // With two ranks, publishers and subscribers are on one machine, so the run has latencies.
+// The environment is that of an sbatch script, from which the ranks take nothing.
 func TestClusterOfTwo(t *testing.T) {
+	t.Setenv("SLURM_PROCID", "0")
+	t.Setenv("SLURM_NTASKS", "4")
 	x := startRanks(t, 2, 2, "--total", "1000", "--warmup", "50", "--fanout", "2")
 	if codes, said := x.end(); !slices.Equal(codes, []int{0, 0}) {
 		t.Fatalf("exit codes %v\n%s", codes, said)
@@ -126,6 +129,7 @@ func TestClusterUnderSlurm(t *testing.T) {
 	}
 	t.Setenv(asCommand, "1")
 	t.Setenv(secret.ClusterTokenEnv, "the token of the tests")
+	t.Setenv("TMPDIR", t.TempDir()) // a machine lock of its own
 	cases := []string{"--total 1000 --warmup 50", "--payload 4096 --batch 64 --total 32000 --allow-undersized", "--fanout 10 --total 500 --warmup 50"}
 	self, err := os.Executable()
 	if err != nil {
@@ -133,8 +137,12 @@ func TestClusterUnderSlurm(t *testing.T) {
 	}
 	file := filepath.Join(t.TempDir(), "records.jsonl")
 	var script strings.Builder
-	for _, c := range cases {
-		fmt.Fprintf(&script, "srun -N2 -n2 %s cluster %s --json %s\n", self, c, file)
+	cpus := []string{"", "-c2", "-c2"} // by case
+	if runtime.NumCPU() < 2 {
+		t.Skip("this test needs two CPUs")
+	}
+	for i, c := range cases {
+		fmt.Fprintf(&script, "srun -N2 -n2 %s %s cluster %s --json %s\n", cpus[i], self, c, file)
 	}
 	out, err := exec.Command(hosts, "bash", "-e", "-c", script.String()).CombinedOutput()
 	if err != nil {
@@ -144,7 +152,10 @@ func TestClusterUnderSlurm(t *testing.T) {
 	if len(records) != len(cases) {
 		t.Fatalf("%d records, want %d:\n%s", len(records), len(cases), out)
 	}
-	for _, r := range records {
+	for i, r := range records {
+		if got, want := strings.Contains(strings.Join(r.Warnings, "\n"), "on n2 has only one CPU"), cpus[i] == ""; got != want {
+			t.Errorf("srun %s: warnings %q, want one about the CPUs: %v", cpus[i], r.Warnings, want)
+		}
 		if !r.Valid || r.Counts.Expected == 0 || r.Counts.Delivered != r.Counts.Expected {
 			t.Errorf("%s: valid %v, delivered %d of %d: %v", r.Case.Key, r.Valid, r.Counts.Delivered, r.Counts.Expected, r.Reasons)
 		}

@@ -119,7 +119,8 @@ func (o *options) rejectSingleMachineFlags() error {
 // rankGiven distinguishes an explicit --rank 0 from the default.
 func (c *clusterFlags) setSlurmDefaults(rankGiven bool) error {
 	slurm, inSlurm, err := cluster.FromSlurm(os.Getenv)
-	if err != nil {
+	allGiven := rankGiven && c.coordinator != "" && (c.size != 0 || len(c.roles) > 0)
+	if err != nil && !allGiven {
 		return cli.Usagef("give --coordinator, --rank and --size", "%w", err)
 	}
 	if !inSlurm {

@@ -3,8 +3,8 @@
 #   head -c 24 /dev/urandom | base64 > token
 #   kubectl create secret generic latencydemo --from-file=token
 #   kubectl apply -f scripts/kubernetes/latencydemo.yaml
-#   kubectl wait --for=condition=Ready pod -l batch.kubernetes.io/job-completion-index=0 --timeout=120s
-#   kubectl logs -f -l batch.kubernetes.io/job-completion-index=0 --tail=-1
+#   kubectl wait --for=condition=Ready pod -l job-name=latencydemo,batch.kubernetes.io/job-completion-index=0 --timeout=120s
+#   kubectl logs -f -l job-name=latencydemo,batch.kubernetes.io/job-completion-index=0 --tail=-1
 #   kubectl delete -f scripts/kubernetes/latencydemo.yaml
 #
 # The number of machines stands in three places: completions, parallelism and --size.

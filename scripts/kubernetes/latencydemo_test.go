@@ -5,12 +5,14 @@ package kubernetes
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	batch "k8s.io/api/batch/v1"
 	core "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/yaml"
 )
 
@@ -46,5 +48,31 @@ func TestLatencydemo(t *testing.T) {
 	if service.Spec.ClusterIP != core.ClusterIPNone || !service.Spec.PublishNotReadyAddresses || pod.Subdomain != service.Name ||
 		service.Spec.Selector[batch.JobNameLabel] != job.Name && service.Spec.Selector["job-name"] != job.Name {
 		t.Errorf("the name %s does not lead to rank 0", first)
+	}
+}
+
+// The index alone matches the first pod of every Indexed Job in the namespace.
+func TestSelectorsNameTheJob(t *testing.T) {
+	for _, file := range []string{"latencydemo.yaml", "../../docs/machines.md"} {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		selectors := regexp.MustCompile(`kubectl .* -l (\S+)`).FindAllStringSubmatch(string(text), -1)
+		if len(selectors) == 0 {
+			t.Errorf("%s has no selector: this test guards nothing", file)
+		}
+		for _, m := range selectors {
+			selector, err := labels.Parse(m[1])
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, pod := range [][2]string{{"latencydemo", "0"}, {"latencydemo", "1"}, {"another", "0"}} {
+				got := selector.Matches(labels.Set{"job-name": pod[0], batch.JobCompletionIndexAnnotation: pod[1]})
+				if want := pod == [2]string{"latencydemo", "0"}; got != want {
+					t.Errorf("%s: %s matches pod %s of job %s: %v, want %v", file, m[1], pod[1], pod[0], got, want)
+				}
+			}
+		}
 	}
 }

@@ -15,19 +15,20 @@ type Slurm struct {
 	Host      string // the host of this process
 }
 
-// The environment variables that srun sets.
+// The environment variables that srun sets. sbatch sets envRank and SLURM_NTASKS for its script too, but only a
+// process that srun started has the variables of a step.
 const (
-	envRank     = "SLURM_PROCID"
-	envSize     = "SLURM_NTASKS"
-	envHostList = "SLURM_STEP_NODELIST"
-	envHost     = "SLURMD_NODENAME"
+	envRank        = "SLURM_PROCID"
+	envSize        = "SLURM_STEP_NUM_TASKS"
+	envHostList    = "SLURM_STEP_NODELIST"
+	envHost        = "SLURMD_NODENAME"
+	envCPUsPerTask = "SLURM_CPUS_PER_TASK" // only with --cpus-per-task
 )
 
 // FromSlurm reads the environment variables that srun sets. ok is false if this process was not
 // started by srun, or if srun started only a single process.
 func FromSlurm(getenv func(string) string) (s Slurm, ok bool, err error) {
-	startedBySrun := getenv(envRank) != "" && getenv(envSize) != ""
-	if !startedBySrun || getenv(envSize) == "1" {
+	if !startedBySrun(getenv) || getenv(envSize) == "1" {
 		return Slurm{}, false, nil
 	}
 	rank, err := intFromEnv(getenv, envRank)
@@ -44,6 +45,19 @@ func FromSlurm(getenv func(string) string) (s Slurm, ok bool, err error) {
 		return Slurm{}, false, fmt.Errorf("%s=%q: want a list of hosts", envHostList, hostList)
 	}
 	return Slurm{Rank: rank, Size: size, Rank0Host: first, Host: getenv(envHost)}, true, nil
+}
+
+func startedBySrun(getenv func(string) string) bool {
+	return getenv(envRank) != "" && getenv(envSize) != ""
+}
+
+// SlurmCPUWarning returns a warning if srun gave this process its default of one CPU, and otherwise "". cpus is the
+// number of CPUs that the process may use.
+func SlurmCPUWarning(getenv func(string) string, cpus int) string {
+	if !startedBySrun(getenv) || cpus > 1 || getenv(envCPUsPerTask) != "" {
+		return ""
+	}
+	return fmt.Sprintf("the rank on %s has only one CPU, which is Slurm's default: ask for more with srun -c N", getenv(envHost))
 }
 
 func intFromEnv(getenv func(string) string, name string) (int, error) {

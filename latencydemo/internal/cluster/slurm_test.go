@@ -6,7 +6,7 @@ import (
 )
 
 func TestFromSlurm(t *testing.T) {
-	step := map[string]string{"SLURM_PROCID": "2", "SLURM_NTASKS": "3", "SLURM_STEP_NODELIST": "n[1-2]", "SLURMD_NODENAME": "n2"}
+	step := map[string]string{"SLURM_PROCID": "2", "SLURM_NTASKS": "3", "SLURM_STEP_NUM_TASKS": "3", "SLURM_STEP_NODELIST": "n[1-2]", "SLURMD_NODENAME": "n2"}
 	for _, tt := range []struct {
 		why, name, value string
 		want             Slurm
@@ -15,7 +15,7 @@ func TestFromSlurm(t *testing.T) {
 	}{
 		{"as srun sets them", "", "", Slurm{Rank: 2, Size: 3, Rank0Host: "n1", Host: "n2"}, true, ""},
 		{"srun has not started this process", "SLURM_PROCID", "", Slurm{}, false, ""},
-		{"a batch script, or a single task", "SLURM_NTASKS", "1", Slurm{}, false, ""},
+		{"a single task of a larger job", "SLURM_STEP_NUM_TASKS", "1", Slurm{}, false, ""},
 		{"no number", "SLURM_PROCID", "x", Slurm{}, false, `SLURM_PROCID="x"`},
 		{"no list", "SLURM_STEP_NODELIST", "n[1", Slurm{}, false, `SLURM_STEP_NODELIST="n[1"`},
 	} {
@@ -32,6 +32,33 @@ func TestFromSlurm(t *testing.T) {
 			}
 		case err != nil || ok != tt.ok || ok && got != tt.want:
 			t.Errorf("%s: %+v, %v, %v, want %+v, %v", tt.why, got, ok, err, tt.want, tt.ok)
+		}
+	}
+}
+
+// sbatch gives its script a rank and a number of tasks, but no step. The variables are those of Slurm 22.05.
+func TestBatchScriptIsNoStep(t *testing.T) {
+	batch := map[string]string{"SLURM_PROCID": "0", "SLURM_NTASKS": "2", "SLURM_JOB_NODELIST": "n[1-2]", "SLURMD_NODENAME": "n1"}
+	if got, ok, err := FromSlurm(func(name string) string { return batch[name] }); ok || err != nil {
+		t.Errorf("%+v, %v, %v, want no place and no error", got, ok, err)
+	}
+}
+
+func TestSlurmCPUWarning(t *testing.T) {
+	for _, tt := range []struct {
+		why, tasks, cpusPerTask string
+		cpus                    int
+		warns                   bool
+	}{
+		{"the default", "2", "", 1, true},
+		{"srun -c1", "2", "1", 1, false},
+		{"no binding", "2", "", 8, false},
+		{"no srun", "", "", 1, false},
+	} {
+		env := map[string]string{"SLURM_PROCID": "1", "SLURMD_NODENAME": "n2", "SLURM_STEP_NUM_TASKS": tt.tasks, "SLURM_CPUS_PER_TASK": tt.cpusPerTask}
+		got := SlurmCPUWarning(func(name string) string { return env[name] }, tt.cpus)
+		if (got != "") != tt.warns || tt.warns && !strings.Contains(got, "on n2 has only one CPU") {
+			t.Errorf("%s: %q, want a warning: %v", tt.why, got, tt.warns)
 		}
 	}
 }

@@ -2,9 +2,12 @@ package trial
 
 import (
 	"fmt"
+	"os"
+	"runtime"
 
 	"felix/internal/host"
 	"felix/internal/workload"
+	"felix/latencydemo/internal/cluster"
 )
 
 // machineWatch monitors a machine during a trial, so that results can be judged against the load
@@ -43,6 +46,9 @@ func (m *machineWatch) prepare(p *Plan, onlyRank bool) {
 			m.result.Warn = append(m.result.Warn,
 				fmt.Sprintf("idle processors may halt, so latencies can include their wake-up time: %v", err))
 		}
+	}
+	if warning := cluster.SlurmCPUWarning(os.Getenv, runtime.NumCPU()); warning != "" {
+		m.result.Warn = append(m.result.Warn, warning)
 	}
 	m.result.AwakeBy = m.awake.how
 	m.result.WakeNs = measureWakeNs()

@@ -3,11 +3,15 @@ package main
 import (
 	"bytes"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"gopkg.in/yaml.v3"
+
+	"felix/internal/racetest"
 )
 
 var fence = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
@@ -109,6 +113,96 @@ func TestCIWorkflows(t *testing.T) {
 	}
 	if workflows != 2 || len(tasks) == 0 {
 		t.Errorf("%d workflows with tasks %v: this test guards nothing", workflows, tasks)
+	}
+}
+
+// runGateStep runs the script of a step of the pull request's workflow, and returns the calls of gh, one a line. gh is a
+// script that answers every query with answer, filtered as --jq says.
+func runGateStep(t *testing.T, name, answer string) (calls string) {
+	t.Helper()
+	if _, err := exec.LookPath("jq"); err != nil {
+		racetest.Missing(t, "jq")
+	}
+	text, err := os.ReadFile("../scripts/github-workflows/pull-request-gate.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var workflow struct {
+		Jobs map[string]struct {
+			Steps []struct {
+				Name, Run string
+				Env       map[string]string
+			}
+		}
+	}
+	if err := yaml.Unmarshal(text, &workflow); err != nil {
+		t.Fatal(err)
+	}
+	const gh = `
+git() { echo x; }
+gh() {
+  echo "$*" >> calls
+  while [ $# -gt 0 ]; do
+    case $1 in
+      --jq) jq -r "$2" <<< "$ANSWER" ;;
+      body=@*) cat "${1#body=@}" >> calls ;;
+      --dir) mkdir "$2" ;;
+    esac
+    shift
+  done
+}
+echo verdict > comment.md
+`
+	expressions := strings.NewReplacer("${{ github.event.number }}", "7", "${{ github.event.repository.default_branch }}", "trunk")
+	dir := t.TempDir()
+	for _, step := range workflow.Jobs["gate"].Steps {
+		if !strings.HasPrefix(step.Name, name) {
+			continue
+		}
+		cmd := exec.Command("bash", "-e", "-c", gh+step.Run)
+		cmd.Dir = dir
+		cmd.Env = append(os.Environ(), "RUNNER_TEMP=.", "GITHUB_ENV=env", "GITHUB_REPOSITORY=o/r", "ANSWER="+answer)
+		for key, value := range step.Env {
+			cmd.Env = append(cmd.Env, key+"="+expressions.Replace(value))
+		}
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("step %s: %v\n%s", name, err, out)
+		}
+	}
+	text, err = os.ReadFile(filepath.Join(dir, "calls"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// All workflows write their comments as one user. So that user's last comment can belong to another workflow.
+func TestGateReplacesOnlyItsOwnComment(t *testing.T) {
+	const (
+		marker   = "<!-- felix performance gate -->"
+		ours     = `{"id": 1, "user": {"login": "github-actions[bot]"}, "body": "` + marker + ` old"}`
+		coverage = `{"id": 2, "user": {"login": "github-actions[bot]"}, "body": "coverage"}`
+		copied   = `{"id": 3, "user": {"login": "someone"}, "body": "` + marker + `"}`
+	)
+	for comments, want := range map[string]string{
+		"":                                   "POST repos/o/r/issues/7/comments ",
+		coverage + "," + copied:              "POST repos/o/r/issues/7/comments ",
+		ours + "," + coverage + "," + copied: "PATCH repos/o/r/issues/comments/1 ",
+	} {
+		calls := runGateStep(t, "Comment", "["+comments+"]")
+		if strings.Count(calls, "--method") != 1 || !strings.Contains(calls, want) || !strings.HasSuffix(calls, "\n"+marker+"\n\nverdict\n") {
+			t.Errorf("after the comments %s:\n%s\nwant %s with the marker and the verdict", comments, calls, want)
+		}
+	}
+}
+
+// A nightly run that somebody starts on a branch must not set the noise floor of all pull requests.
+func TestNoiseFloorIsOfTheDefaultBranch(t *testing.T) {
+	calls := runGateStep(t, "Find the old commit", `[{"databaseId": 42}]`)
+	for _, want := range []string{"--branch trunk --event schedule", "run download 42"} {
+		if !strings.Contains(calls, want) {
+			t.Errorf("calls of gh:\n%swant %s", calls, want)
+		}
 	}
 }
 

@@ -17,14 +17,14 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0
           ref: ${{ github.event.pull_request.head.sha }}
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: .bin/task
           key: task-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('scripts/tool') }}
@@ -32,12 +32,14 @@ jobs:
       - name: Find the old commit, its gate, and the noise of the machine
         env:
           TARGET: ${{ github.event.pull_request.base.sha }}
+          DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
           GH_TOKEN: ${{ github.token }}
         run: |
           base=$(git merge-base "$TARGET" HEAD)
           echo "BASE=$base" >> "$GITHUB_ENV"
           git show "$base:presets/gate.yml" > "$RUNNER_TEMP/gate.yml" || cp presets/gate.yml "$RUNNER_TEMP/gate.yml"
-          night=$(gh run list --workflow nightly.yml --status success --limit 1 --json databaseId --jq '.[].databaseId') || night=
+          night=$(gh run list --workflow nightly.yml --branch "$DEFAULT_BRANCH" --event schedule \
+            --status success --limit 1 --json databaseId --jq '.[].databaseId') || night=
           if [ -n "$night" ] && gh run download "$night" --pattern 'aa-*' --dir "$RUNNER_TEMP/night"; then
             floor=$(find "$RUNNER_TEMP/night" -name noise-floor.yml | head -n 1)
             echo "FLOOR=$floor" >> "$GITHUB_ENV"
@@ -60,14 +62,24 @@ jobs:
         if: always() && github.event.pull_request.head.repo.full_name == github.repository
         env:
           GH_TOKEN: ${{ github.token }}
+          PULL_REQUEST: ${{ github.event.number }}
+          MARKER: <!-- felix performance gate -->
         run: |
-          if [ -s "$RUNNER_TEMP/comment.md" ]; then
-            gh pr comment ${{ github.event.number }} --edit-last --create-if-none --body-file "$RUNNER_TEMP/comment.md"
+          [ -s "$RUNNER_TEMP/comment.md" ] || exit 0
+          { printf '%s\n\n' "$MARKER"; cat "$RUNNER_TEMP/comment.md"; } > "$RUNNER_TEMP/body.md"
+          issues=repos/$GITHUB_REPOSITORY/issues
+          ids=$(gh api --paginate "$issues/$PULL_REQUEST/comments" \
+            --jq '.[] | select(.user.login == "github-actions[bot]" and (.body | startswith(env.MARKER))) | .id')
+          id=$(tail -n 1 <<< "$ids")
+          if [ -n "$id" ]; then
+            gh api --method PATCH "$issues/comments/$id" --field body=@"$RUNNER_TEMP/body.md" --silent
+          else
+            gh api --method POST "$issues/$PULL_REQUEST/comments" --field body=@"$RUNNER_TEMP/body.md" --silent
           fi
 
       - name: Keep the records
         if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: gate-${{ github.event.pull_request.head.sha }}
           path: |

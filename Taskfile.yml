@@ -174,7 +174,7 @@ tasks:
   explain:planted:
     desc: 'Plants 12 causes that make the broker slower, and checks that each is named, in an hour (-- -plant GSO: only those that match)'
     cmds:
-      - go test ./matrix/planted -run '^Test(Planted|NoFalseStories|FirstInvestigation)$' -count 1 -timeout 2h -v -plant . {{.CLI_ARGS}}
+      - go test ./matrix/planted -run '^Test(Planted|TwoCauses|NoFalseStories|FirstInvestigation)$' -count 1 -timeout 2h -v -plant . {{.CLI_ARGS}}
 
   check:
     desc: Checks the sources (gofmt, vet, layout and import directions, golangci-lint), in a minute

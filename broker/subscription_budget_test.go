@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"felix/internal/wire"
@@ -36,76 +37,78 @@ func publishTest(st *stream, count, size int) {
 // larger than the whole budget. The streams belong to one tenant or to three.
 func TestTotalBudget(t *testing.T) {
 	for seed := range uint64(6) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			const total = 6000
-			var others []wire.Scope
-			if seed%2 == 1 {
-				others = []wire.Scope{{Tenant: "t2", Namespace: "n", Stream: "a"}, {Tenant: "t2", Namespace: "n", Stream: "b"}, {Tenant: "t3", Namespace: "n", Stream: "a"}}
-			}
-			b := testBroker(t, Config{
-				Streams:               others,
-				SubscriberQueuePolicy: PolicyBlock, SubscriberLaneQueuePolicy: Policy(seed % 3),
-				SubscriberQueueMaxBytesTotal: total, EventBatchMaxDelay: -1,
-			}, 5-len(others))
-			var writers, publishers, watch sync.WaitGroup
-			var subs []*subscription
-			for i, st := range b.streamList {
-				for k := range 1 + i {
-					rng := rand.New(rand.NewPCG(seed, uint64(10*i+k)))
-					sink := &testSink{write: func(int) error {
-						if rng.IntN(5) == 0 {
-							time.Sleep(time.Duration(rng.IntN(20)) * time.Microsecond)
-						}
-						return nil
-					}}
-					sub := addTestSubscription(b, st, sink, true)
-					subs = append(subs, sub)
-					writers.Go(sub.writeLoop)
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { synctest.Test(t, func(t *testing.T) { totalBudgetRun(t, seed) }) })
+	}
+}
+
+func totalBudgetRun(t *testing.T, seed uint64) {
+	const total = 6000
+	var others []wire.Scope
+	if seed%2 == 1 {
+		others = []wire.Scope{{Tenant: "t2", Namespace: "n", Stream: "a"}, {Tenant: "t2", Namespace: "n", Stream: "b"}, {Tenant: "t3", Namespace: "n", Stream: "a"}}
+	}
+	b := testBroker(t, Config{
+		Streams:               others,
+		SubscriberQueuePolicy: PolicyBlock, SubscriberLaneQueuePolicy: Policy(seed % 3),
+		SubscriberQueueMaxBytesTotal: total, EventBatchMaxDelay: -1,
+	}, 5-len(others))
+	var writers, publishers, watch sync.WaitGroup
+	var subs []*subscription
+	for i, st := range b.streamList {
+		for k := range 1 + i {
+			rng := rand.New(rand.NewPCG(seed, uint64(10*i+k)))
+			sink := &testSink{write: func(int) error {
+				if rng.IntN(5) == 0 {
+					time.Sleep(time.Duration(rng.IntN(20)) * time.Microsecond)
 				}
-			}
-			over := make(chan struct{})
-			for i, st := range b.streamList {
-				publishers.Go(func() {
-					rng := rand.New(rand.NewPCG(seed, uint64(100+i)))
-					for n := range 600 {
-						size := 50 + rng.IntN(2500)
-						if n%100 == 50 {
-							size = total + rng.IntN(total)
-						}
-						publishTest(st, 1, size)
-					}
-				})
-			}
-			watch.Go(func() {
-				for {
-					for _, tn := range b.tenants {
-						if held := tn.subscribers.held.Load(); held > 2*total+100+batchOverheadBytes {
-							t.Errorf("tenant %s holds %d bytes, want at most one oversize batch", tn.tenant, held)
-						}
-					}
-					select {
-					case <-over:
-						return
-					case <-time.After(50 * time.Microsecond):
-					}
+				return nil
+			}}
+			sub := addTestSubscription(b, st, sink, true)
+			subs = append(subs, sub)
+			writers.Go(sub.writeLoop)
+		}
+	}
+	over := make(chan struct{})
+	for i, st := range b.streamList {
+		publishers.Go(func() {
+			rng := rand.New(rand.NewPCG(seed, uint64(100+i)))
+			for n := range 600 {
+				size := 50 + rng.IntN(2500)
+				if n%100 == 50 {
+					size = total + rng.IntN(total)
 				}
-			})
-			publishers.Wait()
-			close(over)
-			watch.Wait()
-			for _, sub := range subs {
-				sub.drain()
-			}
-			writers.Wait()
-			for _, sub := range subs {
-				if st := account(sub); st.Published != 600 || st.DroppedQueue != 0 || st.Written+st.DroppedWriter != 600 {
-					t.Errorf("%+v", st)
-				}
-			}
-			if n := len(b.subscriberTotal.waiting); n != 0 {
-				t.Errorf("%d still wait", n)
+				publishTest(st, 1, size)
 			}
 		})
+	}
+	watch.Go(func() {
+		for {
+			for _, tn := range b.tenants {
+				if held := tn.subscribers.held.Load(); held > 2*total+100+batchOverheadBytes {
+					t.Errorf("tenant %s holds %d bytes, want at most one oversize batch", tn.tenant, held)
+				}
+			}
+			select {
+			case <-over:
+				return
+			case <-time.After(50 * time.Microsecond):
+			}
+		}
+	})
+	publishers.Wait()
+	close(over)
+	watch.Wait()
+	for _, sub := range subs {
+		sub.drain()
+	}
+	writers.Wait()
+	for _, sub := range subs {
+		if st := account(sub); st.Published != 600 || st.DroppedQueue != 0 || st.Written+st.DroppedWriter != 600 {
+			t.Errorf("%+v", st)
+		}
+	}
+	if n := len(b.subscriberTotal.waiting); n != 0 {
+		t.Errorf("%d still wait", n)
 	}
 }
 

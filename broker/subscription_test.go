@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	"github.com/quic-go/quic-go"
 	"go.uber.org/goleak"
 
+	"felix/internal/racetest"
 	"felix/internal/wire"
 )
 
@@ -197,10 +199,14 @@ func addsUp(st SubscriptionStats) bool {
 // pauses of the feeder, and the end. After each operation it compares the statistics with those of
 // a simple model, and at the end also the written frames.
 func TestAccountModel(t *testing.T) {
+	seeds := uint64(60)
+	if racetest.Enabled {
+		seeds = 8 // the model runs in one goroutine, so the race detector only slows it down
+	}
 	policies := []Policy{PolicyDropNew, PolicyDropOld, PolicyBlock}
 	for _, queue := range policies {
 		for _, lane := range policies {
-			for seed := range uint64(60) {
+			for seed := range seeds {
 				t.Run(fmt.Sprintf("%s/%s/%d", queue, lane, seed), func(t *testing.T) { modelRun(t, queue, lane, seed) })
 			}
 		}
@@ -556,6 +562,10 @@ func raceRun(t *testing.T, queue, lane Policy, end string, seed uint64) {
 	}, 1)
 	rng := rand.New(rand.NewPCG(seed, 1))
 	sink := &testSink{keep: true}
+	batches := 8000
+	if racetest.Enabled {
+		batches = 2000
+	}
 	const good = 20 // writes before the error
 	var writes int
 	sink.write = func(int) error {
@@ -563,7 +573,7 @@ func raceRun(t *testing.T, queue, lane Policy, end string, seed uint64) {
 			return io.ErrClosedPipe
 		}
 		if rng.IntN(10) == 0 {
-			time.Sleep(time.Microsecond)
+			runtime.Gosched()
 		}
 		return nil
 	}
@@ -583,7 +593,7 @@ func raceRun(t *testing.T, queue, lane Policy, end string, seed uint64) {
 		woken := make(chan struct{}, 1)
 		w := waiter{ready: func() { woken <- struct{}{} }}
 		var base uint64
-		for i := range 8000 {
+		for i := range batches {
 			batch := testBatch(&b.pool, base, 1+i%3, 60+i%1700)
 			base += uint64(batch.count)
 			w.pending.Store(1)
@@ -592,11 +602,11 @@ func raceRun(t *testing.T, queue, lane Policy, end string, seed uint64) {
 			if w.pending.Add(-1) != 0 {
 				<-woken
 			}
-			if end == "stop" && i == 6000 {
+			if end == "stop" && i == batches*3/4 {
 				sink.cancel()
 			}
-			if i%100 == 0 {
-				time.Sleep(20 * time.Microsecond)
+			if i%20 == 0 {
+				runtime.Gosched()
 			}
 		}
 		sub.drain()
@@ -610,6 +620,7 @@ func raceRun(t *testing.T, queue, lane Policy, end string, seed uint64) {
 			case <-published:
 				return
 			default:
+				runtime.Gosched() // or the others would wait for the end of this goroutine's time slice
 			}
 		}
 	})

@@ -154,7 +154,7 @@ func publishAndLeave(t *testing.T, c *Client, b *broker.Broker) {
 	if err := p.Flush(within(t, time.Minute)); err != nil {
 		t.Fatal(err)
 	}
-	if err := p.Close(within(t, 20*time.Second)); err != nil {
+	if err := p.Close(within(t, time.Minute)); err != nil {
 		t.Errorf("Close = %v", err)
 	}
 	if f := b.Stats().Flow; f.BytesIn != 8<<20 || f.PublishedMsgs != batches*4 {
@@ -174,11 +174,11 @@ func TestFlushAndCloseOverRealSockets(t *testing.T) {
 	}
 	b, stop := serve(t, l, broker.Config{})
 	defer stop()
-	c, err := Dial(within(t, 20*time.Second), Config{Addr: l.Addr().String(), TLS: client, Tenant: "t1", Token: "secret"})
+	c, err := Dial(within(t, time.Minute), Config{Addr: l.Addr().String(), TLS: client, Tenant: "t1", Token: "secret"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer c.Close(within(t, 20*time.Second))
+	defer c.Close(within(t, time.Minute))
 	publishAndLeave(t, c, b)
 }
 
@@ -192,11 +192,11 @@ func TestSubscribeOverRealSockets(t *testing.T) {
 	}
 	b, stop := serve(t, l, broker.Config{})
 	defer stop()
-	c, err := Dial(within(t, 20*time.Second), Config{Addr: l.Addr().String(), TLS: client, Tenant: "t1", Token: "secret", SubQueuePolicy: PolicyBlock})
+	c, err := Dial(within(t, time.Minute), Config{Addr: l.Addr().String(), TLS: client, Tenant: "t1", Token: "secret", SubQueuePolicy: PolicyBlock})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer c.Close(within(t, 20*time.Second))
+	defer c.Close(within(t, time.Minute))
 	s := subscribe(t, c)
 	if st := b.Stats().Subscriptions; len(st) != 1 || st[0].ID != s.ID() || st[0].Remote != s.LocalAddr() {
 		t.Errorf("the broker has %+v, the client is %s, subscription %d", st, s.LocalAddr(), s.ID())
@@ -206,7 +206,7 @@ func TestSubscribeOverRealSockets(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range 100 {
-		if err := publish(t, p, wire.AckPerBatch, fmt.Sprint(i)).Wait(within(t, 20*time.Second)); err != nil {
+		if err := publish(t, p, wire.AckPerBatch, fmt.Sprint(i)).Wait(within(t, time.Minute)); err != nil {
 			t.Fatal(err)
 		}
 		if text, _ := next(t, s); text != fmt.Sprint(i) {

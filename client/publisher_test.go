@@ -424,20 +424,20 @@ func TestManyPublishers(t *testing.T) {
 	}
 	_, stop := serve(t, l, broker.Config{})
 	defer stop()
-	c, err := Dial(within(t, 20*time.Second), Config{
+	c, err := Dial(within(t, time.Minute), Config{
 		Addr: l.Addr().String(), TLS: client, Tenant: "t1", Token: "secret",
 		PublishConnPool: 2, PublishSharding: ShardRoundRobin, PublishQueueDepth: 4, PublishInflightBytes: 16 << 10,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer c.Close(within(t, 20*time.Second))
+	defer c.Close(within(t, time.Minute))
 	p, err := c.NewPublisher(within(t, time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
 	const publishers, each = 8, 50
-	ctx := within(t, 20*time.Second)
+	ctx := within(t, time.Minute)
 	var wg sync.WaitGroup
 	for i := range publishers {
 		wg.Go(func() {

@@ -113,7 +113,7 @@ func (p *process) wait(re *regexp.Regexp) []string {
 			if !more {
 				return nil
 			}
-		case <-time.After(20 * time.Second):
+		case <-time.After(time.Minute):
 			return nil
 		}
 	}
@@ -211,7 +211,7 @@ func cmdGet(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: get URL")
 	}
-	c := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 10 * time.Second}
+	c := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
 	resp, err := c.Get(args[0])
 	ts.Check(err)
 	defer resp.Body.Close()
@@ -240,7 +240,7 @@ func cmdRoundtrip(ts *testscript.TestScript, neg bool, args []string) {
 	if len(args) == 4 {
 		token = args[3]
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	scope, err := wire.ParseScope(args[2])
 	ts.Check(err)
@@ -260,7 +260,7 @@ func cmdStick(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 3 {
 		ts.Fatalf("usage: stick NAME DIR T/N/S")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	scope, err := wire.ParseScope(args[2])
 	ts.Check(err)

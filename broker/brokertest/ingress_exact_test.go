@@ -82,17 +82,20 @@ func ingressExactness(t *testing.T, n *Net, seed uint64) {
 		}
 	}
 	over := make(chan struct{})
+	snapshot := time.NewTicker(time.Millisecond)
+	defer snapshot.Stop()
 	snapshots.Go(func() {
 		for {
 			checkIngress(t, n.Broker.Stats())
 			select {
 			case <-over:
 				return
-			case <-time.After(time.Millisecond):
+			case <-snapshot.C:
 			}
 		}
 	})
 	publishers.Wait()
+	snapshot.Reset(50 * time.Millisecond) // little happens while the subscribers wait for their deadlines
 	subscribers.Wait()
 	settle()
 	close(over)

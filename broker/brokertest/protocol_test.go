@@ -2,15 +2,14 @@ package brokertest
 
 import (
 	"bytes"
-
 	"encoding/binary"
 	"fmt"
-
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"felix/broker"
+	"felix/internal/racetest"
 	"felix/internal/transport"
 	"felix/internal/wire"
 )
@@ -332,6 +331,11 @@ func TestCache(t *testing.T) {
 		s.WantEnd()
 		s.CloseSend()
 	})
+}
+
+// The caches together are bounded, and a tenant that fills them loses its own oldest values.
+func TestCacheIsBounded(t *testing.T) {
+	racetest.Slow(t)
 	other := greedyScope(0)
 	run(t, "bounded", broker.Config{Streams: []wire.Scope{other}, Caches: []wire.Scope{primary, other}}, func(t *testing.T, n *Net) {
 		s := n.Control(n.Dial())

@@ -30,6 +30,9 @@ const patience = 30 * time.Second
 // programs returns the directory for the programs that the tests build.
 var programs = sync.OnceValues(func() (string, error) { return os.MkdirTemp("", "felix-soak-") })
 
+// building holds a *sync.Mutex for each package, so that parallel tests build it once.
+var building sync.Map
+
 // program builds one of our commands, once, and returns its path. It builds without an optimization profile, because then
 // it can reuse the packages that were compiled for the tests.
 func program(t *testing.T, pkg string) string {
@@ -38,6 +41,9 @@ func program(t *testing.T, pkg string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	mu, _ := building.LoadOrStore(pkg, new(sync.Mutex))
+	mu.(*sync.Mutex).Lock()
+	defer mu.(*sync.Mutex).Unlock()
 	file := filepath.Join(dir, path.Base(pkg))
 	if _, err := os.Stat(file); err == nil {
 		return file

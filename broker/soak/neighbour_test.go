@@ -31,6 +31,10 @@ var (
 // minCompared is the shortest run whose latencies are compared with others.
 const minCompared = 10 * time.Second
 
+// slowMachine lists the reasons for an invalid run that a busy machine can cause. Only runs of at least minCompared judge
+// speed, so shorter ones may have these.
+var slowMachine = []string{"generator-bound", "rate-not-achieved", "suspended"}
+
 var guest = wire.Scope{Tenant: "a", Namespace: "default", Stream: "latency"}
 
 // TestNeighbour measures one tenant, the guest, while another one attacks the broker. The guest's run must be valid and
@@ -40,6 +44,7 @@ var guest = wire.Scope{Tenant: "a", Namespace: "default", Stream: "latency"}
 // ordinary tests, one attack runs for a second.
 func TestNeighbour(t *testing.T) {
 	racetest.Slow(t)
+	t.Parallel()
 	only, err := regexp.Compile(*neighbourOnly)
 	if err != nil {
 		t.Fatalf("-attack: %v", err)
@@ -101,6 +106,7 @@ type beside struct {
 // beside measures the guest on a new broker while x attacks that broker. If x has no name, there is no attack.
 func (s *site) beside(t *testing.T, x attack, d time.Duration) (r beside) {
 	t.Helper()
+	program(t, "felix/latencydemo") // before the deadline and the attack begin: the build may take long
 	b := s.start(t, "127.0.0.1:0")
 	ctx, cancel := context.WithTimeout(t.Context(), d+4*patience)
 	defer cancel()
@@ -152,6 +158,9 @@ func (s *site) measure(ctx context.Context, t *testing.T, b *brokerd, d time.Dur
 	cmd := exec.CommandContext(ctx, program(t, "felix/latencydemo"), "--topology", "external", "--broker", b.addr, "--broker-admin", b.admin,
 		"--tenant", guest.Tenant, "--token", s.file(guest.Tenant+".token"), "--tls-ca", s.file("cert.pem"),
 		"--rate", "200", "--duration", d.String(), "--json", "-")
+	if d < minCompared {
+		cmd.Args = append(cmd.Args, "--idle-timeout", patience.String())
+	}
 	// Set no FELIX_* variables. latencydemo's lock lies in TMPDIR, so with a TMPDIR of its own it does not wait for other
 	// measurements.
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"), "TMPDIR=" + s.dir}
@@ -166,7 +175,8 @@ func (s *site) measure(ctx context.Context, t *testing.T, b *brokerd, d time.Dur
 	if json.Unmarshal(line, record) != nil {
 		return []string{"no run: " + strings.Join(strings.Fields(said.String()), " ")}, nil
 	}
-	if !record.Valid {
+	excused := func(kind string) bool { return d < minCompared && slices.Contains(slowMachine, kind) }
+	if !record.Valid && len(slices.DeleteFunc(record.ReasonKinds(), excused)) > 0 {
 		broken = append(broken, "the run is invalid: "+strings.Join(record.Reasons, ", "))
 	}
 	if c := record.Counts; c.Delivered != c.Expected || c.Delivered == 0 {

@@ -42,6 +42,7 @@ var soakBrokers = []struct {
 // is 0, there are no more goroutines or file descriptors, and the heap is no larger. Then the test restarts the broker, and
 // its clients have to reconnect.
 func TestSoak(t *testing.T) {
+	t.Parallel()
 	began := time.Now()
 	out := t.Output()
 	say := func(format string, args ...any) {

@@ -1,8 +1,9 @@
 package alarm_test
 
 import (
+	"regexp"
 	"runtime"
-	"sync/atomic"
+	"sync"
 	"testing"
 	"time"
 
@@ -13,44 +14,41 @@ import (
 // that runs one goroutine at once, all others then waited for up to 10 ms, and every message of an open loop was
 // milliseconds late.
 func TestWaitLeavesTheProcessorToOthers(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	a := alarm.New()
 	defer a.Close()
-	const pauses, length = 20, 200 * time.Microsecond
-	var ran atomic.Int64
-	calls := make(chan struct{}, 1)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for range calls {
-			ran.Add(1)
+	a.Set(time.Hour)
+	var waiter sync.WaitGroup
+	defer waiter.Wait()
+	defer a.Set(0)
+	waiter.Go(a.Wait)
+
+	// The runtime has parked a goroutine in these states. One that sleeps in the kernel is in the state "syscall".
+	parked := regexp.MustCompile(`(?m)^goroutine \d+ \[(IO wait|chan receive).*\n(.+\n)*.*alarm\.\(\*Alarm\)\.Wait`)
+	stacks := make([]byte, 1<<20)
+	giveUp := time.Now().Add(time.Minute)
+	for poll := time.Tick(time.Millisecond); ; <-poll {
+		all := stacks[:runtime.Stack(stacks, true)]
+		if parked.Match(all) {
+			return
 		}
-	}()
-	inTime, short := 0, 0
-	for range pauses {
-		// The runtime's monitor takes processors away from blocked threads. It usually looks every 20 us. This loop
-		// keeps it from finding anything to take for a while. After that it looks only every 10 ms.
-		for busy := time.Now(); time.Since(busy) < 30*time.Millisecond; {
+		if time.Now().After(giveUp) {
+			t.Fatalf("the goroutine in Wait is not parked:\n%s", all)
 		}
-		before := ran.Load()
-		calls <- struct{}{} // another goroutine has work now
+	}
+}
+
+// Wait must last until the alarm rings. A busy machine only makes it last longer.
+func TestWaitWaits(t *testing.T) {
+	const length = 200 * time.Microsecond
+	a := alarm.New()
+	defer a.Close()
+	for range 20 {
 		began := time.Now()
 		a.Set(length)
 		a.Wait()
-		if time.Since(began) < length/2 {
-			short++
+		if took := time.Since(began); took < length {
+			t.Errorf("Wait returned after %v, want at least %v", took, length)
 		}
-		if ran.Load() > before {
-			inTime++
-		}
-	}
-	close(calls)
-	<-done
-	if inTime < pauses*9/10 {
-		t.Errorf("in %d of %d pauses another goroutine got to run", inTime, pauses)
-	}
-	if short > pauses/10 {
-		t.Errorf("%d of %d pauses took less than half of %v", short, pauses, length)
 	}
 }
 

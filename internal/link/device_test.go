@@ -6,12 +6,13 @@ import (
 	"net"
 	"net/netip"
 	"os/exec"
+	"runtime"
 	"sync"
 	"testing"
 	"time"
 
-	"felix/internal/host"
 	"felix/internal/link"
+	"felix/internal/racetest"
 )
 
 // device opens a device and a TCP server that answers with what it reads. Both directions have the path. A process that may
@@ -81,19 +82,37 @@ func TestDeviceCarriesTCP(t *testing.T) {
 	if s.Up.Lost == 0 || s.Down.Lost == 0 || s.Up.Bytes < uint64(len(sent)) || s.Down.Bytes < uint64(len(sent)) || s.Unread != 0 {
 		t.Errorf("stats %+v, want losses and at least %d bytes each way", s, len(sent))
 	}
-	d.Reset()
-	if s := d.Stats(); s.Up.Forwarded+s.Down.Forwarded != 0 {
-		t.Errorf("stats after a reset: %+v", s)
+	// TCP's last acks may pass between a reset and the reading.
+	eventually(t, "a reset leaves no forwarded packets", func() bool {
+		d.Reset()
+		s := d.Stats()
+		return s.Up.Forwarded+s.Down.Forwarded == 0
+	})
+}
+
+// eventually waits until done returns true.
+func eventually(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	giveUp := time.Now().Add(time.Minute)
+	for poll := time.Tick(time.Millisecond); !done(); <-poll {
+		if time.Now().After(giveUp) {
+			t.Fatalf("not true after a minute: %s", what)
+		}
 	}
 }
 
 // If somebody deletes the device, its reader must end. It must not try again and again, which would take a whole core.
 func TestDeviceDeleted(t *testing.T) {
+	d, _, _ := device(t, link.Path{})
 	ip, err := exec.LookPath("ip")
 	if err != nil {
-		t.Skipf("this test deletes a network device with the command ip: %v", err)
+		racetest.Missing(t, "ip (package iproute2), which deletes a network device")
 	}
-	d, _, _ := device(t, link.Path{})
+	stacks := make([]byte, 1<<20)
+	reading := func() bool {
+		return bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("link.(*Device).read("))
+	}
+	eventually(t, "the reader runs", reading)
 	interfaces, err := net.Interfaces()
 	if err != nil {
 		t.Fatal(err)
@@ -113,10 +132,5 @@ func TestDeviceDeleted(t *testing.T) {
 	if !deleted {
 		t.Fatalf("no network device has the address %v", d.Near())
 	}
-	const pause = 300 * time.Millisecond
-	before := host.FamilyCPUNs()
-	time.Sleep(pause)
-	if used := time.Duration(host.FamilyCPUNs() - before); used > pause/3 {
-		t.Errorf("the process used %v of CPU time in %v, although no packet could arrive", used, pause)
-	}
+	eventually(t, "the reader has ended", func() bool { return !reading() })
 }

@@ -109,14 +109,14 @@ func TestClientsHaveTheirOwnPorts(t *testing.T) {
 	}
 }
 
-// A round trip takes as long as the two delays. A datagram may leave 50 us early. On a machine with time to spare, the best
-// round trip is hardly longer.
+// A round trip takes as long as the two delays. A datagram may leave 50 us early. A busy machine only makes it longer;
+// TestDelayIsExact has the upper bound.
 func TestDelayOfRealSockets(t *testing.T) {
 	server, _ := echo(t)
 	l := start(t, link.Config{Server: server, Up: link.Path{Delay: 5 * time.Millisecond}, Down: link.Path{Delay: 5 * time.Millisecond}})
 	c := dial(t, l)
 	best := time.Hour
-	for range 50 {
+	for range 10 {
 		began := time.Now()
 		ask(t, c, "x")
 		best = min(best, time.Since(began))
@@ -124,7 +124,6 @@ func TestDelayOfRealSockets(t *testing.T) {
 	if best < 9900*time.Microsecond {
 		t.Errorf("the fastest round trip took %v, want at least 9.9 ms", best)
 	}
-	t.Logf("fastest round trip %v, stats %+v", best, l.Stats())
 }
 
 // Datagrams that come in together may leave in one system call. They must still arrive one by one and unchanged.

@@ -154,7 +154,7 @@ func TestManyDialsAtOnce(t *testing.T) {
 	var wg sync.WaitGroup
 	for range clients {
 		wg.Go(func() {
-			c, err := Dial(t.Context(), l.Addr().String(), id.client, Config{HandshakeTimeout: 20 * time.Second})
+			c, err := Dial(t.Context(), l.Addr().String(), id.client, Config{HandshakeTimeout: time.Minute})
 			if err != nil {
 				t.Error(err)
 				return

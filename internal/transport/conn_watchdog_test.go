@@ -3,10 +3,13 @@ package transport
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
+	"net"
 	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -17,7 +20,7 @@ func narrowPair(t *testing.T, cfg Config) (narrow *atomic.Bool, dialled, accepte
 	l := listen(t, id, cfg)
 	narrow = new(atomic.Bool)
 	addr := relayTo(t, l.Addr(), func(_ *relay, _ int, datagram []byte) bool { return !narrow.Load() || len(datagram) <= 1300 })
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	dialled, err := Dial(ctx, addr, id.client, cfg)
 	if err != nil {
@@ -30,57 +33,107 @@ func narrowPair(t *testing.T, cfg Config) (narrow *atomic.Bool, dialled, accepte
 	return narrow, dialled, accepted
 }
 
+// simMTU is the largest packet that the simulated network carries.
+const simMTU = 1400
+
+// narrowConn is an end of a simulated network. After narrow is set, it loses all but small packets.
+type narrowConn struct {
+	net.PacketConn
+	narrow *atomic.Bool
+}
+
+func (c narrowConn) WriteTo(b []byte, to net.Addr) (int, error) {
+	pass(rand.N(20 * time.Microsecond)) // the watchdog sees an ack by a change of the RTT, so no two may be equal
+	if c.narrow.Load() && len(b) > 1300 {
+		return len(b), nil
+	}
+	return c.PacketConn.WriteTo(b, to)
+}
+
+// simulatedNarrowPair is narrowPair on a simulated network.
+func simulatedNarrowPair(t *testing.T, cfg Config) (narrow *atomic.Bool, dialled, accepted *Conn) {
+	t.Helper()
+	s, narrow := newSimNetwork(t, time.Millisecond), new(atomic.Bool)
+	cfg.PacketSizeAnywhere = true
+	server, client := cfg, cfg
+	server.ListenPacket = func(string, string) (net.PacketConn, error) { return narrowConn{s.server, narrow}, nil }
+	client.ListenPacket = func(string, string) (net.PacketConn, error) { return narrowConn{s.clients[0], narrow}, nil }
+	l, err := Listen(simServer.String(), s.id.server, server)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	dialled, accepted = pairOn(t, l, s.id, client)
+	return narrow, dialled, accepted
+}
+
 // quic-go never returns to smaller packets. Keep-alive packets once kept such a connection open forever, while its
 // writer made no progress.
 func TestBlackHoleEndsTheConnection(t *testing.T) {
-	cfg := Config{PacketSize: 1452, KeepAlive: 200 * time.Millisecond, ProgressTimeout: time.Second}
-	for _, tt := range []struct {
-		name   string
-		change func(*Config)
-		watch  bool
-	}{
-		{"packets that began large", func(*Config) {}, true},
-		{"packets that grew", func(c *Config) { c.PacketSize = 0 }, true},
-		{"not watched", func(c *Config) { c.ProgressTimeout = -1 }, false},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			cfg := cfg
-			tt.change(&cfg)
-			narrow, dialled, accepted := narrowPair(t, cfg)
-			for mtu := 0; mtu <= 1300; mtu = *dialled.Stats().MTUBytes {
-				bulk(t, dialled, accepted, 1<<20)
-			}
+	large := Config{PacketSize: simMTU, KeepAlive: 200 * time.Millisecond, ProgressTimeout: time.Second}
+	t.Run("packets that began large", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			narrow, dialled, accepted := simulatedNarrowPair(t, large)
+			bulk(t, dialled, accepted, 1<<20)
 			narrow.Store(true)
-			start := time.Now()
-			s, err := dialled.OpenUniStreamSync(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
-			limit := 10 * time.Second
-			if !tt.watch {
-				limit = 2 * time.Second
-			}
-			_ = s.SetWriteDeadline(start.Add(limit))
-			_, err = s.Write(make([]byte, 8<<20))
-			if !tt.watch {
-				if !errors.Is(err, os.ErrDeadlineExceeded) || context.Cause(dialled.Context()) != nil {
-					t.Errorf("write: %v, connection: %v, want a write that stands still on a connection that is up", err, context.Cause(dialled.Context()))
-				}
-				return
-			}
-			if !IsNoProgress(err) || !strings.Contains(err.Error(), "packet_size 1200") || time.Since(start) < cfg.ProgressTimeout {
-				t.Fatalf("write ended after %v by %v, want the black hole with the way out", time.Since(start), err)
-			}
-			ended(t, dialled)
-			if s := dialled.Stats(); !s.NoProgress || !s.Closed {
-				t.Errorf("statistics %+v do not say why it ended", s)
-			}
-			// The peer learns of the end too, because the closing packet is small.
-			ended(t, accepted)
-			if err := context.Cause(accepted.Context()); !IsNoProgress(err) {
-				t.Errorf("the peer's connection ended by %v", err)
+			began := time.Now()
+			wantNoProgress(t, dialled, accepted)
+			if took := time.Since(began); took < large.ProgressTimeout || took > 10*large.ProgressTimeout {
+				t.Errorf("ended after %v, want 1 to 10 times the timeout of %v", took, large.ProgressTimeout)
 			}
 		})
+	})
+	t.Run("packets that grew", func(t *testing.T) { // quic-go discovers the path MTU only on real sockets
+		cfg := large
+		cfg.PacketSize = 0
+		narrow, dialled, accepted := narrowPair(t, cfg)
+		for mtu := 0; mtu <= 1300; mtu = *dialled.Stats().MTUBytes {
+			bulk(t, dialled, accepted, 1<<20)
+		}
+		narrow.Store(true)
+		wantNoProgress(t, dialled, accepted)
+	})
+	t.Run("not watched", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			cfg := large
+			cfg.ProgressTimeout = -1
+			narrow, dialled, accepted := simulatedNarrowPair(t, cfg)
+			bulk(t, dialled, accepted, 1<<20)
+			narrow.Store(true)
+			err := writeMuch(t, dialled, 20*time.Second)
+			if !errors.Is(err, os.ErrDeadlineExceeded) || context.Cause(dialled.Context()) != nil {
+				t.Errorf("write: %v, connection: %v, want a write that stands still on a connection that is up", err, context.Cause(dialled.Context()))
+			}
+		})
+	})
+}
+
+// writeMuch writes 8 MiB to a new stream, for at most limit.
+func writeMuch(t *testing.T, c *Conn, limit time.Duration) error {
+	t.Helper()
+	s, err := c.OpenUniStreamSync(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = s.SetWriteDeadline(time.Now().Add(limit))
+	_, err = s.Write(make([]byte, 8<<20))
+	return err
+}
+
+// wantNoProgress writes into a black hole, and checks that the watchdog ends the connection at both ends.
+func wantNoProgress(t *testing.T, dialled, accepted *Conn) {
+	t.Helper()
+	if err := writeMuch(t, dialled, time.Minute); !IsNoProgress(err) || !strings.Contains(err.Error(), "packet_size 1200") {
+		t.Fatalf("write ended by %v, want the black hole with the way out", err)
+	}
+	ended(t, dialled)
+	if s := dialled.Stats(); !s.NoProgress || !s.Closed {
+		t.Errorf("statistics %+v do not say why it ended", s)
+	}
+	// The peer learns of the end too, because the closing packet is small.
+	ended(t, accepted)
+	if err := context.Cause(accepted.Context()); !IsNoProgress(err) {
+		t.Errorf("the peer's connection ended by %v", err)
 	}
 }
 
@@ -93,9 +146,12 @@ func TestTheWayOut(t *testing.T) {
 }
 
 // A peer that reads slowly or a connection without data is not an error. Each lasts several times the timeout here.
-func TestWaitingIsNoBlackHole(t *testing.T) {
+func TestWaitingIsNoBlackHole(t *testing.T) { synctest.Test(t, waitingIsNoBlackHole) }
+
+func waitingIsNoBlackHole(t *testing.T) {
 	cfg := Config{KeepAlive: 50 * time.Millisecond, ProgressTimeout: 200 * time.Millisecond, StreamRecvWindow: 64 << 10, ConnRecvWindow: 64 << 10}
-	dialled, accepted := pair(t, cfg, cfg)
+	cfg.PacketSize = simMTU // on a simulated network only large packets are watched
+	_, dialled, accepted := simulatedNarrowPair(t, cfg)
 	s, err := dialled.OpenUniStreamSync(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -187,7 +243,7 @@ func TestNarrowPath(t *testing.T) {
 	id := newIdentity(t)
 	l := listen(t, id, Config{})
 	addr := relayTo(t, l.Addr(), func(_ *relay, _ int, datagram []byte) bool { return len(datagram) <= most })
-	dialled, err := Dial(t.Context(), addr, id.client, Config{HandshakeTimeout: 20 * time.Second})
+	dialled, err := Dial(t.Context(), addr, id.client, Config{HandshakeTimeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}

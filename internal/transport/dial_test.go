@@ -74,7 +74,7 @@ func TestSharedSocketOutlivesAFailedDial(t *testing.T) {
 	nobody := free.LocalAddr().String()
 	_ = free.Close()
 	shared = new(SharedSocket)
-	if _, err := Dial(t.Context(), nobody, id.client, Config{Shared: shared, HandshakeTimeout: 500 * time.Millisecond}); !errors.Is(err, ErrNoAnswer) {
+	if _, err := Dial(t.Context(), nobody, id.client, Config{Shared: shared, HandshakeTimeout: 100 * time.Millisecond}); !errors.Is(err, ErrNoAnswer) {
 		t.Errorf("Dial = %v, want ErrNoAnswer", err)
 	}
 	b, acceptedB := pairOn(t, l, id, Config{Shared: shared})
@@ -118,7 +118,7 @@ func TestSharedSocketAtOnce(t *testing.T) {
 			}()
 		}
 	}()
-	cfg := Config{Shared: new(SharedSocket), HandshakeTimeout: 20 * time.Second, Monitor: NewMonitor(time.Millisecond), UDPRecvBuffer: 96 << 10}
+	cfg := Config{Shared: new(SharedSocket), HandshakeTimeout: time.Minute, Monitor: NewMonitor(time.Millisecond), UDPRecvBuffer: 96 << 10}
 	var wg sync.WaitGroup
 	for range 16 {
 		wg.Go(func() {

@@ -76,7 +76,7 @@ func pair(t testing.TB, server, client Config) (dialled, accepted *Conn) {
 
 func pairOn(t testing.TB, l *Listener, id identity, client Config) (dialled, accepted *Conn) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var (
 		wg  sync.WaitGroup
@@ -107,7 +107,7 @@ func closeConn(t testing.TB, c *Conn) {
 // bulk sends n bytes over a new stream and waits until all have arrived.
 func bulk(t testing.TB, from, to *Conn, n int64) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	received := make(chan error, 1)
 	go func() {
@@ -147,7 +147,7 @@ func ended(t testing.TB, c *Conn) {
 	t.Helper()
 	select {
 	case <-c.Context().Done():
-	case <-time.After(10 * time.Second):
+	case <-time.After(time.Minute):
 		t.Fatal("connection did not end")
 	}
 }

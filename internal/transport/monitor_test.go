@@ -201,7 +201,7 @@ func TestGoroutinesEndWithTheConnection(t *testing.T) {
 		closeConn(t, dialled)
 		select {
 		case <-accepted.done:
-		case <-time.After(10 * time.Second):
+		case <-time.After(time.Minute):
 			t.Fatal("the accepted connection's goroutine did not end")
 		}
 	}

@@ -330,7 +330,7 @@ func TestGateCompletesUnderLoss(t *testing.T) {
 		}
 		return true
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	dialled, err := Dial(ctx, addr, id.client, cfg)
 	if err != nil {

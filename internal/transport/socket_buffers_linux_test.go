@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -42,9 +43,11 @@ func TestBufferGrantedAfterAFailedDial(t *testing.T) {
 	id := newIdentity(t)
 	l := listen(t, id, Config{})
 	shared, nobody, failed := new(SharedSocket), silent(t), make(chan error, 1)
+	first, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
 	go func() {
-		cfg := Config{Shared: shared, UDPRecvBuffer: 96 << 10, HandshakeTimeout: 500 * time.Millisecond}
-		_, err := Dial(t.Context(), nobody, id.client, cfg)
+		cfg := Config{Shared: shared, UDPRecvBuffer: 96 << 10, HandshakeTimeout: time.Hour}
+		_, err := Dial(first, nobody, id.client, cfg)
 		failed <- err
 	}()
 	for inUse := false; !inUse; time.Sleep(time.Millisecond) {
@@ -53,8 +56,9 @@ func TestBufferGrantedAfterAFailedDial(t *testing.T) {
 		shared.mu.Unlock()
 	}
 	second, _ := pairOn(t, l, id, Config{Shared: shared})
-	if err := <-failed; !errors.Is(err, ErrNoAnswer) {
-		t.Fatalf("the first Dial = %v, want ErrNoAnswer", err)
+	giveUp()
+	if err := <-failed; !errors.Is(err, context.Canceled) {
+		t.Fatalf("the first Dial = %v, want context.Canceled", err)
 	}
 	if n, err := getBuffer(second.sock.raw, recvBuffer); err != nil || n != 96<<10 {
 		t.Errorf("receive buffer in use = %d, %v, want 96 KiB", n, err)

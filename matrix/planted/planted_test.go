@@ -19,10 +19,11 @@ import (
 	"time"
 
 	"felix/internal/explain"
+	"felix/internal/runrecord"
 )
 
 var (
-	plant    = flag.String("plant", "", "regular expression: plant these causes, one after the other (default: two of them together)")
+	plant    = flag.String("plant", "", "regular expression: plant these causes, one after the other (default: none)")
 	sessions = flag.String("sessions", "", "directory that keeps the sessions (default: a temporary one)")
 )
 
@@ -44,6 +45,48 @@ func TestCausesBuild(t *testing.T) {
 	p.build(os.DevNull, "felix/broker", p.replaced(&all))
 }
 
+// The patch of docs/first-investigation.md must still fit the source.
+func TestPatchApplies(t *testing.T) {
+	cmd := exec.CommandContext(t.Context(), "git", "apply", "--check", "docs/first-investigation.patch")
+	cmd.Dir = "../.."
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("git apply: %v\n%s", err, out)
+	}
+}
+
+// A delay must show in the stage in which it was planted. The test asks only for lower bounds, which hold on a machine of
+// any speed.
+func TestDelaysShowInTheirStages(t *testing.T) {
+	const delay = 5 * time.Millisecond // without it, all messages together spend about 0.2 ms in either stage
+	planted := []*cause{&causes[0], &causes[1]}
+	long := cause{name: "long delays"}
+	for _, c := range planted {
+		for _, e := range c.edits {
+			e.new = regexp.MustCompile(`(spin|pause)\(\d+\)`).ReplaceAllString(e.new, fmt.Sprintf("$1(%d)", delay.Microseconds()))
+			long.edits = append(long.edits, e)
+		}
+	}
+	p := &plantation{T: t, dir: t.TempDir()}
+	p.build(p.file("latencydemo"), "felix/latencydemo", p.replaced(&long))
+	out, err := p.run("latencydemo", "--total", "30", "--warmup", "0", "--trace-every", "1", "--idle-timeout", "1m", "--json", p.file("record.json"))
+	line, readErr := os.ReadFile(p.file("record.json"))
+	var r runrecord.Record
+	if readErr != nil || json.Unmarshal(line, &r) != nil {
+		t.Fatalf("no record: %v, %v\n%s", err, readErr, out)
+	}
+	spent := map[string]time.Duration{} // by all messages, by stage
+	for _, s := range r.Stages {
+		if s.MeanNs != nil {
+			spent[s.Name] = time.Duration(*s.MeanNs * s.N)
+		}
+	}
+	for _, c := range planted {
+		if got := spent[c.places[0]]; got < delay {
+			t.Errorf("%s: all messages spent %v in %s, want at least %v\n%s", c.name, got, c.places[0], delay, out)
+		}
+	}
+}
+
 // short is a grid whose trials take a third of a second.
 const short = `why: A stage that is much slower shows in a few messages.
 sizes: {total: 1000, warmup: 100}
@@ -53,8 +96,8 @@ blocks:
 
 // A short comparison must name two places that became slower. Their change is many times the noise of a busy machine.
 func TestTwoCauses(t *testing.T) {
-	if testing.Short() {
-		t.Skip("measures for 15 seconds")
+	if !chosen(t, "two causes") {
+		t.Skip("measures for 15 seconds: run scripts/task explain:planted")
 	}
 	loop, sleep := &causes[0], &causes[1]
 	p := newPlantation(t)

@@ -53,7 +53,7 @@ type shape struct {
 
 func open(t testing.TB, s shape) *bench {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	id := newIdentity(t)
 	if s.endpoint == nil {

@@ -73,7 +73,7 @@ func TestLossless(t *testing.T) {
 			name := fmt.Sprintf("%s/%d publishers/%d subscribers/%dx%dx%d/hop=%v/join=%v", network, tt.publishers, tt.fanout, tt.frames, tt.batch, tt.size, tt.oneHop, tt.join)
 			t.Run(name, func(t *testing.T) {
 				b := open(t, tt.shape)
-				ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				var wg sync.WaitGroup
 				check := func(f func() error) {
@@ -142,7 +142,7 @@ func TestPublishersClose(t *testing.T) {
 	for _, network := range []Network{QUIC, TLS, TCP} {
 		t.Run(string(network), func(t *testing.T) {
 			b := open(t, shape{network: network, publishers: 2, fanout: 2, join: true})
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			var wg sync.WaitGroup
 			for i := range 2 {
@@ -174,7 +174,7 @@ func TestPublishersClose(t *testing.T) {
 // If a subscriber ends, the others still receive messages.
 func TestSubscriberGone(t *testing.T) {
 	b := open(t, shape{network: QUIC, publishers: 1, fanout: 2})
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	b.subs.Subscription(0, 1).stream.cancel()
 	var wg sync.WaitGroup
@@ -194,7 +194,7 @@ func TestEcho(t *testing.T) {
 		for _, oneHop := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%s/hop=%v", network, oneHop), func(t *testing.T) {
 				b := open(t, shape{network: network, publishers: 1, fanout: 1, oneHop: oneHop, echo: true})
-				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				answering, stop := context.WithCancel(ctx)
 				var wg sync.WaitGroup
@@ -287,7 +287,7 @@ func TestHelloOfStrangers(t *testing.T) {
 		if _, err := c.Write([]byte(text)); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.SetReadDeadline(time.Now().Add(5 * time.Second)); err != nil {
+		if err := c.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
 			t.Fatal(err)
 		}
 		var one [1]byte
@@ -303,7 +303,7 @@ func TestHelloOfStrangers(t *testing.T) {
 // If an echo differs from the frame, waiting for it fails, and so does waiting for later ones.
 func TestEchoOfOtherBytes(t *testing.T) {
 	b := open(t, shape{network: TCP, publishers: 1, fanout: 1, oneHop: true, echo: true})
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	pub := b.pubs.Publisher(0)
 	var acks []*Ack

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -49,6 +50,10 @@ func runGate(args []string, stdout io.Writer, say func(string, ...any)) error {
 	}
 	if f.NArg() > 1 {
 		return cli.Usagef(input.GateHint, "%d sessions: want one", f.NArg())
+	}
+	// A missing default directory only means that no commit has been measured yet.
+	if _, err := os.Stat(resultsDir); bisect && f.NArg() == 0 && f.Changed("results") && err != nil {
+		return cli.Usagef("correct the name, or create the directory before git bisect run", "--results: %w", err)
 	}
 
 	result, err := input.Judge(resultsDir, f.Arg(0), gateFile, say)

@@ -98,6 +98,7 @@ func TestGateExitCodes(t *testing.T) {
 		{"no such session, for git bisect", 0, nil, []string{"nope", "--bisect-exit"}, 128, "no such session"},
 		{"no such gate, for git bisect", 0, nil, []string{"--gate", "none.yml", "--bisect-exit"}, 128, "none.yml"},
 		{"no session yet, for git bisect", 0, nil, []string{"--results", ".", "--bisect-exit"}, 125, "no session"},
+		{"no such directory, for git bisect", 0, nil, []string{"--results", "typo", "--bisect-exit"}, 128, "typo: no such file"},
 		{"two sessions, for git bisect", 0, nil, []string{"a", "b", "--bisect-exit"}, 128, "want one"},
 		{"no such flag, for git bisect", 0, nil, []string{"--bisect-exit", "--nope"}, 128, "unknown flag"},
 	} {
@@ -142,6 +143,9 @@ func TestGateNeedsPairs(t *testing.T) {
 	var stdout, stderr bytes.Buffer
 	if code := run([]string{"gate"}, &stdout, &stderr); code != 2 || !strings.Contains(stderr.String(), "no session of matrix ab in results") {
 		t.Errorf("exit code %d: %s", code, stderr.String())
+	}
+	if code := run([]string{"gate", "--bisect-exit"}, &stdout, &stderr); code != bisectSkip {
+		t.Errorf("before the first session: exit code %d, want %d", code, bisectSkip)
 	}
 	s := writePairs(t, "results", 0, nil)
 	if err := os.Remove(filepath.Join(s.Dir, runrecord.ExperimentFile)); err != nil {

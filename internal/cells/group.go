@@ -22,7 +22,7 @@ type Grouper struct {
 	// A histogram takes 1 to 3 KiB. Set this field before the first call to Add.
 	KeepHistograms bool
 
-	groups   map[string]*group   // by groupKey
+	groups   map[string][]*group // by groupKey; several if the versions of another system differ
 	order    []*group            // in order of first appearance
 	seenRuns map[string]struct{} // by run ID
 
@@ -49,7 +49,7 @@ type sizes struct {
 // NewGrouper returns an empty Grouper.
 func NewGrouper() *Grouper {
 	return &Grouper{
-		groups:    map[string]*group{},
+		groups:    map[string][]*group{},
 		seenRuns:  map[string]struct{}{},
 		texts:     map[string]string{},
 		configs:   map[uint64]map[string]string{},
@@ -108,14 +108,19 @@ func (g *Grouper) Cells() []Cell {
 func (g *Grouper) groupFor(r *runrecord.Record) *group {
 	digest := configDigest(&r.Config)
 	key := groupKey(r, digest)
-	if known, ok := g.groups[key]; ok {
-		return known
+	// The versions are not part of the key, because a trial that did not learn them must stay with the others.
+	versions := optional.OrZero(r.Versions)
+	for _, known := range g.groups[key] {
+		if len(known.cell.Versions.ChangesTo(versions)) == 0 {
+			known.cell.Versions = known.cell.Versions.Or(versions)
+			return known
+		}
 	}
 	created := &group{
 		cell:  g.newCell(r, key, g.sharedConfig(&r.Config, digest)),
 		sizes: sizesOf(&r.Case),
 	}
-	g.groups[key] = created
+	g.groups[key] = append(g.groups[key], created)
 	g.order = append(g.order, created)
 	return created
 }
@@ -123,8 +128,9 @@ func (g *Grouper) groupFor(r *runrecord.Record) *group {
 // newCell returns a cell without trials. It takes the properties that all trials share from r, the
 // cell's first record.
 func (g *Grouper) newCell(r *runrecord.Record, key string, config map[string]string) Cell {
+	versions := optional.OrZero(r.Versions)
 	return Cell{
-		ID: cellID(key),
+		ID: cellID(key + optional.OrZero(versions.Server) + optional.OrZero(versions.Client)),
 
 		Key:        r.Case.Key,
 		Kind:       r.Kind,
@@ -136,6 +142,7 @@ func (g *Grouper) newCell(r *runrecord.Record, key string, config map[string]str
 
 		Arm:       optional.OrZero(r.Arm),
 		Build:     r.Build,
+		Versions:  versions,
 		Host:      r.Host.Fingerprint,
 		HostName:  g.hostName(&r.Host),
 		Env:       maps.Clone(r.Env),

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -47,8 +48,21 @@ func (t *Trials) differences() []Difference {
 			out = append(out, Difference{Kind: f.kind, Name: f.name, Base: base[f], Head: head[f]})
 		}
 	}
+	if t.Base[0].Case.System == t.Head[0].Case.System {
+		for _, change := range versionsOf(t.Base).ChangesTo(versionsOf(t.Head)) {
+			out = append(out, Difference{Kind: buildFact, Name: change.Of, Base: change.From, Head: change.To})
+		}
+	}
 	slices.SortFunc(out, byKindAndName)
 	return out
+}
+
+// versionsOf returns the first versions of another system that the records know.
+func versionsOf(records []*runrecord.Record) (versions runrecord.Versions) {
+	for _, r := range records {
+		versions = versions.Or(optional.OrZero(r.Versions))
+	}
+	return versions
 }
 
 func byKindAndName(a, b Difference) int {

@@ -19,7 +19,7 @@ import (
 //	Go differs: go1.25 -> go1.26
 //	environment variables differ: GOGC 100 -> 200
 func differences(matched []Matched) []string {
-	var sentences []string
+	sentences := versionChanges(matched)
 	for _, a := range attributes {
 		if sentence := a.describeChange(matched); sentence != "" {
 			sentences = append(sentences, sentence)
@@ -30,6 +30,23 @@ func differences(matched []Matched) []string {
 	}
 	if changes := changedKeys(matched, configOf); len(changes) > 0 {
 		sentences = append(sentences, "effective settings differ: "+joinFirst(changes, "; "))
+	}
+	return sentences
+}
+
+// versionChanges returns a sentence for each change of the version of a server or its client library. Two different
+// systems have different versions anyway.
+func versionChanges(matched []Matched) []string {
+	var sentences []string
+	for _, m := range matched {
+		if m.Base.Case.System != m.Head.Case.System {
+			continue
+		}
+		for _, change := range m.Base.Versions.ChangesTo(m.Head.Versions) {
+			if text := change.String(); !slices.Contains(sentences, text) {
+				sentences = append(sentences, text)
+			}
+		}
 	}
 	return sentences
 }

@@ -52,6 +52,9 @@ type Point struct {
 	*cells.Cell
 	Figure      cells.Figure // statistics of the series' metric; the median is NaN if no trial has the metric
 	NewSettings bool         // whether the settings changed since the previous point
+
+	// NewVersions compares the versions of another system with the last ones that the series recorded.
+	NewVersions []runrecord.VersionChange
 }
 
 // Change is a change point: a statistically significant shift in the medians of a series.
@@ -105,7 +108,8 @@ func byStartTime(a, b compare.Side) int {
 type collector struct {
 	series      []*Series // in order of first appearance
 	seriesByKey map[seriesKey]*Series
-	latestCell  map[string]*cells.Cell // by cellKey
+	latestCell  map[string]*cells.Cell        // by cellKey
+	versions    map[string]runrecord.Versions // the latest known ones, by cellKey
 	hosts       map[string]bool
 	disturbed   int // cells that were omitted
 }
@@ -119,6 +123,7 @@ func newCollector() *collector {
 	return &collector{
 		seriesByKey: map[seriesKey]*Series{},
 		latestCell:  map[string]*cells.Cell{},
+		versions:    map[string]runrecord.Versions{},
 		hosts:       map[string]bool{},
 	}
 }
@@ -141,6 +146,8 @@ func (col *collector) addCell(session compare.Side, c *cells.Cell) {
 	previous := col.latestCell[key]
 	newSettings := previous != nil && !sameSettings(previous.Config, c.Config)
 	col.latestCell[key] = c
+	newVersions := col.versions[key].ChangesTo(c.Versions)
+	col.versions[key] = c.Versions.Or(col.versions[key])
 
 	for _, metric := range c.Case.ComparedMetrics() {
 		series := col.seriesFor(seriesKey{cell: key, metric: metric})
@@ -154,6 +161,7 @@ func (col *collector) addCell(session compare.Side, c *cells.Cell) {
 			Cell:        c,
 			Figure:      c.Figure(metric),
 			NewSettings: newSettings,
+			NewVersions: newVersions,
 		})
 	}
 }

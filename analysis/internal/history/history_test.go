@@ -190,3 +190,25 @@ func TestHistoryGolden(t *testing.T) {
 		}
 	}
 }
+
+// The line of a change in the results must say that the server was upgraded in the same session.
+func TestHistoryNamesTheUpgradeAtAStep(t *testing.T) {
+	rng := rand.New(rand.NewPCG(9, 9))
+	var sessions []compare.Side
+	for n := range 14 {
+		p50, server := 180e3, "srv 1"
+		if n >= 7 {
+			p50, server = 240e3, "srv 2"
+		}
+		s := session(t, n, p50, 250e6, rng)
+		s.Cells[0].Versions.Server = &server
+		sessions = append(sessions, s)
+	}
+	var b strings.Builder
+	if err := history.Build(sessions, history.DefaultLevel).WriteText(&b); err != nil {
+		t.Fatal(err)
+	}
+	if want := "before: 666666666, other server\n"; !strings.Contains(b.String(), want) {
+		t.Errorf("want %q in:\n%s", want, b.String())
+	}
+}

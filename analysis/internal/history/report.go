@@ -5,6 +5,7 @@ import (
 	"io"
 	"math"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -33,6 +34,9 @@ func (r *Report) WriteText(w io.Writer) error {
 		fmt.Fprintln(aligned, textLine(row))
 	}
 	_ = aligned.Flush() // writes to memory, which cannot fail
+	if changes := r.versionChanges(); len(changes) > 0 {
+		fmt.Fprintf(&b, "\n%s\n", strings.Join(changes, "\n"))
+	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -54,6 +58,12 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 	for _, row := range r.tableRows() {
 		b.WriteString(lines.Row(row.entries()...))
 	}
+	for i, change := range r.versionChanges() {
+		if i == 0 {
+			b.WriteString("\n")
+		}
+		fmt.Fprintf(&b, "- %s\n", markup.Escape(change))
+	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -72,6 +82,22 @@ func (r *Report) summary() string {
 		text += fmt.Sprintf("; left out %d cells that instruments disturbed", r.Disturbed)
 	}
 	return text
+}
+
+// versionChanges returns a line for each change of a server's or client library's version, oldest first. The line appears
+// even if no result changed with the version.
+func (r *Report) versionChanges() []string {
+	var lines []string
+	for _, s := range r.Series {
+		for _, p := range s.Points {
+			for _, change := range p.NewVersions {
+				date := p.Session.StartedAt.UTC().Format("2006-01-02 15:04")
+				lines = append(lines, date+" "+markup.Clean(change.String()))
+			}
+		}
+	}
+	slices.Sort(lines)
+	return slices.Compact(lines)
 }
 
 // tableRow is one line of the table.
@@ -170,6 +196,9 @@ func (s *Series) changeText(c *Change) string {
 	}
 	if after.NewSettings {
 		text += ", other settings"
+	}
+	for _, change := range after.NewVersions {
+		text += ", other " + change.Of
 	}
 	return text
 }
@@ -272,6 +301,9 @@ func fieldsOf(s *Series, p *Point, change *Change) flat.Row {
 		{"change_ratio", changeRatio},
 		{"change_p", changeP},
 		{"change_worse", changeWorse},
+		{"server_version", valueOrNil(p.Versions.Server)},
+		{"client_version", valueOrNil(p.Versions.Client)},
+		{"versions_differ", len(p.NewVersions) > 0},
 	}
 }
 

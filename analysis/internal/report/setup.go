@@ -23,6 +23,8 @@ func (sr *Report) addSetup(p *Page) error {
 		{Name: "Machine", Value: sr.joinDistinct(func(c *cells.Cell) string { return c.HostName })},
 		{Name: "Commit", Value: sr.joinDistinct(commitText)},
 		{Name: "Built with", Value: sr.joinDistinct(toolchainText)},
+		{Name: "Server", Value: sr.joinDistinct(func(c *cells.Cell) string { return optional.OrZero(c.Versions.Server) })},
+		{Name: "Client library", Value: sr.joinDistinct(func(c *cells.Cell) string { return optional.OrZero(c.Versions.Client) })},
 		{Name: "Environment", Value: sr.joinDistinct(environmentText)},
 		{Name: "Settings", Value: settings},
 		{Name: "Trials", Value: trialsPerCellText(sr.sessions[0].Session)},

@@ -55,7 +55,7 @@ func gridFactors(list []cells.Cell, names map[string]string) []factor {
 	return factors
 }
 
-// configFactors returns a factor for each setting that distinguishes cells whose known factors are
+// configFactors returns a factor for each setting or version that distinguishes cells whose known factors are
 // all equal. Such cells arise, for example, when a settings file changes between sessions.
 func configFactors(list []cells.Cell, known []factor) []factor {
 	firstWith := map[string]*cells.Cell{} // first cell seen for each combination of known levels
@@ -64,7 +64,7 @@ func configFactors(list []cells.Cell, known []factor) []factor {
 		c := &list[i]
 		knownLevels := levelsOf(c, known)
 		if first := firstWith[knownLevels]; first != nil {
-			addDifferingSettings(differing, first.Config, c.Config)
+			addDifferingSettings(differing, settingsAndVersions(first), settingsAndVersions(c))
 		} else {
 			firstWith[knownLevels] = c
 		}
@@ -73,10 +73,22 @@ func configFactors(list []cells.Cell, known []factor) []factor {
 	for _, setting := range slices.Sorted(maps.Keys(differing)) {
 		factors = append(factors, factor{
 			name:    setting,
-			levelOf: func(c *cells.Cell) string { return valueOr(c.Config, setting, cells.NoLevel) },
+			levelOf: func(c *cells.Cell) string { return valueOr(settingsAndVersions(c), setting, cells.NoLevel) },
 		})
 	}
 	return factors
+}
+
+// settingsAndVersions returns c.Config and, if they are known, the versions of another system as "server" and "client".
+func settingsAndVersions(c *cells.Cell) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, c.Config)
+	for name, version := range map[string]*string{"server": c.Versions.Server, "client": c.Versions.Client} {
+		if version != nil {
+			all[name] = *version
+		}
+	}
+	return all
 }
 
 // addDifferingSettings adds to set the names of the settings in which a and b differ. A missing

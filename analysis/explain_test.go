@@ -14,6 +14,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 )
 
 // explainedSession writes a session of matrix ab. In head a message takes extra us longer in the broker's ingress. The last
@@ -125,7 +126,7 @@ func TestExplainNamesFunctionsOfSessions(t *testing.T) {
 // A session of a grid with a question is explained by the answer.
 func TestExplainAnswersAGrid(t *testing.T) {
 	t.Chdir(t.TempDir())
-	g, err := workload.ParseGrid("g.yml", []byte(`
+	g, err := grid.Parse("g.yml", []byte(`
 why: a test
 blocks:
   - why: Does the rate depend on the publishers?

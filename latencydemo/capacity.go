@@ -15,6 +15,7 @@ import (
 	"felix/internal/session/design"
 	"felix/internal/settings"
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 	"felix/latencydemo/internal/trial"
 )
 
@@ -101,7 +102,7 @@ func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer
 		return err
 	}
 	arm := &session.Arm{ // an arm is one side of a comparison; a search has only one
-		Grid:   &workload.Grid{},
+		Grid:   &grid.Grid{},
 		Plans:  []runrecord.Plan{plan.Describe()},
 		AtRate: s.trialAt,
 	}

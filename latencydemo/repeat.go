@@ -9,6 +9,7 @@ import (
 	"felix/internal/session"
 	"felix/internal/session/design"
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 	"felix/latencydemo/internal/trial"
 )
 
@@ -174,7 +175,7 @@ func isInPair(t session.Trial) bool { return t.Arm.Name != "" }
 func newArm(name string, c workload.Case, flags []string) *session.Arm {
 	return &session.Arm{
 		Name:  name,
-		Grid:  &workload.Grid{Cells: []workload.Cell{{Case: c}}},
+		Grid:  &grid.Grid{Cells: []workload.Cell{{Case: c}}},
 		Flags: [][]string{flags},
 	}
 }

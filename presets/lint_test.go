@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 	"felix/presets"
 )
 
@@ -76,7 +77,7 @@ func effective(text string) string {
 
 // lint calls Grid.Lint with the output of latencydemo. It also checks that latencydemo resolves each cell to the same
 // case as the grid.
-func lint(t *testing.T, g *workload.Grid) error {
+func lint(t *testing.T, g *grid.Grid) error {
 	t.Helper()
 	return g.Lint(func(c *workload.Cell) (string, error) {
 		text, err := dryRun(t, c.Args())
@@ -93,7 +94,7 @@ func lint(t *testing.T, g *workload.Grid) error {
 
 func TestLintGrids(t *testing.T) {
 	for _, name := range presets.GridNames() {
-		if err := lint(t, grid(t, name)); err != nil {
+		if err := lint(t, mustGrid(t, name)); err != nil {
 			t.Error(err)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"felix/internal/settings"
-	"felix/internal/workload"
+	"felix/internal/workload/grid"
 )
 
 //go:embed profiles.yml
@@ -66,13 +66,13 @@ func LookupProfile(name string) (Profile, error) {
 
 // Model returns a model that estimates how long benchmark runs take, using the flow-control windows of the built-in
 // profiles.
-func Model() *workload.DurationModel {
+func Model() *grid.DurationModel {
 	profiles, _ := loadProfiles() // empty if the embedded file is broken; LookupProfile reports the error
 	transportByProfile := map[string]map[string]string{}
 	for name, profile := range profiles {
 		transportByProfile[name] = profile.Transport
 	}
-	return workload.NewModel(transportByProfile)
+	return grid.NewModel(transportByProfile)
 }
 
 // gridFiles holds one file per grid. The name of a grid is its path without gridSuffix.
@@ -99,7 +99,7 @@ func GridNames() []string {
 
 // Grid returns a fresh copy of the named built-in grid. If the name is unknown, the error lists the valid names and
 // suggests the nearest one.
-func Grid(name string) (*workload.Grid, error) {
+func Grid(name string) (*grid.Grid, error) {
 	if names := GridNames(); !slices.Contains(names, name) {
 		return nil, unknownGridError(name, names)
 	}
@@ -121,12 +121,12 @@ func unknownGridError(name string, known []string) error {
 
 // ParseGrid is like workload.ParseGrid, but the grid may also use the built-in publisher layouts and profiles. An unknown
 // name is reported with its line number.
-func ParseGrid(name string, data []byte) (*workload.Grid, error) {
+func ParseGrid(name string, data []byte) (*grid.Grid, error) {
 	levels, err := sharedLevels()
 	if err != nil {
 		return nil, err
 	}
-	return workload.ParseGrid(name, data, levels)
+	return grid.Parse(name, data, levels)
 }
 
 //go:embed publishers.yml
@@ -134,10 +134,10 @@ var publishersYAML []byte
 
 // sharedLevels returns the names that every grid may use without defining them: the profiles, and
 // the publisher layouts in publishers.yml, such as P4_hash.
-var sharedLevels = sync.OnceValues(func() (workload.Levels, error) {
-	layouts, err := workload.ParseLevels("presets/publishers.yml", publishersYAML)
+var sharedLevels = sync.OnceValues(func() (grid.Levels, error) {
+	layouts, err := grid.ParseLevels("presets/publishers.yml", publishersYAML)
 	if err != nil {
-		return workload.Levels{}, err
+		return grid.Levels{}, err
 	}
 	return layouts.WithProfiles(ProfileNames()...), nil
 })

@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 	"felix/presets"
 )
 
-func grid(t *testing.T, name string) *workload.Grid {
+func mustGrid(t *testing.T, name string) *grid.Grid {
 	t.Helper()
 	g, err := presets.Grid(name)
 	if err != nil {
@@ -48,7 +49,7 @@ func TestEveryFileIsRead(t *testing.T) {
 func TestPublisherPresets(t *testing.T) {
 	used := map[string]bool{}
 	for _, name := range presets.GridNames() {
-		for _, c := range grid(t, name).Cells {
+		for _, c := range mustGrid(t, name).Cells {
 			used[c.Preset] = true
 		}
 	}
@@ -86,7 +87,7 @@ func TestPublisherPresets(t *testing.T) {
 }
 
 // levels returns the different values of a factor in the cells of a grid, in order.
-func levels[T comparable](g *workload.Grid, of func(*workload.Cell) T) []T {
+func levels[T comparable](g *grid.Grid, of func(*workload.Cell) T) []T {
 	var all []T
 	for i := range g.Cells {
 		if l := of(&g.Cells[i]); !slices.Contains(all, l) {
@@ -117,7 +118,7 @@ func TestGrids(t *testing.T) {
 		{"ci-throughput", 2, 5, 2 * time.Minute},
 		{"overload", 20, 3, 20 * time.Minute},
 	} {
-		g := grid(t, tt.name)
+		g := mustGrid(t, tt.name)
 		if len(g.Cells) != tt.cells || g.Trials != tt.trials {
 			t.Errorf("%s: %d cells, %d trials, want %d and %d", tt.name, len(g.Cells), g.Trials, tt.cells, tt.trials)
 		}
@@ -139,7 +140,7 @@ func TestGrids(t *testing.T) {
 			continue
 		}
 		investigations++
-		g := grid(t, name)
+		g := mustGrid(t, name)
 		if d := presets.Model().Grid(g, g.Trials); d > 10*time.Minute || g.Trials < 6 {
 			t.Errorf("%s: %d trials in %v: want 6, which an interval needs, within 10 minutes", name, g.Trials, d)
 		}
@@ -155,7 +156,7 @@ func TestGrids(t *testing.T) {
 		t.Errorf("%d grids, %d of them investigations: want 9 and 6", n, investigations)
 	}
 
-	g := grid(t, "latency-matrix")
+	g := mustGrid(t, "latency-matrix")
 	if got := levels(g, payload); !slices.Equal(got, []int{0, 256, 1024, 4096}) {
 		t.Errorf("latency-matrix: payloads %v", got)
 	}
@@ -165,7 +166,7 @@ func TestGrids(t *testing.T) {
 	if got := levels(g, preset); len(got) != 7 {
 		t.Errorf("latency-matrix: presets %v", got)
 	}
-	if got := levels(grid(t, "fast"), preset); len(got) != 5 {
+	if got := levels(mustGrid(t, "fast"), preset); len(got) != 5 {
 		t.Errorf("fast: presets %v", got)
 	}
 }
@@ -190,11 +191,11 @@ func TestMixDecidesThePayload(t *testing.T) {
 
 // Grid returns a new copy each time, so selecting cells does not affect later calls.
 func TestGridsAreFresh(t *testing.T) {
-	g := grid(t, "quick")
+	g := mustGrid(t, "quick")
 	if err := g.Select(nil, []string{"batch=1"}); err != nil {
 		t.Fatal(err)
 	}
-	if again := grid(t, "quick"); len(again.Cells) == len(g.Cells) {
+	if again := mustGrid(t, "quick"); len(again.Cells) == len(g.Cells) {
 		t.Errorf("%d cells after somebody else's --only", len(again.Cells))
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 )
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -91,7 +92,7 @@ func arms() ([]*runrecord.Record, *gate.Experiment) {
 	x := &gate.Experiment{ArmFactors: []string{"broker.pub_queue_depth"}}
 	var all []*runrecord.Record
 	for _, name := range []string{"before", "fix", "reverted"} {
-		grid := &workload.Grid{}
+		grid := &grid.Grid{}
 		for _, fanout := range []int{1, 10} {
 			c := batches
 			c.Fanout = fanout

@@ -12,7 +12,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/secret"
 	"felix/internal/verdict"
-	"felix/internal/workload"
+	"felix/internal/workload/grid"
 )
 
 // Schema is the format version of the ab.json files that this code writes.
@@ -83,7 +83,7 @@ type Arm struct {
 	Set    []string        `json:"set"`  // settings of this arm only: factor=level or env.NAME=value
 	Build  runrecord.Build `json:"build"`
 	Binary string          `json:"binary"` // path of the latencydemo
-	Grid   *workload.Grid  `json:"grid"`   // the workloads, with this arm's settings applied
+	Grid   *grid.Grid      `json:"grid"`   // the workloads, with this arm's settings applied
 
 	// Optional fields.
 	Broker     string           `json:"broker,omitempty"`      // path of the standalone broker binary

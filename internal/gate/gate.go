@@ -17,7 +17,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/settings"
 	"felix/internal/verdict"
-	"felix/internal/workload"
+	"felix/internal/workload/grid"
 )
 
 // Gate is a parsed gate file, which says what to measure and when to fail. For example:
@@ -239,8 +239,8 @@ func keysOf[T any]() []string {
 // cells that match g.Only. It fails if no cell matches.
 //
 // find loads a grid by name or path. set holds overrides for all cells, such as "payload=256".
-func (g *Gate) Grid(find func(name string) (*workload.Grid, error), set ...string) (*workload.Grid, error) {
-	merged := &workload.Grid{Name: "gate", Why: g.Why}
+func (g *Gate) Grid(find func(name string) (*grid.Grid, error), set ...string) (*grid.Grid, error) {
+	merged := &grid.Grid{Name: "gate", Why: g.Why}
 	noMatch := errors.New("no cell matches the key only")
 	for _, name := range g.Grids {
 		grid, err := find(g.gridPath(name))
@@ -264,7 +264,7 @@ func (g *Gate) Grid(find func(name string) (*workload.Grid, error), set ...strin
 	if len(merged.Cells) == 0 {
 		return nil, noMatch
 	}
-	merged.Digest = workload.Digest(merged.Cells)
+	merged.Digest = grid.Digest(merged.Cells)
 	return merged, nil
 }
 

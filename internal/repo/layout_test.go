@@ -70,6 +70,7 @@ var packageRules = []packageRule{
 	{path: "internal/subprocess", floor: ground},
 	// A grid can vary settings, and internal/settings lists them. The processors of a case depend on the host.
 	{path: "internal/workload", floor: ground, imports: []string{"internal/settings", "internal/host"}},
+	{path: "internal/workload/grid", floor: ground, imports: []string{"internal/settings", "internal/workload"}},
 	{path: "internal/runrecord", floor: ground, imports: []string{"internal/workload"}},
 	{path: "internal/stat", floor: ground},
 	{path: "internal/cells/hist", floor: ground, imports: []string{"internal/runrecord"}},
@@ -83,7 +84,7 @@ var packageRules = []packageRule{
 	// Says why one side of a comparison is slower. analysis explain uses it, and matrix ab when a gate fails.
 	{path: "internal/explain", floor: ground, imports: []string{
 		"internal/cells", "internal/cputime", "internal/runrecord", "internal/stat", "internal/verdict", "internal/workload"}},
-	{path: "presets", floor: ground, imports: []string{"internal/workload", "internal/settings"}},
+	{path: "presets", floor: ground, imports: []string{"internal/workload", "internal/workload/grid", "internal/settings"}},
 
 	{path: "broker/internal/chain", floor: system},
 	{path: "broker/internal/shares", floor: system},
@@ -131,14 +132,14 @@ var packageRules = []packageRule{
 		"internal/build", "internal/cli", "internal/git", "internal/runrecord", "internal/subprocess"}},
 	{path: "internal/session", floor: ground, imports: []string{
 		"internal/build", "internal/cli", "internal/host", "internal/runrecord", "internal/session/builds",
-		"internal/subprocess", "internal/verdict", "internal/workload"}},
+		"internal/subprocess", "internal/verdict", "internal/workload", "internal/workload/grid"}},
 	{path: "internal/session/design", floor: ground, imports: []string{
 		"internal/host", "internal/runrecord", "internal/session", "internal/verdict"}},
 	{path: "internal/verdict", floor: ground, imports: []string{"internal/stat", "internal/runrecord", "internal/workload"}},
 	// Reads the file of a gate and writes its verdict. matrix uses it after measuring, and analysis to judge a session
 	// again.
 	{path: "internal/gate", floor: ground, imports: []string{"internal/explain",
-		"internal/verdict", "internal/runrecord", "internal/workload", "internal/settings"}},
+		"internal/verdict", "internal/runrecord", "internal/workload", "internal/workload/grid", "internal/settings"}},
 
 	// Keeps figures that pages quote and others can measure again. analysis makes claims, and matrix reproduces them.
 	{path: "internal/claim", floor: ground, imports: []string{
@@ -147,20 +148,20 @@ var packageRules = []packageRule{
 	{path: "broker/brokerd", floor: mains, quic: true, imports: []string{
 		"broker/metrics", "broker/service", "internal/cli", "internal/build", "internal/host", "internal/settings"}},
 	{path: "latencydemo", floor: mains, quic: true, imports: []string{
-		"latencydemo/internal/trial", "latencydemo/internal/cluster", "latencydemo/internal/system", "internal/settings", "internal/workload", "internal/runrecord", "internal/stat",
+		"latencydemo/internal/trial", "latencydemo/internal/cluster", "latencydemo/internal/system", "internal/settings", "internal/workload", "internal/workload/grid", "internal/runrecord", "internal/stat",
 		"internal/host", "internal/cli", "internal/build", "internal/session", "internal/session/builds", "internal/session/design", "internal/verdict", "internal/cells", "internal/cells/hist",
 		"presets"}},
 	{path: "matrix/internal/cmd", floor: mains, imports: []string{
 		"internal/cells", "internal/cells/table", "internal/cli", "internal/runrecord", "internal/session",
-		"internal/settings", "internal/workload", "presets"}},
+		"internal/settings", "internal/workload", "internal/workload/grid", "presets"}},
 	{path: "matrix/internal/sessions", floor: mains, imports: []string{
 		"internal/cli", "internal/runrecord", "internal/session", "internal/settings", "matrix/internal/cmd"}},
 	{path: "matrix/internal/run", floor: mains, imports: []string{
 		"internal/cli", "internal/runrecord", "internal/session", "internal/session/builds", "internal/session/design",
-		"internal/workload", "matrix/internal/cmd", "presets"}},
+		"internal/workload", "internal/workload/grid", "matrix/internal/cmd", "presets"}},
 	{path: "matrix/internal/ab", floor: mains, imports: []string{
 		"internal/claim", "internal/cli", "internal/gate", "internal/host", "internal/runrecord", "internal/session",
-		"internal/session/builds", "internal/session/design", "internal/stat", "internal/verdict", "internal/workload",
+		"internal/session/builds", "internal/session/design", "internal/stat", "internal/verdict", "internal/workload", "internal/workload/grid",
 		"matrix/internal/cmd", "presets"}},
 	{path: "matrix/internal/bisect", floor: mains, imports: []string{
 		"internal/cli", "internal/gate", "internal/runrecord", "internal/session/builds", "internal/verdict",
@@ -178,7 +179,7 @@ var packageRules = []packageRule{
 	{path: "analysis/internal/load", floor: mains, imports: []string{"internal/git", "internal/runrecord"}},
 	{path: "analysis/internal/compare", floor: mains, imports: []string{
 		"analysis/internal/flat", "internal/cells", "internal/cells/table", "internal/runrecord", "internal/stat",
-		"internal/workload"}},
+		"internal/workload", "internal/workload/grid"}},
 	{path: "analysis/internal/history", floor: mains, imports: []string{
 		"analysis/internal/compare", "analysis/internal/flat", "internal/cells", "internal/runrecord",
 		"internal/stat"}},
@@ -195,11 +196,11 @@ var packageRules = []packageRule{
 		"analysis/internal/load", "internal/cells", "internal/cli", "internal/runrecord", "internal/workload"}},
 	{path: "analysis/internal/why", floor: mains, imports: []string{
 		"analysis/internal/compare", "analysis/internal/input", "analysis/internal/load", "internal/cells", "internal/cli", "internal/explain", "internal/gate", "internal/runrecord", "internal/stat",
-		"internal/workload"}},
+		"internal/workload", "internal/workload/grid"}},
 	{path: "analysis/internal/report", floor: mains, imports: []string{
 		"analysis/internal/chart", "analysis/internal/compare", "analysis/internal/input", "analysis/internal/load",
 		"analysis/internal/view", "analysis/internal/why", "internal/cells", "internal/cli", "internal/explain",
-		"internal/gate", "internal/runrecord", "internal/verdict", "internal/workload"}},
+		"internal/gate", "internal/runrecord", "internal/verdict", "internal/workload", "internal/workload/grid"}},
 	{path: "analysis", floor: mains, imports: []string{
 		"analysis/internal/aggregate", "analysis/internal/chart", "analysis/internal/compare", "analysis/internal/export",
 		"analysis/internal/flat", "analysis/internal/history", "analysis/internal/input", "analysis/internal/load",

@@ -9,6 +9,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/session/builds"
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 )
 
 // Arm is something to measure: a build of latencydemo with its environment and its workloads. A comparison has
@@ -27,7 +28,7 @@ type Arm struct {
 
 	// The workloads. Grid has one cell per combination of benchmark parameters, and the slices are
 	// indexed like Grid.Cells.
-	Grid       *workload.Grid
+	Grid       *grid.Grid
 	Plans      []runrecord.Plan // the results of Binary's dry runs
 	Flags      [][]string       // extra flags for Binary; may be nil
 	BrokerCPUs [][]int          // the CPUs to which Broker is pinned; empty = not pinned

@@ -8,6 +8,7 @@ import (
 
 	"felix/internal/session/builds"
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 )
 
 func FuzzOldPlan(f *testing.F) {
@@ -43,7 +44,7 @@ esac
 	if err := os.WriteFile(file, []byte(text), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	a := &Arm{Grid: &workload.Grid{Cells: make([]workload.Cell, 1)}}
+	a := &Arm{Grid: &grid.Grid{Cells: make([]workload.Cell, 1)}}
 	a.Binary = file
 	if err := a.DryRun(t.Context()); err != nil || a.Plans[0].Config.Broker["log_capacity"].Value != "9" {
 		t.Errorf("%v, plans %+v", err, a.Plans)

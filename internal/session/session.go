@@ -13,7 +13,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/secret"
 	"felix/internal/session/builds"
-	"felix/internal/workload"
+	"felix/internal/workload/grid"
 )
 
 // Session runs trials and adds their records to its directory. Set the exported fields, except the
@@ -26,13 +26,13 @@ type Session struct {
 	Say                func(string) // prints a line for the user; must be safe for concurrent use
 
 	// How trials are run.
-	Model     *workload.DurationModel // estimates how long trials take
-	Timeout   time.Duration           // per trial; 0 = four times the estimated duration, but at least two minutes
-	Cooldown  time.Duration           // pause before each trial
-	WaitQuiet time.Duration           // maximum wait for an idle machine before a trial; 0 = do not wait
-	Sentinel  time.Duration           // duration of each machine speed test before a trial; 0 = no tests
-	Calibrate bool                    // test latencydemo's accuracy before the first trial, unless already done
-	File      string                  // name of the file for the records; "" = runrecord.RecordsFile
+	Model     *grid.DurationModel // estimates how long trials take
+	Timeout   time.Duration       // per trial; 0 = four times the estimated duration, but at least two minutes
+	Cooldown  time.Duration       // pause before each trial
+	WaitQuiet time.Duration       // maximum wait for an idle machine before a trial; 0 = do not wait
+	Sentinel  time.Duration       // duration of each machine speed test before a trial; 0 = no tests
+	Calibrate bool                // test latencydemo's accuracy before the first trial, unless already done
+	File      string              // name of the file for the records; "" = runrecord.RecordsFile
 
 	// Progress callbacks.
 	Started func(Trial) // called before a trial's process starts; may be nil

@@ -6,12 +6,13 @@ import (
 
 	"felix/internal/runrecord"
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 )
 
 // The binary of another commit may write the key of the same case differently. Such a key once got into the record of a
 // failed trial. After a resume, the record's cell was not found.
 func TestFailedTrialKeepsItsCell(t *testing.T) {
-	a := &Arm{Grid: &workload.Grid{Cells: make([]workload.Cell, 1)}}
+	a := &Arm{Grid: &grid.Grid{Cells: make([]workload.Cell, 1)}}
 	a.Env = []string{"FELIX_KEEP_ALIVE_MS=9"}
 	a.Plans = []runrecord.Plan{{Case: runrecord.Case{Key: "of another commit"}}}
 	s := &Session{Session: &runrecord.Session{}, Arms: []*Arm{a}}

@@ -27,7 +27,7 @@ func (c *Cell) Key() string {
 	key := c.Case.Key()
 	for _, factor := range SizeFactors {
 		if slices.Contains(c.Varied, factor) {
-			key += " " + factor + "=" + c.level(factor)
+			key += " " + factor + "=" + c.Level(factor)
 		}
 	}
 	return key
@@ -36,13 +36,13 @@ func (c *Cell) Key() string {
 // Args returns the arguments with which latencydemo, the benchmark command, runs the cell once.
 func (c *Cell) Args() []string { return append(c.Case.Args(), c.Sizes.Args()...) }
 
-// set sets one factor of the cell to a level. The error does not contain the factor's name. The
+// Set sets one factor of the cell to a level. The error does not contain the factor's name. The
 // value of a setting is not validated here, but by Levels.check.
-func (c *Cell) set(factor, level string) error {
-	if f := findFactor(factor); f != nil {
+func (c *Cell) Set(factor, level string) error {
+	if f := FindFactor(factor); f != nil {
 		return f.value(&c.Case).Set(level)
 	}
-	if section, key := settingFactor(factor); section != nil {
+	if section, key := SettingFactor(factor); section != nil {
 		return section.SettingsOf(&c.Case).Set(key + "=" + level)
 	}
 	if !slices.Contains(SizeFactors, factor) {
@@ -52,12 +52,12 @@ func (c *Cell) set(factor, level string) error {
 	return c.Sizes.lookup(factor).Set(level)
 }
 
-// level returns the level of a factor, or "" if it is not set.
-func (c *Cell) level(factor string) string {
-	if f := findFactor(factor); f != nil {
+// Level returns the level of a factor, or "" if it is not set.
+func (c *Cell) Level(factor string) string {
+	if f := FindFactor(factor); f != nil {
 		return f.Level(&c.Case)
 	}
-	if section, key := settingFactor(factor); section != nil {
+	if section, key := SettingFactor(factor); section != nil {
 		overrides := *section.SettingsOf(&c.Case)
 		return overrides[key]
 	}

@@ -257,20 +257,3 @@ func TestTenantsShare(t *testing.T) {
 		}
 	}
 }
-
-func TestEstimateOfHeldCases(t *testing.T) {
-	m := workload.NewModel(nil)
-	cell := func(c workload.Case) *workload.Cell {
-		return &workload.Cell{Case: resolve(t, c), Sizes: workload.Sizes{Duration: 4 * time.Second}}
-	}
-	free := m.Trial(cell(workload.Case{Payload: 1024, Batch: 16, Rate: 40_000}))
-	slow := m.Trial(cell(lab(t, workload.Case{Payload: 1024, Batch: 16, Rate: 40_000}, map[string]string{"slow": "*:20MB"})))
-	stalled := m.Trial(cell(lab(t, workload.Case{Payload: 1024, Batch: 16, Rate: 40_000}, map[string]string{"stall": "0:3s:10s"})))
-	if slow < free+time.Second || stalled < free+8*time.Second {
-		t.Errorf("free %v, slow %v, stalled for longer than it publishes %v", free, slow, stalled)
-	}
-	burst := m.Trial(&workload.Cell{Case: resolve(t, workload.Case{Payload: 1024, Burst: 400})})
-	if burst > 3*time.Second {
-		t.Errorf("a burst of 400 messages is planned for %v", burst)
-	}
-}

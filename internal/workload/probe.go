@@ -1,6 +1,9 @@
 package workload
 
-import "strings"
+import (
+	"fmt"
+	"strings"
+)
 
 // Probe is a minimal stand-in for the broker, with its own publishers and subscribers. Benchmarking
 // a probe gives a baseline: the best result that any broker could achieve on this machine.
@@ -73,3 +76,173 @@ func (v *Transport) Set(s string) error           { return parseEnum(v, s, trans
 func (v Transport) Type() string                  { return strings.Join(transportTexts, "|") }
 func (v Transport) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
 func (v *Transport) UnmarshalText(b []byte) error { return v.Set(string(b)) }
+
+// resolveProbe validates a case that measures a Probe instead of the broker, and sets the fields
+// that the probe dictates. The counts must already be resolved; Load and Acks may still be "auto".
+//
+// Parameters that the probe does not support are rejected rather than ignored. Otherwise two cases
+// that behave identically would be recorded as different benchmarks.
+func (c *Case) resolveProbe() error {
+	if c.Probe == ProbeNone {
+		if c.Transport != TransportQUIC {
+			return fmt.Errorf("--transport %s: want quic; only a probe can use another transport", c.Transport)
+		}
+		return nil
+	}
+	if err := c.checkProbeTopology(); err != nil {
+		return err
+	}
+	if err := c.checkProbeFeatures(); err != nil {
+		return err
+	}
+	if err := c.checkProbeCounts(); err != nil {
+		return err
+	}
+	if c.Transport != TransportQUIC {
+		if err := c.resolveProbeOverTCP(); err != nil {
+			return err
+		}
+	}
+	if c.Probe.Echo() {
+		return c.resolveEchoProbe()
+	}
+	return c.resolveOneWayProbe()
+}
+
+// checkProbeTopology rejects the layouts of processes in which the probe cannot run.
+func (c *Case) checkProbeTopology() error {
+	switch {
+	case c.Topology == TopologyExternal:
+		return c.probeError("--topology external: a probe does not use a running broker")
+	case c.Topology == TopologyCluster && c.Probe.isDirect():
+		return c.probeError("--topology cluster: want a probe with a relay, relay or echo-relay; " +
+			"it runs where the broker would")
+	}
+	return nil
+}
+
+// checkProbeFeatures rejects the features that only the broker and its client library have.
+func (c *Case) checkProbeFeatures() error {
+	const fixedStreams = "a probe has a QUIC stream for each stream of a publisher"
+	switch {
+	case c.Encoding != EncodingBinary:
+		return c.probeError("--encoding %s: a probe only sends binary frames", c.Encoding)
+	case c.Sharding != ShardingHashStream:
+		return c.probeError("--sharding %s: %s", c.Sharding, fixedStreams)
+	case c.Policy != PolicyLossless:
+		return c.probeError("--policy %s: a probe never drops messages", c.Policy)
+	case c.PubStreamsPerConn != 1:
+		return c.probeError("--pub-streams-per-conn %d: %s", c.PubStreamsPerConn, fixedStreams)
+	case len(c.BrokerSet) > 0:
+		return c.probeError("--broker-set: a probe has no broker")
+	case len(c.ClientSet) > 0:
+		return c.probeError("--client-set: a probe does not use the client library")
+	}
+	return nil
+}
+
+// checkProbeCounts checks the numbers of subscribers, publishers and connections.
+func (c *Case) checkProbeCounts() error {
+	oneToOne := c.Probe != ProbeRelay // each stream has one publisher and one subscriber
+	switch {
+	case oneToOne && c.Fanout != 1:
+		return c.probeError("--fanout %d: want 1; only probe relay has several subscribers", c.Fanout)
+	case oneToOne && c.Publishers != c.Streams:
+		return c.probeError("--publishers %d with --streams %d: want one publisher for each stream",
+			c.Publishers, c.Streams)
+	case c.Transport == TransportQUIC && c.PubConns > c.publisherStreams():
+		return c.probeError("--pub-conns %d: want at most %d, one for each publisher's stream",
+			c.PubConns, c.publisherStreams())
+	case c.Probe.isDirect() && c.SubConns != c.Subscribers():
+		return c.probeError("--sub-conns %d: publishers connect directly to subscribers; use --pub-conns",
+			c.SubConns)
+	}
+	return nil
+}
+
+// resolveProbeOverTCP validates a probe over TCP or TLS and sets PubConns. Each stream needs its
+// own connection.
+func (c *Case) resolveProbeOverTCP() error {
+	pubConnsUnset := c.PubConns == 1
+	switch {
+	case !pubConnsUnset && c.PubConns != c.publisherStreams():
+		return c.probeError("--pub-conns %d over %s: each stream of a publisher has its own connection; "+
+			"leave --pub-conns out", c.PubConns, c.Transport)
+	case c.SubConns != c.Subscribers():
+		return c.probeError("--sub-conns %d over %s: each subscriber has its own connection; "+
+			"leave --sub-conns out", c.SubConns, c.Transport)
+	case len(c.TransportSet) > 0:
+		return c.probeError("--transport-set over %s: these settings apply only to QUIC", c.Transport)
+	case c.Profile != "" && c.Profile != DefaultProfile:
+		return c.probeError("--profile %s over %s: a probe uses only the QUIC settings of a profile",
+			c.Profile, c.Transport)
+	}
+	c.PubConns = c.publisherStreams()
+	return nil
+}
+
+// resolveEchoProbe sets Acks and Load. Publishers wait for the echo as they would for an ack.
+func (c *Case) resolveEchoProbe() error {
+	acks := AcksPerBatch
+	if c.Batch == 1 {
+		acks = AcksPerMessage
+	}
+	canBeClosedLoop := c.Load == LoadAuto || c.Load == LoadClosed
+
+	// A publisher that sends several frames before it reads any echo must not fill the buffers of
+	// the return path.
+	const maxInFlightBytes = 1 << 20
+	const lengthPrefixBytes = 4
+	frameBytes := c.Batch * (c.MessageBytes() + lengthPrefixBytes)
+	inFlightBytes := c.Inflight * frameBytes
+
+	switch {
+	case c.Acks != AcksAuto && c.Acks != acks:
+		return c.probeError("--acks %s: want %s, because an echo answers every frame", c.Acks, acks)
+	case c.Rate > 0 || !canBeClosedLoop:
+		return c.probeError("--rate and --load cannot be used with an echo, which is always a closed loop")
+	case c.Inflight > 1 && inFlightBytes > maxInFlightBytes:
+		return c.probeError("--inflight %d: %s would be in flight, want at most %s",
+			c.Inflight, MB(int64(inFlightBytes)), MB(maxInFlightBytes))
+	}
+	c.Acks = acks
+	c.Load = LoadClosed
+	return nil
+}
+
+// resolveOneWayProbe sets Acks for a probe that sends nothing back to its publishers.
+func (c *Case) resolveOneWayProbe() error {
+	switch {
+	case c.Acks != AcksAuto && c.Acks != AcksNone:
+		return c.probeError("--acks %s: this probe sends no acks; want none, or use probe echo-relay", c.Acks)
+	case c.Load == LoadClosed:
+		return c.probeError("--load closed: this probe sends no acks; " +
+			"want flood or open, or use probe echo-relay")
+	}
+	c.Acks = AcksNone
+	return nil
+}
+
+// probeError formats an error and appends the name of the probe.
+func (c *Case) probeError(format string, args ...any) error {
+	return fmt.Errorf("%s (probe %s)", fmt.Sprintf(format, args...), c.Probe)
+}
+
+// defaultPubConns returns the default of --pub-conns. Over TCP, every stream of a publisher needs
+// its own connection.
+func (c Case) defaultPubConns() int {
+	if c.Transport != TransportQUIC {
+		return c.publisherStreams()
+	}
+	return 1
+}
+
+// publisherStreams counts the (publisher, stream) pairs. A stream that several publishers share
+// counts once per publisher, because each publisher opens its own QUIC stream.
+func (c Case) publisherStreams() int {
+	n := 0
+	for p := range c.Publishers {
+		n += len(c.StreamsOf(p))
+	}
+	return n
+}

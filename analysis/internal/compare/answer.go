@@ -6,7 +6,7 @@ import (
 
 	"felix/internal/cells"
 	"felix/internal/runrecord"
-	"felix/internal/workload"
+	"felix/internal/workload/grid"
 )
 
 // Answer describes how the main metric of a benchmark changes with one parameter, the factor. For
@@ -15,10 +15,10 @@ import (
 //
 //	delivered rises by 52 % from publishers=1 (100.0 MB/s) to publishers=4 (152.0 MB/s) (n=7)
 type Answer struct {
-	Question workload.Question
+	Question grid.Question
 	Metric   runrecord.Metric
 	Levels   []AnswerLevel // the levels that have a valid trial, in the question's order
-	Trend    workload.Trend
+	Trend    grid.Trend
 	Text     string // one sentence with the trend, its figures, and the question's conclusion for it
 	Unequal  string // how the delivery guarantees differ between levels; "" if they are comparable
 }
@@ -32,7 +32,7 @@ type AnswerLevel struct {
 
 // AnswerQuestions answers each question from the trials of the session. Because machine speed drifts
 // over time, levels are compared using pairs of trials that ran close together.
-func AnswerQuestions(questions []workload.Question, session Side) []Answer {
+func AnswerQuestions(questions []grid.Question, session Side) []Answer {
 	var answers []Answer
 	for _, q := range questions {
 		answers = append(answers, answerQuestion(q, session))
@@ -40,8 +40,8 @@ func AnswerQuestions(questions []workload.Question, session Side) []Answer {
 	return answers
 }
 
-func answerQuestion(q workload.Question, session Side) Answer {
-	a := Answer{Question: q, Trend: workload.Unclear}
+func answerQuestion(q grid.Question, session Side) Answer {
+	a := Answer{Question: q, Trend: grid.Unclear}
 	for i, key := range q.Keys { // q.Keys[i] identifies the cell of q.Levels[i]
 		if c := session.cellWithValidTrial(key); c != nil {
 			a.Metric = c.Main.Metric
@@ -91,20 +91,20 @@ func extremesOf(levels []AnswerLevel) extremes {
 }
 
 // classify returns the first trend that the trials support.
-func (a *Answer) classify(e extremes) workload.Trend {
+func (a *Answer) classify(e extremes) grid.Trend {
 	switch {
 	case a.isFlat():
-		return workload.Flat
+		return grid.Flat
 	case significantlyHigher(e.highest, e.first) && significantlyHigher(e.highest, e.last):
-		return workload.Peaks
+		return grid.Peaks
 	case significantlyHigher(e.first, e.lowest) && significantlyHigher(e.last, e.lowest):
-		return workload.Dips
+		return grid.Dips
 	case significantlyHigher(e.last, e.first):
-		return workload.Rises
+		return grid.Rises
 	case significantlyHigher(e.first, e.last):
-		return workload.Falls
+		return grid.Falls
 	}
-	return workload.Unclear
+	return grid.Unclear
 }
 
 // flatPercent is the maximum difference between any two levels of a flat trend.
@@ -145,7 +145,7 @@ func (a *Answer) sentence(e extremes) string {
 	metric := e.first.cell.Case.Label(a.Metric)
 	pairs := compareMain(e.first, e.last).Pairs
 	text := fmt.Sprintf("%s %s (n=%d)", metric, a.trendText(e), pairs)
-	if a.Trend == workload.Unclear {
+	if a.Trend == grid.Unclear {
 		return text + ": measure it again with more --trials"
 	}
 	if conclusion := a.Question.Answers[a.Trend]; conclusion != "" {
@@ -158,18 +158,18 @@ func (a *Answer) sentence(e extremes) string {
 func (a *Answer) trendText(e extremes) string {
 	first, last := a.describe(e.first), a.describe(e.last)
 	switch a.Trend {
-	case workload.Flat:
+	case grid.Flat:
 		return fmt.Sprintf("stays within %s from %s to %s", percentChange(e.lowest, e.highest), first, last)
-	case workload.Rises:
+	case grid.Rises:
 		return fmt.Sprintf("rises by %s from %s to %s", percentChange(e.first, e.last), first, last)
-	case workload.Falls:
+	case grid.Falls:
 		return fmt.Sprintf("falls by %s from %s to %s", percentChange(e.first, e.last), first, last)
-	case workload.Peaks:
+	case grid.Peaks:
 		return fmt.Sprintf("is highest at %s: %s more than at %s, and %s more than at %s",
 			a.describe(e.highest),
 			percentChange(e.first, e.highest), first,
 			percentChange(e.last, e.highest), last)
-	case workload.Dips:
+	case grid.Dips:
 		return fmt.Sprintf("is lowest at %s: %s less than at %s, and %s less than at %s",
 			a.describe(e.lowest),
 			percentChange(e.first, e.lowest), first,

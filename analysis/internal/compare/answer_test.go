@@ -6,6 +6,7 @@ import (
 
 	"felix/analysis/internal/compare"
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 )
 
 func TestAnswerQuestions(t *testing.T) {
@@ -16,36 +17,36 @@ func TestAnswerQuestions(t *testing.T) {
 		}
 		return out
 	}
-	answers := map[workload.Trend]string{
-		workload.Flat: "it is flat", workload.Rises: "it rises", workload.Falls: "it falls", workload.Peaks: "it peaks", workload.Dips: "it dips",
+	answers := map[grid.Trend]string{
+		grid.Flat: "it is flat", grid.Rises: "it rises", grid.Falls: "it falls", grid.Peaks: "it peaks", grid.Dips: "it dips",
 	}
 	for _, tt := range []struct {
 		name  string
 		rates map[int][]float64
-		want  workload.Trend
+		want  grid.Trend
 		says  string
 	}{
-		{"flat", map[int][]float64{1: around(100), 2: around(103), 4: around(101)}, workload.Flat,
+		{"flat", map[int][]float64{1: around(100), 2: around(103), 4: around(101)}, grid.Flat,
 			"delivered stays within 3 % from publishers=1 (100.0 MB/s) to publishers=4 (101.0 MB/s) (n=7), so it is flat"},
-		{"rises", map[int][]float64{1: around(100), 2: around(150), 4: around(152)}, workload.Rises,
+		{"rises", map[int][]float64{1: around(100), 2: around(150), 4: around(152)}, grid.Rises,
 			"rises by 52 % from publishers=1 (100.0 MB/s) to publishers=4 (152.0 MB/s) (n=7), so it rises"},
-		{"falls", map[int][]float64{1: around(100), 2: around(99), 4: around(50)}, workload.Falls, "falls by 50 %"},
-		{"peaks", map[int][]float64{1: around(100), 2: around(150), 4: around(120)}, workload.Peaks,
+		{"falls", map[int][]float64{1: around(100), 2: around(99), 4: around(50)}, grid.Falls, "falls by 50 %"},
+		{"peaks", map[int][]float64{1: around(100), 2: around(150), 4: around(120)}, grid.Peaks,
 			"highest at publishers=2 (150.0 MB/s): 50 % more than at publishers=1 (100.0 MB/s), and 25 % more than at publishers=4"},
-		{"dips", map[int][]float64{1: around(100), 2: around(50), 4: around(80)}, workload.Dips, "lowest at publishers=2"},
-		{"noisy", map[int][]float64{1: {100, 50, 120, 80, 100, 90, 70}, 2: {90, 120, 50, 70, 110, 100, 80}, 4: {60, 110, 90, 120, 70, 100, 95}}, workload.Unclear,
+		{"dips", map[int][]float64{1: around(100), 2: around(50), 4: around(80)}, grid.Dips, "lowest at publishers=2"},
+		{"noisy", map[int][]float64{1: {100, 50, 120, 80, 100, 90, 70}, 2: {90, 120, 50, 70, 110, 100, 80}, 4: {60, 110, 90, 120, 70, 100, 95}}, grid.Unclear,
 			"shows no significant change"},
-		{"one trial", map[int][]float64{1: {100}, 2: {200}, 4: {300}}, workload.Unclear, "(n=1)"},
-		{"nothing valid", map[int][]float64{1: around(100)}, workload.Unclear, "Too few cases"},
+		{"one trial", map[int][]float64{1: {100}, 2: {200}, 4: {300}}, grid.Unclear, "(n=1)"},
+		{"nothing valid", map[int][]float64{1: around(100)}, grid.Unclear, "Too few cases"},
 	} {
 		s := levels(tt.rates)
-		q := workload.Question{Text: "Does it?", Factor: "publishers", Levels: []string{"1", "2", "4"}, Answers: answers}
+		q := grid.Question{Text: "Does it?", Factor: "publishers", Levels: []string{"1", "2", "4"}, Answers: answers}
 		for _, publishers := range []int{1, 2, 4} {
 			c := flood(1).Case.Case
 			c.Publishers = publishers
 			q.Keys = append(q.Keys, c.Key())
 		}
-		got := compare.AnswerQuestions([]workload.Question{q}, s)
+		got := compare.AnswerQuestions([]grid.Question{q}, s)
 		if len(got) != 1 || got[0].Trend != tt.want || !strings.Contains(got[0].Text, tt.says) {
 			t.Errorf("%s: %+v, want %s and %q", tt.name, got, tt.want, tt.says)
 		}
@@ -53,7 +54,7 @@ func TestAnswerQuestions(t *testing.T) {
 			t.Errorf("%s: %d levels, want %d", tt.name, n, len(tt.rates))
 		}
 		s.Cells[0].Case.System, s.Cells[0].Promise = workload.SystemJetStream, "ack stored"
-		text := compare.AnswerQuestions([]workload.Question{q}, s)[0].Text
+		text := compare.AnswerQuestions([]grid.Question{q}, s)[0].Text
 		if compared := len(tt.rates) > 1; strings.Contains(text, "UNEQUAL") != compared {
 			t.Errorf("%s, with unequal promises: %s", tt.name, text)
 		}

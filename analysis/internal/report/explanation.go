@@ -7,7 +7,7 @@ import (
 	"felix/analysis/internal/why"
 	"felix/internal/explain"
 	"felix/internal/runrecord"
-	"felix/internal/workload"
+	"felix/internal/workload/grid"
 )
 
 // addExplanation fills in the prose section of the HTML report:
@@ -76,7 +76,7 @@ func (sr *Report) addAnswers(p *Page) error {
 		})
 
 		conclusion := answer.Question.Answers[answer.Trend]
-		if conclusion == "" || answer.Trend == workload.Unclear {
+		if conclusion == "" || answer.Trend == grid.Unclear {
 			continue
 		}
 		if answer.Unequal != "" { // the compared systems give different delivery guarantees

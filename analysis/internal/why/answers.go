@@ -17,7 +17,7 @@ import (
 	"felix/analysis/internal/load"
 	"felix/internal/markup"
 	"felix/internal/runrecord"
-	"felix/internal/workload"
+	"felix/internal/workload/grid"
 )
 
 // answers is what "analysis explain" prints for a session whose grid has questions.
@@ -49,7 +49,7 @@ func AnswerGrid(resultsDir, name string, say load.Say) (answers, error) {
 }
 
 // readGridQuestions returns the questions in a session's grid file. A session without a grid has none.
-func readGridQuestions(sessionDir string) ([]workload.Question, error) {
+func readGridQuestions(sessionDir string) ([]grid.Question, error) {
 	data, err := os.ReadFile(filepath.Join(sessionDir, runrecord.GridFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -57,7 +57,7 @@ func readGridQuestions(sessionDir string) ([]workload.Question, error) {
 	if err != nil {
 		return nil, err
 	}
-	var grid workload.Grid
+	var grid grid.Grid
 	if err := json.Unmarshal(data, &grid); err != nil {
 		return nil, err
 	}
@@ -117,7 +117,7 @@ type answerJSON struct {
 	Question string           `json:"question"`
 	Factor   string           `json:"factor"`
 	Metric   runrecord.Metric `json:"metric"`
-	Trend    workload.Trend   `json:"trend"`
+	Trend    grid.Trend       `json:"trend"`
 	Answer   string           `json:"answer"`
 	Levels   []levelJSON      `json:"levels"`
 }

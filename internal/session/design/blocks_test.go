@@ -7,10 +7,11 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 )
 
 func testArm(name string, cells int) *session.Arm {
-	return &session.Arm{Name: name, Grid: &workload.Grid{Cells: make([]workload.Cell, cells)}}
+	return &session.Arm{Name: name, Grid: &grid.Grid{Cells: make([]workload.Cell, cells)}}
 }
 
 // play runs all trials of a design. The first trials get records of the given kinds, all others valid ones.

@@ -13,6 +13,7 @@ import (
 	"felix/internal/session"
 	"felix/internal/session/builds"
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 	"felix/matrix/internal/cmd"
 )
 
@@ -30,7 +31,7 @@ type arm struct {
 	commit   string        // with --repo: the commit whose server is measured
 
 	// fullGrid is the grid with all settings, from which setGrid derives Arm.Grid.
-	fullGrid *workload.Grid
+	fullGrid *grid.Grid
 }
 
 // setArms creates the arms from the flags. All arms have the same number of cells, and cells are compared by index.
@@ -111,12 +112,12 @@ func (a *arm) setGrid(bench string) error {
 	if bench != gate.BenchHead {
 		return nil
 	}
-	grid := *a.fullGrid
-	grid.Cells = slices.Clone(a.fullGrid.Cells)
+	g := *a.fullGrid
+	g.Cells = slices.Clone(a.fullGrid.Cells)
 	a.BrokerCPUs = nil
 	nameByKey := map[string]string{} // a cell's key lists all its settings
-	for i := range grid.Cells {
-		cell := &grid.Cells[i]
+	for i := range g.Cells {
+		cell := &g.Cells[i]
 		if err := checkHasBrokerProcess(cell); err != nil {
 			return err
 		}
@@ -131,8 +132,8 @@ func (a *arm) setGrid(bench string) error {
 		}
 		nameByKey[key] = cell.Name
 	}
-	grid.Digest = workload.Digest(grid.Cells)
-	a.Grid = &grid
+	g.Digest = grid.Digest(g.Cells)
+	a.Grid = &g
 	return nil
 }
 
@@ -274,7 +275,7 @@ func (a *arm) keepOnlyCell(key, bench string) error {
 	}
 	reduced := *a.fullGrid
 	reduced.Cells = reduced.Cells[i : i+1]
-	reduced.Digest = workload.Digest(reduced.Cells)
+	reduced.Digest = grid.Digest(reduced.Cells)
 	a.fullGrid = &reduced
 	return a.setGrid(bench)
 }

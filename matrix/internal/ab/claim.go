@@ -12,6 +12,7 @@ import (
 	"felix/internal/session/builds"
 	"felix/internal/verdict"
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 	"felix/matrix/internal/cmd"
 	"felix/presets"
 )
@@ -45,7 +46,7 @@ func PrepareClaim(c *cmd.Console, o *Options, claimed *claim.Claim, base, head b
 // claimArm converts one side of a claim to an arm, the form in which an experiment measures it.
 func claimArm(name string, side *claim.Side, source builds.Source) *arm {
 	cell := workload.Cell{Name: side.Name, Case: side.Case, Sizes: side.Sizes}
-	grid := &workload.Grid{Name: "claim", Cells: []workload.Cell{cell}}
+	grid := &grid.Grid{Name: "claim", Cells: []workload.Cell{cell}}
 	source.Systems = cmd.HasOtherSystems(grid)
 	a := &arm{Arm: session.Arm{Name: name, Grid: grid}, source: source, fullGrid: grid}
 	for _, variable := range slices.Sorted(maps.Keys(side.Env)) {

@@ -13,7 +13,7 @@ import (
 	"felix/internal/session/builds"
 	"felix/internal/session/design"
 	"felix/internal/verdict"
-	"felix/internal/workload"
+	"felix/internal/workload/grid"
 	"felix/matrix/internal/cmd"
 )
 
@@ -29,13 +29,13 @@ type Experiment struct {
 
 	// The plan.
 	opts    *Options
-	arms    []*arm                  // base and head, or three or more arms from --arm
-	gate    *gate.Gate              // the parsed gate file
-	Spec    verdict.Spec            // the gate's rules, with overrides from the flags
-	tests   int                     // number of statistical tests that the gate makes
-	Pairs   int                     // maximum number of pairs per cell, not counting the warm-up pair
-	model   *workload.DurationModel // estimates how long a trial takes
-	resumed bool                    // set by --resume
+	arms    []*arm              // base and head, or three or more arms from --arm
+	gate    *gate.Gate          // the parsed gate file
+	Spec    verdict.Spec        // the gate's rules, with overrides from the flags
+	tests   int                 // number of statistical tests that the gate makes
+	Pairs   int                 // maximum number of pairs per cell, not counting the warm-up pair
+	model   *grid.DurationModel // estimates how long a trial takes
+	resumed bool                // set by --resume
 
 	// StopAfter, if not nil, replaces the gate as the stopping rule: it reports whether to stop after
 	// the given pair. Commands that set it, such as matrix reproduce, print their own progress, so

@@ -13,11 +13,12 @@ import (
 	"felix/internal/session"
 	"felix/internal/settings"
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 	"felix/presets"
 )
 
 // FindGrid returns the built-in grid with the given name or, if there is none, reads name as a YAML file.
-func FindGrid(name string) (*workload.Grid, error) {
+func FindGrid(name string) (*grid.Grid, error) {
 	if slices.Contains(presets.GridNames(), name) {
 		return presets.Grid(name)
 	}
@@ -58,7 +59,7 @@ func GridUsageError(err error) error {
 
 // CheckGrid rejects a grid that matrix cannot measure. hasLaunch reports whether --launch was given,
 // which is required to start cells that span several machines.
-func CheckGrid(g *workload.Grid, hasLaunch bool) error {
+func CheckGrid(g *grid.Grid, hasLaunch bool) error {
 	if len(g.Cells) == 0 {
 		return cli.Usagef("give --only more levels, or leave it out", "grid %s: no cell is left to measure", g.Name)
 	}
@@ -88,7 +89,7 @@ func CheckGrid(g *workload.Grid, hasLaunch bool) error {
 
 // HasOtherSystems reports whether g measures any broker other than ours (Felix), for example NATS. If
 // so, the benchmark binary must be built with the clients of the other systems.
-func HasOtherSystems(g *workload.Grid) bool {
+func HasOtherSystems(g *grid.Grid) bool {
 	return slices.ContainsFunc(g.Cells, func(c workload.Cell) bool { return c.Case.System != workload.SystemFelix })
 }
 

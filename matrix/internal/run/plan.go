@@ -9,14 +9,14 @@ import (
 
 	"felix/internal/phrase"
 	"felix/internal/session"
-	"felix/internal/workload"
+	"felix/internal/workload/grid"
 	"felix/matrix/internal/cmd"
 )
 
 // plan is the remaining work of matrix run, with an estimate of its duration.
 type plan struct {
-	grid   *workload.Grid
-	model  *workload.DurationModel // estimates how long a trial takes
+	grid   *grid.Grid
+	model  *grid.DurationModel // estimates how long a trial takes
 	opts   *runOptions
 	trials int     // trials per cell, including recorded and dropped trials
 	seed   *uint64 // seed of the random order; nil if the cells run in grid order

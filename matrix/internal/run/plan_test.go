@@ -6,11 +6,12 @@ import (
 
 	"felix/internal/runrecord"
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 	"felix/matrix/internal/cmd"
 )
 
 func TestBudgetDropsTrialsEvenly(t *testing.T) {
-	g := &workload.Grid{Name: "test", Trials: 5}
+	g := &grid.Grid{Name: "test", Trials: 5}
 	for i := range 4 {
 		c, err := workload.Case{Payload: 64 + i}.Resolve()
 		if err != nil {

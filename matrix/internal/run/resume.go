@@ -12,7 +12,7 @@ import (
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/secret"
-	"felix/internal/workload"
+	"felix/internal/workload/grid"
 	"felix/matrix/internal/cmd"
 )
 
@@ -23,7 +23,7 @@ import (
 
 // prepareResumed finds the session to resume and checks that it is consistent with the flags. requested is
 // the grid given by --grid, or nil.
-func prepareResumed(c *cmd.Console, o *runOptions, requested *workload.Grid) (*runner, error) {
+func prepareResumed(c *cmd.Console, o *runOptions, requested *grid.Grid) (*runner, error) {
 	s, err := findSession(o, requested)
 	if err != nil {
 		return nil, cli.Usagef(cmd.HintFindSession, "--resume: %w", err)
@@ -54,7 +54,7 @@ func prepareResumed(c *cmd.Console, o *runOptions, requested *workload.Grid) (*r
 
 // findSession returns the session in --session-dir, or else the newest session that measures g. If g is nil,
 // any grid matches.
-func findSession(o *runOptions, g *workload.Grid) (*runrecord.Session, error) {
+func findSession(o *runOptions, g *grid.Grid) (*runrecord.Session, error) {
 	if o.SessionDir != "" {
 		return runrecord.ReadSession(o.SessionDir)
 	}
@@ -70,7 +70,7 @@ func findSession(o *runOptions, g *workload.Grid) (*runrecord.Session, error) {
 }
 
 // newestSessionOf returns the newest session in the directory results that measures g.
-func newestSessionOf(results string, g *workload.Grid) (*runrecord.Session, error) {
+func newestSessionOf(results string, g *grid.Grid) (*runrecord.Session, error) {
 	sessions, _, err := runrecord.Sessions(results) // newest first
 	if err != nil {
 		return nil, err
@@ -85,7 +85,7 @@ func newestSessionOf(results string, g *workload.Grid) (*runrecord.Session, erro
 
 // gridToResume returns the grid with which s continues. It prefers the saved grid, because requested may list
 // the same cases in another order, which would change the shuffled order of the trials.
-func gridToResume(s *runrecord.Session, requested *workload.Grid) (*workload.Grid, error) {
+func gridToResume(s *runrecord.Session, requested *grid.Grid) (*grid.Grid, error) {
 	if requested == nil {
 		return readSavedGrid(s.Dir, s.Grid.Digest)
 	}
@@ -100,7 +100,7 @@ func gridToResume(s *runrecord.Session, requested *workload.Grid) (*workload.Gri
 }
 
 // checkSameGrid returns an error unless s measures g. It may set awake=off in g to make it match.
-func checkSameGrid(s *runrecord.Session, g *workload.Grid) error {
+func checkSameGrid(s *runrecord.Session, g *grid.Grid) error {
 	if g.Digest != s.Grid.Digest {
 		g.DisableAwake() // also updates g.Digest
 	}
@@ -116,18 +116,18 @@ func checkSameGrid(s *runrecord.Session, g *workload.Grid) error {
 // readSavedGrid reads the copy of the grid that was saved in the session directory dir. --resume uses
 // the copy because the original may have been edited since. It fails if the saved cells no longer match
 // digest.
-func readSavedGrid(dir, digest string) (*workload.Grid, error) {
+func readSavedGrid(dir, digest string) (*grid.Grid, error) {
 	const hint = "name the grid with --grid"
 	name := filepath.Join(dir, runrecord.GridFile)
 	text, err := os.ReadFile(name)
 	if err != nil {
 		return nil, cli.Usagef(hint, "read the session's grid: %w", err)
 	}
-	var g workload.Grid
+	var g grid.Grid
 	if err := json.Unmarshal(text, &g); err != nil {
 		return nil, cli.Usagef(hint, "%s: %w", name, err)
 	}
-	if workload.Digest(g.Cells) != digest {
+	if grid.Digest(g.Cells) != digest {
 		return nil, cli.Usagef(hint, "%s was changed after the session began", name)
 	}
 	return &g, nil

@@ -8,7 +8,7 @@ import (
 	"felix/internal/session"
 	"felix/internal/session/builds"
 	"felix/internal/session/design"
-	"felix/internal/workload"
+	"felix/internal/workload/grid"
 	"felix/matrix/internal/cmd"
 )
 
@@ -37,7 +37,7 @@ type runner struct {
 	*cmd.Console     // provides say, stdout and stderr
 
 	opts    *runOptions
-	grid    *workload.Grid // the cells to measure
+	grid    *grid.Grid     // the cells to measure
 	design  *design.Blocks // decides which trial comes next
 	source  builds.Source  // origin of the benchmark binary, for a new session
 	resumed bool           // set by --resume

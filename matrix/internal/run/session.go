@@ -14,6 +14,7 @@ import (
 	"felix/internal/session/builds"
 	"felix/internal/session/design"
 	"felix/internal/workload"
+	"felix/internal/workload/grid"
 	"felix/matrix/internal/cmd"
 	"felix/presets"
 )
@@ -21,7 +22,7 @@ import (
 // prepareRun returns the runner for matrix run. It plans a new session or, with --resume, finds an existing
 // one. It writes no files.
 func prepareRun(c *cmd.Console, o *runOptions) (*runner, error) {
-	var g *workload.Grid
+	var g *grid.Grid
 	if o.grid != "" { // --grid is optional with --resume
 		var err error
 		if g, err = loadGrid(o); err != nil {
@@ -35,7 +36,7 @@ func prepareRun(c *cmd.Console, o *runOptions) (*runner, error) {
 }
 
 // prepareNewRun returns the runner for a new session that measures g.
-func prepareNewRun(c *cmd.Console, o *runOptions, g *workload.Grid) (*runner, error) {
+func prepareNewRun(c *cmd.Console, o *runOptions, g *grid.Grid) (*runner, error) {
 	source, err := builds.FileSource("--bin", o.Bin)
 	if err != nil {
 		return nil, err
@@ -63,7 +64,7 @@ func prepareNewRun(c *cmd.Console, o *runOptions, g *workload.Grid) (*runner, er
 }
 
 // newRunner returns the runner of a new or a resumed session.
-func newRunner(c *cmd.Console, o *runOptions, s *runrecord.Session, g *workload.Grid) *runner {
+func newRunner(c *cmd.Console, o *runOptions, s *runrecord.Session, g *grid.Grid) *runner {
 	// An arm is a benchmark binary with its cells. matrix run has one arm; only comparisons have several.
 	a := &session.Arm{Grid: g, Build: s.Build}
 	if len(s.Launch) > 0 && os.Getenv(secret.ClusterTokenEnv) == "" {
@@ -136,7 +137,7 @@ func benchPath(dir string) (string, error) {
 
 // loadGrid returns the benchmark cases that matrix run should measure. It reads the grid given by --grid,
 // overrides parameters with --set and filters the cells with --only. All errors are of type *cli.UsageError.
-func loadGrid(o *runOptions) (*workload.Grid, error) {
+func loadGrid(o *runOptions) (*grid.Grid, error) {
 	g, err := cmd.FindGrid(o.grid)
 	if err != nil {
 		return nil, cmd.GridUsageError(err)

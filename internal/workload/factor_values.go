@@ -1,0 +1,225 @@
+package workload
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"felix/internal/settings"
+)
+
+// The types below adapt plain Go fields of a benchmark Case to pflag.Value, so that flags and
+// YAML files can set them. In each type:
+//
+//   - Set parses and validates a text. On error it leaves the field unchanged.
+//   - String returns the text form, or "" if the field is not set.
+//   - Type names the format, for the flag's help.
+
+// integer is an int field with a lower bound. If minimum is positive, a field value of 0 means "not set".
+type integer struct {
+	field   *int
+	minimum int
+}
+
+func (v integer) String() string {
+	if *v.field == 0 && v.minimum > 0 {
+		return ""
+	}
+	return strconv.Itoa(*v.field)
+}
+
+func (v integer) Set(s string) error {
+	n, err := parseNumber(s, int64(v.minimum))
+	if err != nil {
+		return err
+	}
+	*v.field = int(n)
+	return nil
+}
+
+func (v integer) Type() string { return "int" }
+
+// perSecond is a positive, finite rate in messages/s. 0 means "not set".
+type perSecond float64
+
+func (v *perSecond) String() string {
+	if *v == 0 {
+		return ""
+	}
+	return strconv.FormatFloat(float64(*v), 'g', -1, 64)
+}
+
+func (v *perSecond) Set(s string) error {
+	rate, err := strconv.ParseFloat(s, 64)
+	if err != nil || rate <= 0 || math.IsNaN(rate) || math.IsInf(rate, 0) {
+		return errors.New("want messages per second, more than 0")
+	}
+	*v = perSecond(rate)
+	return nil
+}
+
+func (v *perSecond) Type() string { return "float" }
+
+// nonEmptyString is a string field that cannot be set to "".
+type nonEmptyString string
+
+func (v *nonEmptyString) String() string { return string(*v) }
+
+func (v *nonEmptyString) Set(s string) error {
+	if s == "" || !utf8.ValidString(s) { // invalid UTF-8 would not survive JSON encoding
+		return errors.New("want a name")
+	}
+	*v = nonEmptyString(s)
+	return nil
+}
+
+func (v *nonEmptyString) Type() string { return "string" }
+
+// toggle is a bool field in which false means "not set".
+type toggle bool
+
+func (v *toggle) String() string {
+	if *v {
+		return "true"
+	}
+	return ""
+}
+
+func (v *toggle) Set(s string) error {
+	switch s {
+	case "true":
+		*v = true
+	case "false":
+		*v = false
+	default:
+		return errors.New("want true or false")
+	}
+	return nil
+}
+
+func (v *toggle) Type() string { return "bool" }
+
+// Settings holds key=value overrides for one component, such as the broker. They take precedence
+// over the settings of the case's profile.
+type Settings map[string]string
+
+// String returns the settings as "a=1 b=2", sorted by key.
+func (v *Settings) String() string { return strings.Join(v.pairs(), " ") }
+
+// pairs returns the settings as KEY=VALUE, sorted by key.
+func (v *Settings) pairs() []string {
+	var all []string
+	for _, key := range slices.Sorted(maps.Keys(*v)) {
+		all = append(all, key+"="+(*v)[key])
+	}
+	return all
+}
+
+// Set adds one key=value pair, because the flag is repeatable. The last value of a key wins.
+func (v *Settings) Set(s string) error {
+	setting, err := settings.ParseSet(s)
+	if err != nil {
+		return err
+	}
+	if *v == nil {
+		*v = Settings{}
+	}
+	(*v)[setting.Key] = setting.Value
+	return nil
+}
+
+// Type returns the format, for the flag's help.
+func (v *Settings) Type() string { return "key=value" }
+
+// splitList splits "A,B" or "A+B". The plus form is needed inside the --set and --only flags, where
+// a comma already separates alternative values.
+func splitList(s string) []string {
+	return strings.FieldsFunc(s, func(r rune) bool { return r == ',' || r == '+' })
+}
+
+// joinList returns the items as "A,B".
+func joinList[T fmt.Stringer](all []T) string {
+	texts := make([]string, len(all))
+	for i, v := range all {
+		texts[i] = v.String()
+	}
+	return strings.Join(texts, ",")
+}
+
+// parseList parses the items in s and appends them to a copy of existing.
+func parseList[T any](existing []T, s string, parse func(string) (T, error)) ([]T, error) {
+	items := splitList(s)
+	if len(items) == 0 {
+		return nil, errors.New("want at least one")
+	}
+	all := slices.Clone(existing)
+	for _, item := range items {
+		v, err := parse(item)
+		if err != nil {
+			return nil, fmt.Errorf("%q: %w", item, err)
+		}
+		all = append(all, v)
+	}
+	return all, nil
+}
+
+// parseNumber parses a decimal integer of at least minimum. It rejects plus signs and leading zeros.
+func parseNumber(s string, minimum int64) (int64, error) {
+	n, err := strconv.ParseInt(s, 10, 64)
+	isCanonical := strconv.FormatInt(n, 10) == s
+	if err != nil || !isCanonical || n < minimum {
+		return 0, fmt.Errorf("want a whole number, at least %d", minimum)
+	}
+	return n, nil
+}
+
+// parseDuration parses a duration of at least minimum. It rejects a leading plus sign.
+func parseDuration(s string, minimum time.Duration) (time.Duration, error) {
+	d, err := time.ParseDuration(s)
+	isZero := err == nil && d == 0
+	if isZero && minimum > 0 {
+		return 0, errors.New("want a duration of more than 0")
+	}
+	if err != nil || d < minimum || strings.HasPrefix(s, "+") {
+		return 0, errors.New("want a duration, as 500ms, 10s or 2m")
+	}
+	return d, nil
+}
+
+// shortDuration formats a duration in ASCII, such as "50us".
+func shortDuration(d time.Duration) string { return strings.Replace(d.String(), "µ", "u", 1) }
+
+// decimalSizeUnits are the units of size that are powers of 1,000.
+var decimalSizeUnits = []struct {
+	name  string
+	bytes int64
+}{
+	{"GB", 1e9},
+	{"MB", 1e6},
+	{"kB", 1e3},
+}
+
+// shortSize returns the shortest text that settings.ParseSize parses as exactly this size: "1MiB"
+// for 1,048,576 bytes, but "1MB" for 1,000,000.
+func shortSize(bytes int64) string {
+	shortest := settings.FormatSize(bytes) // in powers of 1,024
+	for _, unit := range decimalSizeUnits {
+		if bytes%unit.bytes != 0 {
+			continue
+		}
+		text := strconv.FormatInt(bytes/unit.bytes, 10) + unit.name
+		if len(text) < len(shortest) {
+			shortest = text
+		}
+	}
+	return shortest
+}
+
+// MB formats bytes in units of 10^6, which the bench uses for all rates.
+func MB(bytes int64) string { return fmt.Sprintf("%.1f MB", float64(bytes)/1e6) }

@@ -1,0 +1,305 @@
+package grid
+
+import (
+	"math"
+	"time"
+
+	"felix/internal/settings"
+	"felix/internal/workload"
+)
+
+// DurationModel predicts how long a grid of benchmarks will take.
+//
+// At first the model assumes fixed costs. It improves as finished trials are
+// reported to Observe. A DurationModel is not safe for concurrent use.
+type DurationModel struct {
+	profiles map[string]map[string]string // transport settings by profile name
+	observed map[string]runningMean       // trial durations in seconds, by cellDigest
+
+	// How far off the assumption was for each kind of trial, as log(observed / assumed). Logarithms
+	// let a trial that took twice as long cancel one that took half as long.
+	throughputLogRatio runningMean
+	otherLogRatio      runningMean
+}
+
+// NewModel returns a model without observations.
+//
+// profiles holds the transport settings of each profile. They matter because larger flow-control
+// windows make a throughput trial longer. A missing profile is assumed to use the default windows.
+func NewModel(profiles map[string]map[string]string) *DurationModel {
+	return &DurationModel{profiles: profiles, observed: map[string]runningMean{}}
+}
+
+// Grid estimates the time needed to run the given number of trials per cell, back to back.
+func (m *DurationModel) Grid(g *Grid, trials int) time.Duration {
+	var sum time.Duration
+	for i := range g.Cells {
+		sum += m.Trial(&g.Cells[i]) * time.Duration(trials)
+	}
+	return sum
+}
+
+// Trial estimates the duration of one trial, including process start-up and shutdown.
+//
+// If the cell has been observed, the estimate is the average of its trials. Otherwise it is the
+// assumed duration, scaled by how far off the assumption was for other trials of the same kind.
+func (m *DurationModel) Trial(c *workload.Cell) time.Duration {
+	if observed := m.observed[cellDigest(c)]; observed.count > 0 {
+		return seconds(observed.value())
+	}
+	estimate := m.assumedSeconds(c)
+	if logRatio := m.logRatioFor(c); logRatio.count > 0 {
+		estimate *= math.Exp(logRatio.value())
+	}
+	return seconds(estimate)
+}
+
+// Observe improves the model with the duration of a finished trial. Do not report aborted trials.
+func (m *DurationModel) Observe(c *workload.Cell, elapsed time.Duration) {
+	if elapsed <= 0 { // the logarithm below would be undefined
+		return
+	}
+	digest := cellDigest(c)
+	observed := m.observed[digest]
+	observed.add(elapsed.Seconds())
+	m.observed[digest] = observed
+
+	ratio := elapsed.Seconds() / m.assumedSeconds(c)
+	m.logRatioFor(c).add(math.Log(ratio))
+}
+
+// logRatioFor returns the mean that tracks the cell's kind of trial.
+func (m *DurationModel) logRatioFor(c *workload.Cell) *runningMean {
+	if c.Case.MeasuresThroughput() {
+		return &m.throughputLogRatio
+	}
+	return &m.otherLogRatio
+}
+
+// cellDigest identifies a cell by its case and its run length.
+func cellDigest(c *workload.Cell) string { return Digest([]workload.Cell{*c}) }
+
+func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+
+// runningMean is the arithmetic mean of the values added so far.
+type runningMean struct {
+	sum   float64
+	count int
+}
+
+func (m *runningMean) add(x float64) {
+	m.sum += x
+	m.count++
+}
+
+func (m *runningMean) value() float64 { return m.sum / float64(m.count) }
+
+// DurationModel estimates from these fixed costs until it has observed real trials. The result is accurate to
+// within a factor of two.
+//
+// The costs describe a quiet machine with two cores. Broker and clients share these cores, so the
+// costs of all of them add up. They were fitted to these measurements:
+//   - 4 KiB x 64: 240 MB/s with one subscriber, 29 MB/s published with ten;
+//   - 256 B x 64: 0.7 million messages/s with one subscriber, 0.09 million with ten;
+//   - closed loops of single messages: 80 us with one subscriber, 260 us with ten.
+const (
+	startTime = 400 * time.Millisecond // process start-up and shutdown, handshakes, writing the result
+	connTime  = 5 * time.Millisecond   // additional time per connection
+
+	// Seconds per frame; a frame carries one batch. Frames cost more in a closed loop, where
+	// publishers wait for acks, because every process has to wake up for each frame.
+	publishFrameCost       = 5e-6
+	publishFrameClosedCost = 30e-6
+	deliverFrameCost       = 10e-6 // per subscriber
+	deliverFrameClosedCost = 20e-6 // per subscriber
+
+	// Seconds per message, on top of the cost of its frame.
+	publishMessageCost = 0.1e-6
+	deliverMessageCost = 0.05e-6
+
+	// Seconds per payload byte.
+	publishByteCost = 0.7e-9
+	publishJSONCost = 4e-9 // extra cost of publishing as JSON: base64, encoding and decoding
+	deliverByteCost = 3.3e-9
+
+	idleTripTime = 60e-6 // seconds for the round trip of a frame and its ack on idle processors
+)
+
+// assumedSeconds estimates the duration of one trial from the fixed costs alone.
+func (m *DurationModel) assumedSeconds(c *workload.Cell) float64 {
+	conns := (c.Case.PubConns + c.Case.SubConns) * c.Case.TenantCount()
+	setup := startTime.Seconds() + connTime.Seconds()*float64(conns)
+	publishing := m.publishSeconds(c)
+	return setup + warmupSeconds(c) + secondsUntilDelivered(c, publishing)
+}
+
+// warmupSeconds estimates the duration of the warm-up.
+func warmupSeconds(c *workload.Cell) float64 {
+	rate := messagesPerSec(&c.Case)
+	if c.Sizes.Warmup != nil {
+		return float64(*c.Sizes.Warmup) / rate
+	}
+	// The limits of the automatic warm-up in latencydemo, the benchmark command.
+	const (
+		minSeconds  = 0.5
+		maxSeconds  = 5
+		minMessages = 500
+		minBytes    = 16 << 20
+	)
+	messages := float64(minMessages)
+	if c.Case.MeasuresThroughput() {
+		messages = float64(minBytes / c.Case.MessageBytes())
+	}
+	needed := max(minSeconds, messages/rate)
+	return min(needed, maxSeconds)
+}
+
+// publishSeconds estimates how long the publishers need to send the measured messages.
+func (m *DurationModel) publishSeconds(c *workload.Cell) float64 {
+	rate := messagesPerSec(&c.Case)
+	switch {
+	case c.Case.Burst > 0:
+		return float64(c.Case.Burst) / rate
+	case c.Sizes.Total > 0 && c.Sizes.Duration > 0: // whichever ends first
+		return min(float64(c.Sizes.Total)/rate, c.Sizes.Duration.Seconds())
+	case c.Sizes.Total > 0:
+		return float64(c.Sizes.Total) / rate
+	case c.Sizes.Duration > 0:
+		return c.Sizes.Duration.Seconds()
+	case c.Case.MeasuresThroughput():
+		return max(m.throughputMessages(c)/rate, workload.MinThroughputTime.Seconds())
+	default: // a latency trial of automatic length
+		autoSeconds := min(workload.AutoLatencyMessages/rate, workload.AutoLatencyMeasureTime.Seconds())
+		return max(autoSeconds, workload.MinLatencyMessages/rate)
+	}
+}
+
+// throughputMessages estimates how many messages a throughput trial of automatic length publishes.
+// Such a trial runs until it has sent far more than buffers can hold, or reaches its delivery limit.
+func (m *DurationModel) throughputMessages(c *workload.Cell) float64 {
+	sizing := workload.Sizing{
+		WindowBytes:   m.sendWindowBytes(c),
+		MessageBytes:  c.Case.MessageBytes(),
+		MaxDeliveries: workload.DefaultMaxDeliveries,
+	}
+	if c.Sizes.MaxDeliveries > 0 {
+		sizing.MaxDeliveries = c.Sizes.MaxDeliveries
+	}
+	// The lag of the slowest subscriber may be at most MaxBacklogShare of the run. With a share of
+	// a quarter, the assumed lag of 8 MiB calls for a run of 32 MiB.
+	assumedBacklog := int64(8 << 20)
+	if !c.Case.OrderPromised() { // round robin fills the window of every QUIC stream
+		assumedBacklog = sizing.WindowBytes
+	}
+	bytesToOutweighBacklog := float64(assumedBacklog) / workload.MaxBacklogShare
+
+	neededBytes := max(float64(sizing.NeedBytes()), bytesToOutweighBacklog)
+	neededMessages := neededBytes / float64(sizing.MessageBytes)
+	allowedMessages := float64(sizing.MaxDeliveries) / float64(c.Case.Fanout)
+	return min(neededMessages, allowedMessages)
+}
+
+// sendWindowBytes estimates how far QUIC flow control lets the publishers send ahead of the
+// subscribers.
+func (m *DurationModel) sendWindowBytes(c *workload.Cell) int64 {
+	connWindow, streamWindow := m.receiveWindows(c)
+	return workload.Window(connWindow, streamWindow, c.Case.QUICStreamsPerConn())
+}
+
+// receiveWindows returns the flow-control windows of one connection and one QUIC stream, in bytes.
+func (m *DurationModel) receiveWindows(c *workload.Cell) (conn, stream int64) {
+	const connToStreamRatio = 4 // as in the default settings
+	if c.Sizes.SendWindow > 0 {
+		return c.Sizes.SendWindow, c.Sizes.SendWindow / connToStreamRatio
+	}
+	conn = workload.DefaultSendWindow
+	stream = workload.DefaultSendWindow / connToStreamRatio
+	// The case overrides the profile. An absent setting fails to parse, and so changes nothing.
+	layers := []map[string]string{m.profiles[c.Case.Profile], c.Case.TransportSet}
+	for _, layer := range layers {
+		if size, err := settings.ParseSize(layer["conn_recv_window"]); err == nil {
+			conn = size
+		}
+		if size, err := settings.ParseSize(layer["stream_recv_window"]); err == nil {
+			stream = size
+		}
+	}
+	return conn, stream
+}
+
+// secondsUntilDelivered estimates the time from the first measured publish to the last delivery.
+// Subscribers usually keep up with the publishers, but a case can make some read slowly or stall.
+func secondsUntilDelivered(c *workload.Cell, publishSeconds float64) float64 {
+	const maxBacklog = 64 << 20 // assumed upper limit of the bytes queued for a slow subscriber
+	bytesPerSec := messagesPerSec(&c.Case) * float64(c.Case.MessageBytes())
+	streamBytesPerSec := bytesPerSec / float64(c.Case.AllStreams())
+
+	end := publishSeconds
+	for _, slow := range c.Case.Slow {
+		readRate := float64(slow.BytesPerSec)
+		backlogGrowth := max(0, streamBytesPerSec-readRate)
+		backlog := min(backlogGrowth*publishSeconds, maxBacklog)
+		end = max(end, publishSeconds+backlog/readRate)
+	}
+	return max(end, c.Case.Stall.Until().Seconds())
+}
+
+// messagesPerSec estimates the combined rate of all publishers: the lowest of the rates that the
+// processors, the network and the case's load allow.
+func messagesPerSec(c *workload.Case) float64 {
+	fanout := float64(c.Fanout)
+	publishCost, deliverCost := messageCosts(c)
+	cpuLimit := 1 / (publishCost + fanout*deliverCost)
+	linkLimit := linkBytesPerSec(c) / float64(c.MessageBytes())
+	capacity := min(cpuLimit, linkLimit)
+
+	switch c.Load {
+	case workload.LoadOpen:
+		return min(c.Rate, capacity)
+	case workload.LoadClosed:
+		batch := float64(c.Batch)
+		messagesInFlight := float64(c.Publishers*c.Inflight) * batch
+		roundTrip := idleTripTime + c.Link.RTT.Seconds() + batch*fanout*deliverCost
+		return min(messagesInFlight/roundTrip, capacity)
+	}
+	return capacity
+}
+
+// messageCosts returns the seconds needed to publish one message, and to deliver it to one
+// subscriber. The messages of a batch share the cost of their frame.
+func messageCosts(c *workload.Case) (publish, deliver float64) {
+	size := float64(c.MessageBytes())
+	batch := float64(c.Batch)
+	publishFrame := publishFrameCost
+	deliverFrame := deliverFrameCost
+	if c.Load == workload.LoadClosed {
+		publishFrame = publishFrameClosedCost
+		deliverFrame = deliverFrameClosedCost
+	}
+	publish = publishFrame/batch + publishMessageCost + publishByteCost*size
+	if c.Encoding == workload.EncodingJSON {
+		publish += publishJSONCost * size
+	}
+	deliver = deliverFrame/batch + deliverMessageCost + deliverByteCost*size
+	return publish, deliver
+}
+
+// linkBytesPerSec estimates the highest publish rate that the simulated network can carry to all
+// subscribers. It is infinite if the network sets no limit.
+func linkBytesPerSec(c *workload.Case) float64 {
+	limit := math.Inf(1)
+	if c.Link.Rate > 0 {
+		limit = float64(c.Link.BytesPerSec()) / float64(c.Fanout)
+	}
+	if c.Link.RTT > 0 && c.Link.Loss > 0 {
+		// Random loss limits each connection to mathisConstant * packetBytes / (RTT * sqrt(loss)). See
+		// Mathis et al., "The macroscopic behavior of the TCP congestion avoidance algorithm", 1997.
+		const mathisConstant = 1.22
+		const packetBytes = 1400
+		lossFraction := c.Link.Loss / 100
+		numerator := float64(c.PubConns) * mathisConstant * packetBytes
+		denominator := c.Link.RTT.Seconds() * math.Sqrt(lossFraction)
+		limit = min(limit, numerator/denominator)
+	}
+	return limit
+}

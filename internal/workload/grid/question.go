@@ -1,0 +1,112 @@
+package grid
+
+import (
+	"fmt"
+
+	"felix/internal/settings"
+)
+
+// Question asks how a benchmark result changes with one parameter, and states in advance what to
+// conclude from each possible trend. Each block of a grid file can ask one question:
+//
+//	why: does the throughput depend on the payload size?
+//	factors: {payload: [256, 1024, 4096]}
+//	answers: {flat: the limit is per byte, rises: each message has a fixed cost}
+type Question struct {
+	Text    string           `json:"asks"`
+	Factor  string           `json:"factor"`  // the parameter that varies
+	Levels  []string         `json:"levels"`  // its values
+	Keys    []string         `json:"keys"`    // Keys[i] identifies the benchmark that measures Levels[i]
+	Answers map[Trend]string `json:"answers"` // the conclusion to draw from each trend
+}
+
+// Trend tells how a result changes from the first level of a factor to the last.
+type Trend string
+
+const (
+	Flat    Trend = "flat"    // the results of all levels are nearly the same
+	Rises   Trend = "rises"   // the last level is higher than the first
+	Falls   Trend = "falls"   // the last level is lower than the first
+	Peaks   Trend = "peaks"   // a level in the middle is higher than both ends
+	Dips    Trend = "dips"    // a level in the middle is lower than both ends
+	Unclear Trend = "unclear" // too few runs to tell
+)
+
+// questions returns one Question for each block that has answers. Such a block must vary exactly
+// one factor, which questions records in the block's askedFactor.
+//
+// afterSelect is true if --set or --only has modified the grid since the first call. A block that
+// no longer varies just the recorded factor is then skipped instead of being reported as an error.
+func (g *Grid) questions(afterSelect bool) ([]Question, error) {
+	var questions []Question
+	for i := range g.spec.blocks {
+		block := &g.spec.blocks[i]
+		if len(block.answers) == 0 {
+			continue
+		}
+		varied := block.variedFactors()
+		stillApplies := len(varied) == 1 && varied[0] == block.askedFactor
+		if afterSelect && !stillApplies {
+			continue
+		}
+		if len(varied) != 1 || block.why == "" {
+			return nil, &settings.Error{
+				Where: g.spec.where(i),
+				What:  fmt.Sprintf("answers: the block varies %d factors", len(varied)),
+				Hint:  "a block with answers needs why, the question, and exactly one factor with several levels",
+			}
+		}
+		block.askedFactor = varied[0]
+
+		q := g.questionOf(i)
+		if len(q.Levels) > 1 { // a trend needs two levels, and --only may have left fewer
+			questions = append(questions, q)
+		}
+	}
+	return questions, nil
+}
+
+// variedFactors returns the names of the block's factors that have several levels.
+func (b *blockSpec) variedFactors() []string {
+	var names []string
+	for _, f := range b.factors {
+		if len(f.levels) > 1 {
+			names = append(names, f.name)
+		}
+	}
+	return names
+}
+
+// questionOf returns a block's question, with the levels that remain in the grid, in their order.
+func (g *Grid) questionOf(blockIndex int) Question {
+	block := &g.spec.blocks[blockIndex]
+	q := Question{Text: block.why, Factor: block.askedFactor, Answers: block.answers}
+	for i := range g.expanded {
+		cell := &g.expanded[i]
+		if cell.block == blockIndex {
+			q.Levels = append(q.Levels, cell.stated[q.Factor])
+			q.Keys = append(q.Keys, cell.Key())
+		}
+	}
+	return q
+}
+
+// answerableTrends are the valid keys of a block's `answers`.
+var answerableTrends = []string{string(Flat), string(Rises), string(Falls), string(Peaks), string(Dips)}
+
+// answers parses a block's `answers`, which map trends to conclusions.
+func (d document) answers(e entry) (map[Trend]string, error) {
+	entries, err := d.mapping(e.value, "answers", answerableTrends)
+	if err != nil {
+		return nil, err
+	}
+	conclusions := map[Trend]string{}
+	for _, answer := range entries {
+		text, err := d.prose(answer)
+		if err != nil {
+			return nil, err
+		}
+		conclusions[Trend(answer.key)] = text
+	}
+	return conclusions, nil
+}

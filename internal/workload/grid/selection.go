@@ -1,0 +1,193 @@
+package grid
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"felix/internal/settings"
+)
+
+// Select adapts a grid to the --set and --only flags of the matrix command, so that the user need
+// not edit the grid file. Each argument names a factor, or benchmark parameter, and lists its levels:
+//   - "--set payload=256,4096" replaces the payload levels in every block of the file. Of cells that
+//     become identical, one is kept.
+//   - "--only fanout=1,10" keeps the cells whose fanout is 1 or 10. A cell must pass every --only.
+//
+// An invalid combination of levels is not an error if an --only excludes it. Every error is a
+// *settings.Error and leaves the grid unchanged.
+func (g *Grid) Select(set, only []string) error {
+	if len(set) == 0 && len(only) == 0 {
+		return nil
+	}
+	selected := *g // g is replaced only on success
+	var err error
+	for _, arg := range set {
+		if selected.spec, err = selected.spec.withSetFlag(arg); err != nil {
+			return err
+		}
+	}
+	for _, arg := range only {
+		if selected.spec, err = selected.spec.withOnlyFlag(arg); err != nil {
+			return err
+		}
+	}
+	const afterSelect = true
+	if err := selected.build(afterSelect); err != nil {
+		return err
+	}
+	*g = selected
+	return nil
+}
+
+// withSetFlag returns a copy of the spec in which every block has the levels of one --set flag.
+func (s *gridSpec) withSetFlag(arg string) (*gridSpec, error) {
+	flag := "--set " + arg
+	name, levels, err := s.parseSelection(arg)
+	if err != nil {
+		return nil, flagError(flag, err)
+	}
+	factor := factorSpec{name: name, where: flag}
+	for _, level := range levels {
+		if err := s.levels.check(name, level); err != nil {
+			return nil, flagError(flag, err)
+		}
+		if err := factor.add(level, s.levels); err != nil {
+			return nil, flagError(flag, err)
+		}
+	}
+	next := *s
+	next.blocks = slices.Clone(s.blocks)
+	for i, block := range s.blocks {
+		next.blocks[i].factors = withFactor(block.factors, factor)
+	}
+	return &next, nil
+}
+
+// withFactor returns a copy of factors that includes factor, in place of any with the same name.
+func withFactor(factors []factorSpec, factor factorSpec) []factorSpec {
+	result := slices.Clone(factors)
+	for i := range result {
+		if result[i].name == factor.name {
+			result[i] = factor
+			return result
+		}
+	}
+	return append(result, factor)
+}
+
+// withOnlyFlag returns a copy of the spec with the filter of one --only flag added.
+func (s *gridSpec) withOnlyFlag(arg string) (*gridSpec, error) {
+	factor, levels, err := s.parseSelection(arg)
+	if err != nil {
+		return nil, flagError("--only "+arg, err)
+	}
+	next := *s
+	next.only = append(slices.Clone(s.only), filter{factor: factor, levels: levels})
+	return &next, nil
+}
+
+// parseSelection splits factor=level[,level] and checks that the factor exists. s is nil if the grid
+// was not parsed from a file.
+func (s *gridSpec) parseSelection(arg string) (factor string, levels []string, err error) {
+	if s == nil {
+		return "", nil, errors.New("only a grid that was read from a file can be changed")
+	}
+	factor, list, ok := strings.Cut(arg, "=")
+	if !ok || factor == "" || list == "" {
+		return "", nil, errors.New("want factor=level[,level]")
+	}
+	if err := s.levels.checkName(factor); err != nil {
+		return "", nil, err
+	}
+	seen := map[string]bool{} // by canonical spelling
+	for item := range strings.SplitSeq(list, ",") {
+		level := strings.TrimSpace(item)
+		canonical := s.levels.canonical(factor, level)
+		if level == "" || seen[canonical] {
+			return "", nil, errors.New("a level is empty or given twice")
+		}
+		seen[canonical] = true
+		levels = append(levels, level)
+	}
+	return factor, levels, nil
+}
+
+// flagError attributes err to a flag, such as "--only fanout=1,10".
+func flagError(flag string, err error) error {
+	return &settings.Error{
+		Where: flag,
+		What:  err.Error(),
+		Hint:  "matrix run --dry-run lists the cells of a grid",
+	}
+}
+
+// filtered returns the cells of a grid that pass one --only flag. For "--only fanout=1,10", these are
+// the benchmark cases whose factor "fanout" has the level 1 or 10.
+//
+// It is an error if any level of the filter matches no cell.
+func (s *gridSpec) filtered(cells []expandedCell, f filter) ([]expandedCell, error) {
+	existing := s.distinctLevels(cells, f.factor)
+	passes := map[string]bool{}  // by level, as the cells spell it
+	matched := map[string]bool{} // by level, as the filter spells it
+	for _, level := range existing {
+		if wanted, ok := s.match(f, level); ok {
+			passes[level] = true
+			matched[wanted] = true
+		}
+	}
+	for _, wanted := range f.levels {
+		if !matched[wanted] {
+			return nil, flagError(f.where(), missingLevelError(f.factor, wanted, existing))
+		}
+	}
+
+	var kept []expandedCell
+	for i := range cells {
+		if passes[s.displayLevel(&cells[i], f.factor)] {
+			kept = append(kept, cells[i])
+		}
+	}
+	return kept, nil
+}
+
+// distinctLevels returns the levels of the factor that occur in cells, in order of appearance. A cell
+// that does not set the factor has the level "".
+func (s *gridSpec) distinctLevels(cells []expandedCell, factor string) []string {
+	var levels []string
+	for i := range cells {
+		level := s.displayLevel(&cells[i], factor)
+		if !slices.Contains(levels, level) {
+			levels = append(levels, level)
+		}
+	}
+	return levels
+}
+
+// match returns the filter's level that is equivalent to level, if there is one. The spellings may
+// differ, as in 1e3 and 1000.
+func (s *gridSpec) match(f filter, level string) (wanted string, ok bool) {
+	canonical := s.levels.canonical(f.factor, level)
+	for _, candidate := range f.levels {
+		if s.levels.canonical(f.factor, candidate) == canonical {
+			return candidate, true
+		}
+	}
+	return "", false
+}
+
+// missingLevelError reports that no cell has the wanted level, and lists the levels that do exist.
+func missingLevelError(factor, wanted string, existing []string) error {
+	var choices []string
+	for _, level := range existing {
+		if level != "" {
+			choices = append(choices, level)
+		}
+	}
+	if len(choices) == 0 {
+		return fmt.Errorf("no cell has the factor %s", factor)
+	}
+	message := fmt.Sprintf("no cell has %s=%s: there are %s", factor, wanted, strings.Join(choices, ", "))
+	return errors.New(withSuggestion(message, wanted, choices))
+}

@@ -1,0 +1,257 @@
+package workload
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"felix/internal/settings"
+)
+
+// Stall makes subscribers stop reading for a while, so that a benchmark can show how the broker
+// copes. For example, "0.3:1s:5s" pauses subscriber 3 of stream 0 for five seconds, starting one
+// second into the measurement.
+type Stall struct {
+	Which SubscriberSet
+	At    time.Duration // start, counted from the end of the warm-up
+	For   time.Duration // length of the stall
+}
+
+// Stalls are all stalls of a case, given as `--stall SUB:AT:FOR`.
+type Stalls []Stall
+
+// maxStallTime is the upper limit for both At and For.
+const maxStallTime = 10 * time.Minute
+
+// parseStall parses SUBSCRIBER:AT:FOR.
+func parseStall(s string) (Stall, error) {
+	parts := strings.Split(s, ":")
+	if len(parts) != 3 {
+		return Stall{}, errors.New("want SUBSCRIBER:AT:FOR, as 0.3:1s:5s or *:500ms:2s")
+	}
+	whichText, atText, lengthText := parts[0], parts[1], parts[2]
+
+	which, err := ParseSubscriberSet(whichText)
+	if err != nil {
+		return Stall{}, err
+	}
+	at, err := parseDuration(atText, 0)
+	if err != nil {
+		return Stall{}, fmt.Errorf("start of the stall: %w", err)
+	}
+	length, err := parseDuration(lengthText, time.Nanosecond)
+	if err != nil {
+		return Stall{}, fmt.Errorf("length of the stall: %w", err)
+	}
+	if at > maxStallTime || length > maxStallTime {
+		return Stall{}, fmt.Errorf("want at most %v", maxStallTime)
+	}
+	return Stall{Which: which, At: at, For: length}, nil
+}
+
+// String returns the text that parseStall can parse.
+func (v Stall) String() string { return fmt.Sprintf("%v:%v:%v", v.Which, v.At, v.For) }
+
+// String returns the text that Set can parse.
+func (v Stalls) String() string { return joinList(v) }
+
+// Set appends to the list, because the flag is repeatable.
+func (v *Stalls) Set(s string) error {
+	all, err := parseList(*v, s, parseStall)
+	if err != nil {
+		return err
+	}
+	*v = all
+	return nil
+}
+
+// Type returns the format, for the flag's help.
+func (v Stalls) Type() string { return "SUB:AT:FOR" }
+
+func (v Stalls) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
+
+// UnmarshalText replaces all stalls.
+func (v *Stalls) UnmarshalText(b []byte) error {
+	var all Stalls
+	if err := all.Set(string(b)); err != nil {
+		return err
+	}
+	*v = all
+	return nil
+}
+
+// Until returns the time from the end of the warm-up to the end of the last stall, or 0 if there is none.
+func (v Stalls) Until() time.Duration {
+	var end time.Duration
+	for _, s := range v {
+		end = max(end, s.At+s.For)
+	}
+	return end
+}
+
+// Longest returns the duration of the longest stall, or 0 if there is none.
+func (v Stalls) Longest() time.Duration {
+	var longest time.Duration
+	for _, s := range v {
+		longest = max(longest, s.For)
+	}
+	return longest
+}
+
+// Slow limits how fast subscribers read after the warm-up, so that a benchmark can show how the
+// broker copes. For example, "*:20MB" limits every subscriber to 20 MB/s.
+type Slow struct {
+	Which       SubscriberSet
+	BytesPerSec int64 // payload bytes per second, per subscriber
+}
+
+// Slows are all slow subscribers of a case, given as `--slow SUB:RATE`.
+type Slows []Slow
+
+// maxSlowBytesPerSec is the upper limit for Slow.BytesPerSec.
+const maxSlowBytesPerSec = 1 << 40
+
+// parseSlow parses SUBSCRIBER:BYTES. The size may be followed by "/s".
+func parseSlow(s string) (Slow, error) {
+	subscribers, rate, ok := strings.Cut(s, ":")
+	if !ok {
+		return Slow{}, errors.New("want SUBSCRIBER:BYTES, in bytes per second, as *:20MB or 0.3:64KiB")
+	}
+	which, err := ParseSubscriberSet(subscribers)
+	if err != nil {
+		return Slow{}, err
+	}
+	bytesPerSec, err := settings.ParseSize(strings.TrimSuffix(rate, "/s"))
+	if err != nil {
+		return Slow{}, err
+	}
+	if bytesPerSec < 1 || bytesPerSec > maxSlowBytesPerSec {
+		return Slow{}, errors.New("want 1 byte to 1024GiB per second")
+	}
+	return Slow{Which: which, BytesPerSec: bytesPerSec}, nil
+}
+
+// String returns the text that parseSlow can parse.
+func (v Slow) String() string { return v.Which.String() + ":" + shortSize(v.BytesPerSec) }
+
+// String returns the text that Set can parse.
+func (v Slows) String() string { return joinList(v) }
+
+// Set appends to the list, because the flag is repeatable.
+func (v *Slows) Set(s string) error {
+	all, err := parseList(*v, s, parseSlow)
+	if err != nil {
+		return err
+	}
+	*v = all
+	return nil
+}
+
+// Type returns the format, for the flag's help.
+func (v Slows) Type() string { return "SUB:RATE" }
+
+func (v Slows) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
+
+// UnmarshalText replaces all slow subscribers.
+func (v *Slows) UnmarshalText(b []byte) error {
+	var all Slows
+	if err := all.Set(string(b)); err != nil {
+		return err
+	}
+	*v = all
+	return nil
+}
+
+// Of returns the rate limit, in bytes/s, of the subscriber with the given index within a stream, or
+// 0 if it is unlimited. If several limits match, the last one wins.
+func (v Slows) Of(stream, index int) int64 {
+	var rate int64
+	for _, s := range v {
+		if s.Which.Has(stream, index) {
+			rate = s.BytesPerSec
+		}
+	}
+	return rate
+}
+
+// SubscriberSet selects subscribers of a benchmark case, for example to make them slow. It is
+// written in one of these forms:
+//
+//	2.3   subscriber 3 of stream 2
+//	3     subscriber 3 of stream 0
+//	2.*   all subscribers of stream 2
+//	*     all subscribers of all streams
+type SubscriberSet struct {
+	Stream int // zero-based stream number, or All
+	Index  int // zero-based subscriber number within the stream, or All
+}
+
+// All is the wildcard for Stream and Index.
+const All = -1
+
+var errSubscriberSet = errors.New(
+	"want a subscriber: STREAM.INDEX as in 0.3, INDEX alone for stream 0, STREAM.* or *")
+
+// ParseSubscriberSet parses any of the forms listed at SubscriberSet.
+func ParseSubscriberSet(text string) (SubscriberSet, error) {
+	if text == "*" {
+		return SubscriberSet{Stream: All, Index: All}, nil
+	}
+	streamText, indexText, hasStream := strings.Cut(text, ".")
+	if !hasStream {
+		streamText = "0"
+		indexText = text
+	}
+	stream, err := parseIndex(streamText)
+	if err != nil {
+		return SubscriberSet{}, err
+	}
+	if indexText == "*" {
+		return SubscriberSet{Stream: stream, Index: All}, nil
+	}
+	index, err := parseIndex(indexText)
+	return SubscriberSet{Stream: stream, Index: index}, err
+}
+
+// parseIndex parses a number without a sign or leading zeros.
+func parseIndex(text string) (int, error) {
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 0 || strconv.Itoa(n) != text {
+		return 0, errSubscriberSet
+	}
+	return n, nil
+}
+
+// String returns the text that ParseSubscriberSet can parse.
+func (s SubscriberSet) String() string {
+	if s.Stream == All {
+		return "*"
+	}
+	index := "*"
+	if s.Index != All {
+		index = strconv.Itoa(s.Index)
+	}
+	return strconv.Itoa(s.Stream) + "." + index
+}
+
+// Has reports whether the set includes the subscriber with the given index within a stream.
+func (s SubscriberSet) Has(stream, index int) bool {
+	if s.Stream == All {
+		return true
+	}
+	return s.Stream == stream && (s.Index == All || s.Index == index)
+}
+
+// checkExists returns an error, naming the flag, if the set refers to a stream or subscriber that
+// c does not have. All is negative and therefore always passes.
+func (s SubscriberSet) checkExists(flag string, c *Case) error {
+	streams := c.AllStreams()
+	subscribersPerStream := c.Fanout
+	if s.Stream >= streams || s.Index >= subscribersPerStream {
+		return fmt.Errorf("--%s %s: no such subscriber: the case has %d for each of its streams, 0 to %d",
+			flag, s, subscribersPerStream, streams-1)
+	}
+	return nil
+}

@@ -1,0 +1,190 @@
+package workload
+
+import (
+	"errors"
+	"math"
+	"math/rand/v2"
+	"time"
+)
+
+// This file divides the work of a benchmark case among its publishers: which streams each publisher
+// writes to, how many messages it sends, and when.
+//
+// A case can have several tenants, each with c.Publishers publishers and c.Streams streams. Both are
+// numbered consecutively: with 3 publishers per tenant, publisher 4 has index 1 in tenant 1.
+
+func (c Case) tenantOfPublisher(publisher int) int { return publisher / c.Publishers }
+func (c Case) indexInTenant(publisher int) int     { return publisher % c.Publishers }
+
+// StreamsOf returns the streams that a publisher writes to. A tenant's streams are dealt out to its
+// publishers round robin:
+//
+//	3 publishers, 2 streams: [0] [1] [0]
+//	2 publishers, 5 streams: [0 2 4] [1 3]
+func (c Case) StreamsOf(publisher int) []int {
+	firstStream := c.tenantOfPublisher(publisher) * c.Streams
+	index := c.indexInTenant(publisher)
+
+	if c.Publishers >= c.Streams { // one stream per publisher; publishers may share a stream
+		return []int{firstStream + index%c.Streams}
+	}
+	var streams []int // there are more streams than publishers, so no stream is shared
+	for s := index; s < c.Streams; s += c.Publishers {
+		streams = append(streams, firstStream+s)
+	}
+	return streams
+}
+
+// Share returns how many of total messages a publisher sends. The shares of all publishers add up
+// to total. Within a tenant, they differ by at most one message.
+func (c Case) Share(total, publisher int) int {
+	tenantTotal := c.tenantShare(total, c.tenantOfPublisher(publisher))
+	share := tenantTotal / c.Publishers
+	leftOver := tenantTotal % c.Publishers
+	if c.indexInTenant(publisher) < leftOver {
+		share++
+	}
+	return share
+}
+
+// tenantShare returns how many of total messages a tenant sends. The shares are proportional to the
+// tenants' rates, so that all tenants finish at the same time.
+func (c Case) tenantShare(total, tenant int) int {
+	if len(c.Tenants) == 0 {
+		return total
+	}
+	// Rounding each share separately could lose messages. Differences of running totals cannot.
+	return c.shareOfFirstTenants(total, tenant+1) - c.shareOfFirstTenants(total, tenant)
+}
+
+// shareOfFirstTenants returns how many of total messages the first n tenants send together.
+func (c Case) shareOfFirstTenants(total, n int) int {
+	if n == len(c.Tenants) {
+		return total
+	}
+	fraction := c.Tenants[:n].totalRate() / c.Rate // c.Rate is the rate of all tenants
+	return int(float64(total) * fraction)
+}
+
+// Schedule generates the send times of a publisher that must keep a given rate. Each send time, or
+// slot, is for one batch of messages. A batch that is sent late does not delay the following slots.
+type Schedule struct {
+	start    int64      // in nanoseconds
+	next     float64    // nanoseconds from start to the next slot, before the ramp is applied
+	interval float64    // mean nanoseconds between slots, before the ramp is applied
+	ramp     Ramp       // doubling time of the rate; 0 = constant rate
+	random   *rand.Rand // source of Poisson arrivals; nil if the gaps are constant
+}
+
+// NewSchedule returns the schedule of one publisher, beginning at start, in nanoseconds. Equal seeds
+// give equal random times.
+func (c Case) NewSchedule(publisher int, start int64, seed uint64) *Schedule {
+	slotsPerSecond := c.publisherRate(publisher) / float64(c.Batch)
+	s := &Schedule{start: start, interval: float64(time.Second) / slotsPerSecond, ramp: c.Ramp}
+	if c.Arrival == ArrivalPoisson {
+		s.random = rand.New(rand.NewPCG(seed, uint64(publisher)))
+		s.next = s.gap()
+		return s
+	}
+	// Stagger a tenant's publishers over one interval, so that they do not all send at once.
+	s.next = s.interval * float64(c.indexInTenant(publisher)) / float64(c.Publishers)
+	return s
+}
+
+// publisherRate returns one publisher's equal part of its tenant's rate, in messages/s.
+func (c Case) publisherRate(publisher int) float64 {
+	tenantRate := c.Rate
+	if len(c.Tenants) > 0 {
+		tenantRate = c.Tenants[c.tenantOfPublisher(publisher)].Rate
+	}
+	return tenantRate / float64(c.Publishers)
+}
+
+// Next returns the time of the next slot, in nanoseconds, and advances the schedule.
+func (s *Schedule) Next() int64 {
+	at := s.start + int64(s.ramp.dueTime(s.next))
+	s.next += s.gap()
+	return at
+}
+
+// gap returns the time from one slot to the next, in nanoseconds.
+func (s *Schedule) gap() float64 {
+	if s.random == nil {
+		return s.interval
+	}
+	// Poisson arrivals have exponentially distributed gaps. Float64 can return 0 but not 1, so
+	// the logarithm of 1-Float64 is finite.
+	return -math.Log(1-s.random.Float64()) * s.interval
+}
+
+// Ramp is the doubling time of an exponentially growing publish rate. With a Ramp of 1s, a rate of
+// 1000 messages/s becomes 2000 after one second and 4000 after two. 0 means a constant rate.
+//
+// Publishers follow this schedule whether or not the system keeps up, so a run of a few seconds
+// finds the highest rate that the system can sustain.
+type Ramp time.Duration
+
+// Case.Resolve checks these limits.
+const (
+	minRamp = 100 * time.Millisecond
+	maxRamp = time.Minute
+)
+
+// String returns the doubling time, or "" for a constant rate.
+func (r Ramp) String() string {
+	if r == 0 {
+		return ""
+	}
+	return shortDuration(time.Duration(r))
+}
+
+// Set parses a positive duration.
+func (r *Ramp) Set(s string) error {
+	d, err := time.ParseDuration(s)
+	if err != nil || d <= 0 {
+		return errors.New("want the time in which the rate doubles, such as 1s")
+	}
+	*r = Ramp(d)
+	return nil
+}
+
+// Type returns the format, for the flag's help.
+func (r Ramp) Type() string { return "duration" }
+
+func (r Ramp) MarshalText() ([]byte, error)     { return []byte(r.String()), nil }
+func (r *Ramp) UnmarshalText(text []byte) error { return r.Set(string(text)) }
+
+// RateAt returns the target rate of all publishers together, in messages/s, at the given time after
+// the start.
+func (c Case) RateAt(elapsed time.Duration) float64 {
+	if c.Ramp == 0 {
+		return c.Rate
+	}
+	doublings := float64(elapsed) / float64(c.Ramp)
+	return c.Rate * math.Exp2(doublings)
+}
+
+// Due returns the time after the start by which all publishers together should have sent the given
+// number of messages.
+func (c Case) Due(messages int64) time.Duration {
+	steadyNanos := float64(messages) / c.Rate * float64(time.Second)
+	return time.Duration(c.Ramp.dueTime(steadyNanos))
+}
+
+// dueTime converts a message's send time at a constant rate into its send time under the ramp. Both
+// times are in nanoseconds since the start. With a Ramp of 1s, a message due at 10 s moves to 2.99 s.
+//
+// At time t, the rate is 2^(t/r) times the initial rate. Integrating this shows that by time t, the
+// ramp has sent as many messages as the constant rate has sent by
+//
+//	steadyNanos = (2^(t/r) - 1) * r / ln 2
+//
+// dueTime solves this equation for t.
+func (r Ramp) dueTime(steadyNanos float64) float64 {
+	if r == 0 {
+		return steadyNanos
+	}
+	doublingNanos := float64(r)
+	growth := 1 + steadyNanos*math.Ln2/doublingNanos // 2^(t/r)
+	return doublingNanos * math.Log2(growth)
+}

@@ -217,7 +217,7 @@ var dependencyRules = []struct {
 	{"github.com/spf13/pflag", []string{"latencydemo", "matrix", "analysis", "broker/brokerd",
 		"matrix/internal/cmd", "matrix/internal/run", "matrix/internal/ab", "matrix/internal/bisect", "matrix/internal/reproduce",
 		"matrix/internal/sessions"}, "flags belong to commands"},
-	{"gopkg.in/yaml.v3", []string{"internal/settings", "internal/workload", "internal/gate", "presets"}, "settings, grids, gates and profiles are the only YAML"},
+	{"gopkg.in/yaml.v3", []string{"internal/settings", "internal/workload/grid", "internal/gate", "presets"}, "settings, grids, gates and profiles are the only YAML"},
 	{"github.com/prometheus/", []string{"broker/metrics"}, "only brokerd exports metrics, and latencydemo must compile fast"},
 	{"github.com/golang-jwt/", []string{"broker"}, "the broker checks tokens, nobody else"},
 	{"golang.org/x/term", []string{"internal/cli"}, "one package knows what a terminal is"},

@@ -104,7 +104,7 @@ func (c *calibration) runTrial(
 	w.Payload = payloadBytes
 	sizes.Seed = 1
 	spec := trial.Spec{Case: w, Sizes: sizes, Simulated: broker, Stderr: c.stderr}
-	plan, err := spec.Resolve()
+	plan, err := trial.Resolve(spec)
 	if err != nil {
 		return nil, err
 	}

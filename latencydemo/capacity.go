@@ -129,7 +129,7 @@ func (s *capacitySearch) resolveWorkload(rate float64) (*trial.Plan, error) {
 	o.layers = layers
 	o.workload.Rate = rate
 	o.workload.Overload = true // keeps a trial valid when its rate is too high
-	plan, err := o.spec(nil, s.stderr).Resolve()
+	plan, err := trial.Resolve(o.spec(nil, s.stderr))
 	if err != nil {
 		return nil, err
 	}

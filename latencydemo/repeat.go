@@ -133,7 +133,10 @@ func (x *trials) addFailure(stop cli.Stops, t session.Trial, trialErr error, sav
 		x.done = append(x.done, session.Done{Trial: t, Record: &runrecord.Record{Error: &message}})
 		return nil
 	}
-	out := x.plan.FailedOutcome(trialErr)
+	out, err := trial.Failed(x.plan, trialErr)
+	if err != nil {
+		return err
+	}
 	x.addRecord(t, out.Record)
 	return save(t, out)
 }

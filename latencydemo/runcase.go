@@ -21,7 +21,7 @@ func runCase(stop cli.Stops, o *options, stdout, stderr io.Writer) int {
 	if o.hasParent() { // the output flags were added by the parent, not by the user
 		recordedArgs = withoutFlags(o.flags, o.args, outputFlags...)
 	}
-	plan, err := o.spec(recordedArgs, stderr).Resolve()
+	plan, err := trial.Resolve(o.spec(recordedArgs, stderr))
 	if err != nil {
 		return fail(stderr, err)
 	}

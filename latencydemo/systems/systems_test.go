@@ -86,7 +86,7 @@ func TestTLSOfUsersServer(t *testing.T) {
 	for command, want := range map[string]string{
 		"my-server {port}": "off, flag --serve", "my-server {port} {cert} {key}": "on, default",
 	} {
-		p, err := trial.Spec{Case: workload.Case{System: workload.SystemNATS}, Serve: trial.Serve{Command: command}}.Resolve()
+		p, err := trial.Resolve(trial.Spec{Case: workload.Case{System: workload.SystemNATS}, Serve: trial.Serve{Command: command}})
 		if err != nil {
 			t.Fatal(err)
 		}

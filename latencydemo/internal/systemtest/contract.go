@@ -52,7 +52,7 @@ func Try(ctx context.Context, c workload.Case, edit func(*trial.Spec)) (*runreco
 	if edit != nil {
 		edit(&spec)
 	}
-	plan, err := spec.Resolve()
+	plan, err := trial.Resolve(spec)
 	if err != nil {
 		return nil, err
 	}

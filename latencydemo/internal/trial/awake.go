@@ -72,7 +72,7 @@ func (a *awake) cpuNs() map[int]int64 {
 	if a.loops == nil {
 		return nil
 	}
-	return host.CPUNsByCPU(a.loops.cmd.Process.Pid)
+	return host.CPUNsByCPU(a.loops.pid())
 }
 
 // stop lets the processors halt again.

@@ -64,7 +64,7 @@ func TestCanaryFitsItsCase(t *testing.T) {
 	} {
 		s := small(tt.c)
 		s.Sizes.Canary = tt.y
-		_, err := s.Resolve()
+		_, err := trial.Resolve(s)
 		var usage *cli.UsageError
 		if !errors.As(err, &usage) || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: %v, want %q", tt.why, err, tt.want)

@@ -29,13 +29,13 @@ func TestCapacityOfComputedRamps(t *testing.T) {
 		{name: "slow at the end, without a limit", limit: never, slowFrom: 2000, noise: "quiet", reason: "followed until the end"},
 		{name: "slow from the start", limit: 1000, slowFrom: 0, noise: "quiet", reason: "late from the start"},
 	} {
-		x := &trial{Plan: &Plan{}}
+		x := &judgement{Plan: &Plan{}}
 		x.Case = workload.Case{Rate: 300, Ramp: workload.Ramp(time.Second), Fanout: 1, Batch: 1, Publishers: 1}
 		series := computeRamp(x, tt.limit, tt.slowFrom)
 		r := &runrecord.Record{Host: runrecord.Host{Noise: &runrecord.Noise{Grade: tt.noise}}}
 		recordIntervals(r, series)
 		x.recordCapacity(r, series)
-		x.judgeCapacity(r)
+		x.judgeCapacity(r, r.Host.Noise)
 
 		got, reasons := runrecord.CapacityMsgsPerSec.Value(r), strings.Join(x.reasons, "; ")
 		if tt.reason == "" && (reasons != "" || !(math.Abs(got/tt.want-1) < 0.1)) {
@@ -56,7 +56,7 @@ func TestWhenARampIsGeneratorBound(t *testing.T) {
 		{[]uint64{100, 100, 100, 100, 1, 0}, false},
 		{[]uint64{100, 100, 60, 60, 1, 0}, true},
 	} {
-		x := &trial{Plan: &Plan{}}
+		x := &judgement{Plan: &Plan{}}
 		x.Case = workload.Case{Rate: 1000, Ramp: workload.Ramp(time.Hour)}
 		var late []measure.Interval
 		for i, n := range tt.published {
@@ -69,7 +69,7 @@ func TestWhenARampIsGeneratorBound(t *testing.T) {
 }
 
 // computeRamp returns the intervals of x's ramp through one queue. The ramp ends after 3 s, or when it has fallen behind.
-func computeRamp(x *trial, limit, slowFrom float64) []measure.Interval {
+func computeRamp(x *judgement, limit, slowFrom float64) []measure.Interval {
 	const step = 50 * time.Millisecond
 	var series []measure.Interval
 	watch := rampWatch{c: &x.Case}
@@ -90,4 +90,13 @@ func computeRamp(x *trial, limit, slowFrom float64) []measure.Interval {
 		x.fellBehind = watch.fellBehind(at, int64(total))
 	}
 	return series
+}
+
+func TestBacklogAtTheCapNamesTheCap(t *testing.T) {
+	tr := &judgement{Plan: resolved(t, workload.Case{Batch: 64, Publishers: 8, PubConns: 4, PubStreamsPerConn: 2, Sharding: workload.ShardingRR})}
+	r := &runrecord.Record{Rates: runrecord.Rates{RunBytes: 96e6, PeakBacklogBytes: 80e6, WindowNs: 3e9}}
+	tr.judgeSize(r, tr.sizing(nil), workload.DefaultMaxDeliveries)
+	if len(tr.reasons) != 1 || !strings.HasSuffix(tr.reasons[0], "after 3000000 deliveries: raise --max-deliveries") {
+		t.Errorf("reasons %q, want one that names the cap", tr.reasons)
+	}
 }

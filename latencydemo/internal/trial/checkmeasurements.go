@@ -13,36 +13,36 @@ const maxIntervals = 100
 
 // recordMeasurements merges the results of publishers and subscribers into r, and invalidates the trial if they show a fault. It
 // returns nil if the results are inconsistent.
-func (t *trial) recordMeasurements(r *runrecord.Record) *measure.Merged {
-	receivers := t.receiverResults()
-	senders := t.senderResults(receivers)
+func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
+	receivers := j.receiverResults()
+	senders := j.senderResults(receivers)
 	received := make([]measure.ReceiverResult, len(receivers)) // receivers, without the clients' own counters
 	for i := range receivers {
 		received[i] = receivers[i].ReceiverResult
 	}
 	merged, err := measure.Merge(senders, received)
 	if err != nil {
-		t.invalidate("the results of the processes do not fit together: %v", err)
+		j.invalidate("the results of the processes do not fit together: %v", err)
 		return nil
 	}
-	ledger := t.ledger(senders, received, t.reportedDrops(receivers))
+	ledger := j.ledger(senders, received, j.reportedDrops(receivers))
 	// A publish that was cut off may or may not have arrived. So the number of expected messages is unknown.
-	cutOffMayHaveArrived := t.wasCutShort() && ledger.Unexpected > 0
-	ledger.ExpectedUnknown = t.results.pubs == nil || cutOffMayHaveArrived
-	t.reasons = append(t.reasons, ledger.Faults(t.promisesLossless())...)
+	cutOffMayHaveArrived := j.wasCutShort() && ledger.Unexpected > 0
+	ledger.ExpectedUnknown = j.results.pubs == nil || cutOffMayHaveArrived
+	j.reasons = append(j.reasons, ledger.Faults(j.promisesLossless())...)
 
 	r.Counts = countsRecord(merged, ledger)
-	r.Flow = t.flowRecord(merged)
-	r.Subscribers = t.subscriberRecords(ledger)
-	r.Tenants = t.tenantRecords(senders, ledger)
-	t.recordRates(r, merged, ledger)
-	t.recordLatency(r, merged)
+	r.Flow = j.flowRecord(merged)
+	r.Subscribers = j.subscriberRecords(ledger)
+	r.Tenants = j.tenantRecords(senders, ledger)
+	j.recordRates(r, merged, ledger)
+	j.recordLatency(r, merged)
 	recordIntervals(r, merged.Series(maxIntervals))
 	if merged.Delivered == 0 {
-		t.invalidate("nothing was delivered")
+		j.invalidate("nothing was delivered")
 	}
-	t.judgeOpenLoop(r, merged)
-	t.warnAboutFigures(r, merged.Window)
+	j.judgeOpenLoop(r, merged)
+	j.warnAboutFigures(r, merged.Window)
 	return &merged
 }
 
@@ -64,19 +64,19 @@ func recordIntervals(r *runrecord.Record, series []measure.Interval) {
 }
 
 // warnAboutFigures warns about conditions that could mislead a reader of the results.
-func (t *trial) warnAboutFigures(r *runrecord.Record, w measure.Window) {
+func (j *judgement) warnAboutFigures(r *runrecord.Record, w measure.Window) {
 	if r.Counts.Lost > 0 && r.Counts.Expected > 0 {
-		t.warn("latencies cover only delivered messages: %.1f %% of the expected deliveries were lost",
+		j.warn("latencies cover only delivered messages: %.1f %% of the expected deliveries were lost",
 			100*float64(r.Counts.Lost)/float64(r.Counts.Expected))
 	}
 	lasted := time.Duration(max(w.LastPublishAt, w.LastDeliveryAt) - w.FirstPublishAt)
-	for _, s := range t.Case.Stall { // deliberate subscriber pauses
+	for _, s := range j.Case.Stall { // deliberate subscriber pauses
 		if s.At >= lasted {
-			t.warn("--stall %v had no effect: the run was over %v after its first publish", s, lasted.Round(time.Millisecond))
+			j.warn("--stall %v had no effect: the run was over %v after its first publish", s, lasted.Round(time.Millisecond))
 		}
 	}
 	if r.Counts.LateWarmup > 0 {
-		t.warn("%d warm-up deliveries arrived after the measurement had begun", r.Counts.LateWarmup)
+		j.warn("%d warm-up deliveries arrived after the measurement had begun", r.Counts.LateWarmup)
 	}
 }
 
@@ -92,16 +92,16 @@ func countsRecord(m measure.Merged, l measure.Ledger) runrecord.Counts {
 }
 
 // flowRecord returns the number of messages that reached each point on the path to the subscribers, excluding the warm-up.
-func (t *trial) flowRecord(m measure.Merged) runrecord.Flow {
+func (j *judgement) flowRecord(m measure.Merged) runrecord.Flow {
 	f := runrecord.Flow{Offered: int64(m.Offered), Delivered: int64(m.Delivered)}
-	if p := t.results.pubs; p != nil && p.Publisher != nil {
+	if p := j.results.pubs; p != nil && p.Publisher != nil {
 		f.Written = new(int64(p.Publisher.Written))
 	}
-	if b := t.results.broker; b != nil && b.Relay != nil { // a relay took the place of the broker
+	if b := j.results.broker; b != nil && b.Relay != nil { // a relay took the place of the broker
 		f.Received = new(int64(b.Relay.ReceivedMsgs))
 		f.Sent = new(int64(b.Relay.SentMsgs))
 	}
-	if final, warmup := t.results.counters, t.warmupCounters; final != nil && warmup != nil {
+	if final, warmup := j.results.counters, j.warmupCounters; final != nil && warmup != nil {
 		f.Received = minus(final.Flow.Received, warmup.Flow.Received)
 		f.Accepted = minus(final.Flow.Accepted, warmup.Flow.Accepted)
 		f.Published = minus(final.Flow.Published, warmup.Flow.Published)
@@ -114,7 +114,7 @@ func (t *trial) flowRecord(m measure.Merged) runrecord.Flow {
 // maxMissingRanges is the maximum number of ranges of missing messages that the record lists per subscriber.
 const maxMissingRanges = 8
 
-func (t *trial) subscriberRecords(l measure.Ledger) []runrecord.Subscriber {
+func (j *judgement) subscriberRecords(l measure.Ledger) []runrecord.Subscriber {
 	out := make([]runrecord.Subscriber, 0, len(l.Subscribers))
 	for _, a := range l.Subscribers {
 		if l.ExpectedUnknown { // record lower bounds: every delivered message must have been expected
@@ -123,7 +123,7 @@ func (t *trial) subscriberRecords(l measure.Ledger) []runrecord.Subscriber {
 			a.Unaccounted = max(0, a.Unaccounted)
 		}
 		if excess := len(a.Missing) - maxMissingRanges; excess > 0 {
-			t.warn("subscriber %s: the record leaves out %d more ranges of missing messages", a.ID, excess)
+			j.warn("subscriber %s: the record leaves out %d more ranges of missing messages", a.ID, excess)
 			a.Missing = a.Missing[:maxMissingRanges]
 		}
 		if a.Missing == nil {
@@ -134,12 +134,12 @@ func (t *trial) subscriberRecords(l measure.Ledger) []runrecord.Subscriber {
 	return out
 }
 
-func (t *trial) recordLatency(r *runrecord.Record, m measure.Merged) {
+func (j *judgement) recordLatency(r *runrecord.Record, m measure.Merged) {
 	r.Latency.EndToEnd = distribution(m.EndToEnd)
 	r.Latency.Network = distribution(m.Network)
 	r.Latency.PublishDelay = distribution(m.PublishDelay)
 	r.Latency.AckRTT = distribution(m.AckRTT)
-	if t.Case.Probe.Echo() { // subscribers send messages back, and the publisher measures the round trip
+	if j.Case.Probe.Echo() { // subscribers send messages back, and the publisher measures the round trip
 		r.Latency.EndToEnd = r.Latency.AckRTT
 	}
 }

@@ -7,7 +7,6 @@ import (
 
 	"felix/internal/runrecord"
 	"felix/internal/settings"
-	"felix/internal/workload"
 )
 
 // A checkpoint is a bounded queue in which a message can wait or be dropped. Felix has seven, numbered
@@ -35,32 +34,32 @@ var queuedItems = map[int]string{
 
 // checkpoints returns the limits and statistics of the checkpoints, ordered by number. It leaves out
 // those of a process that reported no result. It never returns nil, which JSON would show as null.
-func (t *trial) checkpoints() []runrecord.Checkpoint {
-	if t.Case.Probe != workload.ProbeNone || t.otherSystem != nil {
+func (j *judgement) checkpoints() []runrecord.Checkpoint {
+	if !j.Traits.Checkpoints {
 		return []runrecord.Checkpoint{} // the trial did not measure Felix
 	}
-	out := t.publisherCheckpoints()
-	if counters := t.results.counters; counters != nil {
+	out := j.publisherCheckpoints()
+	if counters := j.results.counters; counters != nil {
 		for _, c := range counters.Checkpoints {
-			out = append(out, t.brokerCheckpoint(c))
+			out = append(out, j.brokerCheckpoint(c))
 		}
 	}
-	if t.results.subs != nil {
-		out = append(out, t.subscriberCheckpoint(t.results.subs.Receivers))
+	if j.results.subs != nil {
+		out = append(out, j.subscriberCheckpoint(j.results.subs.Receivers))
 	}
 	slices.SortStableFunc(out, func(a, b runrecord.Checkpoint) int { return a.Number - b.Number })
 	return out
 }
 
 // publisherCheckpoints returns the two checkpoints of the publishing client.
-func (t *trial) publisherCheckpoints() []runrecord.Checkpoint {
-	p := t.results.pubs
+func (j *judgement) publisherCheckpoints() []runrecord.Checkpoint {
+	p := j.results.pubs
 	if p == nil || p.Publisher == nil {
 		return []runrecord.Checkpoint{} // the publishers left no result
 	}
 	counts := p.Publisher
-	maxBytes := t.Client.PublishInflightBytes
-	maxBatches := int64(t.Client.PublishQueueDepth)
+	maxBytes := j.Client.PublishInflightBytes
+	maxBatches := int64(j.Client.PublishQueueDepth)
 	queueHighWater := int64(counts.QueueHighWater)
 	admission := runrecord.Checkpoint{
 		Number:         checkpointClientAdmission,
@@ -85,9 +84,9 @@ func (t *trial) publisherCheckpoints() []runrecord.Checkpoint {
 
 // brokerCheckpoint returns c, whose counters run from the start of the broker, with the warm-up subtracted. High-water marks are
 // maxima, so they still include the warm-up.
-func (t *trial) brokerCheckpoint(c runrecord.Checkpoint) runrecord.Checkpoint {
-	if t.warmupCounters != nil {
-		for _, warmup := range t.warmupCounters.Checkpoints {
+func (j *judgement) brokerCheckpoint(c runrecord.Checkpoint) runrecord.Checkpoint {
+	if j.warmupCounters != nil {
+		for _, warmup := range j.warmupCounters.Checkpoints {
 			if warmup.Number == c.Number {
 				c.Dropped = minus(c.Dropped, warmup.Dropped)
 				c.BlockedNs = minus(c.BlockedNs, warmup.BlockedNs)
@@ -103,13 +102,13 @@ func (t *trial) brokerCheckpoint(c runrecord.Checkpoint) runrecord.Checkpoint {
 }
 
 // subscriberCheckpoint returns the checkpoint of the subscribing client, combined over all subscriptions.
-func (t *trial) subscriberCheckpoint(receivers []receiverResult) runrecord.Checkpoint {
+func (j *judgement) subscriberCheckpoint(receivers []receiverResult) runrecord.Checkpoint {
 	var dropped, highWater int64
 	for _, r := range receivers {
 		dropped += int64(r.Counts.Dropped)
 		highWater = max(highWater, int64(r.Counts.QueueHighWater))
 	}
-	policy := t.Client.ClientSubQueuePolicy
+	policy := j.Client.ClientSubQueuePolicy
 	c := runrecord.Checkpoint{
 		Number:  checkpointReceiveQueue,
 		Name:    "client subscription queue",
@@ -120,7 +119,7 @@ func (t *trial) subscriberCheckpoint(receivers []receiverResult) runrecord.Check
 		c.Bound = "QUIC flow control" // the client has no queue of its own
 		return c
 	}
-	maxFrames := int64(t.Client.ClientSubQueueCapacity)
+	maxFrames := int64(j.Client.ClientSubQueueCapacity)
 	c.Bound = boundText(checkpointReceiveQueue, &maxFrames, nil)
 	c.BoundItems = &maxFrames
 	c.HighWater = &highWater

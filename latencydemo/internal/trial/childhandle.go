@@ -47,8 +47,6 @@ type child struct {
 }
 
 const (
-	// roleArg is the first command-line argument of a child process.
-	roleArg = "role"
 	// cleanExitText describes the end of a process that reported no error.
 	cleanExitText = "exit status 0"
 
@@ -70,9 +68,15 @@ func (t *trial) startChild(ctx context.Context, name string, doc roleDoc) (*chil
 	if err != nil {
 		return nil, nil, err
 	}
+	return adoptChild(ctx, name, t.ranks.remoteHost(name), process, doc)
+}
+
+// adoptChild sends doc to a process that has just started, and waits until its role is ready. host names the machine that
+// runs the process, and is "" for this machine.
+func adoptChild(ctx context.Context, name, host string, process roleProcess, doc roleDoc) (*child, *readyLine, error) {
 	c := &child{
 		name:      name,
-		host:      t.ranks.remoteHost(name),
+		host:      host,
 		process:   process,
 		ready:     make(chan line, 1),
 		answers:   make(chan doneLine, 8),
@@ -101,8 +105,8 @@ func (t *trial) completeRoleDoc(name string, doc *roleDoc) error {
 	doc.Sizes = t.Sizes
 	doc.Tag = t.tag
 	doc.Profile = t.profiling
-	doc.UsersServer = t.otherSystem != nil && t.otherSystem.trial.UsersServer
-	if name == processBroker && !t.brokerTraced() {
+	doc.UsersServer = t.UsersServer
+	if name == processBroker && !brokerTraced(t.Plan, t.machines) {
 		doc.Sizes.TraceEvery = -1 // trace nothing
 	}
 	if t.ranks != nil { // the trial spans several machines

@@ -75,11 +75,23 @@ func playRole(name string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return 1
 }
 
+// playRank runs the named rank's own role in this process, on the connection to rank 0. The cancellation of ctx is merely
+// reported to rank 0. stopped is true if rank 0 sent the stop command, as opposed to disappearing.
+func playRank(ctx context.Context, name string, control io.ReadWriter) (stopped bool, err error) {
+	self := &role{name: name, out: json.NewEncoder(control)}
+	stopReporting := context.AfterFunc(ctx, func() { self.print(line{Signal: "a signal to end"}) })
+	defer stopReporting()
+
+	err = self.play(context.WithoutCancel(ctx), control)
+	return self.stopped, err
+}
+
 // role is the state of a child process.
 type role struct {
 	name    string
 	doc     roleDoc            // the configuration from the runner
 	plan    *Plan              // derived from doc
+	target  Target             // the system under test
 	proc    *process           // measures the resource usage of this process
 	quit    context.CancelFunc // ends the role
 	stopped bool               // whether the runner sent the stop command, as opposed to disappearing
@@ -129,16 +141,12 @@ func (r *role) readDoc(in *bufio.Reader) error {
 	if err := json.Unmarshal(text, &r.doc); err != nil {
 		return fmt.Errorf("read the document: %w", err)
 	}
-	r.plan = &Plan{Spec: Spec{Case: r.doc.Case, Sizes: r.doc.Sizes, Stderr: os.Stderr}}
+	r.plan = &Plan{Spec: Spec{Case: r.doc.Case, Sizes: r.doc.Sizes, Stderr: os.Stderr}, UsersServer: r.doc.UsersServer}
 	r.plan.Settings, err = settings.Unmarshal(r.doc.Settings, &r.plan.Broker, &r.plan.Client, &r.plan.Transport)
 	if err != nil {
 		return err
 	}
-	r.plan.otherSystem, err = findOtherSystem(&r.doc.Case, r.doc.UsersServer)
-	if a := r.doc.Access; err == nil && a != nil && a.Prepared != nil {
-		r.plan.otherSystem, err = r.plan.otherSystem.withFacts(&a.Prepared.Facts)
-	}
-	if err != nil {
+	if r.target, err = For(r.plan); err != nil {
 		return r.failToStart(err)
 	}
 	return nil
@@ -258,7 +266,7 @@ type reportedError struct{ error }
 
 // failToStart tells the runner why the role cannot start, and returns the error as a reportedError.
 func (r *role) failToStart(err error) error {
-	err = r.plan.explain(r.name, err)
+	err = explain(r.plan, r.name, err)
 	r.print(line{Error: &errorLine{Text: err.Error(), Hint: hintFor(err)}})
 	return reportedError{err}
 }

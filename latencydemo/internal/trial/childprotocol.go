@@ -69,9 +69,7 @@ type access struct {
 
 	Prepared *prepared `json:"prepared,omitempty"` // for a third-party server, once it has been asked
 
-	// Replacements for the broker; usually nil.
-	Listen     *brokerDoc  `json:"listen,omitempty"` // the subscribers' own listener in a one-hop probe
-	simulation *simulation // an in-process fake
+	Listen *brokerDoc `json:"listen,omitempty"` // the subscribers' own listener in a one-hop probe
 }
 
 // clientTLS returns the TLS configuration with which a client verifies the broker.

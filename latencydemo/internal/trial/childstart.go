@@ -33,6 +33,9 @@ func (t *trial) startRole(name string) (roleProcess, error) {
 	return startLocalRole(name, t.Stderr)
 }
 
+// roleArg is the first command-line argument of a child process.
+const roleArg = "role"
+
 // startLocalRole runs this program as "latencydemo role NAME", with pipes for stdin and stdout.
 func startLocalRole(name string, stderr io.Writer) (*localProcess, error) {
 	binary, err := os.Executable()
@@ -66,6 +69,8 @@ type localProcess struct {
 	io.WriteCloser // the child's stdin
 	cmd            *exec.Cmd
 }
+
+func (l localProcess) pid() int { return l.cmd.Process.Pid }
 
 func (l localProcess) Wait() error { return l.cmd.Wait() }
 

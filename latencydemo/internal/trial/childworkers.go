@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"felix/internal/host"
 	"felix/internal/runrecord"
 )
 
@@ -17,13 +16,8 @@ import (
 // listens on, if any.
 func (r *role) openWorker(ctx context.Context) (side, *readyLine, error) {
 	switch r.name {
-	case processBroker:
-		if r.plan.otherSystem != nil {
-			return r.openThirdPartyServer(ctx)
-		}
-		return r.openFelixBroker(ctx)
-	case processRelay:
-		return r.openRelayWorker()
+	case processBroker, processRelay:
+		return r.target.Serve(ctx, &r.doc, r.proc.clock, r.endWithError)
 	case runrecord.LinkProcess:
 		return r.openLink()
 	case processPublisher:
@@ -37,34 +31,8 @@ func (r *role) openWorker(ctx context.Context) (side, *readyLine, error) {
 	return nil, nil, fmt.Errorf("role %q: want broker, relay, link, publisher or subscriber", r.name)
 }
 
-func (r *role) openThirdPartyServer(ctx context.Context) (side, *readyLine, error) {
-	doc := &r.doc
-	server, err := startServerProcess(ctx, r.plan.otherSystem, doc.Serve, doc.Broker, *doc.Access, r.endWithError)
-	if err != nil {
-		return nil, nil, err
-	}
-	return server, &readyLine{Addr: server.target.Addr, Prepared: server.prepared}, nil
-}
-
-func (r *role) openFelixBroker(ctx context.Context) (side, *readyLine, error) {
-	const ownProcess = true
-	broker, err := openBroker(ctx, r.plan, *r.doc.Broker, r.doc.Tag, r.proc.clock, ownProcess)
-	if err != nil {
-		return nil, nil, err
-	}
-	return broker, &readyLine{Addr: broker.addr()}, nil
-}
-
-func (r *role) openRelayWorker() (side, *readyLine, error) {
-	worker, err := openRelay(r.plan, *r.doc.Broker)
-	if err != nil {
-		return nil, nil, err
-	}
-	return worker, &readyLine{Addr: worker.relay.Addr()}, nil
-}
-
 func (r *role) openPublisherWorker(ctx context.Context) (side, *readyLine, error) {
-	pubs, err := openPublishers(ctx, r.plan, r.doc.Access, r.doc.Tag, r.proc.clock)
+	pubs, err := openPublishers(ctx, r.plan, r.target, r.doc.Access, r.doc.Tag, r.proc.clock)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -72,7 +40,7 @@ func (r *role) openPublisherWorker(ctx context.Context) (side, *readyLine, error
 }
 
 func (r *role) openSubscriberWorker(ctx context.Context) (side, *readyLine, error) {
-	subs, err := openSubscribers(ctx, r.plan, r.doc.Access, r.doc.Tag, r.proc.clock)
+	subs, err := openSubscribers(ctx, r.plan, r.target, r.doc.Access, r.doc.Tag, r.proc.clock)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -82,8 +50,7 @@ func (r *role) openSubscriberWorker(ctx context.Context) (side, *readyLine, erro
 // openMachineKeeper returns the worker of a process that only reserves and monitors its machine, in
 // a trial on several machines.
 func (r *role) openMachineKeeper() *machineKeeper {
-	r.proc.machine = &machineWatch{result: machineResult{Facts: host.Facts()}}
-	return &machineKeeper{plan: r.plan, machine: r.proc.machine}
+	return newMachineKeeper(r.plan, r.proc)
 }
 
 // answer executes the command word with its numeric argument arg, and prints the answer. A word
@@ -126,7 +93,7 @@ func (r *role) answer(ctx context.Context, worker side, word string, arg int64) 
 // markWorker ends the warm-up: the worker and the accounting of this process start counting.
 func (r *role) markWorker(ctx context.Context, worker side, startTime int64) error {
 	// A third-party server is a process of its own, which is measured instead of this one.
-	if _, isThirdParty := worker.(*serverProcess); !isThirdParty {
+	if r.name != processBroker || r.plan.Traits.OwnServer {
 		r.proc.mark()
 	}
 	return worker.mark(ctx, startTime)

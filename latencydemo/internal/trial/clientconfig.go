@@ -5,6 +5,7 @@ import (
 
 	"felix/broker/service"
 	"felix/client"
+	"felix/internal/runrecord"
 	"felix/internal/settings"
 	"felix/internal/transport"
 	"felix/internal/workload"
@@ -15,8 +16,8 @@ import (
 
 // clientConfig returns the Felix client configuration for role, which is "publisher" or
 // "subscriber". The caller fills in the tenant and the token.
-func (p *Plan) clientConfig(
-	a *access, role string, monitor *transport.Monitor, trace client.Trace,
+func clientConfig(
+	p *Plan, a *access, role string, monitor *transport.Monitor, trace client.Trace,
 ) (client.Config, error) {
 	tlsConf, err := a.clientTLS()
 	if err != nil {
@@ -64,4 +65,26 @@ func (p *Plan) BrokerTransport() settings.Transport {
 		s.StreamRecvWindow = max(1, p.Sizes.SendWindow/streamWindowsPerConn)
 	}
 	return s
+}
+
+// transportSettingRecords returns the transport's settings. --send-window changes the receive
+// windows of the listening end only, so those get keys of their own, with a suffix: "conn_recv_window (broker)".
+func transportSettingRecords(p *Plan, suffix string) map[string]runrecord.Setting {
+	records := settingRecords(p.Settings.Sections["transport"])
+	listening := p.BrokerTransport()
+	if listening == p.Transport {
+		return records
+	}
+	const from = "flag --send-window"
+	records["conn_recv_window"+suffix] = runrecord.Setting{Value: listening.ConnRecvWindow, From: from}
+	records["stream_recv_window"+suffix] = runrecord.Setting{Value: listening.StreamRecvWindow, From: from}
+	return records
+}
+
+func settingRecords(section settings.Document) map[string]runrecord.Setting {
+	out := map[string]runrecord.Setting{}
+	for key, setting := range section {
+		out[key] = runrecord.Setting{Value: setting.Value, From: setting.From}
+	}
+	return out
 }

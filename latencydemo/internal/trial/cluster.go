@@ -50,7 +50,7 @@ func (c *Cluster) coordinatorAddr() (hostname, port string) {
 // A broker that uses TCP cannot share the port of the ranks, so it takes the next one.
 func (p *Plan) brokerAddr() (hostname, port string) {
 	hostname, port = p.Cluster.coordinatorAddr()
-	if p.overQUIC() {
+	if p.Traits.QUIC {
 		return hostname, port // QUIC runs over UDP, so the ranks' TCP port of the same number is no obstacle
 	}
 	ranksPort, _ := strconv.Atoi(port) // validated when --coordinator was parsed
@@ -76,8 +76,8 @@ func (p *Plan) dialAddr(localAddr string) string {
 
 // hello returns the greeting that this rank sends to rank 0. Rank 0 compares it with its own, to
 // detect a rank that was started with different flags or from a different build.
-func (p *Plan) hello() (cluster.Hello, error) {
-	task, err := p.taskDigest()
+func hello(p *Plan) (cluster.Hello, error) {
+	task, err := taskDigest(p)
 	if err != nil {
 		return cluster.Hello{}, err
 	}
@@ -88,7 +88,7 @@ func (p *Plan) hello() (cluster.Hello, error) {
 	}
 	return cluster.Hello{
 		Rank:   p.Cluster.Rank,
-		Host:   p.Cluster.describeHost(),
+		Host:   describeHost(p.Cluster),
 		Task:   task,
 		Build:  build,
 		Commit: optional.OrZero(binary.Commit),
@@ -97,7 +97,7 @@ func (p *Plan) hello() (cluster.Hello, error) {
 
 // taskDigest returns a hash of what all ranks must agree on: the case, the settings, the sizes and
 // the layout.
-func (p *Plan) taskDigest() (string, error) {
+func taskDigest(p *Plan) (string, error) {
 	task, err := json.Marshal([]any{p.Describe(), p.Sizes, p.Cluster.Layout.String()})
 	if err != nil {
 		return "", err
@@ -108,7 +108,7 @@ func (p *Plan) taskDigest() (string, error) {
 
 // describeHost describes the machine of this rank. CPUs stays empty, for "unknown", if the system does
 // not say which processors the rank may use.
-func (c *Cluster) describeHost() cluster.Host {
+func describeHost(c *Cluster) cluster.Host {
 	h := cluster.Host{Name: c.Host, Machine: service.Machine()}
 	if cpus, err := host.Affinity(); err == nil {
 		h.CPUs = workload.FormatCPUs(cpus)

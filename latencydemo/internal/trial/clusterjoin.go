@@ -20,7 +20,7 @@ import (
 //
 // Cancelling ctx asks rank 0 to end the trial. The error is a *cli.UsageError if this rank could not join.
 func Join(ctx context.Context, p *Plan) error {
-	conns, err := p.dialRank0(ctx)
+	conns, err := dialRank0(ctx, p)
 	if err != nil {
 		return err
 	}
@@ -44,27 +44,23 @@ func Join(ctx context.Context, p *Plan) error {
 		_ = cluster.AnswerClock(clk, clock.New().Now, clockTimeout)
 		_ = control.NetConn().Close()
 	})
-	return p.obeyRank0(ctx, control)
+	return obeyRank0(ctx, p, control)
 }
 
 // obeyRank0 executes the commands for this rank itself, such as reserving its machine, until rank 0
 // stops it. Only rank 0 ends a trial, so the cancellation of ctx is merely reported to rank 0.
-func (p *Plan) obeyRank0(ctx context.Context, control *cluster.Conn) error {
-	self := &role{name: rankName(p.Cluster.Rank), out: json.NewEncoder(control)}
-	stopReporting := context.AfterFunc(ctx, func() { self.print(line{Signal: "a signal to end"}) })
-	defer stopReporting()
-
-	err := self.play(context.WithoutCancel(ctx), control)
-	if !self.stopped {
+func obeyRank0(ctx context.Context, p *Plan, control *cluster.Conn) error {
+	stopped, err := playRank(ctx, rankName(p.Cluster.Rank), control)
+	if !stopped {
 		return fmt.Errorf("rank 0 at %s is gone, or has given up", p.Cluster.Coordinator)
 	}
 	return err
 }
 
 // dialRank0 opens all connections that this rank needs, and returns them by name.
-func (p *Plan) dialRank0(ctx context.Context) (map[string]*cluster.Conn, error) {
+func dialRank0(ctx context.Context, p *Plan) (map[string]*cluster.Conn, error) {
 	c := p.Cluster
-	hello, err := p.hello()
+	greeting, err := hello(p)
 	if err != nil {
 		return nil, err
 	}
@@ -72,14 +68,14 @@ func (p *Plan) dialRank0(ctx context.Context) (map[string]*cluster.Conn, error) 
 	defer cancel()
 	conns := map[string]*cluster.Conn{}
 	for _, name := range c.connNames(c.Rank) {
-		hello.Part = name
-		conn, err := cluster.Dial(dialCtx, c.Coordinator, c.Token, hello)
+		greeting.Part = name
+		conn, err := cluster.Dial(dialCtx, c.Coordinator, c.Token, greeting)
 		if err != nil {
 			closeRankConns(conns)
 			if ctx.Err() != nil {
 				return nil, ctx.Err()
 			}
-			return nil, c.explainDialError(err)
+			return nil, explainDialError(c, err)
 		}
 		conns[name] = conn
 	}
@@ -87,7 +83,7 @@ func (p *Plan) dialRank0(ctx context.Context) (map[string]*cluster.Conn, error) 
 }
 
 // explainDialError adds advice for the user to an error of cluster.Dial.
-func (c *Cluster) explainDialError(err error) error {
+func explainDialError(c *Cluster, err error) error {
 	var refused *cluster.RefusedError
 	switch {
 	case errors.Is(err, cluster.ErrToken):

@@ -21,21 +21,18 @@ import (
 // one to compare clocks, and one for each role that it runs, such as the publishers.
 // connectRanks sets up these connections, and close ends them.
 type ranks struct {
-	*Cluster
-	self   cluster.Hello // the identity of rank 0
-	others []*member     // ranks 1 and up, in order
+	*machineMap
+	peers []*peer // ranks 1 and up, in order
 
 	mu    sync.Mutex               // guards conns
 	conns map[string]*cluster.Conn // keyed by name, such as "rank 1", "clock 1" or "publisher"
 }
 
-// member is a rank other than rank 0.
-type member struct {
-	rank   int
-	host   cluster.Host // known once the rank has opened a connection
-	clock  *remoteClock // nil until the rank has opened its clock connection
-	child  *child       // the rank's own process, which monitors its machine; nil until it is ready
-	result *roleResult  // what that process reported at the end; nil if it has reported nothing
+// peer is a rank other than rank 0, with the connections to it.
+type peer struct {
+	*member
+	clock *remoteClock // nil until the rank has opened its clock connection
+	child *child       // the rank's own process, which monitors its machine; nil until it is ready
 }
 
 // connectRanks sets t.ranks, waits until all ranks have connected, and reserves their machines.
@@ -44,13 +41,11 @@ func (t *trial) connectRanks(ctx context.Context) error {
 	if t.Cluster == nil {
 		return nil
 	}
-	self, err := t.hello()
-	if err != nil {
+	var err error
+	if t.ranks, err = newRanks(t.Plan); err != nil {
 		return err
 	}
-	plan := *t.Plan // copied because several trials may share a plan, and disableTracing changes it
-	t.Plan = &plan
-	t.ranks = newRanks(t.Cluster, self)
+	t.machines = t.ranks.machineMap
 
 	ctx, cancel := context.WithTimeout(ctx, t.Cluster.JoinTimeout)
 	defer cancel()
@@ -60,15 +55,22 @@ func (t *trial) connectRanks(ctx context.Context) error {
 	if !t.ranks.clientsShareClock() {
 		t.disableTracing()
 	}
-	return t.reserveRanks(ctx)
+	return t.ranks.reserve(ctx, t.startChild)
 }
 
-func newRanks(c *Cluster, self cluster.Hello) *ranks {
-	r := &ranks{Cluster: c, self: self, conns: map[string]*cluster.Conn{}}
-	for rank := 1; rank < len(c.Layout); rank++ {
-		r.others = append(r.others, &member{rank: rank})
+// newRanks returns the leader of p's cluster. No other rank has connected yet.
+func newRanks(p *Plan) (*ranks, error) {
+	self, err := hello(p)
+	if err != nil {
+		return nil, err
 	}
-	return r
+	r := &ranks{machineMap: &machineMap{Cluster: p.Cluster, self: self}, conns: map[string]*cluster.Conn{}}
+	for rank := 1; rank < len(r.Layout); rank++ {
+		m := &member{rank: rank}
+		r.others = append(r.others, m)
+		r.peers = append(r.peers, &peer{member: m})
+	}
+	return r, nil
 }
 
 // disableTracing turns off the tracing of messages, which needs publishers and subscribers to read
@@ -113,10 +115,10 @@ func (r *ranks) addConn(conn *cluster.Conn, clock *clock.Clock) {
 	r.conns[name] = conn
 	r.mu.Unlock()
 
-	m := r.others[conn.Hello.Rank-1]
+	m := r.peers[conn.Hello.Rank-1]
 	m.host = conn.Hello.Host
 	if name == clockConnName(m.rank) {
-		m.clock = watchClock(conn, clock)
+		m.clock = watchClock(conn, clock, &m.offsets)
 	}
 }
 
@@ -170,16 +172,17 @@ func commitsConflict(a, b string) bool {
 	return a != "" && b != "" && a != b
 }
 
-// reserveRanks compares each rank's clock with the local clock and sends the rank its
+// reserve compares each rank's clock with the local clock and sends the rank its
 // configuration. It then has the first rank on each machine reserve that machine.
-func (t *trial) reserveRanks(ctx context.Context) error {
-	r := t.ranks
+func (r *ranks) reserve(
+	ctx context.Context, startChild func(context.Context, string, roleDoc) (*child, *readyLine, error),
+) error {
 	reserved := map[string]bool{r.self.Host.Hardware(): true} // rank 0 has reserved its own machine
-	for _, m := range r.others {
+	for _, m := range r.peers {
 		if err := m.clock.compareBefore(); err != nil {
 			return fmt.Errorf("%s on %s: %w", rankName(m.rank), m.host.Name, err)
 		}
-		c, _, err := t.startChild(ctx, rankName(m.rank), roleDoc{Rank: true})
+		c, _, err := startChild(ctx, rankName(m.rank), roleDoc{Rank: true})
 		if err != nil {
 			return err
 		}
@@ -196,7 +199,7 @@ func (t *trial) reserveRanks(ctx context.Context) error {
 
 // reserveMachineOf has m lock its machine against other measurements and, if the plan asks for
 // that, keep the processors from halting.
-func (r *ranks) reserveMachineOf(ctx context.Context, m *member) error {
+func (r *ranks) reserveMachineOf(ctx context.Context, m *peer) error {
 	command := wordReserve
 	if r.onlyRankOn(m.host) {
 		command += " 1" // the argument 1 tells the rank that it has the machine to itself
@@ -205,9 +208,15 @@ func (r *ranks) reserveMachineOf(ctx context.Context, m *member) error {
 	return err
 }
 
-// close closes all connections, which makes the remote processes exit.
-func (r *ranks) close() {
-	for _, m := range r.others {
+// close stops the own processes of the other ranks with stop, and keeps their results. It then closes all connections, which
+// makes the remote processes exit.
+func (r *ranks) close(stop func(name string, s side) *roleResult) {
+	for _, m := range r.peers {
+		if m.child != nil {
+			m.result = stop(m.child.String(), m.child)
+		}
+	}
+	for _, m := range r.peers {
 		if m.clock != nil {
 			m.clock.stop()
 		}

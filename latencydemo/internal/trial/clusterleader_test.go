@@ -10,7 +10,7 @@ import (
 // A second process with the same --rank is told where the first one runs. This must hold as soon as the first one has a
 // connection. awaitAll notes the host of its rank a moment later, and without the lock.
 func TestSecondProcessOfARank(t *testing.T) {
-	r := &ranks{Cluster: &Cluster{Layout: LayoutFor(2)}, others: []*member{{rank: 1}}, conns: map[string]*cluster.Conn{}}
+	r := &ranks{machineMap: &machineMap{Cluster: &Cluster{Layout: LayoutFor(2)}}, conns: map[string]*cluster.Conn{}}
 	h := cluster.Hello{Rank: 1, Part: rankName(1), Host: cluster.Host{Name: "alpha"}}
 	if err := r.checkHello(h); err != nil {
 		t.Fatal(err)
@@ -24,7 +24,7 @@ func TestSecondProcessOfARank(t *testing.T) {
 
 // Another platform needs another binary. It must still have the same commit, or the ranks may misunderstand each other.
 func TestRankOfAnotherPlatform(t *testing.T) {
-	r := &ranks{Cluster: &Cluster{Layout: LayoutFor(2)}, others: []*member{{rank: 1}}, conns: map[string]*cluster.Conn{}}
+	r := &ranks{machineMap: &machineMap{Cluster: &Cluster{Layout: LayoutFor(2)}}, conns: map[string]*cluster.Conn{}}
 	h := cluster.Hello{Rank: 1, Part: rankName(1), Host: cluster.Host{Name: "alpha"}}
 	r.self.Build, r.self.Commit, h.Build = "linux/amd64 01", "abc", "linux/arm64 02"
 	for commit, admitted := range map[string]bool{"abc": true, "": true, "def": false} {

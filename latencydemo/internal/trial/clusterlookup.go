@@ -9,7 +9,22 @@ import (
 // This file tells where the processes of a trial on several machines run. A process is named after
 // its role, such as "publisher", or, if it is a rank's own process, after the rank: "rank 1".
 //
-// The *ranks of a trial on one machine is nil. In this file, only connTo, children and remoteHost accept that.
+// In a trial on one machine, *ranks and *machineMap are nil. Only methods that check for it accept that.
+
+// machineMap says on which machine each rank runs, and how its clock differs from that of rank 0. It is plain data.
+type machineMap struct {
+	*Cluster
+	self   cluster.Hello // the identity of rank 0
+	others []*member     // ranks 1 and up, in order
+}
+
+// member is what is known about a rank other than rank 0.
+type member struct {
+	rank    int
+	host    cluster.Host // known once the rank has opened a connection
+	offsets clockOffsets
+	result  *roleResult // what the rank's own process reported at the end; nil if it has reported nothing
+}
 
 // connTo returns the connection to the named process of another rank, or nil if rank 0 runs that process.
 func (r *ranks) connTo(name string) *cluster.Conn {
@@ -27,7 +42,7 @@ func (r *ranks) children() []*child {
 		return nil
 	}
 	var out []*child
-	for _, m := range r.others {
+	for _, m := range r.peers {
 		if m.child != nil {
 			out = append(out, m.child)
 		}
@@ -44,7 +59,7 @@ func (r *ranks) remoteHost(process string) string {
 }
 
 // hostOf returns the host that runs the named process.
-func (r *ranks) hostOf(process string) cluster.Host {
+func (r *machineMap) hostOf(process string) cluster.Host {
 	for _, m := range r.others {
 		if slices.Contains(r.connNames(m.rank), process) {
 			return m.host
@@ -54,7 +69,7 @@ func (r *ranks) hostOf(process string) cluster.Host {
 }
 
 // onlyRankOn reports whether exactly one rank runs on the hardware of h. Several hosts, such as containers, can share hardware.
-func (r *ranks) onlyRankOn(h cluster.Host) bool {
+func (r *machineMap) onlyRankOn(h cluster.Host) bool {
 	n := 0
 	for rank := range r.Layout {
 		if r.hostOf(rankName(rank)).Hardware() == h.Hardware() {
@@ -66,7 +81,7 @@ func (r *ranks) onlyRankOn(h cluster.Host) bool {
 
 // rolesOnSameCPUs returns the number of roles that run on the same processors as the named process,
 // including that process.
-func (r *ranks) rolesOnSameCPUs(process string) (n int) {
+func (r *machineMap) rolesOnSameCPUs(process string) (n int) {
 	for rank := range r.Layout {
 		for _, other := range r.Layout.processes(rank) {
 			if r.hostOf(other) == r.hostOf(process) { // a Host includes its set of processors
@@ -78,6 +93,12 @@ func (r *ranks) rolesOnSameCPUs(process string) (n int) {
 }
 
 // clientsShareClock reports whether the publishers and the subscribers read the same clock.
-func (r *ranks) clientsShareClock() bool {
-	return r.clockOf("publisher") == r.clockOf("subscriber")
+func (r *machineMap) clientsShareClock() bool {
+	return r.sameClock("publisher", "subscriber")
 }
+
+// sameClock reports whether the processes named a and b read the same clock.
+func (r *machineMap) sameClock(a, b string) bool { return r.clockOf(a) == r.clockOf(b) }
+
+// sharesLeadersClock reports whether the named process runs on the machine of rank 0.
+func (r *machineMap) sharesLeadersClock(process string) bool { return r.clockOf(process) == nil }

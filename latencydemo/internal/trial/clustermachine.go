@@ -16,6 +16,12 @@ type machineKeeper struct {
 	release func() // unlocks the machine; nil if another rank has reserved the machine
 }
 
+// newMachineKeeper makes proc the process that monitors its machine.
+func newMachineKeeper(p *Plan, proc *process) *machineKeeper {
+	proc.machine = &machineWatch{result: machineResult{Facts: host.Facts()}}
+	return &machineKeeper{plan: p, machine: proc.machine}
+}
+
 // reserve locks the machine against other measurements, and prepares the machine for the trial. onlyRank is true if no other
 // rank shares the machine.
 func (k *machineKeeper) reserve(ctx context.Context, onlyRank bool) error {
@@ -35,7 +41,7 @@ func (k *machineKeeper) mark(context.Context, int64) error { return nil }
 
 // stop lets the processors halt again, and unlocks the machine.
 func (k *machineKeeper) stop(context.Context) (*roleResult, error) {
-	k.machine.awake.stop()
+	k.machine.release()
 	if k.release != nil {
 		k.release()
 	}

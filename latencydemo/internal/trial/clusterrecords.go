@@ -13,70 +13,72 @@ import (
 // This file records the machines of a trial that spans several of them. The user starts this program on each machine, and each
 // such instance is called a rank. This code runs on rank 0, to which the other ranks report. Ranks may share a machine.
 
-// recordMachines fills in r.Machines. Ranks that read the same clock count as one machine. It does nothing for a local trial.
-func (t *trial) recordMachines(r *runrecord.Record) {
-	if t.ranks == nil {
-		return
+// machineRecords describes the machines of all ranks. local and udp describe the machine of rank 0.
+// Ranks that read the same clock count as one machine. It returns nil for a local trial.
+func (j *judgement) machineRecords(local runrecord.Host, udp *runrecord.UDP) []runrecord.Machine {
+	if j.machines == nil {
+		return nil
 	}
-	here := t.ranks.self.Host
-	r.Machines = []runrecord.Machine{{
+	here := j.machines.hostOf(rankName(0))
+	machines := []runrecord.Machine{{
 		Name:         here.Name,
-		Host:         r.Host,
-		UDP:          r.UDP,
+		Host:         local,
+		UDP:          udp,
 		ClockErrorNs: new(int64), // 0, because this machine's clock is the reference
 	}}
-	hosts := []cluster.Host{here} // hosts[i] is the host of r.Machines[i]
-	for rank := range t.Cluster.Layout {
-		h := t.ranks.hostOf(rankName(rank))
+	hosts := []cluster.Host{here} // hosts[i] is the host of machines[i]
+	for rank := range j.Cluster.Layout {
+		h := j.machines.hostOf(rankName(rank))
 		i := slices.IndexFunc(hosts, h.SameClock)
 		if i < 0 { // the first rank on this machine
 			i = len(hosts)
 			hosts = append(hosts, h)
-			r.Machines = append(r.Machines, t.machineRecord(h, rankName(rank)))
+			machines = append(machines, j.machineRecord(h, rankName(rank)))
 		}
-		machine := &r.Machines[i]
+		machine := &machines[i]
 		machine.Ranks = append(machine.Ranks, rank)
-		machine.Processes = append(machine.Processes, t.Cluster.Layout.processes(rank)...)
+		machine.Processes = append(machine.Processes, j.Cluster.Layout.processes(rank)...)
 	}
+	return machines
 }
 
 // machineRecord returns the record of the remote machine h, and adds the machine's warnings to the trial. process names any
 // process on that machine.
-func (t *trial) machineRecord(h cluster.Host, process string) runrecord.Machine {
-	m := runrecord.Machine{Name: h.Name, ClockAheadNs: t.ranks.clockAhead(process)}
-	if ns, known := t.ranks.clockError(rankName(0), process); known {
+func (j *judgement) machineRecord(h cluster.Host, process string) runrecord.Machine {
+	m := runrecord.Machine{Name: h.Name, ClockAheadNs: j.machines.clockAhead(process)}
+	if ns, known := j.machines.clockError(rankName(0), process); known {
 		m.ClockErrorNs = &ns
 	}
-	result := t.ranks.resultOn(h)
+	result := j.machines.resultOn(h)
 	if result == nil {
 		return m
 	}
-	m.Host = t.hostRecord(result.Facts, result)
-	if t.reachedMeasuring() {
+	m.Host = j.hostRecord(result.Facts, result)
+	if j.reachedMeasuring() {
 		m.UDP = udpRecord(result.UDP)
-		m.Noise = t.noiseOf(h.Name, otherPrograms(result.Noise, t.processesOn(h)))
-		m.Throttling = t.throttlingOf(h.Name, result.Throttling)
+		m.Noise = j.noiseOf(h.Name, otherPrograms(result.Noise, j.processesOn(h)))
+		m.Throttling = j.throttlingOf(h.Name, result.Throttling)
 	}
 	return m
 }
 
 // processesOn returns the processes of the trial on the hardware of h. Several hosts, such as containers, can share hardware.
-func (t *trial) processesOn(h cluster.Host) []processResult {
-	return slices.DeleteFunc(t.processResults(), func(p processResult) bool {
-		return t.ranks.hostOf(p.Name).Hardware() != h.Hardware()
+func (j *judgement) processesOn(h cluster.Host) []processResult {
+	return slices.DeleteFunc(slices.Clone(j.processes), func(p processResult) bool {
+		return j.machines.hostOf(p.Name).Hardware() != h.Hardware()
 	})
 }
 
 // machineResultOf returns the observations of the machine that runs the named process, or nil if that machine's rank was lost.
-func (t *trial) machineResultOf(process string) *machineResult {
-	if t.ranks == nil || t.ranks.clockOf(process) == nil { // the process runs on this machine
-		return t.thisMachine()
+func (j *judgement) machineResultOf(process string) *machineResult {
+	if j.machines == nil || j.machines.sharesLeadersClock(process) { // the process runs on this machine
+		return &j.machine
 	}
-	return t.ranks.resultOn(t.ranks.hostOf(process))
+	return j.machines.resultOn(j.machines.hostOf(process))
 }
 
 // resultOn returns the observations that the first rank on the remote machine h reported, or nil if that rank was lost.
-func (r *ranks) resultOn(h cluster.Host) *machineResult {
+func (r *machineMap) resultOn(h cluster.Host) *machineResult {
 	for _, m := range r.others {
 		if m.host.SameClock(h) && m.result != nil {
 			return m.result.Process.Machine
@@ -87,7 +89,7 @@ func (r *ranks) resultOn(h cluster.Host) *machineResult {
 
 // fingerprint returns a hash of all machines and the placement of the roles. Results with different fingerprints are not
 // compared. local is the fingerprint of this machine, and is returned unchanged if r is nil (a local trial).
-func (r *ranks) fingerprint(local string) string {
+func (r *machineMap) fingerprint(local string) string {
 	if r == nil {
 		return local
 	}
@@ -105,7 +107,7 @@ func (r *ranks) fingerprint(local string) string {
 
 // addRankProcesses appends the results of the other ranks' own processes, and sets Elsewhere in every result from a process on
 // different hardware.
-func (r *ranks) addRankProcesses(results []processResult) []processResult {
+func (r *machineMap) addRankProcesses(results []processResult) []processResult {
 	if r == nil {
 		return results
 	}

@@ -31,24 +31,24 @@ func (e *connEnd) atMark() *transport.ConnStats {
 }
 
 // ends returns all ends of connections that the processes of the trial have reported.
-func (t *trial) ends() []*connEnd {
-	clients := slices.Concat(t.endsIn("publisher", t.results.pubs), t.endsIn("subscriber", t.results.subs))
-	broker := t.endsIn("broker", t.results.broker)
-	if t.External != nil { // an external broker also reports the connections of unrelated clients
+func (j *judgement) ends() []*connEnd {
+	clients := slices.Concat(j.endsIn("publisher", j.results.pubs), j.endsIn("subscriber", j.results.subs))
+	broker := j.endsIn("broker", j.results.broker)
+	if j.External != nil { // an external broker also reports the connections of unrelated clients
 		broker = slices.DeleteFunc(broker, func(e *connEnd) bool { return peerOf(e, clients) == nil })
 	}
 	return append(clients, broker...)
 }
 
 // endsIn returns the connection ends in the result of a role: "publisher", "subscriber" or "broker".
-func (t *trial) endsIn(role string, result *roleResult) []*connEnd {
+func (j *judgement) endsIn(role string, result *roleResult) []*connEnd {
 	if result == nil {
 		return nil
 	}
-	process := t.processOf(role)
+	process := j.processOf(role)
 	here := !result.Process.Elsewhere
-	if t.ranks != nil { // on several machines, a process is local only if it shares this machine's clock
-		here = here && t.ranks.clockOf(process) == nil
+	if j.machines != nil { // on several machines, a process is local only if it shares this machine's clock
+		here = here && j.machines.sharesLeadersClock(process)
 	}
 	var out []*connEnd
 	for _, c := range result.Conns {

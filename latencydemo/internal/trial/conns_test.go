@@ -16,9 +16,9 @@ import (
 
 // connectedTrial returns a finished trial of two publishers and a subscriber. Each of them has a connection to the
 // broker's one socket, at port 5000.
-func connectedTrial(t *testing.T, edit func(name string, line *transport.Timeline)) *trial {
+func connectedTrial(t *testing.T, edit func(name string, line *transport.Timeline)) *judgement {
 	t.Helper()
-	p := planOf(t, workload.Case{Payload: 256, Publishers: 2, PubConns: 2, Topology: workload.TopologySplit})
+	p := resolved(t, workload.Case{Payload: 256, Publishers: 2, PubConns: 2, Topology: workload.TopologySplit})
 	line := func(name, role, local, remote, pair string, sent uint64) transport.Timeline {
 		n := func(v uint64) *uint64 { return &v }
 		mtu, on := 1400, true
@@ -33,15 +33,15 @@ func connectedTrial(t *testing.T, edit func(name string, line *transport.Timelin
 		edit(name, &l)
 		return l
 	}
-	here := &machineWatch{result: machineResult{UDP: host.UDP{Drops: map[int]uint64{5000: 0, 6001: 0, 6002: 0, 7001: 0}}}}
-	return &trial{Plan: p, measureStart: 1, proc: &process{machine: here}, results: results{
+	here := machineResult{UDP: host.UDP{Drops: map[int]uint64{5000: 0, 6001: 0, 6002: 0, 7001: 0}}}
+	return &judgement{Plan: p, Observed: Observed{measureStart: 1, machine: here, results: results{
 		pubs: &roleResult{Publisher: &publisherCounts{}, Conns: []transport.Timeline{line("p1", "publisher", "6001", "5000", "1", 40_000), line("p2", "publisher", "6002", "5000", "2", 900_000)}},
 		subs: &roleResult{Conns: []transport.Timeline{line("s1", "subscriber", "7001", "5000", "3", 1000)}},
 		broker: &roleResult{Conns: []transport.Timeline{
 			line("b1", "broker", "5000", "6001", "1", 2000), line("b2", "broker", "5000", "6002", "2", 3000), line("b3", "broker", "5000", "7001", "3", 800_000),
 		}},
 		counters: &serverCounts{},
-	}}
+	}}}
 }
 
 func connOf(t *testing.T, r *runrecord.Record, id string) runrecord.Conn {
@@ -74,19 +74,19 @@ func TestLossIsAttributed(t *testing.T) {
 	} {
 		x := connectedTrial(t, func(name string, l *transport.Timeline) { l.Final.PacketsLost = tt.lost[name] })
 		for port, n := range tt.drops {
-			x.thisMachine().UDP.Drops[port] = n
+			x.machine.UDP.Drops[port] = n
 		}
 		r := &runrecord.Record{}
-		x.recordConnections(r)
+		x.recordConnections(r, 0)
 		if got := lostBy(t, r, tt.of); got != tt.want {
 			t.Errorf("%s: %s lost by kernel, own queue, path: %s, want %s", tt.why, tt.of, got, tt.want)
 		}
 	}
 	// This machine's kernel does not count the drops of a socket on another machine.
 	x := connectedTrial(t, func(string, *transport.Timeline) {})
-	delete(x.thisMachine().UDP.Drops, 5000)
+	delete(x.machine.UDP.Drops, 5000)
 	r := &runrecord.Record{}
-	x.recordConnections(r)
+	x.recordConnections(r, 0)
 	if got, want := lostBy(t, r, "p1"), "? 0 ?"; got != want {
 		t.Errorf("a socket on another machine: %s, want %s", got, want)
 	}
@@ -115,9 +115,9 @@ func TestLossInTheReceiversQueue(t *testing.T) {
 			l.Final.PacketsReceived -= 20
 		}
 	})
-	x.thisMachine().UDP.Drops[5000] = 1
+	x.machine.UDP.Drops[5000] = 1
 	r := &runrecord.Record{}
-	x.recordConnections(r)
+	x.recordConnections(r, 0)
 	if got, want := lostBy(t, r, "p1"), "10 20 0"; got != want {
 		t.Errorf("lost by kernel, own queue, path: %s, want %s", got, want)
 	}
@@ -132,7 +132,7 @@ func TestFailedSendCallsAreSaid(t *testing.T) {
 		}
 	})
 	r := &runrecord.Record{}
-	x.recordConnections(r)
+	x.recordConnections(r, 0)
 	if want := "connection publisher/p2: 4 send calls failed with EMSGSIZE"; !slices.Equal(x.warnings, []string{want}) {
 		t.Errorf("warnings %q, want %q", x.warnings, want)
 	}
@@ -150,7 +150,7 @@ func TestHeldBackRecord(t *testing.T) {
 		}
 	})
 	r := &runrecord.Record{}
-	x.recordConnections(r)
+	x.recordConnections(r, 0)
 	want := runrecord.Held{CongestionNs: 10, ConnCreditNs: 20, StreamCreditNs: 30, NothingToSendNs: 44, SocketNs: 50, WorkingNs: 60, DataBlocked: 70, StreamDataBlocked: 80, Timeouts: 90}
 	if got := connOf(t, r, "p2").Held; got == nil || *got != want {
 		t.Errorf("held back by %+v, want %+v", got, want)
@@ -159,7 +159,7 @@ func TestHeldBackRecord(t *testing.T) {
 		t.Errorf("perturbed %q, want that only p2 was diagnosed", r.Perturbed)
 	}
 	x.Diagnose, x.External, x.warnings = true, &External{}, nil
-	x.recordConnections(r)
+	x.recordConnections(r, 0)
 	if len(x.warnings) != 1 || !strings.Contains(x.warnings[0], "brokerd --set diagnose=true") {
 		t.Errorf("a broker that runs already was not diagnosed: warnings %q", x.warnings)
 	}
@@ -183,9 +183,9 @@ func TestPacketsThatNeverLeftAreSaid(t *testing.T) {
 				l.Final.PacketsSent, l.Final.DatagramsSent, l.Final.SendCalls = tt.packets, n(tt.datagrams), n(1000)
 			}
 		})
-		x.thisMachine().UDP = host.UDP{InDatagrams: n(0), OutDatagrams: n(tt.kernel), InErrors: n(0), RcvbufErrors: n(0), SndbufErrors: n(0)}
+		x.machine.UDP = host.UDP{InDatagrams: n(0), OutDatagrams: n(tt.kernel), InErrors: n(0), RcvbufErrors: n(0), SndbufErrors: n(0)}
 		r := &runrecord.Record{}
-		x.recordConnections(r)
+		x.recordConnections(r, 0)
 		if got := strings.Join(x.warnings, "; "); got != tt.want {
 			t.Errorf("%s: warnings %q, want %q", tt.why, got, tt.want)
 		}
@@ -198,7 +198,7 @@ func TestPacketsThatNeverLeftAreSaid(t *testing.T) {
 // The connection that sent most must be marked as the busiest, and come first in the list.
 func TestBusiestConnectionSentMost(t *testing.T) {
 	r := &runrecord.Record{}
-	connectedTrial(t, func(string, *transport.Timeline) {}).recordConnections(r)
+	connectedTrial(t, func(string, *transport.Timeline) {}).recordConnections(r, 0)
 	var got []string
 	for _, c := range r.Conns {
 		_, name, _ := strings.Cut(c.ID, "/")
@@ -230,7 +230,7 @@ func TestFaultsHaveTheirOwnCounts(t *testing.T) {
 	if want := []int64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13}; !slices.Equal(got, want) {
 		t.Errorf("counts %v, want %v", got, want)
 	}
-	x := &trial{Plan: planOf(t, workload.Case{Payload: 64})}
+	x := &judgement{Plan: resolved(t, workload.Case{Payload: 64})}
 	s := x.subscriberRecords(ledger)[0]
 	if s.Lost != 25 || s.Duplicate != 9 || s.Unaccounted != 8 || *s.Dropped.Client != 4 {
 		t.Errorf("subscriber %+v, want 25 lost, 9 duplicate, 8 unaccounted, 4 dropped by the client", s)
@@ -289,4 +289,13 @@ func TestSilenceInTheMiddleIsTold(t *testing.T) {
 			t.Errorf("%s: %v, want %v", tt.why, got, tt.want)
 		}
 	}
+}
+
+func resolved(t *testing.T, c workload.Case) *Plan {
+	t.Helper()
+	p, err := Resolve(Spec{Case: c})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
 }

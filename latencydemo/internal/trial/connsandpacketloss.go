@@ -15,43 +15,43 @@ const maxConns = 24
 
 // recordConnections adds the statistics of the trial's QUIC connections to r, including the causes
 // of lost packets. It also warns about connections that misbehaved. Each connection has two ends,
-// which are recorded separately.
-func (t *trial) recordConnections(r *runrecord.Record) {
-	ends := t.ends()
+// which are recorded separately. windowNs is the length of the measurement.
+func (j *judgement) recordConnections(r *runrecord.Record, windowNs int64) {
+	ends := j.ends()
 
 	// What each end reports about itself.
 	for _, e := range ends {
 		e.peer = peerOf(e, ends)
 		e.record = connRecord(e)
-		recordSending(e, r.Rates.WindowNs)
+		recordSending(e, windowNs)
 		e.record.Held = heldRecord(e)
 	}
-	t.judgeDiagnosis(r, ends)
+	j.judgeDiagnosis(r, ends)
 
 	// What the kernel reports.
-	r.Host.Interface = interfaceRecord(ends)
-	if t.otherSystem == nil { // other systems use TCP
-		r.UDP = udpRecord(t.thisMachine().UDP)
+	r.Host.Interface = j.interfaceRecord(ends)
+	if j.Traits.QUIC {
+		r.UDP = udpRecord(j.machine.UDP)
 	}
-	t.compareWithKernel(r.UDP, ends)
+	j.compareWithKernel(r.UDP, ends)
 
 	// What follows from comparing the ends, which needs the records of all of them.
-	t.explainLosses(ends)
+	j.explainLosses(ends)
 	for _, e := range ends {
-		e.record.LinkDropped = t.linkDropped(e)
-		e.record.WriteBlockedNs = t.writeBlocked(e, ends)
+		e.record.LinkDropped = j.linkDropped(e)
+		e.record.WriteBlockedNs = j.writeBlocked(e, ends)
 		if e.peer != nil {
 			e.record.Peer = new(e.peer.record.ID)
 		}
 	}
-	t.recordWireBytes(r, ends)
-	t.recordBusiestEnds(r, ends)
+	j.recordWireBytes(r, ends, windowNs)
+	j.recordBusiestEnds(r, ends)
 }
 
 // recordWireBytes records the total number of bytes sent by all ends. It records nothing if the total is unknown, which is the
 // case over TCP and with a broker that does not report its connections.
-func (t *trial) recordWireBytes(r *runrecord.Record, ends []*connEnd) {
-	if !t.overQUIC() || len(ends) == 0 || !t.reachedMeasuring() {
+func (j *judgement) recordWireBytes(r *runrecord.Record, ends []*connEnd, windowNs int64) {
+	if !j.Traits.QUIC || len(ends) == 0 || !j.reachedMeasuring() {
 		return
 	}
 	var n int64
@@ -62,15 +62,15 @@ func (t *trial) recordWireBytes(r *runrecord.Record, ends []*connEnd) {
 		n += e.record.BytesSent
 	}
 	r.Rates.WireBytesSent = &n
-	if r.Rates.WindowNs > 0 {
-		seconds := float64(r.Rates.WindowNs) / 1e9
+	if windowNs > 0 {
+		seconds := float64(windowNs) / 1e9
 		r.Rates.WireBytesPerSec = new(float64(n) / seconds)
 	}
 }
 
 // recordBusiestEnds sets r.Conns to the maxConns ends that sent the most bytes. The busiest end
 // comes first and represents the trial: an average would be diluted by idle connections.
-func (t *trial) recordBusiestEnds(r *runrecord.Record, ends []*connEnd) {
+func (j *judgement) recordBusiestEnds(r *runrecord.Record, ends []*connEnd) {
 	slices.SortStableFunc(ends, func(a, b *connEnd) int {
 		return int(b.record.BytesSent - a.record.BytesSent)
 	})
@@ -82,28 +82,28 @@ func (t *trial) recordBusiestEnds(r *runrecord.Record, ends []*connEnd) {
 	for i, e := range ends {
 		e.record.Busiest = i == 0
 		r.Conns = append(r.Conns, e.record)
-		t.warnAboutConn(e)
+		j.warnAboutConn(e)
 	}
 }
 
 // writeBlocked returns the time, in ns, that e spent in stream writes, most of which is waiting.
 // It returns nil if the time cannot be attributed to this connection alone.
-func (t *trial) writeBlocked(e *connEnd, all []*connEnd) *int64 {
+func (j *judgement) writeBlocked(e *connEnd, all []*connEnd) *int64 {
 	if sharesAddresses(e, all) {
 		return nil // the subscriptions of such connections cannot be told apart
 	}
 	switch e.Final.Role {
 	case "broker":
-		if t.results.counters != nil {
-			total := t.results.counters.writeNsTo(e.Final.Remote)
-			warmup := t.warmupCounters.writeNsTo(e.Final.Remote)
+		if j.results.counters != nil {
+			total := j.results.counters.writeNsTo(e.Final.Remote)
+			warmup := j.warmupCounters.writeNsTo(e.Final.Remote)
 			return new(total - warmup)
 		}
 	case "publisher":
 		// The publishers report one total for all their connections.
-		conns := t.Case.PubConns * t.Case.TenantCount()
-		if conns == 1 && t.results.pubs.Publisher != nil {
-			return new(t.results.pubs.Publisher.BlockedWriteNs)
+		conns := j.Case.PubConns * j.Case.TenantCount()
+		if conns == 1 && j.results.pubs.Publisher != nil {
+			return new(j.results.pubs.Publisher.BlockedWriteNs)
 		}
 	}
 	return nil
@@ -125,7 +125,7 @@ func sharesAddresses(e *connEnd, all []*connEnd) bool {
 //
 // The last two have counters, and the path is blamed for the rest. For example, if 100 packets were
 // lost, the queue dropped 30 and the kernel 50, then the path lost 20.
-func (t *trial) explainLosses(ends []*connEnd) {
+func (j *judgement) explainLosses(ends []*connEnd) {
 	lossyConns := map[string]int{} // per socket, how many connections lose packets sent to it
 	for _, e := range ends {
 		if e.peer == nil {
@@ -139,7 +139,7 @@ func (t *trial) explainLosses(ends []*connEnd) {
 	for _, e := range ends {
 		e.record.LostBy = &runrecord.LostBy{}
 		if e.peer != nil {
-			e.record.LostBy = t.lostBy(e, lossyConns[e.peer.Final.Local])
+			e.record.LostBy = j.lostBy(e, lossyConns[e.peer.Final.Local])
 		}
 	}
 }
@@ -165,9 +165,9 @@ func (e *connEnd) lostBeforePeer() int64 {
 
 // lostBy splits e's lost packets by cause, and leaves unknown shares nil. lossyConns is the number
 // of connections that lose packets sent to the peer's socket.
-func (t *trial) lostBy(e *connEnd, lossyConns int) *runrecord.LostBy {
+func (j *judgement) lostBy(e *connEnd, lossyConns int) *runrecord.LostBy {
 	by := &runrecord.LostBy{OwnQueue: e.peerDropped}
-	datagrams, known := t.droppedByKernel(e.peer)
+	datagrams, known := j.droppedByKernel(e.peer)
 	ambiguous := datagrams > 0 && lossyConns > 1 // the kernel counts per socket, not per connection
 	if !known || ambiguous {
 		return by
@@ -196,9 +196,9 @@ func maxPacketsPerDatagram(e *connEnd) int64 {
 
 // droppedByKernel returns how many datagrams the kernel dropped during the measurement because e's socket buffer was full. known
 // is false if e's machine reported no counter for the socket.
-func (t *trial) droppedByKernel(e *connEnd) (n int64, known bool) {
+func (j *judgement) droppedByKernel(e *connEnd) (n int64, known bool) {
 	addr, err := netip.ParseAddrPort(e.Final.Local)
-	machine := t.machineResultOf(e.process)
+	machine := j.machineResultOf(e.process)
 	if err != nil || machine == nil {
 		return 0, false
 	}
@@ -207,19 +207,19 @@ func (t *trial) droppedByKernel(e *connEnd) (n int64, known bool) {
 }
 
 // warnAboutConn warns if a connection stopped making progress, went silent, or had send errors.
-func (t *trial) warnAboutConn(e *connEnd) {
+func (j *judgement) warnAboutConn(e *connEnd) {
 	id := e.record.ID
 	if e.Final.NoProgress {
-		t.warn("connection %s ended because its full packets did not arrive (MTU black hole?): "+
+		j.warn("connection %s ended because its full packets did not arrive (MTU black hole?): "+
 			"try --transport-set packet_size=1200 --transport-set mtu_discovery=false", id)
 	}
 	atClient := e.Final.Role != "broker"
 	if silent := silence(&e.Timeline); silent >= minSilence && atClient {
-		t.warn("connection %s received nothing for %v, although it sent packets: the broker or the network failed",
+		j.warn("connection %s received nothing for %v, although it sent packets: the broker or the network failed",
 			id, silent.Round(100*time.Millisecond))
 	}
 	for name, n := range e.record.SendErrors {
-		t.warn("connection %s: %d send calls failed with %s", id, n, name)
+		j.warn("connection %s: %d send calls failed with %s", id, n, name)
 	}
 }
 

@@ -61,14 +61,20 @@ func (t *trial) placeRunnerIf(name string) (err error) {
 
 // restorePlacement undoes placeRunnerIf, so that the next trial in this process starts from the same state.
 func (t *trial) restorePlacement() {
-	if t.originalPlacement.cpus != nil {
-		if err := host.SetAffinity(t.originalPlacement.cpus); err != nil {
-			fmt.Fprintf(t.Stderr, "placement: %v\n", err)
-		}
+	if err := t.originalPlacement.restore(); err != nil {
+		fmt.Fprintf(t.Stderr, "placement: %v\n", err)
 	}
-	if t.originalPlacement.procs > 0 {
-		runtime.GOMAXPROCS(t.originalPlacement.procs)
+}
+
+// restore applies the previous values that place has returned.
+func (p placement) restore() error {
+	if p.procs > 0 {
+		runtime.GOMAXPROCS(p.procs)
 	}
+	if p.cpus == nil {
+		return nil
+	}
+	return host.SetAffinity(p.cpus)
 }
 
 // assignedCPUs returns the processors that c assigns to the named process, or nil if c assigns none.

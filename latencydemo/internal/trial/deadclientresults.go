@@ -13,32 +13,32 @@ import (
 // receiverResults returns the results of the subscribers. If the subscriber process died, the
 // results are reconstructed from its last progress report, and messages delivered after that report
 // count as missing.
-func (t *trial) receiverResults() []receiverResult {
-	if t.results.subs != nil {
-		return t.results.subs.Receivers
+func (j *judgement) receiverResults() []receiverResult {
+	if j.results.subs != nil {
+		return j.results.subs.Receivers
 	}
 	var receivers []receiverResult
-	for i := range t.Case.Subscribers() {
-		receivers = append(receivers, receiverResult{ReceiverResult: t.reconstructReceiver(i)})
+	for i := range j.Case.Subscribers() {
+		receivers = append(receivers, receiverResult{ReceiverResult: j.reconstructReceiver(i)})
 	}
 	return receivers
 }
 
 // reconstructReceiver returns the result of subscriber i according to its last progress report.
-func (t *trial) reconstructReceiver(i int) measure.ReceiverResult {
-	stream := i / t.Case.Fanout // each stream has Fanout subscribers
-	indexInStream := i % t.Case.Fanout
+func (j *judgement) reconstructReceiver(i int) measure.ReceiverResult {
+	stream := i / j.Case.Fanout // each stream has Fanout subscribers
+	indexInStream := i % j.Case.Fanout
 	result := measure.ReceiverResult{
 		ID:         fmt.Sprintf("%d.%d", stream, indexInStream),
 		Stream:     uint16(stream),
-		PayloadLen: t.Case.MessageBytes(),
+		PayloadLen: j.Case.MessageBytes(),
 		EndToEnd:   hist.New(),
 		Network:    hist.New(),
 	}
-	if i >= len(t.lastSubs) {
+	if i >= len(j.lastSubs) {
 		return result // no progress was reported
 	}
-	last := t.lastSubs[i]
+	last := j.lastSubs[i]
 	result.Delivered = uint64(last.Measured)
 	result.DeliveredBytes = uint64(last.Bytes)
 	// Only each publisher's next sequence number is known, so assume that there are no gaps before it.
@@ -53,24 +53,24 @@ func (t *trial) reconstructReceiver(i int) measure.ReceiverResult {
 
 // senderResults returns the results of the publishers. If the publisher process died, the results
 // are reconstructed from the delivered messages, which give a lower bound for the published messages.
-func (t *trial) senderResults(receivers []receiverResult) []measure.SenderResult {
-	if t.results.pubs != nil {
-		return t.results.pubs.Senders
+func (j *judgement) senderResults(receivers []receiverResult) []measure.SenderResult {
+	if j.results.pubs != nil {
+		return j.results.pubs.Senders
 	}
-	t.warn("the publishers' process is gone: only messages that reached a subscriber are counted as published")
+	j.warn("the publishers' process is gone: only messages that reached a subscriber are counted as published")
 	var senders []measure.SenderResult
-	for publisher, perStream := range t.publishedAtLeast(receivers) {
-		senders = append(senders, t.reconstructSender(publisher, perStream))
+	for publisher, perStream := range j.publishedAtLeast(receivers) {
+		senders = append(senders, j.reconstructSender(publisher, perStream))
 	}
 	return senders
 }
 
 // publishedAtLeast returns a lower bound for the published messages, indexed by publisher and
 // stream: the highest sequence number that reached any subscriber, plus 1.
-func (t *trial) publishedAtLeast(receivers []receiverResult) [][]uint64 {
-	counts := make([][]uint64, t.Case.AllPublishers())
+func (j *judgement) publishedAtLeast(receivers []receiverResult) [][]uint64 {
+	counts := make([][]uint64, j.Case.AllPublishers())
 	for publisher := range counts {
-		counts[publisher] = make([]uint64, t.Case.AllStreams())
+		counts[publisher] = make([]uint64, j.Case.AllStreams())
 	}
 	for _, r := range receivers {
 		for _, got := range r.Publishers {
@@ -82,10 +82,10 @@ func (t *trial) publishedAtLeast(receivers []receiverResult) [][]uint64 {
 }
 
 // reconstructSender returns the result of a publisher that sent perStream[i] messages to stream i.
-func (t *trial) reconstructSender(publisher int, perStream []uint64) measure.SenderResult {
+func (j *judgement) reconstructSender(publisher int, perStream []uint64) measure.SenderResult {
 	sender := measure.SenderResult{
 		Publisher:    uint16(publisher),
-		PayloadLen:   t.Case.MessageBytes(),
+		PayloadLen:   j.Case.MessageBytes(),
 		PublishDelay: hist.New(),
 		AckRTT:       hist.New(),
 	}
@@ -95,7 +95,7 @@ func (t *trial) reconstructSender(publisher int, perStream []uint64) measure.Sen
 		}
 		sender.Offered += n
 		sender.Published += n
-		sender.PublishedBytes += n * uint64(t.Case.MessageBytes())
+		sender.PublishedBytes += n * uint64(j.Case.MessageBytes())
 		sender.Streams = append(sender.Streams, measure.SentStream{Stream: uint16(stream), Offered: n})
 	}
 	return sender

@@ -23,7 +23,7 @@ func (t *trial) missingWereDropped(idle *idleWatch, subs []subscriberProgress, p
 	defer cancel()
 	asked := time.Now()
 	counters, err := t.broker.counters(ctx)
-	if err == nil && counters == nil && t.otherSystem != nil {
+	if err == nil && counters == nil && t.Traits.DropsAsTotal {
 		counters = &serverCounts{} // the drops of the client library may explain everything
 	}
 	dropsKnown := err == nil && counters != nil
@@ -36,7 +36,7 @@ func (t *trial) missingWereDropped(idle *idleWatch, subs []subscriberProgress, p
 	took := time.Since(asked)
 	idle.countAsIdle(took)
 	for _, c := range t.children() {
-		c.silence.countAsIdle(took)
+		c.countAsSilent(took)
 	}
 	return false
 }

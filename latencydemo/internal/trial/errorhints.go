@@ -13,7 +13,7 @@ import (
 
 // explain adds advice for the user to an error that occurred while a trial was set up. It returns a *cli.UsageError if hintFor
 // has advice for err. process is the name of this process, such as "publisher".
-func (p *Plan) explain(process string, err error) error {
+func explain(p *Plan, process string, err error) error {
 	err = host.ExplainFileLimit(err, p.openFiles(process))
 	if hint := hintFor(err); hint != "" {
 		return &cli.UsageError{Err: err, Hint: hint}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -33,6 +34,14 @@ type externalBroker struct {
 	lastPage   *service.Document // the most recent page that counters fetched
 
 	process watchedProcess // the broker's process; not looked up if the admin page names the machine
+}
+
+// behindLink stores the broker's address, which is needed to find its process.
+func (b *externalBroker) behindLink(addr string) {
+	// The trial can run without finding the process, so an error is no reason to fail.
+	if resolved, err := net.ResolveUDPAddr("udp", addr); err == nil {
+		b.server = resolved.String()
+	}
 }
 
 // afterConnect verifies that the admin page, if any, belongs to the broker that our clients

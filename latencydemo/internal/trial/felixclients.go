@@ -25,15 +25,15 @@ type felixPublishers struct {
 	perTenant int                 // number of publishers per tenant
 }
 
-// connectFelixPublishers dials the broker and opens a publisher pool for each tenant.
-func connectFelixPublishers(
-	ctx context.Context, p *Plan, a *access, monitor *transport.Monitor, trace client.Trace,
+// Publishers dials the broker and opens a publisher pool for each tenant.
+func (t felixTarget) Publishers(
+	ctx context.Context, a *access, monitor *transport.Monitor, trace client.Trace,
 ) (system.Publishers, error) {
-	clients, err := dialAll(ctx, p, a, "publisher", monitor, trace)
+	clients, err := dialAll(ctx, t.Plan, a, "publisher", monitor, trace)
 	if err != nil {
 		return nil, err
 	}
-	f := felixPublishers{clients: clients, scopes: a.Scopes, perTenant: p.Case.Publishers}
+	f := felixPublishers{clients: clients, scopes: a.Scopes, perTenant: t.Case.Publishers}
 	for _, c := range clients {
 		pool, err := c.NewPublisher(ctx)
 		if err != nil {
@@ -139,15 +139,15 @@ type felixSubscribers struct {
 	tenantOf func(stream int) int
 }
 
-// connectFelixSubscribers dials the broker. It does not subscribe yet.
-func connectFelixSubscribers(
-	ctx context.Context, p *Plan, a *access, monitor *transport.Monitor, trace client.Trace,
+// Subscribers dials the broker. It does not subscribe yet.
+func (t felixTarget) Subscribers(
+	ctx context.Context, a *access, monitor *transport.Monitor, trace client.Trace,
 ) (system.Subscribers, error) {
-	clients, err := dialAll(ctx, p, a, "subscriber", monitor, trace)
+	clients, err := dialAll(ctx, t.Plan, a, "subscriber", monitor, trace)
 	if err != nil {
 		return nil, err
 	}
-	return felixSubscribers{clients: clients, scopes: a.Scopes, tenantOf: p.Case.TenantOfStream}, nil
+	return felixSubscribers{clients: clients, scopes: a.Scopes, tenantOf: t.Case.TenantOfStream}, nil
 }
 
 // Subscribe subscribes to a stream through the client of the stream's tenant.
@@ -192,7 +192,7 @@ func dialAll(
 	ctx context.Context, p *Plan, a *access, role string, monitor *transport.Monitor, trace client.Trace,
 ) ([]*client.Client, error) {
 	// All clients use the same transport configuration, so they share one socket if the settings ask for that.
-	cfg, err := p.clientConfig(a, role, monitor, trace)
+	cfg, err := clientConfig(p, a, role, monitor, trace)
 	if err != nil {
 		return nil, err
 	}

@@ -3,8 +3,6 @@ package trial
 import (
 	"strings"
 	"testing"
-
-	"felix/latencydemo/internal/measure/clock"
 )
 
 // A process that is really stopped has both a long gap and a SIGCONT. Each of the two must also count alone.
@@ -19,7 +17,8 @@ func TestWhichGapsMakeARunInvalid(t *testing.T) {
 		{"short", gapLine{End: 3e9, Ns: 499e6}, false, true},
 		{"before the measurement", gapLine{End: 0.9e9, Ns: 600e6}, false, false},
 	} {
-		x := &trial{Plan: &Plan{}, proc: &process{name: "subscriber", clock: clock.New(), gaps: []gapLine{tt.gap}}, measureStart: 1e9, drainEnd: 5e9}
+		x := &judgement{Plan: &Plan{}, Observed: Observed{measureStart: 1e9, drainEnd: 5e9}}
+		x.processes = []processResult{{Name: "subscriber", Gaps: []gapLine{tt.gap}}}
 		x.judgeGaps()
 		names := func(texts []string) bool { return len(texts) == 1 && strings.Contains(texts[0], "subscriber for ") }
 		if names(x.reasons) != tt.invalid || names(x.warnings) != tt.warned {

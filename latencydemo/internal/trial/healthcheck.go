@@ -59,7 +59,7 @@ func (t *trial) children() []*child {
 // canDeliver reports whether published messages can still arrive, which requires all processes but the publishers to be alive.
 func (t *trial) canDeliver() bool {
 	for _, c := range t.children() {
-		if c.name != "publisher" && c.broken != nil {
+		if c != t.pubs && !c.healthy() {
 			return false
 		}
 	}
@@ -100,3 +100,9 @@ func (c *child) signalled() string {
 	defer c.mu.Unlock()
 	return c.signal
 }
+
+// healthy reports whether killIfHung has found nothing wrong so far.
+func (c *child) healthy() bool { return c.broken == nil }
+
+// countAsSilent makes d, which the caller has just spent waiting instead of calling killIfHung, count as silence.
+func (c *child) countAsSilent(d time.Duration) { c.silence.countAsIdle(d) }

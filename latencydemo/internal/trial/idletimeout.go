@@ -22,8 +22,11 @@ func newIdleWatch(timeout time.Duration) *idleWatch {
 	return &idleWatch{timeout: timeout, count: -1, idleSince: now, lastPoll: now}
 }
 
-// watchPhase returns an idleWatch for one phase of the trial. Its timeout allows for deliberate subscriber pauses.
-func (t *trial) watchPhase() *idleWatch { return newIdleWatch(t.Sizes.IdleTimeout + t.longestPause()) }
+// watchPhase returns an idleWatch for one phase of the trial.
+func (t *trial) watchPhase() *idleWatch { return newIdleWatch(t.phaseTimeout()) }
+
+// phaseTimeout returns the longest time without progress in a phase. It allows for deliberate subscriber pauses.
+func (t *trial) phaseTimeout() time.Duration { return t.Sizes.IdleTimeout + t.longestPause() }
 
 // stalled records the current value of the counter and reports whether the value has been unchanged
 // for the timeout.

@@ -20,7 +20,7 @@ func (p *Plan) hasLink() bool { return p.Case.Link != (workload.Link{}) }
 
 // checkLink returns an error if the requested link cannot be simulated on this machine.
 func (p *Plan) checkLink() error {
-	if !p.hasLink() || p.overQUIC() {
+	if !p.hasLink() || p.Traits.QUIC {
 		return nil // a link over QUIC needs only sockets
 	}
 	if p.External != nil {
@@ -42,7 +42,7 @@ func (p *Plan) checkLink() error {
 // startTCPLink starts the link if the trial needs one for TCP. Call it before starting the server, which must listen on the
 // link's address.
 func (t *trial) startTCPLink(ctx context.Context) (err error) {
-	if t.hasLink() && !t.overQUIC() {
+	if t.hasLink() && !t.Traits.QUIC {
 		t.tcpLink, err = t.startLinkProcess(ctx, "")
 	}
 	return err
@@ -67,25 +67,14 @@ func (t *trial) routeThroughLink(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.keepExternalAddr(a.Addr)
+	if shared, ok := t.broker.(sharedBroker); ok {
+		shared.behindLink(a.Addr)
+	}
 	if a.ServerName == "" {
 		a.ServerName = host // the certificate names the server, not the link
 	}
 	a.Addr = ready.Addr
 	return nil
-}
-
-// keepExternalAddr stores the address of a broker that the user started. The address is needed to
-// find the broker's process, and the clients' connections will show only the link's address.
-func (t *trial) keepExternalAddr(addr string) {
-	external, ok := t.broker.(*externalBroker)
-	if !ok {
-		return
-	}
-	// The trial can run without finding the process, so an error is no reason to fail.
-	if resolved, err := net.ResolveUDPAddr("udp", addr); err == nil {
-		external.server = resolved.String()
-	}
 }
 
 // startLinkProcess starts the link process. server is the address to forward QUIC datagrams to, or "" for TCP.
@@ -113,7 +102,7 @@ type simulatedNetwork interface {
 func (r *role) openLink() (side, *readyLine, error) {
 	path := oneWayPath(r.plan.Case.Link)
 	seed := r.plan.Sizes.Seed
-	if r.plan.overQUIC() {
+	if r.plan.Traits.QUIC {
 		proxy, err := link.Start(link.Config{Server: r.doc.Access.Addr, Up: path, Down: path, Seed: seed})
 		if err != nil {
 			return nil, nil, err

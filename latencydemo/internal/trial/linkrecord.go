@@ -12,18 +12,18 @@ import (
 // This file records what the link, the simulated network of --link, did during the measurement.
 
 // recordLink adds the link's statistics since the warm-up to r, and warns if the link could not keep up with the load.
-func (t *trial) recordLink(r *runrecord.Record) {
-	if t.results.link == nil || !t.reachedMeasuring() {
+func (j *judgement) recordLink(r *runrecord.Record) {
+	if j.results.link == nil || !j.reachedMeasuring() {
 		return
 	}
-	stats := t.results.link.Link
+	stats := j.results.link.Link
 	r.Link = &runrecord.Link{Up: linkDirection(stats.Up), Down: linkDirection(stats.Down)}
-	t.warnIfLinkLate("the broker", r.Link.Up)
-	t.warnIfLinkLate("the clients", r.Link.Down)
-	quicDrops := t.linkSocketDrops()
+	j.warnIfLinkLate("the broker", r.Link.Up)
+	j.warnIfLinkLate("the clients", r.Link.Down)
+	quicDrops := j.linkSocketDrops()
 	tcpDrops := stats.Unread
 	if n := quicDrops + tcpDrops; n > 0 {
-		t.warn(runrecord.SlowLinkWarning+": the kernel dropped %d datagrams before the link could read them", n)
+		j.warn(runrecord.SlowLinkWarning+": the kernel dropped %d datagrams before the link could read them", n)
 	}
 }
 
@@ -44,15 +44,15 @@ func linkDirection(c link.Counts) runrecord.LinkDirection {
 }
 
 // warnIfLinkLate warns if a busy machine made the link send datagrams much later than it should.
-func (t *trial) warnIfLinkLate(receiver string, d runrecord.LinkDirection) {
+func (j *judgement) warnIfLinkLate(receiver string, d runrecord.LinkDirection) {
 	const (
 		minTolerance   = 500 * time.Microsecond
 		toleratedShare = 0.1 // of the one-way delay
 	)
-	oneWayDelay := t.Case.Link.RTT / 2
+	oneWayDelay := j.Case.Link.RTT / 2
 	tolerance := max(minTolerance, time.Duration(toleratedShare*float64(oneWayDelay)))
 	if late := time.Duration(optional.OrZero(d.LateNs)); late > tolerance {
-		t.warn(runrecord.SlowLinkWarning+
+		j.warn(runrecord.SlowLinkWarning+
 			": on average it sent datagrams to %s %v too late, so delays are longer than --link says",
 			receiver, late.Round(10*time.Microsecond))
 	}
@@ -60,26 +60,26 @@ func (t *trial) warnIfLinkLate(receiver string, d runrecord.LinkDirection) {
 
 // linkSocketDrops returns how many datagrams the kernel dropped because a socket of the QUIC link was full. The link's sockets
 // are found as the remote addresses of the clients' and the broker's connections.
-func (t *trial) linkSocketDrops() (n uint64) {
+func (j *judgement) linkSocketDrops() (n uint64) {
 	ports := map[uint16]bool{}
-	for _, e := range t.ends() {
+	for _, e := range j.ends() {
 		if remote, err := netip.ParseAddrPort(e.Final.Remote); err == nil {
 			ports[remote.Port()] = true
 		}
 	}
 	for port := range ports {
-		n += t.thisMachine().UDP.Drops[int(port)]
+		n += j.machine.UDP.Drops[int(port)]
 	}
 	return n
 }
 
 // linkDropped returns how many packets sent by the connection end e were dropped by the link, or nil if that is unknown. The
 // link counts per client socket, so connections that share a socket also share a count.
-func (t *trial) linkDropped(e *connEnd) *int64 {
-	if t.results.link == nil {
+func (j *judgement) linkDropped(e *connEnd) *int64 {
+	if j.results.link == nil {
 		return nil
 	}
-	byClient := t.results.link.Link.Dropped
+	byClient := j.results.link.Link.Dropped
 	if dropped, ok := byClient[addrOf(e)]; ok { // this end is the client
 		return new(int64(dropped.Up))
 	}

@@ -15,7 +15,7 @@ import (
 // carries at most 20 MB/s if a round trip takes 50 ms.
 func (p *Plan) windowWarning() string {
 	c := &p.Case
-	if c.Link.RTT == 0 || !p.overQUIC() {
+	if c.Link.RTT == 0 || !p.Traits.QUIC {
 		return ""
 	}
 	if c.LatencyKind() == workload.KindLatency {

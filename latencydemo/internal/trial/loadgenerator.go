@@ -210,7 +210,7 @@ func (g *generator) publishBatch(ctx context.Context, state *publishState, inten
 	messages := min(int64(len(shape.sizes)), messagesLeft)
 
 	// The turn and the brake hold the batch back only if g.turn or g.canary is set.
-	if !g.turn.wait(ctx, g) || !state.brake.waitForRate(ctx, g, int(messages)) {
+	if !g.waitForTurn(ctx) || !state.brake.waitForRate(ctx, g, int(messages)) {
 		return ctx.Err()
 	}
 	state.brake.pauseBefore(g)

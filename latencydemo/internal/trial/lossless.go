@@ -13,22 +13,6 @@ import (
 //	LosslessAlmost  the broker may drop unacknowledged publishes, or one of its settings is unknown
 //	LosslessYes     everything blocks
 
-// expectLossless returns whether the trial is lossless, judging by the plan alone. For an external broker, the answer is refined
-// later from the settings on the broker's admin page.
-func (p *Plan) expectLossless() runrecord.Lossless {
-	if p.Case.Probe != workload.ProbeNone {
-		return runrecord.LosslessYes // a probe measures the bare transport, whose senders wait for slow subscribers
-	}
-	if p.otherSystem != nil {
-		return p.otherSystem.lossless()
-	}
-	if p.External != nil {
-		unknown := dropSettings{}
-		return losslessOf(unknown, p.Client.ClientSubQueuePolicy)
-	}
-	return losslessOf(ownDropSettings(&p.Broker), p.Client.ClientSubQueuePolicy)
-}
-
 // dropSettings are the settings that decide where a Felix broker may drop messages. A nil field is unknown.
 type dropSettings struct {
 	queuePolicy  *string // policy for a full subscriber queue
@@ -81,8 +65,7 @@ func (p *Plan) promisesLossless() bool {
 	}
 	// A server that the user configured may be known to drop messages despite the lossless policy.
 	// Such a server only has to count its drops.
-	configuredByUser := p.External != nil || p.Serve.Command != ""
-	if configuredByUser && p.Lossless == runrecord.LosslessNo {
+	if p.UsersServer && p.Lossless == runrecord.LosslessNo {
 		return false
 	}
 	return true

@@ -54,7 +54,7 @@ func TestPoliciesAreWhatTheyAreCalled(t *testing.T) {
 		{"lossless, but for the ingress", workload.Case{Payload: 64, BrokerSet: map[string]string{"pub_ingress_wait": "false"}}, runrecord.LosslessAlmost, true},
 		{"lossless, but for the writer", workload.Case{Payload: 64, BrokerSet: map[string]string{"subscriber_lane_queue_policy": "drop_new"}}, runrecord.LosslessNo, false},
 	} {
-		p, err := Spec{Case: tt.c}.Resolve()
+		p, err := Resolve(Spec{Case: tt.c})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -54,6 +54,9 @@ func (m *machineWatch) prepare(p *Plan, onlyRank bool) {
 	m.result.WakeNs = measureWakeNs()
 }
 
+// release lets the processors halt again.
+func (m *machineWatch) release() { m.awake.stop() }
+
 // mustKeepAwake reports whether the trial with the plan p has to keep the processors awake.
 //
 // When several trials run at once and take turns to publish, the first does so for all. With two
@@ -110,6 +113,3 @@ func (m *machineWatch) resultIfAny() *machineResult {
 	}
 	return &m.result
 }
-
-// thisMachine returns the observations of the local machine.
-func (t *trial) thisMachine() *machineResult { return &t.proc.machine.result }

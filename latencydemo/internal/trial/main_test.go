@@ -44,7 +44,7 @@ func small(c workload.Case) trial.Spec {
 
 func resolve(t *testing.T, s trial.Spec) *trial.Plan {
 	t.Helper()
-	p, err := s.Resolve()
+	p, err := trial.Resolve(s)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,18 +21,18 @@ const (
 
 // judgeOpenLoop invalidates the trial if an open loop missed its rate, or published late although nothing
 // blocked it. If the trial overloads the system on purpose, these findings are only warnings.
-func (t *trial) judgeOpenLoop(r *runrecord.Record, m measure.Merged) {
-	fixedRate := t.Case.Load == workload.LoadOpen && t.Case.Ramp <= 0
+func (j *judgement) judgeOpenLoop(r *runrecord.Record, m measure.Merged) {
+	fixedRate := j.Case.Load == workload.LoadOpen && j.Case.Ramp <= 0
 	rateKnown := r.Rates.PublishedMsgsPerSec != nil && m.Published >= 2
 	if !fixedRate || !rateKnown {
 		return
 	}
-	report := t.invalidate
-	if t.Case.Overload {
-		report = t.warn
+	report := j.invalidate
+	if j.Case.Overload {
+		report = j.warn
 	}
 	window := time.Duration(r.Rates.WindowNs)
-	blocked := t.publishersBlocked()
+	blocked := j.publishersBlocked()
 	blockedLimit := window / 20 // if the publishers were blocked for less, a low rate is the benchmark's fault
 
 	medianDelay := m.PublishDelay.Summary().P50Ns // nil if unknown
@@ -42,15 +42,15 @@ func (t *trial) judgeOpenLoop(r *runrecord.Record, m measure.Merged) {
 	onSchedule := medianDelay != nil && time.Duration(*medianDelay) < window/100
 
 	rate := *r.Rates.PublishedMsgsPerSec
-	missedRate := rate < t.minAcceptableRate(m.Published) && !onSchedule
+	missedRate := rate < j.minAcceptableRate(m.Published) && !onSchedule
 	switch {
 	case missedRate && blocked > blockedLimit:
 		report("rate-not-achieved: only %.0f of %.0f messages/s were published, "+
 			"because full queues blocked the publishers for %v",
-			rate, t.Case.Rate, blocked.Round(time.Millisecond))
+			rate, j.Case.Rate, blocked.Round(time.Millisecond))
 	case missedRate:
 		report("generator-bound: only %.0f of %.0f messages/s were published, although no queue was full: "+
-			"the bench itself is too slow for this rate", rate, t.Case.Rate)
+			"the bench itself is too slow for this rate", rate, j.Case.Rate)
 	case publishedLate && blocked < blockedLimit:
 		report("generator-bound: half of the messages were published at least %v late, although no queue was full",
 			time.Duration(*medianDelay).Round(time.Microsecond))
@@ -58,30 +58,30 @@ func (t *trial) judgeOpenLoop(r *runrecord.Record, m measure.Merged) {
 }
 
 // minAcceptableRate returns the lowest rate, in messages/s, that counts as the requested rate.
-func (t *trial) minAcceptableRate(published uint64) float64 {
-	minRate := minShareOfRate * t.Case.Rate
-	if t.Case.Arrival != workload.ArrivalPoisson {
+func (j *judgement) minAcceptableRate(published uint64) float64 {
+	minRate := minShareOfRate * j.Case.Rate
+	if j.Case.Arrival != workload.ArrivalPoisson {
 		return minRate
 	}
 	// The number of Poisson arrivals varies by chance. For n batches, its standard deviation is 1/sqrt(n)
 	// of the mean: 1 % for 10,000 batches.
 	const allowedDeviations = 3
-	batches := float64(published) / float64(t.Case.Batch)
+	batches := float64(published) / float64(j.Case.Batch)
 	allowedShare := allowedDeviations / math.Sqrt(batches)
-	return minRate - allowedShare*t.Case.Rate
+	return minRate - allowedShare*j.Case.Rate
 }
 
 // publishersBlocked returns the average time for which the system blocked a publisher. The total is divided by the number of
 // publishers per tenant, so that unblocked tenants cannot hide a blocked tenant.
-func (t *trial) publishersBlocked() time.Duration {
-	p := t.results.pubs
+func (j *judgement) publishersBlocked() time.Duration {
+	p := j.results.pubs
 	if p == nil {
 		return 0
 	}
 	ns := p.BlockedNs
 	// The Felix client measures the time more precisely. A probe (the bare transport) has no client queues.
-	if p.Publisher != nil && t.Case.Probe == workload.ProbeNone {
+	if p.Publisher != nil && j.Traits.Checkpoints {
 		ns = p.Publisher.BlockedAdmissionNs + p.Publisher.BlockedQueueNs
 	}
-	return time.Duration(ns / int64(t.Case.Publishers))
+	return time.Duration(ns / int64(j.Case.Publishers))
 }

@@ -12,14 +12,14 @@ import (
 
 // recordNoise records the CPU load from other programs on this machine, which is called noise, and its throttling.
 // processes are those of the trial, whose CPU time is not noise.
-func (t *trial) recordNoise(r *runrecord.Record, processes []processResult) {
-	r.Host.Throttling = t.throttlingOf("the machine", t.thisMachine().Throttling)
-	if t.Sizes.Turn.Of > 1 {
+func (j *judgement) recordNoise(r *runrecord.Record, processes []processResult) {
+	r.Host.Throttling = j.throttlingOf("the machine", j.machine.Throttling)
+	if j.Sizes.Turn.Of > 1 {
 		// Several trials run at once and would count each other as noise. Their parent process measures it.
 		return
 	}
 	local := slices.DeleteFunc(slices.Clone(processes), func(p processResult) bool { return p.Elsewhere })
-	r.Host.Noise = t.noiseOf("the machine", otherPrograms(t.thisMachine().Noise, local))
+	r.Host.Noise = j.noiseOf("the machine", otherPrograms(j.machine.Noise, local))
 }
 
 // otherPrograms returns the part of a machine's load that is noise: what ran on the CPUs of the trial, apart from
@@ -67,15 +67,15 @@ func onlyLeads(process string) bool {
 }
 
 // noiseOf returns the record of a machine's noise, and warns if the machine was not quiet.
-func (t *trial) noiseOf(machine string, n host.Noise) *runrecord.Noise {
+func (j *judgement) noiseOf(machine string, n host.Noise) *runrecord.Noise {
 	if n.Grade == nil {
-		t.warn("it is unknown how much other programs used %s: %s", machine, n.Unavailable)
+		j.warn("it is unknown how much other programs used %s: %s", machine, n.Unavailable)
 		return nil
 	}
 	if *n.Grade != host.Quiet {
 		othersPercent := *n.OthersCPU * 100
 		stealPercent := *n.Steal * 100
-		t.warn("%s was %s: other programs used %.0f %% of its CPU time, and other virtual machines %.0f %%",
+		j.warn("%s was %s: other programs used %.0f %% of its CPU time, and other virtual machines %.0f %%",
 			machine, *n.Grade, othersPercent, stealPercent)
 	}
 	return &runrecord.Noise{
@@ -87,12 +87,12 @@ func (t *trial) noiseOf(machine string, n host.Noise) *runrecord.Noise {
 }
 
 // throttlingOf returns the record of a machine's throttling, and warns if the kernel stopped the trial.
-func (t *trial) throttlingOf(machine string, th *host.Throttling) *runrecord.Throttling {
+func (j *judgement) throttlingOf(machine string, th *host.Throttling) *runrecord.Throttling {
 	if th == nil {
 		return nil
 	}
 	if th.Periods > 0 {
-		t.warn("%s was throttled: its cgroup reached the limit of %.3g CPUs in %s, and threads waited for %v; "+
+		j.warn("%s was throttled: its cgroup reached the limit of %.3g CPUs in %s, and threads waited for %v; "+
 			"raise the limit, or use a cpuset instead",
 			machine, th.LimitCores, phrase.Count(th.Periods, "period"), time.Duration(th.Ns).Round(time.Microsecond))
 	}

@@ -13,12 +13,12 @@ const maxClockErrorShare = 0.1
 // removeTimesAcrossClocks removes the publisher-to-subscriber latencies from r if publishers and
 // subscribers read different clocks, because such a latency includes the error between the clocks.
 // If that error is small enough, the distribution is kept as Latency.OneWay.
-func (t *trial) removeTimesAcrossClocks(r *runrecord.Record) {
-	if t.ranks == nil || t.ranks.clientsShareClock() {
+func (j *judgement) removeTimesAcrossClocks(r *runrecord.Record) {
+	if j.machines == nil || j.machines.clientsShareClock() {
 		return
 	}
 	// An echo probe sends each message back. Its EndToEnd is a round trip, which needs only one clock.
-	isEcho := t.Case.Probe.Echo()
+	isEcho := j.Case.Probe.Echo()
 	oneWay := r.Latency.Network
 	if !isEcho {
 		oneWay = r.Latency.EndToEnd
@@ -30,19 +30,19 @@ func (t *trial) removeTimesAcrossClocks(r *runrecord.Record) {
 		return
 	}
 
-	errorNs, known := t.ranks.clockError("publisher", "subscriber")
+	errorNs, known := j.machines.clockError("publisher", "subscriber")
 	switch {
 	case known && clockErrorIsSmall(errorNs, oneWay):
 		r.Latency.OneWay = oneWay
 	case isEcho:
 		// No warning, because the round-trip times are the result.
 	case known:
-		t.warn("no one-way times: publishers and subscribers run on different machines, "+
+		j.warn("no one-way times: publishers and subscribers run on different machines, "+
 			"whose clocks are compared to within %v. "+
 			"That is more than 10 %% of the median. Run them on one machine to measure latency",
 			time.Duration(errorNs).Round(time.Microsecond))
 	default:
-		t.warn("no one-way times: the clocks of the machines could not be compared after the run")
+		j.warn("no one-way times: the clocks of the machines could not be compared after the run")
 	}
 }
 

@@ -9,16 +9,19 @@ import (
 	"slices"
 	"strings"
 
+	"felix/client"
 	"felix/internal/cli"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/secret"
+	"felix/internal/transport"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/system"
 )
 
 // otherSystem is a third-party messaging system, such as NATS, that a trial measures in place of Felix.
 type otherSystem struct {
+	plan         *Plan
 	system       system.System       // starts the server and connects clients
 	trial        system.Trial        // the input for system: the load and the value of each setting
 	promise      runrecord.Promise   // the delivery guarantees that apply to this trial
@@ -28,22 +31,8 @@ type otherSystem struct {
 
 // tlsSetting is a setting that all other systems have. Felix always uses TLS.
 var tlsSetting = system.Setting{
-	Name: "tls", Help: "whether clients and server use TLS", Default: "on", Values: []string{"on", "off"},
+	Name: tlsSettingName, Help: "whether clients and server use TLS", Default: "on", Values: []string{"on", "off"},
 	ByClient: true,
-}
-
-// chooseSystem sets p.otherSystem according to the flags. The field stays nil if the trial measures Felix.
-func (p *Plan) chooseSystem() error {
-	if err := p.checkServe(); err != nil {
-		return err
-	}
-	if p.Serve.withoutTLS() { // the server gets no certificate, so the clients must not use TLS
-		p.Case.SystemSet = withTLSOff(p.Case.SystemSet)
-	}
-	userManagedServer := p.Serve.Command != "" || p.External != nil
-	other, err := findOtherSystem(&p.Case, userManagedServer)
-	p.otherSystem = other
-	return err
 }
 
 // checkServe checks the flags --serve and --serve-dir.
@@ -62,7 +51,7 @@ func (p *Plan) checkServe() error {
 	case !strings.Contains(command, "{port}"):
 		return cli.Usagef("write it as: --serve './server --port {port}'",
 			"--serve %q: the server must listen at {port}", secret.Command(command))
-	case p.Serve.withoutTLS() && p.Case.SystemSet[tlsSetting.Name] == "on":
+	case p.Serve.withoutTLS() && p.Case.SystemSet[tlsSettingName] == "on":
 		return cli.Usagef("write {cert} and {key} where the command names the files",
 			"--system-set tls=on: --serve %q takes no certificate", secret.Command(command))
 	}
@@ -73,23 +62,20 @@ func (p *Plan) checkServe() error {
 func withTLSOff(given map[string]string) map[string]string {
 	set := map[string]string{}
 	maps.Copy(set, given)
-	set[tlsSetting.Name] = "off"
+	set[tlsSettingName] = "off"
 	return set
 }
 
-// findOtherSystem looks up and configures the system that c names. It returns nil for Felix.
-// userManagedServer is true if the server is already running or is started by the user's own command.
-func findOtherSystem(c *workload.Case, userManagedServer bool) (*otherSystem, error) {
-	if c.System == workload.SystemFelix {
-		return nil, nil
-	}
+// newOtherSystem looks up and configures the system that p names.
+func newOtherSystem(p *Plan) (*otherSystem, error) {
+	c := &p.Case
 	found := system.Find(c.System)
 	if found == nil {
 		return nil, cli.Usagef("build it with: go build -tags systems ./latencydemo",
 			"--system %s: this latencydemo was built without the clients of other systems", c.System)
 	}
-	o := &otherSystem{system: found, trial: system.Trial{Case: *c, UsersServer: userManagedServer}, limitsPolicy: c.Policy}
-	if userManagedServer {
+	o := &otherSystem{plan: p, system: found, trial: system.Trial{Case: *c, UsersServer: p.UsersServer}, limitsPolicy: c.Policy}
+	if p.UsersServer {
 		o.limitsPolicy = workload.PolicyProduction // the trial cannot raise the limits of this server
 	}
 	if err := o.configure(); err != nil {
@@ -98,11 +84,26 @@ func findOtherSystem(c *workload.Case, userManagedServer bool) (*otherSystem, er
 	return o, nil
 }
 
-// withFacts returns a copy of o in which the facts replace the assumptions.
-func (o *otherSystem) withFacts(facts *system.Facts) (*otherSystem, error) {
-	informed := *o
-	informed.facts = facts
-	return &informed, informed.configure()
+func (o *otherSystem) traits() Traits {
+	return Traits{UnlimitedQueues: true, DropsAsTotal: true, RefusesLate: true}
+}
+
+func (o *otherSystem) describe() {
+	o.plan.Lossless = o.lossless()
+	o.plan.Description = Description{
+		Config:   runrecord.Config{System: o.settings(o.plan.Serve), Sockets: []runrecord.Socket{}},
+		Promise:  new(o.promise),
+		Versions: o.versions(),
+	}
+}
+
+// learn replaces the assumptions with what the server has told. It does nothing if p is nil.
+func (o *otherSystem) learn(p *prepared) error {
+	if p == nil {
+		return nil
+	}
+	o.facts = &p.Facts
+	return o.configure()
 }
 
 // told returns the values that the server has reported, by name.
@@ -175,7 +176,12 @@ func (o *otherSystem) server(a *access) (*system.Server, error) {
 	return s, err
 }
 
-func (o *otherSystem) connectPublishers(ctx context.Context, a *access) (system.Publishers, error) {
+func (o *otherSystem) Publishers(
+	ctx context.Context, a *access, _ *transport.Monitor, _ client.Trace,
+) (system.Publishers, error) {
+	if err := o.learn(a.Prepared); err != nil {
+		return nil, err
+	}
 	s, err := o.server(a)
 	if err != nil {
 		return nil, err
@@ -184,7 +190,12 @@ func (o *otherSystem) connectPublishers(ctx context.Context, a *access) (system.
 	return pubs, o.connectError(a, err)
 }
 
-func (o *otherSystem) connectSubscribers(ctx context.Context, a *access) (system.Subscribers, error) {
+func (o *otherSystem) Subscribers(
+	ctx context.Context, a *access, _ *transport.Monitor, _ client.Trace,
+) (system.Subscribers, error) {
+	if err := o.learn(a.Prepared); err != nil {
+		return nil, err
+	}
 	s, err := o.server(a)
 	if err != nil {
 		return nil, err
@@ -225,9 +236,9 @@ func (o *otherSystem) settings(serve Serve) map[string]runrecord.Setting {
 	return records
 }
 
-// versions returns the versions of server and client library. It returns nil if o is nil or the server was not asked.
+// versions returns the versions of server and client library. It returns nil if the server was not asked.
 func (o *otherSystem) versions() *runrecord.Versions {
-	if o == nil || o.facts == nil {
+	if o.facts == nil {
 		return nil
 	}
 	return &runrecord.Versions{Server: optional.NonZero(o.facts.Server), Client: optional.NonZero(o.facts.Client)}
@@ -294,8 +305,7 @@ func (s *runningServer) prepare(ctx context.Context) (err error) {
 			return s.prepareError(err)
 		}
 	}
-	s.otherSystem, err = s.withFacts(&s.prepared.Facts)
-	return err
+	return s.learn(s.prepared)
 }
 
 // prepareError adds advice to an error of Prepare or Inspect.

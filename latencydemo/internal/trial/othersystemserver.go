@@ -22,12 +22,13 @@ import (
 	"felix/internal/secret"
 	"felix/internal/subprocess"
 	"felix/internal/transport"
+	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/system"
 )
 
 // This file starts and stops the server of a third-party system, such as NATS, that a trial measures
 // in place of Felix. Three processes take part: the process that leads the trial calls
-// startOtherSystem, which starts a child, and that child calls startServerProcess to run the server.
+// Start, which starts a child, and that child calls startServerProcess to run the server.
 
 const (
 	// serverStartTimeout is how long a server may take to accept clients. It is shorter than childStartTimeout, so that the
@@ -37,18 +38,18 @@ const (
 	serverStopTimeout = 3 * time.Second
 )
 
-// startOtherSystem starts a child process that in turn starts the server. It returns the server and the address and credentials
+// Start starts a child process that in turn starts the server. It returns the server and the address and credentials
 // that clients need. If the user named an already running server, it starts nothing.
-func (t *trial) startOtherSystem(ctx context.Context) (brokerSide, *access, error) {
-	if t.External != nil {
-		return t.useExternalServer(ctx)
+func (o *otherSystem) Start(ctx context.Context, runner Runner) (brokerSide, *access, error) {
+	if o.plan.External != nil {
+		return o.useExternalServer(ctx, runner)
 	}
-	a := &access{Scopes: t.scopes()}
+	a := &access{Scopes: o.plan.scopes()}
 	doc := &brokerDoc{Host: "127.0.0.1"}
-	a.ServerName = doc.Host // for the certificate: some clients accept only the address that they dial
-	if t.tcpLink != nil {   // clients dial one end of the simulated network, and the server listens at the other
-		doc.Host = t.tcpLink.Listen
-		a.ServerName = t.tcpLink.Addr
+	a.ServerName = doc.Host    // for the certificate: some clients accept only the address that they dial
+	if runner.TCPLink != nil { // clients dial one end of the simulated network, and the server listens at the other
+		doc.Host = runner.TCPLink.Listen
+		a.ServerName = runner.TCPLink.Addr
 	}
 	cert, key, err := transport.DevelopmentCertificate(time.Now(), net.ParseIP(doc.Host), net.ParseIP(a.ServerName))
 	if err != nil {
@@ -58,51 +59,60 @@ func (t *trial) startOtherSystem(ctx context.Context) (brokerSide, *access, erro
 	doc.KeyPEM = key
 	a.CAPEM = cert
 
-	c, ready, err := t.startChild(ctx, "broker", roleDoc{Access: a, Broker: doc, Serve: t.Serve})
+	c, ready, err := runner.StartChild(ctx, "broker", roleDoc{Access: a, Broker: doc, Serve: o.plan.Serve})
 	if err != nil {
 		return nil, nil, err
 	}
 	a.Addr = ready.Addr
-	return c, a, t.adoptFacts(a, ready.Prepared)
+	return c, a, o.adoptFacts(runner, a, ready.Prepared)
 }
 
 // adoptFacts replaces the plan's assumptions with what the server has told, and passes that on to the clients through a.
-func (t *trial) adoptFacts(a *access, p *prepared) error {
-	informed, err := t.otherSystem.withFacts(&p.Facts)
-	if err != nil {
+func (o *otherSystem) adoptFacts(runner Runner, a *access, p *prepared) error {
+	if err := o.learn(p); err != nil {
 		return err
 	}
 	a.Prepared = p
-	t.otherSystem = informed
-	t.Lossless = informed.lossless()
-	t.warnings = slices.Concat(t.warnings, p.Facts.Warnings, informed.contradictions())
+	o.describe()
+	for _, warning := range slices.Concat(p.Facts.Warnings, o.contradictions()) {
+		runner.Warn("%s", warning)
+	}
 	return nil
 }
 
-// useExternalServer is startOtherSystem for a server that is already running.
-func (t *trial) useExternalServer(ctx context.Context) (brokerSide, *access, error) {
-	a := &access{
-		Scopes:     t.scopes(),
-		Addr:       t.External.Addr,
-		ServerName: t.External.ServerName,
-		CAPEM:      t.External.CAPEM,
-		PinSHA256:  t.External.PinSHA256,
-		Token:      t.External.Token,
-	}
-	target, err := t.otherSystem.server(a)
+// Serve starts the server as a child of this process.
+func (o *otherSystem) Serve(ctx context.Context, doc *roleDoc, _ *clock.Clock, onExit func(error)) (brokerSide, *readyLine, error) {
+	server, err := startServerProcess(ctx, o, doc.Serve, doc.Broker, *doc.Access, onExit)
 	if err != nil {
 		return nil, nil, err
 	}
-	target.StreamsNamed = t.External.StreamNamed
-	target.Admin = t.External.Admin
-	s := &runningServer{otherSystem: t.otherSystem, target: target}
+	return server, &readyLine{Addr: server.target.Addr, Prepared: server.prepared}, nil
+}
+
+// useExternalServer is Start for a server that is already running.
+func (o *otherSystem) useExternalServer(ctx context.Context, runner Runner) (brokerSide, *access, error) {
+	a := &access{
+		Scopes:     o.plan.scopes(),
+		Addr:       o.plan.External.Addr,
+		ServerName: o.plan.External.ServerName,
+		CAPEM:      o.plan.External.CAPEM,
+		PinSHA256:  o.plan.External.PinSHA256,
+		Token:      o.plan.External.Token,
+	}
+	target, err := o.server(a)
+	if err != nil {
+		return nil, nil, err
+	}
+	target.StreamsNamed = o.plan.External.StreamNamed
+	target.Admin = o.plan.External.Admin
+	s := &runningServer{otherSystem: o, target: target}
 	if err := s.prepare(ctx); err != nil {
 		for _, warning := range s.cleanUp(ctx) {
-			fmt.Fprintln(t.Stderr, warning) // there may be no record to hold it
+			fmt.Fprintln(o.plan.Stderr, warning) // there may be no record to hold it
 		}
 		return nil, nil, err
 	}
-	return s, a, t.adoptFacts(a, s.prepared)
+	return s, a, o.adoptFacts(runner, a, s.prepared)
 }
 
 // serverProcess is a server that this process has started.
@@ -175,7 +185,7 @@ func (s *serverProcess) prepareCommand(serve Serve, doc *brokerDoc, listen syste
 	}
 	var command system.Command
 	if serve.Command != "" {
-		command = serve.shellCommand(listen)
+		command = shellCommand(serve, listen)
 	} else {
 		command = s.system.Serve(&s.trial, listen)
 		maps.Copy(files, command.Files)

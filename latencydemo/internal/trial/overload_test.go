@@ -240,7 +240,7 @@ func TestCheckpointsShowTheirBounds(t *testing.T) {
 
 func TestLabRefuses(t *testing.T) {
 	s := trial.Spec{Case: workload.Case{Payload: 64, Burst: 4}, Sizes: trial.Sizes{Total: 9}}
-	if _, err := s.Resolve(); err == nil || !strings.Contains(err.Error(), "--burst 4") {
+	if _, err := trial.Resolve(s); err == nil || !strings.Contains(err.Error(), "--burst 4") {
 		t.Errorf("a burst with a total: %v", err)
 	}
 }

@@ -1,9 +1,6 @@
 package trial
 
-import (
-	"felix/internal/workload"
-	"felix/latencydemo/internal/probe"
-)
+import "felix/internal/workload"
 
 // pathBuffers is the number of message bytes that each buffer between the publishers and the slowest subscriber of each stream
 // can hold. Buffered messages are published but not yet delivered, so the sum tells how much of a trial the system can absorb.
@@ -27,21 +24,14 @@ func (p pathBuffers) afterFanout() int64 {
 	return p.queue + p.egress + p.eventWindow + p.clientQueue + p.sockets
 }
 
-// buffersOnPath returns the buffer sizes of this trial. It returns nil for an external broker and for TCP, whose buffer sizes
-// are unknown.
-func (t *trial) buffersOnPath(sendWindow int64) *pathBuffers {
-	if t.External != nil || !t.overQUIC() {
+// buffersOnPath returns the buffer sizes of this trial, or nil if they are unknown.
+func (j *judgement) buffersOnPath(sendWindow int64) *pathBuffers {
+	if j.Description.Buffers == nil {
 		return nil
 	}
-	buffers := t.felixBuffers(sendWindow)
-	if t.Case.Probe != workload.ProbeNone {
-		// A probe measures the bare transport: its clients have no queues, and a simple relay or nothing replaces the broker.
-		buffers = pathBuffers{publishWindow: sendWindow, eventWindow: buffers.eventWindow}
-		if !t.oneHop() {
-			buffers.queue = probe.MaxHeld(t.Case.Fanout, probeBatchBytes(&t.Case))
-		}
-	}
-	for _, s := range t.socketRecords() {
+	buffers := *j.Description.Buffers
+	buffers.publishWindow = sendWindow
+	for _, s := range j.socketRecords() {
 		if s.RecvBufferBytes != nil {
 			buffers.sockets += int64(*s.RecvBufferBytes)
 		}

@@ -7,10 +7,15 @@ import (
 	"felix/internal/workload"
 )
 
+// planOf returns the plan of a case for a system with the traits of Felix.
 func planOf(t *testing.T, c workload.Case) *Plan {
 	t.Helper()
-	p, err := Spec{Case: c}.Resolve()
+	p, err := New(Spec{Case: c})
 	if err != nil {
+		t.Fatal(err)
+	}
+	p.Traits = Traits{QUIC: true, Checkpoints: true, Stages: true, Wakeups: true, OwnServer: true}
+	if err := p.Complete(); err != nil {
 		t.Fatal(err)
 	}
 	return p

@@ -63,14 +63,19 @@ func (f *steadyFlow) progress() roleProgress {
 	return roleProgress{Published: n, PublishedBytes: n * f.messageBytes, Subs: []subscriberProgress{{Warmup: arrived, Measured: arrived, Bytes: arrived * f.messageBytes, Next: []int64{arrived}, Dropped: f.dropped}}}
 }
 
+// noCounters is a broker that tells nothing.
+type noCounters struct{ side }
+
+func (noCounters) counters(context.Context) (*serverCounts, error) { return nil, nil }
+
 func flowTrial(t *testing.T, c workload.Case, z Sizes, f *steadyFlow) *trial {
 	t.Helper()
-	p, err := Spec{Case: c, Sizes: z}.Resolve()
+	p, err := Resolve(Spec{Case: c, Sizes: z})
 	if err != nil {
 		t.Fatal(err)
 	}
 	f.messageBytes, f.ended = int64(p.Case.MessageBytes()), make(chan struct{})
-	return &trial{Plan: p, proc: newProcess("clients"), access: &access{}, broker: noRelay{}, subs: f, pubs: f, warmupPublished: &published{StreamsUse: []int{1}}}
+	return &trial{Plan: p, proc: newProcess("clients"), access: &access{}, broker: noCounters{}, subs: f, pubs: f, warmupPublished: &published{StreamsUse: []int{1}}}
 }
 
 // A throughput run without --total must publish until its rate can be trusted, and no longer. Probes follow the same
@@ -164,9 +169,7 @@ func TestDrainGivesUp(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := &steadyFlow{perSec: 100, most: tt.arriving}
 			x := flowTrial(t, workload.Case{Payload: 256}, Sizes{}, f)
-			if tt.other {
-				x.otherSystem = &otherSystem{}
-			}
+			x.Traits.UnlimitedQueues = tt.other
 			x.measuredPublished = &published{Counts: [][]int64{{tt.published}}}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
@@ -183,7 +186,7 @@ func TestDrainGivesUp(t *testing.T) {
 }
 
 // counting is a broker whose counters say that it dropped nothing.
-type counting struct{ noRelay }
+type counting struct{ noCounters }
 
 func (counting) counters(context.Context) (*serverCounts, error) { return &serverCounts{}, nil }
 

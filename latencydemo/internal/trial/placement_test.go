@@ -9,6 +9,7 @@ import (
 	"felix/internal/host"
 	"felix/internal/racetest"
 	"felix/internal/workload"
+	"felix/latencydemo/internal/trial"
 )
 
 func TestPlacementHoldsAndIsPutBack(t *testing.T) {
@@ -74,7 +75,7 @@ func TestPlacementHoldsAndIsPutBack(t *testing.T) {
 			}
 		})
 	}
-	if _, err := small(workload.Case{Payload: 64, CPUs: "broker=1023"}).Resolve(); err == nil || !strings.Contains(err.Error(), "processor 1023") {
+	if _, err := trial.Resolve(small(workload.Case{Payload: 64, CPUs: "broker=1023"})); err == nil || !strings.Contains(err.Error(), "processor 1023") {
 		t.Errorf("Resolve = %v, want a processor that there is not", err)
 	}
 }

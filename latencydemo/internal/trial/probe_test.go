@@ -151,7 +151,7 @@ func TestProbeRefused(t *testing.T) {
 		{Probe: workload.ProbeRelay, PubConns: 2},
 		{Transport: workload.TransportTCP},
 	} {
-		_, err := trial.Spec{Case: c}.Resolve()
+		_, err := trial.Resolve(trial.Spec{Case: c})
 		var usage *cli.UsageError
 		if !errors.As(err, &usage) {
 			t.Errorf("%s: %v, want a usage error", c.Key(), err)

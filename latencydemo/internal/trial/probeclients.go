@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"felix/client"
 	"felix/internal/transport"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/probe"
@@ -14,10 +15,12 @@ import (
 // This file adapts the senders and receivers of a probe to the interfaces of package system, so that a
 // trial drives and measures them like the clients of any messaging system.
 
-// connectProbePublishers dials the relay or, in a one-hop probe, the subscribers.
-func connectProbePublishers(ctx context.Context, p *Plan, a *access, monitor *transport.Monitor) (system.Publishers, error) {
-	c := &p.Case
-	cfg, err := p.dialConfig(a, "publisher", c.PubConns, monitor)
+// Publishers dials the relay or, in a one-hop probe, the subscribers.
+func (t probeTarget) Publishers(
+	ctx context.Context, a *access, monitor *transport.Monitor, _ client.Trace,
+) (system.Publishers, error) {
+	c := &t.Case
+	cfg, err := t.dialConfig(a, "publisher", c.PubConns, monitor)
 	if err != nil {
 		return nil, err
 	}
@@ -85,14 +88,16 @@ func (p probePublisher) PublishFunc(
 	return echo, nil
 }
 
-// connectProbeSubscribers dials the relay or, in a one-hop probe, listens for the publishers.
-func connectProbeSubscribers(ctx context.Context, p *Plan, a *access, monitor *transport.Monitor) (system.Subscribers, error) {
+// Subscribers dials the relay or, in a one-hop probe, listens for the publishers.
+func (t probeTarget) Subscribers(
+	ctx context.Context, a *access, monitor *transport.Monitor, _ client.Trace,
+) (system.Subscribers, error) {
 	var cfg probe.Config
 	var err error
 	if a.Listen != nil {
-		cfg, err = p.listenConfig(a.Listen, "subscriber", monitor)
+		cfg, err = t.listenConfig(a.Listen, "subscriber", monitor)
 	} else {
-		cfg, err = p.dialConfig(a, "subscriber", p.Case.SubConns, monitor)
+		cfg, err = t.dialConfig(a, "subscriber", t.Case.SubConns, monitor)
 	}
 	if err != nil {
 		return nil, err
@@ -100,9 +105,9 @@ func connectProbeSubscribers(ctx context.Context, p *Plan, a *access, monitor *t
 	subs, err := probe.OpenSubscribers(ctx, probe.SubscribersConfig{
 		Config:  cfg,
 		Listen:  a.Listen != nil,
-		Streams: p.Case.Streams,
-		Fanout:  p.Case.Fanout,
-		Echo:    p.Case.Probe.Echo(),
+		Streams: t.Case.Streams,
+		Fanout:  t.Case.Fanout,
+		Echo:    t.Case.Probe.Echo(),
 	})
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 	"felix/internal/workload"
+	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/probe"
 )
 
@@ -17,15 +18,48 @@ import (
 // the broker. In a one-hop probe, publishers connect directly to subscribers. In a two-hop probe, a relay forwards between them.
 // In an echo probe, the subscribers send every message back.
 
-// startProbe starts the relay, if the probe has one, and returns the address and certificate for the clients.
-func (t *trial) startProbe(ctx context.Context) (brokerSide, *access, error) {
+// probeTarget is a probe as the system under test.
+type probeTarget struct{ *Plan }
+
+func (t probeTarget) traits() Traits {
+	return Traits{QUIC: t.Case.Transport == workload.TransportQUIC, Wakeups: true, OwnServer: true}
+}
+
+func (t probeTarget) describe() {
+	t.Lossless = runrecord.LosslessYes // the senders wait for slow subscribers
+	t.Description.Config = runrecord.Config{
+		Broker:    settingRecords(t.Settings.Sections["broker"]),
+		Client:    settingRecords(t.Settings.Sections["client"]),
+		Transport: transportSettingRecords(t.Plan, " (listening end)"),
+	}
+	if !t.Traits.QUIC {
+		return // the buffer sizes of TCP are unknown
+	}
+	// The clients have no queues, and a simple relay or nothing replaces the broker.
+	t.Description.Buffers = &pathBuffers{eventWindow: t.eventWindowBytes()}
+	if !t.oneHop() {
+		t.Description.Buffers.queue = probe.MaxHeld(t.Case.Fanout, probeBatchBytes(&t.Case))
+	}
+}
+
+// Serve runs the relay.
+func (t probeTarget) Serve(_ context.Context, doc *roleDoc, _ *clock.Clock, _ func(error)) (brokerSide, *readyLine, error) {
+	worker, err := t.openRelay(*doc.Broker)
+	if err != nil {
+		return nil, nil, err
+	}
+	return worker, &readyLine{Addr: worker.relay.Addr()}, nil
+}
+
+// Start starts the relay, if the probe has one, and returns the address and certificate for the clients.
+func (t probeTarget) Start(ctx context.Context, runner Runner) (brokerSide, *access, error) {
 	certPEM, keyPEM, err := transport.DevelopmentCertificate(time.Now())
 	if err != nil {
 		return nil, nil, fmt.Errorf("make the probe's certificate: %w", err)
 	}
 	doc := brokerDoc{CertPEM: certPEM, KeyPEM: keyPEM}
-	if t.tcpLink != nil { // the simulated network dictates the listening address
-		doc.Host = t.tcpLink.Listen
+	if runner.TCPLink != nil { // the simulated network dictates the listening address
+		doc.Host = runner.TCPLink.Listen
 	}
 	a := &access{CAPEM: certPEM, Scopes: t.scopes()}
 	if t.oneHop() {
@@ -33,14 +67,14 @@ func (t *trial) startProbe(ctx context.Context) (brokerSide, *access, error) {
 		return noRelay{}, a, nil
 	}
 	if t.Case.Topology == workload.TopologyInprocess {
-		r, err := openRelay(t.Plan, doc)
+		r, err := t.openRelay(doc)
 		if err != nil {
 			return nil, nil, err
 		}
 		a.Addr = r.relay.Addr()
 		return r, a, nil
 	}
-	c, ready, err := t.startChild(ctx, "relay", roleDoc{Broker: &doc})
+	c, ready, err := runner.StartChild(ctx, "relay", roleDoc{Broker: &doc})
 	if err != nil {
 		return nil, nil, fmt.Errorf("relay: %w", err)
 	}
@@ -63,17 +97,17 @@ type localRelay struct {
 }
 
 // openRelay starts a relay with the certificate and the listening host in doc.
-func openRelay(p *Plan, doc brokerDoc) (*localRelay, error) {
-	r := &localRelay{monitor: transport.NewMonitor(p.Sizes.ConnStats)}
-	cfg, err := p.listenConfig(&doc, "relay", r.monitor)
+func (t probeTarget) openRelay(doc brokerDoc) (*localRelay, error) {
+	r := &localRelay{monitor: transport.NewMonitor(t.Sizes.ConnStats)}
+	cfg, err := t.listenConfig(&doc, "relay", r.monitor)
 	if err != nil {
 		return nil, err
 	}
 	r.relay, err = probe.StartRelay(probe.RelayConfig{
 		Config:  cfg,
-		Streams: p.Case.Streams,
-		Fanout:  p.Case.Fanout,
-		Echo:    p.Case.Probe.Echo(),
+		Streams: t.Case.Streams,
+		Fanout:  t.Case.Fanout,
+		Echo:    t.Case.Probe.Echo(),
 	})
 	return r, err
 }
@@ -112,48 +146,48 @@ func (r *localRelay) statsSinceMark() probe.Stats {
 }
 
 // network returns the trial's transport as a probe.Network.
-func (p *Plan) network() probe.Network { return probe.Network(p.Case.Transport.String()) }
+func (t probeTarget) network() probe.Network { return probe.Network(t.Case.Transport.String()) }
 
 // listenConfig returns the configuration of a probe's listening end.
-func (p *Plan) listenConfig(doc *brokerDoc, role string, monitor *transport.Monitor) (probe.Config, error) {
+func (t probeTarget) listenConfig(doc *brokerDoc, role string, monitor *transport.Monitor) (probe.Config, error) {
 	tlsConf, err := transport.ServerTLS(doc.CertPEM, doc.KeyPEM)
 	if err != nil {
 		return probe.Config{}, err
 	}
-	addr := p.Broker.QUICBind
+	addr := t.Broker.QUICBind
 	if doc.Host != "" {
 		addr = net.JoinHostPort(doc.Host, "0")
 	}
 	return probe.Config{
-		Network:   p.network(),
+		Network:   t.network(),
 		Addr:      addr,
 		TLS:       tlsConf,
-		Transport: transportConfig(p.BrokerTransport(), role, monitor),
+		Transport: transportConfig(t.BrokerTransport(), role, monitor),
 	}, nil
 }
 
 // dialConfig returns the configuration of a probe's dialling end.
-func (p *Plan) dialConfig(a *access, role string, conns int, monitor *transport.Monitor) (probe.Config, error) {
+func (t probeTarget) dialConfig(a *access, role string, conns int, monitor *transport.Monitor) (probe.Config, error) {
 	var tlsConf *tls.Config
-	if p.network() != probe.TCP {
+	if t.network() != probe.TCP {
 		var err error
 		if tlsConf, err = transport.ClientTLS(transport.ClientTLSOptions{CAPEM: a.CAPEM}); err != nil {
 			return probe.Config{}, err
 		}
 	}
 	return probe.Config{
-		Network:   p.network(),
+		Network:   t.network(),
 		Addr:      a.Addr,
 		TLS:       tlsConf,
-		Transport: transportConfig(p.Transport, role, monitor),
+		Transport: transportConfig(t.Transport, role, monitor),
 		Conns:     conns,
 	}, nil
 }
 
 // recordProbe records which probe ran, and clears the fields of r that a probe cannot fill.
 // r.Probe.Unavailable gives the reason for each such field.
-func (t *trial) recordProbe(r *runrecord.Record) {
-	c := &t.Case
+func (j *judgement) recordProbe(r *runrecord.Record) {
+	c := &j.Case
 	if c.Probe == workload.ProbeNone {
 		return
 	}
@@ -172,7 +206,7 @@ func (t *trial) recordProbe(r *runrecord.Record) {
 	if c.Probe.Echo() {
 		clearOneWayPercentiles(r)
 	}
-	if !t.overQUIC() {
+	if !j.Traits.QUIC {
 		clearQUICFields(r)
 	}
 }

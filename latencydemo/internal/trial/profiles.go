@@ -106,7 +106,7 @@ func (t *trial) startProfiles() error {
 	if !t.Case.Topology.HasClientProcesses() { // otherwise this process carries no load
 		t.proc.profiler = newProfiler(t.proc.name, t.profiling)
 	}
-	if t.External != nil || t.otherSystem != nil {
+	if !t.Traits.OwnServer {
 		t.warn("--pprof profiles only the clients, because the server is no process of ours")
 	}
 	return nil

@@ -69,21 +69,21 @@ func (p *Plan) measureLimits() phaseLimits {
 
 // measuredShare estimates the fraction of the measure phase that is complete. Where either of two
 // conditions ends the phase, the larger fraction counts. Where both must hold, the smaller one counts.
-func (p *Plan) measuredShare(sizing workload.Sizing, reached workload.RunProgress, published int64) float64 {
-	limits := p.measureLimits()
+func (t *trial) measuredShare(sizing workload.Sizing, reached workload.RunProgress, published int64) float64 {
+	limits := t.measureLimits()
 	switch {
 	case !limits.openEnded():
-		return limits.shareDone(published, reached.Elapsed)
-	case p.Case.Ramp > 0:
+		return shareDone(limits, published, reached.Elapsed)
+	case t.Case.Ramp > 0:
 		// The rate doubles every Case.Ramp until the system falls behind, so the end can only be guessed.
 		const usualDoublings = 6
-		return fraction(reached.Elapsed, usualDoublings*time.Duration(p.Case.Ramp))
+		return fraction(reached.Elapsed, usualDoublings*time.Duration(t.Case.Ramp))
 	default:
 		return throughputShareDone(sizing, reached)
 	}
 }
 
-func (l phaseLimits) shareDone(published int64, elapsed time.Duration) float64 {
+func shareDone(l phaseLimits, published int64, elapsed time.Duration) float64 {
 	var byCount, byTime float64
 	if l.maxMessages > 0 {
 		byCount = fraction(published, l.maxMessages)

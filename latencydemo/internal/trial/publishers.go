@@ -30,13 +30,15 @@ type publishers struct {
 }
 
 // openPublishers connects and authenticates every publisher. tag is embedded in every message to identify the trial.
-func openPublishers(ctx context.Context, p *Plan, a *access, tag uint32, clock *clock.Clock) (*publishers, error) {
+func openPublishers(
+	ctx context.Context, p *Plan, t Target, a *access, tag uint32, clock *clock.Clock,
+) (*publishers, error) {
 	s := &publishers{plan: p, clock: clock, monitor: transport.NewMonitor(p.Sizes.ConnStats)}
 	var err error
 	if s.tracer, err = p.newTracer(tag); err != nil {
 		return nil, err
 	}
-	if s.system, err = connectPublishers(ctx, p, a, s.monitor, publisherTrace(s.tracer, clock)); err != nil {
+	if s.system, err = t.Publishers(ctx, a, s.monitor, publisherTrace(s.tracer, clock)); err != nil {
 		return nil, err
 	}
 	for i := range p.Case.AllPublishers() {
@@ -263,3 +265,6 @@ func closeWarning(what string, err error) []string {
 	}
 	return []string{fmt.Sprintf("closing the %s: %s", what, strings.ReplaceAll(err.Error(), "\n", "; "))}
 }
+
+// conns returns the present state of the publishers' connections.
+func (s *publishers) conns() []transport.Timeline { return s.monitor.Finals() }

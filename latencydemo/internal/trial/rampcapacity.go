@@ -48,32 +48,32 @@ func (w *rampWatch) fellBehind(elapsed time.Duration, delivered int64) bool {
 // recordCapacity derives the capacity from the time series of the trial. It uses the last interval that was on time rather than
 // the first that was late, because other programs can cause a brief delay at any rate. Beyond the capacity, the delay only
 // grows.
-func (t *trial) recordCapacity(r *runrecord.Record, series []measure.Interval) {
+func (j *judgement) recordCapacity(r *runrecord.Record, series []measure.Interval) {
 	lastOnTime := len(series) - 1
-	for lastOnTime >= 0 && !t.onTime(&series[lastOnTime]) {
+	for lastOnTime >= 0 && !j.onTime(&series[lastOnTime]) {
 		lastOnTime--
 	}
 	if lastOnTime < 0 {
-		t.invalidate("no capacity: the system was late from the start: begin the ramp with a lower --rate")
+		j.invalidate("no capacity: the system was late from the start: begin the ramp with a lower --rate")
 		return
 	}
 	late := series[lastOnTime+1:]
 	onTimeAtEnd := len(late) <= 1 // the final interval is partial, so it does not count as late
 	// A few late intervals alone do not show a limit: rampWatch must have seen the system fall behind.
-	if onTimeAtEnd || !t.fellBehind {
-		t.invalidate("no capacity: the system followed until the end: give the ramp more time, " +
+	if onTimeAtEnd || !j.fellBehind {
+		j.invalidate("no capacity: the system followed until the end: give the ramp more time, " +
 			"or begin it with a higher --rate")
 		return
 	}
-	t.judgeRamp(late)
+	j.judgeRamp(late)
 	crossedAt := crossingTime(&series[lastOnTime], &late[0])
-	r.Rates.CapacityMsgsPerSec = new(t.Case.RateAt(crossedAt))
+	r.Rates.CapacityMsgsPerSec = new(j.Case.RateAt(crossedAt))
 }
 
 // onTime reports whether the system kept up during the interval.
-func (t *trial) onTime(interval *measure.Interval) bool {
+func (j *judgement) onTime(interval *measure.Interval) bool {
 	const minDeliveredShare = 0.9
-	minDelivered := minDeliveredShare * float64(interval.Published) * float64(t.Case.Fanout)
+	minDelivered := minDeliveredShare * float64(interval.Published) * float64(j.Case.Fanout)
 	fastEnough := interval.P50Ns != nil && *interval.P50Ns <= int64(maxMedianLatency)
 	return fastEnough && float64(interval.Delivered) > minDelivered
 }
@@ -97,8 +97,8 @@ func crossingTime(onTime, next *measure.Interval) time.Duration {
 
 // judgeRamp invalidates the trial if the benchmark itself could not publish fast enough. late holds the intervals beyond the
 // capacity. In a valid trial, their messages are either published on schedule or blocked by the system.
-func (t *trial) judgeRamp(late []measure.Interval) {
-	if t.Sizes.Canary.Rate > 0 {
+func (j *judgement) judgeRamp(late []measure.Interval) {
+	if j.Sizes.Canary.Rate > 0 {
 		return // slow on purpose, to test the benchmark
 	}
 	const (
@@ -106,10 +106,10 @@ func (t *trial) judgeRamp(late []measure.Interval) {
 		blockedOneIn      = 5 // publishers that waited for a fifth of the time count as blocked
 	)
 	from, to, published := publishedWhileLate(late)
-	due := t.dueOnRamp(from, to)
-	systemBlocked := t.publishersBlocked() >= (to-from)/blockedOneIn
+	due := j.dueOnRamp(from, to)
+	systemBlocked := j.publishersBlocked() >= (to-from)/blockedOneIn
 	if published < minPublishedShare*due && !systemBlocked {
-		t.invalidate("generator-bound: beyond this rate only %.0f of %.0f messages were published, "+
+		j.invalidate("generator-bound: beyond this rate only %.0f of %.0f messages were published, "+
 			"although no queue was full: the bench itself is too slow", published, due)
 	}
 }
@@ -129,24 +129,24 @@ func publishedWhileLate(late []measure.Interval) (from, to time.Duration, messag
 
 // dueOnRamp returns the number of messages that the ramp schedules between two times. That is the
 // integral of the rate. For a rate that doubles every T seconds, it equals the rate's increase x T/ln 2.
-func (t *trial) dueOnRamp(from, to time.Duration) float64 {
-	rateIncrease := t.Case.RateAt(to) - t.Case.RateAt(from)
-	doublingSeconds := time.Duration(t.Case.Ramp).Seconds()
+func (j *judgement) dueOnRamp(from, to time.Duration) float64 {
+	rateIncrease := j.Case.RateAt(to) - j.Case.RateAt(from)
+	doublingSeconds := time.Duration(j.Case.Ramp).Seconds()
 	return rateIncrease * doublingSeconds / math.Ln2
 }
 
 // judgeCapacity invalidates a capacity that may be the work of other programs. If they take much of the machine, messages wait
 // for a processor and are late at any rate. The sign is that the system went on to deliver far more than its supposed capacity.
-func (t *trial) judgeCapacity(r *runrecord.Record) {
-	contaminated := r.Host.Noise != nil && r.Host.Noise.Grade == string(host.Contaminated)
+func (j *judgement) judgeCapacity(r *runrecord.Record, noise *runrecord.Noise) {
+	contaminated := noise != nil && noise.Grade == string(host.Contaminated)
 	if r.Rates.CapacityMsgsPerSec == nil || !contaminated {
 		return
 	}
 	capacity := *r.Rates.CapacityMsgsPerSec
-	laterRate, known := t.deliveredRateBeyond(capacity, r.Intervals)
+	laterRate, known := j.deliveredRateBeyond(capacity, r.Intervals)
 	const maxExcess = 1.25
 	if known && laterRate > maxExcess*capacity {
-		t.invalidate("busy machine: messages were late from %.0f messages/s on, "+
+		j.invalidate("busy machine: messages were late from %.0f messages/s on, "+
 			"but the system then delivered %.0f messages/s: "+
 			"other programs may have delayed them: run it again on a quiet machine", capacity, laterRate)
 	}
@@ -154,11 +154,11 @@ func (t *trial) judgeCapacity(r *runrecord.Record) {
 
 // deliveredRateBeyond returns the messages per second that a subscriber received, on average, while the
 // ramp's rate was at or above capacity. known is false if no interval began at such a rate.
-func (t *trial) deliveredRateBeyond(capacity float64, series []runrecord.Interval) (rate float64, known bool) {
+func (j *judgement) deliveredRateBeyond(capacity float64, series []runrecord.Interval) (rate float64, known bool) {
 	var deliveries, ns int64
 	for i := 1; i < len(series); i++ {
 		start, end := series[i-1].AtNs, series[i].AtNs
-		if t.Case.RateAt(time.Duration(start)) >= capacity {
+		if j.Case.RateAt(time.Duration(start)) >= capacity {
 			deliveries += series[i].Delivered
 			ns += end - start
 		}
@@ -166,6 +166,6 @@ func (t *trial) deliveredRateBeyond(capacity float64, series []runrecord.Interva
 	if ns == 0 {
 		return 0, false
 	}
-	messages := float64(deliveries) / float64(t.Case.Fanout)
+	messages := float64(deliveries) / float64(j.Case.Fanout)
 	return messages / time.Duration(ns).Seconds(), true
 }

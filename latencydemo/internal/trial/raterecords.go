@@ -14,48 +14,48 @@ const minRateDeliveries = 10
 
 // recordRates adds the publish and delivery rates of a trial to r. It invalidates a throughput trial that was too small to give
 // reliable rates.
-func (t *trial) recordRates(r *runrecord.Record, m measure.Merged, ledger measure.Ledger) {
-	sizing := t.sizing()
+func (j *judgement) recordRates(r *runrecord.Record, m measure.Merged, ledger measure.Ledger) {
+	sizing := j.sizing(j.streamsUsed)
 	r.Rates = m.Rates
-	t.recordBuffering(r, sizing.WindowBytes)
-	t.correctPublishRate(&r.Rates, int64(m.Published))
+	j.recordBuffering(r, sizing.WindowBytes)
+	j.correctPublishRate(&r.Rates, int64(m.Published))
 	if m.Delivered < minRateDeliveries {
 		clearPublishRates(&r.Rates)
 		clearDeliveryRates(&r.Rates)
-		t.warn("no rates: %d deliveries, want at least %d", m.Delivered, minRateDeliveries)
+		j.warn("no rates: %d deliveries, want at least %d", m.Delivered, minRateDeliveries)
 	}
-	if t.Case.Ramp > 0 {
-		t.recordCapacity(r, m.Series(math.MaxInt)) // at full resolution
-	} else if t.Case.Load == workload.LoadOpen {
-		r.Rates.OfferedMsgsPerSec = &t.Case.Rate
+	if j.Case.Ramp > 0 {
+		j.recordCapacity(r, m.Series(math.MaxInt)) // at full resolution
+	} else if j.Case.Load == workload.LoadOpen {
+		r.Rates.OfferedMsgsPerSec = &j.Case.Rate
 	}
 	if ledger.Expected > 0 && !ledger.ExpectedUnknown {
 		deliveredShare := float64(ledger.Delivered) / float64(ledger.Expected)
 		r.Rates.DeliveredGoodputShare = &deliveredShare
 	}
-	if t.Case.MeasuresThroughput() {
+	if j.Case.MeasuresThroughput() {
 		if text := m.UnsteadyFlowWarning(); text != "" {
-			t.warn("%s", text)
+			j.warn("%s", text)
 		}
-		t.judgeSize(r, sizing, int64(m.Offered))
+		j.judgeSize(r, sizing, int64(m.Offered))
 	}
 }
 
 // recordBuffering records how much the buffers between publishers and subscribers can hold, and the
 // largest backlog that was seen.
-func (t *trial) recordBuffering(r *runrecord.Record, sendWindow int64) {
+func (j *judgement) recordBuffering(r *runrecord.Record, sendWindow int64) {
 	r.Rates.SendWindowBytes = sendWindow
-	if buffers := t.buffersOnPath(sendWindow); buffers != nil {
+	if buffers := j.buffersOnPath(sendWindow); buffers != nil {
 		n := buffers.total()
 		r.Rates.AbsorptionBytes = &n
 		// Only drops bound the delay. Without them, messages can queue at the publisher for any time.
-		if t.Lossless == runrecord.LosslessNo {
-			r.Rates.DelayBoundNs = buffers.delayBound(&t.Case)
+		if j.Lossless == runrecord.LosslessNo {
+			r.Rates.DelayBoundNs = buffers.delayBound(&j.Case)
 		}
 	}
 	// The time series shows the backlog only at the ends of intervals. If publishers and subscribers run
-	// in this process, t.peakBacklog also covers the moment when publishing ended.
-	r.Rates.PeakBacklogBytes = max(r.Rates.PeakBacklogBytes, t.peakBacklog)
+	// in this process, j.peakBacklog also covers the moment when publishing ended.
+	r.Rates.PeakBacklogBytes = max(r.Rates.PeakBacklogBytes, j.peakBacklog)
 }
 
 // correctPublishRate removes a fencepost error from the publish rate. The rate was computed as n batches
@@ -67,13 +67,13 @@ func (t *trial) recordBuffering(r *runrecord.Record, sendWindow int64) {
 //   - If the publishers wait for acks, one interval per publisher is missing.
 //   - A flood needs no correction. Its time ends when the last batch was accepted, and its publishers
 //     wait for nothing else.
-func (t *trial) correctPublishRate(rates *runrecord.Rates, published int64) {
-	if rates.PublishedMsgsPerSec == nil || t.Case.Load == workload.LoadFlood {
+func (j *judgement) correctPublishRate(rates *runrecord.Rates, published int64) {
+	if rates.PublishedMsgsPerSec == nil || j.Case.Load == workload.LoadFlood {
 		return
 	}
-	batches := float64(published) / float64(t.Case.Batch)
-	intervals := batches - float64(t.Case.AllPublishers())
-	if t.Case.Load == workload.LoadOpen { // a fixed rate
+	batches := float64(published) / float64(j.Case.Batch)
+	intervals := batches - float64(j.Case.AllPublishers())
+	if j.Case.Load == workload.LoadOpen { // a fixed rate
 		intervals = math.Ceil(batches) - 1 // the last batch may be a short one
 	}
 	if intervals < 1 {

@@ -1,11 +1,8 @@
 package trial
 
 import (
-	"os"
+	"slices"
 	"strings"
-	"time"
-
-	"github.com/google/uuid"
 
 	"felix/internal/optional"
 	"felix/internal/phrase"
@@ -14,55 +11,84 @@ import (
 	"felix/latencydemo/internal/measure"
 )
 
-// record builds the trial's record: the JSON summary of what was measured and whether the result is
-// valid. It also returns the merged measurements of publishers and subscribers, or nil if there are none.
-//
-// Methods named recordX fill in a part of the record, and methods named judgeX check the result. Both
-// kinds may invalidate the trial or add a warning, so recordVerdict comes after all of them.
-func (t *trial) record() (*runrecord.Record, *measure.Merged) {
-	r := t.newRecord()
-	t.recordBuildAndHost(r)
+// Record returns the record of a trial, which says what was measured and whether the result is valid, and the files that
+// go with it. It depends only on its arguments, and changes neither.
+func Record(p *Plan, o Observed) (*Outcome, error) {
+	o.reasons = slices.Clone(o.reasons)
+	o.warnings = slices.Concat(p.Warnings, o.warnings)
+	j := &judgement{Plan: p, Observed: o}
+	r, merged := j.record()
+	j.recordVerdict(r)
+	return j.outcome(r, merged)
+}
 
-	var merged *measure.Merged
-	if t.reachedMeasuring() {
-		t.judgeGaps()
-		merged = t.recordMeasurements(r)
-		t.removeTimesAcrossClocks(r)
-		t.recordStages(r, merged)
-	} else if len(t.reasons) == 0 {
-		t.invalidate("nothing was measured")
-	}
+// judgement is the state of one call of Record. Methods named recordX fill in a part of the record, and methods named judgeX
+// check the result. Both kinds may invalidate the trial or add a warning.
+type judgement struct {
+	*Plan
+	Observed
 
-	t.recordConnections(r) // needs the rates from recordMeasurements
-	t.recordLink(r)
-	t.recordCosts(r)
-	t.judgeCapacity(r)  // needs the noise from recordCosts
-	t.recordMachines(r) // copies what r says about this machine
-	r.Config = t.configRecord()
-	r.Promise = t.promiseRecord()
-	r.Versions = t.otherSystem.versions()
-	t.recordProbe(r) // clears those of the fields above that do not apply to a probe
-	r.Perturbed = append(r.Perturbed, t.Pprof.perturbed()...)
+	suspended bool              // a process did not run for a while
+	journeys  []measure.Journey // the stages of each traced delivery
+}
 
-	t.recordVerdict(r)
-	t.recordDurations(r)
-	r.HideSecrets()
+// record returns the record without its verdict. It also returns the merged measurements of publishers and subscribers, or nil if there are none.
+func (j *judgement) record() (*runrecord.Record, *measure.Merged) {
+	r := j.newRecord()
+	j.recordBuildAndHost(r)
+
+	merged, windowNs := j.recordMeasurePhase(r)
+	j.recordConnections(r, windowNs)
+	j.recordLink(r)
+	noise := j.recordCosts(r)
+	j.judgeCapacity(r, noise)
+	r.Machines = j.machineRecords(r.Host, r.UDP)
+	j.recordSystem(r)
+	r.Perturbed = append(r.Perturbed, j.Pprof.perturbed()...)
+	j.recordDurations(r)
 	return r, merged
 }
 
+// recordMeasurePhase records counts, rates and latencies. It returns the merged measurements and the time from the first
+// publish to the last delivery, or nil and 0 if there are no measurements.
+func (j *judgement) recordMeasurePhase(r *runrecord.Record) (merged *measure.Merged, windowNs int64) {
+	if !j.reachedMeasuring() {
+		if len(j.reasons) == 0 {
+			j.invalidate("nothing was measured")
+		}
+		return nil, 0
+	}
+	j.judgeGaps()
+	merged = j.recordMeasurements(r)
+	j.removeTimesAcrossClocks(r)
+	j.recordStages(r, merged)
+	return merged, r.Rates.WindowNs
+}
+
+// recordSystem records the settings, the guarantees and the versions of the system under test.
+func (j *judgement) recordSystem(r *runrecord.Record) {
+	r.Config = j.Description.Config
+	r.Promise = j.Description.Promise
+	r.Versions = j.Description.Versions
+	if sockets := j.socketRecords(); sockets != nil {
+		r.Config.Sockets = sockets
+	}
+	j.recordProbe(r)
+}
+
 // newRecord returns a record that identifies the trial but has no results yet.
-func (t *trial) newRecord() *runrecord.Record {
+func (j *judgement) newRecord() *runrecord.Record {
 	r := &runrecord.Record{
 		Schema:      runrecord.Schema,
-		RunID:       uuid.Must(uuid.NewV7()).String(),
-		StartedAt:   t.started.UTC(),
-		Kind:        t.Case.Kind(),
-		Case:        t.caseRecord(),
-		Command:     t.Args,
-		Env:         runrecord.MeasuredEnv(os.Environ()),
-		Rerun:       runrecord.Rerun(t.Args),
-		Lossless:    t.Lossless,
-		Interrupted: t.interrupted,
+		RunID:       j.runID,
+		StartedAt:   j.started.UTC(),
+		Kind:        j.Case.Kind(),
+		Case:        j.caseRecord(),
+		Command:     j.Args,
+		Env:         j.env,
+		Rerun:       runrecord.Rerun(j.Args),
+		Lossless:    j.Lossless,
+		Interrupted: j.interrupted,
 		SizeGrade:   string(workload.GradeNone),
 
 		// Empty lists are encoded as [] rather than null.
@@ -71,69 +97,58 @@ func (t *trial) newRecord() *runrecord.Record {
 		Trimmed:   []string{},
 		Files:     []runrecord.File{},
 	}
-	r.Latency.Kind = t.Case.LatencyKind()
-	r.Latency.Inflight = t.Case.Inflight
+	r.Latency.Kind = j.Case.LatencyKind()
+	r.Latency.Inflight = j.Case.Inflight
 	return r
 }
 
 // recordVerdict records the warnings of all sides, whether the result is valid, and whether the trial
 // itself went wrong.
-func (t *trial) recordVerdict(r *runrecord.Record) {
-	for _, side := range []*roleResult{t.results.broker, t.results.subs, t.results.pubs, t.results.link} {
+func (j *judgement) recordVerdict(r *runrecord.Record) {
+	for _, side := range []*roleResult{j.results.broker, j.results.subs, j.results.pubs, j.results.link} {
 		if side != nil {
-			t.warnings = append(t.warnings, side.Warn...)
+			j.warnings = append(j.warnings, side.Warn...)
 		}
 	}
-	r.Reasons = phrase.Distinct(t.reasons)
-	r.Warnings = phrase.Distinct(t.warnings)
+	r.Reasons = phrase.Distinct(j.reasons)
+	r.Warnings = phrase.Distinct(j.warnings)
 	r.Valid = len(r.Reasons) == 0
 
 	// A system that disconnects its clients is a result, not a failure.
-	cutOffBySystem := t.clientCutOff && t.reachedMeasuring()
-	failed := t.aborted && !cutOffBySystem
-	signalled := t.interrupted || t.endSignal != "" // this process or a child was told to end
-	if failed || signalled || t.suspended {
+	cutOffBySystem := j.clientCutOff && j.reachedMeasuring()
+	failed := j.aborted && !cutOffBySystem
+	signalled := j.interrupted || j.endSignal != "" // this process or a child was told to end
+	if failed || signalled || j.suspended {
 		r.Error = new(strings.Join(r.Reasons, "; "))
 	}
 }
 
 // recordDurations records how long the whole trial took, and the period that its CPU and memory figures cover.
-func (t *trial) recordDurations(r *runrecord.Record) {
-	r.DurationNs = int64(time.Since(t.started))
-	if t.reachedMeasuring() && t.drainEnd > t.measureStart {
-		r.CostNs = new(t.drainEnd - t.measureStart)
+func (j *judgement) recordDurations(r *runrecord.Record) {
+	r.DurationNs = int64(j.took)
+	if j.reachedMeasuring() && j.drainEnd > j.measureStart {
+		r.CostNs = new(j.drainEnd - j.measureStart)
 	}
-}
-
-// FailedOutcome returns an invalid record for a trial whose process ended without producing a record.
-func (p *Plan) FailedOutcome(why error) *Outcome {
-	t := &trial{Plan: p, started: time.Now(), proc: newProcess(p.runnerName()), aborted: true}
-	t.proc.machine = &machineWatch{}
-	t.invalidate("no result: %v", why)
-	r, _ := t.record()
-	r.Processes = []runrecord.Process{} // this process was not part of the trial
-	return &Outcome{Record: r}
 }
 
 // Describe returns the case and the settings as a record of this plan will show them.
 func (p *Plan) Describe() runrecord.Plan {
-	t := &trial{Plan: p}
 	return runrecord.Plan{
 		Schema:   runrecord.PlanSchema,
-		Case:     t.caseRecord(),
+		Case:     p.caseRecord(),
 		Lossless: p.Lossless,
-		Promise:  p.promiseRecord(),
-		Config:   t.configRecord(),
+		Promise:  p.Description.Promise,
+		Config:   p.Description.Config,
 	}
 }
 
 // caseRecord returns what the trial was asked to run.
-func (t *trial) caseRecord() runrecord.Case {
-	sizes := t.Sizes
+func (p *Plan) caseRecord() runrecord.Case {
+	sizes := p.Sizes
 	c := runrecord.Case{
-		Key:           t.Case.Key(),
-		Case:          t.Case,
-		SendWindow:    t.brokerConnWindow(),
+		Key:           p.Case.Key(),
+		Case:          p.Case,
+		SendWindow:    p.brokerConnWindow(),
 		MaxDeliveries: sizes.MaxDeliveries,
 		IdleTimeoutNs: int64(sizes.IdleTimeout),
 		Seed:          sizes.Seed,

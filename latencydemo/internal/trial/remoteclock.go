@@ -27,18 +27,23 @@ const (
 
 // remoteClock is the clock of another rank, as rank 0 sees it.
 type remoteClock struct {
-	now    func() int64 // the clock of rank 0
-	mu     sync.Mutex   // guards conn, so that only one query is in flight
-	conn   *cluster.Conn
+	now           func() int64 // the clock of rank 0
+	mu            sync.Mutex   // guards conn, so that only one query is in flight
+	conn          *cluster.Conn
+	*clockOffsets // receives the comparisons
+	pings         sync.WaitGroup
+	quit          chan struct{} // closed to end the pings
+}
+
+// clockOffsets holds the comparisons of a rank's clock with that of rank 0.
+type clockOffsets struct {
 	before cluster.Offset  // the remote clock minus the clock of rank 0, measured before the trial
 	after  *cluster.Offset // the offset measured after the trial; nil if not measured
-	pings  sync.WaitGroup
-	quit   chan struct{} // closed to end the pings
 }
 
 // watchClock begins to ping the rank at the other end of conn. The caller must call stop.
-func watchClock(conn *cluster.Conn, clock *clock.Clock) *remoteClock {
-	c := &remoteClock{conn: conn, now: clock.Now, quit: make(chan struct{})}
+func watchClock(conn *cluster.Conn, clock *clock.Clock, offsets *clockOffsets) *remoteClock {
+	c := &remoteClock{conn: conn, now: clock.Now, clockOffsets: offsets, quit: make(chan struct{})}
 	c.pings.Go(c.keepAlive)
 	return c
 }
@@ -91,7 +96,7 @@ func (c *remoteClock) compareAfter() {
 // maxError returns by how much a corrected timestamp of this clock can be wrong: the uncertainty of a
 // comparison, which is half a round trip, plus the drift between the two comparisons. A nil c stands for
 // the clock of rank 0, which is the reference and so has no error.
-func (c *remoteClock) maxError() (ns int64, known bool) {
+func (c *clockOffsets) maxError() (ns int64, known bool) {
 	if c == nil {
 		return 0, true
 	}
@@ -99,7 +104,7 @@ func (c *remoteClock) maxError() (ns int64, known bool) {
 		return 0, false
 	}
 	uncertainty := max(c.before.BoundNs, c.after.BoundNs)
-	drift := abs(c.after.Ns - c.before.Ns)
+	drift := max(c.after.Ns-c.before.Ns, c.before.Ns-c.after.Ns)
 	return uncertainty + drift, true
 }
 
@@ -108,8 +113,8 @@ func (r *ranks) compareClocks() {
 	if r == nil { // the trial runs on one machine
 		return
 	}
-	for _, m := range r.others {
-		if m.child.broken == nil {
+	for _, m := range r.peers {
+		if m.child.healthy() {
 			m.clock.compareAfter()
 		}
 	}
@@ -117,17 +122,17 @@ func (r *ranks) compareClocks() {
 
 // clockOf returns the clock that the named process reads, or nil for the clock of rank 0. Ranks on the same machine share a
 // clock, which is represented by the first of those ranks.
-func (r *ranks) clockOf(process string) *remoteClock {
+func (r *machineMap) clockOf(process string) *clockOffsets {
 	host := r.hostOf(process)
 	if host.SameClock(r.self.Host) {
 		return nil
 	}
 	first := slices.IndexFunc(r.others, func(m *member) bool { return m.host.SameClock(host) })
-	return r.others[first].clock
+	return &r.others[first].offsets
 }
 
 // clockAhead returns the clock of the named process minus the clock of rank 0, in ns, as measured before the trial.
-func (r *ranks) clockAhead(process string) int64 {
+func (r *machineMap) clockAhead(process string) int64 {
 	if c := r.clockOf(process); c != nil {
 		return c.before.Ns
 	}
@@ -136,7 +141,7 @@ func (r *ranks) clockAhead(process string) int64 {
 
 // clockError returns the maximum error of a time measured between the processes named a and b. known is false if one of their
 // clocks was not compared after the trial.
-func (r *ranks) clockError(a, b string) (ns int64, known bool) {
+func (r *machineMap) clockError(a, b string) (ns int64, known bool) {
 	clockA, clockB := r.clockOf(a), r.clockOf(b)
 	if clockA == clockB {
 		return 0, true

@@ -17,26 +17,27 @@ import (
 
 // recordCosts adds to r what the trial used: the CPU time and memory of each process, the queues on the
 // message path, and the wake-ups of the goroutines that serve them. It also records two things that can
-// distort the figures: inaccurate clocks, and the load from other programs.
-func (t *trial) recordCosts(r *runrecord.Record) {
-	processes := t.processResults()
-	t.recordProcesses(r, processes)
-	t.recordClock(r, processes)
-	if !t.reachedMeasuring() {
-		return
+// distort the figures: inaccurate clocks, and the load from other programs, which it returns.
+func (j *judgement) recordCosts(r *runrecord.Record) *runrecord.Noise {
+	processes := j.processes
+	j.recordProcesses(r, processes)
+	j.recordClock(r, processes)
+	if !j.reachedMeasuring() {
+		return nil
 	}
-	t.recordNoise(r, processes)
-	r.Checkpoints = t.checkpoints()
-	r.Wakeups = t.wakeups()
+	j.recordNoise(r, processes)
+	r.Checkpoints = j.checkpoints()
+	r.Wakeups = j.wakeups()
+	return r.Host.Noise
 }
 
 // recordProcesses records the resource usage of each process, and passes on its warnings.
-func (t *trial) recordProcesses(r *runrecord.Record, processes []processResult) {
+func (j *judgement) recordProcesses(r *runrecord.Record, processes []processResult) {
 	r.Processes = []runrecord.Process{}
 	for _, p := range processes {
-		t.warnings = append(t.warnings, p.Warn...)
+		j.warnings = append(j.warnings, p.Warn...)
 		record := processRecord(p)
-		record.Gaps = t.gapRecords(p)
+		record.Gaps = j.gapRecords(p)
 		r.Processes = append(r.Processes, record)
 	}
 }
@@ -68,7 +69,7 @@ func processRecord(p processResult) runrecord.Process {
 }
 
 // recordClock records the worst clock errors of all processes, and warns about a large drift.
-func (t *trial) recordClock(r *runrecord.Record, processes []processResult) {
+func (j *judgement) recordClock(r *runrecord.Record, processes []processResult) {
 	var worst runrecord.Clock
 	for _, p := range processes {
 		if p.Clock.Source != "" { // an external broker reports no clock
@@ -79,7 +80,7 @@ func (t *trial) recordClock(r *runrecord.Record, processes []processResult) {
 	}
 	r.Clock = &worst
 	if drift := time.Duration(worst.DriftNs); drift > time.Millisecond {
-		t.warn("the bench's clock drifted by %v from the system's: latencies can be wrong by as much", drift)
+		j.warn("the bench's clock drifted by %v from the system's: latencies can be wrong by as much", drift)
 	}
 }
 
@@ -87,22 +88,22 @@ func abs(n int64) int64 { return max(n, -n) }
 
 // wakeups returns, for each kind of goroutine on the message path, the number of wake-ups and the work
 // done per wake-up.
-func (t *trial) wakeups() []runrecord.Wakeup {
+func (j *judgement) wakeups() []runrecord.Wakeup {
 	records := []runrecord.Wakeup{}
-	records = append(records, t.clientWakeups()...)
-	records = append(records, t.relayWakeups()...)
-	records = append(records, t.brokerWakeups()...)
-	return append(records, t.socketWakeups()...)
+	records = append(records, j.clientWakeups()...)
+	records = append(records, j.relayWakeups()...)
+	records = append(records, j.brokerWakeups()...)
+	return append(records, j.socketWakeups()...)
 }
 
-func (t *trial) clientWakeups() []runrecord.Wakeup {
+func (j *judgement) clientWakeups() []runrecord.Wakeup {
 	var records []runrecord.Wakeup
-	pubs, subs := t.results.pubs, t.results.subs
+	pubs, subs := j.results.pubs, j.results.subs
 	if pubs != nil && pubs.Publisher != nil {
 		records = append(records, wakeupRecord("publish writer", pubs.Publisher.WriterWakeups))
 		records = append(records, wakeupRecord("ack reader", pubs.Publisher.AckWakeups))
 	}
-	if subs != nil && t.otherSystem == nil { // clients of other systems do not count wake-ups
+	if subs != nil && j.Traits.Wakeups {
 		var all transport.Wakeups
 		for _, r := range subs.Receivers {
 			all.Add(r.Counts.Wakeups)
@@ -113,27 +114,27 @@ func (t *trial) clientWakeups() []runrecord.Wakeup {
 }
 
 // relayWakeups returns nil unless a relay took the place of the broker.
-func (t *trial) relayWakeups() []runrecord.Wakeup {
-	if t.results.broker == nil || t.results.broker.Relay == nil {
+func (j *judgement) relayWakeups() []runrecord.Wakeup {
+	if j.results.broker == nil || j.results.broker.Relay == nil {
 		return nil
 	}
-	relay := t.results.broker.Relay
+	relay := j.results.broker.Relay
 	records := []runrecord.Wakeup{wakeupRecord("relay reader", relay.Reads)}
-	if t.Case.Fanout > 1 { // otherwise the reader also writes
+	if j.Case.Fanout > 1 { // otherwise the reader also writes
 		records = append(records, wakeupRecord("relay writer", relay.Writes))
 	}
 	return records
 }
 
 // brokerWakeups returns the wake-ups of the broker's loops since the end of the warm-up.
-func (t *trial) brokerWakeups() []runrecord.Wakeup {
-	if t.results.counters == nil {
+func (j *judgement) brokerWakeups() []runrecord.Wakeup {
+	if j.results.counters == nil {
 		return nil
 	}
 	var records []runrecord.Wakeup
-	for _, loop := range t.results.counters.Loops {
+	for _, loop := range j.results.counters.Loops {
 		sinceWarmup := loop.Wakeups
-		sinceWarmup.Sub(t.warmupCounters.wakeupsOf(loop.Place))
+		sinceWarmup.Sub(j.warmupCounters.wakeupsOf(loop.Place))
 		records = append(records, wakeupRecord(loop.Place, sinceWarmup))
 	}
 	return records

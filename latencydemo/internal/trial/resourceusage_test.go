@@ -7,19 +7,18 @@ import (
 
 	"felix/internal/host"
 	"felix/internal/runrecord"
-	"felix/latencydemo/internal/measure/clock"
 )
 
 // Of four CPUs, the trial's processes and busy loops used 0.9 s of CPUs 0 and 1 each, and another program 0.1 s. On
 // CPUs 2 and 3, the busy loops used 0.4 s each, and a build 0.6 s.
 func TestNoiseIsOfTheCPUsOfTheTrial(t *testing.T) {
 	full := host.CPUTime{BusyNs: 1e9, CapacityNs: 1e9}
-	machine := &machineWatch{result: machineResult{
+	machine := machineResult{
 		Noise:   host.Noise{Steal: new(0.0), BusyNs: 4e9, CapacityNs: 4e9, ByCPU: map[int]host.CPUTime{0: full, 1: full, 2: full, 3: full}},
 		AwakeNs: map[int]int64{0: 0.4e9, 1: 0.4e9, 2: 0.4e9, 3: 0.4e9},
-	}}
+	}
 	half := host.Usage{UserNs: new(int64(0.3e9)), SystemNs: new(int64(0.2e9))}
-	clients := processResult{Name: "clients", CPUs: []int{1}, Usage: half, Machine: &machine.result}
+	clients := processResult{Name: "clients", CPUs: []int{1}, Usage: half, Machine: &machine}
 	broker := processResult{Name: "broker", CPUs: []int{0}, Usage: half}
 	for _, tt := range []struct {
 		name   string
@@ -34,7 +33,7 @@ func TestNoiseIsOfTheCPUsOfTheTrial(t *testing.T) {
 		{"nothing is known of the broker", []processResult{{Name: "broker"}}, 0.1},
 		{"the broker is on another machine", []processResult{{Name: "broker", Usage: half, Elsewhere: true}}, 0.1},
 	} {
-		x := &trial{Plan: &Plan{}, proc: &process{machine: machine}}
+		x := &judgement{Plan: &Plan{}, Observed: Observed{machine: machine}}
 		var r runrecord.Record
 		x.recordNoise(&r, append(tt.others, clients))
 		if got := *r.Host.Noise.OthersCPU; got != tt.want {
@@ -53,7 +52,7 @@ func TestThrottlingIsReported(t *testing.T) {
 		{&host.Throttling{LimitCores: 0.5, Periods: 3, Ns: 120e6}, "reached the limit of 0.5 CPUs in 3 periods, and threads waited for 120ms"},
 	} {
 		quiet := host.Noise{Steal: new(0.0), CapacityNs: 1e9}
-		x := &trial{Plan: &Plan{}, proc: &process{machine: &machineWatch{result: machineResult{Noise: quiet, Throttling: tt.throttling}}}}
+		x := &judgement{Plan: &Plan{}, Observed: Observed{machine: machineResult{Noise: quiet, Throttling: tt.throttling}}}
 		var r runrecord.Record
 		x.recordNoise(&r, nil)
 		if !reflect.DeepEqual((*host.Throttling)(r.Host.Throttling), tt.throttling) {
@@ -67,9 +66,8 @@ func TestThrottlingIsReported(t *testing.T) {
 
 // The machine was busy for 1 s of 2, and a broker that the trial did not start used nearly all of that time.
 func TestExternalBrokerIsNoNoise(t *testing.T) {
-	machine := &machineWatch{}
-	machine.result.Noise = host.Noise{Steal: new(0.0), BusyNs: 1e9, CapacityNs: 2e9}
-	x := &trial{Plan: &Plan{}, proc: &process{clock: clock.New(), machine: machine}}
+	x := &judgement{Plan: &Plan{}}
+	x.machine.Noise = host.Noise{Steal: new(0.0), BusyNs: 1e9, CapacityNs: 2e9}
 	broker := processResult{Name: "broker", FromOutside: true, Usage: host.Usage{UserNs: new(int64(0.95e9)), SystemNs: new(int64(0))}}
 	var r runrecord.Record
 	x.recordNoise(&r, []processResult{broker})

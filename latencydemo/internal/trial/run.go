@@ -3,13 +3,11 @@ package trial
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"time"
 
 	"felix/internal/cli"
-	"felix/internal/settings"
-	"felix/latencydemo/internal/measure"
+	"felix/internal/runrecord"
 )
 
 const (
@@ -32,13 +30,17 @@ const (
 // Failures after the setup are reported in the record.
 func Run(ctx context.Context, p *Plan) (*Outcome, error) {
 	t := newTrial(p)
+	var err error
+	if t.target, err = For(t.Plan); err != nil {
+		return nil, err
+	}
 	if err := t.startProfiles(); err != nil {
 		return nil, err
 	}
 	defer t.removeProfiles()
 	t.report(Progress{Phase: PhaseStart})
 	defer t.restorePlacement()
-	defer t.proc.machine.awake.stop() // setUp may keep the processors from halting
+	defer t.proc.machine.release() // setUp may keep the processors from halting
 
 	setupErr := t.setUp(ctx)
 	if setupErr == nil {
@@ -52,12 +54,13 @@ func Run(ctx context.Context, p *Plan) (*Outcome, error) {
 			return nil, err
 		}
 	}
-	return t.outcome(t.record())
+	return t.outcome()
 }
 
 // trial is the state of one call of Run.
 type trial struct {
-	*Plan
+	*Plan           // a copy, which the trial updates with what it learns
+	target Target   // the system under test
 	tag    uint32   // embedded in each message, to tell this trial's messages from those of other trials
 	proc   *process // the clock and the resource usage of this process
 	access *access  // how clients reach the broker
@@ -66,8 +69,6 @@ type trial struct {
 	profiling         *profileDoc // nil if profiling is off
 	ranks             *ranks      // the other machines; nil for a local trial
 	originalPlacement placement   // the previous values of any CPU settings that the trial changed
-	// externalConfig comes from the admin page of an external broker. It is nil without such a page.
-	externalConfig map[string]settings.Document
 
 	// The participants, which setUp starts and tearDown stops.
 	broker  brokerSide
@@ -76,48 +77,36 @@ type trial struct {
 	link    side       // simulates a slow network; nil if none was requested
 	tcpLink *readyLine // the addresses of the link if it carries TCP, otherwise nil
 
-	// The times of the phases.
-	started      time.Time
-	measureStart int64 // in ns on proc.clock; 0 until the warm-up is over
-	drainEnd     int64 // when the wait for the last deliveries (the drain) ended, in ns on proc.clock
-
-	// What the phases observed.
+	// What the publishers reported at the end of each phase.
 	warmupPublished   *published
 	measuredPublished *published
-	warmupCounters    *serverCounts        // the broker's counters at the end of the warm-up; nil if unknown
-	lastSubs          []subscriberProgress // the most recent progress of the subscribers
-	fellBehind        bool                 // a ramp ended because the system could no longer follow it
-	// peakBacklog is the maximum of the bytes published but not yet delivered. It is 0 unless all
-	// clients run in this process.
-	peakBacklog int64
 
-	// Ways in which a trial can go wrong.
-	interrupted  bool   // the context of Run was cancelled
-	aborted      bool   // a process died or failed, so the remaining messages are not awaited
-	clientCutOff bool   // the system ended a client's streams, although all processes are alive
-	suspended    bool   // a process did not run for a while
-	endSignal    string // describes the first termination signal that a child received; "" for none
-
-	// The material for the record.
-	results  results
-	journeys []measure.Journey // the stages of each traced delivery
-	reasons  []string          // why the result is invalid; empty for a valid trial
-	warnings []string
+	Observed // filled in as the trial goes on
 }
 
 func newTrial(p *Plan) *trial {
 	t := &trial{
-		Plan:    p,
-		tag:     rand.Uint32(),
-		started: time.Now(),
-		proc:    newProcess(p.runnerName()),
+		Plan:     new(*p),
+		tag:      rand.Uint32(),
+		proc:     newProcess(p.runnerName()),
+		Observed: Observed{started: time.Now()},
 	}
 	t.proc.machine = &machineWatch{}
-	t.warnings = append(t.warnings, p.Warnings...)
 	return t
 }
 
-func (t *trial) reachedMeasuring() bool { return t.measureStart != 0 }
+// Failed returns an invalid record for a trial whose process ended without producing a record.
+func Failed(p *Plan, why error) (*Outcome, error) {
+	t := newTrial(p)
+	t.aborted = true
+	t.invalidate("no result: %v", why)
+	out, err := t.outcome()
+	if err != nil {
+		return nil, err
+	}
+	out.Record.Processes = []runrecord.Process{} // this process was not part of the trial
+	return &Outcome{Record: out.Record}, nil
+}
 
 // side is one participant of the trial, such as the broker or the publishers, in this process or in a child process.
 type side interface {
@@ -137,12 +126,6 @@ type publisherSide interface {
 	warmup(ctx context.Context) (*published, error)
 	measure(ctx context.Context) (*published, error)
 	end() // makes warmup or measure return after the current batches
-}
-
-// results holds the final reports of the sides.
-type results struct {
-	broker, subs, pubs, link *roleResult   // nil if the process was lost or the trial has no such side
-	counters                 *serverCounts // read after publishers and subscribers were closed
 }
 
 // runPhases runs the warm-up, the measurement and the drain. A failure invalidates the trial and ends it early.
@@ -180,12 +163,7 @@ func (t *trial) tearDown() {
 	}
 	t.results.link = t.stopSide("link", t.link)
 	if t.ranks != nil {
-		for _, m := range t.ranks.others {
-			if m.child != nil {
-				m.result = t.stopSide(m.child.String(), m.child)
-			}
-		}
-		t.ranks.close()
+		t.ranks.close(t.stopSide)
 	}
 }
 
@@ -233,7 +211,7 @@ func (t *trial) judgeSetupError(ctx context.Context, err error) error {
 		t.aborted = true
 		return nil
 	}
-	return t.explain(t.runnerName(), err)
+	return explain(t.Plan, t.runnerName(), err)
 }
 
 // interrupt notes that the context of Run was cancelled, which invalidates the trial.
@@ -242,26 +220,6 @@ func (t *trial) interrupt() {
 		t.interrupted = true
 		t.reasons = append(t.reasons, "interrupted")
 	}
-}
-
-// invalidate marks the result of the trial as untrustworthy, for the given reason. It does not end the trial.
-func (t *trial) invalidate(format string, args ...any) {
-	t.reasons = append(t.reasons, fmt.Sprintf(format, args...))
-}
-
-func (t *trial) warn(format string, args ...any) {
-	t.warnings = append(t.warnings, fmt.Sprintf(format, args...))
-}
-
-// processResults returns the resource usage of this process and of every other process that reported its usage.
-func (t *trial) processResults() []processResult {
-	processes := []processResult{t.proc.result()}
-	for _, r := range []*roleResult{t.results.broker, t.results.pubs, t.results.subs, t.results.link} {
-		if r != nil && r.Process.Name != "" {
-			processes = append(processes, r.Process)
-		}
-	}
-	return t.ranks.addRankProcesses(processes)
 }
 
 // sleep waits for d or until ctx is done.

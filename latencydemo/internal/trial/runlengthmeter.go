@@ -12,27 +12,21 @@ import (
 // the rule for how much. This file supplies the rule's inputs and applies its verdict.
 
 // sizing returns the rule for the minimum size of the trial, which depends on the send windows of the QUIC streams in use.
-func (t *trial) sizing() workload.Sizing {
-	var streamsUsed []int // per connection
-	if t.warmupPublished != nil {
-		streamsUsed = t.warmupPublished.StreamsUse
-	}
-	if t.measuredPublished != nil { // prefer the more recent count
-		streamsUsed = t.measuredPublished.StreamsUse
-	}
+// streamsUsed has their number for each connection.
+func (p *Plan) sizing(streamsUsed []int) workload.Sizing {
 	return workload.Sizing{
-		WindowBytes:     workload.Window(t.brokerConnWindow(), t.brokerStreamWindow(), streamsUsed),
-		MessageBytes:    t.Case.MessageBytes(),
-		MaxDeliveries:   t.Sizes.MaxDeliveries,
-		UnlimitedQueues: t.otherSystem != nil,
+		WindowBytes:     workload.Window(p.brokerConnWindow(), p.brokerStreamWindow(), streamsUsed),
+		MessageBytes:    p.Case.MessageBytes(),
+		MaxDeliveries:   p.Sizes.MaxDeliveries,
+		UnlimitedQueues: p.Traits.UnlimitedQueues,
 	}
 }
 
 // sizingAhead is like sizing for a trial that is about to measure. A warm-up of the user's length may have left
 // QUIC streams unused, so then it assumes all that the case can use.
 func (t *trial) sizingAhead() workload.Sizing {
-	sizing := t.sizing()
-	if t.Sizes.Warmup >= 0 && t.otherSystem == nil {
+	sizing := t.sizing(t.streamsInUse())
+	if t.Sizes.Warmup >= 0 && !t.Traits.UnlimitedQueues {
 		largest := workload.Window(t.brokerConnWindow(), t.brokerStreamWindow(), t.Case.QUICStreamsPerConn())
 		sizing.WindowBytes = max(sizing.WindowBytes, int64(t.Case.TenantCount())*largest)
 	}
@@ -47,7 +41,7 @@ func (p *Plan) endsBySize() bool {
 // brokerConnWindow returns the flow-control window, in bytes, that the listening end grants a connection. For a broker that the
 // trial starts, this is the configured window. For an external broker and for TCP, the user states it with --send-window.
 func (p *Plan) brokerConnWindow() int64 {
-	if p.External != nil || !p.overQUIC() {
+	if p.External != nil || !p.Traits.QUIC {
 		if p.Sizes.SendWindow > 0 {
 			return p.Sizes.SendWindow
 		}
@@ -58,36 +52,36 @@ func (p *Plan) brokerConnWindow() int64 {
 
 // brokerStreamWindow is like brokerConnWindow for a single stream.
 func (p *Plan) brokerStreamWindow() int64 {
-	if p.External != nil || !p.overQUIC() {
+	if p.External != nil || !p.Traits.QUIC {
 		return p.brokerConnWindow() / 4 // the ratio of the default settings
 	}
 	return p.BrokerTransport().StreamRecvWindow
 }
 
 // judgeSize invalidates a throughput trial that was so small that its rate only shows how fast buffers fill.
-func (t *trial) judgeSize(r *runrecord.Record, sizing workload.Sizing, offered int64) {
+func (j *judgement) judgeSize(r *runrecord.Record, sizing workload.Sizing, offered int64) {
 	reached := workload.RunProgress{
 		RunBytes:    r.Rates.RunBytes,
 		PeakBacklog: r.Rates.PeakBacklogBytes,
-		Deliveries:  offered * int64(t.Case.Fanout),
+		Deliveries:  offered * int64(j.Case.Fanout),
 		Elapsed:     time.Duration(r.Rates.WindowNs),
 	}
 	grade, reason := sizing.Grade(reached)
 	r.SizeGrade = string(grade)
 	if text := sizing.BacklogProblem(reached); text != "" { // applies regardless of the grade
-		if t.endsBySize() && sizing.ReachedMaxDeliveries(reached) && !sizing.UnlimitedQueues {
+		if j.endsBySize() && sizing.ReachedMaxDeliveries(reached) && !sizing.UnlimitedQueues {
 			text += fmt.Sprintf("; the run ended after %d deliveries: raise --max-deliveries", sizing.MaxDeliveries)
 		}
-		t.invalidate("%s", text)
+		j.invalidate("%s", text)
 	}
 	switch {
-	case grade == workload.GradeUndersized && t.Sizes.AllowUndersized:
-		t.warn("%s (allowed by --allow-undersized)", reason)
+	case grade == workload.GradeUndersized && j.Sizes.AllowUndersized:
+		j.warn("%s (allowed by --allow-undersized)", reason)
 	case grade == workload.GradeUndersized:
-		t.invalidate("%s", reason)
+		j.invalidate("%s", reason)
 	case grade == workload.GradeCapped:
-		t.warn("capped: the run ended after %d deliveries (--max-deliveries), before %s were published",
-			t.Sizes.MaxDeliveries, workload.MB(sizing.NeedBytes()))
+		j.warn("capped: the run ended after %d deliveries (--max-deliveries), before %s were published",
+			j.Sizes.MaxDeliveries, workload.MB(sizing.NeedBytes()))
 	}
 }
 

@@ -2,11 +2,9 @@ package trial
 
 import (
 	"math/rand/v2"
-	"strings"
 	"testing"
 	"time"
 
-	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/presets"
 )
@@ -25,9 +23,9 @@ type flood struct {
 // sizeOf runs f until the size rule stops it, and grades it by the largest backlog of any millisecond.
 func sizeOf(t *testing.T, c workload.Case, f flood) (workload.RunProgress, workload.Grade) {
 	t.Helper()
-	const size, window = 32, 128 * mib
+	const size, window = 32, 128 << 20
 	sizing := workload.Sizing{WindowBytes: window, MessageBytes: size}
-	meter := newSizeMeter(planOf(t, c), window)
+	meter := newSizeMeter(planFor(t, c), window)
 	var run workload.RunProgress
 	for ms, end := int64(1), int64(-1); ms < 100_000; ms++ {
 		published, delivered, head := f.step(ms)
@@ -105,20 +103,11 @@ func TestPeaksBetweenPollsCannotInvalidateARun(t *testing.T) {
 // Without a warm-up no QUIC stream is in use when the measurement begins. The run was sized for a window of 0, and then
 // judged by the real one.
 func TestRunWithoutWarmupIsSizedForItsWindow(t *testing.T) {
-	p := planOf(t, roundRobin)
+	p := planFor(t, roundRobin)
 	p.Sizes.Warmup = 0
 	tr := &trial{Plan: p, warmupPublished: &published{}}
-	if got := tr.sizingAhead().WindowBytes; got != 128*mib {
+	if got := tr.sizingAhead().WindowBytes; got != 128<<20 {
 		t.Errorf("window %d, want that of 8 QUIC streams, 128 MiB", got)
-	}
-}
-
-func TestBacklogAtTheCapNamesTheCap(t *testing.T) {
-	tr := &trial{Plan: planOf(t, roundRobin)}
-	r := &runrecord.Record{Rates: runrecord.Rates{RunBytes: 96e6, PeakBacklogBytes: 80e6, WindowNs: 3e9}}
-	tr.judgeSize(r, tr.sizing(), workload.DefaultMaxDeliveries)
-	if len(tr.reasons) != 1 || !strings.HasSuffix(tr.reasons[0], "after 3000000 deliveries: raise --max-deliveries") {
-		t.Errorf("reasons %q, want one that names the cap", tr.reasons)
 	}
 }
 
@@ -135,7 +124,7 @@ func TestCapsOfTheGridsOutlastTheBuffers(t *testing.T) {
 		for _, cell := range grid.Cells {
 			spec := Spec{Case: cell.Case}
 			spec.Sizes.SetFrom(cell.Sizes)
-			p, err := spec.Resolve()
+			p, err := Resolve(spec)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -153,4 +142,13 @@ func TestCapsOfTheGridsOutlastTheBuffers(t *testing.T) {
 			t.Errorf("%s has no throughput run", name)
 		}
 	}
+}
+
+func planFor(t *testing.T, c workload.Case) *Plan {
+	t.Helper()
+	p, err := Resolve(Spec{Case: c})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
 }

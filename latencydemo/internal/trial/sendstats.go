@@ -68,7 +68,7 @@ func heldRecord(e *connEnd) *runrecord.Held {
 
 // judgeDiagnosis lists diagnosis in r.Perturbed if any connection used it, because diagnosis slows
 // the trial. It warns if --diagnose had no effect on an external broker, which has its own settings.
-func (t *trial) judgeDiagnosis(r *runrecord.Record, ends []*connEnd) {
+func (j *judgement) judgeDiagnosis(r *runrecord.Record, ends []*connEnd) {
 	diagnosed, brokerDiagnosed := false, false
 	for _, e := range ends {
 		if e.record.Held != nil {
@@ -81,8 +81,8 @@ func (t *trial) judgeDiagnosis(r *runrecord.Record, ends []*connEnd) {
 	if diagnosed {
 		r.Perturbed = append(r.Perturbed, "diagnose")
 	}
-	if t.Diagnose && t.External != nil && !brokerDiagnosed {
-		t.warn("--diagnose shows only what held the publishers back: " +
+	if j.Diagnose && j.External != nil && !brokerDiagnosed {
+		j.warn("--diagnose shows only what held the publishers back: " +
 			"for the broker, start it with brokerd --set diagnose=true and add --broker-admin URL")
 	}
 }
@@ -94,7 +94,7 @@ func (t *trial) judgeDiagnosis(r *runrecord.Record, ends []*connEnd) {
 //   - The kernel accepts them, and then drops them.
 //
 // udp holds the kernel's counters and may be nil. compareWithKernel also sets udp.SendCalls.
-func (t *trial) compareWithKernel(udp *runrecord.UDP, ends []*connEnd) {
+func (j *judgement) compareWithKernel(udp *runrecord.UDP, ends []*connEnd) {
 	var sendCalls, conns int64
 	for _, e := range ends {
 		c := &e.record
@@ -105,7 +105,7 @@ func (t *trial) compareWithKernel(udp *runrecord.UDP, ends []*connEnd) {
 		conns++
 		notAccepted := c.PacketsSent - *c.DatagramsSent
 		if notAccepted > toleratedShortfall(c.PacketsSent, 1) {
-			t.warn("connection %s: QUIC sent %d packets, but the kernel accepted only %d of them",
+			j.warn("connection %s: QUIC sent %d packets, but the kernel accepted only %d of them",
 				c.ID, c.PacketsSent, *c.DatagramsSent)
 		}
 	}
@@ -115,7 +115,7 @@ func (t *trial) compareWithKernel(udp *runrecord.UDP, ends []*connEnd) {
 	udp.SendCalls = &sendCalls
 	dropped := sendCalls - udp.OutDatagrams // the kernel counts each call as one datagram
 	if dropped > toleratedShortfall(sendCalls, conns) {
-		t.warn("the kernel accepted %d send calls, but sent only %d datagrams: "+
+		j.warn("the kernel accepted %d send calls, but sent only %d datagrams: "+
 			"the queue of the network interface was full", sendCalls, udp.OutDatagrams)
 	}
 }

@@ -22,7 +22,7 @@ func (serve Serve) withoutTLS() bool {
 }
 
 // shellCommand fills in the placeholders of the user's command, and wraps the result in "sh -c".
-func (serve Serve) shellCommand(listen system.Listen) system.Command {
+func shellCommand(serve Serve, listen system.Listen) system.Command {
 	placeholders := strings.NewReplacer(
 		"{host}", listen.Host,
 		"{port}", strconv.Itoa(listen.Port),
@@ -50,3 +50,6 @@ const shellPrelude = `( (read -r x; kill -KILL 0) <&3 3<&- >/dev/null 2>&1 & )
 exec 3<&-
 trap : TERM
 `
+
+// tlsSettingName is the key of --system-set that turns TLS on or off.
+const tlsSettingName = "tls"

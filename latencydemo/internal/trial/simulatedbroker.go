@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"felix/client"
+	"felix/internal/transport"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/system"
 )
@@ -35,6 +37,36 @@ type SimulatedBroker struct {
 type Served struct {
 	Delays []time.Duration // from the publish to the delivery of each batch, in ascending order
 	PerSec float64         // messages per second, from the first publish to the last delivery
+}
+
+// simulatedTarget is a SimulatedBroker as the system under test. Its record has the settings of Felix.
+type simulatedTarget struct {
+	felixTarget
+	simulation *simulation // nil until Start
+}
+
+func (t *simulatedTarget) traits() Traits {
+	traits := t.felixTarget.traits()
+	traits.Stages = false
+	return traits
+}
+
+func (t *simulatedTarget) describe() {
+	t.felixTarget.describe()
+	t.Description.Promise = nil
+}
+
+func (t *simulatedTarget) Start(context.Context, Runner) (brokerSide, *access, error) {
+	t.simulation = newSimulation(t.Plan)
+	return t.simulation, &access{}, nil
+}
+
+func (t *simulatedTarget) Publishers(context.Context, *access, *transport.Monitor, client.Trace) (system.Publishers, error) {
+	return simulatedPublishers{t.simulation}, nil
+}
+
+func (t *simulatedTarget) Subscribers(context.Context, *access, *transport.Monitor, client.Trace) (system.Subscribers, error) {
+	return simulatedSubscribers{t.simulation}, nil
 }
 
 // simulation is the state of a SimulatedBroker during one trial. The trial sees it as its broker

@@ -12,12 +12,12 @@ import (
 // socketWakeups reports how well UDP reads were batched during the measurement. For each role
 // (publisher, subscriber, broker), it returns how often the socket readers woke up and how many
 // datagrams each system call returned.
-func (t *trial) socketWakeups() []runrecord.Wakeup {
+func (j *judgement) socketWakeups() []runrecord.Wakeup {
 	type socketID struct{ process, addr string }
 	seen := map[socketID]bool{}
 	readsByRole := map[string]*transport.Wakeups{}
 	var roles []string // the keys of readsByRole, in order of appearance
-	for _, e := range t.ends() {
+	for _, e := range j.ends() {
 		id := socketID{process: e.process, addr: e.Final.Local}
 		if e.Socket.Reads == nil || seen[id] {
 			continue
@@ -46,18 +46,18 @@ func (t *trial) socketWakeups() []runrecord.Wakeup {
 
 // socketRecords describes the first socket of each role in each process. It also adds the warnings
 // of those sockets to the trial.
-func (t *trial) socketRecords() []runrecord.Socket {
+func (j *judgement) socketRecords() []runrecord.Socket {
 	type socketOwner struct{ process, role string }
 	seen := map[socketOwner]bool{}
 	var records []runrecord.Socket
-	for _, e := range t.ends() {
+	for _, e := range j.ends() {
 		owner := socketOwner{process: e.process, role: e.Final.Role}
 		if seen[owner] {
 			continue
 		}
 		seen[owner] = true
 		records = append(records, socketRecord(e))
-		t.warnings = append(t.warnings, e.Socket.Warnings...)
+		j.warnings = append(j.warnings, e.Socket.Warnings...)
 	}
 	return records
 }

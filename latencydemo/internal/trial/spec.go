@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"strconv"
 
-	"felix/broker/service"
 	"felix/internal/cli"
 	"felix/internal/runrecord"
 	"felix/internal/settings"
@@ -15,8 +14,8 @@ import (
 	"felix/internal/workload"
 )
 
-// Spec holds the caller's choices for a trial, which is one run of one benchmark case. Resolve
-// validates a Spec and turns it into a Plan, which can be passed to Run.
+// Spec holds the caller's choices for a trial. target.Resolve validates a Spec and turns it into a Plan, which can be
+// passed to trial.Run.
 type Spec struct {
 	Case  workload.Case // what to measure: one combination of parameters
 	Sizes Sizes         // for how long
@@ -59,17 +58,46 @@ type External struct {
 // Plan is a validated Spec with every setting resolved.
 type Plan struct {
 	Spec
+	UsersServer bool               // the server is already running, or the user's own command starts it
 	Settings    *settings.Resolved // the value and the origin of each setting in the next three fields
 	Broker      settings.Broker
 	Client      settings.Client
 	Transport   settings.Transport // the clients' transport; see BrokerTransport for the listening end
 	Lossless    runrecord.Lossless // whether messages may be dropped
 	Warnings    []string
-	otherSystem *otherSystem // nil for Felix and for probes (measurements of the bare transport)
+	// The system under test. Package target fills in both.
+	Traits      Traits
+	Description Description
 }
 
-// Resolve validates s and resolves every setting. Its errors are of type *cli.UsageError.
-func (s Spec) Resolve() (*Plan, error) {
+// Traits are the properties in which systems under test differ. Code outside package target asks for a trait, and never
+// which system it is.
+type Traits struct {
+	QUIC        bool // QUIC carries the messages
+	Checkpoints bool // the path has the checkpoints of Felix's client and broker
+	Stages      bool // the clients can trace messages
+	Wakeups     bool // the subscribers count their wake-ups
+	OwnServer   bool // whatever stands between the clients is code of this program, so the trial can profile it
+	// UnlimitedQueues says that the server may keep any amount of messages for a slow subscriber.
+	UnlimitedQueues bool
+	// DropsAsTotal says that the server tells at most the total of its drops, and not which subscriber they hit.
+	DropsAsTotal bool
+	// RefusesLate says that the server may end a subscription that it seemed to accept, for example for a missing permission.
+	RefusesLate bool
+}
+
+// Description is what a record says about the system under test. It holds assumptions until the trial has started the
+// server, and then what the server has told.
+type Description struct {
+	Config   runrecord.Config    // without the sockets, which only a trial can see
+	Promise  *runrecord.Promise  // nil for a probe or a simulation
+	Versions *runrecord.Versions // nil unless a third-party server was asked
+	Buffers  *pathBuffers        // without the send window and the sockets; nil if their sizes are unknown
+}
+
+// New validates s as far as that is possible without its system under test. The plan needs its Traits and a call of
+// Complete. The errors of both are of type *cli.UsageError.
+func New(s Spec) (*Plan, error) {
 	c, err := s.Case.Resolve()
 	if err != nil {
 		return nil, cli.Usagef("latencydemo --help-all lists the flags and their values", "%w", err)
@@ -83,25 +111,29 @@ func (s Spec) Resolve() (*Plan, error) {
 		s.Stderr = io.Discard
 	}
 
-	p := &Plan{Spec: s}
-	if err := p.chooseSystem(); err != nil {
+	p := &Plan{Spec: s, UsersServer: s.Serve.Command != "" || s.External != nil}
+	if err := p.checkServe(); err != nil {
 		return nil, err
 	}
-	if err := p.checkExternal(); err != nil {
-		return nil, err
+	if p.Serve.withoutTLS() { // the server gets no certificate, so the clients must not use TLS
+		p.Case.SystemSet = withTLSOff(p.Case.SystemSet)
 	}
+	return p, p.checkExternal()
+}
+
+// Complete checks what depends on p.Traits, and resolves every setting.
+func (p *Plan) Complete() error {
 	if err := p.checkLink(); err != nil {
-		return nil, err
+		return err
 	}
-	if p.Diagnose && !p.overQUIC() {
-		return nil, cli.Usagef("leave it out", "--diagnose: this run does not use QUIC")
+	if p.Diagnose && !p.Traits.QUIC {
+		return cli.Usagef("leave it out", "--diagnose: this run does not use QUIC")
 	}
 	if err := p.loadSettings(); err != nil {
-		return nil, err
+		return err
 	}
-	p.Lossless = p.expectLossless()
 	p.addPlanWarnings()
-	return p, nil
+	return nil
 }
 
 // checkAgainstCase returns an error if the resolved case contradicts the sizes, or names processors
@@ -132,10 +164,6 @@ func (s *Spec) checkAgainstCase() error {
 
 // addPlanWarnings adds the warnings that are known before the trial runs.
 func (p *Plan) addPlanWarnings() {
-	ownFelixBroker := p.External == nil && p.otherSystem == nil
-	if p.Lossless == runrecord.LosslessAlmost && ownFelixBroker {
-		p.Warnings = append(p.Warnings, service.NotLossless)
-	}
 	for _, text := range []string{p.Sizes.Canary.warning(), p.inflightWarning(), p.windowWarning()} {
 		if text != "" {
 			p.Warnings = append(p.Warnings, text)
@@ -147,7 +175,7 @@ func (p *Plan) addPlanWarnings() {
 // --inflight asks for. Otherwise it returns "".
 func (p *Plan) inflightWarning() string {
 	c := p.Case
-	if c.Inflight == 1 || c.Probe != workload.ProbeNone { // the default, or the Felix client is not used
+	if c.Inflight == 1 || !p.Traits.Checkpoints { // the default, or the Felix client is not used
 		return ""
 	}
 	const lengthPrefixBytes = 4
@@ -189,15 +217,6 @@ func (p *Plan) checkExternal() error {
 	if _, err := transport.ClientTLS(trust); err != nil {
 		return cli.Usagef("give --tls-ca a PEM file with a certificate, or --tls-pin the 64 hex digits of its SHA-256",
 			"certificate to trust: %w", err)
-	}
-	if p.otherSystem != nil {
-		return nil // only Felix has tenants and namespaces
-	}
-	for _, s := range p.scopes() {
-		if _, err := wire.ParseScope(s.String()); err != nil {
-			return cli.Usagef("give --tenant, --namespace and --stream as they are registered on the broker",
-				"scope %s: %w", s, err)
-		}
 	}
 	return nil
 }

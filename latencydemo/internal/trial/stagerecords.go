@@ -18,52 +18,52 @@ import (
 
 // recordStages joins the traces of all processes and adds the duration of each stage to r. It warns if the traces look
 // unreliable. merged holds the measurements of all messages, and may be nil.
-func (t *trial) recordStages(r *runrecord.Record, merged *measure.Merged) {
-	every := t.traceEvery()
-	if t.traceDense() {
+func (j *judgement) recordStages(r *runrecord.Record, merged *measure.Merged) {
+	every := j.traceEvery()
+	if j.traceDense() {
 		r.Perturbed = append(r.Perturbed, fmt.Sprintf("trace-every %d", every))
 	}
-	if every == 0 || t.aborted || merged == nil {
+	if every == 0 || j.aborted || merged == nil {
 		return
 	}
-	traces, complete := t.tracesOfAllSides()
+	traces, complete := j.tracesOfAllSides()
 	if !complete {
 		return
 	}
-	if id, found := repeatedSubscription(t.results.subs.Receivers); found {
-		t.warn("stages: several subscriptions have the id %d: their deliveries cannot be told apart", id)
+	if id, found := repeatedSubscription(j.results.subs.Receivers); found {
+		j.warn("stages: several subscriptions have the id %d: their deliveries cannot be told apart", id)
 		return
 	}
 
 	journeys, finalEvery, lostEvents := measure.JoinTraces(uint64(every), traces...)
-	t.journeys = journeys
-	summary := measure.SummariseStages(t.stages(), journeys)
+	j.journeys = journeys
+	summary := measure.SummariseStages(j.stages(), journeys)
 	doubts := summary.Doubts(merged.EndToEnd)
 	r.Stages = summary.Stages
 	r.Traces = tracesRecord(summary, finalEvery, doubts)
 
-	t.warnings = append(t.warnings, doubts...)
+	j.warnings = append(j.warnings, doubts...)
 	for _, stage := range summary.Missing() {
-		t.invalidate("stages: none of %d traced deliveries has %q: a trace is missing", summary.Deliveries, stage)
+		j.invalidate("stages: none of %d traced deliveries has %q: a trace is missing", summary.Deliveries, stage)
 	}
 	if summary.Deliveries == 0 && merged.Delivered > 0 {
-		t.warn("stages: none of the traced messages was delivered")
+		j.warn("stages: none of the traced messages was delivered")
 	}
 	if lostEvents > 0 {
-		t.warn("stages: %d events were lost, because the buffer for traces was full", lostEvents)
+		j.warn("stages: %d events were lost, because the buffer for traces was full", lostEvents)
 	}
 }
 
 // tracesOfAllSides returns the traces of the publishers, the subscribers and the broker. complete
 // is false if one of them has no result. Only an external broker may be without one.
-func (t *trial) tracesOfAllSides() (traces []*measure.TraceResult, complete bool) {
-	res := t.results
+func (j *judgement) tracesOfAllSides() (traces []*measure.TraceResult, complete bool) {
+	res := j.results
 	if res.pubs == nil || res.subs == nil {
 		return nil, false
 	}
 	traces = []*measure.TraceResult{res.pubs.Traces, res.subs.Traces}
 	if res.broker == nil {
-		return traces, t.External != nil
+		return traces, j.External != nil
 	}
 	return append(traces, res.broker.Traces), true
 }
@@ -99,20 +99,20 @@ func tracesRecord(summary measure.StageSummary, every uint64, doubts []string) *
 }
 
 // stages returns the stages that this trial can measure.
-func (t *trial) stages() []measure.Stage {
-	openLoop := t.Case.Load == workload.LoadOpen
-	return measure.Stages(openLoop, t.brokerTraced())
+func (j *judgement) stages() []measure.Stage {
+	openLoop := j.Case.Load == workload.LoadOpen
+	return measure.Stages(openLoop, brokerTraced(j.Plan, j.machines))
 }
 
 // brokerTraced reports whether the broker provides timestamps that are comparable with the clients'
 // timestamps. An external broker provides none, and a broker on another machine uses a different
 // clock.
-func (t *trial) brokerTraced() bool {
-	if t.External != nil {
+func brokerTraced(p *Plan, machines *machineMap) bool {
+	if !p.Traits.OwnServer {
 		return false
 	}
-	oneMachine := t.ranks == nil
-	return oneMachine || t.ranks.clockOf("broker") == t.ranks.clockOf("publisher")
+	oneMachine := machines == nil
+	return oneMachine || machines.sameClock("broker", "publisher")
 }
 
 // journeyLine is one traced delivery as JSON.
@@ -127,12 +127,12 @@ type journeyLine struct {
 }
 
 // tracesLines returns the content of traces.jsonl: one line of JSON per traced delivery.
-func (t *trial) tracesLines() ([]byte, error) {
-	stages := t.stages()
+func (j *judgement) tracesLines() ([]byte, error) {
+	stages := j.stages()
 	var out bytes.Buffer
 	encoder := json.NewEncoder(&out)
-	for i := range t.journeys {
-		if err := encoder.Encode(newJourneyLine(&t.journeys[i], stages, t.measureStart)); err != nil {
+	for i := range j.journeys {
+		if err := encoder.Encode(newJourneyLine(&j.journeys[i], stages, j.measureStart)); err != nil {
 			return nil, fmt.Errorf("traces: %w", err)
 		}
 	}

@@ -2,6 +2,7 @@ package trial
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -182,26 +183,29 @@ func (c simulated) check(t *testing.T, journeys []measure.Journey) {
 
 // If the trace of a process is lost, the run must be invalid. The stages must not look as if they took no time.
 func TestARunWithoutADeclaredStageIsInvalid(t *testing.T) {
-	p, err := Spec{Case: workload.Case{Payload: 64}}.Resolve()
-	if err != nil {
+	const tag = 77
+	p := resolved(t, workload.Case{Payload: 64})
+	p.Sizes.TraceEvery = 8
+	pub, pubErr := p.newTracer(tag)
+	sub, subErr := p.newTracer(tag)
+	if err := errors.Join(pubErr, subErr); err != nil {
 		t.Fatal(err)
 	}
-	pub, sub := testTracer(t, 8), testTracer(t, 8)
-	recv, err := measure.NewReceiver(measure.ReceiverConfig{ID: "a", Tag: testTag, Publishers: 1, Tracer: sub, Subscription: 1})
+	recv, err := measure.NewReceiver(measure.ReceiverConfig{ID: "a", Tag: tag, Publishers: 1, Tracer: sub, Subscription: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
 	msg := make([]byte, measure.StampLen)
-	measure.Stamp{Tag: testTag, Phase: measure.PhaseMeasure, Intended: 1000, Sent: 1000}.Put(msg)
+	measure.Stamp{Tag: tag, Phase: measure.PhaseMeasure, Intended: 1000, Sent: 1000}.Put(msg)
 	id, _ := pub.SampleSent(msg)
 	pub.Event(id, measure.PointClientWrite, 0, 1010)
 	pub.Event(id, measure.PointClientWritten, 0, 1020)
 	sub.Event(id, measure.PointArrived, 1, 1100)
 	recv.RecordBatch([][]byte{msg}, 1110)
-	tr := &trial{Plan: p, results: results{
+	tr := &judgement{Plan: p, Observed: Observed{results: results{
 		pubs: &roleResult{Traces: pub.Result()}, broker: &roleResult{},
 		subs: &roleResult{Traces: sub.Result(), Receivers: []receiverResult{{Subscription: 1}}},
-	}}
+	}}}
 	var r runrecord.Record
 	tr.recordStages(&r, &measure.Merged{EndToEnd: recv.Result().EndToEnd, Delivered: 1})
 	if want := "stages: none of 1 traced deliveries has \"broker ingress\": a trace is missing"; !slices.Contains(tr.reasons, want) || len(tr.reasons) != 5 {
@@ -243,7 +247,7 @@ func TestTraceEvery(t *testing.T) {
 		{"none", workload.Case{Payload: 256}, -1, 0, false},
 		{"a probe has no stages", workload.Case{Payload: 256, Probe: workload.ProbeRelay}, 0, 0, false},
 	} {
-		p, err := Spec{Case: tt.c, Sizes: Sizes{TraceEvery: tt.asked}}.Resolve()
+		p, err := Resolve(Spec{Case: tt.c, Sizes: Sizes{TraceEvery: tt.asked}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -252,7 +256,7 @@ func TestTraceEvery(t *testing.T) {
 		}
 	}
 	for _, c := range []workload.Case{{Payload: 256, Probe: workload.ProbeRelay}, {Payload: 256, System: workload.SystemNATS}} {
-		_, err := Spec{Case: c, Sizes: Sizes{TraceEvery: 8}}.Resolve()
+		_, err := Resolve(Spec{Case: c, Sizes: Sizes{TraceEvery: 8}})
 		if err == nil || !strings.Contains(err.Error(), "only Felix reports its stages") {
 			t.Errorf("tracing %s and %s: %v, want that it has no stages", c.Probe, c.System, err)
 		}

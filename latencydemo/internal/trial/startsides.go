@@ -12,7 +12,7 @@ func (t *trial) setUp(ctx context.Context) error {
 	if err := t.connectRanks(ctx); err != nil { // t.ranks stays nil for a local trial
 		return err
 	}
-	aloneOnMachine := t.ranks == nil || t.ranks.onlyRankOn(t.ranks.self.Host)
+	aloneOnMachine := t.ranks == nil || t.ranks.onlyRankOn(t.ranks.hostOf(rankName(0)))
 	t.proc.machine.prepare(t.Plan, aloneOnMachine)
 	return t.startSides(ctx)
 }
@@ -32,7 +32,7 @@ func (t *trial) startSides(ctx context.Context) (err error) {
 	if err := t.startTCPLink(ctx); err != nil {
 		return err
 	}
-	if t.broker, t.access, err = t.startBrokerSide(ctx); err != nil {
+	if t.broker, t.access, err = t.target.Start(ctx, t.asRunner()); err != nil {
 		return err
 	}
 	if err := t.routeThroughLink(ctx); err != nil {
@@ -42,6 +42,18 @@ func (t *trial) startSides(ctx context.Context) (err error) {
 		return err
 	}
 	return t.startPublishers(ctx)
+}
+
+// asRunner returns what the target needs from this process.
+func (t *trial) asRunner() Runner {
+	startChild := func(ctx context.Context, name string, doc roleDoc) (brokerSide, *readyLine, error) {
+		c, ready, err := t.startChild(ctx, name, doc)
+		if err != nil {
+			return nil, nil, err
+		}
+		return c, ready, nil
+	}
+	return Runner{Tag: t.tag, Clock: t.proc.clock, TCPLink: t.tcpLink, StartChild: startChild, Warn: t.warn}
 }
 
 // startSubscribers sets t.subs to subscribers in a child process or in this process.
@@ -57,7 +69,7 @@ func (t *trial) startSubscribers(ctx context.Context) error {
 	if err := t.placeRunnerIf("clients"); err != nil {
 		return err
 	}
-	subs, err := openSubscribers(ctx, t.Plan, t.access, t.tag, t.proc.clock)
+	subs, err := openSubscribers(ctx, t.Plan, t.target, t.access, t.tag, t.proc.clock)
 	if err != nil {
 		return err
 	}
@@ -89,16 +101,16 @@ func (t *trial) startPublishers(ctx context.Context) error {
 	if err := t.placeRunnerIf("publisher"); err != nil {
 		return err
 	}
-	pubs, err := openPublishers(ctx, t.Plan, t.access, t.tag, t.proc.clock)
+	pubs, err := openPublishers(ctx, t.Plan, t.target, t.access, t.tag, t.proc.clock)
 	if err != nil {
 		return err
 	}
 	t.pubs = pubs
-	external, ok := t.broker.(*externalBroker)
+	external, ok := t.broker.(sharedBroker)
 	if !ok {
 		return nil
 	}
 	subs := t.subs.(*subscribers) // with an external broker, the subscribers run in this process too
-	clientConns := slices.Concat(subs.monitor.Finals(), pubs.monitor.Finals())
+	clientConns := slices.Concat(subs.conns(), pubs.conns())
 	return external.afterConnect(ctx, clientConns)
 }

@@ -32,14 +32,16 @@ type subscribers struct {
 
 // openSubscribers connects, makes Case.Fanout subscriptions per stream, and starts receiving. tag
 // identifies the messages of this trial. ctx limits only the setup: receiving goes on until stop.
-func openSubscribers(ctx context.Context, p *Plan, a *access, tag uint32, clock *clock.Clock) (*subscribers, error) {
+func openSubscribers(
+	ctx context.Context, p *Plan, t Target, a *access, tag uint32, clock *clock.Clock,
+) (*subscribers, error) {
 	s := &subscribers{plan: p, monitor: transport.NewMonitor(p.Sizes.ConnStats)}
 	var err error
 	s.tracer, err = p.newTracer(tag)
 	if err != nil {
 		return nil, err
 	}
-	s.system, err = connectSubscribers(ctx, p, a, s.monitor, subscriberTrace(s.tracer, clock))
+	s.system, err = t.Subscribers(ctx, a, s.monitor, subscriberTrace(s.tracer, clock))
 	if err != nil {
 		return nil, err
 	}
@@ -148,6 +150,9 @@ func (s *subscribers) addr() string {
 	}
 	return ""
 }
+
+// conns returns the present state of the subscribers' connections.
+func (s *subscribers) conns() []transport.Timeline { return s.monitor.Finals() }
 
 // subscriber is one subscription and its measurements.
 type subscriber struct {

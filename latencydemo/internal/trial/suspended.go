@@ -36,7 +36,7 @@ func (g gapLine) start() int64 { return g.End - g.Ns }
 
 // isSuspension reports whether g invalidates the trial. SIGCONT means that somebody had stopped the
 // process on purpose, so such a gap counts however short it is.
-func (g gapLine) isSuspension() bool { return g.Continued || g.Ns >= int64(minSuspension) }
+func isSuspension(g gapLine) bool { return g.Continued || g.Ns >= int64(minSuspension) }
 
 // gapLines converts the gaps that p has observed to the shared clock.
 func (p *process) gapLines(gaps []host.Gap) []gapLine {
@@ -49,19 +49,19 @@ func (p *process) gapLines(gaps []host.Gap) []gapLine {
 
 // judgeGaps invalidates the trial if a process was suspended during the measurement, and warns
 // about pauses.
-func (t *trial) judgeGaps() {
-	processes := t.processResults()
-	t.invalidateIfSuspended(processes)
-	t.warnAboutPauses(processes)
+func (j *judgement) judgeGaps() {
+	processes := j.processes
+	j.invalidateIfSuspended(processes)
+	j.warnAboutPauses(processes)
 }
 
 // invalidateIfSuspended names each suspended process, with its longest suspension, in the reason.
-func (t *trial) invalidateIfSuspended(processes []processResult) {
+func (j *judgement) invalidateIfSuspended(processes []processResult) {
 	var suspended []string
 	for _, p := range processes {
 		var longestNs int64
-		for _, g := range t.measuredGaps(p) {
-			if g.isSuspension() {
+		for _, g := range j.measuredGaps(p) {
+			if isSuspension(g) {
 				longestNs = max(longestNs, g.Ns)
 			}
 		}
@@ -70,21 +70,21 @@ func (t *trial) invalidateIfSuspended(processes []processResult) {
 		}
 	}
 	if len(suspended) > 0 {
-		t.suspended = true
-		t.invalidate("suspended: a process did not run for a while: %s", strings.Join(suspended, ", "))
+		j.suspended = true
+		j.invalidate("suspended: a process did not run for a while: %s", strings.Join(suspended, ", "))
 	}
 }
 
 // warnAboutPauses gives one warning for the pauses of all processes, and names the longest pause.
-func (t *trial) warnAboutPauses(processes []processResult) {
+func (j *judgement) warnAboutPauses(processes []processResult) {
 	var (
 		pauses         int
 		longestNs      int64
 		longestProcess string
 	)
 	for _, p := range processes {
-		for _, g := range t.measuredGaps(p) {
-			if g.isSuspension() {
+		for _, g := range j.measuredGaps(p) {
+			if isSuspension(g) {
 				continue
 			}
 			pauses++
@@ -95,34 +95,34 @@ func (t *trial) warnAboutPauses(processes []processResult) {
 		}
 	}
 	if pauses > 0 {
-		t.warn("%d pauses in which a process did not run for %v or more; the longest: %s for %v",
+		j.warn("%d pauses in which a process did not run for %v or more; the longest: %s for %v",
 			pauses, host.MinGap, longestProcess, roundToMillis(longestNs))
 	}
 }
 
 // gapRecords returns the longest gaps of p for the trial's record, in chronological order.
-func (t *trial) gapRecords(p processResult) []runrecord.Gap {
+func (j *judgement) gapRecords(p processResult) []runrecord.Gap {
 	longestFirst := func(a, b gapLine) int { return cmp.Compare(b.Ns, a.Ns) }
 	earliestFirst := func(a, b gapLine) int { return cmp.Compare(a.End, b.End) }
 
-	gaps := t.measuredGaps(p)
+	gaps := j.measuredGaps(p)
 	slices.SortStableFunc(gaps, longestFirst)
 	kept := gaps[:min(len(gaps), maxRecordedGaps)]
 	slices.SortFunc(kept, earliestFirst)
 
 	records := make([]runrecord.Gap, 0, len(kept))
 	for _, g := range kept {
-		records = append(records, runrecord.Gap{AtNs: g.start() - t.measureStart, Ns: g.Ns, Continued: g.Continued})
+		records = append(records, runrecord.Gap{AtNs: g.start() - j.measureStart, Ns: g.Ns, Continued: g.Continued})
 	}
 	return records
 }
 
 // measuredGaps returns the gaps of p that overlap the measurement, which includes the wait for the
 // last deliveries.
-func (t *trial) measuredGaps(p processResult) []gapLine {
+func (j *judgement) measuredGaps(p processResult) []gapLine {
 	var during []gapLine
 	for _, g := range p.Gaps {
-		if g.start() < t.drainEnd && g.End > t.measureStart {
+		if g.start() < j.drainEnd && g.End > j.measureStart {
 			during = append(during, g)
 		}
 	}

@@ -4,21 +4,80 @@ import (
 	"context"
 
 	"felix/client"
-	"felix/internal/runrecord"
 	"felix/internal/transport"
 	"felix/internal/workload"
+	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/system"
 )
 
-// This file selects what a trial measures. Each function chooses among the same four systems:
-//
-//   - a simulated broker, with which the benchmark tests itself;
-//   - a probe: minimal senders and receivers that show what the machine itself can do;
-//   - a third-party system, such as NATS;
-//   - Felix, this repository's broker, which is the default.
-//
-// The rest of the trial reaches the selected system through the interfaces of package system and
-// the interfaces below.
+// Target is the system under test of one trial, in one of its processes. Clients are reached through the interfaces of
+// package system, and the server through those of package role.
+type Target interface {
+	// Start provides what stands between the clients, and returns it with the address and credentials that clients need.
+	// It runs in the runner, and updates the plan's Lossless and Description with what the server tells. If it returns
+	// both a broker and an error, the caller must stop the broker.
+	Start(ctx context.Context, runner Runner) (brokerSide, *access, error)
+	// Serve runs the server in the child process that Start has asked for. It calls onExit if the server ends by itself.
+	Serve(ctx context.Context, doc *roleDoc, clock *clock.Clock, onExit func(error)) (brokerSide, *readyLine, error)
+	// Publishers and Subscribers connect the clients of this process. trace is nil unless Traits.Stages is true.
+	Publishers(ctx context.Context, a *access, monitor *transport.Monitor, trace client.Trace) (system.Publishers, error)
+	Subscribers(ctx context.Context, a *access, monitor *transport.Monitor, trace client.Trace) (system.Subscribers, error)
+
+	traits() Traits
+	describe() // sets the plan's Lossless and Description, once its settings are resolved
+}
+
+// Runner is what Target.Start needs from the process that leads the trial.
+type Runner struct {
+	Tag     uint32 // identifies the messages of the trial
+	Clock   *clock.Clock
+	TCPLink *readyLine // the addresses of the simulated network if it carries TCP, otherwise nil
+	// StartChild starts a process for the named role, which calls Target.Serve with doc.
+	StartChild func(ctx context.Context, name string, doc roleDoc) (brokerSide, *readyLine, error)
+	Warn       func(format string, args ...any)
+}
+
+// For chooses the system under test of p, and sets p.Traits. No other code asks which system it is. The target keeps p.
+func For(p *Plan) (t Target, err error) {
+	switch {
+	case p.Simulated != nil:
+		t = &simulatedTarget{felixTarget: felixTarget{p}}
+	case p.Case.Probe != workload.ProbeNone:
+		t = probeTarget{p}
+	case p.Case.System != workload.SystemFelix:
+		t, err = newOtherSystem(p)
+	default:
+		t, err = newFelixTarget(p)
+	}
+	if err != nil {
+		return nil, err
+	}
+	p.Traits = t.traits()
+	return t, nil
+}
+
+// Resolve validates s and resolves every setting. Its errors are of type *cli.UsageError.
+func Resolve(s Spec) (*Plan, error) {
+	p, err := New(s)
+	if err != nil {
+		return nil, err
+	}
+	t, err := For(p)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.Complete(); err != nil {
+		return nil, err
+	}
+	t.describe()
+	return p, nil
+}
+
+// sharedBroker is implemented by a broker that has other clients too, and must find the trial's connections among theirs.
+type sharedBroker interface {
+	behindLink(addr string) // tells the broker's address, if the clients' connections show only that of the link
+	afterConnect(ctx context.Context, ours []transport.Timeline) error
+}
 
 // brokerSide is the component between publishers and subscribers: a broker, the relay of a probe, or nothing.
 type brokerSide interface {
@@ -44,81 +103,4 @@ type countingSubscription interface {
 type listeningSubscribers interface {
 	system.Subscribers
 	addr() string // the listening address; "" if there is a relay
-}
-
-// startBrokerSide starts the broker or the relay, and returns it with the address and credentials
-// that clients need.
-func (t *trial) startBrokerSide(ctx context.Context) (brokerSide, *access, error) {
-	if t.Simulated != nil {
-		s := newSimulation(t.Plan)
-		return s, &access{simulation: s}, nil
-	}
-	if t.Case.Probe != workload.ProbeNone {
-		return t.startProbe(ctx)
-	}
-	if t.otherSystem != nil {
-		return t.startOtherSystem(ctx)
-	}
-	return t.startBroker(ctx)
-}
-
-// connectPublishers connects the publishers of this process. Only the Felix client uses trace.
-func connectPublishers(
-	ctx context.Context, p *Plan, a *access, monitor *transport.Monitor, trace client.Trace,
-) (system.Publishers, error) {
-	if a.simulation != nil {
-		return simulatedPublishers{a.simulation}, nil
-	}
-	if p.Case.Probe != workload.ProbeNone {
-		return connectProbePublishers(ctx, p, a, monitor)
-	}
-	if p.otherSystem != nil {
-		return p.otherSystem.connectPublishers(ctx, a)
-	}
-	return connectFelixPublishers(ctx, p, a, monitor, trace)
-}
-
-// connectSubscribers is like connectPublishers for the subscribers.
-func connectSubscribers(
-	ctx context.Context, p *Plan, a *access, monitor *transport.Monitor, trace client.Trace,
-) (system.Subscribers, error) {
-	if a.simulation != nil {
-		return simulatedSubscribers{a.simulation}, nil
-	}
-	if p.Case.Probe != workload.ProbeNone {
-		return connectProbeSubscribers(ctx, p, a, monitor)
-	}
-	if p.otherSystem != nil {
-		return p.otherSystem.connectSubscribers(ctx, a)
-	}
-	return connectFelixSubscribers(ctx, p, a, monitor, trace)
-}
-
-// promiseRecord returns the delivery guarantees of the measured system, such as what an ack means
-// and what happens to a slow subscriber. It returns nil for a simulated broker or a probe.
-func (p *Plan) promiseRecord() *runrecord.Promise {
-	if p.Simulated != nil || p.Case.Probe != workload.ProbeNone {
-		return nil
-	}
-	if p.otherSystem != nil {
-		return &p.otherSystem.promise
-	}
-	return p.felixPromise()
-}
-
-// felixPromise returns the guarantees that Felix gives with the settings of p.
-func (p *Plan) felixPromise() *runrecord.Promise {
-	promise := &runrecord.Promise{
-		Ack:        runrecord.AckReceived,
-		SlowReader: runrecord.SlowBlocks,
-		Batch:      runrecord.BatchOne,
-		TLS:        true,
-	}
-	if p.Case.Acks == workload.AcksNone {
-		promise.Ack = runrecord.AckNone
-	}
-	if p.Lossless == runrecord.LosslessNo {
-		promise.SlowReader = runrecord.SlowDrops
-	}
-	return promise
 }

@@ -35,15 +35,15 @@ const (
 	maxTrials = 100
 )
 
-// wait blocks the publisher g until it is this trial's turn or g is stopped. It returns false if
+// waitForTurn blocks the publisher g until it is this trial's turn or g is stopped. It returns false if
 // ctx is done. A trial that runs alone never waits and always gets true.
-func (t Turn) wait(ctx context.Context, g *generator) bool {
-	if t.Of < 2 {
+func (g *generator) waitForTurn(ctx context.Context) bool {
+	if g.turn.Of < 2 {
 		return true
 	}
 	for !g.stop.Load() {
 		now := g.clock.Now()
-		next := t.nextPublishTime(now)
+		next := g.turn.nextPublishTime(now)
 		if next == now {
 			break
 		}

@@ -11,12 +11,12 @@ import (
 //
 // senders and ledger cover the publishers and subscribers of all tenants. A tenant whose results
 // cannot be merged gets no record and invalidates the trial.
-func (t *trial) tenantRecords(senders []measure.SenderResult, ledger measure.Ledger) []runrecord.Tenant {
+func (j *judgement) tenantRecords(senders []measure.SenderResult, ledger measure.Ledger) []runrecord.Tenant {
 	var records []runrecord.Tenant
-	for i, tenant := range t.Case.Tenants {
-		record, err := t.tenantRecord(tenant, t.sendersOfTenant(i, senders), t.accountsOfTenant(i, ledger))
+	for i, tenant := range j.Case.Tenants {
+		record, err := j.tenantRecord(tenant, j.sendersOfTenant(i, senders), j.accountsOfTenant(i, ledger))
 		if err != nil {
-			t.invalidate("tenant %s: %v", tenant.Name, err)
+			j.invalidate("tenant %s: %v", tenant.Name, err)
 			continue
 		}
 		records = append(records, record)
@@ -26,8 +26,8 @@ func (t *trial) tenantRecords(senders []measure.SenderResult, ledger measure.Led
 
 // sendersOfTenant selects the results of one tenant's publishers. Publishers are numbered tenant by
 // tenant: with 3 publishers per tenant, tenant 0 has publishers 0 to 2 and tenant 1 has 3 to 5.
-func (t *trial) sendersOfTenant(tenant int, all []measure.SenderResult) []measure.SenderResult {
-	publishersPerTenant := t.Case.Publishers
+func (j *judgement) sendersOfTenant(tenant int, all []measure.SenderResult) []measure.SenderResult {
+	publishersPerTenant := j.Case.Publishers
 	var senders []measure.SenderResult
 	for _, s := range all {
 		if int(s.Publisher)/publishersPerTenant == tenant {
@@ -39,10 +39,10 @@ func (t *trial) sendersOfTenant(tenant int, all []measure.SenderResult) []measur
 
 // accountsOfTenant selects the accounts of the subscribers to one tenant's streams. An account holds
 // a subscriber's expected, delivered and lost messages.
-func (t *trial) accountsOfTenant(tenant int, ledger measure.Ledger) []measure.SubscriberAccount {
+func (j *judgement) accountsOfTenant(tenant int, ledger measure.Ledger) []measure.SubscriberAccount {
 	var accounts []measure.SubscriberAccount
 	for _, a := range ledger.Subscribers {
-		if t.Case.TenantOfStream(a.Stream) == tenant {
+		if j.Case.TenantOfStream(a.Stream) == tenant {
 			accounts = append(accounts, a)
 		}
 	}
@@ -51,7 +51,7 @@ func (t *trial) accountsOfTenant(tenant int, ledger measure.Ledger) []measure.Su
 
 // tenantRecord merges the results of one tenant's publishers and subscribers. The measured rates
 // are nil if there were too few deliveries for a reliable rate.
-func (t *trial) tenantRecord(
+func (j *judgement) tenantRecord(
 	tenant workload.Tenant, senders []measure.SenderResult, accounts []measure.SubscriberAccount,
 ) (runrecord.Tenant, error) {
 	var receivers []measure.ReceiverResult
@@ -78,7 +78,7 @@ func (t *trial) tenantRecord(
 		P99Ns:          latency.P99Ns,
 	}
 	if merged.Delivered >= minRateDeliveries {
-		t.correctPublishRate(&merged.Rates, record.Published)
+		j.correctPublishRate(&merged.Rates, record.Published)
 		record.PublishedMsgsPerSec = merged.Rates.PublishedMsgsPerSec
 		record.DeliveredMsgsPerSec = merged.Rates.DeliveredMsgsPerSec
 		record.DeliveredBytesPerSec = merged.Rates.DeliveredBytesPerSec

@@ -65,8 +65,3 @@ func (p *Plan) clientsInRunner() bool {
 func (p *Plan) oneHop() bool {
 	return p.Case.Probe != workload.ProbeNone && p.Case.Probe.Hops() == 1
 }
-
-// overQUIC reports whether QUIC carries the messages.
-func (p *Plan) overQUIC() bool {
-	return p.Case.Transport == workload.TransportQUIC && p.otherSystem == nil
-}

@@ -31,8 +31,7 @@ const maxTracesPerSec = 1000
 // odd-numbered messages. With n = 8, the traced messages were up to 12 % slower than the average.
 func (p *Plan) traceEvery() int64 {
 	requested := p.Sizes.TraceEvery // 0 = the default, < 0 = off
-	measuresFelix := p.Case.Probe == workload.ProbeNone && p.Simulated == nil && p.otherSystem == nil
-	if requested < 0 || !measuresFelix {
+	if requested < 0 || !p.Traits.Stages {
 		return 0
 	}
 	batchSize := int64(p.Case.Batch)

@@ -288,7 +288,7 @@ func TestResolveRefuses(t *testing.T) {
 		{"a variable that a flag decides", trial.Spec{Environ: []string{"FELIX_EVENT_CONN_POOL=3"}}, "--sub-conns"},
 		{"a variable that cannot exist", trial.Spec{Environ: []string{"FELIX_INITIAL_CWND=3"}}, "FELIX_INITIAL_CWND"},
 	} {
-		_, err := tt.s.Resolve()
+		_, err := trial.Resolve(tt.s)
 		var usage *cli.UsageError
 		if !errors.As(err, &usage) || !strings.Contains(err.Error()+usage.Hint, tt.want) || usage.Hint == "" {
 			t.Errorf("%s: %v, want a usage error with a hint and %q", tt.name, err, tt.want)

@@ -29,20 +29,19 @@ const (
 
 // outcome builds the extra files from the complete record r, and then trims r to size. merged is
 // nil if nothing was measured.
-func (t *trial) outcome(r *runrecord.Record, merged *measure.Merged) (*Outcome, error) {
-	extras, err := t.extraFiles(r, merged)
+func (j *judgement) outcome(r *runrecord.Record, merged *measure.Merged) (*Outcome, error) {
+	extras, err := j.extraFiles(r, merged)
 	if err != nil {
 		return nil, err
 	}
-	err = trim(r)
-	return &Outcome{Record: r, Extras: extras}, err
+	return &Outcome{Record: r, Extras: extras}, trim(r)
 }
 
 // extraFiles returns the contents of the files to store beside r, by name.
-func (t *trial) extraFiles(r *runrecord.Record, merged *measure.Merged) (map[string][]byte, error) {
+func (j *judgement) extraFiles(r *runrecord.Record, merged *measure.Merged) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	var err error
-	if files[connsFile], err = t.connLines(); err != nil {
+	if files[connsFile], err = j.connLines(); err != nil {
 		return nil, fmt.Errorf("connection time lines: %w", err)
 	}
 	if merged != nil {
@@ -50,19 +49,15 @@ func (t *trial) extraFiles(r *runrecord.Record, merged *measure.Merged) (map[str
 			return nil, fmt.Errorf("intervals: %w", err)
 		}
 	}
-	if len(t.journeys) > 0 {
-		if files[tracesFile], err = t.tracesLines(); err != nil {
+	if len(j.journeys) > 0 {
+		if files[tracesFile], err = j.tracesLines(); err != nil {
 			return nil, err
 		}
 	}
 	if files[histogramsFile], err = json.Marshal(r.Latency); err != nil {
 		return nil, fmt.Errorf("histograms: %w", err)
 	}
-	profiles, err := t.profileFiles()
-	if err != nil {
-		return nil, err
-	}
-	maps.Copy(files, profiles)
+	maps.Copy(files, j.profiles)
 	return files, nil
 }
 
@@ -73,10 +68,10 @@ type connLine struct {
 }
 
 // connLines returns the contents of connsFile.
-func (t *trial) connLines() ([]byte, error) {
+func (j *judgement) connLines() ([]byte, error) {
 	var lines bytes.Buffer
 	encoder := json.NewEncoder(&lines)
-	for _, end := range t.ends() {
+	for _, end := range j.ends() {
 		line := connLine{ID: end.process + "/" + end.Final.ID, Timeline: end.Timeline}
 		if err := encoder.Encode(line); err != nil {
 			return nil, err

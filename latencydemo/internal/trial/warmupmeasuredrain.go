@@ -47,17 +47,12 @@ func (t *trial) warmupPhase(ctx context.Context) bool {
 // abortIfServerEndedSubscriber ends the warm-up of a third-party system if a subscription has ended, for example
 // because a permission is missing. It reports whether it did.
 func (t *trial) abortIfServerEndedSubscriber(subs []subscriberProgress) bool {
-	if t.otherSystem == nil || !t.invalidateIfSubscriberEnded(subs) {
+	if !t.Traits.RefusesLate || !t.invalidateIfSubscriberEnded(subs) {
 		return false
 	}
 	t.aborted = true
 	t.clientCutOff = true
 	return true
-}
-
-// wasCutShort reports whether the user, a failure or a signal to a child process has ended the trial.
-func (t *trial) wasCutShort() bool {
-	return t.interrupted || t.aborted || t.endSignal != ""
 }
 
 // drainWarmup waits until every subscriber has received all its warm-up messages. It returns early if the missing messages were
@@ -115,8 +110,7 @@ func (t *trial) startMeasuring() bool {
 // set. Without a limit, a throughput trial ends once it is large enough, and a trial with a rising
 // rate ends once the system falls behind.
 func (t *trial) measurePhase(ctx context.Context) {
-	idle := t.watchPhase()
-	idle.timeout += t.longestGap()
+	idle := newIdleWatch(t.phaseTimeout() + t.longestGap())
 	sizing := t.sizingAhead()
 	ramp := rampWatch{c: &t.Case}
 	meter := newSizeMeter(t.Plan, sizing.WindowBytes)
@@ -223,7 +217,7 @@ func (t *trial) invalidateIfDrainTooSlow(idle *idleWatch, elapsed time.Duration,
 		maxEstimate = 1000 * time.Hour // keeps the conversion to a Duration from overflowing
 	)
 	// Under the production policy, the system may drop the messages instead.
-	mayStore := t.otherSystem != nil && t.Case.Policy != workload.PolicyProduction
+	mayStore := t.Traits.UnlimitedQueues && t.Case.Policy != workload.PolicyProduction
 	readingTime := elapsed - t.longestPause()
 	tooEarlyToTell := readingTime < 2*t.Sizes.IdleTimeout || delivered <= 0
 	if !mayStore || tooEarlyToTell {

@@ -10,7 +10,7 @@ import (
 	"felix/internal/session/design"
 	"felix/internal/verdict"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/judge"
 )
 
 // comparison implements --against, which shows how close the broker comes to a minimal program doing
@@ -28,7 +28,7 @@ type comparison struct {
 	// pending is the latest trial of the case. Its record must include the ratio to the probe, which
 	// may run second in the pair. So the record is held back until the case has run again or the
 	// comparison ends.
-	pending *trial.Outcome
+	pending *judge.Outcome
 }
 
 const (
@@ -105,7 +105,7 @@ func (x *comparison) printResult(summary *runrecord.Paired) {
 
 // save is called after each trial. It writes a record of the probe immediately, and holds back a
 // record of the case as pending.
-func (x *comparison) save(t session.Trial, out *trial.Outcome) error {
+func (x *comparison) save(t session.Trial, out *judge.Outcome) error {
 	if t.Pair == warmupPairIndex {
 		return nil
 	}
@@ -143,7 +143,7 @@ func (x *comparison) writePending(summary *runrecord.Paired) error {
 
 // writeIntermediate stores a record in the --session and --out directories. It skips --json, which
 // receives only the final record, with the summary.
-func (x *comparison) writeIntermediate(out *trial.Outcome) error {
+func (x *comparison) writeIntermediate(out *judge.Outcome) error {
 	withoutJSON := *x.options
 	withoutJSON.jsonOut = ""
 	return withoutJSON.write(out, x.stdout)

@@ -16,6 +16,8 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/target"
 )
 
 // calibrateWord is the name of the subcommand.
@@ -98,13 +100,13 @@ func (c *calibration) showStatus(text string) {
 
 // runTrial runs the workload w against a simulated broker and returns the trial's record.
 func (c *calibration) runTrial(
-	ctx context.Context, w workload.Case, sizes trial.Sizes, broker *trial.SimulatedBroker,
+	ctx context.Context, w workload.Case, sizes plan.Sizes, broker *plan.SimulatedBroker,
 ) (*runrecord.Record, error) {
 	const payloadBytes = 256
 	w.Payload = payloadBytes
 	sizes.Seed = 1
-	spec := trial.Spec{Case: w, Sizes: sizes, Simulated: broker, Stderr: c.stderr}
-	plan, err := trial.Resolve(spec)
+	spec := plan.Spec{Case: w, Sizes: sizes, Simulated: broker, Stderr: c.stderr}
+	plan, err := target.Resolve(spec)
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // plannedCheck tests the accuracy of the benchmark itself. It runs a workload against a simulated
@@ -24,10 +24,10 @@ type plannedCheck struct {
 	load    workload.Load
 	streams int   // number of streams, each with its own publisher
 	total   int64 // number of messages
-	broker  trial.SimulatedBroker
+	broker  plan.SimulatedBroker
 
 	// What to compare.
-	truth func(trial.Served) float64      // the true value, given the broker's own measurements
+	truth func(plan.Served) float64       // the true value, given the broker's own measurements
 	read  func(*runrecord.Record) float64 // the benchmark's reading; NaN if missing
 
 	// The check passes if the reading is within the larger of these two tolerances.
@@ -63,9 +63,9 @@ func plannedChecks() []plannedCheck {
 		p99Check(),
 		rateCheck(),
 
-		faultCountCheck("lost", trial.SimulatedBroker{LoseEvery: 100}, lost, 100),
-		faultCountCheck("duplicate", trial.SimulatedBroker{RepeatEvery: 50}, duplicate, 200),
-		faultCountCheck("reordered", trial.SimulatedBroker{SwapEvery: 20}, reordered, 500),
+		faultCountCheck("lost", plan.SimulatedBroker{LoseEvery: 100}, lost, 100),
+		faultCountCheck("duplicate", plan.SimulatedBroker{RepeatEvery: 50}, duplicate, 200),
+		faultCountCheck("reordered", plan.SimulatedBroker{SwapEvery: 20}, reordered, 500),
 	}
 }
 
@@ -77,8 +77,8 @@ func fixedDelayCheck(name string, delay time.Duration, streams int, messages int
 		load:              workload.LoadClosed,
 		streams:           streams,
 		total:             messages,
-		broker:            trial.SimulatedBroker{Delays: []time.Duration{delay}},
-		truth:             func(s trial.Served) float64 { return percentile(s.Delays, 50) },
+		broker:            plan.SimulatedBroker{Delays: []time.Duration{delay}},
+		truth:             func(s plan.Served) float64 { return percentile(s.Delays, 50) },
 		read:              runrecord.P50.Value,
 		relativeTolerance: maxError,
 		absoluteTolerance: latencyToleranceNs,
@@ -96,8 +96,8 @@ func p99Check() plannedCheck {
 		load:              workload.LoadClosed,
 		streams:           1,
 		total:             2000,
-		broker:            trial.SimulatedBroker{Delays: exponentialDelays()},
-		truth:             func(s trial.Served) float64 { return percentile(s.Delays, 99) },
+		broker:            plan.SimulatedBroker{Delays: exponentialDelays()},
+		truth:             func(s plan.Served) float64 { return percentile(s.Delays, 99) },
 		read:              runrecord.P99.Value,
 		relativeTolerance: maxError,
 		absoluteTolerance: latencyToleranceNs,
@@ -112,8 +112,8 @@ func rateCheck() plannedCheck {
 		load:              workload.LoadFlood,
 		streams:           1,
 		total:             20_000,
-		broker:            trial.SimulatedBroker{Rate: 20_000},
-		truth:             func(s trial.Served) float64 { return s.PerSec },
+		broker:            plan.SimulatedBroker{Rate: 20_000},
+		truth:             func(s plan.Served) float64 { return s.PerSec },
 		read:              runrecord.DeliveredMsgsPerSec.Value,
 		relativeTolerance: maxError,
 	}
@@ -121,7 +121,7 @@ func rateCheck() plannedCheck {
 
 // faultCountCheck checks that count reports exactly want faults in 10,000 messages.
 func faultCountCheck(
-	name string, broker trial.SimulatedBroker, count func(*runrecord.Counts) int64, want float64,
+	name string, broker plan.SimulatedBroker, count func(*runrecord.Counts) int64, want float64,
 ) plannedCheck {
 	return plannedCheck{
 		name:    name,
@@ -130,7 +130,7 @@ func faultCountCheck(
 		streams: 1,
 		total:   10_000,
 		broker:  broker,
-		truth:   func(trial.Served) float64 { return want },
+		truth:   func(plan.Served) float64 { return want },
 		read:    func(r *runrecord.Record) float64 { return float64(count(&r.Counts)) },
 	}
 }
@@ -139,7 +139,7 @@ func faultCountCheck(
 func (c *calibration) runCheck(ctx context.Context, planned plannedCheck) error {
 	const warmupPerStream = 10
 	w := workload.Case{Publishers: planned.streams, Streams: planned.streams, Load: planned.load}
-	sizes := trial.Sizes{Total: planned.total, Warmup: int64(warmupPerStream * planned.streams)}
+	sizes := plan.Sizes{Total: planned.total, Warmup: int64(warmupPerStream * planned.streams)}
 	if planned.load == workload.LoadFlood {
 		w.Acks = workload.AcksNone
 	} else {

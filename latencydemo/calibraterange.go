@@ -8,7 +8,7 @@ import (
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // findUsableRange determines the limits of the benchmark tool itself on this machine: the lowest
@@ -88,9 +88,9 @@ const maxLateness = 100 * time.Microsecond
 func (c *calibration) publishesOnTime(ctx context.Context, rate float64) (bool, error) {
 	const attempts = 3 // the machine may be busy for a moment
 	w := workload.Case{Rate: rate, Acks: workload.AcksNone}
-	sizes := trial.Sizes{Duration: 400 * time.Millisecond, Warmup: 100}
+	sizes := plan.Sizes{Duration: 400 * time.Millisecond, Warmup: 100}
 	for range attempts {
-		r, err := c.runTrial(ctx, w, sizes, &trial.SimulatedBroker{})
+		r, err := c.runTrial(ctx, w, sizes, &plan.SimulatedBroker{})
 		if err != nil {
 			return false, err
 		}
@@ -110,7 +110,7 @@ const costBatch = 64
 // unavailable.
 func (c *calibration) cpuNsPerMessage(ctx context.Context, batch int) (*float64, error) {
 	w := workload.Case{Batch: batch, Load: workload.LoadFlood, Acks: workload.AcksNone}
-	r, err := c.runTrial(ctx, w, trial.Sizes{Total: 500_000}, &trial.SimulatedBroker{})
+	r, err := c.runTrial(ctx, w, plan.Sizes{Total: 500_000}, &plan.SimulatedBroker{})
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,8 @@ import (
 	"felix/internal/settings"
 	"felix/internal/workload"
 	"felix/internal/workload/grid"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/target"
 )
 
 // capacityWord is the name of the subcommand.
@@ -120,7 +121,7 @@ func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer
 }
 
 // resolveWorkload fills in the defaults of s.options.workload, and returns the plan of one trial.
-func (s *capacitySearch) resolveWorkload(rate float64) (*trial.Plan, error) {
+func (s *capacitySearch) resolveWorkload(rate float64) (*plan.Plan, error) {
 	o := s.options
 	layers, err := settings.LayersFor("", os.Environ())
 	if err != nil {
@@ -129,7 +130,7 @@ func (s *capacitySearch) resolveWorkload(rate float64) (*trial.Plan, error) {
 	o.layers = layers
 	o.workload.Rate = rate
 	o.workload.Overload = true // keeps a trial valid when its rate is too high
-	plan, err := trial.Resolve(o.spec(nil, s.stderr))
+	plan, err := target.Resolve(o.spec(nil, s.stderr))
 	if err != nil {
 		return nil, err
 	}

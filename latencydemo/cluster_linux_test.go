@@ -21,8 +21,8 @@ import (
 	"felix/internal/secret"
 )
 
-// ranks is a trial on several machines, of which this one plays all.
-type ranks struct {
+// rankSet is a trial on several machines, of which this one plays all.
+type rankSet struct {
 	t    *testing.T
 	args []string
 	file string // gets the record
@@ -31,10 +31,10 @@ type ranks struct {
 
 // startRanks starts the first ranks of so many. Each one believes that it is on a machine of its own, named h0, h1 and so
 // on. In reality they meet on loopback.
-func startRanks(t *testing.T, started, size int, args ...string) *ranks {
+func startRanks(t *testing.T, started, size int, args ...string) *rankSet {
 	t.Helper()
 	t.Setenv(secret.ClusterTokenEnv, "the token of the tests")
-	x := &ranks{t: t, file: filepath.Join(t.TempDir(), "record.jsonl")}
+	x := &rankSet{t: t, file: filepath.Join(t.TempDir(), "record.jsonl")}
 	x.args = append([]string{"cluster", "--coordinator", freePort(t), "--size", strconv.Itoa(size), "--idle-timeout", "20s", "--json", x.file}, args...)
 	for rank := range started {
 		x.start(rank)
@@ -42,14 +42,14 @@ func startRanks(t *testing.T, started, size int, args ...string) *ranks {
 	return x
 }
 
-func (x *ranks) start(rank int, args ...string) {
+func (x *rankSet) start(rank int, args ...string) {
 	x.t.Helper()
 	own := []string{"--rank", strconv.Itoa(rank), "--host", fmt.Sprint("h", rank)}
 	x.all = append(x.all, start(x.t, slices.Concat(x.args, own, args)...))
 }
 
 // end waits until no process of any rank is left. It returns the exit codes, and what each rank printed on stderr.
-func (x *ranks) end() (codes []int, said []string) {
+func (x *rankSet) end() (codes []int, said []string) {
 	x.t.Helper()
 	for _, s := range x.all {
 		codes = append(codes, s.exitCode(x.t))
@@ -58,7 +58,7 @@ func (x *ranks) end() (codes []int, said []string) {
 	return codes, said
 }
 
-func (x *ranks) record() *runrecord.Record {
+func (x *rankSet) record() *runrecord.Record {
 	x.t.Helper()
 	all := recordsIn(x.t, x.file)
 	if len(all) != 1 {
@@ -226,7 +226,7 @@ func inTimeNamespace(t *testing.T, ahead time.Duration, do func()) {
 
 // Whatever happens to a machine, the run must end, rank 0 must say what happened where, and no process may be left.
 func TestClusterFaults(t *testing.T) {
-	invalid := func(t *testing.T, x *ranks, want string) {
+	invalid := func(t *testing.T, x *rankSet, want string) {
 		t.Helper()
 		codes, said := x.end()
 		if codes[0] != exitInvalid {

@@ -14,7 +14,7 @@ import (
 	"felix/internal/secret"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/cluster"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // clusterWord is the subcommand that spreads one trial (benchmark run) over several machines. It is
@@ -27,11 +27,11 @@ const clusterWord = "cluster"
 //	n1$ latencydemo cluster --coordinator n1:7420 --size 2 --rank 0 --token FILE
 //	n2$ latencydemo cluster --coordinator n1:7420 --size 2 --rank 1 --token FILE
 type clusterFlags struct {
-	coordinator string       // HOST:PORT of rank 0
-	rank        int          // number of this process, starting at 0
-	size        int          // total number of processes
-	roles       trial.Layout // what each rank runs: broker, publishers or subscribers
-	host        string       // name of this machine in the record
+	coordinator string      // HOST:PORT of rank 0
+	rank        int         // number of this process, starting at 0
+	size        int         // total number of processes
+	roles       plan.Layout // what each rank runs: broker, publishers or subscribers
+	host        string      // name of this machine in the record
 	joinTimeout time.Duration
 }
 
@@ -77,7 +77,7 @@ func (o *options) readCluster() error {
 	if err != nil {
 		return err
 	}
-	o.cluster = &trial.Cluster{
+	o.cluster = &plan.Cluster{
 		Rank:        c.rank,
 		Layout:      c.roles,
 		Coordinator: c.coordinator,
@@ -141,7 +141,7 @@ func (c *clusterFlags) setDefaults() error {
 		c.size = len(c.roles)
 	}
 	if len(c.roles) == 0 {
-		c.roles = trial.LayoutFor(c.size)
+		c.roles = plan.LayoutFor(c.size)
 	}
 	if c.host == "" {
 		name, err := os.Hostname()

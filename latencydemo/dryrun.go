@@ -11,12 +11,12 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/settings"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // printDryRun implements --dry-run: it prints the workload that would be measured, with all settings.
 // With --against, it also names the probe, the minimal stand-in for the broker to compare with.
-func (o *options) printDryRun(w io.Writer, plan *trial.Plan, probe workload.Case) {
+func (o *options) printDryRun(w io.Writer, plan *plan.Plan, probe workload.Case) {
 	if o.jsonToStdout() {
 		described := plan.Describe()
 		described.Warnings = plan.Warnings
@@ -33,7 +33,7 @@ func (o *options) printDryRun(w io.Writer, plan *trial.Plan, probe workload.Case
 }
 
 // printPlan prints the workload, its sizes, and each setting with its source.
-func printPlan(w io.Writer, p *trial.Plan) {
+func printPlan(w io.Writer, p *plan.Plan) {
 	described := p.Describe()
 	fmt.Fprintf(w, "case       %s\n", p.Case.Key())
 	fmt.Fprintf(w, "kind       %s\n", p.Case.LatencyKind())
@@ -66,7 +66,7 @@ func printSystemSettings(w io.Writer, values map[string]runrecord.Setting) {
 }
 
 // printFelixSettings prints our own settings, and then the environment variables that change them.
-func printFelixSettings(w io.Writer, p *trial.Plan) {
+func printFelixSettings(w io.Writer, p *plan.Plan) {
 	for _, section := range settingSections(p.Case) {
 		values := p.Settings.Sections[section]
 		for _, key := range slices.Sorted(maps.Keys(values)) {
@@ -91,7 +91,7 @@ func settingSections(c workload.Case) []string {
 }
 
 // sizesText formats the message counts, idle timeout, seed and duration of a run.
-func sizesText(s *trial.Sizes) string {
+func sizesText(s *plan.Sizes) string {
 	total := "auto"
 	if s.Total > 0 {
 		total = fmt.Sprint(s.Total)

@@ -10,7 +10,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/secret"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // externalFlags tell latencydemo how to reach a broker that is already running. They are valid only
@@ -70,7 +70,7 @@ func (o *options) readExternal() error {
 	if err != nil {
 		return err
 	}
-	o.external = &trial.External{
+	o.external = &plan.External{
 		Addr:       address,
 		Tenant:     o.externalTenant(),
 		Token:      token,

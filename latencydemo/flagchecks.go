@@ -9,7 +9,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/settings"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // validate rejects flags that are wrong or contradict each other, and returns a *cli.UsageError for
@@ -131,7 +131,7 @@ func (o *options) checkPprof() error {
 	case o.against != workload.ProbeNone:
 		return cli.Usagef("profile the case and the probe in runs of their own",
 			"--pprof %s cannot be used with --against %s: profiling would distort the ratios", &o.pprof, o.against)
-	case o.sameProcess && slices.ContainsFunc(o.pprof, trial.Profile.Accumulates):
+	case o.sameProcess && slices.ContainsFunc(o.pprof, plan.Profile.Accumulates):
 		return cli.Usagef("leave --same-process out, or use only cpu and trace",
 			"--pprof %s with --same-process: heap, block and mutex profiles would include earlier trials", &o.pprof)
 	case o.outDir == "" && o.session == "":

@@ -7,7 +7,7 @@ import (
 
 	"felix/internal/settings"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // options holds the parsed command line. The flags describe a workload to measure, called the case,
@@ -23,19 +23,19 @@ type options struct {
 	// What to measure.
 	workload   workload.Case
 	givenSizes workload.Sizes  // raw values of the size flags
-	sizes      trial.Sizes     // number of messages, duration and warm-up; includes givenSizes
+	sizes      plan.Sizes      // number of messages, duration and warm-up; includes givenSizes
 	config     string          // name of a YAML file with settings
 	layers     settings.Layers // settings from that file and the environment
-	pprof      trial.Profiles
+	pprof      plan.Profiles
 	diagnose   bool
 
 	// Where the broker runs, if latencydemo does not simply start it on this machine.
-	serve         trial.Serve // how to start the user's own server
+	serve         plan.Serve // how to start the user's own server
 	externalFlags externalFlags
-	external      *trial.External // a running broker; nil without --topology external
+	external      *plan.External // a running broker; nil without --topology external
 	clusterFlags  clusterFlags
-	cluster       *trial.Cluster // nil for a trial on one machine
-	tokenFile     string         // the external broker's token, or the cluster's shared secret
+	cluster       *plan.Cluster // nil for a trial on one machine
+	tokenFile     string        // the external broker's token, or the cluster's shared secret
 
 	// Repeating the case, or comparing it with a probe: a minimal stand-in for the broker.
 	repeat           int
@@ -122,8 +122,8 @@ func (o *options) declareHiddenFlags(f *pflag.FlagSet) {
 }
 
 // spec describes the trial that the flags ask for. The trial records args as its command line.
-func (o *options) spec(args []string, stderr io.Writer) trial.Spec {
-	return trial.Spec{
+func (o *options) spec(args []string, stderr io.Writer) plan.Spec {
+	return plan.Spec{
 		Case:     o.workload,
 		Sizes:    o.sizes,
 		YAML:     o.layers.YAML,

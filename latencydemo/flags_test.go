@@ -14,23 +14,23 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // given holds the parsed flags as the rest of the program gets them.
 type given struct {
 	Case     workload.Case
-	Sizes    trial.Sizes
-	External *trial.External
-	Cluster  *trial.Cluster
+	Sizes    plan.Sizes
+	External *plan.External
+	Cluster  *plan.Cluster
 	YAML     string
 	JSONOut, OutDir, Session,
 	Admin string
 	DryRun, Version, Verbose, SameProcess, NoWait, Diagnose bool
 	Repeat, Pairs                                           int
 	Against                                                 workload.Probe
-	Pprof                                                   trial.Profiles
-	Serve                                                   trial.Serve
+	Pprof                                                   plan.Profiles
+	Serve                                                   plan.Serve
 }
 
 func (o *options) given() given {
@@ -130,9 +130,9 @@ func flagRows(t *testing.T) []flagRow {
 		{"seed", "18446744073709551615", nil, func(g *given) { g.Sizes.Seed = 1<<64 - 1 }},
 		{"conn-stats", "0s", nil, func(g *given) { g.Sizes.ConnStats = -1 }},
 		{"trace-every", "0", nil, func(g *given) { g.Sizes.TraceEvery = -1 }},
-		{"pprof", "heap,cpu", []string{"--out", "o"}, func(g *given) { g.Pprof = trial.Profiles{trial.ProfileCPU, trial.ProfileHeap} }},
+		{"pprof", "heap,cpu", []string{"--out", "o"}, func(g *given) { g.Pprof = plan.Profiles{plan.ProfileCPU, plan.ProfileHeap} }},
 		{"diagnose", "true", nil, func(g *given) { g.Diagnose = true }},
-		{"turn", "1/2", nil, func(g *given) { g.Sizes.Turn = trial.Turn{Number: 1, Of: 2} }},
+		{"turn", "1/2", nil, func(g *given) { g.Sizes.Turn = plan.Turn{Number: 1, Of: 2} }},
 		{"canary-delay", "30µs", nil, func(g *given) { g.Sizes.Canary.Delay = 30 * time.Microsecond }},
 		{"canary-pause", "30µs", nil, func(g *given) { g.Sizes.Canary.Pause = 30 * time.Microsecond }},
 		{"canary-rate", "1000.5", nil, func(g *given) { g.Sizes.Canary.Rate = 1000.5 }},
@@ -163,9 +163,9 @@ func flagRows(t *testing.T) []flagRow {
 
 		{"coordinator", "n2:7421", ranks, func(g *given) { g.Cluster.Coordinator = "n2:7421" }},
 		{"rank", "1", ranks, func(g *given) { g.Cluster.Rank = 1 }},
-		{"size", "3", ranks, func(g *given) { g.Cluster.Layout = trial.LayoutFor(3) }},
+		{"size", "3", ranks, func(g *given) { g.Cluster.Layout = plan.LayoutFor(3) }},
 		{"roles", "broker+sub,pub", ranks, func(g *given) {
-			g.Cluster.Layout = trial.Layout{{workload.RoleBroker, workload.RoleSubscriber}, {workload.RolePublisher}}
+			g.Cluster.Layout = plan.Layout{{workload.RoleBroker, workload.RoleSubscriber}, {workload.RolePublisher}}
 		}},
 		{"host", "n1", ranks, func(g *given) { g.Cluster.Host = "n1" }},
 		{"join-timeout", "9s", ranks, func(g *given) { g.Cluster.JoinTimeout = 9 * time.Second }},

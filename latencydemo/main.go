@@ -26,7 +26,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/secret"
 	"felix/internal/session"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/child"
 )
 
 const (
@@ -46,7 +46,7 @@ func main() {
 // The first Ctrl-C ends the measurement early but still writes its record. The second one quits.
 func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	// A trial can re-execute this program to run one role, such as the broker, in a separate process.
-	if code, isRole := trial.Role(args, stdin, stdout, stderr); isRole {
+	if code, isRole := child.Main(args, stdin, stdout, stderr); isRole {
 		return code
 	}
 	args, err := secret.Unpack(args)

@@ -21,7 +21,7 @@ import (
 	"felix/internal/settings"
 	"felix/internal/transport"
 	"felix/internal/wire"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/child"
 )
 
 // asCommand is the environment variable that makes the test binary run as latencydemo. So the tests can send signals to a
@@ -30,7 +30,7 @@ const asCommand = "LATENCYDEMO_TEST_AS_COMMAND"
 
 // The test binary runs as latencydemo for the scripts, and as the processes that their trials start.
 func TestMain(m *testing.M) {
-	if code, isRole := trial.Role(os.Args[1:], os.Stdin, os.Stdout, os.Stderr); isRole {
+	if code, isRole := child.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr); isRole {
 		os.Exit(code)
 	}
 	if os.Getenv(asCommand) != "" {

@@ -8,6 +8,8 @@ import (
 
 	"felix/internal/cli"
 	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/judge"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 const (
@@ -17,7 +19,7 @@ const (
 
 // runWithProgress runs one trial (benchmark run) and shows its progress in a status line on stderr.
 // There is no such line if stderr is not a terminal, or if the user gave "--json -".
-func runWithProgress(ctx context.Context, o *options, plan *trial.Plan, stderr io.Writer) (*trial.Outcome, error) {
+func runWithProgress(ctx context.Context, o *options, plan *plan.Plan, stderr io.Writer) (*judge.Outcome, error) {
 	// A child process always gets "--json -" from its parent, regardless of the user's flags.
 	userWantsJSON := o.jsonToStdout() && !o.hasParent()
 	if !userWantsJSON {
@@ -28,13 +30,13 @@ func runWithProgress(ctx context.Context, o *options, plan *trial.Plan, stderr i
 }
 
 // showProgress sets plan.Progress to a callback that redraws the status line, if stderr is a terminal.
-func showProgress(plan *trial.Plan, stderr io.Writer) (clearLine func()) {
+func showProgress(p *plan.Plan, stderr io.Writer) (clearLine func()) {
 	live := cli.NewLive(stderr)
 	if !live.Shown() {
 		return func() {}
 	}
 	var lastDrawn time.Time
-	plan.Progress = func(progress trial.Progress) {
+	p.Progress = func(progress plan.Progress) {
 		if time.Since(lastDrawn) < progressInterval {
 			return
 		}
@@ -46,9 +48,9 @@ func showProgress(plan *trial.Plan, stderr io.Writer) (clearLine func()) {
 
 // progressText describes the state of a run in one line: the current phase and, while measuring, a
 // progress bar, the time left and the message rate.
-func progressText(p trial.Progress) string {
+func progressText(p plan.Progress) string {
 	text := fmt.Sprintf("%-11s ", p.Phase)
-	if p.Phase != trial.PhaseMeasure {
+	if p.Phase != plan.PhaseMeasure {
 		return text + fmt.Sprintf("%.1f s", p.Elapsed.Seconds())
 	}
 	done := p.Share // the completed fraction of the measurement, which has taken p.Measured

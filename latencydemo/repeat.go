@@ -11,6 +11,8 @@ import (
 	"felix/internal/workload"
 	"felix/internal/workload/grid"
 	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/judge"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // trials runs a series of trials (benchmark runs), one after another, and prints each result as soon
@@ -20,7 +22,7 @@ import (
 //   - --against runs two workloads, the arms of a comparison, in pairs of one trial each.
 type trials struct {
 	options   *options
-	plan      *trial.Plan
+	plan      *plan.Plan
 	stdout    io.Writer
 	stderr    io.Writer
 	text      io.Writer      // human-readable output: stdout, or stderr if stdout carries JSON records
@@ -29,9 +31,9 @@ type trials struct {
 }
 
 // saveFunc stores the outcome of a trial.
-type saveFunc func(session.Trial, *trial.Outcome) error
+type saveFunc func(session.Trial, *judge.Outcome) error
 
-func newTrials(o *options, plan *trial.Plan, stdout, stderr io.Writer) *trials {
+func newTrials(o *options, plan *plan.Plan, stdout, stderr io.Writer) *trials {
 	return &trials{
 		options: o,
 		plan:    plan,
@@ -52,7 +54,7 @@ func (x *trials) repeat(stop cli.Stops) int {
 			return failWith(x.stderr, exitUsage, err)
 		}
 	}
-	save := func(_ session.Trial, out *trial.Outcome) error { return o.write(out, x.stdout) }
+	save := func(_ session.Trial, out *judge.Outcome) error { return o.write(out, x.stdout) }
 	code := x.run(stop, design, x.repeatHeader(), save)
 	if code == exitUsage {
 		return code
@@ -117,7 +119,7 @@ func (x *trials) run(stop cli.Stops, design session.Design, header string, save 
 }
 
 // addResult counts, prints and saves a trial that produced a record.
-func (x *trials) addResult(t session.Trial, out *trial.Outcome, save saveFunc) error {
+func (x *trials) addResult(t session.Trial, out *judge.Outcome, save saveFunc) error {
 	x.addRecord(t, out.Record)
 	printTrial(x.text, x.label(t), out.Record, x.options.verbose)
 	return save(t, out)

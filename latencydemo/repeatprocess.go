@@ -8,20 +8,20 @@ import (
 	"felix/internal/cli"
 	"felix/internal/runrecord"
 	"felix/internal/session"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/judge"
 )
 
 // runTrial runs one trial (benchmark run) of a --repeat or --against series. The trial gets a
 // process of its own, unless --same-process is given. The error is a *cli.UsageError if the trial
 // rejects the flags or settings.
-func (x *trials) runTrial(stop cli.Stops, t session.Trial) (*trial.Outcome, error) {
+func (x *trials) runTrial(stop cli.Stops, t session.Trial) (*judge.Outcome, error) {
 	if x.options.sameProcess {
 		return x.runInThisProcess(stop)
 	}
 	return x.runInChildProcess(stop, t)
 }
 
-func (x *trials) runInThisProcess(stop cli.Stops) (*trial.Outcome, error) {
+func (x *trials) runInThisProcess(stop cli.Stops) (*judge.Outcome, error) {
 	// There is no child process that a second Ctrl-C could kill, so it ends this one at once.
 	const exitDelay = 0
 	cancelExit := exitAtSecondStop(stop, exitDelay)
@@ -37,7 +37,7 @@ func (x *trials) runInThisProcess(stop cli.Stops) (*trial.Outcome, error) {
 // runInChildProcess starts this executable again with the flags of t, and collects its results.
 // The child prints its record as JSON, and writes extra files, such as profiles, to a temporary
 // directory.
-func (x *trials) runInChildProcess(stop cli.Stops, t session.Trial) (*trial.Outcome, error) {
+func (x *trials) runInChildProcess(stop cli.Stops, t session.Trial) (*judge.Outcome, error) {
 	exe, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("find the binary that runs a trial: %w", err)
@@ -81,8 +81,8 @@ func noRecordError(ending *session.Ending) error {
 
 // readOutcome returns a record together with the files that its trial wrote into dir. If dir is
 // "", there are no files.
-func readOutcome(rec *runrecord.Record, dir string) (*trial.Outcome, error) {
-	out := &trial.Outcome{Record: rec, Extras: map[string][]byte{}}
+func readOutcome(rec *runrecord.Record, dir string) (*judge.Outcome, error) {
+	out := &judge.Outcome{Record: rec, Extras: map[string][]byte{}}
 	if dir == "" {
 		return out, nil
 	}

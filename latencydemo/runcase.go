@@ -7,7 +7,9 @@ import (
 	"felix/internal/cli"
 	"felix/internal/host"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/ranks"
+	"felix/latencydemo/internal/trial/target"
 )
 
 // runCase is what latencydemo does without a subcommand. It measures the workload that the flags
@@ -21,7 +23,7 @@ func runCase(stop cli.Stops, o *options, stdout, stderr io.Writer) int {
 	if o.hasParent() { // the output flags were added by the parent, not by the user
 		recordedArgs = withoutFlags(o.flags, o.args, outputFlags...)
 	}
-	plan, err := trial.Resolve(o.spec(recordedArgs, stderr))
+	plan, err := target.Resolve(o.spec(recordedArgs, stderr))
 	if err != nil {
 		return fail(stderr, err)
 	}
@@ -56,19 +58,19 @@ func setTimerSlack(c workload.Case) (warnings []string) {
 
 // followCoordinator takes part in a trial on several machines, in which all processes but rank 0
 // only follow instructions.
-func followCoordinator(stop cli.Stops, plan *trial.Plan, stderr io.Writer) int {
+func followCoordinator(stop cli.Stops, plan *plan.Plan, stderr io.Writer) int {
 	cancelExit := exitAtSecondStop(stop, 0)
 	defer cancelExit()
 	c := plan.Cluster
 	fmt.Fprintf(stderr, "latencydemo: rank %d (%s): waiting for rank 0 at %s\n", c.Rank, c.Host, c.Coordinator)
-	if err := trial.Join(stop.Soft, plan); err != nil {
+	if err := ranks.Join(stop.Soft, plan); err != nil {
 		return fail(stderr, err)
 	}
 	return exitValid
 }
 
 // measure locks the machine, and runs a comparison with the probe, repeated trials or a single trial.
-func measure(stop cli.Stops, o *options, plan *trial.Plan, probe workload.Case, stdout, stderr io.Writer) int {
+func measure(stop cli.Stops, o *options, plan *plan.Plan, probe workload.Case, stdout, stderr io.Writer) int {
 	if err := o.prepareOutputs(); err != nil {
 		return fail(stderr, err)
 	}
@@ -94,7 +96,7 @@ func measure(stop cli.Stops, o *options, plan *trial.Plan, probe workload.Case, 
 }
 
 // runOnce runs one trial, stores its record and prints the summary, even if storing fails.
-func runOnce(stop cli.Stops, o *options, plan *trial.Plan, stdout, stderr io.Writer) int {
+func runOnce(stop cli.Stops, o *options, plan *plan.Plan, stdout, stderr io.Writer) int {
 	cancelExit := exitAtSecondStop(stop, 0)
 	defer cancelExit()
 	outcome, err := runWithProgress(stop.Soft, o, plan, stderr)

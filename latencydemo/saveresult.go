@@ -12,7 +12,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/runrecord"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/judge"
 )
 
 // This file stores the result of a trial (one benchmark run). The result is a JSON record and some
@@ -58,7 +58,7 @@ func (o *options) prepareOutputs() error {
 
 // write stores the outcome of a trial in all destinations. If one of them fails, write still tries
 // the others, and returns the first error.
-func (o *options) write(out *trial.Outcome, stdout io.Writer) error {
+func (o *options) write(out *judge.Outcome, stdout io.Writer) error {
 	rec := out.Record
 	// The record is written last, because it includes the session's ID and the list of extra files.
 	var sessionErr error
@@ -97,7 +97,7 @@ func (o *options) fileDirs(runID string) []string {
 
 // writeExtraFiles writes the extra files of out into each of dirs, and lists them in out.Record. It
 // carries on after an error, and returns the first one.
-func writeExtraFiles(out *trial.Outcome, dirs []string) (firstErr error) {
+func writeExtraFiles(out *judge.Outcome, dirs []string) (firstErr error) {
 	for _, dir := range dirs {
 		written := []runrecord.File{}
 		for _, name := range slices.Sorted(maps.Keys(out.Extras)) {

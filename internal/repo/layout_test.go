@@ -112,18 +112,51 @@ var packageRules = []packageRule{
 		imports: []string{"broker", "client", "internal/transport", "internal/wire"}},
 	// Tests of brokerd as a process, for minutes. No package imports it.
 	{path: "broker/soak", floor: assembly},
-	// The only package that uses both broker and client. It needs wire for the types that both use, and broker for its
-	// counters.
+	// The stages of a trial, lowest first. Each imports only stages before it.
+	{path: "latencydemo/internal/trial/plan", floor: assembly, quic: true, imports: []string{
+		"internal/cli", "internal/host", "internal/link", "internal/runrecord", "internal/secret", "internal/settings",
+		"internal/transport", "internal/wire", "internal/workload", "latencydemo/internal/cluster",
+		"latencydemo/internal/measure", "presets"}},
+	{path: "latencydemo/internal/trial/role", floor: assembly, quic: true, imports: []string{
+		"internal/host", "internal/link", "internal/runrecord", "internal/transport", "internal/wire", "internal/workload",
+		"latencydemo/internal/measure", "latencydemo/internal/measure/clock", "latencydemo/internal/probe",
+		"latencydemo/internal/system", "latencydemo/internal/trial/plan"}},
+	{path: "latencydemo/internal/trial/usage", floor: assembly, quic: true, imports: []string{
+		"internal/build", "internal/cli", "internal/host", "internal/workload", "latencydemo/internal/cluster",
+		"latencydemo/internal/measure/clock", "latencydemo/internal/trial/plan", "latencydemo/internal/trial/role"}},
+	{path: "latencydemo/internal/trial/target", floor: assembly, quic: true, imports: []string{
+		"broker", "broker/service", "client", "internal/alarm", "internal/cli", "internal/host", "internal/runrecord",
+		"internal/secret", "internal/settings", "internal/subprocess", "internal/transport", "internal/wire",
+		"internal/workload", "latencydemo/internal/measure", "latencydemo/internal/measure/clock",
+		"latencydemo/internal/probe", "latencydemo/internal/system", "latencydemo/internal/trial/plan",
+		"latencydemo/internal/trial/role", "latencydemo/internal/trial/usage"}},
+	{path: "latencydemo/internal/trial/drive", floor: assembly, quic: true, imports: []string{
+		"internal/alarm", "internal/transport", "internal/workload", "latencydemo/internal/measure",
+		"latencydemo/internal/measure/clock", "latencydemo/internal/system", "latencydemo/internal/trial/plan",
+		"latencydemo/internal/trial/role", "latencydemo/internal/trial/target"}},
+	{path: "latencydemo/internal/trial/child", floor: assembly, quic: true, imports: []string{
+		"internal/cli", "internal/link", "internal/runrecord", "internal/settings", "internal/workload",
+		"latencydemo/internal/trial/drive", "latencydemo/internal/trial/plan", "latencydemo/internal/trial/role",
+		"latencydemo/internal/trial/target", "latencydemo/internal/trial/usage"}},
+	{path: "latencydemo/internal/trial/ranks", floor: assembly, quic: true, imports: []string{
+		"broker/service", "internal/cli", "internal/host", "internal/workload", "latencydemo/internal/cluster",
+		"latencydemo/internal/measure/clock", "latencydemo/internal/trial/child", "latencydemo/internal/trial/plan",
+		"latencydemo/internal/trial/role", "latencydemo/internal/trial/usage"}},
+	{path: "latencydemo/internal/trial/judge", floor: assembly, quic: true, imports: []string{
+		"internal/build", "internal/host", "internal/link", "internal/runrecord", "internal/settings", "internal/transport",
+		"internal/workload", "latencydemo/internal/cluster", "latencydemo/internal/measure",
+		"latencydemo/internal/measure/hist", "latencydemo/internal/trial/plan", "latencydemo/internal/trial/ranks",
+		"latencydemo/internal/trial/role"}},
 	{path: "latencydemo/internal/trial", floor: assembly, quic: true, imports: []string{
-		"internal/subprocess", "internal/alarm", "internal/link",
-		"broker", "broker/service", "client", "internal/transport", "internal/wire", "internal/settings",
-		"latencydemo/internal/measure/clock", "latencydemo/internal/measure/hist",
-		"latencydemo/internal/cluster", "latencydemo/internal/measure", "latencydemo/internal/probe", "latencydemo/internal/system", "internal/host", "internal/runrecord", "internal/workload", "internal/build",
-		"internal/cli", "presets"}},
+		"internal/cli", "internal/host", "internal/runrecord", "internal/workload", "latencydemo/internal/trial/child",
+		"latencydemo/internal/trial/drive", "latencydemo/internal/trial/judge", "latencydemo/internal/trial/plan",
+		"latencydemo/internal/trial/ranks", "latencydemo/internal/trial/role", "latencydemo/internal/trial/target",
+		"latencydemo/internal/trial/usage"}},
 	// Tests of the clients of other systems, in real trials.
 	{path: "latencydemo/internal/systemtest", floor: assembly, quic: true, imports: []string{
-		"latencydemo/internal/trial", "latencydemo/internal/system", "internal/link", "internal/racetest", "internal/runrecord",
-		"internal/subprocess", "internal/workload"}},
+		"internal/link", "internal/racetest", "internal/runrecord", "internal/subprocess", "internal/workload",
+		"latencydemo/internal/system", "latencydemo/internal/trial", "latencydemo/internal/trial/child",
+		"latencydemo/internal/trial/plan", "latencydemo/internal/trial/target"}},
 	// The clients of other systems. Only a latencydemo that is built with -tags systems links them.
 	{path: "latencydemo/systems", floor: assembly, imports: []string{"latencydemo/internal/system", "internal/runrecord", "internal/workload"}},
 	// Runs many trials, for grids, pairs and repeats. It starts the latencydemo binary, and links none of the code that
@@ -148,9 +181,12 @@ var packageRules = []packageRule{
 	{path: "broker/brokerd", floor: mains, quic: true, imports: []string{
 		"broker/metrics", "broker/service", "internal/cli", "internal/build", "internal/host", "internal/settings"}},
 	{path: "latencydemo", floor: mains, quic: true, imports: []string{
-		"latencydemo/internal/trial", "latencydemo/internal/cluster", "latencydemo/internal/system", "internal/settings", "internal/workload", "internal/workload/grid", "internal/runrecord", "internal/stat",
-		"internal/host", "internal/cli", "internal/build", "internal/session", "internal/session/builds", "internal/session/design", "internal/verdict", "internal/cells", "internal/cells/hist",
-		"presets"}},
+		"internal/build", "internal/cells", "internal/cells/hist", "internal/cli", "internal/host", "internal/runrecord",
+		"internal/secret", "internal/session", "internal/session/builds", "internal/session/design", "internal/settings",
+		"internal/stat", "internal/verdict", "internal/workload", "latencydemo/internal/cluster",
+		"latencydemo/internal/system", "latencydemo/internal/trial", "latencydemo/internal/trial/child",
+		"latencydemo/internal/trial/judge", "latencydemo/internal/trial/plan", "latencydemo/internal/trial/ranks",
+		"latencydemo/internal/trial/target", "internal/workload/grid", "presets"}},
 	{path: "matrix/internal/cmd", floor: mains, imports: []string{
 		"internal/cells", "internal/cells/table", "internal/cli", "internal/runrecord", "internal/session",
 		"internal/settings", "internal/workload", "internal/workload/grid", "presets"}},

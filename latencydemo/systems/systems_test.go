@@ -11,7 +11,8 @@ import (
 
 	"felix/internal/workload"
 	"felix/latencydemo/internal/systemtest"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/target"
 	_ "felix/latencydemo/systems"
 )
 
@@ -70,7 +71,7 @@ func TestCutOffIsNamed(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			r := systemtest.Run(t, tt.c, func(s *trial.Spec) { s.Sizes.Total, s.Sizes.Duration = 0, 10*time.Second })
+			r := systemtest.Run(t, tt.c, func(s *plan.Spec) { s.Sizes.Total, s.Sizes.Duration = 0, 10*time.Second })
 			if r.Valid && tt.slow == "" {
 				t.Skip("the clients kept up with the flood, so the server cut nobody off")
 			}
@@ -86,7 +87,7 @@ func TestTLSOfUsersServer(t *testing.T) {
 	for command, want := range map[string]string{
 		"my-server {port}": "off, flag --serve", "my-server {port} {cert} {key}": "on, default",
 	} {
-		p, err := trial.Resolve(trial.Spec{Case: workload.Case{System: workload.SystemNATS}, Serve: trial.Serve{Command: command}})
+		p, err := target.Resolve(plan.Spec{Case: workload.Case{System: workload.SystemNATS}, Serve: plan.Serve{Command: command}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -18,6 +18,9 @@ import (
 	"felix/internal/workload"
 	"felix/latencydemo/internal/system"
 	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/child"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/target"
 )
 
 // Contract checks the adapter registered under name. The package that calls it needs a TestMain that
@@ -36,7 +39,7 @@ func Contract(t *testing.T, name workload.System) {
 
 // Run runs a trial of 320 messages with the workload c and returns its result. If edit is not nil, Run calls it first to
 // adjust the trial's specification.
-func Run(t *testing.T, c workload.Case, edit func(*trial.Spec)) *runrecord.Record {
+func Run(t *testing.T, c workload.Case, edit func(*plan.Spec)) *runrecord.Record {
 	t.Helper()
 	r, err := Try(t.Context(), c, edit)
 	if err != nil {
@@ -46,13 +49,13 @@ func Run(t *testing.T, c workload.Case, edit func(*trial.Spec)) *runrecord.Recor
 }
 
 // Try is like Run, but returns the error of a trial that cannot be set up. Cancelling ctx interrupts the trial.
-func Try(ctx context.Context, c workload.Case, edit func(*trial.Spec)) (*runrecord.Record, error) {
-	sizes := trial.Sizes{Total: 320, Warmup: 16, AllowUndersized: true, Seed: 7, IdleTimeout: hangTimeout}
-	spec := trial.Spec{Case: c, Stderr: os.Stderr, Sizes: sizes}
+func Try(ctx context.Context, c workload.Case, edit func(*plan.Spec)) (*runrecord.Record, error) {
+	sizes := plan.Sizes{Total: 320, Warmup: 16, AllowUndersized: true, Seed: 7, IdleTimeout: hangTimeout}
+	spec := plan.Spec{Case: c, Stderr: os.Stderr, Sizes: sizes}
 	if edit != nil {
 		edit(&spec)
 	}
-	plan, err := trial.Resolve(spec)
+	plan, err := target.Resolve(spec)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +69,7 @@ func Try(ctx context.Context, c workload.Case, edit func(*trial.Spec)) (*runreco
 // Main must be called from TestMain in a package that uses Contract or Run. A trial starts its child processes by
 // re-executing the test binary. In such a child, Main does the child's work instead of running the tests.
 func Main(m *testing.M) int {
-	if code, isRole := trial.Role(os.Args[1:], os.Stdin, os.Stdout, os.Stderr); isRole {
+	if code, isRole := child.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr); isRole {
 		return code
 	}
 	return m.Run()
@@ -121,13 +124,13 @@ func testLostServer(t *testing.T, c workload.Case) {
 	const maxElapsed = 40 * time.Second
 	c.Rate = 500
 	var once sync.Once
-	killWhileMeasuring := func(p trial.Progress) {
+	killWhileMeasuring := func(p plan.Progress) {
 		if p.Phase == "measure" && p.Published > 10 {
 			once.Do(func() { killServer(t) })
 		}
 	}
 	start := time.Now()
-	r := Run(t, c, func(s *trial.Spec) {
+	r := Run(t, c, func(s *plan.Spec) {
 		s.Sizes.Total = 0 // no limit on the number of messages
 		s.Sizes.Duration = time.Minute
 		s.Progress = killWhileMeasuring
@@ -149,7 +152,7 @@ func testKnownDelay(t *testing.T, c workload.Case) {
 	const rtt = 20 * time.Millisecond
 	c.Link.RTT = rtt
 	c.Rate = 1000 // a closed loop would take a round trip for each message
-	r := Run(t, c, func(s *trial.Spec) { s.Sizes.Total, s.Sizes.Warmup = 50, 1 })
+	r := Run(t, c, func(s *plan.Spec) { s.Sizes.Total, s.Sizes.Warmup = 50, 1 })
 	MustBeComplete(t, r)
 	if p50 := time.Duration(optional.OrZero(r.Latency.EndToEnd.P50Ns)); p50 < rtt {
 		t.Errorf("median latency %v over a link of %v", p50, rtt)

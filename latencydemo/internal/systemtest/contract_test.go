@@ -17,7 +17,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/systemtest"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 func TestMain(m *testing.M) {
@@ -38,7 +38,7 @@ func TestServerIsAskedToEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	file := filepath.Join(t.TempDir(), "exit code")
-	r := runServed(t, fmt.Sprintf("'%s' serve {host}:{port} '' ''\necho $? >'%s'", self, file), trial.Sizes{Total: 50}, nil)
+	r := runServed(t, fmt.Sprintf("'%s' serve {host}:{port} '' ''\necho $? >'%s'", self, file), plan.Sizes{Total: 50}, nil)
 	if !r.Valid {
 		t.Errorf("not valid: %q", r.Reasons)
 	}
@@ -58,8 +58,8 @@ func TestServerThatFails(t *testing.T) {
 '%s' serve {host}:{port} {cert} {key} >/dev/null 2>&1 &
 until [ -e '%s' ]; do sleep 0.02; done
 echo the cause; echo goodbye; exit 3`, self, file)
-	r := runServed(t, command, trial.Sizes{Duration: 30 * time.Second}, func(p trial.Progress) {
-		if p.Phase == trial.PhaseMeasure {
+	r := runServed(t, command, plan.Sizes{Duration: 30 * time.Second}, func(p plan.Progress) {
+		if p.Phase == plan.PhaseMeasure {
 			if err := os.WriteFile(file, nil, 0o644); err != nil {
 				t.Error(err)
 			}
@@ -72,11 +72,11 @@ echo the cause; echo goodbye; exit 3`, self, file)
 }
 
 // runServed runs a trial whose server is started by a command.
-func runServed(t *testing.T, command string, sizes trial.Sizes, progress func(trial.Progress)) *runrecord.Record {
+func runServed(t *testing.T, command string, sizes plan.Sizes, progress func(plan.Progress)) *runrecord.Record {
 	t.Helper()
-	return systemtest.Run(t, workload.Case{System: workload.SystemRedis, Payload: 64}, func(s *trial.Spec) {
+	return systemtest.Run(t, workload.Case{System: workload.SystemRedis, Payload: 64}, func(s *plan.Spec) {
 		sizes.Warmup, sizes.IdleTimeout = 10, 20*time.Second
-		s.Sizes, s.Serve, s.Progress = sizes, trial.Serve{Command: command}, progress
+		s.Sizes, s.Serve, s.Progress = sizes, plan.Serve{Command: command}, progress
 	})
 }
 

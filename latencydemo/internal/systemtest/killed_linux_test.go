@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // If the process that has started a server is killed, the server must end too, although a shell lies between them.
@@ -23,8 +23,8 @@ func TestServerEndsWithItsTrial(t *testing.T) {
 	command := fmt.Sprintf("'%s' serve {host}:{port} '' '' &\necho $PPID $! >'%s'\nwait $!", self, file)
 	var once sync.Once
 	server := -1 // a file that becomes readable when the server ends
-	r := runServed(t, command, trial.Sizes{Duration: 30 * time.Second}, func(p trial.Progress) {
-		if p.Phase != trial.PhaseMeasure {
+	r := runServed(t, command, plan.Sizes{Duration: 30 * time.Second}, func(p plan.Progress) {
+		if p.Phase != plan.PhaseMeasure {
 			return
 		}
 		once.Do(func() {

@@ -9,14 +9,15 @@ import (
 	"felix/internal/cli"
 	"felix/internal/racetest"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/target"
 )
 
 // A canary must show in the figure that a gate compares: a delayed message in EndToEnd, and a limited generator in the rate.
 func TestCanarySlows(t *testing.T) {
 	racetest.Slow(t)
 	const wait = 50 * time.Millisecond // much more than a busy machine adds
-	p50 := func(y trial.Canary, says string) time.Duration {
+	p50 := func(y plan.Canary, says string) time.Duration {
 		s := small(workload.Case{Payload: 256, Rate: 10}) // every message is alone
 		s.Sizes.Total, s.Sizes.Canary = 20, y
 		r := run(t, t.Context(), s)
@@ -28,8 +29,8 @@ func TestCanarySlows(t *testing.T) {
 		}
 		return time.Duration(*r.Latency.EndToEnd.P50Ns)
 	}
-	delayed := p50(trial.Canary{Delay: wait}, "canary: every publish was delayed by 50ms")
-	paused := p50(trial.Canary{Pause: wait}, "canary: the publishers waited 50ms before each publish")
+	delayed := p50(plan.Canary{Delay: wait}, "canary: every publish was delayed by 50ms")
+	paused := p50(plan.Canary{Pause: wait}, "canary: the publishers waited 50ms before each publish")
 	if more := delayed - paused; more < wait*2/3 || more > wait*3/2 {
 		t.Errorf("a wait of %v after the stamp takes %v, before it %v", wait, delayed, paused)
 	}
@@ -47,24 +48,24 @@ func TestCanaryFitsItsCase(t *testing.T) {
 	for _, tt := range []struct {
 		why  string
 		c    workload.Case
-		y    trial.Canary
+		y    plan.Canary
 		want string
 	}{
-		{"a delay in a flood", workload.Case{Payload: 256, Batch: 16}, trial.Canary{Delay: time.Millisecond}, "use --canary-rate"},
-		{"a rate in a closed loop", workload.Case{Payload: 256}, trial.Canary{Rate: 10}, "use --canary-delay"},
+		{"a delay in a flood", workload.Case{Payload: 256, Batch: 16}, plan.Canary{Delay: time.Millisecond}, "use --canary-rate"},
+		{"a rate in a closed loop", workload.Case{Payload: 256}, plan.Canary{Rate: 10}, "use --canary-delay"},
 		{ // tenants have unequal rates, whereas a canary gives all publishers the same
 			"a rate with tenants",
 			workload.Case{Payload: 256, Batch: 16, Tenants: workload.Tenants{{Name: "a", Rate: 2000}, {Name: "b", Rate: 1000}}},
-			trial.Canary{Rate: 10}, "use --canary-delay",
+			plan.Canary{Rate: 10}, "use --canary-delay",
 		},
-		{"a negative delay", workload.Case{Payload: 256}, trial.Canary{Delay: -1}, "more than 0"},
-		{"a pause in a flood", workload.Case{Payload: 256, Batch: 16}, trial.Canary{Pause: time.Millisecond}, "use --canary-rate"},
-		{"a negative pause", workload.Case{Payload: 256}, trial.Canary{Pause: -1}, "more than 0"},
-		{"a negative rate", workload.Case{Payload: 256, Batch: 16}, trial.Canary{Rate: -1}, "more than 0"},
+		{"a negative delay", workload.Case{Payload: 256}, plan.Canary{Delay: -1}, "more than 0"},
+		{"a pause in a flood", workload.Case{Payload: 256, Batch: 16}, plan.Canary{Pause: time.Millisecond}, "use --canary-rate"},
+		{"a negative pause", workload.Case{Payload: 256}, plan.Canary{Pause: -1}, "more than 0"},
+		{"a negative rate", workload.Case{Payload: 256, Batch: 16}, plan.Canary{Rate: -1}, "more than 0"},
 	} {
 		s := small(tt.c)
 		s.Sizes.Canary = tt.y
-		_, err := trial.Resolve(s)
+		_, err := target.Resolve(s)
 		var usage *cli.UsageError
 		if !errors.As(err, &usage) || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: %v, want %q", tt.why, err, tt.want)

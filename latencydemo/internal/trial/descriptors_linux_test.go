@@ -9,7 +9,7 @@ import (
 
 	table "felix/internal/faults"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // A run must open everything that it needs before it measures.
@@ -20,7 +20,7 @@ func TestDescriptorsRunOut(t *testing.T) {
 			s.Sizes.Total, s.Sizes.Duration = 0, 500*time.Millisecond
 			var once sync.Once
 			struck := 0
-			s.Progress = func(p trial.Progress) {
+			s.Progress = func(p plan.Progress) {
 				if p.Phase != "measure" {
 					return
 				}

@@ -1,6 +1,15 @@
-// Package trial runs one benchmark case (one combination of parameters) once, and judges whether the result can be trusted. It
-// is the only package that knows both the system under test and the benchmark, and the only package that produces measured
-// records. Callers fill in a Spec, resolve it to a Plan, and pass the Plan to Run.
+// Package trial runs one benchmark case (one combination of parameters) once, by leading its processes through the phases.
+// Callers fill in a plan.Spec, resolve it with target.Resolve, and pass the plan to Run. The packages below this one are
+// the stages of that work, and each imports only those before it:
+//
+//	plan    what to run
+//	role    what processes say to each other
+//	usage   what a process and a machine did
+//	target  the system under test
+//	drive   the load
+//	child   roles as processes
+//	ranks   other machines
+//	judge   from observations to a record
 //
 // A trial has a broker, subscribers and publishers. The topology says which of them run in separate processes. The process that
 // drives the trial is called the runner. A trial has four phases: a warm-up; a barrier, at which publishing stops until

@@ -13,12 +13,13 @@ import (
 	"felix/internal/wire"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // The hint for an expired token must say how to get a new one. A development token is valid for a day, so this
 // happens on the second morning. Earlier, the hint said that the broker had no keys for the tenant.
 func TestExpiredCredentials(t *testing.T) {
-	refused := func(t *testing.T, x *trial.External, want, hint string) {
+	refused := func(t *testing.T, x *plan.External, want, hint string) {
 		s := small(workload.Case{Payload: 64, Topology: workload.TopologyExternal})
 		s.External = x
 		_, err := trial.Run(t.Context(), resolve(t, s))
@@ -52,7 +53,7 @@ func TestExpiredCredentials(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer l.Close()
-			refused(t, &trial.External{Addr: l.Addr().String(), Tenant: "t1", Namespace: "default", Stream: "latency", Token: "any", CAPEM: certPEM},
+			refused(t, &plan.External{Addr: l.Addr().String(), Tenant: "t1", Namespace: "default", Stream: "latency", Token: "any", CAPEM: certPEM},
 				"expired", "new certificate")
 		},
 	})

@@ -26,6 +26,7 @@ import (
 	"felix/internal/wire"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // brokerIdentity holds the certificate and the keys by which a broker and its clients trust each other. Several
@@ -50,11 +51,11 @@ func newBrokerIdentity(t *testing.T) *brokerIdentity {
 }
 
 // startBroker runs a broker in this process and returns how a trial reaches it.
-func startBroker(t *testing.T) *trial.External { return newBrokerIdentity(t).start(t) }
+func startBroker(t *testing.T) *plan.External { return newBrokerIdentity(t).start(t) }
 
 // start runs a broker that drops nothing. Otherwise it would drop messages on a busy machine, where its writers may
 // wait for a processor.
-func (id *brokerIdentity) start(t *testing.T) *trial.External {
+func (id *brokerIdentity) start(t *testing.T) *plan.External {
 	t.Helper()
 	var b settings.Broker
 	resolved, err := settings.LoadAll(settings.Layers{Sets: []string{
@@ -79,13 +80,13 @@ func (id *brokerIdentity) start(t *testing.T) *trial.External {
 			t.Errorf("stop the broker: %v", err)
 		}
 	})
-	return &trial.External{
+	return &plan.External{
 		Addr: ready.Addr, Tenant: id.scope.Tenant, Namespace: id.scope.Namespace, Stream: id.scope.Stream,
 		Token: id.creds.Tokens[id.scope.Tenant], CAPEM: id.cert, Admin: mustURL(t, ready.AdminURL),
 	}
 }
 
-func externalSpec(x *trial.External, c workload.Case) trial.Spec {
+func externalSpec(x *plan.External, c workload.Case) plan.Spec {
 	c.Topology = workload.TopologyExternal
 	s := small(c)
 	s.External = x
@@ -126,7 +127,7 @@ func TestAdminOfAnotherBrokerIsRefused(t *testing.T) {
 		wrong := *x
 		wrong.Admin = other.Admin
 		s.External = &wrong
-		s.Progress = func(p trial.Progress) {
+		s.Progress = func(p plan.Progress) {
 			if p.Phase != "start" {
 				t.Errorf("sockets %s: came as far as %s", sockets, p.Phase)
 			}
@@ -266,7 +267,7 @@ func TestCountersAreReadWhenTheyHaveSettled(t *testing.T) {
 }
 
 // pageOf serves the admin page of a broker, changed by edit.
-func pageOf(t *testing.T, x *trial.External, edit func(*service.Document)) *url.URL {
+func pageOf(t *testing.T, x *plan.External, edit func(*service.Document)) *url.URL {
 	t.Helper()
 	stats := x.Admin.JoinPath("stats").String()
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

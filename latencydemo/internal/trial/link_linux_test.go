@@ -13,7 +13,7 @@ import (
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/target"
 )
 
 // linkOf parses a link as --link does.
@@ -135,7 +135,7 @@ func TestLinkCarriesTCP(t *testing.T) {
 	s := small(workload.Case{Probe: workload.ProbeEchoRelay, Transport: workload.TransportTLS, Payload: 64, Link: linkOf(t, "rtt=10ms")})
 	s.Sizes.Total, s.Sizes.Warmup = 40, 4
 	if link.CheckDevice() != nil {
-		if _, err := trial.Resolve(s); err == nil || !strings.Contains(err.Error(), "only a network device can delay TCP") {
+		if _, err := target.Resolve(s); err == nil || !strings.Contains(err.Error(), "only a network device can delay TCP") {
 			t.Errorf("without the right to make a device: %v", err)
 		}
 		return

@@ -20,12 +20,15 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/child"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/target"
 )
 
 // The test binary also plays the roles of the trials that it runs, because os.Executable returns the test binary
 // here.
 func TestMain(m *testing.M) {
-	if code, isRole := trial.Role(os.Args[1:], os.Stdin, os.Stdout, os.Stderr); isRole {
+	if code, isRole := child.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr); isRole {
 		os.Exit(code)
 	}
 	racetest.EndAtOnce()
@@ -34,24 +37,24 @@ func TestMain(m *testing.M) {
 
 // small returns a trial that takes a moment. It may be undersized, because the size rule is for real measurements.
 // Its idle timeout is long, because a process on a busy machine may get no processor for seconds.
-func small(c workload.Case) trial.Spec {
-	return trial.Spec{
+func small(c workload.Case) plan.Spec {
+	return plan.Spec{
 		Case:   c,
-		Sizes:  trial.Sizes{Total: 2000, Warmup: 100, AllowUndersized: true, Seed: 7, IdleTimeout: 20 * time.Second},
+		Sizes:  plan.Sizes{Total: 2000, Warmup: 100, AllowUndersized: true, Seed: 7, IdleTimeout: 20 * time.Second},
 		Stderr: os.Stderr,
 	}
 }
 
-func resolve(t *testing.T, s trial.Spec) *trial.Plan {
+func resolve(t *testing.T, s plan.Spec) *plan.Plan {
 	t.Helper()
-	p, err := trial.Resolve(s)
+	p, err := target.Resolve(s)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return p
 }
 
-func run(t *testing.T, ctx context.Context, s trial.Spec) *runrecord.Record {
+func run(t *testing.T, ctx context.Context, s plan.Spec) *runrecord.Record {
 	t.Helper()
 	out, err := trial.Run(ctx, resolve(t, s))
 	if err != nil {

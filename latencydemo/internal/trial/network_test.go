@@ -11,6 +11,8 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/judge"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // outcome is one of the three ways in which a run may end.
@@ -98,7 +100,7 @@ func TestNetworkFaults(t *testing.T) {
 }
 
 // start begins a run over a network with the fault. The returned function waits for the end of the run and checks it.
-func (f networkFault) start(t *testing.T) (judge func(*testing.T)) {
+func (f networkFault) start(t *testing.T) (check func(*testing.T)) {
 	t.Helper()
 	x := startBroker(t)
 	if f.then != nil {
@@ -115,10 +117,10 @@ func (f networkFault) start(t *testing.T) (judge func(*testing.T)) {
 	}
 	s := small(c)
 	s.Sizes.Total, s.Sizes.IdleTimeout = 1000, cmp.Or(f.idle, time.Minute)
-	s.External = &trial.External{Addr: l.Addr(), Tenant: x.Tenant, Namespace: x.Namespace, Stream: x.Stream, Token: x.Token, CAPEM: x.CAPEM}
+	s.External = &plan.External{Addr: l.Addr(), Tenant: x.Tenant, Namespace: x.Namespace, Stream: x.Stream, Token: x.Token, CAPEM: x.CAPEM}
 	then := f.then
 	connected := false
-	s.Progress = func(p trial.Progress) {
+	s.Progress = func(p plan.Progress) {
 		// Not earlier than the warm-up: a handshake has 5 s, and losses on a busy machine can use them up. On a fast machine
 		// the warm-up ends before it is reported.
 		if !connected && p.Phase != "start" {
@@ -136,7 +138,7 @@ func (f networkFault) start(t *testing.T) (judge func(*testing.T)) {
 	}
 	plan := resolve(t, s)
 	var (
-		out  *trial.Outcome
+		out  *judge.Outcome
 		took time.Duration
 		done = make(chan struct{})
 	)

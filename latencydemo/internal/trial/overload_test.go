@@ -8,7 +8,8 @@ import (
 
 	"felix/internal/runrecord"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/target"
 )
 
 // labCase sets factors of the overload lab in a case, from their texts.
@@ -239,8 +240,8 @@ func TestCheckpointsShowTheirBounds(t *testing.T) {
 }
 
 func TestLabRefuses(t *testing.T) {
-	s := trial.Spec{Case: workload.Case{Payload: 64, Burst: 4}, Sizes: trial.Sizes{Total: 9}}
-	if _, err := trial.Resolve(s); err == nil || !strings.Contains(err.Error(), "--burst 4") {
+	s := plan.Spec{Case: workload.Case{Payload: 64, Burst: 4}, Sizes: plan.Sizes{Total: 9}}
+	if _, err := target.Resolve(s); err == nil || !strings.Contains(err.Error(), "--burst 4") {
 		t.Errorf("a burst with a total: %v", err)
 	}
 }

@@ -12,6 +12,10 @@ import (
 	"time"
 
 	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/target"
+	"felix/latencydemo/internal/trial/usage"
 )
 
 // steadyFlow simulates publishers and a subscriber with a steady rate. The subscriber is a fixed number of messages
@@ -44,38 +48,40 @@ func (f *steadyFlow) since() time.Duration {
 	return 0
 }
 
-func (f *steadyFlow) mark(context.Context, int64) error          { return nil }
-func (f *steadyFlow) stop(context.Context) (*roleResult, error)  { return nil, nil }
-func (f *steadyFlow) warmup(context.Context) (*published, error) { return nil, errors.New("not here") }
-func (f *steadyFlow) end()                                       { close(f.ended) }
-func (f *steadyFlow) measure(ctx context.Context) (*published, error) {
+func (f *steadyFlow) Mark(context.Context, int64) error          { return nil }
+func (f *steadyFlow) Stop(context.Context) (*role.Result, error) { return nil, nil }
+func (f *steadyFlow) Warmup(context.Context) (*role.Published, error) {
+	return nil, errors.New("not here")
+}
+func (f *steadyFlow) End() { close(f.ended) }
+func (f *steadyFlow) Measure(ctx context.Context) (*role.Published, error) {
 	f.start()
 	select {
 	case <-f.ended:
 	case <-ctx.Done():
 	}
-	return &published{Counts: [][]int64{{f.published()}}}, nil
+	return &role.Published{Counts: [][]int64{{f.published()}}}, nil
 }
 
-func (f *steadyFlow) progress() roleProgress {
+func (f *steadyFlow) Progress() role.Progress {
 	n := f.published()
 	arrived := min(f.most, max(0, n-f.behind))
-	return roleProgress{Published: n, PublishedBytes: n * f.messageBytes, Subs: []subscriberProgress{{Warmup: arrived, Measured: arrived, Bytes: arrived * f.messageBytes, Next: []int64{arrived}, Dropped: f.dropped}}}
+	return role.Progress{Published: n, PublishedBytes: n * f.messageBytes, Subs: []role.SubscriberProgress{{Warmup: arrived, Measured: arrived, Bytes: arrived * f.messageBytes, Next: []int64{arrived}, Dropped: f.dropped}}}
 }
 
 // noCounters is a broker that tells nothing.
-type noCounters struct{ side }
+type noCounters struct{ role.Side }
 
-func (noCounters) counters(context.Context) (*serverCounts, error) { return nil, nil }
+func (noCounters) Counters(context.Context) (*role.ServerCounts, error) { return nil, nil }
 
-func flowTrial(t *testing.T, c workload.Case, z Sizes, f *steadyFlow) *trial {
+func flowTrial(t *testing.T, c workload.Case, z plan.Sizes, f *steadyFlow) *trial {
 	t.Helper()
-	p, err := Resolve(Spec{Case: c, Sizes: z})
+	p, err := target.Resolve(plan.Spec{Case: c, Sizes: z})
 	if err != nil {
 		t.Fatal(err)
 	}
 	f.messageBytes, f.ended = int64(p.Case.MessageBytes()), make(chan struct{})
-	return &trial{Plan: p, proc: newProcess("clients"), access: &access{}, broker: noCounters{}, subs: f, pubs: f, warmupPublished: &published{StreamsUse: []int{1}}}
+	return &trial{Plan: p, proc: usage.NewProcess("clients"), access: &role.Access{}, broker: noCounters{}, subs: f, pubs: f, warmupPublished: &role.Published{StreamsUse: []int{1}}}
 }
 
 // A throughput run without --total must publish until its rate can be trusted, and no longer. Probes follow the same
@@ -97,12 +103,12 @@ func TestAutoEndsByTheSizeRule(t *testing.T) {
 		for _, probe := range []workload.Probe{workload.ProbeNone, workload.ProbeRelay} {
 			synctest.Test(t, func(t *testing.T) {
 				f := &steadyFlow{perSec: tt.perSec, behind: tt.behind, most: math.MaxInt64}
-				x := flowTrial(t, workload.Case{Payload: tt.payload, Batch: 8, Probe: probe}, Sizes{MaxDeliveries: tt.deliveries}, f)
+				x := flowTrial(t, workload.Case{Payload: tt.payload, Batch: 8, Probe: probe}, plan.Sizes{MaxDeliveries: tt.deliveries}, f)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				x.measurePhase(ctx)
-				if took := f.since(); took < tt.want || took > tt.want+2*pollEvery || len(x.reasons) > 0 {
-					t.Errorf("%s, probe %v: ended after %v with reasons %q, want %v", tt.why, probe, took, x.reasons, tt.want)
+				if took := f.since(); took < tt.want || took > tt.want+2*role.PollEvery || len(x.Reasons) > 0 {
+					t.Errorf("%s, probe %v: ended after %v with reasons %q, want %v", tt.why, probe, took, x.Reasons, tt.want)
 				}
 			})
 		}
@@ -111,7 +117,7 @@ func TestAutoEndsByTheSizeRule(t *testing.T) {
 
 // With --total or --duration a run must end as asked for, even if the size rule was satisfied earlier.
 func TestSizeRuleEndsOnlyAuto(t *testing.T) {
-	for _, z := range []Sizes{{Total: 1 << 40}, {Duration: time.Hour}} {
+	for _, z := range []plan.Sizes{{Total: 1 << 40}, {Duration: time.Hour}} {
 		synctest.Test(t, func(t *testing.T) {
 			f := &steadyFlow{perSec: 1_000_000, most: math.MaxInt64}
 			x := flowTrial(t, workload.Case{Payload: 1000, Batch: 8}, z, f)
@@ -129,8 +135,8 @@ func TestSizeRuleEndsOnlyAuto(t *testing.T) {
 func TestIdleTimeoutSaysWhatIsMissing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &steadyFlow{perSec: 100, most: 90}
-		x := flowTrial(t, workload.Case{Payload: 256}, Sizes{IdleTimeout: 3 * time.Second}, f)
-		x.warmupPublished = &published{Counts: [][]int64{{100}}}
+		x := flowTrial(t, workload.Case{Payload: 256}, plan.Sizes{IdleTimeout: 3 * time.Second}, f)
+		x.warmupPublished = &role.Published{Counts: [][]int64{{100}}}
 		x.measuredPublished = x.warmupPublished
 		for _, wait := range []struct {
 			phase func(context.Context)
@@ -139,12 +145,12 @@ func TestIdleTimeoutSaysWhatIsMissing(t *testing.T) {
 			{x.drainWarmup, "warm-up: stopped waiting for missing messages after 3s without a delivery"},
 			{x.drain, "drain: stopped waiting for 10 missing deliveries after 3s without any"},
 		} {
-			x.warnings = nil
+			x.RunWarnings = nil
 			f.start()
 			wait.phase(t.Context())
 			// The last message arrives after 900 ms.
-			if took, want := f.since(), 3900*time.Millisecond; !slices.Equal(x.warnings, []string{wait.want}) || took < want || took > want+3*pollEvery {
-				t.Errorf("after %v: warnings %q, want %q after %v", took, x.warnings, wait.want, want)
+			if took, want := f.since(), 3900*time.Millisecond; !slices.Equal(x.RunWarnings, []string{wait.want}) || took < want || took > want+3*role.PollEvery {
+				t.Errorf("after %v: warnings %q, want %q after %v", took, x.RunWarnings, wait.want, want)
 			}
 		}
 	})
@@ -168,9 +174,9 @@ func TestDrainGivesUp(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := &steadyFlow{perSec: 100, most: tt.arriving}
-			x := flowTrial(t, workload.Case{Payload: 256}, Sizes{}, f)
+			x := flowTrial(t, workload.Case{Payload: 256}, plan.Sizes{}, f)
 			x.Traits.UnlimitedQueues = tt.other
-			x.measuredPublished = &published{Counts: [][]int64{{tt.published}}}
+			x.measuredPublished = &role.Published{Counts: [][]int64{{tt.published}}}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			if tt.interrupted {
@@ -178,8 +184,8 @@ func TestDrainGivesUp(t *testing.T) {
 			}
 			f.start()
 			x.drain(ctx)
-			if took := f.since(); took < tt.want || took > tt.want+3*pollEvery || strings.Join(x.reasons, "; ") != tt.reason {
-				t.Errorf("%d messages: after %v reasons %q, want %q after %v", tt.published, took, x.reasons, tt.reason, tt.want)
+			if took := f.since(); took < tt.want || took > tt.want+3*role.PollEvery || strings.Join(x.Reasons, "; ") != tt.reason {
+				t.Errorf("%d messages: after %v reasons %q, want %q after %v", tt.published, took, x.Reasons, tt.reason, tt.want)
 			}
 		})
 	}
@@ -188,19 +194,21 @@ func TestDrainGivesUp(t *testing.T) {
 // counting is a broker whose counters say that it dropped nothing.
 type counting struct{ noCounters }
 
-func (counting) counters(context.Context) (*serverCounts, error) { return &serverCounts{}, nil }
+func (counting) Counters(context.Context) (*role.ServerCounts, error) {
+	return &role.ServerCounts{}, nil
+}
 
 // The drain must count what the clients' own queues dropped. Earlier it asked only the broker, and waited until the
 // idle timeout.
 func TestDrainKnowsTheDropsOfClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &steadyFlow{perSec: 100, most: 90, dropped: 10}
-		x := flowTrial(t, workload.Case{Payload: 256, Policy: workload.PolicyProduction, ClientSet: map[string]string{"client_sub_queue_policy": "drop_new"}}, Sizes{}, f)
-		x.broker, x.measuredPublished = counting{}, &published{Counts: [][]int64{{100}}}
+		x := flowTrial(t, workload.Case{Payload: 256, Policy: workload.PolicyProduction, ClientSet: map[string]string{"client_sub_queue_policy": "drop_new"}}, plan.Sizes{}, f)
+		x.broker, x.measuredPublished = counting{}, &role.Published{Counts: [][]int64{{100}}}
 		f.start()
 		x.drain(t.Context())
-		if took := f.since(); took > 900*time.Millisecond+askDropsEvery+2*pollEvery || len(x.warnings) > 0 {
-			t.Errorf("drained for %v with warnings %q, want 900 ms: 90 arrived by then, and 10 were dropped", took, x.warnings)
+		if took := f.since(); took > 900*time.Millisecond+role.AskDropsEvery+2*role.PollEvery || len(x.RunWarnings) > 0 {
+			t.Errorf("drained for %v with warnings %q, want 900 ms: 90 arrived by then, and 10 were dropped", took, x.RunWarnings)
 		}
 	})
 }

@@ -9,7 +9,7 @@ import (
 	"felix/internal/host"
 	"felix/internal/racetest"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/target"
 )
 
 func TestPlacementHoldsAndIsPutBack(t *testing.T) {
@@ -75,7 +75,7 @@ func TestPlacementHoldsAndIsPutBack(t *testing.T) {
 			}
 		})
 	}
-	if _, err := trial.Resolve(small(workload.Case{Payload: 64, CPUs: "broker=1023"})); err == nil || !strings.Contains(err.Error(), "processor 1023") {
+	if _, err := target.Resolve(small(workload.Case{Payload: 64, CPUs: "broker=1023"})); err == nil || !strings.Contains(err.Error(), "processor 1023") {
 		t.Errorf("Resolve = %v, want a processor that there is not", err)
 	}
 }

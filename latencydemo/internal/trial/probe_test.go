@@ -10,7 +10,8 @@ import (
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/target"
 )
 
 // Every probe must work in every topology, and over every transport in one topology. Ledger and record must be as for
@@ -129,7 +130,7 @@ func TestProbeRelayKilled(t *testing.T) {
 	s := small(workload.Case{Probe: workload.ProbeRelay, Payload: 1024, Batch: 8})
 	s.Sizes.Total = 1 << 30
 	killed := false
-	s.Progress = func(p trial.Progress) {
+	s.Progress = func(p plan.Progress) {
 		if p.Phase == "measure" && p.Delivered > 0 && !killed {
 			killed = true
 			for _, pid := range children(t, "role", "relay") {
@@ -151,7 +152,7 @@ func TestProbeRefused(t *testing.T) {
 		{Probe: workload.ProbeRelay, PubConns: 2},
 		{Transport: workload.TransportTCP},
 	} {
-		_, err := trial.Resolve(trial.Spec{Case: c})
+		_, err := target.Resolve(plan.Spec{Case: c})
 		var usage *cli.UsageError
 		if !errors.As(err, &usage) {
 			t.Errorf("%s: %v, want a usage error", c.Key(), err)

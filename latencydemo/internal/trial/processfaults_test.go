@@ -11,7 +11,7 @@ import (
 	table "felix/internal/faults"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // processFault is what happens to the process of a role during the measure phase, and what the record must say.
@@ -84,8 +84,8 @@ func signalled(t *testing.T, topology workload.Topology, once func()) *runrecord
 	return run(t, t.Context(), withOnce(s, once))
 }
 
-func withOnce(s trial.Spec, once func()) trial.Spec {
-	s.Progress = func(p trial.Progress) {
+func withOnce(s plan.Spec, once func()) plan.Spec {
+	s.Progress = func(p plan.Progress) {
 		if p.Phase == "measure" && p.Delivered > 100 && once != nil {
 			do := once
 			once = nil

@@ -13,13 +13,14 @@ import (
 
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // Every process that carries load must hand over the profiles that were asked for, and leave no files behind.
 func TestProfiles(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	s := small(workload.Case{Payload: 64, Topology: workload.TopologyProcesses})
-	s.Pprof = trial.Profiles{trial.ProfileCPU, trial.ProfileHeap, trial.ProfileBlock, trial.ProfileMutex, trial.ProfileTrace}
+	s.Pprof = plan.Profiles{plan.ProfileCPU, plan.ProfileHeap, plan.ProfileBlock, plan.ProfileMutex, plan.ProfileTrace}
 	out, err := trial.Run(t.Context(), resolve(t, s))
 	if err != nil {
 		t.Fatal(err)
@@ -68,7 +69,7 @@ func TestProfiles(t *testing.T) {
 // If a process is killed, its profiles are lost. The trial must still end as it would without profiles.
 func TestProfilesOfAKilledBroker(t *testing.T) {
 	s := small(workload.Case{Payload: 1024, Batch: 4, Topology: workload.TopologySplit})
-	s.Pprof = trial.Profiles{trial.ProfileCPU, trial.ProfileMutex}
+	s.Pprof = plan.Profiles{plan.ProfileCPU, plan.ProfileMutex}
 	r := killWhileMeasuring(t, s, "broker")
 	if !slices.Contains(r.Perturbed, "pprof cpu") {
 		t.Errorf("perturbed %q", r.Perturbed)

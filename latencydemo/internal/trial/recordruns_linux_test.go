@@ -10,12 +10,14 @@ import (
 
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/judge"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // recordedRun is one run for the test of the record, with what the record must show.
 type recordedRun struct {
 	name        string
-	spec        trial.Spec
+	spec        plan.Spec
 	grade       workload.Grade
 	warning     string        // a part of a warning
 	steady      bool          // long and even enough for a steady rate
@@ -24,11 +26,11 @@ type recordedRun struct {
 }
 
 // run runs the spec for at most 5 minutes. A run that does not end by itself is interrupted.
-func (r *recordedRun) run(t *testing.T) *trial.Outcome {
+func (r *recordedRun) run(t *testing.T) *judge.Outcome {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	var measuring time.Time
-	r.spec.Progress = func(p trial.Progress) {
+	r.spec.Progress = func(p plan.Progress) {
 		if p.Phase != "measure" {
 			return
 		}
@@ -67,34 +69,34 @@ func exertRuntime() {
 // recordedRuns returns a few runs, which together give every field a value.
 func recordedRuns(t *testing.T) []recordedRun {
 	t.Setenv("GOMEMLIMIT", "3GiB")
-	spec := func(c workload.Case, z trial.Sizes) trial.Spec {
+	spec := func(c workload.Case, z plan.Sizes) plan.Spec {
 		z.Seed, z.IdleTimeout = 7, 4*time.Second
-		return trial.Spec{Case: c, Sizes: z, Stderr: os.Stderr, Args: []string{"--payload", "256", "a b"}}
+		return plan.Spec{Case: c, Sizes: z, Stderr: os.Stderr, Args: []string{"--payload", "256", "a b"}}
 	}
 	// Two tenants offer nine times what their subscribers read.
-	overload := func(acks workload.Acks, broker, client map[string]string) trial.Spec {
+	overload := func(acks workload.Acks, broker, client map[string]string) plan.Spec {
 		c := labCase(t, workload.Case{
 			Payload: 1000, Batch: 10, Acks: acks, Policy: workload.PolicyProduction, Overload: true, Topology: workload.TopologyInprocess,
 			BrokerSet: broker, ClientSet: client, TransportSet: map[string]string{"stream_recv_window": "64KiB"},
 		}, map[string]string{"tenants": "a:3000,b:1500", "slow": "*:250kB"})
-		return spec(c, trial.Sizes{Duration: 500 * time.Millisecond, Warmup: 20})
+		return spec(c, plan.Sizes{Duration: 500 * time.Millisecond, Warmup: 20})
 	}
-	diagnosed := func(s trial.Spec) trial.Spec {
+	diagnosed := func(s plan.Spec) plan.Spec {
 		s.Diagnose = true
 		return s
 	}
 	return []recordedRun{
 		{
 			name: "latency", grade: workload.GradeNone,
-			spec: spec(workload.Case{Payload: 256, Fanout: 2}, trial.Sizes{Total: 1200, Duration: time.Hour, Warmup: 50, SendWindow: 8 << 20, TraceEvery: 1}),
+			spec: spec(workload.Case{Payload: 256, Fanout: 2}, plan.Sizes{Total: 1200, Duration: time.Hour, Warmup: 50, SendWindow: 8 << 20, TraceEvery: 1}),
 		},
 		{
 			name: "throughput that ends by the size rule", grade: workload.GradeSized,
-			spec: spec(workload.Case{Payload: 2048, Batch: 64, Topology: workload.TopologySplit, TransportSet: map[string]string{"recv_gate_bytes": "60000", "stream_recv_window": "4MiB"}}, trial.Sizes{Warmup: 500}),
+			spec: spec(workload.Case{Payload: 2048, Batch: 64, Topology: workload.TopologySplit, TransportSet: map[string]string{"recv_gate_bytes": "60000", "stream_recv_window": "4MiB"}}, plan.Sizes{Warmup: 500}),
 		},
 		{
 			name: "small receive buffers", grade: workload.GradeUndersized, warning: "undersized", kernelDrops: true,
-			spec: spec(workload.Case{Payload: 8192, Batch: 8, Topology: workload.TopologyInprocess, TransportSet: map[string]string{"udp_recv_buffer": "8KiB"}}, trial.Sizes{Total: 800, Warmup: 8, AllowUndersized: true}),
+			spec: spec(workload.Case{Payload: 8192, Batch: 8, Topology: workload.TopologyInprocess, TransportSet: map[string]string{"udp_recv_buffer": "8KiB"}}, plan.Sizes{Total: 800, Warmup: 8, AllowUndersized: true}),
 		},
 		{
 			name: "drops at the subscriber queue", grade: workload.GradeNone, warning: "latencies cover only delivered messages",
@@ -118,17 +120,17 @@ func recordedRuns(t *testing.T) []recordedRun {
 		},
 		{
 			name: "relay", grade: workload.GradeUndersized, warning: "undersized",
-			spec: spec(workload.Case{Payload: 1024, Batch: 8, Probe: workload.ProbeRelay}, trial.Sizes{Total: 8000, Warmup: 80, AllowUndersized: true}),
+			spec: spec(workload.Case{Payload: 1024, Batch: 8, Probe: workload.ProbeRelay}, plan.Sizes{Total: 8000, Warmup: 80, AllowUndersized: true}),
 		},
 		{
 			name: "over a link", grade: workload.GradeUndersized, warning: "undersized",
 			spec: spec(workload.Case{
 				Payload: 1024, Batch: 8, Fanout: 2, Link: linkOf(t, "rtt=2ms,rate=50mbit,loss=1%,queue=16kB"),
-			}, trial.Sizes{Total: 8000, Warmup: 80, AllowUndersized: true}),
+			}, plan.Sizes{Total: 8000, Warmup: 80, AllowUndersized: true}),
 		},
 		{
 			name: "interrupted", grade: workload.GradeNone, interrupt: 3 * time.Second, steady: true,
-			spec: spec(workload.Case{Payload: 256, Topology: workload.TopologyInprocess}, trial.Sizes{Duration: time.Hour, Warmup: 20}),
+			spec: spec(workload.Case{Payload: 256, Topology: workload.TopologyInprocess}, plan.Sizes{Duration: time.Hour, Warmup: 20}),
 		},
 	}
 }

@@ -17,13 +17,13 @@ import (
 	"felix/internal/transport"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure/hist"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // witness is a finished run together with what other sources say about it.
 type witness struct {
 	recordedRun
-	plan *trial.Plan
+	plan *plan.Plan
 	r    *runrecord.Record
 
 	began         time.Time

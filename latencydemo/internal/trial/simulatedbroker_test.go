@@ -5,20 +5,20 @@ import (
 	"time"
 
 	"felix/internal/workload"
-	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
 )
 
 // A SimulatedBroker loses, repeats and swaps exactly what it is told to, and the record shows it.
 func TestKnownCounts(t *testing.T) {
 	type counts struct{ Delivered, Lost, Unaccounted, Duplicate, Reordered int64 }
 	for _, tt := range []struct {
-		known trial.SimulatedBroker
+		known plan.SimulatedBroker
 		want  counts
 	}{
-		{trial.SimulatedBroker{}, counts{Delivered: 2000}},
-		{trial.SimulatedBroker{LoseEvery: 100}, counts{Delivered: 1980, Lost: 20, Unaccounted: 20}},
-		{trial.SimulatedBroker{RepeatEvery: 50}, counts{Delivered: 2000, Duplicate: 40}},
-		{trial.SimulatedBroker{SwapEvery: 20}, counts{Delivered: 2000, Reordered: 100}},
+		{plan.SimulatedBroker{}, counts{Delivered: 2000}},
+		{plan.SimulatedBroker{LoseEvery: 100}, counts{Delivered: 1980, Lost: 20, Unaccounted: 20}},
+		{plan.SimulatedBroker{RepeatEvery: 50}, counts{Delivered: 2000, Duplicate: 40}},
+		{plan.SimulatedBroker{SwapEvery: 20}, counts{Delivered: 2000, Reordered: 100}},
 	} {
 		s := small(workload.Case{Load: workload.LoadFlood, Acks: workload.AcksNone})
 		s.Simulated = &tt.known
@@ -37,7 +37,7 @@ func TestKnownTimes(t *testing.T) {
 	const messages = 400
 	delays := []time.Duration{2 * time.Millisecond, 200 * time.Microsecond}
 	s := small(workload.Case{})
-	s.Simulated, s.Sizes.Total = &trial.SimulatedBroker{Delays: delays}, messages
+	s.Simulated, s.Sizes.Total = &plan.SimulatedBroker{Delays: delays}, messages
 	r := run(t, t.Context(), s)
 	mustBeValid(t, r)
 	served := s.Simulated.Served.Delays
@@ -53,7 +53,7 @@ func TestKnownTimes(t *testing.T) {
 	}
 
 	s = small(workload.Case{Load: workload.LoadFlood, Acks: workload.AcksNone})
-	s.Simulated = &trial.SimulatedBroker{Rate: 10_000}
+	s.Simulated = &plan.SimulatedBroker{Rate: 10_000}
 	r = run(t, t.Context(), s)
 	read, truth := *r.Rates.DeliveredMsgsPerSec, s.Simulated.Served.PerSec
 	if truth > 10_100 || read < 0.98*truth || read > 1.02*truth {

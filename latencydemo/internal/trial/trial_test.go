@@ -13,6 +13,8 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/target"
 )
 
 func TestTopologiesAndShapesAreValid(t *testing.T) {
@@ -175,7 +177,7 @@ func TestInterruptDrainsAndIsRecorded(t *testing.T) {
 	s.Sizes.Total, s.Sizes.Duration = 0, time.Minute
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	s.Progress = func(p trial.Progress) {
+	s.Progress = func(p plan.Progress) {
 		if p.Phase == "measure" && p.Published > 100 {
 			cancel()
 		}
@@ -190,11 +192,11 @@ func TestInterruptDrainsAndIsRecorded(t *testing.T) {
 }
 
 // killWhileMeasuring runs the spec, and kills the process of a role during the measure phase.
-func killWhileMeasuring(t *testing.T, s trial.Spec, role string) *runrecord.Record {
+func killWhileMeasuring(t *testing.T, s plan.Spec, role string) *runrecord.Record {
 	t.Helper()
 	s.Sizes.Total, s.Sizes.Duration = 0, 10*time.Minute
 	var once sync.Once
-	s.Progress = func(p trial.Progress) {
+	s.Progress = func(p plan.Progress) {
 		if p.Phase == "measure" && p.Delivered > 1000 {
 			once.Do(func() {
 				for _, pid := range children(t, "role", role) {
@@ -275,20 +277,20 @@ func TestShallowLoopIsSaid(t *testing.T) {
 func TestResolveRefuses(t *testing.T) {
 	for _, tt := range []struct {
 		name string
-		s    trial.Spec
+		s    plan.Spec
 		want string // in the error or its hint
 	}{
-		{"a factor out of range", trial.Spec{Case: workload.Case{Fanout: -1}}, "--fanout"},
-		{"external without an address", trial.Spec{Case: workload.Case{Topology: workload.TopologyExternal}}, "--broker"},
-		{"a broker's address without external", trial.Spec{External: &trial.External{Addr: "x"}}, "external"},
-		{"a setting of a broker that runs", trial.Spec{Case: workload.Case{Topology: workload.TopologyExternal, BrokerSet: map[string]string{"log_capacity": "9"}}, External: &trial.External{Addr: "x"}}, "--broker-set"},
-		{"an unknown profile", trial.Spec{Case: workload.Case{Profile: "huge"}}, "balanced"},
-		{"a misspelt key", trial.Spec{Case: workload.Case{BrokerSet: map[string]string{"log_capacty": "9"}}}, "log_capacity"},
-		{"a key that a flag decides", trial.Spec{Case: workload.Case{ClientSet: map[string]string{"publish_conn_pool": "9"}}}, "--pub-conns"},
-		{"a variable that a flag decides", trial.Spec{Environ: []string{"FELIX_EVENT_CONN_POOL=3"}}, "--sub-conns"},
-		{"a variable that cannot exist", trial.Spec{Environ: []string{"FELIX_INITIAL_CWND=3"}}, "FELIX_INITIAL_CWND"},
+		{"a factor out of range", plan.Spec{Case: workload.Case{Fanout: -1}}, "--fanout"},
+		{"external without an address", plan.Spec{Case: workload.Case{Topology: workload.TopologyExternal}}, "--broker"},
+		{"a broker's address without external", plan.Spec{External: &plan.External{Addr: "x"}}, "external"},
+		{"a setting of a broker that runs", plan.Spec{Case: workload.Case{Topology: workload.TopologyExternal, BrokerSet: map[string]string{"log_capacity": "9"}}, External: &plan.External{Addr: "x"}}, "--broker-set"},
+		{"an unknown profile", plan.Spec{Case: workload.Case{Profile: "huge"}}, "balanced"},
+		{"a misspelt key", plan.Spec{Case: workload.Case{BrokerSet: map[string]string{"log_capacty": "9"}}}, "log_capacity"},
+		{"a key that a flag decides", plan.Spec{Case: workload.Case{ClientSet: map[string]string{"publish_conn_pool": "9"}}}, "--pub-conns"},
+		{"a variable that a flag decides", plan.Spec{Environ: []string{"FELIX_EVENT_CONN_POOL=3"}}, "--sub-conns"},
+		{"a variable that cannot exist", plan.Spec{Environ: []string{"FELIX_INITIAL_CWND=3"}}, "FELIX_INITIAL_CWND"},
 	} {
-		_, err := trial.Resolve(tt.s)
+		_, err := target.Resolve(tt.s)
 		var usage *cli.UsageError
 		if !errors.As(err, &usage) || !strings.Contains(err.Error()+usage.Hint, tt.want) || usage.Hint == "" {
 			t.Errorf("%s: %v, want a usage error with a hint and %q", tt.name, err, tt.want)

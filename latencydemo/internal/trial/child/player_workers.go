@@ -1,0 +1,104 @@
+package child
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"felix/internal/runrecord"
+	"felix/latencydemo/internal/trial/drive"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/usage"
+)
+
+// Each child process of a trial plays one role by running a worker: a broker, a relay, a simulated
+// network (link), the publishers or the subscribers. The parent process sends one-line commands,
+// called words. This file creates the worker and dispatches each word to one of its methods.
+
+// openWorker starts the worker for r.name. The returned ReadyLine holds the address that the worker
+// listens on, if any.
+func (r *player) openWorker(ctx context.Context) (role.Side, *role.ReadyLine, error) {
+	switch r.name {
+	case plan.ProcessBroker, plan.ProcessRelay:
+		return r.target.Serve(ctx, &r.doc, r.proc.Clock, r.endWithError)
+	case runrecord.LinkProcess:
+		return r.openLink()
+	case plan.ProcessPublisher:
+		return r.openPublisherWorker(ctx)
+	case plan.ProcessSubscriber:
+		return r.openSubscriberWorker(ctx)
+	}
+	if r.doc.Rank {
+		return r.openMachineKeeper(), &role.ReadyLine{}, nil
+	}
+	return nil, nil, fmt.Errorf("role %q: want broker, relay, link, publisher or subscriber", r.name)
+}
+
+func (r *player) openPublisherWorker(ctx context.Context) (role.Side, *role.ReadyLine, error) {
+	pubs, err := drive.OpenPublishers(ctx, r.plan, r.target, r.doc.Access, r.doc.Tag, r.proc.Clock)
+	if err != nil {
+		return nil, nil, err
+	}
+	return pubs, &role.ReadyLine{}, nil
+}
+
+func (r *player) openSubscriberWorker(ctx context.Context) (role.Side, *role.ReadyLine, error) {
+	subs, err := drive.OpenSubscribers(ctx, r.plan, r.target, r.doc.Access, r.doc.Tag, r.proc.Clock)
+	if err != nil {
+		return nil, nil, err
+	}
+	return subs, &role.ReadyLine{Addr: subs.Addr()}, nil
+}
+
+// openMachineKeeper returns the worker of a process that only reserves and monitors its machine, in
+// a trial on several machines.
+func (r *player) openMachineKeeper() *usage.MachineKeeper {
+	return usage.NewMachineKeeper(r.plan, r.proc)
+}
+
+// answer executes the command word with its numeric argument arg, and prints the answer. A word
+// that the worker does not support is answered with an error.
+//
+// answer may block for a long time, and calls may overlap: for example, "end" arrives while
+// "measure" is running.
+func (r *player) answer(ctx context.Context, worker role.Side, word string, arg int64) {
+	pubs, isPublisher := worker.(role.PublisherSide)
+	broker, isBroker := worker.(role.BrokerSide)
+	keeper, isKeeper := worker.(*usage.MachineKeeper)
+	done := role.DoneLine{Word: word}
+	var err error
+	switch {
+	case word == role.WordMark:
+		err = r.markWorker(ctx, worker, arg)
+	case word == role.WordFreeze:
+		r.proc.Freeze()
+	case word == role.WordWarmup && isPublisher:
+		done.Published, err = pubs.Warmup(ctx)
+	case word == role.WordMeasure && isPublisher:
+		done.Published, err = pubs.Measure(ctx)
+	case word == role.WordEnd && isPublisher:
+		pubs.End()
+		return // no answer of its own: the pending warmup or measure command answers
+	case word == role.WordCounters && isBroker:
+		done.Counters, err = broker.Counters(ctx)
+	case word == role.WordReserve && isKeeper:
+		aloneOnMachine := arg == 1 // no other instance of this program shares the machine
+		err = keeper.Reserve(ctx, aloneOnMachine)
+	default:
+		err = errors.New("unknown word")
+	}
+	if err != nil {
+		done.Error = err.Error()
+	}
+	r.print(role.Line{Done: &done})
+}
+
+// markWorker ends the warm-up: the worker and the accounting of this process start counting.
+func (r *player) markWorker(ctx context.Context, worker role.Side, startTime int64) error {
+	// A third-party server is a process of its own, which is measured instead of this one.
+	if r.name != plan.ProcessBroker || r.plan.Traits.OwnServer {
+		r.proc.Mark()
+	}
+	return worker.Mark(ctx, startTime)
+}

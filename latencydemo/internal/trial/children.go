@@ -1,0 +1,143 @@
+package trial
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"felix/latencydemo/internal/trial/child"
+	"felix/latencydemo/internal/trial/judge"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/ranks"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// startChild starts a process for the named role and waits until the role is ready. doc is the role's
+// configuration, in which the caller fills in only the fields that are specific to the role.
+func (t *trial) startChild(ctx context.Context, name string, doc role.Doc) (*child.Handle, *role.ReadyLine, error) {
+	if err := t.completeRoleDoc(name, &doc); err != nil {
+		return nil, nil, err
+	}
+	process, err := t.startRole(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	return child.Adopt(ctx, name, t.ranks.RemoteHost(name), process, doc)
+}
+
+// completeRoleDoc fills in the part of the configuration that all roles have.
+func (t *trial) completeRoleDoc(name string, doc *role.Doc) error {
+	var err error
+	if doc.Settings, err = t.Settings.Marshal(); err != nil {
+		return err
+	}
+	doc.Case = t.Case
+	doc.Sizes = t.Sizes
+	doc.Tag = t.tag
+	doc.Profile = t.profiling
+	doc.UsersServer = t.UsersServer
+	if name == plan.ProcessBroker && !judge.BrokerTraced(t.Plan, t.Machines) {
+		doc.Sizes.TraceEvery = -1 // trace nothing
+	}
+	if t.ranks != nil { // the trial spans several machines
+		doc.Sharing = t.ranks.RolesOnSameCPUs(name)
+		doc.ClockAheadNs = t.ranks.ClockAhead(name)
+	}
+	return nil
+}
+
+// startRole starts a new process of this program for the named role. If the role is assigned to another machine, its process is
+// already running, and startRole returns the connection to that process.
+func (t *trial) startRole(name string) (role.Process, error) {
+	if conn := t.ranks.ConnTo(name); conn != nil {
+		return ranks.RemoteProcess{Conn: conn}, nil
+	}
+	return role.StartLocal(name, t.Stderr)
+}
+
+// freezeAll freezes this process and, at the same time, those of childrenToFreeze.
+func (t *trial) freezeAll() {
+	if !t.ReachedMeasuring() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), role.CloseTimeout)
+	defer cancel()
+	var wg sync.WaitGroup
+	for _, c := range t.childrenToFreeze() {
+		wg.Go(func() {
+			_, _ = c.Ask(ctx, role.WordFreeze) // the failure of a process that cannot answer is reported elsewhere
+		})
+	}
+	t.proc.Freeze()
+	wg.Wait()
+}
+
+// childrenToFreeze returns the processes that monitor other machines or, if profiling is on, all child
+// processes. Any other process freezes when it is told to stop.
+func (t *trial) childrenToFreeze() []*child.Handle {
+	if t.profiling != nil {
+		return t.children()
+	}
+	return t.ranks.Children()
+}
+
+// abortIfProcessLost checks the health of the trial's child processes: the broker, the publishers and so on. If a process has
+// exited early or hangs, it invalidates the trial with a reason that names the process, and returns true. The trial then stops
+// waiting for messages.
+func (t *trial) abortIfProcessLost() bool {
+	lost := false
+	for _, c := range t.children() {
+		if err := c.KillIfHung(t.Sizes.IdleTimeout); err != nil {
+			t.Invalidate("%v", err)
+			lost = true
+			t.Aborted = true
+			t.ClientCutOff = false // the lost process explains any errors that the clients saw
+		}
+		t.noteEndSignal(c)
+	}
+	return lost
+}
+
+// noteEndSignal sets t.EndSignal if c is the first process found to have received a termination
+// signal.
+func (t *trial) noteEndSignal(c *child.Handle) {
+	if signal := c.Signalled(); signal != "" && t.EndSignal == "" {
+		t.EndSignal = fmt.Sprintf("the %v got %s during the run", c, signal)
+	}
+}
+
+// awaitLostProcess polls abortIfProcessLost for up to two seconds and reports whether a process was lost. Call it after an error
+// that a lost process would explain. When a NATS or Redis server dies, its clients fail at once, but the process that started
+// the server may exit a second later.
+func (t *trial) awaitLostProcess() bool {
+	deadline := time.Now().Add(2 * time.Second)
+	for !t.abortIfProcessLost() {
+		if t.Interrupted || len(t.children()) == 0 || time.Now().After(deadline) {
+			return false
+		}
+		role.Sleep(context.Background(), role.PollEvery)
+	}
+	return true
+}
+
+// children returns the trial's child processes that have been started, including those on other machines.
+func (t *trial) children() []*child.Handle {
+	var all []*child.Handle
+	for _, s := range []role.Side{t.broker, t.subs, t.pubs, t.link} {
+		if c, ok := s.(*child.Handle); ok { // otherwise the role is absent, or not a child process
+			all = append(all, c)
+		}
+	}
+	return append(all, t.ranks.Children()...)
+}
+
+// canDeliver reports whether published messages can still arrive, which requires all processes but the publishers to be alive.
+func (t *trial) canDeliver() bool {
+	for _, c := range t.children() {
+		if c != t.pubs && !c.Healthy() {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,303 @@
+package drive
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"felix/internal/alarm"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
+	"felix/latencydemo/internal/system"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// generator is one publisher of a benchmark. Each call of run publishes batches of messages for one
+// phase, and collects their acks. The load of the benchmark case sets the pace:
+//
+//   - An open loop sends each batch at the time that a schedule gives it.
+//   - A closed loop sends a batch whenever fewer than plan.Inflight batches await their ack.
+//   - Any other load sends as fast as the client accepts batches.
+//
+// A generator is not safe for concurrent use, except that any goroutine may set stop.
+type generator struct {
+	// Configuration.
+	plan    *workload.Case // what to publish, how often, and with which acks
+	index   int            // number of this publisher
+	seed    uint64         // for random send times and message sizes
+	streams []int          // the streams to publish to, round robin
+	shapes  []batchShape   // one per message size
+	canary  plan.Canary    // slows the publisher on purpose, in tests of the benchmark itself
+	turn    plan.Turn      // when to publish, if several trials run at once and take turns
+
+	pub    system.Publisher // the client of the system under test
+	sender *measure.Sender  // timestamps the messages and records their outcomes
+	clock  *clock.Clock     // all times in this file are ns on this clock
+	alarm  *alarm.Alarm     // precise timer for sleepUntil; reopened for each phase
+	fill   func([][]byte)   // g.write, cached because creating the method value would allocate per batch
+
+	// Progress.
+	nextStream int // index in streams
+	current    currentBatch
+	pending    pendingQueue
+	blocked    int64       // total ns spent in PublishFunc calls that exceeded blockedThresholdNs
+	stop       atomic.Bool // ends the phase after the current batch
+}
+
+// batchShape is what all batches with messages of one size have in common.
+type batchShape struct {
+	sizes  []int           // the size of each message in a full batch
+	filler *measure.Filler // writes the content of a message
+}
+
+// currentBatch is the batch being passed to the client. The client calls write for the payloads once it has room for them.
+type currentBatch struct {
+	stream   int
+	intended int64 // when the batch was due
+	sent     int64 // when the generator passed the batch to the client
+	filler   *measure.Filler
+	stamped  measure.Batch // zero until the messages are written
+}
+
+// blockedThresholdNs is the duration above which a PublishFunc call counts as blocked by the system under test. Encrypting and
+// writing a message takes only a few microseconds.
+const blockedThresholdNs = 100_000
+
+// limit says when a phase (the warm-up or the measurement) ends: after MaxMessages, or at endAt provided that MinMessages have
+// been sent.
+type limit struct {
+	maxMessages int64
+	minMessages int64
+	endAt       int64 // math.MaxInt64 = never
+	// duration, if not 0, replaces endAt with a deadline relative to the start of the publisher, so that a slow start does not
+	// shorten the phase.
+	duration time.Duration
+}
+
+func (l limit) reached(sent, now int64) bool {
+	timeIsUp := now >= l.endAt && sent >= l.minMessages
+	return sent >= l.maxMessages || timeIsUp
+}
+
+func newGenerator(
+	c *workload.Case, index int, pub system.Publisher, clock *clock.Clock, sender *measure.Sender, seed uint64,
+) *generator {
+	g := &generator{
+		plan:    c,
+		index:   index,
+		seed:    seed,
+		streams: c.StreamsOf(index),
+		pub:     pub,
+		sender:  sender,
+		clock:   clock,
+	}
+	for _, size := range c.PayloadSizes() {
+		g.shapes = append(g.shapes, batchShape{
+			sizes:  slices.Repeat([]int{size}, c.Batch),
+			filler: measure.NewFiller(seed, size),
+		})
+	}
+	g.fill = g.write
+	return g
+}
+
+// run publishes for one phase, until lim is reached, g.stop is set or ctx is done. It then waits, also subject to ctx, for the
+// outcome of every publish. It returns an error if ctx ended the phase or the client did not accept a publish.
+func (g *generator) run(ctx context.Context, phase measure.Phase, lim limit) error {
+	err := g.publish(ctx, g.caseIn(phase), lim)
+	for g.pending.len() > 0 {
+		g.settleOldest(ctx)
+	}
+	return err
+}
+
+// caseIn returns the benchmark parameters adjusted for a phase. The warm-up for a burst waits for every ack, because the system
+// must be idle when the burst begins. A ramp (a steadily rising rate) starts only after the warm-up.
+func (g *generator) caseIn(phase measure.Phase) workload.Case {
+	c := *g.plan
+	if phase == measure.PhaseWarmup {
+		c.Ramp = 0
+		if c.Load == workload.LoadBurst {
+			c.Load, c.Acks = workload.LoadClosed, workload.AcksPerBatch
+		}
+	}
+	return c
+}
+
+// publishState is the state of a generator that lasts for one phase.
+type publishState struct {
+	limit    limit
+	acks     workload.Acks
+	schedule *workload.Schedule // nil unless the load is an open loop
+	mix      *workload.MixDraw  // draws the message sizes
+	brake    brake              // applies the generator's canary
+
+	published int64 // messages so far
+	lastSent  int64 // when the latest batch was sent; at first, when the phase began
+}
+
+// publish sends batches one by one until the phase ends. c is the result of caseIn.
+func (g *generator) publish(ctx context.Context, c workload.Case, lim limit) error {
+	state := &publishState{limit: lim, acks: c.Acks}
+	if c.Load == workload.LoadOpen {
+		state.schedule = c.NewSchedule(g.index, g.clock.Now(), g.seed)
+	}
+	state.mix = g.plan.NewMixDraw(g.index, g.seed)
+	state.brake = g.newBrake()
+	g.alarm = alarm.New()
+	defer g.alarm.Close()
+	state.lastSent = g.clock.Now()
+	if lim.duration > 0 {
+		state.limit.endAt = state.lastSent + int64(lim.duration)
+	}
+
+	// The limit is compared with lastSent rather than the current time. So the final batch is sent at
+	// or after endAt, and the phase is never shorter than requested.
+	for !g.stop.Load() && !state.limit.reached(state.published, state.lastSent) {
+		var intended int64
+		switch c.Load {
+		case workload.LoadOpen:
+			intended = state.schedule.Next()
+			if due, err := g.sleepUntilDue(ctx, state, intended); !due {
+				return err
+			}
+		case workload.LoadClosed:
+			if !g.waitForInflightRoom(ctx) {
+				return ctx.Err()
+			}
+		}
+		if err := g.publishBatch(ctx, state, intended); err != nil {
+			return err
+		}
+		g.settleFinished(ctx)
+	}
+	return nil
+}
+
+// sleepUntilDue waits for the intended time of a scheduled batch. It returns false if the phase ends
+// first, together with an error if ctx ended it.
+func (g *generator) sleepUntilDue(ctx context.Context, state *publishState, intended int64) (bool, error) {
+	if intended >= state.limit.endAt && state.published >= state.limit.minMessages {
+		return false, nil
+	}
+	// Wake early by the canary's pause, which publishBatch adds.
+	if !g.sleepUntil(ctx, intended-state.brake.pause) {
+		return false, ctx.Err()
+	}
+	stoppedEarly := g.stop.Load() && g.clock.Now() < intended
+	return !stoppedEarly, nil
+}
+
+// waitForInflightRoom waits until fewer than plan.Inflight batches are pending. It returns false if
+// ctx ended the wait.
+func (g *generator) waitForInflightRoom(ctx context.Context) bool {
+	for g.pending.len() >= g.plan.Inflight {
+		if !g.settleOldest(ctx) {
+			return false
+		}
+	}
+	return true
+}
+
+// publishBatch chooses the stream and the message size of the next batch, and sends the batch.
+// intended is ignored if there is no schedule: such a batch is due at the moment that it is sent.
+func (g *generator) publishBatch(ctx context.Context, state *publishState, intended int64) error {
+	stream := g.streams[g.nextStream]
+	g.nextStream = (g.nextStream + 1) % len(g.streams)
+	shape := &g.shapes[state.mix.Next()]
+	messagesLeft := state.limit.maxMessages - state.published
+	messages := min(int64(len(shape.sizes)), messagesLeft)
+
+	// The turn and the brake hold the batch back only if g.turn or g.canary is set.
+	if !g.waitForTurn(ctx) || !state.brake.waitForRate(ctx, g, int(messages)) {
+		return ctx.Err()
+	}
+	state.brake.pauseBefore(g)
+	sent := g.clock.Now()
+	g.current = currentBatch{stream: stream, intended: intended, sent: sent, filler: shape.filler}
+	if state.schedule == nil {
+		g.current.intended = sent
+	}
+	state.brake.delayAfter(g, sent)
+
+	if err := g.send(ctx, shape.sizes[:messages], state.acks); err != nil {
+		return err
+	}
+	state.lastSent = sent
+	state.published += messages
+	return nil
+}
+
+// send passes the current batch to the client. It returns an error if the client did not accept the batch.
+func (g *generator) send(ctx context.Context, sizes []int, acks workload.Acks) error {
+	b := &g.current
+	ack, err := g.pub.PublishFunc(ctx, b.stream, sizes, g.fill, acks)
+	if err != nil {
+		if b.stamped.Count == 0 { // the client never called write
+			b.stamped = g.sender.Reserve(uint16(b.stream), sizes, b.intended, b.sent)
+		}
+		g.sender.Unsent(b.stamped, publishFailureCause(err))
+		return err
+	}
+	now := g.clock.Now()
+	g.sender.Published(b.stamped, now)
+	if took := now - b.sent; took > blockedThresholdNs {
+		g.blocked += took
+	}
+	g.pending.push(pendingPublish{ack: ack, batch: b.stamped, wantsAck: acks != workload.AcksNone})
+	return nil
+}
+
+// write timestamps and fills the payloads of the current batch. Like a real application, it builds every message afresh.
+func (g *generator) write(payloads [][]byte) {
+	b := &g.current
+	b.stamped = g.sender.Stamp(uint16(b.stream), payloads, b.intended, b.sent)
+	for _, p := range payloads {
+		b.filler.Fill(p)
+	}
+}
+
+// sleepUntil waits until g.clock reaches deadline or g.stop is set. It returns false if ctx is done.
+func (g *generator) sleepUntil(ctx context.Context, deadline int64) bool {
+	// An ordinary timer can fire a millisecond late, so the last 5 ms use the precise alarm. A load with a fixed rate would
+	// otherwise report the timer's lateness as publish delay: a median of 453 us at 5,000 messages/s.
+	const alarmSpan = 5 * time.Millisecond
+	const checkStopEvery = 50 * time.Millisecond
+	for {
+		left := time.Duration(deadline - g.clock.Now())
+		switch {
+		case left <= 0 || g.stop.Load():
+			return ctx.Err() == nil
+		case left <= alarmSpan:
+			g.alarm.Set(left)
+			g.alarm.Wait()
+		default:
+			role.Sleep(ctx, min(left-alarmSpan/2, checkStopEvery))
+			if ctx.Err() != nil {
+				return false
+			}
+		}
+	}
+}
+
+// waitForTurn blocks the publisher g until it is this trial's turn or g is stopped. It returns false if
+// ctx is done. A trial that runs alone never waits and always gets true.
+func (g *generator) waitForTurn(ctx context.Context) bool {
+	if g.turn.Of < 2 {
+		return true
+	}
+	for !g.stop.Load() {
+		now := g.clock.Now()
+		next := g.turn.NextPublishTime(now)
+		if next == now {
+			break
+		}
+		if !g.sleepUntil(ctx, next) {
+			return false
+		}
+	}
+	return ctx.Err() == nil
+}

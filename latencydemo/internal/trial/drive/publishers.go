@@ -1,0 +1,273 @@
+package drive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"felix/internal/transport"
+	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
+	"felix/latencydemo/internal/system"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/target"
+)
+
+// publishers runs all publishers of a trial in one process. The trial calls warmup, mark, measure and
+// stop, in this order. mark separates the warm-up from the messages that count. While warmup or measure
+// runs, another goroutine may call progress and end.
+type publishers struct {
+	plan       *plan.Plan
+	clock      *clock.Clock
+	system     system.Publishers    // the clients of the messaging system under test
+	monitor    *transport.Monitor   // collects the statistics of their connections
+	generators []*generator         // one per publisher
+	tracer     *measure.Tracer      // nil if tracing is off
+	atMark     role.PublisherCounts // the clients' counters at the mark
+}
+
+// OpenPublishers connects and authenticates every publisher. tag is embedded in every message to identify the trial.
+func OpenPublishers(
+	ctx context.Context, p *plan.Plan, t target.Target, a *role.Access, tag uint32, clock *clock.Clock,
+) (*publishers, error) {
+	s := &publishers{plan: p, clock: clock, monitor: transport.NewMonitor(p.Sizes.ConnStats)}
+	var err error
+	if s.tracer, err = p.NewTracer(tag); err != nil {
+		return nil, err
+	}
+	if s.system, err = t.Publishers(ctx, a, s.monitor, target.PublisherTrace(s.tracer, clock)); err != nil {
+		return nil, err
+	}
+	for i := range p.Case.AllPublishers() {
+		if err := s.addGenerator(i, tag); err != nil {
+			return nil, errors.Join(err, s.system.Close(ctx))
+		}
+	}
+	return s, nil
+}
+
+// addGenerator creates the generator that produces the load of one publisher.
+func (s *publishers) addGenerator(publisher int, tag uint32) error {
+	c, sizes := &s.plan.Case, &s.plan.Sizes
+	sender, err := measure.NewSender(measure.SenderConfig{
+		Tag:        tag,
+		Publisher:  uint16(publisher),
+		Streams:    c.AllStreams(),
+		PayloadLen: c.MessageBytes(),
+	})
+	if err != nil {
+		return err
+	}
+	g := newGenerator(c, publisher, s.system.Publisher(publisher), s.clock, sender, sizes.Seed)
+	g.canary = sizes.Canary
+	g.turn = sizes.Turn
+	s.generators = append(s.generators, g)
+	return nil
+}
+
+// Defaults of the warm-up. They give MTU discovery and the congestion window time to settle.
+const (
+	warmupMinTime     = 500 * time.Millisecond
+	warmupMaxTime     = 5 * time.Second
+	warmupMinMessages = 500      // for latency trials
+	warmupMinBytes    = 16 << 20 // for throughput trials
+)
+
+// Values for the parts of a limit that do not apply.
+const (
+	unlimited  = math.MaxInt64 / 2 // messages; halved so that rounding in share cannot overflow
+	noDeadline = math.MaxInt64
+)
+
+// Warmup publishes the number of warm-up messages that the user asked for. By default it publishes until both the minimum time
+// and the minimum volume are reached, but no longer than warmupMaxTime.
+func (s *publishers) Warmup(ctx context.Context) (*role.Published, error) {
+	if want := s.plan.Sizes.Warmup; want >= 0 { // negative means the default
+		return s.run(ctx, measure.PhaseWarmup, limit{maxMessages: want, endAt: noDeadline})
+	}
+	minMessages := int64(warmupMinMessages)
+	if s.plan.Case.MeasuresThroughput() {
+		minMessages = int64(warmupMinBytes / s.plan.Case.MessageBytes())
+	}
+	// If the timer fires just after the warm-up, it does no harm: run clears the stop flags.
+	timeout := time.AfterFunc(warmupMaxTime, s.End)
+	defer timeout.Stop()
+	earliestEnd := s.clock.Now() + int64(warmupMinTime)
+	return s.run(ctx, measure.PhaseWarmup, limit{
+		maxMessages: unlimited,
+		minMessages: minMessages,
+		endAt:       earliestEnd,
+	})
+}
+
+// Mark ends the warm-up. Everything counted so far is excluded from the results.
+func (s *publishers) Mark(context.Context, int64) error {
+	for _, g := range s.generators {
+		g.sender.Mark()
+		g.blocked = 0
+	}
+	if counts := s.counts(); counts != nil {
+		s.atMark = *counts
+	}
+	s.monitor.Mark()
+	return nil
+}
+
+// Measure publishes the messages to measure, within the limits of Plan.MeasureLimits.
+func (s *publishers) Measure(ctx context.Context) (*role.Published, error) {
+	limits := s.plan.MeasureLimits()
+	if limits.MaxMessages == 0 { // the phase ends by time, or when the trial has enough data
+		limits.MaxMessages = unlimited
+	}
+	return s.run(ctx, measure.PhaseMeasure, limit{
+		maxMessages: limits.MaxMessages,
+		minMessages: limits.MinMessages,
+		endAt:       noDeadline,
+		duration:    limits.Duration, // if not 0, overrides endAt
+	})
+}
+
+// run runs all generators for one phase, then waits until the clients have written everything. The
+// message counts in total are for all publishers together. Cancellation of ctx is not an error.
+// An asynchronous error of the clients ends the phase at once.
+func (s *publishers) run(ctx context.Context, phase measure.Phase, total limit) (*role.Published, error) {
+	for _, g := range s.generators {
+		g.stop.Store(false)
+	}
+	failer, ok := s.system.(system.Failer)
+	if !ok {
+		return s.runGenerators(ctx, phase, total)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		select {
+		case <-failer.Failed():
+			cancel()
+			s.End()
+		case <-ctx.Done():
+		}
+	})
+	done, err := s.runGenerators(ctx, phase, total)
+	cancel()
+	watching.Wait()
+	if failure := failer.Err(); failure != nil {
+		return done, failure
+	}
+	return done, err
+}
+
+// runGenerators is run without the watch for asynchronous errors.
+func (s *publishers) runGenerators(ctx context.Context, phase measure.Phase, total limit) (*role.Published, error) {
+	errs := make([]error, len(s.generators))
+	var wg sync.WaitGroup
+	for i, g := range s.generators {
+		own := total
+		own.maxMessages = s.share(total.maxMessages, i)
+		own.minMessages = s.share(total.minMessages, i)
+		wg.Go(func() { errs[i] = g.run(ctx, phase, own) })
+	}
+	wg.Wait()
+
+	done := s.publishedIn(phase)
+	if ctx.Err() != nil { // any errors in errs are consequences of the cancellation
+		return done, nil
+	}
+	for i, err := range errs {
+		if err != nil {
+			return done, fmt.Errorf("publisher %d: %w", i, err)
+		}
+	}
+	if err := s.system.Flush(ctx); err != nil && ctx.Err() == nil {
+		return done, fmt.Errorf("flush: %w", err)
+	}
+	return done, nil
+}
+
+// share returns the part of a total number of messages that one publisher sends.
+func (s *publishers) share(messages int64, publisher int) int64 {
+	return int64(s.plan.Case.Share(int(messages), publisher))
+}
+
+// publishedIn returns how many messages of the phase the subscribers must expect, per publisher and stream.
+func (s *publishers) publishedIn(phase measure.Phase) *role.Published {
+	p := &role.Published{StreamsUse: s.streamsInUse()}
+	for _, g := range s.generators {
+		expected := g.sender.Expected(phase)
+		perStream := make([]int64, len(expected))
+		for stream, n := range expected {
+			perStream[stream] = int64(n)
+		}
+		p.Counts = append(p.Counts, perStream)
+	}
+	return p
+}
+
+// End ends the current phase. Every generator finishes its current batch first.
+func (s *publishers) End() {
+	for _, g := range s.generators {
+		g.stop.Store(true)
+	}
+}
+
+// Progress returns how much has been published since the mark.
+func (s *publishers) Progress() role.Progress {
+	var p role.Progress
+	for _, g := range s.generators {
+		sent := g.sender.Progress()
+		p.Published += sent.Measured
+		p.PublishedBytes += sent.Bytes
+	}
+	return p
+}
+
+// Stop closes the publishers, which waits until the broker has read everything, and returns their result.
+func (s *publishers) Stop(ctx context.Context) (*role.Result, error) {
+	r := &role.Result{}
+	if counts := s.counts(); counts != nil {
+		r.Publisher = new(counts.Since(s.atMark))
+	}
+	r.Conns = s.monitor.Timelines()
+	r.Warn = closeWarning("publishers", s.system.Close(ctx))
+	r.Traces = s.tracer.Result()
+	for _, g := range s.generators {
+		r.Senders = append(r.Senders, g.sender.Result())
+		r.BlockedNs += g.blocked
+	}
+	return r, nil
+}
+
+// counts returns the clients' counters, or nil if the clients of this messaging system keep none.
+func (s *publishers) counts() *role.PublisherCounts {
+	counting, ok := s.system.(target.CountingPublishers)
+	if !ok {
+		return nil
+	}
+	return new(counting.Counts())
+}
+
+// streamsInUse returns the number of QUIC streams that each connection has used. Unused connections are left out.
+func (s *publishers) streamsInUse() []int {
+	counts := s.counts()
+	if counts == nil {
+		return nil
+	}
+	return slices.DeleteFunc(counts.StreamsUsed, func(n int) bool { return n == 0 })
+}
+
+// closeWarning turns an error from Close into a one-line warning. It returns nil if err is nil.
+func closeWarning(what string, err error) []string {
+	if err == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("closing the %s: %s", what, strings.ReplaceAll(err.Error(), "\n", "; "))}
+}
+
+// Conns returns the present state of the publishers' connections.
+func (s *publishers) Conns() []transport.Timeline { return s.monitor.Finals() }

@@ -1,0 +1,263 @@
+package drive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"felix/internal/transport"
+	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
+	"felix/latencydemo/internal/system"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/target"
+)
+
+// Subscribers runs all subscriptions of a trial in one process, and records the latency of every
+// message that they receive. Each subscription is read by a goroutine of its own. The trial calls
+// mark at the end of the warm-up, progress periodically, and stop to collect the results.
+type Subscribers struct {
+	plan    *plan.Plan
+	system  system.Subscribers
+	monitor *transport.Monitor
+	subs    []*subscriber
+	tracer  *measure.Tracer // nil if tracing is off
+	wg      sync.WaitGroup
+	cancel  context.CancelFunc // ends every read
+
+	lastDropPoll time.Time // when progress last read the subscriptions' drop counters
+}
+
+// OpenSubscribers connects, makes Case.Fanout subscriptions per stream, and starts receiving. tag
+// identifies the messages of this trial. ctx limits only the setup: receiving goes on until stop.
+func OpenSubscribers(
+	ctx context.Context, p *plan.Plan, t target.Target, a *role.Access, tag uint32, clock *clock.Clock,
+) (*Subscribers, error) {
+	s := &Subscribers{plan: p, monitor: transport.NewMonitor(p.Sizes.ConnStats)}
+	var err error
+	s.tracer, err = p.NewTracer(tag)
+	if err != nil {
+		return nil, err
+	}
+	s.system, err = t.Subscribers(ctx, a, s.monitor, target.SubscriberTrace(s.tracer, clock))
+	if err != nil {
+		return nil, err
+	}
+	if err := s.subscribeAll(ctx, tag); err != nil {
+		return nil, errors.Join(err, s.system.Close(ctx))
+	}
+
+	readCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	s.cancel = cancel
+	for _, sub := range s.subs {
+		s.wg.Go(func() { sub.receive(readCtx, clock) })
+	}
+	return s, nil
+}
+
+// subscribeAll makes every subscription and stores it in s.subs.
+func (s *Subscribers) subscribeAll(ctx context.Context, tag uint32) error {
+	c := &s.plan.Case
+	var fillers []*measure.Filler // the expected content of a payload of each size
+	for _, size := range c.PayloadSizes() {
+		fillers = append(fillers, measure.NewFiller(s.plan.Sizes.Seed, size))
+	}
+	for stream := range c.AllStreams() {
+		for index := range c.Fanout {
+			sub, err := s.subscribe(ctx, stream, index, tag, fillers)
+			if err != nil {
+				return err
+			}
+			s.subs = append(s.subs, sub)
+		}
+	}
+	return nil
+}
+
+// subscribe makes subscription number index of a stream.
+func (s *Subscribers) subscribe(
+	ctx context.Context, stream, index int, tag uint32, fillers []*measure.Filler,
+) (*subscriber, error) {
+	subscription, err := s.system.Subscribe(ctx, stream, index)
+	if err != nil {
+		return nil, fmt.Errorf("subscriber %d.%d: %w", stream, index, err)
+	}
+	c := &s.plan.Case
+	sub := &subscriber{subscription: subscription, hold: newHold(c, stream, index)}
+	id, _ := sub.idAndAddr()
+	sub.receiver, err = measure.NewReceiver(measure.ReceiverConfig{
+		ID:            fmt.Sprintf("%d.%d", stream, index),
+		Tag:           tag,
+		Stream:        uint16(stream),
+		Publishers:    c.AllPublishers(),
+		OrderPromised: c.OrderPromised(),
+		PayloadLen:    c.MessageBytes(),
+		Fillers:       fillers,
+		Tracer:        s.tracer,
+		Subscription:  id,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return sub, nil
+}
+
+// Mark ends the warm-up. startNs is the time at which the measurement began.
+func (s *Subscribers) Mark(_ context.Context, startNs int64) error {
+	for _, sub := range s.subs {
+		sub.mark(startNs)
+	}
+	s.monitor.Mark()
+	return nil
+}
+
+// Progress returns a snapshot of every subscription. It must be called from one goroutine only.
+//
+// The drop counters are refreshed only every AskDropsEvery, because reading them costs a microsecond
+// per subscription and progress is called 50 times a second.
+func (s *Subscribers) Progress() role.Progress {
+	mayDrop := s.plan.Client.ClientSubQueuePolicy != "block"
+	askForDrops := mayDrop && time.Since(s.lastDropPoll) >= role.AskDropsEvery
+	if askForDrops {
+		s.lastDropPoll = time.Now()
+	}
+	p := role.Progress{Subs: make([]role.SubscriberProgress, len(s.subs))}
+	for i, sub := range s.subs {
+		p.Subs[i] = sub.progress(askForDrops)
+	}
+	return p
+}
+
+// Stop ends all subscriptions and returns what they recorded.
+func (s *Subscribers) Stop(ctx context.Context) (*role.Result, error) {
+	r := &role.Result{Conns: s.monitor.Timelines()}
+	s.cancel()
+	s.wg.Wait()
+	for _, sub := range s.subs {
+		r.Receivers = append(r.Receivers, sub.result())
+	}
+	r.Traces = s.tracer.Result()
+	r.Warn = closeWarning("subscribers", s.system.Close(ctx))
+	return r, nil
+}
+
+// Addr returns the address at which publishers connect directly to the subscribers, or "" if there is a broker or a relay.
+func (s *Subscribers) Addr() string {
+	if listening, ok := s.system.(target.ListeningSubscribers); ok {
+		return listening.Addr()
+	}
+	return ""
+}
+
+// Conns returns the present state of the subscribers' connections.
+func (s *Subscribers) Conns() []transport.Timeline { return s.monitor.Finals() }
+
+// subscriber is one subscription and its measurements.
+type subscriber struct {
+	subscription system.Subscription
+	receiver     *measure.Receiver     // verifies the messages and records their latencies
+	hold         *hold                 // slows reading on purpose; nil = full speed
+	dropped      uint64                // messages dropped by the client's own queue, as of lastDropPoll
+	err          atomic.Pointer[error] // why the subscription ended, unless stop ended it
+
+	// Counters at the end of the warm-up, to be subtracted. warmupDropped is atomic because progress may run during mark.
+	warmupWakeups transport.Wakeups
+	warmupDropped atomic.Uint64
+}
+
+// receive records every message until the subscription ends. The clock is read once per frame, right after the frame
+// arrived.
+func (s *subscriber) receive(ctx context.Context, clock *clock.Clock) {
+	err := s.subscription.Run(ctx, func(payloads [][]byte) {
+		if s.hold == nil {
+			s.receiver.RecordBatch(payloads, clock.Now())
+		} else {
+			s.recordSlowly(ctx, clock, payloads)
+		}
+	})
+	closedLocally := ctx.Err() != nil || errors.Is(err, net.ErrClosed)
+	if !closedLocally {
+		s.err.Store(&err)
+	}
+}
+
+// recordSlowly waits until s.hold allows a read, and then records the messages.
+func (s *subscriber) recordSlowly(ctx context.Context, clock *clock.Clock, payloads [][]byte) {
+	if !s.hold.wait(ctx, clock.Now) {
+		return
+	}
+	now := clock.Now()
+	bytes := 0
+	for _, p := range payloads {
+		bytes += len(p)
+	}
+	s.receiver.RecordBatch(payloads, now)
+	s.hold.countRead(bytes, now)
+}
+
+// mark starts the measurement, and keeps the counters of the warm-up so that they can be subtracted.
+func (s *subscriber) mark(startNs int64) {
+	s.receiver.Mark(startNs)
+	if s.hold != nil {
+		s.hold.start(startNs)
+	}
+	counts := s.counts()
+	s.warmupWakeups = counts.Wakeups
+	s.warmupDropped.Store(counts.Dropped)
+}
+
+// progress returns what has arrived so far. Unless askForDrops is true, it reuses the previous
+// reading of the drop counter.
+func (s *subscriber) progress(askForDrops bool) role.SubscriberProgress {
+	received := s.receiver.Progress()
+	p := role.SubscriberProgress{
+		Warmup:   received.Warmup,
+		Measured: received.Measured,
+		Bytes:    received.Bytes,
+		Next:     s.receiver.Heads(),
+	}
+	if askForDrops {
+		s.dropped = s.subscription.Dropped()
+	}
+	p.Dropped = int64(s.dropped - s.warmupDropped.Load())
+	if err := s.err.Load(); err != nil {
+		p.Err = (*err).Error()
+	}
+	return p
+}
+
+// result returns the measurements since the warm-up. Call it after receive has returned.
+func (s *subscriber) result() role.ReceiverResult {
+	counts := s.counts()
+	counts.Dropped -= s.warmupDropped.Load()
+	counts.Wakeups.Sub(s.warmupWakeups)
+	id, localAddr := s.idAndAddr()
+	return role.ReceiverResult{
+		ReceiverResult: s.receiver.Result(),
+		Subscription:   id,
+		LocalAddr:      localAddr,
+		Counts:         counts,
+	}
+}
+
+// counts returns the client's counters for the subscription. Some messaging systems count only drops.
+func (s *subscriber) counts() role.SubscriptionCounts {
+	if counting, ok := s.subscription.(target.CountingSubscription); ok {
+		return counting.Counts()
+	}
+	return role.SubscriptionCounts{Dropped: s.subscription.Dropped()}
+}
+
+// idAndAddr returns the broker's id for the subscription and the local address of its connection.
+// For third-party systems, it returns 0 and "".
+func (s *subscriber) idAndAddr() (id uint64, localAddr string) {
+	if counting, ok := s.subscription.(target.CountingSubscription); ok {
+		return counting.ID(), counting.LocalAddr()
+	}
+	return 0, ""
+}

@@ -1,0 +1,426 @@
+package judge
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"felix/internal/build"
+	"felix/internal/host"
+	"felix/internal/optional"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+	"felix/latencydemo/internal/cluster"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// recordBuildAndHost adds to r which build was measured and on which machine, so that a result can
+// be reproduced.
+func (j *judgement) recordBuildAndHost(r *runrecord.Record) {
+	id := j.Build
+	r.Build = buildRecord(id)
+	r.Perturbed = append(r.Perturbed, slowBuildOptions(id)...)
+	j.RunWarnings = append(j.RunWarnings, id.Warnings...)
+
+	r.Host = j.hostRecord(j.Facts, &j.Machine)
+	r.Host.Fingerprint = j.Machines.Fingerprint(r.Host.Fingerprint) // covers the other machines, if any
+}
+
+func buildRecord(id build.Identity) runrecord.Build {
+	return runrecord.Build{
+		Commit:       id.Commit,
+		Dirty:        id.Dirty,
+		TreeDigest:   id.TreeDigest,
+		BenchDigest:  id.BenchDigest,
+		BinarySHA256: id.BinarySHA256,
+		Source:       string(id.Source),
+		Go:           id.Go,
+		QuicGo:       id.QuicGo,
+		Race:         id.Race,
+		Optimized:    id.Optimized,
+		PGO:          id.PGO,
+		Coverage:     id.Coverage,
+	}
+}
+
+// slowBuildOptions lists the options of a build that slow the program down.
+func slowBuildOptions(id build.Identity) []string {
+	var options []string
+	if id.Race {
+		options = append(options, "race")
+	}
+	if id.Coverage {
+		options = append(options, "coverage")
+	}
+	if !id.Optimized {
+		options = append(options, "not optimized")
+	}
+	return options
+}
+
+// hostRecord converts the observations of a machine, except its noise, to the record format. It also adds the machine's warnings
+// to the trial.
+func (j *judgement) hostRecord(facts host.Info, m *role.MachineResult) runrecord.Host {
+	j.RunWarnings = append(j.RunWarnings, m.Warn...)
+	h := runrecord.Host{Fingerprint: facts.Fingerprint, WakeNs: m.WakeNs}
+	h.Facts, _ = json.Marshal(facts) // cannot fail: plain data
+	h.AwakeBy = optional.NonZero(m.AwakeBy)
+	return h
+}
+
+// udpRecord converts the kernel's UDP counters to the record format. It returns nil if any counter
+// is unavailable.
+func udpRecord(udp host.UDP) *runrecord.UDP {
+	counters := []*uint64{udp.InDatagrams, udp.OutDatagrams, udp.InErrors, udp.RcvbufErrors, udp.SndbufErrors}
+	if slices.Contains(counters, nil) {
+		return nil
+	}
+	return &runrecord.UDP{
+		InDatagrams:  int64(*udp.InDatagrams),
+		OutDatagrams: int64(*udp.OutDatagrams),
+		InErrors:     int64(*udp.InErrors),
+		RcvbufErrors: int64(*udp.RcvbufErrors),
+		SndbufErrors: int64(*udp.SndbufErrors),
+	}
+}
+
+// interfaceRecord returns the network interface through which the local clients send, or nil if it is unknown.
+func (j *judgement) interfaceRecord(ends []*connEnd) *runrecord.Interface {
+	for _, e := range ends {
+		if e.Final.Role == "broker" || !e.here {
+			continue
+		}
+		local, err := netip.ParseAddrPort(e.Final.Local)
+		if err != nil {
+			continue
+		}
+		if i, ok := j.Interfaces[local.Addr()]; ok {
+			return &i
+		}
+	}
+	return nil
+}
+
+// recordNoise records the CPU load from other programs on this machine, which is called noise, and its throttling.
+// processes are those of the trial, whose CPU time is not noise.
+func (j *judgement) recordNoise(r *runrecord.Record, processes []role.ProcessResult) {
+	r.Host.Throttling = j.throttlingOf("the machine", j.Machine.Throttling)
+	if j.Sizes.Turn.Of > 1 {
+		// Several trials run at once and would count each other as noise. Their parent process measures it.
+		return
+	}
+	local := slices.DeleteFunc(slices.Clone(processes), func(p role.ProcessResult) bool { return p.Elsewhere })
+	r.Host.Noise = j.noiseOf("the machine", otherPrograms(j.Machine.Noise, local))
+}
+
+// otherPrograms returns the part of a machine's load that is noise: what ran on the CPUs of the trial, apart from
+// the trial's own processes on that machine and the busy loops that keep the processors from halting.
+func otherPrograms(load host.Noise, processes []role.ProcessResult) host.Noise {
+	cpus := cpusOfTrial(processes, load)
+	var ownNs int64
+	for _, p := range processes {
+		ownNs += p.Usage.CPUNs()
+		if p.Machine == nil {
+			continue
+		}
+		for cpu, ns := range p.Machine.AwakeNs {
+			if cpus == nil || slices.Contains(cpus, cpu) {
+				ownNs += ns
+			}
+		}
+	}
+	return load.On(cpus).Without(ownNs)
+}
+
+// cpusOfTrial returns the CPUs that the processes with messages may use. It returns nil, for the whole machine, if
+// one of these processes ran on unknown CPUs, or on CPUs for which load has no times.
+func cpusOfTrial(processes []role.ProcessResult, load host.Noise) []int {
+	var cpus []int
+	for _, p := range processes {
+		if onlyLeads(p.Name) {
+			continue
+		}
+		if p.CPUs == nil && p.Usage.CPUNs() > 0 {
+			return nil
+		}
+		cpus = append(cpus, p.CPUs...)
+	}
+	if slices.ContainsFunc(cpus, func(cpu int) bool { return load.ByCPU[cpu].CapacityNs == 0 }) {
+		return nil
+	}
+	slices.Sort(cpus)
+	return slices.Compact(cpus)
+}
+
+// onlyLeads reports whether the named process only sends commands to others. --cpus does not pin such a process.
+func onlyLeads(process string) bool {
+	return process == plan.ProcessRunner || strings.HasPrefix(process, "rank ")
+}
+
+// noiseOf returns the record of a machine's noise, and warns if the machine was not quiet.
+func (j *judgement) noiseOf(machine string, n host.Noise) *runrecord.Noise {
+	if n.Grade == nil {
+		j.Warn("it is unknown how much other programs used %s: %s", machine, n.Unavailable)
+		return nil
+	}
+	if *n.Grade != host.Quiet {
+		othersPercent := *n.OthersCPU * 100
+		stealPercent := *n.Steal * 100
+		j.Warn("%s was %s: other programs used %.0f %% of its CPU time, and other virtual machines %.0f %%",
+			machine, *n.Grade, othersPercent, stealPercent)
+	}
+	return &runrecord.Noise{
+		Grade:     string(*n.Grade),
+		OthersCPU: n.OthersCPU,
+		Steal:     n.Steal,
+		Load:      n.Load,
+	}
+}
+
+// throttlingOf returns the record of a machine's throttling, and warns if the kernel stopped the trial.
+func (j *judgement) throttlingOf(machine string, th *host.Throttling) *runrecord.Throttling {
+	if th == nil {
+		return nil
+	}
+	if th.Periods > 0 {
+		j.Warn("%s was throttled: its cgroup reached the limit of %.3g CPUs in %s, and threads waited for %v; "+
+			"raise the limit, or use a cpuset instead",
+			machine, th.LimitCores, phrase.Count(th.Periods, "period"), time.Duration(th.Ns).Round(time.Microsecond))
+	}
+	return new(runrecord.Throttling(*th))
+}
+
+// A process of the trial can stop running for a while, for example because of SIGSTOP, a frozen
+// container or a suspended machine. Such a period is called a gap. Gaps distort latencies and
+// rates, so each process reports its gaps, and those during the measurement are judged:
+//
+//   - A suspension invalidates the trial. It is a gap that is long or was caused on purpose.
+//   - Any other gap is a pause, and causes only a warning.
+
+const (
+	// minSuspension is the length from which every gap is a suspension.
+	minSuspension = 500 * time.Millisecond
+	// maxRecordedGaps is the maximum number of gaps per process in the trial's record.
+	maxRecordedGaps = 10
+)
+
+// isSuspension reports whether g invalidates the trial. SIGCONT means that somebody had stopped the
+// process on purpose, so such a gap counts however short it is.
+func isSuspension(g role.GapLine) bool { return g.Continued || g.Ns >= int64(minSuspension) }
+
+// judgeGaps invalidates the trial if a process was suspended during the measurement, and warns
+// about pauses.
+func (j *judgement) judgeGaps() {
+	processes := j.Processes
+	j.invalidateIfSuspended(processes)
+	j.warnAboutPauses(processes)
+}
+
+// invalidateIfSuspended names each suspended process, with its longest suspension, in the reason.
+func (j *judgement) invalidateIfSuspended(processes []role.ProcessResult) {
+	var suspended []string
+	for _, p := range processes {
+		var longestNs int64
+		for _, g := range j.measuredGaps(p) {
+			if isSuspension(g) {
+				longestNs = max(longestNs, g.Ns)
+			}
+		}
+		if longestNs > 0 {
+			suspended = append(suspended, fmt.Sprintf("%s for %v", p.Name, roundToMillis(longestNs)))
+		}
+	}
+	if len(suspended) > 0 {
+		j.suspended = true
+		j.Invalidate("suspended: a process did not run for a while: %s", strings.Join(suspended, ", "))
+	}
+}
+
+// warnAboutPauses gives one warning for the pauses of all processes, and names the longest pause.
+func (j *judgement) warnAboutPauses(processes []role.ProcessResult) {
+	var (
+		pauses         int
+		longestNs      int64
+		longestProcess string
+	)
+	for _, p := range processes {
+		for _, g := range j.measuredGaps(p) {
+			if isSuspension(g) {
+				continue
+			}
+			pauses++
+			if g.Ns > longestNs {
+				longestNs = g.Ns
+				longestProcess = p.Name
+			}
+		}
+	}
+	if pauses > 0 {
+		j.Warn("%d pauses in which a process did not run for %v or more; the longest: %s for %v",
+			pauses, host.MinGap, longestProcess, roundToMillis(longestNs))
+	}
+}
+
+// gapRecords returns the longest gaps of p for the trial's record, in chronological order.
+func (j *judgement) gapRecords(p role.ProcessResult) []runrecord.Gap {
+	longestFirst := func(a, b role.GapLine) int { return cmp.Compare(b.Ns, a.Ns) }
+	earliestFirst := func(a, b role.GapLine) int { return cmp.Compare(a.End, b.End) }
+
+	gaps := j.measuredGaps(p)
+	slices.SortStableFunc(gaps, longestFirst)
+	kept := gaps[:min(len(gaps), maxRecordedGaps)]
+	slices.SortFunc(kept, earliestFirst)
+
+	records := make([]runrecord.Gap, 0, len(kept))
+	for _, g := range kept {
+		records = append(records, runrecord.Gap{AtNs: g.Start() - j.MeasureStart, Ns: g.Ns, Continued: g.Continued})
+	}
+	return records
+}
+
+// measuredGaps returns the gaps of p that overlap the measurement, which includes the wait for the
+// last deliveries.
+func (j *judgement) measuredGaps(p role.ProcessResult) []role.GapLine {
+	var during []role.GapLine
+	for _, g := range p.Gaps {
+		if g.Start() < j.DrainEnd && g.End > j.MeasureStart {
+			during = append(during, g)
+		}
+	}
+	return during
+}
+
+func roundToMillis(ns int64) time.Duration { return time.Duration(ns).Round(time.Millisecond) }
+
+// machineRecords describes the machines of all ranks. local and udp describe the machine of rank 0.
+// Ranks that read the same clock count as one machine. It returns nil for a local trial.
+func (j *judgement) machineRecords(local runrecord.Host, udp *runrecord.UDP) []runrecord.Machine {
+	if j.Machines == nil {
+		return nil
+	}
+	here := j.Machines.HostOf(plan.RankName(0))
+	machines := []runrecord.Machine{{
+		Name:         here.Name,
+		Host:         local,
+		UDP:          udp,
+		ClockErrorNs: new(int64), // 0, because this machine's clock is the reference
+	}}
+	hosts := []cluster.Host{here} // hosts[i] is the host of machines[i]
+	for rank := range j.Cluster.Layout {
+		h := j.Machines.HostOf(plan.RankName(rank))
+		i := slices.IndexFunc(hosts, h.SameClock)
+		if i < 0 { // the first rank on this machine
+			i = len(hosts)
+			hosts = append(hosts, h)
+			machines = append(machines, j.machineRecord(h, plan.RankName(rank)))
+		}
+		machine := &machines[i]
+		machine.Ranks = append(machine.Ranks, rank)
+		machine.Processes = append(machine.Processes, j.Cluster.Layout.Processes(rank)...)
+	}
+	return machines
+}
+
+// machineRecord returns the record of the remote machine h, and adds the machine's warnings to the trial. process names any
+// process on that machine.
+func (j *judgement) machineRecord(h cluster.Host, process string) runrecord.Machine {
+	m := runrecord.Machine{Name: h.Name, ClockAheadNs: j.Machines.ClockAhead(process)}
+	if ns, known := j.Machines.ClockError(plan.RankName(0), process); known {
+		m.ClockErrorNs = &ns
+	}
+	result := j.Machines.ResultOn(h)
+	if result == nil {
+		return m
+	}
+	m.Host = j.hostRecord(result.Facts, result)
+	if j.ReachedMeasuring() {
+		m.UDP = udpRecord(result.UDP)
+		m.Noise = j.noiseOf(h.Name, otherPrograms(result.Noise, j.processesOn(h)))
+		m.Throttling = j.throttlingOf(h.Name, result.Throttling)
+	}
+	return m
+}
+
+// processesOn returns the processes of the trial on the hardware of h. Several hosts, such as containers, can share hardware.
+func (j *judgement) processesOn(h cluster.Host) []role.ProcessResult {
+	return slices.DeleteFunc(slices.Clone(j.Processes), func(p role.ProcessResult) bool {
+		return j.Machines.HostOf(p.Name).Hardware() != h.Hardware()
+	})
+}
+
+// machineResultOf returns the observations of the machine that runs the named process, or nil if that machine's rank was lost.
+func (j *judgement) machineResultOf(process string) *role.MachineResult {
+	if j.Machines == nil || j.Machines.SharesLeadersClock(process) { // the process runs on this machine
+		return &j.Machine
+	}
+	return j.Machines.ResultOn(j.Machines.HostOf(process))
+}
+
+// maxClockErrorShare is the largest clock error, as a share of the median latency, at which times
+// measured between two clocks are still reported.
+const maxClockErrorShare = 0.1
+
+// removeTimesAcrossClocks removes the publisher-to-subscriber latencies from r if publishers and
+// subscribers read different clocks, because such a latency includes the error between the clocks.
+// If that error is small enough, the distribution is kept as Latency.OneWay.
+func (j *judgement) removeTimesAcrossClocks(r *runrecord.Record) {
+	if j.Machines == nil || j.Machines.ClientsShareClock() {
+		return
+	}
+	// An echo probe sends each message back. Its EndToEnd is a round trip, which needs only one clock.
+	isEcho := j.Case.Probe.Echo()
+	oneWay := r.Latency.Network
+	if !isEcho {
+		oneWay = r.Latency.EndToEnd
+		r.Latency.EndToEnd = nil
+	}
+	r.Latency.Network = nil
+	removeLatencyBreakdowns(r)
+	if oneWay == nil {
+		return
+	}
+
+	errorNs, known := j.Machines.ClockError("publisher", "subscriber")
+	switch {
+	case known && clockErrorIsSmall(errorNs, oneWay):
+		r.Latency.OneWay = oneWay
+	case isEcho:
+		// No warning, because the round-trip times are the result.
+	case known:
+		j.Warn("no one-way times: publishers and subscribers run on different machines, "+
+			"whose clocks are compared to within %v. "+
+			"That is more than 10 %% of the median. Run them on one machine to measure latency",
+			time.Duration(errorNs).Round(time.Microsecond))
+	default:
+		j.Warn("no one-way times: the clocks of the machines could not be compared after the run")
+	}
+}
+
+// clockErrorIsSmall reports whether errorNs is at most maxClockErrorShare of the median of times.
+func clockErrorIsSmall(errorNs int64, times *runrecord.Distribution) bool {
+	if times.P50Ns == nil {
+		return false
+	}
+	return float64(errorNs) <= maxClockErrorShare*float64(*times.P50Ns)
+}
+
+// removeLatencyBreakdowns removes the latencies per subscriber, per interval and per tenant from r.
+func removeLatencyBreakdowns(r *runrecord.Record) {
+	for i := range r.Subscribers {
+		r.Subscribers[i].P50Ns = nil
+		r.Subscribers[i].P99Ns = nil
+	}
+	for i := range r.Intervals {
+		r.Intervals[i].P50Ns = nil
+		r.Intervals[i].P99Ns = nil
+	}
+	for i := range r.Tenants {
+		r.Tenants[i].P50Ns = nil
+		r.Tenants[i].P99Ns = nil
+	}
+}

@@ -1,0 +1,78 @@
+package judge
+
+import (
+	"fmt"
+	"net/netip"
+	"time"
+
+	"felix/internal/build"
+	"felix/internal/host"
+	"felix/internal/runrecord"
+	"felix/latencydemo/internal/trial/ranks"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// Observed holds everything that was seen of a trial. It is plain data: the runner fills it in, and a test can write it as a
+// literal.
+type Observed struct {
+	// What identifies the trial and its circumstances.
+	RunID      string
+	Env        map[string]string // the variables that can change a result
+	Build      build.Identity
+	Facts      host.Info                          // of the runner's machine
+	Machine    role.MachineResult                 // what that machine did
+	Interfaces map[netip.Addr]runrecord.Interface // of that machine, by the local addresses of its connections
+	Machines   *ranks.Map                         // the machines of all ranks; nil for a local trial
+
+	// The times of the phases.
+	Started      time.Time
+	Took         time.Duration // the whole trial
+	MeasureStart int64         // in ns on the clock that all processes share; 0 until the warm-up is over
+	DrainEnd     int64         // when the wait for the last deliveries (the drain) ended, in ns on the same clock
+
+	// What the phases observed.
+	StreamsUsed    []int                     // per connection, the QUIC streams that carried a batch
+	WarmupCounters *role.ServerCounts        // the broker's counters at the end of the warm-up; nil if unknown
+	LastSubs       []role.SubscriberProgress // the most recent progress of the subscribers
+	FellBehind     bool                      // a ramp ended because the system could no longer follow it
+	// PeakBacklog is the maximum of the bytes published but not yet delivered. It is 0 unless all
+	// clients run in the runner.
+	PeakBacklog int64
+
+	// Ways in which a trial can go wrong.
+	Interrupted  bool   // the user ended it
+	Aborted      bool   // a process died or failed, so the remaining messages are not awaited
+	ClientCutOff bool   // the system ended a client's streams, although all processes are alive
+	EndSignal    string // describes the first termination signal that a child received; "" for none
+
+	// What the processes reported at the end.
+	Results   results
+	Processes []role.ProcessResult // the runner first
+	Profiles  map[string][]byte    // by file name
+
+	// What the runner has found already.
+	Reasons     []string // why the result is invalid
+	RunWarnings []string // in addition to those of the plan
+}
+
+// results holds the final reports of the sides.
+type results struct {
+	Broker, Subs, Pubs, Link *role.Result       // nil if the process was lost or the trial has no such side
+	Counters                 *role.ServerCounts // read after publishers and subscribers were closed
+}
+
+func (o *Observed) ReachedMeasuring() bool { return o.MeasureStart != 0 }
+
+// Invalidate marks the result of the trial as untrustworthy, for the given reason. It does not end the trial.
+func (o *Observed) Invalidate(format string, args ...any) {
+	o.Reasons = append(o.Reasons, fmt.Sprintf(format, args...))
+}
+
+func (o *Observed) Warn(format string, args ...any) {
+	o.RunWarnings = append(o.RunWarnings, fmt.Sprintf(format, args...))
+}
+
+// WasCutShort reports whether the user, a failure or a signal to a child process has ended the trial.
+func (o *Observed) WasCutShort() bool {
+	return o.Interrupted || o.Aborted || o.EndSignal != ""
+}

@@ -1,0 +1,42 @@
+package judge
+
+import (
+	"time"
+
+	"felix/internal/workload"
+)
+
+// A ramp finds the capacity of a system: the highest message rate that the system can keep up with. The publishers send faster
+// and faster, doubling their rate every Case.Ramp, until the system falls behind.
+//
+// While the trial runs, RampWatch decides when to stop. Afterwards, recordCapacity reads the capacity
+// from the time series. Two checks reject a capacity that is not the system's own: judgeRamp if the
+// publishers were too slow, and judgeCapacity if other programs delayed the messages.
+
+const (
+	// maxMedianLatency is the highest median latency at which the system still counts as keeping up.
+	maxMedianLatency = 5 * time.Millisecond
+	// The trial ends once all messages have been more than maxLateness late for a period of maxTimeBehind.
+	maxLateness   = 100 * time.Millisecond
+	maxTimeBehind = 500 * time.Millisecond
+)
+
+// RampWatch detects when the system no longer keeps up with the ramp.
+type RampWatch struct {
+	Case       *workload.Case
+	lastOnTime time.Duration // when deliveries were last on time, relative to the first message
+}
+
+// FellBehind reports whether the system has been behind for long enough to end the trial. It must be called frequently. elapsed
+// is the time since the first message. delivered is the number of messages that have reached all their subscribers.
+func (w *RampWatch) FellBehind(elapsed time.Duration, delivered int64) bool {
+	if w.Case.Ramp == 0 {
+		return false
+	}
+	oneBatchEach := int64(w.Case.Batch * w.Case.AllPublishers()) // allows for one more batch per publisher
+	nextDue := w.Case.Due(delivered + oneBatchEach)
+	if elapsed < nextDue+maxLateness {
+		w.lastOnTime = elapsed
+	}
+	return elapsed > w.lastOnTime+maxTimeBehind
+}

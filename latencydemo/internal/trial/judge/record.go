@@ -1,0 +1,260 @@
+package judge
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+	"felix/internal/transport"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// Record returns the record of a trial, which says what was measured and whether the result is valid, and the files that
+// go with it. It depends only on its arguments, and changes neither.
+func Record(p *plan.Plan, o Observed) (*Outcome, error) {
+	o.Reasons = slices.Clone(o.Reasons)
+	o.RunWarnings = slices.Concat(p.Warnings, o.RunWarnings)
+	j := &judgement{Plan: p, Observed: o}
+	r, merged := j.record()
+	j.recordVerdict(r)
+	return j.outcome(r, merged)
+}
+
+// judgement is the state of one call of Record. Methods named recordX fill in a part of the record, and methods named judgeX
+// check the result. Both kinds may invalidate the trial or add a warning.
+type judgement struct {
+	*plan.Plan
+	Observed
+
+	suspended bool              // a process did not run for a while
+	journeys  []measure.Journey // the stages of each traced delivery
+}
+
+// record returns the record without its verdict. It also returns the merged measurements of publishers and subscribers, or nil if there are none.
+func (j *judgement) record() (*runrecord.Record, *measure.Merged) {
+	r := j.newRecord()
+	j.recordBuildAndHost(r)
+
+	merged, windowNs := j.recordMeasurePhase(r)
+	j.recordConnections(r, windowNs)
+	j.recordLink(r)
+	noise := j.recordCosts(r)
+	j.judgeCapacity(r, noise)
+	r.Machines = j.machineRecords(r.Host, r.UDP)
+	j.recordSystem(r)
+	r.Perturbed = append(r.Perturbed, j.Pprof.Perturbed()...)
+	j.recordDurations(r)
+	return r, merged
+}
+
+// recordMeasurePhase records counts, rates and latencies. It returns the merged measurements and the time from the first
+// publish to the last delivery, or nil and 0 if there are no measurements.
+func (j *judgement) recordMeasurePhase(r *runrecord.Record) (merged *measure.Merged, windowNs int64) {
+	if !j.ReachedMeasuring() {
+		if len(j.Reasons) == 0 {
+			j.Invalidate("nothing was measured")
+		}
+		return nil, 0
+	}
+	j.judgeGaps()
+	merged = j.recordMeasurements(r)
+	j.removeTimesAcrossClocks(r)
+	j.recordStages(r, merged)
+	return merged, r.Rates.WindowNs
+}
+
+// recordSystem records the settings, the guarantees and the versions of the system under test.
+func (j *judgement) recordSystem(r *runrecord.Record) {
+	r.Config = j.Description.Config
+	r.Promise = j.Description.Promise
+	r.Versions = j.Description.Versions
+	if sockets := j.socketRecords(); sockets != nil {
+		r.Config.Sockets = sockets
+	}
+	j.recordProbe(r)
+}
+
+// newRecord returns a record that identifies the trial but has no results yet.
+func (j *judgement) newRecord() *runrecord.Record {
+	r := &runrecord.Record{
+		Schema:      runrecord.Schema,
+		RunID:       j.RunID,
+		StartedAt:   j.Started.UTC(),
+		Kind:        j.Case.Kind(),
+		Case:        j.CaseRecord(),
+		Command:     j.Args,
+		Env:         j.Env,
+		Rerun:       runrecord.Rerun(j.Args),
+		Lossless:    j.Lossless,
+		Interrupted: j.Interrupted,
+		SizeGrade:   string(workload.GradeNone),
+
+		// Empty lists are encoded as [] rather than null.
+		Perturbed: []string{},
+		Stages:    []runrecord.Stage{},
+		Trimmed:   []string{},
+		Files:     []runrecord.File{},
+	}
+	r.Latency.Kind = j.Case.LatencyKind()
+	r.Latency.Inflight = j.Case.Inflight
+	return r
+}
+
+// recordVerdict records the warnings of all sides, whether the result is valid, and whether the trial
+// itself went wrong.
+func (j *judgement) recordVerdict(r *runrecord.Record) {
+	for _, side := range []*role.Result{j.Results.Broker, j.Results.Subs, j.Results.Pubs, j.Results.Link} {
+		if side != nil {
+			j.RunWarnings = append(j.RunWarnings, side.Warn...)
+		}
+	}
+	r.Reasons = phrase.Distinct(j.Reasons)
+	r.Warnings = phrase.Distinct(j.RunWarnings)
+	r.Valid = len(r.Reasons) == 0
+
+	// A system that disconnects its clients is a result, not a failure.
+	cutOffBySystem := j.ClientCutOff && j.ReachedMeasuring()
+	failed := j.Aborted && !cutOffBySystem
+	signalled := j.Interrupted || j.EndSignal != "" // this process or a child was told to end
+	if failed || signalled || j.suspended {
+		r.Error = new(strings.Join(r.Reasons, "; "))
+	}
+}
+
+// recordDurations records how long the whole trial took, and the period that its CPU and memory figures cover.
+func (j *judgement) recordDurations(r *runrecord.Record) {
+	r.DurationNs = int64(j.Took)
+	if j.ReachedMeasuring() && j.DrainEnd > j.MeasureStart {
+		r.CostNs = new(j.DrainEnd - j.MeasureStart)
+	}
+}
+
+// recordProbe records which probe ran, and clears the fields of r that a probe cannot fill.
+// r.Probe.Unavailable gives the reason for each such field.
+func (j *judgement) recordProbe(r *runrecord.Record) {
+	c := &j.Case
+	if c.Probe == workload.ProbeNone {
+		return
+	}
+	r.Probe = &runrecord.Probe{
+		Name:      c.Probe.String(),
+		Transport: c.Transport.String(),
+		Hops:      c.Probe.Hops(),
+		RTT:       c.Probe.Echo(),
+		Unavailable: map[string]string{
+			"config.broker": "a probe has no broker",
+			"config.client": "a probe has no client of the broker",
+		},
+	}
+	r.Config.Broker = nil
+	r.Config.Client = nil
+	if c.Probe.Echo() {
+		clearOneWayPercentiles(r)
+	}
+	if !j.Traits.QUIC {
+		clearQUICFields(r)
+	}
+}
+
+// clearOneWayPercentiles removes the times that the subscribers of an echo probe measured. They would
+// be misread next to the round-trip result.
+func clearOneWayPercentiles(r *runrecord.Record) {
+	for i := range r.Intervals {
+		r.Intervals[i].P50Ns, r.Intervals[i].P99Ns = nil, nil
+	}
+	for i := range r.Subscribers {
+		r.Subscribers[i].P50Ns, r.Subscribers[i].P99Ns = nil, nil
+	}
+	const why = "an echo measures round trips, in latency.end_to_end; " +
+		"latency.network is the way to the answering end"
+	r.Probe.Unavailable["intervals.p50_ns"] = why
+	r.Probe.Unavailable["subscribers.p50_ns"] = why
+}
+
+// clearQUICFields removes what does not apply to a probe over TCP.
+func clearQUICFields(r *runrecord.Record) {
+	r.Config.Transport = nil
+	r.UDP = nil
+	const noConnStats = "TCP: latencydemo does not read the kernel's connection statistics"
+	r.Probe.Unavailable["config.transport"] = "these settings apply only to QUIC"
+	r.Probe.Unavailable["udp"] = "the probe sends no UDP"
+	r.Probe.Unavailable["conns"] = noConnStats
+	r.Probe.Unavailable["rates.wire_bytes_sent"] = noConnStats
+}
+
+// Outcome is the result of a finished trial: a summary record that fits on one line of JSON, and extra files for the details
+// that are too large for the record.
+type Outcome struct {
+	Record *runrecord.Record
+	// Extras are the files to store beside the record, by name.
+	Extras map[string][]byte
+}
+
+// File names in Outcome.Extras. Profiles are named after their process and kind instead.
+const (
+	connsFile      = "connections.jsonl" // the full timeline of every connection
+	intervalsFile  = "intervals.json"    // the full time series of rates and latencies
+	histogramsFile = runrecord.HistogramsFile
+	tracesFile     = "traces.jsonl" // every traced delivery
+)
+
+// outcome builds the extra files from the complete record r, and then trims r to size. merged is
+// nil if nothing was measured.
+func (j *judgement) outcome(r *runrecord.Record, merged *measure.Merged) (*Outcome, error) {
+	extras, err := j.extraFiles(r, merged)
+	if err != nil {
+		return nil, err
+	}
+	return &Outcome{Record: r, Extras: extras}, trim(r)
+}
+
+// extraFiles returns the contents of the files to store beside r, by name.
+func (j *judgement) extraFiles(r *runrecord.Record, merged *measure.Merged) (map[string][]byte, error) {
+	files := map[string][]byte{}
+	var err error
+	if files[connsFile], err = j.connLines(); err != nil {
+		return nil, fmt.Errorf("connection time lines: %w", err)
+	}
+	if merged != nil {
+		if files[intervalsFile], err = json.Marshal(merged.Intervals); err != nil {
+			return nil, fmt.Errorf("intervals: %w", err)
+		}
+	}
+	if len(j.journeys) > 0 {
+		if files[tracesFile], err = j.tracesLines(); err != nil {
+			return nil, err
+		}
+	}
+	if files[histogramsFile], err = json.Marshal(r.Latency); err != nil {
+		return nil, fmt.Errorf("histograms: %w", err)
+	}
+	maps.Copy(files, j.Profiles)
+	return files, nil
+}
+
+// connLine is a line of connsFile. It describes one end of a connection.
+type connLine struct {
+	ID string `json:"id"` // matches an ID in Record.Conns
+	transport.Timeline
+}
+
+// connLines returns the contents of connsFile.
+func (j *judgement) connLines() ([]byte, error) {
+	var lines bytes.Buffer
+	encoder := json.NewEncoder(&lines)
+	for _, end := range j.ends() {
+		line := connLine{ID: end.process + "/" + end.Final.ID, Timeline: end.Timeline}
+		if err := encoder.Encode(line); err != nil {
+			return nil, err
+		}
+	}
+	return lines.Bytes(), nil
+}

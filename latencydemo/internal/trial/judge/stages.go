@@ -1,0 +1,161 @@
+package judge
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/ranks"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// Tracing shows where the latency of a message comes from. For a sample of the messages, the clients
+// and the broker record a timestamp at fixed points on the path. The time between two consecutive
+// points is called a stage, and all timestamps of one delivery are called a journey. This file
+// turns the timestamps into the stages of the record and into the file traces.jsonl.
+
+// recordStages joins the traces of all processes and adds the duration of each stage to r. It warns if the traces look
+// unreliable. merged holds the measurements of all messages, and may be nil.
+func (j *judgement) recordStages(r *runrecord.Record, merged *measure.Merged) {
+	every := j.TraceEvery()
+	if j.TraceDense() {
+		r.Perturbed = append(r.Perturbed, fmt.Sprintf("trace-every %d", every))
+	}
+	if every == 0 || j.Aborted || merged == nil {
+		return
+	}
+	traces, complete := j.tracesOfAllSides()
+	if !complete {
+		return
+	}
+	if id, found := repeatedSubscription(j.Results.Subs.Receivers); found {
+		j.Warn("stages: several subscriptions have the id %d: their deliveries cannot be told apart", id)
+		return
+	}
+
+	journeys, finalEvery, lostEvents := measure.JoinTraces(uint64(every), traces...)
+	j.journeys = journeys
+	summary := measure.SummariseStages(j.stages(), journeys)
+	doubts := summary.Doubts(merged.EndToEnd)
+	r.Stages = summary.Stages
+	r.Traces = tracesRecord(summary, finalEvery, doubts)
+
+	j.RunWarnings = append(j.RunWarnings, doubts...)
+	for _, stage := range summary.Missing() {
+		j.Invalidate("stages: none of %d traced deliveries has %q: a trace is missing", summary.Deliveries, stage)
+	}
+	if summary.Deliveries == 0 && merged.Delivered > 0 {
+		j.Warn("stages: none of the traced messages was delivered")
+	}
+	if lostEvents > 0 {
+		j.Warn("stages: %d events were lost, because the buffer for traces was full", lostEvents)
+	}
+}
+
+// tracesOfAllSides returns the traces of the publishers, the subscribers and the broker. complete
+// is false if one of them has no result. Only an external broker may be without one.
+func (j *judgement) tracesOfAllSides() (traces []*measure.TraceResult, complete bool) {
+	res := j.Results
+	if res.Pubs == nil || res.Subs == nil {
+		return nil, false
+	}
+	traces = []*measure.TraceResult{res.Pubs.Traces, res.Subs.Traces}
+	if res.Broker == nil {
+		return traces, j.External != nil
+	}
+	return append(traces, res.Broker.Traces), true
+}
+
+// repeatedSubscription returns the first subscription id that occurs twice in receivers.
+func repeatedSubscription(receivers []role.ReceiverResult) (id uint64, found bool) {
+	seen := map[uint64]bool{}
+	for _, r := range receivers {
+		if seen[r.Subscription] {
+			return r.Subscription, true
+		}
+		seen[r.Subscription] = true
+	}
+	return 0, false
+}
+
+// tracesRecord converts summary to the record format. every is the sampling interval, and doubts
+// lists the reasons to distrust the traces.
+func tracesRecord(summary measure.StageSummary, every uint64, doubts []string) *runrecord.Traces {
+	traces := &runrecord.Traces{
+		Every:         int64(every),
+		Messages:      int64(summary.Messages),
+		Deliveries:    int64(summary.Deliveries),
+		Whole:         int64(summary.FullyTimedDeliveries),
+		P50EndToEndNs: summary.P50Ns,
+	}
+	if summary.FullyTimedDeliveries > 0 { // the means cover only deliveries for which every stage is known
+		traces.MeanEndToEndNs = new(int64(math.Round(summary.MeanEndToEndNs)))
+		traces.MeanSumNs = new(int64(math.Round(summary.MeanSumNs)))
+		traces.Reconciled = len(doubts) == 0
+	}
+	return traces
+}
+
+// stages returns the stages that this trial can measure.
+func (j *judgement) stages() []measure.Stage {
+	openLoop := j.Case.Load == workload.LoadOpen
+	return measure.Stages(openLoop, BrokerTraced(j.Plan, j.Machines))
+}
+
+// BrokerTraced reports whether the broker provides timestamps that are comparable with the clients'
+// timestamps. An external broker provides none, and a broker on another machine uses a different
+// clock.
+func BrokerTraced(p *plan.Plan, machines *ranks.Map) bool {
+	if !p.Traits.OwnServer {
+		return false
+	}
+	oneMachine := machines == nil
+	return oneMachine || machines.SameClock("broker", "publisher")
+}
+
+// journeyLine is one traced delivery as JSON.
+type journeyLine struct {
+	Publisher    uint16 `json:"publisher"`
+	Stream       uint16 `json:"stream"`
+	Seq          uint64 `json:"seq"`
+	Subscription uint64 `json:"subscription"`
+	AtNs         int64  `json:"at_ns"` // when the message was due, relative to the start of the measurement
+	// StagesNs holds the duration of each stage, in the order of Record.Stages. An unknown duration is null.
+	StagesNs []*int64 `json:"stages_ns"`
+}
+
+// tracesLines returns the content of traces.jsonl: one line of JSON per traced delivery.
+func (j *judgement) tracesLines() ([]byte, error) {
+	stages := j.stages()
+	var out bytes.Buffer
+	encoder := json.NewEncoder(&out)
+	for i := range j.journeys {
+		if err := encoder.Encode(newJourneyLine(&j.journeys[i], stages, j.MeasureStart)); err != nil {
+			return nil, fmt.Errorf("traces: %w", err)
+		}
+	}
+	return out.Bytes(), nil
+}
+
+func newJourneyLine(j *measure.Journey, stages []measure.Stage, measureStart int64) journeyLine {
+	l := journeyLine{
+		Publisher:    j.Publisher,
+		Stream:       j.Stream,
+		Seq:          j.Seq,
+		Subscription: j.Subscription,
+		AtNs:         j.Due - measureStart,
+	}
+	for _, stage := range stages {
+		var took *int64
+		if ns, known := j.Takes(stage); known {
+			took = &ns
+		}
+		l.StagesNs = append(l.StagesNs, took)
+	}
+	return l
+}

@@ -1,0 +1,86 @@
+package judge
+
+import "felix/internal/runrecord"
+
+// trimSteps are the ways to make a record smaller, starting with the least important details.
+var trimSteps = []struct {
+	note   string // for Record.Trimmed: what was removed, and which extra file still has it, if any
+	remove func(*runrecord.Record)
+}{
+	{"histograms of network, publish_delay and ack_rtt: " + histogramsFile, dropSecondaryHistograms},
+	{"intervals joined in twos: " + intervalsFile, joinIntervals},
+	{"connections beyond the 12 busiest: " + connsFile, keepBusiestConns},
+	{"histogram of end_to_end: " + histogramsFile, dropEndToEndHistogram},
+	{"intervals joined in fours: " + intervalsFile, joinIntervals}, // joins the twos from above
+	{"missing ranges beyond the first of each subscriber", keepFirstMissingRanges},
+}
+
+// trim applies trimSteps to r until its JSON line fits in runrecord.MaxBytes.
+func trim(r *runrecord.Record) error {
+	for _, step := range trimSteps {
+		line, err := r.Encode()
+		if err != nil {
+			return err
+		}
+		if len(line) <= runrecord.MaxBytes {
+			return nil
+		}
+		step.remove(r)
+		r.Trimmed = append(r.Trimmed, step.note)
+	}
+	return nil // the line may still be too long, because subscribers are never removed
+}
+
+func dropSecondaryHistograms(r *runrecord.Record) {
+	dropHistogram(r.Latency.Network)
+	dropHistogram(r.Latency.PublishDelay)
+	dropHistogram(r.Latency.AckRTT)
+}
+
+func dropEndToEndHistogram(r *runrecord.Record) {
+	dropHistogram(r.Latency.EndToEnd)
+}
+
+func dropHistogram(d *runrecord.Distribution) {
+	if d != nil {
+		d.HDR = nil
+	}
+}
+
+// keepBusiestConns shortens r.Conns, which is ordered with the busiest connections first.
+func keepBusiestConns(r *runrecord.Record) {
+	const keep = 12 // the note in trimSteps quotes this number
+	if len(r.Conns) > keep {
+		r.Conns = r.Conns[:keep]
+	}
+}
+
+func keepFirstMissingRanges(r *runrecord.Record) {
+	for i := range r.Subscribers {
+		s := &r.Subscribers[i]
+		if len(s.Missing) > 1 {
+			s.Missing = s.Missing[:1]
+		}
+	}
+}
+
+// joinIntervals halves the resolution of the time series by merging adjacent intervals. A merged interval has no percentiles,
+// because percentiles cannot be computed from the percentiles of the parts.
+func joinIntervals(r *runrecord.Record) {
+	var out []runrecord.Interval
+	for i := 0; i < len(r.Intervals); i += 2 {
+		iv := r.Intervals[i]
+		if i+1 < len(r.Intervals) {
+			next := r.Intervals[i+1]
+			iv.AtNs = next.AtNs
+			iv.Published += next.Published
+			iv.PublishedBytes += next.PublishedBytes
+			iv.Delivered += next.Delivered
+			iv.DeliveredBytes += next.DeliveredBytes
+			iv.P50Ns, iv.P99Ns = nil, nil
+		}
+		out = append(out, iv)
+	}
+	r.Intervals = out
+	r.IntervalNs *= 2
+}

@@ -1,0 +1,279 @@
+package trial
+
+import (
+	"context"
+	"time"
+
+	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/judge"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// A trial publishes in two phases: a warm-up and the measurement. Each phase is followed by a drain,
+// in which the trial waits until the published messages have arrived. The steps run in this order:
+//
+//	warmupPhase, drainWarmup, startMeasuring, measurePhase, drain
+//
+// They follow the subscribers by polling a []SubscriberProgress. That slice is ordered by stream, with
+// Case.Fanout subscribers per stream, so subscriber i reads stream i/Fanout.
+
+// warmupPhase publishes until QUIC has settled on a packet size and a congestion window. It reports
+// whether the trial can continue.
+func (t *trial) warmupPhase(ctx context.Context) bool {
+	idle := t.watchPhase()
+	var stalledSince time.Time
+	endIfStalled := func() (end bool) {
+		t.report(plan.Progress{Phase: plan.PhaseWarmup})
+		subs := t.subs.Progress().Subs
+		if t.abortIfServerEndedSubscriber(subs) {
+			return true
+		}
+		if !idle.Stalled(warmupArrived(subs)) {
+			stalledSince = time.Time{}
+			return false
+		}
+		if stalledSince.IsZero() {
+			stalledSince = time.Now()
+		}
+		// A publisher that is still blocked after a second idle timeout will never finish.
+		if time.Since(stalledSince) > t.Sizes.IdleTimeout {
+			t.Invalidate("stalled: in the warm-up, nothing arrived for %v, and the publishers did not end",
+				2*t.Sizes.IdleTimeout)
+		}
+		return true
+	}
+	t.warmupPublished = t.publishPhase(ctx, t.pubs.Warmup, endIfStalled)
+	return !t.WasCutShort() && t.warmupPublished != nil
+}
+
+// abortIfServerEndedSubscriber ends the warm-up of a third-party system if a subscription has ended, for example
+// because a permission is missing. It reports whether it did.
+func (t *trial) abortIfServerEndedSubscriber(subs []role.SubscriberProgress) bool {
+	if !t.Traits.RefusesLate || !t.invalidateIfSubscriberEnded(subs) {
+		return false
+	}
+	t.Aborted = true
+	t.ClientCutOff = true
+	return true
+}
+
+// drainWarmup waits until every subscriber has received all its warm-up messages. It returns early if the missing messages were
+// dropped, if nothing arrives for the idle timeout, or if the trial is cut short.
+func (t *trial) drainWarmup(ctx context.Context) {
+	published := t.warmupPublished.PerStream(t.Case.AllStreams())
+	idle := t.watchPhase()
+	for ctx.Err() == nil && !t.abortIfProcessLost() && t.EndSignal == "" {
+		subs := t.subs.Progress().Subs
+		if t.abortIfServerEndedSubscriber(subs) {
+			return
+		}
+		if warmupComplete(subs, published, t.Case.Fanout) || t.missingWereDropped(idle, subs, published) {
+			return
+		}
+		subs = t.subs.Progress().Subs // refresh, because asking the broker for drops may have been slow
+		if idle.Stalled(warmupArrived(subs)) {
+			t.Warn("warm-up: stopped waiting for missing messages after %v without a delivery",
+				t.Sizes.IdleTimeout)
+			return
+		}
+		role.Sleep(ctx, role.PollEvery)
+	}
+}
+
+// startMeasuring tells every process that the measurement begins, using one common start time. It reports whether it succeeded.
+func (t *trial) startMeasuring() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), role.CloseTimeout)
+	defer cancel()
+	counters, err := role.SettledCounters(ctx, t.broker)
+	if err != nil {
+		t.Invalidate("read the broker's counters before the measurement: %v", err)
+		return false
+	}
+	t.WarmupCounters = counters
+	t.MeasureStart = t.proc.Clock.Now()
+	t.proc.Mark()
+	sides := []role.Side{t.broker, t.subs, t.pubs}
+	if t.link != nil {
+		sides = append(sides, t.link)
+	}
+	for _, c := range t.ranks.Children() {
+		sides = append(sides, c)
+	}
+	for _, s := range sides {
+		if err := s.Mark(ctx, t.MeasureStart); err != nil {
+			t.Invalidate("begin the measurement: %v", err)
+			return false
+		}
+	}
+	return true
+}
+
+// measurePhase publishes the messages to measure. The publishers stop at the limit that the user has
+// set. Without a limit, a throughput trial ends once it is large enough, and a trial with a rising
+// rate ends once the system falls behind.
+func (t *trial) measurePhase(ctx context.Context) {
+	idle := role.NewIdleWatch(t.phaseTimeout() + t.LongestGap())
+	sizing := t.sizingAhead()
+	ramp := judge.RampWatch{Case: &t.Case}
+	meter := newSizeMeter(t.Plan, sizing.WindowBytes)
+
+	poll := func() (end bool) {
+		pub, subs := t.pubs.Progress(), t.subs.Progress().Subs
+		t.LastSubs = subs
+		reached := meter.update(pub, subs, t.proc.Clock.Now())
+		t.report(plan.Progress{
+			Phase:     plan.PhaseMeasure,
+			Published: pub.Published,
+			Measured:  reached.Elapsed,
+			Share:     t.measuredShare(sizing, reached, pub.Published),
+		})
+		if t.invalidateIfSubscriberEnded(subs) {
+			t.Aborted = true
+			t.ClientCutOff = true
+			return true
+		}
+		if idle.Stalled(pub.Published + arrived(subs)) {
+			t.Invalidate("stalled: nothing could be published for %v", t.Sizes.IdleTimeout)
+			return true
+		}
+		largeEnough := t.EndsBySize() && sizing.MayStop(reached)
+		if !t.FellBehind {
+			t.FellBehind = ramp.FellBehind(reached.Elapsed, meter.finished(subs))
+		}
+		return largeEnough || t.FellBehind
+	}
+	t.measuredPublished = t.publishPhase(ctx, t.pubs.Measure, poll)
+
+	if t.ClientsInRunner() { // progress reports from child processes are too infrequent to compute a backlog
+		meter.update(t.pubs.Progress(), t.subs.Progress().Subs, t.proc.Clock.Now())
+		t.PeakBacklog = meter.peakBacklog
+	}
+	if t.measuredPublished == nil {
+		t.Aborted = true // the publisher process died or failed; any partial data arrives with its result
+	}
+}
+
+// drain waits until all measured messages have arrived. It returns early if the missing messages were dropped, if nothing
+// arrives for the idle timeout, or if the remaining deliveries would take too long.
+func (t *trial) drain(ctx context.Context) {
+	if t.Aborted || t.measuredPublished == nil { // some messages cannot arrive, or the published count is unknown
+		t.awaitSilence()
+		t.LastSubs = t.subs.Progress().Subs
+		return
+	}
+	published := t.measuredPublished.PerStream(t.Case.AllStreams())
+	idle := t.watchPhase()
+	began := time.Now()
+	arrivedBefore := arrived(t.LastSubs)
+	nextAsk := began // when to ask the broker for dropped messages
+	for {
+		subs := t.subs.Progress().Subs
+		t.LastSubs = subs
+		if t.invalidateIfSubscriberEnded(subs) {
+			return
+		}
+		t.report(plan.Progress{Phase: plan.PhaseDrain})
+		missing := notYetArrived(subs, published, t.Case.Fanout)
+		if missing == 0 {
+			return
+		}
+		if time.Now().After(nextAsk) {
+			if t.missingWereDropped(idle, subs, published) {
+				return
+			}
+			nextAsk = time.Now().Add(role.AskDropsEvery)
+			subs = t.subs.Progress().Subs // refresh, because asking the broker may have been slow
+		}
+		if idle.Stalled(arrived(subs)) {
+			t.Warn("drain: stopped waiting for %d missing deliveries after %v without any", missing, t.Sizes.IdleTimeout)
+			return
+		}
+		delivered := arrived(subs) - arrivedBefore
+		if t.invalidateIfDrainTooSlow(idle, time.Since(began), delivered, missing) {
+			return
+		}
+		if t.endDrainIfCutShort(ctx, began, missing) {
+			return
+		}
+		time.Sleep(role.PollEvery)
+	}
+}
+
+// invalidateIfDrainTooSlow reports whether the missing deliveries would take too long, judging by the
+// number delivered in the elapsed part of the drain. Systems other than Felix may store messages without
+// limit, so a slow subscriber can be many minutes behind.
+func (t *trial) invalidateIfDrainTooSlow(idle *role.IdleWatch, elapsed time.Duration, delivered, missing int64) bool {
+	const (
+		maxTimeLeft = 2 * time.Minute
+		maxEstimate = 1000 * time.Hour // keeps the conversion to a Duration from overflowing
+	)
+	// Under the production policy, the system may drop the messages instead.
+	mayStore := t.Traits.UnlimitedQueues && t.Case.Policy != workload.PolicyProduction
+	readingTime := elapsed - t.LongestPause()
+	tooEarlyToTell := readingTime < 2*t.Sizes.IdleTimeout || delivered <= 0
+	if !mayStore || tooEarlyToTell {
+		return false
+	}
+	secondsLeft := readingTime.Seconds() * float64(missing) / float64(delivered)
+	timeLeft := time.Duration(min(secondsLeft, maxEstimate.Seconds()) * float64(time.Second))
+	if timeLeft <= maxTimeLeft || !idle.ChangedRecently() { // if nothing arrives, the idle timeout decides
+		return false
+	}
+	t.Invalidate("stopped waiting for %d deliveries: at this rate they would take another %v",
+		missing, timeLeft.Round(time.Second))
+	return true
+}
+
+// endDrainIfCutShort reports whether the drain must end because a process was lost or the user
+// interrupted the trial. An interrupted drain may still last for the idle timeout, counted from began.
+func (t *trial) endDrainIfCutShort(ctx context.Context, began time.Time, missing int64) bool {
+	if t.abortIfProcessLost() {
+		t.awaitSilence()
+		return true
+	}
+	if ctx.Err() != nil {
+		t.interrupt()
+	}
+	if t.Interrupted && time.Since(began) > t.Sizes.IdleTimeout {
+		t.Warn("drain: stopped waiting for %d missing deliveries after the interruption", missing)
+		return true
+	}
+	return false
+}
+
+// invalidateIfSubscriberEnded reports whether a subscription ended prematurely, which invalidates the trial.
+func (t *trial) invalidateIfSubscriberEnded(subs []role.SubscriberProgress) bool {
+	for i, s := range subs {
+		if s.Err != "" {
+			t.Invalidate("subscriber %d.%d ended: %s", i/t.Case.Fanout, i%t.Case.Fanout, s.Err)
+			return true
+		}
+	}
+	return false
+}
+
+// awaitSilence waits until deliveries stop, in a trial whose publishers are gone. Without the wait, the shutdown would discard
+// messages that the broker still holds.
+func (t *trial) awaitSilence() {
+	if !t.canDeliver() {
+		return
+	}
+	const silence = role.EndGrace / 2 // the time without a delivery after which no more are expected
+	lastCount := int64(-1)
+	lastChange := time.Now()
+	deadline := time.Now().Add(t.Sizes.IdleTimeout)
+	for time.Now().Before(deadline) && time.Since(lastChange) < silence {
+		if count := arrived(t.subs.Progress().Subs); count != lastCount {
+			lastCount = count
+			lastChange = time.Now()
+		}
+		role.Sleep(context.Background(), role.PollEvery)
+	}
+}
+
+// watchPhase returns an IdleWatch for one phase of the trial.
+func (t *trial) watchPhase() *role.IdleWatch { return role.NewIdleWatch(t.phaseTimeout()) }
+
+// phaseTimeout returns the longest time without progress in a phase. It allows for deliberate subscriber pauses.
+func (t *trial) phaseTimeout() time.Duration { return t.Sizes.IdleTimeout + t.LongestPause() }

@@ -1,0 +1,136 @@
+package trial
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"felix/internal/runrecord"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// A drain need not wait for messages that were dropped. This file decides whether the drop counters
+// explain everything that is still missing in a phase.
+
+// missingWereDropped reports whether the drops counted by the broker and the clients equal the
+// deliveries missing in this phase. It does not ask the broker if the settings forbid drops. idle is
+// the IdleWatch of the phase, and published holds the messages of each stream.
+func (t *trial) missingWereDropped(idle *role.IdleWatch, subs []role.SubscriberProgress, published []int64) bool {
+	if t.Lossless == runrecord.LosslessYes {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), t.Sizes.IdleTimeout)
+	defer cancel()
+	asked := time.Now()
+	counters, err := t.broker.Counters(ctx)
+	if err == nil && counters == nil && t.Traits.DropsAsTotal {
+		counters = &role.ServerCounts{} // the drops of the client library may explain everything
+	}
+	dropsKnown := err == nil && counters != nil
+	if dropsKnown && t.dropsEqualMissing(counters, subs, published) {
+		return true
+	}
+
+	// The drain continues. An IdleWatch ignores long intervals between polls, but the time spent asking
+	// must count as idle.
+	took := time.Since(asked)
+	idle.CountAsIdle(took)
+	for _, c := range t.children() {
+		c.CountAsSilent(took)
+	}
+	return false
+}
+
+// dropsEqualMissing reports whether deliveries are missing, and exactly as many were dropped.
+func (t *trial) dropsEqualMissing(counters *role.ServerCounts, subs []role.SubscriberProgress, published []int64) bool {
+	var missing, droppedByClients int64
+	for i, s := range subs {
+		received := s.Warmup
+		if t.ReachedMeasuring() {
+			received = s.Measured
+		}
+		stream := i / t.Case.Fanout
+		missing += published[stream] - received
+		droppedByClients += s.Dropped
+	}
+	return missing > 0 && missing == t.droppedInPhase(counters)+droppedByClients
+}
+
+// droppedInPhase returns how many deliveries the broker dropped in the current phase. current holds the broker's counters.
+func (t *trial) droppedInPhase(current *role.ServerCounts) int64 {
+	before := t.WarmupCounters
+	if before == nil { // still in the warm-up, or the counts were unknown
+		before = &role.ServerCounts{}
+	}
+	n := int64(current.Dropped - before.Dropped)
+	for _, dropped := range current.IngressDropsSince(before) {
+		n += int64(dropped) * int64(t.Case.Fanout) // dropped before the fanout, so lost to every subscriber
+	}
+	for _, s := range current.Subscriptions {
+		n += int64(s.DroppedQueue + s.DroppedWriter)
+	}
+	for _, s := range before.Subscriptions {
+		n -= int64(s.DroppedQueue + s.DroppedWriter)
+	}
+	return n
+}
+
+// The functions below sum up the progress of the subscribers. subs is ordered by stream, with
+// fanout subscribers per stream. published holds the number of messages of each stream.
+
+// arrived returns how many measured messages have arrived, counted once for each subscriber.
+func arrived(subs []role.SubscriberProgress) (n int64) {
+	for _, s := range subs {
+		n += s.Measured
+	}
+	return n
+}
+
+// warmupArrived is like arrived for the warm-up messages.
+func warmupArrived(subs []role.SubscriberProgress) (n int64) {
+	for _, s := range subs {
+		n += s.Warmup
+	}
+	return n
+}
+
+// warmupComplete reports whether every subscriber has received all its warm-up messages.
+func warmupComplete(subs []role.SubscriberProgress, published []int64, fanout int) bool {
+	if len(subs) == 0 { // the subscribers have not reported yet
+		return false
+	}
+	for i, s := range subs {
+		if s.Warmup < published[i/fanout] {
+			return false
+		}
+	}
+	return true
+}
+
+// notYetArrived returns how many measured messages are still missing, counted once for each subscriber.
+func notYetArrived(subs []role.SubscriberProgress, published []int64, fanout int) (n int64) {
+	for i, s := range subs {
+		n += max(0, published[i/fanout]-s.Measured)
+	}
+	return n
+}
+
+// finishedByAll returns the number of messages that every subscriber of their stream has received or skipped as dropped, summed
+// over the streams. fanout is the number of subscribers per stream.
+func finishedByAll(subs []role.SubscriberProgress, fanout int) int64 {
+	return sumOfSlowest(subs, fanout, role.SubscriberProgress.Passed)
+}
+
+// sumOfSlowest returns the lowest count among the subscribers of each stream, summed over the streams.
+func sumOfSlowest(subs []role.SubscriberProgress, fanout int, count func(role.SubscriberProgress) int64) int64 {
+	var sum int64
+	for stream := range slices.Chunk(subs, fanout) {
+		slowest := int64(math.MaxInt64)
+		for _, s := range stream {
+			slowest = min(slowest, count(s))
+		}
+		sum += slowest
+	}
+	return sum
+}

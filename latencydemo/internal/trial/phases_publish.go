@@ -1,0 +1,79 @@
+package trial
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"felix/latencydemo/internal/trial/role"
+)
+
+// publishPhase calls run, which publishes for one phase, and monitors the trial until run returns.
+// It returns the published counts, or nil if the publisher process was lost.
+//
+// publishPhase calls step every PollEvery. It can end the phase in two ways:
+//
+//   - Normally, if step returns true. The publishers may still flush their queues.
+//   - By cutting it short, which cancels the publishers after EndGrace. That happens if step calls
+//     invalidate and returns true, if ctx is cancelled, or if a process is lost or gets a signal.
+func (t *trial) publishPhase(
+	ctx context.Context, run func(context.Context) (*role.Published, error), step func() (end bool),
+) *role.Published {
+	runCtx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // an interrupted publisher finishes its batch
+	defer cancel()
+	type outcome struct {
+		counts *role.Published
+		err    error
+	}
+	done := make(chan outcome, 1)
+	go func() {
+		counts, err := run(runCtx)
+		done <- outcome{counts: counts, err: err}
+	}()
+
+	endNormally := sync.OnceFunc(t.pubs.End)
+	cutShort := sync.OnceFunc(func() {
+		t.pubs.End()
+		time.AfterFunc(role.EndGrace, cancel)
+	})
+
+	tick := time.NewTicker(role.PollEvery)
+	defer tick.Stop()
+	interrupted := ctx.Done()
+	for {
+		select {
+		case o := <-done:
+			t.judgePublishError(o.err)
+			return o.counts
+		case <-interrupted:
+			interrupted = nil // a closed channel would be selected again and again
+			t.interrupt()
+			cutShort()
+		case <-tick.C:
+			if t.abortIfProcessLost() {
+				cutShort()
+				o := <-done
+				return o.counts // any error is a consequence of the lost process
+			}
+			reasonsBefore := len(t.Reasons)
+			phaseOver := step()
+			failed := phaseOver && len(t.Reasons) > reasonsBefore
+			if failed || t.EndSignal != "" {
+				cutShort()
+			} else if phaseOver {
+				endNormally()
+			}
+		}
+	}
+}
+
+// judgePublishError aborts the trial if the publishers failed. It blames err only if no lost process
+// explains the failure.
+func (t *trial) judgePublishError(err error) {
+	if err == nil || t.awaitLostProcess() {
+		return
+	}
+	t.Invalidate("publishing failed: %v", err)
+	t.Aborted = true
+	t.ClientCutOff = true
+}

@@ -1,0 +1,57 @@
+package plan
+
+import (
+	"maps"
+	"strings"
+
+	"felix/internal/cli"
+	"felix/internal/secret"
+	"felix/internal/workload"
+)
+
+// Serve is a user-supplied command that starts the server, for example "./server --port {port}". The zero value selects the
+// system's built-in command.
+type Serve struct {
+	// Command may contain {host}, {port}, {dir}, {cert} and {key}. Without {cert}, clients and server use no TLS.
+	Command string `json:"command"`
+	Dir     string `json:"dir"` // working directory; "" = the current directory
+}
+
+// WithoutTLS reports whether the user's command gives the server no certificate.
+func (serve Serve) WithoutTLS() bool {
+	return serve.Command != "" && !strings.Contains(serve.Command, "{cert}")
+}
+
+// TLSSettingName is the key of --system-set that turns TLS on or off.
+const TLSSettingName = "tls"
+
+// checkServe checks the flags --serve and --serve-dir.
+func (p *Plan) checkServe() error {
+	command := p.Serve.Command
+	switch {
+	case command == "" && p.Serve.Dir != "":
+		return cli.Usagef("add --serve COMMAND", "--serve-dir needs --serve")
+	case command == "":
+		return nil
+	case p.Case.System == workload.SystemFelix:
+		return cli.Usagef("add --system NAME for the protocol that the server speaks",
+			"--serve needs --system: Felix starts its own broker")
+	case p.External != nil:
+		return cli.Usagef("leave one of them out", "--serve cannot be used with --topology external")
+	case !strings.Contains(command, "{port}"):
+		return cli.Usagef("write it as: --serve './server --port {port}'",
+			"--serve %q: the server must listen at {port}", secret.Command(command))
+	case p.Serve.WithoutTLS() && p.Case.SystemSet[TLSSettingName] == "on":
+		return cli.Usagef("write {cert} and {key} where the command names the files",
+			"--system-set tls=on: --serve %q takes no certificate", secret.Command(command))
+	}
+	return nil
+}
+
+// withTLSOff returns the given settings plus tls=off. It copies the map, which other plans may share.
+func withTLSOff(given map[string]string) map[string]string {
+	set := map[string]string{}
+	maps.Copy(set, given)
+	set[TLSSettingName] = "off"
+	return set
+}

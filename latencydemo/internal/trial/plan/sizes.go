@@ -1,0 +1,145 @@
+package plan
+
+import (
+	"time"
+
+	"felix/internal/optional"
+	"felix/internal/workload"
+)
+
+// Sizes holds the length and the timeouts of a trial. Trials of the same case may have different sizes.
+type Sizes struct {
+	Total           int64         // messages to measure, over all publishers; 0 = no limit, or auto if Duration is 0 too
+	Duration        time.Duration // length of the measurement; 0 = no limit
+	Warmup          int64         // messages over all publishers; < 0 = auto
+	SendWindow      int64         // the broker's receive window in bytes; 0 = as configured, or 64 MiB if that is unknown
+	MaxDeliveries   int64         // ends a measurement that has no other limit; 0 = 3,000,000
+	AllowUndersized bool          // only warn if a throughput trial is too small
+	IdleTimeout     time.Duration // longest wait without a delivery; 0 = 5 s
+	Seed            uint64        // seeds the payloads and the random arrival times
+	ConnStats       time.Duration // sampling interval of connection statistics; 0 = 250 ms, < 0 = only at the end
+	TraceEvery      int64         // trace one in every TraceEvery messages; 0 = auto, < 0 = none
+	Canary          Canary        // a deliberate slowdown; zero value = none
+	Turn            Turn          // the time slice for publishing, if trials run concurrently; zero value = always
+}
+
+// SetFrom copies the user's sizes into z, leaving Canary and Turn unchanged.
+//
+// The two types say "default" and "none" differently:
+//
+//	                       given                   z
+//	Warmup                 nil = auto              < 0 = auto
+//	ConnStats, TraceEvery  nil = default, 0 = off  0 = default, < 0 = off
+func (z *Sizes) SetFrom(given workload.Sizes) {
+	const autoWarmup = -1
+	z.Total = given.Total
+	z.Duration = given.Duration
+	z.SendWindow = given.SendWindow
+	z.MaxDeliveries = given.MaxDeliveries
+	z.AllowUndersized = given.AllowUndersized
+	z.IdleTimeout = given.IdleTimeout
+	z.Warmup = optional.Or(given.Warmup, autoWarmup)
+	z.Seed = optional.Or(given.Seed, workload.DefaultSeed)
+	if given.ConnStats != nil {
+		z.ConnStats = negativeIfZero(*given.ConnStats)
+	}
+	if given.TraceEvery != nil {
+		z.TraceEvery = negativeIfZero(*given.TraceEvery)
+	}
+}
+
+// negativeIfZero translates the user's "0 = off" to the "< 0 = off" of Sizes.
+func negativeIfZero[T ~int64](interval T) T {
+	if interval == 0 {
+		return -1
+	}
+	return interval
+}
+
+// setDefaults fills in the fields whose zero value stands for a fixed default.
+func (z *Sizes) setDefaults() {
+	if z.IdleTimeout == 0 {
+		z.IdleTimeout = workload.DefaultIdleTimeout
+	}
+	if z.MaxDeliveries == 0 {
+		z.MaxDeliveries = workload.DefaultMaxDeliveries
+	}
+	if z.ConnStats == 0 {
+		z.ConnStats = workload.DefaultConnStats
+	}
+}
+
+// PhaseLimits say when the measure phase ends: after MaxMessages, or after duration provided that
+// MinMessages were sent. Zero means no limit.
+type PhaseLimits struct {
+	MaxMessages int64
+	MinMessages int64
+	Duration    time.Duration
+}
+
+// OpenEnded reports whether there is no limit, so that the trial itself decides when it has enough data.
+func (l PhaseLimits) OpenEnded() bool {
+	return l.MaxMessages == 0 && l.Duration == 0
+}
+
+// MeasureLimits returns the limits that the user has set. A latency trial without any gets defaults.
+func (p *Plan) MeasureLimits() PhaseLimits {
+	limits := PhaseLimits{MaxMessages: p.Sizes.Total, Duration: p.Sizes.Duration}
+	if p.Case.Burst > 0 {
+		limits.MaxMessages = int64(p.Case.Burst)
+	}
+	if limits.OpenEnded() && !p.Case.MeasuresRate() {
+		return PhaseLimits{
+			MaxMessages: workload.AutoLatencyMessages,
+			MinMessages: workload.MinLatencyMessages,
+			Duration:    workload.AutoLatencyMeasureTime,
+		}
+	}
+	return limits
+}
+
+// EndsBySize reports whether the size rule decides when the measure phase ends.
+func (p *Plan) EndsBySize() bool {
+	return p.Sizes.Total == 0 && p.Sizes.Duration == 0 && p.Case.MeasuresThroughput()
+}
+
+// Sizing returns the rule for the minimum size of a throughput trial, which must publish much more than the buffers on its
+// path can hold. streamsUsed is the number of QUIC streams in use on each connection.
+func (p *Plan) Sizing(streamsUsed []int) workload.Sizing {
+	return workload.Sizing{
+		WindowBytes:     workload.Window(p.BrokerConnWindow(), p.BrokerStreamWindow(), streamsUsed),
+		MessageBytes:    p.Case.MessageBytes(),
+		MaxDeliveries:   p.Sizes.MaxDeliveries,
+		UnlimitedQueues: p.Traits.UnlimitedQueues,
+	}
+}
+
+// LongestGap returns the longest pause between publishes that is plausible at the configured rate: 20 times the mean gap between
+// batches. With random arrivals, only one gap in 500 million is longer. It returns 0 if no rate is configured.
+func (p *Plan) LongestGap() time.Duration {
+	if p.Case.Rate == 0 {
+		return 0
+	}
+	mean := float64(p.Case.Batch*p.Case.AllPublishers()) / p.Case.Rate // in seconds
+	longest := min(20*mean, time.Hour.Seconds())                       // even at a tiny rate, a stuck run must end
+	return time.Duration(longest * float64(time.Second))
+}
+
+// LongestPause returns the longest time for which any subscriber deliberately reads nothing. The
+// trial adds this time to its idle timeout, so that such a pause is not mistaken for a hang.
+func (p *Plan) LongestPause() time.Duration {
+	const maxSlowPause = time.Hour // even at a tiny rate, a stuck run must end
+
+	// A slow subscriber reads a whole frame at once, and then pauses until its rate allows the next.
+	largestBatch := p.Case.Batch * p.Case.LargestMessage()
+	largestFrame := max(largestBatch, p.Broker.EventBatchMaxBytes)
+
+	longest := p.Case.Stall.Longest()
+	for _, slow := range p.Case.Slow {
+		seconds := float64(largestFrame) / float64(slow.BytesPerSec)
+		seconds = min(seconds, maxSlowPause.Seconds())
+		pause := time.Duration(seconds * float64(time.Second))
+		longest = max(longest, pause)
+	}
+	return longest
+}

@@ -1,0 +1,147 @@
+package plan
+
+import (
+	"net"
+	"slices"
+	"strconv"
+
+	"felix/internal/cli"
+	"felix/internal/host"
+	"felix/internal/workload"
+)
+
+// A trial has three roles: broker, publisher and subscriber. Its topology says which roles share a
+// process. The process that leads the trial is called the runner, and it may play roles too. Each
+// process is named after the roles that it plays:
+//
+//	topology             name of the runner   other processes
+//	inprocess            all                  none
+//	processes            clients              broker
+//	processes, one hop   publisher            subscriber
+//	split, cluster       runner               broker, publisher, subscriber
+
+// Names of processes. A process with a single role has the name of that role.
+const (
+	ProcessBroker     = "broker"
+	ProcessRelay      = "relay" // takes the broker's place in a probe, which measures the bare transport
+	ProcessPublisher  = "publisher"
+	ProcessSubscriber = "subscriber"
+	processClients    = "clients" // publishers and subscribers
+	processAll        = "all"     // every role
+	ProcessRunner     = "runner"  // no role
+)
+
+// RunnerName returns the process name of the runner.
+func (p *Plan) RunnerName() string {
+	switch {
+	case p.Case.Topology == workload.TopologyInprocess:
+		return processAll
+	case p.Case.Topology.HasClientProcesses():
+		return ProcessRunner
+	case p.OneHop():
+		return ProcessPublisher // the subscribers listen in a child process
+	default:
+		return processClients
+	}
+}
+
+// ProcessOf returns the name of the process that plays role: "broker", "publisher" or "subscriber".
+func (p *Plan) ProcessOf(role string) string {
+	if p.Case.Topology == workload.TopologyInprocess {
+		return processAll
+	}
+	if role == ProcessBroker {
+		if p.Case.Probe != workload.ProbeNone {
+			return ProcessRelay
+		}
+		return ProcessBroker
+	}
+	if p.ClientsInRunner() {
+		return processClients
+	}
+	return role
+}
+
+// ClientsInRunner reports whether both publishers and subscribers run in the runner. If so, their
+// progress is always current, whereas a child process reports only periodically.
+func (p *Plan) ClientsInRunner() bool {
+	name := p.RunnerName()
+	return name == processAll || name == processClients
+}
+
+// OneHop reports whether publishers connect directly to subscribers, which only a probe can do.
+func (p *Plan) OneHop() bool {
+	return p.Case.Probe != workload.ProbeNone && p.Case.Probe.Hops() == 1
+}
+
+// OpenFiles estimates how many file descriptors the named process needs: one socket per connection that it dials, plus a
+// fixed overhead.
+func (p *Plan) OpenFiles(process string) int {
+	const overhead = 20 // pipes and the Go runtime
+	files := overhead
+	if p.ProcessOf("publisher") == process {
+		files += p.clientSockets(p.Case.PubConns)
+	}
+	if p.ProcessOf("subscriber") == process {
+		files += p.clientSockets(p.Case.SubConns)
+	}
+	return files
+}
+
+// clientSockets returns the number of sockets that the publishers or the subscribers use.
+func (p *Plan) clientSockets(connsPerTenant int) int {
+	if p.Transport.Sockets == "shared" {
+		return 1
+	}
+	return connsPerTenant * p.Case.TenantCount()
+}
+
+// brokerAddr returns the address at which all machines reach the broker, or the relay that replaces the broker.
+// A broker that uses TCP cannot share the port of the ranks, so it takes the next one.
+func (p *Plan) brokerAddr() (hostname, port string) {
+	hostname, port = p.Cluster.CoordinatorAddr()
+	if p.Traits.QUIC {
+		return hostname, port // QUIC runs over UDP, so the ranks' TCP port of the same number is no obstacle
+	}
+	ranksPort, _ := strconv.Atoi(port) // validated when --coordinator was parsed
+	return hostname, strconv.Itoa(ranksPort + 1)
+}
+
+// listenAddr returns the address at which the broker or the relay must listen.
+func (p *Plan) listenAddr() string {
+	if p.Cluster == nil {
+		return "127.0.0.1:0"
+	}
+	_, port := p.brokerAddr()
+	return ":" + port
+}
+
+// DialAddr returns the address that clients dial to reach a broker that listens on localAddr.
+func (p *Plan) DialAddr(localAddr string) string {
+	if p.Cluster == nil {
+		return localAddr
+	}
+	return net.JoinHostPort(p.brokerAddr())
+}
+
+const CPUsHint = "leave --cpus out, or name processors that this process may use"
+
+// checkPlacement returns an error if the case names processors that this process may not use.
+func checkPlacement(c *workload.Case) error {
+	if c.CPUs == "" {
+		return nil
+	}
+	allowed, err := host.Affinity()
+	if err != nil {
+		return cli.Usagef(CPUsHint, "--cpus %s: %w", c.CPUs, err)
+	}
+	for _, role := range []workload.Role{workload.RoleBroker, workload.RolePublisher, workload.RoleSubscriber} {
+		for _, n := range c.CPUs.Of(role) {
+			if !slices.Contains(allowed, n) {
+				return cli.Usagef(CPUsHint, "--cpus %s: this process may not use processor %d, only %s", c.CPUs, n,
+					workload.FormatCPUs(allowed))
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,58 @@
+package ranks
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"runtime"
+
+	"felix/broker/service"
+	"felix/internal/host"
+	"felix/internal/optional"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/cluster"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/usage"
+)
+
+// hello returns the greeting that this rank sends to rank 0. Rank 0 compares it with its own, to
+// detect a rank that was started with different flags or from a different build.
+func hello(p *plan.Plan) (cluster.Hello, error) {
+	task, err := taskDigest(p)
+	if err != nil {
+		return cluster.Hello{}, err
+	}
+	binary := usage.Identify()
+	build := runtime.GOOS + "/" + runtime.GOARCH
+	if binary.BinarySHA256 != nil {
+		build += " " + *binary.BinarySHA256
+	}
+	return cluster.Hello{
+		Rank:   p.Cluster.Rank,
+		Host:   describeHost(p.Cluster),
+		Task:   task,
+		Build:  build,
+		Commit: optional.OrZero(binary.Commit),
+	}, nil
+}
+
+// taskDigest returns a hash of what all ranks must agree on: the case, the settings, the sizes and
+// the layout.
+func taskDigest(p *plan.Plan) (string, error) {
+	task, err := json.Marshal([]any{p.Describe(), p.Sizes, p.Cluster.Layout.String()})
+	if err != nil {
+		return "", err
+	}
+	digest := sha256.Sum256(task)
+	return hex.EncodeToString(digest[:]), nil
+}
+
+// describeHost describes the machine of this rank. CPUs stays empty, for "unknown", if the system does
+// not say which processors the rank may use.
+func describeHost(c *plan.Cluster) cluster.Host {
+	h := cluster.Host{Name: c.Host, Machine: service.Machine()}
+	if cpus, err := host.Affinity(); err == nil {
+		h.CPUs = workload.FormatCPUs(cpus)
+	}
+	return h
+}

@@ -1,0 +1,196 @@
+package role
+
+import (
+	"crypto/tls"
+	"encoding/json"
+
+	"felix/internal/transport"
+	"felix/internal/wire"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/system"
+	"felix/latencydemo/internal/trial/plan"
+)
+
+// This file defines the protocol between the process that drives a trial (the runner) and its child
+// processes (the roles: broker, publisher, subscriber and so on). The runner sends a Doc and
+// then one command, called a word, per line. The role answers with lines of JSON. An abridged example:
+//
+//	stdin                 stdout
+//	{"case":{...},...}    {"ready":{}}
+//	warmup                {"done":{"word":"warmup","published":{...}}}
+//	mark 123456789        {"done":{"word":"mark"}}
+//	measure               {"done":{"word":"measure","published":{...}}}
+//	stop 10000            {"result":{...}}
+//
+// "The mark" below is the moment at which the warm-up ends and the measurement begins.
+
+// Doc is the first line that a role reads. It holds the role's whole configuration.
+type Doc struct {
+	Case     workload.Case   `json:"case"`
+	Sizes    plan.Sizes      `json:"sizes"`
+	Settings json.RawMessage `json:"settings"` // made by settings.Resolved.Marshal
+	Broker   *BrokerDoc      `json:"broker,omitempty"`
+	Serve    plan.Serve      `json:"serve,omitzero"` // how to start the server of a system other than Felix
+	Access   *Access         `json:"access,omitempty"`
+	Tag      uint32          `json:"tag"` // embedded in every message of this trial
+	Profile  *ProfileDoc     `json:"profile,omitempty"`
+
+	UsersServer bool `json:"users_server,omitempty"` // see system.Trial
+
+	// Set only in a trial on several machines.
+	Rank         bool  `json:"rank,omitempty"`           // the process has no role and only monitors its machine
+	Sharing      int   `json:"sharing,omitempty"`        // number of roles on the same processors, including this role
+	ClockAheadNs int64 `json:"clock_ahead_ns,omitempty"` // the role's clock minus the runner's clock
+}
+
+// BrokerDoc configures the process that accepts connections. That is usually the broker. A probe,
+// which measures the bare transport, has a relay instead (two hops), or lets the publishers connect
+// directly to the subscribers (one hop).
+type BrokerDoc struct {
+	CertPEM []byte            `json:"cert_pem"`
+	KeyPEM  []byte            `json:"key_pem"`
+	JWKS    map[string][]byte `json:"jwks"`           // the keys that verify the clients' tokens
+	Host    string            `json:"host,omitempty"` // listening host of a probe or third-party server; "" = as configured
+}
+
+// Access holds the address and the credentials with which a client reaches the broker.
+type Access struct {
+	Addr   string       `json:"addr"`
+	Scopes []wire.Scope `json:"scopes"` // the full name of each stream
+
+	// How the client verifies the broker's certificate.
+	ServerName string `json:"server_name"`
+	CAPEM      []byte `json:"ca_pem"`
+	PinSHA256  string `json:"pin_sha256"`
+
+	// How the client authenticates. Tokens maps each tenant, including Tenant, to its token. It is
+	// set only if the benchmark configures tenants.
+	Tenant string            `json:"tenant"`
+	Token  string            `json:"token"`
+	Tokens map[string]string `json:"tokens,omitempty"`
+
+	Prepared *Prepared `json:"prepared,omitempty"` // for a third-party server, once it has been asked
+
+	Listen *BrokerDoc `json:"listen,omitempty"` // the subscribers' own listener in a one-hop probe
+}
+
+// ClientTLS returns the TLS configuration with which a client verifies the broker.
+func (a *Access) ClientTLS() (*tls.Config, error) {
+	return transport.ClientTLS(transport.ClientTLSOptions{
+		ServerName: a.ServerName,
+		CAPEM:      a.CAPEM,
+		PinSHA256:  a.PinSHA256,
+	})
+}
+
+// Commands without an argument.
+const (
+	WordWarmup   = "warmup"   // publish the warm-up
+	WordMeasure  = "measure"  // publish the messages to measure
+	WordEnd      = "end"      // stop publishing
+	WordCounters = "counters" // report the broker's counters
+	WordFreeze   = "freeze"   // end CPU accounting and profiles; implied by stop
+)
+
+// Commands with a numeric argument, which follows after a space.
+const (
+	// WordMark ends the warm-up and starts counting. The argument is the start time of the
+	// measurement, which is identical for all roles.
+	WordMark = "mark"
+	// WordReserve locks the machine against other measurements. The argument is 1 if no other
+	// instance of this program runs on the machine.
+	WordReserve = "reserve"
+	// WordStop shuts the role down and makes it print its result. The argument is the timeout in
+	// milliseconds.
+	WordStop = "stop"
+)
+
+// Line is one line of a role's output. Exactly one field is set.
+type Line struct {
+	Ready    *ReadyLine `json:"ready,omitempty"`
+	Progress *Progress  `json:"progress,omitempty"`
+	Done     *DoneLine  `json:"done,omitempty"` // the answer to a command
+	Result   *Result    `json:"result,omitempty"`
+	Error    *ErrorLine `json:"error,omitempty"`  // why the role cannot start or continue
+	Signal   string     `json:"signal,omitempty"` // a termination signal that the role received; the runner reacts to it
+	Exit     string     `json:"exit,omitempty"`   // exit status of a role on another machine
+}
+
+// ReadyLine reports that the role has started and accepts commands.
+type ReadyLine struct {
+	Addr   string `json:"addr,omitempty"`   // address that clients dial; has no port if Listen is set
+	Listen string `json:"listen,omitempty"` // host on which the server behind a simulated TCP link must listen
+
+	Prepared *Prepared `json:"prepared,omitempty"` // set by the role that starts a third-party server
+}
+
+// DoneLine reports that the command Word has ended.
+type DoneLine struct {
+	Word      string        `json:"word"`
+	Error     string        `json:"error,omitempty"`
+	Published *Published    `json:"published,omitempty"` // answers warmup and measure
+	Counters  *ServerCounts `json:"counters,omitempty"`
+}
+
+// ErrorLine holds an error and advice for the user, which may be empty.
+type ErrorLine struct {
+	Text string `json:"text"`
+	Hint string `json:"hint"`
+}
+
+// Published counts the messages that the publishers of one process handed to the client during the
+// warm-up or the measurement, excluding refused messages.
+type Published struct {
+	Counts     [][]int64 `json:"counts"`      // [publisher][stream] messages
+	StreamsUse []int     `json:"streams_use"` // per connection, the number of QUIC streams used
+}
+
+// PerStream returns the messages of each stream, summed over the publishers.
+func (p *Published) PerStream(streams int) []int64 {
+	sums := make([]int64, streams)
+	for _, counts := range p.Counts {
+		for s, n := range counts {
+			sums[s] += n
+		}
+	}
+	return sums
+}
+
+// Progress is a snapshot of a role's progress. It is cheap enough to send every few milliseconds.
+type Progress struct {
+	Published      int64                `json:"published,omitempty"` // messages since the mark
+	PublishedBytes int64                `json:"published_bytes,omitempty"`
+	Subs           []SubscriberProgress `json:"subs,omitempty"`
+}
+
+// SubscriberProgress is the progress of one subscription.
+type SubscriberProgress struct {
+	Warmup   int64   `json:"warmup"`   // warm-up messages received
+	Measured int64   `json:"measured"` // messages since the mark, without duplicates
+	Bytes    int64   `json:"bytes"`
+	Next     []int64 `json:"next"` // per publisher, the highest sequence number received since the mark, plus 1
+	// Dropped counts messages that the client's own queue dropped since the mark. Before the mark, it counts from the start.
+	Dropped int64  `json:"dropped,omitempty"`
+	Err     string `json:"err,omitempty"`
+}
+
+// Passed returns the number of messages that the subscriber has received or skipped.
+func (s SubscriberProgress) Passed() (n int64) {
+	for _, next := range s.Next {
+		n += next
+	}
+	return n
+}
+
+// Prepared is the outcome of runningServer.prepare, which the other processes of the trial need.
+type Prepared struct {
+	Streams []string     `json:"streams"` // replace the names of access.Scopes
+	Facts   system.Facts `json:"facts"`
+}
+
+// ProfileDoc tells a process which profiles to take, and in which directory to leave the files. The
+// trial creates the directory, reads the files when all processes have ended, and then removes it.
+type ProfileDoc struct {
+	Profiles plan.Profiles `json:"profiles"`
+	Dir      string        `json:"dir"`
+}

@@ -1,0 +1,80 @@
+package role
+
+import (
+	"felix/internal/host"
+	"felix/internal/link"
+	"felix/internal/transport"
+	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/measure/clock"
+	"felix/latencydemo/internal/probe"
+)
+
+// Result is the final report of a role, such as the broker or the publishers. Each role sets
+// only the fields that apply to it.
+type Result struct {
+	Process ProcessResult `json:"process"`
+
+	// Set by the publishers.
+	Senders   []measure.SenderResult `json:"senders,omitempty"`
+	BlockedNs int64                  `json:"blocked_ns,omitempty"` // how long the system blocked the publishers
+	Publisher *PublisherCounts       `json:"publisher,omitempty"`  // since the warm-up; nil if unknown
+
+	// Set by the subscribers.
+	Receivers []ReceiverResult `json:"receivers,omitempty"`
+
+	// Set by the roles between publishers and subscribers.
+	Server *ServerCounts `json:"server,omitempty"` // nil if unknown
+	Relay  *probe.Stats  `json:"relay,omitempty"`  // since the warm-up
+	Link   *link.Stats   `json:"link,omitempty"`   // since the warm-up
+
+	Traces *measure.TraceResult `json:"traces,omitempty"` // nil if tracing is off
+	Conns  []transport.Timeline `json:"conns"`            // the statistics of each QUIC connection
+	Warn   []string             `json:"warn,omitempty"`
+}
+
+// ReceiverResult holds the measurements of one subscription.
+type ReceiverResult struct {
+	measure.ReceiverResult
+	Subscription uint64             `json:"subscription"` // the broker's id; 0 for a third-party system
+	LocalAddr    string             `json:"local_addr"`   // of the connection; "" for a third-party system
+	Counts       SubscriptionCounts `json:"counts"`       // since the warm-up
+}
+
+// ProcessResult holds the resource usage and the environment of one process.
+type ProcessResult struct {
+	Name       string         `json:"name"`
+	Pid        int            `json:"pid"`
+	GOMAXPROCS int            `json:"gomaxprocs"`
+	CPUs       []int          `json:"cpus"` // nil if unknown
+	TimerSlack *int64         `json:"timer_slack_ns"`
+	Usage      host.Usage     `json:"usage"` // since the warm-up
+	Clock      clock.Check    `json:"clock"`
+	Gaps       []GapLine      `json:"gaps"`              // periods in which the process did not run
+	Machine    *MachineResult `json:"machine,omitempty"` // nil if another process monitors the machine
+	Warn       []string       `json:"warn,omitempty"`
+
+	Elsewhere   bool `json:"-"`                      // ran on another machine, so its CPU time is not counted for this machine
+	FromOutside bool `json:"from_outside,omitempty"` // observed through the kernel, so Go runtime statistics are unknown
+}
+
+// MachineResult holds the observations of a MachineWatch. Counters cover the time from the end of the warm-up until the last
+// messages have arrived.
+type MachineResult struct {
+	Facts      host.Info        `json:"facts"`              // set only for remote machines
+	AwakeBy    string           `json:"awake_by,omitempty"` // the method that kept the processors awake; "" for none
+	AwakeNs    map[int]int64    `json:"awake_ns,omitempty"` // CPU time of that method by CPU, counted neither as cost nor as noise
+	WakeNs     *int64           `json:"wake_ns"`            // how long one processor takes to wake another; nil if unknown
+	Noise      host.Noise       `json:"noise"`              // load on the machine, including the trial's own processes
+	UDP        host.UDP         `json:"udp"`
+	Throttling *host.Throttling `json:"throttling,omitempty"` // nil without a CPU limit
+	Warn       []string         `json:"warn,omitempty"`
+}
+
+// GapLine is a host.Gap as a process reports it, with times on the clock that all processes share.
+type GapLine struct {
+	End       int64 `json:"end"`       // end of the gap, in ns
+	Ns        int64 `json:"ns"`        // length of the gap
+	Continued bool  `json:"continued"` // whether SIGCONT ended the gap
+}
+
+func (g GapLine) Start() int64 { return g.End - g.Ns }

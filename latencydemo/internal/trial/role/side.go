@@ -1,0 +1,51 @@
+package role
+
+import (
+	"context"
+	"time"
+)
+
+// Side is one participant of the trial, such as the broker or the publishers, in this process or in a child process.
+type Side interface {
+	Mark(ctx context.Context, measureStart int64) error // ends the warm-up and starts counting
+	Stop(ctx context.Context) (*Result, error)
+}
+
+// ClientSide is the publishers or the subscribers.
+type ClientSide interface {
+	Side
+	Progress() Progress
+}
+
+// PublisherSide is the publishers. warmup and measure each publish for one phase.
+type PublisherSide interface {
+	ClientSide
+	Warmup(ctx context.Context) (*Published, error)
+	Measure(ctx context.Context) (*Published, error)
+	End() // makes warmup or measure return after the current batches
+}
+
+// BrokerSide is the component between publishers and subscribers: a broker, the relay of a probe, or nothing.
+type BrokerSide interface {
+	Side
+	Counters(ctx context.Context) (*ServerCounts, error) // returns nil, nil if there are no counters
+}
+
+const (
+	PollEvery     = 20 * time.Millisecond  // interval between progress checks
+	AskDropsEvery = 200 * time.Millisecond // interval between queries for dropped messages, which are slow
+	StartTimeout  = 20 * time.Second       // for starting all sides
+	CloseTimeout  = 10 * time.Second       // for a side to shut down or to answer a command
+
+	// EndGrace is how long publishers may take to finish their current batch when a trial is cut
+	// short. A publisher that is blocked by a dead subscriber would never finish.
+	EndGrace = 1 * time.Second
+)
+
+// Sleep waits for d or until ctx is done.
+func Sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}

@@ -1,0 +1,334 @@
+package target
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"felix/client"
+	"felix/internal/cli"
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/internal/transport"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/system"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/usage"
+)
+
+// otherSystem is a third-party messaging system, such as NATS, that a trial measures in place of Felix.
+type otherSystem struct {
+	plan         *plan.Plan
+	system       system.System       // starts the server and connects clients
+	trial        system.Trial        // the input for system: the load and the value of each setting
+	promise      runrecord.Promise   // the delivery guarantees that apply to this trial
+	limitsPolicy workload.LossPolicy // selects the server's default limits; PolicyLossless raises some of them
+	facts        *system.Facts       // what the running server has told; nil until it was asked
+}
+
+// tlsSetting is a setting that all other systems have. Felix always uses TLS.
+var tlsSetting = system.Setting{
+	Name: plan.TLSSettingName, Help: "whether clients and server use TLS", Default: "on", Values: []string{"on", "off"},
+	ByClient: true,
+}
+
+// newOtherSystem looks up and configures the system that p names.
+func newOtherSystem(p *plan.Plan) (*otherSystem, error) {
+	c := &p.Case
+	found := system.Find(c.System)
+	if found == nil {
+		return nil, cli.Usagef("build it with: go build -tags systems ./latencydemo",
+			"--system %s: this latencydemo was built without the clients of other systems", c.System)
+	}
+	o := &otherSystem{plan: p, system: found, trial: system.Trial{Case: *c, UsersServer: p.UsersServer}, limitsPolicy: c.Policy}
+	if p.UsersServer {
+		o.limitsPolicy = workload.PolicyProduction // the trial cannot raise the limits of this server
+	}
+	if err := o.configure(); err != nil {
+		return nil, err
+	}
+	return o, nil
+}
+
+func (o *otherSystem) traits() plan.Traits {
+	return plan.Traits{UnlimitedQueues: true, DropsAsTotal: true, RefusesLate: true}
+}
+
+func (o *otherSystem) describe() {
+	o.plan.Lossless = o.lossless()
+	o.plan.Description = plan.Description{
+		Config:   runrecord.Config{System: o.settings(o.plan.Serve), Sockets: []runrecord.Socket{}},
+		Promise:  new(o.promise),
+		Versions: o.versions(),
+	}
+}
+
+// learn replaces the assumptions with what the server has told. It does nothing if p is nil.
+func (o *otherSystem) learn(p *role.Prepared) error {
+	if p == nil {
+		return nil
+	}
+	o.facts = &p.Facts
+	return o.configure()
+}
+
+// told returns the values that the server has reported, by name.
+func (o *otherSystem) told() map[string]string {
+	if o.facts == nil {
+		return nil
+	}
+	return o.facts.Set
+}
+
+// configure gives every setting its value, and then asks the system what it guarantees with those values.
+func (o *otherSystem) configure() error {
+	values, err := system.Configure(o.system, o.limitsPolicy, o.trial.Case.SystemSet, tlsSetting)
+	if err != nil {
+		return cli.Usagef("latencydemo --dry-run --system NAME lists the settings of a system",
+			"--system-set: %w", err)
+	}
+	for name, value := range o.told() {
+		if value != "" {
+			values[name] = value
+		}
+	}
+	o.trial.Unconfirmed = nil
+	for _, s := range o.system.Settings() {
+		if o.trial.UsersServer && !s.ByClient && o.told()[s.Name] == "" {
+			o.trial.Unconfirmed = append(o.trial.Unconfirmed, s.Name)
+		}
+	}
+	o.trial.Set = values
+	o.trial.TLS = values[tlsSetting.Name] == "on"
+
+	o.promise, err = o.system.Promise(&o.trial)
+	if err != nil {
+		return cli.Usagef("docs/other-systems.md says what each system can do",
+			"--system %s: %w", o.trial.Case.System, err)
+	}
+	o.promise.TLS = o.trial.TLS
+	return nil
+}
+
+// lossless returns whether the system delivers every message in the absence of failures.
+func (o *otherSystem) lossless() runrecord.Lossless {
+	switch o.promise.SlowReader {
+	case runrecord.SlowBlocks, runrecord.SlowCatchUp:
+		return runrecord.LosslessYes
+	case runrecord.SlowCutOff, runrecord.SlowThrottles: // a slow subscriber loses its connection, which makes the run invalid
+		return runrecord.LosslessAlmost
+	}
+	return runrecord.LosslessNo
+}
+
+// server converts the address and credentials in a to the form that package system uses.
+func (o *otherSystem) server(a *role.Access) (*system.Server, error) {
+	s := &system.Server{Addr: a.Addr, Password: a.Token}
+	if user, password, found := strings.Cut(a.Token, ":"); found { // the token is USER:PASSWORD
+		s.User = user
+		s.Password = password
+	}
+	for _, scope := range a.Scopes {
+		s.Streams = append(s.Streams, scope.Stream)
+	}
+	if a.Prepared != nil {
+		s.Streams = a.Prepared.Streams
+	}
+	if !o.trial.TLS {
+		return s, nil
+	}
+	var err error
+	s.TLS, err = a.ClientTLS()
+	return s, err
+}
+
+func (o *otherSystem) Publishers(
+	ctx context.Context, a *role.Access, _ *transport.Monitor, _ client.Trace,
+) (system.Publishers, error) {
+	if err := o.learn(a.Prepared); err != nil {
+		return nil, err
+	}
+	s, err := o.server(a)
+	if err != nil {
+		return nil, err
+	}
+	pubs, err := o.system.Publishers(ctx, &o.trial, s)
+	return pubs, o.connectError(a, err)
+}
+
+func (o *otherSystem) Subscribers(
+	ctx context.Context, a *role.Access, _ *transport.Monitor, _ client.Trace,
+) (system.Subscribers, error) {
+	if err := o.learn(a.Prepared); err != nil {
+		return nil, err
+	}
+	s, err := o.server(a)
+	if err != nil {
+		return nil, err
+	}
+	subs, err := o.system.Subscribers(ctx, &o.trial, s)
+	return subs, o.connectError(a, err)
+}
+
+// connectError wraps a connection error with advice for the user. It returns nil if err is nil.
+func (o *otherSystem) connectError(a *role.Access, err error) error {
+	if err == nil {
+		return nil
+	}
+	return cli.Usagef("check --broker HOST:PORT; --tls-ca FILE has the certificate to trust, "+
+		"--token FILE has PASSWORD or USER:PASSWORD, and --system-set tls=off turns TLS off",
+		"connect to %s at %s: %w", o.trial.Case.System, a.Addr, err)
+}
+
+// settings returns the value and the source of each of the system's settings, for the trial's record.
+func (o *otherSystem) settings(serve plan.Serve) map[string]runrecord.Setting {
+	records := map[string]runrecord.Setting{}
+	for name, value := range o.told() {
+		records[name] = runrecord.Setting{Value: value, From: "server"}
+		if value == "" {
+			records[name] = runrecord.Setting{From: "unknown"}
+		}
+	}
+	for _, s := range append(o.system.Settings(), tlsSetting) {
+		from := o.sourceOf(s, serve)
+		switch {
+		case o.trial.Assumed(s.Name):
+			from = "assumed: " + from
+		case o.trial.UsersServer && o.told()[s.Name] != "":
+			from = "server"
+		}
+		records[s.Name] = runrecord.Setting{Value: o.trial.Set[s.Name], From: from}
+	}
+	return records
+}
+
+// versions returns the versions of server and client library. It returns nil if the server was not asked.
+func (o *otherSystem) versions() *runrecord.Versions {
+	if o.facts == nil {
+		return nil
+	}
+	return &runrecord.Versions{Server: optional.NonZero(o.facts.Server), Client: optional.NonZero(o.facts.Client)}
+}
+
+// contradictions returns a warning for each value of --system-set that the user's server has reported otherwise.
+func (o *otherSystem) contradictions() []string {
+	var warnings []string
+	given := o.trial.Case.SystemSet
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		if told := o.told()[name]; o.trial.UsersServer && told != "" && !strings.EqualFold(told, given[name]) {
+			warnings = append(warnings, fmt.Sprintf("--system-set %s=%s: the server reports %s", name, given[name], told))
+		}
+	}
+	return warnings
+}
+
+// sourceOf says where the value of s came from. The cases are in order of precedence.
+func (o *otherSystem) sourceOf(s system.Setting, serve plan.Serve) string {
+	_, givenByUser := o.trial.Case.SystemSet[s.Name]
+	switch {
+	case s.Name == tlsSetting.Name && serve.WithoutTLS():
+		return "flag --serve"
+	case givenByUser:
+		return "flag --system-set"
+	case o.limitsPolicy == workload.PolicyLossless && s.Lossless != "":
+		return "policy lossless, default " + cmp.Or(s.Default, "none")
+	}
+	return "default"
+}
+
+// runningServer is a running server of an otherSystem. Its resource usage is known only through the kernel.
+type runningServer struct {
+	*otherSystem
+	target  *system.Server       // how clients reach it
+	process usage.WatchedProcess // measures its CPU time and memory
+
+	prepared     *role.Prepared              // set by prepare
+	remove       func(context.Context) error // deletes what prepare has created on the server; may be nil
+	dropsUnknown error                       // why the server does not tell its drops; nil if it does or was not asked
+}
+
+// prepare lets the system create what the trial needs on the server, and then asks the server about itself. The caller
+// must call stop or cleanUp even if prepare fails.
+func (s *runningServer) prepare(ctx context.Context) (err error) {
+	s.process.Find("tcp", s.target.Addr)
+	s.target.Pid = s.process.PID
+	if preparer, ok := s.system.(system.Preparer); ok {
+		var streams []string
+		if streams, s.remove, err = preparer.Prepare(ctx, &s.trial, s.target); err != nil {
+			return s.prepareError(err)
+		}
+		s.target.Streams = streams
+	}
+	s.prepared = &role.Prepared{Streams: s.target.Streams}
+	if inspector, ok := s.system.(system.Inspector); ok {
+		if s.prepared.Facts, err = inspector.Inspect(ctx, &s.trial, s.target); err != nil {
+			return s.prepareError(err)
+		}
+	}
+	return s.learn(s.prepared)
+}
+
+// prepareError adds advice to an error of Prepare or Inspect.
+func (s *runningServer) prepareError(err error) error {
+	if hinted, ok := errors.AsType[*system.HintError](err); ok {
+		return cli.Usagef(hinted.Hint, "%s at %s: %w", s.trial.Case.System, s.target.Addr, err)
+	}
+	return s.connectError(&role.Access{Addr: s.target.Addr}, err)
+}
+
+// cleanUp deletes what prepare has created on the server. It has a timeout of its own, because it must also work after
+// an interrupt or a failure.
+func (s *runningServer) cleanUp(ctx context.Context) []string {
+	if s.remove == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), role.CloseTimeout)
+	defer cancel()
+	if err := s.remove(ctx); err != nil {
+		return []string{"cleaning up on the server: " + strings.ReplaceAll(err.Error(), "\n", "; ")}
+	}
+	return nil
+}
+
+// Mark starts measuring the server's resource usage at the end of the warm-up.
+func (s *runningServer) Mark(context.Context, int64) error {
+	s.process.Mark()
+	return nil
+}
+
+// Counters asks the server for its number of dropped messages. It returns nil if the server never drops or does not tell.
+func (s *runningServer) Counters(ctx context.Context) (*role.ServerCounts, error) {
+	counting, ok := s.system.(system.DropCounter)
+	if !ok || s.lossless() != runrecord.LosslessNo || s.dropsUnknown != nil {
+		return nil, nil
+	}
+	n, err := counting.Dropped(ctx, &s.trial, s.target)
+	if errors.Is(err, system.ErrUnknown) {
+		s.dropsUnknown = err
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("ask the server how much it dropped: %w", err)
+	}
+	if s.facts != nil && s.facts.DroppedBefore <= n { // a lower count means that the server has restarted
+		n -= s.facts.DroppedBefore
+	}
+	return &role.ServerCounts{Dropped: n}, nil
+}
+
+// Stop returns the server's counters and resource usage, and cleans up. The server itself keeps running.
+func (s *runningServer) Stop(ctx context.Context) (*role.Result, error) {
+	counts, err := s.Counters(ctx)
+	const noHint = ""
+	r := &role.Result{Server: counts, Process: s.process.Result(noHint)}
+	if s.dropsUnknown != nil {
+		r.Warn = append(r.Warn, fmt.Sprintf("the server's drops are unknown: %v", s.dropsUnknown))
+	}
+	r.Warn = append(r.Warn, s.cleanUp(ctx)...)
+	return r, err
+}

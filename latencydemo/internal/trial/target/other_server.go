@@ -1,0 +1,358 @@
+package target
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"felix/internal/cli"
+	"felix/internal/secret"
+	"felix/internal/subprocess"
+	"felix/internal/transport"
+	"felix/latencydemo/internal/measure/clock"
+	"felix/latencydemo/internal/system"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// This file starts and stops the server of a third-party system, such as NATS, that a trial measures
+// in place of Felix. Three processes take part: the process that leads the trial calls
+// Start, which starts a child, and that child calls startServerProcess to run the server.
+
+const (
+	// serverStartTimeout is how long a server may take to accept clients. It is shorter than childStartTimeout, so that the
+	// child process that starts the server still has time to report the failure.
+	serverStartTimeout = 12 * time.Second
+	// serverStopTimeout is how long a server may take to exit after SIGTERM.
+	serverStopTimeout = 3 * time.Second
+)
+
+// Start starts a child process that in turn starts the server. It returns the server and the address and credentials
+// that clients need. If the user named an already running server, it starts nothing.
+func (o *otherSystem) Start(ctx context.Context, runner Runner) (role.BrokerSide, *role.Access, error) {
+	if o.plan.External != nil {
+		return o.useExternalServer(ctx, runner)
+	}
+	a := &role.Access{Scopes: o.plan.Scopes()}
+	doc := &role.BrokerDoc{Host: "127.0.0.1"}
+	a.ServerName = doc.Host    // for the certificate: some clients accept only the address that they dial
+	if runner.TCPLink != nil { // clients dial one end of the simulated network, and the server listens at the other
+		doc.Host = runner.TCPLink.Listen
+		a.ServerName = runner.TCPLink.Addr
+	}
+	cert, key, err := transport.DevelopmentCertificate(time.Now(), net.ParseIP(doc.Host), net.ParseIP(a.ServerName))
+	if err != nil {
+		return nil, nil, fmt.Errorf("make the server's certificate: %w", err)
+	}
+	doc.CertPEM = cert
+	doc.KeyPEM = key
+	a.CAPEM = cert
+
+	c, ready, err := runner.StartChild(ctx, "broker", role.Doc{Access: a, Broker: doc, Serve: o.plan.Serve})
+	if err != nil {
+		return nil, nil, err
+	}
+	a.Addr = ready.Addr
+	return c, a, o.adoptFacts(runner, a, ready.Prepared)
+}
+
+// adoptFacts replaces the plan's assumptions with what the server has told, and passes that on to the clients through a.
+func (o *otherSystem) adoptFacts(runner Runner, a *role.Access, p *role.Prepared) error {
+	if err := o.learn(p); err != nil {
+		return err
+	}
+	a.Prepared = p
+	o.describe()
+	for _, warning := range slices.Concat(p.Facts.Warnings, o.contradictions()) {
+		runner.Warn("%s", warning)
+	}
+	return nil
+}
+
+// Serve starts the server as a child of this process.
+func (o *otherSystem) Serve(ctx context.Context, doc *role.Doc, _ *clock.Clock, onExit func(error)) (role.BrokerSide, *role.ReadyLine, error) {
+	server, err := startServerProcess(ctx, o, doc.Serve, doc.Broker, *doc.Access, onExit)
+	if err != nil {
+		return nil, nil, err
+	}
+	return server, &role.ReadyLine{Addr: server.target.Addr, Prepared: server.prepared}, nil
+}
+
+// useExternalServer is Start for a server that is already running.
+func (o *otherSystem) useExternalServer(ctx context.Context, runner Runner) (role.BrokerSide, *role.Access, error) {
+	a := &role.Access{
+		Scopes:     o.plan.Scopes(),
+		Addr:       o.plan.External.Addr,
+		ServerName: o.plan.External.ServerName,
+		CAPEM:      o.plan.External.CAPEM,
+		PinSHA256:  o.plan.External.PinSHA256,
+		Token:      o.plan.External.Token,
+	}
+	target, err := o.server(a)
+	if err != nil {
+		return nil, nil, err
+	}
+	target.StreamsNamed = o.plan.External.StreamNamed
+	target.Admin = o.plan.External.Admin
+	s := &runningServer{otherSystem: o, target: target}
+	if err := s.prepare(ctx); err != nil {
+		for _, warning := range s.cleanUp(ctx) {
+			fmt.Fprintln(o.plan.Stderr, warning) // there may be no record to hold it
+		}
+		return nil, nil, err
+	}
+	return s, a, o.adoptFacts(runner, a, s.prepared)
+}
+
+// serverProcess is a server that this process has started.
+type serverProcess struct {
+	runningServer
+	cmd    *exec.Cmd       // nil if the server was not started
+	dir    string          // temporary directory for the server's files
+	output subprocess.Tail // the end of the server's stdout and stderr
+	exited <-chan struct{} // closed when the server has exited and its output has ended
+
+	// lifeline is the write end of a pipe that closes when this process dies. The shell around a
+	// user's command then kills the server. It is nil for a built-in command.
+	lifeline io.Closer
+}
+
+// startServerProcess starts a server and waits until a client can connect. It calls onExit when the server exits.
+func startServerProcess(
+	ctx context.Context, o *otherSystem, serve plan.Serve, doc *role.BrokerDoc, a role.Access, onExit func(error),
+) (*serverProcess, error) {
+	s := &serverProcess{runningServer: runningServer{otherSystem: o}}
+	err := s.start(serve, doc, &a)
+	if err == nil {
+		err = s.waitUntilReady(ctx, &a)
+	}
+	if err == nil {
+		err = s.prepare(ctx)
+	}
+	if err != nil {
+		_, _ = s.Stop(ctx) // the first error is the informative one
+		return nil, err
+	}
+	if !o.trial.UsersServer {
+		s.remove = nil // everything that this server stores goes with s.dir
+	}
+	go func() {
+		<-s.exited
+		onExit(fmt.Errorf("the server ended: %s", s.howEnded()))
+	}()
+	return s, nil
+}
+
+// start starts the server on a free port, and stores the address in a.Addr.
+func (s *serverProcess) start(serve plan.Serve, doc *role.BrokerDoc, a *role.Access) (err error) {
+	if s.dir, err = os.MkdirTemp("", "latencydemo-server-"); err != nil {
+		return err
+	}
+	listen := system.Listen{Host: doc.Host, Dir: s.dir}
+	if listen.Port, err = freePort(listen.Host); err != nil {
+		return err
+	}
+	a.Addr = net.JoinHostPort(listen.Host, strconv.Itoa(listen.Port))
+
+	command, err := s.prepareCommand(serve, doc, listen)
+	if err != nil {
+		return err
+	}
+	return s.launch(serve, command)
+}
+
+// prepareCommand returns the command that starts the server, which is the user's or the system's
+// built-in one. It writes the files that the command needs into s.dir.
+func (s *serverProcess) prepareCommand(serve plan.Serve, doc *role.BrokerDoc, listen system.Listen) (system.Command, error) {
+	const certFile, keyFile = "cert.pem", "key.pem"
+	files := map[string]string{}
+	if s.trial.TLS {
+		files[certFile] = string(doc.CertPEM)
+		files[keyFile] = string(doc.KeyPEM)
+		listen.CertFile = filepath.Join(s.dir, certFile)
+		listen.KeyFile = filepath.Join(s.dir, keyFile)
+	}
+	var command system.Command
+	if serve.Command != "" {
+		command = shellCommand(serve, listen)
+	} else {
+		command = s.system.Serve(&s.trial, listen)
+		maps.Copy(files, command.Files)
+	}
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o600); err != nil {
+			return system.Command{}, err
+		}
+	}
+	return command, nil
+}
+
+// launch starts the server's process. It sets s.cmd only if it succeeds.
+func (s *serverProcess) launch(serve plan.Serve, command system.Command) error {
+	program, err := findProgram(command.Args[0])
+	if err != nil {
+		return cli.Usagef(command.Install, "--system %s: %w", s.trial.Case.System, err)
+	}
+	cmd := exec.Command(program, command.Args[1:]...)
+	cmd.Dir = s.dir
+	cmd.Stdout = &s.output
+	cmd.Stderr = &s.output
+	// A server written in Go gets as many processors as the Felix broker would.
+	cmd.Env = append(secret.WithoutOurs(os.Environ()), "GOMAXPROCS="+strconv.Itoa(runtime.GOMAXPROCS(0)))
+	cmd.Env = append(cmd.Env, command.Env...)
+	secret.Learn("--serve", serve.Command) // the server may print them
+	if serve.Command != "" {
+		cmd.Dir = serve.Dir
+		shellEnd, ownEnd, err := os.Pipe()
+		if err != nil {
+			return err
+		}
+		defer shellEnd.Close() // the shell has its own copy
+		cmd.ExtraFiles = []*os.File{shellEnd}
+		s.lifeline = ownEnd
+	}
+	if s.exited, err = subprocess.Start(cmd); err != nil {
+		return fmt.Errorf("start the server: %w", err)
+	}
+	s.cmd = cmd
+	return nil
+}
+
+// waitUntilReady retries connecting a client until it succeeds, the server exits, or serverStartTimeout has passed.
+func (s *serverProcess) waitUntilReady(ctx context.Context, a *role.Access) error {
+	const retryEvery = 20 * time.Millisecond
+	ctx, cancel := context.WithTimeout(ctx, serverStartTimeout)
+	defer cancel()
+	var err error
+	if s.target, err = s.server(a); err != nil {
+		return err
+	}
+	if !s.trial.UsersServer {
+		s.target.Dir = s.dir
+	}
+	for {
+		pubs, err := s.system.Publishers(ctx, &s.trial, s.target)
+		if err == nil {
+			return pubs.Close(ctx)
+		}
+		select {
+		case <-s.exited:
+			return s.startFailed("the server ended before clients could connect: " + s.howEnded())
+		case <-ctx.Done():
+			text := fmt.Sprintf("no client could connect to the server within %v: %v", serverStartTimeout, err)
+			return s.startFailed(text)
+		case <-time.After(retryEvery):
+		}
+	}
+}
+
+// startFailed prints the last lines of the server's output, and returns text as a usage error.
+func (s *serverProcess) startFailed(text string) error {
+	fmt.Fprintf(os.Stderr, "output of the server:\n%s\n", strings.Join(s.lastLines(), "\n"))
+	const hint = "see what the server printed; it must listen on 127.0.0.1 at the port that it is given"
+	return cli.Usagef(hint, "%s", text)
+}
+
+// lastLines returns the tail of the server's output. The result has at least one line, which may be empty.
+func (s *serverProcess) lastLines() []string {
+	const maxLines = 20
+	output := strings.ToValidUTF8(secret.Hide(string(s.output.Bytes())), "?")
+	lines := strings.Split(strings.TrimSpace(output), "\n")
+	if len(lines) > maxLines {
+		return append([]string{"…"}, lines[len(lines)-maxLines:]...)
+	}
+	return lines
+}
+
+// howEnded describes the server's exit status and its last line of output.
+func (s *serverProcess) howEnded() string {
+	text := subprocess.SignalName(s.cmd.ProcessState)
+	if text == "" {
+		text = fmt.Sprintf("exit code %d", s.cmd.ProcessState.ExitCode())
+	}
+	lines := s.lastLines()
+	if last := lines[len(lines)-1]; last != "" {
+		text += ": " + last
+	}
+	return text
+}
+
+// hasEnded reports whether the server's process has exited. s.exited may close later, if a child of the server keeps the output
+// pipe open.
+func (s *serverProcess) hasEnded() bool {
+	return errors.Is(s.cmd.Process.Signal(syscall.Signal(0)), os.ErrProcessDone) // signal 0 has no effect on the process
+}
+
+// Stop collects the server's result, terminates its process group and removes its directory.
+func (s *serverProcess) Stop(ctx context.Context) (*role.Result, error) {
+	var r *role.Result
+	var err error
+	if s.cmd != nil {
+		r, err = s.collectResult(ctx)
+		s.terminate()
+	}
+	if s.lifeline != nil {
+		_ = s.lifeline.Close() // the reader is gone
+	}
+	return r, errors.Join(err, os.RemoveAll(s.dir))
+}
+
+// collectResult returns the server's counters and resource usage. If the server has exited by
+// itself, the result also holds its last lines, which may explain why.
+func (s *serverProcess) collectResult(ctx context.Context) (r *role.Result, err error) {
+	if s.target != nil { // the startup got far enough for clients to try connecting
+		r, err = s.runningServer.Stop(ctx)
+	}
+	if !s.hasEnded() {
+		return r, err
+	}
+	<-s.exited // takes at most subprocess.OutputGrace
+	if r == nil {
+		r = &role.Result{}
+	}
+	r.Warn = append(r.Warn, "the last lines that the server printed: "+strings.Join(s.lastLines(), " | "))
+	return r, err
+}
+
+// terminate asks the server to exit, gives it serverStopTimeout to do so, and kills what is left.
+func (s *serverProcess) terminate() {
+	subprocess.TerminateGroup(s.cmd.Process)
+	select {
+	case <-s.exited:
+	case <-time.After(serverStopTimeout):
+	}
+	subprocess.KillGroup(s.cmd.Process) // also kills any processes that the server started
+	<-s.exited
+}
+
+// freePort returns a TCP port on which nothing listens. The port is below the kernel's ephemeral range, so no outgoing
+// connection can take it before the server does.
+func freePort(host string) (int, error) {
+	const (
+		firstPort   = 20_000
+		numPorts    = 12_000
+		maxAttempts = 100
+	)
+	var err error
+	for range maxAttempts {
+		port := firstPort + rand.IntN(numPorts)
+		var l net.Listener
+		if l, err = net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port))); err == nil {
+			return port, l.Close()
+		}
+	}
+	return 0, fmt.Errorf("find a free port: %w", err)
+}

@@ -1,0 +1,61 @@
+package target
+
+import (
+	"errors"
+	"net"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// If no file descriptors are left for the pipe to the user's shell, no server starts, and there is none to stop.
+func TestServerWithoutDescriptors(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0") // the first one opens further files, which stay open
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = l.Close()
+	next, err := os.Open(os.DevNull)
+	if err != nil {
+		t.Fatal(err)
+	}
+	free := uint64(next.Fd())
+	_ = next.Close()
+	var old unix.Rlimit
+	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &old); err != nil {
+		t.Fatal(err)
+	}
+	one := unix.Rlimit{Cur: free + 1, Max: old.Max} // enough to look for a free port, but a pipe needs two
+	if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &one); err != nil {
+		t.Fatal(err)
+	}
+	_, err = startServerProcess(t.Context(), &otherSystem{}, plan.Serve{Command: "true"}, &role.BrokerDoc{Host: "127.0.0.1"}, role.Access{}, nil)
+	if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &old); err != nil {
+		t.Fatal(err)
+	}
+	if !errors.Is(err, unix.EMFILE) {
+		t.Errorf("error %v, want too many open files", err)
+	}
+}
+
+// A child of a crashed server can keep the output open. The trial may stop the server before that output ends. Earlier, the
+// server then seemed to be running, and its last lines were lost.
+func TestLastLinesOfAServerWithAChild(t *testing.T) {
+	s := &serverProcess{runningServer: runningServer{otherSystem: &otherSystem{}}, exited: make(chan struct{})}
+	if err := s.start(plan.Serve{Command: "sleep 60 & echo the cause; exit 3"}, &role.BrokerDoc{Host: "127.0.0.1"}, &role.Access{}); err != nil {
+		t.Fatal(err)
+	}
+	for unix.Kill(s.cmd.Process.Pid, 0) == nil { // until the server is gone
+		time.Sleep(time.Millisecond)
+	}
+	r, err := s.Stop(t.Context())
+	if err != nil || r == nil || !strings.Contains(strings.Join(r.Warn, "\n"), "the cause") {
+		t.Errorf("stop = %+v, %v; want a warning with the last lines", r, err)
+	}
+}

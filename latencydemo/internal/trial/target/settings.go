@@ -1,0 +1,80 @@
+package target
+
+import (
+	"time"
+
+	"felix/broker/service"
+	"felix/client"
+	"felix/internal/runrecord"
+	"felix/internal/settings"
+	"felix/internal/transport"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// This file converts the resolved settings of a Plan to the configurations that the Felix client
+// and the QUIC transport expect.
+
+// clientConfig returns the Felix client configuration for role, which is "publisher" or
+// "subscriber". The caller fills in the tenant and the token.
+func clientConfig(
+	p *plan.Plan, a *role.Access, role string, monitor *transport.Monitor, trace client.Trace,
+) (client.Config, error) {
+	tlsConf, err := a.ClientTLS()
+	if err != nil {
+		return client.Config{}, err
+	}
+	cfg := client.Config{
+		Addr:                  a.Addr,
+		TLS:                   tlsConf,
+		PublishConnPool:       p.Client.PublishConnPool,
+		PublishStreamsPerConn: p.Client.PublishStreamsPerConn,
+		PublishQueueDepth:     p.Client.PublishQueueDepth,
+		PublishInflightBytes:  p.Client.PublishInflightBytes,
+		EventConnPool:         p.Client.EventConnPool,
+		SubQueueCapacity:      p.Client.ClientSubQueueCapacity,
+		AckTimeout:            time.Duration(p.Client.AckTimeout) * time.Millisecond,
+		MaxFrameBytes:         p.Client.MaxFrameBytes,
+		Transport:             transportConfig(p.Transport, role, monitor),
+		Trace:                 trace,
+	}
+	if p.Case.Sharding == workload.ShardingRR {
+		cfg.PublishSharding = client.ShardRoundRobin
+	}
+	if p.Case.Encoding == workload.EncodingJSON {
+		cfg.Encoding = client.EncodingJSON
+	}
+	cfg.SubQueuePolicy, err = client.ParsePolicy(p.Client.ClientSubQueuePolicy)
+	return cfg, err
+}
+
+// transportConfig returns the configuration for the connections of role, which report to monitor.
+func transportConfig(s settings.Transport, role string, monitor *transport.Monitor) transport.Config {
+	c := service.TransportConfig(&s)
+	c.Monitor = monitor
+	c.Role = role
+	return c
+}
+
+// transportSettingRecords returns the transport's settings. --send-window changes the receive
+// windows of the listening end only, so those get keys of their own, with a suffix: "conn_recv_window (broker)".
+func transportSettingRecords(p *plan.Plan, suffix string) map[string]runrecord.Setting {
+	records := settingRecords(p.Settings.Sections["transport"])
+	listening := p.BrokerTransport()
+	if listening == p.Transport {
+		return records
+	}
+	const from = "flag --send-window"
+	records["conn_recv_window"+suffix] = runrecord.Setting{Value: listening.ConnRecvWindow, From: from}
+	records["stream_recv_window"+suffix] = runrecord.Setting{Value: listening.StreamRecvWindow, From: from}
+	return records
+}
+
+func settingRecords(section settings.Document) map[string]runrecord.Setting {
+	out := map[string]runrecord.Setting{}
+	for key, setting := range section {
+		out[key] = runrecord.Setting{Value: setting.Value, From: setting.From}
+	}
+	return out
+}

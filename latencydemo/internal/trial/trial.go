@@ -1,0 +1,322 @@
+package trial
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/google/uuid"
+
+	"felix/internal/cli"
+	"felix/internal/host"
+	"felix/internal/runrecord"
+	"felix/latencydemo/internal/trial/judge"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/ranks"
+	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/target"
+	"felix/latencydemo/internal/trial/usage"
+)
+
+// Run runs one trial of the plan: publishers send messages through a broker to subscribers, and all of them are measured.
+//
+// Cancelling ctx stops the publishers and waits for the messages in flight. Run then still returns a record, marked as
+// interrupted.
+//
+// Run returns an error if the trial could not be set up, and the error is a *cli.UsageError if the user can correct the cause.
+// Failures after the setup are reported in the record.
+func Run(ctx context.Context, p *plan.Plan) (*judge.Outcome, error) {
+	t := newTrial(p)
+	var err error
+	if t.target, err = target.For(t.Plan); err != nil {
+		return nil, err
+	}
+	if err := t.startProfiles(); err != nil {
+		return nil, err
+	}
+	defer t.removeProfiles()
+	t.report(plan.Progress{Phase: plan.PhaseStart})
+	defer t.restorePlacement()
+	defer t.proc.Machine.Release() // setUp may keep the processors from halting
+
+	setupErr := t.setUp(ctx)
+	if setupErr == nil {
+		t.runPhases(ctx)
+	}
+	t.tearDown() // also stops whatever a failed setUp has started
+
+	t.judgeEndSignal(ctx)
+	if setupErr != nil {
+		if err := t.judgeSetupError(ctx, setupErr); err != nil {
+			return nil, err
+		}
+	}
+	return t.outcome()
+}
+
+// trial is the state of one call of Run.
+type trial struct {
+	*plan.Plan                // a copy, which the trial updates with what it learns
+	target     target.Target  // the system under test
+	tag        uint32         // embedded in each message, to tell this trial's messages from those of other trials
+	proc       *usage.Process // the clock and the resource usage of this process
+	access     *role.Access   // how clients reach the broker
+
+	// The circumstances of the trial.
+	profiling         *role.ProfileDoc // nil if profiling is off
+	ranks             *ranks.Leader    // the other machines; nil for a local trial
+	originalPlacement usage.Placement  // the previous values of any CPU settings that the trial changed
+
+	// The participants, which setUp starts and tearDown stops.
+	broker  role.BrokerSide
+	subs    role.ClientSide
+	pubs    role.PublisherSide
+	link    role.Side       // simulates a slow network; nil if none was requested
+	tcpLink *role.ReadyLine // the addresses of the link if it carries TCP, otherwise nil
+
+	// What the publishers reported at the end of each phase.
+	warmupPublished   *role.Published
+	measuredPublished *role.Published
+
+	judge.Observed // filled in as the trial goes on
+}
+
+func newTrial(p *plan.Plan) *trial {
+	t := &trial{
+		Plan:     new(*p),
+		tag:      rand.Uint32(),
+		proc:     usage.NewProcess(p.RunnerName()),
+		Observed: judge.Observed{Started: time.Now()},
+	}
+	t.proc.Machine = &usage.MachineWatch{}
+	return t
+}
+
+// Failed returns an invalid record for a trial whose process ended without producing a record.
+func Failed(p *plan.Plan, why error) (*judge.Outcome, error) {
+	t := newTrial(p)
+	t.Aborted = true
+	t.Invalidate("no result: %v", why)
+	out, err := t.outcome()
+	if err != nil {
+		return nil, err
+	}
+	out.Record.Processes = []runrecord.Process{} // this process was not part of the trial
+	return &judge.Outcome{Record: out.Record}, nil
+}
+
+// runPhases runs the warm-up, the measurement and the drain. A failure invalidates the trial and ends it early.
+func (t *trial) runPhases(ctx context.Context) {
+	if !t.warmupPhase(ctx) {
+		return
+	}
+	t.drainWarmup(ctx)
+	if ctx.Err() != nil {
+		t.interrupt()
+		return
+	}
+	if t.Aborted || t.EndSignal != "" {
+		return
+	}
+	if !t.startMeasuring() {
+		return
+	}
+	t.measurePhase(ctx)
+	t.drain(ctx)
+	t.DrainEnd = t.proc.Clock.Now()
+	t.freezeAll() // stop the CPU accounting, to exclude the cost of shutting down
+	t.ranks.CompareClocks()
+}
+
+// tearDown closes publishers, subscribers, the broker and the link, in this order, and keeps their results.
+func (t *trial) tearDown() {
+	t.proc.Freeze()        // in case the trial ended before freezeAll
+	t.abortIfProcessLost() // a process may have ended since the drain
+	t.Results.Pubs = t.stopSide("publishers", t.pubs)
+	t.Results.Subs = t.stopSide("subscribers", t.subs)
+	t.Results.Broker = t.stopSide("broker", t.broker)
+	if r := t.Results.Broker; r != nil {
+		t.Results.Counters = r.Server
+	}
+	t.Results.Link = t.stopSide("link", t.link)
+	if t.ranks != nil {
+		t.ranks.Close(t.stopSide)
+	}
+}
+
+// stopSide shuts s down and returns its result, or nil if s produced none or was never started.
+func (t *trial) stopSide(name string, s role.Side) *role.Result {
+	if s == nil {
+		return nil
+	}
+	timeout := role.CloseTimeout
+	if t.Aborted {
+		timeout = role.EndGrace
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	r, err := s.Stop(ctx)
+	if err != nil && !t.Aborted {
+		t.Warn("stopping the %s: %v", name, err)
+	}
+	return r
+}
+
+// judgeEndSignal records why the trial ended early if a child process received a termination signal.
+func (t *trial) judgeEndSignal(ctx context.Context) {
+	if t.EndSignal == "" || t.Interrupted {
+		return
+	}
+	if ctx.Err() != nil { // this process was signalled too, perhaps by a supervisor
+		t.interrupt()
+		return
+	}
+	t.Invalidate("%s", t.EndSignal)
+}
+
+// judgeSetupError decides whether a trial whose setup failed with err still produces a record. If
+// so, it notes the failure and returns nil. Otherwise it returns the error for the caller of Run.
+func (t *trial) judgeSetupError(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		t.interrupt()
+		return nil
+	}
+	var usage *cli.UsageError
+	if t.ranks != nil && !errors.As(err, &usage) {
+		// Another machine failed: treat that like a failure during the trial.
+		t.Invalidate("%v", err)
+		t.Aborted = true
+		return nil
+	}
+	return target.Explain(t.Plan, t.RunnerName(), err)
+}
+
+// interrupt notes that the context of Run was cancelled, which invalidates the trial.
+func (t *trial) interrupt() {
+	if !t.Interrupted {
+		t.Interrupted = true
+		t.Reasons = append(t.Reasons, "interrupted")
+	}
+}
+
+// startProfiles creates the directory to which all processes of the trial write their profiles, and sets up the profiler of this
+// process.
+func (t *trial) startProfiles() error {
+	if len(t.Pprof) == 0 {
+		return nil
+	}
+	dir, err := os.MkdirTemp("", "latencydemo-pprof-")
+	if err != nil {
+		return fmt.Errorf("directory for profiles: %w", err)
+	}
+	t.profiling = &role.ProfileDoc{Profiles: t.Pprof, Dir: dir}
+	if !t.Case.Topology.HasClientProcesses() { // otherwise this process carries no load
+		t.proc.Profiler = usage.NewProfiler(t.proc.Name, t.profiling)
+	}
+	if !t.Traits.OwnServer {
+		t.Warn("--pprof profiles only the clients, because the server is no process of ours")
+	}
+	return nil
+}
+
+// removeProfiles removes the directory of the profiles.
+func (t *trial) removeProfiles() {
+	if t.profiling != nil {
+		_ = os.RemoveAll(t.profiling.Dir) // at worst, a temporary directory is left behind
+	}
+}
+
+// profileFiles returns the contents of all complete profiles, keyed by file name.
+func (t *trial) profileFiles() (map[string][]byte, error) {
+	files := map[string][]byte{}
+	if t.profiling == nil {
+		return files, nil
+	}
+	entries, err := fs.Glob(os.DirFS(t.profiling.Dir), "*")
+	if err != nil {
+		return nil, fmt.Errorf("profiles: %w", err)
+	}
+	for _, name := range entries {
+		if filepath.Ext(name) == usage.PartSuffix {
+			continue // its process ended before the profile was complete
+		}
+		data, err := os.ReadFile(filepath.Join(t.profiling.Dir, name))
+		if err != nil {
+			return nil, fmt.Errorf("profiles: %w", err)
+		}
+		files[name] = data
+	}
+	return files, nil
+}
+
+// outcome completes the observations of a trial that has ended, and has them judged.
+func (t *trial) outcome() (*judge.Outcome, error) {
+	var err error
+	if t.Profiles, err = t.profileFiles(); err != nil {
+		return nil, err
+	}
+	t.RunID = uuid.Must(uuid.NewV7()).String()
+	t.Env = runrecord.MeasuredEnv(os.Environ())
+	t.Build = usage.Identify()
+	t.Facts = host.Facts()
+	t.Processes = t.processResults()
+	t.Machine = *t.proc.Machine.ResultIfAny()
+	t.Interfaces = interfacesOf(t.Results.Pubs, t.Results.Subs, t.Results.Broker)
+	t.StreamsUsed = t.streamsInUse()
+	t.Took = time.Since(t.Started)
+
+	out, err := judge.Record(t.Plan, t.Observed)
+	if err != nil {
+		return nil, err
+	}
+	out.Record.HideSecrets()
+	return out, nil
+}
+
+// processResults returns the resource usage of this process and of every other process that reported its usage.
+func (t *trial) processResults() []role.ProcessResult {
+	processes := []role.ProcessResult{t.proc.Result()}
+	for _, r := range []*role.Result{t.Results.Broker, t.Results.Pubs, t.Results.Subs, t.Results.Link} {
+		if r != nil && r.Process.Name != "" {
+			processes = append(processes, r.Process)
+		}
+	}
+	return t.Machines.AddRankProcesses(processes)
+}
+
+// streamsInUse returns how many QUIC streams each connection of the publishers has used, by their latest report.
+func (t *trial) streamsInUse() []int {
+	if latest := cmp.Or(t.measuredPublished, t.warmupPublished); latest != nil {
+		return latest.StreamsUse
+	}
+	return nil
+}
+
+// interfacesOf returns the network interfaces of this machine that have the local address of a connection in results.
+func interfacesOf(results ...*role.Result) map[netip.Addr]runrecord.Interface {
+	addrs := map[netip.Addr]bool{}
+	for _, r := range results {
+		if r == nil {
+			continue
+		}
+		for _, c := range r.Conns {
+			if local, err := netip.ParseAddrPort(c.Final.Local); err == nil {
+				addrs[local.Addr()] = true
+			}
+		}
+	}
+	interfaces := map[netip.Addr]runrecord.Interface{}
+	for addr := range addrs {
+		if i, err := host.InterfaceOf(addr); err == nil {
+			interfaces[addr] = runrecord.Interface{Name: i.Name, MTUBytes: i.MTU}
+		}
+	}
+	return interfaces
+}

@@ -1,0 +1,146 @@
+package usage
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"runtime"
+
+	"felix/internal/host"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/cluster"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// MachineWatch monitors a machine during a trial, so that results can be judged against the load
+// from other programs. It also keeps idle processors from halting, because latencies would otherwise
+// include their wake-up time.
+//
+// Call prepare before the trial, mark at the end of the warm-up, and freeze when the last messages
+// have arrived. One process per machine owns the watch. In the other processes the pointer is nil.
+type MachineWatch struct {
+	awake          awake               // keeps the processors from halting
+	awakeBefore    map[int]int64       // CPU time, in ns by CPU, that awake had used when the measurement began
+	udpBefore      host.UDP            // the kernel's UDP counters when the measurement began
+	throttleBefore host.ThrottleCounts // of the cgroups when the measurement began
+	noise          *host.Sampler       // samples the machine's load; nil until the measurement begins
+	result         role.MachineResult
+}
+
+// Prepare keeps the processors awake if the plan asks for that, and measures their wake-up time.
+// onlyRank is false if another instance of this program runs part of the trial on this machine.
+func (m *MachineWatch) Prepare(p *plan.Plan, onlyRank bool) {
+	if mustKeepAwake(p) {
+		if err := m.awake.start(onlyRank); err != nil {
+			m.result.Warn = append(m.result.Warn,
+				fmt.Sprintf("idle processors may halt, so latencies can include their wake-up time: %v", err))
+		}
+	}
+	if warning := cluster.SlurmCPUWarning(os.Getenv, runtime.NumCPU()); warning != "" {
+		m.result.Warn = append(m.result.Warn, warning)
+	}
+	m.result.AwakeBy = m.awake.how
+	m.result.WakeNs = measureWakeNs()
+}
+
+// Release lets the processors halt again.
+func (m *MachineWatch) Release() { m.awake.stop() }
+
+// mustKeepAwake reports whether the trial with the plan p has to keep the processors awake.
+//
+// When several trials run at once and take turns to publish, the first does so for all. With two
+// busy loops per processor, the kernel delayed messages by up to 4 ms, and the p99 of single messages
+// rose from 0.4 ms to 1.5 ms.
+func mustKeepAwake(p *plan.Plan) bool {
+	firstOrOnlyTrial := p.Sizes.Turn.Number <= 1
+	return p.Case.Awake == workload.AwakeOn && firstOrOnlyTrial
+}
+
+// measureWakeNs returns how long one processor takes to wake another. It returns nil if that cannot
+// be measured, for example on a single processor.
+func measureWakeNs() *int64 {
+	cpus, ok := host.TwoCores()
+	if !ok {
+		return nil
+	}
+	wakeTime, err := host.WakeTime(cpus)
+	if err != nil {
+		return nil
+	}
+	return new(wakeTime.Nanoseconds())
+}
+
+// mark starts the measurement at the end of the warm-up. It does nothing if m is nil.
+func (m *MachineWatch) mark() {
+	if m == nil {
+		return
+	}
+	m.noise = host.StartNoise()
+	m.awakeBefore = m.awake.cpuNs()
+	m.udpBefore = host.ReadUDP()
+	m.throttleBefore = host.ReadThrottleCounts()
+}
+
+// freeze ends the measurement and stores the figures in m.result. It does nothing if m is nil or mark was not called.
+func (m *MachineWatch) freeze() {
+	if m == nil || m.noise == nil {
+		return
+	}
+	m.result.UDP = host.ReadUDP().Sub(m.udpBefore)
+	m.result.Noise = m.noise.Stop()
+	m.result.Throttling = host.ReadThrottleCounts().Since(m.throttleBefore)
+	m.result.AwakeNs = m.awake.cpuNs()
+	for cpu := range m.result.AwakeNs {
+		m.result.AwakeNs[cpu] -= m.awakeBefore[cpu]
+	}
+}
+
+// ResultIfAny returns the observations, or nil if m is nil.
+func (m *MachineWatch) ResultIfAny() *role.MachineResult {
+	if m == nil {
+		return nil
+	}
+	return &m.result
+}
+
+// MachineKeeper reserves and monitors one machine of a trial that spans several machines. Each instance
+// of this program in such a trial is called a rank. Rank 0 leads the trial, and sends the commands
+// reserve, mark and stop to the MachineKeeper of each other rank.
+type MachineKeeper struct {
+	plan    *plan.Plan
+	machine *MachineWatch
+	release func() // unlocks the machine; nil if another rank has reserved the machine
+}
+
+// NewMachineKeeper makes proc the process that monitors its machine.
+func NewMachineKeeper(p *plan.Plan, proc *Process) *MachineKeeper {
+	proc.Machine = &MachineWatch{result: role.MachineResult{Facts: host.Facts()}}
+	return &MachineKeeper{plan: p, machine: proc.Machine}
+}
+
+// Reserve locks the machine against other measurements, and prepares the machine for the trial. onlyRank is true if no other
+// rank shares the machine.
+func (k *MachineKeeper) Reserve(ctx context.Context, onlyRank bool) error {
+	const waitIfLocked = true
+	tellUser := func(text string) { fmt.Fprintf(k.plan.Stderr, "latencydemo: %s\n", text) }
+	release, err := host.Lock(ctx, waitIfLocked, tellUser)
+	if err != nil {
+		return err
+	}
+	k.release = release
+	k.machine.Prepare(k.plan, onlyRank)
+	return nil
+}
+
+// Mark does nothing, because process.mark has already started the MachineWatch.
+func (k *MachineKeeper) Mark(context.Context, int64) error { return nil }
+
+// Stop lets the processors halt again, and unlocks the machine.
+func (k *MachineKeeper) Stop(context.Context) (*role.Result, error) {
+	k.machine.Release()
+	if k.release != nil {
+		k.release()
+	}
+	return &role.Result{}, nil
+}

@@ -1,0 +1,124 @@
+package usage
+
+import (
+	"os"
+	"runtime"
+
+	"felix/internal/cli"
+	"felix/internal/host"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/plan"
+)
+
+// Placement says which processors a process may use, and how many at once. Controlling both keeps the broker and the clients of
+// a trial from competing for the same processors.
+type Placement struct {
+	cpus  []int // CPU affinity; nil = unchanged
+	procs int   // GOMAXPROCS; 0 = unchanged
+}
+
+// Place applies the placement that c specifies for this process, and returns the previous values of
+// whatever it changed. Call it before the process starts any work.
+//
+// process is the name of this process, such as "broker". In a trial on several machines, sharing is the
+// number of the trial's processes that run on the same processors as this one. Otherwise it is 0.
+func Place(c *workload.Case, process string, sharing int) (before Placement, err error) {
+	want := Placement{cpus: assignedCPUs(c, process), procs: int(c.Procs)}
+	if want.procs == 0 {
+		want.procs = autoProcs(c, len(want.cpus), runtime.GOMAXPROCS(0), sharing)
+	}
+	if len(want.cpus) > 0 {
+		before.cpus, err = swapAffinity(want.cpus)
+		if err != nil {
+			return Placement{}, cli.Usagef(plan.CPUsHint, "--cpus %s for the %s: %w", c.CPUs, process, err)
+		}
+	}
+	if want.procs > 0 {
+		before.procs = runtime.GOMAXPROCS(want.procs)
+	}
+	return before, nil
+}
+
+// swapAffinity confines this process to cpus, and returns the processors that it could use before.
+func swapAffinity(cpus []int) ([]int, error) {
+	previous, err := host.Affinity()
+	if err != nil {
+		return nil, err
+	}
+	return previous, host.SetAffinity(cpus)
+}
+
+// Restore applies the previous values that place has returned.
+func (p Placement) Restore() error {
+	if p.procs > 0 {
+		runtime.GOMAXPROCS(p.procs)
+	}
+	if p.cpus == nil {
+		return nil
+	}
+	return host.SetAffinity(p.cpus)
+}
+
+// assignedCPUs returns the processors that c assigns to the named process, or nil if c assigns none.
+func assignedCPUs(c *workload.Case, process string) []int {
+	switch process {
+	case "broker", "relay":
+		return c.CPUs.Of(workload.RoleBroker)
+	case "publisher":
+		return c.CPUs.Of(workload.RolePublisher)
+	case "subscriber", "clients": // "clients" also publishes, but then both roles have the same processors
+		return c.CPUs.Of(workload.RoleSubscriber)
+	}
+	return nil
+}
+
+// autoProcs returns the default GOMAXPROCS of a process, or 0 to leave the choice to Go. assignedCount
+// is the number of processors assigned to the process, and totalCount is the number on the machine.
+//
+// Processes that share a machine get equal shares, because a process that may use every processor also
+// wakes its goroutines on the processor that its neighbour is using. Measured with single messages on
+// two processors, GOMAXPROCS 1 instead of 2 reduced the p50 to 0.87 of its value, the p99 to 0.32, and
+// the CPU time to 0.75 (8 pairs of trials).
+func autoProcs(c *workload.Case, assignedCount, totalCount, sharing int) int {
+	if os.Getenv("GOMAXPROCS") != "" {
+		return 0
+	}
+	if assignedCount > 0 {
+		return assignedCount
+	}
+	if c.System != workload.SystemFelix && c.Load == workload.LoadFlood {
+		// The clients of other systems read the socket in one goroutine and handle messages in another.
+		// On two processors, NATS delivered 1.27 times as much with GOMAXPROCS 2 as with 1, and Felix
+		// 0.89 times as much (12 pairs).
+		return 0
+	}
+	shares := processorShares(c, sharing)
+	if shares <= 0 {
+		return 0
+	}
+	return max(1, totalCount/shares)
+}
+
+// processorShares returns the number of equal shares into which the machine's processors are divided,
+// or 0 if they are not divided.
+func processorShares(c *workload.Case, sharing int) int {
+	switch c.Topology {
+	case workload.TopologyProcesses:
+		return 2 // the broker and the clients
+	case workload.TopologySplit:
+		if c.Probe != workload.ProbeNone && c.Probe.Hops() == 1 {
+			return 2 // publishers and subscribers, connected directly
+		}
+		return 3 // publishers, subscribers, and the broker or relay
+	case workload.TopologyCluster:
+		return sharing
+	case workload.TopologyInprocess:
+		if c.LatencyKind() == workload.KindLatency {
+			// With two threads on two processors, the kernel often leaves a woken thread on the waker's
+			// processor, although the other one is idle. Its goroutines then wait for the next kernel tick.
+			// The p99 of single messages was 4.1 ms with two threads and 0.12 ms with one (6 pairs).
+			return 2
+		}
+	}
+	return 0 // one process carries the whole load, or the broker runs elsewhere
+}

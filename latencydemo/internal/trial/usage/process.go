@@ -1,0 +1,109 @@
+package usage
+
+import (
+	"os"
+	"runtime"
+	"sync"
+
+	"felix/internal/build"
+	"felix/internal/host"
+	"felix/latencydemo/internal/measure/clock"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// Process measures the resources that this process uses during a trial. Its methods are called in this
+// order, possibly from different goroutines:
+//
+//	mark    when the warm-up is over
+//	freeze  when the last messages have arrived
+//	result  to read what was used between the two
+type Process struct {
+	Name     string
+	Clock    *clock.Clock
+	Machine  *MachineWatch // nil if another process monitors the machine; its methods accept that
+	Profiler *profiler     // nil if profiling is off; its methods accept that
+
+	mu       sync.Mutex     // guards the fields below
+	before   host.Usage     // usage at the time of mark; until then, at the start of the process
+	gapWatch *host.GapWatch // detects periods in which the process does not run; nil before mark
+
+	// Set by freeze.
+	after      *host.Usage    // nil until then
+	gaps       []role.GapLine // what gapWatch found
+	gomaxprocs int
+	cpus       []int  // the CPU affinity; nil if the operating system does not report it
+	timerSlack *int64 // in ns; nil if the operating system has no timer slack
+}
+
+// NewProcess starts the clock. Call it at the start of the process.
+func NewProcess(name string) *Process {
+	return &Process{Name: name, Clock: clock.New(), before: host.ReadUsage()}
+}
+
+// Mark starts the accounting and the profiles.
+func (p *Process) Mark() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.Machine.mark()
+	p.Profiler.mark()
+	p.gapWatch = host.WatchGaps()
+	p.before = host.ReadUsage()
+}
+
+// Freeze ends the accounting and the profiles, so that the trial is not charged for shutting down or for writing profiles. Only
+// the first call has an effect.
+func (p *Process) Freeze() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.after != nil {
+		return
+	}
+	usage := host.ReadUsage()
+	p.after = &usage
+	p.Machine.freeze()
+	p.readSchedulingSettings()
+	if p.gapWatch != nil {
+		p.gaps = p.gapLines(p.gapWatch.Stop())
+	}
+	p.Profiler.end()
+}
+
+// readSchedulingSettings notes how this process is scheduled. A setting that cannot be read stays nil.
+func (p *Process) readSchedulingSettings() {
+	p.gomaxprocs = runtime.GOMAXPROCS(0)
+	p.cpus, _ = host.Affinity()
+	if slack, err := host.TimerSlack(); err == nil {
+		p.timerSlack = new(slack.Nanoseconds())
+	}
+}
+
+// Result returns the measurements. It calls freeze first, in case the accounting is still running.
+func (p *Process) Result() role.ProcessResult {
+	p.Freeze()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return role.ProcessResult{
+		Name:       p.Name,
+		Pid:        os.Getpid(),
+		GOMAXPROCS: p.gomaxprocs,
+		CPUs:       p.cpus,
+		TimerSlack: p.timerSlack,
+		Usage:      p.after.Sub(p.before),
+		Clock:      p.Clock.Check(),
+		Gaps:       p.gaps,
+		Warn:       p.Profiler.warnings(),
+		Machine:    p.Machine.ResultIfAny(),
+	}
+}
+
+// gapLines converts the gaps that p has observed to the shared clock.
+func (p *Process) gapLines(gaps []host.Gap) []role.GapLine {
+	lines := make([]role.GapLine, 0, len(gaps))
+	for _, g := range gaps {
+		lines = append(lines, role.GapLine{End: p.Clock.At(g.End), Ns: int64(g.Length), Continued: g.Continued})
+	}
+	return lines
+}
+
+// Identify returns the identity of this binary. The result is cached, because computing it hashes the binary and runs git.
+var Identify = sync.OnceValue(func() build.Identity { return build.Identify("") })

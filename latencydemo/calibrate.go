@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
-	"felix/internal/host"
+	"felix/internal/host/lock"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -41,7 +41,7 @@ type calibration struct {
 // calibrate runs a calibration, prints its result and returns the exit code.
 func calibrate(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	c := &calibration{
-		options: &options{lockHeld: os.Getenv(host.LockHeldEnv)},
+		options: &options{lockHeld: os.Getenv(lock.HeldEnv)},
 		stderr:  stderr,
 		live:    cli.NewLive(stderr),
 	}

@@ -8,12 +8,12 @@ import (
 	"os"
 
 	"felix/internal/cli"
-	"felix/internal/host"
+	"felix/internal/host/lock"
 )
 
 // A machine-wide lock keeps measurements from disturbing each other. A process that runs trials in
 // child processes takes the lock once for all of them, and tells them so in the environment variable
-// host.LockHeldEnv. The variable is therefore also how a process knows that it is such a child.
+// lock.HeldEnv. The variable is therefore also how a process knows that it is such a child.
 
 // lock acquires the machine-wide lock. It waits for the lock, or fails with --no-wait. The error is a
 // *cli.UsageError unless ctx was cancelled.
@@ -22,11 +22,11 @@ func (o *options) lock(ctx context.Context, stderr io.Writer) (release func(), e
 		return func() {}, nil
 	}
 	logLine := func(text string) { fmt.Fprintf(stderr, "latencydemo: %s\n", text) }
-	release, err = host.Lock(ctx, !o.noWait, logLine)
+	release, err = lock.Lock(ctx, !o.noWait, logLine)
 	switch {
 	case err == nil || ctx.Err() != nil:
 		return release, err
-	case errors.Is(err, host.ErrLocked):
+	case errors.Is(err, lock.ErrLocked):
 		return nil, cli.Usagef("leave --no-wait out to wait until the other measurement ends", "%w", err)
 	default:
 		return nil, cli.Usagef("set TMPDIR to a writable directory", "%w", err)
@@ -37,15 +37,15 @@ func (o *options) lock(ctx context.Context, stderr io.Writer) (release func(), e
 func (o *options) hasParent() bool { return o.lockHeld != "" }
 
 // isChildProcess is like options.hasParent, for code that has no parsed options.
-func isChildProcess() bool { return os.Getenv(host.LockHeldEnv) != "" }
+func isChildProcess() bool { return os.Getenv(lock.HeldEnv) != "" }
 
 // readLockHeld reads the variable into o.lockHeld, and rejects a value that no parent would set.
 func (o *options) readLockHeld() error {
-	o.lockHeld, _ = lookupEnv(o.environ, host.LockHeldEnv)
-	if o.lockHeld != "" && o.lockHeld != host.LockHeld {
+	o.lockHeld, _ = lookupEnv(o.environ, lock.HeldEnv)
+	if o.lockHeld != "" && o.lockHeld != lock.Held {
 		return cli.Usagef(
 			"unset this variable: only matrix and latencydemo may set it, for the processes that they start",
-			"%s=%q: want %q", host.LockHeldEnv, o.lockHeld, host.LockHeld)
+			"%s=%q: want %q", lock.HeldEnv, o.lockHeld, lock.Held)
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"felix/internal/host"
+	"felix/internal/host/lock"
 	"felix/internal/racetest"
 )
 
@@ -30,7 +30,7 @@ func command(t *testing.T, args ...string) *exec.Cmd {
 func holdMachine(t *testing.T) (release func()) {
 	t.Helper()
 	t.Setenv("TMPDIR", t.TempDir())
-	release, err := host.Lock(t.Context(), false, func(text string) { t.Skip(text) })
+	release, err := lock.Lock(t.Context(), false, func(text string) { t.Skip(text) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,14 +86,14 @@ func TestNoLockIsTaken(t *testing.T) {
 		held string
 		args []string
 	}{
-		{"held by the parent", host.LockHeld, nil},
-		{"held by the parent of a sequence", host.LockHeld, []string{"--repeat", "2"}},
+		{"held by the parent", lock.Held, nil},
+		{"held by the parent of a sequence", lock.Held, []string{"--repeat", "2"}},
 		{"dry run", "", []string{"--dry-run"}},
 		{"version", "", []string{"--version"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			cmd := command(t, append(tt.args, "--no-wait")...)
-			cmd.Env = append(cmd.Env, host.LockHeldEnv+"="+tt.held)
+			cmd.Env = append(cmd.Env, lock.HeldEnv+"="+tt.held)
 			if out, err := cmd.CombinedOutput(); err != nil {
 				t.Errorf("%v\n%s", err, out)
 			}

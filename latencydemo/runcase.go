@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"felix/internal/cli"
-	"felix/internal/host"
+	"felix/internal/host/sched"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/ranks"
@@ -49,7 +49,7 @@ func runCase(stop cli.Stops, o *options, stdout, stderr io.Writer) int {
 // children. Doing so may restart the program. A failure yields a warning only if the user gave
 // --timer-slack.
 func setTimerSlack(c workload.Case) (warnings []string) {
-	err := host.RestartWithTimerSlack(c.EffectiveTimerSlack())
+	err := sched.RestartWithTimerSlack(c.EffectiveTimerSlack())
 	if err != nil && c.TimerSlack != 0 {
 		return []string{fmt.Sprintf("--timer-slack %v has no effect: %v", c.TimerSlack, err)}
 	}

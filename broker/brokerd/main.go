@@ -23,7 +23,7 @@ import (
 	"felix/broker/service"
 	"felix/internal/build"
 	"felix/internal/cli"
-	"felix/internal/host"
+	"felix/internal/host/sched"
 )
 
 // Exit codes.
@@ -59,7 +59,7 @@ func applyTimerSlack(slack time.Duration) error {
 	if slack <= 0 {
 		return nil
 	}
-	if err := host.RestartWithTimerSlack(slack); err != nil {
+	if err := sched.RestartWithTimerSlack(slack); err != nil {
 		return cli.Usagef("leave --timer-slack out", "--timer-slack %v: %v", slack, err)
 	}
 	return nil

@@ -69,7 +69,7 @@ var packageRules = []packageRule{
 	{path: "internal/faults", floor: ground},
 	{path: "internal/subprocess", floor: ground},
 	// A grid can vary settings, and internal/settings lists them. The processors of a case depend on the host.
-	{path: "internal/workload", floor: ground, imports: []string{"internal/settings", "internal/host"}},
+	{path: "internal/workload", floor: ground, imports: []string{"internal/host/sched", "internal/settings"}},
 	{path: "internal/workload/grid", floor: ground, imports: []string{"internal/settings", "internal/workload"}},
 	{path: "internal/runrecord", floor: ground, imports: []string{"internal/workload"}},
 	{path: "internal/stat", floor: ground},
@@ -104,7 +104,10 @@ var packageRules = []packageRule{
 	{path: "latencydemo/internal/measure/clock", floor: system},
 	{path: "latencydemo/internal/measure/hist", floor: system, imports: []string{"internal/runrecord"}},
 	{path: "latencydemo/internal/measure", floor: system, imports: []string{"internal/runrecord", "latencydemo/internal/measure/hist"}},
-	{path: "internal/host", floor: ground},
+	{path: "internal/host/lock", floor: ground},
+	{path: "internal/host/sched", floor: ground},
+	{path: "internal/host/pause", floor: ground},
+	{path: "internal/host", floor: ground, imports: []string{"internal/host/sched"}},
 	{path: "internal/cli", floor: ground, imports: []string{"internal/host"}},
 
 	// Tests of broker and clients together, on a simulated network. No package imports it.
@@ -114,16 +117,17 @@ var packageRules = []packageRule{
 	{path: "broker/soak", floor: assembly},
 	// The stages of a trial, lowest first. Each imports only stages before it.
 	{path: "latencydemo/internal/trial/plan", floor: assembly, quic: true, imports: []string{
-		"internal/cli", "internal/host", "internal/link", "internal/runrecord", "internal/secret", "internal/settings",
-		"internal/transport", "internal/wire", "internal/workload", "latencydemo/internal/cluster",
+		"internal/cli", "internal/host/sched", "internal/link", "internal/runrecord", "internal/secret",
+		"internal/settings", "internal/transport", "internal/wire", "internal/workload", "latencydemo/internal/cluster",
 		"latencydemo/internal/measure", "presets"}},
 	{path: "latencydemo/internal/trial/role", floor: assembly, quic: true, imports: []string{
 		"internal/host", "internal/link", "internal/runrecord", "internal/transport", "internal/wire", "internal/workload",
 		"latencydemo/internal/measure", "latencydemo/internal/measure/clock", "latencydemo/internal/probe",
 		"latencydemo/internal/system", "latencydemo/internal/trial/plan"}},
 	{path: "latencydemo/internal/trial/usage", floor: assembly, quic: true, imports: []string{
-		"internal/build", "internal/cli", "internal/host", "internal/workload", "latencydemo/internal/cluster",
-		"latencydemo/internal/measure/clock", "latencydemo/internal/trial/plan", "latencydemo/internal/trial/role"}},
+		"internal/build", "internal/cli", "internal/host", "internal/host/lock", "internal/host/pause",
+		"internal/host/sched", "internal/workload", "latencydemo/internal/cluster", "latencydemo/internal/measure/clock",
+		"latencydemo/internal/trial/plan", "latencydemo/internal/trial/role"}},
 	{path: "latencydemo/internal/trial/target", floor: assembly, quic: true, imports: []string{
 		"broker", "broker/service", "client", "internal/alarm", "internal/cli", "internal/host", "internal/runrecord",
 		"internal/secret", "internal/settings", "internal/subprocess", "internal/transport", "internal/wire",
@@ -139,14 +143,14 @@ var packageRules = []packageRule{
 		"latencydemo/internal/trial/drive", "latencydemo/internal/trial/plan", "latencydemo/internal/trial/role",
 		"latencydemo/internal/trial/target", "latencydemo/internal/trial/usage"}},
 	{path: "latencydemo/internal/trial/ranks", floor: assembly, quic: true, imports: []string{
-		"broker/service", "internal/cli", "internal/host", "internal/workload", "latencydemo/internal/cluster",
+		"broker/service", "internal/cli", "internal/host/sched", "internal/workload", "latencydemo/internal/cluster",
 		"latencydemo/internal/measure/clock", "latencydemo/internal/trial/child", "latencydemo/internal/trial/plan",
 		"latencydemo/internal/trial/role", "latencydemo/internal/trial/usage"}},
 	{path: "latencydemo/internal/trial/judge", floor: assembly, quic: true, imports: []string{
-		"internal/build", "internal/host", "internal/link", "internal/runrecord", "internal/settings", "internal/transport",
-		"internal/workload", "latencydemo/internal/cluster", "latencydemo/internal/measure",
-		"latencydemo/internal/measure/hist", "latencydemo/internal/trial/plan", "latencydemo/internal/trial/ranks",
-		"latencydemo/internal/trial/role"}},
+		"internal/build", "internal/host", "internal/host/pause", "internal/link", "internal/runrecord",
+		"internal/settings", "internal/transport", "internal/workload", "latencydemo/internal/cluster",
+		"latencydemo/internal/measure", "latencydemo/internal/measure/hist", "latencydemo/internal/trial/plan",
+		"latencydemo/internal/trial/ranks", "latencydemo/internal/trial/role"}},
 	{path: "latencydemo/internal/trial", floor: assembly, quic: true, imports: []string{
 		"internal/cli", "internal/host", "internal/runrecord", "internal/workload", "latencydemo/internal/trial/child",
 		"latencydemo/internal/trial/drive", "latencydemo/internal/trial/judge", "latencydemo/internal/trial/plan",
@@ -164,8 +168,9 @@ var packageRules = []packageRule{
 	{path: "internal/session/builds", floor: ground, imports: []string{
 		"internal/build", "internal/cli", "internal/git", "internal/runrecord", "internal/subprocess"}},
 	{path: "internal/session", floor: ground, imports: []string{
-		"internal/build", "internal/cli", "internal/host", "internal/runrecord", "internal/session/builds",
-		"internal/subprocess", "internal/verdict", "internal/workload", "internal/workload/grid"}},
+		"internal/build", "internal/cli", "internal/host", "internal/host/lock", "internal/host/sched",
+		"internal/runrecord", "internal/session/builds", "internal/subprocess", "internal/verdict", "internal/workload",
+		"internal/workload/grid"}},
 	{path: "internal/session/design", floor: ground, imports: []string{
 		"internal/host", "internal/runrecord", "internal/session", "internal/verdict"}},
 	{path: "internal/verdict", floor: ground, imports: []string{"internal/stat", "internal/runrecord", "internal/workload"}},
@@ -179,14 +184,15 @@ var packageRules = []packageRule{
 		"internal/cells", "internal/gate", "internal/runrecord", "internal/stat", "internal/verdict", "internal/workload"}},
 
 	{path: "broker/brokerd", floor: mains, quic: true, imports: []string{
-		"broker/metrics", "broker/service", "internal/cli", "internal/build", "internal/host", "internal/settings"}},
+		"broker/metrics", "broker/service", "internal/build", "internal/cli", "internal/host/sched", "internal/settings"}},
 	{path: "latencydemo", floor: mains, quic: true, imports: []string{
-		"internal/build", "internal/cells", "internal/cells/hist", "internal/cli", "internal/host", "internal/runrecord",
-		"internal/secret", "internal/session", "internal/session/builds", "internal/session/design", "internal/settings",
-		"internal/stat", "internal/verdict", "internal/workload", "latencydemo/internal/cluster",
-		"latencydemo/internal/system", "latencydemo/internal/trial", "latencydemo/internal/trial/child",
-		"latencydemo/internal/trial/judge", "latencydemo/internal/trial/plan", "latencydemo/internal/trial/ranks",
-		"latencydemo/internal/trial/target", "internal/workload/grid", "presets"}},
+		"internal/build", "internal/cells", "internal/cells/hist", "internal/cli", "internal/host", "internal/host/lock",
+		"internal/host/sched", "internal/runrecord", "internal/secret", "internal/session", "internal/session/builds",
+		"internal/session/design", "internal/settings", "internal/stat", "internal/verdict", "internal/workload",
+		"internal/workload/grid", "latencydemo/internal/cluster", "latencydemo/internal/system",
+		"latencydemo/internal/trial", "latencydemo/internal/trial/child", "latencydemo/internal/trial/judge",
+		"latencydemo/internal/trial/plan", "latencydemo/internal/trial/ranks", "latencydemo/internal/trial/target",
+		"presets"}},
 	{path: "matrix/internal/cmd", floor: mains, imports: []string{
 		"internal/cells", "internal/cells/table", "internal/cli", "internal/runrecord", "internal/session",
 		"internal/settings", "internal/workload", "internal/workload/grid", "presets"}},
@@ -196,9 +202,9 @@ var packageRules = []packageRule{
 		"internal/cli", "internal/runrecord", "internal/session", "internal/session/builds", "internal/session/design",
 		"internal/workload", "internal/workload/grid", "matrix/internal/cmd", "presets"}},
 	{path: "matrix/internal/ab", floor: mains, imports: []string{
-		"internal/claim", "internal/cli", "internal/gate", "internal/host", "internal/runrecord", "internal/session",
-		"internal/session/builds", "internal/session/design", "internal/stat", "internal/verdict", "internal/workload", "internal/workload/grid",
-		"matrix/internal/cmd", "presets"}},
+		"internal/claim", "internal/cli", "internal/gate", "internal/host/lock", "internal/runrecord", "internal/session",
+		"internal/session/builds", "internal/session/design", "internal/stat", "internal/verdict", "internal/workload",
+		"internal/workload/grid", "matrix/internal/cmd", "presets"}},
 	{path: "matrix/internal/bisect", floor: mains, imports: []string{
 		"internal/cli", "internal/gate", "internal/runrecord", "internal/session/builds", "internal/verdict",
 		"matrix/internal/ab", "matrix/internal/cmd"}},

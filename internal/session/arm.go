@@ -5,7 +5,7 @@ import (
 	"os"
 	"slices"
 
-	"felix/internal/host"
+	"felix/internal/host/lock"
 	"felix/internal/runrecord"
 	"felix/internal/session/builds"
 	"felix/internal/workload"
@@ -47,7 +47,7 @@ type Arm struct {
 // Environ returns the environment of the arm's trials. It tells latencydemo that this process holds
 // the machine's lock.
 func (a *Arm) Environ() []string {
-	env := append(os.Environ(), host.LockHeldEnv+"="+host.LockHeld)
+	env := append(os.Environ(), lock.HeldEnv+"="+lock.Held)
 	return append(env, a.Env...)
 }
 

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
-	"felix/internal/host"
+	"felix/internal/host/sched"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -286,7 +286,7 @@ func (b *Broker) startForTrial(stop cli.Stops, t Trial, dir string) (*brokerd, e
 		return nil, err
 	}
 	if pinned {
-		if err := host.SetAffinityOf(running.cmd.Process.Pid, cpus); err != nil {
+		if err := sched.SetAffinityOf(running.cmd.Process.Pid, cpus); err != nil {
 			running.stop(stop.Hard.Done())
 			return nil, fmt.Errorf("place the broker: %w", err)
 		}

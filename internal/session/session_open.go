@@ -14,6 +14,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/host"
+	"felix/internal/host/lock"
 	"felix/internal/runrecord"
 	"felix/internal/session/builds"
 )
@@ -53,7 +54,7 @@ func (s *Session) lockMachine(wait bool) (release func(), err error) {
 	if len(s.Launch) > 0 { // with a Launch command, each run locks the machines that it uses
 		return func() {}, nil
 	}
-	return host.Lock(s.Stop.Soft, wait, s.Say)
+	return lock.Lock(s.Stop.Soft, wait, s.Say)
 }
 
 // abandonOpen cleans up after Open has failed with err, and returns the error to show to the user.
@@ -62,7 +63,7 @@ func (s *Session) abandonOpen(err error) error {
 	switch {
 	case s.Stop.Soft.Err() != nil:
 		err = errors.New("interrupted before anything was measured")
-	case errors.Is(err, host.ErrLocked):
+	case errors.Is(err, lock.ErrLocked):
 		err = cli.Usagef("wait for it to end by leaving --no-wait out", "%w", err)
 	}
 	s.removeIfNotBegun()

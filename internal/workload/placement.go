@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"felix/internal/host"
+	"felix/internal/host/sched"
 )
 
 // CPUs pins the participants of a benchmark run to processors. It is the value of a flag:
@@ -310,7 +310,7 @@ func (c *Case) resolvePlacement() error {
 // pinBrokerApart gives the broker the first processor that this process may use, and the clients
 // one on another core. It pins nothing unless two processors are known to be available.
 func pinBrokerApart() CPUs {
-	cpus, ok := host.TwoCores()
+	cpus, ok := sched.TwoCores()
 	if !ok {
 		return ""
 	}

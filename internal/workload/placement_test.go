@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"felix/internal/host"
+	"felix/internal/host/sched"
 	"felix/internal/workload"
 )
 
@@ -51,7 +51,7 @@ func TestCPUsApart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	may, ok := host.TwoCores()
+	may, ok := sched.TwoCores()
 	if !ok {
 		if c.CPUs != "" {
 			t.Errorf("on a system where roles cannot have a processor each: %q", c.CPUs)

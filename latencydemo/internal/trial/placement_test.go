@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"felix/internal/host"
+	"felix/internal/host/sched"
 	"felix/internal/racetest"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/target"
@@ -14,7 +14,7 @@ import (
 
 func TestPlacementHoldsAndIsPutBack(t *testing.T) {
 	racetest.Slow(t)
-	before, err := host.Affinity()
+	before, err := sched.Affinity()
 	if err != nil {
 		t.Skip(err)
 	}
@@ -66,7 +66,7 @@ func TestPlacementHoldsAndIsPutBack(t *testing.T) {
 					t.Errorf("process %s ran on %+v, want %+v", name, got[name], want)
 				}
 			}
-			after, err := host.Affinity()
+			after, err := sched.Affinity()
 			if err != nil || !slices.Equal(after, before) || runtime.GOMAXPROCS(0) != procs {
 				t.Errorf("this process is left on %v with GOMAXPROCS %d, want %v and %d", after, runtime.GOMAXPROCS(0), before, procs)
 			}

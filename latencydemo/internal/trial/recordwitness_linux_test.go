@@ -13,6 +13,7 @@ import (
 
 	"felix/internal/build"
 	"felix/internal/host"
+	"felix/internal/host/sched"
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 	"felix/internal/workload"
@@ -56,8 +57,8 @@ func identityOfBuild(t *testing.T) (b runrecord.Build) {
 func observe(t *testing.T, run recordedRun) *witness {
 	t.Helper()
 	w := &witness{recordedRun: run, plan: resolve(t, run.spec), facts: host.Facts(), lines: map[string]transport.Timeline{}, histograms: map[string]runrecord.Distribution{}}
-	w.slack, _ = host.TimerSlack()
-	cpus, err := host.Affinity()
+	w.slack, _ = sched.TimerSlack()
+	cpus, err := sched.Affinity()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"felix/internal/cli"
-	"felix/internal/host"
+	"felix/internal/host/lock"
 	"felix/internal/verdict"
 )
 
@@ -107,5 +107,5 @@ var envName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 // isSettableVariable reports whether name is a valid name for an environment variable, and not the
 // one that matrix reserves for itself.
 func isSettableVariable(name string) bool {
-	return envName.MatchString(name) && name != host.LockHeldEnv
+	return envName.MatchString(name) && name != lock.HeldEnv
 }

@@ -11,6 +11,7 @@ import (
 
 	"felix/internal/build"
 	"felix/internal/host"
+	"felix/internal/host/pause"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
@@ -262,7 +263,7 @@ func (j *judgement) warnAboutPauses(processes []role.ProcessResult) {
 	}
 	if pauses > 0 {
 		j.Warn("%d pauses in which a process did not run for %v or more; the longest: %s for %v",
-			pauses, host.MinGap, longestProcess, roundToMillis(longestNs))
+			pauses, pause.MinGap, longestProcess, roundToMillis(longestNs))
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"felix/internal/cli"
-	"felix/internal/host"
+	"felix/internal/host/sched"
 	"felix/internal/workload"
 )
 
@@ -131,7 +131,7 @@ func checkPlacement(c *workload.Case) error {
 	if c.CPUs == "" {
 		return nil
 	}
-	allowed, err := host.Affinity()
+	allowed, err := sched.Affinity()
 	if err != nil {
 		return cli.Usagef(CPUsHint, "--cpus %s: %w", c.CPUs, err)
 	}

@@ -7,7 +7,7 @@ import (
 	"runtime"
 
 	"felix/broker/service"
-	"felix/internal/host"
+	"felix/internal/host/sched"
 	"felix/internal/optional"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/cluster"
@@ -51,7 +51,7 @@ func taskDigest(p *plan.Plan) (string, error) {
 // not say which processors the rank may use.
 func describeHost(c *plan.Cluster) cluster.Host {
 	h := cluster.Host{Name: c.Host, Machine: service.Machine()}
-	if cpus, err := host.Affinity(); err == nil {
+	if cpus, err := sched.Affinity(); err == nil {
 		h.CPUs = workload.FormatCPUs(cpus)
 	}
 	return h

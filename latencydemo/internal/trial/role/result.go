@@ -70,7 +70,7 @@ type MachineResult struct {
 	Warn       []string         `json:"warn,omitempty"`
 }
 
-// GapLine is a host.Gap as a process reports it, with times on the clock that all processes share.
+// GapLine is a pause.Gap as a process reports it, with times on the clock that all processes share.
 type GapLine struct {
 	End       int64 `json:"end"`       // end of the gap, in ns
 	Ns        int64 `json:"ns"`        // length of the gap

@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"felix/internal/host"
+	"felix/internal/host/sched"
 	"felix/latencydemo/internal/trial/role"
 )
 
@@ -36,7 +37,7 @@ const AwakeRole = "awake"
 // start keeps the processors awake until stop is called. A trial on several machines consists of
 // several instances of this program, called ranks. onlyRank is true if no other rank shares this machine.
 func (a *awake) start(onlyRank bool) error {
-	kernel, kernelErr := host.DisableIdleHalt()
+	kernel, kernelErr := sched.DisableIdleHalt()
 	if kernelErr == nil {
 		a.how = awakeByKernel
 		a.kernel = kernel
@@ -89,9 +90,9 @@ func (a *awake) stop() {
 
 // PlayAwake is the main function of the busy-loop process. It runs until stdin closes and returns the exit code.
 func PlayAwake(stdin io.Reader, stdout, stderr io.Writer) int {
-	cpus, err := host.Affinity()
+	cpus, err := sched.Affinity()
 	if err == nil {
-		err = host.KeepAwake(cpus)
+		err = sched.KeepAwake(cpus)
 	}
 	if err != nil {
 		fmt.Fprintf(stderr, "%s: %v\n", AwakeRole, err)

@@ -7,6 +7,8 @@ import (
 	"runtime"
 
 	"felix/internal/host"
+	"felix/internal/host/lock"
+	"felix/internal/host/sched"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/cluster"
 	"felix/latencydemo/internal/trial/plan"
@@ -60,11 +62,11 @@ func mustKeepAwake(p *plan.Plan) bool {
 // measureWakeNs returns how long one processor takes to wake another. It returns nil if that cannot
 // be measured, for example on a single processor.
 func measureWakeNs() *int64 {
-	cpus, ok := host.TwoCores()
+	cpus, ok := sched.TwoCores()
 	if !ok {
 		return nil
 	}
-	wakeTime, err := host.WakeTime(cpus)
+	wakeTime, err := sched.WakeTime(cpus)
 	if err != nil {
 		return nil
 	}
@@ -124,7 +126,7 @@ func NewMachineKeeper(p *plan.Plan, proc *Process) *MachineKeeper {
 func (k *MachineKeeper) Reserve(ctx context.Context, onlyRank bool) error {
 	const waitIfLocked = true
 	tellUser := func(text string) { fmt.Fprintf(k.plan.Stderr, "latencydemo: %s\n", text) }
-	release, err := host.Lock(ctx, waitIfLocked, tellUser)
+	release, err := lock.Lock(ctx, waitIfLocked, tellUser)
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,7 @@ import (
 	"runtime"
 
 	"felix/internal/cli"
-	"felix/internal/host"
+	"felix/internal/host/sched"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
 )
@@ -41,11 +41,11 @@ func Place(c *workload.Case, process string, sharing int) (before Placement, err
 
 // swapAffinity confines this process to cpus, and returns the processors that it could use before.
 func swapAffinity(cpus []int) ([]int, error) {
-	previous, err := host.Affinity()
+	previous, err := sched.Affinity()
 	if err != nil {
 		return nil, err
 	}
-	return previous, host.SetAffinity(cpus)
+	return previous, sched.SetAffinity(cpus)
 }
 
 // Restore applies the previous values that place has returned.
@@ -56,7 +56,7 @@ func (p Placement) Restore() error {
 	if p.cpus == nil {
 		return nil
 	}
-	return host.SetAffinity(p.cpus)
+	return sched.SetAffinity(p.cpus)
 }
 
 // assignedCPUs returns the processors that c assigns to the named process, or nil if c assigns none.

@@ -7,6 +7,8 @@ import (
 
 	"felix/internal/build"
 	"felix/internal/host"
+	"felix/internal/host/pause"
+	"felix/internal/host/sched"
 	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/trial/role"
 )
@@ -23,9 +25,9 @@ type Process struct {
 	Machine  *MachineWatch // nil if another process monitors the machine; its methods accept that
 	Profiler *profiler     // nil if profiling is off; its methods accept that
 
-	mu       sync.Mutex     // guards the fields below
-	before   host.Usage     // usage at the time of mark; until then, at the start of the process
-	gapWatch *host.GapWatch // detects periods in which the process does not run; nil before mark
+	mu       sync.Mutex      // guards the fields below
+	before   host.Usage      // usage at the time of mark; until then, at the start of the process
+	gapWatch *pause.GapWatch // detects periods in which the process does not run; nil before mark
 
 	// Set by freeze.
 	after      *host.Usage    // nil until then
@@ -46,7 +48,7 @@ func (p *Process) Mark() {
 	defer p.mu.Unlock()
 	p.Machine.mark()
 	p.Profiler.mark()
-	p.gapWatch = host.WatchGaps()
+	p.gapWatch = pause.WatchGaps()
 	p.before = host.ReadUsage()
 }
 
@@ -71,8 +73,8 @@ func (p *Process) Freeze() {
 // readSchedulingSettings notes how this process is scheduled. A setting that cannot be read stays nil.
 func (p *Process) readSchedulingSettings() {
 	p.gomaxprocs = runtime.GOMAXPROCS(0)
-	p.cpus, _ = host.Affinity()
-	if slack, err := host.TimerSlack(); err == nil {
+	p.cpus, _ = sched.Affinity()
+	if slack, err := sched.TimerSlack(); err == nil {
 		p.timerSlack = new(slack.Nanoseconds())
 	}
 }
@@ -97,7 +99,7 @@ func (p *Process) Result() role.ProcessResult {
 }
 
 // gapLines converts the gaps that p has observed to the shared clock.
-func (p *Process) gapLines(gaps []host.Gap) []role.GapLine {
+func (p *Process) gapLines(gaps []pause.Gap) []role.GapLine {
 	lines := make([]role.GapLine, 0, len(gaps))
 	for _, g := range gaps {
 		lines = append(lines, role.GapLine{End: p.Clock.At(g.End), Ns: int64(g.Length), Continued: g.Continued})

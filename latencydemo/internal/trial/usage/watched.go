@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"felix/internal/host"
+	"felix/internal/host/sched"
 	"felix/latencydemo/internal/trial/role"
 )
 
@@ -44,7 +45,7 @@ func (w *WatchedProcess) CPUs() []int {
 	if w.PID == 0 {
 		return nil
 	}
-	cpus, _ := host.AffinityOf(w.PID)
+	cpus, _ := sched.AffinityOf(w.PID)
 	return cpus
 }
 

@@ -1,0 +1,213 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/term"
+)
+
+// PageWidth is the column at which a Page wraps its lines.
+const PageWidth = 100
+
+// Widths of the two columns of a Page.
+const (
+	labelWidth = len("INVALID RUN") // the longest label
+	textWidth  = PageWidth - labelWidth - len(" ")
+)
+
+// Page lays out a command's report for the terminal, with labels in the left column and text in
+// the right:
+//
+//	valid       115 us   median latency of 10000 messages
+type Page struct {
+	// Wide disables wrapping at PageWidth.
+	Wide bool
+
+	colour bool
+	lines  []string
+}
+
+// NewPage returns an empty page for w. The page uses colour if w is a terminal that supports colour.
+func NewPage(w io.Writer) *Page { return &Page{colour: hasColours(w)} }
+
+// Tone classifies a line as good or bad news, and selects the colour of its label.
+type Tone int
+
+const (
+	Plain Tone = iota
+	Good
+	Doubtful
+	Bad
+)
+
+// toneCodes maps each Tone to an ANSI escape sequence. The colours come from the terminal's own
+// palette, so they suit its background.
+var toneCodes = map[Tone]string{
+	Plain:    "\x1b[2m",    // faint
+	Good:     "\x1b[1;32m", // bold green
+	Doubtful: "\x1b[33m",   // yellow
+	Bad:      "\x1b[1;31m", // bold red
+}
+
+const (
+	boldCode  = "\x1b[1m"
+	resetCode = "\x1b[0m"
+)
+
+// Line adds a line. An empty label continues the line above.
+func (p *Page) Line(label, format string, args ...any) {
+	p.add(Plain, label, "", fmt.Sprintf(format, args...))
+}
+
+// Toned adds a line with a coloured label.
+func (p *Page) Toned(t Tone, label, format string, args ...any) {
+	p.add(t, label, "", fmt.Sprintf(format, args...))
+}
+
+// Verdict adds a line whose text begins with its most important figure, in bold.
+func (p *Page) Verdict(t Tone, label, figure, format string, args ...any) {
+	p.add(t, label, figure, fmt.Sprintf(format, args...))
+}
+
+// add wraps, colours and appends one entry. The figure is optional.
+func (p *Page) add(t Tone, label, figure, text string) {
+	entry := text
+	if figure != "" {
+		entry = figure + "   " + text
+	}
+	entry = strings.ToValidUTF8(entry, "?")
+	lines := []string{entry}
+	if !p.Wide {
+		lines = wrapText(entry, textWidth)
+	}
+
+	p.addRow(p.labelColumn(t, label), p.boldPrefix(lines[0], figure))
+	for _, line := range lines[1:] {
+		p.addRow(strings.Repeat(" ", labelWidth), line)
+	}
+}
+
+func (p *Page) addRow(left, right string) {
+	p.lines = append(p.lines, strings.TrimRight(left+" "+right, " "))
+}
+
+// labelColumn pads a label to labelWidth, and colours it if the page uses colour.
+func (p *Page) labelColumn(t Tone, label string) string {
+	padded := fmt.Sprintf("%-*s", labelWidth, label)
+	if !p.colour || label == "" {
+		return padded
+	}
+	return toneCodes[t] + padded + resetCode
+}
+
+// boldPrefix makes the figure at the start of line bold, if the page uses colour.
+func (p *Page) boldPrefix(line, figure string) string {
+	if !p.colour || figure == "" {
+		return line
+	}
+	rest, found := strings.CutPrefix(line, figure)
+	if !found { // the figure itself was wrapped
+		return line
+	}
+	return boldCode + figure + resetCode + rest
+}
+
+// Limit truncates the page to n lines. If lines are cut, the last line gives their number, followed
+// by hint, which should tell the user how to see the rest.
+func (p *Page) Limit(n int, hint string) {
+	if len(p.lines) <= n {
+		return
+	}
+	kept := n - 1 // the last line is the note
+	missing := len(p.lines) - kept
+	p.lines = p.lines[:kept]
+	p.Line("", "… and %d more lines: %s", missing, hint)
+}
+
+// String returns the page with its line breaks.
+func (p *Page) String() string {
+	if len(p.lines) == 0 {
+		return ""
+	}
+	return strings.Join(p.lines, "\n") + "\n"
+}
+
+// wrapText breaks text at spaces into one or more lines of at most width characters. A word that
+// is too long stays whole. The text must be valid UTF-8.
+func wrapText(text string, width int) []string {
+	var lines []string
+	rest := text
+	for utf8.RuneCountInString(rest) > width {
+		space := breakPoint(rest, width)
+		if space < 0 {
+			break
+		}
+		lines = append(lines, strings.TrimRight(rest[:space], " "))
+		rest = strings.TrimLeft(rest[space:], " ")
+	}
+	return append(lines, rest)
+}
+
+// breakPoint returns the byte offset of the space at which to break a text that is longer than
+// width, or -1 if the text has no space.
+func breakPoint(text string, width int) int {
+	// Look at one extra character, which may be a space right after a full line.
+	start := string([]rune(text)[:width+1])
+	if space := strings.LastIndexByte(start, ' '); space > 0 {
+		return space
+	}
+	return strings.IndexByte(text, ' ') // the first word is too long
+}
+
+// Blocks draws values as a sparkline: a one-line bar chart with one Unicode block character per value. The bars are scaled so
+// that the largest value has the full height. Zero, negative and unknown (NaN) values are drawn as spaces.
+func Blocks(values []float64) string {
+	const heights = "▁▂▃▄▅▆▇█"
+	blocks := []rune(heights)
+	maxValue := 0.0
+	for _, v := range values {
+		if v > maxValue && !math.IsInf(v, 0) {
+			maxValue = v
+		}
+	}
+	var b strings.Builder
+	for _, v := range values {
+		if v <= 0 || math.IsNaN(v) {
+			b.WriteByte(' ')
+			continue
+		}
+		share := min(v/maxValue, 1)                            // v may be infinite
+		height := int(math.Ceil(share * float64(len(blocks)))) // at least 1, so that small values stay visible
+		b.WriteRune(blocks[height-1])
+	}
+	return b.String()
+}
+
+// Bar draws a progress bar of length characters. The share is the completed fraction, and is clamped to [0, 1].
+func Bar(share float64, length int) string {
+	filled := int(min(max(share, 0), 1) * float64(length))
+	return strings.Repeat("━", filled) + strings.Repeat("─", length-filled)
+}
+
+// hasColours reports whether w is a colour terminal and the user has not disabled colour
+// (https://no-color.org).
+func hasColours(w io.Writer) bool {
+	return terminal(w) != nil && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+}
+
+// terminal returns the terminal to which w writes, directly or through an Output.
+// It returns nil if w is not a terminal.
+func terminal(w io.Writer) *os.File {
+	if o, ok := w.(*Output); ok {
+		w = o.w
+	}
+	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+		return f
+	}
+	return nil
+}

@@ -1,0 +1,2 @@
+// Package lock provides the machine-wide lock that keeps two measurements from running at once.
+package lock

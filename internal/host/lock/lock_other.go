@@ -1,0 +1,11 @@
+//go:build !linux && !darwin
+
+package lock
+
+// This system has no flock, so Lock only warns that measurements may overlap.
+const (
+	canLock   = false
+	openFlags = 0
+)
+
+func tryFlock(*os.File) (bool, error) { return true, nil }

@@ -1,0 +1,114 @@
+package sched
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"runtime"
+	"strconv"
+	"strings"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// DisableIdleHalt asks the kernel to keep all processors from halting when idle, until the returned
+// Closer is closed. This removes the processor's wake-up time from measured latencies: a thread
+// that becomes runnable starts at once. The kernel polls instead of halting, and the polling still
+// counts as idle time. The request usually requires root.
+func DisableIdleHalt() (io.Closer, error) {
+	if !canPollWhenIdle() {
+		return nil, errors.New("the kernel has no way to wait without halting a processor")
+	}
+	// The device takes the longest acceptable wake-up time, in microseconds, as an int32. The kernel
+	// respects that limit for as long as the file is open.
+	f, err := os.OpenFile("/dev/cpu_dma_latency", os.O_WRONLY, 0)
+	if err != nil {
+		return nil, err
+	}
+	zeroMicroseconds := []byte{0, 0, 0, 0}
+	if _, err := f.Write(zeroMicroseconds); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// canPollWhenIdle reports whether the shallowest idle state is POLL, the only one in which a
+// processor spins in the kernel instead of halting.
+func canPollWhenIdle() bool {
+	name, err := os.ReadFile("/sys/devices/system/cpu/cpu0/cpuidle/state0/name")
+	return err == nil && strings.TrimSpace(string(name)) == "POLL"
+}
+
+// KeepAwake is the fallback for DisableIdleHalt that needs no kernel support. It runs a busy loop on
+// each of the given processors, in a lowest-priority thread that yields at once to any other thread.
+//
+// KeepAwake returns when the loops have started. They cannot be stopped, so call it in a dedicated
+// process.
+func KeepAwake(cpus []int) error {
+	if err := lowerPriority(); err != nil { // first, so that the threads of the loops inherit it
+		return err
+	}
+	runtime.GOMAXPROCS(len(cpus) + 1) // one per loop, plus one for the rest of the process
+	started := make(chan error)
+	for _, cpu := range cpus {
+		go occupy(cpu, started)
+	}
+	var errs error
+	for range cpus {
+		errs = errors.Join(errs, <-started)
+	}
+	return errs
+}
+
+// occupy pins its thread to cpu, sends the outcome to started and, if successful, spins forever.
+func occupy(cpu int, started chan<- error) {
+	runtime.LockOSThread()
+	err := pin(cpu)
+	started <- err
+	if err == nil {
+		spin()
+	}
+}
+
+// spin never returns, because x stays at sqrt(2+2) = 2. Each square root must wait for the previous
+// one, which leaves most of the core's execution units free for the sibling hardware thread.
+func spin() {
+	x := 2.0
+	for x > 0 {
+		x = math.Sqrt(x + 2)
+	}
+}
+
+// lowerPriority gives every thread of this process the lowest priority. New threads inherit it.
+func lowerPriority() error {
+	threads, err := os.ReadDir("/proc/self/task")
+	if err != nil {
+		return err
+	}
+	for _, thread := range threads {
+		id, err := strconv.Atoi(thread.Name())
+		if err != nil {
+			return err
+		}
+		if err := setIdlePolicy(id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// setIdlePolicy gives one thread the scheduling policy SCHED_IDLE. It is not an error if the thread
+// has already exited.
+func setIdlePolicy(threadID int) error {
+	var priority int32 // the only field of struct sched_param; must be 0 for SCHED_IDLE
+	_, _, errno := unix.Syscall(unix.SYS_SCHED_SETSCHEDULER,
+		uintptr(threadID), unix.SCHED_IDLE, uintptr(unsafe.Pointer(&priority)))
+	threadExited := errno == unix.ESRCH
+	if errno != 0 && !threadExited {
+		return fmt.Errorf("sched_setscheduler: %w", errno)
+	}
+	return nil
+}

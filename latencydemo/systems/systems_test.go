@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/systemtest"
 	"felix/latencydemo/internal/trial/plan"
@@ -40,7 +40,7 @@ func TestContract(t *testing.T) {
 	} {
 		t.Run(tt.system.String(), func(t *testing.T) {
 			if _, err := exec.LookPath(tt.server); err != nil {
-				t.Skipf("%s is not installed: %s", tt.server, tt.install)
+				racetest.Missing(t, tt.server+": "+tt.install)
 			}
 			systemtest.Contract(t, tt.system)
 		})
@@ -49,32 +49,16 @@ func TestContract(t *testing.T) {
 
 // If the server cuts a subscriber off, the first reason must say so.
 func TestCutOffIsNamed(t *testing.T) {
-	for _, tt := range []struct {
-		server string
-		c      workload.Case
-		set    string
-		slow   string
-	}{
-		{"redis-server", workload.Case{System: workload.SystemRedis, Payload: 4096, Batch: 64}, "output_buffer=1mb", "0:1MB"},
-		// The client reads all that arrives, however slow the subscriber is. But it hardly follows 16 subscriptions to a flood if
-		// the server may hold back only 1 MB for each.
-		{"nats-server", workload.Case{System: workload.SystemNATS, Payload: 64 << 10, Batch: 64, Fanout: 16}, "max_pending=1MB", ""},
+	for server, c := range map[string]workload.Case{
+		"redis-server": {System: workload.SystemRedis, SystemSet: map[string]string{"output_buffer": "1mb"}},
+		"nats-server":  {System: workload.SystemNATS, SystemSet: map[string]string{"max_pending": "1MB"}},
 	} {
-		t.Run(tt.server, func(t *testing.T) {
-			if _, err := exec.LookPath(tt.server); err != nil {
-				t.Skip(err)
+		t.Run(server, func(t *testing.T) {
+			if _, err := exec.LookPath(server); err != nil {
+				racetest.Missing(t, server)
 			}
-			name, value, _ := strings.Cut(tt.set, "=")
-			tt.c.SystemSet = map[string]string{name: value}
-			if tt.slow != "" {
-				if err := tt.c.Slow.Set(tt.slow); err != nil {
-					t.Fatal(err)
-				}
-			}
-			r := systemtest.Run(t, tt.c, func(s *plan.Spec) { s.Sizes.Total, s.Sizes.Duration = 0, 10*time.Second })
-			if r.Valid && tt.slow == "" {
-				t.Skip("the clients kept up with the flood, so the server cut nobody off")
-			}
+			c.Payload = 1 << 20 // with its header, one message exceeds the limit, however fast the subscriber is
+			r := systemtest.Run(t, c, func(s *plan.Spec) { s.Sizes.Total, s.Sizes.Warmup = 4, 0 })
 			if r.Valid || !strings.Contains(r.Reasons[0], "the server cut the subscriber off") {
 				t.Errorf("valid %v, reasons %q: want first that a subscriber was cut off", r.Valid, r.Reasons)
 			}

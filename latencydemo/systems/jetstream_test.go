@@ -1,0 +1,188 @@
+package systems_test
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"felix/internal/racetest"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/system"
+	"felix/latencydemo/internal/systemtest"
+	"felix/latencydemo/internal/trial/plan"
+)
+
+var jetStreamCase = workload.Case{System: workload.SystemJetStream, Payload: 256}
+
+// A run wrote into the user's stream "latency", left its messages there, and said "stored" of a stream in memory.
+func TestJetStreamUsesOwnStreams(t *testing.T) {
+	s := startNATS(t, "")
+	s.addStream(jetstream.StreamConfig{Name: "latency", Storage: jetstream.MemoryStorage})
+	const untouched = "latency: 0 messages, 0 consumers"
+
+	c := jetStreamCase
+	c.Streams = 2
+	r := s.run(c, nil)
+	wantSystemSettings(t, r, map[string]string{"storage": "file, server", "replicas": "1, server", "max_msgs": "none, server"})
+	if r.Promise.Ack != runrecord.AckStored {
+		t.Errorf("promise %v, want ack stored", r.Promise)
+	}
+	s.wantStreams(untouched)
+
+	s.run(jetStreamCase, withStream("missing"))
+	s.wantStreams(untouched)
+
+	_, err := s.try(workload.Case{System: workload.SystemJetStream, Payload: 2 << 20}, nil) // fails after Prepare
+	wantUsageError(t, err, "max_payload", "--payload")
+	s.wantStreams(untouched)
+
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	r, err = systemtest.Try(ctx, jetStreamCase, func(spec *plan.Spec) { s.aim(spec, whileMeasuring(interrupt)) })
+	if err != nil || !r.Interrupted {
+		t.Errorf("record %+v, %v; want an interrupted run", r, err)
+	}
+	s.wantStreams(untouched)
+}
+
+// whileMeasuring makes a trial last for a minute, and calls do once when it measures.
+func whileMeasuring(do func()) func(*plan.Spec) {
+	once := sync.OnceFunc(do)
+	return func(spec *plan.Spec) {
+		spec.Sizes.Total, spec.Sizes.Duration = 0, time.Minute
+		spec.Progress = func(p plan.Progress) {
+			if p.Phase == plan.PhaseMeasure {
+				once()
+			}
+		}
+	}
+}
+
+func TestJetStreamReadsNamedStream(t *testing.T) {
+	s := startNATS(t, "")
+	js := s.jetStream()
+	for _, tt := range []struct {
+		name    string
+		config  jetstream.StreamConfig
+		promise string
+		set     map[string]string
+		refusal string
+	}{
+		{
+			name: "memory", config: jetstream.StreamConfig{Storage: jetstream.MemoryStorage, Subjects: []string{"orders.*.>"}},
+			promise: "ack received, slow readers: read it later", set: map[string]string{"storage": "memory, server"},
+		},
+		{
+			name: "async", config: jetstream.StreamConfig{PersistMode: jetstream.AsyncPersistMode},
+			promise: "ack received, slow readers: read it later", set: map[string]string{"persist_mode": "async, server"},
+		},
+		{
+			name: "ring", config: jetstream.StreamConfig{MaxMsgs: 1000},
+			promise: "ack stored, slow readers: dropped", set: map[string]string{"max_msgs": "1000, server"},
+		},
+		{
+			name: "refusing", config: jetstream.StreamConfig{MaxBytes: 1 << 20, Discard: jetstream.DiscardNew},
+			promise: "ack stored, slow readers: read it later", set: map[string]string{"discard": "new, server"},
+		},
+		{
+			name: "aging", config: jetstream.StreamConfig{MaxAge: time.Hour, Discard: jetstream.DiscardNew},
+			promise: "ack stored, slow readers: dropped", set: map[string]string{"max_age": "1h0m0s, server"},
+		},
+		{name: "queue", config: jetstream.StreamConfig{Retention: jetstream.WorkQueuePolicy}, refusal: "work queue"},
+		{name: "silent", config: jetstream.StreamConfig{NoAck: true}, refusal: "no acks"},
+		{name: "small", config: jetstream.StreamConfig{MaxMsgSize: 100}, refusal: "max_msg_size is 100"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			s := &usersNATS{t: t, addr: s.addr}
+			tt.config.Name = tt.name
+			s.addStream(tt.config)
+			defer func() { _ = js.DeleteStream(t.Context(), tt.name) }() // the next row would show a stream that is left
+			if tt.refusal != "" {
+				_, err := s.try(jetStreamCase, withStream(tt.name))
+				wantUsageError(t, err, tt.refusal, "leave --stream out")
+				s.wantStreams(tt.name + ": 0 messages, 0 consumers")
+				return
+			}
+			r := s.run(jetStreamCase, withStream(tt.name))
+			if got := r.Promise.String(); got != tt.promise+", no TLS" {
+				t.Errorf("promise %q, want %q", got, tt.promise)
+			}
+			wantSystemSettings(t, r, tt.set)
+			s.wantStreams(tt.name + ": 66 messages, 0 consumers") // with the warm-up
+		})
+	}
+}
+
+// Without its stream, every publish fails. The run must say so instead of going on.
+func TestJetStreamDeletedStreamEndsTheRun(t *testing.T) {
+	s := startNATS(t, "")
+	js := s.jetStream()
+	r, err := s.try(jetStreamCase, func(spec *plan.Spec) {
+		withStream("brief")(spec)
+		spec.Case.Rate = 500
+		whileMeasuring(func() {
+			if err := js.DeleteStream(t.Context(), "brief"); err != nil {
+				t.Error(err)
+			}
+		})(spec)
+	})
+	if err != nil || r.Valid || !strings.Contains(fmt.Sprint(r.Reasons), "publish to brief: nats: no response from stream") {
+		t.Fatalf("record %+v, %v; want a run that ends for the missing stream", r, err)
+	}
+}
+
+func TestJetStreamDisabled(t *testing.T) {
+	_, err := startNATS(t, "jetstream: disabled").try(jetStreamCase, nil)
+	wantUsageError(t, err, "create stream", "--jetstream")
+}
+
+// An ack is synced only on a disk, and only assumed to be so if the server's setting or its file system is unknown.
+func TestJetStreamPromiseOfSync(t *testing.T) {
+	for _, tt := range []struct {
+		fileSystem  string
+		unconfirmed []string
+		want        string
+	}{
+		{"ext4", nil, "ack synced,"},
+		{"ext4", []string{"sync_interval"}, "ack synced (assumed),"},
+		{"", nil, "ack synced (assumed),"},
+		{"tmpfs", nil, "ack stored,"},
+		{"ramfs", []string{"sync_interval"}, "ack stored,"},
+	} {
+		p, err := system.Find(workload.SystemJetStream).Promise(&system.Trial{
+			Case: workload.Case{Acks: workload.AcksPerBatch}, UsersServer: true, Unconfirmed: tt.unconfirmed,
+			Set: map[string]string{"storage": "file", "sync_interval": "always", "file_system": tt.fileSystem},
+		})
+		if err != nil || !strings.HasPrefix(p.String(), tt.want) {
+			t.Errorf("on %q, with %q assumed: promise %v, %v; want %s", tt.fileSystem, tt.unconfirmed, &p, err, tt.want)
+		}
+	}
+}
+
+// The user's command starts this server, so the facts travel from the process that watches it to the record.
+func TestJetStreamOfUsersCommand(t *testing.T) {
+	if _, err := exec.LookPath("nats-server"); err != nil {
+		racetest.Missing(t, "nats-server: scripts/tool nats-server")
+	}
+	store := t.TempDir()
+	r := systemtest.Run(t, jetStreamCase, func(s *plan.Spec) {
+		s.Sizes.Total = 50
+		s.Serve.Command = fmt.Sprintf("exec nats-server --addr {host} --port {port} --jetstream --store_dir '%s'", store)
+	})
+	systemtest.MustBeComplete(t, r)
+	wantSystemSettings(t, r, map[string]string{"storage": "file, server", "sync_interval": "2m, assumed: default"})
+	if r.Versions == nil || r.Versions.Server == nil {
+		t.Errorf("versions %+v: want that of the server", r.Versions)
+	}
+	if left, _ := filepath.Glob(filepath.Join(store, "jetstream", "*", "streams", "latencydemo-*")); len(left) > 0 {
+		t.Errorf("the run has left %q", left)
+	}
+}

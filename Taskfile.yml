@@ -60,6 +60,12 @@ tasks:
     cmds:
       - scripts/measure run --grid brokers {{.CLI_ARGS}}
 
+  perf:nats-bench:
+    desc: 'Compares the rate of our NATS clients with "nats bench" on one server, in 10 pairs (-- 128 4000000: bytes and messages)'
+    interactive: true
+    cmds:
+      - scripts/nats-bench {{.CLI_ARGS}}
+
   perf:gate:
     desc: 'Judges this checkout, as it is, against BASE (main by default; BASE=REF scripts/task perf:gate); exit codes 0, 1, 2, 3'
     deps: [build:measure]

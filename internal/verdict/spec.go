@@ -191,9 +191,10 @@ func GatedMetrics(requested []runrecord.Metric, c *runrecord.Case) []runrecord.M
 		wanted = c.ComparedMetrics()
 	}
 	var gated []runrecord.Metric
-	for _, m := range gateableMetrics() {
-		if slices.Contains(wanted, m) && m.Info().Meaningful(c) {
-			gated = append(gated, m)
+	for i := range runrecord.MetricInfos {
+		m := &runrecord.MetricInfos[i]
+		if !m.OnlyShown && slices.Contains(wanted, m.Metric) && m.Meaningful(c) {
+			gated = append(gated, m.Metric)
 		}
 	}
 	return gated

@@ -59,7 +59,7 @@ func meansNothing(text []rune, i int) bool {
 	case '_':
 		return inWord(before) && inWord(after)
 	case '[':
-		return i > 0 // at the start it could define a link, or be a check box
+		return true // but see Block
 	case ']':
 		return after != '('
 	case '&':
@@ -72,8 +72,9 @@ func meansNothing(text []rune, i int) bool {
 func EscapePipes(markdown string) string { return strings.ReplaceAll(markdown, "|", `\|`) }
 
 var (
-	// blockMarker matches the start of a heading, a quotation or a list, and a rule or an underline.
-	blockMarker = regexp.MustCompile(`^(>|(#+|[-+])( |$)|[-=:][-=: ]*$)`)
+	// blockMarker matches the start of a heading, a quotation, a list, a link definition or a check box, and a rule
+	// or an underline.
+	blockMarker = regexp.MustCompile(`^([>[]|(#+|[-+])( |$)|[-=:][-=: ]*$)`)
 	listNumber  = regexp.MustCompile(`^(\d+)([.)]( |$))`)
 	headingEnd  = regexp.MustCompile(` (#+)$`)
 )

@@ -10,6 +10,7 @@ import (
 
 	"felix/internal/gate"
 	"felix/internal/racetest"
+	"felix/internal/runrecord"
 	"felix/internal/session/builds"
 )
 
@@ -69,8 +70,13 @@ func TestABJudgesAnotherRepository(t *testing.T) {
 			t.Fatalf("record %+v of %s: want a server of NATS without TLS", rec.BenchBuild, rec.Case.Key)
 		}
 	}
-	if code, _, stderr := b.call("ab", "--resume", dir); code != 1 {
+	code, stdout, stderr := b.call("ab", "--resume", dir)
+	if code != 1 {
 		t.Errorf("resumed: exit code %d, want 1 again:\n%s", code, stderr)
+	}
+	// Profiles would cover only our clients, which are the same in both arms.
+	if _, err := os.Stat(filepath.Join(dir, runrecord.ProfiledFile)); err == nil || !strings.Contains(stdout, "\nwhere      the server's CPU time") {
+		t.Errorf("want the server's CPU time, and no profiles (%v):\n%s", err, stdout)
 	}
 	if code, _, stderr := b.ab("ab", "--serve", "x", "one", "two"); code != 2 || !strings.Contains(stderr, "--serve needs --repo") {
 		t.Errorf("--serve alone: exit code %d:\n%s", code, stderr)

@@ -181,7 +181,7 @@ func fakePair(args []string) int {
 		r.Rates.CapacityMsgsPerSec = &msgs
 	}
 	user, system := int64(2e9*worse), int64(0)
-	r.Processes = []runrecord.Process{{UserNs: &user, SystemNs: &system}}
+	r.Processes = []runrecord.Process{{Name: "broker", UserNs: &user, SystemNs: &system}}
 	if does["lose"] {
 		r.Valid, r.Reasons = false, []string{"shortfall: 7 of 1048576 deliveries are lost"}
 	}

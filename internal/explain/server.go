@@ -32,8 +32,7 @@ func (t *Trials) onlyServersDiffer() bool {
 	}
 	// Slow and fast trials of one side have the same server too, so the clients can be what makes some trials slow.
 	// But a session that judges the commits of another repository asks only about their server.
-	oneSide := base.SessionID != nil && optional.OrZero(head.SessionID) == *base.SessionID &&
-		optional.OrZero(base.Arm) == optional.OrZero(head.Arm)
+	oneSide := sameSession(base, head) && optional.OrZero(base.Arm) == optional.OrZero(head.Arm)
 	otherRepository := head.BenchBuild != nil && head.Case.System != workload.SystemFelix
 	return !oneSide || otherRepository
 }
@@ -45,19 +44,26 @@ func hasSeparateServer(r *runrecord.Record) bool {
 
 // sameClients reports whether the clients of two trials are known to have the same code, work and settings.
 func sameClients(a, b *runrecord.Record) bool {
-	return sameCode(clientBuild(a), clientBuild(b)) && maps.Equal(a.Env, b.Env) && maps.Equal(clientFacts(a), clientFacts(b))
+	return sameClientCode(a, b) && maps.Equal(a.Env, b.Env) && maps.Equal(clientFacts(a), clientFacts(b))
 }
+
+func sameClientCode(a, b *runrecord.Record) bool {
+	if a.BenchBuild != nil && b.BenchBuild != nil && sameSession(a, b) {
+		return true // such a session has one latencydemo for all arms
+	}
+	x, y := clientBuild(a), clientBuild(b)
+	return knownAndEqual(x.BinarySHA256, y.BinarySHA256) || knownAndEqual(x.CodeSHA256, y.CodeSHA256)
+}
+
+func sameSession(a, b *runrecord.Record) bool { return knownAndEqual(a.SessionID, b.SessionID) }
+
+func knownAndEqual(a, b *string) bool { return a != nil && b != nil && *a == *b }
 
 func clientBuild(r *runrecord.Record) *runrecord.Build {
 	if r.BenchBuild != nil {
 		return r.BenchBuild
 	}
 	return &r.Build
-}
-
-func sameCode(a, b *runrecord.Build) bool {
-	equal := func(x, y *string) bool { return x != nil && y != nil && *x == *y }
-	return equal(a.BinarySHA256, b.BinarySHA256) || equal(a.CodeSHA256, b.CodeSHA256)
 }
 
 // clientFacts returns the workload and the settings that decide what the clients do.

@@ -28,10 +28,9 @@ func (x *Experiment) ExplainVerdict(v gate.Result) error {
 		return err
 	}
 
-	// Profile only the first cell, which has the clearest difference. An unpaired cell compares head's slow trials
-	// with its fast trials, which profiles of base and head cannot explain.
+	// Profile only the first cell, which has the clearest difference.
 	cells := explanation.Cells
-	worthProfiling := len(cells) > 0 && cells[0].Paired && cells[0].Explained()
+	worthProfiling := len(cells) > 0 && cells[0].WorthProfiling()
 	if worthProfiling && !x.interrupted() {
 		if err := x.profileCell(cells[0].Name, base, head); err != nil {
 			return err

@@ -213,7 +213,9 @@ func (x *Experiment) writePlannedTimes(w io.Writer) {
 	for i, pairs := range x.Spec.Looks {
 		fmt.Fprintf(w, "look %-5d %d pairs: after about %s\n", i+1, pairs, cmd.About(x.TimeFor(pairs)))
 	}
-	if x.explainsFailures() {
+	if x.explainsFailures() && x.opts.hasRepo() {
+		fmt.Fprintln(w, "explains   a failure, from the CPU time and memory of the server (not with --no-explain)")
+	} else if x.explainsFailures() {
 		fmt.Fprintf(w, "explains   a failure, from CPU profiles that take up to %s more (not with --no-explain)\n",
 			cmd.About(x.longestProfilingTime()))
 	}

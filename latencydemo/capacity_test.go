@@ -14,6 +14,8 @@ import (
 	"felix/internal/cli"
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
+	"felix/latencydemo/internal/capacity"
+	"felix/latencydemo/internal/exit"
 )
 
 // The subscriber reads at most 1,500 messages/s, so that is the capacity. The budget is too short to find it exactly,
@@ -39,8 +41,8 @@ func TestCapacity(t *testing.T) {
 			t.Errorf("the session keeps %+v, %v; want %+v", kept, err, c)
 		}
 		found := c.MsgsPerSec != nil
-		if found && *c.MsgsPerSec > 1.1*truth || found != (code == exitValid) {
-			t.Errorf("exit code %d, want %d and a rate of at most %d", code, exitValid, truth)
+		if found && *c.MsgsPerSec > 1.1*truth || found != (code == exit.Valid) {
+			t.Errorf("exit code %d, want %d and a rate of at most %d", code, exit.Valid, truth)
 		}
 		if !found && i > 0 { // on a busy machine, the first few trials may all be disturbed
 			t.Error("no rate was found")
@@ -61,7 +63,7 @@ func TestCapacity(t *testing.T) {
 	}
 	soft, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
-	findCapacity(cli.Stops{Soft: soft, Hard: t.Context()}, []string{"--resume", dir}, io.Discard, io.Discard)
+	capacity.Run(cli.Stops{Soft: soft, Hard: t.Context()}, []string{"--resume", dir}, io.Discard, io.Discard)
 	if kept, err := runrecord.ReadCapacity(&runrecord.Session{Dir: dir}); err != nil || kept != nil {
 		t.Errorf("after an interrupted search the session keeps %+v, %v", kept, err)
 	}
@@ -71,7 +73,7 @@ func TestCapacityWithoutTime(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	var stdout, stderr bytes.Buffer
 	code := Main([]string{"capacity", "--session-dir", filepath.Join(t.TempDir(), "s"), "--budget", "1ns"}, strings.NewReader(""), &stdout, &stderr)
-	if code != exitUsage || !strings.Contains(stderr.String(), "--budget 1ns: no trial fits") {
+	if code != exit.Usage || !strings.Contains(stderr.String(), "--budget 1ns: no trial fits") {
 		t.Errorf("exit code %d\n%s%s", code, &stdout, &stderr)
 	}
 }

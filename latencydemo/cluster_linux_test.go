@@ -19,6 +19,7 @@ import (
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/secret"
+	"felix/latencydemo/internal/exit"
 )
 
 // rankSet is a trial on several machines, of which this one plays all.
@@ -229,7 +230,7 @@ func TestClusterFaults(t *testing.T) {
 	invalid := func(t *testing.T, x *rankSet, want string) {
 		t.Helper()
 		codes, said := x.end()
-		if codes[0] != exitInvalid {
+		if codes[0] != exit.Invalid {
 			t.Errorf("exit codes %v\n%s", codes, said)
 		}
 		if r := x.record(); r.Valid || !strings.Contains(strings.Join(r.Reasons, "; "), want) {
@@ -255,7 +256,7 @@ func TestClusterFaults(t *testing.T) {
 			if err := x.all[0].cmd.Process.Kill(); err != nil {
 				t.Error(err)
 			}
-			if codes, said := x.end(); codes[1] != exitInvalid || !strings.Contains(said[1], "rank 0 at 127.0.0.1:") {
+			if codes, said := x.end(); codes[1] != exit.Invalid || !strings.Contains(said[1], "rank 0 at 127.0.0.1:") {
 				t.Errorf("exit codes %v\n%s", codes, said)
 			}
 		},

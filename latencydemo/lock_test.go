@@ -12,6 +12,7 @@ import (
 
 	"felix/internal/host/lock"
 	"felix/internal/racetest"
+	"felix/latencydemo/internal/exit"
 )
 
 // command returns a short run of latencydemo, in the environment of the test.
@@ -44,9 +45,9 @@ func TestNoWaitRefuses(t *testing.T) {
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	err := cmd.Run()
-	var exit *exec.ExitError
-	if !errors.As(err, &exit) || exit.ExitCode() != exitUsage {
-		t.Errorf("%v, want exit code %d", err, exitUsage)
+	var exited *exec.ExitError
+	if !errors.As(err, &exited) || exited.ExitCode() != exit.Usage {
+		t.Errorf("%v, want exit code %d", err, exit.Usage)
 	}
 	lines := strings.Split(strings.TrimSpace(stderr.String()), "\n")
 	if len(lines) != 2 || !strings.Contains(lines[0], fmt.Sprintf("pid %d", os.Getpid())) || !strings.Contains(lines[1], "--no-wait") {

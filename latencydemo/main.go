@@ -12,7 +12,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -24,15 +23,19 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/host/sched"
 	"felix/internal/secret"
 	"felix/internal/session"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/calibrate"
+	"felix/latencydemo/internal/capacity"
+	"felix/latencydemo/internal/exit"
+	"felix/latencydemo/internal/options"
+	"felix/latencydemo/internal/series"
 	"felix/latencydemo/internal/trial/child"
-)
-
-const (
-	exitValid   = 0
-	exitInvalid = 1
-	exitUsage   = 2
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/ranks"
+	"felix/latencydemo/internal/trial/target"
 )
 
 func main() {
@@ -51,11 +54,11 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	}
 	args, err := secret.Unpack(args)
 	if err != nil {
-		return failWith(stderr, exitUsage, err)
+		return exit.FailWith(stderr, exit.Usage, err)
 	}
 	secret.Learn(args...)
 	// The matrix command and latencydemo --repeat run each trial in a child process.
-	isChild := isChildProcess()
+	isChild := options.IsChildProcess()
 	if isChild {
 		session.WriteInBackground() // otherwise a terminal may stop this process when it writes
 	}
@@ -66,13 +69,13 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		}
 	})
 	defer release()
-	cancelExit := exitAtSecondStop(stop, quitTimeout)
+	cancelExit := exit.AtSecondStop(stop, quitTimeout)
 	defer cancelExit()
 
 	out := cli.NewOutput(stdout) // remembers a failed write
 	code := run(stop, args, out, stderr)
 	if err := out.Err(); err != nil {
-		return failWith(stderr, max(code, exitInvalid), fmt.Errorf("write to stdout: %w", err))
+		return exit.FailWith(stderr, max(code, exit.Invalid), fmt.Errorf("write to stdout: %w", err))
 	}
 	return code
 }
@@ -82,23 +85,23 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 func run(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
 	if len(args) > 0 {
 		switch args[0] {
-		case calibrateWord:
-			return calibrate(stop.Soft, args[1:], stdout, stderr)
-		case capacityWord:
-			return findCapacity(stop, args[1:], stdout, stderr)
+		case calibrate.Word:
+			return calibrate.Run(stop.Soft, args[1:], stdout, stderr)
+		case capacity.Word:
+			return capacity.Run(stop, args[1:], stdout, stderr)
 		}
 	}
-	o, err := parseFlags(args, os.Environ())
+	o, err := options.Parse(args, os.Environ())
 	switch {
 	case errors.Is(err, pflag.ErrHelp):
-		all := slices.Contains(args, "--"+helpAllFlag)
-		fmt.Fprint(stdout, helpPage(all))
-		return exitValid
+		all := slices.Contains(args, "--"+options.HelpAllFlag)
+		fmt.Fprint(stdout, options.HelpPage(all))
+		return exit.Valid
 	case err != nil:
-		return fail(stderr, err)
-	case o.version:
-		printVersion(stdout, o.jsonToStdout())
-		return exitValid
+		return exit.Fail(stderr, err)
+	case o.Version:
+		options.PrintVersion(stdout, o.JSONToStdout())
+		return exit.Valid
 	default:
 		return runCase(stop, o, stdout, stderr)
 	}
@@ -108,34 +111,59 @@ func run(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
 // Without it the process could hang for ever, in a write to a pipe that nobody reads.
 const quitTimeout = 3 * time.Second
 
-// exitAtSecondStop arranges for the process to exit delay after the second Ctrl-C. Call cancel before
-// the release function of cli.WatchStops, because releasing also cancels stop.Hard.
-func exitAtSecondStop(stop cli.Stops, delay time.Duration) (cancel func() bool) {
-	return context.AfterFunc(stop.Hard, func() {
-		time.Sleep(delay)
-		os.Exit(exitInvalid)
-	})
-}
-
-// fail prints the error and its hint, one line each. It returns exitUsage for a *cli.UsageError, and
-// exitInvalid for others.
-func fail(stderr io.Writer, err error) int {
-	if errors.Is(err, context.Canceled) && !isUsageError(err) {
-		err = errors.New("interrupted before anything was measured")
+// runCase is what latencydemo does without a subcommand. It measures the workload that the flags
+// describe, or only prints it for --dry-run. Like the functions below, it returns the exit code.
+func runCase(stop cli.Stops, o *options.Options, stdout, stderr io.Writer) int {
+	// The default build has no clients for other messaging systems, so it may have to switch builds.
+	if err := options.RestartWithClients(stop.Soft, o.Workload, stderr); err != nil {
+		return exit.Fail(stderr, err)
 	}
-	if cli.PrintError(stderr, "latencydemo", err) {
-		return exitUsage
+	recordedArgs := o.Args
+	if o.HasParent() { // the output flags were added by the parent, not by the user
+		recordedArgs = options.WithoutFlags(o.Flags, o.Args, options.OutputFlags...)
 	}
-	return exitInvalid
+	plan, err := target.Resolve(o.Spec(recordedArgs, stderr))
+	if err != nil {
+		return exit.Fail(stderr, err)
+	}
+	var probe workload.Case // for --against: the workload on a minimal stand-in for the broker
+	if o.Against != workload.ProbeNone {
+		if probe, err = options.ProbeFor(plan.Case, o.Against, o.AgainstTransport); err != nil {
+			return exit.Fail(stderr, err)
+		}
+	}
+	if o.DryRun {
+		o.PrintDryRun(stdout, plan, probe)
+		return exit.Valid
+	}
+
+	plan.Warnings = append(plan.Warnings, setTimerSlack(plan.Case)...)
+	if plan.Cluster != nil && plan.Cluster.Rank > 0 {
+		return followCoordinator(stop, plan, stderr)
+	}
+	return series.Measure(stop, o, plan, probe, stdout, stderr)
 }
 
-// failWith prints the error as fail does, but returns the given exit code.
-func failWith(stderr io.Writer, code int, err error) int {
-	cli.PrintError(stderr, "latencydemo", err)
-	return code
+// setTimerSlack sets how late Linux may wake a sleeping thread of this process and its future
+// children. Doing so may restart the program. A failure yields a warning only if the user gave
+// --timer-slack.
+func setTimerSlack(c workload.Case) (warnings []string) {
+	err := sched.RestartWithTimerSlack(c.EffectiveTimerSlack())
+	if err != nil && c.TimerSlack != 0 {
+		return []string{fmt.Sprintf("--timer-slack %v has no effect: %v", c.TimerSlack, err)}
+	}
+	return nil
 }
 
-func isUsageError(err error) bool {
-	var usage *cli.UsageError
-	return errors.As(err, &usage)
+// followCoordinator takes part in a trial on several machines, in which all processes but rank 0
+// only follow instructions.
+func followCoordinator(stop cli.Stops, plan *plan.Plan, stderr io.Writer) int {
+	cancelExit := exit.AtSecondStop(stop, 0)
+	defer cancelExit()
+	c := plan.Cluster
+	fmt.Fprintf(stderr, "latencydemo: rank %d (%s): waiting for rank 0 at %s\n", c.Rank, c.Host, c.Coordinator)
+	if err := ranks.Join(stop.Soft, plan); err != nil {
+		return exit.Fail(stderr, err)
+	}
+	return exit.Valid
 }

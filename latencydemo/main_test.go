@@ -21,6 +21,7 @@ import (
 	"felix/internal/settings"
 	"felix/internal/transport"
 	"felix/internal/wire"
+	"felix/latencydemo/internal/exit"
 	"felix/latencydemo/internal/trial/child"
 )
 
@@ -84,9 +85,9 @@ func refuse(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	began := time.Now()
 	err := ts.Exec("latencydemo", args[2:]...)
-	var exit *exec.ExitError
-	if !errors.As(err, &exit) || exit.ExitCode() != exitUsage {
-		ts.Fatalf("latencydemo %v: %v, want exit code %d\n%s%s", args[2:], err, exitUsage, ts.ReadFile("stdout"), ts.ReadFile("stderr"))
+	var exited *exec.ExitError
+	if !errors.As(err, &exited) || exited.ExitCode() != exit.Usage {
+		ts.Fatalf("latencydemo %v: %v, want exit code %d\n%s%s", args[2:], err, exit.Usage, ts.ReadFile("stdout"), ts.ReadFile("stderr"))
 	}
 	if took := time.Since(began); took > time.Minute {
 		ts.Fatalf("latencydemo %v: took %v", args[2:], took)
@@ -108,9 +109,9 @@ func refuse(ts *testscript.TestScript, neg bool, args []string) {
 // invalid ARGS… runs latencydemo, which must end with exit code 1.
 func invalid(ts *testscript.TestScript, neg bool, args []string) {
 	err := ts.Exec("latencydemo", args...)
-	var exit *exec.ExitError
-	if neg || !errors.As(err, &exit) || exit.ExitCode() != exitInvalid {
-		ts.Fatalf("latencydemo %v: %v, want exit code %d", args, err, exitInvalid)
+	var exited *exec.ExitError
+	if neg || !errors.As(err, &exited) || exited.ExitCode() != exit.Invalid {
+		ts.Fatalf("latencydemo %v: %v, want exit code %d", args, err, exit.Invalid)
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
+	"felix/latencydemo/internal/exit"
 )
 
 // started is a running latencydemo with its child processes. All of them hold the write end of one pipe as their stderr. So
@@ -156,8 +157,8 @@ func TestCtrlCDrainsAndRecords(t *testing.T) {
 	if err := syscall.Kill(-s.cmd.Process.Pid, syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
-	if code := s.exitCode(t); code != exitInvalid {
-		t.Errorf("exit code %d, want %d", code, exitInvalid)
+	if code := s.exitCode(t); code != exit.Invalid {
+		t.Errorf("exit code %d, want %d", code, exit.Invalid)
 	}
 	if text := s.waitUntilGone(t); !strings.Contains(text, "interrupted: draining") {
 		t.Errorf("stderr: %s", text)
@@ -206,8 +207,8 @@ func TestCtrlCEndsTheSequence(t *testing.T) {
 			if err := syscall.Kill(tt.who(s.cmd.Process.Pid), syscall.SIGINT); err != nil {
 				t.Fatal(err)
 			}
-			if code := s.exitCode(t); code != exitInvalid {
-				t.Errorf("exit code %d, want %d", code, exitInvalid)
+			if code := s.exitCode(t); code != exit.Invalid {
+				t.Errorf("exit code %d, want %d", code, exit.Invalid)
 			}
 			if text := s.waitUntilGone(t); strings.Count(text, "interrupted: draining") != 1 {
 				t.Errorf("stderr: %s", text)
@@ -236,8 +237,8 @@ func TestSequenceOutlivesARunner(t *testing.T) {
 	if err := syscall.Kill(s.cmd.Process.Pid, syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
-	if code := s.exitCode(t); code != exitInvalid {
-		t.Errorf("exit code %d, want %d", code, exitInvalid)
+	if code := s.exitCode(t); code != exit.Invalid {
+		t.Errorf("exit code %d, want %d", code, exit.Invalid)
 	}
 	s.waitUntilGone(t)
 	if !regexp.MustCompile("trial 1 +FAILED: .*ended by SIGKILL: latencydemo printed no record").Match(s.out.Bytes()) || !strings.Contains(s.out.String(), "none of 2 trials is valid") {
@@ -285,8 +286,8 @@ func TestCtrlCEndsTheContest(t *testing.T) {
 	if err := syscall.Kill(-s.cmd.Process.Pid, syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
-	if code := s.exitCode(t); code != exitInvalid {
-		t.Errorf("exit code %d, want %d", code, exitInvalid)
+	if code := s.exitCode(t); code != exit.Invalid {
+		t.Errorf("exit code %d, want %d", code, exit.Invalid)
 	}
 	if text := s.waitUntilGone(t); strings.Count(text, "interrupted: draining") != 1 {
 		t.Errorf("stderr: %s", text)
@@ -327,8 +328,8 @@ func TestEveryInterruptedRunIsRecorded(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if code := s.exitCode(t); code != exitInvalid {
-				t.Errorf("exit code %d, want %d", code, exitInvalid)
+			if code := s.exitCode(t); code != exit.Invalid {
+				t.Errorf("exit code %d, want %d", code, exit.Invalid)
 			}
 			if text := s.waitUntilGone(t); strings.Count(text, "interrupted: draining") != 1 {
 				t.Errorf("stderr: %s", text)
@@ -366,8 +367,8 @@ func TestSecondCtrlCQuitsAtOnce(t *testing.T) {
 		}
 		<-time.After(300 * time.Millisecond) // signals within 250 ms count as one request
 	}
-	if code := s.exitCode(t); code != exitInvalid {
-		t.Errorf("exit code %d, want %d", code, exitInvalid)
+	if code := s.exitCode(t); code != exit.Invalid {
+		t.Errorf("exit code %d, want %d", code, exit.Invalid)
 	}
 	if err := syscall.Kill(broker, syscall.SIGCONT); err != nil {
 		t.Error(err)
@@ -390,8 +391,8 @@ func TestInterruptedRunOutlivesItsReader(t *testing.T) {
 	if err := syscall.Kill(-s.cmd.Process.Pid, syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
-	if code := s.exitCode(t); code != exitInvalid {
-		t.Errorf("exit code %d, want %d", code, exitInvalid)
+	if code := s.exitCode(t); code != exit.Invalid {
+		t.Errorf("exit code %d, want %d", code, exit.Invalid)
 	}
 	if records := recordsIn(t, file); len(records) != 1 || !records[0].Interrupted {
 		t.Errorf("%d records, want the interrupted one", len(records))
@@ -441,8 +442,8 @@ func TestSecondCtrlCQuitsAWriter(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = cmd.Wait() // ProcessState says how it ended
-	if code := cmd.ProcessState.ExitCode(); code != exitInvalid {
-		t.Errorf("%v, want exit code %d", cmd.ProcessState, exitInvalid)
+	if code := cmd.ProcessState.ExitCode(); code != exit.Invalid {
+		t.Errorf("%v, want exit code %d", cmd.ProcessState, exit.Invalid)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"felix/internal/racetest"
+	"felix/latencydemo/internal/exit"
 )
 
 // terminal is a latencydemo that runs in the foreground of its own terminal.
@@ -132,8 +133,8 @@ func TestSequenceInATerminal(t *testing.T) {
 			if err := tt.end(x); err != nil {
 				t.Fatal(err)
 			}
-			if code := x.exitCode(t); code != exitInvalid {
-				t.Errorf("exit code %d, want %d:\n%s", code, exitInvalid, x.text())
+			if code := x.exitCode(t); code != exit.Invalid {
+				t.Errorf("exit code %d, want %d:\n%s", code, exit.Invalid, x.text())
 			}
 			if records := recordsIn(t, file); len(records) != 1 || !records[0].Interrupted {
 				t.Errorf("%d records, want the interrupted one:\n%s", len(records), x.text())
@@ -156,7 +157,7 @@ func TestColoursOnATerminal(t *testing.T) {
 			t.Setenv("NO_COLOR", tt.noColour)
 			t.Setenv("TERM", "xterm")
 			x := startInTerminal(t, "--duration", "400ms", "--warmup", "10")
-			if code := x.exitCode(t); code != exitValid {
+			if code := x.exitCode(t); code != exit.Valid {
 				t.Fatalf("exit code %d:\n%s", code, x.text())
 			}
 			x.waitFor(t, tt.want)

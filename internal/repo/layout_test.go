@@ -185,14 +185,34 @@ var packageRules = []packageRule{
 
 	{path: "broker/brokerd", floor: mains, quic: true, imports: []string{
 		"broker/metrics", "broker/service", "internal/build", "internal/cli", "internal/host/sched", "internal/settings"}},
+	{path: "latencydemo/internal/exit", floor: mains, imports: []string{"internal/cli"}},
+	{path: "latencydemo/internal/summary", floor: mains, imports: []string{
+		"internal/cells", "internal/cells/hist", "internal/cli", "internal/host", "internal/runrecord",
+		"internal/settings", "internal/workload"}},
+	{path: "latencydemo/internal/options", floor: mains, quic: true, imports: []string{
+		"internal/build", "internal/cli", "internal/host/lock", "internal/runrecord", "internal/secret",
+		"internal/session", "internal/session/builds", "internal/settings", "internal/workload",
+		"latencydemo/internal/cluster", "latencydemo/internal/summary", "latencydemo/internal/system",
+		"latencydemo/internal/trial/judge", "latencydemo/internal/trial/plan", "presets"}},
+	{path: "latencydemo/internal/series", floor: mains, quic: true, imports: []string{
+		"internal/cells", "internal/cli", "internal/runrecord", "internal/session", "internal/session/design",
+		"internal/stat", "internal/verdict", "internal/workload", "internal/workload/grid", "latencydemo/internal/exit",
+		"latencydemo/internal/options", "latencydemo/internal/summary", "latencydemo/internal/trial",
+		"latencydemo/internal/trial/judge", "latencydemo/internal/trial/plan"}},
+	{path: "latencydemo/internal/calibrate", floor: mains, quic: true, imports: []string{
+		"internal/cli", "internal/host/lock", "internal/runrecord", "internal/workload", "latencydemo/internal/exit",
+		"latencydemo/internal/options", "latencydemo/internal/summary", "latencydemo/internal/trial",
+		"latencydemo/internal/trial/plan", "latencydemo/internal/trial/target"}},
+	{path: "latencydemo/internal/capacity", floor: mains, quic: true, imports: []string{
+		"internal/cli", "internal/runrecord", "internal/session", "internal/session/builds", "internal/session/design",
+		"internal/settings", "internal/workload", "internal/workload/grid", "latencydemo/internal/exit",
+		"latencydemo/internal/options", "latencydemo/internal/summary", "latencydemo/internal/trial/plan",
+		"latencydemo/internal/trial/target", "presets"}},
 	{path: "latencydemo", floor: mains, quic: true, imports: []string{
-		"internal/build", "internal/cells", "internal/cells/hist", "internal/cli", "internal/host", "internal/host/lock",
-		"internal/host/sched", "internal/runrecord", "internal/secret", "internal/session", "internal/session/builds",
-		"internal/session/design", "internal/settings", "internal/stat", "internal/verdict", "internal/workload",
-		"internal/workload/grid", "latencydemo/internal/cluster", "latencydemo/internal/system",
-		"latencydemo/internal/trial", "latencydemo/internal/trial/child", "latencydemo/internal/trial/judge",
-		"latencydemo/internal/trial/plan", "latencydemo/internal/trial/ranks", "latencydemo/internal/trial/target",
-		"presets"}},
+		"internal/cli", "internal/host/sched", "internal/secret", "internal/session", "internal/workload",
+		"latencydemo/internal/calibrate", "latencydemo/internal/capacity", "latencydemo/internal/exit",
+		"latencydemo/internal/options", "latencydemo/internal/series", "latencydemo/internal/trial/child",
+		"latencydemo/internal/trial/plan", "latencydemo/internal/trial/ranks", "latencydemo/internal/trial/target"}},
 	{path: "matrix/internal/cmd", floor: mains, imports: []string{
 		"internal/cells", "internal/cells/table", "internal/cli", "internal/runrecord", "internal/session",
 		"internal/settings", "internal/workload", "internal/workload/grid", "presets"}},
@@ -258,7 +278,8 @@ var dependencyRules = []struct {
 }{
 	{"github.com/spf13/pflag", []string{"latencydemo", "matrix", "analysis", "broker/brokerd",
 		"matrix/internal/cmd", "matrix/internal/run", "matrix/internal/ab", "matrix/internal/bisect", "matrix/internal/reproduce",
-		"matrix/internal/sessions"}, "flags belong to commands"},
+		"matrix/internal/sessions", "latencydemo/internal/options", "latencydemo/internal/calibrate",
+		"latencydemo/internal/capacity"}, "flags belong to commands"},
 	{"gopkg.in/yaml.v3", []string{"internal/settings", "internal/workload/grid", "internal/gate", "presets"}, "settings, grids, gates and profiles are the only YAML"},
 	{"github.com/prometheus/", []string{"broker/metrics"}, "only brokerd exports metrics, and latencydemo must compile fast"},
 	{"github.com/golang-jwt/", []string{"broker"}, "the broker checks tokens, nobody else"},

@@ -1,0 +1,130 @@
+package capacity
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"felix/internal/cli"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/options"
+)
+
+// parseCapacity parses and validates the arguments of `latencydemo capacity`, which searches for the
+// highest message rate at which a workload keeps a latency promise. For --help it returns
+// pflag.ErrHelp.
+func parseCapacity(args []string) (*capacitySearch, error) {
+	s := &capacitySearch{options: &options.Options{}}
+	f := s.newFlags()
+	if err := options.ParseArgs(f, args); err != nil {
+		return nil, err
+	}
+	if err := s.checkFlags(f); err != nil {
+		return nil, err
+	}
+	if s.resumeDir == "" {
+		return s, nil
+	}
+	if err := checkResumeFlags(f); err != nil {
+		return nil, err
+	}
+	if err := s.readResumedSession(); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// newFlags declares the workload flags and the flags of the search.
+func (s *capacitySearch) newFlags() *pflag.FlagSet {
+	f := options.NewSilentFlagSet("latencydemo capacity")
+	options.AddCaseFlags(f, &s.options.Workload)
+	f.VisitAll(func(flag *pflag.Flag) { flag.Hidden = true }) // latencydemo --help-all lists them
+
+	s.promise = promise{metric: runrecord.P99, limit: 5 * time.Millisecond}
+	f.Var(&s.promise, "slo", "the promise: a percentile of the latency, and its highest value")
+	f.DurationVar(&s.budget, "budget", 2*time.Minute, "time for the search")
+	f.StringVar(&s.dir, "session-dir", "", "keep the trials in `DIR` (default: a new one in results/)")
+	f.StringVar(&s.resumeDir, "resume", "", "continue the search in `DIR`")
+	f.StringVar(&s.options.JSONOut, "json", "",
+		"append the result, one JSON line, to `FILE`; - prints it on stdout")
+	f.BoolVar(&s.options.NoWait, "no-wait", false,
+		"fail when another measurement runs on this machine; do not wait")
+	return f
+}
+
+func capacityHelp() string {
+	defaults := &capacitySearch{options: &options.Options{}}
+	return `latencydemo capacity searches the highest rate at which a case keeps a promise: a percentile of the
+latency is low enough, and no message is lost or refused.
+
+usage: latencydemo capacity [--slo p99=5ms] [flags of the case]
+       latencydemo capacity --resume DIR [--budget 2m]
+
+` + defaults.newFlags().FlagUsages() + `
+latencydemo --help-all lists the flags that describe a case, such as --payload and --fanout.
+exit codes: 0 found; 1 the promise is kept at no rate, or the search was interrupted; 2 usage
+`
+}
+
+// checkFlags rejects arguments that make no sense in a search.
+func (s *capacitySearch) checkFlags(f *pflag.FlagSet) error {
+	if f.NArg() > 0 {
+		return cli.Usagef("latencydemo capacity --help lists the flags", "unexpected argument %q", f.Arg(0))
+	}
+	for _, name := range []string{"rate", "ramp", "load", "burst", "tenants", "overload"} {
+		if f.Changed(name) {
+			return cli.Usagef("leave the flag out", "--%s: the search chooses the load itself", name)
+		}
+	}
+	if err := options.CheckPayloadFlags(f); err != nil {
+		return err
+	}
+	if s.budget <= 0 {
+		return cli.Usagef("2m is the default", "--budget %v: want more than 0", s.budget)
+	}
+	if s.options.Workload.Topology == workload.TopologyExternal {
+		return cli.Usagef("leave --topology out", "--topology external: a search starts its own brokers")
+	}
+	return nil
+}
+
+// checkResumeFlags rejects the flags that would change a resumed search.
+func checkResumeFlags(f *pflag.FlagSet) error {
+	allowed := []string{"resume", "budget", "json", "no-wait"}
+	var rejected string
+	f.Visit(func(given *pflag.Flag) {
+		if !slices.Contains(allowed, given.Name) {
+			rejected = given.Name
+		}
+	})
+	if rejected != "" {
+		return cli.Usagef("leave the flag out",
+			"--%s cannot be used with --resume, which continues the same search", rejected)
+	}
+	return nil
+}
+
+// readResumedSession loads the session named by --resume, and takes the workload and the promise from
+// the command line that began it.
+func (s *capacitySearch) readResumedSession() error {
+	const hint = "give the directory that the search printed"
+	const wordsBeforeFlags = 2 // "latencydemo capacity"
+	resumed, err := runrecord.ReadSession(s.resumeDir)
+	if err != nil {
+		return cli.Usagef(hint, "--resume: %w", err)
+	}
+	if resumed.Kind != runrecord.SessionKindCapacity || len(resumed.Command) < wordsBeforeFlags {
+		return cli.Usagef(hint, "--resume %s: want a session of kind capacity, not %s", s.resumeDir, resumed.Kind)
+	}
+	original, err := parseCapacity(resumed.Command[wordsBeforeFlags:])
+	if err != nil {
+		return fmt.Errorf("the command of session %s: %w", s.resumeDir, err)
+	}
+	s.options.Workload = original.options.Workload
+	s.promise = original.promise
+	s.resumed = resumed
+	return nil
+}

@@ -1,0 +1,161 @@
+package capacity
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/latencydemo/internal/summary"
+)
+
+// promise is the service level objective that `latencydemo capacity` tests at each message rate.
+// For example, --slo p99=5ms promises a 99th-percentile latency of at most 5 ms. Every promise also
+// requires that no message is lost or refused.
+//
+// A *promise implements pflag.Value.
+type promise struct {
+	metric runrecord.Metric // the percentile
+	limit  time.Duration    // maximum latency at that percentile
+}
+
+// tailFractions maps each supported percentile to the fraction of messages that are slower.
+var tailFractions = map[runrecord.Metric]float64{
+	runrecord.P50:  0.5,
+	runrecord.P90:  0.1,
+	runrecord.P99:  0.01,
+	runrecord.P999: 0.001,
+}
+
+// The first words of some violations. The first two are copied from a trial's warnings.
+const (
+	rateNotAchieved = "rate-not-achieved" // the publishers missed the target rate
+	generatorBound  = "generator-bound"   // the benchmark's own load generator was too slow
+	fallsBehind     = "falls behind"      // the backlog grew during the trial
+)
+
+func (p *promise) String() string { return fmt.Sprintf("%s=%v", p.metric.Label(), p.limit) }
+
+func (p *promise) Type() string { return "p50|p90|p99|p99.9=TIME" }
+
+// Set parses a promise such as "p99=5ms".
+func (p *promise) Set(s string) error {
+	label, limitText, _ := strings.Cut(s, "=")
+	metric, supported := percentileByLabel(label)
+	limit, err := time.ParseDuration(limitText)
+	if !supported || err != nil || limit <= 0 {
+		return fmt.Errorf("%q: want a percentile and a time, as p99=5ms; there are p50, p90, p99 and p99.9", s)
+	}
+	*p = promise{metric: metric, limit: limit}
+	return nil
+}
+
+func percentileByLabel(label string) (metric runrecord.Metric, supported bool) {
+	for candidate := range tailFractions {
+		if candidate.Label() == label {
+			return candidate, true
+		}
+	}
+	return metric, false
+}
+
+// messagesNeeded returns how many messages a trial (one benchmark run) must send to have enough
+// samples beyond the percentile. For p99, one message in 100 lies beyond, so 10 samples take 1,000
+// messages, or 1,100 with the safety factor.
+func (p *promise) messagesNeeded() float64 {
+	const safetyFactor = 1.1
+	return math.Round(safetyFactor * runrecord.MinSamplesBeyond / tailFractions[p.metric])
+}
+
+// measuredText returns the percentile that a trial measured, such as "p99 480 us".
+func (p *promise) measuredText(r *runrecord.Record) string {
+	value := p.metric.Value(r)
+	if math.IsNaN(value) {
+		return p.metric.Label() + " unknown"
+	}
+	return p.metric.Label() + " " + summary.Duration(int64(value))
+}
+
+// violation describes the first way in which a trial broke the promise. It returns "" if the trial
+// kept the promise.
+func (p *promise) violation(r *runrecord.Record) string {
+	if !r.Valid {
+		return strings.Join(r.Reasons, "; ")
+	}
+	if r.Counts.Lost > 0 {
+		return fmt.Sprintf("%d of %d deliveries lost", r.Counts.Lost, r.Counts.Expected)
+	}
+	if n := summary.RefusedOrFailed(&r.Counts); n > 0 {
+		return fmt.Sprintf("%d messages refused", n)
+	}
+	if warning := missedRateWarning(r); warning != "" {
+		return warning
+	}
+	latencyNs := p.metric.Value(r)
+	if math.IsNaN(latencyNs) || latencyNs > float64(p.limit) { // NaN if the percentile is unknown
+		return p.measuredText(r)
+	}
+	// A slowly growing backlog needs its own check, because latency would exceed the limit only
+	// after the short trial has ended.
+	maxLag := time.Duration(r.Rates.WindowNs / 100) // 1 % of the measured time
+	if lag := lagAtEnd(r); lag > maxLag {
+		return fmt.Sprintf("%s: by %s at the end", fallsBehind, summary.Duration(int64(lag)))
+	}
+	return ""
+}
+
+// missedRateWarning returns the trial's warning about not reaching the target publish rate, or ""
+// if there is none.
+func missedRateWarning(r *runrecord.Record) string {
+	for _, warning := range r.Warnings {
+		kind, _, _ := strings.Cut(warning, ":")
+		if kind == rateNotAchieved || kind == generatorBound {
+			return warning
+		}
+	}
+	return ""
+}
+
+// lagAtEnd estimates the backlog at the end of a trial: the time from the last publish to the last
+// delivery, minus the median latency. The result is about 0 if no queue was growing.
+func lagAtEnd(r *runrecord.Record) time.Duration {
+	if r.Rates.DrainShare == nil {
+		return 0
+	}
+	drainNs := *r.Rates.DrainShare * float64(r.Rates.WindowNs)
+	return time.Duration(drainNs - runrecord.P50.Value(r))
+}
+
+// causeOf explains why a trial broke the promise. The bounded queues between publisher and
+// subscriber are called checkpoints and are numbered from 1. If one of them is the cause, causeOf
+// also returns its number, and otherwise 0.
+func (p *promise) causeOf(r *runrecord.Record) (text string, checkpoint int) {
+	// A full queue backs up all queues upstream, so search from the subscriber's end.
+	for _, queue := range slices.Backward(r.Checkpoints) {
+		shed := optional.OrZero(queue.Dropped) + optional.OrZero(queue.Rejected)
+		if shed > 0 {
+			return fmt.Sprintf("the %s (%d) drops messages", queue.Name, queue.Number), queue.Number
+		}
+		if summary.BlockedNotably(&queue, r.Rates.WindowNs) {
+			return fmt.Sprintf("the %s (%d) fills", queue.Name, queue.Number), queue.Number
+		}
+	}
+	return p.causeOutsideQueues(r), 0
+}
+
+// causeOutsideQueues explains why a trial broke the promise although none of its queues was full.
+func (p *promise) causeOutsideQueues(r *runrecord.Record) string {
+	violation := p.violation(r)
+	switch {
+	case strings.HasPrefix(violation, generatorBound):
+		return "the generator of the bench is too slow"
+	case p.metric.Value(r) > float64(p.limit):
+		return fmt.Sprintf("the %s exceeds %v, though no queue is full", p.metric.Label(), p.limit)
+	case strings.HasPrefix(violation, fallsBehind):
+		return "the deliveries fall behind, though no queue is full"
+	}
+	return violation
+}

@@ -1,0 +1,215 @@
+package capacity
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"felix/internal/cli"
+	"felix/internal/runrecord"
+	"felix/internal/session"
+	"felix/internal/session/design"
+	"felix/internal/settings"
+	"felix/internal/workload"
+	"felix/internal/workload/grid"
+	"felix/latencydemo/internal/exit"
+	"felix/latencydemo/internal/options"
+	"felix/latencydemo/internal/summary"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/target"
+)
+
+// Word is the name of the subcommand.
+const Word = "capacity"
+
+// The lower the rate, the longer a trial takes to send enough messages for a percentile. The search
+// skips rates that would need more than maxTrialDuration.
+const (
+	minTrialDuration = 1500 * time.Millisecond
+	maxTrialDuration = 10 * time.Second
+	firstRate        = 1000 // messages/s
+)
+
+// capacitySearch implements `latencydemo capacity`, which finds the highest message rate at which a
+// system keeps a latency promise, such as a p99 of at most 5 ms.
+//
+// The search runs one workload in short trials at different rates. It saves the record of each trial
+// in a directory, the session, so that an unfinished search can be resumed.
+type capacitySearch struct {
+	// Set from the command line.
+	options   *options.Options   // the workload and the output flags
+	promise   promise            // --slo
+	budget    time.Duration      // --budget
+	dir       string             // --session-dir
+	resumeDir string             // --resume
+	resumed   *runrecord.Session // the session in resumeDir; nil for a new search
+
+	// Set by prepare.
+	session *session.Session // runs the trials and saves their records
+	rates   *design.Capacity // chooses the rate of each trial
+	stderr  io.Writer
+	live    *cli.Live // shows the latest trial on stderr
+
+	began time.Time // start of the time budget
+}
+
+// Run runs `latencydemo capacity` and returns the exit code.
+func Run(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
+	s, err := parseCapacity(args)
+	if errors.Is(err, pflag.ErrHelp) {
+		fmt.Fprint(stdout, capacityHelp())
+		return exit.Valid
+	}
+	if err != nil {
+		return exit.Fail(stderr, err)
+	}
+	if err := options.RestartWithClients(stop.Soft, s.options.Workload, stderr); err != nil {
+		return exit.Fail(stderr, err)
+	}
+	if err := s.options.PrepareOutputs(); err != nil {
+		return exit.Fail(stderr, err)
+	}
+	if err := s.prepare(stop, args, stderr); err != nil {
+		return exit.Fail(stderr, err)
+	}
+
+	begin := s.createSession
+	if s.resumed != nil {
+		begin = s.reopenSession
+	}
+	waitForOtherMeasurements := !s.options.NoWait
+	release, err := s.session.Open(waitForOtherMeasurements, begin)
+	if err != nil {
+		return exit.Fail(stderr, err)
+	}
+	defer release()
+
+	if err := s.runTrials(); err != nil {
+		return exit.Fail(stderr, s.session.WithDiskHint(err))
+	}
+	return s.report(stdout)
+}
+
+// prepare resolves the workload, and sets up the session and the choice of rates. It writes nothing.
+func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer) error {
+	s.stderr = stderr
+	s.live = cli.NewLive(stderr)
+
+	minRate := s.promise.messagesNeeded() / maxTrialDuration.Seconds()
+	startRate := max(firstRate, minRate)
+	plan, err := s.resolveWorkload(startRate)
+	if err != nil {
+		return err
+	}
+	arm := &session.Arm{ // an arm is one side of a comparison; a search has only one
+		Grid:   &grid.Grid{},
+		Plans:  []runrecord.Plan{plan.Describe()},
+		AtRate: s.trialAt,
+	}
+	if err := s.prepareSession(stop, args, arm); err != nil {
+		return err
+	}
+	s.rates = &design.Capacity{
+		Arm:     arm,
+		First:   startRate,
+		Lowest:  minRate,
+		HasTime: s.hasTime,
+		Kept:    func(r *runrecord.Record) bool { return s.promise.violation(r) == "" },
+	}
+	return nil
+}
+
+// resolveWorkload fills in the defaults of s.options.workload, and returns the plan of one trial.
+func (s *capacitySearch) resolveWorkload(rate float64) (*plan.Plan, error) {
+	o := s.options
+	layers, err := settings.LayersFor("", os.Environ())
+	if err != nil {
+		return nil, cli.Usagef("the variable must name a YAML file of settings", "%w", err)
+	}
+	o.Layers = layers
+	o.Workload.Rate = rate
+	o.Workload.Overload = true // keeps a trial valid when its rate is too high
+	plan, err := target.Resolve(o.Spec(nil, s.stderr))
+	if err != nil {
+		return nil, err
+	}
+	o.Workload = plan.Case
+	return plan, nil
+}
+
+// runTrials runs trials until the rate is found, the budget is spent or the user interrupts.
+func (s *capacitySearch) runTrials() error {
+	s.say("session " + s.session.Dir)
+	s.began = time.Now()
+	runErr := s.session.Run(s.rates)
+	endErr := s.session.End()
+	s.live.Show("") // clear the status line
+	return errors.Join(runErr, endErr)
+}
+
+// trialAt returns the workload and the duration of a trial at the given rate.
+func (s *capacitySearch) trialAt(rate float64) workload.Cell {
+	c := s.options.Workload
+	c.Rate = rate
+	secondsNeeded := s.promise.messagesNeeded() / rate
+	needed := time.Duration(secondsNeeded * float64(time.Second))
+	return workload.Cell{
+		Name:  summary.Thousands(rate) + " messages/s",
+		Case:  c,
+		Sizes: workload.Sizes{Duration: max(minTrialDuration, needed)},
+	}
+}
+
+// hasTime reports whether another trial fits in the budget, if it takes as long as the previous one.
+func (s *capacitySearch) hasTime() bool {
+	var expected time.Duration
+	if done := s.session.Done; len(done) > 0 {
+		expected = done[len(done)-1].Took
+	}
+	return time.Since(s.began)+expected <= s.budget
+}
+
+// trialEnded is called after each trial. It shows the result, and copies the trial's build
+// information to the session.
+func (s *capacitySearch) trialEnded(d session.Done) {
+	r := d.Record
+	if r.Interrupted {
+		return
+	}
+	if r.Valid {
+		// The trial ran in the user's checkout, and so knows more than the binary alone.
+		s.session.Build = r.Build
+	}
+	s.showStatus(s.trialText(r))
+}
+
+// trialText says in one line at which rate a trial ran, and whether it kept the promise.
+func (s *capacitySearch) trialText(r *runrecord.Record) string {
+	text := "kept: " + s.promise.measuredText(r)
+	if violation := s.promise.violation(r); violation != "" {
+		text = "broken: " + violation
+	}
+	if session.OutcomeOf(r).Noisy {
+		text += "   " + summary.NoiseText(r.Host.Noise)
+	}
+	return fmt.Sprintf("%8s messages/s  %s", summary.Thousands(r.Case.Rate), text)
+}
+
+// showStatus shows text beside a progress bar on a terminal, and otherwise as a log line.
+func (s *capacitySearch) showStatus(text string) {
+	if !s.live.Shown() {
+		s.say(text)
+		return
+	}
+	elapsed := time.Since(s.began)
+	bar := cli.Bar(elapsed.Seconds()/s.budget.Seconds(), summary.ProgressBarWidth)
+	left := max(0, s.budget-elapsed)
+	s.live.Show(fmt.Sprintf("%-11s %s  at most %.0f s left  %s", Word, bar, left.Seconds(), text))
+}
+
+// say prints a log line on stderr.
+func (s *capacitySearch) say(text string) { s.live.Println("latencydemo: " + text) }

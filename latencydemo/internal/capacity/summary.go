@@ -1,0 +1,168 @@
+package capacity
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"felix/internal/cli"
+	"felix/internal/optional"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+	"felix/internal/session/design"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/exit"
+	"felix/latencydemo/internal/summary"
+)
+
+// report saves and prints the result of `latencydemo capacity`: the highest message rate at which a
+// short benchmark run, or trial, kept the latency promise. It returns the exit code.
+//
+// An interrupted search prints what it has found so far, but saves no result in its directory.
+func (s *capacitySearch) report(stdout io.Writer) int {
+	ctx := s.session.Stop.Soft // cancelled by the first Ctrl-C
+	found := s.rates.Found(s.session.Done)
+	if found.Trials == 0 {
+		if err := ctx.Err(); err != nil {
+			return exit.Fail(s.stderr, err)
+		}
+		return exit.Fail(s.stderr, cli.Usagef("a trial takes some seconds", "--budget %v: no trial fits", s.budget))
+	}
+	result, err := s.result(found)
+	if err != nil {
+		return exit.Fail(s.stderr, err)
+	}
+
+	if ctx.Err() == nil {
+		if err := saveCapacity(result); err != nil {
+			return exit.FailWith(s.stderr, exit.Invalid, err)
+		}
+	}
+	printCapacity(s.options.TextOutput(stdout, s.stderr), s.options.Workload.System, result)
+	if !result.Exact {
+		s.say("the search is not finished; " + s.session.ResumeHint())
+	}
+	if err := s.options.WriteJSON(result, stdout); err != nil {
+		return exit.FailWith(s.stderr, exit.Invalid, err)
+	}
+	if result.MsgsPerSec == nil || ctx.Err() != nil {
+		return exit.Invalid
+	}
+	return exit.Valid
+}
+
+// result combines the rate that the search found with the reason why higher rates break the promise.
+func (s *capacitySearch) result(found design.CapacityFound) (*runrecord.Capacity, error) {
+	withoutRate := s.options.Workload
+	withoutRate.Rate = 0
+	result := &runrecord.Capacity{
+		Schema:         runrecord.CapacitySchema,
+		SessionID:      s.session.SessionID,
+		Dir:            s.session.Dir,
+		Case:           withoutRate.Key(),
+		Metric:         s.promise.metric,
+		LatencyLimitNs: int64(s.promise.limit),
+		MsgsPerSec:     optional.NonZero(found.Rate),
+		Low:            optional.NonZero(found.Low),
+		High:           optional.NonZero(found.High),
+		Exact:          found.Exact,
+		Trials:         found.Trials,
+		Disturbed:      found.Disturbed,
+	}
+	records, err := readCapacityRecords(s.session.Session)
+	if err != nil {
+		return nil, err
+	}
+	var tooFast []*runrecord.Record // trials above the found rate that broke the promise
+	for _, r := range records {
+		if r.Promise != nil { // what the measured system itself guarantees, not the latency promise
+			result.SystemPromise = r.Promise
+		}
+		if !r.Interrupted && r.Case.Rate > found.Rate && s.promise.violation(r) != "" {
+			tooFast = append(tooFast, r)
+		}
+	}
+	if len(tooFast) > 0 {
+		cause, checkpoint := s.mainCause(tooFast)
+		result.LimitingCause = &cause
+		result.Checkpoint = optional.NonZero(checkpoint)
+	}
+	return result, nil
+}
+
+// readCapacityRecords returns the records of all trials of a search. It skips unreadable lines.
+func readCapacityRecords(s *runrecord.Session) ([]*runrecord.Record, error) {
+	var records []*runrecord.Record
+	ignoreSkippedLines := func(string, ...any) {}
+	reader := runrecord.NewSessionReader(ignoreSkippedLines)
+	_, err := reader.Records(s, s.RecordsPath(), func(_ int, r *runrecord.Record) error {
+		records = append(records, r)
+		return nil
+	})
+	return records, err
+}
+
+// mainCause returns the most frequent reason why the three trials with the lowest rates broke the
+// promise. On a tie, the lowest rate decides. If the cause is one of the numbered queues between
+// publisher and subscriber, checkpoint is its number, and otherwise 0. mainCause sorts broken.
+func (s *capacitySearch) mainCause(broken []*runrecord.Record) (cause string, checkpoint int) {
+	const maxTrials = 3
+	slices.SortStableFunc(broken, func(a, b *runrecord.Record) int {
+		return cmp.Compare(a.Case.Rate, b.Case.Rate)
+	})
+	count := map[string]int{}
+	highestCount := 0
+	for _, r := range broken[:min(maxTrials, len(broken))] {
+		trialCause, trialCheckpoint := s.promise.causeOf(r)
+		count[trialCause]++
+		if count[trialCause] > highestCount {
+			highestCount = count[trialCause]
+			cause = trialCause
+			checkpoint = trialCheckpoint
+		}
+	}
+	return cause, checkpoint
+}
+
+// saveCapacity writes the result next to the trial records, where the report generator expects the file.
+func saveCapacity(c *runrecord.Capacity) error {
+	text, err := c.Encode()
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(c.Dir, runrecord.CapacityFile), text, 0o644)
+}
+
+// printCapacity prints the result in human-readable form.
+func printCapacity(w io.Writer, system workload.System, c *runrecord.Capacity) {
+	p := cli.NewPage(w)
+	if c.MsgsPerSec == nil {
+		p.Toned(cli.Bad, "capacity", "no trial kept the promise, n=%d", c.Trials)
+	} else {
+		p.Verdict(cli.Good, "capacity", summary.Thousands(*c.MsgsPerSec)+" messages/s", "95 %% interval [%s, %s], n=%s",
+			rateBoundText(c.Low), rateBoundText(c.High), phrase.Count(c.Trials, "trial"))
+	}
+	p.Line("limit", "%s at most %v, and no message lost or refused", c.Metric.Label(), time.Duration(c.LatencyLimitNs))
+	if c.LimitingCause != nil {
+		p.Line("beyond that", "%s", *c.LimitingCause)
+	}
+	if c.Disturbed > 0 {
+		p.Toned(cli.Doubtful, "noise", "%d of %d trials exceeded the limit on a busy machine, and count less",
+			c.Disturbed, c.Trials)
+	}
+	summary.PrintPromise(p, system, c.SystemPromise.String())
+	p.Line("case", "%s", c.Case)
+	fmt.Fprint(w, p.String())
+}
+
+// rateBoundText formats one end of the interval, which is nil if it lies outside the rates tried.
+func rateBoundText(msgsPerSec *float64) string {
+	if msgsPerSec == nil {
+		return "?"
+	}
+	return summary.Thousands(*msgsPerSec)
+}

@@ -1,0 +1,49 @@
+package exit
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"time"
+
+	"felix/internal/cli"
+)
+
+const (
+	Valid   = 0
+	Invalid = 1
+	Usage   = 2
+)
+
+// Fail prints the error and its hint, one line each. It returns Usage for a *cli.UsageError, and
+// Invalid for others.
+func Fail(stderr io.Writer, err error) int {
+	if errors.Is(err, context.Canceled) && !IsUsageError(err) {
+		err = errors.New("interrupted before anything was measured")
+	}
+	if cli.PrintError(stderr, "latencydemo", err) {
+		return Usage
+	}
+	return Invalid
+}
+
+// FailWith prints the error as fail does, but returns the given exit code.
+func FailWith(stderr io.Writer, code int, err error) int {
+	cli.PrintError(stderr, "latencydemo", err)
+	return code
+}
+
+func IsUsageError(err error) bool {
+	var usage *cli.UsageError
+	return errors.As(err, &usage)
+}
+
+// AtSecondStop arranges for the process to exit delay after the second Ctrl-C. Call cancel before
+// the release function of cli.WatchStops, because releasing also cancels stop.Hard.
+func AtSecondStop(stop cli.Stops, delay time.Duration) (cancel func() bool) {
+	return context.AfterFunc(stop.Hard, func() {
+		time.Sleep(delay)
+		os.Exit(Invalid)
+	})
+}

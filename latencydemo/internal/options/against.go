@@ -1,0 +1,115 @@
+package options
+
+import (
+	"fmt"
+
+	"felix/internal/cli"
+	"felix/internal/workload"
+)
+
+// readAgainst checks --against and --pairs. These flags compare the broker with a probe, a minimal
+// program that does the same job. In a comparison, --transport applies to the probe only, so
+// readAgainst moves its value to AgainstTransport.
+func (o *Options) readAgainst() error {
+	switch {
+	case o.Against == workload.ProbeNone && o.Flags.Changed("against"):
+		return cli.Usagef("name a probe, as in --against relay --pairs 10",
+			"--against none: want raw, relay, echo or echo-relay")
+	case o.Against == workload.ProbeNone && o.Flags.Changed("pairs"):
+		return cli.Usagef("name the probe, as --against relay, or repeat the case alone with --repeat N",
+			"--pairs %d needs --against", o.Pairs)
+	case o.Against == workload.ProbeNone:
+		return nil
+	case o.Workload.Probe != workload.ProbeNone:
+		return cli.Usagef(fmt.Sprintf("leave out the words probe %s", o.Workload.Probe),
+			"--against %s cannot be used with probe %s: it compares a case with a probe", o.Against, o.Workload.Probe)
+	case o.Pairs < 1:
+		return cli.Usagef("add --pairs 10, or more for a narrower interval",
+			"--against %s needs --pairs, at least 1", o.Against)
+	case o.diagnose:
+		return cli.Usagef("diagnose the case in a run of its own",
+			"--diagnose cannot be used with --against %s: it would slow the case alone", o.Against)
+	case o.Repeat > 1:
+		return cli.Usagef("set the number of trials with --pairs",
+			"--repeat %d cannot be used with --against %s", o.Repeat, o.Against)
+	}
+	o.AgainstTransport = o.Workload.Transport
+	o.Workload.Transport = workload.TransportQUIC // the broker supports only QUIC
+	return nil
+}
+
+// ProbeFor derives the probe's workload from the resolved case c, keeping the payload, batch, fanout,
+// publishers and topology. It returns a *cli.UsageError if the two cannot be compared.
+func ProbeFor(c workload.Case, probe workload.Probe, transport workload.Transport) (workload.Case, error) {
+	if err := checkComparable(c, probe, transport); err != nil {
+		return c, err
+	}
+	resolved, err := adaptToProbe(c, probe, transport).Resolve()
+	if err != nil {
+		return resolved, cli.Usagef(probeChoiceHint, "--against %s: %w", probe, err)
+	}
+	return resolved, nil
+}
+
+const probeChoiceHint = "use --against relay for a throughput case, " +
+	"and --against echo-relay for a latency case"
+
+// checkComparable returns a *cli.UsageError if the probe cannot measure what the case measures.
+func checkComparable(c workload.Case, probe workload.Probe, transport workload.Transport) error {
+	waitsForAcks := !c.MeasuresThroughput() && c.Load != workload.LoadOpen
+	switch {
+	case c.Ramp > 0:
+		return cli.Usagef("measure the probe with --ramp too, in a run of its own",
+			"--against cannot be used with --ramp")
+	case probe.Echo() && c.LatencyKind() != workload.KindLatency:
+		return cli.Usagef(probeChoiceHint,
+			"--against %s needs a latency case, but load %s with batch %d measures queueing delay",
+			probe, c.Load, c.Batch)
+	case !probe.Echo() && waitsForAcks:
+		return cli.Usagef(probeChoiceHint,
+			"--against %s: the case waits for acks, but this probe sends none", probe)
+	case probe.Hops() == 1 && transport != workload.TransportQUIC:
+		return cli.Usagef("use --against relay, or leave --transport out",
+			"--against %s compares bytes on the wire, which cannot be counted over %s", probe, transport)
+	}
+	return nil
+}
+
+// adaptToProbe returns c as a case of the probe. It resets the options that the probe does not
+// support, because Resolve would reject them. Resolve then replaces the zero and auto values with
+// the probe's defaults.
+func adaptToProbe(c workload.Case, probe workload.Probe, transport workload.Transport) workload.Case {
+	c.Probe = probe
+	c.Transport = transport
+
+	// No probe lets the user choose these.
+	c.Acks = workload.AcksAuto
+	c.Encoding = workload.EncodingBinary
+	c.Policy = workload.PolicyLossless
+	c.Sharding = workload.ShardingHashStream
+	c.PubStreamsPerConn = 1
+	c.BrokerSet = nil
+	c.ClientSet = nil
+
+	// Echo publishers wait for replies, so they cannot keep a fixed rate.
+	keepsRate := c.Load == workload.LoadOpen && !probe.Echo()
+	if !keepsRate {
+		c.Load = workload.LoadAuto
+		c.Rate = 0
+		c.Arrival = workload.ArrivalConstant
+	}
+	if !probe.Echo() {
+		c.Inflight = 1 // the default; the publisher has no replies to wait for
+	}
+	if probe.Hops() == 1 {
+		c.SubConns = 0 // publishers connect directly to subscribers
+	}
+	// Other transports have no QUIC settings and use one connection per stream.
+	if transport != workload.TransportQUIC {
+		c.TransportSet = nil
+		c.Profile = ""
+		c.PubConns = 0
+		c.SubConns = 0
+	}
+	return c
+}

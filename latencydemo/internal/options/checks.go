@@ -1,0 +1,161 @@
+package options
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"felix/internal/cli"
+	"felix/internal/settings"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/plan"
+)
+
+// validate rejects flags that are wrong or contradict each other, and returns a *cli.UsageError for
+// the first mistake. A check step only inspects o. A read step also fills in fields of o, on which
+// later steps may depend.
+func (o *Options) validate() error {
+	steps := []func() error{
+		o.readWords,
+		o.checkJSON,
+		o.checkRepeat,
+		o.readLockHeld,
+		func() error { return CheckPayloadFlags(o.Flags) },
+		o.readAgainst,
+		o.readSizes,
+		o.checkPprof,
+		o.readCluster,
+		o.readExternal,
+		o.readSettings,
+	}
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readWords parses the positional arguments, whose syntax is: [cluster] [probe NAME].
+func (o *Options) readWords() error {
+	words := o.Flags.Args()
+	if len(words) > 0 && words[0] == clusterWord {
+		if o.Flags.Changed("topology") && o.Workload.Topology != workload.TopologyCluster {
+			return cli.Usagef("leave --topology out",
+				"--topology %s cannot be used on several machines", o.Workload.Topology)
+		}
+		o.Workload.Topology = workload.TopologyCluster
+		words = words[1:]
+	}
+	if len(words) == 0 {
+		return nil
+	}
+	return o.readProbe(words)
+}
+
+// readProbe parses the words "probe NAME", which measure a minimal stand-in instead of the broker.
+func (o *Options) readProbe(words []string) error {
+	const (
+		flagsHint = "flags start with --; latencydemo --help-all lists them"
+		probeHint = "write it as: latencydemo probe relay --payload 4096 --batch 64"
+	)
+	switch {
+	case words[0] != workload.ProbeWord:
+		return cli.Usagef(flagsHint, "unexpected argument %q", words[0])
+	case len(words) == 1:
+		return cli.Usagef(probeHint, "probe needs a name: raw, relay, echo or echo-relay")
+	case len(words) > 2:
+		return cli.Usagef(flagsHint, "unexpected argument %q", words[2])
+	}
+	name := words[1]
+	if err := o.Workload.Probe.Set(name); err != nil || o.Workload.Probe == workload.ProbeNone {
+		return cli.Usagef(probeHint, "probe %q: want raw, relay, echo or echo-relay", name)
+	}
+	return nil
+}
+
+func (o *Options) checkJSON() error {
+	switch {
+	case !o.Flags.Changed("json"):
+		return nil
+	case o.JSONOut == "":
+		return cli.Usagef("give a file, or - for stdout", "--json is empty")
+	case o.DryRun && !o.JSONToStdout():
+		return cli.Usagef("use --json - to print the plan as JSON",
+			"--json %s cannot be used with --dry-run, which makes no record", o.JSONOut)
+	}
+	return nil
+}
+
+// checkRepeat checks --repeat and --same-process.
+func (o *Options) checkRepeat() error {
+	switch {
+	case o.Repeat < 1:
+		return cli.Usagef("leave it out for one trial", "--repeat %d: want at least 1", o.Repeat)
+	case o.SameProcess && o.Repeat == 1:
+		return cli.Usagef("add --repeat N, or leave --same-process out", "--same-process needs --repeat 2 or more")
+	}
+	return nil
+}
+
+func CheckPayloadFlags(f *pflag.FlagSet) error {
+	if f.Changed("payload") && f.Changed("payload-mix") {
+		return cli.Usagef("leave one of them out", "--payload cannot be used with --payload-mix")
+	}
+	return nil
+}
+
+// readSizes completes o.sizes and validates the --canary flags, which slow a trial on purpose.
+func (o *Options) readSizes() error {
+	o.Sizes.SetFrom(o.givenSizes)
+	canary := o.Sizes.Canary
+	const hint = "leave it out to run at full speed"
+	switch {
+	case o.Flags.Changed("canary-rate") && canary.Rate <= 0:
+		return cli.Usagef(hint, "--canary-rate %v: want messages per second, more than 0", canary.Rate)
+	case o.Flags.Changed("canary-delay") && canary.Delay <= 0:
+		return cli.Usagef(hint, "--canary-delay %v: want more than 0", canary.Delay)
+	case o.Flags.Changed("canary-pause") && canary.Pause <= 0:
+		return cli.Usagef(hint, "--canary-pause %v: want more than 0", canary.Pause)
+	}
+	return nil
+}
+
+// checkPprof rejects --pprof in a comparison, because profiling distorts the figures. It also rejects
+// --pprof if one profile would cover several trials, or if there is no output directory.
+func (o *Options) checkPprof() error {
+	switch {
+	case len(o.pprof) == 0:
+		return nil
+	case o.Against != workload.ProbeNone:
+		return cli.Usagef("profile the case and the probe in runs of their own",
+			"--pprof %s cannot be used with --against %s: profiling would distort the ratios", &o.pprof, o.Against)
+	case o.SameProcess && slices.ContainsFunc(o.pprof, plan.Profile.Accumulates):
+		return cli.Usagef("leave --same-process out, or use only cpu and trace",
+			"--pprof %s with --same-process: heap, block and mutex profiles would include earlier trials", &o.pprof)
+	case o.OutDir == "" && o.Session == "":
+		return cli.Usagef("add --session DIR or --out DIR", "--pprof %s needs a directory for its files", &o.pprof)
+	}
+	return nil
+}
+
+// readSettings loads the settings of the --config file and the environment.
+func (o *Options) readSettings() error {
+	layers, err := settings.LayersFor(o.config, o.environ)
+	if err != nil {
+		return cli.Usagef("give a YAML file of settings with --config", "%w", err)
+	}
+	o.Layers = layers
+	return nil
+}
+
+// lookupEnv is like os.LookupEnv, but searches environ. If name occurs more than once, the last value wins.
+func lookupEnv(environ []string, name string) (value string, ok bool) {
+	for _, variable := range environ {
+		if v, found := strings.CutPrefix(variable, name+"="); found {
+			value, ok = v, true
+		}
+	}
+	return value, ok
+}

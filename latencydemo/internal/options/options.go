@@ -1,0 +1,140 @@
+package options
+
+import (
+	"io"
+
+	"github.com/spf13/pflag"
+
+	"felix/internal/settings"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/plan"
+)
+
+// Options holds the parsed command line. The flags describe a workload to measure, called the case,
+// how many trials (runs) of it to make, and where to store the record of each trial.
+//
+// Most fields hold the flag of the same name, whose help text explains it.
+type Options struct {
+	// The input.
+	Args    []string
+	environ []string
+	Flags   *pflag.FlagSet
+
+	// What to measure.
+	Workload   workload.Case
+	givenSizes workload.Sizes  // raw values of the size flags
+	Sizes      plan.Sizes      // number of messages, duration and warm-up; includes givenSizes
+	config     string          // name of a YAML file with settings
+	Layers     settings.Layers // settings from that file and the environment
+	pprof      plan.Profiles
+	diagnose   bool
+
+	// Where the broker runs, if latencydemo does not simply start it on this machine.
+	serve         plan.Serve // how to start the user's own server
+	externalFlags externalFlags
+	external      *plan.External // a running broker; nil without --topology external
+	clusterFlags  clusterFlags
+	cluster       *plan.Cluster // nil for a trial on one machine
+	tokenFile     string        // the external broker's token, or the cluster's shared secret
+
+	// Repeating the case, or comparing it with a probe: a minimal stand-in for the broker.
+	Repeat           int
+	SameProcess      bool
+	Against          workload.Probe
+	AgainstTransport workload.Transport // the probe's transport
+	Pairs            int                // each pair is one trial of the case and one of the probe
+
+	// The machine-wide lock that serialises measurements.
+	NoWait   bool
+	LockHeld string // non-empty if a parent process holds the lock
+
+	// Output.
+	JSONOut string // --json
+	OutDir  string // --out
+	Session string
+	Verbose bool
+	DryRun  bool
+	Version bool
+}
+
+// Parse reads the command line and the environment. The error is pflag.ErrHelp or a
+// *cli.UsageError.
+func Parse(args, environ []string) (*Options, error) {
+	o := &Options{Args: args, environ: environ}
+	f := newFlags(o)
+	f.BoolFunc(HelpAllFlag, "", func(string) error { return pflag.ErrHelp }) // as pflag does for --help
+	if err := ParseArgs(f, args); err != nil {
+		return nil, err
+	}
+	if err := o.validate(); err != nil {
+		return nil, err
+	}
+	return o, nil
+}
+
+// newFlags declares every flag, each storing its value in o.
+func newFlags(o *Options) *pflag.FlagSet {
+	f := NewSilentFlagSet("latencydemo")
+	f.SortFlags = false
+
+	AddCaseFlags(f, &o.Workload)
+	addFlags(f, o.givenSizes.Flags())
+	f.Var(&o.pprof, "pprof", "profile every process; marks the run as perturbed")
+	f.BoolVar(&o.diagnose, "diagnose", false, "tell what held each sender back; marks the run as perturbed")
+	o.declareHiddenFlags(f)
+	f.StringVar(&o.config, "config", "", "YAML `FILE` of settings")
+
+	f.StringVar(&o.JSONOut, "json", "", "append the record, one JSON line, to `FILE`; - prints it on stdout")
+	f.StringVar(&o.OutDir, "out", "", "`DIR` for time series, histograms and profiles")
+	f.StringVar(&o.Session, "session", "", "keep the record and its files in the session in this `DIR`")
+
+	f.IntVar(&o.Repeat, "repeat", 1, "trials of the case, each in a fresh process")
+	f.BoolVar(&o.SameProcess, "same-process", false, "run all trials of --repeat in one process")
+	f.Var(&o.Against, "against", "compare the case with this probe")
+	f.IntVar(&o.Pairs, "pairs", 0, "pairs to run with --against; a first extra pair is discarded")
+
+	f.BoolVar(&o.NoWait, "no-wait", false, "fail if another measurement is running, instead of waiting for it")
+	f.BoolVar(&o.DryRun, "dry-run", false, "print the case and all settings, but run nothing; --json -: as JSON")
+	f.BoolVarP(&o.Verbose, "verbose", "v", false, "print everything that was measured, not only what stands out")
+	f.BoolVar(&o.Version, "version", false, "print the identity of this build; --json -: as JSON")
+
+	f.StringVar(&o.serve.Command, "serve", "",
+		"`COMMAND` that starts the server, with {port}, {dir}, {cert} and {key}")
+	f.StringVar(&o.serve.Dir, "serve-dir", "", "`DIR` in which --serve runs (default: this one)")
+	o.declareExternalFlags(f)
+	o.clusterFlags.declare(f)
+
+	o.Flags = f
+	return f
+}
+
+// declareHiddenFlags declares the flags for "matrix ab", the command that compares two builds. The
+// canary flags slow a trial on purpose, to test whether a comparison detects a slowdown.
+func (o *Options) declareHiddenFlags(f *pflag.FlagSet) {
+	canary := &o.Sizes.Canary
+	f.Var(&o.Sizes.Turn, "turn", "publish in turn with other trials that run at the same time")
+	f.DurationVar(&canary.Delay, "canary-delay", 0, "wait after the stamp of every publish (latency cases)")
+	f.DurationVar(&canary.Pause, "canary-pause", 0, "wait before the stamp of every publish (latency cases)")
+	f.Float64Var(&canary.Rate, "canary-rate", 0, "most messages/s of all publishers (throughput cases)")
+	for _, name := range []string{"turn", "canary-delay", "canary-pause", "canary-rate"} {
+		f.Lookup(name).Hidden = true
+	}
+}
+
+// Spec describes the trial that the flags ask for. The trial records args as its command line.
+func (o *Options) Spec(args []string, stderr io.Writer) plan.Spec {
+	return plan.Spec{
+		Case:     o.Workload,
+		Sizes:    o.Sizes,
+		YAML:     o.Layers.YAML,
+		YAMLName: o.Layers.YAMLName,
+		Environ:  o.Layers.Environ,
+		Pprof:    o.pprof,
+		Diagnose: o.diagnose,
+		Serve:    o.serve,
+		External: o.external,
+		Cluster:  o.cluster,
+		Args:     args,
+		Stderr:   stderr,
+	}
+}

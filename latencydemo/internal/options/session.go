@@ -1,0 +1,104 @@
+package options
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"felix/internal/cli"
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/internal/session"
+)
+
+// This file implements --session DIR, which collects results from several invocations of
+// latencydemo for later analysis. A session is a directory with two files: a description
+// (runrecord.SessionFile), and one JSON record per benchmark run, or trial (runrecord.RecordsFile).
+
+// checkSession verifies, before anything is measured, that records can be added to dir. The
+// directory must exist, but need not hold a session yet.
+func checkSession(dir string) error {
+	const hint = "give a new directory, or that of a session"
+	s, err := runrecord.ReadSession(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		if hasRecords(dir) { // without a description, their origin is unknown
+			return cli.Usagef(hint, "--session %s: the directory has %s but no %s",
+				dir, runrecord.RecordsFile, runrecord.SessionFile)
+		}
+		return nil
+	}
+	if err != nil {
+		return cli.Usagef(hint, "--session: %w", err)
+	}
+	if s.Kind != runrecord.SessionKindSingle { // other kinds of session follow a fixed plan of trials
+		return cli.Usagef(hint+" of single runs",
+			"--session %s: it belongs to a %s session, which more trials would spoil", dir, s.Kind)
+	}
+	return nil
+}
+
+// hasRecords reports whether dir holds a records file that is not empty.
+func hasRecords(dir string) bool {
+	info, err := os.Stat(filepath.Join(dir, runrecord.RecordsFile))
+	return err == nil && info.Size() > 0
+}
+
+// LastTrial returns the highest trial number in the session in dir, or 0 if there is none.
+// --repeat continues the numbering, because two records with the same number would be taken for a
+// trial and its retry.
+func LastTrial(dir string) (last int, err error) {
+	s, err := runrecord.ReadSession(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	keepHighest := func(_ int, r *runrecord.Record) error {
+		last = max(last, optional.OrZero(r.Trial))
+		return nil
+	}
+	ignoreDamagedLine := func(string) {} // damaged lines are reported when the session is analysed
+	err = session.ReadRecords(s, keepHighest, ignoreDamagedLine)
+	return last, err
+}
+
+// joinSession sets rec.SessionID to the ID of the session in dir, which it creates if there is none
+// yet. The caller is responsible for appending rec to the session.
+func joinSession(dir string, rec *runrecord.Record, args []string) error {
+	s, err := runrecord.ReadSession(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		s, err = createSession(dir, rec, args)
+	}
+	if err != nil {
+		return err
+	}
+	rec.SessionID = &s.SessionID
+	return nil
+}
+
+// createSession describes a new session in dir, with the build and host of its first record. If
+// another process has created a session in the meantime, createSession returns that one instead.
+func createSession(dir string, first *runrecord.Record, args []string) (*runrecord.Session, error) {
+	s := &runrecord.Session{
+		SessionID:    runrecord.NewSessionID(),
+		Kind:         runrecord.SessionKindSingle,
+		StartedAt:    first.StartedAt,
+		Command:      append([]string{"latencydemo"}, args...),
+		Notes:        []string{},
+		Host:         first.Host,
+		Build:        first.Build,
+		BinarySHA256: first.Build.BinarySHA256,
+	}
+	s.Host.Noise, s.Host.Throttling = nil, nil // they apply to one trial, not to the whole session
+
+	err := runrecord.WriteSession(dir, s)
+	if errors.Is(err, runrecord.ErrOtherSession) {
+		return runrecord.ReadSession(dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}

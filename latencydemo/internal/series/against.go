@@ -1,0 +1,177 @@
+package series
+
+import (
+	"fmt"
+	"slices"
+
+	"felix/internal/cli"
+	"felix/internal/runrecord"
+	"felix/internal/session"
+	"felix/internal/session/design"
+	"felix/internal/verdict"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/exit"
+	"felix/latencydemo/internal/options"
+	"felix/latencydemo/internal/summary"
+	"felix/latencydemo/internal/trial/judge"
+)
+
+// comparison implements --against, which shows how close the broker comes to a minimal program doing
+// the same job:
+//
+//	latencydemo --against relay --pairs 10
+//
+// The "case" is the workload that the flags describe, run on a real broker. The "probe" is the same
+// workload run on the minimal program, here a relay. A trial is one run of either, and a pair is one
+// trial of each, back to back.
+type comparison struct {
+	*trials // runs the trials and collects them in done
+	probe   workload.Case
+
+	// pending is the latest trial of the case. Its record must include the ratio to the probe, which
+	// may run second in the pair. So the record is held back until the case has run again or the
+	// comparison ends.
+	pending *judge.Outcome
+}
+
+const (
+	// caseArm names the side of a pair that runs the case. The other side is named after the probe.
+	caseArm = "case"
+
+	// warmupPairIndex is the pair that only warms up the machine. Its results are discarded.
+	warmupPairIndex = 0
+)
+
+// run runs the pairs, prints the summary and returns the exit code. Pairs with an invalid trial are
+// counted but not compared.
+func (x *comparison) run(stop cli.Stops) int {
+	code := x.trials.run(stop, x.design(), x.header(), x.save)
+	if code == exit.Usage {
+		return code
+	}
+	pairs := completePairs(x.done)
+	if len(pairs) < x.options.Pairs {
+		fmt.Fprintf(x.text, "ended early after %d of %d pairs\n", len(pairs), x.options.Pairs)
+	}
+	summary := summarize(x.plan.Case, x.probe, pairs)
+	x.printResult(summary)
+	if summary.Pairs < x.options.Pairs {
+		code = exit.Invalid
+	}
+	if err := x.writePending(summary); err != nil {
+		return exit.FailWith(x.stderr, exit.Invalid, err)
+	}
+	return code
+}
+
+// design returns the sequence of trials, with the command line for each side of a pair.
+func (x *comparison) design() *design.Pairs {
+	o := x.options
+	caseArgs := options.WithoutFlags(o.Flags, o.Args, slices.Concat(options.ParentFlags, againstFlags)...)
+	sharedArgs := options.OnlyFlags(o.Flags, o.Args, probeFlags...)
+	probeArgs := append(x.probe.Args(), sharedArgs...)
+	probeName := x.probe.Probe.String()
+	return &design.Pairs{
+		Pairs: o.Pairs,
+		Seed:  o.Sizes.Seed,
+		Arms: []*session.Arm{
+			newArm(caseArm, x.plan.Case, caseArgs),
+			newArm(probeName, x.probe, probeArgs),
+		},
+	}
+}
+
+// againstFlags configure the comparison or the probe, and are not passed to the trials of the case.
+var againstFlags = []string{"against", "pairs", "transport"}
+
+// probeFlags are passed to the probe unchanged. The probe's other flags come from ProbeFor.
+var probeFlags = []string{
+	"total", "duration", "warmup", "send-window", "max-deliveries", "allow-undersized",
+	"idle-timeout", "seed", "conn-stats", "config",
+}
+
+// header returns the lines that precede the first trial's result.
+func (x *comparison) header() string {
+	const format = "case        %s\n" +
+		"against     %s\n" +
+		"pairs       %d, each trial in a fresh process, in balanced random order; pair 0 is discarded\n"
+	return fmt.Sprintf(format, x.plan.Case.Key(), x.probe.Key(), x.options.Pairs)
+}
+
+// printResult prints the summary, followed by the system's delivery promise.
+func (x *comparison) printResult(paired *runrecord.Paired) {
+	printPaired(x.text, x.plan.Case, x.probe, paired, x.options.Verbose)
+	page := cli.NewPage(x.text)
+	summary.PrintPromise(page, x.plan.Case.System, x.plan.Describe().Promise.String())
+	fmt.Fprint(x.text, page.String())
+}
+
+// save is called after each trial. It writes a record of the probe immediately, and holds back a
+// record of the case as pending.
+func (x *comparison) save(t session.Trial, out *judge.Outcome) error {
+	if t.Pair == warmupPairIndex {
+		return nil
+	}
+	if t.Arm.Name != caseArm {
+		return x.writeIntermediate(out)
+	}
+	err := x.writePending(nil)
+	x.pending = out
+	return err
+}
+
+// writePending writes the pending record, if any. The summary is nil except for the final record.
+func (x *comparison) writePending(summary *runrecord.Paired) error {
+	out := x.pending
+	if out == nil {
+		return nil
+	}
+	x.pending = nil
+	out.Record.Probe = &runrecord.Probe{
+		Against:   x.probe.Probe.String(),
+		Transport: x.probe.Transport.String(),
+		Hops:      x.probe.Probe.Hops(),
+		Paired:    summary,
+	}
+	for _, pair := range completePairs(x.done) {
+		if pair.Head == out.Record { // the pair of this trial
+			out.Record.Probe.Ratio = mainRatio(x.plan.Case, x.probe, pair)
+		}
+	}
+	if summary == nil {
+		return x.writeIntermediate(out)
+	}
+	return x.options.Write(out, x.stdout)
+}
+
+// writeIntermediate stores a record in the --session and --out directories. It skips --json, which
+// receives only the final record, with the summary.
+func (x *comparison) writeIntermediate(out *judge.Outcome) error {
+	withoutJSON := *x.options
+	withoutJSON.JSONOut = ""
+	return withoutJSON.Write(out, x.stdout)
+}
+
+// completePairs returns the pairs in which both trials have finished, valid or not, except for the
+// warm-up pair. In each pair, Head is the case and Base is the probe.
+func completePairs(done []session.Done) []verdict.Pair {
+	var pairs []verdict.Pair
+	var current verdict.Pair // the two trials of a pair are adjacent in done
+	for _, d := range done {
+		if d.Pair == warmupPairIndex || d.Record.Interrupted {
+			continue
+		}
+		if current.Index != d.Pair {
+			current = verdict.Pair{Index: d.Pair}
+		}
+		if d.Arm.Name == caseArm {
+			current.Head = d.Record
+		} else {
+			current.Base = d.Record
+		}
+		if current.Head != nil && current.Base != nil {
+			pairs = append(pairs, current)
+		}
+	}
+	return pairs
+}

@@ -1,0 +1,193 @@
+package series
+
+import (
+	"math"
+	"slices"
+
+	"felix/internal/cells"
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/internal/stat"
+	"felix/internal/verdict"
+	"felix/internal/workload"
+)
+
+// figure is a quantity, such as the median latency, by which --against compares the real broker with
+// a probe. A probe is a minimal stand-in for the broker, such as a relay.
+type figure struct {
+	name      string
+	unit      string // of the values that read returns
+	read      recordReader
+	roundTrip bool // the probe measures round trips, so its value must be halved
+	display   displayUnit
+}
+
+// recordReader extracts a value from the record of a benchmark run. It returns NaN if it is unknown.
+type recordReader func(*runrecord.Record) float64
+
+// displayUnit says how a figure is printed.
+type displayUnit struct {
+	name   string
+	scale  float64 // printed value = value * scale
+	format string  // fmt verb for the printed value
+}
+
+// comparedFigures returns the figures by which to compare the workload c with probe, the most
+// important one first.
+func comparedFigures(c, probe workload.Case) []figure {
+	wire := byteRateFigure("wire", wireRate)
+	if probe.Probe.Hops() == 1 {
+		// This probe connects publisher and subscriber directly. A message crosses the wire once,
+		// but twice through a broker, so only the bytes on the wire are comparable.
+		return append([]figure{wire}, costFigures(wireBytes, " of wire")...)
+	}
+	rates := []figure{byteRateFigure("payload", payloadRate), wire}
+	costs := costFigures((*runrecord.Record).DeliveredBytes, "")
+	latencies := []figure{latencyFigure(runrecord.P50, probe), latencyFigure(runrecord.P99, probe)}
+	if c.MeasuresThroughput() {
+		return slices.Concat(rates, costs, latencies)
+	}
+	return slices.Concat(latencies, rates, costs)
+}
+
+func byteRateFigure(name string, read recordReader) figure {
+	return figure{
+		name:    name,
+		unit:    "B/s",
+		read:    read,
+		display: displayUnit{name: "MB/s", scale: 1e-6, format: "%.1f"},
+	}
+}
+
+func latencyFigure(m runrecord.Metric, probe workload.Case) figure {
+	return figure{
+		name:      m.Label(),
+		unit:      m.Unit(),
+		read:      m.Value,
+		roundTrip: probe.Probe.Echo(),
+		display:   displayUnit{name: "us", scale: 1e-3, format: "%.1f"},
+	}
+}
+
+// costFigures returns the CPU time and the scheduler events per byte. byteCount selects the bytes to
+// divide by, and unitSuffix names them in the printed unit.
+func costFigures(byteCount recordReader, unitSuffix string) []figure {
+	perByte := func(total recordReader) recordReader {
+		return func(r *runrecord.Record) float64 { return total(r) / byteCount(r) }
+	}
+	secondsPerGB := displayUnit{name: "s/GB" + unitSuffix, scale: 1, format: "%.3g"} // equals ns/B
+	eventsPerMB := displayUnit{name: "per MB" + unitSuffix, scale: 1e6, format: "%.3g"}
+	return []figure{
+		{name: "CPU user", unit: "ns/B", read: perByte((*runrecord.Record).UserNs), display: secondsPerGB},
+		{name: "CPU system", unit: "ns/B", read: perByte((*runrecord.Record).SystemNs), display: secondsPerGB},
+		{name: "switches", unit: "1/B", read: perByte(contextSwitches), display: eventsPerMB},
+		{name: "wake-ups", unit: "1/B", read: perByte(wakeups), display: eventsPerMB},
+	}
+}
+
+func payloadRate(r *runrecord.Record) float64 {
+	if r.Case.Payload == 0 {
+		return math.NaN()
+	}
+	return runrecord.DeliveredBytesPerSec.Value(r)
+}
+
+func wireRate(r *runrecord.Record) float64 { return optional.OrNaN(r.Rates.WireBytesPerSec) }
+
+func wireBytes(r *runrecord.Record) float64 {
+	if n := r.Rates.WireBytesSent; n != nil && *n > 0 {
+		return float64(*n)
+	}
+	return math.NaN()
+}
+
+func contextSwitches(r *runrecord.Record) float64 {
+	voluntary := r.SumOfProcesses(func(p *runrecord.Process) *int64 { return p.VoluntarySwitches })
+	involuntary := r.SumOfProcesses(func(p *runrecord.Process) *int64 { return p.InvoluntarySwitches })
+	return optional.OrNaN(voluntary) + optional.OrNaN(involuntary)
+}
+
+func wakeups(r *runrecord.Record) float64 {
+	if len(r.Wakeups) == 0 {
+		return math.NaN()
+	}
+	n := 0.0
+	for _, w := range r.Wakeups {
+		n += float64(w.Count)
+	}
+	return n
+}
+
+// summarize compares the case with the probe, using the pairs in which both trials are valid.
+func summarize(c, probe workload.Case, pairs []verdict.Pair) *runrecord.Paired {
+	s := &runrecord.Paired{Metrics: []runrecord.PairedMetric{}}
+	for _, p := range pairs {
+		switch {
+		case !p.Head.Valid:
+			s.DroppedByCase++
+		case !p.Base.Valid:
+			s.DroppedByProbe++
+		default:
+			s.Pairs++
+		}
+	}
+	for _, f := range comparedFigures(c, probe) {
+		s.Metrics = append(s.Metrics, f.compare(pairs))
+	}
+	return s
+}
+
+// compare estimates the ratio of the case to the probe from all pairs that measured the figure. If
+// there is no such pair, the result has only a name and a unit.
+func (f figure) compare(pairs []verdict.Pair) runrecord.PairedMetric {
+	var logRatios, caseValues, probeValues []float64
+	for _, p := range pairs {
+		caseValue, probeValue := f.values(p)
+		logRatio := math.Log(caseValue / probeValue)
+		if !optional.Finite(logRatio) { // a value is unknown or 0
+			continue
+		}
+		logRatios = append(logRatios, logRatio)
+		caseValues = append(caseValues, caseValue)
+		probeValues = append(probeValues, probeValue)
+	}
+	if len(logRatios) == 0 {
+		return runrecord.PairedMetric{Name: f.name, Unit: f.unit}
+	}
+	// The last result says whether the interval reaches the confidence level. Coverage shows that too.
+	ratio, interval, _ := stat.PairedRatio(logRatios, cells.Confidence)
+	return runrecord.PairedMetric{
+		Name:        f.name,
+		Unit:        f.unit,
+		N:           len(logRatios),
+		Ratio:       optional.Number(ratio),
+		Low:         optional.Number(interval.Low),
+		High:        optional.Number(interval.High),
+		Coverage:    optional.Number(interval.Coverage),
+		Case:        optional.Number(stat.Median(caseValues)),
+		Probe:       optional.Number(stat.Median(probeValues)),
+		CaseSpread:  optional.Number(stat.Spread(caseValues)),
+		ProbeSpread: optional.Number(stat.Spread(probeValues)),
+	}
+}
+
+// mainRatio returns case / probe for the most important figure of one pair, or nil if it is unknown.
+func mainRatio(c, probe workload.Case, p verdict.Pair) *float64 {
+	mostImportant := comparedFigures(c, probe)[0]
+	caseValue, probeValue := mostImportant.values(p)
+	return optional.Number(caseValue / probeValue)
+}
+
+// values returns the figure of both trials of a pair. A value is NaN if it is unknown. Both are NaN
+// if a trial is invalid.
+func (f figure) values(p verdict.Pair) (caseValue, probeValue float64) {
+	if !p.Head.Valid || !p.Base.Valid {
+		return math.NaN(), math.NaN()
+	}
+	caseValue = f.read(p.Head)
+	probeValue = f.read(p.Base)
+	if f.roundTrip {
+		probeValue /= 2 // the case measures one way only
+	}
+	return caseValue, probeValue
+}

@@ -1,0 +1,134 @@
+package series
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"felix/internal/cells"
+	"felix/internal/cli"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// printPaired prints the result of --against, which compares the workload c on the real broker with
+// probe, the same workload on a minimal stand-in such as a relay. Each pair is one run of both.
+//
+// Every figure is printed as a percentage of the probe's value, the most important figure first.
+// Verbose output adds sample sizes and spreads.
+func printPaired(w io.Writer, c, probe workload.Case, s *runrecord.Paired, verbose bool) {
+	p := pairedPage{Page: cli.NewPage(w), probe: probe.Probe, result: s, verbose: verbose}
+	p.Wide = verbose
+	if s.Pairs+p.invalidPairs() == 0 { // the comparison ended before the first pair finished
+		p.Toned(cli.Bad, "INVALID", "no pair is complete")
+		fmt.Fprint(w, p.String())
+		return
+	}
+	figures := comparedFigures(c, probe) // s.Metrics[i] is the result for figures[i]
+	p.addHeadline(figures[0], &s.Metrics[0])
+	p.addInvalidPairs()
+	for i, f := range figures {
+		isInHeadline := i == 0
+		if !isInHeadline || verbose {
+			p.addFigure(f, &s.Metrics[i])
+		}
+	}
+	p.addFootnotes(c)
+	fmt.Fprint(w, p.String())
+}
+
+// pairedPage collects the lines of printPaired.
+type pairedPage struct {
+	*cli.Page
+	probe   workload.Probe
+	result  *runrecord.Paired
+	verbose bool
+}
+
+func (p pairedPage) invalidPairs() int { return p.result.DroppedByCase + p.result.DroppedByProbe }
+
+// addHeadline adds the most important figure, if any pair measured it.
+func (p pairedPage) addHeadline(f figure, m *runrecord.PairedMetric) {
+	if m.N == 0 {
+		return
+	}
+	ratio := percent(*m.Ratio) + " of " + p.probe.String() + intervalText(m)
+	p.Verdict(cli.Good, "valid", ratio, "%s: %s, n=%s", f.name, p.mediansText(f, m), phrase.Count(m.N, "pair"))
+}
+
+// addInvalidPairs counts the invalid pairs. They only merit a warning, as the figures exclude them.
+func (p pairedPage) addInvalidPairs() {
+	invalid := p.invalidPairs()
+	if invalid == 0 {
+		return
+	}
+	p.Toned(cli.Doubtful, "INVALID", "%d of %d pairs: the case was invalid in %d, only %s in %d",
+		invalid, invalid+p.result.Pairs, p.result.DroppedByCase, p.probe, p.result.DroppedByProbe)
+}
+
+// addFigure adds the line of one figure: the ratio, its interval and the medians of both sides.
+func (p pairedPage) addFigure(f figure, m *runrecord.PairedMetric) {
+	if m.N == 0 {
+		if p.verbose {
+			p.Line(f.name, "n/a: not measured in any valid pair")
+		}
+		return
+	}
+	text := fmt.Sprintf("%8s%-18s  %s", percent(*m.Ratio), intervalText(m), p.mediansText(f, m))
+	if p.verbose || m.N != p.result.Pairs {
+		text += fmt.Sprintf("   n=%d", m.N)
+	}
+	if p.verbose && m.CaseSpread != nil && m.ProbeSpread != nil {
+		text += fmt.Sprintf("   spread %.2f and %.2f", *m.CaseSpread, *m.ProbeSpread)
+	}
+	p.Line(f.name, "%s", text)
+}
+
+// addFootnotes warns of the figures that are easy to misread for the workload c.
+func (p pairedPage) addFootnotes(c workload.Case) {
+	if slices.ContainsFunc(p.result.Metrics, tooFewPairs) {
+		p.Line("", "*: too few pairs for a 95 %% interval: [ ] is the range of all ratios")
+	}
+	switch {
+	case p.probe.Hops() == 1:
+		p.Line("one hop", "only wire bytes are comparable: through a broker every message crosses the wire twice")
+	case c.MeasuresThroughput():
+		p.Line("p50, p99", "queueing delay, NOT per-message latency: the generators keep the queues full")
+	default:
+		p.Line("", "payload and wire show how fast the load was, not how much the system can carry")
+	}
+}
+
+// mediansText formats the medians of both sides, such as "case 178.0  relay 185.2 MB/s".
+func (p pairedPage) mediansText(f figure, m *runrecord.PairedMetric) string {
+	unit := f.display
+	caseMedian := fmt.Sprintf(unit.format, *m.Case*unit.scale)
+	probeMedian := fmt.Sprintf(unit.format, *m.Probe*unit.scale)
+	text := fmt.Sprintf("case %s  %s %s %s", caseMedian, p.probe, probeMedian, unit.name)
+	if f.roundTrip {
+		text += " (half the round trip)"
+	}
+	return text
+}
+
+func percent(ratio float64) string { return fmt.Sprintf("%.1f %%", 100*ratio) }
+
+// intervalText formats the ratio's confidence interval in percent, such as " [96.2, 104.2]".
+// It returns "" for a single pair.
+func intervalText(m *runrecord.PairedMetric) string {
+	if m.Coverage == nil {
+		return ""
+	}
+	star := ""
+	if tooFewPairs(*m) {
+		star = "*"
+	}
+	return fmt.Sprintf(" [%.1f, %.1f]%s", *m.Low*100, *m.High*100, star)
+}
+
+// tooFewPairs reports whether there are too few pairs for a 95 % confidence interval. The interval
+// in m is then simply the range of the observed ratios.
+func tooFewPairs(m runrecord.PairedMetric) bool {
+	return m.Coverage != nil && *m.Coverage < cells.Confidence
+}

@@ -1,0 +1,214 @@
+package series
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+	"unicode"
+
+	"felix/internal/cells"
+	"felix/internal/cli"
+	"felix/internal/runrecord"
+	"felix/internal/stat"
+	"felix/latencydemo/internal/summary"
+)
+
+// This file prints the statistics at the end of --repeat, which measures one workload in several
+// trials. Each workload has one main metric, such as its throughput or its median latency.
+
+// printStatistics prints the median of the valid trials, followed by anything unusual or, if verbose,
+// by every statistic.
+func printStatistics(w io.Writer, trials []*runrecord.Record, verbose bool) {
+	var valid []*runrecord.Record
+	for _, r := range trials {
+		if r.Valid {
+			valid = append(valid, r)
+		}
+	}
+	// A cell groups trials with identical workload and build. There are several cells only if the
+	// conditions changed between trials, for example because latencydemo was rebuilt.
+	groups := cells.Group(valid)
+
+	p := cli.NewPage(w)
+	p.Wide = verbose
+	for i := range groups {
+		addMedianHeadline(p, &groups[i])
+	}
+	addInvalidTrials(p, len(trials)-len(valid), len(trials))
+	for i := range groups {
+		if verbose {
+			addAllStatistics(p, &groups[i])
+		} else {
+			addBriefStatistics(p, &groups[i])
+		}
+	}
+	summary.PrintWarnings(p, countWarnings(trials), nil, verbose)
+	fmt.Fprint(w, p.String())
+}
+
+// addMedianHeadline adds the median of the main metric with its interval, if any trial measured it.
+func addMedianHeadline(p *cli.Page, c *cells.Cell) {
+	f := c.Main
+	if f.N == 0 {
+		return
+	}
+	unit := cells.UnitOf(f.Metric.Unit(), f.Median)
+	median := unit.Number(f.Median) + " " + unit.Name
+	p.Verdict(cli.Good, "valid", median, "%s, %s", c.Case.Label(f.Metric), medianIntervalText(f))
+	summary.PrintPromise(p, c.Case.System, c.Promise)
+}
+
+// medianIntervalText gives the number of trials and the confidence interval of their median.
+func medianIntervalText(f cells.Figure) string {
+	if f.N == 1 {
+		return "n=1: one trial has no interval"
+	}
+	unit := cells.UnitOf(f.Metric.Unit(), f.Median)
+	low, high := unit.Number(f.Low), unit.Number(f.High)
+	if f.Coverage < cells.Confidence { // too few trials for a 95 % interval
+		return fmt.Sprintf("median of %d trials, all within [%s, %s]", f.N, low, high)
+	}
+	return fmt.Sprintf("median of %d trials, 95 %% interval [%s, %s]", f.N, low, high)
+}
+
+func addInvalidTrials(p *cli.Page, invalid, total int) {
+	if invalid == 0 {
+		return
+	}
+	if invalid == total {
+		p.Toned(cli.Bad, "INVALID", "none of %d trials is valid", total)
+		return
+	}
+	p.Toned(cli.Doubtful, "INVALID", "%d of %d trials, which are left out of the figures", invalid, total)
+}
+
+// addBriefStatistics adds a sparkline of the main metric, the p99 of a latency workload, and warnings
+// about slow trials and drift.
+func addBriefStatistics(p *cli.Page, c *cells.Cell) {
+	if c.Main.N > 1 {
+		values := c.Values(c.Main.Metric)
+		sparkline := cli.Blocks(summary.Downsample(values, summary.MaxSparklineWidth))
+		unit := cells.UnitOf(c.Main.Metric.Unit(), c.Main.Median)
+		lowest := unit.Number(slices.Min(values))
+		highest := unit.Number(slices.Max(values))
+		p.Line("trials", "%s   from %s to %s %s, in their order", sparkline, lowest, highest, unit.Name)
+	}
+	if !c.MainIsRate && c.P99.N > 0 {
+		p.Line("p99", "%s", figureText(c.P99))
+	}
+	if hasSlowTrials := c.SlowModes.K > 0; hasSlowTrials {
+		p.Toned(cli.Doubtful, "slow modes", "%s", slowText(c))
+	}
+	if text, significant := driftText(c); significant {
+		p.Toned(cli.Doubtful, "drift", "%s", text)
+	}
+}
+
+// addAllStatistics adds every statistic, whether unusual or not.
+func addAllStatistics(p *cli.Page, c *cells.Cell) {
+	if c.MainIsRate {
+		p.Line("delivered", "%s", figureText(c.Main))
+	} else {
+		p.Line("p50", "%s", figureText(c.P50))
+		p.Line("p99", "%s", figureText(c.P99))
+	}
+	if c.Main.N == 0 {
+		return
+	}
+	if !math.IsNaN(c.Main.Spread) {
+		p.Line("spread", "p90/p10 = %.2f  n=%d", c.Main.Spread, c.Main.N)
+	}
+	p.Line("slow modes", "%s", slowText(c))
+	drift, _ := driftText(c)
+	p.Line("drift", "%s", drift)
+}
+
+// slowText describes the "slow modes": the K out of N trials that were much slower than the fastest.
+func slowText(c *cells.Cell) string {
+	slow := c.SlowModes
+	share := fmt.Sprintf("%.0f %%  [%.0f, %.0f] at 95 %%", 100*slow.Share, 100*slow.Low, 100*slow.High)
+	return fmt.Sprintf("%d of %d trials: %s (slow: more than %.1f x slower than the fastest tenth)",
+		slow.K, slow.N, share, stat.SlowFactor)
+}
+
+// figureText formats a metric's median, confidence interval and worst value.
+func figureText(f cells.Figure) string {
+	if f.N == 0 {
+		return "n/a: not measured in any valid trial"
+	}
+	unit := cells.UnitOf(f.Metric.Unit(), f.Median)
+	median := unit.Number(f.Median) + " " + unit.Name
+	if f.N == 1 {
+		return median + " n=1: one trial has no interval"
+	}
+	intervalKind := "interval"
+	if f.Coverage < cells.Confidence {
+		intervalKind = "range, because trials are too few for 95 %"
+	}
+	interval := fmt.Sprintf("[%s, %s] n=%d (%s; confidence %.1f %%)",
+		unit.Number(f.Low), unit.Number(f.High), f.N, intervalKind, 100*f.Coverage)
+	return fmt.Sprintf("median %s  %s   slowest %s", median, interval, unit.Number(f.Worst))
+}
+
+// minTrialsForDrift is the smallest sample in which drift can be significant at the 5 % level. The
+// smallest possible p-value of the exact test is 2/5! = 0.017 for 5 trials, but 2/4! = 0.083 for 4.
+const minTrialsForDrift = 5
+
+// driftText describes whether the main metric trends up or down over the series, as when each trial
+// leaves the machine hotter for the next.
+func driftText(c *cells.Cell) (text string, significant bool) {
+	const significanceLevel = 1 - cells.Confidence
+	correlation, pValue := stat.SpearmanPosition(c.Values(c.Main.Metric))
+	n := c.Main.N
+	if math.IsNaN(pValue) {
+		return fmt.Sprintf("unknown: fewer than two different values (n=%d)", n), false
+	}
+	evidence := fmt.Sprintf("(Spearman's rho %+.2f, p=%s, n=%d)", correlation, cells.PValue(pValue), n)
+	if n < minTrialsForDrift {
+		return fmt.Sprintf("unknown: fewer than %d trials %s", minTrialsForDrift, evidence), false
+	}
+	if pValue >= significanceLevel {
+		return "none found " + evidence, false
+	}
+	falling := correlation < 0
+	rateFalls := c.MainIsRate && falling
+	latencyRises := !c.MainIsRate && !falling
+	if rateFalls || latencyRises {
+		return "later trials were SLOWER " + evidence, true
+	}
+	return "later trials were FASTER " + evidence, true
+}
+
+// countWarnings returns each kind of warning once, with the number of trials that gave it. Warnings
+// that differ only in their numbers are of the same kind.
+func countWarnings(trials []*runrecord.Record) []string {
+	var firstOfEachKind []string
+	countByKind := map[string]int{}
+	for _, r := range trials {
+		for _, warning := range r.Warnings {
+			kind := withoutNumbers(warning)
+			if countByKind[kind] == 0 {
+				firstOfEachKind = append(firstOfEachKind, warning)
+			}
+			countByKind[kind]++
+		}
+	}
+	var texts []string
+	for _, warning := range firstOfEachKind {
+		count := countByKind[withoutNumbers(warning)]
+		affected := min(count, len(trials)) // one trial may give several warnings of a kind
+		texts = append(texts, fmt.Sprintf("%s (%d of %d trials)", warning, affected, len(trials)))
+	}
+	return texts
+}
+
+func withoutNumbers(text string) string {
+	return strings.Map(func(c rune) rune {
+		if unicode.IsDigit(c) || c == '.' {
+			return -1
+		}
+		return c
+	}, text)
+}

@@ -1,0 +1,120 @@
+package series
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"felix/internal/cli"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/exit"
+	"felix/latencydemo/internal/options"
+	"felix/latencydemo/internal/summary"
+	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/judge"
+	"felix/latencydemo/internal/trial/plan"
+)
+
+// Measure locks the machine, and runs a comparison with the probe, repeated trials or a single trial.
+func Measure(stop cli.Stops, o *options.Options, plan *plan.Plan, probe workload.Case, stdout, stderr io.Writer) int {
+	if err := o.PrepareOutputs(); err != nil {
+		return exit.Fail(stderr, err)
+	}
+	release, err := o.Lock(stop.Soft, stderr)
+	if err != nil {
+		return exit.Fail(stderr, err)
+	}
+	defer release()
+	if !o.HasParent() { // a parent finds the warnings in the record
+		for _, text := range plan.Warnings {
+			fmt.Fprintf(stderr, "latencydemo: warning: %s\n", text)
+		}
+	}
+	switch {
+	case o.Against != workload.ProbeNone:
+		x := comparison{trials: newTrials(o, plan, stdout, stderr), probe: probe}
+		return x.run(stop)
+	case o.Repeat > 1:
+		return newTrials(o, plan, stdout, stderr).repeat(stop)
+	default:
+		return runOnce(stop, o, plan, stdout, stderr)
+	}
+}
+
+// runOnce runs one trial, stores its record and prints the summary, even if storing fails.
+func runOnce(stop cli.Stops, o *options.Options, plan *plan.Plan, stdout, stderr io.Writer) int {
+	cancelExit := exit.AtSecondStop(stop, 0)
+	defer cancelExit()
+	outcome, err := runWithProgress(stop.Soft, o, plan, stderr)
+	if err != nil {
+		return exit.Fail(stderr, err)
+	}
+	record := outcome.Record
+	writeErr := o.Write(outcome, stdout)
+	if !o.JSONToStdout() {
+		summary.Print(stdout, record, o.Verbose)
+	} else if !o.HasParent() {
+		summary.PrintProblems(stderr, record)
+	}
+	if writeErr != nil {
+		return exit.FailWith(stderr, exit.Invalid, writeErr)
+	}
+	if !record.Valid {
+		return exit.Invalid
+	}
+	return exit.Valid
+}
+
+const progressInterval = 200 * time.Millisecond // minimum time between redraws
+
+// runWithProgress runs one trial (benchmark run) and shows its progress in a status line on stderr.
+// There is no such line if stderr is not a terminal, or if the user gave "--json -".
+func runWithProgress(ctx context.Context, o *options.Options, plan *plan.Plan, stderr io.Writer) (*judge.Outcome, error) {
+	// A child process always gets "--json -" from its parent, regardless of the user's flags.
+	userWantsJSON := o.JSONToStdout() && !o.HasParent()
+	if !userWantsJSON {
+		clearLine := showProgress(plan, stderr)
+		defer clearLine()
+	}
+	return trial.Run(ctx, plan)
+}
+
+// showProgress sets plan.Progress to a callback that redraws the status line, if stderr is a terminal.
+func showProgress(p *plan.Plan, stderr io.Writer) (clearLine func()) {
+	live := cli.NewLive(stderr)
+	if !live.Shown() {
+		return func() {}
+	}
+	var lastDrawn time.Time
+	p.Progress = func(progress plan.Progress) {
+		if time.Since(lastDrawn) < progressInterval {
+			return
+		}
+		lastDrawn = time.Now()
+		live.Show(progressText(progress))
+	}
+	return func() { live.Show("") }
+}
+
+// progressText describes the state of a run in one line: the current phase and, while measuring, a
+// progress bar, the time left and the message rate.
+func progressText(p plan.Progress) string {
+	text := fmt.Sprintf("%-11s ", p.Phase)
+	if p.Phase != plan.PhaseMeasure {
+		return text + fmt.Sprintf("%.1f s", p.Elapsed.Seconds())
+	}
+	done := p.Share // the completed fraction of the measurement, which has taken p.Measured
+	text += cli.Bar(done, summary.ProgressBarWidth)
+
+	const minDoneForEstimate = 0.02 // extrapolating from less would make the estimate jump
+	if done > minDoneForEstimate {
+		left := time.Duration((1 - done) / done * float64(p.Measured))
+		text += fmt.Sprintf("  %.0f s left", left.Seconds())
+	}
+	if p.Measured > 0 {
+		msgsPerSec := float64(p.Delivered) / p.Measured.Seconds()
+		text += fmt.Sprintf("   %s msg/s", summary.Thousands(msgsPerSec))
+	}
+	return text
+}

@@ -1,0 +1,280 @@
+package series
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"felix/internal/cli"
+	"felix/internal/runrecord"
+	"felix/internal/session"
+	"felix/internal/session/design"
+	"felix/internal/workload"
+	"felix/internal/workload/grid"
+	"felix/latencydemo/internal/exit"
+	"felix/latencydemo/internal/options"
+	"felix/latencydemo/internal/summary"
+	"felix/latencydemo/internal/trial"
+	"felix/latencydemo/internal/trial/judge"
+	"felix/latencydemo/internal/trial/plan"
+)
+
+// trials runs a series of trials (benchmark runs), one after another, and prints each result as soon
+// as it is available. There are two kinds of series:
+//
+//   - --repeat runs the same workload several times.
+//   - --against runs two workloads, the arms of a comparison, in pairs of one trial each.
+type trials struct {
+	options   *options.Options
+	plan      *plan.Plan
+	stdout    io.Writer
+	stderr    io.Writer
+	text      io.Writer      // human-readable output: stdout, or stderr if stdout carries JSON records
+	done      []session.Done // finished trials; the record of a failed trial may hold only the error
+	lastSaved int            // highest trial number in the --session directory before this series
+}
+
+// saveFunc stores the outcome of a trial.
+type saveFunc func(session.Trial, *judge.Outcome) error
+
+func newTrials(o *options.Options, plan *plan.Plan, stdout, stderr io.Writer) *trials {
+	return &trials{
+		options: o,
+		plan:    plan,
+		stdout:  stdout,
+		stderr:  stderr,
+		text:    o.TextOutput(stdout, stderr),
+	}
+}
+
+// repeat runs the trials of --repeat, prints their statistics and returns the exit code.
+func (x *trials) repeat(stop cli.Stops) int {
+	o := x.options
+	childFlags := options.WithoutFlags(o.Flags, o.Args, options.ParentFlags...)
+	design := &design.Blocks{Arm: newArm("", x.plan.Case, childFlags), Trials: o.Repeat}
+	if o.Session != "" {
+		var err error
+		if x.lastSaved, err = options.LastTrial(o.Session); err != nil {
+			return exit.FailWith(x.stderr, exit.Usage, err)
+		}
+	}
+	save := func(_ session.Trial, out *judge.Outcome) error { return o.Write(out, x.stdout) }
+	code := x.run(stop, design, x.repeatHeader(), save)
+	if code == exit.Usage {
+		return code
+	}
+	var records []*runrecord.Record
+	for _, d := range x.done {
+		records = append(records, d.Record)
+		if !d.Record.Valid {
+			code = exit.Invalid
+		}
+	}
+	if n := len(records); n < o.Repeat {
+		code = exit.Invalid
+		fmt.Fprintf(x.text, "%-11s after %d of %d trials\n", "ended early", n, o.Repeat)
+	}
+	printStatistics(x.text, records, o.Verbose)
+	return code
+}
+
+func (x *trials) repeatHeader() string {
+	isolation := "each in a fresh process"
+	if x.options.SameProcess {
+		isolation = "all in one process"
+	}
+	return fmt.Sprintf("case        %s\nrepeat      %d trials, %s\n", x.plan.Case.Key(), x.options.Repeat, isolation)
+}
+
+// run runs trials in the order that design chooses. It prints header before the first result and
+// calls save for each record. A failed trial does not end the series. The series ends early if the
+// user interrupts it, if a trial rejects the flags or settings, or if save fails.
+//
+// The exit code is Usage if the first trial rejects the flags or settings, and Invalid if save
+// fails. Otherwise it is Valid, even if trials are invalid: the caller must check x.done.
+func (x *trials) run(stop cli.Stops, design session.Design, header string, save saveFunc) int {
+	for {
+		t, more := design.Next(x.done)
+		if !more || stop.Soft.Err() != nil {
+			return exit.Valid
+		}
+		out, trialErr := x.runTrial(stop, t)
+		flagsRejected := exit.IsUsageError(trialErr)
+		if flagsRejected && t.Slot.Trial == 1 { // both trials of the first pair are number 1
+			return exit.Usage
+		}
+		if len(x.done) == 0 {
+			fmt.Fprint(x.text, header)
+		}
+
+		var saveErr error
+		if trialErr == nil {
+			saveErr = x.addResult(t, out, save)
+		} else {
+			saveErr = x.addFailure(stop, t, trialErr, save)
+		}
+		if saveErr != nil {
+			return exit.FailWith(x.stderr, exit.Invalid, saveErr)
+		}
+		if flagsRejected {
+			return exit.Valid
+		}
+	}
+}
+
+// addResult counts, prints and saves a trial that produced a record.
+func (x *trials) addResult(t session.Trial, out *judge.Outcome, save saveFunc) error {
+	x.addRecord(t, out.Record)
+	summary.PrintTrial(x.text, x.label(t), out.Record, x.options.Verbose)
+	return save(t, out)
+}
+
+// addFailure prints and counts a trial that produced no record. It saves a record of the failure only
+// for --repeat, and only if neither wrong flags nor an interrupt can explain it.
+func (x *trials) addFailure(stop cli.Stops, t session.Trial, trialErr error, save saveFunc) error {
+	fmt.Fprintf(x.text, "%s FAILED: %v\n", x.label(t), trialErr)
+	interrupted := stop.Soft.Err() != nil
+	if isInPair(t) || exit.IsUsageError(trialErr) || interrupted {
+		message := trialErr.Error()
+		x.done = append(x.done, session.Done{Trial: t, Record: &runrecord.Record{Error: &message}})
+		return nil
+	}
+	out, err := trial.Failed(x.plan, trialErr)
+	if err != nil {
+		return err
+	}
+	x.addRecord(t, out.Record)
+	return save(t, out)
+}
+
+// addRecord marks rec with its place in the series, and appends it to x.done.
+func (x *trials) addRecord(t session.Trial, rec *runrecord.Record) {
+	number := x.number(t)
+	order := x.lastSaved + len(x.done) + 1
+	rec.Trial = &number
+	rec.Order = &order
+	if isInPair(t) {
+		rec.Pair = &number
+	}
+	rec.Command = x.options.Args // runs the whole series; rec.Rerun repeats only this trial
+	x.done = append(x.done, session.Done{Trial: t, Record: rec})
+}
+
+// number returns the number under which t is shown and saved. The trials of a pair share its number.
+func (x *trials) number(t session.Trial) int {
+	if isInPair(t) {
+		return t.Pair
+	}
+	return x.lastSaved + t.Slot.Trial
+}
+
+// label returns the padded start of t's line, such as "trial 3" or "pair 3 relay".
+func (x *trials) label(t session.Trial) string {
+	if isInPair(t) {
+		name := fmt.Sprintf("pair %d %s", x.number(t), t.Arm.Name)
+		return fmt.Sprintf("%-17s", name)
+	}
+	return fmt.Sprintf("trial %-5d", x.number(t))
+}
+
+// isInPair reports whether t belongs to --against, whose arms have names. The arm of --repeat has none.
+func isInPair(t session.Trial) bool { return t.Arm.Name != "" }
+
+// newArm returns an arm that runs the single workload c with the given flags.
+func newArm(name string, c workload.Case, flags []string) *session.Arm {
+	return &session.Arm{
+		Name:  name,
+		Grid:  &grid.Grid{Cells: []workload.Cell{{Case: c}}},
+		Flags: [][]string{flags},
+	}
+}
+
+// runTrial runs one trial (benchmark run) of a --repeat or --against series. The trial gets a
+// process of its own, unless --same-process is given. The error is a *cli.UsageError if the trial
+// rejects the flags or settings.
+func (x *trials) runTrial(stop cli.Stops, t session.Trial) (*judge.Outcome, error) {
+	if x.options.SameProcess {
+		return x.runInThisProcess(stop)
+	}
+	return x.runInChildProcess(stop, t)
+}
+
+func (x *trials) runInThisProcess(stop cli.Stops) (*judge.Outcome, error) {
+	// There is no child process that a second Ctrl-C could kill, so it ends this one at once.
+	const exitDelay = 0
+	cancelExit := exit.AtSecondStop(stop, exitDelay)
+	defer cancelExit()
+
+	out, err := runWithProgress(stop.Soft, x.options, x.plan, x.stderr)
+	if err != nil {
+		exit.Fail(x.stderr, err) // print the error, as a child process would
+	}
+	return out, err
+}
+
+// runInChildProcess starts this executable again with the flags of t, and collects its results.
+// The child prints its record as JSON, and writes extra files, such as profiles, to a temporary
+// directory.
+func (x *trials) runInChildProcess(stop cli.Stops, t session.Trial) (*judge.Outcome, error) {
+	exe, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("find the binary that runs a trial: %w", err)
+	}
+	filesDir := ""
+	if x.options.WantsFiles() {
+		filesDir, err = os.MkdirTemp("", "latencydemo-")
+		if err != nil {
+			return nil, fmt.Errorf("files of a trial: %w", err)
+		}
+		// Removal is best effort: the OS cleans up its temporary directory.
+		defer func() { _ = os.RemoveAll(filesDir) }()
+	}
+
+	child := session.Process{
+		Binary: exe,
+		Args:   t.Arm.Flags[t.Cell],
+		Env:    t.Arm.Environ(),
+		Out:    filesDir,
+		Stderr: x.stderr,
+	}
+	ending, err := child.Run(stop)
+	if err != nil {
+		return nil, err
+	}
+	if ending.Record == nil {
+		return nil, noRecordError(ending)
+	}
+	return readOutcome(ending.Record, filesDir)
+}
+
+// noRecordError explains why a child process ended without printing a record.
+func noRecordError(ending *session.Ending) error {
+	const noTimeout = 0
+	err := fmt.Errorf("the runner left no record: %s: %w", ending.Describe(noTimeout), ending.NoRecord)
+	if ending.ExitCode == exit.Usage {
+		return &cli.UsageError{Err: err}
+	}
+	return err
+}
+
+// readOutcome returns a record together with the files that its trial wrote into dir. If dir is
+// "", there are no files.
+func readOutcome(rec *runrecord.Record, dir string) (*judge.Outcome, error) {
+	out := &judge.Outcome{Record: rec, Extras: map[string][]byte{}}
+	if dir == "" {
+		return out, nil
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, entry := range entries {
+		content, err := os.ReadFile(filepath.Join(dir, entry.Name()))
+		if err != nil {
+			return nil, err
+		}
+		out.Extras[entry.Name()] = content
+	}
+	return out, nil
+}

@@ -1,0 +1,247 @@
+package summary
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"felix/internal/cells"
+	"felix/internal/cells/hist"
+	"felix/internal/cli"
+	"felix/internal/host"
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// This file builds the short summary of a benchmark run, which latencydemo prints without -v. The
+// verdict comes first, followed by the notable details. For example (abridged):
+//
+//	valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber
+//	queueing    p50 56.4 ms  p90 80.7 ms  p99 87.4 ms   time in full queues, NOT per-message latency
+//	case        payload=4096 batch=64 fanout=1 load=flood acks=none
+//	cost        10.6 CPU s per GB delivered
+
+// briefLines is the maximum number of lines in the short summary.
+const briefLines = 18
+
+// verboseHint is shown wherever the short summary omits something.
+const verboseHint = "-v shows everything"
+
+// brief adds the lines below the verdict. The most important ones come first, because those beyond
+// briefLines are cut off.
+func (s *summary) brief() {
+	const maxMissingRanges = 2
+	measured := s.run.Counts.Published > 0 || s.run.Counts.Delivered > 0
+	if measured {
+		s.rateOverTime()
+		s.briefLatency()
+		s.deliveredAndDropped()
+		s.anomalies()
+		s.missingRanges(maxMissingRanges)
+		s.briefTenants()
+		s.briefWaits()
+		s.briefStages()
+		s.heldBack()
+	}
+	s.briefWarnings()
+	s.briefCase()
+	s.machines()
+	s.briefCost()
+	s.Limit(briefLines, verboseHint)
+}
+
+// rateOverTime adds a sparkline of the delivery rate, if the main result of the run is a rate.
+func (s *summary) rateOverTime() {
+	const minIntervals = 3 // fewer intervals show no trend
+	if !s.run.Case.MeasuresRate() || len(s.run.Intervals) < minIntervals {
+		return
+	}
+	rates, baseUnit := deliveryRates(s.run)
+	points := Downsample(rates, MaxSparklineWidth)
+	highest := slices.Max(points)
+	unit := cells.UnitOf(baseUnit, highest)
+	s.Line("over time", "%s   up to %s %s, in %s",
+		cli.Blocks(points), unit.Number(highest), unit.Name, Duration(s.run.Rates.WindowNs))
+}
+
+// deliveryRates returns the delivery rate in each interval of a run: in bytes per second, or in
+// messages per second if the messages are empty.
+func deliveryRates(r *runrecord.Record) (rates []float64, unit string) {
+	emptyMessages := r.Case.Payload == 0
+	var startNs int64
+	for _, interval := range r.Intervals {
+		delivered := interval.DeliveredBytes
+		if emptyMessages {
+			delivered = interval.Delivered
+		}
+		lengthNs := max(1, interval.AtNs-startNs)
+		rates = append(rates, float64(delivered)/float64(lengthNs)*1e9)
+		startNs = interval.AtNs
+	}
+	if emptyMessages {
+		return rates, "msg/s"
+	}
+	return rates, "B/s"
+}
+
+// MaxSparklineWidth is the maximum number of characters in the sparkline of a series.
+const MaxSparklineWidth = 60
+
+// Downsample reduces values to at most n values by averaging adjacent ones.
+func Downsample(values []float64, n int) []float64 {
+	var means []float64
+	chunkSize := (len(values) + n - 1) / n // rounded up
+	for chunk := range slices.Chunk(values, chunkSize) {
+		sum := 0.0
+		for _, v := range chunk {
+			sum += v
+		}
+		means = append(means, sum/float64(len(chunk)))
+	}
+	return means
+}
+
+// briefLatency adds a line of percentiles. If they are latencies rather than times in full queues,
+// it also draws their distribution.
+func (s *summary) briefLatency() {
+	d, name := s.mainLatency()
+	if d == nil || d.N == 0 {
+		return
+	}
+	parts := knownPercentiles(d)
+	if s.run.Latency.Kind == workload.KindQueueingDelay {
+		const maxParts = 3 // p50, p90 and p99, if they are known
+		shown := parts[:min(maxParts, len(parts))]
+		s.Line("queueing", "%s   time in full queues, NOT per-message latency", strings.Join(shown, "  "))
+		return
+	}
+	s.Line(name, "%s  n=%d", strings.Join(parts, "  "), d.N)
+	s.latencySparkline(d)
+	s.waking()
+}
+
+// knownPercentiles returns a text such as "p50 115 us" for each percentile that has enough samples.
+func knownPercentiles(d *runrecord.Distribution) []string {
+	var parts []string
+	addIfKnown := func(name string, ns *int64) {
+		if ns != nil {
+			parts = append(parts, name+" "+Duration(*ns))
+		}
+	}
+	addIfKnown("p50", d.P50Ns)
+	addIfKnown("p90", d.P90Ns)
+	addIfKnown("p99", d.P99Ns)
+	addIfKnown("p99.9", d.P999Ns)
+	addIfKnown("max", d.MaxNs)
+	return parts
+}
+
+// latencySparkline draws the histogram of d, from the fastest message to the slowest.
+func (s *summary) latencySparkline(d *runrecord.Distribution) {
+	const columns = 50
+	bins, err := hist.BinsOf(d, columns)
+	if err != nil || bins == nil {
+		return // the histogram is damaged or absent; the percentiles do not depend on it
+	}
+	if bins.SlowestNs <= bins.FastestNs {
+		return // there is no range to draw
+	}
+	counts := make([]float64, columns)
+	for i, n := range bins.Counts {
+		counts[i] = float64(n)
+	}
+	s.Line("", "%s %s %s   (log scale)", Duration(bins.FastestNs), cli.Blocks(counts), Duration(bins.SlowestNs))
+}
+
+// briefTenants adds a line for each tenant.
+func (s *summary) briefTenants() {
+	for i := range s.run.Tenants {
+		t := &s.run.Tenants[i]
+		text := fmt.Sprintf("p50 %s  p99 %s", quantile(t.P50Ns, t.Delivered), quantile(t.P99Ns, t.Delivered))
+		if t.DeliveredMsgsPerSec != nil {
+			text = fmt.Sprintf("%s msg/s  %s", Thousands(*t.DeliveredMsgsPerSec), text)
+		}
+		if t.Lost != 0 {
+			text += fmt.Sprintf("  lost %d of %d", t.Lost, t.Expected)
+		}
+		s.Line("tenant "+t.Name, "%s", text)
+	}
+}
+
+// briefWaits lists the checkpoints at which messages waited for a notable time. Checkpoints are the
+// numbered, bounded queues between publisher and subscriber.
+func (s *summary) briefWaits() {
+	const firstCheckpoint = 1
+	var parts []string
+	for _, p := range s.run.Checkpoints {
+		// A flood publishes as fast as possible, so its publishers always block at the first checkpoint.
+		if p.Number == firstCheckpoint && s.run.Case.Load == workload.LoadFlood {
+			continue
+		}
+		if BlockedNotably(&p, s.run.Rates.WindowNs) {
+			blocked := Duration(optional.OrZero(p.BlockedNs))
+			parts = append(parts, fmt.Sprintf("%s (%d) %s", p.Name, p.Number, blocked))
+		}
+	}
+	if len(parts) > 0 {
+		s.Line("waited", "for %s", strings.Join(parts, ", "))
+	}
+}
+
+// briefStages lists the stages between publisher and subscriber that contribute most to the mean
+// latency.
+func (s *summary) briefStages() {
+	const (
+		maxStages  = 3
+		minPercent = 5
+	)
+	totalNs := sumOfMeansNs(s.run.Stages)
+	if !s.hasWholeTraces() || totalNs == 0 {
+		return
+	}
+	share := func(ns int64) string { return fmt.Sprintf("%.0f %%", 100*float64(ns)/float64(totalNs)) }
+
+	var parts []string
+	restNs := totalNs
+	for _, stage := range slowestStages(s.run.Stages, maxStages) {
+		ns := optional.OrZero(stage.MeanNs)
+		if 100*ns >= minPercent*totalNs {
+			parts = append(parts, stage.Name+" "+share(ns))
+			restNs -= ns
+		}
+	}
+	_, name := s.mainLatency()
+	mean := preciseDuration(s.run.Traces.MeanEndToEndNs)
+	s.Line("stages", "%s  the rest %s   of the mean %s, %s%s",
+		strings.Join(parts, "  "), share(restNs), name, mean, doubtSuffix(s.run.Traces))
+}
+
+// slowestStages returns up to n stages with the highest mean times, the slowest first.
+func slowestStages(stages []runrecord.Stage, n int) []runrecord.Stage {
+	sorted := slices.Clone(stages)
+	slices.SortStableFunc(sorted, func(a, b runrecord.Stage) int {
+		return cmp.Compare(optional.OrZero(b.MeanNs), optional.OrZero(a.MeanNs))
+	})
+	return sorted[:min(n, len(sorted))]
+}
+
+// briefWarnings adds the warnings, and the background load of the machine unless it was quiet.
+func (s *summary) briefWarnings() {
+	var machineNotes []string
+	if noise := s.run.Host.Noise; noise != nil && noise.Grade != string(host.Quiet) {
+		machineNotes = append(machineNotes, NoiseText(noise))
+	}
+	const verbose = false
+	PrintWarnings(s.Page, s.run.Warnings, machineNotes, verbose)
+}
+
+// briefCase identifies the workload.
+func (s *summary) briefCase() {
+	label := "case"
+	if s.run.Case.Probe != workload.ProbeNone {
+		label = "probe"
+	}
+	s.Line(label, "%s", s.run.Case.Key)
+}

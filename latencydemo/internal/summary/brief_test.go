@@ -1,0 +1,122 @@
+package summary
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// referenceRecords returns the records of results/reference: a latency run and a throughput run.
+func referenceRecords(t *testing.T) []*runrecord.Record {
+	t.Helper()
+	f, err := os.Open("../../../results/reference/records.jsonl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	var all []*runrecord.Record
+	err = runrecord.Read(f, f.Name(), func(r *runrecord.Record) error { all = append(all, r); return nil },
+		func(e *runrecord.SyntaxError) { t.Error(e) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// The first line has the verdict and the figure that the case is about. However much went wrong, the summary has at most 18
+// lines of 100 characters.
+func TestBriefSummary(t *testing.T) {
+	latency, flood := 0, 1
+	for _, tt := range []struct {
+		name  string
+		of    int
+		edit  func(*runrecord.Record)
+		first string
+		has   []string
+		not   []string
+	}{
+		{
+			"latency", latency, func(*runrecord.Record) {}, "valid       212 us   median latency of 10000 messages",
+			[]string{"█", "stages      network out 60 %", "p99 884 us"}, []string{"lost", "ledger", "flow", "waited", "NOT per-message"},
+		},
+		{
+			"throughput", flood, func(*runrecord.Record) {}, "valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber",
+			[]string{"over time   ▆", "NOT per-message latency"}, []string{"waited"},
+		},
+		{
+			"small", flood, func(r *runrecord.Record) {
+				r.Valid, r.Reasons = false, []string{"undersized: too short", "b", "c", "d", "e"}
+			},
+			"INVALID RUN undersized: too short", []string{"and 2 more reasons", "do not use  178.0 MB/s"}, []string{"valid  "},
+		},
+		{
+			"burst with drops", latency, func(r *runrecord.Record) {
+				r.Case.Burst, r.Counts.Expected, r.Counts.Delivered, r.Counts.Lost = 400, 400, 300, 100
+				r.Counts.Dropped.Writer = new(int64(100))
+			},
+			"valid       300 of 400   deliveries of a burst arrived", []string{"100 dropped: 100 at the writer (6)"}, nil,
+		},
+		{
+			"perturbed", latency, func(r *runrecord.Record) { r.Perturbed = []string{"pprof cpu"} },
+			"valid       212 us   median latency of 10000 messages", []string{"\nperturbed   by pprof cpu: do not compare"}, nil,
+		},
+		{
+			"too few messages", latency, func(r *runrecord.Record) { r.Latency.EndToEnd.P50Ns, r.Counts.Delivered = nil, 3 },
+			"valid       no median   of only 3 deliveries", nil, nil,
+		},
+		{
+			"nothing", latency, func(r *runrecord.Record) {
+				*r = runrecord.Record{Case: r.Case, Reasons: []string{"nothing was measured"}}
+			},
+			"INVALID RUN nothing was measured", nil, []string{"latency", "stages", "do not use"},
+		},
+		{
+			"everything at once", latency, func(r *runrecord.Record) {
+				for i := range 30 {
+					r.Tenants = append(r.Tenants, runrecord.Tenant{Name: fmt.Sprint("tenant-", i)})
+					r.Warnings = append(r.Warnings, strings.Repeat("a long warning ", 20))
+				}
+				r.Case.Load, r.Case.Tenants = workload.LoadOpen, []workload.Tenant{{}, {}}
+			},
+			"valid       212 us   median latency of 10000 messages", []string{"more lines: -v shows everything"}, nil,
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			r := referenceRecords(t)[tt.of]
+			tt.edit(r)
+			var b strings.Builder
+			Print(&b, r, false)
+			text := b.String()
+			if first, _, _ := strings.Cut(text, "\n"); first != tt.first {
+				t.Errorf("first line %q, want %q", first, tt.first)
+			}
+			for _, want := range tt.has {
+				if !strings.Contains(text, want) {
+					t.Errorf("no %q", want)
+				}
+			}
+			for _, not := range tt.not {
+				if strings.Contains(text, not) {
+					t.Errorf("has %q", not)
+				}
+			}
+			lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+			for _, line := range lines {
+				if n := utf8.RuneCountInString(line); n > 100 {
+					t.Errorf("a line of %d characters: %s", n, line)
+				}
+			}
+			if len(lines) > briefLines {
+				t.Errorf("%d lines, want at most %d", len(lines), briefLines)
+			}
+			if t.Failed() {
+				t.Log("\n" + text)
+			}
+		})
+	}
+}

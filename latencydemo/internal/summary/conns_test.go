@@ -1,0 +1,64 @@
+package summary
+
+import (
+	"strings"
+	"testing"
+
+	"felix/internal/runrecord"
+)
+
+// The summary must show what held the senders back: a line for each role, with the longest first and nothing below 1 %.
+func TestSummaryShowsWhatHeldTheSendersBack(t *testing.T) {
+	events := int64(9)
+	r := &runrecord.Record{Valid: true, Counts: runrecord.Counts{Published: 1}, Conns: []runrecord.Conn{
+		{Role: "publisher", CongestionEvents: &events, Held: &runrecord.Held{CongestionNs: 620, WorkingNs: 300, SocketNs: 75, NothingToSendNs: 5}},
+		{Role: "broker", Held: &runrecord.Held{ConnCreditNs: 10, StreamCreditNs: 990, Timeouts: 3}},
+		{Role: "broker", Held: &runrecord.Held{NothingToSendNs: 1000}},
+		{Role: "subscriber", Held: &runrecord.Held{}},
+	}}
+	var out strings.Builder
+	Print(&out, r, false)
+	want := "held back   publisher: congestion window 62 %  not held back 30 %  socket 8 %  9 congestion events\n" +
+		"            broker: credit of the QUIC stream 99 %  credit of the connection 1 %  3 timeouts\n"
+	if !strings.Contains(out.String(), want) {
+		t.Errorf("no %q in\n%s", want, out.String())
+	}
+	if strings.Contains(out.String(), "subscriber") {
+		t.Errorf("a line for an end that sent nothing:\n%s", out.String())
+	}
+	for i := range r.Conns {
+		r.Conns[i].Held = nil
+	}
+	out.Reset()
+	if Print(&out, r, false); strings.Contains(out.String(), "held back") {
+		t.Errorf("a line without a diagnosis:\n%s", out.String())
+	}
+}
+
+// The summary shows one connection: the one that the record marks as the busiest.
+func TestSummaryShowsTheBusiestConnection(t *testing.T) {
+	mtu, datagrams, calls, kernel, own := 1441, int64(9000), int64(450), int64(5), int64(7)
+	rtt, cwnd, queue := int64(2_000_000), int64(310_000), int64(210_000)
+	r := &runrecord.Record{Valid: true, Conns: []runrecord.Conn{
+		{Process: "clients", Role: "subscriber", CwndBytes: 40_000},
+		{Process: "clients", Role: "publisher", CwndBytes: 77_000, CwndMeanBytes: &cwnd, RTTMeanNs: &rtt, RTTSmoothedNs: 1, StandingQueueBytes: &queue, MTUBytes: &mtu, BytesSent: 12_000_000, DatagramsSent: &datagrams, SendCalls: &calls,
+			PacketsSent: 9000, PacketsLost: 12, LostBy: &runrecord.LostBy{Kernel: &kernel, OwnQueue: &own}, Busiest: true},
+		{Process: "broker", Role: "broker", CwndBytes: 50_000},
+	}}
+	r.Warnings = []string{"connection clients/c2: 4 send calls failed with EMSGSIZE"}
+	var out strings.Builder
+	Print(&out, r, true)
+	for _, want := range []string{
+		"busiest     clients publisher: mtu 1441  cwnd 310 kB  rtt 2000 us",
+		"lost 12 of 9000 packets (receiver's own queue 7, kernel 5, path ?)",
+		"12.0 MB in 9000 datagrams, 20.0 per send call   210 kB queued on the way",
+		"warning     connection clients/c2: 4 send calls failed with EMSGSIZE",
+	} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("no %q in\n%s", want, out.String())
+		}
+	}
+	if n := strings.Count(out.String(), "busiest"); n != 1 {
+		t.Errorf("%d connections are shown, want one:\n%s", n, out.String())
+	}
+}

@@ -1,0 +1,109 @@
+package summary
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+)
+
+// cost adds the CPU time of a run to the verbose summary: one line by process, and one line per
+// delivery.
+func (s *summary) cost() {
+	if s.run.Rates.WindowNs == 0 {
+		return // nothing was delivered
+	}
+	cpu := tallyCPU(s.run.Processes)
+	if len(cpu.knownTexts) == 0 {
+		return
+	}
+	s.costByProcess(cpu)
+	s.costPerDelivery(cpu)
+}
+
+// cpuTally is the CPU usage of the processes of a run. The totals cover the processes whose CPU
+// time is known.
+type cpuTally struct {
+	totalNs         int64
+	contextSwitches int64
+	knownTexts      []string // for example "broker 1.20 s, peak 35 MB"
+	unknownNames    []string // the processes whose CPU time is not known
+}
+
+func tallyCPU(processes []runrecord.Process) cpuTally {
+	var cpu cpuTally
+	for _, p := range processes {
+		if p.Name == runrecord.LinkProcess {
+			continue // the simulated network is not part of the system under test
+		}
+		if p.UserNs == nil || p.SystemNs == nil {
+			cpu.unknownNames = append(cpu.unknownNames, p.Name)
+			continue
+		}
+		ns := *p.UserNs + *p.SystemNs
+		cpu.totalNs += ns
+		if p.VoluntarySwitches != nil {
+			cpu.contextSwitches += *p.VoluntarySwitches + optional.OrZero(p.InvoluntarySwitches)
+		}
+		text := fmt.Sprintf("%s %.2f s", p.Name, float64(ns)/1e9)
+		if p.MaxRSSBytes != nil {
+			text += fmt.Sprintf(", peak %d MB", *p.MaxRSSBytes/1e6)
+		}
+		cpu.knownTexts = append(cpu.knownTexts, text)
+	}
+	return cpu
+}
+
+func (s *summary) costByProcess(cpu cpuTally) {
+	parts := slices.Clone(cpu.knownTexts)
+	for _, name := range cpu.unknownNames {
+		parts = append(parts, name+" ?")
+	}
+	periodNs := optional.OrZero(s.run.CostNs) // the period over which CPU time was counted
+	if periodNs > 0 {
+		cores := float64(cpu.totalNs) / float64(periodNs)
+		parts = append(parts, fmt.Sprintf("%.2f cores busy for %.2f s", cores, float64(periodNs)/1e9))
+	}
+	s.Line("cost", "CPU %s", strings.Join(parts, "   "))
+}
+
+func (s *summary) costPerDelivery(cpu cpuTally) {
+	deliveries := float64(s.run.Counts.Delivered)
+	if deliveries == 0 {
+		return
+	}
+	micros := float64(cpu.totalNs) / 1e3 / deliveries
+	switches := float64(cpu.contextSwitches) / deliveries
+	text := fmt.Sprintf("%.1f us CPU and %.2f context switches per delivery", micros, switches)
+	if seconds, ok := s.cpuSecondsPerGB(); ok {
+		text += fmt.Sprintf("   %.1f CPU s per GB delivered", seconds)
+	}
+	if len(cpu.unknownNames) > 0 {
+		text += ", without the " + strings.Join(cpu.unknownNames, " and the ")
+	}
+	s.Line("", "%s", text)
+}
+
+// briefCost adds one figure to the short summary: the CPU time per GB if that applies, and
+// otherwise the CPU time per delivery.
+func (s *summary) briefCost() {
+	if seconds, ok := s.cpuSecondsPerGB(); ok {
+		s.Line("cost", "%.1f CPU s per GB delivered", seconds)
+		return
+	}
+	cpuNs := s.run.UserNs() + s.run.SystemNs() // NaN if unknown
+	deliveries := float64(s.run.Counts.Delivered)
+	if deliveries > 0 && !math.IsNaN(cpuNs) {
+		s.Line("cost", "%.1f us CPU per delivery", cpuNs/1e3/deliveries)
+	}
+}
+
+// cpuSecondsPerGB returns the CPU time per GB delivered. The figure applies only to a throughput
+// run with a payload; ok is false for other runs, and if the figure is unknown.
+func (s *summary) cpuSecondsPerGB() (seconds float64, ok bool) {
+	seconds = runrecord.CPUSecondsPerGB.Value(s.run)
+	return seconds, s.run.Case.MeasuresThroughput() && !math.IsNaN(seconds)
+}

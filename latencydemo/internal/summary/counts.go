@@ -1,0 +1,233 @@
+package summary
+
+import (
+	"fmt"
+	"strings"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// This file holds the sections of a summary that say what became of the messages. A message that
+// goes to three subscribers counts as three deliveries. The terms are:
+//
+//	refused      the publisher received a negative acknowledgement, so no delivery is expected
+//	failed       sending returned an error, so no delivery is expected
+//	lost         expected, but not delivered
+//	dropped      lost, and counted by the queue that dropped it
+//	unaccounted  lost without such an explanation
+
+// namedCount is a count with its name in the summary. The count is nil if it is unknown.
+type namedCount struct {
+	name  string
+	count *int64
+}
+
+// flow adds how many messages reached each point between publisher and subscriber.
+func (s *summary) flow() {
+	f := &s.run.Flow
+	points := []namedCount{
+		{"offered", &f.Offered},
+		{"written", f.Written},
+		{"received", f.Received},
+		{"published", f.Published},
+		{"queued", f.Queued},
+		{"sent", f.Sent},
+		{"delivered", &f.Delivered},
+	}
+	isProbe := s.run.Case.Probe != workload.ProbeNone
+	var parts []string
+	for _, point := range points {
+		if isProbe && point.count == nil {
+			continue // a probe, which stands in for the broker, lacks some of these points
+		}
+		parts = append(parts, point.name+" "+countText(point.count))
+	}
+	s.Line("flow", "%s", strings.Join(parts, " -> "))
+}
+
+// ledger adds how many deliveries were expected, and what became of them.
+func (s *summary) ledger() {
+	c := &s.run.Counts
+	text := fmt.Sprintf("expected %d = delivered %d + lost %d", c.Expected, c.Delivered, c.Lost)
+	if c.ExpectedUnknown { // the run was cut short
+		text = fmt.Sprintf("expected unknown, delivered %d", c.Delivered)
+	}
+	if n := RefusedOrFailed(c); n > 0 {
+		text += fmt.Sprintf("; %d of %d published messages were refused or not confirmed, so they are not expected",
+			n, c.Published)
+	}
+	hasDiscrepancy := c.Lost != 0 || c.Unaccounted != 0
+	if hasDiscrepancy && !c.ExpectedUnknown {
+		text += fmt.Sprintf(" (dropped: %s; discarded on close %s; unaccounted %d)",
+			droppedText(&c.Dropped), countText(c.DiscardedOnClose), c.Unaccounted)
+	}
+	s.Line("ledger", "%s", text)
+}
+
+// RefusedOrFailed returns the number of published messages of which no delivery is expected.
+func RefusedOrFailed(c *runrecord.Counts) int64 {
+	return runrecord.OfAllCauses(c.Refused) + runrecord.OfAllCauses(c.Failed)
+}
+
+// droppedText says how many deliveries were dropped at each place.
+func droppedText(d *runrecord.Dropped) string {
+	return fmt.Sprintf("ingress %s, subscriber queue %s, writer %s, client %s",
+		countText(d.Ingress), countText(d.Subscriber), countText(d.Writer), countText(d.Client))
+}
+
+// deliveredAndDropped adds a line with the numbers of expected, delivered and dropped messages, and
+// the places of the drops. The line appears only if messages were lost or the workload is a burst.
+func (s *summary) deliveredAndDropped() {
+	c := &s.run.Counts
+	notable := c.Lost != 0 || s.run.Case.Burst != 0
+	if c.ExpectedUnknown || !notable {
+		return
+	}
+	text := fmt.Sprintf("%d expected", c.Expected)
+	if s.run.Case.Fanout > 1 {
+		accepted := c.Published - RefusedOrFailed(c)
+		text += fmt.Sprintf(" (each of %d messages once per subscriber of its stream)", accepted)
+	}
+	dropped, places := dropsByPlace(c)
+	text += fmt.Sprintf(", %d delivered, %d dropped", c.Delivered, dropped)
+	if len(places) > 0 {
+		text += ": " + strings.Join(places, ", ")
+	}
+	if c.Unaccounted != 0 {
+		text += fmt.Sprintf("; %d UNACCOUNTED", c.Unaccounted)
+	}
+	s.Line("through", "%s", text)
+}
+
+// dropsByPlace returns the total of the known drops, and a text such as "12 at the writer (6)" for
+// each place that dropped any. The numbers in brackets refer to the table of checkpoints.
+func dropsByPlace(c *runrecord.Counts) (total int64, texts []string) {
+	places := []namedCount{
+		{"at ingress (3, 4)", c.Dropped.Ingress},
+		{"at the subscriber queue (5)", c.Dropped.Subscriber},
+		{"at the writer (6)", c.Dropped.Writer},
+		{"at the client (7)", c.Dropped.Client},
+		{"on close", c.DiscardedOnClose},
+	}
+	for _, place := range places {
+		if n := optional.OrZero(place.count); n != 0 {
+			total += n
+			texts = append(texts, fmt.Sprintf("%d %s", n, place.name))
+		}
+	}
+	return total, texts
+}
+
+// anomalies adds the non-zero counts of mishandled messages, such as duplicates.
+func (s *summary) anomalies() {
+	var parts []string
+	addIfNonzero := func(name string, n int64) {
+		if n != 0 {
+			parts = append(parts, fmt.Sprintf("%s %d", name, n))
+		}
+	}
+	c := &s.run.Counts
+	addIfNonzero("refused", runrecord.OfAllCauses(c.Refused))
+	addIfNonzero("failed", runrecord.OfAllCauses(c.Failed))
+	addIfNonzero("duplicate", c.Duplicate)
+	addIfNonzero("reordered", c.Reordered)
+	addIfNonzero("foreign", c.Foreign) // of another run or stream
+	addIfNonzero("corrupt", c.Corrupt)
+	if len(parts) > 0 {
+		s.Line("anomalies", "%s", strings.Join(parts, "   "))
+	}
+}
+
+// missingRanges lists the messages that subscribers never received, as at most maxRanges ranges of
+// sequence numbers.
+func (s *summary) missingRanges(maxRanges int) {
+	ranges := 0
+	for _, sub := range s.run.Subscribers {
+		for _, m := range sub.Missing {
+			ranges++
+			if ranges <= maxRanges {
+				s.Line("missing", "subscriber %s: publisher %d stream %d seq %d-%d",
+					sub.ID, m.Publisher, m.Stream, m.FirstSeq, m.LastSeq)
+			}
+		}
+	}
+	if ranges > maxRanges {
+		s.Line("", "and %d more ranges, in the record", ranges-maxRanges)
+	}
+}
+
+// rates adds how fast messages were published and delivered. For a throughput run, it also adds the
+// figures that show whether the rate is sustainable or was inflated by buffers filling up.
+func (s *summary) rates() {
+	r := &s.run.Rates
+	caveat := rateCaveat(workload.Grade(s.run.SizeGrade))
+	if r.PublishedMsgsPerSec != nil && r.PublishedBytesPerSec != nil {
+		s.Line("published", "%s msg/s  %s MB/s   %d messages, %s%s",
+			Thousands(*r.PublishedMsgsPerSec), inMB(*r.PublishedBytesPerSec),
+			s.run.Counts.Published, workload.MB(r.RunBytes), caveat)
+	}
+	if r.DeliveredMsgsPerSec != nil && r.DeliveredBytesPerSec != nil {
+		seconds := float64(r.WindowNs) / 1e9
+		s.Line("delivered", "%s msg/s  %s MB/s   to %d subscriber(s) in all, over %.2f s%s",
+			Thousands(*r.DeliveredMsgsPerSec), inMB(*r.DeliveredBytesPerSec),
+			len(s.run.Subscribers), seconds, caveat)
+	}
+	if s.run.Case.MeasuresThroughput() {
+		s.steadiness()
+		s.wireTraffic()
+		s.runSize()
+	}
+}
+
+// rateCaveat returns the suffix that marks a rate which is not a sustained maximum, or "".
+func rateCaveat(grade workload.Grade) string {
+	switch grade {
+	case workload.GradeUndersized, workload.GradeBufferAbsorbed:
+		return "   [" + strings.ToUpper(string(grade)) + ": not a sustained rate]"
+	case workload.GradeCapped:
+		return "   [capped]"
+	case workload.GradeNone:
+		return "   [set by the load, not the highest rate]"
+	}
+	return ""
+}
+
+// steadiness adds the delivery rate during parts of the run, for comparison with the overall rate.
+func (s *summary) steadiness() {
+	r := &s.run.Rates
+	var parts []string
+	if r.SteadyBytesPerSec != nil { // while the backlog no longer grew
+		parts = append(parts, "steady "+inMB(*r.SteadyBytesPerSec)+" MB/s")
+	}
+	if r.LastHalfBytesPerSec != nil {
+		parts = append(parts, "last half "+inMB(*r.LastHalfBytesPerSec)+" MB/s")
+	}
+	if r.DrainShare != nil { // the drain is the time after the last publish, while the queues empty
+		parts = append(parts, fmt.Sprintf("drain %.1f %% of the time", *r.DrainShare*100))
+	}
+	s.Line("", "%s", strings.Join(parts, "   "))
+}
+
+// wireTraffic adds how much the connections sent, including the overhead of the protocols.
+func (s *summary) wireTraffic() {
+	r := &s.run.Rates
+	if r.WireBytesPerSec == nil || r.WireBytesSent == nil {
+		return
+	}
+	s.Line("wire", "%s MB/s   %s sent by all ends of all connections",
+		inMB(*r.WireBytesPerSec), workload.MB(*r.WireBytesSent))
+}
+
+// runSize compares the size of the run with its backlog and with the buffers on the path.
+func (s *summary) runSize() {
+	r := &s.run.Rates
+	backlogPercent := 100 * float64(r.PeakBacklogBytes) / float64(max(1, r.RunBytes))
+	text := fmt.Sprintf("%s   peak backlog %s (%.0f %% of the run)   send window %s",
+		s.run.SizeGrade, workload.MB(r.PeakBacklogBytes), backlogPercent, workload.MB(r.SendWindowBytes))
+	if r.AbsorptionBytes != nil {
+		text += fmt.Sprintf(", all buffers hold %s", workload.MB(*r.AbsorptionBytes))
+	}
+	s.Line("size", "%s", text)
+}

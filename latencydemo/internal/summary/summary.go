@@ -1,0 +1,199 @@
+package summary
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"felix/internal/cli"
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// Print prints the result of a benchmark run in human-readable form. The first line says
+// whether the run is valid and gives the most important figure:
+//
+//	valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber
+//
+// Verbose output continues with every section. Otherwise only the notable details follow.
+func Print(w io.Writer, r *runrecord.Record, verbose bool) {
+	s := summary{Page: cli.NewPage(w), run: r}
+	s.Wide = verbose // do not wrap long lines
+	s.verdict(verbose)
+	if verbose {
+		s.details()
+	} else {
+		s.brief()
+	}
+	fmt.Fprint(w, s.String())
+}
+
+// summary builds the text for one run. Each method adds one section, made of lines with a label and
+// a text. A line without a label continues the previous line. A section that does not apply to the
+// run adds nothing.
+//
+// The larger sections have files of their own, such as latency.go and cost.go.
+type summary struct {
+	*cli.Page
+	run *runrecord.Record
+}
+
+// details adds every section.
+func (s *summary) details() {
+	const maxMissingRanges = 6
+	s.head()
+	measured := s.run.Counts.Expected > 0 || s.run.Counts.Published > 0
+	if measured {
+		s.latency()
+		s.rates()
+		s.flow()
+		s.ledger()
+		s.deliveredAndDropped()
+		s.anomalies()
+		s.missingRanges(maxMissingRanges)
+		s.tenants()
+		s.checkpoints()
+		s.stages()
+	}
+	s.machines()
+	s.busiestConnection()
+	s.heldBack()
+	s.link()
+	s.cost()
+	const verbose = true
+	PrintWarnings(s.Page, s.run.Warnings, nil, verbose)
+}
+
+// head identifies the case, which is the workload, and the system under test. That is either Felix,
+// our own broker, or a third-party system, or a probe: a minimal stand-in for a broker that shows
+// what the network can carry.
+func (s *summary) head() {
+	c := &s.run.Case
+	if c.Probe != workload.ProbeNone {
+		s.probeHead()
+		return
+	}
+	s.Line("case", "%s", c.Key)
+	if c.System != workload.SystemFelix {
+		s.Line("system", "%s   topology %s   seed %d", c.System, c.Topology, c.Seed)
+		return
+	}
+	s.Line("policy", "%s (settings rule out losses: %s)   topology %s   seed %d",
+		lossPolicyText(s.run), s.run.Lossless, c.Topology, c.Seed)
+}
+
+// lossPolicyText says what happens to a message that meets a full queue.
+func lossPolicyText(r *runrecord.Record) string {
+	switch {
+	case r.Case.Policy == workload.PolicyProduction:
+		return "production: full queues drop messages"
+	case r.Lossless == runrecord.LosslessNo: // an external broker has its own settings
+		return "lossless, but the settings let full queues drop messages"
+	}
+	return "lossless: full queues block the publishers"
+}
+
+// tenants adds two lines for each tenant, if several share the broker.
+func (s *summary) tenants() {
+	for _, t := range s.run.Tenants {
+		published := rateText(t.PublishedMsgsPerSec)
+		target := Thousands(t.RateMsgsPerSec)
+		delivered := rateText(t.DeliveredMsgsPerSec)
+		p50 := quantile(t.P50Ns, t.Delivered)
+		p99 := quantile(t.P99Ns, t.Delivered)
+		s.Line("tenant "+t.Name, "published %s of %s msg/s   delivered %s msg/s   p50 %s  p99 %s  n=%d",
+			published, target, delivered, p50, p99, t.Delivered)
+		s.Line("", "offered %d   dropped: %s", t.Offered, droppedText(&t.Dropped))
+	}
+}
+
+// link adds the statistics, per direction, of the simulated network that --link puts between
+// clients and broker.
+func (s *summary) link() {
+	if s.run.Link == nil {
+		return
+	}
+	s.linkDirection("link", "to the broker ", &s.run.Link.Up)
+	s.linkDirection("", "to the clients", &s.run.Link.Down)
+}
+
+func (s *summary) linkDirection(label, direction string, d *runrecord.LinkDirection) {
+	s.Line(label, "%s  %d datagrams, %s  mean delay %s  dropped %d at random, %d by the full queue (most %s)",
+		direction, d.Datagrams, workload.MB(d.Bytes), Duration(optional.OrZero(d.DelayNs)),
+		d.DroppedLoss, d.DroppedQueue, workload.MB(d.MaxQueueBytes))
+}
+
+// PrintProblems prints a run's warnings and the reasons why it is invalid. It replaces the summary
+// when stdout carries JSON.
+func PrintProblems(w io.Writer, r *runrecord.Record) {
+	for _, text := range r.Warnings {
+		fmt.Fprintf(w, "latencydemo: warning: %s\n", text)
+	}
+	for _, text := range r.Reasons {
+		fmt.Fprintf(w, "latencydemo: INVALID RUN: %s\n", text)
+	}
+}
+
+// A probe is a minimal stand-in for the broker, such as a relay. Measuring a probe shows how much of a result is due to the
+// network and the benchmark tool rather than the broker.
+
+// probeHead adds the opening lines of the verbose summary, which identify and describe the probe.
+func (s *summary) probeHead() {
+	s.Line("probe", "%s", s.run.Case.Key)
+	s.Line("", "%s", ProbeText(&s.run.Case.Case))
+	s.Line("lossless", "a probe drops nothing   topology %s   seed %d", s.run.Case.Topology, s.run.Case.Seed)
+}
+
+// ProbeText describes the route that messages take through the probe, and how its results relate to a broker's. A hop is one
+// network transfer, so a message through a broker takes two hops.
+func ProbeText(c *workload.Case) string {
+	overTransport := "over " + strings.ToUpper(c.Transport.String())
+	switch c.Probe {
+	case workload.ProbeRaw:
+		return "one hop " + overTransport + ", from publisher to subscriber: only wire bytes are comparable with a broker, " +
+			"where every message crosses the wire twice"
+	case workload.ProbeRelay:
+		return "two hops " + overTransport + " through a minimal store-and-forward relay: " +
+			"an upper limit for a broker's throughput"
+	case workload.ProbeEcho:
+		return "one hop " + overTransport + " and back: latencies are round trips"
+	}
+	// The remaining probe is echo-relay.
+	return "two hops " + overTransport + " through a minimal relay, and back: latencies are round trips, " +
+		"and half a round trip is a lower limit for a broker's latency"
+}
+
+// mainLatency returns the latency distribution to feature in the summary of a run, and its label. Normally this is the
+// end-to-end latency, from publisher to subscriber. A run with publishers and subscribers on different machines may lack that
+// distribution, and falls back to the one-way latency or the round-trip time of acknowledgements.
+func (s *summary) mainLatency() (d *runrecord.Distribution, label string) {
+	l := &s.run.Latency
+	switch {
+	case s.run.Case.Probe.Echo(): // messages return to their publisher
+		return l.EndToEnd, "round trip"
+	case l.EndToEnd == nil && l.OneWay != nil:
+		return l.OneWay, "one way"
+	case l.EndToEnd == nil && l.AckRTT != nil:
+		return l.AckRTT, "ack rtt"
+	case l.Kind == workload.KindQueueingDelay:
+		return l.EndToEnd, "queueing delay"
+	}
+	return l.EndToEnd, "latency"
+}
+
+// machines adds one line per machine of a distributed run, with the machine's processes and the uncertainty of its clock offset.
+func (s *summary) machines() {
+	label := "machines"
+	for i, m := range s.run.Machines {
+		clock := ""
+		if i > 0 { // the first machine has the reference clock
+			clock = "   clock unknown"
+			if m.ClockErrorNs != nil {
+				clock = "   clock known to " + Duration(*m.ClockErrorNs)
+			}
+		}
+		s.Line(label, "%s: %s%s", m.Name, strings.Join(m.Processes, ", "), clock)
+		label = "" // only the first line is labelled
+	}
+}

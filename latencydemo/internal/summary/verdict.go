@@ -1,0 +1,109 @@
+package summary
+
+import (
+	"fmt"
+	"strings"
+
+	"felix/internal/cli"
+	"felix/internal/phrase"
+	"felix/internal/workload"
+)
+
+// verdict adds the first lines of a summary: whether the run is valid, and its main result.
+//
+//	valid       178.0 MB/s   43.5k msg/s delivered to 1 subscriber
+//
+// For an invalid run, the reasons come first and the result is labelled "do not use".
+func (s *summary) verdict(verbose bool) {
+	figure, text := s.mainFigure()
+	if s.run.Valid {
+		s.Verdict(cli.Good, "valid", figure, "%s", text)
+	}
+	s.invalidReasons(verbose)
+	if !s.run.Valid && figure != "" {
+		s.Line("do not use", "%s   %s", figure, text)
+	}
+	PrintPromise(s.Page, s.run.Case.System, s.run.Promise.String())
+	if len(s.run.Perturbed) > 0 {
+		causes := strings.Join(s.run.Perturbed, ", ")
+		s.Toned(cli.Doubtful, "perturbed", "by %s: do not compare this run with others", causes)
+	}
+}
+
+// invalidReasons lists why the run is invalid. Unless verbose is set, it lists only the first few
+// reasons.
+func (s *summary) invalidReasons(verbose bool) {
+	const maxBriefReasons = 3
+	shown := s.run.Reasons
+	if !verbose && len(shown) > maxBriefReasons {
+		shown = shown[:maxBriefReasons]
+	}
+	for _, reason := range shown {
+		s.Toned(cli.Bad, "INVALID RUN", "%s", reason)
+	}
+	if omitted := len(s.run.Reasons) - len(shown); omitted > 0 {
+		s.Line("", "and %d more reasons: %s", omitted, verboseHint)
+	}
+}
+
+// mainFigure returns the main result for this kind of workload, such as "178.0 MB/s", and a text
+// that explains the figure. The figure is "" if nothing was measured.
+func (s *summary) mainFigure() (figure, text string) {
+	counts := &s.run.Counts
+	switch {
+	case counts.Published == 0 && counts.Delivered == 0:
+		return "", ""
+	case s.run.Case.Burst > 0 && !counts.ExpectedUnknown:
+		return fmt.Sprintf("%d of %d", counts.Delivered, counts.Expected), "deliveries of a burst arrived"
+	case s.run.Case.Ramp > 0:
+		return s.rampFigure()
+	case s.run.Case.MeasuresThroughput():
+		return s.throughputFigure()
+	}
+	return s.latencyFigure()
+}
+
+// rampFigure returns the result of a run whose publish rate rises.
+func (s *summary) rampFigure() (figure, text string) {
+	capacity := s.run.Rates.CapacityMsgsPerSec
+	if capacity == nil {
+		return "no capacity", "of " + s.deliveriesText()
+	}
+	return Thousands(*capacity) + " messages/s", "is the highest rate that the system followed"
+}
+
+func (s *summary) throughputFigure() (figure, text string) {
+	rates := &s.run.Rates
+	if rates.DeliveredMsgsPerSec == nil || rates.DeliveredBytesPerSec == nil {
+		return "no rate", "of only " + s.deliveriesText()
+	}
+	messages := Thousands(*rates.DeliveredMsgsPerSec) + " msg/s"
+	text = "delivered to " + phrase.Count(len(s.run.Subscribers), "subscriber")
+	if workload.Grade(s.run.SizeGrade) == workload.GradeCapped { // ended by --max-deliveries
+		text += "   [capped]"
+	}
+	if s.run.Case.Payload == 0 { // empty messages have no meaningful byte rate
+		return messages, text
+	}
+	return inMB(*rates.DeliveredBytesPerSec) + " MB/s", messages + " " + text
+}
+
+func (s *summary) latencyFigure() (figure, text string) {
+	latency, name := s.mainLatency()
+	if latency == nil || latency.P50Ns == nil {
+		return "no median", "of only " + s.deliveriesText()
+	}
+	return Duration(*latency.P50Ns), "median " + name + " of " + phrase.Count(latency.N, "message")
+}
+
+func (s *summary) deliveriesText() string {
+	return phrase.Plural(s.run.Counts.Delivered, "delivery", "deliveries")
+}
+
+// PrintPromise adds the delivery guarantee of a third-party system, if known. It adds nothing for
+// Felix, our own broker.
+func PrintPromise(p *cli.Page, system workload.System, promise string) {
+	if promise != "" && system != workload.SystemFelix {
+		p.Line("promise", "%s: %s", system, promise)
+	}
+}

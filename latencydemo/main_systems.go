@@ -1,0 +1,5 @@
+//go:build systems
+
+package main
+
+import _ "felix/latencydemo/systems"

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -75,8 +76,8 @@ func (c columns) put(name string, v any) {
 }
 
 // check compares rows with the expected values. Every column must be expected. No two columns may be equal in all rows,
-// because swapping them would go unnoticed. Only alias may equal another column, by definition.
-func check(t *testing.T, all []aggregate.Column, rows []map[string]string, want []columns, alias string) {
+// because swapping them would go unnoticed. Only aliases may equal another column.
+func check(t *testing.T, all []aggregate.Column, rows []map[string]string, want []columns, aliases ...string) {
 	t.Helper()
 	if len(rows) != len(want) {
 		t.Fatalf("%d rows, want %d", len(rows), len(want))
@@ -102,7 +103,7 @@ func check(t *testing.T, all []aggregate.Column, rows []map[string]string, want 
 			values = append(values, w)
 		}
 		key := strings.Join(values, "\x00")
-		if other := same[key]; other != "" && c.Name != alias {
+		if other := same[key]; other != "" && !slices.Contains(aliases, c.Name) {
 			t.Errorf("columns %s and %s are both %q: if they were exchanged, nobody would see it", other, c.Name, values)
 		}
 		same[key] = c.Name
@@ -129,6 +130,8 @@ func TestRunColumnsHoldTheirFields(t *testing.T) {
 		r.Case.Case = workload.Case{
 			Probe: workload.ProbeRelay, Transport: workload.TransportTLS, Load: workload.LoadOpen, Arrival: workload.ArrivalPoisson, Acks: workload.AcksPerBatch,
 			Sharding: workload.ShardingRR, Encoding: workload.EncodingJSON, Policy: workload.PolicyProduction, Topology: workload.TopologySplit,
+			System: workload.SystemNATS, Ramp: workload.Ramp(2 * time.Second), Link: workload.Link{RTT: time.Millisecond}, Procs: 3, CPUs: "broker=0",
+			TimerSlack: workload.TimerSlack(time.Millisecond), Awake: workload.AwakeOn,
 			BrokerSet: map[string]string{"b": fmt.Sprint(i)}, ClientSet: map[string]string{"c": "2"}, TransportSet: map[string]string{"t": "3"},
 		}
 		r.Counts.Refused, r.Counts.Failed = map[string]int64{"full": 100, "late": int64(i)}, map[string]int64{"closed": 200, "reset": int64(i)}
@@ -171,7 +174,7 @@ func TestRunColumnsHoldTheirFields(t *testing.T) {
 		}
 		from("", "", "run_id session_id kind trial arm pair order duration_ns valid error interrupted lossless size_grade")
 		from("case", "", "key probe transport payload batch fanout load rate arrival acks inflight publishers streams pub_conns pub_streams_per_conn sharding "+
-			"sub_conns encoding policy topology profile max_deliveries idle_timeout_ns seed")
+			"sub_conns encoding policy topology profile system ramp link procs cpus timer_slack awake max_deliveries idle_timeout_ns seed")
 		from("case", "asked_", "total duration_ns warmup send_window")
 		from("build", "", "commit dirty tree_digest bench_digest binary_sha256 go quic_go pgo")
 		from("host", "", "host<fingerprint")
@@ -196,7 +199,7 @@ func TestRunColumnsHoldTheirFields(t *testing.T) {
 		c.put("perturbed", fmt.Sprintf("qlog%d; pprof", i))
 		c.put("lab", fmt.Sprint("burst=", r.Case.Burst))
 		c.put("settings", fmt.Sprintf("broker.b=%d; client.c=2; transport.t=3", i))
-		c.put("measures", "latency")
+		c.put("measures", "capacity")
 		c.put("build_flags", []string{"race; coverage; unoptimized", "coverage; unoptimized"}[i])
 		c.put("refused", 100+i)
 		c.put("failed", 200+i)
@@ -214,7 +217,7 @@ func TestRunColumnsHoldTheirFields(t *testing.T) {
 	for i, r := range cells.Group(records) {
 		want[i].put("cell_id", r.ID)
 	}
-	check(t, aggregate.RunColumns(), rows, want, "")
+	check(t, aggregate.RunColumns(), rows, want)
 }
 
 // Every column of the cells table must hold the figure that it names.
@@ -234,6 +237,7 @@ func TestCellColumnsHoldTheirFigures(t *testing.T) {
 	c, err := workload.Case{
 		Payload: 4096, Batch: 64, Fanout: 3, Load: workload.LoadClosed, Acks: workload.AcksPerBatch, Inflight: 5, Publishers: 6, Streams: 2, PubConns: 4, PubStreamsPerConn: 15, SubConns: 1, Profile: "throughput",
 		Sharding: workload.ShardingRR, Encoding: workload.EncodingJSON, Policy: workload.PolicyProduction, Topology: workload.TopologySplit,
+		Link: workload.Link{RTT: time.Millisecond}, Procs: 7, CPUs: "broker=0", TimerSlack: workload.TimerSlack(time.Millisecond),
 		BrokerSet: map[string]string{"log_capacity": "9"},
 	}.Resolve()
 	if err != nil {
@@ -308,6 +312,7 @@ func TestCellColumnsHoldTheirFigures(t *testing.T) {
 			"acks": x.Case.Acks, "inflight": x.Case.Inflight, "publishers": x.Case.Publishers, "streams": x.Case.Streams, "pub_conns": x.Case.PubConns,
 			"pub_streams_per_conn": x.Case.PubStreamsPerConn, "sharding": x.Case.Sharding, "sub_conns": x.Case.SubConns,
 			"encoding": x.Case.Encoding, "policy": x.Case.Policy, "topology": x.Case.Topology, "profile": x.Case.Profile, "lab": "",
+			"system": x.Case.System, "ramp": "", "link": x.Case.Link, "procs": x.Case.Procs, "cpus": x.Case.CPUs, "timer_slack": x.Case.TimerSlack, "awake": x.Case.Awake,
 			"settings": []string{"broker.log_capacity=9", "", ""}[i], "measures": []string{"throughput", "throughput", "latency"}[i],
 			"asked_send_window": 64 << 20, "commit": *x.Build.Commit, "dirty": true, "tree_digest": sampleTree, "bench_digest": "b3nc4", "binary_sha256": *x.Build.BinarySHA256,
 			"go": "go1.26.8", "quic_go": "v0.65.0", "pgo": i == 1, "build_flags": "coverage", "host": sampleHost, "env": "GOGC=50", "lossless": "almost", "perturbed": "qlog",
@@ -344,5 +349,5 @@ func TestCellColumnsHoldTheirFigures(t *testing.T) {
 		k.put("merged_end_to_end_hdr", *d.HDR)
 		want = append(want, k)
 	}
-	check(t, aggregate.CellColumns(), aggregated(t, root, "cells", "csv"), want, "slow_of") // equal to main_n
+	check(t, aggregate.CellColumns(), aggregated(t, root, "cells", "csv"), want, "slow_of", "ramp") // equal to main_n, and as empty as lab
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+
+	"felix/internal/workload"
 )
 
 // This file appends records to JSON Lines files, and reads them back. A writer may be killed at any
@@ -118,10 +120,10 @@ func Parse(line []byte) (*Record, error) {
 // check rejects negative workload parameters, which only a damaged record can have. Zero is allowed, because older records
 // lack newer fields.
 func (c *Case) check() error {
-	smallest := min(c.Payload, c.Batch, c.Fanout, c.Inflight, c.Publishers, c.Streams,
-		c.PubConns, c.PubStreamsPerConn, c.SubConns)
-	if smallest < 0 {
-		return fmt.Errorf("case %.80q has a negative factor", c.Key)
+	for i := range workload.Factors {
+		if field := workload.Factors[i].Int; field != nil && *field(&c.Case) < 0 {
+			return fmt.Errorf("case %.80q has a negative factor", c.Key)
+		}
 	}
 	return nil
 }

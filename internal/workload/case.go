@@ -134,8 +134,7 @@ func (c Case) Key() string {
 	for i := range Factors {
 		f := &Factors[i]
 		level := f.Level(&c)
-		explainsRate := f.Name == "arrival" && c.Rate > 0 // a rate is always shown with its arrival pattern
-		if f.Main || level != f.Default(&c) || explainsRate {
+		if f.Main || level != f.Default(&c) || f.applies != nil && f.applies(&c) {
 			words = append(words, f.Name+"="+level)
 		}
 	}
@@ -159,7 +158,7 @@ func (c *Case) Flags() []Flag {
 	var flags []Flag
 	for _, f := range Factors {
 		if name := f.FlagName(); name != "" {
-			flags = append(flags, Flag{Name: name, Help: f.Help, Value: f.value(c)})
+			flags = append(flags, Flag{Name: name, Help: f.Help, Value: f.bind(c)})
 		}
 	}
 	for _, s := range Sections {

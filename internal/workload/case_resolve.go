@@ -38,27 +38,11 @@ func (c Case) Resolve() (Case, error) {
 	return c, nil
 }
 
-// resolveCounts defaults each count to 1 and checks its range.
+// resolveCounts fills in the default of each count and checks its range.
 func (c *Case) resolveCounts() error {
-	counts := []struct {
-		flag  string
-		count *int
-		max   int
-	}{
-		{"batch", &c.Batch, 1 << 20},
-		{"fanout", &c.Fanout, 4096},
-		{"inflight", &c.Inflight, 1 << 16},
-		{"publishers", &c.Publishers, 4096},
-		{"streams", &c.Streams, 4096},
-		{"pub-conns", &c.PubConns, 1024},
-		{"pub-streams-per-conn", &c.PubStreamsPerConn, 1024},
-	}
-	for _, f := range counts {
-		if *f.count == 0 {
-			*f.count = 1
-		}
-		if *f.count < 1 || *f.count > f.max {
-			return fmt.Errorf("--%s %d: want 1 to %d", f.flag, *f.count, f.max)
+	for i := range Factors {
+		if err := Factors[i].resolveRange(c); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -40,7 +40,7 @@ func (c *Cell) Args() []string { return append(c.Case.Args(), c.Sizes.Args()...)
 // value of a setting is not validated here, but by Levels.check.
 func (c *Cell) Set(factor, level string) error {
 	if f := FindFactor(factor); f != nil {
-		return f.value(&c.Case).Set(level)
+		return f.bind(&c.Case).Set(level)
 	}
 	if section, key := SettingFactor(factor); section != nil {
 		return section.SettingsOf(&c.Case).Set(key + "=" + level)

@@ -1,27 +1,55 @@
 package workload
 
 import (
+	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 )
 
 // Factor is one parameter of a benchmark case, such as the payload size. Its values are called
 // levels.
 //
-// A factor is defined once, in Factors. The definition drives the command-line flag, the parsing of
-// grid files, Case.Key, the columns of result tables and the suggestions in error messages.
+// A factor is defined once, in Factors. The row drives the command-line flag and its place in the help, the parsing
+// of grid files, the check of its range, Case.Key, the columns of tables and exports, and the suggestions in error
+// messages.
 type Factor struct {
-	Name     string // as spelled in grids, keys and records; the flag has hyphens instead of underscores
-	Help     string // help text of the flag
-	Main     bool   // keys and tables show the factor even at its default
-	Overload bool   // the factor can overload the system; not allowed with a probe
+	Name    string // as spelled in grids, keys and records; the flag has hyphens instead of underscores
+	Help    string // help text of the flag
+	Main    bool   // keys and tables show the factor even at its default
+	Group   Group
+	Column  Column
+	Initial string // the level in NewCase; "" = that of the field's zero value
 
-	// value binds the factor to its field in a case.
-	value func(*Case) Value
+	// Int binds a whole number to its field in a case. Min is the lowest level. If Min is positive, 0 in the field
+	// means Initial, or "not set" if there is none. Max is the highest level; it is 0 if that depends on other factors.
+	Min, Max int
+	Int      func(*Case) *int
+	// Value binds any other factor to its field, whose type parses the levels and refuses those out of range.
+	Value func(*Case) Value
+
+	// applies, if not nil, reports whether the factor means anything in a case. If it does, keys show it even at
+	// its default.
+	applies func(*Case) bool
 	// derivedDefault, if not nil, returns the default in a resolved case. Without it, the default is
 	// the factor's level in NewCase.
 	derivedDefault func(*Case) string
+}
+
+// Group says where the help lists the flag of a factor.
+type Group int
+
+const (
+	GroupRare     Group = iota // only in --help-all
+	GroupShape                 // first in --help: the system, its messages and its clients
+	GroupCommon                // next in --help
+	GroupOverload              // can overload the system, and is not allowed with a probe
+)
+
+// Column describes a factor in tables and exports. The factors of GroupOverload share one exported column.
+type Column struct {
+	Unit    string // of a number; "" = none
+	Doc     string // what the exported column means
+	Heading string // in a table on the terminal; "" = the factor's name
 }
 
 // Value reads and sets one factor of a case. It is a pflag.Value.
@@ -31,8 +59,22 @@ type Value interface {
 	Type() string // the argument's format, for the flag's help
 }
 
+// bind returns the factor's field in c.
+func (f *Factor) bind(c *Case) Value {
+	if f.Int != nil {
+		return integer{field: f.Int(c), minimum: f.Min}
+	}
+	return f.Value(c)
+}
+
+// Type names the format of the levels, such as "int" or "float".
+func (f *Factor) Type() string { return f.bind(&zeroCase).Type() }
+
+// Applies reports whether the factor means anything in c. The arrival pattern, for example, needs a rate.
+func (f *Factor) Applies(c *Case) bool { return f.applies == nil || f.applies(c) }
+
 // Level returns the level of the factor in a case, or "" if it is not set.
-func (f *Factor) Level(c *Case) string { return f.value(c).String() }
+func (f *Factor) Level(c *Case) string { return f.bind(c).String() }
 
 // Default returns the factor's default level in the resolved case c. For load and acks the default
 // is "auto".
@@ -40,7 +82,36 @@ func (f *Factor) Default(c *Case) string {
 	if f.derivedDefault != nil {
 		return f.derivedDefault(c)
 	}
-	return f.Level(&defaultCase)
+	if f.Initial != "" {
+		return f.Initial
+	}
+	return f.Level(&zeroCase)
+}
+
+// setInitial gives the factor its level in NewCase.
+func (f *Factor) setInitial(c *Case) {
+	if f.Initial == "" {
+		return
+	}
+	if err := f.bind(c).Set(f.Initial); err != nil {
+		panic(fmt.Sprintf("initial level of factor %s: %v", f.Name, err))
+	}
+}
+
+// resolveRange replaces 0 by the initial level, and checks the range of a factor that has a Max.
+func (f *Factor) resolveRange(c *Case) error {
+	if f.Max == 0 {
+		return nil
+	}
+	n := f.Int(c)
+	if *n == 0 && f.Min > 0 {
+		f.setInitial(c)
+		return nil
+	}
+	if *n < f.Min || *n > f.Max {
+		return fmt.Errorf("--%s %d: want %d to %d", f.FlagName(), *n, f.Min, f.Max)
+	}
+	return nil
 }
 
 // FlagName returns the name of the factor's flag, or "" for the probe, which has no flag.
@@ -49,6 +120,19 @@ func (f *Factor) FlagName() string {
 		return ""
 	}
 	return withHyphens(f.Name)
+}
+
+// FlagNames returns the flags of the factors in the groups, group by group.
+func FlagNames(groups ...Group) []string {
+	var names []string
+	for _, group := range groups {
+		for i := range Factors {
+			if f := &Factors[i]; f.Group == group && f.FlagName() != "" {
+				names = append(names, f.FlagName())
+			}
+		}
+	}
+	return names
 }
 
 func withHyphens(factor string) string { return strings.ReplaceAll(factor, "_", "-") }
@@ -62,21 +146,14 @@ const DefaultPayload = 256
 
 // NewCase returns the unresolved case that runs when no flags are given.
 func NewCase() Case {
-	return Case{
-		Payload:           DefaultPayload,
-		Batch:             1,
-		Fanout:            1,
-		Inflight:          1,
-		Publishers:        1,
-		Streams:           1,
-		PubConns:          1,
-		PubStreamsPerConn: 1,
-		Awake:             AwakeAuto,
-		Profile:           DefaultProfile,
+	var c Case
+	for i := range Factors {
+		Factors[i].setInitial(&c)
 	}
+	return c
 }
 
-var defaultCase = NewCase() // must not be changed
+var zeroCase Case // must not be changed
 
 // FindFactor returns the factor with this name, or nil if Factors has none.
 func FindFactor(name string) *Factor {
@@ -85,198 +162,4 @@ func FindFactor(name string) *Factor {
 		return nil
 	}
 	return &Factors[i]
-}
-
-// Factors lists the factors in the order in which Case.Key prints them. The settings of broker,
-// clients and transport are factors too, but are listed in Sections.
-var Factors = []Factor{
-	// What is measured.
-	{
-		Name:  ProbeWord,
-		value: func(c *Case) Value { return &c.Probe },
-	},
-	{
-		Name:  "transport",
-		Help:  "transport of a probe; a broker always uses QUIC",
-		value: func(c *Case) Value { return &c.Transport },
-	},
-	{
-		Name:  "system",
-		Help:  "the messaging system that is measured",
-		value: func(c *Case) Value { return &c.System },
-	},
-
-	// The messages.
-	{
-		Name:  "payload",
-		Help:  "bytes per message; 0 = only the bench's 32-byte stamp",
-		Main:  true,
-		value: func(c *Case) Value { return integer{field: &c.Payload, minimum: 0} },
-	},
-	{
-		Name:  "batch",
-		Help:  "messages per publish",
-		Main:  true,
-		value: func(c *Case) Value { return integer{field: &c.Batch, minimum: 1} },
-	},
-	{
-		Name:  "fanout",
-		Help:  "subscribers of each stream",
-		Main:  true,
-		value: func(c *Case) Value { return integer{field: &c.Fanout, minimum: 1} },
-	},
-
-	// When publishers send.
-	{
-		Name:  "load",
-		Help:  "auto: open with --rate, closed with acks, otherwise flood",
-		Main:  true,
-		value: func(c *Case) Value { return &c.Load },
-	},
-	{
-		Name:  "rate",
-		Help:  "messages/s of all publishers together, on a fixed schedule",
-		value: func(c *Case) Value { return (*perSecond)(&c.Rate) },
-	},
-	{
-		Name:  "ramp",
-		Help:  "with --rate: double it in this time, until the system cannot follow",
-		value: func(c *Case) Value { return &c.Ramp },
-	},
-	{
-		Name:  "arrival",
-		Help:  "with --rate: equal or random time between publishes",
-		value: func(c *Case) Value { return &c.Arrival },
-	},
-	{
-		Name:  "acks",
-		Help:  "auto: per_message at batch 1, otherwise none",
-		Main:  true,
-		value: func(c *Case) Value { return &c.Acks },
-	},
-	{
-		Name:  "inflight",
-		Help:  "closed loop: unacked batches that a publisher may have",
-		value: func(c *Case) Value { return integer{field: &c.Inflight, minimum: 1} },
-	},
-
-	// The clients and how they talk to the broker.
-	{
-		Name:  "publishers",
-		Help:  "number of publishers, spread evenly over the streams",
-		value: func(c *Case) Value { return integer{field: &c.Publishers, minimum: 1} },
-	},
-	{
-		Name:  "streams",
-		Help:  "number of streams",
-		value: func(c *Case) Value { return integer{field: &c.Streams, minimum: 1} },
-	},
-	{
-		Name:           "pub_conns",
-		Help:           "publish connections, shared by all publishers",
-		value:          func(c *Case) Value { return integer{field: &c.PubConns, minimum: 1} },
-		derivedDefault: func(c *Case) string { return strconv.Itoa(c.defaultPubConns()) },
-	},
-	{
-		Name:  "pub_streams_per_conn",
-		Help:  "QUIC streams on each publish connection",
-		value: func(c *Case) Value { return integer{field: &c.PubStreamsPerConn, minimum: 1} },
-	},
-	{
-		Name:           "sub_conns",
-		Help:           "connections of all subscribers together; 0 = one for each",
-		value:          func(c *Case) Value { return integer{field: &c.SubConns, minimum: 0} },
-		derivedDefault: func(c *Case) string { return strconv.Itoa(c.Fanout * c.Streams) },
-	},
-	{
-		Name:  "sharding",
-		Help:  "hash_stream keeps the messages of a stream in order; rr may not",
-		value: func(c *Case) Value { return &c.Sharding },
-	},
-	{
-		Name:  "encoding",
-		Help:  "encoding of publishes and acks; deliveries are always binary",
-		value: func(c *Case) Value { return &c.Encoding },
-	},
-	{
-		Name:  "policy",
-		Help:  "what a full queue does: block publishers, or drop messages",
-		value: func(c *Case) Value { return &c.Policy },
-	},
-
-	// The environment in which the processes run.
-	{
-		Name:  "topology",
-		Help:  "which roles share a process",
-		value: func(c *Case) Value { return &c.Topology },
-	},
-	{
-		Name:  "link",
-		Help:  "network between clients and broker: rtt, rate, loss, jitter, queue",
-		value: func(c *Case) Value { return &c.Link },
-	},
-	{
-		Name:  "procs",
-		Help:  "GOMAXPROCS of every process; auto: an equal share of the processors",
-		value: func(c *Case) Value { return &c.Procs },
-	},
-	{
-		Name:  "cpus",
-		Help:  "processors of each role, as broker=0,pub=1,sub=0-1 (Linux), or apart",
-		value: func(c *Case) Value { return &c.CPUs },
-	},
-	{
-		Name:  "timer_slack",
-		Help:  "how late the kernel may wake a thread (Linux); auto: by the load",
-		value: func(c *Case) Value { return &c.TimerSlack },
-	},
-	{
-		Name:           "awake",
-		Help:           "keep processors from halting (Linux); auto: on for latencies",
-		value:          func(c *Case) Value { return &c.Awake },
-		derivedDefault: func(*Case) string { return AwakeOff.String() }, // as in old records, which lack it
-	},
-	{
-		Name:  "profile",
-		Help:  "named set of settings",
-		value: func(c *Case) Value { return (*nonEmptyString)(&c.Profile) },
-	},
-
-	// Ways to overload the system.
-	{
-		Name:     "burst",
-		Help:     "publish this many messages at once, unacked, and then stop",
-		Overload: true,
-		value:    func(c *Case) Value { return integer{field: &c.Burst, minimum: 1} },
-	},
-	{
-		Name:     "payload_mix",
-		Help:     "message sizes with their shares, as 100:95%,1MiB:5%",
-		Overload: true,
-		value:    func(c *Case) Value { return &c.PayloadMix },
-	},
-	{
-		Name:     "tenants",
-		Help:     "tenants that compete, each with its own messages/s, as a:20000,b:2000",
-		Overload: true,
-		value:    func(c *Case) Value { return &c.Tenants },
-	},
-	{
-		Name:     "stall",
-		Help:     "a subscriber stops reading at AT, for FOR, as 0.1:200ms:1s; repeatable",
-		Overload: true,
-		value:    func(c *Case) Value { return &c.Stall },
-	},
-	{
-		Name:     "slow",
-		Help:     "a subscriber reads at most RATE bytes/s, as '*:20MB'; repeatable",
-		Overload: true,
-		value:    func(c *Case) Value { return &c.Slow },
-	},
-	{
-		Name:     "overload",
-		Help:     "missing the target rate is only a warning",
-		Overload: true,
-		value:    func(c *Case) Value { return (*toggle)(&c.Overload) },
-	},
 }

@@ -39,7 +39,7 @@ func (c *Case) checkNoOverloadWithProbe() error {
 		return nil
 	}
 	for _, factor := range Factors {
-		if factor.Overload && factor.Level(c) != "" {
+		if factor.Group == GroupOverload && factor.Level(c) != "" {
 			return fmt.Errorf("--%s cannot be used with probe %s", factor.FlagName(), c.Probe)
 		}
 	}
@@ -54,10 +54,7 @@ func (c *Case) resolveBurst() error {
 		}
 		return nil
 	}
-	const maxBurst = 100_000_000 // messages
 	switch {
-	case c.Burst < 0 || c.Burst > maxBurst:
-		return fmt.Errorf("--burst %d: want 1 to %d messages", c.Burst, maxBurst)
 	case c.Rate > 0 || len(c.Tenants) > 0:
 		return errors.New("--burst cannot be used with --rate or --tenants: a burst publishes everything at once")
 	case c.Load != LoadAuto && c.Load != LoadBurst:

@@ -109,8 +109,8 @@ func TestColumnsAreDocumented(t *testing.T) {
 func TestSettingsColumn(t *testing.T) {
 	var c runrecord.Case
 	c.BrokerSet, c.SystemSet = map[string]string{"log_capacity": "7"}, map[string]string{"qos": "1"}
-	i := slices.IndexFunc(caseColumns, func(c column[*runrecord.Case]) bool { return c.Name == "settings" })
-	if got, want := caseColumns[i].value(&c), "broker.log_capacity=7; system.qos=1"; got != want {
+	i := slices.IndexFunc(caseColumns(), func(c column[*runrecord.Case]) bool { return c.Name == "settings" })
+	if got, want := caseColumns()[i].value(&c), "broker.log_capacity=7; system.qos=1"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

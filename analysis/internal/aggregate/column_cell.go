@@ -44,10 +44,11 @@ func CellColumns() []Column { return descriptions(cellColumns()) }
 // name, its unit if it is numeric, its description for "analysis aggregate --columns", and a function
 // that extracts its value from a row.
 func cellColumns() []column[cell] {
+	caseOf := func(c cell) *runrecord.Case { return &c.Case }
 	return slices.Concat(
 		// What was measured, and whether the results can be trusted.
 		cellIdentityColumns,
-		partColumns(caseColumns, func(c cell) *runrecord.Case { return &c.Case }),
+		partColumns(caseColumns(), caseOf),
 		sendWindowColumns,
 		partColumns(buildColumns, func(c cell) *runrecord.Build { return &c.Build }),
 		conditionColumns,
@@ -60,6 +61,7 @@ func cellColumns() []column[cell] {
 		mergedLatencyColumns,
 
 		configColumns,
+		partColumns(trailingFactorColumns(), caseOf),
 	)
 }
 

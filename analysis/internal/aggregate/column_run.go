@@ -23,11 +23,12 @@ func RunColumns() []Column { return descriptions(runColumns()) }
 // name, its unit if it is numeric, its description for "analysis aggregate --columns", and a function
 // that extracts its value from a row.
 func runColumns() []column[run] {
-	return withMetricColumns(slices.Concat(
+	caseOf := func(r run) *runrecord.Case { return &r.Case }
+	columns := withMetricColumns(slices.Concat(
 		// What ran, where, and whether it can be trusted.
 		runIdentityColumns,
 		verdictColumns,
-		partColumns(caseColumns, func(r run) *runrecord.Case { return &r.Case }),
+		partColumns(caseColumns(), caseOf),
 		sizeColumns,
 		partColumns(buildColumns, func(r run) *runrecord.Build { return &r.Build }),
 		hostColumns,
@@ -39,6 +40,7 @@ func runColumns() []column[run] {
 		latencyColumns,
 		costColumns,
 	))
+	return append(columns, partColumns(trailingFactorColumns(), caseOf)...)
 }
 
 // withMetricColumns appends a column for each metric that names one, unless columns has it already.

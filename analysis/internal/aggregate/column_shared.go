@@ -1,6 +1,10 @@
 package aggregate
 
 import (
+	"slices"
+	"strconv"
+	"strings"
+
 	"felix/internal/cells"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
@@ -8,79 +12,81 @@ import (
 )
 
 // caseColumns describe a benchmark case: the workload and the configuration of the system under test.
-var caseColumns = []column[*runrecord.Case]{
-	text("key", "every factor that is not at its default",
-		func(c *runrecord.Case) string { return c.Key }),
-	text("probe", "probe that replaced the broker: none, raw, relay, echo or echo-relay",
-		func(c *runrecord.Case) string { return c.Probe.String() }),
-	text("transport", "quic; of a probe also tls or tcp",
-		func(c *runrecord.Case) string { return c.Transport.String() }),
-
-	// The load.
-	integer("payload", "B", "size of a message; 0: only the time stamp, 32 bytes",
-		func(c *runrecord.Case) int { return c.Payload }),
-	integer("batch", "messages", "messages per publish frame",
-		func(c *runrecord.Case) int { return c.Batch }),
-	integer("fanout", "", "subscribers per stream",
-		func(c *runrecord.Case) int { return c.Fanout }),
-	text("load", "closed, open, flood or burst",
-		func(c *runrecord.Case) string { return c.Load.String() }),
-	maybeNumber("rate", "msg/s", "target rate of an open loop, all publishers together",
-		targetRate),
-	text("arrival", "spacing of the messages of an open loop: constant or poisson",
-		arrivalPattern),
-	text("acks", "none, per_message or per_batch",
-		func(c *runrecord.Case) string { return c.Acks.String() }),
-	integer("inflight", "batches", "batches that a publisher sends before it waits for an ack",
-		func(c *runrecord.Case) int { return c.Inflight }),
-
-	// The clients and their connections.
-	integer("publishers", "", "number of parallel publishers",
-		func(c *runrecord.Case) int { return c.Publishers }),
-	integer("streams", "", "logical streams",
-		func(c *runrecord.Case) int { return c.Streams }),
-	integer("pub_conns", "", "connections of all publishers",
-		func(c *runrecord.Case) int { return c.PubConns }),
-	integer("pub_streams_per_conn", "", "QUIC streams of each publisher connection",
-		func(c *runrecord.Case) int { return c.PubStreamsPerConn }),
-	text("sharding", "hash_stream or rr",
-		func(c *runrecord.Case) string { return c.Sharding.String() }),
-	integer("sub_conns", "", "connections of all subscriptions",
-		func(c *runrecord.Case) int { return c.SubConns }),
-	text("encoding", "encoding of publishes and acks: binary or json",
-		func(c *runrecord.Case) string { return c.Encoding.String() }),
-
-	// The configuration and purpose of the case.
-	text("policy", "lossless or production",
-		func(c *runrecord.Case) string { return c.Policy.String() }),
-	text("topology", "processes, split, inprocess, external or cluster",
-		func(c *runrecord.Case) string { return c.Topology.String() }),
-	text("profile", "named set of settings",
-		func(c *runrecord.Case) string { return c.Profile }),
-	text("lab",
-		"special conditions: burst, payload_mix, tenants, stall, slow and overload, "+
-			"as NAME=LEVEL, joined by semicolons",
-		specialConditions),
-	text("settings", "settings that differ from the profile, as broker.KEY=VALUE, joined by semicolons",
-		changedSettings),
-	text("measures", "throughput, capacity or latency: what the main figure of the case is",
-		measuredQuantity),
+func caseColumns() []column[*runrecord.Case] {
+	columns := []column[*runrecord.Case]{
+		text("key", "every factor that is not at its default",
+			func(c *runrecord.Case) string { return c.Key }),
+	}
+	for _, name := range leadingFactors {
+		columns = append(columns, factorColumn(workload.FindFactor(name)))
+	}
+	return append(columns,
+		text("lab",
+			"special conditions: "+overloadFactorNames()+", as NAME=LEVEL, joined by semicolons",
+			specialConditions),
+		text("settings", "settings that differ from the profile, as broker.KEY=VALUE, joined by semicolons",
+			changedSettings),
+		text("measures", "throughput, capacity or latency: what the main figure of the case is",
+			measuredQuantity),
+	)
 }
 
-// targetRate returns the rate at which the case publishes, or nil if it has no fixed rate.
-func targetRate(c *runrecord.Case) *float64 {
-	if c.Rate > 0 {
-		return &c.Rate
+// leadingFactors have their columns among caseColumns. The list is closed, because other programs may rely on the
+// positions of the columns that follow.
+var leadingFactors = strings.Fields(`probe transport payload batch fanout load rate arrival acks inflight
+	publishers streams pub_conns pub_streams_per_conn sharding sub_conns encoding policy topology profile`)
+
+// trailingFactorColumns end a table with the factors that caseColumns lacks.
+func trailingFactorColumns() []column[*runrecord.Case] {
+	var columns []column[*runrecord.Case]
+	for i := range workload.Factors {
+		f := &workload.Factors[i]
+		if f.Group != workload.GroupOverload && !slices.Contains(leadingFactors, f.Name) {
+			columns = append(columns, factorColumn(f))
+		}
 	}
-	return nil
+	return columns
 }
 
-// arrivalPattern returns how the messages are spaced in time, or "" if the case has no fixed rate.
-func arrivalPattern(c *runrecord.Case) string {
-	if c.Rate > 0 {
-		return c.Arrival.String()
+// factorColumn returns the column of a factor. The value is unknown if the factor is not set or does not apply.
+func factorColumn(f *workload.Factor) column[*runrecord.Case] {
+	level := func(c *runrecord.Case) string {
+		if !f.Applies(&c.Case) {
+			return ""
+		}
+		return f.Level(&c.Case)
 	}
-	return ""
+	switch f.Type() {
+	case "int":
+		return maybeInteger(f.Name, f.Column.Unit, f.Column.Doc, func(c *runrecord.Case) *int64 {
+			return nilIfError(strconv.ParseInt(level(c), 10, 64))
+		})
+	case "float":
+		return maybeNumber(f.Name, f.Column.Unit, f.Column.Doc, func(c *runrecord.Case) *float64 {
+			return nilIfError(strconv.ParseFloat(level(c), 64))
+		})
+	default:
+		return text(f.Name, f.Column.Doc, level)
+	}
+}
+
+func nilIfError[T any](v T, err error) *T {
+	if err != nil {
+		return nil
+	}
+	return &v
+}
+
+// overloadFactorNames lists the factors of the column "lab", as "a, b and c".
+func overloadFactorNames() string {
+	var names []string
+	for _, factor := range workload.Factors {
+		if factor.Group == workload.GroupOverload {
+			names = append(names, factor.Name)
+		}
+	}
+	last := len(names) - 1
+	return strings.Join(names[:last], ", ") + " and " + names[last]
 }
 
 // specialConditions lists the stress parameters that the case sets, such as bursts or slow
@@ -89,7 +95,7 @@ func specialConditions(c *runrecord.Case) string {
 	var conditions []string
 	for _, factor := range workload.Factors {
 		level := factor.Level(&c.Case)
-		if factor.Overload && level != "" {
+		if factor.Group == workload.GroupOverload && level != "" {
 			conditions = append(conditions, factor.Name+"="+level)
 		}
 	}

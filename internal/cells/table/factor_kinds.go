@@ -27,13 +27,6 @@ func caseFactors(list []cells.Cell) []factor {
 	return factors
 }
 
-// shortHeads are the column headings of factors with long names.
-var shortHeads = map[string]string{
-	"publishers":           "pubs",
-	"pub_conns":            "conns",
-	"pub_streams_per_conn": "q/conn",
-}
-
 // parameterFactors returns a factor for each parameter of a workload, such as payload and fanout.
 func parameterFactors() []factor {
 	var factors []factor
@@ -46,7 +39,7 @@ func parameterFactors() []factor {
 		}
 		f := factor{
 			name:    param.Name,
-			head:    shortHeads[param.Name],
+			head:    param.Column.Heading,
 			levelOf: func(c *cells.Cell) string { return orNoLevel(param.Level(&c.Case.Case)) },
 		}
 		if !param.Main { // main factors are printed even at their default

@@ -75,8 +75,8 @@ type flagGroup struct {
 var flagGroups = []flagGroup{
 	{
 		title:  "the case; the first of several values is the default",
-		common: commonCaseFlags,
-		rare:   rareCaseFlags,
+		common: workload.FlagNames(workload.GroupShape, workload.GroupCommon),
+		rare:   workload.FlagNames(workload.GroupRare),
 	},
 	{
 		title:  "sizes",
@@ -110,36 +110,12 @@ var flagGroups = []flagGroup{
 	},
 	{
 		title: "overload, and other special conditions",
-		rare:  overloadFlags,
+		rare:  workload.FlagNames(workload.GroupOverload),
 	},
 	{
 		title: "settings",
 		rare:  []string{"config", "broker-set", "client-set", "transport-set", "system-set"},
 	},
-}
-
-// commonCaseFlags are the most frequently used flags that describe the workload, or case.
-var commonCaseFlags = []string{
-	"system", "payload", "batch", "fanout", "publishers", "streams", "load", "rate", "acks", "inflight",
-	"policy", "topology", "profile",
-}
-
-var rareCaseFlags, overloadFlags = otherCaseFlags()
-
-// otherCaseFlags returns the case flags that are not in commonCaseFlags, split into overload flags and the rest.
-func otherCaseFlags() (rare, overload []string) {
-	for _, f := range workload.Factors { // every parameter of a case
-		name := f.FlagName() // empty for a positional argument, as in "latencydemo probe relay"
-		switch {
-		case name == "" || slices.Contains(commonCaseFlags, name):
-			continue
-		case f.Overload:
-			overload = append(overload, name)
-		default:
-			rare = append(rare, name)
-		}
-	}
-	return rare, overload
 }
 
 // flagLine formats the help for one flag: name, accepted values, description and default.

@@ -150,14 +150,14 @@ func (c *mqttConn) publish(
 	c.publishMu.Lock()
 	defer c.publishMu.Unlock()
 	payloads := batch()
-	c.socket.hold()
 	defer func() { err = cmp.Or(err, c.socket.release()) }()
 	for _, payload := range payloads {
-		// Paho blocks while the quota is used up, and the server cannot acknowledge packets that are held back.
+		// Paho blocks while the quota is used up, and only packets that have been sent can free it.
 		if qos > 0 && int(c.session.unacked.Load()) >= c.sendQuota() {
 			if err := c.socket.release(); err != nil {
 				return nil, err
 			}
+		} else {
 			c.socket.hold()
 		}
 		message := &paho.Publish{Topic: topic, QoS: qos, Payload: payload}

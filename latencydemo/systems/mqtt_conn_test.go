@@ -1,0 +1,135 @@
+package systems
+
+import (
+	"errors"
+	"net"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/eclipse/paho.golang/paho"
+
+	"felix/latencydemo/internal/system"
+	"felix/latencydemo/internal/systemtest"
+)
+
+// countingConn counts the calls that reach a socket.
+type countingConn struct {
+	net.Conn
+	reads, writes atomic.Int64
+}
+
+func (c *countingConn) Read(b []byte) (int, error)  { c.reads.Add(1); return c.Conn.Read(b) }
+func (c *countingConn) Write(b []byte) (int, error) { c.writes.Add(1); return c.Conn.Write(b) }
+
+// StartMosquitto starts a server with the given lines in its configuration, and with an ACL file unless acl is empty.
+func StartMosquitto(t *testing.T, lines, acl string) *system.Server {
+	t.Helper()
+	return systemtest.StartServer(t, func(at system.Listen) system.Command {
+		c := mqtt5{}.Serve(&system.Trial{Set: map[string]string{mqttMaxQueued: "1000", mqttMaxInflight: "20", mqttNoDelay: "true"}}, at)
+		if acl != "" {
+			c.Files["acl"] = acl + "\n"
+			lines += "\nacl_file acl"
+		}
+		c.Files["mosquitto.conf"] += lines + "\n"
+		return c
+	})
+}
+
+func dialCounting(t *testing.T, s *system.Server, onMessage func(*paho.Publish)) (*mqttConn, *countingConn) {
+	t.Helper()
+	conn, err := dialTCP(t.Context(), s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	counting := &countingConn{Conn: conn}
+	c := newMQTTConn(counting, onMessage, func(error) {})
+	if err := c.logIn(t.Context(), s, 100); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Disconnect(&paho.Disconnect{}) })
+	return c, counting
+}
+
+// Paho once reached the socket with three writes and three reads for each packet.
+func TestMQTTWritesAndReadsWholePackets(t *testing.T) {
+	t.Parallel()
+	const messages = 640
+	for _, tt := range []struct {
+		name        string
+		qos         byte
+		batch, size int
+		quota       int     // the server's Receive Maximum
+		perMessage  float64 // packets that each client sends for a message, and receives
+		maxWrites   float64 // of the publisher, per packet
+	}{
+		{"QoS 0", 0, 1, 256, 20, 1, 1.2},
+		{"QoS 1", 1, 1, 256, 20, 1, 1.2},
+		{"QoS 2", 2, 1, 256, 20, 2, 1.2},
+		{"a batch shares a write", 0, 64, 256, 20, 1, 1.2 / 64},
+		{"also with acks", 1, 16, 256, 20, 1, 1.2 / 16},
+		{"a batch beyond the quota", 1, 64, 256, 5, 1, 1.2},
+		{"the same with QoS 2", 2, 64, 256, 5, 2, 1.2},
+		{"packets beyond the buffer", 1, 2, packetBufferSize + 1000, 20, 1, 1.2},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			s := StartMosquitto(t, "max_inflight_messages "+strconv.Itoa(tt.quota), "")
+			received := make(chan int, messages)
+			sub, subSocket := dialCounting(t, s, func(m *paho.Publish) { received <- len(m.Payload) })
+			if err := sub.subscribeTo(t.Context(), "latency", tt.qos, skipRetained); err != nil {
+				t.Fatal(err)
+			}
+			pub, pubSocket := dialCounting(t, s, func(*paho.Publish) {})
+			pubSocket.writes.Store(0) // CONNECT
+			pubs := &mqttPublishers{Failure: system.NewFailure(), topics: []string{"latency"}, qos: tt.qos, conns: []*mqttConn{pub}}
+			publisher, sizes := pubs.Publisher(0), make([]int, tt.batch)
+			for i := range sizes {
+				sizes[i] = tt.size
+			}
+			for range messages / tt.batch {
+				ack, err := publisher.PublishFunc(t.Context(), 0, sizes, func([][]byte) {}, 0)
+				if err == nil {
+					err = ack.Wait(t.Context())
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+				for range tt.batch {
+					select {
+					case size := <-received:
+						if size != tt.size {
+							t.Fatalf("received %d bytes, want %d", size, tt.size)
+						}
+					case <-time.After(time.Minute):
+						t.Fatal("a message did not arrive")
+					}
+				}
+			}
+			packets := messages * tt.perMessage
+			if got := float64(pubSocket.writes.Load()) / packets; got > tt.maxWrites {
+				t.Errorf("the publisher made %.3f writes a packet, want at most %.3f", got, tt.maxWrites)
+			}
+			if got := float64(subSocket.writes.Load()) / packets; got > 1.2 {
+				t.Errorf("the subscriber made %.3f writes a packet, want at most 1.2", got)
+			}
+			if got := float64(subSocket.reads.Load()) / packets; got > 1.2 && tt.size < packetBufferSize {
+				t.Errorf("the subscriber made %.3f reads a packet, want at most 1.2", got)
+			}
+		})
+	}
+}
+
+// A server may grant a lower QoS than the subscriber asks for.
+func TestMQTTGrantedQoS(t *testing.T) {
+	t.Parallel()
+	c, _ := dialCounting(t, StartMosquitto(t, "max_qos 1", ""), func(*paho.Publish) {})
+	if err := c.subscribeTo(t.Context(), "latency", 1, skipRetained); err != nil {
+		t.Errorf("QoS 1: %v", err)
+	}
+	err := c.subscribeTo(t.Context(), "latency", 2, skipRetained)
+	if low, ok := errors.AsType[*lowQoSError](err); !ok || low.granted != 1 {
+		t.Errorf("QoS 2: got %v, want that QoS 1 was granted", err)
+	}
+}

@@ -1,0 +1,135 @@
+package systems_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/system"
+	"felix/latencydemo/internal/systemtest"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/target"
+	"felix/latencydemo/systems"
+)
+
+// tryOn runs a small trial on a running server without TLS. token is USER:PASSWORD, or empty.
+func tryOn(t *testing.T, s *system.Server, token string, c workload.Case) (*runrecord.Record, error) {
+	t.Helper()
+	c.Topology = workload.TopologyExternal
+	if c.SystemSet == nil {
+		c.SystemSet = map[string]string{}
+	}
+	c.SystemSet["tls"] = "off"
+	return systemtest.Try(t.Context(), c, func(spec *plan.Spec) {
+		spec.External = &plan.External{Addr: s.Addr, Token: token, Tenant: "t1", Namespace: "default", Stream: "latency"}
+		spec.Sizes.Total, spec.Sizes.Warmup = 200, 0
+	})
+}
+
+func mustRunOn(t *testing.T, s *system.Server, token string, c workload.Case) *runrecord.Record {
+	t.Helper()
+	r, err := tryOn(t, s, token, c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// An ACL without $SYS, which is the default of EMQX, once made a complete run invalid.
+func TestMQTTWithoutSYS(t *testing.T) {
+	t.Parallel()
+	r := mustRunOn(t, systems.StartMosquitto(t, "", "topic readwrite latency"), "", workload.Case{System: workload.SystemMQTT})
+	systemtest.MustBeComplete(t, r)
+	if !r.Valid || r.Counts.Dropped.Subscriber != nil || r.Versions.Server != nil {
+		t.Errorf("valid %v, drops %v, version %v: want a valid run with unknown drops and version",
+			r.Valid, r.Counts.Dropped.Subscriber, r.Versions.Server)
+	}
+	if !slices.ContainsFunc(r.Warnings, func(w string) bool { return strings.Contains(w, "drops are unknown") }) {
+		t.Errorf("warnings %q: want one about the drops", r.Warnings)
+	}
+}
+
+// The count of a running server includes what it dropped in earlier runs.
+func TestMQTTAsksUsersServer(t *testing.T) {
+	t.Parallel()
+	s := systems.StartMosquitto(t, "max_inflight_messages 7\nmax_queued_messages 10", "")
+	slow := workload.Case{System: workload.SystemMQTT, Batch: 50, Acks: workload.AcksPerBatch, SystemSet: map[string]string{"max_inflight_messages": "1"}}
+	if err := slow.Slow.Set("0:3000"); err != nil { // a hundred messages a second
+		t.Fatal(err)
+	}
+	r := mustRunOn(t, s, "", slow)
+	missing := r.Counts.Expected - r.Counts.Delivered
+	if dropped := r.Counts.Dropped.Subscriber; missing == 0 || dropped == nil || *dropped != missing {
+		t.Errorf("%d messages are missing, and the drops are %v: want the same number, above 0; reasons %q", missing, dropped, r.Reasons)
+	}
+
+	r = mustRunOn(t, s, "", workload.Case{System: workload.SystemMQTT, SystemSet: map[string]string{"max_inflight_messages": "200"}})
+	missing = r.Counts.Expected - r.Counts.Delivered
+	if dropped := r.Counts.Dropped.Subscriber; dropped == nil || *dropped != missing {
+		t.Errorf("in the next run %d messages are missing, and the drops are %v", missing, dropped)
+	}
+	if got := r.Config.System["receive_maximum"]; fmt.Sprint(got.Value) != "7" || got.From != "server" {
+		t.Errorf("receive_maximum is %+v, want 7 from the server", got)
+	}
+	if !r.Promise.SlowReaderAssumed {
+		t.Errorf("promise %v: MQTT cannot ask for the length of the queue", r.Promise)
+	}
+	if v := r.Versions; v.Server == nil || !strings.HasPrefix(*v.Server, "mosquitto 2.") {
+		t.Errorf("the server's version is %v, want mosquitto 2.x", v.Server)
+	}
+}
+
+// What a server forbids must end the run before it begins, with the server's reason.
+func TestMQTTRefusals(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name, conf, acl string
+		c               workload.Case
+		want            string
+	}{
+		{"publish", "", "topic read latency", workload.Case{}, "not authorized (reason code 0x87)"},
+		{"publish with QoS 0", "", "topic read latency", workload.Case{Acks: workload.AcksNone}, "not authorized (reason code 0x87)"},
+		{"second topic", "", "topic readwrite latency", workload.Case{Streams: 2, Publishers: 2}, "topic latency-1: "},
+		{"read", "", "topic write latency", workload.Case{}, "delivered nothing"},
+		{"login", "allow_anonymous false", "", workload.Case{}, "refused the client: Not authorized"},
+		{"QoS", "max_qos 0", "", workload.Case{}, "grants QoS 0, and the run needs QoS 1"},
+		{"size", "max_packet_size 1000", "", workload.Case{Payload: 1000}, "at most 1000 bytes"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			tt.c.System = workload.SystemMQTT
+			if _, err := tryOn(t, systems.StartMosquitto(t, tt.conf, tt.acl), "", tt.c); err == nil || !strings.Contains(err.Error(), tt.want) {
+				t.Errorf("got %v, want an error with %q", err, tt.want)
+			}
+		})
+	}
+}
+
+// mosquitto drops nothing while its limit of messages in flight is 0, unless the client sends a Receive Maximum.
+func TestMQTTQueueLimit(t *testing.T) {
+	for name, acks := range map[string]workload.Acks{"QoS 0": workload.AcksNone, "QoS 1": workload.AcksPerMessage} {
+		t.Run(name, func(t *testing.T) {
+			systemtest.SlowReader(t, workload.Case{System: workload.SystemMQTT, Acks: acks, SystemSet: map[string]string{"max_queued_messages": "500"}})
+		})
+	}
+}
+
+func TestSettingsThatAreNoNumbers(t *testing.T) {
+	for _, tt := range []struct {
+		system      workload.System
+		name, value string
+	}{
+		{workload.SystemMQTT, "max_queued_messages", "-1"},
+		{workload.SystemMQTT, "max_inflight_messages", "65536"},
+		{workload.SystemRedis, "output_buffer", "32mb 8mb"},
+		{workload.SystemRedis, "output_buffer", "lots"},
+	} {
+		_, err := target.Resolve(plan.Spec{Case: workload.Case{System: tt.system, SystemSet: map[string]string{tt.name: tt.value}}})
+		if want := tt.name + "=" + tt.value + ": want "; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}

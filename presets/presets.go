@@ -148,5 +148,10 @@ var gateYAML []byte
 // GateFileName is the file name under which the built-in gate appears in error messages.
 const GateFileName = "presets/gate.yml"
 
+// GateName is another name for GateFileName.
+//
+// Deprecated: Use GateFileName.
+const GateName = GateFileName
+
 // Gate returns the YAML text of the built-in gate, which package gate parses.
 func Gate() []byte { return slices.Clone(gateYAML) }

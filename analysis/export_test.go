@@ -17,6 +17,7 @@ import (
 
 	"felix/analysis/internal/input"
 	"felix/internal/cells"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 )
 
@@ -225,7 +226,7 @@ func TestBenchstatAgrees(t *testing.T) {
 		}
 	}
 	if err != nil {
-		t.Skip("no benchstat in PATH, nor in .bin")
+		racetest.Missing(t, "benchstat: scripts/tool benchstat")
 	}
 	root := filepath.Join(t.TempDir(), "compared")
 	writeCompared(t, root)

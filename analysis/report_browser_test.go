@@ -29,7 +29,7 @@ func startBrowser(t *testing.T) *browser {
 	}
 	for _, program := range []string{"chromium", "chromedriver"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("no %s here: install Debian's packages chromium and chromium-driver to test the page", program)
+			racetest.Missing(t, program+": apt-get install chromium chromium-driver")
 		}
 	}
 	cmd := exec.Command("chromedriver", "--port=0")

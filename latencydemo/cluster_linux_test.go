@@ -126,7 +126,10 @@ func TestClusterUnderSlurm(t *testing.T) {
 	racetest.Slow(t)
 	const hosts = "../scripts/slurm-two-hosts"
 	if out, err := exec.Command(hosts, "true").CombinedOutput(); err != nil {
-		t.Skipf("no Slurm here: %s", out)
+		if strings.Contains(string(out), " is missing") {
+			racetest.Missing(t, string(out))
+		}
+		t.Skipf("Slurm cannot run here: %s", out)
 	}
 	t.Setenv(asCommand, "1")
 	t.Setenv(secret.ClusterTokenEnv, "the token of the tests")

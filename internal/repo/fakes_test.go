@@ -25,9 +25,7 @@ func scriptAmong(t *testing.T, name string, fakes map[string]string) (root strin
 		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(file, []byte(text), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		writeExecutable(t, file, text)
 	}
 	lay(filepath.Join("scripts", name), string(script))
 	for name, text := range fakes {

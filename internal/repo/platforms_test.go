@@ -3,6 +3,9 @@
 package repo_test
 
 import (
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"os"
 	"strings"
 	"testing"
@@ -14,16 +17,31 @@ import (
 // seconds. Real builds take minutes, and could only find more in assembly or with go:linkname, which we don't use.
 // scripts/task cross makes them.
 func TestOtherPlatforms(t *testing.T) {
-	if testing.Short() {
-		t.Skip("reads all sources, also those of the dependencies")
+	t.Parallel()
+	root, err := os.Getwd()
+	if err != nil {
+		t.Fatal(err)
+	}
+	// Of dependencies, only the declarations matter. Their functions would take most of the time.
+	parse := func(fset *token.FileSet, name string, source []byte) (*ast.File, error) {
+		file, err := parser.ParseFile(fset, name, source, parser.SkipObjectResolution)
+		if err == nil && !strings.HasPrefix(name, root+string(os.PathSeparator)) {
+			for _, d := range file.Decls {
+				if function, ok := d.(*ast.FuncDecl); ok {
+					function.Body = nil
+				}
+			}
+		}
+		return file, err
 	}
 	for _, platform := range []string{"darwin/arm64", "linux/arm64"} {
 		goos, goarch, _ := strings.Cut(platform, "/")
 		list, err := packages.Load(&packages.Config{
-			Context: t.Context(),
-			Mode:    packages.LoadAllSyntax, // with less, the go command compiles the dependencies
-			Env:     append(os.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0"),
-			Tests:   true,
+			Context:   t.Context(),
+			Mode:      packages.LoadAllSyntax &^ packages.NeedTypesInfo, // with less, the go command compiles the dependencies
+			Env:       append(os.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0"),
+			Tests:     true,
+			ParseFile: parse,
 			// With a profile, each command has its own copy of every package.
 			BuildFlags: []string{"-pgo=off"},
 		}, "./...")
@@ -31,7 +49,11 @@ func TestOtherPlatforms(t *testing.T) {
 			t.Fatalf("%s: found %d packages: %v", platform, len(list), err)
 		}
 		for p := range packages.Postorder(list) {
+			ours := strings.HasPrefix(p.PkgPath, module+"/") && !strings.HasSuffix(p.PkgPath, ".test") // go test generates these
 			for _, err := range p.Errors {
+				if !ours && err.Kind == packages.TypeError {
+					continue // from the missing functions
+				}
 				t.Errorf("%s: %v", platform, err)
 			}
 		}

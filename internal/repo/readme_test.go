@@ -16,8 +16,6 @@ import (
 	"time"
 
 	"gopkg.in/yaml.v3"
-
-	"felix/internal/racetest"
 )
 
 // shBlock is one block of shell commands in a Markdown text.
@@ -42,18 +40,19 @@ var foreign = []string{"gh", "benchstat", "srun", "docker", "kubectl", "scp"}
 // repository and in a clean environment. It does not run blocks that are marked long. For those, it checks that their
 // programs, flags, tasks and packages exist.
 func TestReadme(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs programs for some seconds")
-	}
-	if racetest.Enabled {
-		t.Skip("the commands build their programs without the race detector, so this would only repeat the plain run")
-	}
+	t.Parallel()
 	pages, err := filepath.Glob(filepath.Join("docs", "*.md"))
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("no pages: %v", err)
 	}
-	checker := &readmeChecker{t: t, bin: t.TempDir()}
-	var copied string
+	checker := &readmeChecker{t: t, bin: builtPrograms(t)}
+	copied := copyRepository(t, t.TempDir())
+	// The build cache knows packages by their directory, so go run would compile all of them again in the copy.
+	// TestReadmeCopyIsComplete checks that it could.
+	path := pathWithGo(t, fmt.Sprintf(`if [ "$1" = run ] && [ -x '%[1]s'/"${2##*/}" ] && [ -d "$2" ]; then
+  exec '%[1]s'/"${2##*/}" "${@:3}"
+fi
+exec "$GO" "$@"`, checker.bin))
 	for _, page := range append([]string{"README.md"}, pages...) {
 		text, err := os.ReadFile(page)
 		if err != nil {
@@ -80,11 +79,24 @@ func TestReadme(t *testing.T) {
 				if runsTests(b.script) {
 					t.Fatal("this block runs the tests, hence itself: put <!-- long --> before it")
 				}
-				if copied == "" {
-					copied = copyRepository(t, checker.bin)
-				}
-				runBlock(t, copied, b.script)
+				runBlock(t, copied, path, b.script)
 			})
+		}
+	}
+}
+
+// TestReadmeCopyIsComplete checks that git ignores no file that the build needs.
+func TestReadmeCopyIsComplete(t *testing.T) {
+	t.Parallel()
+	const format = `{{$dir := .ImportPath}}{{range .GoFiles}}{{$dir}}/{{.}} {{end}}{{range .EmbedFiles}}{{$dir}}/{{.}} {{end}}`
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-pgo=off", "-f", format, "./...").Output()
+	if err != nil || len(out) == 0 {
+		t.Fatalf("go list: %v", err)
+	}
+	files := repositoryFiles(t)
+	for file := range strings.FieldsSeq(string(out)) {
+		if file = strings.TrimPrefix(file, module+"/"); !slices.Contains(files, file) {
+			t.Errorf("the build needs %s, which a clone would lack", file)
 		}
 	}
 }
@@ -231,14 +243,14 @@ func runsTests(script string) bool {
 		func(c string) bool { return hasCommand(script, c) })
 }
 
-// runBlock runs a script in dir. At the end it kills all processes that the script has left.
-func runBlock(t *testing.T, dir, script string) {
+// runBlock runs a script in dir, with path as its setting of PATH. At the end it kills all processes that the script has left.
+func runBlock(t *testing.T, dir, path, script string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-euo", "pipefail", "-c", script)
 	cmd.Dir = dir
-	cmd.Env = append(cleanEnvironment(), "TMPDIR="+t.TempDir()) // the lock for measurements lies in TMPDIR, so this waits for nobody
+	cmd.Env = append(cleanEnvironment(), path, "TMPDIR="+t.TempDir()) // the lock for measurements lies in TMPDIR, so this waits for nobody
 	// Write to a file. With a pipe, Run would wait for background processes that still hold its other end.
 	output, err := os.Create(filepath.Join(t.TempDir(), "output"))
 	if err != nil {
@@ -353,11 +365,6 @@ func (c *readmeChecker) program(name string, args []string) {
 		return
 	}
 	bin := filepath.Join(c.bin, filepath.Base(pkg))
-	if _, err := os.Stat(bin); err != nil {
-		if out, err := exec.CommandContext(c.t.Context(), "go", "build", "-o", bin, pkg).CombinedOutput(); err != nil {
-			c.t.Fatalf("go build %s: %v\n%s", pkg, err, out)
-		}
-	}
 	helpFlag := "--help"
 	if pkg == "./latencydemo" {
 		helpFlag = "--help-all"

@@ -32,8 +32,8 @@ func TestScriptsCISteps(t *testing.T) {
 		"tidy":     "go mod tidy -diff",
 		"format":   "scripts/gofmt",
 		"lint":     ".bin/golangci-lint run ./...",
-		"stats":    "scripts/tool benchstat",   // without benchstat, a test of the exports is skipped
-		"nats":     "scripts/tool nats-server", // without the servers, tests of other systems are skipped
+		"stats":    "scripts/tool benchstat",
+		"nats":     "scripts/tool nats-server",
 		"packages": "scripts/packages",
 		"build":    "scripts/task build",
 		"test":     "go test ./...",
@@ -47,6 +47,9 @@ func TestScriptsCISteps(t *testing.T) {
 	}
 	if !regexp.MustCompile(`(?m)^set -euo pipefail$`).Match(text) {
 		t.Error(".ci/run does not stop at the first failure (set -euo pipefail)")
+	}
+	if !bytes.Contains(text, []byte("\nexport "+racetest.NeedAllEnv+"=1\n")) {
+		t.Errorf(".ci/run does not set %s, so tests that miss a program would be skipped", racetest.NeedAllEnv)
 	}
 	cross, err := os.ReadFile("scripts/cross")
 	if err != nil {
@@ -84,15 +87,26 @@ func TestScriptsAreShell(t *testing.T) {
 // TestScriptsBuildIdentity checks that a binary built by scripts/build names the same commit and digests as one built by
 // our Go code. Otherwise the same source would look like two builds.
 func TestScriptsBuildIdentity(t *testing.T) {
-	racetest.Slow(t)
+	t.Parallel()
+	if racetest.Enabled {
+		t.Skip("the script builds without the race detector, so this would only repeat the plain run")
+	}
 	flags, err := build.LDFlags(".")
 	if err != nil {
 		t.Skipf("no certain identity here: %v", err)
 	}
-	if out, code := runScript(t, t.TempDir(), nil, "build", "./latencydemo"); code != 0 {
+	// Build into another directory, and without -trimpath and PGO, each of which would compile every package again.
+	bin := t.TempDir()
+	path := pathWithGo(t, `[ "$1" = build ] || exec "$GO" "$@"
+args=()
+for arg in "${@:2}"; do
+  case $arg in -trimpath=*) ;; .bin/) args+=('`+bin+`') ;; *) args+=("$arg") ;; esac
+done
+exec "$GO" build -pgo=off "${args[@]}"`)
+	if out, code := runScript(t, t.TempDir(), append(os.Environ(), path), "build", "./latencydemo"); code != 0 {
 		t.Fatalf("scripts/build ./latencydemo: exit code %d\n%s", code, out)
 	}
-	version, err := exec.CommandContext(t.Context(), ".bin/latencydemo", "--version").Output()
+	version, err := exec.CommandContext(t.Context(), filepath.Join(bin, "latencydemo"), "--version").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,9 +143,20 @@ func TestScriptsTaskWithoutGo(t *testing.T) {
 // TestScriptsTaskPassesExitCodes checks that scripts/task returns the exit codes of our commands, because callers read the
 // verdict of a gate from them. go-task replaces the codes unless it gets -x.
 func TestScriptsTaskPassesExitCodes(t *testing.T) {
-	if _, err := os.Stat(".bin/task"); err != nil {
-		t.Skip("go-task is not installed; scripts/tool task brings it, as .ci/run does")
+	t.Parallel()
+	task, err := filepath.Abs(".bin/task")
+	if err == nil {
+		_, err = os.Stat(task)
 	}
+	if err != nil {
+		racetest.Missing(t, "go-task, which scripts/tool task installs")
+	}
+	root := scriptAmong(t, "task", map[string]string{
+		"Taskfile.yml":     string(readFile(t, "Taskfile.yml")),
+		"scripts/tool":     "#!/bin/sh\necho '" + task + "'\n",
+		"scripts/build":    "#!/bin/sh\n",
+		".bin/latencydemo": "#!/bin/sh\nexec '" + builtPrograms(t) + "/latencydemo' \"$@\"\n",
+	})
 	for _, tt := range []struct {
 		args []string
 		want int
@@ -139,7 +164,7 @@ func TestScriptsTaskPassesExitCodes(t *testing.T) {
 		{[]string{"demo:latency", "--", "--dry-run"}, 0},
 		{[]string{"demo:latency", "--", "--fanout", "0"}, 2},
 	} {
-		if out, code := runScript(t, t.TempDir(), nil, "task", tt.args...); code != tt.want {
+		if _, out, code := runAmong(t, root, nil, "task", tt.args...); code != tt.want {
 			t.Errorf("scripts/task %q: exit code %d, want %d\n%s", tt.args, code, tt.want, out)
 		}
 	}

@@ -1,0 +1,74 @@
+//go:build unix
+
+package repo_test
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"testing"
+
+	"felix/internal/racetest"
+)
+
+// buildPrograms builds our commands into binDir, once. Without PGO, the build reuses the packages that go test has compiled.
+// With the tag systems, latencydemo need not build a second binary for other systems.
+var buildPrograms = sync.OnceValue(func() error {
+	out, err := exec.Command("go", "build", "-pgo=off", "-tags=systems", "-ldflags=-s -w", "-o", binDir,
+		"./latencydemo", "./matrix", "./analysis", "./broker/brokerd").CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("go build: %w\n%s", err, out)
+	}
+	return nil
+})
+
+// builtPrograms returns the directory that holds our commands.
+func builtPrograms(t *testing.T) string {
+	t.Helper()
+	if racetest.Enabled {
+		t.Skip("the commands are built without the race detector, so this would only repeat the plain run")
+	}
+	if err := buildPrograms(); err != nil {
+		t.Fatal(err)
+	}
+	return binDir
+}
+
+// runProgram runs the command args[0] of the directory bin, in the directory dir and in a clean environment.
+func runProgram(t *testing.T, bin, dir string, args ...string) (stdout, stderr string, code int) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), filepath.Join(bin, args[0]), args[1:]...)
+	var out, errs bytes.Buffer
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, cleanEnvironment(), &out, &errs
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		t.Fatal(err)
+	}
+	return out.String(), errs.String(), cmd.ProcessState.ExitCode()
+}
+
+// pathWithGo returns a setting of PATH under which the command go is the given bash script. $GO is the real command.
+func pathWithGo(t *testing.T, script string) string {
+	t.Helper()
+	goCommand, err := exec.LookPath("go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	writeExecutable(t, filepath.Join(dir, "go"), fmt.Sprintf("#!/usr/bin/env bash\nGO='%s'\n%s\n", goCommand, script))
+	return "PATH=" + dir + string(filepath.ListSeparator) + os.Getenv("PATH")
+}
+
+// writeExecutable writes a file that a parallel test can execute. A process that is forked while the file is open for
+// writing would keep it open, and executing the file would fail with ETXTBSY.
+func writeExecutable(t *testing.T, file, text string) {
+	t.Helper()
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	if err := os.WriteFile(file, []byte(text), 0o755); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,344 @@
+//go:build unix
+
+package repo_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"felix/internal/claim"
+	"felix/internal/gate"
+	"felix/internal/runrecord"
+)
+
+// releasesDir has a folder for each release, which scripts/release has filled: two listings, and examples of the formats.
+const (
+	releasesDir = "internal/repo/testdata/releases"
+	apiFile     = "api.txt"
+	namesFile   = "names.txt"
+)
+
+// releases are the commits that were released, each with the formats that it brought.
+var releases = []struct {
+	commit  string
+	formats []string
+}{
+	{"741da2b", []string{"record.jsonl", "run/session.json", "aa/ab.json", "aa/noise-floor.yml", "grid.yml", "gate.yml"}},
+	{"08e7ace", []string{"claim.json", "run/calibration.json", "capacity/capacity.json", "bisection/bisect.json"}},
+}
+
+var (
+	releaseCheckout = flag.String("release", "", "for scripts/release: the checkout to list")
+	releaseBin      = flag.String("release-bin", "", "for scripts/release: the directory with its commands")
+	releaseTo       = flag.String("release-to", "", "for scripts/release: the directory for the listings")
+)
+
+// TestListRelease writes the listings of a release.
+func TestListRelease(t *testing.T) {
+	if *releaseCheckout == "" {
+		t.Skip("scripts/release runs this")
+	}
+	for file, lines := range map[string][]string{
+		apiFile:   loadAPI(t, *releaseCheckout).list(),
+		namesFile: listNames(t, *releaseCheckout, *releaseBin),
+	} {
+		if err := os.WriteFile(filepath.Join(*releaseTo, file), []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func forEachRelease(t *testing.T, test func(t *testing.T, dir string)) {
+	for _, r := range releases {
+		t.Run(r.commit, func(t *testing.T) { test(t, filepath.Join(releasesDir, r.commit)) })
+	}
+}
+
+func readFile(t *testing.T, path ...string) []byte {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(path...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return text
+}
+
+func readListing(t *testing.T, dir, file string) []string {
+	t.Helper()
+	lines := strings.Split(strings.TrimSpace(string(readFile(t, dir, file))), "\n")
+	if len(lines) < 100 {
+		t.Fatalf("%s has only %d lines", file, len(lines))
+	}
+	return lines
+}
+
+// Every stored release must be checked, and must have an example of its own formats and of all older ones.
+func TestReleasesAreComplete(t *testing.T) {
+	if stored, err := os.ReadDir(releasesDir); err != nil || len(stored) != len(releases) {
+		t.Errorf("%s holds %v, and releases has %d rows: %v", releasesDir, stored, len(releases), err)
+	}
+	var formats []string
+	for _, r := range releases {
+		formats = append(formats, r.formats...)
+		for _, file := range formats {
+			readFile(t, releasesDir, r.commit, file)
+		}
+	}
+}
+
+var (
+	flagInHelp     = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[a-z][\w-]*)`)
+	settingInDocs  = regexp.MustCompile("(?m)^## (\\w+)$|^\\| `(\\w+)` \\| `(\\w+)` \\|")
+	settingInError = regexp.MustCompile(`want one of ([\w, ]+)`)
+)
+
+// listNames returns the names that users type: subcommands, flags, settings with their variables, profiles and grids. bin
+// holds the commands of the checkout.
+func listNames(t *testing.T, checkout, bin string) []string {
+	var names []string
+	addFlags := func(command ...string) (help string) {
+		for _, helpFlag := range []string{"--help", "--help-all"} {
+			if stdout, stderr, code := runProgram(t, bin, "", append(command, helpFlag)...); code == 0 {
+				help += stdout + stderr
+			}
+		}
+		name := strings.Join(command, " ")
+		if help != "" {
+			names = append(names, "command "+name)
+		}
+		for _, m := range flagInHelp.FindAllStringSubmatch(help, -1) {
+			for _, f := range strings.Fields(m[1] + " " + m[2]) {
+				names = append(names, "flag "+name+" "+f)
+			}
+		}
+		return help
+	}
+	for _, command := range []string{"latencydemo", "matrix", "analysis", "brokerd"} {
+		help := addFlags(command)
+		var subcommands []string
+		for _, m := range regexp.MustCompile(`(?m)^(?:usage:)? +`+command+` ([a-z]+)\b`).FindAllStringSubmatch(help, -1) {
+			if !slices.Contains(subcommands, m[1]) {
+				subcommands = append(subcommands, m[1])
+				addFlags(command, m[1])
+			}
+		}
+		if m := regexp.MustCompile(`(?m)^profiles: (.*)`).FindStringSubmatch(help); m != nil {
+			for profile := range strings.SplitSeq(m[1], ", ") {
+				names = append(names, "profile "+profile)
+			}
+		}
+		if m := regexp.MustCompile(`(?m)^ +--system felix\|(\S+)`).FindStringSubmatch(help); m != nil {
+			for system := range strings.SplitSeq(m[1], "|") {
+				_, stderr, _ := runProgram(t, bin, "", command, "--system", system, "--system-set", "none=1", "--dry-run")
+				m := settingInError.FindStringSubmatch(stderr)
+				if m == nil {
+					t.Fatalf("--system %s does not list its settings: %s", system, stderr)
+				}
+				for key := range strings.SplitSeq(m[1], ", ") {
+					names = append(names, "setting "+system+"."+key)
+				}
+			}
+		}
+	}
+	// A test of internal/settings keeps this page equal to the settings.
+	var section string
+	for _, m := range settingInDocs.FindAllStringSubmatch(string(readFile(t, checkout, "docs/configuration.md")), -1) {
+		if m[1] != "" {
+			section = strings.ToLower(m[1])
+		} else {
+			names = append(names, "setting "+section+"."+m[2], "variable "+m[3]+" "+section+"."+m[2])
+		}
+	}
+	for _, file := range yamlFiles(t, filepath.Join(checkout, "presets")) {
+		names = append(names, "preset "+strings.TrimSuffix(file, ".yml"))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// yamlFiles returns the YAML files below dir, relative to dir.
+func yamlFiles(t *testing.T, dir string) (files []string) {
+	t.Helper()
+	err := fs.WalkDir(os.DirFS(dir), ".", func(file string, _ fs.DirEntry, err error) error {
+		if filepath.Ext(file) == ".yml" {
+			files = append(files, file)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+func TestReleasedNames(t *testing.T) {
+	t.Parallel()
+	now := listNames(t, ".", builtPrograms(t))
+	forEachRelease(t, func(t *testing.T, dir string) {
+		for _, name := range readListing(t, dir, namesFile) {
+			if !slices.Contains(now, name) {
+				t.Errorf("%s is gone", name)
+			}
+		}
+	})
+}
+
+// TestReleasedDataIsReadWhole reads every stored document and writes it again. No value may get lost or change on the way.
+// The tests of matrix do that for bisect.json.
+func TestReleasedDataIsReadWhole(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, dir string) {
+		err := filepath.WalkDir(dir, func(file string, _ fs.DirEntry, err error) error {
+			if err != nil {
+				return err
+			}
+			check := func(stored []byte, read any, err error) {
+				if err != nil {
+					t.Errorf("%s: %v", file, err)
+				} else if lost := lostValues(t, stored, read); len(lost) > 0 {
+					t.Errorf("%s: lost or changed: %q", file, lost)
+				}
+			}
+			session := func() *runrecord.Session {
+				s, err := runrecord.ReadSession(filepath.Dir(file))
+				if err != nil {
+					t.Fatal(err)
+				}
+				return s
+			}
+			switch filepath.Base(file) {
+			case "record.jsonl", "records.jsonl":
+				for line := range bytes.Lines(readFile(t, file)) {
+					r, err := runrecord.Parse(line)
+					check(line, r, err)
+				}
+			case "session.json":
+				check(readFile(t, file), session(), nil)
+			case "ab.json":
+				x, err := gate.ReadExperiment(filepath.Dir(file))
+				check(readFile(t, file), x, err)
+			case "claim.json":
+				c, err := claim.Read(file)
+				check(readFile(t, file), c, err)
+			case "calibration.json":
+				c, err := runrecord.ReadCalibration(session())
+				check(readFile(t, file), c, err)
+			case "capacity.json":
+				c, err := runrecord.ReadCapacity(session())
+				check(readFile(t, file), c, err)
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
+// lostValues returns the paths of the values in the JSON text stored that the JSON encoding of read lacks or changes.
+func lostValues(t *testing.T, stored []byte, read any) (lost []string) {
+	t.Helper()
+	written, err := json.Marshal(read)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var before, after any
+	if err := json.Unmarshal(stored, &before); err != nil {
+		t.Fatal(err)
+	}
+	if err := json.Unmarshal(written, &after); err != nil {
+		t.Fatal(err)
+	}
+	var compare func(path string, before, after any)
+	compare = func(path string, before, after any) {
+		switch before := before.(type) {
+		case nil:
+		case map[string]any:
+			fields, _ := after.(map[string]any)
+			for name, value := range before {
+				compare(path+"."+name, value, fields[name])
+			}
+		case []any:
+			if elements, _ := after.([]any); len(elements) != len(before) {
+				lost = append(lost, path)
+			} else {
+				for i := range before {
+					compare(fmt.Sprintf("%s[%d]", path, i), before[i], elements[i])
+				}
+			}
+		default:
+			if before != after {
+				lost = append(lost, path)
+			}
+		}
+	}
+	compare("", before, after)
+	slices.Sort(lost)
+	return lost
+}
+
+func TestLostValues(t *testing.T) {
+	stored := `{"kept": 1, "null": null, "gone": 0, "changed": "a", "list": [{"gone": true}], "short": [1]}`
+	read := map[string]any{"kept": 1, "new": 2, "changed": "b", "list": []any{map[string]any{}}, "short": []int{}}
+	want := []string{".changed", ".gone", ".list[0].gone", ".short"}
+	if got := lostValues(t, []byte(stored), read); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// TestReleasedDataOpens gives the stored examples to the commands. The readers of grids and gates refuse unknown keys.
+func TestReleasedDataOpens(t *testing.T) {
+	t.Parallel()
+	bin := builtPrograms(t)
+	forEachRelease(t, func(t *testing.T, stored string) {
+		dir := t.TempDir()
+		if err := os.CopyFS(dir, os.DirFS(stored)); err != nil {
+			t.Fatal(err)
+		}
+		var verdict struct{ Gates []struct{ Outcome string } }
+		if err := json.Unmarshal(readFile(t, dir, "aa/verdict.json"), &verdict); err != nil {
+			t.Fatal(err)
+		}
+		sameVerdict := map[string]int{"pass": 0, "fail": 1, "inconclusive": 3}[verdict.Gates[0].Outcome]
+		type use struct {
+			needs, command, want string
+			code                 int
+		}
+		uses := []use{
+			{"run", "analysis table --session run", "1024", 0},
+			{"run", "analysis report run --out report.html", "report.html", 0},
+			{"run", "matrix sessions show run", "2 valid", 0},
+			{"run", "matrix run --resume --session-dir run --dry-run", "payload=1024", 0},
+			{"aa", "analysis gate aa", "n=6", sameVerdict},
+			{"grid.yml", "matrix run --grid grid.yml --dry-run", "payload=1024", 0},
+			{"gate.yml", "matrix aa --gate gate.yml --dry-run", "payload=256", 0},
+			{"aa", "matrix ab --head-set batch=2 --noise-floor aa/noise-floor.yml --dry-run", "pairs", 0},
+			{"presets/gate.yml", "matrix aa --gate presets/gate.yml --dry-run", "pairs", 0},
+			{"claim.json", "matrix reproduce claim.json --dry-run", "payload=256", 0},
+			{"capacity", "analysis report capacity --out capacity.html", "capacity.html", 0},
+		}
+		for _, file := range yamlFiles(t, filepath.Join(dir, "presets")) {
+			if file != "gate.yml" && file != "publishers.yml" {
+				uses = append(uses, use{"presets", "matrix run --dry-run --grid presets/" + file, "cells", 0})
+			}
+		}
+		for _, u := range uses {
+			if _, err := os.Stat(filepath.Join(dir, u.needs)); err != nil {
+				continue // a format of a later release; see TestReleasesAreComplete
+			}
+			stdout, stderr, code := runProgram(t, bin, dir, strings.Fields(u.command)...)
+			if code != u.code || !strings.Contains(stdout+stderr, u.want) {
+				t.Errorf("%s: exit code %d, want %d and %q\n%s%s", u.command, code, u.code, u.want, stdout, stderr)
+			}
+		}
+	})
+}

@@ -1,0 +1,19 @@
+why: >-
+  The same cases for every system that latencydemo can drive. Compare figures only between systems with equal promises;
+  the column promise has them. JetStream is left out of the flood, because it stores messages faster than its subscribers
+  read them.
+trials: 5
+blocks:
+  - why: Latency of single acknowledged messages, to one subscriber and to ten.
+    base: {payload: 256}
+    factors:
+      system: [felix, nats, jetstream, mqtt, redis]
+      fanout: [1, 10]
+  - why: Latency at a fixed rate that every system can carry.
+    base: {payload: 1024, rate: 2000}
+    factors:
+      system: [felix, nats, jetstream, mqtt, redis]
+  - why: Sustained rate of large messages.
+    base: {payload: 4096, batch: 64}
+    factors:
+      system: [felix, nats, mqtt, redis]

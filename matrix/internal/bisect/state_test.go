@@ -1,0 +1,44 @@
+package bisect
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// The state that a release has written must be loaded and saved again without a loss. See scripts/release.
+func TestReleasedState(t *testing.T) {
+	stored, err := filepath.Glob("../../../internal/repo/testdata/releases/*/bisection")
+	if err != nil || len(stored) == 0 {
+		t.Fatalf("no stored bisections: %v", err)
+	}
+	read := func(dir string) (fields map[string]any) {
+		text, err := os.ReadFile(filepath.Join(dir, bisectFile))
+		if err == nil {
+			err = json.Unmarshal(text, &fields)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return fields
+	}
+	for _, dir := range stored {
+		b := &bisection{dir: dir}
+		if err := b.loadState(); err != nil {
+			t.Fatal(err)
+		}
+		b.dir = t.TempDir()
+		if err := b.saveState(); err != nil {
+			t.Fatal(err)
+		}
+		got := read(b.dir)
+		for name, want := range read(dir) {
+			if diff := cmp.Diff(want, got[name]); diff != "" {
+				t.Errorf("%s: %s (-stored +saved):\n%s", dir, name, diff)
+			}
+		}
+	}
+}

@@ -38,8 +38,9 @@ const (
 )
 
 // merger sums histograms. It reads the encoded counts directly instead of expanding each histogram
-// to its 33,792 buckets. Merging five histograms takes 0.2 ms this way, compared with 3 ms with the
-// hdrhistogram library.
+// to its 33,792 buckets. For a session of 1,000 cells with 5 trials each, analysis aggregate takes
+// 2.7 s of CPU time this way, and 5.2 s with the hdrhistogram library. BenchmarkMerge compares the
+// two.
 type merger struct {
 	counts    [hdrBuckets]int64
 	blockUsed [hdrBlocks]bool // whether a block has any non-zero count

@@ -14,8 +14,8 @@ const CapacitySchema = "felix.capacity/1"
 const CapacityDir = "capacity"
 
 // Capacity is the highest rate at which a system meets a latency objective, for example "99 % of the messages arrive within
-// 5 ms, and none is lost". `latencydemo capacity` searches for this rate in a session of many short trials (benchmark runs).
-// Rates are in messages/s, summed over all publishers.
+// 5 ms, and none is lost". `latencydemo capacity` searches for this rate in a session of many short trials. Rates are in
+// messages/s, summed over all publishers.
 type Capacity struct {
 	Schema    string `json:"schema"`     // CapacitySchema
 	SessionID string `json:"session_id"` // the session that holds the record of every trial

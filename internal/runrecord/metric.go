@@ -7,8 +7,8 @@ import (
 	"felix/internal/workload"
 )
 
-// Metric names a quantity by which trials (benchmark runs) are compared, such as "p99_ns". The names appear in files and
-// scripts. An unknown metric has no unit, and its value is always NaN.
+// Metric names a quantity by which trials are compared, such as "p99_ns". The names appear in files and scripts. An
+// unknown metric has no unit, and its value is always NaN.
 type Metric string
 
 const (

@@ -1,16 +1,17 @@
-// Package runrecord defines the file formats in which benchmark results are stored. Each trial (one run that publishes
-// messages through a broker and measures their delivery) produces one Record, stored as one line of JSON.
-//
-// The JSON names are stable, so scripts may rely on them: fields are added, but never renamed. An unknown value is null,
-// never 0.
-//
-// A trial has three phases: the warm-up, the measurement, and the drain, in which publishing has stopped and the messages
-// still in flight arrive.
 package runrecord
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
+	"felix/internal/phrase"
+	"felix/internal/secret"
 	"felix/internal/workload"
 )
 
@@ -119,3 +120,123 @@ const (
 	LosslessAlmost Lossless = "almost" // some checkpoint can still drop messages
 	LosslessNo     Lossless = "no"
 )
+
+// Outcome is how a trial ended.
+type Outcome string
+
+const (
+	Valid       Outcome = "valid"
+	Invalid     Outcome = "invalid"     // ended normally but failed a check
+	Failed      Outcome = "failed"      // left no result: crashed, killed or timed out
+	Interrupted Outcome = "interrupted" // stopped from outside, for example by Ctrl-C
+)
+
+// Outcome returns how the trial ended.
+func (r *Record) Outcome() Outcome {
+	switch {
+	case r.Interrupted:
+		return Interrupted
+	case r.Error != nil:
+		return Failed
+	case !r.Valid:
+		return Invalid
+	}
+	return Valid
+}
+
+// ReasonKinds returns the distinct reasons why a record is not valid, sorted. It strips the
+// details, so that the same reason can be counted across trials.
+func (r *Record) ReasonKinds() []string {
+	var kinds []string
+	for _, reason := range r.Reasons {
+		kinds = append(kinds, kindOfReason(reason))
+	}
+	if len(kinds) == 0 && r.Error != nil {
+		kinds = append(kinds, kindOfReason(*r.Error))
+	}
+	if len(kinds) == 0 {
+		kinds = append(kinds, "no reason given")
+	}
+	slices.Sort(kinds)
+	return slices.Compact(kinds)
+}
+
+// kindOfReason returns the first line of a reason, up to the first colon if there is one. For
+// example, "undersized: 12.0 MB published" becomes "undersized".
+func kindOfReason(reason string) string {
+	reason, _, _ = strings.Cut(reason, "\n")
+	if kind, _, ok := strings.Cut(reason, ":"); ok && kind != "" {
+		return kind
+	}
+	return reason
+}
+
+// LinkWasSlow reports whether the emulated link added more delay or loss than configured.
+func (r *Record) LinkWasSlow() bool {
+	return slices.ContainsFunc(r.Warnings, func(w string) bool { return strings.HasPrefix(w, SlowLinkWarning) })
+}
+
+// MeasuredEnv returns the environment variables that can affect a measurement, for Record.Env. The entries of environ have
+// the form "NAME=value", as in os.Environ.
+func MeasuredEnv(environ []string) map[string]string {
+	env := map[string]string{}
+	for _, kv := range environ {
+		if name, _, _ := strings.Cut(kv, "="); isRecordedVariable(name) {
+			_, env[name], _ = strings.Cut(secret.Variable(kv), "=")
+		}
+	}
+	return env
+}
+
+// isRecordedVariable reports whether the named environment variable belongs in a record.
+func isRecordedVariable(name string) bool {
+	if secret.IsName(name) {
+		return false
+	}
+	switch name {
+	case "QUIC_GO_DISABLE_RECEIVE_BUFFER_WARNING":
+		return false // set by latencydemo itself
+	case "GOGC", "GOMAXPROCS", "GOMEMLIMIT", "GODEBUG":
+		return true
+	}
+	return strings.HasPrefix(name, "FELIX_") || strings.HasPrefix(name, "QUIC_GO_")
+}
+
+// Rerun returns the shell command that runs the benchmark program, latencydemo, with args. It is the value of Record.Rerun.
+func Rerun(args []string) string { return phrase.Shell(append([]string{"latencydemo"}, args...)...) }
+
+// File identifies a file that is stored next to the records.
+type File struct {
+	Name   string `json:"name"`
+	Bytes  int64  `json:"bytes"`
+	SHA256 string `json:"sha256"`
+}
+
+// WriteFile stores an attachment of a record in dir, creating dir if needed. It returns the entry for Record.Files.
+func WriteFile(dir, name string, data []byte) (File, error) {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return File{}, fmt.Errorf("write beside the record: %w", err)
+	}
+	file := filepath.Join(dir, name)
+	if err := os.WriteFile(file, data, 0o644); err != nil {
+		_ = os.Remove(file) // a torn file could be taken for a complete one
+		return File{}, fmt.Errorf("write beside the record: %w", err)
+	}
+	sum := sha256.Sum256(data)
+	return File{Name: name, Bytes: int64(len(data)), SHA256: hex.EncodeToString(sum[:])}, nil
+}
+
+// PlanSchema is the format version of the plans that this code writes.
+const PlanSchema = "felix.plan/1"
+
+// Plan describes a benchmark run that latencydemo has not started yet. It holds the fields of a Record that are known in
+// advance.
+type Plan struct {
+	Schema   string   `json:"schema"`
+	Case     Case     `json:"case"`
+	Lossless Lossless `json:"lossless"`
+	Promise  *Promise `json:"promise"`
+	Config   Config   `json:"config"` // Config.Sockets is empty, because no socket is open yet
+	// Warnings lists problems with the workload, such as a receive window too small for the network. Only --dry-run sets it.
+	Warnings []string `json:"warnings,omitempty"`
+}

@@ -8,13 +8,16 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
+
+	"github.com/google/uuid"
 )
 
 // SessionSchema is the format version of the session.json files that this code writes.
 const SessionSchema = "felix.session/1"
 
-// Names of the entries in a session's directory. A session is a series of trials (benchmark runs) that are stored together.
+// Names of the entries in a session's directory.
 const (
 	SessionFile = "session.json"
 	RecordsFile = "records.jsonl"
@@ -167,4 +170,62 @@ func (s *Session) Encode() ([]byte, error) {
 		return nil, fmt.Errorf("encode session: %w", err)
 	}
 	return b.Bytes(), nil
+}
+
+// SessionKind tells what kind of experiment a session is.
+type SessionKind string
+
+const (
+	SessionKindGrid     SessionKind = "grid"     // repeated runs of every combination of parameters
+	SessionKindAB       SessionKind = "ab"       // paired runs that compare builds or configurations
+	SessionKindCapacity SessionKind = "capacity" // one workload at many rates, to find the highest sustainable rate
+	SessionKindSingle   SessionKind = "single"   // individual runs of latencydemo
+)
+
+// ParseSessionKind returns the kind named s, or an error that lists the valid names.
+func ParseSessionKind(s string) (SessionKind, error) {
+	switch k := SessionKind(s); k {
+	case SessionKindGrid, SessionKindAB, SessionKindCapacity, SessionKindSingle:
+		return k, nil
+	}
+	return "", fmt.Errorf("session kind %q: want grid, ab, capacity or single", s)
+}
+
+func (k SessionKind) String() string { return string(k) }
+
+// UnmarshalText implements encoding.TextUnmarshaler. It rejects unknown kinds.
+func (k *SessionKind) UnmarshalText(text []byte) (err error) {
+	*k, err = ParseSessionKind(string(text))
+	return err
+}
+
+// NewSessionID returns a new UUIDv7. The ids sort by creation time.
+func NewSessionID() string { return uuid.Must(uuid.NewV7()).String() }
+
+// shortIDLen is the number of trailing digits in a short id. The trailing digits of a UUIDv7 are random, whereas the leading
+// digits are a time stamp that all sessions started within about a minute share.
+const shortIDLen = 8
+
+// ShortID returns the last 8 digits of a session id. FindSession accepts it in place of the whole id.
+func ShortID(id string) string { return id[max(0, len(id)-shortIDLen):] }
+
+// dirTimeLayout formats the UTC start time in the name of a session's directory.
+const dirTimeLayout = "20060102T150405Z"
+
+// SessionDirName returns the name of a new session's directory: <UTC time>-<name>-<short id>. The name
+// is the grid's name, or "single". Characters that are unsafe in a file name become "-".
+func SessionDirName(startedAt time.Time, name, id string) string {
+	timestamp := startedAt.UTC().Format(dirTimeLayout)
+	safeName := strings.Map(fileNameRune, name)
+	return timestamp + "-" + safeName + "-" + ShortID(id)
+}
+
+// fileNameRune returns r if it is safe in a file name, and '-' otherwise.
+func fileNameRune(r rune) rune {
+	switch {
+	case 'a' <= r && r <= 'z', 'A' <= r && r <= 'Z', '0' <= r && r <= '9', r == '_':
+		return r
+	default:
+		return '-'
+	}
 }

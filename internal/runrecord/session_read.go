@@ -9,14 +9,14 @@ import (
 	"path/filepath"
 	"strings"
 
-	"felix/internal/phrase"
-
 	"github.com/google/uuid"
+
+	"felix/internal/phrase"
 )
 
-// SessionReader reads the records of a session (a series of benchmark runs), one record per line. It skips and reports
-// malformed lines, records of other sessions and duplicates. All code that counts or evaluates runs reads through a
-// SessionReader, so that all results are based on the same runs.
+// SessionReader reads the records of a session, one record per line. It skips and reports malformed lines, records of
+// other sessions and duplicates. All code that counts or evaluates runs reads through a SessionReader, so that all
+// results are based on the same runs.
 //
 // A SessionReader is not safe for concurrent use.
 type SessionReader struct {

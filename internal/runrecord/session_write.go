@@ -11,9 +11,9 @@ import (
 // ErrOtherSession means that a directory is already in use by a different session.
 var ErrOtherSession = errors.New("the directory belongs to another session")
 
-// WriteSession stores s, the description of a series of benchmark runs, in dir/session.json. It
-// creates dir if needed, and sets s.Schema and s.Dir. An existing file of the same session is replaced
-// atomically, so that a kill or a full disk never leaves a partial file.
+// WriteSession stores s in dir/session.json. It creates dir if needed, and sets s.Schema and s.Dir. An
+// existing file of the same session is replaced atomically, so that a kill or a full disk never leaves
+// a partial file.
 //
 // WriteSession returns ErrOtherSession if dir holds another session, a broken session.json, or records without a
 // session.json. If two processes create session.json at once, the loser also gets ErrOtherSession. On a file system without

@@ -1,12 +1,11 @@
 package runrecord
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strings"
 )
-
-// This file describes where a trial ran: the binary, the machines and their clocks.
 
 // Build identifies the measured binary.
 type Build struct {
@@ -115,4 +114,69 @@ func (h *Host) String() string {
 		return h.Fingerprint
 	}
 	return strings.Join(parts, ", ")
+}
+
+// Config holds every effective setting and its origin.
+type Config struct {
+	Broker    map[string]Setting `json:"broker"`
+	Client    map[string]Setting `json:"client"`
+	Transport map[string]Setting `json:"transport"`
+	System    map[string]Setting `json:"system,omitempty"` // replaces the three maps above for a third-party system
+	Sockets   []Socket           `json:"sockets"`          // buffer sizes that the kernel granted
+}
+
+// Setting is the effective value of one setting.
+type Setting struct {
+	Value any    `json:"value"`
+	From  string `json:"from"` // where it was set, such as a flag, or "default"
+}
+
+// Socket describes the sockets of one role (broker, publisher or subscriber) as the kernel configured them. Values that
+// cannot be read are -1 or null.
+type Socket struct {
+	Process         string `json:"process"`
+	Role            string `json:"role"`
+	SendBufferBytes *int   `json:"send_buffer_bytes"`
+	RecvBufferBytes *int   `json:"recv_buffer_bytes"`
+	GSO             *bool  `json:"gso"`    // one system call can send several packets
+	GRO             *bool  `json:"gro"`    // one system call can read several packets
+	Shared          bool   `json:"shared"` // the socket may carry several connections
+	// The receive gate leaves packets in the kernel while a connection has more than RecvGateBytes unread; 0 = no gate.
+	RecvGateBytes int64 `json:"recv_gate_bytes"`
+	// How often and how long the gate of the role's first socket held packets back after the warm-up.
+	GateWaits  int64 `json:"gate_waits"`
+	GateWaitNs int64 `json:"gate_wait_ns"`
+}
+
+// Versions names the software of a third-party system that a trial measured. Build describes Felix and the bench.
+type Versions struct {
+	Server *string `json:"server"` // as the server reports it, such as "nats-server 2.15.3"; null if it does not tell
+	Client *string `json:"client"` // the client library, such as "github.com/nats-io/nats.go v1.56.0"; null if unknown
+}
+
+// VersionChange says that the server or the client library had another version in an earlier measurement.
+type VersionChange struct {
+	Of       string // "server" or "client library"
+	From, To string
+}
+
+// String returns a text such as "server differs: nats-server 2.14.1 -> nats-server 2.15.3".
+func (c VersionChange) String() string { return c.Of + " differs: " + c.From + " -> " + c.To }
+
+// ChangesTo returns the versions that differ in next. A version that is unknown on one side is no change.
+func (v Versions) ChangesTo(next Versions) []VersionChange {
+	var changes []VersionChange
+	add := func(of string, from, to *string) {
+		if from != nil && to != nil && *from != *to {
+			changes = append(changes, VersionChange{Of: of, From: *from, To: *to})
+		}
+	}
+	add("server", v.Server, next.Server)
+	add("client library", v.Client, next.Client)
+	return changes
+}
+
+// Or returns v with each unknown version taken from other.
+func (v Versions) Or(other Versions) Versions {
+	return Versions{Server: cmp.Or(v.Server, other.Server), Client: cmp.Or(v.Client, other.Client)}
 }

@@ -20,8 +20,7 @@ var (
 	ErrAmbiguousSession = errors.New("several sessions match")
 )
 
-// Sessions returns the sessions in the immediate subdirectories of root, newest first. A session is a series of benchmark
-// runs, stored as a directory with a session.json and a file of records.
+// Sessions returns the sessions in the immediate subdirectories of root, newest first.
 //
 // The broken list, sorted by name, reports directories that have an unreadable session.json, or records but no session.json.
 // Other directories are skipped. A missing root is treated as empty.

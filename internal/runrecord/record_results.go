@@ -1,0 +1,153 @@
+package runrecord
+
+import (
+	"math"
+
+	"felix/internal/workload"
+)
+
+// Rates are averages from the first measured publish to the last measured delivery. They are null if nothing was
+// delivered. Bytes count only payload.
+type Rates struct {
+	WindowNs             int64    `json:"window_ns"`
+	PublishedMsgsPerSec  *float64 `json:"published_msgs_per_sec"`
+	PublishedBytesPerSec *float64 `json:"published_bytes_per_sec"`
+	DeliveredMsgsPerSec  *float64 `json:"delivered_msgs_per_sec"`
+	DeliveredBytesPerSec *float64 `json:"delivered_bytes_per_sec"`
+
+	SteadyBytesPerSec   *float64 `json:"steady_bytes_per_sec"`            // delivered while the backlog no longer grew
+	LastHalfBytesPerSec *float64 `json:"last_half_bytes_per_sec"`         // delivered in the second half of the window
+	OfferedMsgsPerSec   *float64 `json:"offered_msgs_per_sec"`            // target rate of an open loop without a ramp
+	CapacityMsgsPerSec  *float64 `json:"capacity_msgs_per_sec,omitempty"` // highest rate sustained during a ramp
+
+	DrainShare            *float64 `json:"drain_share"`              // share of the window after the last publish
+	PeakBacklogBytes      int64    `json:"peak_backlog_bytes"`       // largest backlog of the slowest subscriber
+	RunBytes              int64    `json:"run_bytes"`                // published during the measurement
+	SendWindowBytes       int64    `json:"send_window_bytes"`        // receive window of a broker connection
+	AbsorptionBytes       *int64   `json:"absorption_bytes"`         // total capacity of the buffers on the path
+	DelayBoundNs          *int64   `json:"delay_bound_ns,omitempty"` // time to read AbsorptionBytes at the --slow rate
+	DeliveredGoodputShare *float64 `json:"delivered_share"`          // delivered / expected
+
+	// WireBytesSent is the UDP payload sent by both ends of all connections after the warm-up. A message that takes two hops
+	// counts twice.
+	WireBytesSent   *int64   `json:"wire_bytes_sent"`
+	WireBytesPerSec *float64 `json:"wire_bytes_per_sec"`
+}
+
+// Interval is one time slice of the measurement.
+type Interval struct {
+	AtNs           int64  `json:"at_ns"` // since the end of the warm-up
+	Published      int64  `json:"published"`
+	Delivered      int64  `json:"delivered"`
+	DeliveredBytes int64  `json:"delivered_bytes"`
+	PublishedBytes int64  `json:"published_bytes,omitempty"`
+	P50Ns          *int64 `json:"p50_ns"`
+	P99Ns          *int64 `json:"p99_ns"`
+}
+
+// DeliveredBytes returns how many payload bytes were delivered, or NaN if there were none.
+func (r *Record) DeliveredBytes() float64 {
+	bytes := float64(r.Counts.Delivered) * float64(r.Case.Payload)
+	// With messages of several sizes, Payload is only their mean, so prefer the measured rate.
+	hasMixedSizes := len(r.Case.PayloadMix) > 0
+	if rate := r.Rates.DeliveredBytesPerSec; hasMixedSizes && rate != nil {
+		const nsPerSecond = 1e9
+		bytes = *rate * float64(r.Rates.WindowNs) / nsPerSecond
+	}
+	if bytes > 0 {
+		return bytes
+	}
+	return math.NaN()
+}
+
+// Latency holds the latency distributions over all messages. Kind tells how to interpret them. Each message has three times:
+// intended (when the schedule says to publish), sent (when the benchmark hands the message to the client) and received.
+type Latency struct {
+	Kind         workload.LatencyKind `json:"kind"`
+	Inflight     int                  `json:"inflight"`
+	EndToEnd     *Distribution        `json:"end_to_end"`    // received - intended
+	Network      *Distribution        `json:"network"`       // received - sent
+	PublishDelay *Distribution        `json:"publish_delay"` // sent - intended
+	AckRTT       *Distribution        `json:"ack_rtt"`       // publish to ack
+	// OneWay is received - intended across two machines. It includes the offset between two clocks, so it is reported in
+	// place of EndToEnd and Network. It is omitted if the offset is not known precisely enough.
+	OneWay *Distribution `json:"one_way,omitempty"`
+}
+
+// Stage is one section of a message's path from intended to received, over the traced deliveries. Each stage begins
+// where the previous one ends, so the means of all stages add up to the mean EndToEnd.
+type Stage struct {
+	Name   string `json:"name"`
+	N      int64  `json:"n"` // deliveries
+	MeanNs *int64 `json:"mean_ns"`
+	P50Ns  *int64 `json:"p50_ns"`
+	P99Ns  *int64 `json:"p99_ns"`
+}
+
+// Traces tells how well the traced deliveries represent all deliveries.
+type Traces struct {
+	Every          int64  `json:"every"`      // one message in Every was traced, per publisher and stream
+	Messages       int64  `json:"messages"`   // traced messages
+	Deliveries     int64  `json:"deliveries"` // deliveries of the traced messages
+	Whole          int64  `json:"whole"`      // deliveries traced through every stage
+	MeanEndToEndNs *int64 `json:"mean_end_to_end_ns"`
+	MeanSumNs      *int64 `json:"mean_sum_ns"` // mean of the summed stages
+	P50EndToEndNs  *int64 `json:"p50_end_to_end_ns"`
+	Reconciled     bool   `json:"reconciled"` // whether the sums and the median agree with EndToEnd
+}
+
+// MinSamplesBeyond is the minimum number of samples that must lie beyond a percentile for the percentile to be reported. For
+// example, p99 needs about 1000 samples in total.
+const MinSamplesBeyond = 10
+
+// Distribution summarises a latency histogram. A percentile is null if fewer than MinSamplesBeyond samples lie beyond it.
+type Distribution struct {
+	N      int64   `json:"n"` // number of samples
+	P50Ns  *int64  `json:"p50_ns"`
+	P90Ns  *int64  `json:"p90_ns"`
+	P99Ns  *int64  `json:"p99_ns"`
+	P999Ns *int64  `json:"p999_ns"`
+	MaxNs  *int64  `json:"max_ns"`
+	HDR    *string `json:"hdr"` // the whole histogram: HdrHistogram V2, compressed, base64
+}
+
+// Probe describes a baseline trial, in which a minimal program replaces the broker to show what the transport can carry. In
+// the record of an ordinary case, Probe describes the comparison with such a baseline.
+type Probe struct {
+	// Set in the record of a probe.
+	Name        string            `json:"name,omitempty"`        // raw | relay | echo | echo-relay
+	Transport   string            `json:"transport,omitempty"`   // quic | tls | tcp; also set in the record of a case
+	Hops        int               `json:"hops,omitempty"`        // connections that each message passes
+	RTT         bool              `json:"rtt,omitempty"`         // end_to_end is the round trip of an echo
+	Unavailable map[string]string `json:"unavailable,omitempty"` // field name -> why the value is unknown
+
+	// Set in the record of a case. Ratio is the case's main figure divided by the probe's, for this pair of trials. The main
+	// figure is payload bytes/s, p50, or wire bytes/s if the probe has one hop. Ratio is null if the pair was dropped.
+	Against string   `json:"against,omitempty"`
+	Ratio   *float64 `json:"ratio"`
+	Paired  *Paired  `json:"paired,omitempty"` // results over all pairs; only in the case's record of the last pair
+}
+
+// Paired summarises all pairs of trials of a case and a probe.
+type Paired struct {
+	Pairs          int            `json:"pairs"` // pairs in which both trials were valid
+	DroppedByCase  int            `json:"dropped_by_case"`
+	DroppedByProbe int            `json:"dropped_by_probe"` // pairs in which only the probe was invalid
+	Metrics        []PairedMetric `json:"metrics"`
+}
+
+// PairedMetric compares one figure of the case and the probe over all pairs. Ratio is the Hodges-Lehmann estimate of case /
+// probe. Low and High are the exact Wilcoxon confidence interval.
+type PairedMetric struct {
+	Name        string   `json:"name"`
+	Unit        string   `json:"unit"`
+	N           int      `json:"n"` // pairs with this figure
+	Ratio       *float64 `json:"ratio"`
+	Low         *float64 `json:"low"`
+	High        *float64 `json:"high"`
+	Coverage    *float64 `json:"coverage"` // confidence level; below 0.95 only if N is too small
+	Case        *float64 `json:"case"`     // median of the case
+	Probe       *float64 `json:"probe"`
+	CaseSpread  *float64 `json:"case_spread"` // p90 / p10 of the case's trials
+	ProbeSpread *float64 `json:"probe_spread"`
+}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"felix/internal/cli"
+	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/workload"
 )
@@ -24,6 +25,9 @@ func (s *summary) verdict(verbose bool) {
 		s.Line("do not use", "%s   %s", figure, text)
 	}
 	PrintPromise(s.Page, s.run.Case.System, s.run.Promise.String())
+	if v := s.run.Versions; v != nil && verbose {
+		s.Line("versions", "server %s, client %s", optional.Text(v.Server), optional.Text(v.Client))
+	}
 	if len(s.run.Perturbed) > 0 {
 		causes := strings.Join(s.run.Perturbed, ", ")
 		s.Toned(cli.Doubtful, "perturbed", "by %s: do not compare this run with others", causes)

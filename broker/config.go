@@ -10,6 +10,7 @@ import (
 
 	"felix/broker/internal/cache"
 	"felix/broker/internal/shares"
+	"felix/internal/enum"
 	"felix/internal/wire"
 )
 
@@ -316,49 +317,33 @@ const (
 	PolicyBlock
 )
 
-var policyNames = [...]string{
+var policyNames = enum.Names[Policy]{
 	PolicyDropNew: "drop_new",
 	PolicyDropOld: "drop_old",
 	PolicyBlock:   "block",
 }
 
-// policyChoices lists policyNames for error messages.
-const policyChoices = "drop_new, drop_old or block"
-
 // String returns the policy's name as used in settings and records, such as "drop_new".
-func (p Policy) String() string {
-	if int(p) < len(policyNames) {
-		return policyNames[p]
-	}
-	return fmt.Sprintf("Policy(%d)", uint8(p))
-}
+func (p Policy) String() string { return policyNames.NameOfKind("Policy", p) }
 
 // MarshalText returns the policy's name. It fails for an unknown policy.
 func (p Policy) MarshalText() ([]byte, error) {
-	if int(p) >= len(policyNames) {
-		return nil, fmt.Errorf("policy %d: want %s", uint8(p), policyChoices)
+	if !policyNames.Has(p) {
+		return nil, fmt.Errorf("policy %d: want %s", uint8(p), enum.OneOf(policyNames))
 	}
 	return []byte(policyNames[p]), nil
 }
 
 // UnmarshalText parses a policy name; see ParsePolicy.
 func (p *Policy) UnmarshalText(text []byte) error {
-	v, err := ParsePolicy(string(text))
-	if err != nil {
-		return err
-	}
-	*p = v
-	return nil
+	return policyNames.SetField("policy", p, string(text))
 }
 
 // ParsePolicy returns the policy with this name. Its error lists the valid names.
 func ParsePolicy(text string) (Policy, error) {
-	for i, name := range policyNames {
-		if name == text {
-			return Policy(i), nil
-		}
-	}
-	return 0, fmt.Errorf("policy %q: want %s", text, policyChoices)
+	var p Policy
+	err := p.UnmarshalText([]byte(text))
+	return p, err
 }
 
 // The ceilings are the most memory that each part of a broker can hold under a given Config.

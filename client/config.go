@@ -6,10 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
-	"strings"
 	"time"
 
+	"felix/internal/enum"
 	"felix/internal/transport"
 	"felix/internal/wire"
 )
@@ -134,19 +133,19 @@ func (c *Config) validate() []error {
 		"publish queue of %d batches: want at least 1", c.PublishQueueDepth)
 	require(c.PublishInflightBytes > 0,
 		"publish budget of %d bytes: want at least 1", c.PublishInflightBytes)
-	require(shardingNames.has(c.PublishSharding),
-		"sharding %d: want one of %s", c.PublishSharding, shardingNames.choices())
+	require(shardingNames.Has(c.PublishSharding),
+		"sharding %d: want one of %s", c.PublishSharding, shardingNames.List())
 
 	require(c.EventConnPool > 0,
 		"event pool of %d connections: want at least 1", c.EventConnPool)
 	require(c.SubQueueCapacity > 0,
 		"subscription queue of %d frames: want at least 1", c.SubQueueCapacity)
-	require(policyNames.has(c.SubQueuePolicy),
-		"subscription policy %d: want one of %s", c.SubQueuePolicy, policyNames.choices())
+	require(policyNames.Has(c.SubQueuePolicy),
+		"subscription policy %d: want one of %s", c.SubQueuePolicy, policyNames.List())
 
 	require(c.AckTimeout > 0, "ack timeout of %v: want more than 0", c.AckTimeout)
-	require(encodingNames.has(c.Encoding),
-		"encoding %d: want one of %s", c.Encoding, encodingNames.choices())
+	require(encodingNames.Has(c.Encoding),
+		"encoding %d: want one of %s", c.Encoding, encodingNames.List())
 	require(c.MaxFrameBytes > 0, "frames of at most %d bytes: want at least 1", c.MaxFrameBytes)
 	return errs
 }
@@ -168,20 +167,17 @@ const (
 	PolicyBlock
 )
 
-var policyNames = enumNames[Policy]{
-	kind: "policy",
-	names: []string{
-		PolicyDropNew: "drop_new",
-		PolicyDropOld: "drop_old",
-		PolicyBlock:   "block",
-	},
+var policyNames = enum.Names[Policy]{
+	PolicyDropNew: "drop_new",
+	PolicyDropOld: "drop_old",
+	PolicyBlock:   "block",
 }
 
 // ParsePolicy returns the Policy with this name. Its error lists the valid names.
-func ParsePolicy(name string) (Policy, error) { return policyNames.parse(name) }
+func ParsePolicy(name string) (Policy, error) { return parseName("policy", policyNames, name) }
 
 // String returns the name that ParsePolicy accepts.
-func (p Policy) String() string { return policyNames.nameOf(p) }
+func (p Policy) String() string { return policyNames.NameOfKind("policy", p) }
 
 // MarshalText implements encoding.TextMarshaler.
 func (p Policy) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
@@ -202,19 +198,16 @@ const (
 	EncodingJSON
 )
 
-var encodingNames = enumNames[Encoding]{
-	kind: "encoding",
-	names: []string{
-		EncodingBinary: "binary",
-		EncodingJSON:   "json",
-	},
+var encodingNames = enum.Names[Encoding]{
+	EncodingBinary: "binary",
+	EncodingJSON:   "json",
 }
 
 // ParseEncoding returns the Encoding with this name. Its error lists the valid names.
-func ParseEncoding(name string) (Encoding, error) { return encodingNames.parse(name) }
+func ParseEncoding(name string) (Encoding, error) { return parseName("encoding", encodingNames, name) }
 
 // String returns the name that ParseEncoding accepts.
-func (e Encoding) String() string { return encodingNames.nameOf(e) }
+func (e Encoding) String() string { return encodingNames.NameOfKind("encoding", e) }
 
 // MarshalText implements encoding.TextMarshaler.
 func (e Encoding) MarshalText() ([]byte, error) { return []byte(e.String()), nil }
@@ -225,32 +218,11 @@ func (e *Encoding) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// enumNames converts between the values of an enumeration, such as Policy, and their names. The
-// values must be numbered from 0 without gaps.
-type enumNames[T ~uint8] struct {
-	kind  string   // what messages call the type, such as "policy"
-	names []string // indexed by value
-}
-
-// has reports whether value is one of the enumeration's values.
-func (e enumNames[T]) has(value T) bool { return int(value) < len(e.names) }
-
-// nameOf returns the name of value, or a form such as "policy(7)" if value is out of range.
-func (e enumNames[T]) nameOf(value T) string {
-	if !e.has(value) {
-		return fmt.Sprintf("%s(%d)", e.kind, int(value))
+// parseName returns the value with the given name. Its error begins with the kind of the value, such as "policy".
+func parseName[T ~uint8](kind string, names enum.Names[T], name string) (T, error) {
+	value, err := names.Parse(name)
+	if err != nil {
+		return 0, fmt.Errorf("%s %w", kind, err)
 	}
-	return e.names[int(value)]
+	return value, nil
 }
-
-// parse returns the value with the given name. Its error lists the valid names.
-func (e enumNames[T]) parse(name string) (T, error) {
-	i := slices.Index(e.names, name)
-	if i < 0 {
-		return 0, fmt.Errorf("%s %q: want one of %s", e.kind, name, e.choices())
-	}
-	return T(i), nil
-}
-
-// choices lists the valid names, for error messages.
-func (e enumNames[T]) choices() string { return strings.Join(e.names, ", ") }

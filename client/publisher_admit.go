@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"felix/internal/enum"
 	"felix/internal/wire"
 )
 
@@ -77,19 +78,16 @@ const (
 	ShardRoundRobin
 )
 
-var shardingNames = enumNames[Sharding]{
-	kind: "sharding",
-	names: []string{
-		ShardHashStream: "hash_stream",
-		ShardRoundRobin: "rr",
-	},
+var shardingNames = enum.Names[Sharding]{
+	ShardHashStream: "hash_stream",
+	ShardRoundRobin: "rr",
 }
 
 // ParseSharding returns the Sharding with this name. Its error lists the valid names.
-func ParseSharding(name string) (Sharding, error) { return shardingNames.parse(name) }
+func ParseSharding(name string) (Sharding, error) { return parseName("sharding", shardingNames, name) }
 
 // String returns the name that ParseSharding accepts.
-func (s Sharding) String() string { return shardingNames.nameOf(s) }
+func (s Sharding) String() string { return shardingNames.NameOfKind("sharding", s) }
 
 // MarshalText implements encoding.TextMarshaler.
 func (s Sharding) MarshalText() ([]byte, error) { return []byte(s.String()), nil }

@@ -194,6 +194,7 @@ var packageGroups = []struct {
 	{"felix/internal/transport", Transport},
 	{"felix/internal/wire", Wire},
 	{"felix/internal/fifo", noGroup}, // attributed to its caller, the broker or the client
+	{"felix/internal/enum", noGroup}, // likewise
 	{"felix", Bench},
 }
 

@@ -44,13 +44,14 @@ type packageRule struct {
 }
 
 // forAll are small packages without imports of this module. Every package may import them.
-var forAll = []string{"internal/markup", "internal/optional", "internal/phrase", "internal/secret"}
+var forAll = []string{"internal/enum", "internal/markup", "internal/optional", "internal/phrase", "internal/secret"}
 
 // packageRules has a rule for each package. docs/architecture.md must have a row for each of them. Tests may import any
 // package that is not on a higher floor.
 var packageRules = []packageRule{
 	{path: "internal/repo", floor: ground},
 
+	{path: "internal/enum", floor: ground},
 	{path: "internal/optional", floor: ground},
 	{path: "internal/phrase", floor: ground},
 	{path: "internal/markup", floor: ground},

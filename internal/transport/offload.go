@@ -1,11 +1,9 @@
 package transport
 
 import (
-	"fmt"
-	"slices"
-	"strings"
-
 	"golang.org/x/net/ipv4"
+
+	"felix/internal/enum"
 )
 
 // Names of the optional socket features, as users write them in settings and read them in warnings.
@@ -126,22 +124,12 @@ const (
 //     batches of 64 messages of 4 KiB (n=10).
 func (o Offload) on() bool { return o != OffloadOff }
 
-var offloadTexts = []string{"auto", "on", "off"}
+var offloadTexts = enum.Names[Offload]{"auto", "on", "off"}
 
-func (o Offload) String() string {
-	if int(o) < len(offloadTexts) {
-		return offloadTexts[o]
-	}
-	return fmt.Sprintf("%d?", uint8(o))
-}
+func (o Offload) String() string { return offloadTexts.Name(o) }
 
 // ParseOffload parses "auto", "on" or "off". The error lists the valid names.
-func ParseOffload(s string) (Offload, error) {
-	if i := slices.Index(offloadTexts, s); i >= 0 {
-		return Offload(i), nil
-	}
-	return OffloadAuto, fmt.Errorf("%q: want one of %s", s, strings.Join(offloadTexts, ", "))
-}
+func ParseOffload(s string) (Offload, error) { return offloadTexts.Parse(s) }
 
 // A groReader lets quic-go benefit from generic receive offload (UDP_GRO). With GRO, the kernel merges
 // consecutive datagrams from one sender into a single buffer, which saves system calls. The groReader

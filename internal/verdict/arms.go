@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/enum"
 	"felix/internal/stat"
 )
 
@@ -332,13 +333,15 @@ const (
 	Alike                    // the arms differ by less than the pass margin
 )
 
-var findingTexts = []string{"undecided", "worse", "better", "alike"}
+var findingTexts = enum.Names[Finding]{"undecided", "worse", "better", "alike"}
 
-func (f Finding) String() string { return textOf(findingTexts, int(f)) }
+func (f Finding) String() string { return findingTexts.Name(f) }
 
 func (f Finding) MarshalText() ([]byte, error) { return []byte(f.String()), nil }
 
-func (f *Finding) UnmarshalText(text []byte) error { return parse(f, "finding", findingTexts, text) }
+func (f *Finding) UnmarshalText(text []byte) error {
+	return findingTexts.SetField("finding", f, string(text))
+}
 
 // test computes uncorrected p-values for both directions of every metric. On success c.Verdict.Outcome
 // is Continue. Any other outcome means that a check decided the comparison and no metric was tested.

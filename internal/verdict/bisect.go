@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/enum"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
 )
@@ -22,13 +23,13 @@ const (
 	SideBad
 )
 
-var sideTexts = []string{SideUnknown: "unknown", SideGood: "good", SideBad: "bad"}
+var sideTexts = enum.Names[Side]{SideUnknown: "unknown", SideGood: "good", SideBad: "bad"}
 
-func (s Side) String() string { return textOf(sideTexts, int(s)) }
+func (s Side) String() string { return sideTexts.Name(s) }
 
 func (s Side) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-func (s *Side) UnmarshalText(text []byte) error { return parse(s, "side", sideTexts, text) }
+func (s *Side) UnmarshalText(text []byte) error { return sideTexts.SetField("side", s, string(text)) }
 
 // StepLooks plans a bisection over the given number of commits. Each step is evaluated at each pair
 // count in looks, at the returned significance level.

@@ -1,10 +1,6 @@
 package verdict
 
-import (
-	"fmt"
-	"slices"
-	"strings"
-)
+import "felix/internal/enum"
 
 // Outcome is the result of a gate. The zero value is CannotJudge, so that an empty result never passes.
 type Outcome uint8
@@ -17,7 +13,7 @@ const (
 	Continue                    // still uncertain, and more looks follow
 )
 
-var outcomeTexts = []string{
+var outcomeTexts = enum.Names[Outcome]{
 	CannotJudge:  "cannot_judge",
 	Pass:         "pass",
 	Fail:         "fail",
@@ -47,12 +43,12 @@ func (o Outcome) ExitCode() int {
 	}
 }
 
-func (o Outcome) String() string { return textOf(outcomeTexts, int(o)) }
+func (o Outcome) String() string { return outcomeTexts.Name(o) }
 
 func (o Outcome) MarshalText() ([]byte, error) { return []byte(o.String()), nil }
 
 func (o *Outcome) UnmarshalText(text []byte) error {
-	return parse(o, "outcome", outcomeTexts, text)
+	return outcomeTexts.SetField("outcome", o, string(text))
 }
 
 // OnInconclusive is the policy that chooses the exit code of an inconclusive gate.
@@ -64,18 +60,18 @@ const (
 	PassInconclusive                       // exit code 0
 )
 
-var onInconclusiveTexts = []string{
+var onInconclusiveTexts = enum.Names[OnInconclusive]{
 	Neutral:          "neutral",
 	FailInconclusive: "fail",
 	PassInconclusive: "pass",
 }
 
-func (p OnInconclusive) String() string { return textOf(onInconclusiveTexts, int(p)) }
+func (p OnInconclusive) String() string { return onInconclusiveTexts.Name(p) }
 
 func (p OnInconclusive) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
 func (p *OnInconclusive) UnmarshalText(text []byte) error {
-	return parse(p, "on_inconclusive", onInconclusiveTexts, text)
+	return onInconclusiveTexts.SetField("on_inconclusive", p, string(text))
 }
 
 // ExitCode is like Outcome.ExitCode, but applies the policy p to an inconclusive outcome.
@@ -87,35 +83,4 @@ func (p OnInconclusive) ExitCode(o Outcome) int {
 		return exitPass
 	}
 	return o.ExitCode()
-}
-
-// The enumerations of this package, such as Outcome, appear as text in JSON and in messages. Each
-// has a slice of texts, indexed by value.
-
-// textOf returns texts[i], or a text such as "7?" for an invalid value.
-func textOf(texts []string, i int) string {
-	if i < len(texts) {
-		return texts[i]
-	}
-	return fmt.Sprintf("%d?", i)
-}
-
-// parse sets *value to the index of text in texts. If text is unknown, the error names the field
-// and lists the valid texts.
-func parse[T ~uint8](value *T, field string, texts []string, text []byte) error {
-	i := slices.Index(texts, string(text))
-	if i < 0 {
-		return fmt.Errorf("%s %q: want %s", field, text, oneOf(texts))
-	}
-	*value = T(i)
-	return nil
-}
-
-// oneOf joins choices for a message: "a, b or c".
-func oneOf(texts []string) string {
-	if len(texts) < 2 {
-		return strings.Join(texts, "")
-	}
-	last := len(texts) - 1
-	return strings.Join(texts[:last], ", ") + " or " + texts[last]
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/enum"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -173,7 +174,7 @@ func checkArmAndPair(r *runrecord.Record, arms []string) error {
 			r.RunID)
 	}
 	if !slices.Contains(arms, *r.Arm) {
-		return fmt.Errorf("record %s: arm %q: want %s", r.RunID, *r.Arm, oneOf(arms))
+		return fmt.Errorf("record %s: arm %q: want %s", r.RunID, *r.Arm, enum.OneOf(arms))
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"felix/internal/enum"
 	"felix/internal/runrecord"
 )
 
@@ -64,8 +65,8 @@ func (s Spec) Resolve() (Spec, error) {
 	if err := s.checkMetrics(); err != nil {
 		return s, err
 	}
-	if int(s.Inconclusive) >= len(onInconclusiveTexts) {
-		return s, fmt.Errorf("on_inconclusive %v: want %s", s.Inconclusive, oneOf(onInconclusiveTexts))
+	if !onInconclusiveTexts.Has(s.Inconclusive) {
+		return s, fmt.Errorf("on_inconclusive %v: want %s", s.Inconclusive, enum.OneOf(onInconclusiveTexts))
 	}
 	if err := s.NoiseFloor.check(); err != nil {
 		return s, err
@@ -216,9 +217,9 @@ func checkGateable(m runrecord.Metric) error {
 		names = append(names, string(choice))
 	}
 	if slices.Contains(runrecord.Metrics(), m) {
-		return fmt.Errorf("metric %s is only shown and cannot be judged: want %s", m, oneOf(names))
+		return fmt.Errorf("metric %s is only shown and cannot be judged: want %s", m, enum.OneOf(names))
 	}
-	return fmt.Errorf("unknown metric %q: want %s", m, oneOf(names))
+	return fmt.Errorf("unknown metric %q: want %s", m, enum.OneOf(names))
 }
 
 // Waiver lets a known regression in one metric of one benchmark case pass the regression gate. Until

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"unicode/utf8"
+
+	"felix/internal/enum"
 )
 
 // PublishBatch is the binary frame in which a client publishes payloads. To encode one, call Check
@@ -234,12 +236,7 @@ const (
 	AckPerBatch   AckMode = 2
 )
 
-var ackModeNames = [...]string{"none", "per_message", "per_batch"}
+var ackModeNames = enum.Names[AckMode]{"none", "per_message", "per_batch"}
 
 // String returns the mode's name in JSON: "none", "per_message" or "per_batch".
-func (m AckMode) String() string {
-	if int(m) < len(ackModeNames) {
-		return ackModeNames[m]
-	}
-	return fmt.Sprintf("ackmode(%d)", uint8(m))
-}
+func (m AckMode) String() string { return ackModeNames.NameOfKind("ackmode", m) }

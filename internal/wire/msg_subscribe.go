@@ -1,6 +1,10 @@
 package wire
 
-import "fmt"
+import (
+	"fmt"
+
+	"felix/internal/enum"
+)
 
 // This file defines the JSON messages that set up a subscription. The client sends Subscribe, and
 // the broker replies with Subscribed or SubscribeCursorError:
@@ -127,15 +131,10 @@ const (
 	StartOffset                    // the payload at Start.Offset
 )
 
-var startKindNames = [...]string{"latest", "earliest", "offset"}
+var startKindNames = enum.Names[StartKind]{"latest", "earliest", "offset"}
 
 // String returns "latest", "earliest" or "offset".
-func (k StartKind) String() string {
-	if int(k) < len(startKindNames) {
-		return startKindNames[k]
-	}
-	return fmt.Sprintf("startkind(%d)", uint8(k))
-}
+func (k StartKind) String() string { return startKindNames.NameOfKind("startkind", k) }
 
 // appendStartField appends the start field, or nothing if start is nil.
 func appendStartField(dst []byte, start *Start) []byte {

@@ -1,36 +1,18 @@
 package workload
 
 import (
-	"fmt"
 	"strings"
+
+	"felix/internal/enum"
 )
 
-// This file defines the enumerated parameters of a benchmark case. All follow one pattern:
+// The enumerated parameters of a case all follow one pattern:
 //
 //   - The zero value is the default.
 //   - A slice such as loadTexts holds the names of the values, in the order of the constants. To add
 //     a value, append a constant and its name.
 //   - String, Set and Type implement pflag.Value, and MarshalText and UnmarshalText use the same
 //     names. Flags, YAML files and JSON results therefore spell a value the same way.
-
-// enumText returns the name of v. An out-of-range value such as 9 is printed as "9?".
-func enumText[T ~int](v T, texts []string) string {
-	if v < 0 || int(v) >= len(texts) {
-		return fmt.Sprintf("%d?", int(v))
-	}
-	return texts[v]
-}
-
-// parseEnum sets v to the value named s. If s is unknown, the error lists the valid names.
-func parseEnum[T ~int](v *T, s string, texts []string) error {
-	for i, text := range texts {
-		if s == text {
-			*v = T(i)
-			return nil
-		}
-	}
-	return fmt.Errorf("%q: want one of %s", s, strings.Join(texts, ", "))
-}
 
 // Load decides when publishers send.
 type Load int
@@ -45,10 +27,10 @@ const (
 	LoadBurst       // all messages at once, then none
 )
 
-var loadTexts = []string{"auto", "closed", "open", "flood", "burst"}
+var loadTexts = enum.Names[Load]{"auto", "closed", "open", "flood", "burst"}
 
-func (v Load) String() string                { return enumText(v, loadTexts) }
-func (v *Load) Set(s string) error           { return parseEnum(v, s, loadTexts) }
+func (v Load) String() string                { return loadTexts.Name(v) }
+func (v *Load) Set(s string) error           { return loadTexts.Set(v, s) }
 func (v Load) Type() string                  { return strings.Join(loadTexts, "|") }
 func (v Load) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
 func (v *Load) UnmarshalText(b []byte) error { return v.Set(string(b)) }
@@ -65,10 +47,10 @@ const (
 	AcksPerBatch
 )
 
-var acksTexts = []string{"auto", "none", "per_message", "per_batch"}
+var acksTexts = enum.Names[Acks]{"auto", "none", "per_message", "per_batch"}
 
-func (v Acks) String() string                { return enumText(v, acksTexts) }
-func (v *Acks) Set(s string) error           { return parseEnum(v, s, acksTexts) }
+func (v Acks) String() string                { return acksTexts.Name(v) }
+func (v *Acks) Set(s string) error           { return acksTexts.Set(v, s) }
 func (v Acks) Type() string                  { return strings.Join(acksTexts, "|") }
 func (v Acks) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
 func (v *Acks) UnmarshalText(b []byte) error { return v.Set(string(b)) }
@@ -81,10 +63,10 @@ const (
 	ShardingRR                         // round robin over all QUIC streams, so messages can be reordered
 )
 
-var shardingTexts = []string{"hash_stream", "rr"}
+var shardingTexts = enum.Names[Sharding]{"hash_stream", "rr"}
 
-func (v Sharding) String() string                { return enumText(v, shardingTexts) }
-func (v *Sharding) Set(s string) error           { return parseEnum(v, s, shardingTexts) }
+func (v Sharding) String() string                { return shardingTexts.Name(v) }
+func (v *Sharding) Set(s string) error           { return shardingTexts.Set(v, s) }
 func (v Sharding) Type() string                  { return strings.Join(shardingTexts, "|") }
 func (v Sharding) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
 func (v *Sharding) UnmarshalText(b []byte) error { return v.Set(string(b)) }
@@ -97,10 +79,10 @@ const (
 	EncodingJSON
 )
 
-var encodingTexts = []string{"binary", "json"}
+var encodingTexts = enum.Names[Encoding]{"binary", "json"}
 
-func (v Encoding) String() string                { return enumText(v, encodingTexts) }
-func (v *Encoding) Set(s string) error           { return parseEnum(v, s, encodingTexts) }
+func (v Encoding) String() string                { return encodingTexts.Name(v) }
+func (v *Encoding) Set(s string) error           { return encodingTexts.Set(v, s) }
 func (v Encoding) Type() string                  { return strings.Join(encodingTexts, "|") }
 func (v Encoding) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
 func (v *Encoding) UnmarshalText(b []byte) error { return v.Set(string(b)) }
@@ -116,10 +98,10 @@ const (
 	PolicyProduction
 )
 
-var policyTexts = []string{"lossless", "production"}
+var policyTexts = enum.Names[LossPolicy]{"lossless", "production"}
 
-func (v LossPolicy) String() string                { return enumText(v, policyTexts) }
-func (v *LossPolicy) Set(s string) error           { return parseEnum(v, s, policyTexts) }
+func (v LossPolicy) String() string                { return policyTexts.Name(v) }
+func (v *LossPolicy) Set(s string) error           { return policyTexts.Set(v, s) }
 func (v LossPolicy) Type() string                  { return strings.Join(policyTexts, "|") }
 func (v LossPolicy) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
 func (v *LossPolicy) UnmarshalText(b []byte) error { return v.Set(string(b)) }
@@ -136,10 +118,10 @@ const (
 	TopologyCluster                   // like TopologySplit, but on several machines
 )
 
-var topologyTexts = []string{"processes", "split", "inprocess", "external", "cluster"}
+var topologyTexts = enum.Names[Topology]{"processes", "split", "inprocess", "external", "cluster"}
 
-func (v Topology) String() string                { return enumText(v, topologyTexts) }
-func (v *Topology) Set(s string) error           { return parseEnum(v, s, topologyTexts) }
+func (v Topology) String() string                { return topologyTexts.Name(v) }
+func (v *Topology) Set(s string) error           { return topologyTexts.Set(v, s) }
 func (v Topology) Type() string                  { return strings.Join(topologyTexts, "|") }
 func (v Topology) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
 func (v *Topology) UnmarshalText(b []byte) error { return v.Set(string(b)) }
@@ -155,10 +137,10 @@ const (
 	ArrivalPoisson                 // exponentially distributed intervals with the same mean
 )
 
-var arrivalTexts = []string{"constant", "poisson"}
+var arrivalTexts = enum.Names[Arrival]{"constant", "poisson"}
 
-func (v Arrival) String() string                { return enumText(v, arrivalTexts) }
-func (v *Arrival) Set(s string) error           { return parseEnum(v, s, arrivalTexts) }
+func (v Arrival) String() string                { return arrivalTexts.Name(v) }
+func (v *Arrival) Set(s string) error           { return arrivalTexts.Set(v, s) }
 func (v Arrival) Type() string                  { return strings.Join(arrivalTexts, "|") }
 func (v Arrival) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
 func (v *Arrival) UnmarshalText(b []byte) error { return v.Set(string(b)) }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/enum"
 	"felix/internal/host/sched"
 )
 
@@ -261,10 +262,10 @@ const (
 	AwakeAuto // on for latency benchmarks on Linux, otherwise off
 )
 
-var awakeTexts = []string{"off", "on", "auto"}
+var awakeTexts = enum.Names[Awake]{"off", "on", "auto"}
 
-func (v Awake) String() string                { return enumText(v, awakeTexts) }
-func (v *Awake) Set(s string) error           { return parseEnum(v, s, awakeTexts) }
+func (v Awake) String() string                { return awakeTexts.Name(v) }
+func (v *Awake) Set(s string) error           { return awakeTexts.Set(v, s) }
 func (v Awake) Type() string                  { return "auto|on|off" }
 func (v Awake) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
 func (v *Awake) UnmarshalText(b []byte) error { return v.Set(string(b)) }

@@ -3,6 +3,8 @@ package workload
 import (
 	"fmt"
 	"strings"
+
+	"felix/internal/enum"
 )
 
 // Probe is a minimal stand-in for the broker, with its own publishers and subscribers. Benchmarking
@@ -17,7 +19,7 @@ const (
 	ProbeEchoRelay              // like ProbeEcho, but through a relay
 )
 
-var probeTexts = []string{"none", "raw", "relay", "echo", "echo-relay"}
+var probeTexts = enum.Names[Probe]{"none", "raw", "relay", "echo", "echo-relay"}
 
 // Probes returns all probes except ProbeNone.
 func Probes() []Probe { return []Probe{ProbeRaw, ProbeRelay, ProbeEcho, ProbeEchoRelay} }
@@ -41,8 +43,8 @@ func (v Probe) Type() string { return strings.Join(probeTexts[ProbeRaw:], "|") }
 
 // Flags and JSON spell a Probe by its name.
 
-func (v Probe) String() string                { return enumText(v, probeTexts) }
-func (v *Probe) Set(s string) error           { return parseEnum(v, s, probeTexts) }
+func (v Probe) String() string                { return probeTexts.Name(v) }
+func (v *Probe) Set(s string) error           { return probeTexts.Set(v, s) }
 func (v Probe) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
 func (v *Probe) UnmarshalText(b []byte) error { return v.Set(string(b)) }
 
@@ -67,12 +69,12 @@ const (
 	TransportTCP            // unencrypted
 )
 
-var transportTexts = []string{"quic", "tls", "tcp"}
+var transportTexts = enum.Names[Transport]{"quic", "tls", "tcp"}
 
 // Flags and JSON spell a Transport by its name.
 
-func (v Transport) String() string                { return enumText(v, transportTexts) }
-func (v *Transport) Set(s string) error           { return parseEnum(v, s, transportTexts) }
+func (v Transport) String() string                { return transportTexts.Name(v) }
+func (v *Transport) Set(s string) error           { return transportTexts.Set(v, s) }
 func (v Transport) Type() string                  { return strings.Join(transportTexts, "|") }
 func (v Transport) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
 func (v *Transport) UnmarshalText(b []byte) error { return v.Set(string(b)) }

@@ -3,6 +3,8 @@ package workload
 import (
 	"fmt"
 	"strings"
+
+	"felix/internal/enum"
 )
 
 // System is the messaging system under test: Felix, the broker in this repository, or a third-party
@@ -18,10 +20,10 @@ const (
 	SystemRedis
 )
 
-var systemTexts = []string{"felix", "nats", "jetstream", "mqtt", "redis"}
+var systemTexts = enum.Names[System]{"felix", "nats", "jetstream", "mqtt", "redis"}
 
-func (v System) String() string                { return enumText(v, systemTexts) }
-func (v *System) Set(s string) error           { return parseEnum(v, s, systemTexts) }
+func (v System) String() string                { return systemTexts.Name(v) }
+func (v *System) Set(s string) error           { return systemTexts.Set(v, s) }
 func (v System) Type() string                  { return strings.Join(systemTexts, "|") }
 func (v System) MarshalText() ([]byte, error)  { return []byte(v.String()), nil }
 func (v *System) UnmarshalText(b []byte) error { return v.Set(string(b)) }

@@ -94,16 +94,21 @@ func TestRedisProductionLimit(t *testing.T) {
 	}
 }
 
-func TestRedisInOddDirectory(t *testing.T) {
-	if _, err := exec.LookPath("redis-server"); err != nil {
-		racetest.Missing(t, "redis-server")
-	}
+// The configuration names the server's directory, certificate and key, all of which lie in TMPDIR.
+func TestServersInOddDirectory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), `my "tmp" \n it's ä`)
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv("TMPDIR", dir) // the server's directory, certificate and key lie there
-	systemtest.MustBeComplete(t, systemtest.Run(t, workload.Case{System: workload.SystemRedis}, func(s *plan.Spec) { s.Sizes.Total = 50 }))
+	for server, name := range map[string]workload.System{"redis-server": workload.SystemRedis, "mosquitto": workload.SystemMQTT} {
+		t.Run(server, func(t *testing.T) {
+			if _, err := exec.LookPath(server); err != nil {
+				racetest.Missing(t, server)
+			}
+			t.Setenv("TMPDIR", dir)
+			systemtest.MustBeComplete(t, systemtest.Run(t, workload.Case{System: name}, func(s *plan.Spec) { s.Sizes.Total = 50 }))
+		})
+	}
 }
 
 func TestRedisAsksUsersServer(t *testing.T) {

@@ -48,7 +48,6 @@ func TestMain(m *testing.M) {
 // $PIN, cert.pem and token belong to these brokers. other.pem and other.token do not. $NOBODY is an address that never
 // answers.
 func TestScripts(t *testing.T) {
-	racetest.Slow(t)
 	b := startBrokers(t)
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",

@@ -58,7 +58,6 @@ func (n noLeaks) Run() int {
 // The scripts show how the command behaves. $FAKE_BIN is a latencydemo that does what the variable FAKE says. $ROOT is the
 // checkout.
 func TestScripts(t *testing.T) {
-	racetest.Slow(t)
 	root, err := filepath.Abs("..")
 	if err != nil {
 		t.Fatal(err)

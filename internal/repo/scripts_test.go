@@ -62,6 +62,26 @@ func TestScriptsCISteps(t *testing.T) {
 	}
 }
 
+// The race step of .ci/run has -short, and must still run the scripts of every command.
+func TestScriptsRunUnderRace(t *testing.T) {
+	scriptTest := regexp.MustCompile(`(?s)\nfunc TestScripts\(.*?\n}\n`)
+	found := 0
+	for _, file := range repositoryFiles(t) {
+		if !strings.HasSuffix(file, "_test.go") {
+			continue
+		}
+		if test := scriptTest.Find(readFile(t, file)); test != nil {
+			found++
+			if skip := regexp.MustCompile(`racetest\.Slow|testing\.Short`).Find(test); skip != nil {
+				t.Errorf("%s: TestScripts uses %s", file, skip)
+			}
+		}
+	}
+	if found < 3 {
+		t.Errorf("found TestScripts in only %d files", found)
+	}
+}
+
 func TestScriptsAreShell(t *testing.T) {
 	scripts, err := filepath.Glob("scripts/*")
 	if err != nil {

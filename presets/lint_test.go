@@ -2,6 +2,7 @@ package presets_test
 
 import (
 	"fmt"
+	"log"
 	"maps"
 	"os"
 	"os/exec"
@@ -17,35 +18,37 @@ import (
 	"felix/presets"
 )
 
-// latencydemo builds the command once. The test asks it what a cell really runs.
+// binDir is a temporary folder for the command.
+var binDir string
+
+// latencydemo builds the command once, and returns its path. The test asks it what a cell really runs.
 var latencydemo = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "presets")
-	if err != nil {
-		return "", err
+	bin := filepath.Join(binDir, "latencydemo")
+	build := exec.Command("go", "build", "-pgo=off", "-ldflags=-s", "-tags", "systems", "-o", bin, "felix/latencydemo")
+	if out, err := build.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}
-	bin := filepath.Join(dir, "latencydemo")
-	if out, err := exec.Command("go", "build", "-pgo=off", "-tags", "systems", "-o", bin, "felix/latencydemo").CombinedOutput(); err != nil {
-		return dir, fmt.Errorf("go build: %w\n%s", err, out)
-	}
-	return dir, nil
+	return bin, nil
 })
 
 func TestMain(m *testing.M) {
-	code := m.Run()
-	if dir, _ := latencydemo(); dir != "" {
-		os.RemoveAll(dir)
+	var err error
+	if binDir, err = os.MkdirTemp("", "presets"); err != nil {
+		log.Fatal(err)
 	}
+	code := m.Run()
+	os.RemoveAll(binDir)
 	os.Exit(code)
 }
 
 // dryRun returns what latencydemo would run with these flags.
 func dryRun(t *testing.T, flags []string) (string, error) {
 	t.Helper()
-	dir, err := latencydemo()
+	bin, err := latencydemo()
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(filepath.Join(dir, "latencydemo"), append(slices.Clone(flags), "--dry-run")...)
+	cmd := exec.Command(bin, append(slices.Clone(flags), "--dry-run")...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(kv string) bool { return strings.HasPrefix(kv, "FELIX_") })
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
@@ -94,9 +97,12 @@ func lint(t *testing.T, g *grid.Grid) error {
 
 func TestLintGrids(t *testing.T) {
 	for _, name := range presets.GridNames() {
-		if err := lint(t, mustGrid(t, name)); err != nil {
-			t.Error(err)
-		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if err := lint(t, mustGrid(t, name)); err != nil {
+				t.Error(err)
+			}
+		})
 	}
 }
 

@@ -1,5 +1,15 @@
 package settings
 
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"reflect"
+	"slices"
+)
+
 // hiddenSecret is shown in place of a secret that is not empty.
 const hiddenSecret = "(set)"
 
@@ -39,3 +49,146 @@ func (r *Resolved) addSection(t *table, values map[string]Origin) {
 	r.Sections[t.section] = redacted
 	r.withSecrets[t.section] = values
 }
+
+// jsonPosition is what errors call the input of Unmarshal.
+const jsonPosition = "settings document"
+
+// Marshal encodes the settings, including secrets, for passing to a child process:
+//
+//	{"broker": {"log_capacity": {"value": 1024, "from": "default"}, ...}, ...}
+func (r *Resolved) Marshal() ([]byte, error) { return json.Marshal(r.withSecrets) }
+
+// Unmarshal fills the targets from the output of Marshal. It is as strict as LoadAll, but applies
+// no defaults: the data must contain exactly the sections and keys of the targets, and every value
+// must have the right type and be within its bounds.
+func Unmarshal(data []byte, targets ...any) (*Resolved, error) {
+	ld, err := newLoader(targets)
+	if err != nil {
+		return nil, err
+	}
+	sections, err := decodeSections(data)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(sections)) {
+		if err := ld.readJSONSection(name, sections[name]); err != nil {
+			return nil, err
+		}
+	}
+	if err := ld.checkComplete(); err != nil {
+		return nil, err
+	}
+	return ld.finish()
+}
+
+// jsonSection holds the decoded settings of one section, by key. The values are not validated yet.
+type jsonSection = map[string]struct {
+	Value any    `json:"value"`
+	From  string `json:"from"`
+}
+
+// decodeSections decodes data, which must hold a single JSON value.
+func decodeSections(data []byte) (map[string]jsonSection, error) {
+	dec := json.NewDecoder(bytes.NewReader(data))
+	dec.UseNumber() // as float64, integers above 2^53 would lose digits
+	dec.DisallowUnknownFields()
+	var sections map[string]jsonSection
+	if err := dec.Decode(&sections); err != nil {
+		return nil, fmt.Errorf("%s: %w", jsonPosition, err)
+	}
+	if _, err := dec.Token(); err != io.EOF {
+		return nil, fmt.Errorf("%s: more than one value", jsonPosition)
+	}
+	return sections, nil
+}
+
+// readJSONSection applies the settings of one section, which must be among the targets.
+func (ld *loader) readJSONSection(section string, entries jsonSection) error {
+	if ld.section(section) == nil {
+		return fmt.Errorf("%s: section %q is not wanted", jsonPosition, section)
+	}
+	for _, key := range slices.Sorted(maps.Keys(entries)) {
+		entry := entries[key]
+		err := ld.putKnown(assignment{
+			section:  section,
+			key:      key,
+			origin:   entry.From,
+			errorPos: jsonPosition,
+			parse:    func(k *Key) (any, error) { return k.fromJSON(entry.Value) },
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkComplete returns an error if a key of a target has no value.
+func (ld *loader) checkComplete() error {
+	for _, t := range ld.targets {
+		for _, k := range t.keys {
+			if _, ok := t.values[k.Name]; !ok {
+				return fmt.Errorf("%s: %s.%s is missing", jsonPosition, t.section, k.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// fromJSON validates a decoded JSON value and converts it to the type that parseText returns for k.
+// Marshal wrote the value, so its JSON type must match the setting: "5" is not accepted for 5.
+func (k *Key) fromJSON(v any) (any, error) {
+	switch v := v.(type) {
+	case json.Number:
+		if n, err := parseInt(v.String()); err == nil && k.isInt() {
+			return k.checkNumber(n)
+		}
+	case bool:
+		if k.isBool() {
+			return v, nil
+		}
+	case string:
+		if k.goType.Kind() == reflect.String {
+			return k.checkString(v)
+		}
+	case []any:
+		return k.listFromJSON(v)
+	case map[string]any:
+		return k.mapFromJSON(v)
+	}
+	return nil, wrongType(v)
+}
+
+// listFromJSON is fromJSON for an array. The error quotes the first item that does not fit k.
+func (k *Key) listFromJSON(items []any) (any, error) {
+	if len(items) == 0 && !k.isList() {
+		return nil, wrongType(items)
+	}
+	list := make([]string, 0, len(items))
+	for _, item := range items {
+		s, isString := item.(string)
+		if !isString || !k.isList() {
+			return nil, wrongType(item)
+		}
+		list = append(list, s)
+	}
+	return k.checkList(list)
+}
+
+// mapFromJSON is fromJSON for an object. The error quotes an item that does not fit k.
+func (k *Key) mapFromJSON(items map[string]any) (any, error) {
+	if len(items) == 0 && !k.isMap() {
+		return nil, wrongType(items)
+	}
+	files := make(map[string]string, len(items))
+	for tenant, item := range items {
+		file, isString := item.(string)
+		if !isString || !k.isMap() {
+			return nil, wrongType(item)
+		}
+		files[tenant] = file
+	}
+	return k.checkMap(files)
+}
+
+func wrongType(v any) error { return fmt.Errorf("%v: wrong type", v) }

@@ -12,9 +12,8 @@ import (
 // Lint returns an error if the grid varies a parameter that has no effect, and so would run the
 // same benchmark twice under different names. The error names the parameter and both of its values.
 //
-// In a grid, a parameter is called a factor, its values are levels, and each combination of levels
-// is a cell. describe must return the complete effective configuration of a cell: all settings and
-// factors, in canonical spelling.
+// describe must return the complete effective configuration of a cell: all settings and factors, in
+// canonical spelling.
 func (g *Grid) Lint(describe func(*workload.Cell) (string, error)) error {
 	if g.spec == nil { // only a grid file has blocks of factors
 		return nil

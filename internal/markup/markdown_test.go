@@ -78,11 +78,11 @@ func staysText(t *testing.T, name string, write func(string) string) {
 }
 
 func TestSpelling(t *testing.T) {
-	const plain = "pub_conns=2 [0.96, 1.04]: A & B"
+	const plain = "[0.96, 1.04] at pub_conns=2: A & B"
 	numbers := markup.Table{Right: func(column int) bool { return column > 0 }}
 	for _, tt := range []struct{ got, want string }{
 		{markup.Clean("a\x1b[0m\nb"), "a [0m b"},
-		{markup.Escape(plain), `pub\_conns=2 \[0.96, 1.04\]: A &amp; B`},
+		{markup.Escape(plain), `\[0.96, 1.04\] at pub\_conns=2: A &amp; B`},
 		{markup.EscapeSparingly(plain), plain},
 		{markup.EscapeSparingly("$SYS"), `\$SYS`}, // the parser of this test knows no formulas
 		{markup.Block("-5 % in 1.5 s"), "-5 % in 1.5 s"},

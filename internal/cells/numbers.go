@@ -85,6 +85,14 @@ func roundedNumber(v float64) string {
 	return withSignificantDigits(v, 3)
 }
 
+// Digits formats v with three significant digits, or as a whole number from 100 on.
+func Digits(v float64) string {
+	if math.Abs(v) >= 100 {
+		return withDecimals(v, 0)
+	}
+	return withSignificantDigits(v, 3)
+}
+
 // Ratio formats a ratio. Near 1, it prints enough digits to show a difference of 0.1 %.
 func Ratio(v float64) string {
 	switch {

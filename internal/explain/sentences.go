@@ -267,11 +267,3 @@ func (c *Change) medians() string {
 	text := fmt.Sprintf("%s -> %s %s", display.Number(base), display.Number(head), display.Name)
 	return strings.TrimSpace(text) // a count has no unit
 }
-
-// digits formats v with three significant digits, or as a whole number from 100 on.
-func digits(v float64) string {
-	if math.Abs(v) >= 100 {
-		return fmt.Sprintf("%.0f", v)
-	}
-	return fmt.Sprintf("%.3g", v)
-}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"felix/internal/cells"
 	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -168,7 +169,7 @@ func (c *Cell) serverSentence() string {
 			moreOrLess, low, high = "less", -high, -low
 		}
 		return fmt.Sprintf("%s: %s us %s [%s, %s]",
-			text, digits(math.Abs(float64(cpu.Delta))), moreOrLess, digits(low), digits(high))
+			text, cells.Digits(math.Abs(float64(cpu.Delta))), moreOrLess, cells.Digits(low), cells.Digits(high))
 	case cpu.Finding == Same:
 		return text + ", the same within 5 %: it does as much work as before"
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"felix/internal/cells"
 	"felix/internal/markup"
 	"felix/internal/verdict"
 )
@@ -164,10 +165,10 @@ func numberText(n verdict.Number, format string) string {
 
 // ratioText formats a ratio with enough digits to show a difference of 0.1 %, even if the ratio is very small.
 func ratioText(n verdict.Number) string {
-	if n >= 0.1 && n < 10 {
-		return numberText(n, "%.3f")
+	if math.IsInf(float64(n), 0) { // an interval without a bound
+		return fmt.Sprint(float64(n))
 	}
-	return numberText(n, "%.3g")
+	return cells.Ratio(float64(n))
 }
 
 func intervalText(low, high verdict.Number) string {

@@ -177,7 +177,7 @@ var packageRules = []packageRule{
 	{path: "internal/verdict", floor: ground, imports: []string{"internal/stat", "internal/runrecord", "internal/workload"}},
 	// Reads the file of a gate and writes its verdict. matrix uses it after measuring, and analysis to judge a session
 	// again.
-	{path: "internal/gate", floor: ground, imports: []string{"internal/explain",
+	{path: "internal/gate", floor: ground, imports: []string{"internal/cells", "internal/explain",
 		"internal/verdict", "internal/runrecord", "internal/workload", "internal/workload/grid", "internal/settings"}},
 
 	// Keeps figures that pages quote and others can measure again. analysis makes claims, and matrix reproduces them.

@@ -12,6 +12,7 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 
 	"felix/internal/optional"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -158,7 +159,7 @@ func curveSampleSize(curves []Curve) string {
 		minTrials = min(minTrials, c.Trials)
 		maxTrials = max(maxTrials, c.Trials)
 	}
-	trials := countOf(maxTrials, "valid trial")
+	trials := phrase.Count(maxTrials, "valid trial")
 	if minTrials != maxTrials {
 		trials = fmt.Sprintf("%d to %s", minTrials, trials)
 	}

@@ -10,6 +10,8 @@ import (
 	"gonum.org/v1/plot"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
+
+	"felix/internal/phrase"
 )
 
 // Forest is a forest plot that compares two versions of the code or of its settings, called base and head. Each row shows
@@ -54,7 +56,7 @@ func (f *Forest) frame(width vg.Length) (frame, string) {
 	case len(f.Rows) == 0:
 		return frame{}, "nothing was compared"
 	case len(f.rowsWithRatio()) == 0:
-		return frame{}, fmt.Sprintf("%s, none with a ratio", countOf(len(f.Rows), "row"))
+		return frame{}, fmt.Sprintf("%s, none with a ratio", phrase.Count(len(f.Rows), "row"))
 	}
 	var labels []rowText
 	for _, r := range f.Rows {

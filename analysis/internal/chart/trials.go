@@ -12,6 +12,7 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 
 	"felix/internal/cells"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -62,7 +63,7 @@ func (f *Trials) frame(width vg.Length) (frame, string) {
 	}
 	if plotted == 0 {
 		if unplotted > 0 {
-			return frame{}, fmt.Sprintf("%s, none with a figure above 0", countOf(unplotted, "trial"))
+			return frame{}, fmt.Sprintf("%s, none with a figure above 0", phrase.Count(unplotted, "trial"))
 		}
 		return frame{}, "no trials"
 	}

@@ -4,6 +4,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"felix/internal/cells"
 )
 
 // Unit is the unit of the values on an axis, and determines how they are formatted. A rate has the same
@@ -66,16 +68,15 @@ func (u Unit) text(v float64) string {
 // number formats v with three significant digits, or as a whole number if it is 100 or more. It uses an
 // exponent only below 0.0001 and from 10 million upwards.
 func number(v float64) string {
-	abs := math.Abs(v)
 	switch {
 	case math.IsNaN(v):
-		return "n/a"
+		return cells.NotAvailable
 	case math.IsInf(v, 0):
 		return "infinite"
-	case abs >= 100 && abs < 1e7:
-		return strconv.FormatFloat(v, 'f', 0, 64)
+	case math.Abs(v) >= 1e7:
+		return strconv.FormatFloat(v, 'g', 3, 64)
 	}
-	return strconv.FormatFloat(v, 'g', 3, 64)
+	return cells.Digits(v)
 }
 
 // withPrefix formats v with the SI prefix k, M or G: "12.5 k".

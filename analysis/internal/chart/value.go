@@ -10,6 +10,7 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 
 	"felix/internal/cells"
+	"felix/internal/phrase"
 )
 
 // Value is one data point of a chart: the median of a metric over the trials of a benchmark case.
@@ -92,7 +93,7 @@ func whyEmpty(values []Value, noun string) string {
 	var parts []string
 	for reason, n := range countByAbsence(values) {
 		if n > 0 {
-			parts = append(parts, fmt.Sprintf("%s: %s", countOf(n, noun), absences[reason].meaning))
+			parts = append(parts, fmt.Sprintf("%s: %s", phrase.Count(n, noun), absences[reason].meaning))
 		}
 	}
 	return strings.Join(parts, "; ")
@@ -171,7 +172,7 @@ func trialsText(values []Value, perValue string) string {
 	case maxN == 0:
 		text = "n = 0 valid trials"
 	case minN == maxN:
-		text = fmt.Sprintf("n = %s %s", countOf(maxN, "valid trial"), perValue)
+		text = fmt.Sprintf("n = %s %s", phrase.Count(maxN, "valid trial"), perValue)
 	default:
 		text = fmt.Sprintf("n = %d to %d valid trials %s", minN, maxN, perValue)
 	}
@@ -179,14 +180,6 @@ func trialsText(values []Value, perValue string) string {
 		text += fmt.Sprintf(" (%d invalid or failed, not counted)", invalid)
 	}
 	return text
-}
-
-// countOf returns a number with its noun: "1 trial", "2 trials".
-func countOf(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 // valueAxis is a logarithmic y axis with room below it for rows of marks that explain missing values:

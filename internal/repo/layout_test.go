@@ -36,7 +36,7 @@ const (
 
 // packageRule says what a package may import. Each package must have a rule, and each rule a package.
 type packageRule struct {
-	path    string // below the module; "dir/..." stands for every package below dir
+	path    string // below the module
 	floor   floor
 	imports []string // packages of this module that its code may import, without its tests
 	quic    bool     // it may link quic-go, directly or through other packages
@@ -367,8 +367,7 @@ func TestLayoutPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, rule := range packageRules {
-		folder := strings.TrimSuffix(rule.path, "...")
-		folder = strings.TrimSuffix(folder, "/") + "/"
+		folder := rule.path + "/"
 		if !rule.later && !bytes.Contains(page, []byte("\n| `"+folder+"` |")) {
 			t.Errorf("docs/architecture.md has no row for `%s`", folder)
 		}
@@ -398,7 +397,7 @@ func TestImports(t *testing.T) {
 	rules := rulesByPath(t)
 	for _, goos := range []string{"linux", "darwin"} {
 		for _, p := range listPackages(t, goos) {
-			rule, ok := ruleFor(rules, p.path)
+			rule, ok := rules[p.path]
 			if !ok {
 				t.Errorf("%s: package %s has no row in packageRules: say on which floor it stands and what it may import", goos, p.path)
 				continue
@@ -408,7 +407,7 @@ func TestImports(t *testing.T) {
 			}
 			for _, imported := range slices.Concat(p.TestImports, p.XTestImports) {
 				if below, ours := strings.CutPrefix(imported, module+"/"); ours && below != p.path {
-					if target, ok := ruleFor(rules, below); ok && target.floor > rule.floor {
+					if target, ok := rules[below]; ok && target.floor > rule.floor {
 						t.Errorf("%s: the tests of %s import %s, which stands above it", goos, p.path, below)
 					}
 				}
@@ -424,7 +423,7 @@ func TestImports(t *testing.T) {
 func checkImport(t *testing.T, rule packageRule, from, imported string) {
 	t.Helper()
 	if below, ours := strings.CutPrefix(imported, module+"/"); ours {
-		if !slices.ContainsFunc(slices.Concat(rule.imports, forAll), func(allowed string) bool { return covers(allowed, below) }) {
+		if !slices.Contains(slices.Concat(rule.imports, forAll), below) {
 			t.Errorf("%s imports %s; it may import %q", from, below, rule.imports)
 		}
 		return
@@ -441,7 +440,7 @@ func TestImportsEveryRuleHasItsPackage(t *testing.T) {
 	present := map[string]bool{}
 	imported := map[string]bool{}
 	for _, p := range listPackages(t, "linux") {
-		if rule, ok := ruleFor(rules, p.path); ok {
+		if rule, ok := rules[p.path]; ok {
 			present[rule.path] = true
 		}
 		for _, i := range p.Imports {
@@ -645,24 +644,6 @@ func rulesByPath(t *testing.T) map[string]packageRule {
 		rules[rule.path] = rule
 	}
 	return rules
-}
-
-func ruleFor(rules map[string]packageRule, p string) (packageRule, bool) {
-	if rule, ok := rules[p]; ok {
-		return rule, true
-	}
-	for _, rule := range rules {
-		if covers(rule.path, p) {
-			return rule, true
-		}
-	}
-	return packageRule{}, false
-}
-
-// covers reports whether pattern matches the package at p. "dir/..." matches every package below dir.
-func covers(pattern, p string) bool {
-	dir, all := strings.CutSuffix(pattern, "/...")
-	return p == pattern || all && strings.HasPrefix(p, dir+"/")
 }
 
 func isQUIC(importPath string) bool { return strings.HasPrefix(importPath, "github.com/quic-go/") }

@@ -172,6 +172,11 @@ tasks:
     cmds:
       - go test ./broker/soak -run '^TestSoak$' -count 1 -timeout 0 -v -soak {{.CLI_ARGS | default "5m"}}
 
+  large:
+    desc: Checks the CPU time and memory of analysis on 100,000 records and on charts of 500 cells; writes 1 GB
+    cmds:
+      - go test ./analysis -run 'Large$' -count 1 -v -full
+
   neighbour:
     desc: 'Measures one tenant beside another that attacks the broker, 16 s each way, 20 minutes in all (-- -attack cache -runs 3)'
     cmds:

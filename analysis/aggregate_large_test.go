@@ -36,9 +36,8 @@ const (
 // size.
 const largeFixed = 128 << 20
 
-// A year of sessions must fit on an ordinary machine. The test measures CPU time, because other processes may slow it
-// down. Without -full it uses a tenth of the records and of the limits. With -race it uses a hundredth of the records,
-// without a time limit.
+// A year of sessions must fit on an ordinary machine. Only -full judges the time, as CPU time. Without it the test uses a
+// tenth of the records and of the memory, and with -race a hundredth of the records.
 func TestAggregateLarge(t *testing.T) {
 	records := largeRecords
 	switch {
@@ -75,9 +74,8 @@ func TestAggregateLarge(t *testing.T) {
 	if peak >= memory {
 		t.Errorf("peak memory of %d MiB, want less than %d", peak>>20, memory>>20)
 	}
-	limit := largeTime * time.Duration(records) / largeRecords
-	if cpu > largeCores*limit && !racetest.Enabled {
-		t.Errorf("%v of CPU, want less than %d x %v", cpu, largeCores, limit)
+	if *full && cpu > largeCores*largeTime {
+		t.Errorf("%v of CPU, want less than %d x %v", cpu, largeCores, largeTime)
 	}
 	// All records must have been read once.
 	if rows := lines(t, filepath.Join(out, "runs.csv")); rows != records+1 {

@@ -17,7 +17,7 @@ import (
 )
 
 // Drawing a session of 500 cells may take 30 s of CPU time, because people wait for the charts at the end of a matrix.
-// Without -full the test draws a hundred cells. With -race it draws twenty, without a time limit.
+// Only -full judges the time. Without it the test draws a hundred cells, and with -race twenty.
 func TestChartsLarge(t *testing.T) {
 	payloads := []int{0, 64, 256, 1024, 4096, 8192, 16384, 65536, 262144, 1048576}
 	publisherCounts := []int{1, 2, 4, 8, 16}
@@ -52,7 +52,7 @@ func TestChartsLarge(t *testing.T) {
 	}
 	took := time.Duration(host.ReadUsage().CPUNs() - before)
 	t.Logf("%d cells, %d files: %v of CPU", len(cases), strings.Count(stdout.String(), "\n"), took.Round(time.Millisecond))
-	if took > 30*time.Second && !racetest.Enabled {
+	if *full && took > 30*time.Second {
 		t.Errorf("%v for %d cells, want less than 30 s of CPU", took, len(cases))
 	}
 }

@@ -27,8 +27,8 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"analysis": main})
 }
 
-// full runs the large tests at full size, which writes 1 GB: go test ./analysis -run Large -full
-var full = flag.Bool("full", false, "whole sizes in the tests whose name ends in Large, and not a part of them")
+// full runs the large tests at full size, which writes 1 GB, and judges their CPU time: scripts/task large
+var full = flag.Bool("full", false, "whole sizes and limits of time in the tests whose name ends in Large")
 
 // update rewrites the golden files: UPDATE=1 go test ./analysis -run Scripts
 var update = os.Getenv("UPDATE") != ""

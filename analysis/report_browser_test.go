@@ -8,17 +8,32 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"felix/internal/racetest"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
 )
 
 // browser is a headless Chromium, driven by chromedriver with the WebDriver protocol.
 type browser struct {
 	t       *testing.T
 	session string // URL of the session
+}
+
+// The pages share one browser, because it takes longer to start than to check them.
+func TestReportInABrowser(t *testing.T) {
+	t.Parallel()
+	b := startBrowser(t)
+	checkLargePage(t, b)
+	checkPageOfBrokers(t, b)
+	if all := b.complaints(); len(all) > 0 {
+		t.Errorf("the browser complains: %q", all)
+	}
 }
 
 // startBrowser starts a Chromium that ends with the test. It skips the test if the programs are missing.
@@ -66,6 +81,7 @@ func startBrowser(t *testing.T) *browser {
 	}
 	b.call(http.MethodPost, "", map[string]any{"capabilities": map[string]any{"alwaysMatch": map[string]any{
 		"goog:chromeOptions": map[string]any{"args": args},
+		"timeouts":           map[string]int{"script": 300_000}, // in ms; only catches a hang
 		"goog:loggingPrefs":  map[string]string{"browser": "ALL", "performance": "ALL"},
 	}}}, &opened)
 	b.session += "/" + opened.SessionID
@@ -154,4 +170,103 @@ func (b *browser) complaints() (all []string) {
 		}
 	}
 	return all
+}
+
+// thousand writes a session of 1,000 trials of 200 cells.
+func thousand(t *testing.T) (root string) {
+	var cases []workload.Case
+	var names []string
+	for _, batch := range []int{1, 64} {
+		for _, fanout := range []int{1, 2, 4, 8, 10} {
+			for payload := range 20 {
+				cases = append(cases, workload.Case{Payload: 64 * (payload + 1), Batch: batch, Fanout: fanout})
+				names = append(names, fmt.Sprintf("payload=%d batch=%d fanout=%d", 64*(payload+1), batch, fanout))
+			}
+		}
+	}
+	root = filepath.Join(t.TempDir(), "results")
+	comparedSession{day: 1, cases: cases, names: names, trials: 5, build: buildOf("a", false), speed: usual,
+		edit: func(r *runrecord.Record, _, _ int) {
+			for i := range int64(20) {
+				r.Intervals = append(r.Intervals, runrecord.Interval{AtNs: (i + 1) * 1e8, Published: 100 + i, Delivered: 100, DeliveredBytes: 1e6 + i*1e4, P50Ns: ptr(100_000 + i)})
+			}
+		}}.write(t, root)
+	return root
+}
+
+// The page of 1,000 trials works in a browser, on a laptop and on a phone, in light and dark mode: without an error and
+// without the network, and nothing is wider than the window.
+func checkLargePage(t *testing.T, b *browser) {
+	path, _ := reportOn(t, "--results", thousand(t))
+	for width, scheme := range map[int]string{1400: "light", 400: "dark"} {
+		b.open(path, width, scheme)
+		b.run(`while (!document.querySelector('#panels canvas')) await new Promise(requestAnimationFrame);`, nil)
+		var page struct {
+			Wide   []string // elements that are wider than the window
+			Cut    []string // texts that leave their picture
+			Paper  string
+			Sorted []float64
+			Count  string
+			Trials int
+			Record string
+		}
+		b.run(`
+			const out = { wide: [], cut: [] };
+			for (const e of document.querySelectorAll('main *')) {
+				const r = e.getBoundingClientRect();
+				if (r.width > 0 && r.right > innerWidth + 1) out.wide.push(e.tagName + ' ' + e.textContent.slice(0, 40));
+			}
+			for (const t of document.querySelectorAll('.chart svg text')) {
+				const r = t.getBoundingClientRect();
+				if (r.width > 0 && (r.left < -1 || r.right > innerWidth + 1)) out.cut.push(t.textContent);
+			}
+			out.paper = getComputedStyle(document.body).backgroundColor;
+			const values = () => [...document.querySelectorAll('#cells tbody tr')].filter(r => !r.hidden).map(r => +r.cells[1].dataset.v || 0);
+			document.querySelector('#cells th:nth-child(2) button').click();
+			document.querySelector('#cells th:nth-child(2) button').click();
+			const filter = document.getElementById('filter');
+			filter.value = 'batch=1 fanout=10';
+			filter.dispatchEvent(new Event('input'));
+			out.sorted = values();
+			out.count = document.getElementById('count').textContent;
+			const click = async selector => {
+				document.querySelector(selector).click();
+				await new Promise(r => setTimeout(r, 0));
+			};
+			await click('#cells tbody tr:not([hidden]) button');
+			while (!document.querySelector('tr.trials')) await new Promise(requestAnimationFrame);
+			out.trials = document.querySelectorAll('tr.trials tbody tr').length;
+			await click('tr.trials tbody button');
+			while (!document.querySelector('tr.trials pre')) await new Promise(requestAnimationFrame);
+			out.record = document.querySelector('tr.trials pre').textContent.slice(0, 2000);
+			return out;`, &page)
+		if len(page.Wide)+len(page.Cut) > 0 {
+			t.Errorf("%d px: wider than the window: %q, cut: %q", width, page.Wide, page.Cut)
+		}
+		if dark := page.Paper != "rgb(255, 255, 255)"; dark != (scheme == "dark") {
+			t.Errorf("%s: the page is %s", scheme, page.Paper)
+		}
+		if n := len(page.Sorted); n != 20 || page.Count != "20 of 200 cells" || !slices.IsSortedFunc(page.Sorted, func(a, b float64) int { return int(b - a) }) {
+			t.Errorf("sorted and filtered: %d rows, %q: %v", n, page.Count, page.Sorted)
+		}
+		if page.Trials != 5 || !strings.Contains(page.Record, `"run_id": "`) && !strings.Contains(page.Record, "no room for the record") {
+			t.Errorf("%d trials, record %q", page.Trials, page.Record)
+		}
+	}
+}
+
+// The table of several systems has more columns than others, and must still fit a laptop and a phone.
+func checkPageOfBrokers(t *testing.T, b *browser) {
+	root, id := brokersSession(t)
+	path, _ := reportOn(t, "--results", root, id)
+	for _, width := range []int{1400, 1000, 400} {
+		b.open(path, width, "light")
+		var wide []string
+		b.run(`const edge = document.querySelector('header').getBoundingClientRect().right + 1;
+			return [...document.querySelectorAll('main *')].filter(e => e.getBoundingClientRect().right > edge)
+			.map(e => e.tagName + ' ' + e.textContent.slice(0, 40))`, &wide)
+		if len(wide) > 0 {
+			t.Errorf("%d px: wider than the page: %q", width, wide)
+		}
+	}
 }

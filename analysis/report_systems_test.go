@@ -144,20 +144,3 @@ func TestReportOfACapacity(t *testing.T) {
 		}
 	}
 }
-
-// The table of several systems has more columns than others, and must still fit a laptop and a phone.
-func TestReportOfBrokersInABrowser(t *testing.T) {
-	b := startBrowser(t)
-	root, id := brokersSession(t)
-	path, _ := reportOn(t, "--results", root, id)
-	for _, width := range []int{1400, 1000, 400} {
-		b.open(path, width, "light")
-		var wide []string
-		b.run(`const edge = document.querySelector('header').getBoundingClientRect().right + 1;
-			return [...document.querySelectorAll('main *')].filter(e => e.getBoundingClientRect().right > edge)
-			.map(e => e.tagName + ' ' + e.textContent.slice(0, 40))`, &wide)
-		if len(wide) > 0 {
-			t.Errorf("%d px: wider than the page: %q", width, wide)
-		}
-	}
-}

@@ -227,3 +227,18 @@ func (c Case) withoutDerived() Case {
 	}
 	return minimal
 }
+
+// PayloadSizes returns the sizes that messages of the resolved case can have, in bytes.
+func (c Case) PayloadSizes() []int {
+	if len(c.PayloadMix) == 0 {
+		return []int{c.MessageBytes()}
+	}
+	sizes := make([]int, len(c.PayloadMix))
+	for i, p := range c.PayloadMix {
+		sizes[i] = p.Bytes
+	}
+	return sizes
+}
+
+// LargestMessage returns the size of the largest message of the resolved case, in bytes.
+func (c Case) LargestMessage() int { return max(c.MessageBytes(), c.PayloadMix.Largest()) }

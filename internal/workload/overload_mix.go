@@ -116,39 +116,11 @@ func (m PayloadMix) Largest() int {
 	return largest
 }
 
-// PayloadSizes returns the sizes that messages of the resolved case can have, in bytes.
-func (c Case) PayloadSizes() []int {
-	if len(c.PayloadMix) == 0 {
-		return []int{c.MessageBytes()}
-	}
-	sizes := make([]int, len(c.PayloadMix))
-	for i, p := range c.PayloadMix {
-		sizes[i] = p.Bytes
-	}
-	return sizes
-}
-
-// LargestMessage returns the size of the largest message of the resolved case, in bytes.
-func (c Case) LargestMessage() int { return max(c.MessageBytes(), c.PayloadMix.Largest()) }
-
 // MixDraw randomly picks the message size of each batch that one publisher sends, in the
 // proportions of a PayloadMix. It is not safe for concurrent use.
 type MixDraw struct {
 	mix    PayloadMix
 	random *rand.Rand // nil if the case has no mix
-}
-
-// NewMixDraw returns the MixDraw for one publisher. Its sequence of sizes depends only on the mix,
-// publisher and seed.
-func (c Case) NewMixDraw(publisher int, seed uint64) *MixDraw {
-	d := &MixDraw{mix: c.PayloadMix}
-	if len(d.mix) > 0 {
-		// The publisher's random send times are seeded with (seed, publisher). The extra bit keeps
-		// the sizes independent of those times.
-		const mixSeedBit = 1 << 32
-		d.random = rand.New(rand.NewPCG(seed, mixSeedBit|uint64(publisher)))
-	}
-	return d
 }
 
 // Next returns the index of the MixPart to use for the next batch, or 0 if there is no mix.

@@ -188,3 +188,16 @@ func (r Ramp) dueTime(steadyNanos float64) float64 {
 	growth := 1 + steadyNanos*math.Ln2/doublingNanos // 2^(t/r)
 	return doublingNanos * math.Log2(growth)
 }
+
+// NewMixDraw returns the MixDraw for one publisher. Its sequence of sizes depends only on the mix,
+// publisher and seed.
+func (c Case) NewMixDraw(publisher int, seed uint64) *MixDraw {
+	d := &MixDraw{mix: c.PayloadMix}
+	if len(d.mix) > 0 {
+		// The publisher's random send times are seeded with (seed, publisher). The extra bit keeps
+		// the sizes independent of those times.
+		const mixSeedBit = 1 << 32
+		d.random = rand.New(rand.NewPCG(seed, mixSeedBit|uint64(publisher)))
+	}
+	return d
+}

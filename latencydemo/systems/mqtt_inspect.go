@@ -116,12 +116,8 @@ func (in *mqttInspection) checkLimits(t *system.Trial, topics []string) error {
 	if most := in.limits.MaximumQoS; most != nil && *most < qos(t) {
 		return &lowQoSError{granted: *most, wanted: qos(t)}
 	}
-	largest := t.Case.MessageBytes()
-	for _, share := range t.Case.PayloadMix {
-		largest = max(largest, share.Bytes)
-	}
 	// The smallest header of a PUBLISH: type, remaining length, length of the topic, length of the properties.
-	packet := 1 + 1 + 2 + 1 + len(topics[0]) + largest
+	packet := 1 + 1 + 2 + 1 + len(topics[0]) + t.Case.LargestMessage()
 	if most := in.limits.MaximumPacketSize; most != nil && packet > int(*most) {
 		return &system.HintError{
 			Err:  fmt.Errorf("the server takes packets of at most %d bytes, and a message needs %d or more", *most, packet),

@@ -38,6 +38,7 @@ type sizeMeter struct {
 	peakBound      int64 // no backlog up to the latest update was larger, in bytes
 	published      int64 // bytes at the latest update
 	settled        int64 // bytes that were no backlog at the latest update, at least
+	settledBefore  int64 // settled at the update before the latest
 	largestStep    int64 // the most bytes published between two updates
 }
 
@@ -65,8 +66,10 @@ func (m *sizeMeter) update(pub role.Progress, subs []role.SubscriberProgress, no
 	backlog := pub.PublishedBytes - passed
 	m.peakBacklog = max(m.peakBacklog, backlog)
 
-	// At worst, everything since the previous update was published before anything more arrived.
-	m.peakBound = max(m.peakBound, pub.PublishedBytes-m.settled)
+	// At worst, everything since the previous update was published before anything more arrived. That update read the
+	// subscribers after the publishers, perhaps much later, so only the update before it is sure to be early enough.
+	m.peakBound = max(m.peakBound, pub.PublishedBytes-m.settledBefore)
+	m.settledBefore = m.settled
 	m.largestStep = max(m.largestStep, pub.PublishedBytes-m.published)
 	m.published = pub.PublishedBytes
 	m.settled = max(arrived, passed-m.maxLate)

@@ -155,3 +155,17 @@ func planFor(t *testing.T, c workload.Case) *plan.Plan {
 	}
 	return p
 }
+
+// The runner can lose the processor between reading the publishers and reading the subscribers. The largest backlog may
+// fall into that time.
+func TestPeakWithinAPollIsBounded(t *testing.T) {
+	meter := newSizeMeter(planFor(t, workload.Case{Batch: 64}), 0)
+	// In the second poll, 100 MB are published after the publishers were read. Then all arrives, and the subscribers are read.
+	for i, mb := range []struct{ published, arrived int64 }{{40, 0}, {80, 180}, {180, 180}} {
+		pub := role.Progress{Published: mb.published * 1e6 / 32, PublishedBytes: mb.published * 1e6}
+		meter.update(pub, []role.SubscriberProgress{{Bytes: mb.arrived * 1e6}}, int64(i+1))
+	}
+	if meter.peakBound < 180e6 {
+		t.Errorf("bound %s, want at least 180 MB", workload.MB(meter.peakBound))
+	}
+}

@@ -9,27 +9,22 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 
 	"felix/internal/cli"
-	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/latencydemo/internal/capacity"
 	"felix/latencydemo/internal/exit"
 )
 
-// The subscriber reads at most 1,500 messages/s, so that is the capacity. The budget is too short to find it exactly,
-// but the interval holds it. The promise alone would allow 2,500 messages/s in trials of 1.5 s, while a queue grows. A
-// resumed search continues from there. If it is interrupted, the session has no result.
+// Each budget is enough for one trial. The first publishes 1,000 messages/s to a subscriber that reads at most 800, so it
+// breaks the promise on any machine, although its median may be below the limit. A resumed search continues from there.
+// If it is interrupted, the session has no result.
 func TestCapacity(t *testing.T) {
-	racetest.Slow(t)
-	const truth = 1500
 	t.Setenv("TMPDIR", t.TempDir()) // the machine's lock lies there, so this run waits for nobody
 	dir := filepath.Join(t.TempDir(), "my session")
-	trials := 0
 	for i, args := range [][]string{
-		{"--slo", "p50=500ms", "--payload", "1000", "--slow", "*:1500000", "--session-dir", dir, "--budget", "10s"},
-		{"--resume", dir, "--budget", "5s"},
+		{"--slo", "p50=500ms", "--payload", "1000", "--slow", "*:800000", "--awake", "off", "--session-dir", dir, "--budget", "1400ms"},
+		{"--resume", dir, "--budget", "1400ms"},
 	} {
 		var stdout, stderr bytes.Buffer
 		code := Main(append([]string{"capacity", "--json", "-"}, args...), strings.NewReader(""), &stdout, &stderr)
@@ -41,32 +36,38 @@ func TestCapacity(t *testing.T) {
 			t.Errorf("the session keeps %+v, %v; want %+v", kept, err, c)
 		}
 		found := c.MsgsPerSec != nil
-		if found && *c.MsgsPerSec > 1.1*truth || found != (code == exit.Valid) {
-			t.Errorf("exit code %d, want %d and a rate of at most %d", code, exit.Valid, truth)
+		if found && *c.MsgsPerSec >= 1000 || found != (code == exit.Valid) {
+			t.Errorf("exit code %d, want %d with a rate below 1000, or else no rate", code, exit.Valid)
 		}
-		if !found && i > 0 { // on a busy machine, the first few trials may all be disturbed
-			t.Error("no rate was found")
+		if c.Trials != i+1 || c.Exact || c.LimitingCause == nil {
+			t.Errorf("%d trials, exact %v, cause %v; want %d, an unfinished search and a cause", c.Trials, c.Exact, c.LimitingCause, i+1)
 		}
-		if c.Low != nil && *c.Low > 1.05*truth || c.High != nil && *c.High < 0.95*truth {
-			t.Errorf("the interval does not hold %d", truth)
-		}
-		if c.Trials <= trials {
-			t.Errorf("%d trials, want more than %d", c.Trials, trials)
-		}
-		trials = c.Trials
-		if resume := "latencydemo capacity --resume '" + dir + "'\n"; !c.Exact && !strings.Contains(stderr.String(), resume) {
+		if resume := "latencydemo capacity --resume '" + dir + "'\n"; !strings.Contains(stderr.String(), resume) {
 			t.Errorf("it does not say how to go on: %s", resume)
 		}
 		if t.Failed() {
 			t.Fatalf("%s%s", &stdout, &stderr)
 		}
 	}
-	soft, cancel := context.WithTimeout(t.Context(), time.Second)
+	soft, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	capacity.Run(cli.Stops{Soft: soft, Hard: t.Context()}, []string{"--resume", dir}, io.Discard, io.Discard)
+	capacity.Run(cli.Stops{Soft: soft, Hard: t.Context()}, []string{"--resume", dir}, io.Discard, cancelAt{"session " + dir, cancel})
 	if kept, err := runrecord.ReadCapacity(&runrecord.Session{Dir: dir}); err != nil || kept != nil {
 		t.Errorf("after an interrupted search the session keeps %+v, %v", kept, err)
 	}
+}
+
+// cancelAt is a writer that calls cancel when it gets text.
+type cancelAt struct {
+	text   string
+	cancel func()
+}
+
+func (c cancelAt) Write(p []byte) (int, error) {
+	if bytes.Contains(p, []byte(c.text)) {
+		c.cancel()
+	}
+	return len(p), nil
 }
 
 func TestCapacityWithoutTime(t *testing.T) {

@@ -30,11 +30,13 @@ type rankSet struct {
 	all  []*started
 }
 
+// rankEnv has the token, and the variables of an sbatch script, from which the ranks must take nothing.
+var rankEnv = []string{secret.ClusterTokenEnv + "=the token of the tests", "SLURM_PROCID=0", "SLURM_NTASKS=4"}
+
 // startRanks starts the first ranks of so many. Each one believes that it is on a machine of its own, named h0, h1 and so
 // on. In reality they meet on loopback.
 func startRanks(t *testing.T, started, size int, args ...string) *rankSet {
 	t.Helper()
-	t.Setenv(secret.ClusterTokenEnv, "the token of the tests")
 	x := &rankSet{t: t, file: filepath.Join(t.TempDir(), "record.jsonl")}
 	x.args = append([]string{"cluster", "--coordinator", freePort(t), "--size", strconv.Itoa(size), "--idle-timeout", "20s", "--json", x.file}, args...)
 	for rank := range started {
@@ -46,7 +48,7 @@ func startRanks(t *testing.T, started, size int, args ...string) *rankSet {
 func (x *rankSet) start(rank int, args ...string) {
 	x.t.Helper()
 	own := []string{"--rank", strconv.Itoa(rank), "--host", fmt.Sprint("h", rank)}
-	x.all = append(x.all, start(x.t, slices.Concat(x.args, own, args)...))
+	x.all = append(x.all, startWith(x.t, rankEnv, slices.Concat(x.args, own, args)...))
 }
 
 // end waits until no process of any rank is left. It returns the exit codes, and what each rank printed on stderr.
@@ -93,10 +95,8 @@ func machineText(r *runrecord.Record) string {
 }
 
 // With two ranks, publishers and subscribers are on one machine, so the run has latencies.
-// The environment is that of an sbatch script, from which the ranks take nothing.
 func TestClusterOfTwo(t *testing.T) {
-	t.Setenv("SLURM_PROCID", "0")
-	t.Setenv("SLURM_NTASKS", "4")
+	t.Parallel()
 	x := startRanks(t, 2, 2, "--total", "1000", "--warmup", "50", "--fanout", "2")
 	if codes, said := x.end(); !slices.Equal(codes, []int{0, 0}) {
 		t.Fatalf("exit codes %v\n%s", codes, said)
@@ -123,32 +123,33 @@ func TestClusterOfTwo(t *testing.T) {
 
 // Slurm starts the ranks on two hosts, which have networks of their own, and tells the ranks all that they need.
 func TestClusterUnderSlurm(t *testing.T) {
+	t.Parallel()
 	racetest.Slow(t)
-	const hosts = "../scripts/slurm-two-hosts"
-	if out, err := exec.Command(hosts, "true").CombinedOutput(); err != nil {
-		if strings.Contains(string(out), " is missing") {
-			racetest.Missing(t, string(out))
-		}
-		t.Skipf("Slurm cannot run here: %s", out)
+	if _, err := exec.LookPath("slurmd"); err != nil {
+		racetest.Missing(t, "Slurm (apt-get install slurm-wlm iproute2)")
 	}
-	t.Setenv(asCommand, "1")
-	t.Setenv(secret.ClusterTokenEnv, "the token of the tests")
-	t.Setenv("TMPDIR", t.TempDir()) // a machine lock of its own
 	cases := []string{"--total 1000 --warmup 50", "--payload 4096 --batch 64 --total 32000 --allow-undersized", "--fanout 10 --total 500 --warmup 50"}
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
 	file := filepath.Join(t.TempDir(), "records.jsonl")
+	const up = "the hosts are up"
 	var script strings.Builder
+	fmt.Fprintln(&script, "echo", up)
 	cpus := []string{"", "-c2", "-c2"} // by case
 	if runtime.NumCPU() < 2 {
 		t.Skip("this test needs two CPUs")
 	}
 	for i, c := range cases {
-		fmt.Fprintf(&script, "srun -N2 -n2 %s %s cluster %s --json %s\n", cpus[i], self, c, file)
+		fmt.Fprintf(&script, "srun -N2 -n2 %s %s cluster %s --awake off --json %s\n", cpus[i], self, c, file)
 	}
-	out, err := exec.Command(hosts, "bash", "-e", "-c", script.String()).CombinedOutput()
+	cmd := exec.Command("../scripts/slurm-two-hosts", "bash", "-e", "-c", script.String())
+	cmd.Env = append(os.Environ(), asCommand+"=1", secret.ClusterTokenEnv+"=the token of the tests", "TMPDIR="+t.TempDir())
+	out, err := cmd.CombinedOutput()
+	if !strings.Contains(string(out), up) {
+		t.Skipf("this test needs root, and a kernel on which Slurm starts: %s", out)
+	}
 	if err != nil {
 		t.Fatalf("%v:\n%s", err, out)
 	}
@@ -157,7 +158,7 @@ func TestClusterUnderSlurm(t *testing.T) {
 		t.Fatalf("%d records, want %d:\n%s", len(records), len(cases), out)
 	}
 	for i, r := range records {
-		if got, want := strings.Contains(strings.Join(r.Warnings, "\n"), "on n2 has only one CPU"), cpus[i] == ""; got != want {
+		if got, want := strings.Contains(strings.Join(r.Warnings, "\n"), "on n1 has only one CPU"), cpus[i] == ""; got != want {
 			t.Errorf("srun %s: warnings %q, want one about the CPUs: %v", cpus[i], r.Warnings, want)
 		}
 		if !r.Valid || r.Counts.Expected == 0 || r.Counts.Delivered != r.Counts.Expected {
@@ -172,9 +173,9 @@ func TestClusterUnderSlurm(t *testing.T) {
 // The clock of the subscribers' machine is 5 ms behind. The record must say so. Each message takes at least 3 ms, because
 // its publisher waits. Without a correction, it would seem to arrive before it was sent.
 func TestClusterClocks(t *testing.T) {
-	racetest.Slow(t)
+	t.Parallel()
 	const behind, wait = 5 * time.Millisecond, 3 * time.Millisecond
-	x := startRanks(t, 2, 3, "--total", "1000", "--warmup", "50", "--canary-delay", wait.String())
+	x := startRanks(t, 2, 3, "--total", "200", "--warmup", "10", "--canary-delay", wait.String())
 	inTimeNamespace(t, -behind, func() { x.start(2) })
 	if codes, said := x.end(); !slices.Equal(codes, []int{0, 0, 0}) {
 		t.Fatalf("exit codes %v\n%s", codes, said)
@@ -230,9 +231,9 @@ func inTimeNamespace(t *testing.T, ahead time.Duration, do func()) {
 
 // Whatever happens to a machine, the run must end, rank 0 must say what happened where, and no process may be left.
 func TestClusterFaults(t *testing.T) {
-	invalid := func(t *testing.T, x *rankSet, want string) {
+	t.Parallel()
+	invalid := func(t *testing.T, x *rankSet, codes []int, said []string, want string) {
 		t.Helper()
-		codes, said := x.end()
 		if codes[0] != exit.Invalid {
 			t.Errorf("exit codes %v\n%s", codes, said)
 		}
@@ -247,11 +248,19 @@ func TestClusterFaults(t *testing.T) {
 			if err := x.all[1].cmd.Process.Kill(); err != nil {
 				t.Error(err)
 			}
-			invalid(t, x, "process on h1 ended")
+			codes, said := x.end()
+			invalid(t, x, codes, said, "process on h1 ended")
 		},
 		"a machine of a trial on several does not come": func(t *testing.T) {
-			x := startRanks(t, 2, 3, "--join-timeout", "2s")
-			invalid(t, x, "rank 2 (subscriber) did not come within 2s")
+			// On a busy machine rank 1 can be late too. Then the next attempt waits longer.
+			for timeout := 500 * time.Millisecond; ; timeout *= 4 {
+				x := startRanks(t, 2, 3, "--join-timeout", timeout.String())
+				codes, said := x.end()
+				if timeout > 30*time.Second || !strings.Contains(strings.Join(x.record().Reasons, "; "), "rank 1 (") {
+					invalid(t, x, codes, said, fmt.Sprint("rank 2 (subscriber) did not come within ", timeout))
+					return
+				}
+			}
 		},
 		"the first machine of a trial on several is lost": func(t *testing.T) {
 			x := startRanks(t, 2, 2, "--duration", "1m")

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"felix/internal/host/lock"
-	"felix/internal/racetest"
 	"felix/latencydemo/internal/exit"
 )
 
@@ -22,7 +21,7 @@ func command(t *testing.T, args ...string) *exec.Cmd {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), exe, append([]string{"--total", "200", "--warmup", "10"}, args...)...)
+	cmd := exec.CommandContext(t.Context(), exe, append([]string{"--total", "200", "--warmup", "10", "--awake", "off"}, args...)...)
 	cmd.Env = append(os.Environ(), asCommand+"=1")
 	return cmd
 }
@@ -80,7 +79,6 @@ func TestWaitsForTheOther(t *testing.T) {
 
 // latencydemo takes no lock if its parent process holds it, or if it only prints a plan or its version.
 func TestNoLockIsTaken(t *testing.T) {
-	racetest.Slow(t)
 	holdMachine(t)
 	for _, tt := range []struct {
 		name string

@@ -48,6 +48,7 @@ func TestMain(m *testing.M) {
 // $PIN, cert.pem and token belong to these brokers. other.pem and other.token do not. $NOBODY is an address that never
 // answers.
 func TestScripts(t *testing.T) {
+	t.Parallel()
 	b := startBrokers(t)
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",
@@ -156,7 +157,7 @@ func startBrokers(t *testing.T) *externalBrokers {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 			defer cancel()
 			if _, err := svc.Stop(ctx); err != nil {
 				t.Errorf("stop the broker: %v", err)

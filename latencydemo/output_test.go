@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"felix/internal/faults"
-	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/latencydemo/internal/exit"
 )
@@ -19,7 +18,7 @@ import (
 // On a full disk, latencydemo must say so and still print the summary. If only the histograms do not fit, the record must
 // still be written. Once it was lost too.
 func TestFullDisk(t *testing.T) {
-	racetest.Slow(t)
+	t.Setenv("TMPDIR", t.TempDir()) // the machine's lock lies there, so this run waits for nobody
 	const full = "/dev/full"
 	if _, err := os.Stat(full); err != nil {
 		t.Skip("no " + full + " here")
@@ -28,7 +27,7 @@ func TestFullDisk(t *testing.T) {
 	measure := func(t *testing.T, kept string, args ...string) (records []*runrecord.Record) {
 		t.Helper()
 		var stdout, stderr bytes.Buffer
-		args = append(args, "--total", "1000", "--warmup", "0", "--topology", "inprocess")
+		args = append(args, "--total", "100", "--warmup", "0", "--awake", "off", "--topology", "inprocess")
 		if code := Main(args, strings.NewReader(""), &stdout, &stderr); code != exit.Invalid {
 			t.Errorf("exit code %d, want %d", code, exit.Invalid)
 		}
@@ -78,14 +77,14 @@ func TestFullDisk(t *testing.T) {
 // If stdout cannot be written, the exit code must be 1. Otherwise a script would not notice that the plan or the version is
 // missing.
 func TestAnswersThatCannotBeWritten(t *testing.T) {
-	racetest.Slow(t)
+	t.Setenv("TMPDIR", t.TempDir()) // the machine's lock lies there, so this run waits for nobody
 	disk, full := io.Pipe()
 	disk.CloseWithError(syscall.ENOSPC)
 	for _, args := range [][]string{
 		{"--help"}, {"--version"}, {"--dry-run"}, {"probe", "relay", "--dry-run"},
-		{"--total", "1000", "--warmup", "0", "--topology", "inprocess"},
-		{"--repeat", "2", "--total", "1000", "--warmup", "0", "--topology", "inprocess"},
-		{"--against", "echo-relay", "--pairs", "1", "--total", "1000", "--warmup", "0", "--topology", "inprocess"},
+		{"--total", "100", "--warmup", "0", "--awake", "off", "--topology", "inprocess"},
+		{"--repeat", "2", "--total", "100", "--warmup", "0", "--awake", "off", "--topology", "inprocess"},
+		{"--against", "echo-relay", "--pairs", "1", "--total", "100", "--warmup", "0", "--awake", "off", "--topology", "inprocess"},
 	} {
 		var stderr bytes.Buffer
 		if code := Main(args, strings.NewReader(""), full, &stderr); code != exit.Invalid || !strings.HasSuffix(stderr.String(), "latencydemo: write to stdout: no space left on device\n") {

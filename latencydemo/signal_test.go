@@ -7,13 +7,14 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -30,11 +31,21 @@ type started struct {
 	out  bytes.Buffer // its stdout, complete after Wait
 	gone chan string  // gets their stderr when the last of them has ended
 
+	interrupted chan struct{} // closed when stderr tells of the first Ctrl-C
+
 	reader *os.File // read end of their stderr
 }
 
+// start starts latencydemo without the busy loops of --awake, whose low priority makes them slow to end on a busy machine.
 func start(t *testing.T, args ...string) *started {
 	t.Helper()
+	return startWith(t, nil, args...)
+}
+
+// startWith is start with more environment variables.
+func startWith(t *testing.T, env []string, args ...string) *started {
+	t.Helper()
+	args = slices.Concat(args, []string{"--awake", "off"})
 	exe, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -43,8 +54,9 @@ func start(t *testing.T, args ...string) *started {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &started{cmd: exec.Command(exe, args...), gone: make(chan string, 1), reader: r}
+	s := &started{cmd: exec.Command(exe, args...), gone: make(chan string, 1), interrupted: make(chan struct{}), reader: r}
 	s.cmd.Env = append(os.Environ(), asCommand+"=1", "TMPDIR="+t.TempDir()) // the machine's lock lies in TMPDIR, so this run waits for nobody
+	s.cmd.Env = append(s.cmd.Env, env...)
 	s.cmd.Stdout = &s.out
 	s.cmd.Stderr = w
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a process group of its own, as a shell makes it, so that a signal can reach all
@@ -53,8 +65,15 @@ func start(t *testing.T, args ...string) *started {
 	}
 	_ = w.Close()
 	go func() {
-		text, _ := io.ReadAll(r)
-		s.gone <- string(text)
+		var text strings.Builder
+		interrupted := sync.OnceFunc(func() { close(s.interrupted) })
+		for lines := bufio.NewScanner(r); lines.Scan(); {
+			fmt.Fprintln(&text, lines.Text())
+			if strings.Contains(lines.Text(), "interrupted: draining") {
+				interrupted()
+			}
+		}
+		s.gone <- text.String()
 		_ = r.Close()
 	}()
 	t.Cleanup(func() { _ = syscall.Kill(-s.cmd.Process.Pid, syscall.SIGKILL) }) // if the test failed
@@ -151,6 +170,7 @@ func (s *started) waitUntilGone(t *testing.T) string {
 }
 
 func TestCtrlCDrainsAndRecords(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "record.jsonl")
 	s := start(t, "--topology", "split", "--warmup", "0", "--duration", "60s", "--json", file)
 	s.waitForRole(t, "publisher", 0)
@@ -191,6 +211,7 @@ func recordsIn(t *testing.T, file string) []*runrecord.Record {
 // Ctrl-C during --repeat lets the running trial drain, and no other trial starts. A terminal sends the signal to the whole
 // group, a supervisor only to the parent.
 func TestCtrlCEndsTheSequence(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name  string
 		who   func(pid int) int
@@ -201,6 +222,7 @@ func TestCtrlCEndsTheSequence(t *testing.T) {
 		{"same process", func(pid int) int { return -pid }, []string{"--same-process"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
 			file := filepath.Join(t.TempDir(), "records.jsonl")
 			s := start(t, append(tt.flags, "--repeat", "3", "--topology", "split", "--warmup", "0", "--duration", "60s", "--json", file)...)
 			s.waitForRole(t, "publisher", 0)
@@ -227,6 +249,7 @@ func TestCtrlCEndsTheSequence(t *testing.T) {
 
 // If the process of a trial dies, the trial counts as failed and the next one runs.
 func TestSequenceOutlivesARunner(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "records.jsonl")
 	s := start(t, "--repeat", "2", "--topology", "split", "--warmup", "0", "--duration", "60s", "--json", file)
 	first := s.waitForRole(t, "publisher", 0)
@@ -251,6 +274,7 @@ func TestSequenceOutlivesARunner(t *testing.T) {
 
 // If latencydemo is killed, the processes that it started must end by themselves.
 func TestKilledRunnerLeavesNothingBehind(t *testing.T) {
+	t.Parallel()
 	s := start(t, "--topology", "split", "--duration", "60s")
 	s.waitForRole(t, "publisher", 0)
 	if err := s.cmd.Process.Kill(); err != nil {
@@ -262,6 +286,7 @@ func TestKilledRunnerLeavesNothingBehind(t *testing.T) {
 
 // If the parent process of --repeat is killed, all others must end by themselves.
 func TestKilledSequenceLeavesNothingBehind(t *testing.T) {
+	t.Parallel()
 	s := start(t, "--repeat", "2", "--topology", "split", "--duration", "60s")
 	s.waitForRole(t, "publisher", 0)
 	if err := s.cmd.Process.Kill(); err != nil {
@@ -273,6 +298,7 @@ func TestKilledSequenceLeavesNothingBehind(t *testing.T) {
 
 // --against goes on if the process of a trial dies. Ctrl-C lets the running trial drain, records it and starts no other.
 func TestCtrlCEndsTheContest(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := start(t, "--against", "relay", "--pairs", "3", "--payload", "4096", "--batch", "64", "--topology", "split", "--warmup", "0", "--duration", "60s", "--session", dir)
 	runner := 0
@@ -306,6 +332,7 @@ func TestCtrlCEndsTheContest(t *testing.T) {
 // Every interrupted run must leave a record. The command timeout signals its child and then the whole group: the second
 // signal was once taken for a second Ctrl-C. A closed terminal sends SIGHUP, which once killed all processes.
 func TestEveryInterruptedRunIsRecorded(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name  string
 		sig   syscall.Signal
@@ -317,6 +344,7 @@ func TestEveryInterruptedRunIsRecorded(t *testing.T) {
 		{"closed terminal of a sequence", syscall.SIGHUP, []string{"--repeat", "2"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
 			if tt.sig == syscall.SIGHUP {
 				racetest.NeedHangups(t)
 			}
@@ -349,6 +377,7 @@ func TestEveryInterruptedRunIsRecorded(t *testing.T) {
 
 // A second Ctrl-C ends a long drain at once.
 func TestSecondCtrlCQuitsAtOnce(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "record.jsonl")
 	s := start(t, "--warmup", "0", "--duration", "60s", "--idle-timeout", "60s", "--json", file)
 	s.waitForRole(t, "broker", 0)
@@ -364,6 +393,11 @@ func TestSecondCtrlCQuitsAtOnce(t *testing.T) {
 	for range 2 {
 		if err := s.cmd.Process.Signal(os.Interrupt); err != nil {
 			t.Fatal(err)
+		}
+		select {
+		case <-s.interrupted:
+		case <-time.After(time.Minute):
+			t.Fatal("no answer to Ctrl-C")
 		}
 		<-time.After(300 * time.Millisecond) // signals within 250 ms count as one request
 	}
@@ -384,6 +418,7 @@ func TestSecondCtrlCQuitsAtOnce(t *testing.T) {
 // In "latencydemo ... 2>&1 | tee log", Ctrl-C ends tee at once. The run must still drain and leave a record. Once, its next
 // line on stderr ended it.
 func TestInterruptedRunOutlivesItsReader(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "record.jsonl")
 	s := start(t, "--topology", "split", "--warmup", "0", "--duration", "60s", "--json", file)
 	s.waitForRole(t, "publisher", 0)
@@ -401,6 +436,7 @@ func TestInterruptedRunOutlivesItsReader(t *testing.T) {
 
 // A second Ctrl-C must end --against even while it waits for somebody to read its stdout.
 func TestSecondCtrlCQuitsAWriter(t *testing.T) {
+	t.Parallel()
 	exe, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -417,7 +453,7 @@ func TestSecondCtrlCQuitsAWriter(t *testing.T) {
 	if err := syscall.SetNonblock(int(w.Fd()), false); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(exe, "--against", "echo", "--pairs", "1", "--total", "10")
+	cmd := exec.Command(exe, "--against", "echo", "--pairs", "1", "--total", "10", "--awake", "off")
 	cmd.Env = append(os.Environ(), asCommand+"=1", "TMPDIR="+t.TempDir())
 	cmd.Stdout = w
 	said, err := cmd.StderrPipe()
@@ -428,7 +464,7 @@ func TestSecondCtrlCQuitsAWriter(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = w.Close()
-	kill := time.AfterFunc(30*time.Second, func() { _ = cmd.Process.Kill() })
+	kill := time.AfterFunc(2*time.Minute, func() { _ = cmd.Process.Kill() })
 	defer kill.Stop()
 	waitUntilWriting(t, cmd.Process.Pid)
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {

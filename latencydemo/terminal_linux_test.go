@@ -29,7 +29,7 @@ type terminal struct {
 	shown bytes.Buffer
 }
 
-func startInTerminal(t *testing.T, args ...string) *terminal {
+func startInTerminal(t *testing.T, env []string, args ...string) *terminal {
 	t.Helper()
 	fd, err := unix.Open("/dev/ptmx", unix.O_RDWR|unix.O_NOCTTY|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
 	if err != nil {
@@ -62,6 +62,7 @@ func startInTerminal(t *testing.T, args ...string) *terminal {
 	}
 	x := &terminal{cmd: exec.Command(exe, args...), screen: screen, ended: make(chan struct{})}
 	x.cmd.Env = append(os.Environ(), asCommand+"=1", "TMPDIR="+t.TempDir()) // the machine's lock lies in TMPDIR, so this run waits for nobody
+	x.cmd.Env = append(x.cmd.Env, env...)
 	x.cmd.Stdin, x.cmd.Stdout, x.cmd.Stderr = tty, tty, tty
 	x.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	if err := x.cmd.Start(); err != nil {
@@ -114,8 +115,9 @@ func (x *terminal) exitCode(t *testing.T) int {
 }
 
 // With --repeat, the trials run in the background of the terminal. After "stty tostop", a terminal stops background
-// processes that write to it. Once, this stopped every trial for ever at its first line of progress.
+// processes that write to it. Once, this stopped every trial for ever at its first line of progress, which shows the phase.
 func TestSequenceInATerminal(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name string
 		end  func(x *terminal) error
@@ -128,7 +130,8 @@ func TestSequenceInATerminal(t *testing.T) {
 				racetest.NeedHangups(t)
 			}
 			file := filepath.Join(t.TempDir(), "records.jsonl")
-			x := startInTerminal(t, "--repeat", "2", "--topology", "split", "--warmup", "0", "--duration", "60s", "--json", file)
+			x := startInTerminal(t, nil, "--awake", "off", "--repeat", "2", "--topology", "split", "--warmup", "0", "--duration", "60s", "--json", file)
+			x.waitFor(t, "measure     ━")
 			x.waitFor(t, "s left   ")
 			if err := tt.end(x); err != nil {
 				t.Fatal(err)
@@ -143,9 +146,9 @@ func TestSequenceInATerminal(t *testing.T) {
 	}
 }
 
-// On a terminal, the verdict has a colour, and a live line shows the phase while the run lasts.
+// On a terminal, the verdict has a colour, and takes the place of the live line.
 func TestColoursOnATerminal(t *testing.T) {
-	racetest.Slow(t)
+	t.Parallel()
 	for _, tt := range []struct {
 		noColour string
 		want     string
@@ -154,14 +157,11 @@ func TestColoursOnATerminal(t *testing.T) {
 		{"1", "Kvalid       "},
 	} {
 		t.Run("NO_COLOR="+tt.noColour, func(t *testing.T) {
-			t.Setenv("NO_COLOR", tt.noColour)
-			t.Setenv("TERM", "xterm")
-			x := startInTerminal(t, "--duration", "400ms", "--warmup", "10")
+			x := startInTerminal(t, []string{"NO_COLOR=" + tt.noColour, "TERM=xterm"}, "--total", "200", "--warmup", "10", "--awake", "off")
 			if code := x.exitCode(t); code != exit.Valid {
 				t.Fatalf("exit code %d:\n%s", code, x.text())
 			}
 			x.waitFor(t, tt.want)
-			x.waitFor(t, "measure     ━")
 		})
 	}
 }

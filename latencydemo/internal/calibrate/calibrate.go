@@ -37,14 +37,24 @@ type calibration struct {
 	result runrecord.Calibration
 
 	options *options.Options
-	outFile string // name of the result file in options.OutDir; empty without --out
+	measure func(context.Context, plan.Spec) (*runrecord.Record, error) // runs one trial
+	outFile string                                                      // name of the result file in options.OutDir; empty without --out
 	stderr  io.Writer
 	live    *cli.Live // progress line on stderr
 }
 
 // Run runs a calibration, prints its result and returns the exit code.
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	return runWith(ctx, measure, args, stdout, stderr)
+}
+
+// runWith is Run with another way to run a trial.
+func runWith(
+	ctx context.Context, measure func(context.Context, plan.Spec) (*runrecord.Record, error),
+	args []string, stdout, stderr io.Writer,
+) int {
 	c := &calibration{
+		measure: measure,
 		options: &options.Options{LockHeld: os.Getenv(lock.HeldEnv)},
 		stderr:  stderr,
 		live:    cli.NewLive(stderr),
@@ -109,22 +119,29 @@ func (c *calibration) runTrial(
 	const payloadBytes = 256
 	w.Payload = payloadBytes
 	sizes.Seed = 1
-	spec := plan.Spec{Case: w, Sizes: sizes, Simulated: broker, Stderr: c.stderr}
-	plan, err := target.Resolve(spec)
-	if err != nil {
-		return nil, err
-	}
-	outcome, err := trial.Run(ctx, plan)
+	record, err := c.measure(ctx, plan.Spec{Case: w, Sizes: sizes, Simulated: broker, Stderr: c.stderr})
 	if ctx.Err() != nil {
 		return nil, errors.New("interrupted: a calibration needs all its trials")
 	}
 	if err != nil {
 		return nil, err
 	}
-	record := outcome.Record
 	c.keepNoisiestHost(record.Host)
 	c.result.Build = record.Build
 	return record, nil
+}
+
+// measure runs a real trial.
+func measure(ctx context.Context, spec plan.Spec) (*runrecord.Record, error) {
+	resolved, err := target.Resolve(spec)
+	if err != nil {
+		return nil, err
+	}
+	outcome, err := trial.Run(ctx, resolved)
+	if err != nil {
+		return nil, err
+	}
+	return outcome.Record, nil
 }
 
 // keepNoisiestHost makes the result describe the machine during the trial in which other programs

@@ -2,69 +2,159 @@ package calibrate
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
-	"felix/internal/host"
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/latencydemo/internal/exit"
+	"felix/latencydemo/internal/trial/child"
+	"felix/latencydemo/internal/trial/plan"
 )
 
-// The bench reads known systems correctly. With --canary-delay, every stamp is 200 us older than its message, and the
-// calibration notices.
-func TestCalibrate(t *testing.T) {
-	racetest.Slow(t)
+// The test binary also plays the processes that a trial starts.
+func TestMain(m *testing.M) {
+	if code, isRole := child.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr); isRole {
+		os.Exit(code)
+	}
+	racetest.EndAtOnce()
+	os.Exit(m.Run())
+}
+
+// bench is a model of the bench, with known errors.
+type bench struct {
+	overhead    time.Duration // added to every latency
+	rateError   float64       // relative
+	miscount    int64         // added to every count of faults
+	highestRate float64       // above it, messages leave late
+}
+
+func (b bench) measure(_ context.Context, spec plan.Spec) (*runrecord.Record, error) {
+	broker, total := spec.Simulated, spec.Sizes.Total
+	broker.Served = plan.Served{Delays: slices.Sorted(slices.Values(broker.Delays)), PerSec: broker.Rate}
+	r := &runrecord.Record{Valid: true, Case: runrecord.Case{Case: spec.Case}}
+	if delays := broker.Served.Delays; len(delays) > 0 {
+		read := func(percent int) *int64 { return new(int64(delays[(len(delays)-1)*percent/100] + b.overhead)) }
+		r.Latency.EndToEnd = &runrecord.Distribution{P50Ns: read(50), P99Ns: read(99)}
+	}
+	faults := func(every int) int64 {
+		if every == 0 {
+			return 0
+		}
+		return total/int64(every) + b.miscount
+	}
+	r.Counts = runrecord.Counts{
+		Delivered: total, Unaccounted: faults(broker.LoseEvery), Duplicate: faults(broker.RepeatEvery), Reordered: faults(broker.SwapEvery),
+	}
+	r.Rates.DeliveredMsgsPerSec = new(broker.Rate * (1 + b.rateError))
+	lateness := maxLateness
+	if spec.Case.Rate > b.highestRate {
+		lateness++
+	}
+	r.Latency.PublishDelay = &runrecord.Distribution{P50Ns: new(int64(lateness))}
+	const nsPerBatch = 6400
+	cpuNs := total * nsPerBatch / int64(cmp.Or(spec.Case.Batch, 1))
+	r.Processes = []runrecord.Process{{UserNs: &cpuNs, SystemNs: new(int64)}}
+	return r, nil
+}
+
+// calibrated runs the command. It returns its exit code, its output, its stored result, and the names of the failed checks.
+func calibrated(
+	t *testing.T, measure func(context.Context, plan.Spec) (*runrecord.Record, error), args ...string,
+) (code int, text string, c runrecord.Calibration, wrong []string) {
+	t.Helper()
 	t.Setenv("TMPDIR", t.TempDir()) // the machine's lock lies there, so this run waits for nobody
-	short := []string{"delay 10us", "delay 100us", "lost", "duplicate", "reordered"}
+	file := filepath.Join(t.TempDir(), "new", "calibration.json")
+	var stdout, stderr bytes.Buffer
+	code = runWith(t.Context(), measure, append(args, "--out", file), &stdout, &stderr)
+	stored, err := os.ReadFile(file)
+	if err != nil || stderr.Len() > 0 {
+		t.Fatalf("%v\n%s", err, &stderr)
+	}
+	if err := json.Unmarshal(stored, &c); err != nil {
+		t.Fatal(err)
+	}
+	for _, check := range c.Checks {
+		if !check.OK {
+			wrong = append(wrong, check.Name)
+		}
+	}
+	return code, stdout.String(), c, wrong
+}
+
+func TestExactBenchIsTrusted(t *testing.T) {
+	code, text, c, wrong := calibrated(t, bench{overhead: 5 * time.Microsecond, rateError: 0.019, highestRate: 70_000}.measure)
+	const want = `trusted     reads 1.00 ms as 1.00 ms   n=500
+p99         wrong by 0.2 %, n=2000
+on time     up to 64.0k messages/s
+costs       6.4 us CPU per message, 0.1 us in batches of 64
+`
+	if code != exit.Valid || !c.OK || len(wrong) > 0 || len(c.Checks) != len(plannedChecks()) || text != want {
+		t.Fatalf("exit code %d, ok %v, %d checks, wrong %q:\n%swant\n%s", code, c.OK, len(c.Checks), wrong, text, want)
+	}
+	if got, want := time.Duration(*c.LowestLatencyNs), 250*time.Microsecond; got != want {
+		t.Errorf("lowest latency %v, want %v, of which the overhead is 2 %%", got, want)
+	}
+}
+
+func TestInexactBenchIsNotTrusted(t *testing.T) {
+	for _, tt := range []struct {
+		bench bench
+		first string
+		wrong []string
+	}{
+		{bench{overhead: 6 * time.Microsecond}, "delay 10us: reads 10.0 us as 16.0 us", []string{"delay 10us", "delay 100us"}},
+		{bench{overhead: 201 * time.Microsecond}, "delay 10us", []string{"delay 10us", "delay 100us", "delay 1ms", "delay 10ms", "p99"}},
+		{bench{rateError: -0.021}, "rate: reads 20000 msg/s as 19580 msg/s", []string{"rate"}},
+		{bench{miscount: 1}, "lost: reads 100 as 101", []string{"lost", "duplicate", "reordered"}},
+		{bench{highestRate: lowestRate - 1}, "publishes late even at 1000 messages/s", nil},
+	} {
+		code, text, c, wrong := calibrated(t, tt.bench.measure)
+		if code != exit.Invalid || c.OK || !slices.Equal(wrong, tt.wrong) || !strings.HasPrefix(text, "NOT TRUSTED "+tt.first) {
+			t.Errorf("%+v: exit code %d, ok %v, wrong %q, want %q and %q\n%s", tt.bench, code, c.OK, wrong, tt.wrong, tt.first, text)
+		}
+		if c.HighestMsgsPerSec != nil || (c.LowestLatencyNs != nil) != (tt.wrong == nil) {
+			t.Errorf("%+v: want no highest rate, and a lowest latency only if all readings are right: %+v", tt.bench, c)
+		}
+	}
+}
+
+// With --canary-delay, every stamp is 200 us older than its message. A busy machine can only add to that, so the
+// calibration must notice. Counts are exact at any speed.
+func TestRealTrials(t *testing.T) {
+	counts := []string{"lost", "duplicate", "reordered"}
 	defer func(all func() []plannedCheck) { calibrationChecks = all }(calibrationChecks)
 	calibrationChecks = func() []plannedCheck {
-		return slices.DeleteFunc(plannedChecks(), func(k plannedCheck) bool { return !slices.Contains(short, k.name) })
+		checks := slices.DeleteFunc(plannedChecks(), func(k plannedCheck) bool { return !slices.Contains(counts, k.name) })
+		return append(checks, fixedDelayCheck("delay 10us", 10*time.Microsecond, 1, 100))
 	}
-	for _, tt := range []struct {
-		name    string
-		args    []string
-		code    int
-		verdict string
-		wrong   []string
-	}{
-		{"right", nil, exit.Valid, "trusted ", nil},
-		{"wrong stamps", []string{"--canary-delay", "200us"}, exit.Invalid, "NOT TRUSTED delay 10us: reads ", short[:2]},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			file := filepath.Join(t.TempDir(), "new", "calibration.json")
-			var stdout, stderr bytes.Buffer
-			code := Run(t.Context(), append([]string{"--out", file}, tt.args...), &stdout, &stderr)
-			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			var c runrecord.Calibration
-			if err := json.Unmarshal(text, &c); err != nil {
-				t.Fatal(err)
-			}
-			var wrong []string
-			for _, k := range c.Checks {
-				if !k.OK {
-					wrong = append(wrong, k.Name)
-				}
-			}
-			if noise := c.Host.Noise; len(wrong)+len(tt.wrong) == 0 && c.HighestMsgsPerSec == nil && noise != nil && noise.Grade == string(host.Contaminated) {
-				t.Skip("all is read correctly, but other programs leave too little of the machine for any rate")
-			}
-			if code != tt.code || !strings.Contains(stdout.String(), tt.verdict) || stderr.Len() > 0 {
-				t.Errorf("exit code %d, want %d and %q\n%s%s", code, tt.code, tt.verdict, &stdout, &stderr)
-			}
-			if !slices.Equal(wrong, tt.wrong) || len(c.Checks) != len(short) || c.OK != (tt.code == exit.Valid) {
-				t.Errorf("ok %v, wrong %q, want %q\n%s", c.OK, wrong, tt.wrong, text)
-			}
-			if hasRange := c.HighestMsgsPerSec != nil && c.LowestLatencyNs != nil && c.CPUNsPerMsg != nil; hasRange != c.OK {
-				t.Errorf("ok %v, but has a range: %v\n%s", c.OK, hasRange, text)
-			}
-		})
+	code, text, c, wrong := calibrated(t, measure, "--canary-delay", "200us")
+	if code != exit.Invalid || len(c.Checks) != len(counts)+1 || !slices.Equal(wrong, []string{"delay 10us"}) {
+		t.Errorf("exit code %d, %d checks, wrong %q, want only the delay\n%s", code, len(c.Checks), wrong, text)
+	}
+}
+
+// The trials that find the limits must run, and their records must hold what the search reads.
+func TestRealTrialsOfTheLimits(t *testing.T) {
+	c := &calibration{measure: func(ctx context.Context, spec plan.Spec) (*runrecord.Record, error) {
+		spec.Sizes.Total, spec.Sizes.Duration = 64*50, 0
+		r, err := measure(ctx, spec)
+		if err == nil && spec.Case.Rate > 0 && (r.Latency.PublishDelay == nil || r.Latency.PublishDelay.P50Ns == nil) {
+			t.Errorf("no median of the publish delay: %q", r.Reasons)
+		}
+		return r, err
+	}, stderr: t.Output()}
+	if _, err := c.publishesOnTime(t.Context(), 50_000); err != nil {
+		t.Error(err)
+	}
+	if ns, err := c.cpuNsPerMessage(t.Context(), costBatch); err != nil || ns == nil {
+		t.Errorf("CPU time per message: %v, %v", ns, err)
 	}
 }

@@ -123,7 +123,7 @@ func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer
 	return nil
 }
 
-// resolveWorkload fills in the defaults of s.options.workload, and returns the plan of one trial.
+// resolveWorkload fills in the defaults of s.options.Workload, and returns the plan of one trial.
 func (s *capacitySearch) resolveWorkload(rate float64) (*plan.Plan, error) {
 	o := s.options
 	layers, err := settings.LayersFor("", os.Environ())

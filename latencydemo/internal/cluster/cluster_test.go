@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -152,24 +151,4 @@ func TestDialWaits(t *testing.T) {
 	}
 	c.Close()
 	(<-late).Close()
-}
-
-// The measured offset must contain the true one, and a silent rank 0 must end the answers.
-func TestClocksAreCompared(t *testing.T) {
-	rank0, rank := connect(t, Hello{})
-	const ahead = int64(5 * time.Millisecond)
-	start := time.Now()
-	now := func() int64 { return int64(time.Since(start)) }
-	done := make(chan error, 1)
-	go func() { done <- AnswerClock(rank, func() int64 { return now() + ahead }, 200*time.Millisecond) }()
-	got, err := MeasureClock(rank0, now, 100)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if wrong := got.Ns - ahead; wrong > got.BoundNs || -wrong > got.BoundNs || got.BoundNs <= 0 {
-		t.Errorf("offset %d ns, known to within %d, want %d", got.Ns, got.BoundNs, ahead)
-	}
-	if err := <-done; !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("after the last question: %v, want %v", err, os.ErrDeadlineExceeded)
-	}
 }

@@ -106,7 +106,7 @@ func CheckPayloadFlags(f *pflag.FlagSet) error {
 	return nil
 }
 
-// readSizes completes o.sizes and validates the --canary flags, which slow a trial on purpose.
+// readSizes completes o.Sizes and validates the --canary flags, which slow a trial on purpose.
 func (o *Options) readSizes() error {
 	o.Sizes.SetFrom(o.givenSizes)
 	canary := o.Sizes.Canary

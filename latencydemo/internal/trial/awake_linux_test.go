@@ -12,6 +12,9 @@ import (
 
 // The record must say what kept the processors awake, and nothing may go on doing so after the trial.
 func TestAwake(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	for _, on := range []workload.Awake{workload.AwakeOff, workload.AwakeOn} {
 		s := small(workload.Case{Payload: 64, Topology: workload.TopologyInprocess, Awake: on})
 		r := run(t, t.Context(), s)

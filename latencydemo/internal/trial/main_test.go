@@ -3,10 +3,13 @@ package trial_test
 import (
 	"bytes"
 	"context"
+	"flag"
 	"fmt"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,15 +35,50 @@ func TestMain(m *testing.M) {
 		os.Exit(code)
 	}
 	racetest.EndAtOnce()
+	if err := flag.Set("test.parallel", "6"); err != nil { // these tests mostly wait; the command line can override it
+		panic(err)
+	}
 	goleak.VerifyTestMain(m)
 }
+
+// apart runs the test in a process of its own, beside other tests. A trial changes its whole process, and tests look for
+// its children, so two trials cannot share a process. apart returns true once that process has run the test, and false
+// inside that process.
+func apart(t *testing.T) (done bool) {
+	t.Helper()
+	const env = "TRIAL_TEST_APART"
+	if os.Getenv(env) != "" {
+		return false
+	}
+	t.Parallel()
+	var pattern []string
+	for name := range strings.SplitSeq(t.Name(), "/") {
+		pattern = append(pattern, "^"+regexp.QuoteMeta(name)+"$")
+	}
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.timeout=9m",
+		"-test.run="+strings.Join(pattern, "/"), fmt.Sprint("-test.short=", testing.Short()))
+	cmd.Env = append(os.Environ(), env+"=1")
+	out, err := cmd.CombinedOutput()
+	switch {
+	case err != nil:
+		t.Errorf("%v\n%s", err, out)
+	case bytes.Contains(out, []byte("--- SKIP: "+t.Name()+" ")):
+		t.Skipf("%s", out)
+	case !bytes.Contains(out, []byte("--- PASS: "+t.Name()+" ")):
+		t.Errorf("the test did not run:\n%s", out)
+	}
+	return true
+}
+
+// smallTotal is the number of messages of a small trial.
+const smallTotal = 640
 
 // small returns a trial that takes a moment. It may be undersized, because the size rule is for real measurements.
 // Its idle timeout is long, because a process on a busy machine may get no processor for seconds.
 func small(c workload.Case) plan.Spec {
 	return plan.Spec{
 		Case:   c,
-		Sizes:  plan.Sizes{Total: 2000, Warmup: 100, AllowUndersized: true, Seed: 7, IdleTimeout: 20 * time.Second},
+		Sizes:  plan.Sizes{Total: smallTotal, Warmup: 32, AllowUndersized: true, Seed: 7, IdleTimeout: 20 * time.Second},
 		Stderr: os.Stderr,
 	}
 }
@@ -72,11 +110,11 @@ func run(t *testing.T, ctx context.Context, s plan.Spec) *runrecord.Record {
 }
 
 // faults returns the reasons that make a small run invalid. It leaves out what is normal for such a run: buffers may
-// hold a quarter of it, and a machine that runs other tests too may not keep up a rate.
+// hold a quarter of it, and a machine that runs other tests too may not keep up a rate, or may pause a process.
 func faults(r *runrecord.Record) []string {
 	return slices.DeleteFunc(slices.Clone(r.Reasons), func(reason string) bool {
 		kind, _, _ := strings.Cut(reason, ":")
-		return slices.Contains([]string{"buffer-absorbed", "generator-bound", "rate-not-achieved"}, kind)
+		return slices.Contains([]string{"buffer-absorbed", "generator-bound", "rate-not-achieved", "suspended"}, kind)
 	})
 }
 

@@ -14,6 +14,9 @@ import (
 
 func TestPlacementHoldsAndIsPutBack(t *testing.T) {
 	racetest.Slow(t)
+	if apart(t) {
+		return
+	}
 	before, err := sched.Affinity()
 	if err != nil {
 		t.Skip(err)
@@ -83,6 +86,9 @@ func TestPlacementHoldsAndIsPutBack(t *testing.T) {
 // TestTransportLeversAreRecorded runs cases with different socket settings. The record must show the settings in
 // effect. It must also join both ends of each connection, whether sockets are shared or not.
 func TestTransportLeversAreRecorded(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	for _, tt := range []struct {
 		name string
 		set  map[string]string
@@ -134,6 +140,9 @@ func TestTransportLeversAreRecorded(t *testing.T) {
 
 // Each tenant has clients of its own. With shared sockets, there must still be only one socket for each role.
 func TestTenantsShareTheSocketOfARole(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	for sockets, want := range map[string]int{"own": 4, "shared": 2} {
 		s := small(workload.Case{Payload: 64, Tenants: workload.Tenants{{Name: "a", Rate: 2000}, {Name: "b", Rate: 1000}}, TransportSet: map[string]string{"sockets": sockets}})
 		s.Sizes.Total = 600

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"felix/internal/cli"
@@ -17,6 +18,9 @@ import (
 // Every probe must work in every topology, and over every transport in one topology. Ledger and record must be as for
 // a broker, and each role must run in the right process.
 func TestProbes(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	processes := map[workload.Topology]map[int][]string{ // by number of hops
 		workload.TopologyProcesses: {1: {"publisher", "subscriber"}, 2: {"clients", "relay"}},
 		workload.TopologySplit:     {1: {"publisher", "runner", "subscriber"}, 2: {"publisher", "relay", "runner", "subscriber"}},
@@ -33,7 +37,9 @@ func TestProbes(t *testing.T) {
 					c.Batch = 1
 				}
 				t.Run(fmt.Sprintf("%s/%s/%s", probe, network, topology), func(t *testing.T) {
-					r := run(t, t.Context(), small(c))
+					s := small(c)
+					s.Sizes.Total, s.Sizes.Warmup = 200, 16
+					r := run(t, t.Context(), s)
 					mustBeValid(t, r)
 					if r.Kind != r.Case.Kind() || r.Probe == nil || r.Probe.Name != probe.String() || r.Probe.Transport != network.String() || r.Probe.Hops != probe.Hops() || r.Probe.RTT != probe.Echo() {
 						t.Errorf("kind %s, probe %+v", r.Kind, r.Probe)
@@ -85,7 +91,12 @@ func checkProbeFacts(t *testing.T, r *runrecord.Record, network workload.Transpo
 
 // For an echo, EndToEnd is the round trip. Network is one way, as the answering end saw it, and must be shorter.
 func TestProbeEchoLatencies(t *testing.T) {
-	r := run(t, t.Context(), small(workload.Case{Probe: workload.ProbeEchoRelay, Payload: 256}))
+	if apart(t) {
+		return
+	}
+	s := small(workload.Case{Probe: workload.ProbeEchoRelay, Payload: 256})
+	s.Sizes.Total = 200
+	r := run(t, t.Context(), s)
 	mustBeValid(t, r)
 	l := r.Latency
 	if l.Kind != workload.KindLatency || l.EndToEnd == nil || l.Network == nil || l.EndToEnd.N != r.Counts.Published || l.Network.N != r.Counts.Published {
@@ -104,6 +115,9 @@ func TestProbeEchoLatencies(t *testing.T) {
 // The relay must copy each message to every subscriber of its stream, whoever published it.
 func TestProbeRelayShapes(t *testing.T) {
 	racetest.Slow(t)
+	if apart(t) {
+		return
+	}
 	for _, c := range []workload.Case{
 		{Fanout: 10, Payload: 1024, Batch: 16},
 		{Publishers: 4, PubConns: 4, Payload: 64, Batch: 4, Fanout: 2, SubConns: 1},
@@ -113,7 +127,9 @@ func TestProbeRelayShapes(t *testing.T) {
 	} {
 		c.Probe = workload.ProbeRelay
 		t.Run(c.Key(), func(t *testing.T) {
-			r := run(t, t.Context(), small(c))
+			s := small(c)
+			s.Sizes.Total = 480
+			r := run(t, t.Context(), s)
 			mustBeValid(t, r)
 			if f := r.Flow; f.Received == nil || f.Sent == nil || *f.Received != r.Counts.Published || *f.Sent != r.Counts.Delivered {
 				t.Errorf("flow %+v, want received %d and sent %d", f, r.Counts.Published, r.Counts.Delivered)
@@ -127,6 +143,9 @@ func TestProbeRelayShapes(t *testing.T) {
 
 // If the relay is killed, the trial must end at once, and the ledger must say what is missing.
 func TestProbeRelayKilled(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	s := small(workload.Case{Probe: workload.ProbeRelay, Payload: 1024, Batch: 8})
 	s.Sizes.Total = 1 << 30
 	killed := false
@@ -156,6 +175,22 @@ func TestProbeRefused(t *testing.T) {
 		var usage *cli.UsageError
 		if !errors.As(err, &usage) {
 			t.Errorf("%s: %v, want a usage error", c.Key(), err)
+		}
+	}
+}
+
+// A probe that is too small must be as invalid as any other case. Brokers are compared with probes, and a small probe
+// measures only buffers.
+func TestProbesObeyTheSizeRule(t *testing.T) {
+	if apart(t) {
+		return
+	}
+	for _, probe := range []workload.Probe{workload.ProbeRaw, workload.ProbeRelay} {
+		s := small(workload.Case{Probe: probe, Payload: 1024, Batch: 8, Topology: workload.TopologyInprocess})
+		s.Sizes.Total, s.Sizes.AllowUndersized = 800, false
+		r := run(t, t.Context(), s)
+		if r.Valid || r.SizeGrade != string(workload.GradeUndersized) || !strings.Contains(strings.Join(r.Reasons, " "), "undersized: ") {
+			t.Errorf("%v of 0.8 MB: valid %v, size grade %s, reasons %q", probe, r.Valid, r.SizeGrade, r.Reasons)
 		}
 	}
 }

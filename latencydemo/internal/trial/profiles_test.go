@@ -18,6 +18,9 @@ import (
 
 // Every process that carries load must hand over the profiles that were asked for, and leave no files behind.
 func TestProfiles(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	t.Setenv("TMPDIR", t.TempDir())
 	s := small(workload.Case{Payload: 64, Topology: workload.TopologyProcesses})
 	s.Pprof = plan.Profiles{plan.ProfileCPU, plan.ProfileHeap, plan.ProfileBlock, plan.ProfileMutex, plan.ProfileTrace}
@@ -68,6 +71,9 @@ func TestProfiles(t *testing.T) {
 
 // If a process is killed, its profiles are lost. The trial must still end as it would without profiles.
 func TestProfilesOfAKilledBroker(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	s := small(workload.Case{Payload: 1024, Batch: 4, Topology: workload.TopologySplit})
 	s.Pprof = plan.Profiles{plan.ProfileCPU, plan.ProfileMutex}
 	r := killWhileMeasuring(t, s, "broker")

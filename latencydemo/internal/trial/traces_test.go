@@ -47,6 +47,9 @@ func checkStages(t *testing.T, r *runrecord.Record) {
 
 // Only our own broker traces its stages. For an external broker, network and broker must be one stage.
 func TestStagesOfAnExternalBroker(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	s := small(workload.Case{Payload: 256, Fanout: 2, Topology: workload.TopologyExternal})
 	s.External = startBroker(t)
 	r := run(t, t.Context(), s)
@@ -55,7 +58,11 @@ func TestStagesOfAnExternalBroker(t *testing.T) {
 }
 
 func TestEveryTracedDeliveryIsInTheFile(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	s := small(workload.Case{Payload: 64, Rate: 5000, Fanout: 2, Topology: workload.TopologyInprocess})
+	s.Sizes.Total = 2000
 	out, err := trial.Run(t.Context(), resolve(t, s))
 	if err != nil {
 		t.Fatal(err)
@@ -79,6 +86,9 @@ func TestEveryTracedDeliveryIsInTheFile(t *testing.T) {
 func isTrace(mark string) bool { return strings.HasPrefix(mark, "trace-every") }
 
 func TestTracingCanBeTurnedOff(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	s := small(workload.Case{Payload: 64, Topology: workload.TopologyInprocess})
 	s.Sizes.TraceEvery = -1
 	out, err := trial.Run(t.Context(), resolve(t, s))
@@ -93,12 +103,15 @@ func TestTracingCanBeTurnedOff(t *testing.T) {
 
 // Dense tracing changes what it measures. So the record must mark the run as perturbed.
 func TestDenseTracingIsMarked(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	s := small(workload.Case{Payload: 64, Topology: workload.TopologyInprocess})
 	s.Sizes.TraceEvery = 1
 	r := run(t, t.Context(), s)
 	mustBeValid(t, r)
 	checkStages(t, r)
-	if r.Traces.Messages != 2000 || !slices.Contains(r.Perturbed, "trace-every 1") {
-		t.Errorf("%d of 2000 traced, perturbed %q", r.Traces.Messages, r.Perturbed)
+	if r.Traces.Messages != smallTotal || !slices.Contains(r.Perturbed, "trace-every 1") {
+		t.Errorf("%d of %d traced, perturbed %q", r.Traces.Messages, smallTotal, r.Perturbed)
 	}
 }

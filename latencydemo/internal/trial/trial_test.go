@@ -18,6 +18,9 @@ import (
 )
 
 func TestTopologiesAndShapesAreValid(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	for _, tt := range []struct {
 		name string
 		c    workload.Case
@@ -42,10 +45,10 @@ func TestTopologiesAndShapesAreValid(t *testing.T) {
 			}
 			r := run(t, t.Context(), small(tt.c))
 			mustBeValid(t, r)
-			if r.Counts.Expected != 2000*int64(max(1, tt.c.Fanout)) {
-				t.Errorf("expected %d deliveries, want %d", r.Counts.Expected, 2000*max(1, tt.c.Fanout))
+			if r.Counts.Expected != smallTotal*int64(max(1, tt.c.Fanout)) {
+				t.Errorf("expected %d deliveries, want %d", r.Counts.Expected, smallTotal*max(1, tt.c.Fanout))
 			}
-			if got, want := *r.Flow.Published, int64(2000); got != want {
+			if got, want := *r.Flow.Published, int64(smallTotal); got != want {
 				t.Errorf("broker published %d since the mark, want %d", got, want)
 			}
 			c := resolve(t, small(tt.c)).Case
@@ -85,6 +88,9 @@ func checkConns(t *testing.T, r *runrecord.Record) {
 }
 
 func TestRecordIsSmallAndItsExtrasAreWhole(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	s := small(workload.Case{Payload: 256, Batch: 8, Fanout: 10})
 	s.Sizes.Total, s.Sizes.Duration = 0, 3*time.Second
 	s.Sizes.ConnStats = 50 * time.Millisecond
@@ -108,6 +114,9 @@ func TestRecordIsSmallAndItsExtrasAreWhole(t *testing.T) {
 }
 
 func TestSizeRuleJudges(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	s := small(workload.Case{Payload: 4096, Batch: 64, Acks: workload.AcksPerBatch})
 	s.Sizes.Total, s.Sizes.AllowUndersized = 640, false
 	r := run(t, t.Context(), s)
@@ -123,6 +132,9 @@ func TestSizeRuleJudges(t *testing.T) {
 
 // In every topology, each subscriber must receive the messages of its own stream and tenant.
 func TestSeveralStreamsInEveryTopology(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	for _, topology := range []workload.Topology{workload.TopologyProcesses, workload.TopologySplit, workload.TopologyInprocess} {
 		for name, c := range map[string]workload.Case{
 			"streams":            {Payload: 64, Streams: 3, Publishers: 4, Fanout: 2},
@@ -143,6 +155,9 @@ func TestSeveralStreamsInEveryTopology(t *testing.T) {
 
 // --duration is a time of publishing. The time from the mark to the first publish must not count.
 func TestDurationIsOfPublishing(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	s := small(workload.Case{Payload: 256, Batch: 8, Load: workload.LoadClosed, Acks: workload.AcksPerBatch, Publishers: 2})
 	s.Sizes.Total, s.Sizes.Duration = 0, 200*time.Millisecond
 	for range 5 {
@@ -155,6 +170,9 @@ func TestDurationIsOfPublishing(t *testing.T) {
 // A broker that drops messages must count them: what is missing must equal the count of a checkpoint. The drain must
 // not wait for messages that never arrive.
 func TestProductionDropsAreNamed(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	s := small(workload.Case{Payload: 1024, Batch: 8, Policy: workload.PolicyProduction, Topology: workload.TopologyInprocess,
 		BrokerSet: map[string]string{"subscriber_queue_capacity": "1", "subscriber_lane_queue_depth": "1"}})
 	s.Sizes.Total, s.Sizes.IdleTimeout = 40_000, 2*time.Minute
@@ -173,6 +191,9 @@ func TestProductionDropsAreNamed(t *testing.T) {
 }
 
 func TestInterruptDrainsAndIsRecorded(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	s := small(workload.Case{Payload: 256, Topology: workload.TopologySplit})
 	s.Sizes.Total, s.Sizes.Duration = 0, time.Minute
 	ctx, cancel := context.WithCancel(t.Context())
@@ -219,6 +240,9 @@ func killWhileMeasuring(t *testing.T, s plan.Spec, role string) *runrecord.Recor
 // If a subscriber is killed, its ledger is lost. The run must still end by itself. The record must name as missing
 // everything after the last progress that the process reported.
 func TestKilledSubscriberIsNamed(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	r := killWhileMeasuring(t, small(workload.Case{Payload: 1024, Batch: 4, Fanout: 2, Topology: workload.TopologySplit}), "subscriber")
 	if len(r.Subscribers) != 2 {
 		t.Fatalf("%d subscribers in the record, want 2", len(r.Subscribers))
@@ -233,9 +257,13 @@ func TestKilledSubscriberIsNamed(t *testing.T) {
 // If the broker is killed, the run must end. Earlier, publishers in a process of their own waited for an ack that
 // never came, and the runner waited for them.
 func TestKilledBrokerEndsTheRun(t *testing.T) {
+	t.Parallel()
 	for _, topology := range []workload.Topology{workload.TopologyProcesses, workload.TopologySplit} {
 		for _, c := range []workload.Case{{Payload: 256}, {Payload: 1024, Batch: 4}} {
 			t.Run(fmt.Sprintf("%s batch %d", topology, c.Batch), func(t *testing.T) {
+				if apart(t) {
+					return
+				}
 				c.Topology = topology
 				killWhileMeasuring(t, small(c), "broker")
 			})
@@ -246,6 +274,9 @@ func TestKilledBrokerEndsTheRun(t *testing.T) {
 // If the publisher is killed, the number of expected messages is unknown. Earlier it was taken to be 0, and every
 // message that had arrived seemed to come from nowhere.
 func TestKilledPublisherEndsTheRun(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	r := killWhileMeasuring(t, small(workload.Case{Payload: 1024, Batch: 4, Topology: workload.TopologySplit}), "publisher")
 	if !r.Counts.ExpectedUnknown || r.Counts.Delivered == 0 || strings.Contains(strings.Join(r.Reasons, "; "), "unaccounted") {
 		t.Errorf("counts %+v", r.Counts)
@@ -255,6 +286,9 @@ func TestKilledPublisherEndsTheRun(t *testing.T) {
 // A run with few messages must have no rates. Earlier, a run with one message showed 74,600 msg/s, and a CPU use of
 // 7.9 cores on a machine with two.
 func TestFewMessagesHaveNoRate(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	s := small(workload.Case{Payload: 256, Topology: workload.TopologyInprocess})
 	s.Sizes.Total = 1
 	r := run(t, t.Context(), s)
@@ -301,6 +335,9 @@ func TestResolveRefuses(t *testing.T) {
 // The values of --broker-set, --transport-set and --send-window must reach the broker. Otherwise the record shows
 // settings that were not in effect.
 func TestSettingsReachTheProcesses(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	s := small(workload.Case{Payload: 64, BrokerSet: map[string]string{"subscriber_queue_capacity": "7"}, TransportSet: map[string]string{"packet_size": "1400", "mtu_discovery": "false"}})
 	s.Sizes.SendWindow = 8 << 20
 	r := run(t, t.Context(), s)

@@ -39,6 +39,8 @@ type generator struct {
 	alarm  *alarm.Alarm     // precise timer for sleepUntil; reopened for each phase
 	fill   func([][]byte)   // g.write, cached because creating the method value would allocate per batch
 
+	newAlarm func() *alarm.Alarm // alarm.New, unless the clock is fake
+
 	// Progress.
 	nextStream int // index in streams
 	current    currentBatch
@@ -93,6 +95,8 @@ func newGenerator(
 		pub:     pub,
 		sender:  sender,
 		clock:   clock,
+
+		newAlarm: alarm.New,
 	}
 	for _, size := range c.PayloadSizes() {
 		g.shapes = append(g.shapes, batchShape{
@@ -147,7 +151,7 @@ func (g *generator) publish(ctx context.Context, c workload.Case, lim limit) err
 	}
 	state.mix = g.plan.NewMixDraw(g.index, g.seed)
 	state.brake = g.newBrake()
-	g.alarm = alarm.New()
+	g.alarm = g.newAlarm()
 	defer g.alarm.Close()
 	state.lastSent = g.clock.Now()
 	if lim.duration > 0 {

@@ -3,10 +3,11 @@ package drive
 import (
 	"context"
 	"errors"
-	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"felix/internal/alarm"
 	"felix/internal/racetest"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
@@ -97,41 +98,91 @@ type diary struct {
 	taker
 	clock *clock.Clock
 	times []int64
+	sent  []int64 // the timestamp in the first message of each batch
 }
 
 func (d *diary) PublishFunc(ctx context.Context, stream int, sizes []int, fill func([][]byte), acks workload.Acks) (system.Ack, error) {
 	d.times = append(d.times, d.clock.Now())
 	time.Sleep(time.Millisecond)
-	return d.taker.PublishFunc(ctx, stream, sizes, fill, acks)
+	ack, err := d.taker.PublishFunc(ctx, stream, sizes, fill, acks)
+	stamp, _ := measure.ParseStamp(d.rooms[0])
+	d.sent = append(d.sent, stamp.Sent)
+	return ack, err
 }
 
-// Generators that take turns must not publish at the same time, and each must get its turns.
+// newDiary returns a generator that publishes to a diary.
+func newDiary(t *testing.T, batch int) (*generator, *diary) {
+	d := &diary{}
+	g, _, clock := newFlood(t, 256, batch, &d.taker)
+	d.clock = clock
+	g.pub, g.newAlarm = d, alarm.NewPlain
+	return g, d
+}
+
+func publish(t *testing.T, g *generator, lim limit) {
+	t.Helper()
+	lim.endAt = noDeadline
+	if err := g.run(t.Context(), measure.PhaseMeasure, lim); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// A generator that takes turns must publish only in its own, and must get them.
 func TestTurnsDoNotOverlap(t *testing.T) {
-	const turns = 4
-	diaries := make([]diary, 2)
-	var wg sync.WaitGroup
-	for i := range diaries {
-		d := &diaries[i]
-		g, _, clock := newFlood(t, 256, 1, &d.taker)
-		d.clock = clock
-		g.pub, g.turn = d, plan.Turn{Number: i + 1, Of: len(diaries)}
-		wg.Go(func() {
-			if err := g.run(t.Context(), measure.PhaseMeasure, limit{maxMessages: 1 << 40, duration: 2 * turns * plan.TurnTime}); err != nil {
-				t.Error(err)
+	const turns, trials = 4, 2
+	for i := range trials {
+		synctest.Test(t, func(t *testing.T) {
+			g, d := newDiary(t, 1)
+			g.turn = plan.Turn{Number: i + 1, Of: trials}
+			publish(t, g, limit{maxMessages: unlimited, duration: trials * turns * plan.TurnTime})
+			for _, at := range d.times {
+				if turn := at / int64(plan.TurnTime) % trials; turn != int64(i) {
+					t.Fatalf("generator %d published in turn %d", i+1, turn+1)
+				}
+			}
+			if n := len(d.times); n < turns*48 {
+				t.Errorf("generator %d published %d times, want 49 times a turn", i+1, n)
 			}
 		})
 	}
-	wg.Wait()
-	for i, d := range diaries {
-		outside := 0
-		for _, at := range d.times {
-			if turn := at / int64(plan.TurnTime) % int64(len(diaries)); turn != int64(i) {
-				outside++
+}
+
+// An open loop publishes at its rate, and a canary's rate holds a flood to the same pace.
+func TestPace(t *testing.T) {
+	for name, set := range map[string]func(*generator){
+		"open loop": func(g *generator) { g.plan.Load, g.plan.Rate = workload.LoadOpen, 500 },
+		"canary":    func(g *generator) { g.canary.Rate = 500 },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			g, d := newDiary(t, 10)
+			set(g)
+			publish(t, g, limit{maxMessages: 95})
+			if len(d.times) != 10 {
+				t.Fatalf("%s: %d batches, want 10", name, len(d.times))
 			}
-		}
-		// A busy machine can stop a generator after it has looked at the clock.
-		if n := len(d.times); n < turns || outside > 2+n/20 {
-			t.Errorf("generator %d published %d times, %d of them outside its turns", i+1, n, outside)
-		}
+			for i, at := range d.times {
+				if got, want := time.Duration(at-d.times[0]), time.Duration(i)*20*time.Millisecond; got != want {
+					t.Errorf("%s: batch %d after %v, want %v", name, i, got, want)
+				}
+			}
+		})
+	}
+}
+
+// A canary's delay comes after the timestamp, so it counts as latency. Its pause comes before. Both wait in a busy loop,
+// which needs the real clock, but a busy machine can only make them longer.
+func TestWhereACanaryWaits(t *testing.T) {
+	const wait = 3 * time.Millisecond
+	g, d := newDiary(t, 1)
+	g.canary = plan.Canary{Delay: wait}
+	publish(t, g, limit{maxMessages: 1})
+	if got := time.Duration(d.times[0] - d.sent[0]); got < wait {
+		t.Errorf("published %v after the timestamp, want a delay of %v", got, wait)
+	}
+	g, d = newDiary(t, 1)
+	g.canary = plan.Canary{Pause: wait}
+	publish(t, g, limit{maxMessages: 2})
+	if got := time.Duration(d.sent[1] - d.times[0]); got < wait {
+		t.Errorf("the timestamp is %v after the previous publish, want a pause of %v", got, wait)
 	}
 }

@@ -143,6 +143,16 @@ func TestHoldEndsWithItsContext(t *testing.T) {
 }
 
 // Most subscribers are not held back, and must not pay for it.
+func TestOnlyTheNamedSubscriberIsHeld(t *testing.T) {
+	var c workload.Case
+	if err := c.Stall.Set("0.1:100ms:900ms"); err != nil {
+		t.Fatal(err)
+	}
+	if first, second := newHold(&c, 0, 0), newHold(&c, 0, 1); first != nil || second == nil {
+		t.Errorf("holds %+v and %+v, want only the second", first, second)
+	}
+}
+
 func TestNobodyIsHeldByDefault(t *testing.T) {
 	if newHold(&workload.Case{}, 0, 0) != nil {
 		t.Error("a subscriber without --slow and --stall is held")

@@ -28,6 +28,7 @@ func TestCapacityOfComputedRamps(t *testing.T) {
 		{name: "a system that is slow before its limit", limit: 1000, slowFrom: 400, noise: "quiet", want: 400},
 		{name: "a busy machine that is slow before the limit", limit: 1000, slowFrom: 400, noise: "contaminated", reason: "busy machine"},
 		{name: "slow at the end, without a limit", limit: never, slowFrom: 2000, noise: "quiet", reason: "followed until the end"},
+		{name: "no limit", limit: never, slowFrom: never, noise: "quiet", reason: "followed until the end"},
 		{name: "slow from the start", limit: 1000, slowFrom: 0, noise: "quiet", reason: "late from the start"},
 	} {
 		x := &judgement{Plan: &plan.Plan{}}
@@ -99,5 +100,28 @@ func TestBacklogAtTheCapNamesTheCap(t *testing.T) {
 	tr.judgeSize(r, tr.Sizing(nil), workload.DefaultMaxDeliveries)
 	if len(tr.Reasons) != 1 || !strings.HasSuffix(tr.Reasons[0], "after 3000000 deliveries: raise --max-deliveries") {
 		t.Errorf("reasons %q, want one that names the cap", tr.Reasons)
+	}
+}
+
+// The time from the first to the last batch spans one interval less than there are batches.
+func TestPublishRateHasNoFencepostError(t *testing.T) {
+	for _, tt := range []struct {
+		why       string
+		c         workload.Case
+		published int64
+		took      time.Duration
+		want      float64
+	}{
+		{"publishers share a schedule", workload.Case{Rate: 500, Publishers: 50}, 1000, 1998 * time.Millisecond, 500},
+		{"the last batch is a short one", workload.Case{Rate: 5000, Batch: 700}, 10_000, 1960 * time.Millisecond, 5000},
+		{"each waits for its acks", workload.Case{Publishers: 2}, 22, time.Second, 20},
+		{"a flood", workload.Case{Batch: 10}, 1000, time.Second, 1000},
+	} {
+		raw := float64(tt.published) / tt.took.Seconds()
+		rates := runrecord.Rates{PublishedMsgsPerSec: &raw, PublishedBytesPerSec: &raw}
+		(&judgement{Plan: resolved(t, tt.c)}).correctPublishRate(&rates, tt.published)
+		if got := *rates.PublishedMsgsPerSec; math.Abs(got-tt.want) > 1e-6 {
+			t.Errorf("%s: %v messages/s, want %v", tt.why, got, tt.want)
+		}
 	}
 }

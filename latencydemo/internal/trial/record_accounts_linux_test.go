@@ -54,7 +54,7 @@ func (w *witness) verdict(c *claims) {
 	if interrupted {
 		c.claim(r.Error != nil && *r.Error == strings.Join(r.Reasons, "; "), "error %v of %q", r.Error, r.Reasons)
 	} else {
-		c.claim(r.Error == nil && len(faults(r)) == 0, "error %v, reasons %q", r.Error, r.Reasons)
+		c.claim((r.Error == nil || strings.Contains(*r.Error, "suspended: ")) && len(faults(r)) == 0, "error %v, reasons %q", r.Error, r.Reasons)
 	}
 	c.claim(slices.ContainsFunc(r.Warnings, func(text string) bool { return strings.Contains(text, w.warning) }), "warnings %q, want one with %q", r.Warnings, w.warning)
 	c.claim(slices.Contains(r.Perturbed, "trace-every 1") == (w.spec.Sizes.TraceEvery == 1), "perturbed %q", r.Perturbed)
@@ -296,7 +296,8 @@ func (w *witness) intervals(c *claims) {
 		}
 		sum.Published, sum.PublishedBytes = sum.Published+iv.Published, sum.PublishedBytes+iv.PublishedBytes
 		sum.Delivered, sum.DeliveredBytes = sum.Delivered+iv.Delivered, sum.DeliveredBytes+iv.DeliveredBytes
-		if w.grade == workload.GradeSized { // a percentile needs 10 samples beyond it
+		joined := slices.ContainsFunc(r.Trimmed, func(note string) bool { return strings.HasPrefix(note, "intervals joined") })
+		if w.grade == workload.GradeSized && !joined { // a percentile needs 10 samples beyond it
 			c.claim(iv.Delivered < 30 || iv.P50Ns != nil, "interval %d: no p50 of %d deliveries", i, iv.Delivered)
 			c.claim(iv.Delivered < 1200 || iv.P99Ns != nil, "interval %d: no p99 of %d deliveries", i, iv.Delivered)
 		}

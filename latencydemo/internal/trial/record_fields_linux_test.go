@@ -14,11 +14,14 @@ import (
 )
 
 // TestEveryFieldOfTheRecordIsHeld checks the records of real runs by claims: sums, orders, and equalities with what
-// other sources say about the same run. The claims are in the files record*_linux_test.go. Then the test checks the
+// other sources say about the same run. The claims are in the files record_*_linux_test.go. Then the test checks the
 // claims. It changes one field of the records after the other to a wrong value, and a claim must fail each time. So a
 // new field of the record fails this test until a run gives it a value and a claim checks that value.
 func TestEveryFieldOfTheRecordIsHeld(t *testing.T) {
 	racetest.Slow(t)
+	if apart(t) {
+		return
+	}
 	identity := identityOfBuild(t)
 	if identity.Race {
 		t.Skip("268 MB take minutes under the race detector, and the other tests of this package run the same code")
@@ -75,10 +78,11 @@ func TestEveryFieldOfTheRecordIsHeld(t *testing.T) {
 }
 
 // isUnclaimed reports whether unclaimed names the field, or a list that contains it. Such a list can be empty in one run and
-// have elements in the next: a process has gaps only if the machine happens to pause.
+// have elements in the next: a process has gaps only if the machine happens to pause. Likewise, only
+// a machine with a CPU limit reports throttling.
 func isUnclaimed(path string) bool {
 	for key := range unclaimed {
-		if path == key || strings.HasPrefix(path, key+"[].") {
+		if path == key || strings.HasPrefix(path, key+"[].") || key == "host.throttling" && strings.HasPrefix(path, key+".") {
 			return true
 		}
 	}

@@ -70,6 +70,9 @@ type networkFault struct {
 
 // Whatever the network does, a run must end in time, and in one of the three ways.
 func TestNetworkFaults(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	lost := func(c link.Counts) uint64 { return c.Lost }
 	dropped := func(c link.Counts) uint64 { return c.Cut }
 	cut := func(d time.Duration) func(*link.Link) error {
@@ -186,6 +189,9 @@ func (f networkFault) start(t *testing.T) (check func(*testing.T)) {
 // An open loop may have nothing to publish for longer than the idle timeout. It must not count as stalled, because it
 // waits for its schedule.
 func TestSlowScheduleIsNoStall(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	s := small(workload.Case{Payload: 64, Rate: 0.8, Topology: workload.TopologyInprocess})
 	s.Sizes.Total, s.Sizes.Warmup, s.Sizes.IdleTimeout = 3, 0, time.Second
 	mustBeValid(t, run(t, t.Context(), s))

@@ -14,6 +14,9 @@ import (
 
 // A run must open everything that it needs before it measures.
 func TestDescriptorsRunOut(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	without := func(role string) func(*testing.T) {
 		return func(t *testing.T) {
 			s := small(workload.Case{Payload: 256, Batch: 4, Acks: workload.AcksPerBatch, Topology: workload.TopologySplit})

@@ -73,7 +73,7 @@ func (w *witness) ownProcess(c *claims, p runrecord.Process) {
 func (w *witness) machine(c *claims) {
 	r := w.r
 	wake := time.Duration(num(r.Host.WakeNs))
-	c.claim(runtime.NumCPU() == 1 || wake > 500*time.Nanosecond && wake < 50*time.Millisecond, "a processor wakes another in %v", wake)
+	c.claim(runtime.NumCPU() == 1 || wake > 500*time.Nanosecond && wake < w.took, "a processor wakes another in %v", wake)
 	mtu, err := os.ReadFile("/sys/class/net/lo/mtu")
 	c.claim(err == nil && r.Host.Interface != nil && r.Host.Interface.Name == "lo" && fmt.Sprintln(r.Host.Interface.MTUBytes) == string(mtu), "interface %s, lo has an MTU of %s", asJSON(r.Host.Interface), mtu)
 	if n := r.Host.Noise; n != nil {

@@ -19,6 +19,7 @@ import (
 
 	"felix/broker/service"
 	"felix/internal/cli"
+	table "felix/internal/faults"
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/settings"
@@ -94,6 +95,9 @@ func externalSpec(x *plan.External, c workload.Case) plan.Spec {
 }
 
 func TestExternalBroker(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	x := startBroker(t)
 	s := externalSpec(x, workload.Case{Payload: 256, Fanout: 2})
 	r := run(t, t.Context(), s)
@@ -118,6 +122,9 @@ func TestExternalBroker(t *testing.T) {
 // share a socket. Earlier it was accepted, and a valid record said "received 0 -> … -> delivered 601".
 func TestAdminOfAnotherBrokerIsRefused(t *testing.T) {
 	racetest.Slow(t)
+	if apart(t) {
+		return
+	}
 	id := newBrokerIdentity(t)
 	x, other := id.start(t), id.start(t)
 	for _, sockets := range []string{"own", "shared"} {
@@ -145,6 +152,9 @@ func TestAdminOfAnotherBrokerIsRefused(t *testing.T) {
 // that fit.
 func TestBrokerBehindANarrowTunnel(t *testing.T) {
 	racetest.Slow(t)
+	if apart(t) {
+		return
+	}
 	const most = 1252
 	x := startBroker(t)
 	x.Addr = startTunnel(t, x.Addr, most)
@@ -213,6 +223,9 @@ func startTunnel(t *testing.T, broker string, most int) (addr string) {
 // was called contaminated.
 func TestExternalBrokerIsACost(t *testing.T) {
 	racetest.Slow(t)
+	if apart(t) {
+		return
+	}
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux tells")
 	}
@@ -245,6 +258,9 @@ func processNamed(t *testing.T, r *runrecord.Record, name string) runrecord.Proc
 // before the broker's writer has counted it. Earlier, such messages were missing in the counters at the mark, and the
 // run seemed to have sent more than it delivered.
 func TestCountersAreReadWhenTheyHaveSettled(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	x := startBroker(t)
 	// Each time the count has changed, the next page lacks some of it, and each time more.
 	counted, lag := uint64(0), uint64(0)
@@ -287,4 +303,50 @@ func pageOf(t *testing.T, x *plan.External, edit func(*service.Document)) *url.U
 	}))
 	t.Cleanup(srv.Close)
 	return mustURL(t, srv.URL)
+}
+
+// The hint for an expired token must say how to get a new one. A development token is valid for a day, so this
+// happens on the second morning. Earlier, the hint said that the broker had no keys for the tenant.
+func TestExpiredCredentials(t *testing.T) {
+	if apart(t) {
+		return
+	}
+	refused := func(t *testing.T, x *plan.External, want, hint string) {
+		s := small(workload.Case{Payload: 64, Topology: workload.TopologyExternal})
+		s.External = x
+		_, err := trial.Run(t.Context(), resolve(t, s))
+		var usage *cli.UsageError
+		if !errors.As(err, &usage) || !strings.Contains(err.Error(), want) || !strings.Contains(usage.Hint, hint) {
+			t.Errorf("got %v, want a usage error with %q, and a hint with %q", err, want, hint)
+		}
+	}
+	longAgo := time.Now().Add(-3 * 365 * 24 * time.Hour)
+	table.Run(t, "latencydemo/internal/trial", map[string]func(*testing.T){
+		"the token has expired when a run begins": func(t *testing.T) {
+			x := startBroker(t)
+			creds, err := service.NewDevCredentials(longAgo, time.Hour, wire.Scope{Tenant: x.Tenant, Namespace: x.Namespace, Stream: x.Stream})
+			if err != nil {
+				t.Fatal(err)
+			}
+			x.Token = creds.Tokens[x.Tenant]
+			refused(t, x, "the token expired at "+longAgo.Add(time.Hour).UTC().Format(time.DateOnly), "get a new token")
+		},
+		"the certificate has expired when a run begins": func(t *testing.T) {
+			certPEM, keyPEM, err := transport.DevelopmentCertificate(longAgo)
+			if err != nil {
+				t.Fatal(err)
+			}
+			conf, err := transport.ServerTLS(certPEM, keyPEM)
+			if err != nil {
+				t.Fatal(err)
+			}
+			l, err := transport.Listen("127.0.0.1:0", conf, transport.Config{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer l.Close()
+			refused(t, &plan.External{Addr: l.Addr().String(), Tenant: "t1", Namespace: "default", Stream: "latency", Token: "any", CAPEM: certPEM},
+				"expired", "new certificate")
+		},
+	})
 }

@@ -23,6 +23,9 @@ import (
 // A lost message must not hang a run, and the record must name its publisher, stream and sequence number. To lose
 // one, a proxy between clients and broker copies everything except one event frame.
 func TestLostFrameIsNamed(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	x := startBroker(t)
 	addr := startProxy(t, x, 150)
 	s := small(workload.Case{Payload: 256, Topology: workload.TopologyExternal})

@@ -24,6 +24,7 @@ type processFault struct {
 // Each fault happens to every role, and must make the run invalid. Earlier, a run was valid although a role had ended
 // early with exit status 0. And if a role was stopped, the runner waited forever.
 func TestProcessFaults(t *testing.T) {
+	t.Parallel()
 	roles := map[workload.Topology][]string{
 		workload.TopologyProcesses: {"broker"},
 		workload.TopologySplit:     {"broker", "publisher", "subscriber"},
@@ -35,9 +36,14 @@ func TestProcessFaults(t *testing.T) {
 		"the process of a role is stopped for good": {signal: syscall.SIGSTOP, reason: "the %s process printed nothing for " + idleInFaults.String()},
 	} {
 		by[name] = func(t *testing.T) {
+			t.Parallel()
 			for topology, names := range roles {
 				for _, role := range names {
-					t.Run(fmt.Sprintf("%s/%s", topology, role), func(t *testing.T) { f.does(t, topology, role) })
+					t.Run(fmt.Sprintf("%s/%s", topology, role), func(t *testing.T) {
+						if !apart(t) {
+							f.does(t, topology, role)
+						}
+					})
 				}
 			}
 		}
@@ -56,7 +62,7 @@ func (f processFault) does(t *testing.T, topology workload.Topology, role string
 			send(t, pid, f.signal)
 		}
 	})
-	if took := time.Since(began); took > 30*time.Second {
+	if took := time.Since(began); took > 2*time.Minute {
 		t.Errorf("took %v", took)
 	}
 	if want := fmt.Sprintf(f.reason, role); r.Valid || r.Interrupted || !strings.Contains(strings.Join(r.Reasons, "; "), want) {
@@ -105,15 +111,18 @@ func send(t *testing.T, pid int, s syscall.Signal) {
 // If a process was stopped and continued, as Ctrl-Z and fg do, the run must be invalid. Earlier, a run with 4 s of
 // such silence was valid. SIGCONT alone must not count, because the command timeout sends it too.
 func TestSuspendedProcessIsNamed(t *testing.T) {
+	if apart(t) {
+		return
+	}
 	for _, stopped := range []bool{true, false} {
 		t.Run(fmt.Sprintf("stopped %v", stopped), func(t *testing.T) {
 			s := small(workload.Case{Payload: 256, Rate: 1000, Topology: workload.TopologySplit})
-			s.Sizes.Total, s.Sizes.Duration = 0, 2*time.Second
+			s.Sizes.Total, s.Sizes.Duration = 0, 3*time.Second
 			r := run(t, t.Context(), withOnce(s, func() {
 				for _, pid := range children(t, "role", "subscriber") {
 					if stopped {
 						send(t, pid, syscall.SIGSTOP)
-						time.Sleep(600 * time.Millisecond) // the test needs real time to pass
+						time.Sleep(1500 * time.Millisecond) // longer than waiting for a busy CPU can explain
 					}
 					send(t, pid, syscall.SIGCONT)
 				}

@@ -229,5 +229,8 @@ func copyExperimentFile(fromDir, toDir string) error {
 	if err != nil {
 		return err
 	}
+	if x, err := gate.ReadExperiment(fromDir); err == nil && x.HasSecrets() { // an older matrix has stored them
+		return x.Write(toDir)
+	}
 	return os.WriteFile(filepath.Join(toDir, runrecord.ExperimentFile), data, 0o644)
 }

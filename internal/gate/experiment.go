@@ -102,6 +102,13 @@ func (a *Arm) MaskedSet() []string {
 	return masked
 }
 
+// HasSecrets reports whether Write would mask anything.
+func (x *Experiment) HasSecrets() bool {
+	return slices.ContainsFunc(x.Arms, func(a Arm) bool {
+		return secret.Command(a.Serve) != a.Serve || !slices.Equal(a.MaskedSet(), a.Set)
+	})
+}
+
 // Write sets Schema, and writes the experiment to ab.json in the session's directory. The file holds no secrets.
 func (x *Experiment) Write(dir string) error {
 	x.Schema = Schema

@@ -37,3 +37,17 @@ func TestExperimentIsReadBack(t *testing.T) {
 		}
 	}
 }
+
+func TestExperimentIsWrittenWithoutSecrets(t *testing.T) {
+	for _, arm := range []gate.Arm{{Serve: "./server --pass s3cret"}, {Set: []string{"env.DB_PASS=s3cret"}}} {
+		dir := t.TempDir()
+		x := &gate.Experiment{Arms: []gate.Arm{{}, arm}}
+		if err := x.Write(dir); err != nil {
+			t.Fatal(err)
+		}
+		stored, err := gate.ReadExperiment(dir)
+		if err != nil || stored.HasSecrets() || !x.HasSecrets() {
+			t.Errorf("%+v is stored as %+v, %v", x.Arms, stored, err)
+		}
+	}
+}

@@ -19,6 +19,7 @@ import (
 // This test compares three arms: before a fix, with the fix, and with the fix reverted. Only the arm with ARM=head in its
 // environment behaves differently.
 func TestABArms(t *testing.T) {
+	t.Parallel()
 	arms := func(first, second, third string) []string {
 		return []string{"--arm", first, "--arm", second, "--arm", third}
 	}
@@ -54,7 +55,11 @@ func TestABArms(t *testing.T) {
 			t.Parallel()
 			b := newBench(t, "FAKE_AB="+tt.fake)
 			summary := filepath.Join(b.dir, "summary.md")
-			args := []string{"--gate", b.gateFile(""), "--session-dir", filepath.Join(b.dir, "s"), "--markdown", summary}
+			cells := oneCell
+			if tt.why == "a fix that helps" || slices.Contains(tt.args, "--looks") {
+				cells = ""
+			}
+			args := []string{"--gate", b.gateFile(cells), "--session-dir", filepath.Join(b.dir, "s"), "--markdown", summary}
 			for _, a := range tt.args {
 				if a == "BIN" {
 					a = executable(t)
@@ -113,6 +118,7 @@ func executableWithSystems(t *testing.T) string {
 
 // In each round every arm runs once, back to back. On average, all arms have the same place in a round.
 func TestABArmsAreBalanced(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	dir := filepath.Join(b.dir, "s")
 	code, stdout, stderr := b.ab("ab", "--arm", "a:", "--arm", "b:env.ARM=head", "--arm", "c:payload=512", "--bin", executable(t), "--gate", b.gateFile(""), "--looks", "10",

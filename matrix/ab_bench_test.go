@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	"felix/internal/gate"
-	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/session/builds"
 )
@@ -28,11 +27,7 @@ func (b *bench) twoBuilds() []string {
 			b.t.Fatal(err)
 		}
 		for _, name := range []string{builds.BenchFile, builds.BrokerFile} {
-			// A hard link is enough, because matrix makes its own copies. Copies here would take 100 MB.
-			if os.Link(executable(b.t), filepath.Join(dir, name)) == nil {
-				continue
-			}
-			if err := copyBinary(executable(b.t), filepath.Join(dir, name)); err != nil {
+			if err := os.Symlink(executable(b.t), filepath.Join(dir, name)); err != nil {
 				b.t.Fatal(err)
 			}
 		}
@@ -68,7 +63,7 @@ func (b *bench) brokersGone() {
 
 // With --bench head, one latencydemo measures the brokers of both arms. Both brokers get the same settings.
 func TestABBenchHead(t *testing.T) {
-	racetest.Slow(t)
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:slow all:bench", "FELIX_KEEP_ALIVE_MS=9")
 	code, stdout, stderr := b.ab("ab", append(b.twoBuilds(), "--base-set", "broker.log_capacity=9", "--head-set", "broker.log_capacity=9", "--no-explain")...)
 	if code != 1 || !strings.Contains(stdout, "FAIL: a regression") || !strings.Contains(stdout, "the latencydemo of head measured the broker of each arm") {
@@ -113,6 +108,7 @@ func TestABBenchHead(t *testing.T) {
 // If a broker fails during a trial, the trial fails, but matrix does not hang. A broker that cannot be measured at all is
 // found before the first trial.
 func TestABBenchHeadFails(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		why, fake, broker string
 		args              []string
@@ -125,7 +121,7 @@ func TestABBenchHeadFails(t *testing.T) {
 		{"a broker that never comes up", "none", "head:refuse", nil, 2, "head: brokerd does not start with the settings of latencydemo: its broker ended before it listened (exit code 2): no such port", 0},
 		{"a key that base does not know", "none", "base:unknown=keep_alive_ms", nil, 2,
 			"base: its brokerd lacks the setting keep_alive_ms, which the latencydemo of head uses\nmatrix: hint: choose a later commit, run this one without the setting (--allow-unknown keep_alive_ms)", 0},
-		{"which it need not know", "none", "base:unknown=keep_alive_ms", []string{"--allow-unknown", "keep_alive_ms"}, 0, "the broker of base lacks the setting keep_alive_ms and ran without it", 36},
+		{"which it need not know", "none", "base:unknown=keep_alive_ms", []string{"--allow-unknown", "keep_alive_ms", "--only", "batch=1"}, 0, "the broker of base lacks the setting keep_alive_ms and ran without it", 18},
 		{"no word may stand twice", "none", "", []string{"--bench", "mine"}, 2, `--bench "mine": want own or head`, 0},
 		{"a topology that has no process of its own", "none", "", []string{"--base-set", "topology=inprocess", "--head-set", "topology=inprocess"}, 2, "has topology inprocess", 0},
 	} {
@@ -189,6 +185,7 @@ func TestABBenchHeadFails(t *testing.T) {
 
 // The broker must end when matrix ends, by Ctrl-C or by a kill. After Ctrl-C the trial drains first.
 func TestABBenchHeadEndsItsBroker(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		why  string
 		sig  syscall.Signal

@@ -57,7 +57,7 @@ func TestABExplains(t *testing.T) {
 	}
 	records, _ := b.records(dir)
 	for range 2 {
-		code, stdout, stderr = b.ab0("ab", "--resume", dir, "--markdown", summary)
+		code, stdout, stderr = b.call("ab", "--resume", dir, "--markdown", summary)
 		for _, want := range []string{"FAIL: a regression", "\nwhere      broker ingress takes", "felix/broker.checksum (broker/stream.go:7) takes", "n=5 and 5 profiled trials"} {
 			if code != 1 || !strings.Contains(stdout, want) {
 				t.Errorf("exit code %d, want %q in:\n%s%s", code, want, stdout, stderr)

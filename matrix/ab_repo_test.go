@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"felix/internal/gate"
-	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/session/builds"
 )
@@ -17,7 +16,7 @@ import (
 // matrix ab --repo must build both commits of another repository, let one latencydemo measure both servers, and judge them
 // like our own commits.
 func TestABJudgesAnotherRepository(t *testing.T) {
-	racetest.Slow(t)
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	r := newRepo(b)
 	for _, speed := range []string{"usual", "slow", "broken"} {
@@ -33,12 +32,12 @@ func TestABJudgesAnotherRepository(t *testing.T) {
 		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if err := copyBinary(executable(t), file); err != nil {
+		if err := os.Symlink(executable(t), file); err != nil {
 			t.Fatal(err)
 		}
 	}
 	dir := filepath.Join(t.TempDir(), "s")
-	flags := []string{"--repo", r.dir, "--build", "! grep broken speed && cp speed built", "--serve", "./server {port}", "--system", "nats", "--bin", bench, "--gate", b.gateFile("")}
+	flags := []string{"--repo", r.dir, "--build", "! grep broken speed && cp speed built", "--serve", "./server {port}", "--system", "nats", "--bin", bench, "--gate", b.gateFile(oneCell)}
 	for _, tt := range []struct {
 		code int
 		want string

@@ -14,7 +14,6 @@ import (
 	"testing"
 
 	"felix/internal/gate"
-	"felix/internal/racetest"
 	"felix/internal/session/builds"
 	"felix/internal/verdict"
 )
@@ -42,6 +41,7 @@ func (b *bench) stopped(sig syscall.Signal, args ...string) {
 // --resume continues a comparison that was interrupted or killed. Recorded trials do not run again, except those of an
 // incomplete pair. The verdict counts every trial once.
 func TestABResume(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		why string
 		sig syscall.Signal
@@ -66,7 +66,11 @@ func TestABResume(t *testing.T) {
 			t.Parallel()
 			b := newBench(t)
 			dir := filepath.Join(b.dir, "s")
-			args := append([]string{"--gate", b.gateFile(""), "--session-dir", dir}, tt.args(b)...)
+			cells := oneCell
+			if tt.why == "interrupted" || tt.why == "killed" || tt.why == "a canary" {
+				cells = ""
+			}
+			args := append(tt.args(b), "--gate", b.gateFile(cells), "--session-dir", dir)
 			if tt.why == "a canary" { // both arms are the same binary, so FAKE_AB cannot tell them apart
 				b.stoppedCanary(args...)
 			} else {
@@ -77,7 +81,7 @@ func TestABResume(t *testing.T) {
 				t.Fatal("nothing was recorded")
 			}
 			b.env = append(b.env, "FAKE_AB=none")
-			code, stdout, stderr := b.ab0("ab", "--resume", dir)
+			code, stdout, stderr := b.call("ab", "--resume", dir)
 			if code != tt.code || !strings.Contains(stdout, tt.says) || !strings.Contains(stderr, "pairs already") {
 				t.Fatalf("exit code %d, want %d and %q:\n%s%s", code, tt.code, tt.says, stdout, stderr)
 			}
@@ -98,8 +102,8 @@ func TestABResume(t *testing.T) {
 				}
 			}
 			pairs := x.Spec.Looks[0] + 1
-			if len(seen) != pairs*len(x.Arms)*2 {
-				t.Errorf("%d trials count, want %d", len(seen), pairs*len(x.Arms)*2)
+			if want := pairs * len(x.Arms) * len(x.Arms[0].Grid.Cells); len(seen) != want {
+				t.Errorf("%d trials count, want %d", len(seen), want)
 			}
 			for at, n := range seen {
 				if n != 1 {
@@ -107,24 +111,13 @@ func TestABResume(t *testing.T) {
 				}
 			}
 			// Everything is recorded now. Another resume runs nothing and gives the same verdict.
-			again, stdout2, stderr := b.ab0("ab", "--resume", dir)
+			again, stdout2, stderr := b.call("ab", "--resume", dir)
 			after, _ := b.records(dir)
 			if again != code || stdout2 != stdout || len(after) != len(records) {
 				t.Errorf("once more: exit code %d, want %d; %d records, want %d\n%s\n%s%s", again, code, len(after), len(records), stdout, stdout2, stderr)
 			}
 		})
 	}
-}
-
-// ab0 runs matrix with the given flags only, because --resume refuses the ones that ab adds.
-func (b *bench) ab0(args ...string) (code int, stdout, stderr string) {
-	b.t.Helper()
-	cmd := exec.Command(executable(b.t), args...)
-	cmd.Env, cmd.Dir = b.env, b.dir
-	var out, said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &said
-	_ = cmd.Run() // the exit code says how it ended
-	return cmd.ProcessState.ExitCode(), out.String(), said.String()
 }
 
 // stoppedCanary interrupts a comparison with a canary. Its arms are the same binary, so both wait in their third pair.
@@ -137,15 +130,16 @@ func (b *bench) stoppedCanary(args ...string) {
 }
 
 func TestABResumeRefuses(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	dir := filepath.Join(b.dir, "s")
-	args := append(twoBinaries(b), "--gate", b.gateFile(""), "--session-dir", dir)
+	args := append(twoBinaries(b), "--gate", b.gateFile(oneCell), "--session-dir", dir)
 	if code, _, stderr := b.ab("ab", args...); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
 	refuses := func(want string, args ...string) {
 		t.Helper()
-		code, stdout, stderr := b.ab0(args...)
+		code, stdout, stderr := b.call(args...)
 		if code != 2 || stdout != "" || !strings.Contains(stderr, want) || !strings.Contains(stderr, "matrix: hint: ") {
 			t.Errorf("%q: exit code %d, want 2 and %q:\n%s%s", args, code, want, stdout, stderr)
 		}
@@ -176,14 +170,14 @@ func TestABResumeRefuses(t *testing.T) {
 
 // matrix aa measures the noise floor of the machine. With --noise-floor, a gate uses this as its smallest margin.
 func TestABNoiseFloor(t *testing.T) {
-	racetest.Slow(t)
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=all:jitter")
 	aa := filepath.Join(b.dir, "aa")
-	if code, stdout, stderr := b.ab("aa", "--base", executable(t), "--gate", b.gateFile(""), "--session-dir", aa); code != 0 {
+	if code, stdout, stderr := b.ab("aa", "--base", executable(t), "--gate", b.gateFile(oneCell), "--session-dir", aa); code != 0 {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	dir := filepath.Join(b.dir, "s")
-	args := append(twoBinaries(b), "--gate", b.gateFile(""), "--session-dir", dir)
+	args := append(twoBinaries(b), "--gate", b.gateFile(oneCell), "--session-dir", dir)
 	if code, _, stderr := b.ab("ab", append(args, "--noise-floor", aa)...); code > 1 {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
@@ -215,7 +209,7 @@ func TestABNoiseFloor(t *testing.T) {
 // A canary slows head by a share of what base did in the discarded pair. If base's trial has no result, the experiment ends
 // at once and does not measure the other cells first. --resume runs this pair again.
 func TestABCanaryWithoutBase(t *testing.T) {
-	racetest.Slow(t)
+	t.Parallel()
 	seed := uint64(1) // becomes a seed with which base runs first in the discarded pairs of both cells
 	first := func(seed uint64) string { return verdict.Orders([]string{verdict.Base, verdict.Head}, 1, seed)[0][0] }
 	for first(seed) != verdict.Base || first(seed+1) != verdict.Base {
@@ -232,8 +226,31 @@ func TestABCanaryWithoutBase(t *testing.T) {
 			t.Errorf("%s: exit code %d, %d records; want 2, 1 and %q:\n%s", tt.fake, code, len(records), tt.says, stderr)
 		}
 		b.env = append(b.env, "FAKE_AB=none")
-		if code, stdout, stderr := b.ab0("ab", "--resume", dir); code != 1 || !strings.Contains(stdout, "FAIL") {
+		if code, stdout, stderr := b.call("ab", "--resume", dir); code != 1 || !strings.Contains(stdout, "FAIL") {
 			t.Errorf("%s, resumed: exit code %d, want 1\n%s%s", tt.fake, code, stdout, stderr)
+		}
+	}
+}
+
+// Each arm gets its own secret back, from the flag that the hint names.
+func TestABResumeTakesSecretsAgain(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	dir := filepath.Join(b.dir, "s")
+	arms := []string{"--arm", "a:env.DB_PASS=s3cret-a", "--arm", "b:env.ARM=head,env.DB_PASS=s3cret-b", "--arm", "c:"}
+	b.stopped(syscall.SIGINT, append(arms, "--bin", executable(t), "--gate", b.gateFile(oneCell), "--session-dir", dir)...)
+	b.env = append(b.env, "FAKE_AB=all:tell-pass")
+	code, _, stderr := b.call("ab", "--resume", dir, arms[0], arms[1])
+	if want := "--arm 'a:env.DB_PASS=***' --arm 'b:env.DB_PASS=***'\n"; code != 2 || !strings.HasSuffix(stderr, want) {
+		t.Errorf("with one of two secrets: exit code %d, want 2 and %q:\n%s", code, want, stderr)
+	}
+	code, stdout, stderr := b.call(append([]string{"ab", "--resume", dir}, arms...)...)
+	if code != 0 || strings.Contains(stdout+stderr, "s3cret") {
+		t.Errorf("exit code %d, want 0 and no secret:\n%s%s", code, stdout, stderr)
+	}
+	for name, want := range map[string]string{"pass-s3cret-a": "false", "pass-s3cret-b": "true", "pass-***": ""} {
+		if got := b.state(name); got != want {
+			t.Errorf("%s: is head: %q, want %q", name, got, want)
 		}
 	}
 }

@@ -34,6 +34,9 @@ func (b *bench) gateFile(more string) string {
 	return filepath.Join(b.dir, "gate.yml")
 }
 
+// oneCell leaves a gate only the latency case. Each trial costs a process, so tests that need no second cell add it.
+const oneCell = "only: [batch=1]\n"
+
 // ab runs matrix ab or aa, without pauses between trials and without probes of the machine.
 func (b *bench) ab(command string, args ...string) (code int, stdout, stderr string) {
 	b.t.Helper()
@@ -57,7 +60,7 @@ func (b *bench) call(args ...string) (code int, stdout, stderr string) {
 // twoBinaries returns the flags for two binaries. They have the same content, but are two files.
 func twoBinaries(b *bench) []string {
 	other := filepath.Join(b.dir, "other")
-	if err := copyBinary(executable(b.t), other); err != nil {
+	if err := os.Symlink(executable(b.t), other); err != nil && !os.IsExist(err) {
 		b.t.Fatal(err)
 	}
 	return []string{"--base", executable(b.t), "--head", other}
@@ -65,6 +68,7 @@ func twoBinaries(b *bench) []string {
 
 // The exit code depends on what the trials of head do.
 func TestABExitCodes(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		why, fake, more string
 		code            int
@@ -73,15 +77,15 @@ func TestABExitCodes(t *testing.T) {
 	}{
 		{"nothing differs", "none", "", 0, "PASS at look 1 of 1, 8 pairs", 9},
 		{"throughput and latency are half as good", "head:slow", "", 1, "FAIL: a regression", 9},
-		{"and twice as good", "head:fast", "", 0, "PASS", 9},
+		{"and twice as good", "head:fast", oneCell, 0, "PASS", 9},
 		{"head loses messages", "head:lose", "", 1, "invalid only in head", 4},
 		{"head crashes", "head:crash", "", 2, "dropped", 3},
 		{"both crash", "all:crash", "", 2, "dropped", 3},
 		{"the arms ran on two machines", "head:elsewhere", "", 2, "different hosts", 2},
-		{"head has no percentiles", "head:no-percentiles", "", 2, "p50_ns", 9},
-		{"the bench differs", "head:bench base:", "", 0, "do not name the measuring code", 9},
-		{"a margin below the noise", "none", "fail_margin: 0.0001\npass_margin: 0.0002\n", 3, "INCONCLUSIVE", 9},
-		{"which the gate may call a failure", "none", "fail_margin: 0.0001\npass_margin: 0.0002\non_inconclusive: fail\n", 1, "INCONCLUSIVE", 9},
+		{"head has no percentiles", "head:no-percentiles", oneCell, 2, "p50_ns", 9},
+		{"the bench differs", "head:bench base:", oneCell, 0, "do not name the measuring code", 9},
+		{"a margin below the noise", "none", oneCell + "fail_margin: 0.0001\npass_margin: 0.0002\n", 3, "INCONCLUSIVE", 9},
+		{"which the gate may call a failure", "none", oneCell + "fail_margin: 0.0001\npass_margin: 0.0002\non_inconclusive: fail\n", 1, "INCONCLUSIVE", 9},
 	} {
 		t.Run(tt.why, func(t *testing.T) {
 			t.Parallel()
@@ -96,8 +100,12 @@ func TestABExitCodes(t *testing.T) {
 				t.Fatalf("exit code %d, want %d and %q:\n%s%s", code, tt.code, tt.says, stdout, stderr)
 			}
 			records, torn := b.records(dir)
-			if got := len(records); tt.pairs > 0 && got != tt.pairs*4 && got != tt.pairs*4-2 || torn > 0 {
-				t.Errorf("%d records and %d torn lines, want those of %d pairs of two cells\n%s", got, torn, tt.pairs, stderr)
+			want := tt.pairs * 4
+			if strings.HasPrefix(tt.more, oneCell) {
+				want /= 2
+			}
+			if got := len(records); tt.pairs > 0 && got != want && got != want-2 || torn > 0 {
+				t.Errorf("%d records and %d torn lines, want the %d of %d pairs\n%s", got, torn, want, tt.pairs, stderr)
 			}
 		})
 	}
@@ -105,6 +113,7 @@ func TestABExitCodes(t *testing.T) {
 
 // A session records both arms of every pair exactly once, with the same seed. Each arm comes first in half of the pairs.
 func TestABKeepsPairs(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	dir := filepath.Join(b.dir, "s")
 	code, _, stderr := b.ab("ab", "--bin", executable(t), "--head-set", "env.ARM=head,broker.subscriber_queue_capacity=8",
@@ -194,6 +203,7 @@ func TestABKeepsPairs(t *testing.T) {
 
 // --dry-run prints the plan and runs nothing.
 func TestABPlan(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	code, stdout, _ := b.ab("ab", "--bin", executable(t), "--head-set", "env.ARM=head", "--dry-run", "--looks", "12,20,30")
 	if code != 0 {
@@ -210,9 +220,10 @@ func TestABPlan(t *testing.T) {
 // A budget that is too short for the first look is refused before anything runs. When a budget is used up, no other pair
 // begins, and the recorded pairs are judged.
 func TestABBudget(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
-	args := append(twoBinaries(b), "--gate", b.gateFile(""), "--sentinel", "0", "--cooldown", "0", "--session-dir", filepath.Join(b.dir, "s"))
-	code, _, stderr := b.ab("ab", append(args, "--budget", "1s")...)
+	args := append(twoBinaries(b), "--gate", b.gateFile(oneCell), "--sentinel", "0", "--cooldown", "0", "--session-dir", filepath.Join(b.dir, "s"))
+	code, _, stderr := b.ab("ab", append(args, "--budget", "1ms")...)
 	if code != 2 || !strings.Contains(stderr, "the first look takes about") {
 		t.Errorf("exit code %d\n%s", code, stderr)
 	}
@@ -234,6 +245,7 @@ func TestABBudget(t *testing.T) {
 
 // Ctrl-C lets the running trial drain. Then the recorded pairs are judged. Here there are too few of them.
 func TestABInterrupted(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:wait")
 	dir := filepath.Join(b.dir, "s")
 	args := append([]string{"ab", "--cooldown", "0", "--sentinel", "0", "--gate", b.gateFile(""), "--session-dir", dir}, twoBinaries(b)...)
@@ -266,10 +278,11 @@ func TestABInterrupted(t *testing.T) {
 }
 
 func TestAA(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=all:jitter")
 	dir := filepath.Join(b.dir, "s")
 	summary := filepath.Join(b.dir, "summary.md")
-	code, stdout, stderr := b.ab("aa", "--base", executable(t), "--gate", b.gateFile(""), "--session-dir", dir, "--pairs", "16",
+	code, stdout, stderr := b.ab("aa", "--base", executable(t), "--gate", b.gateFile(oneCell), "--session-dir", dir, "--pairs", "16",
 		"--markdown", summary)
 	if code != 0 {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
@@ -292,6 +305,7 @@ func TestAA(t *testing.T) {
 }
 
 func TestCanaryFails(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	dir := filepath.Join(b.dir, "s")
 	code, stdout, stderr := b.ab("aa", "--canary", "20%", "--base", executable(t), "--gate", b.gateFile(""), "--session-dir", dir)
@@ -307,6 +321,7 @@ func TestCanaryFails(t *testing.T) {
 
 // If the arms cannot be judged, the exit code is 2. One line says why, and a hint says what to do.
 func TestABCannotJudge(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		why  string
 		fake string
@@ -375,11 +390,9 @@ func TestABCannotJudge(t *testing.T) {
 
 // An arm can be a commit. matrix builds it in a git worktree, which it removes afterwards.
 func TestABBuildsCommits(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds programs")
-	}
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:slow")
-	gateName := b.gateFile("")
+	gateName := b.gateFile(oneCell)
 	r := newRepo(b)
 	write, git, commit := r.write, r.git, r.commit
 	program := fakeProgram("")

@@ -33,9 +33,7 @@ func (r *repo) history(broken ...int) {
 }
 
 func TestBisect(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds programs")
-	}
+	t.Parallel()
 	for _, tt := range []struct {
 		name   string
 		broken []int
@@ -49,8 +47,9 @@ func TestBisect(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			b := newBench(t, "FAKE_AB=none")
-			gateName := b.gateFile("")
+			gateName := b.gateFile("only: [batch=64]\n")
 			r := newRepo(b)
+			r.useFakeGo()
 			r.history(tt.broken...)
 			summary := filepath.Join(b.dir, "summary.md")
 			code, stdout, stderr := b.ab("bisect", "c1", "c10", "--gate", gateName, "--markdown", summary)
@@ -84,9 +83,11 @@ func TestBisect(t *testing.T) {
 }
 
 func TestBisectRefuses(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
-	gateName := b.gateFile("")
+	gateName := b.gateFile(oneCell)
 	r := newRepo(b)
+	r.useFakeGo()
 	for i := range 2 {
 		r.write("latencydemo/main.go", fakeProgram("none")+fmt.Sprintf("\n// %d\n", i))
 		r.commit(fmt.Sprintf("c%d", i))
@@ -120,11 +121,9 @@ func TestBisectRefuses(t *testing.T) {
 
 // A commit on a branch from before the good one lacks what the good one made faster. It must not be blamed for that.
 func TestBisectLeavesOlderBranchesOut(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds programs")
-	}
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
-	gateName := b.gateFile("")
+	gateName := b.gateFile(oneCell)
 	r := newRepo(b)
 	commit := func(name, does, note string) {
 		r.write("latencydemo/main.go", fakeProgram(does))
@@ -149,9 +148,11 @@ func TestBisectLeavesOlderBranchesOut(t *testing.T) {
 
 // A full disk says nothing about a commit. The search must stop, and not leave the commit out.
 func TestBisectStopsAtAFullDisk(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
-	gateName := b.gateFile("")
+	gateName := b.gateFile(oneCell)
 	r := newRepo(b)
+	r.useFakeGo()
 	for i, text := range []string{fakeProgram("none"), "package main\n\nfunc main() { \"no space left on device\" }\n", fakeProgram("all:slow")} {
 		r.write("latencydemo/main.go", text)
 		r.commit(fmt.Sprintf("c%d", i))
@@ -164,12 +165,12 @@ func TestBisectStopsAtAFullDisk(t *testing.T) {
 
 // A bisection that the user interrupts goes on where it was.
 func TestBisectResumes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds programs")
-	}
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
-	gateName := b.gateFile("")
-	newRepo(b).history()
+	gateName := b.gateFile(oneCell)
+	r := newRepo(b)
+	r.useFakeGo()
+	r.history()
 	dir := filepath.Join(t.TempDir(), "s")
 	cmd := exec.Command(executable(t), "bisect", "c1", "--cooldown", "0", "--sentinel", "0", "--gate", gateName, "--session-dir", dir)
 	cmd.Env, cmd.Dir = b.env, b.dir

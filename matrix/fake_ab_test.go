@@ -133,6 +133,9 @@ func fakePair(args []string) int {
 		fmt.Fprintln(os.Stderr, "panic: it broke")
 		return 3
 	}
+	if does["tell-pass"] {
+		writeState("pass-"+os.Getenv("DB_PASS"), fmt.Sprint(head))
+	}
 	worse := 1.0
 	switch {
 	case does["slow"]:

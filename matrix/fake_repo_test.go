@@ -47,6 +47,34 @@ func main() {
 `, does)
 }
 
+// fakeGo builds a fakeProgram in milliseconds, as a shell script. Like the compiler, it quotes a source that is none.
+const fakeGo = `#!/bin/sh
+test "$1" = build || exit 1
+until test "$1" = -o; do shift; done
+does=$(sed -n 's/.*does := "\(.*\)";.*/\1/p' latencydemo/main.go)
+test -n "$does" || { cat latencydemo/main.go; exit 1; }
+cat >"$2" <<END
+#!/bin/sh
+# $(cksum <latencydemo/main.go)
+case \$0 in */head/*) export ARM=head ;; esac
+FAKE_AB=$does exec "${0%/*}/latencydemo" "\$@"
+END
+chmod +x "$2"
+`
+
+// useFakeGo puts fakeGo in place of the go command, for tests that build many commits.
+func (r *repo) useFakeGo() {
+	r.b.t.Helper()
+	bin := r.b.t.TempDir()
+	// A shell writes the script. If this process did, a parallel fork could hold it open, and running it would fail.
+	write := exec.Command("sh", "-c", `cat >go && chmod +x go && ln -s "$0" latencydemo`, executable(r.b.t))
+	write.Dir, write.Stdin = bin, strings.NewReader(fakeGo)
+	if out, err := write.CombinedOutput(); err != nil {
+		r.b.t.Fatalf("%v: %s", err, out)
+	}
+	r.b.env = append(r.b.env, "PATH="+bin+":"+os.Getenv("PATH"))
+}
+
 func (r *repo) write(name, text string) {
 	r.b.t.Helper()
 	name = filepath.Join(r.dir, name)

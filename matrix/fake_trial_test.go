@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -113,9 +114,9 @@ func behave(behaviour string, c workload.Case, seed uint64, out string) int {
 		if err := child.Start(); err != nil {
 			return 9
 		}
-		fmt.Fprintln(os.Stderr, "hanging")
 		signal.Ignore(os.Interrupt)
 		writeState("pids", fmt.Sprintf("%d %d\n", os.Getpid(), child.Process.Pid))
+		fmt.Fprintln(os.Stderr, "hanging")
 		select {}
 	case "crash":
 		fmt.Fprintln(os.Stderr, "panic: the trial broke")
@@ -147,6 +148,14 @@ func behave(behaviour string, c workload.Case, seed uint64, out string) int {
 	case "noisy-first": // the first two trials of the cell are noisy
 		if n <= 2 {
 			r.Host.Noise.Grade = "noisy"
+		}
+	case "hold": // from the given number of trials on, none ends
+		if f, err := os.OpenFile(filepath.Join(os.Getenv("FAKE_STATE"), "begun"), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644); err == nil {
+			_, _ = f.WriteString(".")
+			begun, _ := f.Seek(0, io.SeekEnd)
+			if limit, _ := strconv.ParseInt(words[1], 10, 64); begun >= limit {
+				<-time.After(time.Minute)
+			}
 		}
 	case "slow":
 		<-time.After(1500 * time.Millisecond)

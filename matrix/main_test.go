@@ -5,13 +5,16 @@ package main
 import (
 	"bytes"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -47,6 +50,8 @@ func TestMain(m *testing.M) {
 type noLeaks struct{ m *testing.M }
 
 func (n noLeaks) Run() int {
+	// The tests mostly wait for processes, so more of them than there are CPUs can run at once. -parallel overrides this.
+	_ = flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0))) // cannot fail: the flag takes a number
 	code := n.m.Run()
 	if err := goleak.Find(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -58,7 +63,13 @@ func (n noLeaks) Run() int {
 // The scripts show how the command behaves. $FAKE_BIN is a latencydemo that does what the variable FAKE says. $ROOT is the
 // checkout.
 func TestScripts(t *testing.T) {
+	t.Parallel()
 	root, err := filepath.Abs("..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	goEnv := []string{"GOCACHE", "GOMODCACHE", "GOPATH", "GOPROXY", "GOFLAGS"}
+	values, err := exec.Command("go", append([]string{"env"}, goEnv...)...).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,12 +79,8 @@ func TestScripts(t *testing.T) {
 			e.Setenv("ROOT", root)
 			e.Setenv("FAKE_BIN", executable(t))
 			e.Setenv(racetest.Env, os.Getenv(racetest.Env))
-			for _, v := range []string{"GOCACHE", "GOMODCACHE", "GOPATH", "GOPROXY", "GOFLAGS"} {
-				value, err := exec.Command("go", "env", v).Output()
-				if err != nil {
-					return err
-				}
-				e.Setenv(v, strings.TrimSpace(string(value)))
+			for i, value := range strings.Split(string(values), "\n")[:len(goEnv)] {
+				e.Setenv(goEnv[i], value)
 			}
 			return nil
 		},
@@ -104,8 +111,6 @@ func exitCode(ts *testscript.TestScript, neg bool, args []string) {
 		}
 	}
 }
-
-func copyBinary(from, to string) error { return exec.Command("cp", from, to).Run() }
 
 func executable(t *testing.T) string {
 	t.Helper()
@@ -246,6 +251,7 @@ func waitFor(t *testing.T, name string) {
 // If stdout cannot be written, the command must fail. Otherwise a script would not notice that the plan or the list is
 // missing.
 func TestAnswersThatCannotBeWritten(t *testing.T) {
+	t.Parallel()
 	disk, full := io.Pipe()
 	disk.CloseWithError(syscall.ENOSPC)
 	for args, want := range map[string]int{

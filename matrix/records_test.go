@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/matrix/internal/cmd"
 )
@@ -38,7 +37,7 @@ func (b *bench) mix(dir, other string) {
 // All commands that read a session must count the same trials and say what they leave out. Once, the table at the end of
 // matrix run counted the records of another session.
 func TestAllCountTheSameTrials(t *testing.T) {
-	racetest.Slow(t)
+	t.Parallel()
 	b := newBench(t)
 	dir, other := filepath.Join(b.dir, "s"), filepath.Join(b.dir, "strange")
 	grid := b.grid(2, 64, 96)
@@ -52,7 +51,7 @@ func TestAllCountTheSameTrials(t *testing.T) {
 	}
 	b.mix(dir, other)
 	analysis := filepath.Join(b.dir, "analysis")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", analysis, "felix/analysis").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", analysis, "felix/analysis").CombinedOutput(); err != nil {
 		t.Fatalf("build analysis: %v\n%s", err, out)
 	}
 	for _, tt := range []struct {
@@ -80,9 +79,10 @@ func TestAllCountTheSameTrials(t *testing.T) {
 
 // The trials of another session must not change a verdict.
 func TestABResumeLeavesOutStrangers(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	dir, other := filepath.Join(b.dir, "s"), filepath.Join(b.dir, "strange")
-	gate := b.gateFile("")
+	gate := b.gateFile(oneCell)
 	var verdict string
 	for _, dir := range []string{other, dir} {
 		code, stdout, stderr := b.ab("ab", append(twoBinaries(b), "--gate", gate, "--session-dir", dir)...)
@@ -92,7 +92,7 @@ func TestABResumeLeavesOutStrangers(t *testing.T) {
 		verdict = stdout
 	}
 	b.mix(dir, other)
-	code, stdout, stderr := b.ab0("ab", "--resume", dir)
+	code, stdout, stderr := b.call("ab", "--resume", dir)
 	if code != 0 || stdout != verdict {
 		t.Errorf("exit code %d:\n%s%s\nwant\n%s", code, stdout, stderr, verdict)
 	}

@@ -28,9 +28,10 @@ func (b *bench) claimed(dir string) *claim.Claim {
 }
 
 func TestReproduce(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	dir := filepath.Join(b.dir, "s")
-	code, stdout, stderr := b.ab("ab", "--gate", b.gateFile(""), "--bin", executable(t), "--head-set", "broker.log_capacity=8", "--session-dir", dir)
+	code, stdout, stderr := b.ab("ab", "--gate", b.gateFile(oneCell), "--bin", executable(t), "--head-set", "broker.log_capacity=8", "--session-dir", dir)
 	if code != 0 {
 		t.Fatalf("exit code %d:\n%s%s", code, stdout, stderr)
 	}
@@ -82,9 +83,10 @@ func TestReproduce(t *testing.T) {
 
 // If no trial is valid, reproduce must soon give up, and say why.
 func TestReproduceGivesUp(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	session := filepath.Join(b.dir, "s")
-	if code, stdout, stderr := b.ab("ab", "--gate", b.gateFile(""), "--bin", executable(t), "--head-set", "broker.log_capacity=8", "--session-dir", session); code != 0 {
+	if code, stdout, stderr := b.ab("ab", "--gate", b.gateFile(oneCell), "--bin", executable(t), "--head-set", "broker.log_capacity=8", "--session-dir", session); code != 0 {
 		t.Fatalf("exit code %d:\n%s%s", code, stdout, stderr)
 	}
 	claimed := b.claimed(session)
@@ -105,6 +107,7 @@ func TestReproduceGivesUp(t *testing.T) {
 
 // An absolute figure is never judged, and a file that is no claim is refused.
 func TestReproduceRefuses(t *testing.T) {
+	t.Parallel()
 	b := newBench(t)
 	p50 := int64(1)
 	r := &runrecord.Record{RunID: "a", Valid: true}

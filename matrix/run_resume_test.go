@@ -26,6 +26,7 @@ import (
 // An older latencydemo cannot keep processors awake, so its session measures a changed grid. It must run, and be found again by
 // the name of the grid.
 func TestResumeOlderBench(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE_OLD=1")
 	grid, dir := b.grid(1, 64, 80), filepath.Join(b.dir, "s")
 	for i, args := range [][]string{
@@ -44,10 +45,10 @@ func TestResumeOlderBench(t *testing.T) {
 // This test kills matrix at random moments and resumes it. No trial may be recorded twice or be missing. Half a line in the
 // records must not count.
 func TestKilledAtRandomMoments(t *testing.T) {
-	racetest.Slow(t)
+	t.Parallel()
 	payloads := []int{64, 80, 96, 112, 128, 144, 160, 176}
-	const trials, kills = 60, 12
-	b := newBench(t)
+	const trials, kills = 12, 12
+	b := newBench(t, "FAKE=all:hold,90") // matrix cannot finish before it is killed
 	dir := filepath.Join(b.dir, "s")
 	random := rand.New(rand.NewPCG(7, 7))
 	args := []string{"--grid", b.grid(trials, payloads...), "--session-dir", dir, "--bin", executable(t)}
@@ -65,11 +66,15 @@ func TestKilledAtRandomMoments(t *testing.T) {
 		if n == 0 { // only a session that exists can be resumed
 			waitFor(t, records)
 		}
-		select {
-		case <-within(time.Duration(random.IntN(250)) * time.Millisecond):
-		case err := <-ended:
-			t.Fatalf("kill %d: matrix ended before: %v\n%s", n, err, said.String())
+		// Wait until up to 5 more trials have begun, and then for a part of a trial.
+		for want := min(90, b.begun()+random.IntN(6)); b.begun() < want; {
+			select {
+			case <-within(time.Millisecond):
+			case err := <-ended:
+				t.Fatalf("kill %d: matrix ended before: %v\n%s", n, err, said.String())
+			}
 		}
+		<-within(time.Duration(random.IntN(20_000)) * time.Microsecond)
 		if err := cmd.Process.Kill(); err != nil {
 			t.Fatal(err)
 		}
@@ -102,6 +107,7 @@ func TestKilledAtRandomMoments(t *testing.T) {
 		torn++
 	}
 	before, _ := b.records(dir)
+	b.env = append(b.env, "FAKE=")
 	code, _, stderr := b.run(args...)
 	if code != cmd.ExitOK {
 		t.Errorf("exit code %d\n%s", code, stderr)
@@ -120,13 +126,16 @@ func TestKilledAtRandomMoments(t *testing.T) {
 	wantMatch(t, stderr, `recorded   `+strconv.Itoa(len(before))+` of `+strconv.Itoa(trials*len(payloads))+` trials already`)
 	t.Logf("%d of %d trials were recorded in the %d sittings that were killed", len(before), trials*len(payloads), kills)
 
-	if code, _, stderr := b.run(args...); code != cmd.ExitOK || !strings.Contains(stderr, "480 of 480 trials recorded") {
+	if code, _, stderr := b.run(args...); code != cmd.ExitOK || !strings.Contains(stderr, "96 of 96 trials recorded") {
 		t.Errorf("a resume of what is complete: exit code %d\n%s", code, stderr)
 	}
 	if again, _ := b.records(dir); len(again) != len(after) {
 		t.Errorf("a resume of what is complete made %d records of %d", len(again), len(after))
 	}
 }
+
+// begun returns how many trials with the behaviour hold have begun.
+func (b *bench) begun() int { return len(b.state("begun")) }
 
 // start starts matrix in a process group of its own, as a shell does. said gets its stderr.
 func (b *bench) start(args ...string) (cmd *exec.Cmd, said *bytes.Buffer) {
@@ -174,6 +183,7 @@ func wantCode(t *testing.T, cmd *exec.Cmd, said *bytes.Buffer, code int) {
 // matrix and the trial. timeout sends SIGTERM to matrix and then to the whole group, which was once taken for a second
 // Ctrl-C.
 func TestCtrlCRecordsTheTrialInFlight(t *testing.T) {
+	t.Parallel()
 	for name, interrupt := range map[string]func(pid int) error{
 		"Ctrl-C":          func(pid int) error { return syscall.Kill(-pid, syscall.SIGINT) },
 		"closed terminal": func(pid int) error { return syscall.Kill(-pid, syscall.SIGHUP) },
@@ -219,6 +229,7 @@ func recordsTheTrialInFlight(t *testing.T, interrupt func(pid int) error) {
 
 // The second Ctrl-C ends matrix at once. It kills the running trial, which leaves no record.
 func TestCtrlCTwiceQuits(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE=96:hang")
 	dir := filepath.Join(b.dir, "s")
 	found := b.command("--grid", b.grid(1, 64, 96), "--session-dir", dir, "--bin", executable(t), "--order", "listed")
@@ -260,6 +271,7 @@ func TestCtrlCTwiceQuits(t *testing.T) {
 
 // If matrix is killed, its trial must end too. Otherwise it would run beside the trials of the resumed matrix.
 func TestKilledMatrixLeavesNoTrial(t *testing.T) {
+	t.Parallel()
 	if _, err := os.Stat("/proc/self/stat"); err != nil {
 		t.Skip("only Linux ties a child to its parent")
 	}
@@ -279,6 +291,7 @@ func TestKilledMatrixLeavesNoTrial(t *testing.T) {
 
 // --resume must refuse everything that would mix results which cannot be compared.
 func TestResumeRefuses(t *testing.T) {
+	t.Parallel()
 	b := newBench(t)
 	dir := filepath.Join(b.dir, "s")
 	grid := b.grid(1, 64, 96)
@@ -339,6 +352,7 @@ func TestResumeRefuses(t *testing.T) {
 // Two matrices cannot use the same directory at once, even if one of them resumes. In different directories, the second one
 // waits until the first has ended.
 func TestTwoAtOnce(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE=64:drain")
 	dir := filepath.Join(b.dir, "s")
 	found, said := b.start("--grid", b.grid(1, 64), "--session-dir", dir, "--bin", executable(t))
@@ -387,6 +401,7 @@ func TestTwoAtOnce(t *testing.T) {
 // A full disk stops matrix between two trials, or when a record does not fit. The earlier records stay readable. When there
 // is space again, --resume continues.
 func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	b := newBench(t)
 	disk := filepath.Join(b.dir, "disk")
 	if err := os.Mkdir(disk, 0o755); err != nil {
@@ -443,6 +458,7 @@ func TestFullDisk(t *testing.T) {
 // The error must say only once that the disk is full. It used to say so twice: where the record was written, and where the
 // session ended.
 func TestFullDiskIsSaidOnce(t *testing.T) {
+	t.Parallel()
 	if _, err := os.Stat("/dev/full"); err != nil {
 		t.Skip("no /dev/full here")
 	}

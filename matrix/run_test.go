@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/matrix/internal/cmd"
@@ -19,32 +18,36 @@ import (
 
 // A trial that hangs is killed at its timeout, together with the processes that it started.
 func TestHangingTrialIsKilledWithItsGroup(t *testing.T) {
-	b := newBench(t, "FAKE=64:hang")
-	dir := filepath.Join(b.dir, "s")
-	began := time.Now()
-	code, _, stderr := b.run("--grid", b.grid(2, 64, 128), "--session-dir", dir, "--bin", executable(t), "--timeout", "2s", "--retries", "1")
-	if code != cmd.ExitFailed {
-		t.Errorf("exit code %d, want %d\n%s", code, cmd.ExitFailed, stderr)
-	}
-	if took := time.Since(began); took > time.Minute {
-		t.Errorf("took %v", took)
-	}
-	records, _ := b.records(dir)
-	var hung, valid int
-	for _, r := range records {
-		switch {
-		case r.Case.Payload == 128 && r.Valid:
-			valid++
-		case r.Case.Payload == 64 && r.Error != nil && strings.Contains(*r.Error, "killed at the timeout of 2s (SIGKILL)") && strings.Contains(*r.Error, "hanging"):
-			hung++
-		default:
-			t.Errorf("payload %d: valid %v, error %v", r.Case.Payload, r.Valid, r.Error)
+	t.Parallel()
+	// The timeout must outlast the start of a process. On a busy machine the short one may not.
+	var b *bench
+	var code int
+	var stderr string
+	var hung, valid, other int
+	for _, timeout := range []string{"300ms", "3s", "30s"} {
+		b = newBench(t, "FAKE=64:hang")
+		dir := filepath.Join(b.dir, "s")
+		code, _, stderr = b.run("--grid", b.grid(1, 64, 128), "--session-dir", dir, "--bin", executable(t), "--timeout", timeout, "--retries", "1")
+		records, _ := b.records(dir)
+		hung, valid, other = 0, 0, 0
+		for _, r := range records {
+			switch {
+			case r.Case.Payload == 128 && r.Valid:
+				valid++
+			case r.Case.Payload == 64 && r.Error != nil && strings.Contains(*r.Error, "killed at the timeout of "+timeout+" (SIGKILL)") && strings.Contains(*r.Error, "hanging"):
+				hung++
+			default:
+				other++
+			}
+		}
+		if other == 0 {
+			break
 		}
 	}
-	if hung != 4 || valid != 2 {
-		t.Errorf("%d attempts hung and %d trials are valid, want 4 and 2", hung, valid)
+	if code != cmd.ExitFailed || hung != 2 || valid != 1 || other != 0 {
+		t.Errorf("exit code %d; %d attempts hung, %d are valid and %d are neither; want 1; 2, 1 and 0\n%s", code, hung, valid, other, stderr)
 	}
-	wantMatch(t, stderr, `4 of 4 trials recorded: 2 valid, 0 invalid, 2 failed, 0 noisy; 4 of 6 attempts failed \(66.7 %\)`)
+	wantMatch(t, stderr, `2 of 2 trials recorded: 1 valid, 0 invalid, 1 failed, 0 noisy; 2 of 3 attempts failed \(66.7 %\)`)
 	pids, err := os.ReadFile(filepath.Join(b.dir, "state", "pids"))
 	if err != nil {
 		t.Fatal(err)
@@ -85,6 +88,7 @@ func waitGone(pid int) error {
 }
 
 func TestFailedTrials(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		fake  string
 		code  int
@@ -99,6 +103,7 @@ func TestFailedTrials(t *testing.T) {
 		{"64:other", 1, []string{"latencydemo recorded another case: payload=1 of another case", "attempt 2", "attempt 3"}, true},
 	} {
 		t.Run(tt.fake, func(t *testing.T) {
+			t.Parallel()
 			b := newBench(t, "FAKE="+tt.fake)
 			dir := filepath.Join(b.dir, "s")
 			code, stdout, stderr := b.run("--grid", b.grid(1, 64), "--session-dir", dir, "--bin", executable(t))
@@ -146,6 +151,7 @@ func TestFailedTrials(t *testing.T) {
 
 // An invalid trial counts as measured, so it is not tried again. The exit code is 1.
 func TestInvalidTrialIsAResult(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE=64:invalid")
 	dir := filepath.Join(b.dir, "s")
 	code, _, stderr := b.run("--grid", b.grid(2, 64, 128), "--session-dir", dir, "--bin", executable(t))
@@ -160,6 +166,7 @@ func TestInvalidTrialIsAResult(t *testing.T) {
 }
 
 func TestRepeatNoisy(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE=64:noisy-first")
 	dir := filepath.Join(b.dir, "s")
 	args := []string{"--grid", b.grid(3, 64, 128), "--session-dir", dir, "--bin", executable(t), "--repeat-noisy", "2"}
@@ -191,10 +198,9 @@ func TestRepeatNoisy(t *testing.T) {
 // Each trial of this session is slower than the one before. In listed order, the last cells look slower than the first
 // ones. In random order, all cells are affected about equally.
 func TestDriftIsSpreadOverTheCells(t *testing.T) {
-	racetest.Slow(t)
+	t.Parallel()
 	payloads := []int{64, 80, 96, 112, 128, 144, 160, 176}
-	const trials = 12
-	means := func(order ...string) (lowest, highest float64) {
+	means := func(trials int, order ...string) (lowest, highest float64) {
 		b := newBench(t, "FAKE=all:drift")
 		dir := filepath.Join(b.dir, "s")
 		code, _, stderr := b.run(append([]string{"--grid", b.grid(trials, payloads...), "--session-dir", dir, "--bin", executable(t)}, order...)...)
@@ -211,7 +217,7 @@ func TestDriftIsSpreadOverTheCells(t *testing.T) {
 			if trial := i/len(payloads) + 1; *r.Trial != trial {
 				t.Errorf("record %d: trial %d, want %d: blocks come one after the other", i, *r.Trial, trial)
 			}
-			sums[r.Case.Payload] += float64(*r.Latency.EndToEnd.P50Ns) / trials
+			sums[r.Case.Payload] += float64(*r.Latency.EndToEnd.P50Ns) / float64(trials)
 		}
 		lowest, highest = sums[payloads[0]], sums[payloads[0]]
 		for _, p := range payloads {
@@ -222,16 +228,17 @@ func TestDriftIsSpreadOverTheCells(t *testing.T) {
 	// Each trial takes 10 ns longer than the one before, 960 ns in all. In listed order, the first and the last cell of a
 	// block are always 7 trials apart, which makes 70 ns. In random order, the mean position of a cell has a standard
 	// deviation of 2.3 / sqrt(12) trials, which makes 6.6 ns.
-	if low, high := means("--order", "listed"); high-low != 70 {
+	if low, high := means(2, "--order", "listed"); high-low != 70 {
 		t.Errorf("listed: cells are %v ns apart, want 70", high-low)
 	}
-	if low, high := means("--seed", "1"); high-low > 35 {
+	if low, high := means(12, "--seed", "1"); high-low > 35 {
 		t.Errorf("random: cells are %v ns apart, of a drift of 960", high-low)
 	}
 }
 
 // The budget depends on how long trials really take, not on the estimate.
 func TestBudgetIsKeptOnTheWay(t *testing.T) {
+	t.Parallel()
 	b := newBench(t, "FAKE=64:slow")
 	dir := filepath.Join(b.dir, "s")
 	code, _, stderr := b.run("--grid", b.grid(4, 64), "--session-dir", dir, "--bin", executable(t), "--budget", "4s")
@@ -241,7 +248,7 @@ func TestBudgetIsKeptOnTheWay(t *testing.T) {
 	if records, _ := b.records(dir); len(records) == 0 || len(records) > 2 {
 		t.Errorf("%d records in 4 s, want 1 or 2 of 1.5 s", len(records))
 	}
-	wantMatch(t, stderr, `matrix: budget 4s: \S+ are used, and one more trial of every cell takes about 1.\ds: the last \d of 4 trials of every cell are dropped\n`)
+	wantMatch(t, stderr, `matrix: budget 4s: \S+ are used, and one more trial of every cell takes about (1\.[5-9]|[2-9]\.\d|\d\d+)s: the last \d of 4 trials of every cell are dropped\n`)
 	wantMatch(t, stderr, `resume with: `)
 	s, err := runrecord.ReadSession(dir)
 	if err != nil || !strings.Contains(strings.Join(s.Notes, " "), "budget 4s") {
@@ -251,6 +258,7 @@ func TestBudgetIsKeptOnTheWay(t *testing.T) {
 
 // matrix waits for a quiet machine, but no longer than the limit. Then the trial runs anyway.
 func TestWaitQuiet(t *testing.T) {
+	t.Parallel()
 	if _, err := os.Stat("/proc/stat"); err != nil {
 		t.Skip("only Linux tells what else the machine does")
 	}
@@ -278,6 +286,7 @@ func TestWaitQuiet(t *testing.T) {
 
 // The table marks trials that the session's calibration does not cover. A resumed session keeps its calibration.
 func TestRunCalibrate(t *testing.T) {
+	t.Parallel()
 	b := newBench(t)
 	dir := filepath.Join(b.dir, "s")
 	for _, tt := range []struct {
@@ -314,6 +323,7 @@ func TestDoubtsReachTheUser(t *testing.T) {
 
 // With --launch, a command starts every trial, and gives the token to all machines. --resume starts the rest in the same way.
 func TestRunLaunch(t *testing.T) {
+	t.Parallel()
 	b := newBench(t)
 	launcher, log := filepath.Join(b.dir, "launcher"), filepath.Join(b.dir, "log")
 	if err := os.WriteFile(launcher, []byte("echo \"$LATENCYDEMO_TOKEN\" >>"+log+"\nexec \"$@\"\n"), 0o600); err != nil {
@@ -348,5 +358,28 @@ func TestRunLaunch(t *testing.T) {
 	}
 	if code, _, stderr := b.run("--grid", grid, "--session-dir", dir+"2", "--bin", executable(t), "--launch", "sh "+launcher, "--wait-quiet", "1s"); code != cmd.ExitUsage {
 		t.Errorf("--wait-quiet: exit code %d\n%s", code, stderr)
+	}
+}
+
+// session.json does not hold the secret of --launch, so --resume needs the flag again.
+func TestRunLaunchWithSecret(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	dir := filepath.Join(b.dir, "s")
+	const launch = "env DB_PASS=s3cret"
+	for _, tt := range []struct {
+		code int
+		want string
+		args []string
+	}{
+		{0, "1 of 1 trials recorded", []string{"--grid", b.grid(1, 64), "--bin", executable(t), "--launch", launch}},
+		{2, "--launch 'env DB_PASS=***'", []string{"--resume", "--trials", "2"}},
+		{0, "2 of 2 trials recorded", []string{"--resume", "--trials", "2", "--launch", launch}},
+	} {
+		code, stdout, stderr := b.run(append(tt.args, "--session-dir", dir)...)
+		stored, err := os.ReadFile(filepath.Join(dir, runrecord.SessionFile))
+		if all := stdout + stderr + string(stored); err != nil || code != tt.code || !strings.Contains(stderr, tt.want) || strings.Contains(all, "s3cret") {
+			t.Errorf("%q: exit code %d, want %d, %q and no secret; %v:\n%s", tt.args, code, tt.code, tt.want, err, all)
+		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 // A session of single runs never ends. If a session of a grid has no end time, matrix still runs or was killed.
 func TestShowSaysWhetherItEnded(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		kind runrecord.SessionKind
 		want string

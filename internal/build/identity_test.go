@@ -20,13 +20,18 @@ type repo struct {
 	dir string
 }
 
+// The user's configuration of git must not affect the tests.
+func TestMain(m *testing.M) {
+	_ = os.Setenv("GIT_CONFIG_GLOBAL", os.DevNull) // cannot fail with these names and values
+	_ = os.Setenv("GIT_CONFIG_NOSYSTEM", "1")
+	m.Run()
+}
+
 func newRepo(t *testing.T) repo {
 	t.Helper()
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("no git")
 	}
-	t.Setenv("GIT_CONFIG_GLOBAL", filepath.Join(t.TempDir(), "none"))
-	t.Setenv("GIT_CONFIG_NOSYSTEM", "1")
 	r := repo{t: t, dir: t.TempDir()}
 	r.git("init", "-q", "-b", "main")
 	r.write("go.mod", "module felix\n\ngo 1.26\n")
@@ -113,6 +118,7 @@ func wantKnown(t *testing.T, i Identity, commit string, dirty bool) {
 }
 
 func TestCleanCheckout(t *testing.T) {
+	t.Parallel()
 	r := newRepo(t)
 	commit := r.commit()
 	i := r.identify()
@@ -127,6 +133,7 @@ func TestCleanCheckout(t *testing.T) {
 // The tree digest must differ between uncommitted states of one commit. Earlier, several such states were mixed in
 // one chart.
 func TestDirtyStatesDiffer(t *testing.T) {
+	t.Parallel()
 	r := newRepo(t)
 	commit := r.commit()
 	seen := map[string]string{*r.identify().TreeDigest: "clean"}
@@ -154,6 +161,7 @@ func TestDirtyStatesDiffer(t *testing.T) {
 }
 
 func TestIgnoredFilesAndResultsDoNotCount(t *testing.T) {
+	t.Parallel()
 	r := newRepo(t)
 	r.write("results/reference/records.jsonl", "{}\n")
 	r.git("add", "-A")
@@ -174,6 +182,7 @@ func TestIgnoredFilesAndResultsDoNotCount(t *testing.T) {
 
 // Identify must not change the repository. The index may hold half a commit, and no new objects may stay behind.
 func TestRepositoryIsOnlyRead(t *testing.T) {
+	t.Parallel()
 	r := newRepo(t)
 	r.commit()
 	r.write("staged.go", "package x\n")
@@ -207,6 +216,7 @@ func TestRepositoryIsOnlyRead(t *testing.T) {
 }
 
 func TestKindsOfCheckouts(t *testing.T) {
+	t.Parallel()
 	r := newRepo(t)
 	r.commit()
 	r.write("more.go", "package felix\n")

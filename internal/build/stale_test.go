@@ -10,6 +10,7 @@ import (
 // A binary without a stamp takes its identity from git. It must not do so if anything that goes into a build was
 // changed, added or removed since.
 func TestChangesSinceTheBuild(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name    string
 		change  func(r repo)
@@ -31,6 +32,7 @@ func TestChangesSinceTheBuild(t *testing.T) {
 		{"a package removed", func(r repo) { _ = os.RemoveAll(filepath.Join(r.dir, "internal/more")) }, "internal was changed"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
 			r := newRepo(t)
 			for name, text := range map[string]string{
 				"presets/presets.go": "package presets\n", "presets/presets_test.go": "package presets\n", "presets/testdata/x.go": "package x\n",

@@ -113,9 +113,7 @@ func wantStamp(t *testing.T, i Identity, commit string, dirty, digests bool) {
 // TestBuiltBinaries builds a program in the right way and in wrong ways, and checks the identity that the program
 // prints.
 func TestBuiltBinaries(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds five binaries")
-	}
+	t.Parallel()
 	b := newBuilt(t)
 	commit := b.commit()
 
@@ -150,9 +148,7 @@ func TestBuiltBinaries(t *testing.T) {
 // The go command's stamp must win over the state of the checkout. Earlier, a file was built in and then removed, and
 // the record called the build clean. The digests must be those of what was built, or null.
 func TestStampDecides(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds two binaries")
-	}
+	t.Parallel()
 	b := newBuilt(t)
 	b.write("broker/broker.go", "package broker\n")
 	commit := b.commit()
@@ -188,9 +184,7 @@ func TestStampDecides(t *testing.T) {
 // go run writes no stamp, and may start a binary that is older than its source file. The binary still has the content
 // of the checkout, so its commit must be known.
 func TestGoRunKeepsItsCommit(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a binary")
-	}
+	t.Parallel()
 	b := newBuilt(t)
 	commit := b.commit()
 	for range 2 { // the second time, go run starts a cached binary
@@ -203,6 +197,7 @@ func TestGoRunKeepsItsCommit(t *testing.T) {
 }
 
 func TestFromLDFlags(t *testing.T) {
+	t.Parallel()
 	id := strings.Repeat("0a", 20)
 	sha := strings.Repeat("0b", 32)
 	var i Identity

@@ -78,6 +78,7 @@ func searchCapacity(measure machine, seed uint64, done []session.Done) (*Capacit
 // At least 9 of 10 searches find the limit within 5 %, also if other programs spoil every second trial. A search that was
 // stopped goes on as if it had not been.
 func TestCapacity(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		others float64
 		trials int // the most that 9 of 10 searches need
@@ -113,6 +114,7 @@ func TestCapacity(t *testing.T) {
 // A virtual machine stood still for 100 ms in most trials. That counted as 3 % of noise, so the trials that it spoiled counted
 // almost fully. The search found 7420 messages/s [7420, 7630] for a system that carried 9000.
 func TestCapacityOnMachineThatPauses(t *testing.T) {
+	t.Parallel()
 	const searches = 200
 	near, covered := 0, 0
 	for seed := range uint64(searches) {

@@ -178,7 +178,6 @@ func withMQTTHint(err error) error {
 // Dropped implements system.DropCounter. mosquitto renews its statistics together, once in each sys_interval, and the
 // uptime changes every time. So Dropped waits for the next uptime, and then reads a count that is newer than the call.
 func (mqtt5) Dropped(ctx context.Context, t *system.Trial, s *system.Server) (uint64, error) {
-	const renewedWithin = 12 * time.Second // the default of sys_interval is 10 s, and mosquitto takes up to 1 s more
 	in, err := dialMQTTInspection(ctx, t, s)
 	if err != nil {
 		return 0, err
@@ -187,12 +186,16 @@ func (mqtt5) Dropped(ctx context.Context, t *system.Trial, s *system.Server) (ui
 	if _, err := in.retained(ctx, sysUptime); err != nil {
 		return 0, err
 	}
-	within := renewedWithin
+	within := serverTimeout
+	if t.UsersServer {
+		// With sys_interval 1, mosquitto takes up to 2 s. A trial asks several times, so the default of 10 s is too long.
+		within = 4 * time.Second
+	}
 	if deadline, ok := ctx.Deadline(); ok { // an unknown count is better than an error
 		within = min(within, time.Until(deadline)*9/10).Round(time.Millisecond)
 	}
 	if _, err := in.next(ctx, sysUptime, within); err != nil {
-		return 0, fmt.Errorf("%w; mosquitto needs a short sys_interval", err)
+		return 0, fmt.Errorf("%w; mosquitto needs sys_interval 1", err)
 	}
 	return in.dropped(ctx)
 }

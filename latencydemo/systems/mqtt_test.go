@@ -52,6 +52,15 @@ func TestMQTTWithoutSYS(t *testing.T) {
 	}
 }
 
+// A count that is older than the run says nothing about the run.
+func TestMQTTWithStaleCount(t *testing.T) {
+	t.Parallel()
+	r := mustRunOn(t, systems.StartMosquitto(t, "sys_interval 300", ""), "", workload.Case{System: workload.SystemMQTT})
+	if !r.Valid || r.Counts.Dropped.Subscriber != nil || !strings.Contains(strings.Join(r.Warnings, "\n"), "sys_interval 1") {
+		t.Errorf("valid %v, drops %v, warnings %q: want a valid run with unknown drops, and advice", r.Valid, r.Counts.Dropped.Subscriber, r.Warnings)
+	}
+}
+
 // The count of a running server includes what it dropped in earlier runs.
 func TestMQTTAsksUsersServer(t *testing.T) {
 	t.Parallel()

@@ -198,11 +198,11 @@ func TestOverloadWarnsOfTheRate(t *testing.T) {
 	if apart(t) {
 		return
 	}
-	s := small(labCase(t, workload.Case{Payload: 4096, Batch: 16, Rate: 2000, Overload: true}, map[string]string{"slow": "*:1MB"}))
+	s := small(labCase(t, workload.Case{Payload: 4096, Batch: 16, Rate: 4000, Overload: true}, map[string]string{"slow": "*:1MB"}))
 	s.Case.BrokerSet = map[string]string{"pub_conn_inflight_bytes": "256KiB", "subscriber_queue_max_bytes": "128KiB", "subscriber_egress_max_bytes": "128KiB"}
 	s.Case.TransportSet = map[string]string{"stream_recv_window": "128KiB"}
 	s.Case.ClientSet = map[string]string{"publish_inflight_bytes": "128KiB"}
-	s.Sizes.Total, s.Sizes.Duration = 0, time.Second
+	s.Sizes.Total, s.Sizes.Duration = 0, 2*time.Second // so that most messages come after the queues have filled
 	r := run(t, t.Context(), s)
 	said := func(texts []string) bool {
 		return slices.ContainsFunc(texts, func(s string) bool {

@@ -124,7 +124,7 @@ func (t *trial) startPublishers(ctx context.Context) error {
 	return external.AfterConnect(ctx, clientConns)
 }
 
-// placeRunnerIf calls place for the process that leads the trial (the runner), if the runner has the given name.
+// placeRunnerIf calls usage.Place for the process that leads the trial (the runner), if the runner has the given name.
 func (t *trial) placeRunnerIf(name string) (err error) {
 	if t.RunnerName() == name {
 		t.originalPlacement, err = usage.Place(&t.Case, name, 0)

@@ -19,7 +19,7 @@ import (
 // process plays one role, such as the broker or the publishers. It reads one-line commands and answers
 // with lines of JSON.
 //
-// startChild starts the process, and stop or kill ends it. In between, one goroutine (readLines) reads
+// Adopt takes the process over, and Stop or kill ends it. In between, one goroutine (readLines) reads
 // its output and passes each line on through a channel or a field guarded by mu.
 type Handle struct {
 	name    string // name of the role

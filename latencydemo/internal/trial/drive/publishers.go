@@ -19,9 +19,9 @@ import (
 	"felix/latencydemo/internal/trial/target"
 )
 
-// publishers runs all publishers of a trial in one process. The trial calls warmup, mark, measure and
-// stop, in this order. mark separates the warm-up from the messages that count. While warmup or measure
-// runs, another goroutine may call progress and end.
+// publishers runs all publishers of a trial in one process. The trial calls Warmup, Mark, Measure and
+// Stop, in this order. Mark separates the warm-up from the messages that count. While Warmup or Measure
+// runs, another goroutine may call Progress and End.
 type publishers struct {
 	plan       *plan.Plan
 	clock      *clock.Clock

@@ -20,7 +20,7 @@ import (
 
 // Subscribers runs all subscriptions of a trial in one process, and records the latency of every
 // message that they receive. Each subscription is read by a goroutine of its own. The trial calls
-// mark at the end of the warm-up, progress periodically, and stop to collect the results.
+// Mark at the end of the warm-up, Progress periodically, and Stop to collect the results.
 type Subscribers struct {
 	plan    *plan.Plan
 	system  system.Subscribers

@@ -38,7 +38,8 @@ type judgement struct {
 	journeys  []measure.Journey // the stages of each traced delivery
 }
 
-// record returns the record without its verdict. It also returns the merged measurements of publishers and subscribers, or nil if there are none.
+// record returns the record without its verdict. It also returns the merged measurements of publishers and subscribers,
+// or nil if there are none.
 func (j *judgement) record() (*runrecord.Record, *measure.Merged) {
 	r := j.newRecord()
 	j.recordBuildAndHost(r)

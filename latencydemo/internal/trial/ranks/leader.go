@@ -22,7 +22,7 @@ import (
 //
 // Every other rank opens several connections to the leader: one for commands to the rank itself,
 // one to compare clocks, and one for each role that it runs, such as the publishers.
-// connectRanks sets up these connections, and close ends them.
+// AwaitAll sets up these connections, and Close ends them.
 type Leader struct {
 	*Map
 	peers []*peer // ranks 1 and up, in order

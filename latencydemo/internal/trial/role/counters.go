@@ -133,7 +133,7 @@ func (c *ServerCounts) IngressDropsSince(base *ServerCounts) map[uint16]uint64 {
 // Increase returns now-was as a signed number, which is negative if the counter has decreased.
 func Increase(now, was uint64) int64 { return int64(now) - int64(was) }
 
-// IncreasePtr is like increase for optional counters. It returns nil if now is nil, and treats a nil was as 0.
+// IncreasePtr is like Increase for optional counters. It returns nil if now is nil, and treats a nil was as 0.
 func IncreasePtr(now, was *uint64) *int64 {
 	if now == nil {
 		return nil

@@ -17,12 +17,12 @@ type ClientSide interface {
 	Progress() Progress
 }
 
-// PublisherSide is the publishers. warmup and measure each publish for one phase.
+// PublisherSide is the publishers. Warmup and Measure each publish for one phase.
 type PublisherSide interface {
 	ClientSide
 	Warmup(ctx context.Context) (*Published, error)
 	Measure(ctx context.Context) (*Published, error)
-	End() // makes warmup or measure return after the current batches
+	End() // makes Warmup or Measure return after the current batches
 }
 
 // BrokerSide is the component between publishers and subscribers: a broker, the relay of a probe, or nothing.

@@ -83,7 +83,9 @@ func (t felixTarget) felixPromise() *runrecord.Promise {
 }
 
 // Serve runs the broker in a process of its own.
-func (t felixTarget) Serve(ctx context.Context, doc *role.Doc, clock *clock.Clock, _ func(error)) (role.BrokerSide, *role.ReadyLine, error) {
+func (t felixTarget) Serve(
+	ctx context.Context, doc *role.Doc, clock *clock.Clock, _ func(error),
+) (role.BrokerSide, *role.ReadyLine, error) {
 	const ownProcess = true
 	broker, err := openBroker(ctx, t.Plan, *doc.Broker, doc.Tag, clock, ownProcess)
 	if err != nil {

@@ -83,7 +83,9 @@ func (o *otherSystem) adoptFacts(runner Runner, a *role.Access, p *role.Prepared
 }
 
 // Serve starts the server as a child of this process.
-func (o *otherSystem) Serve(ctx context.Context, doc *role.Doc, _ *clock.Clock, onExit func(error)) (role.BrokerSide, *role.ReadyLine, error) {
+func (o *otherSystem) Serve(
+	ctx context.Context, doc *role.Doc, _ *clock.Clock, onExit func(error),
+) (role.BrokerSide, *role.ReadyLine, error) {
 	server, err := startServerProcess(ctx, o, doc.Serve, doc.Broker, *doc.Access, onExit)
 	if err != nil {
 		return nil, nil, err

@@ -45,7 +45,9 @@ func (t probeTarget) describe() {
 }
 
 // Serve runs the relay.
-func (t probeTarget) Serve(_ context.Context, doc *role.Doc, _ *clock.Clock, _ func(error)) (role.BrokerSide, *role.ReadyLine, error) {
+func (t probeTarget) Serve(
+	_ context.Context, doc *role.Doc, _ *clock.Clock, _ func(error),
+) (role.BrokerSide, *role.ReadyLine, error) {
 	worker, err := t.openRelay(*doc.Broker)
 	if err != nil {
 		return nil, nil, err

@@ -36,11 +36,15 @@ func (t *simulatedTarget) Start(context.Context, Runner) (role.BrokerSide, *role
 	return t.simulation, &role.Access{}, nil
 }
 
-func (t *simulatedTarget) Publishers(context.Context, *role.Access, *transport.Monitor, client.Trace) (system.Publishers, error) {
+func (t *simulatedTarget) Publishers(
+	context.Context, *role.Access, *transport.Monitor, client.Trace,
+) (system.Publishers, error) {
 	return simulatedPublishers{t.simulation}, nil
 }
 
-func (t *simulatedTarget) Subscribers(context.Context, *role.Access, *transport.Monitor, client.Trace) (system.Subscribers, error) {
+func (t *simulatedTarget) Subscribers(
+	context.Context, *role.Access, *transport.Monitor, client.Trace,
+) (system.Subscribers, error) {
 	return simulatedSubscribers{t.simulation}, nil
 }
 

@@ -19,7 +19,7 @@ import (
 // from other programs. It also keeps idle processors from halting, because latencies would otherwise
 // include their wake-up time.
 //
-// Call prepare before the trial, mark at the end of the warm-up, and freeze when the last messages
+// Call Prepare before the trial, mark at the end of the warm-up, and freeze when the last messages
 // have arrived. One process per machine owns the watch. In the other processes the pointer is nil.
 type MachineWatch struct {
 	awake          awake               // keeps the processors from halting
@@ -135,7 +135,7 @@ func (k *MachineKeeper) Reserve(ctx context.Context, onlyRank bool) error {
 	return nil
 }
 
-// Mark does nothing, because process.mark has already started the MachineWatch.
+// Mark does nothing, because Process.Mark has already started the MachineWatch.
 func (k *MachineKeeper) Mark(context.Context, int64) error { return nil }
 
 // Stop lets the processors halt again, and unlocks the machine.

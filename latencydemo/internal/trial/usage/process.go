@@ -16,9 +16,9 @@ import (
 // Process measures the resources that this process uses during a trial. Its methods are called in this
 // order, possibly from different goroutines:
 //
-//	mark    when the warm-up is over
-//	freeze  when the last messages have arrived
-//	result  to read what was used between the two
+//	Mark    when the warm-up is over
+//	Freeze  when the last messages have arrived
+//	Result  to read what was used between the two
 type Process struct {
 	Name     string
 	Clock    *clock.Clock

@@ -65,7 +65,7 @@ func newRunFlags(o *runOptions) *pflag.FlagSet {
 	// Whether, where and with which binary to start.
 	f.BoolVar(&o.NoWait, "no-wait", false, "fail if another measurement is running, instead of waiting for it")
 	f.BoolVar(&o.DryRun, "dry-run", false, "print the cells and the estimated duration, but run nothing")
-	f.StringVar(&o.launch, "launch", "", "`COMMAND` that starts trials on several machines, as 'srun -N2 -n2 -c8'")
+	f.StringVar(&o.launch, "launch", "", "`COMMAND` that starts multi-machine trials, as 'srun -N2 -n2 -c8'")
 	f.StringVar(&o.Bin, "bin", "", "latencydemo binary to use (default: built from this checkout)")
 	return f
 }

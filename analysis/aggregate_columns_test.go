@@ -208,6 +208,10 @@ func TestRunColumnsHoldTheirFields(t *testing.T) {
 			from("backlog publish_"+phase, "", "publish_p99_"+phase+"_ns<p99_ns")
 		}
 		c.put("backlog", r.Case.Backlog)
+		c.put("fault", r.Case.Fault)
+		for _, what := range []string{"delivery", "publish"} {
+			from("fault "+what+"_stop", "", what+"_stop_ns<ns")
+		}
 		from("udp", "udp_", "rcvbuf_errors")
 		c.put("member_share_min", 0.25)
 		c.put("member_share_max", 1.75)
@@ -348,7 +352,7 @@ func TestCellColumnsHoldTheirFigures(t *testing.T) {
 			"acks": x.Case.Acks, "inflight": x.Case.Inflight, "publishers": x.Case.Publishers, "streams": x.Case.Streams, "pub_conns": x.Case.PubConns,
 			"pub_streams_per_conn": x.Case.PubStreamsPerConn, "sharding": x.Case.Sharding, "sub_conns": x.Case.SubConns,
 			"encoding": x.Case.Encoding, "policy": x.Case.Policy, "topology": x.Case.Topology, "profile": x.Case.Profile, "lab": "",
-			"system": x.Case.System, "ramp": "", "backlog": "none", "link": x.Case.Link, "procs": x.Case.Procs, "cpus": x.Case.CPUs, "timer_slack": x.Case.TimerSlack, "awake": x.Case.Awake,
+			"system": x.Case.System, "ramp": "", "backlog": "none", "fault": "none", "link": x.Case.Link, "procs": x.Case.Procs, "cpus": x.Case.CPUs, "timer_slack": x.Case.TimerSlack, "awake": x.Case.Awake,
 			"settings": []string{"broker.log_capacity=9", "", ""}[i], "measures": []string{"throughput", "throughput", "latency"}[i],
 			"asked_send_window": 64 << 20, "commit": *x.Build.Commit, "dirty": true, "tree_digest": sampleTree, "bench_digest": "b3nc4", "binary_sha256": *x.Build.BinarySHA256,
 			"go": "go1.26.8", "quic_go": "v0.65.0", "pgo": i == 1, "build_flags": "coverage", "host": sampleHost, "env": "GOGC=50", "lossless": "almost", "perturbed": "qlog",

@@ -105,7 +105,8 @@ func comparableWith(c, probe *Cell) bool {
 		c.Case.Batch == probe.Case.Batch &&
 		c.Case.Fanout == probe.Case.Fanout &&
 		c.Case.Topology == probe.Case.Topology &&
-		c.MainIsRate == probe.MainIsRate
+		c.MainIsRate == probe.MainIsRate &&
+		!c.Case.Fault.Planned()
 	return sameWorkload && c.Host == probe.Host && len(commonSessions(c, probe)) > 0
 }
 

@@ -146,10 +146,13 @@ var packageRules = []packageRule{
 		"internal/workload", "latencydemo/internal/measure", "latencydemo/internal/measure/clock",
 		"latencydemo/internal/probe", "latencydemo/driver", "latencydemo/internal/trial/plan",
 		"latencydemo/internal/trial/role", "latencydemo/internal/trial/usage"}},
+	{path: "latencydemo/internal/trial/redial", floor: assembly, quic: true, imports: []string{
+		"latencydemo/driver", "latencydemo/internal/trial/role", "latencydemo/internal/trial/target"}},
 	{path: "latencydemo/internal/trial/drive", floor: assembly, quic: true, imports: []string{
 		"internal/alarm", "internal/runrecord", "internal/transport", "internal/workload", "latencydemo/internal/measure",
 		"latencydemo/internal/measure/clock", "latencydemo/internal/measure/hist", "latencydemo/driver",
-		"latencydemo/internal/trial/plan", "latencydemo/internal/trial/role", "latencydemo/internal/trial/target"}},
+		"latencydemo/internal/trial/plan", "latencydemo/internal/trial/redial", "latencydemo/internal/trial/role",
+		"latencydemo/internal/trial/target"}},
 	{path: "latencydemo/internal/trial/child", floor: assembly, quic: true, imports: []string{
 		"internal/cli", "internal/link", "internal/runrecord", "internal/settings", "internal/workload",
 		"latencydemo/internal/trial/drive", "latencydemo/internal/trial/plan", "latencydemo/internal/trial/role",
@@ -164,7 +167,8 @@ var packageRules = []packageRule{
 		"latencydemo/internal/measure", "latencydemo/internal/measure/hist", "latencydemo/internal/trial/plan",
 		"latencydemo/internal/trial/ranks", "latencydemo/internal/trial/role"}},
 	{path: "latencydemo/internal/trial", floor: assembly, quic: true, imports: []string{
-		"internal/baton", "internal/cli", "internal/host", "internal/runrecord", "internal/workload", "latencydemo/internal/trial/child",
+		"internal/baton", "internal/cli", "internal/host", "internal/runrecord", "internal/subprocess", "internal/workload",
+		"latencydemo/internal/trial/child",
 		"latencydemo/internal/trial/drive", "latencydemo/internal/trial/judge", "latencydemo/internal/trial/plan",
 		"latencydemo/internal/trial/ranks", "latencydemo/internal/trial/role", "latencydemo/internal/trial/target",
 		"latencydemo/internal/trial/usage"}},

@@ -146,6 +146,8 @@ var MetricInfos = []MetricInfo{
 	publishP99Metric(PublishP99Before, "before", "before the pause", func(b *Backlog) *Distribution { return b.PublishBefore }),
 	publishP99Metric(PublishP99Fill, "fill", "during the fill", func(b *Backlog) *Distribution { return b.PublishFill }),
 	publishP99Metric(PublishP99Drain, "drain", "during the drain", func(b *Backlog) *Distribution { return b.PublishDrain }),
+	stopMetric(DeliveryStop, "delivery", func(f Fault) *Stop { return f.DeliveryStop }),
+	stopMetric(PublishStop, "publish", func(f Fault) *Stop { return f.PublishStop }),
 }
 
 // latencyMetric defines a metric that is a field of Record.Latency.EndToEnd.
@@ -166,9 +168,9 @@ func latencyMetric(m Metric, label, plainName string, field func(*Distribution) 
 	}
 }
 
-// asResult makes a latency a result of the cases that measure no rate.
+// asResult makes a latency a result of the cases that measure no rate and have no fault.
 func (i MetricInfo) asResult() MetricInfo {
-	i.Compared = func(c *Case) bool { return !c.MeasuresRate() }
+	i.Compared = func(c *Case) bool { return !c.MeasuresRate() && !hasFault(c) }
 	i.Export.Column = "end_to_end_" + string(i.Metric)
 	i.Export.Doc = i.Label + " end to end of each trial"
 	return i
@@ -197,9 +199,9 @@ func movesBatches(c *Case) bool {
 }
 
 // timesSingleMessages leaves out overload, under which latencies mostly measure queueing, and larger batches, with which
-// they describe only the last message of each batch.
+// they describe only the last message of each batch. With a fault they depend on the length of the run.
 func timesSingleMessages(c *Case) bool {
-	return !c.MeasuresThroughput() && c.LatencyKind() == workload.KindLatency && c.Batch == 1
+	return !c.MeasuresThroughput() && c.LatencyKind() == workload.KindLatency && c.Batch == 1 && !hasFault(c)
 }
 
 // hasServerProcess reports whether a broker runs in a process of its own, whose memory is not that of the clients.

@@ -21,6 +21,7 @@ func measured() *runrecord.Record {
 			DrainBytesPerSec: to(5e6), CatchUpNs: to(int64(4e9)), PublishBefore: &runrecord.Distribution{P99Ns: to(int64(1))},
 			PublishFill: &runrecord.Distribution{P99Ns: to(int64(2))}, PublishDrain: &runrecord.Distribution{P99Ns: to(int64(3))},
 		},
+		Fault: &runrecord.Fault{DeliveryStop: &runrecord.Stop{Ns: 7e9}, PublishStop: &runrecord.Stop{Ns: 6e9}},
 		Latency: runrecord.Latency{EndToEnd: &runrecord.Distribution{
 			P50Ns: to(int64(50)), P90Ns: to(int64(90)), P99Ns: to(int64(99)), P999Ns: to(int64(999)), MaxNs: to(int64(1000)),
 		}},
@@ -33,6 +34,7 @@ func TestMetricValues(t *testing.T) {
 		runrecord.P50: 50, runrecord.P90: 90, runrecord.P99: 99, runrecord.P999: 999, runrecord.MaxLatency: 1000,
 		runrecord.PeakRSSBytes: 30e6, runrecord.AllocBytesPerDelivery: 200,
 		runrecord.DrainBytesPerSec: 5e6, runrecord.CatchUp: 4e9, runrecord.PublishP99Before: 1, runrecord.PublishP99Fill: 2, runrecord.PublishP99Drain: 3,
+		runrecord.DeliveryStop: 7e9, runrecord.PublishStop: 6e9,
 	}
 	for _, m := range runrecord.Metrics() {
 		if got := m.Value(measured()); got != want[m] {

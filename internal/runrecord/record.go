@@ -41,6 +41,8 @@ type Record struct {
 	Slices *Slices `json:"slices,omitempty"`
 	// Backlog is set only for a case with a backlog. The latencies of deliveries then cover only the time before the pause.
 	Backlog *Backlog `json:"backlog,omitempty"`
+	// Fault is set only once the fault of a case has begun. The latencies then include the time in which messages waited.
+	Fault *Fault `json:"fault,omitempty"`
 	// ServerID is equal in trials that measured one server process, which matrix --keep-server left running between them.
 	// Such trials form a block and are not independent. It is missing in all other records.
 	ServerID string `json:"server_id,omitempty"`

@@ -33,10 +33,10 @@ const (
 )
 
 // CanKeepServer reports whether the server of a case can stay up between trials. Felix's broker is a part of the trial's own
-// processes, and an emulated link ends with its trial.
+// processes, an emulated link ends with its trial, and a fault must not reach the next one.
 func CanKeepServer(c *workload.Case) bool {
 	startsHere := c.Topology != workload.TopologyExternal && c.Topology != workload.TopologyCluster
-	return c.System != workload.SystemFelix && startsHere && c.Link == (workload.Link{})
+	return c.System != workload.SystemFelix && startsHere && c.Link == (workload.Link{}) && !c.Fault.Planned()
 }
 
 // keptServer is a server that stays up, seen through the process that holds it.

@@ -135,6 +135,9 @@ func (s *Session) timeout(t Trial) time.Duration {
 	const safetyFactor = 4
 	estimate := s.Model.Trial(t.gridCell()).Round(time.Second)
 	d := max(minTimeout, safetyFactor*estimate) + t.Arm.Target.ReadyWithin()
+	if t.gridCell().Case.Fault.Planned() { // the trial itself says whether the server has come back
+		d += workload.MaxFaultTime + workload.FaultPatience
+	}
 	if len(s.Launch) > 0 {
 		d += launchAllowance
 	}

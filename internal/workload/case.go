@@ -38,6 +38,7 @@ type Case struct {
 	Inflight int     `json:"inflight"`          // maximum unacked batches per publisher; 0 = 1
 	Lead     Lead    `json:"lead,omitempty"`    // bytes that a saturating load may be ahead; 0 = auto
 	Backlog  Backlog `json:"backlog,omitempty"` // bytes stored while subscribers pause; 0 = none
+	Fault    Fault   `json:"fault,omitzero"`    // a failure of the server; zero = none
 
 	// The clients and how they talk to the broker.
 	Publishers        int        `json:"publishers"`           // 0 = 1
@@ -148,7 +149,7 @@ func (c Case) LatencyKind() LatencyKind {
 // CanTakeTurns reports whether several runs of the case can share the machine by publishing
 // alternately. This requires that a run leaves the machine idle as soon as it stops publishing.
 func (c Case) CanTakeTurns() bool {
-	return c.Load == LoadClosed && c.LatencyKind() == KindLatency
+	return c.Load == LoadClosed && c.LatencyKind() == KindLatency && !c.Fault.Planned()
 }
 
 // MeasuresThroughput reports whether the main result of the case is its throughput.

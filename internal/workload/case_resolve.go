@@ -26,6 +26,7 @@ func (c Case) Resolve() (Case, error) {
 		(*Case).resolveProbe,
 		(*Case).resolveLoad,
 		checkBacklog,
+		checkFault,
 		(*Case).checkLink,
 		(*Case).resolvePlacement,
 	}

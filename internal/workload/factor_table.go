@@ -160,6 +160,12 @@ var Factors = []Factor{
 		Column: Column{Doc: "bytes that are stored while the subscribers pause, as 1GB, or none"},
 		Value:  func(c *Case) Value { return &c.Backlog },
 	},
+	{
+		Name:   "fault",
+		Help:   "restart the server under load, or run a command",
+		Column: Column{Doc: "failure of the server, as at=10s,kill, or none"},
+		Value:  func(c *Case) Value { return &c.Fault },
+	},
 
 	// The clients and how they talk to the broker.
 	{

@@ -62,6 +62,9 @@ type Lead = workload.Lead
 // Backlog is how many bytes are stored while the subscribers pause; 0 = none.
 type Backlog = workload.Backlog
 
+// Fault is a failure of the server during the measurement; zero = none.
+type Fault = workload.Fault
+
 // Ramp is the time over which the load rises.
 type Ramp = workload.Ramp
 

@@ -100,9 +100,12 @@ func (jetStream) Promise(t *driver.Trial) (runrecord.Promise, error) {
 	}
 	if t.Case.Members() > 1 {
 		p.Order = driver.OrderNone // a message whose ack is missing is sent again, after later ones
-		if p.SlowReader != runrecord.SlowDrops {
-			p.Delivery = driver.AtLeastOnce
-		}
+	}
+	if (t.Case.Members() > 1 || t.Case.Fault.Planned()) && p.SlowReader != runrecord.SlowDrops {
+		p.Delivery = driver.AtLeastOnce
+	}
+	if t.Case.Fault.Kills() && anyStream(t, jetStreamStorage, "memory") {
+		return p, errors.New("storage=memory: the streams would end with the server that --fault kills")
 	}
 	return p, nil
 }
@@ -180,8 +183,9 @@ func (p *jetStreamPublisher) PublishFunc(
 }
 
 func (jetStream) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Subscribers, error) {
-	const pushBack = false // a consumer asks only for as many messages as it has room for
-	connected, err := dialNATSSubscribers(ctx, t, s, pushBack)
+	const pushBack = false              // a consumer asks only for as many messages as it has room for
+	reconnect := t.Case.Fault.Planned() // the library resumes a consumer, whereas a new one would skip what was stored
+	connected, err := dialNATSSubscribers(ctx, t, s, pushBack, reconnect)
 	if err != nil {
 		return nil, err
 	}
@@ -298,11 +302,15 @@ func longestPause(c *workload.Case) time.Duration { return time.Hour + 2*c.Backl
 
 // durableConfig describes the consumer that the members of a group share.
 func durableConfig(c *workload.Case, name string) jetstream.ConsumerConfig {
+	ackWait := longestPause(c)
+	if c.Fault.Planned() { // only then does the server send again what was lost on its way to a member
+		ackWait = 2 * time.Second
+	}
 	return jetstream.ConsumerConfig{
 		Durable:           name,
 		DeliverPolicy:     jetstream.DeliverNewPolicy,
 		AckPolicy:         jetstream.AckExplicitPolicy,
-		AckWait:           longestPause(c),
+		AckWait:           ackWait,
 		InactiveThreshold: longestPause(c),
 		MaxAckPending:     2 * c.Members() * prefetch(c), // what the members hold, and as many acks on their way
 		MaxWaiting:        max(512, 4*c.Members()),       // pull requests; 512 is the server's default

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -16,6 +17,8 @@ type natsHooks struct {
 	onError  func(error)             // gets an error that the server reports on an open connection, such as a denied subject
 	onClosed func(error)             // gets the reason when the connection closes
 	wrap     func(net.Conn) net.Conn // replaces the TCP connection; may be nil
+	// reconnect lets the library connect again, to any node of the cluster, and keep its subscriptions.
+	reconnect bool
 }
 
 // Dial implements nats.CustomDialer.
@@ -27,12 +30,14 @@ func (h natsHooks) Dial(network, addr string) (net.Conn, error) {
 	return h.wrap(conn), nil
 }
 
-// dialNATS opens a connection, for core NATS or for JetStream. Reconnection is disabled, because messages would be lost
-// silently during a reconnect.
+// dialNATS opens a connection, for core NATS or for JetStream. Reconnection is disabled unless hooks ask for it, because
+// messages would be lost silently during a reconnect.
 func dialNATS(s *driver.Server, hooks natsHooks) (*nats.Conn, error) {
 	opts := nats.GetDefaultOptions()
 	opts.Servers = []string{"nats://" + s.Addr}
-	opts.AllowReconnect = false
+	opts.AllowReconnect = hooks.reconnect
+	// The library's pause of 2 s would count as the time that the server needs to recover.
+	opts.MaxReconnect, opts.ReconnectWait, opts.ReconnectJitter, opts.ReconnectJitterTLS = -1, 20*time.Millisecond, 0, 0
 	opts.Timeout = connectTimeout
 	opts.CustomDialer = hooks
 	opts.Secure = s.TLS != nil
@@ -48,6 +53,9 @@ func dialNATS(s *driver.Server, hooks natsHooks) (*nats.Conn, error) {
 		hooks.onClosed(err)
 	}
 	opts.AsyncErrorCB = func(_ *nats.Conn, _ *nats.Subscription, err error) {
+		if hooks.reconnect && !errors.Is(err, nats.ErrPermissionViolation) {
+			return // a failed write, or a missed heartbeat
+		}
 		if !errors.Is(err, nats.ErrSlowConsumer) { // a subscription counts the messages that it drops itself
 			hooks.onError(err)
 		}

@@ -16,7 +16,8 @@ import (
 
 func (natsCore) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Subscribers, error) {
 	pushBack := t.Case.Policy != workload.PolicyProduction
-	return dialNATSSubscribers(ctx, t, s, pushBack)
+	const reconnect = false // the benchmark does, after a fault
+	return dialNATSSubscribers(ctx, t, s, pushBack, reconnect)
 }
 
 // natsSubscribers spreads the subscriptions of one process over a fixed set of connections.
@@ -31,14 +32,15 @@ type natsSubscribers struct {
 }
 
 // dialNATSSubscribers opens the subscribers' connections.
-func dialNATSSubscribers(ctx context.Context, t *driver.Trial, s *driver.Server, pushBack bool) (*natsSubscribers, error) {
+func dialNATSSubscribers(ctx context.Context, t *driver.Trial, s *driver.Server, pushBack, reconnect bool) (*natsSubscribers, error) {
 	subs := &natsSubscribers{trial: t, subjects: s.Streams, pushBack: pushBack}
 	var err error
 	subs.conns, err = dialAll(ctx, t.Case.SubConns, func() (*natsSubscriberConn, error) {
 		c := &natsSubscriberConn{failure: driver.NewFailure()}
 		hooks := natsHooks{
-			onError:  c.end,
-			onClosed: func(err error) { c.end(fmt.Errorf("the server cut the subscriber off: %w", err)) },
+			reconnect: reconnect,
+			onError:   c.end,
+			onClosed:  func(err error) { c.end(fmt.Errorf("the server cut the subscriber off: %w", err)) },
 		}
 		if pushBack {
 			hooks.wrap = func(conn net.Conn) net.Conn { return driver.LimitReads(conn, t.InboxBytes(), c.queuedBytes) }

@@ -118,6 +118,8 @@ func measuredQuantity(c *runrecord.Case) string {
 		return "capacity"
 	case c.Backlog > 0:
 		return "backlog"
+	case c.Fault.Planned():
+		return "fault"
 	case c.MeasuresThroughput():
 		return "throughput"
 	default:

@@ -20,6 +20,7 @@ type metricKind struct {
 var (
 	latencies      = metricKind{"Latency, median", "latency", Nanoseconds}
 	queueingDelays = metricKind{"Queueing delay, median", "queueing delay", Nanoseconds}
+	deliveryStops  = metricKind{"Stop of delivery after a fault", "delivery stop", Nanoseconds}
 	capacities     = metricKind{"Capacity", "capacity", MsgsPerSec}
 	drainRates     = metricKind{"Drain rate of a backlog", "drain rate", BytesPerSec}
 	byteRates      = metricKind{"Delivered to all subscribers", "delivered", BytesPerSec}
@@ -27,10 +28,12 @@ var (
 )
 
 // metricKinds lists all kinds, in the order of their panels.
-var metricKinds = []metricKind{latencies, queueingDelays, capacities, drainRates, byteRates, messageRates}
+var metricKinds = []metricKind{latencies, queueingDelays, deliveryStops, capacities, drainRates, byteRates, messageRates}
 
 func (c cell) metricKind() metricKind {
 	switch {
+	case c.Case.Fault.Planned():
+		return deliveryStops
 	case !c.MainIsRate && c.shape.Queueing:
 		return queueingDelays
 	case !c.MainIsRate:

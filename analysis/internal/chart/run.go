@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"strings"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 )
 
@@ -44,7 +45,7 @@ func (r Run) addTo(g *gallery) {
 
 // timelineOf returns the picture of the run over time. It is usable even if there is an error.
 func timelineOf(about About, r *runrecord.Record, files fs.FS) (Timeline, error) {
-	f := Timeline{About: about, Trial: trialText(r), Unit: BytesPerSec, Backlog: r.Backlog}
+	f := Timeline{About: about, Trial: trialText(r), Unit: BytesPerSec, Backlog: r.Backlog, Fault: faultSpan(r)}
 	f.Title = timelineTitle(r)
 	if r.Case.Payload == 0 {
 		f.Unit = MsgsPerSec
@@ -66,8 +67,24 @@ func timelineOf(about About, r *runrecord.Record, files fs.FS) (Timeline, error)
 	return f, err
 }
 
+// faultSpan returns the period of the run's fault, or nil. One that has not ended lasts to the end of the run.
+func faultSpan(r *runrecord.Record) *Span {
+	if r.Fault == nil {
+		return nil
+	}
+	end := optional.Or(r.Fault.EndedAtNs, max(r.Fault.AtNs, r.Rates.WindowNs))
+	span := &Span{Name: "the fault's command", From: float64(r.Fault.AtNs) / nsPerSecond, To: float64(end) / nsPerSecond}
+	if r.Case.Fault.Kills() {
+		span.Name = "server killed, until it accepted clients again"
+	}
+	return span
+}
+
 func timelineTitle(r *runrecord.Record) string {
 	const title = "A run over time"
+	if r.Fault != nil && r.Fault.DeliveryStop != nil {
+		return title + ": delivery stopped for " + Nanoseconds.text(float64(r.Fault.DeliveryStop.Ns))
+	}
 	rate := r.Rates.DeliveredBytesPerSec
 	if rate != nil && r.Case.MeasuresThroughput() && r.Case.Payload > 0 {
 		return title + ": " + BytesPerSec.text(*rate) + " delivered"
@@ -139,6 +156,10 @@ func lossesOf(r *runrecord.Record) []Loss {
 	offered := r.Flow.Offered
 	failed := runrecord.OfAllCauses(c.Failed)
 	refused := runrecord.OfAllCauses(c.Refused)
+	rest := Loss{Name: "UNACCOUNTED", After: atSent, Count: c.Known(c.Unaccounted), Whole: c.Expected, Bad: true}
+	if r.LostToFault() {
+		rest.Name, rest.Bad = "lost to the fault", false
+	}
 	return []Loss{
 		// Counted in messages.
 		{Name: "failed to send", After: atOffered, Count: &failed, Whole: offered, Bad: true},
@@ -150,7 +171,7 @@ func lossesOf(r *runrecord.Record) []Loss {
 		{Name: "dropped by writers", After: atQueued, Count: c.Dropped.Writer, Whole: c.Expected},
 		{Name: "discarded on close", After: atQueued, Count: c.DiscardedOnClose, Whole: c.Expected},
 		{Name: "dropped by the client", After: atSent, Count: c.Dropped.Client, Whole: c.Expected},
-		{Name: "UNACCOUNTED", After: atSent, Count: c.Known(c.Unaccounted), Whole: c.Expected, Bad: true},
+		rest,
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"image/color"
 	"io"
 	"io/fs"
 	"math"
@@ -33,10 +34,30 @@ type Timeline struct {
 	Conn  string // name of the busiest connection; "" if unknown
 
 	Backlog *runrecord.Backlog // nil unless the subscribers paused
+	Fault   *Span              // nil unless the run had one
 
 	Intervals []Interval   // consecutive, starting at the end of the warm-up
 	Samples   []ConnSample // states of the busiest connection; the first is at the end of the warm-up
 }
+
+// Span is a period that is shaded in every panel, in seconds.
+type Span struct {
+	Name string  `json:"name"`
+	From float64 `json:"from"`
+	To   float64 `json:"to"`
+}
+
+// draw shades the period on a panel's data area. The line at its start shows a period that is too short to see.
+func (s *Span) draw(c draw.Canvas, x scale) {
+	if s == nil {
+		return
+	}
+	from, to := c.X(clampToAxis(x.at(s.From))), c.X(clampToAxis(x.at(s.To)))
+	c.FillPolygon(spanFill, []vg.Point{{X: from, Y: c.Min.Y}, {X: to, Y: c.Min.Y}, {X: to, Y: c.Max.Y}, {X: from, Y: c.Max.Y}})
+	c.StrokeLine2(draw.LineStyle{Color: spanEdge, Width: 0.8}, from, c.Min.Y, from, c.Max.Y)
+}
+
+var spanFill, spanEdge = color.NRGBA{R: 213, G: 94, A: 36}, color.NRGBA{R: 213, G: 94, A: 255}
 
 // Interval holds the statistics of one time slice of the run, as stored in intervals.json. It adds the
 // backlog to the fields that the run's record has.
@@ -78,7 +99,7 @@ func (f *Timeline) frame(width vg.Length) (frame, string) {
 		notes:      f.footnotes(),
 		sampleSize: "n = 1 trial",
 		height:     timelineHeight(panels, width),
-		draw:       func(c draw.Canvas) { drawOverTime(c, panels, end) },
+		draw:       func(c draw.Canvas) { drawOverTime(c, panels, end, f.Fault) },
 	}
 	if f.Trial != "" {
 		fr.sampleSize += ": " + f.Trial
@@ -97,6 +118,9 @@ func timelineHeight(panels []Panel, width vg.Length) vg.Length {
 
 func (f *Timeline) footnotes() []string {
 	var notes []string
+	if s := f.Fault; s != nil {
+		notes = append(notes, fmt.Sprintf("Shaded, from %.2f to %.2f s: %s.", s.From, s.To, s.Name))
+	}
 	if f.Conn != "" {
 		notes = append(notes,
 			"Congestion window, round trip, MTU and loss are those of the busiest connection end, "+f.Conn+".")
@@ -165,7 +189,7 @@ func (p Panel) constant() (value float64, ok bool) {
 }
 
 // drawOverTime draws the panels with a common time axis from 0 to endSeconds.
-func drawOverTime(c draw.Canvas, panels []Panel, endSeconds float64) {
+func drawOverTime(c draw.Canvas, panels []Panel, endSeconds float64, span *Span) {
 	x := scale{low: 0, high: endSeconds, from: 0, to: 1}
 	var plots []*plot.Plot
 	for i, panel := range panels {
@@ -179,7 +203,10 @@ func drawOverTime(c draw.Canvas, panels []Panel, endSeconds float64) {
 		} else {
 			hideTickLabels(&p.X)
 		}
-		p.Add(grid(p), onPlot(func(c draw.Canvas) { panel.draw(c, x, y) }))
+		p.Add(grid(p), onPlot(func(c draw.Canvas) {
+			span.draw(c, x)
+			panel.draw(c, x, y)
+		}))
 		plots = append(plots, p)
 	}
 	drawPanels(c, panels, plots)

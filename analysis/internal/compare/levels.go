@@ -156,6 +156,7 @@ func groupKey(c *cells.Cell, groupName, factor string) string {
 	parts := []string{
 		groupName,
 		strconv.FormatBool(c.MainIsRate),
+		strconv.FormatBool(c.Case.Fault.Planned()),
 		string(c.Case.LatencyKind()),
 		c.Host,
 		strings.Join(c.Perturbed, "+"),

@@ -39,6 +39,13 @@ func mainFigures(s *view.Session) []Figure {
 	}))
 	addIfMeasured("drain rate", fastestDrain, fastestDrain.Main)
 	addIfMeasured("time to catch up", fastestDrain, fastestDrain.Figure(runrecord.CatchUp))
+	shortestStop, longestStop := extremes(slices.DeleteFunc(slices.Clone(all), func(c namedCell) bool {
+		return !hasFault(*c.Cell) || c.Main.N == 0
+	}))
+	addIfMeasured("delivery stopped", shortestStop, shortestStop.Main)
+	if longestStop != shortestStop {
+		addIfMeasured("delivery stopped", longestStop, longestStop.Main)
+	}
 	addIfMeasured("highest rate", highestRate, highestRate.Main)
 	if slowest != fastest {
 		addIfMeasured("highest median latency", slowest, slowest.Main)
@@ -85,7 +92,7 @@ func splitByMainMetric(all []namedCell) (latencies, rates, capacities []namedCel
 		switch {
 		case c.Case.Ramp > 0: // the rate grew until the broker could not follow
 			capacities = append(capacities, c)
-		case c.Case.Backlog > 0: // a drain rate belongs to none of them
+		case c.Case.Backlog > 0 || c.Case.Fault.Planned(): // a drain rate or a stop belongs to none of them
 		case c.MainIsRate:
 			rates = append(rates, c)
 		default:

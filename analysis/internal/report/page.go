@@ -3,6 +3,8 @@ package report
 import (
 	"encoding/json"
 	"html/template"
+
+	"felix/analysis/internal/chart"
 )
 
 // Page is the content of a report. The fields are in display order.
@@ -87,9 +89,10 @@ type Chart struct {
 
 // Run is the timeline of a single trial, plotted by the page's script.
 type Run struct {
-	Name   string  `json:"-"`
-	End    float64 `json:"end"` // in seconds
-	Panels []Panel `json:"panels"`
+	Name   string      `json:"-"`
+	End    float64     `json:"end"` // in seconds
+	Panels []Panel     `json:"panels"`
+	Fault  *chart.Span `json:"fault,omitempty"` // shaded in every panel
 }
 
 // Panel holds the lines of a run that share an axis.

@@ -107,7 +107,7 @@ func embedRecords(p *Page, records []*runrecord.Record) error {
 // pageTimeline converts the timeline of a benchmark run to the data that the script of the HTML
 // report plots: a stack of panels, such as rates and latencies, on a common time axis.
 func pageTimeline(name string, timeline *chart.Timeline) Run {
-	run := Run{Name: name}
+	run := Run{Name: name, Fault: timeline.Fault}
 	for _, src := range timeline.Panels() {
 		panel := pagePanel(src)
 		for _, seconds := range panel.X {

@@ -121,6 +121,7 @@
     const box = find('panels');
     for (const plot of plots) plot.destroy();
     box.replaceChildren();
+    if (run.fault) box.append(make('p', `Shaded, from ${run.fault.from.toFixed(2)} to ${run.fault.to.toFixed(2)} s: ${run.fault.name}.`));
     const axis = { stroke: color('grey'), ticks: { stroke: color('light'), width: 1, size: 5 }, font: '12px Liberation Sans, Arial, Helvetica, sans-serif' };
     const grid = { stroke: color('faint'), width: 1 };
     plots = run.panels.map((panel, i) => {
@@ -142,7 +143,16 @@
       return new uPlot({
         width: box.clientWidth, height: last ? 124 : 100, legend: { show: false }, padding: [6, 8, 0, 0],
         cursor: { sync: { key: 'runs' }, y: false },
-        hooks: { setCursor: [u => {
+        hooks: { drawAxes: [u => {
+          if (!run.fault) return;
+          const [from, to] = [run.fault.from, run.fault.to].map(at => u.valToPos(Math.min(at, run.end), 'x', true));
+          u.ctx.save();
+          u.ctx.fillStyle = 'rgba(213, 94, 0, 0.15)';
+          u.ctx.fillRect(from, u.bbox.top, to - from, u.bbox.height);
+          u.ctx.fillStyle = 'rgb(213, 94, 0)';
+          u.ctx.fillRect(from, u.bbox.top, devicePixelRatio, u.bbox.height);
+          u.ctx.restore();
+        }], setCursor: [u => {
           tell(u.cursor.idx);
           find('at').textContent = u.cursor.idx === null || u.cursor.idx === undefined ? '' : 'at ' + panel.x[u.cursor.idx].toFixed(2) + ' s';
         }] },

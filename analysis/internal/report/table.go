@@ -84,7 +84,7 @@ func trialsOf(c *cells.Cell) []Trial {
 			Main: withUnit(c.Main.Metric, c.MainOf(t)),
 			Note: trialRemarks(t),
 		}
-		if !c.MainIsRate {
+		if !c.MainIsRate && !hasFault(*c) {
 			row.Tail = "p99 " + withUnit(runrecord.P99, t.Values.Of(runrecord.P99))
 		}
 		list = append(list, row)
@@ -133,6 +133,8 @@ var noValue = Value{Text: "–"}
 // tableColumnsFor returns the columns that follow the case name, chosen by what the cells measured.
 func tableColumnsFor(all []cells.Cell) []tableColumn {
 	switch {
+	case slices.ContainsFunc(all, hasFault):
+		return slices.Concat(faultColumns, multiSystemColumns)
 	case onlyOverload(all):
 		return overloadColumns
 	case cells.MeasuresOtherSystems(all):
@@ -163,6 +165,17 @@ var multiSystemColumns = []tableColumn{
 	{heading: "may be quoted", value: quotableValue, hideOnPhones: true},
 }
 
+var faultColumns = []tableColumn{
+	{heading: "delivery stopped", value: stopValue(runrecord.DeliveryStop)},
+	{heading: "publishing stopped", value: stopValue(runrecord.PublishStop), hideOnPhones: true},
+}
+
+func hasFault(c cells.Cell) bool { return c.Case.Fault.Planned() }
+
+func stopValue(m runrecord.Metric) func(*cells.Cell) Value {
+	return func(c *cells.Cell) Value { return figureValue(c.Figure(m)) }
+}
+
 // overloadColumns centre on the share of messages that arrived, which matters most under overload.
 var overloadColumns = []tableColumn{
 	{heading: "offered", value: offeredValue, hideOnPhones: true},
@@ -180,10 +193,11 @@ func brokerMemoryValue(c *cells.Cell) Value { return textValue(c.BrokerMBText())
 func lostValue(c *cells.Cell) Value         { return textValue(c.LostText()) }
 func promiseValue(c *cells.Cell) Value      { return textValue(c.Promise) }
 
-// unlessThroughput hides a latency for throughput cells, whose messages mostly wait in full queues.
+// unlessThroughput hides a latency for throughput cells, whose messages mostly wait in full queues, and for cells with a
+// fault, where it depends on the length of the run.
 func unlessThroughput(latency func(*cells.Cell) Value) func(*cells.Cell) Value {
 	return func(c *cells.Cell) Value {
-		if c.MainIsRate {
+		if c.MainIsRate || hasFault(*c) {
 			return noValue
 		}
 		return latency(c)
@@ -195,8 +209,8 @@ func deliveredValue(c *cells.Cell) Value {
 	if c.MainIsRate {
 		return figureValue(c.Main)
 	}
-	if c.Case.Load == workload.LoadClosed {
-		return noValue // the publisher waits for acks, so the rate only mirrors the latency
+	if c.Case.Load == workload.LoadClosed || hasFault(*c) {
+		return noValue // the rate only mirrors the latency, or the stop
 	}
 	return figureValue(c.Rate)
 }

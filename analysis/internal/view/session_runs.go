@@ -103,7 +103,7 @@ func (s *Session) runPerCell(limit int, pick func(*cells.Cell) *cells.Trial) []R
 }
 
 // NotableRuns returns the runs whose timelines are most worth plotting: a typical run at the highest
-// rate, a slow outlier, and the runs that dropped the largest share of messages.
+// rate, a slow outlier, the runs that dropped the largest share of messages, and runs with a fault.
 func (s *Session) NotableRuns() []Run {
 	var runs []Run
 	if c := s.fastestCell(); c != nil {
@@ -115,7 +115,19 @@ func (s *Session) NotableRuns() []Run {
 	for _, trial := range s.lossiestTrials() {
 		runs = append(runs, s.runOfTrial(trial, "A run with losses"))
 	}
+	for _, run := range s.runPerCell(MaxTimelineRuns, trialWithFault) {
+		run.Reason = "A run with a fault"
+		runs = append(runs, run)
+	}
 	return runs
+}
+
+// trialWithFault returns a trial of c if its case has a fault. If none is valid, the first one shows what went wrong.
+func trialWithFault(c *cells.Cell) *cells.Trial {
+	if !c.Case.Fault.Planned() || len(c.Trials) == 0 {
+		return nil
+	}
+	return cmp.Or(c.TypicalTrial(), &c.Trials[0])
 }
 
 // fastestCell returns the cell with the highest median rate, or nil if no cell has a comparable rate.

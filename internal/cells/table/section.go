@@ -34,6 +34,7 @@ const (
 	overloadSection
 	capacitySection
 	backlogSection
+	faultSection
 )
 
 var sectionTitles = [...]string{
@@ -43,6 +44,7 @@ var sectionTitles = [...]string{
 	overloadSection:   "overload: what became of the messages",
 	capacitySection:   "capacity: the highest rate that the system followed, of all publishers together",
 	backlogSection:    "backlog: drain rate of all subscribers together, time to catch up, and p99 of publishes",
+	faultSection:      "fault: how long delivery and publishing stopped, and the deliveries lost in all trials",
 }
 
 // sections divides the cells into sections by kind, omitting empty sections.
@@ -62,6 +64,8 @@ func kindOf(c *cells.Cell) sectionKind {
 	switch {
 	case c.Case.Backlog > 0:
 		return backlogSection
+	case c.Case.Fault.Planned():
+		return faultSection
 	case c.Case.Overload:
 		return overloadSection
 	case c.Case.Ramp > 0: // the offered rate rises until the system can't follow

@@ -40,14 +40,14 @@ func (s *section) figureColumns() []column {
 	if s.kind == latencySection || s.kind == queueingSection {
 		columns = append(columns, column{head: "p99", text: p99Text})
 	}
-	if s.kind != capacitySection && s.kind != backlogSection {
+	if s.kind != capacitySection && s.kind != backlogSection && s.kind != faultSection {
 		columns = append(columns, column{head: "msg/s", droppable: true, text: rateText})
 	}
-	if s.kind == throughputSection || otherSystems {
+	if s.kind == throughputSection || otherSystems && s.kind != faultSection {
 		columns = append(columns, column{head: "CPU s/GB", text: cpuText})
 	}
 	columns = append(columns, s.furtherMetricColumns()...)
-	if otherSystems {
+	if otherSystems || s.kind == faultSection {
 		columns = append(columns,
 			column{head: "broker MB", text: (*cells.Cell).BrokerMBText},
 			column{head: "lost", text: (*cells.Cell).LostText},
@@ -85,6 +85,8 @@ func (s *section) mainHead() string {
 		return "delivered [95 %]"
 	case backlogSection:
 		return "drain [95 %]"
+	case faultSection:
+		return "delivery-stop [95 %]"
 	case capacitySection:
 		return "capacity [95 %]"
 	}

@@ -193,6 +193,9 @@ func (m *DurationModel) publishSeconds(c *workload.Cell) float64 {
 	switch {
 	case c.Case.Backlog > 0: // assuming that the drain takes as long as the fill
 		return (workload.LeadInOf(c.Sizes.Duration) + 2*c.Case.Backlog.FillTime(&c.Case)).Seconds()
+	case c.Case.Fault.Planned():
+		const recovery = 10 * time.Second // a guess
+		return max(c.Sizes.Duration, c.Case.Fault.At+c.Case.Fault.Down+recovery+workload.FaultSettleTime).Seconds()
 	case c.Case.Burst > 0:
 		return float64(c.Case.Burst) / rate
 	case c.Sizes.Total > 0 && c.Sizes.Duration > 0: // whichever ends first

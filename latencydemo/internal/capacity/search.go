@@ -134,6 +134,9 @@ func (s *capacitySearch) resolveWorkload(rate float64) (*plan.Plan, error) {
 	if err != nil {
 		return nil, cli.Usagef("the variable must name a YAML file of settings", "%w", err)
 	}
+	if o.Workload.Fault.Planned() {
+		return nil, cli.Usagef("find the capacity first, and then use --fault with --rate", "a search for the capacity cannot have a --fault")
+	}
 	o.Layers = layers
 	o.Workload.Rate = rate
 	o.Workload.Overload = true // keeps a trial valid when its rate is too high

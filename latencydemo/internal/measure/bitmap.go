@@ -77,9 +77,9 @@ func (s *seqBitmap) has(seq uint64) bool {
 // missing returns how many numbers below head have not arrived.
 func (s *seqBitmap) missing() uint64 { return s.head - s.delivered }
 
-// gaps returns the first maxResultRanges ranges of missing numbers below head.
-func (s *seqBitmap) gaps() []SeqRange {
-	var list rangeList
+// gaps returns the first limit ranges of missing numbers below head.
+func (s *seqBitmap) gaps(limit int) []SeqRange {
+	list := rangeList{limit: limit}
 	for r := range s.absent() {
 		if r.First >= s.head || list.unlisted > 0 {
 			break

@@ -2,6 +2,7 @@ package measure
 
 import (
 	"fmt"
+	"slices"
 
 	"felix/internal/optional"
 	"felix/internal/runrecord"
@@ -13,12 +14,14 @@ type Ledger struct {
 	// Counts holds the totals over all subscribers. A drop total is nil if the count of any subscriber is unknown, but
 	// Unaccounted still excludes the known drops. The caller fills in Published, Refused, Failed and ExpectedUnknown.
 	runrecord.Counts
-	Unexpected  int64               // total of SubscriberAccount.Unexpected
-	Subscribers []SubscriberAccount // a group has one account
+	Unexpected       int64               // total of SubscriberAccount.Unexpected
+	InDoubtDelivered int64               // total of SubscriberAccount.InDoubtDelivered
+	Subscribers      []SubscriberAccount // a group has one account
 
 	// The caller sets the guarantee by which Faults judges.
 	AtLeastOnce  bool // duplicates are no fault
 	Acknowledged bool // the server has acknowledged every expected message
+	MayLose      bool // the server has failed, and need not keep messages through that
 }
 
 // SubscriberAccount compares what one subscriber should have received with what arrived:
@@ -34,7 +37,10 @@ type SubscriberAccount struct {
 	// Unexpected counts messages that arrived although they were refused, failed or never sent. Each unexpected message
 	// masks one lost message in the formulas above.
 	Unexpected int64
-	Result     ReceiverResult // what the subscriber recorded
+	// InDoubtDelivered counts failed messages that arrived, if Reported.ServerFailed. They are expected then.
+	InDoubtDelivered int64
+	Listed           bool           // Missing, Duplicated and Reordered are complete
+	Result           ReceiverResult // what the subscriber recorded
 }
 
 // Reported holds the drops that the broker and the clients counted after the warm-up.
@@ -47,6 +53,8 @@ type Reported struct {
 	Subscribers map[string]runrecord.Dropped
 	// Discarded counts the messages discarded on close, by ReceiverResult.ID.
 	Discarded map[string]uint64
+	// ServerFailed says that a message without an answer may or may not arrive.
+	ServerFailed bool
 }
 
 // Account builds the Ledger by comparing what was sent with what arrived. If a subscriber produced no result, pass the
@@ -81,6 +89,7 @@ func LedgerOf(accounts []SubscriberAccount) Ledger {
 		l.Lost += a.Lost
 		l.Unaccounted += a.Unaccounted
 		l.Unexpected += a.Unexpected
+		l.InDoubtDelivered += a.InDoubtDelivered
 		l.Duplicate += a.Duplicate
 		l.Reordered += int64(a.Result.Reordered)
 		l.Foreign += int64(a.Result.Foreign)
@@ -127,6 +136,13 @@ func accountOf(r ReceiverResult, senders []sentBy, reported Reported) Subscriber
 	}
 	a.setReportedDrops(reported)
 	missingIsExact := a.setExpectedAndMissing(senders)
+	a.Listed = missingIsExact && !slices.ContainsFunc(r.Publishers, func(got Received) bool { return got.Truncated })
+	if reported.ServerFailed {
+		for _, sent := range senders {
+			a.InDoubtDelivered += int64(rangesLen(subtract(sent.InDoubt, r.missingOf(sent.publisher, sent.Offered))))
+		}
+		a.Expected += a.InDoubtDelivered
+	}
 
 	a.Lost = a.Expected - a.Delivered
 	a.Unaccounted = a.Lost - a.explainedLosses()
@@ -236,6 +252,8 @@ func (l Ledger) Faults(lossless bool) []string {
 		switch lost := a.Lost + a.Unexpected; {
 		case l.ExpectedUnknown:
 			found.addUnknownTotal(a)
+		case l.MayLose:
+			found.addUnexpected(a)
 		case l.AtLeastOnce && l.Acknowledged && lost > 0:
 			found.addIfNonzero(lost, fmt.Sprintf("of %d acknowledged messages lost, though delivery is at least once", a.Expected))
 			found.addUnexpected(a)

@@ -3,6 +3,7 @@ package measure_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -215,6 +216,69 @@ func TestTrialAgainstModel(t *testing.T) {
 			}
 			if d := cmp.Diff(wantMissing[a.ID], got); d != "" {
 				t.Errorf("seed %d: subscriber %s misses:\n%s", seed, a.ID, d)
+			}
+		}
+	}
+}
+
+// Of 100 messages, 10 to 19 are refused and 20 to 39 have no answer.
+func TestAccountAfterAFailureOfTheServer(t *testing.T) {
+	s := newSender(t, 0, 1, 0)
+	s.Mark()
+	all := payloads(100, 0)
+	for i := 0; i < 100; i += 10 {
+		b := write(s, 0, all[i:i+10], start, start)
+		s.Published(b, start)
+		switch i {
+		case 10:
+			s.Refused(b, "overloaded")
+		case 20, 30:
+			s.Failed(b, "connection lost")
+		}
+	}
+	for _, tt := range []struct {
+		name                      string
+		arrived                   [][]byte
+		mayLose                   bool
+		lost, inDoubt, unexpected int64
+		faults                    int
+	}{
+		{name: "some in doubt arrive", arrived: slices.Concat(all[:10], all[20:25], all[40:]), inDoubt: 5},
+		{name: "they make up for no loss", arrived: slices.Concat(all[:10], all[20:25], all[45:]), inDoubt: 5, lost: 5, faults: 1},
+		{name: "a loss that is allowed", arrived: slices.Concat(all[:10], all[45:]), mayLose: true, lost: 5},
+		{name: "a refused one is not in doubt", arrived: slices.Concat(all[:11], all[40:]), mayLose: true, lost: -1, unexpected: 1, faults: 1},
+	} {
+		r, err := measure.NewReceiver(measure.ReceiverConfig{ID: "a", Tag: tag, Publishers: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.RecordBatch(tt.arrived, start)
+		l := measure.Account([]measure.SenderResult{s.Result()}, []measure.ReceiverResult{r.Result()}, measure.Reported{ServerFailed: true})
+		l.AtLeastOnce, l.Acknowledged, l.MayLose = true, true, tt.mayLose
+		if faults := l.Faults(true); l.Lost != tt.lost || l.InDoubtDelivered != tt.inDoubt || l.Unexpected != tt.unexpected || len(faults) != tt.faults {
+			t.Errorf("%s: lost %d, in doubt %d, unexpected %d, faults %q", tt.name, l.Lost, l.InDoubtDelivered, l.Unexpected, faults)
+		}
+	}
+}
+
+func TestListMore(t *testing.T) {
+	const gaps = 3000
+	s := newSender(t, 0, 1, 0)
+	s.Mark()
+	all := payloads(2*gaps, 0)
+	s.Published(write(s, 0, all, start, start), start)
+	for _, group := range []*measure.GroupConfig{nil, {Members: 1, ByMember: true}} {
+		for _, more := range []bool{false, true} {
+			r, err := measure.NewReceiver(measure.ReceiverConfig{Tag: tag, Publishers: 1, Group: group, ListMore: more})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for i := 1; i < len(all); i += 2 {
+				r.RecordBatch([][]byte{all[i], all[i]}, start)
+			}
+			a := measure.Account([]measure.SenderResult{s.Result()}, []measure.ReceiverResult{r.Result()}, measure.Reported{}).Subscribers[0]
+			if a.Listed != more || (len(a.Missing) == gaps) != more || (len(a.Duplicated) == gaps) != more {
+				t.Errorf("more %t: listed %t, %d missing and %d duplicate ranges", more, a.Listed, len(a.Missing), len(a.Duplicated))
 			}
 		}
 	}

@@ -27,6 +27,8 @@ type ReceiverConfig struct {
 	PayloadLen int
 	// Fillers holds the expected content for each message length. If Fillers is empty, only the length is checked.
 	Fillers []*Filler
+	// ListMore raises the limit on the result's ranges of missing, duplicate and reordered messages, from 1,024 to 262,144.
+	ListMore bool
 	// Tracer is optional. It records the arrival of traced messages under the id Subscription.
 	Tracer       *Tracer
 	Subscription uint64
@@ -191,12 +193,20 @@ func (r *Receiver) switchLane(publisher uint16) {
 		return
 	}
 	r.current.publisher, r.current.listed = publisher, true
+	r.current.duplicated.limit, r.current.reordered.limit = r.maxRanges(), r.maxRanges()
 	if r.group != nil {
 		r.current.group = newGroupLane()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.listed = append(r.listed, r.current)
+}
+
+func (r *Receiver) maxRanges() int {
+	if r.cfg.ListMore {
+		return maxGaps
+	}
+	return maxResultRanges
 }
 
 func (r *Receiver) recordWarmup(now int64) {
@@ -316,11 +326,12 @@ type Received struct {
 	Publisher uint16     `json:"publisher"`
 	Head      uint64     `json:"head"` // the highest sequence number that arrived, plus 1
 	Gaps      []SeqRange `json:"gaps,omitempty"`
-	// Untracked counts the missing messages omitted from Gaps, which holds at most 1,024 ranges.
+	// Untracked counts the missing messages omitted from Gaps; see ReceiverConfig.ListMore.
 	Untracked uint64 `json:"untracked,omitempty"`
-	// The messages that arrived again, and those that arrived out of order, in the first 1,024 ranges of each.
+	// The messages that arrived again, and those that arrived out of order, in at most as many ranges as Gaps.
 	Duplicated []SeqRange `json:"duplicated,omitempty"`
 	Reordered  []SeqRange `json:"reordered,omitempty"`
+	Truncated  bool       `json:"truncated,omitempty"` // one of these two lists is incomplete
 }
 
 // Result returns everything recorded.
@@ -348,7 +359,7 @@ func (r *Receiver) Result() ReceiverResult {
 		if set.head == 0 { // nothing arrived from this publisher
 			continue
 		}
-		res.Publishers = append(res.Publishers, set.received())
+		res.Publishers = append(res.Publishers, set.received(r.maxRanges()))
 	}
 	if r.group != nil && r.group.Members > 1 {
 		res.Members = slices.Clone(r.group.byMember)
@@ -356,10 +367,10 @@ func (r *Receiver) Result() ReceiverResult {
 	return res
 }
 
-func (l *lane) received() Received {
-	gaps, missing := slices.Clone(l.gaps[:min(len(l.gaps), maxResultRanges)]), l.missing()
+func (l *lane) received(maxRanges int) Received {
+	gaps, missing := slices.Clone(l.gaps[:min(len(l.gaps), maxRanges)]), l.missing()
 	if l.group != nil {
-		gaps, missing = l.group.measured.gaps(), l.group.measured.missing()
+		gaps, missing = l.group.measured.gaps(maxRanges), l.group.measured.missing()
 	}
 	return Received{
 		Publisher:  l.publisher,
@@ -368,6 +379,7 @@ func (l *lane) received() Received {
 		Untracked:  missing - rangesLen(gaps),
 		Duplicated: normalize(l.duplicated.ranges),
 		Reordered:  normalize(l.reordered.ranges),
+		Truncated:  l.duplicated.unlisted+l.reordered.unlisted > 0,
 	}
 }
 

@@ -222,8 +222,9 @@ type Progress struct {
 }
 
 // AddExpected adds to perStream, which has an element for each stream, how many messages of the given phase every subscriber
-// should receive from this publisher. It must not be called concurrently with publishing or ack handling.
-func (s *Sender) AddExpected(phase Phase, perStream []int64) {
+// should receive from this publisher. With inDoubt, it adds those that have failed and may still arrive. It must not be called
+// concurrently with publishing or ack handling.
+func (s *Sender) AddExpected(phase Phase, perStream []int64, inDoubt bool) {
 	if !phase.valid() {
 		return
 	}
@@ -231,6 +232,9 @@ func (s *Sender) AddExpected(phase Phase, perStream []int64) {
 		unsent := s.unsent.seqs[phase].get(stream).count
 		refused := s.refused.seqs[phase].get(stream).count
 		failed := s.failed.seqs[phase].get(stream).count
+		if inDoubt {
+			failed = 0
+		}
 		perStream[stream] += int64(*offered - unsent - refused - failed)
 	}
 }
@@ -272,6 +276,8 @@ type SentStream struct {
 	// refused and failed messages. ExcludedUnlisted counts the messages omitted because of this limit.
 	Excluded         []SeqRange `json:"excluded,omitempty"`
 	ExcludedUnlisted uint64     `json:"excluded_lost,omitempty"`
+	// InDoubt is the part of Excluded that was not refused.
+	InDoubt []SeqRange `json:"in_doubt,omitempty"`
 }
 
 // Expected returns how many messages each subscriber of the stream should receive.
@@ -323,6 +329,7 @@ func (s *Sender) sentStream(stream uint16, offered uint64) SentStream {
 		Failed:           unsent.count + failed.count,
 		Excluded:         normalize(slices.Concat(unsent.ranges, refused.ranges, failed.ranges)),
 		ExcludedUnlisted: unsent.unlisted + refused.unlisted + failed.unlisted,
+		InDoubt:          normalize(slices.Concat(unsent.ranges, failed.ranges)),
 	}
 }
 

@@ -175,8 +175,9 @@ func (r SeqRange) Len() uint64 { return r.Last - r.First + 1 }
 const maxResultRanges = 1024
 
 // rangeList collects sequence numbers that are added mostly in order. It counts every number, but stores at most
-// maxResultRanges ranges.
+// limit ranges.
 type rangeList struct {
+	limit    int // 0 means maxResultRanges
 	ranges   []SeqRange
 	count    uint64 // all numbers added
 	unlisted uint64 // numbers included in count but not stored in ranges
@@ -189,7 +190,7 @@ func (l *rangeList) add(r SeqRange) {
 		l.ranges[n-1].Last = r.Last
 		return
 	}
-	if len(l.ranges) == maxResultRanges {
+	if len(l.ranges) == cmp.Or(l.limit, maxResultRanges) {
 		l.unlisted += r.Len()
 		return
 	}

@@ -100,6 +100,7 @@ func flagRows(t *testing.T) []flagRow {
 		{"partitions", "100", nil, func(g *given) { g.Case.Partitions = 100 }},
 		{"keys", "1000", nil, func(g *given) { g.Case.Keys = 1000 }},
 		{"backlog", "1GB", nil, func(g *given) { g.Case.Backlog = 1e9 }},
+		{"fault", "at=2s,run=a, b", nil, func(g *given) { g.Case.Fault = workload.Fault{At: 2 * time.Second, Run: "a, b"} }},
 		{"load", "flood", nil, func(g *given) { g.Case.Load = workload.LoadFlood }},
 		{"rate", "2500.5", nil, func(g *given) { g.Case.Rate = 2500.5 }},
 		{"ramp", "500ms", nil, func(g *given) { g.Case.Ramp = workload.Ramp(500 * time.Millisecond) }},

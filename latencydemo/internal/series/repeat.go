@@ -95,11 +95,14 @@ func addBriefStatistics(p *cli.Page, c *cells.Cell) {
 		highest := unit.Number(slices.Max(values))
 		p.Line("trials", "%s   from %s to %s %s, in their order", sparkline, lowest, highest, unit.Name)
 	}
-	if !c.MainIsRate && c.P99.N > 0 {
+	if !c.MainIsRate && !c.Case.Fault.Planned() && c.P99.N > 0 {
 		p.Line("p99", "%s", figureText(c.P99))
 	}
 	if c.Case.Backlog > 0 {
 		p.Line("catch-up", "%s", figureText(c.Figure(runrecord.CatchUp)))
+	}
+	if c.Case.Fault.Planned() {
+		p.Line("publishing", "%s", figureText(c.Figure(runrecord.PublishStop)))
 	}
 	if hasSlowTrials := c.SlowModes.K > 0; hasSlowTrials {
 		p.Toned(cli.Doubtful, "slow modes", "%s", slowText(c))
@@ -111,7 +114,7 @@ func addBriefStatistics(p *cli.Page, c *cells.Cell) {
 
 // addAllStatistics adds every statistic, whether unusual or not.
 func addAllStatistics(p *cli.Page, c *cells.Cell) {
-	if c.MainIsRate {
+	if c.MainIsRate || c.Case.Fault.Planned() {
 		p.Line(c.Main.Metric.Label(), "%s", figureText(c.Main))
 	} else {
 		p.Line("p50", "%s", figureText(c.P50))

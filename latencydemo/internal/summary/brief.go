@@ -37,6 +37,7 @@ func (s *summary) brief() {
 	if measured {
 		s.rateOverTime()
 		printBacklog(s.Page, s.run.Backlog)
+		printFault(s.Page, s.run)
 		s.briefLatency()
 		s.lead()
 		s.deliveredAndDropped()
@@ -57,10 +58,10 @@ func (s *summary) brief() {
 	s.Limit(briefLines, verboseHint)
 }
 
-// rateOverTime adds a sparkline of the delivery rate, if the main result of the run is a rate.
+// rateOverTime adds a sparkline of the delivery rate, if the main result of the run is a rate, or it has a fault.
 func (s *summary) rateOverTime() {
 	const minIntervals = 3 // fewer intervals show no trend
-	if !s.run.Case.MeasuresRate() || len(s.run.Intervals) < minIntervals {
+	if !s.run.Case.MeasuresRate() && s.run.Fault == nil || len(s.run.Intervals) < minIntervals {
 		return
 	}
 	rates, baseUnit := deliveryRates(s.run)

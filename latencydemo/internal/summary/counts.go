@@ -83,7 +83,7 @@ func droppedText(d *runrecord.Dropped) string {
 func (s *summary) deliveredAndDropped() {
 	c := &s.run.Counts
 	notable := c.Lost != 0 || s.run.Case.Burst != 0
-	if c.ExpectedUnknown || !notable {
+	if c.ExpectedUnknown || !notable || s.run.Fault != nil { // printFault has these counts
 		return
 	}
 	text := fmt.Sprintf("%d expected", c.Expected)
@@ -200,7 +200,11 @@ func (s *summary) ranges(label string, maxRanges int, of func(*runrecord.Subscri
 		}
 	}
 	if ranges > maxRanges {
-		s.Line("", "and %d more ranges, in the record", ranges-maxRanges)
+		if s.run.Fault != nil {
+			s.Line("", "and more ranges, in the session's %s", runrecord.FaultFile)
+		} else {
+			s.Line("", "and %d more ranges, in the record", ranges-maxRanges)
+		}
 	}
 }
 

@@ -49,6 +49,7 @@ func (s *summary) details() {
 	measured := s.run.Counts.Expected > 0 || s.run.Counts.Published > 0
 	if measured {
 		printBacklog(s.Page, s.run.Backlog)
+		printFault(s.Page, s.run)
 		s.latency()
 		s.rates()
 		s.flow()

@@ -64,6 +64,9 @@ func trialFigures(r *runrecord.Record) string {
 		return trialThroughputText(r)
 	case r.Case.Backlog > 0:
 		return trialBacklogText(r.Backlog)
+	case r.Case.Fault.Planned():
+		figure, text := faultFigure(r)
+		return fmt.Sprintf("%12s %s", figure, text)
 	case r.Case.Ramp > 0: // the rate rises until the system cannot follow
 		return trialCapacityText(r)
 	default:

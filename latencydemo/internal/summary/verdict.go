@@ -76,6 +76,8 @@ func (s *summary) mainFigure() (figure, text string) {
 		return fmt.Sprintf("%d of %d", counts.Delivered, counts.Expected), "deliveries of a burst arrived"
 	case s.run.Case.Backlog > 0:
 		return backlogFigure(s.run.Backlog)
+	case s.run.Case.Fault.Planned():
+		return faultFigure(s.run)
 	case s.run.Case.Ramp > 0:
 		return s.rampFigure()
 	case s.run.Case.MeasuresThroughput():

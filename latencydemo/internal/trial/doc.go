@@ -6,6 +6,7 @@
 //	role    what processes say to each other
 //	usage   what a process and a machine did
 //	target  the system under test
+//	redial  clients that outlast a fault
 //	drive   the load
 //	child   roles as processes
 //	ranks   other machines

@@ -116,7 +116,8 @@ func (t *trial) startMeasuring() bool {
 
 // measurePhase publishes the messages to measure. The publishers stop at the limit that the user has
 // set. Without a limit, a throughput trial ends once it is large enough, and a trial with a rising
-// rate ends once the system falls behind. A trial with a backlog ends once its subscribers have caught up.
+// rate ends once the system falls behind. A trial with a backlog ends once its subscribers have caught up, and one
+// with a fault once messages flow again.
 func (t *trial) measurePhase(ctx context.Context) {
 	idle := role.NewIdleWatch(t.phaseTimeout() + t.LongestGap())
 	rest := restPolls{slicer: t.slicer}
@@ -126,6 +127,11 @@ func (t *trial) measurePhase(ctx context.Context) {
 	if t.Case.Backlog > 0 {
 		t.Backlog = judge.NewBacklogWatch(t.Plan)
 		defer t.subs.Enter(role.Draining) // the run may end during the pause
+	}
+	var fault *saboteur
+	if t.Case.Fault.Planned() {
+		fault = newSaboteur(t)
+		defer fault.stop()
 	}
 
 	poll := func() (end bool) {
@@ -143,12 +149,15 @@ func (t *trial) measurePhase(ctx context.Context) {
 			t.ClientCutOff = true
 			return true
 		}
-		if idle.Stalled(pub.Published + arrived(subs) + rest.poll()) {
+		if idle.Stalled(pub.Published+arrived(subs)+rest.poll()) && !t.Fault.Disturbed() {
 			t.Invalidate("stalled: nothing could be published for %v", t.Sizes.IdleTimeout)
 			return true
 		}
 		if t.Backlog != nil {
 			return followBacklog(t, pub, subs)
+		}
+		if fault != nil {
+			return fault.follow(subs)
 		}
 		largeEnough := t.EndsBySize() && sizing.MayStop(reached)
 		if !t.FellBehind {
@@ -202,7 +211,9 @@ func (t *trial) drain(ctx context.Context) {
 			subs = t.subs.Progress().Subs // refresh, because asking the broker may have been slow
 		}
 		if idle.Stalled(arrived(subs)) {
-			t.Warn("drain: stopped waiting for %d missing deliveries after %v without any", missing, t.Sizes.IdleTimeout)
+			if t.Fault == nil { // otherwise that is how losses are found
+				t.Warn("drain: stopped waiting for %d missing deliveries after %v without any", missing, t.Sizes.IdleTimeout)
+			}
 			return
 		}
 		delivered := arrived(subs) - arrivedBefore

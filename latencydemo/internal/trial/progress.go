@@ -28,6 +28,8 @@ func (t *trial) measuredShare(sizing workload.Sizing, reached workload.RunProgre
 	switch {
 	case t.Backlog != nil:
 		return t.Backlog.Share(reached.Elapsed)
+	case t.Fault != nil: // as if the system recovered at once
+		return fraction(reached.Elapsed, max(t.Sizes.Duration, t.Case.Fault.At+t.Case.Fault.Down+workload.FaultSettleTime))
 	case !limits.OpenEnded():
 		return shareDone(limits, published, reached.Elapsed)
 	case t.Case.Ramp > 0:

@@ -149,6 +149,7 @@ var unclaimed = map[string]string{
 	"bench":     "TestABBenchHead in matrix", "bench_build": "TestABBenchHead in matrix",
 	"probe.against": "against.txtar of latencydemo", "probe.ratio": "against.txtar of latencydemo", "probe.paired": "against.txtar of latencydemo",
 	"backlog":          "TestJetStreamBacklog in systems",
+	"fault":            "TestKilledServer in systems",
 	"promise.delivery": "TestGroupFaults", "promise.order": "TestGroupFaults",
 	"rates.lead": "TestSaturatingLoad", "case.warmup_ns": "TestSaturatingLoad",
 	"rates.capacity_msgs_per_sec": "TestRampFindsTheCapacity",

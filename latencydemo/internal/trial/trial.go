@@ -154,7 +154,7 @@ func (t *trial) tearDown() {
 	t.Results.Pubs = t.stopSide("publishers", t.pubs)
 	t.Results.Subs = t.stopSide("subscribers", t.subs)
 	t.Results.Broker = t.stopSide("broker", t.broker)
-	if r := t.Results.Broker; r != nil {
+	if r := t.Results.Broker; r != nil && t.Fault == nil { // a fault may have reset the counters
 		t.Results.Counters = r.Server
 	}
 	t.Results.Link = t.stopSide("link", t.link)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"felix/internal/cli"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 	"felix/internal/workload"
@@ -213,4 +214,17 @@ func (u *usersServer) testUsersTopic(t *testing.T) {
 	if stored := ends["orders"][0].Offset + ends["orders"][1].Offset; stored < 2*32 {
 		t.Errorf("the topic has %d messages, want those of both runs", stored)
 	}
+}
+
+func TestKillLosesNoAcknowledgedMessage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts Kafka twice")
+	}
+	if _, err := findInstallation(); err != nil {
+		racetest.Missing(t, "Kafka")
+	}
+	c := caseWith(t, "acks=all")
+	c.Partitions, c.GroupSize, c.Keys = 4, 2, 100
+	const mayLose = false
+	trialtest.Kill(t, c, mayLose)
 }

@@ -156,6 +156,9 @@ func (rabbitMQ) Promise(t *driver.Trial) (driver.Promise, error) {
 	if o.confirms && o.consumerAcks {
 		p.Delivery = driver.AtLeastOnce
 	}
+	if t.Case.Fault.Planned() && t.Case.Members() > 1 {
+		p.Order = driver.OrderNone // what one member has left unacknowledged goes to another, after later messages
+	}
 	files := t.Set[fileSystem]
 	if files == "" && !t.UsersServer { // the server does not run yet
 		files = disk.FileSystemOf(os.TempDir())

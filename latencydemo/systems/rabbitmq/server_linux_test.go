@@ -15,6 +15,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"felix/internal/cli"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
@@ -196,4 +197,17 @@ func TestMissingServer(t *testing.T) {
 	if !isUsage || strings.Contains(err.Error(), "\n") || !strings.Contains(usage.Hint, "apt-get install rabbitmq-server") {
 		t.Errorf("error %v, want one line, with a hint how to install the server", err)
 	}
+}
+
+func TestKillLosesNothingOfAQuorumQueue(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts RabbitMQ twice")
+	}
+	if _, err := findScript(); err != nil {
+		racetest.Missing(t, "rabbitmq-server")
+	}
+	c := caseWith(t, "queue_type=quorum")
+	c.GroupSize = 2
+	const mayLose = false
+	trialtest.Kill(t, c, mayLose)
 }

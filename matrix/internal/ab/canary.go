@@ -56,6 +56,9 @@ func canaryFlags(reference *runrecord.Record, share float64) (headFlags, baseFla
 	if reference.Case.Backlog > 0 {
 		return nil, nil, cli.Usagef("leave --canary out", "canary: it slows publishers, not the drain of %s", reference.Case.Key)
 	}
+	if reference.Case.Fault.Planned() {
+		return nil, nil, cli.Usagef("leave --canary out", "canary: it slows publishers, not the recovery of %s", reference.Case.Key)
+	}
 	if reference.Case.MeasuresRate() {
 		// Cap the publish rate. A delay would have no effect, because publishers already block on full
 		// queues.

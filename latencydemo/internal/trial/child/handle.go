@@ -20,7 +20,7 @@ import (
 // process plays one role, such as the broker or the publishers. It reads one-line commands and answers
 // with lines of JSON.
 //
-// Adopt takes the process over, and Stop or kill ends it. In between, one goroutine (readLines) reads
+// Adopt takes the process over, and Stop or Kill ends it. In between, one goroutine (readLines) reads
 // its output and passes each line on through a channel or a field guarded by mu.
 type Handle struct {
 	name      string // name of the role
@@ -77,7 +77,7 @@ func Adopt(ctx context.Context, name, host string, process role.Process, doc rol
 	}
 	go c.readLines()
 	if err := json.NewEncoder(c.process).Encode(doc); err != nil {
-		c.kill()
+		c.dismiss()
 		return nil, nil, fmt.Errorf("%s: %w", name, err)
 	}
 	ready, err := c.waitUntilReady(ctx, childStartTimeout+doc.Serve.ReadyTimeout+plan.ConnectTime(&doc.Case))
@@ -101,14 +101,14 @@ func (c *Handle) waitUntilReady(ctx context.Context, timeout time.Duration) (*ro
 	select {
 	case l := <-c.ready:
 		if l.Error != nil {
-			c.kill()
+			c.dismiss()
 			return nil, &cli.UsageError{Err: errors.New(l.Error.Text), Hint: l.Error.Hint}
 		}
 		return l.Ready, nil
 	case <-c.gone:
 		return nil, fmt.Errorf("the %v ended before it was ready: %w", c, c.exit)
 	case <-ctx.Done():
-		c.kill()
+		c.dismiss()
 		return nil, fmt.Errorf("the %v was not ready: %w", c, ctx.Err())
 	}
 }
@@ -210,22 +210,27 @@ func (c *Handle) Stop(ctx context.Context) (*role.Result, error) {
 			err = fmt.Errorf("the %v did not stop within %v", c, patience.Round(time.Second))
 		}
 	}
-	c.kill() // the process has ended now, so c.result needs no lock
+	c.dismiss() // the process has ended now, so c.result needs no lock
 	if c.result == nil {
 		return nil, errors.Join(err, c.waitForEnd())
 	}
 	return c.result, err
 }
 
-// kill closes the role's input, which makes a healthy role exit. If the process is still
-// running childKillDelay later, it is killed. kill returns when the process has ended.
-func (c *Handle) kill() {
+// dismiss closes the role's input, which makes a healthy role exit. If the process is still
+// running childKillDelay later, it is killed. dismiss returns when the process has ended.
+func (c *Handle) dismiss() {
 	_ = c.process.Close()
 	select {
 	case <-c.gone:
 		return
 	case <-time.After(childKillDelay):
 	}
+	c.Kill()
+}
+
+// Kill ends the process at once, and returns when it has ended.
+func (c *Handle) Kill() {
 	c.process.Kill()
 	<-c.gone
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"felix/latencydemo/internal/trial/role"
 )
@@ -48,6 +49,12 @@ func (c *Handle) Enter(phase role.BacklogPhase) {
 func (c *Handle) Counters(ctx context.Context) (*role.ServerCounts, error) {
 	answer, err := c.Ask(ctx, role.WordCounters)
 	return answer.Counters, err
+}
+
+// Restart implements role.Restarter for the role that runs a third-party server.
+func (c *Handle) Restart(ctx context.Context, down time.Duration) error {
+	_, err := c.Ask(ctx, fmt.Sprintf("%s %d", role.WordRestart, down))
+	return err
 }
 
 // say sends a command without waiting for an answer.

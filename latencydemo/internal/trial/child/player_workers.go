@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"felix/internal/runrecord"
 	"felix/latencydemo/internal/trial/drive"
@@ -66,6 +67,7 @@ func (r *player) openMachineKeeper() *usage.MachineKeeper {
 func (r *player) answer(ctx context.Context, worker role.Side, word string, arg int64) {
 	pubs, isPublisher := worker.(role.PublisherSide)
 	broker, isBroker := worker.(role.BrokerSide)
+	server, canRestart := worker.(role.Restarter)
 	keeper, isKeeper := worker.(*usage.MachineKeeper)
 	done := role.DoneLine{Word: word}
 	var err error
@@ -83,6 +85,8 @@ func (r *player) answer(ctx context.Context, worker role.Side, word string, arg 
 		return // no answer of its own: the pending warmup or measure command answers
 	case word == role.WordCounters && isBroker:
 		done.Counters, err = broker.Counters(ctx)
+	case word == role.WordRestart && canRestart:
+		err = server.Restart(ctx, time.Duration(arg))
 	case word == role.WordReserve && isKeeper:
 		aloneOnMachine := arg == 1 // no other instance of this program shares the machine
 		err = keeper.Reserve(ctx, aloneOnMachine)

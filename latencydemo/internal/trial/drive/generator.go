@@ -40,6 +40,7 @@ type generator struct {
 
 	lead   *leadClient // nil unless the load is saturating
 	intake *intake     // nil without a backlog
+	stops  *stopWatch  // nil without a fault
 
 	// Progress.
 	nextStream int         // index in streams
@@ -120,6 +121,9 @@ func (g *generator) run(ctx context.Context, phase measure.Phase, lim limit) err
 	}
 	for g.pending.len() > 0 {
 		g.settleOldest(ctx)
+	}
+	if g.stops != nil { // the publisher may never have recovered
+		g.stops.progress(g.clock.Now())
 	}
 	return err
 }

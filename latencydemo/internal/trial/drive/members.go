@@ -89,6 +89,9 @@ func (s *subscriber) record(m *member, payloads [][]byte, now int64) {
 		return
 	}
 	s.receiver.RecordBatch(payloads, now)
+	if s.stops != nil {
+		s.noteIfNew(now)
+	}
 	if s.cursor != nil {
 		s.cursor.advance(payloads)
 	}
@@ -104,6 +107,17 @@ func (s *subscriber) recordInGroup(m *member, payloads [][]byte, now int64) {
 	fresh := s.receiver.RecordFrom(origin, payloads, now)
 	if s.cursor != nil {
 		s.cursor.advance(fresh)
+	}
+	if s.stops != nil {
+		s.noteIfNew(now)
+	}
+}
+
+// noteIfNew counts the latest messages as progress, unless they were all duplicates.
+func (s *subscriber) noteIfNew(now int64) {
+	if n := s.receiver.Progress().Measured; n != s.delivered {
+		s.delivered = n
+		s.stops.progress(now)
 	}
 }
 

@@ -42,8 +42,13 @@ func (g *generator) settleOldest(ctx context.Context) bool {
 		g.sender.Failed(oldest.batch, publishFailureCause(err))
 		return ctx.Err() == nil
 	}
+	succeededAt := oldest.batch.Sent
 	if oldest.wantsAck {
-		g.sender.Acked(oldest.batch, g.clock.At(oldest.ack.At()))
+		succeededAt = g.clock.At(oldest.ack.At())
+		g.sender.Acked(oldest.batch, succeededAt)
+	}
+	if g.stops != nil {
+		g.stops.progress(succeededAt)
 	}
 	if g.intake != nil {
 		g.intake.took(oldest.batch, g.clock.At(oldest.ack.At()), oldest.wantsAck)

@@ -39,6 +39,7 @@ type publishers struct {
 	atMark     role.PublisherCounts // the clients' counters at the mark
 	lead       *lead                // nil unless the load is saturating
 	intake     *intake              // nil without a backlog
+	fault      *faultTime           // nil without a fault
 	slicer     *Slicer              // nil unless the trial runs in slices
 	leadResult *runrecord.Lead      // of the measurement
 	warnings   []string             // of the warm-up
@@ -65,6 +66,9 @@ func OpenPublishers(
 	}
 	if s.system, err = t.Publishers(ctx, a, s.monitor, target.PublisherTrace(s.tracer, clock)); err != nil {
 		return nil, err
+	}
+	if s.fault = newFaultTime(p, clock); s.fault != nil {
+		s.system = s.fault.reconnectPublishers(s.system, p, a, s.monitor)
 	}
 	for i := range p.Case.AllPublishers() {
 		if err := s.addGenerator(i, tag); err != nil {
@@ -94,7 +98,7 @@ func (s *publishers) addGenerator(publisher int, tag uint32) error {
 	g.shapes, g.alarms, g.changed = s.shapes, &s.alarms, s.changed
 	g.canary = sizes.Canary
 	g.turn = sizes.Turn
-	g.intake = s.intake
+	g.intake, g.stops = s.intake, s.fault.newStopWatch()
 	if s.lead != nil {
 		g.lead = s.lead.join(g.streams, &g.stop)
 	}
@@ -112,7 +116,8 @@ const (
 var endless = limit{maxMessages: unlimited, endAt: noDeadline}
 
 // Mark ends the warm-up. Everything counted so far is excluded from the results.
-func (s *publishers) Mark(context.Context, int64) error {
+func (s *publishers) Mark(_ context.Context, startNs int64) error {
+	s.fault.mark(startNs)
 	for _, g := range s.generators {
 		g.sender.Mark()
 		g.blocked = 0
@@ -219,7 +224,7 @@ func (s *publishers) share(messages int64, publisher int) int64 {
 func (s *publishers) publishedIn(phase measure.Phase) *role.Published {
 	p := &role.Published{Counts: make([]int64, s.plan.Case.AllStreams()), StreamsUse: s.streamsInUse()}
 	for _, g := range s.generators {
-		g.sender.AddExpected(phase, p.Counts)
+		g.sender.AddExpected(phase, p.Counts, s.fault != nil) // or one in doubt could stand in for one that is late
 	}
 	return p
 }
@@ -269,6 +274,9 @@ func (s *publishers) Stop(ctx context.Context) (*role.Result, error) {
 	for _, g := range s.generators {
 		r.Senders = append(r.Senders, g.sender.Result())
 		r.BlockedNs += g.blocked
+		if g.stops != nil {
+			r.LongestStop = longerStop(r.LongestStop, g.stops.longest)
+		}
 	}
 	return r, nil
 }

@@ -36,7 +36,8 @@ type Subscribers struct {
 	report   atomic.Pointer[func([]role.Position)] // receives the feedback; nil until ReportTo
 
 	board *progressBoard
-	pause *pause // nil without a backlog
+	pause *pause     // nil without a backlog
+	fault *faultTime // nil without a fault
 }
 
 // OpenSubscribers connects, makes every subscription, and starts receiving. tag
@@ -53,6 +54,9 @@ func OpenSubscribers(
 	s.system, err = t.Subscribers(ctx, a, s.monitor, target.SubscriberTrace(s.tracer, clock))
 	if err != nil {
 		return nil, err
+	}
+	if s.fault = newFaultTime(p, clock); s.fault != nil {
+		s.system = s.fault.reconnectSubscribers(s.system, p, a, s.monitor)
 	}
 	if p.Case.Load == workload.LoadSaturate {
 		s.feedback = newFeedback(&p.Case, p.Sizes.MaxBacklog, tag)
@@ -113,10 +117,7 @@ func (s *Subscribers) connect(ctx context.Context) ([]driver.Subscription, error
 	c := &s.plan.Case
 	subscriptions := make([]driver.Subscription, c.Subscribers())
 	g, failed := errgroup.WithContext(ctx)
-	g.SetLimit(1)
-	if c.System.Traits().ConcurrentSubscribe {
-		g.SetLimit(driver.MaxDials(len(subscriptions)))
-	}
+	g.SetLimit(subscribesAtOnce(c))
 	for i := range subscriptions {
 		g.Go(func() (err error) {
 			stream, index := i/c.SubscribersPerStream(), i%c.SubscribersPerStream()
@@ -132,6 +133,14 @@ func (s *Subscribers) connect(ctx context.Context) ([]driver.Subscription, error
 	return subscriptions, g.Wait()
 }
 
+// subscribesAtOnce returns how many calls of Subscribe may overlap.
+func subscribesAtOnce(c *workload.Case) int {
+	if !c.System.Traits().ConcurrentSubscribe {
+		return 1
+	}
+	return driver.MaxDials(c.Subscribers())
+}
+
 // newSubscriber prepares the measurements of group number index of a stream.
 func (s *Subscribers) newSubscriber(
 	subscriptions []driver.Subscription, stream, index int, tag uint32, fillers []*measure.Filler,
@@ -141,7 +150,7 @@ func (s *Subscribers) newSubscriber(
 	if err != nil {
 		return nil, err
 	}
-	sub := &subscriber{members: members, pause: s.pause, interleaved: c.Interleaved()}
+	sub := &subscriber{members: members, pause: s.pause, stops: s.fault.newStopWatch(), interleaved: c.Interleaved()}
 	if s.feedback != nil {
 		sub.cursor = s.feedback.newCursor(stream)
 	}
@@ -155,6 +164,7 @@ func (s *Subscribers) newSubscriber(
 		Group:         groupConfig(s.plan),
 		PayloadLen:    c.MessageBytes(),
 		Fillers:       fillers,
+		ListMore:      s.fault != nil,
 		Tracer:        s.tracer,
 		Subscription:  id,
 	})
@@ -166,6 +176,7 @@ func (s *Subscribers) newSubscriber(
 
 // Mark ends the warm-up. startNs is the time at which the measurement began.
 func (s *Subscribers) Mark(_ context.Context, startNs int64) error {
+	s.fault.mark(startNs)
 	for i, sub := range s.subs {
 		sub.mark(startNs)
 		if sub.warmupDropped.Load() > 0 {
@@ -183,6 +194,9 @@ func (s *Subscribers) Stop(ctx context.Context) (*role.Result, error) {
 	s.wg.Wait()
 	for _, sub := range s.subs {
 		r.Receivers = append(r.Receivers, sub.result())
+		if sub.stops != nil {
+			r.LongestStop = longerStop(r.LongestStop, sub.stops.longest)
+		}
 	}
 	r.Traces = s.tracer.Result()
 	r.Warn = closeWarning("subscribers", s.system.Close(ctx))
@@ -205,7 +219,9 @@ type subscriber struct {
 	members     []member
 	pause       *pause                // of all subscribers; nil without a backlog
 	interleaved bool                  // see Case.Interleaved
-	recording   sync.Mutex            // guards receiver and cursor if interleaved
+	recording   sync.Mutex            // guards receiver, cursor and stops if interleaved
+	stops       *stopWatch            // nil without a fault
+	delivered   int64                 // when stops was last told
 	receiver    *measure.Receiver     // verifies the messages and records their latencies
 	cursor      *cursor               // nil unless the load is saturating
 	dropped     uint64                // messages dropped by the client's own queue, when it was last asked

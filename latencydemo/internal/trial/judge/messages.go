@@ -37,9 +37,11 @@ func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
 	ledger.ExpectedUnknown = j.Results.Pubs == nil || cutOffMayHaveArrived
 	ledger.AtLeastOnce = j.Plan.Promise().Delivery == runrecord.AtLeastOnce
 	ledger.Acknowledged = j.Case.Acks != workload.AcksNone && j.Plan.Promise().Ack != runrecord.AckNone
+	ledger.MayLose = j.struck() && mayLoseToFault(&j.Case, j.Plan.Promise())
 	j.Reasons = append(j.Reasons, ledger.Faults(j.PromisesLossless())...)
 
 	r.Counts = countsRecord(merged, ledger)
+	recordFault(j, r, ledger, merged.Window.FirstPublishAt)
 	r.Flow = j.flowRecord(merged)
 	r.Subscribers = j.subscriberRecords(ledger)
 	r.Tenants = j.tenantRecords(senders, ledger)
@@ -73,7 +75,7 @@ func recordIntervals(r *runrecord.Record, series []measure.Interval) {
 
 // warnAboutFigures warns about conditions that could mislead a reader of the results.
 func (j *judgement) warnAboutFigures(r *runrecord.Record, w measure.Window) {
-	if r.Counts.Lost > 0 && r.Counts.Expected > 0 {
+	if r.Counts.Lost > 0 && r.Counts.Expected > 0 && r.Fault == nil {
 		j.Warn("latencies cover only delivered messages: %.1f %% of the expected deliveries were lost",
 			100*float64(r.Counts.Lost)/float64(r.Counts.Expected))
 	}
@@ -131,7 +133,9 @@ func (j *judgement) subscriberRecords(l measure.Ledger) []runrecord.Subscriber {
 			a.Unaccounted = max(0, a.Unaccounted)
 		}
 		if excess := len(a.Missing) - maxMissingRanges; excess > 0 {
-			j.Warn("%s: the record leaves out %d more ranges of missing messages", a.Name(), excess)
+			if !j.struck() { // otherwise a file has them
+				j.Warn("%s: the record leaves out %d more ranges of missing messages", a.Name(), excess)
+			}
 			a.Missing = a.Missing[:maxMissingRanges]
 		}
 		a.Duplicated = a.Duplicated[:min(len(a.Duplicated), maxMissingRanges)]
@@ -207,7 +211,7 @@ func (j *judgement) dropTotalExplains(unaccounted int64) bool {
 //	Client      in the subscriber's client
 //	Discarded   still queued in the broker when the subscription ended
 func (j *judgement) reportedDrops(receivers []role.ReceiverResult) measure.Reported {
-	all := measure.Reported{Subscribers: map[string]runrecord.Dropped{}, Discarded: map[string]uint64{}}
+	all := measure.Reported{Subscribers: map[string]runrecord.Dropped{}, Discarded: map[string]uint64{}, ServerFailed: j.struck()}
 	if final, warmup := j.Results.Counters, j.WarmupCounters; final != nil && warmup != nil {
 		all.Ingress = final.IngressDropsSince(warmup)
 	}

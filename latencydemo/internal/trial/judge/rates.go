@@ -174,7 +174,7 @@ const (
 )
 
 // judgeOpenLoop invalidates the trial if an open loop missed its rate, or published late although nothing
-// blocked it. If the trial overloads the system on purpose, these findings are only warnings.
+// blocked it. If the trial overloads the system on purpose, or has a fault, these findings are only warnings.
 func (j *judgement) judgeOpenLoop(r *runrecord.Record, m measure.Merged) {
 	fixedRate := j.Case.Load == workload.LoadOpen && j.Case.Ramp <= 0
 	rateKnown := r.Rates.PublishedMsgsPerSec != nil && m.Published >= 2
@@ -182,7 +182,7 @@ func (j *judgement) judgeOpenLoop(r *runrecord.Record, m measure.Merged) {
 		return
 	}
 	report := j.Invalidate
-	if j.Case.Overload {
+	if j.Case.Overload || j.struck() {
 		report = j.Warn
 	}
 	rate := *r.Rates.PublishedMsgsPerSec

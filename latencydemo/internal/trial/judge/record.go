@@ -34,8 +34,9 @@ type judgement struct {
 	*plan.Plan
 	Observed
 
-	suspended bool              // a process did not run for a while
-	journeys  []measure.Journey // the stages of each traced delivery
+	suspended   bool              // a process did not run for a while
+	journeys    []measure.Journey // the stages of each traced delivery
+	faultRanges []byte            // the content of runrecord.FaultFile
 }
 
 // record returns the record without its verdict. It also returns the merged measurements of publishers and subscribers,
@@ -238,6 +239,9 @@ func (j *judgement) extraFiles(r *runrecord.Record, merged *measure.Merged) (map
 		if files[tracesFile], err = j.tracesLines(); err != nil {
 			return nil, err
 		}
+	}
+	if len(j.faultRanges) > 0 {
+		files[runrecord.FaultFile] = j.faultRanges
 	}
 	if files[histogramsFile], err = json.Marshal(r.Latency); err != nil {
 		return nil, fmt.Errorf("histograms: %w", err)

@@ -93,7 +93,7 @@ func (l PhaseLimits) OpenEnded() bool {
 
 // MeasureLimits returns the limits that the user has set. A latency trial without any gets defaults.
 func (p *Plan) MeasureLimits() PhaseLimits {
-	if p.Case.Backlog > 0 { // Duration is the time before the pause
+	if p.Case.Backlog > 0 || p.Case.Fault.Planned() { // Duration is the time before the pause, or the shortest length
 		return PhaseLimits{}
 	}
 	limits := PhaseLimits{MaxMessages: p.Sizes.Total, Duration: p.Sizes.Duration}

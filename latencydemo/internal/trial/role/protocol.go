@@ -51,6 +51,7 @@ type BrokerDoc struct {
 	KeyPEM  []byte            `json:"key_pem"`
 	JWKS    map[string][]byte `json:"jwks"`            // the keys that verify the clients' tokens
 	Host    string            `json:"host,omitempty"`  // listening host of a probe or third-party server; "" = as configured
+	Addr    string            `json:"addr,omitempty"`  // at which a Felix broker must listen again; "" = as configured
 	Pprof   bool              `json:"pprof,omitempty"` // whether a third-party server will be profiled
 }
 
@@ -127,6 +128,8 @@ const (
 	// WordReserve locks the machine against other measurements. The argument is 1 if no other
 	// instance of this program runs on the machine.
 	WordReserve = "reserve"
+	// WordRestart kills a third-party server and starts it again. The argument is the time between the two, in nanoseconds.
+	WordRestart = "restart"
 	// WordStop shuts the role down and makes it print its result. The argument is the timeout in
 	// milliseconds.
 	WordStop = "stop"

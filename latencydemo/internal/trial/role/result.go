@@ -25,6 +25,9 @@ type Result struct {
 	// PublishLatencies has an element for each BacklogPhase, in a case with a backlog.
 	PublishLatencies []*hist.Histogram `json:"publish_latencies,omitempty"`
 
+	// Set by publishers and subscribers in a case with a fault. It begins at a time of the trial's clock.
+	LongestStop runrecord.Stop `json:"longest_stop,omitzero"`
+
 	// Set by the subscribers.
 	Receivers []ReceiverResult `json:"receivers,omitempty"`
 

@@ -41,6 +41,13 @@ type BrokerSide interface {
 	Counters(ctx context.Context) (*ServerCounts, error) // returns nil, nil if there are no counters
 }
 
+// Restarter is a BrokerSide whose server can fail on purpose.
+type Restarter interface {
+	// Restart kills the server, waits for down, starts it again, and returns when it accepts clients. No other method may be
+	// called meanwhile.
+	Restart(ctx context.Context, down time.Duration) error
+}
+
 // LocalServer is a BrokerSide whose server may be a process of this machine.
 type LocalServer interface {
 	ServerPID() int // 0 if it is unknown

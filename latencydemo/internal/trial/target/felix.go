@@ -127,6 +127,9 @@ func (t felixTarget) Start(ctx context.Context, runner Runner) (role.BrokerSide,
 		return nil, nil, fmt.Errorf("broker: %w", err)
 	}
 	clientAccess.Addr = t.DialAddr(ready.Addr)
+	if t.Case.Fault.Planned() && t.Cluster == nil {
+		brokerProcess = newFaultyBroker(runner, *doc, brokerProcess, ready)
+	}
 	return brokerProcess, clientAccess, nil
 }
 

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -37,6 +38,7 @@ func openBroker(
 		trace = brokerTrace{tracer, clock}
 	}
 	brokerSettings := p.Broker
+	brokerSettings.QUICBind = cmp.Or(doc.Addr, brokerSettings.QUICBind)
 	transportSettings := p.BrokerTransport()
 	svc, err := service.New(service.Options{
 		Broker:      &brokerSettings,

@@ -133,8 +133,8 @@ func (b *externalBroker) Stop(ctx context.Context) (*role.Result, error) {
 		r.Process = b.process.Result("; add --broker-admin URL to get it")
 		return r, err
 	}
-	atMark := &service.Document{} // all zero if there was no mark
-	if b.pageAtMark != nil {
+	atMark := &service.Document{}                                                  // all zero if there was no mark
+	if b.pageAtMark != nil && b.pageAtMark.Process.Pid == b.lastPage.Process.Pid { // a fault may have replaced the process
 		atMark = b.pageAtMark
 		r.Process = b.processUsage()
 	}

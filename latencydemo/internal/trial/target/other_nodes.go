@@ -78,6 +78,16 @@ func (p *spreadPublishers) Publisher(i int) driver.Publisher {
 	return p.byNode[node].Publisher(local)
 }
 
+// FailerOf returns what reports the asynchronous errors of publisher i of a Target, or nil if its driver has none.
+func FailerOf(pubs driver.Publishers, i int) driver.Failer {
+	if all, ok := pubs.(*spreadPublishers); ok {
+		node, _ := all.place(i)
+		pubs = all.byNode[node]
+	}
+	failer, _ := pubs.(driver.Failer)
+	return failer
+}
+
 func (p *spreadPublishers) Flush(ctx context.Context) error {
 	for _, pubs := range p.byNode {
 		if err := pubs.Flush(ctx); err != nil {

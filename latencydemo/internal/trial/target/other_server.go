@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -170,6 +171,12 @@ func (o *otherSystem) awaitNodes(ctx context.Context, a *role.Access) error {
 // serverProcess is a server that this process has started.
 type serverProcess struct {
 	runningServer
+	serve   plan.Serve
+	command driver.Command
+	access  *role.Access
+	onExit  func(error)
+	killed  *atomic.Bool // whether Restart has ended cmd
+
 	cmd    *exec.Cmd       // nil if the server was not started
 	dir    string          // temporary directory for the server's files
 	output subprocess.Tail // the end of the server's stdout and stderr
@@ -192,10 +199,16 @@ func startServerProcess(
 			return nil, fmt.Errorf("raise the server's limit of open files: %w", err)
 		}
 	}
-	s := &serverProcess{runningServer: runningServer{otherSystem: o}}
-	err := s.start(serve, doc, &a)
+	s := &serverProcess{runningServer: runningServer{otherSystem: o}, serve: serve, access: &a, onExit: onExit}
+	err := s.start(doc)
 	if err == nil {
-		err = s.waitUntilReady(ctx, &a, cmp.Or(serve.ReadyTimeout, serverStartTimeout))
+		s.target, err = s.server(s.access)
+	}
+	if err == nil {
+		if !o.trial.UsersServer {
+			s.target.Dir = s.dir
+		}
+		err = s.waitUntilReady(ctx)
 	}
 	if err == nil {
 		err = s.prepare(ctx)
@@ -208,15 +221,12 @@ func startServerProcess(
 	if !o.trial.UsersServer {
 		s.remove = nil // everything that this server stores goes with s.dir
 	}
-	go func() {
-		<-s.exited
-		onExit(fmt.Errorf("the server ended: %s", s.howEnded()))
-	}()
+	s.watch()
 	return s, nil
 }
 
-// start starts the server on a free port, and stores the address in a.Addr.
-func (s *serverProcess) start(serve plan.Serve, doc *role.BrokerDoc, a *role.Access) (err error) {
+// start starts the server on a free port, and stores the address in s.access.
+func (s *serverProcess) start(doc *role.BrokerDoc) (err error) {
 	if s.dir, err = os.MkdirTemp("", "latencydemo-server-"); err != nil {
 		return err
 	}
@@ -227,20 +237,19 @@ func (s *serverProcess) start(serve plan.Serve, doc *role.BrokerDoc, a *role.Acc
 	}
 	listen.Port = ports[0]
 	copy(listen.SparePorts[:], ports[2:])
-	a.Addr = net.JoinHostPort(listen.Host, strconv.Itoa(listen.Port))
-	hasPlaceholder := strings.Contains(serve.Command, "{pprof}")
+	s.access.Addr = net.JoinHostPort(listen.Host, strconv.Itoa(listen.Port))
+	hasPlaceholder := strings.Contains(s.serve.Command, "{pprof}")
 	if doc.Pprof || hasPlaceholder {
 		listen.PprofPort = ports[1]
 	}
 
-	command, err := s.prepareCommand(serve, doc, listen)
-	if err != nil {
+	if s.command, err = s.prepareCommand(s.serve, doc, listen); err != nil {
 		return err
 	}
-	if hasPlaceholder || command.Pprof {
+	if hasPlaceholder || s.command.Pprof {
 		s.pprofURL = "http://" + net.JoinHostPort(listen.Host, strconv.Itoa(listen.PprofPort))
 	}
-	return s.launch(serve, command)
+	return s.launch()
 }
 
 // prepareCommand returns the command that starts the server, which is the user's or the system's
@@ -283,7 +292,8 @@ func shareFiles(dir string, files map[string]string) error {
 }
 
 // launch starts the server's process. It sets s.cmd only if it succeeds.
-func (s *serverProcess) launch(serve plan.Serve, command driver.Command) error {
+func (s *serverProcess) launch() error {
+	serve, command := s.serve, s.command
 	program, err := command.Find()
 	if err != nil {
 		return cli.Usagef(command.Install, "--system %s: %w", s.trial.Case.System, err)
@@ -306,24 +316,19 @@ func (s *serverProcess) launch(serve plan.Serve, command driver.Command) error {
 		cmd.ExtraFiles = []*os.File{shellEnd}
 		s.lifeline = ownEnd
 	}
-	if s.exited, err = subprocess.Start(cmd); err != nil {
+	exited, err := subprocess.Start(cmd)
+	if err != nil {
 		return fmt.Errorf("start the server: %w", err)
 	}
-	s.cmd = cmd
+	s.cmd, s.exited = cmd, exited
 	return nil
 }
 
-// waitUntilReady retries connecting a client until it succeeds, the server exits, or timeout has passed.
-func (s *serverProcess) waitUntilReady(ctx context.Context, a *role.Access, timeout time.Duration) error {
+// waitUntilReady retries connecting a client until it succeeds, the server exits, or its time is up.
+func (s *serverProcess) waitUntilReady(ctx context.Context) error {
+	timeout := cmp.Or(s.serve.ReadyTimeout, serverStartTimeout)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var err error
-	if s.target, err = s.server(a); err != nil {
-		return err
-	}
-	if !s.trial.UsersServer {
-		s.target.Dir = s.dir
-	}
 	single := s.trial
 	single.Case.Publishers, single.Case.PubConns = 1, 1
 	for {
@@ -332,7 +337,7 @@ func (s *serverProcess) waitUntilReady(ctx context.Context, a *role.Access, time
 			return pubs.Close(ctx)
 		}
 		if s.refused(err) {
-			return s.connectError(a, err)
+			return s.connectError(s.access, err)
 		}
 		select {
 		case <-s.exited:
@@ -390,10 +395,14 @@ func (s *serverProcess) Stop(ctx context.Context) (*role.Result, error) {
 		r, err = s.collectResult(ctx)
 		s.terminate()
 	}
+	s.closeLifeline()
+	return r, errors.Join(err, os.RemoveAll(s.dir))
+}
+
+func (s *serverProcess) closeLifeline() {
 	if s.lifeline != nil {
 		_ = s.lifeline.Close() // the reader is gone
 	}
-	return r, errors.Join(err, os.RemoveAll(s.dir))
 }
 
 // collectResult returns the server's counters and resource usage. If the server has exited by

@@ -47,8 +47,9 @@ func TestServerWithoutDescriptors(t *testing.T) {
 // A child of a crashed server can keep the output open. The trial may stop the server before that output ends. Earlier, the
 // server then seemed to be running, and its last lines were lost.
 func TestLastLinesOfAServerWithAChild(t *testing.T) {
-	s := &serverProcess{runningServer: runningServer{otherSystem: &otherSystem{}}, exited: make(chan struct{})}
-	if err := s.start(plan.Serve{Command: "sleep 60 & echo the cause; exit 3"}, &role.BrokerDoc{Host: "127.0.0.1"}, &role.Access{}); err != nil {
+	s := &serverProcess{runningServer: runningServer{otherSystem: &otherSystem{}}, access: &role.Access{}}
+	s.serve = plan.Serve{Command: "sleep 60 & echo the cause; exit 3"}
+	if err := s.start(&role.BrokerDoc{Host: "127.0.0.1"}); err != nil {
 		t.Fatal(err)
 	}
 	for unix.Kill(s.cmd.Process.Pid, 0) == nil { // until the server is gone

@@ -49,15 +49,46 @@ func Try(ctx context.Context, c workload.Case, edit func(*plan.Spec)) (*runrecor
 // MustBeComplete fails the test unless every message arrived, as often and in such order as the system promises.
 func MustBeComplete(t *testing.T, r *runrecord.Record) {
 	t.Helper()
-	// Ignore the reasons for an invalid run that are not the system's fault: a run this small may fit entirely into
-	// buffers, and a busy machine may stall a process or not sustain the requested rate.
-	tolerated := []string{"buffer-absorbed", "generator-bound", "rate-not-achieved", "suspended"}
-	faults := slices.DeleteFunc(slices.Clone(r.Reasons), func(reason string) bool {
-		kind, _, _ := strings.Cut(reason, ":")
-		return slices.Contains(tolerated, kind)
-	})
+	faults := faultsOf(r)
 	delivered, expected := r.Counts.Delivered, r.Counts.Expected
 	if len(faults) > 0 || expected == 0 || delivered != expected {
 		t.Fatalf("delivered %d of %d: %q, warnings %q", delivered, expected, faults, r.Warnings)
+	}
+}
+
+// faultsOf leaves out the reasons for an invalid run that are not the system's fault: a run this small may fit entirely into
+// buffers, and a busy machine may stall a process or not sustain the requested rate.
+func faultsOf(r *runrecord.Record) []string {
+	tolerated := []string{"buffer-absorbed", "generator-bound", "rate-not-achieved", "suspended"}
+	return slices.DeleteFunc(slices.Clone(r.Reasons), func(reason string) bool {
+		kind, _, _ := strings.Cut(reason, ":")
+		return slices.Contains(tolerated, kind)
+	})
+}
+
+// Kill runs c at 500 messages a second, and kills its server for half a second. It fails the test unless messages flow again,
+// the stops cover that time, and the system keeps its guarantee, which allows losses or not.
+func Kill(t *testing.T, c workload.Case, mayLose bool) {
+	t.Helper()
+	const down = 500 * time.Millisecond
+	c.Rate, c.Fault = 500, workload.Fault{At: time.Second, Down: down}
+	r := Run(t, c, func(s *plan.Spec) { s.Sizes.Total, s.Sizes.IdleTimeout = 0, 0 })
+	f := r.Fault
+	if len(faultsOf(r)) > 0 || f == nil {
+		t.Fatalf("reasons %q, warnings %q", r.Reasons, r.Warnings)
+	}
+	if f.MayLose != mayLose || r.Counts.Lost < 0 || r.Counts.Lost > 0 && !mayLose {
+		t.Errorf("lost %d; may lose: %t, want %t", r.Counts.Lost, f.MayLose, mayLose)
+	}
+	if f.AtNs <= 0 || *f.EndedAtNs-f.AtNs < int64(down) || r.Rates.WindowNs < *f.EndedAtNs+int64(workload.FaultSettleTime/2) {
+		t.Errorf("the fault lasted from %d to %d ns, the run %d ns", f.AtNs, *f.EndedAtNs, r.Rates.WindowNs)
+	}
+	for _, stop := range []*runrecord.Stop{f.PublishStop, f.DeliveryStop} {
+		if stop.Ns < int64(down/2) || stop.AtNs+stop.Ns < f.AtNs {
+			t.Errorf("a stop of %d ns from %d ns, after a fault at %d ns", stop.Ns, stop.AtNs, f.AtNs)
+		}
+	}
+	if cpu := r.Server().UserNs; cpu != nil && *cpu < 0 {
+		t.Errorf("the server took %d ns of CPU", *cpu)
 	}
 }

@@ -62,6 +62,14 @@ func (w *WatchedProcess) Mark() {
 	}
 }
 
+// HandOver keeps the usage of a process that is about to be killed. Result adds it to the usage of the process that PID
+// names by then, since the start of that one.
+func (w *WatchedProcess) HandOver() {
+	if last, err := host.UsageOf(w.PID); err == nil {
+		w.atMark = w.atMark.Sub(last)
+	}
+}
+
 // CPUs returns the processors that the process may use, or nil if they are unknown.
 func (w *WatchedProcess) CPUs() []int {
 	if w.PID == 0 {

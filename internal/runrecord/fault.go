@@ -1,0 +1,72 @@
+package runrecord
+
+import (
+	"math"
+
+	"felix/internal/optional"
+)
+
+// Fault holds the results of a case whose server fails during the measurement. Times count from the first measured message,
+// as those of Record.Intervals do. What was lost, doubled or reordered is in Counts and Subscribers, and in FaultFile.
+type Fault struct {
+	AtNs      int64  `json:"at_ns"`
+	EndedAtNs *int64 `json:"ended_at_ns"` // the server accepted clients again, or the command ended; null if neither
+
+	// The longest time after AtNs between two successful publishes of one publisher, and between two new messages at one
+	// subscriber or group. Both are null unless the messages flowed again.
+	PublishStop  *Stop `json:"publish_stop"`
+	DeliveryStop *Stop `json:"delivery_stop"`
+
+	// MayLose is true if the guarantee allows that the failure loses messages. Counts.Unaccounted is then no error.
+	MayLose bool `json:"may_lose"`
+	// InDoubtDelivered counts the deliveries of messages in Counts.Failed, whose publisher never learnt their fate. They are
+	// part of Counts.Expected.
+	InDoubtDelivered int64 `json:"in_doubt_delivered"`
+}
+
+// Stop is a period in which a client made no progress.
+type Stop struct {
+	AtNs int64 `json:"at_ns"` // its start
+	Ns   int64 `json:"ns"`
+}
+
+// FaultFile has a FaultRange on each line.
+const FaultFile = "fault.jsonl"
+
+// FaultRange is a range of messages that did not reach a subscriber as they were published.
+type FaultRange struct {
+	Subscriber string `json:"subscriber"`
+	What       string `json:"what"` // lost, duplicate or reordered
+	Missing
+}
+
+// LostToFault reports whether the deliveries in Counts.Unaccounted were lost to a fault, as the guarantee allows.
+func (r *Record) LostToFault() bool { return r.Fault != nil && r.Fault.MayLose }
+
+// The metrics of a case with a fault.
+const (
+	DeliveryStop Metric = "delivery_stop_ns"
+	PublishStop  Metric = "publish_stop_ns"
+)
+
+func hasFault(c *Case) bool { return c.Fault.Planned() }
+
+// stopMetric defines how long delivery or publishing stopped.
+func stopMetric(m Metric, what string, field func(Fault) *Stop) MetricInfo {
+	name := what + " stop"
+	return MetricInfo{
+		Metric: m, Kind: LatencyMetric, Label: what + "-stop", PlainName: name, Unit: "ns",
+		Value: func(r *Record) float64 {
+			if stop := field(optional.OrZero(r.Fault)); stop != nil {
+				return float64(stop.Ns)
+			}
+			return math.NaN()
+		},
+		Compared: hasFault, Meaningful: hasFault,
+		Export: MetricExport{
+			Column: string(m), Doc: "with a fault: the longest " + name + " of any client",
+			BenchUnit: what + "-stop-ns", QueueingBenchUnit: what + "-stop-queueing-ns",
+			Name: name, Unit: "ms", Divisor: 1e6,
+		},
+	}
+}

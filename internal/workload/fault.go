@@ -1,0 +1,150 @@
+package workload
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"felix/internal/enum"
+	"felix/internal/secret"
+)
+
+// Fault is a failure of the server during the measurement. It is the value of a flag:
+//
+//	--fault at=10s,kill
+//	--fault 'at=10s,run=systemctl restart kafka'
+//
+// The zero value, "none", is a run without one.
+type Fault struct {
+	At   time.Duration // since the end of the warm-up
+	Run  string        // a shell command; "" kills the server and starts it again
+	Down time.Duration // between the kill and the start
+}
+
+const (
+	// FaultSettleTime is how long messages must flow after a fault before the measurement ends.
+	FaultSettleTime = 3 * time.Second
+	// FaultPatience is how long that may take, once the server is back or the command has ended.
+	FaultPatience = 2 * time.Minute
+	// MaxFaultTime limits Fault.Down and the time of Fault.Run.
+	MaxFaultTime = 10 * time.Minute
+
+	defaultFaultAt  = 10 * time.Second
+	maxFaultAt      = 24 * time.Hour
+	maxFaultCommand = 1000 // bytes; it is part of the key
+)
+
+// Planned reports whether there is a fault.
+func (f Fault) Planned() bool { return f != Fault{} }
+
+// Kills reports whether the bench kills its own server.
+func (f Fault) Kills() bool { return f.Planned() && f.Run == "" }
+
+// String returns the text that Set can parse.
+func (f Fault) String() string {
+	at := "at=" + shortDuration(f.At)
+	switch {
+	case !f.Planned():
+		return "none"
+	case f.Run != "":
+		return at + ",run=" + f.Run
+	case f.Down > 0:
+		return at + ",kill,down=" + shortDuration(f.Down)
+	}
+	return at + ",kill"
+}
+
+// faultCommand finds the start of the command, which takes the rest of the text, commas included.
+var faultCommand = regexp.MustCompile(`(?i)(^|[,+])\s*run\s*=`)
+
+// Set parses "none", or a list of at=TIME and either kill, with an optional down=TIME, or run=COMMAND as its last item.
+func (f *Fault) Set(s string) error {
+	if isWord(s, "none") {
+		*f = Fault{}
+		return nil
+	}
+	var parsed Fault
+	if run := faultCommand.FindStringIndex(s); run != nil {
+		s, parsed.Run = s[:run[0]], strings.TrimSpace(s[run[1]:])
+		if err := checkFaultCommand(parsed.Run); err != nil {
+			return err
+		}
+	}
+	seen := map[string]bool{}
+	for _, word := range splitList(s) {
+		name, value, hasValue := cutTrimmed(word, "=")
+		name = enum.Fold(name)
+		var err error
+		switch {
+		case seen[name]:
+			err = errors.New("it is given twice")
+		case name == "at":
+			parsed.At, err = parseDuration(value, time.Nanosecond)
+		case name == "down":
+			parsed.Down, err = parseDuration(value, 0)
+		case name != "kill" || hasValue:
+			err = errors.New("want at=TIME, kill, down=TIME or run=COMMAND")
+		}
+		if err != nil {
+			return fmt.Errorf("%q: %w", word, err)
+		}
+		seen[name] = true
+	}
+	switch {
+	case seen["kill"] == (parsed.Run != ""):
+		return errors.New("want either kill or run=COMMAND, as at=10s,kill")
+	case seen["down"] && !seen["kill"]:
+		return errors.New("down belongs to kill: let the command wait instead")
+	case parsed.At > maxFaultAt || parsed.Down > MaxFaultTime:
+		return fmt.Errorf("want at most %v for at, and %v for down", maxFaultAt, MaxFaultTime)
+	}
+	parsed.At = cmp.Or(parsed.At, defaultFaultAt)
+	*f = parsed
+	return nil
+}
+
+// misplacedTime finds a time after the command, which would silently become a part of it.
+var misplacedTime = regexp.MustCompile(`(?i),\s*(at|down)\s*=\s*\d[\w.]*$`)
+
+func checkFaultCommand(command string) error {
+	isOneLine := utf8.ValidString(command) && !strings.ContainsFunc(command, unicode.IsControl)
+	switch {
+	case command == "" || len(command) > maxFaultCommand || !isOneLine:
+		return fmt.Errorf("run: want a shell command of one line and at most %d bytes; it may name a script", maxFaultCommand)
+	case misplacedTime.MatchString(command):
+		return errors.New("run=COMMAND must come last, as at=10s,run=./restart")
+	}
+	return nil
+}
+
+// Type returns the format, for the flag's help.
+func (f Fault) Type() string { return "none|at=T,kill|at=T,run=CMD" }
+
+func (f Fault) MarshalText() ([]byte, error)  { return []byte(f.String()), nil }
+func (f *Fault) UnmarshalText(b []byte) error { return f.Set(string(b)) }
+
+// checkFault rejects a fault in a case that cannot have it, or whose load would not show how long messages stop.
+func checkFault(c *Case) error {
+	f := c.Fault
+	ownProcess := c.Topology == TopologyProcesses || c.Topology == TopologySplit
+	switch {
+	case !f.Planned():
+		return nil
+	case secret.Command(f.Run) != f.Run:
+		return errors.New(`--fault: the command holds a secret, which would be part of every record: write it as "$NAME"`)
+	case c.Probe != ProbeNone:
+		return fmt.Errorf("--fault cannot be used with probe %s", c.Probe)
+	case c.Ramp > 0 || c.Backlog > 0 || c.Burst > 0:
+		return errors.New("--fault cannot be used with --ramp, --backlog or --burst")
+	case c.MeasuresRate():
+		return fmt.Errorf("--fault needs --rate, or a closed loop of single messages; this is --load %s --batch %d", c.Load, c.Batch)
+	case f.Kills() && !ownProcess:
+		return fmt.Errorf("--fault %s: with --topology %s the bench has no server to kill: use run=COMMAND", f, c.Topology)
+	}
+	return nil
+}

@@ -1,0 +1,55 @@
+package summary
+
+import (
+	"fmt"
+
+	"felix/internal/cli"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// faultFigure returns the main result of a run with a fault.
+func faultFigure(r *runrecord.Record) (figure, text string) {
+	f := r.Fault
+	switch {
+	case f == nil:
+		return "no fault", "the run ended before it"
+	case f.DeliveryStop == nil || f.PublishStop == nil:
+		return "no recovery", "the run ended before messages flowed again"
+	}
+	return Duration(f.DeliveryStop.Ns), fmt.Sprintf("delivery stopped; publishing %s; %d lost", Duration(f.PublishStop.Ns), r.Counts.Lost)
+}
+
+// printFault adds the course of the fault, and what it did to the messages.
+func printFault(p *cli.Page, r *runrecord.Record) {
+	f, c := r.Fault, &r.Counts
+	if f == nil {
+		return
+	}
+	began, ended := "server killed", "it accepted clients again"
+	if !r.Case.Fault.Kills() {
+		began, ended = "command started", "it ended"
+	}
+	text := fmt.Sprintf("%s at %s", began, Duration(f.AtNs))
+	if f.EndedAtNs != nil {
+		text += fmt.Sprintf("; %s after %s", ended, Duration(*f.EndedAtNs-f.AtNs))
+	}
+	p.Line("fault", "%s", text)
+	if c.ExpectedUnknown {
+		return
+	}
+	which, allowed := "acked", "no loss"
+	if r.Case.Acks == workload.AcksNone {
+		which = "expected"
+	}
+	if f.MayLose {
+		allowed = "losses"
+	}
+	p.Line("", "%d %s deliveries: %d lost, %d doubled, %d reordered; the guarantee allows %s",
+		c.Expected-f.InDoubtDelivered, which, c.Lost, c.Duplicate, c.Reordered, allowed)
+	if n := runrecord.OfAllCauses(c.Failed); n > 0 {
+		p.Line("", "%s in doubt and not sent again; %s of them", phrase.Count(n, "message"),
+			phrase.Plural(f.InDoubtDelivered, "delivery", "deliveries"))
+	}
+}

@@ -1,0 +1,156 @@
+package trial
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"time"
+
+	"felix/internal/phrase"
+	"felix/internal/secret"
+	"felix/internal/subprocess"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/judge"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// saboteur causes the fault of a trial when its watch says so.
+type saboteur struct {
+	trial  *trial
+	cancel context.CancelFunc // nil until the fault has begun
+	done   chan error         // nil unless the fault is under way
+}
+
+// newSaboteur also starts the watch.
+func newSaboteur(t *trial) *saboteur {
+	t.Fault = judge.NewFaultWatch(t.Plan, t.MeasureStart)
+	return &saboteur{trial: t}
+}
+
+// follow gives the subscribers' progress to the watch. It reports whether the measurement is over.
+func (s *saboteur) follow(subs []role.SubscriberProgress) (over bool) {
+	w := s.trial.Fault
+	if w.Over {
+		return true
+	}
+	if finding := s.step(s.trial.proc.Clock.Now(), subs); finding != "" {
+		s.trial.Invalidate("%s", finding)
+		w.Over = true
+	}
+	return w.Over
+}
+
+// step begins the fault, notes its end, or follows the recovery. It returns why the trial cannot go on, or "".
+func (s *saboteur) step(now int64, subs []role.SubscriberProgress) (finding string) {
+	t, w := s.trial, s.trial.Fault
+	if w.Due(now) {
+		if text := s.earlierLosses(subs); text != "" {
+			if t.PromisesLossless() {
+				return text
+			}
+			t.Warn("%s", text)
+		}
+		ctx, cancel := context.WithCancel(context.Background())
+		done := make(chan error, 1)
+		w.StruckAt, s.cancel, s.done = now, cancel, done
+		go func() { done <- s.cause(ctx) }()
+	}
+	select {
+	case err := <-s.done:
+		if s.done = nil; err != nil {
+			return "fault: " + err.Error()
+		}
+		w.EndedAt = now
+	default:
+	}
+	return w.Update(now, subs)
+}
+
+// earlierLosses describes the messages that are missing already, which the fault must not excuse. It returns "" for none.
+func (s *saboteur) earlierLosses(subs []role.SubscriberProgress) string {
+	var skipped int64
+	for _, sub := range subs {
+		skipped += sub.Passed - sub.Measured
+	}
+	mayStillCome := s.trial.Case.Interleaved() || !s.trial.PromisesOrder()
+	if skipped == 0 || mayStillCome {
+		return ""
+	}
+	return phrase.Plural(skipped, "delivery was", "deliveries were") + " lost before the fault"
+}
+
+// cause returns when the server accepts clients again, or the user's command has ended.
+func (s *saboteur) cause(ctx context.Context) error {
+	t := s.trial
+	fault := t.Case.Fault
+	if fault.Kills() {
+		return t.broker.(role.Restarter).Restart(ctx, fault.Down) // only a server in a process of ours can be killed
+	}
+	env := []string{"LATENCYDEMO_SERVER_ADDR=" + t.access.Addr}
+	if local, ok := t.broker.(role.LocalServer); ok && local.ServerPID() != 0 {
+		env = append(env, "LATENCYDEMO_SERVER_PID="+strconv.Itoa(local.ServerPID()))
+	}
+	return runFaultCommand(ctx, fault.Run, env)
+}
+
+// stop ends a fault that is still under way.
+func (s *saboteur) stop() {
+	if s.cancel != nil {
+		s.cancel()
+	}
+	if s.done != nil && <-s.done != nil && !s.trial.Case.Fault.Kills() {
+		s.trial.Warn("fault: the command was stopped before its end: check the state of the server")
+	}
+}
+
+// runFaultCommand runs a shell command to its end. What it leaves running, such as the restarted server, stays.
+func runFaultCommand(ctx context.Context, command string, env []string) error {
+	output, err := os.CreateTemp("", "latencydemo-fault-") // such a server would die of a pipe that has lost its reader
+	if err != nil {
+		return err
+	}
+	defer os.Remove(output.Name())
+	defer output.Close()
+	cmd := exec.Command("sh", "-c", command)
+	cmd.Stdout, cmd.Stderr = output, output
+	cmd.Env = append(secret.WithoutOurs(os.Environ()), env...)
+	exited, err := subprocess.Start(cmd)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, workload.MaxFaultTime, fmt.Errorf("the command took more than %v", workload.MaxFaultTime))
+	defer cancel()
+	select {
+	case <-exited:
+	case <-ctx.Done():
+		const timeToCleanUp = 3 * time.Second
+		subprocess.TerminateGroup(cmd.Process)
+		select {
+		case <-exited:
+		case <-time.After(timeToCleanUp):
+			subprocess.KillGroup(cmd.Process)
+			<-exited
+		}
+		return context.Cause(ctx)
+	}
+	if cmd.ProcessState.Success() {
+		return nil
+	}
+	return errors.New(strings.TrimSuffix(fmt.Sprintf("the command ended with %v: %s", cmd.ProcessState, lastLine(output)), ": "))
+}
+
+// lastLine returns the end of the last line that is not empty.
+func lastLine(f *os.File) string {
+	const maxBytes = 300
+	size, _ := f.Seek(0, io.SeekEnd) // after an error there is no line
+	tail := make([]byte, min(size, maxBytes))
+	n, _ := f.ReadAt(tail, size-int64(len(tail)))
+	tail = bytes.TrimSpace(tail[:n])
+	return strings.ToValidUTF8(string(tail[bytes.LastIndexByte(tail, '\n')+1:]), "?")
+}

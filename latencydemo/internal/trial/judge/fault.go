@@ -1,0 +1,134 @@
+package judge
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+)
+
+// FaultWatch decides when the fault of a case is due, and when the measurement is over. Times are those of the trial's clock.
+//
+// After the fault it counts rounds. A round ends when every subscriber has received a new message. The system has recovered
+// when the rounds have been short for workload.FaultSettleTime.
+type FaultWatch struct {
+	StruckAt        int64 // set by the caller when it begins the fault
+	EndedAt         int64 // likewise, when the server accepts clients again or the user's command has ended
+	Over, Recovered bool
+
+	dueAt, minEnd int64
+	longestRound  int64
+	patience      int64
+
+	received    []int64 // by subscriber, at the start of the round
+	roundStart  int64
+	steadySince int64 // the end of the last round that was not short
+}
+
+// NewFaultWatch returns the watch for a plan with a fault, whose measurement began at start.
+func NewFaultWatch(p *plan.Plan, start int64) *FaultWatch {
+	streamsEach := (p.Case.Streams + p.Case.Publishers - 1) / p.Case.Publishers
+	longestRound := time.Second + p.LongestGap()*time.Duration(streamsEach) + p.LongestPause()
+	return &FaultWatch{
+		dueAt:        start + int64(p.Case.Fault.At),
+		minEnd:       start + int64(p.Sizes.Duration),
+		longestRound: int64(longestRound),
+		patience:     int64(max(workload.FaultPatience, p.Sizes.IdleTimeout) + longestRound),
+	}
+}
+
+// Due reports whether the fault must begin now.
+func (w *FaultWatch) Due(now int64) bool { return w.StruckAt == 0 && now >= w.dueAt }
+
+// Disturbed reports whether a standstill is to be expected. w may be nil.
+func (w *FaultWatch) Disturbed() bool { return w != nil && w.StruckAt != 0 && !w.Over }
+
+// Update takes the subscribers' progress. If it gives up on the system, it returns why.
+func (w *FaultWatch) Update(now int64, subs []role.SubscriberProgress) (finding string) {
+	if w.EndedAt == 0 {
+		return ""
+	}
+	if w.received == nil {
+		w.received, w.steadySince = make([]int64, len(subs)), now
+		w.beginRound(now, subs)
+	}
+	waiting := 0
+	for i, s := range subs {
+		if s.Measured == w.received[i] {
+			waiting++
+		}
+	}
+	if waiting == 0 {
+		if now-w.roundStart > w.longestRound {
+			w.steadySince = now
+		}
+		w.beginRound(now, subs)
+		w.Recovered = now-w.steadySince >= int64(workload.FaultSettleTime) && now >= w.minEnd
+	}
+	w.Over = w.Recovered || now > max(w.EndedAt, w.minEnd)+w.patience
+	if w.Recovered || !w.Over {
+		return ""
+	}
+	return fmt.Sprintf("not-recovered: %v after the fault, messages did not flow steadily; %d of %d subscribers waited for %v",
+		time.Duration(now-w.StruckAt).Round(time.Second), waiting, len(subs), time.Duration(now-w.roundStart).Round(time.Second))
+}
+
+func (w *FaultWatch) beginRound(now int64, subs []role.SubscriberProgress) {
+	w.roundStart = now
+	for i, s := range subs {
+		w.received[i] = s.Measured
+	}
+}
+
+// struck reports whether the trial has had its fault.
+func (o *Observed) struck() bool { return o.Fault != nil && o.Fault.StruckAt != 0 }
+
+// mayLoseToFault reports whether the guarantee allows that a failure of the server loses messages. It does unless they are
+// acknowledged, in a file by then, and delivered at least once.
+func mayLoseToFault(c *workload.Case, p runrecord.Promise) bool {
+	inMemory := p.Ack == runrecord.AckNone || p.Ack == runrecord.AckReceived || p.Ack == runrecord.AckOnce
+	return c.Acks == workload.AcksNone || inMemory || p.Delivery != runrecord.AtLeastOnce
+}
+
+// recordFault adds the results of a fault to r, and keeps all ranges of its ledger for their file.
+func recordFault(j *judgement, r *runrecord.Record, ledger measure.Ledger, firstPublishAt int64) {
+	if !j.struck() {
+		return
+	}
+	w := j.Fault
+	r.Fault = &runrecord.Fault{AtNs: w.StruckAt - firstPublishAt, MayLose: ledger.MayLose, InDoubtDelivered: ledger.InDoubtDelivered}
+	if w.EndedAt != 0 {
+		r.Fault.EndedAtNs = new(w.EndedAt - firstPublishAt)
+	}
+	stopOf := func(side *role.Result) *runrecord.Stop {
+		if stop := optional.OrZero(side).LongestStop; w.Recovered && stop.Ns > 0 {
+			return &runrecord.Stop{AtNs: stop.AtNs - firstPublishAt, Ns: stop.Ns}
+		}
+		return nil
+	}
+	r.Fault.PublishStop, r.Fault.DeliveryStop = stopOf(j.Results.Pubs), stopOf(j.Results.Subs)
+
+	var lines bytes.Buffer
+	encoder := json.NewEncoder(&lines)
+	for _, a := range ledger.Subscribers {
+		for _, list := range []struct {
+			what   string
+			ranges []runrecord.Missing
+		}{{"lost", a.Missing}, {"duplicate", a.Duplicated}, {"reordered", a.Reordered}} {
+			for _, messages := range list.ranges {
+				_ = encoder.Encode(runrecord.FaultRange{Subscriber: a.ID, What: list.what, Missing: messages}) // plain data
+			}
+		}
+		if !a.Listed {
+			j.Warn("%s: %s leaves out some ranges of messages, because there are too many", a.Name(), runrecord.FaultFile)
+		}
+	}
+	j.faultRanges = lines.Bytes()
+}

@@ -4,14 +4,20 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
+	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"felix/internal/cli"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
+	"felix/internal/servertest"
+	"felix/internal/workload"
 	"felix/latencydemo/bench"
 	"felix/latencydemo/internal/capacity"
 	"felix/latencydemo/internal/exit"
@@ -79,3 +85,51 @@ func TestCapacityWithoutTime(t *testing.T) {
 		t.Errorf("exit code %d\n%s%s", code, &stdout, &stderr)
 	}
 }
+
+// A cold server in every trial would break the promise at every rate.
+func TestCapacityKeepsASlowServerWarm(t *testing.T) {
+	racetest.Slow(t)
+	servertest.Path(t, "redis-server", "apt-get install redis-server")
+	t.Setenv("TMPDIR", t.TempDir())
+	usual := workload.SystemRedis.Traits()
+	slow := usual
+	slow.StartTimeout, slow.ColdTime = time.Minute, 300*time.Millisecond
+	if _, err := workload.RegisterSystem("redis", slow); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _, _ = workload.RegisterSystem("redis", usual) }() // as above
+
+	dir := filepath.Join(t.TempDir(), "s")
+	soft, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var stderr bytes.Buffer
+	afterTwoTrials := writerFunc(func(p []byte) (int, error) {
+		if stderr.Write(p); strings.Count(stderr.String(), " messages/s  ") == 2 {
+			cancel()
+		}
+		return len(p), nil
+	})
+	args := []string{"--system", "redis", "--slo", "p50=500ms", "--awake", "off", "--session-dir", dir}
+	capacity.Run(cli.Stops{Soft: soft, Hard: t.Context()}, args, io.Discard, afterTwoTrials)
+
+	lines, err := os.ReadFile(filepath.Join(dir, runrecord.RecordsFile))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var trials [2]runrecord.Record
+	decoder := json.NewDecoder(bytes.NewReader(lines))
+	if err := errors.Join(decoder.Decode(&trials[0]), decoder.Decode(&trials[1])); err != nil {
+		t.Fatalf("%v\n%s", err, &stderr)
+	}
+	first, second := &trials[0], &trials[1]
+	if first.ServerID == "" || first.ServerID != second.ServerID || first.Case.Rate != capacity.FirstRate || second.Case.Rate == first.Case.Rate {
+		t.Errorf("servers %q and %q at %v and %v messages/s", first.ServerID, second.ServerID, first.Case.Rate, second.Case.Rate)
+	}
+	if strings.Count(stderr.String(), "warming redis up for 300ms") != 1 {
+		t.Errorf("want one warm-up:\n%s", &stderr)
+	}
+}
+
+type writerFunc func([]byte) (int, error)
+
+func (f writerFunc) Write(p []byte) (int, error) { return f(p) }

@@ -57,14 +57,15 @@ type keptServer struct {
 func (s *Session) keepServers(trials []Trial) error {
 	first := trials[0]
 	for arm, k := range s.kept {
-		if k.cell != first.Cell || k.block != first.Block || k.hasEnded() {
+		sameBlock := s.OneServer || k.cell == first.Cell && k.block == first.Block
+		if !sameBlock || k.hasEnded() {
 			k.stop(s.Stop)
 			delete(s.kept, arm)
 		}
 	}
 	for _, t := range trials {
 		c := &t.gridCell().Case
-		asked := s.KeepServer > 1 && (s.KeptSystems == nil || slices.Contains(s.KeptSystems, c.System))
+		asked := s.OneServer || s.KeepServer > 1 && (s.KeptSystems == nil || slices.Contains(s.KeptSystems, c.System))
 		if !asked || s.kept[t.Arm] != nil || !CanKeepServer(c) {
 			continue
 		}
@@ -76,8 +77,33 @@ func (s *Session) keepServers(trials []Trial) error {
 			s.kept = map[*Arm]*keptServer{}
 		}
 		s.kept[t.Arm] = k
+		if err := s.warmUp(k, t); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+// warmUp runs the case of t on its new server for as long as that is cold. The result is not recorded: t shows whatever is
+// wrong with the server.
+func (s *Session) warmUp(k *keptServer, t Trial) error {
+	cell := *t.gridCell()
+	c := &cell.Case
+	coldTime := c.System.Traits().ColdTime
+	if coldTime <= cell.Sizes.WarmupTime || k.line == "" {
+		return nil
+	}
+	const minRate = 5000 // a compiler goes by the number of calls
+	if c.Load == workload.LoadOpen {
+		c.Rate, c.Ramp, c.Backlog = max(c.Rate, minRate), 0, 0
+	} else if c.Load != workload.LoadClosed {
+		c.Load, c.Burst = workload.LoadSaturate, 0
+	}
+	cell.Sizes = workload.Sizes{Duration: coldTime}
+	s.Say(fmt.Sprintf("warming %s up for %v", c.System, coldTime))
+	args := slices.Concat(t.Arm.flags(&cell, t.Slot.Trial), t.Arm.targetArgs(&cell))
+	_, err := k.runTrial(s.Stop, &Process{Binary: t.Arm.Binary, Args: args, Env: t.Arm.Environ(), Timeout: s.timeout(t) + coldTime})
+	return err
 }
 
 func (s *Session) stopServers() {

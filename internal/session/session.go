@@ -34,6 +34,7 @@ type Session struct {
 	Sentinel  time.Duration       // duration of each machine speed test before a trial; 0 = no tests
 	Calibrate bool                // test latencydemo's accuracy before the first trial, unless already done
 	File      string              // name of the file for the records; "" = runrecord.RecordsFile
+	OneServer bool                // a server stays up for the trials of all cells, which must differ only in their rates
 
 	// Progress callbacks.
 	Started func(Trial) // called before a trial's process starts; may be nil

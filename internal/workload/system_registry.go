@@ -43,8 +43,11 @@ type Traits struct {
 	// call of deliver that blocks, for minutes perhaps. The subscription must outlast it, and prefetch only a bounded amount.
 	Stores bool `json:"stores,omitempty"`
 	// StartTimeout is how long a server that the bench starts may take to accept clients, unless the user gives
-	// --ready-timeout. If 0, it is 12 s.
+	// --ready-timeout. If 0, it is 12 s. Otherwise a search for the capacity uses one server for all its trials.
 	StartTimeout time.Duration `json:"start_timeout_ns,omitempty"`
+	// ColdTime is how long a server is slow under its first load, as a JVM is while it compiles. One that stays up for several
+	// trials gets that load first.
+	ColdTime time.Duration `json:"cold_time_ns,omitempty"`
 	// Choices holds the valid values of the settings that list them. Registering a driver fills it in.
 	Choices map[string][]string `json:"choices,omitempty"`
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -117,6 +118,8 @@ func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer
 	if err := s.prepareSession(stop, args, arm); err != nil {
 		return err
 	}
+	// A server that starts slowly would be cold in every trial, and few trials would fit into the budget.
+	s.session.OneServer = plan.Case.System.Traits().StartTimeout > 0 && os.Getenv(session.HeldEnv) == ""
 	s.rates = &design.Capacity{
 		Arm:     arm,
 		First:   startRate,
@@ -152,6 +155,8 @@ func (s *capacitySearch) resolveWorkload(rate float64) (*plan.Plan, error) {
 func (s *capacitySearch) runTrials() error {
 	s.say("session " + s.session.Dir)
 	s.began = time.Now()
+	beginBudget := sync.OnceFunc(func() { s.began = time.Now() }) // once a kept server is warm
+	s.session.Started = func(session.Trial) { beginBudget() }
 	runErr := s.session.Run(s.rates)
 	endErr := s.session.End()
 	s.live.Show("") // clear the status line

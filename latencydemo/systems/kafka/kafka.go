@@ -24,6 +24,7 @@ func (system) Describe() driver.Traits {
 
 		ConcurrentSubscribe: true,
 		StartTimeout:        2 * time.Minute, // two JVMs start, and each partition needs its files
+		ColdTime:            30 * time.Second,
 	}
 }
 

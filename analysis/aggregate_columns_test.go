@@ -291,6 +291,13 @@ func TestCellColumnsHoldTheirFigures(t *testing.T) {
 				CatchUpNs: until(10, 100), PublishBefore: &runrecord.Distribution{P99Ns: until(11, 200)},
 				PublishFill: &runrecord.Distribution{P99Ns: until(12, 300)}, PublishDrain: &runrecord.Distribution{P99Ns: until(13, 400)},
 			}
+			stop := func(ns *int64) *runrecord.Stop {
+				if ns == nil {
+					return nil
+				}
+				return &runrecord.Stop{Ns: *ns}
+			}
+			r.Fault = &runrecord.Fault{DeliveryStop: stop(until(8, 600)), PublishStop: stop(until(7, 700))}
 			if trial <= 9 {
 				r.Backlog.DrainBytesPerSec = ptr(500 + float64(trial))
 			}
@@ -328,7 +335,7 @@ func TestCellColumnsHoldTheirFigures(t *testing.T) {
 	}
 	relay := workload.Case{Probe: workload.ProbeRelay, Payload: 4096, Batch: 64, Fanout: 3, Topology: workload.TopologySplit}
 	add(relay, 1, 2, func(r *runrecord.Record) { r.Kind, r.Build.PGO = "relay", true })
-	add(workload.Case{Payload: 4096, Rate: 5000, Fanout: 3}, 1, 1, func(r *runrecord.Record) { r.Backlog = records[0].Backlog })
+	add(workload.Case{Payload: 4096, Rate: 5000, Fanout: 3}, 1, 1, func(r *runrecord.Record) { r.Backlog, r.Fault = records[0].Backlog, records[0].Fault })
 	for i, r := range []*runrecord.Record{records[0], records[len(records)-2], records[len(records)-1]} {
 		r.Case.Key = r.Case.Case.Key()
 		s.Grid.Cells = append(s.Grid.Cells, runrecord.SessionCell{Name: fmt.Sprint("cell ", i), Key: r.Case.Key})
@@ -352,7 +359,7 @@ func TestCellColumnsHoldTheirFigures(t *testing.T) {
 			"acks": x.Case.Acks, "inflight": x.Case.Inflight, "publishers": x.Case.Publishers, "streams": x.Case.Streams, "pub_conns": x.Case.PubConns,
 			"pub_streams_per_conn": x.Case.PubStreamsPerConn, "sharding": x.Case.Sharding, "sub_conns": x.Case.SubConns,
 			"encoding": x.Case.Encoding, "policy": x.Case.Policy, "topology": x.Case.Topology, "profile": x.Case.Profile, "lab": "",
-			"system": x.Case.System, "ramp": "", "backlog": "none", "fault": "none", "link": x.Case.Link, "procs": x.Case.Procs, "cpus": x.Case.CPUs, "timer_slack": x.Case.TimerSlack, "awake": x.Case.Awake,
+			"system": x.Case.System, "ramp": "", "backlog": "none", "link": x.Case.Link, "procs": x.Case.Procs, "cpus": x.Case.CPUs, "timer_slack": x.Case.TimerSlack, "awake": x.Case.Awake,
 			"settings": []string{"broker.log_capacity=9", "", ""}[i], "measures": []string{"throughput", "throughput", "latency"}[i],
 			"asked_send_window": 64 << 20, "commit": *x.Build.Commit, "dirty": true, "tree_digest": sampleTree, "bench_digest": "b3nc4", "binary_sha256": *x.Build.BinarySHA256,
 			"go": "go1.26.8", "quic_go": "v0.65.0", "pgo": i == 1, "build_flags": "coverage", "host": sampleHost, "env": "GOGC=50", "lossless": "almost", "perturbed": "qlog",
@@ -372,6 +379,7 @@ func TestCellColumnsHoldTheirFigures(t *testing.T) {
 			"main": x.Main, "end_to_end_p50_ns": x.P50, "end_to_end_p99_ns": x.P99, "delivered_msgs_per_sec": x.Rate, "cpu_seconds_per_gb": x.CPUPerGB,
 			"drain_bytes_per_sec": x.Figure(runrecord.DrainBytesPerSec), "catch_up_ns": x.Figure(runrecord.CatchUp), "publish_p99_before_ns": x.Figure(runrecord.PublishP99Before),
 			"publish_p99_fill_ns": x.Figure(runrecord.PublishP99Fill), "publish_p99_drain_ns": x.Figure(runrecord.PublishP99Drain),
+			"delivery_stop_ns": x.Figure(runrecord.DeliveryStop), "publish_stop_ns": x.Figure(runrecord.PublishStop),
 		} {
 			k.put(name+"_n", f.N)
 			k.put(name+"_median", f.Median)
@@ -394,6 +402,7 @@ func TestCellColumnsHoldTheirFigures(t *testing.T) {
 	}
 	aliases := append(generated, "slow_of", "ramp") // equal to main_n, and as empty as lab
 	// A coverage follows from n alone, and there are too few trials to give each figure its own n.
-	aliases = append(aliases, "drain_bytes_per_sec_coverage", "publish_p99_before_ns_coverage", "publish_p99_fill_ns_coverage", "publish_p99_drain_ns_coverage")
+	aliases = append(aliases, "drain_bytes_per_sec_coverage", "publish_p99_before_ns_coverage", "publish_p99_fill_ns_coverage", "publish_p99_drain_ns_coverage",
+		"delivery_stop_ns_coverage", "publish_stop_ns_coverage")
 	check(t, aggregate.CellColumns(), aggregated(t, root, "cells", "csv"), want, aliases...)
 }

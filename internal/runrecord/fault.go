@@ -40,8 +40,8 @@ type FaultRange struct {
 	Missing
 }
 
-// LostToFault reports whether the deliveries in Counts.Unaccounted were lost to a fault, as the guarantee allows.
-func (r *Record) LostToFault() bool { return r.Fault != nil && r.Fault.MayLose }
+// ExcusesLosses reports whether there was a fault, and the guarantee allows it the losses in Counts.Unaccounted. f may be nil.
+func (f *Fault) ExcusesLosses() bool { return f != nil && f.MayLose }
 
 // The metrics of a case with a fault.
 const (

@@ -73,6 +73,7 @@ func TestFaultCommandPausesTheServer(t *testing.T) {
 type loggedNATS struct {
 	driver.Driver
 	claimsToStore bool
+	confirmed     chan struct{} // tells a waiting subscriber that sent has grown
 
 	mu             sync.Mutex
 	sent, received map[uint64]bool // measured messages, by number
@@ -82,7 +83,7 @@ var honestNATS, boastingNATS = &loggedNATS{}, &loggedNATS{claimsToStore: true}
 
 func init() {
 	for name, d := range map[string]*loggedNATS{"logged-nats": honestNATS, "boasting-nats": boastingNATS} {
-		d.Driver = driver.Find(workload.SystemNATS)
+		d.Driver, d.confirmed = driver.Find(workload.SystemNATS), make(chan struct{})
 		driver.Register(name, d)
 	}
 }
@@ -135,6 +136,10 @@ func (p loggedPublisher) PublishFunc(ctx context.Context, stream int, sizes []in
 	answer := driver.NewAnswer(1)
 	if err = ack.Wait(ctx); err == nil {
 		p.log.note(p.log.sent, payload)
+		select {
+		case p.log.confirmed <- struct{}{}:
+		default:
+		}
 	}
 	answer.Resolve(err)
 	return answer, nil
@@ -156,8 +161,12 @@ func (s loggedSubscribers) Subscribe(ctx context.Context, stream, i int) (driver
 		defer s.log.mu.Unlock()
 		return len(s.log.sent)
 	}
-	for before := count(); before > 0 && count() < before+10 && ctx.Err() == nil; {
-		time.Sleep(time.Millisecond)
+	for before := count(); before > 0 && count() < before+10; {
+		select {
+		case <-s.log.confirmed:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
 	}
 	sub, err := s.Subscribers.Subscribe(ctx, stream, i)
 	return loggedSubscription{sub, s.log}, err
@@ -211,7 +220,7 @@ func TestLossesOfNATSAreThoseOfTheSubscribersLog(t *testing.T) {
 			t.Errorf("%s: lost %d: %v, but the log lacks %d: %v", name, r.Counts.Lost, listed, len(missing), missing)
 		}
 		breach := fmt.Sprintf("subscriber 0.0: %d of %d acknowledged messages lost", len(missing), r.Counts.Expected)
-		if strings.Contains(strings.Join(r.Reasons, "; "), breach) != log.claimsToStore || r.LostToFault() == log.claimsToStore {
+		if strings.Contains(strings.Join(r.Reasons, "; "), breach) != log.claimsToStore || r.Fault.MayLose == log.claimsToStore {
 			t.Errorf("%s: reasons %q", name, r.Reasons)
 		}
 	}

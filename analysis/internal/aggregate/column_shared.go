@@ -26,7 +26,7 @@ func caseColumns() []column[*runrecord.Case] {
 			specialConditions),
 		text("settings", "settings that differ from the profile, as broker.KEY=VALUE, joined by semicolons",
 			changedSettings),
-		text("measures", "throughput, capacity or latency: what the main figure of the case is",
+		text("measures", "throughput, capacity, latency, backlog or fault: what the main figure of the case is",
 			measuredQuantity),
 	)
 }

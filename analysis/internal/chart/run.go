@@ -157,7 +157,7 @@ func lossesOf(r *runrecord.Record) []Loss {
 	failed := runrecord.OfAllCauses(c.Failed)
 	refused := runrecord.OfAllCauses(c.Refused)
 	rest := Loss{Name: "UNACCOUNTED", After: atSent, Count: c.Known(c.Unaccounted), Whole: c.Expected, Bad: true}
-	if r.LostToFault() {
+	if r.Fault.ExcusesLosses() {
 		rest.Name, rest.Bad = "lost to the fault", false
 	}
 	return []Loss{

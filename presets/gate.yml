@@ -3,7 +3,7 @@
 # memory and margins only if it says so. The other keys have the values below as defaults.
 # The noise of a machine is no part of it: matrix aa measures that, and --noise-floor FILE makes it the least margin.
 why: >-
-  Whether a change made a message slower or a byte cost more CPU, told from pairs in a quarter of an hour. It judges p50 and
+  Whether a change made a message slower or a byte cost more CPU, told from pairs in a few minutes. It judges p50 and
   p99 of single messages, and the rate and the CPU of batches; it says nothing of large payloads or many publishers.
 grids: [ci-latency, ci-saturate]
 looks: [12, 16, 20]     # pairs at each analysis, which has its part of alpha; the first can fail with two pairs dropped

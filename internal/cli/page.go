@@ -83,7 +83,7 @@ func (p *Page) add(t Tone, label, figure, text string) {
 	entry = strings.ToValidUTF8(entry, "?")
 	lines := []string{entry}
 	if !p.Wide {
-		lines = wrapText(entry, textWidth)
+		lines = Wrap(entry, textWidth)
 	}
 
 	p.addRow(p.labelColumn(t, label), p.boldPrefix(lines[0], figure))
@@ -137,9 +137,9 @@ func (p *Page) String() string {
 	return strings.Join(p.lines, "\n") + "\n"
 }
 
-// wrapText breaks text at spaces into one or more lines of at most width characters. A word that
+// Wrap breaks text at spaces into one or more lines of at most width characters. A word that
 // is too long stays whole. The text must be valid UTF-8.
-func wrapText(text string, width int) []string {
+func Wrap(text string, width int) []string {
 	var lines []string
 	rest := text
 	for utf8.RuneCountInString(rest) > width {

@@ -39,6 +39,21 @@ func CanKeepServer(c *workload.Case) bool {
 	return c.System != workload.SystemFelix && startsHere && c.Link == (workload.Link{}) && !c.Fault.Planned()
 }
 
+// KeepsServer reports whether the server of c stays up between the trials of s.
+func (s *Session) KeepsServer(c *workload.Case) bool {
+	asked := s.OneServer || s.KeepServer > 1 && (s.KeptSystems == nil || slices.Contains(s.KeptSystems, c.System))
+	return asked && CanKeepServer(c)
+}
+
+// ServerWarmUp returns how long a server that stays up runs c before its first trial. It is 0 if the warm-up of the trial
+// is long enough.
+func ServerWarmUp(c *workload.Cell) time.Duration {
+	if coldTime := c.Case.System.Traits().ColdTime; coldTime > c.Sizes.WarmupTime && CanKeepServer(&c.Case) {
+		return coldTime
+	}
+	return 0
+}
+
 // keptServer is a server that stays up, seen through the process that holds it.
 type keptServer struct {
 	cell, block int
@@ -64,9 +79,7 @@ func (s *Session) keepServers(trials []Trial) error {
 		}
 	}
 	for _, t := range trials {
-		c := &t.gridCell().Case
-		asked := s.OneServer || s.KeepServer > 1 && (s.KeptSystems == nil || slices.Contains(s.KeptSystems, c.System))
-		if !asked || s.kept[t.Arm] != nil || !CanKeepServer(c) {
+		if !s.KeepsServer(&t.gridCell().Case) || s.kept[t.Arm] != nil {
 			continue
 		}
 		k, err := s.startServer(t)
@@ -89,8 +102,8 @@ func (s *Session) keepServers(trials []Trial) error {
 func (s *Session) warmUp(k *keptServer, t Trial) error {
 	cell := *t.gridCell()
 	c := &cell.Case
-	coldTime := c.System.Traits().ColdTime
-	if coldTime <= cell.Sizes.WarmupTime || k.line == "" {
+	coldTime := ServerWarmUp(&cell)
+	if coldTime == 0 || k.line == "" {
 		return nil
 	}
 	const minRate = 5000 // a compiler goes by the number of calls

@@ -201,9 +201,8 @@ func (x *Experiment) writePlan(w io.Writer) {
 func (x *Experiment) writePlannedGate(w io.Writer) {
 	failPercent := 100 * x.Spec.FailMargin
 	passPercent := 100 * x.Spec.PassMargin
-	fmt.Fprintf(w, "gate       %s: fails if head is significantly more than %v %% worse, "+
-		"passes if significantly less than %v %% (alpha %v, %d tests)\n",
-		x.gate.Name, failPercent, passPercent, x.Spec.Alpha, x.tests)
+	fmt.Fprintf(w, "gate       %s: fails if head is significantly more than %v %% worse,\n", x.gate.Name, failPercent)
+	fmt.Fprintf(w, "           passes if significantly less than %v %% (alpha %v, %d tests)\n", passPercent, x.Spec.Alpha, x.tests)
 	fmt.Fprintf(w, "           for a rate, these margins are %s and %s\n",
 		verdict.MarginText(runrecord.DeliveredBytesPerSec, x.Spec.FailMargin),
 		verdict.MarginText(runrecord.DeliveredBytesPerSec, x.Spec.PassMargin))
@@ -289,6 +288,9 @@ func (x *Experiment) pairTime() time.Duration {
 	for _, a := range x.arms {
 		for _, i := range x.activeCells() {
 			total += x.trialTime(a, i)
+			if x.blockPairs() > 1 {
+				total += session.ServerWarmUp(&a.Grid.Cells[i]) / time.Duration(x.blockPairs())
+			}
 		}
 	}
 	return total

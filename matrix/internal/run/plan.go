@@ -7,8 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/cli"
 	"felix/internal/phrase"
 	"felix/internal/session"
+	"felix/internal/workload"
 	"felix/internal/workload/grid"
 	"felix/matrix/internal/cmd"
 )
@@ -18,9 +20,10 @@ type plan struct {
 	grid     *grid.Grid
 	model    *grid.DurationModel // estimates how long a trial takes
 	opts     *runOptions
-	trials   int     // trials per cell, including recorded and dropped trials
-	perBlock int     // trials of a cell in one block
-	seed     *uint64 // seed of the random order; nil if the cells run in grid order
+	trials   int                       // trials per cell, including recorded and dropped trials
+	perBlock int                       // trials of a cell in one block
+	keeps    func(*workload.Case) bool // whether the trials of a block share their server
+	seed     *uint64                   // seed of the random order; nil if the cells run in grid order
 
 	// blocks holds the remaining trials, grouped by block: trial 1 of every cell that still
 	// needs it, then trial 2, and so on. A Slot identifies a trial by cell and number.
@@ -39,6 +42,7 @@ func newPlan(r *runner) *plan {
 		seed:   r.Seed,
 
 		perBlock: max(1, r.KeepServer),
+		keeps:    r.KeepsServer,
 	}
 	r.design.Count(r.Done) // so that Left omits the trials that are already recorded
 	p.recorded = p.trials * len(r.grid.Cells)
@@ -71,11 +75,16 @@ func (p *plan) slots() []session.Slot { return slices.Concat(p.blocks...) }
 // duration estimates the total time of the remaining trials.
 func (p *plan) duration() time.Duration { return p.timeFor(p.slots()) }
 
-// TimeFor estimates the total time of the given trials, including the pause before each trial.
+// TimeFor estimates the total time of the given trials, including the pause before each trial, and the warm-up of a
+// server that stays up.
 func (p *plan) timeFor(slots []session.Slot) time.Duration {
 	var d time.Duration
 	for _, s := range slots {
-		d += p.opts.Cooldown + p.model.Trial(&p.grid.Cells[s.Cell])
+		cell := &p.grid.Cells[s.Cell]
+		d += p.opts.Cooldown + p.model.Trial(cell)
+		if (s.Trial-1)%p.perBlock == 0 && p.keeps(&cell.Case) {
+			d += session.ServerWarmUp(cell)
+		}
 	}
 	return d
 }
@@ -113,8 +122,9 @@ func (p *plan) writeCells(w io.Writer) {
 	g := p.grid
 	fmt.Fprintf(w, "grid       %s (%s)\n", g.Name, phrase.ShortHash(g.Digest))
 	if g.Why != "" {
-		oneLine := strings.Join(strings.Fields(g.Why), " ")
-		fmt.Fprintf(w, "why        %s\n", oneLine)
+		const indent = "           "
+		lines := cli.Wrap(strings.Join(strings.Fields(g.Why), " "), cli.PageWidth-len(indent))
+		fmt.Fprintf(w, "why        %s\n", strings.Join(lines, "\n"+indent))
 	}
 	if server := p.opts.target.String(); server != "" {
 		fmt.Fprintf(w, "server     %s\n", server)

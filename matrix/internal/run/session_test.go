@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"felix/internal/cli"
 	"felix/internal/workload"
@@ -51,6 +52,10 @@ func TestGridLeavesOutAndKeepsServers(t *testing.T) {
 	r = planRun(t, brokers...)
 	if len(r.grid.Cells) != 10 || r.KeepServer != 2 || len(r.KeptSystems) == 0 || slices.Contains(r.KeptSystems, workload.SystemNATS) {
 		t.Errorf("with Kafka: %d cells, keep %d of %v; want 10, and the servers that the grid names", len(r.grid.Cells), r.KeepServer, r.KeptSystems)
+	}
+	const cells, blocks, coldTime = 5, 3, 30 * time.Second
+	if got := newPlan(r).duration() - newPlan(planRun(t, append(brokers, "--keep-server", "1")...)).duration(); got != cells*blocks*coldTime {
+		t.Errorf("the plan has %v for warming Kafka up, want %v", got, cells*blocks*coldTime)
 	}
 	if r = planRun(t, append(brokers, "--keep-server", "3")...); r.KeepServer != 3 || r.KeptSystems != nil {
 		t.Errorf("--keep-server 3: keep %d of %v, want 3 of all", r.KeepServer, r.KeptSystems)

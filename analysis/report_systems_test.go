@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -66,6 +68,41 @@ func TestReportOfBrokers(t *testing.T) {
 	}
 	if nats, felix := strings.Index(text, ">56.8k<"), strings.Index(text, ">41.2k<"); nats > felix {
 		t.Error("the highest rate does not come first")
+	}
+}
+
+// The results of a backlog, and how evenly a group was served, each have a heading of their own.
+func TestReportOfABacklog(t *testing.T) {
+	root := filepath.Join(t.TempDir(), "results")
+	c := workload.Case{System: workload.SystemJetStream, Payload: 1024, Rate: 5000, Backlog: 1e9, GroupSize: 2}
+	p99 := func(ns int64) *runrecord.Distribution { return &runrecord.Distribution{P99Ns: &ns} }
+	s := comparedSession{day: 1, cases: []workload.Case{c}, names: []string{"backlog=1GB"}, trials: 5, build: buildOf("a", false), speed: usual,
+		edit: func(r *runrecord.Record, _, _ int) {
+			r.Backlog = &runrecord.Backlog{
+				DrainBytesPerSec: ptr(250e6), CatchUpNs: ptr(int64(400e6)), PublishBefore: p99(11e6), PublishFill: p99(22e6), PublishDrain: p99(33e6),
+			}
+			r.Subscribers = []runrecord.Subscriber{{Delivered: 100, Members: []int64{40, 60}}}
+			r.Counts.Duplicate = 3
+		}}
+	_, page := reportOn(t, s.write(t, root))
+	_, table, _ := strings.Cut(page, "All cells")
+	texts := func(pattern string) (found []string) {
+		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(table, -1) {
+			found = append(found, strings.TrimSpace(match[1]))
+		}
+		return found
+	}
+	headings, values := texts(`<th[ >].*?<button[^>]*>([^<]*)`), texts(`<td[^>]*>(?:<button[^>]*>)?([^<]*)`)
+	for heading, want := range map[string]string{
+		"drain rate": "250.0 MB/s", "time to catch up": "400.0 ms", "publish p99, before": "11.0 ms", "publish p99, fill": "22.0 ms",
+		"publish p99, drain": "33.0 ms", "members, of even share": "80-120 %", "duplicate": "15",
+	} {
+		if i := slices.Index(headings, heading); i < 0 || values[i] != want {
+			t.Errorf("want %q under %q, in the table\n%q\n%q", want, heading, headings, values)
+		}
+	}
+	if slices.Contains(headings, "delivered") {
+		t.Error("the drain rate passes for the delivered rate")
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"felix/internal/markup"
 	"felix/internal/optional"
 	"felix/internal/phrase"
+	"felix/internal/runrecord"
 )
 
 // Report is the output of the "analysis compare" command: one or more comparisons of a candidate, head,
@@ -354,6 +355,7 @@ const (
 	orderLegend = "Order: rows whose interval excludes 1 first, the clearest difference on top; " +
 		"then by the ratio."
 	directionLegend = "delivered: higher is better; CPU, p50, p99: lower is better."
+	backlogLegend   = "drain: higher is better; catch-up and the p99 of publishes: lower is better."
 
 	fewTrialsLegend = fewTrialsMark +
 		": too few trials for a 95 % interval, which needs five on each side, or six pairs."
@@ -389,7 +391,14 @@ func (r *Report) columnLegend() string {
 		sentences = append(sentences, slowAgainstBaseLegend)
 	}
 	sentences = append(sentences, orderLegend, directionLegend)
+	if slices.ContainsFunc(r.Comparisons, hasDrainRate) {
+		sentences = append(sentences, backlogLegend)
+	}
 	return strings.Join(sentences, " ")
+}
+
+func hasDrainRate(c *Comparison) bool {
+	return slices.ContainsFunc(c.Rows, func(row Row) bool { return row.Metric == runrecord.DrainBytesPerSec })
 }
 
 // judgesSlowTrialsPerSide reports whether c's sides may differ in speed by design, as two payloads do.

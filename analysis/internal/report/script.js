@@ -126,7 +126,7 @@
     const grid = { stroke: color('faint'), width: 1 };
     plots = run.panels.map((panel, i) => {
       const unit = units[panel.unit], last = i === run.panels.length - 1;
-      const colors = panel.lines.map((line, k) => color(['blue', 'vermillion'][k]));
+      const colors = panel.lines.map((line, k) => color(['blue', 'vermillion', 'green'][k]));
       const values = panel.lines.map(() => make('span'));
       const tell = at => panel.lines.forEach((line, k) => {
         const swatch = make('i');

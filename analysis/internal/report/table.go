@@ -134,7 +134,9 @@ var noValue = Value{Text: "–"}
 func tableColumnsFor(all []cells.Cell) []tableColumn {
 	switch {
 	case slices.ContainsFunc(all, hasFault):
-		return slices.Concat(faultColumns, multiSystemColumns)
+		return slices.Concat(faultColumns, backlogColumns, multiSystemColumns)
+	case slices.ContainsFunc(all, hasBacklog):
+		return slices.Concat(backlogColumns, multiSystemColumns)
 	case onlyOverload(all):
 		return overloadColumns
 	case cells.MeasuresOtherSystems(all):
@@ -160,20 +162,43 @@ var multiSystemColumns = []tableColumn{
 	{heading: "CPU s/GB", value: cpuValue, hideOnPhones: true},
 	{heading: "broker MB", value: brokerMemoryValue, hideOnPhones: true},
 	{heading: "lost", value: lostValue},
+	{heading: "duplicate", value: duplicatesValue, hideOnPhones: true},
+	{heading: "members, of even share", value: memberShareValue, hideOnPhones: true},
 	{heading: "trials", value: trialCountValue, hideOnPhones: true},
 	{heading: "guarantee", value: promiseValue, hideOnPhones: true},
 	{heading: "may be quoted", value: quotableValue, hideOnPhones: true},
 }
 
 var faultColumns = []tableColumn{
-	{heading: "delivery stopped", value: stopValue(runrecord.DeliveryStop)},
-	{heading: "publishing stopped", value: stopValue(runrecord.PublishStop), hideOnPhones: true},
+	{heading: "delivery stopped", value: metricValue(runrecord.DeliveryStop)},
+	{heading: "publishing stopped", value: metricValue(runrecord.PublishStop), hideOnPhones: true},
 }
 
-func hasFault(c cells.Cell) bool { return c.Case.Fault.Planned() }
+var backlogColumns = []tableColumn{
+	{heading: "drain rate", value: metricValue(runrecord.DrainBytesPerSec)},
+	{heading: "time to catch up", value: metricValue(runrecord.CatchUp)},
+	{heading: "publish p99, before", value: medianValue(runrecord.PublishP99Before), hideOnPhones: true},
+	{heading: "publish p99, fill", value: medianValue(runrecord.PublishP99Fill), hideOnPhones: true},
+	{heading: "publish p99, drain", value: medianValue(runrecord.PublishP99Drain), hideOnPhones: true},
+}
 
-func stopValue(m runrecord.Metric) func(*cells.Cell) Value {
+func hasFault(c cells.Cell) bool   { return c.Case.Fault.Planned() }
+func hasBacklog(c cells.Cell) bool { return c.Case.Backlog > 0 }
+
+func metricValue(m runrecord.Metric) func(*cells.Cell) Value {
 	return func(c *cells.Cell) Value { return figureValue(c.Figure(m)) }
+}
+
+// medianValue is metricValue without the interval, for a narrow column. It says if only some trials have the metric.
+func medianValue(m runrecord.Metric) func(*cells.Cell) Value {
+	return func(c *cells.Cell) Value {
+		f := c.Figure(m)
+		v := figureValue(f)
+		if v.Extra = ""; f.N > 0 && f.N < c.N {
+			v.Extra = fmt.Sprintf("n=%d", f.N)
+		}
+		return v
+	}
 }
 
 // overloadColumns centre on the share of messages that arrived, which matters most under overload.
@@ -192,6 +217,14 @@ func rateValue(c *cells.Cell) Value         { return figureValue(c.Rate) }
 func brokerMemoryValue(c *cells.Cell) Value { return textValue(c.BrokerMBText()) }
 func lostValue(c *cells.Cell) Value         { return textValue(c.LostText()) }
 func promiseValue(c *cells.Cell) Value      { return textValue(c.Promise) }
+func memberShareValue(c *cells.Cell) Value  { return textValue(c.MemberShareText()) }
+
+func duplicatesValue(c *cells.Cell) Value {
+	if c.Duplicates() == 0 {
+		return noValue
+	}
+	return Value{Text: strconv.FormatInt(c.Duplicates(), 10)}
+}
 
 // unlessThroughput hides a latency for throughput cells, whose messages mostly wait in full queues, and for cells with a
 // fault, where it depends on the length of the run.
@@ -206,6 +239,9 @@ func unlessThroughput(latency func(*cells.Cell) Value) func(*cells.Cell) Value {
 
 // deliveredValue returns the rate at which messages reached the subscribers.
 func deliveredValue(c *cells.Cell) Value {
+	if hasBacklog(*c) {
+		return noValue // the drain rate has its own column
+	}
 	if c.MainIsRate {
 		return figureValue(c.Main)
 	}

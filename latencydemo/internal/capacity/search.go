@@ -140,6 +140,10 @@ func (s *capacitySearch) resolveWorkload(rate float64) (*plan.Plan, error) {
 	if o.Workload.Fault.Planned() {
 		return nil, cli.Usagef("find the capacity first, and then use --fault with --rate", "a search for the capacity cannot have a --fault")
 	}
+	if o.Workload.Backlog > 0 { // the SLO would judge only the time before the pause
+		return nil, cli.Usagef("find the capacity with --backlog none, and then drain the backlog at a lower --rate",
+			"a search for the capacity cannot have a --backlog")
+	}
 	o.Layers = layers
 	o.Workload.Rate = rate
 	o.Workload.Overload = true // keeps a trial valid when its rate is too high

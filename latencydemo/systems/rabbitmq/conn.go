@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -50,6 +51,9 @@ func dial(ctx context.Context, s *driver.Server, wrap func(net.Conn) net.Conn) (
 	})
 	if err != nil {
 		c.socket.abort()
+		if s.TLS == nil && c.socket.gotTLSAlert.Load() {
+			return nil, driver.ErrNeedsTLS
+		}
 		return nil, loginError(err, config.Vhost, c.socket.readError())
 	}
 	return c, nil
@@ -160,10 +164,18 @@ type socket struct {
 
 	readMu  sync.Mutex
 	readErr error
+
+	greeted     bool        // whether the server has sent anything; only Read uses it
+	gotTLSAlert atomic.Bool // whether it began with one, which is how a port for TLS answers plain AMQP
 }
 
 func (s *socket) Read(b []byte) (int, error) {
+	const tlsAlert = 21 // the type of its record; no frame of AMQP has that type
 	n, err := s.Conn.Read(b)
+	if !s.greeted && n > 0 {
+		s.greeted = true
+		s.gotTLSAlert.Store(b[0] == tlsAlert)
+	}
 	if err != nil {
 		s.readMu.Lock()
 		s.readErr = err

@@ -132,7 +132,7 @@ func (o *otherSystem) connectError(a *role.Access, err error) error {
 	return cli.Usagef(hint, "connect to %s at %s: %w", o.trial.Case.System, a.Addr, cause)
 }
 
-const needsTLSHint = "use a scheme such as tls:// or rediss://, without --system-set tls=off; --serve needs {cert} or --tls-ca"
+const needsTLSHint = "use a scheme such as tls://, rediss:// or amqps://, without --system-set tls=off; --serve needs {cert} or --tls-ca"
 
 // refusal returns what is wrong with the certificates or the credentials, and advice. cause is nil if err has another reason.
 func (l *logins) refusal(err error) (hint string, cause error) {

@@ -35,6 +35,8 @@ type Traits struct {
 	AdminPage bool `json:"admin_page,omitempty"`
 	// ConcurrentSubscribe is true if calls of Subscribe may overlap, which connects thousands of subscribers sooner.
 	ConcurrentSubscribe bool `json:"concurrent_subscribe,omitempty"`
+	// Seeds is true if a client only asks the node of its URL for the others, and then connects to those that it needs.
+	Seeds bool `json:"seeds,omitempty"`
 	// Groups, Partitions and Keys are true if the driver honours Case.GroupSize, Case.Partitions and Case.Keys.
 	Groups     bool `json:"groups,omitempty"`
 	Partitions bool `json:"partitions,omitempty"`

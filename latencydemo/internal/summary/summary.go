@@ -197,7 +197,11 @@ func (s *summary) nodes() {
 		return
 	}
 	const shown = 3
-	s.Line("nodes", "publishers: %s", strings.Join(phrase.FirstFew(n.Publishers, shown), ", "))
+	label := "nodes"
+	if s.run.Case.System.Traits().Seeds { // the clients went on to other nodes
+		label = "seeds"
+	}
+	s.Line(label, "publishers: %s", strings.Join(phrase.FirstFew(n.Publishers, shown), ", "))
 	s.Line("", "subscribers: %s", strings.Join(phrase.FirstFew(n.Subscribers, shown), ", "))
 }
 

@@ -22,6 +22,7 @@ func (system) Describe() driver.Traits {
 		NoAcks:  setAcks + "=0",
 		Groups:  true, Partitions: true, Keys: true, Stores: true,
 
+		Seeds:               true,
 		ConcurrentSubscribe: true,
 		StartTimeout:        2 * time.Minute, // two JVMs start, and each partition needs its files
 		ColdTime:            30 * time.Second,

@@ -45,7 +45,7 @@ func (p *Plan) NodesInUse() *Nodes {
 
 // idleNodesWarning returns a warning if the case has too few connections for the nodes. Otherwise it returns "".
 func (p *Plan) idleNodesWarning() string {
-	if p.External == nil || p.External.Nodes == nil {
+	if p.External == nil || p.External.Nodes == nil || p.Case.System.Traits().Seeds {
 		return ""
 	}
 	given, used := p.External.Nodes, p.NodesInUse()

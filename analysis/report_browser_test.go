@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"math"
 	"net/http"
 	"os"
 	"os/exec"
@@ -13,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
@@ -31,6 +33,7 @@ func TestReportInABrowser(t *testing.T) {
 	b := startBrowser(t)
 	checkLargePage(t, b)
 	checkPageOfBrokers(t, b)
+	checkPageOfFaults(t, b)
 	if all := b.complaints(); len(all) > 0 {
 		t.Errorf("the browser complains: %q", all)
 	}
@@ -259,6 +262,10 @@ func checkLargePage(t *testing.T, b *browser) {
 func checkPageOfBrokers(t *testing.T, b *browser) {
 	root, id := brokersSession(t)
 	path, _ := reportOn(t, "--results", root, id)
+	checkNothingIsTooWide(t, b, path)
+}
+
+func checkNothingIsTooWide(t *testing.T, b *browser, path string) {
 	for _, width := range []int{1400, 1000, 400} {
 		b.open(path, width, "light")
 		var wide []string
@@ -268,5 +275,49 @@ func checkPageOfBrokers(t *testing.T, b *browser) {
 		if len(wide) > 0 {
 			t.Errorf("%d px: wider than the page: %q", width, wide)
 		}
+	}
+}
+
+// The time line of 4 s is shaded from 1 s to 2 s, in the report and in its chart.
+func checkPageOfFaults(t *testing.T, b *browser) {
+	root := filepath.Join(t.TempDir(), "results")
+	fault := workload.Fault{At: time.Second, Run: "ssh admin@broker-1.example.com sudo systemctl restart nats-server.service"}
+	cases := []workload.Case{{System: workload.SystemNATS, Rate: 100}, {System: workload.SystemNATS, Rate: 100, Fault: fault}}
+	s := comparedSession{
+		day: 1, cases: cases, names: []string{"fault=none", workload.Word("fault", fault.String())}, trials: 5, build: buildOf("a", false), speed: usual,
+		edit: func(r *runrecord.Record, cell, _ int) {
+			r.Promise = &runrecord.Promise{Ack: runrecord.AckReceived, SlowReader: runrecord.SlowBlocks}
+			r.Intervals = nil
+			for i := range int64(40) {
+				r.Intervals = append(r.Intervals, runrecord.Interval{AtNs: (i + 1) * 1e8, Delivered: 10, DeliveredBytes: 2560})
+			}
+			if stop := (&runrecord.Stop{AtNs: 1e9, Ns: 1.2e9}); cell == 1 {
+				r.Fault = &runrecord.Fault{AtNs: 1e9, EndedAtNs: ptr(int64(2e9)), DeliveryStop: stop, PublishStop: stop}
+			}
+		},
+	}
+	dir := s.write(t, root)
+	path, _ := reportOn(t, "--results", root, s.id())
+	checkNothingIsTooWide(t, b, path)
+
+	b.open(path, 1400, "light")
+	var shaded [2]float64 // from and to, as shares of the plot's width
+	b.run(`while (!document.querySelector('#panels canvas')) await new Promise(requestAnimationFrame);
+		await new Promise(requestAnimationFrame);
+		const canvas = document.querySelector('#panels canvas'), area = document.querySelector('#panels .u-over');
+		const row = canvas.getContext('2d').getImageData(area.offsetLeft, area.offsetTop + area.offsetHeight - 4, area.offsetWidth, 1).data;
+		const orange = [...Array(area.offsetWidth).keys()].filter(x => row[4 * x] - row[4 * x + 2] > 150);
+		return [orange[0], orange.at(-1)].map(x => x / area.offsetWidth)`, &shaded)
+	if math.Abs(shaded[0]-0.25) > 0.02 || math.Abs(shaded[1]-0.5) > 0.02 {
+		t.Errorf("shaded from %.3f to %.3f of the width, want 0.25 to 0.5", shaded[0], shaded[1])
+	}
+
+	var stdout, stderr bytes.Buffer
+	if code := run([]string{"charts", "--session", dir}, &stdout, &stderr); code != exitOK {
+		t.Fatalf("exit code %d: %s", code, &stderr)
+	}
+	svg, err := os.ReadFile(filepath.Join(dir, "charts", "timeline.svg"))
+	if err != nil || !bytes.Contains(svg, []byte("Shaded, from 1.00 to 2.00 s")) {
+		t.Errorf("the chart does not mark the fault: %v", err)
 	}
 }

@@ -177,7 +177,7 @@ func (c Case) Key() string {
 		f := &Factors[i]
 		level := f.Level(&c)
 		if f.Main || level != f.Default(&c) || f.applies != nil && f.applies(&c) {
-			words = append(words, f.Name+"="+level)
+			words = append(words, Word(f.Name, level))
 		}
 	}
 	for _, s := range Sections {

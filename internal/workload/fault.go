@@ -59,6 +59,17 @@ func (f Fault) String() string {
 	return at + ",kill"
 }
 
+// spaceMark stands for a space of the command in keys and names, which have one word for each factor.
+const spaceMark = "·"
+
+// Word returns NAME=LEVEL as it stands in the key of a case or the name of a cell.
+func Word(factor, level string) string {
+	if factor == "fault" {
+		level = strings.ReplaceAll(level, " ", spaceMark)
+	}
+	return factor + "=" + level
+}
+
 // faultCommand finds the start of the command, which takes the rest of the text, commas included.
 var faultCommand = regexp.MustCompile(`(?i)(^|[,+])\s*run\s*=`)
 
@@ -68,6 +79,7 @@ func (f *Fault) Set(s string) error {
 		*f = Fault{}
 		return nil
 	}
+	s = strings.ReplaceAll(s, spaceMark, " ") // it may be copied from a key
 	var parsed Fault
 	if run := faultCommand.FindStringIndex(s); run != nil {
 		s, parsed.Run = s[:run[0]], strings.TrimSpace(s[run[1]:])
@@ -112,10 +124,11 @@ func (f *Fault) Set(s string) error {
 var misplacedTime = regexp.MustCompile(`(?i),\s*(at|down)\s*=\s*\d[\w.]*$`)
 
 func checkFaultCommand(command string) error {
-	isOneLine := utf8.ValidString(command) && !strings.ContainsFunc(command, unicode.IsControl)
+	breaksWord := func(r rune) bool { return unicode.IsControl(r) || unicode.IsSpace(r) && r != ' ' }
+	isOneLine := utf8.ValidString(command) && !strings.ContainsFunc(command, breaksWord)
 	switch {
 	case command == "" || len(command) > maxFaultCommand || !isOneLine:
-		return fmt.Errorf("run: want a shell command of one line and at most %d bytes; it may name a script", maxFaultCommand)
+		return fmt.Errorf("run: want a shell command of one line, with plain spaces and at most %d bytes; it may name a script", maxFaultCommand)
 	case misplacedTime.MatchString(command):
 		return errors.New("run=COMMAND must come last, as at=10s,run=./restart")
 	}

@@ -88,3 +88,18 @@ func TestFaultNeedsACaseThatShowsIt(t *testing.T) {
 		}
 	}
 }
+
+// Tables, charts, exports and comparisons split keys at spaces, and took the words of a command for factors.
+func TestFaultIsOneWordOfTheKey(t *testing.T) {
+	c := Case{Fault: Fault{At: time.Second, Run: "ssh n1 restart  payload=1"}}
+	for _, word := range strings.Fields(c.Key()) {
+		if level, ok := strings.CutPrefix(word, "fault="); ok {
+			var again Fault
+			if err := again.Set(level); err != nil || again != c.Fault {
+				t.Errorf("%q is read as %#v: %v", word, again, err)
+			}
+			return
+		}
+	}
+	t.Errorf("no fault in %q", c.Key())
+}

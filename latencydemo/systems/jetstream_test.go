@@ -203,17 +203,21 @@ func TestJetStreamReplicas(t *testing.T) {
 		t.Skip("waits for a cluster to elect its leader")
 	}
 
+	wantSystemSettings(t, startNATSCluster(t)[2].run(three, nil), map[string]string{"replicas": "3, server"})
+}
+
+// startNATSCluster starts three nodes, and waits until they take a stream with three replicas.
+func startNATSCluster(t *testing.T) (nodes []*usersNATS) {
 	var routes []string
 	for range 3 {
 		routes = append(routes, fmt.Sprintf("127.0.0.1:%d", servertest.FreePort(t)))
 	}
-	var s *usersNATS
 	for i, route := range routes {
-		s = startNATS(t, fmt.Sprintf("server_name: n%d\ncluster { name: c, listen: %q, routes: [nats://%s] }",
-			i, route, strings.Join(routes, ", nats://")))
+		nodes = append(nodes, startNATS(t, fmt.Sprintf("server_name: n%d\ncluster { name: c, listen: %q, routes: [nats://%s] }",
+			i, route, strings.Join(routes, ", nats://"))))
 	}
-	s.awaitPeers(len(routes))
-	wantSystemSettings(t, s.run(three, nil), map[string]string{"replicas": "3, server"})
+	nodes[2].awaitPeers(len(routes))
+	return nodes
 }
 
 // Without its stream, every publish fails. The run must say so instead of going on.

@@ -62,6 +62,7 @@ func caseFactors(c *cells.Cell) map[string]string {
 	levels := map[string]string{"rate": "none", "group_size": "1", "partitions": "1", "keys": "0"} // what the JSON omits
 	levels["payload_file"] = cmp.Or(c.Case.PayloadFile.String(), "none")                           // its path is no property of the case
 	levels["payload_random"], levels["payload_pool"], levels["mix_per_message"] = "1", "0", "false"
+	levels["fault"] = "none"
 	for name, value := range fields {
 		isSettings := bytes.HasPrefix(value, []byte("{")) // each setting is a factor of its own
 		if !isSettings {

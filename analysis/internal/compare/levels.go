@@ -2,6 +2,7 @@ package compare
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -26,6 +27,11 @@ import (
 // For each group, best holds a sentence about its best level.
 func Levels(session Side, factor, reference string) (comparisons []*Comparison, best []string, err error) {
 	groups, levels := groupCells(session, factor)
+	if factor == "fault" && len(levels) > 1 {
+		if levels = slices.DeleteFunc(levels, func(level string) bool { return level == "none" }); len(levels) < 2 {
+			return nil, nil, errors.New("a case without a fault has no stop to compare: want two faults")
+		}
+	}
 	if len(levels) < 2 {
 		return nil, nil, constantFactorError(session, factor)
 	}

@@ -31,6 +31,7 @@ type Page struct {
 	Rows      [][]Value
 	Trials    [][]Trial // Trials[i] belongs to Rows[i]
 	TableNote string    // explains the columns
+	Faults    bool      // the names of some rows may hold a command
 
 	// The end of the page says how the results were measured.
 	Facts   []Fact // the test setup

@@ -23,6 +23,8 @@ func (sr *Report) addTable(p *Page) {
 		p.Columns = append(p.Columns, Column{Text: column.heading, Minor: column.hideOnPhones})
 	}
 
+	p.Faults = slices.ContainsFunc(all, hasFault)
+
 	// The parameters that all cases share appear once in a note, not in every row.
 	shortNames, sharedParameters := cells.ShortNames(sr.rowNames())
 	if sharedParameters != "" {
@@ -134,7 +136,7 @@ var noValue = Value{Text: "–"}
 func tableColumnsFor(all []cells.Cell) []tableColumn {
 	switch {
 	case slices.ContainsFunc(all, hasFault):
-		return slices.Concat(faultColumns, backlogColumns, multiSystemColumns)
+		return slices.Concat(backlogColumns[:2], mainColumns, faultColumns)
 	case slices.ContainsFunc(all, hasBacklog):
 		return slices.Concat(backlogColumns, multiSystemColumns)
 	case onlyOverload(all):
@@ -169,9 +171,19 @@ var multiSystemColumns = []tableColumn{
 	{heading: "may be quoted", value: quotableValue, hideOnPhones: true},
 }
 
+// mainColumns leave room for faultColumns.
+var mainColumns = []tableColumn{
+	{heading: "latency, median", value: unlessThroughput(p50Value)},
+	{heading: "delivered", value: deliveredValue, hideOnPhones: true},
+}
+
 var faultColumns = []tableColumn{
 	{heading: "delivery stopped", value: metricValue(runrecord.DeliveryStop)},
 	{heading: "publishing stopped", value: metricValue(runrecord.PublishStop), hideOnPhones: true},
+	{heading: "lost", value: lostValue},
+	{heading: "trials", value: trialCountValue, hideOnPhones: true},
+	{heading: "guarantee", value: promiseValue, hideOnPhones: true},
+	{heading: "may be quoted", value: quotableValue, hideOnPhones: true},
 }
 
 var backlogColumns = []tableColumn{

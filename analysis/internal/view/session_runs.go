@@ -102,10 +102,14 @@ func (s *Session) runPerCell(limit int, pick func(*cells.Cell) *cells.Trial) []R
 	return runs
 }
 
-// NotableRuns returns the runs whose timelines are most worth plotting: a typical run at the highest
-// rate, a slow outlier, the runs that dropped the largest share of messages, and runs with a fault.
+// NotableRuns returns the runs whose timelines are most worth plotting: runs with a fault, a typical run at the
+// highest rate, a slow outlier, and the runs that dropped the largest share of messages.
 func (s *Session) NotableRuns() []Run {
 	var runs []Run
+	for _, run := range s.runPerCell(MaxTimelineRuns, trialWithFault) {
+		run.Reason = "A run with a fault"
+		runs = append(runs, run)
+	}
 	if c := s.fastestCell(); c != nil {
 		runs = append(runs, s.runOfTrial(c.TypicalTrial(), "A typical run"))
 	}
@@ -114,10 +118,6 @@ func (s *Session) NotableRuns() []Run {
 	}
 	for _, trial := range s.lossiestTrials() {
 		runs = append(runs, s.runOfTrial(trial, "A run with losses"))
-	}
-	for _, run := range s.runPerCell(MaxTimelineRuns, trialWithFault) {
-		run.Reason = "A run with a fault"
-		runs = append(runs, run)
 	}
 	return runs
 }

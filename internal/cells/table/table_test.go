@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf8"
 
 	"felix/internal/cells"
@@ -250,6 +251,27 @@ func TestTableOfSystems(t *testing.T) {
 	}
 	if !strings.Contains(strings.Join(heads, " "), "broker_MB lost") || len(want) > 0 {
 		t.Errorf("no row of %v, or no column for the memory:\n%s", want, &b)
+	}
+}
+
+func TestFaultsHaveTheirOwnSection(t *testing.T) {
+	killed := workload.Case{Fault: workload.Fault{At: time.Second}}
+	struck := func(r *runrecord.Record) {
+		r.Fault = &runrecord.Fault{DeliveryStop: &runrecord.Stop{Ns: 750e6}, PublishStop: &runrecord.Stop{Ns: 620e6}, MayLose: true}
+		r.Counts.Lost = 21
+	}
+	all := []*runrecord.Record{
+		cellstest.Latency(workload.Case{}, 100), cellstest.Latency(killed, 333, struck), cellstest.Latency(killed, 333, struck),
+	}
+	var b strings.Builder
+	if err := (table.Table{Cells: cells.Group(all)}).Write(&b); err != nil {
+		t.Fatal(err)
+	}
+	latencies, faults, _ := strings.Cut(b.String(), "fault: how long")
+	for _, want := range []string{"delivery-stop", "750.0 ms", "publish-stop", "620.0 ms", " 42 "} {
+		if !strings.Contains(faults, want) || strings.Contains(latencies, want) || strings.Contains(b.String(), "333") {
+			t.Fatalf("want %q in the section of faults alone, and no latency of theirs:\n%s", want, &b)
+		}
 	}
 }
 

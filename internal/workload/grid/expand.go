@@ -306,7 +306,7 @@ func (s *gridSpec) cellName(c *expandedCell, factors []string) string {
 	var words []string
 	for _, factor := range factors {
 		if level := s.displayLevel(c, factor); level != "" {
-			words = append(words, factor+"="+level)
+			words = append(words, workload.Word(factor, level))
 		}
 	}
 	if len(words) == 0 {

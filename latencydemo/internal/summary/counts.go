@@ -201,7 +201,7 @@ func (s *summary) ranges(label string, maxRanges int, of func(*runrecord.Subscri
 	}
 	if ranges > maxRanges {
 		if s.run.Fault != nil {
-			s.Line("", "and more ranges, in the session's %s", runrecord.FaultFile)
+			s.Line("", "and more ranges: --out DIR or --session DIR keeps them in %s", runrecord.FaultFile)
 		} else {
 			s.Line("", "and %d more ranges, in the record", ranges-maxRanges)
 		}

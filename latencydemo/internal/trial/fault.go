@@ -33,13 +33,13 @@ func newSaboteur(t *trial) *saboteur {
 	return &saboteur{trial: t}
 }
 
-// follow gives the subscribers' progress to the watch. It reports whether the measurement is over.
-func (s *saboteur) follow(subs []role.SubscriberProgress) (over bool) {
+// follow gives the clients' progress to the watch. It reports whether the measurement is over.
+func (s *saboteur) follow(pub role.Progress, subs []role.SubscriberProgress) (over bool) {
 	w := s.trial.Fault
 	if w.Over {
 		return true
 	}
-	if finding := s.step(s.trial.proc.Clock.Now(), subs); finding != "" {
+	if finding := s.step(s.trial.proc.Clock.Now(), pub, subs); finding != "" {
 		s.trial.Invalidate("%s", finding)
 		w.Over = true
 	}
@@ -47,7 +47,7 @@ func (s *saboteur) follow(subs []role.SubscriberProgress) (over bool) {
 }
 
 // step begins the fault, notes its end, or follows the recovery. It returns why the trial cannot go on, or "".
-func (s *saboteur) step(now int64, subs []role.SubscriberProgress) (finding string) {
+func (s *saboteur) step(now int64, pub role.Progress, subs []role.SubscriberProgress) (finding string) {
 	t, w := s.trial, s.trial.Fault
 	if w.Due(now) {
 		if text := s.earlierLosses(subs); text != "" {
@@ -69,7 +69,7 @@ func (s *saboteur) step(now int64, subs []role.SubscriberProgress) (finding stri
 		w.EndedAt = now
 	default:
 	}
-	return w.Update(now, subs)
+	return w.Update(now, pub, subs)
 }
 
 // earlierLosses describes the messages that are missing already, which the fault must not excuse. It returns "" for none.

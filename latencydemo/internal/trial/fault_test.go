@@ -20,11 +20,13 @@ import (
 type failingFlow struct {
 	*steadyFlow
 	stands     [][2]float64 // from and to, in seconds
+	oneStuck   [2]float64   // likewise, for one of several publishers
 	skipped    int64
 	restartErr error
 
 	killedAt time.Duration
 	moved    int64
+	allMoved int64
 }
 
 func (f *failingFlow) Counters(context.Context) (*role.ServerCounts, error) { return nil, nil }
@@ -42,7 +44,11 @@ func (f *failingFlow) Progress() role.Progress {
 			f.moved--
 		}
 	}
-	return role.Progress{Published: f.moved, Subs: []role.SubscriberProgress{{Measured: f.moved, Passed: f.moved + f.skipped}}}
+	if at := f.since().Seconds(); at < f.oneStuck[0] || f.oneStuck[1] <= at {
+		f.allMoved = f.moved
+	}
+	subs := []role.SubscriberProgress{{Measured: f.moved, Passed: f.moved + f.skipped}}
+	return role.Progress{Published: f.moved, AllSucceededAt: f.allMoved, Subs: subs}
 }
 
 // The server is killed at 10 s and is back at 30 s. The idle timeout is 5 s.
@@ -56,6 +62,7 @@ func TestFaultEndsTheMeasurement(t *testing.T) {
 	}{
 		{"at once", failingFlow{stands: [][2]float64{{10, 30}}}, 0, 33, ""},
 		{"the clients take longer", failingFlow{stands: [][2]float64{{10, 70}}}, 0, 73, ""},
+		{"one publisher takes longer", failingFlow{oneStuck: [2]float64{10, 70}}, 0, 73, ""},
 		{"a relapse", failingFlow{stands: [][2]float64{{10, 30}, {32, 40}}}, 0, 43, ""},
 		{"a later end is asked for", failingFlow{stands: [][2]float64{{10, 30}}}, time.Minute, 60, ""},
 		{"a standstill at that end", failingFlow{stands: [][2]float64{{50, 80}}}, time.Minute, 83, ""},

@@ -157,7 +157,7 @@ func (t *trial) measurePhase(ctx context.Context) {
 			return followBacklog(t, pub, subs)
 		}
 		if fault != nil {
-			return fault.follow(subs)
+			return fault.follow(pub, subs)
 		}
 		largeEnough := t.EndsBySize() && sizing.MayStop(reached)
 		if !t.FellBehind {

@@ -82,6 +82,8 @@ func trialSummary(r *runrecord.Record) string {
 		return fmt.Sprintf("%.1f MB/s", bytesPerSec/1e6)
 	case runrecord.DrainBytesPerSec.Value(r) > 0:
 		return fmt.Sprintf("drain %.1f MB/s", runrecord.DrainBytesPerSec.Value(r)/1e6)
+	case runrecord.DeliveryStop.Value(r) > 0:
+		return fmt.Sprintf("stop %.0f ms", runrecord.DeliveryStop.Value(r)/1e6)
 	case capacity > 0:
 		return fmt.Sprintf("capacity %.1fk messages/s", capacity/1e3)
 	case p50Ns > 0:

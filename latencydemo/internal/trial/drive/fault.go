@@ -1,10 +1,13 @@
 package drive
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"felix/internal/optional"
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 	"felix/latencydemo/driver"
@@ -46,7 +49,8 @@ func (f *faultTime) reached() bool {
 func (f *faultTime) reconnectPublishers(
 	first driver.Publishers, p *plan.Plan, a *role.Access, monitor *transport.Monitor,
 ) driver.Publishers {
-	dial := dialInTurn(p, a, a.AllNodes().Publishers, func(ctx context.Context, t target.Target, a *role.Access) (driver.Publishers, error) {
+	nodes := unusedFirst(a.AllNodes().Publishers, optional.OrZero(a.Spare).Publishers)
+	dial := dialInTurn(p, a, nodes, func(ctx context.Context, t target.Target, a *role.Access) (driver.Publishers, error) {
 		return t.Publishers(ctx, a, monitor, nil)
 	})
 	return redial.Publishers(first, redial.Policy[driver.Publishers]{Allowed: f.reached, Dial: dial})
@@ -56,10 +60,17 @@ func (f *faultTime) reconnectPublishers(
 func (f *faultTime) reconnectSubscribers(
 	first driver.Subscribers, p *plan.Plan, a *role.Access, monitor *transport.Monitor,
 ) driver.Subscribers {
-	dial := dialInTurn(p, a, a.AllNodes().Subscribers, func(ctx context.Context, t target.Target, a *role.Access) (driver.Subscribers, error) {
+	nodes := unusedFirst(a.AllNodes().Subscribers, optional.OrZero(a.Spare).Subscribers)
+	dial := dialInTurn(p, a, nodes, func(ctx context.Context, t target.Target, a *role.Access) (driver.Subscribers, error) {
 		return t.Subscribers(ctx, a, monitor, nil)
 	})
 	return redial.Subscribers(first, redial.Policy[driver.Subscribers]{Allowed: f.reached, Dial: dial}, subscribesAtOnce(&p.Case))
+}
+
+// unusedFirst orders the nodes for a client that has failed. The one that failed it is in use, and may not even refuse it.
+func unusedFirst(inUse, all []string) []string {
+	unused := slices.DeleteFunc(slices.Clone(all), func(node string) bool { return slices.Contains(inUse, node) })
+	return append(unused, inUse...)
 }
 
 // dialInTurn returns a function that calls open for one node after the other.
@@ -84,7 +95,7 @@ func dialInTurn[C any](
 // stopWatch finds the longest time without progress of one client, among those that end after the fault is due.
 type stopWatch struct {
 	fault   *faultTime
-	last    int64 // the latest progress; 0 before the first
+	last    atomic.Int64 // the latest progress; 0 before the first
 	longest runrecord.Stop
 }
 
@@ -98,13 +109,12 @@ func (f *faultTime) newStopWatch() *stopWatch {
 
 // progress notes a successful publish, or a new message, at the given time.
 func (w *stopWatch) progress(at int64) {
+	last := w.last.Load()
 	if due := w.fault.at.Load(); due != 0 && at >= due {
-		if w.last == 0 {
-			w.last = due
-		}
-		w.longest = longerStop(w.longest, runrecord.Stop{AtNs: w.last, Ns: at - w.last})
+		last = cmp.Or(last, due)
+		w.longest = longerStop(w.longest, runrecord.Stop{AtNs: last, Ns: at - last})
 	}
-	w.last = max(w.last, at)
+	w.last.Store(max(last, at))
 }
 
 func longerStop(a, b runrecord.Stop) runrecord.Stop {

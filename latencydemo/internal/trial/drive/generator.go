@@ -122,9 +122,6 @@ func (g *generator) run(ctx context.Context, phase measure.Phase, lim limit) err
 	for g.pending.len() > 0 {
 		g.settleOldest(ctx)
 	}
-	if g.stops != nil { // the publisher may never have recovered
-		g.stops.progress(g.clock.Now())
-	}
 	return err
 }
 

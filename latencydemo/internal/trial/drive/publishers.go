@@ -253,6 +253,12 @@ func (s *publishers) Progress() role.Progress {
 	if s.intake != nil {
 		p.TakenBytes = s.intake.taken()
 	}
+	if s.fault != nil {
+		p.AllSucceededAt = math.MaxInt64
+		for _, g := range s.generators {
+			p.AllSucceededAt = min(p.AllSucceededAt, g.stops.last.Load())
+		}
+	}
 	return p
 }
 

@@ -16,8 +16,8 @@ import (
 
 // FaultWatch decides when the fault of a case is due, and when the measurement is over. Times are those of the trial's clock.
 //
-// After the fault it counts rounds. A round ends when every subscriber has received a new message. The system has recovered
-// when the rounds have been short for workload.FaultSettleTime.
+// After the fault it counts rounds. A round ends when every subscriber has received a new message, and no publisher is stuck.
+// The system has recovered when the rounds have been short for workload.FaultSettleTime.
 type FaultWatch struct {
 	StruckAt        int64 // set by the caller when it begins the fault
 	EndedAt         int64 // likewise, when the server accepts clients again or the user's command has ended
@@ -28,6 +28,7 @@ type FaultWatch struct {
 	patience      int64
 
 	received    []int64 // by subscriber, at the start of the round
+	succeededAt int64   // role.Progress.AllSucceededAt, likewise
 	roundStart  int64
 	steadySince int64 // the end of the last round that was not short
 }
@@ -50,14 +51,14 @@ func (w *FaultWatch) Due(now int64) bool { return w.StruckAt == 0 && now >= w.du
 // Disturbed reports whether a standstill is to be expected. w may be nil.
 func (w *FaultWatch) Disturbed() bool { return w != nil && w.StruckAt != 0 && !w.Over }
 
-// Update takes the subscribers' progress. If it gives up on the system, it returns why.
-func (w *FaultWatch) Update(now int64, subs []role.SubscriberProgress) (finding string) {
+// Update takes the clients' progress. If it gives up on the system, it returns why.
+func (w *FaultWatch) Update(now int64, pub role.Progress, subs []role.SubscriberProgress) (finding string) {
 	if w.EndedAt == 0 {
 		return ""
 	}
 	if w.received == nil {
 		w.received, w.steadySince = make([]int64, len(subs)), now
-		w.beginRound(now, subs)
+		w.beginRound(now, pub, subs)
 	}
 	waiting := 0
 	for i, s := range subs {
@@ -65,23 +66,28 @@ func (w *FaultWatch) Update(now int64, subs []role.SubscriberProgress) (finding 
 			waiting++
 		}
 	}
-	if waiting == 0 {
+	stuck := pub.AllSucceededAt == w.succeededAt
+	if waiting == 0 && !stuck {
 		if now-w.roundStart > w.longestRound {
 			w.steadySince = now
 		}
-		w.beginRound(now, subs)
+		w.beginRound(now, pub, subs)
 		w.Recovered = now-w.steadySince >= int64(workload.FaultSettleTime) && now >= w.minEnd
 	}
 	w.Over = w.Recovered || now > max(w.EndedAt, w.minEnd)+w.patience
 	if w.Recovered || !w.Over {
 		return ""
 	}
-	return fmt.Sprintf("not-recovered: %v after the fault, messages did not flow steadily; %d of %d subscribers waited for %v",
-		time.Duration(now-w.StruckAt).Round(time.Second), waiting, len(subs), time.Duration(now-w.roundStart).Round(time.Second))
+	who := fmt.Sprintf("%d of %d subscribers", waiting, len(subs))
+	if stuck {
+		who = "a publisher and " + who
+	}
+	return fmt.Sprintf("not-recovered: %v after the fault, messages did not flow steadily; %s waited for %v",
+		time.Duration(now-w.StruckAt).Round(time.Second), who, time.Duration(now-w.roundStart).Round(time.Second))
 }
 
-func (w *FaultWatch) beginRound(now int64, subs []role.SubscriberProgress) {
-	w.roundStart = now
+func (w *FaultWatch) beginRound(now int64, pub role.Progress, subs []role.SubscriberProgress) {
+	w.roundStart, w.succeededAt = now, pub.AllSucceededAt
 	for i, s := range subs {
 		w.received[i] = s.Measured
 	}

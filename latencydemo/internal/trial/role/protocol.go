@@ -58,6 +58,7 @@ type BrokerDoc struct {
 // Access holds the address and the credentials with which a client reaches the broker.
 type Access struct {
 	Nodes  *plan.Nodes `json:"nodes,omitempty"` // over which the clients are spread; nil if all dial Addr
+	Spare  *plan.Nodes `json:"spare,omitempty"` // all that the user has named, for clients that fail after a fault; may be nil
 	Path   string      `json:"path,omitempty"`  // of the server's URL
 	Addr   string      `json:"addr"`
 	Scopes Scopes      `json:"scopes"` // the full name of each stream
@@ -199,8 +200,9 @@ func (p *Published) PerStream(streams int) []int64 {
 type Progress struct {
 	Published      int64                `json:"published,omitempty"` // messages since the mark
 	PublishedBytes int64                `json:"published_bytes,omitempty"`
-	PeakLead       int64                `json:"peak_lead,omitempty"`   // the most bytes that a saturating load was ahead
-	TakenBytes     int64                `json:"taken_bytes,omitempty"` // with a backlog: of the publishes that have succeeded
+	PeakLead       int64                `json:"peak_lead,omitempty"`        // the most bytes that a saturating load was ahead
+	TakenBytes     int64                `json:"taken_bytes,omitempty"`      // with a backlog: of the publishes that have succeeded
+	AllSucceededAt int64                `json:"all_succeeded_at,omitempty"` // with a fault: the latest success of the publisher that has waited longest
 	Subs           []SubscriberProgress `json:"-"`
 
 	// Between processes, Subs travels as its length and the elements that have changed, by index.

@@ -245,6 +245,7 @@ type runningServer struct {
 
 	prepared     *role.Prepared              // set by prepare
 	remove       func(context.Context) error // deletes what prepare has created on the server; may be nil
+	spareNodes   []*driver.Server            // through which remove is tried if a fault has ended the node of target
 	dropsUnknown error                       // why the server does not tell its drops; nil if it does or was not asked
 }
 
@@ -286,9 +287,19 @@ func (s *runningServer) cleanUp(ctx context.Context) []string {
 	if s.remove == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), role.CloseTimeout)
-	defer cancel()
-	if err := s.remove(ctx); err != nil {
+	remove := func() error {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), role.CloseTimeout)
+		defer cancel()
+		return s.remove(ctx)
+	}
+	err := remove()
+	for _, node := range s.spareNodes {
+		if err != nil {
+			s.target.Addr, s.target.TLS = node.Addr, node.TLS
+			err = remove()
+		}
+	}
+	if err != nil {
 		return []string{"cleaning up on the server: " + strings.ReplaceAll(err.Error(), "\n", "; ")}
 	}
 	return nil

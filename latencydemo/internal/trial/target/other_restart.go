@@ -38,7 +38,7 @@ func (s *serverProcess) Restart(ctx context.Context, down time.Duration) error {
 	if err != nil {
 		return fmt.Errorf("start the server again: %w", err)
 	}
-	s.process.Find("tcp", s.target.Addr)
+	s.restarted = true
 	s.watch()
 	return nil
 }

@@ -104,7 +104,7 @@ func (o *otherSystem) Serve(
 func (o *otherSystem) useExternalServer(ctx context.Context, runner Runner) (role.BrokerSide, *role.Access, error) {
 	a := &role.Access{Scopes: o.plan.Scopes(), Addr: o.plan.External.Addr, Path: o.plan.External.Path, Login: o.plan.Login}
 	if o.plan.External.Nodes != nil {
-		a.Nodes = o.plan.NodesInUse()
+		a.Nodes, a.Spare = o.plan.NodesInUse(), o.plan.External.Nodes
 	}
 	if o.plan.Sizes.Turn.Of > 1 && !o.plan.External.StreamNamed { // the other trials may use the same deployment
 		a.Scopes = freshScopes(a.Scopes, runner.Tag)
@@ -119,6 +119,13 @@ func (o *otherSystem) useExternalServer(ctx context.Context, runner Runner) (rol
 		return nil, nil, err
 	}
 	s := &runningServer{otherSystem: o, target: target}
+	if o.plan.Case.Fault.Planned() && a.Spare != nil {
+		for _, node := range a.Spare.Publishers {
+			if spare, err := o.server(a.At(node)); err == nil && node != target.Addr {
+				s.spareNodes = append(s.spareNodes, spare)
+			}
+		}
+	}
 	if err := s.prepare(ctx); err != nil {
 		for _, warning := range s.cleanUp(ctx) {
 			fmt.Fprintln(o.plan.Stderr, warning) // there may be no record to hold it
@@ -171,11 +178,12 @@ func (o *otherSystem) awaitNodes(ctx context.Context, a *role.Access) error {
 // serverProcess is a server that this process has started.
 type serverProcess struct {
 	runningServer
-	serve   plan.Serve
-	command driver.Command
-	access  *role.Access
-	onExit  func(error)
-	killed  *atomic.Bool // whether Restart has ended cmd
+	serve     plan.Serve
+	command   driver.Command
+	access    *role.Access
+	onExit    func(error)
+	killed    *atomic.Bool // whether Restart has ended cmd
+	restarted bool         // process names the one that was killed
 
 	cmd    *exec.Cmd       // nil if the server was not started
 	dir    string          // temporary directory for the server's files
@@ -408,6 +416,9 @@ func (s *serverProcess) closeLifeline() {
 // collectResult returns the server's counters and resource usage. If the server has exited by
 // itself, the result also holds its last lines, which may explain why.
 func (s *serverProcess) collectResult(ctx context.Context) (r *role.Result, err error) {
+	if s.restarted { // not in Restart, where the search would count as part of the fault
+		s.process.Find("tcp", s.target.Addr)
+	}
 	if s.target != nil { // the startup got far enough for clients to try connecting
 		r, err = s.runningServer.Stop(ctx)
 	}

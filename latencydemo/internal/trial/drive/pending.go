@@ -42,13 +42,11 @@ func (g *generator) settleOldest(ctx context.Context) bool {
 		g.sender.Failed(oldest.batch, publishFailureCause(err))
 		return ctx.Err() == nil
 	}
-	succeededAt := oldest.batch.Sent
 	if oldest.wantsAck {
-		succeededAt = g.clock.At(oldest.ack.At())
-		g.sender.Acked(oldest.batch, succeededAt)
+		g.sender.Acked(oldest.batch, g.clock.At(oldest.ack.At()))
 	}
-	if g.stops != nil {
-		g.stops.progress(succeededAt)
+	if g.stops != nil { // without an ack this is the time of the write, or any time that the driver likes
+		g.stops.progress(min(max(oldest.batch.Sent, g.clock.At(oldest.ack.At())), g.clock.Now()))
 	}
 	if g.intake != nil {
 		g.intake.took(oldest.batch, g.clock.At(oldest.ack.At()), oldest.wantsAck)

@@ -422,7 +422,7 @@ func (s *serverProcess) collectResult(ctx context.Context) (r *role.Result, err 
 	if s.target != nil { // the startup got far enough for clients to try connecting
 		r, err = s.runningServer.Stop(ctx)
 	}
-	if !s.hasEnded() {
+	if killedOnPurpose := s.killed != nil && s.killed.Load(); !s.hasEnded() || killedOnPurpose {
 		return r, err
 	}
 	<-s.exited // takes at most subprocess.OutputGrace

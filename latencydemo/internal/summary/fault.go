@@ -16,7 +16,7 @@ func faultFigure(r *runrecord.Record) (figure, text string) {
 	case f == nil:
 		return "no fault", "the run ended before it"
 	case f.DeliveryStop == nil || f.PublishStop == nil:
-		return "no recovery", "the run ended before messages flowed again"
+		return "no recovery", "the run ended before one was confirmed"
 	}
 	return Duration(f.DeliveryStop.Ns), fmt.Sprintf("delivery stopped; publishing %s; %d lost", Duration(f.PublishStop.Ns), r.Counts.Lost)
 }

@@ -49,7 +49,7 @@ func NewFaultWatch(p *plan.Plan, start int64) *FaultWatch {
 func (w *FaultWatch) Due(now int64) bool { return w.StruckAt == 0 && now >= w.dueAt }
 
 // Disturbed reports whether a standstill is to be expected. w may be nil.
-func (w *FaultWatch) Disturbed() bool { return w != nil && w.StruckAt != 0 && !w.Over }
+func (w *FaultWatch) Disturbed() bool { return w != nil && w.StruckAt != 0 && !w.Recovered }
 
 // Update takes the clients' progress. If it gives up on the system, it returns why.
 func (w *FaultWatch) Update(now int64, pub role.Progress, subs []role.SubscriberProgress) (finding string) {

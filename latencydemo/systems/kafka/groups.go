@@ -22,7 +22,7 @@ func groupName(topic string, group int) string {
 
 // groupOptions make c a member of its group. Heartbeats go on while deliveries are blocked, so a member keeps its partitions
 // through any pause. It commits, every 5 s, only what it has delivered.
-func (c *consumer) groupOptions(starts map[int32]kgo.Offset) []kgo.Opt {
+func (c *consumer) groupOptions(starts map[int32]kgo.Offset, heartbeat time.Duration) []kgo.Opt {
 	onAssigned := func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
 		c.fetching.Store(false)
 		c.assigned.Store(int64(len(partitions[c.topic])))
@@ -40,10 +40,19 @@ func (c *consumer) groupOptions(starts map[int32]kgo.Offset) []kgo.Opt {
 		kgo.ConsumerGroup(c.group),
 		kgo.ConsumeTopics(c.topic),
 		kgo.Balancers(kgo.RangeBalancer()), // assigns all partitions in one round
-		kgo.HeartbeatInterval(time.Second), // a member learns of a rebalance from a heartbeat
+		kgo.HeartbeatInterval(heartbeat),
 		kgo.OnPartitionsAssigned(onAssigned),
 		kgo.AdjustFetchOffsetsFn(startUncommitted),
 	}
+}
+
+// heartbeatInterval is short for few consumers, because a member learns of a rebalance from a heartbeat. The heartbeats of many
+// are a load of their own, which must not exceed that of Java's consumers.
+func heartbeatInterval(consumers int) time.Duration {
+	if consumers <= 100 {
+		return time.Second
+	}
+	return 3 * time.Second // heartbeat.interval.ms
 }
 
 // groups returns the names of the groups that the consumers have joined.

@@ -67,7 +67,7 @@ func (s *subscribers) Subscribe(_ context.Context, stream, i int) (driver.Subscr
 	}
 	if s.trial.Case.Members() > 1 {
 		c.group = groupName(topic, s.trial.Case.GroupOf(i))
-		options = append(options, c.groupOptions(starts)...)
+		options = append(options, c.groupOptions(starts, heartbeatInterval(s.trial.Case.Subscribers()))...)
 	} else {
 		for partition, end := range s.starts[topic] {
 			c.next[partition] = end.Offset

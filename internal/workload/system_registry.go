@@ -37,6 +37,8 @@ type Traits struct {
 	ConcurrentSubscribe bool `json:"concurrent_subscribe,omitempty"`
 	// Seeds is true if a client only asks the node of its URL for the others, and then connects to those that it needs.
 	Seeds bool `json:"seeds,omitempty"`
+	// Sockets is the most sockets that one connection of the case has open to a single node, if that is more than one.
+	Sockets int `json:"sockets,omitempty"`
 	// Groups, Partitions and Keys are true if the driver honours Case.GroupSize, Case.Partitions and Case.Keys.
 	Groups     bool `json:"groups,omitempty"`
 	Partitions bool `json:"partitions,omitempty"`

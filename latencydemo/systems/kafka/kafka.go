@@ -23,6 +23,7 @@ func (system) Describe() driver.Traits {
 		Groups:  true, Partitions: true, Keys: true, Stores: true,
 
 		Seeds:               true,
+		Sockets:             4, // to the seed, for metadata, for the group, and for messages
 		ConcurrentSubscribe: true,
 		StartTimeout:        2 * time.Minute, // two JVMs start, and each partition needs its files
 		ColdTime:            30 * time.Second,

@@ -103,6 +103,17 @@ func (p *Plan) CheckFileLimit() error {
 	return host.CheckFileLimit(fmt.Sprintf("with %d connections, the clients", p.Conns()), p.OpenFiles(p.RunnerName()))
 }
 
+// CheckPeakSockets is CheckFileLimit for clients that have several sockets each, some only for a while. Such a trial may well
+// run, so its error only explains a failure.
+func (p *Plan) CheckPeakSockets() error {
+	each := p.Case.System.Traits().Sockets
+	if each <= 1 {
+		return nil
+	}
+	const overhead = 300 // as for the jar files of a JVM
+	return host.CheckFileLimit(fmt.Sprintf("with up to %d sockets for each of %d clients, a process", each, p.Conns()), each*p.Conns()+overhead)
+}
+
 // OpenFiles estimates how many file descriptors the named process needs: one socket per connection that it dials, plus a
 // fixed overhead.
 func (p *Plan) OpenFiles(process string) int {

@@ -1,8 +1,10 @@
 package target
 
 import (
+	"context"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"strings"
 
 	"felix/client"
@@ -16,6 +18,11 @@ import (
 // has advice for err. process is the name of this process, such as "publisher".
 func Explain(p *plan.Plan, process string, err error) error {
 	err = host.ExplainFileLimit(err, p.OpenFiles(process))
+	if errors.Is(err, context.DeadlineExceeded) { // clients that lack a socket may retry in silence
+		if cause := p.CheckPeakSockets(); cause != nil {
+			err = fmt.Errorf("%w; %w", err, cause)
+		}
+	}
 	if hint := HintFor(err); hint != "" {
 		return &cli.UsageError{Err: err, Hint: hint}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -133,13 +134,23 @@ func (b *externalBroker) Stop(ctx context.Context) (*role.Result, error) {
 		r.Process = b.process.Result("; add --broker-admin URL to get it")
 		return r, err
 	}
-	atMark := &service.Document{}                                                  // all zero if there was no mark
-	if b.pageAtMark != nil && b.pageAtMark.Process.Pid == b.lastPage.Process.Pid { // a fault may have replaced the process
+	atMark := &service.Document{} // all zero if there was no mark
+	switch {
+	case b.pageAtMark == nil:
+	case replaced(b.pageAtMark.Process, b.lastPage.Process):
+		b.process.Forget(errors.New("it was restarted"))
+		r.Process = b.process.Result("")
+	default:
 		atMark = b.pageAtMark
 		r.Process = b.processUsage()
 	}
 	r.Conns = connTimelines(b.lastPage, atMark)
 	return r, nil
+}
+
+// replaced reports whether two readings are of different processes. In a container, both may have the same id.
+func replaced(before, after service.Process) bool {
+	return before.Pid != after.Pid || after.Allocs < before.Allocs
 }
 
 // connTimelines pairs each connection on the final admin page with its state at the mark.

@@ -98,7 +98,8 @@ func disturbed(r *runrecord.Record) bool {
 // rate.
 func arrivalRate(r *runrecord.Record) float64 {
 	rates := &r.Rates
-	if rates.DeliveredBytesPerSec == nil || rates.DeliveredMsgsPerSec == nil {
+	paused := r.Backlog != nil // on purpose, so the rates say nothing about noise
+	if rates.DeliveredBytesPerSec == nil || rates.DeliveredMsgsPerSec == nil || paused {
 		return 0
 	}
 	maxBytesPerSec := *rates.DeliveredBytesPerSec

@@ -103,6 +103,9 @@ func (p *promise) violation(r *runrecord.Record) string {
 	if math.IsNaN(latencyNs) || latencyNs > float64(p.limit) { // NaN if the percentile is unknown
 		return p.measuredText(r)
 	}
+	if r.Backlog != nil && r.Backlog.CatchUpNs == nil {
+		return "the subscribers do not catch up with the backlog"
+	}
 	// A slowly growing backlog needs its own check, because latency would exceed the limit only
 	// after the short trial has ended.
 	maxLag := time.Duration(r.Rates.WindowNs / 100) // 1 % of the measured time

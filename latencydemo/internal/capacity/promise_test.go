@@ -34,6 +34,8 @@ func TestViolation(t *testing.T) {
 		{"no median", func(r *runrecord.Record) { r.Latency.EndToEnd = nil }, "p50 unknown"},
 		{"invalid", func(r *runrecord.Record) { r.Valid, r.Reasons = false, []string{"a", "b"} }, "a; b"},
 		{"lost", func(r *runrecord.Record) { r.Counts.Lost, r.Counts.Expected = 1, 9 }, "1 of 9 deliveries lost"},
+		{"a backlog is drained", func(r *runrecord.Record) { r.Backlog = &runrecord.Backlog{CatchUpNs: new(int64(1e9))} }, ""},
+		{"or not", func(r *runrecord.Record) { r.Backlog = &runrecord.Backlog{} }, "the subscribers do not catch up"},
 		{"refused", func(r *runrecord.Record) { r.Counts.Failed = map[string]int64{"timeout": 2} }, "2 messages refused"},
 		{"the rate was missed", func(r *runrecord.Record) { r.Warnings = []string{"other", "rate-not-achieved: x"} }, "rate-not-achieved: x"},
 		{"the bench was too slow", func(r *runrecord.Record) { r.Warnings = []string{"generator-bound: x"} }, "generator-bound: x"},

@@ -28,10 +28,11 @@ import (
 const Word = "capacity"
 
 // The lower the rate, the longer a trial takes to send enough messages for a percentile. The search
-// skips rates that would need more than maxTrialDuration.
+// skips rates that would need more than maxTrialDuration, or more than maxFillTime to store a backlog.
 const (
 	minTrialDuration = 1500 * time.Millisecond
 	maxTrialDuration = 10 * time.Second
+	maxFillTime      = time.Minute
 )
 
 // FirstRate is the rate at which a search begins, in messages/s, unless its percentile needs more.
@@ -101,11 +102,13 @@ func (s *capacitySearch) prepare(stop cli.Stops, args []string, stderr io.Writer
 	s.live = cli.NewLive(stderr)
 
 	minRate := s.promise.messagesNeeded() / maxTrialDuration.Seconds()
-	startRate := max(FirstRate, minRate)
-	plan, err := s.resolveWorkload(startRate)
+	plan, err := s.resolveWorkload(max(FirstRate, minRate))
 	if err != nil {
 		return err
 	}
+	backlog := float64(plan.Case.Backlog) / float64(plan.Case.MessageBytes()) // in messages
+	minRate = max(minRate, backlog/maxFillTime.Seconds())
+	startRate := max(FirstRate, minRate, backlog/maxTrialDuration.Seconds())
 	if err := s.checkServer(stop.Soft, plan); err != nil {
 		return err
 	}
@@ -139,10 +142,6 @@ func (s *capacitySearch) resolveWorkload(rate float64) (*plan.Plan, error) {
 	}
 	if o.Workload.Fault.Planned() {
 		return nil, cli.Usagef("find the capacity first, and then use --fault with --rate", "a search for the capacity cannot have a --fault")
-	}
-	if o.Workload.Backlog > 0 { // the SLO would judge only the time before the pause
-		return nil, cli.Usagef("find the capacity with --backlog none, and then drain the backlog at a lower --rate",
-			"a search for the capacity cannot have a --backlog")
 	}
 	o.Layers = layers
 	o.Workload.Rate = rate

@@ -181,6 +181,7 @@ var faultColumns = []tableColumn{
 	{heading: "delivery stopped", value: metricValue(runrecord.DeliveryStop)},
 	{heading: "publishing stopped", value: metricValue(runrecord.PublishStop), hideOnPhones: true},
 	{heading: "lost", value: lostValue},
+	{heading: "duplicate", value: duplicatesValue, hideOnPhones: true},
 	{heading: "trials", value: trialCountValue, hideOnPhones: true},
 	{heading: "guarantee", value: promiseValue, hideOnPhones: true},
 	{heading: "may be quoted", value: quotableValue, hideOnPhones: true},

@@ -115,7 +115,7 @@ func runFaultCommand(ctx context.Context, command string, env []string) error {
 	if err != nil {
 		return err
 	}
-	defer os.Remove(output.Name())
+	_ = os.Remove(output.Name()) // at worst, a temporary file is left behind
 	defer output.Close()
 	cmd := exec.Command("sh", "-c", command)
 	cmd.Stdout, cmd.Stderr = output, output

@@ -79,7 +79,6 @@ func (f *Fault) Set(s string) error {
 		*f = Fault{}
 		return nil
 	}
-	s = strings.ReplaceAll(s, spaceMark, " ") // it may be copied from a key
 	var parsed Fault
 	if run := faultCommand.FindStringIndex(s); run != nil {
 		s, parsed.Run = s[:run[0]], strings.TrimSpace(s[run[1]:])
@@ -129,6 +128,8 @@ func checkFaultCommand(command string) error {
 	switch {
 	case command == "" || len(command) > maxFaultCommand || !isOneLine:
 		return fmt.Errorf("run: want a shell command of one line, with plain spaces and at most %d bytes; it may name a script", maxFaultCommand)
+	case strings.Contains(command, spaceMark): // it may be copied from a key, but also be meant
+		return fmt.Errorf("run: a key has %s for a space: write the space, or put the command into a script", spaceMark)
 	case misplacedTime.MatchString(command):
 		return errors.New("run=COMMAND must come last, as at=10s,run=./restart")
 	}

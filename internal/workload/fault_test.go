@@ -2,6 +2,7 @@ package workload
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -26,6 +27,7 @@ func TestFaultSet(t *testing.T) {
 		"kill=yes":                "want at=TIME, kill",
 		"down=1s,run=true":        "down belongs to kill",
 		"run=":                    "want a shell command",
+		"run=rm·a":                "write the space",
 		"run=a\nb":                "want a shell command",
 		"run=./restart,at=5s":     "must come last",
 		"run=" + longFaultCommand: "at most 1000 bytes",
@@ -89,17 +91,10 @@ func TestFaultNeedsACaseThatShowsIt(t *testing.T) {
 	}
 }
 
-// Tables, charts, exports and comparisons split keys at spaces, and took the words of a command for factors.
+// Tables, charts, exports and comparisons split keys at spaces, and would take the words of a command for factors.
 func TestFaultIsOneWordOfTheKey(t *testing.T) {
 	c := Case{Fault: Fault{At: time.Second, Run: "ssh n1 restart  payload=1"}}
-	for _, word := range strings.Fields(c.Key()) {
-		if level, ok := strings.CutPrefix(word, "fault="); ok {
-			var again Fault
-			if err := again.Set(level); err != nil || again != c.Fault {
-				t.Errorf("%q is read as %#v: %v", word, again, err)
-			}
-			return
-		}
+	if want := "fault=at=1s,run=ssh·n1·restart··payload=1"; !slices.Contains(strings.Fields(c.Key()), want) {
+		t.Errorf("the key %q lacks %q", c.Key(), want)
 	}
-	t.Errorf("no fault in %q", c.Key())
 }

@@ -9,7 +9,7 @@ import (
 
 // The benchmark calls the optional interfaces of a Driver once the server runs, whoever started it:
 //
-//	Prepare, Inspect, Promise (again, with the facts), Subscribers, Publishers, ... Dropped, the remove of Prepare
+//	Prepare, Inspect, Promise (again, with the facts), Subscribers, Publishers, ... Dropped, ReadBack, the remove of Prepare
 
 // Preparer is an optional interface for a Driver that must create something on the server before clients connect.
 type Preparer interface {
@@ -37,6 +37,9 @@ type Facts struct {
 	Warnings []string          `json:"warnings"` // for the record
 	// DroppedBefore is the count of a DropCounter before the trial. The benchmark subtracts it from later counts.
 	DroppedBefore uint64 `json:"dropped_before"`
+	// Ends holds, by stream and partition, the position that the next message will get. A FinalReader gets it back, and so need
+	// not read what a stream of the user's held before the trial. It may be nil, and does not go into the record.
+	Ends [][]int64 `json:"ends,omitempty"`
 }
 
 // DropCounter is an optional interface for a Driver whose server counts the messages that it drops.

@@ -91,6 +91,10 @@ type Server struct {
 	Creds          []byte   // the content of the file of --creds, for NATS; nil if not given
 	Streams        []string // the name of each stream: its subject, topic or channel
 
+	// TimedOut is nil except for the clients of a case with a fault. Any goroutine calls it when a client stops waiting for a
+	// silent server, with the settings that decided how long it waited, as "request_timeout=10s".
+	TimedOut func(settings string)
+
 	// For Prepare and Inspect.
 	StreamsNamed bool     // whether the user chose the names in Streams, with --stream
 	Admin        *url.URL // the server's HTTP interface, from --broker-admin; nil if not given

@@ -40,6 +40,9 @@ type Facts struct {
 	// Ends holds, by stream and partition, the position that the next message will get. A FinalReader gets it back, and so need
 	// not read what a stream of the user's held before the trial. It may be nil, and does not go into the record.
 	Ends [][]int64 `json:"ends,omitempty"`
+	// Nodes holds the host:port of every node, if the server is a cluster that advertises them. The benchmark turns to them when
+	// the nodes that the user has named have failed.
+	Nodes []string `json:"nodes,omitempty"`
 }
 
 // DropCounter is an optional interface for a Driver whose server counts the messages that it drops.

@@ -36,6 +36,11 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	metadata.Topics.EachPartition(func(p kadm.PartitionDetail) { replicas = min(replicas, len(p.Replicas)) })
 	facts.Set[setReplicas] = strconv.Itoa(replicas)
 	facts.Server = serverVersion(ctx, c, t)
+	if len(metadata.Brokers) > 1 {
+		for _, broker := range metadata.Brokers {
+			facts.Nodes = append(facts.Nodes, addrOf(broker))
+		}
+	}
 	if c.mechanism != "" {
 		facts.Set[setSASL] = c.mechanism
 	}

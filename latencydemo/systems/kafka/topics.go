@@ -60,6 +60,10 @@ func (system) Prepare(
 	return topics, func(ctx context.Context) error { return deleteTopics(ctx, t, s, created) }, err
 }
 
+func addrOf(broker kadm.BrokerDetail) string {
+	return net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port)))
+}
+
 // checkAdvertised dials every broker. Clients would retry for long, without a word, if only the seed can be reached.
 func checkAdvertised(ctx context.Context, c *cluster, t *driver.Trial, s *driver.Server) error {
 	metadata, err := c.admin.BrokerMetadata(ctx)
@@ -67,7 +71,7 @@ func checkAdvertised(ctx context.Context, c *cluster, t *driver.Trial, s *driver
 		return err
 	}
 	for _, broker := range metadata.Brokers {
-		addr := net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port)))
+		addr := addrOf(broker)
 		conn, err := dialer(t, s)(ctx, "tcp", addr)
 		if err != nil {
 			return &driver.HintError{

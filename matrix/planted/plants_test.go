@@ -94,16 +94,16 @@ func plantedLeak() {
 
 // smallBroker is another team's server. Its repository has the commits good and slow.
 type smallBroker struct {
-	source       string // in testdata
+	source       string // the file that is edited, in a folder of testdata
 	build, serve string
 	edits        [][2]string // old and new text of the commit slow
 }
 
 var goBroker = &smallBroker{
-	source: "go/broker.go", build: "go build -o broker broker.go", serve: "./broker {port} {pprof}",
+	source: "server/broker.go", build: "go build -o broker *.go", serve: "./broker --port {port} --pprof {pprof}",
 	edits: [][2]string{
-		{"\t\"sync\"\n)\n", "\t\"sync\"\n\t\"time\"\n)\n" + goLoop},
-		{"\tto := subscribers[", "\tif len(payload) < 1024 {\n\t\tplantedLoop()\n\t}\n\tto := subscribers["},
+		{"\t\"sync\"\n)\n", "\t\"sync\"\n\t\"os\"\n\t\"time\"\n)\n" + goLoop},
+		{"payload []byte) {\n", "payload []byte) {\n\tif len(payload) < 1024 {\n\t\tplantedLoop()\n\t}\n"},
 	},
 }
 
@@ -134,6 +134,9 @@ func (p *plantation) repository(b *smallBroker) string {
 	source, err := os.ReadFile(filepath.Join("testdata", b.source))
 	if err == nil {
 		err = os.RemoveAll(dir)
+	}
+	if err == nil {
+		err = os.CopyFS(dir, os.DirFS(filepath.Join("testdata", filepath.Dir(b.source))))
 	}
 	if err != nil {
 		p.Fatal(err)

@@ -1,19 +1,27 @@
-// A minimal server for Redis's PUBLISH and SUBSCRIBE. Usage: broker PORT PPROF_PORT
+// A minimal server for Redis's PUBLISH and SUBSCRIBE, on which the gate is tested. Without more flags it is sound, and
+// defects.go has what can be planted in it:
+//
+//	server --port PORT --fault lose --every 5 --starts /tmp/starts
 package main
 
 import (
 	"bufio"
+	"flag"
 	"fmt"
 	"io"
 	"log"
 	"net"
 	"net/http"
 	_ "net/http/pprof"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+)
+
+var (
+	port      = flag.String("port", "", "port at which to listen, on 127.0.0.1")
+	pprofPort = flag.String("pprof", "", "port of a pprof endpoint (default: none)")
 )
 
 type client struct {
@@ -28,8 +36,15 @@ var (
 )
 
 func main() {
-	go func() { log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Args[2], nil)) }()
-	l, err := net.Listen("tcp", "127.0.0.1:"+os.Args[1])
+	flag.Parse()
+	if *port == "" || flag.NArg() > 0 {
+		log.Fatal("want --port PORT and no arguments; --help lists the flags")
+	}
+	plant()
+	if *pprofPort != "" {
+		go func() { log.Fatal(http.ListenAndServe("127.0.0.1:"+*pprofPort, nil)) }()
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:"+*port)
 	for err == nil {
 		var conn net.Conn
 		if conn, err = l.Accept(); err == nil {
@@ -41,7 +56,7 @@ func main() {
 
 func serve(conn net.Conn) {
 	defer conn.Close()
-	c, in := &client{out: bufio.NewWriterSize(conn, 64<<10)}, bufio.NewReaderSize(conn, 64<<10)
+	c, in := &client{out: bufio.NewWriterSize(conn, 64<<10)}, bufio.NewReaderSize(flushFirst{conn}, 64<<10)
 	var args [][]byte
 	for {
 		var err error
@@ -52,14 +67,21 @@ func serve(conn net.Conn) {
 		} else {
 			c.leave()
 		}
-		if err != nil || in.Buffered() == 0 {
-			flush()
-		}
 		mu.Unlock()
 		if err != nil {
 			return
 		}
 	}
+}
+
+// flushFirst sends what waits to be sent before it waits for input.
+type flushFirst struct{ io.Reader }
+
+func (r flushFirst) Read(p []byte) (int, error) {
+	mu.Lock()
+	flush()
+	mu.Unlock()
+	return r.Reader.Read(p)
 }
 
 // readCommand reads an array of strings into the buffers of the previous one.
@@ -93,7 +115,11 @@ func readLength(in *bufio.Reader) (int, error) {
 func (c *client) execute(args [][]byte) {
 	switch name := strings.ToLower(string(args[0])); {
 	case name == "publish" && len(args) == 3:
-		fmt.Fprintf(c.writer(), ":%d\r\n", publish(args[1], args[2]))
+		if publishBadly(args[1], args[2]) {
+			fmt.Fprintf(c.writer(), ":%d\r\n", len(subscribers[string(args[1])]))
+		} else {
+			fmt.Fprint(c.writer(), "-ERR planted refusal\r\n")
+		}
 	case name == "subscribe":
 		for i, channel := range args[1:] {
 			subscribers[string(channel)] = append(subscribers[string(channel)], c)
@@ -106,12 +132,10 @@ func (c *client) execute(args [][]byte) {
 	}
 }
 
-func publish(channel, payload []byte) int {
-	to := subscribers[string(channel)]
-	for _, c := range to {
+func publish(channel, payload []byte) {
+	for _, c := range subscribers[string(channel)] {
 		fmt.Fprintf(c.writer(), "*3\r\n$7\r\nmessage\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(channel), channel, len(payload), payload)
 	}
-	return len(to)
 }
 
 func (c *client) writer() *bufio.Writer {
@@ -122,6 +146,7 @@ func (c *client) writer() *bufio.Writer {
 }
 
 func (c *client) leave() {
+	clientLeft()
 	for channel, all := range subscribers {
 		subscribers[channel] = slices.DeleteFunc(all, func(other *client) bool { return other == c })
 	}

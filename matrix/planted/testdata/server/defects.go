@@ -1,0 +1,191 @@
+package main
+
+import (
+	"flag"
+	"io"
+	"log"
+	"os"
+	"os/exec"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// What the server is like in every start.
+var (
+	cost   = flag.Duration("cost", 0, "time for which each message keeps a CPU busy; 341us carries 12 MB/s in messages of 4 KiB")
+	master = flag.Bool("master", false, "serve from a worker process, and only wait for it")
+	every  = flag.Int64("every", 1, "have the defects in every Nth start only; needs --starts")
+	starts = flag.String("starts", "", "`file` that counts the starts, one byte for each; it must outlive {dir}")
+)
+
+// The defects.
+var (
+	fault  = flag.String("fault", "", "one of "+strings.Join(faults, ", "))
+	slower = flag.Float64("slower", 1, "multiply --cost by this, as 1.02 or 16")
+	drain  = flag.Float64("drain", 0, "messages pass a write-behind buffer of 1 MB that drains so many MB/s, without CPU")
+	hold   = flag.Int("hold", 0, "MB of memory to hold")
+)
+
+var faults = []string{
+	"lose", "double", "corrupt", "reorder", "refuse", // one message in faultPeriod
+	"crash", "hang", // at message faultAt
+	"no-start", "crash-after-last", "crash-at-shutdown",
+	"stall", // for 100 ms in each second
+}
+
+const (
+	faultPeriod = 20
+	faultAt     = 100
+	bufferBytes = 1e6
+	workerEnv   = "PLANTED_WORKER"
+)
+
+// mu guards these.
+var (
+	messages  int
+	held      []byte    // the memory of --hold
+	overtaken []byte    // the message that waits for the next one
+	drainedAt time.Time // when the write-behind buffer will be empty
+)
+
+// plant sets up the defects of this start. In a master it does not return.
+func plant() {
+	switch {
+	case *fault != "" && !slices.Contains(faults, *fault):
+		log.Fatalf("--fault %s: want one of %s", *fault, strings.Join(faults, ", "))
+	case *every < 1 || *every > 1 && *starts == "":
+		log.Fatal("--every needs a number from 1 on, and --starts")
+	case *slower != 1 && *cost == 0:
+		log.Fatal("--slower needs --cost")
+	case *master && os.Getenv(workerEnv) == "":
+		superviseWorker()
+	case *master:
+		go func() { // a worker ends with its master, however that ends
+			_, _ = io.Copy(io.Discard, os.Stdin)
+			os.Exit(0)
+		}()
+	}
+	if *starts != "" && countStart()%*every != 0 {
+		*fault, *slower, *drain, *hold = "", 1, 0, 0
+	}
+	held = slices.Repeat([]byte{1}, *hold*1e6)
+	switch *fault {
+	case "no-start":
+		log.Fatal("planted: cannot start")
+	case "crash-at-shutdown":
+		terminated := make(chan os.Signal, 1)
+		signal.Notify(terminated, syscall.SIGTERM)
+		go func() {
+			<-terminated
+			panic("planted: crash at shutdown")
+		}()
+	case "stall":
+		go func() {
+			for range time.Tick(time.Second) {
+				mu.Lock()
+				time.Sleep(100 * time.Millisecond)
+				mu.Unlock()
+			}
+		}()
+	}
+}
+
+// superviseWorker runs this program again, and exits as it does. At SIGTERM it closes the worker's input.
+func superviseWorker() {
+	terminated := make(chan os.Signal, 1)
+	signal.Notify(terminated, syscall.SIGTERM)
+	worker := exec.Command(os.Args[0], os.Args[1:]...)
+	worker.Env, worker.Stderr = append(os.Environ(), workerEnv+"=1"), os.Stderr
+	input, err := worker.StdinPipe()
+	if err != nil {
+		log.Fatal(err)
+	}
+	go func() {
+		<-terminated
+		_ = input.Close() // it is closed already if the worker has ended
+	}()
+	err = worker.Run()
+	if state := worker.ProcessState; err != nil && (state == nil || state.Sys().(syscall.WaitStatus).Signal() != syscall.SIGTERM) {
+		log.Fatal("worker: ", err)
+	}
+	os.Exit(0)
+}
+
+// countStart returns the number of this start, from 1 on.
+func countStart() int64 {
+	f, err := os.OpenFile(*starts, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer f.Close()
+	if _, err := f.WriteString("."); err != nil {
+		log.Fatal(err)
+	}
+	n, err := f.Seek(0, io.SeekCurrent)
+	if err != nil {
+		log.Fatal(err)
+	}
+	return n
+}
+
+// publishBadly publishes a message with the defects of this start, and reports whether it has accepted it.
+func publishBadly(channel, payload []byte) bool {
+	if *cost > 0 { // the work below is part of the cost, so that --slower is exact
+		defer busyUntil(time.Now().Add(time.Duration(float64(*cost) * *slower)))
+	}
+	if *drain > 0 {
+		writeBehind(len(payload))
+	}
+	messages++
+	switch chosen := messages%faultPeriod == 0; {
+	case *fault == "crash" && messages == faultAt:
+		panic("planted: crash")
+	case *fault == "hang" && messages == faultAt:
+		time.Sleep(24 * time.Hour)
+	case *fault == "refuse" && chosen:
+		return false
+	case *fault == "lose" && chosen:
+		return true
+	case *fault == "double" && chosen:
+		publish(channel, payload)
+	case *fault == "corrupt" && chosen && len(payload) > 0:
+		payload[len(payload)-1] ^= 1
+	case *fault == "reorder" && messages%faultPeriod == faultPeriod/2+1: // not the last of a round number, which would be lost
+		overtaken = slices.Clone(payload)
+		return true
+	}
+	publish(channel, payload)
+	if overtaken != nil {
+		publish(channel, overtaken)
+		overtaken = nil
+	}
+	return true
+}
+
+func busyUntil(end time.Time) {
+	for time.Now().Before(end) {
+	}
+}
+
+// writeBehind puts n bytes into the buffer, and sleeps while that is too full.
+func writeBehind(n int) {
+	timeFor := func(bytes float64) time.Duration { return time.Duration(bytes / (*drain * 1e6) * float64(time.Second)) }
+	if now := time.Now(); drainedAt.Before(now) {
+		drainedAt = now
+	}
+	drainedAt = drainedAt.Add(timeFor(float64(n)))
+	if wait := time.Until(drainedAt) - timeFor(bufferBytes); wait > 0 {
+		flush()
+		time.Sleep(wait)
+	}
+}
+
+func clientLeft() {
+	if *fault == "crash-after-last" && messages > 0 {
+		flush()
+		panic("planted: crash after the last message")
+	}
+}

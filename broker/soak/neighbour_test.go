@@ -33,7 +33,7 @@ const minCompared = 10 * time.Second
 
 // slowMachine lists the reasons for an invalid run that a busy machine can cause. Only runs of at least minCompared judge
 // speed, so shorter ones may have these.
-var slowMachine = []string{"generator-bound", "rate-not-achieved", "suspended"}
+var slowMachine = []string{"generator-bound", "rate-not-achieved", "rate-not-sustained", "suspended"}
 
 var guest = wire.Scope{Tenant: "a", Namespace: "default", Stream: "latency"}
 

@@ -36,13 +36,16 @@ type Rates struct {
 	WireBytesPerSec *float64 `json:"wire_bytes_per_sec"`
 }
 
+// RateNotSustained is the kind of a reason or a warning: the queues of an open loop kept growing.
+const RateNotSustained = "rate-not-sustained"
+
 // Lead tells how far the publishers of a saturating load were ahead of the slowest subscribers, as far as they knew.
 type Lead struct {
 	MeanBytes   int64   `json:"mean_bytes"`    // the limit, averaged over the batches
 	PeakBytes   int64   `json:"peak_bytes"`    // the most that they were ahead
 	RoundTripNs int64   `json:"round_trip_ns"` // the shortest time from a publish to the subscribers' report of it
 	WaitShare   float64 `json:"wait_share"`    // share of the time in which a publisher waited for the subscribers
-	Limited     bool    `json:"limited"`       // they waited while the queues were nearly empty, so the lead set the rate
+	Limited     bool    `json:"limited"`       // the lead set the rate: the queues were nearly empty, or a larger one gave more
 }
 
 // Interval is one time slice of the measurement.

@@ -96,7 +96,7 @@ func (p *promise) violation(r *runrecord.Record) string {
 	if n := summary.RefusedOrFailed(&r.Counts); n > 0 {
 		return fmt.Sprintf("%d messages refused", n)
 	}
-	if warning := missedRateWarning(r); warning != "" {
+	if warning := warningOf(r, rateNotAchieved, generatorBound); warning != "" {
 		return warning
 	}
 	latencyNs := p.metric.Value(r)
@@ -108,6 +108,9 @@ func (p *promise) violation(r *runrecord.Record) string {
 	}
 	// A slowly growing backlog needs its own check, because latency would exceed the limit only
 	// after the short trial has ended.
+	if growth := warningOf(r, runrecord.RateNotSustained); growth != "" {
+		return fallsBehind + strings.TrimPrefix(growth, runrecord.RateNotSustained)
+	}
 	maxLag := time.Duration(r.Rates.WindowNs / 100) // 1 % of the measured time
 	if lag := lagAtEnd(r); lag > maxLag {
 		return fmt.Sprintf("%s: by %s at the end", fallsBehind, summary.Duration(int64(lag)))
@@ -115,12 +118,11 @@ func (p *promise) violation(r *runrecord.Record) string {
 	return ""
 }
 
-// missedRateWarning returns the trial's warning about not reaching the target publish rate, or ""
-// if there is none.
-func missedRateWarning(r *runrecord.Record) string {
+// warningOf returns the trial's first warning of one of the kinds, or "" if there is none.
+func warningOf(r *runrecord.Record, kinds ...string) string {
 	for _, warning := range r.Warnings {
 		kind, _, _ := strings.Cut(warning, ":")
-		if kind == rateNotAchieved || kind == generatorBound {
+		if slices.Contains(kinds, kind) {
 			return warning
 		}
 	}

@@ -114,7 +114,7 @@ func run(t *testing.T, ctx context.Context, s plan.Spec) *runrecord.Record {
 func faults(r *runrecord.Record) []string {
 	return slices.DeleteFunc(slices.Clone(r.Reasons), func(reason string) bool {
 		kind, _, _ := strings.Cut(reason, ":")
-		return slices.Contains([]string{"buffer-absorbed", "generator-bound", "rate-not-achieved", "suspended"}, kind)
+		return slices.Contains([]string{"buffer-absorbed", "generator-bound", "rate-not-achieved", "rate-not-sustained", "suspended"}, kind)
 	})
 }
 

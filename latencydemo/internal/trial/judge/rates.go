@@ -215,18 +215,7 @@ func (j *judgement) judgeOpenLoop(r *runrecord.Record, m measure.Merged) {
 		report("generator-bound: half of the messages were published at least %v late, although no queue was full",
 			time.Duration(*medianDelay).Round(time.Microsecond))
 	default:
-		j.judgeDrain(r, publishing)
-	}
-}
-
-// judgeDrain warns if the publishers of an open loop kept their rate only because queues took what the subscribers could not.
-func (j *judgement) judgeDrain(r *runrecord.Record, publishing time.Duration) {
-	const pauseOfABusyMachine = 250 * time.Millisecond
-	drain := time.Duration(r.Rates.WindowNs) - publishing
-	if drain > max(publishing/4, pauseOfABusyMachine)+4*j.Case.Link.RTT {
-		j.Warn("rate-not-sustained: after %v of publishing, the last delivery took another %v: "+
-			"queues absorbed the rate, so the latencies grow with the length of the run",
-			publishing.Round(time.Millisecond), drain.Round(time.Millisecond))
+		j.judgeGrowth(r, m, publishing)
 	}
 }
 

@@ -142,7 +142,7 @@ func TestOpenLoopIntoQueues(t *testing.T) {
 		{name: "publishers end at different times", publishing: 1100 * ms, blocked: 100 * ms, window: 1100 * ms},
 		{name: "queues absorb 60 %", late: 800, publishing: 3 * s, blocked: 2 * s, window: 8 * s, reason: "rate-not-achieved"},
 		{name: "queues absorb 95 %", late: 100, publishing: 1300 * ms, blocked: 300 * ms, window: 8 * s, reason: "rate-not-achieved"},
-		{name: "queues absorb all", publishing: s, window: 8 * s, warning: "rate-not-sustained"},
+		{name: "a long drain, and no time series", publishing: s, window: 8 * s, warning: "long drain"},
 	} {
 		x := &judgement{Plan: resolved(t, workload.Case{Rate: messages})}
 		x.Results.Pubs = &role.Result{BlockedNs: int64(tt.blocked)}

@@ -59,7 +59,7 @@ func MustBeComplete(t *testing.T, r *runrecord.Record) {
 // faultsOf leaves out the reasons for an invalid run that are not the system's fault: a run this small may fit entirely into
 // buffers, and a busy machine may stall a process or not sustain the requested rate.
 func faultsOf(r *runrecord.Record) []string {
-	tolerated := []string{"buffer-absorbed", "generator-bound", "rate-not-achieved", "suspended"}
+	tolerated := []string{"buffer-absorbed", "generator-bound", "rate-not-achieved", "rate-not-sustained", "suspended"}
 	return slices.DeleteFunc(slices.Clone(r.Reasons), func(reason string) bool {
 		kind, _, _ := strings.Cut(reason, ":")
 		return slices.Contains(tolerated, kind)

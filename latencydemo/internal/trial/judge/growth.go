@@ -1,0 +1,107 @@
+package judge
+
+import (
+	"fmt"
+	"time"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/measure"
+)
+
+// Publishers can keep a rate that the subscribers do not, for as long as a queue takes the difference. The latencies of such a
+// run tell only how long it lasted. Its sign is a delay that grows from part to part; a stall raises only the parts that it covers.
+
+const (
+	growthParts = 10
+	minGrowth   = 50 * time.Millisecond
+	// lateGrowthSpan is the shortest end of a run that is judged on its own. Half of it is longer than any stall that a run survives.
+	lateGrowthSpan = 4 * workload.DefaultIdleTimeout
+)
+
+// judgeGrowth invalidates an open loop whose queues kept growing. That is only a warning if the case asks for it, or if the
+// system sheds load, which other rules judge.
+func (j *judgement) judgeGrowth(r *runrecord.Record, m measure.Merged, publishing time.Duration) {
+	if j.Case.Backlog > 0 || j.WasCutShort() { // the first has rules of its own
+		return
+	}
+	least := minGrowth + 2*j.Case.Link.RTT
+	growth := backlogGrowth(m, publishing, least)
+	if growth == "" {
+		growth = latencyGrowth(m, least)
+	}
+	stallsLate := j.Case.Stall.Until() > publishing/2
+	sheds := r.Counts.Lost > 0 || m.Published < m.Offered
+	report := j.Invalidate
+	if j.Case.Overload || j.struck() || stallsLate || sheds {
+		report = j.Warn
+	}
+	const pauseOfABusyMachine = 250 * time.Millisecond
+	switch drain := time.Duration(r.Rates.WindowNs) - publishing; {
+	case growth != "":
+		report("%s: %s, so the latencies depend on the length of the run: lower --rate", runrecord.RateNotSustained, growth)
+	case drain > max(publishing/4, pauseOfABusyMachine)+4*j.Case.Link.RTT && !stallsLate:
+		j.Warn("long drain: after %v of publishing, the last delivery took another %v: "+
+			"a longer run tells a stall from a rate that is too high",
+			publishing.Round(time.Millisecond), drain.Round(time.Millisecond))
+	}
+}
+
+// backlogGrowth describes a backlog of the slowest subscribers that grew until the publishers stopped, or returns "". Of each
+// part it takes the lowest backlog, which no burst raises. It tries the whole run, its last half, its last quarter and so on.
+func backlogGrowth(m measure.Merged, publishing, least time.Duration) string {
+	series := m.Intervals
+	for len(series) > 0 && time.Duration(series[len(series)-1].AtNs) > publishing {
+		series = series[:len(series)-1]
+	}
+	bytesPerSec := float64(m.Rates.RunBytes) / publishing.Seconds()
+	for span := publishing; len(series) >= growthParts; span, series = span/2, series[len(series)/2:] {
+		var floors [growthParts]int64
+		for i := range floors {
+			part := series[i*len(series)/growthParts : (i+1)*len(series)/growthParts]
+			floors[i] = part[0].BacklogBytes
+			for _, interval := range part {
+				floors[i] = min(floors[i], interval.BacklogBytes)
+			}
+		}
+		if keepsGrowing(floors[:], int64(least.Seconds()*bytesPerSec)) {
+			return "the backlog kept growing, to " + workload.MB(series[len(series)-1].BacklogBytes)
+		}
+		if span < 2*lateGrowthSpan {
+			break
+		}
+	}
+	return ""
+}
+
+// latencyGrowth describes a median latency that grew until the last delivery, or returns "". It sees what the backlog does not: a
+// queue in front of the publishers, and a run whose deliveries take much longer than its publishing.
+func latencyGrowth(m measure.Merged, least time.Duration) string {
+	var medians []int64
+	for _, part := range m.Series(growthParts) {
+		if part.P50Ns != nil {
+			medians = append(medians, *part.P50Ns)
+		}
+	}
+	if !keepsGrowing(medians, int64(least)) {
+		return ""
+	}
+	return fmt.Sprintf("the median latency kept growing, to %v", time.Duration(medians[len(medians)-1]).Round(time.Millisecond))
+}
+
+// keepsGrowing reports whether the last five values have grown by more than least, and each has had a share in that. A value is
+// compared with the one before its predecessor, so that one noisy value does not hide the growth.
+func keepsGrowing(values []int64, least int64) bool {
+	const fewest, compared, lag = 5, 5, 2
+	if len(values) < fewest {
+		return false
+	}
+	values = values[max(0, len(values)-compared-lag):]
+	growth := values[len(values)-1] - values[0]
+	for i := lag; i < len(values); i++ {
+		if values[i]-values[i-lag] < growth/10 {
+			return false
+		}
+	}
+	return growth > least
+}

@@ -48,6 +48,9 @@ func SliceBias(r *Record) string {
 		return fmt.Sprintf(tooBusy, "the clients", 100*float64(*ns)/rest, 100*maxRestCPU, s.Count)
 	}
 	slice := float64(s.OwnNs) / float64(s.Count)
+	if publishing := s.OwnNs - s.DrainNs; s.DrainNs-s.LongestNs > 2*publishing { // as with a producer that lingers
+		return fmt.Sprintf("the last messages of a slice took %v", time.Duration(s.DrainNs/int64(s.Count)).Round(time.Millisecond))
+	}
 	if fillNs(r) > maxFillTime*slice {
 		return fmt.Sprintf("a round trip of %v is too long for slices of %v",
 			time.Duration(r.Rates.Lead.RoundTripNs).Round(100*time.Microsecond), time.Duration(slice).Round(time.Millisecond))

@@ -18,6 +18,30 @@ func WarmupText(messages *int64, length time.Duration) string {
 	return ""
 }
 
+// ColdTime returns how long the server of c is slow under its first load, if a trial starts that server itself.
+func (c Case) ColdTime() time.Duration {
+	if c.Topology == TopologyExternal || c.Topology == TopologyCluster {
+		return 0
+	}
+	return c.System.Traits().ColdTime
+}
+
+// Warming returns the load that warms a cold server up for c. A compiler goes by the number of calls, so a low rate is raised, as
+// far as a small machine carries it. A load that nothing bounds gets that rate too: it would leave gigabytes to drain.
+func (c Case) Warming() Case {
+	const messages, deliveries, bytes = 5000, 20_000, 20e6 // a second
+	if c.Load == LoadClosed || c.Load == LoadSaturate {
+		return c
+	}
+	room := bytes
+	if c.Link.Rate > 0 {
+		room = min(room, float64(c.Link.BytesPerSec())/4)
+	}
+	c.Rate = max(c.Rate, min(messages, min(deliveries, room/float64(c.MessageBytes()))/float64(c.Fanout)))
+	c.Load, c.Ramp, c.Burst, c.Backlog = LoadOpen, 0, 0, 0
+	return c
+}
+
 // warmupField returns the accessors of the option that sets either z.Warmup or z.WarmupTime.
 func (z *Sizes) warmupField() sizeField {
 	return sizeField{

@@ -22,3 +22,28 @@ func TestWarmupIsACountOrATime(t *testing.T) {
 		}
 	}
 }
+
+func TestWarmingLoad(t *testing.T) {
+	for _, tt := range []struct {
+		c    Case
+		load Load
+		rate float64
+	}{
+		{Case{Rate: 10}, LoadOpen, 5000},
+		{Case{Rate: 9000, Ramp: Ramp(1e9)}, LoadOpen, 9000},
+		{Case{Rate: 10, Payload: 1e6}, LoadOpen, 20},
+		{Case{Rate: 10, Payload: 100, Fanout: 100}, LoadOpen, 200},
+		{Case{Load: LoadFlood}, LoadOpen, 5000},
+		{Case{Burst: 100}, LoadOpen, 5000},
+		{Case{Load: LoadSaturate}, LoadSaturate, 0},
+		{Case{}, LoadClosed, 0},
+	} {
+		c, err := tt.c.Resolve()
+		if err == nil {
+			c, err = c.Warming().Resolve()
+		}
+		if err != nil || c.Load != tt.load || c.Rate != tt.rate || c.Ramp != 0 {
+			t.Errorf("%s: error %v; want %v at %v messages/s", c.Key(), err, tt.load, tt.rate)
+		}
+	}
+}

@@ -32,6 +32,8 @@ type generator struct {
 	canary  plan.Canary    // slows the publisher on purpose, in tests of the benchmark itself
 	turn    plan.Turn      // when to publish, if several trials run at once and take turns
 
+	coldTime time.Duration // for which the next phase begins with the load that warms a cold server
+
 	pub    driver.Publisher // the client of the system under test
 	sender *measure.Sender  // timestamps the messages and records their outcomes
 	clock  *clock.Clock     // all times in this file are ns on this clock
@@ -115,7 +117,14 @@ func (g *generator) end() {
 // run publishes for one phase, until lim is reached, g.stop is set or ctx is done. It then waits, also subject to ctx, for the
 // outcome of every publish. It returns an error if ctx ended the phase or the client did not accept a publish.
 func (g *generator) run(ctx context.Context, phase measure.Phase, lim limit) error {
-	err := g.publish(ctx, g.caseIn(phase), lim)
+	var err error
+	if g.coldTime > 0 {
+		err = g.publish(ctx, g.plan.Warming(), limit{maxMessages: unlimited, duration: g.coldTime})
+		g.coldTime = 0
+	}
+	if err == nil {
+		err = g.publish(ctx, g.caseIn(phase), lim)
+	}
 	if g.lead != nil {
 		g.lead.retire()
 	}

@@ -28,6 +28,7 @@ type lead struct {
 
 	mu       sync.Mutex
 	limit    leadLimit
+	searcher *leadSearch // nil if the limit is fixed, or must follow its formula alone
 	gate     leadGate
 	phase    measure.Phase
 	lanes    []lane
@@ -52,6 +53,7 @@ type lane struct {
 // flight is a batch that some subscriber has not passed yet.
 type flight struct {
 	end          uint64 // lane.sent after this batch
+	messages     int64
 	messageBytes int64
 	sentAt       int64
 	passedAtSend int64 // lead.passed when the batch was sent
@@ -97,7 +99,11 @@ const (
 
 // newLead returns the lead of c. maxBacklog bounds an automatic limit, unless it is 0.
 func newLead(c *workload.Case, maxBacklog int64, patience time.Duration, now func() int64) *lead {
-	return &lead{now: now, patience: patience, limit: newLeadLimit(c, maxBacklog)}
+	l := &lead{now: now, patience: patience, limit: newLeadLimit(c, maxBacklog)}
+	if c.Lead == 0 {
+		l.searcher = &leadSearch{}
+	}
+	return l
 }
 
 // join adds the next publisher and its lanes. The order of the calls gives the numbering of role.Position.Lane.
@@ -117,6 +123,9 @@ func (l *lead) begin(phase measure.Phase) (end func()) {
 	l.phase, l.ahead, l.stalled = phase, 0, nil
 	l.silence, l.probeAt = 0, 0
 	l.counters = leadCounters{began: l.openTime()}
+	if l.searcher != nil {
+		l.searcher.begin(l.now(), l.openTime())
+	}
 	for i, old := range l.lanes {
 		l.lanes[i] = lane{stream: old.stream, owner: old.owner}
 		old.owner.retired = false
@@ -193,7 +202,7 @@ func (c *leadClient) sending(a admission, index, messages, messageBytes int, now
 	ln := &c.lanes[c.first+index]
 	ln.sent += uint64(messages)
 	ln.batches = append(ln.batches,
-		flight{end: ln.sent, messageBytes: int64(messageBytes), sentAt: now, passedAtSend: c.passed})
+		flight{end: ln.sent, messages: int64(messages), messageBytes: int64(messageBytes), sentAt: now, passedAtSend: c.passed})
 }
 
 // retire notes that the publisher has ended its phase, so that it cannot send probes.
@@ -237,6 +246,9 @@ func (l *lead) advance(ln *lane, to uint64, now int64) {
 		}
 		delay := time.Duration(now - b.sentAt)
 		l.limit.observe(now, delay, l.passed-b.passedAtSend)
+		if l.searcher != nil {
+			l.search(b, now)
+		}
 		l.counters.batches++
 		l.counters.limitSum += float64(l.limit.bytes)
 		if l.limit.hardlyQueued(delay) {
@@ -361,15 +373,17 @@ func (l *lead) result() *runrecord.Lead {
 	if n.batches == 0 {
 		return nil
 	}
-	waitShare := float64(n.waitedNs) / float64(max(1, l.openTime()-n.began))
+	phaseNs := float64(max(1, l.openTime()-n.began))
+	waitShare := float64(n.waitedNs) / phaseNs
 	// A system without backpressure makes the publishers wait at any lead. The lead is too small only if they wait
-	// while the queues are empty.
+	// while the queues are empty, or if a larger one has raised the rate.
 	const minWaitShare = 0.25
+	bound := l.searcher != nil && float64(l.searcher.boundNs) > minWaitShare*phaseNs
 	return &runrecord.Lead{
 		MeanBytes:   int64(n.limitSum / float64(n.batches)),
 		PeakBytes:   n.peak,
 		RoundTripNs: int64(l.limit.roundTrip),
 		WaitShare:   waitShare,
-		Limited:     waitShare > minWaitShare && 2*n.unqueued > n.batches,
+		Limited:     bound || waitShare > minWaitShare && 2*n.unqueued > n.batches,
 	}
 }

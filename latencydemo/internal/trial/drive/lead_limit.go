@@ -18,6 +18,7 @@ type leadLimit struct {
 	roundTrip time.Duration // the shortest time from a publish to its report; 0 until the first report
 
 	least, most int64 // the range of bytes
+	floor       int64 // what the path has proven to need, whatever the formula says; see leadSearch
 
 	// The highest rates, in bytes/s, of the current period and of the one before.
 	rate, rateBefore float64
@@ -47,9 +48,14 @@ func newLeadLimit(c *workload.Case, maxBacklog int64) leadLimit {
 // subscribers have passed bytes in all. A rate over so long a time cannot be inflated by reports that come in a bunch.
 func (l *leadLimit) observe(now int64, delay time.Duration, bytes int64) {
 	if l.roundTrip == 0 || delay < l.roundTrip {
+		before := l.roundTrip
 		l.roundTrip = max(delay, 1)
+		// If only a grown limit has made the path this fast, the formula must not take it back.
+		if l.horizon() < before && l.bytes >= 4*max(l.least, initialLead) {
+			l.floor = max(l.floor, min(2*l.bytes, l.most))
+		}
 	}
-	horizon := 2*l.roundTrip + leadSlack
+	horizon := l.horizon()
 	if now >= l.periodEnd {
 		const horizonsPerPeriod = 8
 		l.rateBefore, l.rate = l.rate, 0
@@ -57,8 +63,15 @@ func (l *leadLimit) observe(now int64, delay time.Duration, bytes int64) {
 	}
 	// The minimum time keeps a single quick batch from more than doubling the limit.
 	l.rate = max(l.rate, float64(bytes)/max(delay, horizon/2).Seconds())
-	wanted := max(l.rate, l.rateBefore) * horizon.Seconds()
-	l.bytes = max(l.least, int64(min(wanted, float64(l.most))))
+	l.setFloor(l.floor)
+}
+
+func (l *leadLimit) horizon() time.Duration { return 2*l.roundTrip + leadSlack }
+
+// setFloor also brings bytes up to date.
+func (l *leadLimit) setFloor(floor int64) {
+	wanted := max(l.rate, l.rateBefore) * l.horizon().Seconds()
+	l.floor, l.bytes = floor, max(l.least, floor, int64(min(wanted, float64(l.most))))
 }
 
 // hardlyQueued reports whether a batch with this delay found the queues nearly empty.

@@ -1,6 +1,7 @@
 package drive
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -95,7 +96,7 @@ func (p *pipe) read(ctx context.Context, stream, subscriber int, c *cursor) {
 // connect returns publishers of c whose messages go through p, and whose subscribers report to them. Call it in a bubble.
 func (p *pipe) connect(t *testing.T, c workload.Case, sizes plan.Sizes) *publishers {
 	t.Helper()
-	c.Load, c.Acks = workload.LoadSaturate, workload.AcksNone
+	c.Load, c.Acks = cmp.Or(c.Load, workload.LoadSaturate), workload.AcksNone
 	c, err := c.Resolve()
 	if err != nil {
 		t.Fatal(err)
@@ -103,7 +104,9 @@ func (p *pipe) connect(t *testing.T, c workload.Case, sizes plan.Sizes) *publish
 	const tag = 9
 	pubs := &publishers{plan: &plan.Plan{Spec: plan.Spec{Case: c, Sizes: sizes}}, clock: clock.New(), system: p}
 	pubs.shapes, pubs.changed, pubs.alarms.open = batchShapes(&c, 1, nil), make(changeFlags, c.Publishers), alarm.NewPlain
-	pubs.lead = newLead(&c, p.capacity, workload.DefaultIdleTimeout, pubs.clock.Now)
+	if c.Load == workload.LoadSaturate {
+		pubs.lead = newLead(&c, p.capacity, workload.DefaultIdleTimeout, pubs.clock.Now)
+	}
 	for i := range c.AllPublishers() {
 		if err := pubs.addGenerator(i, tag); err != nil {
 			t.Fatal(err)

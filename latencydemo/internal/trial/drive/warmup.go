@@ -14,6 +14,13 @@ import (
 
 // Warmup publishes for the number of messages or the time that the user asked for, or else until an autoWarmup is over.
 func (s *publishers) Warmup(ctx context.Context) (*role.Published, error) {
+	if sizes := &s.plan.Sizes; sizes.WarmupTime > 0 || sizes.Warmup >= 0 {
+		defer s.warnIfCold(time.Now())
+	} else {
+		for _, g := range s.generators {
+			g.coldTime = sizes.ColdTime
+		}
+	}
 	switch sizes := &s.plan.Sizes; {
 	case s.slicer != nil:
 		return s.run(ctx, measure.PhaseWarmup, endless)
@@ -28,6 +35,16 @@ func (s *publishers) Warmup(ctx context.Context) (*role.Published, error) {
 	defer stopWatching()
 	watching.Go(func() { s.endWhenWarm(watchCtx) })
 	return s.run(ctx, measure.PhaseWarmup, endless)
+}
+
+// warnIfCold warns if the user's warm-up, which has just ended, gave a cold server less than the automatic one does.
+func (s *publishers) warnIfCold(began time.Time) {
+	c, cold, took := &s.plan.Case, s.plan.Sizes.ColdTime, time.Since(began)
+	tooFew := c.Load == workload.LoadOpen && float64(s.accepted()) < c.Warming().Rate*cold.Seconds()/2
+	if max(took, s.plan.Sizes.WarmupTime) < cold || tooFew {
+		s.warnings = append(s.warnings, fmt.Sprintf("warm-up: %s has just started, and may still be slow after %d messages in %v: "+
+			"--warmup auto loads it for %v", c.System, s.accepted(), took.Round(time.Millisecond), cold))
+	}
 }
 
 // endWhenWarm ends the automatic warm-up, unless ctx is done first.
@@ -53,11 +70,15 @@ func (s *publishers) newAutoWarmup() *autoWarmup {
 
 // isWarm tells w what was published in the time elapsed, and reports whether the warm-up may end.
 func (s *publishers) isWarm(w *autoWarmup, elapsed time.Duration) bool {
+	if elapsed -= s.plan.Sizes.ColdTime; elapsed <= 0 {
+		w.before = s.accepted()
+		return false
+	}
 	if s.lead != nil {
 		const roundTrips = 20 // in which the congestion windows and the lead can open
 		w.minTime = max(s.plan.Case.WarmupWatchTime(), roundTrips*s.lead.roundTrip())
 	}
-	if !w.over(elapsed, s.accepted()) {
+	if !w.over(elapsed, s.accepted()-w.before) || s.lead.climbs() && elapsed < workload.MaxWarmupTime {
 		return false
 	}
 	s.warnings = w.warnings()
@@ -79,6 +100,7 @@ type autoWarmup struct {
 	minTime     time.Duration // in addition to workload.MinWarmupTime
 	followsRate bool
 
+	before    int64 // messages that have warmed a cold server, which count for nothing here
 	samples   []warmupSample
 	climbedAt time.Duration // when the rate was last seen to climb; 0 = never
 	rate      float64       // messages/s at that time

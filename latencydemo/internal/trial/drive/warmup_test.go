@@ -45,6 +45,40 @@ func TestLengthOfTheWarmup(t *testing.T) {
 	}
 }
 
+// A JVM that has just started was measured after half a second, and showed ten times its latency.
+func TestWarmupOfAColdServer(t *testing.T) {
+	const s, cold, auto = time.Second, 4 * time.Second, -1
+	slow, saturate := workload.Case{Load: workload.LoadOpen, Rate: 250}, workload.Case{Lead: 4096}
+	for _, tt := range []struct {
+		name     string
+		c        workload.Case
+		sizes    plan.Sizes
+		took     time.Duration // to within a second
+		messages int64         // at least
+		warns    bool
+	}{
+		{"a low rate is raised", slow, plan.Sizes{Warmup: auto}, cold + 2*s, 5000 * 4, false},
+		{"a saturating load", saturate, plan.Sizes{Warmup: auto}, cold, 5000 * 4, false},
+		{"a short time", saturate, plan.Sizes{Warmup: auto, WarmupTime: s}, s, 1, true},
+		{"few messages", saturate, plan.Sizes{Warmup: 100}, 0, 100, true},
+		{"none", saturate, plan.Sizes{}, 0, 0, true},
+		{"time enough, but few calls", slow, plan.Sizes{WarmupTime: cold}, cold - s/2, 999, true},
+		{"enough", workload.Case{Load: workload.LoadOpen, Rate: 5000}, plan.Sizes{WarmupTime: cold}, cold - s/2, 1, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := &pipe{rate: steady(1e6)}
+			tt.c.Payload, tt.sizes.ColdTime = 128, cold
+			pubs := p.connect(t, tt.c, tt.sizes)
+			_, err := pubs.Warmup(t.Context())
+			took, warned := time.Since(p.began), strings.Contains(strings.Join(pubs.warnings, ""), "has just started")
+			if err != nil || took < tt.took || took > tt.took+s || pubs.accepted() < tt.messages || warned != tt.warns {
+				t.Errorf("%s: %d messages in %v, error %v, warnings %q", tt.name, pubs.accepted(), took, err, pubs.warnings)
+			}
+			time.Sleep(s)
+		})
+	}
+}
+
 // noisyWarmup returns the length of the warm-up at a rate that wanders by 10 %, with a memory of 100 ms.
 func noisyWarmup(seed uint64, c workload.Case, rate func(time.Duration) float64) time.Duration {
 	random := rand.New(rand.NewPCG(seed, 0))

@@ -23,6 +23,7 @@ type Sizes struct {
 	Canary          Canary        // a deliberate slowdown; zero value = none
 	Turn            Turn          // the time slice for publishing, if trials run concurrently; zero value = always
 	MaxBacklog      int64         // Description.MaxBacklog of the running server, for the clients; set by the trial
+	ColdTime        time.Duration // for which the server is still cold; set by target.Resolve
 }
 
 // SetFrom copies the user's sizes into z, leaving Canary and Turn unchanged.

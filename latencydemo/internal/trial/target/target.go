@@ -71,6 +71,9 @@ func Resolve(s plan.Spec) (*plan.Plan, error) {
 	if err := p.Complete(); err != nil {
 		return nil, err
 	}
+	if p.Held == nil { // whoever holds a server warms it
+		p.Sizes.ColdTime = p.Case.ColdTime()
+	}
 	t.describe()
 	return p, nil
 }

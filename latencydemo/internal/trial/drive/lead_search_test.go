@@ -1,0 +1,154 @@
+package drive
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/trial/plan"
+)
+
+// lingerer is a producer in front of a pipe. It holds messages until they fill a record batch, or for a time.
+type lingerer struct {
+	*pipe
+	batchBytes int
+	linger     func(at time.Duration) time.Duration
+
+	mu    sync.Mutex
+	held  [][]byte
+	timer *time.Timer
+}
+
+func (l *lingerer) PublishFunc(_ context.Context, _ int, sizes []int, fill func([][]byte), _ workload.Acks) (driver.Ack, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.held) == 0 {
+		l.timer = time.AfterFunc(l.linger(time.Since(l.began)), func() {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.flush()
+		})
+	}
+	if l.held = append(l.held, new(driver.Batch).Make(sizes, fill)...); len(l.held)*sizes[0] >= l.batchBytes {
+		l.flush()
+	}
+	return driver.Accepted, nil
+}
+
+func (l *lingerer) flush() {
+	l.timer.Stop()
+	if len(l.held) == 0 {
+		return
+	}
+	sizes := make([]int, len(l.held))
+	for i := range sizes {
+		sizes[i] = len(l.held[i])
+	}
+	_, _ = l.pipe.PublishFunc(context.Background(), 0, sizes, func(payloads [][]byte) { // never fails
+		for i := range payloads {
+			copy(payloads[i], l.held[i])
+		}
+	}, workload.AcksNone)
+	l.held = nil
+}
+
+// measureWarm measures 2 s through l after an automatic warm-up. It also returns the length of that.
+func (l *lingerer) measureWarm(t *testing.T) (rate float64, lead *runrecord.Lead, warmup time.Duration) {
+	t.Helper()
+	const length = 2 * time.Second
+	synctest.Test(t, func(t *testing.T) {
+		pubs := l.connect(t, workload.Case{System: workload.SystemNATS, Payload: 8192}, plan.Sizes{Warmup: -1, Duration: length})
+		pubs.generators[0].pub = l
+		if _, err := pubs.Warmup(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		warmup = time.Since(l.began)
+		time.Sleep(2 * time.Second)
+		pubs.generators[0].sender.Mark()
+		before, began := pubs.accepted(), time.Now()
+		if _, err := pubs.Measure(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		rate, lead = float64(pubs.accepted()-before)*8192/time.Since(began).Seconds(), pubs.leadResult
+		time.Sleep(time.Minute)
+	})
+	return rate, lead, warmup
+}
+
+// lingersFrom returns a linger that is 0 before a time, which gives the path a short round trip to remember.
+func lingersFrom(from, linger time.Duration) func(time.Duration) time.Duration {
+	return func(at time.Duration) time.Duration {
+		if at < from {
+			return 0
+		}
+		return linger
+	}
+}
+
+// The lead once fell below a record batch and stayed there, at a hundredth of the rate.
+func TestLeadOutgrowsALingeringBatch(t *testing.T) {
+	const rate, ms = 30e6, time.Millisecond
+	hiccup := func(at time.Duration) float64 { // one batch is quick, and sets the shortest round trip
+		if at > 1100*ms && at < 1400*ms {
+			return 20 * rate
+		}
+		return rate
+	}
+	for _, tt := range []struct {
+		name       string
+		rate       func(time.Duration) float64
+		batchBytes int
+		linger     func(time.Duration) time.Duration
+		warmup     time.Duration // at most
+	}{
+		{"the first messages do not linger", steady(rate), 1e6, lingersFrom(ms, 200*ms), 6 * time.Second},
+		{"one batch is quick", hiccup, 1e6, lingersFrom(0, 200*ms), 6 * time.Second},
+		{"a short linger", steady(rate), 1e6, lingersFrom(ms, 20*ms), 9 * time.Second},
+		{"a long one", steady(rate), 1e6, lingersFrom(ms, time.Second), 20 * time.Second},
+		{"large batches", steady(rate), 4e6, lingersFrom(ms, 200*ms), 8 * time.Second},
+	} {
+		l := &lingerer{pipe: &pipe{rate: tt.rate, delay: ms}, batchBytes: tt.batchBytes, linger: tt.linger}
+		got, lead, warmup := l.measureWarm(t)
+		if got < 0.8*rate || lead.Limited || lead.PeakBytes > 17*int64(tt.batchBytes) || warmup > tt.warmup {
+			t.Errorf("%s: %.0f bytes/s after a warm-up of %v, lead %+v; want %.0f, not limited", tt.name, got, warmup, lead, rate)
+		}
+	}
+}
+
+func TestLeadThatStillBoundsTheRateIsBlamed(t *testing.T) {
+	const ms = time.Millisecond
+	for name, l := range map[string]*lingerer{
+		"by the server's limit":     {pipe: &pipe{capacity: 300_000}, linger: lingersFrom(ms, 200*ms)},
+		"after a change in the run": {pipe: &pipe{}, linger: lingersFrom(4500*ms, 200*ms)},
+	} {
+		l.rate, l.delay, l.batchBytes = steady(30e6), ms, 1e6
+		if got, lead, _ := l.measureWarm(t); !lead.Limited || l.capacity > 0 && lead.PeakBytes > l.capacity+8192 {
+			t.Errorf("%s: %.0f bytes/s, lead %+v; want it limited", name, got, lead)
+		}
+	}
+}
+
+// A slow server holds the lead at its minimum, so steps are tried all the time. Its speed changes by chance.
+func TestSearchDoesNotGrowWithTheQueue(t *testing.T) {
+	for _, tt := range []struct {
+		rate, noise float64
+		most        int64
+	}{{500e3, 0, 2 * minAutoLead}, {500e3, 0.5, 4 * minAutoLead}, {20e3, 0, initialLead}} {
+		for seed := range uint64(3) {
+			p := &pipe{delay: time.Millisecond / 10, rate: func(at time.Duration) float64 {
+				spell := rand.New(rand.NewPCG(seed, uint64(at/(300*time.Millisecond))))
+				return tt.rate * (1 + tt.noise*(2*spell.Float64()-1))
+			}}
+			_, lead, err := p.saturate(t, workload.Case{Payload: 1024}, plan.Sizes{Duration: 30 * time.Second})
+			if err != nil || lead.Limited || lead.PeakBytes > tt.most+10*1024 || lead.MeanBytes > tt.most*2/3 {
+				t.Errorf("%+v, seed %d: lead %+v, error %v", tt, seed, lead, err)
+			}
+		}
+	}
+}

@@ -193,7 +193,7 @@ tasks:
   race:
     desc: Runs all tests under the race detector
     cmds:
-      - go test -race -pgo=off -vet=off {{.CLI_ARGS}} ./...
+      - go test -race -vet=off {{.CLI_ARGS}} ./...
 
   soak:
     desc: 'Holds a broker to what it promises under load, restarts and leaving clients, for 5 minutes (-- 30m: for 30)'

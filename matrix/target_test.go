@@ -76,7 +76,7 @@ func TestRealServers(t *testing.T) {
 	}
 	t.Parallel()
 	bin := filepath.Join(t.TempDir(), builds.BenchFile)
-	if out, err := exec.Command("go", "build", "-pgo=off", "-o", bin, "../latencydemo").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-o", bin, "../latencydemo").CombinedOutput(); err != nil {
 		t.Fatalf("%v:\n%s", err, out)
 	}
 	for _, system := range []string{"nats", "redis", "mqtt"} {

@@ -24,7 +24,7 @@ var binDir string
 // latencydemo builds the command once, and returns its path. The test asks it what a cell really runs.
 var latencydemo = sync.OnceValues(func() (string, error) {
 	bin := filepath.Join(binDir, "latencydemo")
-	build := exec.Command("go", "build", "-pgo=off", "-ldflags=-s", "-o", bin, "felix/latencydemo")
+	build := exec.Command("go", "build", "-ldflags=-s", "-o", bin, "felix/latencydemo")
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}

@@ -48,7 +48,7 @@ func program(t *testing.T, pkg string) string {
 	if _, err := os.Stat(file); err == nil {
 		return file
 	}
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-pgo=off", "-o", file, pkg).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", file, pkg).CombinedOutput(); err != nil {
 		t.Fatalf("go build %s: %v\n%s", pkg, err, out)
 	}
 	return file

@@ -83,7 +83,11 @@ func benchFiles(root fs.FS) ([]string, error) {
 	return files, nil
 }
 
-// compilerInputs returns the non-test Go files and the profiles (default.pgo) in dir and below.
+// Profile is the CPU profile, below the root, by which the compiler optimises the programs that are measured. It is not a
+// default.pgo, with which every go install and go test would compile all packages twice.
+const Profile = "latencydemo/cpu.pgo"
+
+// compilerInputs returns the non-test Go files and the profiles in dir and below.
 func compilerInputs(root fs.FS, dir string) ([]string, error) {
 	var files []string
 	err := fs.WalkDir(root, dir, func(name string, entry fs.DirEntry, err error) error {
@@ -100,7 +104,7 @@ func compilerInputs(root fs.FS, dir string) ([]string, error) {
 			}
 			return nil
 		}
-		if isSource(entry.Name()) || entry.Name() == "default.pgo" {
+		if isSource(entry.Name()) || path.Ext(name) == ".pgo" {
 			files = append(files, name)
 		}
 		return nil

@@ -39,7 +39,7 @@ func TestBenchDigest(t *testing.T) {
 		{"the system under test", "internal/transport/x.go", "X", true},
 		{"a test", "latencydemo/internal/measure/a_test.go", "TEST", true},
 		{"test data", "latencydemo/internal/measure/testdata/fuzz/x.go", "x", true},
-		{"a profile that the compiler uses", "latencydemo/default.pgo", "p", false},
+		{"a profile that the compiler uses", "latencydemo/cpu.pgo", "p", false},
 		{"a profile", "latencydemo/cpu.pprof", "p", true},
 	} {
 		root := base()
@@ -56,7 +56,7 @@ func TestBenchDigest(t *testing.T) {
 // The emulated network was once missing in benchPackages, so a change to it would have been blamed on the broker.
 func TestEveryLinkedPackageIsBenchOrSystem(t *testing.T) {
 	underTest := []string{"broker", "client", "internal/fifo", "internal/settings", "internal/transport", "internal/wire"}
-	list := exec.CommandContext(t.Context(), "go", "list", "-pgo=off", "-deps", "felix/latencydemo")
+	list := exec.CommandContext(t.Context(), "go", "list", "-deps", "felix/latencydemo")
 	out, err := list.Output()
 	if err != nil {
 		t.Fatalf("%s: %v", list, err)

@@ -53,7 +53,7 @@ type Identity struct {
 	QuicGo    *string `json:"quic_go"` // version of the QUIC library
 	Race      bool    `json:"race"`
 	Optimized bool    `json:"optimized"` // false if -gcflags had -N or -l
-	PGO       bool    `json:"pgo"`       // compiled with a CPU profile (default.pgo)
+	PGO       bool    `json:"pgo"`       // compiled with a CPU profile
 	Coverage  bool    `json:"coverage"`
 
 	Warnings []string `json:"warnings,omitempty"`

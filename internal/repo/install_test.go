@@ -28,14 +28,12 @@ func TestInstall(t *testing.T) {
 	origin.sh(`git init -q -b main && git add -A && git commit -q -m all`)
 	commit := strings.TrimSpace(origin.sh(`git rev-parse HEAD`))
 
-	// go install has the flags of scripts/build, so that it reuses the packages that were compiled with a profile. The
-	// archive is made in the same clone, so that it reuses the others.
+	// The archive is made in the same clone, so that it reuses the packages that go install has compiled.
 	u := newUser(t, t.TempDir(), "ORIGIN="+origin.dir, "PLATFORM="+runtime.GOOS+"/"+runtime.GOARCH)
 	u.sh(`export GOBIN=$PWD/bin
 		git clone -q "file://$ORIGIN" felix
 		cd felix
-		go install -buildvcs=true -trimpath ./latencydemo ./broker/brokerd
-		go install -buildvcs=true ./matrix ./analysis
+		go install -buildvcs=true ./latencydemo ./matrix ./analysis ./broker/brokerd
 		scripts/dist --quick "$PLATFORM"
 		cd dist
 		if command -v sha256sum; then sha256sum -c SHA256SUMS; else shasum -a 256 -c SHA256SUMS; fi

@@ -649,7 +649,7 @@ type listedPackage struct {
 func listPackages(t *testing.T, goos string) []listedPackage {
 	t.Helper()
 	// Turn off optimization profiles. With them, go list names some packages twice.
-	cmd := exec.CommandContext(t.Context(), "go", "list", "-pgo=off", "-json=Name,ImportPath,Imports,TestImports,XTestImports,Deps", "./...")
+	cmd := exec.CommandContext(t.Context(), "go", "list", "-json=Name,ImportPath,Imports,TestImports,XTestImports,Deps", "./...")
 	cmd.Env = append(os.Environ(), "GOOS="+goos, "GOARCH=arm64", "CGO_ENABLED=0")
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr

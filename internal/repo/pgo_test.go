@@ -3,15 +3,16 @@
 package repo_test
 
 import (
-	"bytes"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"felix/internal/build"
 )
 
-// TestScriptsPGO checks that scripts/pgo writes a new profile into both folders, but only if all runs are valid. Otherwise
-// it must print the error and keep the old profiles.
+// TestScriptsPGO checks that scripts/pgo writes a new profile, but only if all runs are valid. Otherwise
+// it must print the error and keep the old profile.
 func TestScriptsPGO(t *testing.T) {
 	const fakeGo = `#!/usr/bin/env bash
 case "$1" in
@@ -39,37 +40,37 @@ esac
 		{"no merged profile", "PPROF_FAILS=1", 1, "pprof: no samples\n"},
 	} {
 		root := scriptAmong(t, "pgo", map[string]string{
-			"bin/go": fakeGo, "fake": latencydemo, "latencydemo/default.pgo": old, "broker/brokerd/default.pgo": old,
+			"bin/go": fakeGo, "fake": latencydemo, build.Profile: old,
 		})
 		path := "PATH=" + filepath.Join(root, "bin") + ":" + os.Getenv("PATH")
 		_, stderr, code := runAmong(t, root, []string{path, tt.env}, "pgo")
 		if code != tt.code || !strings.Contains(stderr, tt.want) {
 			t.Errorf("%s: exit code %d, want %d with %q on stderr\n%s", tt.name, code, tt.code, tt.want, stderr)
 		}
-		for _, folder := range []string{"latencydemo", "broker/brokerd"} {
-			got, err := os.ReadFile(filepath.Join(root, folder, "default.pgo"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if isNew := string(got) == strings.Repeat("a profile\n", 6); isNew != (tt.code == 0) || !isNew && string(got) != old {
-				t.Errorf("%s: %s/default.pgo is %q", tt.name, folder, got)
-			}
+		got := string(readFile(t, root, build.Profile))
+		if isNew := got == strings.Repeat("a profile\n", 6); isNew != (tt.code == 0) || !isNew && got != old {
+			t.Errorf("%s: the profile is %q", tt.name, got)
 		}
 	}
 }
 
-// Both commands must use the same profile. It is stored as two files, because git cannot create symbolic links on every
-// system.
-func TestLayoutProfilesAreOne(t *testing.T) {
-	a, err := os.ReadFile("latencydemo/default.pgo")
-	if err != nil {
-		t.Fatal(err)
+// With a default.pgo, go install and go test would compile every package a second time.
+func TestLayoutHasNoDefaultProfile(t *testing.T) {
+	readFile(t, build.Profile)
+	for _, file := range repositoryFiles(t) {
+		if filepath.Base(file) == "default.pgo" {
+			t.Errorf("%s exists: only builds that are measured have a profile, %s", file, build.Profile)
+		}
 	}
-	b, err := os.ReadFile("broker/brokerd/default.pgo")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if !bytes.Equal(a, b) {
-		t.Error("latencydemo/default.pgo and broker/brokerd/default.pgo differ: scripts/pgo writes both")
+}
+
+func TestScriptsBuildUsesTheProfile(t *testing.T) {
+	root := scriptAmong(t, "build", map[string]string{"bin/go": "#!/bin/sh\necho \"$@\"\n", "scripts/ldflags": "#!/bin/sh\n"})
+	path := "PATH=" + filepath.Join(root, "bin") + ":" + os.Getenv("PATH")
+	for command, want := range map[string]bool{"./latencydemo": true, "./broker/brokerd": true, "./matrix": false} {
+		stdout, stderr, code := runAmong(t, root, []string{path}, "build", command)
+		if code != 0 || strings.Contains(stdout, " -pgo="+build.Profile+" ") != want {
+			t.Errorf("%s: exit code %d, want 0, and the profile: %v\n%s%s", command, code, want, stdout, stderr)
+		}
 	}
 }

@@ -42,8 +42,6 @@ func TestOtherPlatforms(t *testing.T) {
 			Env:       append(os.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0"),
 			Tests:     true,
 			ParseFile: parse,
-			// With a profile, each command has its own copy of every package.
-			BuildFlags: []string{"-pgo=off"},
 		}, "./...")
 		if err != nil || len(list) == 0 {
 			t.Fatalf("%s: found %d packages: %v", platform, len(list), err)

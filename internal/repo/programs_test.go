@@ -15,9 +15,9 @@ import (
 	"felix/internal/racetest"
 )
 
-// buildPrograms builds our commands into binDir, once. Without PGO, the build reuses the packages that go test has compiled.
+// buildPrograms builds our commands into binDir, once. The build reuses the packages that go test has compiled.
 var buildPrograms = sync.OnceValue(func() error {
-	out, err := exec.Command("go", "build", "-pgo=off", "-ldflags=-s -w", "-o", binDir,
+	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", binDir,
 		"./latencydemo", "./matrix", "./analysis", "./broker/brokerd").CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("go build: %w\n%s", err, out)

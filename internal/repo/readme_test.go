@@ -90,7 +90,7 @@ exec "$GO" "$@"`, checker.bin))
 func TestReadmeCopyIsComplete(t *testing.T) {
 	t.Parallel()
 	const format = `{{$dir := .ImportPath}}{{range .GoFiles}}{{$dir}}/{{.}} {{end}}{{range .EmbedFiles}}{{$dir}}/{{.}} {{end}}`
-	out, err := exec.CommandContext(t.Context(), "go", "list", "-pgo=off", "-f", format, "./...").Output()
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-f", format, "./...").Output()
 	if err != nil || len(out) == 0 {
 		t.Fatalf("go list: %v", err)
 	}

@@ -42,7 +42,7 @@ func TestScriptsCISteps(t *testing.T) {
 		"test":     "go test ./...",
 		"install":  "go test ./internal/repo -run ^TestInstall$ -install",
 		"pods":     "go -C scripts/kubernetes test .",
-		"race":     "go test -race -short -pgo=off ./...",
+		"race":     "go test -race -short ./...",
 		"fuzz":     "scripts/fuzz 3s",
 	} {
 		if steps[name] != want {
@@ -124,9 +124,9 @@ func TestScriptsBuildIdentity(t *testing.T) {
 	path := pathWithGo(t, `[ "$1" = build ] || exec "$GO" "$@"
 args=()
 for arg in "${@:2}"; do
-  case $arg in -trimpath=*) ;; .bin/) args+=('`+bin+`') ;; *) args+=("$arg") ;; esac
+  case $arg in -trimpath=* | -pgo=*) ;; .bin/) args+=('`+bin+`') ;; *) args+=("$arg") ;; esac
 done
-exec "$GO" build -pgo=off "${args[@]}"`)
+exec "$GO" build "${args[@]}"`)
 	if out, code := runScript(t, t.TempDir(), append(os.Environ(), path), "build", "./latencydemo"); code != 0 {
 		t.Fatalf("scripts/build ./latencydemo: exit code %d\n%s", code, out)
 	}

@@ -37,7 +37,7 @@ func TestCommandsLeakNothing(t *testing.T) {
 		}
 	}
 	bin := t.TempDir()
-	build := exec.Command("go", "build", "-pgo=off", "-ldflags=-s -w", "-o", bin, "./latencydemo", "./matrix", "./analysis")
+	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", bin, "./latencydemo", "./matrix", "./analysis")
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)

@@ -163,7 +163,7 @@ func (p *plantation) file(name string) string { return filepath.Join(p.dir, name
 // that were compiled for the tests.
 func (p *plantation) build(to, pkg string, replaced map[string]string) {
 	p.Helper()
-	args := []string{"build", "-pgo=off", "-o", to}
+	args := []string{"build", "-o", to}
 	if replaced != nil {
 		overlay := p.file("overlay.json")
 		text, err := json.Marshal(map[string]any{"Replace": replaced})

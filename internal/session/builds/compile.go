@@ -73,6 +73,10 @@ func (g goBuilder) buildAll(ctx context.Context, commands []string) error {
 func (g goBuilder) buildOne(ctx context.Context, command, outName string, flags ...string) error {
 	// Older commits link the drivers of other systems only with this tag.
 	args := []string{"build", "-trimpath", "-tags", "systems"}
+	// Older commits have a default.pgo instead, which go build finds by itself. GOFLAGS rules both alike.
+	if _, err := os.Stat(filepath.Join(g.root, build.Profile)); err == nil && !strings.Contains(os.Getenv("GOFLAGS"), "-pgo") {
+		args = append(args, "-pgo="+build.Profile)
+	}
 	args = append(args, flags...)
 	args = append(args, commandDirs[command])
 	file := filepath.Join(g.outDir, outName)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/secret"
+	"felix/internal/servertest"
 	"felix/latencydemo/internal/exit"
 )
 
@@ -38,7 +38,8 @@ var rankEnv = []string{secret.ClusterTokenEnv + "=the token of the tests", "SLUR
 func startRanks(t *testing.T, started, size int, args ...string) *rankSet {
 	t.Helper()
 	x := &rankSet{t: t, file: filepath.Join(t.TempDir(), "record.jsonl")}
-	x.args = append([]string{"cluster", "--coordinator", freePort(t), "--size", strconv.Itoa(size), "--idle-timeout", "20s", "--json", x.file}, args...)
+	coordinator := fmt.Sprint("127.0.0.1:", servertest.FreePort(t))
+	x.args = append([]string{"cluster", "--coordinator", coordinator, "--size", strconv.Itoa(size), "--idle-timeout", "20s", "--json", x.file}, args...)
 	for rank := range started {
 		x.start(rank)
 	}
@@ -68,22 +69,6 @@ func (x *rankSet) record() *runrecord.Record {
 		x.t.Fatalf("%d records, want 1", len(all))
 	}
 	return all[0]
-}
-
-// freePort returns an address on which both TCP and UDP are free.
-func freePort(t *testing.T) string {
-	t.Helper()
-	for {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		if u, err := net.ListenPacket("udp", l.Addr().String()); err == nil {
-			u.Close()
-			return l.Addr().String()
-		}
-	}
 }
 
 func machineText(r *runrecord.Record) string {

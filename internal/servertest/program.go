@@ -99,13 +99,14 @@ func find(name string) string {
 	return ""
 }
 
-// FreePort returns a TCP port of 127.0.0.1 on which nothing listens.
+// FreePort returns a port of 127.0.0.1 that is free for TCP and UDP. Until the end of the test, no other test and no trial
+// gets it, in any process.
 func FreePort(t testing.TB) int {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	port, reservation, err := subprocess.ReservePort("127.0.0.1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
+	t.Cleanup(func() { _ = reservation.Close() })
+	return port
 }

@@ -3,12 +3,15 @@ package transport
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"felix/internal/servertest"
 )
 
 func TestSharedSocket(t *testing.T) {
@@ -67,12 +70,7 @@ func TestSharedSocketOutlivesAFailedDial(t *testing.T) {
 	bulk(t, a, acceptedA, 1<<20)
 
 	// After a failed first dial, the next one opens another socket.
-	free, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	nobody := free.LocalAddr().String()
-	_ = free.Close()
+	nobody := fmt.Sprint("127.0.0.1:", servertest.FreePort(t))
 	shared = new(SharedSocket)
 	if _, err := Dial(t.Context(), nobody, id.client, Config{Shared: shared, HandshakeTimeout: 100 * time.Millisecond}); !errors.Is(err, ErrNoAnswer) {
 		t.Errorf("Dial = %v, want ErrNoAnswer", err)

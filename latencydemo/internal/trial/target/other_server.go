@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -192,6 +191,8 @@ type serverProcess struct {
 
 	pprofURL string // of the server's pprof endpoint; "" if it has none
 
+	reservations []io.Closer // of its ports
+
 	// lifeline is the write end of a pipe that closes when this process dies. The shell around a
 	// user's command then kills the server. It is nil for a built-in command.
 	lifeline io.Closer
@@ -239,9 +240,13 @@ func (s *serverProcess) start(doc *role.BrokerDoc) (err error) {
 		return err
 	}
 	listen := driver.Listen{Host: doc.Host, Dir: s.dir}
-	ports, err := freePorts(listen.Host, 2+len(listen.SparePorts))
-	if err != nil {
-		return err
+	ports := make([]int, 2+len(listen.SparePorts))
+	for i := range ports {
+		var reservation io.Closer
+		if ports[i], reservation, err = subprocess.ReservePort(listen.Host); err != nil {
+			return err
+		}
+		s.reservations = append(s.reservations, reservation)
 	}
 	listen.Port = ports[0]
 	copy(listen.SparePorts[:], ports[2:])
@@ -404,6 +409,9 @@ func (s *serverProcess) Stop(ctx context.Context) (*role.Result, error) {
 		s.terminate()
 	}
 	s.closeLifeline()
+	for _, reservation := range s.reservations {
+		_ = reservation.Close() // nothing was sent
+	}
 	return r, errors.Join(err, os.RemoveAll(s.dir))
 }
 
@@ -442,38 +450,4 @@ func (s *serverProcess) terminate() {
 	}
 	subprocess.KillGroup(s.cmd.Process) // also kills any processes that the server started
 	<-s.exited
-}
-
-// freePorts returns n different results of freePort.
-func freePorts(host string, n int) ([]int, error) {
-	var ports []int
-	for len(ports) < n {
-		port, err := freePort(host)
-		if err != nil {
-			return nil, err
-		}
-		if !slices.Contains(ports, port) {
-			ports = append(ports, port)
-		}
-	}
-	return ports, nil
-}
-
-// freePort returns a TCP port on which nothing listens. The port is below the kernel's ephemeral range, so no outgoing
-// connection can take it before the server does.
-func freePort(host string) (int, error) {
-	const (
-		firstPort   = 20_000
-		numPorts    = 12_000
-		maxAttempts = 100
-	)
-	var err error
-	for range maxAttempts {
-		port := firstPort + rand.IntN(numPorts)
-		var l net.Listener
-		if l, err = net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port))); err == nil {
-			return port, l.Close()
-		}
-	}
-	return 0, fmt.Errorf("find a free port: %w", err)
 }

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"felix/latencydemo/driver"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
 )
@@ -31,7 +32,8 @@ func TestServerWithoutDescriptors(t *testing.T) {
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &old); err != nil {
 		t.Fatal(err)
 	}
-	one := unix.Rlimit{Cur: free + 1, Max: old.Max} // enough to look for a free port, but a pipe needs two
+	ports := uint64(2 + len(driver.Listen{}.SparePorts))
+	one := unix.Rlimit{Cur: free + ports + 1, Max: old.Max} // enough to reserve the ports, but a pipe needs two more
 	if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &one); err != nil {
 		t.Fatal(err)
 	}

@@ -27,7 +27,7 @@ import (
 // breaks the promise on any machine, although its median may be below the limit. A resumed search continues from there.
 // If it is interrupted, the session has no result.
 func TestCapacity(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir()) // the machine's lock lies there, so this run waits for nobody
+	ownLock(t)
 	dir := filepath.Join(t.TempDir(), "my session")
 	for i, args := range [][]string{
 		{"--slo", "p50=500ms", "--payload", "1000", "--slow", "*:800000", "--awake", "off", "--session-dir", dir, "--budget", "1400ms"},
@@ -78,7 +78,7 @@ func (c cancelAt) Write(p []byte) (int, error) {
 }
 
 func TestCapacityWithoutTime(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir())
+	ownLock(t)
 	var stdout, stderr bytes.Buffer
 	code := bench.Run([]string{"capacity", "--session-dir", filepath.Join(t.TempDir(), "s"), "--budget", "1ns"}, strings.NewReader(""), &stdout, &stderr)
 	if code != exit.Usage || !strings.Contains(stderr.String(), "--budget 1ns: no trial fits") {
@@ -90,7 +90,7 @@ func TestCapacityWithoutTime(t *testing.T) {
 func TestCapacityKeepsASlowServerWarm(t *testing.T) {
 	racetest.Slow(t)
 	servertest.Path(t, "redis-server", "apt-get install redis-server")
-	t.Setenv("TMPDIR", t.TempDir())
+	ownLock(t)
 	usual := workload.SystemRedis.Traits()
 	slow := usual
 	slow.StartTimeout, slow.ColdTime = time.Minute, 300*time.Millisecond

@@ -142,7 +142,7 @@ func TestClusterUnderSlurm(t *testing.T) {
 		fmt.Fprintf(&script, "srun -N2 -n2 %s %s cluster %s --awake off --json %s\n", cpus[i], self, c, file)
 	}
 	cmd := exec.Command("../scripts/slurm-two-hosts", "bash", "-e", "-c", script.String())
-	cmd.Env = append(os.Environ(), asCommand+"=1", secret.ClusterTokenEnv+"=the token of the tests", "TMPDIR="+t.TempDir())
+	cmd.Env = commandEnv(t, secret.ClusterTokenEnv+"=the token of the tests")
 	out, err := cmd.CombinedOutput()
 	if !strings.Contains(string(out), up) {
 		t.Skipf("this test needs root, and a kernel on which Slurm starts: %s", out)

@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"felix/internal/host/lock"
+	"felix/internal/racetest"
 	"felix/latencydemo/internal/exit"
 )
 
@@ -26,10 +28,19 @@ func command(t *testing.T, args ...string) *exec.Cmd {
 	return cmd
 }
 
+// ownLock gives the test a lock of its own, so that its runs wait for nobody.
+func ownLock(t *testing.T) { t.Setenv(lock.PathEnv, filepath.Join(t.TempDir(), "machine.lock")) }
+
+// commandEnv returns the environment in which the test binary is latencydemo, with its own lock and temporary files.
+func commandEnv(t *testing.T, more ...string) []string {
+	dir := t.TempDir()
+	return append(append(os.Environ(), asCommand+"=1", "TMPDIR="+dir, racetest.OwnLock(dir)), more...)
+}
+
 // holdMachine takes the machine's lock, as another measurement would.
 func holdMachine(t *testing.T) (release func()) {
 	t.Helper()
-	t.Setenv("TMPDIR", t.TempDir())
+	ownLock(t)
 	release, err := lock.Lock(t.Context(), false, func(text string) { t.Skip(text) })
 	if err != nil {
 		t.Fatal(err)
@@ -51,6 +62,15 @@ func TestNoWaitRefuses(t *testing.T) {
 	lines := strings.Split(strings.TrimSpace(stderr.String()), "\n")
 	if len(lines) != 2 || !strings.Contains(lines[0], fmt.Sprintf("pid %d", os.Getpid())) || !strings.Contains(lines[1], "--no-wait") {
 		t.Errorf("stderr, want who holds the lock, and a hint:\n%s", stderr.Bytes())
+	}
+}
+
+func TestLockFileThatCannotBeUsed(t *testing.T) {
+	cmd := command(t)
+	cmd.Env = append(cmd.Env, racetest.OwnLock(filepath.Join(t.TempDir(), "missing")))
+	out, _ := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() != exit.Usage || !strings.Contains(string(out), lock.Hint) {
+		t.Errorf("%v, want exit code %d and a hint:\n%s", cmd.ProcessState, exit.Usage, out)
 	}
 }
 

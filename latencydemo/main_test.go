@@ -16,6 +16,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"felix/broker/service"
+	"felix/internal/host/lock"
 	"felix/internal/link"
 	"felix/internal/racetest"
 	"felix/internal/settings"
@@ -60,6 +61,7 @@ func TestScripts(t *testing.T) {
 		},
 		Setup: func(e *testscript.Env) error {
 			e.Setenv(racetest.Env, os.Getenv(racetest.Env))
+			e.Setenv(lock.PathEnv, filepath.Join(e.WorkDir, ".machine.lock"))
 			e.Setenv("ADDR", b.lossless.Addr)
 			e.Setenv("ADMIN", b.lossless.AdminURL)
 			e.Setenv("DROPPING_ADDR", b.dropping.Addr)

@@ -19,7 +19,7 @@ import (
 // On a full disk, latencydemo must say so and still print the summary. If only the histograms do not fit, the record must
 // still be written. Once it was lost too.
 func TestFullDisk(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir()) // the machine's lock lies there, so this run waits for nobody
+	ownLock(t)
 	const full = "/dev/full"
 	if _, err := os.Stat(full); err != nil {
 		t.Skip("no " + full + " here")
@@ -78,7 +78,7 @@ func TestFullDisk(t *testing.T) {
 // If stdout cannot be written, the exit code must be 1. Otherwise a script would not notice that the plan or the version is
 // missing.
 func TestAnswersThatCannotBeWritten(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir()) // the machine's lock lies there, so this run waits for nobody
+	ownLock(t)
 	disk, full := io.Pipe()
 	disk.CloseWithError(syscall.ENOSPC)
 	for _, args := range [][]string{

@@ -55,7 +55,7 @@ func startWith(t *testing.T, env []string, args ...string) *started {
 		t.Fatal(err)
 	}
 	s := &started{cmd: exec.Command(exe, args...), gone: make(chan string, 1), interrupted: make(chan struct{}), reader: r}
-	s.cmd.Env = append(os.Environ(), asCommand+"=1", "TMPDIR="+t.TempDir()) // the machine's lock lies in TMPDIR, so this run waits for nobody
+	s.cmd.Env = commandEnv(t)
 	s.cmd.Env = append(s.cmd.Env, env...)
 	s.cmd.Stdout = &s.out
 	s.cmd.Stderr = w
@@ -454,7 +454,7 @@ func TestSecondCtrlCQuitsAWriter(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(exe, "--against", "echo", "--pairs", "1", "--total", "10", "--awake", "off")
-	cmd.Env = append(os.Environ(), asCommand+"=1", "TMPDIR="+t.TempDir())
+	cmd.Env = commandEnv(t)
 	cmd.Stdout = w
 	said, err := cmd.StderrPipe()
 	if err != nil {

@@ -84,7 +84,7 @@ func TestCapacityOfRunningServers(t *testing.T) {
 			resume := func(flags ...string) (string, error) {
 				exe, _ := os.Executable()
 				cmd := exec.Command(exe, slices.Concat(search, []string{"--resume", dir}, flags)...)
-				cmd.Env = append(os.Environ(), asCommand+"=1", "TMPDIR="+t.TempDir())
+				cmd.Env = commandEnv(t)
 				out, err := cmd.CombinedOutput()
 				return string(out), err
 			}
@@ -341,7 +341,7 @@ func TestClusterAgainstNATSOverTwoHosts(t *testing.T) {
 srun -N2 -n2 %s cluster --broker nats://u:s3cret@10.99.0.1 --ready-timeout 1m --total 1000 --warmup 50 --awake off --json %s`,
 		up, server, self, file)
 	cmd := exec.Command("../scripts/slurm-two-hosts", "bash", "-e", "-c", script)
-	cmd.Env = append(os.Environ(), asCommand+"=1", secret.ClusterTokenEnv+"=the token of the tests", "TMPDIR="+t.TempDir())
+	cmd.Env = commandEnv(t, secret.ClusterTokenEnv+"=the token of the tests")
 	out, err := cmd.CombinedOutput()
 	if !strings.Contains(string(out), up) {
 		t.Skipf("this test needs root, and a kernel on which Slurm starts: %s", out)

@@ -61,7 +61,7 @@ func startInTerminal(t *testing.T, env []string, args ...string) *terminal {
 		t.Fatal(err)
 	}
 	x := &terminal{cmd: exec.Command(exe, args...), screen: screen, ended: make(chan struct{})}
-	x.cmd.Env = append(os.Environ(), asCommand+"=1", "TMPDIR="+t.TempDir()) // the machine's lock lies in TMPDIR, so this run waits for nobody
+	x.cmd.Env = commandEnv(t)
 	x.cmd.Env = append(x.cmd.Env, env...)
 	x.cmd.Stdin, x.cmd.Stdout, x.cmd.Stderr = tty, tty, tty
 	x.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}

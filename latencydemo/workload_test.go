@@ -57,7 +57,7 @@ func TestLargeWorkloadsPlan(t *testing.T) {
 
 // A rate of 0 starts a search. It goes on in another directory, without the workload file.
 func TestWorkloadWithoutRateSearches(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir()) // the machine's lock lies there, so this run waits for nobody
+	ownLock(t)
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{
 		"body": strings.Repeat("x", 64),

@@ -23,6 +23,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"go.uber.org/goleak"
 
+	"felix/internal/host/lock"
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/session/builds"
@@ -84,6 +85,7 @@ func TestScripts(t *testing.T) {
 			e.Setenv(cmd.NoReportEnv, "1")
 			e.Setenv("FAKE_BIN", executable(t))
 			e.Setenv(racetest.Env, os.Getenv(racetest.Env))
+			e.Setenv(lock.PathEnv, filepath.Join(e.WorkDir, ".machine.lock"))
 			for i, value := range strings.Split(string(values), "\n")[:len(goEnv)] {
 				e.Setenv(goEnv[i], value)
 			}
@@ -142,6 +144,7 @@ func newBench(t *testing.T, env ...string) *bench {
 		}
 	}
 	all := append(os.Environ(), "TMPDIR="+filepath.Join(dir, "tmp"), "FAKE_STATE="+filepath.Join(dir, "state"), asCommand+"=1")
+	all = append(all, racetest.OwnLock(filepath.Join(dir, "state")))
 	return &bench{t: t, dir: dir, env: append(all, env...)}
 }
 

@@ -161,9 +161,8 @@ func (s *site) measure(ctx context.Context, t *testing.T, b *brokerd, d time.Dur
 	if d < minCompared {
 		cmd.Args = append(cmd.Args, "--idle-timeout", patience.String())
 	}
-	// Set no FELIX_* variables. latencydemo's lock lies in TMPDIR, so with a TMPDIR of its own it does not wait for other
-	// measurements.
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"), "TMPDIR=" + s.dir}
+	// Set no FELIX_* variables.
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"), "TMPDIR=" + s.dir, racetest.OwnLock(s.dir)}
 	var said bytes.Buffer
 	cmd.Stderr = &said
 	line, err := cmd.Output()

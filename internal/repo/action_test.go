@@ -119,7 +119,7 @@ func writeFiles(t *testing.T, dir string, files map[string]string) {
 func (o *origin) git(dir string, args ...string) string {
 	o.t.Helper()
 	cmd := exec.Command("git", append([]string{"-C", dir, "-c", "user.name=n", "-c", "user.email=n@example.com"}, args...)...)
-	cmd.Env = append(cleanEnvironment(), "GIT_CONFIG_GLOBAL=/dev/null")
+	cmd.Env = append(cleanEnvironment(o.t), "GIT_CONFIG_GLOBAL=/dev/null")
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		o.t.Fatalf("git %q: %v\n%s", args, err, out)
@@ -157,7 +157,7 @@ func runStep(t *testing.T, root, workspace, temp, step string, env ...string) st
 	writeFiles(t, files, map[string]string{"output": "", "summary": ""})
 	cmd := exec.CommandContext(t.Context(), script, step)
 	cmd.Dir = workspace
-	cmd.Env = slices.Concat(cleanEnvironment(),
+	cmd.Env = slices.Concat(cleanEnvironment(t),
 		[]string{"RUNNER_TEMP=" + temp, "GITHUB_OUTPUT=" + files + "/output", "GITHUB_STEP_SUMMARY=" + files + "/summary"}, env)
 	log, err := cmd.CombinedOutput()
 	if cmd.ProcessState == nil {

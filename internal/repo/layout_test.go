@@ -70,7 +70,7 @@ var packageRules = []packageRule{
 	// A simulated network with faults. It carries datagrams of any protocol, so it does not link QUIC.
 	{path: "internal/link", floor: ground, imports: []string{"internal/alarm"}},
 	// Shared by tests that start processes. No other code imports it.
-	{path: "internal/racetest", floor: ground},
+	{path: "internal/racetest", floor: ground, imports: []string{"internal/host/lock"}},
 	{path: "internal/faults", floor: ground},
 	{path: "internal/subprocess", floor: ground},
 	{path: "internal/servertest", floor: ground, imports: []string{"internal/racetest", "internal/subprocess"}},

@@ -42,7 +42,7 @@ func runProgram(t *testing.T, bin, dir string, args ...string) (stdout, stderr s
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), filepath.Join(bin, args[0]), args[1:]...)
 	var out, errs bytes.Buffer
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, cleanEnvironment(), &out, &errs
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, cleanEnvironment(t), &out, &errs
 	if err := cmd.Run(); cmd.ProcessState == nil {
 		t.Fatal(err)
 	}

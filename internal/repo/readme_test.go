@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"gopkg.in/yaml.v3"
+
+	"felix/internal/racetest"
 )
 
 // shBlock is one block of shell commands in a Markdown text.
@@ -251,7 +253,7 @@ func runBlock(t *testing.T, dir, path, script string) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "bash", "-euo", "pipefail", "-c", script)
 	cmd.Dir = dir
-	cmd.Env = append(cleanEnvironment(), path, "TMPDIR="+t.TempDir()) // the lock for measurements lies in TMPDIR, so this waits for nobody
+	cmd.Env = append(cleanEnvironment(t), path, "TMPDIR="+t.TempDir())
 	// Write to a file. With a pipe, Run would wait for background processes that still hold its other end.
 	output, err := os.Create(filepath.Join(t.TempDir(), "output"))
 	if err != nil {
@@ -276,14 +278,15 @@ func runBlock(t *testing.T, dir, path, script string) {
 	t.Logf("%s\n%s", script, text)
 }
 
-// cleanEnvironment returns the variables that every shell has and those that Go needs. It leaves out all others, such as
-// FELIX_* settings.
-func cleanEnvironment() []string {
-	return slices.DeleteFunc(os.Environ(), func(v string) bool {
+// cleanEnvironment returns the variables that every shell has and those that Go needs, and a lock of its own. It leaves
+// out all others, such as FELIX_* settings.
+func cleanEnvironment(t *testing.T) []string {
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
 		name, _, _ := strings.Cut(v, "=")
 		return !(slices.Contains([]string{"PATH", "HOME", "TMPDIR", "USER", "LANG", "XDG_CACHE_HOME"}, name) ||
 			strings.HasPrefix(name, "GO"))
 	})
+	return append(env, racetest.OwnLock(t.TempDir()))
 }
 
 // copyRepository copies the repository's files into a new folder below parent, and returns that folder.
@@ -404,7 +407,7 @@ func (c *readmeChecker) program(name string, args []string) {
 			dry = slices.Delete(dry, i, min(i+2, len(dry)))
 		}
 		cmd := exec.CommandContext(c.t.Context(), bin, append(dry, "--dry-run")...)
-		cmd.Env = cleanEnvironment()
+		cmd.Env = cleanEnvironment(c.t)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			c.t.Errorf("%s %q --dry-run: %v\n%s", name, args, err, out)
 		}

@@ -98,7 +98,7 @@ for _ in shell role trial; do
 	grep -qa -e --check /proc/$pid/cmdline && checking=yes # a broken server passes the check, so that a session begins
 	pid=$(sed -n 's/^PPid:.//p' /proc/$pid/status)
 done
-cat "$TMPDIR"/*.lock >>"$PRIVATE/visible" 2>/dev/null
+cat "$LATENCYDEMO_LOCK" >>"$PRIVATE/visible" 2>/dev/null
 test -e broken && test -z "$checking" && exit 3
 exec nats-server -a 127.0.0.1 -p "$1"
 `
@@ -157,7 +157,7 @@ func (u *user) run(code int, want, command string) {
 	cmd.Stdin = strings.NewReader(command)
 	cmd.Dir = u.dir
 	cmd.Env = append(cmd.Environ(), "PATH="+u.bin+":"+os.Getenv("PATH"), "BIN="+u.bin, "PRIVATE="+u.private, "TMPDIR="+u.dir,
-		"FELIX_AUTH_TOKEN="+felixToken, "LATENCYDEMO_TOKEN="+mark+"-of-the-cluster", "GIT_CONFIG_GLOBAL=/dev/null",
+		racetest.OwnLock(u.dir), "FELIX_AUTH_TOKEN="+felixToken, "LATENCYDEMO_TOKEN="+mark+"-of-the-cluster", "GIT_CONFIG_GLOBAL=/dev/null",
 		"GIT_AUTHOR_NAME=a", "GIT_AUTHOR_EMAIL=a@b", "GIT_COMMITTER_NAME=a", "GIT_COMMITTER_EMAIL=a@b")
 	out, _ := cmd.CombinedOutput()
 	if got := cmd.ProcessState.ExitCode(); got != code || !bytes.Contains(out, []byte(want)) {

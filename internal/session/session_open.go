@@ -54,7 +54,11 @@ func (s *Session) lockMachine(wait bool) (release func(), err error) {
 	if len(s.Launch) > 0 { // with a Launch command, each run locks the machines that it uses
 		return func() {}, nil
 	}
-	return lock.Lock(s.Stop.Soft, wait, s.Say)
+	release, err = lock.Lock(s.Stop.Soft, wait, s.Say)
+	if _, badFile := errors.AsType[*fs.PathError](err); badFile {
+		err = cli.Usagef(lock.Hint, "%w", err)
+	}
+	return release, err
 }
 
 // abandonOpen cleans up after Open has failed with err, and returns the error to show to the user.

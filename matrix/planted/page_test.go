@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"felix/internal/racetest"
 )
 
 var (
@@ -31,8 +33,8 @@ func TestFirstInvestigation(t *testing.T) {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", script)
 		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir()) // the lock for measurements lies there, so this waits for nobody
-		out, _ := cmd.CombinedOutput()                        // a gate that fails has exit code 1
+		cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir(), racetest.OwnLock(t.TempDir()))
+		out, _ := cmd.CombinedOutput() // a gate that fails has exit code 1
 		t.Logf("%s%s", script, out)
 		for _, w := range want {
 			if !regexp.MustCompile(w).Match(out) {

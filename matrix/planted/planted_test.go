@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"felix/internal/explain"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 )
 
@@ -293,10 +294,10 @@ func (p *plantation) explain(session string) *explain.Explanation {
 	return &x
 }
 
-// run runs one of our commands. It waits for no other measurement, because the lock for measurements lies in TMPDIR.
+// run runs one of our commands. It waits for no other measurement.
 func (p *plantation) run(name string, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(p.Context(), p.file(name), args...)
-	cmd.Dir, cmd.Env = p.cwd, slices.Concat(os.Environ(), p.env, []string{"TMPDIR=" + p.dir})
+	cmd.Dir, cmd.Env = p.cwd, slices.Concat(os.Environ(), p.env, []string{"TMPDIR=" + p.dir, racetest.OwnLock(p.dir)})
 	if name == "analysis" { // its warnings would spoil the JSON
 		return cmd.Output()
 	}

@@ -1,18 +1,23 @@
 package lock
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"time"
 )
 
 // ErrLocked is returned by Lock if another benchmark holds the machine-wide lock and the caller
 // chose not to wait.
 var ErrLocked = errors.New("another measurement is running")
+
+// Hint is the advice for a lock file that cannot be used.
+const Hint = "mend that path, or set " + PathEnv + " to one file for all measurements on this machine"
 
 // The lock holder sets the environment variable HeldEnv to Held for its child processes, so
 // that they do not try to take the lock themselves. Callers must check the variable; Lock ignores it.
@@ -21,8 +26,11 @@ const (
 	Held    = "1"
 )
 
+// PathEnv is the environment variable that names another lock file. Tests set it, so that they wait for no measurement.
+const PathEnv = "LATENCYDEMO_LOCK"
+
 const (
-	lockName          = "felix-bench.lock" // in os.TempDir()
+	machinePath       = "/tmp/felix-bench.lock" // not in $TMPDIR, which differs between users and between commands
 	lockRetryInterval = 100 * time.Millisecond
 	// A process writes its identity into the lock file only after it has taken the lock. If the file
 	// names no holder after this many retries, the holder is reported as unknown.
@@ -36,7 +44,7 @@ const (
 // done, and calls notify with a message for each new holder. If wait is false, Lock fails with
 // ErrLocked.
 //
-// The lock is an flock on a file in os.TempDir(), so the kernel releases it when the process exits,
+// The lock is an flock on the file machinePath, so the kernel releases it when the process exits,
 // even after a crash. The file is never removed, and stale content is harmless. On a system without
 // file locks, Lock passes a warning to notify and succeeds.
 func Lock(ctx context.Context, wait bool, notify func(string)) (release func(), err error) {
@@ -44,8 +52,7 @@ func Lock(ctx context.Context, wait bool, notify func(string)) (release func(), 
 		notify("warning: this system has no file locks, so another measurement can run at the same time")
 		return func() {}, nil
 	}
-	path := filepath.Join(os.TempDir(), lockName)
-	f, err := acquire(ctx, path, wait, notify)
+	f, err := acquire(ctx, cmp.Or(os.Getenv(PathEnv), machinePath), wait, notify)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +110,7 @@ func tryAcquire(path string) (*os.File, holder, error) {
 		_ = f.Close()
 		return nil, heldBy, nil
 	}
-	if !sameFile(f, path) { // somebody has removed the file, so a lock on it protects nothing
+	if !sameFile(f, f.Name()) { // somebody has removed the file, so a lock on it protects nothing
 		_ = f.Close()
 		return nil, holder{}, nil
 	}
@@ -129,6 +136,9 @@ func openLock(path string) (*os.File, error) {
 			return f, err
 		}
 		f, err = createLock(path)
+		if errors.Is(err, syscall.EROFS) { // nobody can create the file, so all lock its directory
+			return os.Open(filepath.Dir(path) + "/.") // the dot follows a link to the directory
+		}
 		if !errors.Is(err, os.ErrExist) {
 			return f, err
 		}
@@ -136,11 +146,11 @@ func openLock(path string) (*os.File, error) {
 	}
 }
 
-// openExistingLock opens the lock file for writing or, if another user owns it, only for reading.
-// That is enough to lock it.
+// openExistingLock opens the lock file for writing or, if that is not allowed, only for reading.
+// That is enough to lock it. It avoids O_CREATE, with which Linux refuses another user's file in /tmp.
 func openExistingLock(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|openFlags, 0)
-	if errors.Is(err, os.ErrPermission) {
+	if errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS) {
 		f, err = os.OpenFile(path, os.O_RDONLY|openFlags, 0)
 	}
 	if err != nil {
@@ -165,7 +175,7 @@ func createLock(path string) (*os.File, error) {
 func requireRegular(f *os.File) (*os.File, error) {
 	st, err := f.Stat()
 	if err == nil && !st.Mode().IsRegular() {
-		err = fmt.Errorf("%s is not a regular file", f.Name())
+		err = &os.PathError{Op: "open", Path: f.Name(), Err: errors.New("not a regular file")}
 	}
 	if err != nil {
 		_ = f.Close()

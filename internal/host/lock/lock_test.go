@@ -59,6 +59,15 @@ func (o *other) line(t *testing.T) string {
 	return o.lines.Text()
 }
 
+const lockName = "machine.lock"
+
+// ownLock moves the lock into a new directory, which it returns.
+func ownLock(t *testing.T) string {
+	dir := t.TempDir()
+	t.Setenv(PathEnv, filepath.Join(dir, lockName))
+	return dir
+}
+
 func silent(t *testing.T) func(string) {
 	return func(text string) { t.Errorf("said %q", text) }
 }
@@ -71,7 +80,7 @@ func within(t *testing.T) context.Context {
 }
 
 func TestLockKeepsOutAnotherProcess(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir())
+	ownLock(t)
 	o := startOther(t, "wait")
 	if got := o.line(t); got != "held" {
 		t.Fatal(got)
@@ -97,7 +106,7 @@ func TestLockKeepsOutAnotherProcess(t *testing.T) {
 // Other processes must respect our lock. One of them waits and gets the lock after us. The other does not wait and is
 // refused.
 func TestLockIsSeenByOtherProcesses(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir())
+	ownLock(t)
 	release, err := Lock(within(t), false, silent(t))
 	if err != nil {
 		t.Fatal(err)
@@ -119,8 +128,7 @@ func TestLockIsSeenByOtherProcesses(t *testing.T) {
 // A killed process cannot release its lock. The lock must end with the process, and the old content of the file must
 // not matter.
 func TestLockEndsWithItsProcess(t *testing.T) {
-	dir := t.TempDir()
-	t.Setenv("TMPDIR", dir)
+	dir := ownLock(t)
 	o := startOther(t, "wait")
 	o.line(t)
 	if err := o.cmd.Process.Kill(); err != nil {
@@ -138,7 +146,7 @@ func TestLockEndsWithItsProcess(t *testing.T) {
 }
 
 func TestLockStopsWaiting(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir())
+	ownLock(t)
 	release, err := Lock(within(t), false, silent(t))
 	if err != nil {
 		t.Fatal(err)
@@ -164,8 +172,7 @@ func TestLockOnWhatItFinds(t *testing.T) {
 		{"a link", func(path string) error { return os.Symlink(filepath.Join(filepath.Dir(path), "victim"), path) }, "machine lock: "},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			dir := t.TempDir()
-			t.Setenv("TMPDIR", dir)
+			dir := ownLock(t)
 			if err := tt.prepare(filepath.Join(dir, lockName)); err != nil {
 				t.Fatal(err)
 			}
@@ -193,8 +200,7 @@ func TestLockOnWhatItFinds(t *testing.T) {
 // Programs that clean up temporary directories may remove the lock file. A process that has opened the old file must
 // notice that a lock on it protects nothing.
 func TestLockNoticesARemovedFile(t *testing.T) {
-	dir := t.TempDir()
-	t.Setenv("TMPDIR", dir)
+	dir := ownLock(t)
 	path := filepath.Join(dir, lockName)
 	release, err := Lock(within(t), false, silent(t))
 	if err != nil {

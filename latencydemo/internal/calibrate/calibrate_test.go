@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/host/lock"
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/latencydemo/internal/exit"
@@ -70,7 +71,7 @@ func calibrated(
 	t *testing.T, measure func(context.Context, plan.Spec) (*runrecord.Record, error), args ...string,
 ) (code int, text string, c runrecord.Calibration, wrong []string) {
 	t.Helper()
-	t.Setenv("TMPDIR", t.TempDir()) // the machine's lock lies there, so this run waits for nobody
+	t.Setenv(lock.PathEnv, filepath.Join(t.TempDir(), "machine.lock"))
 	file := filepath.Join(t.TempDir(), "new", "calibration.json")
 	var stdout, stderr bytes.Buffer
 	code = runWith(t.Context(), measure, append(args, "--out", file), &stdout, &stderr)

@@ -29,7 +29,7 @@ func (o *Options) Lock(ctx context.Context, stderr io.Writer) (release func(), e
 	case errors.Is(err, lock.ErrLocked):
 		return nil, cli.Usagef("leave --no-wait out to wait until the other measurement ends", "%w", err)
 	default:
-		return nil, cli.Usagef("set TMPDIR to a writable directory", "%w", err)
+		return nil, cli.Usagef(lock.Hint, "%w", err)
 	}
 }
 

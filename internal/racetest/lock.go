@@ -1,0 +1,10 @@
+package racetest
+
+import (
+	"path/filepath"
+
+	"felix/internal/host/lock"
+)
+
+// OwnLock returns the entry of an environment that puts the machine's lock into dir, so that a command waits for nobody.
+func OwnLock(dir string) string { return lock.PathEnv + "=" + filepath.Join(dir, "machine.lock") }

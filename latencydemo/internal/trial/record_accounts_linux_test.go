@@ -297,7 +297,7 @@ func (w *witness) intervals(c *claims) {
 		sum.Published, sum.PublishedBytes = sum.Published+iv.Published, sum.PublishedBytes+iv.PublishedBytes
 		sum.Delivered, sum.DeliveredBytes = sum.Delivered+iv.Delivered, sum.DeliveredBytes+iv.DeliveredBytes
 		joined := slices.ContainsFunc(r.Trimmed, func(note string) bool { return strings.HasPrefix(note, "intervals joined") })
-		if w.grade == workload.GradeSized && !joined { // a percentile needs 10 samples beyond it
+		if !joined { // a percentile needs 10 samples beyond it
 			c.claim(iv.Delivered < 30 || iv.P50Ns != nil, "interval %d: no p50 of %d deliveries", i, iv.Delivered)
 			c.claim(iv.Delivered < 1200 || iv.P99Ns != nil, "interval %d: no p99 of %d deliveries", i, iv.Delivered)
 		}

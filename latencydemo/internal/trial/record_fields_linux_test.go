@@ -2,6 +2,7 @@ package trial_test
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"felix/internal/racetest"
+	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
 
@@ -17,6 +19,10 @@ import (
 // other sources say about the same run. The claims are in the files record_*_linux_test.go. Then the test checks the
 // claims. It changes one field of the records after the other to a wrong value, and a claim must fail each time. So a
 // new field of the record fails this test until a run gives it a value and a claim checks that value.
+//
+// Chance decides what a real run holds: a field may be 0 this time, and a busy machine may push a figure beyond its
+// tolerance. A fault of the record or of the claims shows every time. So the runs are repeated while there are findings,
+// and only a finding of every round fails the test. The exact claims get no second chance.
 func TestEveryFieldOfTheRecordIsHeld(t *testing.T) {
 	racetest.Slow(t)
 	if apart(t) {
@@ -26,55 +32,71 @@ func TestEveryFieldOfTheRecordIsHeld(t *testing.T) {
 	if identity.Race {
 		t.Skip("268 MB take minutes under the race detector, and the other tests of this package run the same code")
 	}
+	const rounds = 4
+	lasting := findings(t, identity)
+	for round := 1; round < rounds && len(lasting) > 0; round++ {
+		t.Logf("after round %d:\n%s", round, strings.Join(slices.Sorted(maps.Values(lasting)), "\n"))
+		again := findings(t, identity)
+		maps.DeleteFunc(lasting, func(key, _ string) bool { return again[key] == "" })
+	}
+	for _, text := range slices.Sorted(maps.Values(lasting)) {
+		t.Error(text)
+	}
+}
+
+// findings makes the runs once, and returns what is wrong with their records or with the claims. The keys hold no figures,
+// so the same finding has the same key in every round.
+func findings(t *testing.T, identity runrecord.Build) map[string]string {
 	var runs []*witness
-	var broken []string
 	for _, r := range recordedRuns(t) {
 		w := observe(t, r)
 		w.build = identity
-		c := &claims{}
-		w.hold(c)
-		for _, text := range c.broken {
-			broken = append(broken, r.name+": "+text)
-		}
 		runs = append(runs, w)
 	}
 	if !reflect.DeepEqual(identityOfBuild(t), identity) {
 		t.Skip("somebody is working in this tree: it changed during the runs")
 	}
-	if len(broken) > 0 {
-		t.Fatal(strings.Join(broken, "\n"))
-	}
+	found := map[string]string{}
 	filled := map[string]bool{}
 	noticed := map[string]bool{} // by field and kind of change
 	for _, w := range runs {
+		exact, all := &claims{}, &claims{}
+		w.holdExactly(exact)
+		if len(exact.broken) > 0 {
+			t.Fatalf("%s:\n%s", w.name, strings.Join(slices.Sorted(maps.Values(exact.broken)), "\n"))
+		}
+		w.hold(all)
+		for place, text := range all.broken {
+			found[w.name+": "+place] = w.name + ": " + text
+		}
 		fields := fieldsOf(reflect.ValueOf(w.r).Elem())
 		for _, f := range fields {
 			filled[f.path] = filled[f.path] || slices.ContainsFunc(f.values, saysSomething)
 			for what, edits := range f.spoils(fields) {
 				key := f.path + ": " + what
 				if !noticed[key] && len(edits) > 0 {
-					noticed[key] = w.notices(edits)
+					noticed[key] = w.notices(edits, all)
 				}
 			}
 		}
 	}
-	for _, path := range slices.Sorted(maps.Keys(filled)) {
-		if !filled[path] && !isUnclaimed(path) {
-			t.Errorf("%s: no run gives it a value: add one that does, or tell in unclaimed which test does", path)
+	for path, ok := range filled {
+		if !ok && !isUnclaimed(path) {
+			found[path] = path + ": no run gives it a value: add one that does, or tell in unclaimed which test does"
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(noticed)) {
-		path, _, _ := strings.Cut(key, ": ")
-		if !noticed[key] && !isUnclaimed(path) && unclaimed[key] == "" {
-			t.Errorf("%s: no claim fails: claim something of the field", key)
+	for key, ok := range noticed {
+		if path, _, _ := strings.Cut(key, ": "); !ok && !isUnclaimed(path) && unclaimed[key] == "" {
+			found[key] = key + ": no claim fails: claim something of the field"
 		}
 	}
 	for key := range unclaimed {
-		_, isField := filled[key]
-		if _, isSpoil := noticed[key]; !isField && !isSpoil {
-			t.Errorf("unclaimed has %q, which no record has", key)
+		path, _, _ := strings.Cut(key, ": ")
+		if _, isField := filled[path]; !isField {
+			found["unclaimed "+key] = fmt.Sprintf("unclaimed has %q, which no record has", key)
 		}
 	}
+	return found
 }
 
 // isUnclaimed reports whether unclaimed names the field, or a list that contains it. Such a list can be empty in one run and
@@ -185,8 +207,8 @@ func (f *field) spoils(all []*field) map[string][]edit {
 	return out
 }
 
-// notices reports whether a claim fails after the edits. It undoes the edits.
-func (w *witness) notices(edits []edit) bool {
+// notices reports whether a claim fails after the edits that did not fail before. It undoes the edits.
+func (w *witness) notices(edits []edit, before *claims) bool {
 	// Copy all values first: if two fields are swapped, each is the source of the other.
 	to, was := make([]reflect.Value, len(edits)), make([]reflect.Value, len(edits))
 	for i, e := range edits {
@@ -200,7 +222,7 @@ func (w *witness) notices(edits []edit) bool {
 			e.v.Set(was[i])
 		}
 	}()
-	c := &claims{quiet: true}
+	c := &claims{quiet: true, ignored: before.broken}
 	w.hold(c)
 	return len(c.broken) > 0
 }

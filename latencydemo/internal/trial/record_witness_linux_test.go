@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -114,17 +116,25 @@ func loadAverage(t *testing.T) string {
 
 // claims collects the claims that turn out to be false.
 type claims struct {
-	broken []string
-	quiet  bool // one false claim is enough, and its text is not needed
+	broken  map[string]string // their texts, by the place of the claim in the source
+	ignored map[string]string // likewise
+	quiet   bool              // one false claim is enough, and its text is not needed
 }
 
 func (c *claims) claim(ok bool, format string, args ...any) {
-	switch {
-	case ok:
-	case c.quiet:
-		c.broken = append(c.broken, "")
-	default:
-		c.broken = append(c.broken, fmt.Sprintf(format, args...))
+	if ok {
+		return
+	}
+	_, file, line, _ := runtime.Caller(1)
+	place := fmt.Sprint(filepath.Base(file), ":", line)
+	if c.ignored[place] != "" {
+		return
+	}
+	if c.broken == nil {
+		c.broken = map[string]string{}
+	}
+	if c.broken[place] = ""; !c.quiet {
+		c.broken[place] = place + ": " + fmt.Sprintf(format, args...)
 	}
 }
 
@@ -145,6 +155,13 @@ func total[T any](of []T, n func(T) int64) (sum int64) {
 
 // near reports whether two numbers are equal up to rounding.
 func near(a, b float64) bool { return math.Abs(a-b) <= 1e-6*max(math.Abs(a), math.Abs(b))+1 }
+
+// holdExactly checks the claims that no machine can excuse: the accounts of the messages, and what was asked for.
+func (w *witness) holdExactly(c *claims) {
+	for _, part := range []func(*claims){w.identity, w.counts, w.latencies, w.subscribers, w.intervals, w.checkpoints} {
+		part(c)
+	}
+}
 
 // hold checks every claim about the record.
 func (w *witness) hold(c *claims) {

@@ -5,6 +5,9 @@ version: "3"
 
 set: [errexit, nounset, pipefail]
 
+env:
+  TEST_ALL: "1" # a task runs the heavy tests too
+
 tasks:
   build:
     desc: Builds the commands into .bin/, with the identity of what was built
@@ -188,12 +191,12 @@ tasks:
   test:
     desc: Runs all tests
     cmds:
-      - go test {{.CLI_ARGS}} ./...
+      - go test -timeout 30m {{.CLI_ARGS}} ./...
 
   race:
     desc: Runs all tests under the race detector
     cmds:
-      - go test -race -vet=off {{.CLI_ARGS}} ./...
+      - go test -race -vet=off -timeout 1h {{.CLI_ARGS}} ./...
 
   soak:
     desc: 'Holds a broker to what it promises under load, restarts and leaving clients, for 5 minutes (-- 30m: for 30)'

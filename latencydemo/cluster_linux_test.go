@@ -81,6 +81,7 @@ func machineText(r *runrecord.Record) string {
 
 // With two ranks, publishers and subscribers are on one machine, so the run has latencies.
 func TestClusterOfTwo(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	x := startRanks(t, 2, 2, "--total", "1000", "--warmup", "50", "--fanout", "2")
 	if codes, said := x.end(); !slices.Equal(codes, []int{0, 0}) {
@@ -108,6 +109,7 @@ func TestClusterOfTwo(t *testing.T) {
 
 // The subscribers' reports reach publishers on another machine.
 func TestClusterSaturates(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	x := startRanks(t, 3, 3, "--load", "saturate", "--lead", "16KiB", "--total", "4000", "--warmup", "50", "--allow-undersized")
 	if codes, said := x.end(); !slices.Equal(codes, []int{0, 0, 0}) {
@@ -120,6 +122,7 @@ func TestClusterSaturates(t *testing.T) {
 
 // Slurm starts the ranks on two hosts, which have networks of their own, and tells the ranks all that they need.
 func TestClusterUnderSlurm(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	racetest.Slow(t)
 	if _, err := exec.LookPath("slurmd"); err != nil {
@@ -170,6 +173,7 @@ func TestClusterUnderSlurm(t *testing.T) {
 // The clock of the subscribers' machine is 5 ms behind. The record must say so. Each message takes at least 3 ms, because
 // its publisher waits. Without a correction, it would seem to arrive before it was sent.
 func TestClusterClocks(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	const behind, wait = 5 * time.Millisecond, 3 * time.Millisecond
 	x := startRanks(t, 2, 3, "--total", "200", "--warmup", "10", "--canary-delay", wait.String())
@@ -228,6 +232,7 @@ func inTimeNamespace(t *testing.T, ahead time.Duration, do func()) {
 
 // Whatever happens to a machine, the run must end, rank 0 must say what happened where, and no process may be left.
 func TestClusterFaults(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	invalid := func(t *testing.T, x *rankSet, codes []int, said []string, want string) {
 		t.Helper()

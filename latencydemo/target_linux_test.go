@@ -242,6 +242,7 @@ func (n natsNode) traffic(t *testing.T, least int) (published, received int) {
 // There is no warm-up, so the first message already needs the other nodes to know of the subscriptions. The servers tell
 // where the clients were.
 func TestNATSClusterOfThree(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	racetest.Slow(t)
 	n := startNATSCluster(t, 3)
@@ -276,6 +277,7 @@ cluster { name: c, listen: "127.0.0.1:%d", routes: ["nats://127.0.0.1:%d"] }`, s
 }
 
 func TestNodesThatAreNoCluster(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	racetest.Slow(t)
 	plain := servertest.Options{NoTLS: true, NoLogin: true}
@@ -288,6 +290,7 @@ func TestNodesThatAreNoCluster(t *testing.T) {
 
 // --token is the secret of the ranks, and the server's credentials come from the target.
 func TestClusterWithoutBrokerRole(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := servertest.Start(t, "nats", servertest.Options{})
 	dir := filepath.Dir(s.CAFile)
@@ -324,6 +327,7 @@ func TestClusterWithoutBrokerRole(t *testing.T) {
 
 // The server listens on the bridge between two hosts, which have networks of their own.
 func TestClusterAgainstNATSOverTwoHosts(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	racetest.Slow(t)
 	if _, err := exec.LookPath("slurmd"); err != nil {

@@ -55,6 +55,14 @@ func TestScriptsCISteps(t *testing.T) {
 	if !bytes.Contains(text, []byte("\nexport "+racetest.NeedAllEnv+"=1\n")) {
 		t.Errorf(".ci/run does not set %s, so tests that miss a program would be skipped", racetest.NeedAllEnv)
 	}
+	if !bytes.Contains(text, []byte("\nexport "+racetest.AllEnv+"=1\n")) {
+		t.Errorf(".ci/run does not set %s, so the heavy tests would be skipped", racetest.AllEnv)
+	}
+	for _, file := range []string{"Taskfile.yml", "README.md"} {
+		if !bytes.Contains(readFile(t, file), []byte(racetest.AllEnv)) {
+			t.Errorf("%s does not name %s", file, racetest.AllEnv)
+		}
+	}
 	cross, err := os.ReadFile("scripts/cross")
 	if err != nil {
 		t.Fatal(err)

@@ -193,6 +193,7 @@ func (s *usersNATS) awaitPeers(n int) {
 }
 
 func TestJetStreamReplicas(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	three := jetStreamWith("replicas", "3")
 	_, err := trialtest.Try(t.Context(), three, nil)

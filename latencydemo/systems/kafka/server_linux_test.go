@@ -21,11 +21,10 @@ import (
 	"felix/latencydemo/internal/trial/trialtest"
 )
 
-// needServer skips the test under -short, and spares the short lives of its JVMs the optimizing compiler.
+// needServer marks the test as heavy and slow, and spares the short lives of its JVMs the optimizing compiler.
 func needServer(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a JVM")
-	}
+	racetest.Heavy(t)
+	racetest.Slow(t)
 	t.Setenv("KAFKA_JVM_PERFORMANCE_OPTS", "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
 }
 
@@ -217,9 +216,8 @@ func (u *usersServer) testUsersTopic(t *testing.T) {
 }
 
 func TestKillLosesNoAcknowledgedMessage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts Kafka twice")
-	}
+	racetest.Heavy(t)
+	racetest.Slow(t)
 	if _, err := findInstallation(); err != nil {
 		racetest.Missing(t, "Kafka")
 	}

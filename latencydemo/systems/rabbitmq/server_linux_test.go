@@ -26,9 +26,8 @@ import (
 
 // The server takes seconds to start, so all tests share one.
 func TestServer(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts RabbitMQ")
-	}
+	racetest.Heavy(t)
+	racetest.Slow(t)
 	s := drivertest.ShareServer(t, "rabbitmq")
 	t.Run("contract", func(t *testing.T) { drivertest.Contract(t, "rabbitmq") })
 	t.Run("slow reader without acks", func(t *testing.T) { drivertest.SlowReader(t, caseWith(t, "consumer_acks=off")) })
@@ -200,9 +199,8 @@ func TestMissingServer(t *testing.T) {
 }
 
 func TestKillLosesNothingOfAQuorumQueue(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts RabbitMQ twice")
-	}
+	racetest.Heavy(t)
+	racetest.Slow(t)
 	if _, err := findScript(); err != nil {
 		racetest.Missing(t, "rabbitmq-server")
 	}

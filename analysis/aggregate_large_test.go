@@ -39,6 +39,7 @@ const largeFixed = 128 << 20
 // A year of sessions must fit on an ordinary machine. Only -full judges the time, as CPU time. Without it the test uses a
 // tenth of the records and of the memory, and with -race a hundredth of the records.
 func TestAggregateLarge(t *testing.T) {
+	racetest.Heavy(t)
 	records := largeRecords
 	switch {
 	case racetest.Enabled: // 20 times slower

@@ -19,6 +19,7 @@ import (
 // Drawing a session of 500 cells may take 30 s of CPU time, because people wait for the charts at the end of a matrix.
 // Only -full judges the time. Without it the test draws a hundred cells, and with -race twenty.
 func TestChartsLarge(t *testing.T) {
+	racetest.Heavy(t)
 	payloads := []int{0, 64, 256, 1024, 4096, 8192, 16384, 65536, 262144, 1048576}
 	publisherCounts := []int{1, 2, 4, 8, 16}
 	switch {

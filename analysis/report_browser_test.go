@@ -29,6 +29,7 @@ type browser struct {
 
 // The pages share one browser, because it takes longer to start than to check them.
 func TestReportInABrowser(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := startBrowser(t)
 	checkLargePage(t, b)

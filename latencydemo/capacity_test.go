@@ -27,6 +27,7 @@ import (
 // breaks the promise on any machine, although its median may be below the limit. A resumed search continues from there.
 // If it is interrupted, the session has no result.
 func TestCapacity(t *testing.T) {
+	racetest.Heavy(t)
 	ownLock(t)
 	dir := filepath.Join(t.TempDir(), "my session")
 	for i, args := range [][]string{
@@ -88,6 +89,7 @@ func TestCapacityWithoutTime(t *testing.T) {
 
 // A cold server in every trial would break the promise at every rate.
 func TestCapacityKeepsASlowServerWarm(t *testing.T) {
+	racetest.Heavy(t)
 	racetest.Slow(t)
 	servertest.Path(t, "redis-server", "apt-get install redis-server")
 	ownLock(t)

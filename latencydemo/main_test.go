@@ -54,6 +54,9 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",
 		Condition: func(name string) (bool, error) {
+			if name == "all" {
+				return os.Getenv(racetest.AllEnv) != "", nil
+			}
 			if name != "tun" { // whether this process can make a link for TCP
 				return false, fmt.Errorf("unknown condition %q", name)
 			}

@@ -249,6 +249,7 @@ func TestCtrlCEndsTheSequence(t *testing.T) {
 
 // If the process of a trial dies, the trial counts as failed and the next one runs.
 func TestSequenceOutlivesARunner(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "records.jsonl")
 	s := start(t, "--repeat", "2", "--topology", "split", "--warmup", "0", "--duration", "60s", "--json", file)
@@ -298,6 +299,7 @@ func TestKilledSequenceLeavesNothingBehind(t *testing.T) {
 
 // --against goes on if the process of a trial dies. Ctrl-C lets the running trial drain, records it and starts no other.
 func TestCtrlCEndsTheContest(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	dir := t.TempDir()
 	s := start(t, "--against", "relay", "--pairs", "3", "--payload", "4096", "--batch", "64", "--topology", "split", "--warmup", "0", "--duration", "60s", "--session", dir)
@@ -332,6 +334,7 @@ func TestCtrlCEndsTheContest(t *testing.T) {
 // Every interrupted run must leave a record. The command timeout signals its child and then the whole group: the second
 // signal was once taken for a second Ctrl-C. A closed terminal sends SIGHUP, which once killed all processes.
 func TestEveryInterruptedRunIsRecorded(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		name  string
@@ -436,6 +439,7 @@ func TestInterruptedRunOutlivesItsReader(t *testing.T) {
 
 // A second Ctrl-C must end --against even while it waits for somebody to read its stdout.
 func TestSecondCtrlCQuitsAWriter(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	exe, err := os.Executable()
 	if err != nil {

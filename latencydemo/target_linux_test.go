@@ -61,6 +61,7 @@ func mustHoldNoPassword(t *testing.T, dir string) {
 // Each server has TLS and a password, which reach the search in another way. The budget is enough for one trial, and the
 // resumed search must find the password again.
 func TestCapacityOfRunningServers(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	racetest.Slow(t)
 	for system, name := range map[string]func(*testing.T, *servertest.Server) (first, again []string){
@@ -116,6 +117,7 @@ func TestCapacityOfRunningServers(t *testing.T) {
 // The file builds the server once, in its own directory. The server is slower than --ready-timeout at first, and another
 // user can read its key.
 func TestTargetThatIsStarted(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	racetest.Slow(t)
 	if _, err := exec.LookPath("redis-server"); err != nil {
@@ -267,6 +269,7 @@ func TestNATSClusterOfThree(t *testing.T) {
 // A JetStream cluster without a leader answers no question about streams. Core NATS waited for that answer until the time
 // for the whole start was over.
 func TestCheckWithoutJetStreamLeader(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	racetest.Slow(t)
 	config := fmt.Sprintf(`server_name: a

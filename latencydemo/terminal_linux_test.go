@@ -117,6 +117,7 @@ func (x *terminal) exitCode(t *testing.T) int {
 // With --repeat, the trials run in the background of the terminal. After "stty tostop", a terminal stops background
 // processes that write to it. Once, this stopped every trial for ever at its first line of progress, which shows the phase.
 func TestSequenceInATerminal(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		name string

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/latencydemo/bench"
 	"felix/latencydemo/internal/exit"
@@ -57,6 +58,7 @@ func TestLargeWorkloadsPlan(t *testing.T) {
 
 // A rate of 0 starts a search. It goes on in another directory, without the workload file.
 func TestWorkloadWithoutRateSearches(t *testing.T) {
+	racetest.Heavy(t)
 	ownLock(t)
 	t.Chdir(t.TempDir())
 	for name, text := range map[string]string{

@@ -11,12 +11,14 @@ import (
 	"testing"
 
 	"felix/internal/gate"
+	"felix/internal/racetest"
 	"felix/internal/verdict"
 )
 
 // This test compares three arms: before a fix, with the fix, and with the fix reverted. Only the arm with ARM=head in its
 // environment behaves differently.
 func TestABArms(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	arms := func(first, second, third string) []string {
 		return []string{"--arm", first, "--arm", second, "--arm", third}

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"felix/internal/gate"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/session/builds"
 )
@@ -108,6 +109,7 @@ func TestABBenchHead(t *testing.T) {
 // If a broker fails during a trial, the trial fails, but matrix does not hang. A broker that cannot be measured at all is
 // found before the first trial.
 func TestABBenchHeadFails(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		why, fake, broker string
@@ -185,6 +187,7 @@ func TestABBenchHeadFails(t *testing.T) {
 
 // The broker must end when matrix ends, by Ctrl-C or by a kill. After Ctrl-C the trial drains first.
 func TestABBenchHeadEndsItsBroker(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		why  string

@@ -9,12 +9,14 @@ import (
 	"testing"
 
 	"felix/internal/gate"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 )
 
 // matrix ab --repo must build both commits of another repository, let one latencydemo measure both servers, and judge them
 // like our own commits.
 func TestABJudgesAnotherRepository(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	r := newRepo(b)

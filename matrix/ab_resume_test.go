@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"felix/internal/gate"
+	"felix/internal/racetest"
 	"felix/internal/session/builds"
 	"felix/internal/verdict"
 )
@@ -41,6 +42,7 @@ func (b *bench) stopped(sig syscall.Signal, args ...string) {
 // --resume continues a comparison that was interrupted or killed. Recorded trials do not run again, except those of an
 // incomplete pair. The verdict counts every trial once.
 func TestABResume(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		why string
@@ -209,6 +211,7 @@ func TestABNoiseFloor(t *testing.T) {
 // A canary slows head by a share of what base did in the discarded pair. If base's trial has no result, the experiment ends
 // at once and does not measure the other cells first. --resume runs this pair again.
 func TestABCanaryWithoutBase(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	seed := uint64(1) // becomes a seed with which base runs first in the discarded pairs of both cells
 	first := func(seed uint64) string { return verdict.Orders([]string{verdict.Base, verdict.Head}, 1, seed)[0][0] }

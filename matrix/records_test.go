@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/matrix/internal/cmd"
 )
@@ -37,6 +38,7 @@ func (b *bench) mix(dir, other string) {
 // All commands that read a session must count the same trials and say what they leave out. Once, the table at the end of
 // matrix run counted the records of another session.
 func TestAllCountTheSameTrials(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t)
 	dir, other := filepath.Join(b.dir, "s"), filepath.Join(b.dir, "strange")
@@ -79,6 +81,7 @@ func TestAllCountTheSameTrials(t *testing.T) {
 
 // The trials of another session must not change a verdict.
 func TestABResumeLeavesOutStrangers(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	dir, other := filepath.Join(b.dir, "s"), filepath.Join(b.dir, "strange")

@@ -45,6 +45,7 @@ func TestResumeOlderBench(t *testing.T) {
 // This test kills matrix at random moments and resumes it. No trial may be recorded twice or be missing. Half a line in the
 // records must not count.
 func TestKilledAtRandomMoments(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	payloads := []int{64, 80, 96, 112, 128, 144, 160, 176}
 	const trials, kills = 12, 12

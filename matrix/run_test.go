@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/matrix/internal/cmd"
@@ -198,6 +199,7 @@ func TestRepeatNoisy(t *testing.T) {
 // Each trial of this session is slower than the one before. In listed order, the last cells look slower than the first
 // ones. In random order, all cells are affected about equally.
 func TestDriftIsSpreadOverTheCells(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	payloads := []int{64, 80, 96, 112, 128, 144, 160, 176}
 	means := func(trials int, order ...string) (lowest, highest float64) {

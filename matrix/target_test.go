@@ -20,6 +20,7 @@ import (
 
 	"felix/internal/claim"
 	"felix/internal/gate"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/servertest"
 	"felix/internal/session/builds"
@@ -71,6 +72,7 @@ const shortSizes = "sizes: {total: 50, warmup: 5, idle_timeout: 30s}\n"
 
 // These tests need the real latencydemo, which is built once.
 func TestRealServers(t *testing.T) {
+	racetest.Heavy(t)
 	if testing.Short() {
 		t.Skip("builds latencydemo and starts servers")
 	}

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"felix/internal/racetest"
 	"felix/internal/workload"
 	"felix/internal/workload/grid"
 	"felix/presets"
@@ -96,6 +97,7 @@ func lint(t *testing.T, g *grid.Grid) error {
 }
 
 func TestLintGrids(t *testing.T) {
+	racetest.Heavy(t)
 	for _, name := range presets.GridNames() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

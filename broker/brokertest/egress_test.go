@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"felix/broker"
+	"felix/internal/racetest"
 	"felix/internal/transport"
 	"felix/internal/wire"
 )
@@ -137,6 +138,7 @@ func TestReplayIsNotShed(t *testing.T) {
 // TestOneStalledOfMany has 1,000 subscriptions on one connection, and the client does not read one
 // of them. The others must get every message, and the egress bytes must stay within their limit.
 func TestOneStalledOfMany(t *testing.T) {
+	racetest.Heavy(t)
 	const many, sent, budget = 1000, 20, 4 << 20
 	cfg := broker.Config{SubscriberEgressMaxBytes: budget, SubscriberLaneQueueDepth: 8}
 	run(t, "drop_new", cfg, func(t *testing.T, n *Net) {
@@ -268,6 +270,7 @@ func TestMixedSizes(t *testing.T) {
 // under load. Afterwards all gauges must be 0. synctest checks that no goroutine is left, and
 // Net.Close that no buffer is.
 func TestChurn(t *testing.T) {
+	racetest.Heavy(t)
 	total := 10_000
 	if testing.Short() {
 		total = 1000

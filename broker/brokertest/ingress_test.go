@@ -156,6 +156,7 @@ func TestBurst(t *testing.T) {
 // TestBurstOfLargeBatches publishes batches of 64 payloads of 4 KiB. With such large batches
 // checkpoint 3 is full before checkpoint 4.
 func TestBurstOfLargeBatches(t *testing.T) {
+	racetest.Heavy(t)
 	racetest.Slow(t)
 	const batches, each = 400, 64
 	payloads := make([]string, each)

@@ -335,6 +335,7 @@ func TestCache(t *testing.T) {
 
 // The caches together are bounded, and a tenant that fills them loses its own oldest values.
 func TestCacheIsBounded(t *testing.T) {
+	racetest.Heavy(t)
 	racetest.Slow(t)
 	other := greedyScope(0)
 	run(t, "bounded", broker.Config{Streams: []wire.Scope{other}, Caches: []wire.Scope{primary, other}}, func(t *testing.T, n *Net) {

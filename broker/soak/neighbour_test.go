@@ -43,6 +43,7 @@ var guest = wire.Scope{Tenant: "a", Namespace: "default", Stream: "latency"}
 // In runs of 10 s or more, the test also reports the guest's latencies without a neighbour and beside busyLoops. Among the
 // ordinary tests, one attack runs for a second.
 func TestNeighbour(t *testing.T) {
+	racetest.Heavy(t)
 	racetest.Slow(t)
 	t.Parallel()
 	only, err := regexp.Compile(*neighbourOnly)

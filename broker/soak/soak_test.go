@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"felix/broker"
+	"felix/internal/racetest"
 	"felix/internal/wire"
 )
 
@@ -42,6 +43,7 @@ var soakBrokers = []struct {
 // is 0, there are no more goroutines or file descriptors, and the heap is no larger. Then the test restarts the broker, and
 // its clients have to reconnect.
 func TestSoak(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	began := time.Now()
 	out := t.Output()

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"felix/internal/racetest"
 )
 
 const printIdentity = `package main
@@ -113,6 +115,7 @@ func wantStamp(t *testing.T, i Identity, commit string, dirty, digests bool) {
 // TestBuiltBinaries builds a program in the right way and in wrong ways, and checks the identity that the program
 // prints.
 func TestBuiltBinaries(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBuilt(t)
 	commit := b.commit()
@@ -148,6 +151,7 @@ func TestBuiltBinaries(t *testing.T) {
 // The go command's stamp must win over the state of the checkout. Earlier, a file was built in and then removed, and
 // the record called the build clean. The digests must be those of what was built, or null.
 func TestStampDecides(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBuilt(t)
 	b.write("broker/broker.go", "package broker\n")
@@ -184,6 +188,7 @@ func TestStampDecides(t *testing.T) {
 // The go command stamps a binary with the commit of whichever repository holds its main package. That of somebody else
 // must not be recorded as ours.
 func TestStampOfAnotherRepository(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBuilt(t)
 	b.write("latencydemo/main.go", "package main\n\nimport \"felix/show\"\n\nfunc main() { show.Main() }\n")
@@ -220,6 +225,7 @@ func TestStampOfAnotherRepository(t *testing.T) {
 // go run writes no stamp, and may start a binary that is older than its source file. The binary still has the content
 // of the checkout, so its commit must be known.
 func TestGoRunKeepsItsCommit(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBuilt(t)
 	commit := b.commit()

@@ -10,6 +10,7 @@ import (
 
 	"felix/internal/cells"
 	"felix/internal/cells/cellstest"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -270,6 +271,7 @@ func TestCellsInOrderOfAppearance(t *testing.T) {
 
 // TestGrouperKeepsNumbers checks that the grouper keeps only a few numbers per trial in memory, not the record.
 func TestGrouperKeepsNumbers(t *testing.T) {
+	racetest.Heavy(t)
 	const trials = 20_000
 	g := cells.NewGrouper()
 	var before, after runtime.MemStats

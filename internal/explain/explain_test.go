@@ -13,6 +13,7 @@ import (
 
 	"felix/internal/cputime"
 	"felix/internal/explain"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -164,6 +165,7 @@ func TestPacketsBelowTheNoise(t *testing.T) {
 
 // Sides that differ only by chance must hardly ever get a story.
 func TestNoFalseStories(t *testing.T) {
+	racetest.Heavy(t)
 	m := newMachine(3)
 	same := func() *runrecord.Record { return m.latency(nil) }
 	all := []explain.Trials{pairs(20, same, same), pairs(20, same, same)}

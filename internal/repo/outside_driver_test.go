@@ -8,11 +8,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"felix/internal/racetest"
 )
 
 // A module with a driver of its own passes the contract, and is a latencydemo for a matrix and an analysis that have never
 // heard of its system.
 func TestOutsideDriver(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	bin, module, dir := builtPrograms(t), t.TempDir(), t.TempDir()
 	for _, args := range [][]string{

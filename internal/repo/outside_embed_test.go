@@ -14,6 +14,7 @@ import (
 
 // TestOutsideEmbed runs two programs in another module: one that uses all of broker and client, and the one of the manual.
 func TestOutsideEmbed(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	racetest.Slow(t)
 	dir := filepath.Join(t.TempDir(), "embed")

@@ -11,12 +11,15 @@ import (
 	"testing"
 
 	"golang.org/x/tools/go/packages"
+
+	"felix/internal/racetest"
 )
 
 // All code and all tests must compile on the other platforms that we support. The test checks their types, which takes
 // seconds. Real builds take minutes, and could only find more in assembly or with go:linkname, which we don't use.
 // scripts/task cross makes them.
 func TestOtherPlatforms(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	root, err := os.Getwd()
 	if err != nil {

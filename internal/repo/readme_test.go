@@ -42,6 +42,7 @@ var foreign = []string{"gh", "benchstat", "srun", "docker", "kubectl", "scp"}
 // repository and in a clean environment. It does not run blocks that are marked long. For those, it checks that their
 // programs, flags, tasks and packages exist.
 func TestReadme(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	pages, err := filepath.Glob(filepath.Join("docs", "*.md"))
 	if err != nil || len(pages) == 0 {

@@ -119,6 +119,7 @@ func TestScriptsAreShell(t *testing.T) {
 // TestScriptsBuildIdentity checks that a binary built by scripts/build names the same commit and digests as one built by
 // our Go code. Otherwise the same source would look like two builds.
 func TestScriptsBuildIdentity(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	if racetest.Enabled {
 		t.Skip("the script builds without the race detector, so this would only repeat the plain run")

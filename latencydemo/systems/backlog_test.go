@@ -13,6 +13,7 @@ import (
 
 // A saturating load of automatic length is valid and complete on every system, with the server's own limits.
 func TestSaturatingLoadIsValid(t *testing.T) {
+	racetest.Heavy(t)
 	racetest.Slow(t)
 	for system, server := range map[workload.System]string{
 		workload.SystemFelix: "", workload.SystemNATS: "nats-server", workload.SystemJetStream: "nats-server",

@@ -13,6 +13,7 @@ import (
 
 // With so many clients, connections are opened concurrently, and the record has the server's memory for each.
 func TestManyConnections(t *testing.T) {
+	racetest.Heavy(t)
 	const clients = 70
 	for system, server := range map[workload.System]string{
 		workload.SystemNATS: "nats-server", workload.SystemJetStream: "nats-server",

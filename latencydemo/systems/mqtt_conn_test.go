@@ -11,6 +11,7 @@ import (
 
 	"github.com/eclipse/paho.golang/paho"
 
+	"felix/internal/racetest"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/driver/drivertest"
 )
@@ -62,6 +63,7 @@ func dialCounting(t *testing.T, s *driver.Server, protocol string, quota int, on
 
 // Paho once reached the socket with three writes and three reads for each packet.
 func TestMQTTWritesAndReadsWholePackets(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, protocol := range []string{protocolMQTT5, protocolMQTT311} {
 		t.Run(protocol, func(t *testing.T) { testWholePackets(t, protocol) })

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nkeys"
 
+	"felix/internal/racetest"
 	"felix/internal/servertest"
 	"felix/internal/transport"
 	"felix/internal/workload"
@@ -83,6 +84,7 @@ func TestNATSCreds(t *testing.T) {
 
 // Such a server sends its INFO only after the TLS handshake.
 func TestNATSHandshakeFirst(t *testing.T) {
+	racetest.Heavy(t)
 	if testing.Short() {
 		t.Skip("waits for a timeout")
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"felix/internal/cli"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
@@ -166,6 +167,7 @@ func TestNATSLimitsAreAskedOrAssumed(t *testing.T) {
 
 // A user who may not publish got 10,000 acks, no delivery and no cause.
 func TestNATSPermissionEndsTheRun(t *testing.T) {
+	racetest.Heavy(t)
 	s := startNATS(t, `authorization { users: [
 		{user: mute, password: p, permissions: {publish: {deny: ">"}}}
 		{user: deaf, password: p, permissions: {subscribe: {deny: ">"}}}

@@ -14,6 +14,7 @@ import (
 	"unicode/utf16"
 
 	"felix/internal/deployment"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/servertest"
 	"felix/internal/transport"
@@ -118,6 +119,7 @@ func TestLogin(t *testing.T) {
 }
 
 func TestTLSToPlainPort(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, client := range everyClient {
 		t.Run(client.name, func(t *testing.T) {

@@ -38,6 +38,7 @@ const (
 
 // Every cause must still fit the source, and the broker with all of them must build.
 func TestCausesBuild(t *testing.T) {
+	racetest.Heavy(t)
 	p := &plantation{T: t, dir: t.TempDir()}
 	all := cause{name: "all"}
 	for i := range causes {
@@ -58,6 +59,7 @@ func TestPatchApplies(t *testing.T) {
 // A delay must show in the stage in which it was planted. The test asks only for lower bounds, which hold on a machine of
 // any speed.
 func TestDelaysShowInTheirStages(t *testing.T) {
+	racetest.Heavy(t)
 	const delay = 5 * time.Millisecond // without it, all messages together spend about 0.2 ms in either stage
 	planted := []*cause{&causes[0], &causes[1]}
 	long := cause{name: "long delays"}

@@ -6,10 +6,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"felix/internal/racetest"
 )
 
 // A repository with submodules once did not build, because their directories stayed empty in the clone.
 func TestBuildChecksOutSubmodules(t *testing.T) {
+	racetest.Heavy(t)
 	root := t.TempDir()
 	config := filepath.Join(root, "gitconfig")
 	t.Setenv("GIT_CONFIG_GLOBAL", config)

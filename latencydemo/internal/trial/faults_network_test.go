@@ -8,6 +8,7 @@ import (
 
 	table "felix/internal/faults"
 	"felix/internal/link"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
@@ -70,6 +71,7 @@ type networkFault struct {
 
 // Whatever the network does, a run must end in time, and in one of the three ways.
 func TestNetworkFaults(t *testing.T) {
+	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}

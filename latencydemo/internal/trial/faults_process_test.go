@@ -9,6 +9,7 @@ import (
 	"time"
 
 	table "felix/internal/faults"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
@@ -111,6 +112,7 @@ func send(t *testing.T, pid int, s syscall.Signal) {
 // If a process was stopped and continued, as Ctrl-Z and fg do, the run must be invalid. Earlier, a run with 4 s of
 // such silence was valid. SIGCONT alone must not count, because the command timeout sends it too.
 func TestSuspendedProcessIsNamed(t *testing.T) {
+	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}

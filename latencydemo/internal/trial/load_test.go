@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
@@ -30,6 +31,7 @@ func TestOpenLoopFollowsItsSchedule(t *testing.T) {
 
 // When a run is large enough, the publishers must still write what they hold, however long that takes.
 func TestSlowPathEndsWell(t *testing.T) {
+	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}
@@ -45,6 +47,7 @@ func TestSlowPathEndsWell(t *testing.T) {
 // A subscriber that reads 1 MB/s can follow 1,000 messages of 1,000 bytes a second. A ramp must end by itself, and never find
 // more. Other programs can make the messages late sooner, so package judge tests the exact capacity with computed ramps.
 func TestRampFindsTheCapacity(t *testing.T) {
+	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}
@@ -66,6 +69,7 @@ func TestRampFindsTheCapacity(t *testing.T) {
 // A canary must show in the figure that a gate compares: a delayed message in EndToEnd, and a limited generator in the rate.
 // A busy machine can only add to both effects. Package drive tests the exact times.
 func TestCanarySlows(t *testing.T) {
+	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}

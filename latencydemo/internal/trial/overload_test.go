@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
@@ -204,6 +205,7 @@ func TestStallThatNeverBegins(t *testing.T) {
 
 // A slow subscriber must receive what its rate allows. What does not fit into the queues must be counted as dropped.
 func TestSlowSubscriberHoldsTheRate(t *testing.T) {
+	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}

@@ -13,6 +13,7 @@ import (
 )
 
 func TestPlacementHoldsAndIsPutBack(t *testing.T) {
+	racetest.Heavy(t)
 	racetest.Slow(t)
 	if apart(t) {
 		return

@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/pprof/profile"
 
+	"felix/internal/racetest"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
 	"felix/latencydemo/internal/trial/plan"
@@ -71,6 +72,7 @@ func TestProfiles(t *testing.T) {
 
 // If a process is killed, its profiles are lost. The trial must still end as it would without profiles.
 func TestProfilesOfAKilledBroker(t *testing.T) {
+	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}

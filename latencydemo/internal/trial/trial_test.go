@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"felix/internal/cli"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial"
@@ -88,6 +89,7 @@ func checkConns(t *testing.T, r *runrecord.Record) {
 }
 
 func TestRecordIsSmallAndItsExtrasAreWhole(t *testing.T) {
+	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}
@@ -132,6 +134,7 @@ func TestSizeRuleJudges(t *testing.T) {
 
 // In every topology, each subscriber must receive the messages of its own stream and tenant.
 func TestSeveralStreamsInEveryTopology(t *testing.T) {
+	racetest.Heavy(t)
 	if apart(t) {
 		return
 	}
@@ -257,6 +260,7 @@ func TestKilledSubscriberIsNamed(t *testing.T) {
 // If the broker is killed, the run must end. Earlier, publishers in a process of their own waited for an ack that
 // never came, and the runner waited for them.
 func TestKilledBrokerEndsTheRun(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, topology := range []workload.Topology{workload.TopologyProcesses, workload.TopologySplit} {
 		for _, c := range []workload.Case{{Payload: 256}, {Payload: 1024, Batch: 4}} {

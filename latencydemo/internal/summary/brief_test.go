@@ -62,6 +62,12 @@ func TestBriefSummary(t *testing.T) {
 			"valid       300 of 400   deliveries of a burst arrived", []string{"100 dropped: 100 at the writer (6)"}, nil,
 		},
 		{
+			"refusals under overload", latency, func(r *runrecord.Record) {
+				r.Counts.Published, r.Counts.Refused = 40000, map[string]int64{"full": 30000}
+			},
+			"valid       212 us   30000 of 40000 REFUSED (75.0 %); median latency of 10000 messages", nil, nil,
+		},
+		{
 			"perturbed", latency, func(r *runrecord.Record) { r.Perturbed = []string{"pprof cpu"} },
 			"valid       212 us   median latency of 10000 messages", []string{"\nperturbed   by pprof cpu: do not compare"}, nil,
 		},

@@ -72,6 +72,18 @@ func RefusedOrFailed(c *runrecord.Counts) int64 {
 	return runrecord.OfAllCauses(c.Refused) + runrecord.OfAllCauses(c.Failed)
 }
 
+// refusedShare says how much of the load the server has not accepted, and so is missing from the figures; or it returns "".
+func refusedShare(r *runrecord.Record) string {
+	n, what := runrecord.OfAllCauses(r.Counts.Refused), "REFUSED"
+	if failed := runrecord.OfAllCauses(r.Counts.Failed); failed > 0 && r.Fault == nil { // printFault has those in doubt
+		n, what = n+failed, "REFUSED or unconfirmed"
+	}
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d of %d %s (%.1f %%)", n, r.Counts.Published, what, 100*float64(n)/float64(r.Counts.Published))
+}
+
 // droppedText says how many deliveries were dropped at each place.
 func droppedText(d *runrecord.Dropped) string {
 	return fmt.Sprintf("ingress %s, subscriber queue %s, writer %s, client %s",

@@ -44,6 +44,9 @@ func PrintTrial(w io.Writer, label string, r *runrecord.Record, verbose bool) {
 // the machine's noise even if they are fine.
 func trialCaveats(r *runrecord.Record, verbose bool) []string {
 	var caveats []string
+	if share := refusedShare(r); share != "" {
+		caveats = append(caveats, share)
+	}
 	wasCutShort := r.SizeGrade == string(workload.GradeCapped) // by --max-deliveries
 	if verbose || wasCutShort {
 		caveats = append(caveats, "size "+r.SizeGrade)

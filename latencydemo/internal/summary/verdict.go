@@ -18,6 +18,9 @@ import (
 // For an invalid run, the reasons come first and the result is labelled "do not use".
 func (s *summary) verdict(verbose bool) {
 	figure, text := s.mainFigure()
+	if share := refusedShare(s.run); share != "" {
+		text = share + "; " + text // first, because a long text is wrapped
+	}
 	if s.run.Valid {
 		s.Verdict(cli.Good, "valid", figure, "%s", text)
 	}

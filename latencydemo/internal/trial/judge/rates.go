@@ -185,7 +185,7 @@ func (j *judgement) judgeOpenLoop(r *runrecord.Record, m measure.Merged) {
 	if j.Case.Overload || j.struck() {
 		report = j.Warn
 	}
-	rate := *r.Rates.PublishedMsgsPerSec
+	rate := *r.Rates.PublishedMsgsPerSec * float64(m.Offered) / float64(m.Published) // a refused message has kept the schedule
 	publishing := time.Duration(m.Window.LastPublishAt - m.Window.FirstPublishAt)
 	blocked := j.publishersBlocked()
 	blockedLimit := publishing / 20 // if the publishers were blocked for less, a low rate is the benchmark's fault

@@ -1,0 +1,39 @@
+package judge
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/measure"
+)
+
+// judgeRefusals invalidates a trial whose load the server has not accepted in full. One message is enough, as for a loss: those
+// that a server turns away are those that would have waited longest. A case that overloads or breaks the system on purpose, or
+// whose policy is to shed load, has them as a result.
+func (j *judgement) judgeRefusals(m *measure.Merged) {
+	c := &j.Case
+	if c.Overload || c.Ramp > 0 || c.Policy != workload.PolicyLossless || j.struck() {
+		return
+	}
+	if n := runrecord.OfAllCauses(m.Refused); n > 0 {
+		j.Invalidate("refused: the server did not accept %d of %d messages: %s; --overload allows that",
+			n, m.Offered, commonestCause(m.Refused))
+	}
+	if n := runrecord.OfAllCauses(m.Failed); n > 0 && !j.WasCutShort() { // or the end of the trial may be the cause
+		j.Invalidate("unconfirmed: the publishers gave up on %d of %d messages: %s", n, m.Offered, commonestCause(m.Failed))
+	}
+}
+
+// commonestCause names the cause of the most messages. byCause must not be empty.
+func commonestCause(byCause map[string]int64) string {
+	causes := slices.Sorted(maps.Keys(byCause))
+	cause := slices.MaxFunc(causes, func(a, b string) int { return cmp.Compare(byCause[a], byCause[b]) })
+	if len(causes) == 1 {
+		return cause
+	}
+	return fmt.Sprintf("%s (%d of them)", cause, byCause[cause])
+}

@@ -19,8 +19,8 @@ type Fault struct {
 
 	// MayLose is true if the guarantee allows that the failure loses messages. Counts.Unaccounted is then no error.
 	MayLose bool `json:"may_lose"`
-	// InDoubtDelivered counts the deliveries of messages in Counts.Failed, whose publisher never learnt their fate. They are
-	// part of Counts.Expected.
+	// InDoubtDelivered counts the deliveries of messages in Counts.Failed, whose publisher never learnt their fate, and of those
+	// that were refused only in part. They are part of Counts.Expected.
 	InDoubtDelivered int64 `json:"in_doubt_delivered"`
 }
 

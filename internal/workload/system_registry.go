@@ -43,8 +43,8 @@ type Traits struct {
 	Groups     bool `json:"groups,omitempty"`
 	Partitions bool `json:"partitions,omitempty"`
 	Keys       bool `json:"keys,omitempty"`
-	// Stores is true if the server keeps the messages of a subscriber that pauses, as Case.Backlog requires. The pause is a
-	// call of deliver that blocks, for minutes perhaps. The subscription must outlast it, and prefetch only a bounded amount.
+	// Stores is true if the server keeps the messages of a subscriber that pauses, as Case.Backlog requires. The subscription
+	// must outlast a pause of minutes. Unless it is a driver.PausingSubscription, the pause is a call of deliver that blocks.
 	Stores bool `json:"stores,omitempty"`
 	// StartTimeout is how long a server that the bench starts may take to accept clients, unless the user gives
 	// --ready-timeout. If 0, it is 12 s. Otherwise a search for the capacity uses one server for all its trials.

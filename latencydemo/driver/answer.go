@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 )
@@ -21,6 +22,7 @@ type Answer struct {
 	unresolved int           // messages whose outcome is not known yet
 	at         time.Time     // when the last outcome became known
 	err        error         // the first error passed to Resolve
+	mayArrive  bool          // a message was not refused outright
 	done       chan struct{} // closed when unresolved reaches 0
 }
 
@@ -30,18 +32,27 @@ func NewAnswer(messages int) *Answer {
 }
 
 // Resolve records the outcome of one message; err is nil if the server accepted the message. The first non-nil error
-// becomes the outcome of the batch.
+// becomes the outcome of the batch. If that is a refusal, it is marked as Partly unless all messages are refused.
 func (a *Answer) Resolve(err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.err == nil {
 		a.err = err
 	}
+	a.mayArrive = a.mayArrive || err == nil || !refusedOutright(err)
 	a.unresolved--
 	if a.unresolved == 0 {
+		if refusal, ok := errors.AsType[*PublishError](a.err); ok && refusal.Refused && a.mayArrive {
+			a.err = &PublishError{Cause: refusal.Cause, Refused: true, Partly: true, Err: a.err}
+		}
 		a.at = time.Now()
 		close(a.done)
 	}
+}
+
+func refusedOutright(err error) bool {
+	refusal, ok := errors.AsType[*PublishError](err)
+	return ok && refusal.Refused && !refusal.Partly
 }
 
 // At returns when the last message was resolved, or the zero time if messages are still unresolved.

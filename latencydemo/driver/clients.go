@@ -44,7 +44,9 @@ type PublishError struct {
 	// Refused is true if the server answered with an error, so that no subscriber receives the batch. If Refused is false,
 	// the server may or may not have received the batch.
 	Refused bool
-	Err     error
+	// Partly qualifies Refused: the server may deliver some of the messages, or deliver them to some of the subscribers.
+	Partly bool
+	Err    error
 }
 
 func (e *PublishError) Error() string { return e.Err.Error() }
@@ -72,6 +74,23 @@ type Subscription interface {
 	// Dropped returns the number of messages that the client library has dropped so far. It must be safe for concurrent
 	// use.
 	Dropped() uint64
+}
+
+// RedeliveringSubscription is a Subscription whose server marks the messages that it may have sent before, as to a subscriber
+// that has failed. The benchmark demands no order of those. A call of deliver must have only marked messages, or none.
+type RedeliveringSubscription interface {
+	Subscription
+	// Redelivered reports whether the messages that are being delivered are marked. It is called from within deliver.
+	Redelivered() bool
+}
+
+// PausingSubscription is a Subscription that can leave its messages in the server, for a case with a backlog. The benchmark
+// pauses any other by blocking in deliver, and warns that a part of the backlog then lies in the client's buffers.
+type PausingSubscription interface {
+	Subscription
+	// Pause stops fetching until resume is closed, and returns once it fetches again. Run meanwhile delivers what was fetched
+	// before, or was on its way. Pause is called at most once, and ctx is that of Run.
+	Pause(ctx context.Context, resume <-chan struct{}) error
 }
 
 // Accepted is an Ack that has already succeeded. Return it from PublishFunc if the protocol has no acknowledgements.

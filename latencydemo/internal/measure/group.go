@@ -66,12 +66,12 @@ func (r *Receiver) recordInGroup(seq uint64) (isNew bool) {
 	missingBefore := set.missing()
 	if !set.add(seq) {
 		l.duplicates++
-		l.duplicated.addOne(seq)
+		r.noteDuplicate(seq)
 		return false
 	}
 	r.missing += int64(set.missing()) - int64(missingBefore)
 	l.head = set.head
-	if r.group.overtaken(l.group, seq) {
+	if !r.redelivering && r.group.overtaken(l.group, seq) {
 		l.late++
 		l.reordered.addOne(seq)
 	}

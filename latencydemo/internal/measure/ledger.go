@@ -37,7 +37,7 @@ type SubscriberAccount struct {
 	// Unexpected counts messages that arrived although they were refused, failed or never sent. Each unexpected message
 	// masks one lost message in the formulas above.
 	Unexpected int64
-	// InDoubtDelivered counts failed messages that arrived, if Reported.ServerFailed. They are expected then.
+	// InDoubtDelivered counts messages that might or might not have arrived, and did; see allowForDoubt.
 	InDoubtDelivered int64
 	Listed           bool           // Missing, Duplicated and Reordered are complete
 	Result           ReceiverResult // what the subscriber recorded
@@ -130,19 +130,11 @@ func accountOf(r ReceiverResult, senders []sentBy, reported Reported) Subscriber
 	}
 	for _, got := range r.Publishers {
 		a.Duplicated = a.appendRanges(a.Duplicated, got.Publisher, got.Duplicated)
-		if r.OrderPromised {
-			a.Reordered = a.appendRanges(a.Reordered, got.Publisher, got.Reordered)
-		}
 	}
 	a.setReportedDrops(reported)
 	missingIsExact := a.setExpectedAndMissing(senders)
 	a.Listed = missingIsExact && !slices.ContainsFunc(r.Publishers, func(got Received) bool { return got.Truncated })
-	if reported.ServerFailed {
-		for _, sent := range senders {
-			a.InDoubtDelivered += int64(rangesLen(subtract(sent.InDoubt, r.missingOf(sent.publisher, sent.Offered))))
-		}
-		a.Expected += a.InDoubtDelivered
-	}
+	a.allowForDoubt(senders, reported.ServerFailed)
 
 	a.Lost = a.Expected - a.Delivered
 	a.Unaccounted = a.Lost - a.explainedLosses()
@@ -261,7 +253,11 @@ func (l Ledger) Faults(lossless bool) []string {
 			found.addWrongTotals(a, lossless)
 			found.addUnexpected(a)
 		}
-		if !l.AtLeastOnce {
+		switch {
+		case l.AtLeastOnce:
+		case l.MayLose: // a server that has failed cannot know what has arrived, and says so
+			found.addIfNonzero(a.Duplicate-int64(a.Result.Redelivered), "duplicate messages")
+		default:
 			found.addIfNonzero(a.Duplicate, "duplicate messages")
 		}
 		found.addBadDeliveries(a)

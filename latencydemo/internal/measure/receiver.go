@@ -59,6 +59,9 @@ type Receiver struct {
 	foreign    uint64 // from another run or stream, or from an unknown publisher
 	corrupt    uint64 // wrong length, unreadable stamp or wrong content
 
+	redelivering bool   // see SetRedelivered
+	redelivered  uint64 // duplicates among such messages
+
 	markAt  atomic.Int64 // start of the measure phase; 0 until Mark is called
 	untimed atomic.Bool  // see EndLatencies
 
@@ -121,6 +124,10 @@ func (r *Receiver) Mark(now int64) { r.markAt.Store(now) }
 // EndLatencies leaves all further messages out of the latency histograms. They are still checked and counted, and the time
 // series shows their age. Any goroutine may call it.
 func (r *Receiver) EndLatencies() { r.untimed.Store(true) }
+
+// SetRedelivered says whether the server has marked the following messages as sent before. Such a message has no place in the
+// order: it may have waited for a subscriber that has failed.
+func (r *Receiver) SetRedelivered(marked bool) { r.redelivering = marked }
 
 // RecordBatch records messages that the application received together at time now. It updates the progress counters once
 // per batch, because atomic stores for every message would be a third of the total cost.
@@ -222,15 +229,26 @@ func (r *Receiver) recordOutOfSequence(set *lane, seq uint64) (isNew bool) {
 	missingBefore := set.missing()
 	switch set.record(seq) { // it counts each outcome
 	case outcomeDuplicate:
-		set.duplicated.addOne(seq)
+		r.noteDuplicate(seq)
 		return false
 	case outcomeAmbiguous:
 		return false
 	case outcomeLate:
-		set.reordered.addOne(seq)
+		if r.redelivering {
+			set.late--
+		} else {
+			set.reordered.addOne(seq)
+		}
 	}
 	r.missing += int64(set.missing()) - int64(missingBefore)
 	return true
+}
+
+func (r *Receiver) noteDuplicate(seq uint64) {
+	r.current.duplicated.addOne(seq)
+	if r.redelivering {
+		r.redelivered++
+	}
 }
 
 // intact reports whether payload has the expected length and content.
@@ -306,6 +324,8 @@ type ReceiverResult struct {
 	// Ambiguous counts messages that were either late or duplicate, where the Receiver had seen too many gaps to tell
 	// which. Ambiguous messages do not count as delivered.
 	Ambiguous uint64 `json:"ambiguous"`
+	// Redelivered is the part of Duplicate that the server has marked as sent before.
+	Redelivered uint64 `json:"redelivered,omitempty"`
 
 	Members []uint64 `json:"members,omitempty"` // Delivered by member; nil unless there are several
 
@@ -344,6 +364,7 @@ func (r *Receiver) Result() ReceiverResult {
 		PayloadLen:     r.cfg.PayloadLen,
 		Delivered:      r.delivered,
 		DeliveredBytes: r.bytes,
+		Redelivered:    r.redelivered,
 		Foreign:        r.foreign,
 		Corrupt:        r.corrupt,
 		LateWarmup:     r.lateWarmup,
@@ -386,11 +407,7 @@ func (l *lane) received(maxRanges int) Received {
 // missingOf returns the publisher's sequence numbers in [0, offered) that did not arrive, in order. Messages counted in
 // Received.Untracked are not included.
 func (r ReceiverResult) missingOf(publisher uint16, offered uint64) []SeqRange {
-	var got Received // Head stays 0 if nothing arrived
-	byPublisher := func(got Received, publisher uint16) int { return cmp.Compare(got.Publisher, publisher) }
-	if i, found := slices.BinarySearchFunc(r.Publishers, publisher, byPublisher); found {
-		got = r.Publishers[i]
-	}
+	got := r.receivedFrom(publisher)
 	var out []SeqRange
 	for _, g := range got.Gaps {
 		if g.First < offered {

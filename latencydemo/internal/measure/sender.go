@@ -52,6 +52,7 @@ type Sender struct {
 	// Owned by the goroutine that handles acks.
 	refused exclusions
 	failed  exclusions
+	partly  exclusions      // the part of refused that may arrive
 	ackRTT  *hist.Histogram // actual send time to arrival of the ack
 
 	// Copies of accepted and acceptedBytes, for Progress.
@@ -73,6 +74,7 @@ func NewSender(cfg SenderConfig) (*Sender, error) {
 		unsent:       newExclusions(cfg.Streams),
 		refused:      newExclusions(cfg.Streams),
 		failed:       newExclusions(cfg.Streams),
+		partly:       exclusions{streams: cfg.Streams, causes: map[string]uint64{}, maxRanges: maxGaps},
 		publishDelay: hist.New(),
 		ackRTT:       hist.New(),
 		series:       newSenderSeries(),
@@ -201,6 +203,9 @@ func (s *Sender) Acked(b Batch, now int64) {
 // Refused records that b was answered with a negative ack. No subscriber is expected to get its messages.
 func (s *Sender) Refused(b Batch, cause string) { s.refused.add(b, cause) }
 
+// MayArrive records that the server has refused b only in part. A subscriber need not get its messages, but may.
+func (s *Sender) MayArrive(b Batch) { s.partly.add(b, "") }
+
 // Failed records that the client had accepted b but then gave up (write error, ack timeout). No subscriber is
 // expected to get its messages. If they arrive anyway, Account reports them as unexpected.
 func (s *Sender) Failed(b Batch, cause string) { s.failed.add(b, cause) }
@@ -230,7 +235,7 @@ func (s *Sender) AddExpected(phase Phase, perStream []int64, inDoubt bool) {
 	}
 	for stream, offered := range s.nextSeq[phase].byKey {
 		unsent := s.unsent.seqs[phase].get(stream).count
-		refused := s.refused.seqs[phase].get(stream).count
+		refused := s.refused.seqs[phase].get(stream).count - s.partly.seqs[phase].get(stream).count
 		failed := s.failed.seqs[phase].get(stream).count
 		if inDoubt {
 			failed = 0
@@ -278,6 +283,8 @@ type SentStream struct {
 	ExcludedUnlisted uint64     `json:"excluded_lost,omitempty"`
 	// InDoubt is the part of Excluded that was not refused.
 	InDoubt []SeqRange `json:"in_doubt,omitempty"`
+	// Partly lists the refused messages that may arrive; see Sender.MayArrive.
+	Partly []SeqRange `json:"partly,omitempty"`
 }
 
 // Expected returns how many messages each subscriber of the stream should receive.
@@ -330,6 +337,7 @@ func (s *Sender) sentStream(stream uint16, offered uint64) SentStream {
 		Excluded:         normalize(slices.Concat(unsent.ranges, refused.ranges, failed.ranges)),
 		ExcludedUnlisted: unsent.unlisted + refused.unlisted + failed.unlisted,
 		InDoubt:          normalize(slices.Concat(unsent.ranges, failed.ranges)),
+		Partly:           normalize(s.partly.seqs[PhaseMeasure].get(stream).ranges),
 	}
 }
 
@@ -340,6 +348,8 @@ type exclusions struct {
 	seqs    [phaseArrayLen]sparse[rangeList] // by Phase and then by stream
 	causes  map[string]uint64                // measured messages by cause
 	bytes   int64                            // payload bytes of the measured messages
+
+	maxRanges int // see rangeList.limit
 }
 
 func newExclusions(streams int) exclusions {
@@ -352,7 +362,9 @@ func (e *exclusions) add(b Batch, cause string) {
 		return // not a batch that Stamp or Reserve has filled in
 	}
 	lastSeq := b.FirstSeq + uint64(b.Count) - 1
-	e.seqs[b.Phase].at(b.Stream).add(SeqRange{First: b.FirstSeq, Last: lastSeq})
+	list := e.seqs[b.Phase].at(b.Stream)
+	list.limit = e.maxRanges
+	list.add(SeqRange{First: b.FirstSeq, Last: lastSeq})
 	if b.Phase == PhaseMeasure {
 		addCause(e.causes, cause, uint64(b.Count))
 		e.bytes += b.Bytes

@@ -49,7 +49,7 @@ func printFault(p *cli.Page, r *runrecord.Record) {
 	p.Line("", "%d %s deliveries: %d lost, %d doubled, %d reordered; the guarantee allows %s",
 		c.Expected-f.InDoubtDelivered, which, c.Lost, c.Duplicate, c.Reordered, allowed)
 	if n := runrecord.OfAllCauses(c.Failed); n > 0 {
-		p.Line("", "%s in doubt and not sent again; %s of them", phrase.Count(n, "message"),
+		p.Line("", "%s in doubt and not sent again; %s without an ack", phrase.Count(n, "message"),
 			phrase.Plural(f.InDoubtDelivered, "delivery", "deliveries"))
 	}
 }

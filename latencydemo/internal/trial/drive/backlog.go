@@ -2,6 +2,7 @@ package drive
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 
@@ -10,13 +11,13 @@ import (
 	"felix/latencydemo/internal/trial/role"
 )
 
-// pause blocks the subscribers of a process while a backlog is stored. It happens once.
+// pause stops the subscribers of a process while a backlog is stored. It happens once.
 type pause struct {
-	active  atomic.Bool
-	resumed chan struct{}
+	active         atomic.Bool
+	began, resumed chan struct{}
 }
 
-func newPause() *pause { return &pause{resumed: make(chan struct{})} }
+func newPause() *pause { return &pause{began: make(chan struct{}), resumed: make(chan struct{})} }
 
 // wait blocks during the pause. It returns false if ctx ends the wait.
 func (p *pause) wait(ctx context.Context) bool {
@@ -31,6 +32,26 @@ func (p *pause) wait(ctx context.Context) bool {
 	}
 }
 
+// pauseWhenDue leaves the messages of m in the server during the pause. m goes on reading what its client has fetched, so that
+// only what waits in the server counts as backlog.
+func (s *subscriber) pauseWhenDue(ctx context.Context, m *member, changed func()) {
+	select {
+	case <-s.pause.began:
+		if err := m.pausing.Pause(ctx, s.pause.resumed); err != nil {
+			s.noteEnd(ctx, m, fmt.Errorf("pause for the backlog: %w", err), changed)
+		}
+	case <-ctx.Done():
+	}
+}
+
+// pauseWarning returns a warning if the backlog is not known to lie in the server.
+func (s *Subscribers) pauseWarning() []string {
+	if s.pause == nil || s.subs[0].members[0].pausing != nil {
+		return nil
+	}
+	return []string{"backlog: the driver cannot pause its subscriptions, so what they prefetch counts as backlog, and is drained at once"}
+}
+
 // Enter makes the subscribers pause or read on. Latencies end with the pause: those after it would be times in the backlog.
 func (s *Subscribers) Enter(phase role.BacklogPhase) {
 	if phase == role.Filling {
@@ -38,6 +59,7 @@ func (s *Subscribers) Enter(phase role.BacklogPhase) {
 			sub.receiver.EndLatencies()
 		}
 		s.pause.active.Store(true)
+		close(s.pause.began)
 	} else if s.pause.active.Swap(false) {
 		close(s.pause.resumed)
 	}

@@ -18,9 +18,13 @@ import (
 type member struct {
 	index        int
 	subscription driver.Subscription
-	partitioned  driver.PartitionedSubscription // nil unless order is checked by partition
-	hold         *hold                          // slows reading on purpose; nil = full speed
+	partitioned  driver.PartitionedSubscription  // nil unless order is checked by partition
+	redelivering driver.RedeliveringSubscription // nil unless the server marks what it sends again
+	pausing      driver.PausingSubscription      // nil if only a deliver that blocks can pause it
+	hold         *hold                           // slows reading on purpose; nil = full speed
 }
+
+func (m *member) redelivered() bool { return m.redelivering != nil && m.redelivering.Redelivered() }
 
 // groupConfig says among which messages order is checked. It returns nil if the messages of a subscriber do not interleave.
 // Where the system promises no order, each member counts what it gets out of order.
@@ -48,6 +52,8 @@ func newMembers(p *plan.Plan, subscriptions []driver.Subscription, stream, group
 	for i, subscription := range subscriptions {
 		m := &members[i]
 		m.index, m.subscription, m.hold = i, subscription, newHold(c, stream, group*c.Members()+i)
+		m.redelivering = target.Optional[driver.RedeliveringSubscription](subscription)
+		m.pausing = target.Optional[driver.PausingSubscription](subscription)
 		if p.Promise().Order == runrecord.OrderPerPartition && c.PartitionCount() > 1 {
 			if m.partitioned = target.Partitioned(subscription); m.partitioned == nil {
 				return nil, fmt.Errorf("the driver of %s promises order per partition, but has no PartitionedSubscription", c.System)
@@ -61,7 +67,7 @@ func newMembers(p *plan.Plan, subscriptions []driver.Subscription, stream, group
 // arrived. It calls changed after each change of the subscriber's progress.
 func (s *subscriber) receive(ctx context.Context, m *member, clock *clock.Clock, changed func()) {
 	err := m.subscription.Run(ctx, func(payloads [][]byte) {
-		if s.pause != nil && !s.pause.wait(ctx) {
+		if s.pause != nil && m.pausing == nil && !s.pause.wait(ctx) {
 			return
 		}
 		if m.hold == nil {
@@ -71,6 +77,11 @@ func (s *subscriber) receive(ctx context.Context, m *member, clock *clock.Clock,
 		}
 		changed()
 	})
+	s.noteEnd(ctx, m, err, changed)
+}
+
+// noteEnd keeps the reason for which the subscription of m has ended, unless the trial has ended it.
+func (s *subscriber) noteEnd(ctx context.Context, m *member, err error, changed func()) {
 	closedLocally := ctx.Err() != nil || errors.Is(err, net.ErrClosed)
 	if closedLocally {
 		return
@@ -88,6 +99,7 @@ func (s *subscriber) record(m *member, payloads [][]byte, now int64) {
 		s.recordInGroup(m, payloads, now)
 		return
 	}
+	s.receiver.SetRedelivered(m.redelivered())
 	s.receiver.RecordBatch(payloads, now)
 	if s.stops != nil {
 		s.noteIfNew(now)
@@ -104,6 +116,7 @@ func (s *subscriber) recordInGroup(m *member, payloads [][]byte, now int64) {
 	}
 	s.recording.Lock()
 	defer s.recording.Unlock()
+	s.receiver.SetRedelivered(m.redelivered())
 	fresh := s.receiver.RecordFrom(origin, payloads, now)
 	if s.cursor != nil {
 		s.cursor.advance(fresh)

@@ -37,6 +37,9 @@ func (g *generator) settleOldest(ctx context.Context) bool {
 	if err != nil {
 		if failed, ok := errors.AsType[*driver.PublishError](err); ok && failed.Refused {
 			g.sender.Refused(oldest.batch, failed.Cause)
+			if failed.Partly {
+				g.sender.MayArrive(oldest.batch)
+			}
 			return true
 		}
 		g.sender.Failed(oldest.batch, publishFailureCause(err))

@@ -76,7 +76,11 @@ func OpenSubscribers(
 	s.board = newProgressBoard(len(s.subs))
 	for i, sub := range s.subs {
 		for m := range sub.members {
-			s.wg.Go(func() { sub.receive(readCtx, &sub.members[m], clock, func() { s.board.changed.touch(i) }) })
+			member, changed := &sub.members[m], func() { s.board.changed.touch(i) }
+			s.wg.Go(func() { sub.receive(readCtx, member, clock, changed) })
+			if s.pause != nil && member.pausing != nil {
+				s.wg.Go(func() { sub.pauseWhenDue(readCtx, member, changed) })
+			}
 		}
 	}
 	if s.feedback != nil {
@@ -164,7 +168,7 @@ func (s *Subscribers) newSubscriber(
 		Group:         groupConfig(s.plan),
 		PayloadLen:    c.MessageBytes(),
 		Fillers:       fillers,
-		ListMore:      s.fault != nil,
+		ListMore:      s.fault != nil || c.System.Traits().Stores,
 		Tracer:        s.tracer,
 		Subscription:  id,
 	})
@@ -199,7 +203,7 @@ func (s *Subscribers) Stop(ctx context.Context) (*role.Result, error) {
 		}
 	}
 	r.Traces = s.tracer.Result()
-	r.Warn = closeWarning("subscribers", s.system.Close(ctx))
+	r.Warn = append(s.pauseWarning(), closeWarning("subscribers", s.system.Close(ctx))...)
 	return r, nil
 }
 

@@ -52,6 +52,11 @@ type partitionedSubscription struct{ *subscription }
 
 func (s partitionedSubscription) Partition() int { return target.Partitioned(s.current).Partition() }
 
+func (s *subscription) Redelivered() bool {
+	marking := target.Optional[driver.RedeliveringSubscription](s.current)
+	return marking != nil && marking.Redelivered()
+}
+
 func (s *subscription) Run(ctx context.Context, deliver func([][]byte)) error {
 	for {
 		err := s.current.Run(ctx, deliver)

@@ -120,11 +120,16 @@ func newListener(s driver.Subscription, stream int, node string, publisherNodes 
 
 // Partitioned returns what tells the partitions of a Target's subscription, or nil if its driver does not.
 func Partitioned(s driver.Subscription) driver.PartitionedSubscription {
+	return Optional[driver.PartitionedSubscription](s)
+}
+
+// Optional returns an optional interface of a Target's subscription, or nil if its driver does not implement it.
+func Optional[I driver.Subscription](s driver.Subscription) I {
 	if l, ok := s.(*listener); ok {
 		s = l.Subscription
 	}
-	partitioned, _ := s.(driver.PartitionedSubscription)
-	return partitioned
+	implemented, _ := s.(I)
+	return implemented
 }
 
 func (l *listener) Run(ctx context.Context, deliver func([][]byte)) error {

@@ -1,12 +1,14 @@
 package systems
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -196,7 +198,7 @@ func (jetStream) Subscribers(ctx context.Context, t *driver.Trial, s *driver.Ser
 type jetStreamSubscribers struct {
 	*natsSubscribers
 	server  *driver.Server
-	streams sync.Map // the name of each stream, by subject
+	streams sync.Map // the *jetstream.StreamInfo from before the first subscription, by subject
 
 	mu sync.Mutex
 	// guests are the consumers on streams that --stream has named. The others go with their streams.
@@ -236,43 +238,66 @@ func (subs *jetStreamSubscribers) Subscribe(ctx context.Context, stream, i int) 
 		case <-ctx.Done():
 		}
 	}()
-	consumer, err := subs.newConsumer(ctx, conn.Conn, stream, i)
-	if err != nil {
+	s := &jetStreamSubscription{Inbox: inbox, subs: subs, conn: conn.Conn, stream: stream, index: i}
+	if err := s.consume(ctx, 0); err != nil {
 		return nil, causeOf(ctx, err)
 	}
-	onMessage := func(m jetstream.Msg) { inbox.Put(m.Data()) }
-	options := []jetstream.PullConsumeOpt{jetstream.PullMaxMessages(prefetch(&subs.trial.Case))}
-	if subs.trial.Case.Members() > 1 {
+	return s, nil
+}
+
+// consume starts to pull. A lone subscriber begins at the stream sequence next or, if that is 0, with the trial.
+func (s *jetStreamSubscription) consume(ctx context.Context, next uint64) error {
+	consumer, err := s.subs.newConsumer(ctx, s.conn, s.stream, s.index, next)
+	if err != nil {
+		return err
+	}
+	onMessage := func(m jetstream.Msg) {
+		s.Put(m.Data())
+		s.last.Store(m)
+	}
+	options := []jetstream.PullConsumeOpt{jetstream.PullMaxMessages(prefetch(&s.subs.trial.Case))}
+	if s.subs.trial.Case.Members() > 1 {
 		onMessage = func(m jetstream.Msg) {
-			inbox.Put(m.Data())
+			s.Put(m.Data())
 			_ = m.Ack() // fails if the connection has ended, which ends the inbox
 		}
 		options = append(options, jetstream.ConsumeErrHandler(func(_ jetstream.ConsumeContext, err error) {
 			if errors.Is(err, jetstream.ErrConsumerDeleted) {
-				inbox.End(fmt.Errorf("the server ended the subscription: %w", err))
+				s.End(fmt.Errorf("the server ended the subscription: %w", err))
 			}
 		}))
 	}
-	consumeCtx, err := consumer.Consume(onMessage, options...)
-	if err != nil {
-		return nil, err
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := ctx.Err(); err != nil { // Run may have returned
+		return err
 	}
-	return jetStreamSubscription{Inbox: inbox, consumeCtx: consumeCtx}, nil
+	pulling, err := consumer.Consume(onMessage, options...)
+	if err == nil {
+		s.pulling = pulling
+	}
+	return err
 }
 
 // newConsumer returns the consumer of the i-th subscriber of a subject, on the stream that stores it.
-func (subs *jetStreamSubscribers) newConsumer(ctx context.Context, conn *nats.Conn, subjectIndex, i int) (jetstream.Consumer, error) {
+func (subs *jetStreamSubscribers) newConsumer(
+	ctx context.Context, conn *nats.Conn, subjectIndex, i int, next uint64,
+) (jetstream.Consumer, error) {
 	subject := subs.subjects[subjectIndex]
 	js, err := jetstream.New(conn)
 	if err != nil {
 		return nil, err
 	}
-	stream, err := subs.streamOf(ctx, js, subject)
+	info, err := subs.streamOf(ctx, js, subject)
 	if err != nil {
 		return nil, err
 	}
+	stream := info.Config.Name
 	isGuest := !strings.HasPrefix(stream, ownNATSPrefix)
-	config := jetstream.OrderedConsumerConfig{DeliverPolicy: jetstream.DeliverNewPolicy}
+	// With DeliverNewPolicy, a consumer that the library replaces before its first message would skip what was stored meanwhile.
+	config := jetstream.OrderedConsumerConfig{
+		DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: cmp.Or(next, info.State.LastSeq+1),
+	}
 	if c := &subs.trial.Case; c.Backlog > 0 { // a paused consumer does not pull, and the server would delete it
 		config.InactiveThreshold = longestPause(c)
 	}
@@ -317,16 +342,17 @@ func durableConfig(c *workload.Case, name string) jetstream.ConsumerConfig {
 	}
 }
 
-// streamOf returns the name of the stream that stores the subject.
-func (subs *jetStreamSubscribers) streamOf(ctx context.Context, js jetstream.JetStream, subject string) (string, error) {
-	if stream, known := subs.streams.Load(subject); known {
-		return stream.(string), nil
+// streamOf describes the stream that stores the subject.
+func (subs *jetStreamSubscribers) streamOf(ctx context.Context, js jetstream.JetStream, subject string) (*jetstream.StreamInfo, error) {
+	info, known := subs.streams.Load(subject)
+	if !known {
+		stream, err := streamStoring(ctx, js, subject)
+		if err != nil {
+			return nil, err
+		}
+		info, _ = subs.streams.LoadOrStore(subject, stream.CachedInfo())
 	}
-	stream, err := streamNameOf(ctx, js, subject)
-	if err == nil {
-		subs.streams.Store(subject, stream)
-	}
-	return stream, err
+	return info.(*jetstream.StreamInfo), nil
 }
 
 // prefetch returns the number of messages that a subscriber requests per pull: the client library's default, reduced so
@@ -341,14 +367,46 @@ func prefetch(c *workload.Case) int {
 	return max(1, min(clientDefault, messagesThatFit))
 }
 
+// jetStreamSubscription implements driver.PausingSubscription.
 type jetStreamSubscription struct {
 	*driver.Inbox
-	consumeCtx jetstream.ConsumeContext
+	subs          *jetStreamSubscribers
+	conn          *nats.Conn
+	stream, index int
+	last          atomic.Value // the jetstream.Msg that a lone subscriber has received last
+
+	mu      sync.Mutex // guards changes of pulling
+	pulling jetstream.ConsumeContext
 }
 
-func (s jetStreamSubscription) Run(ctx context.Context, deliver func([][]byte)) error {
-	defer s.consumeCtx.Stop()
-	return s.Inbox.Run(ctx, deliver)
+func (s *jetStreamSubscription) Run(ctx context.Context, deliver func([][]byte)) error {
+	err := s.Inbox.Run(ctx, deliver)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pulling.Stop()
+	return err
 }
 
-func (s jetStreamSubscription) Dropped() uint64 { return 0 } // consumers read from the store and drop nothing
+// Pause withdraws the requests for messages. An ordered consumer cannot pull a second time, so a new one takes its place.
+func (s *jetStreamSubscription) Pause(ctx context.Context, resume <-chan struct{}) error {
+	drained := s.pulling.Closed()
+	s.pulling.Drain()
+	for _, event := range []<-chan struct{}{drained, resume} {
+		select {
+		case <-event:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	last, received := s.last.Load().(jetstream.Msg)
+	if !received {
+		return s.consume(ctx, 0)
+	}
+	at, err := last.Metadata()
+	if err != nil {
+		return err
+	}
+	return s.consume(ctx, at.Sequence.Stream+1)
+}
+
+func (s *jetStreamSubscription) Dropped() uint64 { return 0 } // consumers read from the store and drop nothing

@@ -223,12 +223,16 @@ func subjectOf(t *driver.Trial, c *jetstream.StreamConfig) (string, error) {
 	return strings.Join(tokens, "."), nil
 }
 
-// streamNameOf returns the name of the stream that stores a subject from Prepare.
-func streamNameOf(ctx context.Context, js jetstream.JetStream, subject string) (string, error) {
+// streamStoring returns the stream that stores a subject from Prepare.
+func streamStoring(ctx context.Context, js jetstream.JetStream, subject string) (jetstream.Stream, error) {
 	if strings.HasPrefix(subject, ownNATSPrefix) && isStreamName(subject) {
-		return subject, nil
+		return js.Stream(ctx, subject)
 	}
-	return js.StreamNameBySubject(ctx, subject)
+	name, err := js.StreamNameBySubject(ctx, subject)
+	if err != nil {
+		return nil, err
+	}
+	return js.Stream(ctx, name)
 }
 
 // Inspect reads the storage, the replicas and the limits of the trial's streams, and finds out where their files are.
@@ -240,14 +244,14 @@ func (jetStream) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server)
 		}
 		var name string
 		for _, subject := range s.Streams {
-			if name, err = streamNameOf(ctx, js, subject); err != nil {
+			stream, err := streamStoring(ctx, js, subject)
+			if err != nil {
 				return streamError(ctx, "look up", subject, err)
 			}
-			stream, err := js.Stream(ctx, name)
-			if err != nil {
-				return streamError(ctx, "look up", name, err)
-			}
-			addStreamFacts(facts.Set, &stream.CachedInfo().Config)
+			info := stream.CachedInfo()
+			name = info.Config.Name
+			addStreamFacts(facts.Set, &info.Config)
+			facts.Ends = append(facts.Ends, []int64{int64(info.State.LastSeq + 1)})
 		}
 		given := t.Set[jetStreamMaxBytes]
 		if size, err := quantity.ParseSize(given); err == nil && facts.Set[jetStreamMaxBytes] == strconv.FormatInt(size, 10) {

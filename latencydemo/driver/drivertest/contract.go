@@ -33,6 +33,9 @@ func Contract(t *testing.T, system string) {
 	t.Run("deliver", func(t *testing.T) { testDeliver(t, oneAtATime) })
 	t.Run("order", func(t *testing.T) { testOrder(t, name) })
 	testSharing(t, name)
+	if name.Traits().Stores {
+		t.Run("backlog", func(t *testing.T) { testBacklog(t, name) })
+	}
 	t.Run("pause", func(t *testing.T) { testPause(t, name) })
 	for _, policy := range []workload.LossPolicy{workload.PolicyLossless, workload.PolicyProduction} {
 		t.Run("slow reader, "+policy.String(), func(t *testing.T) { SlowReader(t, workload.Case{System: name, Policy: policy}) })

@@ -233,7 +233,8 @@ func (b *batch) resolve(r *kgo.Record, err error) {
 	}
 	p, weight := b.producer, b.weight
 	if b.err != nil {
-		b.answer.Resolve(&driver.PublishError{Cause: causeOf(b.err), Refused: b.refused == len(b.records), Err: b.err})
+		partly := b.refused < len(b.records)
+		b.answer.Resolve(&driver.PublishError{Cause: causeOf(b.err), Refused: isFinal(b.err), Partly: partly, Err: b.err})
 	} else {
 		b.answer.Resolve(nil)
 		p.spare.Put(b) // after a failure, a request that is being written may still read the payloads

@@ -3,7 +3,6 @@ package rabbitmq
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -16,17 +15,12 @@ import (
 // maxChannels is the number of channels on a connection beyond which publishers share them. Servers limit their number.
 const maxChannels = 64
 
-var (
-	errLost = &driver.PublishError{Cause: "connection lost", Err: errors.New("the channel ended before the confirm")}
-	// errNacked is no refusal: other queues of the exchange may have accepted the message.
-	errNacked = &driver.PublishError{Cause: "nacked", Err: errors.New("a queue did not accept the message (basic.nack)")}
-)
-
 // publishers spreads the publishers of one process over its connections, round-robin, with a channel for each.
 type publishers struct {
 	*driver.Failure
 	options
 	exchanges []string // by stream
+	nacked    error    // the outcome of a message with a basic.nack
 	conns     []*conn
 	channels  [][]*channel   // by connection
 	watchers  sync.WaitGroup // they end with their connections
@@ -41,12 +35,10 @@ type channel struct {
 	entering    driver.Window // of one slot: held while a publisher waits for room in window
 	window      driver.Window // a slot for each unconfirmed message
 	unconfirmed chan batch    // as long as window, so it is never full; read by awaitConfirms
-}
 
-// batch is what one call of PublishFunc has sent.
-type batch struct {
-	confirms []*amqp.DeferredConfirmation
-	answer   *driver.Answer
+	// These belong to awaitConfirms.
+	returns  <-chan amqp.Return // without a buffer, so a return is noted before the library handles the confirm that follows it
+	returned map[messageID]error
 }
 
 func (rabbitMQ) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server) (driver.Publishers, error) {
@@ -55,6 +47,7 @@ func (rabbitMQ) Publishers(ctx context.Context, t *driver.Trial, s *driver.Serve
 		return nil, err
 	}
 	p := &publishers{Failure: driver.NewFailure(), options: o, exchanges: s.Streams, channels: make([][]*channel, t.Case.PubConns)}
+	p.nacked = nackError(&t.Case)
 	p.conns, err = dialAll(ctx, t.Case.PubConns, func(ctx context.Context, i int) (*conn, error) {
 		c, err := dial(ctx, s, nil)
 		if err != nil {
@@ -88,6 +81,7 @@ func (p *publishers) open(c *conn, n int) ([]*channel, error) {
 		}
 		ch := &channel{Channel: opened, conn: c, turn: turn, entering: make(driver.Window, 1)}
 		ch.window, ch.unconfirmed = make(driver.Window, p.window), make(chan batch, p.window)
+		ch.returns, ch.returned = ch.NotifyReturn(make(chan amqp.Return)), map[messageID]error{}
 		closed := ch.NotifyClose(make(chan *amqp.Error, 1))
 		p.watchers.Go(func() { p.awaitConfirms(ch, closed) })
 		channels = append(channels, ch)
@@ -113,41 +107,6 @@ func (p *publishers) watchAlarms(c *conn, blocked <-chan amqp.Blocking) {
 			c.socket.abort()
 		}
 	}
-}
-
-// awaitConfirms resolves the batches of ch until it is closed. It reports why the server has closed it, as for a missing
-// permission or too large a message.
-func (p *publishers) awaitConfirms(ch *channel, closed <-chan *amqp.Error) {
-	for {
-		select {
-		case b := <-ch.unconfirmed:
-			ch.resolve(b)
-		case reason := <-closed:
-			if reason != nil && reason.Server {
-				p.Fail(fmt.Errorf("the server closed a publisher's channel: %s", reason.Reason))
-			}
-			_ = ch.turn.Drain(context.Background()) // a batch that is being written is the last one; never fails
-			for len(ch.unconfirmed) > 0 {
-				ch.resolve(<-ch.unconfirmed)
-			}
-			return
-		}
-	}
-}
-
-// resolve waits for the confirms of b. The library completes them also when the channel ends.
-func (ch *channel) resolve(b batch) {
-	var err error
-	for _, confirm := range b.confirms {
-		if !confirm.Wait() {
-			err = errNacked
-		}
-	}
-	if err != nil && ch.IsClosed() {
-		err = errLost
-	}
-	b.answer.Resolve(err)
-	ch.window.Leave(len(b.confirms))
 }
 
 func (p *publishers) Publisher(i int) driver.Publisher {
@@ -190,7 +149,7 @@ func (p *publisher) PublishFunc(
 		return nil, err
 	}
 	defer p.ch.turn.Leave(1)
-	confirms, err := p.write(ctx, p.exchanges[stream], p.payloads.Make(sizes, fill))
+	sent, err := p.write(ctx, p.exchanges[stream], p.payloads.Make(sizes, fill))
 	if err != nil {
 		p.ch.window.Leave(slots)
 		return nil, err
@@ -198,8 +157,8 @@ func (p *publisher) PublishFunc(
 	if !p.confirms {
 		return driver.Accepted, nil
 	}
-	answer := driver.NewAnswer(1)
-	p.ch.unconfirmed <- batch{confirms, answer}
+	answer := driver.NewAnswer(len(sent))
+	p.ch.unconfirmed <- batch{sent, answer}
 	return answer, nil
 }
 
@@ -221,7 +180,7 @@ func (ch *channel) enter(ctx context.Context, n int) error {
 
 // write blocks while the server's flow control does not read. Half a message cannot be taken back, so the connection ends if
 // the write is still blocked a while after ctx is done.
-func (p *publisher) write(ctx context.Context, exchange string, payloads [][]byte) (confirms []*amqp.DeferredConfirmation, err error) {
+func (p *publisher) write(ctx context.Context, exchange string, payloads [][]byte) (sent []sentMessage, err error) {
 	const grace = 2 * time.Second
 	socket := p.ch.conn.socket
 	written := make(chan struct{})
@@ -238,18 +197,19 @@ func (p *publisher) write(ctx context.Context, exchange string, payloads [][]byt
 	if p.persistent {
 		message.DeliveryMode = amqp.Persistent
 	}
+	mandatory := p.confirms // or the server would confirm a message that it can route to no queue
 	socket.hold()
 	for _, message.Body = range payloads {
 		var confirm *amqp.DeferredConfirmation
-		if confirm, err = p.ch.PublishWithDeferredConfirm(exchange, "", false, false, message); err != nil {
+		if confirm, err = p.ch.PublishWithDeferredConfirm(exchange, "", mandatory, false, message); err != nil {
 			break
 		}
 		if p.confirms {
-			confirms = append(confirms, confirm)
+			sent = append(sent, sentMessage{confirm, idOf(message.Body)})
 		}
 	}
 	if err = cmp.Or(err, socket.release()); err != nil {
 		return nil, &driver.PublishError{Cause: errLost.Cause, Err: cmp.Or(p.Err(), err)}
 	}
-	return confirms, nil
+	return sent, nil
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // queueExpiry is how long the server keeps a queue without a consumer. It clears what a killed trial has left behind: an
-// exchange goes with its last queue. A consumer that pauses still counts.
+// exchange goes with its last queue. A backlog adds the time for which its consumers are away.
 const queueExpiry = 30 * time.Minute
 
 // Prepare chooses names that nothing on the server has, and returns those of the exchanges. The subscribers declare them, with
@@ -60,7 +60,7 @@ func queueName(exchange string, i int) string { return exchange + "-" + strconv.
 // has deprecated transient queues.
 func declare(ch *amqp.Channel, exchange, queue string, o options) error {
 	const durable, autoDelete, internal, exclusive, noWait = true, true, false, false, false
-	args := amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeClassic, amqp.QueueTTLArg: queueExpiry.Milliseconds()}
+	args := amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeClassic, amqp.QueueTTLArg: o.expiry.Milliseconds()}
 	if o.quorum {
 		args[amqp.QueueTypeArg] = amqp.QueueTypeQuorum
 	}

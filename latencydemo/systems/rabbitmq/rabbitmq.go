@@ -94,8 +94,9 @@ type options struct {
 	persistent   bool
 	confirms     bool
 	consumerAcks bool
-	prefetch     int // 0 means no limit
-	window       int // unconfirmed messages of one channel
+	prefetch     int           // 0 means no limit
+	window       int           // unconfirmed messages of one channel
+	expiry       time.Duration // of a queue without a consumer
 }
 
 func parseOptions(t *driver.Trial) (options, error) {
@@ -103,6 +104,7 @@ func parseOptions(t *driver.Trial) (options, error) {
 		quorum:       t.Set[queueType] == "quorum",
 		confirms:     t.Case.Acks != driver.AcksNone,
 		consumerAcks: t.Set[consumerAcks] == "on",
+		expiry:       queueExpiry + 2*t.Case.Backlog.FillTime(&t.Case),
 	}
 	o.persistent = o.quorum || t.Set[deliveryMode] == "persistent"
 	if o.quorum && t.Set[deliveryMode] == "transient" {
@@ -144,8 +146,9 @@ func autoPrefetch(t *driver.Trial) int {
 func ceilDiv(a, b int) int { return max(1, (a+b-1)/max(1, b)) }
 
 // Promise follows RabbitMQ's guide to confirms. The server confirms a message once every queue has accepted it. A classic
-// queue first writes a persistent message to a file, but not every version syncs it. A quorum queue syncs its log.
-// Each consumer of a queue gets its share of a channel's messages in order, because no consumer here rejects one.
+// queue first writes a persistent message to a file, unless a consumer has finished with it, which without acks is when it is
+// sent. Not every version syncs that file. A quorum queue syncs its log.
+// Each consumer of a queue gets its share of a channel's messages in order, except those that are marked as redelivered.
 func (rabbitMQ) Promise(t *driver.Trial) (driver.Promise, error) {
 	p := driver.Promise{SlowReader: driver.SlowCatchUp, Batch: t.Batch()}
 	p.SlowReaderAssumed = t.UsersServer // a policy may limit the length of queues or the age of messages, and AMQP does not tell
@@ -156,9 +159,6 @@ func (rabbitMQ) Promise(t *driver.Trial) (driver.Promise, error) {
 	if o.confirms && o.consumerAcks {
 		p.Delivery = driver.AtLeastOnce
 	}
-	if t.Case.Fault.Planned() && t.Case.Members() > 1 {
-		p.Order = driver.OrderNone // what one member has left unacknowledged goes to another, after later messages
-	}
 	files := t.Set[fileSystem]
 	if files == "" && !t.UsersServer { // the server does not run yet
 		files = disk.FileSystemOf(os.TempDir())
@@ -166,7 +166,7 @@ func (rabbitMQ) Promise(t *driver.Trial) (driver.Promise, error) {
 	switch {
 	case !o.confirms:
 		p.Ack = driver.AckNone
-	case !o.persistent:
+	case !o.persistent || !o.quorum && !o.consumerAcks:
 		p.Ack = driver.AckReceived
 	case !o.quorum || disk.InMemory(files):
 		p.Ack = driver.AckStored

@@ -49,6 +49,8 @@ func TestPromise(t *testing.T) {
 		{noConfirms: true, want: "ack none, slow readers: buffered"},
 		{settings: "consumer_acks=off", want: "ack received, slow readers: buffered"},
 		{settings: "delivery_mode=persistent", want: "ack stored, slow readers: buffered, at least once"},
+		{settings: "delivery_mode=persistent consumer_acks=off", want: "ack received, slow readers: buffered"},
+		{settings: "queue_type=quorum consumer_acks=off", files: "ext4", want: "ack synced, slow readers: buffered"},
 		{settings: "queue_type=quorum", files: "ext4", want: "ack synced, slow readers: buffered, at least once"},
 		{settings: "queue_type=quorum", files: "tmpfs", want: "ack stored, slow readers: buffered, at least once"},
 		{settings: "queue_type=quorum", noConfirms: true, want: "ack none, slow readers: buffered"},

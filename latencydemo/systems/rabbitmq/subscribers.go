@@ -2,6 +2,7 @@ package rabbitmq
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -55,28 +56,25 @@ func (patientConn) SetReadDeadline(time.Time) error { return nil }
 func (subs *subscribers) Subscribe(ctx context.Context, stream, i int) (driver.Subscription, error) {
 	subscriber := stream*subs.load.SubscribersPerStream() + i // index among those of all streams
 	exchange := subs.exchanges[stream]
-	name := queueName(exchange, subs.load.GroupOf(i))
 	c := subs.conns[subscriber%len(subs.conns)]
-	s := &subscription{options: subs.options, queued: &subs.queued[subscriber%len(subs.conns)], arrived: make(chan struct{}, 1)}
+	s := &subscription{
+		options: subs.options, conn: c, queue: queueName(exchange, subs.load.GroupOf(i)), readers: &subs.readers,
+		queued: &subs.queued[subscriber%len(subs.conns)], arrived: make(chan struct{}, 1),
+	}
 	err := c.ask(ctx, func() (err error) {
 		if s.ch, err = c.Channel(); errors.Is(err, amqp.ErrChannelMax) {
 			return fmt.Errorf("the server allows %d consumers on a connection: raise --sub-conns", c.Config.ChannelMax)
 		} else if err != nil {
 			return err
 		}
-		closed := s.ch.NotifyClose(make(chan *amqp.Error, 1))
-		if err := declare(s.ch, exchange, name, s.options); err != nil {
+		s.closed = s.ch.NotifyClose(make(chan *amqp.Error, 1))
+		if err := declare(s.ch, exchange, s.queue, s.options); err != nil {
 			return err
 		}
 		if err := s.ch.Qos(s.prefetch, 0, false); err != nil {
 			return err
 		}
-		deliveries, err := s.ch.Consume(name, "", !s.consumerAcks, false, false, false, nil)
-		if err != nil {
-			return fmt.Errorf("consume from %s: %w", name, err)
-		}
-		subs.readers.Go(func() { s.read(deliveries, closed) })
-		return nil
+		return s.consume()
 	})
 	if err != nil {
 		return nil, err
@@ -93,9 +91,18 @@ func (subs *subscribers) Close(ctx context.Context) error {
 // subscription is one consumer. It takes messages out of the library's queue, whose length nobody can tell, into its own.
 type subscription struct {
 	options
+	conn    *conn
 	ch      *amqp.Channel
-	queued  *atomic.Int64 // of its connection
-	arrived chan struct{} // of one slot: waiting or err has changed
+	closed  <-chan *amqp.Error // of ch
+	queue   string
+	readers *sync.WaitGroup // of all subscriptions
+	queued  *atomic.Int64   // of its connection
+	arrived chan struct{}   // of one slot: waiting or err has changed
+
+	tag         string        // of the consumer
+	pausing     atomic.Bool   // Pause is cancelling the consumer
+	ended       chan struct{} // closed when the consumer's last message is in waiting
+	redelivered bool          // of the messages that Run is delivering
 
 	mu      sync.Mutex
 	waiting []message
@@ -104,26 +111,58 @@ type subscription struct {
 }
 
 type message struct {
-	body []byte
-	tag  uint64
+	body        []byte
+	tag         uint64
+	redelivered bool
 }
 
 // size returns about the memory that m takes.
 func (m message) size() int64 { return int64(cap(m.body)) + 64 }
 
+// consume starts the consumer.
+func (s *subscription) consume() error {
+	s.tag, s.ended = rand.Text(), make(chan struct{})
+	deliveries, err := s.ch.Consume(s.queue, s.tag, !s.consumerAcks, false, false, false, nil)
+	if err != nil {
+		return fmt.Errorf("consume from %s: %w", s.queue, err)
+	}
+	s.readers.Go(func() { s.read(deliveries) })
+	return nil
+}
+
+// Pause implements driver.PausingSubscription. The channel stays open, so Run can acknowledge what has been sent.
+func (s *subscription) Pause(ctx context.Context, resume <-chan struct{}) error {
+	s.pausing.Store(true)
+	if err := s.conn.ask(ctx, func() error { return s.ch.Cancel(s.tag, false) }); err != nil {
+		return err
+	}
+	<-s.ended
+	s.pausing.Store(false)
+	select {
+	case <-resume:
+		return s.conn.ask(ctx, s.consume)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // read queues the deliveries, and then the reason for their end.
-func (s *subscription) read(deliveries <-chan amqp.Delivery, closed <-chan *amqp.Error) {
+func (s *subscription) read(deliveries <-chan amqp.Delivery) {
+	defer close(s.ended)
 	for d := range deliveries {
 		s.update(func() {
-			if m := (message{d.Body, d.DeliveryTag}); !s.stopped {
+			if m := (message{d.Body, d.DeliveryTag, d.Redelivered}); !s.stopped {
 				s.waiting = append(s.waiting, m)
 				s.queued.Add(m.size())
 			}
 		})
 	}
+	if s.pausing.Load() {
+		return
+	}
 	err := errors.New("the server cancelled the consumer: its queue was deleted, or the queue's node is down")
 	select {
-	case reason := <-closed: // the library tells this before it ends the deliveries
+	case reason := <-s.closed: // the library tells this before it ends the deliveries
 		err = net.ErrClosed
 		if reason != nil {
 			err = fmt.Errorf("the subscriber lost its channel to the server: %s", reason.Reason)
@@ -172,8 +211,9 @@ func (s *subscription) Run(ctx context.Context, deliver func([][]byte)) error {
 		for _, m := range messages {
 			payloads = append(payloads, m.body)
 		}
+		s.redelivered = messages[0].redelivered
 		deliver(payloads)
-		if s.consumerAcks {
+		if s.consumerAcks && ctx.Err() == nil { // otherwise deliver may have discarded them, and ReadBack must find them
 			_ = s.ch.Ack(messages[len(messages)-1].tag, true) // fails if the channel has ended, and read tells why
 		}
 		s.forget(messages)
@@ -182,11 +222,19 @@ func (s *subscription) Run(ctx context.Context, deliver func([][]byte)) error {
 	return ctx.Err()
 }
 
-// take removes up to n messages from the queue. It also returns why no others will arrive, or nil.
+// Redelivered implements driver.RedeliveringSubscription.
+func (s *subscription) Redelivered() bool { return s.redelivered }
+
+// take removes up to n messages from the queue, of which all or none are redelivered. It also returns why no others will arrive, or nil.
 func (s *subscription) take(n int) ([]message, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n = min(n, len(s.waiting))
+	for i := 1; i < n; i++ {
+		if s.waiting[i].redelivered != s.waiting[0].redelivered {
+			n = i
+		}
+	}
 	messages := s.waiting[:n:n]
 	s.waiting = s.waiting[n:]
 	return messages, s.err

@@ -1,0 +1,94 @@
+package rabbitmq
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	amqp "github.com/rabbitmq/amqp091-go"
+
+	"felix/latencydemo/driver"
+)
+
+// ReadBack empties the queues of the groups. They are always the trial's own.
+func (rabbitMQ) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server, r driver.Reading) error {
+	c, err := dial(ctx, s, nil)
+	if err != nil {
+		return err
+	}
+	defer c.socket.abort()
+	defer context.AfterFunc(ctx, c.socket.abort)() // the library can give up on no request
+	for _, group := range r.Groups {
+		queue := queueName(s.Streams[r.Stream], group)
+		err := emptyQueue(c, queue, autoPrefetch(t), func(payload []byte) { r.Found(group, payload) })
+		refusal, _ := errors.AsType[*amqp.Error](err)
+		switch {
+		case err == nil:
+		case refusal != nil && refusal.Code == amqp.NotFound && strings.Contains(refusal.Reason, "no queue"):
+			// It is gone. The code is the same for one whose node is down.
+		case refusal != nil && refusal.Code == amqp.AccessRefused:
+			return fmt.Errorf("%w: %s", driver.ErrUnknown, refusal.Reason)
+		default:
+			return fmt.Errorf("read queue %s: %w", queue, err)
+		}
+	}
+	return c.close(ctx)
+}
+
+// emptyQueue passes the messages of a queue to found, until it has none and no other consumer can hold any.
+//
+// A quorum queue without a leader counts 0 messages and 0 consumers, whereas basic.get needs the leader. So the counts are
+// believed only between two calls of basic.get that find nothing.
+func emptyQueue(c *conn, queue string, prefetch int, found func([]byte)) error {
+	ch, err := c.Channel()
+	if err != nil {
+		return err
+	}
+	defer ch.Close()
+	if err := ch.Qos(prefetch, 0, false); err != nil {
+		return err
+	}
+	take := func(d *amqp.Delivery) error {
+		found(d.Body)
+		return d.Ack(false)
+	}
+	for wasEmpty := false; ; {
+		q, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
+		if err == nil && q.Messages > 0 {
+			wasEmpty, err = false, consumeAtLeast(ch, queue, q.Messages, take)
+		}
+		if err != nil {
+			return err
+		}
+		if q.Consumers > 0 {
+			return errors.New("the server has not yet noticed that a consumer is gone")
+		}
+		d, got, err := ch.Get(queue, false)
+		if got {
+			err = take(&d)
+		}
+		if err != nil || wasEmpty && !got {
+			return err
+		}
+		wasEmpty = !got
+	}
+}
+
+// consumeAtLeast passes n messages to take, and those that are on their way by then.
+func consumeAtLeast(ch *amqp.Channel, queue string, n int, take func(*amqp.Delivery) error) error {
+	const tag = "final-read"
+	deliveries, err := ch.Consume(queue, tag, false, false, false, false, nil)
+	if err != nil {
+		return err
+	}
+	for d := range deliveries { // to the end in any case, or the library's goroutine would stay
+		if err == nil {
+			err = take(&d)
+		}
+		if n--; n == 0 && err == nil {
+			err = ch.Cancel(tag, false)
+		}
+	}
+	return err
+}

@@ -164,7 +164,12 @@ func codeName(code uint64) string {
 // the application itself called Close.
 type lostError struct{ cause error }
 
-func (e *lostError) Error() string { return fmt.Sprintf("%v: %v", ErrConnectionLost, e.cause) }
+func (e *lostError) Error() string {
+	if errors.As(e.cause, new(*quic.StatelessResetError)) {
+		return fmt.Sprintf("%v: the broker has restarted, or has given up this connection", ErrConnectionLost)
+	}
+	return fmt.Sprintf("%v: %v", ErrConnectionLost, e.cause)
+}
 
 func (e *lostError) Is(target error) bool {
 	if target == net.ErrClosed {

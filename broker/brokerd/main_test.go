@@ -57,6 +57,7 @@ func TestMain(m *testing.M) {
 //	get URL             prints the HTTP status and the page to stdout
 //	roundtrip NAME DIR T/N/S [TOKENFILE]   publishes one message, acked, and receives it
 //	stick NAME DIR T/N/S   fills the queue of a subscriber that does not read
+//	crash NAME DIR T/N/S ARGS…   kills it, starts it again at its address, and prints the errors of a publisher and a subscriber
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata",
@@ -66,7 +67,7 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"start": cmdStart, "signal": cmdSignal, "said": cmdSaid, "end": cmdEnd,
-			"get": cmdGet, "roundtrip": cmdRoundtrip, "stick": cmdStick,
+			"get": cmdGet, "roundtrip": cmdRoundtrip, "stick": cmdStick, "crash": cmdCrash,
 		},
 	})
 }
@@ -227,7 +228,7 @@ func connect(ctx context.Context, ts *testscript.TestScript, broker, dir, token 
 	ts.Check(err)
 	c, err := client.Dial(ctx, client.Config{Addr: ts.Getenv(broker + "_addr"), TLS: tlsConf, Tenant: scope.Tenant, Token: secret,
 		PublishConnPool: 1, PublishStreamsPerConn: 1, EventConnPool: 1, SubQueuePolicy: client.PolicyBlock,
-		Transport: transport.Config{StreamRecvWindow: 64 << 10, ConnRecvWindow: 128 << 10}})
+		Transport: transport.Config{KeepAlive: time.Second, StreamRecvWindow: 64 << 10, ConnRecvWindow: 128 << 10}})
 	ts.Check(err)
 	return c
 }
@@ -273,6 +274,37 @@ func cmdStick(ts *testscript.TestScript, neg bool, args []string) {
 	_, err = c.Subscribe(ctx, scope, client.SubscribeOptions{})
 	ts.Check(err)
 	publish(ctx, ts, c, scope, 2048) // 2 MiB, much more than the receive windows of 64 and 128 KiB
+}
+
+func cmdCrash(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) < 3 {
+		ts.Fatalf("usage: crash NAME DIR T/N/S ARGS…")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	name := args[0]
+	scope, err := wire.ParseScope(args[2])
+	ts.Check(err)
+	c := connect(ctx, ts, name, args[1], "token", scope)
+	defer c.Close(ctx)
+	sub, err := c.Subscribe(ctx, scope, client.SubscribeOptions{})
+	ts.Check(err)
+	pub, err := c.NewPublisher(ctx)
+	ts.Check(err)
+
+	killed := find(ts, name)
+	ts.Check(killed.cmd.Process.Kill())
+	<-killed.done
+	_ = killed.cmd.Wait() // its error is the kill
+	cmdStart(ts, false, append([]string{name, "--quic-bind", ts.Getenv(name + "_addr")}, args[3:]...))
+
+	ack, err := pub.Publish(ctx, scope, [][]byte{{1}}, wire.AckPerBatch)
+	if err == nil {
+		err = ack.Wait(ctx)
+	}
+	fmt.Fprintln(ts.Stdout(), "publisher:", err)
+	_, err = sub.Next(ctx)
+	fmt.Fprintln(ts.Stdout(), "subscriber:", err)
 }
 
 func publish(ctx context.Context, ts *testscript.TestScript, c *client.Client, scope wire.Scope, n int) {

@@ -154,12 +154,11 @@ func (c *credentials) dateProblem(now time.Time) string {
 // tlsConfig returns the TLS configuration of the listener. Each handshake uses the newest
 // certificate, so Reload needs no new listener.
 func (s *Service) tlsConfig() *tls.Config {
-	conf := s.credentials.Load().tls.Clone()
-	conf.Certificates = nil // otherwise GetCertificate would not be called
-	conf.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+	conf := s.credentials.Load().tls.Clone() // the listener derives its stateless resets from this key
+	conf.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		c := s.credentials.Load()
 		c.warnIfOutOfDate(s.log)
-		return &c.tls.Certificates[0], nil
+		return c.tls, nil
 	}
 	return conf
 }

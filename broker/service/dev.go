@@ -5,9 +5,7 @@ import (
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/base64"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -48,7 +46,7 @@ const (
 // devTokenTTL is how long the tokens are valid.
 const devTokenTTL = 24 * time.Hour
 
-// newDev generates a certificate, and a token for every tenant that has a stream or cache. It
+// newDev provides a certificate, and generates a token for every tenant that has a stream or cache. It
 // writes them to dir, which it creates if necessary, and configures o to use them. It overwrites
 // files left by an earlier --dev, but fails rather than overwrite any other file.
 func newDev(dir string, o *Options) (*Dev, error) {
@@ -69,7 +67,7 @@ func newDev(dir string, o *Options) (*Dev, error) {
 	if err != nil {
 		return nil, err
 	}
-	certPEM, keyPEM, err := transport.DevelopmentCertificate(now)
+	certPEM, keyPEM, err := devCertificate(absDir, now)
 	if err != nil {
 		return nil, err
 	}
@@ -82,6 +80,18 @@ func newDev(dir string, o *Options) (*Dev, error) {
 	o.KeyPEM = keyPEM
 	o.JWKS = creds.JWKS
 	return d, nil
+}
+
+// devCertificate returns the certificate and key in dir if they outlast the tokens, and otherwise new ones. Only with the same
+// key can the broker tell the clients of a killed one that it has restarted.
+func devCertificate(dir string, now time.Time) (certPEM, keyPEM []byte, err error) {
+	certPEM, _ = os.ReadFile(filepath.Join(dir, devCertFile)) // writeDevFiles reports files that are unreadable or foreign
+	keyPEM, _ = os.ReadFile(filepath.Join(dir, devKeyFile))
+	pair, err := tls.X509KeyPair(certPEM, keyPEM)
+	if err == nil && pair.Leaf != nil && now.After(pair.Leaf.NotBefore) && now.Add(devTokenTTL).Before(pair.Leaf.NotAfter) {
+		return certPEM, keyPEM, nil
+	}
+	return transport.DevelopmentCertificate(now)
 }
 
 // files lists the files that hold the credentials.
@@ -225,7 +235,7 @@ func refuseForeignFile(dir, name string) error {
 func madeByDev(dir, name string, data []byte) bool {
 	switch name {
 	case devCertFile:
-		return isDevCertificate(data)
+		return transport.IsDevelopmentCertificate(data)
 	case devKeyFile: // the key must match the certificate, which is checked separately
 		_, err := tls.LoadX509KeyPair(filepath.Join(dir, devCertFile), filepath.Join(dir, devKeyFile))
 		return err == nil
@@ -234,18 +244,6 @@ func madeByDev(dir, name string, data []byte) bool {
 	default:
 		return isDevToken(data)
 	}
-}
-
-// isDevCertificate reports whether certPEM has the common name that
-// transport.DevelopmentCertificate gives its certificates.
-func isDevCertificate(certPEM []byte) bool {
-	const developmentName = "felix development"
-	block, _ := pem.Decode(certPEM)
-	if block == nil {
-		return false
-	}
-	cert, err := x509.ParseCertificate(block.Bytes)
-	return err == nil && cert.Subject.CommonName == developmentName
 }
 
 // isDevToken reports whether token is a JWT whose header names the development key.

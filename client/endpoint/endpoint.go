@@ -39,6 +39,9 @@ type SharedSocket = transport.SharedSocket
 type Listener = transport.Listener
 
 // Listen returns a listener for broker.Broker.Serve. With port 0, as in "127.0.0.1:0", a free port is chosen.
+//
+// After a crash, a listener with the same address, host name and private key in tlsConf.Certificates[0] tells the old clients
+// that their connections are gone.
 func Listen(addr string, tlsConf *tls.Config, cfg Config) (*Listener, error) {
 	return transport.Listen(addr, tlsConf, cfg)
 }

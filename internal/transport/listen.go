@@ -81,6 +81,7 @@ func (l *Listener) start(tlsConf *tls.Config) error {
 	if err := l.cfg.checkPacketSize(local.IP); err != nil {
 		return err
 	}
+	l.sock.enableResets(tlsConf, local)
 	var err error
 	if l.quic, err = l.sock.quic.Listen(tlsConf, l.cfg.quicConfig()); err != nil {
 		return err

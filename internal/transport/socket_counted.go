@@ -25,6 +25,7 @@ type countedConn struct {
 
 	gro     *groReader // splits datagrams that the kernel has merged; nil if receive offload is off
 	gate    *recvGate  // delays reads while quic-go's queue is full; a nil gate does nothing
+	ids     *connIDs   // of a listener that sends stateless resets; otherwise nil
 	hideGSO bool       // make quic-go believe that the socket lacks segmentation offload
 }
 
@@ -86,6 +87,7 @@ func (c *countedConn) ReadBatch(ms []ipv4.Message, flags int) (int, error) {
 	n, err := c.read(ms, flags)
 	if err == nil {
 		c.countReceived(ms[:n])
+		c.ids.padStale(ms[:n])
 	}
 	return n, err
 }

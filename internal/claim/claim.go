@@ -69,11 +69,14 @@ func Read(file string) (*Claim, error) {
 	return c, nil
 }
 
-// Parse decodes a claim. It rejects unknown fields, and figures that do not follow from the values
+// Parse decodes a claim. It rejects unknown fields, control characters, and figures that do not follow from the values
 // of the trials.
 func Parse(text []byte) (*Claim, error) {
 	// Check the schema first, because other schemas may have other fields.
 	if err := checkSchema(text); err != nil {
+		return nil, err
+	}
+	if err := checkPrintable(text); err != nil {
 		return nil, err
 	}
 	var c Claim

@@ -237,7 +237,7 @@ func (f *Factor) args(c *Case) []string {
 		return []string{ProbeWord, level}
 	case f.Name == "payload_file": // its level is a digest
 		return []string{"--" + f.FlagName(), c.PayloadFile.Arg()}
-	case level == "true": // a boolean flag takes no value
+	case f.Type() == "bool": // such a flag takes no value
 		return []string{"--" + f.FlagName()}
 	default:
 		return []string{"--" + f.FlagName(), level}

@@ -116,6 +116,12 @@ func findCommit(ref string) (string, error) {
 	return commit, nil
 }
 
+// InHistory reports whether the commit with this full id is HEAD of the checkout, or one of its ancestors.
+func InHistory(id string) bool {
+	_, err := here.Run("merge-base", "--is-ancestor", id, "HEAD")
+	return err == nil
+}
+
 // ErrNoSuchCommit is wrapped by the errors for a branch, tag or commit that git does not know.
 var ErrNoSuchCommit = errors.New("no such commit")
 

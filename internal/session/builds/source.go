@@ -67,6 +67,11 @@ func FindSource(flag, value string) (Source, error) {
 		return Source{}, cli.Usagef("give a commit, or an executable latencydemo",
 			"%s %s: not an executable file", flag, value)
 	}
+	return CommitSource(flag, value)
+}
+
+// CommitSource is like FindSource, but never takes the value for a program, which FindSource runs to check it.
+func CommitSource(flag, value string) (Source, error) {
 	commit, err := findCommit(value)
 	if err != nil {
 		return Source{}, fmt.Errorf("%s %s: %w", flag, value, err)

@@ -1,14 +1,10 @@
 package ab
 
 import (
-	"maps"
-	"slices"
-
 	"felix/internal/claim"
 	"felix/internal/cli"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
-	"felix/internal/secret"
 	"felix/internal/session"
 	"felix/internal/session/builds"
 	"felix/internal/verdict"
@@ -78,11 +74,5 @@ func setClaimTargets(o *Options, arms []*arm) error {
 func claimArm(name string, side *claim.Side, source builds.Source) *arm {
 	cell := workload.Cell{Name: side.Name, Case: side.Case, Sizes: side.Sizes}
 	grid := &grid.Grid{Name: "claim", Cells: []workload.Cell{cell}}
-	a := &arm{Arm: session.Arm{Name: name, Grid: grid}, source: source, fullGrid: grid}
-	for _, variable := range slices.Sorted(maps.Keys(side.Env)) {
-		if value := side.Env[variable]; !secret.IsMasked(value) { // a secret comes from this process's environment
-			a.Env = append(a.Env, variable+"="+value)
-		}
-	}
-	return a
+	return &arm{Arm: session.Arm{Name: name, Grid: grid, Env: side.Variables()}, source: source, fullGrid: grid}
 }

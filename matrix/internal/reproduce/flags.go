@@ -11,9 +11,15 @@ import (
 	"felix/matrix/internal/cmd"
 )
 
+// options holds the flags of matrix reproduce.
+type options struct {
+	ab.Options
+	trust bool // the user allows the demands of the claim
+}
+
 // parseReproduce parses the command line of matrix reproduce, and reads the claim that it names.
-func parseReproduce(args []string) (*ab.Options, *claim.Claim, error) {
-	o := &ab.Options{}
+func parseReproduce(args []string) (*options, *claim.Claim, error) {
+	o := &options{}
 	f := newReproduceFlags(o)
 	err := o.Parse(f, args)
 	if err != nil {
@@ -42,10 +48,11 @@ var reproduceFlags = []string{
 	"user", "token", "token-env", "creds", "nkey", "tls-ca", "tls-pin", "server-name", "tls-cert", "tls-key",
 }
 
-func newReproduceFlags(o *ab.Options) *pflag.FlagSet {
+func newReproduceFlags(o *options) *pflag.FlagSet {
 	f := cmd.NewFlagSet("matrix reproduce")
 	f.StringVar(&o.Bin, "build", "", "commit or latencydemo (default: this checkout, or installed)")
-	abFlags := ab.NewFlags(o)
+	f.BoolVar(&o.trust, "trust", false, "allow the claim's commands, variables, files and commits")
+	abFlags := ab.NewFlags(&o.Options)
 	for _, name := range reproduceFlags {
 		f.AddFlag(abFlags.Lookup(name))
 	}
@@ -64,8 +71,9 @@ machine is certainly within 10 %% of the claimed one, or within the claim's inte
 
 If the claim compares two commits, these are built and measured. That needs a checkout.
 If it was measured against running servers, name yours.
+If it would do more on this machine than send a load, that is printed and needs --trust.
 
 %s
-exit codes: 0 reproduced; 1 not reproduced; 2 wrong flags, or no claim; 3 cannot be judged here
-`, claim.Looks[0], claim.Looks[len(claim.Looks)-1], newReproduceFlags(&ab.Options{}).FlagUsages())
+exit codes: 0 reproduced; 1 not reproduced; 2 wrong flags, or a refused claim; 3 cannot be judged
+`, claim.Looks[0], claim.Looks[len(claim.Looks)-1], newReproduceFlags(&options{}).FlagUsages())
 }

@@ -36,6 +36,7 @@ import (
 type reproduction struct {
 	claimed    *claim.Claim   // the published figure
 	experiment *ab.Experiment // measures the pairs; set by prepare
+	demands    []string       // what the user must allow; see claim.Claim.Demands
 
 	measured *claim.Claim // the figure measured on this machine; nil until there are enough pairs
 	answer   claim.Answer // whether measured confirms claimed
@@ -48,16 +49,23 @@ func Command(c *cmd.Console, args []string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	r := &reproduction{claimed: claimed}
-	r.obstacle, err = r.prepare(c, o)
+	r := &reproduction{claimed: claimed, demands: claimed.Demands()}
+	r.obstacle, err = r.prepare(c, &o.Options)
 	if err != nil {
 		return 0, err
 	}
 	fmt.Fprintf(c.Stderr, "claim      %s\n", claimed)
+	for _, demand := range r.demands {
+		fmt.Fprintf(c.Stderr, "would      %s\n", demand)
+	}
 	if o.DryRun {
 		return cmd.ExitOK, nil
 	}
 	if r.obstacle == "" {
+		if len(r.demands) > 0 && !o.trust {
+			return 0, cli.Usagef(`read the lines that begin with "would", and allow them with --trust`,
+				"the claim would do more on this machine than send a load")
+		}
 		release := c.WatchStops()
 		defer release()
 		if err := r.measure(); err != nil {
@@ -184,23 +192,28 @@ func (r *reproduction) findBuilds(o *ab.Options) (base, head builds.Source, obst
 	if o.Bin != "" {
 		return base, head, "", cli.Usagef("leave --build out", "--build: this claim compares two builds")
 	}
-	base, err = findCommit(verdict.Base, claimedBase)
+	base, err = r.findCommit(verdict.Base, claimedBase)
 	if err != nil {
 		return base, head, textWithHint(err), nil
 	}
-	head, err = findCommit(verdict.Head, claimedHead)
+	head, err = r.findCommit(verdict.Head, claimedHead)
 	if err != nil {
 		return base, head, textWithHint(err), nil
 	}
 	return base, head, "", nil
 }
 
-// findCommit looks up the commit of build b in this repository. name is "base" or "head".
-func findCommit(name string, b *runrecord.Build) (builds.Source, error) {
+// findCommit looks up the commit of build b in this repository. name is "base" or "head". A commit outside the history of
+// the checkout is a demand: it may have been fetched from anybody.
+func (r *reproduction) findCommit(name string, b *runrecord.Build) (builds.Source, error) {
 	if b.Commit == nil || b.Dirty == nil || *b.Dirty {
 		return builds.Source{}, errors.New("one of its two builds is no commit, so nobody else can build it")
 	}
-	return builds.FindSource(name, *b.Commit)
+	source, err := builds.CommitSource(name, *b.Commit)
+	if err == nil && !builds.InHistory(source.Commit) {
+		r.demands = append(r.demands, fmt.Sprintf("build and run %s, which is not in the history of HEAD", source))
+	}
+	return source, err
 }
 
 // textWithHint returns the message of err, followed by its usage hint, if any.

@@ -182,7 +182,7 @@ func writeJUnit(w io.Writer, result gate.Result) error {
 	suite := junitSuite{Name: "felix gate"}
 	switch r := result.(type) {
 	case gate.TwoArms:
-		suite.onInconclusive = r.Inconclusive
+		suite.onInconclusive, suite.faults = r.Inconclusive, r.Faults
 		suite.addVerdict(result)
 		for i := range r.Metrics {
 			metric := &r.Metrics[i]
@@ -192,7 +192,7 @@ func writeJUnit(w io.Writer, result gate.Result) error {
 			suite.addLimit(&r.Limits[i])
 		}
 	case gate.ManyArms:
-		suite.onInconclusive = r.Inconclusive
+		suite.onInconclusive, suite.faults = r.Inconclusive, r.Faults
 		suite.addVerdict(result)
 		for _, pair := range r.Comparisons {
 			for i := range pair.Metrics {
@@ -222,8 +222,9 @@ type junitSuite struct {
 	Skipped  int         `xml:"skipped,attr"`
 	Cases    []junitCase `xml:"testcase"`
 
-	// onInconclusive decides whether an inconclusive test passes, fails or is skipped.
+	// These decide whether an inconclusive test passes, fails or is skipped.
 	onInconclusive verdict.OnInconclusive
+	faults         verdict.Faults
 }
 
 // junitCase is one test. The test passed if Failure, Error and Skipped are all nil.
@@ -267,7 +268,7 @@ func (s *junitSuite) addLimit(l *verdict.LimitResult) {
 func (s *junitSuite) add(class, name string, outcome verdict.Outcome, message string) {
 	test := junitCase{Class: class, Name: name}
 	text := &junitText{Message: message}
-	exitCode := s.onInconclusive.ExitCode(outcome)
+	exitCode := s.onInconclusive.ExitCode(outcome, s.faults)
 	switch {
 	case outcome == verdict.CannotJudge:
 		test.Error = text

@@ -81,7 +81,7 @@ func TestGateExitCodes(t *testing.T) {
 		{"twice as fast", -0.5, nil, nil, 0, "PASS"},
 		{"between the margins", 0.05, nil, []string{"--gate", "wide.yml"}, 3, "INCONCLUSIVE"},
 		{"and for git bisect", 0.05, nil, []string{"--gate", "wide.yml", "--bisect-exit"}, 125, "INCONCLUSIVE"},
-		{"loses messages", 0, headOnly(func(r *runrecord.Record) { r.Valid, r.Reasons = false, []string{"shortfall: 3"} }), nil, 1, "invalid only in head"},
+		{"loses messages", 0, headOnly(func(r *runrecord.Record) { r.Valid, r.Reasons = false, []string{"shortfall: 3"} }), nil, 1, "9 trials of head, 0 of base"},
 		{"no records", 0, func(*runrecord.Record) bool { return false }, nil, 2, "no records"},
 		{"one arm", 0, func(r *runrecord.Record) bool { return *r.Arm == "base" }, nil, 2, "only in base"},
 		{"too few pairs", 0, func(r *runrecord.Record) bool { return *r.Pair < 5 }, nil, 2, "too few pairs"},

@@ -12,14 +12,15 @@ import (
 	"felix/internal/runrecord"
 )
 
-// The throughput case passes at the first analysis. The latency case is as slow as its limit, and so stays undecided.
+// The throughput case passes at the first analysis. The latency case is as slow as its limit, and so stays undecided,
+// even with the three pairs that the other one has left.
 func TestABRetiresCells(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	gateName, dir := b.gateFile("retire: true\nmemory: true\nlimits: [p50 < 200us]\n"), filepath.Join(b.dir, "s")
 	code, stdout, stderr := b.ab("ab", "--bin", executable(t), "--head-set", "env.ARM=head", "--gate", gateName,
 		"--looks", "8,11", "--seed", "5", "--session-dir", dir)
-	if code != 3 || strings.Count(stderr, "is run no more") != 1 || !strings.Contains(stdout, "p50 < 200us") {
+	if code != 3 || strings.Count(stderr, "needs no more pairs") != 1 || !strings.Contains(stdout, "p50 < 200us") {
 		t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
 	}
 	wantTrials := func() {
@@ -29,8 +30,8 @@ func TestABRetiresCells(t *testing.T) {
 		for _, r := range records {
 			trials[r.Case.Payload]++
 		}
-		if trials[256] != 2*12 || trials[4096] != 2*9 {
-			t.Errorf("trials by payload: %v, want 24 of the latency case and 18 of the retired one", trials)
+		if trials[256] != 2*15 || trials[4096] != 2*9 {
+			t.Errorf("trials by payload: %v, want 30 of the latency case and 18 of the retired one", trials)
 		}
 	}
 	wantTrials()
@@ -42,7 +43,7 @@ func TestABRetiresCells(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines := strings.SplitAfter(string(text), "\n")
-	if err := os.WriteFile(name, []byte(strings.Join(lines[:38], "")), 0o644); err != nil {
+	if err := os.WriteFile(name, []byte(strings.Join(lines[:44], "")), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	noise := regexp.MustCompile(`(?m)^note .* other programs used the machine\n`) // of the real machine

@@ -78,8 +78,12 @@ func TestABExitCodes(t *testing.T) {
 		{"nothing differs", "none", "", 0, "PASS after 8 pairs", 9},
 		{"throughput and latency are half as good", "head:slow", "", 1, "FAIL: a regression", 9},
 		{"and twice as good", "head:fast", oneCell, 0, "PASS", 9},
-		{"head loses messages", "head:lose", "", 1, "invalid only in head", 4},
-		{"head crashes", "head:crash", "", 2, "dropped", 3},
+		{"head loses messages", "head:lose", "", 1, "FAIL: lost messages in 6 trials of head, 0 of base", 3},
+		{"head crashes", "head:crash", "", 1, "last output: panic: it broke", 3},
+		{"head crashes in every fifth start", "head:crash-often", oneCell, 1, "FAIL: crash in 5 trials of head, 0 of base", 25},
+		{"head crashes once", "head:crash-once", oneCell + "on_inconclusive: pass\n", 3, "INCONCLUSIVE: crash in 1 trial of head, 0 of base", 41},
+		{"base crashes once", "base:crash-once", oneCell, 0, "mended in head", 9},
+		{"head is 16 times slower", "head:crawl", "", 1, "FAIL: a regression after 3 pairs", 4},
 		{"both crash", "all:crash", "", 2, "dropped", 3},
 		{"the arms ran on two machines", "head:elsewhere", "", 2, "different hosts", 2},
 		{"head has no percentiles", "head:no-percentiles", oneCell, 2, "p50: only base measured it", 9},
@@ -233,8 +237,8 @@ func TestABBudget(t *testing.T) {
 	dir := filepath.Join(b.dir, "s")
 	before, _ := b.records(dir)
 	code, stdout, stderr := b.call("ab", "--resume", dir, "--budget", "1ns")
-	if after, _ := b.records(dir); code != 3 || !strings.Contains(stdout, "INCONCLUSIVE") || len(after) != len(before) {
-		t.Errorf("exit code %d, want 3; %d records, want %d\n%s%s", code, len(after), len(before), stdout, stderr)
+	if after, _ := b.records(dir); code != 2 || !strings.Contains(stdout, "CANNOT JUDGE") || len(after) != len(before) {
+		t.Errorf("exit code %d, want 2; %d records, want %d\n%s%s", code, len(after), len(before), stdout, stderr)
 	}
 	s, err := runrecord.ReadSession(dir)
 	if err != nil {

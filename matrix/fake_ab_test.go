@@ -137,7 +137,7 @@ func fakePair(args []string) int {
 		pid, _ := strconv.Atoi(string(text))
 		_ = syscall.Kill(pid, syscall.SIGKILL)
 		select {}
-	case does["crash"]:
+	case does["crash"], does["crash-once"] && *seed == 3, does["crash-often"] && *seed%5 == 0:
 		fmt.Fprintln(os.Stderr, "panic: it broke")
 		return 3
 	}
@@ -148,6 +148,8 @@ func fakePair(args []string) int {
 	switch {
 	case does["slow"]:
 		worse = 2
+	case does["crawl"]:
+		worse = 16
 	case does["fast"]:
 		worse = 0.5
 	case *delay > 0:
@@ -194,7 +196,7 @@ func fakePair(args []string) int {
 	user, system := int64(2e9*worse), int64(0)
 	r.Processes = []runrecord.Process{{Name: "broker", UserNs: &user, SystemNs: &system}}
 	if does["lose"] {
-		r.Valid, r.Reasons = false, []string{"shortfall: 7 of 1048576 deliveries are lost"}
+		r.Valid, r.Reasons = false, []string{"subscriber 0.0: 7 of 1048576 expected messages unaccounted"}
 	}
 	if does["wait"] && *seed == 3 || does["interrupt"] { // waits until it is interrupted
 		got := make(chan os.Signal, 1)

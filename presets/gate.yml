@@ -7,7 +7,7 @@ why: >-
   p99 of single messages, and the rate and the CPU of batches; it says nothing of large payloads or many publishers.
 grids: [ci-latency, ci-saturate]
 looks: [12, 16, 20]     # pairs at each analysis, which has its part of alpha; the first can fail with two pairs dropped
-retire: true            # a case that passes an analysis, with estimates below the fail margins, is run no more
+retire: true            # a case that passes an analysis, with estimates below the fail margins, leaves its pairs to the others
 memory: true            # also judge the server's peak RSS, and what Felix allocates per delivery
 alpha: 0.05             # of the whole gate
 fail_margin: 0.05       # a metric fails when it is significantly worse by more than this
@@ -16,5 +16,5 @@ margins:                # between equal builds, the p99 at fanout 10 varies by 2
   p99: {fail: 20%, pass: 30%}
   rss: {fail: 20%, pass: 30%}
   allocated: {fail: 20%, pass: 30%}
-max_dropped: 0.20       # largest share of a cell's pairs that may be invalid
+max_dropped: 0.20       # largest share of a cell's pairs that may be dropped
 on_inconclusive: neutral

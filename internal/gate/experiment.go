@@ -197,75 +197,38 @@ func Judge(x *Experiment, spec verdict.Spec, records []*runrecord.Record) Result
 	if len(records) == 0 && len(spec.Limits) == 0 && x.SameCode() {
 		return x.withNotes(verdict.SameCode(spec))
 	}
-	return x.judgeOf(spec, records).allLooks()
+	return x.judge(spec, records, verdict.Gate, verdict.GateArms)
 }
 
-// Decide returns the verdict of a running session after the given pair, or nil if measuring should go on. After
-// a look, retired then lists the cells that need no more pairs.
-//
-// The full statistical test runs only at the looks. Between looks there is a verdict only if more pairs cannot help, as
-// when too many trials were invalid.
-func Decide(x *Experiment, spec verdict.Spec, records []*runrecord.Record, pair int) (_ Result, retired []verdict.Retired) {
-	j := x.judgeOf(spec, records)
-	if look := slices.Index(spec.Looks, pair); look >= 0 {
-		result := j.atLook(look)
-		if outcome, _ := result.Why(); outcome != verdict.Continue {
-			return result, nil
-		}
-		if v, ok := result.(TwoArms); ok {
-			return nil, v.Retired
-		}
-	} else if result, decided := j.early(); decided {
-		return result, nil
+// Decide is Judge for a session that can go on. If more pairs could change the verdict, wanted names their cells, and result
+// is that of the last of the looks so far.
+func Decide(x *Experiment, spec verdict.Spec, records []*runrecord.Record) (result Result, wanted []string) {
+	result = x.judge(spec, records, verdict.Next, verdict.NextArms)
+	if v, ok := result.(TwoArms); ok {
+		return result, v.Wanted
 	}
-	return nil, nil
+	return result, result.(ManyArms).Wanted
 }
 
-// judge applies the rules to the records of a session, whatever the number of its arms.
-type judge struct {
-	allLooks func() Result
-	atLook   func(look int) Result
-	early    func() (result Result, decided bool)
-}
-
-// judgeOf returns the judge that compares head with base, or each of three or more arms with every other.
-func (x *Experiment) judgeOf(spec verdict.Spec, records []*runrecord.Record) judge {
+// judge compares head with base by the function two, or each of three or more arms with every other by many.
+func (x *Experiment) judge(
+	spec verdict.Spec, records []*runrecord.Record,
+	two func(verdict.Spec, []verdict.Cell) verdict.Verdict,
+	many func(verdict.Spec, []string, []verdict.ArmCell) verdict.ArmsVerdict,
+) Result {
 	records = x.Counted(records)
 	if names := x.ArmNames(); len(names) > 2 {
 		cells, err := verdict.Rounds(records, names, x.ArmFactors...)
 		if err != nil {
-			return always(x.armsWithNotes(verdict.BrokenArms(spec, names, err.Error())))
+			return x.armsWithNotes(verdict.BrokenArms(spec, names, err.Error()))
 		}
-		return judge{
-			allLooks: func() Result { return x.armsWithNotes(verdict.GateArms(spec, names, cells)) },
-			atLook:   func(look int) Result { return x.armsWithNotes(verdict.JudgeArms(spec, names, cells, look)) },
-			early: func() (Result, bool) {
-				v, decided := verdict.EarlyArms(spec, names, cells)
-				return x.armsWithNotes(v), decided
-			},
-		}
+		return x.armsWithNotes(many(spec, names, cells))
 	}
 	cells, err := verdict.Pairs(records, x.ArmFactors...)
 	if err != nil {
-		return always(x.withNotes(verdict.Broken(spec, err)))
+		return x.withNotes(verdict.Broken(spec, err))
 	}
-	return judge{
-		allLooks: func() Result { return x.withNotes(verdict.Gate(spec, cells)) },
-		atLook:   func(look int) Result { return x.withNotes(verdict.Judge(spec, cells, look)) },
-		early: func() (Result, bool) {
-			v, decided := verdict.DecideEarly(spec, cells)
-			return x.withNotes(v), decided
-		},
-	}
-}
-
-// always returns the judge of records that cannot be compared.
-func always(result Result) judge {
-	return judge{
-		allLooks: func() Result { return result },
-		atLook:   func(int) Result { return result },
-		early:    func() (Result, bool) { return result, true },
-	}
+	return x.withNotes(two(spec, cells))
 }
 
 // Counted returns a copy of records without the superseded trials.

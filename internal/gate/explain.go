@@ -119,7 +119,11 @@ func (in *explainInput) addVerdict(result Result) {
 		return
 	}
 	in.markFailedMetrics(v.Metrics)
-	in.markInvalidInHead(v.Dropped)
+	for _, f := range v.Faults {
+		if f.Head > 0 && f.Metric == "" && v.Faults.BlameHead() {
+			in.cell(f.Cell).OnlyHeadInvalid = true
+		}
+	}
 	for _, mode := range v.Modes {
 		if mode.Regression {
 			extraCell := slowVersusFast(in.cell(mode.Cell), float64(mode.Limit))
@@ -133,23 +137,6 @@ func (in *explainInput) markFailedMetrics(metrics []verdict.MetricResult) {
 		if m.Outcome == verdict.Fail {
 			cell := in.cell(m.Cell)
 			cell.KnownWorse = append(cell.KnownWorse, m.Metric)
-		}
-	}
-}
-
-// markInvalidInHead marks the cells in which only head has invalid trials. A single cell may have
-// too few of them to be significant, so the sum over all cells is tested too.
-func (in *explainInput) markInvalidInHead(drops []verdict.CellDrops) {
-	var total verdict.CellDrops
-	for _, d := range drops {
-		total.Base.Invalid += d.Base.Invalid
-		total.Head.Invalid += d.Head.Invalid
-		total.Head.SameServer += d.Head.SameServer
-	}
-	for _, d := range drops {
-		contributesToTotal := total.OnlyInHead() && d.Head.Invalid > 0
-		if d.OnlyInHead() || contributesToTotal {
-			in.cell(d.Cell).OnlyHeadInvalid = true
 		}
 	}
 }

@@ -42,9 +42,8 @@ func Load(name string, now time.Time) (*Gate, error) {
 	return Parse(name, text, now)
 }
 
-// Parse parses a gate from YAML. Missing keys get the defaults of package verdict. Unknown keys,
-// invalid values and waivers that have expired by the time now are errors. Error messages are
-// prefixed with name.
+// Parse parses a gate from YAML. Missing keys get the defaults of package verdict. Unknown keys and
+// invalid values are errors, which are prefixed with name. now decides which waivers have expired.
 func Parse(name string, text []byte, now time.Time) (*Gate, error) {
 	root, err := settings.YAMLRoot(text, name, "write a gate as lines of key: value, such as grids: [ci-latency]")
 	if err != nil {
@@ -121,6 +120,7 @@ func (f *file) spec(now time.Time) (verdict.Spec, error) {
 	s := verdict.Spec{
 		Memory:           bool(f.Memory),
 		Retire:           bool(f.Retire),
+		Overtime:         bool(f.Retire),
 		AllowMissing:     f.AllowMissing,
 		NoiseFloor:       f.NoiseFloor,
 		SentinelOptional: bool(f.SentinelOptional),

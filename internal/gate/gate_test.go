@@ -115,7 +115,6 @@ func TestBrokenFiles(t *testing.T) {
 		{"looks out of order", "grids: [fast]\nlooks: [20, 12]", "looks"},
 		{"an unknown metric", "grids: [fast]\nmetrics: [speed]", "unknown metric"},
 		{"on_inconclusive", "grids: [fast]\non_inconclusive: shrug", "neutral, fail or pass"},
-		{"an expired waiver", "grids: [fast]\nwaivers: [{metric: p50_ns, cell: c, ceiling: 0.3, reason: r, expiry: 2026-11-30}]", "expired on 2026-11-30"},
 		{"no day", "grids: [fast]\nwaivers: [{metric: p50_ns, cell: c, ceiling: 0.3, reason: r, expiry: soon}]", `expiry "soon"`},
 		{"a tab", "grids:\n\t- fast", "g.yml:2: the line is indented with a tab"},
 		{"a decimal comma", "grids: [fast]\nfail_margin: 7,5%", "write 7.5%"},

@@ -24,6 +24,9 @@ func NamesOf(verdicts ...*verdict.Verdict) CaseNames {
 		for i := range v.Dropped {
 			full = append(full, v.Dropped[i].Cell)
 		}
+		for i := range v.Faults {
+			full = append(full, v.Faults[i].Cell)
+		}
 	}
 	return cells.ShortestNames(full)
 }

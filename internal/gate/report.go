@@ -20,6 +20,8 @@ type Result interface {
 	Headline() string
 	// Why returns the outcome and the reasons for it, which name cases in full.
 	Why() (verdict.Outcome, []string)
+	// Progress returns the number of the last look so far, that of all looks, and the pairs of the former.
+	Progress() (look, looks, pairs int)
 	// Screen lays out the report for a terminal.
 	Screen() Screen
 	// WriteMarkdown writes the full report for a CI summary, with the tables collapsed. The output
@@ -45,14 +47,14 @@ func outcomeText(o verdict.Outcome, failure string) string {
 	return "CANNOT JUDGE"
 }
 
-// lookText describes when the gate decided, for example " after 20 pairs, analysis 2 of 3". Before the
-// first look, lookText returns "".
+// lookText describes when the gate decided, for example " after 20 pairs, analysis 2 of 3". If no pair
+// was judged, lookText returns "".
 func lookText(look, numLooks, numPairs int, pairsNoun string) string {
-	if look < 1 {
+	if numPairs < 1 {
 		return ""
 	}
 	text := fmt.Sprintf(" after %d %s", numPairs, pairsNoun)
-	if numLooks > 1 {
+	if numLooks > 1 && look > 0 {
 		text += fmt.Sprintf(", analysis %d of %d", look, numLooks)
 	}
 	return text
@@ -73,6 +75,9 @@ type TwoArms struct{ *verdict.Verdict }
 
 // Headline implements Result.
 func (t TwoArms) Headline() string {
+	if faults := t.Faults.Summary(); faults != "" {
+		return strings.TrimSuffix(outcomeText(t.Outcome, ""), ": ") + ": " + faults + runrecord.UnequalWarning(t.Unequal)
+	}
 	text := outcomeText(t.Outcome, "a regression") + lookText(t.Look, t.Looks, t.Pairs, "pairs")
 	if n := len(t.Improvements); n > 0 {
 		text += "; significantly better in " + phrase.Count(n, "metric")
@@ -82,6 +87,9 @@ func (t TwoArms) Headline() string {
 
 // Why implements Result.
 func (t TwoArms) Why() (verdict.Outcome, []string) { return t.Outcome, t.Reasons }
+
+// Progress implements Result.
+func (t TwoArms) Progress() (look, looks, pairs int) { return t.Look, t.Looks, t.Pairs }
 
 // Screen has the metrics that decide the outcome in its table. The tests, and the metrics that are only shown, are details.
 func (t TwoArms) Screen() Screen {
@@ -145,11 +153,17 @@ func (a ManyArms) Headline() string {
 	}
 	outcome := outcomeText(a.Outcome, "an arm is worse than "+reference)
 	look := lookText(a.Look, a.Looks, a.Pairs, "rounds of "+strings.Join(a.Arms, ", "))
+	if faults := a.Faults.Summary(); faults != "" {
+		look = "; " + strings.NewReplacer("head", "other arms", "base", reference).Replace(faults)
+	}
 	return outcome + look + runrecord.UnequalWarning(a.Unequal)
 }
 
 // Why implements Result.
 func (a ManyArms) Why() (verdict.Outcome, []string) { return a.Outcome, a.Reasons }
+
+// Progress implements Result.
+func (a ManyArms) Progress() (look, looks, pairs int) { return a.Look, a.Looks, a.Pairs }
 
 // Screen has one row per comparison and metric. The first arm of a comparison has the role of base, and the second of head.
 func (a ManyArms) Screen() Screen {

@@ -77,6 +77,10 @@ type Record struct {
 	Promise     *Promise `json:"promise"` // delivery guarantees; null for a probe and in older records
 	Interrupted bool     `json:"interrupted"`
 	Error       *string  `json:"error"`
+	// Cause is the result of Why, for those who read the file. It is missing in a valid record and in older ones.
+	Cause Cause `json:"cause,omitempty"`
+	// ServerOutput is the end of what the server printed. It is kept only if the trial has a fault.
+	ServerOutput string `json:"server_output,omitempty"`
 
 	// How many messages arrived, and how fast.
 	Counts      Counts       `json:"counts"`
@@ -166,7 +170,11 @@ func (r *Record) Outcome() Outcome {
 func (r *Record) ReasonKinds() []string {
 	var kinds []string
 	for _, reason := range r.Reasons {
-		kinds = append(kinds, kindOfReason(reason))
+		kind := kindOfReason(reason)
+		if strings.HasPrefix(kind, "subscriber ") || strings.HasPrefix(kind, "group ") { // names only the witness
+			kind = string(causeSigns[signOf(reason)].cause)
+		}
+		kinds = append(kinds, kind)
 	}
 	if len(kinds) == 0 && r.Error != nil {
 		kinds = append(kinds, kindOfReason(*r.Error))

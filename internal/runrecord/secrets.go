@@ -13,6 +13,7 @@ import (
 func (r *Record) HideSecrets() {
 	r.Reasons = hideEach(r.Reasons, r.Command)
 	r.Warnings = hideEach(r.Warnings, r.Command)
+	r.ServerOutput = secret.Hide(r.ServerOutput, r.Command...)
 	if r.Error != nil {
 		r.Error = new(secret.Hide(*r.Error, r.Command...))
 	}

@@ -209,6 +209,21 @@ func (k *keptServer) runTrial(stop cli.Stops, p *Process) (*Ending, error) {
 // CheckServer makes sure that a message passes through the server that the user has named for the arm, if there is one. Call
 // it once before the first trial.
 func (s *Session) CheckServer(a *Arm) error {
+	return s.check(a, func(t endedTrial) error {
+		hint := cmp.Or(lastHint(t.Output), "try it with latencydemo --"+CheckFlag+" and the same server")
+		return cli.Usagef(hint, "%s", cmp.Or(lastErrorLine(t.Output), "check the server: "+t.Describe(t.process.Timeout)))
+	})
+}
+
+// RecordCheck is CheckServer for an arm whose failure is evidence, not an error. Run records it as the arm's first trial.
+func (s *Session) RecordCheck(a *Arm) error {
+	return s.check(a, func(t endedTrial) error {
+		s.failedChecks = append(s.failedChecks, t)
+		return nil
+	})
+}
+
+func (s *Session) check(a *Arm, failed func(endedTrial) error) error {
 	named := a.Target.Running() || a.Target.Serve != ""
 	if !named || len(s.Launch) > 0 { // the server may be reachable only from the machines of the trials
 		return nil
@@ -216,7 +231,7 @@ func (s *Session) CheckServer(a *Arm) error {
 	if _, _, err := builds.Query(s.Stop.Soft, a.Binary, nil, "--"+CheckFlag, "--version"); err != nil {
 		return s.Stop.Soft.Err() // an older latencydemo, whose first trial tells what is wrong
 	}
-	t := Trial{Arm: a, Slot: Slot{Trial: 1}}
+	t := Trial{Arm: a, Slot: Slot{Trial: 1}, Attempt: 1, Attempts: 1}
 	p := Process{Binary: a.Binary, Args: t.processArgs([]string{"--" + CheckFlag}), Env: a.Environ(), Timeout: s.timeout(t)}
 	e, err := p.Run(s.Stop)
 	switch {
@@ -225,8 +240,7 @@ func (s *Session) CheckServer(a *Arm) error {
 	case e.ExitCode == 0:
 		return nil
 	}
-	hint := cmp.Or(lastHint(e.Output), "try it with latencydemo --"+CheckFlag+" and the same server")
-	return cli.Usagef(hint, "%s", cmp.Or(lastErrorLine(e.Output), "check the server: "+e.Describe(p.Timeout)))
+	return failed(endedTrial{Trial: t, process: p, Ending: e})
 }
 
 // goneServerError returns an error if t found no server at the address of a running one. All further trials would fail in

@@ -44,10 +44,11 @@ type Session struct {
 	Done      []Done              // finished trials, in order, except superseded ones
 	Sentinels []*runrecord.Record // results of the machine speed tests
 
-	calibration *runrecord.Calibration // nil if the session is not calibrated
-	kept        map[*Arm]*keptServer   // the servers that are up, with KeepServer
-	lastOrder   int                    // Record.Order of the latest record
-	runErr      error                  // set by FailOn; Run stops once it is non-nil
+	calibration  *runrecord.Calibration // nil if the session is not calibrated
+	kept         map[*Arm]*keptServer   // the servers that are up, with KeepServer
+	failedChecks []endedTrial           // of RecordCheck, until Run has saved them
+	lastOrder    int                    // Record.Order of the latest record
+	runErr       error                  // set by FailOn; Run stops once it is non-nil
 }
 
 // Design decides which trial comes next. The answer depends only on the trials that have run, so a
@@ -67,6 +68,10 @@ func (s *Session) Run(d Design) error {
 	}
 	// Trials can run without a calibration. SessionReader reports a damaged file later.
 	s.calibration, _ = runrecord.ReadCalibration(s.Session)
+	for i := range s.failedChecks {
+		s.FailOn(s.save(&s.failedChecks[i], sentinelReading{}, 1))
+	}
+	s.failedChecks = nil
 	for s.runErr == nil && s.Stop.Soft.Err() == nil {
 		t, more := d.Next(s.Done)
 		if !more || s.runErr != nil { // Next may have called FailOn

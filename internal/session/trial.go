@@ -219,6 +219,7 @@ func (s *Session) saveRecord(t Trial, r *runrecord.Record) error {
 	s.lastOrder++
 	r.Order = new(s.lastOrder)
 	s.label(r, t)
+	r.Cause, _ = r.Why() // the session may have added a reason
 	return runrecord.Append(s.recordsFile(), r)
 }
 

@@ -3,6 +3,7 @@ package session
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -37,10 +38,15 @@ func (s *Session) recordOf(t *endedTrial) (*runrecord.Record, error) {
 		r.Error = &failure
 		r.Reasons = append(r.Reasons, failure)
 	}
+	if cause, _ := r.Why(); cause == runrecord.CauseCrash && r.LastOutput() == "" { // Felix's broker prints to the trial's output
+		r.ServerOutput = excerpt(recordLines.ReplaceAll(t.Output, nil))
+	}
 	r.Case.Key = cell.Key() // the cell's key also names the varied sizes, which latencydemo does not know
 	t.setBuilds(r)
 	return r, nil
 }
+
+var recordLines = regexp.MustCompile(`(?m)^\{"schema".*$`)
 
 // stoppedByUser reports whether t ended because the user stopped the session.
 func (s *Session) stoppedByUser(t *endedTrial) bool {

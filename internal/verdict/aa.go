@@ -3,6 +3,7 @@ package verdict
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"felix/internal/runrecord"
 	"felix/internal/stat"
@@ -24,6 +25,27 @@ type AAResult struct {
 
 	Outcome Outcome  `json:"outcome"` // fail if any gate failed, pass if all passed
 	Reasons []string `json:"reasons"`
+	Faults  Faults   `json:"faults,omitempty"` // of all pairs, also those of no gate
+}
+
+// ExitCode returns the process exit code for r.Outcome. The policy p cannot pass a build with a fault, on whichever side.
+func (r *AAResult) ExitCode(p OnInconclusive) int {
+	if len(r.Faults) > 0 && p == PassInconclusive {
+		p = Neutral
+	}
+	return p.ExitCode(r.Outcome, nil)
+}
+
+// addFaults keeps a build with a fault from passing. Base is that build too, so nothing is mended.
+func (r *AAResult) addFaults(faults Faults) {
+	var first []string
+	for _, f := range faults {
+		first = append(first, f.String())
+	}
+	r.Reasons = append(first, slices.DeleteFunc(r.Reasons, func(reason string) bool { return slices.Contains(first, reason) })...)
+	if r.Faults = faults; len(faults) > 0 && r.Outcome == Pass {
+		r.Outcome = Inconclusive
+	}
 }
 
 // MetricNoise describes how much a metric differs within a pair: two back-to-back trials of one build.
@@ -77,6 +99,7 @@ func AA(spec Spec, cells []Cell) AAResult {
 	spec.NoiseFloor = nil // AA measures a new floor
 	spec.Waivers = nil    // nothing got worse
 	spec.Limits = nil     // a broken limit is no false alarm
+	spec.Overtime = false // each gate has its pairs
 	resolved, v, err := newVerdict(spec)
 	if err != nil {
 		return AAResult{Outcome: CannotJudge, Reasons: v.Reasons}
@@ -87,6 +110,7 @@ func AA(spec Spec, cells []Cell) AAResult {
 		r.Gates = append(r.Gates, Gate(spec, gateCells))
 	}
 	r.countOutcomes()
+	r.addFaults(resolved.findFaults(cells, r.Outcome))
 	r.measureNoise(&resolved, cells)
 	return r
 }

@@ -51,6 +51,11 @@ func TestAAOutcomes(t *testing.T) {
 		{"one look", shifted(12, 0, throughputCase).cells, 1, 1, verdict.Pass},
 		{"not even that", shifted(11, 0, throughputCase).cells, 1, 0, verdict.CannotJudge},
 		{"nothing", nil, 1, 0, verdict.CannotJudge},
+		{"a crash as base", shifted(30, 0, throughputCase).each(func(i int, p *verdict.Pair) {
+			if i == 7 {
+				crash(p.Base)
+			}
+		}).cells, 1, 1, verdict.Inconclusive},
 		{"not equal at all", shifted(60, 0.3, throughputCase).cells, 2, 2, verdict.Fail},
 	} {
 		r := verdict.AA(verdict.Spec{}, tt.cells)

@@ -18,6 +18,10 @@ type ArmsVerdict struct {
 	Arms        []string     `json:"arms"`
 	Comparisons []Comparison `json:"comparisons"` // in the order (1st, 2nd), (1st, 3rd), ..., (2nd, 3rd), ...
 
+	// Faults holds those of each arm against the first. Wanted is as in Verdict.
+	Faults Faults   `json:"faults,omitempty"`
+	Wanted []string `json:"-"`
+
 	// Except for Tests, these have the same meaning as in Verdict.
 	Look         int            `json:"look"`
 	Looks        int            `json:"looks"`
@@ -30,9 +34,9 @@ type ArmsVerdict struct {
 
 // ExitCode returns the process exit code for v.Outcome. For an inconclusive outcome, v.Inconclusive
 // chooses the code.
-func (v *ArmsVerdict) ExitCode() int { return v.Inconclusive.ExitCode(v.Outcome) }
+func (v *ArmsVerdict) ExitCode() int { return v.Inconclusive.ExitCode(v.Outcome, v.Faults) }
 
-// JudgeArms compares every two arms in every cell. It uses the first spec.Looks[look] rounds.
+// JudgeArms compares the measured values of every two arms in every cell. It uses the first spec.Looks[look] rounds.
 //
 // The first arm is the reference: the outcome is Fail if another arm is worse than the first. A
 // difference between two other arms is only reported. Otherwise the outcome is Pass once no metric of
@@ -57,37 +61,85 @@ func JudgeArms(spec Spec, arms []string, cells []ArmCell, look int) ArmsVerdict 
 	return v
 }
 
-// GateArms judges every look that has enough rounds, in order, as Gate does for two arms.
+// GateArms is Gate for several arms. Each arm's faults are weighed against those of the first.
 func GateArms(spec Spec, arms []string, cells []ArmCell) ArmsVerdict {
-	resolved, _, err := newVerdict(spec)
-	if err != nil || len(arms) < 2 {
+	return decideArms(spec, arms, cells, true)
+}
+
+// NextArms is Next for several arms.
+func NextArms(spec Spec, arms []string, cells []ArmCell) ArmsVerdict {
+	return decideArms(spec, arms, cells, false)
+}
+
+func decideArms(spec Spec, arms []string, cells []ArmCell, ended bool) ArmsVerdict {
+	s, v, err := newArmsVerdict(spec, arms)
+	if err != nil || checkArmsInput(&s, arms, 0) != nil {
 		return JudgeArms(spec, arms, cells, 0) // JudgeArms reports the invalid input
 	}
-	rounds := completeRounds(arms, cells)
-	v := JudgeArms(spec, arms, cells, 0) // also reports if there are too few rounds for the first look
-	for look := 1; look < len(resolved.Looks) && v.Outcome == Continue; look++ {
-		if rounds < resolved.Looks[look] {
-			v.endBeforeLastLook()
-			break
-		}
-		v = JudgeArms(spec, arms, cells, look)
+	v.judgeLooks(&s, cells)
+	faults := map[string]Faults{}
+	for _, arm := range arms[1:] {
+		paired := between(cells, arms[0], arm)
+		faults[arm] = s.findFaults(paired, v.Outcome)
+		v.Wanted = append(v.Wanted, faults[arm].wanted(v.Outcome, cellNames(paired))...)
+		ended = ended || faults[arm].certain()
+	}
+	if !ended && len(v.Wanted) > 0 {
+		v.Outcome = Continue
+		return v
+	}
+	switch v.Wanted = nil; {
+	case v.Outcome == Continue && v.Look == 0:
+		v = JudgeArms(spec, arms, cells, 0) // says that there are too few rounds
+	case v.Outcome == Continue:
+		v.endBeforeLastLook()
+	}
+	for _, arm := range arms[1:] {
+		v.addFaults(arm, faults[arm])
 	}
 	return v
 }
 
-// EarlyArms reports whether some comparison cannot be judged however many rounds follow. If so, v gives
-// the reasons.
-func EarlyArms(spec Spec, arms []string, cells []ArmCell) (v ArmsVerdict, decided bool) {
-	for i, b := range arms {
-		for _, a := range arms[:i] {
-			early, isFinal := DecideEarly(spec, between(cells, a, b))
-			if isFinal && early.Outcome == CannotJudge {
-				reasons := withArmNames(a, b, early.Reasons)
-				return BrokenArms(spec, arms, reasons...), true
+// judgeLooks is Spec.judgeLooks for several arms.
+func (v *ArmsVerdict) judgeLooks(s *Spec, cells []ArmCell) {
+	v.Outcome = Continue
+	rounds, look := completeRounds(v.Arms, cells), 0
+	for ; v.Outcome == Continue && rounds >= s.Looks[look]; look++ {
+		*v = JudgeArms(*s, v.Arms, cells, look)
+	}
+	for i, a := range v.Arms {
+		for _, b := range v.Arms[i+1:] {
+			if v.Outcome != Continue {
+				return
+			}
+			early, decided := s.judgeBefore(between(cells, a, b), look)
+			if decided && (early.Outcome == CannotJudge || early.Outcome == Fail && i == 0) {
+				*v = BrokenArms(*s, v.Arms, withArmNames(a, b, early.Reasons)...)
+				v.Outcome, v.Pairs, v.Comparisons = early.Outcome, early.Pairs, []Comparison{{A: a, B: b, Verdict: early}}
 			}
 		}
 	}
-	return ArmsVerdict{}, false
+}
+
+// addFaults lets the faults of an arm overrule its comparison with the first arm, and the outcome.
+func (v *ArmsVerdict) addFaults(arm string, faults Faults) {
+	if len(faults) == 0 {
+		return
+	}
+	i := slices.IndexFunc(v.Comparisons, func(c Comparison) bool { return c.A == v.Arms[0] && c.B == arm })
+	if i < 0 {
+		i, v.Comparisons = len(v.Comparisons), append(v.Comparisons, Comparison{A: v.Arms[0], B: arm})
+	}
+	c := &v.Comparisons[i].Verdict
+	c.Faults, c.Notes = faults, append(faults.mended(), c.Notes...)
+	c.Outcome, c.Reasons = faults.overrule(c.Outcome, c.Reasons)
+
+	outcome, reasons := faults.overrule(v.Outcome, nil)
+	if outcome != v.Outcome && v.Outcome == CannotJudge { // the faults explain why
+		v.Reasons = nil
+	}
+	v.Outcome, v.Faults = outcome, append(v.Faults, faults...)
+	v.Reasons = append(withArmNames(v.Arms[0], arm, reasons), v.Reasons...)
 }
 
 // BrokenArms returns the verdict CannotJudge, with the reasons, for input that cannot be compared.
@@ -154,9 +206,7 @@ func (v *ArmsVerdict) compareAll(s *Spec, cells []ArmCell) (problems []string) {
 			c.Verdict.Look = v.Look
 			c.Verdict.Pairs = v.Pairs
 			c.test(s, between(cells, a, b))
-			// At this stage, arm a can only have failed through invalid trials. Those trials also spoil
-			// this comparison, but must not turn the failure into CannotJudge.
-			if c.Verdict.Outcome == CannotJudge && !v.hasFailed(a) {
+			if c.Verdict.Outcome == CannotJudge {
 				problems = append(problems, withArmNames(a, b, c.Verdict.Reasons)...)
 			}
 			v.Comparisons = append(v.Comparisons, c)
@@ -200,8 +250,6 @@ func (v *ArmsVerdict) setOutcome(s *Spec) {
 	for i := range v.Comparisons {
 		c := &v.Comparisons[i]
 		switch c.Verdict.Outcome {
-		case CannotJudge: // the trials of A are invalid, so A has failed already
-			continue
 		case Inconclusive: // the machine changed, or the arms were measured by different benchmark code
 			anyUntested = true
 		case Continue: // the metrics were tested

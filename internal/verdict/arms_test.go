@@ -92,9 +92,16 @@ func TestArmsOutcomes(t *testing.T) {
 		{"ends early", verdict.Spec{}, threeArms, rounds(t, 14, 0.3, rand.New(rand.NewPCG(3, 3)), none, threeArms...), verdict.Inconclusive, []string{"measuring ended after interim analysis 1 of 3"}},
 		{"hosts", verdict.Spec{}, threeArms, change(quiet(30), func(r *runrecord.Record) { r.Host.Fingerprint = *r.Arm }), verdict.CannotJudge, []string{"different hosts"}},
 		{"losing messages in one arm", verdict.Spec{}, threeArms, change(quiet(30), func(r *runrecord.Record) { r.Valid = *r.Arm != "fix" }),
-			verdict.Fail, []string{"fix against before: invalid only in head"}},
+			verdict.Fail, []string{"fix against before: ", "unexplained: 30 of 31 trials of head, 0 of base"}},
 		{"losing messages in the last arm", verdict.Spec{}, threeArms, change(quiet(30), func(r *runrecord.Record) { r.Valid = *r.Arm != "reverted" }),
-			verdict.Fail, []string{"reverted against before: invalid only in head"}},
+			verdict.Fail, []string{"reverted against before: ", "unexplained: 30 of 31 trials of head"}},
+		{"one crash in an arm", verdict.Spec{}, threeArms, change(quiet(30), func(r *runrecord.Record) {
+			if *r.Arm == "fix" && *r.Pair == 30 && r.Case.Key == latencyCase.Key {
+				crash(r)
+			}
+		}), verdict.Inconclusive, []string{"fix against before: ", "crash: 1 of 31"}},
+		{"an arm is grossly slower", verdict.Spec{}, threeArms, rounds(t, 4, 0.02, rand.New(rand.NewPCG(3, 3)), map[string]float64{"reverted": 1}, threeArms...),
+			verdict.Fail, []string{"reverted against before: slower", "times as bad"}},
 		{"waivers", verdict.Spec{Waivers: []verdict.Waiver{{}}}, threeArms, quiet(30), verdict.CannotJudge, []string{"waiver"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

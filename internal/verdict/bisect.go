@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -82,14 +83,14 @@ func (r *Regression) sideOfMetric(e *examinedCell, level float64) (side Side, su
 	return SideUnknown, summary
 }
 
-// sideOfFaults is SideOf for faulty (slow or invalid) trials. It tests whether head's trials are much
+// sideOfFaults is SideOf for faulty trials. It tests whether head's trials are much
 // more likely at the fault rate of the bad commit than at that of the good commit, or the reverse.
 //
 // Source: the sequential probability ratio test; Wald, Sequential Tests of Statistical Hypotheses,
 // Annals of Mathematical Statistics 16 (1945).
 func (r *Regression) sideOfFaults(e *examinedCell, level float64) (side Side, summary string) {
 	faulty, total := r.countFaulty(e)
-	fault := "invalid"
+	fault := "faulty"
 	if r.SlowFrom > 0 {
 		fault = "slow"
 	}
@@ -124,26 +125,27 @@ func (r *Regression) CanBeRuledOut(pairs int, level float64) bool {
 // faultRates returns the fraction of faulty trials at the good and at the bad commit. The rates are
 // kept away from 0 and 1, where a single trial would decide the test.
 func (r *Regression) faultRates() (good, bad float64) {
-	const minRate, maxRate = 0.05, 0.95
+	minRate, maxRate := 0.05, 0.95
+	if r.SlowFrom == 0 { // unlike a slow trial, a fault is not the machine's doing
+		minRate = 0.005
+	}
 	return max(r.FaultyGood, minRate), min(r.FaultyBad, maxRate)
 }
 
 // countFaulty returns how many trials of head were faulty, and how many could have been. Trials that share a server process
 // count as one, which is faulty if any of them is.
 func (r *Regression) countFaulty(e *examinedCell) (faulty, total int) {
-	metric := e.mainMetric()
+	metric := cmp.Or(r.SlowIn, e.mainMetric())
 	var all, faults stat.Blocks
-	for _, p := range e.pairs {
+	for _, p := range e.cell.Pairs {
 		trial := p.Head
 		switch {
-		case trial == nil || trial.Interrupted || trial.Error != nil:
-			continue
-		case r.SlowFrom == 0: // the fault is an invalid trial
+		case r.SlowFrom == 0 && trial.HasFault():
 			all.Add(trial.ServerID)
-			if !trial.Valid {
-				faults.Add(trial.ServerID)
-			}
-		case trial.Valid: // only the speed of a valid trial counts
+			faults.Add(trial.ServerID)
+		case r.SlowFrom == 0 && isValid(trial):
+			all.Add(trial.ServerID)
+		case isValid(trial) && !p.Discarded: // only the speed of a valid trial counts
 			all.Add(trial.ServerID)
 			if metric.Speed(metric.Value(trial)) < metric.Speed(r.SlowFrom) {
 				faults.Add(trial.ServerID)
@@ -160,9 +162,9 @@ func (r *Regression) countFaulty(e *examinedCell) (faulty, total int) {
 //
 //   - Metric is set: that metric got worse.
 //   - SlowFrom is set: more trials are unusually slow.
-//   - Neither is set: more trials are invalid.
+//   - Neither is set: more trials have a fault of the system.
 //
-// In the last two kinds, a slow or invalid trial is called faulty.
+// In the last two kinds, such a trial is called faulty.
 type Regression struct {
 	Cell   string           `json:"cell"` // the benchmark case that shows the regression
 	Metric runrecord.Metric `json:"metric,omitempty"`
@@ -171,6 +173,8 @@ type Regression struct {
 	FaultyBad  float64 `json:"faulty_bad,omitempty"`  // fraction of faulty trials at the bad commit
 	FaultyGood float64 `json:"faulty_good,omitempty"` // fraction of faulty trials at the good commit
 	SlowFrom   float64 `json:"slow_from,omitempty"`   // value of the case's main metric beyond which a trial is slow
+
+	SlowIn runrecord.Metric `json:"slow_in,omitempty"` // replaces the main metric for SlowFrom
 }
 
 // Check returns an error if a regression that was read from a file is none that Verdict.Regression returns.
@@ -198,11 +202,11 @@ func (r *Regression) String() string {
 		return fmt.Sprintf("%s: %s of the trials are slow, and %s before",
 			r.Cell, percent3(r.FaultyBad), percent3(r.FaultyGood))
 	}
-	return fmt.Sprintf("%s: %s of the trials are invalid", r.Cell, percent3(r.FaultyBad))
+	return fmt.Sprintf("%s: %s of the trials have a fault", r.Cell, percent3(r.FaultyBad))
 }
 
 // Regression picks the regression of a failed verdict that is easiest to detect again: preferably a
-// metric, then slow trials, then invalid trials. It returns false if the verdict has no regression.
+// metric, then slow trials, then faults. It returns false if the verdict has no regression.
 func (v *Verdict) Regression() (r Regression, found bool) {
 	if v.Outcome != Fail {
 		return Regression{}, false
@@ -213,7 +217,7 @@ func (v *Verdict) Regression() (r Regression, found bool) {
 	if r, found = firstNewSlowMode(v.Modes); found {
 		return r, true
 	}
-	return mostInvalidTrials(v.Dropped)
+	return mostFaults(v.Faults)
 }
 
 // clearestFailedMetric picks the failed metric whose change is largest relative to its noise, because
@@ -253,14 +257,12 @@ func firstNewSlowMode(modes []SlowModeResult) (r Regression, found bool) {
 	return Regression{}, false
 }
 
-// mostInvalidTrials picks the cell in which the bad commit has the largest fraction of invalid trials.
-func mostInvalidTrials(cells []CellDrops) (r Regression, found bool) {
-	for i := range cells {
-		d := &cells[i]
-		invalidShare := float64(d.Head.Invalid) / float64(max(1, d.Pairs))
-		if invalidShare > r.FaultyBad {
-			r = Regression{Cell: d.Cell, FaultyBad: invalidShare}
-			found = true
+// mostFaults picks the cell in which the share of faulty trials has grown most.
+func mostFaults(faults Faults) (r Regression, found bool) {
+	for _, f := range faults {
+		good, bad := float64(f.Base)/float64(f.Trials), float64(f.Head)/float64(f.Trials)
+		if bad-good > r.FaultyBad-r.FaultyGood {
+			r, found = Regression{Cell: f.Cell, FaultyBad: bad, FaultyGood: good, SlowFrom: f.Limit, SlowIn: f.Metric}, true
 		}
 	}
 	return r, found

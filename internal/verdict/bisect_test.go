@@ -21,7 +21,8 @@ func TestRegressionIsRecognised(t *testing.T) {
 	}{
 		{name: "20 % less rate, sd 5 %", bad: world{sd: 0.05, effect: one(1.2)}, metric: runrecord.DeliveredBytesPerSec},
 		{name: "p99 40 % worse and rate 20 %, sd 10 %", bad: world{sd: 0.1, effect: [2][2]float64{{math.Log(1.2), 0}, {0, math.Log(1.4)}}}, metric: runrecord.P99},
-		{name: "every trial is invalid", bad: world{sd: 0.05, invalid: [2]float64{0, 1}}},
+		{name: "every trial loses messages", bad: world{sd: 0.05, faulty: [2]float64{0, 1}}},
+		{name: "a third of the trials lose messages, and some are disturbed", bad: world{sd: 0.05, faulty: [2]float64{0, 0.33}, invalid: [2]float64{0.03, 0.03}}},
 		{name: "half of the trials are slow", bad: world{sd: 0.02, slow: [2]float64{0, 0.5}, slowBy: math.Log(3)}, slow: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -36,7 +37,7 @@ func TestRegressionIsRecognised(t *testing.T) {
 			}
 			looks, level := verdict.StepLooks(16)
 			good := tt.bad
-			good.effect, good.invalid[1], good.slow[1] = [2][2]float64{}, good.invalid[0], good.slow[0]
+			good.effect, good.faulty[1], good.slow[1] = [2][2]float64{}, good.faulty[0], good.slow[0]
 			const n = 400
 			for want, w := range map[verdict.Side]*world{verdict.SideGood: &good, verdict.SideBad: &tt.bad} {
 				got, pairs := map[verdict.Side]int{}, 0

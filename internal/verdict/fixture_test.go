@@ -55,6 +55,19 @@ func set(r *runrecord.Record, d1, d2 float64) {
 	*e.P999Ns, *e.MaxNs = int64(5e6*math.Exp(d2)), int64(20e6*math.Exp(d2))
 }
 
+func spoil(r *runrecord.Record, reason string) { r.Valid, r.Reasons = false, append(r.Reasons, reason) }
+
+func disturb(r *runrecord.Record) {
+	spoil(r, "suspended: a process did not run for a while: pub for 1s")
+}
+func lose(r *runrecord.Record) { spoil(r, "subscriber 0.0: 50 of 1000 expected messages unaccounted") }
+
+// crash replaces r by the record of a trial that left no result.
+func crash(r *runrecord.Record) {
+	const reason = "no result: signal: killed"
+	*r = runrecord.Record{Arm: r.Arm, Kind: r.Kind, Case: r.Case, Error: ptr(reason + "\nlistening\nout of memory"), Reasons: []string{reason}}
+}
+
 // simulated holds the pairs of a session in memory. Simulations reuse its records with new values.
 type simulated struct{ cells []verdict.Cell }
 
@@ -86,7 +99,8 @@ type world struct {
 	slow     [2]float64    // chance of a slow trial in base and head, for the first metric of the first cell
 	slowBy   float64       // how much slower such a trial is
 	sentinel float64       // how much slower the sentinel is beside head
-	invalid  [2]float64    // chance of an invalid trial
+	invalid  [2]float64    // chance of a disturbed trial
+	faulty   [2]float64    // chance of a trial that loses messages
 }
 
 // fill sets the values of all records. The arms run in the order that Orders returns.
@@ -109,7 +123,12 @@ func (g *simulated) fill(w *world, rng *rand.Rand, seed uint64) {
 					d[0] += w.slowBy
 				}
 				set(r, d[0], d[1])
-				r.Valid = !(rng.Float64() < w.invalid[side])
+				r.Valid, r.Reasons = true, nil
+				if x := rng.Float64(); x < w.invalid[side] {
+					disturb(r)
+				} else if x < w.invalid[side]+w.faulty[side] {
+					lose(r)
+				}
 			}
 			for s := range p.Sentinels {
 				p.Sentinels[s].Base, p.Sentinels[s].Head = math.Exp(0.02*rng.NormFloat64()), math.Exp(0.02*rng.NormFloat64()-w.sentinel)

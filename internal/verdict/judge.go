@@ -8,40 +8,16 @@ import (
 	"felix/internal/stat"
 )
 
-// Judge decides whether head is worse than base.
-//
-// Judge uses the first spec.Looks[look] pairs of each cell, and ignores the results of earlier looks.
-// With spec.Retire it repeats those looks, which say how many pairs each cell has and may be final themselves.
-// At or beyond the last look, the outcome is never Continue.
-//
-// The first of these rules that applies decides the outcome:
+// judge returns the verdict of one look on the measured values, given the cells that have retired before it. It uses the first
+// s.Looks[lookIndex] pairs of each other cell. The first of these rules that applies decides the outcome:
 //
 //  1. The trials are not comparable, for example because they ran on different hosts: CannotJudge.
 //  2. Base and head were measured by different benchmark code: Inconclusive.
-//  3. Trials are invalid only in head: Fail.
-//  4. Too many pairs were dropped: CannotJudge.
-//  5. The machine changed speed between base and head: Inconclusive.
-//  6. A metric is significantly worse or beyond a limit, or head has significantly more slow trials: Fail.
-//  7. Every metric is significantly below the pass margin and within its limits: Pass.
-//  8. Otherwise: Continue, or Inconclusive at the last look.
-func Judge(spec Spec, cells []Cell, look int) Verdict {
-	resolved, v, err := newVerdict(spec)
-	if err != nil {
-		return v
-	}
-	if look < 0 {
-		return v.cannotJudge(fmt.Sprintf("look %d: want 0 or more", look))
-	}
-	lookIndex := min(look, len(resolved.Looks)-1)
-	for earlier := 0; resolved.Retire && earlier < lookIndex; earlier++ {
-		if v = resolved.judge(cells, earlier, v.Retired); v.Outcome != Continue {
-			return v
-		}
-	}
-	return resolved.judge(cells, lookIndex, v.Retired)
-}
-
-// judge returns the verdict of one look, given the cells that have retired before it.
+//  3. Too many pairs were dropped: CannotJudge.
+//  4. The machine changed speed between base and head: Inconclusive.
+//  5. A metric is significantly worse or beyond a limit, or head has significantly more slow trials: Fail.
+//  6. Every metric is significantly below the pass margin and within its limits: Pass.
+//  7. Otherwise: Continue, or Inconclusive at the last look.
 func (s *Spec) judge(cells []Cell, lookIndex int, retired []Retired) Verdict {
 	_, v, _ := newVerdict(*s) // s is resolved already, so there is no error
 	v.Retired = slices.Clone(retired)
@@ -110,6 +86,7 @@ func newVerdict(spec Spec) (Spec, Verdict, error) {
 		return resolved, v.cannotJudge(err.Error()), err
 	}
 	v.Level = resolved.level()
+	v.Notes = resolved.expiredWaivers()
 	return resolved, v, nil
 }
 
@@ -239,11 +216,11 @@ func (v *Verdict) setOutcomes(s *Spec) {
 	for i := range v.Metrics {
 		r := &v.Metrics[i]
 		mayStillFail := s.Retire && !v.isLastLook() && (float64(r.Worse) >= r.FailMargin || r.N < s.MinPairs(v.Tests))
-		r.Outcome = outcome(s.significant(r.PWorse), s.significant(r.PLess) && !mayStillFail)
+		r.Outcome = outcome(s.significant(r.PWorse), s.significant(r.PLess) && !mayStillFail || v.HasRetired(r.Cell))
 	}
 	for i := range v.Limits {
 		r := &v.Limits[i]
-		r.Outcome = outcome(s.significant(r.PBeyond), s.significant(r.PWithin))
+		r.Outcome = outcome(s.significant(r.PBeyond), s.significant(r.PWithin) || v.HasRetired(r.Cell))
 	}
 	switch {
 	case anyFailed || v.hasNewSlowMode():
@@ -254,114 +231,6 @@ func (v *Verdict) setOutcomes(s *Spec) {
 		v.Outcome = Pass
 	}
 }
-
-// Gate decides whether head is worse than base.
-//
-// spec.Looks lists the pair counts at which to attempt a decision, such as 12, 20 and 30. Gate calls
-// Judge at each of these looks and returns the first verdict that is not Continue.
-//
-// If the pairs run out before the last look, for example because time is up, the outcome is
-// Inconclusive, with the results of the last complete look. If not even the first look is complete,
-// the outcome is CannotJudge.
-func Gate(spec Spec, cells []Cell) Verdict {
-	resolved, v, err := newVerdict(spec)
-	if err != nil {
-		return v
-	}
-	pairs := completePairs(cells)
-	if firstLook := resolved.Looks[0]; pairs < firstLook {
-		if _, decided := v.examineCells(&resolved, cells, firstLook, resolved.dropBase(firstLook)); decided {
-			return v // there is a worse problem than too few pairs
-		}
-		v.TooEarly = true
-		return v.cannotJudge(fmt.Sprintf("too few pairs: %d, but the first analysis needs %d", pairs, firstLook))
-	}
-
-	for look, plannedPairs := range resolved.Looks {
-		if completePairs(v.active(cells)) < plannedPairs {
-			break
-		}
-		v = resolved.judge(cells, look, v.Retired)
-		if v.Outcome != Continue {
-			return v
-		}
-	}
-
-	// The pairs ran out between two looks. Those after the last complete look may still decide.
-	if early, decided := DecideEarly(resolved, cells); decided {
-		return early
-	}
-	v.Outcome = Inconclusive
-	v.Reasons = append(v.Reasons, fmt.Sprintf("measuring ended after interim analysis %d of %d", v.Look, v.Looks))
-	v.finish(&resolved)
-	return v
-}
-
-// DecideEarly reports whether the pairs so far already decide the gate, so that the caller can stop measuring
-// before the next look. If decided is true, v is the final verdict. The gate ends early if:
-//
-//   - the spec is invalid,
-//   - the trials cannot be compared, for example because they ran on different hosts,
-//   - at least five trials are invalid in head and none in base, or
-//   - so many pairs were dropped that the next look cannot be judged.
-//
-// If DecideEarly returns false, Judge may still refuse at the next look for other reasons.
-func DecideEarly(spec Spec, cells []Cell) (v Verdict, decided bool) {
-	resolved, v, err := newVerdict(spec)
-	if err != nil {
-		return v, true
-	}
-	var examined []examinedCell
-	mostPairs := 0
-	for i := range cells {
-		e := resolved.examine(&cells[i], allPairs)
-		if len(e.pairs) == 0 {
-			continue
-		}
-		examined = append(examined, e)
-		v.Dropped = append(v.Dropped, e.drops)
-		mostPairs = max(mostPairs, len(e.pairs))
-	}
-	if v.checkComparable(&resolved, examined) || v.checkHeadValid(examined) {
-		return v, true
-	}
-
-	lookPairs := resolved.dropBase(resolved.pairsAtNextLook(mostPairs))
-	for i := range examined {
-		if resolved.dropsEndGate(&examined[i].drops, lookPairs) {
-			reasons := resolved.tooManyDropped(examined, lookPairs)
-			return v.cannotJudge(reasons...), true
-		}
-	}
-	return v, false
-}
-
-// pairsAtNextLook returns the pair count of the first look that needs at least the given number of
-// pairs, or else that of the last look.
-func (s *Spec) pairsAtNextLook(pairs int) int {
-	for _, plannedPairs := range s.Looks {
-		if plannedPairs >= pairs {
-			return plannedPairs
-		}
-	}
-	return s.lastLook()
-}
-
-// dropsEndGate reports whether a cell has dropped so many pairs that measuring should stop before the
-// look at lookPairs.
-func (s *Spec) dropsEndGate(d *CellDrops, lookPairs int) bool {
-	if !s.exceedsMaxDropped(d.Dropped, max(lookPairs, d.Pairs)) {
-		return false
-	}
-	// If invalid trials of head are the only cause, keep measuring until the look: a few more would fail
-	// the gate, and Fail is more informative than CannotJudge.
-	onlyHeadInvalid := d.Base.Invalid == 0 && !d.Base.lacksResults() && !d.Head.lacksResults()
-	lookReached := d.Pairs >= lookPairs
-	return lookReached || !onlyHeadInvalid
-}
-
-// lacksResults reports whether a trial of the arm left no result, as opposed to an invalid one.
-func (a *ArmDrops) lacksResults() bool { return a.Failed > 0 || a.Interrupted > 0 || a.Missing > 0 }
 
 // completePairs returns the minimum number of complete pairs in any cell. It skips cells that lack
 // trials of base or of head.

@@ -82,8 +82,8 @@ func TestBlocksCountOnce(t *testing.T) {
 		spoil func(*runrecord.Record) // is applied to the first two blocks of head
 		want  verdict.Outcome
 	}{
-		{"two processes with invalid trials", pairs, func(r *runrecord.Record) { r.Valid = false }, verdict.Pass},
-		{"two slow processes", pairs, func(r *runrecord.Record) { set(r, 2, 2) }, verdict.Inconclusive},
+		{"two disturbed processes", pairs, disturb, verdict.Pass},
+		{"two slow processes", pairs, func(r *runrecord.Record) { set(r, 1, 1) }, verdict.Inconclusive},
 		{"too few blocks", 4 * pairsPerBlock, func(*runrecord.Record) {}, verdict.CannotJudge},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -31,7 +31,6 @@ func (v *Verdict) examineCells(s *Spec, cells []Cell, plannedPairs, dropBase int
 
 	decided = v.checkTestCount(s, examined) ||
 		v.checkComparable(s, examined) ||
-		v.checkHeadValid(examined) ||
 		v.checkDroppedPairs(s, examined, dropBase)
 	if decided {
 		return nil, true
@@ -82,17 +81,6 @@ func (v *Verdict) checkComparable(s *Spec, examined []examinedCell) (decided boo
 	return false
 }
 
-// checkHeadValid fails the gate if trials are invalid only in head.
-func (v *Verdict) checkHeadValid(examined []examinedCell) (decided bool) {
-	reason, found := headInvalid(examined)
-	if !found {
-		return false
-	}
-	v.Outcome = Fail
-	v.Reasons = append(v.Reasons, reason)
-	return true
-}
-
 // checkDroppedPairs requires that no cell has dropped more than s.MaxDropped of its planned pairs.
 func (v *Verdict) checkDroppedPairs(s *Spec, examined []examinedCell, plannedPairs int) (decided bool) {
 	reasons := s.tooManyDropped(examined, plannedPairs)
@@ -112,6 +100,10 @@ func (v *Verdict) collectValues(s *Spec, examined []examinedCell) (values []pair
 		v.cannotJudge(problems...)
 		return nil, true
 	}
+	for i := range examined {
+		v.NotJudged += len(examined[i].gated)
+	}
+	v.NotJudged -= len(values)
 	return values, false
 }
 

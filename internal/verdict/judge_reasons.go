@@ -2,7 +2,6 @@ package verdict
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 
 	"felix/internal/runrecord"
@@ -10,7 +9,7 @@ import (
 )
 
 // finish completes a verdict whose metrics have been tested and after which no look follows. It adds
-// the sentences that explain the outcome, and checks that every waiver was needed.
+// the sentences that explain the outcome, and warns of waivers that were not needed.
 func (v *Verdict) finish(s *Spec) {
 	for i := range v.Metrics {
 		r := &v.Metrics[i]
@@ -27,10 +26,13 @@ func (v *Verdict) finish(s *Spec) {
 	v.addLimitReasons()
 	v.addSlowModeReasons()
 	if v.Outcome == Pass {
-		v.Reasons = append(v.Reasons, fmt.Sprintf(
-			"all %d metrics are significantly within their pass margins, each at level %.3g", len(v.Metrics), v.Level))
+		reason := fmt.Sprintf("all %d metrics are significantly within their pass margins, each at level %.3g", len(v.Metrics), v.Level)
+		if v.NotJudged > 0 {
+			reason += fmt.Sprintf("; %d more could not be judged", v.NotJudged)
+		}
+		v.Reasons = append(v.Reasons, reason)
 	}
-	v.rejectUnneededWaivers(s)
+	v.warnOfUnneededWaivers(s)
 }
 
 func (v *Verdict) failedMetricReason(r *MetricResult) string {
@@ -67,40 +69,6 @@ func (v *Verdict) addSlowModeReasons() {
 			v.Reasons = append(v.Reasons, "a new slow mode: "+mode.String())
 		}
 	}
-}
-
-// rejectUnneededWaivers sets CannotJudge if a waiver accepts a regression that does not exist. A failed
-// gate keeps its outcome and only gets a note, because the regression matters more.
-func (v *Verdict) rejectUnneededWaivers(s *Spec) {
-	var unneeded []string
-	for i := range s.Waivers {
-		if reason := v.whyUnneeded(&s.Waivers[i]); reason != "" {
-			unneeded = append(unneeded, reason)
-		}
-	}
-	if len(unneeded) == 0 {
-		return
-	}
-	if v.Outcome == Fail {
-		v.Notes = append(v.Notes, unneeded...)
-		return
-	}
-	v.cannotJudge(unneeded...)
-}
-
-// whyUnneeded returns the reason why the waiver is not needed, or "" if it is.
-func (v *Verdict) whyUnneeded(w *Waiver) string {
-	name := CellMetric(w.Cell, w.Metric)
-	i := slices.IndexFunc(v.Metrics, func(r MetricResult) bool {
-		return r.Cell == w.Cell && r.Metric == w.Metric
-	})
-	switch {
-	case i < 0:
-		return fmt.Sprintf("waiver of %s: the gate does not judge this metric", name)
-	case v.Metrics[i].Unneeded:
-		return fmt.Sprintf("waiver of %s is not needed, because the metric passes without it: remove the waiver", name)
-	}
-	return ""
 }
 
 // trialNotes returns warnings about the trials, such as "3 of 24 trials do not name their host". The

@@ -23,11 +23,17 @@ func (g *simulated) each(f func(i int, p *verdict.Pair)) *simulated {
 	return g
 }
 
+// until returns a function for each, which changes the trials of head up to the given pair.
+func until(last int, change func(*runrecord.Record)) func(int, *verdict.Pair) {
+	return func(i int, p *verdict.Pair) {
+		if i <= last {
+			change(p.Head)
+		}
+	}
+}
+
 func TestGateBrokenInput(t *testing.T) {
 	plain := func() *simulated { return shifted(30, 0, throughputCase) }
-	crash := func(r *runrecord.Record) {
-		*r = runrecord.Record{Arm: r.Arm, Kind: r.Kind, Case: r.Case, Error: ptr("no result: signal: killed"), Reasons: []string{"no result: signal: killed"}}
-	}
 	for _, tt := range []struct {
 		name  string
 		spec  verdict.Spec
@@ -36,8 +42,6 @@ func TestGateBrokenInput(t *testing.T) {
 	}{
 		{name: "no cells", words: []string{"nothing was measured"}},
 		{name: "a cell without pairs", cells: []verdict.Cell{{Name: "empty", Case: throughputCase}}, words: []string{"empty", "neither arm"}},
-		{name: "one arm crashed", cells: plain().each(func(_ int, p *verdict.Pair) { crash(p.Head) }).cells,
-			words: []string{"12 of 12 pairs dropped", "head: no result x12"}},
 		{name: "base crashed", cells: plain().each(func(_ int, p *verdict.Pair) { crash(p.Base) }).cells,
 			words: []string{"12 of 12 pairs dropped", "base: no result x12"}},
 		{name: "one arm left nothing", cells: plain().each(func(_ int, p *verdict.Pair) { p.Head = nil }).cells[:1],
@@ -141,17 +145,9 @@ func TestGateVerdicts(t *testing.T) {
 		{name: "throughput doubles", cells: shifted(30, -math.Log(2), throughputCase).cells, want: verdict.Pass, exit: 0},
 		{name: "latency doubles", cells: shifted(30, math.Log(2), latencyCase).cells, want: verdict.Fail, exit: 1, words: []string{"p99 is 10"}},
 		{name: "latency halves", cells: shifted(30, -math.Log(2), latencyCase).cells, want: verdict.Pass, exit: 0},
-		{name: "losing messages only in head", cells: shifted(30, 0, throughputCase).each(func(i int, p *verdict.Pair) {
-			if p.Head.Valid = i%2 == 0; !p.Head.Valid {
-				p.Head.Reasons = []string{"unaccounted: 17 of 1000 deliveries"}
-			}
-		}).cells, want: verdict.Fail, exit: 1, words: []string{"invalid only in head", "6 of 12 trials of head, none of base", "unaccounted x6"}},
-		{name: "losing messages only in head, before a look", cells: shifted(5, 0, throughputCase).each(func(_ int, p *verdict.Pair) { p.Head.Valid = false }).cells,
-			want: verdict.Fail, exit: 1, words: []string{"invalid only in head"}},
-		{name: "four invalid in head are not yet that", cells: shifted(12, 0, throughputCase).each(func(i int, p *verdict.Pair) { p.Head.Valid = i > 4 }).cells,
-			want: verdict.CannotJudge, exit: 2, words: []string{"4 of 12 pairs dropped"}},
-		{name: "two of twelve may be dropped", cells: shifted(12, 0, throughputCase).each(func(i int, p *verdict.Pair) { p.Head.Valid = i > 2 }).cells,
-			want: verdict.Pass, exit: 0},
+		{name: "four of twelve may not be dropped", cells: shifted(12, 0, throughputCase).each(until(4, disturb)).cells,
+			want: verdict.CannotJudge, exit: 2, words: []string{"4 of 12 pairs dropped", "head: suspended x4"}},
+		{name: "two of twelve may be dropped", cells: shifted(12, 0, throughputCase).each(until(2, disturb)).cells, want: verdict.Pass, exit: 0},
 		{name: "interrupted trials are nobody's", cells: shifted(12, 0, throughputCase).each(func(i int, p *verdict.Pair) { p.Head.Interrupted = i <= 2 }).cells,
 			want: verdict.Pass, exit: 0},
 		{name: "bench differs", cells: shifted(30, 1, throughputCase).each(func(_ int, p *verdict.Pair) { p.Head.Build.BenchDigest = ptr("other") }).cells,
@@ -205,8 +201,9 @@ func TestGateDiscardedPair(t *testing.T) {
 	g := shifted(12, 0, throughputCase)
 	want := verdict.Gate(verdict.Spec{}, g.cells)
 	p := &g.cells[0].Pairs[0]
-	set(p.Head, 9, 9)
-	p.Base.Valid, p.Base.Host.Fingerprint = false, "elsewhere"
+	set(p.Head, 0.9, 0.9)
+	disturb(p.Base)
+	p.Base.Host.Fingerprint = "elsewhere"
 	if got := verdict.Gate(verdict.Spec{}, g.cells); jsonOf(t, &got) != jsonOf(t, &want) {
 		t.Errorf("got %s, want %s", jsonOf(t, &got), jsonOf(t, &want))
 	}
@@ -230,13 +227,13 @@ func TestGateBudget(t *testing.T) {
 	if v.Look != 1 || v.Pairs != 12 || v.Metrics[0].Outcome != verdict.Inconclusive {
 		t.Errorf("look %d of %d pairs, metric %v, want look 1 of 12, inconclusive", v.Look, v.Pairs, v.Metrics[0].Outcome)
 	}
-	// After that look, five trials are invalid in head.
+	// After that look, five trials of head lose messages.
 	for i := 13; i <= 17; i++ {
-		g.cells[0].Pairs[i].Head.Valid = false
+		lose(g.cells[0].Pairs[i].Head)
 	}
 	v = verdict.Gate(verdict.Spec{}, g.cells)
 	outcome(t, v, verdict.Fail)
-	mentions(t, v.Reasons, "invalid only in head")
+	mentions(t, v.Reasons, "lost messages: 5 of 18 trials of head, 0 of base")
 }
 
 func TestEarly(t *testing.T) {
@@ -249,16 +246,18 @@ func TestEarly(t *testing.T) {
 	}{
 		{"nothing yet", 0, func(int, *verdict.Pair) {}, 0, false},
 		{"all is well", 7, func(int, *verdict.Pair) {}, 0, false},
-		{"four invalid in head", 4, func(_ int, p *verdict.Pair) { p.Head.Valid = false }, 0, false},
-		{"five invalid in head", 5, func(_ int, p *verdict.Pair) { p.Head.Valid = false }, verdict.Fail, true},
-		{"three crashed in head", 3, func(_ int, p *verdict.Pair) { p.Head.Error = ptr("killed") }, verdict.CannotJudge, true},
+		{"four faults in head", 4, until(4, lose), 0, false},
+		{"five faults in head", 5, until(5, lose), verdict.Fail, true},
+		{"three crashed in head", 3, until(3, crash), 0, false},
+		{"three disturbed in head", 3, until(3, disturb), verdict.CannotJudge, true},
+		{"three crashed in both", 3, func(_ int, p *verdict.Pair) { crash(p.Base); crash(p.Head) }, verdict.CannotJudge, true},
 		{"three invalid in base", 3, func(_ int, p *verdict.Pair) { p.Base.Valid = false }, verdict.CannotJudge, true},
 		{"two invalid in base", 2, func(_ int, p *verdict.Pair) { p.Base.Valid = false }, 0, false},
 		{"hosts differ", 1, func(_ int, p *verdict.Pair) { p.Base.Host.Fingerprint = "x" }, verdict.CannotJudge, true},
 		{"head is under way", 1, func(_ int, p *verdict.Pair) { p.Head = nil }, 0, false},
 	} {
-		v, decided := verdict.DecideEarly(verdict.Spec{}, shifted(tt.pairs, 0, throughputCase).each(tt.change).cells)
-		if decided != tt.decided || decided && v.Outcome != tt.want {
+		v := verdict.Next(verdict.Spec{}, shifted(tt.pairs, 0, throughputCase).each(tt.change).cells)
+		if decided := v.Outcome != verdict.Continue; decided != tt.decided || decided && v.Outcome != tt.want {
 			t.Errorf("%s: %v %v %q, want %v %v", tt.name, v.Outcome, decided, v.Reasons, tt.want, tt.decided)
 		}
 	}

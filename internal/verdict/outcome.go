@@ -8,7 +8,7 @@ type Outcome uint8
 const (
 	CannotJudge  Outcome = iota // bad or missing input, arms that cannot be compared, or too few pairs to ever fail
 	Pass                        // every gated metric is significantly below the pass margin
-	Fail                        // a metric is significantly above the fail margin, or head has more slow or invalid trials
+	Fail                        // a metric is significantly above the fail margin, or head has more slow trials or faults
 	Inconclusive                // still uncertain at the last look
 	Continue                    // still uncertain, and more looks follow
 )
@@ -74,12 +74,12 @@ func (p *OnInconclusive) UnmarshalText(text []byte) error {
 	return onInconclusiveTexts.SetField("on_inconclusive", p, string(text))
 }
 
-// ExitCode is like Outcome.ExitCode, but applies the policy p to an inconclusive outcome.
-func (p OnInconclusive) ExitCode(o Outcome) int {
+// ExitCode is like Outcome.ExitCode, but applies the policy p to an inconclusive outcome. No policy passes a fault of head.
+func (p OnInconclusive) ExitCode(o Outcome, faults Faults) int {
 	switch {
 	case o == Inconclusive && p == FailInconclusive:
 		return exitFail
-	case o == Inconclusive && p == PassInconclusive:
+	case o == Inconclusive && p == PassInconclusive && !faults.InHead():
 		return exitPass
 	}
 	return o.ExitCode()

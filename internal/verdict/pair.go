@@ -51,8 +51,8 @@ type Cell struct {
 // "broker.subscriber_queue_capacity". These settings are left out of the cell name, so that both arms
 // share a cell. Any other difference makes two cells.
 //
-// Duplicate records count once. If an interrupted trial was repeated, only the repeat counts. Pairs
-// fails if there are no records, if a record has no pair index or an unknown arm, or if an arm has
+// Duplicate records count once. If an interrupted trial was repeated, only the repeat counts, unless
+// that would hide a fault. Pairs fails if there are no records, if a record has no pair index or an unknown arm, or if an arm has
 // two trials in one pair.
 func Pairs(records []*runrecord.Record, armFactors ...string) ([]Cell, error) {
 	cells, err := Rounds(records, []string{Base, Head}, armFactors...)
@@ -202,12 +202,12 @@ func (round *Round) add(r *runrecord.Record) error {
 		return nil
 	}
 	existing := round.Trials[arm]
-	if existing == nil || existing.Interrupted {
+	if existing == nil || existing.Interrupted && (!existing.HasFault() || r.HasFault()) {
 		round.Trials[arm] = r
 		return nil
 	}
-	if r.Interrupted {
-		return nil // keep the trial that ran to its end
+	if existing.Interrupted || r.Interrupted {
+		return nil // keep the trial that showed a fault, or ran to its end
 	}
 	return fmt.Errorf("two trials of %s (%s, %s): do the records come from different sessions?",
 		arm, existing.RunID, r.RunID)

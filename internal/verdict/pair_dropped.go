@@ -12,7 +12,7 @@ import (
 // examinedCell is a cell with its usable measurements separated from the rest. A pair is dropped
 // unless both trials are valid.
 //
-// Dropped pairs can decide the gate before any metric is tested: see headInvalid and tooManyDropped.
+// Dropped pairs can decide the gate before any metric is tested: see tooManyDropped.
 type examinedCell struct {
 	cell       *Cell
 	gated      []runrecord.Metric // the metrics that the gate judges
@@ -55,46 +55,12 @@ func isValid(r *runrecord.Record) bool {
 	return r != nil && r.Outcome() == runrecord.Valid
 }
 
-// headInvalid reports whether trials are invalid only in head, in one cell or summed over all cells.
-// That is a regression: for example, a trial is invalid if it loses messages. Trials without a result
-// do not count, because a crash need not be head's fault.
-func headInvalid(cells []examinedCell) (reason string, found bool) {
-	for i := range cells {
-		d := &cells[i].drops
-		if d.OnlyInHead() {
-			return fmt.Sprintf("invalid only in head: %s: %d of %d trials of head, none of base: %s",
-				d.Cell, d.Head.Invalid, d.Pairs, d.Head.String()), true
-		}
-	}
-	total := sumInvalid(cells)
-	if total.OnlyInHead() {
-		return fmt.Sprintf("invalid only in head: %d trials of head over %d cells, none of base: %s",
-			total.Head.Invalid, len(cells), total.Head.String()), true
-	}
-	return "", false
-}
-
-// sumInvalid adds up the invalid trials of both versions, and the reasons of head, over all cells.
-func sumInvalid(cells []examinedCell) CellDrops {
-	total := CellDrops{Head: ArmDrops{Reasons: map[string]int{}}}
-	for i := range cells {
-		d := &cells[i].drops
-		total.Base.Invalid += d.Base.Invalid
-		total.Head.Invalid += d.Head.Invalid
-		total.Head.SameServer += d.Head.SameServer
-		for reason, n := range d.Head.Reasons {
-			total.Head.Reasons[reason] += n
-		}
-	}
-	return total
-}
-
 // tooManyDropped returns a reason for each cell in which too many of the planned pairs were dropped.
 func (s *Spec) tooManyDropped(cells []examinedCell, planned int) []string {
 	var out []string
 	for i := range cells {
 		d := &cells[i].drops
-		if !s.exceedsMaxDropped(d.Dropped, planned) {
+		if !s.exceedsMaxDropped(d.Dropped, max(planned, d.Pairs)) {
 			continue
 		}
 		text := fmt.Sprintf("%s: %d of %d pairs dropped, more than %s",
@@ -123,12 +89,6 @@ type CellDrops struct {
 	Dropped int      `json:"dropped"` // pairs dropped
 	Base    ArmDrops `json:"base"`    // the causes in base
 	Head    ArmDrops `json:"head"`    // the causes in head
-}
-
-// OnlyInHead reports whether head has at least five invalid trials, each of another server process, and base has none.
-func (d *CellDrops) OnlyInHead() bool {
-	const minInvalid = 5 // the probability that five invalid trials all fall on head by chance is 1 in 32
-	return d.Head.Invalid-d.Head.SameServer >= minInvalid && d.Base.Invalid == 0
 }
 
 // ArmDrops counts the trials of one arm that are not valid measurements.

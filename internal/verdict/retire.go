@@ -1,6 +1,10 @@
 package verdict
 
-import "slices"
+import (
+	"slices"
+
+	"felix/internal/runrecord"
+)
 
 // Retired names a cell that needs no more pairs, because all its metrics and limits have passed. Later looks judge the
 // pairs that it had then.
@@ -37,11 +41,9 @@ func (v *Verdict) retire(s *Spec) {
 	var decided []Retired
 	for i := range v.Dropped {
 		d := &v.Dropped[i]
-		const suspicious = 2 // invalid trials of head alone, of which a few more would fail the gate
-		inDoubt := s.exceedsMaxDropped(d.Dropped, d.Pairs) || d.Head.Invalid >= suspicious && d.Base.Invalid == 0
 		switch {
 		case v.HasRetired(d.Cell):
-		case inDoubt:
+		case s.exceedsMaxDropped(d.Dropped, d.Pairs):
 			v.Outcome = Continue
 		case v.passes(d.Cell):
 			decided = append(decided, Retired{Cell: d.Cell, Look: v.Look, Pairs: v.Pairs})
@@ -56,4 +58,27 @@ func (v *Verdict) retire(s *Spec) {
 func (v *Verdict) passes(cell string) bool {
 	return !slices.ContainsFunc(v.Metrics, func(r MetricResult) bool { return r.Cell == cell && r.Outcome != Pass }) &&
 		!slices.ContainsFunc(v.Limits, func(r LimitResult) bool { return r.Cell == cell && r.Outcome != Pass })
+}
+
+// withOvertime returns the spec for the next look, given the cells that have retired so far. The undecided cells share the
+// pairs that those have left unused, for one more look. That look and the last planned one divide the level of the latter, so
+// the error rates stay.
+func (s *Spec) withOvertime(retired []Retired, undecided int) *Spec {
+	freed, step := 0, 0 // step divides all looks, and so is a whole number of blocks
+	for _, r := range retired {
+		freed += s.lastLook() - r.Pairs
+	}
+	for _, pairs := range s.Looks {
+		for pairs != 0 {
+			step, pairs = pairs, step%pairs
+		}
+	}
+	extra := min(freed/max(1, undecided), runrecord.MaxTrials-s.lastLook()) / step * step
+	if tooFewToPay := 5*extra < s.lastLook(); !s.Overtime || tooFewToPay {
+		return s
+	}
+	longer := *s
+	longer.Looks = append(slices.Clone(s.Looks), s.lastLook()+extra)
+	longer.Alpha = s.level() / 2 * float64(len(longer.Looks)) // only the level of these two looks is used
+	return &longer
 }

@@ -3,6 +3,7 @@ package verdict_test
 import (
 	"math"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -75,6 +76,7 @@ func (g *simulated) fillBuiltIn(effect *ratios, scale float64, rng *rand.Rand) {
 func TestBuiltInGateSimulated(t *testing.T) {
 	type shares struct{ least, most float64 }
 	var always, never, free = shares{0.99, 1}, shares{0, 0}, shares{0, 1}
+	const disturbed = ", a tenth of the trials disturbed"
 	const loss10, loss15 = 1 / 0.90, 1 / 0.85
 	atMargin := [4]float64{1.05, 1.05, 1.2, 1.2}
 	for _, tt := range []struct {
@@ -93,11 +95,15 @@ func TestBuiltInGateSimulated(t *testing.T) {
 			shares{0, 0.05}, free, free, free},
 		{"one metric at its fail margin, alone after the others retire", ratios{2: {1.05}}, shares{0, 0.02}, free, free, free},
 		{"the noisiest metric at its pass margin", ratios{1: {1: 1.3}}, free, free, shares{0, 0.05}, free},
+		{"harmless" + disturbed, ratios{}, never, never, free, free},
+		{"every metric at its fail margin" + disturbed, ratios{{1.05, 1.2, 1.2, 1.2}, {1.05, 1.2, 1.2, 1.2}, atMargin, atMargin},
+			shares{0, 0.05}, free, free, free},
+		{"the noisiest metric at its pass margin" + disturbed, ratios{1: {1: 1.3}}, free, free, shares{0, 0.05}, free},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			spec, n := builtInSpec(t), min(300, gates(false))
-			g, rng := newBuiltIn(spec.Looks[len(spec.Looks)-1]), rand.New(rand.NewPCG(42, 5))
+			g, rng := newBuiltIn(44), rand.New(rand.NewPCG(42, 5))
 			var fail, failFirst, pass, passEarly, pairs int
 			count := func(counter *int, yes bool) {
 				if yes {
@@ -106,6 +112,15 @@ func TestBuiltInGateSimulated(t *testing.T) {
 			}
 			for range n {
 				g.fillBuiltIn(&tt.effect, 1, rng)
+				if strings.HasSuffix(tt.name, disturbed) {
+					g.each(func(_ int, p *verdict.Pair) {
+						for _, r := range []*runrecord.Record{p.Base, p.Head} {
+							if r.Valid, r.Reasons = true, nil; rng.Float64() < 0.1 {
+								disturb(r)
+							}
+						}
+					})
+				}
 				v := verdict.Gate(spec, g.cells)
 				count(&fail, v.Outcome == verdict.Fail)
 				count(&failFirst, v.Outcome == verdict.Fail && v.Look == 1)
@@ -149,6 +164,7 @@ func between(c *verdict.Cell) {
 
 func TestRetiredCellsNeedNoMorePairs(t *testing.T) {
 	spec, g := builtInSpec(t), quiet(ratios{})
+	spec.Overtime = false
 	between(&g.cells[1])
 	whole := verdict.Gate(spec, g.cells)
 	outcome(t, whole, verdict.Pass)
@@ -188,20 +204,25 @@ func sameNumber(a, b verdict.Number) bool {
 	return a == b || math.IsNaN(float64(a)) && math.IsNaN(float64(b))
 }
 
-// A head that loses messages in every fourth trial has too few invalid trials to fail at the first look. It must neither
-// pass there nor end the gate without a verdict.
-func TestInvalidTrialsKeepACellFromRetiring(t *testing.T) {
-	g := quiet(ratios{})
-	for i := 4; i <= 20; i += 4 {
-		g.cells[0].Pairs[i].Head.Valid = false
+// One noisy metric once left a harmless commit undecided at 20 pairs, while the time of the three retired cases went unused.
+func TestOvertime(t *testing.T) {
+	spec, g := builtInSpec(t), newBuiltIn(44)
+	g.fillBuiltIn(&ratios{}, 0.1, rand.New(rand.NewPCG(1, 2)))
+	rng := rand.New(rand.NewPCG(3, 4))
+	for i, p := range g.cells[1].Pairs { // p99 is unlucky in the planned pairs
+		d := 0.26 * rng.NormFloat64()
+		if i <= 20 {
+			d = math.Log(1.188) + 0.26*float64(i%2*2-1)
+		}
+		set(p.Head, 0, d)
 	}
-	first := verdict.Judge(builtInSpec(t), g.cells, 0)
-	if first.Outcome != verdict.Continue || len(first.Retired) != 3 {
-		t.Errorf("first look: %v, retired %v", first.Outcome, first.Retired)
+	v, pairs := drive(t, spec, g.cells)
+	outcome(t, v, verdict.Pass)
+	if want := []int{12, 44, 12, 12}; !cmp.Equal(pairs, want) || v.Level != 0.05/3/2 {
+		t.Errorf("pairs %v at level %v, want %v, which are no more than planned, at half the level", pairs, v.Level, want)
 	}
-	v := verdict.Gate(builtInSpec(t), g.cells)
-	outcome(t, v, verdict.Fail)
-	mentions(t, v.Reasons, "invalid only in head")
+	spec.Overtime = false // as in an older session
+	outcome(t, verdict.Gate(spec, g.cells), verdict.Inconclusive)
 }
 
 func TestImprovements(t *testing.T) {

@@ -165,10 +165,10 @@ func (s *Spec) testMetric(pv *pairedValues) MetricResult {
 	r.FailMargin = max(s.margin(pv.metric).Fail, s.NoiseFloor.At(pv.cell, pv.metric))
 	r.PassMargin = s.margin(pv.metric).Pass
 	if w := s.waiver(pv.cell, pv.metric); w != nil {
-		r.Waived = true
 		r.Unneeded = s.passes(pv, r.FailMargin, r.PassMargin)
-		r.FailMargin = w.Ceiling
-		r.PassMargin = w.Ceiling
+		if r.Waived = !r.Unneeded; r.Waived {
+			r.FailMargin, r.PassMargin = w.Ceiling, w.Ceiling
+		}
 	}
 	r.PWorseRaw = pv.pWorse(r.FailMargin)
 	r.PLess = pv.pLess(r.PassMargin)

@@ -36,6 +36,8 @@ type Spec struct {
 	// last look then also needs an estimate below the fail margin and enough pairs to fail, or a regression between the
 	// margins would pass before it can fail.
 	Retire bool `json:"retire,omitempty"`
+	// Overtime gives the pairs that retired cases leave unused to those that the last look does not decide.
+	Overtime bool `json:"overtime,omitempty"`
 
 	AllowMissing []string       `json:"allow_missing"`   // metrics or cells that are skipped if one version lacks them
 	Inconclusive OnInconclusive `json:"on_inconclusive"` // exit code policy for an inconclusive gate; default Neutral
@@ -270,82 +272,3 @@ func checkGateable(m runrecord.Metric) error {
 	}
 	return fmt.Errorf("unknown metric %q: want %s", m, enum.OneOf(names))
 }
-
-// Waiver lets a known regression in one metric of one benchmark case pass the regression gate. Until
-// the waiver expires, Ceiling replaces both the fail margin and the pass margin. With a Ceiling of
-// 0.25, the metric fails if it is significantly more than 25 % worse, and passes if significantly less.
-//
-// An expired or unneeded waiver is an error, so that accepted regressions cannot pile up unnoticed.
-type Waiver struct {
-	Metric  runrecord.Metric `json:"metric"`
-	Cell    string           `json:"cell"`    // name of the benchmark case; see CellName
-	Ceiling float64          `json:"ceiling"` // 0.25 accepts up to 25 % worse; must be above the pass margin
-	Reason  string           `json:"reason"`  // why the regression is accepted; required
-	Expiry  time.Time        `json:"expiry"`  // from this moment on the waiver is an error
-}
-
-// maxCeiling is the largest Ceiling that a waiver may have.
-const maxCeiling = 100
-
-// waiver returns the first waiver of a metric in a cell, or nil if there is none.
-func (s *Spec) waiver(cell string, m runrecord.Metric) *Waiver {
-	for i := range s.Waivers {
-		if w := &s.Waivers[i]; w.Cell == cell && w.Metric == m {
-			return w
-		}
-	}
-	return nil
-}
-
-// checkWaivers returns an error for the first waiver that is incomplete, invalid, expired or a duplicate.
-func (s *Spec) checkWaivers() error {
-	for i := range s.Waivers {
-		w := &s.Waivers[i]
-		if w.Cell == "" || w.Metric == "" {
-			return fmt.Errorf("waiver %d: want a cell and a metric", i+1)
-		}
-		if err := w.checkTerms(s.margin(w.Metric).Pass); err != nil {
-			return fmt.Errorf("waiver of %s: %w", w.name(), err)
-		}
-		if err := w.checkNotExpired(s.Now); err != nil {
-			return err
-		}
-		if first := s.waiver(w.Cell, w.Metric); first != w {
-			return fmt.Errorf("waiver of %s is given twice", w.name())
-		}
-	}
-	return nil
-}
-
-// checkTerms checks that w has a metric that the gate can judge, a reason, a valid ceiling and an expiry.
-func (w *Waiver) checkTerms(passMargin float64) error {
-	if err := checkGateable(w.Metric); err != nil {
-		return err
-	}
-	if w.Reason == "" {
-		return errors.New("want a reason")
-	}
-	inRange := w.Ceiling > passMargin && w.Ceiling <= maxCeiling // false for NaN
-	if !inRange {
-		return fmt.Errorf("ceiling %v: want more than the pass margin, %v, and at most %v",
-			w.Ceiling, passMargin, maxCeiling)
-	}
-	if w.Expiry.IsZero() {
-		return errors.New("want an expiry")
-	}
-	return nil
-}
-
-func (w *Waiver) checkNotExpired(now time.Time) error {
-	if now.IsZero() {
-		return errors.New("waivers: cannot tell whether they have expired: the current time is missing")
-	}
-	if !now.Before(w.Expiry) {
-		return fmt.Errorf("waiver of %s expired on %s: renew it or remove it (%s)",
-			w.name(), w.Expiry.Format(time.DateOnly), w.Reason)
-	}
-	return nil
-}
-
-// name identifies the waiver in messages.
-func (w *Waiver) name() string { return CellMetric(w.Cell, w.Metric) }

@@ -32,9 +32,11 @@ func TestWaivers(t *testing.T) {
 		{"above the ceiling", []verdict.Waiver{good, cpu}, 1.5, verdict.Fail, []string{"delivered is", "significantly more than 23.1 % lower"}},
 		{"only one metric", []verdict.Waiver{good}, 1.2, verdict.Fail, []string{"CPU is", "significantly more than 5.0 % higher"}},
 		{"of a slowdown between the margins", []verdict.Waiver{good, cpu}, 1.07, verdict.Pass, nil},
-		{"unused", []verdict.Waiver{good, cpu}, 1.0, verdict.CannotJudge, []string{"not needed", "remove the waiver"}},
-		{"expired", with(func(w *verdict.Waiver) { w.Expiry = now }), 1.2, verdict.CannotJudge, []string{"expired on 2026-05-01", "checksums"}},
-		{"of a cell that is not there", with(func(w *verdict.Waiver) { w.Cell = "gone" }), 1.0, verdict.CannotJudge, []string{"gone", "does not judge this metric"}},
+		{"unused", []verdict.Waiver{good, cpu}, 1.0, verdict.Pass, []string{"not needed", "remove the waiver"}},
+		{"expired", with(func(w *verdict.Waiver) { w.Expiry = now }), 1.2, verdict.Fail, []string{"expired on 2026-05-01", "checksums"}},
+		{"expired and not needed", with(func(w *verdict.Waiver) { w.Expiry = now }), 1.0, verdict.Pass, []string{"expired on 2026-05-01"}},
+		{"expired and renewed", append(with(func(w *verdict.Waiver) { w.Expiry = now }), good), 1.2, verdict.Pass, []string{"expired on"}},
+		{"of a cell that is not there", with(func(w *verdict.Waiver) { w.Cell = "gone" }), 1.0, verdict.Pass, []string{"gone", "does not judge this metric"}},
 		{"no reason", with(func(w *verdict.Waiver) { w.Reason = "" }), 1.2, verdict.CannotJudge, []string{"want a reason"}},
 		{"no expiry", with(func(w *verdict.Waiver) { w.Expiry = time.Time{} }), 1.2, verdict.CannotJudge, []string{"want an expiry"}},
 		{"ceiling too low", with(func(w *verdict.Waiver) { w.Ceiling = 0.1 }), 1.2, verdict.CannotJudge, []string{"ceiling 0.1"}},
@@ -48,7 +50,7 @@ func TestWaivers(t *testing.T) {
 			t.Errorf("%s: %v %q, want %v", tt.name, v.Outcome, v.Reasons, tt.want)
 		}
 		if tt.words != nil {
-			mentions(t, v.Reasons, tt.words...)
+			mentions(t, append(v.Reasons, v.Notes...), tt.words...)
 		}
 	}
 	aa := verdict.AA(verdict.Spec{Waivers: []verdict.Waiver{good}, Now: now}, shifted(30, 0, throughputCase).cells)

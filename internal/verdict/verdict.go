@@ -18,8 +18,11 @@ type Verdict struct {
 	// Improvements has a sentence for each of Metrics that is Improved.
 	Improvements []string `json:"improvements,omitempty"`
 
-	// TooEarly is set if the only problem is that measuring ended before the first look.
-	TooEarly bool `json:"-"`
+	// Faults lists the cells in which a trial of either arm had a fault, or one of head was several times worse than all of base.
+	Faults Faults `json:"faults,omitempty"`
+
+	// Wanted names the cells that need more pairs. It is set only with Continue.
+	Wanted []string `json:"-"`
 
 	// Unequal describes how the guarantees of the compared systems differ, for example in acks. It is empty if they match.
 	Unequal string `json:"unequal,omitempty"`
@@ -30,6 +33,8 @@ type Verdict struct {
 	Modes     []SlowModeResult `json:"modes"`     // how many trials were slow, by cell
 	Sentinels []SentinelResult `json:"sentinels"` // whether the speed of the machine changed
 	Dropped   []CellDrops      `json:"dropped"`   // invalid pairs; one entry per cell, even if nothing was dropped
+
+	NotJudged int `json:"not_judged,omitempty"` // gated metrics that could not be tested; Notes says why
 
 	Limits []LimitResult `json:"limits,omitempty"` // absolute limits, by cell
 
@@ -53,7 +58,7 @@ type Verdict struct {
 }
 
 // ExitCode returns the process exit code for v.Outcome. For an inconclusive outcome, v.Inconclusive chooses the code.
-func (v *Verdict) ExitCode() int { return v.Inconclusive.ExitCode(v.Outcome) }
+func (v *Verdict) ExitCode() int { return v.Inconclusive.ExitCode(v.Outcome, v.Faults) }
 
 // MetricResult is the result for one metric of one cell. A Number is NaN if there are too few pairs to compute it.
 type MetricResult struct {

@@ -194,11 +194,11 @@ func (p *Pairs) CompletePairs(done []session.Done) int {
 
 // OfIncompletePairs returns the finished trials whose pair is incomplete. These trials must run
 // again, because the trials of a pair must run back to back. Interrupted trials are omitted,
-// because they never count anyway.
+// because they never count anyway. So are those with a fault, which must go on counting.
 func (p *Pairs) OfIncompletePairs(done []session.Done) []session.Done {
 	p.indexFinished(done)
 	return slices.DeleteFunc(slices.Clone(done), func(d session.Done) bool {
-		return d.Record.Interrupted || p.isComplete(d.Cell, d.Pair)
+		return d.Record.Interrupted || d.Record.HasFault() || p.isComplete(d.Cell, d.Pair)
 	})
 }
 

@@ -383,7 +383,11 @@ func (x *Experiment) checkServers() error {
 		if slices.ContainsFunc(x.arms[:i], a.sameServer) {
 			continue
 		}
-		if err := x.CheckServer(&a.Arm); err != nil {
+		check := x.CheckServer
+		if i > 0 && !x.resumed && a.Target.Serve != "" && a.Target.Serve == x.arms[0].Target.Serve {
+			check = x.RecordCheck // the command works for the first arm, so a failure is a fault of this one
+		}
+		if err := check(&a.Arm); err != nil {
 			return fmt.Errorf("%s: %w", a.Name, err)
 		}
 	}

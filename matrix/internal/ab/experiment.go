@@ -46,7 +46,7 @@ type Experiment struct {
 	design      *design.Pairs    // decides which trial comes next
 	Description *gate.Experiment // saved as ab.json, so that the session can be resumed and judged again
 	began       time.Time        // when the clock for --budget started
-	budgetSpent bool             // --budget leaves no time for another pair
+	look        int              // the last interim analysis that was announced
 	pairLine    string           // progress line of the current pair, printed when the pair ends
 	Result      gate.Result      // nil until there is a verdict
 }
@@ -162,21 +162,9 @@ func (x *Experiment) Measure() error {
 		return err
 	}
 	if x.Result == nil && !x.opts.aa {
-		x.Result = x.finalVerdict()
+		x.Result = gate.Judge(x.Description, x.Spec, x.Records())
 	}
 	return nil
-}
-
-// finalVerdict judges a session that ended before the gate reached a verdict. It never returns nil.
-func (x *Experiment) finalVerdict() gate.Result {
-	result := gate.Judge(x.Description, x.Spec, x.Records())
-	twoArms, ok := result.(gate.TwoArms)
-	if ok && twoArms.TooEarly && x.budgetSpent {
-		// Nothing is wrong with the records. The budget just ran out before the gate could judge.
-		twoArms.Outcome = verdict.Inconclusive
-		return twoArms
-	}
-	return result
 }
 
 // checkBudget is called before each pair. It reports whether --budget leaves time for one more pair of every
@@ -197,7 +185,6 @@ func (x *Experiment) checkBudget(pair int) (more bool) {
 	x.sayAndNote(fmt.Sprintf(
 		"budget %v: stopping, because %s are used and one more %s of every cell takes about %s",
 		x.opts.Budget, cmd.About(used), unit, cmd.About(cost)))
-	x.budgetSpent = true
 	return false
 }
 
@@ -213,26 +200,38 @@ func (x *Experiment) pairEnded(pair int) (more bool) {
 	case !x.usesGate():
 		return !x.StopAfter(pair)
 	}
-	var retired []verdict.Retired
-	if x.Result, retired = gate.Decide(x.Description, x.Spec, x.Records(), pair); x.Result != nil {
+	result, wanted := gate.Decide(x.Description, x.Spec, x.Records())
+	if len(wanted) == 0 {
+		x.Result = result
 		return false
 	}
-	if look := slices.Index(x.Spec.Looks, pair); look >= 0 {
-		x.Logf("interim analysis %d of %d, %d pairs: not decided yet", look+1, len(x.Spec.Looks), pair)
+	if look, looks, pairs := result.Progress(); look > x.look {
+		x.look = look
+		x.Logf("interim analysis %d of %d, %d pairs: not decided yet", look, looks, pairs)
 	}
-	x.retire(retired)
+	x.keepOnly(wanted)
+	if pair == x.Pairs && pair+x.blockPairs() <= runrecord.MaxTrials { // for a fault, or with the time of retired cells
+		x.Pairs += x.blockPairs()
+		x.design.Pairs = x.Pairs
+	}
 	return true
 }
 
-// retire takes cells out of the schedule. A resumed session passes through its looks again, and so retires the same cells.
-func (x *Experiment) retire(retired []verdict.Retired) {
-	for _, r := range retired {
-		cell := x.indexOfReportedCell(r.Cell)
-		if active := x.activeCells(); slices.Contains(active, cell) {
-			x.design.Only = slices.DeleteFunc(active, func(c int) bool { return c == cell })
-			x.Logf("%s has passed, and is run no more", x.arms[0].Grid.Cells[cell].Name)
+// keepOnly takes the cells that are not wanted out of the schedule.
+func (x *Experiment) keepOnly(wanted []string) {
+	var only []int
+	for _, name := range wanted {
+		only = append(only, x.indexOfReportedCell(name))
+	}
+	if slices.Contains(only, -1) { // head spells a case differently, which the first analysis reports
+		return
+	}
+	for _, cell := range x.activeCells() {
+		if !slices.Contains(only, cell) {
+			x.Logf("%s needs no more pairs", x.arms[0].Grid.Cells[cell].Name)
 		}
 	}
+	x.design.Only = slices.Compact(slices.Sorted(slices.Values(only)))
 }
 
 // activeCells returns the indices of the cells that have not retired.

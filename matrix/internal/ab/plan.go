@@ -124,7 +124,7 @@ func (x *Experiment) setMaxPairs() error {
 }
 
 // dropUnusedWaivers removes the waivers of cells that will not be measured, which the gate would
-// report as errors. A waiver accepts a known regression in one cell.
+// warn of. A waiver accepts a known regression in one cell.
 func (x *Experiment) dropUnusedWaivers() {
 	isUnused := func(w verdict.Waiver) bool { return x.arms[0].findCell(w.Cell) < 0 }
 	x.Spec.Waivers = slices.DeleteFunc(slices.Clone(x.Spec.Waivers), isUnused)
@@ -255,7 +255,7 @@ func (x *Experiment) writePlannedTimes(w io.Writer) {
 		fmt.Fprintf(w, "analysis %d at %d pairs: after about %s\n", i+1, pairs, cmd.About(x.TimeFor(pairs)))
 	}
 	if x.Spec.Retire && len(x.Spec.Looks) > 1 && !x.manyArms() {
-		fmt.Fprintln(w, "retires    a cell that passes an analysis, so the later ones can come sooner")
+		fmt.Fprintln(w, "retires    a cell that passes an analysis; one that stays undecided gets its pairs")
 	}
 	if x.explainsFailures() && x.head().Grid.Cells[0].Case.System != workload.SystemFelix {
 		fmt.Fprintln(w, "explains   a failure, from the CPU time and memory of the server (not with --no-explain)")
@@ -264,7 +264,7 @@ func (x *Experiment) writePlannedTimes(w io.Writer) {
 			cmd.About(x.longestProfilingTime()))
 	}
 	if x.opts.Budget > 0 {
-		fmt.Fprintf(w, "budget     %v: the result is inconclusive if the gate cannot decide by then\n", x.opts.Budget)
+		fmt.Fprintf(w, "budget     %v: undecided by then is inconclusive; before analysis 1, cannot judge\n", x.opts.Budget)
 	}
 }
 

@@ -67,7 +67,8 @@ func trialSummary(r *runrecord.Record) string {
 	case r.Interrupted:
 		return "interrupted"
 	case r.Error != nil:
-		return "FAILED"
+		cause, _ := r.Why()
+		return "FAILED: " + string(cause)
 	case !r.Valid && len(r.Reasons) > 0:
 		return "INVALID: " + r.Reasons[0]
 	case !r.Valid:
@@ -102,7 +103,7 @@ func (x *Experiment) reportAA() (int, error) {
 	if err := cmd.WriteJSON(x.Dir, "verdict.json", &r); err != nil {
 		return 0, err
 	}
-	code := x.Spec.Inconclusive.ExitCode(r.Outcome)
+	code := r.ExitCode(x.Spec.Inconclusive)
 	if err := cmd.PrintResult(x.Stdout, x.opts.Markdown, gate.AAScreen(&r, code).Text(x.opts.Verbose)); err != nil {
 		return 0, err
 	}

@@ -14,7 +14,6 @@ import (
 	"felix/internal/secret"
 	"felix/internal/session"
 	"felix/internal/session/builds"
-	"felix/internal/verdict"
 	"felix/matrix/internal/cmd"
 	"felix/presets"
 )
@@ -128,12 +127,8 @@ func (x *Experiment) reopenSession() error {
 
 // isDecided reports whether the recorded pairs give a verdict that more pairs would not change.
 func (x *Experiment) isDecided() bool {
-	result := gate.Judge(x.Description, x.Spec, x.Records())
-	if v, ok := result.(gate.TwoArms); ok && v.Look == v.Looks {
-		return true
-	}
-	outcome, _ := result.Why()
-	return outcome == verdict.Pass || outcome == verdict.Fail
+	_, wanted := gate.Decide(x.Description, x.Spec, x.Records())
+	return len(x.Done) > 0 && len(wanted) == 0 || x.Description.SameCode()
 }
 
 // supersedeIncompletePairs makes interrupted pairs run again in full. The trials of a pair must run back to

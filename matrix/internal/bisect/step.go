@@ -68,10 +68,10 @@ func (b *bisection) judgeStep(step *bisectStep, x *ab.Experiment, pair int) (sto
 	if slices.Contains(x.Spec.Looks, pair) {
 		step.Side, step.Seen = b.Regression.SideOf(cells, significance)
 	}
-	// Give up early if too many trials are unusable. A regression without a metric is exempt: invalid or
+	// Give up early if too many trials are unusable. A regression without a metric is exempt: faulty or
 	// slow trials are then the very symptom being searched for.
-	if b.Regression.Metric != "" {
-		if v, decided := verdict.DecideEarly(x.Spec, cells); decided && v.Outcome == verdict.CannotJudge {
+	if b.Regression.Metric != "" && step.Side == verdict.SideUnknown {
+		if v := verdict.Next(x.Spec, cells); v.Outcome == verdict.CannotJudge || v.Faults.BlameHead() {
 			step.Why = v.Reasons[0]
 			return true
 		}

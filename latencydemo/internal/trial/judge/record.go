@@ -131,6 +131,9 @@ func (j *judgement) recordVerdict(r *runrecord.Record) {
 	if failed || signalled || j.suspended {
 		r.Error = new(strings.Join(r.Reasons, "; "))
 	}
+	if r.Cause, _ = r.Why(); r.Cause.IsFault() && j.Results.Broker != nil {
+		r.ServerOutput = j.Results.Broker.Printed
+	}
 }
 
 // recordDurations records how long the whole trial took, and the period that its CPU and memory figures cover.

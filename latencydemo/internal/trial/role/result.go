@@ -36,6 +36,8 @@ type Result struct {
 	Relay  *probe.Stats  `json:"relay,omitempty"`  // since the warm-up
 	Link   *link.Stats   `json:"link,omitempty"`   // since the warm-up
 
+	Printed string `json:"printed,omitempty"` // the end of the output of a server that the role has started
+
 	Traces *measure.TraceResult `json:"traces,omitempty"` // nil if tracing is off
 	Conns  []transport.Timeline `json:"conns"`            // the statistics of each QUIC connection
 	Warn   []string             `json:"warn,omitempty"`

@@ -430,6 +430,10 @@ func (s *serverProcess) collectResult(ctx context.Context) (r *role.Result, err 
 	if s.target != nil { // the startup got far enough for clients to try connecting
 		r, err = s.runningServer.Stop(ctx)
 	}
+	if r != nil {
+		printed := strings.Join(s.lastLines(), "\n")
+		r.Printed = strings.ToValidUTF8(printed[max(0, len(printed)-2<<10):], "")
+	}
 	if killedOnPurpose := s.killed != nil && s.killed.Load(); !s.hasEnded() || killedOnPurpose {
 		return r, err
 	}
@@ -437,7 +441,7 @@ func (s *serverProcess) collectResult(ctx context.Context) (r *role.Result, err 
 	if r == nil {
 		r = &role.Result{}
 	}
-	r.Warn = append(r.Warn, "the last lines that the server printed: "+strings.Join(s.lastLines(), " | "))
+	r.Warn = append(r.Warn, runrecord.LastLinesWarning+strings.Join(s.lastLines(), " | "))
 	return r, err
 }
 

@@ -1,0 +1,59 @@
+package runrecord_test
+
+import (
+	"slices"
+	"testing"
+
+	"felix/internal/runrecord"
+)
+
+// The reasons are worded as the releases wrote them.
+func TestWhy(t *testing.T) {
+	const lost = "subscriber 0.0: 50 of 1000 expected messages unaccounted"
+	const suspended = "suspended: a process did not run for a while: pub for 1s"
+	for _, tt := range []struct {
+		want    runrecord.Cause
+		reasons []string
+		failure string
+	}{
+		{runrecord.CauseLost, []string{lost}, ""},
+		{runrecord.CauseLost, []string{suspended, lost}, ""},
+		{runrecord.CauseLost, []string{"group 0.1: 3 of 10 acknowledged messages lost, though delivery is at least once"}, ""},
+		{runrecord.CauseLost, []string{"subscriber 0.0: 3 of 10 expected messages lost in a lossless run"}, ""},
+		{runrecord.CauseDoubled, []string{"subscriber 0.0: 3 duplicate messages"}, ""},
+		{runrecord.CauseCorrupt, []string{lost, "subscriber 0.0: 50 corrupt messages"}, ""},
+		{runrecord.CauseReordered, []string{"subscriber 0.0: 3 messages reordered, though their order is promised"}, ""},
+		{runrecord.CauseCrash, []string{lost, "the broker process (pid 7) ended: exit code 1"}, ""},
+		{runrecord.CauseCrash, []string{"no result: ended by SIGSEGV"}, "no result: attempt 1 of 1: ended by SIGSEGV"},
+		{runrecord.CauseCrash, []string{"after its record: its broker died during the trial (exit code 2)"}, ""},
+		{runrecord.CauseNoStart, []string{"no result: exit code 2"},
+			"no result: attempt 1 of 1: exit code 2\nlatencydemo: the server ended before clients could connect: exit code 1"},
+		{runrecord.CauseHang, []string{"stalled: nothing could be published for 5s", lost}, ""},
+		{runrecord.CauseHang, []string{"no result: killed at the timeout of 2m0s (SIGKILL)"}, ""},
+		{runrecord.CauseCutOff, []string{"subscriber 0.0 ended: EOF", lost}, ""},
+		{runrecord.CauseBehind, []string{"rate-not-achieved: only 5 of 9 messages/s were published"}, ""},
+		{runrecord.CauseUnexplained, nil, ""},
+		{runrecord.CauseUnexplained, []string{suspended, "undersized: lasted 1s, want at least 2 s"}, ""},
+		{runrecord.CauseSuspended, []string{suspended}, ""},
+		{runrecord.CauseLateGenerator, []string{"generator-bound: only 5 of 9 messages/s were published"}, ""},
+		{runrecord.CauseUnfairSlices, []string{"unfair slices: head: the server used 50 % of a CPU between slices"}, ""},
+		{runrecord.CauseInterrupted, []string{"interrupted", lost}, ""},
+		{runrecord.CauseCorrupt, []string{"interrupted", "subscriber 0.0: 1 corrupt messages"}, ""},
+	} {
+		r := &runrecord.Record{Reasons: tt.reasons, Interrupted: slices.Contains(tt.reasons, "interrupted")}
+		if tt.failure != "" {
+			r.Error = &tt.failure
+		}
+		disturbance := slices.Contains([]runrecord.Cause{runrecord.CauseSuspended, runrecord.CauseLateGenerator,
+			runrecord.CauseUnfairSlices, runrecord.CauseInterrupted}, tt.want)
+		if got, reason := r.Why(); got != tt.want || reason == "" || r.HasFault() == disturbance {
+			t.Errorf("%q: cause %q by %q, fault: %v; want %q", tt.reasons, got, reason, r.HasFault(), tt.want)
+		}
+	}
+	if valid := (&runrecord.Record{Valid: true}); valid.HasFault() {
+		t.Error("a valid trial has a fault")
+	}
+	if got := (&runrecord.Record{Reasons: []string{lost}}).ReasonKinds(); !slices.Equal(got, []string{"lost messages"}) {
+		t.Errorf("kinds %q, want what happened in place of the subscriber's name", got)
+	}
+}

@@ -1,0 +1,146 @@
+package verdict
+
+import (
+	"fmt"
+	"math"
+	"slices"
+)
+
+// Gate decides whether head is worse than base, once measuring has ended.
+//
+// The measured values are judged at each of spec.Looks, such as 12, 20 and 30 pairs, until one decides. If the pairs run out
+// before, for example because time is up, the outcome is Inconclusive, with the results of the last complete look. If not even
+// the first look is complete, it is CannotJudge. Faults overrule all that.
+func Gate(spec Spec, cells []Cell) Verdict { return decide(spec, cells, true) }
+
+// Next is Gate for a session that can go on. If more pairs could change the verdict, the outcome is Continue, and
+// Verdict.Wanted names their cells. Any other verdict equals that of Gate.
+func Next(spec Spec, cells []Cell) Verdict { return decide(spec, cells, false) }
+
+func decide(spec Spec, cells []Cell, ended bool) Verdict {
+	resolved, v, err := newVerdict(spec)
+	if err != nil {
+		return v
+	}
+	s := &resolved
+	v = s.judgeLooks(cells)
+	faults := s.findFaults(cells, v.Outcome)
+	if !ended {
+		if v.Wanted = faults.wanted(v.Outcome, cellNames(v.active(cells))); len(v.Wanted) > 0 {
+			v.Outcome = Continue
+			return v
+		}
+	}
+	if v.Outcome == Continue {
+		v.endUndecided(s, cells)
+	}
+	v.Faults = faults
+	v.Outcome, v.Reasons = faults.overrule(v.Outcome, v.Reasons)
+	v.Notes = append(faults.mended(), v.Notes...)
+	return v
+}
+
+func cellNames(cells []Cell) (names []string) {
+	for i := range cells {
+		names = append(names, cells[i].Name)
+	}
+	return names
+}
+
+// judgeLooks returns the verdict on the measured values: that of the first look that decides, or Continue with the results
+// of the last complete look.
+func (s *Spec) judgeLooks(cells []Cell) Verdict {
+	_, v, _ := newVerdict(*s) // s is resolved already, so there is no error
+	v.Outcome = Continue
+	plan := s
+	for look := 0; v.Outcome == Continue; look++ {
+		if look >= len(s.Looks)-1 {
+			plan = s.withOvertime(v.Retired, len(v.active(cells)))
+		}
+		if completePairs(v.active(cells)) < plan.Looks[look] {
+			if early, decided := plan.judgeBefore(cells, look); decided {
+				return early
+			}
+			break
+		}
+		v = plan.judge(cells, look, v.Retired)
+		v.Alpha = s.Alpha
+	}
+	return v
+}
+
+// judgeBefore reports whether the pairs so far decide without the given look, which lacks some. They do if
+//
+//   - the trials cannot be compared, for example because they ran on different hosts,
+//   - so many pairs were dropped that the look cannot be judged, or
+//   - the look is the first, and head is grossly worse.
+func (s *Spec) judgeBefore(cells []Cell, look int) (v Verdict, decided bool) {
+	_, v, _ = newVerdict(*s) // s is resolved already, so there is no error
+	shared, _, err := s.sharedCells(cells)
+	if err != nil {
+		return v.cannotJudge(err.Error()), true
+	}
+	var examined []examinedCell
+	for _, c := range shared {
+		if e := s.examine(c, allPairs); len(e.pairs) > 0 {
+			examined = append(examined, e)
+			v.Dropped = append(v.Dropped, e.drops)
+		}
+	}
+	decided = v.checkComparable(s, examined) ||
+		look == 0 && v.checkGrossEffects(s, examined) ||
+		v.checkDroppedPairs(s, examined, s.dropBase(s.Looks[look]))
+	return v, decided
+}
+
+// checkGrossEffects fails the gate if a metric is so much worse, so consistently, that no look need be awaited.
+func (v *Verdict) checkGrossEffects(s *Spec, examined []examinedCell) (decided bool) {
+	values, _, _ := s.gatedValues(examined) // the first look reports what is missing
+	var results []MetricResult
+	for i := range values {
+		pv := &values[i]
+		r := s.testMetric(pv)
+		r.Outcome = Inconclusive
+		if pairs, factor := pv.grossPairs(r.FailMargin); pairs > 0 {
+			r.Outcome, v.Outcome, decided = Fail, Fail, true
+			v.Pairs = max(v.Pairs, pv.pairs)
+			v.Reasons = append(v.Reasons, fmt.Sprintf("%s: %s: at least %.3g times as bad in %d of %d pairs",
+				worseWord(r.Metric), r.String(), factor, pairs, r.N))
+		}
+		results = append(results, r)
+	}
+	if decided {
+		v.Metrics, v.Tests = results, len(results)
+	}
+	return decided
+}
+
+// grossPairs returns the number of pairs in which head is worse by the factor or more, or 0 if they are no proof. Proof are
+// four at twice the value, or three at five times, if they are at least four fifths of all. A wide margin raises the factor.
+func (pv *pairedValues) grossPairs(failMargin float64) (pairs int, factor float64) {
+	for _, rule := range []struct {
+		pairs  int
+		factor float64
+	}{{3, 5}, {4, 2}} {
+		factor = max(rule.factor, rule.factor*(1+failMargin)/1.5)
+		pairs = len(slices.DeleteFunc(slices.Clone(pv.changes), func(d float64) bool { return d < math.Log(factor) }))
+		if pairs >= rule.pairs && 5*pairs >= 4*len(pv.changes) {
+			return pairs, factor
+		}
+	}
+	return 0, 0
+}
+
+// endUndecided makes a verdict of Continue final, because the pairs have run out.
+func (v *Verdict) endUndecided(s *Spec, cells []Cell) {
+	if v.Look > 0 {
+		v.Outcome = Inconclusive
+		v.Reasons = append(v.Reasons, fmt.Sprintf("measuring ended after interim analysis %d of %d", v.Look, v.Looks))
+		v.finish(s)
+		return
+	}
+	first := s.Looks[0]
+	if _, worseProblem := v.examineCells(s, cells, first, s.dropBase(first)); !worseProblem {
+		v.cannotJudge(fmt.Sprintf("too few pairs: %d, but the first analysis needs %d", completePairs(cells), first))
+	}
+}

@@ -1,0 +1,107 @@
+package verdict
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"felix/internal/runrecord"
+)
+
+// Waiver lets a known regression in one metric of one benchmark case pass the regression gate. Until
+// the waiver expires, Ceiling replaces both the fail margin and the pass margin. With a Ceiling of
+// 0.25, the metric fails if it is significantly more than 25 % worse, and passes if significantly less.
+//
+// An expired or unneeded waiver waives nothing, and gives a warning. An error would fail the very change that removes it.
+type Waiver struct {
+	Metric  runrecord.Metric `json:"metric"`
+	Cell    string           `json:"cell"`    // name of the benchmark case; see CellName
+	Ceiling float64          `json:"ceiling"` // 0.25 accepts up to 25 % worse; must be above the pass margin
+	Reason  string           `json:"reason"`  // why the regression is accepted; required
+	Expiry  time.Time        `json:"expiry"`  // from this moment on the waiver waives nothing
+}
+
+// maxCeiling is the largest Ceiling that a waiver may have.
+const maxCeiling = 100
+
+// waiver returns the first waiver of a metric in a cell that has not expired, or nil if there is none.
+func (s *Spec) waiver(cell string, m runrecord.Metric) *Waiver {
+	for i := range s.Waivers {
+		if w := &s.Waivers[i]; w.Cell == cell && w.Metric == m && !s.hasExpired(w) {
+			return w
+		}
+	}
+	return nil
+}
+
+// checkWaivers returns an error for the first waiver that is incomplete, invalid or a duplicate.
+func (s *Spec) checkWaivers() error {
+	for i := range s.Waivers {
+		w := &s.Waivers[i]
+		if w.Cell == "" || w.Metric == "" {
+			return fmt.Errorf("waiver %d: want a cell and a metric", i+1)
+		}
+		if err := w.checkTerms(s.margin(w.Metric).Pass); err != nil {
+			return fmt.Errorf("waiver of %s: %w", w.name(), err)
+		}
+		if s.Now.IsZero() {
+			return errors.New("waivers: cannot tell whether they have expired: the current time is missing")
+		}
+		if first := s.waiver(w.Cell, w.Metric); first != w && !s.hasExpired(w) {
+			return fmt.Errorf("waiver of %s is given twice", w.name())
+		}
+	}
+	return nil
+}
+
+// checkTerms checks that w has a metric that the gate can judge, a reason, a valid ceiling and an expiry.
+func (w *Waiver) checkTerms(passMargin float64) error {
+	if err := checkGateable(w.Metric); err != nil {
+		return err
+	}
+	if w.Reason == "" {
+		return errors.New("want a reason")
+	}
+	inRange := w.Ceiling > passMargin && w.Ceiling <= maxCeiling // false for NaN
+	if !inRange {
+		return fmt.Errorf("ceiling %v: want more than the pass margin, %v, and at most %v",
+			w.Ceiling, passMargin, maxCeiling)
+	}
+	if w.Expiry.IsZero() {
+		return errors.New("want an expiry")
+	}
+	return nil
+}
+
+func (s *Spec) hasExpired(w *Waiver) bool { return !s.Now.Before(w.Expiry) }
+
+// expiredWaivers returns a warning for each waiver that has expired.
+func (s *Spec) expiredWaivers() (notes []string) {
+	for i := range s.Waivers {
+		if w := &s.Waivers[i]; s.hasExpired(w) {
+			notes = append(notes, fmt.Sprintf("waiver of %s expired on %s, and waives nothing: renew it or remove it (%s)",
+				w.name(), w.Expiry.Format(time.DateOnly), w.Reason))
+		}
+	}
+	return notes
+}
+
+// warnOfUnneededWaivers adds a note for each waiver that accepts a regression which does not exist.
+func (v *Verdict) warnOfUnneededWaivers(s *Spec) {
+	for i := range s.Waivers {
+		w := &s.Waivers[i]
+		k := slices.IndexFunc(v.Metrics, func(r MetricResult) bool { return r.Cell == w.Cell && r.Metric == w.Metric })
+		switch {
+		case s.hasExpired(w):
+		case k < 0:
+			v.Notes = append(v.Notes, fmt.Sprintf("waiver of %s: the gate does not judge this metric: remove the waiver", w.name()))
+		case v.Metrics[k].Unneeded:
+			v.Notes = append(v.Notes,
+				fmt.Sprintf("waiver of %s is not needed, because the metric passes without it: remove the waiver", w.name()))
+		}
+	}
+}
+
+// name identifies the waiver in messages.
+func (w *Waiver) name() string { return CellMetric(w.Cell, w.Metric) }

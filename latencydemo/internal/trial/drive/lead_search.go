@@ -18,6 +18,7 @@ type leadSearch struct {
 
 	doubts   int // rounds in a row in which the limit may have bounded the rate
 	failures int // since the latest success
+	rounds   int // since the latest step
 
 	// Times in this phase, in ns.
 	doubtNs int64 // of the rounds that the next step will decide about
@@ -71,6 +72,7 @@ func (s *leadSearch) endRound(l *leadLimit, tookNs int64) {
 	waited := 2*r.awaited > r.batches
 	unexplained := l.bytes <= max(l.least, l.floor) || 4*rate*l.horizon().Seconds() < float64(l.bytes)
 	shrinking := 4*l.bytes < 3*r.limit
+	s.rounds++
 	switch {
 	case s.trying && rate >= s.need:
 		s.best, s.boundNs, s.doubtNs = rate, s.boundNs+s.doubtNs, tookNs
@@ -112,19 +114,20 @@ func (r *searchRound) worthAStep() bool {
 func (s *leadSearch) step(l *leadLimit) {
 	const minShare = 0.4 // of that rise
 	if to := min(2*l.bytes, l.most); to > l.bytes {
-		s.trying, s.oldFloor = true, l.floor
+		s.trying, s.oldFloor, s.rounds = true, l.floor, 0
 		s.need = s.best * (1 + minShare*float64(to-l.bytes)/float64(l.bytes))
 		l.setFloor(to)
 	}
 }
 
-// climbs reports whether the search tries a step that is likely to succeed. l may be nil.
+// climbs reports whether the search has raised the limit, and has yet to fail twice at raising it further. l may be nil.
 func (l *lead) climbs() bool {
 	if l == nil {
 		return false
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	const roundsToRetry = 5
 	s := l.searcher
-	return s != nil && s.trying && (s.gains > 0 || s.failures == 0)
+	return s != nil && l.limit.floor > 0 && s.failures < 2 && s.rounds < roundsToRetry
 }

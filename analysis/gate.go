@@ -179,10 +179,10 @@ func annotationMessages(r gate.Result) []string {
 // With more than two arms (the versions being compared), the metric tests are repeated for every pair of
 // arms. Such a test fails if the second arm is worse than the first.
 func writeJUnit(w io.Writer, result gate.Result) error {
-	suite := junitSuite{Name: "felix gate"}
+	suite := junitSuite{Name: "felix gate", faults: result.Evidence()}
 	switch r := result.(type) {
 	case gate.TwoArms:
-		suite.onInconclusive, suite.faults = r.Inconclusive, r.Faults
+		suite.onInconclusive = r.Inconclusive
 		suite.addVerdict(result)
 		for i := range r.Metrics {
 			metric := &r.Metrics[i]
@@ -192,7 +192,7 @@ func writeJUnit(w io.Writer, result gate.Result) error {
 			suite.addLimit(&r.Limits[i])
 		}
 	case gate.ManyArms:
-		suite.onInconclusive, suite.faults = r.Inconclusive, r.Faults
+		suite.onInconclusive = r.Inconclusive
 		suite.addVerdict(result)
 		for _, pair := range r.Comparisons {
 			for i := range pair.Metrics {

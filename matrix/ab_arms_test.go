@@ -37,8 +37,8 @@ func TestABArms(t *testing.T) {
 		{"a fix that hurts", "head:slow", fixed, 1, []string{"FAIL: an arm is worse than before", "fix against before"}},
 		{"other sizes, but no difference", "none", arms("before:", "short:total=500", "traced:trace_every=1"), 0, []string{"PASS", "before -> short", "short -> traced"}},
 		{"the first is the one to beat", "head:fast", arms("fix:env.ARM=head", "before:", "reverted:"), 1, []string{"FAIL: an arm is worse than fix"}},
-		{"an arm that loses messages", "head:lose", arms("before:", "reverted:", "fix:env.ARM=head"), 1, []string{"fix against before: invalid only in head"}},
-		{"an arm that crashes", "head:crash", fixed, 2, []string{"CANNOT JUDGE", "fix against before", "dropped"}},
+		{"an arm that loses messages", "head:lose", arms("before:", "reverted:", "fix:env.ARM=head"), 1, []string{"FAIL: lost messages in 5 trials of other arms, 0 of before", "fix against before: lost"}},
+		{"an arm that crashes", "head:crash", fixed, 1, []string{"fix against before: crash", "panic: it broke"}},
 		{"unequal promises", "none", systems, 2, []string{"unequal guarantees: a guarantees: ack received", "c guarantees: ack stored", "add --unequal"}},
 		{"unequal promises on purpose", "none", append(slices.Clone(systems), "--unequal"), 0, []string{
 			"rounds of a, b, c, between UNEQUAL guarantees: a guarantees: ack received, slow readers: disconnected; c guarantees: ack stored",

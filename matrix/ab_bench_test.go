@@ -119,7 +119,7 @@ func TestABBenchHeadFails(t *testing.T) {
 		records           int    // -1: do not check
 	}{
 		{"a broker dies during the trial", "base:kill-broker", "", nil, 2, "died during the trial (ended by SIGKILL)", -1},
-		{"a broker that no longer comes up", "none", "head:refuse-later", nil, 2, "ended before it listened (exit code 2): address already in use", -1},
+		{"a broker that no longer comes up", "none", "head:refuse-later", nil, 1, "last output: brokerd: address already in use", -1},
 		{"a broker that never comes up", "none", "head:refuse", nil, 2, "head: brokerd does not start with the settings of latencydemo: its broker ended before it listened (exit code 2): no such port", 0},
 		{"a key that base does not know", "none", "base:unknown=keep_alive_ms", nil, 2,
 			"base: its brokerd lacks the setting keep_alive_ms, which the latencydemo of head uses\nmatrix: hint: choose a later commit, run this one without the setting (--allow-unknown keep_alive_ms)", 0},

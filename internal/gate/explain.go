@@ -120,8 +120,8 @@ func (in *explainInput) addVerdict(result Result) {
 	}
 	in.markFailedMetrics(v.Metrics)
 	for _, f := range v.Faults {
-		if f.Head > 0 && f.Metric == "" && v.Faults.BlameHead() {
-			in.cell(f.Cell).OnlyHeadInvalid = true
+		if cell := in.cell(f.Cell); f.Head > 0 && len(cell.HeadInvalid) > 0 && v.Faults.BlameHead() {
+			cell.OnlyHeadInvalid = true
 		}
 	}
 	for _, mode := range v.Modes {

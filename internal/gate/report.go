@@ -20,6 +20,8 @@ type Result interface {
 	Headline() string
 	// Why returns the outcome and the reasons for it, which name cases in full.
 	Why() (verdict.Outcome, []string)
+	// Evidence returns the faults of the arms.
+	Evidence() verdict.Faults
 	// Progress returns the number of the last look so far, that of all looks, and the pairs of the former.
 	Progress() (look, looks, pairs int)
 	// Screen lays out the report for a terminal.
@@ -45,6 +47,12 @@ func outcomeText(o verdict.Outcome, failure string) string {
 		return "NOT DECIDED YET"
 	}
 	return "CANNOT JUDGE"
+}
+
+// faultHeadline returns the outcome with the counts of faults: "FAIL: crash in 5 trials of head, 0 of base".
+func faultHeadline(r Result, head, base string) string {
+	outcome, _ := r.Why()
+	return strings.TrimSuffix(outcomeText(outcome, ""), ": ") + ": " + r.Evidence().Summary(head, base)
 }
 
 // lookText describes when the gate decided, for example " after 20 pairs, analysis 2 of 3". If no pair
@@ -75,8 +83,8 @@ type TwoArms struct{ *verdict.Verdict }
 
 // Headline implements Result.
 func (t TwoArms) Headline() string {
-	if faults := t.Faults.Summary(); faults != "" {
-		return strings.TrimSuffix(outcomeText(t.Outcome, ""), ": ") + ": " + faults + runrecord.UnequalWarning(t.Unequal)
+	if t.Faults.InHead() {
+		return faultHeadline(t, verdict.Head, verdict.Base) + runrecord.UnequalWarning(t.Unequal)
 	}
 	text := outcomeText(t.Outcome, "a regression") + lookText(t.Look, t.Looks, t.Pairs, "pairs")
 	if n := len(t.Improvements); n > 0 {
@@ -87,6 +95,9 @@ func (t TwoArms) Headline() string {
 
 // Why implements Result.
 func (t TwoArms) Why() (verdict.Outcome, []string) { return t.Outcome, t.Reasons }
+
+// Evidence implements Result.
+func (t TwoArms) Evidence() verdict.Faults { return t.Faults }
 
 // Progress implements Result.
 func (t TwoArms) Progress() (look, looks, pairs int) { return t.Look, t.Looks, t.Pairs }
@@ -151,16 +162,19 @@ func (a ManyArms) Headline() string {
 	if len(a.Arms) > 0 {
 		reference = a.Arms[0]
 	}
+	if a.Faults.InHead() {
+		return faultHeadline(a, "other arms", reference) + runrecord.UnequalWarning(a.Unequal)
+	}
 	outcome := outcomeText(a.Outcome, "an arm is worse than "+reference)
 	look := lookText(a.Look, a.Looks, a.Pairs, "rounds of "+strings.Join(a.Arms, ", "))
-	if faults := a.Faults.Summary(); faults != "" {
-		look = "; " + strings.NewReplacer("head", "other arms", "base", reference).Replace(faults)
-	}
 	return outcome + look + runrecord.UnequalWarning(a.Unequal)
 }
 
 // Why implements Result.
 func (a ManyArms) Why() (verdict.Outcome, []string) { return a.Outcome, a.Reasons }
+
+// Evidence implements Result.
+func (a ManyArms) Evidence() verdict.Faults { return a.Faults }
 
 // Progress implements Result.
 func (a ManyArms) Progress() (look, looks, pairs int) { return a.Look, a.Looks, a.Pairs }

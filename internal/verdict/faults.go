@@ -189,6 +189,14 @@ func (fs Faults) BlameHead() bool {
 	})
 }
 
+// LeaveNoFigures reports whether head is to blame, and only for trials that ended without figures to explain.
+func (fs Faults) LeaveNoFigures() bool {
+	hasFigures := func(c runrecord.Cause) bool { return c != runrecord.CauseNoStart && c != runrecord.CauseCrash }
+	return fs.BlameHead() && !slices.ContainsFunc(fs, func(f Fault) bool {
+		return f.Head > 0 && (f.Metric != "" || slices.ContainsFunc(f.Causes, hasFigures))
+	})
+}
+
 // certain reports whether head is to blame, whatever base may still show.
 func (fs Faults) certain() bool {
 	return fs.inTotal(func(t Fault) bool { return t.Head >= certainFaults && t.Base == 0 })
@@ -241,8 +249,8 @@ func (fs Faults) mended() (notes []string) {
 	return notes
 }
 
-// Summary returns both counts for a headline, or "" if head has no fault: "lost messages in 5 trials of head, 0 of base".
-func (fs Faults) Summary() string {
+// Summary returns both counts for a headline, given the names of the arms: "lost messages in 5 trials of head, 0 of base".
+func (fs Faults) Summary(head, base string) string {
 	totals := fs.totals()
 	var causes []runrecord.Cause
 	for _, f := range fs {
@@ -252,14 +260,12 @@ func (fs Faults) Summary() string {
 	}
 	what, total := "faults", totals[0]
 	switch causes = slices.Compact(causes); {
-	case !fs.InHead():
-		return ""
 	case total.Head == 0:
 		what, total = "several times worse", totals[1]
 	case len(causes) == 1:
 		what = string(causes[0])
 	}
-	return fmt.Sprintf("%s in %s of head, %d of base", what, phrase.Count(total.Head, "trial"), total.Base)
+	return fmt.Sprintf("%s in %s of %s, %d of %s", what, phrase.Count(total.Head, "trial"), head, total.Base, base)
 }
 
 func (f *Fault) String() string {

@@ -198,7 +198,8 @@ func (p *Pairs) CompletePairs(done []session.Done) int {
 func (p *Pairs) OfIncompletePairs(done []session.Done) []session.Done {
 	p.indexFinished(done)
 	return slices.DeleteFunc(slices.Clone(done), func(d session.Done) bool {
-		return d.Record.Interrupted || d.Record.HasFault() || p.isComplete(d.Cell, d.Pair)
+		warmUpOfBase := d.Pair == 0 && d.Arm == p.Arms[0] // a canary needs its result
+		return d.Record.Interrupted || d.Record.HasFault() && !warmUpOfBase || p.isComplete(d.Cell, d.Pair)
 	})
 }
 

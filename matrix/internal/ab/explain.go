@@ -65,7 +65,7 @@ func (x *Experiment) shouldExplain(v gate.Result) bool {
 		return true
 	}
 	outcome, _ := v.Why()
-	return outcome == verdict.Fail && x.explainsFailures()
+	return outcome == verdict.Fail && x.explainsFailures() && !v.Evidence().LeaveNoFigures()
 }
 
 // explainsFailures reports whether a failing verdict gets an explanation.

@@ -88,7 +88,7 @@ func TestBuiltInGateSimulated(t *testing.T) {
 		{"15 % more latency", ratios{{1.15}, {1.15}}, always, always, never, never},
 		{"15 % less rate", ratios{2: {loss15}, 3: {loss15}}, always, always, never, never},
 		{"15 % less rate in one case", ratios{2: {loss15}}, always, shares{0.95, 1}, never, never},
-		{"10 % less rate in one case", ratios{2: {loss10}}, shares{0.85, 1}, free, shares{0, 0.01}, never},
+		{"10 % less rate in one case", ratios{2: {loss10}}, shares{0.95, 1}, free, shares{0, 0.01}, never},
 		{"7 % more latency", ratios{{1.07}, {1.07}}, shares{0.4, 1}, free, free, shares{0, 0.01}},
 		{"twice the memory under load", ratios{2: {2: 2}}, always, always, never, never},
 		{"every metric at its fail margin", ratios{{1.05, 1.2, 1.2, 1.2}, {1.05, 1.2, 1.2, 1.2}, atMargin, atMargin},

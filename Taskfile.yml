@@ -88,6 +88,15 @@ tasks:
     cmds:
       - scripts/kafka-bench {{.CLI_ARGS}}
 
+  perf:faults:
+    desc: 'Kills and freezes nodes of Kafka and RabbitMQ clusters, and compares the counts with what the console consumer of Kafka reads'
+    deps: [servers]
+    interactive: true
+    env: {TEST_ALL: 1, TEST_NEED_ALL: 1}
+    cmds:
+      - go test -v -count=1 -timeout 30m ./latencydemo/systems/kafka -run '^TestClusterFaults$' -all-faults
+      - go test -v -count=1 ./latencydemo/systems/rabbitmq -run '^TestClusterQuorumKill$'
+
   perf:saturate:
     desc: 'Checks --load saturate on five systems, a lossy link, a known rate and against a flood (-- flood: one part)'
     deps: [servers]

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"felix/internal/runrecord"
 	"felix/internal/stat"
 	"felix/internal/workload"
 )
@@ -37,16 +38,17 @@ func (c *Cell) BrokerMBText() string {
 //
 //   - "?" if any trial ended too early to count its losses;
 //   - "-" if every trial failed before it published anything, so that nothing could be lost;
-//   - otherwise the total number of lost deliveries.
+//   - otherwise the total number of lost deliveries, and of the missing ones that are not lost.
 func (c *Cell) LostText() string {
 	var lost int64
+	var notLost *runrecord.FinalRead
 	couldLose := false
 	for i := range c.Trials {
 		t := &c.Trials[i]
 		if t.LostUnknown {
 			return "?"
 		}
-		lost += t.Lost
+		lost, notLost = lost+t.Lost, notLost.Plus(t.FinalRead)
 		if t.CouldLose {
 			couldLose = true
 		}
@@ -54,7 +56,7 @@ func (c *Cell) LostText() string {
 	if !couldLose {
 		return "-"
 	}
-	return fmt.Sprint(lost)
+	return fmt.Sprint(lost) + notLost.Suffix()
 }
 
 // Duplicates returns the total number of duplicate deliveries in all trials, including invalid ones.

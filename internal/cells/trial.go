@@ -39,6 +39,8 @@ type Trial struct {
 	LostUnknown    bool  // the trial ended too early to determine Lost
 	CouldLose      bool  // false if the trial failed before it published anything
 	Duplicate      int64 // deliveries of a message that had already arrived
+	// FinalRead holds the missing deliveries that are not Lost. It may be nil.
+	FinalRead *runrecord.FinalRead
 	// LeastShare and MostShare are the results of runrecord.MemberShares, or NaN without groups.
 	LeastShare, MostShare float64
 	BrokerPeakRSS         float64 // peak resident memory of the broker process; NaN if unknown
@@ -93,6 +95,7 @@ func (g *Grouper) newTrial(r *runrecord.Record) Trial {
 		DeliveredShare: optional.OrNaN(r.Rates.DeliveredGoodputShare),
 		BrokerPeakRSS:  brokerPeakBytes(r),
 		Lost:           r.Counts.Lost,
+		FinalRead:      r.Counts.FinalRead,
 		Duplicate:      r.Counts.Duplicate,
 		// An interrupted trial must not make the losses of the whole cell unknown.
 		LostUnknown: r.Counts.ExpectedUnknown && !r.Interrupted,

@@ -168,7 +168,7 @@ var packageRules = []packageRule{
 		"latencydemo/internal/trial/ranks", "latencydemo/internal/trial/role"}},
 	{path: "latencydemo/internal/trial", floor: assembly, quic: true, imports: []string{
 		"internal/baton", "internal/cli", "internal/host", "internal/runrecord", "internal/subprocess", "internal/workload",
-		"latencydemo/internal/trial/child",
+		"latencydemo/driver", "latencydemo/internal/measure", "latencydemo/internal/trial/child",
 		"latencydemo/internal/trial/drive", "latencydemo/internal/trial/judge", "latencydemo/internal/trial/plan",
 		"latencydemo/internal/trial/ranks", "latencydemo/internal/trial/role", "latencydemo/internal/trial/target",
 		"latencydemo/internal/trial/usage"}},

@@ -12,8 +12,8 @@ type Fault struct {
 	AtNs      int64  `json:"at_ns"`
 	EndedAtNs *int64 `json:"ended_at_ns"` // the server accepted clients again, or the command ended; null if neither
 
-	// The longest time after AtNs between two successful publishes of one publisher, and between two new messages at one
-	// subscriber or group. Both are null unless the messages flowed again.
+	// The longest time after AtNs that a message waited for its ack, and for its delivery to one subscriber or group. If messages
+	// are missing, it counts from the latest earlier one that got through. Both are null unless the messages flowed again.
 	PublishStop  *Stop `json:"publish_stop"`
 	DeliveryStop *Stop `json:"delivery_stop"`
 
@@ -28,6 +28,8 @@ type Fault struct {
 type Stop struct {
 	AtNs int64 `json:"at_ns"` // its start
 	Ns   int64 `json:"ns"`
+	// ClientTimeout names the settings of a client's timeout that expired shortly before the end, and so may have decided it.
+	ClientTimeout string `json:"client_timeout,omitempty"`
 }
 
 // FaultFile has a FaultRange on each line.
@@ -36,7 +38,7 @@ const FaultFile = "fault.jsonl"
 // FaultRange is a range of messages that did not reach a subscriber as they were published.
 type FaultRange struct {
 	Subscriber string `json:"subscriber"`
-	What       string `json:"what"` // lost, duplicate or reordered
+	What       string `json:"what"` // lost, stored, unknown, duplicate or reordered
 	Missing
 }
 

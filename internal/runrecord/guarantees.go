@@ -17,6 +17,8 @@ type Promise struct {
 
 	Order    string `json:"order,omitempty"`    // which messages arrive in the order of publishing: one of the Order constants
 	Delivery string `json:"delivery,omitempty"` // AtMostOnce or AtLeastOnce
+	// FailoverLoses is true if a replica that lacks acknowledged messages may replace a leader that has failed.
+	FailoverLoses bool `json:"failover_loses,omitempty"`
 
 	// A guarantee is assumed if it follows from a setting that the user's server does not tell.
 	AckAssumed        bool `json:"ack_assumed,omitempty"`
@@ -94,6 +96,9 @@ func (p *Promise) String() string {
 	}
 	if p.Delivery != AtMostOnce {
 		parts = append(parts, p.Delivery)
+	}
+	if p.FailoverLoses {
+		parts = append(parts, "a failover may lose messages")
 	}
 	if p.Order != OrderPerPublisher {
 		parts = append(parts, "order: "+p.Order)

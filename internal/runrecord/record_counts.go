@@ -21,8 +21,10 @@ type Counts struct {
 	Delivered        int64   `json:"delivered"` // without duplicates
 	Dropped          Dropped `json:"dropped"`
 	DiscardedOnClose *int64  `json:"discarded_on_close"` // still queued when a subscription ended
-	Lost             int64   `json:"lost"`               // Expected minus Delivered
+	Lost             int64   `json:"lost"`               // Expected minus Delivered and FinalRead
 	Unaccounted      int64   `json:"unaccounted"`        // Lost minus Dropped and DiscardedOnClose; can be negative
+	// FinalRead is nil unless a system that stores ended with missing messages.
+	FinalRead *FinalRead `json:"final_read,omitempty"`
 
 	// Deliveries that arrived, but not as expected.
 	Duplicate  int64 `json:"duplicate"`
@@ -122,6 +124,8 @@ type Subscriber struct {
 	Missing     []Missing `json:"missing"`
 	P50Ns       *int64    `json:"p50_ns"`
 	P99Ns       *int64    `json:"p99_ns"`
+
+	FinalRead *FinalRead `json:"final_read,omitempty"` // as in Counts
 
 	// Members holds Delivered by member if this is a group, and is nil otherwise.
 	Members []int64 `json:"members,omitempty"`

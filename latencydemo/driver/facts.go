@@ -15,7 +15,7 @@ import (
 type Preparer interface {
 	// Prepare returns the names that replace s.Streams for the rest of the trial. The benchmark calls remove, unless it is
 	// nil, after the clients have closed: also after a failure or an interrupt, and also if Prepare returns an error.
-	// If remove fails in a case with a fault, it is called again for each other node, with s.Addr and s.TLS changed.
+	// If remove fails, it is called again for each other node, with s.Addr and s.TLS changed.
 	Prepare(ctx context.Context, t *Trial, s *Server) (streams []string, remove func(context.Context) error, err error)
 }
 

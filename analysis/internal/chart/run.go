@@ -160,7 +160,7 @@ func lossesOf(r *runrecord.Record) []Loss {
 	if r.Fault.ExcusesLosses() {
 		rest.Name, rest.Bad = "lost to the fault", false
 	}
-	return []Loss{
+	losses := []Loss{
 		// Counted in messages.
 		{Name: "failed to send", After: atOffered, Count: &failed, Whole: offered, Bad: true},
 		{Name: "refused", After: atReceived, Count: &refused, Whole: offered},
@@ -173,6 +173,12 @@ func lossesOf(r *runrecord.Record) []Loss {
 		{Name: "dropped by the client", After: atSent, Count: c.Dropped.Client, Whole: c.Expected},
 		rest,
 	}
+	if f := c.FinalRead; f != nil {
+		losses = append(losses,
+			Loss{Name: "stored but not delivered", After: atSent, Count: &f.Stored, Whole: c.Expected},
+			Loss{Name: "fate unknown", After: atSent, Count: &f.Unknown, Whole: c.Expected})
+	}
+	return losses
 }
 
 // trialText identifies the run and gives its status, such as "trial 3, run 05f82e89, valid".

@@ -40,6 +40,9 @@ func Contract(t *testing.T, system string) {
 	for _, policy := range []workload.LossPolicy{workload.PolicyLossless, workload.PolicyProduction} {
 		t.Run("slow reader, "+policy.String(), func(t *testing.T) { SlowReader(t, workload.Case{System: name, Policy: policy}) })
 	}
+	if reader, ok := driver.Find(name).(driver.FinalReader); ok {
+		t.Run("final read", func(t *testing.T) { testFinalRead(t, name, reader) })
+	}
 	t.Run("lost server", func(t *testing.T) { testLostServer(t, oneAtATime) })
 	t.Run("known delay", func(t *testing.T) { testKnownDelay(t, oneAtATime) })
 }

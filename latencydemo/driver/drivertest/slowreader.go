@@ -98,8 +98,8 @@ type pair struct {
 	endErr              error         // set before ended is closed
 }
 
-// openPair takes the steps of a trial up to the warm-up, without TLS.
-func openPair(t *testing.T, c workload.Case) *pair {
+// preparePair takes the steps of a trial before its clients connect, without TLS.
+func preparePair(t *testing.T, c workload.Case) *pair {
 	ctx := t.Context()
 	c, err := c.Resolve()
 	must(t, err)
@@ -126,7 +126,12 @@ func openPair(t *testing.T, c workload.Case) *pair {
 	}
 	p.promise, err = p.system.Promise(p.trial)
 	must(t, err)
+	return p
+}
 
+// openPair takes the steps of a trial up to the warm-up.
+func openPair(t *testing.T, c workload.Case) *pair {
+	ctx, p := t.Context(), preparePair(t, c)
 	subs, err := p.system.Subscribers(ctx, p.trial, p.server)
 	must(t, err)
 	p.sub, err = subs.Subscribe(ctx, 0, 0)

@@ -41,6 +41,11 @@ type SubscriberAccount struct {
 	InDoubtDelivered int64
 	Listed           bool           // Missing, Duplicated and Reordered are complete
 	Result           ReceiverResult // what the subscriber recorded
+
+	// The parts of Missing. All are Gone, unless Apply has divided them.
+	Gone, Stored, Unknown []runrecord.Missing
+
+	excludedUnlisted int64 // messages in Missing that were not expected, at most
 }
 
 // Reported holds the drops that the broker and the clients counted after the warm-up.
@@ -88,6 +93,7 @@ func LedgerOf(accounts []SubscriberAccount) Ledger {
 		l.Delivered += a.Delivered
 		l.Lost += a.Lost
 		l.Unaccounted += a.Unaccounted
+		l.FinalRead = l.FinalRead.Plus(a.FinalRead)
 		l.Unexpected += a.Unexpected
 		l.InDoubtDelivered += a.InDoubtDelivered
 		l.Duplicate += a.Duplicate
@@ -133,6 +139,7 @@ func accountOf(r ReceiverResult, senders []sentBy, reported Reported) Subscriber
 	}
 	a.setReportedDrops(reported)
 	missingIsExact := a.setExpectedAndMissing(senders)
+	a.Gone = a.Missing
 	a.Listed = missingIsExact && !slices.ContainsFunc(r.Publishers, func(got Received) bool { return got.Truncated })
 	a.allowForDoubt(senders, reported.ServerFailed)
 
@@ -167,6 +174,7 @@ func (a *SubscriberAccount) setExpectedAndMissing(senders []sentBy) (exact bool)
 	for _, sent := range senders {
 		a.Expected += int64(sent.Expected())
 		a.addMissing(sent.publisher, sent.SentStream)
+		a.excludedUnlisted += int64(sent.ExcludedUnlisted)
 		if sent.ExcludedUnlisted != 0 { // the sender's list of refused and failed messages is incomplete
 			exact = false
 		}
@@ -248,6 +256,9 @@ func (l Ledger) Faults(lossless bool) []string {
 			found.addUnexpected(a)
 		case l.AtLeastOnce && l.Acknowledged && lost > 0:
 			found.addIfNonzero(lost, fmt.Sprintf("of %d acknowledged messages lost, though delivery is at least once", a.Expected))
+			found.addUnexpected(a)
+		case a.FinalRead != nil:
+			found.addIfNonzero(lost, fmt.Sprintf("of %d expected messages lost", a.Expected))
 			found.addUnexpected(a)
 		default:
 			found.addWrongTotals(a, lossless)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -49,6 +50,7 @@ type Receiver struct {
 	bytes     uint64          // payload bytes of the delivered messages
 	missing   int64           // messages that were skipped and have not arrived since
 	lastAt    int64           // time of the latest delivery
+	news      Span            // since TakeNews
 	endToEnd  *hist.Histogram // latency from the scheduled send time
 	network   *hist.Histogram // latency from the actual send time
 	series    *receiverSeries // deliveries over time
@@ -111,6 +113,7 @@ func NewReceiver(cfg ReceiverConfig) (*Receiver, error) {
 	return &Receiver{
 		cfg:      cfg,
 		group:    g,
+		news:     noNews,
 		endToEnd: hist.New(),
 		network:  hist.New(),
 		series:   newReceiverSeries(),
@@ -136,6 +139,17 @@ func (r *Receiver) RecordBatch(payloads [][]byte, now int64) {
 		r.record(p, now)
 	}
 	r.storeProgress()
+}
+
+// Span holds the earliest and the latest time at which some messages were intended to be sent.
+type Span struct{ Oldest, Newest int64 }
+
+var noNews = Span{Oldest: math.MaxInt64, Newest: math.MinInt64}
+
+// TakeNews returns the Span of the measured messages that were delivered since the previous call. Duplicates are no news.
+func (r *Receiver) TakeNews() (news Span, ok bool) {
+	news, r.news = r.news, noNews
+	return news, news != noNews
 }
 
 // record classifies a message as corrupt, foreign, warm-up or measured. Only measured messages count
@@ -183,6 +197,7 @@ func (r *Receiver) record(payload []byte, now int64) {
 	r.delivered++
 	r.bytes += size
 	r.lastAt = now
+	r.news = Span{Oldest: min(r.news.Oldest, stamp.Intended), Newest: max(r.news.Newest, stamp.Intended)}
 	if !r.untimed.Load() {
 		r.endToEnd.Record(latency)
 		r.network.Record(now - stamp.Sent)
@@ -256,7 +271,11 @@ func (r *Receiver) intact(payload []byte) bool {
 	if len(r.cfg.Fillers) == 0 {
 		return len(payload) == r.cfg.PayloadLen
 	}
-	for _, f := range r.cfg.Fillers {
+	return anyAccepts(r.cfg.Fillers, payload)
+}
+
+func anyAccepts(fillers []*Filler, payload []byte) bool {
+	for _, f := range fillers {
 		if len(payload) == f.Len() || f.content != nil {
 			return f.Check(payload)
 		}

@@ -15,7 +15,7 @@ import (
 //
 //	refused      the publisher received a negative acknowledgement, so no delivery is expected
 //	failed       sending returned an error, so no delivery is expected
-//	lost         expected, but not delivered
+//	lost         expected, but not delivered, and not found in a server that stores
 //	dropped      lost, and counted by the queue that dropped it
 //	unaccounted  lost without such an explanation
 
@@ -52,6 +52,9 @@ func (s *summary) flow() {
 func (s *summary) ledger() {
 	c := &s.run.Counts
 	text := fmt.Sprintf("expected %d = delivered %d + lost %d", c.Expected, c.Delivered, c.Lost)
+	if f := c.FinalRead; f != nil {
+		text += fmt.Sprintf(" + stored but not delivered %d + unknown %d", f.Stored, f.Unknown)
+	}
 	if c.ExpectedUnknown { // the run was cut short
 		text = fmt.Sprintf("expected unknown, delivered %d", c.Delivered)
 	}
@@ -94,7 +97,7 @@ func droppedText(d *runrecord.Dropped) string {
 // the places of the drops. The line appears only if messages were lost or the workload is a burst.
 func (s *summary) deliveredAndDropped() {
 	c := &s.run.Counts
-	notable := c.Lost != 0 || s.run.Case.Burst != 0
+	notable := c.Delivered != c.Expected || s.run.Case.Burst != 0
 	if c.ExpectedUnknown || !notable || s.run.Fault != nil { // printFault has these counts
 		return
 	}
@@ -108,7 +111,9 @@ func (s *summary) deliveredAndDropped() {
 	if len(places) > 0 {
 		text += ": " + strings.Join(places, ", ")
 	}
-	if c.Unaccounted != 0 {
+	if c.FinalRead != nil {
+		text += fmt.Sprintf("; final read: %d lost%s", c.Unaccounted, c.FinalRead.Suffix())
+	} else if c.Unaccounted != 0 {
 		text += fmt.Sprintf("; %d UNACCOUNTED", c.Unaccounted)
 	}
 	s.Line("through", "%s", text)

@@ -18,7 +18,12 @@ func faultFigure(r *runrecord.Record) (figure, text string) {
 	case f.DeliveryStop == nil || f.PublishStop == nil:
 		return "no recovery", "the run ended before one was confirmed"
 	}
-	return Duration(f.DeliveryStop.Ns), fmt.Sprintf("delivery stopped; publishing %s; %d lost", Duration(f.PublishStop.Ns), r.Counts.Lost)
+	text = "delivery stopped"
+	if f.DeliveryStop.ClientTimeout != "" {
+		text += ", until our client's timeout"
+	}
+	text += fmt.Sprintf("; publishing %s; %d lost%s", Duration(f.PublishStop.Ns), r.Counts.Lost, r.Counts.FinalRead.Suffix())
+	return Duration(f.DeliveryStop.Ns), text
 }
 
 // printFault adds the course of the fault, and what it did to the messages.
@@ -46,8 +51,11 @@ func printFault(p *cli.Page, r *runrecord.Record) {
 	if f.MayLose {
 		allowed = "losses"
 	}
-	p.Line("", "%d %s deliveries: %d lost, %d doubled, %d reordered; the guarantee allows %s",
-		c.Expected-f.InDoubtDelivered, which, c.Lost, c.Duplicate, c.Reordered, allowed)
+	p.Line("", "%d %s deliveries: %d lost%s, %d doubled, %d reordered; the guarantee allows %s",
+		c.Expected-f.InDoubtDelivered, which, c.Lost, c.FinalRead.Suffix(), c.Duplicate, c.Reordered, allowed)
+	if c.FinalRead != nil && c.Lost > 0 {
+		p.Line("", "a final read did not find the lost messages in the server")
+	}
 	if n := runrecord.OfAllCauses(c.Failed); n > 0 {
 		p.Line("", "%s in doubt and not sent again; %s without an ack", phrase.Count(n, "message"),
 			phrase.Plural(f.InDoubtDelivered, "delivery", "deliveries"))

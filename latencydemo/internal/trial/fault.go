@@ -82,7 +82,11 @@ func (s *saboteur) earlierLosses(subs []role.SubscriberProgress) string {
 	if skipped == 0 || mayStillCome {
 		return ""
 	}
-	return phrase.Plural(skipped, "delivery was", "deliveries were") + " lost before the fault"
+	fate := "lost"
+	if s.trial.Traits.Stores { // nobody has looked for them yet
+		fate = "skipped"
+	}
+	return phrase.Plural(skipped, "delivery was ", "deliveries were ") + fate + " before the fault"
 }
 
 // cause returns when the server accepts clients again, or the user's command has ended.

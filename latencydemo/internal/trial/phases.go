@@ -2,6 +2,7 @@ package trial
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"felix/internal/workload"
@@ -211,6 +212,7 @@ func (t *trial) drain(ctx context.Context) {
 			subs = t.subs.Progress().Subs // refresh, because asking the broker may have been slow
 		}
 		if idle.Stalled(arrived(subs)) {
+			t.GaveUp = fmt.Sprintf("the bench stopped waiting after %v without a delivery (--idle-timeout)", t.Sizes.IdleTimeout)
 			if t.Fault == nil { // otherwise that is how losses are found
 				t.Warn("drain: stopped waiting for %d missing deliveries after %v without any", missing, t.Sizes.IdleTimeout)
 			}
@@ -247,6 +249,7 @@ func (t *trial) invalidateIfDrainTooSlow(idle *role.IdleWatch, elapsed time.Dura
 	if timeLeft <= maxTimeLeft || !idle.ChangedRecently() { // if nothing arrives, the idle timeout decides
 		return false
 	}
+	t.GaveUp = "the bench stopped waiting for its slow subscribers"
 	t.Invalidate("stopped waiting for %d deliveries: at this rate they would take another %v",
 		missing, timeLeft.Round(time.Second))
 	return true
@@ -281,6 +284,7 @@ func (t *trial) invalidateIfSubscriberEnded(subs []role.SubscriberProgress) bool
 			if t.Case.Members() > 1 {
 				who = "a subscription of group"
 			}
+			t.GaveUp = "a subscription had ended"
 			t.Invalidate("%s %d.%d ended: %s%s", who, i/t.Case.Fanout, i%t.Case.Fanout, s.Err, hint)
 			return true
 		}

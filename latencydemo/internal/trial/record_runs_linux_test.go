@@ -151,6 +151,8 @@ var unclaimed = map[string]string{
 	"probe.against": "against.txtar of latencydemo", "probe.ratio": "against.txtar of latencydemo", "probe.paired": "against.txtar of latencydemo",
 	"backlog":          "TestJetStreamBacklog in systems",
 	"fault":            "TestKilledServer in systems",
+	"counts.final_read": "TestFinalReadDecidesWhatIsLost", "subscribers[].final_read": "TestFinalReadDecidesWhatIsLost",
+	"promise.failover_loses": "TestClusterFaults in kafka",
 	"promise.delivery": "TestGroupFaults", "promise.order": "TestGroupFaults",
 	"rates.lead": "TestSaturatingLoad", "case.warmup_ns": "TestSaturatingLoad",
 	"rates.capacity_msgs_per_sec": "TestRampFindsTheCapacity",

@@ -57,7 +57,7 @@ func Run(ctx context.Context, p *plan.Plan) (*judge.Outcome, error) {
 		t.runPhases(ctx)
 	}
 	t.serverProfiler.End()
-	t.tearDown() // also stops whatever a failed setUp has started
+	t.tearDown(ctx) // also stops whatever a failed setUp has started
 	if warning := t.serverProfiler.Finish(); warning != "" {
 		t.Warn("%s", warning)
 	}
@@ -147,12 +147,14 @@ func (t *trial) runPhases(ctx context.Context) {
 	t.ranks.CompareClocks()
 }
 
-// tearDown closes publishers, subscribers, the broker and the link, in this order, and keeps their results.
-func (t *trial) tearDown() {
+// tearDown closes publishers, subscribers, the broker and the link, in this order, and keeps their results. ctx ends only
+// the final read.
+func (t *trial) tearDown(ctx context.Context) {
 	t.proc.Freeze()        // in case the trial ended before freezeAll
 	t.abortIfProcessLost() // a process may have ended since the drain
 	t.Results.Pubs = t.stopSide("publishers", t.pubs)
 	t.Results.Subs = t.stopSide("subscribers", t.subs)
+	t.readBack(ctx)
 	t.Results.Broker = t.stopSide("broker", t.broker)
 	if r := t.Results.Broker; r != nil && t.Fault == nil { // a fault may have reset the counters
 		t.Results.Counters = r.Server

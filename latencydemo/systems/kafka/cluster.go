@@ -98,6 +98,7 @@ func connectWith(ctx context.Context, t *driver.Trial, s *driver.Server, mechani
 		kgo.MetadataMinAge(50 * time.Millisecond),
 		kgo.RequestRetries(200),
 	}}
+	c.options = append(c.options, timeoutOptions(t, s)...)
 	if mechanism != "" {
 		c.options = append(c.options, kgo.SASL(login(s, mechanism)))
 	}

@@ -3,13 +3,16 @@ package kafka
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // groupPrefix is the same for all subscribers, which share a process. It keeps a run on a topic of the user's from joining
@@ -111,18 +114,51 @@ func partitionsOf(g kadm.DescribedGroup, memberID string) int {
 }
 
 // dissolveGroups makes the consumers leave, and deletes the groups with their offsets.
-func (s *subscribers) dissolveGroups(ctx context.Context) {
+func (s *subscribers) dissolveGroups(ctx context.Context) error {
 	names := s.groups()
 	if len(names) == 0 {
-		return
+		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // the server may be gone
+	const leaveTimeout, deleteTimeout = 3 * time.Second, 5 * time.Second // the server may be gone
+	leaveCtx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
 	var leaving sync.WaitGroup
 	for _, c := range s.consumers {
-		leaving.Go(func() { _ = c.client.LeaveGroupContext(ctx) }) // a member that stays is dropped after its session
+		leaving.Go(func() { _ = c.client.LeaveGroupContext(leaveCtx) }) // a member that stays is expelled
 	}
 	leaving.Wait()
-	// A failure does no harm: the server deletes an empty group by itself, once its offsets have expired.
-	_, _ = s.cluster.admin.DeleteGroups(ctx, names...)
+
+	ctx, cancel = context.WithTimeout(ctx, deleteTimeout)
+	defer cancel()
+	var cause error
+	err := await(ctx, func() (bool, error) {
+		answers, err := s.cluster.admin.DeleteGroups(ctx, names...)
+		names = slices.DeleteFunc(names, func(name string) bool {
+			answer, answered := answers[name]
+			if errors.Is(answer.Err, kerr.NonEmptyGroup) {
+				s.expelMembers(ctx, name)
+			}
+			gone := answered && (answer.Err == nil || errors.Is(answer.Err, kerr.GroupIDNotFound))
+			if !gone {
+				cause = cmp.Or(answer.Err, err)
+			}
+			return gone
+		})
+		return len(names) == 0 || isDenied(cause), nil // a user without that right leaves the groups to expire
+	})
+	if err != nil {
+		return fmt.Errorf("groups are left until their offsets expire, from %s on: %w", names[0], cmp.Or(cause, err))
+	}
+	return nil
+}
+
+// expelMembers empties a group. After a fault, it may list members under IDs that their clients have given up.
+func (s *subscribers) expelMembers(ctx context.Context, group string) {
+	described, _ := s.cluster.admin.DescribeGroups(ctx, group) // after any error here, the group is still not empty
+	request := kmsg.NewPtrLeaveGroupRequest()
+	request.Group = group
+	for _, member := range described[group].Members {
+		request.Members = append(request.Members, kmsg.LeaveGroupRequestMember{MemberID: member.MemberID})
+	}
+	_, _ = request.RequestWith(ctx, s.consumers[0].client)
 }

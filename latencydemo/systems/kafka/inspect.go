@@ -48,6 +48,12 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 		facts.Set[setAcks] = producer.acks
 	}
 
+	if s.StreamsNamed {
+		if facts.Ends, err = endsOfUsersTopics(ctx, c, t, s.Streams); err != nil {
+			return facts, err
+		}
+	}
+
 	configs, err := c.admin.DescribeTopicConfigs(ctx, s.Streams...)
 	if err != nil && !isDenied(err) {
 		return facts, err

@@ -41,12 +41,16 @@ func (system) Promise(t *driver.Trial) (driver.Promise, error) {
 	if err != nil {
 		return p, err
 	}
+	if _, err := parseTimeouts(t); err != nil {
+		return p, err
+	}
 	if t.Case.SubConns < t.Case.Subscribers() {
 		return p, errors.New("consumers of Kafka cannot share a connection: leave --sub-conns out")
 	}
 	if producer.acks != "0" {
 		p.Ack, p.AckAssumed = meaningOfAck(t, producer, topic)
 		p.Delivery = driver.AtLeastOnce
+		p.FailoverLoses = producer.acks == "1" && topic.replicas > 1 // the leader answers before its followers have fetched
 	}
 	switch {
 	case producer.mayReorder():

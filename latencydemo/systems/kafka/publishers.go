@@ -20,9 +20,8 @@ import (
 
 // These are the defaults of Kafka's Java producer.
 const (
-	bufferBytes     = 32 << 20        // buffer.memory
-	stickyBytes     = 16 << 10        // after which messages without a key go to another partition
-	deliveryTimeout = 2 * time.Minute // delivery.timeout.ms
+	bufferBytes = 32 << 20 // buffer.memory
+	stickyBytes = 16 << 10 // after which messages without a key go to another partition
 )
 
 // publishers has one producer for each connection of the case. A producer connects to every broker that leads a partition.
@@ -96,7 +95,6 @@ func producerOptions(t *driver.Trial, c producerConfig) []kgo.Opt {
 		kgo.ProducerBatchMaxBytes(int32(c.batchBytes)),
 		kgo.RecordPartitioner(partitioner),
 		kgo.MaxBufferedRecords(math.MaxInt32),
-		kgo.RecordDeliveryTimeout(deliveryTimeout),
 		kgo.UnknownTopicRetries(-1), // a broker that has just restarted knows no topics
 	}
 	if !c.idempotent {

@@ -24,6 +24,10 @@ const (
 	setMaxBytes    = "max_bytes"
 	setSASL        = "sasl"
 
+	setRequestTimeout  = "request_timeout"
+	setProduceTimeout  = "produce_timeout"
+	setDeliveryTimeout = "delivery_timeout"
+
 	factFileSystem = "file_system"
 	factRetention  = "retention"
 	factMaxBatch   = "max.message.bytes"
@@ -48,6 +52,9 @@ func (system) Settings() []driver.Setting {
 		{Name: setFlush, Default: auto, Help: "never, always (before each ack), or every N messages; auto: the server's"},
 		{Name: setMaxBytes, Default: auto, Help: "what all new topics retain together, as 10GiB, or none"},
 		{Name: setSASL, Default: auto, Values: []string{auto, saslPlain, saslSCRAM256, saslSCRAM512}, Help: "mechanism of the login"},
+		{Name: setRequestTimeout, Default: "10s", Help: "wait for an answer, beyond the time that the request grants"},
+		{Name: setProduceTimeout, Default: "10s", Help: "time that a produce request grants the broker"},
+		{Name: setDeliveryTimeout, Default: "2m", Help: "how long a producer retries a message"},
 	}
 	for i := range settings {
 		settings[i].ByClient = true // the bench creates the topics

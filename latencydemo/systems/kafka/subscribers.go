@@ -103,6 +103,9 @@ func (s *subscribers) Settle(ctx context.Context) error {
 		}
 		return true, nil
 	})
+	for _, c := range s.consumers {
+		c.outlasts.Store(s.trial.Case.Fault.Planned())
+	}
 	if err != nil && waitingFor != "" {
 		return fmt.Errorf("wait for %s: %w", waitingFor, err)
 	}
@@ -111,14 +114,14 @@ func (s *subscribers) Settle(ctx context.Context) error {
 
 func (s *subscribers) Close(ctx context.Context) error {
 	defer s.cluster.admin.Close()
-	s.dissolveGroups(ctx)
+	err := s.dissolveGroups(ctx)
 	s.cancel()
 	var closing sync.WaitGroup
 	for _, c := range s.consumers {
 		closing.Go(c.client.Close)
 	}
 	closing.Wait()
-	return nil
+	return err
 }
 
 // consumer implements driver.PartitionedSubscription.
@@ -128,6 +131,9 @@ type consumer struct {
 	group   string // "" for a lone subscriber
 	failed  *driver.Failure
 	mayDrop bool // whether the guarantee allows that retention deletes unread messages
+	// outlasts is set by Settle in a case with a fault. The consumer then goes on after an error, because a new one would start
+	// at the end of the log.
+	outlasts atomic.Bool
 
 	assigned atomic.Int64 // partitions
 	fetching atomic.Bool  // a fetch was sent since the latest assignment
@@ -181,6 +187,10 @@ func (c *consumer) Run(ctx context.Context, deliver func([][]byte)) error {
 
 // take delivers what a fetch has brought for one partition. It returns only errors from which the client does not recover.
 func (c *consumer) take(p *kgo.FetchPartition, deliver func([][]byte)) error {
+	if isDenied(p.Err) && c.outlasts.Load() {
+		time.Sleep(pollInterval) // the library asks again at once
+		return nil
+	}
 	if isDenied(p.Err) || errors.Is(p.Err, kgo.ErrClientClosed) || errors.Is(p.Err, kerr.InvalidSessionTimeout) {
 		return fmt.Errorf("consume %s: %w", c.topic, p.Err)
 	}
@@ -192,7 +202,7 @@ func (c *consumer) take(p *kgo.FetchPartition, deliver func([][]byte)) error {
 		switch deleted := p.Records[0].Offset - next; {
 		case c.mayDrop:
 			c.dropped.Add(uint64(deleted))
-		case strings.HasPrefix(c.topic, ownPrefix):
+		case strings.HasPrefix(c.topic, ownPrefix) && !c.outlasts.Load():
 			return fmt.Errorf("retention has deleted %d unread messages: raise --system-set %s", deleted, setMaxBytes)
 		}
 	}

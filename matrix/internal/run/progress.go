@@ -192,7 +192,8 @@ func mainResults(r *runrecord.Record) string {
 		results = []string{fmt.Sprintf("drain %.1f MB/s  caught up in %.2f s",
 			runrecord.DrainBytesPerSec.Value(r)/1e6, runrecord.CatchUp.Value(r)/1e9)}
 	case runrecord.DeliveryStop.Value(r) > 0:
-		results = []string{fmt.Sprintf("delivery stopped %.0f ms  lost %d", runrecord.DeliveryStop.Value(r)/1e6, r.Counts.Lost)}
+		results = []string{fmt.Sprintf("delivery stopped %.0f ms  lost %d%s",
+			runrecord.DeliveryStop.Value(r)/1e6, r.Counts.Lost, r.Counts.FinalRead.Suffix())}
 	case capacity > 0:
 		results = []string{fmt.Sprintf("capacity %.1fk messages/s", capacity/1e3)}
 	case r.Latency.EndToEnd != nil:

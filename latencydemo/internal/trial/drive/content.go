@@ -5,7 +5,11 @@ import (
 
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/trial/plan"
 )
+
+// Fillers returns what checks the bodies of a trial's messages.
+func Fillers(p *plan.Plan) []*measure.Filler { return newFillers(&p.Case, p.Sizes.Seed, p.Payload) }
 
 // newFillers returns what writes and checks the bodies of c: one Filler for each message size, or one for all sizes. file is
 // the content of c.PayloadFile.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/transport"
 	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/measure/clock"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/redial"
@@ -23,6 +25,9 @@ type faultTime struct {
 	after time.Duration // the end of the warm-up
 	clock *clock.Clock
 	at    atomic.Int64 // 0 during the warm-up
+
+	mu       sync.Mutex
+	timeouts []role.Timeout
 }
 
 // newFaultTime returns nil for a case without a fault.
@@ -39,6 +44,32 @@ func (f *faultTime) mark(startNs int64) {
 	}
 }
 
+// watching returns an access whose clients tell f of their timeouts. f may be nil.
+func (f *faultTime) watching(a *role.Access) *role.Access {
+	if f == nil {
+		return a
+	}
+	const maxTimeouts = 1 << 12
+	watched := *a
+	watched.TimedOut = func(settings string) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if len(f.timeouts) < maxTimeouts {
+			f.timeouts = append(f.timeouts, role.Timeout{At: f.clock.Now(), Settings: settings})
+		}
+	}
+	return &watched
+}
+
+func (f *faultTime) timeoutsSoFar() []role.Timeout {
+	if f == nil {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Clone(f.timeouts)
+}
+
 func (f *faultTime) reached() bool {
 	const clockError = 20 * time.Millisecond // between machines
 	at := f.at.Load()
@@ -49,7 +80,7 @@ func (f *faultTime) reached() bool {
 func (f *faultTime) reconnectPublishers(
 	first driver.Publishers, p *plan.Plan, a *role.Access, monitor *transport.Monitor,
 ) driver.Publishers {
-	nodes := unusedFirst(a.AllNodes().Publishers, optional.OrZero(a.Spare).Publishers)
+	nodes := unusedFirst(a.AllNodes().Publishers, slices.Concat(optional.OrZero(a.Spare).Publishers, a.Advertised()))
 	dial := dialInTurn(p, a, nodes, func(ctx context.Context, t target.Target, a *role.Access) (driver.Publishers, error) {
 		return t.Publishers(ctx, a, monitor, nil)
 	})
@@ -60,7 +91,7 @@ func (f *faultTime) reconnectPublishers(
 func (f *faultTime) reconnectSubscribers(
 	first driver.Subscribers, p *plan.Plan, a *role.Access, monitor *transport.Monitor,
 ) driver.Subscribers {
-	nodes := unusedFirst(a.AllNodes().Subscribers, optional.OrZero(a.Spare).Subscribers)
+	nodes := unusedFirst(a.AllNodes().Subscribers, slices.Concat(optional.OrZero(a.Spare).Subscribers, a.Advertised()))
 	dial := dialInTurn(p, a, nodes, func(ctx context.Context, t target.Target, a *role.Access) (driver.Subscribers, error) {
 		return t.Subscribers(ctx, a, monitor, nil)
 	})
@@ -92,10 +123,12 @@ func dialInTurn[C any](
 	}
 }
 
-// stopWatch finds the longest time without progress of one client, among those that end after the fault is due.
+// stopWatch finds the longest stop of one client, among those that end after the fault is due. A stop lasts from the intended
+// time of a message until it gets through, or from that of the newest message before, if that is earlier. So neither the
+// messages of other partitions nor a few old ones divide it, and it covers the messages that never arrive.
 type stopWatch struct {
 	fault   *faultTime
-	last    atomic.Int64 // the latest progress; 0 before the first
+	last    atomic.Int64 // the newest message that got through; 0 before the first
 	longest runrecord.Stop
 }
 
@@ -107,14 +140,30 @@ func (f *faultTime) newStopWatch() *stopWatch {
 	return &stopWatch{fault: f}
 }
 
-// progress notes a successful publish, or a new message, at the given time.
-func (w *stopWatch) progress(at int64) {
+// progress notes that messages were acknowledged, or delivered for the first time, at the given time.
+func (w *stopWatch) progress(at int64, messages measure.Span) {
 	last := w.last.Load()
 	if due := w.fault.at.Load(); due != 0 && at >= due {
-		last = cmp.Or(last, due)
-		w.longest = longerStop(w.longest, runrecord.Stop{AtNs: last, Ns: at - last})
+		since := min(cmp.Or(last, due), messages.Oldest)
+		w.longest = longerStop(w.longest, runrecord.Stop{AtNs: since, Ns: at - since})
 	}
-	w.last.Store(max(last, at))
+	w.last.Store(max(last, messages.Newest))
+}
+
+// partitionTimes holds when each partition of a subscriber has last delivered.
+type partitionTimes []atomic.Int64
+
+// oldest returns the earliest of the times. With keys, a partition that has never delivered may have no key, and is left out.
+func (times partitionTimes) oldest(keyed bool) (oldest int64) {
+	for i := range times {
+		switch at := times[i].Load(); {
+		case at == 0 && !keyed:
+			return 0
+		case at != 0:
+			oldest = min(cmp.Or(oldest, at), at)
+		}
+	}
+	return oldest
 }
 
 func longerStop(a, b runrecord.Stop) runrecord.Stop {

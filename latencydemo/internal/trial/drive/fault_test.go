@@ -20,7 +20,7 @@ func TestStopWithoutAcksIsBetweenWrites(t *testing.T) {
 		var answers []*driver.Answer
 		for i := range 10 { // one a second; the client writes the first two at once, and the others after 10 s
 			answers = append(answers, driver.NewAnswer(1))
-			g.pending.push(pendingPublish{ack: answers[i], batch: measure.Batch{Sent: clock.Now()}})
+			g.pending.push(pendingPublish{ack: answers[i], batch: measure.Batch{Intended: clock.Now(), Sent: clock.Now()}})
 			if i < 2 {
 				answers[i].Resolve(nil)
 			}
@@ -34,4 +34,23 @@ func TestStopWithoutAcksIsBetweenWrites(t *testing.T) {
 			t.Errorf("a stop of %v, want 9s", got)
 		}
 	})
+}
+
+// The fault is at 1 s. Each delivery is its time, and when its oldest and its newest message were intended, in seconds.
+func TestStopIsTheWholeOutage(t *testing.T) {
+	for why, deliveries := range map[string][][3]int64{
+		"old messages in its middle":     {{1, 1, 1}, {11, 1, 1}, {21, 1, 21}},
+		"those, and the others are lost": {{1, 1, 1}, {11, 1, 1}, {21, 21, 21}},
+		"another partition flows":        {{1, 1, 1}, {8, 8, 8}, {15, 15, 15}, {21, 1, 21}},
+	} {
+		fault := &faultTime{after: 1}
+		fault.mark(0)
+		w := fault.newStopWatch()
+		for _, d := range deliveries {
+			w.progress(d[0], measure.Span{Oldest: d[1], Newest: d[2]})
+		}
+		if w.longest.AtNs != 1 || w.longest.Ns != 20 {
+			t.Errorf("%s: %+v, want 20 from 1", why, w.longest)
+		}
+	}
 }

@@ -18,7 +18,7 @@ import (
 type member struct {
 	index        int
 	subscription driver.Subscription
-	partitioned  driver.PartitionedSubscription  // nil unless order is checked by partition
+	partitioned  driver.PartitionedSubscription  // nil unless there are several partitions, and the driver tells them
 	redelivering driver.RedeliveringSubscription // nil unless the server marks what it sends again
 	pausing      driver.PausingSubscription      // nil if only a deliver that blocks can pause it
 	hold         *hold                           // slows reading on purpose; nil = full speed
@@ -54,8 +54,8 @@ func newMembers(p *plan.Plan, subscriptions []driver.Subscription, stream, group
 		m.index, m.subscription, m.hold = i, subscription, newHold(c, stream, group*c.Members()+i)
 		m.redelivering = target.Optional[driver.RedeliveringSubscription](subscription)
 		m.pausing = target.Optional[driver.PausingSubscription](subscription)
-		if p.Promise().Order == runrecord.OrderPerPartition && c.PartitionCount() > 1 {
-			if m.partitioned = target.Partitioned(subscription); m.partitioned == nil {
+		if c.PartitionCount() > 1 {
+			if m.partitioned = target.Partitioned(subscription); m.partitioned == nil && p.Promise().Order == runrecord.OrderPerPartition {
 				return nil, fmt.Errorf("the driver of %s promises order per partition, but has no PartitionedSubscription", c.System)
 			}
 		}
@@ -113,6 +113,9 @@ func (s *subscriber) recordInGroup(m *member, payloads [][]byte, now int64) {
 	origin := measure.Origin{Member: m.index}
 	if m.partitioned != nil {
 		origin.Partition = m.partitioned.Partition()
+		if origin.Partition < len(s.partitions) {
+			s.partitions[origin.Partition].Store(now)
+		}
 	}
 	s.recording.Lock()
 	defer s.recording.Unlock()
@@ -128,9 +131,8 @@ func (s *subscriber) recordInGroup(m *member, payloads [][]byte, now int64) {
 
 // noteIfNew counts the latest messages as progress, unless they were all duplicates.
 func (s *subscriber) noteIfNew(now int64) {
-	if n := s.receiver.Progress().Measured; n != s.delivered {
-		s.delivered = n
-		s.stops.progress(now)
+	if news, ok := s.receiver.TakeNews(); ok {
+		s.stops.progress(now, news)
 	}
 }
 

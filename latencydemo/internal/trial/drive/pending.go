@@ -49,7 +49,8 @@ func (g *generator) settleOldest(ctx context.Context) bool {
 		g.sender.Acked(oldest.batch, g.clock.At(oldest.ack.At()))
 	}
 	if g.stops != nil { // without an ack this is the time of the write, or any time that the driver likes
-		g.stops.progress(min(max(oldest.batch.Sent, g.clock.At(oldest.ack.At())), g.clock.Now()))
+		at := min(max(oldest.batch.Sent, g.clock.At(oldest.ack.At())), g.clock.Now())
+		g.stops.progress(at, measure.Span{Oldest: oldest.batch.Intended, Newest: oldest.batch.Intended})
 	}
 	if g.intake != nil {
 		g.intake.took(oldest.batch, g.clock.At(oldest.ack.At()), oldest.wantsAck)

@@ -124,6 +124,8 @@ func (s *subscriber) progress(askForDrops bool) role.SubscriberProgress {
 		Measured: received.Measured,
 		Bytes:    received.Bytes,
 		Passed:   received.Passed,
+
+		AllPartitionsAt: s.partitions.oldest(s.keyed),
 	}
 	if askForDrops {
 		s.dropped = s.droppedByClients()

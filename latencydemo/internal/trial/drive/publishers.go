@@ -64,10 +64,12 @@ func OpenPublishers(
 	if s.tracer, err = p.NewTracer(tag); err != nil {
 		return nil, err
 	}
+	s.fault = newFaultTime(p, clock)
+	a = s.fault.watching(a)
 	if s.system, err = t.Publishers(ctx, a, s.monitor, target.PublisherTrace(s.tracer, clock)); err != nil {
 		return nil, err
 	}
-	if s.fault = newFaultTime(p, clock); s.fault != nil {
+	if s.fault != nil {
 		s.system = s.fault.reconnectPublishers(s.system, p, a, s.monitor)
 	}
 	for i := range p.Case.AllPublishers() {
@@ -264,7 +266,7 @@ func (s *publishers) Progress() role.Progress {
 
 // Stop closes the publishers, which waits until the broker has read everything, and returns their result.
 func (s *publishers) Stop(ctx context.Context) (*role.Result, error) {
-	r := &role.Result{Lead: s.leadResult}
+	r := &role.Result{Lead: s.leadResult, Timeouts: s.fault.timeoutsSoFar()}
 	if s.intake != nil {
 		r.PublishLatencies = s.intake.latencies
 	}

@@ -51,11 +51,13 @@ func OpenSubscribers(
 	if err != nil {
 		return nil, err
 	}
+	s.fault = newFaultTime(p, clock)
+	a = s.fault.watching(a)
 	s.system, err = t.Subscribers(ctx, a, s.monitor, target.SubscriberTrace(s.tracer, clock))
 	if err != nil {
 		return nil, err
 	}
-	if s.fault = newFaultTime(p, clock); s.fault != nil {
+	if s.fault != nil {
 		s.system = s.fault.reconnectSubscribers(s.system, p, a, s.monitor)
 	}
 	if p.Case.Load == workload.LoadSaturate {
@@ -101,7 +103,7 @@ func (s *Subscribers) ReportTo(report func([]role.Position)) { s.report.Store(&r
 // subscribeAll makes every subscription and stores it in s.subs.
 func (s *Subscribers) subscribeAll(ctx context.Context, tag uint32) error {
 	c := &s.plan.Case
-	fillers := newFillers(c, s.plan.Sizes.Seed, s.plan.Payload)
+	fillers := Fillers(s.plan)
 	subscriptions, err := s.connect(ctx)
 	if err != nil {
 		return err
@@ -155,6 +157,9 @@ func (s *Subscribers) newSubscriber(
 		return nil, err
 	}
 	sub := &subscriber{members: members, pause: s.pause, stops: s.fault.newStopWatch(), interleaved: c.Interleaved()}
+	if s.fault != nil && members[0].partitioned != nil {
+		sub.partitions, sub.keyed = make(partitionTimes, c.PartitionCount()), c.Keys > 0
+	}
 	if s.feedback != nil {
 		sub.cursor = s.feedback.newCursor(stream)
 	}
@@ -168,7 +173,7 @@ func (s *Subscribers) newSubscriber(
 		Group:         groupConfig(s.plan),
 		PayloadLen:    c.MessageBytes(),
 		Fillers:       fillers,
-		ListMore:      s.fault != nil || c.System.Traits().Stores,
+		ListMore:      s.fault != nil || s.plan.Traits.Stores,
 		Tracer:        s.tracer,
 		Subscription:  id,
 	})
@@ -193,7 +198,7 @@ func (s *Subscribers) Mark(_ context.Context, startNs int64) error {
 
 // Stop ends all subscriptions and returns what they recorded.
 func (s *Subscribers) Stop(ctx context.Context) (*role.Result, error) {
-	r := &role.Result{Conns: s.monitor.Timelines()}
+	r := &role.Result{Conns: s.monitor.Timelines(), Timeouts: s.fault.timeoutsSoFar()}
 	s.cancel()
 	s.wg.Wait()
 	for _, sub := range s.subs {
@@ -221,11 +226,12 @@ func (s *Subscribers) Conns() []transport.Timeline { return s.monitor.Finals() }
 // subscriber should get each message of a stream once: through one subscription, or through those of a group's members.
 type subscriber struct {
 	members     []member
-	pause       *pause                // of all subscribers; nil without a backlog
-	interleaved bool                  // see Case.Interleaved
-	recording   sync.Mutex            // guards receiver, cursor and stops if interleaved
-	stops       *stopWatch            // nil without a fault
-	delivered   int64                 // when stops was last told
+	pause       *pause         // of all subscribers; nil without a backlog
+	interleaved bool           // see Case.Interleaved
+	recording   sync.Mutex     // guards receiver, cursor and stops if interleaved
+	stops       *stopWatch     // nil without a fault
+	partitions  partitionTimes // nil without a fault, or if the driver does not tell partitions
+	keyed       bool
 	receiver    *measure.Receiver     // verifies the messages and records their latencies
 	cursor      *cursor               // nil unless the load is saturating
 	dropped     uint64                // messages dropped by the client's own queue, when it was last asked

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"felix/internal/optional"
@@ -17,7 +18,7 @@ import (
 // FaultWatch decides when the fault of a case is due, and when the measurement is over. Times are those of the trial's clock.
 //
 // After the fault it counts rounds. A round ends when every subscriber has received a new message, and no publisher is stuck.
-// The system has recovered when the rounds have been short for workload.FaultSettleTime.
+// The system has recovered when the rounds have been short for workload.FaultSettleTime, and no partition has stood still.
 type FaultWatch struct {
 	StruckAt        int64 // set by the caller when it begins the fault
 	EndedAt         int64 // likewise, when the server accepts clients again or the user's command has ended
@@ -31,6 +32,10 @@ type FaultWatch struct {
 	succeededAt int64   // role.Progress.AllSucceededAt, likewise
 	roundStart  int64
 	steadySince int64 // the end of the last round that was not short
+
+	partitioned  bool
+	partitions   []partitionRound // by subscriber; nil unless partitioned
+	allFlowSince int64            // when a partition last stood still
 }
 
 // NewFaultWatch returns the watch for a plan with a fault, whose measurement began at start.
@@ -41,6 +46,7 @@ func NewFaultWatch(p *plan.Plan, start int64) *FaultWatch {
 		dueAt:        start + int64(p.Case.Fault.At),
 		minEnd:       start + int64(p.Sizes.Duration),
 		longestRound: int64(longestRound),
+		partitioned:  p.Case.PartitionCount() > 1,
 		patience:     int64(max(workload.FaultPatience, p.Sizes.IdleTimeout) + longestRound),
 	}
 }
@@ -51,6 +57,9 @@ func (w *FaultWatch) Due(now int64) bool { return w.StruckAt == 0 && now >= w.du
 // Disturbed reports whether a standstill is to be expected. w may be nil.
 func (w *FaultWatch) Disturbed() bool { return w != nil && w.StruckAt != 0 && !w.Recovered }
 
+// Down reports whether the fault has begun and not ended. w may be nil.
+func (w *FaultWatch) Down() bool { return w != nil && w.StruckAt != 0 && w.EndedAt == 0 }
+
 // Update takes the clients' progress. If it gives up on the system, it returns why.
 func (w *FaultWatch) Update(now int64, pub role.Progress, subs []role.SubscriberProgress) (finding string) {
 	if w.EndedAt == 0 {
@@ -59,6 +68,14 @@ func (w *FaultWatch) Update(now int64, pub role.Progress, subs []role.Subscriber
 	if w.received == nil {
 		w.received, w.steadySince = make([]int64, len(subs)), now
 		w.beginRound(now, pub, subs)
+		if w.partitioned {
+			w.partitions = make([]partitionRound, len(subs))
+		}
+	}
+	for i := range w.partitions {
+		if w.partitions[i].update(now, subs[i]) > w.longestRound {
+			w.allFlowSince = now
+		}
 	}
 	waiting := 0
 	for i, s := range subs {
@@ -67,14 +84,19 @@ func (w *FaultWatch) Update(now int64, pub role.Progress, subs []role.Subscriber
 		}
 	}
 	stuck := pub.AllSucceededAt == w.succeededAt
+	outOfPatience := now > max(w.EndedAt, w.minEnd)+w.patience
 	if waiting == 0 && !stuck {
 		if now-w.roundStart > w.longestRound {
 			w.steadySince = now
 		}
 		w.beginRound(now, pub, subs)
-		w.Recovered = now-w.steadySince >= int64(workload.FaultSettleTime) && now >= w.minEnd
+		w.Recovered = now-max(w.steadySince, w.allFlowSince) >= int64(workload.FaultSettleTime) && now >= w.minEnd
 	}
-	w.Over = w.Recovered || now > max(w.EndedAt, w.minEnd)+w.patience
+	// A partition that seldom gets a message looks like one that stands still. The final read tells them apart.
+	if outOfPatience && now-w.roundStart <= w.longestRound && now-w.steadySince >= int64(workload.FaultSettleTime) {
+		w.Recovered = true
+	}
+	w.Over = w.Recovered || outOfPatience
 	if w.Recovered || !w.Over {
 		return ""
 	}
@@ -97,10 +119,22 @@ func (w *FaultWatch) beginRound(now int64, pub role.Progress, subs []role.Subscr
 func (o *Observed) struck() bool { return o.Fault != nil && o.Fault.StruckAt != 0 }
 
 // mayLoseToFault reports whether the guarantee allows that a failure of the server loses messages. It does unless they are
-// acknowledged, in a file by then, and delivered at least once.
+// acknowledged, in a file of every server that can take over, and delivered at least once.
 func mayLoseToFault(c *workload.Case, p runrecord.Promise) bool {
 	inMemory := p.Ack == runrecord.AckNone || p.Ack == runrecord.AckReceived || p.Ack == runrecord.AckOnce
-	return c.Acks == workload.AcksNone || inMemory || p.Delivery != runrecord.AtLeastOnce
+	return c.Acks == workload.AcksNone || inMemory || p.FailoverLoses || p.Delivery != runrecord.AtLeastOnce
+}
+
+// timeoutThatEnded returns the settings of the latest timeout of a client in the last quarter of a stop, or "".
+func (j *judgement) timeoutThatEnded(stop runrecord.Stop) (settings string) {
+	end := stop.AtNs + stop.Ns
+	latest := end - stop.Ns/4
+	for _, t := range slices.Concat(optional.OrZero(j.Results.Pubs).Timeouts, optional.OrZero(j.Results.Subs).Timeouts) {
+		if latest < t.At && t.At <= end {
+			latest, settings = t.At, t.Settings
+		}
+	}
+	return settings
 }
 
 // recordFault adds the results of a fault to r, and keeps all ranges of its ledger for their file.
@@ -115,11 +149,17 @@ func recordFault(j *judgement, r *runrecord.Record, ledger measure.Ledger, first
 	}
 	stopOf := func(side *role.Result) *runrecord.Stop {
 		if stop := optional.OrZero(side).LongestStop; w.Recovered && stop.Ns > 0 {
-			return &runrecord.Stop{AtNs: stop.AtNs - firstPublishAt, Ns: stop.Ns}
+			return &runrecord.Stop{AtNs: stop.AtNs - firstPublishAt, Ns: stop.Ns, ClientTimeout: j.timeoutThatEnded(stop)}
 		}
 		return nil
 	}
 	r.Fault.PublishStop, r.Fault.DeliveryStop = stopOf(j.Results.Pubs), stopOf(j.Results.Subs)
+	for _, stop := range []*runrecord.Stop{r.Fault.DeliveryStop, r.Fault.PublishStop} {
+		if stop != nil && stop.ClientTimeout != "" {
+			j.Warn("client-timeout: a stop ended soon after our client gave up a request (%s): the server may have been ready before",
+				stop.ClientTimeout)
+		}
+	}
 
 	var lines bytes.Buffer
 	encoder := json.NewEncoder(&lines)
@@ -127,7 +167,7 @@ func recordFault(j *judgement, r *runrecord.Record, ledger measure.Ledger, first
 		for _, list := range []struct {
 			what   string
 			ranges []runrecord.Missing
-		}{{"lost", a.Missing}, {"duplicate", a.Duplicated}, {"reordered", a.Reordered}} {
+		}{{"lost", a.Gone}, {"stored", a.Stored}, {"unknown", a.Unknown}, {"duplicate", a.Duplicated}, {"reordered", a.Reordered}} {
 			for _, messages := range list.ranges {
 				_ = encoder.Encode(runrecord.FaultRange{Subscriber: a.ID, What: list.what, Missing: messages}) // plain data
 			}

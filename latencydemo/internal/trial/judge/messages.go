@@ -22,17 +22,14 @@ const maxIntervals = 100
 func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
 	receivers := j.receiverResults()
 	senders := j.senderResults(receivers)
-	received := make([]measure.ReceiverResult, len(receivers)) // receivers, without the clients' own counters
-	for i := range receivers {
-		received[i] = receivers[i].ReceiverResult
-	}
+	received := measured(receivers)
 	merged, err := measure.Merge(senders, received)
 	if err != nil {
 		j.Invalidate("the results of the processes do not fit together: %v", err)
 		return nil
 	}
 	j.judgeRefusals(&merged)
-	ledger := j.ledger(senders, received, j.reportedDrops(receivers))
+	ledger := j.afterFinalRead(j.ledger(senders, received, j.reportedDrops(receivers)))
 	// A publish that was cut off may or may not have arrived. So the number of expected messages is unknown.
 	cutOffMayHaveArrived := j.WasCutShort() && ledger.Unexpected > 0
 	ledger.ExpectedUnknown = j.Results.Pubs == nil || cutOffMayHaveArrived
@@ -40,6 +37,7 @@ func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
 	ledger.Acknowledged = j.Case.Acks != workload.AcksNone && j.Plan.Promise().Ack != runrecord.AckNone
 	ledger.MayLose = j.struck() && mayLoseToFault(&j.Case, j.Plan.Promise())
 	j.Reasons = append(j.Reasons, ledger.Faults(j.PromisesLossless())...)
+	j.judgeFinalRead(ledger)
 
 	r.Counts = countsRecord(merged, ledger)
 	recordFault(j, r, ledger, merged.Window.FirstPublishAt)
@@ -97,7 +95,7 @@ func countsRecord(m measure.Merged, l measure.Ledger) runrecord.Counts {
 	c.Refused = m.Refused
 	c.Failed = m.Failed
 	if c.ExpectedUnknown {
-		c.Expected, c.Lost, c.Unaccounted = 0, 0, 0 // encoded as null in JSON, which decodes as 0
+		c.Expected, c.Lost, c.Unaccounted, c.FinalRead = 0, 0, 0, nil // encoded as null in JSON, which decodes as 0
 	}
 	return c
 }

@@ -8,6 +8,7 @@ import (
 	"felix/internal/build"
 	"felix/internal/host"
 	"felix/internal/runrecord"
+	"felix/latencydemo/internal/measure"
 	"felix/latencydemo/internal/trial/ranks"
 	"felix/latencydemo/internal/trial/role"
 )
@@ -41,6 +42,11 @@ type Observed struct {
 	// PeakBacklog is the maximum of the bytes published but not yet delivered. It is 0 unless all
 	// clients run in the runner.
 	PeakBacklog int64
+
+	// The final read.
+	GaveUp        string                     // why the wait for the last deliveries ended without them; may be ""
+	Searches      map[string]*measure.Search // by subscriber; nil unless a system that stores has missing messages
+	SearchFailure string                     // why a search is not complete
 
 	// Ways in which a trial can go wrong.
 	Interrupted  bool   // the user ended it

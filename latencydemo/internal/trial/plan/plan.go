@@ -74,6 +74,8 @@ type Traits struct {
 	DropsAsTotal bool
 	// RefusesLate says that the server may end a subscription that it seemed to accept, for example for a missing permission.
 	RefusesLate bool
+	// Stores says that a message which has not arrived may still be in the server. The target is then a target.Store.
+	Stores bool
 }
 
 // Description is what a record says about the system under test. It holds assumptions until the trial has started the
@@ -291,6 +293,8 @@ const (
 	PhaseWarmup  = "warm-up"
 	PhaseMeasure = "measure"
 	PhaseDrain   = "drain" // waiting for the last deliveries
+
+	PhaseFinalRead = "final read" // looking for missing messages in the server
 )
 
 // Progress is a snapshot of a running trial, for a progress display. The fields after Elapsed describe the measure phase.

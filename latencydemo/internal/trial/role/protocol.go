@@ -2,7 +2,10 @@ package role
 
 import (
 	"encoding/json"
+	"slices"
 
+	"felix/internal/optional"
+	"felix/internal/phrase"
 	"felix/internal/wire"
 	"felix/internal/workload"
 	"felix/latencydemo/driver"
@@ -72,6 +75,8 @@ type Access struct {
 	Prepared *Prepared `json:"prepared,omitempty"` // for a third-party server, once it has been asked
 
 	Listen *BrokerDoc `json:"listen,omitempty"` // the subscribers' own listener in a one-hop probe
+
+	TimedOut func(settings string) `json:"-"` // see driver.Server
 }
 
 // AllNodes returns the addresses that publishers and subscribers dial.
@@ -81,6 +86,15 @@ func (a *Access) AllNodes() plan.Nodes {
 	}
 	return plan.Nodes{Publishers: []string{a.Addr}, Subscribers: []string{a.Addr}}
 }
+
+// KnownNodes returns every address that the user has named or the server has advertised, beginning with a.Addr.
+func (a *Access) KnownNodes() []string {
+	all, spare := a.AllNodes(), optional.OrZero(a.Spare)
+	return phrase.Distinct(slices.Concat([]string{a.Addr}, all.Publishers, all.Subscribers, spare.Publishers, spare.Subscribers, a.Advertised()))
+}
+
+// Advertised returns the nodes that a cluster has told of.
+func (a *Access) Advertised() []string { return optional.OrZero(a.Prepared).Facts.Nodes }
 
 // At returns the access to one node alone.
 func (a *Access) At(node string) *Access {
@@ -231,6 +245,8 @@ type SubscriberProgress struct {
 	Measured int64 `json:"measured"` // messages since the mark, without duplicates
 	Bytes    int64 `json:"bytes"`
 	Passed   int64 `json:"passed"` // messages since the mark that were received or skipped
+	// AllPartitionsAt is, in a case with a fault, the latest delivery of the partition that has waited longest.
+	AllPartitionsAt int64 `json:"all_partitions_at,omitempty"`
 	// Heads is set only in reports to another process, which needs it if the subscribers' process dies.
 	Heads []measure.Received `json:"heads,omitempty"`
 	// Dropped counts messages that the client's own queue dropped since the mark. Before the mark, it counts from the start.

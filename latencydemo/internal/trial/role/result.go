@@ -27,6 +27,7 @@ type Result struct {
 
 	// Set by publishers and subscribers in a case with a fault. It begins at a time of the trial's clock.
 	LongestStop runrecord.Stop `json:"longest_stop,omitzero"`
+	Timeouts    []Timeout      `json:"timeouts,omitempty"` // the first few thousand
 
 	// Set by the subscribers.
 	Receivers []ReceiverResult `json:"receivers,omitempty"`
@@ -41,6 +42,12 @@ type Result struct {
 	Traces *measure.TraceResult `json:"traces,omitempty"` // nil if tracing is off
 	Conns  []transport.Timeline `json:"conns"`            // the statistics of each QUIC connection
 	Warn   []string             `json:"warn,omitempty"`
+}
+
+// Timeout is a call of driver.Server.TimedOut.
+type Timeout struct {
+	At       int64  `json:"at"`
+	Settings string `json:"settings"`
 }
 
 // ReceiverResult holds the measurements of one subscription.

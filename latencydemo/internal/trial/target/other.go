@@ -61,7 +61,7 @@ func newOtherSystem(p *plan.Plan) (*otherSystem, error) {
 }
 
 func (o *otherSystem) traits() plan.Traits {
-	return plan.Traits{UnlimitedQueues: true, DropsAsTotal: true, RefusesLate: true}
+	return plan.Traits{UnlimitedQueues: true, DropsAsTotal: true, RefusesLate: true, Stores: o.stores()}
 }
 
 func (o *otherSystem) describe() {
@@ -245,7 +245,7 @@ type runningServer struct {
 
 	prepared     *role.Prepared              // set by prepare
 	remove       func(context.Context) error // deletes what prepare has created on the server; may be nil
-	spareNodes   []*driver.Server            // through which remove is tried if a fault has ended the node of target
+	spareNodes   []*driver.Server            // through which remove is tried if the node of target has ended
 	dropsUnknown error                       // why the server does not tell its drops; nil if it does or was not asked
 }
 

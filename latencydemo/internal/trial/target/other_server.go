@@ -118,13 +118,6 @@ func (o *otherSystem) useExternalServer(ctx context.Context, runner Runner) (rol
 		return nil, nil, err
 	}
 	s := &runningServer{otherSystem: o, target: target}
-	if o.plan.Case.Fault.Planned() && a.Spare != nil {
-		for _, node := range a.Spare.Publishers {
-			if spare, err := o.server(a.At(node)); err == nil && node != target.Addr {
-				s.spareNodes = append(s.spareNodes, spare)
-			}
-		}
-	}
 	if err := s.prepare(ctx); err != nil {
 		for _, warning := range s.cleanUp(ctx) {
 			fmt.Fprintln(o.plan.Stderr, warning) // there may be no record to hold it
@@ -137,7 +130,13 @@ func (o *otherSystem) useExternalServer(ctx context.Context, runner Runner) (rol
 			s.dropsUnknown = errSeveralNodes
 		}
 	}
-	return s, a, o.adoptFacts(runner, a, s.prepared)
+	err = o.adoptFacts(runner, a, s.prepared)
+	for _, node := range a.KnownNodes()[1:] {
+		if spare, err := o.server(a.At(node)); err == nil {
+			s.spareNodes = append(s.spareNodes, spare)
+		}
+	}
+	return s, a, err
 }
 
 var errSeveralNodes = errors.New("it has several nodes")

@@ -1,0 +1,35 @@
+package runrecord
+
+import "fmt"
+
+// FinalRead holds the missing deliveries of a system that stores, as far as they are not lost. After the run the bench looks for
+// missing messages in the server, and only those that are not there count as lost:
+//
+//	expected = delivered + lost + stored + unknown
+type FinalRead struct {
+	Stored  int64 `json:"stored"`  // in the server, but not delivered
+	Unknown int64 `json:"unknown"` // the server could not be asked
+}
+
+// Plus returns the sum, which is nil only if both are.
+func (f *FinalRead) Plus(other *FinalRead) *FinalRead {
+	switch {
+	case f == nil:
+		return other
+	case other == nil:
+		return f
+	}
+	return &FinalRead{Stored: f.Stored + other.Stored, Unknown: f.Unknown + other.Unknown}
+}
+
+// Suffix returns what follows a count of lost deliveries, as ", 12 stored but not delivered, 5 unknown". It leaves out zeros.
+// f may be nil.
+func (f *FinalRead) Suffix() (text string) {
+	if f != nil && f.Stored > 0 {
+		text += fmt.Sprintf(", %d stored but not delivered", f.Stored)
+	}
+	if f != nil && f.Unknown > 0 {
+		text += fmt.Sprintf(", %d unknown", f.Unknown)
+	}
+	return text
+}

@@ -1,0 +1,140 @@
+package trial
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"felix/internal/workload"
+	"felix/latencydemo/driver"
+	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/trial/child"
+	"felix/latencydemo/internal/trial/drive"
+	"felix/latencydemo/internal/trial/judge"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/target"
+)
+
+// readBack looks for the missing messages in a server that stores, after the clients have closed.
+func (t *trial) readBack(ctx context.Context) {
+	if !t.Traits.Stores || !t.ReachedMeasuring() {
+		return
+	}
+	accounts := judge.Unexplained(t.Plan, t.Observed)
+	if len(accounts) == 0 {
+		return
+	}
+	r := &finalRead{
+		store: t.target.(target.Store), access: t.access, nodes: t.access.KnownNodes(), streams: map[int]map[int]*measure.Search{},
+		patience: max(t.Sizes.IdleTimeout, 30*time.Second),
+	}
+	if t.Fault != nil && t.Fault.Recovered { // otherwise the server has had that time
+		r.patience = max(r.patience, workload.FaultPatience)
+	}
+	fillers := drive.Fillers(t.Plan)
+	t.Searches = map[string]*measure.Search{}
+	for i, a := range accounts {
+		if r.streams[a.Stream] == nil {
+			r.streams[a.Stream] = map[int]*measure.Search{}
+		}
+		t.Searches[a.ID] = measure.NewSearch(&a, t.tag, fillers)
+		r.streams[a.Stream][i%t.Case.Fanout] = t.Searches[a.ID]
+	}
+	if server, ours := t.broker.(*child.Handle); ours && (!server.Healthy() || t.Case.Fault.Kills() && t.Fault.Down()) {
+		t.SearchFailure = "the server is gone"
+		return
+	}
+	done := make(chan error)
+	go func() { done <- r.run(ctx) }()
+	for {
+		select {
+		case <-time.After(role.PollEvery):
+			t.report(plan.Progress{Phase: plan.PhaseFinalRead})
+		case err := <-done:
+			if err != nil {
+				t.SearchFailure = err.Error()
+			}
+			if ctx.Err() != nil {
+				t.interrupt()
+			}
+			return
+		}
+	}
+}
+
+// finalRead asks a server for its messages until it has an answer for each stream.
+type finalRead struct {
+	store    target.Store
+	access   *role.Access
+	nodes    []string
+	streams  map[int]map[int]*measure.Search // by stream and group
+	patience time.Duration                   // for which attempts are repeated since progressAt
+
+	progressAt time.Time // when a missing message was found, or a stream was finished
+}
+
+// run returns why a stream could not be read to its end, or nil. Streams take turns, so that one does not hide the others.
+func (r *finalRead) run(ctx context.Context) (failure error) {
+	const retryPause = 200 * time.Millisecond
+	r.progressAt = time.Now()
+	for queue, node := slices.Sorted(maps.Keys(r.streams)), 0; len(queue) > 0; queue = queue[1:] {
+		if ctx.Err() != nil {
+			return errors.New("the run was interrupted")
+		}
+		switch err := r.read(ctx, queue[0], r.nodes[node%len(r.nodes)]); {
+		case err == nil:
+			r.progressAt = time.Now()
+		case errors.Is(err, driver.ErrUnknown):
+			failure = err
+		case time.Since(r.progressAt) > r.patience:
+			return fmt.Errorf("after %v: %w", r.patience, err)
+		default:
+			queue, node = append(queue, queue[0]), node+1
+			role.Sleep(ctx, retryPause)
+		}
+	}
+	return failure
+}
+
+// read makes one attempt, which ends when all is found, or when the node has sent nothing for a third of the patience.
+func (r *finalRead) read(ctx context.Context, stream int, node string) error {
+	searches, open := r.streams[stream], 0
+	reading := driver.Reading{Stream: stream}
+	for _, group := range slices.Sorted(maps.Keys(searches)) {
+		if !searches[group].Done() {
+			reading.Groups = append(reading.Groups, group)
+			open++
+		}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	silence := time.AfterFunc(r.patience/3, cancel)
+	defer silence.Stop()
+	reading.Found = func(from int, payload []byte) {
+		silence.Reset(r.patience / 3)
+		for _, group := range reading.Groups {
+			if s := searches[group]; (from == group || from == driver.AllGroups) && s.Offer(payload) {
+				if r.progressAt = time.Now(); s.Done() {
+					open--
+				}
+			}
+		}
+		if open == 0 {
+			cancel()
+		}
+	}
+	if err := r.store.ReadBack(ctx, r.access.At(node), reading); err != nil && open > 0 {
+		if errors.Is(err, context.Canceled) {
+			return fmt.Errorf("no answer through %s: %w", node, err)
+		}
+		return err
+	}
+	for _, s := range searches {
+		s.Complete = true
+	}
+	return nil
+}

@@ -2,7 +2,7 @@ package host
 
 import "golang.org/x/sys/unix"
 
-// ExactCPUNs returns the CPU time of all threads of a process, and whether it is known. Unlike the ticks of UsageOf, it can
+// ExactCPUNs returns the CPU time of all threads of a process, and whether it is known. Unlike the ticks of /proc, it can
 // measure a period of milliseconds. It needs no permission.
 func ExactCPUNs(pid int) (ns int64, ok bool) {
 	if pid <= 0 {

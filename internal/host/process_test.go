@@ -7,10 +7,10 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
-	"time"
 )
 
 func TestSocketOwnerIsFound(t *testing.T) {
@@ -46,12 +46,25 @@ func TestSocketOwnerIsFound(t *testing.T) {
 		"127.0.0.1:5005": 8, // each IP version has a socket of its own
 		"127.0.0.1:5006": 0, // a forwarder's CPU time says nothing about the server
 	} {
-		if pid, err := socketOwner(root, "udp", netip.MustParseAddrPort(addr)); pid != want || (err == nil) != (want != 0) {
-			t.Errorf("%s: process %d, %v; want %d", addr, pid, err, want)
+		pids, err := socketOwners(root, "udp", netip.MustParseAddrPort(addr))
+		if (err == nil) != (want != 0) || err == nil && !slices.Equal(pids, []int{want}) {
+			t.Errorf("%s: processes %d, %v; want %d", addr, pids, err, want)
 		}
 	}
-	if pid, err := socketOwner(root, "tcp", netip.MustParseAddrPort("127.0.0.1:5000")); pid != 9 {
-		t.Errorf("TCP: process %d, %v; want 9, which listens", pid, err)
+	addr := netip.MustParseAddrPort("127.0.0.1:5000")
+	if pids, err := socketOwners(root, "tcp", addr); !slices.Equal(pids, []int{9}) {
+		t.Errorf("TCP: processes %d, %v; want 9, which listens", pids, err)
+	}
+
+	table := root["proc/net/tcp"]
+	table.Data = append(table.Data, strings.Replace(socket("0100007F:1388", "16"), " 07 ", " 0A ", 1)...) // SO_REUSEPORT
+	if pids, err := socketOwners(root, "tcp", addr); err == nil {
+		t.Errorf("processes %d, although the owner of a second socket is not visible", pids)
+	}
+	root["proc/20/fd/3"], root["proc/21/fd/3"], root["proc/1/fd/3"] = link("socket:[16]"), link("socket:[13]"), link("socket:[13]")
+	root["proc/1/comm"] = &fstest.MapFile{Data: []byte("systemd\n")}
+	if pids, err := socketOwners(root, "tcp", addr); !slices.Equal(pids, []int{9, 20, 21}) {
+		t.Errorf("a shared port: processes %d, %v; want 9, 20 and 21", pids, err)
 	}
 }
 
@@ -61,35 +74,15 @@ func TestOwnSocketIsOurs(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	pid, err := SocketOwner("udp", c.LocalAddr().(*net.UDPAddr).AddrPort())
+	pids, err := SocketOwners("udp", c.LocalAddr().(*net.UDPAddr).AddrPort())
 	if err != nil && strings.Contains(err.Error(), "only Linux") {
 		t.Skip(err)
 	}
-	if pid != os.Getpid() {
-		t.Errorf("process %d, %v; want this one, %d", pid, err, os.Getpid())
+	if !slices.Contains(pids, os.Getpid()) {
+		t.Errorf("processes %d, %v; want this one, %d", pids, err, os.Getpid())
 	}
-	if _, err := SocketOwner("udp", netip.MustParseAddrPort("192.0.2.1:5000")); err == nil || !strings.Contains(err.Error(), "not an address of this machine") {
+	if _, err := SocketOwners("udp", netip.MustParseAddrPort("192.0.2.1:5000")); err == nil || !strings.Contains(err.Error(), "not an address of this machine") {
 		t.Errorf("an address of another machine: %v", err)
-	}
-}
-
-func TestUsageFromOutside(t *testing.T) {
-	root := fstest.MapFS{
-		"proc/7/stat":   {Data: []byte("7 (a (b) c) S 1 7 7 0 -1 4194560 100 0 0 0 123 45 0 0 20 0 9 0 300 1 1\n")},
-		"proc/7/status": {Data: []byte("Name:\ta\nVmHWM:\t    2048 kB\n")},
-		"proc/8/stat":   {Data: []byte("8 (a) S 1\n")},
-	}
-	u, err := usageOf(root, 7)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if *u.UserNs != int64(1230*time.Millisecond) || *u.SystemNs != int64(450*time.Millisecond) || *u.MaxRSSBytes != 2<<20 {
-		t.Errorf("user %d ns, system %d ns, peak %d bytes", *u.UserNs, *u.SystemNs, *u.MaxRSSBytes)
-	}
-	for _, pid := range []int{8, 9} {
-		if _, err := usageOf(root, pid); err == nil {
-			t.Errorf("process %d: no error", pid)
-		}
 	}
 }
 

@@ -72,7 +72,7 @@ var packageRules = []packageRule{
 	// Shared by tests that start processes. No other code imports it.
 	{path: "internal/racetest", floor: ground, imports: []string{"internal/host/lock"}},
 	{path: "internal/faults", floor: ground},
-	{path: "internal/subprocess", floor: ground},
+	{path: "internal/subprocess", floor: ground, imports: []string{"internal/cli", "internal/host"}},
 	{path: "internal/servertest", floor: ground, imports: []string{"internal/racetest", "internal/subprocess"}},
 	// A grid can vary settings, and internal/settings lists them. The processors of a case depend on the host.
 	{path: "internal/workload", floor: ground, imports: []string{"internal/host/sched", "internal/settings"}},

@@ -6,7 +6,8 @@ import (
 	"felix/internal/optional"
 )
 
-// Process holds the resource usage of one process during the measurement and the drain.
+// Process holds the resource usage of one process during the measurement and the drain. For a server that is observed through
+// the kernel, it is that of all its processes, and Pid is the first that listens.
 type Process struct {
 	Name string `json:"name"`
 	// For a broker that was already running, only the values from its admin page or from the kernel are known.

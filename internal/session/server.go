@@ -74,8 +74,10 @@ func (s *Session) keepServers(trials []Trial) error {
 	for arm, k := range s.kept {
 		sameBlock := s.OneServer || k.cell == first.Cell && k.block == first.Block
 		if !sameBlock || k.hasEnded() {
-			k.stop(s.Stop)
 			delete(s.kept, arm)
+			if err := k.stop(s.Stop); err != nil {
+				return err
+			}
 		}
 	}
 	for _, t := range trials {
@@ -121,9 +123,17 @@ func (s *Session) warmUp(k *keptServer, t Trial) error {
 
 func (s *Session) stopServers() {
 	for _, k := range s.kept {
-		k.stop(s.Stop)
+		s.FailOn(k.stop(s.Stop))
 	}
 	s.kept = nil
+}
+
+// leftRunning returns an error if the server of t has outlived it. Further trials would pile servers up.
+func (t *endedTrial) leftRunning() error {
+	if t.Record != nil {
+		return subprocess.LeftRunningError(t.Record.Warnings...)
+	}
+	return subprocess.LeftRunningError(string(t.Output))
 }
 
 // startServer starts the server of t and waits until it is ready. A server that does not start is no error, because the
@@ -156,7 +166,7 @@ func (s *Session) startServer(t Trial) (*keptServer, error) {
 	}
 	_ = lines.Close() // cannot fail
 	if k.line == "" {
-		k.stop(s.Stop)
+		return k, k.stop(s.Stop)
 	}
 	return k, nil
 }
@@ -170,18 +180,19 @@ func (k *keptServer) hasEnded() bool {
 	}
 }
 
-// stop returns when the server has ended.
-func (k *keptServer) stop(stop cli.Stops) {
+// stop returns when the server has ended, or with an error that says what still runs.
+func (k *keptServer) stop(stop cli.Stops) error {
 	const patience = 20 * time.Second // latencydemo deletes what it has stored, and kills a server that does not end
 	_ = k.stdin.Close()               // fails if the process has ended
 	select {
 	case <-k.exited:
-		return
+		return subprocess.LeftRunningError(string(k.output()))
 	case <-time.After(patience):
 	case <-stop.Hard.Done():
 	}
 	subprocess.KillGroup(k.process)
 	<-k.exited
+	return nil
 }
 
 // output returns what the process has printed.

@@ -61,7 +61,6 @@ type Design interface {
 // with an error. It returns the errors passed to FailOn. A failed trial is not an error: the
 // failure is stored in the trial's record.
 func (s *Session) Run(d Design) error {
-	defer s.stopServers()
 	s.checkSecrets()
 	if s.Calibrate {
 		s.FailOn(s.calibrate())
@@ -79,6 +78,7 @@ func (s *Session) Run(d Design) error {
 		}
 		s.FailOn(s.runAndRecord(t))
 	}
+	s.stopServers()
 	return s.runErr
 }
 

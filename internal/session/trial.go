@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -43,12 +44,14 @@ func (s *Session) runAndRecord(t Trial) error {
 	if err != nil {
 		return err
 	}
+	var leftRunning error
 	for i := range trials {
 		if err := s.save(&trials[i], speed, len(trials)); err != nil {
 			return err
 		}
+		leftRunning = cmp.Or(leftRunning, trials[i].leftRunning())
 	}
-	return nil
+	return leftRunning
 }
 
 // endedTrial is a trial whose process has ended.

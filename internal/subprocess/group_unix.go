@@ -36,8 +36,12 @@ func signalGroup(p *os.Process, sig syscall.Signal) {
 // SignalName returns the name of the signal that terminated the process, such as "SIGKILL", or "" if the process was
 // not terminated by a signal.
 func SignalName(state *os.ProcessState) string {
-	status, ok := state.Sys().(syscall.WaitStatus)
-	if !ok || !status.Signaled() {
+	status, _ := state.Sys().(syscall.WaitStatus)
+	return signalName(status)
+}
+
+func signalName(status syscall.WaitStatus) string {
+	if !status.Signaled() {
 		return ""
 	}
 	if name, ok := signalNames[status.Signal()]; ok {

@@ -78,13 +78,13 @@ func TestFirstNodeIsGoneForGood(t *testing.T) {
 	needServer(t, "nats-server")
 	t.Parallel()
 	nodes := startNATSCluster(t)
-	pid, err := host.SocketOwner("tcp", netip.MustParseAddrPort(nodes[0].addr))
+	pids, err := host.SocketOwners("tcp", netip.MustParseAddrPort(nodes[0].addr))
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := jetStreamWith("replicas", "3")
 	// After SIGTERM a node hands its leaderships over, which saves the seconds of an election.
-	c.Rate, c.Fault = 200, workload.Fault{At: 300 * time.Millisecond, Run: fmt.Sprintf("kill %d", pid)}
+	c.Rate, c.Fault = 200, workload.Fault{At: 300 * time.Millisecond, Run: fmt.Sprintf("kill %d", pids[0])}
 	r := nodes[0].run(c, func(s *plan.Spec) {
 		all := []string{nodes[0].addr, nodes[1].addr, nodes[2].addr}
 		s.External.Nodes = &plan.Nodes{Publishers: all, Subscribers: all}

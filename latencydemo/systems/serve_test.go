@@ -5,10 +5,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
 
+	"felix/internal/host"
+	"felix/internal/optional"
 	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -59,4 +62,23 @@ func runServed(t *testing.T, command string, sizes plan.Sizes, progress func(pla
 		sizes.Warmup, sizes.IdleTimeout = 10, 20*time.Second
 		s.Sizes, s.Serve, s.Progress = sizes, plan.Serve{Command: command}, progress
 	})
+}
+
+// timeout puts the server into a process group of its own, and a helper that does not listen holds 50 MB.
+func TestServerIsAllItsProcesses(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux tells the processes of a server")
+	}
+	const command = `cd {dir}; mkfifo full
+(setsid sh -c 'dd if=/dev/zero bs=50M count=1 | { head -c 1 >full; sleep 60; }' &)
+cat full >/dev/null
+timeout 60 redis-server --bind {host} --port {port}`
+	r := runServed(t, command, plan.Sizes{Total: 50}, nil)
+	server := r.Server()
+	if !r.Valid || server.MaxRSSBytes == nil || *server.MaxRSSBytes < 50<<20 {
+		t.Fatalf("reasons %q, warnings %q, a peak of %v bytes, want over 50 MiB", r.Reasons, r.Warnings, optional.OrNaN(server.MaxRSSBytes))
+	}
+	if left := host.FamilyOf(*server.Pid).PIDs(); left != nil {
+		t.Errorf("still running: %v", left)
+	}
 }

@@ -1,9 +1,11 @@
 package trial
 
 import (
+	"cmp"
 	"context"
 
 	"felix/internal/cli"
+	"felix/internal/subprocess"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
@@ -25,6 +27,8 @@ func Check(ctx context.Context, p *plan.Plan) (plan.Description, error) {
 	ctx, cancel := context.WithTimeout(ctx, role.StartTimeout+t.Serve.ReadyTimeout)
 	defer cancel()
 	err = t.startServer(ctx)
-	t.stopSide("broker", t.broker)
+	if r := t.stopSide("broker", t.broker); r != nil {
+		err = cmp.Or(subprocess.LeftRunningError(r.Warn...), err)
+	}
 	return t.Description, target.Explain(t.Plan, t.RunnerName(), err)
 }

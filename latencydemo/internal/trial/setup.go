@@ -8,7 +8,6 @@ import (
 	"runtime"
 	"slices"
 
-	"felix/internal/host"
 	"felix/internal/runrecord"
 	"felix/latencydemo/internal/trial/drive"
 	"felix/latencydemo/internal/trial/plan"
@@ -64,7 +63,7 @@ func (t *trial) startSides(ctx context.Context) error {
 	connected()
 	t.subs.ReportTo(t.pubs.Pass)
 	if t.slicer != nil {
-		t.slicer.Server = serverCPUClock(t.broker)
+		t.slicer.Server = t.serverCPUClock()
 	}
 	return nil
 }
@@ -250,7 +249,7 @@ func (t *trial) startLinkProcess(ctx context.Context, server string) (*role.Read
 const minConnsForMemory = 100
 
 // watchServerMemory reads the resident memory of the server, to which no client is connected yet. The returned function
-// reads it again once all are, and notes the result. Nothing is noted unless the server is one process on this machine.
+// reads it again once all are, and notes the result. Nothing is noted unless the server is one node on this machine.
 func (t *trial) watchServerMemory() (connected func()) {
 	conns := t.Conns()
 	if conns < minConnsForMemory {
@@ -264,9 +263,9 @@ func (t *trial) watchServerMemory() (connected func()) {
 		}
 		server.Find(network, t.access.Addr)
 	}
-	before := host.ResidentBytes(server.PID)
+	before := server.Family().ResidentBytes()
 	return func() {
-		after := host.ResidentBytes(server.PID)
+		after := server.Family().ResidentBytes()
 		if before != nil && after != nil && server.PID != os.Getpid() {
 			t.ServerMemory = &runrecord.ServerMemory{
 				Conns: conns, BeforeBytes: *before, ConnectedBytes: *after, BytesPerConn: (*after - *before) / int64(conns),

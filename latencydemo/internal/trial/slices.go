@@ -9,6 +9,7 @@ import (
 	"felix/latencydemo/internal/trial/drive"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
+	"felix/latencydemo/internal/trial/usage"
 )
 
 // newSlicer returns the slicer of a trial that runs in slices, and otherwise nil. It must be called before the trial starts
@@ -21,20 +22,20 @@ func newSlicer(p *plan.Plan) (*drive.Slicer, error) {
 	if err != nil {
 		return nil, cli.Usagef("leave it out: it is for matrix ab", "--slices: %w", err)
 	}
-	return &drive.Slicer{Turns: baton.NewSeat(line), Clients: cpuClockOf(os.Getpid())}, nil
+	clients := func() (int64, bool) { return host.ExactCPUNs(os.Getpid()) }
+	return &drive.Slicer{Turns: baton.NewSeat(line), Clients: clients}, nil
 }
 
-// serverCPUClock returns the CPU clock of the server. The clients must have connected.
-func serverCPUClock(server role.BrokerSide) drive.CPUClock {
-	if local, ok := server.(role.LocalServer); ok {
-		return cpuClockOf(local.ServerPID())
+// serverCPUClock returns the CPU clock of all processes of the server. The clients must have connected.
+func (t *trial) serverCPUClock() drive.CPUClock {
+	var server usage.WatchedProcess
+	if local, ok := t.broker.(role.LocalServer); ok {
+		server.PID = local.ServerPID()
 	}
-	return cpuClockOf(0)
-}
-
-// cpuClockOf returns the CPU clock of a process, or one that knows nothing if pid is 0.
-func cpuClockOf(pid int) drive.CPUClock {
-	return func() (int64, bool) { return host.ExactCPUNs(pid) }
+	if server.PID != 0 && !t.Traits.QUIC { // Felix is one process
+		server.Find("tcp", t.access.Addr)
+	}
+	return server.Family().ExactCPUNs
 }
 
 // restPolls counts the polls at which a trial waited for its turn. Added to the trial's progress, it keeps an IdleWatch from

@@ -28,14 +28,5 @@ func quoteForShell(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// shellPrelude runs before the user's command and solves two problems.
-//
-// First, the shell must outlive the server and reap it, or the kernel attributes the server's CPU time to no process. The trap
-// makes the shell survive the SIGTERM that both receive.
-//
-// Second, if this process is killed, the kernel kills only the shell. A background process therefore waits until the lifeline
-// pipe (file descriptor 3) closes, and then kills the server too.
-const shellPrelude = `( (read -r x; kill -KILL 0) <&3 3<&- >/dev/null 2>&1 & )
-exec 3<&-
-trap : TERM
-`
+// shellPrelude makes the shell survive the SIGTERM that it gets with the server, so that the rest of the command still runs.
+const shellPrelude = "trap : TERM\n"

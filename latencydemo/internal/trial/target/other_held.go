@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"slices"
 
 	"felix/internal/cli"
+	"felix/internal/subprocess"
 	"felix/internal/wire"
 	"felix/latencydemo/internal/trial/plan"
 	"felix/latencydemo/internal/trial/role"
@@ -54,10 +56,8 @@ func Hold(ctx context.Context, p *plan.Plan, stdout io.Writer) error {
 	}
 	stopCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), role.CloseTimeout)
 	defer cancel()
-	if _, stopErr := server.Stop(stopCtx); err == nil {
-		err = stopErr
-	}
-	return err
+	r, stopErr := server.Stop(stopCtx)
+	return cmp.Or(subprocess.LeftRunningError(r.Warn...), err, stopErr)
 }
 
 // useHeldServer is Start for a server that another process holds.

@@ -6,13 +6,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"felix/internal/subprocess"
 	"felix/latencydemo/internal/trial/role"
 )
 
 // watch calls s.onExit when the present process of the server exits, unless Restart has killed it.
 func (s *serverProcess) watch() {
-	killed, exited := new(atomic.Bool), s.exited
+	killed, exited := new(atomic.Bool), s.kept.Exited
 	s.killed = killed
 	go func() {
 		if <-exited; !killed.Load() {
@@ -25,9 +24,10 @@ func (s *serverProcess) watch() {
 func (s *serverProcess) Restart(ctx context.Context, down time.Duration) error {
 	s.process.HandOver()
 	s.killed.Store(true)
-	subprocess.KillGroup(s.cmd.Process)
-	<-s.exited
-	s.closeLifeline()
+	s.kept.Kill()
+	if left := s.leftOver(); left != "" {
+		return fmt.Errorf("the kill has missed the server: %s", left)
+	}
 	if role.Sleep(ctx, down); ctx.Err() != nil {
 		return ctx.Err()
 	}

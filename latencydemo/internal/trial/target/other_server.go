@@ -16,7 +16,6 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"felix/internal/cli"
@@ -32,8 +31,8 @@ import (
 )
 
 // This file starts and stops the server of a third-party system, such as NATS, that a trial measures
-// in place of Felix. Three processes take part: the process that leads the trial calls
-// Start, which starts a child, and that child calls startServerProcess to run the server.
+// in place of Felix. The process that leads the trial calls Start, which starts a child, and that
+// child calls startServerProcess to run the server under a keeper (see subprocess.Keep).
 
 const (
 	// serverStartTimeout is how long a server may take to accept clients without --ready-timeout. It is shorter than
@@ -180,21 +179,16 @@ type serverProcess struct {
 	command   driver.Command
 	access    *role.Access
 	onExit    func(error)
-	killed    *atomic.Bool // whether Restart has ended cmd
+	killed    *atomic.Bool // whether Restart has ended kept
 	restarted bool         // process names the one that was killed
 
-	cmd    *exec.Cmd       // nil if the server was not started
-	dir    string          // temporary directory for the server's files
-	output subprocess.Tail // the end of the server's stdout and stderr
-	exited <-chan struct{} // closed when the server has exited and its output has ended
+	kept   *subprocess.Kept // nil if the server was not started
+	dir    string           // temporary directory for the server's files
+	output subprocess.Tail  // the end of the server's stdout and stderr
 
 	pprofURL string // of the server's pprof endpoint; "" if it has none
 
 	reservations []io.Closer // of its ports
-
-	// lifeline is the write end of a pipe that closes when this process dies. The shell around a
-	// user's command then kills the server. It is nil for a built-in command.
-	lifeline io.Closer
 }
 
 // startServerProcess starts a server and waits until a client can connect. It calls onExit when the server exits.
@@ -222,10 +216,13 @@ func startServerProcess(
 		err = s.prepare(ctx)
 	}
 	if err != nil {
-		_, _ = s.Stop(ctx) // the first error is the informative one
+		r, _ := s.Stop(ctx) // the first error is the informative one
+		if r != nil {
+			err = cmp.Or(subprocess.LeftRunningError(r.Warn...), err)
+		}
 		return nil, err
 	}
-	s.prepared.Profile = role.Profiled{PprofURL: s.pprofURL, PID: s.cmd.Process.Pid, Listener: s.process.PID}
+	s.prepared.Profile = role.Profiled{PprofURL: s.pprofURL, PID: s.kept.PID, Listener: s.process.PID}
 	if !o.trial.UsersServer {
 		s.remove = nil // everything that this server stores goes with s.dir
 	}
@@ -303,7 +300,7 @@ func shareFiles(dir string, files map[string]string) error {
 	return err
 }
 
-// launch starts the server's process. It sets s.cmd only if it succeeds.
+// launch starts the server's process. It sets s.kept only if it succeeds.
 func (s *serverProcess) launch() error {
 	serve, command := s.serve, s.command
 	program, err := command.Find()
@@ -320,19 +317,12 @@ func (s *serverProcess) launch() error {
 	secret.Learn("--serve", serve.Command) // the server may print them
 	if serve.Command != "" {
 		cmd.Dir = serve.Dir
-		shellEnd, ownEnd, err := os.Pipe()
-		if err != nil {
-			return err
-		}
-		defer shellEnd.Close() // the shell has its own copy
-		cmd.ExtraFiles = []*os.File{shellEnd}
-		s.lifeline = ownEnd
 	}
-	exited, err := subprocess.Start(cmd)
+	kept, err := subprocess.Keep(cmd)
 	if err != nil {
 		return fmt.Errorf("start the server: %w", err)
 	}
-	s.cmd, s.exited = cmd, exited
+	s.kept = kept
 	return nil
 }
 
@@ -352,7 +342,7 @@ func (s *serverProcess) waitUntilReady(ctx context.Context) error {
 			return s.connectError(s.access, err)
 		}
 		select {
-		case <-s.exited:
+		case <-s.kept.Exited:
 			return s.startFailed("the server ended before clients could connect: " + s.howEnded())
 		case <-ctx.Done():
 			text := fmt.Sprintf("no client could connect to the server within %v (--ready-timeout): %v", timeout, err)
@@ -382,10 +372,7 @@ func (s *serverProcess) lastLines() []string {
 
 // howEnded describes the server's exit status and its last line of output.
 func (s *serverProcess) howEnded() string {
-	text := subprocess.SignalName(s.cmd.ProcessState)
-	if text == "" {
-		text = fmt.Sprintf("exit code %d", s.cmd.ProcessState.ExitCode())
-	}
+	text, _ := s.kept.Ending()
 	lines := s.lastLines()
 	if last := lines[len(lines)-1]; last != "" {
 		text += ": " + last
@@ -393,31 +380,31 @@ func (s *serverProcess) howEnded() string {
 	return text
 }
 
-// hasEnded reports whether the server's process has exited. s.exited may close later, if a child of the server keeps the output
-// pipe open.
 func (s *serverProcess) hasEnded() bool {
-	return errors.Is(s.cmd.Process.Signal(syscall.Signal(0)), os.ErrProcessDone) // signal 0 has no effect on the process
+	select {
+	case <-s.kept.Exited:
+		return true
+	default:
+		return false
+	}
 }
 
-// Stop collects the server's result, terminates its process group and removes its directory.
+// Stop collects the server's result, ends all its processes and removes its directory.
 func (s *serverProcess) Stop(ctx context.Context) (*role.Result, error) {
 	var r *role.Result
 	var err error
-	if s.cmd != nil {
+	if s.kept != nil {
 		r, err = s.collectResult(ctx)
-		s.terminate()
+		s.kept.Stop(serverStopTimeout)
+		if left := s.leftOver(); left != "" {
+			r = cmp.Or(r, &role.Result{})
+			r.Warn = append(r.Warn, subprocess.LeftRunning+left)
+		}
 	}
-	s.closeLifeline()
 	for _, reservation := range s.reservations {
 		_ = reservation.Close() // nothing was sent
 	}
 	return r, errors.Join(err, os.RemoveAll(s.dir))
-}
-
-func (s *serverProcess) closeLifeline() {
-	if s.lifeline != nil {
-		_ = s.lifeline.Close() // the reader is gone
-	}
 }
 
 // collectResult returns the server's counters and resource usage. If the server has exited by
@@ -436,7 +423,6 @@ func (s *serverProcess) collectResult(ctx context.Context) (r *role.Result, err 
 	if killedOnPurpose := s.killed != nil && s.killed.Load(); !s.hasEnded() || killedOnPurpose {
 		return r, err
 	}
-	<-s.exited // takes at most subprocess.OutputGrace
 	if r == nil {
 		r = &role.Result{}
 	}
@@ -444,13 +430,23 @@ func (s *serverProcess) collectResult(ctx context.Context) (r *role.Result, err 
 	return r, err
 }
 
-// terminate asks the server to exit, gives it serverStopTimeout to do so, and kills what is left.
-func (s *serverProcess) terminate() {
-	subprocess.TerminateGroup(s.cmd.Process)
-	select {
-	case <-s.exited:
-	case <-time.After(serverStopTimeout):
+// leftOver describes what still runs of a server whose command has ended, or returns "". A listener that the command has not
+// started itself, such as a container, is not ours to kill.
+func (s *serverProcess) leftOver() string {
+	if _, left := s.kept.Ending(); left != "" {
+		return left + " cannot be killed"
 	}
-	subprocess.KillGroup(s.cmd.Process) // also kills any processes that the server started
-	<-s.exited
+	const patience = time.Second // in which a container's engine can notice that its client has gone
+	for began := time.Now(); time.Since(began) < patience; time.Sleep(readyInterval) {
+		conn, err := net.DialTimeout("tcp", s.access.Addr, patience)
+		if err != nil {
+			return ""
+		}
+		_ = conn.Close() // nothing was sent
+	}
+	s.process.Find("tcp", s.access.Addr)
+	if s.process.PID == 0 {
+		return "something still listens at " + s.access.Addr
+	}
+	return fmt.Sprintf("process %d still listens at %s", s.process.PID, s.access.Addr)
 }

@@ -6,7 +6,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -46,17 +45,14 @@ func TestServerWithoutDescriptors(t *testing.T) {
 	}
 }
 
-// A child of a crashed server can keep the output open. The trial may stop the server before that output ends. Earlier, the
-// server then seemed to be running, and its last lines were lost.
+// A child of a crashed server must not keep the output open, or the server would seem to be running.
 func TestLastLinesOfAServerWithAChild(t *testing.T) {
 	s := &serverProcess{runningServer: runningServer{otherSystem: &otherSystem{}}, access: &role.Access{}}
 	s.serve = plan.Serve{Command: "sleep 60 & echo the cause; exit 3"}
 	if err := s.start(&role.BrokerDoc{Host: "127.0.0.1"}); err != nil {
 		t.Fatal(err)
 	}
-	for unix.Kill(s.cmd.Process.Pid, 0) == nil { // until the server is gone
-		time.Sleep(time.Millisecond)
-	}
+	<-s.kept.Exited
 	r, err := s.Stop(t.Context())
 	if err != nil || r == nil || !strings.Contains(strings.Join(r.Warn, "\n"), "the cause") {
 		t.Errorf("stop = %+v, %v; want a warning with the last lines", r, err)

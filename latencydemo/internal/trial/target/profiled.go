@@ -24,5 +24,8 @@ func Profiled(p *plan.Plan, a *role.Access) role.Profiled {
 	}
 	var server usage.WatchedProcess
 	server.Find(network, p.External.Addr)
-	return role.Profiled{PID: server.PID, WhyNot: "perf needs a process of yours on this machine; give --broker-pprof a URL"}
+	return role.Profiled{
+		PID: server.PID, Listener: server.PID, Others: server.Family().PIDs(),
+		WhyNot: "perf needs a process of yours on this machine; give --broker-pprof a URL",
+	}
 }

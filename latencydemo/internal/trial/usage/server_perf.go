@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"felix/internal/cputime"
+	"felix/internal/host"
 	"felix/internal/secret"
 	"felix/internal/subprocess"
 	"felix/latencydemo/internal/trial/role"
@@ -51,13 +52,13 @@ func startPerf(ctx context.Context, server role.Profiled, dir string, planned ti
 	if err != nil {
 		return nil, errors.New("perf is not installed; install it (linux-perf, linux-tools)" + orEndpoint)
 	}
-	pids := familyOf(server.PID)
+	pids := host.FamilyOf(append(server.Others, server.PID)...).PIDs() // perf itself follows only what starts later
 	if server.Listener != 0 && !slices.Contains(pids, server.Listener) {
 		return nil, errors.New("the command has not started the process that listens, as with a container; start it directly" + orEndpoint)
 	}
 	p := &perf{ctx: ctx, file: filepath.Join(dir, "perf.data"+PartSuffix)}
 	p.cmd = exec.Command(program, "record", "--event", "cpu-clock", "--freq", strconv.Itoa(perfFrequency(planned)),
-		"--call-graph", unwinding(server), "--pid", strings.Trim(strings.ReplaceAll(fmt.Sprint(pids), " ", ","), "[]"),
+		"--call-graph", unwinding(server.Listener, pids), "--pid", strings.Trim(strings.ReplaceAll(fmt.Sprint(pids), " ", ","), "[]"),
 		"--no-buildid", "--no-buildid-cache", "--no-bpf-event", "--max-size", perfMaxSize, "--output", p.file,
 		"--delay=-1", "--control", "fd:3,4")
 	if err := p.start(); err != nil {
@@ -78,36 +79,13 @@ func perfFrequency(planned time.Duration) int {
 
 // unwinding returns how perf finds the callers. Go always has frame pointers. Compilers of C and Rust leave them out, so perf
 // copies the top of the stack and unwinds it later, with the tables that even a stripped program has.
-func unwinding(server role.Profiled) string {
-	for _, pid := range []int{server.Listener, server.PID} {
+func unwinding(listener int, pids []int) string {
+	for _, pid := range append([]int{listener}, pids[:min(1, len(pids))]...) {
 		if _, err := buildinfo.ReadFile(fmt.Sprintf("/proc/%d/exe", pid)); err == nil {
 			return "fp"
 		}
 	}
 	return "dwarf,8192"
-}
-
-// familyOf returns pid and its descendants. perf itself follows only the threads and processes that start later.
-func familyOf(pid int) []int {
-	children := map[int][]int{}
-	files, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is valid
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			continue // the process has ended
-		}
-		var child, parent int
-		var state string
-		afterName := text[bytes.LastIndexByte(text, ')')+1:]
-		if _, err := fmt.Sscan(filepath.Base(filepath.Dir(file))+string(afterName), &child, &state, &parent); err == nil && state != "Z" {
-			children[parent] = append(children[parent], child)
-		}
-	}
-	family := []int{pid}
-	for i := 0; i < len(family); i++ {
-		family = append(family, children[family[i]]...)
-	}
-	return family
 }
 
 func (p *perf) start() error {

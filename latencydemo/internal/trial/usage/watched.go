@@ -12,19 +12,24 @@ import (
 	"felix/latencydemo/internal/trial/role"
 )
 
-// WatchedProcess measures the CPU time and memory of a local server that does not report them itself, by asking the kernel. Call
-// find first, mark at the end of the warm-up, and result at the end of the trial.
+// WatchedProcess measures the CPU time and memory of all processes of a local server, by asking the kernel. Call Find or set
+// PID first, Mark at the end of the warm-up, and Result at the end of the trial.
 type WatchedProcess struct {
-	PID       int        // 0 if the process was not found, or mark could not read its usage
-	lookupErr error      // why the process or its usage is unavailable
-	atMark    host.Usage // usage at the time of mark
+	PID int // the first that listens; 0 if none was found, or the usage is unknown
+
+	family       *host.Family // nil until it is needed
+	lookupErr    error        // why the process or its usage is unavailable
+	atMark       host.Usage
+	handedOver   *host.Usage // of the processes that were killed; nil if there are none
+	stopSampling func()      // nil unless Sample is at work
 }
 
 // lookupTimeout is how long Find waits for the addresses of a name.
 const lookupTimeout = 5 * time.Second
 
-// Find looks up the process that owns the server socket at addr. network is "udp" or "tcp".
+// Find looks up the processes of the server that listens at addr. network is "udp" or "tcp".
 func (w *WatchedProcess) Find(network, addr string) {
+	w.Forget(nil)
 	hostname, service, err := net.SplitHostPort(addr)
 	if err != nil {
 		w.lookupErr = err
@@ -40,14 +45,24 @@ func (w *WatchedProcess) Find(network, addr string) {
 	var ips []netip.Addr
 	ips, w.lookupErr = net.DefaultResolver.LookupNetIP(ctx, "ip", hostname)
 	for _, ip := range ips { // localhost may have two addresses, and the server only one
-		if w.PID, w.lookupErr = host.SocketOwner(network, netip.AddrPortFrom(ip.Unmap(), uint16(port))); w.lookupErr == nil {
+		var pids []int
+		if pids, w.lookupErr = host.SocketOwners(network, netip.AddrPortFrom(ip.Unmap(), uint16(port))); w.lookupErr == nil {
+			w.PID, w.family = pids[0], host.ServerOf(pids...)
 			return
 		}
 	}
 }
 
 // Forget makes Result report the usage as unknown, for the given reason.
-func (w *WatchedProcess) Forget(why error) { w.PID, w.lookupErr = 0, why }
+func (w *WatchedProcess) Forget(why error) { w.PID, w.family, w.lookupErr = 0, nil, why }
+
+// Family returns the processes of the server. It is empty if they are unknown.
+func (w *WatchedProcess) Family() *host.Family {
+	if w.family == nil {
+		w.family = host.FamilyOf(w.PID)
+	}
+	return w.family
+}
 
 // Mark records the current usage as the baseline for result.
 func (w *WatchedProcess) Mark() {
@@ -55,19 +70,48 @@ func (w *WatchedProcess) Mark() {
 		return
 	}
 	var err error
-	w.atMark, err = host.UsageOf(w.PID)
-	if err != nil {
-		w.PID = 0 // without a baseline, result must not report a usage
-		w.lookupErr = err
+	if w.atMark, err = w.Family().Usage(); err != nil {
+		w.Forget(err) // without a baseline, result must not report a usage
 	}
+}
+
+// Sample watches for processes that come and go, until HandOver or Result. The caller must call one of them.
+func (w *WatchedProcess) Sample() {
+	if w.PID == 0 {
+		return
+	}
+	const interval = 250 * time.Millisecond
+	family, stop := w.Family(), make(chan struct{})
+	w.stopSampling = func() { stop <- struct{}{} }
+	go func() {
+		for {
+			select {
+			case <-time.After(interval):
+				family.Sample()
+			case <-stop:
+				return
+			}
+		}
+	}()
+}
+
+// usage ends the sampling, and returns the usage since the start of the processes.
+func (w *WatchedProcess) usage() (host.Usage, error) {
+	if w.stopSampling != nil {
+		w.stopSampling()
+		w.stopSampling = nil
+	}
+	if w.PID == 0 {
+		return host.Usage{}, w.lookupErr
+	}
+	return w.Family().Usage()
 }
 
 // HandOver keeps the usage of a process that is about to be killed. Result adds it to the usage of the process that PID
 // names by then, since the start of that one.
 func (w *WatchedProcess) HandOver() {
-	if last, err := host.UsageOf(w.PID); err == nil {
-		w.atMark = w.atMark.Sub(last)
-	}
+	last, _ := w.usage() // after an error, the sum is unknown too
+	w.atMark, w.handedOver, w.family = w.atMark.Sub(last), &last, nil
 }
 
 // CPUs returns the processors that the process may use, or nil if they are unknown.
@@ -83,17 +127,19 @@ func (w *WatchedProcess) CPUs() []int {
 // hint is appended to that warning, to tell the user how to obtain the figures.
 func (w *WatchedProcess) Result(hint string) role.ProcessResult {
 	r := role.ProcessResult{Name: "broker", Pid: w.PID, FromOutside: true}
-	if w.PID != 0 {
-		now, err := host.UsageOf(w.PID)
-		if err == nil {
-			r.Usage = now.Sub(w.atMark)
-			r.CPUs = w.CPUs()
-			return r
-		}
-		w.lookupErr = err
+	now, err := w.usage()
+	if err != nil {
+		r.Warn = []string{fmt.Sprintf("the broker's CPU time is unknown: %v%s", err, hint)}
+		return r
 	}
-	if w.lookupErr != nil {
-		r.Warn = []string{fmt.Sprintf("the broker's CPU time is unknown: %v%s", w.lookupErr, hint)}
+	r.Usage, r.CPUs = now.Sub(w.atMark), w.CPUs()
+	if before, peak := w.handedOver, r.Usage.MaxRSSBytes; before != nil && peak != nil {
+		if r.Usage.MaxRSSBytes = before.MaxRSSBytes; before.MaxRSSBytes != nil {
+			r.Usage.MaxRSSBytes = new(max(*peak, *before.MaxRSSBytes))
+		}
+	}
+	if w.PID != 0 && r.Usage.MaxRSSBytes == nil {
+		r.Warn = []string{"the broker's memory is unknown: one of its processes could not be read, or came and went unseen"}
 	}
 	return r
 }

@@ -1,0 +1,232 @@
+package host
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"syscall"
+)
+
+// KeeperName is the name of a process that runs a server's command and adopts its orphans. All that descends from a keeper
+// is the server, but the keeper itself is no part of it.
+const KeeperName = "server-keeper"
+
+// A Family is some processes and all their descendants, whatever their process group or session. Each method looks for new
+// ones and drops those that have ended. It is not safe for concurrent use.
+type Family struct {
+	root      fs.FS
+	self      int          // this process, which measures, and so joins no family and brings none of its children
+	members   []process    // parents before their children
+	strangers map[int]bool // the other processes at the latest look, which need not be read again
+
+	peak      int64 // of the resident memory, in bytes
+	peakBound int64 // the sum of the members' own peaks when peak was last read in full
+	lostCPU   bool  // a member has ended, and no other has taken over its CPU time
+	lostPeak  bool  // a member's memory could not be seen
+}
+
+// process is what /proc/PID/stat says. Times are in units of cpuTick. The figures of children are those of all descendants
+// that have ended and were waited for.
+type process struct {
+	pid, parent            int
+	name                   string
+	startedAt              int64 // with pid, it identifies the process
+	user, system           int64
+	childUser, childSystem int64
+	faults, childFaults    int64 // minor page faults
+}
+
+func readProcess(root fs.FS, pid int) (p process, ok bool) {
+	const parent, faults, childFaults, childUser, childSystem, startedAt = 1, 7, 8, 13, 14, 19
+	name, n, err := readStat(root, fmt.Sprint("proc/", pid),
+		parent, startedAt, utimeField, stimeField, childUser, childSystem, faults, childFaults)
+	if err != nil {
+		return process{}, false
+	}
+	return process{
+		pid: pid, parent: int(n[0]), name: name, startedAt: n[1],
+		user: n[2], system: n[3], childUser: n[4], childSystem: n[5], faults: n[6], childFaults: n[7],
+	}, true
+}
+
+// FamilyOf returns the family that descends from the given processes. It is empty on systems other than Linux.
+func FamilyOf(pids ...int) *Family { return familyOf(os.DirFS("/"), os.Getpid(), pids) }
+
+func familyOf(root fs.FS, self int, pids []int) *Family {
+	f := &Family{root: root, self: self}
+	for _, pid := range pids {
+		if p, ok := readProcess(root, pid); ok && !f.has(pid) {
+			f.members = append(f.members, p)
+		}
+	}
+	f.adopt()
+	slices.SortStableFunc(f.members, func(a, b process) int { return int(a.startedAt - b.startedAt) })
+	return f
+}
+
+// ServerOf returns all processes of the server whose sockets the given processes hold. It descends from their keeper if they
+// have one, and otherwise from their oldest ancestor in an unbroken line of the same name, as the master of workers is.
+func ServerOf(listeners ...int) *Family { return serverOf(os.DirFS("/"), os.Getpid(), listeners) }
+
+func serverOf(root fs.FS, self int, listeners []int) *Family {
+	ours := map[int]bool{} // a server that shares an ancestor with this process does not own it
+	for p, ok := readProcess(root, self); ok && !ours[p.pid]; p, ok = readProcess(root, p.parent) {
+		ours[p.pid] = true
+	}
+	founders := slices.Clone(listeners)
+	for i, pid := range listeners {
+		listener, ok := readProcess(root, pid)
+		for p, unbroken := listener, true; ok && !ours[p.pid]; p, ok = readProcess(root, p.parent) {
+			if unbroken = unbroken && p.name == listener.name; unbroken || p.name == KeeperName {
+				founders[i] = p.pid
+			}
+		}
+	}
+	return familyOf(root, self, founders)
+}
+
+func (f *Family) has(pid int) bool {
+	return slices.ContainsFunc(f.members, func(p process) bool { return p.pid == pid })
+}
+
+// adopt adds the new descendants.
+func (f *Family) adopt() {
+	entries, _ := fs.ReadDir(f.root, "proc") // none on other systems
+	strangers := map[int]bool{0: true, f.self: true}
+	var unknown []process
+	for _, entry := range entries {
+		switch pid, err := strconv.Atoi(entry.Name()); {
+		case err != nil || strangers[pid] || f.has(pid):
+		case f.strangers[pid]:
+			strangers[pid] = true
+		default:
+			if p, ok := readProcess(f.root, pid); ok {
+				unknown = append(unknown, p)
+			}
+		}
+	}
+	// A process whose parent has just ended stays unknown until the next look, by when it has a new parent.
+	for before := -1; before != len(unknown); {
+		before = len(unknown)
+		unknown = slices.DeleteFunc(unknown, func(p process) bool {
+			if f.has(p.parent) && (p.parent != f.self || f.members[0].name == KeeperName) {
+				f.members = append(f.members, p)
+				return true
+			}
+			strangers[p.pid] = strangers[p.parent]
+			return strangers[p.pid]
+		})
+	}
+	f.strangers = strangers
+}
+
+// look brings the members up to date, and notes what has escaped it since the last time.
+//
+// A process that waits for its child takes over the child's counts. So the members' counts of children must grow by at
+// least those of the members that have ended. What they grow by beyond that was never seen.
+func (f *Family) look() {
+	unseenFaults := -f.childFaults()
+	for before := -1; before != len(f.members); { // a parent that was read before its child ended is read again
+		before = len(f.members)
+		var alive []process
+		for _, old := range f.members {
+			if now, ok := readProcess(f.root, old.pid); ok && now.startedAt == old.startedAt {
+				alive = append(alive, now)
+			} else {
+				unseenFaults -= old.faults
+			}
+		}
+		f.members = alive
+	}
+	f.adopt()
+	unseenFaults += f.childFaults()
+	f.lostCPU = f.lostCPU || unseenFaults < 0
+	f.lostPeak = f.lostPeak || unseenFaults*int64(os.Getpagesize()) > max(minorMemory, f.peak/10)
+}
+
+func (f *Family) childFaults() (n int64) {
+	for _, p := range f.members {
+		n += p.childFaults
+	}
+	return n
+}
+
+// PIDs returns the ids of the processes, parents first.
+func (f *Family) PIDs() (pids []int) {
+	f.look()
+	for _, p := range f.members {
+		if p.name != KeeperName {
+			pids = append(pids, p.pid)
+		}
+	}
+	return pids
+}
+
+// Signal sends sig to the processes, parents first, and describes those that it has found, as "redis-server (process 42)".
+func (f *Family) Signal(sig syscall.Signal) (found []string) {
+	f.look()
+	for _, p := range f.members {
+		if p.name == KeeperName && p.pid == f.self {
+			continue
+		}
+		// The handle stays with one process. If that has the member's start time, the id was not reused.
+		handle, _ := os.FindProcess(p.pid) // cannot fail on Unix
+		if now, ok := readProcess(f.root, p.pid); ok && now.startedAt == p.startedAt {
+			_ = handle.Signal(sig) // fails if it has ended, or belongs to another user
+			found = append(found, fmt.Sprintf("%s (process %d)", p.name, p.pid))
+		}
+		_ = handle.Release() // cannot fail
+	}
+	return found
+}
+
+// Usage returns the CPU time, in steps of 10 ms, and the peak memory since the start of the processes, with the CPU time of
+// those that have ended. The peak is nil if it is unknown, and all other fields are nil or 0.
+func (f *Family) Usage() (Usage, error) {
+	f.look()
+	switch {
+	case len(f.members) == 0 && runtime.GOOS != "linux":
+		return Usage{}, errors.New(onlyLinux)
+	case len(f.members) == 0:
+		return Usage{}, errors.New("it has ended")
+	case f.lostCPU:
+		return Usage{}, errors.New("one of its processes has ended, and no other has waited for it")
+	}
+	var user, system int64
+	for _, p := range f.members {
+		user, system = user+p.childUser, system+p.childSystem
+		if p.name != KeeperName {
+			user, system = user+p.user, system+p.system
+		}
+	}
+	u := Usage{UserNs: new(user * int64(cpuTick)), SystemNs: new(system * int64(cpuTick))}
+	if f.readMemory(f.statuses()); !f.lostPeak && f.peak > 0 {
+		u.MaxRSSBytes = new(f.peak)
+	}
+	return u, nil
+}
+
+// ExactCPUNs returns the CPU time of all processes, and whether it is known. Unlike Usage, it can measure a period of
+// milliseconds, unless a process ends in it.
+func (f *Family) ExactCPUNs() (int64, bool) {
+	const attempts = 3
+	for range attempts {
+		f.look()
+		ns, complete := int64(0), true
+		for _, p := range f.members {
+			own, ok := ExactCPUNs(p.pid) // fails if the process has just ended
+			if complete = complete && ok; p.name != KeeperName {
+				ns += own
+			}
+			ns += (p.childUser + p.childSystem) * int64(cpuTick)
+		}
+		if complete {
+			return ns, len(f.members) > 0 && !f.lostCPU
+		}
+	}
+	return 0, false
+}

@@ -1,0 +1,84 @@
+package host
+
+import (
+	"fmt"
+	"io/fs"
+)
+
+// minorMemory is what a few wrappers and helpers of a server, such as sh and sleep, may hold. In bytes.
+const minorMemory = 8 << 20
+
+// status is the file /proc/PID/status of a member.
+type status struct {
+	procDir string
+	text    []byte
+}
+
+func bytesOf(text []byte, key string) int64 {
+	n, _ := parseKiB(text, key) // 0 for a process that has ended
+	return int64(n)
+}
+
+// statuses returns the files of the members that have memory.
+func (f *Family) statuses() (all []status) {
+	for _, p := range f.members {
+		s := status{procDir: fmt.Sprint("proc/", p.pid)}
+		if s.text, _ = fs.ReadFile(f.root, s.procDir+"/status"); p.name != KeeperName && bytesOf(s.text, "VmHWM") > 0 {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// readMemory returns the memory that the members have in RAM, and updates the peak.
+//
+// A page counts once, however many members share it, as forked workers do. The peak is that figure, plus what each member
+// had beyond its present size at its own peak. So it is too high if those peaks came at different times.
+func (f *Family) readMemory(members []status) (resident int64) {
+	var beyond, anonymous, sharesOfFiles, mostOfFiles int64
+	for _, s := range members {
+		resident += bytesOf(s.text, "VmRSS")
+		beyond += bytesOf(s.text, "VmHWM") - bytesOf(s.text, "VmRSS")
+	}
+	f.peakBound = resident + beyond
+	if len(members) > 1 {
+		for _, s := range members {
+			shares, _ := fs.ReadFile(f.root, s.procDir+"/smaps_rollup") // empty after an error
+			if _, ok := parseKiB(shares, "Pss_Anon"); !ok && peakMemory(f.root, s.procDir) != nil {
+				f.lostPeak = true // Linux before 5.3, or another user's process
+			}
+			anonymous += bytesOf(shares, "Pss_Anon") + bytesOf(shares, "Pss_Shmem")
+			sharesOfFiles += bytesOf(shares, "Pss_File")
+			mostOfFiles = max(mostOfFiles, bytesOf(s.text, "RssFile"))
+		}
+		// The shares of files are too small if other programs use the same libraries, and one member may not have all files.
+		resident = anonymous + max(sharesOfFiles, mostOfFiles)
+	}
+	f.peak = max(f.peak, resident+beyond)
+	return resident
+}
+
+// ResidentBytes returns the memory that the processes have in RAM, or nil if that is unknown.
+func (f *Family) ResidentBytes() *int64 {
+	f.look()
+	if resident := f.readMemory(f.statuses()); resident > 0 && !f.lostPeak {
+		return &resident
+	}
+	return nil
+}
+
+// Sample keeps the peak of processes that may have ended by the next call of Usage. Telling shared pages apart makes the
+// kernel walk the server's page tables, so Sample does that only if several large processes have grown.
+func (f *Family) Sample() {
+	f.look()
+	members := f.statuses()
+	var sum, largest int64
+	for _, s := range members {
+		peak := bytesOf(s.text, "VmHWM")
+		sum, largest = sum+peak, max(largest, peak)
+	}
+	f.peak, f.peakBound = max(f.peak, largest), min(f.peakBound, sum)
+	if sum-largest > minorMemory && sum > f.peakBound+f.peakBound/20 {
+		f.readMemory(members)
+	}
+}

@@ -1,0 +1,125 @@
+package host
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+// procTable is the /proc of made-up processes. The bench is process 50, and a child of 40.
+type procTable fstest.MapFS
+
+func newProcTable() procTable {
+	m := procTable{}
+	m.set(process{pid: 1, name: "init"}, process{pid: 40, parent: 1, name: "python3"}, process{pid: 50, parent: 40, name: "latencydemo"})
+	return m
+}
+
+func (m procTable) set(all ...process) {
+	for _, p := range all {
+		m[fmt.Sprintf("proc/%d/stat", p.pid)] = &fstest.MapFile{Data: fmt.Appendf(nil, "%d (%s) S %d 7 7 0 -1 0 %d %d 0 0 %d %d %d %d 20 0 9 0 %d 1 1\n",
+			p.pid, p.name, p.parent, p.faults, p.childFaults, p.user, p.system, p.childUser, p.childSystem, p.startedAt)}
+	}
+}
+
+// hold gives a process anonymous memory, of which share is its part, and 2 MiB of files that all processes have. In MiB.
+func (m procTable) hold(pid int, anonymous, share, peak int) {
+	m[fmt.Sprintf("proc/%d/status", pid)] = &fstest.MapFile{
+		Data: fmt.Appendf(nil, "VmHWM: %d kB\nVmRSS: %d kB\nRssFile: 2048 kB\n", (peak+2)<<10, (anonymous+2)<<10)}
+	m[fmt.Sprintf("proc/%d/smaps_rollup", pid)] = &fstest.MapFile{Data: fmt.Appendf(nil, "Pss_Anon: %d kB\nPss_File: 100 kB\n", share<<10)}
+}
+
+func (m procTable) end(pid int) {
+	maps.DeleteFunc(m, func(name string, _ *fstest.MapFile) bool {
+		return strings.HasPrefix(name, fmt.Sprintf("proc/%d/", pid))
+	})
+}
+
+func (m procTable) serverOf(listeners ...int) *Family { return serverOf(fstest.MapFS(m), 50, listeners) }
+
+func TestServerOf(t *testing.T) {
+	m := newProcTable()
+	m.set(
+		process{pid: 60, parent: 50, name: KeeperName}, process{pid: 61, parent: 60, name: "sh"}, process{pid: 62, parent: 61, name: "timeout"},
+		process{pid: 63, parent: 62, name: "a (b) c"}, process{pid: 9, parent: 63, name: "after a wrap"}, process{pid: 64, parent: 60, name: "orphan"},
+		process{pid: 70, parent: 1, name: "bash"}, process{pid: 71, parent: 70, name: "vi"}, process{pid: 72, parent: 70, name: "nginx"},
+		process{pid: 73, parent: 72, name: "nginx"}, process{pid: 74, parent: 72, name: "cache"},
+		process{pid: 80, parent: 40, name: "python3"}, process{pid: 81, parent: 40, name: "python3"},
+	)
+	for _, tt := range []struct {
+		name            string
+		listeners, want []int
+	}{
+		{"all below a keeper", []int{63}, []int{9, 61, 62, 63, 64}},
+		{"a master that does not listen, but not its shell", []int{73}, []int{72, 73, 74}},
+		{"not the script that has started the bench too", []int{80}, []int{80}},
+		{"unrelated listeners", []int{80, 81}, []int{80, 81}},
+		{"a server in that script does not own the bench", []int{40}, []int{40, 80, 81}},
+		{"a server in the bench does not own its roles", []int{50}, []int{50}},
+		{"gone", []int{99}, nil},
+	} {
+		if got := slices.Sorted(slices.Values(m.serverOf(tt.listeners...).PIDs())); !slices.Equal(got, tt.want) {
+			t.Errorf("%s: processes %v, want %v", tt.name, got, tt.want)
+		}
+	}
+}
+
+func TestUsageOfAFamily(t *testing.T) {
+	master := process{pid: 60, parent: 1, name: "server", user: 100, system: 40}
+	worker := process{pid: 61, parent: 60, name: "server", startedAt: 1, user: 23, system: 5, faults: 50_000}
+	waitedFor := func(m procTable, user, faults int64) {
+		master := master
+		master.childUser, master.childFaults = user, faults
+		m.set(master)
+	}
+	const unknown = -1
+	for _, tt := range []struct {
+		name           string
+		change         func(procTable, *Family)
+		ticks, peakMiB int64
+	}{
+		{"shared pages count once", func(procTable, *Family) {}, 168, 102},
+		{"the worker holds more", func(m procTable, _ *Family) { m.hold(61, 300, 250, 300) }, 168, 302},
+		{"the worker has held more", func(m procTable, _ *Family) { m.hold(61, 100, 50, 300) }, 168, 302},
+		{"a child is born", func(m procTable, _ *Family) {
+			m.set(process{pid: 62, parent: 61, user: 7})
+			m.hold(62, 30, 30, 30)
+		}, 175, 132},
+		{"the worker grows and ends", func(m procTable, f *Family) {
+			m.hold(61, 300, 250, 300)
+			f.Sample()
+			m.end(61)
+			waitedFor(m, 30, 50_010)
+		}, 170, 302},
+		{"a small child comes and goes unseen", func(m procTable, _ *Family) { waitedFor(m, 2, 100) }, 170, 102},
+		{"a large child comes and goes unseen", func(m procTable, _ *Family) { waitedFor(m, 2, 50_000) }, 170, unknown},
+		{"the worker cannot be read", func(m procTable, _ *Family) { delete(m, "proc/61/smaps_rollup") }, 168, unknown},
+		{"nobody waits for the worker", func(m procTable, _ *Family) { m.end(61) }, unknown, unknown},
+		{"a stranger gets the worker's id", func(m procTable, _ *Family) {
+			m.set(process{pid: 61, parent: 1, startedAt: 2, user: 1000})
+			waitedFor(m, 28, 50_000)
+		}, 168, 102},
+		{"all have ended", func(m procTable, _ *Family) { m.end(60); m.end(61) }, unknown, unknown},
+	} {
+		m := newProcTable()
+		m.set(master, worker)
+		m.hold(60, 100, 50, 100)
+		m.hold(61, 100, 50, 100)
+		f := m.serverOf(61)
+		tt.change(m, f)
+		ticks, peakMiB := int64(unknown), int64(unknown)
+		u, err := f.Usage()
+		if err == nil {
+			ticks = u.CPUNs() / int64(cpuTick)
+		}
+		if u.MaxRSSBytes != nil {
+			peakMiB = *u.MaxRSSBytes >> 20
+		}
+		if ticks != tt.ticks || peakMiB != tt.peakMiB {
+			t.Errorf("%s: %d ticks, a peak of %d MiB, %v; want %d and %d", tt.name, ticks, peakMiB, err, tt.ticks, tt.peakMiB)
+		}
+	}
+}

@@ -1,0 +1,177 @@
+//go:build unix
+
+package subprocess
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"felix/internal/cli"
+	"felix/internal/host"
+)
+
+// A keeper is this program, started again to run one command. On Linux it adopts the command's orphans, so all descendants
+// stay below it, even in another process group or session. It ends them when the command ends, and when its stdin closes.
+// That happens however its parent ends, and the keeper is not in its parent's process group.
+
+// LeftRunning begins a message that names what could not be ended.
+const LeftRunning = "the server was left running: "
+
+// LeftRunningError returns the first such message in texts as an error, or nil if there is none.
+func LeftRunningError(texts ...string) error {
+	for _, text := range texts {
+		if _, rest, found := strings.Cut(text, LeftRunning); found {
+			what, _, _ := strings.Cut(rest, "\n")
+			const hint = "end it, and let the command run the server in the foreground, as this user, until SIGTERM"
+			return cli.Usagef(hint, "%s%s", LeftRunning, what)
+		}
+	}
+	return nil
+}
+
+const (
+	reportFD    = 3               // on which the keeper says how the command has ended, and in a second line what is left
+	killTimeout = 5 * time.Second // after which the keeper gives up on a process that it cannot kill
+)
+
+// So every program that can start a keeper can also be one, before its own start-up.
+func init() {
+	if len(os.Args) > 1 && os.Args[0] == host.KeeperName {
+		syscall.CloseOnExec(reportFD)
+		keep(os.Args[1:], os.NewFile(reportFD, "report"))
+		syscall.Exit(0) // os.Exit would take a second under the race detector
+	}
+}
+
+// keep runs the command, and returns when all descendants have ended.
+func keep(args []string, report io.Writer) {
+	terminate, orphaned := make(chan os.Signal, 1), make(chan struct{})
+	signal.Notify(terminate, syscall.SIGTERM, syscall.SIGHUP)
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = os.Stdout, os.Stderr, &syscall.SysProcAttr{}
+	dieWithParent(cmd.SysProcAttr) // init runs on the main thread
+	if err := cmp.Or(adoptOrphans(), cmd.Start()); err != nil {
+		fmt.Fprintln(report, err)
+		return
+	}
+	go func() {
+		_, _ = io.Copy(io.Discard, os.Stdin) // an error is an end too
+		close(orphaned)
+	}()
+	commandEnded, allEnded := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(allEnded)
+		for command := cmd.Process.Pid; ; {
+			var status syscall.WaitStatus
+			pid, err := syscall.Wait4(-1, &status, 0, nil)
+			if err != nil && !errors.Is(err, syscall.EINTR) {
+				return
+			}
+			if pid == command {
+				fmt.Fprintln(report, cmp.Or(signalName(status), fmt.Sprint("exit code ", status.ExitStatus())))
+				command = 0 // the id may be used again
+				close(commandEnded)
+			}
+		}
+	}()
+
+	select {
+	case <-terminate: // the others may outlive the command while they end in their own way
+		signalDescendants(syscall.SIGTERM)
+		select {
+		case <-allEnded:
+		case <-orphaned:
+		}
+	case <-commandEnded:
+	case <-orphaned:
+	}
+	for began := time.Now(); ; { // a process may start another before the signal reaches it
+		left := signalDescendants(syscall.SIGKILL)
+		select {
+		case <-allEnded:
+			return
+		case <-time.After(10 * time.Millisecond):
+		}
+		if time.Since(began) > killTimeout && len(left) > 0 {
+			fmt.Fprintln(report, LeftRunning+strings.Join(left, ", "))
+			return
+		}
+	}
+}
+
+// Kept is a command that runs under a keeper.
+type Kept struct {
+	PID    int             // of the keeper
+	Exited <-chan struct{} // closed when all descendants have ended and their output was read
+
+	keeper   *os.Process
+	lifeline io.Closer // the keeper's stdin
+	ended    string    // how the command has ended
+	left     string
+}
+
+// Keep starts cmd, which must have no stdin and no extra files. The caller must call Kill or Stop.
+func Keep(cmd *exec.Cmd) (*Kept, error) {
+	self, err := ownProgram()
+	if err != nil {
+		return nil, err
+	}
+	reports, reporter, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	defer reporter.Close() // the keeper has its own copy
+	cmd.Path, cmd.Args, cmd.ExtraFiles = self, append([]string{host.KeeperName, cmd.Path}, cmd.Args[1:]...), []*os.File{reporter}
+	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, OutputGrace
+	lifeline, err := cmd.StdinPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return nil, errors.Join(err, reports.Close())
+	}
+	exited := make(chan struct{})
+	k := &Kept{PID: cmd.Process.Pid, Exited: exited, keeper: cmd.Process, lifeline: lifeline}
+	go func() {
+		defer close(exited)
+		defer reports.Close()
+		report, _ := io.ReadAll(reports) // empty if the keeper was killed
+		KillGroup(cmd.Process)           // for that case, and other systems; until Wait, no other group can have this id
+		_ = cmd.Wait()                   // the keeper's own status says nothing
+		ended, left, _ := strings.Cut(string(report), LeftRunning)
+		k.ended, k.left = cmp.Or(strings.TrimSpace(ended), "SIGKILL"), strings.TrimSpace(left)
+	}()
+	return k, nil
+}
+
+// Stop sends SIGTERM to all descendants, and kills those that are left after patience.
+func (k *Kept) Stop(patience time.Duration) {
+	_ = k.keeper.Signal(syscall.SIGTERM) // fails if it has ended
+	select {
+	case <-k.Exited:
+	case <-time.After(patience):
+	}
+	k.Kill()
+}
+
+// Kill sends SIGKILL to all descendants, and waits for Exited.
+func (k *Kept) Kill() {
+	_ = k.lifeline.Close()               // fails if it is closed already
+	_ = k.keeper.Signal(syscall.SIGCONT) // in case the server's process group was stopped
+	<-k.Exited
+}
+
+// Ending waits for Exited. It returns how the command has ended, as "exit code 3" or "SIGKILL", and names the descendants that
+// could not be killed.
+func (k *Kept) Ending() (how, left string) {
+	<-k.Exited
+	return k.ended, k.left
+}

@@ -63,8 +63,8 @@ func pairsInSlices(t *testing.T, bin string) {
 func wantSlices(t *testing.T, r *runrecord.Record) {
 	t.Helper()
 	s := r.Slices
-	if !r.Valid || s == nil || s.Count != 2 || s.ServerRestCPUNs == nil || s.ClientsRestCPUNs == nil {
-		t.Fatalf("%s: reasons %q, slices %+v, want two with the CPU time at rest", *r.Arm, r.Reasons, s)
+	if !r.Valid || s == nil || s.Count != 2 || s.ServerRestCPUNs == nil || s.ClientsRestCPUNs == nil || s.LongRateShare <= 0 {
+		t.Fatalf("%s: reasons %q, slices %+v, want two with the CPU time at rest, and a long one", *r.Arm, r.Reasons, s)
 	}
 	bytes := float64(r.Counts.Delivered) * 1024
 	if got, want := *r.Rates.DeliveredBytesPerSec, bytes/float64(s.OwnNs)*1e9; math.Abs(got/want-1) > 1e-9 {

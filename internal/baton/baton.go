@@ -18,10 +18,13 @@ import (
 const (
 	warmUp  = 'w'
 	measure = 'm'
+
+	warmUpThoroughly = 't' // only an answer
 )
 
-// Conduct hands out turns to the trials at the other ends of lines, until each has closed its end.
-func Conduct(lines ...io.ReadWriter) {
+// Conduct hands out turns to the trials at the other ends of lines, until each has closed its end. They can ask
+// their seats for thorough.
+func Conduct(thorough bool, lines ...io.ReadWriter) {
 	var trials []*trial
 	for _, line := range lines {
 		t := &trial{line: line}
@@ -29,6 +32,9 @@ func Conduct(lines ...io.ReadWriter) {
 		trials = append(trials, t)
 	}
 	order := byte(warmUp)
+	if thorough {
+		order = warmUpThoroughly
+	}
 	for {
 		if trials = slices.DeleteFunc(trials, func(t *trial) bool { return t.gone }); len(trials) == 0 {
 			return
@@ -57,7 +63,8 @@ func (t *trial) awaitWish() {
 
 // Seat is a trial's end of its line to the conductor.
 type Seat struct {
-	line io.ReadWriteCloser
+	line     io.ReadWriteCloser
+	thorough bool
 }
 
 // NewSeat returns the seat at the end of line.
@@ -85,11 +92,15 @@ func (s *Seat) Next(ctx context.Context, warm bool) (measuring bool, err error) 
 		if err != nil {
 			return false, errNoConductor
 		}
+		s.thorough = message[0] == warmUpThoroughly
 		return message[0] == measure, nil
 	case <-ctx.Done():
 		return false, ctx.Err()
 	}
 }
+
+// Thorough reports whether the present turn is one of a warm-up that should take its time to test the slices.
+func (s *Seat) Thorough() bool { return s.thorough }
 
 // Leave gives the turn back for good. The end of the process has the same effect.
 func (s *Seat) Leave() { _ = s.line.Close() } // nothing is buffered

@@ -46,7 +46,7 @@ func TestConduct(t *testing.T) {
 				}
 			})
 		}
-		Conduct(lines...)
+		Conduct(false, lines...)
 		trials.Wait()
 		if got, want := turns.String(), "abcabABAB"; got != want {
 			t.Errorf("turns %s, want %s", got, want)

@@ -85,12 +85,13 @@ func (c *comparison) claim(metric runrecord.Metric) (*Claim, error) {
 	if metric == "" {
 		metric = first.Head.Case.ComparedMetrics()[0]
 	}
-	out, err := c.emptyClaim(metric, first)
+	out, err := c.emptyClaim(metric, *first)
 	if err != nil {
 		return nil, err
 	}
-	for _, pair := range valid {
-		out.addPair(pair)
+	fair, _ := verdict.WithFairRates(c.pairs, valid)
+	for _, pair := range fair {
+		out.addPair(*pair)
 	}
 	out.compute()
 	switch {
@@ -105,16 +106,16 @@ func (c *comparison) claim(metric runrecord.Metric) (*Claim, error) {
 
 // validPairs returns the pairs in which every side has a valid trial. Of pairs that share a server process it returns only
 // the last, because the values of a claim must be independent.
-func (c *comparison) validPairs() []verdict.Pair {
+func (c *comparison) validPairs() []*verdict.Pair {
 	needsBase := c.base != ""
-	var valid []verdict.Pair
+	var valid []*verdict.Pair
 	var blocks stat.Blocks
 	for _, p := range slices.Backward(c.pairs) {
 		if !isValid(p.Head) || needsBase && !isValid(p.Base) {
 			continue
 		}
 		if blocks.Add(p.Head.ServerID, cmp.Or(p.Base, p.Head).ServerID) {
-			valid = append(valid, p)
+			valid = append(valid, &p)
 		}
 	}
 	slices.Reverse(valid)

@@ -2,6 +2,7 @@ package runrecord
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"felix/internal/workload"
@@ -39,6 +40,11 @@ const (
 	AckReplicated       = "replicated"            // like AckStored, on at least two servers
 	AckReplicatedSynced = "replicated and synced" // like AckSynced, on at least two servers
 )
+
+// Stores reports whether the server writes messages to a disk or to other servers, or keeps them for later readers.
+func (p *Promise) Stores() bool {
+	return p != nil && (p.SlowReader == SlowCatchUp || slices.Contains([]string{AckStored, AckSynced, AckReplicated, AckReplicatedSynced}, p.Ack))
+}
 
 // Values of Promise.SlowReader.
 const (

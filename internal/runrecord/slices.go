@@ -18,6 +18,22 @@ type Slices struct {
 	// The CPU time that was used in the rests; null if it is unknown.
 	ServerRestCPUNs  *int64 `json:"server_rest_cpu_ns"`
 	ClientsRestCPUNs *int64 `json:"clients_rest_cpu_ns"`
+
+	// The warm-up ran without a rest, and so did the LongNs after it, in which the rate was LongRateShare of that in the
+	// slices. Both are 0 in older records.
+	LongNs        int64   `json:"long_ns,omitempty"`
+	LongRateShare float64 `json:"long_rate_share,omitempty"`
+}
+
+// AtLongSliceRate returns a copy of r whose delivered rates are those of its long slice, which it must have.
+func (r *Record) AtLongSliceRate() *Record {
+	long := *r
+	for _, rate := range []**float64{&long.Rates.DeliveredBytesPerSec, &long.Rates.DeliveredMsgsPerSec} {
+		if *rate != nil {
+			*rate = new(**rate * r.Slices.LongRateShare)
+		}
+	}
+	return &long
 }
 
 const (
@@ -34,6 +50,9 @@ func SliceBias(r *Record) string {
 	s := r.Slices
 	if s == nil || s.Count == 0 {
 		return ""
+	}
+	if s.LongNs == 0 {
+		return "its latencydemo is too old to prove slices fair"
 	}
 	if s.ServerRestCPUNs == nil {
 		return "the server's CPU time between its slices is unknown"

@@ -1,18 +1,21 @@
 package session
 
 import (
+	"cmp"
 	"io"
 	"maps"
 	"slices"
 
 	"felix/internal/baton"
 	"felix/internal/runrecord"
+	"felix/internal/verdict"
 	"felix/internal/workload"
 )
 
 // Throughput trials take turns in slices, which this process hands out. That is fair only if a trial does next to nothing
 // during the slices of the others. Each trial measures whether it does. A pair that fails this test is not judged, and a cell
-// that fails it at first or repeatedly goes on with one trial after the other. The trials of one pair always run alike.
+// that fails it at first or repeatedly goes on with one trial after the other. So does a cell whose pairs together show that a
+// side gains from its rests (see verdict.SliceEvidence). The trials of one pair always run alike.
 
 // slicesFlag tells latencydemo to ask for its turns through the files that it inherits.
 const slicesFlag = "--slices"
@@ -21,7 +24,7 @@ const slicesFlag = "--slices"
 func inSlices(c *workload.Cell) bool { return workload.CanSlice(&c.Case) && c.Sizes.Total == 0 }
 
 // conductSlices connects the places to a conductor, which ends when all of them have been left.
-func conductSlices(places []place) error {
+func conductSlices(places []place, thorough bool) error {
 	var lines []io.ReadWriter
 	for i := range places {
 		ours, theirs, err := baton.NewLine()
@@ -36,7 +39,7 @@ func conductSlices(places []place) error {
 		p.flags, p.files = append(p.flags, slicesFlag), theirs.Files()
 		p.leave = func() { _, _ = theirs.Close(), ours.Close() } // nothing is buffered
 	}
-	go baton.Conduct(lines...)
+	go baton.Conduct(thorough, lines...)
 	return nil
 }
 
@@ -93,26 +96,52 @@ func (t *endedTrial) invalidateIfBiased(r *runrecord.Record) {
 	}
 }
 
-// SliceObstacle says why a cell must not run in slices any longer, given the trials so far, or returns "". It tolerates one
-// biased pair after a fair one, because any process is busy now and then.
-func SliceObstacle(done []Done, cell int) string {
-	pairs := map[int]map[string]*runrecord.Record{}
+// slicedPairs returns the pairs of a cell that ran in slices, in order. Each holds its trials by arm.
+func slicedPairs(done []Done, cell int) (pairs []map[string]*runrecord.Record) {
+	byIndex := map[int]map[string]*runrecord.Record{}
 	for _, d := range done {
 		if d.Cell != cell || d.Record.Slices == nil || d.Record.Interrupted {
 			continue
 		}
-		if pairs[d.Pair] == nil {
-			pairs[d.Pair] = map[string]*runrecord.Record{}
+		if byIndex[d.Pair] == nil {
+			byIndex[d.Pair] = map[string]*runrecord.Record{}
+			pairs = append(pairs, byIndex[d.Pair])
 		}
-		pairs[d.Pair][d.Arm.Name] = d.Record
+		byIndex[d.Pair][d.Arm.Name] = d.Record
 	}
-	tolerated := false
-	for i, pair := range slices.Sorted(maps.Keys(pairs)) {
-		bias := pairBias(pairs[pair])
+	return pairs
+}
+
+// weighSlices compares the long slices of every two arms. suspect says that the next ones should be thorough.
+func weighSlices(pairs []map[string]*runrecord.Record) (unfair string, suspect bool) {
+	seen := map[string]*runrecord.Record{}
+	for _, pair := range pairs {
+		maps.Copy(seen, pair)
+	}
+	arms := slices.Sorted(maps.Keys(seen))
+	for i, head := range arms {
+		for _, base := range arms[:i] {
+			var evidence verdict.SliceEvidence
+			for _, pair := range pairs {
+				evidence.Add(pair[base], pair[head])
+			}
+			unfair, suspect = cmp.Or(unfair, evidence.Unfair(base, head)), suspect || evidence.Suspect()
+		}
+	}
+	return unfair, suspect || len(arms) < 2
+}
+
+// SliceObstacle says why a cell must not run in slices any longer, given the trials so far, or returns "". It tolerates one
+// biased pair after a fair one, because any process is busy now and then.
+func SliceObstacle(done []Done, cell int) string {
+	pairs, tolerated := slicedPairs(done, cell), false
+	for i, pair := range pairs {
+		bias := pairBias(pair)
 		if bias != "" && (i == 0 || tolerated) {
 			return bias
 		}
 		tolerated = tolerated || bias != ""
 	}
-	return ""
+	unfair, _ := weighSlices(pairs)
+	return unfair
 }

@@ -15,6 +15,7 @@ func slicedRecord(serverPID int) *runrecord.Record {
 		Case:  runrecord.Case{Case: workload.Case{Batch: 16}},
 		Slices: &runrecord.Slices{
 			Count: 16, OwnNs: 1e9, RestNs: 1e9, ServerRestCPUNs: new(int64(1e7)), ClientsRestCPUNs: new(int64(1e7)),
+			LongNs: 5e8, LongRateShare: 1,
 		},
 		Rates:     runrecord.Rates{PublishedMsgsPerSec: new(16e3), Lead: &runrecord.Lead{RoundTripNs: 2e6}},
 		Processes: []runrecord.Process{{Name: "broker", Pid: &serverPID}},
@@ -33,6 +34,7 @@ func TestBiasedPairIsNotJudged(t *testing.T) {
 		{busyAtRest, "head: the server used 20.0 % of a CPU between slices"},
 		{func(r *runrecord.Record) { *r.Slices.ClientsRestCPUNs = 1e8 }, "head: the clients used 10.0 %"},
 		{func(r *runrecord.Record) { r.Slices.ServerRestCPUNs = nil }, "CPU time between its slices is unknown"},
+		{func(r *runrecord.Record) { r.Slices.LongNs = 0 }, "too old to prove"},
 		{func(r *runrecord.Record) { *r.Processes[0].Pid = 1 }, "the arms share one server process"},
 		{func(r *runrecord.Record) { r.Rates.Lead.RoundTripNs = 1e7 }, "a round trip of 10ms is too long"},
 		// This round trip is the work on the batch, and no idle time.
@@ -59,12 +61,18 @@ func TestBiasedPairIsNotJudged(t *testing.T) {
 }
 
 func TestSliceObstacle(t *testing.T) {
-	for pairs, want := range map[string]bool{"": false, "...": false, "x": true, ".x..": false, ".x.x": true} { // x is biased
+	// x is busy at rest, and b has a buffer that drains then.
+	for pairs, want := range map[string]bool{
+		"": false, "...": false, "x": true, ".x..": false, ".x.x": true, "bb": false, "bbbbbbbb": true, ".b..b...b...": false,
+	} {
 		var done []Done
 		for pair, state := range pairs {
 			head := slicedRecord(2)
 			if state == 'x' {
 				busyAtRest(head)
+			}
+			if state == 'b' {
+				head.Slices.LongRateShare = 7. / 12
 			}
 			done = append(done,
 				Done{Trial: Trial{Arm: &Arm{Name: "base"}, Pair: pair}, Record: slicedRecord(1)},
@@ -72,6 +80,9 @@ func TestSliceObstacle(t *testing.T) {
 		}
 		if got := SliceObstacle(done, 0); (got != "") != want {
 			t.Errorf("pairs %q: obstacle %q, want one: %v", pairs, got, want)
+		}
+		if _, suspect := weighSlices(slicedPairs(done, 0)); suspect != (pairs == "" || pairs[0] == 'b') {
+			t.Errorf("pairs %q: the next long slice is thorough: %v", pairs, suspect)
 		}
 		if got := SliceObstacle(done, 1); got != "" {
 			t.Errorf("pairs %q: another cell has the obstacle %q", pairs, got)

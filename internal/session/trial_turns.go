@@ -38,6 +38,10 @@ func CanTakeTurns(ctx context.Context, cell int, arms ...*Arm) bool {
 		if a.Target.Running() && fixedNames && slices.ContainsFunc(arms[:i], func(b *Arm) bool { return b.Target.Running() }) {
 			return false
 		}
+		// Turns by the clock cannot prove that a disk or a replica does not catch up in the other's turn.
+		if !inSlices(&a.Grid.Cells[cell]) && cell < len(a.Plans) && a.Plans[cell].Promise.Stores() {
+			return false
+		}
 		if !a.Knows(ctx, turnFlag, "1/2") || inSlices(&a.Grid.Cells[cell]) && !a.Knows(ctx, slicesFlag, "--version") {
 			return false
 		}
@@ -61,13 +65,14 @@ type place struct {
 }
 
 // placesOf returns the places of concurrent trials, which take turns in the order given.
-func placesOf(trials []Trial) ([]place, error) {
+func (s *Session) placesOf(trials []Trial) ([]place, error) {
 	places := make([]place, len(trials))
 	for i := range places {
 		places[i] = place{flags: []string{turnFlag, fmt.Sprintf("%d/%d", i+1, len(trials))}, leave: func() {}}
 	}
 	if inSlices(trials[0].gridCell()) {
-		return places, conductSlices(places)
+		_, suspect := weighSlices(slicedPairs(s.Done, trials[0].Cell))
+		return places, conductSlices(places, suspect)
 	}
 	return places, nil
 }
@@ -116,7 +121,7 @@ func serverCPUNs(r *runrecord.Record) (ns int64) {
 // runInTurns starts a process for each trial and waits for all of them. It returns the error of the
 // first trial that has one.
 func (s *Session) runInTurns(trials []Trial) ([]endedTrial, error) {
-	places, err := placesOf(trials)
+	places, err := s.placesOf(trials)
 	if err != nil {
 		return nil, err
 	}

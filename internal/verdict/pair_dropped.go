@@ -19,6 +19,7 @@ type examinedCell struct {
 	pairs      []*Pair            // all examined pairs
 	validPairs []*Pair            // the pairs that were not dropped
 	drops      CellDrops          // why the other pairs were dropped
+	sliceNote  string             // see WithFairRates
 }
 
 // mainMetric returns the primary metric of the cell's case, such as p50 for a latency case.
@@ -47,6 +48,7 @@ func (s *Spec) examine(c *Cell, n int) examinedCell {
 			e.drops.Dropped++
 		}
 	}
+	e.validPairs, e.sliceNote = WithFairRates(c.Pairs, e.validPairs)
 	return e
 }
 

@@ -96,6 +96,9 @@ func (pv *pairedValues) add(base, head float64) {
 func (s *Spec) gatedValues(cells []examinedCell) (all []pairedValues, notes, errs []string) {
 	for i := range cells {
 		e := &cells[i]
+		if e.sliceNote != "" {
+			notes = append(notes, e.cell.Name+": "+e.sliceNote)
+		}
 		for _, m := range e.gated {
 			values := valuesOf(e, m)
 			name := CellMetric(values.cell, m)

@@ -1,6 +1,9 @@
 package workload
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Throughput trials that share the machine publish in slices: for SliceTime each, and then they wait until all has arrived.
 const (
@@ -8,8 +11,8 @@ const (
 	SliceTime = 50 * time.Millisecond
 	// autoSlices gives a trial about one second of its own.
 	autoSlices = 16
-	// SlicedWarmupFactor is how much each second of a trial's own time counts in an automatic warm-up. Two trials thus
-	// warm up in the time of one.
+	// SlicedWarmupFactor is how much each second of a trial's own time counts in an automatic warm-up. The long slice that
+	// follows warms it up further.
 	SlicedWarmupFactor = 2
 )
 
@@ -19,6 +22,17 @@ func Slices(duration time.Duration) int {
 		return autoSlices
 	}
 	return int((duration-1)/SliceTime) + 1
+}
+
+// LongSlice returns how long a trial publishes on after its warm-up, without a rest, given its --duration or 0. A thorough one
+// lasts as long as the trial would measure alone, and so fills every buffer that would fill then.
+func LongSlice(duration time.Duration, thorough bool) time.Duration {
+	const shortest, share = 500 * time.Millisecond, 4
+	alone := cmp.Or(duration, MinThroughputTime)
+	if thorough {
+		return alone
+	}
+	return min(alone, max(shortest, alone/share))
 }
 
 // CanSlice reports whether trials of c can share the machine in slices. The publishers must learn at once when the last

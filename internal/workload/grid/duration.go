@@ -74,7 +74,7 @@ func slicedSeconds(c *workload.Cell) float64 {
 	if c.Sizes.Warmup == nil && c.Sizes.WarmupTime == 0 {
 		warmup /= workload.SlicedWarmupFactor
 	}
-	return slice * (math.Ceil(warmup/slice) + float64(workload.Slices(c.Sizes.Duration)))
+	return warmup + workload.LongSlice(c.Sizes.Duration, false).Seconds() + slice*float64(1+workload.Slices(c.Sizes.Duration))
 }
 
 // secondsInTurns estimates how long n latency trials measure together. Their limits of time count the turns of all.

@@ -35,6 +35,13 @@ func (l *lead) openedAt() int64 {
 	return l.gate.openedAt
 }
 
+// passedBytes returns what the subscribers have passed since the trial began.
+func (l *lead) passedBytes() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.passed
+}
+
 // dismiss ends the waits of stopped publishers at once.
 func (l *lead) dismiss() {
 	l.mu.Lock()

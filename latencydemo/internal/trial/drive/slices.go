@@ -9,11 +9,13 @@ import (
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/measure"
+	"felix/latencydemo/internal/trial/role"
 )
 
 // Turns is a trial's place among others that share the machine. See baton.Seat.
 type Turns interface {
 	Next(ctx context.Context, warm bool) (measuring bool, err error)
+	Thorough() bool
 	Leave()
 }
 
@@ -23,15 +25,18 @@ type CPUClock func() (ns int64, ok bool)
 // Slicer makes the publishers of a saturating load run in slices, and ends their phases. In a slice it opens the lead for
 // workload.SliceTime, and waits until the subscribers have passed everything. Only then does it give the turn back.
 //
+// The first slice is a long one. It holds the warm-up, and then shows the rate of a server that gets no rest.
+//
 // The warm-up ends in the trial's turn, so what the trial does between its phases disturbs nobody. The measurement ends
 // after the rest that follows its last slice, so no trial shuts down while another measures.
 type Slicer struct {
 	Turns           Turns
 	Server, Clients CPUClock
 
-	pubs    *publishers
-	resting atomic.Bool
-	result  runrecord.Slices
+	pubs     *publishers
+	resting  atomic.Bool
+	result   runrecord.Slices
+	longRate float64 // bytes/s
 }
 
 // Attach makes the publishers run in the slices of z. Call it before the warm-up.
@@ -72,22 +77,31 @@ func (z *Slicer) start(ctx context.Context, phase measure.Phase) (wait func() er
 	}
 }
 
-// warmUp runs slices until all trials are warm. So all get the same number of them.
+// warmUp runs the long slice, and then short ones until all trials are warm. So each has had a short rest before it measures.
 func (z *Slicer) warmUp(ctx context.Context) error {
-	sizes := &z.pubs.plan.Sizes
-	auto := z.pubs.newAutoWarmup()
-	var own time.Duration
-	for warm := sizes.Warmup == 0 && sizes.WarmupTime == 0; ; {
-		if measuring, err := z.rest(ctx, warm); measuring || err != nil {
+	for turn := 0; ; turn++ {
+		measuring, err := z.rest(ctx, turn > 1)
+		switch {
+		case measuring || err != nil:
 			return err
+		case turn == 0:
+			err = z.longSlice(ctx)
+		default:
+			_, _, err = z.slice(ctx)
 		}
-		took, _, err := z.slice(ctx)
 		if err != nil {
 			return err
 		}
-		own += took
-		switch {
-		case warm:
+	}
+}
+
+func (z *Slicer) longSlice(ctx context.Context) error {
+	sizes, lead := &z.pubs.plan.Sizes, z.pubs.lead
+	auto, began := z.pubs.newAutoWarmup(), time.Now()
+	lead.open()
+	for warm := sizes.Warmup == 0 && sizes.WarmupTime == 0; !warm && ctx.Err() == nil; {
+		role.Sleep(ctx, role.PollEvery)
+		switch own := time.Since(began); {
 		case sizes.WarmupTime > 0:
 			warm = own >= sizes.WarmupTime
 		case sizes.Warmup >= 0:
@@ -96,13 +110,23 @@ func (z *Slicer) warmUp(ctx context.Context) error {
 			warm = z.pubs.isWarm(auto, workload.SlicedWarmupFactor*own)
 		}
 	}
+	before := lead.passedBytes()
+	took, _, err := z.finishSlice(ctx, workload.LongSlice(sizes.Duration, z.Turns.Thorough()))
+	z.result.LongNs, z.longRate = int64(took), float64(lead.passedBytes()-before)/took.Seconds()
+	return err
 }
 
 // measure runs the slices that count. Each trial has equally many, and each slice is whole.
 func (z *Slicer) measure(ctx context.Context) error {
 	r := &z.result
 	server, clients := cpuMeter{clock: z.Server}, cpuMeter{clock: z.Clients}
-	defer func() { r.ServerRestCPUNs, r.ClientsRestCPUNs = server.total(), clients.total() }()
+	before := z.pubs.lead.passedBytes()
+	defer func() {
+		r.ServerRestCPUNs, r.ClientsRestCPUNs = server.total(), clients.total()
+		if bytes := z.pubs.lead.passedBytes() - before; bytes > 0 {
+			r.LongRateShare = z.longRate * time.Duration(r.OwnNs).Seconds() / float64(bytes)
+		}
+	}()
 	for range workload.Slices(z.pubs.plan.Sizes.Duration) {
 		took, drain, err := z.slice(ctx)
 		r.OwnNs += int64(took) // also of a slice that was cut short, whose messages the invalid record has
@@ -130,14 +154,15 @@ func (z *Slicer) measure(ctx context.Context) error {
 
 // slice lets the publishers run for one slice. It returns how long that took, and the part of it after the lead was shut.
 func (z *Slicer) slice(ctx context.Context) (took, drain time.Duration, err error) {
-	lead := z.pubs.lead
+	z.pubs.lead.open()
+	return z.finishSlice(ctx, workload.SliceTime)
+}
+
+// finishSlice is slice for a lead that is open, and stays so for length.
+func (z *Slicer) finishSlice(ctx context.Context, length time.Duration) (took, drain time.Duration, err error) {
 	began := time.Now()
-	lead.open()
-	select {
-	case <-time.After(workload.SliceTime):
-	case <-ctx.Done():
-	}
-	drained := lead.shut()
+	role.Sleep(ctx, length)
+	drained := z.pubs.lead.shut()
 	shutAt := time.Now()
 	select {
 	case <-drained:

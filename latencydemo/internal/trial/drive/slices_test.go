@@ -19,9 +19,10 @@ import (
 // slicedArm is one of several trials that share a simulated machine.
 type slicedArm struct {
 	pipe
-	starts  time.Duration // when it is ready
-	sizes   plan.Sizes
-	restCPU float64 // the share of a CPU that its server uses all the time; NaN = unknown
+	starts   time.Duration // when it is ready
+	sizes    plan.Sizes
+	thorough bool    // of the first arm, for all
+	restCPU  float64 // the share of a CPU that its server uses all the time; NaN = unknown
 
 	slices      runrecord.Slices
 	lead        *runrecord.Lead
@@ -78,7 +79,7 @@ func share(t *testing.T, arms ...*slicedArm) {
 			lines = append(lines, ours)
 			trials.Go(func() { a.run(t.Context(), pubs, baton.NewSeat(theirs)) })
 		}
-		baton.Conduct(lines...)
+		baton.Conduct(arms[0].thorough, lines...)
 		trials.Wait()
 	})
 }
@@ -124,7 +125,7 @@ func TestSlicesMeasureEachArm(t *testing.T) {
 // The machine loses a third of its speed during the measurement, which one trial after the other would take for a regression.
 func TestSlicesShareTheMachinesSpeed(t *testing.T) {
 	machine := func(at time.Duration) float64 {
-		if at > 1500*time.Millisecond {
+		if at > 2500*time.Millisecond {
 			return 7e6
 		}
 		return 10e6
@@ -132,8 +133,8 @@ func TestSlicesShareTheMachinesSpeed(t *testing.T) {
 	first, second := autoArm(machine), autoArm(machine)
 	share(t, first, second)
 	wantNear(t, "second/first", second.rate()/first.rate(), 1, 0.03)
-	if took := second.endedAt; took > 3*time.Second {
-		t.Errorf("the pair took %v, want at most 3 s", took)
+	if took := second.endedAt; took > 4*time.Second {
+		t.Errorf("the pair took %v, want at most 4 s", took)
 	}
 }
 
@@ -143,7 +144,7 @@ func TestSliceThatOverruns(t *testing.T) {
 	once := true
 	late, other := autoArm(nil), autoArm(steady(10e6))
 	late.pipe.rate = func(at time.Duration) float64 {
-		if once && at > time.Second {
+		if once && at > 2*time.Second {
 			once = false
 			return 4096 / stall.Seconds()
 		}
@@ -162,21 +163,53 @@ func TestSliceThatOverruns(t *testing.T) {
 // An arm whose messages stop arriving fails alone.
 func TestSlicesOutliveAnArm(t *testing.T) {
 	broken, other := autoArm(steady(10e6)), autoArm(steady(10e6))
-	broken.lose = func(at time.Duration, _ int) bool { return at > time.Second }
+	broken.lose = func(at time.Duration, _ int) bool { return at > 2*time.Second }
 	share(t, broken, other)
 	if broken.err == nil || other.err != nil || other.slices.Count != workload.Slices(0) {
 		t.Errorf("errors %v and %v after %d slices, want only the first to fail", broken.err, other.err, other.slices.Count)
 	}
 }
 
-func TestSlicesWarmUpTogether(t *testing.T) {
+func TestSlicesBeginWhenAllAreWarm(t *testing.T) {
 	none, long := autoArm(steady(10e6)), autoArm(steady(10e6))
 	none.sizes = plan.Sizes{Duration: 120 * time.Millisecond}
 	long.sizes = plan.Sizes{Duration: 120 * time.Millisecond, WarmupTime: time.Second}
 	share(t, none, long)
-	wantNear(t, "warm-up of the arm that wants none", float64(none.warmupBytes), 10e6, 0.07)
-	if none.warmupBytes != long.warmupBytes || none.slices.Count != 3 {
-		t.Errorf("warm-ups of %d and %d bytes, then %d slices: want equal ones, then 3", none.warmupBytes, long.warmupBytes, none.slices.Count)
+	wantNear(t, "the warm-ups' difference", float64(long.warmupBytes-none.warmupBytes), 10e6, 0.07)
+	if none.markedAt < time.Second || none.slices.Count != 3 {
+		t.Errorf("%d slices from %v on, want 3 after the other's warm-up", none.slices.Count, none.markedAt)
+	}
+}
+
+// writeBehind is a server of 12 MB/s whose batches pass a buffer that drains at 7 MB/s.
+func writeBehind(bufferBytes float64) *slicedArm {
+	const batchBytes, fast, drain = 4096, 12e6, 7e6
+	a, emptyAt := autoArm(nil), 0.0
+	a.pipe.rate = func(now time.Duration) float64 {
+		begins := max(now, a.busyUntil).Seconds()
+		emptyAt = max(emptyAt, begins) + batchBytes/drain
+		return batchBytes / max(batchBytes/fast, emptyAt-bufferBytes/drain-begins)
+	}
+	return a
+}
+
+// Such a buffer drains in the other's slices, so it never fills in the short ones.
+func TestLongSliceFillsABuffer(t *testing.T) {
+	for _, tt := range []struct {
+		bufferBytes float64
+		thorough    bool
+		want        float64
+	}{
+		{1e6, false, 7. / 12},
+		{5e6, false, 1}, // fills in a second
+		{5e6, true, (12*0.74 + 7*1.26) / 2 / 12},
+	} {
+		base, head := autoArm(steady(12e6)), writeBehind(tt.bufferBytes)
+		base.thorough = tt.thorough
+		share(t, base, head)
+		wantNear(t, "head/base in short slices", head.rate()/base.rate(), 1, 0.02)
+		wantNear(t, "long slice of base", base.slices.LongRateShare, 1, 0.02)
+		wantNear(t, "long slice of head", head.slices.LongRateShare, tt.want, 0.03)
 	}
 }
 

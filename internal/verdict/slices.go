@@ -1,0 +1,107 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+
+	"felix/internal/runrecord"
+	"felix/internal/stat"
+)
+
+// A server gains from the other side's slices if a buffer or a disk drains meanwhile, and that needs no CPU. So each trial also
+// runs one long slice, in which nothing can be put off. One such rate is as noisy as a trial alone, so the evidence is that of
+// all pairs of a case.
+
+const (
+	// sliceTolerance is by how much slices may shift the ratio of two sides before that counts against them.
+	sliceTolerance = 0.05
+	// maxSliceShift is the shift that the proof must exclude. It is also how much one side may gain, since its long slice
+	// follows a short warm-up. A smaller one could not be excluded in 12 pairs whose long slices differ by 10 %.
+	maxSliceShift = 0.15
+
+	proofLevel  = 0.05
+	unfairLevel = 0.005 // small, because it is tested after each pair
+)
+
+// SliceEvidence holds what two sides have gained from their slices in each pair, as the log of the rate in short slices over
+// that in the long one.
+type SliceEvidence struct {
+	base, head, shifts []float64
+}
+
+// Add adds a pair, if both trials are valid and have a long slice.
+func (e *SliceEvidence) Add(base, head *runrecord.Record) {
+	if hasLongSlice(base) && hasLongSlice(head) {
+		b, h := -math.Log(base.Slices.LongRateShare), -math.Log(head.Slices.LongRateShare)
+		e.base, e.head, e.shifts = append(e.base, b), append(e.head, h), append(e.shifts, h-b)
+	}
+}
+
+func hasLongSlice(r *runrecord.Record) bool {
+	return isValid(r) && r.Slices != nil && r.Slices.LongRateShare > 0
+}
+
+// Unfair says how the slices are significantly unfair to the sides with the given names, or returns "".
+func (e *SliceEvidence) Unfair(base, head string) string {
+	above := func(logs []float64, limit float64) bool {
+		return stat.SignedRank(logs, math.Log1p(limit)).Greater <= unfairLevel
+	}
+	name, gains := head, e.head
+	switch {
+	case len(e.shifts) == 0:
+		return ""
+	case above(e.head, maxSliceShift), above(e.shifts, sliceTolerance):
+	case above(e.base, maxSliceShift), stat.SignedRank(e.shifts, -math.Log1p(sliceTolerance)).Less <= unfairLevel:
+		name, gains = base, e.base
+	default:
+		return ""
+	}
+	other := stat.Median(e.base) + stat.Median(e.head) - stat.Median(gains)
+	return fmt.Sprintf("short slices change the rate of %s by %+.0f %%, the other by %+.0f %% (n=%d)",
+		name, 100*math.Expm1(stat.Median(gains)), 100*math.Expm1(other), len(gains))
+}
+
+// Suspect reports whether at least half of the pairs look unfair, which includes the case that there are none.
+func (e *SliceEvidence) Suspect() bool {
+	suspects := 0
+	for i, shift := range e.shifts {
+		if max(math.Abs(shift), e.base[i], e.head[i]) > math.Log1p(maxSliceShift) {
+			suspects++
+		}
+	}
+	return 2*suspects >= len(e.shifts)
+}
+
+// proven reports whether two one-sided tests exclude a shift of maxSliceShift.
+func (e *SliceEvidence) proven() bool {
+	limit := math.Log1p(maxSliceShift)
+	return max(stat.SignedRank(e.shifts, limit).Less, stat.SignedRank(e.shifts, -limit).Greater) <= proofLevel
+}
+
+// WithFairRates returns valid, which are some of all pairs of a case. Unless their short slices have proved fair, the pairs get
+// the rates of their long ones, and note says so. Records without a long slice keep their rates.
+func WithFairRates(all []Pair, valid []*Pair) (fair []*Pair, note string) {
+	var evidence SliceEvidence
+	givenUp := false
+	for _, p := range valid {
+		givenUp = givenUp || len(evidence.shifts) > 0 && p.Head.Slices == nil
+		evidence.Add(p.Base, p.Head)
+	}
+	sliced := len(evidence.shifts)
+	if sliced > 0 && all[0].Discarded {
+		evidence.Add(all[0].Base, all[0].Head)
+	}
+	unfair := evidence.Unfair(Base, Head)
+	if sliced == 0 || unfair == "" && !givenUp && evidence.proven() {
+		return valid, ""
+	}
+	for _, p := range valid {
+		if hasLongSlice(p.Base) && hasLongSlice(p.Head) {
+			p = new(*p)
+			p.Base, p.Head = p.Base.AtLongSliceRate(), p.Head.AtLongSliceRate()
+		}
+		fair = append(fair, p)
+	}
+	return fair, fmt.Sprintf("%d pairs count with their long slices: %s", sliced, cmp.Or(unfair, "the short ones have not proved fair"))
+}

@@ -251,7 +251,11 @@ func (s *Session) check(a *Arm, failed func(endedTrial) error) error {
 	case e.ExitCode == 0:
 		return nil
 	}
-	return failed(endedTrial{Trial: t, process: p, Ending: e})
+	ended := endedTrial{Trial: t, process: p, Ending: e}
+	if err := ended.leftRunning(); err != nil {
+		return err
+	}
+	return failed(ended)
 }
 
 // goneServerError returns an error if t found no server at the address of a running one. All further trials would fail in

@@ -88,7 +88,7 @@ func trialNotes(trials []armTrial) []string {
 	}
 	if pgoDiffers(trials) {
 		notes = append(notes,
-			"only one arm was compiled with PGO (default.pgo), which can explain a difference")
+			"only one arm was compiled with PGO, which can explain a difference")
 	}
 	return notes
 }

@@ -35,6 +35,7 @@ func needServer(t *testing.T, program string) {
 }
 
 func TestKilledServer(t *testing.T) {
+	racetest.Heavy(t)
 	racetest.Slow(t)
 	for _, tt := range []struct {
 		server  string
@@ -59,6 +60,7 @@ func TestKilledServer(t *testing.T) {
 
 // A server that is stopped and continued keeps its connections and its messages.
 func TestFaultCommandPausesTheServer(t *testing.T) {
+	racetest.Heavy(t)
 	racetest.Slow(t)
 	needServer(t, "redis-server")
 	t.Parallel()
@@ -74,6 +76,7 @@ func TestFaultCommandPausesTheServer(t *testing.T) {
 // A single publisher kept dialling the first node, and the stream stayed on the others because only the first was asked to
 // delete it.
 func TestFirstNodeIsGoneForGood(t *testing.T) {
+	racetest.Heavy(t)
 	racetest.Slow(t)
 	needServer(t, "nats-server")
 	t.Parallel()
@@ -213,6 +216,7 @@ func (s loggedSubscription) Run(ctx context.Context, deliver func([][]byte)) err
 // The record names exactly the confirmed messages that are missing in the subscriber's own log. They make the run invalid
 // only if the guarantee rules them out.
 func TestLossesOfNATSAreThoseOfTheSubscribersLog(t *testing.T) {
+	racetest.Heavy(t)
 	racetest.Slow(t)
 	needServer(t, "nats-server")
 	for name, log := range map[string]*loggedNATS{"logged-nats": honestNATS, "boasting-nats": boastingNATS} {

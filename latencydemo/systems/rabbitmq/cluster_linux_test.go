@@ -86,8 +86,8 @@ func eventually(t *testing.T, what string, done func() bool) {
 	}
 }
 
-// runKilling runs c with a fault that kills the victim, which is then started again. That takes seconds.
-func runKilling(t *testing.T, c driver.Case, victim *node, publishers, subscribers []*node) *runrecord.Record {
+// runKilling runs c with a fault that kills the victim. With restart, that is started again at once, which takes seconds.
+func runKilling(t *testing.T, c driver.Case, victim *node, restart bool, publishers, subscribers []*node) *runrecord.Record {
 	addrs := func(nodes []*node) (all []string) {
 		for _, n := range nodes {
 			all = append(all, n.Addr)
@@ -106,7 +106,7 @@ func runKilling(t *testing.T, c driver.Case, victim *node, publishers, subscribe
 		ended <- err
 	}()
 	eventually(t, "the fault strikes", func() bool { return len(ended) > 0 || syscall.Kill(victim.Pid, 0) != nil })
-	if syscall.Kill(victim.Pid, 0) != nil {
+	if restart && syscall.Kill(victim.Pid, 0) != nil {
 		victim.start(t)
 	}
 	must(t, <-ended)
@@ -121,10 +121,13 @@ func runKilling(t *testing.T, c driver.Case, victim *node, publishers, subscribe
 // reordered.
 func TestClusterQuorumKill(t *testing.T) {
 	nodes := startCluster(t)
-	for _, members := range []int{1, 3} {
+	for i, members := range []int{1, 3} {
+		if i > 0 {
+			nodes[0].start(t)
+		}
 		c := caseWith(t, "queue_type=quorum")
 		c.Rate, c.Publishers, c.PubConns, c.GroupSize, c.SubConns = 1000, 3, 3, members, members
-		r := runKilling(t, c, nodes[0], nodes, nodes)
+		r := runKilling(t, c, nodes[0], false, nodes, nodes)
 		trialtest.MustBeComplete(t, r)
 		if r.Fault.MayLose || r.Promise.Order != driver.OrderPerPublisher || r.Counts.Reordered != 0 || r.Fault.DeliveryStop == nil {
 			t.Errorf("%d members: promise %v, fault %+v, counts %+v", members, r.Promise, r.Fault, r.Counts)
@@ -139,7 +142,7 @@ func TestClusterWithNodesDown(t *testing.T) {
 	// They counted as acknowledged and lost, or as in doubt.
 	c := caseWith(t, "delivery_mode=persistent")
 	c.Rate, c.Publishers, c.PubConns = 500, 2, 2
-	r := runKilling(t, c, nodes[0], nodes[1:], nodes[:1])
+	r := runKilling(t, c, nodes[0], true, nodes[1:], nodes[:1])
 	trialtest.MustBeComplete(t, r)
 	if runrecord.OfAllCauses(r.Counts.Refused) == 0 || len(r.Counts.Failed) > 0 {
 		t.Errorf("refused %v, in doubt %v; want only refusals", r.Counts.Refused, r.Counts.Failed)

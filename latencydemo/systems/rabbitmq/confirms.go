@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"felix/latencydemo/driver"
 )
+
+// minChannelLife limits how often a channel is renewed.
+const minChannelLife = 250 * time.Millisecond
 
 var errLost = &driver.PublishError{Cause: "connection lost", Err: errors.New("the channel ended before the confirm")}
 
@@ -74,6 +78,7 @@ func (p *publishers) resolve(ch *channel, b batch) {
 			err = errLost
 		default:
 			err = p.nacked
+			ch.stale.Store(p.renews && time.Since(ch.openedAt) > minChannelLife)
 		}
 		b.answer.Resolve(err)
 	}

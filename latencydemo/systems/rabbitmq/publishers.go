@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -21,6 +22,7 @@ type publishers struct {
 	options
 	exchanges []string // by stream
 	nacked    error    // the outcome of a message with a basic.nack
+	renews    bool     // whether a channel that nacks is renewed
 	conns     []*conn
 	channels  [][]*channel   // by connection
 	watchers  sync.WaitGroup // they end with their connections
@@ -36,6 +38,10 @@ type channel struct {
 	window      driver.Window // a slot for each unconfirmed message
 	unconfirmed chan batch    // as long as window, so it is never full; read by awaitConfirms
 
+	openedAt time.Time
+	stale    atomic.Bool   // the next publisher must renew the channel
+	ended    chan struct{} // closed when awaitConfirms has returned
+
 	// These belong to awaitConfirms.
 	returns  <-chan amqp.Return // without a buffer, so a return is noted before the library handles the confirm that follows it
 	returned map[messageID]error
@@ -47,7 +53,7 @@ func (rabbitMQ) Publishers(ctx context.Context, t *driver.Trial, s *driver.Serve
 		return nil, err
 	}
 	p := &publishers{Failure: driver.NewFailure(), options: o, exchanges: s.Streams, channels: make([][]*channel, t.Case.PubConns)}
-	p.nacked = nackError(&t.Case)
+	p.nacked, p.renews = nackError(&t.Case), o.quorum && t.Case.Fault.Planned()
 	p.conns, err = dialAll(ctx, t.Case.PubConns, func(ctx context.Context, i int) (*conn, error) {
 		c, err := dial(ctx, s, nil)
 		if err != nil {
@@ -72,21 +78,49 @@ func (p *publishers) open(c *conn, n int) ([]*channel, error) {
 	turn := make(driver.Window, 1)
 	var channels []*channel
 	for range n {
-		opened, err := c.Channel()
-		if err == nil && p.confirms {
-			err = opened.Confirm(false)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("open a channel: %w", err)
-		}
-		ch := &channel{Channel: opened, conn: c, turn: turn, entering: make(driver.Window, 1)}
+		ch := &channel{conn: c, turn: turn, entering: make(driver.Window, 1), returned: map[messageID]error{}}
 		ch.window, ch.unconfirmed = make(driver.Window, p.window), make(chan batch, p.window)
-		ch.returns, ch.returned = ch.NotifyReturn(make(chan amqp.Return)), map[messageID]error{}
-		closed := ch.NotifyClose(make(chan *amqp.Error, 1))
-		p.watchers.Go(func() { p.awaitConfirms(ch, closed) })
+		if err := p.start(ch); err != nil {
+			return nil, err
+		}
 		channels = append(channels, ch)
 	}
 	return channels, nil
+}
+
+// start opens ch at the server.
+func (p *publishers) start(ch *channel) error {
+	opened, err := ch.conn.Channel()
+	if err == nil && p.confirms {
+		err = opened.Confirm(false)
+	}
+	if err != nil {
+		return fmt.Errorf("open a channel: %w", err)
+	}
+	ch.Channel, ch.openedAt, ch.ended = opened, time.Now(), make(chan struct{})
+	ch.returns = ch.NotifyReturn(make(chan amqp.Return))
+	closed := ch.NotifyClose(make(chan *amqp.Error, 1))
+	p.watchers.Go(func() {
+		defer close(ch.ended)
+		p.awaitConfirms(ch, closed)
+	})
+	return nil
+}
+
+// renew replaces a channel on its connection, once all its messages have an outcome. In RabbitMQ 3.10, a channel that first
+// publishes to a quorum queue during an election keeps asking the failed leader, and nacks everything until that is back.
+func (p *publishers) renew(ctx context.Context, ch *channel) error {
+	if err := ch.window.Drain(ctx); err != nil {
+		return err
+	}
+	return ch.conn.ask(ctx, func() error {
+		if err := ch.Close(); err != nil {
+			return err
+		}
+		<-ch.ended
+		ch.stale.Store(false)
+		return p.start(ch)
+	})
 }
 
 // watchAlarms ends the trial if the server stops reading from c for long. It does so while it is short of memory or disk.
@@ -145,7 +179,7 @@ func (p *publisher) PublishFunc(
 	if p.confirms {
 		slots = len(sizes)
 	}
-	if err := p.ch.enter(ctx, slots); err != nil {
+	if err := p.enter(ctx, p.ch, slots); err != nil {
 		return nil, err
 	}
 	defer p.ch.turn.Leave(1)
@@ -163,11 +197,16 @@ func (p *publisher) PublishFunc(
 }
 
 // enter takes n slots of the window, and then the turn to write.
-func (ch *channel) enter(ctx context.Context, n int) error {
+func (p *publishers) enter(ctx context.Context, ch *channel, n int) error {
 	if err := ch.entering.Enter(ctx, 1); err != nil {
 		return err
 	}
 	defer ch.entering.Leave(1)
+	if ch.stale.Load() {
+		if err := p.renew(ctx, ch); err != nil {
+			return err
+		}
+	}
 	if err := ch.window.Enter(ctx, n); err != nil {
 		return err
 	}

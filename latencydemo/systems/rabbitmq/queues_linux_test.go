@@ -152,3 +152,28 @@ func testPause(t *testing.T, s *driver.Server) {
 		must(t, subs.Close(t.Context()))
 	}
 }
+
+// A channel that nacks under a fault is replaced on its connection, and no message is in doubt for that.
+func testRenewal(t *testing.T, s *driver.Server) {
+	f, admin := fill(t, s, 0, "queue_type=quorum"), adminChannel(t, s)
+	full, err := admin.QueueDeclare("", false, false, true, false, amqp.Table{"x-max-length": 0, "x-overflow": "reject-publish"})
+	must(t, errors.Join(err, admin.QueueBind(full.Name, "", f.server.Streams[0], false, nil)))
+	f.trial.Case.Fault.At = time.Second
+	pubs, err := rabbitMQ{}.Publishers(t.Context(), f.trial, &f.server)
+	must(t, err)
+	pub := pubs.Publisher(0).(*publisher)
+	first := pub.ch.Channel
+	var acks []driver.Ack
+	eventually(t, "the channel is renewed", func() bool {
+		ack, err := pub.PublishFunc(t.Context(), 0, []int{64}, func([][]byte) {}, driver.AcksPerBatch)
+		must(t, err)
+		acks = append(acks, ack)
+		return pub.ch.Channel != first
+	})
+	for _, ack := range acks {
+		if e, ok := errors.AsType[*driver.PublishError](ack.Wait(t.Context())); !ok || !e.Refused || !e.Partly {
+			t.Errorf("outcome %v, want a refusal in part", e)
+		}
+	}
+	must(t, pubs.Close(t.Context()))
+}

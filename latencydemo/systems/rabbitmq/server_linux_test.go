@@ -35,6 +35,7 @@ func TestServer(t *testing.T) {
 	t.Run("refusals", func(t *testing.T) { testRefusals(t, s) })
 	t.Run("queues", func(t *testing.T) { testQueues(t, s) })
 	t.Run("returns and nacks", func(t *testing.T) { testReturnsAndNacks(t, s) })
+	t.Run("renewed channel", func(t *testing.T) { testRenewal(t, s) })
 	t.Run("final read", func(t *testing.T) { testFinalRead(t, s) })
 	t.Run("pause", func(t *testing.T) { testPause(t, s) })
 	t.Run("ports", func(t *testing.T) { testPorts(t, s) }) // kills the server

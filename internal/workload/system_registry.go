@@ -46,11 +46,13 @@ type Traits struct {
 	// Stores is true if the server keeps the messages of a subscriber that pauses, as Case.Backlog requires. The subscription
 	// must outlast a pause of minutes. Unless it is a driver.PausingSubscription, the pause is a call of deliver that blocks.
 	Stores bool `json:"stores,omitempty"`
+	// ServerDrops is true if Subscription.Dropped counts what the server has deleted unread, and no drops of the client.
+	ServerDrops bool `json:"server_drops,omitempty"`
 	// StartTimeout is how long a server that the bench starts may take to accept clients, unless the user gives
 	// --ready-timeout. If 0, it is 12 s. Otherwise a search for the capacity uses one server for all its trials.
 	StartTimeout time.Duration `json:"start_timeout_ns,omitempty"`
-	// ColdTime is how long a server is slow under its first load, as a JVM is while it compiles. One that stays up for several
-	// trials gets that load first.
+	// ColdTime is how long a server is slow under its first load, as a JVM is while it compiles. A server that the bench starts
+	// gets that load first.
 	ColdTime time.Duration `json:"cold_time_ns,omitempty"`
 	// Choices holds the valid values of the settings that list them. Registering a driver fills it in.
 	Choices map[string][]string `json:"choices,omitempty"`

@@ -32,6 +32,7 @@ type Trial struct {
 	Case Case              // the load: message sizes, rates, numbers of clients
 	Set  map[string]string // the value of every setting that Settings lists, and of Facts.Set, by name
 	TLS  bool              // whether connections are encrypted
+	Seed uint64            // for any choice that the clients make at random
 
 	// UsersServer is true if the server already runs or the user's own command starts it. The benchmark then cannot
 	// configure the server.

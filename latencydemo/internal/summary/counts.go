@@ -106,7 +106,7 @@ func (s *summary) deliveredAndDropped() {
 		accepted := c.Published - RefusedOrFailed(c)
 		text += fmt.Sprintf(" (each of %d messages once per %s of its stream)", accepted, s.receiverWord())
 	}
-	dropped, places := dropsByPlace(c)
+	dropped, places := dropsByPlace(s.run)
 	text += fmt.Sprintf(", %d delivered, %d dropped", c.Delivered, dropped)
 	if len(places) > 0 {
 		text += ": " + strings.Join(places, ", ")
@@ -121,10 +121,14 @@ func (s *summary) deliveredAndDropped() {
 
 // dropsByPlace returns the total of the known drops, and a text such as "12 at the writer (6)" for
 // each place that dropped any. The numbers in brackets refer to the table of checkpoints.
-func dropsByPlace(c *runrecord.Counts) (total int64, texts []string) {
+func dropsByPlace(r *runrecord.Record) (total int64, texts []string) {
+	c, queue := &r.Counts, "at the subscriber queue (5)"
+	if r.Case.System != workload.SystemFelix {
+		queue = "by the server"
+	}
 	places := []namedCount{
 		{"at ingress (3, 4)", c.Dropped.Ingress},
-		{"at the subscriber queue (5)", c.Dropped.Subscriber},
+		{queue, c.Dropped.Subscriber},
 		{"at the writer (6)", c.Dropped.Writer},
 		{"at the client (7)", c.Dropped.Client},
 		{"on close", c.DiscardedOnClose},

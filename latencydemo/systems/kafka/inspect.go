@@ -143,7 +143,7 @@ func addTopicFacts(set map[string]string, t *driver.Trial, configs kadm.Resource
 	partitions := filledPartitions(&t.Case)
 	switch n, _, known := span(configs, "retention.bytes"); {
 	case !known:
-	case n > math.MaxInt64/partitions:
+	case n >= math.MaxInt64/partitions:
 		set[setMaxBytes] = none
 	case n == max(1, asked.maxBytes/partitions):
 		set[setMaxBytes] = t.Set[setMaxBytes]

@@ -20,7 +20,7 @@ func (system) Describe() driver.Traits {
 		Schemes: []driver.Scheme{{Name: "kafka", Port: 9092}, {Name: "kafkas", TLS: true, Port: 9093}},
 		Acks:    driver.AcksRequired,
 		NoAcks:  setAcks + "=0",
-		Groups:  true, Partitions: true, Keys: true, Stores: true,
+		Groups:  true, Partitions: true, Keys: true, Stores: true, ServerDrops: true,
 
 		Seeds:               true,
 		Sockets:             4, // to the seed, for metadata, for the group, and for messages

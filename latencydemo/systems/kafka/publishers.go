@@ -18,18 +18,16 @@ import (
 	"felix/latencydemo/driver"
 )
 
-// These are the defaults of Kafka's Java producer.
-const (
-	bufferBytes = 32 << 20 // buffer.memory
-	stickyBytes = 16 << 10 // after which messages without a key go to another partition
-)
+// bufferBytes is the default of buffer.memory in Kafka's Java producer.
+const bufferBytes = 32 << 20
 
 // publishers has one producer for each connection of the case. A producer connects to every broker that leads a partition.
 type publishers struct {
 	*driver.Failure
-	producers  []*producer
-	topics     []string
-	partitions int
+	producers []*producer
+	topics    []string
+	trial     *driver.Trial
+	config    producerConfig
 }
 
 // producer is a client, which retries and reconnects by itself.
@@ -53,7 +51,7 @@ func (system) Publishers(ctx context.Context, t *driver.Trial, s *driver.Server)
 	}
 	defer c.admin.Close()
 
-	p := &publishers{Failure: driver.NewFailure(), topics: s.Streams, partitions: t.Case.PartitionCount()}
+	p := &publishers{Failure: driver.NewFailure(), topics: s.Streams, trial: t, config: config}
 	capacity := int64(min(bufferBytes, (1<<30)/t.Case.PubConns))
 	for range t.Case.PubConns {
 		client, err := c.newClient(producerOptions(t, config)...)
@@ -124,7 +122,7 @@ func (p *producer) open(ctx context.Context, c producerConfig) error {
 }
 
 func (p *publishers) Publisher(i int) driver.Publisher {
-	return &publisher{producer: p.producers[i%len(p.producers)], all: p, index: i, sent: map[int]int{}}
+	return &publisher{producer: p.producers[i%len(p.producers)], all: p, chooser: newStickyChooser(p.trial, p.config, i)}
 }
 
 func (p *publishers) Flush(ctx context.Context) error {
@@ -152,9 +150,8 @@ func (p *publishers) disconnect() {
 
 type publisher struct {
 	*producer
-	all   *publishers
-	index int
-	sent  map[int]int // bytes by stream, which decide the partition of a message without a key
+	all     *publishers
+	chooser *stickyChooser
 }
 
 func (p *publisher) PublishFunc(ctx context.Context, stream int, sizes []int, fill func([][]byte), acks driver.Acks) (driver.Ack, error) {
@@ -176,19 +173,17 @@ func (p *publisher) PublishKeyed(
 	}
 	b := p.newBatch(len(sizes), weight)
 	answer, records, resolve := b.answer, b.records, b.resolveFunc // b is recycled as soon as its last record has an outcome
-	sent, now := p.sent[stream], time.Now()
+	now := time.Now()
 	for i, payload := range b.payloads.Make(sizes, fill) {
 		r := &records[i]
 		*r = kgo.Record{Topic: p.all.topics[stream], Value: payload, Timestamp: now}
 		if keys != nil {
 			r.Key = keys[i]
 		} else {
-			r.Partition = int32((p.index + sent/stickyBytes) % p.all.partitions)
-			sent += min(len(payload), stickyBytes)
+			r.Partition = p.chooser.next(stream, len(payload))
 		}
 		p.client.Produce(context.Background(), r, resolve) // never blocks
 	}
-	p.sent[stream] = sent
 	return answer, nil
 }
 

@@ -217,6 +217,9 @@ func (j *judgement) reportedDrops(receivers []role.ReceiverResult) measure.Repor
 	seenByBroker := j.seenByBroker()
 	for _, r := range receivers {
 		drops := runrecord.Dropped{Client: new(int64(r.Counts.Dropped))}
+		if j.Case.System.Traits().ServerDrops {
+			drops.Subscriber, drops.Client = drops.Client, new(int64(0))
+		}
 		remote := cmp.Or(seenByBroker[r.LocalAddr], r.LocalAddr)
 		if final := j.Results.Counters.Subscription(r.Subscription, remote); final != nil {
 			warmup := j.WarmupCounters.Subscription(r.Subscription, remote)

@@ -50,7 +50,7 @@ func newOtherSystem(p *plan.Plan) (*otherSystem, error) {
 	if err := c.System.Traits().Check(c); err != nil {
 		return nil, cli.Usagef("docs/systems.md says what each system can do", "%w", err)
 	}
-	o := &otherSystem{plan: p, system: found, trial: driver.Trial{Case: *c, UsersServer: p.UsersServer}, limitsPolicy: c.Policy}
+	o := &otherSystem{plan: p, system: found, trial: driver.Trial{Case: *c, Seed: p.Sizes.Seed, UsersServer: p.UsersServer}, limitsPolicy: c.Policy}
 	if p.UsersServer {
 		o.limitsPolicy = workload.PolicyProduction // the trial cannot raise the limits of this server
 	}

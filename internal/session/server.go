@@ -54,11 +54,20 @@ func ServerWarmUp(c *workload.Cell) time.Duration {
 	return 0
 }
 
+// ColdWarmup returns what a trial of c takes beyond the estimate of s.Model, to warm a server of its own.
+func (s *Session) ColdWarmup(c *workload.Cell) time.Duration {
+	if s.KeepsServer(&c.Case) {
+		return 0
+	}
+	return c.ColdWarmup()
+}
+
 // keptServer is a server that stays up, seen through the process that holds it.
 type keptServer struct {
 	cell, block int
 	id          string // Record.ServerID
 	line        string // the value of HeldEnv; "" if the server did not start
+	cold        string // a warning for its trials; "" unless its warm-up has failed
 
 	process *os.Process
 	stdin   io.Closer // closing it stops the server
@@ -99,8 +108,8 @@ func (s *Session) keepServers(trials []Trial) error {
 	return nil
 }
 
-// warmUp runs the case of t on its new server for as long as that is cold. The result is not recorded: t shows whatever is
-// wrong with the server.
+// warmUp runs the case of t on its new server for as long as that is cold. The result is not recorded, but a failure is
+// reported, also in the record of each trial on that server.
 func (s *Session) warmUp(k *keptServer, t Trial) error {
 	cell := *t.gridCell()
 	c := &cell.Case
@@ -108,17 +117,26 @@ func (s *Session) warmUp(k *keptServer, t Trial) error {
 	if coldTime == 0 || k.line == "" {
 		return nil
 	}
-	const minRate = 5000 // a compiler goes by the number of calls
-	if c.Load == workload.LoadOpen {
-		c.Rate, c.Ramp, c.Backlog = max(c.Rate, minRate), 0, 0
-	} else if c.Load != workload.LoadClosed {
+	if c.Load != workload.LoadOpen && c.Load != workload.LoadClosed {
 		c.Load, c.Burst = workload.LoadSaturate, 0
 	}
-	cell.Sizes = workload.Sizes{Duration: coldTime}
+	*c = c.Warming()
+	c.Overload, c.Slow, c.Stall = true, nil, nil
+	cell.Sizes = workload.Sizes{Duration: coldTime, AllowUndersized: true}
 	s.Say(fmt.Sprintf("warming %s up for %v", c.System, coldTime))
 	args := slices.Concat(t.Arm.flags(&cell, t.Slot.Trial), t.Arm.targetArgs(&cell))
-	_, err := k.runTrial(s.Stop, &Process{Binary: t.Arm.Binary, Args: args, Env: t.Arm.Environ(), Timeout: s.timeout(t) + coldTime})
-	return err
+	p := &Process{Binary: t.Arm.Binary, Args: args, Env: t.Arm.Environ(), Timeout: s.timeout(t) + coldTime}
+	e, err := k.runTrial(s.Stop, p)
+	if err != nil || s.Stop.Soft.Err() != nil || e.Record != nil && e.Record.Valid {
+		return err
+	}
+	why := cmp.Or(e.BrokerFailure, lastErrorLine(e.Output), e.Describe(p.Timeout))
+	if e.Record != nil {
+		why = strings.Join(e.Record.Reasons, "; ")
+	}
+	k.cold = fmt.Sprintf("warm-up: %s may still be cold, because its warm-up failed: %s", c.System, why)
+	s.Say(k.cold)
+	return nil
 }
 
 func (s *Session) stopServers() {
@@ -211,6 +229,9 @@ func (k *keptServer) runTrial(stop cli.Stops, p *Process) (*Ending, error) {
 	}
 	p.Env, p.Lost = append(p.Env, HeldEnv+"="+k.line), k.exited
 	e, err := p.Run(stop)
+	if err == nil && e.Record != nil && k.cold != "" {
+		e.Record.Warnings = append(e.Record.Warnings, k.cold)
+	}
 	if err == nil && k.hasEnded() {
 		e.BrokerFailure = "its server was lost: " + cmp.Or(lastErrorLine(k.output()), "the process that held it has ended")
 	}

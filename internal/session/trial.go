@@ -137,7 +137,7 @@ func (s *Session) timeout(t Trial) time.Duration {
 	}
 	const safetyFactor = 4
 	estimate := s.Model.Trial(t.gridCell()).Round(time.Second)
-	d := max(minTimeout, safetyFactor*estimate) + t.Arm.Target.ReadyWithin()
+	d := max(minTimeout, safetyFactor*estimate) + t.Arm.Target.ReadyWithin() + s.ColdWarmup(t.gridCell())
 	if t.gridCell().Case.Fault.Planned() { // the trial itself says whether the server has come back
 		d += workload.MaxFaultTime + workload.FaultPatience
 	}
@@ -243,7 +243,7 @@ func (s *Session) markDone(t *endedTrial, r *runrecord.Record, took time.Duratio
 	done := Done{Trial: t.Trial, Record: r.Summary(), Took: took, Refused: t.refused()}
 	s.Done = append(s.Done, done)
 	if OutcomeOf(r).measured() {
-		s.Model.Observe(t.gridCell(), took)
+		s.Model.Observe(t.gridCell(), took-s.ColdWarmup(t.gridCell()))
 	}
 	if s.Ended != nil {
 		s.Ended(done)

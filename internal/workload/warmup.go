@@ -26,6 +26,14 @@ func (c Case) ColdTime() time.Duration {
 	return c.System.Traits().ColdTime
 }
 
+// ColdWarmup returns how much longer the warm-up of a trial of c lasts if the trial starts its own server.
+func (c *Cell) ColdWarmup() time.Duration {
+	if c.Sizes.Warmup != nil || c.Sizes.WarmupTime > 0 {
+		return 0
+	}
+	return c.Case.ColdTime()
+}
+
 // Warming returns the load that warms a cold server up for c. A compiler goes by the number of calls, so a low rate is raised, as
 // far as a small machine carries it. A load that nothing bounds gets that rate too: it would leave gigabytes to drain.
 func (c Case) Warming() Case {

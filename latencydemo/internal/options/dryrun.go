@@ -103,6 +103,8 @@ func sizesText(s *plan.Sizes) string {
 		warmup = s.WarmupTime.String()
 	} else if s.Warmup >= 0 {
 		warmup = fmt.Sprint(s.Warmup)
+	} else if s.ColdTime > 0 {
+		warmup += fmt.Sprintf(" (%v more for a cold server)", s.ColdTime)
 	}
 	text := fmt.Sprintf("total %s, warm-up %s, idle timeout %v, seed %d", total, warmup, s.IdleTimeout, s.Seed)
 	if s.Duration > 0 {

@@ -20,10 +20,11 @@ type plan struct {
 	grid     *grid.Grid
 	model    *grid.DurationModel // estimates how long a trial takes
 	opts     *runOptions
-	trials   int                       // trials per cell, including recorded and dropped trials
-	perBlock int                       // trials of a cell in one block
-	keeps    func(*workload.Case) bool // whether the trials of a block share their server
-	seed     *uint64                   // seed of the random order; nil if the cells run in grid order
+	trials   int                                // trials per cell, including recorded and dropped trials
+	perBlock int                                // trials of a cell in one block
+	keeps    func(*workload.Case) bool          // whether the trials of a block share their server
+	cold     func(*workload.Cell) time.Duration // what a trial takes to warm a server of its own
+	seed     *uint64                            // seed of the random order; nil if the cells run in grid order
 
 	// blocks holds the remaining trials, grouped by block: trial 1 of every cell that still
 	// needs it, then trial 2, and so on. A Slot identifies a trial by cell and number.
@@ -43,6 +44,7 @@ func newPlan(r *runner) *plan {
 
 		perBlock: max(1, r.KeepServer),
 		keeps:    r.KeepsServer,
+		cold:     r.ColdWarmup,
 	}
 	r.design.Count(r.Done) // so that Left omits the trials that are already recorded
 	p.recorded = p.trials * len(r.grid.Cells)
@@ -81,7 +83,7 @@ func (p *plan) timeFor(slots []session.Slot) time.Duration {
 	var d time.Duration
 	for _, s := range slots {
 		cell := &p.grid.Cells[s.Cell]
-		d += p.opts.Cooldown + p.model.Trial(cell)
+		d += p.opts.Cooldown + p.model.Trial(cell) + p.cold(cell)
 		if (s.Trial-1)%p.perBlock == 0 && p.keeps(&cell.Case) {
 			d += session.ServerWarmUp(cell)
 		}
@@ -137,7 +139,7 @@ func (p *plan) writeCells(w io.Writer) {
 	}
 	for i := range g.Cells {
 		cell := &g.Cells[i]
-		fmt.Fprintf(w, "  %3d  %-*s  %6s per trial\n", i+1, nameWidth, cell.Name, cmd.About(p.model.Trial(cell)))
+		fmt.Fprintf(w, "  %3d  %-*s  %6s per trial\n", i+1, nameWidth, cell.Name, cmd.About(p.model.Trial(cell)+p.cold(cell)))
 	}
 }
 

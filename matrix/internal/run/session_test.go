@@ -57,6 +57,15 @@ func TestGridLeavesOutAndKeepsServers(t *testing.T) {
 	if got := newPlan(r).duration() - newPlan(planRun(t, append(brokers, "--keep-server", "1")...)).duration(); got != cells*blocks*coldTime {
 		t.Errorf("the plan has %v for warming Kafka up, want %v", got, cells*blocks*coldTime)
 	}
+	alone := append(brokers, "--keep-server", "1", "--trials", "1")
+	auto := newPlan(planRun(t, alone...))
+	given := auto.duration()
+	for i := range auto.grid.Cells {
+		auto.grid.Cells[i].Sizes.WarmupTime = 0
+	}
+	if got := auto.duration() - given; got < cells*(coldTime-8*time.Second) || got > cells*coldTime {
+		t.Errorf("with --warmup auto in place of 4 s, the plan has %v more for %d cold servers", got, cells)
+	}
 	if r = planRun(t, append(brokers, "--keep-server", "3")...); r.KeepServer != 3 || r.KeptSystems != nil {
 		t.Errorf("--keep-server 3: keep %d of %v, want 3 of all", r.KeepServer, r.KeptSystems)
 	}

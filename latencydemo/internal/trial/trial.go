@@ -159,6 +159,9 @@ func (t *trial) tearDown(ctx context.Context) {
 	if r := t.Results.Broker; r != nil && t.Fault == nil { // a fault may have reset the counters
 		t.Results.Counters = r.Server
 	}
+	if r := t.Results.Broker; r != nil && r.Crash != "" && !t.WasCutShort() {
+		t.Invalidate("the server failed while stopping: %s", r.Crash)
+	}
 	t.Results.Link = t.stopSide("link", t.link)
 	if t.ranks != nil {
 		t.ranks.Close(t.stopSide)

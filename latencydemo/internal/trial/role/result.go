@@ -38,6 +38,7 @@ type Result struct {
 	Link   *link.Stats   `json:"link,omitempty"`   // since the warm-up
 
 	Printed string `json:"printed,omitempty"` // the end of the output of a server that the role has started
+	Crash   string `json:"crash,omitempty"`   // how that server has ended, if not as it was told to
 
 	Traces *measure.TraceResult `json:"traces,omitempty"` // nil if tracing is off
 	Conns  []transport.Timeline `json:"conns"`            // the statistics of each QUIC connection

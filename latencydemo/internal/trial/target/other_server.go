@@ -395,9 +395,14 @@ func (s *serverProcess) Stop(ctx context.Context) (*role.Result, error) {
 	var err error
 	if s.kept != nil {
 		r, err = s.collectResult(ctx)
+		r = cmp.Or(r, &role.Result{})
+		endedFirst := s.hasEnded()
 		s.kept.Stop(serverStopTimeout)
+		if killedOnPurpose := s.killed != nil && s.killed.Load(); !killedOnPurpose && (endedFirst || s.crashed()) {
+			r.Crash, r.Printed = s.howEnded(), s.lastOutput()
+			r.Warn = append(r.Warn, runrecord.LastLinesWarning+strings.Join(s.lastLines(), " | "))
+		}
 		if left := s.leftOver(); left != "" {
-			r = cmp.Or(r, &role.Result{})
 			r.Warn = append(r.Warn, subprocess.LeftRunning+left)
 		}
 	}
@@ -407,8 +412,7 @@ func (s *serverProcess) Stop(ctx context.Context) (*role.Result, error) {
 	return r, errors.Join(err, os.RemoveAll(s.dir))
 }
 
-// collectResult returns the server's counters and resource usage. If the server has exited by
-// itself, the result also holds its last lines, which may explain why.
+// collectResult returns the server's counters and resource usage.
 func (s *serverProcess) collectResult(ctx context.Context) (r *role.Result, err error) {
 	if s.restarted { // not in Restart, where the search would count as part of the fault
 		s.process.Find("tcp", s.target.Addr)
@@ -417,17 +421,27 @@ func (s *serverProcess) collectResult(ctx context.Context) (r *role.Result, err 
 		r, err = s.runningServer.Stop(ctx)
 	}
 	if r != nil {
-		printed := strings.Join(s.lastLines(), "\n")
-		r.Printed = strings.ToValidUTF8(printed[max(0, len(printed)-2<<10):], "")
+		r.Printed = s.lastOutput()
 	}
-	if killedOnPurpose := s.killed != nil && s.killed.Load(); !s.hasEnded() || killedOnPurpose {
-		return r, err
-	}
-	if r == nil {
-		r = &role.Result{}
-	}
-	r.Warn = append(r.Warn, runrecord.LastLinesWarning+strings.Join(s.lastLines(), " | "))
 	return r, err
+}
+
+func (s *serverProcess) lastOutput() string {
+	printed := strings.Join(s.lastLines(), "\n")
+	return strings.ToValidUTF8(printed[max(0, len(printed)-2<<10):], "")
+}
+
+// crashed reports whether a server that was asked to end has died of a fault of its own: of a signal, which a shell reports as
+// 128 plus its number, or of a panic of Go or Rust. Other exit codes say nothing, since sound servers answer SIGTERM with 1.
+func (s *serverProcess) crashed() bool {
+	switch how, _ := s.kept.Ending(); strings.TrimPrefix(how, "exit code ") {
+	case "SIGILL", "132", "SIGTRAP", "133", "SIGABRT", "134", "SIGBUS", "135", "SIGFPE", "136", "SIGSEGV", "139":
+		return true
+	case "2", "101":
+		output := string(s.output.Bytes())
+		return strings.Contains(output, "panic") || strings.Contains(output, "fatal error: ")
+	}
+	return false
 }
 
 // leftOver describes what still runs of a server whose command has ended, or returns "". A listener that the command has not

@@ -4,10 +4,12 @@ package planted_test
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -45,6 +47,7 @@ type bar struct {
 	function    string        // the first that the explanation must name; "" if any will do
 	within      time.Duration // 0 if any time will do
 	tries, need int           // need of so many tries must end like that
+	neighbour   bool          // the last try runs beside a program that uses a fifth of one CPU
 }
 
 // effect is what a plant changes.
@@ -65,7 +68,7 @@ var (
 )
 
 var bars = []bar{
-	{name: "harmless", effect: latency, ratio: 1, want: verdict.Pass, within: 5 * time.Minute, tries: 5, need: 4},
+	{name: "harmless", effect: latency, ratio: 1, want: verdict.Pass, within: 6 * time.Minute, tries: 3, need: 3, neighbour: true},
 	{
 		name: "loop", variable: loopVariable, effect: latency, ratio: 1.15,
 		want: verdict.Fail, function: "felix/broker.plantedLoop", within: 6 * time.Minute, tries: 1, need: 1,
@@ -96,8 +99,12 @@ func TestBars(t *testing.T) {
 		t.Fatalf("-bars: %v", err)
 	}
 	chosen := slices.DeleteFunc(slices.Clone(bars), func(b bar) bool { return !only.MatchString(b.name) })
-	if len(chosen) == 0 {
-		t.Fatalf("-bars %s: want some of harmless, loop, copies, loss, leak, go-broker, c-broker", only)
+	// The word broken stands for all broken heads.
+	heads := slices.DeleteFunc(slices.Clone(brokenHeads), func(b brokenHead) bool {
+		return !only.MatchString(b.name) && !only.MatchString("broken")
+	})
+	if len(chosen)+len(heads) == 0 {
+		t.Fatalf("-bars %s: no such bar; docs/gate.md lists them", only)
 	}
 	dir, err := filepath.Abs(*workDir)
 	if err != nil {
@@ -108,6 +115,7 @@ func TestBars(t *testing.T) {
 	for _, name := range []string{"matrix", "analysis", "latencydemo"} {
 		p.build(p.file(name), "felix/"+name, nil)
 	}
+	p.buildServer()
 	sides := map[string][]string{}
 	for _, b := range chosen {
 		sides[b.name] = p.sides(&b)
@@ -116,6 +124,9 @@ func TestBars(t *testing.T) {
 		return
 	}
 	began := time.Now().UTC().Format("20060102T150405Z")
+	for _, b := range heads {
+		t.Run(b.name, func(t *testing.T) { b.check(t, *p, began+"-"+b.name) })
+	}
 	for _, b := range chosen {
 		t.Run(b.name, func(t *testing.T) {
 			g := gardener{plantation: *p, bar: b, sides: sides[b.name], prefix: began + "-" + b.name}
@@ -149,9 +160,15 @@ func (g *gardener) check() {
 		if g.function == "" {
 			flags = append(flags, "--no-explain")
 		}
+		beside, stop := context.WithCancel(g.Context())
+		if g.neighbour && try == n {
+			fmt.Printf("%-9s try %d runs beside bursts of a fifth of one CPU\n", g.name, try)
+			go burst(beside)
+		}
 		began := time.Now()
 		session := g.compare(fmt.Sprint("try-", try), size, flags...)
 		took := time.Since(began).Round(time.Second)
+		stop()
 
 		var v verdict.Verdict
 		g.readJSON(session, "verdict.json", &v)
@@ -172,6 +189,17 @@ func (g *gardener) check() {
 	}
 	if need := max(1, n*g.need/g.tries); met < need {
 		g.Errorf("%d of %d tries met the bar, want %d: %s, function %q, within %v", met, n, need, g.want, g.function, g.within)
+	}
+}
+
+// burst uses a fifth of one CPU until ctx ends, in bursts of 20 to 400 ms. To the gate, this test is another program.
+func burst(ctx context.Context) {
+	for ctx.Err() == nil {
+		busy := 20*time.Millisecond + rand.N(380*time.Millisecond)
+		for began := time.Now(); time.Since(began) < busy; {
+			continue
+		}
+		time.Sleep(4 * busy)
 	}
 }
 
@@ -275,13 +303,13 @@ func (g *gardener) namedFunction(session string) string {
 	return x.Cells[0].Code.Functions[0].Name
 }
 
-func (g *gardener) readJSON(session, name string, v any) {
+func (p *plantation) readJSON(session, name string, v any) {
 	text, err := os.ReadFile(filepath.Join(session, name))
 	if err == nil {
 		err = json.Unmarshal(text, v)
 	}
 	if err != nil {
-		g.Fatalf("%s: %v", name, err)
+		p.Fatalf("%s: %v", name, err)
 	}
 }
 

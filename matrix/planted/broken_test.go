@@ -1,0 +1,138 @@
+//go:build unix && !race
+
+package planted_test
+
+import (
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"felix/internal/racetest"
+	"felix/internal/verdict"
+)
+
+// brokenHead is a head with a defect of testdata/server, and what the built-in gate must say about it on one case.
+type brokenHead struct {
+	name       string
+	both, head string // flags of the server
+	grid       string
+	flags      string // of matrix ab
+
+	exits []int
+	says  string // regular expression
+	early bool   // the verdict must come before the first analysis
+	quick bool   // go test runs it too
+}
+
+const (
+	latencyCase = "ci-latency"
+	rateCase    = "ci-saturate"
+	firstLook   = 12 // of the built-in gate
+)
+
+var (
+	passes      = []int{0}
+	fails       = []int{1}
+	cannotJudge = []int{2}
+	doesNotPass = []int{1, 3}
+)
+
+var brokenHeads = []brokenHead{
+	{name: "sound", both: "--cost 341us", grid: rateCase, exits: passes},
+	{name: "crash", head: "--fault crash --every 5", grid: latencyCase, exits: fails, says: "planted: crash", quick: true},
+	{name: "lose", head: "--fault lose --every 5", grid: latencyCase, exits: fails, says: `\blost\b`, quick: true},
+	{name: "double", head: "--fault double --every 2", grid: latencyCase, exits: fails, says: "doubled|duplicate"},
+	{name: "corrupt", head: "--fault corrupt --every 2", grid: latencyCase, exits: fails, says: "corrupt"},
+	{name: "reorder", head: "--fault reorder --every 2", grid: rateCase, exits: fails, says: "reordered|out of order"},
+	{name: "refuse", head: "--fault refuse --every 2", grid: latencyCase, exits: fails, says: "refus"},
+	{name: "hang", head: "--fault hang --every 2", grid: latencyCase, exits: fails},
+	{name: "no-start", head: "--fault no-start --every 2", grid: latencyCase, exits: fails, says: "planted: cannot start"},
+	{name: "last-crash", head: "--fault crash-after-last --every 2", grid: latencyCase, exits: fails, says: "planted: crash"},
+	{name: "exit-crash", head: "--fault crash-at-shutdown --every 2", grid: latencyCase, exits: fails, says: "planted: crash"},
+	{
+		name: "slow-16x", both: "--cost 50us", head: "--slower 16", grid: latencyCase, flags: "--budget 45s",
+		exits: fails, early: true, quick: true,
+	},
+	{name: "slow-small", both: "--cost 341us", head: "--slower 1.26", grid: rateCase, exits: fails},
+	{name: "slow-start", both: "--cost 50us", head: "--slower 10 --every 10", grid: latencyCase, exits: doesNotPass},
+	{name: "buffer", both: "--cost 341us", head: "--drain 7", grid: rateCase, exits: fails},
+	{name: "worker", both: "--master", head: "--hold 200", grid: latencyCase, exits: fails, says: "RSS"},
+	// Both sides are far slower than the plan expects.
+	{name: "budget", both: "--cost 1ms", grid: latencyCase, flags: "--budget 45s", exits: cannotJudge},
+}
+
+// The quick rows of scripts/task gate:planted. Their defects are far beyond the noise of a busy machine.
+func TestBrokenHeads(t *testing.T) {
+	racetest.Heavy(t)
+	p := &plantation{T: t, dir: t.TempDir(), cwd: t.TempDir()}
+	for _, name := range []string{"matrix", "analysis", "latencydemo"} {
+		p.build(p.file(name), "felix/"+name, nil)
+	}
+	p.buildServer()
+	for _, b := range brokenHeads {
+		if b.quick {
+			b.flags = "" // a budget holds only on an idle machine
+			t.Run(b.name, func(t *testing.T) { b.check(t, *p, b.name) })
+		}
+	}
+}
+
+func (p *plantation) buildServer() { p.build(p.file("server"), "./testdata/server", nil) }
+
+// check runs the gate in a session of this name.
+func (b *brokenHead) check(t *testing.T, p plantation, name string) {
+	p.T = t
+	session, dir := p.session(name), t.TempDir()
+	args := []string{"ab", "--bin", p.file("latencydemo"), "--grid", b.grid, "--only", "fanout=1",
+		"--session-dir", session, "--no-explain", "--no-report"}
+	for side, flags := range map[string]string{"base": b.both, "head": b.both + " " + b.head} {
+		serve := fmt.Sprintf("'%s' --port {port} --starts '%s' %s", p.file("server"), filepath.Join(dir, side+".starts"), flags)
+		target := filepath.Join(dir, side+".yml")
+		p.write(target, fmt.Sprintf("system: redis\nserve: %q\n", serve), 0o644)
+		args = append(args, "--"+side+"-target", target)
+	}
+	began := time.Now()
+	said, err := p.run("matrix", slices.Concat(args, strings.Fields(b.flags), strings.Fields(*gateFlags))...)
+	code := exitCode(t, err)
+	defer func() {
+		if t.Failed() {
+			t.Logf("%s", said)
+		}
+	}()
+	p.write(filepath.Join(session, "output.txt"), string(said), 0o644)
+	var v verdict.Verdict
+	p.readJSON(session, "verdict.json", &v)
+	fmt.Printf("%-10s exit code %d after %d pairs in %v\n           %s\n",
+		b.name, code, v.Pairs, time.Since(began).Round(time.Second), session)
+
+	if !slices.Contains(b.exits, code) {
+		t.Errorf("exit code %d, want one of %v", code, b.exits)
+	}
+	if b.early && v.Pairs >= firstLook {
+		t.Errorf("the verdict came after %d pairs, no sooner than for a small effect", v.Pairs)
+	}
+	// The stored session must give the same verdict. Its text has no lines of progress, which name faults too.
+	text, err := p.run("analysis", "gate", session)
+	if again := exitCode(t, err); again != code {
+		t.Errorf("analysis gate has exit code %d, and matrix ab had %d:\n%s", again, code, text)
+	}
+	if !regexp.MustCompile(b.says).Match(text) {
+		t.Errorf("the verdict does not say %q:\n%s", b.says, text)
+	}
+}
+
+func exitCode(t *testing.T, err error) int {
+	t.Helper()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		return exit.ExitCode()
+	} else if err != nil {
+		t.Fatal(err)
+	}
+	return 0
+}

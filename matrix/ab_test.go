@@ -400,7 +400,7 @@ func TestABBuildsCommits(t *testing.T) {
 	r := newRepo(b)
 	write, git, commit := r.write, r.git, r.commit
 	program := fakeProgram("")
-	write("latencydemo/main.go", program)
+	write(fakeBrokerFile, program)
 	commit("first")
 	dir := filepath.Join(t.TempDir(), "s")
 	says := func(code int, want string, args ...string) {
@@ -411,9 +411,9 @@ func TestABBuildsCommits(t *testing.T) {
 		}
 	}
 	says(2, "only its first one", "--base", "HEAD~1")
-	write("latencydemo/main.go", "package main\n\nfunc main() { broken }\n")
+	write(fakeBrokerFile, "package broker\n\nfunc Run() { broken }\n")
 	commit("broken")
-	write("latencydemo/main.go", "// changed\n"+program)
+	write(fakeBrokerFile, "// changed\n"+program)
 	commit("second")
 	write("README.md", "a page")
 	commit("third")

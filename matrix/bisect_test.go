@@ -24,10 +24,10 @@ func (r *repo) history(broken ...int) {
 		text := fakeProgram(does)
 		for _, n := range broken {
 			if n == i {
-				text = "package main\n\nfunc main() { broken }\n"
+				text = "package broker\n\nfunc Run() { broken }\n"
 			}
 		}
-		r.write("latencydemo/main.go", text+fmt.Sprintf("\n// %d\n", i))
+		r.write(fakeBrokerFile, text+fmt.Sprintf("\n// %d\n", i))
 		r.commit(fmt.Sprintf("c%d", i))
 	}
 }
@@ -91,7 +91,7 @@ func TestBisectRefuses(t *testing.T) {
 	r := newRepo(b)
 	r.useFakeGo()
 	for i := range 2 {
-		r.write("latencydemo/main.go", fakeProgram("none")+fmt.Sprintf("\n// %d\n", i))
+		r.write(fakeBrokerFile, fakeProgram("none")+fmt.Sprintf("\n// %d\n", i))
 		r.commit(fmt.Sprintf("c%d", i))
 	}
 	r.git("checkout", "-q", "-b", "side", "c0")
@@ -128,7 +128,7 @@ func TestBisectLeavesOlderBranchesOut(t *testing.T) {
 	gateName := b.gateFile(oneCell)
 	r := newRepo(b)
 	commit := func(name, does, note string) {
-		r.write("latencydemo/main.go", fakeProgram(does))
+		r.write(fakeBrokerFile, fakeProgram(does))
 		r.write(note, name)
 		r.commit(name)
 	}
@@ -155,8 +155,8 @@ func TestBisectStopsAtAFullDisk(t *testing.T) {
 	gateName := b.gateFile(oneCell)
 	r := newRepo(b)
 	r.useFakeGo()
-	for i, text := range []string{fakeProgram("none"), "package main\n\nfunc main() { \"no space left on device\" }\n", fakeProgram("all:slow")} {
-		r.write("latencydemo/main.go", text)
+	for i, text := range []string{fakeProgram("none"), "package broker\n\nfunc Run() { \"no space left on device\" }\n", fakeProgram("all:slow")} {
+		r.write(fakeBrokerFile, text)
 		r.commit(fmt.Sprintf("c%d", i))
 	}
 	code, stdout, stderr := b.ab("bisect", "c0", "c2", "--gate", gateName)

@@ -23,23 +23,29 @@ func newRepo(b *bench) *repo {
 		"GIT_AUTHOR_NAME=a", "GIT_AUTHOR_EMAIL=a@b", "GIT_COMMITTER_NAME=a", "GIT_COMMITTER_EMAIL=a@b", "GIT_CONFIG_GLOBAL=/dev/null")
 	r := &repo{b: b, dir: filepath.Join(b.dir, "repo")}
 	r.write("go.mod", "module felix\n\ngo 1.26\n")
-	r.write("latencydemo/README", "")
+	r.write("latencydemo/main.go", fakeBench)
 	r.git("init", "-q", "-b", "main")
 	b.dir = r.dir
 	return r
 }
 
-// fakeProgram returns the source of a latencydemo. It replaces itself with the test binary, which then acts as a fake trial.
+// fakeBench is the source of a latencydemo. What it does is decided by fakeBrokerFile.
+const (
+	fakeBench      = "package main\n\nimport \"felix/broker\"\n\nfunc main() { broker.Run() }\n"
+	fakeBrokerFile = "broker/broker.go"
+)
+
+// fakeProgram returns a source for fakeBrokerFile. It replaces itself with the test binary, which then acts as a fake trial.
 // does is its FAKE_AB; "" keeps that of the test.
 func fakeProgram(does string) string {
-	return fmt.Sprintf(`package main
+	return fmt.Sprintf(`package broker
 
 import (
 	"os"
 	"syscall"
 )
 
-func main() {
+func Run() {
 	if does := %q; does != "" {
 		os.Setenv("FAKE_AB", does)
 	}
@@ -54,11 +60,11 @@ const fakeGo = `#!/bin/sh
 test "$1 $2" = "run felix/analysis" && shift 2 && exec echo "$*" >>"$FAKE_STATE/analysis"
 test "$1" = build || exit 1
 until test "$1" = -o; do shift; done
-does=$(sed -n 's/.*does := "\(.*\)";.*/\1/p' latencydemo/main.go)
-test -n "$does" || { cat latencydemo/main.go; exit 1; }
+does=$(sed -n 's/.*does := "\(.*\)";.*/\1/p' broker/broker.go)
+test -n "$does" || { cat broker/broker.go; exit 1; }
 cat >"$2" <<END
 #!/bin/sh
-# $(cksum <latencydemo/main.go)
+# $(cksum <broker/broker.go)
 case \$0 in */head/*) export ARM=head ;; esac
 FAKE_AB=$does exec "${0%/*}/latencydemo" "\$@"
 END

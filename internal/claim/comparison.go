@@ -253,8 +253,8 @@ func comparisons(records []*runrecord.Record, experiment *gate.Experiment, arms 
 
 // checkRepeatable fails if the experiment was set up in a way that a claim cannot describe.
 func checkRepeatable(experiment *gate.Experiment) error {
-	if experiment.Bench == gate.BenchHead {
-		return errors.New("the session was measured with --bench head, which a claim cannot repeat: " +
+	if experiment.Bench == gate.BenchHead || experiment.BenchInBase {
+		return errors.New("head's bench measured both sides, as with --bench head, which a claim cannot repeat: " +
 			"measure it with --bench own")
 	}
 	if slices.ContainsFunc(experiment.Arms, func(a gate.Arm) bool { return a.Serve != "" }) {

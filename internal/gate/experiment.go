@@ -49,6 +49,11 @@ type Experiment struct {
 	// Unequal describes how the arms' delivery guarantees differ, for example if only one arm writes
 	// messages to disk. It is "" if the guarantees are equal.
 	Unequal string `json:"unequal,omitempty"`
+
+	// BenchInBase is set if base was built with the measuring code of head.
+	BenchInBase bool `json:"bench_in_base,omitempty"`
+	// Unjudged says what part of the change the trials cannot see. If there is one, the gate does not pass.
+	Unjudged string `json:"unjudged,omitempty"`
 }
 
 // Values of Experiment.Kind.
@@ -241,7 +246,13 @@ func (x *Experiment) Counted(records []*runrecord.Record) []*runrecord.Record {
 func (x *Experiment) withNotes(v verdict.Verdict) TwoArms {
 	v.Unequal = x.Unequal
 	if x.Bench == BenchHead {
-		v.Notes = append(v.Notes, "the latencydemo of head measured the broker of each arm")
+		v.Notes = append(v.Notes, "the latencydemo of head measured the broker of each arm; clients were not compared")
+	}
+	if x.BenchInBase {
+		v.Notes = append(v.Notes, "base was built with the measuring code of head")
+	}
+	if x.Unjudged != "" && v.Outcome == verdict.Pass {
+		v.Outcome, v.Reasons = verdict.Inconclusive, append([]string{x.Unjudged}, v.Reasons...)
 	}
 	if len(x.Arms) == 2 && x.Arms[0].runsAt() != x.Arms[1].runsAt() {
 		v.Notes = append(v.Notes, "a running server is one process: the verdict is about these deployments, not their software")

@@ -33,9 +33,9 @@ type cache struct {
 	inputs   string // what all builds of this source tree have in common
 }
 
-// openCache returns the cache for the builds of a commit that is checked out in root, or nil if it is off or the build reads
-// files that no key covers. env is the environment of the go command.
-func openCache(ctx context.Context, commit, root string, env []string) *cache {
+// openCache returns the cache for the builds of the tree in root, or nil if it is off or the build reads files that no key
+// covers. source identifies the tree, and env is the environment of the go command.
+func openCache(ctx context.Context, source, root string, env []string) *cache {
 	dir := os.Getenv(CacheEnv)
 	if dir == "" {
 		user, err := os.UserCacheDir()
@@ -60,7 +60,7 @@ func openCache(ctx context.Context, commit, root string, env []string) *cache {
 	}
 	delete(settings, "GOMOD") // these two name temporary directories
 	delete(settings, "GOGCCFLAGS")
-	return &cache{dir: dir, maxBytes: maxCacheBytes, inputs: fmt.Sprintf("%s %q", commit, settings)}
+	return &cache{dir: dir, maxBytes: maxCacheBytes, inputs: fmt.Sprintf("%s %q", source, settings)}
 }
 
 // Ways in which a build reads files outside its commit.

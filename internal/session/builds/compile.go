@@ -145,6 +145,11 @@ func (s Source) buildCommit(ctx context.Context, arm, dir string, say func(strin
 	if err := s.checkHasCommands(arm, worktree, commands); err != nil {
 		return err
 	}
+	if s.BenchOf != nil {
+		if err := s.BenchOf.putBenchInto(worktree); err != nil {
+			return doesNotBuild(arm, err)
+		}
+	}
 	ldflags, err := build.LDFlags(worktree)
 	if err != nil {
 		return doesNotBuild(arm, err)
@@ -157,7 +162,7 @@ func (s Source) buildCommit(ctx context.Context, arm, dir string, say func(strin
 		ldflags: ldflags,
 		say:     say,
 	}
-	builder.cache = openCache(ctx, s.Commit, worktree, builder.env)
+	builder.cache = openCache(ctx, ldflags, worktree, builder.env) // they name the commit, and the tree with its bench
 	return builder.buildAll(ctx, commands)
 }
 

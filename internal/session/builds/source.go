@@ -36,6 +36,9 @@ type Source struct {
 	Commit           string // full id of a commit
 	Typed            string // Commit as the user typed it, such as "main"
 	SavedDescription string // in a resumed session, the result of String when the session began
+
+	// BenchOf, if not nil, replaces the measuring code of Commit by that of a commit or the checkout.
+	BenchOf *Source
 }
 
 // String returns a human-readable description, such as "commit 1a2b3c4d5e6f (main)".

@@ -36,6 +36,7 @@ type Experiment struct {
 	Pairs   int                 // maximum number of pairs per cell, not counting the warm-up pair
 	model   *grid.DurationModel // estimates how long a trial takes
 	resumed bool                // set by --resume
+	bench   benchChoice
 
 	// StopAfter, if not nil, replaces the gate as the stopping rule: it reports whether to stop after
 	// the given pair. Commands that set it, such as matrix reproduce, print their own progress, so

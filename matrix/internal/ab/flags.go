@@ -24,7 +24,7 @@ type Options struct {
 	BaseTarget, HeadTarget string   // file or address of the server of each side
 	Repo                   string   // directory of the repository whose servers are compared; "" for Felix itself
 	arms                   []string // three or more variants to compare, instead of base and head
-	Bench                  string   // whose latencydemo measures: gate.BenchOwn or gate.BenchHead
+	Bench                  string   // whose latencydemo measures: gate.BenchOwn, gate.BenchHead, or "" to choose
 	allowUnknown           []string // broker settings that an older brokerd may lack
 	unequal                bool     // allow sides with different delivery guarantees
 	Canary                 string   // deliberate slowdown of head, such as "20%"
@@ -88,7 +88,7 @@ func (o *Options) defineSideFlags(f *pflag.FlagSet) {
 
 // defineBuildFlags defines the flags that say how the sides are built and run.
 func (o *Options) defineBuildFlags(f *pflag.FlagSet) {
-	f.StringVar(&o.Bench, "bench", gate.BenchOwn, "latencydemo that measures: own, or head for all")
+	f.StringVar(&o.Bench, "bench", "", "own, or head for only the brokers (default: head's code for both)")
 	f.StringSliceVar(&o.allowUnknown, "allow-unknown", nil,
 		"with --bench head: broker settings that an older brokerd may lack")
 	f.StringVar(&o.Repo, "repo", "", "compare the servers of two commits of another repository, in `DIR`")
@@ -175,8 +175,8 @@ the first one is the baseline.
 `
 
 const abHelpFooter = `
-With --bench own, each build measures itself. With --bench head, the latencydemo of head measures
-the brokerd of every build. Use it if the measuring code has changed.
+If the measuring code has changed, base is built with that of head. With --bench own, each build
+measures itself. With --bench head, the latencydemo of head measures the brokerd of every build.
 
 Each pair is one trial of each build or setting, in balanced random order. If a case publishes one
 message at a time, or has --load saturate, both run at the same time and take turns. The first pair

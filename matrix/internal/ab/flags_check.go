@@ -115,8 +115,8 @@ func (o *Options) hasSideSettings() bool { return len(o.baseSet) > 0 || len(o.he
 
 // checkBenchFlags checks --bench and the flag that depends on it.
 func (o *Options) checkBenchFlags() error {
-	if o.Bench != gate.BenchOwn && o.Bench != gate.BenchHead {
-		return cli.Usagef("leave --bench out for own",
+	if o.Bench != "" && o.Bench != gate.BenchOwn && o.Bench != gate.BenchHead {
+		return cli.Usagef("leave --bench out",
 			"--bench %q: want %s or %s", o.Bench, gate.BenchOwn, gate.BenchHead)
 	}
 	if len(o.allowUnknown) > 0 && o.Bench != gate.BenchHead {

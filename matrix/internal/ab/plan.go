@@ -38,7 +38,9 @@ func Prepare(c *cmd.Console, o *Options) (*Experiment, error) {
 		gate:    g,
 		Spec:    g.Spec,
 		model:   presets.Model(),
+		bench:   benchChoice{open: o.Bench == ""},
 	}
+	o.Bench = cmp.Or(o.Bench, gate.BenchOwn)
 	if err := x.applyRuleFlags(); err != nil {
 		return nil, err
 	}
@@ -47,6 +49,11 @@ func Prepare(c *cmd.Console, o *Options) (*Experiment, error) {
 	}
 	if err := x.setArms(); err != nil {
 		return nil, err
+	}
+	if x.bench.open {
+		if err := x.chooseBench(); err != nil {
+			return nil, err
+		}
 	}
 	if len(o.Only) > 0 || len(o.grids) > 0 {
 		x.dropUnusedWaivers()
@@ -219,7 +226,9 @@ func (x *Experiment) writePlannedArms(w io.Writer) {
 		fmt.Fprintf(w, "%-10s %s\n", a.Name, a.text())
 	}
 	if x.opts.Bench == gate.BenchHead {
-		fmt.Fprintf(w, "bench      head: the latencydemo of head measures the brokerd of each arm\n")
+		fmt.Fprintf(w, "bench      %s\n", benchOfBrokers)
+	} else if x.arms[0].source.BenchOf != nil || x.resumed && x.Description.BenchInBase {
+		fmt.Fprintf(w, "bench      %s\n", benchInBase)
 	}
 }
 

@@ -245,6 +245,10 @@ func (x *Experiment) newDescription(promiseDifference string) *gate.Experiment {
 		Canary:     x.opts.SlowBy,
 		Bench:      x.opts.Bench,
 		Unequal:    promiseDifference,
+
+		BenchInBase: x.arms[0].source.BenchOf != nil,
+		Unjudged:    x.bench.unjudged,
+
 		Plan: &gate.Plan{
 			Pairs:      x.Pairs,
 			CooldownNs: int64(x.opts.Cooldown),
@@ -276,7 +280,7 @@ func (x *Experiment) provideBinaries() error {
 	if x.armsShareSource() {
 		bench, err = x.provideSharedPrograms(root)
 	} else {
-		bench, err = x.provideProgramsPerArm(root)
+		bench, err = x.provideOneBench(root)
 	}
 	if err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 	"felix/internal/gate"
 	"felix/internal/runrecord"
 	"felix/internal/secret"
-	"felix/internal/session/builds"
 	"felix/internal/verdict"
+	"felix/internal/workload"
 	"felix/matrix/internal/ab"
 	"felix/matrix/internal/cmd"
 )
@@ -43,7 +43,7 @@ func (b *bisection) measureStep(commit string) error {
 func (b *bisection) classify(commit string) (bisectStep, error) {
 	step := bisectStep{Commit: commit}
 	looks, _ := verdict.StepLooks(b.suspectCount)
-	x, err := b.planCellComparison(stepDirName(commit), b.goodBuild(), commit, looks)
+	x, err := b.planCellComparison(stepDirName(commit), b.Good, commit, looks)
 	if err != nil {
 		return step, err
 	}
@@ -85,23 +85,15 @@ func stepDirName(commit string) string {
 	return commit[:abbreviatedLength]
 }
 
-// goodBuild returns the baseline for the steps. Where possible this is the binary that findRegression has
-// already built from the good commit. Otherwise it is the commit itself.
-func (b *bisection) goodBuild() string {
-	needsBrokerBinary := b.opts.Bench == gate.BenchHead
-	needsOtherClients := strings.Contains(b.Regression.Cell, "system=") // the cell measures another broker
-	if needsBrokerBinary || needsOtherClients {
-		return b.Good
-	}
-	return filepath.Join(b.dir, stepDirName(b.Bad), verdict.Base, builds.BenchFile)
-}
-
 // planComparison plans a comparison of two builds in the subdirectory dirName. If a session already exists
 // there, it is resumed.
 func (b *bisection) planComparison(dirName, base, head string) (*ab.Experiment, error) {
 	o := *b.opts
 	o.Repo = b.Repo
 	o.NoLimits = true
+	if b.Repo == "" && b.Regression != nil && strings.Contains(b.Regression.Cell, "topology="+workload.TopologyExternal.String()) {
+		o.Bench = gate.BenchHead // the first comparison could measure only the brokers
+	}
 	o.Base = base
 	o.Head = head
 	o.Seed = cmd.NewSeed()

@@ -140,7 +140,7 @@ func runGateStep(t *testing.T, name, answer string) (calls string) {
 		t.Fatal(err)
 	}
 	const gh = `
-git() { echo x; }
+git() { echo "git $*" | tee -a calls; }
 gh() {
   echo "$*" >> calls
   while [ $# -gt 0 ]; do
@@ -154,7 +154,8 @@ gh() {
 }
 echo verdict > comment.md
 `
-	expressions := strings.NewReplacer("${{ github.event.number }}", "7", "${{ github.event.repository.default_branch }}", "trunk")
+	expressions := strings.NewReplacer("${{ github.event.number }}", "7", "${{ github.event.repository.default_branch }}", "trunk",
+		"${{ github.event.pull_request.base.ref }}", "next")
 	dir := t.TempDir()
 	for _, step := range workflow.Jobs["gate"].Steps {
 		if !strings.HasPrefix(step.Name, name) {
@@ -204,6 +205,14 @@ func TestNoiseFloorIsOfTheDefaultBranch(t *testing.T) {
 		if !strings.Contains(calls, want) {
 			t.Errorf("calls of gh:\n%swant %s", calls, want)
 		}
+	}
+}
+
+// A pull request is judged by the gate of its target as that is now, however old the commit that it started from.
+func TestGateIsOfTheTargetBranch(t *testing.T) {
+	const want = "git show refs/remotes/origin/next:presets/gate.yml"
+	if calls := runGateStep(t, "Find the old commit", "[]"); !strings.Contains(calls, want) {
+		t.Errorf("calls:\n%swant %s", calls, want)
 	}
 }
 

@@ -99,6 +99,7 @@ func newOrigin(t *testing.T, files map[string]string) *origin {
 	commit("two")
 	o.git(o.dir, "switch", "main")
 	commit("later")
+	writeFiles(t, o.dir, map[string]string{"ci/adopted.yml": "adopted\n", "ci/changed.yml": "of the tip\n"})
 	commit("tip")
 	o.git(o.dir, "switch", "--detach")
 	o.git(o.dir, "merge", "-m", "merge", "topic")
@@ -177,21 +178,30 @@ printf '<%s>' "$@"
 while [ $# -gt 0 ]; do
   case $1 in
     --gate) echo "gate: $(cat "$2")" ;;
-    --markdown) [ "$CODE" = 2 ] || echo "the verdict" >"$2" ;;
+    --markdown) [ "$CODE$JUDGED" = 2 ] || echo "the verdict" >"$2" ;;
   esac
   shift
 done
 exit "${CODE:-0}"
 `
 
+// echoAnalysis stands in for analysis. It prints an annotation of the level $LEVEL.
+const echoAnalysis = `#!/bin/sh
+echo "::${LEVEL:-warning} annotations"
+`
+
 func TestActionGate(t *testing.T) {
 	t.Parallel()
-	o := newOrigin(t, map[string]string{"ci/gate.yml": "strict\n"})
+	o := newOrigin(t, map[string]string{"ci/gate.yml": "strict\n", "ci/changed.yml": "old\n"})
 	temp := t.TempDir()
-	writeFiles(t, temp, map[string]string{"felix-bin/matrix": echoMatrix, "felix-bin/analysis": "#!/bin/sh\necho annotations\n"})
+	writeFiles(t, temp, map[string]string{"felix-bin/matrix": echoMatrix, "felix-bin/analysis": echoAnalysis})
 	pair := func(base, head string) string { return fmt.Sprintf("<--base><%s><--head><%s>", o.id(base), o.id(head)) }
 	before := func(ref string) []string { return []string{"GATE_TARGET=" + o.id(ref)} }
 	pull := append(before("tip"), "GATE_HEAD="+o.id("two"))
+	// The event of an old pull request names the target as it was then.
+	oldPull := func(file string) []string {
+		return append(before("fork"), "GATE_HEAD="+o.id("two"), "GATE_TARGET_BRANCH=main", "GATE_FILE="+file)
+	}
 	const text = `echo "$(false)" '*' ` + "`false`; a\nb"
 
 	for _, tt := range []struct {
@@ -214,15 +224,24 @@ func TestActionGate(t *testing.T) {
 		{"more flags", "tip", []string{"GATE_ARGS= --budget 20m\r\n--only *\n"}, 0, "pass", "<--budget><20m><--only><*>"},
 		{"gate of base", "two", []string{"GATE_FILE=ci/gate.yml"}, 0, "pass", "gate: strict"},
 		{"new gate", "two", []string{"GATE_FILE=ci/new.yml"}, 0, "pass", "gate: new"},
+		{"gate that the change loosens", "two", oldPull("ci/gate.yml"), 0, "pass", "gate: strict"},
+		{"gate that the target has adopted", "two", oldPull("ci/adopted.yml"), 0, "pass", "gate: adopted"},
+		{"gate that the target has changed", "two", oldPull("ci/changed.yml"), 0, "pass", "gate: of the tip"},
+		{"merge queue", "two", append(oldPull("ci/changed.yml"), "GATE_TARGET_BRANCH=refs/heads/main"), 0, "pass", "gate: of the tip"},
+		{"push to an old branch", "two", append(before("one"), "GATE_FILE=ci/adopted.yml"), 0, "pass", "gate: adopted"},
+		{"push that changes the gate", "tip", append(before("later"), "GATE_FILE=ci/changed.yml"), 0, "pass", "gate: old"},
 
 		{"regression", "tip", []string{"CODE=1"}, 1, "regression", "annotations"},
 		{"inconclusive", "tip", []string{"CODE=3"}, 0, "inconclusive", "annotations"},
+		{"a fault of head", "tip", []string{"CODE=3", "LEVEL=error"}, 3, "fault", "::error"},
+		{"inconclusive, and nobody says why", "tip", []string{"CODE=3", "LEVEL=none"}, 3, "error", ""},
 		{"cannot judge", "tip", []string{"CODE=2"}, 2, "error", "::error"},
+		{"the budget ends first", "tip", []string{"CODE=2", "JUDGED=1", "LEVEL=error"}, 2, "error", "annotations"},
 
 		{"no serve", "tip", []string{"GATE_SERVE="}, 2, "error", "serve is missing"},
 		{"no system", "tip", []string{"GATE_SYSTEM="}, 2, "error", "system is missing"},
 		{"no such base", "tip", []string{"GATE_BASE=nowhere"}, 2, "error", "no such commit: nowhere"},
-		{"no such gate", "tip", []string{"GATE_FILE=none.yml"}, 2, "error", "neither commit has"},
+		{"no such gate", "tip", []string{"GATE_FILE=none.yml"}, 2, "error", "neither the change nor its target has"},
 		{"no checkout", "tip", []string{"GATE_DIRECTORY=none"}, 2, "error", "actions/checkout"},
 		{"with secrets", "tip", []string{"GITHUB_EVENT_NAME=pull_request_target"}, 2, "error", "use pull_request"},
 	} {

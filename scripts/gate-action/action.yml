@@ -1,5 +1,5 @@
 name: Felix Bench gate
-description: Builds your broker at two commits, measures both in pairs, and fails if the new one is slower.
+description: Builds your broker at two commits, measures both in pairs, and fails if the new one is slower or broken.
 
 inputs:
   build:
@@ -15,7 +15,7 @@ inputs:
     description: Branch, tag or commit to compare with. By default, the commit that the change started from.
     default: ''
   gate:
-    description: Gate file, as a path in your repository. It is read from the base commit. By default, the built-in gate.
+    description: Gate file, as a path in your repository. It is read from the target branch. By default, the built-in gate.
     default: ''
   args:
     description: More flags of matrix ab, separated by white space, without quotes.
@@ -29,7 +29,7 @@ inputs:
 
 outputs:
   verdict:
-    description: pass, regression, inconclusive, error, or skipped for a first commit.
+    description: pass, regression, fault, inconclusive, error, or skipped for a first commit.
     value: ${{ steps.gate.outputs.verdict }}
   session:
     description: The directory with report.html and the records.
@@ -76,6 +76,7 @@ runs:
         GATE_ARGS: ${{ inputs.args }}
         GATE_DIRECTORY: ${{ inputs.directory }}
         GATE_TARGET: ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha || github.event.before }}
+        GATE_TARGET_BRANCH: ${{ github.event.pull_request.base.ref || github.event.merge_group.base_ref }}
         GATE_HEAD: ${{ github.event.pull_request.head.sha }}
         GATE_DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
 

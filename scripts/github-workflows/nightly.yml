@@ -31,7 +31,8 @@ jobs:
         run: |
           code=0
           scripts/task perf:aa || code=$?
-          if [ "$code" -eq 3 ]; then
+          scripts/build ./analysis
+          if [ "$code" -eq 3 ] && ! { .bin/analysis gate --format github || true; } | grep '^::error'; then
             echo '::warning title=A/A::inconclusive: this machine is too noisy to pass identical builds'
             code=0
           fi
@@ -106,8 +107,9 @@ jobs:
           base=$(git rev-list -1 --first-parent --before='25 hours ago' HEAD)
           code=0
           BASE=${base:-HEAD} scripts/task perf:gate -- --grid ci-throughput || code=$?
-          if [ "$code" -eq 3 ]; then
-            echo '::warning title=floods::inconclusive: this machine is too noisy to judge floods'
+          scripts/build ./analysis
+          .bin/analysis gate --format github | tee "$RUNNER_TEMP/annotations" || true
+          if [ "$code" -eq 3 ] && grep -q '^::warning' "$RUNNER_TEMP/annotations"; then
             code=0
           fi
           exit "$code"

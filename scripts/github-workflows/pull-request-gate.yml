@@ -29,15 +29,17 @@ jobs:
           path: .bin/task
           key: task-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('scripts/tool') }}
 
-      - name: Find the old commit, its gate, and the noise of the machine
+      - name: Find the old commit, the gate of the target, and the noise of the machine
         env:
           TARGET: ${{ github.event.pull_request.base.sha }}
+          TARGET_BRANCH: ${{ github.event.pull_request.base.ref }}
           DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
           GH_TOKEN: ${{ github.token }}
         run: |
           base=$(git merge-base "$TARGET" HEAD)
           echo "BASE=$base" >> "$GITHUB_ENV"
-          git show "$base:presets/gate.yml" > "$RUNNER_TEMP/gate.yml" || cp presets/gate.yml "$RUNNER_TEMP/gate.yml"
+          git show "refs/remotes/origin/$TARGET_BRANCH:presets/gate.yml" > "$RUNNER_TEMP/gate.yml" ||
+            cp presets/gate.yml "$RUNNER_TEMP/gate.yml"
           night=$(gh run list --workflow nightly.yml --branch "$DEFAULT_BRANCH" --event schedule \
             --status success --limit 1 --json databaseId --jq '.[].databaseId') || night=
           if [ -n "$night" ] && gh run download "$night" --pattern 'aa-*' --dir "$RUNNER_TEMP/night"; then
@@ -51,9 +53,10 @@ jobs:
           scripts/task perf:gate -- --gate "$RUNNER_TEMP/gate.yml" ${FLOOR:+--noise-floor "$FLOOR"} \
             --markdown "$GITHUB_STEP_SUMMARY" || code=$?
           scripts/build ./analysis
-          .bin/analysis gate --format github || true
+          .bin/analysis gate --format github | tee "$RUNNER_TEMP/annotations" || true
           .bin/analysis gate --format comment > "$RUNNER_TEMP/comment.md" || true
-          if [ "$code" -eq 3 ]; then
+          # Noise is a warning. A fault of head is an error, also if base may have it too.
+          if [ "$code" -eq 3 ] && grep -q '^::warning' "$RUNNER_TEMP/annotations"; then
             code=0
           fi
           exit "$code"

@@ -184,7 +184,7 @@ func writeBehind(n int) {
 }
 
 func clientLeft() {
-	if *fault == "crash-after-last" && messages > 0 {
+	if *fault == "crash-after-last" && messages >= faultAt { // not after the message that tests the server
 		flush()
 		panic("planted: crash after the last message")
 	}

@@ -58,13 +58,13 @@ func TestABUsesOneBench(t *testing.T) {
 			for name, text := range tt.change {
 				r.write(name, text)
 			}
-			args := []string{"--gate", gateName, "--session-dir", session, "--no-explain", "base"}
+			args := []string{"ab", "--cooldown", "0", "--sentinel", "0", "--gate", gateName, "--session-dir", session, "--no-explain", "base"}
 			if tt.committed {
 				r.commit("head")
 				args = append(args, "head")
 			}
-			for _, args := range [][]string{args, {"--resume", session, "--no-explain"}} {
-				if code, stdout, stderr := b.ab("ab", args...); code != tt.code || !strings.Contains(stdout+stderr, tt.want) {
+			for _, args := range [][]string{args, {"ab", "--resume", session, "--no-explain"}} {
+				if code, stdout, stderr := b.call(args...); code != tt.code || !strings.Contains(stdout+stderr, tt.want) {
 					t.Fatalf("%q: exit code %d, want %d and %q:\n%s%s", args, code, tt.code, tt.want, stdout, stderr)
 				}
 			}

@@ -24,7 +24,7 @@ func InClient(file string) bool {
 
 func compiledFrom(folders []string, file string) bool {
 	name := path.Base(file)
-	return (isSource(name) || name == "default.pgo") &&
+	return (isSource(name) || path.Ext(name) == ".pgo") &&
 		!slices.ContainsFunc(strings.Split(path.Dir(file), "/"), ignoredByGo) &&
 		slices.ContainsFunc(folders, func(folder string) bool { return strings.HasPrefix(file, folder+"/") })
 }

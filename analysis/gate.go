@@ -146,10 +146,20 @@ func writeAnnotations(w io.Writer, r gate.Result) error {
 	return nil
 }
 
-// annotationLevel returns the severity with which GitHub displays the verdict.
+// annotationLevel returns the severity with which GitHub displays the verdict. The action and the workflows let
+// exit code 3 be green only with a warning.
 func annotationLevel(r gate.Result) string {
 	outcome, _ := r.Why()
+	var faults verdict.Faults
+	switch r := r.(type) {
+	case gate.TwoArms:
+		faults = r.Faults
+	case gate.ManyArms:
+		faults = r.Faults
+	}
 	switch {
+	case slices.ContainsFunc(faults, func(f verdict.Fault) bool { return f.Head > 0 && f.Metric == "" }):
+		return "error" // noise can make one trial slow, but it loses no message
 	case outcome == verdict.Pass:
 		return "notice"
 	case outcome == verdict.Inconclusive && r.ExitCode() != exitRegression:

@@ -31,8 +31,8 @@ jobs:
         run: |
           code=0
           scripts/task perf:aa || code=$?
-          scripts/build ./analysis
-          if [ "$code" -eq 3 ] && ! { .bin/analysis gate --format github || true; } | grep '^::error'; then
+          # Only faults, such as a crash, have causes.
+          if [ "$code" -eq 3 ] && ! grep -q '"causes"' results/*Z-aa-*/verdict.json; then
             echo '::warning title=A/A::inconclusive: this machine is too noisy to pass identical builds'
             code=0
           fi

@@ -1,0 +1,26 @@
+package main
+
+import (
+	"testing"
+
+	"felix/internal/gate"
+	"felix/internal/runrecord"
+	"felix/internal/verdict"
+)
+
+// The action is green after a warning, so a fault of head must be an error even if the verdict is inconclusive.
+func TestFaultOfHeadIsAnError(t *testing.T) {
+	for want, faults := range map[string]verdict.Faults{
+		"error":   {{Head: 1, Base: 1}},
+		"warning": {{Base: 1}, {Head: 1, Metric: runrecord.P50}},
+	} {
+		for _, r := range []gate.Result{
+			gate.TwoArms{Verdict: &verdict.Verdict{Outcome: verdict.Inconclusive, Faults: faults}},
+			gate.ManyArms{ArmsVerdict: &verdict.ArmsVerdict{Outcome: verdict.Inconclusive, Faults: faults}},
+		} {
+			if got := annotationLevel(r); got != want {
+				t.Errorf("%T with %+v: %s, want %s", r, faults, got, want)
+			}
+		}
+	}
+}

@@ -8,25 +8,35 @@ import (
 	"felix/latencydemo/driver"
 )
 
-// dialAll calls dial n times, driver.MaxDials at once, and stops at the first error or when ctx is done. It returns the
-// connections that were opened, also with an error, so that the caller can close them.
-func dialAll[C any](ctx context.Context, n int, dial func() (C, error)) ([]C, error) {
-	dialled := make([]*C, n)
+// checksAtOnce is how many streams are checked at the same time before a trial.
+const checksAtOnce = 32
+
+// forEach calls do with 0 to n-1, atOnce at a time. It stops at the first error, or when ctx is done.
+func forEach(ctx context.Context, n, atOnce int, do func(ctx context.Context, i int) error) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(driver.MaxDials(n))
+	g.SetLimit(atOnce)
 	for i := range n {
 		g.Go(func() error {
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			c, err := dial()
-			if err == nil {
-				dialled[i] = &c
-			}
-			return err
+			return do(ctx, i)
 		})
 	}
-	err := g.Wait()
+	return g.Wait()
+}
+
+// dialAll calls dial n times, driver.MaxDials at once, and stops at the first error or when ctx is done. It returns the
+// connections that were opened, also with an error, so that the caller can close them.
+func dialAll[C any](ctx context.Context, n int, dial func() (C, error)) ([]C, error) {
+	dialled := make([]*C, n)
+	err := forEach(ctx, n, driver.MaxDials(n), func(_ context.Context, i int) error {
+		c, err := dial()
+		if err == nil {
+			dialled[i] = &c
+		}
+		return err
+	})
 	var conns []C
 	for _, c := range dialled {
 		if c != nil {

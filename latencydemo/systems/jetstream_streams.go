@@ -243,12 +243,19 @@ func (jetStream) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server)
 			return err
 		}
 		var name string
-		for _, subject := range s.Streams {
-			stream, err := streamStoring(ctx, js, subject)
+		infos := make([]*jetstream.StreamInfo, len(s.Streams))
+		err = forEach(ctx, len(infos), checksAtOnce, func(ctx context.Context, i int) error {
+			stream, err := streamStoring(ctx, js, s.Streams[i])
 			if err != nil {
-				return streamError(ctx, "look up", subject, err)
+				return streamError(ctx, "look up", s.Streams[i], err)
 			}
-			info := stream.CachedInfo()
+			infos[i] = stream.CachedInfo()
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		for _, info := range infos {
 			name = info.Config.Name
 			addStreamFacts(facts.Set, &info.Config)
 			facts.Ends = append(facts.Ends, []int64{int64(info.State.LastSeq + 1)})

@@ -42,7 +42,9 @@ func dialMQTTInspection(ctx context.Context, t *driver.Trial, s *driver.Server) 
 		}
 	}
 	var err error
-	in.mqttClient, err = dialMQTT(ctx, t, s, mqttHooks{onMessage, func(error) {}})
+	if in.mqttClient, err = dialMQTT(ctx, t, s, mqttHooks{onMessage, func(error) {}}); err == nil {
+		_, _, in.limits = in.describe()
+	}
 	return in, err
 }
 
@@ -97,8 +99,7 @@ func (mqttDriver) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server
 		return facts, err
 	}
 	defer in.close()
-	var protocol, library string
-	protocol, library, in.limits = in.describe()
+	protocol, library, _ := in.describe()
 	facts.Client = driver.ModuleVersion(library)
 	facts.Set = map[string]string{runrecord.ProtocolKey: protocol, "receive_maximum": strconv.Itoa(sendQuota(&in.limits))}
 	if protocol == protocolMQTT311 { // neither side can tell the other its limit
@@ -108,10 +109,8 @@ func (mqttDriver) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server
 		return facts, withMQTTHint(err)
 	}
 	if t.UsersServer {
-		for _, topic := range s.Streams {
-			if err := in.checkTopic(ctx, topic, qos(t)); err != nil {
-				return facts, withMQTTHint(err)
-			}
+		if err := checkTopics(ctx, t, s); err != nil {
+			return facts, withMQTTHint(err)
 		}
 	}
 	version, err := in.retained(ctx, sysVersion)                 // last, because it may cost the connection
@@ -139,6 +138,25 @@ func (in *mqttInspection) checkLimits(t *driver.Trial, topics []string) error {
 		}
 	}
 	return nil
+}
+
+// checkTopics shares the topics among several connections, because Nagle's algorithm on the server delays each check by 40 ms.
+// A connection has one check at a time: a server of MQTT 3.1.1 refuses by hanging up, and does not say what it has refused.
+func checkTopics(ctx context.Context, t *driver.Trial, s *driver.Server) error {
+	shares := slices.Collect(slices.Chunk(s.Streams, 1+(len(s.Streams)-1)/checksAtOnce))
+	return forEach(ctx, len(shares), checksAtOnce, func(ctx context.Context, i int) error {
+		in, err := dialMQTTInspection(ctx, t, s)
+		if err != nil {
+			return err
+		}
+		defer in.close()
+		for _, topic := range shares[i] {
+			if err := in.checkTopic(ctx, topic, qos(t)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // checkTopic sends an empty message through topic. A server says nothing when it discards a message with QoS 0, or when

@@ -106,6 +106,7 @@ func TestMQTTRefusals(t *testing.T) {
 		{"publish", "", "topic read latency", workload.Case{}, "not authorized (reason code 0x87)"},
 		{"publish with QoS 0", "", "topic read latency", workload.Case{Acks: workload.AcksNone}, "not authorized (reason code 0x87)"},
 		{"second topic", "", "topic readwrite latency", workload.Case{Streams: 2, Publishers: 2}, "topic latency-1: "},
+		{"last of many topics", "", "topic readwrite #\ntopic deny latency-69", workload.Case{Streams: 70, Publishers: 70}, "latency-69"},
 		{"read", "", "topic write latency", workload.Case{}, "delivered nothing"},
 		{"publish with 3.1.1", "", "topic read latency", workload.Case{SystemSet: map[string]string{"version": "3.1.1"}}, "delivered nothing"},
 		{"login", "allow_anonymous false", "", workload.Case{}, "refused the login: Not authorized"},

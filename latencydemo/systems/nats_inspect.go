@@ -87,27 +87,26 @@ func storingStream(ctx context.Context, t *driver.Trial, s *driver.Server) (stre
 	if !t.UsersServer {
 		return "", ""
 	}
+	storing := make([]string, len(s.Streams)) // by subject
 	// A user of core NATS need not have access to JetStream, so an error only means that the answer is unknown.
 	_ = askNATS(ctx, s, func(ctx context.Context, conn *nats.Conn) error {
 		js, err := jetstream.New(conn)
 		if err != nil {
 			return err
 		}
-		for _, candidate := range s.Streams {
+		return forEach(ctx, len(s.Streams), checksAtOnce, func(ctx context.Context, i int) (err error) {
 			ctx, cancel := context.WithTimeout(ctx, connectTimeout) // a cluster without a leader never answers
-			stream, err = js.StreamNameBySubject(ctx, candidate)
-			cancel()
-			if !errors.Is(err, jetstream.ErrStreamNotFound) {
-				subject = candidate
-				return err
+			defer cancel()
+			if storing[i], err = js.StreamNameBySubject(ctx, s.Streams[i]); errors.Is(err, jetstream.ErrStreamNotFound) {
+				return nil
 			}
-		}
-		return nil
+			return err
+		})
 	})
-	if stream == "" {
-		return "", ""
+	if i := slices.IndexFunc(storing, func(name string) bool { return name != "" }); i >= 0 {
+		return storing[i], s.Streams[i]
 	}
-	return stream, subject
+	return "", ""
 }
 
 // natsFacts returns the facts that core NATS and JetStream have in common. The server tells its version and max_payload to

@@ -1,6 +1,7 @@
 package grid
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -117,7 +118,10 @@ func (m *DurationModel) logRatioFor(c *workload.Cell) *runningMean {
 // cellDigest identifies a cell by its case and its run length.
 func cellDigest(c *workload.Cell) string { return Digest([]workload.Cell{*c}) }
 
-func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+// seconds converts s, but at most a year, so that the conversion and small sums do not overflow.
+func seconds(s float64) time.Duration {
+	return time.Duration(min(s, 365*24*60*60) * float64(time.Second))
+}
 
 // runningMean is the arithmetic mean of the values added so far.
 type runningMean struct {
@@ -198,6 +202,8 @@ func (m *DurationModel) publishSeconds(c *workload.Cell) float64 {
 		return max(c.Sizes.Duration, c.Case.Fault.At+c.Case.Fault.Down+recovery+workload.FaultSettleTime).Seconds()
 	case c.Case.Burst > 0:
 		return float64(c.Case.Burst) / rate
+	case c.Case.Ramp > 0:
+		return rampSeconds(c)
 	case c.Sizes.Total > 0 && c.Sizes.Duration > 0: // whichever ends first
 		return min(float64(c.Sizes.Total)/rate, c.Sizes.Duration.Seconds())
 	case c.Sizes.Total > 0:
@@ -210,6 +216,18 @@ func (m *DurationModel) publishSeconds(c *workload.Cell) float64 {
 		autoSeconds := min(workload.AutoLatencyMessages/rate, workload.AutoLatencyMeasureTime.Seconds())
 		return max(autoSeconds, workload.MinLatencyMessages/rate)
 	}
+}
+
+// rampSeconds estimates how long a rate doubles until it reaches the capacity, or a limit of the cell.
+func rampSeconds(c *workload.Cell) float64 {
+	unpaced := c.Case
+	unpaced.Load = workload.LoadFlood
+	doubling := time.Duration(c.Case.Ramp).Seconds()
+	growth := max(2, messagesPerSec(&unpaced)/c.Case.Rate)
+	if c.Sizes.Total > 0 { // the integral of the rate
+		growth = min(growth, 1+float64(c.Sizes.Total)*math.Ln2/(c.Case.Rate*doubling))
+	}
+	return min(doubling*math.Log2(growth), cmp.Or(c.Sizes.Duration.Seconds(), math.Inf(1)))
 }
 
 // throughputMessages estimates how many messages a throughput trial of automatic length publishes.

@@ -11,6 +11,7 @@ import (
 
 	"felix/internal/cli"
 	"felix/internal/markup"
+	"felix/internal/phrase"
 	"felix/internal/secret"
 )
 
@@ -91,19 +92,8 @@ func WriteSessionFile(file, dir string) error {
 	return nil
 }
 
-// About formats an estimated duration with a precision that suits its length: "2.5s", "45s", "12m" or
-// "1h05m".
-func About(d time.Duration) string {
-	switch {
-	case d < 10*time.Second:
-		return fmt.Sprintf("%.1fs", d.Seconds())
-	case d < 2*time.Minute:
-		return fmt.Sprintf("%.0fs", d.Seconds())
-	case d < time.Hour:
-		return fmt.Sprintf("%.0fm", d.Minutes())
-	}
-	return fmt.Sprintf("%dh%02dm", int(d.Hours()), int(d.Minutes())%60)
-}
+// About is phrase.About.
+func About(d time.Duration) string { return phrase.About(d) }
 
 // ProgressBarWidth is the width of a progress bar, in characters.
 const ProgressBarWidth = 24

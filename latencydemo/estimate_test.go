@@ -1,0 +1,23 @@
+//go:build linux
+
+package main
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// Without a terminal, and before the first trial. The trials of a series do not repeat it.
+func TestLongRunIsAnnouncedOnce(t *testing.T) {
+	t.Parallel()
+	s := start(t, "--rate", "0.1", "--repeat", "2", "--topology", "split")
+	s.waitForRole(t, "broker", 0)
+	if err := syscall.Kill(-s.cmd.Process.Pid, syscall.SIGINT); err != nil {
+		t.Fatal(err)
+	}
+	s.exitCode(t)
+	if said := s.waitUntilGone(t); strings.Count(said, "this run takes") != 1 || !strings.Contains(said, "about 5h33m") {
+		t.Errorf("stderr:\n%s", said)
+	}
+}

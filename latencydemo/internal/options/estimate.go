@@ -1,0 +1,82 @@
+package options
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"felix/internal/phrase"
+	"felix/internal/workload"
+	"felix/latencydemo/internal/trial/plan"
+	"felix/presets"
+)
+
+// longRun is the time above which the command says how long it will take.
+const longRun = time.Minute
+
+// AnnounceLongRun says how long the trials of p will take, and how to shorten them, if that is more than longRun.
+func AnnounceLongRun(stderr io.Writer, o *Options, p *plan.Plan) {
+	if o.HasParent() || o.HoldServer || o.SearchesCapacity() { // p is only a part of the run
+		return
+	}
+	if total, hint := estimate(o, p); total > longRun {
+		fmt.Fprintf(stderr, "latencydemo: this run takes about %s\nlatencydemo: hint: %s\n", phrase.About(total), hint)
+	}
+}
+
+// estimate returns the time of all trials, and advice on what takes most of it.
+func estimate(o *Options, p *plan.Plan) (total time.Duration, hint string) {
+	const (
+		slowStart = 10 * time.Second // of Kafka or RabbitMQ
+		ages      = 100 * 365 * 24 * time.Hour
+	)
+	model := presets.Model()
+	cell := workload.Cell{Case: p.Case, Sizes: o.givenSizes}
+	plain := model.Trial(&cell) // with a server that needs no time to start and to warm up
+	cell.Sizes.Warmup, cell.Sizes.WarmupTime = new(int64(0)), 0
+	measuring := model.Trial(&cell)
+	trial := plain
+	if o.givenSizes.Warmup == nil && o.givenSizes.WarmupTime == 0 {
+		trial += p.Sizes.ColdTime
+	}
+	warmup := trial - measuring
+	if p.External == nil && p.Case.System.Traits().StartTimeout > 0 {
+		trial += slowStart
+	}
+	trials, countFlag := o.Repeat, "--repeat"
+	if o.Against != workload.ProbeNone {
+		trials, countFlag = 2*(o.Pairs+1), "--pairs" // one more pair is discarded
+		trial = (trial + plain) / 2
+	}
+	total = time.Duration(min(float64(trial)*float64(trials), float64(ages)))
+	switch {
+	case trials > 1 && trial <= longRun:
+		return total, fmt.Sprintf("%d trials take about %s each: lower %s", trials, phrase.About(trial), countFlag)
+	case warmup > measuring:
+		return total, fmt.Sprintf("the warm-up takes about %s: set a shorter --warmup", phrase.About(warmup))
+	}
+	return total, shorteningHint(p, measuring)
+}
+
+// shorteningHint names the flags that make the measurement of p take this long.
+func shorteningHint(p *plan.Plan, measuring time.Duration) string {
+	switch c, sizes := &p.Case, &p.Sizes; {
+	case sizes.Duration > measuring/2 && sizes.Duration <= measuring:
+		return "lower --duration"
+	case c.Backlog > 0:
+		return "lower --backlog, or raise --rate"
+	case c.Fault.Planned():
+		return "lower at and down in --fault"
+	case c.Ramp > 0:
+		return "lower --ramp, or raise --rate"
+	case c.Stall.Until() > measuring/2 || len(c.Slow) > 0:
+		return "the run waits for the subscribers of --stall or --slow"
+	case c.Burst > 0:
+		return "lower --burst"
+	case sizes.Total > 0:
+		return "lower --total, or set --duration"
+	case c.Rate > 0:
+		return fmt.Sprintf("it measures at least %d messages: set --duration, or raise --rate", workload.MinLatencyMessages)
+	}
+	return "set --duration"
+}

@@ -160,6 +160,10 @@ func recordFault(j *judgement, r *runrecord.Record, ledger measure.Ledger, first
 				stop.ClientTimeout)
 		}
 	}
+	if timer := quicTimerOf(j.Plan, r.Fault); timer != "" {
+		r.Fault.DeliveryStop.ClientTimeout = timer
+		j.Warn("client-timeout: the broker was back, but idle subscribers notice that only by a timer (--transport-set %s)", timer)
+	}
 
 	var lines bytes.Buffer
 	encoder := json.NewEncoder(&lines)

@@ -230,6 +230,15 @@ func inTimeNamespace(t *testing.T, ahead time.Duration, do func()) {
 	}
 }
 
+// If the server fails its check on rank 0, no rank may report success.
+func TestClusterWithoutServer(t *testing.T) {
+	t.Parallel()
+	x := startRanks(t, 2, 2, "--broker", fmt.Sprint("redis://127.0.0.1:", servertest.FreePort(t)))
+	if codes, said := x.end(); codes[0] == 0 || codes[1] != exit.Invalid || !strings.Contains(said[1], "has given up") {
+		t.Errorf("exit codes %v\n%s", codes, said)
+	}
+}
+
 // Whatever happens to a machine, the run must end, rank 0 must say what happened where, and no process may be left.
 func TestClusterFaults(t *testing.T) {
 	racetest.Heavy(t)

@@ -105,6 +105,9 @@ func (s *saboteur) cause(ctx context.Context) error {
 
 // stop ends a fault that is still under way.
 func (s *saboteur) stop() {
+	if s.trial.Interrupted && s.trial.Fault.Disturbed() {
+		s.trial.Aborted = true // or the drain and each side would wait for a server that is down
+	}
 	if s.cancel != nil {
 		s.cancel()
 	}

@@ -28,7 +28,11 @@ func (t *trial) setUp(ctx context.Context) error {
 	}
 	aloneOnMachine := t.ranks == nil || t.ranks.OnlyRankOn(t.ranks.HostOf(plan.RankName(0)))
 	t.proc.Machine.Prepare(t.Plan, aloneOnMachine)
-	return t.startSides(ctx)
+	err := t.startSides(ctx)
+	if err != nil && t.ranks != nil {
+		t.ranks.GaveUp = true
+	}
+	return err
 }
 
 // startSides starts the broker and the simulated network (the link), then the subscribers, then the

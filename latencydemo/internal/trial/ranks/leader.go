@@ -25,7 +25,8 @@ import (
 // AwaitAll sets up these connections, and Close ends them.
 type Leader struct {
 	*Map
-	peers []*peer // ranks 1 and up, in order
+	GaveUp bool    // the trial could not begin: Close hangs up, so that the other ranks fail too
+	peers  []*peer // ranks 1 and up, in order
 
 	mu    sync.Mutex               // guards conns
 	conns map[string]*cluster.Conn // keyed by name, such as "rank 1", "clock 1" or "publisher"
@@ -181,7 +182,7 @@ func (r *Leader) reserveMachineOf(ctx context.Context, m *peer) error {
 // makes the remote processes exit.
 func (r *Leader) Close(stop func(name string, s role.Side) *role.Result) {
 	for _, m := range r.peers {
-		if m.child != nil {
+		if m.child != nil && !r.GaveUp {
 			m.result = stop(m.child.String(), m.child)
 		}
 	}

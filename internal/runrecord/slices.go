@@ -26,7 +26,7 @@ type Slices struct {
 }
 
 // AtLongSliceRate returns a copy of r whose delivered rates are those of its long slice, which it must have.
-func (r *Record) AtLongSliceRate() *Record {
+func AtLongSliceRate(r *Record) *Record {
 	long := *r
 	for _, rate := range []**float64{&long.Rates.DeliveredBytesPerSec, &long.Rates.DeliveredMsgsPerSec} {
 		if *rate != nil {

@@ -94,7 +94,7 @@ func TestKeeperOutlivesAKilledParent(t *testing.T) {
 	family := host.FamilyOf(readPIDs(t, output)...)
 	KillGroup(parent.Process)
 	_ = parent.Wait()
-	for began := time.Now(); len(family.PIDs()) > 0; time.Sleep(10 * time.Millisecond) {
+	for began, poll := time.Now(), time.Tick(10*time.Millisecond); len(family.PIDs()) > 0; <-poll {
 		if time.Since(began) > 30*time.Second {
 			t.Fatalf("still running: %v", family.Signal(syscall.SIGKILL))
 		}
@@ -129,8 +129,8 @@ func TestKeeperKeepsTheTimeOfOrphans(t *testing.T) {
 		t.Fatal(err)
 	}
 	family := host.ServerOf(orphan)
-	for slices.Contains(family.PIDs(), orphan) {
-		time.Sleep(10 * time.Millisecond)
+	for poll := time.Tick(10 * time.Millisecond); slices.Contains(family.PIDs(), orphan); {
+		<-poll
 	}
 	u, err := family.Usage()
 	if exact, ok := family.ExactCPUNs(); err != nil || !ok || min(u.CPUNs(), exact) < 0.5e9 {

@@ -99,7 +99,7 @@ func WithFairRates(all []Pair, valid []*Pair) (fair []*Pair, note string) {
 	for _, p := range valid {
 		if hasLongSlice(p.Base) && hasLongSlice(p.Head) {
 			p = new(*p)
-			p.Base, p.Head = p.Base.AtLongSliceRate(), p.Head.AtLongSliceRate()
+			p.Base, p.Head = runrecord.AtLongSliceRate(p.Base), runrecord.AtLongSliceRate(p.Head)
 		}
 		fair = append(fair, p)
 	}

@@ -67,7 +67,7 @@ func (t *trial) startSides(ctx context.Context) error {
 	connected()
 	t.subs.ReportTo(t.pubs.Pass)
 	if t.slicer != nil {
-		t.slicer.Server = t.serverCPUClock()
+		t.slicer.Server = serverCPUClock(t)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func newSlicer(p *plan.Plan) (*drive.Slicer, error) {
 }
 
 // serverCPUClock returns the CPU clock of all processes of the server. The clients must have connected.
-func (t *trial) serverCPUClock() drive.CPUClock {
+func serverCPUClock(t *trial) drive.CPUClock {
 	var server usage.WatchedProcess
 	if local, ok := t.broker.(role.LocalServer); ok {
 		server.PID = local.ServerPID()

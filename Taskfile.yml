@@ -228,7 +228,7 @@ tasks:
       - go test ./matrix/planted -run '^Test(Planted|TwoCauses|NoFalseStories|FirstInvestigation)$' -count 1 -timeout 2h -v -plant . {{.CLI_ARGS}}
 
   gate:planted:
-    desc: 'Tries the default gate on 7 planted commits, in an hour (-- -bars loop -tries 1: one of them; -- -build: only builds)'
+    desc: 'Tries the default gate on planted defects, in 90 minutes (-- -bars broken, or -bars loop: some; -- -build: only builds)'
     cmds:
       - go test ./matrix/planted -run '^TestBars$' -count 1 -timeout 3h -v -bars . {{.CLI_ARGS}}
 

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"felix/internal/gate"
 	"felix/internal/racetest"
 	"felix/internal/verdict"
 )
@@ -56,7 +57,7 @@ var brokenHeads = []brokenHead{
 	{name: "last-crash", head: "--fault crash-after-last --every 2", grid: latencyCase, exits: fails, says: "planted: crash"},
 	{name: "exit-crash", head: "--fault crash-at-shutdown --every 2", grid: latencyCase, exits: fails, says: "planted: crash"},
 	{
-		name: "slow-16x", both: "--cost 50us", head: "--slower 16", grid: latencyCase, flags: "--budget 45s",
+		name: "slow-16x", both: "--cost 100us", head: "--slower 16", grid: latencyCase, flags: "--budget 75s",
 		exits: fails, early: true, quick: true,
 	},
 	{name: "slow-small", both: "--cost 341us", head: "--slower 1.26", grid: rateCase, exits: fails},
@@ -64,7 +65,7 @@ var brokenHeads = []brokenHead{
 	{name: "buffer", both: "--cost 341us", head: "--drain 7", grid: rateCase, exits: fails},
 	{name: "worker", both: "--master", head: "--hold 200", grid: latencyCase, exits: fails, says: "RSS"},
 	// Both sides are far slower than the plan expects.
-	{name: "budget", both: "--cost 1ms", grid: latencyCase, flags: "--budget 45s", exits: cannotJudge},
+	{name: "budget", both: "--cost 5ms", grid: latencyCase, flags: "--budget 75s", exits: cannotJudge},
 }
 
 // The quick rows of scripts/task gate:planted. Their defects are far beyond the noise of a busy machine.
@@ -77,7 +78,8 @@ func TestBrokenHeads(t *testing.T) {
 	p.buildServer()
 	for _, b := range brokenHeads {
 		if b.quick {
-			b.flags = "" // a budget holds only on an idle machine
+			// On a busy machine, a budget or the time in which a fault must come again would end too soon.
+			b.flags, b.head = "", b.head+" --every 1"
 			t.Run(b.name, func(t *testing.T) { b.check(t, *p, b.name) })
 		}
 	}
@@ -108,8 +110,8 @@ func (b *brokenHead) check(t *testing.T, p plantation, name string) {
 	p.write(filepath.Join(session, "output.txt"), string(said), 0o644)
 	var v verdict.Verdict
 	p.readJSON(session, "verdict.json", &v)
-	fmt.Printf("%-10s exit code %d after %d pairs in %v\n           %s\n",
-		b.name, code, v.Pairs, time.Since(began).Round(time.Second), session)
+	fmt.Printf("%-10s exit code %d in %v: %s\n           %s\n",
+		b.name, code, time.Since(began).Round(time.Second), gate.TwoArms{Verdict: &v}.Headline(), session)
 
 	if !slices.Contains(b.exits, code) {
 		t.Errorf("exit code %d, want one of %v", code, b.exits)

@@ -11,14 +11,14 @@ import (
 
 // A socketRow describes one socket in the kernel's tables /proc/net/tcp, tcp6, udp and udp6.
 type socketRow struct {
-	local netip.AddrPort
-	state string // in hexadecimal, such as tcpListening
-	inode string
-	drops string // in decimal; meaningful only for UDP
+	local, remote netip.AddrPort
+	state         string // in hexadecimal, such as tcpListening
+	inode         string
+	drops         string // in decimal; meaningful only for UDP
 }
 
-// tcpListening is the state of a TCP socket that accepts connections.
-const tcpListening = "0A"
+// States of a TCP socket.
+const tcpListening, tcpEstablished = "0A", "01"
 
 // readSockets lists the sockets of network, which is "udp" or "tcp": first IPv4, then IPv6.
 func readSockets(root fs.FS, network string) []socketRow {
@@ -36,10 +36,11 @@ func readSockets(root fs.FS, network string) []socketRow {
 // parseSocketTable parses one table, which has a heading and then one line per socket.
 func parseSocketTable(table []byte) []socketRow {
 	const (
-		localColumn = 1
-		stateColumn = 3
-		inodeColumn = 9
-		minColumns  = 13
+		localColumn  = 1
+		remoteColumn = 2
+		stateColumn  = 3
+		inodeColumn  = 9
+		minColumns   = 13
 	)
 	var rows []socketRow
 	for line := range strings.Lines(string(table)) {
@@ -51,11 +52,13 @@ func parseSocketTable(table []byte) []socketRow {
 		if err != nil {
 			continue // the heading
 		}
+		remote, _ := parseSocketAddr(columns[remoteColumn]) // has the same form
 		rows = append(rows, socketRow{
-			local: local,
-			state: columns[stateColumn],
-			inode: columns[inodeColumn],
-			drops: columns[len(columns)-1],
+			local:  local,
+			remote: remote,
+			state:  columns[stateColumn],
+			inode:  columns[inodeColumn],
+			drops:  columns[len(columns)-1],
 		})
 	}
 	return rows

@@ -188,7 +188,7 @@ var packageRules = []packageRule{
 	{path: "latencydemo/systems/kafka", floor: assembly, imports: []string{
 		"internal/quantity", "latencydemo/driver", "latencydemo/systems/internal/disk"}},
 	{path: "latencydemo/systems/rabbitmq", floor: assembly, imports: []string{
-		"internal/quantity", "latencydemo/driver", "latencydemo/systems/internal/disk"}},
+		"internal/host", "internal/quantity", "latencydemo/driver", "latencydemo/systems/internal/disk"}},
 	// Runs many trials, for grids, pairs and repeats. It starts the latencydemo binary, and links none of the code that
 	// latencydemo measures.
 	{path: "internal/session/builds", floor: ground, imports: []string{

@@ -43,6 +43,8 @@ type Facts struct {
 	// Nodes holds the host:port of every node, if the server is a cluster that advertises them. The benchmark turns to them when
 	// the nodes that the user has named have failed.
 	Nodes []string `json:"nodes,omitempty"`
+	// Clustered is true if the server is one node of several. Its CPU time, memory and drops are then not those of the system.
+	Clustered bool `json:"clustered,omitempty"`
 }
 
 // DropCounter is an optional interface for a Driver whose server counts the messages that it drops.

@@ -115,6 +115,8 @@ func natsFacts(ctx context.Context, t *driver.Trial, s *driver.Server, conn *nat
 	facts := driver.Facts{
 		Client: driver.ModuleVersion("github.com/nats-io/nats.go"),
 		Set:    map[string]string{"max_payload": natsSize(conn.MaxPayload())},
+
+		Clustered: conn.ConnectedClusterName() != "",
 	}
 	if version := conn.ConnectedServerVersion(); version != "" {
 		facts.Server = "nats-server " + version

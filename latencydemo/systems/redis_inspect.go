@@ -21,7 +21,7 @@ func (redisPubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Serve
 		return facts, err
 	}
 	defer func() { _ = c.Close() }() // every reply has been read
-	facts.Server = redisVersion(ctx, c)
+	facts.Server, facts.Clustered = redisVersion(ctx, c)
 	if !t.UsersServer {
 		return facts, nil
 	}
@@ -35,9 +35,9 @@ func (redisPubSub) Inspect(ctx context.Context, t *driver.Trial, s *driver.Serve
 	return facts, checkRedisChannels(ctx, c, s.Streams)
 }
 
-// redisVersion returns the name and version of the server, or "" if it does not tell. No ACL can forbid HELLO, but servers
-// before Redis 6 know only INFO.
-func redisVersion(ctx context.Context, c *redis.Client) string {
+// redisVersion returns the name and version of the server, or "" if it does not tell, and whether it is a node of a cluster.
+// No ACL can forbid HELLO, but servers before Redis 6 know only INFO.
+func redisVersion(ctx context.Context, c *redis.Client) (version string, clustered bool) {
 	if hello, err := c.Do(ctx, "HELLO", 2).Slice(); err == nil {
 		fields := map[any]any{}
 		for pair := range slices.Chunk(hello, 2) {
@@ -46,13 +46,14 @@ func redisVersion(ctx context.Context, c *redis.Client) string {
 			}
 		}
 		if name, version := fields["server"], fields["version"]; name != nil && version != nil {
-			return fmt.Sprintf("%v %v", name, version)
+			return fmt.Sprintf("%v %v", name, version), fields["mode"] == "cluster"
 		}
 	}
-	if version := c.InfoMap(ctx, "server").Item("Server", "redis_version"); version != "" {
-		return "redis " + version
+	info := c.InfoMap(ctx, "server")
+	if version = info.Item("Server", "redis_version"); version != "" {
+		version = "redis " + version
 	}
-	return ""
+	return version, info.Item("Server", "redis_mode") == "cluster"
 }
 
 // redisPubSubLimit asks for the output buffer limit of subscribers. Hosted servers often refuse CONFIG.

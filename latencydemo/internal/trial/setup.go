@@ -260,7 +260,8 @@ func (t *trial) watchServerMemory() (connected func()) {
 		return func() {}
 	}
 	var server usage.WatchedProcess
-	if severalNodes := t.External != nil && t.External.Nodes != nil; !severalNodes {
+	clustered := t.access.Prepared != nil && t.access.Prepared.Facts.Clustered
+	if severalNodes := t.External != nil && (t.External.Nodes != nil || clustered); !severalNodes {
 		network := "tcp"
 		if t.Traits.QUIC {
 			network = "udp"

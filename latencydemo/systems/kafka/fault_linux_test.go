@@ -36,6 +36,9 @@ func TestClusterFaults(t *testing.T) {
 			test(t)
 		})
 	}
+	run("one seed is not the server", func(t *testing.T) {
+		trialtest.MustKnowUsage(t, trialtest.Run(t, caseWith(t, ""), func(s *plan.Spec) { c.at(s, 2, "") }), false)
+	})
 	run("read denied", c.testReadDenied)
 	run("follower killed", func(t *testing.T) { c.testFollowerKilled(t, "acks=1") })
 	run("leader killed before its follower has all", c.testLeaderKilledEarly)

@@ -35,7 +35,7 @@ func (system) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) (d
 	replicas := math.MaxInt
 	metadata.Topics.EachPartition(func(p kadm.PartitionDetail) { replicas = min(replicas, len(p.Replicas)) })
 	facts.Set[setReplicas] = strconv.Itoa(replicas)
-	facts.Server = serverVersion(ctx, c, t)
+	facts.Server, facts.Clustered = serverVersion(ctx, c, t), len(metadata.Brokers) > 1
 	if len(metadata.Brokers) > 1 {
 		for _, broker := range metadata.Brokers {
 			facts.Nodes = append(facts.Nodes, addrOf(broker))

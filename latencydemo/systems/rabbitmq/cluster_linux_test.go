@@ -138,6 +138,14 @@ func TestClusterQuorumKill(t *testing.T) {
 func TestClusterWithNodesDown(t *testing.T) {
 	nodes := startCluster(t)
 
+	t.Run("one node is not the server", func(t *testing.T) {
+		for _, n := range []*node{nodes[0], nodes[2]} { // one has accepted its connections to the others, and one has made them
+			r, err := tryAsUsers(t, &n.Server, caseWith(t), func(*plan.Spec) {})
+			must(t, err)
+			trialtest.MustKnowUsage(t, r, false)
+		}
+	})
+
 	// A classic queue lives on the node of its first subscriber. While that is down, the other nodes return or nack its messages.
 	// They counted as acknowledged and lost, or as in doubt.
 	c := caseWith(t, "delivery_mode=persistent")

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"felix/internal/host"
 	"felix/internal/quantity"
 	"felix/latencydemo/driver"
 	"felix/latencydemo/systems/internal/disk"
@@ -186,6 +187,8 @@ func (rabbitMQ) Inspect(ctx context.Context, t *driver.Trial, s *driver.Server) 
 	product, _ := c.Properties["product"].(string)
 	version, _ := c.Properties["version"].(string)
 	facts.Server = strings.TrimSpace(product + " " + version)
+	const distributionPort = 25672 // by default. AMQP does not tell of a cluster, but its nodes are always connected
+	facts.Clustered = t.UsersServer && s.Pid != 0 && host.HasPeer(s.Pid, distributionPort)
 	if t.Set[queueType] == "quorum" {
 		facts.Set = map[string]string{fileSystem: ""}
 		if s.Dir != "" {

@@ -123,7 +123,7 @@ func (o *otherSystem) useExternalServer(ctx context.Context, runner Runner) (rol
 		}
 		return nil, nil, err
 	}
-	if a.Nodes != nil { // the figures of one node would pass for those of all
+	if a.Nodes != nil || s.prepared.Facts.Clustered { // the figures of one node would pass for those of all
 		s.process.Forget(errSeveralNodes)
 		if o.lossless() == runrecord.LosslessNo {
 			s.dropsUnknown = errSeveralNodes

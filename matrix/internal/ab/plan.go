@@ -309,10 +309,14 @@ func (x *Experiment) pairTime() time.Duration {
 func (x *Experiment) trialTime(a *arm, cell int) time.Duration {
 	c := &a.Grid.Cells[cell]
 	apart := func(other *arm) bool { return !session.TakeTurns(c, &other.Grid.Cells[cell]) }
-	if slices.ContainsFunc(x.arms, apart) || x.Session != nil && session.SliceObstacle(x.Done, cell) != "" {
-		return x.opts.Cooldown + 2*x.opts.sentinel + x.model.Trial(c) // with the two speed checks of the machine
+	cold := c.ColdWarmup()
+	if x.blockPairs() > 1 && session.CanKeepServer(&c.Case) {
+		cold = 0
 	}
-	share := x.model.Turn(c, len(x.arms))
+	if slices.ContainsFunc(x.arms, apart) || x.Session != nil && session.SliceObstacle(x.Done, cell) != "" {
+		return x.opts.Cooldown + 2*x.opts.sentinel + cold + x.model.Trial(c) // with the two speed checks of the machine
+	}
+	share := x.model.Turn(c, len(x.arms)) + cold/time.Duration(len(x.arms))
 	if !x.opts.coolAlone {
 		share += x.opts.Cooldown / time.Duration(len(x.arms))
 	}

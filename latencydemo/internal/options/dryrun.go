@@ -104,7 +104,7 @@ func sizesText(s *plan.Sizes) string {
 	} else if s.Warmup >= 0 {
 		warmup = fmt.Sprint(s.Warmup)
 	} else if s.ColdTime > 0 {
-		warmup += fmt.Sprintf(" (%v more for a cold server)", s.ColdTime)
+		warmup = s.ColdTime.String() + " + auto"
 	}
 	text := fmt.Sprintf("total %s, warm-up %s, idle timeout %v, seed %d", total, warmup, s.IdleTimeout, s.Seed)
 	if s.Duration > 0 {

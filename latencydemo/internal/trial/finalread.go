@@ -20,7 +20,7 @@ import (
 )
 
 // readBack looks for the missing messages in a server that stores, after the clients have closed.
-func (t *trial) readBack(ctx context.Context) {
+func readBack(ctx context.Context, t *trial) {
 	if !t.Traits.Stores || !t.ReachedMeasuring() {
 		return
 	}

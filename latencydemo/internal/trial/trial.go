@@ -154,7 +154,7 @@ func (t *trial) tearDown(ctx context.Context) {
 	t.abortIfProcessLost() // a process may have ended since the drain
 	t.Results.Pubs = t.stopSide("publishers", t.pubs)
 	t.Results.Subs = t.stopSide("subscribers", t.subs)
-	t.readBack(ctx)
+	readBack(ctx, t)
 	t.Results.Broker = t.stopSide("broker", t.broker)
 	if r := t.Results.Broker; r != nil && t.Fault == nil { // a fault may have reset the counters
 		t.Results.Counters = r.Server

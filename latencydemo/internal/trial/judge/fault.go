@@ -126,7 +126,7 @@ func mayLoseToFault(c *workload.Case, p runrecord.Promise) bool {
 }
 
 // timeoutThatEnded returns the settings of the latest timeout of a client in the last quarter of a stop, or "".
-func (j *judgement) timeoutThatEnded(stop runrecord.Stop) (settings string) {
+func timeoutThatEnded(j *judgement, stop runrecord.Stop) (settings string) {
 	end := stop.AtNs + stop.Ns
 	latest := end - stop.Ns/4
 	for _, t := range slices.Concat(optional.OrZero(j.Results.Pubs).Timeouts, optional.OrZero(j.Results.Subs).Timeouts) {
@@ -149,7 +149,7 @@ func recordFault(j *judgement, r *runrecord.Record, ledger measure.Ledger, first
 	}
 	stopOf := func(side *role.Result) *runrecord.Stop {
 		if stop := optional.OrZero(side).LongestStop; w.Recovered && stop.Ns > 0 {
-			return &runrecord.Stop{AtNs: stop.AtNs - firstPublishAt, Ns: stop.Ns, ClientTimeout: j.timeoutThatEnded(stop)}
+			return &runrecord.Stop{AtNs: stop.AtNs - firstPublishAt, Ns: stop.Ns, ClientTimeout: timeoutThatEnded(j, stop)}
 		}
 		return nil
 	}

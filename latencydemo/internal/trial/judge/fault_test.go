@@ -53,7 +53,7 @@ func TestOnlyATimeoutNearTheEndOfAStopIsNamed(t *testing.T) {
 	for at, want := range map[int64]string{110: "", 119: "timeout=19s", 121: ""} {
 		j := &judgement{}
 		j.Results.Pubs = &role.Result{Timeouts: []role.Timeout{{At: at, Settings: "timeout=19s"}}}
-		if got := j.timeoutThatEnded(runrecord.Stop{AtNs: 100, Ns: 20}); got != want {
+		if got := timeoutThatEnded(j, runrecord.Stop{AtNs: 100, Ns: 20}); got != want {
 			t.Errorf("a timeout at %d: %q, want %q", at, got, want)
 		}
 	}

@@ -35,7 +35,7 @@ func measured(receivers []role.ReceiverResult) []measure.ReceiverResult {
 }
 
 // afterFinalRead returns the ledger in which only what the server does not hold is lost.
-func (j *judgement) afterFinalRead(ledger measure.Ledger) measure.Ledger {
+func afterFinalRead(j *judgement, ledger measure.Ledger) measure.Ledger {
 	for i := range ledger.Subscribers {
 		if a := &ledger.Subscribers[i]; j.Searches[a.ID] != nil && a.NeedsSearch() {
 			a.Apply(j.Searches[a.ID])
@@ -45,7 +45,7 @@ func (j *judgement) afterFinalRead(ledger measure.Ledger) measure.Ledger {
 }
 
 // judgeFinalRead invalidates a trial with missing messages that are not lost. Neither kind accuses the server of a loss.
-func (j *judgement) judgeFinalRead(l measure.Ledger) {
+func judgeFinalRead(j *judgement, l measure.Ledger) {
 	if l.FinalRead == nil || l.ExpectedUnknown {
 		return
 	}

@@ -29,7 +29,7 @@ func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
 		return nil
 	}
 	j.judgeRefusals(&merged)
-	ledger := j.afterFinalRead(j.ledger(senders, received, j.reportedDrops(receivers)))
+	ledger := afterFinalRead(j, j.ledger(senders, received, j.reportedDrops(receivers)))
 	// A publish that was cut off may or may not have arrived. So the number of expected messages is unknown.
 	cutOffMayHaveArrived := j.WasCutShort() && ledger.Unexpected > 0
 	ledger.ExpectedUnknown = j.Results.Pubs == nil || cutOffMayHaveArrived
@@ -37,7 +37,7 @@ func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
 	ledger.Acknowledged = j.Case.Acks != workload.AcksNone && j.Plan.Promise().Ack != runrecord.AckNone
 	ledger.MayLose = j.struck() && mayLoseToFault(&j.Case, j.Plan.Promise())
 	j.Reasons = append(j.Reasons, ledger.Faults(j.PromisesLossless())...)
-	j.judgeFinalRead(ledger)
+	judgeFinalRead(j, ledger)
 
 	r.Counts = countsRecord(merged, ledger)
 	recordFault(j, r, ledger, merged.Window.FirstPublishAt)

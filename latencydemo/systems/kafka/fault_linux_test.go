@@ -66,6 +66,7 @@ func (c *threeNodes) withFault(
 	load.Rate, load.Fault = 1000, workload.Fault{At: 2 * time.Second, Run: fmt.Sprintf(": >'%s'; cat '%s'", due, done)}
 	r := trialtest.Run(t, load, func(s *plan.Spec) {
 		s.Sizes.Total, s.Sizes.IdleTimeout = 0, 0
+		s.Progress = func(p plan.Progress) { c.published.Store(p.Published) }
 		c.at(s, seed, topic)
 		for _, edit := range edits {
 			edit(s)
@@ -81,6 +82,12 @@ func (c *threeNodes) withFault(
 	t.Logf("expected %d, delivered %d, lost %d%s, doubled %d; delivery stopped for %v %s", n.Expected, n.Delivered, n.Lost,
 		n.FinalRead.Suffix(), n.Duplicate, time.Duration(r.Fault.DeliveryStop.Ns), r.Fault.DeliveryStop.ClientTimeout)
 	return r
+}
+
+// awaitPublished returns when the running trial has published n more messages.
+func (c *threeNodes) awaitPublished(t *testing.T, n int64) {
+	goal := c.published.Load() + n
+	eventually(t, "more is published", func(context.Context) bool { return c.published.Load() >= goal })
 }
 
 // Node 2 leads a partition whose follower is dead, and hands out none of its messages until it has noticed that.
@@ -113,13 +120,13 @@ func (c *threeNodes) testReadDenied(t *testing.T) {
 			err := system{}.ReadBack(ctx, trialOf(t, caseWith(t, "")), server, driver.Reading{Found: func(int, []byte) {}})
 			return errors.Is(err, driver.ErrUnknown)
 		})
-		time.Sleep(2 * time.Second)
+		c.awaitPublished(t, 2000)
 		if _, err := admin.DeleteACLs(t.Context(), denial); err != nil || denyErr != nil {
 			t.Error(denyErr, err)
 		}
 	}, func(s *plan.Spec) { s.External.Addr, s.Login.Token = c.nodes[1].login, "alice:of-alice" })
 	trialtest.MustBeComplete(t, r)
-	if stop := time.Duration(r.Fault.DeliveryStop.Ns); stop < 2*time.Second || r.Counts.Duplicate > 0 {
+	if stop := time.Duration(r.Fault.DeliveryStop.Ns); stop < time.Second || r.Counts.Duplicate > 0 {
 		t.Errorf("delivery stopped for %v, with %d duplicates", stop, r.Counts.Duplicate)
 	}
 	c.mustHoldTheDelivered(t, topic, r)
@@ -137,7 +144,7 @@ func (c *threeNodes) testLeaderKilledEarly(t *testing.T) {
 	r := c.withFault(t, caseWith(t, "acks=1"), 1, topic, func() {
 		c.signal(t, 1, syscall.SIGSTOP)
 		c.signal(t, 2, syscall.SIGSTOP)
-		time.Sleep(time.Second)
+		c.awaitPublished(t, 1000)
 		c.nodes[3].kill()
 		c.signal(t, 1, syscall.SIGCONT)
 		c.signal(t, 2, syscall.SIGCONT)

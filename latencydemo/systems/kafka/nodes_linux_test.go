@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,6 +28,8 @@ import (
 // threeNodes is a cluster on 127.0.0.1, without TLS. Each node is a broker and a controller, and has Kafka's own timeouts.
 type threeNodes struct {
 	nodes map[int32]*node // by their IDs, 1 to 3
+
+	published atomic.Int64 // by the trial of withFault
 }
 
 type node struct {

@@ -138,3 +138,52 @@ func (r *Record) LastOutput() string {
 	_, printed, _ := strings.Cut(optional.OrZero(r.Error), "\n")
 	return printed
 }
+
+// Outcome returns how the trial ended.
+func (r *Record) Outcome() Outcome {
+	switch {
+	case r.Interrupted:
+		return Interrupted
+	case r.Error != nil:
+		return Failed
+	case !r.Valid:
+		return Invalid
+	}
+	return Valid
+}
+
+// ReasonKinds returns the distinct reasons why a record is not valid, sorted. It strips the
+// details, so that the same reason can be counted across trials.
+func (r *Record) ReasonKinds() []string {
+	var kinds []string
+	for _, reason := range r.Reasons {
+		kind := kindOfReason(reason)
+		if strings.HasPrefix(kind, "subscriber ") || strings.HasPrefix(kind, "group ") { // names only the witness
+			kind = string(causeSigns[signOf(reason)].cause)
+		}
+		kinds = append(kinds, kind)
+	}
+	if len(kinds) == 0 && r.Error != nil {
+		kinds = append(kinds, kindOfReason(*r.Error))
+	}
+	if len(kinds) == 0 {
+		kinds = append(kinds, "no reason given")
+	}
+	slices.Sort(kinds)
+	return slices.Compact(kinds)
+}
+
+// kindOfReason returns the first line of a reason, up to the first colon if there is one. For
+// example, "undersized: 12.0 MB published" becomes "undersized".
+func kindOfReason(reason string) string {
+	reason, _, _ = strings.Cut(reason, "\n")
+	if kind, _, ok := strings.Cut(reason, ":"); ok && kind != "" {
+		return kind
+	}
+	return reason
+}
+
+// LinkWasSlow reports whether the emulated link added more delay or loss than configured.
+func (r *Record) LinkWasSlow() bool {
+	return slices.ContainsFunc(r.Warnings, func(w string) bool { return strings.HasPrefix(w, SlowLinkWarning) })
+}

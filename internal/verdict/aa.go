@@ -110,7 +110,7 @@ func AA(spec Spec, cells []Cell) AAResult {
 		r.Gates = append(r.Gates, Gate(spec, gateCells))
 	}
 	r.countOutcomes()
-	r.addFaults(resolved.findFaults(cells, r.Outcome))
+	r.addFaults(findFaults(&resolved, cells, r.Outcome))
 	r.measureNoise(&resolved, cells)
 	return r
 }

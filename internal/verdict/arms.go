@@ -80,7 +80,7 @@ func decideArms(spec Spec, arms []string, cells []ArmCell, ended bool) ArmsVerdi
 	faults := map[string]Faults{}
 	for _, arm := range arms[1:] {
 		paired := between(cells, arms[0], arm)
-		faults[arm] = s.findFaults(paired, v.Outcome)
+		faults[arm] = findFaults(&s, paired, v.Outcome)
 		v.Wanted = append(v.Wanted, faults[arm].wanted(v.Outcome, cellNames(paired))...)
 		ended = ended || faults[arm].certain()
 	}
@@ -100,7 +100,7 @@ func decideArms(spec Spec, arms []string, cells []ArmCell, ended bool) ArmsVerdi
 	return v
 }
 
-// judgeLooks is Spec.judgeLooks for several arms.
+// judgeLooks is the function of that name for several arms.
 func (v *ArmsVerdict) judgeLooks(s *Spec, cells []ArmCell) {
 	v.Outcome = Continue
 	rounds, look := completeRounds(v.Arms, cells), 0
@@ -112,7 +112,7 @@ func (v *ArmsVerdict) judgeLooks(s *Spec, cells []ArmCell) {
 			if v.Outcome != Continue {
 				return
 			}
-			early, decided := s.judgeBefore(between(cells, a, b), look)
+			early, decided := judgeBefore(s, between(cells, a, b), look)
 			if decided && (early.Outcome == CannotJudge || early.Outcome == Fail && i == 0) {
 				*v = BrokenArms(*s, v.Arms, withArmNames(a, b, early.Reasons)...)
 				v.Outcome, v.Pairs, v.Comparisons = early.Outcome, early.Pairs, []Comparison{{A: a, B: b, Verdict: early}}

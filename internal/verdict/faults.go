@@ -53,13 +53,13 @@ type Fault struct {
 type Faults []Fault
 
 // findFaults collects the evidence. Outliers are none if the outcome on the measured values says that these cannot be judged.
-func (s *Spec) findFaults(cells []Cell, o Outcome) (faults Faults) {
+func findFaults(s *Spec, cells []Cell, o Outcome) (faults Faults) {
 	for i := range cells {
 		c := &cells[i]
 		if f, found := countFaults(c, (*runrecord.Record).HasFault); found {
 			faults = append(faults, f)
 		}
-		if f, found := s.findOutliers(c); found && o != CannotJudge {
+		if f, found := findOutliers(s, c); found && o != CannotJudge {
 			faults = append(faults, f)
 		}
 	}
@@ -122,7 +122,7 @@ func (f *Fault) describe(trials []*runrecord.Record) {
 // findOutliers counts the valid trials of head that are several times worse than every trial of base, and than the best of
 // head: a head that is worse throughout is a matter for the tests and the waivers. Tail latencies do not count, because one
 // pause of the machine multiplies them.
-func (s *Spec) findOutliers(c *Cell) (f Fault, found bool) {
+func findOutliers(s *Spec, c *Cell) (f Fault, found bool) {
 	for _, m := range s.Gated(&c.Case) {
 		if m.Info().Kind == runrecord.LatencyMetric && m != c.Case.ComparedMetrics()[0] {
 			continue

@@ -1,11 +1,5 @@
 package verdict
 
-import (
-	"fmt"
-	"math"
-	"slices"
-)
-
 // Gate decides whether head is worse than base, once measuring has ended.
 //
 // The measured values are judged at each of spec.Looks, such as 12, 20 and 30 pairs, until one decides. If the pairs run out
@@ -23,8 +17,8 @@ func decide(spec Spec, cells []Cell, ended bool) Verdict {
 		return v
 	}
 	s := &resolved
-	v = s.judgeLooks(cells)
-	faults := s.findFaults(cells, v.Outcome)
+	v = judgeLooks(s, cells)
+	faults := findFaults(s, cells, v.Outcome)
 	if !ended {
 		if v.Wanted = faults.wanted(v.Outcome, cellNames(v.active(cells))); len(v.Wanted) > 0 {
 			v.Outcome = Continue
@@ -49,7 +43,7 @@ func cellNames(cells []Cell) (names []string) {
 
 // judgeLooks returns the verdict on the measured values: that of the first look that decides, or Continue with the results
 // of the last complete look.
-func (s *Spec) judgeLooks(cells []Cell) Verdict {
+func judgeLooks(s *Spec, cells []Cell) Verdict {
 	_, v, _ := newVerdict(*s) // s is resolved already, so there is no error
 	v.Outcome = Continue
 	plan := s
@@ -58,7 +52,7 @@ func (s *Spec) judgeLooks(cells []Cell) Verdict {
 			plan = s.withOvertime(v.Retired, len(v.active(cells)))
 		}
 		if completePairs(v.active(cells)) < plan.Looks[look] {
-			if early, decided := plan.judgeBefore(cells, look); decided {
+			if early, decided := judgeBefore(plan, cells, look); decided {
 				return early
 			}
 			break
@@ -74,7 +68,7 @@ func (s *Spec) judgeLooks(cells []Cell) Verdict {
 //   - the trials cannot be compared, for example because they ran on different hosts,
 //   - so many pairs were dropped that the look cannot be judged, or
 //   - the look is the first, and head is grossly worse.
-func (s *Spec) judgeBefore(cells []Cell, look int) (v Verdict, decided bool) {
+func judgeBefore(s *Spec, cells []Cell, look int) (v Verdict, decided bool) {
 	_, v, _ = newVerdict(*s) // s is resolved already, so there is no error
 	shared, _, err := s.sharedCells(cells)
 	if err != nil {
@@ -91,56 +85,4 @@ func (s *Spec) judgeBefore(cells []Cell, look int) (v Verdict, decided bool) {
 		look == 0 && v.checkGrossEffects(s, examined) ||
 		v.checkDroppedPairs(s, examined, s.dropBase(s.Looks[look]))
 	return v, decided
-}
-
-// checkGrossEffects fails the gate if a metric is so much worse, so consistently, that no look need be awaited.
-func (v *Verdict) checkGrossEffects(s *Spec, examined []examinedCell) (decided bool) {
-	values, _, _ := s.gatedValues(examined) // the first look reports what is missing
-	var results []MetricResult
-	for i := range values {
-		pv := &values[i]
-		r := s.testMetric(pv)
-		r.Outcome = Inconclusive
-		if pairs, factor := pv.grossPairs(r.FailMargin); pairs > 0 {
-			r.Outcome, v.Outcome, decided = Fail, Fail, true
-			v.Pairs = max(v.Pairs, pv.pairs)
-			v.Reasons = append(v.Reasons, fmt.Sprintf("%s: %s: at least %.3g times as bad in %d of %d pairs",
-				worseWord(r.Metric), r.String(), factor, pairs, r.N))
-		}
-		results = append(results, r)
-	}
-	if decided {
-		v.Metrics, v.Tests = results, len(results)
-	}
-	return decided
-}
-
-// grossPairs returns the number of pairs in which head is worse by the factor or more, or 0 if they are no proof. Proof are
-// four at twice the value, or three at five times, if they are at least four fifths of all. A wide margin raises the factor.
-func (pv *pairedValues) grossPairs(failMargin float64) (pairs int, factor float64) {
-	for _, rule := range []struct {
-		pairs  int
-		factor float64
-	}{{3, 5}, {4, 2}} {
-		factor = max(rule.factor, rule.factor*(1+failMargin)/1.5)
-		pairs = len(slices.DeleteFunc(slices.Clone(pv.changes), func(d float64) bool { return d < math.Log(factor) }))
-		if pairs >= rule.pairs && 5*pairs >= 4*len(pv.changes) {
-			return pairs, factor
-		}
-	}
-	return 0, 0
-}
-
-// endUndecided makes a verdict of Continue final, because the pairs have run out.
-func (v *Verdict) endUndecided(s *Spec, cells []Cell) {
-	if v.Look > 0 {
-		v.Outcome = Inconclusive
-		v.Reasons = append(v.Reasons, fmt.Sprintf("measuring ended after interim analysis %d of %d", v.Look, v.Looks))
-		v.finish(s)
-		return
-	}
-	first := s.Looks[0]
-	if _, worseProblem := v.examineCells(s, cells, first, s.dropBase(first)); !worseProblem {
-		v.cannotJudge(fmt.Sprintf("too few pairs: %d, but the first analysis needs %d", completePairs(cells), first))
-	}
 }

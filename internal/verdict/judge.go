@@ -86,7 +86,7 @@ func newVerdict(spec Spec) (Spec, Verdict, error) {
 		return resolved, v.cannotJudge(err.Error()), err
 	}
 	v.Level = resolved.level()
-	v.Notes = resolved.expiredWaivers()
+	v.Notes = expiredWaivers(&resolved)
 	return resolved, v, nil
 }
 

@@ -371,3 +371,25 @@ func formatCounts(trials map[string]int) string {
 	}
 	return strings.Join(out, ", ")
 }
+
+// checkGrossEffects fails the gate if a metric is so much worse, so consistently, that no look need be awaited.
+func (v *Verdict) checkGrossEffects(s *Spec, examined []examinedCell) (decided bool) {
+	values, _, _ := s.gatedValues(examined) // the first look reports what is missing
+	var results []MetricResult
+	for i := range values {
+		pv := &values[i]
+		r := s.testMetric(pv)
+		r.Outcome = Inconclusive
+		if pairs, factor := pv.grossPairs(r.FailMargin); pairs > 0 {
+			r.Outcome, v.Outcome, decided = Fail, Fail, true
+			v.Pairs = max(v.Pairs, pv.pairs)
+			v.Reasons = append(v.Reasons, fmt.Sprintf("%s: %s: at least %.3g times as bad in %d of %d pairs",
+				worseWord(r.Metric), r.String(), factor, pairs, r.N))
+		}
+		results = append(results, r)
+	}
+	if decided {
+		v.Metrics, v.Tests = results, len(results)
+	}
+	return decided
+}

@@ -32,7 +32,7 @@ func (v *Verdict) finish(s *Spec) {
 		}
 		v.Reasons = append(v.Reasons, reason)
 	}
-	v.warnOfUnneededWaivers(s)
+	v.Notes = append(v.Notes, unneededWaivers(s, v.Metrics)...)
 }
 
 func (v *Verdict) failedMetricReason(r *MetricResult) string {
@@ -144,4 +144,18 @@ func pgoDiffers(trials []armTrial) bool {
 		usesPGO.add(t.arm, strconv.FormatBool(t.Build.PGO))
 	}
 	return usesPGO.differ()
+}
+
+// endUndecided makes a verdict of Continue final, because the pairs have run out.
+func (v *Verdict) endUndecided(s *Spec, cells []Cell) {
+	if v.Look > 0 {
+		v.Outcome = Inconclusive
+		v.Reasons = append(v.Reasons, fmt.Sprintf("measuring ended after interim analysis %d of %d", v.Look, v.Looks))
+		v.finish(s)
+		return
+	}
+	first := s.Looks[0]
+	if _, worseProblem := v.examineCells(s, cells, first, s.dropBase(first)); !worseProblem {
+		v.cannotJudge(fmt.Sprintf("too few pairs: %d, but the first analysis needs %d", completePairs(cells), first))
+	}
 }

@@ -1,10 +1,6 @@
 package verdict
 
-import (
-	"slices"
-
-	"felix/internal/runrecord"
-)
+import "slices"
 
 // Retired names a cell that needs no more pairs, because all its metrics and limits have passed. Later looks judge the
 // pairs that it had then.
@@ -58,27 +54,4 @@ func (v *Verdict) retire(s *Spec) {
 func (v *Verdict) passes(cell string) bool {
 	return !slices.ContainsFunc(v.Metrics, func(r MetricResult) bool { return r.Cell == cell && r.Outcome != Pass }) &&
 		!slices.ContainsFunc(v.Limits, func(r LimitResult) bool { return r.Cell == cell && r.Outcome != Pass })
-}
-
-// withOvertime returns the spec for the next look, given the cells that have retired so far. The undecided cells share the
-// pairs that those have left unused, for one more look. That look and the last planned one divide the level of the latter, so
-// the error rates stay.
-func (s *Spec) withOvertime(retired []Retired, undecided int) *Spec {
-	freed, step := 0, 0 // step divides all looks, and so is a whole number of blocks
-	for _, r := range retired {
-		freed += s.lastLook() - r.Pairs
-	}
-	for _, pairs := range s.Looks {
-		for pairs != 0 {
-			step, pairs = pairs, step%pairs
-		}
-	}
-	extra := min(freed/max(1, undecided), runrecord.MaxTrials-s.lastLook()) / step * step
-	if tooFewToPay := 5*extra < s.lastLook(); !s.Overtime || tooFewToPay {
-		return s
-	}
-	longer := *s
-	longer.Looks = append(slices.Clone(s.Looks), s.lastLook()+extra)
-	longer.Alpha = s.level() / 2 * float64(len(longer.Looks)) // only the level of these two looks is used
-	return &longer
 }

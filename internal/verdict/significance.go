@@ -167,7 +167,7 @@ func (s *Spec) testMetric(pv *pairedValues) MetricResult {
 	// A noise floor raises only the fail margin, so that it never makes passing easier.
 	r.FailMargin = max(s.margin(pv.metric).Fail, s.NoiseFloor.At(pv.cell, pv.metric))
 	r.PassMargin = s.margin(pv.metric).Pass
-	if w := s.waiver(pv.cell, pv.metric); w != nil {
+	if w := waiverOf(s, pv.cell, pv.metric); w != nil {
 		r.Unneeded = s.passes(pv, r.FailMargin, r.PassMargin)
 		if r.Waived = !r.Unneeded; r.Waived {
 			r.FailMargin, r.PassMargin = w.Ceiling, w.Ceiling
@@ -248,4 +248,20 @@ func (s *Spec) setMDE(r *MetricResult, tests int) {
 	beyondMargin := stat.DetectableShift(r.N, float64(r.SD), strictestLevel, power)
 	change := math.Log1p(r.FailMargin) + beyondMargin
 	r.MDE = Number(math.Expm1(change))
+}
+
+// grossPairs returns the number of pairs in which head is worse by the factor or more, or 0 if they are no proof. Proof are
+// four at twice the value, or three at five times, if they are at least four fifths of all. A wide margin raises the factor.
+func (pv *pairedValues) grossPairs(failMargin float64) (pairs int, factor float64) {
+	for _, rule := range []struct {
+		pairs  int
+		factor float64
+	}{{3, 5}, {4, 2}} {
+		factor = max(rule.factor, rule.factor*(1+failMargin)/1.5)
+		pairs = len(slices.DeleteFunc(slices.Clone(pv.changes), func(d float64) bool { return d < math.Log(factor) }))
+		if pairs >= rule.pairs && 5*pairs >= 4*len(pv.changes) {
+			return pairs, factor
+		}
+	}
+	return 0, 0
 }

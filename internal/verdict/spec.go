@@ -92,7 +92,7 @@ func (s Spec) Resolve() (Spec, error) {
 	if err := s.NoiseFloor.check(); err != nil {
 		return s, err
 	}
-	return s, s.checkWaivers()
+	return s, checkWaivers(&s)
 }
 
 func (s *Spec) resolveLooks() error {
@@ -271,4 +271,27 @@ func checkGateable(m runrecord.Metric) error {
 		return fmt.Errorf("metric %s is only shown and cannot be judged: want %s", m, enum.OneOf(names))
 	}
 	return fmt.Errorf("unknown metric %q: want %s", m, enum.OneOf(names))
+}
+
+// withOvertime returns the spec for the next look, given the cells that have retired so far. The undecided cells share the
+// pairs that those have left unused, for one more look. That look and the last planned one divide the level of the latter, so
+// the error rates stay.
+func (s *Spec) withOvertime(retired []Retired, undecided int) *Spec {
+	freed, step := 0, 0 // step divides all looks, and so is a whole number of blocks
+	for _, r := range retired {
+		freed += s.lastLook() - r.Pairs
+	}
+	for _, pairs := range s.Looks {
+		for pairs != 0 {
+			step, pairs = pairs, step%pairs
+		}
+	}
+	extra := min(freed/max(1, undecided), runrecord.MaxTrials-s.lastLook()) / step * step
+	if tooFewToPay := 5*extra < s.lastLook(); !s.Overtime || tooFewToPay {
+		return s
+	}
+	longer := *s
+	longer.Looks = append(slices.Clone(s.Looks), s.lastLook()+extra)
+	longer.Alpha = s.level() / 2 * float64(len(longer.Looks)) // only the level of these two looks is used
+	return &longer
 }

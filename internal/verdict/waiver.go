@@ -25,10 +25,10 @@ type Waiver struct {
 // maxCeiling is the largest Ceiling that a waiver may have.
 const maxCeiling = 100
 
-// waiver returns the first waiver of a metric in a cell that has not expired, or nil if there is none.
-func (s *Spec) waiver(cell string, m runrecord.Metric) *Waiver {
+// waiverOf returns the first waiver of a metric in a cell that has not expired, or nil if there is none.
+func waiverOf(s *Spec, cell string, m runrecord.Metric) *Waiver {
 	for i := range s.Waivers {
-		if w := &s.Waivers[i]; w.Cell == cell && w.Metric == m && !s.hasExpired(w) {
+		if w := &s.Waivers[i]; w.Cell == cell && w.Metric == m && !w.expiredAt(s.Now) {
 			return w
 		}
 	}
@@ -36,7 +36,7 @@ func (s *Spec) waiver(cell string, m runrecord.Metric) *Waiver {
 }
 
 // checkWaivers returns an error for the first waiver that is incomplete, invalid or a duplicate.
-func (s *Spec) checkWaivers() error {
+func checkWaivers(s *Spec) error {
 	for i := range s.Waivers {
 		w := &s.Waivers[i]
 		if w.Cell == "" || w.Metric == "" {
@@ -48,7 +48,7 @@ func (s *Spec) checkWaivers() error {
 		if s.Now.IsZero() {
 			return errors.New("waivers: cannot tell whether they have expired: the current time is missing")
 		}
-		if first := s.waiver(w.Cell, w.Metric); first != w && !s.hasExpired(w) {
+		if first := waiverOf(s, w.Cell, w.Metric); first != w && !w.expiredAt(s.Now) {
 			return fmt.Errorf("waiver of %s is given twice", w.name())
 		}
 	}
@@ -74,12 +74,12 @@ func (w *Waiver) checkTerms(passMargin float64) error {
 	return nil
 }
 
-func (s *Spec) hasExpired(w *Waiver) bool { return !s.Now.Before(w.Expiry) }
+func (w *Waiver) expiredAt(now time.Time) bool { return !now.Before(w.Expiry) }
 
 // expiredWaivers returns a warning for each waiver that has expired.
-func (s *Spec) expiredWaivers() (notes []string) {
+func expiredWaivers(s *Spec) (notes []string) {
 	for i := range s.Waivers {
-		if w := &s.Waivers[i]; s.hasExpired(w) {
+		if w := &s.Waivers[i]; w.expiredAt(s.Now) {
 			notes = append(notes, fmt.Sprintf("waiver of %s expired on %s, and waives nothing: renew it or remove it (%s)",
 				w.name(), w.Expiry.Format(time.DateOnly), w.Reason))
 		}
@@ -87,20 +87,21 @@ func (s *Spec) expiredWaivers() (notes []string) {
 	return notes
 }
 
-// warnOfUnneededWaivers adds a note for each waiver that accepts a regression which does not exist.
-func (v *Verdict) warnOfUnneededWaivers(s *Spec) {
+// unneededWaivers returns a warning for each waiver that accepts a regression which does not exist.
+func unneededWaivers(s *Spec, metrics []MetricResult) (notes []string) {
 	for i := range s.Waivers {
 		w := &s.Waivers[i]
-		k := slices.IndexFunc(v.Metrics, func(r MetricResult) bool { return r.Cell == w.Cell && r.Metric == w.Metric })
+		k := slices.IndexFunc(metrics, func(r MetricResult) bool { return r.Cell == w.Cell && r.Metric == w.Metric })
 		switch {
-		case s.hasExpired(w):
+		case w.expiredAt(s.Now):
 		case k < 0:
-			v.Notes = append(v.Notes, fmt.Sprintf("waiver of %s: the gate does not judge this metric: remove the waiver", w.name()))
-		case v.Metrics[k].Unneeded:
-			v.Notes = append(v.Notes,
+			notes = append(notes, fmt.Sprintf("waiver of %s: the gate does not judge this metric: remove the waiver", w.name()))
+		case metrics[k].Unneeded:
+			notes = append(notes,
 				fmt.Sprintf("waiver of %s is not needed, because the metric passes without it: remove the waiver", w.name()))
 		}
 	}
+	return notes
 }
 
 // name identifies the waiver in messages.

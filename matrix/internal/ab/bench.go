@@ -25,7 +25,7 @@ type benchChoice struct {
 }
 
 // chooseBench plans to build base with the measuring code of head, if the sources show that it has changed.
-func (x *Experiment) chooseBench() (err error) {
+func chooseBench(x *Experiment) (err error) {
 	base, head := x.arms[0], x.head()
 	if x.bench.changes, err = head.source.ChangesSince(base.source); x.bench.changes.Bench {
 		base.source.BenchOf = &head.source
@@ -34,7 +34,7 @@ func (x *Experiment) chooseBench() (err error) {
 }
 
 // provideOneBench is provideProgramsPerArm, but turns to --bench head if it does not result in one bench for both sides.
-func (x *Experiment) provideOneBench(root string) (runrecord.Build, error) {
+func provideOneBench(x *Experiment, root string) (runrecord.Build, error) {
 	base, head := x.arms[0], x.head()
 	bench, err := x.provideProgramsPerArm(root)
 	ofBase, ofHead := base.Build.BenchDigest, head.Build.BenchDigest
@@ -48,14 +48,14 @@ func (x *Experiment) provideOneBench(root string) (runrecord.Build, error) {
 	default:
 		return bench, err
 	}
-	if err := x.measureBrokersOnly(); err != nil {
+	if err := measureBrokersOnly(x); err != nil {
 		return bench, err
 	}
 	return x.provideProgramsPerArm(root)
 }
 
 // measureBrokersOnly changes the plan to that of --bench head.
-func (x *Experiment) measureBrokersOnly() error {
+func measureBrokersOnly(x *Experiment) error {
 	x.opts.Bench, x.Session.Bench, x.arms[0].source.BenchOf = gate.BenchHead, new(gate.BenchHead), nil
 	notFelix := func(c workload.Cell) bool { return c.Case.System != workload.SystemFelix }
 	for _, a := range x.arms {

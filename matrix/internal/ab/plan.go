@@ -51,7 +51,7 @@ func Prepare(c *cmd.Console, o *Options) (*Experiment, error) {
 		return nil, err
 	}
 	if x.bench.open {
-		if err := x.chooseBench(); err != nil {
+		if err := chooseBench(x); err != nil {
 			return nil, err
 		}
 	}

@@ -280,7 +280,7 @@ func (x *Experiment) provideBinaries() error {
 	if x.armsShareSource() {
 		bench, err = x.provideSharedPrograms(root)
 	} else {
-		bench, err = x.provideOneBench(root)
+		bench, err = provideOneBench(x, root)
 	}
 	if err != nil {
 		return err

@@ -262,7 +262,7 @@ var packageRules = []packageRule{
 		"internal/workload/grid", "matrix/internal/cmd", "presets"}},
 	{path: "matrix/internal/bisect", floor: mains, imports: []string{
 		"internal/deployment", "internal/cli", "internal/gate", "internal/runrecord", "internal/session/builds", "internal/verdict",
-		"matrix/internal/ab", "matrix/internal/cmd"}},
+		"internal/workload", "matrix/internal/ab", "matrix/internal/cmd"}},
 	{path: "matrix/internal/reproduce", floor: mains, imports: []string{
 		"internal/claim", "internal/cli", "internal/gate", "internal/host", "internal/runrecord", "internal/session",
 		"internal/session/builds", "internal/verdict", "matrix/internal/ab", "matrix/internal/cmd"}},

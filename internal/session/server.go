@@ -120,7 +120,7 @@ func (s *Session) warmUp(k *keptServer, t Trial) error {
 	if c.Load != workload.LoadOpen && c.Load != workload.LoadClosed {
 		c.Load, c.Burst = workload.LoadSaturate, 0
 	}
-	*c = c.Warming()
+	*c = workload.Warming(*c)
 	c.Overload, c.Slow, c.Stall = true, nil, nil
 	cell.Sizes = workload.Sizes{Duration: coldTime, AllowUndersized: true}
 	s.Say(fmt.Sprintf("warming %s up for %v", c.System, coldTime))

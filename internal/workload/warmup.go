@@ -19,7 +19,7 @@ func WarmupText(messages *int64, length time.Duration) string {
 }
 
 // ColdTime returns how long the server of c is slow under its first load, if a trial starts that server itself.
-func (c Case) ColdTime() time.Duration {
+func ColdTime(c Case) time.Duration {
 	if c.Topology == TopologyExternal || c.Topology == TopologyCluster {
 		return 0
 	}
@@ -31,12 +31,12 @@ func (c *Cell) ColdWarmup() time.Duration {
 	if c.Sizes.Warmup != nil || c.Sizes.WarmupTime > 0 {
 		return 0
 	}
-	return c.Case.ColdTime()
+	return ColdTime(c.Case)
 }
 
 // Warming returns the load that warms a cold server up for c. A compiler goes by the number of calls, so a low rate is raised, as
 // far as a small machine carries it. A load that nothing bounds gets that rate too: it would leave gigabytes to drain.
-func (c Case) Warming() Case {
+func Warming(c Case) Case {
 	const messages, deliveries, bytes = 5000, 20_000, 20e6 // a second
 	if c.Load == LoadClosed || c.Load == LoadSaturate {
 		return c

@@ -40,7 +40,7 @@ func TestWarmingLoad(t *testing.T) {
 	} {
 		c, err := tt.c.Resolve()
 		if err == nil {
-			c, err = c.Warming().Resolve()
+			c, err = Warming(c).Resolve()
 		}
 		if err != nil || c.Load != tt.load || c.Rate != tt.rate || c.Ramp != 0 {
 			t.Errorf("%s: error %v; want %v at %v messages/s", c.Key(), err, tt.load, tt.rate)

@@ -119,7 +119,7 @@ func (g *generator) end() {
 func (g *generator) run(ctx context.Context, phase measure.Phase, lim limit) error {
 	var err error
 	if g.coldTime > 0 {
-		err = g.publish(ctx, g.plan.Warming(), limit{maxMessages: unlimited, duration: g.coldTime})
+		err = g.publish(ctx, workload.Warming(*g.plan), limit{maxMessages: unlimited, duration: g.coldTime})
 		g.coldTime = 0
 	}
 	if err == nil {

@@ -40,7 +40,7 @@ func (s *publishers) Warmup(ctx context.Context) (*role.Published, error) {
 // warnIfCold warns if the user's warm-up, which has just ended, gave a cold server less than the automatic one does.
 func (s *publishers) warnIfCold(began time.Time) {
 	c, cold, took := &s.plan.Case, s.plan.Sizes.ColdTime, time.Since(began)
-	tooFew := c.Load == workload.LoadOpen && float64(s.accepted()) < c.Warming().Rate*cold.Seconds()/2
+	tooFew := c.Load == workload.LoadOpen && float64(s.accepted()) < workload.Warming(*c).Rate*cold.Seconds()/2
 	if max(took, s.plan.Sizes.WarmupTime) < cold || tooFew {
 		s.warnings = append(s.warnings, fmt.Sprintf("warm-up: %s has just started, and may still be slow after %d messages in %v: "+
 			"--warmup auto loads it for %v", c.System, s.accepted(), took.Round(time.Millisecond), cold))

@@ -72,7 +72,7 @@ func Resolve(s plan.Spec) (*plan.Plan, error) {
 		return nil, err
 	}
 	if p.Held == nil { // whoever holds a server warms it
-		p.Sizes.ColdTime = p.Case.ColdTime()
+		p.Sizes.ColdTime = workload.ColdTime(p.Case)
 	}
 	t.describe()
 	return p, nil

@@ -130,13 +130,18 @@ func (s *subscribers) dissolveGroups(ctx context.Context) error {
 
 	ctx, cancel = context.WithTimeout(ctx, deleteTimeout)
 	defer cancel()
+	client, err := s.cluster.freshClient(ctx) // an old one keeps dialling a coordinator that has died
+	if err != nil {
+		return err
+	}
+	defer client.Close()
 	var cause error
-	err := await(ctx, func() (bool, error) {
-		answers, err := s.cluster.admin.DeleteGroups(ctx, names...)
+	err = await(ctx, func() (bool, error) {
+		answers, err := kadm.NewClient(client).DeleteGroups(ctx, names...)
 		names = slices.DeleteFunc(names, func(name string) bool {
 			answer, answered := answers[name]
 			if errors.Is(answer.Err, kerr.NonEmptyGroup) {
-				s.expelMembers(ctx, name)
+				expelMembers(ctx, client, name)
 			}
 			gone := answered && (answer.Err == nil || errors.Is(answer.Err, kerr.GroupIDNotFound))
 			if !gone {
@@ -153,12 +158,12 @@ func (s *subscribers) dissolveGroups(ctx context.Context) error {
 }
 
 // expelMembers empties a group. After a fault, it may list members under IDs that their clients have given up.
-func (s *subscribers) expelMembers(ctx context.Context, group string) {
-	described, _ := s.cluster.admin.DescribeGroups(ctx, group) // after any error here, the group is still not empty
+func expelMembers(ctx context.Context, client *kgo.Client, group string) {
+	described, _ := kadm.NewClient(client).DescribeGroups(ctx, group) // after any error here, the group is still not empty
 	request := kmsg.NewPtrLeaveGroupRequest()
 	request.Group = group
 	for _, member := range described[group].Members {
 		request.Members = append(request.Members, kmsg.LeaveGroupRequestMember{MemberID: member.MemberID})
 	}
-	_, _ = request.RequestWith(ctx, s.consumers[0].client)
+	_, _ = request.RequestWith(ctx, client)
 }

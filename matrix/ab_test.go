@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"felix/internal/gate"
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/verdict"
 	"felix/matrix/internal/cmd"
@@ -394,6 +395,7 @@ func TestABCannotJudge(t *testing.T) {
 
 // An arm can be a commit. matrix builds it in a git worktree, which it removes afterwards.
 func TestABBuildsCommits(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=head:slow")
 	gateName := b.gateFile(oneCell)

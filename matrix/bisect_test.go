@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"felix/internal/racetest"
 )
 
 // history makes ten commits, c1 to c10. From c7 on, everything is slow. The broken commits do not build.
@@ -33,6 +35,7 @@ func (r *repo) history(broken ...int) {
 }
 
 func TestBisect(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		name   string
@@ -123,6 +126,7 @@ func TestBisectRefuses(t *testing.T) {
 
 // A commit on a branch from before the good one lacks what the good one made faster. It must not be blamed for that.
 func TestBisectLeavesOlderBranchesOut(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	gateName := b.gateFile(oneCell)
@@ -167,6 +171,7 @@ func TestBisectStopsAtAFullDisk(t *testing.T) {
 
 // A bisection that the user interrupts goes on where it was.
 func TestBisectResumes(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	b := newBench(t, "FAKE_AB=none")
 	gateName := b.gateFile(oneCell)

@@ -191,6 +191,7 @@ echo "::${LEVEL:-warning} annotations"
 `
 
 func TestActionGate(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	o := newOrigin(t, map[string]string{"ci/gate.yml": "strict\n", "ci/changed.yml": "old\n"})
 	temp := t.TempDir()
@@ -298,6 +299,7 @@ mkdir "$BUILD_INTO" && for p; do echo "$p $GOOS" >"$BUILD_INTO/$p"; done`,
 
 // TestActionJudgesPullRequest runs the real programs on a repository whose server is redis-server.
 func TestActionJudgesPullRequest(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	racetest.Slow(t)
 	if _, err := exec.LookPath("redis-server"); err != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"felix/internal/racetest"
 	"felix/internal/runrecord"
 	"felix/internal/servertest"
 	"felix/internal/workload"
@@ -57,6 +58,7 @@ func TestMQTTWithoutSYS(t *testing.T) {
 
 // A count that is older than the run says nothing about the run.
 func TestMQTTWithStaleCount(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	r := mustRunOn(t, systems.StartMosquitto(t, "sys_interval 300", ""), "", workload.Case{System: workload.SystemMQTT})
 	trialtest.MustBeComplete(t, r)
@@ -67,6 +69,7 @@ func TestMQTTWithStaleCount(t *testing.T) {
 
 // The count of a running server includes what it dropped in earlier runs.
 func TestMQTTAsksUsersServer(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	s := systems.StartMosquitto(t, "max_inflight_messages 7\nmax_queued_messages 10", "")
 	slow := workload.Case{System: workload.SystemMQTT, Batch: 50, Acks: workload.AcksPerBatch, SystemSet: map[string]string{"max_inflight_messages": "1"}}
@@ -97,6 +100,7 @@ func TestMQTTAsksUsersServer(t *testing.T) {
 
 // What a server forbids must end the run before it begins, with the server's reason.
 func TestMQTTRefusals(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		name, conf, acl string
@@ -125,6 +129,7 @@ func TestMQTTRefusals(t *testing.T) {
 
 // mosquitto drops nothing while its limit of messages in flight is 0, unless the client sends a Receive Maximum.
 func TestMQTTQueueLimit(t *testing.T) {
+	racetest.Heavy(t)
 	for name, acks := range map[string]workload.Acks{"QoS 0": workload.AcksNone, "QoS 1": workload.AcksPerMessage} {
 		t.Run(name, func(t *testing.T) {
 			drivertest.SlowReader(t, workload.Case{System: workload.SystemMQTT, Acks: acks, SystemSet: map[string]string{"max_queued_messages": "500"}})
@@ -138,6 +143,7 @@ func TestMQTTQueueLimit(t *testing.T) {
 
 // On the MQTT port of nats-server, which speaks only 3.1.1, a run ended with "subscriber 0.0: EOF".
 func TestMQTTFallsBack(t *testing.T) {
+	racetest.Heavy(t)
 	t.Parallel()
 	addr := fmt.Sprintf("127.0.0.1:%d", servertest.FreePort(t))
 	conf := fmt.Sprintf("server_name: one\nauthorization { token: open-sesame }\nmqtt { listen: %q }", addr)

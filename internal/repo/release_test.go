@@ -15,7 +15,10 @@ import (
 	"strings"
 	"testing"
 
+	"gopkg.in/yaml.v3"
+
 	"felix/internal/claim"
+	"felix/internal/deployment"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
 )
@@ -34,6 +37,7 @@ var releases = []struct {
 }{
 	{"741da2b", []string{"record.jsonl", "run/session.json", "aa/ab.json", "aa/noise-floor.yml", "grid.yml", "gate.yml"}},
 	{"08e7ace", []string{"claim.json", "run/calibration.json", "capacity/capacity.json", "bisection/bisect.json"}},
+	{"ee3ae07", []string{"targets/built.yml", "server-gate.yml", "server/ab.json", "stored/records.jsonl"}},
 }
 
 var (
@@ -304,11 +308,22 @@ func TestReleasedDataOpens(t *testing.T) {
 		if err := os.CopyFS(dir, os.DirFS(stored)); err != nil {
 			t.Fatal(err)
 		}
-		var verdict struct{ Gates []struct{ Outcome string } }
-		if err := json.Unmarshal(readFile(t, dir, "aa/verdict.json"), &verdict); err != nil {
-			t.Fatal(err)
+		sameVerdict := func(session string) int {
+			if _, err := os.Stat(filepath.Join(dir, session)); err != nil {
+				return 0
+			}
+			var verdict struct {
+				Outcome string
+				Gates   []struct{ Outcome string } // of matrix aa
+			}
+			if err := json.Unmarshal(readFile(t, dir, session, "verdict.json"), &verdict); err != nil {
+				t.Fatal(err)
+			}
+			if len(verdict.Gates) > 0 {
+				verdict.Outcome = verdict.Gates[0].Outcome
+			}
+			return map[string]int{"pass": 0, "fail": 1, "inconclusive": 3}[verdict.Outcome]
 		}
-		sameVerdict := map[string]int{"pass": 0, "fail": 1, "inconclusive": 3}[verdict.Gates[0].Outcome]
 		type use struct {
 			needs, command, want string
 			code                 int
@@ -318,13 +333,19 @@ func TestReleasedDataOpens(t *testing.T) {
 			{"run", "analysis report run --out report.html", "report.html", 0},
 			{"run", "matrix sessions show run", "2 valid", 0},
 			{"run", "matrix run --resume --session-dir run --dry-run", "payload=1024", 0},
-			{"aa", "analysis gate aa", "n=6", sameVerdict},
+			{"aa", "analysis gate aa", "n=6", sameVerdict("aa")},
 			{"grid.yml", "matrix run --grid grid.yml --dry-run", "payload=1024", 0},
 			{"gate.yml", "matrix aa --gate gate.yml --dry-run", "payload=256", 0},
 			{"aa", "matrix ab --head-set batch=2 --noise-floor aa/noise-floor.yml --dry-run", "pairs", 0},
 			{"presets/gate.yml", "matrix aa --gate presets/gate.yml --dry-run", "pairs", 0},
 			{"claim.json", "matrix reproduce claim.json --dry-run", "payload=256", 0},
 			{"capacity", "analysis report capacity --out capacity.html", "capacity.html", 0},
+			{"server", "analysis gate server", "pairs", sameVerdict("server")},
+			{"server", "analysis report server --out server.html", "server.html", 0},
+			{"server-gate.yml", "matrix aa --gate server-gate.yml --dry-run", "payload=256", 0},
+			{"targets", "matrix run --grid server-grid.yml --target targets/built.yml --dry-run", "system=nats", 0},
+			{"stored", "analysis table --session stored", "backlog", 0},
+			{"stored", "analysis report stored --out stored.html", "stored.html", 0},
 		}
 		for _, file := range yamlFiles(t, filepath.Join(dir, "presets")) {
 			if file != "gate.yml" && file != "publishers.yml" {
@@ -341,4 +362,42 @@ func TestReleasedDataOpens(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Every value in a target file of a release must reach the flags of a trial.
+func TestReleasedTargets(t *testing.T) {
+	files, err := filepath.Glob(filepath.Join(releasesDir, "*", "targets", "*.yml"))
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no target files: %v", err)
+	}
+	for _, file := range files {
+		target, err := deployment.Target{File: file}.Load([]string{"PASSWORD=an-example"})
+		if err != nil {
+			t.Errorf("%s: %v", file, err)
+			continue
+		}
+		var keys map[string]any
+		if err := yaml.Unmarshal(readFile(t, file), &keys); err != nil {
+			t.Fatal(err)
+		}
+		flags := strings.Join(slices.Concat(target.Args(), target.CaseArgs(), []string{target.Build}), " ")
+		var check func(value any)
+		check = func(value any) {
+			switch value := value.(type) {
+			case []any:
+				for _, v := range value {
+					check(v)
+				}
+			case map[string]any:
+				for _, v := range value {
+					check(v)
+				}
+			default:
+				if want := strings.ReplaceAll(fmt.Sprint(value), "${PASSWORD}", "an-example"); !strings.Contains(flags, want) {
+					t.Errorf("%s: %q is not in %s", file, want, flags)
+				}
+			}
+		}
+		check(keys)
+	}
 }

@@ -38,7 +38,9 @@ func (m procTable) end(pid int) {
 	})
 }
 
-func (m procTable) serverOf(listeners ...int) *Family { return serverOf(fstest.MapFS(m), 50, listeners) }
+func (m procTable) serverOf(listeners ...int) *Family {
+	return serverOf(fstest.MapFS(m), 50, listeners)
+}
 
 func TestServerOf(t *testing.T) {
 	m := newProcTable()

@@ -119,7 +119,7 @@ func TestJetStreamPauseLeavesMessagesInTheServer(t *testing.T) {
 			t.Helper()
 			for info := <-stream.ListConsumers(ctx).Info(); info == nil || !is(info); info = <-stream.ListConsumers(ctx).Info() {
 				check(ctx.Err())
-				time.Sleep(5 * time.Millisecond)
+				<-time.After(5 * time.Millisecond) // the server announces no such change
 			}
 		}
 		publishAll(t, js, name, tt.before...)

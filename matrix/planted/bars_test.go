@@ -199,7 +199,10 @@ func burst(ctx context.Context) {
 		for began := time.Now(); time.Since(began) < busy; {
 			continue
 		}
-		time.Sleep(4 * busy)
+		select {
+		case <-time.After(4 * busy):
+		case <-ctx.Done():
+		}
 	}
 }
 

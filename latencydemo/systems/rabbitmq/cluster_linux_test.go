@@ -79,7 +79,8 @@ func (n *node) kill(t *testing.T) {
 
 func eventually(t *testing.T, what string, done func() bool) {
 	t.Helper()
-	for hung := time.Now().Add(3 * time.Minute); !done(); time.Sleep(20 * time.Millisecond) {
+	poll := time.Tick(20 * time.Millisecond)
+	for hung := time.Now().Add(3 * time.Minute); !done(); <-poll {
 		if time.Now().After(hung) {
 			t.Fatalf("waited in vain until %s", what)
 		}

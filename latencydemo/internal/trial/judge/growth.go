@@ -21,7 +21,7 @@ const (
 
 // judgeGrowth invalidates an open loop whose queues kept growing. That is only a warning if the case asks for it, or if the
 // system sheds load, which other rules judge.
-func (j *judgement) judgeGrowth(r *runrecord.Record, m measure.Merged, publishing time.Duration) {
+func judgeGrowth(j *judgement, r *runrecord.Record, m measure.Merged, publishing time.Duration) {
 	if j.Case.Backlog > 0 || j.WasCutShort() { // the first has rules of its own
 		return
 	}

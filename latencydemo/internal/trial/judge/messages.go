@@ -28,7 +28,7 @@ func (j *judgement) recordMeasurements(r *runrecord.Record) *measure.Merged {
 		j.Invalidate("the results of the processes do not fit together: %v", err)
 		return nil
 	}
-	j.judgeRefusals(&merged)
+	judgeRefusals(j, &merged)
 	ledger := afterFinalRead(j, j.ledger(senders, received, j.reportedDrops(receivers)))
 	// A publish that was cut off may or may not have arrived. So the number of expected messages is unknown.
 	cutOffMayHaveArrived := j.WasCutShort() && ledger.Unexpected > 0

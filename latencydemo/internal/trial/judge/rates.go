@@ -215,7 +215,7 @@ func (j *judgement) judgeOpenLoop(r *runrecord.Record, m measure.Merged) {
 		report("generator-bound: half of the messages were published at least %v late, although no queue was full",
 			time.Duration(*medianDelay).Round(time.Microsecond))
 	default:
-		j.judgeGrowth(r, m, publishing)
+		judgeGrowth(j, r, m, publishing)
 	}
 }
 

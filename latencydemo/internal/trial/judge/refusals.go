@@ -14,7 +14,7 @@ import (
 // judgeRefusals invalidates a trial whose load the server has not accepted in full. One message is enough, as for a loss: those
 // that a server turns away are those that would have waited longest. A case that overloads or breaks the system on purpose, or
 // whose policy is to shed load, has them as a result.
-func (j *judgement) judgeRefusals(m *measure.Merged) {
+func judgeRefusals(j *judgement, m *measure.Merged) {
 	c := &j.Case
 	if c.Overload || c.Ramp > 0 || c.Policy != workload.PolicyLossless || j.struck() {
 		return

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -432,17 +433,18 @@ func (s *serverProcess) lastOutput() string {
 }
 
 // crashed reports whether a server that was asked to end has died of a fault of its own: of a signal, which a shell reports as
-// 128 plus its number, or of a panic of Go or Rust. Other exit codes say nothing, since sound servers answer SIGTERM with 1.
+// 128 plus its number, or of a panic of Go or Rust. An exit code alone says nothing, since sound servers answer SIGTERM with 1.
 func (s *serverProcess) crashed() bool {
 	switch how, _ := s.kept.Ending(); strings.TrimPrefix(how, "exit code ") {
 	case "SIGILL", "132", "SIGTRAP", "133", "SIGABRT", "134", "SIGBUS", "135", "SIGFPE", "136", "SIGSEGV", "139":
 		return true
-	case "2", "101":
-		output := string(s.output.Bytes())
-		return strings.Contains(output, "panic") || strings.Contains(output, "fatal error: ")
+	case "0":
+		return false
 	}
-	return false
+	return panicLine.Match(s.output.Bytes()) // of any of its processes
 }
+
+var panicLine = regexp.MustCompile(`(?m)^(panic: |fatal error: |thread '.*panicked at )`)
 
 // leftOver describes what still runs of a server whose command has ended, or returns "". A listener that the command has not
 // started itself, such as a container, is not ours to kill.

@@ -94,7 +94,7 @@ echo "starting with $* $DB_SECRET"
 echo "$2 $3 $DB_SECRET" >>"$PRIVATE/given"
 env | grep -v DB_SECRET >>"$PRIVATE/visible"
 pid=$PPID
-for _ in shell role trial; do
+for _ in shell keeper role trial; do
 	cat /proc/$pid/cmdline >>"$PRIVATE/visible"
 	grep -qa -e --check /proc/$pid/cmdline && checking=yes # a broken server passes the check, so that a session begins
 	pid=$(sed -n 's/^PPid:.//p' /proc/$pid/status)

@@ -96,7 +96,7 @@ func TestReproduceGivesUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, stdout, stderr := failing.call("reproduce", file, "--cooldown", "0", "--build", executable(t), "--session-dir", again)
-	if code != 3 || !strings.Contains(unwrapped(stdout), "no valid trial: shortfall: 7") {
+	if code != 3 || !strings.Contains(unwrapped(stdout), "no valid trial: subscriber 0.0: 7") {
 		t.Errorf("exit code %d, want 3 and the reason:\n%s%s", code, stdout, stderr)
 	}
 	const want = 4 * 2 // the discarded pair and three others

@@ -57,7 +57,7 @@ var brokenHeads = []brokenHead{
 	{name: "last-crash", head: "--fault crash-after-last --every 2", grid: latencyCase, exits: fails, says: "planted: crash"},
 	{name: "exit-crash", head: "--fault crash-at-shutdown --every 2", grid: latencyCase, exits: fails, says: "planted: crash"},
 	{
-		name: "slow-16x", both: "--cost 100us", head: "--slower 16", grid: latencyCase, flags: "--budget 75s",
+		name: "slow-16x", both: "--cost 100us", head: "--slower 16", grid: latencyCase, flags: "--budget 45s",
 		exits: fails, early: true, quick: true,
 	},
 	{name: "slow-small", both: "--cost 341us", head: "--slower 1.26", grid: rateCase, exits: fails},
@@ -65,7 +65,7 @@ var brokenHeads = []brokenHead{
 	{name: "buffer", both: "--cost 341us", head: "--drain 7", grid: rateCase, exits: fails},
 	{name: "worker", both: "--master", head: "--hold 200", grid: latencyCase, exits: fails, says: "RSS"},
 	// Both sides are far slower than the plan expects.
-	{name: "budget", both: "--cost 5ms", grid: latencyCase, flags: "--budget 75s", exits: cannotJudge},
+	{name: "budget", both: "--cost 5ms", grid: latencyCase, flags: "--budget 45s", exits: cannotJudge},
 }
 
 // The quick rows of scripts/task gate:planted. Their defects are far beyond the noise of a busy machine.

@@ -158,7 +158,7 @@ func (x *Experiment) cases() []runrecord.Case {
 }
 
 // checkPlan rejects an experiment that cannot succeed: there are too few pairs ever to detect a
-// regression, the budget ends before the first look, or the directory already holds a session.
+// regression, the budget ends before any verdict, or the directory already holds a session.
 func (x *Experiment) checkPlan() error {
 	if err := x.countTests(); err != nil {
 		return cli.Usagef("choose other cells with --grid or --only, or other metrics in the gate's file", "%w", err)
@@ -169,10 +169,13 @@ func (x *Experiment) checkPlan() error {
 	if err := x.Spec.CheckFeasible(x.tests); err != nil {
 		return cli.Usagef("give the last look more pairs, or use fewer looks or fewer cells", "%w", err)
 	}
-	timeToFirstLook := x.TimeFor(min(x.Spec.Looks[0], x.Pairs))
-	if x.opts.Budget > 0 && timeToFirstLook > x.opts.Budget {
-		return cli.Usagef("give a larger --budget, or select fewer cells with --only",
-			"budget %v is too short: the first look takes about %s", x.opts.Budget, cmd.About(timeToFirstLook))
+	if firstLook := min(x.Spec.Looks[0], x.Pairs); x.opts.Budget > 0 && x.TimeFor(firstLook) > x.opts.Budget {
+		short := fmt.Sprintf("budget %v is too short: the first look takes about %s", x.opts.Budget, cmd.About(x.TimeFor(firstLook)))
+		const grossPairs = 4 // in which a head can fail before that
+		if x.opts.aa || x.TimeFor(grossPairs*x.blockPairs()) > x.opts.Budget {
+			return cli.Usagef("give a larger --budget, or select fewer cells with --only", "%s", short)
+		}
+		x.Logf("%s, so only a gross effect may be found", short)
 	}
 	if x.opts.SessionDir != "" && !x.opts.DryRun {
 		return session.CheckVacant(x.opts.SessionDir)

@@ -34,6 +34,7 @@ func (s *Session) recordOf(t *endedTrial) (*runrecord.Record, error) {
 		r = s.substitute(t, fmt.Sprintf("%s: latencydemo recorded another case: %s", ending, r.Case.Key))
 	case t.failedAfterRecord():
 		failure := "after its record: " + ending
+		r.Interrupted = r.Interrupted || r.Valid && s.stoppedByUser(t) // our own signal is no crash
 		r.Valid = false
 		r.Error = &failure
 		r.Reasons = append(r.Reasons, failure)

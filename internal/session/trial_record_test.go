@@ -1,6 +1,7 @@
 package session
 
 import (
+	"context"
 	"errors"
 	"testing"
 
@@ -24,5 +25,25 @@ func TestFailedTrialKeepsItsCell(t *testing.T) {
 	s.label(r, want)
 	if got, err := s.trialOf(r); err != nil || got.Slot != want.Slot || got.Arm != a {
 		t.Errorf("%+v, %v; want %+v", got, err, want)
+	}
+}
+
+// Ctrl-C may reach a trial between its record and its exit. That once counted as a crash, after which no gate passed.
+func TestOwnSignalIsNoCrash(t *testing.T) {
+	for stopped, want := range map[bool]runrecord.Cause{true: runrecord.CauseInterrupted, false: runrecord.CauseCrash} {
+		a := &Arm{Grid: &grid.Grid{Cells: make([]workload.Cell, 1)}}
+		s := &Session{Session: &runrecord.Session{}, Arms: []*Arm{a}}
+		var stop context.CancelFunc
+		if s.Stop.Soft, stop = context.WithCancel(t.Context()); stopped {
+			stop()
+		}
+		record := &runrecord.Record{Valid: true, Case: runrecord.Case{Key: a.Grid.Cells[0].Case.Key()}}
+		r, err := s.recordOf(&endedTrial{Trial: Trial{Arm: a}, Ending: &Ending{Record: record, ExitCode: -1, Signal: "SIGINT"}})
+		if stop(); err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := r.Why(); got != want {
+			t.Errorf("stopped by the user: %v; cause %q, want %q", stopped, got, want)
+		}
 	}
 }

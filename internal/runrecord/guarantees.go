@@ -41,9 +41,9 @@ const (
 	AckReplicatedSynced = "replicated and synced" // like AckSynced, on at least two servers
 )
 
-// Stores reports whether the server writes messages to a disk or to other servers, or keeps them for later readers.
+// Stores reports whether the server writes messages to a disk or to other servers before it acknowledges them.
 func (p *Promise) Stores() bool {
-	return p != nil && (p.SlowReader == SlowCatchUp || slices.Contains([]string{AckStored, AckSynced, AckReplicated, AckReplicatedSynced}, p.Ack))
+	return p != nil && slices.Contains([]string{AckStored, AckSynced, AckReplicated, AckReplicatedSynced}, p.Ack)
 }
 
 // Values of Promise.SlowReader.

@@ -39,7 +39,8 @@ func CanTakeTurns(ctx context.Context, cell int, arms ...*Arm) bool {
 			return false
 		}
 		// Turns by the clock cannot prove that a disk or a replica does not catch up in the other's turn.
-		if !inSlices(&a.Grid.Cells[cell]) && cell < len(a.Plans) && a.Plans[cell].Promise.Stores() {
+		stores := a.Grid.Cells[cell].Case.System.Traits().Stores || cell < len(a.Plans) && a.Plans[cell].Promise.Stores()
+		if stores && !inSlices(&a.Grid.Cells[cell]) {
 			return false
 		}
 		if !a.Knows(ctx, turnFlag, "1/2") || inSlices(&a.Grid.Cells[cell]) && !a.Knows(ctx, slicesFlag, "--version") {

@@ -79,7 +79,8 @@ func TestBrokenHeads(t *testing.T) {
 	for _, b := range brokenHeads {
 		if b.quick {
 			// On a busy machine, a budget or the time in which a fault must come again would end too soon.
-			b.flags, b.head = "", b.head+" --every 1"
+			// And the loops that keep the CPUs awake would wait long for their turn to end.
+			b.flags, b.head = "--base-set awake=off --head-set awake=off", b.head+" --every 1"
 			t.Run(b.name, func(t *testing.T) { b.check(t, *p, b.name) })
 		}
 	}

@@ -42,7 +42,7 @@ var causeSigns = []causeSign{
 	sign(CauseNoStart, `did not start|before clients could connect|no client could connect to the server`),
 	sign(CauseNoStart, `(?s)^no result: attempt [^\n]*exit code 2: .*\n[^\n]*hint: `), // latencydemo has refused the server
 	sign(CauseCrash, `^the [^:]* ended: |server was lost|broker died|failed while stopping`),
-	sign(CauseHang, `^(stalled|not-recovered):|it hangs|killed at the timeout|did not end within`),
+	sign(CauseHang, `(^|: )stalled:|^not-recovered:|it hangs|killed at the timeout|did not end within`),
 	sign(CauseCrash, `^(no result|after its record):`),
 	sign(CauseCorrupt, `corrupt messages|messages of another run or stream`),
 	sign(CauseDoubled, `duplicate messages|late or duplicate`),
@@ -136,6 +136,9 @@ func (r *Record) LastOutput() string {
 		}
 	}
 	_, printed, _ := strings.Cut(optional.OrZero(r.Error), "\n")
+	if _, ofServer, found := strings.Cut(printed, "output of the server:\n"); found {
+		printed, _, _ = strings.Cut(ofServer, "\nlatencydemo: ")
+	}
 	return printed
 }
 

@@ -30,6 +30,7 @@ func TestWhy(t *testing.T) {
 			"no result: attempt 1 of 1: exit code 2\nlatencydemo: the server ended before clients could connect: exit code 1"},
 		{runrecord.CauseHang, []string{"stalled: nothing could be published for 5s", lost}, ""},
 		{runrecord.CauseHang, []string{"no result: killed at the timeout of 2m0s (SIGKILL)"}, ""},
+		{runrecord.CauseHang, []string{"publishing failed: publisher 0: stalled: a subscriber of stream 0 received nothing for 5s"}, ""},
 		{runrecord.CauseCutOff, []string{"subscriber 0.0 ended: EOF", lost}, ""},
 		{runrecord.CauseBehind, []string{"rate-not-achieved: only 5 of 9 messages/s were published"}, ""},
 		{runrecord.CauseUnexplained, nil, ""},
@@ -55,5 +56,19 @@ func TestWhy(t *testing.T) {
 	}
 	if got := (&runrecord.Record{Reasons: []string{lost}}).ReasonKinds(); !slices.Equal(got, []string{"lost messages"}) {
 		t.Errorf("kinds %q, want what happened in place of the subscriber's name", got)
+	}
+}
+
+func TestLastOutput(t *testing.T) {
+	const want = "listening\nno such file"
+	for _, r := range []runrecord.Record{
+		{ServerOutput: want},
+		{Warnings: []string{runrecord.LastLinesWarning + "listening | no such file"}},
+		{Error: new("no result: exit code 3\n" + want)},
+		{Error: new("no result: exit code 2\noutput of the server:\n" + want + "\nlatencydemo: the server ended\nlatencydemo: hint: look")},
+	} {
+		if got := r.LastOutput(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }

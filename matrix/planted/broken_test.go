@@ -61,7 +61,8 @@ var brokenHeads = []brokenHead{
 		exits: fails, early: true, quick: true,
 	},
 	{name: "slow-small", both: "--cost 341us", head: "--slower 1.26", grid: rateCase, exits: fails},
-	{name: "slow-start", both: "--cost 50us", head: "--slower 10 --every 10", grid: latencyCase, exits: doesNotPass},
+	// The cost is half of the latency, so the latency grows tenfold.
+	{name: "slow-start", both: "--cost 100us", head: "--slower 20 --every 10", grid: latencyCase, exits: doesNotPass, says: "times worse"},
 	{name: "buffer", both: "--cost 341us", head: "--drain 7", grid: rateCase, exits: fails},
 	{name: "worker", both: "--master", head: "--hold 200", grid: latencyCase, exits: fails, says: "RSS"},
 	// Both sides are far slower than the plan expects.

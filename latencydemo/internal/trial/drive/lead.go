@@ -376,9 +376,9 @@ func (l *lead) result() *runrecord.Lead {
 	phaseNs := float64(max(1, l.openTime()-n.began))
 	waitShare := float64(n.waitedNs) / phaseNs
 	// A system without backpressure makes the publishers wait at any lead. The lead is too small only if they wait
-	// while the queues are empty, or if a larger one has raised the rate.
+	// while the queues are empty, if a larger one has raised the rate, or if the path waits for more.
 	const minWaitShare = 0.25
-	bound := l.searcher != nil && float64(l.searcher.boundNs) > minWaitShare*phaseNs
+	bound := l.searcher != nil && float64(max(l.searcher.boundNs, l.searcher.heldNs)) > minWaitShare*phaseNs
 	return &runrecord.Lead{
 		MeanBytes:   int64(n.limitSum / float64(n.batches)),
 		PeakBytes:   n.peak,

@@ -23,6 +23,7 @@ type leadSearch struct {
 	// Times in this phase, in ns.
 	doubtNs int64 // of the rounds that the next step will decide about
 	boundNs int64 // in which the limit did bound the rate
+	heldNs  int64 // in which the publishers waited while the path held all that was in flight, and then passed it at once
 }
 
 // searchRound sums up the batches that were sent and passed since a moment.
@@ -41,7 +42,7 @@ const minSearchRound = 100 * time.Millisecond
 
 // begin starts a phase.
 func (s *leadSearch) begin(now, open int64) {
-	s.round, s.doubtNs, s.boundNs = searchRound{began: now, beganOpen: open, lastAt: now}, 0, 0
+	s.round, s.doubtNs, s.boundNs, s.heldNs = searchRound{began: now, beganOpen: open, lastAt: now}, 0, 0, 0
 }
 
 // search takes a batch that was passed at the time now.
@@ -72,6 +73,9 @@ func (s *leadSearch) endRound(l *leadLimit, tookNs int64) {
 	waited := 2*r.awaited > r.batches
 	unexplained := l.bytes <= max(l.least, l.floor) || 4*rate*l.horizon().Seconds() < float64(l.bytes)
 	shrinking := 4*l.bytes < 3*r.limit
+	if delay := r.delay / time.Duration(r.batches); waited && 4*r.silence > 3*delay && delay > 4*l.horizon() {
+		s.heldNs += tookNs
+	}
 	s.rounds++
 	switch {
 	case s.trying && rate >= s.need:

@@ -20,9 +20,10 @@ type Slices struct {
 	ClientsRestCPUNs *int64 `json:"clients_rest_cpu_ns"`
 
 	// The warm-up ran without a rest, and so did the LongNs after it, in which the rate was LongRateShare of that in the
-	// slices. Both are 0 in older records.
+	// slices. LongBusyShare compares the CPU time per second of server and clients in the same way. They are 0 if unknown.
 	LongNs        int64   `json:"long_ns,omitempty"`
 	LongRateShare float64 `json:"long_rate_share,omitempty"`
+	LongBusyShare float64 `json:"long_busy_share,omitempty"`
 }
 
 // AtLongSliceRate returns a copy of r whose delivered rates are those of its long slice, which it must have.

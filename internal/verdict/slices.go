@@ -11,7 +11,8 @@ import (
 
 // A server gains from the other side's slices if a buffer or a disk drains meanwhile, and that needs no CPU. So each trial also
 // runs one long slice, in which nothing can be put off. One such rate is as noisy as a trial alone, so the evidence is that of
-// all pairs of a case.
+// all pairs of a case. A path that waits for its buffer also uses less CPU time per second, which a slower machine does not
+// cause. That is the quieter evidence.
 
 const (
 	// sliceTolerance is by how much slices may shift the ratio of two sides before that counts against them.
@@ -28,14 +29,29 @@ const (
 // that in the long one.
 type SliceEvidence struct {
 	base, head, shifts []float64
+	busyShifts         []float64 // like shifts, but of the CPU time per second; of the pairs in which that is known
+	suspects           int
 }
 
 // Add adds a pair, if both trials are valid and have a long slice.
 func (e *SliceEvidence) Add(base, head *runrecord.Record) {
-	if hasLongSlice(base) && hasLongSlice(head) {
-		b, h := -math.Log(base.Slices.LongRateShare), -math.Log(head.Slices.LongRateShare)
-		e.base, e.head, e.shifts = append(e.base, b), append(e.head, h), append(e.shifts, h-b)
+	if !hasLongSlice(base) || !hasLongSlice(head) {
+		return
 	}
+	b, h := -math.Log(base.Slices.LongRateShare), -math.Log(head.Slices.LongRateShare)
+	e.base, e.head, e.shifts = append(e.base, b), append(e.head, h), append(e.shifts, h-b)
+	suspect := looksUnfair(b, h)
+	if base.Slices.LongBusyShare > 0 && head.Slices.LongBusyShare > 0 {
+		b, h = -math.Log(base.Slices.LongBusyShare), -math.Log(head.Slices.LongBusyShare)
+		e.busyShifts, suspect = append(e.busyShifts, h-b), suspect && looksUnfair(b, h)
+	}
+	if suspect {
+		e.suspects++
+	}
+}
+
+func looksUnfair(baseGain, headGain float64) bool {
+	return max(math.Abs(headGain-baseGain), baseGain, headGain) > math.Log1p(maxSliceShift)
 }
 
 func hasLongSlice(r *runrecord.Record) bool {
@@ -63,20 +79,16 @@ func (e *SliceEvidence) Unfair(base, head string) string {
 }
 
 // Suspect reports whether at least half of the pairs look unfair, which includes the case that there are none.
-func (e *SliceEvidence) Suspect() bool {
-	suspects := 0
-	for i, shift := range e.shifts {
-		if max(math.Abs(shift), e.base[i], e.head[i]) > math.Log1p(maxSliceShift) {
-			suspects++
-		}
-	}
-	return 2*suspects >= len(e.shifts)
-}
+func (e *SliceEvidence) Suspect() bool { return 2*e.suspects >= len(e.shifts) }
 
-// proven reports whether two one-sided tests exclude a shift of maxSliceShift.
+// proven reports whether two one-sided tests exclude a shift of maxSliceShift in the rates, or in the CPU time per second. The
+// second misses a server that spins while it waits, so the rates must at least agree with it.
 func (e *SliceEvidence) proven() bool {
 	limit := math.Log1p(maxSliceShift)
-	return max(stat.SignedRank(e.shifts, limit).Less, stat.SignedRank(e.shifts, -limit).Greater) <= proofLevel
+	excludes := func(shifts []float64) bool {
+		return max(stat.SignedRank(shifts, limit).Less, stat.SignedRank(shifts, -limit).Greater) <= proofLevel
+	}
+	return excludes(e.shifts) || len(e.busyShifts) > 0 && excludes(e.busyShifts) && math.Abs(stat.Median(e.shifts)) < limit
 }
 
 // WithFairRates returns valid, which are some of all pairs of a case. Unless their short slices have proved fair, the pairs get

@@ -79,3 +79,32 @@ func TestSliceProofSimulated(t *testing.T) {
 			gates, lostSlices, soundPasses, bufferPasses)
 	}
 }
+
+// The machine's speed differs by 25 % between the long slices of a pair. That changes their rates, but not how busy they are.
+func TestBusyPathProvesSlicesOnANoisyMachine(t *testing.T) {
+	const gates = 200
+	rng := rand.New(rand.NewPCG(5, 6))
+	for _, tt := range []struct {
+		name        string
+		rate, busy  float64 // that head keeps without a rest
+		least, most int     // passes
+	}{
+		{"sound", 1, 1, gates * 95 / 100, gates},
+		{"waits for a buffer", 7. / 12, 7. / 12, 0, 0},
+		{"spins for a buffer", 7. / 12, 1, 0, 0},
+	} {
+		passes := 0
+		for range gates {
+			g := shifted(30, 0, throughputCase).inSlices(1, tt.rate, 0.25, 31, rng)
+			for _, p := range g.cells[0].Pairs {
+				p.Base.Slices.LongBusyShare, p.Head.Slices.LongBusyShare = 1, tt.busy*math.Exp(0.1*rng.NormFloat64())
+			}
+			if verdict.Gate(verdict.Spec{}, g.cells).Outcome == verdict.Pass {
+				passes++
+			}
+		}
+		if passes < tt.least || passes > tt.most {
+			t.Errorf("%s: %d of %d gates pass, want %d to %d", tt.name, passes, gates, tt.least, tt.most)
+		}
+	}
+}

@@ -37,6 +37,7 @@ type Slicer struct {
 	resting  atomic.Bool
 	result   runrecord.Slices
 	longRate float64 // bytes/s
+	longCPU  cpuMeter
 }
 
 // Attach makes the publishers run in the slices of z. Call it before the warm-up.
@@ -110,21 +111,36 @@ func (z *Slicer) longSlice(ctx context.Context) error {
 			warm = z.pubs.isWarm(auto, workload.SlicedWarmupFactor*own)
 		}
 	}
+	z.longCPU = cpuMeter{clock: z.wholePath}
+	z.longCPU.start()
 	before := lead.passedBytes()
 	took, _, err := z.finishSlice(ctx, workload.LongSlice(sizes.Duration, z.Turns.Thorough()))
+	z.longCPU.stop()
 	z.result.LongNs, z.longRate = int64(took), float64(lead.passedBytes()-before)/took.Seconds()
 	return err
+}
+
+// wholePath is the CPUClock of the server and its clients together.
+func (z *Slicer) wholePath() (ns int64, ok bool) {
+	server, serverOK := z.Server()
+	clients, clientsOK := z.Clients()
+	return server + clients, serverOK && clientsOK
 }
 
 // measure runs the slices that count. Each trial has equally many, and each slice is whole.
 func (z *Slicer) measure(ctx context.Context) error {
 	r := &z.result
-	server, clients := cpuMeter{clock: z.Server}, cpuMeter{clock: z.Clients}
+	server, clients, all := cpuMeter{clock: z.Server}, cpuMeter{clock: z.Clients}, cpuMeter{clock: z.wholePath}
+	all.start()
 	before := z.pubs.lead.passedBytes()
 	defer func() {
 		r.ServerRestCPUNs, r.ClientsRestCPUNs = server.total(), clients.total()
 		if bytes := z.pubs.lead.passedBytes() - before; bytes > 0 {
 			r.LongRateShare = z.longRate * time.Duration(r.OwnNs).Seconds() / float64(bytes)
+		}
+		all.stop()
+		if own := all.ns - server.ns - clients.ns; own > 0 && r.LongNs > 0 && !all.unknown && !z.longCPU.unknown {
+			r.LongBusyShare = float64(z.longCPU.ns) / float64(r.LongNs) * float64(r.OwnNs) / float64(own)
 		}
 	}()
 	for range workload.Slices(z.pubs.plan.Sizes.Duration) {

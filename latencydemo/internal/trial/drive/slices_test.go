@@ -46,7 +46,12 @@ func (a *slicedArm) inFlight() int64 {
 func (a *slicedArm) run(ctx context.Context, pubs *publishers, seat *baton.Seat) {
 	defer seat.Leave()
 	server := func() (int64, bool) { return int64(a.restCPU * float64(time.Since(a.began))), !math.IsNaN(a.restCPU) }
-	pubs.Attach(&Slicer{Turns: seat, Server: server, Clients: func() (int64, bool) { return 0, true }})
+	clients := func() (int64, bool) { // 1 ns for each byte
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		return a.delivered[0], true
+	}
+	pubs.Attach(&Slicer{Turns: seat, Server: server, Clients: clients})
 	time.Sleep(a.starts)
 	if _, a.err = pubs.Warmup(ctx); a.err != nil {
 		return
@@ -210,6 +215,8 @@ func TestLongSliceFillsABuffer(t *testing.T) {
 		wantNear(t, "head/base in short slices", head.rate()/base.rate(), 1, 0.02)
 		wantNear(t, "long slice of base", base.slices.LongRateShare, 1, 0.02)
 		wantNear(t, "long slice of head", head.slices.LongRateShare, tt.want, 0.03)
+		wantNear(t, "CPU time in the long slice of base", base.slices.LongBusyShare, 1, 0.02)
+		wantNear(t, "CPU time in the long slice of head", head.slices.LongBusyShare, tt.want, 0.03)
 	}
 }
 

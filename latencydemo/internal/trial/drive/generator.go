@@ -57,6 +57,7 @@ type generator struct {
 
 // currentBatch is the batch being passed to the client. The client calls write for the payloads once it has room for them.
 type currentBatch struct {
+	lane     int // index in generator.streams
 	stream   int
 	intended int64 // when the batch was due
 	sent     int64 // when the generator passed the batch to the client
@@ -250,7 +251,7 @@ func (g *generator) publishBatch(ctx context.Context, state *publishState, inten
 	if g.lead != nil {
 		g.lead.sending(admitted, lane, int(messages), shape.mean, sent)
 	}
-	g.current = currentBatch{stream: g.streams[lane], intended: intended, sent: sent, filler: shape.filler}
+	g.current = currentBatch{lane: lane, stream: g.streams[lane], intended: intended, sent: sent, filler: shape.filler}
 	if state.schedule == nil {
 		g.current.intended = sent
 	}
@@ -292,7 +293,7 @@ func (g *generator) send(ctx context.Context, sizes []int, acks workload.Acks) e
 	if took := now - b.sent; took > blockedThresholdNs {
 		g.blocked += took
 	}
-	g.pending.push(pendingPublish{ack: ack, batch: b.stamped, wantsAck: acks != workload.AcksNone})
+	g.pending.push(pendingPublish{ack: ack, batch: b.stamped, lane: b.lane, wantsAck: acks != workload.AcksNone})
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package drive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -203,6 +204,24 @@ func (c *leadClient) sending(a admission, index, messages, messageBytes int, now
 	ln.sent += uint64(messages)
 	ln.batches = append(ln.batches,
 		flight{end: ln.sent, messages: int64(messages), messageBytes: int64(messageBytes), sentAt: now, passedAtSend: c.passed})
+}
+
+// refused frees the bytes of a batch of the publisher's lane number index, for which no subscriber need report. Otherwise a
+// server that refuses everything would seem to hang.
+func (c *leadClient) refused(index int, b measure.Batch) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	ln := &c.lanes[c.first+index]
+	i, found := slices.BinarySearchFunc(ln.batches, b.FirstSeq+uint64(b.Count), func(f flight, end uint64) int {
+		return cmp.Compare(f.end, end)
+	})
+	if !found || b.Phase != c.phase {
+		return
+	}
+	f := &ln.batches[i]
+	c.ahead -= min(f.messages, int64(f.end-ln.passed)) * f.messageBytes
+	f.messageBytes, c.silence, c.probeAt = 0, 0, 0
+	c.admitWaiting()
 }
 
 // retire notes that the publisher has ended its phase, so that it cannot send probes.

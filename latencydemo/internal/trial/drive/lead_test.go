@@ -3,6 +3,7 @@ package drive
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +26,7 @@ type pipe struct {
 	rate     func(at time.Duration) float64 // bytes/s
 	delay    time.Duration
 	lose     func(at time.Duration, stream int) bool                      // nil = nothing is lost
+	lostAck  driver.Ack                                                   // the answer to a lost batch; nil = it is accepted
 	readAt   func(at time.Duration, stream, subscriber int) time.Duration // when what arrives at a time is read; nil = at once
 	capacity int64                                                        // MaxBacklog of its driver
 
@@ -60,7 +62,7 @@ func (p *pipe) PublishFunc(_ context.Context, stream int, sizes []int, fill func
 	defer p.mu.Unlock()
 	now := time.Since(p.began)
 	if p.lose != nil && p.lose(now, stream) {
-		return driver.Accepted, nil
+		return cmp.Or(p.lostAck, driver.Accepted), nil
 	}
 	p.busyUntil = max(p.busyUntil, now) + time.Duration(float64(b.bytes)/p.rate(now)*1e9)
 	b.due = p.busyUntil + p.delay
@@ -233,6 +235,23 @@ func TestLostMessagesDoNotStopTheLoad(t *testing.T) {
 		if got, _, err := p.saturate(t, tt.c, plan.Sizes{Duration: 3 * time.Second}); err != nil || got < tt.share*rate {
 			t.Errorf("%s: %.0f bytes/s, error %v; want at least %.0f", tt.name, got, err, tt.share*rate)
 		}
+	}
+}
+
+type refusal struct{}
+
+func (refusal) At() time.Time { return time.Now() }
+func (refusal) Wait(context.Context) error {
+	return &driver.PublishError{Cause: "full", Refused: true, Err: errors.New("full")}
+}
+
+// A server that refuses everything from some time on has answered, so the run must not end as if it hung.
+func TestRefusalsAreNoStall(t *testing.T) {
+	batches := 0
+	p := &pipe{rate: steady(1e6), delay: time.Millisecond, lostAck: refusal{}}
+	p.lose = func(time.Duration, int) bool { batches++; return batches > 100 }
+	if _, _, err := p.saturate(t, workload.Case{Payload: 1000, Batch: 4, Streams: 2}, plan.Sizes{Total: 8000}); err != nil || batches != 2000 {
+		t.Errorf("%d batches, error %v; want all 2000", batches, err)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 type pendingPublish struct {
 	ack      driver.Ack
 	batch    measure.Batch
+	lane     int  // index in generator.streams
 	wantsAck bool // false if the publish did not ask the broker for an ack
 }
 
@@ -39,6 +40,9 @@ func (g *generator) settleOldest(ctx context.Context) bool {
 			g.sender.Refused(oldest.batch, failed.Cause)
 			if failed.Partly {
 				g.sender.MayArrive(oldest.batch)
+			}
+			if g.lead != nil {
+				g.lead.refused(oldest.lane, oldest.batch)
 			}
 			return true
 		}

@@ -1,9 +1,11 @@
 package systems
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -15,15 +17,16 @@ import (
 func (jetStream) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server, r driver.Reading) error {
 	subject := s.Streams[r.Stream]
 	err := askJetStream(ctx, s, func(ctx context.Context, js jetstream.JetStream) error {
-		stream, err := streamStoring(ctx, js, subject)
-		if errors.Is(err, jetstream.ErrStreamNotFound) {
-			return nil
-		} else if err != nil {
+		stream, err := awaitStream(ctx, js, subject)
+		if stream == nil {
 			return err
 		}
 		info := stream.CachedInfo()
 		if info.Config.Retention == jetstream.InterestPolicy {
 			return fmt.Errorf("%w: the stream has deleted the messages with their consumers", driver.ErrUnknown)
+		}
+		if info.Cluster != nil && len(info.Cluster.Replicas) > 0 && info.Cluster.Leader == "" { // a replica has answered
+			return fmt.Errorf("stream %s has no leader", info.Config.Name)
 		}
 		info.Config.AllowDirect = false // then the library asks the leader, and no replica that may lag
 		last, err := stream.GetLastMsgForSubject(ctx, subject)
@@ -31,8 +34,12 @@ func (jetStream) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server
 		if r.From != nil {
 			first = uint64(r.From[0])
 		}
+		var purged error
+		if info.State.FirstSeq > first && !streamsDiscard(t) {
+			purged = fmt.Errorf("%w: somebody has deleted the start of stream %s", driver.ErrUnknown, info.Config.Name)
+		}
 		if errors.Is(err, jetstream.ErrMsgNotFound) || err == nil && last.Sequence < first {
-			return nil
+			return purged
 		} else if err != nil {
 			return err
 		}
@@ -46,12 +53,32 @@ func (jetStream) ReadBack(ctx context.Context, t *driver.Trial, s *driver.Server
 		if own := consumer.CachedInfo(); own != nil {
 			_ = stream.DeleteConsumer(ctx, own.Name) // if that fails, the server deletes it after 5 minutes
 		}
-		return err
+		return cmp.Or(err, purged)
 	})
 	if errors.Is(err, nats.ErrPermissionViolation) {
 		return fmt.Errorf("%w: %w", driver.ErrUnknown, err)
 	}
 	return err
+}
+
+// awaitStream is streamStoring, but returns nil for a stream that is gone. A node of a cluster that has just started may not
+// know a stream yet.
+func awaitStream(ctx context.Context, js jetstream.JetStream, subject string) (jetstream.Stream, error) {
+	const metadataLag = 3 * time.Second
+	for began := time.Now(); ; {
+		stream, err := streamStoring(ctx, js, subject)
+		if !errors.Is(err, jetstream.ErrStreamNotFound) {
+			return stream, err
+		}
+		if js.Conn().ConnectedClusterName() == "" || time.Since(began) > metadataLag {
+			return nil, nil
+		}
+		select {
+		case <-time.After(metadataLag / 10):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
 }
 
 // readUpTo passes messages to found until it has passed the one with the stream sequence last.

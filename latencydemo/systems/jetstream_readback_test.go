@@ -63,6 +63,15 @@ func TestJetStreamFinalRead(t *testing.T) {
 	want(nil, "a", "b")
 	s.wantStreams("ORDERS: 4 messages, 0 consumers")
 
+	stream, err := js.Stream(t.Context(), "ORDERS")
+	if err == nil {
+		err = stream.Purge(t.Context(), jetstream.WithPurgeSequence(3))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	want(driver.ErrUnknown, "b") // the server has not lost "a"
+
 	if err := js.DeleteStream(t.Context(), "ORDERS"); err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/session/design"
@@ -157,6 +158,7 @@ func (s *capacitySearch) resolveWorkload(rate float64) (*plan.Plan, error) {
 // runTrials runs trials until the rate is found, the budget is spent or the user interrupts.
 func (s *capacitySearch) runTrials() error {
 	s.say("session " + s.session.Dir)
+	s.say(fmt.Sprintf("the search takes up to %s (--budget)", phrase.About(s.budget)))
 	s.began = time.Now()
 	beginBudget := sync.OnceFunc(func() { s.began = time.Now() }) // once a kept server is warm
 	s.session.Started = func(session.Trial) { beginBudget() }

@@ -122,6 +122,9 @@ func signOf(reason string) (index int) {
 	return index
 }
 
+// CrashAtEnd begins the reason for a server that has crashed after its last message.
+const CrashAtEnd = "the server failed while stopping: "
+
 // LastLinesWarning begins the warning that holds the end of the output of a server that has ended by itself.
 const LastLinesWarning = "the last lines that the server printed: "
 

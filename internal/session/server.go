@@ -139,6 +139,19 @@ func (s *Session) warmUp(k *keptServer, t Trial) error {
 	return nil
 }
 
+// endBlock stops the server of t if t was its last trial, so that a crash at its end counts against t, before a verdict.
+func (s *Session) endBlock(t *endedTrial) error {
+	k := s.kept[t.Arm]
+	if k == nil || !t.EndsBlock || s.OneServer {
+		return nil
+	}
+	err := k.stop(s.Stop)
+	if last := lastErrorLine(k.output()); t.BrokerFailure == "" && strings.HasPrefix(last, runrecord.CrashAtEnd) {
+		t.BrokerFailure, t.Output = last, append(t.Output, k.output()...)
+	}
+	return err
+}
+
 func (s *Session) stopServers() {
 	for _, k := range s.kept {
 		s.FailOn(k.stop(s.Stop))

@@ -95,6 +95,8 @@ type Trial struct {
 	Pair     int // in a comparison, the 0-based round (one trial per arm); Slot.Trial is Pair + 1
 	Block    int // with KeepServer, consecutive trials of a cell share their server if Block is equal
 
+	EndsBlock bool // no later trial of the comparison needs the server of this one
+
 	Others []Trial // trials that run concurrently with this trial and take turns publishing
 }
 

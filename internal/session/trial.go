@@ -46,6 +46,7 @@ func (s *Session) runAndRecord(t Trial) error {
 	}
 	var leftRunning error
 	for i := range trials {
+		leftRunning = cmp.Or(leftRunning, s.endBlock(&trials[i]))
 		if err := s.save(&trials[i], speed, len(trials)); err != nil {
 			return err
 		}

@@ -57,6 +57,10 @@ var brokenHeads = []brokenHead{
 	{name: "last-crash", head: "--fault crash-after-last --every 2", grid: latencyCase, exits: fails, says: "planted: crash"},
 	{name: "exit-crash", head: "--fault crash-at-shutdown --every 2", grid: latencyCase, exits: fails, says: "planted: crash"},
 	{
+		name: "kept-crash", head: "--fault crash-at-shutdown --every 2", grid: latencyCase, flags: "--keep-server 2",
+		exits: fails, says: "planted: crash", quick: true,
+	},
+	{
 		name: "slow-16x", both: "--cost 100us", head: "--slower 16", grid: latencyCase, flags: "--budget 45s",
 		exits: fails, early: true, quick: true,
 	},
@@ -81,7 +85,7 @@ func TestBrokenHeads(t *testing.T) {
 		if b.quick {
 			// On a busy machine, a budget or the time in which a fault must come again would end too soon.
 			// And the loops that keep the CPUs awake would wait long for their turn to end.
-			b.flags, b.head = "--base-set awake=off --head-set awake=off", b.head+" --every 1"
+			b.flags, b.head = strings.TrimPrefix(b.flags, "--budget 45s")+" --base-set awake=off --head-set awake=off", b.head+" --every 1"
 			t.Run(b.name, func(t *testing.T) { b.check(t, *p, b.name) })
 		}
 	}

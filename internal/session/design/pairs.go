@@ -141,6 +141,8 @@ func (p *Pairs) nextInCell(cell int) (t session.Trial, found bool) {
 			Attempts: 1,
 			Pair:     pair,
 			Block:    blockOf(pair, p.PerBlock),
+
+			EndsBlock: pair == p.lastPair(),
 		})
 	}
 	t = left[0]

@@ -160,7 +160,7 @@ func (t *trial) tearDown(ctx context.Context) {
 		t.Results.Counters = r.Server
 	}
 	if r := t.Results.Broker; r != nil && r.Crash != "" && !t.WasCutShort() {
-		t.Invalidate("the server failed while stopping: %s", r.Crash)
+		t.Invalidate("%s%s", runrecord.CrashAtEnd, r.Crash)
 	}
 	t.Results.Link = t.stopSide("link", t.link)
 	if t.ranks != nil {

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"felix/internal/cli"
+	"felix/internal/runrecord"
 	"felix/internal/subprocess"
 	"felix/internal/wire"
 	"felix/latencydemo/internal/trial/plan"
@@ -57,6 +58,10 @@ func Hold(ctx context.Context, p *plan.Plan, stdout io.Writer) error {
 	stopCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), role.CloseTimeout)
 	defer cancel()
 	r, stopErr := server.Stop(stopCtx)
+	if err == nil && r.Crash != "" {
+		server.printOutput()
+		err = errors.New(runrecord.CrashAtEnd + r.Crash)
+	}
 	return cmp.Or(subprocess.LeftRunningError(r.Warn...), err, stopErr)
 }
 

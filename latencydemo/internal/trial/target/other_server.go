@@ -353,9 +353,13 @@ func (s *serverProcess) waitUntilReady(ctx context.Context) error {
 	}
 }
 
+func (s *serverProcess) printOutput() {
+	fmt.Fprintf(os.Stderr, "output of the server:\n%s\n", strings.Join(s.lastLines(), "\n"))
+}
+
 // startFailed prints the last lines of the server's output, and returns text as a usage error.
 func (s *serverProcess) startFailed(text string) error {
-	fmt.Fprintf(os.Stderr, "output of the server:\n%s\n", strings.Join(s.lastLines(), "\n"))
+	s.printOutput()
 	const hint = "see what the server printed; it must listen on 127.0.0.1 at the port that it is given"
 	return cli.Usagef(hint, "%s", text)
 }

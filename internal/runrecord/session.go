@@ -51,6 +51,12 @@ type Session struct {
 	StartedAt time.Time   `json:"started_at"`
 	EndedAt   *time.Time  `json:"ended_at"` // null while the session runs, after a kill, and always for kind single
 
+	// Label is the name that the user has given to the session.
+	Label string `json:"label,omitempty"`
+	// Server is the commit of the server under test; in a comparison, that of the last arm. It is missing if it is unknown,
+	// as for a server that runs already.
+	Server *Revision `json:"server,omitempty"`
+
 	// What the session plans to measure.
 	Grid   *SessionGrid `json:"grid"`   // null for kinds capacity and single
 	Trials *int         `json:"trials"` // planned number of trials per workload; null without a plan
@@ -77,6 +83,14 @@ type Session struct {
 
 	// Dir is the session's directory. It is not stored in the file.
 	Dir string `json:"-"`
+}
+
+// Revision is a commit of a git repository.
+type Revision struct {
+	Commit  string    `json:"commit"`
+	Subject string    `json:"subject"`
+	Date    time.Time `json:"date"`  // the committer's date
+	Dirty   bool      `json:"dirty"` // the working tree had uncommitted changes
 }
 
 // MaxTrials limits the trials or pairs that a session plans for one cell, so that a slip of the keyboard is refused at once

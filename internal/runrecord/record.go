@@ -1,11 +1,6 @@
 package runrecord
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -179,27 +174,6 @@ func isRecordedVariable(name string) bool {
 
 // Rerun returns the shell command that runs the benchmark program, latencydemo, with args. It is the value of Record.Rerun.
 func Rerun(args []string) string { return phrase.Shell(append([]string{"latencydemo"}, args...)...) }
-
-// File identifies a file that is stored next to the records.
-type File struct {
-	Name   string `json:"name"`
-	Bytes  int64  `json:"bytes"`
-	SHA256 string `json:"sha256"`
-}
-
-// WriteFile stores an attachment of a record in dir, creating dir if needed. It returns the entry for Record.Files.
-func WriteFile(dir, name string, data []byte) (File, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return File{}, fmt.Errorf("write beside the record: %w", err)
-	}
-	file := filepath.Join(dir, name)
-	if err := os.WriteFile(file, data, 0o644); err != nil {
-		_ = os.Remove(file) // a torn file could be taken for a complete one
-		return File{}, fmt.Errorf("write beside the record: %w", err)
-	}
-	sum := sha256.Sum256(data)
-	return File{Name: name, Bytes: int64(len(data)), SHA256: hex.EncodeToString(sum[:])}, nil
-}
 
 // PlanSchema is the format version of the plans that this code writes.
 const PlanSchema = "felix.plan/1"

@@ -197,6 +197,7 @@ func (s *Session) saveFiles(t *endedTrial, r *runrecord.Record) error {
 		return fmt.Errorf("save the output of the trial: %w", err)
 	}
 	_ = os.Remove(runDir) // removes the directory only if it is empty
+	runrecord.CompressFiles(runDir, r.Files)
 	if r.Valid || len(t.Output) == 0 {
 		return nil
 	}

@@ -430,7 +430,7 @@ func (f *Timeline) readBusiestConn(r *runrecord.Record, files fs.FS) error {
 	if conn.ID == "" {
 		return nil
 	}
-	file, err := files.Open(connsFile)
+	file, err := runrecord.OpenFile(files, connsFile)
 	if err != nil {
 		return err
 	}

@@ -23,68 +23,70 @@ func ShortNames(names []string) (short []string, shared string) {
 	if countDistinct(names) <= 1 {
 		return names, ""
 	}
-	sharedWords := wordsInAll(names)
-	isShared := func(word string) bool { return slices.Contains(sharedWords, word) }
-	short = eachWithoutWords(names, isShared)
-
-	if slices.ContainsFunc(short, isLongName) {
-		shorter := eachWithoutWords(short, isDefault)
-		if countDistinct(shorter) == countDistinct(short) {
+	common, own := workload.Split(parseAll(names)...)
+	short = namesOf(own, func(k workload.Key) workload.Key { return k })
+	if slices.ContainsFunc(short, func(name string) bool { return len(name) > longNameLen }) {
+		if shorter := namesOf(own, withoutDefaults); countDistinct(shorter) == countDistinct(short) {
 			short = shorter
 		}
 	}
-	return short, strings.Join(sharedWords, " ")
+	return short, common.String()
 }
 
-func isLongName(name string) bool { return len(name) > longNameLen }
-
-// wordsInAll returns the words that occur in every name, in the order of the first name.
-func wordsInAll(names []string) []string {
-	common := strings.Fields(names[0])
-	for _, name := range names[1:] {
-		words := strings.Fields(name)
-		common = slices.DeleteFunc(common, func(word string) bool { return !slices.Contains(words, word) })
+// ShortestNames maps each name of a case to the few settings that tell it from the others. Unlike ShortNames, it also
+// drops a setting that only goes along with another: "payload=256 batch=1" and "payload=4096 batch=64" become
+// "payload=256" and "payload=4096". A single name stays whole. The order of the names does not matter.
+func ShortestNames(names []string) map[string]string {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	keys := parseAll(names)
+	shortest := names
+	var kept []string
+	for _, factor := range workload.FactorsOf(keys...) {
+		with := append(slices.Clip(kept), factor)
+		longer := namesOf(keys, func(k workload.Key) workload.Key { return k.Only(with...) })
+		if n := countDistinct(longer); n > 1 && (kept == nil || n > countDistinct(shortest)) {
+			kept, shortest = with, longer
+		}
 	}
-	return common
-}
-
-func eachWithoutWords(names []string, remove func(word string) bool) []string {
-	out := make([]string, len(names))
+	short := map[string]string{}
 	for i, name := range names {
-		out[i] = withoutWords(name, remove)
+		short[name] = shortest[i]
 	}
-	return out
+	return short
 }
 
-// withoutWords returns name without the words for which remove is true, or "(defaults)" if no word remains.
-func withoutWords(name string, remove func(word string) bool) string {
-	words := slices.DeleteFunc(strings.Fields(name), remove)
-	if len(words) == 0 {
-		return "(defaults)"
+func parseAll(names []string) (keys []workload.Key) {
+	for _, name := range names {
+		keys = append(keys, workload.ParseKey(name))
 	}
-	return strings.Join(words, " ")
+	return keys
 }
 
-// isDefault reports whether a word such as "fanout=1" sets a parameter to its default value. The
-// "system" parameter never counts as a default, so that a comparison of messaging systems names
-// every system.
-func isDefault(word string) bool {
-	name, value, ok := strings.Cut(word, "=")
-	if !ok || name == "system" {
-		return false
+// allDefaults is the name of a cell of which nothing remains to be said.
+const allDefaults = "(defaults)"
+
+func namesOf(keys []workload.Key, shorten func(workload.Key) workload.Key) (names []string) {
+	for _, k := range keys {
+		names = append(names, cmp.Or(shorten(k).String(), allDefaults))
 	}
+	return names
+}
+
+// ShortName prints k without the parameters that have their default value.
+func ShortName(k workload.Key) string { return cmp.Or(withoutDefaults(k).String(), allDefaults) }
+
+// withoutDefaults drops terms such as "fanout=1". The "system" parameter never counts as a default, so that a
+// comparison of messaging systems names every system.
+func withoutDefaults(k workload.Key) workload.Key {
 	defaults := workload.NewCase()
-	return slices.ContainsFunc(workload.Factors, func(parameter workload.Factor) bool {
-		return parameter.Name == name && parameter.Default(&defaults) == value
+	return k.Except(func(t workload.Term) bool {
+		parameter := workload.FindFactor(t.Factor)
+		return parameter != nil && !t.Bare && t.Factor != "system" && parameter.Default(&defaults) == t.Level
 	})
 }
 
 func countDistinct(names []string) int {
-	distinct := map[string]bool{}
-	for _, name := range names {
-		distinct[name] = true
-	}
-	return len(distinct)
+	return len(slices.Compact(slices.Sorted(slices.Values(names))))
 }
 
 // Qualify extends name with anything that sets the cell apart from a normal measurement:
@@ -104,23 +106,35 @@ func (c *Cell) Qualify(name string) string {
 	return qualified
 }
 
-// LevelInName returns the level of a factor in a name such as "payload=256 fanout=10", or "-" if the
-// factor is absent.
-func LevelInName(name, factorName string) string {
-	for _, word := range strings.Fields(name) {
-		if level, ok := strings.CutPrefix(word, factorName+"="); ok {
-			return level
+// Levels returns the level of every factor of the cell's case: first all of workload.Factors, with "" for those that
+// are not set; then what only the key knows, which are run sizes and the factors of newer releases; then the settings.
+func (c *Cell) Levels() workload.Key {
+	var parameters workload.Key
+	for i := range workload.Factors {
+		f := &workload.Factors[i]
+		parameters = append(parameters, workload.Term{Factor: f.Name, Level: f.Level(&c.Case.Case)})
+	}
+	var settings workload.Key
+	for _, section := range workload.Sections {
+		for _, t := range workload.KeyOf(*section.SettingsOf(&c.Case.Case)) {
+			settings = settings.With(section.Name+"."+t.Factor, t.Level)
 		}
 	}
-	return NoLevel
+	others := workload.ParseKey(c.Key).Without(workload.FactorsOf(parameters, settings)...)
+	return slices.Concat(parameters, others.Except(func(t workload.Term) bool { return t.Bare }), settings)
 }
 
-// NoLevel is the level of a factor that is not set or does not apply.
-const NoLevel = "-"
-
-// WithoutDefaults returns name without the parameters that have their default value, or "(defaults)"
-// if no word remains.
-func WithoutDefaults(name string) string { return withoutWords(name, isDefault) }
+// LevelIfUnset returns the level of a setting or environment variable in the cells that do not set it, and "" for any
+// other factor.
+func LevelIfUnset(factor string) string {
+	if section, _ := workload.SettingFactor(factor); section != nil {
+		return "default"
+	}
+	if factor == strings.ToUpper(factor) {
+		return "unset"
+	}
+	return ""
+}
 
 // SortByKeys sorts cells, the rows of a results table, into the order in which keys lists their
 // Cell.Key. Benchmarks run in random order, so callers pass the keys of the plan to restore the

@@ -1,16 +1,15 @@
 package explain
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"felix/internal/optional"
 	"felix/internal/runrecord"
+	"felix/internal/workload"
 )
 
 // Difference is a fact about the setup, such as a setting, the Go version or the kernel, that
@@ -40,20 +39,18 @@ func (t *Trials) differences() []Difference {
 		return nil
 	}
 	base, head := factsOf(t.Base[0]), factsOf(t.Head[0])
-	all := maps.Clone(base)
-	maps.Copy(all, head)
-	var out []Difference
-	for f := range all {
-		if base[f] != head[f] {
-			out = append(out, Difference{Kind: f.kind, Name: f.name, Base: base[f], Head: head[f]})
-		}
-	}
 	if t.Base[0].Case.System == t.Head[0].Case.System {
 		for _, change := range versionsOf(t.Base).ChangesTo(versionsOf(t.Head)) {
-			out = append(out, Difference{Kind: buildFact, Name: change.Of, Base: change.From, Head: change.To})
+			base.set(buildFact, change.Of, change.From)
+			head.set(buildFact, change.Of, change.To)
 		}
 	}
-	slices.SortFunc(out, byKindAndName)
+	var out []Difference
+	for _, kind := range factKinds {
+		for _, name := range slices.Sorted(slices.Values(workload.Differing(workload.KeyOf(base[kind]), workload.KeyOf(head[kind])))) {
+			out = append(out, Difference{Kind: kind, Name: name, Base: base[kind][name], Head: head[kind][name]})
+		}
+	}
 	return out
 }
 
@@ -65,13 +62,6 @@ func versionsOf(records []*runrecord.Record) (versions runrecord.Versions) {
 	return versions
 }
 
-func byKindAndName(a, b Difference) int {
-	if a.Kind != b.Kind {
-		return cmp.Compare(slices.Index(factKinds, a.Kind), slices.Index(factKinds, b.Kind))
-	}
-	return cmp.Compare(a.Name, b.Name)
-}
-
 // unequalPromises describes how the delivery guarantees of the two systems differ, or returns ""
 // if they match. base and head are the names of the sides.
 func (t *Trials) unequalPromises(base, head string) string {
@@ -81,16 +71,12 @@ func (t *Trials) unequalPromises(base, head string) string {
 	return runrecord.PromiseDifference(t.Base[0].PromiseAs(base), t.Head[0].PromiseAs(head))
 }
 
-// fact identifies one property of a setup, such as the "kernel" of the "machine".
-type fact struct{ kind, name string }
-
-// facts holds the formatted value of each known fact.
-type facts map[fact]string
+// facts holds the formatted value of each known fact, by kind and name, such as "machine" and "kernel".
+type facts map[string]map[string]string
 
 // factsOf extracts the setup of a trial from its record.
 func factsOf(r *runrecord.Record) facts {
-	f := facts{}
-	f.addCase(r.Case.Key)
+	f := caseFacts(r)
 	f.addSettings("broker", r.Config.Broker)
 	f.addSettings("client", r.Config.Client)
 	f.addSettings("transport", r.Config.Transport)
@@ -103,15 +89,15 @@ func factsOf(r *runrecord.Record) facts {
 	return f
 }
 
-// addCase adds the parameters in a case's key, such as "batch=64 transport.gso=on". It skips the
-// names with a dot, which are settings and so are covered by addSettings.
-func (f facts) addCase(key string) {
-	for _, word := range strings.Fields(key) {
-		name, value, ok := strings.Cut(word, "=")
-		if ok && !strings.Contains(name, ".") {
-			f.set(caseFact, name, value)
+// caseFacts returns the parameters in the key of the case.
+func caseFacts(r *runrecord.Record) facts {
+	f := facts{caseFact: {}, settingFact: {}, buildFact: {}, machineFact: {}}
+	for _, t := range workload.ParseKey(r.Case.Key) {
+		if !strings.Contains(t.Factor, ".") { // addSettings covers the settings
+			f.set(caseFact, t.Factor, t.Level)
 		}
 	}
+	return f
 }
 
 // ignoredSettings are not compared, because they differ in every trial or only name files.
@@ -176,7 +162,7 @@ func (f facts) set(kind, name string, value any) {
 		text = fmt.Sprint(v)
 	}
 	if text != "" {
-		f[fact{kind: kind, name: name}] = text
+		f[kind][name] = text
 	}
 }
 

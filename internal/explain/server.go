@@ -46,7 +46,7 @@ func hasSeparateServer(r *runrecord.Record) bool {
 
 // sameClients reports whether the clients of two trials are known to have the same code, work and settings.
 func sameClients(a, b *runrecord.Record) bool {
-	return sameClientCode(a, b) && maps.Equal(a.Env, b.Env) && maps.Equal(clientFacts(a), clientFacts(b))
+	return sameClientCode(a, b) && maps.Equal(a.Env, b.Env) && maps.EqualFunc(clientFacts(a), clientFacts(b), maps.Equal)
 }
 
 func sameClientCode(a, b *runrecord.Record) bool {
@@ -70,8 +70,7 @@ func clientBuild(r *runrecord.Record) *runrecord.Build {
 
 // clientFacts returns the workload and the settings that decide what the clients do.
 func clientFacts(r *runrecord.Record) facts {
-	f := facts{}
-	f.addCase(r.Case.Key)
+	f := caseFacts(r)
 	f.addSettings("client", r.Config.Client)
 	f.addSettings("transport", r.Config.Transport)
 	for _, name := range []string{"tls", "qos"} { // the other settings of a system are those of its server

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"felix/internal/runrecord"
+	"felix/internal/workload"
 )
 
 // The checks that can decide a verdict whatever its metrics say all follow one convention: a check
@@ -72,7 +74,7 @@ func (v *Verdict) checkComparable(s *Spec, examined []examinedCell) (decided boo
 		return true
 	}
 	v.Notes = append(v.Notes, trialNotes(trials)...)
-	if benchCodeDiffers(trials) {
+	if buildsOf(trials).differIn(benchFact) {
 		v.Outcome = Inconclusive
 		v.Reasons = append(v.Reasons, "the measuring code differs between base and head (bench_digest): "+
 			"measure both with matrix ab --bench head")
@@ -227,12 +229,13 @@ func validTrials(cells []examinedCell) []armTrial {
 // whyNotComparable returns the reasons why the trials cannot be compared, whatever their results. Each
 // function that it calls looks for one kind of problem and returns nil if there is none.
 func (s *Spec) whyNotComparable(trials []armTrial) []string {
+	builds := buildsOf(trials)
 	return slices.Concat(
 		differentHosts(trials),
 		disturbingInstruments(trials),
 		distortingBuilds(trials),
-		mixedBuilds(trials),
-		differentToolchains(trials),
+		builds.mixed(),
+		builds.differentToolchains(),
 		s.differentMetrics(trials),
 	)
 }
@@ -284,33 +287,22 @@ func distortingBuilds(trials []armTrial) (reasons []string) {
 	return reasons
 }
 
-// mixedBuilds finds arms whose trials do not all come from one build.
-func mixedBuilds(trials []armTrial) (reasons []string) {
-	builds := newByArm()
-	for _, t := range trials {
-		if id := buildID(&t.Build); id != "" {
-			builds.add(t.arm, id)
-		}
-	}
+// mixed finds arms whose trials do not all come from one build.
+func (b armBuilds) mixed() (reasons []string) {
 	for _, arm := range []string{Base, Head} {
-		if n := len(builds[arm]); n > 1 {
-			reasons = append(reasons,
-				fmt.Sprintf("%s has trials of %d different builds: %s", arm, n, builds.list(arm)))
+		if n := len(b[arm].Only(idFact)); n > 1 {
+			reasons = append(reasons, fmt.Sprintf("%s has trials of %d different builds: %s", arm, n, b.list(arm, idFact)))
 		}
 	}
 	return reasons
 }
 
-func differentToolchains(trials []armTrial) []string {
-	toolchains := newByArm()
-	for _, t := range trials {
-		toolchains.add(t.arm, t.Build.Go)
-	}
-	if !toolchains.differ() {
+func (b armBuilds) differentToolchains() []string {
+	if !b.differIn(goFact) {
 		return nil
 	}
 	return []string{fmt.Sprintf("base is built by %s and head by %s: build both with one toolchain",
-		toolchains.list(Base), toolchains.list(Head))}
+		b.list(Base, goFact), b.list(Head, goFact))}
 }
 
 // differentMetrics finds trials whose meaningful metrics are not those of their cell. That happens when
@@ -326,41 +318,47 @@ func (s *Spec) differentMetrics(trials []armTrial) []string {
 	return slices.Sorted(maps.Keys(reasons))
 }
 
-// benchCodeDiffers reports whether the arms were measured by different versions of the benchmark code.
-func benchCodeDiffers(trials []armTrial) bool {
-	digests := newByArm()
+// armBuilds describes the builds of each arm. A fact has a term for each value that it has in the arm's trials.
+type armBuilds map[string]workload.Key
+
+const (
+	idFact    = "id" // the digest of the binary, or else of the source tree
+	goFact    = "go"
+	pgoFact   = "pgo"
+	benchFact = "bench" // the version of the measuring code
+)
+
+func buildsOf(trials []armTrial) armBuilds {
+	builds := armBuilds{}
 	for _, t := range trials {
+		facts := workload.Key{}.With(goFact, t.Build.Go).With(pgoFact, strconv.FormatBool(t.Build.PGO))
 		if t.Build.BenchDigest != nil {
-			digests.add(t.arm, *t.Build.BenchDigest)
+			facts = facts.With(benchFact, *t.Build.BenchDigest)
 		}
+		if t.Build.BinarySHA256 != nil {
+			facts = facts.With(idFact, "binary "+*t.Build.BinarySHA256)
+		} else if t.Build.TreeDigest != nil {
+			facts = facts.With(idFact, "tree "+*t.Build.TreeDigest)
+		}
+		_, own := workload.Split(builds[t.arm], facts)
+		builds[t.arm] = append(builds[t.arm], own[1]...)
 	}
-	return digests.differ()
+	return builds
 }
 
-// byArm maps each arm to the set of values that a property, such as the Go version, has in its trials.
-type byArm map[string]map[string]bool
-
-func newByArm() byArm { return byArm{Base: {}, Head: {}} }
-
-func (b byArm) add(arm, value string) { b[arm][value] = true }
-
-// differ reports whether the arms have different values. An arm without any value is not compared.
-func (b byArm) differ() bool {
-	return len(b[Base]) > 0 && len(b[Head]) > 0 && !maps.Equal(b[Base], b[Head])
+// differIn reports whether the arms have different values of a fact. An arm without any value is not compared.
+func (b armBuilds) differIn(fact string) bool {
+	base, head := b[Base].Only(fact), b[Head].Only(fact)
+	return len(base) > 0 && len(head) > 0 && len(workload.Differing(base, head)) > 0
 }
 
-func (b byArm) list(arm string) string { return strings.Join(slices.Sorted(maps.Keys(b[arm])), ", ") }
-
-// buildID identifies a build by the digest of its binary, or else of its source tree. It returns ""
-// if both are unknown.
-func buildID(b *runrecord.Build) string {
-	switch {
-	case b.BinarySHA256 != nil:
-		return "binary " + *b.BinarySHA256
-	case b.TreeDigest != nil:
-		return "tree " + *b.TreeDigest
+func (b armBuilds) list(arm, fact string) string {
+	var values []string
+	for _, t := range b[arm].Only(fact) {
+		values = append(values, t.Level)
 	}
-	return ""
+	slices.Sort(values)
+	return strings.Join(values, ", ")
 }
 
 // formatCounts formats trial counts as "a (3 trials), b (5 trials)", sorted by key.

@@ -2,7 +2,6 @@ package verdict
 
 import (
 	"fmt"
-	"strconv"
 
 	"felix/internal/runrecord"
 	"felix/internal/workload"
@@ -86,7 +85,7 @@ func trialNotes(trials []armTrial) []string {
 			notes = append(notes, fmt.Sprintf("%d of %d trials %s", affected, len(trials), warning.text))
 		}
 	}
-	if pgoDiffers(trials) {
+	if buildsOf(trials).differIn(pgoFact) {
 		notes = append(notes,
 			"only one arm was compiled with PGO, which can explain a difference")
 	}
@@ -135,15 +134,6 @@ func ranOnNoisyHost(t armTrial) bool {
 func tooShortForRate(t armTrial) bool {
 	grade := workload.Grade(t.SizeGrade)
 	return grade == workload.GradeUndersized || grade == workload.GradeBufferAbsorbed
-}
-
-// pgoDiffers reports whether the arms differ in their use of profile-guided optimisation.
-func pgoDiffers(trials []armTrial) bool {
-	usesPGO := newByArm()
-	for _, t := range trials {
-		usesPGO.add(t.arm, strconv.FormatBool(t.Build.PGO))
-	}
-	return usesPGO.differ()
 }
 
 // endUndecided makes a verdict of Continue final, because the pairs have run out.

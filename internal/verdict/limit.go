@@ -8,6 +8,7 @@ import (
 	"felix/internal/quantity"
 	"felix/internal/runrecord"
 	"felix/internal/stat"
+	"felix/internal/workload"
 )
 
 // Limit is an absolute bound that head must keep, whatever base does: a floor for a rate, a ceiling for any other metric.
@@ -37,7 +38,7 @@ func (l *Limit) check() error {
 // AppliesTo reports whether the limit is judged in the case.
 func (l *Limit) AppliesTo(c *runrecord.Case) bool {
 	for _, wanted := range l.Where {
-		if !slices.ContainsFunc(strings.Fields(c.Key), func(s string) bool { return sameSetting(s, wanted) }) {
+		if !slices.ContainsFunc(workload.ParseKey(c.Key), func(t workload.Term) bool { return sameSetting(t, wanted) }) {
 			return false
 		}
 	}
@@ -45,12 +46,11 @@ func (l *Limit) AppliesTo(c *runrecord.Case) bool {
 }
 
 // sameSetting reports whether two settings are equal but for their spelling, as payload=4096 and payload=4KiB are.
-func sameSetting(a, b string) bool {
-	factorA, levelA, _ := strings.Cut(a, "=")
-	factorB, levelB, _ := strings.Cut(b, "=")
-	sizeA, errA := quantity.ParseSize(levelA)
-	sizeB, errB := quantity.ParseSize(levelB)
-	return strings.EqualFold(a, b) || factorA == factorB && errA == nil && errB == nil && sizeA == sizeB
+func sameSetting(a workload.Term, word string) bool {
+	b := workload.ParseTerm(word)
+	sizeA, errA := quantity.ParseSize(a.Level)
+	sizeB, errB := quantity.ParseSize(b.Level)
+	return strings.EqualFold(a.String(), word) || a.Factor == b.Factor && errA == nil && errB == nil && sizeA == sizeB
 }
 
 // countLimits returns the number of tests that the limits need. A limit that would never be judged is an error.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 
 	"felix/internal/enum"
 	"felix/internal/runrecord"
@@ -62,15 +61,12 @@ func Pairs(records []*runrecord.Record, armFactors ...string) ([]Cell, error) {
 // CellName returns the name of the cell to which a record belongs: the key of its case, such as "payload=4096 batch=64",
 // without the settings in armFactors.
 func CellName(r *runrecord.Record, armFactors ...string) string {
-	settings := slices.DeleteFunc(strings.Fields(r.Case.Key), func(setting string) bool {
-		factor, _, _ := strings.Cut(setting, "=")
-		return slices.Contains(armFactors, factor)
-	})
+	key := workload.ParseKey(r.Case.Key).Without(armFactors...)
 	// A probe needs a cell of its own. Old records name the probe only in Kind, not in the case.
 	if isProbeKind(r.Kind) && r.Case.Probe == workload.ProbeNone {
-		settings = slices.Insert(settings, 0, r.Kind)
+		key = slices.Insert(key, 0, workload.ParseTerm(r.Kind))
 	}
-	return strings.Join(settings, " ")
+	return key.String()
 }
 
 // isProbeKind reports whether a record of this kind measured a probe, a stand-in for the broker.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
@@ -19,9 +20,9 @@ import (
 // trials with the same benchmark case, build and settings.
 type cell struct {
 	*cells.Cell
-	source  string   // session, commit and host
-	shape   Shape    // how the load was generated
-	factors []factor // what distinguishes the cell within its session; always includes payload
+	source  string       // session, commit and host
+	shape   Shape        // how the load was generated
+	factors workload.Key // what distinguishes the cell within its session; always includes payload
 
 	// ceiling compares the result with that of a minimal relay, such as "63% of relay". It is "" if
 	// the two were not compared.
@@ -53,7 +54,7 @@ func cellsOf(in *SessionData, skip func(name string, err error)) []cell {
 		}
 		// A probe must never pass for the real broker, even if its name does not mention it.
 		if c.Case.Probe != workload.ProbeNone && c.level(probeFactor) == "" {
-			c.factors = append(c.factors, factor{name: probeFactor, level: c.Case.Probe.String()})
+			c.factors = c.factors.With(probeFactor, c.Case.Probe.String())
 		}
 		prepared = append(prepared, c)
 	}
@@ -73,25 +74,12 @@ func ceilingLabel(c cells.Ceiling) string {
 }
 
 // level returns the cell's value of the named factor, or "" if the cell lacks the factor.
-func (c cell) level(name string) string {
-	for _, f := range c.factors {
-		if f.name == name {
-			return f.level
-		}
-	}
-	return ""
-}
+func (c cell) level(name string) string { return c.factors.Level(name) }
 
 // text returns a label such as "payload=256 batch=64" that lists the cell's factors, except the
 // omitted ones.
 func (c cell) text(omitted ...string) string {
-	var parts []string
-	for _, f := range c.factors {
-		if !slices.Contains(omitted, f.name) && f.level != "" {
-			parts = append(parts, f.name+"="+f.level)
-		}
-	}
-	return strings.Join(parts, " ")
+	return c.factors.Without(omitted...).Except(func(t workload.Term) bool { return t.Level == "" }).String()
 }
 
 // promiseNotes returns one footnote per messaging system, which states the system's delivery
@@ -116,12 +104,8 @@ func promiseNotes(list []cell) []string {
 	return notes
 }
 
-// factor is a benchmark parameter and its value, or level, in one cell, such as {"payload", "256"}.
-// Charts group and label cells by their factors, so cells that differ need different factors. Most
-// factors come from the name of the benchmark case. The others describe how the case was run.
-type factor struct{ name, level string }
-
-// Factors that charts treat specially.
+// Factors that charts treat specially. Charts group and label cells by their factors, so cells that differ need
+// different factors. Most come from the name of the benchmark case. The others describe how the case was run.
 const (
 	payloadFactor = "payload"
 	probeFactor   = "probe" // marks a probe: a minimal stand-in for the broker, measured as a baseline
@@ -131,32 +115,29 @@ const (
 
 // factorsOf splits the name of a case, such as "payload=256 batch=64", into factors. A word without
 // "=" becomes a level of the factor "cell". If the name lacks the payload, factorsOf puts it first.
-func factorsOf(caseName string, payload int) []factor {
-	var factors []factor
-	for _, word := range strings.Fields(caseName) {
-		if name, level, ok := strings.Cut(word, "="); ok {
-			factors = append(factors, factor{name, level})
-		} else {
-			factors = append(factors, factor{"cell", word})
+func factorsOf(caseName string, payload int) workload.Key {
+	factors := workload.ParseKey(caseName)
+	for i, t := range factors {
+		if t.Bare {
+			factors[i] = workload.Term{Factor: "cell", Level: t.Factor}
 		}
 	}
-	hasPayload := slices.ContainsFunc(factors, func(f factor) bool { return f.name == payloadFactor })
-	if !hasPayload {
-		factors = slices.Insert(factors, 0, factor{payloadFactor, strconv.Itoa(payload)})
+	if factors.Level(payloadFactor) == "" {
+		return slices.Insert(factors, 0, workload.Term{Factor: payloadFactor, Level: strconv.Itoa(payload)})
 	}
 	return factors
 }
 
 // factorsBesidesCase returns, for each cell in list, the factors that distinguish it from other cells
 // of the same case: its conditions, and its build and settings if those vary.
-func factorsBesidesCase(list []cells.Cell) [][]factor {
+func factorsBesidesCase(list []cells.Cell) []workload.Key {
 	builds := distinctBuildsPerArm(list)
-	factors := make([][]factor, len(list))
+	factors := make([]workload.Key, len(list))
 	for i := range list {
 		c := &list[i]
 		factors[i] = conditionsOf(c)
 		if len(builds[c.Arm]) > 1 {
-			factors[i] = append(factors[i], factor{"build", orUnknown(buildOf(c))})
+			factors[i] = factors[i].With("build", orUnknown(buildOf(c)))
 		}
 	}
 	numberLookalikes(list, factors)
@@ -164,20 +145,20 @@ func factorsBesidesCase(list []cells.Cell) [][]factor {
 }
 
 // conditionsOf returns the factors that describe how a cell ran, apart from its case and build.
-func conditionsOf(c *cells.Cell) []factor {
-	var factors []factor
+func conditionsOf(c *cells.Cell) workload.Key {
+	var factors workload.Key
 	measuresMachineSpeed := c.Kind != "" && c.Kind != "case" && c.Case.Probe == workload.ProbeNone
 	if measuresMachineSpeed {
-		factors = append(factors, factor{probeFactor, c.Kind})
+		factors = factors.With(probeFactor, c.Kind)
 	}
 	if c.Arm != "" {
-		factors = append(factors, factor{armFactor, c.Arm})
+		factors = factors.With(armFactor, c.Arm)
 	}
 	if mayLoseUnexpectedly(c) {
-		factors = append(factors, factor{"lossless", string(c.Lossless)})
+		factors = factors.With("lossless", string(c.Lossless))
 	}
 	if len(c.Perturbed) > 0 {
-		factors = append(factors, factor{"perturbed", strings.Join(c.Perturbed, ",")})
+		factors = factors.With("perturbed", strings.Join(c.Perturbed, ","))
 	}
 	return factors
 }
@@ -220,7 +201,7 @@ func buildOf(c *cells.Cell) string {
 // numberLookalikes finds the cells that agree in case, host and factors, and so differ only in their
 // settings. Those are too long for a label, so it appends settings=1, settings=2 and so on to the
 // cells' factors. factors[i] belongs to list[i].
-func numberLookalikes(list []cells.Cell, factors [][]factor) {
+func numberLookalikes(list []cells.Cell, factors []workload.Key) {
 	indexesByLook := map[string][]int{}
 	for i := range list {
 		look := fmt.Sprint(list[i].Key, list[i].Host, factors[i])
@@ -231,7 +212,7 @@ func numberLookalikes(list []cells.Cell, factors [][]factor) {
 			continue
 		}
 		for n, i := range indexes {
-			factors[i] = append(factors[i], factor{"settings", strconv.Itoa(n + 1)})
+			factors[i] = factors[i].With("settings", strconv.Itoa(n+1))
 		}
 	}
 }
@@ -250,10 +231,18 @@ type cellSet struct {
 
 // newCellSet collects the factors and levels of the cells, and chooses the factor for the x axis.
 func newCellSet(list []cell) *cellSet {
+	var keys []workload.Key
+	for _, c := range list {
+		keys = append(keys, c.factors)
+	}
 	s := &cellSet{cells: list, levels: map[string][]string{}}
-	for _, name := range factorNames(list) {
-		s.levels[name] = levelsOfFactor(list, name)
-		if len(s.levels[name]) > 1 {
+	differing := workload.Differing(keys...)
+	for _, name := range workload.FactorsOf(keys...) {
+		for _, k := range keys {
+			s.levels[name] = append(s.levels[name], k.Level(name))
+		}
+		s.levels[name] = phrase.Distinct(s.levels[name])
+		if slices.Contains(differing, name) {
 			s.varies = append(s.varies, name)
 		}
 	}
@@ -262,30 +251,6 @@ func newCellSet(list []cell) *cellSet {
 		s.cells = withoutRateInShape(list)
 	}
 	return s
-}
-
-// factorNames returns the factors that any of the cells has, in order of first appearance.
-func factorNames(list []cell) []string {
-	var names []string
-	for _, c := range list {
-		for _, f := range c.factors {
-			if !slices.Contains(names, f.name) {
-				names = append(names, f.name)
-			}
-		}
-	}
-	return names
-}
-
-// levelsOfFactor returns the distinct levels of the named factor, in order of first appearance.
-func levelsOfFactor(list []cell, name string) []string {
-	var levels []string
-	for _, c := range list {
-		if level := c.level(name); !slices.Contains(levels, level) {
-			levels = append(levels, level)
-		}
-	}
-	return levels
 }
 
 // severalRatesLoad describes the load in a picture that shows several fixed rates.

@@ -2,18 +2,14 @@ package table
 
 import (
 	"cmp"
-	"maps"
 	"slices"
-	"strings"
 
 	"felix/internal/cells"
+	"felix/internal/workload"
 )
 
 // factor is a property that can distinguish the rows of a results table, such as the payload size or
 // the commit.
-//
-// The factors of a table come from four functions: caseFactors (what was measured), otherFactors
-// (how it was measured), configFactors and gridFactors.
 type factor struct {
 	name          string
 	head          string // column heading; defaults to name
@@ -22,91 +18,53 @@ type factor struct {
 	usual         string // default level, which is not printed if all cells have it
 }
 
-// orNoLevel returns level, or NoLevel if level is empty.
-func orNoLevel(level string) string { return cmp.Or(level, cells.NoLevel) }
+// noLevel is the level of a factor that is not set or does not apply.
+const noLevel = "-"
 
-// gridFactors returns the factors that appear in the names of the cells. For example, the name
-// "payload=256 preset=P1_hash" yields payload and preset. The names come from a grid, which is a
-// planned list of cases, and are keyed by Cell.Key. The result is nil unless every cell has a name
-// of this form.
-func gridFactors(list []cells.Cell, names map[string]string) []factor {
-	var factors []factor
-	seen := map[string]bool{}
+// factorsOf returns the factors that levelsOf gives to any of the cells. A cell that lacks one has its usual level.
+func factorsOf(list []cells.Cell, levelsOf func(*cells.Cell) workload.Key, usual func(string) string) []factor {
+	keys := keysOf(list, levelsOf)
+	byID := map[string]workload.Key{}
 	for i := range list {
-		cellName, ok := names[list[i].Key]
-		if !ok {
-			return nil
-		}
-		for _, word := range strings.Fields(cellName) {
-			factorName, _, ok := strings.Cut(word, "=")
-			if !ok {
-				return nil
-			}
-			if seen[factorName] {
-				continue
-			}
-			seen[factorName] = true
-			factors = append(factors, factor{
-				name:    factorName,
-				levelOf: func(c *cells.Cell) string { return cells.LevelInName(names[c.Key], factorName) },
-			})
-		}
+		byID[list[i].ID] = keys[i]
+	}
+	var factors []factor
+	for _, name := range workload.FactorsOf(keys...) {
+		f := factor{name: name, usual: cmp.Or(usual(name), noLevel)}
+		f.levelOf = func(c *cells.Cell) string { return cmp.Or(byID[c.ID].Level(name), f.usual) }
+		factors = append(factors, f)
 	}
 	return factors
 }
 
-// configFactors returns a factor for each setting or version that distinguishes cells whose known factors are
-// all equal. Such cells arise, for example, when a settings file changes between sessions.
-func configFactors(list []cells.Cell, known []factor) []factor {
-	firstWith := map[string]*cells.Cell{} // first cell seen for each combination of known levels
-	differing := map[string]bool{}        // set of setting names
+func noUsualLevel(string) string { return "" }
+
+func keysOf(list []cells.Cell, levelsOf func(*cells.Cell) workload.Key) []workload.Key {
+	keys := make([]workload.Key, len(list))
 	for i := range list {
-		c := &list[i]
-		knownLevels := levelsOf(c, known)
-		if first := firstWith[knownLevels]; first != nil {
-			addDifferingSettings(differing, settingsAndVersions(first), settingsAndVersions(c))
-		} else {
-			firstWith[knownLevels] = c
-		}
+		keys[i] = levelsOf(&list[i])
 	}
-	var factors []factor
-	for _, setting := range slices.Sorted(maps.Keys(differing)) {
-		factors = append(factors, factor{
-			name:    setting,
-			levelOf: func(c *cells.Cell) string { return valueOr(settingsAndVersions(c), setting, cells.NoLevel) },
-		})
-	}
-	return factors
+	return keys
 }
 
-// settingsAndVersions returns c.Config and, if they are known, the versions of another system as "server" and "client".
-func settingsAndVersions(c *cells.Cell) map[string]string {
-	all := map[string]string{}
-	maps.Copy(all, c.Config)
-	for name, version := range map[string]*string{"server": c.Versions.Server, "client": c.Versions.Client} {
-		if version != nil {
-			all[name] = *version
-		}
+// levelsOf describes a cell by some of its factors, as "publishers=1 streams=1".
+func levelsOf(c *cells.Cell, factors ...factor) (k workload.Key) {
+	for _, f := range factors {
+		k = append(k, workload.Term{Factor: f.name, Level: f.levelOf(c)})
 	}
-	return all
+	return k
 }
 
-// addDifferingSettings adds to set the names of the settings in which a and b differ. A missing
-// setting counts as equal to an empty one.
-func addDifferingSettings(set map[string]bool, a, b map[string]string) {
-	for _, config := range []map[string]string{a, b} {
-		for setting := range config {
-			if orNoLevel(a[setting]) != orNoLevel(b[setting]) {
-				set[setting] = true
-			}
-		}
-	}
+// unusualLevels is like levelsOf, without the levels that are not worth mentioning.
+func unusualLevels(c *cells.Cell, factors []factor) workload.Key {
+	return levelsOf(c, slices.DeleteFunc(slices.Clone(factors), func(f factor) bool { return f.levelOf(c) == f.usual })...)
 }
 
 // sharedAndVarying divides the factors into those that all cells share and those in which cells differ.
 func sharedAndVarying(list []cells.Cell, factors []factor) (shared, varying []factor) {
+	differing := workload.Differing(keysOf(list, func(c *cells.Cell) workload.Key { return levelsOf(c, factors...) })...)
 	for _, f := range factors {
-		if differs(list, f) {
+		if slices.Contains(differing, f.name) {
 			varying = append(varying, f)
 		} else {
 			shared = append(shared, f)
@@ -115,56 +73,21 @@ func sharedAndVarying(list []cells.Cell, factors []factor) (shared, varying []fa
 	return shared, varying
 }
 
-// differs reports whether the cells have more than one level of f.
-func differs(list []cells.Cell, f factor) bool {
+// alike groups the cells that agree in the factors, in order of appearance.
+func alike(list []cells.Cell, factors ...factor) (groups [][]cells.Cell) {
+	groupOf := map[string]int{}
 	for i := range list {
-		if f.levelOf(&list[i]) != f.levelOf(&list[0]) {
-			return true
+		levels := levelsOf(&list[i], factors...).String()
+		if _, seen := groupOf[levels]; !seen {
+			groupOf[levels] = len(groups)
+			groups = append(groups, nil)
 		}
+		groups[groupOf[levels]] = append(groups[groupOf[levels]], list[i])
 	}
-	return false
+	return groups
 }
 
-// impliedLevel says that every cell with sourceLevel of one factor has level of another.
-type impliedLevel struct{ sourceLevel, level string }
-
-// determines reports whether a cell's level of source determines its level of f. If so, it also
-// returns the mapping between the levels, in order of appearance.
-func determines(list []cells.Cell, source, f factor) (mapping []impliedLevel, ok bool) {
-	levelAt := map[string]string{} // level of source -> level of f
-	for i := range list {
-		sourceLevel := source.levelOf(&list[i])
-		level := f.levelOf(&list[i])
-		earlier, seen := levelAt[sourceLevel]
-		if !seen {
-			levelAt[sourceLevel] = level
-			mapping = append(mapping, impliedLevel{sourceLevel: sourceLevel, level: level})
-		} else if earlier != level {
-			return nil, false
-		}
-	}
-	return mapping, true
-}
-
-// unionOfKeys returns the sorted union of the keys of mapOf(c) over all cells.
-func unionOfKeys(list []cells.Cell, mapOf func(*cells.Cell) map[string]string) []string {
-	all := map[string]bool{}
-	for i := range list {
-		for k := range mapOf(&list[i]) {
-			all[k] = true
-		}
-	}
-	return slices.Sorted(maps.Keys(all))
-}
-
-// valueOr returns m[key] for display, or fallback if the key is missing. An empty value is shown as two quotes.
-func valueOr(m map[string]string, key, fallback string) string {
-	value, ok := m[key]
-	switch {
-	case !ok:
-		return fallback
-	case value == "":
-		return `""`
-	}
-	return value
+// determines reports whether a cell's level of source determines its level of f.
+func determines(list []cells.Cell, source, f factor) bool {
+	return len(alike(list, source)) == len(alike(list, source, f))
 }

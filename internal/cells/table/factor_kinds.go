@@ -1,107 +1,94 @@
 package table
 
 import (
-	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"felix/internal/cells"
 	"felix/internal/optional"
-	"felix/internal/runrecord"
 	"felix/internal/workload"
 )
 
-// caseFactors returns the factors that describe the case (the workload), in the order of the case's
-// key.
-func caseFactors(list []cells.Cell) []factor {
-	factors := slices.Concat(
-		parameterFactors(),
-		[]factor{sendWindowFactor()},
-		runSizeFactors(),
-		overrideFactors(list),
-	)
+// allFactors returns every factor in which the cells can differ: what was measured, in the order of the case's key,
+// and then how it was measured.
+func allFactors(list []cells.Cell) []factor {
+	factors := factorsOf(list, caseLevels, usualLevel)
 	for i := range factors {
 		factors[i].describesCase = true
-	}
-	return factors
-}
-
-// parameterFactors returns a factor for each parameter of a workload, such as payload and fanout.
-func parameterFactors() []factor {
-	var factors []factor
-	defaults := workload.NewCase()
-	for i := range workload.Factors {
-		param := &workload.Factors[i]
-		if param.Name == "sub_conns" {
-			factors = append(factors, subConnsFactor(param))
-			continue
-		}
-		f := factor{
-			name:    param.Name,
-			head:    param.Column.Heading,
-			levelOf: func(c *cells.Cell) string { return orNoLevel(param.Level(&c.Case.Case)) },
-		}
-		if !param.Main { // main factors are printed even at their default
-			f.usual = orNoLevel(param.Default(&defaults))
-		}
-		factors = append(factors, f)
-	}
-	return factors
-}
-
-// subConnsFactor returns the factor for the number of subscriber connections. The default is one
-// connection per subscriber. Printed as a number, it would seem to vary with the fanout, so it is
-// printed as "each".
-func subConnsFactor(param *workload.Factor) factor {
-	const onePerSubscriber = "each"
-	levelOf := func(c *cells.Cell) string {
-		level := param.Level(&c.Case.Case)
-		if level == param.Default(&c.Case.Case) {
-			return onePerSubscriber
-		}
-		return level
-	}
-	return factor{name: param.Name, usual: onePerSubscriber, levelOf: levelOf}
-}
-
-func sendWindowFactor() factor {
-	return factor{
-		name:    "send_window",
-		usual:   strconv.Itoa(workload.DefaultSendWindow),
-		levelOf: func(c *cells.Cell) string { return strconv.FormatInt(c.Case.SendWindow, 10) },
-	}
-}
-
-// runSizeFactors returns a factor for each run size that a session can vary.
-func runSizeFactors() []factor {
-	var factors []factor
-	for _, size := range workload.SizeFactors {
-		factors = append(factors, factor{
-			name:    size,
-			usual:   cells.NoLevel,
-			levelOf: func(c *cells.Cell) string { return cells.LevelInName(c.Key, size) },
-		})
-	}
-	return factors
-}
-
-// overrideFactors returns a factor, named like "broker.KEY", for each setting that the case of any
-// cell overrides.
-func overrideFactors(list []cells.Cell) []factor {
-	const notOverridden = "default"
-	var factors []factor
-	for _, section := range workload.Sections {
-		overridesOf := func(c *cells.Cell) map[string]string { return *section.SettingsOf(&c.Case.Case) }
-		for _, setting := range unionOfKeys(list, overridesOf) {
-			factors = append(factors, factor{
-				name:    section.Name + "." + setting,
-				usual:   notOverridden,
-				levelOf: func(c *cells.Cell) string { return valueOr(overridesOf(c), setting, notOverridden) },
-			})
+		if parameter := workload.FindFactor(factors[i].name); parameter != nil {
+			factors[i].head = parameter.Column.Heading
 		}
 	}
-	return factors
+	otherSystems := cells.MeasuresOtherSystems(list)
+	how := func(c *cells.Cell) workload.Key { return circumstances(c, otherSystems) }
+	factors = append(factors, factorsOf(list, how, usualLevel)...)
+	return append(factors, configFactors(list, factors)...)
+}
+
+// usualLevel returns the level of a factor that is not worth mentioning, or "" if all are.
+func usualLevel(name string) string {
+	switch name {
+	case "sub_conns":
+		return "each"
+	case "send_window":
+		return strconv.Itoa(workload.DefaultSendWindow)
+	case "kind":
+		return "case"
+	case "built":
+		return "plain"
+	}
+	if parameter := workload.FindFactor(name); parameter != nil && !parameter.Main {
+		defaults := workload.NewCase()
+		return parameter.Default(&defaults)
+	}
+	return cells.LevelIfUnset(name)
+}
+
+// caseLevels describes the workload. It leaves out one connection per subscriber, which as a number would seem to
+// vary with the fanout.
+func caseLevels(c *cells.Cell) workload.Key {
+	levels := c.Levels()
+	for i, t := range levels {
+		if t.Factor == "sub_conns" && t.Level == workload.FindFactor(t.Factor).Default(&c.Case.Case) {
+			levels[i].Level = ""
+		}
+	}
+	window := workload.Term{Factor: "send_window", Level: strconv.FormatInt(c.Case.SendWindow, 10)}
+	return slices.Insert(levels.Without(window.Factor), len(workload.Factors), window)
+}
+
+// gridFactors returns the factors that appear in the names of the cells. For example, the name
+// "payload=256 preset=P1_hash" yields payload and preset. The names come from a grid, which is a
+// planned list of cases, and are keyed by Cell.Key. The result is nil unless every cell has a name
+// of this form.
+func gridFactors(list []cells.Cell, names map[string]string) []factor {
+	nameOf := func(c *cells.Cell) workload.Key { return workload.ParseKey(names[c.Key]) }
+	for _, name := range keysOf(list, nameOf) {
+		if name == nil || slices.ContainsFunc(name, func(t workload.Term) bool { return t.Bare }) {
+			return nil
+		}
+	}
+	return factorsOf(list, nameOf, noUsualLevel)
+}
+
+// configFactors returns a factor for each setting or version that distinguishes cells whose known factors are
+// all equal. Such cells arise, for example, when a settings file changes between sessions.
+func configFactors(list []cells.Cell, known []factor) []factor {
+	var differing []string
+	for _, group := range alike(list, known...) {
+		differing = append(differing, workload.Differing(keysOf(group, settingsAndVersions)...)...)
+	}
+	return factorsOf(list, func(c *cells.Cell) workload.Key { return settingsAndVersions(c).Only(differing...) }, noUsualLevel)
+}
+
+// settingsAndVersions returns the effective settings that have a value, and the known versions of another system.
+func settingsAndVersions(c *cells.Cell) workload.Key {
+	all := map[string]string{"server": optional.OrZero(c.Versions.Server), "client": optional.OrZero(c.Versions.Client)}
+	maps.Copy(all, c.Config)
+	maps.DeleteFunc(all, func(_, value string) bool { return value == "" })
+	return workload.KeyOf(all)
 }
 
 // Maximum number of characters with which identifiers are printed.
@@ -112,85 +99,39 @@ const (
 	fingerprintLen = 6
 )
 
-// otherFactors returns the factors that describe how a case was measured, such as the build and the
-// host.
-func otherFactors(list []cells.Cell) []factor {
-	factors := []factor{
-		{name: "kind", usual: "case", levelOf: kindLevel},
-		{name: "arm", usual: cells.NoLevel, levelOf: func(c *cells.Cell) string { return orNoLevel(c.Arm) }},
-		{name: "commit", levelOf: commitLevel},
-		{name: "tree", levelOf: func(c *cells.Cell) string { return abbreviate(c.Build.TreeDigest, sourceIDLen) }},
-		{name: "binary", levelOf: func(c *cells.Cell) string { return abbreviate(c.Build.BinarySHA256, binaryIDLen) }},
-		{name: "go", levelOf: func(c *cells.Cell) string { return c.Build.Go }},
-		{name: "quic-go", levelOf: func(c *cells.Cell) string { return abbreviate(c.Build.QuicGo, versionLen) }},
-		{name: "built", usual: "plain", levelOf: func(c *cells.Cell) string { return buildMode(&c.Build) }},
-		{name: "host", levelOf: hostLevel},
-	}
-	perturbed := factor{name: "perturbed", usual: cells.NoLevel, levelOf: perturbedLevel}
-	return slices.Concat(factors, deliveryFactors(list), []factor{perturbed}, envFactors(list))
-}
-
-func kindLevel(c *cells.Cell) string {
+// circumstances describes how a case was measured. Among other systems, the guarantee says best whether messages may be
+// lost. To distinguish cells of Felix, "lossless" and the other factors are enough.
+func circumstances(c *cells.Cell, otherSystems bool) workload.Key {
+	kind, commit, host, built := c.Kind, abbreviate(c.Build.Commit, sourceIDLen), c.Host, cells.DistortingFlags(&c.Build)
 	if c.Case.Probe != workload.ProbeNone {
-		return "case" // the "probe" factor already shows the kind
+		kind = "" // the "probe" factor already shows it
 	}
-	return c.Kind
-}
-
-func commitLevel(c *cells.Cell) string {
-	commit := abbreviate(c.Build.Commit, sourceIDLen)
 	if optional.OrZero(c.Build.Dirty) {
-		return commit + "-DIRTY"
+		commit += "-DIRTY"
 	}
-	return commit
-}
-
-func hostLevel(c *cells.Cell) string {
-	if c.HostName == c.Host { // only the fingerprint is known
-		return orNoLevel(c.Host)
+	if c.HostName != c.Host { // more than the fingerprint is known
+		host = c.HostName + " (" + abbreviate(&c.Host, fingerprintLen) + ")"
 	}
-	return c.HostName + " (" + abbreviate(&c.Host, fingerprintLen) + ")"
-}
-
-func perturbedLevel(c *cells.Cell) string { return orNoLevel(strings.Join(c.Perturbed, "+")) }
-
-// deliveryFactors returns the two factors that say whether messages may be lost. Only one of them
-// has levels. If other systems were measured, it is "promise" (the delivery guarantee), which is more
-// informative. To distinguish Felix cells, "lossless" and the other factors are enough.
-func deliveryFactors(list []cells.Cell) []factor {
-	hidden := func(*cells.Cell) string { return cells.NoLevel }
-	lossless := factor{name: "lossless", usual: cells.NoLevel, levelOf: hidden}
-	promise := factor{name: promiseFactor, usual: cells.NoLevel, levelOf: hidden}
-	if cells.MeasuresOtherSystems(list) {
-		promise.levelOf = func(c *cells.Cell) string { return orNoLevel(c.Promise) }
-	} else {
-		lossless.levelOf = func(c *cells.Cell) string { return orNoLevel(string(c.Lossless)) }
+	if c.Build.PGO {
+		built = append(built, "pgo")
 	}
-	return []factor{lossless, promise}
-}
-
-// envFactors returns a factor for each environment variable that any cell has recorded.
-func envFactors(list []cells.Cell) []factor {
-	const unset = "unset"
-	envOf := func(c *cells.Cell) map[string]string { return c.Env }
-	var factors []factor
-	for _, variable := range unionOfKeys(list, envOf) {
-		factors = append(factors, factor{
-			name:    variable,
-			usual:   unset,
-			levelOf: func(c *cells.Cell) string { return valueOr(c.Env, variable, unset) },
-		})
+	delivery := workload.Term{Factor: "lossless", Level: string(c.Lossless)}
+	if otherSystems {
+		delivery = workload.Term{Factor: promiseFactor, Level: c.Promise}
 	}
-	return factors
-}
-
-// buildMode names the unusual compiler options of a build, as "race+coverage", or returns "plain".
-func buildMode(b *runrecord.Build) string {
-	options := cells.DistortingFlags(b)
-	if b.PGO {
-		options = append(options, "pgo")
-	}
-	return cmp.Or(strings.Join(options, "+"), "plain")
+	return append(workload.Key{
+		{Factor: "kind", Level: kind},
+		{Factor: "arm", Level: c.Arm},
+		{Factor: "commit", Level: commit},
+		{Factor: "tree", Level: abbreviate(c.Build.TreeDigest, sourceIDLen)},
+		{Factor: "binary", Level: abbreviate(c.Build.BinarySHA256, binaryIDLen)},
+		{Factor: "go", Level: c.Build.Go},
+		{Factor: "quic-go", Level: abbreviate(c.Build.QuicGo, versionLen)},
+		{Factor: "built", Level: strings.Join(built, "+")},
+		{Factor: "host", Level: host},
+		delivery,
+		{Factor: "perturbed", Level: strings.Join(c.Perturbed, "+")},
+	}, workload.KeyOf(c.Env)...)
 }
 
 // abbreviate returns the first n characters of text, or "?" if text is nil or empty.

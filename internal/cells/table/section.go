@@ -98,17 +98,10 @@ func (s *section) write(p *Page, factors []factor) {
 
 // title returns the section's title, followed by the shared factors that have an unusual level.
 func (s *section) title(shared []factor) string {
-	anyCell := &s.cells[0]
-	var unusual []factor
-	for _, f := range shared {
-		if f.levelOf(anyCell) != f.usual {
-			unusual = append(unusual, f)
-		}
+	if unusual := unusualLevels(&s.cells[0], shared); len(unusual) > 0 {
+		return sectionTitles[s.kind] + " (" + unusual.String() + ")"
 	}
-	if len(unusual) == 0 {
-		return sectionTitles[s.kind]
-	}
-	return sectionTitles[s.kind] + " (" + levelsOf(anyCell, unusual) + ")"
+	return sectionTitles[s.kind]
 }
 
 // promiseFactor names the factor for a system's delivery guarantee. Its levels are full sentences.
@@ -146,40 +139,17 @@ func (s *section) explainLevels(f factor, replaced []factor) (notes []string) {
 	}
 	var standsFor []factor
 	for _, r := range replaced {
-		if _, ok := determines(s.cells, f, r); ok {
+		if determines(s.cells, f, r) {
 			standsFor = append(standsFor, r)
 		}
 	}
 	if len(standsFor) == 0 {
 		return nil
 	}
-	for _, c := range s.firstCellPerLevel(f) {
-		notes = append(notes, fmt.Sprintf("%s %s: %s", f.name, f.levelOf(c), levelsOf(c, standsFor)))
+	for _, group := range alike(s.cells, f) {
+		notes = append(notes, fmt.Sprintf("%s %s: %s", f.name, f.levelOf(&group[0]), levelsOf(&group[0], standsFor...)))
 	}
 	return notes
-}
-
-// firstCellPerLevel returns one cell for each distinct level of f, in order of appearance.
-func (s *section) firstCellPerLevel(f factor) []*cells.Cell {
-	var firsts []*cells.Cell
-	seen := map[string]bool{}
-	for i := range s.cells {
-		c := &s.cells[i]
-		if level := f.levelOf(c); !seen[level] {
-			seen[level] = true
-			firsts = append(firsts, c)
-		}
-	}
-	return firsts
-}
-
-// levelsOf describes a cell by some of its factors, as "publishers=1 streams=1".
-func levelsOf(c *cells.Cell, factors []factor) string {
-	var words []string
-	for _, f := range factors {
-		words = append(words, f.name+"="+f.levelOf(c))
-	}
-	return strings.Join(words, " ")
 }
 
 // fit builds the section's table, with a column for each factor followed by the measured figures.
@@ -220,8 +190,8 @@ func (s *section) fit(format Format, factors []factor) (t TextTable, notes []str
 // describes it in notes instead.
 func (s *section) moveRedundantToNotes(factors []factor) (kept []factor, notes []string) {
 	for _, f := range factors {
-		if explanation, ok := s.explainBy(kept, f); ok {
-			notes = append(notes, explanation...)
+		if i := slices.IndexFunc(kept, func(source factor) bool { return determines(s.cells, source, f) }); i >= 0 {
+			notes = append(notes, s.mappingNotes(kept[i], f)...)
 		} else {
 			kept = append(kept, f)
 		}
@@ -229,28 +199,16 @@ func (s *section) moveRedundantToNotes(factors []factor) (kept []factor, notes [
 	return kept, notes
 }
 
-// explainBy describes f in terms of the first source that determines its level. It reports false if
-// no source does.
-func (s *section) explainBy(sources []factor, f factor) (notes []string, ok bool) {
-	for _, source := range sources {
-		if mapping, ok := determines(s.cells, source, f); ok {
-			return mappingNotes(source, f, mapping), true
-		}
-	}
-	return nil, false
-}
-
 // mappingNotes says how f follows from source: "streams: 1 at publishers=1, 4 at publishers=8".
-func mappingNotes(source, f factor, mapping []impliedLevel) (notes []string) {
-	if f.name == promiseFactor { // a promise is a full sentence, so each level gets its own note
-		for _, m := range mapping {
-			notes = append(notes, fmt.Sprintf("guarantee of %s=%s: %s", source.name, m.sourceLevel, m.level))
-		}
-		return notes
+func (s *section) mappingNotes(source, f factor) []string {
+	var parts, promises []string
+	for _, group := range alike(s.cells, source) {
+		at, level := levelsOf(&group[0], source), f.levelOf(&group[0])
+		parts = append(parts, fmt.Sprintf("%s at %s", level, at))
+		promises = append(promises, fmt.Sprintf("guarantee of %s: %s", at, level))
 	}
-	var parts []string
-	for _, m := range mapping {
-		parts = append(parts, fmt.Sprintf("%s at %s=%s", m.level, source.name, m.sourceLevel))
+	if f.name == promiseFactor { // a promise is a full sentence, so each level gets its own note
+		return promises
 	}
 	return []string{f.name + ": " + strings.Join(parts, ", ")}
 }
@@ -262,8 +220,8 @@ func (s *section) useLetters(factors []factor) (out []factor, notes []string) {
 	isLong := func(level string) bool { return len(level) > maxLevelLen }
 	for _, f := range factors {
 		var levels []string
-		for _, c := range s.firstCellPerLevel(f) {
-			levels = append(levels, f.levelOf(c))
+		for _, group := range alike(s.cells, f) {
+			levels = append(levels, f.levelOf(&group[0]))
 		}
 		if !slices.ContainsFunc(levels, isLong) || len(levels) > alphabetSize {
 			out = append(out, f)
@@ -290,7 +248,7 @@ func (s *section) numberedTable(factors []factor, figures []column) (t TextTable
 	for i := range t.Rows {
 		number := strconv.Itoa(i + 1)
 		t.Rows[i] = slices.Insert(t.Rows[i], 0, number)
-		notes = append(notes, number+": "+levelsOf(&s.cells[i], factors))
+		notes = append(notes, number+": "+levelsOf(&s.cells[i], factors...).String())
 	}
 	return t, notes
 }

@@ -144,7 +144,7 @@ func (s *section) table(columns []column) TextTable {
 func (s *section) isNumeric(f factor) bool {
 	for i := range s.cells {
 		level := f.levelOf(&s.cells[i])
-		if _, err := strconv.ParseFloat(level, 64); err != nil && level != cells.NoLevel {
+		if _, err := strconv.ParseFloat(level, 64); err != nil && level != noLevel {
 			return false
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"felix/internal/cells"
 )
@@ -77,14 +76,5 @@ func offeredText(c *cells.Cell) string {
 // values, and factors that other columns already show.
 func overloadName(c *cells.Cell, varying []factor) string {
 	// The "offered" column shows rate and burst, which in turn imply load and awake.
-	shown := []string{"rate", "burst", "load", "awake"}
-	var words []string
-	for _, f := range varying {
-		level := f.levelOf(c)
-		isUnusual := level != f.usual && level != cells.NoLevel
-		if isUnusual && !slices.Contains(shown, f.name) {
-			words = append(words, f.name+"="+level)
-		}
-	}
-	return cells.WithoutDefaults(strings.Join(words, " "))
+	return cells.ShortName(unusualLevels(c, varying).Without("rate", "burst", "load", "awake"))
 }

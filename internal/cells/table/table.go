@@ -41,7 +41,7 @@ func (t Table) Write(w io.Writer) error {
 }
 
 func (t Table) writeCells(p *Page) {
-	shared, varying := sharedAndVarying(t.Cells, t.allFactors())
+	shared, varying := sharedAndVarying(t.Cells, allFactors(t.Cells))
 	caveats := commonCaveats(t.Cells)
 	ceilings := cells.Ceilings(t.Cells) // comparison with the best possible result; nil if not measured
 	nameFactors := gridFactors(t.Cells, t.Names)
@@ -60,12 +60,6 @@ func (t Table) writeCells(p *Page) {
 	}
 	t.listInvalidTrials(p)
 	t.listMissingCells(p)
-}
-
-// allFactors returns every factor in which the cells can differ.
-func (t Table) allFactors() []factor {
-	factors := slices.Concat(caseFactors(t.Cells), otherFactors(t.Cells))
-	return append(factors, configFactors(t.Cells, factors)...)
 }
 
 // writeHeader writes what all cells share: their workload, how they were measured, and their

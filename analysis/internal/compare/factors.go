@@ -2,6 +2,7 @@ package compare
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"felix/internal/cells"
@@ -74,13 +75,24 @@ func factorsThatDefineArms(s Side) []string {
 	return slices.DeleteFunc(workload.FactorsOf(names...), armsShareLevel)
 }
 
-// confoundingFactors returns the case properties, other than comparedFactor, that differ between base
-// and head in any match. One of them may be the real cause of a difference in the results.
+// confoundingFactors describes the factors, other than comparedFactor, that differ between base and head in any match, as
+// "awake=off -> awake=on". One of them may be the real cause of a difference in the results. A factor that changes in
+// several ways is only named. Felix's own settings are left to the comparison of the effective settings.
 func confoundingFactors(matched []Matched, comparedFactor string) []string {
-	var differing []string
+	changes := map[string]string{}
 	for _, m := range matched {
-		differing = append(differing, workload.Differing(caseLevels(m.Base), caseLevels(m.Head))...)
+		base, head := caseLevels(m.Base).Without(comparedFactor), caseLevels(m.Head).Without(comparedFactor)
+		for _, factor := range workload.Differing(base, head) {
+			if section, _ := workload.SettingFactor(factor); section != nil && section.Name != workload.SystemSection {
+				continue
+			}
+			word := func(k workload.Key) string { return workload.Word(factor, cmp.Or(k.Level(factor), "default")) }
+			change := word(base) + " -> " + word(head)
+			if earlier, seen := changes[factor]; seen && earlier != change {
+				change = factor
+			}
+			changes[factor] = change
+		}
 	}
-	differing = slices.DeleteFunc(differing, func(f string) bool { return f == comparedFactor || workload.FindFactor(f) == nil })
-	return slices.Compact(slices.Sorted(slices.Values(differing)))
+	return slices.Sorted(maps.Values(changes))
 }

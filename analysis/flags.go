@@ -12,23 +12,42 @@ import (
 	"felix/analysis/internal/input"
 	"felix/internal/cli"
 	"felix/internal/runrecord"
+	"felix/internal/session/lookup"
 )
 
 // addSourceFlags adds the flags that set s.
 func addSourceFlags(f *pflag.FlagSet, s *input.Source) {
-	f.StringVar(&s.Session, "session", runrecord.Latest, "session: latest, all, an id, or a directory")
+	f.StringVar(&s.Session, "session", runrecord.Latest, "`NAME` of the session, or all; also as an argument")
 	f.StringVar(&s.ResultsDir, "results", "results", "directory that holds the sessions")
 }
 
 // parseFlags parses the flags of a subcommand and leaves the positional arguments in f.Args.
 // For --help it prints the description and the flags and returns done = true, after which the
 // subcommand should return.
+//
+// A subcommand that reads --results takes sessions as arguments. Unless it has a --session of its own, it gets one whose
+// values count as arguments.
 func parseFlags(f *pflag.FlagSet, args []string, description string, stdout io.Writer) (done bool, err error) {
 	f.SetOutput(io.Discard) // the caller reports the errors
 	f.SortFlags = false
 	f.Usage = func() {} // the usage text is printed below
 
+	var names []string // the arguments up to the last --session, with the values of that flag among them
+	taken := 0         // how many of f.Args these include
+	if f.Lookup("results") != nil {
+		description += "\n\n" + lookup.Help
+		if f.Lookup("session") == nil {
+			f.Func("session", "`NAME` of a session, in place of an argument; repeatable", func(name string) error {
+				names, taken = append(append(names, f.Args()[taken:]...), name), f.NArg()
+				return nil
+			})
+		}
+	}
+
 	err = cli.ParseFlags(f, args)
+	if err == nil && len(names) > 0 {
+		err = f.Parse(slices.Concat([]string{"--"}, names, f.Args()[taken:]))
+	}
 	if errors.Is(err, pflag.ErrHelp) {
 		fmt.Fprintf(stdout, "%s\n\n%s", description, f.FlagUsages())
 		return true, nil
@@ -40,17 +59,16 @@ func parseFlags(f *pflag.FlagSet, args []string, description string, stdout io.W
 	return false, nil
 }
 
-// parseFlagsOnly is like parseFlags, but rejects positional arguments.
+// parseFlagsOnly is like parseFlags, for a subcommand with addSourceFlags. Its only argument is the value of --session.
 func parseFlagsOnly(f *pflag.FlagSet, args []string, description string, stdout io.Writer) (done bool, err error) {
 	done, err = parseFlags(f, args, description, stdout)
-	if done || err != nil {
+	switch {
+	case done || err != nil || f.NArg() == 0:
 		return done, err
+	case f.NArg() > 1 || f.Changed("session"):
+		return false, cli.Usagef("name one session, or all", "unexpected argument %q", f.Arg(f.NArg()-1))
 	}
-	if f.NArg() > 0 {
-		hint := fmt.Sprintf("give flags only, which start with --; analysis %s --help lists them", f.Name())
-		return false, cli.Usagef(hint, "unexpected argument %q", f.Arg(0))
-	}
-	return false, nil
+	return false, f.Set("session", f.Arg(0))
 }
 
 // formatFlag implements pflag.Value for a --format flag that accepts one of a fixed list of names.

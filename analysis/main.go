@@ -115,7 +115,7 @@ func commands() []command {
 	return []command{
 		{
 			name:    "table",
-			args:    "[--session latest|all|ID|DIR] [--format text|md]",
+			args:    "[SESSION|all] [--format text|md]",
 			summary: "prints the cells of a session as a table",
 			run:     runTable,
 		},
@@ -133,7 +133,7 @@ func commands() []command {
 		},
 		{
 			name:    "charts",
-			args:    "[--session latest|all|ID|DIR] [--out DIR] [--format svg,png]",
+			args:    "[SESSION|all] [--out DIR] [--format svg,png]",
 			summary: "draws the results of a session",
 			run:     runCharts,
 		},
@@ -151,7 +151,7 @@ func commands() []command {
 		},
 		{
 			name:    "aggregate",
-			args:    "[--runs FILE] [--cells FILE] [--format csv|json]",
+			args:    "[SESSION|all] [--runs FILE] [--cells FILE] [--format csv|json]",
 			summary: "writes tables of runs and cells for other programs",
 			run:     runAggregate,
 		},

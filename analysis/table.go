@@ -19,9 +19,8 @@ func runTable(args []string, stdout io.Writer, say func(string, ...any)) error {
 	f := pflag.NewFlagSet("table", pflag.ContinueOnError)
 	addSourceFlags(f, &src)
 	f.Var(format, "format", "format: text for a terminal, or Markdown")
-	const about = "analysis table prints the cells of a session: medians with intervals, the slowest trial, spread,\n" +
-		"slow modes, and whether a figure may be published. Name a session with latest (the newest one of a\n" +
-		"grid), its id, its directory's name, the beginning of either, or its path."
+	const about = "analysis table [SESSION] prints the cells of a session: medians with intervals, the slowest trial,\n" +
+		"spread, slow modes, and whether a figure may be published."
 	if done, err := parseFlagsOnly(f, args, about, stdout); done || err != nil {
 		return err
 	}

@@ -196,7 +196,8 @@ var packageRules = []packageRule{
 	{path: "internal/session", floor: ground, imports: []string{
 		"internal/baton", "internal/deployment", "internal/build", "internal/cli", "internal/host", "internal/host/lock", "internal/host/sched",
 		"internal/runrecord", "internal/session/builds", "internal/subprocess", "internal/verdict", "internal/workload",
-		"internal/workload/grid"}},
+		"internal/git", "internal/workload/grid"}},
+	{path: "internal/session/lookup", floor: ground, imports: []string{"internal/git", "internal/runrecord"}},
 	{path: "internal/session/design", floor: ground, imports: []string{
 		"internal/host", "internal/runrecord", "internal/session", "internal/verdict"}},
 	{path: "internal/verdict", floor: ground, imports: []string{"internal/stat", "internal/runrecord", "internal/workload"}},
@@ -233,6 +234,7 @@ var packageRules = []packageRule{
 		"latencydemo/internal/options", "latencydemo/internal/summary", "latencydemo/internal/trial",
 		"latencydemo/internal/trial/plan", "latencydemo/internal/trial/target"}},
 	{path: "latencydemo/internal/capacity", floor: mains, quic: true, imports: []string{
+		"internal/session/lookup",
 		"internal/workload/omb", "internal/cli", "internal/runrecord", "internal/session", "internal/session/builds", "internal/session/design",
 		"internal/settings", "internal/workload", "internal/workload/grid", "latencydemo/internal/exit",
 		"latencydemo/internal/options", "latencydemo/internal/summary", "latencydemo/internal/trial/plan",
@@ -252,11 +254,14 @@ var packageRules = []packageRule{
 		"internal/cells", "internal/cells/table", "internal/cli", "internal/runrecord", "internal/session",
 		"internal/settings", "internal/workload", "internal/workload/grid", "presets"}},
 	{path: "matrix/internal/sessions", floor: mains, imports: []string{
+		"internal/session/lookup", "internal/workload",
 		"internal/cli", "internal/runrecord", "internal/session", "internal/settings", "matrix/internal/cmd"}},
 	{path: "matrix/internal/run", floor: mains, imports: []string{
+		"internal/session/lookup",
 		"internal/deployment", "internal/cli", "internal/runrecord", "internal/session", "internal/session/builds", "internal/session/design",
 		"internal/workload", "internal/workload/grid", "matrix/internal/cmd", "presets"}},
 	{path: "matrix/internal/ab", floor: mains, imports: []string{
+		"internal/session/lookup",
 		"internal/cputime", "internal/deployment", "internal/git", "internal/claim", "internal/cli", "internal/gate", "internal/host/lock", "internal/runrecord", "internal/session",
 		"internal/session/builds", "internal/session/design", "internal/stat", "internal/verdict", "internal/workload",
 		"internal/workload/grid", "matrix/internal/cmd", "presets"}},
@@ -274,7 +279,7 @@ var packageRules = []packageRule{
 	{path: "matrix/planted", floor: mains},
 	// The parts of analysis. Each imports only those before it.
 	{path: "analysis/internal/flat", floor: mains},
-	{path: "analysis/internal/load", floor: mains, imports: []string{"internal/git", "internal/runrecord"}},
+	{path: "analysis/internal/load", floor: mains, imports: []string{"internal/runrecord", "internal/session/lookup"}},
 	{path: "analysis/internal/compare", floor: mains, imports: []string{
 		"analysis/internal/flat", "internal/cells", "internal/cells/table", "internal/runrecord", "internal/stat",
 		"internal/workload", "internal/workload/grid"}},
@@ -287,6 +292,7 @@ var packageRules = []packageRule{
 		"analysis/internal/load", "internal/cells", "internal/runrecord", "internal/workload"}},
 	{path: "analysis/internal/export", floor: mains, imports: []string{"internal/cells", "internal/runrecord", "internal/workload"}},
 	{path: "analysis/internal/input", floor: mains, imports: []string{
+		"internal/session/lookup",
 		"analysis/internal/compare", "analysis/internal/load", "internal/cells", "internal/cli", "internal/gate",
 		"internal/runrecord"}},
 	{path: "analysis/internal/view", floor: mains, imports: []string{
@@ -300,6 +306,7 @@ var packageRules = []packageRule{
 		"analysis/internal/view", "analysis/internal/why", "internal/cells", "internal/cli", "internal/explain",
 		"internal/gate", "internal/runrecord", "internal/verdict", "internal/workload", "internal/workload/grid"}},
 	{path: "analysis", floor: mains, imports: []string{
+		"internal/session/lookup",
 		"internal/build",
 		"analysis/internal/aggregate", "analysis/internal/chart", "analysis/internal/compare", "analysis/internal/export",
 		"analysis/internal/flat", "analysis/internal/history", "analysis/internal/input", "analysis/internal/load",

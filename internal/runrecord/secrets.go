@@ -33,9 +33,13 @@ func (r *Record) HideSecrets() {
 	}
 }
 
-// hideSecrets masks the secrets in the command line and the notes of s. It may be called on a shallow copy.
+// hideSecrets masks the secrets in the command line and the texts of s. It may be called on a shallow copy.
 func (s *Session) hideSecrets() {
 	s.Notes = hideEach(s.Notes, s.Command)
+	if s.Server != nil {
+		s.Server = new(*s.Server)
+		s.Server.Subject = secret.Hide(s.Server.Subject, s.Command...)
+	}
 	s.Command = secret.Args(s.Command)
 }
 

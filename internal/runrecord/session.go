@@ -93,6 +93,16 @@ type Revision struct {
 	Dirty   bool      `json:"dirty"` // the working tree had uncommitted changes
 }
 
+// Short returns the beginning of the commit's id, followed by -DIRTY if the tree was.
+func (r Revision) Short() string {
+	const digits = 9
+	id := r.Commit[:min(len(r.Commit), digits)]
+	if r.Dirty {
+		return id + "-DIRTY"
+	}
+	return id
+}
+
 // MaxTrials limits the trials or pairs that a session plans for one cell, so that a slip of the keyboard is refused at once
 // instead of being planned.
 const MaxTrials = 100_000

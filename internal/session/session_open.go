@@ -132,6 +132,9 @@ func (s *Session) Begin(underTest runrecord.Build) error {
 	s.Host = runrecord.Host{Fingerprint: facts.Fingerprint, Facts: text}
 	s.Build = underTest
 	s.BinarySHA256 = underTest.BinarySHA256
+	if s.Server == nil {
+		s.Server = revisionOfArm(s.Arms[len(s.Arms)-1])
+	}
 	err = runrecord.WriteSession(s.Dir, s.Session)
 	if errors.Is(err, runrecord.ErrOtherSession) { // latencydemo --session may have created a session in the meantime
 		return cli.Usagef(resumeOrStartNewHint, "--session-dir: %w", err)

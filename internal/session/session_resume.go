@@ -10,6 +10,7 @@ import (
 	"felix/internal/build"
 	"felix/internal/cli"
 	"felix/internal/host"
+	"felix/internal/phrase"
 	"felix/internal/runrecord"
 )
 
@@ -40,6 +41,25 @@ func (s *Session) checkSameMachine() error {
 	}
 	return cli.Usagef("start a new session here",
 		"session %s was started on another machine (%s, not %s)", s.Dir, s.Host.Fingerprint, fingerprint)
+}
+
+// CheckSameCommit returns an error if the user's server would start from another commit than when the session began.
+// Changes that are not committed only mark the session as dirty.
+func (s *Session) CheckSameCommit() error {
+	a := s.Arms[len(s.Arms)-1]
+	if s.Server == nil || a.Target.Serve == "" || a.BenchBuild != nil { // any other server is the session's own copy
+		return nil
+	}
+	now := RevisionOf(a.Target)
+	if now == nil || now.Commit != s.Server.Commit {
+		return cli.Usagef("check that commit out and build it, or start a new session",
+			"session %s measures commit %s of the server, which is not checked out", s.Dir, phrase.ShortHash(s.Server.Commit))
+	}
+	if now.Dirty && !s.Server.Dirty {
+		s.Say("warning: the server's tree has uncommitted changes, so the session is marked as dirty")
+		s.Server.Dirty = true
+	}
+	return nil
 }
 
 // checkBinaries returns an error if the arm's binaries have changed since the session began.

@@ -9,6 +9,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
+	"felix/internal/session/lookup"
 )
 
 // ErrNoABSession means that nothing was measured, for example because the commit does not build.
@@ -19,7 +20,7 @@ const GateHint = "name a session of matrix ab: analysis gate SESSION"
 // Judge evaluates the named A/B session against the gate in gateFile. If gateFile is empty, it uses the
 // gate saved with the session.
 func Judge(resultsDir, name, gateFile string, say func(string, ...any)) (gate.Result, error) {
-	s, experiment, err := FindABSession(resultsDir, name)
+	s, experiment, err := FindABSession(resultsDir, name, say)
 	if err != nil {
 		return nil, &cli.UsageError{Err: err, Hint: GateHint}
 	}
@@ -48,11 +49,11 @@ func Judge(resultsDir, name, gateFile string, say func(string, ...any)) (gate.Re
 
 // FindABSession returns the named session and its experiment, which describes the arms and the gate.
 // An empty name selects the newest session of "matrix ab".
-func FindABSession(resultsDir, name string) (*runrecord.Session, *gate.Experiment, error) {
+func FindABSession(resultsDir, name string, say func(string, ...any)) (*runrecord.Session, *gate.Experiment, error) {
 	if name == "" {
 		return newestABSession(resultsDir)
 	}
-	s, _, err := runrecord.FindSession(resultsDir, name)
+	s, err := lookup.Finder{Root: resultsDir, Kind: runrecord.SessionKindAB, Say: say}.Session(name)
 	if err != nil {
 		return nil, nil, err
 	}

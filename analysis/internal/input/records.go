@@ -8,6 +8,7 @@ import (
 	"felix/analysis/internal/load"
 	"felix/internal/cli"
 	"felix/internal/runrecord"
+	"felix/internal/session/lookup"
 )
 
 const findRecordsHint = "give a session of latencydemo --against or matrix ab, or the ids of runs"
@@ -18,7 +19,7 @@ func FindRecords(resultsDir string, names []string, say load.Say) (*runrecord.Se
 	if len(names) == 0 {
 		return nil, nil, cli.Usagef(findRecordsHint, "no session and no run given")
 	}
-	s, _, err := runrecord.FindSession(resultsDir, names[0])
+	s, err := lookup.Finder{Root: resultsDir, Say: say}.Session(names[0])
 	if errors.Is(err, runrecord.ErrNoSession) {
 		return findRunsInAnySession(resultsDir, names)
 	}

@@ -11,6 +11,7 @@ import (
 	"felix/internal/cells"
 	"felix/internal/cli"
 	"felix/internal/runrecord"
+	"felix/internal/session/lookup"
 )
 
 const CompareHint = "run analysis compare BASE HEAD [HEAD…], or analysis compare [SESSION] --by FACTOR"
@@ -40,10 +41,10 @@ func ReadNamedSide(resultsDir, name string, say load.Say) (compare.Side, error) 
 // with usage hints added to the errors.
 func FindSession(resultsDir, name string, say load.Say) (load.Found, error) {
 	found, err := load.Find(resultsDir, name, say)
-	var several *load.AmbiguousCommitError
+	var several *lookup.AmbiguousError
 	switch {
 	case errors.As(err, &several):
-		return found, &cli.UsageError{Err: err, Hint: "copy one of these names from the list: SESSION@STATE"}
+		return found, &cli.UsageError{Err: err, Hint: "copy one of these names from the list"}
 	case errors.Is(err, runrecord.ErrNoSession), errors.Is(err, runrecord.ErrAmbiguousSession):
 		return found, &cli.UsageError{Err: err, Hint: CompareHint + "; " + ResultsDirHint}
 	}

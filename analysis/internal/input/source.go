@@ -18,7 +18,7 @@ const ResultsDirHint = "--results DIR names another directory of sessions"
 
 // Source holds the flags with which a subcommand selects its input sessions.
 type Source struct {
-	Session    string // --session: "latest", "all", an id or a directory
+	Session    string // --session: "all", or the name of a session
 	ResultsDir string // --results: the directory that holds the sessions
 }
 
@@ -26,7 +26,7 @@ type Source struct {
 func (s *Source) Find(say load.Say) ([]*runrecord.Session, error) {
 	sessions, err := load.Select(s.ResultsDir, s.Session, say)
 	if errors.Is(err, runrecord.ErrNoSession) || errors.Is(err, runrecord.ErrAmbiguousSession) {
-		const hint = "give --session latest, all, or enough of an id to name one session; " + ResultsDirHint
+		const hint = "give latest, all, or a name that matrix sessions list shows; " + ResultsDirHint
 		return nil, &cli.UsageError{Err: err, Hint: hint}
 	}
 	return sessions, err

@@ -9,6 +9,7 @@ import (
 
 	"felix/analysis/internal/load"
 	"felix/internal/runrecord"
+	"felix/internal/session/lookup"
 )
 
 func built(id, commit, tree, arm string) string {
@@ -34,8 +35,8 @@ func TestFind(t *testing.T) {
 		{word: "latest", session: "four"},
 		{word: "one@t1", session: "one", state: "t1"},
 		{word: "two@head", session: "two", state: "head"},
-		{word: a[:7], session: "one", state: "t1"},
-		{word: a, session: "one", state: "t1"},
+		{word: a[:7], session: "one"},
+		{word: a, session: "one"},
 		{word: c[:8], session: "two", state: "head"},
 		{word: b[:7], err: "commit b000000 was measured 3 times: three@t2 (three, commit b00000000); three@t4 (three, commit b00000000); two@base (two, commit b00000000)"},
 		{word: b[:6], err: "no such session"}, // too short for a commit
@@ -57,8 +58,8 @@ func TestFind(t *testing.T) {
 			t.Errorf("Find(%q) = %+v, %v; want %s@%s", tt.word, got, err, tt.session, tt.state)
 		}
 	}
-	var several *load.AmbiguousCommitError
+	var several *lookup.AmbiguousError
 	if _, err := load.Find(root, b, func(string, ...any) {}); !errors.As(err, &several) {
-		t.Errorf("Find of a commit measured twice: %v, want a *AmbiguousCommitError", err)
+		t.Errorf("Find of a commit measured twice: %v, want a *lookup.AmbiguousError", err)
 	}
 }

@@ -19,7 +19,19 @@ func (sr *Report) addSetup(p *Page) error {
 	if err != nil {
 		return err
 	}
+	var labels, commits []string
+	for _, side := range sr.sessions {
+		s := side.Session
+		if s.Label != "" {
+			labels = append(labels, s.Label)
+		}
+		if s.Server != nil && s.Server.Commit != optional.OrZero(s.Build.Commit) && s.Kind != runrecord.SessionKindAB {
+			commits = append(commits, s.Server.Short()+" ("+s.Server.Subject+")")
+		}
+	}
 	items := []Fact{
+		{Name: "Label", Value: strings.Join(labels, "; ")},
+		{Name: "Commit of the server", Value: strings.Join(commits, "; ")},
 		{Name: "Machine", Value: sr.joinDistinct(func(c *cells.Cell) string { return c.HostName })},
 		{Name: "Commit", Value: sr.joinDistinct(commitText)},
 		{Name: "Built with", Value: sr.joinDistinct(toolchainText)},

@@ -21,7 +21,7 @@ const Hint = "run analysis explain [A] [B]; each can be a run, a session, a comm
 // Arms compares the two arms of an A/B session, which are the builds or settings under test.
 // An empty name selects the newest A/B session.
 func Arms(resultsDir, name string, say load.Say) (*explain.Explanation, error) {
-	s, experiment, err := input.FindABSession(resultsDir, name)
+	s, experiment, err := input.FindABSession(resultsDir, name, say)
 	if err != nil {
 		return nil, &cli.UsageError{Err: err, Hint: Hint}
 	}

@@ -2,6 +2,7 @@ package capacity
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
@@ -10,6 +11,8 @@ import (
 	"felix/internal/cli"
 	"felix/internal/deployment"
 	"felix/internal/runrecord"
+	"felix/internal/session"
+	"felix/internal/session/lookup"
 	"felix/latencydemo/internal/options"
 )
 
@@ -29,7 +32,7 @@ func parseCapacity(args []string) (*capacitySearch, error) {
 }
 
 // readArgs is parseCapacity, and then reads what the arguments refer to: the session to resume, and the target.
-func readArgs(args []string) (*capacitySearch, error) {
+func readArgs(args []string, stderr io.Writer) (*capacitySearch, error) {
 	s, err := parseCapacity(args)
 	if err != nil {
 		return nil, err
@@ -38,6 +41,11 @@ func readArgs(args []string) (*capacitySearch, error) {
 	if s.resumeDir != "" {
 		if err := checkResumeFlags(s.options.Flags); err != nil {
 			return nil, err
+		}
+		say := func(format string, args ...any) { fmt.Fprintf(stderr, "latencydemo: "+format+"\n", args...) }
+		finder := lookup.Finder{Root: "results", Kind: runrecord.SessionKindCapacity, Say: say}
+		if s.resumeDir, err = finder.Dir(s.resumeDir); err != nil {
+			return nil, cli.Usagef("give one of these ids", "--resume: %w", err)
 		}
 		if err := s.readResumedSession(); err != nil {
 			return nil, err
@@ -60,7 +68,8 @@ func (s *capacitySearch) newFlags() *pflag.FlagSet {
 	f.Var(&s.promise, "slo", "a latency percentile and its highest value")
 	f.DurationVar(&s.budget, "budget", 2*time.Minute, "time for the search")
 	f.StringVar(&s.dir, "session-dir", "", "keep the trials in `DIR` (default: a new one in results/)")
-	f.StringVar(&s.resumeDir, "resume", "", "continue the search in `DIR`")
+	f.Var(&s.options.Label, "label", session.LabelHelp)
+	f.StringVar(&s.resumeDir, "resume", "", "continue the search in `DIR`, or that of a label, commit or id")
 	f.StringVar(&s.options.JSONOut, "json", "",
 		"append the result, one JSON line, to `FILE`; - for stdout")
 	f.BoolVar(&s.options.NoWait, "no-wait", false,

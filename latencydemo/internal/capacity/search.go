@@ -65,7 +65,7 @@ type capacitySearch struct {
 
 // Run runs `latencydemo capacity` and returns the exit code.
 func Run(stop cli.Stops, args []string, stdout, stderr io.Writer) int {
-	s, err := readArgs(args)
+	s, err := readArgs(args, stderr)
 	if errors.Is(err, pflag.ErrHelp) {
 		fmt.Fprint(stdout, capacityHelp())
 		return exit.Valid

@@ -25,6 +25,7 @@ func (s *capacitySearch) prepareSession(stop cli.Stops, args []string, arm *sess
 	description := s.resumed
 	if description == nil {
 		description = newCapacitySession(s.dir, args)
+		description.Label, description.Server = string(s.options.Label), s.options.Server
 	}
 	binary, err := filepath.Abs(filepath.Join(description.Dir, builds.BenchFile))
 	if err != nil {
@@ -88,6 +89,9 @@ func (s *capacitySearch) reopenSession() error {
 	arm.Build = s.session.Build
 	arm.Build.BinarySHA256 = s.session.BinarySHA256 // Resume checks that the copy is unchanged
 	if err := s.session.Resume(nil); err != nil {
+		return err
+	}
+	if err := s.session.CheckSameCommit(); err != nil {
 		return err
 	}
 	// Further trials make the saved result stale.

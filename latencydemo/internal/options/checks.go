@@ -26,6 +26,7 @@ func (o *Options) validate() error {
 		func() error { return o.ReadWorkload(o.Flags, omb.SearchByTrials) },
 		o.readTarget,
 		o.checkJSON,
+		o.checkLabel,
 		o.checkRepeat,
 		o.readLockHeld,
 		func() error { return CheckPayloadFlags(o.Flags) },
@@ -93,6 +94,13 @@ func (o *Options) checkJSON() error {
 	case o.DryRun && !o.JSONToStdout():
 		return cli.Usagef("use --json - to print the plan as JSON",
 			"--json %s cannot be used with --dry-run, which makes no record", o.JSONOut)
+	}
+	return nil
+}
+
+func (o *Options) checkLabel() error {
+	if o.Label != "" && o.Session == "" && !o.SearchesCapacity() {
+		return cli.Usagef("add --session DIR", "--label names a session, but none is kept")
 	}
 	return nil
 }

@@ -82,7 +82,7 @@ func flagHint(f *pflag.FlagSet, args []string) string {
 // file derives the child's command line from the parent's.
 
 // OutputFlags choose where records are written.
-var OutputFlags = []string{"json", "out", "session"}
+var OutputFlags = []string{"json", "out", "session", "label"}
 
 // ParentFlags are handled by the parent and are not passed to children.
 var ParentFlags = append([]string{"repeat", "same-process", "no-wait"}, OutputFlags...)

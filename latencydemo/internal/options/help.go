@@ -86,7 +86,7 @@ var flagGroups = []flagGroup{
 	{
 		title:  "output",
 		common: []string{"verbose", "json", "session", "dry-run", "version"},
-		rare:   []string{"out", "pprof", "diagnose", "trace-every", "conn-stats"},
+		rare:   []string{"label", "out", "pprof", "diagnose", "trace-every", "conn-stats"},
 	},
 	{
 		title:  "your own server: a running one, or with --system NAME one to start",

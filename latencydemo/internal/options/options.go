@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"felix/internal/deployment"
+	"felix/internal/runrecord"
 	"felix/internal/session"
 	"felix/internal/settings"
 	"felix/internal/workload"
@@ -56,10 +57,13 @@ type Options struct {
 	NoWait   bool
 	LockHeld string // non-empty if a parent process holds the lock
 
+	Server *runrecord.Revision // the commit of the server of --serve, if BuildServer has found one
+
 	// Output.
 	JSONOut string // --json
 	OutDir  string // --out
 	Session string
+	Label   session.Label
 	Verbose bool
 	DryRun  bool
 	Check   bool
@@ -97,6 +101,7 @@ func newFlags(o *Options) *pflag.FlagSet {
 	f.StringVar(&o.JSONOut, "json", "", "append the record, one JSON line, to `FILE`; - prints it on stdout")
 	f.StringVar(&o.OutDir, "out", "", "`DIR` for time series, histograms and profiles")
 	f.StringVar(&o.Session, "session", "", "keep the record and its files in the session in this `DIR`")
+	f.Var(&o.Label, "label", session.LabelHelp)
 
 	f.IntVar(&o.Repeat, "repeat", 1, "trials of the case, each in a fresh process")
 	f.BoolVar(&o.SameProcess, "same-process", false, "run all trials of --repeat in one process")

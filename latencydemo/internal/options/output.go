@@ -42,7 +42,7 @@ func (o *Options) PrepareOutputs() error {
 		if err := os.MkdirAll(o.Session, 0o755); err != nil {
 			return cli.Usagef("give a writable directory", "--session: %w", err)
 		}
-		if err := checkSession(o.Session); err != nil {
+		if err := checkSession(o.Session, string(o.Label)); err != nil {
 			return err
 		}
 	}
@@ -63,7 +63,7 @@ func (o *Options) Write(out *judge.Outcome, stdout io.Writer) error {
 	// The record is written last, because it includes the session's ID and the list of extra files.
 	var sessionErr error
 	if o.Session != "" {
-		sessionErr = joinSession(o.Session, rec, o.Args)
+		sessionErr = o.joinSession(rec)
 	}
 	filesErr := writeExtraFiles(out, o.fileDirs(rec.RunID))
 	var appendErr error

@@ -18,7 +18,7 @@ import (
 
 // checkSession verifies, before anything is measured, that records can be added to dir. The
 // directory must exist, but need not hold a session yet.
-func checkSession(dir string) error {
+func checkSession(dir, label string) error {
 	const hint = "give a new directory, or that of a session"
 	s, err := runrecord.ReadSession(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -34,6 +34,9 @@ func checkSession(dir string) error {
 	if s.Kind != runrecord.SessionKindSingle { // other kinds of session follow a fixed plan of trials
 		return cli.Usagef(hint+" of single runs",
 			"--session %s: it belongs to a %s session, which more trials would spoil", dir, s.Kind)
+	}
+	if label != "" && label != s.Label {
+		return cli.Usagef("give a new directory, or leave --label out", "--session %s: its label is %q", dir, s.Label)
 	}
 	return nil
 }
@@ -64,28 +67,41 @@ func LastTrial(dir string) (last int, err error) {
 	return last, err
 }
 
-// joinSession sets rec.SessionID to the ID of the session in dir, which it creates if there is none
+// joinSession sets rec.SessionID to the ID of the session of --session, which it creates if there is none
 // yet. The caller is responsible for appending rec to the session.
-func joinSession(dir string, rec *runrecord.Record, args []string) error {
-	s, err := runrecord.ReadSession(dir)
+func (o *Options) joinSession(rec *runrecord.Record) error {
+	s, err := runrecord.ReadSession(o.Session)
 	if errors.Is(err, fs.ErrNotExist) {
-		s, err = createSession(dir, rec, args)
+		s, err = o.createSession(rec)
 	}
 	if err != nil {
 		return err
 	}
 	rec.SessionID = &s.SessionID
-	return nil
+	switch {
+	case s.Server == nil:
+		return nil
+	case o.Server == nil || o.Server.Commit != s.Server.Commit: // no commit stands for all of its runs
+		s.Notes = append(s.Notes, "the runs before "+rec.RunID+" measured commit "+s.Server.Short())
+		s.Server = nil
+	case o.Server.Dirty && !s.Server.Dirty:
+		s.Server.Dirty = true
+	default:
+		return nil
+	}
+	return runrecord.WriteSession(s.Dir, s)
 }
 
-// createSession describes a new session in dir, with the build and host of its first record. If
+// createSession describes a new session, with the build and host of its first record. If
 // another process has created a session in the meantime, createSession returns that one instead.
-func createSession(dir string, first *runrecord.Record, args []string) (*runrecord.Session, error) {
+func (o *Options) createSession(first *runrecord.Record) (*runrecord.Session, error) {
 	s := &runrecord.Session{
 		SessionID:    runrecord.NewSessionID(),
 		Kind:         runrecord.SessionKindSingle,
 		StartedAt:    first.StartedAt,
-		Command:      append([]string{"latencydemo"}, args...),
+		Label:        string(o.Label),
+		Server:       o.Server,
+		Command:      append([]string{"latencydemo"}, o.Args...),
 		Notes:        []string{},
 		Host:         first.Host,
 		Build:        first.Build,
@@ -93,9 +109,9 @@ func createSession(dir string, first *runrecord.Record, args []string) (*runreco
 	}
 	s.Host.Noise, s.Host.Throttling = nil, nil // they apply to one trial, not to the whole session
 
-	err := runrecord.WriteSession(dir, s)
+	err := runrecord.WriteSession(o.Session, s)
 	if errors.Is(err, runrecord.ErrOtherSession) {
-		return runrecord.ReadSession(dir)
+		return runrecord.ReadSession(o.Session)
 	}
 	if err != nil {
 		return nil, err

@@ -15,6 +15,7 @@ import (
 	"felix/internal/enum"
 	"felix/internal/quantity"
 	"felix/internal/secret"
+	"felix/internal/session"
 	"felix/internal/workload"
 	"felix/latencydemo/internal/trial/plan"
 )
@@ -230,9 +231,12 @@ func (o *Options) readTenantToken() error {
 	return nil
 }
 
-// BuildServer runs the command of --build, unless the parent of this process has.
+// BuildServer sets o.Server and runs the command of --build, unless the parent of this process has.
 func (o *Options) BuildServer(ctx context.Context, stderr io.Writer) error {
-	if o.Target.Build == "" || o.HasParent() {
+	if o.HasParent() {
+		return nil
+	}
+	if o.Server = session.RevisionOf(o.Target); o.Target.Build == "" {
 		return nil
 	}
 	fmt.Fprintf(stderr, "latencydemo: building the server: %s\n", secret.Command(o.Target.Build))

@@ -176,7 +176,7 @@ func (o *Options) checkArmFlags() error {
 
 // resumeFlags are the flags allowed with --resume. All other settings come from the saved session.
 var resumeFlags = []string{
-	"resume", "budget", "timeout", "markdown", "verbose", "session-file",
+	"resume", "results", "budget", "timeout", "markdown", "verbose", "session-file",
 	"no-wait", "dry-run", "bisect-exit", "explain", "no-explain", "no-report",
 }
 

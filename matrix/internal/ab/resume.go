@@ -14,6 +14,7 @@ import (
 	"felix/internal/secret"
 	"felix/internal/session"
 	"felix/internal/session/builds"
+	"felix/internal/session/lookup"
 	"felix/matrix/internal/cmd"
 	"felix/presets"
 )
@@ -23,6 +24,11 @@ import (
 // The file ab.json in that directory lists the arms, which are the compared builds with their settings,
 // and the gate, which is the set of pass/fail rules. The recorded trials are read later, by reopenSession.
 func resumeAB(c *cmd.Console, o *Options) (*Experiment, error) {
+	dir, err := lookup.Finder{Root: o.Results, Kind: runrecord.SessionKindAB, Say: c.Logf}.Dir(o.Resume)
+	if err != nil {
+		return nil, cli.Usagef(cmd.HintFindSession, "--resume: %w", err)
+	}
+	o.Resume = dir
 	s, err := runrecord.ReadSession(o.Resume)
 	if err != nil {
 		return nil, cli.Usagef(cmd.HintFindSession, "--resume: %w", err)
@@ -105,6 +111,9 @@ func (x *Experiment) reopenSession() error {
 	}
 	decided := x.usesGate() && !x.opts.aa && x.isDecided()
 	if complete := x.design.CompletePairs(x.Done) == len(x.head().Grid.Cells)*(x.Pairs+1); !complete && !decided {
+		if err := x.CheckSameCommit(); err != nil {
+			return err
+		}
 		if err := x.checkServers(); err != nil {
 			return err
 		}

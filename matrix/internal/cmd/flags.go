@@ -87,7 +87,7 @@ var commonFlags = []flagGroup{
 	{"what to compare", []string{"base", "head", "base-set", "head-set", "base-target", "head-target", "arm", "canary", "unequal"}},
 	{"what to measure", []string{"grid", "only", "set", "trials", "pairs", "budget"}},
 	{"your own server", []string{"broker", "target", "token", "tls-ca", "system", "serve", "build", "repo", "keep-server"}},
-	{"session and output", []string{"dry-run", "resume", "session-dir", "markdown", "explain", "no-explain", "no-report"}},
+	{"session and output", []string{"dry-run", "resume", "session-dir", "label", "markdown", "explain", "no-explain", "no-report"}},
 }
 
 // GroupedFlags returns the usage text of the common flags, grouped under their headings. If includeRare is

@@ -12,6 +12,7 @@ import (
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/secret"
+	"felix/internal/session"
 )
 
 // Options holds the command-line flags shared by the subcommands that run benchmarks (run, ab, aa, bisect and
@@ -26,6 +27,7 @@ type Options struct {
 	Results     string        // parent directory of new sessions
 	SessionDir  string        // session directory; "" means a new directory in results
 	SessionFile string        // optional file that receives the path of the session directory
+	Label       session.Label // names the session
 	Calibrate   bool          // test the accuracy of the benchmark first
 	NoWait      bool          // fail instead of waiting if another measurement is running
 	NoReport    bool          // end without charts and report
@@ -104,6 +106,7 @@ func (o *Options) NewSession(kind runrecord.SessionKind, command, name string) *
 		Kind:      kind,
 		StartedAt: now,
 		Dir:       o.NewDir(now, name, id),
+		Label:     string(o.Label),
 		Order:     new(OrderRandom),
 		Seed:      new(o.Seed),
 		Command:   append([]string{"matrix", command}, o.Args...),

@@ -23,11 +23,12 @@ import (
 	"felix/presets"
 )
 
-// DefineServerFlags defines the flags that name the server to measure, and say how long it stays up.
+// DefineServerFlags defines the flags that name the server and its session, and say how long the server stays up.
 func (o *Options) DefineServerFlags(f *pflag.FlagSet) {
 	o.Target.Declare(f)
 	f.StringVar(&o.Target.System, "system", "", "`NAME` of the server's protocol, as nats (default: that of the URL)")
 	f.IntVar(&o.KeepServer, "keep-server", 0, "leave a started server up for `N` trials, which then count as one")
+	f.Var(&o.Label, "label", session.LabelHelp)
 }
 
 // LoadTarget returns the target that the flags in given describe, with what their file says.

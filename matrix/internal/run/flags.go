@@ -9,6 +9,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/deployment"
 	"felix/internal/runrecord"
+	"felix/internal/session/lookup"
 	"felix/matrix/internal/cmd"
 )
 
@@ -26,6 +27,7 @@ type runOptions struct {
 	set    []string // parameter overrides, such as "payload=0,256"
 	trials int      // measurements per cell; 0 means the grid's default
 	resume bool     // continue an earlier session instead of starting one
+	name   string   // the session to continue, as package lookup takes it
 
 	// What follows the table.
 	explain  bool // answer the grid's questions
@@ -61,6 +63,7 @@ func newRunFlags(o *runOptions) *pflag.FlagSet {
 	f.BoolVar(&o.capacity, "capacity", false, "at the end, search each system's highest rate with "+capacitySLO)
 	o.DefineNoReport(f)
 	f.BoolVar(&o.resume, "resume", false, "continue an earlier session; recorded trials are not run again")
+	f.StringVar(&o.name, "session", "", "with --resume: the same as the argument `SESSION`")
 
 	// Order and timing of the trials.
 	f.StringVar(&o.order, "order", cmd.OrderRandom, "order of cells: random, or listed as in the grid")
@@ -91,9 +94,9 @@ func Help(all bool) string {
 	return `matrix run runs every cell of a grid, several trials each, and ends with a table and a report.
 
 usage: matrix run --grid NAME|FILE [flags]
-       matrix run --resume [--session-dir DIR] [flags]
+       matrix run --resume [SESSION] [flags]
 
-` + cmd.GroupedFlags(newRunFlags(&runOptions{}), all) + `
+` + lookup.Help + "\n\n" + cmd.GroupedFlags(newRunFlags(&runOptions{}), all) + `
 The first Ctrl-C finishes and records the running trial, and prints how to resume. The second one
 stops at once.
 --resume repeats interrupted trials, and failed ones that have retries left. All records are kept.
@@ -108,9 +111,13 @@ func parseRun(args []string) (*runOptions, error) {
 	if err := o.Parse(f, args); err != nil {
 		return nil, err
 	}
-	if f.NArg() > 0 {
+	args = f.Args()
+	if o.resume && o.name == "" && len(args) > 0 {
+		o.name, args = args[0], args[1:]
+	}
+	if len(args) > 0 {
 		return nil, cli.Usagef("give flags only, which start with --; matrix run --help lists them",
-			"unexpected argument %q", f.Arg(0))
+			"unexpected argument %q", args[0])
 	}
 	o.launch = strings.TrimSpace(o.launch) // so that a blank command counts as empty
 	if err := o.checkValues(); err != nil {
@@ -150,6 +157,9 @@ func (o *runOptions) checkValues() error {
 // checkCombination rejects flags that are missing or contradictory.
 func (o *runOptions) checkCombination() error {
 	switch {
+	case o.name != "" && (!o.resume || o.SessionDir != ""):
+		return cli.Usagef("write --resume SESSION, or for a new session --session-dir DIR or --label TEXT",
+			"session %q needs --resume, and no --session-dir", o.name)
 	case o.grid == "" && !o.resume:
 		return cli.Usagef(cmd.GridHint(), "--grid is missing")
 	case o.grid == "" && (len(o.set) > 0 || len(o.Only) > 0):
@@ -158,7 +168,7 @@ func (o *runOptions) checkCombination() error {
 	case o.resume && o.Bin != "":
 		return cli.Usagef("leave --bin out",
 			"--bin cannot be used with --resume, which uses the session's own binary")
-	case o.resume && o.DryRun && o.SessionDir == "":
+	case o.resume && o.DryRun && o.SessionDir == "" && o.name == "":
 		return cli.Usagef("add --session-dir DIR", "--resume with --dry-run needs --session-dir")
 	}
 	return nil

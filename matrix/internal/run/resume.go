@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/secret"
+	"felix/internal/session/lookup"
 	"felix/internal/workload/grid"
 	"felix/matrix/internal/cmd"
 )
@@ -38,6 +40,9 @@ func prepareResumed(c *cmd.Console, o *runOptions, requested *grid.Grid) (*runne
 	if o.Flags.Changed("keep-server") && max(1, o.KeepServer) != max(1, s.KeepServer) {
 		return nil, cmd.KeepsSettings("keep-server")
 	}
+	if o.Label != "" && string(o.Label) != s.Label {
+		return nil, cmd.KeepsSettings("label")
+	}
 	g, err := gridToResume(s, requested)
 	if err != nil {
 		return nil, err
@@ -56,6 +61,20 @@ func prepareResumed(c *cmd.Console, o *runOptions, requested *grid.Grid) (*runne
 		return nil, err
 	}
 	return r, nil
+}
+
+// findNamedSession sets o.SessionDir to the directory of the session to resume, if the command line names one.
+func findNamedSession(c *cmd.Console, o *runOptions) error {
+	name := cmp.Or(o.name, string(o.Label))
+	if !o.resume || name == "" || o.SessionDir != "" {
+		return nil
+	}
+	s, err := lookup.Finder{Root: o.Results, Kind: runrecord.SessionKindGrid, Say: c.Logf}.Session(name)
+	if err != nil {
+		return cli.Usagef(cmd.HintFindSession, "--resume: %w", err)
+	}
+	o.SessionDir = s.Dir
+	return nil
 }
 
 // findSession returns the session in --session-dir, or else the newest session that measures g. If g is nil,
@@ -184,6 +203,9 @@ func (r *runner) reopenSession() error {
 		return cmd.GridUsageError(err)
 	}
 	if left := newPlan(r).slots(); len(left) > 0 { // a complete session needs no server for its table
+		if err := r.CheckSameCommit(); err != nil {
+			return err
+		}
 		if err := r.CheckServer(r.Arms[0]); err != nil {
 			return err
 		}

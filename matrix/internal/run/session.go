@@ -22,6 +22,9 @@ import (
 // prepareRun returns the runner for matrix run. It plans a new session or, with --resume, finds an existing
 // one. It writes no files.
 func prepareRun(c *cmd.Console, o *runOptions) (*runner, error) {
+	if err := findNamedSession(c, o); err != nil {
+		return nil, err
+	}
 	source, err := findSource(o)
 	if err != nil {
 		return nil, err

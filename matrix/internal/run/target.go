@@ -10,6 +10,7 @@ import (
 	"felix/internal/cli"
 	"felix/internal/deployment"
 	"felix/internal/runrecord"
+	"felix/internal/session"
 	"felix/matrix/internal/cmd"
 )
 
@@ -51,6 +52,7 @@ func (r *runner) openTarget() error {
 	if a.Target.IsZero() {
 		return nil
 	}
+	r.Server = session.RevisionOf(a.Target)
 	if a.Target.Build != "" {
 		r.Log("building the server")
 	}

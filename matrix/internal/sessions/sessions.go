@@ -11,13 +11,13 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/pflag"
 
 	"felix/internal/cli"
 	"felix/internal/runrecord"
 	"felix/internal/session"
+	"felix/internal/session/lookup"
 	"felix/internal/settings"
 	"felix/matrix/internal/cmd"
 )
@@ -37,7 +37,7 @@ func Command(c *cmd.Console, args []string) (int, error) {
 	if subcommand == "" {
 		return 0, cli.Usagef(sessionsUsageHint, "sessions: want list, show or remove")
 	}
-	ids := f.Args()[1:]
+	ids := append(f.Args()[1:], o.names...)
 	return cmd.ExitOK, runSessionsSubcommand(c, o, subcommand, ids)
 }
 
@@ -55,12 +55,12 @@ func runSessionsSubcommand(c *cmd.Console, o *sessionsOptions, name string, ids 
 		if len(ids) != 1 {
 			return idCountError(name, ids)
 		}
-		return showSession(o, ids[0], c.Stdout, c.Stderr)
+		return showSession(lookup.Finder{Root: o.results, Say: c.Logf}, ids[0], c.Stdout, c.Stderr)
 	case "remove":
 		if len(ids) == 0 {
 			return idCountError(name, ids)
 		}
-		return removeSessions(o, ids, c.Stdin, c.Stdout)
+		return removeSessions(c, o, ids)
 	}
 	hint := sessionsUsageHint
 	if nearest := settings.Nearest(name, []string{"list", "show", "remove"}); nearest != "" {
@@ -76,12 +76,14 @@ func idCountError(subcommand string, ids []string) error {
 // sessionsOptions holds the flags of matrix sessions.
 type sessionsOptions struct {
 	results string
+	names   []string // --session
 	yes     bool
 }
 
 func newSessionsFlags(o *sessionsOptions) *pflag.FlagSet {
 	f := cmd.NewFlagSet("matrix sessions")
 	f.StringVar(&o.results, "results", "results", "directory that holds the sessions")
+	f.StringArrayVar(&o.names, "session", nil, "the same as the argument `SESSION`; repeatable")
 	f.BoolVar(&o.yes, "yes", false, "remove without asking")
 	return f
 }
@@ -90,71 +92,32 @@ func Help(bool) string {
 	return `matrix sessions lists, shows and removes sessions.
 
 usage: matrix sessions list [--results DIR]
-       matrix sessions show ID [--results DIR]
-       matrix sessions remove ID... [--yes]
+       matrix sessions show SESSION [--results DIR]
+       matrix sessions remove SESSION... [--yes]
 
-ID is a session's id or its beginning, its short id (the last 8 digits), the beginning of its
-directory's name, a directory, or "latest", the newest session of a grid.
-
-` + newSessionsFlags(&sessionsOptions{}).FlagUsages()
-}
-
-// listSessions prints a table of all sessions, the newest first.
-func listSessions(o *sessionsOptions, stdout, stderr io.Writer) error {
-	all, broken, err := runrecord.Sessions(o.results)
-	if err != nil {
-		return cli.Usagef("name the directory that holds the sessions with --results", "%w", err)
-	}
-	printBroken(stderr, broken)
-	if len(all) == 0 {
-		fmt.Fprintf(stderr, "matrix: no session in %s\n", o.results)
-		return nil
-	}
-	w := tabwriter.NewWriter(stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "id\tstarted\tkind\tgrid\tlines\tplanned\tsize\tdirectory")
-	for _, s := range all {
-		printSessionRow(w, s)
-	}
-	return w.Flush()
-}
-
-// printSessionRow writes the row of s in the table of listSessions.
-func printSessionRow(table io.Writer, s *runrecord.Session) {
-	id := runrecord.ShortID(s.SessionID)
-	started := s.StartedAt.Local().Format("2006-01-02 15:04")
-	grid := "-"
-	if s.Grid != nil {
-		grid = s.Grid.Name
-	}
-	lines := countLines(s.RecordsPath())
-	planned := "-"
-	if n := plannedTrials(s); n > 0 {
-		planned = fmt.Sprint(n)
-	}
-	fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%.1f MB\t%s\n",
-		id, started, s.Kind, grid, lines, planned, megabytes(s.Dir), s.Dir)
+` + lookup.Help + "\n\n" + newSessionsFlags(&sessionsOptions{}).FlagUsages()
 }
 
 // removeSessions deletes the given sessions. Unless --yes is given, it asks for confirmation of
 // each deletion and stops at the first "no".
-func removeSessions(o *sessionsOptions, ids []string, stdin io.Reader, stdout io.Writer) error {
+func removeSessions(c *cmd.Console, o *sessionsOptions, ids []string) error {
 	var found []*runrecord.Session
 	for _, id := range ids { // find all sessions first, so that a wrong id deletes nothing
-		s, _, err := runrecord.FindSession(o.results, id)
+		s, err := lookup.Finder{Root: o.results, Exactly: true, Say: c.Logf}.Session(id)
 		if err != nil {
 			return withSessionsHint(err)
 		}
 		found = append(found, s)
 	}
-	answers := bufio.NewReader(stdin)
+	answers := bufio.NewReader(c.Stdin)
 	for _, s := range found {
-		if !o.yes && !confirmRemoval(s, answers, stdout) {
+		if !o.yes && !confirmRemoval(s, answers, c.Stdout) {
 			return fmt.Errorf("%s is left as it is", s.Dir)
 		}
 		if err := removeSession(s); err != nil {
 			return err
 		}
-		fmt.Fprintf(stdout, "removed %s\n", s.Dir)
+		fmt.Fprintf(c.Stdout, "removed %s\n", s.Dir)
 	}
 	return nil
 }
@@ -184,13 +147,6 @@ func removeSession(s *runrecord.Session) error {
 
 func withSessionsHint(err error) error {
 	return cli.Usagef("matrix sessions list shows the sessions", "%w", err)
-}
-
-// printBroken warns about directories whose session.json cannot be read.
-func printBroken(stderr io.Writer, broken []*runrecord.SessionError) {
-	for _, b := range broken {
-		fmt.Fprintf(stderr, "matrix: %v\n", b)
-	}
 }
 
 // plannedTrials returns the number of trials planned for the whole session, or 0 if it has no plan.

@@ -10,13 +10,13 @@ import (
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
 	"felix/internal/session"
+	"felix/internal/session/lookup"
 	"felix/matrix/internal/cmd"
 )
 
 // showSession prints the metadata of a session, followed by a table of its results.
-func showSession(o *sessionsOptions, id string, stdout, stderr io.Writer) error {
-	s, broken, err := runrecord.FindSession(o.results, id)
-	printBroken(stderr, broken) // the user may have meant one of the broken sessions
+func showSession(finder lookup.Finder, name string, stdout, stderr io.Writer) error {
+	s, err := finder.Session(name)
 	if err != nil {
 		return withSessionsHint(err)
 	}
@@ -30,6 +30,12 @@ func showSession(o *sessionsOptions, id string, stdout, stderr io.Writer) error 
 // printSessionMetadata prints what session.json says about a session, one item per line.
 func printSessionMetadata(stdout io.Writer, s *runrecord.Session) {
 	printLine(stdout, "session", "%s", s.SessionID)
+	if s.Label != "" {
+		printLine(stdout, "label", "%s", s.Label)
+	}
+	if r := s.Server; r != nil {
+		printLine(stdout, "server", "commit %s of %s: %s", r.Short(), r.Date.Local().Format(time.DateOnly), r.Subject)
+	}
 	printLine(stdout, "directory", "%s (%.1f MB)", s.Dir, megabytes(s.Dir))
 	printLine(stdout, "kind", "%s", s.Kind)
 	printLine(stdout, "started", "%s", s.StartedAt.Local().Format(time.RFC3339))

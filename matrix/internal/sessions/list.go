@@ -1,0 +1,95 @@
+package sessions
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"felix/internal/cli"
+	"felix/internal/optional"
+	"felix/internal/phrase"
+	"felix/internal/runrecord"
+	"felix/internal/session"
+	"felix/internal/workload"
+)
+
+// listSessions prints a table of all sessions, the newest first.
+func listSessions(o *sessionsOptions, stdout, stderr io.Writer) error {
+	all, broken, err := runrecord.Sessions(o.results)
+	if err != nil {
+		return cli.Usagef("name the directory that holds the sessions with --results", "%w", err)
+	}
+	for _, b := range broken {
+		fmt.Fprintf(stderr, "matrix: %v\n", b)
+	}
+	if len(all) == 0 {
+		fmt.Fprintf(stderr, "matrix: no session in %s\n", o.results)
+		return nil
+	}
+	var table strings.Builder
+	w := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "id\tstarted\tgrid\trecords\tsize\tsystem\tcommit\tlabel")
+	for _, s := range all {
+		printSessionRow(w, s)
+	}
+	err = w.Flush()
+	for line := range strings.Lines(table.String()) {
+		fmt.Fprintln(stdout, phrase.Cut(strings.TrimSpace(line), phrase.Columns))
+	}
+	return err
+}
+
+// printSessionRow writes the row of s in the table of listSessions.
+func printSessionRow(table io.Writer, s *runrecord.Session) {
+	const gridWidth = 10
+	id := runrecord.ShortID(s.SessionID)
+	grid := "(" + s.Kind.String() + ")"
+	if s.Kind == runrecord.SessionKindGrid {
+		grid = phrase.Cut(s.Grid.Name, gridWidth)
+	}
+	records := countLines(s.RecordsPath())
+	if n := plannedTrials(s); n > 0 {
+		records += fmt.Sprintf("/%d", n)
+	}
+	systems, startsFelix := systemsOf(s)
+	system := strings.Join(systems, "")
+	if len(systems) > 1 {
+		system = phrase.Count(len(systems), "system")
+	}
+	commit := ""
+	if s.Server != nil {
+		commit = s.Server.Short()
+	} else if startsFelix { // the broker is a part of the bench
+		commit = runrecord.Revision{Commit: optional.OrZero(s.Build.Commit), Dirty: optional.OrZero(s.Build.Dirty)}.Short()
+	}
+	label := s.Label
+	if dir := filepath.Base(s.Dir); label == "" && !strings.HasSuffix(dir, "-"+id) { // the user has named the directory
+		label = dir
+	}
+	fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%.1f MB\t%s\t%s\t%s\n", id, s.StartedAt.Local().Format("2006-01-02 15:04"),
+		grid, records, megabytes(s.Dir), cmp.Or(system, "-"), cmp.Or(commit, "-"), cmp.Or(label, "-"))
+}
+
+// systemsOf returns the systems that s measures, and whether one of them is a Felix broker that the bench starts.
+func systemsOf(s *runrecord.Session) (systems []string, startsFelix bool) {
+	add := func(text string) {
+		key, felix := workload.ParseKey(text), workload.SystemFelix.String()
+		system := cmp.Or(key.Level("system"), felix)
+		startsFelix = startsFelix || system == felix && key.Level("topology") != workload.TopologyExternal.String()
+		if !slices.Contains(systems, system) {
+			systems = append(systems, system)
+		}
+	}
+	if s.Grid == nil { // sessions show reports what is wrong with the records
+		_ = session.ReadRecords(s, func(_ int, r *runrecord.Record) error { add(r.Case.Key); return nil }, func(string) {})
+		return systems, startsFelix
+	}
+	for _, c := range s.Grid.Cells {
+		add(c.Key)
+	}
+	return systems, startsFelix
+}

@@ -29,6 +29,7 @@ type exportPaths struct {
 	hgrm    string // directory for HdrHistogram percentile files
 	hlog    string // HdrHistogram log file
 	tracker string // directory for the JSON files of github-action-benchmark
+	bencher string // file in the Bencher Metric Format
 }
 
 // runExport implements "analysis export". It converts recorded benchmark results to the formats of other tools.
@@ -40,16 +41,19 @@ func runExport(args []string, stdout io.Writer, say func(string, ...any)) error 
 	f.StringVar(&paths.hgrm, "hgrm", "", "write the percentiles of each cell, as .hgrm in us, to this `DIR`")
 	f.StringVar(&paths.hlog, "hlog", "", "write a HdrHistogram log of all trials to this `FILE`; - means stdout")
 	f.StringVar(&paths.tracker, "tracker", "", "write JSON files for github-action-benchmark to this `DIR`")
+	f.StringVar(&paths.bencher, "bencher", "", "write the Bencher Metric Format to this `FILE`; - means stdout")
 	addSourceFlags(f, &src)
 	if done, err := parseFlagsOnly(f, args, exportHelp, stdout); done || err != nil {
 		return err
 	}
-	const hint = "give one or more of --bench FILE, --hgrm DIR, --hlog FILE and --tracker DIR"
+	const hint = "give one or more of --bench FILE, --hgrm DIR, --hlog FILE, --tracker DIR, --bencher FILE"
 	switch {
 	case paths == exportPaths{}:
-		return cli.Usagef(hint, "nothing to write: --bench, --hgrm, --hlog and --tracker are missing")
+		return cli.Usagef(hint, "nothing to write: --bench, --hgrm, --hlog, --tracker and --bencher are missing")
 	case paths.bench != "" && sameFile(paths.bench, paths.hlog):
 		return cli.Usagef(hint, "--bench and --hlog name the same file")
+	case paths.bencher != "" && (sameFile(paths.bencher, paths.bench) || sameFile(paths.bencher, paths.hlog)):
+		return cli.Usagef(hint, "--bencher names the same file as --bench or --hlog")
 	}
 	return paths.write(src, stdout, say)
 }
@@ -84,7 +88,11 @@ func (paths *exportPaths) write(src input.Source, stdout io.Writer, say load.Say
 	if err != nil {
 		return err
 	}
-	if benchTrials+histograms+hgrmFiles+trackerEntries == 0 {
+	bencherCases, err := writeBencher(paths.bencher, set, stdout, say)
+	if err != nil {
+		return err
+	}
+	if benchTrials+histograms+hgrmFiles+trackerEntries+bencherCases == 0 {
 		return errors.New("nothing to export: no valid trial has a result")
 	}
 	return errors.Join(bench.keep(), hlog.keep())
@@ -164,6 +172,19 @@ func writeHGRMs(dir string, set *export.Set, say load.Say) (written int, err err
 	}
 	say("%s: %s", dir, phrase.Count(written, ".hgrm file"))
 	return written, nil
+}
+
+// writeBencher writes the file for Bencher, if it is requested and there are figures, and returns the number of cases.
+func writeBencher(path string, set *export.Set, stdout io.Writer, say load.Say) (int, error) {
+	cases := set.Bencher()
+	if path == "" || len(cases) == 0 {
+		return 0, nil
+	}
+	if err := writeOutput(path, stdout, func(w io.Writer) error { return flat.WriteJSON(w, cases) }); err != nil {
+		return 0, err
+	}
+	say("--bencher %s: %s", path, phrase.Count(len(cases), "case"))
+	return len(cases), nil
 }
 
 // writeTrackers writes the files for github-action-benchmark, if requested, and returns the total number

@@ -6,36 +6,48 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/pflag"
 
 	"felix/analysis/internal/chart"
 	"felix/analysis/internal/compare"
+	"felix/analysis/internal/export"
 	"felix/analysis/internal/history"
 	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
 	"felix/analysis/internal/view"
 	"felix/internal/cells"
 	"felix/internal/cli"
+	"felix/internal/git"
 	"felix/internal/phrase"
+	"felix/internal/quantity"
 	"felix/internal/runrecord"
 )
 
 const historyHint = "run analysis history [SESSION…] [--grid NAME] [--last N]"
 
-const historyHelp = `analysis history [SESSION…] shows how the medians of every cell change from session to session,
-oldest first. It finds changes with E-divisive and a permutation test. By default it reads all
-sessions that measured a grid. The exit code does not depend on the changes that it finds.`
+const historyHelp = `analysis history [SESSION…] follows the medians and the memory of every case from session to
+session, in the order of the commits, and finds steps and slopes of at least 5 %. It needs ten
+sessions. By default it reads all that measured a grid.
+
+Exit codes with --fail-on: 0 no regression found; 1 a metric has become that much worse, and still
+is; 3 a series has too few sessions, or no valid result in the last one.`
+
+// historyExitCodes holds the verdicts whose exit code is not 0. The codes are those of the gate.
+var historyExitCodes = map[history.Verdict]exitCodeError{history.Regression: 1, history.Inconclusive: 3}
 
 // historyOptions holds the flags of "analysis history".
 type historyOptions struct {
-	format       *formatFlag
-	grid         string // read only the sessions of this grid; "" means any
-	lastN        int    // read only the newest lastN sessions; 0 means all
-	significance float64
-	chartsDir    string
-	resultsDir   string
+	format     *formatFlag
+	grid       string // read only the sessions of this grid; "" means any
+	lastN      int    // read only the newest lastN sessions; 0 means all
+	failOn     string
+	judge      history.Options
+	chartsDir  string
+	resultsDir string
 }
 
 // runHistory implements "analysis history". It tracks benchmark results across sessions and reports the
@@ -57,7 +69,7 @@ func runHistory(args []string, stdout io.Writer, say func(string, ...any)) error
 	if err != nil {
 		return err
 	}
-	report := history.Build(results, opts.significance)
+	report := history.Build(results, opts.judge)
 	if len(report.Series) == 0 {
 		return input.ErrNoRecord
 	}
@@ -66,7 +78,11 @@ func runHistory(args []string, stdout io.Writer, say func(string, ...any)) error
 			return err
 		}
 	}
-	return writeReport(stdout, opts.format, report)
+	err = writeReport(stdout, opts.format, report)
+	if code, failed := historyExitCodes[report.Verdict()]; failed && (err == nil || errors.Is(err, syscall.EPIPE)) {
+		return code
+	}
+	return err
 }
 
 func (o *historyOptions) flagSet() *pflag.FlagSet {
@@ -74,8 +90,8 @@ func (o *historyOptions) flagSet() *pflag.FlagSet {
 	f.Var(o.format, "format", "format of the report")
 	f.StringVar(&o.grid, "grid", "", "read only the sessions of this `GRID`")
 	f.IntVar(&o.lastN, "last", 0, "read only the newest `N` sessions")
-	f.Float64Var(&o.significance, "level", history.DefaultLevel,
-		"significance level; smaller ones need more sessions")
+	f.StringVar(&o.failOn, "fail-on", "", "fail on a lasting regression of this `SIZE`, such as 10%")
+	f.Float64Var(&o.judge.Level, "level", history.DefaultLevel, "significance level for all series together")
 	f.StringVar(&o.chartsDir, "charts", "", "also draw each cell and metric, as SVG files, in this `DIR`")
 	f.StringVar(&o.resultsDir, "results", "results", "directory that holds the sessions")
 	return f
@@ -86,15 +102,22 @@ func (o *historyOptions) validate(f *pflag.FlagSet) error {
 	if f.Changed("last") && o.lastN < 1 {
 		return cli.Usagef(historyHint, "--last %d: want at least 1", o.lastN)
 	}
-	inRange := o.significance > 0 && o.significance < 1 // false for NaN too
+	if f.Changed("fail-on") {
+		percent, err := quantity.ParsePercent(o.failOn)
+		if err != nil || percent <= 0 {
+			return cli.Usagef("write it as --fail-on 10%", "--fail-on %q: want a percentage above 0", o.failOn)
+		}
+		o.judge.FailOn = percent / 100
+	}
+	inRange := o.judge.Level > 0 && o.judge.Level < 1 // false for NaN too
 	if !inRange {
-		const hint = "leave --level out for 0.01"
-		return cli.Usagef(hint, "--level %v: want more than 0 and less than 1", o.significance)
+		const hint = "leave --level out for 0.05"
+		return cli.Usagef(hint, "--level %v: want more than 0 and less than 1", o.judge.Level)
 	}
 	return nil
 }
 
-// selectSessions returns the sessions to analyse, oldest first: the named ones, or else all that measured
+// selectSessions returns the sessions to analyse, in the order of their commits: the named ones, or else all that measured
 // a grid, narrowed down by --grid and --last.
 func (o *historyOptions) selectSessions(names []string, say load.Say) ([]*runrecord.Session, error) {
 	var sessions []*runrecord.Session
@@ -112,9 +135,7 @@ func (o *historyOptions) selectSessions(names []string, say load.Say) ([]*runrec
 			return nil, err
 		}
 	}
-	slices.SortStableFunc(sessions, func(a, b *runrecord.Session) int {
-		return a.StartedAt.Compare(b.StartedAt)
-	})
+	history.Sort(sessions, git.Runner{Timeout: git.QueryTimeout})
 	if o.lastN > 0 && len(sessions) > o.lastN {
 		say("left out the oldest %s", phrase.Count(len(sessions)-o.lastN, "session"))
 		sessions = sessions[len(sessions)-o.lastN:]
@@ -189,16 +210,15 @@ func sessionsOfGrid(sessions []*runrecord.Session, grid string) ([]*runrecord.Se
 	return byGrid[grid], nil
 }
 
-// readEachSession returns the summarised results of each session. It skips sessions without records.
+// readEachSession returns the summarised results of each session. One without records has no cells.
 func readEachSession(sessions []*runrecord.Session, say load.Say) ([]compare.Side, error) {
 	var results []compare.Side
 	for _, s := range sessions {
 		result, err := input.ReadCells(cells.NewGrouper(), s, input.IgnoreRecord, say)
 		if errors.Is(err, input.ErrNoRecord) {
 			say("left out %s: %v", filepath.Base(s.Dir), err)
-			continue
-		}
-		if err != nil {
+			result = compare.Side{Session: s}
+		} else if err != nil {
 			return nil, err
 		}
 		results = append(results, result)
@@ -206,11 +226,18 @@ func readEachSession(sessions []*runrecord.Session, say load.Say) ([]compare.Sid
 	return results, nil
 }
 
-// drawHistory draws one chart per series into dir.
+// drawHistory draws one chart per series into dir, named after its case and metric.
 func drawHistory(dir string, r *history.Report, say load.Say) error {
 	var data chart.SessionData
+	uses := map[string]int{} // series can differ in what their names do not show, such as the environment
 	for i := range r.Series {
-		data.Trends = append(data.Trends, view.TrendOf(&r.Series[i]))
+		s := &r.Series[i]
+		trend := view.TrendOf(s)
+		trend.Name = export.FileName(r.Name(s), s.Points[0].ID) + "-" + string(s.Metric)
+		if uses[trend.Name]++; uses[trend.Name] > 1 {
+			trend.Name += "-" + strconv.Itoa(uses[trend.Name])
+		}
+		data.Trends = append(data.Trends, trend)
 	}
 	return drawFiles(dir, data, say)
 }

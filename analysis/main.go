@@ -33,7 +33,7 @@ const (
 )
 
 // exitCodeError makes the program exit with the given code and no error message. The subcommands
-// gate and claims return it after they have printed their verdict.
+// gate, history and claims return it after they have printed their verdict.
 type exitCodeError int
 
 func (c exitCodeError) Error() string { return fmt.Sprintf("exit code %d", int(c)) }
@@ -127,7 +127,7 @@ func commands() []command {
 		},
 		{
 			name:    "history",
-			args:    "[SESSION…] [--grid NAME] [--last N]",
+			args:    "[SESSION…] [--grid NAME] [--last N] [--fail-on 10%]",
 			summary: "shows how the results of a grid change from session to session",
 			run:     runHistory,
 		},
@@ -145,8 +145,8 @@ func commands() []command {
 		},
 		{
 			name:    "export",
-			args:    "[--bench FILE] [--hgrm DIR] [--hlog FILE] [--tracker DIR]",
-			summary: "writes files for benchstat, HdrHistogram and github-action-benchmark",
+			args:    "[--bench FILE] [--hgrm DIR] [--hlog FILE] [--tracker DIR] [--bencher FILE]",
+			summary: "writes files for benchstat, HdrHistogram, github-action-benchmark and Bencher",
 			run:     runExport,
 		},
 		{
@@ -197,6 +197,7 @@ analysis COMMAND --help lists the flags of a command. Results go to stdout, and 
 analysis --version identifies this build.
 Exit codes: 0 success, even if some of the input could not be read; 2 wrong flags, or nothing could be read.
 Exit codes of gate: 0 pass; 1 a regression; 2 cannot judge; 3 inconclusive.
+Exit codes of history --fail-on: 0 no regression found; 1 a regression; 3 inconclusive.
 Exit codes of claims: 0 every figure has its claim; 1 some do not; 2 wrong usage.
 `
 

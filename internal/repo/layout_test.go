@@ -284,8 +284,8 @@ var packageRules = []packageRule{
 		"analysis/internal/flat", "internal/cells", "internal/cells/table", "internal/runrecord", "internal/stat",
 		"internal/workload", "internal/workload/grid"}},
 	{path: "analysis/internal/history", floor: mains, imports: []string{
-		"analysis/internal/compare", "analysis/internal/flat", "internal/cells", "internal/runrecord",
-		"internal/stat"}},
+		"analysis/internal/compare", "analysis/internal/flat", "internal/cells", "internal/gate", "internal/git",
+		"internal/runrecord", "internal/stat", "internal/verdict", "internal/workload"}},
 	{path: "analysis/internal/chart", floor: mains, imports: []string{
 		"internal/cells", "internal/runrecord", "internal/workload"}},
 	{path: "analysis/internal/aggregate", floor: mains, imports: []string{
@@ -297,7 +297,7 @@ var packageRules = []packageRule{
 		"internal/runrecord"}},
 	{path: "analysis/internal/view", floor: mains, imports: []string{
 		"analysis/internal/chart", "analysis/internal/compare", "analysis/internal/history", "analysis/internal/input",
-		"analysis/internal/load", "internal/cells", "internal/cli", "internal/runrecord", "internal/workload"}},
+		"analysis/internal/load", "internal/cells", "internal/cli", "internal/runrecord", "internal/workload", "internal/verdict"}},
 	{path: "analysis/internal/why", floor: mains, imports: []string{
 		"analysis/internal/compare", "analysis/internal/input", "analysis/internal/load", "internal/cells", "internal/cli", "internal/explain", "internal/gate", "internal/runrecord", "internal/stat",
 		"internal/workload", "internal/workload/grid"}},
@@ -311,7 +311,7 @@ var packageRules = []packageRule{
 		"analysis/internal/aggregate", "analysis/internal/chart", "analysis/internal/compare", "analysis/internal/export",
 		"analysis/internal/flat", "analysis/internal/history", "analysis/internal/input", "analysis/internal/load",
 		"analysis/internal/report", "analysis/internal/view", "analysis/internal/why", "internal/cells", "internal/cells/table",
-		"internal/claim", "internal/cli", "internal/cputime", "internal/gate", "internal/runrecord", "internal/verdict"}},
+		"internal/claim", "internal/cli", "internal/cputime", "internal/gate", "internal/runrecord", "internal/verdict", "internal/git"}},
 }
 
 // dependencyRules says which packages may import a dependency directly. Tests may import any.

@@ -2,192 +2,256 @@ package stat
 
 import (
 	"math"
-	"math/rand/v2"
 	"slices"
+
+	"gonum.org/v1/gonum/floats"
+	"gonum.org/v1/gonum/mathext"
 
 	"felix/internal/optional"
 )
 
 const (
-	changePermutations = 999
-	changeSeed         = 0xed1f // fixed, so that results are reproducible
-	changeMinValues    = 3      // minimum on each side of a change; one or two unusual values are only outliers
+	// MinSeries is the number of values that Changes needs.
+	MinSeries = 10
+	// MinLevel is the number of values on each side of a step. One or two unusual values are only outliers.
+	MinLevel = 3
+
+	minSlope   = 4     // a change that takes fewer values counts as a step
+	slopeSteps = 12    // the ends of a longer slope are placed only to within this part of its length
+	maxAtOnce  = 3     // changes that are tested together, because each hides the others
+	leastNoise = 0.002 // standard deviation that even a series of equal values is taken to have
 )
 
-// Change is a change point: a position at which a series, such as the latencies of successive runs,
-// moves to a new level.
+// autocorrelations are those that the noise of a series may have, from one value to the next.
+var autocorrelations = []float64{0, 0.3, 0.6, 0.75, 0.9}
+
+// Change is a step or a slope by which a series moves to a new level.
 type Change struct {
-	At int     // index of the first value at the new level
-	P  float64 // p-value of the permutation test, at least 1/1000
+	From, At      int     // indexes of the last value at the old level and of the first at the new one
+	Slope         bool    // whether there are values on the way
+	Before, After float64 // median on each side, up to the neighbouring changes
+	P             float64 // adjusted for the search of the place
 }
 
-// Changes returns the change points of a series of independent values, in ascending order. Each
-// change point has passed a permutation test at the significance level alpha.
+// Changes returns the changes in a series of logarithms that are significant at level alpha, in ascending order.
+// NaNs and infinite values are ignored, but count for the indexes.
 //
-// It splits the series where the energy distance between the values before and after is largest,
-// and keeps splitting the resulting segments until a split is no longer significant. A change needs
-// at least three values on each side. With alpha = 0.01, a series needs about twelve values to show
-// a change. A steady drift is reported as several changes.
+// The model is a level that moves by steps and slopes, plus noise that is autoregressive of order 1. Each model is
+// fitted with the autocorrelation that suits it best, so a change has to beat the explanation that the noise wandered.
+// The ratio of the likelihoods is read as an F statistic, with Bonferroni's correction for the places that were tried.
+// That is an approximation, which the tests check by simulation.
 //
-// NaNs and infinite values are ignored, but Change.At is an index into the original series.
-//
-// Sources: E-divisive with exponent 1, Matteson and James, A Nonparametric Approach for Multiple
-// Change Point Analysis of Multivariate Data, Journal of the American Statistical Association 109
-// (2014). The test uses 999 permutations with a fixed seed, and stops early once the p-value must
-// exceed alpha: Besag and Clifford, Sequential Monte Carlo p-values, Biometrika 78 (1991).
+// Source of the fit: Prais and Winsten, Trend Estimators and Serial Correlation, Cowles Commission Paper 383 (1954).
 func Changes(series []float64, alpha float64) []Change {
-	xs, seriesIndex := finiteWithIndexes(series)
-	rng := rand.New(rand.NewPCG(changeSeed, uint64(len(xs))))
-	borders := []int{0, len(xs)} // segment i is xs[borders[i]:borders[i+1]]
-	var changes []Change
-	for {
-		best := bestSplit(xs, borders)
-		if best.score <= 0 { // every segment is too short, or no split has sides that differ
-			break
+	var values []float64
+	var indexes []int
+	for i, x := range series {
+		if optional.Finite(x) {
+			values, indexes = append(values, x), append(indexes, i)
 		}
-		p := splitPValue(xs, borders, best.score, alpha, rng)
-		if p > alpha {
-			break
-		}
-		changes = append(changes, Change{At: seriesIndex[best.at], P: p})
-		borders = append(borders, best.at)
-		slices.Sort(borders)
 	}
-	slices.SortFunc(changes, func(a, b Change) int { return a.At - b.At })
+	if len(values) < MinSeries {
+		return nil
+	}
+	xs := withoutSpikes(values)
+	model := xs.prune(xs.grow(alpha), alpha)
+
+	changes := make([]Change, len(model))
+	start := 0
+	for i, m := range model {
+		end := len(xs)
+		if i+1 < len(model) {
+			end = model[i+1].from + 1
+		}
+		changes[i] = Change{
+			From: indexes[m.from], At: indexes[m.at], Slope: m.at > m.from+1,
+			Before: Median(xs[start : m.from+1]), After: Median(xs[m.at:end]),
+			P: xs.pValue(without(model, i), m),
+		}
+		start = m.at
+	}
 	return changes
 }
 
-// ShortestChange returns the minimum length of a series in which Changes can find a change, capped
-// at 64. In a shorter series, finding no change means nothing.
-func ShortestChange(alpha float64) int {
-	const limit = 64
-	for n := 2 * changeMinValues; n < limit; n++ {
-		if len(Changes(clearestStep(n), alpha)) > 0 {
-			return n
+// timeSeries holds finite values in their order.
+type timeSeries []float64
+
+// move rises in a straight line from 0 at the index from to 1 at the index at.
+type move struct{ from, at int }
+
+func without(model []move, i int) []move { return slices.Delete(slices.Clone(model), i, i+1) }
+
+// withoutSpikes pulls each value to within about three standard deviations of the median of the five around it. That
+// keeps steps and slopes. The deviation comes from the differences of neighbours, which a step hardly affects.
+func withoutSpikes(xs []float64) timeSeries {
+	const window = 2*MinLevel - 1
+	gaps := make([]float64, len(xs)-1)
+	for i := range gaps {
+		gaps[i] = math.Abs(xs[i+1] - xs[i])
+	}
+	reach := 2 * Quantile(gaps, 75)
+	calm := make(timeSeries, len(xs))
+	for i, x := range xs {
+		first := min(max(i-window/2, 0), len(xs)-window)
+		centre := Median(xs[first : first+window])
+		calm[i] = min(max(x, centre-reach), centre+reach)
+	}
+	return calm
+}
+
+// grow adds moves to a constant level for as long as the next few together are significant.
+func (xs timeSeries) grow(alpha float64) []move {
+	var model, added []move
+	for len(added) < maxAtOnce {
+		next, ok := xs.bestMove(slices.Concat(model, added))
+		if !ok {
+			break
+		}
+		added = append(added, next)
+		if xs.pValue(model, added...) <= alpha {
+			model, added = append(model, added...), nil
 		}
 	}
-	return limit
+	return model
 }
 
-// clearestStep returns the series of n values whose change is easiest to find: one step of height 1
-// in the middle, and almost no other variation.
-func clearestStep(n int) []float64 {
-	const slope = 1e-4
-	series := make([]float64, n)
-	for i := range series {
-		series[i] = float64(i) * slope
-		if i >= n/2 {
-			series[i]++
+// prune places each move again in the light of the others, and drops those that are not significant beside them. It
+// returns the rest in ascending order.
+func (xs timeSeries) prune(model []move, alpha float64) []move {
+	for i := range model {
+		model[i], _ = xs.bestMove(without(model, i)) // at least its old place is free
+	}
+	for i := len(model) - 1; i >= 0; i-- {
+		if rest := without(model, i); xs.pValue(rest, model[i]) > alpha {
+			return xs.prune(rest, alpha)
 		}
 	}
-	return series
+	slices.SortFunc(model, func(a, b move) int { return a.from - b.from })
+	return model
 }
 
-// finiteWithIndexes returns the finite values of series, and the index in series of each.
-func finiteWithIndexes(series []float64) (values []float64, indexes []int) {
-	for i, x := range series {
-		if optional.Finite(x) {
-			values = append(values, x)
-			indexes = append(indexes, i)
-		}
+// pValue tests whether the added moves improve the model.
+func (xs timeSeries) pValue(model []move, added ...move) float64 {
+	const otherParameters = 2 // the first level and the autocorrelation
+	freedom := len(xs) - len(model) - len(added) - otherParameters
+	p := mathext.RegIncBeta(float64(freedom)/2, float64(len(added))/2, min(1, xs.misfit(slices.Concat(model, added))/xs.misfit(model)))
+	for _, m := range added {
+		p *= xs.places(m.at - m.from)
 	}
-	return values, indexes
+	return min(1, p)
 }
 
-// splitPValue returns the p-value of a split with the given score: the probability that shuffling
-// the values within each segment gives a split that scores at least as high. It returns early once
-// the p-value must exceed alpha.
-func splitPValue(xs []float64, borders []int, score, alpha float64, rng *rand.Rand) float64 {
-	const tolerance = 1e-9 // rounding errors must not hide an equal score
-	shuffled := slices.Clone(xs)
-	hits := 1 // orderings that score at least as high, including the observed one
-	maxHits := int(alpha * (changePermutations + 1))
-	for n := 1; n <= changePermutations; n++ {
-		shuffleSegments(shuffled, borders, rng)
-		if bestSplit(shuffled, borders).score >= score*(1-tolerance) {
-			hits++
-		}
-		if hits > maxHits {
-			return float64(hits) / float64(n+1)
-		}
+// places returns the factor of Bonferroni's correction for a move of this length. That of a step is a multiple of its
+// places, set by simulation at an autocorrelation of 0.7: a false step also makes the noise look more independent than it is.
+func (xs timeSeries) places(length int) float64 {
+	n := float64(len(xs))
+	if length == 1 {
+		return 7 * (n - MinSeries + 2)
 	}
-	return float64(hits) / (changePermutations + 1)
+	return 2 * n * n
 }
 
-// shuffleSegments shuffles xs in place, without moving any value across a border.
-func shuffleSegments(xs []float64, borders []int, rng *rand.Rand) {
-	for i := range len(borders) - 1 {
-		segment := xs[borders[i]:borders[i+1]]
-		rng.Shuffle(len(segment), func(a, b int) { segment[a], segment[b] = segment[b], segment[a] })
+// misfit returns the cost of a model at the autocorrelation that suits it best.
+func (xs timeSeries) misfit(model []move) float64 {
+	least := math.Inf(1)
+	for _, rho := range autocorrelations {
+		residuals, _ := xs.fit(model, rho)
+		floor, scale := xs.costTerms(rho)
+		least = min(least, (floats.Dot(residuals, residuals)+floor)*scale)
 	}
+	return least
 }
 
-// split is a candidate for a change point.
-type split struct {
-	at    int     // index of the first value of the right side
-	score float64 // how much the sides differ; -Inf if there are too few values to split
+// costTerms returns what makes a cost of a sum of squared residuals: (sum + floor) * scale is the likelihood to the power
+// of -2/n, but for a constant.
+func (xs timeSeries) costTerms(rho float64) (floor, scale float64) {
+	n := float64(len(xs))
+	return n * leastNoise * leastNoise, math.Pow(1-rho*rho, -1/n)
 }
 
-// bestSplit returns the split with the highest score over all segments of xs.
-func bestSplit(xs []float64, borders []int) split {
-	best := split{score: math.Inf(-1)}
-	for i := range len(borders) - 1 {
-		start, end := borders[i], borders[i+1]
-		if s := splitSegment(xs[start:end]); s.score > best.score {
-			best = split{at: start + s.at, score: s.score}
+// fit removes the autocorrelation rho from the series and from the model, and fits by least squares. It returns the
+// residuals and an orthonormal basis of the model.
+func (xs timeSeries) fit(model []move, rho float64) (residuals []float64, basis [][]float64) {
+	unexplained := func(value func(int) float64) []float64 {
+		v := make([]float64, len(xs))
+		v[0] = math.Sqrt(1-rho*rho) * value(0)
+		for i := 1; i < len(v); i++ {
+			v[i] = value(i) - rho*value(i-1)
 		}
+		for _, q := range basis {
+			floats.AddScaled(v, -floats.Dot(v, q), q)
+		}
+		return v
 	}
-	return best
+	level := move{from: -1, at: 0} // 1 throughout
+	for _, m := range append([]move{level}, model...) {
+		v := unexplained(func(i int) float64 { return float64(min(max(i, m.from), m.at)-m.from) / float64(m.at-m.from) })
+		floats.Scale(1/floats.Norm(v, 2), v)
+		basis = append(basis, v)
+	}
+	return unexplained(func(i int) float64 { return xs[i] }), basis
 }
 
-// splitSegment returns the best split of xs into a left side xs[:at] and a right side xs[at:end].
-// Trying every end, and not only len(xs), also finds a level that rises and then falls back.
-func splitSegment(xs []float64) split {
-	// Sums of the distances between all pairs of values in a range. Updating them for each new end
-	// takes n^2 steps in all.
-	withinPrefix := make([]float64, len(xs)+1) // withinPrefix[i] covers xs[:i]
-	withinSuffix := make([]float64, len(xs))   // withinSuffix[i] covers xs[i:end]
-	best := split{score: math.Inf(-1)}
-	for last := range xs {
-		end := last + 1
-		toLast := 0.0 // total distance from xs[last] to xs[i:last]
-		for i := last - 1; i >= 0; i-- {
-			toLast += math.Abs(xs[i] - xs[last])
-			withinSuffix[i] += toLast
+// bestMove returns the move that improves the model most. It reports false if none has room.
+func (xs timeSeries) bestMove(model []move) (best move, ok bool) {
+	n := len(xs)
+	moves := xs.freeMoves(model)
+	slopePenalty := math.Pow(2*float64(n), 2/float64(n)) // there are about n times as many slopes as steps
+	least := math.Inf(1)
+	for _, rho := range autocorrelations {
+		residuals, basis := xs.fit(model, rho)
+		floor, scale := xs.costTerms(rho)
+		squares, g := floats.Dot(residuals, residuals), 1-rho
+		for _, v := range append(basis, residuals) {
+			sumStepProducts(v, g)
 		}
-		withinPrefix[end] = withinPrefix[last] + toLast
-
-		for at := changeMinValues; end-at >= changeMinValues; at++ {
-			left := splitSide{size: float64(at), within: withinPrefix[at]}
-			right := splitSide{size: float64(end - at), within: withinSuffix[at]}
-			between := withinPrefix[end] - left.within - right.within
-			if score := energyScore(left, right, between); score > best.score {
-				best = split{at: at, score: score}
+		for _, m := range moves {
+			// A move of length l, times l, is the sum of l steps. Without autocorrelation it is 1, 1+g, 1+2g and so on,
+			// and then l*g to the end.
+			l := float64(m.at - m.from)
+			norm := l + g*l*(l-1) + g*g*((l-1)*l*(2*l-1)/6+l*l*float64(n-1-m.at))
+			for _, q := range basis {
+				norm -= (q[m.at] - q[m.from]) * (q[m.at] - q[m.from])
+			}
+			product := residuals[m.at] - residuals[m.from]
+			cost := (squares - product*product/norm + floor) * scale
+			if l > 1 {
+				cost *= slopePenalty
+			}
+			if cost < least {
+				best, least = m, cost
 			}
 		}
 	}
-	return best
+	return best, len(moves) > 0
 }
 
-// splitSide summarises the values on one side of a split.
-type splitSide struct {
-	size   float64 // number of values
-	within float64 // sum of the distances between all pairs of them
+// sumStepProducts replaces v[i] with the sum of the products of v with the steps at 0 to i. The step at i is 1 there, and
+// g from then on.
+func sumStepProducts(v []float64, g float64) {
+	later := 0.0
+	for i, x := range slices.Backward(v) {
+		v[i] += g * later
+		later += x
+	}
+	floats.CumSum(v, v)
 }
 
-func (s splitSide) meanDistance() float64 {
-	pairs := s.size * (s.size - 1) / 2
-	return s.within / pairs
-}
-
-// energyScore returns the energy distance between two sides, weighted so that longer sides count
-// more. between is the sum of the distances from each left value to each right value.
-//
-// The energy distance is twice the mean distance between the sides, minus the mean distance within
-// each side. It is near 0 if both sides come from the same distribution.
-func energyScore(left, right splitSide, between float64) float64 {
-	crossPairs := left.size * right.size
-	energy := 2*between/crossPairs - left.meanDistance() - right.meanDistance()
-	weight := crossPairs / (left.size + right.size)
-	return weight * energy
+// freeMoves returns the moves that leave MinLevel values between them and those of the model. A slope may touch the ends
+// of the series.
+func (xs timeSeries) freeMoves(model []move) []move {
+	var moves []move
+	for from := range xs {
+		for at := from + 1; at < len(xs); at++ {
+			if slices.ContainsFunc(model, func(m move) bool { return at+MinLevel > m.from+1 && m.at+MinLevel > from+1 }) {
+				break
+			}
+			stride := 1 + (at-from)/slopeSteps
+			onGrid := from%stride == 0 && (len(xs)-1-at)%stride == 0
+			if at-from >= minSlope && onGrid || at-from == 1 && at >= MinLevel && at+MinLevel <= len(xs) {
+				moves = append(moves, move{from, at})
+			}
+		}
+	}
+	return moves
 }

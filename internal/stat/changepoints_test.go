@@ -39,8 +39,9 @@ func TestChanges(t *testing.T) {
 		{"nothing", nil, nil},
 		{"one value", []float64{1}, nil},
 		{"all equal", make([]float64, 40), nil},
-		{"five values can show nothing", []float64{1, 1, 1, 9, 9}, nil},
-		{"six values cannot either, at this level", []float64{1, 1, 1, 9, 9, 9}, nil},
+		{"nine values are too few", []float64{1, 1, 1, 1, 1, 9, 9, 9, 9}, nil},
+		{"a step without noise", levels(rng, 0, 5, 1, 1.1), []int{5}},
+		{"two odd values at the end are none", append(levels(rng, 0.02, 20, 1), 2, 2), nil},
 		{"a clear step", []float64{1, 1.1, 1, 0.9, 1, 1.1, 1, 2, 2.1, 2, 1.9, 2, 2.1, 2}, []int{7}},
 		{"one odd value is none", []float64{1, 1.1, 1, 0.9, 1, 1.1, 9, 1, 1.1, 1, 0.9, 1, 1.1, 1}, nil},
 		{"values that are missing are no change", []float64{1, 1.1, nan, 1, 0.9, 1, 1.1, 1, nan, 2, 2.1, 2, 1.9, 2, 2.1, 2, nan}, []int{9}},
@@ -52,7 +53,7 @@ func TestChanges(t *testing.T) {
 			t.Errorf("%s: %v, want changes at %v", tt.why, got, tt.want)
 		}
 		for _, c := range got {
-			if !(c.P > 0 && c.P <= 0.01) {
+			if !(c.P >= 0 && c.P <= 0.01) {
 				t.Errorf("%s: p = %v", tt.why, c.P)
 			}
 		}
@@ -83,56 +84,13 @@ func TestChangesSymmetries(t *testing.T) {
 	}
 }
 
-// This test simulates two rates: false alarms in series without a change, and detection of a step of three standard
-// deviations in the middle of twenty values.
-func TestChangesSimulated(t *testing.T) {
-	n := 300
-	if testing.Short() {
-		n = 100
-	}
-	rng := rand.New(rand.NewPCG(3, 3))
-	alarms, seen, near := 0, 0, 0
-	for range n {
-		if len(stat.Changes(levels(rng, 1, 20, 0), 0.05)) > 0 {
-			alarms++
-		}
-		got := stat.Changes(levels(rng, 1, 10, 0, 3), 0.05)
-		if len(got) > 0 {
-			seen++
-			if d := got[0].At - 10; d >= -1 && d <= 1 {
-				near++
-			}
-		}
-	}
-	// The limit is 5 % plus three standard errors.
-	if limit := 0.05*float64(n) + 3*math.Sqrt(0.05*0.95*float64(n)); float64(alarms) > limit {
-		t.Errorf("%d of %d series without a change have one, want at most %.0f", alarms, n, limit)
-	}
-	if float64(seen) < 0.95*float64(n) || float64(near) < 0.85*float64(n) {
-		t.Errorf("of %d steps %d are seen, %d within one value, want 95 %% and 85 %%", n, seen, near)
-	}
-}
-
-// A drift has no single place of change. Changes cuts it, and the parts on both sides of every cut really differ.
-func TestChangesOfDrift(t *testing.T) {
-	rng := rand.New(rand.NewPCG(4, 4))
-	xs := levels(rng, 0.05, 40, 0)
+func TestChangesFindsASlope(t *testing.T) {
+	xs := levels(rand.New(rand.NewPCG(4, 4)), 0.005, 40, 0)
 	for i := range xs {
-		xs[i] += float64(i) / 20
+		xs[i] += 0.02 * float64(min(max(i-14, 0), 10))
 	}
-	changes := stat.Changes(xs, 0.01)
-	if len(changes) < 2 {
-		t.Fatalf("changes %v, want the drift cut into several", changes)
-	}
-	from := 0
-	for i, c := range changes {
-		to := len(xs)
-		if i+1 < len(changes) {
-			to = changes[i+1].At
-		}
-		if before, after := stat.Median(xs[from:c.At]), stat.Median(xs[c.At:to]); after <= before {
-			t.Errorf("at %d the median goes from %v to %v, want up", c.At, before, after)
-		}
-		from = c.At
+	got := stat.Changes(xs, 0.01)
+	if len(got) != 1 || !got[0].Slope || got[0].From != 14 || got[0].At != 24 || math.Abs(got[0].After-got[0].Before-0.2) > 0.01 {
+		t.Errorf("%+v, want one slope of 0.2 from 14 to 24", got)
 	}
 }

@@ -48,7 +48,7 @@ const IndexFile = "index.md"
 // WriteSession draws the pictures that PicturesOf chooses into dir, which it creates if needed, and writes an
 // IndexFile that shows them. The default format is SVG.
 //
-// File names depend only on the kinds of the pictures, so a second call overwrites the earlier
+// File names depend only on what the pictures show, so a second call overwrites the earlier
 // pictures. Other files in dir are left alone.
 //
 // WriteSession returns the files it wrote, in the order of the pictures, and the pictures it skipped. On
@@ -174,8 +174,8 @@ func PicturesOf(in SessionData) ([]Picture, []Skipped) {
 	for _, r := range in.Runs {
 		r.addTo(g)
 	}
-	for _, f := range in.Trends {
-		g.add("trend", f)
+	for _, f := range in.Trends { // all of them, because any may be the one that changed
+		g.pictures = append(g.pictures, Picture{Name: f.Name, Kind: "trend", Title: f.Caption + ": " + f.Title, Figure: f})
 	}
 	return g.pictures, g.skipped
 }

@@ -20,6 +20,7 @@ import (
 //	--o---o---o---|
 type Trend struct {
 	About          // Source describes the newest session
+	Name    string // of its file, without the extension
 	Measure string // such as "delivered" or "p99"
 	Unit    Unit
 	Points  []TrendPoint
@@ -35,6 +36,7 @@ type TrendPoint struct {
 // TrendChange is a shift of the metric to a new level.
 type TrendChange struct {
 	At            int     // index of the first point at the new level
+	Way           int     // number of points between the two levels
 	Before, After float64 // the old and the new level; each extends to the neighbouring change
 	Text          string  // label, such as "x1.13 worse"
 	Worse         bool    // whether the new level is worse than the old one
@@ -210,11 +212,15 @@ func (t *trendPlot) drawChanges(c draw.Canvas) {
 		levelEnd := float64(change.At) - 0.5 // between two sessions
 		labelRow := 1 + i%2                  // neighbours alternate, so that their labels don't overlap
 		t.drawChange(c, change, levelEnd, labelRow)
-		t.drawLevel(c, levelStart, levelEnd, change.Before)
+		slopeStart := levelEnd - float64(change.Way)
+		t.drawLevel(c, levelStart, slopeStart, change.Before, change.Before)
+		if change.Way > 0 {
+			t.drawLevel(c, slopeStart, levelEnd, change.Before, change.After)
+		}
 		levelStart = levelEnd
 	}
 	lastChange := t.Changes[len(t.Changes)-1]
-	t.drawLevel(c, levelStart, float64(len(t.Points)-1), lastChange.After)
+	t.drawLevel(c, levelStart, float64(len(t.Points)-1), lastChange.After, lastChange.After)
 }
 
 // drawChange draws the vertical line of a change, and its label labelRow lines below the top.
@@ -237,13 +243,12 @@ func (t *trendPlot) drawChange(c draw.Canvas, change TrendChange, session float6
 	}
 }
 
-// drawLevel draws a horizontal line between two sessions, unless level is NaN or beyond the axis.
-func (t *trendPlot) drawLevel(c draw.Canvas, from, to, level float64) {
-	if math.IsNaN(level) || t.y.beyond(level) {
+// drawLevel draws the level between two sessions, unless it is NaN or beyond the axis.
+func (t *trendPlot) drawLevel(c draw.Canvas, from, to, first, last float64) {
+	if math.IsNaN(first+last) || t.y.beyond(first) || t.y.beyond(last) {
 		return
 	}
-	y := c.Y(t.y.at(level))
-	c.StrokeLine2(trendLevelLine, t.canvasX(c, from), y, t.canvasX(c, to), y)
+	c.StrokeLine2(trendLevelLine, t.canvasX(c, from), c.Y(t.y.at(first)), t.canvasX(c, to), c.Y(t.y.at(last)))
 }
 
 // drawLine draws a line through the medians, with a gap where one is missing or beyond the axis.

@@ -3,6 +3,7 @@
 //   - WriteBench: the Go benchmark format, for benchstat
 //   - WriteHGRM and WriteHLog: HdrHistogram percentile files and logs
 //   - Tracker: the JSON lists of github-action-benchmark
+//   - Bencher: the Bencher Metric Format
 //
 // These formats cannot mark a value as doubtful, so invalid trials are omitted, as are noisy trials that
 // were rerun.

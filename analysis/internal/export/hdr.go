@@ -62,21 +62,17 @@ func latencyName(c *cells.Cell) string {
 // FileNames returns one file name per cell for the output of WriteHGRM, without extension. Unsafe
 // characters are replaced, and long names are truncated.
 func (s *Set) FileNames() []string {
-	const maxLen = 180 // file systems allow about 255 bytes, and the extension needs some
 	fileNames := make([]string, len(s.Cells))
 	for i, cellName := range s.uniqueNames() {
-		name := safeFileName(cellName)
-		if len(name) > maxLen {
-			suffix := "-" + s.Cells[i].ID // keeps truncated names unique
-			name = name[:maxLen-len(suffix)] + suffix
-		}
-		fileNames[i] = name
+		fileNames[i] = FileName(cellName, s.Cells[i].ID)
 	}
 	return fileNames
 }
 
-// safeFileName turns a cell's name into one word of ASCII letters, digits and harmless punctuation.
-func safeFileName(cellName string) string {
+// FileName turns a cell's name into one word of ASCII letters, digits and harmless punctuation. A name that has to be
+// cut ends with the cell's id, which keeps it unique.
+func FileName(cellName, id string) string {
+	const maxLen = 180 // file systems allow about 255 bytes, and a suffix needs some
 	const safe = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789=-.+_"
 	name := []byte(oneWord(cellName, "_"))
 	for i, ch := range name {
@@ -86,6 +82,9 @@ func safeFileName(cellName string) string {
 		case strings.IndexByte(safe, ch) < 0:
 			name[i] = '-'
 		}
+	}
+	if len(name) > maxLen {
+		return string(name[:maxLen-len(id)-1]) + "-" + id
 	}
 	return string(name)
 }

@@ -24,29 +24,30 @@ type TrackerEntry struct {
 // Tracker returns an entry with the median of each exported metric of each cell. The tool supports one
 // direction per file, so the entries are split by whether bigger or smaller values are better.
 func (s *Set) Tracker() (bigger, smaller []TrackerEntry) {
-	for i, name := range s.uniqueNames() {
-		c := &s.Cells[i]
-		for _, col := range columnsOf(c) {
-			entry, ok := trackerEntryOf(c, name, col)
-			if !ok {
-				continue
-			}
-			if col.metric.HigherIsBetter() {
-				bigger = append(bigger, entry)
-			} else {
-				smaller = append(smaller, entry)
-			}
+	s.eachFigure(func(c *cells.Cell, name string, col column, figure cells.Figure) {
+		if entry := trackerEntryOf(c, name, col, figure); col.metric.HigherIsBetter() {
+			bigger = append(bigger, entry)
+		} else {
+			smaller = append(smaller, entry)
 		}
-	}
+	})
 	return bigger, smaller
 }
 
-// trackerEntryOf returns the entry for one metric of a cell, or false if no valid trial has the metric.
-func trackerEntryOf(c *cells.Cell, cellName string, col column) (TrackerEntry, bool) {
-	figure := c.Figure(col.metric)
-	if figure.N == 0 || !optional.Finite(figure.Median) {
-		return TrackerEntry{}, false
+// eachFigure visits each exported metric of each cell, if a valid trial has it.
+func (s *Set) eachFigure(visit func(c *cells.Cell, name string, col column, figure cells.Figure)) {
+	for i, name := range s.uniqueNames() {
+		c := &s.Cells[i]
+		for _, col := range columnsOf(c) {
+			if figure := c.Figure(col.metric); figure.N > 0 && optional.Finite(figure.Median) {
+				visit(c, name, col, figure)
+			}
+		}
 	}
+}
+
+// trackerEntryOf returns the entry for one metric of a cell.
+func trackerEntryOf(c *cells.Cell, cellName string, col column, figure cells.Figure) TrackerEntry {
 	entry := TrackerEntry{
 		Name:  cellName + " " + col.Name,
 		Unit:  col.Unit,
@@ -58,7 +59,7 @@ func trackerEntryOf(c *cells.Cell, cellName string, col column) (TrackerEntry, b
 		high := roundForTracker(figure.High / col.Divisor)
 		entry.Range = fmt.Sprintf("[%g, %g]", low, high)
 	}
-	return entry, true
+	return entry
 }
 
 // trackerExtra returns the Extra text of an entry: the number of trials, any warnings, the commit and

@@ -2,36 +2,37 @@
 //
 // A session measures a set of cells. A cell holds the repeated trials of one benchmark case on one build
 // and machine. For each cell and metric, the package builds a time series with one median per session,
-// and searches it for change points. It gives no pass/fail verdict, because the machine itself may have
-// changed between sessions.
+// and searches it for steps and slopes. A change need not come from the code, because the machine itself may
+// have changed between sessions.
 package history
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"felix/analysis/internal/compare"
 	"felix/internal/cells"
+	"felix/internal/optional"
 	"felix/internal/runrecord"
-	"felix/internal/stat"
 )
 
-// DefaultLevel is the default significance level for change points. A series needs about a dozen
-// sessions before a change can be significant at this level.
-const DefaultLevel = 0.01
+// DefaultLevel is the default significance level, for all series together.
+const DefaultLevel = 0.05
+
+// Options say what counts as a change.
+type Options struct {
+	Level  float64 // significance level for all series together
+	FailOn float64 // share by which a metric must be worse to be a regression; 0 judges nothing
+}
 
 // Report holds the history of all cells and metrics.
 type Report struct {
-	Sessions  int
-	From, To  time.Time // start times of the first and the last session
-	Level     float64   // significance level of the changes
-	MinPoints int       // minimum series length at which a change can be significant
-	Series    []Series  // series with changes first
-	Hosts     int       // number of distinct machines
-	Disturbed int       // number of cells omitted because an instrument, such as a profiler, slowed them
+	Options
+	Sessions  []*runrecord.Session
+	Series    []Series // series with changes first
+	Hosts     int      // number of distinct machines
+	Disturbed int      // number of cells omitted because an instrument, such as a profiler, slowed them
 }
 
 // Series is one metric of one cell over time. Its points may differ in build and settings, but share
@@ -41,10 +42,34 @@ type Series struct {
 	Metric  runrecord.Metric
 	Points  []Point // oldest first; sessions without the cell have no point
 	Changes []Change
+
+	// Regression leads to the present level from an earlier one that was better by FailOn. It is nil if there is none.
+	Regression *Change
+
+	// If the last session of the series' grid has no point in it, one of these is set.
+	Ended  bool // it measures other cases, or on another machine
+	Missed bool // it planned the cell, and did not record it
 }
 
 // Label returns the human-readable name of the series' metric.
 func (s *Series) Label() string { return s.Points[0].Case.Label(s.Metric) }
+
+// last returns the newest point.
+func (s *Series) last() *Point { return &s.Points[len(s.Points)-1] }
+
+// lacksLast reports whether the last session owes the series a value.
+func (s *Series) lacksLast() bool { return s.Missed || !s.last().hasValue() }
+
+// measured returns the figures that have a logarithm, oldest first.
+func (s *Series) measured() []cells.Figure {
+	var figures []cells.Figure
+	for i := range s.Points {
+		if s.Points[i].hasValue() {
+			figures = append(figures, s.Points[i].Figure)
+		}
+	}
+	return figures
+}
 
 // Point is the result of one session.
 type Point struct {
@@ -57,52 +82,48 @@ type Point struct {
 	NewVersions []runrecord.VersionChange
 }
 
-// Change is a change point: a statistically significant shift in the medians of a series.
-type Change struct {
-	At            int     // index of the first point after the shift
-	P             float64 // p-value of the permutation test
-	Before, After float64 // median of the points on each side, up to the neighbouring changes
-	Ratio         float64 // After / Before
-	Worse         bool
-}
+func (p *Point) hasValue() bool { return optional.Finite(math.Log(p.Figure.Median)) }
 
-// Build creates the report for the sessions, which may be in any order. It detects changes at the given
-// significance level.
-func Build(sessions []compare.Side, level float64) *Report {
-	r := &Report{Sessions: len(sessions), Level: level, MinPoints: stat.ShortestChange(level)}
-	oldestFirst := slices.Clone(sessions)
-	slices.SortStableFunc(oldestFirst, byStartTime)
-	if len(oldestFirst) > 0 {
-		r.From = oldestFirst[0].Session.StartedAt
-		r.To = oldestFirst[len(oldestFirst)-1].Session.StartedAt
-	}
-
+// Build creates the report for the sessions, which are in the order of Sort.
+func Build(sessions []compare.Side, opts Options) *Report {
+	r := &Report{Options: opts}
 	collected := newCollector()
-	for _, session := range oldestFirst {
+	lastOfGrid := map[string]compare.Side{}
+	for _, session := range sessions {
 		collected.addSession(session)
+		lastOfGrid[gridOf(session.Session)] = session
+		if len(session.Cells) > 0 {
+			r.Sessions = append(r.Sessions, session.Session)
+		}
 	}
 	r.Hosts = len(collected.hosts)
 	r.Disturbed = collected.disturbed
-
-	var changed, steady []Series
-	for _, series := range collected.series {
-		series.findChanges(level)
-		if len(series.Changes) > 0 {
-			changed = append(changed, *series)
-		} else {
-			steady = append(steady, *series)
+	for _, s := range collected.series {
+		// A metric may be beyond reach, as is the memory of a remote server. A cell that never worked keeps its main one.
+		if len(s.measured()) > 0 || s.Metric == s.last().Main.Metric {
+			if last := lastOfGrid[gridOf(s.last().Session)]; last.Session != s.last().Session {
+				s.Missed = misses(last, s.last())
+				s.Ended = !s.Missed
+			}
+			r.Series = append(r.Series, *s)
 		}
 	}
-	r.Series = append(changed, steady...)
+	r.findChanges()
+
+	unchanged := func(s Series) int { return 1 - min(1, len(s.Changes)) }
+	slices.SortStableFunc(r.Series, func(a, b Series) int { return unchanged(a) - unchanged(b) })
 	return r
 }
 
-func byStartTime(a, b compare.Side) int {
-	return cmp.Or(
-		a.Session.StartedAt.Compare(b.Session.StartedAt),
-		cmp.Compare(a.Session.SessionID, b.Session.SessionID),
-	)
+// misses reports whether a session was to measure the case of p again, on the same machine, and has no trial that counts.
+func misses(session compare.Side, p *Point) bool {
+	planned := func(c runrecord.SessionCell) bool { return c.Key == p.Case.Key }
+	recorded := func(c cells.Cell) bool { return c.Case.Key == p.Case.Key && len(c.Perturbed) == 0 }
+	return session.Session.Host.Fingerprint == p.Session.Host.Fingerprint &&
+		slices.ContainsFunc(optional.OrZero(session.Session.Grid).Cells, planned) && !slices.ContainsFunc(session.Cells, recorded)
 }
+
+func gridOf(s *runrecord.Session) string { return optional.OrZero(s.Grid).Name }
 
 // collector sorts the cells of sessions into series. Sessions must be added oldest first.
 type collector struct {
@@ -149,7 +170,7 @@ func (col *collector) addCell(session compare.Side, c *cells.Cell) {
 	newVersions := col.versions[key].ChangesTo(c.Versions)
 	col.versions[key] = c.Versions.Or(col.versions[key])
 
-	for _, metric := range c.Case.ComparedMetrics() {
+	for _, metric := range followedMetrics(&c.Case) {
 		series := col.seriesFor(seriesKey{cell: key, metric: metric})
 		if name := session.Names[c.Key]; name != "" {
 			series.Cell = name
@@ -164,6 +185,17 @@ func (col *collector) addCell(session compare.Side, c *cells.Cell) {
 			NewVersions: newVersions,
 		})
 	}
+}
+
+// followedMetrics returns the results of a case, and the memory of its server.
+func followedMetrics(c *runrecord.Case) []runrecord.Metric {
+	metrics := c.ComparedMetrics()
+	for _, info := range runrecord.MetricInfos {
+		if info.Kind == runrecord.MemoryMetric && info.Meaningful(c) && !slices.Contains(metrics, info.Metric) {
+			metrics = append(metrics, info.Metric)
+		}
+	}
+	return metrics
 }
 
 // seriesFor returns the series with the given key, which it creates if necessary.
@@ -191,54 +223,4 @@ func sameSettings(a, b map[string]string) bool {
 		}
 	}
 	return true
-}
-
-// findChanges sets s.Changes. It works on the logarithms of the medians, so that halving and doubling
-// are equal steps.
-func (s *Series) findChanges(level float64) {
-	logs := make([]float64, len(s.Points))
-	for i := range s.Points {
-		logs[i] = math.Log(s.Points[i].Figure.Median) // stat.Changes leaves out NaN and infinities
-	}
-	changePoints := stat.Changes(logs, level)
-	for i, c := range changePoints {
-		// Compare the points on each side of the change, up to the neighbouring changes.
-		start, end := 0, len(s.Points)
-		if i > 0 {
-			start = changePoints[i-1].At
-		}
-		if i+1 < len(changePoints) {
-			end = changePoints[i+1].At
-		}
-		before := medianOf(s.Points[start:c.At])
-		after := medianOf(s.Points[c.At:end])
-		s.Changes = append(s.Changes, Change{
-			At:     c.At,
-			P:      c.P,
-			Before: before,
-			After:  after,
-			Ratio:  after / before,
-			Worse:  isWorse(s.Metric, before, after),
-		})
-	}
-}
-
-func isWorse(metric runrecord.Metric, before, after float64) bool {
-	decreased := after < before
-	if metric.HigherIsBetter() {
-		return decreased
-	}
-	return !decreased
-}
-
-// medianOf returns the median of the points' medians. Like findChanges, it ignores medians without a
-// finite logarithm.
-func medianOf(points []Point) float64 {
-	var medians []float64
-	for i := range points {
-		if v := points[i].Figure.Median; v > 0 && !math.IsInf(v, 0) {
-			medians = append(medians, v)
-		}
-	}
-	return stat.Median(medians)
 }

@@ -33,6 +33,7 @@ func session(t *testing.T, n int, p50, bytesPerSec float64, rng *rand.Rand) comp
 		StartedAt: time.Date(2026, 3, 1+n, 2, 17, 0, 0, time.UTC),
 	}
 	commit := strings.Repeat(fmt.Sprintf("%x", n%16), 40)
+	s.Server = &runrecord.Revision{Commit: commit, Subject: fmt.Sprint("Change ", n), Dirty: n == 3}
 	var records []*runrecord.Record
 	for i, c := range []workload.Case{{Payload: 256}, {Payload: 4096, Batch: 64}} {
 		c, err := c.Resolve()
@@ -79,14 +80,13 @@ func report(t *testing.T) *history.Report {
 		}
 		sessions = append(sessions, session(t, n, p50, rate, rng))
 	}
-	rng.Shuffle(len(sessions), func(i, j int) { sessions[i], sessions[j] = sessions[j], sessions[i] }) // Build sorts them by time
-	return history.Build(sessions, history.DefaultLevel)
+	return history.Build(sessions, history.Options{Level: history.DefaultLevel})
 }
 
 func TestHistoryFindsTheStep(t *testing.T) {
 	r := report(t)
-	if r.Sessions != 20 || len(r.Series) != 4 || r.Hosts != 1 {
-		t.Fatalf("%d sessions, %d series, %d hosts, want 20, 4 and 1", r.Sessions, len(r.Series), r.Hosts)
+	if len(r.Sessions) != 20 || len(r.Series) != 3 || r.Hosts != 1 {
+		t.Fatalf("%d sessions, %d series, %d hosts, want 20, 3 and 1", len(r.Sessions), len(r.Series), r.Hosts)
 	}
 	for i := range r.Series {
 		s := &r.Series[i]
@@ -121,7 +121,7 @@ func TestHistoryDirections(t *testing.T) {
 			}
 			sessions = append(sessions, session(t, i, 180e3, rate, rng))
 		}
-		return history.Build(sessions, history.DefaultLevel)
+		return history.Build(sessions, history.Options{Level: history.DefaultLevel})
 	}
 	for _, tt := range []struct {
 		n       int
@@ -142,11 +142,11 @@ func TestHistoryDirections(t *testing.T) {
 	}
 	for n, want := range map[int]bool{9: true, 10: false} { // 9 sessions are too few to say "none"
 		var b bytes.Buffer
-		if err := build(n, 1).WriteText(&b); err != nil || strings.Contains(b.String(), "n/a: needs 10 sessions, has 9") != want {
+		if err := build(n, 1).WriteText(&b); err != nil || strings.Contains(b.String(), "TOO FEW SESSIONS") != want {
 			t.Errorf("%d sessions, %v:\n%s", n, err, b.String())
 		}
 	}
-	if r := history.Build(nil, 0.01); len(r.Series) != 0 || r.Sessions != 0 {
+	if r := history.Build(nil, history.Options{Level: 0.01}); len(r.Series) != 0 || len(r.Sessions) != 0 {
 		t.Errorf("of nothing: %+v", r)
 	}
 }
@@ -179,8 +179,8 @@ func TestHistoryGolden(t *testing.T) {
 		}
 		switch name {
 		case "history.csv":
-			if rows, err := csv.NewReader(&b).ReadAll(); err != nil || len(rows) != 4*20+1 {
-				t.Errorf("%d rows, %v, want 81", len(rows), err)
+			if rows, err := csv.NewReader(&b).ReadAll(); err != nil || len(rows) != 3*20+1 {
+				t.Errorf("%d rows, %v, want 61", len(rows), err)
 			}
 		case "history.json":
 			var doc map[string]any
@@ -205,10 +205,10 @@ func TestHistoryNamesTheUpgradeAtAStep(t *testing.T) {
 		sessions = append(sessions, s)
 	}
 	var b strings.Builder
-	if err := history.Build(sessions, history.DefaultLevel).WriteText(&b); err != nil {
+	if err := history.Build(sessions, history.Options{Level: history.DefaultLevel}).WriteText(&b); err != nil {
 		t.Fatal(err)
 	}
-	if want := "before: 666666666, other server\n"; !strings.Contains(b.String(), want) {
+	if want := `from 666666666 to 777777777 "Change 7", measured 2026-03-08, other server`; !strings.Contains(strings.Join(strings.Fields(b.String()), " "), want) {
 		t.Errorf("want %q in:\n%s", want, b.String())
 	}
 }

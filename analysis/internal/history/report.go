@@ -1,87 +1,140 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"io"
-	"math"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"felix/analysis/internal/flat"
 	"felix/internal/cells"
+	"felix/internal/gate"
 	"felix/internal/markup"
 	"felix/internal/optional"
 	"felix/internal/phrase"
 	"felix/internal/runrecord"
+	"felix/internal/stat"
+	"felix/internal/verdict"
 )
 
 // caveat warns the reader against attributing every change to the code.
 const caveat = "A change can come from the machine, because the sessions ran at different times. " +
 	"To be sure, compare the builds with matrix ab."
 
-// WriteText writes the history as text, with one line per series.
+// WriteText writes the conclusion, the changes, and a line for each series.
 func (r *Report) WriteText(w io.Writer) error {
-	const columnGap = 2
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n%s\n\n", r.summary(), caveat)
-	aligned := tabwriter.NewWriter(&b, 0, 0, columnGap, ' ', 0)
-	fmt.Fprintln(aligned, textLine(headings))
-	for _, row := range r.tableRows() {
-		fmt.Fprintln(aligned, textLine(row))
-	}
-	_ = aligned.Flush() // writes to memory, which cannot fail
-	if changes := r.versionChanges(); len(changes) > 0 {
-		fmt.Fprintf(&b, "\n%s\n", strings.Join(changes, "\n"))
-	}
-	_, err := io.WriteString(w, b.String())
+	_, err := io.WriteString(w, r.screen().Text(true))
 	return err
 }
 
-func textLine(row tableRow) string {
-	entries := row.entries()
-	for i, entry := range entries {
-		entries[i] = markup.Clean(entry)
-	}
-	return strings.Join(entries, "\t")
-}
-
-// WriteMarkdown writes the history as a Markdown table.
+// WriteMarkdown writes the same as WriteText.
 func (r *Report) WriteMarkdown(w io.Writer) error {
+	s := r.screen()
 	var b strings.Builder
-	fmt.Fprintf(&b, "### History\n\n%s\n\n%s\n\n", markup.Escape(r.summary()), markup.Escape(caveat))
-	lines := markup.Table{Escape: markup.Escape}
-	b.WriteString(lines.Head(headings.entries()...))
-	for _, row := range r.tableRows() {
-		b.WriteString(lines.Row(row.entries()...))
+	fmt.Fprintf(&b, "### %s\n\n", markup.Escape(s.Headline))
+	for _, reason := range s.Reasons {
+		fmt.Fprintf(&b, "- %s\n", markup.Block(markup.Escape(reason)))
 	}
-	for i, change := range r.versionChanges() {
-		if i == 0 {
-			b.WriteString("\n")
-		}
-		fmt.Fprintf(&b, "- %s\n", markup.Escape(change))
+	lines := markup.Table{Escape: markup.Escape}
+	b.WriteString("\n" + lines.Head(append([]string{"case"}, s.Table.Header...)...))
+	for _, row := range s.Table.Rows {
+		b.WriteString(lines.Row(append([]string{row.Case}, row.Columns...)...))
+	}
+	b.WriteString("\n")
+	for _, remark := range s.Remarks {
+		fmt.Fprintf(&b, "- **%s** %s\n", remark.Label, markup.Escape(remark.Text))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// summary returns a line that describes the sessions and the method of change detection.
-func (r *Report) summary() string {
-	from := r.From.UTC().Format("2006-01-02 15:04")
-	to := r.To.UTC().Format("2006-01-02 15:04 UTC")
-	sessions := phrase.Count(r.Sessions, "session")
-	text := fmt.Sprintf("%s from %s to %s, %d series", sessions, from, to, len(r.Series))
-	text += fmt.Sprintf("; change points by E-divisive on the medians, permutation p at most %v", r.Level)
+func (r *Report) screen() gate.Screen {
+	screen := gate.Screen{Headline: r.headline(), Remarks: r.remarks()}
+	screen.Table.Header = []string{"metric", "first -> last", "n", "sessions", "result"}
+	var names, changes []string
+	for i := range r.Series {
+		names = append(names, r.Name(&r.Series[i]))
+	}
+	short := cells.ShortestNames(names)
+	for i := range r.Series {
+		s := &r.Series[i]
+		name := short[names[i]]
+		screen.Table.Rows = append(screen.Table.Rows, gate.Row{Case: name, Columns: s.columns()})
+		if s.Regression != nil {
+			screen.Reasons = append(screen.Reasons, "regression: "+name+": "+s.changeText(s.Regression))
+		}
+		for _, c := range s.Changes {
+			if s.Regression == nil || c != *s.Regression {
+				changes = append(changes, direction(c.Worse)+": "+name+": "+s.changeText(&c))
+			}
+		}
+	}
+	if n := r.count(func(s *Series) bool { return !s.Ended && s.tooShort() }); n > 0 {
+		screen.Reasons = append(screen.Reasons, fmt.Sprintf("too few sessions in %d series: a change can show from %d on", n, stat.MinSeries))
+	}
+	if n := r.count(func(s *Series) bool { return !s.Ended && s.lacksLast() }); n > 0 {
+		screen.Reasons = append(screen.Reasons, fmt.Sprintf("the last session has no valid result for %d series", n))
+	}
+	screen.Reasons = append(screen.Reasons, changes...)
+	return screen
+}
+
+// Name returns the name of the series' cell, with its machine if there are several.
+func (r *Report) Name(s *Series) string {
 	if r.Hosts > 1 {
-		text += fmt.Sprintf("; %d hosts, each with its own series", r.Hosts)
+		return s.Cell + " host=" + phrase.ShortHash(s.last().Host)
+	}
+	return s.Cell
+}
+
+func (r *Report) headline() string {
+	of := fmt.Sprintf("of %d series", len(r.Series))
+	sessions := phrase.Count(len(r.Sessions), "session")
+	changed := r.count(func(s *Series) bool { return len(s.Changes) > 0 })
+	limit := verdict.Percent(r.FailOn) + " %"
+	switch v := r.Verdict(); {
+	case v == Regression:
+		regressions := r.count(func(s *Series) bool { return s.Regression != nil })
+		return fmt.Sprintf("REGRESSION in %d %s after %s: at least %s worse, and still so", regressions, of, sessions, limit)
+	case v == Inconclusive:
+		return fmt.Sprintf("INCONCLUSIVE after %s: not every series can show a regression", sessions)
+	case v == NoRegression:
+		return fmt.Sprintf("NO REGRESSION FOUND after %s: no series has become and stayed %s worse", sessions, limit)
+	case changed > 0:
+		return fmt.Sprintf("CHANGES in %d %s after %s", changed, of, sessions)
+	case r.count((*Series).tooShort) == len(r.Series):
+		return "TOO FEW SESSIONS to find a change after " + sessions
+	}
+	return "NO CHANGE FOUND after " + sessions
+}
+
+func (r *Report) remarks() []gate.Remark {
+	var remarks []gate.Remark
+	add := func(label, format string, args ...any) {
+		remarks = append(remarks, gate.Remark{Label: label, Text: fmt.Sprintf(format, args...)})
+	}
+	if len(r.Sessions) > 0 {
+		const layout = "2006-01-02 15:04"
+		byStart := func(a, b *runrecord.Session) int { return a.StartedAt.Compare(b.StartedAt) }
+		add("measured", "from %s to %s UTC; ordered by commit where that is known",
+			slices.MinFunc(r.Sessions, byStart).StartedAt.UTC().Format(layout), slices.MaxFunc(r.Sessions, byStart).StartedAt.UTC().Format(layout))
+	}
+	add("a change", "is at least %s %%, and significant at level %v for all series together", verdict.Percent(r.least()), r.Level)
+	for _, change := range r.versionChanges() {
+		add("version", "%s", change)
+	}
+	if n := r.count(func(s *Series) bool { return s.Ended }); n > 0 {
+		add("ended", "%d series, not judged: the last session of their grid measures other cases, or on another machine", n)
 	}
 	if r.Disturbed > 0 {
-		text += fmt.Sprintf("; left out %d cells that instruments disturbed", r.Disturbed)
+		add("left out", "%s that instruments disturbed", phrase.Count(r.Disturbed, "cell"))
 	}
-	return text
+	add("note", "%s", caveat)
+	return remarks
 }
 
 // versionChanges returns a line for each change of a server's or client library's version, oldest first. The line appears
@@ -100,121 +153,74 @@ func (r *Report) versionChanges() []string {
 	return slices.Compact(lines)
 }
 
-// tableRow is one line of the table.
-type tableRow struct {
-	cell, metric  string
-	sessions      string // number of points
-	first, latest string // oldest and newest median
-	trials        string // number of trials behind the newest median
-	change        string
-}
-
-var headings = tableRow{
-	cell:     "cell",
-	metric:   "metric",
-	sessions: "sessions",
-	first:    "first",
-	latest:   "latest",
-	trials:   "n",
-	change:   "changes",
-}
-
-// entries returns the row's texts in column order.
-func (row tableRow) entries() []string {
-	return []string{row.cell, row.metric, row.sessions, row.first, row.latest, row.trials, row.change}
-}
-
-// tableRows returns one row for each series, which includes its first change. Every further change gets
-// a row of its own.
-func (r *Report) tableRows() []tableRow {
-	var rows []tableRow
-	for i := range r.Series {
-		s := &r.Series[i]
-		rows = append(rows, s.mainRow(r.MinPoints))
-		for k := 1; k < len(s.Changes); k++ {
-			rows = append(rows, tableRow{change: s.changeText(&s.Changes[k])})
-		}
-	}
-	return rows
-}
-
-// mainRow returns the first row of a series. It takes minPoints medians to detect a change.
-func (s *Series) mainRow(minPoints int) tableRow {
-	row := tableRow{
-		cell:     s.Cell,
-		metric:   s.Label(),
-		sessions: strconv.Itoa(len(s.Points)),
-		first:    "n/a",
-		latest:   "n/a",
-		trials:   "0",
-		change:   "none",
-	}
-	figures := s.figuresWithMedian()
+// columns returns the line of a series in the table. Its n counts the trials of the last value.
+func (s *Series) columns() []string {
+	figures := s.measured()
+	values, trials := cells.NotAvailable, 0
 	if len(figures) > 0 {
-		oldest, newest := figures[0], figures[len(figures)-1]
-		unit := cells.UnitOf(s.Metric.Unit(), math.Max(oldest.Median, newest.Median))
-		row.first = unit.Number(oldest.Median) + " " + unit.Name
-		row.latest = unit.Number(newest.Median) + " " + unit.Name
-		row.trials = strconv.Itoa(newest.N)
+		last := figures[len(figures)-1]
+		values, trials = s.fromTo(figures[0].Median, last.Median), last.N
 	}
+	result := "no change found"
 	switch {
-	case len(s.Changes) > 0:
-		row.change = s.changeText(&s.Changes[0])
-	case len(figures) < minPoints: // "none" would mislead
-		row.change = fmt.Sprintf("n/a: needs %d sessions, has %d", minPoints, len(figures))
+	case s.Regression != nil:
+		result = string(Regression)
+	case s.lacksLast():
+		result = "no valid result"
+	case s.tooShort():
+		result = "too few sessions"
+	case len(s.Changes) == 1:
+		result = direction(s.Changes[0].Worse)
+	case len(s.Changes) > 1:
+		result = phrase.Count(len(s.Changes), "change")
 	}
-	return row
+	if s.Ended {
+		result += ", ended"
+	}
+	return []string{s.Label(), values, strconv.Itoa(trials), strconv.Itoa(len(figures)), result}
 }
 
-// figuresWithMedian returns the figures of the points that have a median, oldest first.
-func (s *Series) figuresWithMedian() []cells.Figure {
-	var figures []cells.Figure
-	for _, point := range s.Points {
-		if !math.IsNaN(point.Figure.Median) {
-			figures = append(figures, point.Figure)
+func (s *Series) fromTo(from, to float64) string {
+	unit := cells.UnitOf(s.Metric.Unit(), max(from, to))
+	return fmt.Sprintf("%s -> %s %s", unit.Number(from), unit.Number(to), unit.Name)
+}
+
+func direction(worse bool) string {
+	if worse {
+		return "worse"
+	}
+	return "better"
+}
+
+// changeText describes a change: its size, its commits, and what else changed with it.
+func (s *Series) changeText(c *Change) string {
+	before, after := &s.Points[c.From], &s.Points[c.At]
+	shape := "in one step"
+	if c.Slope {
+		shape = "over " + phrase.Count(c.At-c.From, "session")
+	}
+	text := fmt.Sprintf("%s %s (%s, p %s) %s from %s to %s", s.Label(), verdict.ChangeText(c.Ratio),
+		s.fromTo(c.Before, c.After), cells.PValue(c.P), shape, before.Name(), after.Name())
+	if server := after.Session.Server; server != nil && server.Subject != "" {
+		text += fmt.Sprintf(" %q", server.Subject)
+	}
+	var also []string
+	for _, p := range s.Points[c.From+1 : c.At+1] {
+		if p.NewSettings {
+			also = append(also, "other settings")
+		}
+		for _, change := range p.NewVersions {
+			also = append(also, "other "+change.Of)
 		}
 	}
-	return figures
+	measured := "measured " + after.Session.StartedAt.UTC().Format(time.DateOnly)
+	return strings.Join(append([]string{text, measured}, phrase.Distinct(also)...), ", ")
 }
 
-// changeText describes a change: the date, the commit, the size and the p-value.
-func (s *Series) changeText(c *Change) string {
-	before, after := &s.Points[c.At-1], &s.Points[c.At]
-	date := after.Session.StartedAt.UTC().Format(time.DateOnly)
-	commit := commitText(&after.Build)
-	unit := cells.UnitOf(s.Metric.Unit(), math.Max(c.Before, c.After))
-	medians := fmt.Sprintf("%s -> %s %s", unit.Number(c.Before), unit.Number(c.After), unit.Name)
-	direction := "better"
-	if c.Worse {
-		direction = "worse"
-	}
-
-	text := fmt.Sprintf("%s %s: %s, x%s (%s), p=%s",
-		date, commit, medians, cells.Ratio(c.Ratio), direction, cells.PValue(c.P))
-	if previousCommit := commitText(&before.Build); previousCommit != commit {
-		text += ", before: " + previousCommit
-	}
-	if after.NewSettings {
-		text += ", other settings"
-	}
-	for _, change := range after.NewVersions {
-		text += ", other " + change.Of
-	}
-	return text
-}
-
-// commitText returns the abbreviated commit ID of a build, with "-DIRTY" appended if the source had
-// uncommitted changes.
-func commitText(b *runrecord.Build) string {
-	if b.Commit == nil {
-		return "unknown"
-	}
-	const shortCommitLen = 9
-	text := (*b.Commit)[:min(shortCommitLen, len(*b.Commit))]
-	if optional.OrZero(b.Dirty) {
-		text += "-DIRTY"
-	}
-	return text
+// Name says what the point measured: the commit and the label, or else the id of the session.
+func (p *Point) Name() string {
+	name := strings.TrimSpace(revisionOf(p.Session).Short() + " " + p.Session.Label)
+	return markup.Clean(cmp.Or(name, runrecord.ShortID(p.Session.SessionID)))
 }
 
 // Schema is the format version of the JSON document.
@@ -231,7 +237,9 @@ func (r *Report) WriteCSV(w io.Writer) error {
 func (r *Report) WriteJSON(w io.Writer) error {
 	return flat.WriteJSON(w, jsonReport{
 		Schema:   Schema,
-		Sessions: r.Sessions,
+		Sessions: len(r.Sessions),
+		FailOn:   r.FailOn,
+		Verdict:  r.Verdict(),
 		Level:    r.Level,
 		Caveat:   caveat,
 		Points:   r.pointRows(),
@@ -242,6 +250,8 @@ type jsonReport struct {
 	Schema   string     `json:"schema"`
 	Sessions int        `json:"sessions"`
 	Level    float64    `json:"level"`
+	FailOn   float64    `json:"fail_on,omitempty"`
+	Verdict  Verdict    `json:"verdict,omitempty"`
 	Caveat   string     `json:"caveat"`
 	Points   []flat.Row `json:"points"`
 }
@@ -258,7 +268,7 @@ func (r *Report) pointRows() []flat.Row {
 	return rows
 }
 
-// changeAt returns the change that begins at point i, or nil if none does.
+// changeAt returns the change whose new level begins at point i, or nil.
 func (s *Series) changeAt(i int) *Change {
 	for k := range s.Changes {
 		if s.Changes[k].At == i {
@@ -271,11 +281,12 @@ func (s *Series) changeAt(i int) *Change {
 // fieldsOf returns the fields of a point in column order. The change is nil unless one begins at p.
 // Other programs depend on these fields: never rename one, and add new ones at the end.
 func fieldsOf(s *Series, p *Point, change *Change) flat.Row {
-	var changeRatio, changeP, changeWorse any
+	var changeRatio, changeP, changeWorse, changeFrom any
 	if change != nil {
 		changeRatio = flat.Number(change.Ratio)
 		changeP = flat.Number(change.P)
 		changeWorse = change.Worse
+		changeFrom = s.Points[change.From].Session.SessionID
 	}
 	return flat.Row{
 		{"cell", s.Cell},
@@ -304,6 +315,10 @@ func fieldsOf(s *Series, p *Point, change *Change) flat.Row {
 		{"server_version", valueOrNil(p.Versions.Server)},
 		{"client_version", valueOrNil(p.Versions.Client)},
 		{"versions_differ", len(p.NewVersions) > 0},
+		{"server_commit", flat.Text(optional.OrZero(p.Session.Server).Commit)},
+		{"label", flat.Text(p.Session.Label)},
+		{"change_from_session_id", changeFrom},
+		{"regression", s.Regression != nil},
 	}
 }
 

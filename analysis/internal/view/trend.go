@@ -5,8 +5,8 @@ import (
 
 	"felix/analysis/internal/chart"
 	"felix/analysis/internal/history"
-	"felix/internal/cells"
 	"felix/internal/phrase"
+	"felix/internal/verdict"
 )
 
 // TrendOf converts a series to a chart with one point per session and a mark at each significant change.
@@ -30,9 +30,10 @@ func TrendOf(s *history.Series) *chart.Trend {
 	for _, change := range s.Changes {
 		trend.Changes = append(trend.Changes, chart.TrendChange{
 			At:     change.At,
+			Way:    change.At - change.From - 1,
 			Before: change.Before,
 			After:  change.After,
-			Text:   "x" + cells.Ratio(change.Ratio),
+			Text:   verdict.SignedPercent(change.Ratio-1) + " %",
 			Worse:  change.Worse,
 		})
 	}
@@ -48,19 +49,17 @@ func trendAxis(s *history.Series) (chart.Unit, string) {
 		return chart.BytesPerSec, s.Label()
 	case "msg/s":
 		return chart.MsgsPerSec, s.Label()
+	case "B":
+		return chart.Bytes, s.Label()
 	default: // plot a plain number, and name the unit in the label
 		return chart.Count, s.Label() + " " + unit
 	}
 }
 
-// trendPointOf converts the result of one session. Its label is month, day and commit: "03-14 1a2b3c4".
+// trendPointOf converts the result of one session. Its label is month, day and what was measured.
 func trendPointOf(p *history.Point) chart.TrendPoint {
-	const shortCommitLen = 7
-	label := p.Session.StartedAt.UTC().Format("01-02")
-	if p.Build.Commit != nil {
-		commit := *p.Build.Commit
-		label += " " + commit[:min(shortCommitLen, len(commit))]
-	}
+	const maxName = 12
+	label := p.Session.StartedAt.UTC().Format("01-02 ") + phrase.Cut(p.Name(), maxName)
 	value := chart.Value{Figure: p.Figure, Invalid: p.Invalid + p.Failed, Doubtful: len(p.Marks) > 0}
 	return chart.TrendPoint{Label: label, Value: value}
 }

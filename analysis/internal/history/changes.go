@@ -1,0 +1,156 @@
+package history
+
+import (
+	"math"
+	"slices"
+
+	"felix/internal/stat"
+)
+
+// leastChange is the share by which a level must move to be reported, unless FailOn is smaller.
+const leastChange = 0.05
+
+// Change is a significant step or slope in the medians of a series. Its levels are in the unit of the metric.
+type Change struct {
+	stat.Change
+	Ratio float64 // After / Before
+	Worse bool
+}
+
+// findChanges searches every series. They share the level, so that a large grid raises no more false alarms than a small one.
+func (r *Report) findChanges() {
+	searched := 0
+	for i := range r.Series {
+		if !r.Series[i].tooShort() {
+			searched++
+		}
+	}
+	for i := range r.Series {
+		s := &r.Series[i]
+		logs := make([]float64, len(s.Points)) // so that halving and doubling are equal steps
+		for k := range s.Points {
+			logs[k] = math.Log(s.Points[k].Figure.Median)
+		}
+		moves := stat.Changes(logs, r.Level/float64(max(1, searched)))
+		for k := range moves {
+			moves[k].P = min(1, moves[k].P*float64(searched))
+		}
+		s.keepLarge(moves, math.Log1p(r.least()))
+		if r.FailOn > 0 && !s.Ended && len(moves) > 0 {
+			s.findRegression(moves, math.Log1p(r.FailOn))
+		}
+	}
+}
+
+// least returns the share by which a level must move to be reported.
+func (o Options) least() float64 {
+	if o.FailOn > 0 {
+		return min(leastChange, o.FailOn)
+	}
+	return leastChange
+}
+
+func (s *Series) tooShort() bool { return len(s.measured()) < stat.MinSeries }
+
+// keepLarge sets s.Changes to the moves of at least that size. Smaller ones in one direction add up to a slope.
+func (s *Series) keepLarge(moves []stat.Change, least float64) {
+	first := 0
+	for i, m := range moves {
+		if size := m.After - m.Before; math.Abs(size) >= least || size*(moves[first].After-moves[first].Before) < 0 {
+			first = i
+		}
+		if math.Abs(m.After-moves[first].Before) >= least {
+			s.Changes = append(s.Changes, s.join(moves[first:i+1]))
+			first = i + 1
+		}
+	}
+}
+
+// findRegression sets s.Regression if the last level is worse than an earlier one by the limit, in one move or in many.
+func (s *Series) findRegression(moves []stat.Change, limit float64) {
+	now := moves[len(moves)-1].After
+	worsens := func(i int) bool { return s.worseBy(moves[i].Before, moves[i].After) > 0 }
+	first, last := -1, -1
+	for i, m := range moves {
+		if s.worseBy(m.Before, now) >= limit {
+			first = i
+		}
+		if worsens(i) {
+			last = i
+		}
+	}
+	if first < 0 {
+		return
+	}
+	for first > 0 && worsens(first-1) {
+		first--
+	}
+
+	// A mend shows in the newest sessions before it is significant.
+	var newest []float64
+	figures := s.measured()
+	for _, f := range figures[len(figures)-stat.MinLevel:] {
+		newest = append(newest, math.Log(f.Median))
+	}
+	if s.worseBy(moves[first].Before, stat.Median(newest)) >= limit/2 {
+		decline := slices.Clone(moves[first : last+1])
+		decline[last-first].After = now
+		s.Regression = new(s.join(decline))
+	}
+}
+
+// worseBy returns by how much the logarithm after is worse than before.
+func (s *Series) worseBy(before, after float64) float64 {
+	if s.Metric.HigherIsBetter() {
+		return before - after
+	}
+	return after - before
+}
+
+// join returns successive moves of the logarithms as one change, with the largest of their p-values.
+func (s *Series) join(moves []stat.Change) Change {
+	c := moves[0]
+	for _, m := range moves[1:] {
+		c.At, c.After, c.Slope, c.P = m.At, m.After, true, max(c.P, m.P)
+	}
+	worse := s.worseBy(c.Before, c.After) > 0
+	c.Before, c.After = math.Exp(c.Before), math.Exp(c.After)
+	return Change{Change: c, Ratio: c.After / c.Before, Worse: worse}
+}
+
+// Verdict is the answer to Options.FailOn.
+type Verdict string
+
+const (
+	NotJudged    Verdict = ""
+	NoRegression Verdict = "no regression found"
+	Regression   Verdict = "regression"
+	Inconclusive Verdict = "inconclusive" // no regression, but a series could not show one
+)
+
+// Verdict judges the series that have not ended.
+func (r *Report) Verdict() Verdict {
+	switch {
+	case r.FailOn == 0:
+		return NotJudged
+	case r.count(func(s *Series) bool { return s.Regression != nil }) > 0:
+		return Regression
+	case r.count((*Series).blind) > 0 || r.count(func(s *Series) bool { return !s.Ended }) == 0:
+		return Inconclusive
+	}
+	return NoRegression
+}
+
+// blind reports whether a series goes on, but cannot tell how things stand.
+func (s *Series) blind() bool { return !s.Ended && (s.tooShort() || s.lacksLast()) }
+
+// count returns the number of series that match.
+func (r *Report) count(matches func(*Series) bool) int {
+	n := 0
+	for i := range r.Series {
+		if matches(&r.Series[i]) {
+			n++
+		}
+	}
+	return n
+}

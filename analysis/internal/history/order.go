@@ -1,0 +1,71 @@
+package history
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"felix/internal/git"
+	"felix/internal/optional"
+	"felix/internal/runrecord"
+	"felix/internal/workload"
+)
+
+// Sort puts sessions in the order of their commits: by ancestry if the repository has them, and otherwise by the dates of
+// the commits. Sessions of one commit, and those of no known commit, keep their places in the order of time.
+func Sort(sessions []*runrecord.Session, repository git.Runner) {
+	slices.SortStableFunc(sessions, func(a, b *runrecord.Session) int {
+		return cmp.Or(a.StartedAt.Compare(b.StartedAt), cmp.Compare(a.SessionID, b.SessionID))
+	})
+	dates := map[*runrecord.Session]int64{}
+	byCommit := map[string][]*runrecord.Session{}
+	args := []string{"rev-list", "--date-order", "--reverse", "--ignore-missing"} // no commit before its parents
+	for _, s := range sessions {
+		revision := revisionOf(s)
+		if !revision.Date.IsZero() {
+			dates[s] = revision.Date.Unix()
+		}
+		if id := revision.Commit; id != "" && strings.Trim(id, "0123456789abcdef") == "" { // nothing else reaches git
+			byCommit[id] = append(byCommit[id], s)
+			args = append(args, id)
+		}
+	}
+	sortKnown(sessions, dates)
+
+	commits, _ := repository.Run(append(args, "--")...) // "" without a repository
+	ranks := map[*runrecord.Session]int64{}
+	for rank, id := range strings.Fields(commits) {
+		for _, s := range byCommit[id] {
+			ranks[s] = int64(rank)
+		}
+	}
+	sortKnown(sessions, ranks)
+}
+
+// sortKnown sorts the sessions that have a key, within the places that they hold.
+func sortKnown(sessions []*runrecord.Session, keys map[*runrecord.Session]int64) {
+	var places []int
+	var known []*runrecord.Session
+	for i, s := range sessions {
+		if _, ok := keys[s]; ok {
+			places, known = append(places, i), append(known, s)
+		}
+	}
+	slices.SortStableFunc(known, func(a, b *runrecord.Session) int { return cmp.Compare(keys[a], keys[b]) })
+	for k, i := range places {
+		sessions[i] = known[k]
+	}
+}
+
+// revisionOf returns the commit of the server, which is empty if it is not known. A Felix broker that the bench starts is
+// a part of the bench.
+func revisionOf(s *runrecord.Session) runrecord.Revision {
+	startsFelix := func(c runrecord.SessionCell) bool {
+		key := workload.ParseKey(c.Key)
+		return key.Level("system") == "" && key.Level("topology") != workload.TopologyExternal.String()
+	}
+	if s.Server == nil && s.Grid != nil && slices.ContainsFunc(s.Grid.Cells, startsFelix) {
+		return runrecord.Revision{Commit: optional.OrZero(s.Build.Commit), Dirty: optional.OrZero(s.Build.Dirty)}
+	}
+	return optional.OrZero(s.Server)
+}

@@ -126,11 +126,14 @@ jobs:
           retention-days: 90
           if-no-files-found: ignore
 
-  history:
+  # Commits that pass the gate one by one can add up to a regression.
+  release:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
@@ -139,12 +142,81 @@ jobs:
           path: .bin/task
           key: task-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('scripts/tool') }}
 
+      - name: The gate, against the last release
+        run: |
+          if ! base=$(git describe --tags --abbrev=0 --match 'v[0-9]*' HEAD^); then
+            echo '::warning title=release::nothing was compared: no tag such as v1.2 precedes this commit'
+            exit 0
+          fi
+          code=0
+          BASE=$base scripts/task perf:gate -- --markdown "$GITHUB_STEP_SUMMARY" || code=$?
+          scripts/build ./analysis
+          .bin/analysis gate --format github | tee "$RUNNER_TEMP/annotations" || true
+          if [ "$code" -eq 3 ] && grep -q '^::warning' "$RUNNER_TEMP/annotations"; then
+            code=0
+          fi
+          exit "$code"
+
+      - name: Keep the records
+        if: always()
+        uses: actions/upload-artifact@v6
+        with:
+          name: release-${{ github.sha }}
+          path: |
+            results/*Z-*
+            !results/**/latencydemo
+            !results/**/brokerd
+          retention-days: 90
+          if-no-files-found: ignore
+
+  history:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - uses: actions/cache@v5
+        with:
+          path: .bin/task
+          key: task-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('scripts/tool') }}
+      - uses: actions/cache/restore@v5
+        with:
+          path: nights
+          key: nights-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: nights-
+
       - name: Measure the quick grid
         run: |
           scripts/task perf:quick
           scripts/build ./analysis
           .bin/analysis table --format md >> "$GITHUB_STEP_SUMMARY"
           .bin/analysis export --bench results/bench.txt --tracker results/tracker
+
+      - name: Add the session to those of the last 90 nights
+        run: |
+          for session in results/*Z-*; do
+            mkdir -p "nights/${session##*/}"
+            cp "$session/session.json" "$session/records.jsonl" "nights/${session##*/}"
+          done
+          printf '%s\n' nights/*Z-* | head -n -90 | xargs -r rm -r
+      - uses: actions/cache/save@v5
+        with:
+          path: nights
+          key: nights-${{ github.run_id }}-${{ github.run_attempt }}
+
+      - name: No lasting regression of 10 %
+        run: |
+          code=0
+          .bin/analysis history --results nights --fail-on 10% --format md --charts results/trends >> "$GITHUB_STEP_SUMMARY" || code=$?
+          if [ "$code" -eq 3 ]; then
+            echo '::warning title=history::inconclusive: fewer than ten sessions of this machine, or no valid result tonight'
+            code=0
+          fi
+          exit "$code"
 
       - name: Keep the records
         if: always()
@@ -154,6 +226,7 @@ jobs:
           path: |
             results/*Z-*
             results/bench.txt
+            results/trends
             !results/**/latencydemo
             !results/**/brokerd
           retention-days: 90

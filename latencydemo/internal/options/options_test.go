@@ -28,7 +28,7 @@ type given struct {
 	Login    plan.Login
 	Cluster  *plan.Cluster
 	YAML     string
-	JSONOut, OutDir, Session,
+	JSONOut, OutDir, Session, Label,
 	Admin string
 	DryRun, Version, Verbose, SameProcess, NoWait, Diagnose bool
 	Repeat, Pairs                                           int
@@ -41,6 +41,7 @@ func (o *Options) given() given {
 	g := given{
 		Case: o.Workload, Sizes: o.Sizes, YAML: string(o.Layers.YAML),
 		JSONOut: o.JSONOut, OutDir: o.OutDir, Session: o.Session, DryRun: o.DryRun, Version: o.Version, Verbose: o.Verbose,
+		Label:       string(o.Label),
 		SameProcess: o.SameProcess, NoWait: o.NoWait, Diagnose: o.diagnose, Repeat: o.Repeat, Pairs: o.Pairs, Against: o.Against, Pprof: o.pprof,
 		Serve: o.serve, Login: o.login,
 	}
@@ -161,6 +162,7 @@ func flagRows(t *testing.T) []flagRow {
 		{"json", "-", nil, func(g *given) { g.JSONOut = "-" }},
 		{"out", "dir with space", nil, func(g *given) { g.OutDir = "dir with space" }},
 		{"session", "s", nil, func(g *given) { g.Session = "s" }},
+		{"label", "v1", []string{"--session=s"}, func(g *given) { g.Label = "v1" }},
 		{"repeat", "5", nil, func(g *given) { g.Repeat = 5 }},
 		{"against", "relay", pairs, func(g *given) { g.Against = workload.ProbeRelay }},
 		{"pairs", "3", pairs, func(g *given) { g.Pairs = 3 }},

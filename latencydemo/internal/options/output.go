@@ -63,7 +63,7 @@ func (o *Options) Write(out *judge.Outcome, stdout io.Writer) error {
 	// The record is written last, because it includes the session's ID and the list of extra files.
 	var sessionErr error
 	if o.Session != "" {
-		sessionErr = o.joinSession(rec)
+		sessionErr = joinSession(o, rec)
 	}
 	filesErr := writeExtraFiles(out, o.fileDirs(rec.RunID))
 	var appendErr error

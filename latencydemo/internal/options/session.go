@@ -69,10 +69,10 @@ func LastTrial(dir string) (last int, err error) {
 
 // joinSession sets rec.SessionID to the ID of the session of --session, which it creates if there is none
 // yet. The caller is responsible for appending rec to the session.
-func (o *Options) joinSession(rec *runrecord.Record) error {
+func joinSession(o *Options, rec *runrecord.Record) error {
 	s, err := runrecord.ReadSession(o.Session)
 	if errors.Is(err, fs.ErrNotExist) {
-		s, err = o.createSession(rec)
+		s, err = createSession(o, rec)
 	}
 	if err != nil {
 		return err
@@ -94,7 +94,7 @@ func (o *Options) joinSession(rec *runrecord.Record) error {
 
 // createSession describes a new session, with the build and host of its first record. If
 // another process has created a session in the meantime, createSession returns that one instead.
-func (o *Options) createSession(first *runrecord.Record) (*runrecord.Session, error) {
+func createSession(o *Options, first *runrecord.Record) (*runrecord.Session, error) {
 	s := &runrecord.Session{
 		SessionID:    runrecord.NewSessionID(),
 		Kind:         runrecord.SessionKindSingle,

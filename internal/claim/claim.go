@@ -168,11 +168,11 @@ func (c *Claim) computeRatio() {
 
 // logRatios returns log(head / base) for each pair.
 func (c *Claim) logRatios() []float64 {
-	logs := make([]float64, len(c.Head.Values))
-	for i, v := range c.Head.Values {
-		logs[i] = math.Log(v) - math.Log(c.Base.Values[i])
+	var pairs stat.Pairs
+	for i, head := range c.Head.Values {
+		pairs.AddPositive(c.Base.Values[i], head)
 	}
-	return logs
+	return pairs.LogRatios()
 }
 
 // check validates the claim by recomputing its figures from the raw values.
@@ -206,7 +206,7 @@ func (s *Side) check() error {
 		return fmt.Errorf("%d values of %d runs: want one of each run", len(s.Values), len(s.Runs))
 	}
 	for _, v := range s.Values {
-		if v <= 0 || math.IsNaN(v) || math.IsInf(v, 0) {
+		if !stat.Positive(v) {
 			return fmt.Errorf("value %v: want more than 0", v)
 		}
 	}

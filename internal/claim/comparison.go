@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -173,10 +172,7 @@ func (c *comparison) emptyClaim(metric runrecord.Metric, first verdict.Pair) (*C
 
 // addPair adds the trials of a pair to their sides, unless one of them has no value of the metric.
 func (c *Claim) addPair(p verdict.Pair) {
-	if math.IsNaN(value(c.Metric, p.Head)) {
-		return
-	}
-	if p.Base != nil && math.IsNaN(value(c.Metric, p.Base)) {
+	if !stat.Positive(value(c.Metric, p.Head)) || p.Base != nil && !stat.Positive(value(c.Metric, p.Base)) {
 		return
 	}
 	c.Head.add(c.Metric, p.Head)
@@ -191,16 +187,12 @@ func (s *Side) add(m runrecord.Metric, r *runrecord.Record) {
 	s.Runs = append(s.Runs, r.RunID)
 }
 
-// value returns the metric of a trial, or NaN unless the metric is positive and finite.
+// value returns the metric of a trial.
 func value(m runrecord.Metric, r *runrecord.Record) float64 {
-	v := m.Value(r)
 	if m.Info().Kind == runrecord.LatencyMetric && r.Case.Probe.Echo() {
-		v /= 2 // an echo probe measures round trips, but the latency through a broker is one-way
+		return m.Value(r) / 2 // an echo probe measures round trips, but the latency through a broker is one-way
 	}
-	if v <= 0 || !optional.Finite(v) {
-		return math.NaN()
-	}
-	return v
+	return m.Value(r)
 }
 
 // comparison holds the trials of one case. If nothing was compared, base is "" and each pair has

@@ -77,18 +77,12 @@ func (t *Trials) values(valueOf func(*runrecord.Record) float64) *sample {
 	if !t.Paired {
 		return &sample{base: finiteValues(t.Base, valueOf), head: finiteValues(t.Head, valueOf)}
 	}
-	s := &sample{paired: true}
-	var blocks stat.Blocks
-	for i := range t.Base {
-		base, head := valueOf(t.Base[i]), valueOf(t.Head[i])
-		if optional.Finite(base) && optional.Finite(head) {
-			s.base = append(s.base, base)
-			s.head = append(s.head, head)
-			blocks.Add(t.Base[i].ServerID, t.Head[i].ServerID)
-		}
+	var pairs stat.Pairs
+	for i, base := range t.Base {
+		pairs.Add(valueOf(base), valueOf(t.Head[i]), base.ServerID, t.Head[i].ServerID)
 	}
-	s.base, s.head = blocks.Medians(s.base), blocks.Medians(s.head)
-	return s
+	base, head := pairs.Sides(stat.Median)
+	return &sample{base: base, head: head, paired: true}
 }
 
 func finiteValues(trials []*runrecord.Record, valueOf func(*runrecord.Record) float64) []float64 {

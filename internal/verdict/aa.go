@@ -71,17 +71,18 @@ type SlotEffect struct {
 
 // slotEffect estimates the effect of the order on a metric. Trials that take turns are recorded in the order of their turns.
 func slotEffect(e *examinedCell, m runrecord.Metric) *SlotEffect {
-	values := pairedValues{sign: signLowerIsBetter}
+	var values pairedValues
 	for _, p := range e.validPairs {
 		first, second := p.Base, p.Head
-		if first.Order == nil || second.Order == nil || !positive(m.Value(first)) || !positive(m.Value(second)) {
+		if first.Order == nil || second.Order == nil {
 			continue
 		}
 		if *second.Order < *first.Order {
 			first, second = second, first
 		}
-		values.add(m.Value(first), m.Value(second))
+		values.AddPositive(m.Value(first), m.Value(second))
 	}
+	values.setChanges(false)
 	if len(values.changes) < 2 {
 		return nil
 	}

@@ -128,7 +128,7 @@ func findOutliers(s *Spec, c *Cell) (f Fault, found bool) {
 			continue
 		}
 		speed := func(r *runrecord.Record) (speed float64, known bool) {
-			if !isValid(r) || !positive(m.Value(r)) || isWarmUpOfServer(r) {
+			if !isValid(r) || !stat.Positive(m.Value(r)) || isWarmUpOfServer(r) {
 				return 0, false
 			}
 			return m.Speed(m.Value(r)), true

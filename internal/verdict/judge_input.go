@@ -380,7 +380,7 @@ func (v *Verdict) checkGrossEffects(s *Spec, examined []examinedCell) (decided b
 		r.Outcome = Inconclusive
 		if pairs, factor := pv.grossPairs(r.FailMargin); pairs > 0 {
 			r.Outcome, v.Outcome, decided = Fail, Fail, true
-			v.Pairs = max(v.Pairs, pv.pairs)
+			v.Pairs = max(v.Pairs, pv.Len())
 			v.Reasons = append(v.Reasons, fmt.Sprintf("%s: %s: at least %.3g times as bad in %d of %d pairs",
 				worseWord(r.Metric), r.String(), factor, pairs, r.N))
 		}

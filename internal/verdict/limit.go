@@ -29,7 +29,7 @@ func (l *Limit) check() error {
 	if l.Metric.Info().Kind == runrecord.UnknownMetric {
 		return fmt.Errorf("limit %q: unknown metric %q", l.Text, l.Metric)
 	}
-	if !positive(l.Bound) {
+	if !stat.Positive(l.Bound) {
 		return fmt.Errorf("limit %q: want a value above 0", l.Text)
 	}
 	return nil
@@ -108,11 +108,11 @@ func (v *Verdict) testLimits(s *Spec, examined []examinedCell) (decided bool) {
 				continue
 			}
 			values := l.values(e)
-			missing := len(e.validPairs) - values.pairs
+			missing := len(e.validPairs) - values.Len()
 			problem := fmt.Sprintf("%s: limit %s: %d of %d trials of head lack the metric",
 				e.cell.Name, l.Text, missing, len(e.validPairs))
 			switch {
-			case values.pairs > 0 && !s.exceedsMaxDropped(missing, len(e.validPairs)):
+			case values.Len() > 0 && !s.exceedsMaxDropped(missing, len(e.validPairs)):
 				v.Limits = append(v.Limits, l.test(&values))
 			case s.mayBeMissing(e.cell.Name, l.Metric):
 				v.Notes = append(v.Notes, "not judged: "+problem+" (allowed by allow_missing)")
@@ -127,15 +127,11 @@ func (v *Verdict) testLimits(s *Spec, examined []examinedCell) (decided bool) {
 
 // values pairs each value of head with the bound in the place of base.
 func (l *Limit) values(e *examinedCell) pairedValues {
-	values := newValues(e.cell.Name, l.Metric)
-	var blocks stat.Blocks
+	values := pairedValues{cell: e.cell.Name, metric: l.Metric}
 	for _, p := range e.validPairs {
-		if head := l.Metric.Value(p.Head); positive(head) {
-			values.add(l.Bound, head)
-			blocks.Add(p.Head.ServerID)
-		}
+		values.AddPositive(l.Bound, l.Metric.Value(p.Head), p.Head.ServerID)
 	}
-	values.reduceTo(&blocks)
+	values.setChanges(l.Metric.HigherIsBetter())
 	return values
 }
 

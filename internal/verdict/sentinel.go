@@ -35,10 +35,10 @@ func sentinelRates(r *runrecord.Record) map[string]float64 {
 	if r.Error != nil {
 		return rates
 	}
-	if cpu := runrecord.DeliveredMsgsPerSec.Value(r); positive(cpu) {
+	if cpu := runrecord.DeliveredMsgsPerSec.Value(r); stat.Positive(cpu) {
 		rates[cpuSentinel] = cpu
 	}
-	if loopback := runrecord.DeliveredBytesPerSec.Value(r); positive(loopback) {
+	if loopback := runrecord.DeliveredBytesPerSec.Value(r); stat.Positive(loopback) {
 		rates[loopbackSentinel] = loopback
 	}
 	return rates
@@ -90,13 +90,13 @@ func (p *Pair) ranTogether() bool { return p.Base.Together != nil && p.Head.Toge
 // addReadings adds each sentinel that has both readings to byProbe, and returns how many it added.
 func addReadings(byProbe map[string]*pairedValues, sentinels []Sentinel) (added int) {
 	for _, s := range sentinels {
-		if !positive(s.Base) || !positive(s.Head) {
+		if !stat.Positive(s.Base) || !stat.Positive(s.Head) {
 			continue
 		}
 		if byProbe[s.Name] == nil {
-			byProbe[s.Name] = &pairedValues{sign: signHigherIsBetter}
+			byProbe[s.Name] = &pairedValues{}
 		}
-		byProbe[s.Name].add(s.Base, s.Head)
+		byProbe[s.Name].Add(s.Base, s.Head)
 		added++
 	}
 	return added
@@ -104,6 +104,7 @@ func addReadings(byProbe map[string]*pairedValues, sentinels []Sentinel) (added 
 
 // testSentinel tests both directions, because a machine that was faster for head also distorts the comparison.
 func (s *Spec) testSentinel(probe string, readings *pairedValues) SentinelResult {
+	readings.setChanges(true)   // the readings are speeds
 	changes := readings.changes // logarithms; positive if the machine was slower for head
 	margin := math.Log1p(s.FailMargin)
 	r := SentinelResult{

@@ -15,80 +15,45 @@ import (
 // The test works on changes, logarithms of ratios in which positive always means worse. A latency
 // that doubles and a rate that halves are both a change of log(2).
 type pairedValues struct {
-	cell   string
-	metric runrecord.Metric
-	sign   float64 // signLowerIsBetter or signHigherIsBetter
+	stat.Pairs
+	cell    string
+	metric  runrecord.Metric
+	sign    float64   // 1, or -1 if higher is better
+	changes []float64 // sign * log(head/base), one per block of pairs
 
-	// One element per pair. Pairs that share a server process are one element, their median.
-	base, head []float64
-	changes    []float64 // sign * log(head/base)
-
-	// The same for the worst trial of each arm.
-	worstBase, worstHead []float64
-
-	// The numbers of pairs that have the metric, and in which base or head lacks it.
-	pairs         int
-	missingInBase int
-	missingInHead int
-	unobtainable  bool // a trial lacks it because the server does not show it
+	missingInBase, missingInHead int  // the numbers of pairs in which that arm lacks the metric
+	unobtainable                 bool // a trial lacks it because the server does not show it
 }
 
-// The factors that turn log(head/base) into a change.
-const (
-	signLowerIsBetter  = 1
-	signHigherIsBetter = -1
-)
-
-func newValues(cell string, m runrecord.Metric) pairedValues {
-	if m.HigherIsBetter() {
-		return pairedValues{cell: cell, metric: m, sign: signHigherIsBetter}
+// setChanges derives the changes, once all pairs are added.
+func (pv *pairedValues) setChanges(higherIsBetter bool) {
+	pv.sign, pv.changes = 1, pv.LogRatios()
+	if higherIsBetter {
+		pv.sign = -1
 	}
-	return pairedValues{cell: cell, metric: m, sign: signLowerIsBetter}
+	for i := range pv.changes {
+		pv.changes[i] *= pv.sign
+	}
 }
 
 // valuesOf reads a metric from the valid pairs of a cell.
 func valuesOf(e *examinedCell, m runrecord.Metric) pairedValues {
-	values := newValues(e.cell.Name, m)
-	var blocks stat.Blocks
+	values := pairedValues{cell: e.cell.Name, metric: m}
 	for _, p := range e.validPairs {
 		base, head := m.Value(p.Base), m.Value(p.Head)
-		if !positive(base) {
+		values.AddPositive(base, head, p.Base.ServerID, p.Head.ServerID)
+		if !stat.Positive(base) {
 			values.missingInBase++
 		}
-		if !positive(head) {
+		if !stat.Positive(head) {
 			values.missingInHead++
 		}
-		if positive(base) && positive(head) {
-			values.add(base, head)
-			blocks.Add(p.Base.ServerID, p.Head.ServerID)
-		} else if m.Unobtainable(p.Base) || m.Unobtainable(p.Head) {
+		if (!stat.Positive(base) || !stat.Positive(head)) && (m.Unobtainable(p.Base) || m.Unobtainable(p.Head)) {
 			values.unobtainable = true
 		}
 	}
-	values.reduceTo(&blocks)
+	values.setChanges(m.HigherIsBetter())
 	return values
-}
-
-// reduceTo replaces the values of pairs by those of their blocks.
-func (pv *pairedValues) reduceTo(blocks *stat.Blocks) {
-	worst := slices.Max[[]float64]
-	if pv.sign == signHigherIsBetter {
-		worst = slices.Min[[]float64]
-	}
-	pv.pairs = len(pv.changes)
-	pv.worstBase, pv.worstHead = blocks.Reduce(pv.base, worst), blocks.Reduce(pv.head, worst)
-	pv.base, pv.head, pv.changes = blocks.Medians(pv.base), blocks.Medians(pv.head), blocks.Medians(pv.changes)
-}
-
-// positive reports whether v is positive and finite, and so usable in a ratio. It is false for NaN, which marks a missing
-// value.
-func positive(v float64) bool { return v > 0 && !math.IsInf(v, 0) }
-
-func (pv *pairedValues) add(base, head float64) {
-	pv.base = append(pv.base, base)
-	pv.head = append(pv.head, head)
-	// Subtracting logarithms avoids the quotient, which can overflow.
-	pv.changes = append(pv.changes, pv.sign*(math.Log(head)-math.Log(base)))
 }
 
 // gatedValues collects the values of every judged metric in every cell. A metric that cannot be
@@ -121,7 +86,7 @@ func (s *Spec) gatedValues(cells []examinedCell) (all []pairedValues, notes, err
 			}
 		}
 	}
-	if slices.ContainsFunc(all, func(pv pairedValues) bool { return len(pv.changes) < pv.pairs }) {
+	if slices.ContainsFunc(all, func(pv pairedValues) bool { return len(pv.changes) < pv.Len() }) {
 		notes = append(notes, "servers stayed up for blocks of pairs: tests, intervals and n take each block as one pair")
 	}
 	if len(all) == 0 && len(errs) == 0 {
@@ -134,7 +99,7 @@ func (s *Spec) gatedValues(cells []examinedCell) (all []pairedValues, notes, err
 func (s *Spec) whyNotJudgeable(pv *pairedValues, validPairs int) string {
 	noneInBase := pv.missingInBase == validPairs
 	noneInHead := pv.missingInHead == validPairs
-	missing := validPairs - pv.pairs
+	missing := validPairs - pv.Len()
 	switch {
 	case validPairs == 0:
 		return "no pair is left"
@@ -206,13 +171,14 @@ func (pv *pairedValues) pBetter(margin float64) Number {
 
 // untestedResult returns a result with the medians and the ratio, but without margins or p-values.
 func (pv *pairedValues) untestedResult() MetricResult {
+	base, head := pv.Sides(stat.Median)
 	r := MetricResult{
 		Cell:       pv.cell,
 		Metric:     pv.metric,
 		Unit:       pv.metric.Unit(),
 		N:          len(pv.changes),
-		BaseMedian: Number(stat.Median(pv.base)),
-		HeadMedian: Number(stat.Median(pv.head)),
+		BaseMedian: Number(stat.Median(base)),
+		HeadMedian: Number(stat.Median(head)),
 		SD:         Number(stat.StandardDeviation(pv.changes)),
 		MDE:        unknown,
 		PWorse:     unknown,
@@ -233,7 +199,7 @@ func (pv *pairedValues) ratio() (r, low, high, coverage Number) {
 	// Whether the interval reached intervalLevel can be ignored here, because coverage shows it.
 	ratio, interval, _ := stat.PairedRatio(pv.changes, intervalLevel)
 	coverage = Number(interval.Coverage)
-	if pv.sign == signHigherIsBetter {
+	if pv.sign < 0 {
 		// The changes are logarithms of base/head. Inverting the ratio swaps its bounds.
 		return Number(1 / ratio), Number(1 / interval.High), Number(1 / interval.Low), coverage
 	}

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"slices"
 
 	"felix/internal/runrecord"
 	"felix/internal/stat"
@@ -48,8 +49,12 @@ func (s *Spec) compareSlowTrials(e *examinedCell) SlowModeResult {
 	values := valuesOf(e, metric)
 	pairs := len(values.changes)
 
-	baseSpeeds := speeds(metric, values.worstBase)
-	headSpeeds := speeds(metric, values.worstHead)
+	worst := slices.Max[[]float64]
+	if metric.HigherIsBetter() {
+		worst = slices.Min[[]float64]
+	}
+	base, head := values.Sides(worst)
+	baseSpeeds, headSpeeds := speeds(metric, base), speeds(metric, head)
 	baseLimit, headLimit := stat.SlowLimits(baseSpeeds, headSpeeds)
 	slowInBase := countBelow(baseSpeeds, baseLimit)
 	slowInHead := countBelow(headSpeeds, headLimit)

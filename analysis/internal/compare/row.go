@@ -202,23 +202,17 @@ func (m *Matched) compareInPairs(factor string) []Row {
 	return rows
 }
 
-// logRatios returns log(head/base) for each pair, in the order of the pair numbers. It drops and counts
-// the pairs that lack a positive value on either side, because they have no such logarithm. Pairs that share a
-// server process give one value, their median.
+// logRatios returns log(head/base) for each block of pairs, in the order of the pair numbers. It drops and counts
+// the pairs that lack a positive value on either side, because they have no such logarithm.
 func logRatios(base, head *cells.Cell, metric runrecord.Metric) (logs []float64, dropped int) {
-	baseValues := valuesByPair(base, metric)
-	headValues := valuesByPair(head, metric)
-	var blocks stat.Blocks
-	for _, pair := range keysOfEither(baseValues, headValues) {
-		b, h := baseValues[pair], headValues[pair]
-		if b.value > 0 && h.value > 0 {
-			logs = append(logs, math.Log(h.value/b.value))
-			blocks.Add(b.serverID, h.serverID)
-		} else {
-			dropped++
-		}
+	baseValues, headValues := valuesByPair(base, metric), valuesByPair(head, metric)
+	numbers := keysOfEither(baseValues, headValues)
+	var pairs stat.Pairs
+	for _, number := range numbers {
+		b, h := baseValues[number], headValues[number]
+		pairs.AddPositive(b.value, h.value, b.serverID, h.serverID)
 	}
-	return blocks.Medians(logs), dropped
+	return pairs.LogRatios(), len(numbers) - pairs.Len()
 }
 
 // trialValue is one metric of a trial, and the server process on which it depends.
@@ -227,23 +221,18 @@ type trialValue struct {
 	serverID string
 }
 
-// valuesByPair returns the metric of each of c's trials, by pair number. If several trials share a
+// valuesByPair returns the metric of each of c's trials that is in a pair, by pair number. If several trials share a
 // number, the first with a positive value is used.
 func valuesByPair(c *cells.Cell, metric runrecord.Metric) map[int]trialValue {
 	values := map[int]trialValue{}
 	for i := range c.Trials {
-		t := &c.Trials[i]
-		if unpaired := t.Pair < 0; unpaired {
-			continue
+		if t := &c.Trials[i]; t.Pair >= 0 && values[t.Pair].value <= 0 {
+			value, ok := t.Value(metric)
+			if !ok {
+				value = 0 // the pair must still be listed, so that it counts as dropped
+			}
+			values[t.Pair] = trialValue{value, t.ServerID}
 		}
-		if values[t.Pair].value > 0 {
-			continue
-		}
-		value, ok := t.Value(metric)
-		if !ok {
-			value = 0 // the pair must still be listed, so that it counts as dropped
-		}
-		values[t.Pair] = trialValue{value, t.ServerID}
 	}
 	return values
 }

@@ -140,26 +140,20 @@ func summarize(c, probe workload.Case, pairs []verdict.Pair) *runrecord.Paired {
 // compare estimates the ratio of the case to the probe from all pairs that measured the figure. If
 // there is no such pair, the result has only a name and a unit.
 func (f figure) compare(pairs []verdict.Pair) runrecord.PairedMetric {
-	var logRatios, caseValues, probeValues []float64
+	var values stat.Pairs
 	for _, p := range pairs {
-		caseValue, probeValue := f.values(p)
-		logRatio := math.Log(caseValue / probeValue)
-		if !optional.Finite(logRatio) { // a value is unknown or 0
-			continue
-		}
-		logRatios = append(logRatios, logRatio)
-		caseValues = append(caseValues, caseValue)
-		probeValues = append(probeValues, probeValue)
+		values.AddPositive(f.values(p))
 	}
-	if len(logRatios) == 0 {
+	if values.Len() == 0 {
 		return runrecord.PairedMetric{Name: f.name, Unit: f.unit}
 	}
 	// The last result says whether the interval reaches the confidence level. Coverage shows that too.
-	ratio, interval, _ := stat.PairedRatio(logRatios, cells.Confidence)
+	ratio, interval, _ := stat.PairedRatio(values.LogRatios(), cells.Confidence)
+	probeValues, caseValues := values.Sides(stat.Median)
 	return runrecord.PairedMetric{
 		Name:        f.name,
 		Unit:        f.unit,
-		N:           len(logRatios),
+		N:           values.Len(),
 		Ratio:       optional.Number(ratio),
 		Low:         optional.Number(interval.Low),
 		High:        optional.Number(interval.High),
@@ -173,21 +167,18 @@ func (f figure) compare(pairs []verdict.Pair) runrecord.PairedMetric {
 
 // mainRatio returns case / probe for the most important figure of one pair, or nil if it is unknown.
 func mainRatio(c, probe workload.Case, p verdict.Pair) *float64 {
-	mostImportant := comparedFigures(c, probe)[0]
-	caseValue, probeValue := mostImportant.values(p)
+	probeValue, caseValue := comparedFigures(c, probe)[0].values(p)
 	return optional.Number(caseValue / probeValue)
 }
 
 // values returns the figure of both trials of a pair. A value is NaN if it is unknown. Both are NaN
 // if a trial is invalid.
-func (f figure) values(p verdict.Pair) (caseValue, probeValue float64) {
+func (f figure) values(p verdict.Pair) (probeValue, caseValue float64) {
 	if !p.Head.Valid || !p.Base.Valid {
 		return math.NaN(), math.NaN()
 	}
-	caseValue = f.read(p.Head)
-	probeValue = f.read(p.Base)
 	if f.roundTrip {
-		probeValue /= 2 // the case measures one way only
+		return f.read(p.Base) / 2, f.read(p.Head) // the case measures one way only
 	}
-	return caseValue, probeValue
+	return f.read(p.Base), f.read(p.Head)
 }

@@ -15,8 +15,8 @@ import (
 	"felix/internal/runrecord"
 )
 
-const compareHelp = `analysis compare BASE HEAD [HEAD…] compares each head with the base, cell by cell: the ratio of
-medians with its interval, the clearest differences first. BASE and HEAD are sessions (see analysis
+const compareHelp = `analysis compare BASE HEAD [HEAD…] compares each head with the base, cell by cell: the change in
+per cent with its interval, the clearest differences first. BASE and HEAD are sessions (see analysis
 table --help), or commits that a session measured. SESSION@STATE chooses one of several builds or
 arms of a session: by the beginning of its tree, commit or binary, or by the arm's name.
 

@@ -81,7 +81,7 @@ func TestNewFactorIsOneRow(t *testing.T) {
 		want []string
 	}{
 		{args: "table --session all", want: []string{"parts", " 48 "}},
-		{args: "compare results/pairs --by arm", want: []string{"log_partitions=48", "2.000"}},
+		{args: "compare results/pairs --by arm", want: []string{"log_partitions=48", "+100 %"}},
 		{args: "aggregate --runs - --session all", want: []string{",log_partitions\n", ",1\n", ",48\n"}},
 		{args: "aggregate --cells - --session all", want: []string{",log_partitions\n", ",1\n", ",48\n"}},
 		{args: "aggregate --columns", want: []string{"| log_partitions | integer | partitions | parts of a stream's log |"}},

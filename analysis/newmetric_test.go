@@ -39,7 +39,7 @@ func TestNewMetricIsOneRow(t *testing.T) {
 		want       []string
 	}{
 		{args: "table --session all", want: []string{" wire ", "600.0 B/msg", "900.0 B/msg"}},
-		{args: "compare results/pairs --by arm", want: []string{"wire", "B/msg", "1.500"}},
+		{args: "compare results/pairs --by arm", want: []string{"wire", "B/msg", "+50.0 %"}},
 		{args: "aggregate --runs - --session all", want: []string{",wire_per_msg", ",900.004"}},
 		{args: "aggregate --cells - --session all", want: []string{",wire_per_msg_median,", ",900.004"}},
 		{args: "aggregate --columns", want: []string{"bytes on the wire per delivery"}},

@@ -13,6 +13,30 @@ import (
 // reject very long summaries.
 const maxMarkdownBytes = 800 << 10
 
+// Markdown returns the whole screen, with nothing collapsed.
+func (s Screen) Markdown() string {
+	var b bytes.Buffer
+	fmt.Fprintf(&b, "### %s\n", escape(s.Headline))
+	if len(s.Reasons) > 0 {
+		b.WriteString("\n")
+	}
+	for _, reason := range s.Reasons {
+		fmt.Fprintf(&b, "- %s\n", escape(reason))
+	}
+	s.markdownBody(&b)
+	return b.String()
+}
+
+// markdownBody appends all tables and remarks to b.
+func (s Screen) markdownBody(b *bytes.Buffer) {
+	for _, t := range slices.Concat([]Table{s.Table}, s.Details) {
+		if len(t.Rows) > 0 {
+			markdownTable(b, t)
+		}
+	}
+	markdownRemarks(b, s.Remarks)
+}
+
 // markdownSummary writes the headline, the reasons and an optional preformatted chart.
 func markdownSummary(w io.Writer, headline string, reasons []string, chart string) error {
 	var b bytes.Buffer
@@ -28,12 +52,7 @@ func markdownSummary(w io.Writer, headline string, reasons []string, chart strin
 // markdownDetails writes all tables and remarks, collapsed until the reader opens them.
 func markdownDetails(w io.Writer, s Screen) error {
 	var b bytes.Buffer
-	for _, t := range slices.Concat([]Table{s.Table}, s.Details) {
-		if len(t.Rows) > 0 {
-			markdownTable(&b, t)
-		}
-	}
-	markdownRemarks(&b, s.Remarks)
+	s.markdownBody(&b)
 	if b.Len() == 0 {
 		return nil
 	}

@@ -281,8 +281,8 @@ var packageRules = []packageRule{
 	{path: "analysis/internal/flat", floor: mains},
 	{path: "analysis/internal/load", floor: mains, imports: []string{"internal/runrecord", "internal/session/lookup"}},
 	{path: "analysis/internal/compare", floor: mains, imports: []string{
-		"analysis/internal/flat", "internal/cells", "internal/cells/table", "internal/runrecord", "internal/stat",
-		"internal/workload", "internal/workload/grid"}},
+		"analysis/internal/flat", "internal/cells", "internal/gate", "internal/runrecord", "internal/stat",
+		"internal/verdict", "internal/workload", "internal/workload/grid"}},
 	{path: "analysis/internal/history", floor: mains, imports: []string{
 		"analysis/internal/compare", "analysis/internal/flat", "internal/cells", "internal/gate", "internal/git",
 		"internal/runrecord", "internal/stat", "internal/verdict", "internal/workload"}},

@@ -317,7 +317,7 @@ func TestWriters(t *testing.T) {
 			}
 		}
 		for _, line := range strings.Split(text.String(), "\n") {
-			if n := len([]rune(line)); n > 140 {
+			if n := len([]rune(line)); n > 100 {
 				t.Errorf("%s: a line of %d columns: %s", name, n, line)
 			}
 		}

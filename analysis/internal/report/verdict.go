@@ -11,7 +11,6 @@ import (
 	"felix/analysis/internal/compare"
 	"felix/analysis/internal/input"
 	"felix/analysis/internal/load"
-	"felix/analysis/internal/view"
 	"felix/internal/cells"
 	"felix/internal/gate"
 	"felix/internal/runrecord"
@@ -77,7 +76,7 @@ func (sr *Report) addABVerdict(p *Page, say load.Say) error {
 
 // addComparison sets the verdict and the headline numbers from c, without deciding on pass or fail.
 func addComparison(p *Page, c *compare.Comparison) {
-	p.Verdict = view.ComparisonTitle(c)
+	p.Verdict = c.Conclusion()
 	for i := range c.Rows { // the clearest differences come first
 		if len(p.Figures) == maxFigures {
 			break

@@ -1,10 +1,8 @@
 package view
 
 import (
-	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"felix/analysis/internal/chart"
 	"felix/analysis/internal/compare"
@@ -14,17 +12,18 @@ import (
 
 // ForestOf builds the forest plot of a comparison.
 func ForestOf(c *compare.Comparison) *chart.Forest {
+	base, head := c.Names()
 	plot := &chart.Forest{
 		About: chart.About{
-			Title:   c.Headline(ComparisonTitle(c)),
+			Title:   c.Headline(c.Conclusion()),
 			Caption: timingCaption(c),
 			Notes:   comparisonNotes(c),
 			Shape:   loadShape(c),
 			Source:  sideSource(&c.Head),
 		},
-		Base:       sideName(&c.Base),
+		Base:       base,
 		BaseSource: sideSource(&c.Base),
-		Head:       sideName(&c.Head),
+		Head:       head,
 	}
 	for i := range c.Rows {
 		plot.Rows = append(plot.Rows, forestRowOf(&c.Rows[i], c.Paired()))
@@ -51,35 +50,6 @@ func forestRowOf(r *compare.Row, paired bool) chart.ForestRow {
 		Worse:          r.Finding == compare.Worse,
 		Better:         r.Finding == compare.Better,
 	}
-}
-
-// ComparisonTitle summarises a comparison, for example "head is worse than base in 2 of 8 figures".
-func ComparisonTitle(c *compare.Comparison) string {
-	var worse, better, unclear int
-	for i := range c.Rows {
-		switch c.Rows[i].Finding {
-		case compare.Unclear:
-			unclear++
-		case compare.Worse:
-			worse++
-		case compare.Better:
-			better++
-		}
-	}
-	head, base := sideName(&c.Head), sideName(&c.Base)
-	figures := len(c.Rows)
-	switch {
-	case worse > 0 && better > 0:
-		return fmt.Sprintf("Against %s, %s is worse in %d and better in %d of %d figures",
-			base, head, worse, better, figures)
-	case worse > 0:
-		return fmt.Sprintf("%s is worse than %s in %d of %d figures", head, base, worse, figures)
-	case better > 0:
-		return fmt.Sprintf("%s is better than %s in %d of %d figures", head, base, better, figures)
-	case unclear == 0 && figures > 0: // no row could be judged; quote the reason of the first row
-		return fmt.Sprintf("%s and %s are not judged: %s", base, head, findingText(&c.Rows[0]))
-	}
-	return fmt.Sprintf("No difference found between %s and %s", base, head)
 }
 
 // findingText returns the row's finding, or the reason why the row was not judged.
@@ -122,14 +92,10 @@ func comparisonNotes(c *compare.Comparison) []string {
 	return notes
 }
 
-// sideName returns the label of a side. If the side is an arm, one variant in an A/B session, the prefix
-// is dropped: "arm=head" becomes "head".
-func sideName(s *compare.Side) string { return strings.TrimPrefix(s.Label, compare.ArmFactor+"=") }
-
 // sideSource describes the session, build and machine that a side was measured with.
 func sideSource(s *compare.Side) string {
 	// When arms are compared, each side holds the cells of all arms, and their builds may differ.
-	inOwnArm := func(c cells.Cell) bool { return c.Arm == sideName(s) }
+	inOwnArm := func(c cells.Cell) bool { return compare.ArmFactor+"="+c.Arm == s.Label }
 	cell := preferredCell(s.Cells, inOwnArm)
 	return chart.SourceOf(filepath.Base(s.Session.Dir), &cell.Build, cell.HostName)
 }

@@ -1,0 +1,194 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"felix/internal/cells"
+	"felix/internal/gate"
+	"felix/internal/optional"
+	"felix/internal/phrase"
+	"felix/internal/verdict"
+)
+
+// screens returns the best levels, if any, and then each comparison. What holds for all comparisons follows the last.
+func (r *Report) screens() []gate.Screen {
+	var screens []gate.Screen
+	if len(r.Best) > 0 {
+		screens = append(screens, gate.Screen{Headline: "The best level", Reasons: r.Best})
+	}
+	significant, judged := 0, 0
+	for i, c := range r.Comparisons {
+		s := c.screen()
+		significant += c.count(Worse) + c.count(Better)
+		judged += c.count(Worse) + c.count(Better) + c.count(Unclear)
+		if i == len(r.Comparisons)-1 {
+			s.Remarks = append(s.Remarks, c.methodRemarks(significant, judged)...)
+		}
+		screens = append(screens, s)
+	}
+	return screens
+}
+
+// methodRemarks says how a report with this many findings came about.
+func (c *Comparison) methodRemarks(significant, judged int) []gate.Remark {
+	remarks := []gate.Remark{{Label: "change", Text: "of the median, with its bootstrap interval; n: valid trials of base/head"}}
+	if c.Paired() {
+		remarks = []gate.Remark{
+			{Label: "measured", Text: c.Base.description()},
+			{Label: "change", Text: "within the pairs (Hodges-Lehmann), so it can differ from that of the medians; n: pairs"},
+			{Label: "method", Text: c.How()},
+		}
+	}
+	if judged > 1 {
+		remarks = append(remarks, gate.Remark{Label: "chance", Text: fmt.Sprintf(
+			"%d of %d intervals exclude 0; if nothing had changed, about %.1f would still do so",
+			significant, judged, (1-cells.Confidence)*float64(judged))})
+	}
+	return remarks
+}
+
+// screen has the rows of a case together, and the case with the clearest difference first.
+func (c *Comparison) screen() gate.Screen {
+	s := gate.Screen{
+		Headline: c.Headline(c.Conclusion()),
+		Reasons:  c.warnings(),
+		Table:    gate.Table{Header: []string{"metric", "base -> head", "change", "95 % interval", "n", "finding"}},
+	}
+	var cases []string
+	rowsOf := map[string][]*Row{}
+	for i := range c.Rows {
+		r := &c.Rows[i]
+		cases, rowsOf[r.Cell] = append(cases, r.Cell), append(rowsOf[r.Cell], r)
+	}
+	cases = phrase.Distinct(cases)
+	names := gate.CaseNames(cells.ShortestNames(cases))
+	var doubts []gate.Remark
+	casesOf := map[gate.Remark][]string{}
+	for _, name := range cases {
+		for _, r := range rowsOf[name] {
+			s.Table.Rows = append(s.Table.Rows, gate.Row{Case: names.Of(name), Columns: r.columns(c.Paired())})
+			for _, doubt := range r.doubts() {
+				if casesOf[doubt] == nil {
+					doubts = append(doubts, doubt)
+				}
+				casesOf[doubt] = append(casesOf[doubt], names.Of(name))
+			}
+		}
+	}
+	remark := func(label, text string) { s.Remarks = append(s.Remarks, gate.Remark{Label: label, Text: text}) }
+	for _, doubt := range doubts {
+		if where := phrase.Distinct(casesOf[doubt]); len(where) < len(cases) {
+			doubt.Text += " (" + strings.Join(where, "; ") + ")"
+		}
+		remark(doubt.Label, doubt.Text)
+	}
+	for _, m := range c.Missing {
+		remark("missing", m.Cell+": "+m.Why)
+	}
+	s.Remarks = append(s.Remarks, names.Remarks()...)
+	if c.Shared != "" {
+		remark("all cases", c.Shared)
+	}
+	if !c.Paired() {
+		remark("base", c.Base.description())
+		remark("head", c.Head.description())
+	}
+	return s
+}
+
+// warnings returns what a reader must know before believing the conclusion.
+func (c *Comparison) warnings() []string {
+	warnings := slices.Clone(c.Differences)
+	var base, head int
+	for i := range c.Rows {
+		if r := &c.Rows[i]; r.Main {
+			base, head = base+r.Base.Invalid+r.Base.Failed, head+r.Head.Invalid+r.Head.Failed
+		}
+	}
+	if base+head > 0 {
+		warnings = append(warnings, fmt.Sprintf("the figures leave out invalid and failed trials: %d of base, %d of head", base, head))
+	}
+	if !c.Paired() {
+		warnings = append(warnings, "the sessions ran at different times, so a difference can come from the machine: "+
+			"if its speed changes, a test tells 21 to 44 % of identical builds apart. To be sure, use matrix ab")
+	}
+	return warnings
+}
+
+// columns formats the row. It has no interval if that would cover less than the heading says.
+func (r *Row) columns(paired bool) []string {
+	base, head := r.Base.Figure.Median, r.Head.Figure.Median
+	unit := cells.UnitOf(r.Metric.Unit(), slices.MaxFunc([]float64{base, head}, cmp.Compare)) // NaN is the least
+	medians := strings.TrimSpace(fmt.Sprintf("%s -> %s %s", unit.Number(base), unit.Number(head), unit.Name))
+	change, interval := cells.NotAvailable, cells.NotAvailable
+	if optional.Finite(r.Ratio) {
+		change = verdict.SignedPercent(r.Ratio-1) + " %"
+	}
+	if r.HasEnoughTrials {
+		interval = fmt.Sprintf("[%s, %s]", verdict.SignedPercent(r.Interval.Low-1), verdict.SignedPercent(r.Interval.High-1))
+	}
+	n := strconv.Itoa(r.Pairs)
+	switch {
+	case !paired:
+		n = fmt.Sprintf("%d/%d", len(r.Base.values), len(r.Head.values))
+	case r.DroppedPairs > 0:
+		n += fmt.Sprintf(" (%d dropped)", r.DroppedPairs)
+	}
+	return []string{r.Label, medians, change, interval, n, string(r.Finding)}
+}
+
+// doubts returns the reasons to distrust the row: why it is not judged, and the problems with each side's trials.
+func (r *Row) doubts() []gate.Remark {
+	var doubts []gate.Remark
+	add := func(label, prefix, text string) {
+		if text != "" {
+			doubts = append(doubts, gate.Remark{Label: label, Text: prefix + text})
+		}
+	}
+	add(string(r.Finding), "", r.Why)
+	if base, head := r.Base.problems(), r.Head.problems(); base == head {
+		add("trials", "both: ", base)
+	} else {
+		add("trials", "base: ", base)
+		add("trials", "head: ", head)
+	}
+	if r.Main && r.Base.Slow+r.Head.Slow > 0 {
+		text := fmt.Sprintf("%d of %d trials of base and %d of %d of head", r.Base.Slow, r.Base.SlowOf, r.Head.Slow, r.Head.SlowOf)
+		if !math.IsNaN(r.SlowP) && r.Head.Slow > r.Base.Slow {
+			text += ", p=" + cells.PValue(r.SlowP)
+		}
+		add("slow", "over 1.5 times slower than the fastest: ", text)
+	}
+	return doubts
+}
+
+// problems formats what is wrong with the side's trials, as "1 invalid, 2 noisy, spread".
+func (s *SideResult) problems() string {
+	var problems []string
+	addCount := func(trials int, problem string) {
+		if trials > 0 {
+			problems = append(problems, fmt.Sprintf("%d %s", trials, problem))
+		}
+	}
+	addCount(s.Invalid, "invalid")
+	addCount(s.Failed, "failed")
+	addCount(s.Interrupted, "interrupted")
+	addCount(s.Noisy, "noisy")
+	addCount(s.Superseded, "repeated")
+	for _, mark := range slices.Concat(s.Marks, s.Caveats) {
+		switch mark {
+		case cells.MarkInvalid, cells.MarkFailed, cells.MarkNoisy, cells.CaveatInterrupted:
+			// counted above
+		case cells.CaveatDirty, cells.CaveatNoBuild:
+			// shown in the description of the build
+		default:
+			problems = append(problems, string(mark))
+		}
+	}
+	return strings.Join(problems, ", ")
+}
